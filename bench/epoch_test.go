@@ -16,7 +16,7 @@ import (
 // BenchmarkEpoch counts the requests of an epoch to the store, by kind, and the bytes that it writes. A changed key
 // counts as 24 changed bytes, the size of the key and its state in memory. So if nothing can be compressed, at least 1
 // byte is written per changed byte. An epoch creates two objects, a segment and a record. Further requests come from
-// compaction, collection, and the record of the last emission.
+// compaction, collection, and the record of the last emission. This run is too short for collection; BenchmarkCost includes it.
 func BenchmarkEpoch(b *testing.B) {
 	for _, share := range []uint64{1, 100} {
 		b.Run(fmt.Sprintf("changed=1in%d", share), func(b *testing.B) { benchEpoch(b, share) })

@@ -10,8 +10,8 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 )
 
-// BenchmarkWakeups sets a wake-up for each of a million keys, all for the same time, and runs them. Beside it stands the same program
-// without wake-ups.
+// BenchmarkWakeups sets a wake-up for each of 100,000 keys (with -full a million), all for the same time, and runs them. Beside it
+// stands the same program without wake-ups.
 func BenchmarkWakeups(b *testing.B) {
 	keys := scale(100_000, 1_000_000)
 	for b.Loop() {

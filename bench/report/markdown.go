@@ -8,6 +8,7 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -25,6 +26,7 @@ func write(folder, origin string, all *results, docs map[string]string) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "# Results of the benchmarks\n\n%s\n\n", origin)
 	text.WriteString("Where a benchmark ran in several rounds, the median is shown, and of the longest times (max, worst) the longest.\n")
+	text.WriteString("Except in a short run, Throughput, Latency and Cost run with -full. The others run without it.\n")
 	var last string
 	for _, r := range all.rows {
 		if r.benchmark == last {
@@ -99,9 +101,31 @@ func comments(patterns ...string) (map[string]string, error) {
 	return docs, nil
 }
 
-// excerpt returns the figures that the README shows. All its lines are also in RESULTS.md.
+// replaceSection replaces the text under the heading of one benchmark in the results.
+func replaceSection(file, benchmark, section string) error {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	heading := "\n## " + benchmark + "\n\n"
+	before, rest, found := strings.Cut(string(text), heading)
+	if !found {
+		return fmt.Errorf("%s has no section %s", file, benchmark)
+	}
+	if next := strings.Index(rest, "\n## "); next >= 0 {
+		section += rest[next:]
+	}
+	return os.WriteFile(file, []byte(before+heading+section), 0o644)
+}
+
+// excerpt returns the headline figures that the README shows. All its lines are also in RESULTS.md.
 func excerpt(origin string, all *results) string {
-	return origin + "\n\n" + table(all.of("Peers")) + "\n" + table(all.of("Latency"))
+	headlines := func(benchmark string, parts ...string) string {
+		return table(slices.DeleteFunc(all.of(benchmark), func(r *row) bool { return !slices.Contains(parts, r.part) }))
+	}
+	return origin + "\n\n" +
+		headlines("Peers", "Sheaf, events from a source", "Sheaf, events from Send", "map, not durable", "map and bbolt") + "\n" +
+		headlines("Latency", "idle, Get", "idle, Send until sealed", "busy, Get", "busy, Send until sealed")
 }
 
 // replaceExcerpt replaces the figures in a document.

@@ -20,23 +20,30 @@ type suite struct {
 // suites lists the benchmarks. The peers run in several rounds, so that a slow moment of the machine affects all of them.
 func suites(quick bool) []suite {
 	const peers, longer = "-test.bench=.", "-test.bench=Throughput|Latency"
-	others := suite{"bench", []string{"-test.bench=.", "-test.skip=Throughput|Latency", "-test.benchtime=1x"}, 1}
+	others := suite{"bench", []string{"-test.bench=.", "-test.skip=Throughput|Latency|Cost", "-test.benchtime=1x"}, 1}
 	if quick {
 		return []suite{
 			{"bench/peers", []string{peers, "-test.benchtime=1x", "-test.short"}, 1},
 			{"bench", []string{longer, "-test.benchtime=1x", "-test.short"}, 1},
 			others,
+			costs(quick),
 		}
 	}
 	return []suite{
 		{"bench/peers", []string{peers, "-test.benchtime=1x"}, 3},
 		{"bench", []string{longer, "-test.benchtime=3x", "-full"}, 1},
 		others,
+		costs(quick),
 	}
 }
 
+// costs returns the suite of BenchmarkCost. Only a full run lasts long enough to count the requests of collection.
+func costs(quick bool) suite {
+	return suite{"bench", []string{"-test.bench=Cost", "-test.benchtime=1x", fmt.Sprint("-full=", !quick)}, 1}
+}
+
 // measure builds the benchmarks and runs them, round after round. With repeat, each suite has that many times its rounds.
-func measure(ctx context.Context, quick bool, repeat int) (*results, error) {
+func measure(ctx context.Context, chosen []suite, repeat int) (*results, error) {
 	dir, err := os.MkdirTemp("", "sheaf-bench-")
 	if err != nil {
 		return nil, err
@@ -45,7 +52,7 @@ func measure(ctx context.Context, quick bool, repeat int) (*results, error) {
 	all, built := &results{}, map[string]string{}
 	for round, more := 0, true; more; round++ {
 		more = false
-		for _, s := range suites(quick) {
+		for _, s := range chosen {
 			if round >= s.rounds*repeat {
 				continue
 			}

@@ -18,15 +18,15 @@ func rounds(t *testing.T) *results {
 	for _, output := range []string{
 		`goos: linux
 cpu: A Processor   
-BenchmarkPeers/Sheaf,_from_a_source-2         	       3	        30.5 M-events/s	      1000 seal-max-ms	 900 seal-p50-ms
-BenchmarkPeers/map-2                          	       3	        12.34 M-events/s
+BenchmarkPeers/Sheaf,_events_from_a_source-2         	       3	        30.5 M-events/s	      1000 seal-max-ms	 900 seal-p50-ms
+BenchmarkPeers/map,_not_durable-2                        	       3	        12.34 M-events/s
 BenchmarkLatency/idle/Get-2           	       1	         0.0012 latency-p50-ms	 2 latency-p99-ms
 BenchmarkLatency/busy/Get-2           	       1	         0.2 latency-p50-ms	 3 latency-p99-ms
 BenchmarkEpoch                                	       1	         1234.5 requests/epoch
 PASS
 `,
-		"BenchmarkPeers/Sheaf,_from_a_source-2 \t 3 \t 10 M-events/s \t 2100 seal-max-ms\n",
-		"BenchmarkPeers/Sheaf,_from_a_source-2 \t 3 \t 20 M-events/s \t 1100 seal-max-ms\n",
+		"BenchmarkPeers/Sheaf,_events_from_a_source-2 \t 3 \t 10 M-events/s \t 2100 seal-max-ms\n",
+		"BenchmarkPeers/Sheaf,_events_from_a_source-2 \t 3 \t 20 M-events/s \t 1100 seal-max-ms\n",
 	} {
 		if err := all.read(strings.NewReader(output)); err != nil {
 			t.Fatal(err)
@@ -39,8 +39,8 @@ func TestTablesHaveTheMedianOfTheRounds(t *testing.T) {
 	all := rounds(t)
 	want := `| | M events/s | seal p50 ms | seal max ms |
 |---|---|---|---|
-| Sheaf, from a source | 20 | 900 | 2100 |
-| map | 12.3 | – | – |
+| Sheaf, events from a source | 20 | 900 | 2100 |
+| map, not durable | 12.3 | – | – |
 `
 	if got := table(all.of("Peers")); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
@@ -77,6 +77,22 @@ func TestReadmeAndResultsAgree(t *testing.T) {
 		if !slices.Contains(results, line) {
 			t.Errorf("RESULTS.md has no line %q", line)
 		}
+	}
+}
+
+func TestReplacingASectionKeepsTheOthers(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "RESULTS.md")
+	if err := os.WriteFile(file, []byte("# All\n\n## A\n\na\n\n## B\n\nb\n\n## C\n\nc\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(replaceSection(file, "A", "first\n"), replaceSection(file, "C", "last\n")); err != nil {
+		t.Fatal(err)
+	}
+	if err := replaceSection(file, "D", "d\n"); err == nil {
+		t.Error("replacing a section that does not exist: got no error")
+	}
+	if got, want := read(t, file), "# All\n\n## A\n\nfirst\n\n## B\n\nb\n\n## C\n\nlast\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
