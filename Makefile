@@ -1,10 +1,17 @@
-# make check is the whole gate. Its steps stand in .ci/check, so that a machine without make can run it too.
+# The steps stand in the scripts of .ci, so that a machine without make can run them too.
 STEPS := format tidy vet lint test bench
 
-.PHONY: check $(STEPS) vuln fmt
+.PHONY: check gate long $(STEPS) vuln fmt
 
 check:
 	@.ci/check
+
+# What CI runs for every commit, and every night.
+gate:
+	@.ci/run
+
+long:
+	@.ci/long
 
 $(STEPS):
 	@.ci/check $@
