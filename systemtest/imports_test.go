@@ -33,6 +33,7 @@ func mayImport() map[string][]string {
 		"systemtest":          {".", "vnode", "backend", "remote", "actors", "internal/storehook"},
 		"internal/storehook":  {"backend", "remote"},
 		"internal/nettest":    {"vnode", "remote"},
+		"internal/promises":   {".", "vnode", "backend", "remote", "internal/storehook", "internal/nettest"},
 		"internal/servertest": {"backend", "vnode"},
 		"cmd":                 {".", "vnode", "backend", "merger", "remote"},
 		"bench":               {".", "vnode", "backend", "merger", "remote", "internal/storehook"},

@@ -1,0 +1,58 @@
+package surface
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+)
+
+// Commands builds programs of the folder cmd, and lists the commands and flags that their help shows. The programs print
+// their help from the tables that they parse by.
+func Commands(ctx context.Context, programs ...string) (_ Facts, err error) {
+	dir, err := os.MkdirTemp("", "sheaf-promises-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	facts := Facts{}
+	for _, program := range programs {
+		if _, err := output(ctx, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", dir, "./cmd/"+program); err != nil {
+			return nil, err
+		}
+		if err := facts.addCommands(ctx, dir, program); err != nil {
+			return nil, err
+		}
+	}
+	return facts, nil
+}
+
+func (f Facts) addCommands(ctx context.Context, dir, program string) error {
+	path := filepath.Join(dir, program)
+	usage, err := output(ctx, path, "help")
+	if err != nil {
+		return err
+	}
+	for _, match := range regexp.MustCompile(`(?m)^  `+program+` (\S+)`).FindAllStringSubmatch(usage, -1) {
+		help, err := output(ctx, path, match[1], "-h")
+		if err != nil {
+			return err
+		}
+		f.addCommand(program+" "+match[1], help)
+	}
+	return nil
+}
+
+func (f Facts) addCommand(command, help string) {
+	f["command "+command] = ""
+	for _, match := range regexp.MustCompile(`(?m)^  (--\S+)(.*)\n.*?(?: \(default (.*)\))?$`).FindAllStringSubmatch(help, -1) {
+		flag, argument, value := command+" "+match[1], match[2], match[3]
+		f["flag "+flag] = "switch"
+		if argument != "" {
+			f["flag "+flag] = "takes a value"
+		}
+		f["default "+flag] = cmp.Or(value, "zero")
+	}
+}
