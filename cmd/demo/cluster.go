@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"slices"
@@ -26,7 +25,10 @@ import (
 )
 
 const aboutCluster = `Counts the sample with an elastic cluster of processes on this machine, each of them a demo run. One after the other is
-killed and comes back, and the vnodes move. In the end the result is compared with that of a plain loop.`
+killed and comes back, and the vnodes move. In the end the result is compared with that of a plain loop.
+
+With any flag besides --instances and --kills, the processes count as demo run does: as a static cluster unless --dynamic
+is given, and undisturbed unless --chaos is.`
 
 const (
 	mostInstances = 64
@@ -40,8 +42,13 @@ func clusterCommand(args []string, s cli.Streams) error {
 	f := cli.NewFlags("demo cluster", aboutCluster)
 	instances := f.Int("instances", 3, "`number` of processes, 2 to 64")
 	kills := f.Int("kills", 1, "`number` of kills")
+	var b batch
+	b.register(f)
 	if err := cli.Parse(f, args, s.Out); err != nil {
 		return err
+	}
+	if isBatch(f, *instances) {
+		return b.run(f, *instances, s)
 	}
 	if *instances < 2 || *instances > mostInstances || *kills < 0 || *kills > mostKills {
 		return cli.WrongFlags(f, fmt.Errorf("--instances %d --kills %d: want 2 to %d and 0 to %d", *instances, *kills, mostInstances, mostKills))
@@ -150,18 +157,9 @@ func (t *tour) count(ctx context.Context, instances, kills int) (Board, error) {
 }
 
 // start starts the process of a place. It runs demo run, with as many sources as there are processes.
-func (t *tour) start(place int) error {
-	program, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	config, err := cluster.WriteConfig(t.dir, t.members.Configs[place])
-	if err != nil {
-		return err
-	}
-	cmd := exec.Command(program, "run", "--config", config, "--epoch", "200ms", //nolint:noctx // Close kills it
-		"--sources", strconv.Itoa(len(t.members.Configs)), "--rate", strconv.Itoa(t.rate), "--since", t.began.Format(time.RFC3339))
-	t.members.Processes[place], err = cluster.Start(cmd, func(string) {})
+func (t *tour) start(place int) (err error) {
+	args := []string{"--epoch", "200ms", "--sources", strconv.Itoa(len(t.members.Configs)), "--rate", strconv.Itoa(t.rate), "--since", t.began.Format(time.RFC3339)}
+	t.members.Processes[place], err = startMember(t.dir, t.members.Configs[place], args, func(string) {})
 	return err
 }
 

@@ -5,8 +5,9 @@
 //	demo run           count any input into any state, alone or as a member of a cluster; configs/ has examples
 //	demo cluster       count the built-in sample with several processes, kill some of them, and show how the vnodes move
 //	demo certs         make an authority and certificates for the members of a cluster
+//	demo node          demo run for a member that ends when all is counted
 //
 // flights.go defines the app, input.go its source, and run.go embeds Sheaf. Each command prints its flags with -h. The
 // exit code is 0 for success, 1 for a failure, and 2 for a wrong command line. The commands of cmd/sheaf show, check
-// and export the states that it makes.
+// and export the states that it makes; the demo forwards inspect, verify, export, pin, unpin and gc to them.
 package main

@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
@@ -41,6 +42,18 @@ func boards(notes io.Writer, out *backend.Store, fail func(error)) sheaf.Sink[Bo
 			fail(fmt.Errorf("--out has the results of another run, choose another place: %w", err))
 		}
 		return err
+	})
+}
+
+// delayed returns a sink that holds back each board for some time.
+func delayed(sink sheaf.Sink[Board], by time.Duration) sheaf.Sink[Board] {
+	return sheaf.SinkFunc[Board](func(ctx context.Context, m sheaf.Messages[Board]) error {
+		select {
+		case <-time.After(by):
+			return sink.Emit(ctx, m)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	})
 }
 

@@ -28,57 +28,11 @@ If --config names other members, this process is one member of a cluster: it ser
 members get the same flags. The members of a fixed list share the sources; in an elastic cluster each member offers to
 read all of them.`
 
-// options are the flags of a run.
-type options struct {
-	cli.Place
-	input   string
-	sources int
-	epoch   time.Duration
-	rate    int
-	since   time.Time
-	out     string
-	log     zapcore.Level
-	status  time.Duration
-}
-
-// Bounds of flags.
-const (
-	mostSources = 1024 // a store remembers the name of each
-	mostRate    = 1_000_000
-)
-
-func parseRun(args []string, s cli.Streams) (options, error) {
-	o := options{log: zapcore.WarnLevel}
-	f := cli.NewFlags("demo run", aboutRun)
-	o.Register(f)
-	f.StringVar(&o.input, "input", "", "`F.csv or F.csv.zst` to count; default: the built-in sample, January 2001")
-	f.IntVar(&o.sources, "sources", 1, "`number` of sources that the rows are dealt to")
-	f.DurationVar(&o.epoch, "epoch", time.Second, "`time` from one epoch to the next")
-	f.IntVar(&o.rate, "rate", 0, "`rows` that arrive in a second; 0: all are there")
-	f.TextVar(&o.since, "since", o.since, "`time` at which the first row arrived, as in 2026-01-31T12:00:00Z; default: rows arrive once a reader is there")
-	f.Lookup("since").DefValue = "" // the zero time says nothing
-	f.StringVar(&o.out, "out", "", "`directory` or URL to which the result of each epoch is written")
-	f.TextVar(&o.log, "log", o.log, "lowest `level` that is logged: debug, info, warn, error")
-	f.DurationVar(&o.status, "status", 0, "`time` from one line with the status to the next, at level info; 0: none")
-	if err := cli.Parse(f, args, s.Out); err != nil {
-		return o, err
-	}
-	var errs []error
-	wrong := func(bad bool, format string, args ...any) {
-		if bad {
-			errs = append(errs, fmt.Errorf(format, args...))
-		}
-	}
-	wrong(o.sources < 1 || o.sources > mostSources, "--sources %d: want 1 to %d", o.sources, mostSources)
-	wrong(o.rate < 0 || o.rate > mostRate, "--rate %d: want 0 to %d", o.rate, mostRate)
-	wrong(!o.since.IsZero() && o.rate == 0, "--since without --rate")
-	wrong(o.status < 0, "--status %v: want a time", o.status)
-	return o, cli.WrongFlags(f, errs...)
-}
-
 func runCommand(args []string, s cli.Streams) error {
-	o, err := parseRun(args, s)
-	if err != nil {
+	var o options
+	f := cli.NewFlags("demo run", aboutRun)
+	o.register(f)
+	if err := o.parse(f, args, s); err != nil {
 		return err
 	}
 	config, err := o.Backend()
@@ -89,8 +43,7 @@ func runCommand(args []string, s cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	s.Notes = zapcore.Lock(zapcore.AddSync(s.Notes)) // several goroutines write to it
-	return o.count(config, in, s)
+	return o.count(context.Background(), config, in, s)
 }
 
 // instance runs the app in this process.
@@ -100,9 +53,11 @@ type instance = sheaf.Instance[string, Flight, Stats]
 const closeTime = 25 * time.Second
 
 // count runs the app on an input until all is counted. If a signal ends it earlier, the rows that were read are sealed.
-// Only for a member of a cluster is that a success.
-func (o options) count(config backend.Config, in *input, s cli.Streams) error {
-	alive, fail := context.WithCancelCause(context.Background()) // ends at an error that no retry can cure
+// Only for a member of a cluster is that a success. If ctx ends, count seals nothing more and returns the cause.
+func (o options) count(ctx context.Context, config backend.Config, in *input, s cli.Streams) error {
+	s.Notes = zapcore.Lock(zapcore.AddSync(s.Notes)) // several goroutines write to it
+
+	alive, fail := context.WithCancelCause(ctx) // ends at an error that no retry can cure
 	defer fail(nil)
 	ctx, release := signal.NotifyContext(alive, os.Interrupt, syscall.SIGTERM)
 	defer release()
@@ -117,33 +72,31 @@ func (o options) count(config backend.Config, in *input, s cli.Streams) error {
 		defer out.Close()
 	}
 	log := zap.New(zapcore.NewCore(zapcore.NewJSONEncoder(zap.NewProductionEncoderConfig()), zapcore.AddSync(s.Notes), o.log))
-	run, err := sheaf.Open(ctx, sheaf.Config{State: config, Epoch: o.epoch, Log: log}, app(boards(s.Notes, out, fail)))
+	run, err := sheaf.Open(ctx, sheaf.Config{State: config, Epoch: o.epoch, Log: log}, app(delayed(boards(s.Notes, out, fail), o.slow)))
 	if err != nil {
 		return err
 	}
-	if sealed := rowsOf(run.Cuts()); sealed > 0 {
-		fmt.Fprintf(s.Notes, "goes on behind %s flights\n", cli.Count(sealed))
+	began := progressOf(run.Status().Epoch, run.Cuts())
+	if began.Records > 0 {
+		fmt.Fprintf(s.Notes, "goes on behind %s flights\n", cli.Count(began.Records))
 	}
 	if o.status > 0 {
 		var reports sync.WaitGroup
 		reports.Go(func() { report(run, o.status, log) })
 		defer reports.Wait()
 	}
-	var parts []part
-	for i := range o.sources {
-		if reads(config, i) {
-			parts = append(parts, part{in, i, o.sources, o.rate, o.since, fail, log})
-		}
+	err = read(ctx, run, o.parts(config, in, fail, log), isMember(config))
+	if err == nil && o.slow > 0 {
+		err = drain(ctx, run)
 	}
-	err = read(ctx, run, parts, isMember(config))
 	switch {
 	case err != nil:
 	case ctx.Err() != nil && !isMember(config):
 		err = fmt.Errorf("stopped early: %w", context.Cause(ctx))
 	case ctx.Err() == nil:
-		var board Board
-		if board, err = boardOf(run.Scan(ctx)); err == nil {
-			err = board.write(s.Out)
+		var last result
+		if last, err = resultOf(ctx, run); err == nil {
+			err = o.show(s.Out, last, began)
 		}
 	}
 	closing, release := context.WithTimeout(alive, closeTime)
@@ -153,6 +106,16 @@ func (o options) count(config backend.Config, in *input, s cli.Streams) error {
 		return cause
 	}
 	return err
+}
+
+// parts returns the parts of an input that this process attaches.
+func (o options) parts(config backend.Config, in *input, fail func(error), log *zap.Logger) (all []part) {
+	for i := range o.sources {
+		if reads(config, i) {
+			all = append(all, part{in, i, o.sources, o.rate, o.since, fail, log})
+		}
+	}
+	return all
 }
 
 // read attaches the parts of the input and waits until their ends are sealed, or until ctx ends. A member of a cluster
@@ -179,6 +142,22 @@ func read(ctx context.Context, run *instance, parts []part, serve bool) error {
 		}
 	}
 	return nil
+}
+
+// drain waits until the sink has every sealed epoch, or until ctx ends. A slow sink may need more than closeTime.
+func drain(ctx context.Context, run *instance) error {
+	for {
+		if s := run.Status(); len(s.Outputs) > 0 && s.Outputs[0].Epoch >= s.Epoch {
+			return nil
+		}
+		select {
+		case <-time.After(pollTime):
+		case <-ctx.Done():
+			return nil
+		case <-run.Done():
+			return run.Err()
+		}
+	}
 }
 
 // isMember reports whether an instance is one of several.

@@ -28,6 +28,25 @@ func ElasticConfigs(ctx context.Context, url string, n int) ([]backend.Config, e
 	return configs, nil
 }
 
+// StaticConfigs returns the configs of n members that list each other and share a store. Each owns an even range of vnodes.
+func StaticConfigs(ctx context.Context, url string, n int) ([]backend.Config, error) {
+	addresses, err := FreeAddresses(ctx, n)
+	if err != nil {
+		return nil, err
+	}
+	configs := make([]backend.Config, n)
+	for i := range configs {
+		c := backend.ObjectStore(url, fmt.Sprintf("n%d", i))
+		c.Cluster.Listen = addresses[i]
+		c.Vnodes = backend.ListVnodes(backend.VnodeRange{First: c.Capacity() * i / n, Last: c.Capacity()*(i+1)/n - 1})
+		for k, address := range addresses {
+			c.SeedPeers = append(c.SeedPeers, fmt.Sprintf("n%d=%s", k, address))
+		}
+		configs[i] = c
+	}
+	return configs, nil
+}
+
 // FreeAddresses returns free addresses on loopback. Their ports lie outside the range that the system gives to outgoing
 // connections, so a member that restarts finds its port still free.
 func FreeAddresses(ctx context.Context, n int) (addresses []string, err error) {
