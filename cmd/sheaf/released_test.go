@@ -1,0 +1,61 @@
+package main_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+// TestReleasedJSONKeepsItsFields compares with what v0.1.0 printed about a store of its own. Fields may be added.
+func TestReleasedJSONKeepsItsFields(t *testing.T) {
+	state := t.TempDir()
+	if err := os.CopyFS(state, os.DirFS("../../internal/promises/stores/testdata/v0.1.0/elastic/store")); err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range [][]string{{"inspect", "--json"}, {"export"}, {"gc", "--dry-run", "--json"}} {
+		released, err := os.ReadFile("testdata/v0.1.0/" + args[0] + ".json")
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := call(t, append(args, "--state", state)...).want(t, 0)
+		wantFields(t, args[0], jsonValues(t, got.out), jsonValues(t, string(released)))
+	}
+}
+
+func jsonValues(t *testing.T, text string) (all []any) {
+	t.Helper()
+	for d := json.NewDecoder(strings.NewReader(text)); len(all) == 0 || d.More(); {
+		var value any
+		if err := d.Decode(&value); err != nil {
+			t.Fatalf("decode %q: %v", text, err)
+		}
+		all = append(all, value)
+	}
+	return all
+}
+
+// wantFields compares two values of JSON. Objects of got may have more fields.
+func wantFields(t *testing.T, path string, got, want any) {
+	t.Helper()
+	switch want := want.(type) {
+	case map[string]any:
+		fields, _ := got.(map[string]any)
+		for name, value := range want {
+			wantFields(t, path+"."+name, fields[name], value)
+		}
+	case []any:
+		items, ok := got.([]any)
+		if !ok || len(items) != len(want) {
+			t.Fatalf("%s: got %v, want %v", path, got, want)
+		}
+		for i, value := range want {
+			wantFields(t, fmt.Sprintf("%s[%d]", path, i), items[i], value)
+		}
+	default:
+		if got != want {
+			t.Errorf("%s: got %v, want %v", path, got, want)
+		}
+	}
+}

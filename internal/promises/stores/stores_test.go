@@ -1,0 +1,170 @@
+package stores_test
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+)
+
+var keep = flag.String("stores.keep", "", "new `directory` in which TestNewStoresOpenWhole keeps the stores that it writes")
+
+// releases lists the folders of testdata, so that a missing one fails.
+var releases = []string{"v0.1.0"}
+
+func TestReleasedStoresOpenWhole(t *testing.T) {
+	for _, release := range releases {
+		for _, s := range shapes {
+			t.Run(release+"/"+string(s), func(t *testing.T) {
+				dir := t.TempDir()
+				must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", release, string(s)))))
+				synctest.Test(t, func(t *testing.T) { opensWhole(t, s, dir) })
+			})
+		}
+	}
+}
+
+// TestNewStoresOpenWhole keeps the writer ready for the next release.
+func TestNewStoresOpenWhole(t *testing.T) {
+	for _, s := range shapes {
+		t.Run(string(s), func(t *testing.T) {
+			dir := t.TempDir()
+			synctest.Test(t, func(t *testing.T) { write(t, s, dir) })
+			if *keep != "" {
+				must(t, os.CopyFS(filepath.Join(*keep, string(s)), os.DirFS(dir)))
+			}
+			synctest.Test(t, func(t *testing.T) { opensWhole(t, s, dir) })
+		})
+	}
+}
+
+// opensWhole opens what write left in dir, finishes the script, and opens the store once more.
+func opensWhole(t *testing.T, s shape, dir string) {
+	pass(time.Until(reopened))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+	defer cancel()
+	var to sinks
+	text, err := os.ReadFile(filepath.Join(dir, "sinks.json"))
+	must(t, err)
+	must(t, json.Unmarshal(text, &to))
+	wantMessages(t, "before the start", &to, modelAfter(lastTaken))
+	wantCrashed(t, s, dir)
+
+	in, kill := s.open(ctx, t, dir, &to)
+	wantStates(t, "after the start", in.Scan(ctx), modelAfter(lastSealed))
+	wantPins(ctx, t, in)
+	_, err = in.Attach(ctx, "opening", &opening{}) // it has ended, so nothing counts again
+	must(t, err)
+	_, err = in.Producer(ctx, "till")
+	must(t, err)
+	orders, err := in.Resumable(ctx, "orders")
+	must(t, err)
+	if got, want := orders.Sealed(), firstOf(lastSealed)+uint64(len(round(lastSealed)))-1; got != want {
+		t.Errorf("sealed position of the resumable producer: got %d, want %d", got, want)
+	}
+	for _, r := range []int{lastSealed, lastSealed + 1} { // the first counts already
+		must(t, orders.SendBatch(ctx, firstOf(r), round(r)))
+	}
+	must(t, orders.Flush(ctx))
+
+	want := modelAfter(lastSealed + 1)
+	pass(time.Until(due) - time.Second)
+	wantStates(t, "before the wake-ups", in.Scan(ctx), want)
+	wantMessages(t, "before the wake-ups", &to, want)
+	pass(10 * time.Second)
+	want.wake()
+	wantStates(t, "after the wake-ups", in.Scan(ctx), want)
+	kill()
+
+	verified(t, dir)
+	in, _ = s.open(ctx, t, dir, &to)
+	pass(10 * time.Second)
+	wantStates(t, "after the second start", in.Scan(ctx), want)
+	wantMessages(t, "after the second start", &to, want)
+	wantPins(ctx, t, in)
+}
+
+// verified reads every object that a store retains, and returns its newest record.
+func verified(t *testing.T, dir string) *backend.Record {
+	t.Helper()
+	store, err := backend.Local(filepath.Join(dir, "store")).OpenReader(t.Context())
+	must(t, err)
+	defer store.Close()
+	ledger, newest, err := backend.OpenReader(t.Context(), store.Objects())
+	must(t, err)
+	_, err = backend.Verify(t.Context(), store.Objects(), ledger.Retained(t.Context(), newest), func(fault error) { t.Error(fault) })
+	must(t, err)
+	return newest
+}
+
+// wantCrashed checks that a store has the things that the test is about.
+func wantCrashed(t *testing.T, s shape, dir string) {
+	t.Helper()
+	rec, m := verified(t, dir), modelAfter(lastSealed)
+	unsealed, err := os.ReadDir(filepath.Join(dir, "store", "segment", fmt.Sprintf("%020d", rec.Epoch+1)))
+	must(t, err)
+	owners := slices.Compact(slices.Sorted(slices.Values(rec.Assignment.Owners)))
+	for what, has := range map[string]bool{
+		"segments without a record": len(unsealed) > 0,
+		"a chain of segments":       rec.LongestChain() > 1,
+		"a pin below the floor":     slices.ContainsFunc(rec.Pins, func(p backend.Pin) bool { return p.Seq < rec.Floor.Seq }),
+		"vnodes of every member":    len(owners) == len(s.configs(dir)),
+		"deleted keys":              len(m.states) < accounts,
+		"wake-ups":                  len(m.wakes) > 0,
+	} {
+		if !has {
+			t.Errorf("the store lacks %s", what)
+		}
+	}
+}
+
+func wantStates(t *testing.T, when string, scan *sheaf.Scan[string, account], want *model) {
+	t.Helper()
+	got := maps.Collect(scan.All())
+	must(t, scan.Err())
+	if !maps.Equal(got, want.states) {
+		t.Errorf("states %s:\ngot  %v\nwant %v", when, got, want.states)
+	}
+}
+
+func wantPins(ctx context.Context, t *testing.T, in *instance) {
+	t.Helper()
+	pins, err := in.Pins(ctx)
+	must(t, err)
+	if len(pins) != 2 || pins[0].Name != "early" || pins[1].Name != "late" {
+		t.Fatalf("pins: got %v, want early and late", pins)
+	}
+	wantStates(t, "of the early pin", in.At(ctx, pins[0].Epoch), modelAfter(earlyPin))
+	wantStates(t, "of the late pin", in.At(ctx, pins[1].Epoch), modelAfter(latePin))
+}
+
+// wantMessages checks that the sinks have each notice once, in the order of its key, and the total of each round in order.
+func wantMessages(t *testing.T, when string, to *sinks, want *model) {
+	t.Helper()
+	got := map[string][]account{}
+	for _, n := range to.Notices.all() {
+		got[n.Account] = append(got[n.Account], n.State)
+	}
+	if !maps.EqualFunc(got, want.notices, slices.Equal) {
+		t.Errorf("notices %s:\ngot  %v\nwant %v", when, got, want.notices)
+	}
+	missing := want.totals
+	for _, total := range to.Totals.all() { // a round may take several epochs
+		if len(missing) > 0 && total == missing[0] {
+			missing = missing[1:]
+		}
+	}
+	if len(missing) > 0 {
+		t.Errorf("totals %s: got %v, want also %v", when, to.Totals.all(), missing)
+	}
+}

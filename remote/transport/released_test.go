@@ -1,0 +1,14 @@
+package transport_test
+
+import (
+	"testing"
+
+	"github.com/sheaf-go/sheaf/remote/transport"
+)
+
+// Members and clients of v0.1.0 dial this route, and proxies may name it.
+func TestReleasedRouteStays(t *testing.T) {
+	if want := "/sheaf.Transport/Link"; transport.Method != want {
+		t.Errorf("got %s, want %s", transport.Method, want)
+	}
+}
