@@ -47,8 +47,9 @@
 //	28      32    SHA-256 of everything before it
 //
 // Magic, format and digest keep their places in every later format, so that a reader can tell a damaged object from a
-// newer one. A release reads its own format and that of the release before, and writes the format that the store has.
-// No release had formats 1 and 2, so this one reads only format 3. A writer copies all of a record into the next one, and
+// newer one. Format 3 is that of v0.1.0. Every later release opens the stores of all releases since then, unchanged or by
+// a tested migration (see docs/compatibility.md). This release reads and writes only format 3: format 1, of commit 9f817fb,
+// has no converter yet, and format 2 was never released. A writer copies all of a record into the next one, and
 // would drop a field that it does not know. So each new field needs a new format, a release refuses formats above its
 // own with a [FormatError], and an unknown field in a known format counts as damage.
 //
