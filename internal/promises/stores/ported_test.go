@@ -41,7 +41,7 @@ func TestPageShowsThePortedProgram(t *testing.T) {
 	must(t, err)
 	shown := regexp.MustCompile("(?s)```go\\s(.+?)```").FindSubmatch(page)
 	words := func(text []byte) string { return strings.Join(strings.Fields(string(text)), " ") }
-	if shown == nil || !strings.Contains(words(source), words(shown[1])) {
+	if len(shown) < 2 || !strings.Contains(words(source), words(shown[1])) {
 		t.Errorf("the page shows %q, want the code of TestPortedProgramRuns", shown)
 	}
 }

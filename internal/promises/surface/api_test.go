@@ -83,7 +83,7 @@ func module(t *testing.T, folder string, edit *strings.Replacer) []*types.Packag
 // broken returns what an edit and a move to a folder break of the release.
 func broken(t *testing.T, folder, from, to string) []string {
 	t.Helper()
-	if !strings.Contains(declarations+aliases+uses, from) {
+	if source := declarations + aliases + uses; !strings.Contains(source, from) {
 		t.Fatalf("the source lacks %q", from)
 	}
 	released, err := surface.Parse(surface.API(module(t, "p", strings.NewReplacer()), nil).String())

@@ -24,7 +24,7 @@ func read(t *testing.T, path string) string {
 // TestRecordIsAsItsSourceSays finds a change of record.proto before its code is generated again.
 func TestRecordIsAsItsSourceSays(t *testing.T) {
 	declared := surface.Facts{}
-	messages, fields := regexp.MustCompile(`(?ms)^message (\w+) \{(.*?)^\}`), regexp.MustCompile(`(?m)^\s+([\w ]+) (\w+) = (\d+);`)
+	messages, fields := regexp.MustCompile(`(?ms)^message (\w+) \{(.*?)\n\}`), regexp.MustCompile(`(?m)^\s+([\w ]+) (\w+) = (\d+);`)
 	for _, m := range messages.FindAllStringSubmatch(read(t, "../../../backend/recordpb/record.proto"), -1) {
 		for _, f := range fields.FindAllStringSubmatch(m[2], -1) {
 			declared[fmt.Sprintf("field %s.%s", m[1], f[2])] = f[1] + " = " + f[3]
