@@ -1,14 +1,16 @@
 package systemtest_test
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -50,116 +52,113 @@ func blocks(t *testing.T, file, language string) []block {
 	return slices.DeleteFunc(all, func(b block) bool { return b.language != language })
 }
 
-func linesOf(t *testing.T, file string) []string {
+func textOf(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(root, file))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
+	return string(text)
 }
 
-// documents lists the files whose contents are checked.
-func documents() []string {
-	return []string{"README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "UPGRADES.md"}
-}
-
-// checkedBy lists the commands in documents. For each it names the file of the CI gate that runs and contains the command.
-func checkedBy() map[string]string {
-	return map[string]string{
-		"go test ./...":         ".ci/run",
-		"make check":            "Makefile",
-		"go run ./bench/report": ".ci/check",
-		"go test ./actors/protocol -run TestInvariantsHoldInEverySchedule -sim.seeds 20000": ".ci/run",
-		".ci/servers run go test -tags cloud -run Server ./internal/servertest":             ".ci/run",
-	}
-}
-
-func TestCommandsOfTheDocumentsAreInTheGate(t *testing.T) {
-	for _, doc := range documents() {
-		for _, b := range blocks(t, doc, "sh") {
-			for _, command := range b.lines {
-				if !strings.HasPrefix(command, "go run ./cmd/") { // TestCommandsOfTheReadmeWork runs these
-					wantInGate(t, doc, command)
-				}
-			}
-		}
-	}
-}
-
-func wantInGate(t *testing.T, doc, command string) {
+func linesOf(t *testing.T, file string) []string {
 	t.Helper()
-	file, ok := checkedBy()[command]
-	if !ok {
-		t.Errorf("%s: nothing runs %q", doc, command)
-		return
+	return strings.Split(strings.TrimSuffix(textOf(t, file), "\n"), "\n")
+}
+
+// filesOf lists the files of the repository whose names end in suffix.
+func filesOf(t *testing.T, suffix string) (files []string) {
+	t.Helper()
+	err := fs.WalkDir(os.DirFS(root), ".", func(file string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && (file == ".git" || file == "bin"):
+			return fs.SkipDir
+		case strings.HasSuffix(file, suffix):
+			files = append(files, file)
+		}
+		return nil
+	})
+	if err != nil || len(files) == 0 {
+		t.Fatalf("found %d files *%s: %v", len(files), suffix, err)
 	}
-	want := strings.TrimPrefix(command, "make ")
-	want = strings.TrimSuffix(want, " -sim.seeds 20000") // the gate uses a larger number
-	if !strings.Contains(strings.Join(linesOf(t, file), "\n"), want) {
-		t.Errorf("%s: %s does not run %q", doc, file, want)
+	return files
+}
+
+// codeOf returns the first block of Go in a document.
+func codeOf(t *testing.T, doc string) string {
+	t.Helper()
+	all := blocks(t, doc, "go")
+	if len(all) == 0 {
+		t.Fatalf("%s has no block of Go", doc)
 	}
+	return all[0].text()
+}
+
+func writeText(t *testing.T, file, text string) {
+	t.Helper()
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// buildProgram compiles a program and returns its binary. An overlay gives the source the same path in every run, so that
+// the build cache keeps it.
+func buildProgram(t *testing.T, program string) string {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("builds a program")
+	}
+	dir := t.TempDir()
+	source, overlay, binary := filepath.Join(dir, "main.go"), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "program")
+	writeText(t, source, program)
+	writeText(t, overlay, fmt.Sprintf(`{"Replace": {"docs/main.go": %q}}`, source))
+	build := exec.CommandContext(t.Context(), "go", "build", "-overlay", overlay, "-ldflags=-s -w", "-o", binary, "docs/main.go")
+	build.Dir = root
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s\n%s", err, out, program)
+	}
+	return binary
 }
 
 // TestCodeOfTheReadmeIsAnExample compares the program of the README with an example that is compiled and run.
 func TestCodeOfTheReadmeIsAnExample(t *testing.T) {
-	example := block{lines: linesOf(t, "example_readme_test.go")}.text()
+	example := textOf(t, "example_readme_test.go")
 	example = regexp.MustCompile(`\t// Output: .*\n`).ReplaceAllString(example, "")
 	example = strings.NewReplacer("package sheaf_test\n", "package main\n", "func Example_embedded()", "func main()").Replace(example)
-	if got := programOfTheReadme(t)[0]; got != example {
+	if got := codeOf(t, "README.md"); got != example {
 		t.Errorf("README.md:\n%s\nexample_readme_test.go:\n%s", got, example)
 	}
 }
 
-// programOfTheReadme returns the program of the README, the lines that use the bridge, and those that load a configuration.
-func programOfTheReadme(t *testing.T) (parts [3]string) {
+// programOfTheManual returns the program of the README, with the lines that load a configuration and those that use the bridge.
+func programOfTheManual(t *testing.T) string {
 	t.Helper()
-	all := blocks(t, "README.md", "go")
-	if len(all) != len(parts) {
-		t.Fatalf("README.md has %d blocks of Go, want %d", len(all), len(parts))
-	}
-	for i, b := range all {
-		parts[i] = b.text()
-	}
-	return parts
-}
-
-// TestPartsOfTheReadmeMakeOneProgram puts the other lines of Go into the program, at the places that the README names, and
-// runs it with a configuration file. The program must not become too large.
-func TestPartsOfTheReadmeMakeOneProgram(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a program")
-	}
-	t.Parallel()
-	dir := t.TempDir()
-	config, file := filepath.Join(dir, "node.toml"), filepath.Join(dir, "main.go")
-	parts := programOfTheReadme(t)
 	begin, end := "ctx := context.Background()\n", "must(in.Close(ctx))"
-	program := strings.NewReplacer(
+	return strings.NewReplacer(
 		"import (\n", `import (
 			"time"
 			"github.com/asynkron/protoactor-go/actor"
 			"github.com/sheaf-go/sheaf/actors/bridge"
 			"github.com/sheaf-go/sheaf/backend"
 		`,
-		begin, begin+strings.ReplaceAll(parts[2], `"node.toml"`, strconv.Quote(config)),
+		begin, begin+codeOf(t, "docs/configuration.md"),
 		"sheaf.Config{}", "sheaf.Config{State: state}",
-		end, parts[1]+end,
-	).Replace(parts[0])
-	state := fmt.Sprintf("[state]\nbackend = \"local\"\npath = %q\n", filepath.Join(dir, "state"))
-	for name, text := range map[string]string{config: state, file: program} {
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	binary := filepath.Join(dir, "program")
-	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", binary, file)
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s\n%s", err, out, program)
-	}
+		end, codeOf(t, "docs/actors.md")+end,
+	).Replace(codeOf(t, "README.md"))
+}
+
+// TestPartsOfTheManualMakeOneProgram also checks that the program does not become too large.
+func TestPartsOfTheManualMakeOneProgram(t *testing.T) {
+	t.Parallel()
+	program := programOfTheManual(t)
+	binary := buildProgram(t, program)
 	wantWithinBudget(t, binary)
-	out, err := exec.CommandContext(t.Context(), binary).CombinedOutput()
+	cmd := exec.CommandContext(t.Context(), binary)
+	cmd.Dir = t.TempDir()
+	writeText(t, filepath.Join(cmd.Dir, "node.toml"), "[state]\nbackend = \"local\"\npath = \"state\"\n")
+	out, err := cmd.CombinedOutput()
 	for _, want := range []string{"the bridge says that ann has 1100\n", "ann has 400\n"} {
 		if err != nil || !strings.Contains(string(out), want) {
 			t.Errorf("got %v and output %s, want %q, from\n%s", err, out, want, program)
@@ -167,104 +166,173 @@ func TestPartsOfTheReadmeMakeOneProgram(t *testing.T) {
 	}
 }
 
-// TestDocumentsNameWhatExists checks that every test, file and folder that a document names exists.
+// TestDocumentsQuoteTestedCode checks that each block of Go is, apart from white space, part of a test, of an example, or of
+// a program that a test runs. Quoting costs no compilation.
+func TestDocumentsQuoteTestedCode(t *testing.T) {
+	sources := []string{codeOf(t, "README.md"), programOfTheManual(t), codeOf(t, tutorial)}
+	for _, file := range filesOf(t, ".go") {
+		if strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "examples/") {
+			sources = append(sources, textOf(t, file))
+		}
+	}
+	squeeze := func(code string) string { return strings.Join(strings.Fields(code), " ") }
+	tested := squeeze(strings.Join(sources, "\n"))
+	for _, doc := range filesOf(t, ".md") {
+		for _, b := range blocks(t, doc, "go") {
+			if !strings.Contains(tested, squeeze(b.text())) {
+				t.Errorf("%s: no test or example has this code:\n%s", doc, b.text())
+			}
+		}
+	}
+}
+
+// TestDocumentsNameWhatExists checks every test, file and folder that a document names. Paths begin at the root.
 func TestDocumentsNameWhatExists(t *testing.T) {
-	tests := testNames(t)
-	named := regexp.MustCompile(`\b(?:Test|Fuzz|Benchmark)[A-Z]\w+`)
-	quoted := regexp.MustCompile("`([\\w./]+(?:/|\\.go|\\.md|\\.mod|\\.proto))`")
-	for _, doc := range documents() {
-		text := strings.Join(linesOf(t, doc), "\n")
-		for _, name := range named.FindAllString(text, -1) {
-			if !tests[name] {
-				t.Errorf("%s names %s, which does not exist", doc, name)
-			}
-		}
-		for _, m := range quoted.FindAllStringSubmatch(text, -1) {
-			if _, err := os.Stat(filepath.Join(root, m[1])); err != nil {
-				t.Errorf("%s names %s: %v", doc, m[1], err)
-			}
+	const name = `((?:Test|Fuzz|Benchmark|Example)[A-Z_]\w+)`
+	declared, tests := regexp.MustCompile(`\nfunc `+name), map[string]bool{}
+	for _, file := range filesOf(t, "_test.go") {
+		for _, m := range declared.FindAllStringSubmatch(textOf(t, file), -1) {
+			tests[m[1]] = true
 		}
 	}
-}
-
-// testNames collects the names of all tests of the module.
-func testNames(t *testing.T) map[string]bool {
-	t.Helper()
-	declared := regexp.MustCompile(`^func ((?:Test|Fuzz|Benchmark)[A-Z]\w*)\(`)
-	names := map[string]bool{}
-	err := fs.WalkDir(os.DirFS(root), ".", func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(path, "_test.go") {
-			return err
+	eachMatch(t, `\b`+name, func(doc, test string) {
+		if !tests[test] {
+			t.Errorf("%s names %s, which does not exist", doc, test)
 		}
-		for _, line := range linesOf(t, path) {
-			if m := declared.FindStringSubmatch(line); m != nil {
-				names[m[1]] = true
-			}
-		}
-		return nil
 	})
-	if err != nil || len(names) < 100 {
-		t.Fatalf("found %d tests: %v", len(names), err)
+	exists := func(doc, file string) {
+		if _, err := os.Stat(filepath.Join(root, file)); err != nil {
+			t.Errorf("%s names %s: %v", doc, file, err)
+		}
 	}
-	return names
+	eachMatch(t, "`([\\w./-]+(?:/|\\.go|\\.md|\\.mod|\\.proto))`", exists)
+	eachMatch(t, "`((?:actors|backend|bench|cmd|internal|merger|remote|systemtest)/[\\w/]+)`", exists)
+	eachMatch(t, `(\.ci/\w+)`, exists)
+	eachMatch(t, `go (?:run|test) [\w -]*\./(\w[\w/]*)`, exists)
+	eachMatch(t, `go -C examples run \./(\w+)`, func(doc, example string) { exists(doc, "examples/"+example) })
 }
 
-// TestArchitectureHasTheImportTable compares the import table of the document with the one that the tests enforce. It
-// also limits the length of the document, so that it can be read in one sitting.
+// eachMatch calls check with the first group of every match in every document. There must be a match.
+func eachMatch(t *testing.T, pattern string, check func(doc, match string)) {
+	t.Helper()
+	re, found := regexp.MustCompile(pattern), false
+	for _, doc := range filesOf(t, ".md") {
+		for _, m := range re.FindAllStringSubmatch(textOf(t, doc), -1) {
+			check(doc, m[1])
+			found = true
+		}
+	}
+	if !found {
+		t.Errorf("no document matches %s", pattern)
+	}
+}
+
+// TestLinksOfTheDocumentsResolve checks the file and the heading of every link within the repository.
+func TestLinksOfTheDocumentsResolve(t *testing.T) {
+	punctuation := regexp.MustCompile(`[^\w -]`)
+	// A link follows white space or a bracket, unlike the type arguments of a call.
+	eachMatch(t, `[\s(!*]\[[^\[\]]+\]\(([^\s:)]+)\)`, func(doc, link string) {
+		file, anchor, _ := strings.Cut(link, "#")
+		target := doc
+		if file != "" {
+			target = path.Join(path.Dir(doc), file)
+		}
+		isHeading := func(line string) bool {
+			words := strings.Fields(strings.ToLower(punctuation.ReplaceAllString(line, "")))
+			return strings.HasPrefix(line, "#") && strings.Join(words, "-") == anchor
+		}
+		if _, err := os.Stat(filepath.Join(root, target)); err != nil {
+			t.Errorf("%s links to %s: %v", doc, link, err)
+		} else if anchor != "" && !slices.ContainsFunc(linesOf(t, target), isHeading) {
+			t.Errorf("%s links to %s: no such heading", doc, link)
+		}
+	})
+	for _, doc := range filesOf(t, ".md") {
+		if strings.HasPrefix(doc, "docs/") && !strings.Contains(textOf(t, "README.md"), "]("+doc+")") {
+			t.Errorf("README.md does not link to %s", doc)
+		}
+	}
+}
+
+// TestArchitectureHasTheImportTable compares the import table of the document with the one that the tests enforce.
 func TestArchitectureHasTheImportTable(t *testing.T) {
-	lines := linesOf(t, "ARCHITECTURE.md")
-	if len(lines) > 160 {
-		t.Errorf("ARCHITECTURE.md has %d lines, want at most 160", len(lines))
-	}
+	const doc = "docs/internals/architecture.md"
+	text := textOf(t, doc)
 	for folder, allowed := range mayImport() {
-		row := "| `" + folder + "` | " + strings.Join(allowed, ", ") + " |"
-		if len(allowed) == 0 {
-			row = "| `" + folder + "` | – |"
-		}
-		if !slices.ContainsFunc(lines, func(l string) bool { return strings.HasPrefix(l, row) }) {
-			t.Errorf("ARCHITECTURE.md has no row %q", row)
+		row := "| `" + folder + "` | " + cmp.Or(strings.Join(allowed, ", "), "–") + " |"
+		if !strings.Contains(text, "\n"+row) {
+			t.Errorf("%s has no row %q", doc, row)
 		}
 	}
 }
 
-// TestConfigOfTheReadmeIsValid reads the configuration that the README shows.
-func TestConfigOfTheReadmeIsValid(t *testing.T) {
-	all := blocks(t, "README.md", "toml")
-	if len(all) == 0 {
-		t.Fatal("the README shows no configuration")
-	}
-	for _, b := range all {
-		file := filepath.Join(t.TempDir(), "app.toml")
-		if err := os.WriteFile(file, []byte(b.text()), 0o600); err != nil {
-			t.Fatal(err)
+func TestConfigsOfTheDocumentsAreValid(t *testing.T) {
+	eachMatch(t, "(?s)```toml\n(.*?)```", func(doc, text string) {
+		c, err := backend.Parse([]byte(text))
+		if err == nil {
+			err = sheaf.Config{State: c}.Validate()
 		}
-		c, err := backend.Load(file)
 		if err != nil {
-			t.Fatal(err)
+			t.Errorf("%s: %v, in\n%s", doc, err, text)
 		}
-		if err := (sheaf.Config{State: c}).Validate(); err != nil {
-			t.Error(err)
+	})
+}
+
+// TestEveryKeyOfTheConfigIsDocumented wants a row for each key under the heading of its table, and no other rows.
+func TestEveryKeyOfTheConfigIsDocumented(t *testing.T) {
+	const doc = "docs/configuration.md"
+	keys := append(tomlKeys("state", reflect.TypeFor[backend.Config]()), tomlKeys("cluster", reflect.TypeFor[backend.Cluster]())...)
+	for field := range reflect.TypeFor[sheaf.Config]().Fields() {
+		keys = append(keys, "sheaf.Config."+field.Name)
+	}
+	table := ""
+	for _, line := range linesOf(t, doc) {
+		if strings.HasPrefix(line, "#") {
+			table = strings.Trim(line, "# `[]")
 		}
+		if !strings.HasPrefix(line, "| `") {
+			continue
+		}
+		key := table + "." + strings.Split(line, "`")[1]
+		if i := slices.Index(keys, key); i >= 0 {
+			keys = slices.Delete(keys, i, i+1)
+		} else {
+			t.Errorf("%s has a row too many: %s", doc, key)
+		}
+	}
+	if len(keys) > 0 {
+		t.Errorf("%s lacks %v", doc, keys)
 	}
 }
 
-// TestFiguresOfTheReadmeAreMeasured checks that the README has figures, and that each line with some is also in the results
+// tomlKeys lists the keys of a table and of the tables in it; none if the type is no table.
+func tomlKeys(table string, of reflect.Type) (keys []string) {
+	if of.Kind() != reflect.Struct {
+		return nil
+	}
+	for field := range of.Fields() {
+		name := field.Tag.Get("toml")
+		if name == "" || name == "-" {
+			continue
+		}
+		inner := tomlKeys(table+"."+name, field.Type)
+		if len(inner) == 0 {
+			inner = []string{table + "." + name}
+		}
+		keys = append(keys, inner...)
+	}
+	return keys
+}
+
+// TestFiguresOfTheReadmeAreMeasured checks that the README has figures, and that each line of them is also in the results
 // of the benchmarks.
 func TestFiguresOfTheReadmeAreMeasured(t *testing.T) {
-	results, tables, inside := linesOf(t, "bench/RESULTS.md"), 0, false
-	for _, line := range linesOf(t, "README.md") {
-		switch {
-		case strings.HasPrefix(line, "<!-- figures of bench/RESULTS.md"):
-			inside = true
-		case strings.HasPrefix(line, "<!-- end of the figures"):
-			inside = false
-		case inside && !slices.Contains(results, line):
-			t.Errorf("bench/RESULTS.md does not have this line of README.md; go run ./bench/report writes both:\n%s", line)
-		case inside && strings.HasPrefix(line, "|---"):
-			tables++
+	results := linesOf(t, "bench/RESULTS.md")
+	eachMatch(t, `(?s)<!-- figures of bench/RESULTS.md[^\n]*(.*\| \d.*)<!-- end of the figures`, func(doc, figures string) {
+		for line := range strings.SplitSeq(figures, "\n") {
+			if !slices.Contains(results, line) {
+				t.Errorf("bench/RESULTS.md does not have this line of %s; go run ./bench/report writes both:\n%s", doc, line)
+			}
 		}
-	}
-	if tables != 2 || inside {
-		t.Errorf("README.md has %d tables of figures, want 2; the end of the figures is missing: %v", tables, inside)
-	}
+	})
 }

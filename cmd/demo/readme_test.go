@@ -7,26 +7,42 @@ import (
 	"testing"
 )
 
-// TestCommandsOfTheReadmeWork runs the commands of cmd/demo and cmd/sheaf that the README shows, one after the other. The one without
-// arguments is that of TestClusterShowsThatItSurvivesAKill.
-func TestCommandsOfTheReadmeWork(t *testing.T) {
+// TestCommandsOfTheDocumentsWork runs the commands of cmd/demo and cmd/sheaf that the documents show: those of a page one after
+// the other, with their files flights.* in a new directory. The one without arguments is that of TestClusterShowsThatItSurvivesAKill.
+func TestCommandsOfTheDocumentsWork(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../README.md")
+	ran := 0
+	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../docs/*/*.md"} {
+		pages, err := filepath.Glob(pattern)
+		if err != nil || len(pages) == 0 {
+			t.Fatalf("%s: found %d pages: %v", pattern, len(pages), err)
+		}
+		for _, page := range pages {
+			ran += runCommandsOf(t, page)
+		}
+	}
+	if ran == 0 {
+		t.Error("the documents show no command")
+	}
+}
+
+// runCommandsOf runs the commands of a page and returns their number.
+func runCommandsOf(t *testing.T, page string) (ran int) {
+	t.Helper()
+	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, ran := t.TempDir()+string(filepath.Separator), 0
+	dir := t.TempDir() + string(filepath.Separator)
 	for line := range strings.Lines(string(text)) {
 		args := strings.Fields(strings.ReplaceAll(line, "flights.", dir+"flights."))
 		if !strings.HasPrefix(line, "go run ./cmd/") || len(args) == 3 {
 			continue
 		}
 		if got := call(args[3:]...).want(t, 0); got.out == "" {
-			t.Errorf("%s: printed nothing", line)
+			t.Errorf("%s: %s: printed nothing", page, line)
 		}
 		ran++
 	}
-	if ran != 4 {
-		t.Errorf("the README shows %d commands, want 4", ran)
-	}
+	return ran
 }
