@@ -23,6 +23,9 @@ type Reader[E any] interface {
 	// These already hold the numbers that follow the last position: a log without gaps need not set them. Read waits for at least one
 	// event, or returns an error: [io.EOF] if no event will ever follow. It may return one event at a time, but should not wait for more
 	// while it has some. It returns soon after ctx ends.
+	//
+	// Only io.EOF itself ends the source. After any other error, also one that wraps io.EOF, and after every error of Open, the source is
+	// opened again.
 	Read(ctx context.Context, events []E, positions []uint64) (int, error)
 	Close() error
 }

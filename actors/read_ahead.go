@@ -72,7 +72,7 @@ func (r *readAhead[E]) giveBack(n int) {
 func (r *readAhead[E]) fill(ctx context.Context, from Source[E], at uint64, last *atomic.Uint64) error {
 	reader, err := open(ctx, from, at)
 	if err != nil {
-		return err
+		return fmt.Errorf("open it behind position %d: %w", at, err) // so it is never io.EOF itself
 	}
 	defer shut(reader)
 	end(reader, last)

@@ -73,7 +73,10 @@ func (s *source[K, E]) hangUp() {
 // changed anything.
 func (s *source[K, E]) ending() bool {
 	switch err := s.ahead.err; {
-	case !errors.Is(err, io.EOF):
+	case err != io.EOF: // an error that wraps it is no end: that of a dropped connection does
+		if errors.Is(err, io.EOF) {
+			err = fmt.Errorf("%w (only io.EOF itself, from Read, ends a source)", err)
+		}
 		s.process.problems.failed(reopenSource+s.name, err)
 		s.reopenLater()
 	case s.rules.Replaying():
@@ -82,6 +85,7 @@ func (s *source[K, E]) ending() bool {
 	case s.rules.Ended():
 		return false
 	default:
+		s.process.problems.fine(reopenSource + s.name)
 		s.rules.End()
 		s.tellEnd()
 	}
