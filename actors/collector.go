@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/backoff"
 )
 
 // collector deletes old objects of the store while this instance is the coordinator.
@@ -26,7 +27,7 @@ func newCollector(p *process, newest *newestRecord, coordinator *coordinatorLink
 // collector deletes the objects that no kept record names. A failed pass is repeated, since the floor cannot rise again until
 // the new one is stored.
 func (c *collector) collectLoop() {
-	passes, retry := backend.NewCollector(c.ledger, backend.CollectorConfig{}), newBackoff()
+	passes, retry := backend.NewCollector(c.ledger, backend.CollectorConfig{}), backoff.ForIO()
 	checked, again := time.Time{}, (<-chan time.Time)(nil)
 	for {
 		select {
@@ -56,13 +57,13 @@ func (c *collector) collectLoop() {
 			return
 		case err != nil:
 			c.process.problems.failed(doCollect, err)
-			if retry.wait(c.process.ctx) != nil {
+			if retry.Wait(c.process.ctx) != nil {
 				return
 			}
 			signal(c.recordAt)
 		default:
 			c.process.problems.fine(doCollect)
-			retry.tries = 0
+			retry.Reset()
 			if report.Left > 0 {
 				signal(c.recordAt)
 			}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -160,7 +161,7 @@ func (l *leading) startCoordinator(r *leadership) bool {
 		r.merger = root.Spawn(actor.PropsFromProducer(func() actor.Actor { return &merger.Actor{} }, fatal))
 	}
 	r.coordinator = root.Spawn(actor.PropsFromProducer(func() actor.Actor {
-		return &coordinator{in: at, process: l.process, changes: l.changes, ledger: l.ledger, began: time.Now(), responses: map[uint64]func(protocol.Response){}}
+		return &coordinator{in: at, retry: backoff.ForIO(), process: l.process, changes: l.changes, ledger: l.ledger, began: time.Now(), responses: map[uint64]func(protocol.Response){}}
 	}, fatal))
 	l.coordinator.leadership.Store(r)
 	return true

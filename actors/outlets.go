@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -56,11 +57,11 @@ func (o *outlet) run(ctx context.Context) {
 	if o.process.await(ctx, func() bool { return o.newest.Load().rec.Coordinator == self }) != nil {
 		return
 	}
-	retry := newBackoff()
+	retry := backoff.ForIO()
 	fine := func() {
 		o.failure.Store(nil)
 		o.process.problems.fine(doing)
-		retry = newBackoff()
+		retry.Reset()
 	}
 	defer o.process.problems.forget(doing)
 	for {
@@ -80,7 +81,7 @@ func (o *outlet) run(ctx context.Context) {
 		o.failure.Store(f)
 		o.process.problems.failed(doing, err)
 		o.process.tellNews()
-		_ = retry.wait(ctx)
+		_ = retry.Wait(ctx)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -104,12 +105,12 @@ func (p *pendingRequests) do(ctx context.Context, r protocol.Request) (protocol.
 // doAnew makes a request that is based on the newest record, and makes it again while the coordinator refuses it as
 // outdated.
 func (p *pendingRequests) doAnew(ctx context.Context, do func(*backend.Record) error) error {
-	for retry := newBackoff(); ; {
+	for retry := backoff.ForIO(); ; {
 		err := do(p.newest.Load().rec)
 		if !errors.Is(err, protocol.ErrChanged) {
 			return err
 		}
-		if err := retry.wait(ctx); err != nil {
+		if err := retry.Wait(ctx); err != nil {
 			return context.Cause(ctx)
 		}
 	}

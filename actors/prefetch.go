@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -87,7 +88,7 @@ func (s *restorer[K, S]) load(slice *vnode.Slice[K, S], r backend.RestoredSlice,
 
 // prepareLoop loads the vnodes that are to move to this instance, and keeps them up to date until they move.
 func (s *restorer[K, S]) prepareLoop() {
-	retry := newBackoff()
+	retry := backoff.ForIO()
 	for {
 		select {
 		case <-s.process.ctx.Done():
@@ -116,7 +117,7 @@ func (s *restorer[K, S]) prepareLoop() {
 			if _, missing := errors.AsType[*backend.MissingError](err); missing {
 				s.link.tell(want{}) // the coordinator looks at the store only while it creates records
 			}
-			if retry.wait(s.process.ctx) != nil {
+			if retry.Wait(s.process.ctx) != nil {
 				return
 			}
 			signal(s.elastic.planAt)
@@ -124,7 +125,7 @@ func (s *restorer[K, S]) prepareLoop() {
 			signal(s.elastic.planAt) // the move should not wait until so many epochs are read
 		case plan != nil:
 			s.process.problems.fine(doPrepare)
-			retry.tries = 0
+			retry.Reset()
 			if s.elastic.prepared.Swap(&plan.ID); len(comes) > 0 {
 				s.system.lookNow()
 			}

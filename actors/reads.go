@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -92,7 +93,9 @@ func (elsewhere) Error() string { return "the vnode belongs to another instance"
 var errElsewhere error = elsewhere{}
 
 // newAskAgain returns the pauses between two queries to a vnode that could not answer.
-func newAskAgain() *backoff { return &backoff{first: time.Millisecond, most: time.Second} }
+func newAskAgain() *backoff.Backoff {
+	return &backoff.Backoff{First: time.Millisecond, Most: time.Second}
+}
 
 // query runs a function in a vnode's turn. The function sees all events that this process has sent before. While the vnode has no
 // slice, or lacks such events, query asks again. If another instance owns the vnode, the error is errElsewhere. If query returns an
@@ -126,7 +129,7 @@ func (rs *reads[K, S]) query(ctx context.Context, v vnode.ID, run func(*vnode.Sl
 		case <-rs.process.ctx.Done():
 			return rs.process.Err()
 		}
-		_ = retry.wait(ctx)
+		_ = retry.Wait(ctx)
 	}
 	return fmt.Errorf("vnode %d has not answered: %w", v, context.Cause(ctx))
 }

@@ -139,7 +139,7 @@ func (rs *reads[K, S]) askRemote(ctx context.Context, q remoteQuery, take func(r
 		if rs.newest.Load().owns(q.Vnode) {
 			return errHere
 		}
-		if err := retry.wait(ctx); err != nil {
+		if err := retry.Wait(ctx); err != nil {
 			return rs.unanswered(ctx, q.Vnode)
 		}
 	}

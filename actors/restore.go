@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -50,7 +51,7 @@ func runVnode(v vnode.ID) string { return "run vnode " + strconv.Itoa(int(v)) }
 // restoreLoop restores all queued vnodes at once from the newest record, once that names this incarnation. At the start it
 // waits until all owned vnodes are queued, so that each segment is opened only once.
 func (s *restorer[K, S]) restoreLoop() {
-	retry := newBackoff()
+	retry := backoff.ForIO()
 	var used, left []vnode.ID
 	for {
 		select {
@@ -72,7 +73,7 @@ func (s *restorer[K, S]) restoreLoop() {
 			rec := s.newest.Load().rec
 			if left, err = s.restore(left); err == nil {
 				s.process.problems.fine(doRestore)
-				retry.tries = 0
+				retry.Reset()
 				continue
 			}
 			if !s.process.started.Load() && s.damaged(err, rec) {
@@ -80,7 +81,7 @@ func (s *restorer[K, S]) restoreLoop() {
 				return
 			}
 			s.process.problems.failed(doRestore, err)
-			if retry.wait(s.process.ctx) != nil {
+			if retry.Wait(s.process.ctx) != nil {
 				return
 			}
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -93,12 +94,12 @@ func (ss *sources[K, E]) all() []*source[K, E] {
 
 // reserveOnceLeft reserves a source's name. If this instance is giving the source back, it waits until that is done.
 func (ss *sources[K, E]) reserveOnceLeft(ctx context.Context, s *source[K, E]) error {
-	for retry := newBackoff(); ; {
+	for retry := backoff.ForIO(); ; {
 		err := ss.reserve(s)
 		if err != errLeaving {
 			return err
 		}
-		if err := retry.wait(ctx); err != nil {
+		if err := retry.Wait(ctx); err != nil {
 			return context.Cause(ctx)
 		}
 	}

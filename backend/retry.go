@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/sheaf-go/sheaf/internal/backoff"
 )
 
 // A request is repeated if its error may be temporary. The pause before each repetition doubles from firstPause to
@@ -125,13 +127,14 @@ func listPageOf(ctx context.Context, r requests, prefix string, token []byte) ([
 // repeat makes a request until it succeeds, its error is permanent, or the time is over.
 func (o *retrying) repeat(ctx context.Context, kind *kindCount, request func(requests) error) error {
 	begin, deadline := time.Now(), o.first
-	for tries, pause := 1, firstPause; ; tries, pause = tries+1, min(2*pause, longestPause) {
+	pauses := backoff.Backoff{First: firstPause, Most: longestPause, Random: o.jitter}
+	for tries := 1; ; tries++ {
 		err := request(o.requests(deadline))
 		deadline = min(2*deadline, requestTime)
 		if !errors.Is(err, errTransient) {
 			return err
 		}
-		d := pause - time.Duration(o.jitter()*float64(pause)/2)
+		d := pauses.Next()
 		if time.Since(begin)+d > retryTime {
 			return fmt.Errorf("%w: given up after %d tries", err, tries)
 		}

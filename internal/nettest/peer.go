@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"time"
 
 	"github.com/google/uuid"
 
+	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -40,18 +40,16 @@ func newPeer(t *transport, instance, address string) *peer {
 // run keeps a connection until the peer is removed.
 func (p *peer) run() {
 	defer p.giveUp(func() bool { p.closed = true; return true })
-	for wait := minWait; p.ctx.Err() == nil; wait = min(2*wait, maxWait) {
+	pauses := backoff.Backoff{First: minWait, Most: maxWait, Random: func() float64 { return 0 }} // only the seed brings chance
+	for p.ctx.Err() == nil {
 		served, err := p.connect()
 		if served {
-			wait = minWait
+			pauses.Reset()
 		}
 		p.mu.Lock()
 		p.counts.Err = err
 		p.mu.Unlock()
-		select {
-		case <-p.ctx.Done():
-		case <-time.After(wait):
-		}
+		_ = pauses.Wait(p.ctx)
 	}
 }
 

@@ -3,19 +3,19 @@ package transport
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
 
+	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/remote/transport/internal/wire"
 )
 
 const (
-	minWait = 20 * time.Millisecond // shortest pause between two attempts to connect
+	minWait = 20 * time.Millisecond // first pause between two attempts to connect
 	maxWait = 3 * time.Second
 	// clientGrace is how long frames are kept for a client that has disconnected.
 	clientGrace = 30 * time.Second
@@ -54,7 +54,8 @@ func (p *peer) run(ctx context.Context, earlier <-chan struct{}) {
 	defer p.left()
 	<-earlier
 	defer p.giveUp(true)
-	for wait := minWait; ctx.Err() == nil && !p.t.isClosed(); wait = min(2*wait, maxWait) {
+	pauses := backoff.Backoff{First: minWait, Most: maxWait}
+	for ctx.Err() == nil && !p.t.isClosed() {
 		held, err := p.connect(ctx)
 		if ctx.Err() != nil || p.t.isClosed() {
 			return
@@ -63,10 +64,10 @@ func (p *peer) run(ctx context.Context, earlier <-chan struct{}) {
 		p.err = err
 		p.mu.Unlock()
 		p.t.refusals.failed(p.instance, err)
-		if refused := new(remote.RefusedError); held > 0 && (held > wait || !errors.As(err, &refused)) {
-			wait = minWait // the connection broke, so the peer may answer at once
+		if refused := new(remote.RefusedError); held > 0 && (held > pauses.Limit() || !errors.As(err, &refused)) {
+			pauses.Reset() // the connection broke, so the peer may answer at once
 		}
-		p.pause(ctx, wait/2+rand.N(wait))
+		p.pause(ctx, pauses.Next())
 	}
 }
 
