@@ -1,7 +1,7 @@
 package sheaf
 
 import (
-	"github.com/sheaf-go/sheaf/actors"
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -24,7 +24,7 @@ type (
 	//		Copy     bool // one of the stores is a copy of the other
 	//	}
 	//	func (e *OtherStoreError) Error() string
-	OtherStoreError = actors.OtherStoreError
+	OtherStoreError = api.OtherStoreError
 	// TrimmedError is returned by a [Source] whose log no longer has events that are not sealed yet.
 	//
 	//	struct {
@@ -32,7 +32,7 @@ type (
 	//		First    uint64 // position of the oldest event that the log still has; 0 if unknown
 	//	}
 	//	func (e *TrimmedError) Error() string
-	TrimmedError = actors.TrimmedError
+	TrimmedError = api.TrimmedError
 	// DecodeError says that the codecs of the app cannot read the sealed state.
 	//
 	//	struct {
@@ -41,7 +41,7 @@ type (
 	//	}
 	//	func (e *DecodeError) Error() string
 	//	func (e *DecodeError) Unwrap() error
-	DecodeError = actors.DecodeError
+	DecodeError = api.DecodeError
 	// RejectedError reports events that were rejected, for an app without [App.DeadLetter].
 	//
 	//	struct {
@@ -52,7 +52,7 @@ type (
 	//	}
 	//	func (e *RejectedError) Error() string
 	//	func (e *RejectedError) Unwrap() error
-	RejectedError = actors.RejectedError
+	RejectedError = api.RejectedError
 	// WakeupError is the reason of a [Rejected] wake-up: [App.Wake] returned an error or panicked too often. The wake-up has changed
 	// nothing and counts as run.
 	//
@@ -82,7 +82,7 @@ type (
 	//	}
 	//	func (e *RefusedError) Error() string
 	//	func (e *RefusedError) Unwrap() error
-	RefusedError = actors.RefusedError
+	RefusedError = api.RefusedError
 	// FencedError reports the events that a plain producer lost because its name was opened elsewhere, or was given up. It wraps
 	// [ErrFenced].
 	//
@@ -93,7 +93,7 @@ type (
 	//	}
 	//	func (e *FencedError) Error() string
 	//	func (e *FencedError) Unwrap() error
-	FencedError = actors.FencedError
+	FencedError = api.FencedError
 	// LogError says that the name of a source belongs to another log, and suggests a name for this log.
 	//
 	//	struct {
@@ -109,10 +109,10 @@ type (
 // Errors of instances, producers and sources.
 var (
 	// ErrClosed says that the instance, client or producer was closed. Open a new one to go on.
-	ErrClosed = actors.ErrClosed
+	ErrClosed = api.ErrClosed
 	// ErrFenced says that the producer's name was opened again, here or elsewhere. Use the newer producer. Or the cluster needed the name
 	// after it had not reached this process for ten minutes. Then open it again.
-	ErrFenced = actors.ErrFenced
+	ErrFenced = api.ErrFenced
 	// ErrAttached says that the name of a source is in use. Choose another name, or wait until its reader has ended.
 	ErrAttached = protocol.ErrAttached
 	// ErrNames says that the store remembers as many names as it may. Close producers that send nothing more. The name of a producer
@@ -123,13 +123,13 @@ var (
 	// ErrSeveralKeys says that an event with several keys was sent to a plain producer. Send it to a [Resumable] one.
 	ErrSeveralKeys = vnode.ErrSeveralKeys
 	// ErrNoAnswer says that the event counts, but its update called no [Answer].
-	ErrNoAnswer = actors.ErrNoAnswer
+	ErrNoAnswer = api.ErrNoAnswer
 	// ErrAnswerLost says that the vnode has taken the event, and after [Ask] that the event is sealed, but that the answer did not
 	// arrive. So the update may also have refused the event. Answers are not stored: a program that needs one later keeps it in the
 	// state of the key.
-	ErrAnswerLost = actors.ErrAnswerLost
+	ErrAnswerLost = api.ErrAnswerLost
 	// ErrNoEpoch says that the epoch was never sealed, or is not kept any more. Raise [Config.Retain], or pin epochs to read later.
-	ErrNoEpoch = actors.ErrNoEpoch
+	ErrNoEpoch = api.ErrNoEpoch
 	// ErrSuperseded says that another process has replaced this instance. Give each process its own id, and open it again.
 	ErrSuperseded = protocol.ErrSuperseded
 	// ErrVoid says that this process was suspended for so long that the store has moved on. Open the instance again.

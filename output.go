@@ -1,7 +1,7 @@
 package sheaf
 
 import (
-	"github.com/sheaf-go/sheaf/actors"
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -127,7 +127,7 @@ type (
 	//		Reason string
 	//	}
 	//	func (e *PositionError) Error() string
-	PositionError = actors.PositionError
+	PositionError = api.PositionError
 )
 
 // ParseMessagePosition reads what the String method of a [MessagePosition] returned.

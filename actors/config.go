@@ -7,6 +7,11 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/ingest"
+	"github.com/sheaf-go/sheaf/internal/lead"
+	"github.com/sheaf-go/sheaf/internal/local"
+	"github.com/sheaf-go/sheaf/internal/state"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -41,29 +46,37 @@ type Config[K vnode.Key, E, S any] struct {
 	Requests func() backend.Requests // returns the requests made to the store so far
 }
 
-// Limits are the bounds of what is queued (I8).
-type Limits struct {
-	InFlight  int64 // bytes of one source's or producer's events that are sent and not yet applied
-	History   int64 // bytes of one producer's events that are not yet sealed
-	Producers int   // number of names
-	Sources   int   // number of names
+// parts are the parts of an instance, by package. Each refers only to parts before it.
+type parts[K vnode.Key, E, S any] struct {
+	local   local.Parts
+	cluster cluster.Parts
+	ingest  ingest.Parts[K, E]
+	state   state.Parts[K, S]
+	leading *lead.Leading
 }
 
-// maxInFlight bounds the bytes that a source or producer has in flight to one instance, even if the config allows more. A barrier has to
-// wait for these bytes. With 256 vnodes, half as much slows ingest, and twice as much gave no measurable gain. The buffers of a source for
-// 4,096 vnodes are larger together, and all become full at about the same time: more in flight lets the vnodes work until the next time.
-func maxInFlight(vnodes int) int64 { return min(max(4<<20, int64(vnodes)*4<<10), buffersRoom/2) }
-
-// Bounds of the number of events in a batch. A large batch makes the cost of a message small per event, and its later events
-// find keys of the vnode that its earlier events brought into the processor's cache. Batches are smaller with many vnodes or
-// large events, so that the buffers of a source stay small.
-const (
-	minBatch    = 64
-	maxBatch    = 1024
-	buffersRoom = 32 << 20 // bytes of all buffers of a source, which has one for each vnode
-)
-
-// batchLen is the largest number of events in a batch.
-func batchLen[E any](capacity int) int {
-	return int(min(maxBatch, max(minBatch, buffersRoom/int64(capacity)/bytesOf[E](1))))
+// assemble makes the parts of an incarnation, which found an epoch in its store. Any of them may call abort to end the instance.
+func assemble[K vnode.Key, E, S any](cfg *Config[K, E, S], self vnode.Member, store state.Store, found vnode.Epoch, abort func(error)) *parts[K, E, S] {
+	all, app := &parts[K, E, S]{}, &cfg.App
+	all.local = local.New(local.Config{
+		Self: self, Capacity: cfg.Identity.Capacity, Client: cfg.Cluster.Client, Epoch: cfg.Epoch, Log: cfg.Log, Timeline: cfg.Timeline, Abort: abort,
+	})
+	all.cluster = cluster.New(all.local, cluster.Config{
+		Cluster: cfg.Cluster, Ledger: store.Ledger, Identity: cfg.Identity, Folds: len(app.Results) > 0, EventTime: cfg.EventTime != nil,
+	})
+	all.ingest = ingest.New(all.local, all.cluster, ingest.Config[K, E]{
+		KeyOf: app.KeyOf, KeysOf: app.KeysOf, TimeOf: app.TimeOf, Keys: app.Keys, DeadLetter: cfg.DeadLetter, Limits: cfg.Limits,
+	})
+	all.state = state.New(all.local, all.cluster, all.ingest.Replies, state.Config[K, S]{
+		Store: store, Keys: app.Keys, Codec: app.State, Migrate: cfg.Migrate,
+	})
+	all.leading = lead.New(all.local, all.cluster, all.state.Epochs, lead.Config{
+		Ledger: store.Ledger, Program: cfg.Program, Outlets: cfg.Outlets, Found: found,
+		Limits: protocol.CoordinatorLimits{
+			Interval: cfg.Epoch, Timeout: cfg.Timeout, Retain: cfg.Retain, Step: max(1, cfg.Retain/2),
+			Producers: cfg.Limits.Producers, Sources: cfg.Limits.Sources, Missed: ingest.AbandonedLooks, Backlog: cfg.Backlog,
+			Clock: func() vnode.Millis { return vnode.Millis(time.Now().UnixMilli()) }, Event: cfg.EventTime,
+		},
+	})
+	return all
 }

@@ -1,16 +1,42 @@
-package actors_test
+package actors
 
 import (
 	"reflect"
 	"slices"
 	"testing"
-
-	"github.com/sheaf-go/sheaf/actors"
 )
 
-// TestPartsReferOneWay: each part of an instance refers only to parts that stand before it in the table of doc.go.
+// allParts lists the types of an instance's parts, in the order in which they are made.
+func allParts() []reflect.Type {
+	var all []reflect.Type
+	for room := range reflect.TypeFor[parts[string, int, int]]().Fields() {
+		if room.Type.Kind() == reflect.Pointer {
+			all = append(all, room.Type.Elem())
+		} else {
+			all = append(all, referredBy(room.Type)...)
+		}
+	}
+	return slices.DeleteFunc(all, func(t reflect.Type) bool { return t == reflect.TypeFor[ClusterConfig]() })
+}
+
+// TestPartsShowNoField: the compiler then keeps other packages from the data and the locks of a part.
+func TestPartsShowNoField(t *testing.T) {
+	all := allParts()
+	if len(all) < 20 {
+		t.Fatalf("found only these parts: %v", all)
+	}
+	for _, part := range all {
+		for _, f := range reflect.VisibleFields(part) {
+			if f.IsExported() {
+				t.Errorf("%v exports its field %s", part, f.Name)
+			}
+		}
+	}
+}
+
+// TestPartsReferOneWay: each part of an instance refers only to parts that are made before it.
 func TestPartsReferOneWay(t *testing.T) {
-	parts, references := actors.Parts(), 0
+	parts, references := allParts(), 0
 	for i, part := range parts {
 		for _, to := range referredBy(part) {
 			if j := slices.Index(parts, to); j >= i {

@@ -20,14 +20,14 @@ import (
 
 var updateAliases = flag.Bool("aliases", false, "write the members of aliased types into the comments of package sheaf")
 
-// TestAliasesListTheirMembers checks the comments of the types that package sheaf takes from other packages. For an alias,
-// go doc prints nothing but that comment, so it lists the fields and methods of the type.
+// TestAliasesListTheirMembers checks the comments of the types that package sheaf takes from other packages, and package actors
+// from internal ones. For an alias, go doc prints nothing but that comment, so it lists the fields and methods of the type.
 func TestAliasesListTheirMembers(t *testing.T) {
 	files, err := filepath.Glob("../*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range files {
+	for _, file := range append(files, "../actors/handles.go") {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -75,7 +75,10 @@ func withMembers(t *testing.T, file string, text []byte) []byte {
 
 // listed returns the lines of a comment that show the members of an aliased type; none if it has no members.
 func listed(t *testing.T, folders map[string]string, aliased ast.Expr) (lines []byte) {
-	if generic, is := aliased.(*ast.IndexExpr); is {
+	switch generic := aliased.(type) {
+	case *ast.IndexExpr:
+		aliased = generic.X
+	case *ast.IndexListExpr:
 		aliased = generic.X
 	}
 	name := aliased.(*ast.SelectorExpr)

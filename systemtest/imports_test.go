@@ -27,11 +27,20 @@ func mayImport() map[string][]string {
 		"backend":             {"vnode"},
 		"merger":              {"vnode"},
 		"remote":              {"vnode"},
-		"actors":              {"vnode", "backend", "merger", "remote"},
-		".":                   {"vnode", "backend", "merger", "remote", "actors", "internal/storehook"},
+		"actors/api":          {"vnode", "backend", "merger", "remote", "actors/protocol"},
+		"actors/protocol":     {"vnode", "backend", "merger"},
+		"internal/local":      roomsBefore("internal/local"),
+		"internal/wire":       roomsBefore("internal/wire"),
+		"internal/cluster":    roomsBefore("internal/cluster"),
+		"internal/ingest":     roomsBefore("internal/ingest"),
+		"internal/state":      roomsBefore("internal/state"),
+		"internal/lead":       roomsBefore("internal/lead"),
+		"actors":              roomsBefore("actors"),
+		"internal/roomtest":   roomsBefore("internal/ingest"),
+		".":                   {"vnode", "backend", "merger", "remote", "actors", "actors/api", "actors/protocol", "internal/storehook"},
 		"actors/bridge":       {"."},
 		"sheaftest":           {".", "vnode", "backend", "merger", "internal/storehook", "internal/nettest"},
-		"systemtest":          {".", "vnode", "backend", "remote", "actors", "internal/storehook"},
+		"systemtest":          {".", "vnode", "backend", "remote", "actors", "actors/api", "actors/protocol", "internal/storehook"},
 		"internal/storehook":  {"backend", "remote"},
 		"internal/nettest":    {"vnode", "remote"},
 		"internal/promises":   {".", "vnode", "backend", "remote", "internal/storehook", "internal/nettest"},
@@ -41,8 +50,19 @@ func mayImport() map[string][]string {
 	}
 }
 
+// roomsBefore lists what a package of the engine may import.
+func roomsBefore(room string) []string {
+	order := []string{
+		"vnode", "backend", "merger", "remote", "actors/protocol", "actors/api",
+		"internal/local", "internal/wire", "internal/cluster", "internal/ingest", "internal/state", "internal/lead", "actors",
+	}
+	return order[:slices.Index(order, room)]
+}
+
 // protoactorUsers lists the folders that may import protoactor. They may import only its actor package.
-func protoactorUsers() []string { return []string{"vnode", "merger", "actors", "actors/bridge"} }
+func protoactorUsers() []string {
+	return []string{"vnode", "merger", "actors", "actors/bridge", "internal/local", "internal/cluster", "internal/state", "internal/lead", "internal/roomtest"}
+}
 
 // notLinked lists packages that a program must not link by importing the root package: drivers of clouds, gossip, and
 // protoactor's own remoting.

@@ -1,0 +1,125 @@
+package api
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/sheaf-go/sheaf/merger"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Errors of producers.
+var (
+	ErrClosed = errors.New("closed")
+	// ErrFenced is returned by a plain or resumable producer after its name was opened again, here or elsewhere, and by a plain one
+	// whose name has made place for another.
+	ErrFenced = errors.New("the producer's name was opened again, here or elsewhere, or was given up while this process was out of reach: " +
+		"this one takes nothing more")
+)
+
+// Errors of an event whose sender waits for an answer.
+var (
+	ErrNoAnswer   = errors.New("the event counts, but its update gave no answer")
+	ErrAnswerLost = errors.New("the answer is lost: the event counts, unless its update refused it")
+)
+
+// ErrNoEpoch is returned for an epoch that no retained record seals.
+var ErrNoEpoch = errors.New("no such epoch: it was never sealed, or is not retained any more")
+
+// RejectedError reports events of a source or producer that were rejected while no dead-letter hook was set. They changed
+// nothing but count as taken: they are sealed like all others and not tried again. Wake-ups that were rejected have one too, with an
+// empty origin.
+type RejectedError struct {
+	Origin   string // name of the source or producer
+	Count    int    // number of events
+	Position uint64 // position of the first event
+	Err      error  // reason for the first event; only its text if another instance rejected it
+}
+
+func (e *RejectedError) Error() string {
+	if e.Origin == "" {
+		return fmt.Sprintf("%d wake-ups were rejected: %v: set App.DeadLetter to take them", e.Count, e.Err)
+	}
+	which := fmt.Sprintf("%d events were rejected, the first at position %d", e.Count, e.Position)
+	if e.Count == 1 {
+		which = fmt.Sprintf("the event at position %d was rejected", e.Position)
+	}
+	return fmt.Sprintf("%s: %s: %v: set App.DeadLetter to take such events", e.Origin, which, e.Err)
+}
+
+func (e *RejectedError) Unwrap() error { return e.Err }
+
+// RefusedError says that the update refused an event whose sender waits for the answer. The event changed nothing.
+type RefusedError struct {
+	Producer string
+	Position uint64
+	Err      error // reason; only its text if the vnode belongs to another instance
+}
+
+func (e *RefusedError) Error() string {
+	return fmt.Sprintf("event %d of producer %s was refused: %v", e.Position, e.Producer, e.Err)
+}
+
+func (e *RefusedError) Unwrap() error { return e.Err }
+
+// FencedError says that the name of a plain producer was opened again on another member or by another client, or was given up while
+// this process was out of reach. The producer then held events that are not known to be sealed. They are not sent again. Some of them
+// may count all the same: they had been sent to their vnodes before. It wraps [ErrFenced].
+type FencedError struct {
+	Producer string // name of the producer
+	Count    int    // number of events
+	Position uint64 // position of the first event; later ones may be sealed
+}
+
+func (e *FencedError) Error() string {
+	which := fmt.Sprintf("%d events that producer %s took are not known to be sealed, the first at position %d", e.Count, e.Producer, e.Position)
+	if e.Count == 1 {
+		which = fmt.Sprintf("the event at position %d that producer %s took is not known to be sealed", e.Position, e.Producer)
+	}
+	return fmt.Sprintf("%s: %v", which, ErrFenced)
+}
+
+func (e *FencedError) Unwrap() error { return ErrFenced }
+
+// DecodeError says that the codecs of the app cannot decode the sealed state of a vnode. Retries would not help, so an
+// instance that is still starting ends with this error.
+type DecodeError struct {
+	Vnode vnode.ID
+	Err   error // names the type or codec
+}
+
+func (e *DecodeError) Error() string {
+	return fmt.Sprintf("vnode %d: %v: open the store with the types and codecs that wrote it", e.Vnode, e.Err)
+}
+
+func (e *DecodeError) Unwrap() error { return e.Err }
+
+// OtherStoreError says that this instance ends because another instance of the cluster uses another store.
+type OtherStoreError struct {
+	Instance string // id of the other instance
+	Address  string
+	Copy     bool // one of the stores is a copy of the other
+}
+
+func (e *OtherStoreError) Error() string {
+	if e.Copy {
+		return fmt.Sprintf("this store is a copy of the one that instance %s at %s uses: to join that cluster, use its store; "+
+			"to run the copy, make it a store of its own with backend.Config.Adopt", e.Instance, e.Address)
+	}
+	return fmt.Sprintf("instance %s at %s uses another store: all members of a cluster need the same state.url, "+
+		"and another cluster needs another cluster.name", e.Instance, e.Address)
+}
+
+// PositionError says that the position that a sink has stored does not fit the store. The output waits until somebody has decided: to go
+// on without the lost messages, set the sink's position to Known, or drop what waits with sheaf drop-output.
+type PositionError struct {
+	Output string
+	Stored merger.MessagePosition // position that the sink has stored
+	Known  merger.MessagePosition // position of the last message that it took, as far as the store knows
+	Reason string
+}
+
+func (e *PositionError) Error() string {
+	return fmt.Sprintf("the sink of output %q stands at position %q, and the store says %q: %s: restore the sink; or set its position to the "+
+		"latter, to go on without what it has lost; or drop everything that waits, with sheaf drop-output --name %[1]q", e.Output, e.Stored, e.Known, e.Reason)
+}

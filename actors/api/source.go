@@ -1,0 +1,51 @@
+package api
+
+import (
+	"context"
+	"fmt"
+)
+
+// Source is a log whose events have positions, and that can be read again from any of them: a file, a table, a topic. Positions
+// are above 0 and only grow; they may have gaps. Reading again must give the same events at the same positions.
+type Source[E any] interface {
+	// Log names the log that is read: a topic and its partition, a table, a file. The name has 1 to 255 bytes. It is the same
+	// after each restart and on every member that can read the log, so it is not a path that differs by machine. Different
+	// logs have different names: if each member has its own log, the name includes the member.
+	Log() string
+	// Open returns a reader that begins with the first event behind a position; 0 is the beginning of the log. If the log no longer
+	// has all events behind that position, the error is a [*TrimmedError].
+	Open(ctx context.Context, position uint64) (Reader[E], error)
+}
+
+// Reader reads the events of a source in order. One goroutine at a time uses it.
+type Reader[E any] interface {
+	// Read puts up to len(events) events into the slice, which holds zero values before, and the position of each into positions.
+	// These already hold the numbers that follow the last position: a log without gaps need not set them. Read waits for at least one
+	// event, or returns an error: [io.EOF] if no event will ever follow. It may return one event at a time, but should not wait for more
+	// while it has some. It returns soon after ctx ends.
+	//
+	// Only io.EOF itself ends the source. After any other error, also one that wraps io.EOF, and after every error of Open, the source is
+	// opened again.
+	Read(ctx context.Context, events []E, positions []uint64) (int, error)
+	Close() error
+}
+
+// Ender is a [Reader] that knows how far its log reaches. Then [Status] tells how far the source is behind.
+type Ender interface {
+	End() uint64 // position of the newest event in the log, as far as known; called about once a second
+}
+
+// TrimmedError says that a log no longer has events that are not sealed yet. To go on without them, the source returns a reader
+// that begins at First.
+type TrimmedError struct {
+	Position uint64 // the events behind it are wanted
+	First    uint64 // position of the oldest event that the log still has; 0 if unknown
+}
+
+func (e *TrimmedError) Error() string {
+	if e.First == 0 {
+		return fmt.Sprintf("the log no longer has the events behind position %d: restore it, or let the source go on behind the gap", e.Position)
+	}
+	return fmt.Sprintf("the log no longer has the events behind position %d, it begins at %d: restore it, or let the source go on from there",
+		e.Position, e.First)
+}

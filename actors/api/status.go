@@ -1,0 +1,174 @@
+package api
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/remote"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Status describes an instance at one moment. To make it, the instance looks at each vnode, source and producer, but at no
+// key, and it does not read the store. So a program can call it every second. It encodes as JSON.
+//
+// The values from the newest known record (Term to Bytes) belong together, and lag behind the
+// store if another writer has created newer records. The others are read one by one while the instance works: of two counts
+// that grow together, one may be ahead. But no epoch appears sealed before it is opened, and no sink ahead of the seals. A
+// gauge is a current value; a counter ([Counts], Requests) only grows, from zero at each start.
+type Status struct {
+	Member  vnode.Member // this instance and its incarnation
+	Started time.Time    // start of this incarnation
+
+	Coordinator vnode.Member        // coordinator in the newest known record
+	Members     []MemberStatus      // members in the newest known record, by instance
+	Moving      int                 // gauge: vnodes that the coordinator plans to move
+	Zone        ZoneStatus          // only in an elastic cluster
+	Peers       []remote.PeerStatus // only in a cluster, by instance
+	Refused     map[string]uint64   // refused connections, either way, by kind of reason
+
+	Term     uint64      // term of the newest known record
+	Record   uint64      // sequence number of the newest known record
+	Epoch    vnode.Epoch // newest sealed epoch
+	Segments int         // gauge: live segments
+	Bytes    int64       // gauge: stored bytes of live segments
+	Restored int         // gauge: owned vnodes that have their slice
+	Owned    int
+
+	Attempt  AttemptStatus // the epoch that is being sealed, and its phase
+	LastSeal SealStatus    // phases of the newest epoch that was sealed since this start
+
+	Outputs   []OutputStatus   // sorted by name
+	Sources   []SourceStatus   // sorted by name
+	Producers []ProducerStatus // sorted by name
+	// Problems are the operations that fail now and are tried again, or that take longer than 2 s, oldest first.
+	Problems []Problem
+	// Held names the limits that are reached now and make senders wait.
+	Held []string
+
+	// Rejected describes the events that no dead-letter hook took. It stays after a flush has reported them.
+	Rejected RejectedStatus
+
+	Counts Counts
+	// Requests counts the requests to the store since it was opened, by kind. Each retry counts.
+	Requests backend.Requests
+}
+
+// MemberStatus says how much a member owns.
+type MemberStatus struct {
+	vnode.Member
+	Vnodes  int
+	Sources int // sources that it reads
+}
+
+// ZoneStatus names the failure domain with the most vnodes, and its share of all vnodes, 0 to 1. It is empty until the
+// membership has reported the domains of the members.
+type ZoneStatus struct {
+	Largest string
+	Share   float64
+}
+
+// Phase is a step in the sealing of an epoch.
+type Phase string
+
+// The phases of an epoch, in their order.
+const (
+	PhaseBarrier Phase = "barrier" // the sources name cuts, and the first vnode reaches all of them
+	PhaseCapture Phase = "capture" // the other vnodes capture
+	PhaseWrite   Phase = "write"   // the segment is encoded and put
+	PhaseAppend  Phase = "append"  // the record is created
+)
+
+// AttemptStatus describes the open attempt to seal an epoch; zero if none is open.
+type AttemptStatus struct {
+	Epoch    vnode.Epoch
+	Opened   time.Time
+	Phase    Phase
+	Since    time.Time // start of this phase
+	Captured int       // vnodes that have captured, out of Owned
+	// Late is how long the next epoch has been due: it is opened once this one is sealed.
+	Late time.Duration
+}
+
+// SealStatus says how long the phases of a sealed epoch took.
+type SealStatus struct {
+	Epoch                           vnode.Epoch
+	Barrier, Capture, Write, Append time.Duration
+	Bytes                           int64 // size of its segment
+}
+
+// Total is the time from the opening to the seal.
+func (s SealStatus) Total() time.Duration { return s.Barrier + s.Capture + s.Write + s.Append }
+
+// Counts holds the counters, all since this start.
+type Counts struct {
+	AttemptCounts
+
+	Applied  uint64 // events that vnodes took, including rejected and replayed ones; one with keys in several vnodes counts in each
+	Replayed uint64 // events sent again to vnodes that had lost them in this process or did not answer
+	Rejected uint64 // events that changed nothing; the dead-letter hook got them if there is one
+	Panics   uint64 // restarts of vnodes after a panic of the app
+	Foreign  uint64 // dropped batches: their sender neither reads the source nor opened the producer
+
+	Slices     uint64 // restored slices: at the start, and after each restart of a vnode
+	SliceBytes uint64 // uncompressed bytes of these slices
+
+	Passes      uint64 // passes of the collector
+	OldRecords  uint64 // deleted records
+	OldSegments uint64 // deleted segments
+}
+
+// AttemptCounts counts attempts to seal epochs.
+type AttemptCounts struct {
+	Opened    uint64
+	Sealed    uint64 // may include an epoch that the previous process opened, which Opened does not count
+	Abandoned uint64 // attempts given up without a seal; their changes are part of a later epoch
+}
+
+// OutputStatus says how far the sink of an output is. On other instances than that of the coordinator, it is what the newest known record
+// says, which lags behind.
+type OutputStatus struct {
+	Name     string
+	Epoch    vnode.Epoch // the sink has the messages of all epochs up to this one
+	Behind   int         // gauge: records that the store keeps for the sink
+	Messages uint64      // counter: messages that the sink took from this instance since that began to coordinate
+}
+
+// SourceStatus describes a source, or a resumable producer.
+type SourceStatus struct {
+	Name     string
+	Read     uint64 // position of the newest event read
+	Sealed   uint64 // position of the newest event sealed
+	End      uint64 // position of the newest event in the log, if its reader is an [Ender]; 0 otherwise
+	InFlight int64  // gauge: bytes sent and not yet applied
+	Ended    bool
+}
+
+// ProducerStatus describes a plain producer.
+type ProducerStatus struct {
+	Name     string
+	Sent     uint64 // position of the newest event
+	Unsealed int64  // gauge: bytes of unsealed events and their batches
+}
+
+// RejectedStatus describes the events that were rejected without a dead-letter hook since this start, here or after they were
+// sent from here.
+type RejectedStatus struct {
+	Count    uint64 // events; one may count again when its vnode restarts
+	Origin   string // origin of the newest event
+	Position uint64 // position of the newest event
+	Reason   string // reason for the newest event
+}
+
+// Problem is an operation that failed and is being tried again, or that takes longer than 2 s.
+type Problem struct {
+	Doing string
+	Err   error // error of the last try, or what the operation waits for
+	Since time.Time
+	Times int // failures in a row
+}
+
+// MarshalJSON encodes the error as its text.
+func (p Problem) MarshalJSON() ([]byte, error) {
+	return json.Marshal(map[string]any{"Doing": p.Doing, "Err": p.Err.Error(), "Since": p.Since, "Times": p.Times})
+}

@@ -1,0 +1,74 @@
+package actors
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/sheaf-go/sheaf/actors/protocol"
+)
+
+// Attach reads a source from its sealed position on. The channel is closed when the end of the source is sealed. If the name
+// stands for another log, the error is a [*protocol.LogError].
+//
+// Attach only offers the source to the cluster: the member that the assignment names reads it.
+func (in *Instance[K, E, S]) Attach(ctx context.Context, name string, from Source[E]) (<-chan struct{}, error) {
+	log := from.Log()
+	if err := protocol.CheckLog(log); err != nil {
+		return nil, fmt.Errorf("attach source %q: %w", name, err)
+	}
+	done, err := in.ingest.Sources.Offer(ctx, protocol.SourceLog{Source: name, Log: log}, from)
+	if err != nil {
+		return nil, fmt.Errorf("attach source %q: %w", name, err)
+	}
+	return done, nil
+}
+
+// Producer opens a new generation of a plain producer's name. An older generation is fenced, on any instance. If an older
+// producer runs on this instance, it first seals all events that it took, and takes no others meanwhile. If that fails, or
+// ctx ends before it is done, the older producer takes events again. If ctx ends later, the older producer may be fenced all
+// the same, and has lost nothing.
+func (in *Instance[K, E, S]) Producer(ctx context.Context, name string) (*Producer[K, E], error) {
+	p, err := in.ingest.Producers.Open(ctx, name)
+	if err != nil {
+		return nil, fmt.Errorf("open producer %q: %w", name, err)
+	}
+	return p, nil
+}
+
+// Resumable opens a resumable producer at its sealed position.
+func (in *Instance[K, E, S]) Resumable(ctx context.Context, name string) (*Resumable[E], error) {
+	r, err := in.ingest.Sources.OpenResumable(ctx, name)
+	if err != nil {
+		return nil, fmt.Errorf("open resumable producer %q: %w", name, err)
+	}
+	return r, nil
+}
+
+// Flush returns when all events that were sent or read before it are sealed, and the wake-ups that follow the end of all sources.
+func (in *Instance[K, E, S]) Flush(ctx context.Context) error {
+	if err := in.flush(ctx); err != nil {
+		return in.local.Process.GaveUp(ctx, fmt.Errorf("flush: %w", err))
+	}
+	return nil
+}
+
+func (in *Instance[K, E, S]) flush(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return context.Cause(ctx)
+	}
+	if err := in.ingest.Producers.Flush(ctx); err != nil {
+		return err
+	}
+	if err := in.ingest.Sources.Flush(ctx); err != nil {
+		return err
+	}
+	return in.local.Process.Await(ctx, func() bool { // the wake-ups after the end of all sources
+		k := in.local.Newest.Load()
+		return k == nil || !k.Rec.Over
+	})
+}
+
+// TakeRejected returns a [*RejectedError] for each source and producer of this instance with rejected events, and a
+// [*FencedError] for each producer that was fenced while it held events not known to be sealed. It returns each error once,
+// and nil if there are none.
+func (in *Instance[K, E, S]) TakeRejected() error { return in.ingest.DeadLetters.TakeAll() }

@@ -1,0 +1,87 @@
+package actors
+
+import (
+	"github.com/asynkron/protoactor-go/actor"
+	"go.uber.org/zap"
+
+	"github.com/sheaf-go/sheaf/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/ingest"
+	"github.com/sheaf-go/sheaf/internal/local"
+	"github.com/sheaf-go/sheaf/internal/wire"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Actors of other instances get messages by their PID, as local actors do: the actor system asks a resolver for the process
+// behind an address that is not its own. An address here is an instance id and never a host, so it has no aliases. The
+// transport carries the messages; package wire describes their format.
+
+// remoteInstance stands for the actors of another instance.
+type remoteInstance[E any] struct {
+	out  *outbound[E]
+	peer string // id of the other instance
+}
+
+// outbound turns messages to other instances into frames for the transport.
+type outbound[E any] struct {
+	process     *local.Process
+	peers       *cluster.Peers
+	replies     *ingest.Replies
+	deadLetters *ingest.DeadLetters[E]
+	codec       *wire.Codec
+	events      vnode.Codec[E]
+}
+
+func newOutbound[K vnode.Key, E, S any](all *parts[K, E, S], codec *wire.Codec, events vnode.Codec[E]) *outbound[E] {
+	return &outbound[E]{
+		process: all.local.Process, peers: all.cluster.Peers, replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters, codec: codec, events: events,
+	}
+}
+
+var _ actor.Process = (*remoteInstance[int])(nil)
+
+// resolve is called by the actor system once for each PID of another instance.
+func (o *outbound[E]) resolve(pid *actor.PID) (actor.Process, bool) {
+	return &remoteInstance[E]{out: o, peer: pid.Address}, true
+}
+
+// SendSystemMessage drops the message: only the other instance starts and stops its actors.
+func (f *remoteInstance[E]) SendSystemMessage(*actor.PID, any) {}
+
+// Stop does nothing, for the same reason.
+func (f *remoteInstance[E]) Stop(*actor.PID) {}
+
+// SendUserMessage passes a message to the transport.
+func (f *remoteInstance[E]) SendUserMessage(_ *actor.PID, message any) { f.out.send(f.peer, message) }
+
+func (o *outbound[E]) send(peer string, message any) {
+	if b, is := message.(*vnode.Batch[E]); is {
+		o.peers.Send(peer, o.frameOf(b))
+		return
+	}
+	frame, err := o.codec.Frame(message)
+	if err != nil {
+		o.process.Log().Error("a message cannot be sent", zap.String("to", peer), zap.Error(err))
+		return
+	}
+	o.peers.Send(peer, frame)
+}
+
+// frameOf returns the frame of a batch.
+func (o *outbound[E]) frameOf(b *vnode.Batch[E]) wire.BatchFrame[E] {
+	return wire.BatchFrame[E]{
+		Batch: b, Events: o.events, Limit: o.peers.MaxFrame(), Shorten: o.shortened,
+		Reject: func(b *vnode.Batch[E], i int, err error) {
+			if !b.Asked(b.Position(i)) {
+				o.deadLetters.Rejected(vnode.RejectedOf(b, i, err))
+			}
+		},
+	}
+}
+
+// shortened reports to the origin of a batch that only the events up to a position were sent. The origin sends the rest, as
+// after a gap that the vnode reports.
+func (o *outbound[E]) shortened(b *vnode.Batch[E], to uint64) {
+	o.replies.DeliverHere(vnode.Reply{
+		Kind: vnode.Gap, Vnode: b.Vnode, Origin: b.Origin, Generation: b.Generation, Applied: to, Version: b.Version, Round: b.Round,
+	})
+}

@@ -1,0 +1,17 @@
+// Package cluster is an instance among others: whom it knows and reaches, and how it follows the ledger. An instance that runs alone has
+// the same parts, without a transport.
+//
+//	Suspension    whether this process slept for so long that its states may be stale
+//	Plans         the moves of vnodes that the coordinator plans
+//	addressBook   where other instances are, and when they were heard
+//	Peers         the connections
+//	Elastic       joining, watching the other members, and leaving
+//	OneStore      the check that all members share one store
+//	Routing       the way to each vnode
+//	Link          the way to the coordinator, here or elsewhere
+//	Requests      requests that the coordinator has not answered
+//	Changes       the wish for an epoch because of changes
+//	Wakeups       the wish for an epoch because of a wake-up
+//
+// The follower is the actor through which every record reaches the instance. Package actors has the whole picture.
+package cluster

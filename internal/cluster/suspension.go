@@ -1,0 +1,46 @@
+package cluster
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// Suspension notices that this process was suspended for so long that other members may have taken its vnodes. It then does not know
+// whether its states are current until it has searched the ledger.
+type Suspension struct {
+	began  time.Time
+	seen   atomic.Int64 // time of the newest tick, since began
+	unsure atomic.Bool
+	over   time.Time // end of the newest suspension; used only by the follower
+}
+
+func newSuspension() *Suspension { return &Suspension{} }
+
+// begin starts the clock, before any other goroutine looks at it.
+func (s *Suspension) begin() { s.began = time.Now() }
+
+// tick notes that the process runs now. It reports whether a search is needed.
+func (s *Suspension) tick() (unsure bool) {
+	now := time.Since(s.began)
+	if now-time.Duration(s.seen.Load()) > silentDoubt {
+		s.unsure.Store(true) // before seen: current reads seen first
+		s.over = time.Now()
+	}
+	s.seen.Store(int64(now))
+	return s.unsure.Load()
+}
+
+// searched notes that a search has found the newest record. It counts if it began after the suspension.
+func (s *Suspension) searched(began time.Time) {
+	if s.tick(); !began.Before(s.over) {
+		s.unsure.Store(false)
+	}
+}
+
+// Current reports whether the process was not suspended, or has searched the ledger since.
+func (s *Suspension) Current() bool {
+	if time.Since(s.began)-time.Duration(s.seen.Load()) > silentDoubt {
+		s.unsure.Store(true) // the next tick begins a search
+	}
+	return !s.unsure.Load()
+}

@@ -1,0 +1,274 @@
+package ingest
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/sheaf-go/sheaf/actors/protocol"
+	"github.com/sheaf-go/sheaf/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/local"
+	"github.com/sheaf-go/sheaf/internal/wire"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// history holds the events of a plain producer until they are sealed. It gathers them by vnode, sends the batches, and sends them again
+// if a vnode has lost them. The producer's lock guards it.
+type history[E any] struct {
+	system  *local.System
+	routing *cluster.Routing
+	meters  *local.Meters
+	owner   batchOwner[E]
+	batch   int // events of a full batch
+
+	rules    *protocol.ProducerRules[*keptBatch[E]]
+	buffers  []*keptBatch[E] // one per vnode
+	buffered int             // events in buffers
+	unsealed int64           // bytes of batches that are not sealed, with those in buffers
+	free     sync.Pool       // empty *keptBatch[E] with room for a full batch
+	flights  flights
+	stopped  bool // the producer has ended: events that it reported as lost must not count later
+}
+
+func newHistory[K vnode.Key, E any](of generation, to target[K, E], owner batchOwner[E]) *history[E] {
+	n := to.process.Capacity()
+	h := &history[E]{
+		system: to.system, routing: to.routing, meters: to.meters, owner: owner, batch: batchLen[E](n),
+		rules:   protocol.NewProducerRules[*keptBatch[E]](of.name, of.number, to.process.Sender(), n),
+		buffers: make([]*keptBatch[E], n), flights: newFlights(n, to.routing.DestinationCount()),
+	}
+	for v := range h.buffers {
+		h.buffers[v] = &keptBatch[E]{owner: owner}
+	}
+	return h
+}
+
+// at is the position of the newest event.
+func (h *history[E]) at() uint64 { return h.rules.At() }
+
+// size is the number of unsealed bytes.
+func (h *history[E]) size() int64 { return h.unsealed }
+
+// inFlight returns the bytes that are sent and not finished, by [cluster.Routes.Dest].
+func (h *history[E]) inFlight() []int64 { return h.flights.bytes }
+
+// waiting reports whether an event waits in a buffer.
+func (h *history[E]) waiting() bool { return h.buffered > 0 }
+
+// waitingFor reports whether an event waits in v's buffer.
+func (h *history[E]) waitingFor(v vnode.ID) bool { return len(h.buffers[v].batch.Items) > 0 }
+
+// applied reports whether v has taken its events up to a position.
+func (h *history[E]) applied(v vnode.ID, to uint64) bool { return h.rules.Applied(v, to) }
+
+// allApplied reports whether all vnodes have taken their events up to a position.
+func (h *history[E]) allApplied(to uint64) bool { return h.rules.AllApplied(to) }
+
+// sealed reports whether all events that were sent up to a position are known to be sealed.
+func (h *history[E]) sealed(to uint64) bool { return !h.rules.Unsealed(to) }
+
+// holds reports whether an accepted event is not known to be sealed.
+func (h *history[E]) holds() bool { return h.buffered > 0 || h.rules.Unsealed(h.rules.At()) }
+
+// alone reports whether no event waits or is on its way. Then the next one is sent at once.
+func (h *history[E]) alone() bool { return h.buffered == 0 && h.flights.none() }
+
+// ask says that the sender of the next event, which is for v, waits for an answer. It returns the position of that event.
+func (h *history[E]) ask(v vnode.ID, now bool) (position uint64) {
+	h.makeRoom(v)
+	position = h.rules.At() + 1
+	h.buffers[v].batch.Asks = append(h.buffers[v].batch.Asks, vnode.Ask{Position: position, Now: now})
+	return position
+}
+
+// put buffers an event and sends the buffer if it is full.
+func (h *history[E]) put(v vnode.ID, e E, hash uint64) {
+	h.makeRoom(v)
+	b, at := &h.buffers[v].batch, h.rules.Count()
+	if len(b.Items) == 0 {
+		b.Base = at - 1
+		h.unsealed += batchRoom
+	}
+	b.Append(e, hash, at)
+	h.buffered++
+	h.unsealed += wire.BytesOf[E](1)
+	if len(b.Items) >= h.batch {
+		h.sendBuffer(v)
+	}
+}
+
+// makeRoom sends v's buffer if the next event is too far from its first one.
+func (h *history[E]) makeRoom(v vnode.ID) {
+	if b := &h.buffers[v].batch; len(b.Items) > 0 && h.rules.At()+1-b.Base > vnode.MaxOffset {
+		h.sendBuffer(v)
+	}
+}
+
+func (h *history[E]) sendBuffers() {
+	if h.buffered == 0 {
+		return
+	}
+	for v := range h.buffers {
+		if len(h.buffers[v].batch.Items) > 0 {
+			h.sendBuffer(vnode.ID(v))
+		}
+	}
+}
+
+// sendBuffer sends v's buffer and keeps the batch.
+func (h *history[E]) sendBuffer(v vnode.ID) {
+	k := h.takeBuffer(v)
+	h.buffered -= len(k.batch.Items)
+	s := h.rules.Flush(v, k)
+	k.batch.Header, k.batch.Vnode, k.batch.Owner = s.Header, v, k
+	h.sendBatch(v, k, &k.batch)
+}
+
+func (h *history[E]) sendBatch(v vnode.ID, k *keptBatch[E], b *vnode.Batch[E]) {
+	if h.stopped {
+		return
+	}
+	h.flights.hear(v)
+	to := h.routing.Route()
+	if to.PIDs[v] == nil {
+		return // v has no owner; the next one answers with its position
+	}
+	b.Dest = to.Dest[v]
+	k.flights++
+	h.flights.begin(v, b.Dest, wire.BytesOf[E](len(b.Items)))
+	h.system.Send(to.PIDs[v], b)
+}
+
+// sendAgain sends a kept batch under a new header, or a question without events.
+func (h *history[E]) sendAgain(s protocol.Sending[*keptBatch[E]]) {
+	k := s.Events
+	if k == nil {
+		k = &keptBatch[E]{owner: h.owner, sealed: true}
+	}
+	b := &vnode.Batch[E]{Header: s.Header, Vnode: s.Vnode, Owner: k, Run: k.batch.Run, Asks: k.batch.Asks}
+	b.Items = b.Items[b.Behind(s.Header.From):]
+	h.meters.AddReplayed(uint64(len(b.Items)))
+	h.sendBatch(s.Vnode, k, b)
+}
+
+// sendKept sends the unanswered batches again, except to the vnodes that without excludes. It skips vnodes with batches on
+// their way: copies would only pile up, without a bound while an instance is away (I8).
+func (h *history[E]) sendKept(without func(vnode.ID) bool) {
+	if h.stopped {
+		return
+	}
+	for _, s := range h.rules.Resend(func(v vnode.ID) bool { return h.flights.underWay(v) || without(v) }) {
+		h.sendAgain(s)
+	}
+}
+
+// sendSilent is called every hearAgain. It sends batches again to each vnode, or only to those that have been silent for resendAfter: they
+// may be lost with a connection or a process, and so may the position that a new owner announced.
+func (h *history[E]) sendSilent(all bool) {
+	h.flights.look()
+	h.sendKept(func(v vnode.ID) bool { return !all && !h.flights.silent(v) })
+}
+
+// sendTo sends what waits for v, and returns the position of v's newest event; 0 if there is none.
+func (h *history[E]) sendTo(v vnode.ID) uint64 {
+	if h.waitingFor(v) {
+		h.sendBuffer(v)
+	}
+	return h.rules.Sent(v)
+}
+
+// finished notes that a vnode no longer uses a batch.
+func (h *history[E]) finished(k *keptBatch[E], b *vnode.Batch[E]) {
+	h.flights.end(b.Vnode, b.Dest, wire.BytesOf[E](len(b.Items)))
+	k.flights--
+	if h.routing.Route().Dest[b.Vnode] != b.Dest { // v has moved, and its old owner does not answer
+		h.sendKept(func(v vnode.ID) bool { return v != b.Vnode })
+	}
+	h.recycle(k)
+}
+
+// replied frees what a vnode has sealed and sends what it lacks. It reports whether the vnode knows a newer generation of the name.
+func (h *history[E]) replied(r vnode.Reply) (superseded bool) {
+	h.flights.hear(r.Vnode)
+	again, superseded := h.rules.Reply(r, func(k *keptBatch[E]) {
+		h.unsealed -= weightOf[E](len(k.batch.Items))
+		k.sealed = true
+		h.recycle(k)
+	})
+	for _, s := range again {
+		h.sendAgain(s)
+	}
+	return superseded
+}
+
+// left counts the events that are not known to be sealed, and returns the position of the first.
+func (h *history[E]) left() (n int, first uint64) {
+	count := func(k *keptBatch[E]) {
+		if len(k.batch.Items) == 0 {
+			return
+		}
+		if at := k.batch.Position(0); n == 0 || at < first {
+			first = at
+		}
+		n += len(k.batch.Items)
+	}
+	for _, k := range h.buffers {
+		count(k)
+	}
+	h.rules.Kept(count)
+	return n, first
+}
+
+// stop makes the history send nothing more.
+func (h *history[E]) stop() { h.stopped = true }
+
+// release frees the buffers of a history that is stopped and holds nothing.
+func (h *history[E]) release() { clear(h.buffers) }
+
+// keptBatch is a batch that is kept until it is sealed, and may be sent more than once.
+type keptBatch[E any] struct {
+	owner   batchOwner[E]
+	batch   vnode.Batch[E]
+	flights int  // times sent and not finished
+	sealed  bool // not needed any more
+}
+
+// batchOwner gets a kept batch back each time that a vnode or the transport has finished with it.
+type batchOwner[E any] interface {
+	finished(k *keptBatch[E], b *vnode.Batch[E])
+}
+
+// Finish is called in a vnode's turn, or by the transport.
+func (k *keptBatch[E]) Finish(b *vnode.Batch[E]) { k.owner.finished(k, b) }
+
+// takeBuffer returns v's events, and leaves an empty buffer. A few events are copied, since they may be kept for a whole epoch, and the
+// memory of a large buffer with them.
+func (h *history[E]) takeBuffer(v vnode.ID) *keptBatch[E] {
+	k := h.buffers[v]
+	size := cap(k.batch.Items)
+	if len(k.batch.Items) < size/2 {
+		few := &keptBatch[E]{owner: h.owner}
+		few.batch.Run, few.batch.Asks = vnode.Run[E]{Base: k.batch.Base, Items: slices.Clone(k.batch.Items)}, k.batch.Asks
+		k.batch.Reset()
+		return few
+	}
+	if size >= h.batch {
+		h.buffers[v], _ = h.free.Get().(*keptBatch[E])
+	} else {
+		h.buffers[v] = nil
+	}
+	if h.buffers[v] == nil {
+		h.buffers[v] = &keptBatch[E]{owner: h.owner}
+		h.buffers[v].batch.Items = make([]vnode.Item[E], 0, min(size, h.batch))
+	}
+	return k
+}
+
+// recycle keeps a large batch for another use once it is sealed and not on its way.
+func (h *history[E]) recycle(k *keptBatch[E]) {
+	if !k.sealed || k.flights > 0 || cap(k.batch.Items) < h.batch {
+		return
+	}
+	k.batch.Reset()
+	k.sealed = false
+	h.free.Put(k)
+}

@@ -1,0 +1,173 @@
+package ingest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/local"
+)
+
+const (
+	aheadLen = 8 * readLen // events of a source that are read ahead: its goroutine does not wait for a reader that waits for a processor
+	leastLen = 64          // least number of events that a reader is asked for, unless the ring has less room
+)
+
+// readAhead reads a source in its own goroutine, ahead of the source's goroutine, which distributes the events. They share a ring, so
+// that a reader may return few events at a time, and need not return while it waits for more.
+type readAhead[E any] struct {
+	at        uint64        // position up to which the source's goroutine has distributed the events; used only there
+	events    []E           // event number n is at n % aheadLen
+	positions []uint64      // of the events
+	read      atomic.Uint64 // number of events that the reader has put into the ring
+	used      atomic.Uint64 // number of those that are distributed
+	enough    atomic.Uint64 // the source's goroutine waits until read is at least this number
+	ended     atomic.Bool   // no event follows, for the reason err
+	err       error
+
+	news   chan struct{} // the source's goroutine has enough to go on
+	room   chan struct{} // the ring has room again
+	cancel context.CancelFunc
+}
+
+// chunk holds events in their order with their positions.
+type chunk[E any] struct {
+	events    []E
+	positions []uint64
+}
+
+// newReadAhead returns a reader of the events behind a position, and the function that reads them. It sets last to the position of
+// the log's newest event, if the log's reader knows it.
+func newReadAhead[E any](ctx context.Context, from api.Source[E], at uint64, last *atomic.Uint64) (*readAhead[E], func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	r := &readAhead[E]{
+		at: at, events: make([]E, aheadLen), positions: make([]uint64, aheadLen),
+		news: make(chan struct{}, 1), room: make(chan struct{}, 1), cancel: cancel,
+	}
+	return r, func() {
+		r.err = r.fill(ctx, from, at, last)
+		r.ended.Store(true)
+		local.Signal(r.news)
+	}
+}
+
+// next returns the next events that are not distributed; they are used up when the caller calls giveBack.
+func (r *readAhead[E]) next() chunk[E] {
+	first := r.used.Load()
+	from := first % aheadLen
+	to := from + min(r.read.Load()-first, readLen, aheadLen-from)
+	return chunk[E]{r.events[from:to], r.positions[from:to]}
+}
+
+// giveBack returns the memory of events to the reader. It clears them first: vnodes still use what they refer to, and a reader that
+// decodes into old events would overwrite it.
+func (r *readAhead[E]) giveBack(n int) {
+	first := r.used.Load()
+	clear(r.events[first%aheadLen:][:n])
+	r.used.Store(first + uint64(n))
+	local.Signal(r.room)
+}
+
+// fill reads events into the ring until the reader returns an error.
+func (r *readAhead[E]) fill(ctx context.Context, from api.Source[E], at uint64, last *atomic.Uint64) error {
+	reader, err := open(ctx, from, at)
+	if err != nil {
+		return fmt.Errorf("open it behind position %d: %w", at, err) // so it is never io.EOF itself
+	}
+	defer shut(reader)
+	end(reader, last)
+	look := time.NewTicker(lookAtEnd)
+	defer look.Stop()
+	for most := uint64(leastLen); err == nil; {
+		select {
+		case <-look.C:
+			end(reader, last)
+		default:
+		}
+		done := r.read.Load()
+		first := done % aheadLen
+		room := min(most, aheadLen-(done-r.used.Load()), aheadLen-first)
+		if room == 0 {
+			select {
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			case <-r.room:
+			}
+			continue
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		positions := r.positions[first:][:room]
+		var n int
+		n, err = read(ctx, reader, r.events[first:][:room], positions, at)
+		if n > 0 {
+			at = positions[n-1]
+			r.read.Store(done + uint64(n))
+			if done+uint64(n) >= r.enough.Load() {
+				local.Signal(r.news)
+			}
+		}
+		most = min(max(4*uint64(n), leastLen), readLen) // read numbers the whole room, whatever the reader returns
+	}
+	return err
+}
+
+// lookAtEnd is the time between two looks where the end of a log is.
+const lookAtEnd = time.Second
+
+// open opens a source; a panic of the user's code becomes an error.
+func open[E any](ctx context.Context, from api.Source[E], at uint64) (r api.Reader[E], err error) {
+	defer func() {
+		if x := recover(); x != nil {
+			err = fmt.Errorf("open panicked: %v", x)
+		}
+	}()
+	if r, err = from.Open(ctx, at); err == nil && r == nil {
+		err = errors.New("open returned no reader and no error")
+	}
+	return r, err
+}
+
+// read reads the events behind a position.
+func read[E any](ctx context.Context, r api.Reader[E], events []E, positions []uint64, after uint64) (n int, err error) {
+	defer func() {
+		if x := recover(); x != nil {
+			n, err = 0, fmt.Errorf("read panicked: %v", x)
+		}
+	}()
+	for i := range positions {
+		positions[i] = after + uint64(i) + 1
+	}
+	n, err = r.Read(ctx, events, positions)
+	if n < 0 || n > len(events) {
+		return 0, fmt.Errorf("read returned %d events, there is room for %d", n, len(events))
+	}
+	if n == 0 && err == nil {
+		err = errors.New("read returned neither an event nor an error")
+	}
+	for i, at := range positions[:n] {
+		if at <= after {
+			return i, fmt.Errorf("read returned an event at position %d behind one at %d: positions must grow", at, after)
+		}
+		after = at
+	}
+	return n, err
+}
+
+// end asks a reader where its log ends, if it knows that. A panic of the user's code only leaves that unknown.
+func end[E any](r api.Reader[E], last *atomic.Uint64) {
+	defer func() { _ = recover() }()
+	if e, knows := r.(api.Ender); knows {
+		last.Store(e.End())
+	}
+}
+
+// shut closes a reader. An error or panic of the user's code cannot matter any more.
+func shut[E any](r api.Reader[E]) {
+	defer func() { _ = recover() }()
+	_ = r.Close()
+}

@@ -1,0 +1,80 @@
+package ingest
+
+import (
+	"maps"
+	"sync"
+	"sync/atomic"
+
+	"github.com/sheaf-go/sheaf/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/local"
+	"github.com/sheaf-go/sheaf/internal/wire"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Replies passes the replies of vnodes on to the sources and producers that sent the events.
+type Replies struct {
+	process *local.Process
+	peers   *cluster.Peers
+	mu      sync.Mutex                        // held while origins is replaced
+	origins atomic.Pointer[map[string]origin] // by name; the map is replaced, not changed
+}
+
+// origin is a source or a producer of this process.
+type origin interface {
+	// replied takes a vnode's reply.
+	replied(r vnode.Reply)
+	// written names the newest event that the program has sent to a vnode, and makes sure that the event does not wait for others.
+	// It returns false if there is none that a read must wait for.
+	written(v vnode.ID) (w vnode.Written, some bool)
+}
+
+func newReplies(p *local.Process, peers *cluster.Peers) *Replies {
+	r := &Replies{process: p, peers: peers}
+	r.origins.Store(&map[string]origin{})
+	return r
+}
+
+// Deliver sends a vnode's reply to the process that sent the events. If that process is not known here, the reply is dropped
+// and the process asks again.
+func (r *Replies) Deliver(x vnode.Reply) {
+	if x.To == r.process.Sender() {
+		r.DeliverHere(x)
+	} else if id, known := r.peers.InstanceOf(x.To); known {
+		part := x
+		for n := wire.Fitting(x.Answers, r.peers.MaxFrame()); n < len(x.Answers); n = wire.Fitting(x.Answers, r.peers.MaxFrame()) {
+			part.Answers, x.Answers = x.Answers[:n], x.Answers[n:]
+			r.peers.Tell(id, part)
+		}
+		r.peers.Tell(id, x)
+	}
+}
+
+// DeliverHere passes a reply to its source or producer if that runs in this process.
+func (r *Replies) DeliverHere(x vnode.Reply) {
+	if o := (*r.origins.Load())[x.Origin]; o != nil {
+		o.replied(x)
+	}
+}
+
+// setOrigin sets the source or producer that takes the replies for a name; nil removes it.
+func (r *Replies) setOrigin(name string, o origin) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	next := maps.Clone(*r.origins.Load())
+	next[name] = o
+	if o == nil {
+		delete(next, name)
+	}
+	r.origins.Store(&next)
+}
+
+// Written names the events that producers and resumable producers of this process have sent to a vnode. A read names them, and the
+// vnode answers once it has taken them ([vnode.Rules.Shows]): so a program sees what it wrote.
+func (r *Replies) Written(v vnode.ID) (all []vnode.Written) {
+	for _, o := range *r.origins.Load() {
+		if w, some := o.written(v); some {
+			all = append(all, w)
+		}
+	}
+	return all
+}

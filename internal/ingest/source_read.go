@@ -1,0 +1,100 @@
+package ingest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/local"
+)
+
+// A reader may return one event at a time, and the source's goroutine would wake up for each. So fewer than manyEvents are left in the
+// ring until gatherFor has passed since others were taken.
+const (
+	gatherFor  = time.Millisecond
+	manyEvents = readLen / 2
+)
+
+// take takes the next events from the reader, if it has any that are not to wait for others.
+func (s *source[K, E]) take() bool {
+	a := s.ahead
+	if a == nil || len(s.chunk.events) > 0 || a.at != s.rules.At() {
+		return false
+	}
+	ended := a.ended.Load() // before the events are counted: then none follows
+	if waits := a.read.Load() - a.used.Load(); waits > 0 && (ended || waits >= manyEvents || time.Since(s.took) >= gatherFor) {
+		if a.used.Load() == 0 {
+			s.process.Problems().Fine(reopenSource + s.name)
+		}
+		s.chunk, s.took = a.next(), time.Now()
+		s.taking = len(s.chunk.events)
+		return true
+	} else if waits > 0 || !ended {
+		return false
+	}
+	return s.ending()
+}
+
+// news returns the channel that tells of enough events to go on, and whether few events are to wait for others.
+func (s *source[K, E]) news() (enough <-chan struct{}, gather bool) {
+	a := s.ahead
+	if a == nil || len(s.chunk.events) > 0 {
+		return nil, false
+	}
+	need := uint64(1)
+	if gather = time.Since(s.took) < gatherFor; gather {
+		need = manyEvents
+	}
+	a.enough.Store(a.used.Load() + need)
+	return a.news, gather
+}
+
+// start starts a reader at the position that the rules name, unless one is there already or there is nothing to read.
+func (s *source[K, E]) start(ctx context.Context) {
+	over := s.rules.Ended() || s.stopping.Load()
+	if time.Now().Before(s.retryAt) || (over && !s.rules.Replaying()) || (s.ahead != nil && s.ahead.at == s.rules.At()) {
+		return
+	}
+	s.hangUp()
+	var run func()
+	s.ahead, run = newReadAhead(ctx, s.from, s.rules.At(), &s.last)
+	s.process.Spawn(run)
+}
+
+func (s *source[K, E]) hangUp() {
+	if s.ahead != nil {
+		s.ahead.cancel()
+		s.ahead = nil
+	}
+	s.chunk, s.hashes = chunk[E]{}, nil
+}
+
+// ending handles the end of the source, or of a broken reader, once all events before it were distributed. It reports whether that
+// changed anything.
+func (s *source[K, E]) ending() bool {
+	switch err := s.ahead.err; {
+	case err != io.EOF: // an error that wraps it is no end: that of a dropped connection does
+		if errors.Is(err, io.EOF) {
+			err = fmt.Errorf("%w (only io.EOF itself, from Read, ends a source)", err)
+		}
+		s.process.Problems().Failed(reopenSource+s.name, err)
+		s.reopenLater()
+	case s.rules.Replaying():
+		s.process.Problems().Failed(reopenSource+s.name, fmt.Errorf("it ends at %d, but was read to %d before", s.rules.At(), s.rules.High()))
+		s.reopenLater()
+	case s.rules.Ended():
+		return false
+	default:
+		s.process.Problems().Fine(reopenSource + s.name)
+		s.rules.End()
+		s.tellEnd()
+	}
+	return true
+}
+
+func (s *source[K, E]) reopenLater() {
+	s.hangUp()
+	s.retryAt = time.Now().Add(local.RepeatAfter / 2)
+}

@@ -1,0 +1,165 @@
+package local
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+)
+
+// Problems keeps the current problems. The beginning and the end of each are logged and added to the timeline.
+type Problems struct {
+	ctx  context.Context // the instance's; failures after its end are not noted
+	log  *zap.Logger
+	line *Timeline
+	any  atomic.Bool // there may be problems
+	mu   sync.Mutex  // guards now
+	now  map[string]*noted
+}
+
+// noted is a problem, and what the log last said of it.
+type noted struct {
+	api.Problem
+	said string
+	at   time.Time
+}
+
+// sayAgain is the least time from one error of an operation in the log to another one.
+const sayAgain = 10 * time.Second
+
+func newProblems(ctx context.Context, log *zap.Logger, line *Timeline) *Problems {
+	return &Problems{ctx: ctx, log: log, line: line, now: map[string]*noted{}}
+}
+
+// Failed notes that an operation failed and will be tried again.
+func (t *Problems) Failed(doing string, err error) {
+	if t.Note(doing, err) {
+		t.log.Warn("failed, trying again", zap.String("doing", doing), zap.Error(err))
+	}
+}
+
+// Note is Failed for callers that log the error themselves. It returns true if the log should have it: for the first failure in a
+// row, and now and then for another error.
+func (t *Problems) Note(doing string, err error) bool {
+	if t.ctx.Err() != nil {
+		return false
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.now[doing]
+	if p == nil {
+		p = &noted{Problem: api.Problem{Doing: doing, Since: time.Now()}}
+		t.now[doing] = p
+		t.any.Store(true)
+		t.line.add(api.TimelineEntry{At: p.Since, Step: api.StepRetry, Detail: doing + ": " + err.Error()})
+	}
+	p.Err = err
+	p.Times++
+	if text := err.Error(); text != p.said && time.Since(p.at) > sayAgain {
+		p.said, p.at = text, time.Now()
+		return true
+	}
+	return false
+}
+
+// TellAfter is how long an operation may take before it is reported as a problem.
+const TellAfter = 2 * time.Second
+
+// ErrStoreSilent is the problem of a request to the store that takes longer than TellAfter.
+var ErrStoreSilent = errors.New("the store has not answered yet")
+
+// Slow reports a problem if an operation takes longer than TellAfter: why says what it waits for. The caller calls end when the
+// operation has ended, well or not.
+func (t *Problems) Slow(doing string, why error) (end func()) {
+	doing = "wait to " + doing // the operation may have an entry of its own, with the error of its last try
+	told := make(chan struct{})
+	timer := time.AfterFunc(TellAfter, func() {
+		defer close(told)
+		t.waits(doing, why)
+	})
+	return func() {
+		if !timer.Stop() {
+			<-told
+			t.Fine(doing)
+		}
+	}
+}
+
+// waits notes that an operation has waited for longer than TellAfter, and for what.
+func (t *Problems) waits(doing string, why error) {
+	if t.Note(doing, why) {
+		t.log.Warn("waiting", zap.String("doing", doing), zap.Error(why))
+	}
+}
+
+// LongWait is an operation that waits in many short steps.
+type LongWait struct {
+	problems *Problems
+	doing    string
+	began    time.Time
+	told     bool
+}
+
+// LongWait begins an operation that waits in many short steps.
+func (t *Problems) LongWait(doing string) LongWait {
+	return LongWait{problems: t, doing: doing, began: time.Now()}
+}
+
+// GoesOn reports a problem once the wait is longer than TellAfter.
+func (w *LongWait) GoesOn(why func() string) {
+	if time.Since(w.began) > TellAfter {
+		w.told = true
+		w.problems.waits(w.doing, errors.New("it waits for "+why()))
+	}
+}
+
+// End ends the wait, and its problem.
+func (w *LongWait) End() {
+	if w.told {
+		w.problems.Fine(w.doing)
+	}
+}
+
+// Fine notes that an operation succeeded.
+func (t *Problems) Fine(doing string) {
+	if !t.any.Load() {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.now[doing]; p != nil {
+		t.log.Info("went well again", zap.String("doing", doing), zap.Int("after failures", p.Times))
+		now := time.Now()
+		t.line.add(api.TimelineEntry{At: now, Took: now.Sub(p.Since), Step: api.StepRecover, Detail: fmt.Sprintf("%s: well again after %d failures", doing, p.Times)})
+		delete(t.now, doing)
+		t.any.Store(len(t.now) > 0)
+	}
+}
+
+// Forget drops the problem of an operation that is not tried any more.
+func (t *Problems) Forget(doing string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.now, doing)
+	t.any.Store(len(t.now) > 0)
+}
+
+// List returns the problems, oldest first.
+func (t *Problems) List() []api.Problem {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var out []api.Problem
+	for _, p := range t.now {
+		out = append(out, p.Problem)
+	}
+	slices.SortFunc(out, func(a, b api.Problem) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Doing, b.Doing)) })
+	return out
+}

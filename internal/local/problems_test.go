@@ -1,0 +1,33 @@
+package local
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+)
+
+// TestLogTellsWhatAnOperationFailsOnNow checks that a problem with a new cause is logged again, but not with each try.
+func TestLogTellsWhatAnOperationFailsOnNow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		problems := newProblems(t.Context(), zap.NewNop(), NewTimeline(zap.NewNop()))
+		for i, c := range []struct {
+			after  time.Duration
+			err    string
+			logged bool
+		}{
+			{0, "a member is missing", true},
+			{time.Minute, "a member is missing", false},
+			{0, "two members claim a vnode", true},
+			{time.Second, "a member is missing", false},
+			{10 * time.Second, "a member is missing", true},
+		} {
+			<-time.After(c.after)
+			if logged := problems.Note("seal an epoch", errors.New(c.err)); logged != c.logged {
+				t.Errorf("error %d, %q: logged %t, want %t", i, c.err, logged, c.logged)
+			}
+		}
+	})
+}

@@ -1,0 +1,138 @@
+package local
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Stopwatch times the phases of the open attempt.
+type Stopwatch struct {
+	interval time.Duration // time between the openings of two epochs
+	// packBy is the time by which the segment that is being made should be ready, in Unix nanoseconds; 0 if none is.
+	packBy   atomic.Int64
+	outboxes atomic.Int64 // bytes of unsealed messages
+
+	mu      sync.Mutex // guards the fields below
+	of      int        // number of vnodes that capture
+	open    api.AttemptStatus
+	attempt vnode.Attempt  // the attempt that open describes
+	times   api.SealStatus // finished phases of the open attempt
+	seal    api.SealStatus
+	counts  api.AttemptCounts
+}
+
+func newStopwatch(interval time.Duration) *Stopwatch { return &Stopwatch{interval: interval} }
+
+// Begin starts an attempt in which the given number of vnodes capture. If another attempt is open, it counts as abandoned.
+func (w *Stopwatch) Begin(a vnode.Attempt, of int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.end()
+	w.packBy.Store(0)
+	now := time.Now()
+	w.counts.Opened++
+	w.of, w.attempt, w.times = of, a, api.SealStatus{Epoch: vnode.Epoch(a.Number)}
+	w.open = api.AttemptStatus{Epoch: vnode.Epoch(a.Number), Opened: now, Phase: api.PhaseBarrier, Since: now}
+}
+
+// end ends the open attempt, if there is one, without a seal.
+func (w *Stopwatch) end() {
+	if w.open.Epoch != 0 {
+		w.counts.Abandoned++
+		w.open = api.AttemptStatus{}
+	}
+}
+
+// Abandon notes that the open attempt was given up.
+func (w *Stopwatch) Abandon() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.end()
+}
+
+// Captured notes that the captures of n vnodes have arrived.
+func (w *Stopwatch) Captured(a vnode.Attempt, n int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if a != w.attempt || w.open.Epoch == 0 {
+		return
+	}
+	w.open.Captured = n
+	if w.open.Phase == api.PhaseBarrier {
+		w.times.Barrier = w.turn(api.PhaseCapture)
+	}
+	if n == w.of {
+		w.times.Capture = w.turn(api.PhaseWrite)
+		w.packBy.Store(w.open.Opened.Add(w.interval).UnixNano())
+	}
+}
+
+// Packed notes that the segment is made, or cannot be made.
+func (w *Stopwatch) Packed() { w.packBy.Store(0) }
+
+// maxOutboxes is about the most memory that the unsealed messages of this instance take (I8).
+const maxOutboxes = 128 << 20
+
+// Holds adds n bytes to those of unsealed messages, and reports whether the limit is exceeded with them.
+func (w *Stopwatch) Holds(n int) (exceeded bool) {
+	now := w.outboxes.Add(int64(n))
+	return now > maxOutboxes && now-int64(n) <= maxOutboxes
+}
+
+// Late reports whether the next epoch is due while the segment of the last one is still being made, or unsealed messages take too much
+// memory. Sources and senders then wait: load costs throughput, not time between epochs.
+func (w *Stopwatch) Late() bool {
+	if w.outboxes.Load() > maxOutboxes {
+		return true
+	}
+	by := w.packBy.Load()
+	return by != 0 && time.Now().UnixNano() > by
+}
+
+// Written notes that the segment of an attempt is stored.
+func (w *Stopwatch) Written(a vnode.Attempt, size int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if a == w.attempt && w.open.Phase == api.PhaseWrite {
+		w.times.Bytes, w.times.Write = size, w.turn(api.PhaseAppend)
+	}
+}
+
+// turn begins the next phase and returns the duration of the one before.
+func (w *Stopwatch) turn(next api.Phase) time.Duration {
+	now := time.Now()
+	took := now.Sub(w.open.Since)
+	w.open.Phase, w.open.Since = next, now
+	return took
+}
+
+// Stands notes that a record seals an attempt, which may be one of an earlier process.
+func (w *Stopwatch) Stands(a vnode.Attempt) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if a == w.attempt && w.open.Phase == api.PhaseAppend {
+		w.times.Append = w.turn("")
+		w.seal, w.open = w.times, api.AttemptStatus{}
+	}
+	w.counts.Sealed++
+}
+
+// Describe copies the times and counts into a status.
+func (w *Stopwatch) Describe(st *api.Status) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	st.Attempt, st.LastSeal, st.Counts.AttemptCounts = w.open, w.seal, w.counts
+	if w.open.Epoch != 0 {
+		st.Attempt.Late = max(0, time.Since(w.open.Opened)-w.interval)
+	}
+	if n := w.outboxes.Load(); n > maxOutboxes {
+		st.Held = append(st.Held, fmt.Sprintf("unsealed messages take %d MiB: senders wait for the next epoch", n>>20))
+	} else if w.Late() {
+		st.Held = append(st.Held, fmt.Sprintf("epoch %d is late: sources wait until its segment is made", w.open.Epoch))
+	}
+}

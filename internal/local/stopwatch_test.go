@@ -1,0 +1,46 @@
+package local
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// TestSourcesWaitForALateSegment checks that sources give way to a segment that is late, and to nothing else: waiting for a
+// slow store or for another member would not make the epoch any quicker.
+func TestSourcesWaitForALateSegment(t *testing.T) {
+	attempt := vnode.Attempt{Number: 1}
+	synctest.Test(t, func(t *testing.T) {
+		watch := newStopwatch(time.Second)
+		watch.Begin(attempt, 1)
+		check := func(when string, late time.Duration, wait bool) {
+			t.Helper()
+			var st api.Status
+			watch.Describe(&st)
+			waits := watch.Late()
+			held := slices.Equal(st.Held, []string{"epoch 1 is late: sources wait until its segment is made"})
+			if st.Attempt.Late != late || waits != wait || held != wait {
+				t.Errorf("%s: %v late, sources wait: %v, held by %q; want %v and %v", when, st.Attempt.Late, waits, st.Held, late, wait)
+			}
+		}
+		<-time.After(1500 * time.Millisecond)
+		check("while a capture is missing", 500*time.Millisecond, false)
+		watch.Captured(attempt, 1)
+		check("while the segment is made", 500*time.Millisecond, true)
+		watch.Packed()
+		<-time.After(time.Second)
+		check("while the segment is stored", 1500*time.Millisecond, false)
+	})
+	synctest.Test(t, func(t *testing.T) {
+		watch := newStopwatch(time.Second)
+		watch.Begin(attempt, 1)
+		watch.Captured(attempt, 1)
+		if watch.Late() {
+			t.Error("sources wait for an epoch that is not late")
+		}
+	})
+}

@@ -1,0 +1,72 @@
+package local
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+)
+
+const (
+	firstEvents = 64  // entries of the start, which are kept for ever
+	lastEvents  = 192 // newest later entries
+)
+
+// Timeline keeps the first entries of an instance and the newest ones, forgets those between, and logs each.
+type Timeline struct {
+	log *zap.Logger
+
+	mu    sync.Mutex // guards the fields below
+	n     uint64     // number of the newest entry
+	first []api.TimelineEntry
+	last  []api.TimelineEntry // a ring buffer
+	next  int                 // index of the oldest entry in last, once that is full
+}
+
+// NewTimeline returns an empty timeline that logs to log.
+func NewTimeline(log *zap.Logger) *Timeline { return &Timeline{log: log} }
+
+// Note adds an entry for a step that ends now. If began is zero, the entry has no duration.
+func (t *Timeline) Note(began time.Time, step api.Step, format string, args ...any) {
+	t.NoteAt(began, time.Now(), step, format, args...)
+}
+
+// NoteAt is Note for a step that ended at the given time.
+func (t *Timeline) NoteAt(began, over time.Time, step api.Step, format string, args ...any) {
+	e := api.TimelineEntry{At: over, Step: step, Detail: fmt.Sprintf(format, args...)}
+	if !began.IsZero() {
+		e.Took = over.Sub(began)
+	}
+	t.add(e)
+	t.log.Info(string(step), zap.String("detail", e.Detail), zap.Duration("took", e.Took))
+}
+
+// add adds an entry that the caller logs.
+func (t *Timeline) add(e api.TimelineEntry) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.n++
+	e.N = t.n
+	switch {
+	case len(t.first) < firstEvents:
+		t.first = append(t.first, e)
+	case len(t.last) < lastEvents:
+		t.last = append(t.last, e)
+	default:
+		t.last[t.next] = e
+		t.next = (t.next + 1) % lastEvents
+	}
+}
+
+// Events returns a copy of the kept entries, oldest first.
+func (t *Timeline) Events() []api.TimelineEntry {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	out := make([]api.TimelineEntry, 0, len(t.first)+len(t.last))
+	out = append(out, t.first...)
+	out = append(out, t.last[t.next:]...)
+	return append(out, t.last[:t.next]...)
+}

@@ -1,0 +1,124 @@
+package state
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/backoff"
+	"github.com/sheaf-go/sheaf/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/local"
+)
+
+// Collector deletes old objects of the store while this instance is the coordinator.
+type Collector struct {
+	process     *local.Process
+	newest      *local.Newest
+	coordinator *cluster.Link
+	meters      *local.Meters
+	ledger      *backend.Ledger // nil for a client
+	recordAt    chan struct{}   // holds a token after a record
+}
+
+func newCollector(p *local.Process, newest *local.Newest, coordinator *cluster.Link, meters *local.Meters, ledger *backend.Ledger) *Collector {
+	return &Collector{process: p, newest: newest, coordinator: coordinator, meters: meters, ledger: ledger, recordAt: make(chan struct{}, 1)}
+}
+
+// Poke tells the collector of a new record.
+func (c *Collector) Poke() { local.Signal(c.recordAt) }
+
+// CollectLoop runs the collector after every record while this instance is the coordinator. Once the floor rises, the
+// collector deletes the objects that no kept record names. A failed pass is repeated, since the floor cannot rise again until
+// the new one is stored.
+func (c *Collector) CollectLoop() {
+	passes, retry := backend.NewCollector(c.ledger, backend.CollectorConfig{}), backoff.ForIO()
+	checked, again := time.Time{}, (<-chan time.Time)(nil)
+	for {
+		select {
+		case <-c.process.Context().Done():
+			return
+		case <-c.recordAt:
+		case <-again:
+		}
+		if !c.coordinator.Leads() {
+			checked = time.Time{}
+			continue
+		}
+		rec := c.newest.Load().Rec
+		report, err := passes.Run(c.process.Context(), rec)
+		c.meters.AddPass(report)
+		if c.ledger.FloorStored(rec.Floor.K) { // also if the store has lost what is to be read for a collection
+			c.coordinator.TellLocal(cluster.FloorStored{Number: rec.Floor.K})
+		}
+		if again != nil || time.Since(checked) >= checkEvery {
+			checked, again = time.Now(), nil
+			if !c.checkStore(c.process.Context()) {
+				again = time.After(checkAgain)
+			}
+		}
+		switch {
+		case errors.Is(err, context.Canceled):
+			return
+		case err != nil:
+			c.process.Problems().Failed(doCollect, err)
+			if retry.Wait(c.process.Context()) != nil {
+				return
+			}
+			local.Signal(c.recordAt)
+		default:
+			c.process.Problems().Fine(doCollect)
+			retry.Reset()
+			if report.Left > 0 {
+				local.Signal(c.recordAt)
+			}
+		}
+	}
+}
+
+const doCollect = "collect"
+
+// The coordinator looks whether the store still has what the newest record needs: at the first record of its term, and then
+// every checkEvery while records are created. After a failure it looks after each record, and every checkAgain.
+const (
+	checkEvery = time.Minute
+	checkAgain = 10 * time.Second
+)
+
+// checkStore reports whether the store has what the newest record needs. If it has lost something, the coordinator seals an
+// epoch with the whole state. If another store is there now, the coordinator stops.
+func (c *Collector) checkStore(ctx context.Context) bool {
+	err := c.ledger.CheckWhole(ctx, c.newest.Load().Rec)
+	if ctx.Err() != nil {
+		return false
+	}
+	_, lost := errors.AsType[*backend.LossError](err)
+	if _, replaced := errors.AsType[*backend.ReplacedError](err); err == nil || lost || replaced {
+		c.coordinator.TellLocal(cluster.StoreChecked{Err: err})
+	}
+	if err != nil {
+		c.process.Problems().Failed(keepStore, err)
+		return false
+	}
+	c.process.Problems().Fine(keepStore)
+	return true
+}
+
+const keepStore = "keep the state in the store"
+
+// MakeWhole returns once the store has everything that the newest record needs, or if another instance coordinates.
+func (c *Collector) MakeWhole(ctx context.Context) error {
+	for c.coordinator.Leads() && !c.checkStore(ctx) {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-c.process.Context().Done():
+			return c.process.Err()
+		case <-time.After(wholeAgain):
+		}
+	}
+	return nil
+}
+
+// wholeAgain is the time between two looks of an instance that closes.
+const wholeAgain = 200 * time.Millisecond
