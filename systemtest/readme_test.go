@@ -259,6 +259,15 @@ func TestArchitectureHasTheImportTable(t *testing.T) {
 	const doc = "docs/internals/architecture.md"
 	text := textOf(t, doc)
 	for folder, allowed := range mayImport() {
+		if above, _, found := strings.Cut(text, "\n| `"+folder+"` | all above |"); found {
+			var rows []string
+			for _, m := range regexp.MustCompile("\n\\| `(.*?)` \\|").FindAllStringSubmatch(above, -1) {
+				rows = append(rows, m[1])
+			}
+			if slices.Equal(rows, allowed) {
+				continue
+			}
+		}
 		row := "| `" + folder + "` | " + cmp.Or(strings.Join(allowed, ", "), "–") + " |"
 		if !strings.Contains(text, "\n"+row) {
 			t.Errorf("%s has no row %q", doc, row)

@@ -197,9 +197,21 @@ func withoutRoom(message any) any {
 func TestControlMessagesArriveAsSent(t *testing.T) {
 	w, from, attempt := newWire(t), sender(), vnode.Attempt{Term: 3, Number: 41, Version: 5}
 	for _, sent := range []any{
-		wire.Want{}, wire.Hurry{}, wire.GreetMe{}, wire.Alive{}, wire.Due{At: 5}, wire.CaptureFailed{}, wire.Working{Attempt: attempt},
-		wire.Unannounced{Epoch: 7}, wire.Heartbeat{From: from.Member, Term: 3}, wire.Query{Ticket: 1}, wire.Answer{Ticket: 1}, wire.Rejected{Origin: "till"},
-		protocol.CutNamed{From: from.Member, At: 9}, protocol.Request{From: from.Member, Sender: from.Sender, Pin: "p"}, protocol.Response{Ticket: 8},
+		wire.Want{},
+		wire.Hurry{},
+		wire.GreetMe{},
+		wire.Alive{},
+		wire.Due{At: 5},
+		wire.CaptureFailed{},
+		wire.Working{Attempt: attempt},
+		wire.Unannounced{Epoch: 7},
+		wire.Heartbeat{From: from.Member, Term: 3},
+		wire.Query{Ticket: 1},
+		wire.Answer{Ticket: 1},
+		wire.Rejected{Origin: "till"},
+		protocol.CutNamed{From: from.Member, At: 9},
+		protocol.Request{From: from.Member, Sender: from.Sender, Pin: "p"},
+		protocol.Response{Ticket: 8},
 		protocol.MemberReport{From: from.Member, Zone: "a"},
 	} {
 		frame, err := w.encode(sent)
