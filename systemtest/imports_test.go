@@ -18,11 +18,12 @@ const (
 )
 
 // mayImport is the import table of the design. It lists the packages of this module that the packages in each folder,
-// and below it, may import. A folder may always import packages below itself, and internal/backoff. Tests may also import
+// and below it, may import. A folder may always import packages below itself, internal/backoff and internal/deep. Tests may also import
 // packages whose names end in "test".
 func mayImport() map[string][]string {
 	return map[string][]string{
 		"internal/backoff":    {},
+		"internal/deep":       {},
 		"vnode":               {},
 		"backend":             {"vnode"},
 		"merger":              {"vnode"},
@@ -150,7 +151,7 @@ func TestImportsRunOneWay(t *testing.T) {
 			for _, i := range imports {
 				to, ours := folderOf(i)
 				switch {
-				case !ours, within(to, row), to == "internal/backoff", inTests && (strings.HasSuffix(to, "test") || to == "internal/storehook"):
+				case !ours, within(to, row), to == "internal/backoff", to == "internal/deep", inTests && (strings.HasSuffix(to, "test") || to == "internal/storehook"):
 				case !slices.Contains(allowed, rowOf(t, to)):
 					t.Errorf("%s imports %s (tests: %v); folder %s may import %v", folder, to, inTests, row, allowed)
 				}

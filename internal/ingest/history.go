@@ -6,6 +6,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/deep"
 	"github.com/sheaf-go/sheaf/internal/local"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -18,7 +19,8 @@ type history[E any] struct {
 	routing *cluster.Routing
 	meters  *local.Meters
 	owner   batchOwner[E]
-	batch   int // events of a full batch
+	events  *deep.Walker[E] // nil if events refer to no memory
+	batch   int             // events of a full batch
 
 	rules    *protocol.ProducerRules[*keptBatch[E]]
 	buffers  []*keptBatch[E] // one per vnode
@@ -32,7 +34,7 @@ type history[E any] struct {
 func newHistory[K vnode.Key, E any](of generation, to target[K, E], owner batchOwner[E]) *history[E] {
 	n := to.process.Capacity()
 	h := &history[E]{
-		system: to.system, routing: to.routing, meters: to.meters, owner: owner, batch: batchLen[E](n),
+		system: to.system, routing: to.routing, meters: to.meters, owner: owner, events: deep.For[E](), batch: batchLen[E](n),
 		rules:   protocol.NewProducerRules[*keptBatch[E]](of.name, of.number, to.process.Sender(), n),
 		buffers: make([]*keptBatch[E], n), flights: newFlights(n, to.routing.DestinationCount()),
 	}
@@ -91,6 +93,11 @@ func (h *history[E]) put(v vnode.ID, e E, hash uint64) {
 	b.Append(e, hash, at)
 	h.buffered++
 	h.unsealed += wire.BytesOf[E](1)
+	if h.events != nil {
+		payload := h.events.Size(&b.Items[len(b.Items)-1].Event)
+		h.buffers[v].payload += payload
+		h.unsealed += payload
+	}
 	if len(b.Items) >= h.batch {
 		h.sendBuffer(v)
 	}
@@ -134,8 +141,26 @@ func (h *history[E]) sendBatch(v vnode.ID, k *keptBatch[E], b *vnode.Batch[E]) {
 	}
 	b.Dest = to.Dest[v]
 	k.flights++
-	h.flights.begin(v, b.Dest, wire.BytesOf[E](len(b.Items)))
+	h.flights.begin(v, b.Dest, wire.BytesOf[E](len(b.Items))+k.payload)
+	if b.Dest == 0 && h.events.Mutable() {
+		b = h.lend(k, b)
+	}
 	h.system.Send(to.PIDs[v], b)
+}
+
+// lend returns a batch for a vnode of this process, whose updates may change the events or keep parts of them in a state. So the history
+// shares no memory with it (I4). The first time, the vnode gets the program's own values.
+func (h *history[E]) lend(k *keptBatch[E], b *vnode.Batch[E]) *vnode.Batch[E] {
+	lent, copies := *b, slices.Clone(b.Items)
+	for i := range copies {
+		h.events.Unshare(&copies[i].Event)
+	}
+	if first := b == &k.batch; first {
+		k.batch.Items = copies
+	} else {
+		lent.Items = copies
+	}
+	return &lent
 }
 
 // sendAgain sends a kept batch under a new header, or a question without events.
@@ -178,7 +203,7 @@ func (h *history[E]) sendTo(v vnode.ID) uint64 {
 
 // finished notes that a vnode no longer uses a batch.
 func (h *history[E]) finished(k *keptBatch[E], b *vnode.Batch[E]) {
-	h.flights.end(b.Vnode, b.Dest, wire.BytesOf[E](len(b.Items)))
+	h.flights.end(b.Vnode, b.Dest, wire.BytesOf[E](len(b.Items))+k.payload)
 	k.flights--
 	if h.routing.Route().Dest[b.Vnode] != b.Dest { // v has moved, and its old owner does not answer
 		h.sendKept(func(v vnode.ID) bool { return v != b.Vnode })
@@ -190,7 +215,7 @@ func (h *history[E]) finished(k *keptBatch[E], b *vnode.Batch[E]) {
 func (h *history[E]) replied(r vnode.Reply) (superseded bool) {
 	h.flights.hear(r.Vnode)
 	again, superseded := h.rules.Reply(r, func(k *keptBatch[E]) {
-		h.unsealed -= weightOf[E](len(k.batch.Items))
+		h.unsealed -= weightOf[E](len(k.batch.Items)) + k.payload
 		k.sealed = true
 		h.recycle(k)
 	})
@@ -228,8 +253,9 @@ func (h *history[E]) release() { clear(h.buffers) }
 type keptBatch[E any] struct {
 	owner   batchOwner[E]
 	batch   vnode.Batch[E]
-	flights int  // times sent and not finished
-	sealed  bool // not needed any more
+	payload int64 // bytes that the events refer to
+	flights int   // times sent and not finished
+	sealed  bool  // not needed any more
 }
 
 // batchOwner gets a kept batch back each time that a vnode or the transport has finished with it.
@@ -249,6 +275,7 @@ func (h *history[E]) takeBuffer(v vnode.ID) *keptBatch[E] {
 		few := &keptBatch[E]{owner: h.owner}
 		few.batch.Run, few.batch.Asks = vnode.Run[E]{Base: k.batch.Base, Items: slices.Clone(k.batch.Items)}, k.batch.Asks
 		k.batch.Reset()
+		few.payload, k.payload = k.payload, 0
 		return few
 	}
 	if size >= h.batch {
@@ -269,6 +296,6 @@ func (h *history[E]) recycle(k *keptBatch[E]) {
 		return
 	}
 	k.batch.Reset()
-	k.sealed = false
+	k.sealed, k.payload = false, 0
 	h.free.Put(k)
 }

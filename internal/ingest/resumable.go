@@ -13,6 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/deep"
 	"github.com/sheaf-go/sheaf/internal/local"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -31,9 +32,12 @@ type Resumable[E any] struct {
 	open        context.Context                            // ends with the producer; then every call returns its cause
 	end         context.CancelCauseFunc
 
-	mu        sync.Mutex // guards the fields below
-	events    []E        // unsealed events, which lie behind sealed
-	positions []uint64   // their positions
+	mu        sync.Mutex      // guards the fields below
+	events    []E             // unsealed events, which lie behind sealed
+	positions []uint64        // their positions
+	walker    *deep.Walker[E] // nil if events refer to no memory
+	payloads  []int64         // bytes that each event refers to; nil without a walker
+	payload   int64           // their sum
 	sealed    uint64
 	last      uint64
 	newestOf  []uint64 // position of the newest event, by vnode
@@ -51,7 +55,7 @@ var (
 func newResumable[K vnode.Key, E any](name string, to target[K, E], seal func(context.Context, uint64) error) *Resumable[E] {
 	r := &Resumable[E]{
 		name: name, process: to.process, coordinator: to.coordinator, deadLetters: to.deadLetters, limit: to.limits.History, seal: seal,
-		note: to.noteNewest(), newestOf: make([]uint64, to.process.Capacity()),
+		walker: deep.For[E](), note: to.noteNewest(), newestOf: make([]uint64, to.process.Capacity()),
 	}
 	r.open, r.end = context.WithCancelCause(context.Background())
 	return r
@@ -106,6 +110,10 @@ func (r *Resumable[E]) SendBatch(ctx context.Context, first uint64, events []E) 
 // take keeps the next event.
 func (r *Resumable[E]) take(e E, position uint64) {
 	r.events, r.positions = append(r.events, e), append(r.positions, position)
+	if r.walker != nil {
+		n := r.walker.Size(&r.events[len(r.events)-1])
+		r.payloads, r.payload = append(r.payloads, n), r.payload+n
+	}
 	r.last = position
 	r.note(r.newestOf, e, position)
 }
@@ -120,7 +128,7 @@ func (r *Resumable[E]) admit(ctx context.Context) error {
 			return api.ErrClosed
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case wire.BytesOf[E](len(r.events)) < r.limit:
+		case wire.BytesOf[E](len(r.events))+r.payload < r.limit:
 			return nil
 		}
 		r.coordinator.Tell(wire.Hurry{})
@@ -149,6 +157,12 @@ func (r *Resumable[E]) free(sealed uint64) {
 	n := r.behind(sealed)
 	clear(r.events[:n])
 	r.events, r.positions = r.events[n:], r.positions[n:]
+	if r.walker != nil {
+		for _, size := range r.payloads[:n] {
+			r.payload -= size
+		}
+		r.payloads = r.payloads[n:]
+	}
 	r.sealed = sealed
 	r.news.Tell()
 }
@@ -180,7 +194,7 @@ func (r *Resumable[E]) shut() {
 func (r *Resumable[E]) full() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return wire.BytesOf[E](len(r.events)) >= r.limit
+	return wire.BytesOf[E](len(r.events))+r.payload >= r.limit
 }
 
 // fail ends the producer with an error.
@@ -265,6 +279,9 @@ func (rr *resumableReader[E]) Read(ctx context.Context, events []E, positions []
 			from := r.behind(rr.at)
 			n := copy(events, r.events[from:])
 			copy(positions, r.positions[from:from+n])
+			for i := 0; i < n && r.walker.Mutable(); i++ {
+				r.walker.Unshare(&r.events[from+i]) // updates may change what was read, and it may be read again (I4)
+			}
 			rr.at = positions[n-1]
 			return n, nil
 		case r.finished:

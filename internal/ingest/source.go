@@ -8,6 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/deep"
 	"github.com/sheaf-go/sheaf/internal/local"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -36,7 +37,7 @@ type source[K vnode.Key, E any] struct {
 
 	pushed   pushed // nil unless the program pushes the events
 	inbox    *local.Inbox[toSource]
-	free     *local.FreeList[vnode.Batch[E]]
+	free     *local.FreeList[sourceBatch[K, E]]
 	credit   *credit
 	done     chan struct{} // closed when the end is sealed
 	read     atomic.Uint64 // position, for Status
@@ -50,7 +51,9 @@ type source[K vnode.Key, E any] struct {
 
 	// Only the goroutine in run uses the fields below.
 	rules    *protocol.SourceRules
-	buffers  []vnode.Run[E] // one per vnode
+	buffers  []vnode.Run[E]  // one per vnode
+	walker   *deep.Walker[E] // nil if events refer to no memory
+	buffered int64           // about the bytes that the events in buffers refer to
 	used     []toSource
 	ahead    *readAhead[E]
 	chunk    chunk[E]  // events that are not distributed yet
@@ -76,8 +79,8 @@ func newSource[K vnode.Key, E any](to target[K, E], reads protocol.SourceLog, fr
 	n := to.process.Capacity()
 	s := &source[K, E]{
 		name: reads.Source, log: reads.Log, from: from, pushed: pushed, target: to, batch: batchLen[E](n),
-		inbox: local.NewInbox[toSource](), free: local.NewFreeList[vnode.Batch[E]](2 * n), done: make(chan struct{}),
-		buffers: make([]vnode.Run[E], n), space: make([]uint64, 0, readLen), heard: time.Now(),
+		inbox: local.NewInbox[toSource](), free: local.NewFreeList[sourceBatch[K, E]](2 * n), done: make(chan struct{}),
+		buffers: make([]vnode.Run[E], n), space: make([]uint64, 0, readLen), heard: time.Now(), walker: deep.For[E](),
 		to: to.recipients(), checks: to.keys.ID() == "string", credit: newCredit(to.limits.InFlight, n, to.routing.DestinationCount()),
 	}
 	if n&(n-1) == 0 {
@@ -248,6 +251,10 @@ func (s *source[K, E]) putBarriers() {
 
 // idle sends buffered events and waits for messages or the next chunk.
 func (s *source[K, E]) idle(ctx context.Context) {
+	if s.buffered > buffersRoom && s.rules.Ready() { // large events fill the memory long before a buffer (I8)
+		s.flushed, s.buffered = time.Time{}, 0
+		s.flushAll(ctx)
+	}
 	if s.take() {
 		return
 	}

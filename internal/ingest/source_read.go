@@ -29,7 +29,7 @@ func (s *source[K, E]) take() bool {
 			s.process.Problems().Fine(reopenSource + s.name)
 		}
 		s.chunk, s.took = a.next(), time.Now()
-		s.taking = len(s.chunk.events)
+		s.taking, s.buffered = len(s.chunk.events), s.buffered+s.chunk.payload
 		return true
 	} else if waits > 0 || !ended {
 		return false

@@ -9,9 +9,17 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// Finish gives a batch back to the source, in a vnode's turn.
-func (s *source[K, E]) Finish(b *vnode.Batch[E]) {
-	s.credit.end(b.Vnode, b.Dest, weightOf[E](len(b.Items)))
+// sourceBatch is a batch of a source while it is in flight.
+type sourceBatch[K vnode.Key, E any] struct {
+	vnode.Batch[E]
+	source *source[K, E]
+	weight int64 // bytes that it takes of the credit
+}
+
+// Finish gives the batch back to its source, in a vnode's turn.
+func (b *sourceBatch[K, E]) Finish(*vnode.Batch[E]) {
+	s := b.source
+	s.credit.end(b.Vnode, b.Dest, b.weight)
 	s.inbox.Poke()
 	b.Reset()
 	s.free.Put(b)
@@ -73,7 +81,7 @@ func (s *source[K, E]) send(v vnode.ID) {
 		return
 	}
 	b, run := s.fresh(), &s.buffers[v]
-	b.Header, b.Vnode, b.Owner = h, v, s
+	b.Header, b.Vnode, b.Owner = h, v, b
 	b.Run, run.Items = *run, b.Items // b.Items is empty
 	run.Base = max(h.To, b.Base)     // keeps the offsets of later events small
 	if len(b.Items) > 0 && b.Position(0) <= h.From {
@@ -86,21 +94,26 @@ func (s *source[K, E]) send(v vnode.ID) {
 		clear(b.Items[n:])
 		b.Items = b.Items[:n]
 	}
+	var payload int64
+	for i := 0; s.walker != nil && i < len(b.Items); i++ {
+		payload += s.walker.Size(&b.Items[i].Event)
+	}
+	b.weight, s.buffered = weightOf[E](len(b.Items))+payload, max(0, s.buffered-payload)
 	to := s.routing.Route()
 	b.Dest = to.Dest[v]
-	s.credit.begin(v, b.Dest, weightOf[E](len(b.Items)))
+	s.credit.begin(v, b.Dest, b.weight)
 	if to.PIDs[v] == nil {
-		s.Finish(b) // v has no owner; the next one reports its position
+		b.Finish(&b.Batch) // v has no owner; the next one reports its position
 		return
 	}
-	s.system.Send(to.PIDs[v], b)
+	s.system.Send(to.PIDs[v], &b.Batch)
 }
 
-func (s *source[K, E]) fresh() *vnode.Batch[E] {
+func (s *source[K, E]) fresh() *sourceBatch[K, E] {
 	if b := s.free.Take(); b != nil {
 		return b
 	}
-	return &vnode.Batch[E]{}
+	return &sourceBatch[K, E]{source: s}
 }
 
 // resend sends batches again that had no answer for a long time. It is a safety net: within a process no message is lost, and

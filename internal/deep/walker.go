@@ -1,0 +1,198 @@
+package deep
+
+import (
+	"reflect"
+	"unsafe"
+
+	"google.golang.org/protobuf/proto"
+)
+
+// Walker measures and copies values of type T, for one goroutine at a time.
+type Walker[T any] struct {
+	walk
+	root    *layout
+	mutable bool
+}
+
+// For returns the walker of T; nil if a T refers to no memory, so that such events cost nothing.
+func For[T any]() *Walker[T] {
+	t := reflect.TypeFor[T]()
+	all := newLayouts(t)
+	root := all.of(t)
+	if root == nil {
+		return nil
+	}
+	return &Walker[T]{walk: walk{layouts: all, seen: map[reference]reflect.Value{}}, root: root, mutable: root.mutable()}
+}
+
+// Mutable reports whether an assigned T shares memory with the original that either may change. The walker may be nil.
+func (w *Walker[T]) Mutable() bool { return w != nil && w.mutable }
+
+// Size estimates the bytes that a value refers to, without its own.
+func (w *Walker[T]) Size(v *T) int64 {
+	n := w.size(w.root, unsafe.Pointer(v))
+	w.forget()
+	return n
+}
+
+// Unshare replaces the mutable memory that a value refers to by a copy.
+func (w *Walker[T]) Unshare(v *T) {
+	w.unshare(w.root, unsafe.Pointer(v))
+	w.forget()
+}
+
+// walk is the part of a walker that is the same for all types.
+type walk struct {
+	layouts
+	seen map[reference]reflect.Value // pointers, slices and maps of the current value, with their copies: it may have a cycle
+}
+
+type reference struct {
+	of  *layout
+	at  unsafe.Pointer
+	len int
+}
+
+func referenceTo(l *layout, v reflect.Value) reference {
+	if l.kind == reflect.Slice {
+		return reference{l, v.UnsafePointer(), v.Len()}
+	}
+	return reference{l, v.UnsafePointer(), 0}
+}
+
+// fewSeen is the size up to which it is quicker to clear a map than to make one.
+const fewSeen = 64
+
+func (w *walk) forget() {
+	if n := len(w.seen); n > fewSeen {
+		w.seen = map[reference]reflect.Value{}
+	} else if n > 0 {
+		clear(w.seen)
+	}
+}
+
+// addressOf returns the address of a copy of a value from a map or an interface, which has none.
+func addressOf(v reflect.Value) reflect.Value {
+	p := reflect.New(v.Type())
+	p.Elem().Set(v)
+	return p
+}
+
+func (w *walk) size(l *layout, at unsafe.Pointer) (n int64) {
+	switch l.kind {
+	case reflect.String:
+		return int64(len(*(*string)(at)))
+	case reflect.Struct:
+		for _, f := range l.fields {
+			n += w.size(f.layout, unsafe.Add(at, f.offset))
+		}
+		return n
+	case reflect.Array:
+		return w.sizeOfElements(l, at, l.typ.Len())
+	}
+	return w.sizeBehind(l, reflect.NewAt(l.typ, at).Elem())
+}
+
+// sizeBehind is size for an interface, a pointer, a slice or a map.
+func (w *walk) sizeBehind(l *layout, v reflect.Value) (n int64) {
+	switch {
+	case v.IsNil():
+		return 0
+	case l.kind == reflect.Interface:
+		return w.sizeWith(w.of(v.Elem().Type()), v.Elem())
+	case l.message:
+		return int64(l.typ.Elem().Size()) + int64(proto.Size(v.Interface().(proto.Message)))
+	case l.elem != nil || l.key != nil:
+		if _, again := w.seen[referenceTo(l, v)]; again {
+			return 0
+		}
+		w.seen[referenceTo(l, v)] = v
+	}
+	if l.kind == reflect.Map {
+		for entry := v.MapRange(); entry.Next(); {
+			n += w.sizeWith(l.key, entry.Key()) + w.sizeWith(l.elem, entry.Value())
+		}
+		return n
+	}
+	count := 1
+	if l.kind == reflect.Slice {
+		count = v.Len()
+	}
+	return int64(count)*int64(l.typ.Elem().Size()) + w.sizeOfElements(l, v.UnsafePointer(), count)
+}
+
+// sizeWith returns the size of a value with the memory that it refers to.
+func (w *walk) sizeWith(l *layout, v reflect.Value) int64 {
+	if l == nil {
+		return int64(v.Type().Size())
+	}
+	return int64(v.Type().Size()) + w.size(l, addressOf(v).UnsafePointer())
+}
+
+func (w *walk) sizeOfElements(l *layout, first unsafe.Pointer, count int) (n int64) {
+	for i := 0; i < count && l.elem != nil; i++ {
+		n += w.size(l.elem, unsafe.Add(first, uintptr(i)*l.elem.typ.Size()))
+	}
+	return n
+}
+
+func (w *walk) unshare(l *layout, at unsafe.Pointer) {
+	switch l.kind {
+	case reflect.String:
+	case reflect.Struct:
+		for _, f := range l.fields {
+			w.unshare(f.layout, unsafe.Add(at, f.offset))
+		}
+	case reflect.Array:
+		w.unshareElements(l, at, l.typ.Len())
+	default:
+		if v := reflect.NewAt(l.typ, at).Elem(); !v.IsNil() {
+			v.Set(w.copyBehind(l, v))
+		}
+	}
+}
+
+// copyBehind copies an interface, a pointer, a slice or a map that is not nil.
+func (w *walk) copyBehind(l *layout, v reflect.Value) reflect.Value {
+	switch {
+	case l.kind == reflect.Interface:
+		return w.copyOf(w.of(v.Elem().Type()), v.Elem())
+	case l.message:
+		return reflect.ValueOf(proto.Clone(v.Interface().(proto.Message)))
+	}
+	ref := referenceTo(l, v)
+	to, again := w.seen[ref]
+	switch {
+	case again:
+	case l.kind == reflect.Pointer:
+		to = addressOf(v.Elem())
+		w.seen[ref] = to
+		w.unshareElements(l, to.UnsafePointer(), 1)
+	case l.kind == reflect.Slice:
+		to = reflect.MakeSlice(l.typ, v.Len(), v.Len())
+		w.seen[ref] = to
+		w.unshareElements(l, to.UnsafePointer(), reflect.Copy(to, v))
+	default:
+		to = reflect.MakeMapWithSize(l.typ, v.Len())
+		w.seen[ref] = to
+		for entry := v.MapRange(); entry.Next(); {
+			to.SetMapIndex(w.copyOf(l.key, entry.Key()), w.copyOf(l.elem, entry.Value()))
+		}
+	}
+	return to
+}
+
+func (w *walk) copyOf(l *layout, v reflect.Value) reflect.Value {
+	if !l.mutable() {
+		return v
+	}
+	p := addressOf(v)
+	w.unshare(l, p.UnsafePointer())
+	return p.Elem()
+}
+
+func (w *walk) unshareElements(l *layout, first unsafe.Pointer, count int) {
+	for i := 0; i < count && l.elem != nil; i++ {
+		w.unshare(l.elem, unsafe.Add(first, uintptr(i)*l.elem.typ.Size()))
+	}
+}
