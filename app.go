@@ -41,7 +41,7 @@ type App[K vnode.Key, E, S any] struct {
 	//
 	// An error rejects the event: the event counts as processed and goes to DeadLetter. Update must then leave the
 	// state unchanged. A panic restarts the vnode from its newest sealed slice, and the event is applied again; after
-	// Tries panics it is rejected.
+	// Tries panics it is rejected. So is an event that leaves a state that cannot be stored, with a [*StateError].
 	//
 	// A map in the state is nil for a new key, and an empty map may be nil after a restart. Writing to a nil map
 	// panics.

@@ -42,6 +42,9 @@ type (
 	//	func (e *DecodeError) Error() string
 	//	func (e *DecodeError) Unwrap() error
 	DecodeError = api.DecodeError
+	// StateError says that an event or a wake-up was rejected, since it left a state that cannot be encoded, decoded again, or folded into a
+	// result. The state is as it was before. Let the update check the value that the error names.
+	StateError = vnode.StateError
 	// RejectedError reports events that were rejected, for an app without [App.DeadLetter].
 	//
 	//	struct {

@@ -11,12 +11,36 @@ type Poison struct {
 	Tries   int
 	panics  map[event]panicked
 	wakeups map[any]panicked // the same by wake-up
+
+	unfit   alarm // raised by a capture that failed, and by a state that would fail one
+	crowded alarm // raised by events and wake-ups that were given up
 }
 
 // panicked counts the panics of an event.
 type panicked struct {
 	times int
 	last  string // message of the last panic
+}
+
+// alarm stays raised until the end of an epoch with few faults.
+type alarm struct{ now, before int } // faults since the last seal, and in the epoch before
+
+func (a *alarm) seal() { a.now, a.before = 0, a.now }
+
+func (a alarm) reached(faults int) bool { return max(a.now, a.before) >= faults }
+
+// crowd is the number of events that a vnode gives up in one epoch before its turns become careful.
+const crowd = 3
+
+// careful reports whether each turn must be able to take itself back.
+func (p *Poison) careful() bool { return p.unfit.reached(1) || p.crowded.reached(crowd) }
+
+// again counts one more panic.
+func (p *Poison) again(x panicked, value any) panicked {
+	if x.times+1 == p.Tries {
+		p.crowded.now++
+	}
+	return panicked{times: x.times + 1, last: fmt.Sprint(value)}
 }
 
 // event identifies an event, or its update of one key, in the whole history of the store.
@@ -36,7 +60,7 @@ func (p *Poison) note(e event, value any) {
 	if p.panics == nil {
 		p.panics = map[event]panicked{}
 	}
-	p.panics[e] = panicked{times: p.panics[e].times + 1, last: fmt.Sprint(value)}
+	p.panics[e] = p.again(p.panics[e], value)
 }
 
 // noteWakeup counts a panic of a wake-up.
@@ -44,7 +68,7 @@ func (p *Poison) noteWakeup(w, value any) {
 	if p.wakeups == nil {
 		p.wakeups = map[any]panicked{}
 	}
-	p.wakeups[w] = panicked{times: p.wakeups[w].times + 1, last: fmt.Sprint(value)}
+	p.wakeups[w] = p.again(p.wakeups[w], value)
 }
 
 // spent returns the reason for rejecting an event or a wake-up that has panicked too often, else nil.
@@ -58,6 +82,8 @@ func (p *Poison) spent(x panicked) error {
 // forget drops the events that are sealed, those of old producer generations, and all wake-ups: those that ran before the seal are sealed,
 // and the next ones have not run yet.
 func (p *Poison) forget(r *Rules) {
+	p.unfit.seal()
+	p.crowded.seal()
 	clear(p.wakeups)
 	maps.DeleteFunc(p.panics, func(e event, _ panicked) bool {
 		if e.generation != 0 && r.view.Generations[e.origin] != e.generation {

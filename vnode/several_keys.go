@@ -106,7 +106,11 @@ func (a *Actor[K, E, S]) applyToKey(b *Batch[E], hash uint64, place Place[K, S])
 	}
 	state, existed := a.slice.UpsertAt(place, hash, k)
 	a.turn.position, a.turn.existed, a.turn.did = b.Position(a.index), existed, 0
-	err := a.app.Update(&a.turn, state, b.Items[a.index].Event)
+	update := a.app.Update
+	if a.poison.careful() {
+		update = a.carefulUpdate
+	}
+	err := update(&a.turn, state, b.Items[a.index].Event)
 	if err != nil {
 		err = &KeyError{k, err}
 	}

@@ -241,6 +241,10 @@ func (a *Actor[K, E, S]) wakeByEvents(v *View) (ran int) {
 
 // wakeUntil runs the wake-ups that are due at a time, but not those that they set. It returns their number.
 func (a *Actor[K, E, S]) wakeUntil(due Millis) (ran int) {
+	wake := a.app.Wake
+	if a.poison.careful() {
+		wake = a.carefulWake
+	}
 	a.slice.Wake(due, func(hash uint64, k K, at Millis, state *S) {
 		if ran++; ran%WarmLen == 0 {
 			a.queries.amid()
@@ -254,7 +258,7 @@ func (a *Actor[K, E, S]) wakeUntil(due Millis) (ran int) {
 			err = a.poison.spent(a.poison.wakeups[a.waking])
 		}
 		if a.turn.did = 0; err == nil {
-			err = a.app.Wake(&a.turn, k, state)
+			err = wake(&a.turn, k, state)
 		}
 		if a.app.TimeOf != nil && a.turn.wake != 0 { // the next one lies behind this one, so that they come to an end
 			a.turn.wake = a.turn.wake.Later(cmp.Or(at+1, 1))

@@ -1,0 +1,159 @@
+package vnode
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// Usually a turn changes its state in place and unchecked, and a fault restarts the vnode (I11). That is not enough in two cases. A capture
+// that fails does not say which event is to blame. And if many events panic, each restart applies all unsealed events again.
+//
+// Then the turns of the vnode are careful, until an epoch passes without such faults: each encodes its state first, and so can take itself back.
+
+// carefulUpdate takes the place of the app's update.
+func (a *Actor[K, E, S]) carefulUpdate(t *Turn, state *S, e E) error {
+	return a.carefully(state, a.poison.panics[eventOf(a.batch, a.index, a.keyed.number)], func() error {
+		given := e
+		if events := a.events(); events.Mutable() {
+			events.Unshare(&e) // for the next try
+		}
+		return a.app.Update(t, state, given)
+	})
+}
+
+// carefulWake takes the place of the app's Wake.
+func (a *Actor[K, E, S]) carefulWake(t *Turn, k K, state *S) error {
+	return a.carefully(state, a.poison.wakeups[a.waking], func() error { return a.app.Wake(t, k, state) })
+}
+
+// carefully runs a turn that has had some panics before. If it keeps panicking, or leaves a state that no capture can hold, it changes nothing
+// and returns the reason.
+func (a *Actor[K, E, S]) carefully(state *S, had panicked, turn func() error) error {
+	if a.turn.existed {
+		if safely(func() (err error) { a.before, err = a.app.State.Append(a.before[:0], state); return err }) != nil {
+			return turn() // there is no way back but a restart
+		}
+	}
+	err := safely(turn)
+	for p, panics := err.(recovered); panics; p, panics = err.(recovered) { //nolint:errorlint // safely does not wrap it
+		a.takeBack(state)
+		if had = a.poison.again(had, p.value); had.times >= a.poison.Tries {
+			return a.poison.spent(had)
+		}
+		err = safely(turn)
+	}
+	if !a.poison.unfit.reached(1) || err == nil && a.turn.Deleted() {
+		return err
+	}
+	if why := a.blame(state); why != nil {
+		a.poison.unfit.now++
+		a.takeBack(state)
+		return errors.Join(err, &StateError{Key: a.key(), Err: why})
+	}
+	return err
+}
+
+// takeBack undoes the current turn.
+func (a *Actor[K, E, S]) takeBack(state *S) {
+	if err := a.stateBefore(state); err != nil {
+		panic(fmt.Errorf("decode the state as it was before the turn: %w", err))
+	}
+	t := &a.turn
+	if t.did&emits != 0 {
+		a.outbox.EndTurn(false)
+	}
+	t.did, t.answers = 0, slices.DeleteFunc(t.answers, func(x Answer) bool { return x.Position == t.position })
+}
+
+func (a *Actor[K, E, S]) stateBefore(into *S) error {
+	if *into = *new(S); !a.turn.existed {
+		return nil
+	}
+	return a.app.State.Decode(a.before, into)
+}
+
+// blame returns why the current turn has made its state unfit; nil if it has not. A codec or a fold that fails for other states too is
+// broken as a whole: then no event is rejected, and captures fail until it is mended.
+func (a *Actor[K, E, S]) blame(state *S) error {
+	k := a.key()
+	if a.fit(k, state) == nil {
+		return nil
+	}
+	var before S
+	works := safely(func() error { return a.stateBefore(&before) }) == nil && a.fit(k, &before) == nil
+	for other, s := range a.slice.All { // the zero state of a new key need not fit
+		if other != k {
+			works = works || a.fit(other, s) == nil
+			break
+		}
+	}
+	if !works {
+		return nil
+	}
+	return a.fit(k, state) // once more, since the fault may have ended meanwhile
+}
+
+// fit does to one state what a capture and a restore do to all.
+func (a *Actor[K, E, S]) fit(k K, state *S) error {
+	return safely(func() error {
+		encoded, err := a.app.State.Append(nil, state)
+		if err != nil {
+			return fmt.Errorf("encode it: %w", err)
+		}
+		if err := a.app.State.Decode(encoded, new(S)); err != nil {
+			return fmt.Errorf("decode it again: %w", err)
+		}
+		for _, r := range a.app.Results {
+			if _, err := r.FoldAll([]K{k}, map[K]*S{k: state}); err != nil {
+				return fmt.Errorf("fold it into result %q: %w", r.name(), err)
+			}
+		}
+		return nil
+	})
+}
+
+// checkReadable decodes the states that an app's own codec has captured, so that none is sealed that no restore could read. The default
+// codec writes no such states.
+func checkReadable[S any](codec Codec[S], delta []byte) (err error) {
+	if _, ours := codec.(*cborCodec[S]); ours {
+		return nil
+	}
+	state := new(S)
+	for len(delta) > 0 && err == nil {
+		var e Entry
+		if e, delta, err = NextEntry(delta); err == nil && !e.Deleted {
+			*state = *new(S)
+			err = codec.Decode(e.Value, state)
+		}
+	}
+	return err
+}
+
+// StateError is the reason of a [Rejected] event or wake-up after which the state of its key could not be encoded, decoded again, or folded
+// into a result. The state is as it was before.
+type StateError struct {
+	Key any
+	Err error
+}
+
+func (e *StateError) Error() string {
+	return fmt.Sprintf("it would leave key %#v with a state that cannot be sealed: %v", e.Key, e.Err)
+}
+
+func (e *StateError) Unwrap() error { return e.Err }
+
+// recovered is a panic of the app.
+type recovered struct{ value any }
+
+func (r recovered) Error() string { return fmt.Sprint("panic: ", r.value) }
+
+// safely calls a function of the app, and returns its panic as a [recovered].
+func safely(f func() error) (err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			err = recovered{value}
+		}
+	}()
+	return f()
+}
