@@ -33,6 +33,15 @@ type (
 	//	}
 	//	func (e *TrimmedError) Error() string
 	TrimmedError = api.TrimmedError
+	// ChangedLogError says that the log of a source lacks an event that was read from it before. [Status] shows it under Problems, with the
+	// ways out.
+	//
+	//	struct {
+	//		Position uint64 // position of the event
+	//		Sealed   bool   // the event is sealed, and the log now ends before it
+	//	}
+	//	func (e *ChangedLogError) Error() string
+	ChangedLogError = api.ChangedLogError
 	// DecodeError says that the codecs of the app cannot read the sealed state.
 	//
 	//	struct {
@@ -44,6 +53,13 @@ type (
 	DecodeError = api.DecodeError
 	// StateError says that an event or a wake-up was rejected, since it left a state that cannot be encoded, decoded again, or folded into a
 	// result. The state is as it was before. Let the update check the value that the error names.
+	//
+	//	struct {
+	//		Key any
+	//		Err error
+	//	}
+	//	func (e *StateError) Error() string
+	//	func (e *StateError) Unwrap() error
 	StateError = vnode.StateError
 	// RejectedError reports events that were rejected, for an app without [App.DeadLetter].
 	//
@@ -116,6 +132,9 @@ var (
 	// ErrFenced says that the producer's name was opened again, here or elsewhere. Use the newer producer. Or the cluster needed the name
 	// after it had not reached this process for ten minutes. Then open it again.
 	ErrFenced = api.ErrFenced
+	// ErrPosition says that a [Resumable] producer got the position 0, or a new event below the position of an earlier one. It has taken
+	// nothing. Send events in the order of their positions, from 1.
+	ErrPosition = api.ErrPosition
 	// ErrAttached says that the name of a source is in use. Choose another name, or wait until its reader has ended.
 	ErrAttached = protocol.ErrAttached
 	// ErrNames says that the store remembers as many names as it may. Close producers that send nothing more. The name of a producer

@@ -1,5 +1,7 @@
 package vnode
 
+import "slices"
+
 // View is the part of a ledger record that vnodes, sources and producers need. It is immutable and shared.
 type View struct {
 	Seq        uint64 // number of the record; orders the views
@@ -43,4 +45,22 @@ func (w *View) ReaderOf(source string) Sender {
 		}
 	}
 	return 0
+}
+
+// continues reports whether the batches that sources sent under an older view are as good under this one. They are if only other sources
+// came or ended between the two. A record that was missed may have changed more, and a later one changed it back.
+func (w *View) continues(old *View) bool {
+	a, b := old.Assignment, w.Assignment
+	if a.Version == b.Version {
+		return true
+	}
+	if w.Seq != old.Seq+1 || w.Term != old.Term || !slices.Equal(a.Members, b.Members) || !slices.Equal(a.Owners, b.Owners) {
+		return false
+	}
+	for i, source := range old.Sources {
+		if j, stays := slices.BinarySearch(w.Sources, source); stays && w.Readers[j] != old.Readers[i] {
+			return false
+		}
+	}
+	return true
 }

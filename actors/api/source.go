@@ -49,3 +49,18 @@ func (e *TrimmedError) Error() string {
 	return fmt.Sprintf("the log no longer has the events behind position %d, it begins at %d: restore it, or let the source go on from there",
 		e.Position, e.First)
 }
+
+// ChangedLogError says that a log lacks an event that was read from it before: it was compacted, cut, or made anew.
+type ChangedLogError struct {
+	Position uint64 // position of the event
+	Sealed   bool   // the event is sealed, and the log now ends before it
+}
+
+func (e *ChangedLogError) Error() string {
+	if e.Sealed {
+		return fmt.Sprintf("the log was seen to end before position %d, up to which it is sealed, so new events up to there are not read: "+
+			"restore the log and restart this process; or, if it was made anew, attach it under a new name, with a new name of its Log", e.Position)
+	}
+	return fmt.Sprintf("the log no longer has the event at position %d, which was read before and is not sealed: "+
+		"restore the log; or restart this process, to go on with the log as it is now", e.Position)
+}

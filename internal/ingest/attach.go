@@ -23,7 +23,7 @@ func (ss *Sources[K, E]) OpenResumable(ctx context.Context, name string) (r *Res
 
 // attach attaches a source. If a program pushes the events, pushed is the same value as from; otherwise it is nil.
 func (ss *Sources[K, E]) attach(ctx context.Context, reads protocol.SourceLog, from api.Source[E], pushed pushed) (<-chan struct{}, error) {
-	s := newSource(ss.target, reads, from, pushed)
+	s := newSource(ss.target, reads, newUserLog(reads.Source, from, ss.process.Problems()), pushed)
 	if err := ss.reserveOnceLeft(ctx, s); err != nil {
 		return nil, err
 	}

@@ -17,7 +17,7 @@ import (
 // offer is a source that this member can read.
 type offer[E any] struct {
 	protocol.SourceLog
-	from   api.Source[E]
+	from   *userLog[E]
 	done   chan struct{} // closed when the end of the source is sealed
 	cancel func()        // stops the current reading; guarded by the mutex of [Sources]
 }
@@ -51,7 +51,7 @@ func (ss *Sources[K, E]) Offer(ctx context.Context, reads protocol.SourceLog, fr
 	if err := protocol.CheckName(reads.Source); err != nil {
 		return nil, err
 	}
-	o := &offer[E]{SourceLog: reads, from: from, done: make(chan struct{})}
+	o := &offer[E]{SourceLog: reads, from: newUserLog(reads.Source, from, ss.process.Problems()), done: make(chan struct{})}
 	if err := ss.putOffer(o); err != nil {
 		return nil, err
 	}
@@ -149,6 +149,9 @@ func (ss *Sources[K, E]) readFor(o *offer[E]) {
 	}
 	ss.beginSource(s, k.View)
 	s.run(ctx)
+	if ss.process.Err() == nil {
+		ss.process.Problems().Forget(reopenSource + s.name) // another member reads it now
+	}
 }
 
 // isLeaving reports whether this instance is giving a source back. Events that it read meanwhile would be left behind.

@@ -2,8 +2,7 @@ package ingest
 
 import (
 	"context"
-	"errors"
-	"fmt"
+	"io"
 	"sync/atomic"
 	"time"
 
@@ -43,16 +42,21 @@ type chunk[E any] struct {
 	payload   int64 // bytes that the events referred to when the chunk was taken
 }
 
-// newReadAhead returns a reader of the events behind a position, and the function that reads them. It sets last to the position of
-// the log's newest event, if the log's reader knows it.
-func newReadAhead[E any](ctx context.Context, from api.Source[E], at uint64, last *atomic.Uint64) (*readAhead[E], func()) {
+// newReadAhead returns a reader of the events behind a position, and the function that reads them. The log is sealed up to another.
+func newReadAhead[E any](ctx context.Context, from *userLog[E], at, sealed uint64) (*readAhead[E], func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	r := &readAhead[E]{
 		at: at, events: make([]E, aheadLen), positions: make([]uint64, aheadLen), payloads: newPayloads[E](),
 		news: make(chan struct{}, 1), room: make(chan struct{}, 1), cancel: cancel,
 	}
 	return r, func() {
-		r.err = r.fill(ctx, from, at, last)
+		r.err = from.withReader(ctx, at, func(reader api.Reader[E]) error {
+			short, err := from.checkEnd(sealed), r.fill(ctx, from, reader, at)
+			if short != nil && err == io.EOF && r.read.Load() == 0 {
+				return short // the end of another log must not end this source for good
+			}
+			return err
+		})
 		r.ended.Store(true)
 		local.Signal(r.news)
 	}
@@ -77,19 +81,13 @@ func (r *readAhead[E]) giveBack(n int) {
 }
 
 // fill reads events into the ring until the reader returns an error.
-func (r *readAhead[E]) fill(ctx context.Context, from api.Source[E], at uint64, last *atomic.Uint64) error {
-	reader, err := open(ctx, from, at)
-	if err != nil {
-		return fmt.Errorf("open it behind position %d: %w", at, err) // so it is never io.EOF itself
-	}
-	defer shut(reader)
-	end(reader, last)
+func (r *readAhead[E]) fill(ctx context.Context, from *userLog[E], reader api.Reader[E], at uint64) (err error) {
 	look := time.NewTicker(lookAtEnd)
 	defer look.Stop()
 	for most := uint64(leastLen); err == nil; {
 		select {
 		case <-look.C:
-			end(reader, last)
+			from.askEnd(reader)
 		default:
 		}
 		done := r.read.Load()
@@ -111,6 +109,7 @@ func (r *readAhead[E]) fill(ctx context.Context, from api.Source[E], at uint64, 
 		n, err = read(ctx, reader, r.events[first:][:room], positions, at)
 		if n > 0 {
 			at = positions[n-1]
+			from.reaches()
 			r.payloads.add(first, r.events[first:][:n])
 			r.read.Store(done + uint64(n))
 			if done+uint64(n) >= r.enough.Load() {
@@ -124,59 +123,6 @@ func (r *readAhead[E]) fill(ctx context.Context, from api.Source[E], at uint64, 
 
 // lookAtEnd is the time between two looks where the end of a log is.
 const lookAtEnd = time.Second
-
-// open opens a source; a panic of the user's code becomes an error.
-func open[E any](ctx context.Context, from api.Source[E], at uint64) (r api.Reader[E], err error) {
-	defer func() {
-		if x := recover(); x != nil {
-			err = fmt.Errorf("open panicked: %v", x)
-		}
-	}()
-	if r, err = from.Open(ctx, at); err == nil && r == nil {
-		err = errors.New("open returned no reader and no error")
-	}
-	return r, err
-}
-
-// read reads the events behind a position.
-func read[E any](ctx context.Context, r api.Reader[E], events []E, positions []uint64, after uint64) (n int, err error) {
-	defer func() {
-		if x := recover(); x != nil {
-			n, err = 0, fmt.Errorf("read panicked: %v", x)
-		}
-	}()
-	for i := range positions {
-		positions[i] = after + uint64(i) + 1
-	}
-	n, err = r.Read(ctx, events, positions)
-	if n < 0 || n > len(events) {
-		return 0, fmt.Errorf("read returned %d events, there is room for %d", n, len(events))
-	}
-	if n == 0 && err == nil {
-		err = errors.New("read returned neither an event nor an error")
-	}
-	for i, at := range positions[:n] {
-		if at <= after {
-			return i, fmt.Errorf("read returned an event at position %d behind one at %d: positions must grow", at, after)
-		}
-		after = at
-	}
-	return n, err
-}
-
-// end asks a reader where its log ends, if it knows that. A panic of the user's code only leaves that unknown.
-func end[E any](r api.Reader[E], last *atomic.Uint64) {
-	defer func() { _ = recover() }()
-	if e, knows := r.(api.Ender); knows {
-		last.Store(e.End())
-	}
-}
-
-// shut closes a reader. An error or panic of the user's code cannot matter any more.
-func shut[E any](r api.Reader[E]) {
-	defer func() { _ = recover() }()
-	_ = r.Close()
-}
 
 // payloads counts the bytes that the events in the ring refer to (I8). Nil counts nothing.
 type payloads[E any] struct {

@@ -75,11 +75,11 @@ func (r *Resumable[E]) Sealed() uint64 {
 	return r.sealed
 }
 
-// Send takes the event at a position. An event at or before the last position is ignored.
+// Send takes the event at a position. An event that was sent before is ignored.
 func (r *Resumable[E]) Send(ctx context.Context, position uint64, e E) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := r.admit(ctx); err != nil {
+	if err := cmp.Or(r.admit(ctx), r.checkPositions(position, 1)); err != nil {
 		return fmt.Errorf("send event %d to resumable producer %s: %w", position, r.name, err)
 	}
 	if position <= r.last {
@@ -95,7 +95,7 @@ func (r *Resumable[E]) Send(ctx context.Context, position uint64, e E) error {
 func (r *Resumable[E]) SendBatch(ctx context.Context, first uint64, events []E) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := r.admit(ctx); err != nil {
+	if err := cmp.Or(r.admit(ctx), r.checkPositions(first, uint64(len(events)))); err != nil {
 		return fmt.Errorf("send events from %d to resumable producer %s: %w", first, r.name, err)
 	}
 	for i, e := range events {
@@ -104,6 +104,21 @@ func (r *Resumable[E]) SendBatch(ctx context.Context, first uint64, events []E) 
 		}
 	}
 	r.news.Tell()
+	return nil
+}
+
+// checkPositions returns an error if one of n consecutive positions is neither new, nor sealed, nor that of a kept event.
+func (r *Resumable[E]) checkPositions(first, n uint64) error {
+	if n == 0 {
+		return nil
+	}
+	if first == 0 || first+n-1 < first {
+		return api.ErrPosition
+	}
+	behind, to := max(first-1, r.sealed), min(first+n-1, r.last)
+	if behind < to && uint64(r.behind(to)-r.behind(behind)) != to-behind {
+		return fmt.Errorf("%w: it was not sent before, and event %d was", api.ErrPosition, r.last)
+	}
 	return nil
 }
 

@@ -30,7 +30,7 @@ const (
 type source[K vnode.Key, E any] struct {
 	name string
 	log  string // empty for a resumable producer
-	from api.Source[E]
+	from *userLog[E]
 	target[K, E]
 	mask   uint64 // capacity-1 if that is a power of two, else 0
 	checks bool   // keys may be too long and are checked
@@ -41,7 +41,6 @@ type source[K vnode.Key, E any] struct {
 	credit   *credit
 	done     chan struct{} // closed when the end is sealed
 	read     atomic.Uint64 // position, for Status
-	last     atomic.Uint64 // position of the newest event in the log, as far as known
 	sealed   atomic.Uint64
 	taken    []atomic.Uint64 // positions that the vnodes reported; nil unless the program pushes the events
 	ended    atomic.Bool
@@ -72,10 +71,11 @@ type source[K vnode.Key, E any] struct {
 	retryAt  time.Time // earliest time to open the source again
 	flushed  time.Time // last time that all buffers were sent; zero: send them now
 	again    replay
+	trail    trail
 	flushes  []*awaitedFlush // flushes that wait for replies of vnodes
 }
 
-func newSource[K vnode.Key, E any](to target[K, E], reads protocol.SourceLog, from api.Source[E], pushed pushed) *source[K, E] {
+func newSource[K vnode.Key, E any](to target[K, E], reads protocol.SourceLog, from *userLog[E], pushed pushed) *source[K, E] {
 	n := to.process.Capacity()
 	s := &source[K, E]{
 		name: reads.Source, log: reads.Log, from: from, pushed: pushed, target: to, batch: batchLen[E](n),
@@ -163,6 +163,7 @@ func (s *source[K, E]) attend() {
 	s.read.Store(s.rules.High())
 	if sealed := s.rules.Sealed(); sealed != s.sealed.Load() {
 		s.sealed.Store(sealed)
+		s.trail.forget(sealed)
 		if s.pushed != nil {
 			s.pushed.free(sealed)
 		}
@@ -310,7 +311,7 @@ func (s *source[K, E]) written(v vnode.ID) (w vnode.Written, some bool) {
 
 func (s *source[K, E]) describe(st *api.Status) {
 	sealed := s.sealed.Load() // loaded before read, so that it is never larger
-	read, end := s.read.Load(), s.last.Load()
+	read, end := s.read.Load(), s.from.end.Load()
 	if end != 0 {
 		end = max(end, read) // a reader that waits for events is not asked for the end
 	}

@@ -140,6 +140,7 @@ func (s *source[K, E]) advance(n int) {
 	}
 	c := &s.chunk
 	s.see(c.events[:n])
+	s.trail.add(c.positions[:n])
 	s.ahead.at = c.positions[n-1]
 	c.events, c.positions, s.hashes = c.events[n:], c.positions[n:], s.hashes[min(n, len(s.hashes)):]
 	s.rules.Advance(s.ahead.at)

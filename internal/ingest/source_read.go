@@ -1,12 +1,15 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"time"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/local"
 )
 
@@ -24,17 +27,23 @@ func (s *source[K, E]) take() bool {
 		return false
 	}
 	ended := a.ended.Load() // before the events are counted: then none follows
-	if waits := a.read.Load() - a.used.Load(); waits > 0 && (ended || waits >= manyEvents || time.Since(s.took) >= gatherFor) {
-		if a.used.Load() == 0 {
-			s.process.Problems().Fine(reopenSource + s.name)
-		}
-		s.chunk, s.took = a.next(), time.Now()
-		s.taking, s.buffered = len(s.chunk.events), s.buffered+s.chunk.payload
-		return true
-	} else if waits > 0 || !ended {
+	switch waits := a.read.Load() - a.used.Load(); {
+	case waits == 0:
+		return ended && s.ending()
+	case !ended && waits < manyEvents && time.Since(s.took) < gatherFor:
 		return false
 	}
-	return s.ending()
+	next := a.next()
+	if at := s.trail.skipped(a.at, next.positions); at != 0 {
+		s.reopenLater(&api.ChangedLogError{Position: at})
+		return true
+	}
+	if a.used.Load() == 0 {
+		s.process.Problems().Fine(reopenSource + s.name)
+	}
+	s.chunk, s.taking, s.took = next, len(next.events), time.Now()
+	s.buffered += next.payload
+	return true
 }
 
 // news returns the channel that tells of enough events to go on, and whether few events are to wait for others.
@@ -59,7 +68,7 @@ func (s *source[K, E]) start(ctx context.Context) {
 	}
 	s.hangUp()
 	var run func()
-	s.ahead, run = newReadAhead(ctx, s.from, s.rules.At(), &s.last)
+	s.ahead, run = newReadAhead(ctx, s.from, s.rules.At(), s.rules.Sealed())
 	s.process.Spawn(run)
 }
 
@@ -74,16 +83,17 @@ func (s *source[K, E]) hangUp() {
 // ending handles the end of the source, or of a broken reader, once all events before it were distributed. It reports whether that
 // changed anything.
 func (s *source[K, E]) ending() bool {
-	switch err := s.ahead.err; {
-	case err != io.EOF: // an error that wraps it is no end: that of a dropped connection does
-		if errors.Is(err, io.EOF) {
-			err = fmt.Errorf("%w (only io.EOF itself, from Read, ends a source)", err)
-		}
-		s.process.Problems().Failed(reopenSource+s.name, err)
-		s.reopenLater()
+	err := s.ahead.err
+	if trimmed, is := errors.AsType[*api.TrimmedError](err); is {
+		s.trail.forget(cmp.Or(trimmed.First, math.MaxUint64) - 1) // the loss is named, and the source may go on behind it
+	}
+	switch {
+	case !errors.Is(err, io.EOF):
+		s.reopenLater(err)
+	case err != io.EOF: // such as the error of a dropped connection
+		s.reopenLater(fmt.Errorf("%w (only io.EOF itself, from Read, ends a source)", err))
 	case s.rules.Replaying():
-		s.process.Problems().Failed(reopenSource+s.name, fmt.Errorf("it ends at %d, but was read to %d before", s.rules.At(), s.rules.High()))
-		s.reopenLater()
+		s.reopenLater(fmt.Errorf("it ends at %d, but was read to %d before: %w", s.rules.At(), s.rules.High(), &api.ChangedLogError{Position: s.rules.High()}))
 	case s.rules.Ended():
 		return false
 	default:
@@ -94,7 +104,9 @@ func (s *source[K, E]) ending() bool {
 	return true
 }
 
-func (s *source[K, E]) reopenLater() {
+// reopenLater reports why the reader is given up.
+func (s *source[K, E]) reopenLater(why error) {
+	s.process.Problems().Failed(reopenSource+s.name, why)
 	s.hangUp()
 	s.retryAt = time.Now().Add(local.RepeatAfter / 2)
 }
