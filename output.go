@@ -116,9 +116,9 @@ type (
 	//	}
 	//	func (p MessagePosition) String() string
 	MessagePosition = merger.MessagePosition
-	// PositionError says that the position that a sink has stored does not fit the store: the sink has lost messages, or belongs to another
-	// store. [Status] shows it under Problems, and the output waits. Restore the sink; or set its position to Known, to go on without what it has
-	// lost; or drop everything that waits, with sheaf drop-output.
+	// PositionError says that the position that a sink has stored does not fit the store: the sink has lost messages, belongs to another
+	// store, or is ahead of a store that was put back from a copy. [Status] shows it under Problems, and the output waits. Restore the sink or
+	// the store; or set the sink's position to Known, to go on from what the store knows.
 	//
 	//	struct {
 	//		Output string

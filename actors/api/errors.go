@@ -113,7 +113,7 @@ func (e *OtherStoreError) Error() string {
 }
 
 // PositionError says that the position that a sink has stored does not fit the store. The output waits until somebody has decided: to go
-// on without the lost messages, set the sink's position to Known, or drop what waits with sheaf drop-output.
+// on from what the store knows, set the sink's position to Known.
 type PositionError struct {
 	Output string
 	Stored merger.MessagePosition // position that the sink has stored
@@ -122,6 +122,10 @@ type PositionError struct {
 }
 
 func (e *PositionError) Error() string {
-	return fmt.Sprintf("the sink of output %q stands at position %q, and the store says %q: %s: restore the sink; or set its position to the "+
-		"latter, to go on without what it has lost; or drop everything that waits, with sheaf drop-output --name %[1]q", e.Output, e.Stored, e.Known, e.Reason)
+	text := fmt.Sprintf("the sink of output %q stands at position %q, and the store says %q: %s: ", e.Output, e.Stored, e.Known, e.Reason)
+	if e.Stored == (merger.MessagePosition{}) || e.Stored.Store == e.Known.Store && e.Stored.Epoch <= e.Known.Epoch {
+		return text + "restore the sink; or set its position to the latter, to go on without what it has lost"
+	}
+	return text + "open the store that its messages came from; or set its position to the latter, and delete the messages behind that " +
+		"if they must not come twice"
 }

@@ -98,14 +98,15 @@ func (l *Leading) Lead(rec *backend.Record, report protocol.MemberReport) {
 		if !l.startCoordinator(r) {
 			return
 		}
+		base := l.startOutlets(r, rec)
 		members := protocol.Cluster{Report: report, Placement: l.config.Placement, Program: l.program, Floor: floor}
-		l.system.Send(r.coordinator, begin{newest: rec, self: l.process.Self(), cluster: members, limits: l.limits})
-		l.passMessages(r, rec)
+		l.system.Send(r.coordinator, begin{newest: base, self: l.process.Self(), cluster: members, limits: l.limits})
 	})
 }
 
-// passMessages passes the messages of each output to its sink.
-func (l *Leading) passMessages(r *leadership, rec *backend.Record) {
+// startOutlets lets the messages of each output pass to its sink, once a term has begun on rec. It returns the base of that term. An
+// instance that starts first asks its sinks how far they are: its store may have been put back from a copy.
+func (l *Leading) startOutlets(r *leadership, rec *backend.Record) (base *backend.Record) {
 	var all []*outlet
 	outlets := slices.Clone(l.outlets)
 	for _, o := range rec.Outputs {
@@ -113,17 +114,26 @@ func (l *Leading) passMessages(r *leadership, rec *backend.Record) {
 			outlets = append(outlets, merger.Outlet{Name: o.Name, Emit: func(context.Context, merger.Encoded) error { return errUnlisted }})
 		}
 	}
+	reached, asks := make(chan vnode.Epoch, len(outlets)), !l.process.Started() && rec.Term > 0
 	for _, x := range outlets {
 		if x.Emit == nil {
 			x.Emit = func(context.Context, merger.Encoded) error { return errNoSink }
 		}
-		o := &outlet{Outlet: x, process: l.process, newest: l.newest, epochs: l.epochs, found: l.found}
+		o := &outlet{Outlet: x, process: l.process, newest: l.newest, epochs: l.epochs, found: l.found, term: rec.Seq + 1, offered: rec.Epoch}
 		o.merge = func(m merger.Request) { l.system.Send(r.merger, m) }
 		o.took = func(at backend.Output) { l.system.Send(r.coordinator, at) }
 		all = append(all, o)
-		r.run(l.process, o.run)
+		r.run(l.process, func(ctx context.Context) {
+			if asks {
+				reached <- o.reached(ctx, rec.Identity.Store)
+			}
+			o.run(ctx)
+		})
 	}
-	r.outlets.Store(&all)
+	if r.outlets.Store(&all); !asks {
+		return rec
+	}
+	return aboveSinks(r.ctx, rec, reached, len(all))
 }
 
 // collectAfterFailure collects before a term begins, if the last one ended with its first record. Perhaps that start failed,

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -37,9 +36,11 @@ type outlet struct {
 	merge   func(merger.Request) // asks the merger
 	took    func(backend.Output) // tells the coordinator how far the sink is
 	found   vnode.Epoch          // newest epoch that was sealed before this start
+	term    uint64               // the term that this leadership begins
 
-	at     backend.Output  // how far the sink is
-	before *backend.Record // record at.Seq, or a later one that seals nothing new
+	at      backend.Output  // how far the sink is
+	before  *backend.Record // record at.Seq, or a later one that seals nothing new
+	offered vnode.Epoch     // no leadership has offered the sink a message of a later epoch
 
 	told     atomic.Pointer[backend.Output] // newest at that was passed to took; nil before the first
 	messages atomic.Uint64                  // number of messages that the sink took
@@ -57,7 +58,8 @@ type failure struct {
 // run passes messages on until ctx ends.
 func (o *outlet) run(ctx context.Context) {
 	self, doing := o.process.Self(), passingTo(o.Name)
-	if o.process.Await(ctx, func() bool { return o.newest.Load().Rec.Coordinator == self }) != nil {
+	inTerm := func() bool { rec := o.newest.Load().Rec; return rec.Coordinator == self && rec.Term >= o.term }
+	if o.process.Await(ctx, inTerm) != nil {
 		return
 	}
 	retry := backoff.ForIO()
@@ -115,7 +117,12 @@ func (o *outlet) pass(ctx context.Context, fine func()) error {
 		if err != nil {
 			return err
 		}
+		if rec.Term > o.term {
+			<-ctx.Done() // this leadership is ending, and the next one must know what the sink can have
+			return context.Cause(ctx)
+		}
 		if rec.Epoch > o.before.Epoch {
+			o.offered = max(o.offered, rec.Epoch)
 			if err := o.passEpoch(ctx, rec); err != nil {
 				return err
 			}
@@ -138,53 +145,6 @@ func (o *outlet) passed(rec *backend.Record) {
 	o.told.Store(&at)
 	o.took(at)
 	o.process.TellNews()
-}
-
-// resume finds out which message is the next. What the sink has stored counts, since it may have taken messages of which no record says
-// so.
-func (o *outlet) resume(ctx context.Context) error {
-	var newest *backend.Record
-	i := -1
-	named := func() bool {
-		newest = o.newest.Load().Rec
-		i = slices.IndexFunc(newest.Outputs, func(x backend.Output) bool { return x.Name == o.Name })
-		return i >= 0
-	}
-	if !named() { // somebody has dropped the output; if the app lists it, the next record names it again
-		o.failure.Store(nil)
-		o.process.Problems().Forget(passingTo(o.Name))
-		if err := o.process.Await(ctx, named); err != nil {
-			return err
-		}
-	}
-	if o.before == nil || newest.Outputs[i].Seq > o.before.Seq { // this leadership begins, or somebody has dropped what waited
-		before, err := o.epochs.Record(ctx, newest.Outputs[i].Seq)
-		if err != nil {
-			return err
-		}
-		o.at, o.before = newest.Outputs[i], before
-	}
-	if o.Resume == nil {
-		return nil
-	}
-	stored, err := o.Resume(ctx)
-	if err != nil {
-		return fmt.Errorf("ask the sink for its position: %w", err)
-	}
-	known, at := merger.MessagePosition{Store: newest.Identity.Store, Epoch: o.at.Last.Epoch, N: o.at.Last.N}, vnode.MessageIndex{Epoch: stored.Epoch, N: stored.N}
-	if o.at.Last == (vnode.MessageIndex{}) {
-		known = merger.MessagePosition{}
-	}
-	switch {
-	case stored != (merger.MessagePosition{}) && stored.Store != newest.Identity.Store:
-		return &api.PositionError{Output: o.Name, Stored: stored, Known: known, Reason: "its messages came from another store"}
-	case at.Compare(o.at.Last) < 0:
-		return &api.PositionError{Output: o.Name, Stored: stored, Known: known, Reason: "it has lost messages that it took before"}
-	case stored.Epoch > newest.Epoch:
-		return &api.PositionError{Output: o.Name, Stored: stored, Known: known, Reason: "that epoch is not sealed: the store has lost epochs, or is an older copy"}
-	}
-	o.at.Last = at
-	return nil
 }
 
 // passEpoch passes the messages of the epoch that rec seals, except those that the sink has.
