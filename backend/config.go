@@ -52,6 +52,9 @@ type Config struct {
 	SeedPeers []string `toml:"seed_peers" for:"object_store"`
 	Storage   Storage  `toml:"storage" for:"object_store"`
 	Cluster   Cluster  `toml:"-"` // the table [cluster], beside [state]
+	// MustExist makes an instance refuse a place without a store, instead of beginning one there. Set it after the first start: a typo
+	// in the URL, or a disk that is not mounted, is then an error.
+	MustExist bool `toml:"must_exist" for:"local object_store"`
 }
 
 // Storage holds the address of an object store and the credentials for it. Empty fields are taken from the provider's

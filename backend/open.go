@@ -34,12 +34,15 @@ type Store struct {
 // Open opens the store for an instance, alone or as one of several, and creates a missing directory. It checks that the
 // store honours create-if-absent. If another process uses the store or the instance id, the error is a [LockedError].
 // Each opening of a store in memory gives a new, empty store. If a server does not answer, Open tries for up to a
-// minute.
+// minute. With MustExist, a place without a store is an [ErrEmpty].
 func (c Config) Open(ctx context.Context) (*Store, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
 	began := time.Now()
+	if err := c.checkExists(ctx); err != nil {
+		return nil, err
+	}
 	s, err := c.open(ctx, true)
 	if err != nil {
 		return nil, fmt.Errorf("open store %s: %w", c.place(), err)
@@ -50,6 +53,23 @@ func (c Config) Open(ctx context.Context) (*Store, error) {
 	}
 	s.opening = Opening{Place: c.place(), Began: began, Opened: opened, Probed: time.Now()}
 	return s, nil
+}
+
+// checkExists applies MustExist, and creates nothing.
+func (c Config) checkExists(ctx context.Context) error {
+	if !c.MustExist {
+		return nil
+	}
+	s, err := c.OpenReader(ctx)
+	if err == nil {
+		_, _, err = OpenReader(ctx, s.Objects())
+		err = errors.Join(err, s.Close())
+	}
+	if errors.Is(err, ErrEmpty) || s == nil && errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("open store %s: %w, and state.must_exist is set: correct the path or URL, or start once without that key to begin a store",
+			c.place(), ErrEmpty)
+	}
+	return err
 }
 
 // Opening holds the times of the steps of an opening.

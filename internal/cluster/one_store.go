@@ -111,12 +111,14 @@ func (s *OneStore) rank() uint8 {
 }
 
 // outranks reports whether b must end, if a and b are instances of one cluster with different stores. If a ran before the
-// store of b began, that store is a mistake, even if epochs are sealed in it. Otherwise the instance with the lower rank
-// ends, and among equals the younger process; but none with rankLasts does.
+// store of b began, that store is a mistake, even if epochs are sealed in it. So it is if a outvotes b. Otherwise the
+// instance with the lower rank ends, and among equals the younger process; but none with rankLasts does.
 func outranks(a, b remote.Hello) bool {
 	switch {
 	case precedes(a, b) || precedes(b, a):
 		return precedes(a, b)
+	case outvotes(a, b) || outvotes(b, a):
+		return outvotes(a, b)
 	case a.Rank != b.Rank:
 		return a.Rank > b.Rank && b.Rank < rankLasts
 	}
@@ -127,6 +129,12 @@ func outranks(a, b remote.Hello) bool {
 // vnodes nor a sealed epoch.
 func precedes(a, b remote.Hello) bool {
 	return a.Rank >= rankServes && bytes.Compare(a.Member.Incarnation[:], b.Store[:]) < 0 && older(a, b)
+}
+
+// outvotes reports whether b is alone on a younger store, while a and another member share one with sealed epochs: all members have
+// restarted, and the one with a typo in its URL came first.
+func outvotes(a, b remote.Hello) bool {
+	return a.Rank&rankFellow != 0 && a.Rank&rankSealed != 0 && b.Rank&rankFellow == 0 && bytes.Compare(a.Store[:], b.Store[:]) < 0
 }
 
 // older reports whether a is the older process: an incarnation's id begins with its time.

@@ -18,11 +18,15 @@ type Collector struct {
 	coordinator *cluster.Link
 	meters      *local.Meters
 	ledger      *backend.Ledger // nil for a client
-	recordAt    chan struct{}   // holds a token after a record
+	store       backend.Objects
+	recordAt    chan struct{} // holds a token after a record
 }
 
-func newCollector(p *local.Process, newest *local.Newest, coordinator *cluster.Link, meters *local.Meters, ledger *backend.Ledger) *Collector {
-	return &Collector{process: p, newest: newest, coordinator: coordinator, meters: meters, ledger: ledger, recordAt: make(chan struct{}, 1)}
+func newCollector(here local.Parts, coordinator *cluster.Link, store Store) *Collector {
+	return &Collector{
+		process: here.Process, newest: here.Newest, meters: here.Meters, coordinator: coordinator, ledger: store.Ledger, store: store.Objects,
+		recordAt: make(chan struct{}, 1),
+	}
 }
 
 // Poke tells the collector of a new record.
@@ -33,7 +37,8 @@ func (c *Collector) Poke() { local.Signal(c.recordAt) }
 // the new one is stored.
 func (c *Collector) CollectLoop() {
 	passes, retry := backend.NewCollector(c.ledger, backend.CollectorConfig{}), backoff.ForIO()
-	checked, again := time.Time{}, (<-chan time.Time)(nil)
+	var checked, glanced time.Time
+	var again <-chan time.Time
 	for {
 		select {
 		case <-c.process.Context().Done():
@@ -51,8 +56,12 @@ func (c *Collector) CollectLoop() {
 		if c.ledger.FloorStored(rec.Floor.K) { // also if the store has lost what is to be read for a collection
 			c.coordinator.TellLocal(cluster.FloorStored{Number: rec.Floor.K})
 		}
-		if again != nil || time.Since(checked) >= checkEvery {
-			checked, again = time.Now(), nil
+		due := again != nil || time.Since(checked) >= checkEvery
+		if !due && time.Since(glanced) >= glanceEvery {
+			glanced, due = time.Now(), c.missesOldest(c.process.Context())
+		}
+		if due {
+			checked, glanced, again = time.Now(), time.Now(), nil
 			if !c.checkStore(c.process.Context()) {
 				again = time.After(checkAgain)
 			}
@@ -79,11 +88,23 @@ func (c *Collector) CollectLoop() {
 const doCollect = "collect"
 
 // The coordinator looks whether the store still has what the newest record needs: at the first record of its term, and then
-// every checkEvery while records are created. After a failure it looks after each record, and every checkAgain.
+// every checkEvery while records are created. After a failure it looks after each record, and every checkAgain. That lists the store.
+// To notice sooner that it was emptied, the coordinator asks for two objects every glanceEvery while records are created.
 const (
-	checkEvery = time.Minute
-	checkAgain = 10 * time.Second
+	glanceEvery = 4 * time.Second
+	checkEvery  = time.Minute
+	checkAgain  = 10 * time.Second
 )
+
+// missesOldest reports whether the store fails to give the oldest record that is kept, or the oldest segment of the newest one.
+func (c *Collector) missesOldest(ctx context.Context) bool {
+	rec := c.newest.Load().Rec
+	_, err := c.ledger.Read(ctx, rec.Floor.Seq)
+	if err == nil && len(rec.Segments) > 0 {
+		_, err = c.store.Get(ctx, rec.Segments[0].Key(), backend.Range{Size: 1})
+	}
+	return err != nil
+}
 
 // checkStore reports whether the store has what the newest record needs. If it has lost something, the coordinator seals an
 // epoch with the whole state. If another store is there now, the coordinator stops.

@@ -1,0 +1,57 @@
+package systemtest_test
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+)
+
+// TestMemberWithATypoThatStartsFirstEnds: all members restart, and the first one seals into a new store until it meets the others.
+func TestMemberWithATypoThatStartsFirstEnds(t *testing.T) {
+	virtually(t, func(t *testing.T, c *virtualCluster) {
+		right, before := c.s, c.newcomers("n1")[0]
+		sealEach(t, producer(t, before, "p"), 1)
+		closeAll(t, before)
+		c.s = newStore(t)
+		typo := c.newcomers("n0")[0]
+		sealEach(t, producer(t, typo, "p"), 5)
+		quiet(time.Minute)
+		c.s = right
+		var started sync.WaitGroup
+		others, errs := make([]*tallyInstance, 2), make([]error, 2)
+		for i := range others {
+			started.Go(func() { others[i], errs[i] = c.newcomer(t.Context(), fmt.Sprint("n", i+1)) })
+		}
+		started.Wait()
+		quiet(5 * time.Second)
+		if err := errors.Join(errs...); err != nil || !errors.As(typo.Err(), new(*sheaf.OtherStoreError)) {
+			t.Fatalf("the member with the typo ended with %v and the others with %v, want an OtherStoreError and nil", typo.Err(), err)
+		}
+		sealEach(t, producer(t, others[0], "p"), 1)
+		wantTallies(t, "in the right store", live(t, others[1]), map[string]int64{"a": 2})
+	})
+}
+
+// TestEmptiedStoreIsNoticedWithinSeconds: one flush is acknowledged after the loss, and the program crashes a little later.
+func TestEmptiedStoreIsNoticedWithinSeconds(t *testing.T) {
+	for _, lost := range []string{"", "segment/", "ledger/"} {
+		bubble(t, func(t *testing.T, s *store) {
+			in := s.open(small(), tallies())
+			p := producer(t, in, "p")
+			want := sendTallies(t.Context(), t, p)
+			flush(t, p)
+			quiet(5 * time.Second)
+			s.lose(lost)
+			sealEach(t, p, 1)
+			want["a"] = 1
+			quiet(6 * time.Second)
+			s.crash(in)
+			verify(t, s.objects)
+			wantTallies(t, "after the loss of "+lost+"*", live(t, s.open(small(), tallies())), want)
+		})
+	}
+}
