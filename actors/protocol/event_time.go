@@ -50,8 +50,8 @@ func (c *eventClock) seal(n, rec *backend.Record, now time.Duration) {
 	c.note(n, now)
 	at, ended := c.read(n)
 	_, before := c.read(rec)
-	n.Clock, n.Over = at, ended && !before
-	if newestOf(rec) != nil { // otherwise rec has the time of a machine, from a version of the app without event time
+	n.Clock, n.Over = at, ended && (!before || len(n.Cuts) > len(rec.Cuts)) // a short source begins and ends within one epoch
+	if newestOf(rec) != nil {                                               // otherwise rec has the time of a machine, from a version of the app without event time
 		n.Clock = rec.Clock.Later(at)
 	}
 }
