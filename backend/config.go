@@ -111,7 +111,7 @@ type Gossip struct {
 
 // Limits bounds the memory for waiting events and messages (I8), in bytes.
 type Limits struct {
-	InFlight Size `toml:"in_flight"` // bytes that wait for a peer; default 64MiB. Of them, a source or producer uses at most 4MiB
+	InFlight Size `toml:"in_flight"` // bytes that wait for a peer; default 64MiB. Of them, a source or producer uses at most 4 to 16MiB
 	History  Size `toml:"history"`   // unsealed events that a producer keeps, with the memory that they refer to; default 256MiB
 	Message  Size `toml:"message"`   // largest message between instances, at most InFlight; default 16MiB
 }
