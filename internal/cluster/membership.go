@@ -148,8 +148,8 @@ func (e *Elastic) unreachableMembers() []vnode.Member {
 	}
 	var sights []observation
 	for _, m := range known {
-		if m.Instance != e.process.Self().Instance && m.Address != "" {
-			sights = append(sights, e.sees(m, refuses[m.Instance]))
+		if m.Instance != e.process.Self().Instance {
+			sights = append(sights, e.sees(m, refuses[m.Instance] || m.Address == "")) // a process that ran alone has none
 		}
 	}
 	missed := e.hearing.unreachable(time.Since(e.process.Began()), k.Rec.Coordinator == e.process.Self(), sights)
