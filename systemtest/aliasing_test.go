@@ -22,7 +22,7 @@ type basket struct {
 // A state that holds a map may change while its capture is written, read and folded, since they share no memory. The
 // race detector checks this.
 func TestStateWithAMapIsSafeWhileItIsCaptured(t *testing.T) {
-	goods := sheaf.NewResult("goods", func(r *map[string]int, _ int, b *basket) {
+	goods := sheaf.NewResult("goods", func(r *map[string]int, _ string, b *basket) {
 		if *r == nil {
 			*r = map[string]int{}
 		}
@@ -38,15 +38,15 @@ func TestStateWithAMapIsSafeWhileItIsCaptured(t *testing.T) {
 		}
 	})
 	taken := sheaf.SinkFunc[map[string]int](func(context.Context, sheaf.Messages[map[string]int]) error { return nil })
-	app := sheaf.App[int, int, basket]{
+	app := sheaf.App[string, event, basket]{
 		Name:  "baskets",
-		KeyOf: func(e int) int { return e % 16 },
-		Update: func(_ *sheaf.Turn, b *basket, e int) error {
+		KeyOf: func(e event) string { return e.Key },
+		Update: func(_ *sheaf.Turn, b *basket, e event) error {
 			if b.Goods == nil {
 				b.Goods = map[string]int{}
 			}
-			b.Goods[fmt.Sprint(e%7)]++
-			b.Order = append(b.Order[max(0, len(b.Order)-5):], fmt.Sprint(e))
+			b.Goods[fmt.Sprint(e.Add%7)]++
+			b.Order = append(b.Order[max(0, len(b.Order)-5):], fmt.Sprint(e.Add))
 			return nil
 		},
 		Outputs: []sheaf.Outlet{goods.To(taken)},
@@ -68,15 +68,15 @@ func TestStateWithAMapIsSafeWhileItIsCaptured(t *testing.T) {
 		var err error
 		for i := 0; i < 200 && err == nil; i++ {
 			var b basket
-			if b, _, err = in.Get(t.Context(), i%16); err == nil && b.Goods != nil {
+			if b, _, err = in.Get(t.Context(), fmt.Sprint(i%16)); err == nil && b.Goods != nil {
 				b.Goods["mine"]++ // a copy belongs to its reader
 				b.Order = append(b.Order, "mine")
 			}
 		}
 		read <- err
 	}()
-	for e := range n {
-		if _, err := p.Send(t.Context(), e); err != nil {
+	for i := range int64(n) {
+		if _, err := p.Send(t.Context(), event{Key: fmt.Sprint(i % 16), Add: i}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -94,12 +94,12 @@ func TestStateWithAMapIsSafeWhileItIsCaptured(t *testing.T) {
 	for k, b := range scan.All() {
 		for good, m := range b.Goods {
 			if good == "mine" {
-				t.Errorf("key %d holds what a reader put into its copy", k)
+				t.Errorf("key %s holds what a reader put into its copy", k)
 			}
 			bought += m
 		}
 		if slices.Contains(b.Order, "mine") {
-			t.Errorf("key %d holds what a reader appended to its copy", k)
+			t.Errorf("key %s holds what a reader appended to its copy", k)
 		}
 	}
 	if err := scan.Err(); err != nil || bought != n {

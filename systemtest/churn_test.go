@@ -16,19 +16,9 @@ import (
 
 var churnFor = flag.Duration("churn", 3*time.Second, "how long keys are inserted and deleted")
 
-// churn is an event of a key: bit 0 is 0 to insert the key, and 1 to delete it.
-func churned() sheaf.App[uint64, uint64, int64] {
-	return sheaf.App[uint64, uint64, int64]{
-		Name:  "churn",
-		KeyOf: func(e uint64) uint64 { return e >> 1 },
-		Update: func(turn *sheaf.Turn, s *int64, e uint64) error {
-			if *s = int64(e); e&1 == 1 {
-				turn.Delete()
-			}
-			return nil
-		},
-		Outputs: []sheaf.Outlet{keyCount[int64]()},
-	}
+// churned is an app whose events insert or delete the key that their number names.
+func churned() numberedApp {
+	return numberedApp{Name: "churn", KeyOf: func(e event) int64 { return e.Add }, Update: tally, Outputs: []sheaf.Outlet{keyCount[int64, int64]()}}
 }
 
 // load is the memory, storage and goroutines that an instance uses at one moment.
@@ -61,7 +51,7 @@ func loadOf(t *testing.T, dir string) load {
 // TestChurnStaysFlat proves I8 for a state whose keys are inserted and deleted: memory and store grow with the live
 // keys, not with deleted ones. Run it for longer with -churn 10m.
 func TestChurnStaysFlat(t *testing.T) {
-	window := uint64(1_000) // live keys
+	window := int64(1_000) // live keys
 	if *churnFor > time.Minute {
 		window = 20_000
 	}
@@ -76,10 +66,10 @@ func TestChurnStaysFlat(t *testing.T) {
 	}
 	var loads []load
 	begin, next := time.Now(), time.Now()
-	for key := uint64(0); time.Since(begin) < *churnFor; key++ {
-		sendChurn(ctx, t, p, key<<1)
+	for key := int64(0); time.Since(begin) < *churnFor || len(loads) < 9; key++ { // a busy machine needs longer
+		sendChurn(ctx, t, p, event{Add: key})
 		if key >= window {
-			sendChurn(ctx, t, p, (key-window)<<1|1)
+			sendChurn(ctx, t, p, event{Add: key - window, Do: del})
 		}
 		if key%(window/10) == 0 {
 			<-time.After(5 * time.Millisecond) // makes the number of epochs independent of the machine's speed
@@ -93,9 +83,6 @@ func TestChurnStaysFlat(t *testing.T) {
 		t.Fatal(err)
 	}
 	third := len(loads) / 3
-	if third == 0 {
-		t.Fatalf("%d samples in %v: too few", len(loads), *churnFor)
-	}
 	first, last := middle(loads[:third]), middle(loads[len(loads)-third:])
 	t.Logf("%v, %d epochs: median of the first third %+v, of the last %+v", *churnFor, in.Status().Epoch, first, last)
 	if last.heap > first.heap*3/2+8<<20 || last.stored > first.stored*3/2+4<<20 || last.goroutines > first.goroutines+50 {
@@ -103,7 +90,7 @@ func TestChurnStaysFlat(t *testing.T) {
 	}
 }
 
-func sendChurn(ctx context.Context, t *testing.T, p *sheaf.Producer[uint64, uint64], e uint64) {
+func sendChurn(ctx context.Context, t *testing.T, p *sheaf.Producer[int64, event], e event) {
 	t.Helper()
 	if _, err := p.Send(ctx, e); err != nil {
 		t.Fatal(err)

@@ -58,10 +58,14 @@ func (t *total) merge(from total)       { t.Keys += from.Keys; t.Sum += from.Sum
 
 var errRefused = errors.New("refused by the app")
 
+// The compiler builds the whole engine again for each combination of key, event and state type, which takes seconds. So a
+// test uses these types unless other types are its subject.
 type (
 	tallyApp      = sheaf.App[string, event, int64]
 	tallyInstance = sheaf.Instance[string, event, int64]
 	tallyProducer = sheaf.Producer[string, event]
+
+	numberedApp = sheaf.App[int64, event, int64] // tallies whose keys are numbers
 )
 
 // totals is the result of all keys.

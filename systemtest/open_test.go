@@ -18,7 +18,7 @@ import (
 // Open reports all problems of app and config together.
 func TestOpenReportsEveryMistake(t *testing.T) {
 	elsewhere := sheaf.NewResult("elsewhere", func(*total, int, *int64) {}, func(*total, total) {})
-	app := sheaf.App[string, event, int64]{Tries: -1, Outputs: []sheaf.Outlet{sheaf.NewResult[string, int64, total]("nothing", nil, nil).To(nil), elsewhere.To(nil)}}
+	app := tallyApp{Tries: -1, Outputs: []sheaf.Outlet{sheaf.NewResult[string, int64, total]("nothing", nil, nil).To(nil), elsewhere.To(nil)}}
 	cfg := sheaf.Config{Epoch: 1, SealTimeout: -1, Retain: 1, Names: -1, State: backend.Config{VnodeCapacity: 70_000, Path: "x"}}
 	_, err := sheaf.Open(t.Context(), cfg, app)
 	for _, want := range []string{
@@ -86,7 +86,7 @@ func TestForeignStoreIsRefused(t *testing.T) {
 
 func TestKeysOfAnotherTypeAreRefused(t *testing.T) {
 	dir := filledStore(t)
-	app := sheaf.App[int64, event, int64]{
+	app := numberedApp{
 		Name: "tallies", KeyOf: func(e event) int64 { return e.Add }, Update: tally,
 	}
 	_, err := sheaf.Open(t.Context(), local(dir), app)

@@ -1,4 +1,4 @@
-package systemtest
+package systemtest_test
 
 import (
 	"context"
@@ -16,11 +16,11 @@ import (
 func TestRecoveredPanicOfEmitLeavesNoMessage(t *testing.T) {
 	out, sink := sheaf.NewOutput[string]("alerts"), &memory{}
 	app := alertsApp(out, sink)
-	app.Update = func(t *sheaf.Turn, sum *int, p payment) error {
-		*sum += p.Cents
+	app.Update = func(t *sheaf.Turn, sum *int64, p event) error {
+		*sum += p.Add
 		func() {
 			defer func() { _ = recover() }()
-			if p.Cents == 7 {
+			if p.Add == 7 {
 				out.Emit(t, strings.Repeat("x", vnode.MaxMessage+1))
 			}
 		}()
@@ -95,8 +95,8 @@ func TestFailedCallIsRepeatedAlone(t *testing.T) {
 	fails, got := true, 0
 	out, done := sheaf.NewOutput[int]("many"), make(chan error, 100)
 	app := alertsApp(nil, nil)
-	app.Update = func(t *sheaf.Turn, _ *int, p payment) error {
-		for i := range p.Cents {
+	app.Update = func(t *sheaf.Turn, _ *int64, p event) error {
+		for i := range int(p.Add) {
 			out.Emit(t, i)
 		}
 		return nil
@@ -140,7 +140,7 @@ func TestRemovedOutputWithoutMessagesHoldsNothing(t *testing.T) {
 	}
 	sink.want(t, "a 200")
 	app := alertsApp(nil, nil)
-	app.Update = func(_ *sheaf.Turn, sum *int, p payment) error { *sum += p.Cents; return nil }
+	app.Update = func(_ *sheaf.Turn, sum *int64, p event) error { *sum += p.Add; return nil }
 	in, pay = openAlerts(t, cfg, app)
 	for i := range 40 {
 		if err := pay(1); err != nil {
@@ -158,7 +158,7 @@ func (bomb) MarshalBinary() ([]byte, error) { return []byte{1}, nil }
 func TestDecoderThatPanicsIsAProblem(t *testing.T) {
 	out := sheaf.NewOutput[bomb]("alerts")
 	app := alertsApp(nil, nil)
-	app.Update = func(t *sheaf.Turn, _ *int, _ payment) error { out.Emit(t, bomb{}); return nil }
+	app.Update = func(t *sheaf.Turn, _ *int64, _ event) error { out.Emit(t, bomb{}); return nil }
 	app.Outputs = []sheaf.Outlet{out.To(sheaf.SinkFunc[bomb](func(context.Context, sheaf.Messages[bomb]) error { return nil }))}
 	in, pay := openAlerts(t, sheaf.Config{Epoch: 5 * time.Millisecond}, app)
 	if err := pay(1); err != nil {

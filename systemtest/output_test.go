@@ -1,4 +1,4 @@
-package systemtest
+package systemtest_test
 
 import (
 	"context"
@@ -17,29 +17,23 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 )
 
-// payment changes the sum of a card.
-type payment struct {
-	Card  string
-	Cents int
-}
-
 // alertsApp sums payments, and emits an alert for each that is above 100.
-func alertsApp(out *sheaf.Output[string], sink sheaf.Sink[string]) sheaf.App[string, payment, int] {
-	return sheaf.App[string, payment, int]{
+func alertsApp(out *sheaf.Output[string], sink sheaf.Sink[string]) tallyApp {
+	return tallyApp{
 		Name:  "alerts",
-		KeyOf: func(p payment) string { return p.Card },
-		Update: func(t *sheaf.Turn, sum *int, p payment) error {
-			*sum += p.Cents
+		KeyOf: func(p event) string { return p.Key },
+		Update: func(t *sheaf.Turn, sum *int64, p event) error {
+			*sum += p.Add
 			if *sum > 100 {
-				out.Emit(t, fmt.Sprint(p.Card, " ", *sum))
+				out.Emit(t, fmt.Sprint(p.Key, " ", *sum))
 			}
-			if p.Cents < 0 {
-				*sum -= p.Cents
-				return fmt.Errorf("a payment of %d", p.Cents)
+			if p.Add < 0 {
+				*sum -= p.Add
+				return fmt.Errorf("a payment of %d", p.Add)
 			}
 			return nil
 		},
-		DeadLetter: func(sheaf.Rejected[payment]) {},
+		DeadLetter: func(sheaf.Rejected[event]) {},
 		Outputs:    outletsOf(out, sink),
 	}
 }
@@ -103,7 +97,7 @@ func (m *memory) failWith(err error) {
 	m.fail = err
 }
 
-func openAlerts(t *testing.T, cfg sheaf.Config, app sheaf.App[string, payment, int]) (in *sheaf.Instance[string, payment, int], pay func(cents int) error) {
+func openAlerts(t *testing.T, cfg sheaf.Config, app tallyApp) (in *tallyInstance, pay func(cents int64) error) {
 	t.Helper()
 	in, err := sheaf.Open(t.Context(), cfg, app)
 	if err != nil {
@@ -118,8 +112,8 @@ func openAlerts(t *testing.T, cfg sheaf.Config, app sheaf.App[string, payment, i
 	if err != nil {
 		t.Fatal(err)
 	}
-	return in, func(cents int) error {
-		if _, err := p.Send(t.Context(), payment{"a", cents}); err != nil {
+	return in, func(cents int64) error {
+		if _, err := p.Send(t.Context(), event{Key: "a", Add: cents}); err != nil {
 			return err
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
@@ -129,7 +123,7 @@ func openAlerts(t *testing.T, cfg sheaf.Config, app sheaf.App[string, payment, i
 }
 
 // problemWith waits until the status names a problem that contains a text.
-func problemWith(t *testing.T, in *sheaf.Instance[string, payment, int], text string) {
+func problemWith(t *testing.T, in *tallyInstance, text string) {
 	t.Helper()
 	for end := time.Now().Add(20 * time.Second); ; <-time.After(5 * time.Millisecond) {
 		all := fmt.Sprint(in.Status().Problems)
@@ -231,7 +225,7 @@ func TestChangedMessageIsRefusedWhileOldOnesWait(t *testing.T) {
 	down := errors.New("the sink is down")
 	app := alertsApp(nil, nil)
 	before := sheaf.NewOutput[old]("alerts")
-	app.Update = func(t *sheaf.Turn, _ *int, _ payment) error { before.Emit(t, old{1}); return nil }
+	app.Update = func(t *sheaf.Turn, _ *int64, _ event) error { before.Emit(t, old{1}); return nil }
 	app.Outputs = []sheaf.Outlet{before.To(sheaf.SinkFunc[old](func(context.Context, sheaf.Messages[old]) error { return down }))}
 	in, pay := openAlerts(t, cfg, app)
 	if err := pay(1); err != nil {
@@ -261,8 +255,8 @@ func TestOutputLeavesOnceAndInOrder(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := range 10 {
-			for _, cents := range []int{30, -5} {
-				if _, err := p.Send(ctx, payment{"a", cents}); err != nil {
+			for _, cents := range []int64{30, -5} {
+				if _, err := p.Send(ctx, event{Key: "a", Add: cents}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -284,7 +278,7 @@ func TestUnsealedMessagesAreBounded(t *testing.T) {
 	var got atomic.Int64
 	out := sheaf.NewOutput[[]byte]("copies")
 	app := alertsApp(nil, nil)
-	app.Update = func(t *sheaf.Turn, _ *int, p payment) error { out.Emit(t, make([]byte, p.Cents)); return nil }
+	app.Update = func(t *sheaf.Turn, _ *int64, p event) error { out.Emit(t, make([]byte, p.Add)); return nil }
 	app.Outputs = []sheaf.Outlet{out.To(sheaf.SinkFunc[[]byte](func(_ context.Context, m sheaf.Messages[[]byte]) error {
 		got.Add(int64(len(m.All)))
 		return nil
@@ -299,7 +293,7 @@ func TestUnsealedMessagesAreBounded(t *testing.T) {
 	}
 	const n = 400
 	for i := range n {
-		if _, err := p.Send(t.Context(), payment{"a", 1 << 19}); err != nil {
+		if _, err := p.Send(t.Context(), event{Key: "a", Add: 1 << 19}); err != nil {
 			t.Fatal(err)
 		}
 		if i%50 == 0 { // what was sent is applied, whatever its messages take

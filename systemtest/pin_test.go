@@ -12,19 +12,19 @@ import (
 )
 
 // sums is an app that adds up numbers, grouped by their last three digits.
-func sums() sheaf.App[uint64, uint64, int64] {
-	return sheaf.App[uint64, uint64, int64]{
+func sums() numberedApp {
+	return numberedApp{
 		Name:   "sums",
-		KeyOf:  func(e uint64) uint64 { return e % 1000 },
-		Update: func(_ *sheaf.Turn, s *int64, e uint64) error { *s += int64(e); return nil },
+		KeyOf:  func(e event) int64 { return e.Add % 1000 },
+		Update: tally,
 	}
 }
 
 // pinned is an instance that retains few epochs.
 type pinned struct {
-	*sheaf.Instance[uint64, uint64, int64]
+	*sheaf.Instance[int64, event, int64]
 	t *testing.T
-	p *sheaf.Producer[uint64, uint64]
+	p *sheaf.Producer[int64, event]
 }
 
 func openPinned(t *testing.T, dir string) *pinned {
@@ -49,9 +49,9 @@ func (p *pinned) close() {
 }
 
 // send sends an event and seals it.
-func (p *pinned) send(n uint64) {
+func (p *pinned) send(n int64) {
 	p.t.Helper()
-	if _, err := p.p.Send(p.t.Context(), n); err != nil {
+	if _, err := p.p.Send(p.t.Context(), event{Add: n}); err != nil {
 		p.t.Fatal(err)
 	}
 	if err := p.p.Flush(p.t.Context()); err != nil {
@@ -116,7 +116,7 @@ func TestPinStaysReadable(t *testing.T) {
 func TestPinHoldsWhatWasSentBefore(t *testing.T) {
 	in := openPinned(t, t.TempDir())
 	defer in.close()
-	if _, err := in.p.Send(t.Context(), 5); err != nil {
+	if _, err := in.p.Send(t.Context(), event{Add: 5}); err != nil {
 		t.Fatal(err)
 	}
 	kept := in.pin("five")

@@ -68,10 +68,10 @@ func TestFlushTellsOfRejectedEvents(t *testing.T) {
 func TestWriteToANilMapIsTold(t *testing.T) {
 	const n = 20
 	bubble(t, func(t *testing.T, s *store) {
-		app := sheaf.App[string, event, map[string]int64]{
+		app := sheaf.App[string, event, basket]{
 			Name:   "maps",
 			KeyOf:  func(e event) string { return e.Key },
-			Update: func(_ *sheaf.Turn, s *map[string]int64, e event) error { (*s)[e.Key] += e.Add; return nil },
+			Update: func(_ *sheaf.Turn, b *basket, e event) error { b.Goods[e.Key]++; return nil },
 		}
 		ctx := storehook.With(t.Context(), func(backend.Objects) backend.Objects { return s.faults })
 		in, err := sheaf.Open(ctx, hourly(), app)

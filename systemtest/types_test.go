@@ -24,6 +24,14 @@ type (
 	}
 )
 
+// eventMore is a version of event with one more field.
+type eventMore struct {
+	Key  string
+	Add  int64
+	Do   verb
+	Note string
+}
+
 // counting returns an app with a state of any type.
 func counting[S any](add func(s *S), outputs ...sheaf.Outlet) sheaf.App[string, event, S] {
 	return sheaf.App[string, event, S]{
@@ -298,10 +306,8 @@ func TestFailedStartsLeaveBoundedRecords(t *testing.T) {
 	})
 }
 
-func keyed[K sheaf.Key](keyOf func(event) K) sheaf.App[K, event, count] {
-	return sheaf.App[K, event, count]{
-		Name: "keyed", KeyOf: keyOf, Update: func(_ *sheaf.Turn, s *count, _ event) error { addCount(s); return nil },
-	}
+func keyed[K sheaf.Key](keyOf func(event) K) sheaf.App[K, event, int64] {
+	return sheaf.App[K, event, int64]{Name: "keyed", KeyOf: keyOf, Update: tally}
 }
 
 // TestNewcomerThatDecodesNothingEnds: a new member loads its vnodes before it becomes a member.
@@ -376,7 +382,6 @@ func TestMemberWithOtherTypesIsTurnedAway(t *testing.T) {
 // TestClientWithOtherTypesIsTurnedAway: events would lose the fields that the members do not know.
 func TestClientWithOtherTypesIsTurnedAway(t *testing.T) {
 	t.Parallel()
-	type letter struct{ Key, Text string }
 	configs := members(t, "file://"+t.TempDir(), 1)
 	openAll(t, configs)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
@@ -384,8 +389,8 @@ func TestClientWithOtherTypesIsTurnedAway(t *testing.T) {
 	outside := sheaf.Config{State: backend.Config{
 		Backend: backend.KindObjectStore, VnodeCapacity: configs[0].State.VnodeCapacity, SeedPeers: configs[0].State.SeedPeers,
 	}}
-	_, err := sheaf.Dial(ctx, outside, sheaf.App[string, letter, int64]{
-		Name: "tallies", KeyOf: func(l letter) string { return l.Key }, Update: func(*sheaf.Turn, *int64, letter) error { return nil },
+	_, err := sheaf.Dial(ctx, outside, sheaf.App[string, eventMore, int64]{
+		Name: "tallies", KeyOf: func(e eventMore) string { return e.Key }, Update: func(*sheaf.Turn, *int64, eventMore) error { return nil },
 	})
 	if err == nil || !strings.Contains(err.Error(), "event=cbor/") {
 		t.Errorf("got %v, want that the app is another one", err)

@@ -200,12 +200,6 @@ func TestVersionsExchangeEvents(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	type more struct {
-		Key  string
-		Add  int64
-		Do   verb
-		Note string
-	}
 	type less struct {
 		Key string
 		Do  verb
@@ -219,9 +213,9 @@ func TestVersionsExchangeEvents(t *testing.T) {
 	}
 	old := openElastic(t, config("a"))
 	send(t, producer(t, old, "p"), event{Key: "k", Add: 1})
-	in, err := sheaf.Open(ctx, config("b"), sheaf.App[string, more, int64]{
-		Name: "tallies", Version: 1, KeyOf: func(e more) string { return e.Key },
-		Update: func(*sheaf.Turn, *int64, more) error { return errors.New("this version owns no vnodes") },
+	in, err := sheaf.Open(ctx, config("b"), sheaf.App[string, eventMore, int64]{
+		Name: "tallies", Version: 1, KeyOf: func(e eventMore) string { return e.Key },
+		Update: func(*sheaf.Turn, *int64, eventMore) error { return errors.New("this version owns no vnodes") },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -230,7 +224,7 @@ func TestVersionsExchangeEvents(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err = p.Send(ctx, more{Key: "k", Add: 2, Note: "new"}); err == nil {
+	if _, err = p.Send(ctx, eventMore{Key: "k", Add: 2, Note: "new"}); err == nil {
 		err = p.Flush(ctx)
 	}
 	if got, _, readErr := old.Get(ctx, "k"); err != nil || readErr != nil || got != 3 {
