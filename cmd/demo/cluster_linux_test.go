@@ -1,9 +1,11 @@
 package main_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -11,13 +13,14 @@ import (
 	"time"
 )
 
-// startCluster starts the demo without arguments and waits until its three members are started. It returns their
-// processes.
-func startCluster(t *testing.T) (p *process, members []int) {
+// startCluster starts the demo and waits until its three members own vnodes. It returns their processes.
+func startCluster(t *testing.T, args ...string) (p *process, members []int) {
 	t.Helper()
-	p = launch(t)
+	for p = launch(t, args...); len(members) < 3; members = children(t, p) {
+		p.runFor(10 * time.Millisecond)
+	}
 	awaitNote(t, p, "started: 3 processes own 256 vnodes: n0 (")
-	return p, children(t, p)
+	return p, members
 }
 
 // awaitNote waits until a process has printed a note.
@@ -96,7 +99,7 @@ func TestClusterShowsThatItSurvivesAKill(t *testing.T) {
 	t.Parallel()
 	p, members := startCluster(t)
 	awaitNote(t, p, "killed: n")
-	if left := children(t, p); len(left) != 2 {
+	if left := slices.DeleteFunc(slices.Clone(members), func(pid int) bool { return !alive(pid) }); len(left) != 2 {
 		t.Errorf("after the kill: got processes %v, want two of %v", left, members)
 	}
 	got := p.end().want(t, 0, " vnodes moved to n", "back: n")
@@ -118,8 +121,9 @@ func TestClusterLeavesNothingBehind(t *testing.T) {
 		t.Skip("runs processes for some seconds")
 	}
 	t.Parallel()
+	long := []string{"cluster", "--kills", "1000"} // does not end before the test ends it
 	t.Run("interrupted", func(t *testing.T) {
-		p, members := startCluster(t)
+		p, members := startCluster(t, long...)
 		for p.pause(2 * time.Millisecond) {
 			p.Signal(syscall.SIGINT)
 		}
@@ -127,15 +131,17 @@ func TestClusterLeavesNothingBehind(t *testing.T) {
 		wantNothingLeft(t, members, p.temporary)
 	})
 	t.Run("member died", func(t *testing.T) {
-		p, members := startCluster(t)
-		if err := syscall.Kill(members[0], syscall.SIGKILL); err != nil {
-			t.Fatal(err)
+		p, members := startCluster(t, long...)
+		for _, pid := range members[:2] { // the demo may be killing one of them itself
+			if err := syscall.Kill(pid, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
+				t.Fatal(err)
+			}
 		}
 		p.end().want(t, 1, "member n", "ended: signal: killed")
 		wantNothingLeft(t, members, p.temporary)
 	})
 	t.Run("killed", func(t *testing.T) {
-		p, members := startCluster(t)
+		p, members := startCluster(t, long...)
 		p.Kill()
 		wantNothingLeft(t, members, t.TempDir())
 	})

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/cmd/demo/internal/cluster"
 )
 
 // I2, I4, I5, I6 with real processes and kill -9 of any member, and most often of the one that coordinates and merges:
@@ -34,12 +33,12 @@ func clusterSurvivesKills(t *testing.T, configs []backend.Config) {
 	isElastic := configs[0].Discovery == backend.DiscoveryDynamic
 	input, epoch, rate := *inputFlag, 100*time.Millisecond, 6000
 	if input == "" {
-		input = inputOf(t, 30_000**killsFlag)
+		input = inputOf(t, 30_000)
 	} else {
 		epoch, rate = 200*time.Millisecond, 20_000
 	}
-	m := newMembers(t, configs, 6, "--input", input, "--epoch", epoch.String())
-	files := newPlain(t, input, m.sources)
+	m := newMembers(t, configs, 6, input, "--epoch", epoch.String())
+	files := newPlain(t, input, m.sources).endless()
 	m.startAll("--rate", strconv.Itoa(rate))
 	led, names := 0, len(configs)
 	rec := m.must("the first epoch", behind(0))
@@ -75,12 +74,9 @@ func clusterSurvivesKills(t *testing.T, configs []backend.Config) {
 		}
 		m.start(victim, "--rate", strconv.Itoa(rate))
 	}
-	if cluster.Counted(m.sources)(m.Newest(t.Context())) {
-		t.Error("all rows were counted before the last kill: the test proves little")
-	}
 	if t.Logf("%d kills, %d of them of the coordinator", *killsFlag, led); *killsFlag >= 9 && 3*led < *killsFlag {
 		t.Error("want a third of the kills to be of the coordinator")
 	}
 	m.restart()
-	m.finish(input)
+	m.finish()
 }

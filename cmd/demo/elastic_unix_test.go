@@ -20,12 +20,15 @@ func TestStoppedCoordinatorChangesNothing(t *testing.T) {
 		t.Skip("stops processes for some seconds")
 	}
 	t.Parallel()
-	input := inputOf(t, 150_000)
-	m := newMembers(t, elastic(t, fileURL(t), 3), 8, "--input", input, "--epoch", "100ms")
+	input := inputOf(t, 30_000)
+	m := newMembers(t, elastic(t, fileURL(t), 3), 8, input, "--epoch", "100ms")
 	m.startAll("--rate", "4500")
 	for range 2 {
 		was := m.must("three members", cluster.Shared(3))
-		was = m.must("an epoch", behind(was.Epoch))
+		was = m.must("the coordinator to emit an epoch", func(rec *backend.Record) bool {
+			i := m.place(rec.Coordinator)
+			return i >= 0 && m.at[i].newestEmitted() > was.Epoch
+		})
 		stopped := was.Coordinator
 		p := m.at[m.place(stopped)]
 		p.Signal(syscall.SIGSTOP)
@@ -42,15 +45,12 @@ func TestStoppedCoordinatorChangesNothing(t *testing.T) {
 		})
 		t.Logf("%s was stopped at epoch %d of term %d; %s coordinates term %d; member again at epoch %d of term %d", stopped.Instance,
 			was.Epoch, was.Term, over.Coordinator.Instance, over.Term, again.Epoch, again.Term)
-		p.mu.Lock()
-		emitted := p.emitted
-		p.mu.Unlock()
-		if again.Term == over.Term && (emitted == 0 || emitted > own) {
+		if emitted := p.newestEmitted(); again.Term == over.Term && emitted > own {
 			t.Errorf("%s emitted epoch %d, and sealed none behind %d", stopped.Instance, emitted, own)
 		}
 	}
 	m.restart()
-	m.finish(input)
+	m.finish()
 }
 
 // A fourth member gets exactly a quarter of the vnodes, and no other vnode moves. Members that receive SIGTERM leave with
@@ -60,8 +60,8 @@ func TestDrainedMemberLeaves(t *testing.T) {
 		t.Skip("stops processes for some seconds")
 	}
 	t.Parallel()
-	input := inputOf(t, 150_000)
-	m := newMembers(t, elastic(t, fileURL(t), 4), 8, "--input", input, "--epoch", "100ms")
+	input := inputOf(t, 30_000)
+	m := newMembers(t, elastic(t, fileURL(t), 4), 8, input, "--epoch", "100ms")
 	for i := range 3 {
 		m.start(i, "--rate", "4500")
 	}
@@ -93,7 +93,7 @@ func TestDrainedMemberLeaves(t *testing.T) {
 		}
 	}
 	m.restart()
-	m.finish(input)
+	m.finish()
 }
 
 // moved counts the vnodes that changed owner, by old and by new instance.

@@ -16,6 +16,29 @@ type EpochFile = epochFile
 // Demo runs a command line and returns the exit code.
 func Demo(args []string, s cli.Streams) int { return demo(args, s) }
 
+// RunThrough is demo run, except that through opens the text of the input, given the function that would open it.
+func RunThrough(args []string, s cli.Streams, through func(open func() (io.ReadCloser, error)) (io.ReadCloser, error)) int {
+	run := func(args []string, s cli.Streams) error {
+		var o options
+		f := cli.NewFlags("demo run", aboutRun)
+		o.register(f)
+		if err := o.parse(f, args, s); err != nil {
+			return err
+		}
+		config, err := o.Backend()
+		if err != nil {
+			return err
+		}
+		in, err := openInput(o.input)
+		if err != nil {
+			return err
+		}
+		text := func() (io.ReadCloser, error) { return through(in.text) }
+		return o.count(context.Background(), config, &input{name: "the test's input", id: in.id, file: text}, s)
+	}
+	return cli.Program{Name: "demo", Commands: []cli.Command{{Name: "run", Run: run}}}.Run(args, s)
+}
+
 // EpochFileName returns the name of the object of an epoch.
 func EpochFileName(e sheaf.Epoch) string { return epochFileName(e) }
 

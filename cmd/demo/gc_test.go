@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -51,7 +52,7 @@ func TestPinnedEpochOutlivesRetention(t *testing.T) {
 	if newest.Epoch < early.Epoch+3 {
 		t.Fatalf("got epochs %d to %d, want more", early.Epoch, newest.Epoch)
 	}
-	expected := newPlain(t, m.input, 2)
+	expected := newPlain(t, m.input, 2).endless()
 	if err := expected.advance(cutsOf(early)); err != nil {
 		t.Fatal(err)
 	}
@@ -95,6 +96,18 @@ func child(ctx context.Context, args ...string) *exec.Cmd {
 	return cmd
 }
 
+// gcIsKilled runs a collection in its own process, and kills it if it takes longer than most.
+func gcIsKilled(t *testing.T, state string, most time.Duration) bool {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), most)
+	defer cancel()
+	out, err := child(ctx, "gc", "--state", state, "--retain", "2").CombinedOutput()
+	if err != nil && ctx.Err() == nil {
+		t.Errorf("gc: %v: %s", err, out)
+	}
+	return err != nil
+}
+
 // I9 with real processes: collectors, pins and readers work beside a writer, and some collectors are killed. The writer is not
 // disturbed.
 func TestGCBesideAWriterAndReaders(t *testing.T) {
@@ -102,55 +115,53 @@ func TestGCBesideAWriterAndReaders(t *testing.T) {
 		t.Skip("runs processes for some seconds")
 	}
 	t.Parallel()
-	input := inputOf(t, 60_000)
+	input := newEndless(t, inputOf(t, 20_000))
 	state := filepath.Join(t.TempDir(), "state")
-	writer := start(t, "--input", input, "--state", state, "--epoch", "20ms", "--rate", "20000")
-	if !writer.until(func(s sheaf.Status, _ uint64) bool { return s.Epoch > 2 }) {
-		t.Fatal("the writer ended")
-	}
-	var all sync.WaitGroup
-	var mu sync.Mutex // guards killed and passes
-	killed, passes := 0, 0
+	writer := start(t, input.flags("--state", state, "--epoch", "20ms", "--rate", "20000")...)
+	writer.until(func(s sheaf.Status, _ uint64) bool { return s.Epoch > 2 })
+	var (
+		all                    sync.WaitGroup
+		finished, killed, pins atomic.Int64
+	)
+	defer all.Wait()
+	defer writer.Kill() // ends the goroutines if the test fails
 	for range 2 {
 		all.Go(func() {
-			for i := 0; writer.pause(time.Duration(rand.N(20)) * time.Millisecond); i++ {
-				most := time.Duration(10+rand.N(200)) * time.Millisecond
-				if i%4 == 3 {
-					most = time.Minute
+			var took time.Duration // time of the last collection that finished
+			for i := 0; writer.pause(rand.N(20 * time.Millisecond)); i++ {
+				most := time.Minute
+				if i%4 > 0 {
+					most = rand.N(took*3/2 + 1)
 				}
-				kill, cancel := context.WithTimeout(t.Context(), most)
-				out, err := child(kill, "gc", "--state", state, "--retain", "2").CombinedOutput()
-				mu.Lock()
-				passes++
-				if kill.Err() != nil {
-					killed++
-				} else if err != nil {
-					t.Errorf("gc: %v: %s", err, out)
+				if began := time.Now(); gcIsKilled(t, state, most) {
+					killed.Add(1)
+				} else {
+					took = time.Since(began)
+					finished.Add(1)
 				}
-				mu.Unlock()
-				cancel()
 			}
 		})
 	}
 	all.Go(func() {
-		for i := 0; writer.pause(20 * time.Millisecond); i++ {
-			name := fmt.Sprint("pin-", i)
+		for writer.pause(20 * time.Millisecond) {
+			name := fmt.Sprint("pin-", pins.Load())
 			call("pin", "--state", state, "--name", name).want(t, 0)
 			call("verify", "--state", state).want(t, 0)
 			call("unpin", "--state", state, "--name", name).want(t, 0)
+			pins.Add(1)
 		}
 	})
-	got := writer.end()
+	writer.until(func(s sheaf.Status, read uint64) bool {
+		return t.Failed() || s.Epoch > 10 && read > 40_000 && finished.Load() >= 8 && killed.Load() >= 8 && pins.Load() >= 3
+	})
+	passes := input.end(t)
+	writer.end().want(t, 0)
 	all.Wait()
-	got.want(t, 0)
-	t.Logf("%d collections, %d of them killed", passes, killed)
-	if killed == 0 || killed == passes {
-		t.Errorf("%d of %d collections were killed: the test proves little", killed, passes)
-	}
+	t.Logf("%d collections finished, %d were killed; %d pins", finished.Load(), killed.Load(), pins.Load())
 	done := gc(t, "--state", state, "--retain", "2")
 	call("verify", "--state", state).want(t, 0)
 	if left, err := os.ReadDir(filepath.Join(state, "ledger")); err != nil || done.Left != 0 || len(left) > 10+int(done.Floor.Number) {
 		t.Errorf("%d files of the ledger are left behind %+v, %v", len(left), done, err)
 	}
-	wantExport(t, newPlain(t, input, 1).finish(t).states, "--state", state)
+	wantExport(t, newPlain(t, input.path, 1).times(passes).finish(t).states, "--state", state)
 }

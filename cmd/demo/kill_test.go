@@ -33,21 +33,22 @@ func survivesKills(t *testing.T, state string) {
 		t.Skip("kills processes for some seconds")
 	}
 	c := campaign{t: t, state: state, out: filepath.Join(t.TempDir(), "out"), epoch: 100 * time.Millisecond, rate: 50_000}
-	if c.input = *inputFlag; c.input == "" {
-		c.input = inputOf(t, 20_000**killsFlag)
+	path := *inputFlag
+	if path == "" {
+		path = inputOf(t, 20_000**killsFlag)
 	} else {
 		c.epoch, c.rate = 200*time.Millisecond, 300_000
 	}
-	c.plain = newPlain(t, c.input, 4)
+	c.input, c.plain = newEndless(t, path), newPlain(t, path, 4).endless()
 	need := (3**killsFlag + 3) / 4
-	for c.done < *killsFlag || (c.hard < need && c.done < 2**killsFlag) {
-		if !c.kill() {
-			t.Fatalf("all was counted after %d kills: got %d of them hard, want %d and %d", c.done, c.hard, *killsFlag, need)
-		}
+	// A busy machine delays the status, so that fewer kills are known to be hard.
+	for c.done < *killsFlag || (c.hard < need && c.done < 10**killsFlag) {
+		c.kill()
 	}
 	if c.hard < need {
 		t.Errorf("hard kills: got %d of %d, want at least %d", c.hard, c.done, need)
 	}
+	c.plain.times(c.input.end(t))
 	p := c.start("--rate", "0")
 	p.end().want(t, 0)
 	p.wantBegan(true)
@@ -56,41 +57,40 @@ func survivesKills(t *testing.T, state string) {
 
 // campaign runs the demo and kills it again and again.
 type campaign struct {
-	t                 *testing.T
-	input, state, out string
-	epoch             time.Duration
-	rate              int
-	plain             *plain
-	sealed            *backend.Record // newest record after the last kill; nil: none yet
-	done              int             // number of kills
-	hard              int             // number of kills behind a new seal, with rows that were read and not sealed
+	t          *testing.T
+	input      endless
+	state, out string
+	epoch      time.Duration
+	rate       int
+	plain      *plain
+	sealed     *backend.Record // newest record after the last kill; nil: none yet
+	done       int             // number of kills
+	hard       int             // number of kills behind a new seal, with rows that were read and not sealed
 }
 
 func (c *campaign) start(args ...string) *process {
-	p := start(c.t, append([]string{
-		"--input", c.input, "--state", c.state, "--out", c.out, "--sources", strconv.Itoa(c.plain.sources),
+	p := start(c.t, append(c.input.flags(
+		"--state", c.state, "--out", c.out, "--sources", strconv.Itoa(c.plain.sources),
 		"--epoch", c.epoch.String(), "--rate", strconv.Itoa(c.rate),
-	}, args...)...)
+	), args...)...)
 	p.sealed = c.sealed
 	return p
 }
 
 // kill starts the demo and kills it at a random moment: usually after a seal and some rows, sometimes at any time, even
-// during the start. False means that all was counted before.
-func (c *campaign) kill() bool {
+// during the start.
+func (c *campaign) kill() {
 	c.t.Helper()
 	epoch, rows := newest(c.sealed)
-	share := float64(uint64(len(c.plain.rows))-rows) / float64(max(1, *killsFlag-c.done)+1) // leaves rows for the later kills
+	share := float64(len(c.plain.rows)) / float64(*killsFlag+1) // spreads the kills over one pass
 	target := rows + uint64(1.4*rand.Float64()*share)
 	p, within := c.start(), c.epoch
 	if c.done%7 == 3 {
 		within = 5 * c.epoch
-	} else if !p.until(func(s sheaf.Status, read uint64) bool { return s.Epoch > epoch && read >= target }) {
-		return false
+	} else {
+		p.until(func(s sheaf.Status, read uint64) bool { return s.Epoch > epoch && read >= target })
 	}
-	if !p.pause(time.Duration(rand.Float64() * float64(within))) {
-		return false
-	}
+	p.runFor(rand.N(within))
 	p.Kill()
 	c.done++
 	p.wantBegan(true)
@@ -110,7 +110,6 @@ func (c *campaign) kill() bool {
 		c.hard++
 	}
 	c.t.Logf("kill %d: epoch %d to %d, %d rows sealed, %d read", c.done, epoch, now, sealed, read)
-	return true
 }
 
 // newest returns the epoch of a record and the number of its rows; zeros if there is no record.

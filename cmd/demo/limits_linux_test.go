@@ -15,10 +15,9 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	demo "github.com/sheaf-go/sheaf/cmd/demo"
-	"github.com/sheaf-go/sheaf/cmd/demo/internal/cluster"
 )
 
-var stopFlag = flag.Duration("stop", 3*time.Second, "time for which TestStoppedMemberSlowsTheOthers stops a member; with -input, of which there must be enough rows")
+var stopFlag = flag.Duration("stop", 3*time.Second, "time for which TestStoppedMemberSlowsTheOthers stops a member")
 
 // I8 with real processes: one member is stopped. The other members read on up to their limits and no further, and they
 // name these limits. Their memory is bounded, and nothing is lost.
@@ -28,11 +27,10 @@ func TestStoppedMemberSlowsTheOthers(t *testing.T) {
 	}
 	t.Parallel()
 	const sources = 6
-	// At this rate, the bytes in flight to the stopped member reach their limit after about two seconds. The input lasts
-	// longer than the stop, and longer than a slow machine needs for the first epoch.
+	// At this rate, the bytes in flight to the stopped member reach their limit after about two seconds.
 	input, inFlight, rate, warm := *inputFlag, backend.Size(4<<20), "180000", uint64(700_000)
 	if input == "" {
-		input, inFlight, rate, warm = inputOf(t, 300_000), 128<<10, "36000", 1
+		input, inFlight, rate, warm = inputOf(t, 50_000), 128<<10, "36000", 1
 	} else {
 		input = onOneDay(t, input)
 	}
@@ -45,7 +43,7 @@ func TestStoppedMemberSlowsTheOthers(t *testing.T) {
 			for i := range configs {
 				configs[i].Cluster.Limits.InFlight = inFlight
 			}
-			m := newMembers(t, configs, sources, "--input", input, "--epoch", "50ms", "--rate", rate)
+			m := newMembers(t, configs, sources, input, "--epoch", "50ms", "--rate", rate)
 			m.startAll()
 			use := measure(m.at, int64(inFlight)*sources)
 			defer use.stop()
@@ -62,10 +60,10 @@ func TestStoppedMemberSlowsTheOthers(t *testing.T) {
 			t.Logf("after %.1f s a sender waits", time.Since(stopped).Seconds())
 			m.at[victim].pause(*stopFlag - time.Since(stopped))
 			m.at[victim].Signal(syscall.SIGCONT)
-			m.must("all rows to be counted", cluster.Counted(sources))
+			m.countAll()
 			use.stop()
 			use.want(t, *inputFlag != "")
-			m.finish(input)
+			m.finish()
 		})
 	}
 }

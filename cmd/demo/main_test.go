@@ -3,10 +3,12 @@ package main_test
 import (
 	"bytes"
 	"flag"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -35,6 +37,12 @@ func command(args []string, s cli.Streams) int {
 	tool := storetool.Program()
 	if len(args) > 0 && slices.ContainsFunc(tool.Commands, func(c cli.Command) bool { return c.Name == args[0] }) {
 		return tool.Run(args, s)
+	}
+	if i := slices.Index(args, passesFlag); i >= 0 {
+		return demo.RunThrough(slices.Concat(args[:i], args[i+2:]), s, func(open func() (io.ReadCloser, error)) (io.ReadCloser, error) {
+			r := &repeater{open: open, passes: args[i+1]}
+			return r, r.begin()
+		})
 	}
 	return demo.Demo(args, s)
 }
@@ -67,15 +75,21 @@ func (a answer) want(t *testing.T, code int, notes ...string) answer {
 	return a
 }
 
+// sampleText returns the text of the sample. Callers must not change it.
+var sampleText = sync.OnceValues(func() ([]byte, error) { return demo.TextOf("") })
+
 // inputOf writes the first rows of the sample to a CSV file and returns its path.
 func inputOf(t testing.TB, rows int) string {
 	t.Helper()
-	text, err := demo.TextOf("")
+	text, err := sampleText()
 	if err != nil {
 		t.Fatal(err)
 	}
-	lines := slices.Collect(bytes.Lines(text))
-	return fileOf(t, "input.csv", bytes.Join(lines[:1+min(rows, len(lines)-1)], nil))
+	rest := text
+	for range 1 + rows {
+		_, rest, _ = bytes.Cut(rest, []byte("\n"))
+	}
+	return fileOf(t, "input.csv", text[:len(text)-len(rest)])
 }
 
 // fileOf writes a file in a new directory and returns its path.

@@ -23,6 +23,7 @@ import (
 type members struct {
 	*cluster.Cluster
 	t       *testing.T
+	input   endless
 	out     string
 	sources int
 	args    []string
@@ -30,14 +31,16 @@ type members struct {
 	within  func(place int, do func() error) error // runs a function in the network of a place
 }
 
-// newMembers returns a cluster without processes. Args go to every member.
-func newMembers(t *testing.T, configs []backend.Config, sources int, args ...string) *members {
+// newMembers returns a cluster without processes. Its input repeats the rows of a file until finish ends it. Args go to
+// every member.
+func newMembers(t *testing.T, configs []backend.Config, sources int, input string, args ...string) *members {
 	t.Helper()
 	m := &members{
 		Cluster: cluster.New(configs), t: t, out: filepath.Join(t.TempDir(), "out"), sources: sources, at: make([]*process, len(configs)),
+		input:  newEndless(t, input),
 		within: func(_ int, do func() error) error { return do() },
 	}
-	m.args = append([]string{"--out", m.out, "--sources", strconv.Itoa(sources)}, args...)
+	m.args = append(m.input.flags("--out", m.out, "--sources", strconv.Itoa(sources), "--status", "100ms"), args...)
 	t.Cleanup(m.Close)
 	return m
 }
@@ -100,12 +103,13 @@ func (m *members) startAll(more ...string) {
 	}
 }
 
-// restart kills all members at once, and starts them again without a limit of the rate.
+// restart kills all members at once, and starts them again without a limit of the rate. It ends the input.
 func (m *members) restart() {
 	m.t.Helper()
 	for i := range m.at {
 		m.Kill(i)
 	}
+	m.input.end(m.t)
 	m.startAll()
 }
 
@@ -150,16 +154,32 @@ func behind(e sheaf.Epoch) func(*backend.Record) bool {
 	return func(rec *backend.Record) bool { return rec.Epoch > e }
 }
 
-// finish waits until all rows are counted, stops the members, and compares files and state with those of a plain
-// program.
-func (m *members) finish(input string) {
+// countAll ends the input, and waits until all its rows are counted. That may take any time while rows are being sealed. It
+// returns the number of passes of the input.
+func (m *members) countAll() (passes int) {
 	m.t.Helper()
-	m.must("all rows to be counted", func(rec *backend.Record) bool {
+	passes = m.input.end(m.t)
+	counted := cluster.Counted(m.sources)
+	for rec := m.Newest(m.t.Context()); rec == nil || !counted(rec); {
+		_, before := newest(rec)
+		rec = m.must("all rows to be counted", func(rec *backend.Record) bool {
+			_, rows := newest(rec)
+			return rows > before || counted(rec)
+		})
+	}
+	return passes
+}
+
+// finish counts all rows, stops the members, and compares files and state with those of a plain program.
+func (m *members) finish() {
+	m.t.Helper()
+	passes := m.countAll()
+	m.must("all members to be open", func(rec *backend.Record) bool {
 		opening := slices.ContainsFunc(m.at, func(p *process) bool { s, _ := p.now(); return s.Started.IsZero() })
 		return cluster.Counted(m.sources)(rec) && !opening
 	})
 	m.stopAll()
-	newPlain(m.t, input, m.sources).checkAll(m.t, m.out, m.Configs[0].URL)
+	newPlain(m.t, m.input.path, m.sources).times(passes).checkAll(m.t, m.out, m.Configs[0].URL)
 }
 
 // stopAll sends SIGTERM to all members. Each must end well.

@@ -2,7 +2,6 @@ package main_test
 
 import (
 	"flag"
-	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -27,13 +26,14 @@ func TestPartitionedClusterSealsOn(t *testing.T) {
 	if testing.Short() {
 		t.Skip("cuts a network for some seconds")
 	}
-	const rate = 900
 	lasts, asked := 8*time.Second, *partitionFlag != 0
 	if asked {
 		lasts = *partitionFlag
 	}
-	rows := rate * int((lasts + 90*time.Second).Seconds())
-	input := inputOf(t, rows)
+	if !asked { // else the times between seals are checked
+		t.Parallel()
+	}
+	input := inputOf(t, 30_000)
 	for name, links := range map[string][]cutLink{
 		"coordinator and member":     bothWays(0, 2),
 		"coordinator to member":      {{0, 1}},
@@ -67,12 +67,12 @@ func TestPartitionedClusterSealsOn(t *testing.T) {
 				c.Insecure, c.Listen, c.Gossip.Listen = true, net.address(i)+":7070", gossip[i]
 				configs[i].SeedPeers = gossip
 			}
-			m := newMembers(t, configs, 8, "--input", input, "--epoch", "200ms")
+			m := newMembers(t, configs, 8, input, "--epoch", "200ms")
 			m.within = net.within
-			m.startAll("--rate", fmt.Sprint(rate), "--since", time.Now().Format(time.RFC3339))
+			m.startAll("--rate", "900", "--since", time.Now().Format(time.RFC3339))
 			m.partition(net, links, lasts)
 			m.restart()
-			m.finish(input)
+			m.finish()
 		})
 	}
 }

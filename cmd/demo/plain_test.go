@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +16,7 @@ import (
 // plain counts the rows of an input without Sheaf. The tests compare the results of runs with its own.
 type plain struct {
 	rows    []demo.Flight
+	total   int // rows of the input, which may repeat those above
 	sources int
 	cuts    map[string]uint64 // rows counted so far, by source
 	states  map[string]demo.Stats
@@ -30,7 +32,19 @@ func newPlain(t *testing.T, input string, sources int) *plain {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &plain{rows: rows, sources: sources, cuts: map[string]uint64{}, states: map[string]demo.Stats{}, board: demo.Board{}}
+	return &plain{rows: rows, total: len(rows), sources: sources, cuts: map[string]uint64{}, states: map[string]demo.Stats{}, board: demo.Board{}}
+}
+
+// endless lets the input repeat its rows without an end.
+func (p *plain) endless() *plain {
+	p.total = math.MaxInt
+	return p
+}
+
+// times ends the input behind so many passes over its rows.
+func (p *plain) times(passes int) *plain {
+	p.total = passes * len(p.rows)
+	return p
 }
 
 // advance counts the rows up to a cut, which must not go back.
@@ -42,10 +56,10 @@ func (p *plain) advance(cuts map[string]uint64) error {
 		}
 		for at := p.cuts[name]; at < cuts[name]; at++ {
 			row := int(at)*p.sources + i
-			if row >= len(p.rows) {
+			if row >= p.total {
 				return fmt.Errorf("the cut of %s is %d, beyond the end", name, cuts[name])
 			}
-			f := p.rows[row]
+			f := p.rows[row%len(p.rows)]
 			p.states[f.Origin+"-"+f.Destination+" "+f.Day] = counted(p.states[f.Origin+"-"+f.Destination+" "+f.Day], f)
 			p.board[f.Origin] = counted(p.board[f.Origin], f)
 		}
@@ -68,7 +82,7 @@ func counted(s demo.Stats, f demo.Flight) demo.Stats {
 func (p *plain) finish(t *testing.T) *plain {
 	t.Helper()
 	all := map[string]uint64{}
-	for i := range p.rows {
+	for i := range p.total {
 		all[fmt.Sprintf("flights-%d", i%p.sources)]++
 	}
 	if err := p.advance(all); err != nil {
@@ -118,8 +132,8 @@ func epochFiles(t *testing.T, dir string) []string {
 func (p *plain) checkAll(t *testing.T, dir, state string) {
 	t.Helper()
 	p.check(t, dir)
-	if n := sum(p.last.Cuts); n != uint64(len(p.rows)) {
-		t.Fatalf("last file: got %d rows, cut %v, want all %d", n, p.last.Cuts, len(p.rows))
+	if n := sum(p.last.Cuts); n != uint64(p.total) {
+		t.Fatalf("last file: got %d rows, cut %v, want all %d", n, p.last.Cuts, p.total)
 	}
 	call("verify", "--state", state).want(t, 0)
 	wantExport(t, p.states, "--state", state)
@@ -145,7 +159,7 @@ func (p *plain) checkAll(t *testing.T, dir, state string) {
 	if !maps.Equal(sealed, emitted) {
 		t.Errorf("epochs from %d on: sealed are %v, emitted are %v", oldest, sealed, emitted)
 	}
-	t.Logf("%d files, the last of epoch %d with %d rows", p.files, p.last.Epoch, len(p.rows))
+	t.Logf("%d files, the last of epoch %d with %d rows", p.files, p.last.Epoch, p.total)
 }
 
 func sum(cuts map[string]uint64) (rows uint64) {

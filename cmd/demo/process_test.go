@@ -106,19 +106,34 @@ func (p *process) now() (sheaf.Status, uint64) {
 	return p.status, sum(p.read)
 }
 
-// until waits until the status satisfies such. False means that the process has ended before.
-func (p *process) until(such func(s sheaf.Status, read uint64) bool) bool {
+// newestEmitted returns the newest epoch that the process has emitted; 0 if there is none.
+func (p *process) newestEmitted() sheaf.Epoch {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.emitted
+}
+
+// until waits until the status satisfies such. The test fails if the process ends before, or seals no epoch for a minute.
+func (p *process) until(such func(s sheaf.Status, read uint64) bool) {
 	p.t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; {
-		if such(p.now()) {
-			return true
+	var sealed sheaf.Epoch
+	for since := time.Now(); ; p.runFor(5 * time.Millisecond) {
+		switch s, read := p.now(); {
+		case such(s, read):
+			return
+		case s.Epoch > sealed:
+			sealed, since = s.Epoch, time.Now()
+		case time.Since(since) > time.Minute:
+			p.t.Fatalf("demo %q: no epoch for a minute: %d rows read, %+v", p.Cmd.Args, read, s)
 		}
-		if !p.pause(5 * time.Millisecond) {
-			return false
-		}
-		if s, read := p.now(); time.Now().After(deadline) {
-			p.t.Fatalf("demo %q: nothing new for a minute: %d rows read, %+v", p.Cmd.Args, read, s)
-		}
+	}
+}
+
+// runFor waits for a time. The test fails if the process ends before.
+func (p *process) runFor(d time.Duration) {
+	p.t.Helper()
+	if !p.pause(d) {
+		p.t.Fatalf("the process ended early: %+v", p.end())
 	}
 }
 

@@ -48,24 +48,23 @@ func TestSignalSealsWhatWasRead(t *testing.T) {
 		t.Skip("no process can be sent SIGINT there")
 	}
 	t.Parallel()
-	input, dir := inputOf(t, 100_000), t.TempDir()
+	input, dir := newEndless(t, inputOf(t, 30_000)), t.TempDir()
 	state, out := filepath.Join(dir, "state"), filepath.Join(dir, "out")
-	args := []string{"--input", input, "--state", state, "--out", out, "--sources", "3", "--epoch", "50ms"}
+	args := input.flags("--state", state, "--out", out, "--sources", "3", "--epoch", "50ms")
 	p := start(t, append(args, "--rate", "10000")...)
-	if !p.until(func(s sheaf.Status, _ uint64) bool { return s.Epoch > 1 }) {
-		t.Fatalf("ended early: %+v", p.end())
-	}
+	p.until(func(s sheaf.Status, _ uint64) bool { return s.Epoch > 1 })
 	_, read := p.now()
 	p.Signal(syscall.SIGINT)
 	if got := p.end().want(t, 1, "stopped early: interrupt"); got.out != "" {
 		t.Errorf("stopped early: got a result, %q", got.out)
 	}
 	_, stopped := openLedger(t, state)
-	if _, sealed := newest(stopped); sealed < read || sealed >= 100_000 {
-		t.Fatalf("sealed at the end: got %d rows, want at least the %d read before the signal, and not all", sealed, read)
+	if _, sealed := newest(stopped); sealed < read {
+		t.Fatalf("sealed at the end: got %d rows, want at least the %d read before the signal", sealed, read)
 	}
+	passes := input.end(t)
 	call(append([]string{"run"}, args...)...).want(t, 0)
-	newPlain(t, input, 3).checkAll(t, out, state)
+	newPlain(t, input.path, 3).times(passes).checkAll(t, out, state)
 }
 
 func TestInputsThatCannotBeReadEndTheRun(t *testing.T) {

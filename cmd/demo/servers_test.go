@@ -40,8 +40,8 @@ func TestSecondProcessOfAnIDIsRefusedOnServers(t *testing.T) {
 // I2 with real processes: a member is stopped, a successor with the same id replaces it at another address, and the
 // cluster goes on. The resumed first process changes nothing, and ends with an error.
 func wokenMemberChangesNothing(t *testing.T, url string, victim int) {
-	input := inputOf(t, 120_000) // twice the rows that the others read before the successor starts
-	m := newMembers(t, fixed(t, url, 3), 6, "--input", input, "--epoch", "100ms", "--rate", "6000")
+	input := inputOf(t, 30_000)
+	m := newMembers(t, fixed(t, url, 3), 6, input, "--epoch", "100ms", "--rate", "6000")
 	m.startAll()
 	stood := m.must("some epochs", behind(2))
 	first := m.at[victim]
@@ -51,19 +51,19 @@ func wokenMemberChangesNothing(t *testing.T, url string, victim int) {
 	m.must("the successor to seal", behind(stood.Epoch+2))
 	first.Signal(syscall.SIGCONT)
 	first.end().want(t, 1)
-	m.finish(input)
+	m.finish()
 }
 
 // A second process with the same id is refused while the first lives. The error names the first one's address and
 // incarnation, and the first one goes on.
 func secondProcessIsRefused(t *testing.T, url string) {
 	input := inputOf(t, 30_000)
-	m := newMembers(t, fixed(t, url, 3), 6, "--input", input, "--epoch", "100ms", "--rate", "3000")
+	m := newMembers(t, fixed(t, url, 3), 6, input, "--epoch", "100ms", "--rate", "3000")
 	m.startAll()
 	m.must("an epoch", behind(1))
 	for i, c := range m.Configs {
 		m.launch(i, elsewhere(t, c)).end().want(t, 1, "instance "+c.InstanceID+" is in use: its incarnation ", " answers at "+c.Cluster.Listen)
 		m.launch(i, c).end().want(t, 1, "address already in use")
 	}
-	m.finish(input)
+	m.finish()
 }

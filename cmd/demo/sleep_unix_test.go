@@ -19,16 +19,15 @@ func TestStoppedWriterLearnsThatTheFloorPassed(t *testing.T) {
 		t.Skip("runs processes for some seconds")
 	}
 	t.Parallel()
-	input, dir := inputOf(t, 40_000), t.TempDir()
+	input, dir := newEndless(t, inputOf(t, 40_000)), t.TempDir()
 	path := filepath.Join(dir, "state")
 	state := (&url.URL{Scheme: "file", Path: filepath.ToSlash(path)}).String()
 	out := filepath.Join(dir, "out")
-	common := []string{"--input", input, "--out", out, "--epoch", "10ms"}
+	common := input.flags("--out", out, "--epoch", "10ms")
 	first := start(t, append(common, "--state", state, "--rate", "2000")...)
-	if !first.until(func(s sheaf.Status, read uint64) bool { return s.Epoch > 5 && read > 1000 }) {
-		t.Fatal("the writer ended")
-	}
+	first.until(func(s sheaf.Status, read uint64) bool { return s.Epoch > 5 && read > 1000 })
 	first.Signal(syscall.SIGSTOP)
+	passes := input.end(t)
 	config := fileOf(t, "other.toml", fmt.Appendf(nil, "[state]\nbackend = \"object_store\"\nurl = %q\ninstance_id = \"other\"\n", state))
 	start(t, append(common, "--config", config)...).end().want(t, 0)
 	_, asleep := openLedger(t, state)
@@ -40,7 +39,7 @@ func TestStoppedWriterLearnsThatTheFloorPassed(t *testing.T) {
 	}
 	first.Signal(syscall.SIGCONT)
 	first.end().want(t, 1, "the floor has passed")
-	newPlain(t, input, 1).checkAll(t, out, state)
+	newPlain(t, input.path, 1).times(passes).checkAll(t, out, state)
 	// A record that the first writer created below the floor is deleted like any other.
 	gc(t, "--state", state, "--retain", "2")
 	call("verify", "--state", state).want(t, 0)

@@ -7,29 +7,30 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 )
 
 // made is a state with some sealed epochs.
 type made struct{ input, state, out string }
 
-// makeState counts rows at a rate that leaves time for some epochs, however busy the machine is.
+// makeState counts the rows of an input again and again, until some epochs are sealed.
 func makeState(t *testing.T) made {
 	t.Helper()
-	for rate := 10_000; ; rate /= 2 {
-		m := made{inputOf(t, 20_000), filepath.Join(t.TempDir(), "state"), filepath.Join(t.TempDir(), "out")}
-		call("run", "--input", m.input, "--state", m.state, "--out", m.out, "--sources", "2", "--epoch", "100ms", "--rate", fmt.Sprint(rate)).want(t, 0)
-		if _, newest := openLedger(t, m.state); newest.Epoch > 5 || rate < 1000 {
-			return m
-		}
-	}
+	input := newEndless(t, inputOf(t, 6000))
+	m := made{input.path, filepath.Join(t.TempDir(), "state"), filepath.Join(t.TempDir(), "out")}
+	p := start(t, input.flags("--state", m.state, "--out", m.out, "--sources", "2", "--epoch", "100ms", "--rate", "6000")...)
+	p.until(func(s sheaf.Status, _ uint64) bool { return s.Epoch > 5 })
+	input.end(t)
+	p.end().want(t, 0)
+	return m
 }
 
 // The export of any retained epoch holds the states of a plain program for the rows that the epoch holds.
 func TestExportIsTheStateOfAnEpoch(t *testing.T) {
 	t.Parallel()
 	m := makeState(t)
-	expected := newPlain(t, m.input, 2)
+	expected := newPlain(t, m.input, 2).endless()
 	ledger, newest := openLedger(t, m.state)
 	var all []*backend.Record
 	for rec, err := range ledger.Records(t.Context(), newest) {
@@ -124,27 +125,20 @@ func damages() map[string]func(path string) error {
 // whole state.
 func TestRemovedStateIsWrittenAgain(t *testing.T) {
 	t.Parallel()
-	input, state := inputOf(t, 20_000), filepath.Join(t.TempDir(), "state")
-	removed := make(chan error, 1)
-	go func() {
-		for some := []string(nil); len(some) == 0; <-time.After(time.Millisecond) {
-			some, _ = filepath.Glob(filepath.Join(state, "segment", "*"))
-		}
-		err := os.RemoveAll(state)
-		for try := 0; err != nil && try < 1000; try++ { // the run writes meanwhile
-			err = os.RemoveAll(state)
-		}
-		removed <- err
-	}()
-	call("run", "--input", input, "--state", state, "--sources", "2", "--epoch", "50ms", "--rate", "10000").want(t, 0)
-	if err := <-removed; err != nil {
+	input, state := newEndless(t, inputOf(t, 20_000)), filepath.Join(t.TempDir(), "state")
+	p := start(t, input.flags("--state", state, "--sources", "2", "--epoch", "50ms", "--rate", "10000")...)
+	for some := []string(nil); len(some) == 0; p.runFor(time.Millisecond) {
+		some, _ = filepath.Glob(filepath.Join(state, "segment", "*"))
+	}
+	err := os.RemoveAll(state)
+	for try := 0; err != nil && try < 1000; try++ { // the run writes meanwhile
+		err = os.RemoveAll(state)
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
+	passes := input.end(t)
+	p.end().want(t, 0)
 	call("verify", "--state", state).want(t, 0)
-	expected := newPlain(t, input, 2)
-	_, newest := openLedger(t, state)
-	if err := expected.advance(cutsOf(newest)); err != nil {
-		t.Fatal(err)
-	}
-	wantExport(t, expected.states, "--state", state)
+	wantExport(t, newPlain(t, input.path, 2).times(passes).finish(t).states, "--state", state)
 }

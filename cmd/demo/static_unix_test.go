@@ -22,16 +22,16 @@ func membersCountAsOneProcess(t *testing.T, url string) {
 		t.Skip("runs processes for some seconds")
 	}
 	input := inputOf(t, 60_000)
-	m := newMembers(t, fixed(t, url, 3), 6, "--input", input, "--epoch", "50ms", "--rate", "60000")
+	m := newMembers(t, fixed(t, url, 3), 6, input, "--epoch", "50ms", "--rate", "60000")
 	m.startAll()
-	m.finish(input)
+	m.finish()
 	for _, p := range m.at[1:] {
 		if p.emitted > 0 {
 			t.Errorf("demo %q emitted epoch %d, but it does not merge", p.Cmd.Args, p.emitted)
 		}
 	}
 	m.startAll()
-	m.finish(input)
+	m.finish()
 }
 
 // On a file system, the lock of an id refuses a successor as long as its holder lives, even if the holder is stopped.
@@ -41,13 +41,13 @@ func TestLockedIDRefusesASuccessor(t *testing.T) {
 	}
 	t.Parallel()
 	input := inputOf(t, 20_000)
-	m := newMembers(t, fixed(t, fileURL(t), 3), 6, "--input", input, "--epoch", "50ms", "--rate", "15000")
+	m := newMembers(t, fixed(t, fileURL(t), 3), 6, input, "--epoch", "50ms", "--rate", "15000")
 	m.startAll()
 	m.must("an epoch", behind(1))
 	m.at[1].Signal(syscall.SIGSTOP)
 	m.launch(1, elsewhere(t, m.Configs[1])).end().want(t, 1, "n1.lock", "is in use")
 	m.at[1].Signal(syscall.SIGCONT)
-	m.finish(input)
+	m.finish()
 }
 
 // elsewhere returns a config that listens at another address.
@@ -70,7 +70,7 @@ func TestStoppedMembersGoOnLater(t *testing.T) {
 	}
 	t.Parallel()
 	input := inputOf(t, 60_000)
-	m := newMembers(t, fixed(t, fileURL(t), 3), 6, "--input", input, "--epoch", "50ms")
+	m := newMembers(t, fixed(t, fileURL(t), 3), 6, input, "--epoch", "50ms")
 	m.startAll("--rate", "3000")
 	m.must("an epoch", behind(1))
 	m.at[2].Signal(syscall.SIGTERM) // the other members run, and seal its rows
@@ -82,6 +82,6 @@ func TestStoppedMembersGoOnLater(t *testing.T) {
 		t.Errorf("a member that stopped alone: got code %d, notes %s", got.code, got.notes)
 	}
 	m.at[1].end()
-	m.startAll()
-	m.finish(input)
+	m.restart()
+	m.finish()
 }
