@@ -403,7 +403,12 @@ func TestKilledAtAnyStepOnDisk(t *testing.T) {
 }
 
 // stepOr returns the distance between the requests to kill at.
-func stepOr(short int) int { return cmp.Or(*killStep, short) }
+func stepOr(usual int) int {
+	if testing.Short() {
+		usual = 3*usual + 2
+	}
+	return cmp.Or(*killStep, usual)
+}
 
 // wantEveryKind checks that a run writes and deletes all kinds of objects.
 func wantEveryKind(t *testing.T, steps backendtest.Journal) {

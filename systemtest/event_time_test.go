@@ -195,7 +195,7 @@ func abortStays(in *staysInstance) {
 func TestSilentSourceHoldsBackTimeUntilItIsIdle(t *testing.T) {
 	bubble(t, func(t *testing.T, s *store) {
 		app := staysByEventTime()
-		app.IdleAfter = time.Hour
+		app.IdleAfter = 6 * time.Minute
 		ctx := storehook.With(t.Context(), func(backend.Objects) backend.Objects { return s.faults })
 		in, err := sheaf.Open(ctx, small(), app)
 		if err != nil {
@@ -222,14 +222,14 @@ func TestSilentSourceHoldsBackTimeUntilItIsIdle(t *testing.T) {
 			}
 			return len(v.Open)
 		}
-		if quiet(50 * time.Minute); open() != 1 {
+		if quiet(5 * time.Minute); open() != 1 {
 			t.Error("the silent source has not held back the time")
 		}
-		if quiet(11 * time.Minute); open() != 0 {
-			t.Error("the silent source still holds back the time after an hour")
+		if quiet(66 * time.Second); open() != 0 {
+			t.Error("the silent source still holds back the time after IdleAfter")
 		}
 		requests := len(s.faults.Journal())
-		if quiet(10 * time.Hour); len(s.faults.Journal()) > requests {
+		if quiet(10 * app.IdleAfter); len(s.faults.Journal()) > requests {
 			t.Errorf("got %d requests of an idle instance", len(s.faults.Journal())-requests)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"testing"
@@ -22,6 +23,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // each of thousands of instances allocates megabytes, and few are alive at a time
 	flag.Parse()
 	if n := flag.Lookup("test.parallel"); n.Value.String() == n.DefValue {
 		_ = n.Value.Set("8") // parallel tests mostly wait
@@ -173,6 +175,10 @@ func bubble(t *testing.T, test func(t *testing.T, s *store)) {
 
 // patience is how long a test waits for an expected event, in virtual time.
 const patience = 10 * time.Minute
+
+// realPatience limits a test in real time that needs seconds of a processor, or hundreds of round trips. It ends a test that
+// hangs, and leaves time for a machine that is busy.
+const realPatience = 4 * time.Minute
 
 // eventually waits until a condition holds.
 func eventually(t *testing.T, what string, holds func() bool, instead ...func() any) {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/fxamacker/cbor/v2"
 
@@ -188,7 +187,7 @@ func (l *liar) usurp() {
 // members go on: they count each event once, seal epochs, open producers and answer reads (I4, I5, I8, I12).
 func TestHostileClientsHaveNoEffect(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
 	s := newScene(ctx, t)
 	for _, to := range s.at {

@@ -137,106 +137,114 @@ func problemWith(t *testing.T, in *tallyInstance, text string) {
 }
 
 func TestSinkThatIsDownHoldsNothingBack(t *testing.T) {
-	out, sink := sheaf.NewOutput[string]("alerts"), &memory{}
-	cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: 5 * time.Millisecond, Retain: 2, Backlog: 30}
-	in, pay := openAlerts(t, cfg, alertsApp(out, sink))
-	sink.failWith(errors.New("the database is down"))
-	var want []string
-	for i := range 12 {
-		if err := pay(200); err != nil {
-			t.Fatalf("a payment while the sink is down: %v", err)
+	bubble(t, func(t *testing.T, _ *store) {
+		out, sink := sheaf.NewOutput[string]("alerts"), &memory{}
+		cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: 5 * time.Millisecond, Retain: 2, Backlog: 30}
+		in, pay := openAlerts(t, cfg, alertsApp(out, sink))
+		sink.failWith(errors.New("the database is down"))
+		var want []string
+		for i := range 12 {
+			if err := pay(200); err != nil {
+				t.Fatalf("a payment while the sink is down: %v", err)
+			}
+			want = append(want, fmt.Sprint("a ", 200*(i+1)))
 		}
-		want = append(want, fmt.Sprint("a ", 200*(i+1)))
-	}
-	problemWith(t, in, "ask the sink for its position: the database is down")
-	if o := in.Status().Outputs; len(o) != 1 || o[0].Behind < 12 {
-		t.Errorf("status: got outputs %+v, want one that is 12 epochs behind", o)
-	}
-	sink.failWith(nil)
-	sink.want(t, want...)
+		problemWith(t, in, "ask the sink for its position: the database is down")
+		if o := in.Status().Outputs; len(o) != 1 || o[0].Behind < 12 {
+			t.Errorf("status: got outputs %+v, want one that is 12 epochs behind", o)
+		}
+		sink.failWith(nil)
+		sink.want(t, want...)
 
-	sink.failWith(errors.New("the database is down"))
-	for i := range 100 {
-		if err := pay(200); err != nil {
-			break
+		sink.failWith(errors.New("the database is down"))
+		for i := range 100 {
+			if err := pay(200); err != nil {
+				break
+			}
+			if want = append(want, fmt.Sprint("a ", 200*(len(want)+1))); i > 40 {
+				t.Fatal("an epoch was sealed, though 40 wait for the sink")
+			}
 		}
-		if want = append(want, fmt.Sprint("a ", 200*(len(want)+1))); i > 40 {
-			t.Fatal("an epoch was sealed, though 40 wait for the sink")
-		}
-	}
-	problemWith(t, in, `epochs wait for the sink of output "alerts"`)
-	sink.failWith(nil)
-	sink.want(t, append(want, fmt.Sprint("a ", 200*(len(want)+1)))...)
+		problemWith(t, in, `epochs wait for the sink of output "alerts"`)
+		sink.failWith(nil)
+		sink.want(t, append(want, fmt.Sprint("a ", 200*(len(want)+1)))...)
+	})
 }
 
 func TestPositionOfASinkMustFit(t *testing.T) {
-	out, sink := sheaf.NewOutput[string]("alerts"), &memory{}
-	cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: 5 * time.Millisecond}
-	in, pay := openAlerts(t, cfg, alertsApp(out, sink))
-	if err := pay(200); err != nil {
-		t.Fatal(err)
-	}
-	sink.want(t, "a 200")
-	if err := in.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	known := sink.last
-	for position, problem := range map[sheaf.MessagePosition]string{
-		{}: "it has lost messages that it took before",
-		{Store: known.Store, Epoch: known.Epoch + 1000, N: 1}: "that epoch is not sealed",
-		{Store: uuid.New(), Epoch: known.Epoch, N: 1}:         "its messages came from another store",
-	} {
-		sink.last = position
-		in, _ := openAlerts(t, cfg, alertsApp(out, sink))
-		problemWith(t, in, problem)
-		if err := in.Close(t.Context()); err != nil {
-			t.Errorf("close: got %v, want no error, since no message waits", err)
+	bubble(t, func(t *testing.T, _ *store) {
+		out, sink := sheaf.NewOutput[string]("alerts"), &memory{}
+		cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: 5 * time.Millisecond}
+		in, pay := openAlerts(t, cfg, alertsApp(out, sink))
+		if err := pay(200); err != nil {
+			t.Fatal(err)
 		}
-	}
-	sink.last = known
-	in, pay = openAlerts(t, cfg, alertsApp(out, sink))
-	if err := errors.Join(pay(200), in.Close(t.Context())); err != nil {
-		t.Fatal(err)
-	}
-	sink.want(t, "a 200", "a 400")
+		sink.want(t, "a 200")
+		if err := in.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		known := sink.last
+		for position, problem := range map[sheaf.MessagePosition]string{
+			{}: "it has lost messages that it took before",
+			{Store: known.Store, Epoch: known.Epoch + 1000, N: 1}: "that epoch is not sealed",
+			{Store: uuid.New(), Epoch: known.Epoch, N: 1}:         "its messages came from another store",
+		} {
+			sink.last = position
+			in, _ := openAlerts(t, cfg, alertsApp(out, sink))
+			problemWith(t, in, problem)
+			if err := in.Close(t.Context()); err != nil {
+				t.Errorf("close: got %v, want no error, since no message waits", err)
+			}
+		}
+		sink.last = known
+		in, pay = openAlerts(t, cfg, alertsApp(out, sink))
+		if err := errors.Join(pay(200), in.Close(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		sink.want(t, "a 200", "a 400")
+	})
 }
 
 func TestRenamedOutputIsReported(t *testing.T) {
-	sink := &memory{}
-	cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: 5 * time.Millisecond}
-	in, pay := openAlerts(t, cfg, alertsApp(sheaf.NewOutput[string]("alerts"), &memory{fail: errors.New("the sink is down")}))
-	if err := pay(200); err != nil {
-		t.Fatal(err)
-	}
-	end(in)
-	in, pay = openAlerts(t, cfg, alertsApp(sheaf.NewOutput[string]("warnings"), sink))
-	problemWith(t, in, "the app no longer lists this output")
-	if err := pay(200); err != nil {
-		t.Fatal(err)
-	}
-	sink.want(t, "a 400")
+	bubble(t, func(t *testing.T, _ *store) {
+		sink := &memory{}
+		cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: 5 * time.Millisecond}
+		in, pay := openAlerts(t, cfg, alertsApp(sheaf.NewOutput[string]("alerts"), &memory{fail: errors.New("the sink is down")}))
+		if err := pay(200); err != nil {
+			t.Fatal(err)
+		}
+		end(in)
+		in, pay = openAlerts(t, cfg, alertsApp(sheaf.NewOutput[string]("warnings"), sink))
+		problemWith(t, in, "the app no longer lists this output")
+		if err := pay(200); err != nil {
+			t.Fatal(err)
+		}
+		sink.want(t, "a 400")
+	})
 }
 
 // A message whose type has changed would be read with zeros while old ones wait.
 func TestChangedMessageIsRefusedWhileOldOnesWait(t *testing.T) {
-	type old struct{ Sum int }
-	type renamed struct{ Total int }
-	cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: 5 * time.Millisecond}
-	down := errors.New("the sink is down")
-	app := alertsApp(nil, nil)
-	before := sheaf.NewOutput[old]("alerts")
-	app.Update = func(t *sheaf.Turn, _ *int64, _ event) error { before.Emit(t, old{1}); return nil }
-	app.Outputs = []sheaf.Outlet{before.To(sheaf.SinkFunc[old](func(context.Context, sheaf.Messages[old]) error { return down }))}
-	in, pay := openAlerts(t, cfg, app)
-	if err := pay(1); err != nil {
-		t.Fatal(err)
-	}
-	end(in)
-	app.Outputs = []sheaf.Outlet{sheaf.NewOutput[renamed]("alerts").To(sheaf.SinkFunc[renamed](func(context.Context, sheaf.Messages[renamed]) error { return down }))}
-	_, err := sheaf.Open(t.Context(), cfg, app)
-	if wrong := (*backend.TypeError)(nil); !errors.As(err, &wrong) || wrong.Value != `message of output "alerts"` {
-		t.Errorf("got %v, want a TypeError", err)
-	}
+	bubble(t, func(t *testing.T, _ *store) {
+		type old struct{ Sum int }
+		type renamed struct{ Total int }
+		cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: 5 * time.Millisecond}
+		down := errors.New("the sink is down")
+		app := alertsApp(nil, nil)
+		before := sheaf.NewOutput[old]("alerts")
+		app.Update = func(t *sheaf.Turn, _ *int64, _ event) error { before.Emit(t, old{1}); return nil }
+		app.Outputs = []sheaf.Outlet{before.To(sheaf.SinkFunc[old](func(context.Context, sheaf.Messages[old]) error { return down }))}
+		in, pay := openAlerts(t, cfg, app)
+		if err := pay(1); err != nil {
+			t.Fatal(err)
+		}
+		end(in)
+		app.Outputs = []sheaf.Outlet{sheaf.NewOutput[renamed]("alerts").To(sheaf.SinkFunc[renamed](func(context.Context, sheaf.Messages[renamed]) error { return down }))}
+		_, err := sheaf.Open(t.Context(), cfg, app)
+		if wrong := (*backend.TypeError)(nil); !errors.As(err, &wrong) || wrong.Value != `message of output "alerts"` {
+			t.Errorf("got %v, want a TypeError", err)
+		}
+	})
 }
 
 func TestOutputLeavesOnceAndInOrder(t *testing.T) {

@@ -273,7 +273,7 @@ func TestFlushWaitsForNewsOfRejectedEvents(t *testing.T) {
 	}
 	all := openAll(t, configs)
 	sender.Store(all[1])
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
 	key := keysOf(ctx, t, all[2], 1)[0]
 	r, err := all[1].Resumable(ctx, "r")

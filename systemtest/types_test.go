@@ -290,6 +290,9 @@ func TestStoreThatIsNotDecodedIsRefused(t *testing.T) {
 
 // TestFailedStartsLeaveBoundedRecords (I8): a program that cannot read its store is started again and again.
 func TestFailedStartsLeaveBoundedRecords(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts 200 instances")
+	}
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app := counting(addCount)

@@ -126,7 +126,7 @@ func (r *rollout) runs(what string, status func() sheaf.Status, want string) {
 // The first replacement is taken back. Every result is exact, and no program gets states of a newer version.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
 	r := &rollout{t: t, ctx: ctx, url: "file://" + t.TempDir(), sent: map[string]int{}, ends: map[string]func(){}}
 	old := func(id string) *sheaf.Instance[string, event, count] {

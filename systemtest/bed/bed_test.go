@@ -14,11 +14,14 @@ import (
 )
 
 var (
-	bedTime  = flag.Duration("bed.time", 5*time.Second, "time for the schedules")
+	bedTime  = flag.Duration("bed.time", 2*time.Second, "time for the schedules")
 	bedSeeds = flag.Uint64("bed.seeds", 0, "number of schedules; 0: as many as the time allows")
 	bedFrom  = flag.Uint64("bed.from", 1, "first seed")
 	bedSeed  = flag.Uint64("bed.seed", 0, "run only this schedule, and print its trace")
 )
+
+// leastSchedules is the number of schedules that run even if their time is over.
+const leastSchedules = 4
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(-1) // a schedule needs little memory for a short time
@@ -48,7 +51,7 @@ func TestClustersKeepTheirPromises(t *testing.T) {
 				t.Parallel()
 				for !all.Failed() {
 					seed := next.Add(1) - 1
-					if *bedSeeds > 0 && seed >= *bedFrom+*bedSeeds || *bedSeeds == 0 && time.Since(began) > *bedTime {
+					if *bedSeeds > 0 && seed >= *bedFrom+*bedSeeds || *bedSeeds == 0 && seed >= *bedFrom+leastSchedules && time.Since(began) > *bedTime {
 						return
 					}
 					run(t, seed, &total)
