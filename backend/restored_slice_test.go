@@ -88,6 +88,7 @@ func (l *loadedVnodes) check(t rapid.TB, objects backend.Objects, rec *backend.R
 // A slice that was loaded before and is continued equals a whole restore, whatever was sealed meanwhile and however
 // many records were skipped. This also holds if an owner went back to an older epoch (I2).
 func TestContinuedSlicesAreThoseOfAWholeRestore(t *testing.T) {
+	t.Parallel()
 	continued, anew := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		m := newChainModel(t, 3)

@@ -25,6 +25,10 @@ func stocked(update func(*sheaf.Turn, *shop, sale) error) shops {
 }
 
 func TestAppWithSeveralKeysIsSimulated(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("more than ten simulations")
+	}
 	app := stocked(nil)
 	sheaftest.Laws(t, app, sell)
 	sheaftest.Simulate(t, app, sales(1000))

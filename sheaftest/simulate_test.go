@@ -2,6 +2,7 @@ package sheaftest_test
 
 import (
 	"errors"
+	"runtime/debug"
 	"slices"
 	"testing"
 
@@ -11,7 +12,10 @@ import (
 	"github.com/sheaf-go/sheaf/sheaftest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(800) // each of thousands of instances allocates megabytes, and few are alive at a time
+	goleak.VerifyTestMain(m)
+}
 
 func TestGoodAppSurvivesSimulation(t *testing.T) { sheaftest.Simulate(t, good(), sales(1000)) }
 
@@ -26,6 +30,7 @@ func TestSimulationWithoutResult(t *testing.T) {
 
 // A simulation proves something only if crashes, panics and faults occur.
 func TestSimulationDoesRealWork(t *testing.T) {
+	t.Parallel()
 	runs, crashes, panics, faults, results, err := sheaftest.CheckSimulation(t, good(), sales(1000), sheaftest.Seed(7))
 	if err != nil {
 		t.Fatal(err)
@@ -36,6 +41,9 @@ func TestSimulationDoesRealWork(t *testing.T) {
 }
 
 func TestSimulationCatchesBrokenApps(t *testing.T) {
+	if testing.Short() {
+		t.Skip("more than ten simulations")
+	}
 	const (
 		results = "every result is the fold of exactly the events up to its cut"
 		end     = "the state at the end is the fold of all events"
@@ -67,6 +75,9 @@ func TestSimulationCatchesBrokenApps(t *testing.T) {
 // An update that panics by itself is a fault of the app, unless the app has a DeadLetter hook. An update may return
 // errors.
 func TestSimulationCatchesUpdatesThatPanic(t *testing.T) {
+	if testing.Short() {
+		t.Skip("more than ten simulations")
+	}
 	wantCaught(t, shelves(neverMade), []string{"an update does not panic"})
 	wantCaught(t, changed(func(a *shops) { a.DeadLetter = nil }), []string{"an update does not panic"})
 	returned := changed(func(a *shops) { a.DeadLetter = nil })

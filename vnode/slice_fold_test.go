@@ -45,6 +45,9 @@ func (l *linked) merge(from linked) {
 // TestFoldByChangeIsTheFoldOfAll changes, captures, seals and restores a slice in random order, and folds it in between. Some
 // captures are never sealed. The number of keys grows and shrinks, so that pages split and shrink, and tombstones are removed.
 func TestFoldByChangeIsTheFoldOfAll(t *testing.T) {
+	if testing.Short() {
+		t.Skip("thousands of folds in one goroutine")
+	}
 	for name, key := range map[string]func(uint64) int64{
 		"even":          func(i uint64) int64 { return int64(i) },
 		"sixteen homes": func(i uint64) int64 { return keyOf(i&15<<20 | i<<44) },

@@ -14,6 +14,9 @@ const losing mutation = "a store that loses objects"
 // TestLossesAreMadeGoodInEverySchedule: whatever happens meanwhile, a coordinator that was told of a loss next seals an epoch that
 // needs no older segment, and everything is sealed and emitted in the end.
 func TestLossesAreMadeGoodInEverySchedule(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a hundred schedules, in one goroutine each")
+	}
 	var total tally
 	inParallel(*simSeeds/10, func(seed uint64) {
 		w, found := runSeed(seed, losing, nil)

@@ -16,6 +16,9 @@ import (
 
 // Without flags a run prints the board of the sample.
 func TestAloneItPrintsTheBoardOfTheSample(t *testing.T) {
+	if testing.Short() {
+		t.Skip("counts the whole sample")
+	}
 	t.Parallel()
 	got := call("run").want(t, 0, ": 508,239 flights\n")
 	for _, text := range []string{"origin", "ORD          27,692", "all 223     508,239"} {

@@ -14,6 +14,7 @@ import (
 // TestReconnectRepeatsTrackedFrames (I4): connections break again and again, and the receiver finishes frames in random
 // order. Each tracked frame arrives, none arrives before an earlier one, and Done is called once for each.
 func TestReconnectRepeatsTrackedFrames(t *testing.T) {
+	t.Parallel()
 	const frames, cuts = 4000, 30
 	secured(t, []string{"a", "b"}, func(t *testing.T, dir string) {
 		var (

@@ -206,6 +206,7 @@ func TestCloseSendsWhatWaits(t *testing.T) {
 
 // TestCloseSendsTheLastFrame closes transports while their writers are about to wait for frames.
 func TestCloseSendsTheLastFrame(t *testing.T) {
+	t.Parallel()
 	b := open(t, "", "b")
 	for i := range 200 {
 		a := open(t, "", "a")
