@@ -18,14 +18,15 @@ func TestLossesAreMadeGoodInEverySchedule(t *testing.T) {
 		t.Skip("a hundred schedules, in one goroutine each")
 	}
 	var total tally
-	inParallel(*simSeeds/10, func(seed uint64) {
+	seeds := max(100, *simSeeds/10)
+	inParallel(seeds, func(seed uint64) {
 		w, found := runSeed(seed, losing, nil)
 		if found != "" {
 			t.Errorf("seed %d: %s", seed, found)
 		}
 		total.add(w)
 	})
-	if *simSeeds >= 1000 && total.byKind["made good"] < *simSeeds/10 {
+	if total.byKind["made good"] < seeds {
 		t.Errorf("only %d losses were made good", total.byKind["made good"])
 	}
 }
