@@ -13,6 +13,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"go.uber.org/zap/zapcore"
@@ -25,14 +26,16 @@ import (
 // batch is the form of demo cluster that counts any input. It forwards its flags to several processes of demo run.
 type batch struct {
 	work
+	state     string
 	dynamic   bool
 	chaos     cluster.Chaos
 	instances int
-	dir       string // temporary directory of the configs and the state
+	dir       string // temporary directory of the configs, and of the state unless that is given
 }
 
 func (b *batch) register(f *flag.FlagSet) {
 	b.work.register(f)
+	f.StringVar(&b.state, "state", "", "`directory` or URL of the state; default: a temporary directory")
 	f.BoolVar(&b.dynamic, "dynamic", false, "form an elastic cluster; --sources then defaults to those of the state, or one for each process")
 	f.Var(&b.chaos, "chaos", "`faults` of random members, as in 'kill 5s, stop 20s': one is killed every 5s; after 20s one is stopped for three times as long")
 }
@@ -100,10 +103,12 @@ func (b *batch) count(ctx context.Context, f *flag.FlagSet, s cli.Streams) error
 }
 
 func (b *batch) configs(ctx context.Context) ([]backend.Config, error) {
-	url, err := cli.URL(filepath.Join(b.dir, "state"))
+	url, err := cli.URL(cmp.Or(b.state, filepath.Join(b.dir, "state")))
 	switch {
 	case err != nil:
 		return nil, err
+	case strings.HasPrefix(url, "mem:"):
+		return nil, fmt.Errorf("--state %s: processes cannot share it", backend.RedactURL(url))
 	case b.dynamic:
 		return cluster.ElasticConfigs(ctx, url, b.instances)
 	}

@@ -19,7 +19,6 @@ func TestWrongCommandLinesSayWhatIsWrong(t *testing.T) {
 		{"run --since 2026-01-01T00:00:00Z", []string{"--since without --rate"}},
 		{"run --sources 0 --rate -1 --status -1s", []string{"--sources 0: want 1 to 1024", "--rate -1: want 0 to 1000000", "--status -1s"}},
 		{"run --out= --input= --state= --config=", []string{"--out is empty", "--input is empty", "--state is empty", "--config is empty"}},
-		{"cluster --state x", []string{"-state"}},
 		{"cluster --instances 1 --kills 1001", []string{"--instances 1 --kills 1001: want 2 to 64 and 0 to 1000"}},
 		{"certs", []string{"--dir is missing"}},
 	} {
