@@ -62,7 +62,10 @@ func (c Config) checkExists(ctx context.Context) error {
 	}
 	s, err := c.OpenReader(ctx)
 	if err == nil {
-		_, _, err = OpenReader(ctx, s.Objects())
+		var newest *Record
+		if _, newest, err = OpenReader(ctx, s.Objects()); err == nil && newest.Term == 0 {
+			err = ErrEmpty // left by a start that was refused
+		}
 		err = errors.Join(err, s.Close())
 	}
 	if errors.Is(err, ErrEmpty) || s == nil && errors.Is(err, fs.ErrNotExist) {

@@ -3,11 +3,15 @@ package systemtest_test
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
 )
 
 // TestMemberWithATypoThatStartsFirstEnds: all members restart, and the first one seals into a new store until it meets the others.
@@ -53,5 +57,39 @@ func TestEmptiedStoreIsNoticedWithinSeconds(t *testing.T) {
 			verify(t, s.objects)
 			wantTallies(t, "after the loss of "+lost+"*", live(t, s.open(small(), tallies())), want)
 		})
+	}
+}
+
+// TestStoreThatMustExistIsNotBegun: neither a missing or empty directory is a store, nor what a refused start has left.
+func TestStoreThatMustExistIsNotBegun(t *testing.T) {
+	empty, begun := t.TempDir(), t.TempDir()
+	left, err := backend.Local(begun).Open(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := backend.OpenLedger(t.Context(), left.Objects(), backend.Identity{Capacity: 1}); errors.Join(err, left.Close()) != nil {
+		t.Fatal(err)
+	}
+	run := func(path string, must bool) error {
+		state, err := backend.Parse(fmt.Appendf(nil, "[state]\nbackend = 'local'\npath = %q\nmust_exist = %t", path, must))
+		if err != nil {
+			t.Fatal(err)
+		}
+		in, err := sheaf.Open(t.Context(), sheaf.Config{State: state}, tallies())
+		if err == nil {
+			closeAll(t, in)
+		}
+		return err
+	}
+	for _, path := range []string{empty, filepath.Join(empty, "typo"), begun} {
+		if err := run(path, true); !errors.Is(err, backend.ErrEmpty) || !strings.Contains(err.Error(), "must_exist") {
+			t.Errorf("%s: got %v, want ErrEmpty with the name of the key", path, err)
+		}
+	}
+	if files, err := os.ReadDir(empty); len(files) > 0 || err != nil {
+		t.Errorf("the refusals left %v and %v", files, err)
+	}
+	if err := errors.Join(run(empty, false), run(empty, true)); err != nil {
+		t.Errorf("after one start without the key: %v", err)
 	}
 }
