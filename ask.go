@@ -52,7 +52,7 @@ func ask[A, E any](ctx context.Context, p Asked[E], e E, now bool) (answer A, er
 		return answer, err
 	}
 	if err := codec.Decode(text, &answer); err != nil {
-		return answer, fmt.Errorf("the update answered with another type than %T: %w", answer, err)
+		return answer, fmt.Errorf("the event counts, but the update answered with another type than %T: %w", answer, err)
 	}
 	return answer, nil
 }

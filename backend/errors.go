@@ -3,6 +3,7 @@ package backend
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -87,5 +88,9 @@ type LockedError struct {
 }
 
 func (e *LockedError) Error() string {
-	return fmt.Sprintf("%s is in use (%s): stop that program, or use another store or instance_id", e.Path, e.Holder)
+	other := "store or instance_id"
+	if filepath.Base(e.Path) == "store.lock" { // no id shares a local store
+		other = "store"
+	}
+	return fmt.Sprintf("%s is in use (%s): stop that program, or use another %s", e.Path, e.Holder, other)
 }

@@ -48,7 +48,7 @@ const MaxMessage = 1 << 20
 // Emit adds a message to an output of the app. It panics if the app does not list the output, or if the message cannot be encoded.
 func Emit[M any](t *Turn, output string, codec Codec[M], m M) {
 	if t.outbox == nil || !slices.Contains(t.outputs, output) {
-		panic(fmt.Errorf("the app does not list output %q", output))
+		panic(fmt.Errorf("the app does not list output %q in App.Outputs", output))
 	}
 	t.did |= emits
 	if err := add(t.outbox, output, codec, &m); err != nil {

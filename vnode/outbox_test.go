@@ -77,7 +77,7 @@ func newOutbox(outputs ...string) (*vnode.Outbox, *vnode.Turn) {
 
 func TestMessageOfAnUnlistedOutputPanics(t *testing.T) {
 	defer func() {
-		if got := fmt.Sprint(recover()); got != `the app does not list output "c"` {
+		if got := fmt.Sprint(recover()); got != `the app does not list output "c" in App.Outputs` {
 			t.Errorf("got %s", got)
 		}
 	}()

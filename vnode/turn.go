@@ -53,7 +53,7 @@ func (t *Turn) Now() time.Time { return t.clock.now().Time() }
 // cancels the wake-up. If the time has passed already, Wake is called after the next epoch is sealed.
 func (t *Turn) WakeAt(at time.Time) {
 	if !t.wakes {
-		panic("WakeAt: the app has no function Wake")
+		panic("WakeAt: the app has no function Wake: set App.Wake")
 	}
 	t.wake, t.did = MillisOf(at), t.did|setsWake
 }

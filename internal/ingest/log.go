@@ -115,7 +115,7 @@ func read[E any](ctx context.Context, r api.Reader[E], events []E, positions []u
 	}
 	for i, at := range positions[:n] {
 		if at <= after {
-			return i, fmt.Errorf("read returned an event at position %d behind one at %d: positions must grow", at, after)
+			return i, fmt.Errorf("read returned an event at position %d behind one at %d: positions must grow, from 1", at, after)
 		}
 		after = at
 	}
