@@ -78,17 +78,22 @@ func TestWhatTheMembershipLacksIsAProblem(t *testing.T) {
 // producer must continue.
 func TestPushedSourceComesBackWithItsMember(t *testing.T) {
 	t.Parallel()
+	virtually(t, pushedSourceComesBack)
+}
+
+func pushedSourceComesBack(t *testing.T, c *virtualCluster) {
 	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 	defer cancel()
-	url := "file://" + t.TempDir()
-	var doors []*door
 	var all []*tallyInstance
-	for i := range 2 {
-		cfg := elastic(url, fmt.Sprint("n", i))
-		cfg.Membership, cfg.State.Cluster.Listen = blind{}, freeAddress(t)
-		way := newDoor(t, cfg.State.Cluster.Listen)
-		cfg.State.Cluster.Advertise = way.l.Addr().String()
-		doors, all = append(doors, way), append(all, openElastic(t, cfg))
+	for _, id := range []string{"n0", "n1"} {
+		cfg := elastic("mem://", id)
+		cfg.Membership, cfg.State.Cluster.Listen = blind{}, addressOf(id)
+		in, err := sheaf.Open(c.on(ctx, c.s.objects), cfg, tallies())
+		if err != nil {
+			t.Fatalf("open %s: %v", id, err)
+		}
+		t.Cleanup(func() { abort(in) })
+		all = append(all, in)
 	}
 	r, err := all[0].Resumable(ctx, "r")
 	send := func(n uint64) {
@@ -104,9 +109,8 @@ func TestPushedSourceComesBackWithItsMember(t *testing.T) {
 		}
 	}
 	send(1)
-	for _, d := range doors {
-		d.shut()
-	}
+	c.net.Cut("n0", "n1")
+	c.net.Reset("n0", "n1")
 	await(ctx, t, "the other alone", func() bool {
 		return all[1].Status().Coordinator.Instance == "n1" && all[1].Status().Owned == 16
 	})
