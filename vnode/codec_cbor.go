@@ -1,6 +1,7 @@
 package vnode
 
 import (
+	"fmt"
 	"reflect"
 	"unsafe"
 
@@ -10,29 +11,56 @@ import (
 // CBOR returns the default codec: CBOR in its core deterministic encoding (RFC 8949, section 4.2), with the field names and tags
 // of package cbor. Its id is "cbor".
 //
-// A time is written with nanoseconds and its zone's offset. Types may encode themselves with the methods of package cbor or
+// A time keeps its instant, and its zone's offset in whole minutes, but not the zone's name or rules. Two pointers to one value come
+// back as pointers to two values. Types may encode themselves with the methods of package cbor or
 // MarshalBinary; MarshalText and MarshalJSON are ignored. [Shape] names the parts of T that would be lost.
+//
+// Append returns an error for a value that Decode could not read: one with a cycle, with more than 65,535 levels, with a year outside
+// 0 to 9999, or with a part that encodes itself and refuses its own bytes. Such a part must itself guard against cycles inside it.
 func CBOR[T any]() Codec[T] { return newCBOR[T](cbor.ExtraDecErrorNone) }
 
 // StrictCBOR is [CBOR], except that a value with a field that T lacks is not decoded.
 func StrictCBOR[T any]() Codec[T] { return newCBOR[T](cbor.ExtraDecErrorUnknownField) }
 
+// maxElements is the length of the longest list or map that package cbor can decode.
+const maxElements = 1<<31 - 1
+
 func newCBOR[T any](refuse cbor.ExtraDecErrorCond) Codec[T] {
+	return &cborCodec[T]{newTypeCodec(reflect.TypeFor[T](), refuse)}
+}
+
+type cborCodec[T any] struct{ typeCodec }
+
+func (c *cborCodec[T]) ID() string { return "cbor" }
+
+func (c *cborCodec[T]) Append(dst []byte, v *T) ([]byte, error) {
+	return c.append(dst, unsafe.Pointer(v))
+}
+
+func (c *cborCodec[T]) Decode(src []byte, v *T) error { return c.decode(src, unsafe.Pointer(v)) }
+
+func newTypeCodec(t reflect.Type, refuse cbor.ExtraDecErrorCond) typeCodec {
 	enc := cbor.CoreDetEncOptions()
 	enc.Time = cbor.TimeRFC3339Nano
 	// Every value that can be written must be readable, so the limits against untrusted input are as high as possible. The
 	// digests of the segments detect corrupt input.
 	dec := cbor.DecOptions{
-		MaxArrayElements:  1<<31 - 1,
-		MaxMapPairs:       1<<31 - 1,
-		MaxNestedLevels:   1<<16 - 1,
+		MaxArrayElements:  maxElements,
+		MaxMapPairs:       maxElements,
+		MaxNestedLevels:   maxNesting,
 		UTF8:              cbor.UTF8DecodeInvalid,
 		ExtraReturnErrors: refuse,
 	}
 	whole := must(dec.DecMode())
 	dec.MaxNestedLevels /= 2 // only a whole state can tell whether more are too many
-	p := planner{must(enc.UserBufferEncMode()), must(dec.DecMode()), map[reflect.Type]plan{}}
-	return &cborCodec[T]{p.plan(reflect.TypeFor[T]()), whole}
+	lib := &library{enc: must(enc.UserBufferEncMode()), whole: whole, part: must(dec.DecMode()), planning: true}
+	p := planner{lib, map[reflect.Type]plan{}}
+	c := typeCodec{typ: t, plan: p.plan(t), dec: whole, surelyFits: maxElements}
+	if lib.trees.of(t).risks&(mayRecurse|mayBeUnreadable) != 0 {
+		c.surelyFits = maxNesting
+	}
+	lib.planning = false
+	return c
 }
 
 // must returns v. All callers pass constant options, which cause no error.
@@ -43,26 +71,33 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-type cborCodec[T any] struct {
+// typeCodec encodes and decodes whole values of one type.
+type typeCodec struct {
+	typ  reflect.Type
 	plan plan
 	dec  cbor.DecMode
+	// surelyFits is the size in bytes up to which no value passes a limit of dec: each level and each element takes a byte.
+	surelyFits int
 }
 
-func (c *cborCodec[T]) ID() string { return "cbor" }
-
-func (c *cborCodec[T]) Append(dst []byte, v *T) ([]byte, error) {
-	out, err := c.plan.append(dst, unsafe.Pointer(v))
+func (c *typeCodec) append(dst []byte, at unsafe.Pointer) ([]byte, error) {
+	out, err := c.plan.append(dst, at)
 	if err != nil {
 		return dst, err
+	}
+	if len(out)-len(dst) > c.surelyFits {
+		if err := c.dec.Wellformed(out[len(dst):]); err != nil {
+			return dst, fmt.Errorf("the value could not be decoded again: %w", err)
+		}
 	}
 	return out, nil
 }
 
-func (c *cborCodec[T]) Decode(src []byte, v *T) error {
-	if rest, ok := c.plan.decode(src, unsafe.Pointer(v)); ok && len(rest) == 0 {
+func (c *typeCodec) decode(src []byte, at unsafe.Pointer) error {
+	if rest, ok := c.plan.decode(src, at); ok && len(rest) == 0 {
 		return nil
 	}
-	var zero T
-	*v = zero
-	return c.dec.Unmarshal(src, v)
+	v := reflect.NewAt(c.typ, at)
+	v.Elem().SetZero()
+	return c.dec.Unmarshal(src, v.Interface())
 }

@@ -25,8 +25,7 @@ type plan interface {
 
 // planner makes the plans of a type and its parts.
 type planner struct {
-	enc  cbor.UserBufferEncMode
-	dec  cbor.DecMode
+	lib  *library
 	made map[reflect.Type]plan
 }
 
@@ -36,7 +35,7 @@ func (p *planner) plan(t reflect.Type) plan {
 	if made, ok := p.made[t]; ok {
 		return made
 	}
-	p.made[t] = &libraryPlan{p.enc, p.dec, t}
+	p.made[t] = &libraryPlan{p.lib, t, p.lib.trees.of(t)}
 	if own := p.byKind(t); own != nil && p.agrees(t, own) {
 		p.made[t] = own
 	}
@@ -72,12 +71,18 @@ func (p *planner) byKind(t reflect.Type) plan {
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
+		if has[cbor.Marshaler](t.Elem()) {
+			return nil // it may write null, which only the pointer needs to read
+		}
 		return nullable{&pointer{t.Elem(), p.plan(t.Elem())}}
 	case reflect.Slice:
 		return nullable{&list{t, elements{p.plan(t.Elem()), t.Elem().Size()}}}
 	case reflect.Array:
 		return &array{t.Len(), elements{p.plan(t.Elem()), t.Elem().Size()}}
 	case reflect.Map:
+		if p.lib.trees.of(t.Key()).risks&mayRecurse != 0 {
+			return nil // an interface may come back with a type that cannot be a key
+		}
 		return nullable{newDictionary(t, p.plan(t.Key()), p.plan(t.Elem()))}
 	case reflect.Struct:
 		return p.structure(t)
@@ -117,22 +122,4 @@ func (p *planner) fields(t reflect.Type, offset uintptr) (all structure, ok bool
 		}
 	}
 	return all, true
-}
-
-// libraryPlan leaves a type to package cbor.
-type libraryPlan struct {
-	enc cbor.UserBufferEncMode
-	dec cbor.DecMode
-	typ reflect.Type
-}
-
-func (p *libraryPlan) append(dst []byte, at unsafe.Pointer) ([]byte, error) {
-	buf := bytes.NewBuffer(dst)
-	err := p.enc.MarshalToBuffer(reflect.NewAt(p.typ, at).Interface(), buf)
-	return buf.Bytes(), err
-}
-
-func (p *libraryPlan) decode(src []byte, at unsafe.Pointer) ([]byte, bool) {
-	rest, err := p.dec.UnmarshalFirst(src, reflect.NewAt(p.typ, at).Interface())
-	return rest, err == nil
 }

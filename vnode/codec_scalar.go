@@ -255,7 +255,7 @@ func (moment) append(dst []byte, at unsafe.Pointer) ([]byte, error) {
 		return append(dst, cborNull), nil
 	}
 	var buf [len(time.RFC3339Nano)]byte
-	s, err := t.AppendText(buf[:0])
+	s, err := wholeMinutes(*t).AppendText(buf[:0])
 	if err != nil {
 		return nil, err
 	}
