@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,13 +36,18 @@ type Cluster[K sheaf.Key, E, S any] struct {
 	emits     *emissions
 	simulates bool // the sinks of the app get nothing
 	log       *zap.Logger
+	badWake   atomic.Pointer[error] // first wake-up that changed its state and returned an error
 }
 
 // NewCluster starts a cluster with members 0 to n-1. Call it in a bubble of [testing/synctest]; the members end with the bubble.
+//
+// If a wake-up changes its state and returns an error, [Cluster.States] and [Cluster.Check] fail the test. A state that cannot be sealed
+// is treated as in [Simulate].
 func NewCluster[K sheaf.Key, E, S any](t *testing.T, app sheaf.App[K, E, S], n int) *Cluster[K, E, S] {
 	t.Helper()
-	c, err := newCluster(t, subjectOf(app), t.Output())
+	c, err := newCluster(t, subjectOf(app).careful(), t.Output())
 	c.must(err)
+	c.run.Wake = c.app.watchedWake(func(err error) { c.badWake.CompareAndSwap(nil, &err) })
 	for i := range n {
 		c.Start(i)
 	}
@@ -180,6 +186,9 @@ func (c *Cluster[K, E, S]) states() (map[K]string, error) {
 	sealed, err := c.settle()
 	if err != nil {
 		return nil, err
+	}
+	if bad := c.badWake.Load(); bad != nil {
+		return nil, *bad
 	}
 	out, keys := map[K]string{}, vnode.NewKeyOps[K]()
 	return out, backend.Export(context.Background(), c.store, sealed, func(_ vnode.ID, e vnode.Entry) error {

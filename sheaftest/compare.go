@@ -1,7 +1,6 @@
 package sheaftest
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -26,10 +25,7 @@ type table[K sheaf.Key] struct {
 func (o *oracle[K, E, S]) compare(ends ...table[K]) error {
 	m := o.model(simCapacity)
 	m.panics = o.DeadLetter != nil
-	at, whole := map[string]uint64{}, map[string]uint64{}
-	for origin, events := range o.origin {
-		whole[origin] = uint64(len(events))
-	}
+	at, whole := map[string]uint64{}, o.whole()
 	if err := o.epochs(m, at, whole); err != nil {
 		return err
 	}
@@ -48,7 +44,16 @@ func (o *oracle[K, E, S]) compare(ends ...table[K]) error {
 			return err
 		}
 	}
-	return nil
+	return m.sealsNothing()
+}
+
+// whole returns the cut that holds all events.
+func (o *oracle[K, E, S]) whole() map[string]uint64 {
+	cut := map[string]uint64{}
+	for origin, events := range o.origin {
+		cut[origin] = uint64(len(events))
+	}
+	return cut
 }
 
 // epochs compares the results of each epoch. The last ones must hold all events.
@@ -123,16 +128,4 @@ func (o *oracle[K, E, S]) states(when string, got, want map[K]string) error {
 		}
 	}
 	return nil
-}
-
-// show returns an encoded state as text.
-func (o *oracle[K, E, S]) show(b string) string {
-	if b == "" {
-		return "nothing"
-	}
-	s, err := o.decode(b)
-	if err != nil {
-		return fmt.Sprintf("%x", b)
-	}
-	return fmt.Sprintf("%+v", *s)
 }

@@ -30,5 +30,7 @@
 //		})
 //	}
 //
+// [Source] checks a program's own source: its positions, its replays, and that its reader does not reuse the memory of events.
+//
 // Laws and Simulate use seeds: a failing run prints the [Seed] that repeats the failure.
 package sheaftest

@@ -17,3 +17,14 @@ func CheckSimulation[K sheaf.Key, E, S any](t *testing.T, app sheaf.App[K, E, S]
 	did, err := checkSimulation(t, app, events, opts...)
 	return did.runs, did.crashes, did.panics, did.faults, did.results, err
 }
+
+// CheckSource is Source, but returns the error.
+func CheckSource[E any](t *testing.T, source sheaf.Source[E], n int) error {
+	return checkSource(t.Context(), source, n)
+}
+
+// CheckStates returns the error with which States fails the test.
+func (c *Cluster[K, E, S]) CheckStates() error {
+	_, err := c.states()
+	return err
+}

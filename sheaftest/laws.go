@@ -40,7 +40,8 @@ func broken(law, detail string, args ...any) error {
 //   - An update depends on its arguments alone, not on time, chance or other variables, and does not change its event.
 //   - An update that returns an error leaves the state unchanged. No update panics, not even to reject an event.
 //   - A state that was encoded and decoded is equal to the original and behaves like it. Types with a method
-//     Equal are compared with it, others field by field.
+//     Equal are compared with it, others field by field. Updates that rely on the named zone of a stored time, or on two
+//     pointers to one value, break this law once the drawn events lead to another state, error or message.
 //   - Equal values have equal bytes. A decoded value shares no memory with the bytes. Encoders append.
 //   - A fold gives the same result in any order of keys, and changes no state.
 //   - If the keys are grouped in any way, and the partial results of the groups are merged in order into the zero result, the
@@ -157,20 +158,16 @@ func (l *lawRun[K, E, S]) check(chosen []int) error {
 		return err
 	}
 	<-time.After(12345*time.Hour + 678*time.Millisecond) // updates must not depend on the time; in a bubble this takes no time
-	for _, other := range []struct {
-		law     string
-		restart bool
-	}{
-		{"an update depends on its arguments alone", false},
-		{"a state goes on as before once encoded and decoded", true},
-	} {
-		second, err := l.play(l.events(chosen), other.restart)
-		if err != nil {
-			return err
-		}
-		if err := compare(other.law, first.log, second.log); err != nil {
-			return err
-		}
+	play := func(restart bool) (*model[K, E, S], error) { return l.play(l.events(chosen), restart) }
+	second, err := play(false)
+	if err != nil {
+		return err
+	}
+	if err := compare("an update depends on its arguments alone", first.log, second.log); err != nil {
+		return err
+	}
+	if err := checkRestarts(second, play); err != nil {
+		return err
 	}
 	return l.results(first)
 }

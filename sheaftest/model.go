@@ -1,6 +1,7 @@
 package sheaftest
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,7 +24,10 @@ type model[K sheaf.Key, E, S any] struct {
 	states map[K]*S
 	log    []step[K]
 
-	emitted map[string][]string // encoded messages by output
+	emitted   map[string][]string // encoded messages by output
+	emittedBy map[int][]string    // messages as text by index in log, sorted
+
+	unsealable *sheaf.StateError // newest rejection of this kind
 }
 
 // step is the effect of an event.
@@ -45,7 +49,10 @@ func (s step[K]) String() string {
 }
 
 func (a subject[K, E, S]) model(capacity int) *model[K, E, S] {
-	return &model[K, E, S]{subject: a, hash: vnode.NewKeyOps[K]().Hash, capacity: capacity, states: map[K]*S{}, emitted: map[string][]string{}}
+	return &model[K, E, S]{
+		subject: a, hash: vnode.NewKeyOps[K]().Hash, capacity: capacity,
+		states: map[K]*S{}, emitted: map[string][]string{}, emittedBy: map[int][]string{},
+	}
 }
 
 // apply applies an event like the vnodes of its keys. It returns an error if the app breaks a law.
@@ -108,10 +115,15 @@ func (m *model[K, E, S]) applyTo(k K, origin string, position uint64, e E) (err 
 // emit keeps the messages of an update.
 func (m *model[K, E, S]) emit(outbox *vnode.Outbox) error {
 	slice := vnode.SliceID{Activation: vnode.Activation{N: 1}}
-	return vnode.EachMessage(outbox.Capture(&vnode.CaptureOrder{}), slice, vnode.SliceID{}, func(output string, message []byte) error {
+	var all []string
+	err := vnode.EachMessage(outbox.Capture(&vnode.CaptureOrder{}), slice, vnode.SliceID{}, func(output string, message []byte) error {
 		m.emitted[output] = append(m.emitted[output], string(message))
+		all = append(all, output+": "+show(message))
 		return nil
 	})
+	slices.Sort(all)
+	m.emittedBy[len(m.log)] = all
+	return err
 }
 
 // brokenByPanic describes a law that a panic broke, and the remedy.
@@ -134,7 +146,11 @@ func (m *model[K, E, S]) reject(k K, existed bool, before string, why error) (er
 
 // refuse checks that an update that returned an error left the state unchanged.
 func (m *model[K, E, S]) refuse(k K, existed bool, before string, state *S, why error) error {
-	m.log = append(m.log, step[K]{key: k, state: before, refused: why.Error()})
+	refused := why.Error()
+	if e, ok := errors.AsType[*sheaf.StateError](why); ok {
+		m.unsealable, refused = e, "the state cannot be sealed" // of several faults, a codec may name any
+	}
+	m.log = append(m.log, step[K]{key: k, state: before, refused: refused})
 	if !existed {
 		return nil
 	}
@@ -145,7 +161,8 @@ func (m *model[K, E, S]) refuse(k K, existed bool, before string, state *S, why 
 			return err
 		}
 		return broken("an update that returns an error leaves the state as it was",
-			"the update of key %v returned %q and changed the state from %x to %x", k, why, before, after)
+			"the update of key %v returned %q and changed the state from %s to %s; an error undoes nothing, so check first",
+			k, why, m.show(before), m.show(after))
 	}
 	return err
 }

@@ -24,14 +24,16 @@ import (
 //   - every result is the fold of exactly the events up to its cut, epochs and cuts only grow, and a result that comes
 //     again after a crash has the same bytes,
 //   - each message that an update emits leaves the app once and in order,
-//   - the final state is the fold of all events, before and after one more restart.
+//   - the final state is the fold of all events, before and after one more restart,
+//   - the plain program has the same states, errors and messages if it encodes and decodes the state before every event.
 //
 // With [Members], the events come from one source, which a cluster reads. Its members also lose the connections to the others. A
 // failed run shows the history of its cluster, and may pass when it is repeated: the seed does not fix the order of goroutines.
 //
 // Wake-ups do nothing in a simulation, since a plain program has no time at which they run; [NewCluster] tests them. Updates must not
 // change their events. The sinks of the app are not called. Simulate calls the app's DeadLetter hook; if there is none, an update that
-// panics by itself fails the test too. If Tries is 1, no panics are injected. Simulate runs in bubbles of
+// panics by itself fails the test too, and so does a state that cannot be sealed. With the hook, every event that leads to such a
+// state is rejected with a [*sheaf.StateError]. If Tries is 1, no panics are injected. Simulate runs in bubbles of
 // [testing/synctest], and must not be called from one.
 func Simulate[K sheaf.Key, E, S any](t *testing.T, app sheaf.App[K, E, S], events []E, opts ...Option) {
 	t.Helper()
@@ -49,12 +51,16 @@ func checkSimulation[K sheaf.Key, E, S any](t *testing.T, app sheaf.App[K, E, S]
 	}
 	did.from = o.seed
 	for i := range o.runs {
-		w := newWorld(subjectOf(app), events, o.seed+uint64(i))
+		w := newWorld(subjectOf(app).careful(), events, o.seed+uint64(i))
 		run := w.run
 		if o.size > 1 {
 			run = func(t *testing.T) error { return w.runCluster(t, o.size) }
 		}
-		synctest.Test(t, func(t *testing.T) { err = run(t) })
+		synctest.Test(t, func(t *testing.T) {
+			if err = run(t); err == nil && i == o.runs-1 {
+				err = w.restarts()
+			}
+		})
 		did.add(w.did)
 		if err != nil {
 			return did, w.report(err)

@@ -50,6 +50,18 @@ func (a subject[K, E, S]) encode(s *S) (string, error) { return encode("state", 
 
 func (a subject[K, E, S]) decode(b string) (*S, error) { return decode("state", a.StateCodec, b) }
 
+// show returns an encoded state as text.
+func (a subject[K, E, S]) show(b string) string {
+	if b == "" {
+		return "nothing"
+	}
+	s, err := a.decode(b)
+	if err != nil {
+		return fmt.Sprintf("%x", b)
+	}
+	return fmt.Sprintf("%+v", *s)
+}
+
 func encode[T any](what string, c sheaf.Codec[T], v *T) (string, error) {
 	var b []byte
 	err := guarded("the encoder of "+what+"s", func() (err error) {
@@ -57,7 +69,7 @@ func encode[T any](what string, c sheaf.Codec[T], v *T) (string, error) {
 		return err
 	})
 	if err != nil {
-		return "", fmt.Errorf("encode the %s %+v: %w", what, *v, err)
+		return "", fmt.Errorf("encode the %s: %w", what, err) // printing a value with a cycle would overflow the stack
 	}
 	return string(b), nil
 }
