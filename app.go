@@ -43,6 +43,9 @@ type App[K vnode.Key, E, S any] struct {
 	// state unchanged. A panic restarts the vnode from its newest sealed slice, and the event is applied again; after
 	// Tries panics it is rejected. So is an event that leaves a state that cannot be stored, with a [*StateError].
 	//
+	// An error undoes nothing: check first, then change. Between any two events the state may be encoded and decoded. With
+	// [CBOR], a time then loses its named zone, and two pointers to one value point to two copies.
+	//
 	// A map in the state is nil for a new key, and an empty map may be nil after a restart. Writing to a nil map
 	// panics.
 	Update func(*Turn, *S, E) error
@@ -147,7 +150,8 @@ type (
 // KeyOf returns the key that an update or a wake-up is called for. It panics if K is not the type of the app's keys.
 func KeyOf[K Key](t *Turn) K { return vnode.KeyOf[K](t) }
 
-// CBOR returns the codec that encodes T as canonical CBOR (RFC 8949, core deterministic).
+// CBOR returns the codec that encodes T as canonical CBOR (RFC 8949, core deterministic). [vnode.CBOR] says what it keeps of a
+// value, and which values it refuses.
 func CBOR[T any]() Codec[T] { return vnode.CBOR[T]() }
 
 // Migrate returns an [App.Migrate] for states in the default codec. It decodes each as an Old, the type of the older

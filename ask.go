@@ -10,8 +10,9 @@ import (
 // Ask sends an event and returns what its update answered with [Answer], once the event is sealed: then the answer holds whatever
 // happens. Ask requests an epoch, and events that are asked at the same time share it.
 //
-// If the update refuses the event, the error is a [*RefusedError], and the event changed nothing; [App.DeadLetter] does not get it. If
-// the caller has given up before, the next Flush returns a [*RejectedError] instead, whether or not there is such a hook. The other
+// If the update refuses the event, the error is a [*RefusedError], and [App.DeadLetter] does not get it. The event changed nothing,
+// provided that the update left the state alone: an error undoes no change (see [App.Update]).
+// If the caller has given up before, the next Flush returns a [*RejectedError] instead, whether or not there is such a hook. The other
 // errors say whether the event counts: with [ErrNoAnswer] it does. With [ErrAnswerLost], or if ctx ends or the producer was fenced, it
 // may count. A program that then asks again gives each request an id, and keeps the last ids with their answers in the state.
 //
