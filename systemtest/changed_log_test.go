@@ -163,3 +163,15 @@ func TestResumableRefusesPositionsThatItWouldDrop(t *testing.T) {
 		wantSealedTo(t, in, 7, 3)
 	})
 }
+
+func TestReplayThatWaitsForLostEventsIsNamed(t *testing.T) {
+	bubble(t, func(t *testing.T, s *store) {
+		log := new(fickle).holds(1, 2, 3)
+		in := s.open(small(), panicsOnceAt(3, func() { log.holds(1, 2) }))
+		attach(t, in, "s", log)
+		wantChangedLog(t, problem(t, in, "read source s"), sheaf.ChangedLogError{Position: 3})
+		log.holds(1, 2, 3)
+		wantSealedTo(t, in, 3, 3)
+		healthy(t, in)
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/sheaf-go/sheaf"
 )
@@ -58,4 +59,32 @@ func TestOnlyEOFItselfEndsASource(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestProblemOfAQuietSourceEnds(t *testing.T) {
+	bubble(t, func(t *testing.T, s *store) {
+		in := s.open(small(), tallies())
+		attach(t, in, "s", &dropping{script: &script{live: true}, err: io.EOF})
+		wantError(t, "the problem", problem(t, in, "read source s"), io.EOF)
+		healthy(t, in)
+	})
+}
+
+// TestMemberClosesWhileItCatchesUp: its vnodes hold events that a dead member read. It has taken the source over, and is not so far yet.
+func TestMemberClosesWhileItCatchesUp(t *testing.T) {
+	virtually(t, func(t *testing.T, c *virtualCluster) {
+		c.epoch = time.Minute
+		members := c.newcomers("n1", "n2")
+		quiet(5 * time.Second)
+		attach(t, members[0], "s", &script{events: repeated(100), live: true})
+		attach(t, members[1], "s", &script{events: repeated(100), live: true, chunk: 1, every: 100 * time.Millisecond})
+		quiet(time.Second)
+		c.net.Crash(addressOf("n1"))
+		abort(members[0])
+		eventually(t, "the other member reads", func() bool { return hasRead(members[1]) > 0 })
+		if read := hasRead(members[1]); read == 100 {
+			t.Fatal("the events were sealed before the crash")
+		}
+		closeAll(t, members[1])
+	})
 }

@@ -20,14 +20,15 @@ const (
 // readAhead reads a source in its own goroutine, ahead of the source's goroutine, which distributes the events. They share a ring, so
 // that a reader may return few events at a time, and need not return while it waits for more.
 type readAhead[E any] struct {
-	at        uint64        // position up to which the source's goroutine has distributed the events; used only there
-	events    []E           // event number n is at n % aheadLen
-	positions []uint64      // of the events
-	payloads  *payloads[E]  // nil if events refer to no memory
-	read      atomic.Uint64 // number of events that the reader has put into the ring
-	used      atomic.Uint64 // number of those that are distributed
-	enough    atomic.Uint64 // the source's goroutine waits until read is at least this number
-	ended     atomic.Bool   // no event follows, for the reason err
+	at        uint64                    // position up to which the source's goroutine has distributed the events; used only there
+	events    []E                       // event number n is at n % aheadLen
+	positions []uint64                  // of the events
+	payloads  *payloads[E]              // nil if events refer to no memory
+	read      atomic.Uint64             // number of events that the reader has put into the ring
+	used      atomic.Uint64             // number of those that are distributed
+	enough    atomic.Uint64             // the source's goroutine waits until read is at least this number
+	opened    atomic.Pointer[time.Time] // when Open returned the reader; nil before
+	ended     atomic.Bool               // no event follows, for the reason err
 	err       error
 
 	news   chan struct{} // the source's goroutine has enough to go on
@@ -51,6 +52,7 @@ func newReadAhead[E any](ctx context.Context, from *userLog[E], at, sealed uint6
 	}
 	return r, func() {
 		r.err = from.withReader(ctx, at, func(reader api.Reader[E]) error {
+			r.opened.Store(new(time.Now()))
 			short, err := from.checkEnd(sealed), r.fill(ctx, from, reader, at)
 			if short != nil && err == io.EOF && r.read.Load() == 0 {
 				return short // the end of another log must not end this source for good

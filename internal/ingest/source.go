@@ -72,6 +72,8 @@ type source[K vnode.Key, E any] struct {
 	flushed  time.Time // last time that all buffers were sent; zero: send them now
 	again    replay
 	trail    trail
+	reached  uint64          // highest position that a vnode has reported; an earlier reader may have read further than this one
+	stalled  bool            // the problem of a replay that waits is reported
 	flushes  []*awaitedFlush // flushes that wait for replies of vnodes
 }
 
@@ -132,7 +134,7 @@ func (s *source[K, E]) run(ctx context.Context) (ended bool) {
 		if s.rules.Done() {
 			return true
 		}
-		if s.stopping.Load() && !s.rules.Replaying() {
+		if s.stops() && !s.rules.Replaying() {
 			s.hangUp()
 		}
 		if len(s.chunk.events) > 0 && s.rules.Ready() {
@@ -185,7 +187,7 @@ func (s *source[K, E]) hear(m *toSource) {
 		s.rules.Open(m.attempt)
 		s.told = time.Time{}
 	default:
-		s.heard = time.Now()
+		s.heard, s.reached = time.Now(), max(s.reached, m.reply.Applied)
 		if s.taken != nil {
 			s.taken[m.reply.Vnode].Store(m.reply.Applied)
 		}
@@ -278,6 +280,7 @@ func (s *source[K, E]) idle(ctx context.Context) {
 		if !gather {
 			s.flushed = time.Time{}
 			s.resend()
+			s.judgeQuiet()
 		}
 	}
 }

@@ -38,7 +38,8 @@ func (s *source[K, E]) take() bool {
 		s.reopenLater(&api.ChangedLogError{Position: at})
 		return true
 	}
-	if a.used.Load() == 0 {
+	if a.used.Load() == 0 || s.stalled {
+		s.stalled = false
 		s.process.Problems().Fine(reopenSource + s.name)
 	}
 	s.chunk, s.taking, s.took = next, len(next.events), time.Now()
@@ -62,7 +63,7 @@ func (s *source[K, E]) news() (enough <-chan struct{}, gather bool) {
 
 // start starts a reader at the position that the rules name, unless one is there already or there is nothing to read.
 func (s *source[K, E]) start(ctx context.Context) {
-	over := s.rules.Ended() || s.stopping.Load()
+	over := s.rules.Ended() || s.stops()
 	if time.Now().Before(s.retryAt) || (over && !s.rules.Replaying()) || (s.ahead != nil && s.ahead.at == s.rules.At()) {
 		return
 	}
@@ -70,6 +71,29 @@ func (s *source[K, E]) start(ctx context.Context) {
 	var run func()
 	s.ahead, run = newReadAhead(ctx, s.from, s.rules.At(), s.rules.Sealed())
 	s.process.Spawn(run)
+}
+
+// stops reports whether a source reads no new events, since its instance closes. It must first read as far as any vnode is: no cut lies below.
+func (s *source[K, E]) stops() bool { return s.stopping.Load() && s.rules.High() >= s.reached }
+
+// quietFor is the time without an event or an error after which an open reader counts as waiting at the end of its log.
+const quietFor = 5 * time.Second
+
+// judgeQuiet ends the problem of a source whose new reader only waits for events. If these were read before, the wait is the problem.
+func (s *source[K, E]) judgeQuiet() {
+	a := s.ahead
+	if a == nil || s.pushed != nil || len(s.chunk.events) > 0 || time.Since(s.took) < quietFor {
+		return
+	}
+	if opened := a.opened.Load(); opened == nil || time.Since(*opened) < quietFor {
+		return
+	}
+	if s.stalled = s.rules.Replaying(); s.stalled {
+		s.process.Problems().Failed(reopenSource+s.name,
+			fmt.Errorf("its reader waits at %d, so it is slow, or %w", s.rules.At(), &api.ChangedLogError{Position: s.rules.High()}))
+		return
+	}
+	s.process.Problems().Fine(reopenSource + s.name)
 }
 
 func (s *source[K, E]) hangUp() {
