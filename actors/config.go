@@ -68,7 +68,7 @@ func assemble[K vnode.Key, E, S any](cfg *Config[K, E, S], self vnode.Member, st
 		KeyOf: app.KeyOf, KeysOf: app.KeysOf, TimeOf: app.TimeOf, Keys: app.Keys, DeadLetter: cfg.DeadLetter, Limits: cfg.Limits,
 	})
 	all.state = state.New(all.local, all.cluster, all.ingest.Replies, state.Config[K, S]{
-		Store: store, Keys: app.Keys, Codec: app.State, Migrate: cfg.Migrate,
+		Store: store, Epoch: cfg.Epoch, Keys: app.Keys, Codec: app.State, Migrate: cfg.Migrate,
 	})
 	all.leading = lead.New(all.local, all.cluster, all.state.Epochs, lead.Config{
 		Ledger: store.Ledger, Program: cfg.Program, Outlets: cfg.Outlets, Found: found,

@@ -48,7 +48,7 @@ func TestEmptiedStoreIsNoticedWithinSeconds(t *testing.T) {
 			p := producer(t, in, "p")
 			want := sendTallies(t.Context(), t, p)
 			flush(t, p)
-			quiet(5 * time.Second)
+			quiet(time.Second)
 			s.lose(lost)
 			sealEach(t, p, 1)
 			want["a"] = 1

@@ -19,13 +19,14 @@ type Collector struct {
 	meters      *local.Meters
 	ledger      *backend.Ledger // nil for a client
 	store       backend.Objects
+	epoch       time.Duration
 	recordAt    chan struct{} // holds a token after a record
 }
 
-func newCollector(here local.Parts, coordinator *cluster.Link, store Store) *Collector {
+func newCollector(here local.Parts, coordinator *cluster.Link, store Store, epoch time.Duration) *Collector {
 	return &Collector{
 		process: here.Process, newest: here.Newest, meters: here.Meters, coordinator: coordinator, ledger: store.Ledger, store: store.Objects,
-		recordAt: make(chan struct{}, 1),
+		epoch: epoch, recordAt: make(chan struct{}, 1),
 	}
 }
 
@@ -38,13 +39,15 @@ func (c *Collector) Poke() { local.Signal(c.recordAt) }
 func (c *Collector) CollectLoop() {
 	passes, retry := backend.NewCollector(c.ledger, backend.CollectorConfig{}), backoff.ForIO()
 	var checked, glanced time.Time
-	var again <-chan time.Time
+	var again, idle <-chan time.Time
 	for {
 		select {
 		case <-c.process.Context().Done():
 			return
 		case <-c.recordAt:
 		case <-again:
+		case <-idle:
+			glanced = time.Time{}
 		}
 		if !c.coordinator.Leads() {
 			checked = time.Time{}
@@ -57,8 +60,12 @@ func (c *Collector) CollectLoop() {
 			c.coordinator.TellLocal(cluster.FloorStored{Number: rec.Floor.K})
 		}
 		due := again != nil || time.Since(checked) >= checkEvery
-		if !due && time.Since(glanced) >= glanceEvery {
+		switch idle = nil; {
+		case due:
+		case time.Since(glanced) >= glanceEvery:
 			glanced, due = time.Now(), c.missesOldest(c.process.Context())
+		default:
+			idle = time.After(min(2*c.epoch, glanceEvery))
 		}
 		if due {
 			checked, glanced, again = time.Now(), time.Now(), nil
@@ -89,7 +96,7 @@ const doCollect = "collect"
 
 // The coordinator looks whether the store still has what the newest record needs: at the first record of its term, and then
 // every checkEvery while records are created. After a failure it looks after each record, and every checkAgain. That lists the store.
-// To notice sooner that it was emptied, the coordinator asks for two objects every glanceEvery while records are created.
+// To notice sooner that it was emptied, the coordinator asks for two objects every glanceEvery, and once no more records follow.
 const (
 	glanceEvery = 4 * time.Second
 	checkEvery  = time.Minute

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"time"
+
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/cluster"
 	"github.com/sheaf-go/sheaf/internal/ingest"
@@ -20,6 +22,7 @@ type Store struct {
 // Config says where an app's states are stored, and how.
 type Config[K vnode.Key, S any] struct {
 	Store
+	Epoch   time.Duration // time between two epochs while events come
 	Keys    vnode.KeyOps[K]
 	Codec   vnode.Codec[S]
 	Migrate func(from int, state []byte) (S, error) // converts a state of an older version; nil: the codec reads it
@@ -39,7 +42,7 @@ func New[K vnode.Key, S any](here local.Parts, c cluster.Parts, replies *ingest.
 	epochs := newEpochs(here.Newest, cfg.Store)
 	return Parts[K, S]{
 		Epochs:    epochs,
-		Collector: newCollector(here, c.Coordinator, cfg.Store),
+		Collector: newCollector(here, c.Coordinator, cfg.Store, cfg.Epoch),
 		Reaches:   newReaches(here.Newest, c.Plans),
 		Restorer:  newRestorer(here, c, cfg),
 		Reads:     newReads(here, c, replies, epochs, cfg),
