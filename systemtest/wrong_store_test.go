@@ -67,7 +67,8 @@ func TestStoreThatMustExistIsNotBegun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := backend.OpenLedger(t.Context(), left.Objects(), backend.Identity{Capacity: 1}); errors.Join(err, left.Close()) != nil {
+	_, _, err = backend.OpenLedger(t.Context(), left.Objects(), backend.Identity{Capacity: 1})
+	if err := errors.Join(err, left.Close()); err != nil {
 		t.Fatal(err)
 	}
 	run := func(path string, must bool) error {
