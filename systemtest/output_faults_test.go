@@ -159,17 +159,24 @@ func TestRemovedOutputWithoutMessagesHoldsNothing(t *testing.T) {
 	})
 }
 
-// bomb is a message that cannot be decoded.
+// bomb is a message that cannot be decoded while bombs are armed.
 type bomb struct{}
 
-func (*bomb) UnmarshalBinary([]byte) error  { panic("a bomb") }
+var bombs trouble
+
+func (*bomb) UnmarshalBinary([]byte) error  { bombs.strike("a bomb"); return nil }
 func (bomb) MarshalBinary() ([]byte, error) { return []byte{1}, nil }
 
 func TestDecoderThatPanicsIsAProblem(t *testing.T) {
 	bubble(t, func(t *testing.T, _ *store) {
 		out := sheaf.NewOutput[bomb]("alerts")
 		app := alertsApp(nil, nil)
-		app.Update = func(t *sheaf.Turn, _ *int64, _ event) error { out.Emit(t, bomb{}); return nil }
+		app.Update = func(t *sheaf.Turn, _ *int64, _ event) error {
+			bombs.on.Store(false) // or the event is rejected at once
+			out.Emit(t, bomb{})
+			bombs.on.Store(true)
+			return nil
+		}
 		app.Outputs = []sheaf.Outlet{out.To(sheaf.SinkFunc[bomb](func(context.Context, sheaf.Messages[bomb]) error { return nil }))}
 		in, pay := openAlerts(t, sheaf.Config{Epoch: 5 * time.Millisecond}, app)
 		if err := pay(1); err != nil {
