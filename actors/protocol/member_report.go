@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -58,6 +59,14 @@ type MemberReport struct {
 // reads reports whether a member can read the log of a source.
 func (m MemberReport) reads(s vnode.SourceOwner) bool {
 	return slices.Contains(m.Offers, SourceLog{s.Source, s.Log})
+}
+
+// same reports whether two reports say the same. An idle instance asks that twenty times a second.
+func (m *MemberReport) same(o *MemberReport) bool {
+	return m.From == o.From && m.Supersedes == o.Supersedes && m.Announced == o.Announced && m.Since == o.Since &&
+		m.Zone == o.Zone && m.Weight == o.Weight && m.Leaving == o.Leaving && m.Prepared == o.Prepared &&
+		slices.Equal(m.Offers, o.Offers) && slices.Equal(m.FinishedSources, o.FinishedSources) && slices.Equal(m.Unreachable, o.Unreachable) &&
+		(m.Claim == o.Claim || reflect.DeepEqual(m.Claim, o.Claim))
 }
 
 // AbsentError lists members without a report yet. The first assignment waits for them.

@@ -1,7 +1,6 @@
 package protocol
 
 import (
-	"reflect"
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
@@ -40,7 +39,7 @@ func (r *reports) take(m MemberReport, a vnode.Assignment, now time.Duration) (c
 		return false, false // two processes report under one id: the first keeps its place while it repeats its report
 	}
 	r.newest[id], r.heard[id] = m, now
-	return true, !known || !reflect.DeepEqual(old, m)
+	return true, !known || !old.same(&m)
 }
 
 // void reports whether a report comes neither from a current member nor from an incarnation that may replace it.
