@@ -19,6 +19,7 @@ func fileURL(dir string) string {
 
 // TestStoresConform tests the stores that need no server. A local store is short for one at a file URL (TestLocalIsShorthand).
 func TestStoresConform(t *testing.T) {
+	t.Parallel()
 	for name, open := range map[string]func(t *testing.T) backend.Config{
 		"Mem": func(*testing.T) backend.Config { return backend.InProcess() },
 		"File": func(t *testing.T) backend.Config {

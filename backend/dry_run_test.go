@@ -11,6 +11,7 @@ import (
 )
 
 func TestDryRunIsAStore(t *testing.T) {
+	t.Parallel()
 	backendtest.Conformance(t, func(t *testing.T) backend.Objects {
 		return backend.DryRun(backendtest.Open(t, backend.InProcess()).Objects())
 	})

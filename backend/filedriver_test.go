@@ -218,6 +218,7 @@ func TestDeleteLeavesNoEmptyDirectory(t *testing.T) {
 
 // TestDeletesRefuseNoCreate: unlike a server, the file driver never refuses a create while deletes empty its directory.
 func TestDeletesRefuseNoCreate(t *testing.T) {
+	t.Parallel()
 	objects := backendtest.Open(t, backend.Local(filepath.Join(t.TempDir(), "store"))).Objects()
 	var wg sync.WaitGroup
 	for i := range 8 {

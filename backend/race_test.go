@@ -95,6 +95,7 @@ func TestChild(t *testing.T) {
 // TestOneProcessWinsEachCreate lets 4 processes create the same keys, each with 8 goroutines, while 2 more goroutines
 // read them. Exactly one creator must win, and every read must return the same whole object (I1).
 func TestOneProcessWinsEachCreate(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	children := make([]*child, 4)
 	for i := range children {

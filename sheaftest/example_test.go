@@ -77,6 +77,7 @@ func TestVisitsOutliveTheirMember(t *testing.T) {
 
 // A test moves the time by itself, so a wake-up after an hour takes no longer than any other.
 func TestVisitsAreForgottenAfterAnHour(t *testing.T) {
+	t.Parallel()
 	app := visits(nil)
 	count := app.Update
 	app.Update = func(t *sheaf.Turn, n *int, v visit) error {
@@ -109,6 +110,7 @@ type reading struct {
 
 // In an app with event time, only events move the time.
 func TestSilentSensorsAreForgotten(t *testing.T) {
+	t.Parallel()
 	app := sheaf.App[string, reading, int]{
 		Name:   "sensors",
 		KeyOf:  func(r reading) string { return r.Sensor },

@@ -17,7 +17,10 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-func TestGoodAppSurvivesSimulation(t *testing.T) { sheaftest.Simulate(t, good(), sales(1000)) }
+func TestGoodAppSurvivesSimulation(t *testing.T) {
+	t.Parallel()
+	sheaftest.Simulate(t, good(), sales(1000))
+}
 
 func TestSimulationOfNothing(t *testing.T) {
 	sheaftest.Simulate(t, good(), nil, sheaftest.Runs(3))
@@ -41,6 +44,7 @@ func TestSimulationDoesRealWork(t *testing.T) {
 }
 
 func TestSimulationCatchesBrokenApps(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("more than ten simulations")
 	}

@@ -98,6 +98,7 @@ func TestWakeupThatLeavesAnUnfitStateIsRejected(t *testing.T) {
 
 // TestManyPanicsCostLinearWork: one in a hundred events of a hot key panics after it has changed the state and emitted a message.
 func TestManyPanicsCostLinearWork(t *testing.T) {
+	t.Parallel()
 	withEachProducer(t, func(t *testing.T, s *store, open func(*cartInstance) pusher) {
 		const n, bad = 10_000, 100
 		var updates, letters, messages atomic.Int64

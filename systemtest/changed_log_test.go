@@ -100,6 +100,7 @@ func TestReaderIsClosedBeforeTheNextIsOpened(t *testing.T) {
 
 // TestReplayThatSkipsEventsIsNamed also follows both ways out that the error names.
 func TestReplayThatSkipsEventsIsNamed(t *testing.T) {
+	t.Parallel()
 	for lacks, compacted := range map[uint64][]uint64{1: {7, 8}, 2: {1, 5, 7, 8}, 7: {1, 2, 5, 8}} {
 		for _, restored := range []bool{true, false} {
 			bubble(t, func(t *testing.T, s *store) {

@@ -136,6 +136,7 @@ func (*paced) Close() error { return nil }
 // TestSessionsDependOnTheTimesOfTheirEvents reads two sources, of which each has events of all keys, at different paces and through crashes.
 // In the end, the stays of each key are those of a plain program.
 func TestSessionsDependOnTheTimesOfTheirEvents(t *testing.T) {
+	t.Parallel()
 	for _, pace := range [][2]int{{1, 1}, {1, 9}, {9, 1}} {
 		t.Run(fmt.Sprint(pace), func(t *testing.T) {
 			bubble(t, func(t *testing.T, s *store) {
@@ -193,6 +194,7 @@ func abortStays(in *staysInstance) {
 
 // TestSilentSourceHoldsBackTimeUntilItIsIdle: one source is silent and does not end, and nothing else wants an epoch.
 func TestSilentSourceHoldsBackTimeUntilItIsIdle(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app := staysByEventTime()
 		app.IdleAfter = 6 * time.Minute
@@ -238,6 +240,7 @@ func TestSilentSourceHoldsBackTimeUntilItIsIdle(t *testing.T) {
 // TestChainsOfWakeupsFollowTheEvents: each wake-up sets the next one, a minute later. So their number follows from the events, also for an event
 // that is late, and comes to an end with the source.
 func TestChainsOfWakeupsFollowTheEvents(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app := tallies()
 		app.TimeOf = func(e event) time.Time { return time.Date(1960, 1, 1, 0, int(e.Add), 0, 0, time.UTC) }

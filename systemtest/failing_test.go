@@ -59,6 +59,7 @@ func brittleCBOR[T any](f *trouble, what string) brittle[T] {
 // If a function of the app keeps failing, Status shows that, and nothing is lost: once the function works again,
 // everything is sealed and emitted.
 func TestFailingFunctionsAreVisibleAndHeal(t *testing.T) {
+	t.Parallel()
 	cases := map[string]struct {
 		breaks func(app *tallyApp, f *trouble, sink sheaf.Sink[total])
 		doing  []string // the problem begins with one of these
@@ -235,6 +236,7 @@ func TestEpochsWaitForWhatIsBeingMade(t *testing.T) {
 
 // The size of a partial result has a limit, which the problem names.
 func TestOverlongPartialNamesItsLimit(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("makes partials of more than 64 MiB")
 	}

@@ -16,6 +16,7 @@ import (
 // TestEveryFaultOfTheStoreIsOutlived: whatever the store does to its answers, a run continues to its end with nothing
 // lost or doubled. Faults begin after the opening, since Open fails at once and its caller repeats it.
 func TestEveryFaultOfTheStoreIsOutlived(t *testing.T) {
+	t.Parallel()
 	const opening = 40 // largest number of requests of an opening
 	for name, rule := range map[string]backendtest.Rule{
 		"latency":            {Delay: 30 * time.Millisecond},

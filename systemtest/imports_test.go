@@ -139,6 +139,7 @@ func within(folder, above string) bool {
 }
 
 func TestImportsRunOneWay(t *testing.T) {
+	t.Parallel()
 	packages := goList(t, module+"/...")
 	if len(packages) < 8 {
 		t.Fatalf("go list found %d packages: %v", len(packages), packages)
@@ -164,6 +165,7 @@ func TestImportsRunOneWay(t *testing.T) {
 }
 
 func TestProtoactorIsUsedForActorsAlone(t *testing.T) {
+	t.Parallel()
 	users := protoactorUsers()
 	for _, p := range goList(t, module+"/...") {
 		folder, _ := folderOf(p.ImportPath)

@@ -35,6 +35,7 @@ func clouds() map[string][]string {
 // TestPackagesAreWithinBudget: a program with state on a disk links no packages for clouds, and a program that uses one
 // cloud links none for another.
 func TestPackagesAreWithinBudget(t *testing.T) {
+	t.Parallel()
 	core := map[string]bool{}
 	for _, p := range goList(t, "-deps", module) {
 		core[p.ImportPath] = true

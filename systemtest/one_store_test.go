@@ -201,35 +201,43 @@ func TestStoreThatBeganBesideTheClusterIsLeft(t *testing.T) {
 // is wrong, so neither ends.
 func TestEstablishedInstancesWithTwoStoresSaySo(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
-	defer cancel()
-	managers, urls := make([]manager, 2), []string{"file://" + t.TempDir(), "file://" + t.TempDir()}
-	all := make([]*tallyInstance, 2)
-	for range 2 {
-		for i := range all {
-			if all[i] != nil {
-				abort(all[i])
+	virtually(t, func(t *testing.T, c *virtualCluster) {
+		ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
+		defer cancel()
+		managers, stores, all := make([]manager, 2), []*store{c.s, newStore(t)}, make([]*tallyInstance, 2)
+		for range 2 {
+			for i := range all {
+				if all[i] != nil {
+					abort(all[i])
+				}
+				cfg := managedMember(&managers[i], "mem://", fmt.Sprint("n", i+1))
+				cfg.State.Cluster.Listen = addressOf(cfg.State.InstanceID)
+				in, err := sheaf.Open(c.on(ctx, stores[i].objects), cfg, tallies())
+				if err != nil {
+					t.Fatal(err)
+				}
+				t.Cleanup(func() { abort(in) })
+				all[i] = in
+				sendOne(ctx, t, in, "a")
 			}
-			all[i] = openElastic(t, managedMember(&managers[i], urls[i], fmt.Sprint("n", i)))
-			sendOne(ctx, t, all[i], "a")
 		}
-	}
-	names := func(in *tallyInstance, other string) bool {
-		for _, p := range in.Status().Problems {
-			if e := new(sheaf.OtherStoreError); errors.As(p.Err, &e) && e.Instance == other {
-				return true
+		names := func(in *tallyInstance, other string) bool {
+			for _, p := range in.Status().Problems {
+				if e := new(sheaf.OtherStoreError); errors.As(p.Err, &e) && e.Instance == other {
+					return true
+				}
 			}
+			return false
 		}
-		return false
-	}
-	quiet(3 * time.Second) // an instance that has just started would end
-	meet(&managers[0], &managers[1])
-	await(ctx, t, "each names the other", func() bool { return names(all[0], "n1") && names(all[1], "n0") })
-	quiet(3 * time.Second) // longer than an instance would take to end
-	sendOne(ctx, t, all[0], "b")
-	sendOne(ctx, t, all[1], "b")
-	abort(all[1])
-	await(ctx, t, "no problem is left", func() bool { return !names(all[0], "n1") })
+		quiet(4 * time.Second) // an instance that has just started would end
+		meet(&managers[0], &managers[1])
+		await(ctx, t, "each names the other", func() bool { return names(all[0], "n2") && names(all[1], "n1") })
+		quiet(3 * time.Second) // longer than an instance would take to end
+		sendOne(ctx, t, all[0], "b")
+		sendOne(ctx, t, all[1], "b")
+		abort(all[1])
+		await(ctx, t, "no problem is left", func() bool { return !names(all[0], "n2") })
+	})
 }
 
 // TestCopyDoesNotJoinTheOriginal: the ledger of a copy names the members of the original's cluster, and has the same

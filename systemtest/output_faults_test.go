@@ -140,6 +140,7 @@ func TestFailedCallIsRepeatedAlone(t *testing.T) {
 }
 
 func TestRemovedOutputWithoutMessagesHoldsNothing(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, _ *store) {
 		sink := &memory{}
 		cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: 5 * time.Millisecond, Backlog: 20}

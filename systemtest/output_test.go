@@ -137,6 +137,7 @@ func problemWith(t *testing.T, in *tallyInstance, text string) {
 }
 
 func TestSinkThatIsDownHoldsNothingBack(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, _ *store) {
 		out, sink := sheaf.NewOutput[string]("alerts"), &memory{}
 		cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: 5 * time.Millisecond, Retain: 2, Backlog: 30}

@@ -72,6 +72,7 @@ func TestEventCountsForAllOfItsKeysAcrossCrashes(t *testing.T) {
 // A source as fast as this fills all buffers. An event then waits until each of its vnodes has room, and goes to none of them before. A
 // vnode that restarts gets its events again, and the others do not.
 func TestEventsWithSeveralKeysFillManyBatches(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		events, want := between(200_000)
 		dead := &letters{}

@@ -34,6 +34,7 @@ func waking() tallyApp {
 
 // Nothing but the wake-up causes an epoch, and before it the instance writes nothing.
 func TestWakeupsRunInAnIdleSystem(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), waking())
 		send(t, producer(t, in, "p"), event{Key: "a", Add: 30}, event{Key: "b", Add: 60})
@@ -74,6 +75,7 @@ func TestWakeupsThatAreOverdueRunAfterARestart(t *testing.T) {
 
 // A wake-up that fails changes nothing and is not repeated; the others run.
 func TestWakeupsThatFailGoToDeadLetter(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		var failed letters
 		app := waking()
@@ -105,6 +107,7 @@ func TestWakeupsThatFailGoToDeadLetter(t *testing.T) {
 
 // The newest wake-up of a key counts, and the zero time cancels it. An update that returns an error changes none.
 func TestAKeyHasOneWakeup(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app := tallies()
 		app.Update = func(t *sheaf.Turn, s *int64, e event) error {
@@ -128,6 +131,7 @@ func TestAKeyHasOneWakeup(t *testing.T) {
 
 // A program without Wake keeps the wake-ups for the next one that has it.
 func TestWakeupsOutliveAProgramWithoutThem(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), waking())
 		send(t, producer(t, in, "p"), event{Key: "a", Add: 30})

@@ -45,6 +45,7 @@ func (l *linked) merge(from linked) {
 // TestFoldByChangeIsTheFoldOfAll changes, captures, seals and restores a slice in random order, and folds it in between. Some
 // captures are never sealed. The number of keys grows and shrinks, so that pages split and shrink, and tombstones are removed.
 func TestFoldByChangeIsTheFoldOfAll(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("thousands of folds in one goroutine")
 	}

@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	}
 	flag.Parse()
 	if n := flag.Lookup("test.parallel"); n.Value.String() == n.DefValue {
-		_ = n.Value.Set("6") // parallel tests mostly wait
+		_ = n.Value.Set("8") // parallel tests mostly wait
 	}
 	goleak.VerifyTestMain(m)
 }

@@ -12,6 +12,7 @@ import (
 
 // TestAdoptedCopyBelongsToItsCluster opens the copy without a cluster's name: such an instance belongs to the cluster named sheaf.
 func TestAdoptedCopyBelongsToItsCluster(t *testing.T) {
+	t.Parallel()
 	state, copied := makeState(t, counter[string](), "ann"), filepath.Join(t.TempDir(), "a copy")
 	if err := os.CopyFS(copied, os.DirFS(state)); err != nil {
 		t.Fatal(err)

@@ -38,6 +38,7 @@ func TestInspectShowsTheNewestRecord(t *testing.T) {
 }
 
 func TestPinsAreListedUntilTheyAreDropped(t *testing.T) {
+	t.Parallel()
 	state := makeState(t, counter[string](), "ann", "bob")
 	call(t, "pin", "--state", state, "--name", "first", "--epoch", "1").want(t, 0)
 	call(t, "pin", "--state", state, "--name", "first").want(t, 1, "first", "drop it first")
@@ -86,6 +87,7 @@ func files(t *testing.T, state string) map[string]string {
 }
 
 func TestGCDeletesWhatItsDryRunShows(t *testing.T) {
+	t.Parallel()
 	state := makeState(t, counter[string](), strings.Split("a b c d e f g h", " ")...)
 	before := files(t, state)
 	shown := gc(t, "--state", state, "--retain", "2", "--dry-run")

@@ -20,7 +20,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if err := flag.Set("test.parallel", "6"); err != nil { // tests mostly wait; -parallel overrides it
+	if err := flag.Set("test.parallel", "16"); err != nil { // tests mostly wait; -parallel overrides it
 		panic(err)
 	}
 	goleak.VerifyTestMain(m)

@@ -24,7 +24,7 @@ import (
 
 // TestMain runs more tests in parallel than there are processors, since they mostly wait.
 func TestMain(m *testing.M) {
-	if err := flag.Set("test.parallel", "8"); err != nil { // -parallel overrides it
+	if err := flag.Set("test.parallel", "24"); err != nil { // -parallel overrides it
 		panic(err)
 	}
 	goleak.VerifyTestMain(m)

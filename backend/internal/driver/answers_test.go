@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -17,17 +18,23 @@ import (
 
 func encode(b []byte) string { return base64.StdEncoding.EncodeToString(b) }
 
-// alone keeps the machine's own cloud accounts out of a test.
-func alone(t *testing.T) {
+// TestMain keeps the machine's own cloud accounts out of the tests.
+func TestMain(m *testing.M) {
+	var err error
 	for _, v := range os.Environ() {
 		name, _, _ := strings.Cut(v, "=")
 		if strings.HasPrefix(name, "AWS_") || strings.HasPrefix(name, "AZURE_") || strings.HasPrefix(name, "GOOGLE_") || strings.HasPrefix(name, "STORAGE_") {
-			t.Setenv(name, "")
+			err = errors.Join(err, os.Unsetenv(name))
 		}
 	}
-	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	t.Setenv("AWS_CONFIG_FILE", os.DevNull)
-	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
+	err = errors.Join(err,
+		os.Setenv("AWS_EC2_METADATA_DISABLED", "true"), os.Setenv("AWS_CONFIG_FILE", os.DevNull), os.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull),
+		flag.Set("test.parallel", "8"), // tests mostly wait; -parallel overrides it
+	)
+	if err != nil {
+		panic(err)
+	}
+	m.Run()
 }
 
 func eachDialect(t *testing.T, test func(t *testing.T, d dialect)) {
@@ -51,6 +58,7 @@ func is(err, want error) bool {
 // TestWhatAnswersToACreateMean (I1): after a conflict, an overloaded server or a lost answer the key is not taken, and
 // after a refusal the outcome is known.
 func TestWhatAnswersToACreateMean(t *testing.T) {
+	t.Parallel()
 	eachDialect(t, func(t *testing.T, d dialect) {
 		s, store := open(t, d)
 		for i, c := range []struct {
@@ -82,6 +90,7 @@ func TestWhatAnswersToACreateMean(t *testing.T) {
 
 // TestALostRaceIsNotWonByALostAnswer (I1).
 func TestALostRaceIsNotWonByALostAnswer(t *testing.T) {
+	t.Parallel()
 	eachDialect(t, func(t *testing.T, d dialect) {
 		s, store := open(t, d)
 		if err := store.Objects().Create(t.Context(), "k", []byte("theirs")); err != nil {
@@ -98,6 +107,7 @@ func TestALostRaceIsNotWonByALostAnswer(t *testing.T) {
 
 // TestWhatAnswersToAGetMean (I10): ErrNotFound means that the bucket exists and the object does not.
 func TestWhatAnswersToAGetMean(t *testing.T) {
+	t.Parallel()
 	eachDialect(t, func(t *testing.T, d dialect) {
 		s, store := open(t, d)
 		if err := store.Objects().Create(t.Context(), "k", []byte("0123456789")); err != nil {
@@ -137,6 +147,7 @@ func TestWhatAnswersToAGetMean(t *testing.T) {
 }
 
 func TestADeleteIsRepeatedAndRefused(t *testing.T) {
+	t.Parallel()
 	eachDialect(t, func(t *testing.T, d dialect) {
 		s, store := open(t, d)
 		for _, c := range []struct {
@@ -161,6 +172,7 @@ func TestADeleteIsRepeatedAndRefused(t *testing.T) {
 }
 
 func TestRequestsAreCounted(t *testing.T) {
+	t.Parallel()
 	eachDialect(t, func(t *testing.T, d dialect) {
 		s, store := open(t, d)
 		before := store.Requests()
@@ -182,8 +194,8 @@ func TestRequestsAreCounted(t *testing.T) {
 
 // TestNobodyListening: a server that does not answer is neither an empty store nor a taken key.
 func TestNobodyListening(t *testing.T) {
+	t.Parallel()
 	eachDialect(t, func(t *testing.T, d dialect) {
-		alone(t)
 		store, err := d.config("http://127.0.0.1:1").OpenReader(t.Context())
 		if err != nil {
 			t.Fatal(err)

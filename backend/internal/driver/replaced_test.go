@@ -126,7 +126,6 @@ func giveToken(w http.ResponseWriter, r *http.Request) {
 func TestReplacedKeyIsReadAgain(t *testing.T) {
 	for name, k := range keyFiles() {
 		t.Run(name, func(t *testing.T) {
-			alone(t)
 			s, _ := newServer(t, k.dialect)
 			var valid atomic.Value
 			h := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

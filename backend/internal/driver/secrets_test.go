@@ -91,7 +91,6 @@ func entrances(base string) map[string]func(t *testing.T) backend.Config {
 func TestSecretsAreNotSeen(t *testing.T) {
 	for name := range entrances("") {
 		t.Run(name, func(t *testing.T) {
-			alone(t)
 			d := s3Dialect()
 			if strings.HasPrefix(name, "azure") {
 				d = azureDialect()
@@ -135,7 +134,6 @@ func failuresOf(t *testing.T, s *server, f fault, store *backend.Store) []error 
 
 // TestErrorsOfConnectingShowNoSecret checks that an error about a secret does not show the secret.
 func TestErrorsOfConnectingShowNoSecret(t *testing.T) {
-	alone(t)
 	base := "http://127.0.0.1:1"
 	for name, change := range map[string]func(c *backend.Config){
 		"azure key that is no base64": func(c *backend.Config) { c.Storage.SecretKey = backend.SecretValue(signature) },
@@ -172,7 +170,6 @@ func TestConnectingSaysWhatIsMissing(t *testing.T) {
 		"azblob://bucket?localemu=perhaps": "localemu",
 		"azblob://bucket?protocol=gopher":  "protocol",
 	} {
-		alone(t)
 		_, err := backend.ObjectStore(url, "a").Open(t.Context())
 		var config *backend.ConfigError
 		if err == nil || errors.As(err, &config) || !strings.Contains(err.Error(), want) {

@@ -44,7 +44,6 @@ func newServer(t *testing.T, d dialect) (*server, string) {
 // open opens a store on a new server, and clears the list of received requests.
 func open(t *testing.T, d dialect) (*server, *backend.Store) {
 	t.Helper()
-	alone(t)
 	s, base := newServer(t, d)
 	store := backendtest.Open(t, d.config(base))
 	s.will()

@@ -23,6 +23,7 @@ var keep = flag.String("stores.keep", "", "new `directory` in which TestNewStore
 var releases = []string{"v0.1.0"}
 
 func TestReleasedStoresOpenWhole(t *testing.T) {
+	t.Parallel()
 	for _, release := range releases {
 		for _, s := range shapes {
 			t.Run(release+"/"+string(s), func(t *testing.T) {
@@ -36,6 +37,7 @@ func TestReleasedStoresOpenWhole(t *testing.T) {
 
 // TestNewStoresOpenWhole keeps the writer ready for the next release.
 func TestNewStoresOpenWhole(t *testing.T) {
+	t.Parallel()
 	for _, s := range shapes {
 		t.Run(string(s), func(t *testing.T) {
 			dir := t.TempDir()
