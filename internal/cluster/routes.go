@@ -102,7 +102,7 @@ func (p *destinations) name(i uint16) string {
 // Route returns the current routes; nil for a client before its first record.
 func (r *Routing) Route() *Routes { return r.now.Load() }
 
-// ToDest names the instance behind a number of routes.dest, in a cluster.
+// ToDest names the instance behind a number of [Routes.Dest], in a cluster.
 func (r *Routing) ToDest(dest int) string {
 	switch {
 	case !r.peers.Clustered():

@@ -23,7 +23,7 @@ type DeadLetters[E any] struct {
 	newest  *local.Newest
 	peers   *cluster.Peers
 	meters  *local.Meters
-	hook    func(vnode.Rejected[E]) // nil: the program gets a [api.RejectedError]
+	hook    func(vnode.Rejected[E]) // nil: the program gets an [api.RejectedError]
 	rejects rejections
 	losses  losses
 }

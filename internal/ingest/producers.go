@@ -24,7 +24,7 @@ type Producers[K vnode.Key, E any] struct {
 
 	// Only the follower uses the fields below.
 	repeatedAt time.Time
-	connects   uint64 // value of peers.connects at repeatedAt
+	connects   uint64 // value of peers.Connects at repeatedAt
 }
 
 // abandonedAfter is how long the coordinator must miss the process that opened a producer, before the name may make place for another.

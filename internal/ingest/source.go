@@ -65,7 +65,7 @@ type source[K vnode.Key, E any] struct {
 	batch    int // events per batch
 	heard    time.Time
 	lost     bool      // a batch was lost, and others may be lost too
-	connects uint64    // value of peers.connects at the last look
+	connects uint64    // value of peers.Connects at the last look
 	told     time.Time // last time that the cut was sent
 	asked    time.Time // last time that the vnodes were asked for their positions
 	retryAt  time.Time // earliest time to open the source again

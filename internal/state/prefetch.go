@@ -52,7 +52,7 @@ func (l *prefetched[K, S]) take(vnodes []vnode.ID) (map[vnode.ID]*vnode.Slice[K,
 }
 
 // load applies the deltas that were read of a vnode: to slice if they continue it, else to a new slice. A version of the app wrote
-// them. It fails with a [api.DecodeError].
+// them. It fails with an [api.DecodeError].
 func (s *Restorer[K, S]) load(slice *vnode.Slice[K, S], r backend.RestoredSlice, version int) (_ *vnode.Slice[K, S], err error) {
 	defer func() {
 		if x := recover(); x != nil {
