@@ -47,6 +47,9 @@ func (c *Collector) CollectLoop() {
 		case <-c.recordAt:
 		case <-again:
 		case <-idle:
+			if a := c.newest.Attempt(); a != nil && a.Number > uint64(c.newest.SealedEpoch()) {
+				continue // the next epoch is only slow
+			}
 			glanced = time.Time{}
 		}
 		if !c.coordinator.Leads() {
@@ -65,7 +68,7 @@ func (c *Collector) CollectLoop() {
 		case time.Since(glanced) >= glanceEvery:
 			glanced, due = time.Now(), c.missesOldest(c.process.Context())
 		default:
-			idle = time.After(min(2*c.epoch, glanceEvery))
+			idle = time.After(min(2*c.epoch+local.RepeatAfter, glanceEvery))
 		}
 		if due {
 			checked, glanced, again = time.Now(), time.Now(), nil
