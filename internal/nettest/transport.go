@@ -187,7 +187,11 @@ func (t *transport) admit(s *session) bool {
 		earlier.end(errReset)
 		<-earlier.read
 	}
-	return t.start(s.receive)
+	if !t.start(s.receive) {
+		close(s.read) // the next session of that instance waits for it
+		return false
+	}
+	return true
 }
 
 // disconnect ends the connections of a link.
