@@ -46,7 +46,6 @@ type opened[K vnode.Key, E any] struct {
 // openProducer opens a generation and passes the producer to the caller. If the caller has given up, the producer is closed.
 // If the generation is refused, the older producer on this instance takes events again; old is nil if there is none.
 func (ps *Producers[K, E]) openProducer(caller context.Context, name string, old *Producer[K, E], result chan<- opened[K, E]) {
-	defer ps.endOpening(name)
 	var r opened[K, E]
 	var a protocol.Response
 	if a, r.err = ps.requestGeneration(name); r.err == nil {
@@ -55,6 +54,7 @@ func (ps *Producers[K, E]) openProducer(caller context.Context, name string, old
 	} else if old != nil {
 		old.setYielding(false)
 	}
+	ps.endOpening(name) // before the caller goes on, which may close the producer to make place for another name
 	select {
 	case result <- r:
 	case <-caller.Done():
