@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -150,10 +151,17 @@ func TestClusterOutlivesItsMembers(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()
 	ends := make([]<-chan struct{}, len(all))
+	var crashed atomic.Bool // the crashes are over
 	attach := func(i int) {
 		t.Helper()
 		s := scripted(repeated(length))
 		s.chunk, s.every = 20, time.Millisecond
+		s.fail = func(at uint64) error {
+			if at >= length/2 && !crashed.Load() {
+				quiet(100 * time.Millisecond) // so the events outlast the test, however slow its epochs are
+			}
+			return nil
+		}
 		s.log = fmt.Sprintf("s%d", i)
 		var err error
 		if ends[i], err = all[i].Attach(ctx, s.log, s); err != nil {
@@ -175,6 +183,7 @@ func TestClusterOutlivesItsMembers(t *testing.T) {
 		all[i] = in
 		attach(i)
 	}
+	crashed.Store(true)
 	awaitEnds(ctx, t, ends, all[0])
 	await(ctx, t, "the last result", func() bool {
 		got := box.results()

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 	debug.SetGCPercent(400) // each of thousands of instances allocates megabytes, and few are alive at a time
 	flag.Parse()
 	if n := flag.Lookup("test.parallel"); n.Value.String() == n.DefValue {
-		_ = n.Value.Set("16") // parallel tests mostly wait
+		_ = n.Value.Set("8") // parallel tests mostly wait
 	}
 	goleak.VerifyTestMain(m)
 }
