@@ -22,6 +22,7 @@ func RunThrough(args []string, s cli.Streams, through func(open func() (io.ReadC
 		var o options
 		f := cli.NewFlags("demo run", aboutRun)
 		o.register(f)
+		f.DurationVar(&o.sealTimeout, "seal-timeout", 0, "time after which an epoch is tried again")
 		if err := o.parse(f, args, s); err != nil {
 			return err
 		}

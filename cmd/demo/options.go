@@ -58,6 +58,8 @@ type options struct {
 	since  time.Time
 	log    zapcore.Level
 	status time.Duration
+
+	sealTimeout time.Duration // 0: the default; only tests set it
 }
 
 func (o *options) register(f *flag.FlagSet) {

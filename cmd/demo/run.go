@@ -72,7 +72,7 @@ func (o options) count(ctx context.Context, config backend.Config, in *input, s 
 		defer out.Close()
 	}
 	log := zap.New(zapcore.NewCore(zapcore.NewJSONEncoder(zap.NewProductionEncoderConfig()), zapcore.AddSync(s.Notes), o.log))
-	run, err := sheaf.Open(ctx, sheaf.Config{State: config, Epoch: o.epoch, Log: log}, app(delayed(boards(s.Notes, out, fail), o.slow)))
+	run, err := sheaf.Open(ctx, sheaf.Config{State: config, Epoch: o.epoch, SealTimeout: o.sealTimeout, Log: log}, app(delayed(boards(s.Notes, out, fail), o.slow)))
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,8 @@ func TestStoppedWriterLearnsThatTheFloorPassed(t *testing.T) {
 	state := (&url.URL{Scheme: "file", Path: filepath.ToSlash(path)}).String()
 	out := filepath.Join(dir, "out")
 	common := input.flags("--out", out, "--epoch", "10ms")
-	first := start(t, append(common, "--state", state, "--rate", "2000")...)
+	// If its epoch timed out during the stop, the first writer would search the ledger and find the other one before it writes.
+	first := start(t, append(common, "--state", state, "--rate", "2000", "--seal-timeout", "1h")...)
 	first.until(func(s sheaf.Status, read uint64) bool { return s.Epoch > 5 && read > 1000 })
 	first.Signal(syscall.SIGSTOP)
 	passes := input.end(t)
