@@ -17,7 +17,7 @@
 // format, causes a typed error that names it (I10). A store neither keeps nor changes the bytes that it is given.
 // Records are immutable once created.
 //
-// # Objects of the ledger, format 3
+// # Objects of the ledger, formats 3 and 4
 //
 // Integers are little-endian. Keys, relative to the store's prefix:
 //
@@ -33,7 +33,7 @@
 //
 //	offset  size  content
 //	0       8     magic "SHEAFREC"
-//	8       4     format: 3
+//	8       4     format: 3, or 4 from the first record on that has a field of that format
 //	12      …     body, a zstd frame; inside, at most 16 MiB: the message Record of recordpb/record.proto
 //	end-32  32    SHA-256 of everything before it: the next record names this one by it
 //
@@ -48,7 +48,7 @@
 //
 // Magic, format and digest keep their places in every later format, so that a reader can tell a damaged object from a
 // newer one. Format 3 is that of v0.1.0. Every later release opens the stores of all releases since then, unchanged or by
-// a tested migration (see docs/compatibility.md). This release reads and writes only format 3: format 1, of commit 9f817fb,
+// a tested migration (see docs/compatibility.md). This release reads and writes formats 3 and 4: format 1, of commit 9f817fb,
 // has no converter yet, and format 2 was never released. A writer copies all of a record into the next one, and
 // would drop a field that it does not know. So each new field needs a new format, a release refuses formats above its
 // own with a [FormatError], and an unknown field in a known format counts as damage.

@@ -75,8 +75,7 @@ type FormatError struct {
 
 func (e *FormatError) Error() string {
 	if e.Version < e.Supported {
-		return fmt.Sprintf("object %s has format %d, from before the first release, which reads format %d: begin another store",
-			e.Object, e.Version, e.Supported)
+		return fmt.Sprintf("object %s has format %d, from before the first release: begin another store", e.Object, e.Version)
 	}
 	return fmt.Sprintf("object %s has format %d, this release reads up to %d: upgrade the program", e.Object, e.Version, e.Supported)
 }

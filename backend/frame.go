@@ -15,9 +15,6 @@ const (
 	frameRoom   = frameHeader + len(Digest{})
 )
 
-// ledgerFormat is the format that this release writes, and the only one that it reads, since no release had another.
-const ledgerFormat = 3
-
 // openFrame begins a frame, to which the caller appends the body.
 func openFrame(magic string, version uint32, room int) []byte {
 	data := make([]byte, 0, frameRoom+room)
@@ -44,8 +41,8 @@ func readFrame(key, magic string, data []byte) (body []byte, version uint32, sum
 		return nil, 0, sum, corrupt(key, "its digest does not match its %d bytes", len(data))
 	}
 	version = binary.LittleEndian.Uint32(data[frameMagic:])
-	if version != ledgerFormat && version > 0 {
-		return nil, version, sum, &FormatError{Object: key, Version: version, Supported: ledgerFormat}
+	if version > newestFormat || version < ledgerFormat && version > 0 {
+		return nil, version, sum, &FormatError{Object: key, Version: version, Supported: newestFormat}
 	}
 	if version == 0 {
 		return nil, 0, sum, corrupt(key, "it has format 0")

@@ -75,6 +75,7 @@ func (r *Record) checkState() string {
 		ascending("cuts", r.Cuts, func(c Cut) string { return c.Source }),
 		ascending("producers", r.Producers, func(p ProducerName) string { return p.Name }),
 		ascending("outputs", r.Outputs, func(o Output) string { return o.Name }),
+		ascending("skips", r.Skips, func(s Skip) string { return fmt.Sprintf("%s\x00%020d", s.Source, s.Position) }),
 		r.checkOutputs(),
 	)
 }

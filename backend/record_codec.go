@@ -43,8 +43,8 @@ func newRecordCodec() (*recordCodec, error) {
 
 // encode returns the object of a record and its digest. Equal records give equal bytes.
 func (c *recordCodec) encode(r *Record) ([]byte, Digest, error) {
-	if r.Identity.Format != ledgerFormat {
-		return nil, Digest{}, fmt.Errorf("encode record %d: format %d, this release writes %d", r.Seq, r.Identity.Format, ledgerFormat)
+	if r.Identity.Format < ledgerFormat || r.Identity.Format > newestFormat {
+		return nil, Digest{}, fmt.Errorf("encode record %d: format %d, this release writes %d and %d", r.Seq, r.Identity.Format, ledgerFormat, newestFormat)
 	}
 	if reason := r.check(); reason != "" {
 		return nil, Digest{}, fmt.Errorf("encode record %d: %s", r.Seq, reason)
@@ -60,7 +60,7 @@ func (c *recordCodec) encode(r *Record) ([]byte, Digest, error) {
 	if err := checkMemory(body); err != nil {
 		return nil, Digest{}, fmt.Errorf("encode record %d: %w", r.Seq, err)
 	}
-	data, sum := closeFrame(c.zip.EncodeAll(body, openFrame(recordMagic, r.Identity.Format, len(body)/2)))
+	data, sum := closeFrame(c.zip.EncodeAll(body, openFrame(recordMagic, r.format(), len(body)/2)))
 	return data, sum, nil
 }
 
@@ -99,6 +99,9 @@ func decodeBody(seq uint64, body []byte, version uint32) (*Record, error) {
 	r, err := unpackRecord(&m, version)
 	if err != nil {
 		return nil, corrupt(key, "%v", err)
+	}
+	if r.format() != version {
+		return nil, corrupt(key, "it has format %d, and fields of format %d", version, r.format())
 	}
 	if r.Seq != seq {
 		return nil, corrupt(key, "it holds record %d", r.Seq)

@@ -33,8 +33,12 @@ func packRecord(r *Record) *recordpb.Record {
 		Cuts: each(r.Cuts, func(c Cut) *recordpb.Cut {
 			return &recordpb.Cut{Source: c.Source, At: c.At, Ended: c.Ended, Log: c.Log, Newest: int64(c.Newest)}
 		}),
-		Clock: int64(r.Clock),
-		Over:  r.Over,
+		Clock:  int64(r.Clock),
+		Over:   r.Over,
+		Waking: packSet(r.Waking),
+
+		Repaired: r.Repaired,
+		Skips:    each(r.Skips, func(s Skip) *recordpb.Skip { return &recordpb.Skip{Source: s.Source, Position: s.Position} }),
 
 		Producers: each(r.Producers, func(p ProducerName) *recordpb.Producer {
 			return &recordpb.Producer{Name: p.Name, Generation: p.Generation, Opener: uint64(p.Opener)}

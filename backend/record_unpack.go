@@ -47,8 +47,12 @@ func unpackRecord(m *recordpb.Record, format uint32) (*Record, error) {
 		Cuts: each(m.GetCuts(), func(c *recordpb.Cut) Cut {
 			return Cut{Source: c.GetSource(), At: c.GetAt(), Ended: c.GetEnded(), Log: c.GetLog(), Newest: vnode.Millis(c.GetNewest())}
 		}),
-		Clock: vnode.Millis(m.GetClock()),
-		Over:  m.GetOver(),
+		Clock:  vnode.Millis(m.GetClock()),
+		Over:   m.GetOver(),
+		Waking: u.set(m.GetWaking()),
+
+		Repaired: m.GetRepaired(),
+		Skips:    each(m.GetSkips(), func(s *recordpb.Skip) Skip { return Skip{Source: s.GetSource(), Position: s.GetPosition()} }),
 
 		Producers: each(m.GetProducers(), func(p *recordpb.Producer) ProducerName {
 			return ProducerName{Name: p.GetName(), Generation: p.GetGeneration(), Opener: vnode.Sender(p.GetOpener())}

@@ -12,7 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// Between instances a message is a frame of the transport: one byte for its kind, and a body. In format 2, integers are
+// Between instances a message is a frame of the transport: one byte for its kind, and a body. In format 3, integers are
 // unsigned varints, and a text is its length and its bytes:
 //
 //	1 batch     vnode, header, base, number of asks, and of each its position and whether it is for now; number of events
@@ -38,7 +38,7 @@ const (
 )
 
 // Format is the format of frames that this release writes, and the only one that it reads.
-const Format = 2
+const Format = 3
 
 // ErrMalformed is returned for a malformed frame.
 var ErrMalformed = errors.New("malformed frame")

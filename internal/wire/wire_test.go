@@ -78,7 +78,7 @@ func newWire(t testing.TB) coder {
 
 // TestFramesKeepTheirFormat compares frames with the golden file: a cluster may have members of two releases.
 func TestFramesKeepTheirFormat(t *testing.T) {
-	const file = "testdata/frames-v2.hex"
+	const file = "testdata/frames-v3.hex"
 	frames := wireFrames(t, newWire(t))
 	var text strings.Builder
 	for _, frame := range frames {
