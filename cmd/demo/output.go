@@ -86,7 +86,7 @@ func (b Board) write(w io.Writer) error {
 	})
 	text := fmt.Sprintf("%-8s %10s %7s %11s %10s\n", "origin", "flights", "late", "mean delay", "max delay")
 	for _, airport := range airports[:min(top, len(airports))] {
-		text += b[airport].row(airport)
+		text += b[airport].row(cli.Text(airport))
 	}
 	if hidden := len(airports) - top; hidden > 0 {
 		text += fmt.Sprintf("… and %d more\n", hidden)

@@ -35,7 +35,7 @@ func (p Program) Run(args []string, s Streams) int {
 	if err == nil {
 		return 0
 	}
-	fmt.Fprintf(s.Notes, "%s: %v\n", p.Name, err)
+	fmt.Fprintf(s.Notes, "%s: %s\n", p.Name, errorText(err))
 	var coded interface {
 		error
 		ExitStatus() int // not ExitCode, which the error of a child process has

@@ -3,7 +3,6 @@ package storetool
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -17,7 +16,7 @@ import (
 
 const aboutExport = `Prints every key of a state with what is kept of it and the time of its wake-up, a JSON object a line, as of the newest sealed
 epoch. Bytes are printed as base64. So is a state that the program encodes with a codec of its own, since only the program can
-decode it. In text that is not UTF-8, U+FFFD replaces the wrong bytes.`
+decode it. In text that is not UTF-8, each wrong byte is printed as U+FFFD and two hex digits.`
 
 func export(args []string, s cli.Streams) error {
 	f := cli.NewFlags("sheaf export", aboutExport)
@@ -62,9 +61,9 @@ func recordOf(ctx context.Context, ledger *backend.Ledger, newest *backend.Recor
 
 // exported is a line of an export.
 type exported struct {
-	Key   any        `json:"key"`
-	State any        `json:"state"`
-	Wakes *time.Time `json:"wakes,omitempty"` // time of the key's wake-up
+	Key   any    `json:"key"`
+	State any    `json:"state"`
+	Wakes string `json:"wakes,omitempty"` // time of the key's wake-up; package json refuses times after the year 9999
 }
 
 // writeStates prints all keys of a record's sealed epoch.
@@ -78,7 +77,7 @@ func writeStates(ctx context.Context, objects backend.Objects, rec *backend.Reco
 		return err
 	}
 	buffered := bufio.NewWriterSize(s.Out, 1<<16)
-	lines := json.NewEncoder(buffered)
+	lines := cli.JSON(buffered)
 	lines.SetEscapeHTML(false)
 	err = backend.Export(ctx, objects, rec, func(_ vnode.ID, e vnode.Entry) error {
 		key, err := readKey(e.Key)
@@ -87,14 +86,13 @@ func writeStates(ctx context.Context, objects backend.Objects, rec *backend.Reco
 		}
 		line := exported{Key: key}
 		if e.Wake != 0 {
-			at := e.Wake.Time()
-			line.Wakes = &at
+			line.Wakes = e.Wake.Time().Format(time.RFC3339Nano)
 		}
 		if line.State, err = readState(e.Value); err == nil {
 			err = lines.Encode(line)
 		}
 		if err != nil {
-			return fmt.Errorf("key %v: %w", key, err)
+			return fmt.Errorf("key %s: %w", cli.Text(fmt.Sprint(key)), err)
 		}
 		return nil
 	})

@@ -2,7 +2,6 @@ package storetool
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -26,7 +25,7 @@ func inspect(args []string, s cli.Streams) error {
 	return cli.Read(ctx, config, func(state *cli.State) error {
 		seen := describe(state.Newest)
 		if *asJSON {
-			lines := json.NewEncoder(s.Out)
+			lines := cli.JSON(s.Out)
 			lines.SetIndent("", "  ")
 			return lines.Encode(seen)
 		}
@@ -164,7 +163,7 @@ func (i *inspection) write(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	line := func(name, format string, args ...any) { fmt.Fprintf(t, name+"\t"+format+"\n", args...) }
 	line("record", "%d, written %s by %s", i.Record, i.Time.Format(time.RFC3339), i.Writer)
-	line("app", "%s, %d vnodes, format %d", i.App, i.Capacity, i.Format)
+	line("app", "%s, %d vnodes, format %d", cli.Text(i.App), i.Capacity, i.Format)
 	line("term", "%d of %s", i.Term, i.Coordinator)
 	line("epoch", "%d sealed by attempt %s; %s events", i.Epoch, i.Attempt, cli.Count(int64(i.Events)))
 	for _, source := range slices.Sorted(maps.Keys(i.Cut)) {
@@ -172,13 +171,13 @@ func (i *inspection) write(w io.Writer) error {
 		if slices.Contains(i.Ended, source) {
 			ended = ", ended"
 		}
-		line("cut", "%s %s%s", source, cli.Count(int64(i.Cut[source])), ended)
+		line("cut", "%s %s%s", cli.Text(source), cli.Count(int64(i.Cut[source])), ended)
 	}
 	for _, o := range i.Vnodes {
 		line("vnodes", "%d of %s: %s", o.Count, o.member, o.Vnodes)
 	}
 	for _, name := range slices.Sorted(maps.Keys(i.Producers)) {
-		line("producer", "%s, generation %d", name, i.Producers[name])
+		line("producer", "%s, generation %d", cli.Text(name), i.Producers[name])
 	}
 	for _, s := range i.Segments {
 		line("segment", "%s: epochs %d to %d, %s bytes, %s entries for %d vnodes", s.Object, s.From+1, s.Through,
@@ -187,7 +186,7 @@ func (i *inspection) write(w io.Writer) error {
 	line("chain", "%d segments at most", i.Chain)
 	line("floor", "record %d, floor %d", i.Floor.Record, i.Floor.Number)
 	for _, o := range i.Outputs {
-		line("output", "%s: its sink has epoch %d, record %d", o.Name, o.Epoch, o.Record)
+		line("output", "%s: its sink has epoch %d, record %d", cli.Text(o.Name), o.Epoch, o.Record)
 	}
 	for _, p := range i.Pins {
 		line("pin", "%s: epoch %d, record %d", p.Name, p.Epoch, p.Record)
@@ -200,5 +199,5 @@ func (m member) String() string {
 	if m.Incarnation == "" {
 		return m.Instance
 	}
-	return m.Instance + " (" + m.Incarnation + ")"
+	return cli.Text(m.Instance) + " (" + m.Incarnation + ")"
 }

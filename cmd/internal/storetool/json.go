@@ -8,6 +8,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -17,7 +18,10 @@ func keyReader(codec string) (func(encoded []byte) (any, error), error) {
 	text, signed, unsigned := vnode.NewKeyOps[string](), vnode.NewKeyOps[int64](), vnode.NewKeyOps[uint64]()
 	switch {
 	case codec == text.ID():
-		return func(b []byte) (any, error) { return text.Decode(b) }, nil
+		return func(b []byte) (any, error) {
+			key, err := text.Decode(b)
+			return cli.JSONText(key), err
+		}, nil
 	case codec == signed.ID():
 		return func(b []byte) (any, error) { return signed.Decode(b) }, nil
 	case codec == unsigned.ID():
@@ -78,6 +82,9 @@ func (r stateReader) read(encoded []byte) (any, error) {
 	err := r.mode.Unmarshal(encoded, &v)
 	if f, ok := v.(float64); ok && (math.IsNaN(f) || math.IsInf(f, 0)) { // JSON has no such numbers
 		return fmt.Sprint(f), err
+	}
+	if text, ok := v.(string); ok {
+		return cli.JSONText(text), err
 	}
 	return v, err
 }

@@ -73,7 +73,7 @@ func dropOutput(args []string, s cli.Streams) error {
 		}
 		return backend.DropOutput(n, *name)
 	}, func(*backend.Record) error {
-		_, err := fmt.Fprintf(s.Out, "dropped output %s: %s\n", *name, waits)
+		_, err := fmt.Fprintf(s.Out, "dropped output %s: %s\n", cli.Text(*name), waits)
 		return err
 	})
 }
