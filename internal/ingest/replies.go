@@ -43,6 +43,8 @@ func (r *Replies) Deliver(x vnode.Reply) {
 		part := x
 		for n := wire.Fitting(x.Answers, r.peers.MaxFrame()); n < len(x.Answers); n = wire.Fitting(x.Answers, r.peers.MaxFrame()) {
 			part.Answers, x.Answers = x.Answers[:n], x.Answers[n:]
+			before := x.Answers[0].Position - 1 // a part says nothing of later events: their callers would take the answers for lost
+			part.Applied, part.Sealed = min(x.Applied, before), min(x.Sealed, before)
 			r.peers.Tell(id, part)
 		}
 		r.peers.Tell(id, x)
