@@ -171,7 +171,7 @@ func TestQuestionsAreSentAtOnce(t *testing.T) {
 // large for any is refused.
 func TestLargeAnswersCrossTheCluster(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
 	app := tallies()
 	app.Update = func(t *sheaf.Turn, s *int64, e event) error {

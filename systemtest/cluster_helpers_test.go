@@ -164,3 +164,17 @@ func (c *virtualCluster) newcomers(ids ...string) (all []*tallyInstance) {
 
 // addressOf returns the address of a member whose id ends in a digit.
 func addressOf(id string) string { return "127.0.0.1:1" + id[len(id)-1:] }
+
+// running opens a member of an elastic cluster with an app and limits of its own.
+func (c *virtualCluster) running(id string, app tallyApp, limits backend.Limits) *tallyInstance {
+	c.t.Helper()
+	cfg := elastic("mem://", id)
+	cfg.State.Cluster = backend.Cluster{Listen: addressOf(id), Limits: limits}
+	cfg.Membership = c.roster.Membership(0)
+	in, err := sheaf.Open(c.on(c.t.Context(), c.s.objects), cfg, app)
+	if err != nil {
+		c.t.Fatalf("open %s: %v", id, err)
+	}
+	c.t.Cleanup(func() { abort(in) })
+	return in
+}

@@ -127,8 +127,6 @@ func evenly(members ...*tallyInstance) bool {
 type march struct {
 	dead      letters
 	box       inbox
-	url       string
-	seed, at  string // gossip address of the first member, and transport address of the third
 	members   []*tallyInstance
 	lines     []*line
 	lineEnded chan error
@@ -136,22 +134,8 @@ type march struct {
 
 func (m *march) limits() backend.Limits { return backend.Limits{History: lineHistory} }
 
-func (m *march) join(ctx context.Context, t *testing.T) {
-	t.Helper()
-	cfg := elastic(m.url, fmt.Sprint("n", len(m.members)), m.seed)
-	cfg.State.Cluster.Limits = m.limits()
-	switch len(m.members) {
-	case 0:
-		cfg.State.Cluster.Gossip.Listen = m.seed
-	case 2:
-		cfg.State.Cluster.Listen = m.at
-	}
-	in, err := sheaf.Open(ctx, cfg, numbered(&m.dead, &m.box))
-	if err != nil {
-		t.Fatalf("open %s: %v", cfg.State.InstanceID, err)
-	}
-	t.Cleanup(func() { abort(in) })
-	m.members = append(m.members, in)
+func (m *march) join(c *virtualCluster) {
+	m.members = append(m.members, c.running(fmt.Sprint("n", len(m.members)), numbered(&m.dead, &m.box), m.limits()))
 }
 
 // settled waits until these members own all vnodes, and every line has sealed events that it sent after that.
@@ -186,39 +170,42 @@ func (m *march) check(ctx context.Context, t *testing.T, got map[string]int64) {
 // (I8).
 func TestProducersOutliveThoseWhoComeAndGo(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
-	defer cancel()
-	m := &march{url: "file://" + t.TempDir(), seed: freeAddress(t), at: freeAddress(t), lineEnded: make(chan error, 2)}
-	for range 3 {
-		m.join(ctx, t)
-	}
-	await(ctx, t, "three members", func() bool { return evenly(m.members...) })
-	client := dialedWith(ctx, t, "n2="+m.at, numbered(&m.dead), m.limits())
-	m.lines = []*line{newLine(ctx, t, "inside", m.members[1]), newLine(ctx, t, "outside", client)}
-	stop := make(chan struct{})
-	for _, l := range m.lines {
-		go func() { m.lineEnded <- l.run(ctx, stop) }()
-	}
-	m.join(ctx, t)
-	n0, n1, n2, n3 := m.members[0], m.members[1], m.members[2], m.members[3]
-	m.settled(ctx, t, "a fourth", n0, n1, n2, n3)
-	if err := n2.Close(ctx); err != nil {
-		t.Fatalf("close n2: %v", err)
-	}
-	m.settled(ctx, t, "one has left", n0, n1, n3)
-	if leader := n1.Status().Coordinator.Instance; leader != "n0" {
-		t.Fatalf("%s coordinates, want n0, which is to be killed", leader)
-	}
-	abort(n0)
-	m.settled(ctx, t, "one was killed", n1, n3)
-	close(stop)
-	for range m.lines {
-		if err := <-m.lineEnded; err != nil {
-			t.Fatal(err)
+	virtually(t, func(t *testing.T, c *virtualCluster) {
+		c.net.Disturb(5*time.Millisecond, 0)
+		ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
+		defer cancel()
+		m := &march{lineEnded: make(chan error, 2)}
+		for range 3 {
+			m.join(c)
 		}
-	}
-	m.check(ctx, t, live(t, n3))
-	if err := client.Close(ctx); err != nil {
-		t.Error(err)
-	}
+		await(ctx, t, "three members", func() bool { return evenly(m.members...) })
+		client := dialedWith(c.connected(ctx), t, "n2="+addressOf("n2"), numbered(&m.dead), m.limits())
+		m.lines = []*line{newLine(ctx, t, "inside", m.members[1]), newLine(ctx, t, "outside", client)}
+		stop := make(chan struct{})
+		for _, l := range m.lines {
+			go func() { m.lineEnded <- l.run(ctx, stop) }()
+		}
+		m.join(c)
+		n0, n1, n2, n3 := m.members[0], m.members[1], m.members[2], m.members[3]
+		m.settled(ctx, t, "a fourth", n0, n1, n2, n3)
+		if err := n2.Close(ctx); err != nil {
+			t.Fatalf("close n2: %v", err)
+		}
+		m.settled(ctx, t, "one has left", n0, n1, n3)
+		if leader := n1.Status().Coordinator.Instance; leader != "n0" {
+			t.Fatalf("%s coordinates, want n0, which is to be killed", leader)
+		}
+		abort(n0)
+		m.settled(ctx, t, "one was killed", n1, n3)
+		close(stop)
+		for range m.lines {
+			if err := <-m.lineEnded; err != nil {
+				t.Fatal(err)
+			}
+		}
+		m.check(ctx, t, live(t, n3))
+		if err := client.Close(ctx); err != nil {
+			t.Error(err)
+		}
+	})
 }

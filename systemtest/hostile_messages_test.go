@@ -11,6 +11,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/sheaf-go/sheaf/internal/nettest"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -85,6 +86,7 @@ func controlOf(t *testing.T, field int, body any) []byte {
 type liar struct {
 	ctx      context.Context
 	t        *testing.T
+	net      *nettest.Network
 	to       remote.Member
 	link     remote.Transport
 	intruder *intruder
@@ -94,7 +96,7 @@ func (l *liar) connect() {
 	if l.link != nil {
 		_ = l.link.Close()
 	}
-	l.link, l.intruder = intrude(l.ctx, l.t, true, []remote.Member{l.to})
+	l.link, l.intruder = intrude(l.ctx, l.t, l.net, true, []remote.Member{l.to})
 	await(l.ctx, l.t, "the liar is connected", func() bool { return l.link.Status()[0].Up })
 }
 
@@ -187,15 +189,17 @@ func (l *liar) usurp() {
 // members go on: they count each event once, seal epochs, open producers and answer reads (I4, I5, I8, I12).
 func TestHostileClientsHaveNoEffect(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
-	defer cancel()
-	s := newScene(ctx, t)
-	for _, to := range s.at {
-		l := &liar{ctx: ctx, t: t, to: to}
-		l.connect()
-		l.lie()
-		l.usurp()
-		_ = l.link.Close()
-	}
-	s.counted(ctx, t)
+	virtually(t, func(t *testing.T, c *virtualCluster) {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		s := newScene(ctx, t, c)
+		for _, to := range s.at {
+			l := &liar{ctx: ctx, t: t, net: c.net, to: to}
+			l.connect()
+			l.lie()
+			l.usurp()
+			_ = l.link.Close()
+		}
+		s.counted(ctx, t)
+	})
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/fxamacker/cbor/v2"
 	"github.com/google/uuid"
 
+	"github.com/sheaf-go/sheaf/internal/nettest"
 	"github.com/sheaf-go/sheaf/remote"
-	"github.com/sheaf-go/sheaf/remote/transport"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -38,14 +38,14 @@ func finish(done func()) {
 }
 
 // intrude connects an intruder to members, as a client or as an instance. Any process on loopback can do both.
-func intrude(ctx context.Context, t *testing.T, client bool, members []remote.Member) (remote.Transport, *intruder) {
+func intrude(ctx context.Context, t *testing.T, net *nettest.Network, client bool, members []remote.Member) (remote.Transport, *intruder) {
 	t.Helper()
 	i := &intruder{down: make(chan struct{})}
-	cfg := remote.TransportConfig{Listen: "127.0.0.1:0", Handler: i}
+	cfg := remote.TransportConfig{Listen: addressOf("n9"), Handler: i}
 	if client {
 		cfg.Listen = ""
 	}
-	link, err := transport.New(cfg)
+	link, err := net.Open(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,16 +100,16 @@ type scene struct {
 
 const sceneLength, sceneSent = 20_000, 1000 // events of the source and of the producer
 
-func newScene(ctx context.Context, t *testing.T) *scene {
+func newScene(ctx context.Context, t *testing.T, cluster *virtualCluster) *scene {
 	t.Helper()
-	c := &scene{members: constellation(t, 2)}
+	c := &scene{members: cluster.newcomers("n0", "n1")}
 	await(ctx, t, "even shares", func() bool { return evenly(c.members...) })
 	for _, in := range c.members {
 		m := in.Status().Member
 		c.at = append(c.at, remote.Member{Instance: m.Instance, Address: m.Address})
 	}
 	var err error
-	if c.p, err = dialed(ctx, t, c.at[0].Instance+"="+c.at[0].Address).Producer(ctx, "p"); err != nil {
+	if c.p, err = dialed(cluster.connected(ctx), t, c.at[0].Instance+"="+c.at[0].Address).Producer(ctx, "p"); err != nil {
 		t.Fatal(err)
 	}
 	s := scripted(repeated(sceneLength))
@@ -150,38 +150,40 @@ func TestForgedMessagesHaveNoEffect(t *testing.T) {
 	const capacity = 16
 	for name, client := range map[string]bool{"a client": true, "a process on loopback": false} {
 		t.Run(name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-			defer cancel()
-			c := newScene(ctx, t)
-			link, i := intrude(ctx, t, client, c.at)
-			forged := func(h vnode.Header) {
-				for v := range vnode.ID(capacity) {
-					for _, m := range c.at {
-						link.Send(m.Instance, forgery{v, h})
+			virtually(t, func(t *testing.T, cluster *virtualCluster) {
+				ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+				defer cancel()
+				c := newScene(ctx, t, cluster)
+				link, i := intrude(ctx, t, cluster.net, client, c.at)
+				forged := func(h vnode.Header) {
+					for v := range vnode.ID(capacity) {
+						for _, m := range c.at {
+							link.Send(m.Instance, forgery{v, h})
+						}
 					}
 				}
-			}
-			await(ctx, t, "the intruder is connected", func() bool {
-				return !slices.ContainsFunc(link.Status(), func(p remote.PeerStatus) bool { return !p.Up })
-			})
-			for seq := range uint64(20) { // a generation is the number of the record that opened the producer
-				forged(vnode.Header{Origin: "p", Generation: seq + 1, To: 10 * sceneSent})
-			}
-			far := vnode.Attempt{Term: i.hello.Term, Number: 1 << 40, Version: i.hello.Version}
-			if !client {
-				for _, m := range c.at {
-					link.Send(m.Instance, opening(far))
+				await(ctx, t, "the intruder is connected", func() bool {
+					return !slices.ContainsFunc(link.Status(), func(p remote.PeerStatus) bool { return !p.Up })
+				})
+				for seq := range uint64(20) { // a generation is the number of the record that opened the producer
+					forged(vnode.Header{Origin: "p", Generation: seq + 1, To: 10 * sceneSent})
 				}
-			}
-			forged(vnode.Header{Origin: "s", Version: i.hello.Version, To: sceneLength})
-			forged(vnode.Header{Origin: "s", Version: i.hello.Version, From: sceneLength, To: sceneLength, Barrier: far})
+				far := vnode.Attempt{Term: i.hello.Term, Number: 1 << 40, Version: i.hello.Version}
+				if !client {
+					for _, m := range c.at {
+						link.Send(m.Instance, opening(far))
+					}
+				}
+				forged(vnode.Header{Origin: "s", Version: i.hello.Version, To: sceneLength})
+				forged(vnode.Header{Origin: "s", Version: i.hello.Version, From: sceneLength, To: sceneLength, Barrier: far})
 
-			c.counted(ctx, t)
-			for _, in := range c.members {
-				if st := in.Status(); st.Counts.Foreign == 0 || client && st.Refused[remote.RefusedByHandler] == 0 {
-					t.Errorf("%s does not show that it received forged batches: %+v", st.Member.Instance, st)
+				c.counted(ctx, t)
+				for _, in := range c.members {
+					if st := in.Status(); st.Counts.Foreign == 0 || client && st.Refused[remote.RefusedByHandler] == 0 {
+						t.Errorf("%s does not show that it received forged batches: %+v", st.Member.Instance, st)
+					}
 				}
-			}
+			})
 		})
 	}
 }

@@ -97,6 +97,9 @@ func (s *session) handle(f frame) error {
 	for i := range f.data {
 		f.data[i] = 0xa5 // the handler must not keep it
 	}
+	if err != nil {
+		s.target.countRefusal(remote.RefusedByHandler)
+	}
 	return err
 }
 

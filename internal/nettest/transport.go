@@ -157,9 +157,7 @@ func (t *transport) dial(ctx context.Context, address string) (*transport, error
 func (t *transport) check(peer remote.Hello, intended string) error {
 	self := t.self()
 	refuse := func(kind string, reason any) error {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.refused[kind]++
+		t.countRefusal(kind)
 		return &remote.RefusedError{Peer: self.Member.Instance, Kind: kind, Reason: fmt.Sprint(reason)}
 	}
 	if intended != self.Member.Instance {
@@ -173,6 +171,12 @@ func (t *transport) check(peer remote.Hello, intended string) error {
 		return refuse(remote.RefusedByCheck, err)
 	}
 	return nil
+}
+
+func (t *transport) countRefusal(kind string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.refused[kind]++
 }
 
 // admit begins a session that another transport dialed. It first ends the earlier session of the same instance, so that their
