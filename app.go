@@ -6,6 +6,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
@@ -63,13 +64,18 @@ type App[K vnode.Key, E, S any] struct {
 	// so an update compares the times (see examples/sessions). Once all sources have ended, the wake-ups that are left run too; if
 	// each sets the next one, a key has at most 100 of them.
 	//
-	// An event from the far future moves the time for good. An event with the zero time does not move it.
+	// An event that is ahead of the machine's clock moves the time only if it is not rejected; see MaxAhead. An event with the zero time
+	// moves nothing. It has the time of the app, or of the machine until the app has one.
 	TimeOf func(E) time.Time
+	// MaxAhead is how far the time of an event may be ahead of the machine's clock. A later event is rejected with [ErrFuture]. Default 0:
+	// no limit, so one event from the far future lets all wake-ups run early, until [Instance.SetTimeBack].
+	MaxAhead time.Duration
 	// Lateness is how much earlier than the newest event of its source an event may be; default 0. An event that is later still
 	// counts, but the wake-ups of its time may have run already. A wake-up that it sets for such a time runs after the next epoch.
 	Lateness time.Duration
 	// IdleAfter is the time after which a source without new events no longer holds back the time of the app. The events that it
-	// brings afterwards may be late. Default 0: every source holds back the time until it ends, even while nobody reads it.
+	// brings afterwards may be late. A source that fails, is being opened, or says as an [Ender] that events wait, is not idle.
+	// Default 0: every source holds back the time until it ends, even while nobody reads it.
 	IdleAfter time.Duration
 	// MinSources is the number of sources that must be attached before the time of the app begins; default 1. Otherwise a source
 	// that is attached after others may begin late.
@@ -193,6 +199,8 @@ func (a *App[K, E, S]) validate(clustered bool) error {
 	wrong(a.Tries < 0, "Tries", "is negative")
 	wrong(a.Lateness < 0 || a.IdleAfter < 0 || a.MinSources < 0, "Lateness, IdleAfter or MinSources", "is negative")
 	wrong(a.TimeOf == nil && (a.Lateness != 0 || a.IdleAfter != 0 || a.MinSources != 0), "TimeOf", "is nil, but Lateness, IdleAfter or MinSources is set")
+	wrong(a.MaxAhead < 0, "MaxAhead", "is negative")
+	wrong(a.TimeOf == nil && a.MaxAhead != 0, "TimeOf", "is nil, but MaxAhead is set")
 	for i, o := range a.Outputs {
 		wrong(o.Name == "" || len(o.Name) > 255, "Outputs", fmt.Sprintf("has an output with a name of %d bytes: use 1 to 255", len(o.Name)))
 		wrong(slices.ContainsFunc(a.Outputs[:i], func(p Outlet) bool { return p.Name == o.Name }), "Outputs", fmt.Sprintf("lists %q twice", o.Name))
@@ -226,7 +234,24 @@ func (a *App[K, E, S]) eventTime() *protocol.EventTime {
 	if a.TimeOf == nil {
 		return nil
 	}
-	return &protocol.EventTime{Lateness: vnode.Millis(a.Lateness.Milliseconds()), Idle: a.IdleAfter, Sources: a.MinSources}
+	return &protocol.EventTime{Lateness: vnode.Millis(a.Lateness.Milliseconds()), Idle: a.IdleAfter, Sources: a.MinSources, Ahead: a.MaxAhead}
+}
+
+// boundedUpdate returns Update, which does not get the events that MaxAhead rejects.
+func (a *App[K, E, S]) boundedUpdate() func(*Turn, *S, E) error {
+	if a.MaxAhead == 0 {
+		return a.Update
+	}
+	var limit atomic.Int64 // as of the last look at the clock, which costs more than most updates
+	return func(t *Turn, state *S, e E) error {
+		if at := t.Now(); at.UnixMilli() > limit.Load() {
+			now := time.Now().Add(a.MaxAhead).UnixMilli()
+			if limit.Store(now); at.UnixMilli() > now {
+				return fmt.Errorf("%w, which is %v: it is %s", ErrFuture, a.MaxAhead, at.Format(time.RFC3339))
+			}
+		}
+		return a.Update(t, state, e)
+	}
 }
 
 // withDefaults sets the fields that the app leaves out.

@@ -162,7 +162,7 @@ func (a App[K, E, S]) outputs() []backend.Output {
 // inVnodes returns the functions and codecs that vnodes use.
 func (a App[K, E, S]) inVnodes() vnode.App[K, E, S] {
 	v := vnode.App[K, E, S]{
-		Keys: vnode.NewKeyOps[K](), KeyOf: a.KeyOf, KeysOf: a.KeysOf, Update: a.Update, Wake: a.Wake, TimeOf: a.TimeOf,
+		Keys: vnode.NewKeyOps[K](), KeyOf: a.KeyOf, KeysOf: a.KeysOf, Update: a.boundedUpdate(), Wake: a.Wake, TimeOf: a.TimeOf,
 		State: a.StateCodec, MaxPartials: backend.MaxPartial,
 	}
 	for _, o := range a.Outputs {

@@ -61,6 +61,19 @@ type (
 	//	func (e *StateError) Error() string
 	//	func (e *StateError) Unwrap() error
 	StateError = vnode.StateError
+	// BlockedError says that a function of the app has not returned for seconds. [Status] shows it under Problems, on the member that owns the vnode.
+	//
+	//	struct {
+	//		Vnode      vnode.ID
+	//		Doing      string // "update", "wake", "capture", "fold" or "dead letter"
+	//		Key        any    // for an update or a wake-up
+	//		Origin     string // origin of the event, for an update
+	//		Generation uint64 // generation of a plain producer; 0 for a source
+	//		Position   uint64
+	//		Stack      []string // functions with file and line, the innermost first
+	//	}
+	//	func (e *BlockedError) Error() string
+	BlockedError = api.BlockedError
 	// RejectedError reports events that were rejected, for an app without [App.DeadLetter].
 	//
 	//	struct {
@@ -144,6 +157,8 @@ var (
 	ErrKind = protocol.ErrKind
 	// ErrSeveralKeys says that an event with several keys was sent to a plain producer. Send it to a [Resumable] one.
 	ErrSeveralKeys = vnode.ErrSeveralKeys
+	// ErrFuture is the reason of a [Rejected] event whose time is further ahead than [App.MaxAhead] allows. Check the clock of its sender.
+	ErrFuture = api.ErrFuture
 	// ErrNoAnswer says that the event counts, but its update called no [Answer].
 	ErrNoAnswer = api.ErrNoAnswer
 	// ErrAnswerLost says that the vnode has taken the event, and after [Ask] that the event is sealed, but that the answer did not

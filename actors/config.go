@@ -46,6 +46,9 @@ type Config[K vnode.Key, E, S any] struct {
 	Requests func() backend.Requests // returns the requests made to the store so far
 }
 
+// unreadFor is how long epochs wait for a source that has lost its reader: time for a member that restarts to attach it.
+const unreadFor = 5 * time.Second
+
 // parts are the parts of an instance, by package. Each refers only to parts before it.
 type parts[K vnode.Key, E, S any] struct {
 	local   local.Parts
@@ -62,10 +65,10 @@ func assemble[K vnode.Key, E, S any](cfg *Config[K, E, S], self vnode.Member, st
 		Self: self, Capacity: cfg.Identity.Capacity, Client: cfg.Cluster.Client, Epoch: cfg.Epoch, Log: cfg.Log, Timeline: cfg.Timeline, Abort: abort,
 	})
 	all.cluster = cluster.New(all.local, cluster.Config{
-		Cluster: cfg.Cluster, Ledger: store.Ledger, Identity: cfg.Identity, Folds: len(app.Results) > 0, EventTime: cfg.EventTime != nil,
+		Cluster: cfg.Cluster, Ledger: store.Ledger, Identity: cfg.Identity, Folds: len(app.Results) > 0, Wakes: app.Wake != nil, EventTime: cfg.EventTime,
 	})
 	all.ingest = ingest.New(all.local, all.cluster, ingest.Config[K, E]{
-		KeyOf: app.KeyOf, KeysOf: app.KeysOf, TimeOf: app.TimeOf, Keys: app.Keys, DeadLetter: cfg.DeadLetter, Limits: cfg.Limits,
+		KeyOf: app.KeyOf, KeysOf: app.KeysOf, TimeOf: app.TimeOf, EventTime: cfg.EventTime, Keys: app.Keys, DeadLetter: cfg.DeadLetter, Limits: cfg.Limits,
 	})
 	all.state = state.New(all.local, all.cluster, all.ingest.Replies, state.Config[K, S]{
 		Store: store, Epoch: cfg.Epoch, Keys: app.Keys, Codec: app.State, Migrate: cfg.Migrate,
@@ -75,7 +78,7 @@ func assemble[K vnode.Key, E, S any](cfg *Config[K, E, S], self vnode.Member, st
 		Limits: protocol.CoordinatorLimits{
 			Interval: cfg.Epoch, Timeout: cfg.Timeout, Retain: cfg.Retain, Step: max(1, cfg.Retain/2),
 			Producers: cfg.Limits.Producers, Sources: cfg.Limits.Sources, Missed: ingest.AbandonedLooks, Backlog: cfg.Backlog,
-			Clock: func() vnode.Millis { return vnode.Millis(time.Now().UnixMilli()) }, Event: cfg.EventTime,
+			Clock: func() vnode.Millis { return vnode.Millis(time.Now().UnixMilli()) }, Event: cfg.EventTime, Unread: unreadFor,
 		},
 	})
 	return all

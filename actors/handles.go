@@ -26,6 +26,7 @@ type (
 	Producer[K vnode.Key, E any] = ingest.Producer[K, E]
 	// Resumable is a producer with events to which the program gives positions.
 	//
+	//	func (r *Resumable[E]) Close(ctx context.Context) error
 	//	func (r *Resumable[E]) Finish(ctx context.Context) error
 	//	func (r *Resumable[E]) Flush(ctx context.Context) error
 	//	func (r *Resumable[E]) Log() string

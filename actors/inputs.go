@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/repair"
 )
 
 // Attach reads a source from its sealed position on. The channel is closed when the end of the source is sealed. If the name
@@ -72,3 +74,11 @@ func (in *Instance[K, E, S]) flush(ctx context.Context) error {
 // [*FencedError] for each producer that was fenced while it held events not known to be sealed. It returns each error once,
 // and nil if there are none.
 func (in *Instance[K, E, S]) TakeRejected() error { return in.ingest.DeadLetters.TakeAll() }
+
+// Repair has the coordinator repair a source or the time, and returns once that is durable.
+func (in *Instance[K, E, S]) Repair(ctx context.Context, r repair.Repair) error {
+	return in.local.Process.GaveUp(ctx, in.cluster.Requests.DoAnew(ctx, func(rec *backend.Record) error {
+		_, err := in.cluster.Requests.Do(ctx, protocol.Request{Repair: &r, Version: rec.Repaired})
+		return err
+	}))
+}

@@ -31,8 +31,11 @@ func (p publisher[K, E, S]) Publish(rec *backend.Record, sealed bool) {
 	if p.cluster.Peers.Clustered() && (old == nil || old.Rec.Coordinator != rec.Coordinator) {
 		p.cluster.Coordinator.PointTo(rec.Coordinator.Instance)
 	}
-	if rec.Coordinator != p.local.Process.Self() {
-		p.cluster.Coordinator.TellLocal(rec) // the local coordinator may have been replaced
+	if self := p.local.Process.Self(); rec.Writer != self {
+		p.cluster.Coordinator.TellLocal(rec) // the local coordinator may have been replaced, or a tool has written
+		if rec.Writer != rec.Coordinator && rec.Coordinator != self && k.Ours {
+			p.cluster.Peers.Tell(rec.Coordinator.Instance, rec) // this member may be the first to find it
+		}
 	}
 	p.cluster.Elastic.NoteVersion(k)
 	p.state.Restorer.RestoreGained(old, k)
@@ -66,6 +69,9 @@ func (p publisher[K, E, S]) Opened(a vnode.Attempt) {
 		p.local.System.TellCheckpointer(&vnode.OpenAttempt{Attempt: a, View: k.View})
 		return
 	}
+	if p.cluster.Elastic.Leaves() && p.cluster.Plans.CarriedOutBy(a) {
+		p.ingest.Sources.Shut() // if no other member reads them, vnodes would have to take back what follows the cut
+	}
 	p.ingest.Sources.Open(a)
 }
 
@@ -91,8 +97,9 @@ func (p publisher[K, E, S]) Search(ctx context.Context) (*backend.Record, error)
 // Amend brings this instance's report up to date.
 func (p publisher[K, E, S]) Amend(report *protocol.MemberReport) {
 	p.cluster.Amend(report)
-	report.Offers = p.ingest.Sources.Offered()
-	if report.Leaving {
-		report.FinishedSources = p.ingest.Sources.ShutSources()
+	if k := p.local.Newest.Load(); k != nil {
+		report.Repaired = k.Rec.Repaired
 	}
+	report.Offers = p.ingest.Sources.Offered()
+	report.Quiet = p.ingest.Sources.Quiet()
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/cluster"
 	"github.com/sheaf-go/sheaf/internal/ingest"
 	"github.com/sheaf-go/sheaf/internal/local"
+	"github.com/sheaf-go/sheaf/internal/stall"
 	"github.com/sheaf-go/sheaf/internal/state"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -38,6 +39,9 @@ func newVnodeHost[K vnode.Key, E, S any](all *parts[K, E, S]) *vnodeHost[E] {
 		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters, reaches: all.state.Reaches, restore: all.state.Restorer.Queue,
 	}
 }
+
+// Watch returns the watch for a new actor of a vnode.
+func (h *vnodeHost[E]) Watch(v vnode.ID) *stall.Watch { return h.system.Watch(v) }
 
 // Restore implements [vnode.Instance].
 func (h *vnodeHost[E]) Restore(v vnode.ID) { h.restore(v) }

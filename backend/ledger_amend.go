@@ -13,7 +13,7 @@ const amendTries = 3
 
 // Amend appends a record for a writer that need not be the coordinator. It passes the successor of the newest record
 // and the newest record itself to change, which edits the successor. If another writer appends first, Amend calls
-// change again with the new records. change must not alter term, assignment, epoch and outputs; an error from it ends
+// change again with the new records. change must not alter term, members, epoch and outputs; an error from it ends
 // the call. from is a record that the ledger returned or created, or nil. After [ErrUnknown] the record may or may not
 // be in the ledger.
 func (l *Ledger) Amend(ctx context.Context, writer vnode.Member, from *Record, change func(n, newest *Record) error) (*Record, error) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -187,6 +188,9 @@ func (m *model[K, E, S]) update(turn *sheaf.Turn, s *S, e E) (panicked bool, err
 	}()
 	if m.TimeOf != nil {
 		vnode.SetNow(turn, m.TimeOf(e))
+	}
+	if m.MaxAhead > 0 && time.Until(turn.Now()) > m.MaxAhead {
+		return false, sheaf.ErrFuture
 	}
 	return false, m.Update(turn, s, e)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -83,11 +84,12 @@ func TestImpatientCloseLeavesTheStoreToThePatientOne(t *testing.T) {
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p := producer(t, in, "p")
-		send(t, p, event{Key: "a", Add: 1})
 		hold := s.faults.Add(backendtest.Rule{Op: backendtest.Create, Key: "segment/*", Hold: true})
+		send(t, p, event{Key: "a", Add: 1})
 		patient := make(chan error)
 		go func() { patient <- in.Close(t.Context()) }()
 		<-hold.Arrived()
+		synctest.Wait()
 		abort(in)
 		select {
 		case <-in.Done(): // then the store is closed

@@ -24,12 +24,14 @@ func mayImport() map[string][]string {
 	return map[string][]string{
 		"internal/backoff":    {},
 		"internal/deep":       {},
-		"vnode":               {},
+		"internal/stall":      {},
+		"vnode":               {"internal/stall"},
+		"internal/repair":     {"vnode", "backend"},
 		"backend":             {"vnode"},
 		"merger":              {"vnode"},
 		"remote":              {"vnode"},
 		"actors/api":          roomsBefore("actors/api"),
-		"actors/protocol":     {"vnode", "backend", "merger"},
+		"actors/protocol":     {"vnode", "backend", "merger", "internal/repair"},
 		"internal/local":      roomsBefore("internal/local"),
 		"internal/wire":       roomsBefore("internal/wire"),
 		"internal/cluster":    roomsBefore("internal/cluster"),
@@ -38,15 +40,15 @@ func mayImport() map[string][]string {
 		"internal/lead":       roomsBefore("internal/lead"),
 		"actors":              roomsBefore("actors"),
 		"internal/roomtest":   {"vnode", "backend", "remote", "actors/api", "internal/local", "internal/cluster"},
-		".":                   {"vnode", "backend", "merger", "remote", "actors", "actors/api", "actors/protocol", "internal/storehook"},
+		".":                   {"vnode", "backend", "merger", "remote", "actors", "actors/api", "actors/protocol", "internal/repair", "internal/storehook"},
 		"actors/bridge":       {"."},
 		"sheaftest":           {".", "vnode", "backend", "merger", "internal/storehook", "internal/nettest"},
-		"systemtest":          {".", "vnode", "backend", "remote", "actors", "actors/api", "actors/protocol", "internal/storehook"},
+		"systemtest":          {".", "vnode", "backend", "remote", "internal/repair", "actors", "actors/api", "actors/protocol", "internal/storehook"},
 		"internal/storehook":  {"backend", "remote"},
 		"internal/nettest":    {"vnode", "remote"},
 		"internal/promises":   {".", "vnode", "backend", "remote", "internal/storehook", "internal/nettest"},
 		"internal/servertest": {"backend", "vnode"},
-		"cmd":                 {".", "vnode", "backend", "merger", "remote"},
+		"cmd":                 {".", "vnode", "backend", "merger", "remote", "internal/repair"},
 		"bench":               {".", "vnode", "backend", "merger", "remote", "internal/storehook"},
 	}
 }
@@ -54,7 +56,7 @@ func mayImport() map[string][]string {
 // roomsBefore lists what a package of the engine may import.
 func roomsBefore(room string) []string {
 	order := []string{
-		"vnode", "backend", "merger", "remote", "actors/protocol", "actors/api",
+		"internal/stall", "vnode", "backend", "internal/repair", "merger", "remote", "actors/protocol", "actors/api",
 		"internal/local", "internal/wire", "internal/cluster", "internal/ingest", "internal/state", "internal/lead", "actors",
 	}
 	return order[:slices.Index(order, room)]

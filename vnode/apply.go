@@ -13,11 +13,29 @@ func (a *Actor[K, E, S]) apply(b *Batch[E], above uint64) {
 	if none {
 		return
 	}
-	a.doing, a.turn.origin, a.clock.read = "update", b.Origin, 0
+	a.doing, a.turn.origin, a.clock.read, a.clock.accepted = "update", b.Origin, 0, 0
 	next := a.slice.soonest
+	a.applying, a.index = *b, first
+	a.watch.Enter(caller[K, E, S]{a})
+	a.applyFrom(&a.applying, first)
+	a.watch.Leave()
+	a.applying.Items = nil
+	if a.clock.accepted != 0 && b.IsSource() {
+		a.accepted[b.Origin] = a.accepted[b.Origin].Later(a.clock.accepted)
+	}
+	if a.slice.soonest != next {
+		a.inst.WakesAt(a.id, a.slice.soonest)
+	}
+	a.tellRejected()
+	a.reportOutbox()
+	a.inst.Took(a.id, len(b.Items)-first)
+}
+
+// applyFrom applies the events of b from an index on.
+func (a *Actor[K, E, S]) applyFrom(b *Batch[E], first int) {
 	var places [WarmLen]Place[K, S]
-	for i := first; i < len(b.Items); i += WarmLen {
-		a.queries.amid()
+	for i := first; i < len(b.Items) && !a.watch.Dismissed(); i += WarmLen {
+		a.queries.amid(a)
 		items := b.Items[i:min(i+WarmLen, len(b.Items))]
 		for j := range items {
 			places[j%WarmLen] = a.slice.PlaceOf(items[j].Slot.Hash())
@@ -29,12 +47,6 @@ func (a *Actor[K, E, S]) apply(b *Batch[E], above uint64) {
 		}
 		a.applyAt(b, i, items, places[:len(items)])
 	}
-	if a.slice.soonest != next {
-		a.inst.WakesAt(a.id, a.slice.soonest)
-	}
-	a.tellRejected()
-	a.reportOutbox()
-	a.inst.Took(a.id, len(b.Items)-first)
 }
 
 // applyAt applies items, which begin at an index of b. Their keys are probably at places.
@@ -53,7 +65,8 @@ func (a *Actor[K, E, S]) applyAt(b *Batch[E], index int, items []Item[E], places
 		item := &items[i]
 		hash, key := item.Slot.Hash(), keyOf(item.Event)
 		if timeOf != nil {
-			a.clock.read = EventMillis(timeOf(item.Event))
+			a.clock.setEvent(timeOf(item.Event), a.rules.view.Clock)
+			a.clock.accept()
 		}
 		state, existed := a.slice.UpsertAt(places[i], hash, key)
 		a.turn.position, a.turn.existed, a.turn.did = base+item.Slot.offset(), existed, 0
@@ -73,6 +86,7 @@ func (a *Actor[K, E, S]) conclude(b *Batch[E], i int, hash uint64, key K, err er
 	if !a.turn.existed {
 		a.slice.Forget(hash, key)
 	}
+	a.clock.reject()
 	a.reject(b, i, err)
 }
 

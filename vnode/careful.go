@@ -13,7 +13,7 @@ import (
 
 // carefulUpdate takes the place of the app's update.
 func (a *Actor[K, E, S]) carefulUpdate(t *Turn, state *S, e E) error {
-	return a.carefully(state, a.poison.panics[eventOf(a.batch, a.index, a.keyed.number)], func() error {
+	return a.carefully(state, a.poison.panics[eventOf(&a.applying, a.index, a.keyed.number)], func() error {
 		given := e
 		if events := a.events(); events.Mutable() {
 			events.Unshare(&e) // for the next try

@@ -80,7 +80,7 @@ func (q *Queries[K, S]) enter(vnode queried[K, S]) {
 // leave ends a turn, after the queries that came meanwhile. If even more come during these, the vnode gets a message, so that
 // queries without a pause do not keep it from its events.
 func (q *Queries[K, S]) leave() {
-	q.run(func(*Query[K, S]) bool { return true })
+	q.run(q.vnode, func(*Query[K, S]) bool { return true })
 	var next *Query[K, S]
 	q.mu.Lock()
 	if len(q.waiting) > 0 {
@@ -96,10 +96,12 @@ func (q *Queries[K, S]) leave() {
 
 // amid runs waiting queries in the middle of a batch. The vnode's positions already include the whole batch, so queries that
 // depend on positions wait for its end.
-func (q *Queries[K, S]) amid() { q.run(func(x *Query[K, S]) bool { return len(x.Written) == 0 }) }
+func (q *Queries[K, S]) amid(vnode queried[K, S]) {
+	q.run(vnode, func(x *Query[K, S]) bool { return len(x.Written) == 0 })
+}
 
 // run runs the waiting queries that are due.
-func (q *Queries[K, S]) run(due func(*Query[K, S]) bool) {
+func (q *Queries[K, S]) run(vnode queried[K, S], due func(*Query[K, S]) bool) {
 	if !q.some.Load() {
 		return
 	}
@@ -115,7 +117,7 @@ func (q *Queries[K, S]) run(due func(*Query[K, S]) bool) {
 	q.some.Store(len(q.waiting) > 0)
 	q.mu.Unlock()
 	for _, x := range all {
-		q.vnode.query(x)
+		vnode.query(x)
 	}
 }
 

@@ -29,7 +29,10 @@ func (a *Actor[K, E, S]) reject(b *Batch[E], i int, err error) {
 // panics before that, the next activation rejects the same events again.
 func (a *Actor[K, E, S]) tellRejected() {
 	if len(a.rejected) > 0 {
+		a.doing = "dead letter"
+		a.watch.Enter(caller[K, E, S]{a})
 		a.inst.Rejected(a.rejected)
+		a.watch.Leave()
 		a.rejected = nil
 	}
 }

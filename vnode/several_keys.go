@@ -68,7 +68,7 @@ func (a *Actor[K, E, S]) key() K {
 	case a.app.KeysOf != nil:
 		return a.keyed.key
 	}
-	return a.app.KeyOf(a.batch.Items[a.index].Event)
+	return a.app.KeyOf(a.applying.Items[a.index].Event)
 }
 
 // applyToKeys is applyAt for an app whose events may have several keys. A batch holds such an event once, and the vnode applies it to each
@@ -86,7 +86,7 @@ func (a *Actor[K, E, S]) applyToKeys(b *Batch[E], index int, items []Item[E], pl
 			continue
 		}
 		if a.app.TimeOf != nil {
-			a.clock.read = EventMillis(a.app.TimeOf(items[i].Event))
+			a.clock.setEvent(a.app.TimeOf(items[i].Event), a.rules.view.Clock)
 		}
 		for j, k := range keys {
 			if hash := a.app.Keys.Hash(k); Of(hash, capacity) == a.id && !slices.Contains(keys[:j], k) {
@@ -106,6 +106,7 @@ func (a *Actor[K, E, S]) applyToKey(b *Batch[E], hash uint64, place Place[K, S])
 	}
 	state, existed := a.slice.UpsertAt(place, hash, k)
 	a.turn.position, a.turn.existed, a.turn.did = b.Position(a.index), existed, 0
+	a.clock.accept()
 	update := a.app.Update
 	if a.poison.careful() {
 		update = a.carefulUpdate

@@ -27,7 +27,7 @@ func NewTurn(v ID, origin string, position uint64, existed bool) *Turn {
 }
 
 // SetNow sets the time of a turn that [NewTurn] returned to that of its event.
-func SetNow(t *Turn, at time.Time) { t.clock.read = EventMillis(at) }
+func SetNow(t *Turn, at time.Time) { t.clock.setEvent(at, 0) }
 
 // did is a set of requests of an update.
 type did uint8

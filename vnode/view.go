@@ -14,7 +14,10 @@ type View struct {
 	Tips       []SliceID
 	Cuts       map[string]uint64 // sealed position of every source that the store has ever had
 	Newest     map[string]Millis // by source: time of its newest event up to there; nil without event time
-	Over       bool              // see [backend.Record]
+	Over       bool              // see [backend.Record], as for the next two
+	Waking     Set
+	Repaired   uint64
+	Skips      map[string][]uint64 // by source: positions that are to be rejected, ascending
 
 	Generations    map[string]uint64 // current generation of each plain producer
 	Openers        map[string]Sender // process that opened that generation, by plain producer

@@ -3,44 +3,8 @@ package vnode
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"time"
 )
-
-// Millis is a time in milliseconds since the beginning of 1970, UTC. 0 stands for none.
-type Millis int64
-
-// Never is later than every wake-up.
-const Never Millis = math.MaxInt64
-
-// MillisOf returns the first Millis that is not before t; 0 for the zero time.
-func MillisOf(t time.Time) Millis {
-	if t.IsZero() {
-		return 0
-	}
-	m := Millis(t.UnixMilli())
-	if t.Nanosecond()%int(time.Millisecond) != 0 {
-		m++
-	}
-	if m == 0 {
-		return 1
-	}
-	return m
-}
-
-// EventMillis returns the time of an event in milliseconds, but never 0.
-func EventMillis(t time.Time) Millis { return cmp.Or(Millis(t.UnixMilli()), 1) }
-
-// Later returns the later one of two times. Each of them may be 0 for none.
-func (m Millis) Later(n Millis) Millis {
-	if m == 0 || n != 0 && n > m {
-		return n
-	}
-	return m
-}
-
-// Time returns m as a time in UTC.
-func (m Millis) Time() time.Time { return time.UnixMilli(int64(m)).UTC() }
 
 // A page with wake-ups has their times in a list beside its slots. So apps without wake-ups need no memory for them, and a search for
 // those that are due reads only times.
@@ -154,32 +118,6 @@ func (s *Slice[K, S]) wakePage(p *page[K, S], due Millis, run func(uint64, K, Mi
 	}
 }
 
-// clock tells the time in a vnode.
-type clock struct {
-	sealed Millis    // time of the newest sealed epoch
-	since  time.Time // when the vnode learned of it
-	read   Millis    // time of the current batch, or with event time that of the event or wake-up; 0: not read yet
-}
-
-// learn takes the time of a sealed epoch.
-func (c *clock) learn(sealed Millis) {
-	if sealed > c.sealed {
-		c.sealed, c.since, c.read = sealed, time.Now(), 0
-	}
-}
-
-// now returns the time of the current batch. If this machine's clock lies behind, time goes on from the newest sealed epoch.
-func (c *clock) now() Millis {
-	if c.read == 0 {
-		t := time.Now()
-		c.read = Millis(t.UnixMilli())
-		if c.sealed != 0 {
-			c.read = max(c.read, c.sealed+Millis(t.Sub(c.since).Milliseconds()))
-		}
-	}
-	return c.read
-}
-
 // WakeupError is the reason of a [Rejected] wake-up: Wake returned an error or panicked too often. The wake-up has changed nothing and
 // counts as run.
 type WakeupError struct {
@@ -209,11 +147,13 @@ func (a *Actor[K, E, S]) wake() {
 	a.doing, a.turn.origin, a.turn.position, a.turn.existed = "wake", "", 0, true
 	a.clock.read = 0
 	var ran int
+	a.watch.Enter(caller[K, E, S]{a})
 	if v := a.rules.view; a.app.TimeOf == nil {
 		ran = a.wakeUntil(v.Clock)
 	} else {
 		ran = a.wakeByEvents(v)
 	}
+	a.watch.Leave()
 	a.doing = ""
 	if ran > 0 {
 		a.note(true)
@@ -226,14 +166,26 @@ func (a *Actor[K, E, S]) wake() {
 // maxLast is how often a key wakes up at most once all sources have ended, if each wake-up sets the next one.
 const maxLast = 100
 
+// maxChained is the number of wake-ups after which a vnode leaves those that they have set for the next epoch. A chain from a wrong time may
+// have billions of them, and must not keep the other keys from being sealed (I15).
+const maxChained = 1 << 14
+
 // wakeByEvents runs the wake-ups that are due by event time, and those that they set: a chain of them must not depend on the number of
-// epochs. If all sources have ended, it also runs the others, for which no event will ever move the time.
+// epochs. If all sources have ended, it then runs the others, for which no event will ever move the time.
 func (a *Actor[K, E, S]) wakeByEvents(v *View) (ran int) {
-	for more := v.Clock != 0; more; {
-		n := a.wakeUntil(v.Clock)
-		ran, more = ran+n, n > 0
+	due := func() bool { return v.Clock != 0 && a.slice.NextWake(v.Clock) <= v.Clock }
+	for ran < maxChained && due() {
+		ran += a.wakeUntil(v.Clock)
 	}
-	for i := 0; i < maxLast && v.Over; i++ {
+	if a.behind = due(); a.behind {
+		a.watch.Lags(fmt.Errorf("each sets the next, and key %#v is only at %s of %s: they go on with the next epoch; if the time of the key is wrong, "+
+			"send an event that deletes it or sets its wake-up", a.waking.key, a.waking.at.Time().Format(time.RFC3339), v.Clock.Time().Format(time.RFC3339)))
+		a.inst.Hurry()
+		return ran
+	}
+	a.watch.Lags(nil)
+	last := v.Over && (v.Waking.Len() == 0 || v.Waking.Has(a.id))
+	for i := 0; i < maxLast && last; i++ {
 		ran += a.wakeUntil(Never - 1)
 	}
 	return ran
@@ -247,9 +199,9 @@ func (a *Actor[K, E, S]) wakeUntil(due Millis) (ran int) {
 	}
 	a.slice.Wake(due, func(hash uint64, k K, at Millis, state *S) {
 		if ran++; ran%WarmLen == 0 {
-			a.queries.amid()
+			a.queries.amid(a)
 		}
-		a.waking = wakeup[K]{k, at}
+		a.watch.Step(func() { a.waking = wakeup[K]{k, at} })
 		if a.app.TimeOf != nil {
 			a.clock.read = at
 		}

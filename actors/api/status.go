@@ -41,6 +41,8 @@ type Status struct {
 	Outputs   []OutputStatus   // sorted by name
 	Sources   []SourceStatus   // sorted by name
 	Producers []ProducerStatus // sorted by name
+	Unread    []string         // sources and resumable producers that have not ended, and that no member reads
+	Time      TimeStatus
 	// Problems are the operations that fail now and are tried again, or that take longer than 2 s, oldest first.
 	Problems []Problem
 	// Held names the limits that are reached now and make senders wait.
@@ -52,6 +54,14 @@ type Status struct {
 	Counts Counts
 	// Requests counts the requests to the store since it was opened, by kind. Each retry counts.
 	Requests backend.Requests
+}
+
+// TimeStatus describes the time of the app, by which wake-ups run.
+type TimeStatus struct {
+	Sealed         time.Time // time of the newest sealed epoch, within the years 1 to 9999; zero if it has not begun
+	ByEvents       bool      // it follows the events, and not the machine's clock
+	HeldBy         string    // with ByEvents: the source that is furthest behind, and neither ended nor idle
+	MissingSources int       // with ByEvents: the time stands until so many more sources are attached
 }
 
 // MemberStatus says how much a member owns.

@@ -29,7 +29,8 @@ func (t *attemptTiming) begin(rec *backend.Record, plan *Plan, bases bool, now t
 	t.open = &attempt{
 		id:      vnode.Attempt{Term: rec.Term, Number: t.number, Version: rec.Assignment.Version},
 		hurried: t.hurry, deadline: now + t.timeout<<t.backoff, latest: now + t.timeout<<maxBackoff,
-		cuts: map[string]CutNamed{}, captures: map[vnode.ID]*captured{}, plan: plan, bases: bases, wakes: t.wakes,
+		cuts: map[string]CutNamed{}, captures: map[vnode.ID]*captured{}, accepted: map[string]vnode.Millis{},
+		plan: plan, bases: bases, wakes: t.wakes,
 	}
 	t.wanted, t.hurry = false, false
 	t.due = now + t.interval

@@ -1,6 +1,9 @@
 package protocol
 
 import (
+	"cmp"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
@@ -10,102 +13,124 @@ import (
 // EventTime says how the time follows from the events of the sources.
 type EventTime struct {
 	Lateness vnode.Millis  // the time stays so far behind the newest event of a source
-	Idle     time.Duration // a source whose cut has not moved for so long does not hold back the time; 0: it does until it ends
+	Idle     time.Duration // a source that is silent, or has no reader, for so long does not hold back the time; 0: it does until it ends
 	Sources  int           // the time begins when the store has cuts of so many sources
+	Ahead    time.Duration // an event may be so far ahead of the machine's clock; 0 for no limit
 }
 
 // eventClock tells the time that a seal writes into its record in an app with event time (I14). Nil: the app has none.
 type eventClock struct {
 	EventTime
-	moved  map[string]movedCut
-	looked time.Duration // newest look for idle sources
+	reports *reports
+	unread  *unreadSources
+	looked  time.Duration // newest look for idle sources
+	heldBy  string        // source that was furthest behind then
 }
 
-// movedCut says when the cut of a source last moved.
-type movedCut struct {
-	to uint64
-	at time.Duration
-}
-
-func newEventClock(t *EventTime, newest *backend.Record, now time.Duration) *eventClock {
+func newEventClock(t *EventTime, r *reports, unread *unreadSources) *eventClock {
 	if t == nil {
 		return nil
 	}
-	c := &eventClock{EventTime: *t, moved: map[string]movedCut{}}
-	c.note(newest, now)
-	return c
+	return &eventClock{EventTime: *t, reports: r, unread: unread}
 }
 
-func (c *eventClock) note(r *backend.Record, now time.Duration) {
+// TimeHeldBy returns the source that holds back the event time; empty if there is none.
+func (c *CoordinatorRules) TimeHeldBy() string {
+	if c.events == nil {
+		return ""
+	}
+	return c.events.heldBy
+}
+
+// seal writes the time into the record n, which seals an epoch and follows rec. Some vnodes may be behind with their wake-ups.
+func (c *eventClock) seal(n, rec *backend.Record, behind vnode.Set, now time.Duration) {
 	c.looked = now
-	for _, cut := range r.Cuts {
-		if last, known := c.moved[cut.Source]; !known || last.to != cut.At {
-			c.moved[cut.Source] = movedCut{cut.At, now}
+	if n.Clock, _ = c.read(n); newestOf(rec) != nil { // otherwise rec has the time of a machine, from a version of the app without event time
+		n.Clock = rec.Clock.Later(n.Clock)
+	}
+	switch {
+	case !c.ended(n):
+	case !c.ended(rec) || len(n.Cuts) > len(rec.Cuts): // a short source begins and ends within one epoch
+		n.Over = true
+	case rec.Over:
+		for v := range behind.All {
+			if rec.Waking.Len() == 0 || rec.Waking.Has(v) {
+				n.Waking.Add(v)
+				n.Over = true
+			}
 		}
 	}
 }
 
-// seal writes the time into the record n, which seals an epoch and follows rec.
-func (c *eventClock) seal(n, rec *backend.Record, now time.Duration) {
-	c.note(n, now)
-	at, ended := c.read(n)
-	_, before := c.read(rec)
-	n.Clock, n.Over = at, ended && (!before || len(n.Cuts) > len(rec.Cuts)) // a short source begins and ends within one epoch
-	if newestOf(rec) != nil {                                               // otherwise rec has the time of a machine, from a version of the app without event time
-		n.Clock = rec.Clock.Later(at)
-	}
+func (c *eventClock) begun(r *backend.Record) bool { return len(r.Cuts) >= max(1, c.Sources) }
+
+// ended reports whether all sources have ended.
+func (c *eventClock) ended(r *backend.Record) bool {
+	return c.begun(r) && !slices.ContainsFunc(r.Cuts, func(cut backend.Cut) bool { return !cut.Ended })
 }
 
-// read returns the time that follows from the cuts of a record, or 0 if there is none yet, and whether all sources have ended. Sources
+// read returns the time that follows from the cuts of a record, or 0 if there is none yet, and the source that holds it back. Sources
 // that are known and not read now count too, since their events are still to come.
-func (c *eventClock) read(r *backend.Record) (at vnode.Millis, ended bool) {
-	if len(r.Cuts) < max(1, c.Sources) {
-		return 0, false
+func (c *eventClock) read(r *backend.Record) (at vnode.Millis, heldBy string) {
+	if !c.begun(r) {
+		return 0, ""
 	}
-	lowest, highest, ended := vnode.Never, vnode.Millis(0), true
+	var highest vnode.Millis
 	for _, cut := range r.Cuts {
-		highest, ended = highest.Later(cut.Newest), ended && cut.Ended
-		switch {
-		case cut.Ended || c.idle(cut.Source):
+		switch highest = highest.Later(cut.Newest); {
+		case cut.Ended || c.idle(r.Assignment, cut):
 		case cut.Newest == 0:
-			return 0, false
-		default:
-			lowest = min(lowest, cut.Newest)
+			return 0, cut.Source
+		case at == 0 || cut.Newest < at:
+			at, heldBy = cut.Newest, cut.Source
 		}
 	}
-	if lowest == vnode.Never { // nothing holds back the time
-		lowest = highest
+	if at = cmp.Or(at, highest); at == 0 {
+		return 0, ""
 	}
-	if lowest == 0 {
-		return 0, ended
-	}
-	return lowest - c.Lateness, ended
+	return min(at, at-c.Lateness), heldBy // the lower one, should the difference overflow
 }
 
-func (c *eventClock) idle(source string) bool {
-	last, known := c.moved[source]
-	return c.Idle > 0 && known && c.looked-last.at >= c.Idle
-}
-
-// passes reports whether the time passes with the next seal although no event has come, since a source has become idle.
-func (c *eventClock) passes(rec *backend.Record, now time.Duration) bool {
-	if c == nil || c.Idle == 0 {
+// idle reports whether a source does not hold back the time. Only its reader knows that it neither fails, nor starts, nor lags.
+func (c *eventClock) idle(a vnode.Assignment, cut backend.Cut) bool {
+	if c.Idle == 0 {
 		return false
 	}
+	i, assigned := findSource(a.Sources, cut.Source)
+	if !assigned || a.Sources[i].Owner == vnode.Unowned {
+		since, known := c.unread.since[cut.Source]
+		return known && c.looked >= c.unreadIdleAt(since)
+	}
+	report, heard := c.reports.of(a.Members[a.Sources[i].Owner])
+	at, quiet := report.Quiet[cut.Source]
+	return heard && quiet && at == cut.At
+}
+
+// unreadIdleAt returns when a source without a reader is idle: not before a program that starts had time to attach it.
+func (c *eventClock) unreadIdleAt(since time.Duration) time.Duration {
+	return since + min(max(c.Idle, c.unread.wait), math.MaxInt64-since)
+}
+
+// passes reports whether the time passes with the next seal although no event has come, since a source is idle or forgotten.
+func (c *eventClock) passes(rec *backend.Record, now time.Duration) bool {
+	if c == nil {
+		return false
+	}
+	var at vnode.Millis
 	c.looked = now
-	at, _ := c.read(rec)
+	at, c.heldBy = c.read(rec)
 	return rec.Clock.Later(at) != rec.Clock
 }
 
-// deadlines returns when sources that hold back the time become idle.
-func (c *eventClock) deadlines(rec *backend.Record) (at []time.Duration) {
+// deadlines returns when sources without a reader become idle.
+func (c *eventClock) deadlines() (all []time.Duration) {
 	if c == nil || c.Idle == 0 {
 		return nil
 	}
-	for _, cut := range rec.Cuts {
-		if !cut.Ended && !c.idle(cut.Source) {
-			at = append(at, c.moved[cut.Source].at+c.Idle)
+	for _, since := range c.unread.since {
+		if at := c.unreadIdleAt(since); at > c.looked {
+			all = append(all, at)
 		}
 	}
-	return at
+	return all
 }

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -51,9 +52,12 @@ type MemberReport struct {
 	Weight          uint32
 	Leaving         bool
 	Offers          []SourceLog    // sources that this member can read, by name
-	FinishedSources []string       // sources that this member read, sealed completely and no longer sends; only with Leaving
+	FinishedSources []string       // not used: every source whose last reader leaves stays at its cut
 	Unreachable     []vnode.Member // current members that this one cannot reach
 	Prepared        PlanID         // newest plan for which this member has loaded the vnodes that move to it
+
+	Quiet    map[string]uint64 // sources whose readers have waited for [EventTime.Idle] at the end of their logs, with that position
+	Repaired uint64            // newest repair that this member knew when it listed its offers
 }
 
 // reads reports whether a member can read the log of a source.
@@ -66,6 +70,7 @@ func (m *MemberReport) same(o *MemberReport) bool {
 	return m.From == o.From && m.Supersedes == o.Supersedes && m.Announced == o.Announced && m.Since == o.Since &&
 		m.Zone == o.Zone && m.Weight == o.Weight && m.Leaving == o.Leaving && m.Prepared == o.Prepared &&
 		slices.Equal(m.Offers, o.Offers) && slices.Equal(m.FinishedSources, o.FinishedSources) && slices.Equal(m.Unreachable, o.Unreachable) &&
+		maps.Equal(m.Quiet, o.Quiet) && m.Repaired == o.Repaired &&
 		(m.Claim == o.Claim || reflect.DeepEqual(m.Claim, o.Claim))
 }
 

@@ -72,7 +72,7 @@ func (s *assigner) planned(late map[vnode.Member]bool) (to vnode.Assignment, kno
 	} else if to, known = s.claimed(members); !known {
 		return to, false
 	}
-	to.Sources = s.withoutFinished(s.dealSources(to.Members))
+	to.Sources = withoutUnread(s.dealSources(to.Members))
 	return to, true
 }
 

@@ -1,7 +1,6 @@
 package protocol
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -34,8 +33,7 @@ func (s *assigner) assignSources(a vnode.Assignment) {
 }
 
 // carriedSources returns the sources of the old assignment, for one with other members. A source that lost its reader stays, and
-// waits for a new one: vnodes of the remaining members may hold unsealed events of it, and no epoch may be sealed without its cut
-// (I5). If no old member remains, no vnode holds such events, and the sources are dropped.
+// waits for a new one (see [unreadSources]). If no old member remains, no vnode holds unsealed events, and the sources are dropped.
 func carriedSources(old vnode.Assignment, members []vnode.Member) []vnode.SourceOwner {
 	if !slices.ContainsFunc(old.Members, func(m vnode.Member) bool { return slices.Contains(members, m) }) {
 		return nil
@@ -63,6 +61,9 @@ func (s *assigner) offered(sources []vnode.SourceOwner, members []vnode.Member) 
 		report, _ := s.reports.of(m)
 		if report.Leaving || !slices.Contains(members, m) {
 			continue // it would not read them
+		}
+		if report.Repaired != s.rec.Repaired {
+			continue // it may offer a source that is forgotten by now
 		}
 		for _, o := range report.Offers {
 			if s.known(sources, o) || len(names) >= s.sources && !names[o.Source] {
@@ -102,23 +103,7 @@ func (s *assigner) dealSources(members []vnode.Member) []vnode.SourceOwner {
 	})
 }
 
-// withoutFinished drops sources of leaving members that no other member reads and that send nothing more: no vnode holds any event of
-// them above the cut of the epoch that moves the vnodes (I5). The cut stays in the record, for a later reader of the same name.
-func (s *assigner) withoutFinished(sources []vnode.SourceOwner) []vnode.SourceOwner {
-	return slices.DeleteFunc(sources, func(source vnode.SourceOwner) bool {
-		reader, read := s.rec.Assignment.Reader(source.Source)
-		if source.Owner != vnode.Unowned || !read {
-			return false
-		}
-		report, _ := s.reports.of(reader)
-		return report.Leaving && slices.Contains(report.FinishedSources, source.Source)
-	})
-}
-
-// unread returns the error for a source without a reader. It names the log that the source needs.
-func unread(s vnode.SourceOwner) error {
-	if s.Log == "" {
-		return fmt.Errorf("resumable producer %q is open nowhere since its member restarted or died: open it again", s.Source)
-	}
-	return fmt.Errorf("no member reads source %q since its reader restarted or died: attach it again, with log %q", s.Source, s.Log)
+// withoutUnread drops the sources of leaving members that no other member reads. Their cuts stay in the record, for a later reader.
+func withoutUnread(sources []vnode.SourceOwner) []vnode.SourceOwner {
+	return slices.DeleteFunc(sources, func(s vnode.SourceOwner) bool { return s.Owner == vnode.Unowned })
 }

@@ -97,8 +97,8 @@ func (c *CoordinatorRules) seal() []Effect {
 		return c.stop(err, nil)
 	}
 	n.SetStates(c.program)
-	if n.Clock = c.clock.read(c.now); c.events != nil {
-		c.events.seal(n, c.rec, c.now)
+	if n.Clock, n.Over, n.Waking = c.clock.read(c.now), false, nil; c.events != nil {
+		c.events.seal(n, c.rec, a.behind, c.now)
 	}
 	if a.plan != nil && a.plan == c.planner.current && a.plan.base == c.rec.Assignment.Version {
 		a.move(n)

@@ -27,6 +27,7 @@ type follower struct {
 	elastic     *Elastic
 	coordinator *Link
 	changes     *Changes
+	appTime     *AppTime
 	in          Following
 	lead        func(rec *backend.Record, report protocol.MemberReport) // tries to begin a term
 	rules       *protocol.FollowerRules
@@ -38,6 +39,7 @@ type follower struct {
 
 	outside bool      // this instance is no member and cannot reach the coordinator
 	heard   time.Time // time of the last heartbeat of another instance that coordinates
+	asked   time.Time // time of the last search for a repair
 }
 
 // NewFollower returns the follower of an instance. It calls lead to try to begin a term on a record. Its first message is [BeginFollowing].
@@ -45,7 +47,7 @@ func NewFollower(here local.Parts, c Parts, in Following, lead func(*backend.Rec
 	c.Asleep.begin()
 	return &follower{
 		process: here.Process, config: c.Config, asleep: c.Asleep, plans: c.Plans, peers: c.Peers, elastic: c.Elastic, coordinator: c.Coordinator,
-		changes: c.Changes, in: in, lead: lead, began: time.Now(), heard: time.Now(),
+		changes: c.Changes, appTime: c.Time, in: in, lead: lead, began: time.Now(), heard: time.Now(),
 	}
 }
 
@@ -99,6 +101,9 @@ type (
 	}
 )
 
+// lookForRepair is the time between two searches of the ledger while an operator may write to it.
+const lookForRepair = 3 * time.Second
+
 // followerTick is the time between two checks of what is due.
 const followerTick = 100 * time.Millisecond
 
@@ -114,6 +119,10 @@ func (f *follower) Receive(ctx actor.Context) {
 		f.arm(ctx)
 	case ticked:
 		if f.asleep.tick() && f.peers.Clustered() && !f.process.Client() {
+			f.carry(ctx, f.rules.Doubt())
+		}
+		if time.Since(f.asked) >= lookForRepair && f.process.Problems().RepairExpected() {
+			f.asked = time.Now()
 			f.carry(ctx, f.rules.Doubt())
 		}
 		f.look(ctx)
@@ -163,6 +172,7 @@ func (f *follower) hear(ctx actor.Context, b wire.Heartbeat) {
 	}
 	f.noteBlocked(b.Blocked)
 	f.plans.told(b)
+	f.appTime.heldBy.Store(new(b.HeldBy))
 	f.carry(ctx, f.rules.Opened(b.Attempt, b.Seq, b.AtWork))
 }
 

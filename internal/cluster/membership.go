@@ -189,6 +189,9 @@ func (e *Elastic) Leave(ctx context.Context) (alone bool, err error) {
 	return alone && !e.hasLeft.Load(), err
 }
 
+// Leaves reports whether Leave was called.
+func (e *Elastic) Leaves() bool { return e.departs.Load() }
+
 const ownVnodes = "own vnodes"
 
 // NoteVersion reports a problem while this member owns no vnodes, since the cluster runs another version of the app.

@@ -17,8 +17,9 @@ type Config struct {
 	Cluster   *api.ClusterConfig
 	Ledger    *backend.Ledger // nil for a client
 	Identity  backend.Identity
-	Folds     bool // the app has a result
-	EventTime bool // wake-ups run by the times of events
+	Folds     bool                // the app has a result
+	Wakes     bool                // the app has wake-ups
+	EventTime *protocol.EventTime // nil: they run by the machine's clock
 }
 
 // Parts are the parts of this package, for the constructors of later ones. Its methods are the steps that take several of them.
@@ -35,6 +36,7 @@ type Parts struct {
 	Requests    *Requests
 	Changes     *Changes
 	Wakeups     *Wakeups
+	Time        *AppTime
 }
 
 // New makes the parts. The instance runs alone until [Peers.Open] is called.
@@ -47,7 +49,8 @@ func New(here local.Parts, cfg Config) Parts {
 	c.Coordinator = newLink(here, c.Peers, cfg.Folds)
 	c.Requests = newRequests(here.Process, here.Newest, c.Coordinator)
 	c.Changes = newChanges(c.Coordinator)
-	c.Wakeups = newWakeups(here.Process, here.System, c.Coordinator, cfg.EventTime)
+	c.Wakeups = newWakeups(here.Process, here.System, c.Coordinator, cfg.EventTime != nil)
+	c.Time = newAppTime(here, cfg)
 	return c
 }
 
@@ -89,7 +92,7 @@ func (c Parts) Amend(report *protocol.MemberReport) {
 
 // Repeat sends messages again that may have been lost. Only the follower calls it.
 func (c Parts) Repeat() {
-	c.Wakeups.look()
+	c.Wakeups.look(c.Time.look())
 	c.OneStore.leaveOtherStore()
 	c.Elastic.announceAlive()
 	c.Requests.repeat()

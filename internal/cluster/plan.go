@@ -65,6 +65,12 @@ func (p *Plans) Moves(a vnode.Attempt, v vnode.ID) bool {
 	return true
 }
 
+// CarriedOutBy reports whether the seal of an attempt carries out a plan.
+func (p *Plans) CarriedOutBy(a vnode.Attempt) bool {
+	t := p.plan.Load()
+	return t != nil && t.plan != nil && t.attempt == a
+}
+
 // Coming returns the current plan, and the vnodes that it moves to this instance.
 func (p *Plans) Coming() (*protocol.Plan, []vnode.ID) {
 	t := p.plan.Load()

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"sync/atomic"
-	"time"
 
 	"github.com/sheaf-go/sheaf/internal/local"
 	"github.com/sheaf-go/sheaf/internal/wire"
@@ -43,9 +42,8 @@ func newWakeups(p *local.Process, system *local.System, coordinator *Link, byEve
 }
 
 // look sends the time to each vnode that may have a wake-up that is due.
-func (w *Wakeups) look() {
+func (w *Wakeups) look(now vnode.Millis) {
 	w.told.Store(false)
-	now := vnode.Millis(time.Now().UnixMilli())
 	for v := range w.next {
 		if at := vnode.Millis(w.next[v].Load()); at != 0 && at <= now {
 			w.system.TellVnode(vnode.ID(v), vnode.LookForWakeups{Now: now})

@@ -12,6 +12,7 @@ import (
 // OpenResumable opens a resumable producer at its sealed position.
 func (ss *Sources[K, E]) OpenResumable(ctx context.Context, name string) (r *Resumable[E], err error) {
 	r = newResumable(name, ss.target, func(ctx context.Context, to uint64) error { return ss.sealCut(ctx, name, to) })
+	r.leave = func(ctx context.Context) error { return ss.leave(ctx, name, r) }
 	if r.source, err = ss.attach(ctx, protocol.SourceLog{Source: name}, r, r); err != nil {
 		return nil, err
 	}
@@ -40,7 +41,7 @@ func (ss *Sources[K, E]) attach(ctx context.Context, reads protocol.SourceLog, f
 }
 
 // runSource makes a source part of the assignment and runs it. If the caller has given up by then, the source is given back:
-// a source without a reader would keep every epoch from being sealed.
+// a reader that does not read would keep every epoch from being sealed.
 func (ss *Sources[K, E]) runSource(caller context.Context, s *source[K, E], result chan<- error) {
 	defer ss.release(s)
 	over := ss.endedBefore(s)
@@ -62,7 +63,7 @@ func (ss *Sources[K, E]) runSource(caller context.Context, s *source[K, E], resu
 	ss.FollowAssignedSources() // a record that came before the source was granted was not applied to it
 	if !tellCaller(caller, result, nil) {
 		s.granted.Store(false) // a record without a reader is no reason to attach it again
-		ss.giveBack(s.name)
+		ss.giveBack(protocol.Request{Detach: s.name})
 		return
 	}
 	ended := s.run(ctx)
@@ -77,7 +78,7 @@ func (ss *Sources[K, E]) runSource(caller context.Context, s *source[K, E], resu
 // beginSource makes a source continue from its sealed position. If an attempt is open, it may wait for the cut of this
 // source, which did not run when the attempt was opened; so the source is notified now.
 func (ss *Sources[K, E]) beginSource(s *source[K, E], view *vnode.View) {
-	s.rules = protocol.NewSourceRules(s.name, ss.process.Sender(), view)
+	s.rules, s.view = protocol.NewSourceRules(s.name, ss.process.Sender(), view), view
 	s.begin(view.Cuts[s.name], false)
 	s.process.Timeline().Note(time.Time{}, api.StepAttach, "source %s goes on behind %d", s.name, view.Cuts[s.name])
 	ss.replies.setOrigin(s.name, s)
@@ -106,4 +107,19 @@ func tellCaller(caller context.Context, result chan<- error, err error) bool {
 	case <-caller.Done():
 		return false
 	}
+}
+
+// leave stops the source of a resumable producer whose events are sealed, and waits until a record lets any member open the name.
+func (ss *Sources[K, E]) leave(ctx context.Context, name string, from pushed) error {
+	current := func() *source[K, E] {
+		ss.mu.Lock()
+		defer ss.mu.Unlock()
+		return ss.byName[name]
+	}
+	if s := current(); s != nil && s.pushed == from {
+		ss.dismiss(s, api.ErrClosed)
+	}
+	return ss.process.Await(ctx, func() bool {
+		return current() != nil || !ss.isReader(ss.newest.Load(), protocol.SourceLog{Source: name})
+	})
 }

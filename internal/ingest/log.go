@@ -19,6 +19,7 @@ type userLog[E any] struct {
 	problems *local.Problems
 	busy     chan struct{} // holds a token from before a reader is opened until it is closed
 	end      atomic.Uint64 // position of the newest event, as far as a reader knew it
+	trail    trail         // used by the goroutine of the source, of which there is one at a time
 	short    time.Time     // when the log was first seen to end before the position of a reader; zero if it was not; guarded by busy
 }
 

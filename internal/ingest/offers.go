@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -9,6 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/local"
 )
 
 // A member offers to read a source, and the assignment names the member that reads it. An offer stands until the source ends;
@@ -19,7 +21,23 @@ type offer[E any] struct {
 	protocol.SourceLog
 	from   *userLog[E]
 	done   chan struct{} // closed when the end of the source is sealed
+	sealed uint64        // highest cut that serveOffer has seen
 	cancel func()        // stops the current reading; guarded by the mutex of [Sources]
+}
+
+var errForgotten = errors.New("the store has forgotten this source, so it is not read any more: attach it again to count it from its beginning, " +
+	"or restart without it")
+
+// forgotten returns an error if the store has forgotten the source since the offer was made. Its events would count again.
+func (o *offer[E]) forgotten(k *local.Known) error {
+	cut, _ := k.Rec.CutOf(o.Source)
+	if cut.At < o.sealed {
+		return errForgotten
+	}
+	if cut.Log == o.Log {
+		o.sealed = cut.At
+	}
+	return nil
 }
 
 // Offered lists the offers of this instance by name.
@@ -29,18 +47,6 @@ func (ss *Sources[K, E]) Offered() []protocol.SourceLog {
 	var out []protocol.SourceLog
 	for _, name := range slices.Sorted(maps.Keys(ss.offers)) {
 		out = append(out, ss.offers[name].SourceLog)
-	}
-	return out
-}
-
-// ShutSources lists the sources that were pushed here, ascending. It is called when this instance leaves: it then takes no
-// more events, and has sealed all of them.
-func (ss *Sources[K, E]) ShutSources() []string {
-	var out []string
-	for _, s := range ss.all() {
-		if s.pushed != nil {
-			out = append(out, s.name)
-		}
 	}
 	return out
 }
@@ -113,10 +119,16 @@ func (ss *Sources[K, E]) serveOffer(o *offer[E]) {
 		err := ss.process.Await(ss.process.Context(), func() bool {
 			k := ss.newest.Load()
 			otherLog, ended = protocol.RefuseLog(k.Rec, o.SourceLog, ss.process.Self().Instance), k.Ended(o.Source)
+			otherLog = cmp.Or(otherLog, o.forgotten(k))
 			return taken != (otherLog != nil) || !taken && (ended || ss.isReader(k, o.SourceLog) && !ss.isLeaving(o.Source))
 		})
 		switch {
 		case err != nil:
+			return
+		case otherLog == errForgotten:
+			ss.withdraw(o)
+			ss.ReturnUnreadSources(ss.newest.Load())
+			ss.process.Problems().Failed(reopenSource+o.Source, otherLog)
 			return
 		case otherLog != nil:
 			taken = true
@@ -144,11 +156,16 @@ func (ss *Sources[K, E]) readFor(o *offer[E]) {
 	ss.mu.Unlock()
 	defer ss.release(s)
 	k := ss.newest.Load()
-	if !ss.isReader(k, o.SourceLog) {
+	if !ss.isReader(k, o.SourceLog) || o.forgotten(k) != nil {
 		return
 	}
 	ss.beginSource(s, k.View)
 	s.run(ctx)
+	o.sealed = max(o.sealed, s.sealed.Load())
+	if s.debt.overdue {
+		ss.process.Timeline().Note(s.debt.since, api.StepReplay, "source %s cannot read its unsealed events again: epochs go on without them", s.name)
+		ss.giveBack(protocol.Request{Detach: s.name, Drop: true}) // the offer stands, so the source comes back at its cut
+	}
 	if ss.process.Err() == nil {
 		ss.process.Problems().Forget(reopenSource + s.name) // another member reads it now
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/internal/cluster"
 	"github.com/sheaf-go/sheaf/internal/local"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -11,9 +12,10 @@ import (
 
 // Config says how an app's events are taken.
 type Config[K vnode.Key, E any] struct {
-	KeyOf      func(E) K         // nil if KeysOf is set
-	KeysOf     func([]K, E) []K  // nil if each event has one key
-	TimeOf     func(E) time.Time // nil without event time
+	KeyOf      func(E) K           // nil if KeysOf is set
+	KeysOf     func([]K, E) []K    // nil if each event has one key
+	TimeOf     func(E) time.Time   // nil without event time
+	EventTime  *protocol.EventTime // nil without event time
 	Keys       vnode.KeyOps[K]
 	DeadLetter func(vnode.Rejected[E]) // nil: the program that sent the event gets an [api.RejectedError]
 	Limits     api.Limits
@@ -34,7 +36,7 @@ func New[K vnode.Key, E any](here local.Parts, c cluster.Parts, cfg Config[K, E]
 		process: here.Process, system: here.System, newest: here.Newest, meters: here.Meters, watch: here.Watch,
 		peers: c.Peers, coordinator: c.Coordinator, requests: c.Requests, routing: c.Routing,
 		replies: newReplies(here.Process, c.Peers), deadLetters: newDeadLetters(here, c.Peers, cfg.DeadLetter),
-		keyOf: cfg.KeyOf, keysOf: cfg.KeysOf, timeOf: cfg.TimeOf, keys: cfg.Keys, limits: cfg.Limits,
+		keyOf: cfg.KeyOf, keysOf: cfg.KeysOf, times: eventTimes[E]{cfg.TimeOf, cfg.EventTime}, keys: cfg.Keys, limits: cfg.Limits,
 	}
 	return Parts[K, E]{Replies: to.replies, DeadLetters: to.deadLetters, Sources: newSources(to), Producers: newProducers(to)}
 }

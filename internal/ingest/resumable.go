@@ -29,6 +29,7 @@ type Resumable[E any] struct {
 	limit       int64 // largest number of bytes of unsealed events
 	source      <-chan struct{}
 	seal        func(ctx context.Context, to uint64) error // returns when a record holds all events up to that position
+	leave       func(ctx context.Context) error            // ends the producer, and frees its name
 	open        context.Context                            // ends with the producer; then every call returns its cause
 	end         context.CancelCauseFunc
 
@@ -154,11 +155,11 @@ func (r *Resumable[E]) admit(ctx context.Context) error {
 }
 
 // passed reports whether a sealed cut cannot be this producer's own: it lies above the newest event sent here, or the source
-// ended before that event. Then the name was opened elsewhere.
+// ended before that event. Then the name was opened elsewhere. Or the cut has fallen, since the store has forgotten the name.
 func (r *Resumable[E]) passed(cut backend.Cut) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return cut.At > r.last || cut.Ended && cut.At < r.last
+	return cut.At > r.last || cut.Ended && cut.At < r.last || cut.At < r.sealed
 }
 
 // free drops the sealed events. A position above the newest event sent here was sealed for another producer of the name; the
@@ -240,10 +241,28 @@ func (r *Resumable[E]) flush(ctx context.Context) error {
 	return nil
 }
 
-// flushed is Flush for the instance. It returns no error for a fenced producer.
+// flushed is Flush for the instance. It returns no error for a fenced or closed producer.
 func (r *Resumable[E]) flushed(ctx context.Context) error {
-	if err := r.flush(ctx); !errors.Is(err, api.ErrFenced) {
+	if err := r.flush(ctx); !errors.Is(err, api.ErrFenced) && !r.closed(err) {
 		return err
+	}
+	return nil
+}
+
+// closed reports whether the error of a flush only says that the producer has ended with everything sealed.
+func (r *Resumable[E]) closed(err error) bool {
+	return errors.Is(err, api.ErrClosed) && r.Sealed() == r.taken()
+}
+
+// Close accepts no more events, seals the others, and leaves the name at that position.
+func (r *Resumable[E]) Close(ctx context.Context) error {
+	r.shut()
+	err := r.flush(ctx)
+	if err == nil || r.closed(err) {
+		err = r.leave(ctx)
+	}
+	if err != nil && !r.closed(err) {
+		return r.process.GaveUp(ctx, fmt.Errorf("close resumable producer %s: %w", r.name, err))
 	}
 	return nil
 }

@@ -54,6 +54,12 @@ func (s *source[K, E]) dealToAll(ctx context.Context) {
 			}
 			return
 		}
+		if len(to) == 0 && s.times.of != nil {
+			s.advance(i)
+			s.rules.See(s.times.allowed(s.chunk.events[:1])) // no vnode will accept it
+			s.advance(1)
+			return
+		}
 		to = slices.DeleteFunc(to, func(r recipient) bool { return !s.rules.Takes(r.vnode, at) })
 		for _, r := range to {
 			if !s.hasRoom(r.vnode, at) && !s.makeRoom(ctx, r.vnode, i, at) {

@@ -45,8 +45,9 @@ type source[K vnode.Key, E any] struct {
 	taken    []atomic.Uint64 // positions that the vnodes reported; nil unless the program pushes the events
 	ended    atomic.Bool
 	stopping atomic.Bool
-	granted  atomic.Bool        // a record made this instance the reader, and end is set
-	end      context.CancelFunc // stops the source of a resumable producer
+	silence  atomic.Pointer[silence] // nil while the source starts, fails or has events
+	granted  atomic.Bool             // a record made this instance the reader, and end is set
+	end      context.CancelFunc      // stops the source of a resumable producer
 
 	// Only the goroutine in run uses the fields below.
 	rules    *protocol.SourceRules
@@ -71,7 +72,9 @@ type source[K vnode.Key, E any] struct {
 	retryAt  time.Time // earliest time to open the source again
 	flushed  time.Time // last time that all buffers were sent; zero: send them now
 	again    replay
-	trail    trail
+	debt     debt
+	view     *vnode.View     // newest that the rules know
+	skipped  uint64          // position of the newest skipped event that was reported
 	reached  uint64          // highest position that a vnode has reported; an earlier reader may have read further than this one
 	stalled  bool            // the problem of a replay that waits is reported
 	flushes  []*awaitedFlush // flushes that wait for replies of vnodes
@@ -126,10 +129,10 @@ func (s *source[K, E]) begin(at uint64, ended bool) {
 
 func (s *source[K, E]) replied(r vnode.Reply) { s.inbox.Put(toSource{reply: r}) }
 
-// run distributes events until the end is sealed or ctx ends. It reports whether the end is sealed.
+// run distributes events until the end is sealed, ctx ends, or its debt is overdue. It reports whether the end is sealed.
 func (s *source[K, E]) run(ctx context.Context) (ended bool) {
 	defer s.hangUp()
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && !s.debt.overdue {
 		s.attend()
 		if s.rules.Done() {
 			return true
@@ -163,9 +166,9 @@ func (s *source[K, E]) attend() {
 	}
 	s.tellCut()
 	s.read.Store(s.rules.High())
-	if sealed := s.rules.Sealed(); sealed != s.sealed.Load() {
+	if sealed := s.rules.Sealed(); sealed > s.sealed.Load() {
 		s.sealed.Store(sealed)
-		s.trail.forget(sealed)
+		s.from.trail.forget(sealed)
 		if s.pushed != nil {
 			s.pushed.free(sealed)
 		}
@@ -175,7 +178,16 @@ func (s *source[K, E]) attend() {
 func (s *source[K, E]) hear(m *toSource) {
 	switch {
 	case m.view != nil:
-		s.rules.Learn(m.view)
+		if m.view.Repaired > s.view.Repaired {
+			s.hangUp()
+			for v := range s.buffers {
+				s.buffers[v].Reset()
+			}
+			s.skipped = 0
+		}
+		if s.rules.Learn(m.view); m.view.Seq > s.view.Seq {
+			s.view = m.view
+		}
 		s.tellEnd()
 	case m.flush != nil:
 		s.flushes = append(s.flushes, m.flush)
@@ -261,6 +273,7 @@ func (s *source[K, E]) idle(ctx context.Context) {
 	if s.take() {
 		return
 	}
+	s.debt.note(s.pushed == nil && len(s.chunk.events) == 0 && s.rules.At() < max(s.rules.High(), s.reached), s.rules.At())
 	pause := s.flushAll(ctx)
 	s.start(ctx)
 	news, gather := s.news()
@@ -269,6 +282,8 @@ func (s *source[K, E]) idle(ctx context.Context) {
 	}
 	if gather {
 		pause = gatherFor
+	} else {
+		s.judgeQuiet()
 	}
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
@@ -280,7 +295,6 @@ func (s *source[K, E]) idle(ctx context.Context) {
 		if !gather {
 			s.flushed = time.Time{}
 			s.resend()
-			s.judgeQuiet()
 		}
 	}
 }

@@ -117,30 +117,14 @@ func (s *source[K, E]) dealAgain(ctx context.Context) {
 	s.advance(len(s.hashes))
 }
 
-// see notes the times of events, if the app has event time. Events for which the app panics have none; their vnodes reject them.
-func (s *source[K, E]) see(events []E) {
-	if s.timeOf == nil || len(events) == 0 {
-		return
-	}
-	seen := 0
-	defer func() {
-		if recover() != nil {
-			s.see(events[seen+1:])
-		}
-	}()
-	for ; seen < len(events); seen++ {
-		s.rules.See(vnode.EventMillis(s.timeOf(events[seen])))
-	}
-}
-
 // advance drops the first n events of the chunk, which were distributed.
 func (s *source[K, E]) advance(n int) {
 	if n == 0 {
 		return
 	}
 	c := &s.chunk
-	s.see(c.events[:n])
-	s.trail.add(c.positions[:n])
+	s.rules.See(s.times.past(c.events[:n]))
+	s.from.trail.add(c.positions[:n])
 	s.ahead.at = c.positions[n-1]
 	c.events, c.positions, s.hashes = c.events[n:], c.positions[n:], s.hashes[min(n, len(s.hashes)):]
 	s.rules.Advance(s.ahead.at)

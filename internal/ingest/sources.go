@@ -167,7 +167,7 @@ func (ss *Sources[K, E]) ReturnUnreadSources(k *local.Known) {
 		ss.mu.Unlock()
 		if !read && !leaves {
 			ss.process.Spawn(func() {
-				ss.giveBack(s.Source)
+				ss.giveBack(protocol.Request{Detach: s.Source})
 				ss.mu.Lock()
 				delete(ss.leaving, s.Source)
 				ss.mu.Unlock()
@@ -182,9 +182,10 @@ func (ss *Sources[K, E]) ReturnUnreadSources(k *local.Known) {
 
 // giveBack gives up a source that a record assigns to this instance and that this instance does not read. It fails only if
 // the instance ends.
-func (ss *Sources[K, E]) giveBack(source string) {
+func (ss *Sources[K, E]) giveBack(r protocol.Request) {
 	_ = ss.requests.DoAnew(ss.process.Context(), func(rec *backend.Record) error {
-		_, err := ss.requests.Do(ss.process.Context(), protocol.Request{Detach: source, From: ss.process.Self(), Version: rec.Assignment.Version})
+		r.Version = rec.Assignment.Version
+		_, err := ss.requests.Do(ss.process.Context(), r)
 		return err
 	})
 }
@@ -204,7 +205,7 @@ func (ss *Sources[K, E]) FollowAssignedSources() {
 		switch o := ss.offers[name]; {
 		case pushed && (read && reader != ss.process.Self() || cut.Ended && !s.ended.Load() || s.pushed.passed(cut)):
 			over = append(over, s)
-		case ss.isReader(k, protocol.SourceLog{Source: name, Log: s.log}):
+		case ss.isReader(k, protocol.SourceLog{Source: name, Log: s.log}) && cut.At >= s.sealed.Load():
 		case o != nil && o.cancel != nil:
 			o.cancel()
 		case pushed && k.Ours && !cut.Ended && !ss.reattaching[name]:
@@ -214,7 +215,7 @@ func (ss *Sources[K, E]) FollowAssignedSources() {
 	}
 	ss.mu.Unlock()
 	for _, s := range over {
-		ss.fence(s)
+		ss.dismiss(s, api.ErrFenced)
 	}
 	for _, name := range again {
 		ss.process.Spawn(func() { ss.attachAgain(name) })
@@ -229,13 +230,13 @@ func (ss *Sources[K, E]) isReader(k *local.Known, what protocol.SourceLog) bool 
 	})
 }
 
-// fence ends a resumable producer after its name was opened on another member. The name is free before the producer's calls
-// return ErrFenced, so that the program can open it again at once.
-func (ss *Sources[K, E]) fence(s *source[K, E]) {
+// dismiss ends a resumable producer. The name is free before the producer's calls return the reason, so that the program can open it again
+// at once.
+func (ss *Sources[K, E]) dismiss(s *source[K, E], why error) {
 	ss.release(s)
 	s.end()
 	ss.process.Problems().Fine(reopenSource + s.name)
-	s.pushed.fail(api.ErrFenced)
+	s.pushed.fail(why)
 }
 
 // attachAgain asks the coordinator to assign the source of a resumable producer to this instance again. If the coordinator

@@ -2,7 +2,6 @@ package ingest
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/cluster"
@@ -22,9 +21,9 @@ type target[K vnode.Key, E any] struct {
 	routing     *cluster.Routing
 	replies     *Replies
 	deadLetters *DeadLetters[E]
-	keyOf       func(E) K         // nil if keysOf is set
-	keysOf      func([]K, E) []K  // nil if each event has one key
-	timeOf      func(E) time.Time // nil without event time
+	keyOf       func(E) K        // nil if keysOf is set
+	keysOf      func([]K, E) []K // nil if each event has one key
+	times       eventTimes[E]
 	keys        vnode.KeyOps[K]
 	limits      api.Limits
 	meters      *local.Meters

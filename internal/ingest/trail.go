@@ -70,3 +70,11 @@ func (t trail) skipped(at uint64, positions []uint64) uint64 {
 	}
 	return 0
 }
+
+// last returns the newest position; 0 if there is none.
+func (t trail) last() uint64 {
+	if len(t) == 0 {
+		return 0
+	}
+	return t[len(t)-1].last
+}

@@ -220,8 +220,9 @@ func (c *coordinator) carry(ctx actor.Context, effects []protocol.Effect) {
 func (c *coordinator) say() {
 	b := wire.Heartbeat{Term: c.newest.Term, Seq: c.newest.Seq, Attempt: c.rules.Open(), AtWork: c.rules.AtWork(), Blocked: c.blocked, Bases: c.rules.NeedsBases()}
 	b.Plan, b.Moving = c.rules.Plan()
+	b.HeldBy = c.rules.TimeHeldBy()
 	if c.rules.InTerm() && b != c.said {
-		news := b.Attempt != c.said.Attempt || b.Blocked != c.said.Blocked || b.Plan != c.said.Plan || b.Moving != c.said.Moving
+		news := b.Attempt != c.said.Attempt || b.Blocked != c.said.Blocked || b.Plan != c.said.Plan || b.Moving != c.said.Moving || b.HeldBy != c.said.HeldBy
 		c.said = b
 		c.in.sayHeartbeat(b, news)
 	}

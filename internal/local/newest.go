@@ -100,3 +100,13 @@ func (k *Known) Ended(source string) bool {
 	cut, _ := k.Rec.CutOf(source)
 	return cut.Ended
 }
+
+// Unread lists the sources that have a cut, have not ended, and have no reader.
+func (k *Known) Unread() (names []string) {
+	for _, cut := range k.Rec.Cuts {
+		if i, assigned := slices.BinarySearch(k.View.Sources, cut.Source); !cut.Ended && (!assigned || k.View.Readers[i] == 0) {
+			names = append(names, cut.Source)
+		}
+	}
+	return names
+}

@@ -17,12 +17,13 @@ import (
 
 // Problems keeps the current problems. The beginning and the end of each are logged and added to the timeline.
 type Problems struct {
-	ctx  context.Context // the instance's; failures after its end are not noted
-	log  *zap.Logger
-	line *Timeline
-	any  atomic.Bool // there may be problems
-	mu   sync.Mutex  // guards now
-	now  map[string]*noted
+	ctx    context.Context // the instance's; failures after its end are not noted
+	log    *zap.Logger
+	line   *Timeline
+	any    atomic.Bool // there may be problems
+	repair atomic.Bool // see ExpectRepair
+	mu     sync.Mutex  // guards now
+	now    map[string]*noted
 }
 
 // noted is a problem, and what the log last said of it.
@@ -163,3 +164,9 @@ func (t *Problems) List() []api.Problem {
 	slices.SortFunc(out, func(a, b api.Problem) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Doing, b.Doing)) })
 	return out
 }
+
+// ExpectRepair says that an operator may end a current problem with a command. That writes a record, for which the instance has to look.
+func (t *Problems) ExpectRepair() { t.repair.Store(true) }
+
+// RepairExpected reports whether ExpectRepair was called since the last call.
+func (t *Problems) RepairExpected() bool { return t.repair.Swap(false) }

@@ -4,8 +4,6 @@ import (
 	"runtime"
 	"sync"
 	"time"
-
-	"github.com/asynkron/protoactor-go/actor"
 )
 
 const (
@@ -44,8 +42,6 @@ type runners struct {
 	ended   bool
 }
 
-var _ actor.Dispatcher = (*runners)(nil)
-
 func newRunners(vnodes int) *runners {
 	procs := runtime.GOMAXPROCS(0)
 	r := &runners{work: make(chan func(), vnodes), procs: procs, spare: vnodes / (4 * procs)}
@@ -55,11 +51,8 @@ func newRunners(vnodes int) *runners {
 	return r
 }
 
-// Throughput implements [actor.Dispatcher].
-func (r *runners) Throughput() int { return throughput }
-
-// Schedule implements [actor.Dispatcher]. It never blocks.
-func (r *runners) Schedule(turns func()) {
+// schedule lets a runner run the turns of a vnode. It never blocks.
+func (r *runners) schedule(turns func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.ended {
@@ -73,6 +66,14 @@ func (r *runners) Schedule(turns func()) {
 	}
 }
 
+// replace starts a runner in the place of one that never returns from the turns of a vnode, and goes on with these.
+func (r *runners) replace(turns func()) {
+	go func() {
+		turns()
+		r.run()
+	}()
+}
+
 func (r *runners) awake() int { return r.started - r.idle }
 
 // rouse wakes a runner, or starts one.
@@ -83,7 +84,8 @@ func (r *runners) rouse() {
 		r.wake.Signal()
 	case r.started < maxRunners:
 		r.started++
-		r.wg.Go(r.run)
+		r.wg.Add(1)
+		go r.run()
 	}
 }
 
@@ -113,6 +115,7 @@ func (r *runners) run() {
 	for n := 1; ; n++ {
 		turns := r.next()
 		if turns == nil {
+			r.wg.Done() // not deferred: a runner that was replaced ends without it
 			return
 		}
 		turns()

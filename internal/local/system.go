@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap/exp/zapslog"
 	"go.uber.org/zap/zapcore"
 
+	"github.com/sheaf-go/sheaf/internal/stall"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -23,6 +24,7 @@ type System struct {
 	fatal        actor.PropsOption // makes a panic end the instance
 	runners      *runners          // run the turns of vnodes
 	vnodes       []*actor.PID      // one for each vnode, also of other instances; none for a client
+	seats        []*seat           // of vnodes
 	supervisor   *actor.PID
 	follower     *actor.PID
 	checkpointer *actor.PID // nil for a client
@@ -61,18 +63,26 @@ func (a *System) SpawnCheckpointer(x actor.Actor) { a.checkpointer = a.Spawn(x) 
 // SpawnVnodes spawns an actor for each vnode, as children of a supervisor that restarts them.
 func (a *System) SpawnVnodes(producerOf func(vnode.ID) actor.Producer) {
 	a.vnodes = make([]*actor.PID, a.process.Capacity())
+	for v := range a.vnodes {
+		s := &seat{vnode: vnode.ID(v), runners: a.runners, producerOf: producerOf}
+		s.vacate()
+		a.seats = append(a.seats, s)
+	}
 	ready := make(chan struct{})
 	a.supervisor = a.actors.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
 		if _, ok := ctx.Message().(*actor.Started); !ok {
 			return
 		}
-		for v := range a.vnodes {
-			a.vnodes[v] = ctx.Spawn(actor.PropsFromProducer(producerOf(vnode.ID(v)), actor.WithDispatcher(a.runners)))
+		for v, s := range a.seats {
+			a.vnodes[v] = ctx.Spawn(actor.PropsFromProducer(s.occupy, actor.WithDispatcher(s)))
 		}
 		close(ready)
 	}, actor.WithSupervisor(restart{})))
 	<-ready
 }
+
+// Watch returns the watch for the actor of a vnode that is being made.
+func (a *System) Watch(v vnode.ID) *stall.Watch { return a.seats[v].watch }
 
 // Send sends a message to an actor of any instance.
 func (a *System) Send(to *actor.PID, message any) { a.actors.Root.Send(to, message) }

@@ -237,9 +237,10 @@ func (c *checkpointer) pack(bg context.Context, w *work) *protocol.Captured {
 	m := protocol.Captured{Attempt: a, From: c.process.Self(), Segment: segment.Ref, Notes: make([]protocol.CaptureNote, 0, len(w.captures))}
 	parts := merger.Partials{Attempt: a, Parts: make([]merger.Partial, 0, len(w.captures))}
 	for v, x := range w.captures {
-		m.Notes = append(m.Notes, protocol.CaptureNote{Vnode: v, Slice: x.Slice, Base: x.Base, Positions: x.Sources, From: x.From})
+		m.Notes = append(m.Notes, protocol.CaptureNote{Vnode: v, Slice: x.Slice, Base: x.Base, Positions: x.Sources, From: x.From, Behind: x.Behind})
 		parts.Parts = append(parts.Parts, merger.Partial{Vnode: v, Slice: x.Slice, Bytes: x.Partial})
 	}
+	m.Accepted = accepted(w.captures)
 	c.coordinator.Merge(parts)
 	c.coordinator.Tell(m)
 	return &m
@@ -291,4 +292,15 @@ func captures(all map[vnode.ID]vnode.Capture) []backend.Capture {
 		})
 	}
 	return out
+}
+
+// accepted returns, by source, the time of the newest event that any of the vnodes has accepted.
+func accepted(all map[vnode.ID]vnode.Capture) map[string]vnode.Millis {
+	newest := map[string]vnode.Millis{}
+	for v := range all {
+		for source, at := range all[v].Accepted {
+			newest[source] = newest[source].Later(at)
+		}
+	}
+	return newest
 }

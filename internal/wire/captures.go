@@ -56,6 +56,12 @@ func (m cborModes) appendCaptured(b []byte, c *protocol.Captured) ([]byte, error
 		w.slice(n.Base)
 		w.uint(uint64(n.From))
 		w.uint(uint64(places[i]))
+		w.bool(n.Behind)
+	}
+	w.uint(uint64(len(c.Accepted)))
+	for _, source := range slices.Sorted(maps.Keys(c.Accepted)) {
+		w.str(source)
+		w.uint(uint64(c.Accepted[source]))
 	}
 	return w.b, nil
 }
@@ -100,8 +106,14 @@ func (m cborModes) decodeCaptured(b []byte) (*protocol.Captured, error) {
 			r.fail()
 			break
 		}
-		n.Positions = table[place]
+		n.Positions, n.Behind = table[place], r.bool()
 		c.Notes = append(c.Notes, n)
+	}
+	for i := range r.count(2) {
+		if i == 0 {
+			c.Accepted = map[string]vnode.Millis{}
+		}
+		c.Accepted[r.str()] = vnode.Millis(r.uint())
 	}
 	return c, r.end("captured")
 }

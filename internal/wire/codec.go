@@ -21,7 +21,7 @@ import (
 //	            each its position, whether it refuses, whether it has a value, and its text
 //	3 record    see backend.RecordWire
 //	4 captured  attempt, CBOR of the segment (text), positions (a table), number of notes, and of each its vnode, slice,
-//	            base and its place in the table
+//	            base, reach, place in the table and whether it is behind; number of accepted times, and of each its source and time
 //	5 partials  attempt, number, and of each its vnode, slice and text
 //	6 control   CBOR of control
 //

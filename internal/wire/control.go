@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/repair"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -160,7 +161,7 @@ type response struct {
 func responseCauses() []error {
 	return []error{
 		protocol.ErrSuperseded, protocol.ErrAttached, protocol.ErrNames, protocol.ErrKind, protocol.ErrChanged,
-		backend.ErrPinName, backend.ErrPinTaken, backend.ErrNoPin, backend.ErrPins, backend.ErrUnsealed,
+		backend.ErrPinName, backend.ErrPinTaken, backend.ErrNoPin, backend.ErrPins, backend.ErrUnsealed, repair.ErrRefused,
 	}
 }
 

@@ -42,6 +42,7 @@ type Heartbeat struct {
 	Moving  bool           // the open attempt carries out the plan
 	AtWork  bool           // the next epoch waits for segments that members are making, or for the store
 	Bases   bool           // every vnode is to write a new base
+	HeldBy  string         // source that holds back the event time
 }
 
 // Query asks the instance that owns a vnode for the state of a key, or of all keys.

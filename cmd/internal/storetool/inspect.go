@@ -55,6 +55,13 @@ type inspection struct {
 	Outputs     []output          `json:"outputs"`
 	Floor       floor             `json:"floor"`
 	Pins        []pinned          `json:"pins"`
+	Clock       string            `json:"app_time,omitempty"`
+	Skips       []skipped         `json:"skips,omitempty"`
+}
+
+type skipped struct {
+	Source   string `json:"source"`
+	Position uint64 `json:"position"`
 }
 
 type member struct {
@@ -124,6 +131,12 @@ func describe(rec *backend.Record) *inspection {
 	for _, o := range rec.Outputs {
 		i.Outputs = append(i.Outputs, output{o.Name, uint64(o.Epoch), o.Seq})
 	}
+	if rec.Clock != 0 {
+		i.Clock = rec.Clock.Time().Format(time.RFC3339)
+	}
+	for _, s := range rec.Skips {
+		i.Skips = append(i.Skips, skipped(s))
+	}
 	for _, p := range rec.Pins {
 		i.Pins = append(i.Pins, pinned{p.Name, uint64(p.Epoch), p.Seq})
 	}
@@ -172,6 +185,12 @@ func (i *inspection) write(w io.Writer) error {
 			ended = ", ended"
 		}
 		line("cut", "%s %s%s", cli.Text(source), cli.Count(int64(i.Cut[source])), ended)
+	}
+	for _, s := range i.Skips {
+		line("skip", "%s at %d", cli.Text(s.Source), s.Position)
+	}
+	if i.Clock != "" {
+		line("time", "%s", i.Clock)
 	}
 	for _, o := range i.Vnodes {
 		line("vnodes", "%d of %s: %s", o.Count, o.member, o.Vnodes)

@@ -1,0 +1,43 @@
+package api
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Reasons of rejected events.
+var (
+	ErrSkipped = errors.New("an operator had it skipped")
+	ErrFuture  = errors.New("its time is further ahead than App.MaxAhead allows")
+)
+
+// BlockedError says that a function of the app has not returned for seconds. No epoch is sealed meanwhile.
+type BlockedError struct {
+	Vnode      vnode.ID
+	Doing      string // "update", "wake", "capture", "fold" or "dead letter"
+	Key        any    // for an update or a wake-up
+	Origin     string // origin of the event, for an update
+	Generation uint64 // generation of a plain producer; 0 for a source
+	Position   uint64
+	Stack      []string // functions with file and line, the innermost first
+}
+
+func (e *BlockedError) Error() string {
+	what, advice := "the "+e.Doing, "mend that function and restart this process"
+	if e.Key != nil {
+		what += fmt.Sprintf(" of key %#v", e.Key)
+	}
+	switch {
+	case e.Generation != 0:
+		what += fmt.Sprintf(" for event %d of producer %q", e.Position, e.Origin)
+		advice = "end the process of that producer, which gives up its unsealed events, and restart this one"
+	case e.Origin != "":
+		what += fmt.Sprintf(" for event %d of source %q", e.Position, e.Origin)
+		advice = "pass that source and position to sheaf skip-event, or to Instance.SkipEvent"
+	}
+	return fmt.Sprintf("vnode %d: %s has not returned, and no epoch is sealed until it does; if it never will, %s; it is in %s",
+		e.Vnode, what, advice, strings.Join(e.Stack, ", called by "))
+}

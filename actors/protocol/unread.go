@@ -1,0 +1,65 @@
+package protocol
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// unreadSources notes since when each source that has not ended lacks a reader. Epochs wait a while for a new one, since vnodes may hold
+// unsealed events of the source. Then it leaves the assignment, those vnodes go back to the newest seal, and epochs go on (I15).
+type unreadSources struct {
+	wait  time.Duration // 0: for ever
+	since map[string]time.Duration
+}
+
+// note takes a record with a new assignment.
+func (u *unreadSources) note(rec *backend.Record, now time.Duration) {
+	unread := map[string]bool{}
+	for _, c := range rec.Cuts {
+		unread[c.Source] = !c.Ended
+	}
+	for _, s := range rec.Assignment.Sources {
+		unread[s.Source] = s.Owner == vnode.Unowned
+	}
+	maps.DeleteFunc(u.since, func(name string, _ time.Duration) bool { return !unread[name] })
+	for name, is := range unread {
+		if _, known := u.since[name]; is && !known {
+			u.since[name] = now
+		}
+	}
+}
+
+// givenUp reports whether epochs have waited long enough for a reader of a source.
+func (u *unreadSources) givenUp(s vnode.SourceOwner, now time.Duration) bool {
+	since, known := u.since[s.Source]
+	return s.Owner == vnode.Unowned && known && u.wait > 0 && now-since >= u.wait
+}
+
+// anyGivenUp reports whether a source is to leave an assignment.
+func (u *unreadSources) anyGivenUp(a vnode.Assignment, now time.Duration) bool {
+	return slices.ContainsFunc(a.Sources, func(s vnode.SourceOwner) bool { return u.givenUp(s, now) })
+}
+
+// deadlines returns when the sources of an assignment that have no reader are given up.
+func (u *unreadSources) deadlines(a vnode.Assignment) (at []time.Duration) {
+	for _, s := range a.Sources {
+		if s.Owner == vnode.Unowned && u.wait > 0 {
+			at = append(at, u.since[s.Source]+u.wait)
+		}
+	}
+	return at
+}
+
+// unread returns the error for a source without a reader.
+func unread(s vnode.SourceOwner) error {
+	const goOn = "or epochs go on without it in a few seconds"
+	if s.Log == "" {
+		return fmt.Errorf("resumable producer %q is open nowhere since its member restarted or died: open it again, %s", s.Source, goOn)
+	}
+	return fmt.Errorf("no member reads source %q since its reader restarted or died: attach it again, with log %q, %s", s.Source, s.Log, goOn)
+}
