@@ -12,25 +12,27 @@ import (
 // disk holds the steps by which a file driver makes an object durable, so that a test can watch their order and let
 // them fail.
 type disk struct {
-	sync    func(f *os.File) error         // makes the bytes of a file durable
-	link    func(temp, final string) error // gives a file its name if the name is free
-	rename  func(temp, final string) error // gives a file its name and replaces any other file there
-	syncDir func(dir string) error         // makes the names in a directory durable
+	sync     func(f *os.File) error          // makes the bytes of a file durable
+	link     func(temp, final string) error  // gives a file its name if the name is free
+	rename   func(temp, final string) error  // gives a file its name and replaces any other file there
+	mkdir    func(string, fs.FileMode) error // makes one directory
+	syncName func(final string) error        // makes the name of a file durable where syncDir cannot
+	syncDir  func(dir string) error          // makes the names in a directory durable
 }
 
 func osDisk() disk {
-	return disk{sync: (*os.File).Sync, link: os.Link, rename: os.Rename, syncDir: syncDir}
+	return disk{sync: (*os.File).Sync, link: os.Link, rename: os.Rename, mkdir: os.Mkdir, syncName: syncName, syncDir: syncDir}
 }
 
 // makeDir makes the directory of a store and its parents, and makes each new name durable. If a name cannot be made
 // durable, makeDir removes the directory again; otherwise the next call would find it and take it for durable.
 func (d disk) makeDir(dir string) error {
-	err := os.Mkdir(dir, 0o777)
-	if errors.Is(err, fs.ErrNotExist) {
+	err := d.mkdir(dir, 0o777)
+	if errors.Is(err, fs.ErrNotExist) && filepath.Dir(dir) != dir { // on Windows a root can be missing: a drive or a share
 		if err := d.makeDir(filepath.Dir(dir)); err != nil {
 			return err
 		}
-		err = os.Mkdir(dir, 0o777)
+		err = d.mkdir(dir, 0o777)
 	}
 	if errors.Is(err, fs.ErrExist) {
 		return mustBeDir(dir)

@@ -42,6 +42,7 @@ func (s *steps) watched() backend.Disk {
 		return err
 	}
 	return backend.Disk{
+		Mkdir: real.Mkdir, SyncName: real.SyncName,
 		Sync:    func(f *os.File) error { return watch("sync", f.Name(), real.Sync(f)) },
 		Link:    func(temp, final string) error { return watch("link", final, real.Link(temp, final)) },
 		Rename:  func(temp, final string) error { return watch("rename", final, real.Rename(temp, final)) },
@@ -136,6 +137,7 @@ func TestCreateTellsWhatItCannotTell(t *testing.T) {
 		{name: "link's answer is lost", disk: backend.Disk{Link: func(temp, final string) error {
 			return errors.Join(real.Link(temp, final), real.Link(temp, final))
 		}}, landed: true},
+		{name: "flush after the link fails", disk: backend.Disk{SyncName: func(string) error { return syscall.EIO }}, unknown: true, landed: true, is: syscall.EIO},
 		{name: "no directory sync", disk: backend.Disk{SyncDir: func(string) error { return syscall.ENOTSUP }}, unknown: true, landed: true, is: syscall.ENOTSUP},
 		{name: "directory sync fails", disk: backend.Disk{SyncDir: func(string) error { return syscall.EIO }}, unknown: true, landed: true, is: syscall.EIO},
 	} {
@@ -182,6 +184,9 @@ func completed(d backend.Disk) backend.Disk {
 	}
 	if d.Rename == nil {
 		d.Rename = real.Rename
+	}
+	if d.SyncName == nil {
+		d.SyncName = real.SyncName
 	}
 	if d.SyncDir == nil {
 		d.SyncDir = real.SyncDir

@@ -59,7 +59,7 @@ func TestDirectoryOfAStoreIsDurable(t *testing.T) {
 	s := &steps{root: root}
 	dir, working := filepath.Join(root, "a", "store"), s.watched()
 	for _, parent := range []string{root, filepath.Dir(dir)} {
-		failing := backend.Disk{SyncDir: func(path string) error {
+		failing := backend.Disk{Mkdir: os.Mkdir, SyncDir: func(path string) error {
 			if path == parent {
 				return syscall.EIO
 			}
@@ -163,4 +163,11 @@ func TestFloorIsUsedOnceItIsDurable(t *testing.T) {
 		t.Errorf("collect once ledger/floor/ can be synced: got %+v, %v, want 5 records deleted", report, err)
 	}
 	win(t, l, higher)
+}
+
+func TestMissingDriveIsAnError(t *testing.T) {
+	absent := backend.Disk{Mkdir: func(string, os.FileMode) error { return os.ErrNotExist }}
+	if err := backend.MakeDir(t.TempDir(), absent); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("got %v, want that it does not exist", err)
+	}
 }

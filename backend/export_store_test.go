@@ -13,20 +13,22 @@ import (
 
 // Disk gives tests access to the steps of the file driver.
 type Disk struct {
-	Sync    func(f *os.File) error
-	Link    func(temp, final string) error
-	Rename  func(temp, final string) error
-	SyncDir func(dir string) error
+	Sync     func(f *os.File) error
+	Link     func(temp, final string) error
+	Rename   func(temp, final string) error
+	Mkdir    func(string, os.FileMode) error
+	SyncName func(final string) error
+	SyncDir  func(dir string) error
 }
 
 // OSDisk returns the real steps.
 func OSDisk() Disk {
 	d := osDisk()
-	return Disk{Sync: d.sync, Link: d.link, Rename: d.rename, SyncDir: d.syncDir}
+	return Disk{Sync: d.sync, Link: d.link, Rename: d.rename, Mkdir: d.mkdir, SyncName: d.syncName, SyncDir: d.syncDir}
 }
 
 // MakeDir makes the directory of a store.
-func MakeDir(dir string, d Disk) error { return disk{syncDir: d.SyncDir}.makeDir(dir) }
+func MakeDir(dir string, d Disk) error { return disk{mkdir: d.Mkdir, syncDir: d.SyncDir}.makeDir(dir) }
 
 // OpenFileDriver opens the file driver on a directory.
 func OpenFileDriver(root string, d Disk) (driver.Bucket, error) {
@@ -35,7 +37,7 @@ func OpenFileDriver(root string, d Disk) (driver.Bucket, error) {
 		return nil, err
 	}
 	f := openFileDriver(root, temp)
-	f.disk = disk{sync: d.Sync, link: d.Link, rename: d.Rename, syncDir: d.SyncDir}
+	f.disk = disk{sync: d.Sync, link: d.Link, rename: d.Rename, syncName: d.SyncName, syncDir: d.SyncDir}
 	return f, nil
 }
 

@@ -168,6 +168,9 @@ func sameFile(a, b string) bool {
 // are synced only once. Every directory below may be new and not yet synced by the process that made it. They are
 // synced at the same time: only when all names are durable, the object is.
 func (d *fileDriver) syncAbove(final string) error {
+	if err := d.disk.syncName(final); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	dir := filepath.Dir(final)
 	above := []string{dir}
 	for ; d.depth(dir) > 1; dir = filepath.Dir(dir) {
