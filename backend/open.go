@@ -26,6 +26,7 @@ type Store struct {
 	lock    *storeLock       // nil if no lock is needed
 	remote  cloud.Connection // nil if the store is on this machine
 	opening Opening
+	dirs    *directories // nil unless the server is known to delete only empty directories
 
 	once     sync.Once
 	closeErr error
@@ -119,7 +120,11 @@ func (s *Store) Objects() Objects {
 	}
 	return &retrying{
 		requests: func(deadline time.Duration) requests {
-			return &counted{&bucketRequests{bucket: s.objects, gate: s.gate, count: s.count, remote: s.remote, deadline: deadline}, s.count}
+			r := &counted{&bucketRequests{bucket: s.objects, gate: s.gate, count: s.count, remote: s.remote, deadline: deadline}, s.count}
+			if s.dirs != nil {
+				return flattened{r, s.dirs}
+			}
+			return r
 		},
 		first: first, count: s.count, wait: s.gate.wait, jitter: rand.Float64,
 	}

@@ -25,7 +25,13 @@ func (e *PreconditionError) Error() string {
 func probe(ctx context.Context, store Objects) error {
 	key := "probe/" + uuid.NewString()
 	err := probeAt(ctx, store, key)
-	return errors.Join(err, store.Delete(ctx, key))
+	if err == nil {
+		return store.Delete(ctx, key)
+	}
+	ctx, cancel := context.WithTimeout(ctx, firstTime) // the store has had its time
+	defer cancel()
+	_ = store.Delete(ctx, key) // its error would repeat the first
+	return err
 }
 
 func probeAt(ctx context.Context, store Objects, key string) error {

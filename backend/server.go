@@ -27,6 +27,9 @@ func (c Config) onServer(ctx context.Context, h home) (*Store, error) {
 	}
 	s := c.newStore(objects)
 	s.remote = remote
+	if h.url.Scheme == "azblob" {
+		s.dirs = &directories{}
+	}
 	return s, nil
 }
 

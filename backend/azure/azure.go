@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
@@ -46,6 +47,9 @@ func connect(ctx context.Context, t driver.Target) (driver.Connection, error) {
 	case a.token != nil:
 		sender.token = a.token
 		c.open = container.NewClientWithNoCredential
+		_, err = a.token()
+	case !strings.HasPrefix(c.container, "https:"):
+		err = errors.New("no credentials: an identity needs an endpoint with https; set state.storage.secret_key or session_token, or AZURE_STORAGE_KEY")
 	default:
 		c.open, err = withIdentity(ctx)
 	}
@@ -87,8 +91,19 @@ func withIdentity(ctx context.Context) (func(string, *container.ClientOptions) (
 		return nil, fmt.Errorf("no credentials: set state.storage.secret_key or session_token, or AZURE_STORAGE_KEY: %w", err)
 	}
 	return func(url string, options *container.ClientOptions) (*container.Client, error) {
-		return container.NewClient(url, identity, options)
+		return container.NewClient(url, timely{identity}, options)
 	}, nil
+}
+
+// timely bounds the renewal of a token. The library renews it within the deadline of one request, which is long for a large object, and
+// lets all others wait regardless of theirs.
+type timely struct{ identity azcore.TokenCredential }
+
+// GetToken implements [azcore.TokenCredential].
+func (t timely) GetToken(ctx context.Context, options policy.TokenRequestOptions) (azcore.AccessToken, error) {
+	ctx, cancel := context.WithTimeout(ctx, driver.CredentialTime)
+	defer cancel()
+	return t.identity.GetToken(ctx, options)
 }
 
 // Bucket implements [driver.Connection].
@@ -126,15 +141,22 @@ func (c *connection) BufferSize() int { return 0 }
 // Judge implements [driver.Connection]. It reads the server's own error code where the library gives one code to
 // different answers: a missing container or an unknown host does not mean that an object is missing.
 func (c *connection) Judge(err error) driver.Verdict {
+	token, failed := errors.AsType[*azidentity.AuthenticationFailedError](err)
+	if failed && token.RawResponse != nil && driver.OfStatus(token.RawResponse.StatusCode) == driver.Refused {
+		return driver.Refused // without a token the request was not sent
+	}
 	var answer *azcore.ResponseError
 	if !errors.As(err, &answer) {
-		return driver.Unheard
+		return driver.OfConnection(err)
 	}
 	switch bloberror.Code(answer.ErrorCode) {
 	case bloberror.BlobNotFound:
 		return driver.Absent
 	case bloberror.BlobAlreadyExists: // has status 409, which alone means a conflict
 		return driver.Taken
+	case bloberror.BlobArchived, bloberror.BlobImmutableDueToPolicy, "BlobImmutableDueToLegalHold", bloberror.SnapshotsPresent, bloberror.InvalidBlobType,
+		bloberror.ContainerBeingDeleted, bloberror.ContainerDisabled, "DirectoryIsNotEmpty", "PublicAccessNotPermitted": // 409 as well
+		return driver.Refused
 	}
 	return driver.OfStatus(answer.StatusCode)
 }

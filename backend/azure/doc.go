@@ -19,9 +19,7 @@
 //
 // The URL takes the parameters protocol, domain and localemu, which replace the environment variables of those names.
 //
-// The store needs the role Storage Blob Data Contributor on the container, or a signature with the permissions to read,
-// create, write, delete and list (sp=rcwdl, sr=c). No lifecycle rule or immutability policy may apply to blobs under
-// the prefix.
+// docs/stores.md lists the permissions and the settings that the container needs.
 //
 // Objects above 8 MiB are written in blocks, with the condition on the last request. If a key holds a percent sign or
 // another character that Azure changes, lists are not in the order of keys; Sheaf's own keys have no such characters.

@@ -13,8 +13,7 @@
 // libraries accept. With ?anonymous=true in the URL, requests have no credentials. The same holds with
 // STORAGE_EMULATOR_HOST if the config has no endpoint.
 //
-// The store needs the role Storage Object User on the bucket, which grants storage.objects.get, list, create, update
-// and delete. No lifecycle rule, retention policy or hold may apply to objects under the prefix.
+// docs/stores.md lists the permissions and the settings that the bucket needs. Turn off soft delete, which is costly here.
 //
 // An object of any size is written in one request.
 package gcs

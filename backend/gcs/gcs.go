@@ -12,8 +12,6 @@ import (
 	"cloud.google.com/go/storage"
 	"gocloud.dev/blob"
 	"gocloud.dev/blob/gcsblob"
-	"gocloud.dev/gcp"
-	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
 	"google.golang.org/api/googleapi"
 	"google.golang.org/api/option"
@@ -36,13 +34,16 @@ type connection struct {
 
 func connect(ctx context.Context, t driver.Target) (driver.Connection, error) {
 	c := &connection{bucket: t.Bucket, transport: driver.NewTransport()}
-	tokens, err := tokenSource(ctx, t)
+	find, err := credentialsOf(t)
 	if err != nil {
 		return nil, err
 	}
 	client := &http.Client{Transport: c.transport}
-	if tokens != nil {
-		client.Transport = &oauth2.Transport{Base: c.transport, Source: tokens}
+	if find != nil {
+		if _, err := find(ctx); err != nil {
+			return nil, err
+		}
+		client.Transport = &authorized{base: c.transport, find: find, turn: make(chan struct{}, 1)}
 	}
 	// The HTTP client adds the tokens. Reads over the JSON API tell a missing bucket from a missing object.
 	c.options = append(c.options, option.WithHTTPClient(client), option.WithoutAuthentication(), storage.WithJSONReads())
@@ -52,12 +53,10 @@ func connect(ctx context.Context, t driver.Target) (driver.Connection, error) {
 	return c, nil
 }
 
-// tokenSource returns the source of access tokens. Nil means no credentials, for emulators and public buckets.
-func tokenSource(ctx context.Context, t driver.Target) (oauth2.TokenSource, error) {
+// credentialsOf returns the credentials of a target. Nil means none, for emulators and public buckets.
+func credentialsOf(t driver.Target) (credentials, error) {
 	if t.Credentials != nil {
-		key := serviceKey(t.Credentials)
-		_, err := key.source() // tells at once whether it is a key
-		return oauth2.ReuseTokenSource(nil, key), err
+		return ofServiceKey(t.Credentials), nil
 	}
 	if text := t.Query.Get("anonymous"); text != "" {
 		anonymous, err := strconv.ParseBool(text)
@@ -71,36 +70,30 @@ func tokenSource(ctx context.Context, t driver.Target) (oauth2.TokenSource, erro
 	if t.Endpoint == "" && os.Getenv("STORAGE_EMULATOR_HOST") != "" {
 		return nil, nil //nolint:nilnil // none is meant
 	}
+	return ofEnvironment, nil
+}
+
+func ofEnvironment(ctx context.Context) (*google.Credentials, error) {
 	found, err := google.FindDefaultCredentials(ctx, scope)
 	if err != nil {
 		return nil, fmt.Errorf("no credentials: set state.storage.credentials or GOOGLE_APPLICATION_CREDENTIALS: %w", err)
 	}
-	return gcp.CredentialsTokenSource(found), nil
+	return found, nil
 }
 
-// serviceKey gets tokens with the key of a service account. It reads the key anew for each token, so that the key can be
-// replaced while the program runs.
-type serviceKey func() (string, error)
-
-func (secret serviceKey) source() (oauth2.TokenSource, error) {
-	key, err := secret()
-	if err != nil {
-		return nil, err
+// ofServiceKey returns the credentials in the key of a service account.
+func ofServiceKey(secret func() (string, error)) credentials {
+	return func(ctx context.Context) (*google.Credentials, error) {
+		key, err := secret()
+		if err != nil {
+			return nil, err
+		}
+		found, err := google.CredentialsFromJSONWithType(ctx, []byte(key), google.ServiceAccount, scope)
+		if err != nil { // the error is not wrapped: it may repeat a part of the key
+			return nil, errors.New("state.storage.credentials is not the JSON key of a service account")
+		}
+		return found, nil
 	}
-	found, err := google.CredentialsFromJSONWithType(context.Background(), []byte(key), google.ServiceAccount, scope)
-	if err != nil { // the error is not wrapped: it may repeat a part of the key
-		return nil, errors.New("state.storage.credentials is not the JSON key of a service account")
-	}
-	return found.TokenSource, nil
-}
-
-// Token implements [oauth2.TokenSource].
-func (secret serviceKey) Token() (*oauth2.Token, error) {
-	source, err := secret.source()
-	if err != nil {
-		return nil, err
-	}
-	return source.Token()
 }
 
 // Bucket implements [driver.Connection].
@@ -122,14 +115,13 @@ func (c *connection) BufferSize() int { return -1 }
 // answers: a missing bucket or a denied permission does not mean that an object is missing.
 func (c *connection) Judge(err error) driver.Verdict {
 	var answer *googleapi.Error
-	var token *oauth2.RetrieveError
 	switch {
 	case errors.As(err, &answer):
 		return verdictOf(answer, errors.Is(err, storage.ErrObjectNotExist))
-	case errors.As(err, &token) && token.Response != nil && driver.OfStatus(token.Response.StatusCode) == driver.Refused:
+	case errors.Is(err, errNoToken):
 		return driver.Refused // without a token the request was not sent
 	}
-	return driver.Unheard
+	return driver.OfConnection(err)
 }
 
 // verdictOf judges an answer. The library takes every 404 for a missing object. Only the text shows that the bucket is

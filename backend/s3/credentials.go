@@ -4,9 +4,11 @@ import (
 	"context"
 	"net/url"
 	"sync/atomic"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	gcaws "gocloud.dev/aws"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/smithy-go/middleware"
 
 	"github.com/sheaf-go/sheaf/backend/internal/driver"
 )
@@ -35,6 +37,7 @@ func given(t driver.Target) aws.CredentialsProvider {
 // again after the server has refused a request.
 type environment struct {
 	settings url.Values
+	deadline time.Duration // of one request for credentials
 	found    atomic.Pointer[aws.Config]
 	refused  atomic.Bool
 }
@@ -42,9 +45,29 @@ type environment struct {
 // Retrieve implements [aws.CredentialsProvider].
 func (e *environment) Retrieve(ctx context.Context) (aws.Credentials, error) {
 	if e.refused.Swap(false) {
-		if again, err := gcaws.V2ConfigFromURLParams(ctx, e.settings); err == nil {
-			e.found.Store(&again)
-		}
+		_ = e.read(ctx) // the former ones stay
 	}
 	return e.found.Load().Credentials.Retrieve(ctx)
+}
+
+// read finds the source of the credentials. The SDK renews them without the deadline of the request that needs them, and all later
+// requests wait for that renewal. So it needs a deadline of its own.
+func (e *environment) read(ctx context.Context) error {
+	found, err := config.LoadDefaultConfig(ctx,
+		config.WithRegion(e.settings.Get("region")), config.WithSharedConfigProfile(e.settings.Get("profile")),
+		config.WithAPIOptions([]func(*middleware.Stack) error{func(stack *middleware.Stack) error {
+			return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("Deadline", e.inTime), middleware.Before)
+		}}))
+	if err == nil {
+		e.found.Store(&found)
+	}
+	return err
+}
+
+func (e *environment) inTime(
+	ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler,
+) (middleware.InitializeOutput, middleware.Metadata, error) {
+	ctx, cancel := context.WithTimeout(ctx, e.deadline)
+	defer cancel()
+	return next.HandleInitialize(ctx, in)
 }

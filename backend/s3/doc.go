@@ -25,11 +25,7 @@
 //	ssetype kmskeyid                    encryption of written objects
 //	request_checksum_calculation, response_checksum_validation = when_required    for servers without checksums
 //
-// The store needs s3:GetObject, s3:PutObject, s3:DeleteObject and s3:AbortMultipartUpload on the objects under the
-// prefix, and s3:ListBucket on the bucket. Without s3:ListBucket the server answers for an absent object as for a
-// forbidden one, which is an error. Encryption with a key needs kms:GenerateDataKey and kms:Decrypt. No lifecycle rule
-// may expire objects under the prefix, but a rule that aborts incomplete uploads after a day is useful. Directory
-// buckets cannot hold a store, since their lists have no order.
+// docs/stores.md lists the permissions and the settings that the bucket needs.
 //
 // Objects above 16 MiB are written in parts, with the condition on the last request. A delete takes two requests.
 package s3

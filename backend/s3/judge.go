@@ -33,14 +33,14 @@ func (c *connection) Judge(err error) driver.Verdict {
 		}
 	}
 	var response *awshttp.ResponseError
-	if errors.As(err, &response) {
+	if errors.As(err, &response) && response.HTTPStatusCode() != 0 {
 		verdict := driver.OfStatus(response.HTTPStatusCode())
 		if verdict == driver.Refused {
 			c.environment.refused.Store(true)
 		}
 		return verdict
 	}
-	return driver.Unheard
+	return driver.OfConnection(err)
 }
 
 // isHead reports whether err is from a HEAD request, whose answers have no body that could say what is missing.

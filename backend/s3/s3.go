@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
@@ -49,12 +50,12 @@ func connect(ctx context.Context, t driver.Target) (driver.Connection, error) {
 		return nil, errors.New("no region: set state.storage.region or AWS_REGION; a server of your own names its own, often us-east-1")
 	}
 	c.options.RequestChecksumCalculation = c.config.RequestChecksumCalculation
-	found := c.config
-	c.environment.settings = rest
-	c.environment.found.Store(&found)
+	c.environment.settings, c.environment.deadline = rest, driver.CredentialTime
 	c.config.Credentials = &c.environment
 	if t.AccessKey != nil {
 		c.config.Credentials = given(t)
+	} else if err := c.environment.read(ctx); err != nil {
+		return nil, fmt.Errorf("read the AWS environment: %w", err)
 	}
 	// Without this check, a program without credentials would retry many times before it reports that they are missing.
 	if _, err := c.config.Credentials.Retrieve(ctx); err != nil {
@@ -128,7 +129,7 @@ func httpClient(usual aws.HTTPClient) (*http.Client, *http.Transport) {
 
 // Bucket implements [driver.Connection].
 func (c *connection) Bucket() (*blob.Bucket, error) {
-	client := s3.NewFromConfig(c.config, c.client, func(o *s3.Options) { o.APIOptions = append(o.APIOptions, askOnce) })
+	client := s3.NewFromConfig(c.config, c.client, func(o *s3.Options) { o.APIOptions = append(o.APIOptions, askOnce, alwaysAbort) })
 	return s3blob.OpenBucket(context.Background(), client, c.bucket, &c.options)
 }
 
@@ -141,6 +142,25 @@ func askOnce(stack *middleware.Stack) error {
 	once := retry.NewAttemptMiddleware(aws.NopRetryer{}, smithyhttp.RequestCloner)
 	_, err := stack.Finalize.Swap(once.ID(), once)
 	return err
+}
+
+// abortTime is how long a write that has failed waits for the server to drop its parts.
+const abortTime = 2 * time.Second
+
+// alwaysAbort lets the library abort an upload whose context has ended; its parts would else stay, unlisted and paid for. An error of
+// the abort is dropped, since the library would return it in place of the server's answer to the upload.
+func alwaysAbort(stack *middleware.Stack) error {
+	if stack.ID() != "AbortMultipartUpload" {
+		return nil
+	}
+	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("AlwaysAbort", func(
+		ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler,
+	) (middleware.InitializeOutput, middleware.Metadata, error) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTime)
+		defer cancel()
+		_, metadata, _ := next.HandleInitialize(ctx, in)
+		return middleware.InitializeOutput{Result: &s3.AbortMultipartUploadOutput{}}, metadata, nil
+	}), middleware.Before)
 }
 
 // BufferSize implements [driver.Connection]. Zero is the library's default.

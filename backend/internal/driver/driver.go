@@ -3,8 +3,16 @@ package driver
 import (
 	"context"
 	"net/url"
+	"time"
 
 	"gocloud.dev/blob"
+)
+
+const (
+	// CredentialTime bounds one request for credentials. All requests to the bucket wait for it.
+	CredentialTime = 10 * time.Second
+	// connectTime bounds a [Connect], which may try several sources of credentials.
+	connectTime = 3 * CredentialTime
 )
 
 // Target names a bucket and the settings for its connection. Empty settings come from the provider's usual environment.
@@ -30,14 +38,20 @@ type Connection interface {
 	Close() error
 }
 
-// Connect makes a connection. It may request credentials, but sends no request to the bucket.
+// Connect makes a connection. It may request credentials, but sends no request to the bucket. The connection must not keep ctx.
 type Connect func(ctx context.Context, t Target) (Connection, error)
 
 // linked holds the drivers that the program links, by URL scheme. Only init functions write it.
 var linked = map[string]Connect{} //nolint:gochecknoglobals // linking by import needs a place
 
 // Register links a driver. Only init functions call it.
-func Register(scheme string, connect Connect) { linked[scheme] = connect }
+func Register(scheme string, connect Connect) {
+	linked[scheme] = func(ctx context.Context, t Target) (Connection, error) {
+		ctx, cancel := context.WithTimeout(ctx, connectTime)
+		defer cancel()
+		return connect(ctx, t)
+	}
+}
 
 // Linked returns the driver of a scheme; nil if the program does not link it.
 func Linked(scheme string) Connect { return linked[scheme] }

@@ -1,6 +1,11 @@
 package driver
 
-import "net/http"
+import (
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+)
 
 // Verdict says what an error of a request means for the object, and whether a repetition can help.
 type Verdict int
@@ -37,10 +42,21 @@ func OfStatus(status int) Verdict {
 		return Throttled
 	case status == http.StatusRequestTimeout, status == http.StatusConflict:
 		return Failed
-	case status >= 300 && status < 500:
+	case status >= 300 && status < 500, status == http.StatusNotImplemented, status == http.StatusHTTPVersionNotSupported:
 		return Refused
 	case status >= 500:
 		return Failed
+	}
+	return Unheard
+}
+
+// OfConnection returns the meaning of an error without an answer. A host that does not exist, has no trusted certificate or speaks no
+// TLS has not received the request, and would not receive the next one.
+func OfConnection(err error) Verdict {
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	name, unresolved := errors.AsType[*net.DNSError](err)
+	if untrusted || errors.Is(err, http.ErrSchemeMismatch) || unresolved && name.IsNotFound {
+		return Refused
 	}
 	return Unheard
 }
