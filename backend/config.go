@@ -100,6 +100,9 @@ type TLS struct {
 	Cert string `toml:"cert"`
 	Key  string `toml:"key"`
 	CA   string `toml:"ca"`
+	// Name is the form of the names in certificates, with {id} for the instance id, or for "client": a DNS name such as
+	// "{id}.app.ns.svc.cluster.local", or a URI such as "spiffe://example.org/app/{id}"; default "{id}".
+	Name string `toml:"name"`
 }
 
 // Gossip configures dynamic discovery, unless the program provides a membership itself.

@@ -83,6 +83,9 @@ func (ch *configCheck) run() error {
 	if overlap("object_store", ch.forms()) {
 		ch.reachable()
 		ch.together("mutual TLS needs cert, key and ca", "cluster.tls.cert", "cluster.tls.key", "cluster.tls.ca")
+		if tls := ch.config.Cluster.TLS; tls.Name != "" && tls == (TLS{Name: tls.Name}) {
+			ch.missing("cluster.tls.cert", "cluster.tls.name", "mutual TLS needs cert, key and ca")
+		}
 		if u, err := splitURL(ch.config.URL); err == nil && u.Scheme == "s3" {
 			ch.together("set both or none", "state.storage.access_key", "state.storage.secret_key")
 		}
@@ -201,6 +204,10 @@ func textFault(key, text string) *configFault {
 	case "state.url":
 		if _, err := splitURL(text); err != nil {
 			return &configFault{"is refused", err.Error()}
+		}
+	case "cluster.tls.name":
+		if !strings.Contains(text, "{id}") {
+			return &configFault{"would let any certificate stand for every instance", "write {id} where a name has the instance id"}
 		}
 	case "state.storage.endpoint":
 		return endpointFault(text)

@@ -105,6 +105,10 @@ func TestMistakesNameKeyAndBothValues(t *testing.T) {
 			`cluster.advertise is missing with cluster.listen = "0.0.0.0:7070"`,
 		}},
 		{"weight", dynamic(func(c *backend.Config) { c.Cluster.Weight = 1001 }), []string{`cluster.weight = 1001 is out of range 1 to 1000`}},
+		{"one name for all", static(func(c *backend.Config) { c.Cluster.TLS = backend.TLS{Cert: "a", Key: "b", CA: "c", Name: "*.app"} }), []string{
+			`cluster.tls.name = "*.app" would let any certificate`,
+		}},
+		{"a name without TLS", static(func(c *backend.Config) { c.Cluster.TLS.Name = "{id}.app" }), []string{"cluster.tls.cert is missing with cluster.tls.name"}},
 		{"half of TLS", static(func(c *backend.Config) { c.Cluster.TLS.Key = "k" }), []string{
 			`cluster.tls.cert is missing with cluster.tls.key = "k"`, `cluster.tls.ca is missing with cluster.tls.key = "k"`,
 		}},

@@ -114,8 +114,9 @@ type TransportConfig struct {
 	// Cert, Key and CA name PEM files for mutual TLS, which are read again when they change. Without TLS, all three are
 	// empty.
 	Cert, Key, CA string
-	MaxFrame      int   // largest encoded frame; bytes, default 16 MiB
-	MaxQueue      int64 // untracked frames that may wait for one peer; bytes, default 64 MiB
+	CertName      string // form of the names in certificates, with {id} for the instance; default "{id}"
+	MaxFrame      int    // largest encoded frame; bytes, default 16 MiB
+	MaxQueue      int64  // untracked frames that may wait for one peer; bytes, default 64 MiB
 	Handler       Handler
 	Log           *zap.Logger // nil means no log
 }
@@ -149,6 +150,14 @@ const (
 )
 
 func (e *RefusedError) Error() string { return fmt.Sprintf("%s refused: %s", e.Peer, e.Reason) }
+
+// CertificateError says why peers refuse the certificate of this instance, or soon will.
+type CertificateError struct {
+	File   string
+	Reason string // the problem, and the remedy
+}
+
+func (e *CertificateError) Error() string { return fmt.Sprintf("certificate %s: %s", e.File, e.Reason) }
 
 // ExposedError says that an address is not on loopback, although no TLS or gossip key protects the traffic (I12).
 type ExposedError struct {

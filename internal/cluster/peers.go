@@ -139,6 +139,10 @@ func (p *Peers) Open(h remote.Handler) (err error) {
 	if p.transport, err = p.config.Open(cfg); err != nil {
 		return fmt.Errorf("open the transport: %w", err)
 	}
+	if err := p.checkCertificate(); err != nil {
+		_ = p.transport.Close() // it has no peer yet
+		return err
+	}
 	p.process.Listens(p.transport.Address(), p.unconnected)
 	return nil
 }

@@ -44,7 +44,7 @@ func (h handshakes) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInf
 		c.fail(&remote.RefusedError{Kind: remote.RefusedTLS, Reason: err.Error()})
 		return nil, nil, err
 	}
-	return over, accepted{conn: c, id: identityOf(over)}, nil
+	return over, accepted{conn: c, id: h.t.keys.identityOf(over)}, nil
 }
 
 // Info implements [credentials.TransportCredentials].

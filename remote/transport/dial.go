@@ -3,8 +3,10 @@ package transport
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"sync"
+	"syscall"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -37,7 +39,7 @@ func (t *Transport) dial(ctx context.Context, address string, hello wire.Hello) 
 	defer cancel()
 	raw, err := (&net.Dialer{Control: t.guard()}).DialContext(ctx, "tcp", address)
 	if err != nil {
-		return nil, remote.Hello{}, err
+		return nil, remote.Hello{}, portable(err)
 	}
 	peer := hello.Intended
 	if peer == "" {
@@ -57,6 +59,16 @@ func (t *Transport) dial(ctx context.Context, address string, hello wire.Hello) 
 	return l, answer, nil
 }
 
+// portable makes a refused connection [syscall.ECONNREFUSED] on every system: by that error a member knows at once that a peer has
+// ended. Windows has another number for it, which no other system uses.
+func portable(err error) error {
+	const wsaeconnrefused = syscall.Errno(10061)
+	if errors.Is(err, wsaeconnrefused) {
+		return fmt.Errorf("%w: %w", syscall.ECONNREFUSED, err)
+	}
+	return err
+}
+
 // introduce opens a stream on a new connection and exchanges hellos.
 func (t *Transport) introduce(ctx context.Context, l *link, peer string, hello wire.Hello) (remote.Hello, error) {
 	over, err := t.secure(ctx, l.conn, clientEnd)
@@ -64,7 +76,7 @@ func (t *Transport) introduce(ctx context.Context, l *link, peer string, hello w
 		l.conn.fail(err)
 		return remote.Hello{}, err
 	}
-	l.id = identityOf(over)
+	l.id = t.keys.identityOf(over)
 	if err := t.open(l, &watched{Conn: over, conn: l.conn}); err != nil {
 		return remote.Hello{}, err
 	}

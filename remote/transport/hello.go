@@ -41,7 +41,7 @@ func stranger(self, h remote.Hello, id identity) *remote.RefusedError {
 	peer := h.Member.Instance
 	switch {
 	case !id.allows(h):
-		return refusal(peer, remote.RefusedCertificate, "the certificate is of %q, not of %q", id.names, peer)
+		return refusal(peer, remote.RefusedCertificate, "the certificate is of %q, not of %q", id.names, id.wanted(h))
 	case h.Cluster != self.Cluster:
 		return refusal(peer, remote.RefusedCluster, "cluster %q, not %q", h.Cluster, self.Cluster)
 	}

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -9,6 +10,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -19,9 +21,13 @@ import (
 // clientName is a name in a certificate that every client may use.
 const clientName = "client"
 
+// idMark stands for the instance in the form of names.
+const idMark = "{id}"
+
 // keys are the PEM files of mutual TLS, read again when they change.
 type keys struct {
 	paths [3]string // certificate, key, authority
+	form  string    // of the names in certificates
 
 	mu     sync.Mutex // guards the fields below
 	stamps [3]stamp   // state of the files that pair was read from
@@ -35,14 +41,19 @@ type stamp struct {
 }
 
 // pair holds the TLS settings for new connections, as server and as client.
-type pair struct{ server, client *tls.Config }
+type pair struct {
+	server, client *tls.Config
+	chain          []*x509.Certificate // of this end, its own certificate first
+}
 
 // newKeys reads the files. If none is named, it returns nil, which means no TLS.
 func newKeys(cfg remote.TransportConfig) (*keys, error) {
-	k := &keys{paths: [3]string{cfg.Cert, cfg.Key, cfg.CA}}
+	k := &keys{paths: [3]string{cfg.Cert, cfg.Key, cfg.CA}, form: cmp.Or(cfg.CertName, idMark)}
 	switch missing := slices.Index(k.paths[:], ""); {
 	case k.paths == [3]string{}:
 		return nil, nil //nolint:nilnil // none is meant
+	case !strings.Contains(k.form, idMark):
+		return nil, fmt.Errorf("the name %q for certificates lacks %s", k.form, idMark)
 	case missing >= 0:
 		return nil, fmt.Errorf("mutual TLS needs a certificate, its key and the authority's certificate: the %s is missing",
 			[]string{"certificate", "key", "authority"}[missing])
@@ -80,6 +91,10 @@ func readPair(paths [3]string) (*pair, error) {
 	if err != nil {
 		return nil, err
 	}
+	chain, err := chainOf(own)
+	if err != nil {
+		return nil, err
+	}
 	pem, err := os.ReadFile(paths[2])
 	if err != nil {
 		return nil, err
@@ -100,15 +115,12 @@ func readPair(paths [3]string) (*pair, error) {
 	// The certificate is compared with the id in the hello instead of a host name, since addresses of members change.
 	client.InsecureSkipVerify = true
 	client.VerifyConnection = func(s tls.ConnectionState) error { return verify(s, roots) }
-	return &pair{server: server, client: client}, nil
+	return &pair{server: server, client: client, chain: chain}, nil
 }
 
 // verify checks that the authority has signed a server's certificate.
 func verify(s tls.ConnectionState, roots *x509.CertPool) error {
-	between := x509.NewCertPool()
-	for _, c := range s.PeerCertificates[1:] {
-		between.AddCert(c)
-	}
+	between := poolOf(s.PeerCertificates[1:])
 	if _, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between}); err != nil {
 		return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
 	}
@@ -119,21 +131,44 @@ func verify(s tls.ConnectionState, roots *x509.CertPool) error {
 type identity struct {
 	secure bool
 	names  []string
+	form   string
 }
 
-func identityOf(c net.Conn) identity {
+func (k *keys) identityOf(c net.Conn) identity {
 	t, ok := c.(*tls.Conn)
 	if !ok {
 		return identity{}
 	}
-	id := identity{secure: true}
 	if certs := t.ConnectionState().PeerCertificates; len(certs) > 0 {
-		id.names = append(id.names, certs[0].DNSNames...)
-		if name := certs[0].Subject.CommonName; name != "" && !slices.Contains(id.names, name) {
-			id.names = append(id.names, name)
+		return k.identity(certs[0])
+	}
+	return identity{secure: true}
+}
+
+func (k *keys) identity(c *x509.Certificate) identity {
+	id := identity{secure: true, form: k.form, names: slices.Clone(c.DNSNames)}
+	for _, uri := range c.URIs {
+		if uri.IsAbs() {
+			id.names = append(id.names, uri.String())
 		}
 	}
+	if name := c.Subject.CommonName; name != "" && !slices.Contains(id.names, name) {
+		id.names = append(id.names, name)
+	}
 	return id
+}
+
+// nameOf returns the name that stands for an instance in certificates.
+func (id identity) nameOf(instance string) string {
+	return strings.ReplaceAll(id.form, idMark, instance)
+}
+
+// wanted returns the name that the sender of a hello needs.
+func (id identity) wanted(h remote.Hello) string {
+	if h.Client {
+		return id.nameOf(clientName)
+	}
+	return id.nameOf(h.Member.Instance)
 }
 
 // allows reports whether the certificate permits the hello. A certificate for clients is not valid for a member.
@@ -141,10 +176,10 @@ func (id identity) allows(h remote.Hello) bool {
 	switch {
 	case !id.secure:
 		return true
-	case h.Client && slices.Contains(id.names, clientName):
+	case h.Client && slices.Contains(id.names, id.nameOf(clientName)):
 		return true
 	}
-	return (h.Client || h.Member.Instance != clientName) && slices.Contains(id.names, h.Member.Instance)
+	return (h.Client || h.Member.Instance != clientName) && slices.Contains(id.names, id.nameOf(h.Member.Instance))
 }
 
 // secure makes the TLS handshake of a connection, as server or client. Without keys it returns the connection as it is.
