@@ -25,10 +25,11 @@ func mayImport() map[string][]string {
 		"internal/backoff":    {},
 		"internal/deep":       {},
 		"internal/stall":      {},
+		"internal/origin":     {},
 		"vnode":               {"internal/stall"},
 		"internal/repair":     {"vnode", "backend"},
 		"backend":             {"vnode"},
-		"merger":              {"vnode"},
+		"merger":              {"vnode", "internal/origin"},
 		"remote":              {"vnode"},
 		"actors/api":          roomsBefore("actors/api"),
 		"actors/protocol":     {"vnode", "backend", "merger", "internal/repair"},
@@ -43,7 +44,7 @@ func mayImport() map[string][]string {
 		".":                   {"vnode", "backend", "merger", "remote", "actors", "actors/api", "actors/protocol", "internal/repair", "internal/storehook"},
 		"actors/bridge":       {"."},
 		"sheaftest":           {".", "vnode", "backend", "merger", "internal/storehook", "internal/nettest"},
-		"systemtest":          {".", "vnode", "backend", "remote", "internal/repair", "actors", "actors/api", "actors/protocol", "internal/storehook"},
+		"systemtest":          {".", "internal/origin", "vnode", "backend", "remote", "internal/repair", "actors", "actors/api", "actors/protocol", "internal/storehook"},
 		"internal/storehook":  {"backend", "remote"},
 		"internal/nettest":    {"vnode", "remote"},
 		"internal/promises":   {".", "vnode", "backend", "remote", "internal/storehook", "internal/nettest"},
@@ -56,7 +57,7 @@ func mayImport() map[string][]string {
 // roomsBefore lists what a package of the engine may import.
 func roomsBefore(room string) []string {
 	order := []string{
-		"internal/stall", "vnode", "backend", "internal/repair", "merger", "remote", "actors/protocol", "actors/api",
+		"internal/stall", "vnode", "backend", "internal/repair", "merger", "remote", "actors/protocol", "actors/api", "internal/origin",
 		"internal/local", "internal/wire", "internal/cluster", "internal/ingest", "internal/state", "internal/lead", "actors",
 	}
 	return order[:slices.Index(order, room)]

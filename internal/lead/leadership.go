@@ -16,6 +16,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/cluster"
 	"github.com/sheaf-go/sheaf/internal/local"
+	"github.com/sheaf-go/sheaf/internal/origin"
 	"github.com/sheaf-go/sheaf/internal/state"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/merger"
@@ -124,6 +125,7 @@ func (l *Leading) startOutlets(r *leadership, rec *backend.Record) (base *backen
 		o.took = func(at backend.Output) { l.system.Send(r.coordinator, at) }
 		all = append(all, o)
 		r.run(l.process, func(ctx context.Context) {
+			ctx = origin.With(ctx, origin.App{Name: rec.Identity.App, Store: rec.Identity.Store})
 			if asks {
 				reached <- o.reached(ctx, rec.Identity.Store)
 			}

@@ -17,36 +17,49 @@
 //	CREATE TABLE IF NOT EXISTS sheaf_positions (output VARCHAR(765) PRIMARY KEY, position VARCHAR(100) NOT NULL)
 //
 // It makes the table if there is none. If the program may not create tables, create it before. If a [sheaf.PositionError] says that the
-// database has lost messages, and the output shall go on without them, write the error's Known into the row.
+// database has lost messages, and the output shall go on without them, write the error's Known into the row that holds its Stored.
+//
+// The first app that uses the name of an output has the row "OUTPUT", and the row "OUTPUT/" holds the name of that app. Every other app has
+// a row "OUTPUT/APP". A sink that wraps this one passes its context on, which names the app.
+//
+// On PostgreSQL and MySQL the server ends a transaction that is idle for 10 s, or for twice as long as the last write took. So a frozen
+// writer loses its lock.
 //
 // [sheaf.PositionError]: https://pkg.go.dev/github.com/sheaf-go/sheaf#PositionError
 package sqlsink
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
 	"fmt"
-	"net/url"
+	"sync"
+	"time"
 
+	"github.com/sheaf-go/sheaf/internal/origin"
 	"github.com/sheaf-go/sheaf/merger"
 )
 
 // Sink writes the messages of an output and their last position in one transaction. So the database holds each message once, in order,
 // also after a crash or a lost answer, and while two members of a cluster write.
 //
-// Several outputs may use one database. A Sink may serve several outputs with messages of the same type.
+// Several outputs and apps may use one database. A Sink may serve several outputs with messages of the same type.
 type Sink[M any] struct {
 	db    *sql.DB
 	write func(ctx context.Context, tx *sql.Tx, m merger.Messages[M]) error
+
+	mu    sync.Mutex // guards tries
+	tries map[outputOf]lastTry
 }
 
 var _ merger.Resumer = (*Sink[int])(nil)
 
 // New returns a sink that calls write for up to some thousand messages at once. The function write writes them through tx alone, returns
-// every error, and leaves it to the sink to commit.
+// every error, and leaves it to the sink to commit. If it fails twice in the same way, the sink calls it with fewer messages, and rolls
+// back, to find the message that the error is to name.
 func New[M any](db *sql.DB, write func(ctx context.Context, tx *sql.Tx, m merger.Messages[M]) error) *Sink[M] {
-	return &Sink[M]{db, write}
+	return &Sink[M]{db: db, write: write, tries: map[outputOf]lastTry{}}
 }
 
 // StaleError says that the database has refused messages, since another writer has stored some since the position was read. The sink then
@@ -60,54 +73,132 @@ func (e *StaleError) Error() string {
 	return fmt.Sprintf("the database does not stand at position %q of output %q: another instance has written to it", e.After, e.Output)
 }
 
-// Emit stores the messages, or nothing. The update of the position comes first: it locks the row, so that a second writer waits, and then
-// finds another position.
+// outputOf names an output of an app.
+type outputOf struct {
+	app    origin.App
+	output string
+}
+
+// lastTry is what a sink remembers of an output between its calls.
+type lastTry struct {
+	key     string                 // of its row
+	server  *server                // nil before the first commit, since a broken connection looks like an unknown server
+	took    time.Duration          // by write
+	failed  merger.MessagePosition // last of the messages for which write failed; zero if it did not
+	why     string                 // text of that error
+	culprit merger.MessagePosition // first of them with which it fails; zero if unknown
+}
+
+func (s *Sink[M]) recall(o outputOf) lastTry {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.tries[o]
+}
+
+func (s *Sink[M]) remember(o outputOf, last *lastTry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.tries[o] = *last
+}
+
+// Emit stores the messages, or nothing. An error names their positions.
 func (s *Sink[M]) Emit(ctx context.Context, m merger.Messages[M]) error {
-	tx, err := s.db.BeginTx(ctx, nil)
-	if err != nil {
-		return err
+	o := outputOf{origin.Of(ctx), m.Output}
+	if s.recall(o).key == "" {
+		if _, err := s.Resume(ctx, m.Output); err != nil {
+			return err
+		}
 	}
-	defer func() { _ = tx.Rollback() }() // without effect after a commit
-	done, err := tx.ExecContext(ctx, fmt.Sprintf("UPDATE sheaf_positions SET position = '%s' WHERE output = '%s' AND position = '%s'",
-		m.Last(), url.QueryEscape(m.Output), m.After))
+	last := s.recall(o)
+	defer s.remember(o, &last)
+	refused, err := s.transact(ctx, &last, m, (*sql.Tx).Commit)
+	var none merger.MessagePosition
+	switch {
+	case !refused:
+		last.failed, last.culprit = none, none
+	case last.failed != m.Last() || last.why != err.Error():
+		last.failed, last.why, last.culprit = m.Last(), err.Error(), none
+	case last.culprit == none:
+		last.culprit = s.culprit(ctx, last, m)
+	}
+	switch _, stale := errors.AsType[*StaleError](err); {
+	case err == nil || stale:
+		return err
+	case last.culprit != none || len(m.All) == 1:
+		return fmt.Errorf("store message %v: %w", cmp.Or(last.culprit, m.Last()), err)
+	}
+	return fmt.Errorf("store messages %v to %v: %w", m.All[0].Position, m.Last(), err)
+}
+
+// culprit finds the message with which write begins to fail, in transactions that it rolls back; zero if other errors hide it.
+func (s *Sink[M]) culprit(ctx context.Context, last lastTry, m merger.Messages[M]) merger.MessagePosition {
+	good, bad := 0, len(m.All) // so many of the first messages pass, and fail
+	for bad-good > 1 {
+		part, try := m, last
+		part.All = m.All[:(good+bad)/2]
+		switch refused, err := s.transact(ctx, &try, part, (*sql.Tx).Rollback); {
+		case err == nil:
+			good = len(part.All)
+		case refused && err.Error() == last.why:
+			bad = len(part.All)
+		default:
+			return merger.MessagePosition{}
+		}
+	}
+	return m.All[good].Position
+}
+
+// transact runs one transaction, and reports whether its error is that of write. The update of the position comes first: it locks the
+// row, so that a second writer waits, and then finds another position.
+func (s *Sink[M]) transact(ctx context.Context, last *lastTry, m merger.Messages[M], end func(*sql.Tx) error) (refused bool, err error) {
+	conn, err := s.db.Conn(ctx)
 	if err != nil {
-		return fmt.Errorf("store position %v: %w", m.Last(), err)
+		return false, err
+	}
+	defer conn.Close()
+	on := last.server
+	if on == nil {
+		on = serverOf(ctx, conn)
+	}
+	defer on.restore(ctx, conn)
+	tx, err := conn.BeginTx(ctx, nil)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = tx.Rollback() }()                                                      // without effect after a commit
+	if err := on.limit(ctx, tx, min(max(leastIdle, 2*last.took), 24*time.Hour)); err != nil { // a write that is only slow passes at its next try
+		return false, fmt.Errorf("limit the idle time: %w", err)
+	}
+	done, err := tx.ExecContext(ctx, fmt.Sprintf("UPDATE sheaf_positions SET position = '%s' WHERE output = '%s' AND position = '%s'",
+		m.Last(), last.key, m.After))
+	if err != nil {
+		return false, fmt.Errorf("update sheaf_positions: %w", err)
 	}
 	if n, err := done.RowsAffected(); err != nil {
-		return err
+		return false, err
 	} else if n != 1 {
-		return &StaleError{m.Output, m.After}
+		return false, &StaleError{m.Output, m.After}
 	}
-	if err := s.write(ctx, tx, m); err != nil {
-		return err
+	began := time.Now()
+	err = s.write(ctx, tx, m)
+	if last.took = time.Since(began); err != nil {
+		return true, err
 	}
-	return tx.Commit()
+	if err = end(tx); err == nil {
+		last.server = on
+	}
+	return false, err
 }
 
 // Resume returns the position of the last message that the database holds. If the table or the row is missing, it makes them.
 func (s *Sink[M]) Resume(ctx context.Context, output string) (merger.MessagePosition, error) {
-	at, err := s.position(ctx, output)
-	if err == nil {
-		return at, nil
+	o := outputOf{origin.Of(ctx), output}
+	key, position, err := positions{s.db}.find(ctx, o.app, output)
+	if err != nil {
+		return merger.MessagePosition{}, err
 	}
-	_, noTable := s.db.ExecContext(ctx, "CREATE TABLE IF NOT EXISTS sheaf_positions (output VARCHAR(765) PRIMARY KEY, position VARCHAR(100) NOT NULL)")
-	_, noRow := s.db.ExecContext(ctx, fmt.Sprintf("INSERT INTO sheaf_positions (output, position) VALUES ('%s', '')", url.QueryEscape(output)))
-	if at, err = s.position(ctx, output); err != nil {
-		return at, errors.Join(err, noTable, noRow)
-	}
-	return at, nil
-}
-
-// position reads the row of an output. The statements of this package have no parameters, since databases write those differently; an
-// escaped name has no character that could end its string.
-func (s *Sink[M]) position(ctx context.Context, output string) (at merger.MessagePosition, err error) {
-	var name, position string
-	row := s.db.QueryRowContext(ctx, fmt.Sprintf("SELECT output, position FROM sheaf_positions WHERE output = '%s'", url.QueryEscape(output)))
-	if err := row.Scan(&name, &position); err != nil {
-		return at, fmt.Errorf("read the position of output %q: %w", output, err)
-	}
-	if name != url.QueryEscape(output) { // to MySQL, names are equal if only their case differs
-		return at, fmt.Errorf("the database takes output %q for %s: rename one of them", output, name)
-	}
+	last := s.recall(o)
+	last.key = key
+	s.remember(o, &last)
 	return merger.ParseMessagePosition(position)
 }
