@@ -5,6 +5,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/local"
 	"github.com/sheaf-go/sheaf/internal/state"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -22,6 +23,7 @@ func (p publisher[K, E, S]) Publish(rec *backend.Record, sealed bool) {
 		p.cluster.Routing.Follow(k.View)
 		if old != nil {
 			p.ingest.Producers.Rerouted(old.View.Assignment, k.View.Assignment)
+			p.forgetMoved(old, k)
 		}
 		p.cluster.Peers.ReleaseDeparted(old, k)
 	}
@@ -51,9 +53,19 @@ func (p publisher[K, E, S]) Publish(rec *backend.Record, sealed bool) {
 	p.local.Process.TellNews()
 }
 
+// forgetMoved drops the problems with vnodes that another instance has now.
+func (p publisher[K, E, S]) forgetMoved(old, k *local.Known) {
+	for _, v := range old.Owned {
+		if !k.Owns(v) {
+			p.local.Process.Problems().Forget(runVnode(v))
+		}
+	}
+}
+
 // sealed updates the instance after a record that seals an epoch.
 func (p publisher[K, E, S]) sealed(rec *backend.Record) {
 	p.leading.Sealed()
+	p.local.Process.Problems().Forget("put a segment") // the epoch has done without it
 	p.local.Watch.Stands(rec.Attempt)
 	p.cluster.Plans.Stir()
 }

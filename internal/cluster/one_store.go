@@ -254,6 +254,8 @@ func (s *OneStore) Unannounced(by vnode.Member, e vnode.Epoch) {
 		}
 		if err != nil {
 			s.process.Problems().Failed(shareStore, err)
+		} else {
+			s.process.Problems().Fine(shareStore)
 		}
 	})
 }

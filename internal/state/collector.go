@@ -54,6 +54,8 @@ func (c *Collector) CollectLoop() {
 		}
 		if !c.coordinator.Leads() {
 			checked = time.Time{}
+			c.process.Problems().Forget(doCollect) // the next coordinator does both
+			c.process.Problems().Forget(keepStore)
 			continue
 		}
 		rec := c.newest.Load().Rec

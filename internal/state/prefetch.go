@@ -117,6 +117,8 @@ func (s *Restorer[K, S]) PrepareLoop() {
 			if s.plans.Prepared(plan.ID); len(comes) > 0 {
 				s.system.TellFollower(cluster.Look{})
 			}
+		case s.process.Started(): // no move is planned any more; a start that is given up still names the failure
+			s.process.Problems().Forget(doPrepare)
 		}
 	}
 }

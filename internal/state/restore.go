@@ -94,6 +94,7 @@ func (s *Restorer[K, S]) RestoreLoop() {
 				return
 			}
 		}
+		s.process.Problems().Forget(doRestore) // the vnodes that failed have moved away
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -28,6 +29,8 @@ type stranger struct {
 
 // failures holds the current failures of gossip.
 type failures struct {
+	met atomic.Bool // another member was known: the seeds have done their job, and may depart
+
 	mu        sync.Mutex          // guards the fields below
 	seeds     map[string]error    // unreachable seeds, by address
 	strangers map[string]stranger // by the action that fails, which names the host
@@ -79,7 +82,9 @@ func (f *failures) Failing() map[string]error {
 	defer f.mu.Unlock()
 	out := map[string]error{}
 	for seed, err := range f.seeds {
-		out["call the gossip seed "+seed] = err
+		if !f.met.Load() || !errors.Is(err, errAbsent) {
+			out["call the gossip seed "+seed] = err
+		}
 	}
 	maps.DeleteFunc(f.strangers, func(_ string, s stranger) bool { return time.Since(s.at) > strangerFor })
 	for doing, s := range f.strangers {

@@ -173,6 +173,9 @@ func (g *Gossip) tell(ctx, joined context.Context, changed func([]remote.Member)
 		}
 		if now := g.members.all(); !slices.Equal(now, last) {
 			last = now
+			if len(now) > 1 {
+				g.failures.met.Store(true)
+			}
 			changed(slices.Clone(now))
 		}
 	}

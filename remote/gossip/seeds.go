@@ -3,8 +3,10 @@ package gossip
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"strings"
 	"sync"
 	"time"
 
@@ -59,7 +61,7 @@ func (g *Gossip) seek(ctx context.Context, list *memberlist.Memberlist, self net
 func (g *Gossip) call(ctx context.Context, list *memberlist.Memberlist, self netip.AddrPort, address string) error {
 	addresses, err := resolve(ctx, address)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %w", errAbsent, err)
 	}
 	var errs []error
 	for _, a := range addresses {
@@ -67,13 +69,30 @@ func (g *Gossip) call(ctx context.Context, list *memberlist.Memberlist, self net
 			continue
 		}
 		if _, err := list.Join([]string{a.String()}); err != nil {
-			errs = append(errs, err)
+			errs = append(errs, joinError(err))
 		}
 	}
 	if len(errs) < len(addresses) {
 		return nil
 	}
-	return errors.Join(errs...)
+	for _, err = range errs {
+		if !errors.Is(err, errAbsent) {
+			break // a refusal says more
+		}
+	}
+	return err
+}
+
+// errAbsent marks the error of a seed at which nothing runs.
+var errAbsent = errors.New("nobody answers")
+
+// joinError returns the one error in memberlist's list of errors, which takes several lines. Only its text is left of the cause.
+func joinError(list error) error {
+	text := strings.TrimPrefix(strings.Join(strings.Fields(list.Error()), " "), "1 error occurred: * ")
+	if strings.Contains(text, ": dial ") {
+		return fmt.Errorf("%w: %s", errAbsent, text)
+	}
+	return errors.New(text)
 }
 
 // noted records whether a seed answered. It logs only the first failure in a row.

@@ -1,0 +1,60 @@
+package systemtest_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/actors"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/backendtest"
+)
+
+// TestProblemsEndWithTheirWork: what fails is never tried again, since another process has taken the vnodes and the term.
+func TestProblemsEndWithTheirWork(t *testing.T) {
+	for doing, c := range map[string]struct {
+		fault backendtest.Rule
+		do    verb
+	}{
+		"collect":                     {backendtest.Rule{Op: backendtest.Delete}, add},
+		"keep the state in the store": {backendtest.Rule{Op: backendtest.List}, add},
+		"put a segment":               {backendtest.Rule{Op: backendtest.Create, Key: "segment/*"}, add},
+		"restore vnodes":              {backendtest.Rule{Op: backendtest.Get, Key: "segment/*"}, explode},
+		"run vnode 0":                 {backendtest.Rule{Op: backendtest.Get, Key: "segment/*"}, explode},
+	} {
+		t.Run(doing, func(t *testing.T) {
+			virtually(t, func(t *testing.T, v *virtualCluster) {
+				state, alone := backend.ObjectStore("mem://", "n1"), backend.ObjectStore("mem://", "n2")
+				state.VnodeCapacity, alone.VnodeCapacity, state.Discovery, state.Cluster.Listen = 1, 1, backend.DiscoveryDynamic, addressOf("n1")
+				in, err := sheaf.Open(v.on(t.Context(), v.s.faults), sheaf.Config{State: state, Retain: 2, Membership: v.roster.Membership(0)}, tallies())
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer abort(in)
+				sealsOneMore(t, in, 1)
+				sendUntil := func(failing bool, to ...*tallyProducer) {
+					for range 90 {
+						if slices.ContainsFunc(in.Status().Problems, func(p actors.Problem) bool { return p.Doing == doing }) == failing {
+							return
+						}
+						for _, p := range to {
+							send(t, p, event{Key: "a", Do: c.do})
+						}
+						c.do = add
+						quiet(time.Second)
+					}
+					t.Fatalf("got %v, want the problem: %t", in.Status().Problems, failing)
+				}
+				p := producer(t, in, "p")
+				v.s.faults.Add(c.fault)
+				sendUntil(true, p)
+				other, err := v.tryOpen(sheaf.Config{State: alone, Epoch: 500 * time.Millisecond}, tallies())
+				if err != nil {
+					t.Fatal(err)
+				}
+				sendUntil(false, p, producer(t, other, "q"))
+			})
+		})
+	}
+}
