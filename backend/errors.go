@@ -47,8 +47,8 @@ type LostEndError struct {
 }
 
 func (e *LostEndError) Error() string {
-	return fmt.Sprintf("the end of the ledger is lost: %v: restore it, or go on with sheaf adopt from what is left, "+
-		"which may end with epoch %d",
+	return fmt.Sprintf("the end of the ledger is lost: %v: restore it, or go on with sheaf adopt --cluster NAME from what is left, "+
+		"which may end with epoch %d; NAME is the cluster.name, by default sheaf",
 		&e.MissingError, e.Left)
 }
 
@@ -63,7 +63,11 @@ type ForeignError struct {
 }
 
 func (e *ForeignError) Error() string {
-	return fmt.Sprintf("the store was made with %s = %s, this program says %s: use the store's own setting, or another store", e.Key, e.Store, e.Want)
+	text := fmt.Sprintf("the store was made with %s = %s, this program says %s: use the store's own setting, or another store", e.Key, e.Store, e.Want)
+	if e.Key == "cluster.name" {
+		text += "; to give the store to this cluster, stop all that use it and run sheaf adopt --cluster " + e.Want
+	}
+	return text
 }
 
 // FormatError says that this release cannot read the format of an object.

@@ -126,15 +126,17 @@ func checkPath(p string) error {
 		return fmt.Errorf("%w: its path holds control characters", ErrURL)
 	}
 	if clean := path.Clean("/" + p); clean != "/"+strings.Trim(p, "/") {
-		return fmt.Errorf("%w: its path holds //, . or ..: write %s", ErrURL, clean)
+		return fmt.Errorf("%w: its path holds //, . or ..: write %s", ErrURL, (&url.URL{Path: clean}).EscapedPath())
 	}
 	return nil
 }
 
 func fileURL(u *url.URL) (StoreURL, error) {
 	switch {
+	case u.Host == "." || u.Host == ".." || u.Host == "~":
+		return StoreURL{}, fmt.Errorf("%w: a file URL needs an absolute path: write file:///directory", ErrURL)
 	case u.Host != "" && u.Host != "localhost":
-		return StoreURL{}, fmt.Errorf("%w: a file URL names no host: write file:///%s%s", ErrURL, u.Host, u.Path)
+		return StoreURL{}, fmt.Errorf("%w: a file URL names no host: write file:///%s%s", ErrURL, u.Host, u.EscapedPath())
 	case strings.Trim(u.Path, "/") == "":
 		return StoreURL{}, fmt.Errorf("%w: write file:///directory", ErrEmptyPath)
 	}

@@ -148,6 +148,10 @@ func TestPinsSayWhatIsWrong(t *testing.T) {
 	if _, err := in.Pin(ctx, "more"); !errors.Is(err, sheaf.ErrPins) {
 		t.Errorf("pin number %d: got %v, want ErrPins", backend.MaxPins+1, err)
 	}
+	if err := in.Unpin(ctx, "one"); err != nil { // the advice of ErrPinTaken and of ErrPins
+		t.Fatal(err)
+	}
+	in.pin("one")
 }
 
 // TestPinOfAToolBesideIsSeen: another process writes a record with a pin while the instance runs.

@@ -278,6 +278,7 @@ func TestStoreThatIsNotDecodedIsRefused(t *testing.T) {
 		if e, ok := errors.AsType[*sheaf.DecodeError](err); !ok || !strings.Contains(e.Error(), "as systemtest_test.count: no bytes of mine") {
 			t.Errorf("got %v, want a DecodeError that names the type and the cause", err)
 		}
+		closeApp(t, sent(s, counting(addCount))) // its advice: the codec that wrote the store
 	})
 	bubble(t, func(t *testing.T, s *store) {
 		closeApp(t, sent(s, keyed(func(e event) int64 { return int64(e.Key[0]) << 10 })))

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+
+	"github.com/sheaf-go/sheaf/backend"
 )
 
 // Program is a program with several commands.
@@ -34,6 +36,9 @@ func (p Program) Run(args []string, s Streams) int {
 	err := p.dispatch(args, s)
 	if err == nil {
 		return 0
+	}
+	if _, unlinked := errors.AsType[*backend.DriverError](err); unlinked {
+		err = fmt.Errorf("%w; this command does so if it is built with -tags cloud", err)
 	}
 	fmt.Fprintf(s.Notes, "%s: %s\n", p.Name, errorText(err))
 	var coded interface {
