@@ -9,20 +9,23 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // CollectorConfig bounds a [Collector]. The zero value works.
 type CollectorConfig struct {
-	Deletes int // objects deleted in one pass; default 256
-	Sweep   int // raises of the floor between two listings of the store; default 64
+	Deletes  int // objects deleted in one pass; default 256
+	Sweep    int // raises of the floor between two listings of the store; default 64
+	Parallel int // deletes in progress at once; default 1
 }
 
 func (c CollectorConfig) withDefaults() CollectorConfig {
 	return CollectorConfig{
-		Deletes: cmp.Or(max(c.Deletes, 0), 256),
-		Sweep:   cmp.Or(max(c.Sweep, 0), 64),
+		Deletes:  cmp.Or(max(c.Deletes, 0), 256),
+		Sweep:    cmp.Or(max(c.Sweep, 0), 64),
+		Parallel: max(c.Parallel, 1),
 	}
 }
 
@@ -126,7 +129,7 @@ func (c *Collector) Run(ctx context.Context, newest *Record) (Report, error) {
 	c.raise(newest.Floor.Seq)
 	sweepErr := c.sweep(ctx)
 	report, err := c.delete(ctx)
-	return report, errors.Join(sweepErr, err)
+	return report, errors.Join(sweepErr, err, c.ledger.floors.thin(ctx, newest.Floor.K))
 }
 
 // readPins returns the records that the pins of newest keep. It reads each of them only once.
@@ -307,23 +310,37 @@ func (c *Collector) delete(ctx context.Context) (Report, error) {
 	keys = slices.Concat(keys[begin:], keys[:begin])
 	var report Report
 	var errs []error
-	for _, key := range keys[:min(len(keys), c.config.Deletes)] {
-		if len(errs) == maxFailures || ctx.Err() != nil {
+	for group := range slices.Chunk(keys[:min(len(keys), c.config.Deletes)], c.config.Parallel) {
+		if len(errs) >= maxFailures || ctx.Err() != nil {
 			break
 		}
-		c.after = key
-		if err := c.ledger.objects.Delete(ctx, key); err != nil {
-			errs = append(errs, fmt.Errorf("delete %s: %w", key, err))
-			continue
-		}
-		report.Bytes += c.doomed[key]
-		delete(c.doomed, key)
-		if strings.HasPrefix(key, segmentPrefix) {
-			report.Segments++
-		} else {
-			report.Records++
+		for i, err := range deleteAll(ctx, c.ledger.objects, group) {
+			key := group[i]
+			if c.after = key; err != nil {
+				errs = append(errs, fmt.Errorf("delete %s: %w", key, err))
+				continue
+			}
+			report.Bytes += c.doomed[key]
+			delete(c.doomed, key)
+			if strings.HasPrefix(key, segmentPrefix) {
+				report.Segments++
+			} else {
+				report.Records++
+			}
 		}
 	}
 	report.Left = len(c.doomed)
-	return report, errors.Join(errs...)
+	return report, errors.Join(errs[:min(len(errs), maxFailures)]...)
+}
+
+// deleteAll deletes one or more objects at once, and returns the error of each.
+func deleteAll(ctx context.Context, objects Objects, keys []string) []error {
+	errs := make([]error, len(keys))
+	var others sync.WaitGroup
+	for i := 1; i < len(keys); i++ {
+		others.Go(func() { errs[i] = objects.Delete(ctx, keys[i]) })
+	}
+	errs[0] = objects.Delete(ctx, keys[0])
+	others.Wait()
+	return errs
 }

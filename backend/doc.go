@@ -22,7 +22,8 @@
 // Integers are little-endian. Keys, relative to the store's prefix:
 //
 //	ledger/<sequence, 20 digits>  a record, created once, deleted below the floor
-//	ledger/floor/<k>              floor k = 1, 2, 3, …: created once, never deleted, never lower than the one before
+//	ledger/floor/<k>              floor k = 1, 2, 3, …: created once, never lower than the one before; floor_thinning.go
+//	                              says which ones are deleted
 //	ledger/head                   hint, overwritten: "<sequence, 20 digits> <k> <CRC-32 of these, 8 hex digits>\n"; it
 //	                              may lag, be lost, or be damaged
 //	segment/<epoch, 20 digits>/<incarnation>.member

@@ -53,3 +53,6 @@ func DecodeFloor(k uint64, data []byte) (Floor, error) { return decodeFloor(k, d
 // Fork returns a new ledger without any knowledge, as another process would have, on another view of the store. It
 // shares the codec, which is expensive to make.
 func (l *Ledger) Fork(objects Objects) *Ledger { return ledgerOn(objects, l.codec) }
+
+// ThinEarly makes a ledger delete floors as soon as it may, with heirs by another radix.
+func (l *Ledger) ThinEarly(radix uint64) { l.floors.thinning.radix, l.floors.thinning.spare = radix, 0 }

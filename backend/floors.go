@@ -9,7 +9,8 @@ import (
 
 // floors reads and creates the floors of a store, and remembers what it knows of them.
 type floors struct {
-	objects Objects
+	objects  Objects
+	thinning thinning
 
 	mu      sync.Mutex // guards the fields below; not held during requests to the store
 	top     Floor      // highest floor that was read or stored; never falls
@@ -25,8 +26,8 @@ func (s *floors) get(ctx context.Context, k uint64) (Floor, error) {
 }
 
 // last follows the floors from number k upward and returns the last stored one; the zero Floor if there is
-// none. Floors have consecutive numbers, never fall and are never deleted. So a floor that was read once stays valid,
-// and the upward search is reliable. It usually takes one get, of the next floor, which does not exist yet.
+// none. Floors have consecutive numbers and never fall, so a floor that was read once stays valid. For the writer of
+// the newest record the search usually takes one get, of the next floor; others also try its heirs (see [thinning]).
 func (s *floors) last(ctx context.Context, k uint64) (Floor, error) {
 	top := s.highest()
 	if k > top.K {
@@ -50,9 +51,17 @@ func (s *floors) last(ctx context.Context, k uint64) (Floor, error) {
 		if err != nil {
 			return Floor{}, err
 		}
-		if last.K == end {
+		if last.K != end {
+			continue // the floors between are lost, and the search goes on at the later one
+		}
+		heir, found, err := s.beyond(ctx, end+1)
+		if err != nil {
+			return Floor{}, err
+		}
+		if !found {
 			break
-		} // else the floors between are lost, and the search goes on at the later one
+		}
+		last = heir
 	}
 	if last.Seq < top.Seq {
 		return Floor{}, corrupt(floorKey(last.K), "it is at sequence %d, floor %d was at %d", last.Seq, top.K, top.Seq)
@@ -122,7 +131,9 @@ func (s *floors) store(ctx context.Context, f Floor) error {
 		return fmt.Errorf("store floor %d: %w", f.K, createErr)
 	}
 	stands, err := s.get(ctx, f.K)
+	_, goes := s.thinning.heir(f.K)
 	switch {
+	case goes && errors.Is(err, ErrNotFound): // deleted meanwhile; this process slept
 	case err != nil:
 		return fmt.Errorf("store floor %d: %w", f.K, errors.Join(createErr, err))
 	case stands.K > f.K: // a way across lost floors (see [Ledger.CheckWhole]); this process slept

@@ -83,7 +83,10 @@ func newLedger(objects Objects) (*Ledger, error) {
 }
 
 func ledgerOn(objects Objects, codec *recordCodec) *Ledger {
-	return &Ledger{objects: objects, codec: codec, floors: floors{objects: objects}, hints: hints{objects: objects}}
+	return &Ledger{
+		objects: objects, codec: codec, hints: hints{objects: objects},
+		floors: floors{objects: objects, thinning: thinning{radix: floorRadix, spare: spareFloors}},
+	}
 }
 
 // FloorStored reports whether all floors up to a number are known to have been stored, and durable.

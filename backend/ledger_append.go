@@ -88,6 +88,7 @@ func (l *Ledger) judge(ctx context.Context, rec, stands *Record, createErr error
 		return Lost, stands, nil
 	}
 	l.hints.note(rec)
+	l.floors.thinning.created(rec)
 	return Won, rec, nil
 }
 

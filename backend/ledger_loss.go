@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 )
@@ -51,11 +52,7 @@ func (r *Record) samePlace(found *Record) error {
 // CheckWhole looks whether the store has what rec needs, the newest record. If not, the error is a [LossError] or a
 // [ReplacedError]. CheckWhole lists the segments, and searches the ledger like a new process, with some gets.
 func (l *Ledger) CheckWhole(ctx context.Context, rec *Record) error {
-	missing := keptOf(rec).segments
-	err := l.objects.List(ctx, segmentPrefix, func(key string, _ int64) bool {
-		delete(missing, key)
-		return len(missing) > 0
-	})
+	missing, err := missingSegments(ctx, l.objects, rec)
 	if err != nil {
 		return fmt.Errorf("look for the segments of record %d: %w", rec.Seq, err)
 	}
@@ -63,15 +60,9 @@ func (l *Ledger) CheckWhole(ctx context.Context, rec *Record) error {
 	if err != nil {
 		return fmt.Errorf("look for the ledger: %w", err)
 	}
-	lost := &LossError{Object: recordKey(rec.Floor.Seq), Record: rec.Seq}
-	for _, key := range slices.Sorted(maps.Keys(missing)) { // the listing may be out of date
-		switch _, err := l.objects.Get(ctx, key, Range{Size: 1}); {
-		case errors.Is(err, ErrNotFound):
-			lost.Object = key
-			lost.Segments++
-		case err != nil:
-			return fmt.Errorf("look for %s: %w", key, err)
-		}
+	lost := &LossError{Object: recordKey(rec.Floor.Seq), Record: rec.Seq, Segments: len(missing)}
+	if len(missing) > 0 {
+		lost.Object = missing[len(missing)-1]
 	}
 	if found && lost.Segments == 0 {
 		return nil
@@ -80,6 +71,33 @@ func (l *Ledger) CheckWhole(ctx context.Context, rec *Record) error {
 		_ = l.hints.writeAgain(ctx)
 	}
 	return l.withLostPins(ctx, rec, lost)
+}
+
+// A listing of the segments only saves gets. In a bucket with versions it passes every deleted object, and may take minutes.
+const (
+	listingTime = time.Second
+	getsAtOnce  = 16
+)
+
+// missingSegments returns the keys of the segments that rec names and the store lacks, ascending.
+func missingSegments(ctx context.Context, objects Objects, rec *Record) ([]string, error) {
+	unseen := keptOf(rec).segments
+	brief, cancel := context.WithTimeout(ctx, listingTime)
+	defer cancel()
+	_ = objects.List(brief, segmentPrefix, func(key string, _ int64) bool {
+		delete(unseen, key)
+		return len(unseen) > 0
+	})
+	keys := slices.Sorted(maps.Keys(unseen))
+	err := inParallel(ctx, getsAtOnce, len(keys), func(ctx context.Context, i int) error {
+		_, err := objects.Get(ctx, keys[i], Range{Size: 1})
+		found, err := present(err)
+		if found {
+			keys[i] = ""
+		}
+		return err
+	})
+	return slices.DeleteFunc(keys, func(key string) bool { return key == "" }), err
 }
 
 // withLostPins adds the pins to lost whose records are missing.
@@ -118,6 +136,9 @@ func (l *Ledger) leadTo(ctx context.Context, rec *Record) (bool, error) {
 	}
 	if err != nil || begin.Seq < rec.Seq || floor.K >= rec.Floor.K {
 		return err == nil && begin.Seq >= rec.Seq, err
+	}
+	if floor.K+1 < rec.Floor.K {
+		l.floors.thinning.forget(0, rec.Floor.K) // their heirs may be lost
 	}
 	return true, CreateOnce(ctx, l.objects, floorKey(floor.K+1), encodeFloor(rec.Floor))
 }

@@ -11,8 +11,8 @@ import (
 // Retention says how many records collection keeps. The zero value has the defaults.
 type Retention struct {
 	Records int // records kept, including the newest; default 64
-	// Step is the number of records that a raise of the floor must free: each raise leaves an object that is kept for
-	// ever. The default is half of Records.
+	// Step is the number of records that a raise of the floor must free: each raise creates an object.
+	// The default is half of Records.
 	Step int
 }
 

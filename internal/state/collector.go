@@ -19,14 +19,16 @@ type Collector struct {
 	meters      *local.Meters
 	ledger      *backend.Ledger // nil for a client
 	store       backend.Objects
+	epochs      *Epochs
+	shown       uint64 // record of the last pass; used only by CollectLoop
 	epoch       time.Duration
 	recordAt    chan struct{} // holds a token after a record
 }
 
-func newCollector(here local.Parts, coordinator *cluster.Link, store Store, epoch time.Duration) *Collector {
+func newCollector(here local.Parts, coordinator *cluster.Link, store Store, epochs *Epochs, epoch time.Duration) *Collector {
 	return &Collector{
 		process: here.Process, newest: here.Newest, meters: here.Meters, coordinator: coordinator, ledger: store.Ledger, store: store.Objects,
-		epoch: epoch, recordAt: make(chan struct{}, 1),
+		epochs: epochs, epoch: epoch, recordAt: make(chan struct{}, 1),
 	}
 }
 
@@ -37,7 +39,7 @@ func (c *Collector) Poke() { local.Signal(c.recordAt) }
 // collector deletes the objects that no kept record names. A failed pass is repeated, since the floor cannot rise again until
 // the new one is stored.
 func (c *Collector) CollectLoop() {
-	passes, retry := backend.NewCollector(c.ledger, backend.CollectorConfig{}), backoff.ForIO()
+	passes, retry := backend.NewCollector(c.ledger, backend.CollectorConfig{Parallel: deletesAtOnce}), backoff.ForIO()
 	var checked, glanced time.Time
 	var again, idle <-chan time.Time
 	for {
@@ -59,6 +61,7 @@ func (c *Collector) CollectLoop() {
 			continue
 		}
 		rec := c.newest.Load().Rec
+		c.catchUp(passes, rec)
 		report, err := passes.Run(c.process.Context(), rec)
 		c.meters.AddPass(report)
 		if c.ledger.FloorStored(rec.Floor.K) { // also if the store has lost what is to be read for a collection
@@ -98,6 +101,31 @@ func (c *Collector) CollectLoop() {
 }
 
 const doCollect = "collect"
+
+// deletesAtOnce lets the deletes keep up with the members, which all write at once.
+const deletesAtOnce = 32
+
+// maxCatchUp is the most records that are read to save a listing.
+const maxCatchUp = 4096
+
+// catchUp shows the collector the records of this term before rec that came during its last pass. Otherwise it would list the store, miss
+// further records meanwhile, and list again. After an error, a listing finds the rest.
+func (c *Collector) catchUp(passes *backend.Collector, rec *backend.Record) {
+	from := c.shown
+	if c.shown = rec.Seq; from < rec.Term || rec.Seq-from > maxCatchUp {
+		return
+	}
+	for seq := from + 1; seq < rec.Seq; seq++ {
+		missed, err := c.epochs.Record(c.process.Context(), seq)
+		if err != nil {
+			return
+		}
+		report, err := passes.Run(c.process.Context(), missed)
+		if c.meters.AddPass(report); err != nil {
+			return
+		}
+	}
+}
 
 // The coordinator looks whether the store still has what the newest record needs: at the first record of its term, and then
 // every checkEvery while records are created. After a failure it looks after each record, and every checkAgain. That lists the store.

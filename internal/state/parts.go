@@ -42,7 +42,7 @@ func New[K vnode.Key, S any](here local.Parts, c cluster.Parts, replies *ingest.
 	epochs := newEpochs(here.Newest, cfg.Store)
 	return Parts[K, S]{
 		Epochs:    epochs,
-		Collector: newCollector(here, c.Coordinator, cfg.Store, cfg.Epoch),
+		Collector: newCollector(here, c.Coordinator, cfg.Store, epochs, cfg.Epoch),
 		Reaches:   newReaches(here.Newest, c.Plans),
 		Restorer:  newRestorer(here, c, cfg),
 		Reads:     newReads(here, c, replies, epochs, cfg),

@@ -57,7 +57,7 @@ func collect(ctx context.Context, ledger *backend.Ledger, retain int, dry, asJSO
 	if err != nil {
 		return err
 	}
-	done, err := ledger.Collect(ctx, writer, backend.Retention{Records: retain}, backend.CollectorConfig{})
+	done, err := ledger.Collect(ctx, writer, backend.Retention{Records: retain}, backend.CollectorConfig{Parallel: 32})
 	if done.Newest == nil {
 		return err
 	}
