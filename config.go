@@ -28,10 +28,12 @@ type Config struct {
 	Retain int
 	// Names is the largest number of producers that the store remembers, and also of sources; default 1,024 each.
 	Names int
-	// Backlog is the largest number of epochs that wait for the sink of an output; default 100,000, about a day with epochs of a second.
-	// At that number, no epoch is opened, and [Status] says which output the app waits for. Until then the store keeps every epoch that
-	// the sink needs, with the old state in it.
+	// Backlog is the largest number of epochs whose messages wait for the sink of an output; by default only BacklogBytes limits them.
+	// Each Flush or Ask may make an epoch. At either limit no epoch is opened, and [Status] says which output the app waits for.
 	Backlog int
+	// BacklogBytes is the most bytes of encoded messages that wait in the store for the sink of an output; default 32 GiB. Those of the
+	// last few epochs are not counted yet.
+	BacklogBytes int64
 	// Membership replaces gossip in a dynamic cluster. Use it if another system manages the program's instances and
 	// knows which ones run. State must then have discovery = "dynamic" and no seed_peers. The instance joins, leaves
 	// and closes the membership.
@@ -46,7 +48,7 @@ func (c Config) withDefaults() Config {
 	set(&c.SealTimeout, 10*time.Second)
 	set(&c.Retain, 64)
 	set(&c.Names, 1024)
-	set(&c.Backlog, 100_000)
+	set(&c.BacklogBytes, 32<<30)
 	if c.Log == nil {
 		c.Log = zap.NewNop()
 	}
@@ -73,6 +75,7 @@ func (c Config) Validate() error {
 	wrong(c.Retain < 0 || c.Retain == 1, "Retain", c.Retain, "use 2 or more, or leave it out")
 	wrong(c.Names < 0, "Names", c.Names, "use a positive number, or leave it out")
 	wrong(c.Backlog < 0, "Backlog", c.Backlog, "use a positive number, or leave it out")
+	wrong(c.BacklogBytes < 0, "BacklogBytes", c.BacklogBytes, "use a positive number, or leave it out")
 	if err := c.State.Validate(); err != nil {
 		return errors.Join(append(all, err)...)
 	}

@@ -70,7 +70,7 @@ type (
 	Outlet = merger.Outlet
 	// Sink takes the messages of an output, in order, each only after its epoch is sealed. After an error, or a crash, it gets the
 	// same messages again, with the same positions. A sink that is slow or fails delays neither the epochs nor other sinks: what it has not
-	// taken waits in the store (see [Config].Backlog).
+	// taken waits in the store (see [Config].BacklogBytes).
 	//
 	// A sink gets each message exactly once if it is also a [Resumer]: it then stores the last position together with the messages, and
 	// refuses messages if After is not the position that it has stored. Package sqlsink does that in any database.

@@ -41,6 +41,8 @@ type Config[K vnode.Key, E, S any] struct {
 	Backlog int           // see [protocol.CoordinatorLimits]
 	Limits  Limits
 
+	BacklogBytes int64 // see [protocol.CoordinatorLimits]
+
 	Log      *zap.Logger
 	Timeline *Timeline               // holds the steps of opening the store
 	Requests func() backend.Requests // returns the requests made to the store so far
@@ -77,7 +79,7 @@ func assemble[K vnode.Key, E, S any](cfg *Config[K, E, S], self vnode.Member, st
 		Ledger: store.Ledger, Program: cfg.Program, Outlets: cfg.Outlets, Found: found,
 		Limits: protocol.CoordinatorLimits{
 			Interval: cfg.Epoch, Timeout: cfg.Timeout, Retain: cfg.Retain, Step: max(1, cfg.Retain/2),
-			Producers: cfg.Limits.Producers, Sources: cfg.Limits.Sources, Missed: ingest.AbandonedLooks, Backlog: cfg.Backlog,
+			Producers: cfg.Limits.Producers, Sources: cfg.Limits.Sources, Missed: ingest.AbandonedLooks, Backlog: cfg.Backlog, BacklogBytes: cfg.BacklogBytes,
 			Clock: func() vnode.Millis { return vnode.Millis(time.Now().UnixMilli()) }, Event: cfg.EventTime, Unread: unreadFor,
 		},
 	})

@@ -114,4 +114,5 @@ func (p publisher[K, E, S]) Amend(report *protocol.MemberReport) {
 	}
 	report.Offers = p.ingest.Sources.Offered()
 	report.Quiet = p.ingest.Sources.Quiet()
+	report.Misreads = p.leading.Misreads()
 }

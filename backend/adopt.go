@@ -54,7 +54,11 @@ func (c Config) adopt(ctx context.Context) (err error) {
 	if left != newest {
 		RaiseFloor(next, left.Seq) // the only way across the gap
 		for i := range next.Outputs {
-			if o := &next.Outputs[i]; o.Seq < left.Seq { // what waited for the sink is lost with the records
+			switch o := &next.Outputs[i]; { // what waited for the sink is lost with the records, unless it is parked
+			case o.Seq >= left.Seq:
+			case o.Parked > 0:
+				o.Parked, o.Seq = left.Epoch, left.Seq
+			default:
 				o.Epoch, o.Seq = left.Epoch, left.Seq
 			}
 		}
@@ -151,7 +155,9 @@ func (l *Ledger) whole(ctx context.Context, seq uint64, newest *Record, segments
 			return nil, &MissingError{Object: key, NamedBy: recordKey(seq)}
 		}
 	}
+	state := *r
+	state.Parcels = nil // a lost parcel stops only its output, and costs no state
 	var faults []error
-	_, err = Verify(ctx, l.objects, func(yield func(*Record, error) bool) { yield(r, nil) }, func(err error) { faults = append(faults, err) })
+	_, err = Verify(ctx, l.objects, func(yield func(*Record, error) bool) { yield(&state, nil) }, func(err error) { faults = append(faults, err) })
 	return r, errors.Join(append(faults, err)...)
 }

@@ -68,6 +68,8 @@ type keptRecord struct {
 	seq      uint64
 	epoch    vnode.Epoch
 	segments map[string]int64 // bytes of the segments in this store, by key
+	parcels  map[string]int64 // likewise
+	term     uint64
 }
 
 // departed says which record was the first that no longer names a segment.
@@ -83,13 +85,17 @@ func keptOf(r *Record) *keptRecord {
 			k.segments[s.Key()] = s.Size
 		}
 	}
+	k.term, k.parcels = r.Term, make(map[string]int64, len(r.Parcels))
+	for _, p := range r.Parcels {
+		k.parcels[p.Key()] = p.Size
+	}
 	return k
 }
 
 // Report counts the work of a pass.
 type Report struct {
 	Records  int   // deleted records
-	Segments int   // deleted segments
+	Segments int   // deleted segments and parcels
 	Bytes    int64 // bytes of the deleted objects
 	Left     int   // deletable objects that are not deleted yet
 }
@@ -124,8 +130,10 @@ func (c *Collector) Run(ctx context.Context, newest *Record) (Report, error) {
 	if err != nil {
 		return Report{}, fmt.Errorf("collect below record %d: %w", newest.Floor.Seq, err)
 	}
+	older := c.last
 	c.see(newest)
 	c.hold(pins, newest.Floor.Seq)
+	c.dropParcels(older)
 	c.raise(newest.Floor.Seq)
 	sweepErr := c.sweep(ctx)
 	report, err := c.delete(ctx)
@@ -282,6 +290,9 @@ func (c *Collector) list(ctx context.Context, floor *keptRecord) (full bool, err
 	if err != nil {
 		return full, fmt.Errorf("list old records: %w", err)
 	}
+	if err := c.listParcels(ctx, take); err != nil {
+		return full, err
+	}
 	err = c.ledger.objects.List(ctx, segmentPrefix, func(key string, size int64) bool {
 		epoch, ok := segmentEpoch(key)
 		if _, named := floor.segments[key]; !ok || named || c.reached(key) {
@@ -322,7 +333,7 @@ func (c *Collector) delete(ctx context.Context) (Report, error) {
 			}
 			report.Bytes += c.doomed[key]
 			delete(c.doomed, key)
-			if strings.HasPrefix(key, segmentPrefix) {
+			if !strings.HasPrefix(key, ledgerPrefix) {
 				report.Segments++
 			} else {
 				report.Records++

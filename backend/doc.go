@@ -29,6 +29,7 @@
 //	segment/<epoch, 20 digits>/<incarnation>.member
 //	                              16 bytes, the incarnation: created by an instance that asks to be a member, to prove to
 //	                              the coordinator that both use this store; deleted with the segments of the epoch
+//	parcel/<sequence>-<id>        messages that wait for a sink, see [Parcel]; format 4, with its bytes in internal/parcel
 //
 // A record:
 //

@@ -77,6 +77,7 @@ func (r *Record) checkState() string {
 		ascending("outputs", r.Outputs, func(o Output) string { return o.Name }),
 		ascending("skips", r.Skips, func(s Skip) string { return fmt.Sprintf("%s\x00%020d", s.Source, s.Position) }),
 		r.checkOutputs(),
+		r.checkParcels(),
 	)
 }
 

@@ -8,7 +8,7 @@ const (
 
 // format returns the format in which a record is written. It never falls from one record to the next.
 func (r *Record) format() uint32 {
-	if r.Repaired != 0 || len(r.Skips) > 0 || r.Waking.Len() > 0 {
+	if r.Repaired != 0 || len(r.Skips) > 0 || r.Waking.Len() > 0 || r.parks() {
 		return newestFormat
 	}
 	return r.Identity.Format

@@ -45,9 +45,7 @@ func packRecord(r *Record) *recordpb.Record {
 		}),
 		Generation: r.Generation,
 
-		Outputs: each(r.Outputs, func(o Output) *recordpb.Output {
-			return &recordpb.Output{Name: o.Name, Epoch: uint64(o.Epoch), Seq: o.Seq, LastEpoch: uint64(o.Last.Epoch), LastN: o.Last.N, Shape: o.Shape, Result: o.Result}
-		}),
+		Outputs: each(r.Outputs, packOutput), Parcels: each(r.Parcels, packParcel), SkippedMessages: each(r.SkippedMessages, packSkippedMessages),
 
 		Floor: &recordpb.Floor{K: r.Floor.K, Seq: r.Floor.Seq},
 		Pins: each(r.Pins, func(p Pin) *recordpb.Pin {

@@ -45,8 +45,9 @@ type Program struct {
 const (
 	keepState = "the store holds states of the old type, which would be lost: keep the names and types of their fields, " +
 		"or raise App.Version and convert the states with App.Migrate"
-	keepMessage = "messages of the old type wait for the sink: let the old program run until the sink has them, then start this one"
-	keepOutput  = "messages wait for the sink, and only the old program can pass them on: let it run until the sink has them, then start this one, " +
+	keepMessage = "messages of the old type wait for the sink: let the old program run until the sink has them, then start this one, " +
+		"or drop them with sheaf drop-output"
+	keepOutput = "messages wait for the sink, and only the old program can pass them on: let it run until the sink has them, then start this one, " +
 		"or drop them with sheaf drop-output"
 )
 
@@ -70,7 +71,7 @@ func (r *Record) CheckTypes(program Program, alone bool) error {
 	}
 	for _, o := range r.Outputs {
 		i, found := findOutput(program.Outputs, o.Name)
-		if o.Epoch == r.Epoch || !alone && program.AppVersion != r.Identity.AppVersion {
+		if !r.mayWait(o) || !alone && program.AppVersion != r.Identity.AppVersion {
 			continue
 		}
 		if result := found && program.Outputs[i].Result; result != o.Result {
@@ -97,11 +98,12 @@ func findOutput(all []Output, name string) (int, bool) {
 }
 
 // ListOutputs writes the outputs of a program into rec, which [Record.Next] returned and which seals nothing yet. A new output begins with
-// the next epoch. An output that the program no longer has goes once its sink has everything.
+// the next epoch. An output that the program no longer has goes once nothing waits for its sink, and so do the parcels that a sink has.
 func ListOutputs(rec *Record, outputs []Output) {
+	rec.forgetPassed()
 	rec.Outputs = slices.DeleteFunc(rec.Outputs, func(o Output) bool {
 		_, listed := findOutput(outputs, o.Name)
-		return !listed && o.Epoch == rec.Epoch
+		return !listed && !rec.mayWait(o)
 	})
 	for _, o := range outputs {
 		i, found := findOutput(rec.Outputs, o.Name)
@@ -110,6 +112,7 @@ func ListOutputs(rec *Record, outputs []Output) {
 		}
 		rec.Outputs[i].Shape, rec.Outputs[i].Result = o.Shape, o.Result
 	}
+	rec.forgetPassed()
 }
 
 // DropOutput removes an output from rec, which [Record.Next] returned, with the messages that its sink lacks. If the program still lists
@@ -124,6 +127,7 @@ func DropOutput(rec *Record, name string) error {
 		return fmt.Errorf("drop output %q: there is no such output, only %q", name, names)
 	}
 	rec.Outputs = slices.Delete(rec.Outputs, i, i+1)
+	rec.forgetPassed()
 	return nil
 }
 

@@ -59,11 +59,9 @@ func unpackRecord(m *recordpb.Record, format uint32) (*Record, error) {
 		}),
 		Generation: m.GetGeneration(),
 
-		Floor: Floor{K: m.GetFloor().GetK(), Seq: m.GetFloor().GetSeq()},
-		Outputs: each(m.GetOutputs(), func(o *recordpb.Output) Output {
-			last := vnode.MessageIndex{Epoch: vnode.Epoch(o.GetLastEpoch()), N: o.GetLastN()}
-			return Output{Name: o.GetName(), Epoch: vnode.Epoch(o.GetEpoch()), Seq: o.GetSeq(), Shape: o.GetShape(), Result: o.GetResult(), Last: last}
-		}),
+		Floor:   Floor{K: m.GetFloor().GetK(), Seq: m.GetFloor().GetSeq()},
+		Outputs: each(m.GetOutputs(), unpackOutput), Parcels: each(m.GetParcels(), u.parcel),
+		SkippedMessages: each(m.GetSkippedMessages(), unpackSkippedMessages),
 		Pins: each(m.GetPins(), func(p *recordpb.Pin) Pin {
 			return Pin{Name: p.GetName(), Seq: p.GetSeq(), Epoch: vnode.Epoch(p.GetEpoch()), Digest: u.digest(p.GetDigest())}
 		}),

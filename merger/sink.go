@@ -11,7 +11,8 @@ import (
 // A sink gets each message exactly once if it is also a [Resumer]: it then stores the last position together with the messages, and
 // refuses messages if After is not the position that it has stored.
 //
-// Emit must return soon after ctx ends: the instance is closing, or another one coordinates now. Until Emit returns, this instance
+// Emit must return soon after ctx ends: the instance is closing, another one coordinates now, or an operator has changed
+// which messages are next. Until Emit returns, this instance
 // begins no term and does not end: Close waits as long as its own context allows, and then returns an error that names the output.
 // So a sink must not close the instance.
 type Sink[M any] interface {

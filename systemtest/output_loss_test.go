@@ -33,7 +33,8 @@ func (s *taker) Emit(_ context.Context, m sheaf.Messages[int64]) error {
 
 func (s *taker) set(down bool) { s.mu.Lock(); defer s.mu.Unlock(); s.down = down }
 
-// A store loses objects. A sink that has all messages goes on. If messages waited, and are lost, a problem says so; the app goes on.
+// A store loses objects. A sink that has all messages goes on. Parked messages outlive segments and records. If they are lost,
+// a problem says so; the app goes on.
 func TestOutputOutlivesALostStore(t *testing.T) {
 	t.Parallel()
 	for _, lost := range []string{"", "segment/", "ledger/"} {
@@ -68,13 +69,18 @@ func TestOutputOutlivesALostStore(t *testing.T) {
 					if err := p.Flush(ctx); err != nil {
 						t.Errorf("flush: %v", err)
 					}
+					if down {
+						s.crash(in) // it may have the parked messages in memory
+						in = s.open(cfg, app)
+					}
 					sink.set(false)
 					quiet(3 * time.Minute)
 					problems := fmt.Sprint(in.Status().Problems)
-					if lost := strings.Contains(problems, "sheaf drop-output"); lost != down || !down && problems != "[]" {
+					gone := down && lost == ""
+					if strings.Contains(problems, "sheaf drop-output") != gone || !gone && problems != "[]" {
 						t.Errorf("the problems are %s", problems)
 					}
-					if !down && len(sink.all) <= 40 {
+					if !gone && len(sink.all) <= 40 {
 						t.Errorf("the sink has %d messages, none of them from after the loss", len(sink.all))
 					}
 					s.crash(in)

@@ -124,7 +124,8 @@ type PositionError struct {
 func (e *PositionError) Error() string {
 	text := fmt.Sprintf("the sink of output %q stands at position %q, and the store says %q: %s: ", e.Output, e.Stored, e.Known, e.Reason)
 	if e.Stored == (merger.MessagePosition{}) || e.Stored.Store == e.Known.Store && e.Stored.Epoch <= e.Known.Epoch {
-		return text + "restore the sink; or set its position to the latter, to go on without what it has lost"
+		return text + fmt.Sprintf("restore the sink; or have what it has lost sent again, if that is retained, with sheaf resend-output --name %q --epoch %d; "+
+			"or set its position to the latter, to go on without it", e.Output, max(e.Stored.Epoch, 1))
 	}
 	return text + "open the store that its messages came from; or set its position to the latter, and delete the messages behind that " +
 		"if they must not come twice"

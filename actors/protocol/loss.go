@@ -53,6 +53,13 @@ func (s *storeState) owesFloor(rec *backend.Record) bool {
 	return s.loss == nil && s.whole > rec.Floor.Seq && s.whole <= rec.FirstKept() && s.floor >= rec.Floor.K
 }
 
+// mayRaise reports whether the next record raises the floor by more than a record without an epoch would by itself. Otherwise such records
+// would follow each other, and push the retained epochs out.
+func (s *storeState) mayRaise(rec *backend.Record) bool {
+	_, worth := backend.PlanFloor(rec, s.retain, max(s.step, 2), rec.FirstKept())
+	return worth && s.floor >= rec.Floor.K
+}
+
 // raiseFloor releases records that need not be kept, but never those from the number needed on, which a sink still needs. The previous floor
 // must be in the store already: a reader that follows the floors stops at the first missing one (I9).
 func (s *storeState) raiseFloor(n, rec *backend.Record, needed uint64) {

@@ -58,6 +58,8 @@ type MemberReport struct {
 
 	Quiet    map[string]uint64 // sources whose readers have waited for [EventTime.Idle] at the end of their logs, with that position
 	Repaired uint64            // newest repair that this member knew when it listed its offers
+
+	Misreads []string `cbor:",omitempty"` // outputs that this member, of a newer version, lacks or has with other types
 }
 
 // reads reports whether a member can read the log of a source.
@@ -70,7 +72,7 @@ func (m *MemberReport) same(o *MemberReport) bool {
 	return m.From == o.From && m.Supersedes == o.Supersedes && m.Announced == o.Announced && m.Since == o.Since &&
 		m.Zone == o.Zone && m.Weight == o.Weight && m.Leaving == o.Leaving && m.Prepared == o.Prepared &&
 		slices.Equal(m.Offers, o.Offers) && slices.Equal(m.FinishedSources, o.FinishedSources) && slices.Equal(m.Unreachable, o.Unreachable) &&
-		maps.Equal(m.Quiet, o.Quiet) && m.Repaired == o.Repaired &&
+		maps.Equal(m.Quiet, o.Quiet) && m.Repaired == o.Repaired && slices.Equal(m.Misreads, o.Misreads) &&
 		(m.Claim == o.Claim || reflect.DeepEqual(m.Claim, o.Claim))
 }
 

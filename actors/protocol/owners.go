@@ -68,7 +68,9 @@ func (s *assigner) planned(late map[vnode.Member]bool) (to vnode.Assignment, kno
 		return to, false
 	}
 	if s.placement.Static == nil {
-		to = s.share(members)
+		if to = s.share(members); !to.Complete() && upgradeDeferred(s.rec, s.reports) != nil {
+			return to, false // the last members of this version cannot leave yet
+		}
 	} else if to, known = s.claimed(members); !known {
 		return to, false
 	}

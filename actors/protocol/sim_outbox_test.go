@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/parcel"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -61,7 +62,7 @@ func (p *process) passMessages() {
 	if p.coord == nil || !p.coord.InTerm() || p.rec.Coordinator != p.self || uint64(w.now/turn)*2654435761>>9%3 == 0 {
 		return
 	}
-	if w.now < w.sinkFails {
+	if w.now < w.sinkFails || w.sinkDead() {
 		w.count("sink")
 		return
 	}
@@ -69,16 +70,16 @@ func (p *process) passMessages() {
 	if i < 0 {
 		failf("I13 record %d does not name the output", p.rec.Seq)
 	}
-	at := p.rec.Outputs[i]
-	if p.took.Epoch > at.Epoch {
-		at = p.took
+	at := parcel.Taken(p.rec.Outputs[i], p.took)
+	if at.Parked > 0 {
+		at.Epoch = p.passParked(at)
 	}
-	for seq := at.Seq + 1; seq <= min(p.rec.Seq, w.store.newest().Seq); seq++ {
+	for seq := at.Seq + 1; at.Parked == 0 && seq <= min(p.rec.Seq, w.store.newest().Seq); seq++ {
 		r := w.store.truth[seq]
 		if r.Epoch == at.Epoch {
 			continue
 		}
-		if w.store.newest().Coordinator == p.self && (w.store.records[seq] == nil || w.store.records[at.Seq] == nil) {
+		if n := w.store.newest(); n.Coordinator == p.self && sinkAt(n).Parked == 0 && (w.store.records[seq] == nil || w.store.records[at.Seq] == nil) {
 			failf("I13 record %d is collected, and the sink has the messages up to epoch %d", seq, at.Epoch)
 		}
 		result, read := p.result(r)
@@ -92,6 +93,10 @@ func (p *process) passMessages() {
 	}
 	if at.Epoch > p.took.Epoch {
 		p.took = at
-		w.post(p, func() { p.govern(func() []protocol.Effect { return p.coord.SinkTook(at) }) })
+		took := pendingCall{p: p, call: func() { p.govern(func() []protocol.Effect { return p.coord.SinkTook(at) }) }}
+		if w.parks() && !w.quiet {
+			took.at = w.now + 150*turn // so that a parking may overtake it
+		}
+		w.pending.put(took)
 	}
 }

@@ -73,8 +73,11 @@ func (o *oracle) versions(r, prev *backend.Record) {
 	}
 	if len(r.Assignment.Members) > 0 && !r.Assignment.Complete() {
 		o.w.count("yielded")
-		if sinkAt(r).Epoch < r.Epoch {
-			failf("I6 record %d yields before the sink has epoch %d", r.Seq, r.Epoch)
+		if at := sinkAt(r); max(at.Epoch, at.Parked) < r.Epoch {
+			failf("I6 record %d yields before epoch %d is taken or parked", r.Seq, r.Epoch)
+		}
+		if len(r.Parcels) > 0 && o.w.misreads() && slices.ContainsFunc(r.Assignment.Members, func(m vnode.Member) bool { return m.AppVersion > runs }) {
+			failf("I15 record %d yields to a version that cannot read what is parked", r.Seq)
 		}
 	}
 }

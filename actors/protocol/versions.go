@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 // sources, and send events to the owners.
 //
 // Once members of newer versions outnumber those of the record's version, the coordinator yields: it opens no further epoch, and when
-// the sinks have taken all results, a record takes the vnodes from all members. A member of a newer version then begins a term, with
+// all messages are taken or parked, a record takes the vnodes from all members. A member of a newer version then begins a term, with
 // its version in the record, and its vnodes convert the sealed states.
 
 // serves reports whether a member has the version whose members own the vnodes. All members of a static cluster have one version.
@@ -36,7 +37,7 @@ func (s *assigner) share(members []vnode.Candidate) vnode.Assignment {
 		}
 	}
 	slices.SortFunc(to.Members, ByInstance)
-	if newer > len(serving) {
+	if newer > len(serving) && upgradeDeferred(s.rec, s.reports) == nil {
 		serving = nil
 	}
 	shared := vnode.Rebalance(s.rec.Assignment, serving, s.placement.ByZone)
@@ -52,13 +53,29 @@ func (p *planner) yields(rec *backend.Record, now time.Duration) bool {
 	return p.due(rec, now) && !p.current.to.Complete()
 }
 
-// yield creates the record that takes the vnodes from all members, and ends the term. The sinks have everything by then, since the next
-// coordinator may have other types of results and messages.
-func (c *CoordinatorRules) yield() []Effect {
-	n := c.next()
-	n.Assignment = c.planner.current.to.Clone()
+// yield makes n the record that takes the vnodes from all members, and ends the term. All results are merged by then, since the next
+// coordinator may have other functions for that.
+func (p *planner) yield(n *backend.Record) *backend.Record {
+	n.Assignment = p.current.to.Clone()
 	n.Assignment.Version = n.Seq
-	return c.create(n)
+	return n
+}
+
+// upgradeDeferred returns an error that names an output with parked messages that a newer version could not pass on; nil if there is
+// none. This version then goes on sealing, and does not yield.
+func upgradeDeferred(rec *backend.Record, all *reports) error {
+	for _, o := range rec.Outputs {
+		if len(rec.ParcelsOf(o.Name)) == 0 {
+			continue
+		}
+		for _, m := range all.newest {
+			if m.From.AppVersion > rec.Identity.AppVersion && slices.Contains(m.Misreads, o.Name) {
+				return fmt.Errorf("a newer version of the app cannot pass on the messages that wait for the sink of output %q, so version %d goes on: "+
+					"keep one of its members until the sink has them, or give them up with sheaf drop-output", o.Name, rec.Identity.AppVersion)
+			}
+		}
+	}
+	return nil
 }
 
 // yielded reports whether the newest record takes the vnodes from all members, for one of a newer version.

@@ -24,31 +24,33 @@ const (
 )
 
 type Record struct {
-	state        protoimpl.MessageState `protogen:"open.v1"`
-	Identity     *Identity              `protobuf:"bytes,1,opt,name=identity,proto3" json:"identity,omitempty"`
-	Seq          uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
-	Prev         []byte                 `protobuf:"bytes,3,opt,name=prev,proto3" json:"prev,omitempty"`   // digest that ends the previous record's object; absent at genesis
-	Nonce        []byte                 `protobuf:"bytes,4,opt,name=nonce,proto3" json:"nonce,omitempty"` // UUID
-	Writer       *Member                `protobuf:"bytes,5,opt,name=writer,proto3" json:"writer,omitempty"`
-	TimeSeconds  int64                  `protobuf:"zigzag64,6,opt,name=time_seconds,json=timeSeconds,proto3" json:"time_seconds,omitempty"` // since 1970, UTC
-	TimeNanos    uint32                 `protobuf:"varint,7,opt,name=time_nanos,json=timeNanos,proto3" json:"time_nanos,omitempty"`
-	Term         uint64                 `protobuf:"varint,8,opt,name=term,proto3" json:"term,omitempty"`
-	Coordinator  *Member                `protobuf:"bytes,9,opt,name=coordinator,proto3" json:"coordinator,omitempty"`
-	Assignment   *Assignment            `protobuf:"bytes,10,opt,name=assignment,proto3" json:"assignment,omitempty"`
-	Epoch        uint64                 `protobuf:"varint,11,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Attempt      *Attempt               `protobuf:"bytes,12,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	High         uint64                 `protobuf:"varint,13,opt,name=high,proto3" json:"high,omitempty"`
-	Tips         *Tips                  `protobuf:"bytes,14,opt,name=tips,proto3" json:"tips,omitempty"`
-	Segments     []*Segment             `protobuf:"bytes,15,rep,name=segments,proto3" json:"segments,omitempty"`
-	Cuts         []*Cut                 `protobuf:"bytes,16,rep,name=cuts,proto3" json:"cuts,omitempty"`
-	Clock        int64                  `protobuf:"zigzag64,17,opt,name=clock,proto3" json:"clock,omitempty"` // time of the newest seal, in milliseconds since 1970
-	Producers    []*Producer            `protobuf:"bytes,18,rep,name=producers,proto3" json:"producers,omitempty"`
-	Generation   uint64                 `protobuf:"varint,19,opt,name=generation,proto3" json:"generation,omitempty"`
-	Outputs      []*Output              `protobuf:"bytes,20,rep,name=outputs,proto3" json:"outputs,omitempty"`
-	Floor        *Floor                 `protobuf:"bytes,21,opt,name=floor,proto3" json:"floor,omitempty"`
-	Pins         []*Pin                 `protobuf:"bytes,22,rep,name=pins,proto3" json:"pins,omitempty"`
-	StateVersion uint32                 `protobuf:"varint,23,opt,name=state_version,json=stateVersion,proto3" json:"state_version,omitempty"` // version of the app that wrote the segments
-	Over         bool                   `protobuf:"varint,24,opt,name=over,proto3" json:"over,omitempty"`                                     // with event time: the newest seal ended the last source
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Identity        *Identity              `protobuf:"bytes,1,opt,name=identity,proto3" json:"identity,omitempty"`
+	Seq             uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Prev            []byte                 `protobuf:"bytes,3,opt,name=prev,proto3" json:"prev,omitempty"`   // digest that ends the previous record's object; absent at genesis
+	Nonce           []byte                 `protobuf:"bytes,4,opt,name=nonce,proto3" json:"nonce,omitempty"` // UUID
+	Writer          *Member                `protobuf:"bytes,5,opt,name=writer,proto3" json:"writer,omitempty"`
+	TimeSeconds     int64                  `protobuf:"zigzag64,6,opt,name=time_seconds,json=timeSeconds,proto3" json:"time_seconds,omitempty"` // since 1970, UTC
+	TimeNanos       uint32                 `protobuf:"varint,7,opt,name=time_nanos,json=timeNanos,proto3" json:"time_nanos,omitempty"`
+	Term            uint64                 `protobuf:"varint,8,opt,name=term,proto3" json:"term,omitempty"`
+	Coordinator     *Member                `protobuf:"bytes,9,opt,name=coordinator,proto3" json:"coordinator,omitempty"`
+	Assignment      *Assignment            `protobuf:"bytes,10,opt,name=assignment,proto3" json:"assignment,omitempty"`
+	Epoch           uint64                 `protobuf:"varint,11,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Attempt         *Attempt               `protobuf:"bytes,12,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	High            uint64                 `protobuf:"varint,13,opt,name=high,proto3" json:"high,omitempty"`
+	Tips            *Tips                  `protobuf:"bytes,14,opt,name=tips,proto3" json:"tips,omitempty"`
+	Segments        []*Segment             `protobuf:"bytes,15,rep,name=segments,proto3" json:"segments,omitempty"`
+	Cuts            []*Cut                 `protobuf:"bytes,16,rep,name=cuts,proto3" json:"cuts,omitempty"`
+	Clock           int64                  `protobuf:"zigzag64,17,opt,name=clock,proto3" json:"clock,omitempty"` // time of the newest seal, in milliseconds since 1970
+	Producers       []*Producer            `protobuf:"bytes,18,rep,name=producers,proto3" json:"producers,omitempty"`
+	Generation      uint64                 `protobuf:"varint,19,opt,name=generation,proto3" json:"generation,omitempty"`
+	Outputs         []*Output              `protobuf:"bytes,20,rep,name=outputs,proto3" json:"outputs,omitempty"`
+	Parcels         []*Parcel              `protobuf:"bytes,30,rep,name=parcels,proto3" json:"parcels,omitempty"`                                        // format 4; by output and epoch
+	SkippedMessages []*SkippedMessages     `protobuf:"bytes,31,rep,name=skipped_messages,json=skippedMessages,proto3" json:"skipped_messages,omitempty"` // format 4
+	Floor           *Floor                 `protobuf:"bytes,21,opt,name=floor,proto3" json:"floor,omitempty"`
+	Pins            []*Pin                 `protobuf:"bytes,22,rep,name=pins,proto3" json:"pins,omitempty"`
+	StateVersion    uint32                 `protobuf:"varint,23,opt,name=state_version,json=stateVersion,proto3" json:"state_version,omitempty"` // version of the app that wrote the segments
+	Over            bool                   `protobuf:"varint,24,opt,name=over,proto3" json:"over,omitempty"`                                     // with event time: the newest seal ended the last source
 	// Format 4.
 	Waking        []byte  `protobuf:"bytes,25,opt,name=waking,proto3" json:"waking,omitempty"`      // with over: bitmap of the vnodes that need another epoch for their last wake-ups
 	Repaired      uint64  `protobuf:"varint,26,opt,name=repaired,proto3" json:"repaired,omitempty"` // newest record that repaired a source or the time
@@ -223,6 +225,20 @@ func (x *Record) GetGeneration() uint64 {
 func (x *Record) GetOutputs() []*Output {
 	if x != nil {
 		return x.Outputs
+	}
+	return nil
+}
+
+func (x *Record) GetParcels() []*Parcel {
+	if x != nil {
+		return x.Parcels
+	}
+	return nil
+}
+
+func (x *Record) GetSkippedMessages() []*SkippedMessages {
+	if x != nil {
+		return x.SkippedMessages
 	}
 	return nil
 }
@@ -1111,11 +1127,13 @@ type Output struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Epoch         uint64                 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`                          // its sink has the messages of all epochs up to this one
-	Seq           uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`                              // a record whose newest epoch is this one
+	Seq           uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`                              // a record whose newest epoch is this one, or the parked one
 	LastEpoch     uint64                 `protobuf:"varint,4,opt,name=last_epoch,json=lastEpoch,proto3" json:"last_epoch,omitempty"` // position of the newest message that the sink took
 	LastN         uint64                 `protobuf:"varint,5,opt,name=last_n,json=lastN,proto3" json:"last_n,omitempty"`
-	Shape         string                 `protobuf:"bytes,6,opt,name=shape,proto3" json:"shape,omitempty"`    // see vnode.Shape
-	Result        bool                   `protobuf:"varint,7,opt,name=result,proto3" json:"result,omitempty"` // its messages are made from the states of all keys
+	Shape         string                 `protobuf:"bytes,6,opt,name=shape,proto3" json:"shape,omitempty"`      // see vnode.Shape
+	Result        bool                   `protobuf:"varint,7,opt,name=result,proto3" json:"result,omitempty"`   // its messages are made from the states of all keys
+	Parked        uint64                 `protobuf:"varint,8,opt,name=parked,proto3" json:"parked,omitempty"`   // format 4: the messages of later epochs up to this one are in parcels
+	Rewound       uint64                 `protobuf:"varint,9,opt,name=rewound,proto3" json:"rewound,omitempty"` // format 4: the record that last set the output back
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1199,6 +1217,196 @@ func (x *Output) GetResult() bool {
 	return false
 }
 
+func (x *Output) GetParked() uint64 {
+	if x != nil {
+		return x.Parked
+	}
+	return 0
+}
+
+func (x *Output) GetRewound() uint64 {
+	if x != nil {
+		return x.Rewound
+	}
+	return 0
+}
+
+type Parcel struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Output        string                 `protobuf:"bytes,1,opt,name=output,proto3" json:"output,omitempty"`
+	First         uint64                 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"` // epochs
+	Last          uint64                 `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
+	Epochs        int64                  `protobuf:"varint,4,opt,name=epochs,proto3" json:"epochs,omitempty"` // those with messages
+	Bytes         int64                  `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`   // of the body, uncompressed
+	Seq           uint64                 `protobuf:"varint,6,opt,name=seq,proto3" json:"seq,omitempty"`
+	Id            []byte                 `protobuf:"bytes,7,opt,name=id,proto3" json:"id,omitempty"` // UUID
+	Size          int64                  `protobuf:"varint,8,opt,name=size,proto3" json:"size,omitempty"`
+	Digest        []byte                 `protobuf:"bytes,9,opt,name=digest,proto3" json:"digest,omitempty"` // of the object
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Parcel) Reset() {
+	*x = Parcel{}
+	mi := &file_record_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Parcel) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Parcel) ProtoMessage() {}
+
+func (x *Parcel) ProtoReflect() protoreflect.Message {
+	mi := &file_record_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Parcel.ProtoReflect.Descriptor instead.
+func (*Parcel) Descriptor() ([]byte, []int) {
+	return file_record_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Parcel) GetOutput() string {
+	if x != nil {
+		return x.Output
+	}
+	return ""
+}
+
+func (x *Parcel) GetFirst() uint64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *Parcel) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *Parcel) GetEpochs() int64 {
+	if x != nil {
+		return x.Epochs
+	}
+	return 0
+}
+
+func (x *Parcel) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *Parcel) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *Parcel) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *Parcel) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *Parcel) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
+}
+
+type SkippedMessages struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Output        string                 `protobuf:"bytes,1,opt,name=output,proto3" json:"output,omitempty"`
+	First         uint64                 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"` // epochs
+	Last          uint64                 `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
+	N             uint64                 `protobuf:"varint,4,opt,name=n,proto3" json:"n,omitempty"` // one message; 0 for all
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SkippedMessages) Reset() {
+	*x = SkippedMessages{}
+	mi := &file_record_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SkippedMessages) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SkippedMessages) ProtoMessage() {}
+
+func (x *SkippedMessages) ProtoReflect() protoreflect.Message {
+	mi := &file_record_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SkippedMessages.ProtoReflect.Descriptor instead.
+func (*SkippedMessages) Descriptor() ([]byte, []int) {
+	return file_record_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *SkippedMessages) GetOutput() string {
+	if x != nil {
+		return x.Output
+	}
+	return ""
+}
+
+func (x *SkippedMessages) GetFirst() uint64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *SkippedMessages) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *SkippedMessages) GetN() uint64 {
+	if x != nil {
+		return x.N
+	}
+	return 0
+}
+
 type Floor struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	K             uint64                 `protobuf:"varint,1,opt,name=k,proto3" json:"k,omitempty"`
@@ -1209,7 +1417,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_record_proto_msgTypes[13]
+	mi := &file_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1221,7 +1429,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[13]
+	mi := &file_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1234,7 +1442,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{13}
+	return file_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Floor) GetK() uint64 {
@@ -1263,7 +1471,7 @@ type Pin struct {
 
 func (x *Pin) Reset() {
 	*x = Pin{}
-	mi := &file_record_proto_msgTypes[14]
+	mi := &file_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1275,7 +1483,7 @@ func (x *Pin) String() string {
 func (*Pin) ProtoMessage() {}
 
 func (x *Pin) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[14]
+	mi := &file_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1288,7 +1496,7 @@ func (x *Pin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pin.ProtoReflect.Descriptor instead.
 func (*Pin) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{14}
+	return file_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Pin) GetName() string {
@@ -1323,7 +1531,7 @@ var File_record_proto protoreflect.FileDescriptor
 
 const file_record_proto_rawDesc = "" +
 	"\n" +
-	"\frecord.proto\x12\x10sheaf.backend.v1\"\x84\b\n" +
+	"\frecord.proto\x12\x10sheaf.backend.v1\"\x86\t\n" +
 	"\x06Record\x126\n" +
 	"\bidentity\x18\x01 \x01(\v2\x1a.sheaf.backend.v1.IdentityR\bidentity\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
@@ -1350,7 +1558,9 @@ const file_record_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x13 \x01(\x04R\n" +
 	"generation\x122\n" +
-	"\aoutputs\x18\x14 \x03(\v2\x18.sheaf.backend.v1.OutputR\aoutputs\x12-\n" +
+	"\aoutputs\x18\x14 \x03(\v2\x18.sheaf.backend.v1.OutputR\aoutputs\x122\n" +
+	"\aparcels\x18\x1e \x03(\v2\x18.sheaf.backend.v1.ParcelR\aparcels\x12L\n" +
+	"\x10skipped_messages\x18\x1f \x03(\v2!.sheaf.backend.v1.SkippedMessagesR\x0fskippedMessages\x12-\n" +
 	"\x05floor\x18\x15 \x01(\v2\x17.sheaf.backend.v1.FloorR\x05floor\x12)\n" +
 	"\x04pins\x18\x16 \x03(\v2\x15.sheaf.backend.v1.PinR\x04pins\x12#\n" +
 	"\rstate_version\x18\x17 \x01(\rR\fstateVersion\x12\x12\n" +
@@ -1430,7 +1640,7 @@ const file_record_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x16\n" +
-	"\x06opener\x18\x03 \x01(\x06R\x06opener\"\xa8\x01\n" +
+	"\x06opener\x18\x03 \x01(\x06R\x06opener\"\xda\x01\n" +
 	"\x06Output\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x10\n" +
@@ -1439,7 +1649,24 @@ const file_record_proto_rawDesc = "" +
 	"last_epoch\x18\x04 \x01(\x04R\tlastEpoch\x12\x15\n" +
 	"\x06last_n\x18\x05 \x01(\x04R\x05lastN\x12\x14\n" +
 	"\x05shape\x18\x06 \x01(\tR\x05shape\x12\x16\n" +
-	"\x06result\x18\a \x01(\bR\x06result\"'\n" +
+	"\x06result\x18\a \x01(\bR\x06result\x12\x16\n" +
+	"\x06parked\x18\b \x01(\x04R\x06parked\x12\x18\n" +
+	"\arewound\x18\t \x01(\x04R\arewound\"\xc6\x01\n" +
+	"\x06Parcel\x12\x16\n" +
+	"\x06output\x18\x01 \x01(\tR\x06output\x12\x14\n" +
+	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x12\n" +
+	"\x04last\x18\x03 \x01(\x04R\x04last\x12\x16\n" +
+	"\x06epochs\x18\x04 \x01(\x03R\x06epochs\x12\x14\n" +
+	"\x05bytes\x18\x05 \x01(\x03R\x05bytes\x12\x10\n" +
+	"\x03seq\x18\x06 \x01(\x04R\x03seq\x12\x0e\n" +
+	"\x02id\x18\a \x01(\fR\x02id\x12\x12\n" +
+	"\x04size\x18\b \x01(\x03R\x04size\x12\x16\n" +
+	"\x06digest\x18\t \x01(\fR\x06digest\"a\n" +
+	"\x0fSkippedMessages\x12\x16\n" +
+	"\x06output\x18\x01 \x01(\tR\x06output\x12\x14\n" +
+	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x12\n" +
+	"\x04last\x18\x03 \x01(\x04R\x04last\x12\f\n" +
+	"\x01n\x18\x04 \x01(\x04R\x01n\"'\n" +
 	"\x05Floor\x12\f\n" +
 	"\x01k\x18\x01 \x01(\x04R\x01k\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"Y\n" +
@@ -1461,23 +1688,25 @@ func file_record_proto_rawDescGZIP() []byte {
 	return file_record_proto_rawDescData
 }
 
-var file_record_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_record_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_record_proto_goTypes = []any{
-	(*Record)(nil),      // 0: sheaf.backend.v1.Record
-	(*Identity)(nil),    // 1: sheaf.backend.v1.Identity
-	(*Parent)(nil),      // 2: sheaf.backend.v1.Parent
-	(*Member)(nil),      // 3: sheaf.backend.v1.Member
-	(*Assignment)(nil),  // 4: sheaf.backend.v1.Assignment
-	(*SourceOwner)(nil), // 5: sheaf.backend.v1.SourceOwner
-	(*Attempt)(nil),     // 6: sheaf.backend.v1.Attempt
-	(*Tips)(nil),        // 7: sheaf.backend.v1.Tips
-	(*Segment)(nil),     // 8: sheaf.backend.v1.Segment
-	(*Cut)(nil),         // 9: sheaf.backend.v1.Cut
-	(*Skip)(nil),        // 10: sheaf.backend.v1.Skip
-	(*Producer)(nil),    // 11: sheaf.backend.v1.Producer
-	(*Output)(nil),      // 12: sheaf.backend.v1.Output
-	(*Floor)(nil),       // 13: sheaf.backend.v1.Floor
-	(*Pin)(nil),         // 14: sheaf.backend.v1.Pin
+	(*Record)(nil),          // 0: sheaf.backend.v1.Record
+	(*Identity)(nil),        // 1: sheaf.backend.v1.Identity
+	(*Parent)(nil),          // 2: sheaf.backend.v1.Parent
+	(*Member)(nil),          // 3: sheaf.backend.v1.Member
+	(*Assignment)(nil),      // 4: sheaf.backend.v1.Assignment
+	(*SourceOwner)(nil),     // 5: sheaf.backend.v1.SourceOwner
+	(*Attempt)(nil),         // 6: sheaf.backend.v1.Attempt
+	(*Tips)(nil),            // 7: sheaf.backend.v1.Tips
+	(*Segment)(nil),         // 8: sheaf.backend.v1.Segment
+	(*Cut)(nil),             // 9: sheaf.backend.v1.Cut
+	(*Skip)(nil),            // 10: sheaf.backend.v1.Skip
+	(*Producer)(nil),        // 11: sheaf.backend.v1.Producer
+	(*Output)(nil),          // 12: sheaf.backend.v1.Output
+	(*Parcel)(nil),          // 13: sheaf.backend.v1.Parcel
+	(*SkippedMessages)(nil), // 14: sheaf.backend.v1.SkippedMessages
+	(*Floor)(nil),           // 15: sheaf.backend.v1.Floor
+	(*Pin)(nil),             // 16: sheaf.backend.v1.Pin
 }
 var file_record_proto_depIdxs = []int32{
 	1,  // 0: sheaf.backend.v1.Record.identity:type_name -> sheaf.backend.v1.Identity
@@ -1490,18 +1719,20 @@ var file_record_proto_depIdxs = []int32{
 	9,  // 7: sheaf.backend.v1.Record.cuts:type_name -> sheaf.backend.v1.Cut
 	11, // 8: sheaf.backend.v1.Record.producers:type_name -> sheaf.backend.v1.Producer
 	12, // 9: sheaf.backend.v1.Record.outputs:type_name -> sheaf.backend.v1.Output
-	13, // 10: sheaf.backend.v1.Record.floor:type_name -> sheaf.backend.v1.Floor
-	14, // 11: sheaf.backend.v1.Record.pins:type_name -> sheaf.backend.v1.Pin
-	10, // 12: sheaf.backend.v1.Record.skips:type_name -> sheaf.backend.v1.Skip
-	2,  // 13: sheaf.backend.v1.Identity.parent:type_name -> sheaf.backend.v1.Parent
-	3,  // 14: sheaf.backend.v1.Assignment.members:type_name -> sheaf.backend.v1.Member
-	5,  // 15: sheaf.backend.v1.Assignment.sources:type_name -> sheaf.backend.v1.SourceOwner
-	6,  // 16: sheaf.backend.v1.Tips.attempts:type_name -> sheaf.backend.v1.Attempt
-	17, // [17:17] is the sub-list for method output_type
-	17, // [17:17] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	13, // 10: sheaf.backend.v1.Record.parcels:type_name -> sheaf.backend.v1.Parcel
+	14, // 11: sheaf.backend.v1.Record.skipped_messages:type_name -> sheaf.backend.v1.SkippedMessages
+	15, // 12: sheaf.backend.v1.Record.floor:type_name -> sheaf.backend.v1.Floor
+	16, // 13: sheaf.backend.v1.Record.pins:type_name -> sheaf.backend.v1.Pin
+	10, // 14: sheaf.backend.v1.Record.skips:type_name -> sheaf.backend.v1.Skip
+	2,  // 15: sheaf.backend.v1.Identity.parent:type_name -> sheaf.backend.v1.Parent
+	3,  // 16: sheaf.backend.v1.Assignment.members:type_name -> sheaf.backend.v1.Member
+	5,  // 17: sheaf.backend.v1.Assignment.sources:type_name -> sheaf.backend.v1.SourceOwner
+	6,  // 18: sheaf.backend.v1.Tips.attempts:type_name -> sheaf.backend.v1.Attempt
+	19, // [19:19] is the sub-list for method output_type
+	19, // [19:19] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_record_proto_init() }
@@ -1515,7 +1746,7 @@ func file_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_record_proto_rawDesc), len(file_record_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   15,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -6,6 +6,8 @@
 //	sheaf export        print all keys of an epoch, each with its state, as JSON lines
 //	sheaf pin, unpin    keep an epoch under a name, or drop the name; inspect lists the pins
 //	sheaf drop-output   drop an output of which the store keeps messages; inspect lists the outputs
+//	sheaf skip-output   keep a message or an epoch from the sink of an output
+//	sheaf resend-output have retained messages of an output sent again
 //	sheaf adopt         make a copy of a state a state of its own
 //	sheaf gc            delete unreachable objects; with --dry-run, only count them
 //

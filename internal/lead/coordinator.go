@@ -143,6 +143,8 @@ func (c *coordinator) Receive(ctx actor.Context) {
 		c.say()
 	case backend.Output:
 		c.carry(ctx, c.rules.SinkTook(m))
+	case protocol.Parking:
+		c.carry(ctx, c.rules.Parked(m))
 	case cluster.FloorStored:
 		c.rules.FloorStored(m.Number)
 	case cluster.Connected:

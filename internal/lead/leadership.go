@@ -120,9 +120,12 @@ func (l *Leading) startOutlets(r *leadership, rec *backend.Record) (base *backen
 		if x.Emit == nil {
 			x.Emit = func(context.Context, merger.Encoded) error { return errNoSink }
 		}
-		o := &outlet{Outlet: x, process: l.process, newest: l.newest, epochs: l.epochs, found: l.found, term: rec.Seq + 1, offered: rec.Epoch}
-		o.merge = func(m merger.Request) { l.system.Send(r.merger, m) }
+		o := &outlet{process: l.process, found: l.found, term: rec.Seq + 1, offered: rec.Epoch}
+		o.sealedMessages = sealedMessages{Outlet: x, newest: l.newest, epochs: l.epochs, merge: func(m merger.Request) { l.system.Send(r.merger, m) }}
 		o.took = func(at backend.Output) { l.system.Send(r.coordinator, at) }
+		o.search = func() { l.system.TellFollower(cluster.Doubt{}) }
+		p := &parker{outlet: o, limits: l.limits, parked: func(k protocol.Parking) { l.system.Send(r.coordinator, k) }}
+		r.run(l.process, p.run)
 		all = append(all, o)
 		r.run(l.process, func(ctx context.Context) {
 			ctx = origin.With(ctx, origin.App{Name: rec.Identity.App, Store: rec.Identity.Store})
@@ -269,7 +272,7 @@ func (r *leadership) unreturned() error {
 	if r != nil {
 		if all := r.outlets.Load(); all != nil {
 			for _, o := range *all {
-				if o.calls.Load() {
+				if o.call.Load() != nil {
 					return fmt.Errorf("the sink of output %q has not returned, though its context has ended", o.Name)
 				}
 			}

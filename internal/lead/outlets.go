@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"sort"
 	"sync/atomic"
 	"time"
 
@@ -12,40 +15,34 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/internal/local"
-	"github.com/sheaf-go/sheaf/internal/state"
-	"github.com/sheaf-go/sheaf/merger"
+	"github.com/sheaf-go/sheaf/internal/parcel"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // The messages of an output lie in the segments of their epochs, and so do the partials of results. While an instance coordinates, it takes
 // them from there, epoch by epoch, and passes them to the output's sink. So a sink that is slow or fails delays neither the epochs nor the
-// other sinks: the records and segments that it needs stay in the store, until protocol.CoordinatorLimits.Backlog records wait for it.
-
-// Most messages, and about the most bytes of messages, that a sink gets at once.
-const (
-	maxMessages     = 4096
-	maxMessageBytes = 1 << 20
-)
+// other sinks. If it lags, a parker copies its messages into parcels, and the outlet takes them from there.
 
 // outlet passes the messages of one output to its sink, during one leadership.
 type outlet struct {
-	merger.Outlet
+	sealedMessages
 	process *local.Process
-	newest  *local.Newest
-	epochs  *state.Epochs
-	merge   func(merger.Request) // asks the merger
 	took    func(backend.Output) // tells the coordinator how far the sink is
+	search  func()               // looks for the record of an operator's command, which an idle coordinator would not find
 	found   vnode.Epoch          // newest epoch that was sealed before this start
 	term    uint64               // the term that this leadership begins
 
-	at      backend.Output  // how far the sink is
-	before  *backend.Record // record at.Seq, or a later one that seals nothing new
-	offered vnode.Epoch     // no leadership has offered the sink a message of a later epoch
+	at      backend.Output     // how far the sink is; zero before the first look
+	whole   vnode.MessageIndex // at.Last when the sink came to at.Epoch
+	before  *backend.Record    // the record that was read last; nil if at was taken from a record since
+	opened  backend.Parcel     // the parcel that was read last, until the sink has it
+	content []parcel.Epoch     // its epochs
+	offered vnode.Epoch        // no leadership has offered the sink a message of a later epoch
 
 	told     atomic.Pointer[backend.Output] // newest at that was passed to took; nil before the first
 	messages atomic.Uint64                  // number of messages that the sink took
 	failure  atomic.Pointer[failure]        // nil unless the last try failed
-	calls    atomic.Bool                    // the sink has not returned
+	call     atomic.Pointer[call]           // nil unless the sink has not returned
 }
 
 // failure says since when each try has failed.
@@ -55,13 +52,20 @@ type failure struct {
 	stuck bool // no try can succeed until somebody decides
 }
 
+// awaitTerm waits until a record has begun the term of this leadership.
+func (o *outlet) awaitTerm(ctx context.Context) error {
+	return o.process.Await(ctx, func() bool {
+		rec := o.newest.Load().Rec
+		return rec.Coordinator == o.process.Self() && rec.Term >= o.term
+	})
+}
+
 // run passes messages on until ctx ends.
 func (o *outlet) run(ctx context.Context) {
-	self, doing := o.process.Self(), passingTo(o.Name)
-	inTerm := func() bool { rec := o.newest.Load().Rec; return rec.Coordinator == self && rec.Term >= o.term }
-	if o.process.Await(ctx, inTerm) != nil {
+	if o.awaitTerm(ctx) != nil {
 		return
 	}
+	doing := passingTo(o.Name)
 	retry := backoff.ForIO()
 	fine := func() {
 		o.failure.Store(nil)
@@ -74,16 +78,18 @@ func (o *outlet) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		_, lost := errors.AsType[*backend.MissingError](err)
-		_, elsewhere := errors.AsType[*api.PositionError](err)
-		if lost {
-			err = fmt.Errorf("%w: to go on without the messages that it held, use sheaf drop-output --name %q", err, o.Name)
+		if errors.Is(err, errMoved) {
+			continue
 		}
-		f := &failure{since: time.Now(), last: err, stuck: lost || elsewhere || errors.Is(err, errNoSink) || errors.Is(err, errUnlisted)}
+		_, elsewhere := errors.AsType[*api.PositionError](err)
+		err = o.advise(err)
+		f := &failure{since: time.Now(), last: err, stuck: damaged(err) || elsewhere || errors.Is(err, errNoSink) || errors.Is(err, errUnlisted)}
 		if before := o.failure.Load(); before != nil {
 			f.since = before.since
 		}
-		o.failure.Store(f)
+		if o.failure.Store(f); f.stuck {
+			o.search()
+		}
 		o.process.Problems().Failed(doing, err)
 		o.process.TellNews()
 		_ = retry.Wait(ctx)
@@ -94,11 +100,14 @@ func passingTo(output string) string {
 	return fmt.Sprintf("pass messages to the sink of output %q", output)
 }
 
-// Problems of an output without a sink, once there are messages. The store keeps these, and everything else since.
+// Problems of an output without a sink, once there are messages. The store keeps these.
 var (
 	errNoSink   = errors.New("this instance coordinates, and the app has no sink for the output here")
 	errUnlisted = errors.New("the app no longer lists this output: list it again until its sink has everything, or drop it with sheaf drop-output")
 )
+
+// errMoved says that a newer record names other messages as the next ones, or another place for them. It is no failure.
+var errMoved = errors.New("the output has changed")
 
 // pass passes messages on until an error occurs. It calls fine whenever the sink has taken some.
 func (o *outlet) pass(ctx context.Context, fine func()) error {
@@ -106,40 +115,127 @@ func (o *outlet) pass(ctx context.Context, fine func()) error {
 		return err
 	}
 	for {
-		seq := o.before.Seq + 1
-		if o.newest.Load().Rec.Seq < seq {
-			fine() // nothing is left that the sink could refuse
-		}
-		if err := o.process.Await(ctx, func() bool { return o.newest.Load().Rec.Seq >= seq }); err != nil {
-			return err
-		}
-		rec, err := o.epochs.Record(ctx, seq)
-		if err != nil {
-			return err
-		}
-		if rec.Term > o.term {
+		newest, had := o.newest.Load().Rec, o.at.Epoch
+		var err error
+		switch out := parcel.OutputOf(newest, o.Name); {
+		case newest.Term > o.term || ctx.Err() != nil:
 			<-ctx.Done() // this leadership is ending, and the next one must know what the sink can have
 			return context.Cause(ctx)
+		case out == nil || o.overruled(out):
+			return errMoved
+		case had == newest.Epoch:
+			fine() // nothing is left that the sink could refuse
+			o.before = newest
+			err = o.process.Await(ctx, func() bool { return o.newest.Load().Rec.Seq > newest.Seq })
+		case had < out.Parked:
+			err = o.passParked(ctx, newest, out)
+		default:
+			err = o.passSealed(ctx, newest, out)
 		}
-		if rec.Epoch > o.before.Epoch {
-			o.offered = max(o.offered, rec.Epoch)
-			if err := o.passEpoch(ctx, rec); err != nil {
-				return err
-			}
-			o.passed(rec)
+		if err != nil {
+			return o.unlessMoved(newest, err)
+		}
+		if o.at.Epoch > had {
 			fine()
 		}
-		o.before = rec
 	}
 }
 
-// passed notes that the sink has everything of the epoch that rec seals.
-func (o *outlet) passed(rec *backend.Record) {
-	if o.at.Epoch, o.at.Seq = rec.Epoch, rec.Seq; o.at.Last.Epoch > rec.Epoch {
+// unlessMoved returns err, or errMoved if err misses an object that may have been collected since the record by.
+func (o *outlet) unlessMoved(by *backend.Record, err error) error {
+	if _, ofSink := errors.AsType[*sinkError](err); ofSink || !damaged(err) && !errors.Is(err, backend.ErrCollected) {
+		return err
+	}
+	newest := o.newest.Load().Rec
+	if now := parcel.OutputOf(newest, o.Name); now == nil || *now != *parcel.OutputOf(by, o.Name) {
+		unread, known := errors.AsType[*unreadError](err)
+		if !known || !slices.Contains(newest.Parcels, unread.parcel) {
+			return errMoved
+		}
+	}
+	return err
+}
+
+// passSealed goes on by one record, and passes its messages from the segments.
+func (o *outlet) passSealed(ctx context.Context, newest *backend.Record, out *backend.Output) (err error) {
+	if o.before == nil || o.before.Seq < out.Seq {
+		if o.before, err = o.epochs.Record(ctx, out.Seq); err != nil {
+			return err
+		}
+	}
+	rec, err := o.epochs.Record(ctx, o.before.Seq+1)
+	if err != nil {
+		return err
+	}
+	if rec.Epoch > o.before.Epoch {
+		each := func(yield func([]byte) error) error { return o.each(ctx, o.before, rec, yield) }
+		if err := o.passEpoch(ctx, newest, rec.Epoch, protocol.CutsOf(rec), each); err != nil {
+			return err
+		}
+		o.at.Seq = rec.Seq
+		o.passed(rec.Epoch)
+	}
+	o.before = rec
+	return nil
+}
+
+// passParked passes the next epoch that has parked messages.
+func (o *outlet) passParked(ctx context.Context, newest *backend.Record, out *backend.Output) error {
+	e, err := o.parkedFrom(ctx, newest, o.at.Epoch+1)
+	if err != nil {
+		return err
+	}
+	if e == nil {
+		o.passed(out.Parked)
+		return nil
+	}
+	if err := o.passEpoch(ctx, newest, e.Number, maps.Clone(e.Cuts), e.Each); err != nil {
+		return err
+	}
+	o.passed(e.Number)
+	return nil
+}
+
+// parkedFrom returns the first epoch from e on that has parked messages; nil if there is none.
+func (o *outlet) parkedFrom(ctx context.Context, newest *backend.Record, e vnode.Epoch) (*parcel.Epoch, error) {
+	for _, p := range newest.ParcelsOf(o.Name) {
+		if p.Last < e {
+			continue
+		}
+		if p != o.opened {
+			content, err := parcel.Read(ctx, o.epochs.SegmentsOf(newest), p)
+			if err != nil {
+				return nil, &unreadError{first: p.First, last: p.Last, parcel: p, err: err}
+			}
+			o.opened, o.content = p, content
+		}
+		return &o.content[sort.Search(len(o.content), func(i int) bool { return o.content[i].Number >= e })], nil
+	}
+	return nil, nil
+}
+
+// passEpoch passes the messages of an epoch, except those that the sink has or is not to get.
+func (o *outlet) passEpoch(ctx context.Context, newest *backend.Record, e vnode.Epoch, cuts map[string]uint64, each func(func([]byte) error) error) error {
+	if o.offered = max(o.offered, e); e < o.at.Last.Epoch {
+		return nil
+	}
+	out := batch{outlet: o, by: newest, cuts: cuts, at: vnode.MessageIndex{Epoch: e}}
+	if err := each(func(message []byte) error { return out.add(ctx, message) }); err != nil {
+		return err
+	}
+	return out.emit(ctx)
+}
+
+// passed notes that the sink has everything up to an epoch.
+func (o *outlet) passed(e vnode.Epoch) {
+	if e >= o.opened.Last {
+		o.opened, o.content = backend.Parcel{}, nil
+	}
+	if o.at.Epoch, o.whole = e, o.at.Last; o.at.Last.Epoch > e {
 		return // the sink has taken later epochs before this leadership, and no record may say so yet
 	}
-	if rec.Epoch <= o.found {
-		o.process.Timeline().Note(o.process.Began(), api.StepEmit, "output %s: epoch %d, which was sealed before this start", o.Name, rec.Epoch)
+	if e <= o.found {
+		o.process.Timeline().Note(o.process.Began(), api.StepEmit, "output %s: epoch %d, which was sealed before this start", o.Name, e)
 	}
 	at := o.at
 	o.told.Store(&at)
@@ -147,104 +243,15 @@ func (o *outlet) passed(rec *backend.Record) {
 	o.process.TellNews()
 }
 
-// passEpoch passes the messages of the epoch that rec seals, except those that the sink has.
-func (o *outlet) passEpoch(ctx context.Context, rec *backend.Record) error {
-	if rec.Epoch < o.at.Last.Epoch {
-		return nil
+// progress returns the output of a record with what its sink took since, and whether the sink lacks an epoch of that record. Any goroutine
+// may call it.
+func (o *outlet) progress(rec *backend.Record) (at backend.Output, lags bool) {
+	out := parcel.OutputOf(rec, o.Name)
+	if out == nil {
+		return at, false
 	}
-	out := batch{outlet: o, rec: rec}
-	if o.Merge != nil {
-		result, err := o.result(ctx, rec)
-		if err != nil {
-			return err
-		}
-		if err := out.add(ctx, result); err != nil {
-			return err
-		}
-		return out.emit(ctx)
+	if at = *out; o.told.Load() != nil {
+		at = parcel.Taken(at, *o.told.Load())
 	}
-	err := o.epochs.SegmentsOf(rec).Messages(ctx, o.before, func(output string, message []byte) error {
-		if output != o.Name {
-			return nil
-		}
-		return out.add(ctx, message)
-	})
-	if err != nil {
-		return err
-	}
-	return out.emit(ctx)
+	return at, at.Epoch < rec.Epoch
 }
-
-// result returns the encoded result of the epoch that rec seals. If the merger lacks partials, they are read from the segments.
-func (o *outlet) result(ctx context.Context, rec *backend.Record) ([]byte, error) {
-	r := merger.Request{Epoch: protocol.SealedOf(rec), Merge: o.Merge}
-	result, err := o.ask(ctx, r)
-	if !errors.Is(err, merger.ErrMissing) {
-		return result, err
-	}
-	if r.Fetched, err = o.epochs.SegmentsOf(rec).Partials(ctx); err != nil {
-		return nil, fmt.Errorf("read the partials of epoch %d: %w", rec.Epoch, err)
-	}
-	return o.ask(ctx, r)
-}
-
-// ask asks the merger, which runs as long as ctx.
-func (o *outlet) ask(ctx context.Context, r merger.Request) ([]byte, error) {
-	type reply struct {
-		result []byte
-		err    error
-	}
-	replies := make(chan reply, 1)
-	r.Reply = func(result []byte, err error) { replies <- reply{result, err} }
-	o.merge(r)
-	select {
-	case x := <-replies:
-		return x.result, x.err
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
-}
-
-// batch collects messages of one epoch for the next call of a sink.
-type batch struct {
-	*outlet
-	rec  *backend.Record
-	all  []merger.EncodedMessage
-	size int    // bytes in all
-	n    uint64 // number of messages of the epoch so far
-}
-
-// add adds the next message, unless the sink has it, and calls the sink if there are many.
-func (b *batch) add(ctx context.Context, message []byte) error {
-	b.n++
-	at := vnode.MessageIndex{Epoch: b.rec.Epoch, N: b.n}
-	if at.Compare(b.at.Last) <= 0 {
-		return nil
-	}
-	b.all = append(b.all, merger.EncodedMessage{At: at, Bytes: message})
-	if b.size += len(message); len(b.all) < maxMessages && b.size < maxMessageBytes {
-		return nil
-	}
-	return b.emit(ctx)
-}
-
-// emit calls the sink.
-func (b *batch) emit(ctx context.Context) error {
-	if len(b.all) == 0 {
-		return nil
-	}
-	b.calls.Store(true)
-	end := b.process.Problems().Slow(passingTo(b.Name), errSinkSilent)
-	err := b.Emit(ctx, merger.Encoded{Store: b.newest.Load().Rec.Identity.Store, After: b.outlet.at.Last, Messages: b.all, Cuts: protocol.CutsOf(b.rec)})
-	end()
-	b.calls.Store(false)
-	if err != nil {
-		return err
-	}
-	b.outlet.at.Last = b.all[len(b.all)-1].At
-	b.messages.Add(uint64(len(b.all)))
-	b.all, b.size = b.all[:0], 0
-	return nil
-}
-
-var errSinkSilent = errors.New("the sink has not returned yet")

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/local"
+	"github.com/sheaf-go/sheaf/internal/parcel"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -19,11 +19,11 @@ import (
 // so.
 func (o *outlet) resume(ctx context.Context) error {
 	var newest *backend.Record
-	i := -1
+	var out *backend.Output
 	named := func() bool {
 		newest = o.newest.Load().Rec
-		i = slices.IndexFunc(newest.Outputs, func(x backend.Output) bool { return x.Name == o.Name })
-		return i >= 0
+		out = parcel.OutputOf(newest, o.Name)
+		return out != nil
 	}
 	if !named() { // somebody has dropped the output; if the app lists it, the next record names it again
 		o.failure.Store(nil)
@@ -32,12 +32,8 @@ func (o *outlet) resume(ctx context.Context) error {
 			return err
 		}
 	}
-	if o.before == nil || newest.Outputs[i].Seq > o.before.Seq { // this leadership begins, or somebody has dropped what waited
-		before, err := o.epochs.Record(ctx, newest.Outputs[i].Seq)
-		if err != nil {
-			return err
-		}
-		o.at, o.before = newest.Outputs[i], before
+	if o.overruled(out) {
+		o.at, o.whole, o.before = *out, out.Last, nil
 	}
 	if o.Resume == nil {
 		return nil
@@ -46,11 +42,18 @@ func (o *outlet) resume(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("ask the sink for its position: %w", err)
 	}
-	return o.accept(ctx, newest.Identity.Store, stored)
+	return o.unlessMoved(newest, o.accept(ctx, newest, stored))
+}
+
+// overruled reports whether a record says how far the sink is, and not this outlet: this leadership begins, or an operator has dropped what
+// waited or has set the output back.
+func (o *outlet) overruled(out *backend.Output) bool {
+	return o.at.Name == "" || out.Rewound != o.at.Rewound || out.Epoch > o.at.Epoch || out.Epoch == o.at.Epoch && out.Last != o.whole
 }
 
 // accept goes on from the position that the sink has stored, unless messages would then be lost or skipped.
-func (o *outlet) accept(ctx context.Context, store uuid.UUID, stored merger.MessagePosition) error {
+func (o *outlet) accept(ctx context.Context, newest *backend.Record, stored merger.MessagePosition) error {
+	store := newest.Identity.Store
 	refuse := func(reason string) error {
 		e := &api.PositionError{Output: o.Name, Stored: stored, Reason: reason}
 		if o.at.Last != (vnode.MessageIndex{}) {
@@ -65,7 +68,7 @@ func (o *outlet) accept(ctx context.Context, store uuid.UUID, stored merger.Mess
 	if at.Compare(o.at.Last) < 0 {
 		return refuse("it has lost messages that it took before")
 	}
-	switch may, err := o.mayHave(ctx, stored.Epoch); {
+	switch may, err := o.mayHave(ctx, newest, stored.Epoch); {
 	case err != nil:
 		return err
 	case !may:
@@ -77,17 +80,24 @@ func (o *outlet) accept(ctx context.Context, store uuid.UUID, stored merger.Mess
 
 // mayHave reports whether the sink can have got messages of an epoch from this ledger. A store that was put back from an older copy has
 // the same id, and its sink has messages of epochs that it never sealed.
-func (o *outlet) mayHave(ctx context.Context, e vnode.Epoch) (may bool, err error) {
-	if e <= o.before.Epoch || e > o.offered {
-		return e <= o.before.Epoch, nil
+func (o *outlet) mayHave(ctx context.Context, newest *backend.Record, e vnode.Epoch) (bool, error) {
+	out := parcel.OutputOf(newest, o.Name)
+	switch {
+	case e <= o.at.Epoch || e == o.at.Last.Epoch:
+		return true, nil
+	case e > o.offered:
+		return false, nil
+	case parcel.Skips(newest, o.Name, vnode.MessageIndex{Epoch: e}): // its messages may be gone
+		return true, nil
+	case e <= out.Parked:
+		parked, err := o.parkedFrom(ctx, newest, e)
+		return parked != nil && parked.Number == e, err
 	}
-	rec := o.before
-	for rec.Epoch < e {
-		if rec, err = o.epochs.Record(ctx, rec.Seq+1); err != nil {
-			return false, err
+	for seq := max(out.Seq, o.at.Seq) + 1; ; seq++ {
+		if rec, err := o.epochs.Record(ctx, seq); err != nil || rec.Epoch >= e {
+			return err == nil && rec.Epoch == e, err
 		}
 	}
-	return rec.Epoch == e, nil
 }
 
 // reached asks the sink for the epoch of its newest message from a store; 0 if it does not say.

@@ -8,7 +8,9 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/local"
+	"github.com/sheaf-go/sheaf/internal/parcel"
 	"github.com/sheaf-go/sheaf/merger"
+	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // ProgressRecorded reports whether the newest record says that the sinks have everything up to its epoch, except those that fail since began.
@@ -34,21 +36,24 @@ func (l *Leading) lagging(k *local.Known) (all []*outlet) {
 	if !l.coordinator.Leads() && (len(k.Rec.Assignment.Members) > 1 || !k.Ours) {
 		return nil
 	}
-	var outlets []*outlet // none before a leadership has begun
-	if r := l.current.Load(); r != nil && r.outlets.Load() != nil {
-		outlets = *r.outlets.Load()
-	}
 	for _, o := range k.Rec.Outputs {
-		if o.Epoch == k.Rec.Epoch {
-			continue
+		if o.Epoch < k.Rec.Epoch {
+			all = append(all, l.current.Load().outletOf(o.Name))
 		}
-		late := &outlet{Outlet: merger.Outlet{Name: o.Name}}
-		if i := slices.IndexFunc(outlets, func(x *outlet) bool { return x.Name == o.Name }); i >= 0 {
-			late = outlets[i]
-		}
-		all = append(all, late)
 	}
 	return all
+}
+
+// outletOf returns the outlet of an output; one that has done nothing if no leadership has begun.
+func (r *leadership) outletOf(output string) *outlet {
+	if r != nil && r.outlets.Load() != nil {
+		for _, o := range *r.outlets.Load() {
+			if o.Name == output {
+				return o
+			}
+		}
+	}
+	return &outlet{sealedMessages: sealedMessages{Outlet: merger.Outlet{Name: output}}}
 }
 
 // Left returns an error that names an output whose sink lacks a part of what is sealed; nil if there is none.
@@ -67,21 +72,29 @@ func (l *Leading) Left() error {
 
 // Describe adds to a status how far the sinks are. While another instance coordinates, the newest record says so.
 func (l *Leading) Describe(rec *backend.Record, st *api.Status) {
-	for _, o := range rec.Outputs {
-		st.Outputs = append(st.Outputs, api.OutputStatus{Name: o.Name, Epoch: o.Epoch, Behind: int(rec.Seq - o.Seq)})
+	for _, named := range rec.Outputs {
+		o := l.current.Load().outletOf(named.Name)
+		at, _ := o.progress(rec)
+		b := parcel.BacklogOf(rec, at)
+		st.Outputs = append(st.Outputs, api.OutputStatus{
+			Name: o.Name, Epoch: min(at.Epoch, rec.Epoch), Behind: int(b.Epochs + b.Records), Bytes: b.Bytes, Messages: o.messages.Load(),
+		})
 	}
-	r := l.current.Load()
-	if r == nil || r.outlets.Load() == nil {
-		return
+}
+
+// Misreads lists the outputs of the newest record whose messages this instance could not pass on, if it has a newer version of the app.
+func (l *Leading) Misreads() (names []string) {
+	k := l.newest.Load()
+	if k == nil || l.program.AppVersion <= k.Rec.Identity.AppVersion {
+		return nil
 	}
-	for _, x := range *r.outlets.Load() {
-		i := slices.IndexFunc(st.Outputs, func(o api.OutputStatus) bool { return o.Name == x.Name })
-		if i < 0 {
-			continue
+	for _, o := range k.Rec.Outputs {
+		reads := func(own backend.Output) bool {
+			return own.Name == o.Name && own.Result == o.Result && vnode.ShapeChanges(o.Shape, own.Shape) == nil
 		}
-		if st.Outputs[i].Messages = x.messages.Load(); x.told.Load() != nil {
-			at := x.told.Load()
-			st.Outputs[i].Epoch, st.Outputs[i].Behind = min(max(at.Epoch, st.Outputs[i].Epoch), rec.Epoch), int(rec.Seq-min(rec.Seq, at.Seq))
+		if !slices.ContainsFunc(l.program.Outputs, reads) {
+			names = append(names, o.Name)
 		}
 	}
+	return names
 }

@@ -16,7 +16,7 @@ at least half as many records as it keeps. If it is ended early, the next one de
 
 func gc(args []string, s cli.Streams) error {
 	f := cli.NewFlags("sheaf gc", aboutGC)
-	retain := f.Int("retain", 64, "`records` to keep, the newest included; epochs that were not emitted stay besides")
+	retain := f.Int("retain", 64, "`records` to keep, the newest included; messages that wait for a sink stay besides")
 	dry := f.Bool("dry-run", false, "show what would be deleted and change nothing")
 	asJSON := f.Bool("json", false, "print it as JSON")
 	config, err := parse(f, args, s, func() error {

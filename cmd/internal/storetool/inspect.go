@@ -89,6 +89,11 @@ type output struct {
 	Name   string `json:"name"`
 	Epoch  uint64 `json:"epoch"`  // the sink has the messages of all epochs up to this one
 	Record uint64 `json:"record"` // the store keeps this record and all later ones for the sink
+
+	Parked  uint64         `json:"parked"` // the messages of later epochs up to this one are in parcels
+	Bytes   int64          `json:"bytes"`  // in the parcels, uncompressed
+	Parcels []string       `json:"parcels,omitempty"`
+	Skips   []messageRange `json:"skips,omitempty"`
 }
 
 type floor struct {
@@ -113,7 +118,7 @@ func describe(rec *backend.Record) *inspection {
 		Term: rec.Term, Coordinator: newMember(rec.Coordinator),
 		Epoch: uint64(rec.Epoch), Attempt: rec.Attempt.String(), Cut: map[string]uint64{},
 		Ended: []string{}, Vnodes: owners(rec.Assignment), Segments: []segment{}, Chain: rec.LongestChain(),
-		Producers: map[string]uint64{}, Floor: newFloor(rec), Pins: []pinned{}, Outputs: []output{},
+		Producers: map[string]uint64{}, Floor: newFloor(rec), Pins: []pinned{}, Outputs: outputsOf(rec),
 	}
 	for _, c := range rec.Cuts {
 		i.Cut[c.Source] = c.At
@@ -127,9 +132,6 @@ func describe(rec *backend.Record) *inspection {
 	}
 	for _, p := range rec.Producers {
 		i.Producers[p.Name] = p.Generation
-	}
-	for _, o := range rec.Outputs {
-		i.Outputs = append(i.Outputs, output{o.Name, uint64(o.Epoch), o.Seq})
 	}
 	if rec.Clock != 0 {
 		i.Clock = rec.Clock.Time().Format(time.RFC3339)
@@ -205,7 +207,7 @@ func (i *inspection) write(w io.Writer) error {
 	line("chain", "%d segments at most", i.Chain)
 	line("floor", "record %d, floor %d", i.Floor.Record, i.Floor.Number)
 	for _, o := range i.Outputs {
-		line("output", "%s: its sink has epoch %d, record %d", cli.Text(o.Name), o.Epoch, o.Record)
+		line("output", "%s: its sink has epoch %d, record %d%s", cli.Text(o.Name), o.Epoch, o.Record, o.waiting())
 	}
 	for _, p := range i.Pins {
 		line("pin", "%s: epoch %d, record %d", p.Name, p.Epoch, p.Record)

@@ -15,6 +15,8 @@ func Program() cli.Program {
 			{Name: "pin", Short: "keep an epoch of a state under a name", Run: pin},
 			{Name: "unpin", Short: "drop a pin", Run: unpin},
 			{Name: "drop-output", Short: "drop an output, with the messages that wait for its sink", Run: dropOutput},
+			{Name: "skip-output", Short: "keep a message or an epoch from the sink of an output", Run: skipOutput},
+			{Name: "resend-output", Short: "have retained messages of an output sent again", Run: resendOutput},
 			{Name: "skip-event", Short: "send an event of a source to the dead letters", Run: skipEvent},
 			{Name: "forget-source", Short: "remove a source that nobody reads any more", Run: forgetSource},
 			{Name: "reopen-source", Short: "take back the end of a source", Run: reopenSource},

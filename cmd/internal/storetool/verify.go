@@ -57,7 +57,7 @@ func verifyState(ctx context.Context, s *cli.State) (v verified, err error) {
 		if searchErr != nil {
 			return v, errors.Join(err, searchErr)
 		}
-		if newest.Floor == s.Newest.Floor && slices.Equal(newest.Pins, s.Newest.Pins) {
+		if newest.Floor == s.Newest.Floor && slices.Equal(newest.Pins, s.Newest.Pins) && slices.Equal(newest.Parcels, s.Newest.Parcels) {
 			return v, err
 		}
 		s.Newest = newest

@@ -35,6 +35,35 @@ func TestReleasedStoresOpenWhole(t *testing.T) {
 	}
 }
 
+// TestWaitingMessagesOfAReleaseAreParked: the sinks are still down when this release first opens the store.
+func TestWaitingMessagesOfAReleaseAreParked(t *testing.T) {
+	t.Parallel()
+	for _, release := range releases {
+		s, dir := shapes[0], t.TempDir()
+		must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", release, string(s)))))
+		synctest.Test(t, func(t *testing.T) {
+			pass(time.Until(due)) // the wake-ups add new messages to the old ones
+			var to sinks
+			text, err := os.ReadFile(filepath.Join(dir, "sinks.json"))
+			must(t, err)
+			must(t, json.Unmarshal(text, &to))
+			for _, down := range []bool{true, false} {
+				to.Notices.down.Store(down)
+				to.Totals.down.Store(down)
+				_, kill := s.open(t.Context(), t, dir, &to)
+				pass(5 * time.Second)
+				kill()
+				if got := verified(t, dir).Parcels; down && len(got) != 2 {
+					t.Errorf("got the parcels %v, want one for each output", got)
+				}
+			}
+			want := modelAfter(lastSealed)
+			want.wake()
+			wantMessages(t, "once the sinks are back", &to, want)
+		})
+	}
+}
+
 // TestNewStoresOpenWhole keeps the writer ready for the next release.
 func TestNewStoresOpenWhole(t *testing.T) {
 	t.Parallel()

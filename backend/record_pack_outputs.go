@@ -1,0 +1,43 @@
+package backend
+
+import (
+	"github.com/sheaf-go/sheaf/backend/recordpb"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+func packOutput(o Output) *recordpb.Output {
+	return &recordpb.Output{
+		Name: o.Name, Epoch: uint64(o.Epoch), Seq: o.Seq, LastEpoch: uint64(o.Last.Epoch), LastN: o.Last.N, Shape: o.Shape, Result: o.Result,
+		Parked: uint64(o.Parked), Rewound: o.Rewound,
+	}
+}
+
+func unpackOutput(o *recordpb.Output) Output {
+	return Output{
+		Name: o.GetName(), Epoch: vnode.Epoch(o.GetEpoch()), Seq: o.GetSeq(), Shape: o.GetShape(), Result: o.GetResult(),
+		Last:   vnode.MessageIndex{Epoch: vnode.Epoch(o.GetLastEpoch()), N: o.GetLastN()},
+		Parked: vnode.Epoch(o.GetParked()), Rewound: o.GetRewound(),
+	}
+}
+
+func packParcel(p Parcel) *recordpb.Parcel {
+	return &recordpb.Parcel{
+		Output: p.Output, First: uint64(p.First), Last: uint64(p.Last), Epochs: p.Epochs, Bytes: p.Bytes,
+		Seq: p.Seq, Id: packUUID(p.ID), Size: p.Size, Digest: packDigest(p.Digest),
+	}
+}
+
+func (u *unpacker) parcel(p *recordpb.Parcel) Parcel {
+	return Parcel{
+		Output: p.GetOutput(), First: vnode.Epoch(p.GetFirst()), Last: vnode.Epoch(p.GetLast()), Epochs: p.GetEpochs(), Bytes: p.GetBytes(),
+		Seq: p.GetSeq(), ID: u.uuid(p.GetId()), Size: p.GetSize(), Digest: u.digest(p.GetDigest()),
+	}
+}
+
+func packSkippedMessages(s SkippedMessages) *recordpb.SkippedMessages {
+	return &recordpb.SkippedMessages{Output: s.Output, First: uint64(s.First), Last: uint64(s.Last), N: s.N}
+}
+
+func unpackSkippedMessages(s *recordpb.SkippedMessages) SkippedMessages {
+	return SkippedMessages{Output: s.GetOutput(), First: vnode.Epoch(s.GetFirst()), Last: vnode.Epoch(s.GetLast()), N: s.GetN()}
+}

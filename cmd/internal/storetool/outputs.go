@@ -1,0 +1,143 @@
+package storetool
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/parcel"
+	"github.com/sheaf-go/sheaf/merger"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// messageRange names messages of an output: those that a command is about, or that wait to be skipped.
+type messageRange struct {
+	Output  string `json:"output"`
+	Epoch   uint64 `json:"epoch"`
+	Through uint64 `json:"through"`
+	Message uint64 `json:"message,omitempty"`
+}
+
+func (m *messageRange) register(f *flag.FlagSet) (asJSON *bool) {
+	f.StringVar(&m.Output, "name", "", "`name` of the output")
+	f.Uint64Var(&m.Epoch, "epoch", 0, "epoch `N` of the first message")
+	return f.Bool("json", false, "print it as JSON")
+}
+
+func (m *messageRange) check() error {
+	var errs []error
+	wrong := func(is bool, text string) {
+		if is {
+			errs = append(errs, errors.New(text))
+		}
+	}
+	m.Through = cmp.Or(m.Through, m.Epoch)
+	wrong(m.Output == "", "--name is missing: say which output; inspect lists them")
+	wrong(m.Epoch == 0, "--epoch is missing: the position of a message is store/epoch/number")
+	wrong(m.Through < m.Epoch, "--through is below --epoch")
+	wrong(m.Through > m.Epoch && m.Message > 0, "--message names a message of one epoch: leave out --through")
+	return errors.Join(errs...)
+}
+
+func (m *messageRange) String() string {
+	if m.Message > 0 {
+		return fmt.Sprintf("message %d of epoch %d of output %q", m.Message, m.Epoch, m.Output)
+	}
+	return fmt.Sprintf("epochs %d to %d of output %q", m.Epoch, m.Through, m.Output)
+}
+
+func skipOutput(args []string, s cli.Streams) error {
+	f := cli.NewFlags("sheaf skip-output", "Keeps one waiting message, or those of some epochs, from the sink of an output. All others keep their positions.")
+	var m messageRange
+	asJSON := m.register(f)
+	f.Uint64Var(&m.Message, "message", 0, "number `N` of the message in its epoch, from 1; default: all")
+	f.Uint64Var(&m.Through, "through", 0, "last epoch `N` to skip; default: that of --epoch")
+	config, err := parse(f, args, s, m.check, func() (err error) {
+		f.Visit(func(given *flag.Flag) {
+			if given.Name == "message" && m.Message == 0 {
+				err = errors.New("--message 0: messages count from 1; leave it out to skip the whole epoch")
+			}
+		})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return amend(config, "skip-output", func(_ context.Context, _ *cli.State, n, _ *backend.Record) error {
+		return parcel.Skip(n, backend.SkippedMessages{Output: m.Output, First: vnode.Epoch(m.Epoch), Last: vnode.Epoch(m.Through), N: m.Message})
+	}, func(*backend.Record) error {
+		if *asJSON {
+			return json.NewEncoder(s.Out).Encode(m)
+		}
+		_, err := fmt.Fprintln(s.Out, "skipped", &m)
+		return err
+	})
+}
+
+const aboutResend = `Has the messages of an output sent again, from a retained epoch on, with the same positions. A sink that stores its position
+gets only those behind that position, so set it back first. An idle program without a problem begins at its next epoch.`
+
+func resendOutput(args []string, s cli.Streams) error {
+	f := cli.NewFlags("sheaf resend-output", aboutResend)
+	var m struct {
+		messageRange
+		After string `json:"after"` // position of the message before them
+	}
+	asJSON := m.register(f)
+	config, err := parse(f, args, s, m.check)
+	if err != nil {
+		return err
+	}
+	var to backend.Output
+	return amend(config, "resend-output", func(ctx context.Context, s *cli.State, n, newest *backend.Record) (err error) {
+		if to.Name == "" { // only once: a slow try would lose each time to a running program
+			if to, err = parcel.Before(ctx, s.Ledger, backend.Restorer{Objects: s.Objects, Record: newest}, m.Output, vnode.Epoch(m.Epoch)); err != nil {
+				return err
+			}
+		}
+		return parcel.Rewind(n, to)
+	}, func(rec *backend.Record) error {
+		if m.Through = uint64(rec.Epoch); to.Last.N > 0 {
+			m.After = merger.MessagePosition{Store: rec.Identity.Store, Epoch: to.Last.Epoch, N: to.Last.N}.String()
+		}
+		if *asJSON {
+			return json.NewEncoder(s.Out).Encode(m)
+		}
+		_, err := fmt.Fprintf(s.Out, "%v are sent again, after position %q\n", &m, m.After)
+		return err
+	})
+}
+
+// outputsOf describes the outputs of a record.
+func outputsOf(rec *backend.Record) []output {
+	all := []output{}
+	for _, o := range rec.Outputs {
+		x := output{Name: o.Name, Epoch: uint64(o.Epoch), Record: o.Seq, Parked: uint64(o.Parked), Bytes: parcel.BacklogOf(rec, o).Bytes}
+		for _, p := range rec.ParcelsOf(o.Name) {
+			x.Parcels = append(x.Parcels, p.Key())
+		}
+		for _, s := range rec.SkippedMessages {
+			if s.Output == o.Name {
+				x.Skips = append(x.Skips, messageRange{s.Output, uint64(s.First), uint64(s.Last), s.N})
+			}
+		}
+		all = append(all, x)
+	}
+	return all
+}
+
+// waiting describes what is parked and skipped, for the end of the output's line.
+func (o *output) waiting() (text string) {
+	if o.Parked > 0 {
+		text = fmt.Sprintf("; %s bytes up to epoch %d wait in %d parcels", cli.Count(o.Bytes), o.Parked, len(o.Parcels))
+	}
+	for _, s := range o.Skips {
+		text += "; skips " + s.String()
+	}
+	return text
+}

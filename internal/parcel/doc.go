@@ -1,0 +1,19 @@
+// Package parcel handles the messages that wait for a sink: it writes and reads the objects that hold them, and makes the changes to a
+// record by which an operator skips messages or has them sent again.
+//
+// Of an output, the sink has the epochs up to Epoch. The messages of later epochs up to Parked are in parcels, and the rest is in the
+// segments of the records after Seq (see [backend.Output]).
+//
+// A parcel, whose SHA-256 is in the record:
+//
+//	offset  size  content
+//	0       8     magic "SHEAFPCL"
+//	8       4     format, little-endian: 4
+//	12      …     body, a zstd frame
+//
+// The body holds the epochs that have messages, ascending. Numbers are unsigned varints, and a text is its length and its bytes. An epoch is
+//
+//	number  the epoch
+//	number  how many cuts follow; each is the name of a source, as a text, and a position
+//	text    the messages from number 1 on, each a text
+package parcel

@@ -1,0 +1,180 @@
+package parcel
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/google/uuid"
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+const header = "SHEAFPCL\x04\x00\x00\x00"
+
+// Epoch holds the messages of one output and one epoch.
+type Epoch struct {
+	Number   vnode.Epoch
+	Cuts     map[string]uint64
+	messages []byte // texts
+}
+
+// Add copies the next message.
+func (e *Epoch) Add(message []byte) { e.messages = appendText(e.messages, message) }
+
+// Size returns the bytes of the messages with their lengths.
+func (e *Epoch) Size() int { return len(e.messages) }
+
+// Each calls yield for each message, until that fails.
+func (e *Epoch) Each(yield func(message []byte) error) error {
+	for r := (reader{rest: e.messages}); len(r.rest) > 0; {
+		message := r.text()
+		if r.err != nil {
+			return r.err
+		}
+		if err := yield(message); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Draft is a parcel that is not written yet. The zero Draft is empty.
+type Draft struct {
+	parcel backend.Parcel
+	body   []byte
+}
+
+// Size returns the bytes of the body.
+func (d *Draft) Size() int64 { return int64(len(d.body)) }
+
+// Add adds a later epoch, unless that has no messages.
+func (d *Draft) Add(e Epoch) {
+	if len(e.messages) == 0 {
+		return
+	}
+	if d.parcel.Epochs == 0 {
+		d.parcel.First = e.Number
+	}
+	d.parcel.Last = e.Number
+	d.parcel.Epochs++
+	d.body = binary.AppendUvarint(binary.AppendUvarint(d.body, uint64(e.Number)), uint64(len(e.Cuts)))
+	for _, source := range slices.Sorted(maps.Keys(e.Cuts)) {
+		d.body = binary.AppendUvarint(appendText(d.body, []byte(source)), e.Cuts[source])
+	}
+	d.body = appendText(d.body, e.messages)
+}
+
+// Absorb puts the epochs of an earlier parcel before those of the draft, which must have some.
+func (d *Draft) Absorb(ctx context.Context, from backend.Restorer, p backend.Parcel) error {
+	body, err := readBody(ctx, from, p)
+	if err != nil {
+		return err
+	}
+	d.parcel.First, d.parcel.Epochs, d.body = p.First, p.Epochs+d.parcel.Epochs, append(body, d.body...)
+	return nil
+}
+
+// Writer writes parcels, one at a time. The zero Writer works.
+type Writer struct{ zip *zstd.Encoder }
+
+// Write creates the object of a draft, in a store with its newest record.
+func (w *Writer) Write(ctx context.Context, to backend.Restorer, output string, d Draft) (p backend.Parcel, err error) {
+	if w.zip == nil {
+		w.zip, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true))
+		if err != nil {
+			return p, fmt.Errorf("open parcel encoder: %w", err)
+		}
+	}
+	data := w.zip.EncodeAll(d.body, []byte(header))
+	p = d.parcel
+	p.Output, p.Bytes, p.Seq, p.ID, p.Size, p.Digest = output, d.Size(), to.Record.Seq, uuid.New(), int64(len(data)), sha256.Sum256(data)
+	if err = to.Objects.Create(ctx, p.Key(), data); errors.Is(err, backend.ErrUnknown) {
+		_ = to.Objects.Delete(ctx, p.Key()) // no record will name it; if it stays, a listing of the collector finds it
+	}
+	if err != nil {
+		return p, fmt.Errorf("write the messages of epochs %d to %d: %w", p.First, p.Last, err)
+	}
+	return p, nil
+}
+
+// Read returns the epochs of a parcel.
+func Read(ctx context.Context, from backend.Restorer, p backend.Parcel) ([]Epoch, error) {
+	body, err := readBody(ctx, from, p)
+	if err != nil {
+		return nil, err
+	}
+	var all []Epoch
+	r := reader{rest: body}
+	for len(r.rest) > 0 {
+		e := Epoch{Number: vnode.Epoch(r.number()), Cuts: map[string]uint64{}}
+		for n := r.number(); n > 0 && r.err == nil; n-- {
+			source := string(r.text())
+			e.Cuts[source] = r.number()
+		}
+		e.messages = r.text()
+		all = append(all, e)
+	}
+	if n := len(all); r.err != nil || n == 0 || int64(n) != p.Epochs || all[0].Number != p.First || all[n-1].Number != p.Last {
+		return nil, &backend.CorruptError{Object: p.Key(), Reason: fmt.Sprintf("it does not hold %d epochs from %d to %d", p.Epochs, p.First, p.Last)}
+	}
+	return all, nil
+}
+
+func readBody(ctx context.Context, from backend.Restorer, p backend.Parcel) ([]byte, error) {
+	data, err := from.Parcel(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	const window = 8 << 20 // the decoder counts it against its limit
+	unzip, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxMemory(uint64(p.Bytes)+window))
+	if err != nil {
+		return nil, fmt.Errorf("open parcel decoder: %w", err)
+	}
+	defer unzip.Close()
+	packed, known := bytes.CutPrefix(data, []byte(header))
+	body, err := unzip.DecodeAll(packed, nil)
+	if !known || err != nil || int64(len(body)) != p.Bytes {
+		return nil, &backend.CorruptError{Object: p.Key(), Reason: fmt.Sprintf("it is no parcel with a body of %d bytes", p.Bytes)}
+	}
+	return body, nil
+}
+
+func appendText(b, text []byte) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
+}
+
+var errMalformed = errors.New("malformed messages in a parcel")
+
+// reader reads a body. After an error nothing is left to read.
+type reader struct {
+	rest []byte
+	err  error
+}
+
+func (r *reader) number() uint64 {
+	x, n := binary.Uvarint(r.rest)
+	if n <= 0 {
+		r.rest, r.err = nil, errMalformed
+		return 0
+	}
+	r.rest = r.rest[n:]
+	return x
+}
+
+func (r *reader) text() (text []byte) {
+	n := r.number()
+	if n > uint64(len(r.rest)) {
+		r.rest, r.err = nil, errMalformed
+		return nil
+	}
+	text, r.rest = r.rest[:n:n], r.rest[n:]
+	return text
+}

@@ -1,0 +1,52 @@
+package parcel
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// maxSkips is the most skips that a record holds (I8). Further ones are refused.
+const maxSkips = 1024
+
+// Skip makes n, which [backend.Record.Next] returned, keep some waiting messages from their sink. Parcels with nothing else go at once.
+func Skip(n *backend.Record, s backend.SkippedMessages) error {
+	o, err := named(n, s.Output)
+	switch {
+	case err != nil:
+		return err
+	case s.Last > n.Epoch:
+		return fmt.Errorf("epoch %d is not sealed: the newest is %d", s.Last, n.Epoch)
+	case s.Last <= o.Epoch:
+		return fmt.Errorf("the sink of output %q has all epochs up to %d already", o.Name, o.Epoch)
+	case slices.Contains(n.SkippedMessages, s):
+		return nil
+	case len(n.SkippedMessages) >= maxSkips:
+		return fmt.Errorf("%d skips wait for their sinks, which is the limit", maxSkips)
+	}
+	n.SkippedMessages = append(n.SkippedMessages, s)
+	n.Parcels = slices.DeleteFunc(n.Parcels, func(p backend.Parcel) bool {
+		return p.Output == o.Name && s.N == 0 && s.First <= max(p.First, o.Epoch+1) && p.Last <= s.Last
+	})
+	return nil
+}
+
+// Skips reports whether a record keeps a message from its sink. The number 0 stands for the whole epoch.
+func Skips(rec *backend.Record, output string, at vnode.MessageIndex) bool {
+	return slices.ContainsFunc(rec.SkippedMessages, func(s backend.SkippedMessages) bool {
+		return s.First <= at.Epoch && at.Epoch <= s.Last && (s.N == 0 || s.N == at.N) && s.Output == output
+	})
+}
+
+func named(rec *backend.Record, name string) (*backend.Output, error) {
+	if o := OutputOf(rec, name); o != nil {
+		return o, nil
+	}
+	var names []string
+	for _, o := range rec.Outputs {
+		names = append(names, o.Name)
+	}
+	return nil, fmt.Errorf("output %q: there is no such output, only %q", name, names)
+}
