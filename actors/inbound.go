@@ -24,6 +24,8 @@ type inbound[E any] struct {
 	coordinator *cluster.Link
 	requests    *cluster.Requests
 	oneStore    *cluster.OneStore
+	storeWatch  *cluster.StoreWatch
+	farewell    *cluster.Farewell
 	replies     *ingest.Replies
 	deadLetters *ingest.DeadLetters[E]
 	reads       queries
@@ -42,6 +44,7 @@ func newInbound[K vnode.Key, E, S any](all *parts[K, E, S], codec *wire.Codec, e
 	return &inbound[E]{
 		process: all.local.Process, newest: all.local.Newest, system: all.local.System,
 		peers: all.cluster.Peers, coordinator: all.cluster.Coordinator, requests: all.cluster.Requests, oneStore: all.cluster.OneStore,
+		storeWatch: all.cluster.StoreWatch, farewell: all.cluster.Farewell,
 		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters, reads: all.state.Reads,
 		codec: codec, events: events, landings: local.NewFreeList[receivedBatch[E]](2 * all.local.Process.Capacity()),
 	}
@@ -93,6 +96,10 @@ func (i *inbound[E]) deliver(from vnode.Member, message any) {
 		i.system.TellFollower(m)
 	case wire.Unannounced:
 		i.oneStore.Unannounced(from, m.Epoch)
+	case wire.Alive:
+		i.storeWatch.Heard(from, m.Storeless)
+	case wire.Inputs:
+		i.farewell.Heard(from, m)
 	case wire.Query:
 		i.reads.AskedBy(from.Instance, m)
 	case wire.Answer:

@@ -65,7 +65,7 @@ func (p publisher[K, E, S]) forgetMoved(old, k *local.Known) {
 // sealed updates the instance after a record that seals an epoch.
 func (p publisher[K, E, S]) sealed(rec *backend.Record) {
 	p.leading.Sealed()
-	p.local.Process.Problems().Forget("put a segment") // the epoch has done without it
+	p.local.Process.Problems().Forget(local.PutSegment) // the epoch has done without it
 	p.local.Watch.Stands(rec.Attempt)
 	p.cluster.Plans.Stir()
 }

@@ -100,8 +100,8 @@ func TestClusterCountsWhatEveryMemberSends(t *testing.T) {
 					return
 				}
 			}
-			if err := p.Flush(ctx); err != nil {
-				t.Errorf("flush %d: %v", i, err)
+			if err := p.Close(ctx); err != nil {
+				t.Errorf("close producer %d: %v", i, err)
 			}
 		})
 	}
@@ -113,7 +113,7 @@ func TestClusterCountsWhatEveryMemberSends(t *testing.T) {
 			}
 		}
 	}
-	for _, i := range []int{1, 0, 2} { // the second one merges; all is flushed, so no member needs another one to close
+	for _, i := range []int{1, 0, 2} { // the second one merges; no input is open, so no member needs another one to close
 		if err := all[i].Close(ctx); err != nil {
 			t.Errorf("close member %d: %v", i, err)
 		}

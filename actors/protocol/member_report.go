@@ -60,6 +60,21 @@ type MemberReport struct {
 	Repaired uint64            // newest repair that this member knew when it listed its offers
 
 	Misreads []string `cbor:",omitempty"` // outputs that this member, of a newer version, lacks or has with other types
+	// Storeless lists the instances that cannot use the store: this one, or others while this one can.
+	Storeless []vnode.Member `cbor:",omitempty"`
+	// Refused says that the members are alive and refuse connections with this instance.
+	Refused bool `cbor:",omitempty"`
+}
+
+// storeless reports whether the sender cannot use the store.
+func (m MemberReport) storeless() bool { return slices.Contains(m.Storeless, m.From) }
+
+// barred reports whether the sender must not begin a term: it would take the vnodes from members that are well (I15).
+func (m MemberReport) barred() bool { return m.Refused || m.storeless() }
+
+// misses reports whether the sender cannot count on another member.
+func (m MemberReport) misses(other vnode.Member) bool {
+	return slices.Contains(m.Unreachable, other) || other != m.From && slices.Contains(m.Storeless, other)
 }
 
 // reads reports whether a member can read the log of a source.
@@ -73,6 +88,7 @@ func (m *MemberReport) same(o *MemberReport) bool {
 		m.Zone == o.Zone && m.Weight == o.Weight && m.Leaving == o.Leaving && m.Prepared == o.Prepared &&
 		slices.Equal(m.Offers, o.Offers) && slices.Equal(m.FinishedSources, o.FinishedSources) && slices.Equal(m.Unreachable, o.Unreachable) &&
 		maps.Equal(m.Quiet, o.Quiet) && m.Repaired == o.Repaired && slices.Equal(m.Misreads, o.Misreads) &&
+		slices.Equal(m.Storeless, o.Storeless) && m.Refused == o.Refused &&
 		(m.Claim == o.Claim || reflect.DeepEqual(m.Claim, o.Claim))
 }
 

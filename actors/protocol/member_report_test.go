@@ -15,6 +15,7 @@ func TestEveryFieldOfAReportIsNews(t *testing.T) {
 		From: vnode.Member{Instance: "a"}, Supersedes: uuid.UUID{1}, Announced: 1, Since: 1, Claim: backend.Claim{Instance: "a"}, Zone: "z", Weight: 1,
 		Leaving: true, Offers: []SourceLog{{}}, FinishedSources: []string{"s"}, Unreachable: []vnode.Member{{}}, Prepared: PlanID{Term: 1},
 		Quiet: map[string]uint64{"s": 1}, Repaired: 1, Misreads: []string{"o"},
+		Storeless: []vnode.Member{{}}, Refused: true,
 	})
 	for i := range full.NumField() {
 		var one MemberReport

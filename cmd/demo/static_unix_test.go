@@ -3,7 +3,6 @@
 package main_test
 
 import (
-	"strings"
 	"syscall"
 	"testing"
 
@@ -62,8 +61,7 @@ func elsewhere(t *testing.T, config backend.Config) backend.Config {
 	return c
 }
 
-// One member receives SIGTERM, and later all members do. A member reports whether its rows could be sealed without the
-// others, and the next start goes on from there.
+// One member receives SIGTERM, and later all members do. Each ends well, and the next start goes on from there.
 func TestStoppedMembersGoOnLater(t *testing.T) {
 	if testing.Short() {
 		t.Skip("stops processes for some seconds")
@@ -73,15 +71,14 @@ func TestStoppedMembersGoOnLater(t *testing.T) {
 	m := newMembers(t, fixed(t, fileURL(t), 3), 6, input, "--epoch", "50ms")
 	m.startAll("--rate", "3000")
 	m.must("an epoch", behind(1))
-	m.at[2].Signal(syscall.SIGTERM) // the other members run, and seal its rows
-	m.at[2].end().want(t, 0)
-	for _, p := range m.at[:2] { // without n2 no epoch can be sealed
+	m.at[2].Signal(syscall.SIGTERM)
+	m.must("more epochs, for which n2 stays", behind(m.must("an epoch", behind(1)).Epoch+3))
+	for _, p := range m.at[:2] {
 		p.Signal(syscall.SIGTERM)
 	}
-	if got := m.at[0].end(); got.code != 1 || !strings.Contains(got.notes, "not everything is sealed") {
-		t.Errorf("a member that stopped alone: got code %d, notes %s", got.code, got.notes)
+	for _, p := range m.at {
+		p.end().want(t, 0)
 	}
-	m.at[1].end()
 	m.restart()
 	m.finish()
 }

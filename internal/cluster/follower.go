@@ -199,8 +199,10 @@ const shareStore = "share one store with the other members"
 // look does what is due.
 func (f *follower) look(ctx actor.Context) {
 	f.rules.Wants(f.changes.Changed() > 0)
-	f.carry(ctx, f.rules.ReportUnreachable(f.elastic.unreachableMembers()))
-	f.carry(ctx, f.rules.Say(f.in.Amend))
+	f.carry(ctx, f.rules.Say(func(report *protocol.MemberReport) {
+		report.Unreachable = f.elastic.unreachableMembers()
+		f.in.Amend(report)
+	}))
 	f.carry(ctx, f.rules.Tick(f.now()))
 	f.noteOutside(f.rules.Outside())
 	f.noteSilence()
@@ -254,7 +256,7 @@ func (f *follower) arm(ctx actor.Context) {
 const gatherMembers = "gather what an epoch needs"
 
 // FindRecord names the problem of an instance that cannot read or use the newest record.
-const FindRecord = "look for the newest record"
+const FindRecord = local.FindRecord
 
 func (f *follower) carry(ctx actor.Context, effects []protocol.FollowerEffect) {
 	root, self := ctx.ActorSystem().Root, ctx.Self()

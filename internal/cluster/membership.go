@@ -45,12 +45,14 @@ type Elastic struct {
 	unreached []vnode.Member   // result of the last check; used only by the follower
 	aliveAt   time.Time        // time of the last alive message; used only by the follower
 	failing   map[string]error // failures of the membership, by action; used only by the follower
+	refusals  refusals         // used only by the follower, once that runs
+	misses    atomic.Bool      // unreached is not empty
 	departs   atomic.Bool
 	hasLeft   atomic.Bool
 }
 
 func newElastic(here local.Parts, c Parts) *Elastic {
-	return &Elastic{process: here.Process, newest: here.Newest, system: here.System, config: c.Config, book: c.book, peers: c.Peers}
+	return &Elastic{process: here.Process, newest: here.Newest, system: here.System, config: c.Config, book: c.book, peers: c.Peers, refusals: refusals{}}
 }
 
 // electionOf returns how long an incarnation waits as a candidate.
@@ -105,10 +107,10 @@ func (e *Elastic) leftCluster() {
 }
 
 // announceAlive sends all connected instances, from time to time, the message that this one is alive.
-func (e *Elastic) announceAlive() {
+func (e *Elastic) announceAlive(storeless string) {
 	if !e.process.Client() && time.Since(e.aliveAt) >= aliveEvery {
 		e.aliveAt = time.Now()
-		e.peers.TellPeers(wire.Alive{})
+		e.peers.TellPeers(wire.Alive{Storeless: storeless})
 		e.noteMembership()
 	}
 }
@@ -141,6 +143,9 @@ func (e *Elastic) unreachableMembers() []vnode.Member {
 	refuses := map[string]bool{}
 	for _, p := range e.peers.status() {
 		refuses[p.Instance] = !p.Up && errors.Is(p.Err, syscall.ECONNREFUSED)
+		if m := memberOf(k.Rec, p.Instance); m.Address == p.Address || p.Up {
+			e.refusals.dialed(m, p.Err, time.Now())
+		}
 	}
 	known := k.Rec.Assignment.Members
 	if !slices.Contains(known, k.Rec.Coordinator) && k.Rec.Coordinator.Instance != "" {
@@ -159,6 +164,7 @@ func (e *Elastic) unreachableMembers() []vnode.Member {
 		}
 	}
 	e.unreached = missed
+	e.misses.Store(len(missed) > 0)
 	return missed
 }
 
@@ -210,7 +216,21 @@ func (e *Elastic) NoteVersion(k *local.Known) {
 
 func (e *Elastic) amend(report *protocol.MemberReport) {
 	report.Zone, report.Weight, report.Leaving = e.config.Zone, e.config.Weight, e.departs.Load()
+	if e.config.Membership == nil {
+		return // only one member of a static cluster may coordinate
+	}
+	err := e.refusals.outvote(e.newest.Load().Rec, func(id string) bool {
+		_, up := e.peers.upOf(id)
+		return up || id == e.process.Self().Instance
+	}, time.Now())
+	if report.Refused = err != nil; report.Refused {
+		e.process.Problems().Failed(beAccepted, err)
+	} else {
+		e.process.Problems().Fine(beAccepted)
+	}
 }
+
+const beAccepted = "be accepted by the members"
 
 // Describe adds the largest zone of a record to a status.
 func (e *Elastic) Describe(k *local.Known, st *api.Status) {

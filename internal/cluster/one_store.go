@@ -152,9 +152,11 @@ func (s *OneStore) otherStore(self, peer remote.Hello) error {
 		kind = remote.RefusedStore
 	}
 	return &remote.RefusedError{Peer: peer.Member.Instance, Kind: kind, Reason: fmt.Sprintf(
-		"instance %s uses store %s and instance %s uses store %s: all members of a cluster need the same state.url",
+		"instance %s uses store %s and instance %s uses store %s: "+needOneURL,
 		self.Member.Instance, self.Store, peer.Member.Instance, peer.Store)}
 }
+
+const needOneURL = "all members of a cluster need the same state.url"
 
 func otherStoreOf(peer remote.Hello) *api.OtherStoreError {
 	return &api.OtherStoreError{Instance: peer.Member.Instance, Address: peer.Address}

@@ -16,6 +16,7 @@ import (
 type Config struct {
 	Cluster   *api.ClusterConfig
 	Ledger    *backend.Ledger // nil for a client
+	Store     backend.Objects // nil for a client
 	Identity  backend.Identity
 	Folds     bool                // the app has a result
 	Wakes     bool                // the app has wake-ups
@@ -37,6 +38,8 @@ type Parts struct {
 	Changes     *Changes
 	Wakeups     *Wakeups
 	Time        *AppTime
+	StoreWatch  *StoreWatch
+	Farewell    *Farewell
 }
 
 // New makes the parts. The instance runs alone until [Peers.Open] is called.
@@ -51,6 +54,8 @@ func New(here local.Parts, cfg Config) Parts {
 	c.Changes = newChanges(c.Coordinator)
 	c.Wakeups = newWakeups(here.Process, here.System, c.Coordinator, cfg.EventTime != nil)
 	c.Time = newAppTime(here, cfg)
+	c.StoreWatch = newStoreWatch(here, c, cfg.Store)
+	c.Farewell = newFarewell(here, c)
 	return c
 }
 
@@ -61,7 +66,7 @@ func (c Parts) Introduce(ctx context.Context, self vnode.Member, newest *backend
 		c.Coordinator.PointTo(self.Instance)
 		return nil
 	}
-	if err := errors.Join(c.Peers.callThoseBefore(ctx, newest), c.Peers.checkDiscovery(ctx, c.OneStore.hello(), newest)); err != nil {
+	if err := errors.Join(c.Peers.callThoseBefore(ctx, newest), c.Peers.checkDiscovery(ctx, c.OneStore.hello(), newest, c.Elastic.refusals)); err != nil {
 		return err
 	}
 	if newest.Coordinator.Instance != "" {
@@ -88,12 +93,14 @@ func (c Parts) Amend(report *protocol.MemberReport) {
 	c.OneStore.amend(report)
 	c.Elastic.amend(report)
 	c.Plans.amend(report)
+	c.StoreWatch.amend(report)
 }
 
 // Repeat sends messages again that may have been lost. Only the follower calls it.
 func (c Parts) Repeat() {
 	c.Wakeups.look(c.Time.look())
 	c.OneStore.leaveOtherStore()
-	c.Elastic.announceAlive()
+	c.StoreWatch.look()
+	c.Elastic.announceAlive(c.StoreWatch.reason())
 	c.Requests.repeat()
 }

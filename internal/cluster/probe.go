@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -28,40 +27,46 @@ func otherDiscovery(peer remote.Hello) error {
 const maxProbed = 8
 
 // checkDiscovery returns an error if a member that the newest record names is alive and belongs to a cluster of the other kind, or
-// runs another app than self. The others of that cluster refuse this instance, but it could still take over through the store.
-func (p *Peers) checkDiscovery(ctx context.Context, self remote.Hello, newest *backend.Record) error {
+// runs another app than self. It notes the members that refuse this instance, since a restarted coordinator begins a term before it dials.
+func (p *Peers) checkDiscovery(ctx context.Context, self remote.Hello, newest *backend.Record, refused refusals) error {
 	if p.process.Client() {
 		return nil
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	answers, asked := make(chan error, maxProbed), 0
+	answers, asked := make(chan probed, maxProbed), 0
 	for _, m := range newest.Assignment.Members {
 		if m.Instance == p.process.Self().Instance || m.Address == "" || m.Address == p.process.Self().Address || asked == maxProbed {
 			continue
 		}
 		asked++
 		go func() {
-			peer, answered := p.probe(ctx, m)
-			switch {
-			case !answered || peer.Member != m:
-				answers <- errNoAnswer
-			case peer.Static != self.Static:
-				answers <- otherDiscovery(peer)
-			default:
-				answers <- sameApp(self, peer)
+			peer, err := p.probe(ctx, m)
+			if err == nil && max(peer.Lowest, self.Lowest) > min(peer.Highest, self.Highest) {
+				err = &remote.RefusedError{Peer: m.Instance, Kind: remote.RefusedFormat, Reason: "it runs a release with another format of messages"}
 			}
+			answers <- probed{m, peer, err}
 		}()
 	}
 	for range asked {
-		if err := <-answers; !errors.Is(err, errNoAnswer) {
-			return err
+		switch x := <-answers; {
+		case x.err != nil || x.peer.Member != x.member:
+			refused.dialed(x.member, x.err, time.Now())
+		case x.peer.Static != self.Static:
+			return otherDiscovery(x.peer)
+		default:
+			return sameApp(self, x.peer)
 		}
 	}
 	return nil
 }
 
-var errNoAnswer = errors.New("no answer")
+// probed is what answered at the address of a member.
+type probed struct {
+	member vnode.Member
+	peer   remote.Hello
+	err    error
+}
 
 // callTime limits how long an incarnation may take to answer that it is alive.
 const callTime = 2 * time.Second
@@ -70,15 +75,15 @@ func (p *Peers) call(ctx context.Context, m vnode.Member) (vnode.Member, bool) {
 	if !p.Clustered() {
 		return vnode.Member{}, false // a single instance has no peers
 	}
-	hello, answered := p.probe(ctx, m)
-	return hello.Member, answered
+	hello, err := p.probe(ctx, m)
+	return hello.Member, err == nil
 }
 
-func (p *Peers) probe(ctx context.Context, m vnode.Member) (remote.Hello, bool) {
+func (p *Peers) probe(ctx context.Context, m vnode.Member) (remote.Hello, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
 	hello, err := p.transport.Probe(ctx, m.Address)
-	return whole(hello), err == nil
+	return whole(hello), err
 }
 
 // callThoseBefore returns an error if a living process has the id of this instance, or coordinates under another

@@ -175,7 +175,7 @@ func (c *coordinator) stopTimer() {
 
 const (
 	sealEpoch    = "seal an epoch"
-	createRecord = "create a record"
+	createRecord = local.CreateRecord
 )
 
 // noteOutcome reports a problem while it is unknown whether a record was created.

@@ -77,10 +77,13 @@ const TellAfter = 2 * time.Second
 // ErrStoreSilent is the problem of a request to the store that takes longer than TellAfter.
 var ErrStoreSilent = errors.New("the store has not answered yet")
 
+// waitTo begins the name of the problem of a slow operation.
+const waitTo = "wait to "
+
 // Slow reports a problem if an operation takes longer than TellAfter: why says what it waits for. The caller calls end when the
 // operation has ended, well or not.
 func (t *Problems) Slow(doing string, why error) (end func()) {
-	doing = "wait to " + doing // the operation may have an entry of its own, with the error of its last try
+	doing = waitTo + doing // the operation may have an entry of its own, with the error of its last try
 	told := make(chan struct{})
 	timer := time.AfterFunc(TellAfter, func() {
 		defer close(told)

@@ -47,6 +47,7 @@ type Network struct {
 	losing  map[string]int        // number of frames to lose, by their first bytes
 	ends    map[string]*transport // the newest transport at each address
 	cuts    map[link]time.Time    // begin of each cut
+	shunned map[string]string     // kind of refusal, by instance
 	changed chan struct{}         // closed and replaced when a cut ends
 }
 
@@ -54,7 +55,7 @@ type Network struct {
 func New(seed uint64) *Network {
 	return &Network{
 		chance: rand.New(rand.NewPCG(seed, 0)), ends: map[string]*transport{}, cuts: map[link]time.Time{}, changed: make(chan struct{}),
-		losing: map[string]int{},
+		losing: map[string]int{}, shunned: map[string]string{},
 	}
 }
 
@@ -112,6 +113,24 @@ func (n *Network) Heal(a, b string) {
 
 // Reset ends the connections between two instances. What is on its way is lost.
 func (n *Network) Reset(a, b string) { n.disconnect(linkOf(a, b), errReset) }
+
+// Refuse makes an instance and all others refuse new connections with each other, as a wrong certificate does. Instances
+// with the same kind accept each other, so the empty kind ends the fault.
+func (n *Network) Refuse(instance, kind string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.shunned[instance] = kind
+}
+
+// refusal returns the error of a dial between two instances that refuse each other; nil if they do not.
+func (n *Network) refusal(from, to string) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.shunned[from] == n.shunned[to] {
+		return nil
+	}
+	return &remote.RefusedError{Peer: to, Kind: max(n.shunned[from], n.shunned[to]), Reason: "the two ends do not fit"}
+}
 
 // Crash ends the transport at an address as the end of its process does: it sends nothing from now on.
 func (n *Network) Crash(address string) {

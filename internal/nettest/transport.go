@@ -150,7 +150,7 @@ func (t *transport) dial(ctx context.Context, address string) (*transport, error
 	if to.ctx.Err() != nil {
 		return nil, syscall.ECONNREFUSED
 	}
-	return to, nil
+	return to, t.net.refusal(t.self().Member.Instance, to.self().Member.Instance)
 }
 
 // check asks the handler about a peer that dialed an instance.

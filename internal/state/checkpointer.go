@@ -254,7 +254,7 @@ func (c *checkpointer) packer() *backend.Packer {
 	return new(backend.Packer)
 }
 
-const putSegment = "put a segment"
+const putSegment = local.PutSegment
 
 func (c *checkpointer) fail(a vnode.Attempt, err error) {
 	c.process.Problems().Failed(putSegment, err)

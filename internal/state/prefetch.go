@@ -13,6 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/local"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -94,7 +95,9 @@ func (s *Restorer[K, S]) PrepareLoop() {
 			plan, comes = s.plans.Coming()
 		}
 		before := s.newest.Load().Rec
+		end := s.process.Problems().Slow(doPrepare, local.ErrStoreSilent)
 		to, err := s.prepare(comes)
+		end()
 		switch {
 		case errors.Is(err, context.Canceled): // a restore was more urgent, and stirs the plans at its end
 		case err != nil && !s.process.Started() && s.damaged(err, before):
@@ -126,7 +129,7 @@ func (s *Restorer[K, S]) PrepareLoop() {
 // loadsKept is how long loaded slices are kept once no move is planned: the next coordinator may soon plan the same moves.
 const loadsKept = 2 * time.Second
 
-const doPrepare = "load vnodes that are to move here"
+const doPrepare = local.PrepareVnodes
 
 // keep drops the slices of vnodes that neither move here nor are owned. It returns the vnodes to bring up to date, each with
 // what is loaded of it. The slices of owned vnodes are about to be taken: they stay and are not loaded again.

@@ -98,7 +98,7 @@ func (s *Restorer[K, S]) RestoreLoop() {
 	}
 }
 
-const doRestore = "restore vnodes"
+const doRestore = local.RestoreVnodes
 
 // onlyOwned drops duplicates, and the vnodes that another instance owns by now.
 func onlyOwned(k *local.Known, vnodes []vnode.ID) []vnode.ID {

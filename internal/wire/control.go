@@ -30,6 +30,9 @@ type control struct {
 	// Rejected are events of the receiver's sources and producers.
 	Rejected *Rejected    `cbor:"13,keyasint,omitempty"`
 	Due      vnode.Millis `cbor:"14,keyasint,omitempty"` // a wake-up is due at this time
+
+	Alive  *Alive  `cbor:"20,keyasint,omitempty"`
+	Inputs *Inputs `cbor:"21,keyasint,omitempty"`
 }
 
 // wish is the kind of a message without data.
@@ -39,7 +42,6 @@ const (
 	wishWant wish = iota + 1
 	wishHurry
 	wishGreet // asks for the newest record
-	wishAlive // shows that the sender is alive
 )
 
 // controlOf wraps the messages that have no frame kind of their own.
@@ -54,7 +56,9 @@ func controlOf(message any) (*control, error) {
 	case GreetMe:
 		return &control{Wish: wishGreet}, nil
 	case Alive:
-		return &control{Wish: wishAlive}, nil
+		return &control{Alive: &m}, nil
+	case Inputs:
+		return &control{Inputs: &m}, nil
 	case protocol.CutNamed:
 		return &control{Cut: &m}, nil
 	case CaptureFailed:
@@ -119,8 +123,10 @@ func (c *control) message(from remote.Hello) any {
 		return *c.Found
 	case c.Rejected != nil:
 		return *c.Rejected
-	case c.Wish == wishAlive:
-		return Alive{}
+	case c.Alive != nil:
+		return *c.Alive
+	case c.Inputs != nil:
+		return *c.Inputs
 	}
 	return nil
 }
@@ -214,7 +220,7 @@ func newCBORModes() (cborModes, error) {
 	if err != nil {
 		return cborModes{}, err
 	}
-	dec, err := cbor.DecOptions{MaxNestedLevels: 16, MaxArrayElements: 1 << 20}.DecMode()
+	dec, err := cbor.DecOptions{MaxNestedLevels: 16, MaxArrayElements: 1 << 20, UTF8: cbor.UTF8DecodeInvalid}.DecMode() // errors may quote any bytes
 	return cborModes{enc, dec}, err
 }
 

@@ -25,8 +25,15 @@ type (
 type (
 	// GreetMe asks for the newest record.
 	GreetMe struct{}
-	// Alive only shows that its sender is alive.
-	Alive struct{}
+	// Alive shows that its sender is alive. It is repeated.
+	Alive struct {
+		Storeless string `cbor:",omitempty"` // reason why the sender cannot use the store
+	}
+	// Inputs describes the sources and producers of a member of a static cluster. A member that closes repeats it, and the others answer.
+	Inputs struct {
+		Open    bool // they may take more events
+		Closing bool // they are shut, and the sender ends soon
+	}
 	// Unannounced says that the coordinator's store does not hold the announcement of the receiver.
 	Unannounced struct{ Epoch vnode.Epoch }
 )

@@ -2,6 +2,8 @@ package transport
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -53,7 +55,11 @@ func (t *Transport) dial(ctx context.Context, address string, hello wire.Hello) 
 	}
 	if err != nil {
 		l.close()
-		return nil, answer, unanswered(ctx, l, peer, err)
+		err = unanswered(ctx, l, peer, err)
+		if e := new(remote.RefusedError); t.keys == nil && (!errors.As(err, &e) || e.Kind == remote.RefusedProtocol) && t.demandsTLS(ctx, address) {
+			err = refusal(peer, remote.RefusedTLS, "it demands TLS, and this instance has no cluster.tls")
+		}
+		return nil, answer, err
 	}
 	l.conn.greet()
 	return l, answer, nil
@@ -67,6 +73,17 @@ func portable(err error) error {
 		return fmt.Errorf("%w: %w", syscall.ECONNREFUSED, err)
 	}
 	return err
+}
+
+// demandsTLS reports whether the process at an address shows a certificate. It closes a plain connection without a reason, which looks like
+// a proxy whose process has died.
+func (t *Transport) demandsTLS(ctx context.Context, address string) bool {
+	trustsNobody := &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: x509.NewCertPool()}
+	c, err := (&tls.Dialer{NetDialer: &net.Dialer{Control: t.guard()}, Config: trustsNobody}).DialContext(ctx, "tcp", address)
+	if err == nil {
+		_ = c.Close()
+	}
+	return errors.As(err, new(*tls.CertificateVerificationError))
 }
 
 // introduce opens a stream on a new connection and exchanges hellos.
