@@ -22,7 +22,7 @@ type Config struct {
 	Epoch time.Duration
 	// SealTimeout is the time that an epoch has to be sealed before it is tried again; default 10 s. It doubles with
 	// each failed try. It starts again whenever a member reports that it is still writing, up to 16 times SealTimeout
-	// in all.
+	// in all, or 15 s if that is more.
 	SealTimeout time.Duration
 	// Retain is the number of ledger records, and with them of epochs, that stay readable; default 64.
 	Retain int
@@ -42,10 +42,14 @@ type Config struct {
 	Log *zap.Logger
 }
 
+// longestTime stands for longer times, such as the largest duration for "never", so that their multiples do not overflow.
+const longestTime = 365 * 24 * time.Hour
+
 // withDefaults sets the fields that the config leaves out.
 func (c Config) withDefaults() Config {
 	set(&c.Epoch, time.Second)
 	set(&c.SealTimeout, 10*time.Second)
+	c.Epoch, c.SealTimeout = min(c.Epoch, longestTime), min(max(c.SealTimeout, time.Millisecond), longestTime)
 	set(&c.Retain, 64)
 	set(&c.Names, 1024)
 	set(&c.BacklogBytes, 32<<30)

@@ -153,6 +153,9 @@ var (
 	// ErrNames says that the store remembers as many names as it may. Close producers that send nothing more. The name of a producer
 	// whose process crashed is free after ten minutes. Or raise [Config.Names].
 	ErrNames = protocol.ErrNames
+	// ErrTooLarge says that a key, a name, an event, a state, a message, an answer or a partial result is over its limit, here or at
+	// another member. The error names the limit, and its setting if it has one.
+	ErrTooLarge = vnode.ErrTooLarge
 	// ErrKind says that a source, a resumable or a plain producer has the name, and yours is of another kind. Choose another name.
 	ErrKind = protocol.ErrKind
 	// ErrSeveralKeys says that an event with several keys was sent to a plain producer. Send it to a [Resumable] one.

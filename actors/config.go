@@ -68,7 +68,7 @@ func assemble[K vnode.Key, E, S any](cfg *Config[K, E, S], self vnode.Member, st
 	})
 	all.cluster = cluster.New(all.local, cluster.Config{
 		Cluster: cfg.Cluster, Ledger: store.Ledger, Identity: cfg.Identity, Folds: len(app.Results) > 0, Wakes: app.Wake != nil, EventTime: cfg.EventTime,
-		Store: store.Objects,
+		Store: store.Objects, Sources: cfg.Limits.Sources,
 	})
 	all.ingest = ingest.New(all.local, all.cluster, ingest.Config[K, E]{
 		KeyOf: app.KeyOf, KeysOf: app.KeysOf, TimeOf: app.TimeOf, EventTime: cfg.EventTime, Keys: app.Keys, DeadLetter: cfg.DeadLetter, Limits: cfg.Limits,

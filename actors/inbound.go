@@ -1,7 +1,6 @@
 package actors
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
@@ -98,6 +97,7 @@ func (i *inbound[E]) deliver(from vnode.Member, message any) {
 		i.oneStore.Unannounced(from, m.Epoch)
 	case wire.Alive:
 		i.storeWatch.Heard(from, m.Storeless)
+		i.peers.NoteLimits(from, m.Limits)
 	case wire.Inputs:
 		i.farewell.Heard(from, m)
 	case wire.Query:
@@ -105,7 +105,7 @@ func (i *inbound[E]) deliver(from vnode.Member, message any) {
 	case wire.Answer:
 		i.reads.Found(m)
 	case wire.Rejected:
-		i.deadLetters.Report(m, errors.New(string(m.Reason)))
+		i.deadLetters.Report(m, m.Why())
 	}
 }
 

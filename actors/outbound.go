@@ -55,7 +55,7 @@ func (f *remoteInstance[E]) SendUserMessage(_ *actor.PID, message any) { f.out.s
 
 func (o *outbound[E]) send(peer string, message any) {
 	if b, is := message.(*vnode.Batch[E]); is {
-		o.peers.Send(peer, o.frameOf(b))
+		o.peers.Send(peer, batchTo[E]{o.frameOf(b), o.peers, peer})
 		return
 	}
 	frame, err := o.codec.Frame(message)
@@ -66,12 +66,27 @@ func (o *outbound[E]) send(peer string, message any) {
 	o.peers.Send(peer, frame)
 }
 
+// batchTo is a batch that keeps to the limit of its receiver, which may become known only after the first try.
+type batchTo[E any] struct {
+	wire.BatchFrame[E]
+	peers *cluster.Peers
+	peer  string
+}
+
+// Append implements remote.Frame.
+func (f batchTo[E]) Append(b []byte) ([]byte, error) {
+	f.Limit = f.peers.MaxFrame(f.peer)
+	return f.BatchFrame.Append(b)
+}
+
 // frameOf returns the frame of a batch.
 func (o *outbound[E]) frameOf(b *vnode.Batch[E]) wire.BatchFrame[E] {
 	return wire.BatchFrame[E]{
-		Batch: b, Events: o.events, Limit: o.peers.MaxFrame(), Shorten: o.shortened,
+		Batch: b, Events: o.events, Shorten: o.shortened,
 		Reject: func(b *vnode.Batch[E], i int, err error) {
-			if !b.Asked(b.Position(i)) {
+			if b.Asked(b.Position(i)) {
+				o.replies.Unsent(&b.Header, b.Vnode, b.Position(i), err)
+			} else {
 				o.deadLetters.Rejected(vnode.RejectedOf(b, i, err))
 			}
 		},

@@ -44,7 +44,8 @@ type virtualCluster struct {
 	faults  []*backendtest.Faults // the store, as each member sees it
 	all     []*tallyInstance
 	sinks   []sheaf.Sink[total]
-	epoch   time.Duration // of newcomers
+	change  func(*tallyApp) // of the app of the members that open opens; may be nil
+	epoch   time.Duration   // of newcomers
 }
 
 // virtually runs a test with a network and a store in virtual time.
@@ -87,7 +88,11 @@ func inCluster(t *testing.T, n int, test func(t *testing.T, c *virtualCluster), 
 // open opens a member.
 func (c *virtualCluster) open(i int) {
 	c.faults[i] = backendtest.NewFaults(c.s.objects, 1)
-	in, err := sheaf.Open(c.on(c.t.Context(), c.faults[i]), c.configs[i], tallies(c.sinks...))
+	app := tallies(c.sinks...)
+	if c.change != nil {
+		c.change(&app)
+	}
+	in, err := sheaf.Open(c.on(c.t.Context(), c.faults[i]), c.configs[i], app)
 	if err != nil {
 		c.t.Errorf("open member %d: %v", i, err)
 		return

@@ -234,7 +234,7 @@ func TestEpochsWaitForWhatIsBeingMade(t *testing.T) {
 	}
 }
 
-// The size of a partial result has a limit, which the problem names.
+// The size of a partial result has a limit, and the event that passes it is rejected.
 func TestOverlongPartialNamesItsLimit(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -258,16 +258,7 @@ func TestOverlongPartialNamesItsLimit(t *testing.T) {
 		if _, err := p.Send(t.Context(), event{Key: "a", Add: backend.MaxPartial + 1}); err != nil {
 			t.Fatal(err)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), patience/100)
-		defer cancel()
-		wantError(t, "flush", p.Flush(ctx), context.DeadlineExceeded)
-		var said []string
-		for _, problem := range in.Status().Problems {
-			said = append(said, problem.Err.Error())
-		}
-		if !strings.Contains(strings.Join(said, "\n"), "the limit is 67108864") {
-			t.Errorf("got the problems %q, want one that names the limit", said)
-		}
+		wantQuickRefusal(t, sheaf.ErrTooLarge, "the limit is 67108864", p.Flush)
 		if _, err := p.Send(t.Context(), event{Key: "a", Do: del}); err != nil {
 			t.Fatal(err)
 		}

@@ -17,7 +17,7 @@ import (
 )
 
 // inElastic runs a test on the members n0, n1, … of an elastic cluster with the default times. The first one coordinates.
-func inElastic(t *testing.T, n int, test func(t *testing.T, c *virtualCluster)) {
+func inElastic(t *testing.T, n int, test func(t *testing.T, c *virtualCluster), change ...func(c *virtualCluster)) {
 	t.Helper()
 	virtually(t, func(t *testing.T, c *virtualCluster) {
 		c.all, c.faults = make([]*tallyInstance, n), make([]*backendtest.Faults, n)
@@ -25,6 +25,11 @@ func inElastic(t *testing.T, n int, test func(t *testing.T, c *virtualCluster)) 
 			state := backend.ObjectStore("mem://", fmt.Sprint("n", i))
 			state.VnodeCapacity, state.Discovery, state.Cluster.Listen = 6, backend.DiscoveryDynamic, addressOf(state.InstanceID)
 			c.configs = append(c.configs, sheaf.Config{State: state, Membership: c.roster.Membership(0)})
+		}
+		for _, f := range change {
+			f(c)
+		}
+		for i := range n {
 			c.open(i)
 		}
 		if !t.Failed() {

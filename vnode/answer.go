@@ -37,7 +37,7 @@ func SetAnswer[A any](t *Turn, answer A) {
 		panic(fmt.Errorf("encode the answer: %w", err))
 	}
 	if len(value) > maxAnswer {
-		panic(fmt.Errorf("the answer has %d bytes, at most %d are allowed", len(value), maxAnswer))
+		panic(fmt.Errorf("%w: the answer has %d bytes, at most %d are allowed: keep it in the state, and read it with Get", ErrTooLarge, len(value), maxAnswer))
 	}
 	t.answer(Answer{Position: t.position, Value: value})
 }

@@ -43,6 +43,9 @@ func (a *Actor[K, E, S]) carefully(state *S, had panicked, turn func() error) er
 		}
 		err = safely(turn)
 	}
+	if a.turn.Deleted() {
+		a.rooms.states.exact, a.rooms.partials.exact = false, false
+	}
 	if !a.poison.unfit.reached(1) || err == nil && a.turn.Deleted() {
 		return err
 	}
@@ -78,7 +81,7 @@ func (a *Actor[K, E, S]) stateBefore(into *S) error {
 func (a *Actor[K, E, S]) blame(state *S) error {
 	k := a.key()
 	if a.fit(k, state) == nil {
-		return nil
+		return a.outgrown(state)
 	}
 	var before S
 	works := safely(func() error { return a.stateBefore(&before) }) == nil && a.fit(k, &before) == nil

@@ -73,7 +73,7 @@ func add[M any](o *Outbox, output string, codec Codec[M], m *M) error {
 		return err
 	}
 	if size := len(out) - at - 1; size > MaxMessage {
-		return fmt.Errorf("it has %d bytes, at most %d are allowed", size, MaxMessage)
+		return fmt.Errorf("%w: it has %d bytes, at most %d are allowed: emit it in parts", ErrTooLarge, size, MaxMessage)
 	}
 	o.open, o.output = setLength(out, at), output
 	return nil

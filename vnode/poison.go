@@ -1,6 +1,7 @@
 package vnode
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 )
@@ -19,7 +20,7 @@ type Poison struct {
 // panicked counts the panics of an event.
 type panicked struct {
 	times int
-	last  string // message of the last panic
+	last  error // the last panic
 }
 
 // alarm stays raised until the end of an epoch with few faults.
@@ -40,7 +41,11 @@ func (p *Poison) again(x panicked, value any) panicked {
 	if x.times+1 == p.Tries {
 		p.crowded.now++
 	}
-	return panicked{times: x.times + 1, last: fmt.Sprint(value)}
+	last, is := value.(error)
+	if !is || !errors.Is(last, ErrTooLarge) {
+		last = errors.New(fmt.Sprint(value)) // the value may refer to the state
+	}
+	return panicked{times: x.times + 1, last: last}
 }
 
 // event identifies an event, or its update of one key, in the whole history of the store.
@@ -76,7 +81,7 @@ func (p *Poison) spent(x panicked) error {
 	if x.times < p.Tries {
 		return nil
 	}
-	return fmt.Errorf("it panicked %d times, the last time: %s", x.times, x.last)
+	return fmt.Errorf("it panicked %d times, the last time: %w", x.times, x.last)
 }
 
 // forget drops the events that are sealed, those of old producer generations, and all wake-ups: those that ran before the seal are sealed,

@@ -101,7 +101,7 @@ func (p *partials[K, S]) of(s *Slice[K, S]) ([]byte, error) {
 		page.unfolded = 0
 	}
 	if len(out) > p.limit {
-		return nil, fmt.Errorf("the partial results have %d bytes, the limit is %d", len(out), p.limit)
+		return nil, overfull("partial results", len(out), p.limit)
 	}
 	if len(out) <= room {
 		p.encoded = out

@@ -7,8 +7,11 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// maxBackoff is how often the time-out of an attempt may double.
-const maxBackoff = 4
+// The time-out of an attempt doubles up to maxBackoff times, and further while it is below ampleTime: no setting is too short for a store.
+const (
+	maxBackoff = 4
+	ampleTime  = 15 * time.Second
+)
 
 // attemptTiming decides when an attempt is opened, and how long it may take.
 type attemptTiming struct {
@@ -18,7 +21,7 @@ type attemptTiming struct {
 	open     *attempt      // nil if there is none
 	number   uint64        // highest attempt number ever opened
 	due      time.Duration // time at which the next attempt may be opened without a hurry
-	backoff  uint          // attempts that were given up since the last seal, at most maxBackoff
+	backoff  uint          // attempts that were given up since the last seal, as far as they double the time-out
 	wanted   bool          // state has changed since the last barrier
 	hurry    bool          // the next wanted epoch is opened without waiting for interval
 }
@@ -28,7 +31,7 @@ func (t *attemptTiming) begin(rec *backend.Record, plan *Plan, bases bool, now t
 	t.number = max(t.number, rec.High) + 1
 	t.open = &attempt{
 		id:      vnode.Attempt{Term: rec.Term, Number: t.number, Version: rec.Assignment.Version},
-		hurried: t.hurry, deadline: now + t.timeout<<t.backoff, latest: now + t.timeout<<maxBackoff,
+		hurried: t.hurry, deadline: now + t.timeout<<t.backoff, latest: now + max(t.timeout<<maxBackoff, ampleTime),
 		cuts: map[string]CutNamed{}, captures: map[vnode.ID]*captured{}, accepted: map[string]vnode.Millis{},
 		plan: plan, bases: bases, wakes: t.wakes,
 	}
@@ -46,7 +49,9 @@ func (t *attemptTiming) end() {
 
 // abort gives up the open attempt since its time is over. The next ones have more time.
 func (t *attemptTiming) abort() {
-	t.backoff = min(t.backoff+1, maxBackoff)
+	if t.backoff < maxBackoff || t.timeout<<t.backoff < ampleTime {
+		t.backoff++
+	}
 	t.end()
 }
 
@@ -61,7 +66,7 @@ func (t *attemptTiming) work(a vnode.Attempt, now time.Duration) {
 // fail lets the open attempt end soon instead of at its deadline, if it is a; a zero attempt means the open one.
 func (t *attemptTiming) fail(a vnode.Attempt, now time.Duration) {
 	if t.open != nil && (a.IsZero() || t.open.id == a) {
-		t.open.deadline = min(t.open.deadline, now+t.interval<<t.backoff)
+		t.open.deadline = min(t.open.deadline, now+t.interval<<min(t.backoff, maxBackoff))
 		t.open.latest = t.open.deadline // members that still work on it no longer extend the deadline
 	}
 }

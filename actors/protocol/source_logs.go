@@ -125,7 +125,10 @@ const maxName = 255
 
 // CheckName checks the name of a source or a producer.
 func CheckName(name string) error {
-	if name == "" || len(name) > maxName || !utf8.ValidString(name) {
+	if len(name) > maxName {
+		return fmt.Errorf("%w: the name has %d bytes, it must have 1 to %d, in UTF-8", vnode.ErrTooLarge, len(name), maxName)
+	}
+	if name == "" || !utf8.ValidString(name) {
 		return fmt.Errorf("the name has %d bytes, it must have 1 to %d, in UTF-8", len(name), maxName)
 	}
 	return nil

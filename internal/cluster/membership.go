@@ -59,7 +59,7 @@ func newElastic(here local.Parts, c Parts) *Elastic {
 func electionOf(self vnode.Member, epoch, timeout time.Duration) *protocol.Election {
 	spread := float64(self.Incarnation[15]) / 255
 	return &protocol.Election{
-		Turn: electTurn, Again: max(2*epoch, 2*electTurn), Still: epoch + electStill*timeout,
+		Turn: electTurn, Again: max(2*epoch, 2*electTurn), Still: epoch + max(electStill*timeout, electBeyond),
 		Outside: electBeyond, Longest: electSeldom, Jitter: spread,
 	}
 }
@@ -110,7 +110,7 @@ func (e *Elastic) leftCluster() {
 func (e *Elastic) announceAlive(storeless string) {
 	if !e.process.Client() && time.Since(e.aliveAt) >= aliveEvery {
 		e.aliveAt = time.Now()
-		e.peers.TellPeers(wire.Alive{Storeless: storeless})
+		e.peers.TellPeers(wire.Alive{Storeless: storeless, Limits: e.peers.own})
 		e.noteMembership()
 	}
 }

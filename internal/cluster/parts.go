@@ -18,6 +18,7 @@ type Config struct {
 	Ledger    *backend.Ledger // nil for a client
 	Store     backend.Objects // nil for a client
 	Identity  backend.Identity
+	Sources   int                 // most names of sources
 	Folds     bool                // the app has a result
 	Wakes     bool                // the app has wake-ups
 	EventTime *protocol.EventTime // nil: they run by the machine's clock
@@ -45,7 +46,7 @@ type Parts struct {
 // New makes the parts. The instance runs alone until [Peers.Open] is called.
 func New(here local.Parts, cfg Config) Parts {
 	c := Parts{Config: cfg.Cluster, Asleep: newSuspension(), Plans: newPlans(here.Process), book: newAddressBook(here, cfg.Cluster)}
-	c.Peers = newPeers(here, cfg.Cluster, c.book)
+	c.Peers = newPeers(here, cfg.Cluster, c.book, cfg.Sources)
 	c.Elastic = newElastic(here, c)
 	c.OneStore = newOneStore(here, c, cfg.Ledger, cfg.Identity)
 	c.Routing = newRouting(here, c.Peers)

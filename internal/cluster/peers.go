@@ -28,6 +28,8 @@ type Peers struct {
 	transport remote.Transport // nil if the instance runs alone
 	hears     atomic.Bool      // the actors run, so peers may connect
 
+	own       wire.Limits
+	limits    sync.Map // instance id to its wire.Limits
 	connects  atomic.Uint64
 	processes sync.Map   // vnode.Sender to instance id, for replies; changed under mu
 	dialing   sync.Mutex // held while the list of peers is made and dialed, so that an older list never replaces a newer one
@@ -36,8 +38,9 @@ type Peers struct {
 	up map[string]remote.Hello
 }
 
-func newPeers(here local.Parts, config *api.ClusterConfig, book *addressBook) *Peers {
-	return &Peers{process: here.Process, newest: here.Newest, system: here.System, config: config, book: book, up: map[string]remote.Hello{}}
+func newPeers(here local.Parts, config *api.ClusterConfig, book *addressBook, sources int) *Peers {
+	own := wire.Limits{Frame: max(wire.BatchLimit(config.Transport.MaxFrame), wire.CommonFrame), Sources: sources}
+	return &Peers{process: here.Process, newest: here.Newest, system: here.System, config: config, book: book, own: own, up: map[string]remote.Hello{}}
 }
 
 // cameUp notes a new connection.
@@ -65,6 +68,7 @@ func (p *Peers) wentDown(h remote.Hello) {
 		p.forget(h.Sender, k.View)
 	case k.Rec.Assignment.Index(h.Member.Instance) < 0:
 		p.transport.GiveUp(h.Member.Instance)
+		p.limits.Delete(h.Member.Instance)
 	}
 	p.process.TellNews() // an instance that leaves may be the last one now
 }
@@ -118,9 +122,6 @@ func (p *Peers) all() []string {
 // Clustered reports whether the instance has a transport.
 func (p *Peers) Clustered() bool { return p.transport != nil }
 
-// MaxFrame is the largest size of a message between instances, in bytes.
-func (p *Peers) MaxFrame() int { return p.config.Transport.MaxFrame }
-
 func (p *Peers) hearing() bool { return p.hears.Load() }
 
 func (p *Peers) status() []remote.PeerStatus { return p.transport.Status() }
@@ -136,6 +137,7 @@ func (p *Peers) Describe(st *api.Status) {
 func (p *Peers) Open(h remote.Handler) (err error) {
 	cfg := p.config.Transport
 	cfg.Handler, cfg.Log = h, p.process.Log()
+	cfg.MaxFrame, cfg.MaxQueue = p.own.Frame, max(cfg.MaxQueue, wire.CommonFrame)
 	if p.transport, err = p.config.Open(cfg); err != nil {
 		return fmt.Errorf("open the transport: %w", err)
 	}
@@ -316,6 +318,7 @@ func (p *Peers) ReleaseDeparted(old, k *local.Known) {
 	for _, m := range old.Rec.Assignment.Members {
 		if m.Instance != p.process.Self().Instance && k.Rec.Assignment.Index(m.Instance) < 0 {
 			p.transport.GiveUp(m.Instance)
+			p.limits.Delete(m.Instance)
 		}
 	}
 }

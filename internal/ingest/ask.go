@@ -24,6 +24,7 @@ type asking struct {
 	now      bool
 	answer   chan vnode.Answer // has room for the answer
 	due      time.Time         // time at which the event was known to be sealed, or applied, without an answer; zero before
+	unsent   error             // why the event could not be sent to another instance
 }
 
 // Ask takes an event and returns the encoded answer of its update, once the event is sealed, or with now once it is applied. An event
@@ -115,6 +116,17 @@ func (p *Producer[K, E]) answered(r vnode.Reply) {
 	p.askers.answered(r)
 }
 
+// unsent implements [asker].
+func (p *Producer[K, E]) unsent(generation uint64, v vnode.ID, position uint64, why error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, a := range p.askers[v] {
+		if a.position == position && generation == p.generation {
+			a.unsent = why
+		}
+	}
+}
+
 // askers are the calls that wait for answers, by the vnode of their event. The producer's lock guards them.
 type askers map[vnode.ID][]*asking
 
@@ -125,6 +137,9 @@ func (all askers) answered(r vnode.Reply) {
 	}
 	all.keep(r.Vnode, func(a *asking) bool {
 		if x, given := vnode.AnswerAt(r.Answers, a.position); given {
+			if x.Refused != nil && a.unsent != nil {
+				x.Refused = a.unsent
+			}
 			a.answer <- x
 			return false
 		}

@@ -90,7 +90,7 @@ func (l *DeadLetters[E]) tellRejected(sender string, r *rejection) {
 		return
 	}
 	l.rejects.note(r)
-	r.Reason = []byte(fmt.Sprint(r.err))
+	r.Reason, r.TooLarge = []byte(fmt.Sprint(r.err)), errors.Is(r.err, vnode.ErrTooLarge)
 	r.Reason = r.Reason[:min(len(r.Reason), maxReason)]
 	l.peers.Tell(sender, r.Rejected)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -79,8 +80,9 @@ func (ss *Sources[K, E]) awaitOffer(ctx context.Context, o *offer[E]) error {
 	err := ss.process.Await(ctx, func() bool {
 		k := ss.newest.Load()
 		refused = protocol.RefuseLog(k.Rec, o.SourceLog, ss.process.Self().Instance)
-		if _, known := protocol.LogOf(k.Rec, o.Source); !known && protocol.SourceNames(k.Rec, o.Source) > ss.limits.Sources {
-			refused = protocol.ErrNames
+		most := ss.peers.MaxSources(k.Rec.Coordinator.Instance)
+		if _, known := protocol.LogOf(k.Rec, o.Source); !known && protocol.SourceNames(k.Rec, o.Source) > most {
+			refused = fmt.Errorf("%w: %d sources: raise Config.Names on all members", protocol.ErrNames, most)
 		}
 		return refused != nil || k.View.HasSource(o.Source) || k.Ended(o.Source)
 	})

@@ -40,8 +40,8 @@ func (r *Replies) Deliver(x vnode.Reply) {
 	if x.To == r.process.Sender() {
 		r.DeliverHere(x)
 	} else if id, known := r.peers.InstanceOf(x.To); known {
-		part := x
-		for n := wire.Fitting(x.Answers, r.peers.MaxFrame()); n < len(x.Answers); n = wire.Fitting(x.Answers, r.peers.MaxFrame()) {
+		part, most := x, min(r.peers.MaxFrame(id), wire.CommonFrame)
+		for n := wire.Fitting(x.Answers, most); n < len(x.Answers); n = wire.Fitting(x.Answers, most) {
 			part.Answers, x.Answers = x.Answers[:n], x.Answers[n:]
 			before := x.Answers[0].Position - 1 // a part says nothing of later events: their callers would take the answers for lost
 			part.Applied, part.Sealed = min(x.Applied, before), min(x.Sealed, before)
@@ -56,6 +56,18 @@ func (r *Replies) DeliverHere(x vnode.Reply) {
 	if o := (*r.origins.Load())[x.Origin]; o != nil {
 		o.replied(x)
 	}
+}
+
+// Unsent notes why an event whose sender waits was left out of a batch. Its vnode refuses it, but does not know the reason.
+func (r *Replies) Unsent(h *vnode.Header, v vnode.ID, position uint64, why error) {
+	if p, asks := (*r.origins.Load())[h.Origin].(asker); asks {
+		p.unsent(h.Generation, v, position, why)
+	}
+}
+
+// asker is an origin whose program may wait for answers.
+type asker interface {
+	unsent(generation uint64, v vnode.ID, position uint64, why error)
 }
 
 // setOrigin sets the source or producer that takes the replies for a name; nil removes it.

@@ -2,6 +2,7 @@ package nettest
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 
@@ -93,6 +94,9 @@ func (s *session) receive() {
 }
 
 func (s *session) handle(f frame) error {
+	if len(f.data) > s.target.cfg.MaxFrame {
+		return errors.New("the frame is larger than the receiver allows")
+	}
 	err := s.target.cfg.Handler.Receive(s.from, f.data, f.done)
 	for i := range f.data {
 		f.data[i] = 0xa5 // the handler must not keep it

@@ -58,6 +58,9 @@ func (rs *Reads[K, S]) QueriesOf(v vnode.ID) *vnode.Queries[K, S] { return rs.vn
 
 // Get returns a copy of the live state of a key, from whichever instance owns it.
 func (rs *Reads[K, S]) Get(ctx context.Context, k K) (s S, found bool, err error) {
+	if err := rs.keys.Check(k); err != nil {
+		return s, false, fmt.Errorf("get: %w", err)
+	}
 	hash := rs.keys.Hash(k)
 	v := vnode.Of(hash, rs.process.Capacity())
 	codec := rs.state

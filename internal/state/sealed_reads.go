@@ -12,6 +12,9 @@ import (
 
 // GetSealed reads the state of a key at the newest sealed epoch from the store. After [backend.ErrCollected], a newer epoch has it.
 func (rs *Reads[K, S]) GetSealed(ctx context.Context, k K) (s S, found bool, epoch vnode.Epoch, err error) {
+	if err := rs.keys.Check(k); err != nil {
+		return s, false, 0, fmt.Errorf("get sealed: %w", err)
+	}
 	rec, err := rs.epochs.Search(ctx)
 	if err != nil {
 		return s, false, 0, fmt.Errorf("get sealed: %w", rs.because(err))

@@ -90,7 +90,7 @@ func (f BatchFrame[E]) encode(b []byte, n int) (out []byte, fit int, bad []badEv
 		var err error
 		b, err = appendEvent(b, f.Events, &x.Items[i].Event)
 		if size := len(b) - at; err == nil && size > f.Limit-batchOverhead {
-			err = fmt.Errorf("it has %d bytes between instances, limits.message leaves room for %d", size, f.Limit-batchOverhead)
+			err = fmt.Errorf("%w: the event has %d bytes between instances, cluster.limits.message leaves room for %d", vnode.ErrTooLarge, size, f.Limit-batchOverhead)
 		}
 		switch {
 		case err != nil:

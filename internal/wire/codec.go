@@ -18,7 +18,7 @@ import (
 //	1 batch     vnode, header, base, number of asks, and of each its position and whether it is for now; number of events
 //	            (4 bytes, little-endian), and of each its slot (8 bytes, little-endian) and its text
 //	2 reply     kind, vnode, text origin, generation, applied, sealed, barrier, version, round, number of answers, and of
-//	            each its position, whether it refuses, whether it has a value, and its text
+//	            each its position, whether it refuses, whether it has a value or refuses for a size, and its text
 //	3 record    see backend.RecordWire
 //	4 captured  attempt, CBOR of the segment (text), positions (a table), number of notes, and of each its vnode, slice,
 //	            base, reach, place in the table and whether it is behind; number of accepted times, and of each its source and time

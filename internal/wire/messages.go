@@ -28,6 +28,7 @@ type (
 	// Alive shows that its sender is alive. It is repeated.
 	Alive struct {
 		Storeless string `cbor:",omitempty"` // reason why the sender cannot use the store
+		Limits    Limits
 	}
 	// Inputs describes the sources and producers of a member of a static cluster. A member that closes repeats it, and the others answer.
 	Inputs struct {
@@ -94,4 +95,5 @@ type Rejected struct {
 	Generation uint64
 	Positions  []uint64 // ascending
 	Reason     []byte   // reason for the first event
+	TooLarge   bool     `cbor:",omitempty"` // the reason is [vnode.ErrTooLarge]
 }

@@ -42,7 +42,7 @@ func Fitting(all []vnode.Answer, limit int) (n int) {
 func sizeOfAnswer(x vnode.Answer) int {
 	size := 32 + len(x.Value)
 	if x.Refused != nil {
-		size += len(x.Refused.Error())
+		size += len(refusalText(x.Refused))
 	}
 	return size
 }
@@ -61,9 +61,9 @@ func appendReply(b []byte, x *vnode.Reply) []byte {
 	for _, a := range x.Answers {
 		w.uint(a.Position)
 		w.bool(a.Refused != nil)
-		w.bool(a.Value != nil)
+		w.bool(a.Refused == nil && a.Value != nil || errors.Is(a.Refused, vnode.ErrTooLarge))
 		if a.Refused != nil {
-			a.Value = []byte(a.Refused.Error())
+			a.Value = []byte(refusalText(a.Refused))
 		}
 		w.text(a.Value)
 	}
@@ -82,7 +82,7 @@ func decodeReply(b []byte) (x vnode.Reply, err error) {
 		refused, given, text := r.bool(), r.bool(), r.text()
 		switch {
 		case refused:
-			a.Refused = errors.New(string(text))
+			a.Refused = reasonOf(text, given)
 		case given:
 			a.Value = append([]byte{}, text...)
 		}
