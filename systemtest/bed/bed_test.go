@@ -33,7 +33,8 @@ func TestMain(m *testing.M) {
 // and join; connections break, are cut or slow; the store fails, hangs, or carries out what it reports as failed; sinks fail;
 // updates panic; strangers send forged messages, take the id of a member, or use another store. The oracle checks every result,
 // read and flush (I4, I5, I6). In the end all faults are healed. Then every answer must be quick though single messages are
-// lost, everything must be sealed and emitted, and every member must close.
+// lost, everything must be sealed and emitted, and every member must close. Half of the schedules get a fault before that which
+// does not heal (I15).
 //
 // A seed fixes the faults, but not the order of goroutines: a schedule that failed may pass when it is repeated.
 func TestClustersKeepTheirPromises(t *testing.T) {

@@ -28,6 +28,7 @@ func messages() []struct{ name, begin string } {
 		{"report", control + "\x07"},
 		{"heartbeat", control + "\x08"},
 		{"query", control + "\x09"},
+		{"alive", control + "\x14"},
 		{"wake-up", control + "\x0e"},
 	}
 }
@@ -57,7 +58,7 @@ func (b *bed) calm() {
 		} else {
 			b.lose(1)
 		}
-		b.probe(b.processOf(b.members[i]), i)
+		b.probe(b.processOf(b.members[i]), swift)
 	}
 	b.await("every source is read once, and nothing is in flight", b.quiet)
 }
@@ -94,8 +95,8 @@ func (b *bed) quiet() bool {
 	return true
 }
 
-// probe sends some events, seals them, and reads them at another member.
-func (b *bed) probe(p *process, i int) {
+// probe sends some events, seals them within a time, and reads them at another member.
+func (b *bed) probe(p *process, limit time.Duration) {
 	b.mu.Lock()
 	b.probes++
 	o := newOrigin(fmt.Sprintf("%s.probe%d", p.name, b.probes), true, 0)
@@ -109,7 +110,7 @@ func (b *bed) probe(p *process, i int) {
 	err := u.produceSome(ctx, o, 10, func(uint64) {})
 	took := time.Since(began)
 	b.most("slowest seal, ms", int(took/time.Millisecond))
-	if err != nil || took > swift {
+	if err != nil || took > limit {
 		b.failf("%s: events were sealed after %v: %v", p.name, took, err)
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
@@ -18,6 +19,7 @@ var applied = sheaf.NewOutput[event]("applied") //nolint:gochecknoglobals // as 
 // coordinators may still arrive.
 type database struct {
 	b    *bed
+	down atomic.Bool
 	mu   sync.Mutex // guards the fields below
 	last sheaf.MessagePosition
 	all  []event
@@ -37,6 +39,9 @@ func (d *database) Resume(ctx context.Context, _ string) (sheaf.MessagePosition,
 
 // Emit implements [sheaf.Sink].
 func (d *database) Emit(ctx context.Context, m sheaf.Messages[event]) error {
+	if d.down.Load() {
+		return errLasting
+	}
 	early := d.b.sinkFault(ctx)
 	if early != nil && d.b.draw(2) == 0 {
 		return early // the others are stored, and the answer is an error

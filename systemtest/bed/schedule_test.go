@@ -85,6 +85,7 @@ func (b *bed) run(t *testing.T) {
 	b.heal()
 	b.visitors.Wait()
 	b.calm()
+	b.endure()
 	close(b.ending)
 	b.settle()
 	if b.failed() {
