@@ -184,6 +184,11 @@ func TestRefusedMemberStaysOut(t *testing.T) {
 	for _, x := range []struct{ members, bad, well int }{{3, 0, 1}, {3, 2, 1}, {2, 1, 0}} {
 		inElastic(t, x.members, func(t *testing.T, c *virtualCluster) {
 			id, p := fmt.Sprint("n", x.bad), producer(t, c.all[x.well], "p")
+			for i, store := range c.faults {
+				if i != x.bad { // it would win a race for the next record
+					store.Add(backendtest.Rule{Op: backendtest.Create, Key: "ledger/*", Delay: 2 * time.Second})
+				}
+			}
 			c.net.Refuse(id, remote.RefusedTLS)
 			for _, other := range c.configs {
 				c.net.Reset(id, other.State.InstanceID)
@@ -202,6 +207,23 @@ func TestRefusedMemberStaysOut(t *testing.T) {
 			wantTallies(t, "after the return", live(t, c.all[x.bad]), want)
 		})
 	}
+}
+
+func TestCoordinatorGoesOnIfAllRefuseEachOther(t *testing.T) {
+	t.Parallel()
+	inElastic(t, 3, func(t *testing.T, c *virtualCluster) {
+		p := producer(t, c.all[0], "p")
+		c.net.Refuse("n1", remote.RefusedTLS)
+		c.net.Refuse("n2", remote.RefusedCertificate)
+		for i := range 3 {
+			c.net.Reset(fmt.Sprint("n", i), fmt.Sprint("n", (i+1)%3))
+		}
+		began, want := time.Now(), sendTallies(t.Context(), t, p)
+		if flush(t, p); time.Since(began) > 15*time.Second {
+			t.Errorf("sealed after %v, want at most 15 s", time.Since(began))
+		}
+		wantTallies(t, "alone", live(t, c.all[0]), want)
+	})
 }
 
 // TestRefusedCoordinatorTakesNothingBack restarts the coordinator with another release, before the others have missed it.

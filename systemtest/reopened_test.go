@@ -125,6 +125,7 @@ func wantLost(t *testing.T, what string, err error, name string, count int, posi
 // sealed are lost, and the program that sent them is notified: by each call of the producer, and once by the instance
 // or client unless such a call came first.
 func TestProducerOpenedElsewhereTellsWhatIsLost(t *testing.T) {
+	t.Parallel()
 	const sealed, lost = 5, 20
 	configs := members(t, "file://"+t.TempDir(), 2)
 	for i := range configs {

@@ -19,6 +19,11 @@ type lasting struct {
 // denies reports whether the store refuses the segments of a process.
 func (l lasting) denies(p *process) bool { return p == l.victim && !l.refused }
 
+// outvotes reports whether a process coordinates and lets the members that refuse it go first.
+func (l lasting) outvotes(p *process) bool {
+	return p == l.victim && l.refused && p.coord != nil && p.w.mutation != refusedStays
+}
+
 // strike begins a lasting fault while events flow and messages are lost, and checks I15 in a busy and in an idle cluster.
 func (w *world) strike() {
 	member := func(p *process) bool { return p.up && slices.Contains(w.store.newest().Assignment.Members, p.self) }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,20 +36,21 @@ const (
 
 // Elastic is the part that an instance has in an elastic cluster: it comes, watches the others, and leaves.
 type Elastic struct {
-	process   *local.Process
-	newest    *local.Newest
-	system    *local.System
-	config    *api.ClusterConfig
-	book      *addressBook
-	peers     *Peers
-	hearing   failureDetector  // used only by the follower
-	unreached []vnode.Member   // result of the last check; used only by the follower
-	aliveAt   time.Time        // time of the last alive message; used only by the follower
-	failing   map[string]error // failures of the membership, by action; used only by the follower
-	refusals  refusals         // used only by the follower, once that runs
-	misses    atomic.Bool      // unreached is not empty
-	departs   atomic.Bool
-	hasLeft   atomic.Bool
+	process    *local.Process
+	newest     *local.Newest
+	system     *local.System
+	config     *api.ClusterConfig
+	book       *addressBook
+	peers      *Peers
+	hearing    failureDetector  // used only by the follower
+	unreached  []vnode.Member   // result of the last check; used only by the follower
+	aliveAt    time.Time        // time of the last alive message; used only by the follower
+	failing    map[string]error // failures of the membership, by action; used only by the follower
+	refusals   refusals         // used only by the follower, once that runs
+	outvotedAt time.Time        // since when refusals bar this instance; zero if they do not
+	misses     atomic.Bool      // unreached is not empty
+	departs    atomic.Bool
+	hasLeft    atomic.Bool
 }
 
 func newElastic(here local.Parts, c Parts) *Elastic {
@@ -158,6 +160,9 @@ func (e *Elastic) unreachableMembers() []vnode.Member {
 		}
 	}
 	missed := e.hearing.unreachable(time.Since(e.process.Began()), k.Rec.Coordinator == e.process.Self(), sights)
+	if k.Rec.Coordinator == e.process.Self() && time.Since(e.outvotedAt) < outvotedFor {
+		missed = nil
+	}
 	for _, m := range missed {
 		if !slices.Contains(e.unreached, m) {
 			e.process.Timeline().Note(time.Time{}, api.StepMiss, "%s cannot be reached at %s", m.Instance, m.Address)
@@ -224,8 +229,10 @@ func (e *Elastic) amend(report *protocol.MemberReport) {
 		return up || id == e.process.Self().Instance
 	}, time.Now())
 	if report.Refused = err != nil; report.Refused {
+		e.outvotedAt = cmp.Or(e.outvotedAt, time.Now())
 		e.process.Problems().Failed(beAccepted, err)
 	} else {
+		e.outvotedAt = time.Time{}
 		e.process.Problems().Fine(beAccepted)
 	}
 }

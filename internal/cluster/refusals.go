@@ -17,6 +17,10 @@ import (
 // refusalLasts is how long a refusal counts without another. A reset of the connection may overtake the reason, so not every dial brings one.
 const refusalLasts = 15 * time.Second
 
+// outvotedFor is how long a coordinator that most members refuse leaves nobody out, so that they replace it first: once they are no members,
+// its refusal would bar them. If they do not, they refuse each other too, and it goes on without them.
+const outvotedFor = 12 * time.Second
+
 // refusals holds the members that answer this instance with a refusal. They are alive, so it must not take their vnodes (I15). It is a pure
 // state machine.
 type refusals map[vnode.Member]refusal
