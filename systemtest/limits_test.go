@@ -148,6 +148,17 @@ func TestExtremeSettingsWork(t *testing.T) {
 						t.Fatalf("event %d had no answer: %+v", n, c.all[0].Status().Problems)
 					}
 				}
+				if _, err := c.all[0].Attach(ctx, "s", scripted(repeated(500))); err != nil {
+					t.Fatal(err)
+				}
+				eventually(t, "the source is sealed", func() bool {
+					flush(t, c.all[0])
+					cuts := c.all[1].Cuts()
+					return len(cuts) > 0 && cuts[0].At == 500
+				})
+				for _, e := range repeated(500) {
+					want[e.Key]++
+				}
 				wantTallies(t, "live", live(t, c.all[1]), want)
 				if err := errors.Join(c.all[0].Close(ctx), c.all[1].Close(ctx)); err != nil || results.last(t).Value.Keys != len(want) {
 					t.Errorf("close: got %v and result %+v, want %d keys", err, results.last(t), len(want))
