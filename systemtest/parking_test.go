@@ -116,6 +116,30 @@ func TestParkingKeepsUpWithFlushes(t *testing.T) {
 	})
 }
 
+// TestLargeBacklogFillsSeveralParcels (I8): a parcel is read into memory as a whole.
+func TestLargeBacklogFillsSeveralParcels(t *testing.T) {
+	bubble(t, func(t *testing.T, s *store) {
+		sink, out, padding := &memory{fail: errSinkDown}, sheaf.NewOutput[string]("words"), strings.Repeat(" ", 1_000_000)
+		app := echoes(sink)
+		app.Update = func(turn *sheaf.Turn, _ *int64, e event) error { out.Emit(turn, e.Key+padding); return nil }
+		in := s.open(small(), app)
+		sayEach(t, producer(t, in, "p"), numerals(24)...)
+		if quiet(3 * time.Second); len(verify(t, s.objects).Parcels) != 2 {
+			t.Errorf("got the parcels %v, want 2", newestOf(t, s.objects).Parcels)
+		}
+		sink.failWith(nil)
+		closeAll(t, in)
+		for i, got := range sink.messages() {
+			if got != fmt.Sprint("say ", i, padding) {
+				t.Errorf("message %d begins with %.10q", i, got)
+			}
+		}
+		if got := len(sink.messages()); got != 24 {
+			t.Errorf("got %d messages, want 24", got)
+		}
+	})
+}
+
 // crampedStore refuses segments and parcels once it has reached a size.
 type crampedStore struct {
 	backend.Objects
