@@ -101,11 +101,12 @@ func TestEpochsWithoutMessagesUseNoBacklog(t *testing.T) {
 	})
 }
 
-// TestParkingKeepsUpWithFlushes: a read takes as long as a write.
+// TestParkingKeepsUpWithFlushes: it takes longer to read an epoch than to seal one.
 func TestParkingKeepsUpWithFlushes(t *testing.T) {
 	bubble(t, func(t *testing.T, s *store) {
 		sink := &memory{fail: errSinkDown}
 		p := producer(t, s.open(small(), echoes(sink)), "p")
+		s.faults.Add(backendtest.Rule{Op: backendtest.Get, Key: "segment/*", Delay: 60 * time.Millisecond})
 		s.faults.Add(backendtest.Rule{Delay: 10 * time.Millisecond})
 		sayEach(t, p, numerals(200)...)
 		if rec := newestOf(t, s.objects); rec.Seq-rec.FirstKept() > 64 {

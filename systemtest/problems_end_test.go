@@ -18,7 +18,7 @@ func TestProblemsEndWithTheirWork(t *testing.T) {
 		do    verb
 	}{
 		"collect":                     {backendtest.Rule{Op: backendtest.Delete}, add},
-		"keep the state in the store": {backendtest.Rule{Op: backendtest.List}, add},
+		"keep the state in the store": {backendtest.Rule{Op: backendtest.Get, Key: "ledger/floor/1"}, add},
 		"put a segment":               {backendtest.Rule{Op: backendtest.Create, Key: "segment/*"}, add},
 		"restore vnodes":              {backendtest.Rule{Op: backendtest.Get, Key: "segment/*"}, explode},
 		"run vnode 0":                 {backendtest.Rule{Op: backendtest.Get, Key: "segment/*"}, explode},
@@ -47,6 +47,7 @@ func TestProblemsEndWithTheirWork(t *testing.T) {
 					t.Fatalf("got %v, want the problem: %t", in.Status().Problems, failing)
 				}
 				p := producer(t, in, "p")
+				quiet(time.Second) // until the first floor is stored
 				v.s.faults.Add(c.fault)
 				sendUntil(true, p)
 				other, err := v.tryOpen(sheaf.Config{State: alone, Epoch: 500 * time.Millisecond}, tallies())
