@@ -10,7 +10,7 @@ import (
 // floors reads and creates the floors of a store, and remembers what it knows of them.
 type floors struct {
 	objects  Objects
-	thinning thinning
+	thinning *thinning // a pointer, so that Ledger stays comparable
 
 	mu      sync.Mutex // guards the fields below; not held during requests to the store
 	top     Floor      // highest floor that was read or stored; never falls

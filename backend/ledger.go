@@ -85,7 +85,7 @@ func newLedger(objects Objects) (*Ledger, error) {
 func ledgerOn(objects Objects, codec *recordCodec) *Ledger {
 	return &Ledger{
 		objects: objects, codec: codec, hints: hints{objects: objects},
-		floors: floors{objects: objects, thinning: thinning{radix: floorRadix, spare: spareFloors}},
+		floors: floors{objects: objects, thinning: &thinning{radix: floorRadix, spare: spareFloors}},
 	}
 }
 
