@@ -81,6 +81,10 @@ type App[K vnode.Key, E, S any] struct {
 	// that is attached after others may begin late.
 	MinSources int
 
+	// FollowSources lets the time pass while sources are silent, and never before their backlog is read. The time of a source is then at least that
+	// at which it was last caught up: as its reader says with a [Progress], or as follows from a source that is an [Ender]. Other sources need
+	// IdleAfter. With TimeOf, Lateness must also cover how long an event takes to reach its log. Without TimeOf, [Turn.Now] stays the machine's clock.
+	FollowSources bool
 	// Outputs lists what leaves the app, each with its sink: messages that updates emit (see [Output]), and results of all keys
 	// (see [Result]).
 	Outputs []Outlet
@@ -102,6 +106,9 @@ type App[K vnode.Key, E, S any] struct {
 	// the instance returns a [*RejectedError], once, although everything is sealed. [Status] names the newest rejected
 	// event. If that program or the member crashes, the error may be lost.
 	DeadLetter func(Rejected[E])
+	// Errors lists errors of Update that [errors.Is] is to find in a refusal or rejection on every member and client. Of others, only the text leaves
+	// the member that owns the key. Their texts must differ.
+	Errors []error
 	// Tries is the number of panics after which an event or a wake-up is rejected; default 3.
 	Tries int
 }
@@ -198,7 +205,8 @@ func (a *App[K, E, S]) validate(clustered bool) error {
 	wrong(a.Update == nil, "Update", "is nil")
 	wrong(a.Tries < 0, "Tries", "is negative")
 	wrong(a.Lateness < 0 || a.IdleAfter < 0 || a.MinSources < 0, "Lateness, IdleAfter or MinSources", "is negative")
-	wrong(a.TimeOf == nil && (a.Lateness != 0 || a.IdleAfter != 0 || a.MinSources != 0), "TimeOf", "is nil, but Lateness, IdleAfter or MinSources is set")
+	wrong(a.eventTime() == nil && (a.Lateness != 0 || a.IdleAfter != 0 || a.MinSources != 0), "TimeOf", "is nil, but Lateness, IdleAfter or MinSources is set")
+	wrong(slices.Contains(a.Errors, nil), "Errors", "has a nil error")
 	wrong(a.MaxAhead < 0, "MaxAhead", "is negative")
 	wrong(a.TimeOf == nil && a.MaxAhead != 0, "TimeOf", "is nil, but MaxAhead is set")
 	for i, o := range a.Outputs {
@@ -231,10 +239,12 @@ func faultsOf[T any](name string, codec Codec[T]) []error {
 
 // eventTime returns how the time follows from the events; nil if it does not.
 func (a *App[K, E, S]) eventTime() *protocol.EventTime {
-	if a.TimeOf == nil {
+	if a.TimeOf == nil && !a.FollowSources {
 		return nil
 	}
-	return &protocol.EventTime{Lateness: vnode.Millis(a.Lateness.Milliseconds()), Idle: a.IdleAfter, Sources: a.MinSources, Ahead: a.MaxAhead}
+	return &protocol.EventTime{
+		Lateness: vnode.Millis(a.Lateness.Milliseconds()), Idle: a.IdleAfter, Sources: a.MinSources, Ahead: a.MaxAhead, Follows: a.FollowSources, Untimed: a.TimeOf == nil,
+	}
 }
 
 // boundedUpdate returns Update, which does not get the events that MaxAhead rejects.

@@ -31,6 +31,7 @@ type Config[K vnode.Key, E, S any] struct {
 	Outlets []merger.Outlet // one for each output of the app, with its sink
 
 	DeadLetter func(vnode.Rejected[E]) // nil: the program that sent the event gets a [RejectedError]
+	Errors     []error                 // reasons of rejections that keep their identity on other instances
 	Tries      int                     // how often an event that makes the app panic is applied before it is rejected
 
 	EventTime *protocol.EventTime // nil: wake-ups run by the machine's clock
@@ -71,7 +72,8 @@ func assemble[K vnode.Key, E, S any](cfg *Config[K, E, S], self vnode.Member, st
 		Store: store.Objects, Sources: cfg.Limits.Sources,
 	})
 	all.ingest = ingest.New(all.local, all.cluster, ingest.Config[K, E]{
-		KeyOf: app.KeyOf, KeysOf: app.KeysOf, TimeOf: app.TimeOf, EventTime: cfg.EventTime, Keys: app.Keys, DeadLetter: cfg.DeadLetter, Limits: cfg.Limits,
+		KeyOf: app.KeyOf, KeysOf: app.KeysOf, TimeOf: app.TimeOf, EventTime: cfg.EventTime, Keys: app.Keys, DeadLetter: cfg.DeadLetter, Errors: cfg.Errors,
+		Limits: cfg.Limits,
 	})
 	all.state = state.New(all.local, all.cluster, all.ingest.Replies, state.Config[K, S]{
 		Store: store, Epoch: cfg.Epoch, Keys: app.Keys, Codec: app.State, Migrate: cfg.Migrate,

@@ -27,6 +27,7 @@ type inbound[E any] struct {
 	farewell    *cluster.Farewell
 	replies     *ingest.Replies
 	deadLetters *ingest.DeadLetters[E]
+	pacer       *ingest.Pacer[E]
 	reads       queries
 	codec       *wire.Codec
 	events      vnode.Codec[E]
@@ -44,7 +45,7 @@ func newInbound[K vnode.Key, E, S any](all *parts[K, E, S], codec *wire.Codec, e
 		process: all.local.Process, newest: all.local.Newest, system: all.local.System,
 		peers: all.cluster.Peers, coordinator: all.cluster.Coordinator, requests: all.cluster.Requests, oneStore: all.cluster.OneStore,
 		storeWatch: all.cluster.StoreWatch, farewell: all.cluster.Farewell,
-		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters, reads: all.state.Reads,
+		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters, pacer: all.ingest.Pacer, reads: all.state.Reads,
 		codec: codec, events: events, landings: local.NewFreeList[receivedBatch[E]](2 * all.local.Process.Capacity()),
 	}
 }
@@ -76,7 +77,7 @@ func (i *inbound[E]) received(from remote.Hello, frame []byte, done func()) erro
 // deliver passes a message that is neither a batch nor a reply on to its receiver.
 func (i *inbound[E]) deliver(from vnode.Member, message any) {
 	switch m := message.(type) {
-	case wire.Want, wire.Hurry, wire.Due, protocol.CutNamed, protocol.Captured, protocol.MemberReport:
+	case wire.Want, wire.Hurry, wire.Due, wire.Cuts, protocol.Captured, protocol.MemberReport:
 		i.coordinator.TellLocal(m)
 	case wire.CaptureFailed, wire.Working:
 		i.coordinator.TellLocal(cluster.FromPeer{From: from, Message: m})
@@ -136,7 +137,7 @@ func (i *inbound[E]) receiveBatch(from remote.Hello, frame []byte, done func()) 
 	if speaker := i.newest.SpeakerOf(l.batch.Origin, l.batch.Generation); speaker == 0 || speaker == from.Sender {
 		i.deadLetters.TakeFrom(from.Member.Instance, bad)
 	}
-	i.system.TellVnode(l.batch.Vnode, &l.batch)
+	i.pacer.Deliver(&l.batch)
 	return nil
 }
 

@@ -14,15 +14,13 @@ import (
 //
 // Attach only offers the source to the cluster: the member that the assignment names reads it.
 func (in *Instance[K, E, S]) Attach(ctx context.Context, name string, from Source[E]) (<-chan struct{}, error) {
-	log := from.Log()
-	if err := protocol.CheckLog(log); err != nil {
-		return nil, fmt.Errorf("attach source %q: %w", name, err)
-	}
-	done, err := in.ingest.Sources.Offer(ctx, protocol.SourceLog{Source: name, Log: log}, from)
-	if err != nil {
-		return nil, fmt.Errorf("attach source %q: %w", name, err)
-	}
-	return done, nil
+	ends, err := in.AttachAll(ctx, map[string]Source[E]{name: from})
+	return ends[name], err
+}
+
+// AttachAll is Attach for several sources, by name, with one record. If it fails, it has attached none.
+func (in *Instance[K, E, S]) AttachAll(ctx context.Context, sources map[string]Source[E]) (map[string]<-chan struct{}, error) {
+	return in.ingest.Sources.Offer(ctx, sources)
 }
 
 // Producer opens a new generation of a plain producer's name. An older generation is fenced, on any instance. If an older

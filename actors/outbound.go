@@ -96,6 +96,10 @@ func (o *outbound[E]) frameOf(b *vnode.Batch[E]) wire.BatchFrame[E] {
 // shortened reports to the origin of a batch that only the events up to a position were sent. The origin sends the rest, as
 // after a gap that the vnode reports.
 func (o *outbound[E]) shortened(b *vnode.Batch[E], to uint64) {
+	if b.Lane != nil { // its dealer asks the vnode how far it is
+		o.replies.DeliverHere(vnode.Reply{Vnode: b.Vnode, Round: b.Round})
+		return
+	}
 	o.replies.DeliverHere(vnode.Reply{
 		Kind: vnode.Gap, Vnode: b.Vnode, Origin: b.Origin, Generation: b.Generation, Applied: to, Version: b.Version, Round: b.Round,
 	})

@@ -42,14 +42,12 @@ func (p publisher[K, E, S]) Publish(rec *backend.Record, sealed bool) {
 	p.cluster.Elastic.NoteVersion(k)
 	p.state.Restorer.RestoreGained(old, k)
 	p.local.System.TellVnodes(k.View)
-	p.ingest.Sources.Learn(k.View)
+	p.ingest.Sources.Learn(old, k)
 	if sealed {
 		p.sealed(rec)
 	}
 	p.state.Collector.Poke()
 	p.ingest.Producers.FenceOld(k.View)
-	p.ingest.Sources.ReturnUnreadSources(k)
-	p.ingest.Sources.FollowAssignedSources()
 	p.local.Process.TellNews()
 }
 

@@ -1,6 +1,6 @@
 package backend
 
-// A store keeps the format of v0.1.0 until a record needs a field that this format lacks. So most users can go back to that release.
+// A store keeps the format of v0.1.0 until a record needs a field that this format lacks.
 const (
 	ledgerFormat = 3 // of a new store, and the oldest that this release reads
 	newestFormat = 4

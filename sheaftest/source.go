@@ -164,13 +164,24 @@ func (r *checkedReader[E]) read(ctx context.Context, batch int) (got []logged[E]
 		r.last = positions[i]
 		got = append(got, logged[E]{r.last, e, snapshot(e)})
 	}
+	if p, is := errors.AsType[*sheaf.Progress](err); is {
+		r.last, err = max(r.last, p.Position), ctx.Err()
+	} else if bad, is := errors.AsType[*sheaf.UndecodableError](err); is {
+		if bad.Position <= r.last {
+			return nil, fmt.Errorf("the undecodable record at %d follows %d, want positions that grow", bad.Position, r.last)
+		}
+		r.last, err = bad.Position, nil
+	}
 	return got, err
 }
 
 // interrupt ends the context of a Read that waits.
 func interrupt[E any](ctx context.Context, r *checkedReader[E]) error {
 	defer time.AfterFunc(readerWait, r.cancel).Stop()
-	_, err := r.read(ctx, 1)
+	got, err := r.read(ctx, 1)
+	for len(got) == 0 && err == nil {
+		got, err = r.read(ctx, 1)
+	}
 	if isEnd(err) || ctx.Err() != nil {
 		return nil
 	}

@@ -26,7 +26,9 @@ func mayImport() map[string][]string {
 		"internal/deep":     {},
 		"internal/stall":    {},
 		"internal/origin":   {},
-		"vnode":             {"internal/stall"},
+		"vnode":             {"internal/stall", "internal/lane"},
+		"internal/lane":     {},
+		"internal/deal":     roomsBefore("internal/deal"),
 		"internal/repair":   {"vnode", "backend"},
 		"backend":           {"vnode"},
 		"merger":            {"vnode", "internal/origin"},
@@ -60,8 +62,8 @@ func mayImport() map[string][]string {
 // roomsBefore lists what a package of the engine may import.
 func roomsBefore(room string) []string {
 	order := []string{
-		"internal/stall", "vnode", "backend", "internal/repair", "internal/parcel", "merger", "remote", "actors/protocol", "actors/api", "internal/origin",
-		"internal/local", "internal/wire", "internal/cluster", "internal/ingest", "internal/state", "internal/lead", "actors",
+		"internal/stall", "internal/lane", "vnode", "backend", "internal/repair", "internal/parcel", "merger", "remote", "actors/protocol", "actors/api", "internal/origin",
+		"internal/deal", "internal/local", "internal/wire", "internal/cluster", "internal/ingest", "internal/state", "internal/lead", "actors",
 	}
 	return order[:slices.Index(order, room)]
 }
@@ -159,6 +161,7 @@ func TestImportsRunOneWay(t *testing.T) {
 				to, ours := folderOf(i)
 				switch {
 				case !ours, within(to, row), to == "internal/backoff", to == "internal/deep", inTests && (strings.HasSuffix(to, "test") || to == "internal/storehook"):
+				case inTests && row == "actors/protocol" && (to == "internal/deal" || to == "internal/lane"): // the simulator runs all rules
 				case !slices.Contains(allowed, rowOf(t, to)):
 					t.Errorf("%s imports %s (tests: %v); folder %s may import %v", folder, to, inTests, row, allowed)
 				}

@@ -1,5 +1,7 @@
 package vnode
 
+import "github.com/sheaf-go/sheaf/internal/lane"
+
 // apply applies the events of b that lie above a position.
 func (a *Actor[K, E, S]) apply(b *Batch[E], above uint64) {
 	first := 0
@@ -13,39 +15,91 @@ func (a *Actor[K, E, S]) apply(b *Batch[E], above uint64) {
 	if none {
 		return
 	}
-	a.doing, a.turn.origin, a.clock.read, a.clock.accepted = "update", b.Origin, 0, 0
+	a.inBatch(b, first, func(b *Batch[E]) int {
+		a.turn.origin = b.Origin
+		var places [WarmLen]Place[K, S]
+		for i := first; i < len(b.Items) && !a.watch.Dismissed(); i += WarmLen {
+			a.applyItems(b, i, a.warm(b, i, &places), places[:])
+		}
+		if b.IsSource() {
+			a.accepted.take(b.Origin, &a.clock)
+		}
+		return len(b.Items) - first
+	})
+}
+
+// applyLane applies the new events of each part of a batch.
+func (a *Actor[K, E, S]) applyLane(b *Batch[E], lanes *lane.Receiver) {
+	l := b.Lane
+	for _, x := range l.Bad {
+		a.rejected = append(a.rejected, Rejected[E]{Vnode: a.id, Origin: l.Table.Sources[x.Source].Name, Position: x.At, Err: x.Err})
+	}
+	if len(b.Items) == 0 {
+		a.tellRejected()
+		return
+	}
+	load := *l // stays valid if the actor is dismissed
+	took := a.inBatch(b, 0, func(b *Batch[E]) (took int) {
+		var places [WarmLen]Place[K, S]
+		var from, to int // the events that places is for: a part may be too short to be worth warming
+		for n, part := range load.Parts {
+			i, end := int(part.First), load.End(n, len(b.Items))
+			b.Origin, b.Base = load.Table.Sources[part.Source].Name, part.Base
+			for above := lanes.Take(&load, int(part.Source), b.Position(end-1)); i < end && b.Position(i) <= above; {
+				i++
+			}
+			for a.turn.origin, took = b.Origin, took+end-i; i < end && !a.watch.Dismissed(); i = min(to, end) {
+				if i >= to {
+					from, to = i, a.warm(b, i, &places)
+				}
+				a.applyItems(b, i, min(to, end), places[i-from:])
+			}
+			if load.Future {
+				a.accepted.take(b.Origin, &a.clock)
+			}
+		}
+		return took
+	})
+	if took > 0 {
+		a.note(true)
+	}
+}
+
+// inBatch runs a function that applies events of a copy of b, from an index on, and returns their number.
+func (a *Actor[K, E, S]) inBatch(b *Batch[E], first int, apply func(*Batch[E]) int) int {
+	a.doing, a.clock.read, a.clock.accepted = "update", 0, 0
 	next := a.slice.soonest
 	a.applying, a.index = *b, first
+	a.applying.Lane = nil // it stands for one part at a time
 	a.watch.Enter(caller[K, E, S]{a})
-	a.applyFrom(&a.applying, first)
+	took := apply(&a.applying)
 	a.watch.Leave()
 	a.applying.Items = nil
-	if a.clock.accepted != 0 && b.IsSource() {
-		a.accepted[b.Origin] = a.accepted[b.Origin].Later(a.clock.accepted)
-	}
 	if a.slice.soonest != next {
 		a.inst.WakesAt(a.id, a.slice.soonest)
 	}
 	a.tellRejected()
 	a.reportOutbox()
-	a.inst.Took(a.id, len(b.Items)-first)
+	a.inst.Took(a.id, took)
+	return took
 }
 
-// applyFrom applies the events of b from an index on.
-func (a *Actor[K, E, S]) applyFrom(b *Batch[E], first int) {
-	var places [WarmLen]Place[K, S]
-	for i := first; i < len(b.Items) && !a.watch.Dismissed(); i += WarmLen {
-		a.queries.amid(a)
-		items := b.Items[i:min(i+WarmLen, len(b.Items))]
-		for j := range items {
-			places[j%WarmLen] = a.slice.PlaceOf(items[j].Slot.Hash())
-		}
-		a.slice.Warm(places[:len(items)])
-		if a.app.KeysOf != nil {
-			a.applyToKeys(b, i, items, places[:len(items)])
-			continue
-		}
-		a.applyAt(b, i, items, places[:len(items)])
+// warm brings the keys of some events from an index on into the processor's cache, and returns the index behind them.
+func (a *Actor[K, E, S]) warm(b *Batch[E], first int, places *[WarmLen]Place[K, S]) int {
+	a.queries.amid(a)
+	items := b.Items[first:min(first+WarmLen, len(b.Items))]
+	for j := range items {
+		places[j%WarmLen] = a.slice.PlaceOf(items[j].Slot.Hash())
+	}
+	a.slice.Warm(places[:len(items)])
+	return first + len(items)
+}
+
+func (a *Actor[K, E, S]) applyItems(b *Batch[E], from, to int, places []Place[K, S]) {
+	if a.app.KeysOf != nil {
+		a.applyToKeys(b, from, b.Items[from:to], places)
+	} else {
+		a.applyAt(b, from, b.Items[from:to], places)
 	}
 }
 

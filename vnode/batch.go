@@ -18,6 +18,15 @@ type Owner[E any] interface {
 
 func (b *Batch[E]) finish() { b.Owner.Finish(b) }
 
+// locate returns the origin and the position of event i.
+func (b *Batch[E]) locate(i int) (origin string, position uint64) {
+	if b.Lane == nil {
+		return b.Origin, b.Position(i)
+	}
+	part := b.Lane.PartOf(i)
+	return b.Lane.Table.Sources[part.Source].Name, part.Base + b.Items[i].Slot.offset()
+}
+
 // Reset empties the batch's run, which then asks for nothing.
 func (b *Batch[E]) Reset() {
 	b.Run.Reset()

@@ -20,13 +20,14 @@ func (c caller[K, E, S]) Place() stall.Place {
 
 // Call implements [stall.Caller].
 func (c caller[K, E, S]) Call(at stall.Place) stall.Call {
-	a, b := c.a, &c.a.applying
+	a, b := c.a, c.a.batch
 	call := stall.Call{Doing: a.doing}
 	switch a.doing {
 	case "wake":
 		call.Key = a.waking.key
 	case "update":
-		call.Origin, call.Generation, call.Position = b.Origin, b.Generation, b.Position(at.Event)
+		call.Generation = b.Generation
+		call.Origin, call.Position = b.locate(at.Event)
 		_ = safely(func() error { // a panic leaves the key unknown
 			if e := b.Items[at.Event].Event; a.app.KeysOf == nil {
 				call.Key = a.app.KeyOf(e)
@@ -43,6 +44,9 @@ func (c caller[K, E, S]) Call(at stall.Place) stall.Call {
 func (c caller[K, E, S]) Dismiss() {
 	a := c.a
 	a.batch.Items = nil // the events stay with a.applying
+	if l := a.batch.Lane; l != nil {
+		l.Parts = nil
+	}
 	a.letGo()
 	a.queries.vnode = absent[K, S]{}
 	a.queries.leave()

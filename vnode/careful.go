@@ -13,7 +13,7 @@ import (
 
 // carefulUpdate takes the place of the app's update.
 func (a *Actor[K, E, S]) carefulUpdate(t *Turn, state *S, e E) error {
-	return a.carefully(state, a.poison.panics[eventOf(&a.applying, a.index, a.keyed.number)], func() error {
+	return carefulTurn[K, E, S]{a}.run(state, a.poison.panics[eventOf(&a.applying, a.index, a.keyed.number)], func() error {
 		given := e
 		if events := a.events(); events.Mutable() {
 			events.Unshare(&e) // for the next try
@@ -24,12 +24,15 @@ func (a *Actor[K, E, S]) carefulUpdate(t *Turn, state *S, e E) error {
 
 // carefulWake takes the place of the app's Wake.
 func (a *Actor[K, E, S]) carefulWake(t *Turn, k K, state *S) error {
-	return a.carefully(state, a.poison.wakeups[a.waking], func() error { return a.app.Wake(t, k, state) })
+	return carefulTurn[K, E, S]{a}.run(state, a.poison.wakeups[a.waking], func() error { return a.app.Wake(t, k, state) })
 }
 
-// carefully runs a turn that has had some panics before. If it keeps panicking, or leaves a state that no capture can hold, it changes nothing
+// carefulTurn is the current turn of an actor, which can be taken back.
+type carefulTurn[K Key, E, S any] struct{ *Actor[K, E, S] }
+
+// run runs a turn that has had some panics before. If it keeps panicking, or leaves a state that no capture can hold, it changes nothing
 // and returns the reason.
-func (a *Actor[K, E, S]) carefully(state *S, had panicked, turn func() error) error {
+func (a carefulTurn[K, E, S]) run(state *S, had panicked, turn func() error) error {
 	if a.turn.existed {
 		if safely(func() (err error) { a.before, err = a.app.State.Append(a.before[:0], state); return err }) != nil {
 			return turn() // there is no way back but a restart
@@ -58,7 +61,7 @@ func (a *Actor[K, E, S]) carefully(state *S, had panicked, turn func() error) er
 }
 
 // takeBack undoes the current turn.
-func (a *Actor[K, E, S]) takeBack(state *S) {
+func (a carefulTurn[K, E, S]) takeBack(state *S) {
 	if err := a.stateBefore(state); err != nil {
 		panic(fmt.Errorf("decode the state as it was before the turn: %w", err))
 	}
@@ -78,7 +81,7 @@ func (a *Actor[K, E, S]) stateBefore(into *S) error {
 
 // blame returns why the current turn has made its state unfit; nil if it has not. A codec or a fold that fails for other states too is
 // broken as a whole: then no event is rejected, and captures fail until it is mended.
-func (a *Actor[K, E, S]) blame(state *S) error {
+func (a carefulTurn[K, E, S]) blame(state *S) error {
 	k := a.key()
 	if a.fit(k, state) == nil {
 		return a.outgrown(state)
@@ -98,7 +101,7 @@ func (a *Actor[K, E, S]) blame(state *S) error {
 }
 
 // fit does to one state what a capture and a restore do to all.
-func (a *Actor[K, E, S]) fit(k K, state *S) error {
+func (a carefulTurn[K, E, S]) fit(k K, state *S) error {
 	return safely(func() error {
 		encoded, err := a.app.State.Append(nil, state)
 		if err != nil {

@@ -1,5 +1,7 @@
 package vnode
 
+import "github.com/sheaf-go/sheaf/internal/lane"
+
 // Header says which events a batch holds: every event of its origin at the positions (From, To] that belongs to one vnode. A
 // batch may be empty.
 type Header struct {
@@ -11,6 +13,10 @@ type Header struct {
 	Epoch      Epoch   // with a barrier: newest sealed epoch that the sender knows
 	Round      uint64  // number of the sender's rewinds; repeated in the reply
 	Sender     Sender  // process that sent the batch; not transmitted, the connection identifies it
+
+	// Lane is set if the batch has events of all sources of its sender. Then Origin is empty, From and To number the batches of a round, and
+	// Barrier names the open attempt also in batches that are no barrier.
+	Lane *lane.Load
 }
 
 // IsSource reports whether the origin is a source, which sends barriers, and not a plain producer.
@@ -42,4 +48,5 @@ type Reply struct {
 	Round      uint64
 	To         Sender // process that receives the reply; not transmitted
 	Answers    []Answer
+	Seen       map[string]uint64 // for a lane: the positions in its sources that are above their cuts; nil if they are not told
 }

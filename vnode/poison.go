@@ -94,6 +94,9 @@ func (p *Poison) forget(r *Rules) {
 		if e.generation != 0 && r.view.Generations[e.origin] != e.generation {
 			return true
 		}
+		if e.generation == 0 && r.lanes != nil {
+			return r.view.Cuts[e.origin] >= e.position
+		}
 		at := r.Sealed(e.origin)
 		return at.Generation == e.generation && at.At >= e.position
 	})

@@ -13,7 +13,8 @@ type Rejected[E any] struct {
 
 // RejectedOf returns event i of a batch as a rejected one.
 func RejectedOf[E any](b *Batch[E], i int, err error) Rejected[E] {
-	return Rejected[E]{Vnode: b.Vnode, Origin: b.Origin, Generation: b.Generation, Position: b.Position(i), Event: b.Items[i].Event, Err: err}
+	origin, position := b.locate(i)
+	return Rejected[E]{Vnode: b.Vnode, Origin: origin, Generation: b.Generation, Position: position, Event: b.Items[i].Event, Err: err}
 }
 
 // reject notes that event i of a batch changed nothing. If its sender waits for an answer, that is the answer, and the event is reported nowhere else.

@@ -82,6 +82,13 @@ func (c *clock) reject() { c.accepted = c.before }
 // acceptedTimes holds the time of the newest event of each source that a vnode has accepted.
 type acceptedTimes map[string]Millis
 
+// take moves the accepted time of a clock here.
+func (all acceptedTimes) take(source string, c *clock) {
+	if c.accepted != 0 {
+		all[source], c.accepted = all[source].Later(c.accepted), 0
+	}
+}
+
 // unsealed returns a copy of the times that a view does not have yet; nil if there are none.
 func (all acceptedTimes) unsealed(v *View) map[string]Millis {
 	maps.DeleteFunc(all, func(source string, at Millis) bool { return v.Newest[source].Later(at) == v.Newest[source] })

@@ -1,6 +1,10 @@
 package vnode
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/lane"
+)
 
 // View is the part of a ledger record that vnodes, sources and producers need. It is immutable and shared.
 type View struct {
@@ -18,6 +22,7 @@ type View struct {
 	Waking     Set
 	Repaired   uint64
 	Skips      map[string][]uint64 // by source: positions that are to be rejected, ascending
+	Lanes      *lane.Table         // nil if each source sends batches of its own
 
 	Generations    map[string]uint64 // current generation of each plain producer
 	Openers        map[string]Sender // process that opened that generation, by plain producer

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
+	"time"
 )
 
 // Source is a log whose events have positions, and that can be read again from any of them: a file, a table, a topic. Positions
@@ -28,15 +29,38 @@ type Reader[E any] interface {
 	// is reused, such as that of [bufio.Scanner.Bytes]. The function Source of package sheaftest checks this.
 	//
 	// Only io.EOF itself ends the source. After any other error, also one that wraps io.EOF, and after every error of Open, the source is
-	// opened again.
+	// opened again. But a [*Progress] and an [*UndecodableError] are no failures, and the same reader is read on.
 	Read(ctx context.Context, events []E, positions []uint64) (int, error)
 	Close() error
 }
 
-// Ender is a [Reader] that knows how far its log reaches. Then [Status] tells how far the source is behind.
+// Ender is a [Reader] that knows how far its log reaches. Then [Status] tells how far the source is behind. A reader is asked only between two reads.
+// A [Source] of another type than its reader may be an Ender too: another goroutine asks it, also while Read waits.
 type Ender interface {
 	End() uint64 // position of the newest event in the log, as far as known; called about once a second
 }
+
+// Progress is what Read returns as its error, with or without events, to say how far the reader is. Like the events, the position must come
+// again, or a later one, when the log is read again.
+type Progress struct { //nolint:errname // like io.EOF, it is no failure
+	Position uint64    // the log has no other events up to here than those that were returned; 0 if the reader does not know more
+	CaughtUp time.Time // every event that the log had at this time was returned; zero if that is not known
+}
+
+func (p *Progress) Error() string { return fmt.Sprint("no more events up to position ", p.Position) }
+
+// UndecodableError is what Read returns, behind the events before it, for a record that is no event. The record is rejected with this reason.
+type UndecodableError struct {
+	Position uint64
+	Data     []byte // the record; Sheaf owns it
+	Err      error
+}
+
+func (e *UndecodableError) Error() string {
+	return fmt.Sprintf("the record at position %d cannot be decoded: %v", e.Position, e.Err)
+}
+
+func (e *UndecodableError) Unwrap() error { return e.Err }
 
 // TrimmedError says that a log no longer has events that are not sealed yet. To go on without them, the source returns a reader
 // that begins at First.

@@ -151,7 +151,7 @@ type SourceStatus struct {
 	Read     uint64 // position of the newest event read
 	Sealed   uint64 // position of the newest event sealed
 	End      uint64 // position of the newest event in the log, if its reader is an [Ender]; 0 otherwise
-	InFlight int64  // gauge: bytes sent and not yet applied
+	InFlight int64  // gauge: bytes sent and not yet applied; the sources of an instance share them evenly
 	Ended    bool
 }
 

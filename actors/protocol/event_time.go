@@ -16,6 +16,8 @@ type EventTime struct {
 	Idle     time.Duration // a source that is silent, or has no reader, for so long does not hold back the time; 0: it does until it ends
 	Sources  int           // the time begins when the store has cuts of so many sources
 	Ahead    time.Duration // an event may be so far ahead of the machine's clock; 0 for no limit
+	Follows  bool          // the time of a source is at least that at which it was caught up, and that of the machine if no source holds it back
+	Untimed  bool          // events have no times
 }
 
 // eventClock tells the time that a seal writes into its record in an app with event time (I14). Nil: the app has none.
@@ -45,11 +47,15 @@ func (c *CoordinatorRules) TimeHeldBy() string {
 // seal writes the time into the record n, which seals an epoch and follows rec. Some vnodes may be behind with their wake-ups.
 func (c *eventClock) seal(n, rec *backend.Record, behind vnode.Set, now time.Duration) {
 	c.looked = now
-	if n.Clock, _ = c.read(n); newestOf(rec) != nil { // otherwise rec has the time of a machine, from a version of the app without event time
+	machine := n.Clock
+	if n.Clock, c.heldBy = c.read(n); c.Follows && c.heldBy == "" && c.begun(n) && (c.Untimed || !c.ended(n)) {
+		n.Clock = n.Clock.Later(machine - c.Lateness)
+	}
+	if newestOf(rec) != nil { // otherwise rec has the time of a machine, from a version of the app without event time
 		n.Clock = rec.Clock.Later(n.Clock)
 	}
 	switch {
-	case !c.ended(n):
+	case c.Untimed || !c.ended(n):
 	case !c.ended(rec) || len(n.Cuts) > len(rec.Cuts): // a short source begins and ends within one epoch
 		n.Over = true
 	case rec.Over:

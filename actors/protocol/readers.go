@@ -80,14 +80,22 @@ func (s *assigner) offered(sources []vnode.SourceOwner, members []vnode.Member) 
 // known reports whether an offered source is assigned already, or must not be: its name stands for something else or has ended, or
 // its log has another name, under which the events would count twice.
 func (s *assigner) known(sources []vnode.SourceOwner, o SourceLog) bool {
-	if other := nameOf(s.rec, o.Log); other != "" && other != o.Source {
+	if _, assigned := findSource(sources, o.Source); assigned {
 		return true
 	}
-	if slices.ContainsFunc(sources, func(s vnode.SourceOwner) bool { return s.Source == o.Source || s.Log == o.Log }) {
+	if other := nameOf(s.rec, o.Log); other != "" && other != o.Source || slices.ContainsFunc(sources, func(s vnode.SourceOwner) bool { return s.Log == o.Log }) {
 		return true
 	}
 	cut, sealed := s.rec.CutOf(o.Source)
 	return sealed && (cut.Ended || cut.Log != o.Log) || s.rec.GenerationOf(o.Source) != 0
+}
+
+// readerOf returns the member that reads a source, without a look at all others.
+func readerOf(a vnode.Assignment, source string) (vnode.Member, bool) {
+	if i, found := findSource(a.Sources, source); found && a.Sources[i].Owner != vnode.Unowned {
+		return a.Members[a.Sources[i].Owner], true
+	}
+	return vnode.Member{}, false
 }
 
 // findSource returns where a source is in a list that is sorted by name, or where it belongs.

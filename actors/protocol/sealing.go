@@ -49,7 +49,7 @@ func (c *CoordinatorRules) openAttempt() {
 // Cut takes a source's cut from the member that reads the source.
 func (c *CoordinatorRules) Cut(n CutNamed) []Effect {
 	a := c.attempts.open
-	reader, read := c.rec.Assignment.Reader(n.Source)
+	reader, read := readerOf(c.rec.Assignment, n.Source)
 	if a == nil || n.Attempt != a.id || c.sealed || !read || reader != n.From {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/lane"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -112,6 +113,9 @@ func (h *hostile) sendProduced(p *process) {
 
 func (h *hostile) deliver(p *process, b *simBatch) {
 	h.w.count("forged")
+	if h.w.lanes && b.header.IsSource() {
+		b.header.Origin, b.header.Lane = "", &lane.Load{Barrier: !b.header.Barrier.IsZero()}
+	}
 	p.vnodes[b.vnode].deliver(b)
 }
 

@@ -1,6 +1,7 @@
 package protocol_test
 
 import (
+	"math"
 	"slices"
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
@@ -63,6 +64,11 @@ func (w *world) forVnode(view *vnode.View) *vnode.View {
 	switch w.mutation {
 	case unsealedKept, cameAgain:
 		blind.Assignment.Sources = nil
+	case leftUnnoticed:
+		blind.Cuts = map[string]uint64{}
+		for _, o := range w.origins {
+			blind.Cuts[o.name] = math.MaxUint64
+		}
 	case repairUnheeded:
 		blind.Repaired = 0
 	default:

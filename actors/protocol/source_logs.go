@@ -2,7 +2,6 @@ package protocol
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"unicode/utf8"
 
@@ -77,10 +76,11 @@ func nameOf(rec *backend.Record, log string) string {
 	if log == "" {
 		return ""
 	}
-	for _, name := range slices.Sorted(maps.Keys(namesOfSources(rec))) {
-		if is, _ := LogOf(rec, name); is == log {
-			return name
-		}
+	if i := slices.IndexFunc(rec.Cuts, func(c backend.Cut) bool { return c.Log == log }); i >= 0 {
+		return rec.Cuts[i].Source
+	}
+	if i := slices.IndexFunc(rec.Assignment.Sources, func(s vnode.SourceOwner) bool { return s.Log == log }); i >= 0 {
+		return rec.Assignment.Sources[i].Source
 	}
 	return ""
 }

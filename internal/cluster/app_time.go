@@ -42,7 +42,7 @@ const (
 // farAhead is how much later than the machine's clock a time must be to be a problem.
 const farAhead = 5 * time.Minute
 
-// look reports the problems of the time. It returns the time of the machine, or that of the app if it runs ahead.
+// look reports the problems of the time. It returns the time that an epoch could seal now, if no source holds it back.
 func (t *AppTime) look() vnode.Millis {
 	k, now := t.newest.Load(), time.Now()
 	if t.process.Client() {
@@ -53,6 +53,9 @@ func (t *AppTime) look() vnode.Millis {
 	}
 	t.report(trustTime, t.ahead(k.Rec, now))
 	t.report(advanceTime, t.held(k, now))
+	if t.events != nil {
+		return vnode.EventMillis(now) - t.events.Lateness
+	}
 	return max(vnode.EventMillis(now), t.sealed+vnode.Millis(now.Sub(t.learned).Milliseconds()))
 }
 
@@ -75,7 +78,8 @@ func (t *AppTime) ahead(rec *backend.Record, now time.Time) error {
 		limit = limit.Add(t.events.Ahead)
 		for _, cut := range rec.Cuts {
 			if at := cut.Newest.Time(); at.After(limit) {
-				return fmt.Errorf("source %q had an event of %s, %s; App.MaxAhead rejects such events", cut.Source, at.Format(time.RFC3339), advice)
+				return fmt.Errorf("source %q had an event of %s, %s with the time of the newest right event; App.MaxAhead rejects such events",
+					cut.Source, at.Format(time.RFC3339), advice)
 			}
 		}
 	}
@@ -89,7 +93,8 @@ func (t *AppTime) ahead(rec *backend.Record, now time.Time) error {
 func (t *AppTime) held(k *local.Known, now time.Time) error {
 	by, known := k.Rec.CutOf(*t.heldBy.Load())
 	later := func(c backend.Cut) bool { return by.Newest.Later(c.Newest) != by.Newest }
-	if !t.wakes || !known || by.Ended || k.View.HasSource(by.Source) || !slices.ContainsFunc(k.Rec.Cuts, later) {
+	if !t.wakes || !known || t.events == nil || t.events.Idle > 0 && t.events.Idle < time.Minute || // it ends by itself
+		by.Ended || k.View.HasSource(by.Source) || !slices.ContainsFunc(k.Rec.Cuts, later) {
 		t.free = now
 	}
 	if now.Sub(t.free) < local.TellAfter {

@@ -99,12 +99,8 @@ func (c *Link) Tell(message any) {
 	case *leader != c.process.Self().Instance:
 		c.peers.Tell(*leader, message)
 	default:
-		switch m := message.(type) {
-		case protocol.Request:
+		if m, is := message.(protocol.Request); is {
 			message = Request{From: c.process.Self(), Request: m}
-		case protocol.CutNamed:
-			m.From = c.process.Self()
-			message = m
 		}
 		c.TellLocal(message)
 	}

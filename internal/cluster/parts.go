@@ -53,7 +53,7 @@ func New(here local.Parts, cfg Config) Parts {
 	c.Coordinator = newLink(here, c.Peers, cfg.Folds)
 	c.Requests = newRequests(here.Process, here.Newest, c.Coordinator)
 	c.Changes = newChanges(c.Coordinator)
-	c.Wakeups = newWakeups(here.Process, here.System, c.Coordinator, cfg.EventTime != nil)
+	c.Wakeups = newWakeups(here.Process, here.System, c.Coordinator, cfg.EventTime != nil && !cfg.EventTime.Follows)
 	c.Time = newAppTime(here, cfg)
 	c.StoreWatch = newStoreWatch(here, c, cfg.Store)
 	c.Farewell = newFarewell(here, c)

@@ -3,6 +3,7 @@ package ingest
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"go.uber.org/zap"
 
@@ -19,25 +20,35 @@ const maxReason = 512
 // DeadLetters takes the events that were rejected, here or after they were sent from here, and those that fenced producers
 // lost. They go to the hook, or to the program that sent them.
 type DeadLetters[E any] struct {
-	process *local.Process
-	newest  *local.Newest
-	peers   *cluster.Peers
-	meters  *local.Meters
-	hook    func(vnode.Rejected[E]) // nil: the program gets an [api.RejectedError]
-	rejects rejections
-	losses  losses
+	process  *local.Process
+	newest   *local.Newest
+	peers    *cluster.Peers
+	meters   *local.Meters
+	hook     func(vnode.Rejected[E]) // nil: the program gets an [api.RejectedError]
+	declared []error
+	rejects  rejections
+	losses   losses
 }
 
-func newDeadLetters[E any](here local.Parts, peers *cluster.Peers, hook func(vnode.Rejected[E])) *DeadLetters[E] {
-	return &DeadLetters[E]{process: here.Process, newest: here.Newest, peers: peers, meters: here.Meters, hook: hook}
+func newDeadLetters[E any](here local.Parts, peers *cluster.Peers, hook func(vnode.Rejected[E]), declared []error) *DeadLetters[E] {
+	return &DeadLetters[E]{process: here.Process, newest: here.Newest, peers: peers, meters: here.Meters, hook: hook, declared: declared}
 }
 
 // TakeFrom gives rejected events of one batch to the dead-letter hook. Without a hook it reports them to the program that
 // sent them. The sender is an instance id, or "" if it is not known.
 func (l *DeadLetters[E]) TakeFrom(sender string, all []vnode.Rejected[E]) {
-	if len(all) == 0 {
-		return
+	for len(all) > 0 {
+		n := slices.IndexFunc(all, func(d vnode.Rejected[E]) bool { return d.Origin != all[0].Origin })
+		if n < 0 {
+			n = len(all)
+		}
+		l.take(sender, all[:n])
+		all = all[n:]
 	}
+}
+
+// take is TakeFrom for events of one origin.
+func (l *DeadLetters[E]) take(sender string, all []vnode.Rejected[E]) {
 	told := &rejection{wire.Rejected{Origin: all[0].Origin, Generation: all[0].Generation}, all[0].Err}
 	for _, d := range all {
 		l.meters.AddRejected()
@@ -90,7 +101,7 @@ func (l *DeadLetters[E]) tellRejected(sender string, r *rejection) {
 		return
 	}
 	l.rejects.note(r)
-	r.Reason, r.TooLarge = []byte(fmt.Sprint(r.err)), errors.Is(r.err, vnode.ErrTooLarge)
+	r.Reason, r.Kinds = []byte(fmt.Sprint(r.err)), wire.KindsOf(wire.Portable(r.err, l.declared))
 	r.Reason = r.Reason[:min(len(r.Reason), maxReason)]
 	l.peers.Tell(sender, r.Rejected)
 }

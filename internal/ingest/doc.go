@@ -5,7 +5,7 @@
 //	Sources       the sources that this instance reads or offers, with the resumable producers
 //	Producers     the plain producers
 //
-// A source has two goroutines: one reads ahead, the other deals the events out within its credit. A [Resumable] is a source over its
+// Each source has a goroutine that reads ahead. One dealer deals the events of all out, within its credit. A [Resumable] is a source over its
 // own buffer. A [Producer] has no goroutine, only a lock over the owners of its concerns: history keeps and sends the events,
 // admission applies the limits, lingerTimer lets batches fill, and askers wait for answers.
 //

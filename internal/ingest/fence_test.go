@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/roomtest"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -69,7 +70,7 @@ func newPushing(t *testing.T, self vnode.Member, name string, sent uint64) pushi
 	if err := r.SendBatch(t.Context(), 1, make([]int, sent)); err != nil {
 		t.Fatal(err)
 	}
-	s := &source[string, int]{name: name, pushed: r, end: func() {}}
+	s := &source[string, int]{SourceLog: protocol.SourceLog{Source: name}, pushed: r, dealer: newDealer(all.target, all, nil)}
 	s.granted.Store(true)
 	all.byName[name] = s
 	return pushing{r, all}
@@ -80,6 +81,6 @@ func (p pushing) learn(rec *backend.Record) (again bool) {
 	cut, _ := rec.CutOf(p.name)
 	p.free(cut.At)
 	p.sources.newest.Learn(rec)
-	p.sources.FollowAssignedSources()
+	p.sources.followPushed()
 	return p.sources.reattaching[p.name]
 }

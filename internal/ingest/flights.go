@@ -45,12 +45,12 @@ func (f *flights) hear(v vnode.ID) { f.heard[v] = f.looks }
 // silent reports whether there was neither for more than resendAfter.
 func (f *flights) silent(v vnode.ID) bool { return f.looks-f.heard[v] > uint32(resendAfter/hearAgain) }
 
-// credit counts the batches that a source has sent and not got back. It has no lock: vnodes give batches back in their own turns.
+// credit counts the batches that the dealer has sent and not got back. It has no lock: vnodes give batches back in their own turns.
 type credit struct {
 	limit   int64          // bytes in flight to one instance
 	bytes   []atomic.Int64 // by [cluster.Routes.Dest]
 	batches []atomic.Int32 // by vnode
-	awaited atomic.Int32   // the instance whose credit the source waits for, plus 1; 0 for none
+	awaited atomic.Int32   // the instance whose credit the dealer waits for, plus 1; 0 for none
 }
 
 func newCredit(limit int64, vnodes, dests int) *credit {
@@ -80,7 +80,7 @@ func (c *credit) beginWait(dest uint16) { c.awaited.Store(int32(dest) + 1) }
 
 func (c *credit) endWait() { c.awaited.Store(0) }
 
-// status returns the bytes in flight to all instances, and the instances that hold the source back.
+// status returns the bytes in flight to all instances, and the instances that hold the dealer back.
 func (c *credit) status() (flying int64, holding []int) {
 	for i := range c.bytes {
 		n := c.bytes[i].Load()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/sheaf-go/sheaf/internal/local"
 	"github.com/sheaf-go/sheaf/internal/wire"
@@ -13,36 +12,48 @@ import (
 
 // Flush returns once all events that were read or pushed before are sealed.
 func (ss *Sources[K, E]) Flush(ctx context.Context) error {
+	read := map[string]uint64{}
 	for _, s := range ss.all() {
-		var err error
-		if s.pushed != nil {
-			err = s.pushed.flushed(ctx)
-		} else {
-			err = ss.sealCut(ctx, s.name, s.read.Load())
+		if s.pushed == nil && s.reads.Load() {
+			read[s.Source] = s.read.Load()
 		}
-		if err != nil {
+	}
+	for _, p := range ss.allPushed() {
+		if err := p.flushed(ctx); err != nil {
 			return err
 		}
 	}
-	return nil
+	return ss.sealCuts(ctx, read)
 }
 
 // DrainPushed makes the resumable producers take no more events, and returns once theirs are sealed.
 func (ss *Sources[K, E]) DrainPushed(ctx context.Context) error {
-	for _, s := range ss.all() {
-		if s.pushed == nil {
-			continue
-		}
-		s.pushed.shut()
-		if err := s.pushed.flushed(ctx); err != nil {
+	for _, p := range ss.allPushed() {
+		p.shut()
+		if err := p.flushed(ctx); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// sealCut returns when a source is sealed up to a position, and the vnodes have reported which of these events they rejected.
-// The position has been read, or will be soon. sealCut demands an epoch, and another one whenever an epoch was sealed with a
+// sealCuts returns when sources are sealed up to their positions, and the vnodes have reported which of these events they rejected.
+func (ss *Sources[K, E]) sealCuts(ctx context.Context, positions map[string]uint64) error {
+	some := false
+	for name, at := range positions {
+		if err := ss.sealCut(ctx, name, at); err != nil {
+			return err
+		}
+		some = some || at > 0
+	}
+	if some && ss.peers.Clustered() {
+		ss.awaitReplies(ctx)
+	}
+	return nil
+}
+
+// sealCut returns when a source is sealed up to a position, which has been read or will be soon.
+// It demands an epoch, and another one whenever an epoch was sealed with a
 // lower cut.
 func (ss *Sources[K, E]) sealCut(ctx context.Context, name string, at uint64) error {
 	var asked *vnode.View
@@ -50,7 +61,6 @@ func (ss *Sources[K, E]) sealCut(ctx context.Context, name string, at uint64) er
 		view := ss.newest.Load().View
 		switch {
 		case view.Cuts[name] >= at:
-			ss.awaitReplies(ctx, name, at)
 			return nil
 		case asked == nil || view.Epoch > asked.Epoch:
 			asked = view
@@ -67,38 +77,31 @@ func (ss *Sources[K, E]) sealCut(ctx context.Context, name string, at uint64) er
 	}
 }
 
-// awaitedFlush is a flush that waits until every vnode has replied for a source's events up to a position.
+// awaitedFlush is a flush that waits until the vnodes have replied to the batches before it.
 type awaitedFlush struct {
-	to   uint64
-	tell func()
+	ctx     context.Context
+	tell    context.CancelFunc
+	replied func() bool
 }
 
-// awaitReplies waits until every vnode has replied for a source's events up to a sealed position. A vnode of another member
-// reports rejected events before it replies, but the record that seals them takes another way and may arrive first. The wait
-// is short, since a member may be away: a later flush then returns the rejected events.
-func (ss *Sources[K, E]) awaitReplies(ctx context.Context, name string, to uint64) {
-	ss.mu.Lock()
-	s := ss.byName[name]
-	ss.mu.Unlock()
-	if s == nil || to == 0 || !ss.peers.Clustered() {
-		return
+// over ends the wait if that is due, and reports whether it has ended.
+func (f *awaitedFlush) over() bool {
+	if f.replied() {
+		f.tell()
 	}
+	return f.ctx.Err() != nil
+}
+
+// awaitReplies waits for the replies to the batches that were sent. A vnode of another member reports rejected events before it replies, but the
+// record that seals them takes another way and may arrive first. The wait is short, since a member may be away: a later flush then returns the
+// rejected events.
+func (ss *Sources[K, E]) awaitReplies(ctx context.Context) {
 	ctx, tell := context.WithTimeout(ctx, local.ReplyTime)
 	defer tell()
-	s.inbox.Put(toSource{flush: &awaitedFlush{to, tell}})
+	d := ss.dealer.Load()
+	d.do(func() { d.flushes = append(d.flushes, &awaitedFlush{ctx, tell, d.rules.Replied()}) })
 	select {
 	case <-ctx.Done():
 	case <-ss.process.Context().Done():
 	}
-}
-
-// tellFlushes ends the wait of each flush that has all its replies.
-func (s *source[K, E]) tellFlushes() {
-	s.flushes = slices.DeleteFunc(s.flushes, func(f *awaitedFlush) bool {
-		if !s.rules.Replied(f.to) {
-			return false
-		}
-		f.tell()
-		return true
-	})
 }

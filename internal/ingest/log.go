@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"sync/atomic"
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/internal/local"
 )
 
@@ -17,10 +19,10 @@ type userLog[E any] struct {
 	name     string // of the source
 	from     api.Source[E]
 	problems *local.Problems
-	busy     chan struct{} // holds a token from before a reader is opened until it is closed
-	end      atomic.Uint64 // position of the newest event, as far as a reader knew it
-	trail    trail         // used by the goroutine of the source, of which there is one at a time
-	short    time.Time     // when the log was first seen to end before the position of a reader; zero if it was not; guarded by busy
+	busy     chan struct{}        // holds a token from before a reader is opened until it is closed
+	end      atomic.Uint64        // position of the newest event, as far as a reader knew it
+	probed   atomic.Pointer[note] // where the log ended at a time, until the source has come so far
+	short    time.Time            // when the log was first seen to end before the position of a reader; zero if it was not; guarded by busy
 }
 
 func newUserLog[E any](name string, from api.Source[E], problems *local.Problems) *userLog[E] {
@@ -56,6 +58,23 @@ func (l *userLog[E]) askEnd(r api.Reader[E]) {
 	if e, knows := r.(api.Ender); knows {
 		l.end.Store(e.End())
 	}
+}
+
+// probeEnd asks the source itself where its log ends, again and again until ctx ends: its reader cannot be asked while Read waits.
+func (l *userLog[E]) probeEnd(ctx context.Context, p *local.Process, r api.Reader[E]) {
+	source, knows := l.from.(api.Ender)
+	if !knows || reflect.TypeOf(l.from) == reflect.TypeOf(r) { // it may be its own reader
+		return
+	}
+	p.Spawn(func() {
+		defer func() { _ = recover() }()
+		for ; ctx.Err() == nil; _ = backoff.Pause(ctx, lookAtEnd) {
+			n := note{caughtUp: time.Now()}
+			n.position = source.End()
+			l.end.Store(n.position)
+			l.probed.CompareAndSwap(nil, &n)
+		}
+	})
 }
 
 // staleFor is how long a new reader may name an end that is out of date.

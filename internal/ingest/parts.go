@@ -18,6 +18,7 @@ type Config[K vnode.Key, E any] struct {
 	EventTime  *protocol.EventTime // nil without event time
 	Keys       vnode.KeyOps[K]
 	DeadLetter func(vnode.Rejected[E]) // nil: the program that sent the event gets an [api.RejectedError]
+	Errors     []error                 // reasons that keep their identity on other instances
 	Limits     api.Limits
 }
 
@@ -25,6 +26,7 @@ type Config[K vnode.Key, E any] struct {
 type Parts[K vnode.Key, E any] struct {
 	Replies     *Replies
 	DeadLetters *DeadLetters[E]
+	Pacer       *Pacer[E]
 	Sources     *Sources[K, E]
 	Producers   *Producers[K, E]
 }
@@ -32,11 +34,13 @@ type Parts[K vnode.Key, E any] struct {
 // New makes the parts, without a source or a producer.
 func New[K vnode.Key, E any](here local.Parts, c cluster.Parts, cfg Config[K, E]) Parts[K, E] {
 	cfg.Limits.InFlight = min(cfg.Limits.InFlight, maxInFlight(here.Process.Capacity()))
+	declared := append([]error{vnode.ErrTooLarge, vnode.ErrSeveralKeys, api.ErrFuture, api.ErrSkipped}, cfg.Errors...)
+	pacer := newPacer[E](here.System, here.Process.Capacity())
 	to := target[K, E]{
 		process: here.Process, system: here.System, newest: here.Newest, meters: here.Meters, watch: here.Watch,
 		peers: c.Peers, coordinator: c.Coordinator, requests: c.Requests, routing: c.Routing,
-		replies: newReplies(here.Process, c.Peers), deadLetters: newDeadLetters(here, c.Peers, cfg.DeadLetter),
+		replies: newReplies(here.Process, c.Peers, declared), deadLetters: newDeadLetters(here, c.Peers, cfg.DeadLetter, declared),
 		keyOf: cfg.KeyOf, keysOf: cfg.KeysOf, times: eventTimes[E]{cfg.TimeOf, cfg.EventTime}, keys: cfg.Keys, limits: cfg.Limits,
 	}
-	return Parts[K, E]{Replies: to.replies, DeadLetters: to.deadLetters, Sources: newSources(to), Producers: newProducers(to)}
+	return Parts[K, E]{Replies: to.replies, DeadLetters: to.deadLetters, Pacer: pacer, Sources: newSources(to, pacer), Producers: newProducers(to)}
 }

@@ -13,13 +13,14 @@ import (
 
 // Replies passes the replies of vnodes on to the sources and producers that sent the events.
 type Replies struct {
-	process *local.Process
-	peers   *cluster.Peers
-	mu      sync.Mutex                        // held while origins is replaced
-	origins atomic.Pointer[map[string]origin] // by name; the map is replaced, not changed
+	process  *local.Process
+	peers    *cluster.Peers
+	declared []error
+	mu       sync.Mutex                        // held while origins is replaced
+	origins  atomic.Pointer[map[string]origin] // by name; the map is replaced, not changed
 }
 
-// origin is a source or a producer of this process.
+// origin is the dealer, which has the empty name, or a producer of this process.
 type origin interface {
 	// replied takes a vnode's reply.
 	replied(r vnode.Reply)
@@ -28,8 +29,8 @@ type origin interface {
 	written(v vnode.ID) (w vnode.Written, some bool)
 }
 
-func newReplies(p *local.Process, peers *cluster.Peers) *Replies {
-	r := &Replies{process: p, peers: peers}
+func newReplies(p *local.Process, peers *cluster.Peers, declared []error) *Replies {
+	r := &Replies{process: p, peers: peers, declared: declared}
 	r.origins.Store(&map[string]origin{})
 	return r
 }
@@ -40,6 +41,9 @@ func (r *Replies) Deliver(x vnode.Reply) {
 	if x.To == r.process.Sender() {
 		r.DeliverHere(x)
 	} else if id, known := r.peers.InstanceOf(x.To); known {
+		for i := range x.Answers {
+			x.Answers[i].Refused = wire.Portable(x.Answers[i].Refused, r.declared)
+		}
 		part, most := x, min(r.peers.MaxFrame(id), wire.CommonFrame)
 		for n := wire.Fitting(x.Answers, most); n < len(x.Answers); n = wire.Fitting(x.Answers, most) {
 			part.Answers, x.Answers = x.Answers[:n], x.Answers[n:]

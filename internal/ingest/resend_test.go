@@ -1,12 +1,14 @@
 package ingest
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/actors/protocol"
+	"github.com/sheaf-go/sheaf/internal/deal"
 	"github.com/sheaf-go/sheaf/internal/roomtest"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -24,80 +26,61 @@ func TestNothingUnderWayIsSentAgain(t *testing.T) {
 	if got := p.Resend(toFirst); len(got) != 1 || got[0].Vnode != 1 {
 		t.Errorf("a producer sends again %+v, want what vnode 1 lacks", got)
 	}
-	s := protocol.NewSourceRules("s", 0, &vnode.View{Assignment: vnode.Assignment{Owners: []int{0, 0}}})
-	s.Advance(1)
-	for v := range vnode.ID(2) {
-		s.Flush(v) // asks v for its position
-		s.Flush(v)
-		s.Reply(vnode.Reply{Kind: vnode.Took, Vnode: v, Origin: "s"})
-	}
-	if got := s.Resend(toFirst); len(got) != 1 || got[0] != 1 {
-		t.Errorf("a source sends again to %v, want vnode 1", got)
+	d := newDealing(t, 2)
+	d.sendUpTo(1)
+	if d.rules.AskAgain(false, toFirst); !slices.Equal(slices.Collect(d.rules.Due().All), []vnode.ID{1}) {
+		t.Errorf("the dealer asks %v, want vnode 1", d.rules.Due())
 	}
 }
 
-// TestWhatIsLostWithABatchIsReadOnce: the first vnode that reports a missing batch makes its source read again, only once,
-// for all vnodes with unanswered batches, except those with batches in flight.
+// TestWhatIsLostWithABatchIsReadOnce: the first vnode that reports a missing batch makes the dealer ask all vnodes with unanswered batches at once,
+// except those with batches in flight. So their events are read again together.
 func TestWhatIsLostWithABatchIsReadOnce(t *testing.T) {
 	const lacks, silent, took, flying = 0, 1, 2, 3
-	s := newReading(t, 4)
-	s.Advance(10)
-	for v := range vnode.ID(4) {
-		s.Flush(v) // asks v for its position
-		s.Flush(v)
-		s.Reply(vnode.Reply{Kind: vnode.Took, Vnode: v, Origin: "s"})
+	d := newDealing(t, 4)
+	d.sendUpTo(10)
+	d.credit.begin(flying, 0, 0)
+	if asked := d.hearAll(vnode.Reply{Kind: vnode.Took, Vnode: took, Applied: 1}, vnode.Reply{Kind: vnode.Gap, Vnode: lacks}); !slices.Equal(asked, []vnode.ID{silent}) {
+		t.Errorf("it asks %v, want only the silent vnode", asked)
 	}
-	s.source.credit.begin(flying, 0, 0)
-	s.hear(
-		vnode.Reply{Kind: vnode.Took, Vnode: took, Origin: "s", Applied: 10},
-		vnode.Reply{Kind: vnode.Gap, Vnode: lacks, Origin: "s"},
-	)
+	d.hearAll(vnode.Reply{Kind: vnode.Gap, Vnode: silent})
 	for v, want := range map[vnode.ID]bool{lacks: true, silent: true, took: false, flying: false} {
-		if got := s.Takes(v, 1); got != want {
-			t.Errorf("vnode %d is given event 1 again: %v, want %v", v, got, want)
+		if got := d.stream.Takes(v, 1); got != want || d.stream.At() != 0 {
+			t.Errorf("behind %d, vnode %d is given event 1 again: %v, want %v", d.stream.At(), v, got, want)
 		}
 	}
-	if s.At() != 0 {
-		t.Errorf("it reads behind %d, want 0", s.At())
-	}
-	s.Advance(10)
-	s.hear(vnode.Reply{Kind: vnode.Gap, Vnode: silent, Origin: "s"}) // late report of the batch that was lost before the rewind
-	if s.At() != 10 {
-		t.Errorf("it reads once more behind %d", s.At())
+	d.stream.Advance(10)
+	if d.hearAll(vnode.Reply{Kind: vnode.Gap, Vnode: silent}); d.stream.At() != 10 { // late report of the round before
+		t.Errorf("it reads once more behind %d", d.stream.At())
 	}
 }
 
 // TestEventsThatAreReadAgainAreBufferedOnce: if a vnode lacks a batch, the events behind it are read again. Those that are still in its
-// buffer must leave it, or the buffer is soon full of events that are never sent.
+// buffer must leave it, or they would come before the older ones.
 func TestEventsThatAreReadAgainAreBufferedOnce(t *testing.T) {
-	s := newReading(t, 1)
-	s.Advance(10)
-	s.Flush(0) // asks the vnode for its position
-	s.Flush(0)
-	s.Advance(11)
-	s.source.buffers[0].Append(0, 0, 11)
-	s.hear(vnode.Reply{Kind: vnode.Gap, Origin: "s"})
-	if n := len(s.source.buffers[0].Items); n != 0 || s.At() != 0 {
-		t.Errorf("it reads again behind %d with %d events in the buffer, want 0 and 0", s.At(), n)
+	d := newDealing(t, 1)
+	d.sendUpTo(10)
+	d.out.add(d.stream, 0, 0, 0, 11)
+	d.stream.Advance(11)
+	d.hearAll(vnode.Reply{Kind: vnode.Gap})
+	if n := len(d.out.all[0].Items); n != 0 || d.stream.At() != 0 {
+		t.Errorf("it reads again behind %d with %d events in the buffer, want 0 and 0", d.stream.At(), n)
 	}
 }
 
 // TestNewConnectionHasEverythingSentAgain: the transport gives up what was sent to a restarted member before the connection to its new
 // process. So a connection makes sources and producers send again at once, and not after a long silence.
 func TestNewConnectionHasEverythingSentAgain(t *testing.T) {
-	s := newReading(t, 1)
-	s.Advance(10)
-	s.Flush(0) // asks the vnode for its position
-	s.Flush(0)
-	s.hear(vnode.Reply{Kind: vnode.Took, Origin: "s"})
-	if s.At() != 10 {
-		t.Errorf("before the connection, the source reads behind %d, want 10", s.At())
+	d := newDealing(t, 1)
+	d.sendUpTo(10)
+	if asked := d.hearAll(); len(asked) != 0 {
+		t.Errorf("before the connection, the dealer asks %v", asked)
 	}
-	s.member.Connect("b")
-	s.hear()
-	if s.At() != 0 {
-		t.Errorf("after the connection, the source reads behind %d, want 0", s.At())
+	d.member.Connect("b")
+	if asked := d.hearAll(); len(asked) != 1 {
+		t.Errorf("after the connection, the dealer asks %v, want the vnode", asked)
 	}
+
 	m := roomtest.New(t, memberAt("a"), 1)
 	all := partsOf(m).Producers
 	all.byName["p"] = newProducer(generation{"p", 1}, all.target)
@@ -121,12 +104,11 @@ func TestNewConnectionHasEverythingSentAgain(t *testing.T) {
 // TestBatchForAVnodeWithoutOwnerIsOver: a record may take a vnode from its owner just before its source sends it a batch. The batch must
 // not count as in flight for ever, since nothing would be sent again then.
 func TestBatchForAVnodeWithoutOwnerIsOver(t *testing.T) {
-	s := newReading(t, 1)
-	s.hear() // asks the vnode for its position
-	if s.AskDue(0) {
-		t.Fatal("the vnode was not asked")
-	}
-	if n := s.source.credit.batches[0].Load(); n != 0 {
+	d := newDealing(t, 1)
+	d.member.Assign(vnode.Assignment{Owners: []int{vnode.Unowned}})
+	d.member.Sent = nil
+	d.sendUpTo(1)
+	if n := d.credit.batches[0].Load(); n != 0 {
 		t.Errorf("%d batches are in flight to nobody", n)
 	}
 }
@@ -134,12 +116,14 @@ func TestBatchForAVnodeWithoutOwnerIsOver(t *testing.T) {
 // TestRefusedBarrierEndsItsAttempt: a vnode that has more events than the cut cannot capture for the attempt. The next attempt must not
 // wait until the time of this one is over.
 func TestRefusedBarrierEndsItsAttempt(t *testing.T) {
-	for applied, want := range map[uint64]bool{0: false, 3: true} {
-		s := newReading(t, 1)
-		s.hear(vnode.Reply{Kind: vnode.Took, Origin: "s"})
-		if got := s.refuse(vnode.Attempt{Number: 1}, vnode.Reply{Kind: vnode.Ahead, Origin: "s", Applied: applied}); got != want {
-			t.Errorf("position %d, cut 0: the attempt has failed: %v, want %v", applied, got, want)
-		}
+	d, a, failed := newDealing(t, 1), vnode.Attempt{Number: 1}, false
+	d.member.Cluster.Coordinator.PointTo("b")
+	d.member.Sent = func(message any) { failed = failed || message == wire.CaptureFailed{Attempt: a} }
+	if d.hearAll(vnode.Reply{Kind: vnode.Took, Barrier: a}); failed {
+		t.Error("the attempt has failed, though its barrier counts")
+	}
+	if d.hearAll(vnode.Reply{Kind: vnode.Ahead, Barrier: a}); !failed {
+		t.Error("the attempt has not failed")
 	}
 }
 
@@ -149,34 +133,47 @@ func partsOf(m *roomtest.Member) Parts[string, int] {
 	})
 }
 
-// reading is a source named s whose goroutine is the test. Its batches go nowhere.
-type reading struct {
-	*protocol.SourceRules
-	source *source[string, int]
+// dealing is a dealer of one source whose goroutine is the test. Another member owns the vnodes, which have told their positions.
+type dealing struct {
+	*dealer[string, int]
+	stream *deal.Stream
 	member *roomtest.Member
+	sent   []vnode.ID
 }
 
-func newReading(t *testing.T, vnodes int) reading {
+func newDealing(t *testing.T, vnodes int) *dealing {
 	m := roomtest.New(t, memberAt("a"), vnodes)
-	s := newSource(partsOf(m).Sources.target, protocol.SourceLog{Source: "s"}, nil, nil)
-	s.rules = protocol.NewSourceRules("s", 0, &vnode.View{Assignment: vnode.Assignment{Owners: make([]int, vnodes)}})
-	return reading{s.rules, s, m}
-}
-
-// hear gives the source replies of vnodes.
-func (r reading) hear(replies ...vnode.Reply) {
-	for _, x := range replies {
-		r.source.replied(x)
+	m.Assign(vnode.Assignment{
+		Members: []vnode.Member{m.Local.Process.Self(), memberAt("b")}, Owners: slices.Repeat([]int{1}, vnodes), Sources: []vnode.SourceOwner{{Source: "s"}},
+	})
+	d := &dealing{dealer: newDealer(partsOf(m).Sources.target, nil, nil), member: m}
+	d.stream = d.rules.Begin("s", "")
+	m.Sent = func(message any) {
+		b := message.(*vnode.Batch[int])
+		d.sent = append(d.sent, b.Vnode)
+		b.Owner.Finish(b)
 	}
-	r.source.attend()
+	for v := range vnode.ID(vnodes) {
+		d.hearAll(vnode.Reply{Kind: vnode.Took, Vnode: v, Seen: map[string]uint64{}})
+	}
+	return d
 }
 
-// refuse opens an attempt, gives the source the reply to a barrier, and reports whether the coordinator hears that the attempt has failed.
-func (r reading) refuse(a vnode.Attempt, reply vnode.Reply) (failed bool) {
-	r.member.Cluster.Coordinator.PointTo("b")
-	r.member.Sent = func(message any) { failed = failed || message == wire.CaptureFailed{Attempt: a} }
-	r.source.inbox.Put(toSource{attempt: a})
-	r.source.attend()
-	r.hear(reply)
-	return failed
+// sendUpTo sends each vnode one event, at a position.
+func (d *dealing) sendUpTo(at uint64) {
+	for v := range d.out.all {
+		d.out.add(d.stream, vnode.ID(v), 0, 0, at)
+	}
+	d.stream.Advance(at)
+	d.out.sendAll()
+}
+
+// hearAll gives the dealer replies, and returns the vnodes to which it sends something then.
+func (d *dealing) hearAll(replies ...vnode.Reply) []vnode.ID {
+	for _, x := range replies {
+		d.replied(x)
+	}
+	d.sent, d.asked = nil, time.Now().Add(time.Hour)
+	d.attend()
+	return d.sent
 }

@@ -140,7 +140,9 @@ func (r *Resumable[E]) admit(ctx context.Context) error {
 		switch {
 		case r.open.Err() != nil:
 			return context.Cause(r.open)
-		case r.finished, r.closing:
+		case r.finished:
+			return fmt.Errorf("%w: it was finished; Instance.ReopenSource takes that back", api.ErrClosed)
+		case r.closing:
 			return api.ErrClosed
 		case ctx.Err() != nil:
 			return context.Cause(ctx)

@@ -1,7 +1,6 @@
 package ingest
 
 import (
-	"context"
 	"slices"
 
 	"github.com/sheaf-go/sheaf/vnode"
@@ -42,40 +41,21 @@ func (r *recipients[K, E]) of(e E) (all []recipient, err error) {
 	return r.all, nil
 }
 
-// dealToAll is dealOut and dealAgain for events that may have several keys. Each event goes to the buffers of all its vnodes, or to none
-// yet: the source's position, and so its cut, never lies within an event.
-func (s *source[K, E]) dealToAll(ctx context.Context) {
-	for i := range s.chunk.events {
-		at := s.chunk.positions[i]
-		to, err := s.to.of(s.chunk.events[i])
+// dealToAll gives each event to all of its vnodes, so that no cut lies within an event. It returns the number of events before the first with an
+// invalid key, and how many it gave again.
+func (d *dealer[K, E]) dealToAll(s *source[K, E], c chunk[E]) (n int, again uint64, err error) {
+	for i := range c.events {
+		to, err := d.to.of(c.events[i])
 		if err != nil {
-			if s.advance(i); i == 0 {
-				s.reject(err)
-			}
-			return
+			return i, again, err
 		}
-		if len(to) == 0 && s.times.of != nil {
-			s.advance(i)
-			s.rules.See(s.times.allowed(s.chunk.events[:1])) // no vnode will accept it
-			s.advance(1)
-			return
-		}
-		to = slices.DeleteFunc(to, func(r recipient) bool { return !s.rules.Takes(r.vnode, at) })
-		for _, r := range to {
-			if !s.hasRoom(r.vnode, at) && !s.makeRoom(ctx, r.vnode, i, at) {
-				return
-			}
+		if d.see(s, c.events[i:i+1]); len(to) == 0 && d.times.of != nil {
+			s.stream.See(d.times.allowed(c.events[i : i+1])) // no vnode will accept it
+			d.want()
 		}
 		for _, r := range to {
-			s.again.count(at <= s.rules.High())
-			s.buffers[r.vnode].Append(s.chunk.events[i], r.hash, at)
+			again += d.out.add(s.stream, r.vnode, c.events[i], r.hash, c.positions[i])
 		}
 	}
-	s.advance(len(s.chunk.events))
-}
-
-// hasRoom reports whether v's buffer has room for an event at a position.
-func (s *source[K, E]) hasRoom(v vnode.ID, at uint64) bool {
-	b := &s.buffers[v]
-	return len(b.Items) < s.batch && at-b.Base <= vnode.MaxOffset
+	return len(c.events), again, nil
 }

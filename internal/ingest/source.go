@@ -2,99 +2,49 @@ package ingest
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/deep"
+	"github.com/sheaf-go/sheaf/internal/deal"
 	"github.com/sheaf-go/sheaf/internal/local"
-	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-const (
-	readLen      = 2048                  // events read at once
-	lingerSource = 5 * time.Millisecond  // silence after which buffered events are sent
-	holdSource   = 25 * time.Millisecond // longest wait of a buffered event while others come one by one
-	maxCapturing = 4                     // vnodes that hold a barrier of one source before putBarriers pauses
-	resendAfter  = 3 * time.Second       // time until unanswered batches are sent again
-	hearAgain    = time.Second           // time until a vnode is asked for its position again
-	yieldChunks  = 128                   // chunks between two pauses, about a millisecond: a vnode may wait for the processor
-	lateLook     = 5 * time.Millisecond  // time between two looks whether an epoch is still late
-	reopenSource = "read source "
-)
+// reopenSource begins the name of the problem of a source.
+const reopenSource = "read source "
 
-// source is the shell around [protocol.SourceRules]: one goroutine reads ahead, another distributes the events to the vnodes.
+// source is a log that this instance offers to read, or a resumable producer. It is read whenever a record assigns it here, until its end is sealed.
 type source[K vnode.Key, E any] struct {
-	name string
-	log  string // empty for a resumable producer
-	from *userLog[E]
-	target[K, E]
-	mask   uint64 // capacity-1 if that is a power of two, else 0
-	checks bool   // keys may be too long and are checked
+	protocol.SourceLog
+	from   *userLog[E]
+	pushed pushed // nil unless the program pushes the events
+	dealer *dealer[K, E]
+	done   chan struct{} // closed when the end is sealed
 
-	pushed   pushed // nil unless the program pushes the events
-	inbox    *local.Inbox[toSource]
-	free     *local.FreeList[sourceBatch[K, E]]
-	credit   *credit
-	done     chan struct{} // closed when the end is sealed
-	read     atomic.Uint64 // position, for Status
-	sealed   atomic.Uint64
-	taken    []atomic.Uint64 // positions that the vnodes reported; nil unless the program pushes the events
-	ended    atomic.Bool
-	stopping atomic.Bool
-	silence  atomic.Pointer[silence] // nil while the source starts, fails or has events
-	granted  atomic.Bool             // a record made this instance the reader, and end is set
-	end      context.CancelFunc      // stops the source of a resumable producer
+	read    atomic.Uint64 // position
+	sealed  atomic.Uint64
+	reads   atomic.Bool // it has a stream
+	ended   atomic.Bool
+	granted atomic.Bool             // a record made this instance the reader of a resumable producer
+	silence atomic.Pointer[silence] // nil while the source starts, fails or has events
 
-	// Only the goroutine in run uses the fields below.
-	rules    *protocol.SourceRules
-	buffers  []vnode.Run[E]  // one per vnode
-	walker   *deep.Walker[E] // nil if events refer to no memory
-	buffered int64           // about the bytes that the events in buffers refer to
-	used     []toSource
-	ahead    *readAhead[E]
-	chunk    chunk[E]  // events that are not distributed yet
-	taking   int       // number of events that chunk had when it was taken
-	took     time.Time // time at which it was taken
-	hashes   []uint64  // hashes of the keys of the first events of chunk
-	space    []uint64  // memory for hashes
-	to       recipients[K, E]
-	dealt    int // chunks, or parts of them, that were distributed
-	batch    int // events per batch
-	heard    time.Time
-	lost     bool      // a batch was lost, and others may be lost too
-	connects uint64    // value of peers.Connects at the last look
-	told     time.Time // last time that the cut was sent
-	asked    time.Time // last time that the vnodes were asked for their positions
-	retryAt  time.Time // earliest time to open the source again
-	flushed  time.Time // last time that all buffers were sent; zero: send them now
+	// Only the dealer's goroutine uses the fields below.
+	stream   *deal.Stream  // nil while it is not read here
+	ahead    *readAhead[E] // nil without a reader
+	queued   bool          // it is among those that are ready
+	took     time.Time     // when it last had events
+	retryAt  time.Time     // earliest time to open it again
+	failed   bool          // it has a problem
+	rejected uint64        // position of the newest event that was rejected here
+	repaired uint64        // newest repair that it knows of
+	trail    trail
 	again    replay
 	debt     debt
-	view     *vnode.View     // newest that the rules know
-	skipped  uint64          // position of the newest skipped event that was reported
-	reached  uint64          // highest position that a vnode has reported; an earlier reader may have read further than this one
-	stalled  bool            // the problem of a replay that waits is reported
-	flushes  []*awaitedFlush // flushes that wait for replies of vnodes
-}
-
-func newSource[K vnode.Key, E any](to target[K, E], reads protocol.SourceLog, from *userLog[E], pushed pushed) *source[K, E] {
-	n := to.process.Capacity()
-	s := &source[K, E]{
-		name: reads.Source, log: reads.Log, from: from, pushed: pushed, target: to, batch: batchLen[E](n),
-		inbox: local.NewInbox[toSource](), free: local.NewFreeList[sourceBatch[K, E]](2 * n), done: make(chan struct{}),
-		buffers: make([]vnode.Run[E], n), space: make([]uint64, 0, readLen), heard: time.Now(), walker: deep.For[E](),
-		to: to.recipients(), checks: to.keys.ID() == "string", credit: newCredit(to.limits.InFlight, n, to.routing.DestinationCount()),
-	}
-	if n&(n-1) == 0 {
-		s.mask = uint64(n - 1)
-	}
-	if pushed != nil {
-		s.taken = make([]atomic.Uint64, n)
-	}
-	return s
 }
 
 // pushed is a source with events that the program pushes. It keeps them until they are sealed.
@@ -109,235 +59,132 @@ type pushed interface {
 	full() bool     // its sender waits for a seal
 }
 
-// toSource is a message to a source. One of its fields is set.
-type toSource struct {
-	reply   vnode.Reply
-	view    *vnode.View
-	attempt vnode.Attempt
-	flush   *awaitedFlush
-	read    *vnode.ID // the program reads this vnode: its events must not wait for others
+func newSource[K vnode.Key, E any](reads protocol.SourceLog, from api.Source[E], pushed pushed, problems *local.Problems) *source[K, E] {
+	return &source[K, E]{SourceLog: reads, from: newUserLog(reads.Source, from, problems), pushed: pushed, done: make(chan struct{})}
 }
 
-// begin sets the position where the source begins.
-func (s *source[K, E]) begin(at uint64, ended bool) {
-	s.read.Store(at)
-	s.sealed.Store(at)
-	if s.pushed != nil {
-		s.pushed.begin(at, ended)
-	}
-}
+var errForgotten = errors.New("the store has forgotten this source, so it is not read any more: attach it again to count it from its beginning, " +
+	"or restart without it")
 
-func (s *source[K, E]) replied(r vnode.Reply) { s.inbox.Put(toSource{reply: r}) }
-
-// run distributes events until the end is sealed, ctx ends, or its debt is overdue. It reports whether the end is sealed.
-func (s *source[K, E]) run(ctx context.Context) (ended bool) {
-	defer s.hangUp()
-	for ctx.Err() == nil && !s.debt.overdue {
-		s.attend()
-		if s.rules.Done() {
-			return true
-		}
-		if s.stops() && !s.rules.Replaying() {
-			s.hangUp()
-		}
-		if len(s.chunk.events) > 0 && s.rules.Ready() {
-			s.deal(ctx)
-			continue
-		}
-		s.idle(ctx)
+// follow begins or stops reading, as a record with a new assignment says. It reports whether the source is over.
+func (s *source[K, E]) follow(k *local.Known) (over bool) {
+	d := s.dealer
+	if s.repaired != k.Rec.Repaired {
+		s.repaired, s.rejected = k.Rec.Repaired, 0
 	}
-	return false
-}
-
-// attend handles all messages and sends the barriers that are due. It never blocks.
-func (s *source[K, E]) attend() {
-	s.used = s.inbox.Take(s.used)
-	for i := range s.used {
-		s.hear(&s.used[i])
+	if s.stream != nil && s.stream.Index() >= 0 {
+		return false
 	}
-	s.tellFlushes()
-	if connects := s.peers.Connects(); s.lost || connects != s.connects {
-		s.lost, s.connects = false, connects // what was sent to a restarted member before the connection to it is lost
-		s.sendAgain()
-	}
-	if s.rules.Ready() {
-		s.askAll()
-		s.putBarriers()
-	}
-	s.tellCut()
-	s.read.Store(s.rules.High())
-	if sealed := s.rules.Sealed(); sealed > s.sealed.Load() {
-		s.sealed.Store(sealed)
-		s.from.trail.forget(sealed)
-		if s.pushed != nil {
-			s.pushed.free(sealed)
-		}
-	}
-}
-
-func (s *source[K, E]) hear(m *toSource) {
-	switch {
-	case m.view != nil:
-		if m.view.Repaired > s.view.Repaired {
-			s.hangUp()
-			for v := range s.buffers {
-				s.buffers[v].Reset()
-			}
-			s.skipped = 0
-		}
-		if s.rules.Learn(m.view); m.view.Seq > s.view.Seq {
-			s.view = m.view
-		}
-		s.tellEnd()
-	case m.flush != nil:
-		s.flushes = append(s.flushes, m.flush)
-	case m.read != nil:
-		if s.rules.Ready() {
-			s.send(*m.read)
-		}
-	case !m.attempt.IsZero():
-		s.rules.Open(m.attempt)
-		s.told = time.Time{}
+	s.stop()
+	cut, _ := k.Rec.CutOf(s.Source)
+	switch otherLog := protocol.RefuseLog(k.Rec, s.SourceLog, d.process.Self().Instance); {
+	case s.pushed != nil && (s.pushed.passed(cut) || cut.Ended && !s.ended.Load()): // the same record fences it
+	case otherLog != nil: // while this member was left out, another log has taken the name
+		s.fail(otherLog)
+		return false
+	case cut.At < s.sealed.Load():
+		s.fail(errForgotten)
+		d.host.release(s)
+	case cut.Ended:
+		s.noteSealed(cut.At)
+		d.process.Problems().Forget(reopenSource + s.Source)
+		d.host.release(s)
+		close(s.done) // the name is free by now, so the caller can use it again
 	default:
-		s.heard, s.reached = time.Now(), max(s.reached, m.reply.Applied)
-		if s.taken != nil {
-			s.taken[m.reply.Vnode].Store(m.reply.Applied)
-		}
-		if cut, cutting := s.rules.Cut(); cutting && m.reply.Kind == vnode.Ahead && m.reply.Applied > cut.At {
-			s.coordinator.Tell(wire.CaptureFailed{Attempt: cut.Attempt}) // a source names one cut per attempt; the next cut lies above the refused one
-		}
-		if s.rules.Reply(m.reply) {
-			s.buffers[m.reply.Vnode].Reset()
-			s.lost = s.lost || (m.reply.Kind == vnode.Gap && m.reply.Round != vnode.AnyRound)
-		}
+		s.begin(k)
+		return false
 	}
+	return true
 }
 
-// tellCut sends the cut of the open attempt to the coordinator, and repeats it now and then.
-func (s *source[K, E]) tellCut() {
-	if cut, ok := s.rules.Cut(); ok && time.Since(s.told) > local.RepeatAfter {
-		s.told = time.Now()
-		s.coordinator.Tell(cut)
-	}
-}
-
-// tellEnd requests an epoch that seals the end, now: no event follows that the epoch could wait for. The request is repeated
-// after every record, since a coordinator ignores some requests while an attempt is open.
-func (s *source[K, E]) tellEnd() {
-	if s.rules.Ended() && !s.rules.Done() {
-		s.ended.Store(true)
-		s.coordinator.Tell(wire.Hurry{})
-		s.coordinator.Tell(wire.Want{})
-	}
-}
-
-// askAll asks the vnodes that have not reported their position for it, and repeats the question now and then. Most vnodes get
-// so few events that nothing else would show that the question or the answer was lost.
-func (s *source[K, E]) askAll() {
-	if s.rules.Unheard().Len() == 0 {
+// begin goes on behind the sealed cut, if the source is assigned here.
+func (s *source[K, E]) begin(k *local.Known) {
+	d := s.dealer
+	if s.debt.overdue {
 		return
 	}
-	if time.Since(s.asked) > hearAgain {
-		s.asked = time.Now()
-		s.rules.AskAgain(s.credit.underWay)
-	}
-	for v := range s.rules.Unheard().All {
-		if s.rules.AskDue(v) {
-			s.send(v)
+	if s.stream = d.rules.Begin(s.Source, s.Log); s.stream == nil {
+		if s.failed && k.View.ReaderOf(s.Source) != 0 {
+			d.process.Problems().Forget(reopenSource + s.Source) // another member reads it now
 		}
-	}
-}
-
-// putBarriers sends the barriers that are due to a few vnodes at a time, so that the others apply events while these capture.
-// If a full buffer waits behind a barrier, flush sends the barrier at once.
-func (s *source[K, E]) putBarriers() {
-	if _, cutting := s.rules.Cut(); !cutting {
 		return
 	}
-	for v := range s.rules.Pending().All {
-		if s.rules.Capturing() >= maxCapturing {
-			return
-		}
-		if s.rules.BarrierDue(v) {
-			s.send(v)
-		}
-	}
+	s.read.Store(s.stream.High())
+	s.noteSealed(s.stream.Sealed())
+	s.reads.Store(true)
+	d.reading.Add(1)
+	d.process.Timeline().Note(time.Time{}, api.StepAttach, "source %s goes on behind %d", s.Source, s.stream.At())
+	d.queue(s)
 }
 
-// idle sends buffered events and waits for messages or the next chunk.
-func (s *source[K, E]) idle(ctx context.Context) {
-	if s.buffered > buffersRoom && s.rules.Ready() { // large events fill the memory long before a buffer (I8)
-		s.flushed, s.buffered = time.Time{}, 0
-		s.flushAll(ctx)
-	}
-	if s.take() {
+func (s *source[K, E]) stop() {
+	if s.stream == nil {
 		return
 	}
-	s.debt.note(s.pushed == nil && len(s.chunk.events) == 0 && s.rules.At() < max(s.rules.High(), s.reached), s.rules.At())
-	pause := s.flushAll(ctx)
-	s.start(ctx)
-	news, gather := s.news()
-	if s.take() {
+	s.hangUp()
+	s.dealer.rules.Stop(s.stream)
+	s.dealer.reading.Add(-1)
+	s.stream, s.debt.since = nil, time.Time{}
+	s.reads.Store(false)
+}
+
+// noteSealed takes the cut of a record.
+func (s *source[K, E]) noteSealed(cut uint64) {
+	if s.stream != nil && s.stream.High() > cut {
+		s.dealer.want()
+	}
+	if cut <= s.sealed.Load() {
 		return
 	}
-	if gather {
-		pause = gatherFor
-	} else {
-		s.judgeQuiet()
-	}
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-s.inbox.Woken():
-	case <-news:
-	case <-timer.C:
-		if !gather {
-			s.flushed = time.Time{}
-			s.resend()
-		}
+	s.read.Store(max(s.read.Load(), cut))
+	s.sealed.Store(cut)
+	if s.trail.forget(cut); s.pushed != nil {
+		s.pushed.free(cut)
 	}
 }
 
-// flushAll sends the buffered events if it last did so a while ago, and returns how long to wait next. A source that reads as
-// fast as it can is idle for moments too, and must not send half-empty batches then.
-func (s *source[K, E]) flushAll(ctx context.Context) time.Duration {
-	if held := time.Since(s.flushed); held < holdSource {
-		return min(lingerSource, holdSource-held)
-	}
-	for v := range s.buffers {
-		if len(s.buffers[v].Items) > 0 {
-			s.flush(ctx, vnode.ID(v))
-		}
-	}
-	s.flushed = time.Now()
-	return local.RepeatAfter
+func (s *source[K, E]) fail(why error) {
+	s.failed = true
+	s.dealer.process.Problems().Failed(reopenSource+s.Source, why)
 }
 
-// written implements [origin]. Only pushed events are the program's own: it does not know how far a source was read.
+func (s *source[K, E]) fine() {
+	s.failed = false
+	s.dealer.process.Problems().Fine(reopenSource + s.Source)
+}
+
+// replied implements [origin]. Replies go to the dealer.
+func (*source[K, E]) replied(vnode.Reply) {}
+
+// written implements [origin], for a resumable producer.
 func (s *source[K, E]) written(v vnode.ID) (w vnode.Written, some bool) {
-	if s.pushed == nil {
-		return w, false
+	at, d := s.pushed.newest(v), s.dealer
+	if at > s.sealed.Load() {
+		d.do(func() { // its events must not wait for others
+			if d.rules.Ready() && len(d.out.all[v].Items) > 0 {
+				d.out.send(v)
+			}
+		})
 	}
-	at := s.pushed.newest(v)
-	if s.taken[v].Load() < at {
-		s.inbox.Put(toSource{read: &v})
-	}
-	return vnode.Written{Origin: s.name, At: at}, at > 0
+	return vnode.Written{Origin: s.Source, At: at}, at > 0
 }
 
-func (s *source[K, E]) describe(st *api.Status) {
+func (s *source[K, E]) status() api.SourceStatus {
 	sealed := s.sealed.Load() // loaded before read, so that it is never larger
 	read, end := s.read.Load(), s.from.end.Load()
 	if end != 0 {
-		end = max(end, read) // a reader that waits for events is not asked for the end
+		end = max(end, read) // the end is asked for only now and then
 	}
-	flying, holding := s.credit.status()
-	st.Sources = append(st.Sources, api.SourceStatus{Name: s.name, Read: read, Sealed: sealed, End: end, InFlight: flying, Ended: s.ended.Load()})
-	for _, dest := range holding {
-		st.Held = append(st.Held, "in_flight of source "+s.name+s.routing.ToDest(dest))
+	return api.SourceStatus{Name: s.Source, Read: read, Sealed: sealed, End: end, Ended: s.ended.Load()}
+}
+
+// namesOf names some sources in a text.
+func namesOf[K vnode.Key, E any](some []*source[K, E]) string {
+	switch len(some) {
+	case 0:
+		return "sources"
+	case 1:
+		return "source " + some[0].Source
 	}
-	if s.pushed != nil && s.pushed.full() {
-		st.Held = append(st.Held, "history of producer "+s.name)
-	}
+	return fmt.Sprintf("source %s and %d more", some[0].Source, len(some)-1)
 }

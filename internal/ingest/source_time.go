@@ -9,42 +9,38 @@ import (
 
 // eventTimes reads the times of events.
 type eventTimes[E any] struct {
-	of     func(E) time.Time // nil without event time, as is limits
-	limits *protocol.EventTime
-}
-
-// past returns the newest time of some events that is not in the future; 0 if there is none. A later time counts only if a vnode accepts
-// its event, and so comes with the captures (I14).
-func (t eventTimes[E]) past(events []E) vnode.Millis {
-	if t.of == nil {
-		return 0
-	}
-	return t.newest(events, vnode.EventMillis(time.Now()))
+	of     func(E) time.Time   // nil without event time
+	limits *protocol.EventTime // nil if the time follows the machine's clock alone
 }
 
 // allowed returns the newest time of some events that the app allows.
 func (t eventTimes[E]) allowed(events []E) vnode.Millis {
-	if t.limits == nil || t.limits.Ahead == 0 {
-		return t.newest(events, vnode.Never)
+	limit := vnode.Never
+	if t.limits != nil && t.limits.Ahead > 0 {
+		limit = vnode.EventMillis(time.Now().Add(t.limits.Ahead))
 	}
-	return t.newest(events, vnode.EventMillis(time.Now().Add(t.limits.Ahead)))
+	newest, _ := t.newest(events, limit)
+	return newest
 }
 
-// newest returns the newest time up to a limit. Events for which the app panics have none; their vnodes reject them.
-func (t eventTimes[E]) newest(events []E, limit vnode.Millis) (newest vnode.Millis) {
+// newest returns the newest time up to a limit, and whether there is a later one. Events for which the app panics have none; their vnodes reject them.
+func (t eventTimes[E]) newest(events []E, limit vnode.Millis) (newest vnode.Millis, later bool) {
 	seen := 0
 	defer func() {
 		if recover() != nil {
-			newest = newest.Later(t.newest(events[seen+1:], limit))
+			rest, more := t.newest(events[seen+1:], limit)
+			newest, later = newest.Later(rest), later || more
 		}
 	}()
 	for ; seen < len(events); seen++ {
 		at := t.of(events[seen])
-		if m := vnode.EventMillis(at); m <= limit && !at.IsZero() {
+		if m := vnode.EventMillis(at); m > limit {
+			later = true
+		} else if !at.IsZero() {
 			newest = newest.Later(m)
 		}
 	}
-	return newest
+	return newest, later
 }
 
 // silence says that a healthy reader waits at the end of its log.

@@ -56,21 +56,15 @@ func (t *target[K, E]) onlyHashOf(e E) (hash uint64, err error) {
 // hashesOf returns the hashes of the events' keys. If a key is invalid, it returns the hashes before that key, and an error.
 func (t *target[K, E]) hashesOf(events []E) (hashes []uint64, err error) {
 	defer keyPanic(&err)
-	hashes = make([]uint64, 0, len(events))
+	if hashes = make([]uint64, 0, len(events)); t.keysOf == nil {
+		return t.appendHashes(hashes, events)
+	}
 	for i := range events {
-		if t.keysOf != nil {
-			hash, err := t.onlyHashOf(events[i])
-			if err != nil {
-				return hashes, err
-			}
-			hashes = append(hashes, hash)
-			continue
-		}
-		key := t.keyOf(events[i])
-		if err := t.keys.Check(key); err != nil {
+		hash, err := t.onlyHashOf(events[i])
+		if err != nil {
 			return hashes, err
 		}
-		hashes = append(hashes, t.keys.Hash(key))
+		hashes = append(hashes, hash)
 	}
 	return hashes, nil
 }
@@ -99,18 +93,18 @@ func (t *target[K, E]) noteNewest() func(newestOf []uint64, e E, at uint64) {
 	}
 }
 
-// maxInFlight bounds the bytes that a source or producer has in flight to one instance, even if the config allows more. A barrier has to
-// wait for these bytes. With 256 vnodes, half as much slows ingest, and twice as much gave no measurable gain. The buffers of a source for
+// maxInFlight bounds the bytes that the dealer or a producer has in flight to one instance, even if the config allows more. A barrier has to
+// wait for these bytes. With 256 vnodes, half as much slows ingest, and twice as much gave no measurable gain. The buffers for
 // 4,096 vnodes are larger together, and all become full at about the same time: more in flight lets the vnodes work until the next time.
 func maxInFlight(vnodes int) int64 { return min(max(4<<20, int64(vnodes)*4<<10), buffersRoom/2) }
 
 // Bounds of the number of events in a batch. A large batch makes the cost of a message small per event, and its later events
 // find keys of the vnode that its earlier events brought into the processor's cache. Batches are smaller with many vnodes or
-// large events, so that the buffers of a source stay small.
+// large events, so that the buffers of the dealer stay small.
 const (
 	minBatch    = 64
 	maxBatch    = 1024
-	buffersRoom = 32 << 20 // bytes of all buffers of a source, which has one for each vnode
+	buffersRoom = 32 << 20 // bytes of all buffers of the dealer, which has one for each vnode
 )
 
 // batchLen is the largest number of events in a batch.
@@ -130,3 +124,19 @@ func weightOf[E any](n int) int64 {
 
 // batchRoom is the memory of a batch without its events, with its place in queues, in bytes.
 const batchRoom = 512
+
+// appendHashes is hashesOf for an app whose events have one key each.
+func (t *target[K, E]) appendHashes(to []uint64, events []E) (hashes []uint64, err error) {
+	defer keyPanic(&err)
+	hashes, checks := to, t.keys.ID() == "string" // other keys cannot be too long
+	for i := range events {
+		key := t.keyOf(events[i])
+		if checks {
+			if err := t.keys.Check(key); err != nil {
+				return hashes, err
+			}
+		}
+		hashes = append(hashes, t.keys.Hash(key))
+	}
+	return hashes, nil
+}

@@ -132,8 +132,8 @@ func (c *coordinator) Receive(ctx actor.Context) {
 		c.carry(ctx, c.rules.Hurry())
 	case conclude:
 		c.carry(ctx, c.rules.Conclude())
-	case protocol.CutNamed:
-		c.carry(ctx, c.rules.Cut(m))
+	case wire.Cuts:
+		c.carry(ctx, c.takeCuts(m))
 	case protocol.Captured:
 		c.carry(ctx, c.rules.Captured(m))
 	case wire.CaptureFailed:
@@ -165,6 +165,14 @@ func (c *coordinator) unwrapped(message any) any {
 		}
 	}
 	return message
+}
+
+func (c *coordinator) takeCuts(m wire.Cuts) (effects []protocol.Effect) {
+	for _, cut := range m.All {
+		cut.From = m.From
+		effects = append(effects, c.rules.Cut(cut)...)
+	}
+	return effects
 }
 
 func (c *coordinator) stopTimer() {

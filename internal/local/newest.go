@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/deal"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -76,7 +76,7 @@ type Known struct {
 
 // knownOf derives what a record says of the incarnation self.
 func knownOf(rec *backend.Record, self vnode.Member) *Known {
-	k := &Known{Rec: rec, View: protocol.ViewOf(rec)}
+	k := &Known{Rec: rec, View: deal.ViewOf(rec)}
 	i := slices.Index(rec.Assignment.Members, self)
 	if k.Ours = i >= 0; !k.Ours {
 		return k

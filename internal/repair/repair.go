@@ -69,7 +69,7 @@ func (r Repair) Apply(n *backend.Record) error {
 
 func (r Repair) change(n *backend.Record) error {
 	if names := sourcesOf(n); r.Kind != SetBack && !slices.Contains(names, r.Source) {
-		return fmt.Errorf("the store has no source or resumable producer of that name, only %d such as %q", len(names), names[:min(len(names), 8)])
+		return fmt.Errorf("the store has no source or resumable producer of that name; the first that it has: %q", names[:min(len(names), 8)])
 	}
 	switch r.Kind {
 	case Skip, Unskip:

@@ -17,7 +17,7 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// Member is a member of a cluster that does nothing by itself: it has no vnodes, no follower and no store.
+// Member is a member of a cluster that does nothing by itself: it has no vnodes and no store.
 type Member struct {
 	Local   local.Parts
 	Cluster cluster.Parts
@@ -42,6 +42,7 @@ func New(t *testing.T, self vnode.Member, vnodes int) *Member {
 		t.Fatal(err)
 	}
 	m.Local.System.Start(func(*actor.PID) (actor.Process, bool) { return other{m}, true })
+	m.Local.System.SpawnFollower(deaf{})
 	t.Cleanup(func() {
 		m.Local.Process.Cancel(api.ErrClosed)
 		m.Local.Process.Join()
@@ -79,3 +80,8 @@ func (o other) SendUserMessage(_ *actor.PID, message any) {
 		o.from.Sent(message)
 	}
 }
+
+// deaf is an actor that ignores its messages.
+type deaf struct{}
+
+func (deaf) Receive(actor.Context) {}

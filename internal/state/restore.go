@@ -190,12 +190,8 @@ func (s *Restorer[K, S]) handOver(k *local.Known, r backend.RestoredSlice, loade
 	if err != nil {
 		return err
 	}
-	positions := r.Positions.Clone()
-	for source, at := range k.View.Cuts {
-		positions[source] = vnode.Position{At: at}
-	}
 	s.system.TellVnode(r.Vnode, &vnode.Restored[K, S]{
-		Slice: slice, Tip: r.Slice, Positions: positions, View: k.View, Self: s.process.Self(),
+		Slice: slice, Tip: r.Slice, Positions: r.Positions, View: k.View, Self: s.process.Self(),
 		Activation: vnode.Activation{Incarnation: s.process.Self().Incarnation, N: s.activations.Add(1)},
 	})
 	s.meters.AddSlice(uint64(r.Size()))

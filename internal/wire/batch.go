@@ -42,6 +42,9 @@ func (f BatchFrame[E]) Done() { f.Batch.Owner.Finish(f.Batch) }
 // its barrier, and its owner sends the rest. An event that is too large for any frame, or that the app's codec fails to
 // encode, is rejected.
 func (f BatchFrame[E]) Append(b []byte) ([]byte, error) {
+	if f.Batch.Lane != nil {
+		return f.appendLane(b), nil
+	}
 	for n := len(f.Batch.Items); ; {
 		out, fit, bad := f.encode(b, n)
 		if fit < n {
@@ -86,13 +89,8 @@ func (f BatchFrame[E]) encode(b []byte, n int) (out []byte, fit int, bad []badEv
 	b = append(b, 0, 0, 0, 0)
 	for i := range x.Items[:n] {
 		at := len(b)
-		b = binary.LittleEndian.AppendUint64(b, uint64(x.Items[i].Slot))
 		var err error
-		b, err = appendEvent(b, f.Events, &x.Items[i].Event)
-		if size := len(b) - at; err == nil && size > f.Limit-batchOverhead {
-			err = fmt.Errorf("%w: the event has %d bytes between instances, cluster.limits.message leaves room for %d", vnode.ErrTooLarge, size, f.Limit-batchOverhead)
-		}
-		switch {
+		switch b, err = f.appendItem(b, i); {
 		case err != nil:
 			b, bad = b[:at], append(bad, badEvent{i, err})
 		case n > 1 && len(b)-begin > f.Limit: // a single event fits
@@ -101,6 +99,16 @@ func (f BatchFrame[E]) encode(b []byte, n int) (out []byte, fit int, bad []badEv
 	}
 	binary.LittleEndian.PutUint32(b[count:], uint32(n-len(bad)))
 	return b, n, bad
+}
+
+// appendItem appends event i with its slot.
+func (f BatchFrame[E]) appendItem(b []byte, i int) ([]byte, error) {
+	at, item := len(b), &f.Batch.Items[i]
+	b, err := appendEvent(binary.LittleEndian.AppendUint64(b, uint64(item.Slot)), f.Events, &item.Event)
+	if size := len(b) - at; err == nil && size > f.Limit-batchOverhead {
+		err = fmt.Errorf("%w: the event has %d bytes between instances, cluster.limits.message leaves room for %d", vnode.ErrTooLarge, size, f.Limit-batchOverhead)
+	}
+	return b, err
 }
 
 // appendEvent is appendSized for the app's codec; a panic becomes an error.
@@ -136,7 +144,10 @@ const minEvent = 9
 // once the rest is read: it counts as taken.
 func DecodeBatch[E any](frame []byte, events vnode.Codec[E], capacity int, b *vnode.Batch[E], reject func(position uint64, err error)) error {
 	r := reader{b: frame[1:]}
-	b.Vnode = r.vnode()
+	if frame[0] == kindLane {
+		return decodeLane(&r, events, capacity, b)
+	}
+	b.Vnode, b.Lane = r.vnode(), nil
 	r.header(&b.Header)
 	b.Base = r.uint()
 	for range r.count(2) {

@@ -18,12 +18,14 @@ import (
 //	1 batch     vnode, header, base, number of asks, and of each its position and whether it is for now; number of events
 //	            (4 bytes, little-endian), and of each its slot (8 bytes, little-endian) and its text
 //	2 reply     kind, vnode, text origin, generation, applied, sealed, barrier, version, round, number of answers, and of
-//	            each its position, whether it refuses, whether it has a value or refuses for a size, and its text
+//	            each its position, whether it refuses, whether it has a value, its text, and the declared errors that it is; positions seen
 //	3 record    see backend.RecordWire
 //	4 captured  attempt, CBOR of the segment (text), positions (a table), number of notes, and of each its vnode, slice,
 //	            base, reach, place in the table and whether it is behind; number of accepted times, and of each its source and time
 //	5 partials  attempt, number, and of each its vnode, slice and text
 //	6 control   CBOR of control
+//	7 lane      parts, each a tag with its source, its base, and its events: a tag, the slot and the text; a last tag; vnode, header, whether
+//	            it asks, is a barrier, and has future events; assumed positions; number of cuts, and of each its source and position
 //
 // A header is text origin, generation, version, from, to, barrier, epoch, round. An attempt is term, number, version. A slice
 // is an activation (incarnation and number) and an attempt. An incarnation or attempt of a slice is written as its index in
@@ -35,6 +37,7 @@ const (
 	kindCaptured
 	kindPartials
 	kindControl
+	kindLane
 )
 
 // Format is the format of frames that this release writes, and the only one that it reads.
@@ -91,7 +94,9 @@ func (w *Codec) Frame(message any) (remote.Frame, error) {
 }
 
 // IsBatch reports whether a frame holds a batch.
-func IsBatch(frame []byte) bool { return len(frame) > 0 && frame[0] == kindBatch }
+func IsBatch(frame []byte) bool {
+	return len(frame) > 0 && (frame[0] == kindBatch || frame[0] == kindLane)
+}
 
 // IsRecord reports whether a frame holds a record.
 func IsRecord(frame []byte) bool { return len(frame) > 0 && frame[0] == kindRecord }

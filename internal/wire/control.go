@@ -16,7 +16,7 @@ import (
 // control is every message between instances that has no frame kind of its own. One of its fields is set.
 type control struct {
 	Wish     wish                   `cbor:"1,keyasint,omitempty"` // kind of a message without data
-	Cut      *protocol.CutNamed     `cbor:"2,keyasint,omitempty"`
+	Cuts     *Cuts                  `cbor:"2,keyasint,omitempty"`
 	Failed   *vnode.Attempt         `cbor:"3,keyasint,omitempty"`
 	Request  *protocol.Request      `cbor:"5,keyasint,omitempty"`
 	Response *response              `cbor:"6,keyasint,omitempty"`
@@ -59,8 +59,8 @@ func controlOf(message any) (*control, error) {
 		return &control{Alive: &m}, nil
 	case Inputs:
 		return &control{Inputs: &m}, nil
-	case protocol.CutNamed:
-		return &control{Cut: &m}, nil
+	case Cuts:
+		return &control{Cuts: &m}, nil
 	case CaptureFailed:
 		return &control{Failed: &m.Attempt}, nil
 	case Working:
@@ -97,9 +97,9 @@ func (c *control) message(from remote.Hello) any {
 		return Due{c.Due}
 	case c.Wish == wishGreet:
 		return GreetMe{}
-	case c.Cut != nil:
-		c.Cut.From = from.Member
-		return *c.Cut
+	case c.Cuts != nil:
+		c.Cuts.From = from.Member
+		return *c.Cuts
 	case c.Failed != nil:
 		return CaptureFailed{*c.Failed}
 	case c.Works != nil:

@@ -1,11 +1,5 @@
 package wire
 
-import (
-	"errors"
-
-	"github.com/sheaf-go/sheaf/vnode"
-)
-
 // The setting cluster.limits.message bounds the events that an instance sends. A record, a report or an answer cannot be refused or made
 // smaller, so every instance takes frames with room for the largest of them.
 const (
@@ -22,17 +16,6 @@ type Limits struct {
 	Frame   int // bytes of a frame
 	Sources int // names of sources, if it coordinates
 }
-
-// reasonOf returns the error of another instance.
-func reasonOf(text []byte, tooLarge bool) error {
-	if tooLarge {
-		return &remoteError{text: string(text), cause: vnode.ErrTooLarge}
-	}
-	return errors.New(string(text))
-}
-
-// Why returns the reason for the first event.
-func (r Rejected) Why() error { return reasonOf(r.Reason, r.TooLarge) }
 
 func refusalText(err error) string {
 	text := err.Error()

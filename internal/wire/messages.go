@@ -17,6 +17,11 @@ type (
 	Due struct{ At vnode.Millis }
 	// CaptureFailed says that an attempt cannot be sealed; the zero attempt stands for the open one.
 	CaptureFailed struct{ Attempt vnode.Attempt }
+	// Cuts are those of the sources that the sender reads.
+	Cuts struct {
+		From vnode.Member `cbor:"-"` // taken from the connection
+		All  []protocol.CutNamed
+	}
 	// Working says that the sender is capturing for an attempt.
 	Working struct{ Attempt vnode.Attempt }
 )
@@ -95,5 +100,5 @@ type Rejected struct {
 	Generation uint64
 	Positions  []uint64 // ascending
 	Reason     []byte   // reason for the first event
-	TooLarge   bool     `cbor:",omitempty"` // the reason is [vnode.ErrTooLarge]
+	Kinds      []uint64 `cbor:",omitempty"` // see [KindsOf]
 }

@@ -1,8 +1,6 @@
 package wire
 
 import (
-	"errors"
-
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -15,7 +13,7 @@ var _ remote.Tracked = replyFrame{}
 
 // Size implements [remote.Frame].
 func (f replyFrame) Size() int {
-	size := 128 + len(f.reply.Origin)
+	size := 128 + len(f.reply.Origin) + 32*len(f.reply.Seen)
 	for _, x := range f.reply.Answers {
 		size += sizeOfAnswer(x)
 	}
@@ -42,7 +40,7 @@ func Fitting(all []vnode.Answer, limit int) (n int) {
 func sizeOfAnswer(x vnode.Answer) int {
 	size := 32 + len(x.Value)
 	if x.Refused != nil {
-		size += len(refusalText(x.Refused))
+		size += len(refusalText(x.Refused)) + 10*len(KindsOf(x.Refused))
 	}
 	return size
 }
@@ -61,12 +59,18 @@ func appendReply(b []byte, x *vnode.Reply) []byte {
 	for _, a := range x.Answers {
 		w.uint(a.Position)
 		w.bool(a.Refused != nil)
-		w.bool(a.Refused == nil && a.Value != nil || errors.Is(a.Refused, vnode.ErrTooLarge))
+		w.bool(a.Refused == nil && a.Value != nil)
 		if a.Refused != nil {
 			a.Value = []byte(refusalText(a.Refused))
 		}
 		w.text(a.Value)
+		kinds := KindsOf(a.Refused)
+		w.uint(uint64(len(kinds)))
+		for _, kind := range kinds {
+			w.uint(kind)
+		}
 	}
+	w.positions(x.Seen)
 	return w.b
 }
 
@@ -80,13 +84,18 @@ func decodeReply(b []byte) (x vnode.Reply, err error) {
 	for range r.count(4) {
 		a := vnode.Answer{Position: r.uint()}
 		refused, given, text := r.bool(), r.bool(), r.text()
+		var kinds []uint64
+		for range r.count(1) {
+			kinds = append(kinds, r.uint())
+		}
 		switch {
 		case refused:
-			a.Refused = reasonOf(text, given)
+			a.Refused = &reason{string(text), kinds}
 		case given:
 			a.Value = append([]byte{}, text...)
 		}
 		x.Answers = append(x.Answers, a)
 	}
+	x.Seen = r.positions()
 	return x, r.end("reply")
 }

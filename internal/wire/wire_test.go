@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/lane"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/remote"
@@ -54,12 +55,18 @@ func wireFrames(t testing.TB, w coder) [][]byte {
 		},
 	}))
 	add(w.encode(merger.Partials{Attempt: attempt, Parts: []merger.Partial{{Vnode: 1, Slice: slice(4), Bytes: []byte("part")}, {Vnode: 2, Slice: slice(5), Bytes: []byte{}}}}))
-	add(w.encode(protocol.CutNamed{Source: "flights-0", Attempt: attempt, At: 140, Ended: true, Newest: 978_307_200_000}))
+	add(w.encode(wire.Cuts{All: []protocol.CutNamed{{Source: "flights-0", Attempt: attempt, At: 140, Ended: true, Newest: 978_307_200_000}}}))
 	add(w.encode(protocol.MemberReport{
 		From: vnode.Member{Instance: "n1", Incarnation: id(3), Address: "10.0.0.1:7070"}, Supersedes: id(4),
 		Claim: backend.Claim{Instance: "n1", Vnodes: backend.ListVnodes(backend.VnodeRange{First: 0, Last: 7}), Merger: "n0"},
 	}))
 	add(w.encode(protocol.Response{Ticket: 8, Generation: 2, Epoch: 41, Seq: 77, Err: protocol.ErrAttached}))
+	b.Origin, b.Generation, b.Lane = "", 0, &lane.Load{
+		Parts: []lane.Part{{Source: 3, Base: 100}, {Source: 0, First: 1, Base: 7}}, Assumes: map[string]uint64{"flights-0": 90},
+		Barrier: true, Cuts: []lane.Mark{{Source: 0, At: 50}, {Source: 3, At: 140}},
+	}
+	add(w.encode(b))
+	add(w.encode(vnode.Reply{Kind: vnode.Gap, Vnode: 9, Version: 5, Round: 7, Seen: map[string]uint64{"flights-0": 90}}))
 	add(w.encode(wire.Hurry{}))
 	add(w.encode(wire.Due{At: 5}))
 	add(w.encode(wire.Working{Attempt: attempt}))
@@ -209,7 +216,7 @@ func TestControlMessagesArriveAsSent(t *testing.T) {
 		wire.Query{Ticket: 1},
 		wire.Answer{Ticket: 1},
 		wire.Rejected{Origin: "till"},
-		protocol.CutNamed{From: from.Member, At: 9},
+		wire.Cuts{From: from.Member, All: []protocol.CutNamed{{, At: 9}}},
 		protocol.Request{From: from.Member, Sender: from.Sender, Pin: "p"},
 		protocol.Response{Ticket: 8},
 		protocol.MemberReport{From: from.Member, Zone: "a"},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
@@ -18,6 +19,7 @@ import (
 type repairCommand struct {
 	name  string
 	flags *flag.FlagSet
+	now   bool // the time is that of this machine
 	repair.Repair
 }
 
@@ -56,10 +58,10 @@ func reopenSource(args []string, s cli.Streams) error {
 
 func setTimeBack(args []string, s cli.Streams) error {
 	c := newRepairCommand("set-time-back", repair.SetBack, "Sets the time of the app back, after a wrong clock or an event from the future.")
-	to := c.flags.String("to", "", "the right `time`: now, or one such as 2026-03-01T12:00:00Z; with event time, none later than the events that are to come")
+	to := c.flags.String("to", "", "the right `time`: now, or with event time that of the newest right event, such as 2026-03-01T12:00:00Z")
 	return c.run(args, s, func() (err error) {
 		at := time.Now()
-		if *to != "now" {
+		if c.now = *to == "now"; !c.now {
 			at, err = time.Parse(time.RFC3339, *to)
 		}
 		if c.Time = vnode.MillisOf(at); err != nil {
@@ -91,6 +93,10 @@ func (c *repairCommand) run(args []string, s cli.Streams, checks ...func() error
 	change := func(_ context.Context, _ *cli.State, n, newest *backend.Record) error {
 		cut, _ := newest.CutOf(c.Source)
 		done.Cut = cut.At
+		if c.now && slices.ContainsFunc(newest.Cuts, func(c backend.Cut) bool { return c.Newest != 0 }) {
+			return fmt.Errorf("the time of this app follows its sources, and older events would be late: give --to the time of the newest right event, "+
+				"such as %s if they are live", c.Time.Time().Format(time.RFC3339))
+		}
 		return c.Apply(n)
 	}
 	if ctx := context.Background(); *dry {

@@ -1,0 +1,76 @@
+package deal
+
+import "github.com/sheaf-go/sheaf/vnode"
+
+// Stream is a source while this instance reads it. The shell reads events behind [Stream.At], which moves back when a vnode needs some again.
+type Stream struct {
+	name  string
+	index int    // in the newest table; -1 once it is stopped
+	since uint64 // version of the assignment under which it began
+
+	sealed  uint64
+	at      uint64
+	high    uint64   // highest position ever read
+	reached uint64   // highest position that a vnode has told: no cut lies below
+	cut     uint64   // of the open attempt
+	given   []uint64 // while at is below high, by vnode: it was given every event up to here, or up to at
+	ended   bool
+	redoing bool         // the events up to high are read again after a repair, so their time is not known yet
+	newest  vnode.Millis // time of the source at high
+}
+
+// Index returns the number by which batches name the source; -1 if the stream is stopped.
+func (s *Stream) Index() int { return s.index }
+
+// At returns the position behind which the next event is to be read.
+func (s *Stream) At() uint64 { return s.at }
+
+// High returns the highest position ever read.
+func (s *Stream) High() uint64 { return s.high }
+
+// Sealed returns the cut of the newest record.
+func (s *Stream) Sealed() uint64 { return s.sealed }
+
+// Replaying reports whether the next events were given to some vnodes before.
+func (s *Stream) Replaying() bool { return s.at < s.high }
+
+// Owes reports whether some vnodes lack events that others have. No epoch is sealed until these are read.
+func (s *Stream) Owes() bool { return s.at < max(s.high, s.reached) }
+
+// Takes reports whether v lacks the event at a position behind At.
+func (s *Stream) Takes(v vnode.ID, position uint64) bool {
+	return s.given == nil || position > s.given[v]
+}
+
+// See notes a time of the source, before it advances there.
+func (s *Stream) See(t vnode.Millis) { s.newest = s.newest.Later(t) }
+
+// Advance says that the events up to a position were given to the vnodes that take them.
+func (s *Stream) Advance(to uint64) {
+	if s.at = max(s.at, to); s.at >= s.high {
+		s.high, s.given, s.redoing = s.at, nil, false
+	}
+}
+
+// End says that no event follows High.
+func (s *Stream) End() { s.ended = true }
+
+// Ended reports whether End was called.
+func (s *Stream) Ended() bool { return s.ended }
+
+// rewind arranges that v, one of some vnodes, is given its events behind a position again.
+func (s *Stream) rewind(v vnode.ID, vnodes int, to uint64) {
+	if to = min(max(to, s.sealed), s.high); s.given == nil {
+		if to == s.high {
+			return
+		}
+		s.given = make([]uint64, vnodes)
+	}
+	if to < s.at {
+		for u := range s.given {
+			s.given[u] = max(s.given[u], s.at)
+		}
+		s.at = to
+	}
+	s.given[v] = to
+}
