@@ -216,7 +216,7 @@ func TestControlMessagesArriveAsSent(t *testing.T) {
 		wire.Query{Ticket: 1},
 		wire.Answer{Ticket: 1},
 		wire.Rejected{Origin: "till"},
-		wire.Cuts{From: from.Member, All: []protocol.CutNamed{{, At: 9}}},
+		wire.Cuts{From: from.Member, All: []protocol.CutNamed{{At: 9}}},
 		protocol.Request{From: from.Member, Sender: from.Sender, Pin: "p"},
 		protocol.Response{Ticket: 8},
 		protocol.MemberReport{From: from.Member, Zone: "a"},
