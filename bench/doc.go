@@ -9,6 +9,7 @@
 //	go test ./bench -run '^$' -bench Failover -benchtime 1x -full
 //
 //	BenchmarkThroughput     events per second and time between seals, by keys, vnodes, states and ways of events
+//	BenchmarkSources        what many sources cost beside one: in catch-up, when idle, and on a network with delay
 //	BenchmarkLatency        Get, Send until it is seen, sealed, or at a sink; idle and at full load
 //	BenchmarkCrowd          how much many readers slow a source down
 //	BenchmarkFlush          Flush after one event and after 1 % of the keys changed, with and without a result

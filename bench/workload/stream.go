@@ -151,9 +151,10 @@ func (r *reader) Read(ctx context.Context, into []Event, _ []uint64) (int, error
 		select {
 		case <-r.ended:
 			return 0, io.EOF
-		case <-ctx.Done():
-			return 0, ctx.Err()
-		default:
+		default: // one channel needs no lock; with two, the select would cost a reader of single events more than Sheaf does
+		}
+		if err := ctx.Err(); err != nil {
+			return 0, err
 		}
 		if r.at >= r.events {
 			return 0, io.EOF
