@@ -22,6 +22,10 @@ func TestLostEndIsToldAndGivenUpOnPurpose(t *testing.T) {
 	if !errors.As(err, &end) || end.Left != 3 {
 		t.Fatalf("open without the records after epoch 3: got %v, want a LostEndError that says so", err)
 	}
+	for _, writes := range [][]string{{"pin", "--name", "p"}, {"gc"}, {"set-time-back", "--to", "2020-01-01T00:00:00Z"}} {
+		call(t, append(writes, "--state", dir)...).want(t, 1, "sheaf adopt") // it would hide the loss
+	}
+	call(t, "export", "--state", dir).want(t, 0, "warning", "epoch 3")
 	call(t, "verify", "--state", dir).want(t, 1, "sheaf adopt", "epoch 3")
 	call(t, "adopt", "--state", dir, "--cluster", "sheaf").want(t, 0)
 	in, err := sheaf.Open(t.Context(), config, counter[string]())

@@ -100,7 +100,7 @@ func (t *AppTime) held(k *local.Known, now time.Time) error {
 	if now.Sub(t.free) < local.TellAfter {
 		return nil
 	}
-	return fmt.Errorf("source %q holds it back, and no member reads that, so wake-ups wait: attach it again, or if it is gone for good, "+
+	return fmt.Errorf("source %q holds it back, and no member reads that, so wake-ups wait: attach it again, or if no program will ever attach it, "+
 		"run sheaf forget-source or Instance.ForgetSource", by.Source)
 }
 

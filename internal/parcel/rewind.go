@@ -16,6 +16,9 @@ func Before(ctx context.Context, ledger *backend.Ledger, in backend.Restorer, ou
 	if err != nil {
 		return backend.Output{}, err
 	}
+	if e > in.Record.Epoch {
+		return backend.Output{}, fmt.Errorf("epoch %d is not sealed: the newest is %d", e, in.Record.Epoch)
+	}
 	if e > now.Epoch {
 		return backend.Output{}, fmt.Errorf("epoch %d of output %q is still to be sent: by the store, its sink has epoch %d", e, output, now.Epoch)
 	}

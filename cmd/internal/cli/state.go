@@ -31,6 +31,9 @@ func Write(ctx context.Context, config backend.Config, do func(*State) error) er
 		return err
 	}
 	return use(ctx, store, func(s *State) error {
+		if err := s.Ledger.CheckEnd(ctx, s.Newest); err != nil { // a new record would take the place of a lost one, and hide the loss
+			return err
+		}
 		err := do(s)
 		_ = s.Ledger.Close(ctx) // an error costs only the hint at the newest record
 		return err

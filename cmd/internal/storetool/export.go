@@ -27,6 +27,7 @@ func export(args []string, s cli.Streams) error {
 	}
 	ctx := context.Background()
 	return cli.Read(ctx, config, func(state *cli.State) error {
+		warnOfLostEnd(ctx, state, s)
 		rec, err := recordOf(ctx, state.Ledger, state.Newest, vnode.Epoch(*epoch))
 		if err != nil {
 			return err

@@ -23,6 +23,7 @@ func inspect(args []string, s cli.Streams) error {
 	}
 	ctx := context.Background()
 	return cli.Read(ctx, config, func(state *cli.State) error {
+		warnOfLostEnd(ctx, state, s)
 		seen := describe(state.Newest)
 		if *asJSON {
 			lines := cli.JSON(s.Out)

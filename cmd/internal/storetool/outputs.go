@@ -68,7 +68,7 @@ func skipOutput(args []string, s cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	return amend(config, "skip-output", func(_ context.Context, _ *cli.State, n, _ *backend.Record) error {
+	return amend(config, s.Notes, "skip-output", func(_ context.Context, _ *cli.State, n, _ *backend.Record) error {
 		return parcel.Skip(n, backend.SkippedMessages{Output: m.Output, First: vnode.Epoch(m.Epoch), Last: vnode.Epoch(m.Through), N: m.Message})
 	}, func(*backend.Record) error {
 		if *asJSON {
@@ -94,7 +94,7 @@ func resendOutput(args []string, s cli.Streams) error {
 		return err
 	}
 	var to backend.Output
-	return amend(config, "resend-output", func(ctx context.Context, s *cli.State, n, newest *backend.Record) (err error) {
+	return amend(config, s.Notes, "resend-output", func(ctx context.Context, s *cli.State, n, newest *backend.Record) (err error) {
 		if to.Name == "" { // only once: a slow try would lose each time to a running program
 			if to, err = parcel.Before(ctx, s.Ledger, backend.Restorer{Objects: s.Objects, Record: newest}, m.Output, vnode.Epoch(m.Epoch)); err != nil {
 				return err
@@ -108,7 +108,7 @@ func resendOutput(args []string, s cli.Streams) error {
 		if *asJSON {
 			return json.NewEncoder(s.Out).Encode(m)
 		}
-		_, err := fmt.Fprintf(s.Out, "%v are sent again, after position %q\n", &m, m.After)
+		_, err := fmt.Fprintf(s.Out, "%v are sent again, after position %q; an idle program begins with its next epoch\n", &m, m.After)
 		return err
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/google/uuid"
 
@@ -20,7 +21,7 @@ func pin(args []string, s cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	return amend(config, "pin", func(ctx context.Context, s *cli.State, n, newest *backend.Record) error {
+	return amend(config, s.Notes, "pin", func(ctx context.Context, s *cli.State, n, newest *backend.Record) error {
 		pinned, err := recordOf(ctx, s.Ledger, newest, vnode.Epoch(*epoch))
 		if err != nil {
 			return err
@@ -44,7 +45,7 @@ func unpin(args []string, s cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	return amend(config, "unpin", func(_ context.Context, _ *cli.State, n, _ *backend.Record) error {
+	return amend(config, s.Notes, "unpin", func(_ context.Context, _ *cli.State, n, _ *backend.Record) error {
 		return backend.WithoutPin(n, *name)
 	}, func(*backend.Record) error {
 		_, err := fmt.Fprintf(s.Out, "dropped pin %s\n", *name)
@@ -65,7 +66,7 @@ func dropOutput(args []string, s cli.Streams) error {
 		return err
 	}
 	waits := "nothing waited for its sink"
-	return amend(config, "drop-output", func(_ context.Context, _ *cli.State, n, newest *backend.Record) error {
+	return amend(config, s.Notes, "drop-output", func(_ context.Context, _ *cli.State, n, newest *backend.Record) error {
 		for _, o := range newest.Outputs {
 			if o.Name == *name && o.Epoch < newest.Epoch {
 				waits = fmt.Sprintf("with the messages of epochs %d to %d, which its sink lacked", o.Epoch+1, newest.Epoch)
@@ -87,7 +88,7 @@ func pinName(name string) error {
 
 // amend appends a record to a state that another process may run meanwhile, and passes the new record to tell.
 func amend(
-	config backend.Config, tool string,
+	config backend.Config, notes io.Writer, tool string,
 	change func(ctx context.Context, s *cli.State, n, newest *backend.Record) error, tell func(*backend.Record) error,
 ) error {
 	ctx := context.Background()
@@ -99,6 +100,9 @@ func amend(
 		rec, err := s.Ledger.Amend(ctx, writer, s.Newest, func(n, newest *backend.Record) error { return change(ctx, s, n, newest) })
 		if err != nil {
 			return err
+		}
+		if was, is := s.Newest.Identity.Format, rec.Next(writer, rec.Time).Identity.Format; is != was {
+			fmt.Fprintf(notes, "the store has format %d now: a program of v0.1.0 seals nothing more on it, until it is built with this release\n", is)
 		}
 		return tell(rec)
 	})

@@ -102,10 +102,13 @@ func (c *repairCommand) run(args []string, s cli.Streams, checks ...func() error
 	if ctx := context.Background(); *dry {
 		err = cli.Read(ctx, config, func(s *cli.State) error { return change(ctx, s, s.Newest.Next(vnode.Member{}, time.Now()), s.Newest) })
 	} else {
-		err = amend(config, c.name, change, func(rec *backend.Record) error { done.Record = rec.Seq; return nil })
+		err = amend(config, s.Notes, c.name, change, func(rec *backend.Record) error { done.Record = rec.Seq; return nil })
 	}
 	if err != nil {
 		return err
+	}
+	if c.Kind == repair.Forget {
+		fmt.Fprintln(s.Notes, "a program that attaches this source again counts its events again")
 	}
 	if *asJSON {
 		return json.NewEncoder(s.Out).Encode(done)

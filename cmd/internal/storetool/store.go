@@ -1,7 +1,10 @@
 package storetool
 
 import (
+	"context"
+	"errors"
 	"flag"
+	"fmt"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
@@ -23,4 +26,11 @@ func parse(f *flag.FlagSet, args []string, s cli.Streams, checks ...func() error
 		return backend.Config{}, err
 	}
 	return where.Backend()
+}
+
+// warnOfLostEnd says so if a command shows an older record than the newest that the store had.
+func warnOfLostEnd(ctx context.Context, state *cli.State, s cli.Streams) {
+	if lost, is := errors.AsType[*backend.LostEndError](state.Ledger.CheckEnd(ctx, state.Newest)); is {
+		fmt.Fprintln(s.Notes, "warning:", lost)
+	}
 }
