@@ -32,6 +32,7 @@ func build(t *testing.T, example string) func(dir string) *exec.Cmd {
 func TestOutputIsRight(t *testing.T) {
 	for example, want := range map[string]string{
 		"join":        "order 1: the payment is missing\norder 2: cup for 900 cents\norder 4: the order is missing\n",
+		"kafka":       "sale 1: item \"tea\", 0 cents\nsale 2: item \"cup\", 900 cents\nsale 4: item \"\", 100 cents\n",
 		"ratelimit":   "second 0: false\nsecond 0: true\nsecond 0: true\nsecond 0: true\nsecond 1: false\nsecond 1: true\nsecond 9: true\n",
 		"reservation": "ann: seat 1\nann: seat 1\nbob: seat 2\ncid: seat 3\ndan: the show is sold out\n",
 		"sessions":    "ann saw [home shop cart]\nann saw [home]\nbob saw [home]\n",

@@ -46,6 +46,7 @@ func mayImport() map[string][]string {
 		"internal/roomtest": {"vnode", "backend", "remote", "actors/api", "internal/local", "internal/cluster"},
 		".":                 {"vnode", "backend", "merger", "remote", "actors", "actors/api", "actors/protocol", "internal/repair", "internal/storehook"},
 		"actors/bridge":     {"."},
+		"connect/kafka":     {".", "backend"},
 		"sheaftest":         {".", "vnode", "backend", "merger", "internal/storehook", "internal/nettest"},
 		"systemtest": {
 			".", "internal/origin", "vnode", "backend", "remote", "internal/repair", "internal/parcel", "actors", "actors/api", "actors/protocol", "internal/storehook",
@@ -77,7 +78,7 @@ func protoactorUsers() []string {
 // protoactor's own remoting.
 func notLinked() []string {
 	return []string{
-		"cloud.google.com/", "github.com/aws/", "github.com/Azure/", "github.com/hashicorp/memberlist",
+		"cloud.google.com/", "github.com/aws/", "github.com/Azure/", "github.com/hashicorp/memberlist", "github.com/twmb/franz-go",
 		protoactor + "/remote", protoactor + "/cluster", protoactor + "/persistence",
 	}
 }

@@ -1,5 +1,5 @@
 // Package peers measures Sheaf beside what a Go program would use instead: a map with a snapshot in a file, or with
-// Pebble, bbolt or SQLite, and protoactor-go with a message per event.
+// Pebble, bbolt or SQLite, protoactor-go with a message per event, and a bare Kafka client.
 //
 // The package is a module of its own, so that a program with Sheaf does not depend on the peers.
 package peers

@@ -1,0 +1,117 @@
+package peers_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/connect/kafka"
+)
+
+const kafkaEvents = 1 << 20
+
+type charge struct{ Card, Cents int }
+
+// BenchmarkKafka reads a backlog of JSON records from a broker in the process, and keeps a sum for each of 10,000 keys. The bare client does
+// that in one goroutine with a map, and Sheaf until the last event is sealed on a local disk. The ratio should be at least 0.8.
+func BenchmarkKafka(b *testing.B) {
+	for _, partitions := range []int32{1, 64, 512} {
+		b.Run(fmt.Sprint("partitions=", partitions), func(b *testing.B) {
+			seeds := filledBroker(b, partitions)
+			var bare, through time.Duration
+			for b.Loop() {
+				bare += sumWithClient(b, seeds)
+				through += sumWithSheaf(b, seeds)
+			}
+			b.ReportMetric(float64(b.N)*kafkaEvents/bare.Seconds(), "client-events/s")
+			b.ReportMetric(float64(b.N)*kafkaEvents/through.Seconds(), "sheaf-events/s")
+			b.ReportMetric(bare.Seconds()/through.Seconds(), "ratio")
+		})
+	}
+}
+
+func filledBroker(b *testing.B, partitions int32) kgo.Opt {
+	broker := kfake.MustCluster(kfake.NumBrokers(1), kfake.SeedTopics(partitions, "charges"))
+	b.Cleanup(broker.Close)
+	seeds := kgo.SeedBrokers(broker.ListenAddrs()...)
+	client, err := kgo.NewClient(seeds, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer client.Close()
+	var produced kgo.FirstErrPromise
+	for i := range int32(kafkaEvents) {
+		value := fmt.Appendf(nil, `{"Card":%d,"Cents":%d}`, i%10_000, i%97)
+		client.Produce(b.Context(), &kgo.Record{Topic: "charges", Partition: i / 256 % partitions, Value: value}, produced.Promise())
+	}
+	if err := produced.Err(); err != nil {
+		b.Fatal(err)
+	}
+	return seeds
+}
+
+func sumWithClient(b *testing.B, seeds kgo.Opt) time.Duration {
+	began, sums := time.Now(), map[int]int{}
+	client, err := kgo.NewClient(seeds, kgo.ConsumeTopics("charges"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer client.Close()
+	for n := 0; n < kafkaEvents; {
+		fetches := client.PollFetches(b.Context())
+		if err := fetches.Err(); err != nil {
+			b.Fatal(err)
+		}
+		fetches.EachRecord(func(r *kgo.Record) {
+			c, err := kafka.FromJSON[charge](r)
+			if err != nil {
+				b.Fatal(err)
+			}
+			sums[c.Card] += c.Cents
+			n++
+		})
+	}
+	return time.Since(began)
+}
+
+func sumWithSheaf(b *testing.B, seeds kgo.Opt) time.Duration {
+	in, err := sheaf.Open(b.Context(), sheaf.Config{State: backend.Local(b.TempDir())}, sheaf.App[int, charge, int]{
+		Name:   "charges",
+		KeyOf:  func(c charge) int { return c.Card },
+		Update: func(_ *sheaf.Turn, sum *int, c charge) error { *sum += c.Cents; return nil },
+	})
+	if err != nil {
+		b.Fatal(err)
+	}
+	began := time.Now()
+	topics, err := kafka.Open(b.Context(), kafka.Config{Client: []kgo.Opt{seeds}, Topics: []string{"charges"}}, kafka.FromJSON[charge])
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer topics.Close()
+	if _, err := in.AttachAll(b.Context(), topics.Sources()); err != nil {
+		b.Fatal(err)
+	}
+	for read := uint64(0); read < kafkaEvents && in.Err() == nil; {
+		<-time.After(10 * time.Millisecond)
+		read = 0
+		for _, s := range in.Status().Sources {
+			read += s.Read
+		}
+	}
+	err = in.Flush(b.Context())
+	took, sealed := time.Since(began), uint64(0)
+	for _, cut := range in.Cuts() {
+		sealed += cut.At
+	}
+	if err := errors.Join(err, in.Close(b.Context())); err != nil || sealed != kafkaEvents {
+		b.Fatalf("sealed %d events of %d: %v", sealed, kafkaEvents, err)
+	}
+	return took
+}

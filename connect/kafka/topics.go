@@ -1,0 +1,130 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"go.uber.org/zap"
+
+	"github.com/sheaf-go/sheaf"
+)
+
+// Config says which topics to read.
+type Config struct {
+	// Client holds the options of the client: kgo.SeedBrokers, and those for TLS and SASL. Of the options for consuming, FetchMaxBytes,
+	// FetchMaxPartitionBytes and WithDecompressor apply. Those that name topics or a group are refused.
+	Client []kgo.Opt
+	// Topics are the names of the topics, at least one. They must exist.
+	Topics []string
+	// Group is a consumer group that gets the sealed offsets, so that Kafka's tools show the lag. They are never read back. Default: none.
+	Group string
+	// SkipDeleted lets a partition go on at its oldest record if Kafka has deleted records that were not read. By default it stops with a
+	// [*sheaf.TrimmedError].
+	SkipDeleted bool
+	// Logger is told of skipped records, and of offsets that the group did not take. Default: silent.
+	Logger *zap.Logger
+}
+
+// Topics reads the partitions of some topics over one client.
+type Topics[E any] struct {
+	config  Config
+	decode  func(*kgo.Record) (E, error)
+	brokers *brokers
+}
+
+// Open connects to Kafka and lists the partitions. It fails if a topic does not exist, or no broker answers within ten seconds.
+//
+// Several goroutines call decode at once. If it returns an error or panics, the record goes to the app's dead letters. An event may refer to
+// the bytes of its record, but then keeps the whole fetch in memory.
+func Open[E any](ctx context.Context, c Config, decode func(*kgo.Record) (E, error)) (*Topics[E], error) {
+	if len(c.Topics) == 0 || slices.Contains(c.Topics, "") {
+		return nil, fmt.Errorf("%w: kafka.Config.Topics is empty, or holds an empty name", ErrConfig)
+	}
+	if decode == nil {
+		return nil, fmt.Errorf("%w: decode of kafka.Open is nil: pass kafka.FromJSON or your own", ErrConfig)
+	}
+	c.Topics, c.Logger = slices.Compact(slices.Sorted(slices.Values(c.Topics))), cmp.Or(c.Logger, zap.NewNop())
+	b, err := openBrokers(ctx, c)
+	if err != nil {
+		return nil, fmt.Errorf("open Kafka topics %q: %w", c.Topics, err)
+	}
+	return &Topics[E]{c, decode, b}, nil
+}
+
+// Sources returns a source for each partition that is known now, with names such as "orders/3". [Topics.Feed] attaches them for you.
+func (t *Topics[E]) Sources() map[string]sheaf.Source[E] {
+	all := map[string]sheaf.Source[E]{}
+	for _, p := range t.brokers.partitions() {
+		all[p.String()] = &source[E]{partition: p, topics: t}
+	}
+	return all
+}
+
+// Instance is what [Topics.Feed] needs of a [sheaf.Instance].
+type Instance[E any] interface {
+	AttachAll(ctx context.Context, sources map[string]sheaf.Source[E]) (map[string]<-chan struct{}, error)
+	Cuts() []sheaf.Cut
+	Status() sheaf.Status
+	Done() <-chan struct{}
+	Err() error
+}
+
+// Feed attaches all partitions to an instance. It then attaches new ones as they appear, and mirrors the sealed offsets to [Config].Group.
+// Call it once, on every member of an elastic cluster.
+//
+// It returns nil when the instance or the topics are closed. It returns an error when the instance fails, a partition cannot be attached, or
+// ctx ends. Attached partitions are read on until the instance is closed. A broker that is away does not end Feed: see [sheaf.Status].
+func (t *Topics[E]) Feed(ctx context.Context, in Instance[E]) error {
+	var mirroring sync.WaitGroup
+	defer mirroring.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if t.config.Group != "" {
+		mirroring.Go(func() { t.mirror(ctx, in) })
+	}
+	for attached := map[string]sheaf.Source[E]{}; ; {
+		fresh := t.Sources()
+		maps.DeleteFunc(fresh, func(name string, _ sheaf.Source[E]) bool { return attached[name] != nil })
+		if err := attach(ctx, in, fresh); err != nil {
+			return unlessClosed(err)
+		}
+		maps.Copy(attached, fresh)
+		select {
+		case <-time.After(lookEvery):
+		case <-t.brokers.life.Done():
+			return nil
+		case <-in.Done():
+			return unlessClosed(in.Err())
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func attach[E any](ctx context.Context, in Instance[E], sources map[string]sheaf.Source[E]) error {
+	if len(sources) == 0 {
+		return nil
+	}
+	_, err := in.AttachAll(ctx, sources)
+	if _, is := errors.AsType[*sheaf.LogError](err); is {
+		return fmt.Errorf("%w: %w", err, ErrRecreated)
+	}
+	return err
+}
+
+func unlessClosed(err error) error {
+	if errors.Is(err, sheaf.ErrClosed) {
+		return nil
+	}
+	return err
+}
+
+// Close ends all readers and the client. Close the instance first. Close may be called twice.
+func (t *Topics[E]) Close() { t.brokers.close() }
