@@ -55,7 +55,8 @@ func mayImport() map[string][]string {
 		"internal/nettest":    {"vnode", "remote"},
 		"internal/promises":   {".", "vnode", "backend", "remote", "internal/storehook", "internal/nettest"},
 		"internal/servertest": {"backend", "vnode"},
-		"cmd":                 {".", "vnode", "backend", "merger", "remote", "internal/repair", "internal/parcel"},
+		"connect/files":       {".", "backend"},
+		"cmd":                 {".", "connect/files", "vnode", "backend", "merger", "remote", "internal/repair", "internal/parcel"},
 		"bench":               {".", "vnode", "backend", "merger", "remote", "internal/storehook"},
 	}
 }
@@ -80,6 +81,7 @@ func notLinked() []string {
 	return []string{
 		"cloud.google.com/", "github.com/aws/", "github.com/Azure/", "github.com/hashicorp/memberlist", "github.com/twmb/franz-go",
 		protoactor + "/remote", protoactor + "/cluster", protoactor + "/persistence",
+		"github.com/jszwec/csvutil",
 	}
 }
 

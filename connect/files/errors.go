@@ -1,0 +1,36 @@
+package files
+
+import (
+	"errors"
+	"fmt"
+)
+
+// ErrChanged says that the files no longer begin with the rows that were read from them.
+var ErrChanged = errors.New("a file was replaced, cut, rotated, removed, or added out of order")
+
+// ErrFenced says that a sink has refused messages that do not follow its newest file.
+var ErrFenced = errors.New("another writer came first, or files were removed")
+
+// RowError says why a row is no event. It is the Err of a [sheaf.UndecodableError].
+type RowError struct {
+	File   string
+	Line   int    // where the row begins, from 1
+	Column int    // number of the cell in CSV, of the byte in JSON, from 1; 0 if the whole row is wrong
+	Field  string // name of that column; empty if unknown
+	Err    error
+}
+
+func (e *RowError) Error() string {
+	place := fmt.Sprintf("%s: line %d", e.File, e.Line)
+	if e.Column > 0 {
+		place += fmt.Sprintf(", column %d", e.Column)
+	}
+	if e.Field != "" {
+		place += " (" + e.Field + ")"
+	}
+	return fmt.Sprintf("%s: %v", place, e.Err)
+}
+
+func (e *RowError) Unwrap() error { return e.Err }
+
+var errEncoding = errors.New("the text is not UTF-8: save the file as UTF-8")

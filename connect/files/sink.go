@@ -1,0 +1,145 @@
+package files
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+)
+
+// Sink writes each message once, as a line {"position":"store/epoch/number","value":…}. Each batch is a file OUTPUT/NUMBER.jsonl that
+// appears whole and never changes. Only one writer can create the next number; the other gets [ErrFenced].
+//
+// The newest file holds the position of the sink, and must stay. The others may be deleted, the oldest first.
+type Sink[M any] struct {
+	objects backend.Objects
+
+	mu     sync.Mutex // guards newest
+	newest map[string]batchFile
+}
+
+var (
+	_ sheaf.Sink[string] = (*Sink[string])(nil)
+	_ sheaf.Resumer      = (*Sink[string])(nil)
+)
+
+// batchFile is a file of an output.
+type batchFile struct {
+	number uint64 // 0 if there is none
+	last   sheaf.MessagePosition
+}
+
+type messageLine[M any] struct {
+	Position string `json:"position"`
+	Value    M      `json:"value"`
+}
+
+// NewSink returns a sink to a folder or bucket, which [backend.OpenURL] opens.
+func NewSink[M any](objects backend.Objects) *Sink[M] {
+	return &Sink[M]{objects: objects, newest: map[string]batchFile{}}
+}
+
+func folderOf(output string) string {
+	name := url.QueryEscape(output)
+	if rest, hidden := strings.CutPrefix(name, "."); hidden {
+		name = "%2E" + rest
+	}
+	return name + "/"
+}
+
+func keyOf(output string, number uint64) string {
+	return fmt.Sprintf("%s%020d.jsonl", folderOf(output), number)
+}
+
+// Resume returns the position in the last line of the newest file.
+func (s *Sink[M]) Resume(ctx context.Context, output string) (sheaf.MessagePosition, error) {
+	newest, err := s.find(ctx, output)
+	if err == nil {
+		s.remember(output, newest)
+	}
+	return newest.last, err
+}
+
+func (s *Sink[M]) find(ctx context.Context, output string) (newest batchFile, err error) {
+	folder := folderOf(output)
+	err = s.objects.List(ctx, folder, func(key string, _ int64) bool {
+		if n, err := strconv.ParseUint(strings.TrimSuffix(key[len(folder):], ".jsonl"), 10, 64); err == nil && key == keyOf(output, n) {
+			newest.number = n
+		}
+		return true
+	})
+	if err != nil || newest.number == 0 {
+		return newest, err
+	}
+	key := keyOf(output, newest.number)
+	data, err := s.objects.Get(ctx, key, backend.Range{})
+	if err == nil {
+		err = s.objects.Create(ctx, key, data) // its writer may have crashed before it was durable
+	}
+	if err != nil && !errors.Is(err, backend.ErrExists) {
+		return newest, err
+	}
+	data = bytes.TrimSpace(data)
+	line := messageLine[json.RawMessage]{Position: "none"}
+	if err = json.Unmarshal(data[bytes.LastIndexByte(data, '\n')+1:], &line); err == nil {
+		newest.last, err = sheaf.ParseMessagePosition(line.Position)
+	}
+	if err != nil {
+		return newest, fmt.Errorf("the last line of %s has no position, restore the file: %w", key, err)
+	}
+	return newest, nil
+}
+
+func (s *Sink[M]) remember(output string, newest batchFile) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.newest[output] = newest
+}
+
+// before returns the file that some messages would follow. If the remembered one is deleted, the next number may be free for the second time.
+func (s *Sink[M]) before(ctx context.Context, m sheaf.Messages[M]) (batchFile, error) {
+	s.mu.Lock()
+	known := s.newest[m.Output]
+	s.mu.Unlock()
+	if known.number > 0 && known.last == m.After {
+		if _, err := s.objects.Get(ctx, keyOf(m.Output, known.number), backend.Range{Size: 1}); !errors.Is(err, backend.ErrNotFound) {
+			return known, err
+		}
+	}
+	return s.find(ctx, m.Output)
+}
+
+// Emit writes all of the messages, or none.
+func (s *Sink[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
+	var data bytes.Buffer
+	lines := json.NewEncoder(&data)
+	lines.SetEscapeHTML(false)
+	for _, message := range m.All {
+		if err := lines.Encode(&messageLine[M]{message.Position.String(), message.Value}); err != nil {
+			return fmt.Errorf("write message %v: %w", message.Position, err)
+		}
+	}
+	newest, err := s.before(ctx, m)
+	if err != nil {
+		return err
+	}
+	if newest.last != m.After {
+		return fmt.Errorf("the files in %s end at %q, but these messages follow %q: %w", folderOf(m.Output), newest.last, m.After, ErrFenced)
+	}
+	key := keyOf(m.Output, newest.number+1)
+	switch err = s.objects.Create(ctx, key, data.Bytes()); {
+	case err == nil:
+		s.remember(m.Output, batchFile{newest.number + 1, m.Last()})
+	case errors.Is(err, backend.ErrExists):
+		err = fmt.Errorf("%s exists: %w", key, ErrFenced)
+	}
+	return err
+}
