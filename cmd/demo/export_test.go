@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"io"
+	"strings"
 
+	"github.com/klauspost/compress/zstd"
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf"
@@ -26,11 +28,7 @@ func RunThrough(args []string, s cli.Streams, through func(open func() (io.ReadC
 		if err := o.parse(f, args, s); err != nil {
 			return err
 		}
-		config, err := o.Backend()
-		if err != nil {
-			return err
-		}
-		in, err := openInput(o.input)
+		config, in, err := o.open()
 		if err != nil {
 			return err
 		}
@@ -46,6 +44,19 @@ func EpochFileName(e sheaf.Epoch) string { return epochFileName(e) }
 // DrawPicture draws the progress and the owners of the vnodes.
 func DrawPicture(rows, all int64, owners, ids []string) string {
 	return drawPicture(rows, all, owners, ids)
+}
+
+// text opens the text of a plain input, or of one in zstd.
+func (in *input) text() (io.ReadCloser, error) {
+	file, err := in.file()
+	if err != nil || !strings.HasSuffix(in.name, ".zst") {
+		return file, err
+	}
+	unzip, err := zstd.NewReader(file, zstd.WithDecoderConcurrency(1)) // so it needs no Close
+	return struct {
+		io.Reader
+		io.Closer
+	}{unzip, file}, err
 }
 
 // TextOf returns the text of an input; of the sample if path is empty.
@@ -84,3 +95,6 @@ func ReadPart(ctx context.Context, path string, i, n int, offset uint64, step in
 		}
 	}
 }
+
+// App returns the app of the demo.
+func App(sink sheaf.Sink[Board]) sheaf.App[string, Flight, Stats] { return app(sink) }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"crypto/sha256"
 	_ "embed"
@@ -9,14 +8,13 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strconv"
 	"strings"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/connect/files"
 )
 
 // sample holds every domestic flight of January 2001 in the USA: 508,239 rows. They come from the on-time performance
@@ -26,10 +24,7 @@ import (
 //go:embed sample.csv.zst
 var sample string
 
-// header is the first line of every input.
-const header = "time,origin,destination,delay,distance"
-
-// input is a file of flights, plain or compressed with zstd.
+// input is a file of flights, plain or compressed.
 type input struct {
 	name string
 	file func() (io.ReadCloser, error)
@@ -52,23 +47,8 @@ func openInput(path string) (*input, error) {
 	return in, errors.Join(err, file.Close())
 }
 
-// text opens the text of the input.
-func (in *input) text() (io.ReadCloser, error) {
-	file, err := in.file()
-	if err != nil || !strings.HasSuffix(in.name, ".zst") {
-		return file, err
-	}
-	unzip, err := zstd.NewReader(file, zstd.WithDecoderConcurrency(1))
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	return struct {
-		io.Reader
-		io.Closer
-	}{unzip, file}, nil // with this option a decoder needs no Close
-}
-
-// part is every n-th row of an input, from row i on. It is a [sheaf.Source]: it can be read again from any offset.
+// part is every n-th row of an input, from row i on. It is a [sheaf.Source]: it can be read again from any offset. Its positions count
+// rows, which those of a [files.Source] do not; the digest in the name of its log guards against another file.
 type part struct {
 	input *input
 	i, n  int
@@ -88,18 +68,13 @@ func (p part) name() string { return fmt.Sprintf("flights-%d", p.i) }
 // Open returns a reader that begins after the first offset rows of the part.
 func (p part) Open(_ context.Context, offset uint64) (sheaf.Reader[Flight], error) {
 	p.log.Info("source opened", zap.String("source", p.name()), zap.Uint64("from", offset))
-	text, err := p.input.text()
+	file, err := p.input.file()
 	if err != nil {
 		p.fail(err)
 		return nil, err
 	}
-	lines := bufio.NewReaderSize(text, 1<<16)
-	if first, err := lines.ReadString('\n'); strings.TrimSpace(first) != header {
-		err = errors.Join(fmt.Errorf("read %s: it begins with %.50q, want %q", p.input.name, first, header), err, text.Close())
-		p.fail(err)
-		return nil, err
-	}
-	r := &rows{Closer: text, part: p, lines: lines, line: 1, skip: offset*uint64(p.n) + uint64(p.i), began: time.Now()}
+	table := files.NewDecoder(p.input.name, file, files.CSV[row]())
+	r := &rows{Closer: file, part: p, table: table, skip: offset*uint64(p.n) + uint64(p.i), began: time.Now()}
 	if !p.since.IsZero() {
 		r.began, r.read = p.since, int(offset)
 	}
@@ -110,9 +85,8 @@ func (p part) Open(_ context.Context, offset uint64) (sheaf.Reader[Flight], erro
 type rows struct {
 	io.Closer
 	part  part
-	lines *bufio.Reader
-	line  uint64    // lines that were read
-	skip  uint64    // lines before the next row of the part
+	table *files.Decoder[row]
+	skip  uint64    // rows before the next one of the part
 	began time.Time // arrival of the first row
 	read  int       // rows since then that were read
 	err   error     // ended the rows; io.EOF behind the last one
@@ -154,39 +128,54 @@ func (r *rows) next() (f Flight, err error) {
 	if r.err != nil {
 		return f, r.err
 	}
-	var text []byte
-	for skip := r.skip; ; skip-- {
-		text, err = r.lines.ReadSlice('\n')
-		r.line++
-		if err != nil || skip == 0 {
-			break
-		}
+	for ; r.skip > 0 && err == nil; r.skip-- {
+		err = r.table.Skip()
 	}
-	r.skip = uint64(r.part.n - 1)
-	switch {
-	case err == io.EOF && len(text) == 0:
-	case err == io.EOF:
-		err = io.ErrUnexpectedEOF // without a line break at its end the file was cut off
-	case err == nil:
-		f, err = parse(string(text))
+	var next row
+	if err == nil {
+		next, err = r.table.Next()
 	}
 	if err != nil && err != io.EOF {
-		err = fmt.Errorf("read %s: line %d: %w", r.part.input.name, r.line, err)
+		if bad, is := errors.AsType[*files.RowError](err); is {
+			err = bad // a board without the row would be wrong, so it is no dead letter
+		}
+		err = fmt.Errorf("read %w", err)
 		r.part.fail(err)
 	}
-	r.err = err
-	return f, err
+	r.skip, r.err = uint64(r.part.n-1), err
+	return Flight{string(next.Day), string(next.Origin), string(next.Destination), int64(next.Delay)}, err
 }
 
-// parse reads a line such as 2001-01-01T00:01,LAS,PHL,33,2176.
-func parse(line string) (Flight, error) {
-	column := strings.Split(strings.TrimSpace(line), ",")
-	if len(column) != 5 || len(column[0]) != len("2001-01-01T00:01") || len(column[1]) != len("LAS") || len(column[2]) != len("PHL") {
-		return Flight{}, fmt.Errorf("want %s, got %.80q", header, line)
+// row has the columns that the demo needs.
+type row struct {
+	Day         day     `csv:"time"`
+	Origin      airport `csv:"origin"`
+	Destination airport `csv:"destination"`
+	Delay       int16   `csv:"delay"`
+}
+
+// day is the date of a time as it is written, whatever its zone.
+type day string
+
+func (d *day) UnmarshalText(text []byte) error {
+	if len(text) == len("2001-01-01T00:01") { // timetables count the hours on, as in 24:10
+		*d = day(text[:len(time.DateOnly)])
+		if _, err := time.Parse(time.DateOnly, string(*d)); err == nil {
+			return nil
+		}
 	}
-	delay, err := strconv.ParseInt(column[3], 10, 16)
-	if err != nil {
-		return Flight{}, fmt.Errorf("delay: %w", err)
+	t, err := files.ParseTime(string(text))
+	*d = day(t.Format(time.DateOnly))
+	return err
+}
+
+// airport is a code in capitals.
+type airport string
+
+func (a *airport) UnmarshalText(text []byte) error {
+	*a = airport(strings.ToUpper(string(text)))
+	if len(*a) != len("ORD") || strings.ContainsFunc(string(*a), func(r rune) bool { return (r < 'A' || r > 'Z') && (r < '0' || r > '9') }) {
+		return fmt.Errorf("%.80q is no airport: want three letters or digits, as in ORD", text)
 	}
-	return Flight{Day: column[0][:len("2001-01-01")], Origin: column[1], Destination: column[2], Delay: delay}, nil
+	return nil
 }

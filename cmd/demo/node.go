@@ -41,11 +41,7 @@ func nodeCommand(args []string, s cli.Streams) error {
 			return err
 		}
 	}
-	config, err := o.Backend()
-	if err != nil {
-		return err
-	}
-	in, err := openInput(o.input)
+	config, in, err := o.open()
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ type work struct {
 }
 
 func (w *work) register(f *flag.FlagSet) {
-	f.StringVar(&w.input, "input", "", "`F.csv or F.csv.zst` to count; default: the built-in sample, January 2001")
+	f.StringVar(&w.input, "input", "", "`F.csv or F.csv.zst` to count, or F.csv.gz; default: the built-in sample, January 2001")
 	f.IntVar(&w.sources, "sources", 1, "`number` of sources that the rows are dealt to")
 	f.DurationVar(&w.epoch, "epoch", time.Second, "`time` from one epoch to the next")
 	f.IntVar(&w.rate, "rate", 0, "`rows` that arrive in a second; 0: all are there")

@@ -35,15 +35,21 @@ func runCommand(args []string, s cli.Streams) error {
 	if err := o.parse(f, args, s); err != nil {
 		return err
 	}
-	config, err := o.Backend()
-	if err != nil {
-		return err
-	}
-	in, err := openInput(o.input)
+	config, in, err := o.open()
 	if err != nil {
 		return err
 	}
 	return o.count(context.Background(), config, in, s)
+}
+
+// open returns the configuration and the input that the flags name.
+func (o options) open() (backend.Config, *input, error) {
+	config, err := o.Backend()
+	if err != nil {
+		return config, nil, err
+	}
+	in, err := openInput(o.input)
+	return config, in, err
 }
 
 // instance runs the app in this process.

@@ -84,12 +84,12 @@ func TestInputsThatCannotBeReadEndTheRun(t *testing.T) {
 		want string
 	}{
 		"missing":           {filepath.Join(t.TempDir(), "none.csv"), "none.csv"},
-		"of another kind":   {fileOf(t, "flights.txt", []byte("flights\n")), `begins with "flights\n", want "time,origin,`},
-		"empty":             {fileOf(t, "f.csv", nil), `begins with ""`},
-		"cut off":           {fileOf(t, "f.csv", text[:len(text)-9]), "line 20001: unexpected EOF"},
+		"of another kind":   {fileOf(t, "flights.txt", []byte("flights\n")), `no header with the columns time,origin,destination,delay: line 1, "flights"`},
+		"empty":             {fileOf(t, "f.csv", nil), "the file is empty"},
+		"cut off":           {fileOf(t, "f.csv", text[:len(text)-9]), "line 20001, column 4: the row has 3 cells"},
 		"cut off, in zstd":  {fileOf(t, "f.csv.zst", sample[:len(sample)/3]), "unexpected EOF"},
-		"with a broken row": {fileOf(t, "f.csv", append(text[:len(text):len(text)], "2001-01-31T25:00,ORD,LGA,1\n"...)), "line 20002: want time,origin,"},
-		"with a bad delay":  {fileOf(t, "f.csv", append(text[:len(text):len(text)], "2001-01-31T25:00,ORD,LGA,x,2\n"...)), "line 20002: delay"},
+		"with a broken row": {fileOf(t, "f.csv", append(text[:len(text):len(text)], "2001-01-31T25:00,ORD,LGA,1\n"...)), "line 20002, column 5: the row has 4 cells"},
+		"with a bad delay":  {fileOf(t, "f.csv", append(text[:len(text):len(text)], "2001-01-31T25:00,ORD,LGA,x,2\n"...)), "line 20002, column 4 (delay)"},
 	} {
 		got := call("run", "--input", c.path, "--state", filepath.Join(t.TempDir(), "state"), "--out", t.TempDir()).want(t, 1, c.want)
 		if got.out != "" {

@@ -4,15 +4,13 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"log"
-	"os"
+	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/connect/files"
 )
 
 type payment struct {
@@ -49,47 +47,6 @@ func payments(report sheaf.Sink[summary]) sheaf.App[string, payment, account] {
 	}
 }
 
-// file is a source. The position of a payment is the number of bytes up to the end of its line.
-type file string
-
-func (f file) Log() string { return string(f) }
-
-func (f file) Open(_ context.Context, position uint64) (sheaf.Reader[payment], error) {
-	opened, err := os.Open(string(f))
-	if err != nil {
-		return nil, err
-	}
-	if _, err := opened.Seek(int64(position), io.SeekStart); err != nil {
-		return nil, errors.Join(err, opened.Close())
-	}
-	return &reader{opened, bufio.NewReader(opened), position}, nil
-}
-
-type reader struct {
-	io.Closer
-	lines *bufio.Reader
-	at    uint64
-}
-
-// Read returns io.EOF at the end of the file: no payment will follow. The reader of a file that grows would wait here.
-func (r *reader) Read(_ context.Context, all []payment, positions []uint64) (n int, err error) {
-	for ; n < len(all); n++ {
-		line, err := r.lines.ReadString('\n')
-		if errors.Is(err, io.EOF) && n > 0 {
-			return n, nil
-		}
-		if err != nil {
-			return 0, err
-		}
-		if _, err := fmt.Sscan(line, &all[n].Card, &all[n].Shop, &all[n].Cents); err != nil {
-			return 0, fmt.Errorf("the line %q behind byte %d: %w", line, r.at, err)
-		}
-		r.at += uint64(len(line))
-		positions[n] = r.at
-	}
-	return n, nil
-}
-
 func main() {
 	ctx := context.Background()
 	in, err := sheaf.Open(ctx, sheaf.Config{}, payments(sheaf.SinkFunc[summary](func(_ context.Context, m sheaf.Messages[summary]) error {
@@ -97,9 +54,19 @@ func main() {
 		return nil
 	})))
 	must(err)
-	ended, err := in.Attach(ctx, "payments", file("shops/payments.txt"))
+	const path = "shops/payments.csv"
+	ended, err := in.Attach(ctx, "payments", files.NewSource(path, files.CSV[payment](), files.Config{}))
 	must(err)
-	<-ended
+	for waiting := true; waiting; {
+		select {
+		case <-ended:
+			waiting = false
+		case <-time.After(time.Second): // a file that cannot be read is tried again
+			for _, p := range in.Status().Problems {
+				log.Println(p.Doing, p.Err)
+			}
+		}
+	}
 	for _, key := range []string{"card ann", "shop bakery"} {
 		a, _, err := in.Get(ctx, key)
 		must(err)
