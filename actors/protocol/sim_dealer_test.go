@@ -15,7 +15,7 @@ import (
 // hasLanes reports which kind of world a seed gives. Some mutations exist only in one.
 func hasLanes(seed uint64, m mutation) bool {
 	switch m {
-	case unaligned, barrierAnywhere, aheadCounted, timesForgotten, anyReader, anyBarrier, unsealedKept, cameAgain, logsMixed, oldBases:
+	case unaligned, barrierAnywhere, aheadCounted, timesForgotten, anyReader, anyBarrier, unsealedKept, cameAgain, logsMixed, oldBases, answersFirst:
 		return false
 	case lanesWithGaps, nothingAssumed, cutsUnchecked, pastTheCut, leftUnnoticed:
 		return true

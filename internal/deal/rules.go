@@ -51,6 +51,7 @@ type Rules struct {
 type link struct {
 	round, sent, acked uint64
 	assumes            map[string]uint64
+	attempt            vnode.Attempt // newest that a batch has named
 }
 
 // New returns the rules of a process, which reads nothing yet.
@@ -206,21 +207,32 @@ func (r *Rules) Due() vnode.Set {
 
 // Next returns the header of the next batch for v, which has all of its buffer, and completes the load.
 func (r *Rules) Next(v vnode.ID, events int, l *lane.Load) vnode.Header {
-	to := &r.links[v]
-	h := vnode.Header{Version: r.view.Assignment.Version, Epoch: r.view.Epoch, Round: to.round, From: to.sent, Sender: r.self, Lane: l}
-	if r.wanted || r.cuts != nil {
-		h.Barrier = r.attempt
-	}
-	if l.Table, l.Asks = r.view.Lanes, r.toAsk.Has(v); h.From == 0 {
-		l.Assumes = to.assumes
-	}
-	r.toAsk.Remove(v)
+	h, to := r.Question(v, l), &r.links[v]
 	if to.sent += uint64(events); r.atCuts && r.pending.Has(v) {
 		r.pending.Remove(v)
 		l.Barrier, l.Cuts = true, r.marks
 		to.sent++
 	}
 	h.To = to.sent
+	return h
+}
+
+// QuestionDue reports whether v needs a batch even if there is no credit for its buffer. It may hold the credit back until it hears of the attempt.
+func (r *Rules) QuestionDue(v vnode.ID) bool {
+	return r.toAsk.Has(v) || r.pending.Has(v) && r.links[v].attempt != r.attempt
+}
+
+// Question is Next for a batch that leaves the buffer alone, and so is no barrier.
+func (r *Rules) Question(v vnode.ID, l *lane.Load) vnode.Header {
+	to := &r.links[v]
+	h := vnode.Header{Version: r.view.Assignment.Version, Epoch: r.view.Epoch, Round: to.round, From: to.sent, To: to.sent, Sender: r.self, Lane: l}
+	if r.wanted || r.cuts != nil {
+		h.Barrier, to.attempt = r.attempt, r.attempt
+	}
+	if l.Table, l.Asks = r.view.Lanes, r.toAsk.Has(v); h.From == 0 {
+		l.Assumes = to.assumes
+	}
+	r.toAsk.Remove(v)
 	return h
 }
 

@@ -39,7 +39,7 @@ func (s *Stream) Owes() bool { return s.at < max(s.high, s.reached) }
 
 // Takes reports whether v lacks the event at a position behind At.
 func (s *Stream) Takes(v vnode.ID, position uint64) bool {
-	return s.given == nil || position > s.given[v]
+	return len(s.given) == 0 || position > s.given[v]
 }
 
 // See notes a time of the source, before it advances there.

@@ -94,7 +94,7 @@ func (bs *buffers[E]) add(s *deal.Stream, v vnode.ID, e E, hash, at uint64) (aga
 	return 0
 }
 
-// beginPart makes room for the event at a position. It sends a full buffer.
+// beginPart makes room for the event at a position. It sends a full buffer if there is credit; if not, the dealer stops behind this chunk.
 func (bs *buffers[E]) beginPart(s *deal.Stream, v vnode.ID, at uint64) {
 	b := &bs.all[v]
 	if len(b.Items) >= bs.batch {
@@ -103,16 +103,47 @@ func (bs *buffers[E]) beginPart(s *deal.Stream, v vnode.ID, at uint64) {
 	b.open, b.Base, b.parts = s, at-1, append(b.parts, lane.Part{Source: int32(s.Index()), First: int32(len(b.Items)), Base: at - 1})
 }
 
-// send sends the buffer of a vnode, even if it is empty.
-func (bs *buffers[E]) send(v vnode.ID) {
-	b, from := bs.free.Take(), &bs.all[v]
-	if b == nil {
-		b = &dealtBatch[E]{from: bs}
+// send sends the buffer of a vnode, even if it is empty. It returns false if there is no credit for the events.
+func (bs *buffers[E]) send(v vnode.ID) bool {
+	from := &bs.all[v]
+	if len(from.Items) > 0 && bs.credit.spent(bs.routing.Route().Dest[v]) {
+		return false
 	}
+	b := bs.fresh(v)
 	if len(from.Items) > 0 {
 		b.Items, from.Items, b.load.Parts, from.parts, from.open = from.Items, b.Items, from.parts, b.load.Parts, nil
 	}
-	b.Header, b.Vnode, b.Owner, b.load.Future = bs.rules.Next(v, len(b.Items), &b.load), v, b, bs.future
+	b.Header = bs.rules.Next(v, len(b.Items), &b.load)
+	bs.post(b)
+	return true
+}
+
+// sendDue sends the questions and barriers that are due, and reports whether barriers wait for credit.
+func (bs *buffers[E]) sendDue() (withheld bool) {
+	for v := range bs.rules.Due().All {
+		if bs.send(v) {
+			continue
+		}
+		if withheld = true; bs.rules.QuestionDue(v) {
+			b := bs.fresh(v)
+			b.Header = bs.rules.Question(v, &b.load)
+			bs.post(b)
+		}
+	}
+	return withheld
+}
+
+func (bs *buffers[E]) fresh(v vnode.ID) *dealtBatch[E] {
+	b := bs.free.Take()
+	if b == nil {
+		b = &dealtBatch[E]{from: bs}
+	}
+	b.Vnode, b.Owner, b.load.Future = v, b, bs.future
+	return b
+}
+
+func (bs *buffers[E]) post(b *dealtBatch[E]) {
+	v := b.Vnode
 	var payload int64
 	for i := 0; bs.walker != nil && i < len(b.Items); i++ {
 		payload += bs.walker.Size(&b.Items[i].Event)

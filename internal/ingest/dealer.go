@@ -48,6 +48,7 @@ type dealer[K vnode.Key, E any] struct {
 	flushes   []*awaitedFlush
 	dealt     int       // chunks
 	connects  uint64    // value of peers.Connects at the last look
+	withheld  bool      // barriers wait for credit
 	wanted    bool      // an epoch was requested since the last attempt
 	now       time.Time // of the current round of the loop
 	gathered  time.Time
@@ -114,7 +115,7 @@ func (d *dealer[K, E]) run(ctx context.Context) {
 	}
 }
 
-// attend handles all messages, and sends the questions and barriers that are due. These need no credit.
+// attend handles all messages, and sends the questions and barriers that are due.
 func (d *dealer[K, E]) attend() {
 	d.now, d.used = time.Now(), d.inbox.Take(d.used)
 	var moved, lost bool
@@ -137,9 +138,7 @@ func (d *dealer[K, E]) attend() {
 		d.rules.AskAgain(connects != d.connects, d.credit.underWay)
 		d.asked, d.connects = d.now, connects
 	}
-	for v := range d.rules.Due().All {
-		d.out.send(v)
-	}
+	d.withheld = d.out.sendDue()
 	if cuts := d.rules.Cuts(); cuts != nil && d.now.Sub(d.told) >= local.RepeatAfter {
 		d.told = d.now
 		d.coordinator.Tell(wire.Cuts{From: d.process.Self(), All: cuts})
@@ -168,6 +167,8 @@ func (d *dealer[K, E]) work() time.Duration {
 	switch {
 	case !d.awaitCredit() || !d.rules.Ready():
 		return local.RepeatAfter
+	case d.withheld:
+		return 0
 	case d.watch.Late():
 		return lateLook
 	case d.out.payload > buffersRoom: // large events fill the memory long before a buffer (I8)

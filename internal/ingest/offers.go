@@ -90,7 +90,8 @@ func (ss *Sources[K, E]) refuse(k *local.Known, all []*source[K, E]) error {
 			names = protocol.SourceNames(k.Rec, s.Source)
 		}
 		if names > most {
-			return s.refused(fmt.Errorf("%w: %d sources: forget those that are over with Instance.ForgetSource, or raise Config.Names on all members", protocol.ErrNames, most))
+			return s.refused(fmt.Errorf("%w: %d sources: forget those that are over with Instance.ForgetSource, or raise Config.Names on all members",
+				protocol.ErrNames, most))
 		}
 	}
 	return nil

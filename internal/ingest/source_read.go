@@ -163,7 +163,8 @@ func (s *source[K, E]) ending() {
 		s.advance(at + 1)
 		s.hangUp()
 	case !errors.Is(err, io.EOF) && s.ahead.opened.Load() != nil:
-		s.reopenLater(fmt.Errorf("%w (behind position %d: if only the next event cannot be read, sheaf skip-event passes over it)", err, at))
+		s.reopenLater(fmt.Errorf("%w (behind position %d: if one event is the cause, and has the next position, sheaf skip-event passes over it)",
+			err, at))
 	case !errors.Is(err, io.EOF):
 		s.reopenLater(err)
 	case err != io.EOF: // such as the error of a dropped connection
