@@ -148,7 +148,7 @@ func TestClusterOutlivesItsMembers(t *testing.T) {
 	var box inbox
 	configs := members(t, "file://"+t.TempDir(), 3)
 	all := openAll(t, configs, exact(t, &box))
-	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
 	ends := make([]<-chan struct{}, len(all))
 	var crashed atomic.Bool // the crashes are over
