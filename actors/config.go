@@ -50,7 +50,8 @@ type Config[K vnode.Key, E, S any] struct {
 }
 
 // unreadFor is how long epochs wait for a source that has lost its reader: time for a member that restarts to attach it.
-const unreadFor = 5 * time.Second
+// It follows the ten seconds in which a member without the store is left out, and both must end within fifteen.
+const unreadFor = 3 * time.Second
 
 // parts are the parts of an instance, by package. Each refers only to parts before it.
 type parts[K vnode.Key, E, S any] struct {
