@@ -89,10 +89,11 @@ type App[K vnode.Key, E, S any] struct {
 	// (see [Result]).
 	Outputs []Outlet
 
-	// StateCodec encodes states; nil means canonical CBOR ([CBOR]). A store can be opened only with the codec that it was created with.
-	// With CBOR it also records the fields of the states: a new release of the program may add fields. Other changes need a new Version.
+	// StateCodec encodes states; nil means canonical CBOR ([CBOR]), or protobuf if S is a generated message or points to one. A store can be
+	// opened only with the codec that it was created with. With these two it also records the fields of the states: a new release of the program
+	// may add fields. Other changes need a new Version.
 	StateCodec Codec[S]
-	// EventCodec encodes events that travel between the instances of a cluster; nil means canonical CBOR. All instances
+	// EventCodec encodes events that travel between the instances of a cluster; the default is that of states. All instances
 	// must use the same codec. Within a process, events are passed on without encoding.
 	EventCodec Codec[E]
 
@@ -168,9 +169,13 @@ func KeyOf[K Key](t *Turn) K { return vnode.KeyOf[K](t) }
 func CBOR[T any]() Codec[T] { return vnode.CBOR[T]() }
 
 // Migrate returns an [App.Migrate] for states in the default codec. It decodes each as an Old, the type of the older
-// version, and converts it. A state with a field that Old lacks is an error, so that no field is lost by mistake.
+// version, and converts it. A state with a field that Old lacks is an error, so that no field is lost by mistake. A protobuf
+// message keeps such fields as unknown ones.
 func Migrate[Old, S any](convert func(Old) S) func(from int, state []byte) (S, error) {
-	codec := vnode.StrictCBOR[Old]()
+	codec := vnode.DefaultCodec[Old]()
+	if strict := vnode.StrictCBOR[Old](); strict.ID() == codec.ID() {
+		codec = strict
+	}
 	return func(from int, state []byte) (s S, err error) {
 		var old Old
 		if err := codec.Decode(state, &old); err != nil {
@@ -267,10 +272,10 @@ func (a *App[K, E, S]) boundedUpdate() func(*Turn, *S, E) error {
 // withDefaults sets the fields that the app leaves out.
 func (a App[K, E, S]) withDefaults() App[K, E, S] {
 	if a.StateCodec == nil {
-		a.StateCodec = vnode.CBOR[S]()
+		a.StateCodec = vnode.DefaultCodec[S]()
 	}
 	if a.EventCodec == nil {
-		a.EventCodec = vnode.CBOR[E]()
+		a.EventCodec = vnode.DefaultCodec[E]()
 	}
 	if a.Tries == 0 {
 		a.Tries = 3

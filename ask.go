@@ -1,9 +1,16 @@
 package sheaf
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"time"
 
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/ingest"
+	"github.com/sheaf-go/sheaf/internal/receipt"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -14,7 +21,7 @@ import (
 // provided that the update left the state alone: an error undoes no change (see [App.Update]).
 // If the caller has given up before, the next Flush returns a [*RejectedError] instead, whether or not there is such a hook. The other
 // errors say whether the event counts: with [ErrNoAnswer] it does. With [ErrAnswerLost], or if ctx ends or the producer was fenced, it
-// may count. A program that then asks again gives each request an id, and keeps the last ids with their answers in the state.
+// may count. To ask again safely, use [AskOnce].
 //
 // The event must have one key, or none. To accept a payment for two keys, ask for one of them, and then send the event to a [Resumable].
 //
@@ -30,6 +37,55 @@ func AskNow[A, E any](ctx context.Context, p Asked[E], e E) (A, error) {
 	return ask[A](ctx, p, e, true)
 }
 
+// Once identifies a request that counts once, however often and through whichever producer, member or client it is sent.
+type Once struct {
+	// ID is the same for all tries of one request, and differs between requests to one key. It has any length.
+	ID string
+	// Content is optional: what was requested, such as the body of an HTTP request. The same ID with another content is refused with
+	// [ErrIDReused]. Only a digest is kept.
+	Content []byte
+	// Keep is for how long after the first try another one is recognized; default one hour. The answer stays in memory for that time.
+	Keep time.Duration
+}
+
+// AskOnce is [Ask] for a request that may be repeated. Only its first try reaches the update. Every other one gets the same answer or
+// refusal, also after a crash, and after the key was deleted. So after any error but a [*RefusedError] and [ErrNoAnswer], call it again.
+//
+// Of a repeated refusal, the text and [errors.Is] are the same, but [errors.As] finds none of the app's types.
+func AskOnce[A, E any](ctx context.Context, p Asked[E], once Once, e E) (A, error) {
+	if once.ID == "" {
+		return *new(A), ErrNoID
+	}
+	o := AskAll[A](ctx, p, once, []E{e})[0]
+	return o.Answer, o.Err
+}
+
+// Outcome is what [Ask] would return for one event of [AskAll].
+type Outcome[A any] struct {
+	Answer A
+	Err    error
+}
+
+// Ignored is the type of answers that the caller does not want. With it, an update may answer with any type, or not at all.
+type Ignored struct{}
+
+// AskAll asks for several events at once, which keep their order by key. It is no transaction: each has its own outcome. If once has an ID,
+// each counts once as with [AskOnce], provided that every try has the same events in the same order.
+func AskAll[A, E any](ctx context.Context, p Asked[E], once Once, events []E) []Outcome[A] {
+	all := make([]Outcome[A], len(events))
+	codec, err := vnode.AnswerCodec[A]()
+	if once.Keep < 0 {
+		err = &backend.ConfigError{Key: "Once.Keep", Value: once.Keep.String(), Problem: "out of range", Remedy: "use a positive time, or leave it out"}
+	}
+	if err != nil {
+		return slices.Repeat([]Outcome[A]{{Err: err}}, len(events))
+	}
+	p.askAll(ctx, receipt.NewRequest(once.ID, once.Content, cmp.Or(once.Keep, time.Hour)), events, func(i int, text []byte, err error) {
+		all[i].Answer, all[i].Err = decodeAnswer(codec, text, err)
+	})
+	return all
+}
+
 // Answer answers the sender of the event if it waits for an answer, and does nothing otherwise. The last answer of an update counts; none
 // does if the update returns an error.
 func Answer[A any](t *Turn, answer A) { vnode.SetAnswer(t, answer) }
@@ -37,10 +93,15 @@ func Answer[A any](t *Turn, answer A) { vnode.SetAnswer(t, answer) }
 // Asked is a [Producer] of an app with events of type E.
 type Asked[E any] interface {
 	ask(ctx context.Context, e E, now bool) ([]byte, error)
+	askAll(ctx context.Context, r receipt.Request, events []E, outcome func(i int, answer []byte, err error))
 }
 
 func (p *Producer[K, E]) ask(ctx context.Context, e E, now bool) ([]byte, error) {
 	return p.p.Ask(ctx, e, now)
+}
+
+func (p *Producer[K, E]) askAll(ctx context.Context, r receipt.Request, events []E, outcome func(int, []byte, error)) {
+	ingest.AskAll(ctx, p.p, r, events, outcome)
 }
 
 func ask[A, E any](ctx context.Context, p Asked[E], e E, now bool) (answer A, err error) {
@@ -49,11 +110,18 @@ func ask[A, E any](ctx context.Context, p Asked[E], e E, now bool) (answer A, er
 		return answer, err
 	}
 	text, err := p.ask(ctx, e, now)
+	return decodeAnswer(codec, text, err)
+}
+
+func decodeAnswer[A any](codec Codec[A], text []byte, err error) (answer A, _ error) {
+	if _, ignored := codec.(Codec[Ignored]); ignored && (err == nil || errors.Is(err, ErrNoAnswer)) {
+		return answer, nil
+	}
 	if err != nil {
 		return answer, err
 	}
 	if err := codec.Decode(text, &answer); err != nil {
-		return answer, fmt.Errorf("the event counts, but the update answered with another type than %T: %w", answer, err)
+		return answer, fmt.Errorf("%w than %T: %w", ErrAnswerType, answer, err)
 	}
 	return answer, nil
 }

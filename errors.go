@@ -1,9 +1,12 @@
 package sheaf
 
 import (
+	"errors"
+
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/receipt"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -165,9 +168,16 @@ var (
 	// ErrNoAnswer says that the event counts, but its update called no [Answer].
 	ErrNoAnswer = api.ErrNoAnswer
 	// ErrAnswerLost says that the vnode has taken the event, and after [Ask] that the event is sealed, but that the answer did not
-	// arrive. So the update may also have refused the event. Answers are not stored: a program that needs one later keeps it in the
-	// state of the key.
+	// arrive. So the update may also have refused the event. After [AskOnce], ask again to get it.
 	ErrAnswerLost = api.ErrAnswerLost
+	// ErrAnswerType says that the event counts, but its answer cannot be decoded. Ask for the type that the update passes to [Answer].
+	ErrAnswerType = errors.New("the event counts, but the update answered with another type")
+	// ErrNoID says that [AskOnce] got an empty id. It has sent nothing.
+	ErrNoID = errors.New("the request has no id: set Once.ID, or call Ask")
+	// ErrIDReused is the reason of a [*RefusedError] if an earlier request to the key had the same [Once].ID and another content.
+	ErrIDReused = receipt.ErrReused
+	// ErrTooManyIDs is the reason of a [*RefusedError] if the vnode has no room for another answer. Ask again later, and lower [Once].Keep.
+	ErrTooManyIDs = receipt.ErrFull
 	// ErrNoEpoch says that the epoch was never sealed, or is not kept any more. Raise [Config.Retain], or pin epochs to read later.
 	ErrNoEpoch = api.ErrNoEpoch
 	// ErrSuperseded says that another process has replaced this instance. Give each process its own id, and open it again.

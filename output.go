@@ -16,7 +16,7 @@ type Output[M any] struct {
 }
 
 // NewOutput returns an output with messages of type M. The store keeps how far each output is, by name.
-func NewOutput[M any](name string) *Output[M] { return &Output[M]{name, vnode.CBOR[M]()} }
+func NewOutput[M any](name string) *Output[M] { return &Output[M]{name, vnode.DefaultCodec[M]()} }
 
 // Name returns the name of the output.
 func (o *Output[M]) Name() string { return o.name }
@@ -44,7 +44,7 @@ type Result[K Key, S, R any] struct{ fold vnode.Result[K, S, R] }
 // The result must not depend on the order of the keys, nor on how they are grouped. So merge must not count its calls, and a result must not
 // hold the sum of floating-point numbers, whose last bits depend on the order. The function Laws of package sheaftest checks this.
 func NewResult[K Key, S, R any](name string, fold func(r *R, k K, state *S), merge func(into *R, from R)) *Result[K, S, R] {
-	return &Result[K, S, R]{vnode.Result[K, S, R]{Name: name, Fold: fold, Merge: merge, Codec: vnode.CBOR[R]()}}
+	return &Result[K, S, R]{vnode.Result[K, S, R]{Name: name, Fold: fold, Merge: merge, Codec: vnode.DefaultCodec[R]()}}
 }
 
 // Name returns the name of the result.

@@ -57,7 +57,7 @@ func NewCluster[K sheaf.Key, E, S any](t *testing.T, app sheaf.App[K, E, S], n i
 // newCluster returns a cluster without members, which writes its history to out.
 func newCluster[K sheaf.Key, E, S any](t *testing.T, app subject[K, E, S], out io.Writer) (*Cluster[K, E, S], error) {
 	if app.EventCodec == nil {
-		app.EventCodec = sheaf.CBOR[E]()
+		app.EventCodec = vnode.DefaultCodec[E]()
 	}
 	c := &Cluster[K, E, S]{
 		t: t, app: app, run: app.App, net: nettest.New(1), roster: nettest.NewRoster(), members: map[int]*member[K, E, S]{},

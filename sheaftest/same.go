@@ -1,6 +1,12 @@
 package sheaftest
 
-import "reflect"
+import (
+	"reflect"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/sheaf-go/sheaf/internal/deep"
+)
 
 // same reports whether two values are equal. Nil and empty slices and maps count as equal, since few encodings
 // distinguish them. Types with a method Equal are compared with it.
@@ -18,6 +24,9 @@ func sameValue(x, y reflect.Value) bool {
 	}
 	if equal, ok := byMethod(x, y); ok {
 		return equal
+	}
+	if m := messageOf(x); m != nil {
+		return proto.Equal(m, messageOf(y))
 	}
 	switch x.Kind() {
 	case reflect.Pointer, reflect.Interface:
@@ -53,6 +62,16 @@ func sameValue(x, y reflect.Value) bool {
 		return x.Pointer() == y.Pointer()
 	}
 	return x.Equal(y)
+}
+
+// messageOf returns a shallow copy of a protobuf message, whose struct also holds caches; nil for any other value.
+func messageOf(v reflect.Value) proto.Message {
+	if v.Kind() != reflect.Struct || !v.CanInterface() || !deep.IsMessage(reflect.PointerTo(v.Type())) {
+		return nil
+	}
+	m := reflect.New(v.Type())
+	m.Elem().Set(v)
+	return m.Interface().(proto.Message)
 }
 
 // byMethod compares two values with their method Equal, if they have one.

@@ -71,6 +71,9 @@ func (p printer) structure(v reflect.Value) string {
 			return t.Format(time.RFC3339Nano)
 		}
 	}
+	if m := messageOf(v); m != nil {
+		return fmt.Sprint("{", m, "}")
+	}
 	if p.pkg == "" {
 		p.pkg = v.Type().PkgPath()
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // subject is the app under test with its default codecs. Its methods turn panics of the app into errors.
@@ -14,7 +15,7 @@ type subject[K sheaf.Key, E, S any] struct {
 
 func subjectOf[K sheaf.Key, E, S any](app sheaf.App[K, E, S]) subject[K, E, S] {
 	if app.StateCodec == nil {
-		app.StateCodec = sheaf.CBOR[S]()
+		app.StateCodec = vnode.DefaultCodec[S]()
 	}
 	return subject[K, E, S]{app}
 }

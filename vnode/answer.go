@@ -12,7 +12,8 @@ import (
 // Ask names an event whose sender waits for what the update answers.
 type Ask struct {
 	Position uint64
-	Now      bool // the answer is sent when the event is applied, not when it is sealed
+	Now      bool   // the answer is sent when the event is applied, not when it is sealed
+	Ticket   string // identifies a request that counts once; empty for others
 }
 
 // Answer is what the update of an event answered to its sender.
@@ -48,9 +49,13 @@ const maxAnswer = 64 << 10
 // Asked reports whether the sender of the event waits for an answer.
 func (t *Turn) Asked() bool { return t.asks != nil && t.asked(t.position) }
 
-func (t *Turn) asked(position uint64) bool {
-	_, found := slices.BinarySearchFunc(t.asks, position, func(a Ask, at uint64) int { return cmp.Compare(a.Position, at) })
-	return found
+func (t *Turn) asked(position uint64) bool { return t.askAt(position) != nil }
+
+func (t *Turn) askAt(position uint64) *Ask {
+	if i, found := slices.BinarySearchFunc(t.asks, position, func(a Ask, at uint64) int { return cmp.Compare(a.Position, at) }); found {
+		return &t.asks[i]
+	}
+	return nil
 }
 
 // Asked reports whether the sender of the event at a position waits for an answer. Its vnode then tells the sender of a refusal.
@@ -83,7 +88,7 @@ func AnswerCodec[A any]() (Codec[A], error) {
 	of := reflect.TypeFor[A]()
 	known, _ := answerCodecs.Load(of)
 	if known == nil {
-		known = any(CBOR[A]())
+		known = any(DefaultCodec[A]())
 		if _, faults := Shape[A](nil); len(faults) > 0 {
 			known = fmt.Errorf("answers of type %v: %s %s", of, cmp.Or(faults[0].Path, "the type"), faults[0].Reason)
 		}

@@ -1,6 +1,9 @@
 package vnode
 
-import "github.com/sheaf-go/sheaf/internal/lane"
+import (
+	"github.com/sheaf-go/sheaf/internal/lane"
+	"github.com/sheaf-go/sheaf/internal/receipt"
+)
 
 // apply applies the events of b that lie above a position.
 func (a *Actor[K, E, S]) apply(b *Batch[E], above uint64) {
@@ -19,7 +22,11 @@ func (a *Actor[K, E, S]) apply(b *Batch[E], above uint64) {
 		a.turn.origin = b.Origin
 		var places [WarmLen]Place[K, S]
 		for i := first; i < len(b.Items) && !a.watch.Dismissed(); i += WarmLen {
-			a.applyItems(b, i, a.warm(b, i, &places), places[:])
+			if to := a.warm(b, i, &places); len(b.Asks) == 0 {
+				a.applyItems(b, i, to, places[:])
+			} else {
+				applyOnce(a, b, i, to, places[:])
+			}
 		}
 		if b.IsSource() {
 			a.accepted.take(b.Origin, &a.clock)
@@ -100,6 +107,25 @@ func (a *Actor[K, E, S]) applyItems(b *Batch[E], from, to int, places []Place[K,
 		a.applyToKeys(b, from, b.Items[from:to], places)
 	} else {
 		a.applyAt(b, from, b.Items[from:to], places)
+	}
+}
+
+// applyOnce is applyItems for events that may have tickets: a request that was here before gets the answer that it got then (I16).
+func applyOnce[K Key, E, S any](a *Actor[K, E, S], b *Batch[E], from, to int, places []Place[K, S]) {
+	for i := from; i < to; i++ {
+		ask := a.turn.askAt(b.Position(i))
+		if ask == nil || ask.Ticket == "" {
+			a.applyItems(b, i, i+1, places[i-from:])
+			continue
+		}
+		ticket := receipt.Ticket(ask.Ticket)
+		if o, settled := a.slice.receipts.Settle(ticket); settled {
+			a.turn.answer(Answer{Position: ask.Position, Value: o.Answer, Refused: o.Refused})
+			continue
+		}
+		a.applyItems(b, i, i+1, places[i-from:])
+		x, _ := AnswerAt(a.turn.answers, ask.Position)
+		a.slice.receipts.Add(ticket, receipt.Outcome{Answer: x.Value, Refused: x.Refused}, a.app.Errors, uint64(a.slice.live.mark()))
 	}
 }
 

@@ -128,7 +128,7 @@ func checkReadable[S any](codec Codec[S], delta []byte) (err error) {
 	state := new(S)
 	for len(delta) > 0 && err == nil {
 		var e Entry
-		if e, delta, err = NextEntry(delta); err == nil && !e.Deleted {
+		if e, delta, err = NextEntry(delta); err == nil && !e.Deleted && !e.Receipt {
 			*state = *new(S)
 			err = codec.Decode(e.Value, state)
 		}

@@ -15,14 +15,21 @@ type Entry struct {
 	Value   []byte // nil when Deleted
 	Deleted bool
 	Wake    Millis // time of the key's wake-up; 0 if it has none
+	Receipt bool   // the entry is no key of the app, but the outcome of a request that counts once
 }
 
-// waking in the head of an entry says that the key has a wake-up. No key is as long.
-const waking = 1 << 20
+// Flags in the head of an entry. No key is as long.
+const (
+	waking    = 1 << 20 // the key has a wake-up
+	receipted = 1 << 21
+)
 
 // AppendEntry appends e to a delta.
 func AppendEntry(delta []byte, e Entry) []byte {
 	head := uint64(len(e.Key)) << 1
+	if e.Receipt {
+		head |= receipted
+	}
 	if e.Deleted {
 		head |= 1
 	} else if e.Wake != 0 {
@@ -52,7 +59,8 @@ func putHead(delta []byte, at int, v uint64) []byte {
 func NextEntry(delta []byte) (e Entry, rest []byte, err error) {
 	head, n := binary.Uvarint(delta)
 	wakes := head&waking != 0
-	head &^= waking
+	e.Receipt = head&receipted != 0
+	head &^= waking | receipted
 	if n <= 0 || head>>1 > uint64(len(delta)-n) {
 		return Entry{}, nil, ErrDelta
 	}

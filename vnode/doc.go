@@ -37,4 +37,6 @@
 //	varint   time of the wake-up in milliseconds since 1970; absent if the key has none
 //	uvarint  length of the state in bytes; absent if the key is deleted
 //	…        the state, as the app's codec writes it
+//
+// In a store of format 4, an entry whose first number also has 2^21 is a receipt, with key and value as in internal/receipt.
 package vnode

@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sheaf-go/sheaf/internal/deep"
+	"github.com/sheaf-go/sheaf/internal/protovalue"
 )
 
 // TypeFault is a part of a type that the codec [CBOR] would lose.
@@ -32,9 +35,15 @@ const maxShape = 4096
 //	ByDay{key}  uint64       the keys of a map, whose values are at ByDay{}
 //	Inner.Next  like Inner   a type that contains itself; the path says where it began
 //
-// The faults list all parts of T that would not be read back unchanged. A nil codec counts as CBOR. A codec of the app's own has
-// an empty shape and no faults, since only the app knows what it stores.
+// The faults list all parts of T that would not be read back unchanged. A nil codec counts as [DefaultCodec]. A codec of the app's
+// own has an empty shape and no faults, since only the app knows what it stores.
 func Shape[T any](codec Codec[T]) (shape string, faults []TypeFault) {
+	if codec == nil && protovalue.Is[T]() {
+		codec = DefaultCodec[T]()
+	}
+	if messages, is := codec.(*protovalue.Codec[T]); is {
+		return messages.Shape(), nil
+	}
 	if _, isCBOR := codec.(*cborCodec[T]); !isCBOR && codec != nil {
 		return "", nil
 	}
@@ -157,6 +166,8 @@ func (w *typeWalk) value(t reflect.Type, at place) {
 	case kind != "":
 		w.line(at, kind)
 		w.besideEmbedded(t, at)
+	case deep.IsMessage(reflect.PointerTo(t)):
+		w.fault(at, "is a protobuf message, which CBOR cannot store: let the whole type be a message, with the default codec")
 	default:
 		w.plain(t, at)
 	}

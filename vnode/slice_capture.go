@@ -38,7 +38,7 @@ type Taken struct {
 
 // Sizes describes a slice, to decide how far its next capture reaches back.
 type Sizes struct {
-	Keys    int
+	Keys    int   // with the receipts
 	Since   int   // entries of the chain above its base
 	Newest  int   // entries of the newest capture that replaced nothing: about as many will change until the next one
 	Base    Epoch // epoch of the base
@@ -48,7 +48,7 @@ type Sizes struct {
 
 // Sizes returns the sizes of the slice.
 func (s *Slice[K, S]) Sizes() Sizes {
-	z := Sizes{Keys: s.keys, Newest: s.changes, Chained: len(s.chain)}
+	z := Sizes{Keys: s.keys + s.receipts.Len(), Newest: s.changes, Chained: len(s.chain)}
 	if len(s.chain) == 0 {
 		return z
 	}
@@ -89,17 +89,20 @@ func (s *Slice[K, S]) Capture(delta []byte, reach, now Epoch) (out []byte, t Tak
 		out, err = s.captureEntry(out, e, wake)
 		return err == nil
 	}
+	since := Mark(0)
+	if keep > 0 {
+		since = s.chain[keep-1].mark
+	}
 	if keep == len(s.chain) && keep > 0 {
 		s.unsealed(take)
 	} else {
-		since := Mark(0)
-		if keep > 0 {
-			since = s.chain[keep-1].mark
-		}
 		s.changedAfter(since, take)
 	}
 	if err != nil {
 		return delta, Taken{}, err
+	}
+	for key, value := range s.receipts.After(uint64(since)) {
+		out, t.Entries = AppendEntry(out, Entry{Key: key, Value: value, Receipt: true}), t.Entries+1
 	}
 	if keep > 0 {
 		t.From = s.chain[keep-1].epoch
@@ -236,7 +239,7 @@ func countKeys(delta []byte) int {
 		if err != nil {
 			break
 		}
-		if !e.Deleted {
+		if !e.Deleted && !e.Receipt {
 			n++
 		}
 		delta = rest
@@ -245,6 +248,9 @@ func countKeys(delta []byte) int {
 }
 
 func (s *Slice[K, S]) load(in Entry, m Mark) error {
+	if in.Receipt {
+		return s.receipts.Load(in.Key, in.Value, uint64(m))
+	}
 	k, err := s.ops.Decode(in.Key)
 	if err != nil {
 		return fmt.Errorf("decode a key of codec %s: %w", s.ops.ID(), err)

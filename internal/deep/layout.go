@@ -61,7 +61,7 @@ func (all layouts) fill(l *layout) bool {
 	case reflect.String, reflect.Interface:
 		return t != reflect.TypeFor[error]()
 	case reflect.Pointer:
-		if l.message = isMessage(t); l.message {
+		if l.message = IsMessage(t); l.message {
 			return true
 		}
 		if all.opaque(t.Elem()) || t.Implements(reflect.TypeFor[error]()) {
@@ -120,8 +120,8 @@ func synchronized(t reflect.Type) bool {
 	return false
 }
 
-// isMessage reports whether a pointer is a generated protobuf message, and not to a struct that embeds one.
-func isMessage(t reflect.Type) bool {
+// IsMessage reports whether a pointer is a generated protobuf message, and not to a struct that embeds one.
+func IsMessage(t reflect.Type) bool {
 	return t.Implements(reflect.TypeFor[proto.Message]()) && t.Elem().Kind() == reflect.Struct &&
 		!slices.ContainsFunc(slices.Collect(t.Elem().Fields()), func(f reflect.StructField) bool { return f.Anonymous })
 }

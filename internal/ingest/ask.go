@@ -3,12 +3,14 @@ package ingest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/local"
+	"github.com/sheaf-go/sheaf/internal/receipt"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -22,6 +24,9 @@ type asking struct {
 	vnode    vnode.ID
 	position uint64
 	now      bool
+	request  receipt.Request
+	index    int               // of the event in its request
+	batched  bool              // the caller sends the buffers, after its last event
 	answer   chan vnode.Answer // has room for the answer
 	due      time.Time         // time at which the event was known to be sealed, or applied, without an answer; zero before
 	unsent   error             // why the event could not be sent to another instance
@@ -34,6 +39,39 @@ func (p *Producer[K, E]) Ask(ctx context.Context, e E, now bool) ([]byte, error)
 	if _, err := p.take(ctx, e, a); err != nil {
 		return nil, err
 	}
+	return p.answerTo(ctx, a)
+}
+
+// AskAll asks for the events of a request in their order, and calls outcome for each, with what [Producer.Ask] would return. It is no
+// method, since those of a producer are public.
+func AskAll[K vnode.Key, E any](ctx context.Context, p *Producer[K, E], r receipt.Request, events []E, outcome func(i int, answer []byte, err error)) {
+	var waiting []*asking
+	for i, e := range events {
+		a := &asking{request: r, index: i, batched: true, answer: make(chan vnode.Answer, 1)}
+		if _, err := p.hashOf(e); err != nil {
+			outcome(i, nil, &api.RefusedError{Producer: p.name, Err: err})
+		} else if _, err := p.take(ctx, e, a); err != nil {
+			outcome(i, nil, err)
+		} else {
+			waiting = append(waiting, a)
+		}
+	}
+	p.mu.Lock()
+	p.history.sendBuffers()
+	p.mu.Unlock()
+	for _, a := range waiting {
+		if _, lost := p.awaits(a); lost != nil && len(a.answer) == 0 { // so that not each of them waits for its own next look
+			p.leave(a)
+			outcome(a.index, nil, fmt.Errorf("ask producer %s: event %d: %w", p.name, a.position, lost))
+			continue
+		}
+		answer, err := p.answerTo(ctx, a)
+		outcome(a.index, answer, err)
+	}
+}
+
+// answerTo waits for the answer to an event that was taken.
+func (p *Producer[K, E]) answerTo(ctx context.Context, a *asking) ([]byte, error) {
 	wait := p.process.Problems().LongWait("answer to producer " + p.name)
 	defer wait.End()
 	look, hurried := time.NewTicker(local.RepeatAfter), time.Now()
@@ -56,7 +94,7 @@ func (p *Producer[K, E]) Ask(ctx context.Context, e E, now bool) ([]byte, error)
 			return nil, fmt.Errorf("ask producer %s: event %d: %w", p.name, a.position, err)
 		}
 		wait.GoesOn(func() string { return why })
-		if !now && time.Since(hurried) > resendAfter { // the vnode's own request may be lost
+		if !a.now && time.Since(hurried) > resendAfter { // the vnode's own request may be lost
 			hurried = time.Now()
 			p.coordinator.Tell(wire.Hurry{})
 		}
@@ -66,6 +104,8 @@ func (p *Producer[K, E]) Ask(ctx context.Context, e E, now bool) ([]byte, error)
 // valueOf returns the value of an answer to an event of a producer.
 func valueOf(x vnode.Answer, producer string) ([]byte, error) {
 	switch {
+	case errors.Is(x.Refused, receipt.ErrLate): // an earlier try may count
+		return nil, fmt.Errorf("ask producer %s: event %d: %w", producer, x.Position, x.Refused)
 	case x.Refused != nil:
 		return nil, &api.RefusedError{Producer: producer, Position: x.Position, Err: x.Refused}
 	case x.Value == nil:

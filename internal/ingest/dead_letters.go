@@ -10,6 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/cluster"
 	"github.com/sheaf-go/sheaf/internal/local"
+	"github.com/sheaf-go/sheaf/internal/reason"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -101,7 +102,7 @@ func (l *DeadLetters[E]) tellRejected(sender string, r *rejection) {
 		return
 	}
 	l.rejects.note(r)
-	r.Reason, r.Kinds = []byte(fmt.Sprint(r.err)), wire.KindsOf(wire.Portable(r.err, l.declared))
+	r.Reason, r.Kinds = []byte(fmt.Sprint(r.err)), reason.KindsOf(reason.Portable(r.err, l.declared))
 	r.Reason = r.Reason[:min(len(r.Reason), maxReason)]
 	l.peers.Tell(sender, r.Rejected)
 }

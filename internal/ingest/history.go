@@ -8,6 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/cluster"
 	"github.com/sheaf-go/sheaf/internal/deep"
 	"github.com/sheaf-go/sheaf/internal/local"
+	"github.com/sheaf-go/sheaf/internal/receipt"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -75,10 +76,10 @@ func (h *history[E]) holds() bool { return h.buffered > 0 || h.rules.Unsealed(h.
 func (h *history[E]) alone() bool { return h.buffered == 0 && h.flights.none() }
 
 // ask says that the sender of the next event, which is for v, waits for an answer. It returns the position of that event.
-func (h *history[E]) ask(v vnode.ID, now bool) (position uint64) {
+func (h *history[E]) ask(v vnode.ID, now bool, ticket receipt.Ticket) (position uint64) {
 	h.makeRoom(v)
 	position = h.rules.At() + 1
-	h.buffers[v].batch.Asks = append(h.buffers[v].batch.Asks, vnode.Ask{Position: position, Now: now})
+	h.buffers[v].batch.Asks = append(h.buffers[v].batch.Asks, vnode.Ask{Position: position, Now: now, Ticket: string(ticket)})
 	return position
 }
 

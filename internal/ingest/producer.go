@@ -60,12 +60,14 @@ func (p *Producer[K, E]) take(ctx context.Context, e E, ask *asking) (position u
 	}
 	alone := p.history.alone()
 	if ask != nil {
-		ask.vnode, ask.position = v, p.history.ask(v, ask.now)
+		ask.vnode, ask.position = v, p.history.ask(v, ask.now, ask.request.Ticket(ask.index, hash))
 		p.askers[v] = append(p.askers[v], ask)
 	}
 	p.history.put(v, e, hash)
 	switch {
 	case !p.history.waitingFor(v): // the event has filled a batch, which is on its way
+	case ask != nil && ask.batched:
+		p.linger.start(p.history.at())
 	case alone || ask != nil: // who waits for an answer sends nothing more until then
 		p.history.sendBuffer(v)
 	default:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/internal/cluster"
 	"github.com/sheaf-go/sheaf/internal/local"
+	"github.com/sheaf-go/sheaf/internal/reason"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -42,7 +43,7 @@ func (r *Replies) Deliver(x vnode.Reply) {
 		r.DeliverHere(x)
 	} else if id, known := r.peers.InstanceOf(x.To); known {
 		for i := range x.Answers {
-			x.Answers[i].Refused = wire.Portable(x.Answers[i].Refused, r.declared)
+			x.Answers[i].Refused = reason.Portable(x.Answers[i].Refused, r.declared)
 		}
 		part, most := x, min(r.peers.MaxFrame(id), wire.CommonFrame)
 		for n := wire.Fitting(x.Answers, most); n < len(x.Answers); n = wire.Fitting(x.Answers, most) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/sheaf-go/sheaf/internal/receipt"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -83,6 +84,7 @@ func (f BatchFrame[E]) encode(b []byte, n int) (out []byte, fit int, bad []badEv
 	for _, ask := range asks {
 		w.uint(ask.Position)
 		w.bool(ask.Now)
+		w.str(ask.Ticket)
 	}
 	b = w.b
 	count := len(b)
@@ -151,7 +153,7 @@ func DecodeBatch[E any](frame []byte, events vnode.Codec[E], capacity int, b *vn
 	r.header(&b.Header)
 	b.Base = r.uint()
 	for range r.count(2) {
-		b.Asks = append(b.Asks, vnode.Ask{Position: r.uint(), Now: r.bool()})
+		b.Asks = append(b.Asks, vnode.Ask{Position: r.uint(), Now: r.bool(), Ticket: r.str()})
 	}
 	n := r.count4(minEvent)
 	if int(b.Vnode) >= capacity {
@@ -200,7 +202,7 @@ func decodeEvent[E any](text []byte, codec vnode.Codec[E], e *E) (err error) {
 func ordered[E any](b *vnode.Batch[E]) bool {
 	last := b.From
 	for _, ask := range b.Asks {
-		if ask.Position <= last || ask.Position > b.To || b.IsSource() {
+		if ask.Position <= last || ask.Position > b.To || b.IsSource() || ask.Ticket != "" && len(ask.Ticket) != receipt.TicketLen {
 			return false
 		}
 		last = ask.Position

@@ -15,7 +15,7 @@ import (
 // Between instances a message is a frame of the transport: one byte for its kind, and a body. In format 3, integers are
 // unsigned varints, and a text is its length and its bytes:
 //
-//	1 batch     vnode, header, base, number of asks, and of each its position and whether it is for now; number of events
+//	1 batch     vnode, header, base, number of asks, and of each its position, whether it is for now, and its ticket; number of events
 //	            (4 bytes, little-endian), and of each its slot (8 bytes, little-endian) and its text
 //	2 reply     kind, vnode, text origin, generation, applied, sealed, barrier, version, round, number of answers, and of
 //	            each its position, whether it refuses, whether it has a value, its text, and the declared errors that it is; positions seen
@@ -41,7 +41,7 @@ const (
 )
 
 // Format is the format of frames that this release writes, and the only one that it reads.
-const Format = 3
+const Format = 4
 
 // ErrMalformed is returned for a malformed frame.
 var ErrMalformed = errors.New("malformed frame")

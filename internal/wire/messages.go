@@ -4,6 +4,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/actors/protocol"
+	"github.com/sheaf-go/sheaf/internal/reason"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -100,5 +101,8 @@ type Rejected struct {
 	Generation uint64
 	Positions  []uint64 // ascending
 	Reason     []byte   // reason for the first event
-	Kinds      []uint64 `cbor:",omitempty"` // see [KindsOf]
+	Kinds      []uint64 `cbor:",omitempty"` // see [reason.KindsOf]
 }
+
+// Why returns the reason for the first event.
+func (r Rejected) Why() error { return &reason.Error{Text: string(r.Reason), Kinds: r.Kinds} }

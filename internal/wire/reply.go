@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"github.com/sheaf-go/sheaf/internal/reason"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -40,7 +41,7 @@ func Fitting(all []vnode.Answer, limit int) (n int) {
 func sizeOfAnswer(x vnode.Answer) int {
 	size := 32 + len(x.Value)
 	if x.Refused != nil {
-		size += len(refusalText(x.Refused)) + 10*len(KindsOf(x.Refused))
+		size += len(refusalText(x.Refused)) + 10*len(reason.KindsOf(x.Refused))
 	}
 	return size
 }
@@ -64,7 +65,7 @@ func appendReply(b []byte, x *vnode.Reply) []byte {
 			a.Value = []byte(refusalText(a.Refused))
 		}
 		w.text(a.Value)
-		kinds := KindsOf(a.Refused)
+		kinds := reason.KindsOf(a.Refused)
 		w.uint(uint64(len(kinds)))
 		for _, kind := range kinds {
 			w.uint(kind)
@@ -90,7 +91,7 @@ func decodeReply(b []byte) (x vnode.Reply, err error) {
 		}
 		switch {
 		case refused:
-			a.Refused = &reason{string(text), kinds}
+			a.Refused = &reason.Error{Text: string(text), Kinds: kinds}
 		case given:
 			a.Value = append([]byte{}, text...)
 		}

@@ -1,0 +1,64 @@
+// Package receipt lets a request count once, however often it is sent (I16).
+//
+// The sender gives the request's event a [Ticket]. The vnode that applies it keeps the outcome as a receipt in its [Book], and answers a
+// ticket with the same id from there. Receipts are entries of the vnode's captures, so they are sealed, moved and lost together with the
+// changes that their events made.
+//
+// # The entry of a receipt, format 4
+//
+//	size     key
+//	8        hash of the event's key, little endian; it says which vnode has the receipt
+//	16       beginning of the SHA-256 of the event's index in its request (8 bytes) and the request's id
+//
+//	size     value
+//	8        time of expiry in milliseconds since 1970, little endian
+//	8        beginning of the SHA-256 of the request's content
+//	1        0: no answer, 1: an answer, 2: a refusal
+//	…        the encoded answer; or the number of the refusal's kinds (1 byte), these (8 bytes each), and its text
+package receipt
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"time"
+)
+
+// Request is what its sender says about a request with one or more events.
+type Request struct {
+	id      string
+	content [8]byte
+	sent    time.Time
+	keep    time.Duration
+}
+
+// NewRequest describes a request that is sent now, and whose receipts are to be kept for some time.
+func NewRequest(id string, content []byte, keep time.Duration) Request {
+	sum := sha256.Sum256(content)
+	return Request{id, [8]byte(sum[:]), time.Now(), keep}
+}
+
+// Ticket returns the ticket of the event at an index, whose key has a hash. It is empty if the request has no id.
+func (r Request) Ticket(index int, hash uint64) Ticket {
+	if r.id == "" {
+		return ""
+	}
+	le := binary.LittleEndian
+	id := sha256.Sum256(append(le.AppendUint64(nil, uint64(index)), r.id...))
+	t := append(append(le.AppendUint64(make([]byte, 0, TicketLen), hash), id[:16]...), r.content[:]...)
+	return Ticket(le.AppendUint64(le.AppendUint64(t, uint64(r.sent.UnixMilli())), uint64(r.keep.Milliseconds())))
+}
+
+// Ticket travels with an event: the key of its receipt, the digest of the content, when it was sent, and how long to keep the receipt.
+type Ticket string
+
+// TicketLen is the length of every ticket.
+const TicketLen = keyLen + 24
+
+const keyLen = 24
+
+func (t Ticket) key() string     { return string(t[:keyLen]) }
+func (t Ticket) content() string { return string(t[keyLen:][:8]) }
+func (t Ticket) sent() int64     { return number(string(t[keyLen+8:])) }
+func (t Ticket) keep() int64     { return number(string(t[keyLen+16:])) }
+
+func number(s string) int64 { return int64(binary.LittleEndian.Uint64([]byte(s[:8]))) }
