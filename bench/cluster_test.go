@@ -57,19 +57,23 @@ func pairConfig(dir, first, second, id string) sheaf.Config {
 	return sheaf.Config{State: c, Epoch: time.Second}
 }
 
-// memberEnv makes this program the second member of a pair, with the arguments "dir first second", until its standard
+// memberEnv makes this program the second member of a pair, with the arguments "dir first second trip", until its standard
 // input ends.
 const memberEnv = "SHEAF_BENCH_MEMBER"
 
 func member(arguments string) error {
 	a := strings.Fields(arguments)
+	trip, err := time.ParseDuration(a[3])
+	if err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		cancel()
 	}()
-	in, err := sheaf.Open(ctx, pairConfig(a[0], a[1], a[2], "second"), tallyBetween())
+	in, err := sheaf.Open(withDelay(ctx, trip), pairConfig(a[0], a[1], a[2], "second"), tallyBetween())
 	if err != nil {
 		return err
 	}
@@ -82,11 +86,11 @@ func member(arguments string) error {
 }
 
 // openPair opens the first member of a pair, whose vnodes are all in another process.
-func openPair(b *testing.B) *instance {
+func openPair(b *testing.B, trip time.Duration) *instance {
 	b.Helper()
 	dir, first, second := b.TempDir(), freeAddress(b), freeAddress(b)
 	cmd := exec.CommandContext(context.Background(), os.Args[0]) // runs on after the benchmark, until the first member is closed
-	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s %s %s", memberEnv, dir, first, second))
+	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s %s %s %v", memberEnv, dir, first, second, trip))
 	cmd.Stderr = os.Stderr
 	hold, err := cmd.StdinPipe()
 	if err != nil {
@@ -99,7 +103,7 @@ func openPair(b *testing.B) *instance {
 		_ = hold.Close()
 		_ = cmd.Wait()
 	})
-	in, err := sheaf.Open(b.Context(), pairConfig(dir, first, second, "first"), tallyBetween())
+	in, err := sheaf.Open(withDelay(b.Context(), trip), pairConfig(dir, first, second, "first"), tallyBetween())
 	if err != nil {
 		b.Fatal(err)
 	}

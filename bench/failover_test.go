@@ -41,6 +41,7 @@ type elasticMember struct {
 	URL, ID, Gossip, Seed string
 	Keys                  uint64
 	Began                 time.Time
+	Trip                  time.Duration
 }
 
 const (
@@ -122,7 +123,7 @@ func runElastic(arguments string) error {
 	c.Cluster.Listen, c.Cluster.Gossip.Listen = "127.0.0.1:0", m.Gossip
 	app := blobs()
 	app.EventCodec = blobEventCodec{}
-	in, err := sheaf.Open(ctx, sheaf.Config{State: c, Epoch: elasticEpoch}, app)
+	in, err := sheaf.Open(withDelay(ctx, m.Trip), sheaf.Config{State: c, Epoch: elasticEpoch}, app)
 	if err != nil {
 		return err
 	}
@@ -350,8 +351,15 @@ func (h *herd) span(step string, since time.Time) (first, last time.Time) {
 // BenchmarkFailover kills members of a cluster of three with kill -9 while its sources change keys, every other time
 // the coordinator. It measures the time to the next sealed epoch, in which every vnode is active. Then it adds a member
 // and removes it again. Each time, a quarter of the vnodes move, and it measures their pause: from the first vnode that
-// stops at its old member to the last that continues at its new one.
+// stops at its old member to the last that continues at its new one. With delay, a round trip between members takes 4 ms.
 func BenchmarkFailover(b *testing.B) {
+	b.Run("loopback", func(b *testing.B) { benchFailover(b, 0) })
+	if *failoverURL == "" { // a second cluster needs a store of its own
+		b.Run("delay", func(b *testing.B) { benchFailover(b, roundTrip) })
+	}
+}
+
+func benchFailover(b *testing.B, trip time.Duration) {
 	mb, kills := scale[uint64](20, 200), scale(3, 30)
 	if *failoverMB > 0 {
 		mb = *failoverMB
@@ -360,6 +368,7 @@ func BenchmarkFailover(b *testing.B) {
 		kills = *failoverKills
 	}
 	h := newHerd(b, mb*1_000_000/failoverRow)
+	h.base.Trip = trip
 	for i := range 3 {
 		h.start(fmt.Sprint("n", i))
 	}

@@ -74,13 +74,17 @@ func (p *publisher) bare(b *testing.B) float64 {
 
 // BenchmarkOutput measures sources at full load whose every event emits a message, with one member and with three, and the sink that takes
 // the messages. It seals an epoch every second to a directory. Limit: bare, the rate at which the same sink takes messages from a loop. lag
-// is the number of epochs that the sink is behind at the end. An iteration takes four seconds.
+// is the number of epochs that the sink is behind at the end. An iteration takes four seconds. With delay, a round trip takes 4 ms.
 func BenchmarkOutput(b *testing.B) {
-	for _, members := range []int{1, 3} {
-		b.Run(fmt.Sprintf("members=%d", members), func(b *testing.B) {
+	for _, row := range []struct {
+		name    string
+		members int
+		trip    time.Duration
+	}{{"members=1", 1, 0}, {"members=3", 3, 0}, {"members=3,delay", 3, roundTrip}} {
+		b.Run(row.name, func(b *testing.B) {
 			sink := newPublisher(b)
 			bare := sink.bare(b)
-			all := openEmitting(b, members, sink)
+			all := openEmitting(b, row.members, row.trip, sink)
 			pause(b, 2*time.Second)
 			events := func() (n float64) {
 				for _, c := range all[0].Cuts() {
@@ -106,7 +110,7 @@ func BenchmarkOutput(b *testing.B) {
 }
 
 // openEmitting opens members of a cluster, in this process. Each reads a stream as fast as it can, and the first one has the sink.
-func openEmitting(b *testing.B, members int, sink sheaf.Sink[counted]) []*instance {
+func openEmitting(b *testing.B, members int, trip time.Duration, sink sheaf.Sink[counted]) []*instance {
 	b.Helper()
 	out := sheaf.NewOutput[counted]("tallies")
 	app := tallyBetween()
@@ -132,7 +136,7 @@ func openEmitting(b *testing.B, members int, sink sheaf.Sink[counted]) []*instan
 				c.Vnodes = backend.ListVnodes(backend.VnodeRange{First: i * each, Last: (i+1)*each - 1})
 			}
 			var err error
-			if all[i], err = sheaf.Open(b.Context(), sheaf.Config{State: c, Epoch: time.Second}, app); err != nil {
+			if all[i], err = sheaf.Open(withDelay(b.Context(), trip), sheaf.Config{State: c, Epoch: time.Second}, app); err != nil {
 				b.Error(err)
 			}
 		})

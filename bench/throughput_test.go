@@ -25,7 +25,7 @@ const (
 // The limit is one goroutine that applies the same events to a Go map with the same function: x-map is the time per event,
 // divided by that of the map. MB is the memory in use without what was in use before. With two processes, cores and MB
 // are those of the process that reads the source, while the vnodes are in the other one. At a rate of 2M events per second,
-// the number of cores counts.
+// the number of cores counts. With delay, a round trip takes 4 ms.
 func BenchmarkThroughput(b *testing.B) {
 	flat, keys := (*workload.Tally).Add, uint64(keyCount)
 	if testing.Short() {
@@ -52,10 +52,12 @@ func BenchmarkThroughput(b *testing.B) {
 		in, stream := openLocal(b, capacity, workload.TallyApp()), uniform(keyCount)
 		benchBesideMap(b, &workload.Pushed[workload.Tally]{In: in, Stream: stream, Senders: 1, Batches: true}, stream, flat)
 	})
-	b.Run("processes=2", func(b *testing.B) {
-		in, stream := openPair(b), uniform(keys)
+	pair := func(b *testing.B, trip time.Duration) {
+		in, stream := openPair(b, trip), uniform(keys)
 		benchBesideMap(b, &workload.Pulled[workload.Tally]{In: in, Stream: stream}, stream, flat)
-	})
+	}
+	b.Run("processes=2", func(b *testing.B) { pair(b, 0) })
+	b.Run("processes=2,delay", func(b *testing.B) { pair(b, roundTrip) })
 	b.Run("rate=2M", func(b *testing.B) {
 		in, stream := openLocal(b, capacity, workload.TallyApp()), uniform(keys)
 		measure(b, &workload.Pulled[workload.Tally]{In: in, Stream: stream, Rate: 2_000_000}, keys, b.Loop).Report(b, true)
