@@ -31,8 +31,17 @@ func build(t *testing.T, example string) func(dir string) *exec.Cmd {
 // TestOutputIsRight compares the sorted lines, since different keys may come in any order.
 func TestOutputIsRight(t *testing.T) {
 	for example, want := range map[string]string{
-		"join":        "order 1: the payment is missing\norder 2: cup for 900 cents\norder 4: the order is missing\n",
-		"kafka":       "sale 1: item \"tea\", 0 cents\nsale 2: item \"cup\", 900 cents\nsale 4: item \"\", 100 cents\n",
+		"join":         "order 1: the payment is missing\norder 2: cup for 900 cents\norder 4: the order is missing\n",
+		"kafka":        "sale 1: item \"tea\", 0 cents\nsale 2: item \"cup\", 900 cents\nsale 4: item \"\", 100 cents\n",
+		"nats":         "sale 1: item \"tea\", 0 cents\nsale 2: item \"cup\", 900 cents\nsale 4: item \"\", 100 cents\n",
+		"protocluster": "visit 1, members: 3\nvisit 2, members: 2\nvisit 3, members: 1\n",
+		"http": `request a: 500
+request b: 200
+request b: 200
+request c: {"status":422,"code":"refused","detail":"the balance is too low"}
+webhook: {"account":"ann","cents":-300}
+webhook: {"account":"ann","cents":500}
+`,
 		"ratelimit":   "second 0: false\nsecond 0: true\nsecond 0: true\nsecond 0: true\nsecond 1: false\nsecond 1: true\nsecond 9: true\n",
 		"reservation": "ann: seat 1\nann: seat 1\nbob: seat 2\ncid: seat 3\ndan: the show is sold out\n",
 		"sessions":    "ann saw [home shop cart]\nann saw [home]\nbob saw [home]\n",

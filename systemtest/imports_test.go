@@ -18,36 +18,43 @@ const (
 )
 
 // mayImport is the import table of the design. It lists the packages of this module that the packages in each folder,
-// and below it, may import. A folder may always import packages below itself, internal/backoff and internal/deep. Tests may also import
+// and below it, may import. A folder may always import packages below itself, and the utilities. Tests may also import
 // packages whose names end in "test".
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"internal/backoff":  {},
-		"internal/deep":     {},
-		"internal/stall":    {},
-		"internal/origin":   {},
-		"vnode":             {"internal/stall", "internal/lane"},
-		"internal/lane":     {},
-		"internal/deal":     roomsBefore("internal/deal"),
-		"internal/repair":   {"vnode", "backend"},
-		"backend":           {"vnode"},
-		"merger":            {"vnode", "internal/origin"},
-		"remote":            {"vnode"},
-		"actors/api":        roomsBefore("actors/api"),
-		"actors/protocol":   {"vnode", "backend", "merger", "internal/repair", "internal/parcel"},
-		"internal/parcel":   {"vnode", "backend"},
-		"internal/local":    roomsBefore("internal/local"),
-		"internal/wire":     roomsBefore("internal/wire"),
-		"internal/cluster":  roomsBefore("internal/cluster"),
-		"internal/ingest":   roomsBefore("internal/ingest"),
-		"internal/state":    roomsBefore("internal/state"),
-		"internal/lead":     roomsBefore("internal/lead"),
-		"actors":            roomsBefore("actors"),
-		"internal/roomtest": {"vnode", "backend", "remote", "actors/api", "internal/local", "internal/cluster"},
-		".":                 {"vnode", "backend", "merger", "remote", "actors", "actors/api", "actors/protocol", "internal/repair", "internal/storehook"},
-		"actors/bridge":     {"."},
-		"connect/kafka":     {".", "backend"},
-		"sheaftest":         {".", "vnode", "backend", "merger", "internal/storehook", "internal/nettest"},
+		"internal/backoff":     {},
+		"internal/deep":        {},
+		"internal/stall":       {},
+		"internal/reason":      {},
+		"internal/protovalue":  {},
+		"internal/receipt":     {},
+		"internal/connecttest": {".", "backend", "sheaftest"},
+		"connect/natsjs":       {"."},
+		"connect/web":          {".", "backend"},
+		"connect/protocluster": {"remote"},
+		"internal/origin":      {},
+		"vnode":                {"internal/stall", "internal/lane", "internal/receipt"},
+		"internal/lane":        {},
+		"internal/deal":        roomsBefore("internal/deal"),
+		"internal/repair":      {"vnode", "backend"},
+		"backend":              {"vnode"},
+		"merger":               {"vnode", "internal/origin"},
+		"remote":               {"vnode"},
+		"actors/api":           roomsBefore("actors/api"),
+		"actors/protocol":      {"vnode", "backend", "merger", "internal/repair", "internal/parcel"},
+		"internal/parcel":      {"vnode", "backend"},
+		"internal/local":       roomsBefore("internal/local"),
+		"internal/wire":        roomsBefore("internal/wire"),
+		"internal/cluster":     roomsBefore("internal/cluster"),
+		"internal/ingest":      roomsBefore("internal/ingest"),
+		"internal/state":       roomsBefore("internal/state"),
+		"internal/lead":        roomsBefore("internal/lead"),
+		"actors":               roomsBefore("actors"),
+		"internal/roomtest":    {"vnode", "backend", "remote", "actors/api", "internal/local", "internal/cluster"},
+		".":                    {"vnode", "backend", "merger", "remote", "actors", "actors/api", "actors/protocol", "internal/repair", "internal/receipt", "internal/ingest", "internal/storehook"},
+		"actors/bridge":        {"."},
+		"connect/kafka":        {".", "backend"},
+		"sheaftest":            {".", "vnode", "backend", "merger", "internal/storehook", "internal/nettest"},
 		"systemtest": {
 			".", "internal/origin", "vnode", "backend", "remote", "internal/repair", "internal/parcel", "actors", "actors/api", "actors/protocol", "internal/storehook",
 		},
@@ -61,10 +68,14 @@ func mayImport() map[string][]string {
 	}
 }
 
+func utilities() []string {
+	return []string{"internal/backoff", "internal/deep", "internal/reason", "internal/protovalue"}
+}
+
 // roomsBefore lists what a package of the engine may import.
 func roomsBefore(room string) []string {
 	order := []string{
-		"internal/stall", "internal/lane", "vnode", "backend", "internal/repair", "internal/parcel", "merger", "remote", "actors/protocol", "actors/api", "internal/origin",
+		"internal/stall", "internal/lane", "internal/receipt", "vnode", "backend", "internal/repair", "internal/parcel", "merger", "remote", "actors/protocol", "actors/api", "internal/origin",
 		"internal/deal", "internal/local", "internal/wire", "internal/cluster", "internal/ingest", "internal/state", "internal/lead", "actors",
 	}
 	return order[:slices.Index(order, room)]
@@ -81,7 +92,7 @@ func notLinked() []string {
 	return []string{
 		"cloud.google.com/", "github.com/aws/", "github.com/Azure/", "github.com/hashicorp/memberlist", "github.com/twmb/franz-go",
 		protoactor + "/remote", protoactor + "/cluster", protoactor + "/persistence",
-		"github.com/jszwec/csvutil",
+		"github.com/jszwec/csvutil", "github.com/nats-io/",
 	}
 }
 
@@ -163,7 +174,7 @@ func TestImportsRunOneWay(t *testing.T) {
 			for _, i := range imports {
 				to, ours := folderOf(i)
 				switch {
-				case !ours, within(to, row), to == "internal/backoff", to == "internal/deep", inTests && (strings.HasSuffix(to, "test") || to == "internal/storehook"):
+				case !ours, within(to, row), slices.Contains(utilities(), to), inTests && (strings.HasSuffix(to, "test") || to == "internal/storehook"):
 				case inTests && row == "actors/protocol" && (to == "internal/deal" || to == "internal/lane"): // the simulator runs all rules
 				case !slices.Contains(allowed, rowOf(t, to)):
 					t.Errorf("%s imports %s (tests: %v); folder %s may import %v", folder, to, inTests, row, allowed)
@@ -182,7 +193,7 @@ func TestProtoactorIsUsedForActorsAlone(t *testing.T) {
 	for _, p := range goList(t, module+"/...") {
 		folder, _ := folderOf(p.ImportPath)
 		for _, i := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {
-			if !within(i, protoactor) {
+			if !within(i, protoactor) || folder == "connect/protocluster" { // it connects to the program's own cluster
 				continue
 			}
 			if i != protoactor+"/actor" {

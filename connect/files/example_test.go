@@ -28,7 +28,7 @@ func totals(sink sheaf.Sink[int]) sheaf.App[string, sale, int] {
 
 // written reads the files of the sink.
 func written(dir string) (all []int) {
-	for _, path := range must(filepath.Glob(filepath.Join(dir, "totals", "*"))) {
+	for _, path := range must(filepath.Glob(filepath.Join(dir, "*", "*.jsonl"))) {
 		file := must(os.Open(path))
 		lines := files.NewDecoder(path, file, files.JSON[struct{ Value int }]())
 		for line, err := lines.Next(); err == nil; line, err = lines.Next() {

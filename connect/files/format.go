@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 	"unicode/utf8"
+
+	"github.com/sheaf-go/sheaf/internal/protovalue"
 )
 
 // Format says how rows become events. [CSV], [JSON] and [Lines] make one. Its fields settle what a cell of CSV leaves open.
@@ -100,7 +102,7 @@ func fromJSON[E any](line []byte) (e E, bad *RowError) {
 	if string(bytes.TrimSpace(line)) == "null" {
 		return e, &RowError{Err: errors.New("null is no event")}
 	}
-	err := json.Unmarshal(line, &e)
+	e, err := protovalue.FromJSON[E](line)
 	if err == nil {
 		return e, nil
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/protovalue"
 )
 
 // Sink writes each message once, as a line {"position":"store/epoch/number","value":…}. Each batch is a file OUTPUT/NUMBER.jsonl that
@@ -40,6 +41,17 @@ type batchFile struct {
 type messageLine[M any] struct {
 	Position string `json:"position"`
 	Value    M      `json:"value"`
+}
+
+func writeLine[M any](lines *json.Encoder, m sheaf.Message[M]) error {
+	if !protovalue.Is[M]() {
+		return lines.Encode(&messageLine[M]{m.Position.String(), m.Value})
+	}
+	value, err := protovalue.ToJSON(m.Value)
+	if err != nil {
+		return err
+	}
+	return lines.Encode(messageLine[json.RawMessage]{m.Position.String(), value})
 }
 
 // NewSink returns a sink to a folder or bucket, which [backend.OpenURL] opens.
@@ -123,7 +135,7 @@ func (s *Sink[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
 	lines := json.NewEncoder(&data)
 	lines.SetEscapeHTML(false)
 	for _, message := range m.All {
-		if err := lines.Encode(&messageLine[M]{message.Position.String(), message.Value}); err != nil {
+		if err := writeLine(lines, message); err != nil {
 			return fmt.Errorf("write message %v: %w", message.Position, err)
 		}
 	}

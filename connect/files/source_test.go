@@ -72,7 +72,7 @@ func (r *tail) read() (all string) {
 	return all + "!" + r.err.Error()
 }
 
-func TestSourcesConform(t *testing.T) {
+func TestEveryKindOfFileIsASource(t *testing.T) {
 	dir, table, lines := folder(t.TempDir()), header, ""
 	for i := range 100 {
 		table += fmt.Sprintf("%0400d,%d\n", i, i)

@@ -33,11 +33,11 @@ type bed struct {
 }
 
 // onKafka runs a test on the brokers in SHEAF_KAFKA_BROKERS, or else on kfake.
-func onKafka(t *testing.T, test func(*bed)) {
+func onKafka(t *testing.T, test func(*bed), opts ...kfake.Opt) {
 	if brokers := os.Getenv("SHEAF_KAFKA_BROKERS"); brokers != "" {
 		onBrokers(t, strings.Split(brokers, ","), test)
 	} else {
-		onFake(t, test)
+		onFake(t, test, opts...)
 	}
 }
 

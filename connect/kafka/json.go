@@ -1,22 +1,20 @@
 package kafka
 
 import (
-	"encoding/json"
-
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/sheaf-go/sheaf/internal/protovalue"
 )
 
 // FromJSON decodes the value of a record, for [Open]. A record without a value, such as a tombstone, is an error.
 func FromJSON[E any](r *kgo.Record) (E, error) {
-	var e E
-	err := json.Unmarshal(r.Value, &e)
-	return e, err
+	return protovalue.FromJSON[E](r.Value)
 }
 
 // ToJSON returns an encoder for [NewSink]. Records with the same key go to one partition, and so keep their order. If key is nil, they have none.
 func ToJSON[M any](key func(M) string) func(M) (*kgo.Record, error) {
 	return func(m M) (*kgo.Record, error) {
-		value, err := json.Marshal(m)
+		value, err := protovalue.ToJSON(m)
 		if err != nil {
 			return nil, err
 		}

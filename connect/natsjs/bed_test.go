@@ -1,0 +1,125 @@
+package natsjs_test
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/connect/natsjs"
+	"github.com/sheaf-go/sheaf/internal/connecttest"
+)
+
+// bed is a NATS server with the stream "S", whose subjects begin with "s.".
+type bed struct {
+	*connecttest.App
+	dir    string
+	server atomic.Pointer[server.Server]
+	js     jetstream.JetStream
+	stream jetstream.Stream
+}
+
+func newBed(t *testing.T) *bed {
+	b := &bed{App: connecttest.NewApp(t), dir: t.TempDir()}
+	b.server.Store(b.serve(&server.Options{StoreDir: b.dir}))
+	t.Cleanup(func() { b.away() })
+	b.connect()
+	b.create(1)
+	return b
+}
+
+func (b *bed) serve(o *server.Options) *server.Server {
+	o.Host, o.Port, o.JetStream, o.NoSigs = "127.0.0.1", server.RANDOM_PORT, true, true
+	s, err := server.NewServer(o)
+	b.Must(err)
+	if s.Start(); !s.ReadyForConnections(time.Minute) {
+		b.Fatal("the server does not start")
+	}
+	return s
+}
+
+// Dial follows the server to its new port.
+func (b *bed) Dial(string, string) (net.Conn, error) {
+	if at := b.server.Load().Addr(); at != nil {
+		return net.Dial("tcp", at.String())
+	}
+	return nil, errors.New("the server is away")
+}
+
+func (b *bed) connect() {
+	conn, err := nats.Connect(b.server.Load().ClientURL(), nats.SetCustomDialer(b), nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond))
+	b.Must(err)
+	b.Cleanup(conn.Close)
+	b.js, err = jetstream.New(conn, jetstream.WithDefaultTimeout(time.Minute))
+	b.Must(err)
+}
+
+// retry repeats a call while servers start or elect a leader.
+func (b *bed) retry(call func(context.Context) error) {
+	b.Helper()
+	for end := time.Now().Add(2 * time.Minute); ; <-time.After(50 * time.Millisecond) {
+		ctx, cancel := context.WithTimeout(b.Context(), 2*time.Second)
+		err := call(ctx)
+		if cancel(); err == nil || time.Now().After(end) {
+			b.Must(err)
+			return
+		}
+	}
+}
+
+func (b *bed) create(replicas int) {
+	b.retry(func(ctx context.Context) (err error) {
+		b.stream, err = b.js.CreateStream(ctx, jetstream.StreamConfig{Name: "S", Subjects: []string{"s.>"}, Replicas: replicas})
+		return err
+	})
+}
+
+func (b *bed) away() (back func()) {
+	b.server.Load().Shutdown()
+	b.server.Load().WaitForShutdown()
+	return func() {
+		b.server.Store(b.serve(&server.Options{StoreDir: b.dir}))
+		b.retry(func(ctx context.Context) error { _, err := b.stream.Info(ctx); return err })
+	}
+}
+
+func (b *bed) publish(subject string, records ...string) {
+	for _, r := range records {
+		_, err := b.js.Publish(b.Context(), subject, []byte(r))
+		b.Must(err)
+	}
+}
+
+func (b *bed) purge() { b.Must(b.stream.Purge(b.Context())) }
+
+func (b *bed) source(c natsjs.Config) sheaf.Source[int] {
+	c.Stream, c.Subjects = "S", []string{"s.n"}
+	s, err := natsjs.Open(b.Context(), b.js, c, natsjs.FromJSON[int])
+	b.Must(err)
+	return s
+}
+
+func (b *bed) sink() *natsjs.Sink[connecttest.Number] {
+	return natsjs.NewSink(b.js, "S", natsjs.ToJSON[connecttest.Number]("s.n"))
+}
+
+func (b *bed) read() (all []int) {
+	for seq := uint64(1); ; {
+		m, err := b.stream.GetMsg(b.Context(), seq, jetstream.WithGetMsgSubject("s.n"))
+		if errors.Is(err, jetstream.ErrMsgNotFound) {
+			return all
+		}
+		b.Must(err)
+		n, err := strconv.Atoi(string(m.Data))
+		b.Must(err)
+		all, seq = append(all, n), m.Sequence+1
+	}
+}

@@ -1,0 +1,92 @@
+package web
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"reflect"
+	"slices"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/protovalue"
+)
+
+// result is what a client learns of one event. With a code, it is a problem as in RFC 9457.
+type result struct {
+	Status int             `json:"status"`
+	Code   string          `json:"code,omitempty"`
+	Detail string          `json:"detail,omitempty"`
+	Answer json.RawMessage `json:"answer,omitempty"`
+	cause  error           // of a fault of the server; it may name stores and addresses
+}
+
+func invalid(status int, detail string) *result {
+	return &result{Status: status, Code: "invalid", Detail: detail}
+}
+
+func resultOf[A any](o sheaf.Outcome[A], statusOf func(error) int) result {
+	unanswerable := func(cause error) result {
+		return result{Status: http.StatusInternalServerError, Code: "bad_answer", Detail: "the event counts, but its answer cannot be sent", cause: cause}
+	}
+	refusal, refused := errors.AsType[*sheaf.RefusedError](o.Err)
+	switch {
+	case errors.Is(o.Err, sheaf.ErrIDReused):
+		return result{Status: http.StatusUnprocessableEntity, Code: "key_reused", Detail: "this " + keyHeader + " was used for another request: take a new one"}
+	case refused && !errors.Is(o.Err, sheaf.ErrTooManyIDs):
+		r := result{Code: "refused", Detail: refusal.Err.Error()}
+		if statusOf != nil {
+			r.Status = statusOf(refusal.Err)
+		}
+		if r.Status < 400 || r.Status > 599 {
+			r.Status = http.StatusUnprocessableEntity
+		}
+		return r
+	case errors.Is(o.Err, sheaf.ErrNoAnswer) || o.Err == nil && reflect.TypeFor[A]() == reflect.TypeFor[sheaf.Ignored]():
+		return result{Status: http.StatusNoContent}
+	case errors.Is(o.Err, sheaf.ErrAnswerType):
+		return unanswerable(o.Err)
+	case o.Err != nil:
+		return result{
+			Status: http.StatusServiceUnavailable, Code: "unknown", cause: o.Err,
+			Detail: "the request is not known to be stored, and may count or not: if it has an " + keyHeader + ", send it again",
+		}
+	}
+	answer, err := protovalue.ToJSON(o.Answer)
+	if err != nil {
+		return unanswerable(err)
+	}
+	return result{Status: http.StatusOK, Answer: answer}
+}
+
+func (r *result) write(w http.ResponseWriter) {
+	if r.Status == http.StatusServiceUnavailable {
+		w.Header().Set("Retry-After", "1")
+	}
+	switch {
+	case r.Code != "":
+		writeJSON(w, r.Status, "application/problem+json", r)
+	case r.Answer != nil:
+		writeJSON(w, r.Status, "application/json", r.Answer)
+	default:
+		w.WriteHeader(r.Status)
+	}
+}
+
+// writeAll responds to a request with several events.
+func writeAll(w http.ResponseWriter, all []result) {
+	switch {
+	case slices.ContainsFunc(all, func(r result) bool { return r.Code != "" }):
+		writeJSON(w, http.StatusMultiStatus, "application/json", all)
+	case slices.ContainsFunc(all, func(r result) bool { return r.Answer != nil }):
+		writeJSON(w, http.StatusOK, "application/json", all)
+	default:
+		w.WriteHeader(http.StatusNoContent)
+	}
+}
+
+func writeJSON[T *result | []result | json.RawMessage](w http.ResponseWriter, status int, media string, body T) {
+	w.Header().Set("Content-Type", media)
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(body) // the client has gone
+}

@@ -1,0 +1,204 @@
+package web
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/protovalue"
+)
+
+// WebhookConfig holds the options of a [Webhook]. The zero value works.
+type WebhookConfig[M any] struct {
+	// Client sends the requests, with your settings for TLS. It follows no redirects, and its default Timeout is 30 s.
+	Client *http.Client
+	// Header is sent with every request, such as an Authorization.
+	Header http.Header
+	// Encode returns the body for a message, and may set headers, such as its type and a signature. Default: JSON.
+	Encode func(m M, header http.Header) ([]byte, error)
+	// Parallel is the number of requests at one time; default 1. With more, messages of one epoch may overtake each other.
+	Parallel int
+}
+
+// ErrURL says that the address of a webhook is unusable. It does not quote the address, which may hold a secret.
+var ErrURL = errors.New("the address of a webhook must be a URL such as https://example.com/hook")
+
+// StatusError says that the receiver has responded with another status than 2xx. The message is sent again.
+type StatusError struct {
+	Status  int
+	Body    string    // its first bytes
+	RetryAt time.Time // from the header Retry-After; zero without one
+}
+
+func (e *StatusError) Error() string {
+	text := fmt.Sprintf("the receiver responded %d %s, %q", e.Status, http.StatusText(e.Status), e.Body)
+	if e.Status/100 == 3 {
+		text += "; redirects are not followed: use the final address"
+	}
+	if !e.RetryAt.IsZero() {
+		text += "; waiting until " + e.RetryAt.UTC().Format(time.RFC3339) + " for its Retry-After"
+	}
+	return text
+}
+
+// Webhook is a sink that posts each message until the receiver responds with 2xx. A message may come again, always with the same header
+// Idempotency-Key. So it counts once if the receiver honours that header, as the handlers of this package do.
+type Webhook[M any] struct {
+	url    *url.URL
+	client http.Client
+	config WebhookConfig[M]
+
+	mu        sync.Mutex                                // guards the fields below
+	delivered map[string]map[sheaf.MessagePosition]bool // by output, since its last call that succeeded
+	pause     error                                     // the response with the latest Retry-After
+	pausedTo  time.Time
+}
+
+var _ sheaf.Sink[int] = (*Webhook[int])(nil)
+
+// NewWebhook returns a sink that posts to a URL.
+func NewWebhook[M any](address string, c WebhookConfig[M]) (*Webhook[M], error) {
+	u, err := url.Parse(address)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return nil, ErrURL
+	}
+	if c.Parallel = max(c.Parallel, 1); c.Encode == nil {
+		c.Encode = func(m M, _ http.Header) ([]byte, error) { return protovalue.ToJSON(m) }
+	}
+	w := &Webhook[M]{url: u, config: c, delivered: map[string]map[sheaf.MessagePosition]bool{}}
+	if c.Client != nil {
+		w.client = *c.Client
+	} else if usual, is := http.DefaultTransport.(*http.Transport); is {
+		own := usual.Clone()
+		own.MaxIdleConnsPerHost, w.client.Transport = c.Parallel, own
+	}
+	w.client.Timeout = cmp.Or(w.client.Timeout, 30*time.Second)
+	w.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // most turn a POST into a GET
+	return w, nil
+}
+
+// Emit posts the messages that it has not delivered in the calls before. During the pause of a Retry-After it fails without a request, so that
+// [sheaf.Status] shows the reason.
+func (w *Webhook[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
+	due, err := w.undelivered(m)
+	if err != nil {
+		return err
+	}
+	posts, failed := errgroup.WithContext(ctx)
+	posts.SetLimit(w.config.Parallel)
+	for _, message := range due {
+		req, err := w.request(ctx, m.Output, message) // here, where Sheaf recovers from a panic of Encode
+		if err != nil || failed.Err() != nil {
+			return cmp.Or(posts.Wait(), err, ctx.Err())
+		}
+		posts.Go(func() error {
+			if err := failed.Err(); err != nil {
+				return err
+			}
+			return w.note(m.Output, message.Position, w.post(req))
+		})
+	}
+	if err := posts.Wait(); err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.delivered, m.Output)
+	return nil
+}
+
+func (w *Webhook[M]) undelivered(m sheaf.Messages[M]) (due []sheaf.Message[M], _ error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if time.Now().Before(w.pausedTo) {
+		return nil, w.pause
+	}
+	for _, message := range m.All {
+		if !w.delivered[m.Output][message.Position] {
+			due = append(due, message)
+		}
+	}
+	return due, nil
+}
+
+// note remembers how a request has ended.
+func (w *Webhook[M]) note(output string, at sheaf.MessagePosition, err error) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err == nil {
+		if w.delivered[output] == nil {
+			w.delivered[output] = map[sheaf.MessagePosition]bool{}
+		}
+		w.delivered[output][at] = true
+		return nil
+	}
+	err = fmt.Errorf("post message %v to %s: %w", at, w.url.Host, err)
+	if e, is := errors.AsType[*StatusError](err); is && e.RetryAt.After(w.pausedTo) {
+		w.pause, w.pausedTo = err, e.RetryAt
+	}
+	return err
+}
+
+func (w *Webhook[M]) request(ctx context.Context, output string, m sheaf.Message[M]) (*http.Request, error) {
+	header := http.Header{"Content-Type": {"application/json"}}
+	for name, values := range w.config.Header.Clone() {
+		header[http.CanonicalHeaderKey(name)] = values
+	}
+	if output = url.QueryEscape(output); len(output) > 128 {
+		output = fmt.Sprintf("%x", sha256.Sum256([]byte(output)))
+	}
+	header.Set(keyHeader, fmt.Sprint(m.Position, "/", output))
+	body, err := w.config.Encode(m.Value, header)
+	if err != nil {
+		return nil, fmt.Errorf("encode message %v: %w", m.Position, err)
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.url.String(), bytes.NewReader(body))
+	if err != nil {
+		return nil, ErrURL
+	}
+	req.Header = header
+	return req, nil
+}
+
+func (w *Webhook[M]) post(req *http.Request) error {
+	resp, err := w.client.Do(req)
+	if err != nil {
+		return cmp.Or(errors.Unwrap(err), err) // without the URL
+	}
+	defer resp.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10)) // the status decides
+	if resp.StatusCode/100 == 2 {
+		return nil
+	}
+	return &StatusError{resp.StatusCode, string(bytes.TrimSpace(body[:min(len(body), 200)])), retryAt(resp.Header)}
+}
+
+// longestPause bounds a Retry-After, so that a wrong one does not stop an output for good.
+const longestPause = time.Hour
+
+func retryAt(h http.Header) time.Time {
+	if seconds, err := strconv.ParseUint(h.Get("Retry-After"), 10, 32); err == nil || errors.Is(err, strconv.ErrRange) {
+		return time.Now().Add(min(time.Duration(seconds)*time.Second, longestPause))
+	}
+	at, err := http.ParseTime(h.Get("Retry-After"))
+	if err != nil {
+		return time.Time{}
+	}
+	sent, err := http.ParseTime(h.Get("Date")) // by the receiver's clock
+	if err != nil {
+		sent = time.Now()
+	}
+	return time.Now().Add(min(at.Sub(sent), longestPause))
+}

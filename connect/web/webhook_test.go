@@ -1,0 +1,109 @@
+package web_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/connect/web"
+	"github.com/sheaf-go/sheaf/internal/connecttest"
+)
+
+type hookConfig = web.WebhookConfig[connecttest.Number]
+
+func webhook(t *testing.T, url string, c hookConfig) sheaf.Sink[connecttest.Number] {
+	w, err := web.NewWebhook(url, c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return w
+}
+
+// The receiver is another app, behind the handler of this package.
+func TestSinkConforms(t *testing.T) {
+	connecttest.Sinks(t, func(t *testing.T, run func(*testing.T, connecttest.Target)) {
+		in := list(t, backend.Config{})
+		h := web.Events(in, web.Config[int]{RequireKey: true})
+		var away atomic.Bool
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if h.ServeHTTP(w, r); away.Load() {
+				panic(http.ErrAbortHandler) // the event counts, and the response is lost
+			}
+		}))
+		t.Cleanup(server.Close)
+		run(t, connecttest.Target{
+			Sink: func() sheaf.Sink[connecttest.Number] { return webhook(t, server.URL, hookConfig{}) },
+			Read: func() []int { all, _, _ := in.Get(t.Context(), 0); return all },
+			Away: func() func() { away.Store(true); return func() { away.Store(false) } },
+		})
+	})
+}
+
+// receiver serves a client without a network.
+type receiver http.HandlerFunc
+
+func (serve receiver) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	serve(w, r)
+	return w.Result(), nil
+}
+
+func TestRetryAfterIsHonouredAndShown(t *testing.T) {
+	for header, pause := range map[string]time.Duration{"90": 90 * time.Second, "Mon, 01 Jan 1990 00:01:00 GMT": time.Minute, "99999999999999999999": time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			var got []string
+			began := time.Now()
+			s := webhook(t, "http://receiver.test/secret", hookConfig{Client: &http.Client{Transport: receiver(func(w http.ResponseWriter, r *http.Request) {
+				body, _ := io.ReadAll(r.Body)
+				if got = append(got, fmt.Sprint(string(body), "@", time.Since(began))); len(got) == 2 {
+					w.Header().Set("Date", "Mon, 01 Jan 1990 00:00:00 GMT")
+					w.Header().Set("Retry-After", header)
+					http.Error(w, "\x1b[2J", http.StatusTooManyRequests)
+				}
+			})}})
+			m := connecttest.Messages(0, 11, 12, 13)
+			for err := s.Emit(t.Context(), m); err != nil; err = s.Emit(t.Context(), m) {
+				if text := err.Error(); !strings.Contains(text, "Retry-After") || strings.Contains(text, "secret") || strings.Contains(text, "\x1b") {
+					t.Fatalf("got %q", text)
+				}
+				<-time.After(10 * time.Second)
+			}
+			if want := fmt.Sprintf("[11@0s 12@0s 12@%v 13@%[1]v]", pause); fmt.Sprint(got) != want {
+				t.Errorf("got the requests %v, want %v", got, want)
+			}
+		})
+	}
+}
+
+func TestRedirectIsNoDelivery(t *testing.T) {
+	s := webhook(t, "http://receiver.test/old", hookConfig{Client: &http.Client{Transport: receiver(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/old" {
+			http.Redirect(w, r, "/login", http.StatusFound)
+		}
+	})}})
+	if e, is := errors.AsType[*web.StatusError](s.Emit(t.Context(), connecttest.Messages(0, 11))); !is || e.Status != http.StatusFound {
+		t.Errorf("got %v, want the status of the redirect", e)
+	}
+	if _, err := web.NewWebhook("receiver.test/hook", hookConfig{}); !errors.Is(err, web.ErrURL) {
+		t.Errorf("got %v for an address without a scheme", err)
+	}
+}
+
+func TestParallelRequestsShareTheDelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began, far := time.Now(), &http.Client{Transport: receiver(func(http.ResponseWriter, *http.Request) { <-time.After(time.Second) })}
+		err := webhook(t, "http://receiver.test", hookConfig{Client: far, Parallel: 3}).Emit(t.Context(), connecttest.Messages(0, 11, 12, 13, 14, 15, 16))
+		if took := time.Since(began); err != nil || took != 2*time.Second {
+			t.Errorf("got %v after %v of virtual time, want two round trips", err, took)
+		}
+	})
+}

@@ -1,0 +1,90 @@
+package connecttest
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/sheaftest"
+)
+
+// Log is a log of JSON numbers.
+type Log struct {
+	Source  func() sheaf.Source[int] // as a new process would make it
+	Append  func(records ...string)
+	Gap     func()               // appends something that is no record for the source
+	Away    func() (back func()) // stops its server
+	Delete  func()               // deletes all records so far
+	Refusal string               // part of the problem that names a deleted position
+}
+
+// Sources runs the cases for a source.
+func Sources(t *testing.T, bed Bed[Log]) {
+	runCases(t, bed, map[string]func(*App, Log){
+		"resume": resumeSource, "gaps": readOverGaps, "server away": readThroughOutage, "poisoned record": readPoison, "deleted position": readDeleted,
+	})
+}
+
+func resumeSource(a *App, l Log) {
+	l.Append("1", "2")
+	a.Start(l.Source(), nil)
+	a.AwaitList(a.Sealed, 1, 2)
+	l.Append("3")
+	a.Crash()
+	l.Append("4")
+	a.Start(l.Source(), nil)
+	a.AwaitList(a.Sealed, 1, 2, 3, 4)
+	a.Stop()
+}
+
+func readOverGaps(a *App, l Log) {
+	l.Gap()
+	for _, record := range []string{"1", "2", "3"} {
+		l.Append(record)
+		l.Gap()
+	}
+	sheaftest.Source(a.T, l.Source(), 3)
+	a.Start(l.Source(), nil)
+	a.AwaitList(a.Sealed, 1, 2, 3)
+	a.Stop()
+	l.Append("4")
+	a.Start(l.Source(), nil)
+	a.AwaitList(a.Sealed, 1, 2, 3, 4)
+}
+
+func readThroughOutage(a *App, l Log) {
+	l.Append("1")
+	a.Start(l.Source(), nil)
+	a.AwaitList(a.Sealed, 1)
+	back := l.Away()
+	_ = a.AwaitProblem("numbers")
+	a.Send(2) // epochs go on
+	back()
+	l.Append("3")
+	a.AwaitList(a.Sealed, 1, 2, 3)
+	a.awaitHealth()
+}
+
+func readPoison(a *App, l Log) {
+	l.Append("1", "poison", "2")
+	a.Start(l.Source(), nil)
+	a.AwaitList(a.Sealed, 1, 2)
+	a.Stop()
+	if bad, is := errors.AsType[*sheaf.UndecodableError](errors.Join(a.dead...)); !is || len(a.dead) != 1 || string(bad.Data) != "poison" {
+		a.Errorf("got the dead letters %v, want one with its bytes", a.dead)
+	}
+}
+
+func readDeleted(a *App, l Log) {
+	l.Append("1")
+	a.Start(l.Source(), nil)
+	a.AwaitList(a.Sealed, 1)
+	a.Stop()
+	l.Append("2")
+	l.Delete()
+	l.Append("3", "4")
+	a.Start(l.Source(), nil)
+	_ = a.AwaitProblem(l.Refusal)
+	a.Send(5)
+	a.AwaitList(a.Sealed, 1, 5)
+}
