@@ -49,7 +49,7 @@ type Once struct {
 }
 
 // AskOnce is [Ask] for a request that may be repeated. Only its first try reaches the update. Every other one gets the same answer or
-// refusal, also after a crash, and after the key was deleted. So after any error but a [*RefusedError] and [ErrNoAnswer], call it again.
+// refusal, also after a crash, and after the key was deleted. So if it is not known whether the event counts (see [Ask]), call it again.
 //
 // Of a repeated refusal, the text and [errors.Is] are the same, but [errors.As] finds none of the app's types.
 func AskOnce[A, E any](ctx context.Context, p Asked[E], once Once, e E) (A, error) {
@@ -70,7 +70,7 @@ type Outcome[A any] struct {
 type Ignored struct{}
 
 // AskAll asks for several events at once, which keep their order by key. It is no transaction: each has its own outcome. If once has an ID,
-// each counts once as with [AskOnce], provided that every try has the same events in the same order.
+// each counts once as with [AskOnce], provided that every try has the same events for a key, in the same order.
 func AskAll[A, E any](ctx context.Context, p Asked[E], once Once, events []E) []Outcome[A] {
 	all := make([]Outcome[A], len(events))
 	codec, err := vnode.AnswerCodec[A]()

@@ -54,6 +54,21 @@ func TestRepeatedRequestGetsItsFirstOutcome(t *testing.T) {
 	})
 }
 
+func TestAnotherBatchUnderAnOldIDCountsForNoneOfItsKeys(t *testing.T) {
+	bubble(t, func(t *testing.T, s *store) {
+		in := s.open(small(), answering())
+		p, a, b := producer(t, in, "p"), event{Key: "a", Add: 1}, event{Key: "b", Add: 1}
+		for i, events := range [][]event{{a, b}, {b, a}, {a, a, b, b}} {
+			for _, o := range sheaf.AskAll[sheaf.Ignored](t.Context(), p, sheaf.Once{ID: "id", Content: fmt.Append(nil, events)}, events) {
+				if errors.Is(o.Err, sheaf.ErrIDReused) != (i > 0) {
+					t.Errorf("batch %d: got %v", i, o.Err)
+				}
+			}
+		}
+		wantTallies(t, "the first batch", live(t, in), map[string]int64{"a": 1, "b": 1})
+	})
+}
+
 // Requests are given up at any step of their epoch, the process crashes, and chains are compacted.
 func TestRequestsCountOnceThroughCrashes(t *testing.T) {
 	bubble(t, func(t *testing.T, s *store) {

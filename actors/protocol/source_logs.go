@@ -27,10 +27,11 @@ type LogError struct {
 
 func (e *LogError) Error() string {
 	if e.Log == "" {
-		return fmt.Sprintf("log %q is read as source %q in this store: attach it under that name, since as %q too its events would count twice",
-			e.Want, e.Name, e.Source)
+		return fmt.Sprintf("log %q is read as source %q in this store: attach it under that name, since as %q too its events would count twice; "+
+			"if it is another log, give it another Log, as with the Config.Log of a connector", e.Want, e.Name, e.Source)
 	}
-	text := fmt.Sprintf("source %q reads log %q in this store, not %q: if that is the same log, its Log method must return %[2]q as before; "+
+	text := fmt.Sprintf("source %q reads log %q in this store, not %q: if that is the same log, its Log method must return %[2]q as before, "+
+		"as by the Config.Log of a connector; if it was made anew, start once without it and run sheaf forget-source; "+
 		"another log needs a name of its own, and is read from its beginning", e.Source, e.Log, e.Want)
 	if e.Name != "" {
 		text += fmt.Sprintf(": attach it as %q", e.Name)

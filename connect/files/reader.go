@@ -35,13 +35,14 @@ type reader[E any] struct {
 
 // seek goes behind a position, if the files still lead to it.
 func (r *reader[E]) seek(ctx context.Context, to position) error {
-	s := r.source
+	s, furthest := r.source, r.source.furthest.Load()
 	listed, err := list(s.path, s.config.Pattern)
 	if err := errors.Join(err, r.Close()); err != nil {
 		return err
 	}
 	if to.rows() < listed.start.rows() {
-		return fmt.Errorf("%s was trimmed (after you restore all its files, remove %s): %w", s.path, trimmedName, &sheaf.TrimmedError{Position: uint64(to)})
+		return fmt.Errorf("%s was trimmed (remove %s after you restore all its files, or to let a new store count only those that are left): %w",
+			s.path, trimmedName, &sheaf.TrimmedError{Position: uint64(to)})
 	}
 	*r = reader[E]{source: s, listed: listed, at: listed.start, tornSince: listed.at}
 	if known := s.known.Load(); known != nil {
@@ -73,6 +74,7 @@ func (r *reader[E]) seek(ctx context.Context, to position) error {
 		found = fmt.Sprintf("it has others up to line %d of %s", r.decoder.line, r.decoder.name)
 	}
 	s.known.Store(nil)
+	s.furthest.Store(furthest) // none of the rows that were passed here counts
 	return fmt.Errorf("%d rows were read from %s, and now %s: %w: put back what was read, and give a late file a name that sorts last; "+
 		"or attach only the unread rows, under a new name and Config.Log", to.rows(), s.path, found, ErrChanged)
 }
@@ -207,3 +209,6 @@ func (r *reader[E]) Close() error {
 	}
 	return open.file.Close()
 }
+
+// PassesBadRecords tells Sheaf that no failure of this reader is the fault of one event.
+func (*reader[E]) PassesBadRecords() {}

@@ -132,7 +132,7 @@ func TestChangesAreFollowedOrRefused(t *testing.T) {
 		"other line ends": {func(f folder) { f.put("5", strings.ReplaceAll(old+"d,4\n", "\n", "\r\n")) }, "{d 4}", "{d 4}"},
 		"rotated":         {func(f folder) { f.add("5", "d,4\n"); f.move("5", "4"); f.put("5", header+"e,5\n") }, "refused", "{d 4}{e 5}"},
 		"copied and cut":  {func(f folder) { f.put("4", gzipped(old)); f.put("5", header+"e,5\n") }, "refused", "{e 5}"},
-		"rotated behind":  {func(f folder) { f.move("5", "5.1"); f.put("5", header+"e,5\n") }, "refused", "refused"},
+		"rotated behind":  {func(f folder) { f.move("5", "5.1"); f.put("5", header+"e,5\nf,6\n") }, "refused", "refused"},
 		"half compressed": {func(f folder) { f.put("5.gz", gzipped(old)) }, "", ""},
 		"late file":       {func(f folder) { f.put("2", header+"x,1\n") }, "", "refused"},
 		"late row":        {func(f folder) { f.add("1", "x,1\n") }, "", "refused"},
@@ -151,6 +151,10 @@ func TestChangesAreFollowedOrRefused(t *testing.T) {
 				wantText(t, name+", restarted "+path, tailOf(t, dir.follow(path), r.at).read(), want)
 				wantText(t, name+", reopened "+path, tailOf(t, source, r.at).read(), want)
 				wantText(t, name+", running "+path, r.read(), want)
+				if name == "rotated behind" && path == "" {
+					dir.move("5.1", "4")
+					wantText(t, "renamed", tailOf(t, source, r.at).read(), "{e 5}{f 6}")
+				}
 				if name == "late file" && path == "" {
 					dir.move("2", "6")
 					wantText(t, "renamed", tailOf(t, source, r.at).read(), "{x 1}")

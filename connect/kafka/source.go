@@ -139,3 +139,6 @@ func (r *reader[E]) Close() error {
 	r.fetcher.remove(r.cursor)
 	return nil
 }
+
+// PassesBadRecords tells Sheaf that no failure of this reader is the fault of one event.
+func (*reader[E]) PassesBadRecords() {}

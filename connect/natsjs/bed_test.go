@@ -3,6 +3,7 @@ package natsjs_test
 import (
 	"context"
 	"errors"
+	"flag"
 	"net"
 	"strconv"
 	"sync/atomic"
@@ -18,11 +19,20 @@ import (
 	"github.com/sheaf-go/sheaf/internal/connecttest"
 )
 
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if n := flag.Lookup("test.parallel"); n.Value.String() == n.DefValue {
+		_ = n.Value.Set("16") // the tests mostly wait
+	}
+	m.Run()
+}
+
 // bed is a NATS server with the stream "S", whose subjects begin with "s.".
 type bed struct {
 	*connecttest.App
 	dir    string
 	server atomic.Pointer[server.Server]
+	slow   atomic.Bool // for new connections
 	js     jetstream.JetStream
 	stream jetstream.Stream
 }
@@ -49,13 +59,17 @@ func (b *bed) serve(o *server.Options) *server.Server {
 // Dial follows the server to its new port.
 func (b *bed) Dial(string, string) (net.Conn, error) {
 	if at := b.server.Load().Addr(); at != nil {
-		return net.Dial("tcp", at.String())
+		conn, err := net.Dial("tcp", at.String())
+		if b.slow.Load() {
+			conn = slowLink{conn}
+		}
+		return conn, err
 	}
 	return nil, errors.New("the server is away")
 }
 
 func (b *bed) connect() {
-	conn, err := nats.Connect(b.server.Load().ClientURL(), nats.SetCustomDialer(b), nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond))
+	conn, err := nats.Connect(b.server.Load().ClientURL(), nats.SetCustomDialer(b), nats.Timeout(time.Minute), nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond))
 	b.Must(err)
 	b.Cleanup(conn.Close)
 	b.js, err = jetstream.New(conn, jetstream.WithDefaultTimeout(time.Minute))

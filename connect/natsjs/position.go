@@ -31,6 +31,7 @@ type mark struct {
 // bookmark is the position of an output. The headers of its messages decide, and a mark in a bucket outlives these.
 type bookmark struct {
 	mark
+	in    stream
 	marks jetstream.KeyValue
 	key   string
 	saved *mark // as read; nil if the bucket has none
@@ -42,7 +43,7 @@ func (s stream) bookmarkAtEnd(ctx context.Context, output string) (*bookmark, er
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := s.patient(ctx)
 	defer cancel()
 	marks, err := s.js.KeyValue(ctx, bucket)
 	if errors.Is(err, jetstream.ErrBucketNotFound) {
@@ -52,11 +53,11 @@ func (s stream) bookmarkAtEnd(ctx context.Context, output string) (*bookmark, er
 		return nil, fmt.Errorf("open or create the key-value bucket %s: %w", bucket, err)
 	}
 	key := fmt.Sprintf("%.16x.%d", sha256.Sum256([]byte(s.name+" "+output)), info.Created.UnixNano())
-	return &bookmark{mark: mark{Sequence: info.State.LastSeq}, marks: marks, key: key}, nil
+	return &bookmark{mark: mark{Sequence: info.State.LastSeq}, in: s, marks: marks, key: key}, nil
 }
 
 func (b *bookmark) load(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := b.in.patient(ctx)
 	defer cancel()
 	entry, err := b.marks.Get(ctx, b.key)
 	if err == nil {
@@ -73,7 +74,7 @@ func (b *bookmark) save(ctx context.Context) error {
 	if b.saved != nil && *b.saved == b.mark {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := b.in.patient(ctx)
 	defer cancel()
 	value, _ := json.Marshal(b.mark) // a number and a text
 	if _, err := b.marks.Put(ctx, b.key, value); err != nil {

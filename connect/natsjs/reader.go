@@ -46,7 +46,7 @@ func (r *reader[E]) Read(ctx context.Context, events []E, positions []uint64) (n
 			return 0, ctx.Err()
 		}
 		if err != nil {
-			return 0, r.source.named(err)
+			return 0, r.source.named(ctx, err)
 		}
 		if reached != nil {
 			return 0, reached
@@ -159,3 +159,6 @@ func (r *reader[E]) Close() error {
 	r.consumer.close()
 	return nil
 }
+
+// PassesBadRecords tells Sheaf that no failure of this reader is the fault of one event.
+func (*reader[E]) PassesBadRecords() {}

@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -17,8 +16,8 @@ import (
 	"github.com/sheaf-go/sheaf"
 )
 
-// Sink publishes the messages of one output to a stream, each exactly once and in order. Other publishers to that stream do no harm, but
-// each of their messages makes the sink fail and begin again.
+// Sink publishes the messages of one output to a stream, each exactly once and in order. Nobody else should publish to that stream:
+// each such message makes the sink fail and look for its position.
 type Sink[M any] struct {
 	stream stream
 	encode func(M) (*nats.Msg, error)
@@ -42,7 +41,7 @@ func NewSink[M any](js jetstream.JetStream, streamName string, encode func(M) (*
 }
 
 // with runs a call. After an error, the position of its output is not known.
-func (s *Sink[M]) with(output string, call func() error) error {
+func (s *Sink[M]) with(ctx context.Context, output string, call func() error) error {
 	if s.stream.js == nil || s.stream.name == "" || s.encode == nil {
 		return fmt.Errorf("%w: js, streamName or encode of natsjs.NewSink is missing", ErrConfig)
 	}
@@ -50,14 +49,14 @@ func (s *Sink[M]) with(output string, call func() error) error {
 	defer s.mu.Unlock()
 	if err := call(); err != nil {
 		delete(s.at, output)
-		return fmt.Errorf("write to NATS stream %q: %w", s.stream.name, err)
+		return fmt.Errorf("write to NATS stream %q: %w", s.stream.name, s.stream.explained(ctx, err))
 	}
 	return nil
 }
 
 // Resume returns the position of the last message of an output in the stream, also if that message has expired.
 func (s *Sink[M]) Resume(ctx context.Context, output string) (at sheaf.MessagePosition, err error) {
-	err = s.with(output, func() error {
+	err = s.with(ctx, output, func() error {
 		b, err := s.stream.bookmarkAtEnd(ctx, output)
 		if err != nil {
 			return err
@@ -74,7 +73,7 @@ func (s *Sink[M]) Resume(ctx context.Context, output string) (at sheaf.MessagePo
 // SetPosition overwrites the position of an output. It is the way out of a [*sheaf.PositionError]: pass its Output and Known. It may be
 // called while the app runs, also by another program.
 func (s *Sink[M]) SetPosition(ctx context.Context, output string, at sheaf.MessagePosition) error {
-	return s.with(output, func() error {
+	return s.with(ctx, output, func() error {
 		b, err := s.stream.bookmarkAtEnd(ctx, output)
 		if err != nil {
 			return err
@@ -86,7 +85,7 @@ func (s *Sink[M]) SetPosition(ctx context.Context, output string, at sheaf.Messa
 
 // Emit publishes messages. After an error, the stream may have the first of them, and Emit fails until Resume is called.
 func (s *Sink[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
-	return s.with(m.Output, func() error {
+	return s.with(ctx, m.Output, func() error {
 		b := s.at[m.Output]
 		if b == nil {
 			return errors.New("its position is not known: call Resume first, also from a sink that wraps this one")
@@ -127,7 +126,7 @@ func (s *Sink[M]) publish(ctx context.Context, to jetstream.Publisher, b *bookma
 		sent, before = append(sent, ack), id
 	}
 	for i, ack := range sent {
-		if err := await(ctx, ack); err != nil {
+		if err := s.stream.await(ctx, ack); err != nil {
 			return fmt.Errorf("message %v on subject %q: %w", all[i].Position, ack.Msg().Subject, err)
 		}
 		b.Sequence++
@@ -151,8 +150,10 @@ func (s *Sink[M]) send(to jetstream.Publisher, output string, m sheaf.Message[M]
 	return to.PublishMsgAsync(out, opts...)
 }
 
-func await(ctx context.Context, ack jetstream.PubAckFuture) error {
-	const wrongLastID jetstream.ErrorCode = 10070
+func (s stream) await(ctx context.Context, ack jetstream.PubAckFuture) error {
+	const otherStream, wrongLastID jetstream.ErrorCode = 10060, 10070
+	ctx, cancel := s.patient(ctx)
+	defer cancel()
 	select {
 	case <-ack.Ok():
 		return nil
@@ -160,12 +161,10 @@ func await(ctx context.Context, ack jetstream.PubAckFuture) error {
 		if e, is := errors.AsType[*jetstream.APIError](err); is && (e.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequence || e.ErrorCode == wrongLastID) {
 			return ErrFenced
 		}
-		if errors.Is(err, jetstream.ErrNoStreamResponse) {
+		if errors.Is(err, jetstream.ErrNoStreamResponse) || errors.Is(err, &jetstream.APIError{ErrorCode: otherStream}) {
 			return fmt.Errorf("%w: the stream lacks that subject, or a leader", err)
 		}
 		return err
-	case <-time.After(patience):
-		return nats.ErrTimeout
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -20,16 +20,19 @@ import (
 type Config struct {
 	// Stream is the name of a stream with the retention Limits. It must exist.
 	Stream string
-	// Subjects are those that are read, perhaps with wildcards; default: all. They are part of the name of the log, so they cannot change later.
+	// Subjects are those that are read, perhaps with wildcards; default: all. They are part of the name of the log.
 	Subjects []string
 	// SkipDeleted lets the source go on at the oldest message if the server has deleted messages that were not read. By default it stops with a
 	// [*sheaf.TrimmedError].
 	SkipDeleted bool
+	// Log names the log in place of the stream's name, subjects and time of creation. It lets a source go on at its position after the stream
+	// was restored from a backup, or with other Subjects. A stream that is created anew between two runs is then no longer noticed.
+	Log string
 	// Logger is told of skipped messages. Default: silent.
 	Logger *zap.Logger
 }
 
-// Open returns the source of a stream, for [sheaf.Instance.Attach]. It fails if the stream does not exist, or no server answers within five
+// Open returns the source of a stream, for [sheaf.Instance.Attach]. It fails if the stream does not exist, or no server answers within ten
 // seconds. If decode returns an error or panics, the message goes to the app's dead letters.
 func Open[E any](ctx context.Context, js jetstream.JetStream, c Config, decode func(jetstream.Msg) (E, error)) (sheaf.Source[E], error) {
 	if js == nil || c.Stream == "" || decode == nil {
@@ -42,7 +45,7 @@ func Open[E any](ctx context.Context, js jetstream.JetStream, c Config, decode f
 		s.created, err = info.Created, checkSubjects(c.Subjects, &info.Config)
 	}
 	if err != nil {
-		return nil, s.named(err)
+		return nil, s.named(ctx, err)
 	}
 	return s, nil
 }
@@ -87,18 +90,20 @@ func (s *source[E]) Log() string {
 	if len(name) > 200 {
 		name = fmt.Sprintf("%x", sha256.Sum256([]byte(name)))
 	}
-	return fmt.Sprintf("nats %s, created %s", name, s.created.UTC().Format(time.RFC3339Nano))
+	return cmp.Or(s.config.Log, fmt.Sprintf("nats %s, created %s", name, s.created.UTC().Format(time.RFC3339Nano)))
 }
 
-func (s *source[E]) named(err error) error { return fmt.Errorf("read NATS stream %q: %w", s.name, err) }
+func (s *source[E]) named(ctx context.Context, err error) error {
+	return fmt.Errorf("read NATS stream %q: %w", s.name, s.explained(ctx, err))
+}
 
 func (s *source[E]) Open(ctx context.Context, position uint64) (sheaf.Reader[E], error) {
 	if _, err := s.stateBehind(ctx, position); err != nil {
-		return nil, s.named(err)
+		return nil, s.named(ctx, err)
 	}
 	c, err := consume(ctx, s.stream, s.config.Subjects, position)
 	if err != nil {
-		return nil, s.named(err)
+		return nil, s.named(ctx, err)
 	}
 	return &reader[E]{source: s, consumer: c, at: position, look: time.NewTimer(0)}, nil
 }
@@ -113,7 +118,7 @@ func (s *source[E]) stateBehind(ctx context.Context, position uint64) (*jetstrea
 	case err != nil:
 		return nil, err
 	case !info.Created.Equal(s.created):
-		return nil, ErrRecreated
+		return nil, fmt.Errorf("log %q: %w", s.Log(), ErrRecreated)
 	case info.State.LastSeq < position:
 		err = fmt.Errorf("it was read to message %d, but ends at %d: NATS has lost messages; "+
 			"restore them, or let it grow to that number and miss the messages between; then restart the program", position, info.State.LastSeq)

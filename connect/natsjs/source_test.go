@@ -2,7 +2,9 @@ package natsjs_test
 
 import (
 	"errors"
+	"net"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -96,6 +98,46 @@ func TestOnlyARecreatedStreamIsAnotherLog(t *testing.T) {
 	b.create(1)
 	if _, err := first.Open(b.Context(), 0); !errors.Is(err, natsjs.ErrRecreated) || b.source(natsjs.Config{}).Log() == first.Log() {
 		t.Errorf("got %v, want ErrRecreated and another log", err)
+	}
+}
+
+func TestRestoredStreamGoesOnUnderItsFormerLog(t *testing.T) {
+	t.Parallel()
+	b := newBed(t)
+	first := b.source(natsjs.Config{})
+	b.publish("s.n", "1")
+	b.Start(first, nil)
+	b.AwaitList(b.Sealed, 1)
+	b.Stop()
+	b.Must(b.js.DeleteStream(b.Context(), "S"))
+	b.create(1)
+	b.publish("s.n", "1", "2")
+	b.Start(b.source(natsjs.Config{Log: first.Log()}), nil)
+	b.AwaitList(b.Sealed, 1, 2)
+}
+
+// slowLink reads at most 100 kB in a second.
+type slowLink struct{ net.Conn }
+
+func (l slowLink) Read(p []byte) (int, error) {
+	<-time.After(10 * time.Millisecond)
+	return l.Conn.Read(p[:min(len(p), 1000)])
+}
+
+func TestAnswerMayWaitBehindABacklog(t *testing.T) {
+	if t.Parallel(); testing.Short() {
+		t.Skip("the backlog takes nine seconds")
+	}
+	b := newBed(t)
+	b.publish("s.n", slices.Repeat([]string{"1" + strings.Repeat(" ", 10_000)}, 85)...)
+	b.slow.Store(true)
+	b.connect()
+	r, err := b.source(natsjs.Config{}).Open(b.Context(), 0)
+	b.Must(err)
+	defer r.Close()
+	<-time.After(100 * time.Millisecond) // the backlog is on its way before the first question
+	if got, _, err := b.catchUp(r); len(got) != 85 {
+		t.Errorf("got %d events, %v", len(got), err)
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/sheaf-go/sheaf/internal/backoff"
 )
 
 // Errors of sources and sinks.
@@ -18,12 +20,13 @@ var (
 	// ErrConfig says that an argument, or the configuration of a stream, cannot work.
 	ErrConfig = errors.New("unusable configuration")
 	// ErrRecreated says that the stream was deleted and created again, so its sequence numbers mean other messages.
-	ErrRecreated = errors.New("the stream was created anew: to read it from its start, stop the program and run sheaf forget-source")
+	ErrRecreated = errors.New("the stream was created anew: if it was restored with its sequence numbers, set natsjs.Config.Log to the former name of the log; " +
+		"to count all of its messages as new, start the program once without this source, and run sheaf forget-source")
 	// ErrFenced says that somebody else has published to the stream of a sink. The sink reads its position again, and goes on.
 	ErrFenced = errors.New("another writer has published to the stream: if this goes on, give each output a stream of its own")
 )
 
-// patience is the time in which a server must answer.
+// patience is how long a server may be silent.
 const patience = 5 * time.Second
 
 // stream asks the leader of a stream.
@@ -43,11 +46,44 @@ func (s stream) connected() error {
 	return nil
 }
 
+// patient returns the context of a request. On a slow link the answer waits behind messages. So the request fails only after a later ping
+// has come back, or if nothing arrives at all.
+func (s stream) patient(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(ctx, time.Hour) // without a deadline, the client sets its own
+	conn := s.js.Conn()
+	late := time.AfterFunc(patience/2, func() {
+		defer cancel()
+		pong := make(chan error, 1)
+		go func() { pong <- conn.FlushWithContext(ctx) }()
+		for ponged, arrives := false, true; !ponged && arrives; {
+			before := conn.Stats().InMsgs
+			ponged = len(pong) > 0
+			arrives = backoff.Pause(ctx, patience) == nil && conn.Stats().InMsgs != before
+		}
+	})
+	return ctx, func() { late.Stop(); cancel() }
+}
+
+// explained adds what the client's errors do not say.
+func (s stream) explained(ctx context.Context, err error) error {
+	silent := errors.Is(err, context.Canceled) && ctx.Err() == nil
+	if silent {
+		err = fmt.Errorf("%w: %w", err, nats.ErrTimeout)
+	}
+	switch denied := s.js.Conn().LastError(); {
+	case (silent || errors.Is(err, errMissed)) && errors.Is(denied, nats.ErrPermissionViolation):
+		return fmt.Errorf("%w; the server's last complaint was: %w", err, denied)
+	case errors.Is(err, jetstream.ErrStreamNotFound):
+		return fmt.Errorf("%w: check its name, or create it", err)
+	}
+	return err
+}
+
 func (s stream) info(ctx context.Context) (*jetstream.StreamInfo, error) {
 	if err := s.connected(); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := s.patient(ctx)
 	defer cancel()
 	found, err := s.js.Stream(ctx, s.name)
 	if err != nil {
@@ -78,7 +114,7 @@ type stored struct {
 
 // find returns a message; nil if there is none. The client's GetMsg would ask any replica of a stream that allows it, and that may lag.
 func (s stream) find(ctx context.Context, q query) (*stored, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := s.patient(ctx)
 	defer cancel()
 	prefix := cmp.Or(s.js.Options().APIPrefix, jetstream.DefaultAPIPrefix)
 	if domain := s.js.Options().Domain; domain != "" {

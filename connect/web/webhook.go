@@ -62,8 +62,14 @@ type Webhook[M any] struct {
 
 	mu        sync.Mutex                                // guards the fields below
 	delivered map[string]map[sheaf.MessagePosition]bool // by output, since its last call that succeeded
-	pause     error                                     // the response with the latest Retry-After
-	pausedTo  time.Time
+	pauses    map[string]pause                          // by output
+}
+
+// pause is the response with the latest Retry-After. It ends early if an operator skips its message.
+type pause struct {
+	at    sheaf.MessagePosition
+	until time.Time
+	why   error
 }
 
 var _ sheaf.Sink[int] = (*Webhook[int])(nil)
@@ -77,7 +83,7 @@ func NewWebhook[M any](address string, c WebhookConfig[M]) (*Webhook[M], error) 
 	if c.Parallel = max(c.Parallel, 1); c.Encode == nil {
 		c.Encode = func(m M, _ http.Header) ([]byte, error) { return protovalue.ToJSON(m) }
 	}
-	w := &Webhook[M]{url: u, config: c, delivered: map[string]map[sheaf.MessagePosition]bool{}}
+	w := &Webhook[M]{url: u, config: c, pauses: map[string]pause{}, delivered: map[string]map[sheaf.MessagePosition]bool{}}
 	if c.Client != nil {
 		w.client = *c.Client
 	} else if usual, is := http.DefaultTransport.(*http.Transport); is {
@@ -122,14 +128,16 @@ func (w *Webhook[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
 func (w *Webhook[M]) undelivered(m sheaf.Messages[M]) (due []sheaf.Message[M], _ error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if time.Now().Before(w.pausedTo) {
-		return nil, w.pause
-	}
+	p := w.pauses[m.Output]
 	for _, message := range m.All {
+		if message.Position == p.at && time.Now().Before(p.until) {
+			return nil, p.why
+		}
 		if !w.delivered[m.Output][message.Position] {
 			due = append(due, message)
 		}
 	}
+	delete(w.pauses, m.Output)
 	return due, nil
 }
 
@@ -145,8 +153,8 @@ func (w *Webhook[M]) note(output string, at sheaf.MessagePosition, err error) er
 		return nil
 	}
 	err = fmt.Errorf("post message %v to %s: %w", at, w.url.Host, err)
-	if e, is := errors.AsType[*StatusError](err); is && e.RetryAt.After(w.pausedTo) {
-		w.pause, w.pausedTo = err, e.RetryAt
+	if e, is := errors.AsType[*StatusError](err); is && e.RetryAt.After(w.pauses[output].until) {
+		w.pauses[output] = pause{at, e.RetryAt, err}
 	}
 	return err
 }

@@ -84,6 +84,18 @@ func TestRetryAfterIsHonouredAndShown(t *testing.T) {
 	}
 }
 
+func TestSkipEndsAPause(t *testing.T) {
+	s := webhook(t, "http://receiver.test", hookConfig{Client: &http.Client{Transport: receiver(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.Header.Get(key), "/1/1/numbers") {
+			w.Header().Set("Retry-After", "3600")
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	})}})
+	if with, without := s.Emit(t.Context(), connecttest.Messages(0, 11, 12)), s.Emit(t.Context(), connecttest.Messages(0, 12)); with == nil || without != nil {
+		t.Errorf("got %v with the message, and %v without it", with, without)
+	}
+}
+
 func TestRedirectIsNoDelivery(t *testing.T) {
 	s := webhook(t, "http://receiver.test/old", hookConfig{Client: &http.Client{Transport: receiver(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/old" {

@@ -2,6 +2,7 @@ package connecttest
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/sheaf-go/sheaf"
@@ -57,7 +58,9 @@ func readThroughOutage(a *App, l Log) {
 	a.Start(l.Source(), nil)
 	a.AwaitList(a.Sealed, 1)
 	back := l.Away()
-	_ = a.AwaitProblem("numbers")
+	if err := a.AwaitProblem("numbers"); strings.Contains(err.Error(), "skip-event") {
+		a.Errorf("the advice would lose an event: %v", err)
+	}
 	a.Send(2) // epochs go on
 	back()
 	l.Append("3")
@@ -66,12 +69,12 @@ func readThroughOutage(a *App, l Log) {
 }
 
 func readPoison(a *App, l Log) {
-	l.Append("1", "poison", "2")
+	l.Append("1", "poison", "null", "2")
 	a.Start(l.Source(), nil)
 	a.AwaitList(a.Sealed, 1, 2)
 	a.Stop()
-	if bad, is := errors.AsType[*sheaf.UndecodableError](errors.Join(a.dead...)); !is || len(a.dead) != 1 || string(bad.Data) != "poison" {
-		a.Errorf("got the dead letters %v, want one with its bytes", a.dead)
+	if bad, is := errors.AsType[*sheaf.UndecodableError](errors.Join(a.dead...)); !is || len(a.dead) != 2 || string(bad.Data) != "poison" {
+		a.Errorf("got the dead letters %v, want two with their bytes", a.dead)
 	}
 }
 

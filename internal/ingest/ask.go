@@ -24,7 +24,7 @@ type asking struct {
 	vnode    vnode.ID
 	position uint64
 	now      bool
-	request  receipt.Request
+	ticket   receipt.Ticket
 	index    int               // of the event in its request
 	batched  bool              // the caller sends the buffers, after its last event
 	answer   chan vnode.Answer // has room for the answer
@@ -46,11 +46,16 @@ func (p *Producer[K, E]) Ask(ctx context.Context, e E, now bool) ([]byte, error)
 // method, since those of a producer are public.
 func AskAll[K vnode.Key, E any](ctx context.Context, p *Producer[K, E], r receipt.Request, events []E, outcome func(i int, answer []byte, err error)) {
 	var waiting []*asking
+	before := map[uint64]int{} // events by the hash of their key
 	for i, e := range events {
-		a := &asking{request: r, index: i, batched: true, answer: make(chan vnode.Answer, 1)}
-		if _, err := p.hashOf(e); err != nil {
+		hash, err := p.hashOf(e)
+		if err != nil {
 			outcome(i, nil, &api.RefusedError{Producer: p.name, Err: err})
-		} else if _, err := p.take(ctx, e, a); err != nil {
+			continue
+		}
+		a := &asking{ticket: r.Ticket(before[hash], hash), index: i, batched: true, answer: make(chan vnode.Answer, 1)}
+		before[hash]++
+		if _, err := p.take(ctx, e, a); err != nil {
 			outcome(i, nil, err)
 		} else {
 			waiting = append(waiting, a)

@@ -60,7 +60,7 @@ func (p *Producer[K, E]) take(ctx context.Context, e E, ask *asking) (position u
 	}
 	alone := p.history.alone()
 	if ask != nil {
-		ask.vnode, ask.position = v, p.history.ask(v, ask.now, ask.request.Ticket(ask.index, hash))
+		ask.vnode, ask.position = v, p.history.ask(v, ask.now, ask.ticket)
 		p.askers[v] = append(p.askers[v], ask)
 	}
 	p.history.put(v, e, hash)

@@ -34,6 +34,7 @@ type readAhead[E any] struct {
 	room    chan struct{} // the ring has room again
 	cancel  context.CancelFunc
 	opened  atomic.Pointer[time.Time] // when Open returned the reader; nil before
+	maySkip atomic.Bool               // the reader is open, and may fail because of one event
 	ended   atomic.Bool               // no event follows, for the reason err
 	err     error
 
@@ -89,6 +90,8 @@ func (r *readAhead[E]) start(p *local.Process, sealed uint64) {
 	r.cancel = cancel
 	p.Spawn(func() {
 		r.err = r.from.withReader(ctx, at, func(reader api.Reader[E]) error {
+			_, passes := reader.(interface{ PassesBadRecords() })
+			r.maySkip.Store(!passes)
 			r.opened.Store(new(time.Now()))
 			r.from.probeEnd(ctx, p, reader)
 			short, err := r.from.checkEnd(sealed), r.fill(ctx, reader, at)

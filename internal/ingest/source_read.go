@@ -162,7 +162,7 @@ func (s *source[K, E]) ending() {
 		s.reject(at+1, *new(E), fmt.Errorf("%w, and it could not be read: %w", api.ErrSkipped, err))
 		s.advance(at + 1)
 		s.hangUp()
-	case !errors.Is(err, io.EOF) && s.ahead.opened.Load() != nil && s.failed: // a server that is away fails the next Open instead
+	case !errors.Is(err, io.EOF) && s.ahead.maySkip.Load():
 		s.reopenLater(fmt.Errorf("%w (behind position %d: if one event is the cause, and has the next position, sheaf skip-event passes over it)",
 			err, at))
 	case !errors.Is(err, io.EOF):

@@ -93,7 +93,7 @@ func (o *outlet) interrupt(rec *backend.Record) {
 	}
 }
 
-var errSinkSilent = errors.New("the sink has not returned yet")
+var errSinkSilent = errors.New("the sink has not returned yet, so it is slow or hangs")
 
 // sinkError says which messages a sink has not taken.
 type sinkError struct {

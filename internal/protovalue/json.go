@@ -21,8 +21,11 @@ func ToJSON[T any](v T) ([]byte, error) {
 	return json.Marshal(json.RawMessage(text)) // without the spaces that protojson adds at random
 }
 
-// FromJSON decodes what [ToJSON] wrote. It ignores fields that T lacks.
+// FromJSON decodes what [ToJSON] wrote. It ignores fields that T lacks, and refuses null.
 func FromJSON[T any](text []byte) (v T, err error) {
+	if isNull(text) {
+		return v, errNull
+	}
 	if Is[T]() {
 		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(text, emptyIn(&v))
 	} else {
@@ -31,10 +34,10 @@ func FromJSON[T any](text []byte) (v T, err error) {
 	return v, err
 }
 
-// FromStrictJSON is [FromJSON], except that it refuses null, and fields that T lacks.
+// FromStrictJSON is [FromJSON], except that it refuses fields that T lacks.
 func FromStrictJSON[T any](text []byte) (v T, err error) {
-	if text = bytes.TrimSpace(text); len(text) == 0 || string(text) == "null" {
-		return v, errors.New("it is empty or null")
+	if isNull(text) {
+		return v, errNull
 	}
 	if Is[T]() {
 		err = protojson.Unmarshal(text, emptyIn(&v))
@@ -49,4 +52,12 @@ func FromStrictJSON[T any](text []byte) (v T, err error) {
 		return v, errors.New("more follows the first JSON value")
 	}
 	return v, nil
+}
+
+var errNull = errors.New("it is empty or null")
+
+// isNull reports whether package json would make a zero value of a text, or find none.
+func isNull(text []byte) bool {
+	text = bytes.TrimSpace(text)
+	return len(text) == 0 || string(text) == "null"
 }

@@ -93,10 +93,11 @@ func (b *Book) Len() int { return len(b.byKey) }
 func (b *Book) Settle(t Ticket) (_ Outcome, settled bool) {
 	b.sweep()
 	e, known := b.byKey[t.key()]
-	switch known = known && t.sent() <= e.expires(); {
-	case known && e.content() != t.content():
+	first, used := b.byKey[t.firstKey()]
+	switch {
+	case used && t.sent() <= first.expires() && first.content() != t.content():
 		return Outcome{Refused: ErrReused}, true
-	case known:
+	case known && t.sent() <= e.expires() && e.content() == t.content():
 		o, _ := e.outcome() // Load has checked it
 		return o, true
 	case time.Now().UnixMilli()-t.sent() > transit:

@@ -8,7 +8,8 @@
 //
 //	size     key
 //	8        hash of the event's key, little endian; it says which vnode has the receipt
-//	16       beginning of the SHA-256 of the event's index in its request (8 bytes) and the request's id
+//	12       beginning of the SHA-256 of the request's id
+//	4        number of earlier events of that key in the request, little endian
 //
 //	size     value
 //	8        time of expiry in milliseconds since 1970, little endian
@@ -37,14 +38,15 @@ func NewRequest(id string, content []byte, keep time.Duration) Request {
 	return Request{id, [8]byte(sum[:]), time.Now(), keep}
 }
 
-// Ticket returns the ticket of the event at an index, whose key has a hash. It is empty if the request has no id.
+// Ticket returns the ticket of an event, from the hash of its key and its index among the events of that key.
+// It is empty if the request has no id.
 func (r Request) Ticket(index int, hash uint64) Ticket {
 	if r.id == "" {
 		return ""
 	}
 	le := binary.LittleEndian
-	id := sha256.Sum256(append(le.AppendUint64(nil, uint64(index)), r.id...))
-	t := append(append(le.AppendUint64(make([]byte, 0, TicketLen), hash), id[:16]...), r.content[:]...)
+	id := sha256.Sum256([]byte(r.id))
+	t := append(le.AppendUint32(append(le.AppendUint64(make([]byte, 0, TicketLen), hash), id[:12]...), uint32(index)), r.content[:]...)
 	return Ticket(le.AppendUint64(le.AppendUint64(t, uint64(r.sent.UnixMilli())), uint64(r.keep.Milliseconds())))
 }
 
@@ -56,9 +58,10 @@ const TicketLen = keyLen + 24
 
 const keyLen = 24
 
-func (t Ticket) key() string     { return string(t[:keyLen]) }
-func (t Ticket) content() string { return string(t[keyLen:][:8]) }
-func (t Ticket) sent() int64     { return number(string(t[keyLen+8:])) }
-func (t Ticket) keep() int64     { return number(string(t[keyLen+16:])) }
+func (t Ticket) key() string      { return string(t[:keyLen]) }
+func (t Ticket) firstKey() string { return string(t[:keyLen-4]) + "\x00\x00\x00\x00" }
+func (t Ticket) content() string  { return string(t[keyLen:][:8]) }
+func (t Ticket) sent() int64      { return number(string(t[keyLen+8:])) }
+func (t Ticket) keep() int64      { return number(string(t[keyLen+16:])) }
 
 func number(s string) int64 { return int64(binary.LittleEndian.Uint64([]byte(s[:8]))) }
