@@ -81,8 +81,6 @@ type reader[E any] struct {
 	spent   bool
 }
 
-var _ sheaf.Ender = (*reader[int])(nil)
-
 // await takes the next piece.
 func (r *reader[E]) await(ctx context.Context) error {
 	if r.piece.err != nil {
@@ -133,6 +131,7 @@ func (r *reader[E]) event(record *kgo.Record) (_ E, err error) {
 	return r.decode(record)
 }
 
+// End implements [sheaf.Ender].
 func (r *reader[E]) End() uint64 { return uint64(max(r.piece.end, r.piece.next)) }
 
 func (r *reader[E]) Close() error {

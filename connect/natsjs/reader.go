@@ -31,8 +31,6 @@ type reader[E any] struct {
 	checked  bool // the consumer is known to belong to the source's stream
 }
 
-var _ sheaf.Ender = (*reader[int])(nil)
-
 func (r *reader[E]) Read(ctx context.Context, events []E, positions []uint64) (n int, err error) {
 	for len(r.ready) == 0 {
 		var reached *sheaf.Progress
@@ -153,6 +151,7 @@ func (r *reader[E]) next(ctx context.Context) (uint64, error) {
 	return next, r.check(ctx) // they may have been deleted meanwhile
 }
 
+// End implements [sheaf.Ender].
 func (r *reader[E]) End() uint64 { return max(r.end, r.at) }
 
 func (r *reader[E]) Close() error {

@@ -49,7 +49,7 @@ func (b *bed) stalled(c natsjs.Config) sheaf.Reader[int] {
 	r, err := b.source(c).Open(b.Context(), 0)
 	b.Must(err)
 	b.Cleanup(func() { r.Close() })
-	if got, at, err := b.catchUp(r); !slices.Equal(got, []int{1, 2, 3}) || at != 4 {
+	if got, at, err := b.catchUp(r); !slices.Equal(got, []int{1, 2, 3}) || at != 4 || r.(sheaf.Ender).End() != 4 {
 		b.Fatalf("got %v up to %d, %v; want all", got, at, err)
 	}
 	_, err = b.stream.PauseConsumer(b.Context(), <-b.stream.ConsumerNames(b.Context()).Name(), time.Now().Add(time.Hour))
