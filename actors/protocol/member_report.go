@@ -64,6 +64,8 @@ type MemberReport struct {
 	Storeless []vnode.Member `cbor:",omitempty"`
 	// Refused says that the members are alive and refuse connections with this instance.
 	Refused bool `cbor:",omitempty"`
+	// Edition counts the changes of the report, so that a late one does not replace a newer one.
+	Edition uint64 `cbor:",omitempty"`
 }
 
 // storeless reports whether the sender cannot use the store.
@@ -88,7 +90,7 @@ func (m *MemberReport) same(o *MemberReport) bool {
 		m.Zone == o.Zone && m.Weight == o.Weight && m.Leaving == o.Leaving && m.Prepared == o.Prepared &&
 		slices.Equal(m.Offers, o.Offers) && slices.Equal(m.FinishedSources, o.FinishedSources) && slices.Equal(m.Unreachable, o.Unreachable) &&
 		maps.Equal(m.Quiet, o.Quiet) && m.Repaired == o.Repaired && slices.Equal(m.Misreads, o.Misreads) &&
-		slices.Equal(m.Storeless, o.Storeless) && m.Refused == o.Refused &&
+		slices.Equal(m.Storeless, o.Storeless) && m.Refused == o.Refused && m.Edition == o.Edition &&
 		(m.Claim == o.Claim || reflect.DeepEqual(m.Claim, o.Claim))
 }
 

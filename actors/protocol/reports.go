@@ -34,6 +34,9 @@ func (r *reports) take(m MemberReport, a vnode.Assignment, now time.Duration) (c
 		return false, false
 	}
 	old, known := r.newest[id]
+	if old.From == m.From && m.Edition < old.Edition {
+		return false, false
+	}
 	inForce, _ := a.InForce(id)
 	if known && old.From != m.From && inForce == (vnode.Member{}) && now < r.heard[id]+lease {
 		return false, false // two processes report under one id: the first keeps its place while it repeats its report
