@@ -21,7 +21,7 @@ func BenchmarkAskRemote(b *testing.B) {
 		b.Run(fmt.Sprintf("callers=%d", callers), func(b *testing.B) {
 			var store *backendtest.Faults
 			ctx := storehook.With(b.Context(), func(own backend.Objects) backend.Objects {
-				store = remote(own)
+				store = distant(own)
 				return store
 			})
 			in, err := sheaf.Open(ctx, sheaf.Config{State: backend.Local(b.TempDir())}, sheaf.App[uint64, uint64, int64]{

@@ -43,13 +43,13 @@ func benchRemote(b *testing.B, own backend.Objects, rec *backend.Record, paralle
 	var size int64
 	for b.Loop() {
 		for range rounds() {
-			slow := remote(own)
+			slow := distant(own)
 			began := time.Now()
 			restoreAll(b, backend.Restorer{Objects: slow, Record: rec, Parallel: parallel})
 			restores.add(time.Since(began), 1)
 			requests = len(slow.Journal())
 			began = time.Now()
-			size = readPlainly(b, remote(own), rec)
+			size = readPlainly(b, distant(own), rec)
 			reads.add(time.Since(began), 1)
 		}
 	}
@@ -61,8 +61,8 @@ func benchRemote(b *testing.B, own backend.Objects, rec *backend.Record, paralle
 	b.ReportMetric(restores.over(reads), "x-plain-read")
 }
 
-// remote returns the store with latency added to each request.
-func remote(own backend.Objects) *backendtest.Faults {
+// distant returns the store with latency added to each request.
+func distant(own backend.Objects) *backendtest.Faults {
 	f := backendtest.NewFaults(own, 1)
 	f.Add(backendtest.Rule{Delay: latency})
 	return f
