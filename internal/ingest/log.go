@@ -118,11 +118,6 @@ func open[E any](ctx context.Context, from api.Source[E], at uint64) (r api.Read
 
 // read reads the events behind a position.
 func read[E any](ctx context.Context, r api.Reader[E], events []E, positions []uint64, after uint64) (n int, err error) {
-	defer func() {
-		if x := recover(); x != nil {
-			n, err = 0, fmt.Errorf("read panicked: %v", x)
-		}
-	}()
 	for i := range positions {
 		positions[i] = after + uint64(i) + 1
 	}

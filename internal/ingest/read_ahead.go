@@ -166,9 +166,15 @@ func (r *readAhead[E]) empty() bool { return r.read.Load() == r.used.Load() }
 
 // fill reads events into the ring until the reader returns an error.
 func (r *readAhead[E]) fill(ctx context.Context, reader api.Reader[E], at uint64) (err error) {
-	var due atomic.Bool // a look at the clock would cost as much as a reader of single events
+	defer func() {
+		if x := recover(); x != nil {
+			err = fmt.Errorf("read panicked: %v", x)
+		}
+	}()
+	var due, ended atomic.Bool // a look at the clock and the context would cost as much as a reader of single events
 	look := time.AfterFunc(lookAtEnd, func() { due.Store(true) })
 	defer look.Stop()
+	defer context.AfterFunc(ctx, func() { ended.Store(true) })()
 	for most, lap := uint64(leastLen), time.Now(); err == nil; {
 		if due.Load() {
 			due.Store(false)
@@ -178,7 +184,7 @@ func (r *readAhead[E]) fill(ctx context.Context, reader api.Reader[E], at uint64
 		done, size := r.read.Load(), uint64(len(r.events))
 		first := done & (size - 1)
 		room := min(most, size-(done-r.used.Load()), size-first, r.payloads.room(r.sources))
-		if room == 0 || ctx.Err() != nil {
+		if room == 0 || ended.Load() {
 			err = r.awaitDealer(ctx)
 			continue
 		}
