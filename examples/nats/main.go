@@ -31,8 +31,10 @@ func main() {
 	must(err)
 	prepare(ctx, js, db)
 	for _, m := range [][2]string{
-		{"orders", `{"id": "1", "item": "tea"}`}, {"payments", `{"id": "2", "cents": 900}`},
-		{"orders", `{"id": "2", "item": "cup"}`}, {"payments", `{"id": "4", "cents": 100}`},
+		{"orders", `{"id": "1", "item": "tea"}`},
+		{"payments", `{"id": "2", "cents": 900}`},
+		{"orders", `{"id": "2", "item": "cup"}`},
+		{"payments", `{"id": "4", "cents": 100}`},
 	} {
 		_, err := js.Publish(ctx, m[0], []byte(m[1]))
 		must(err)
