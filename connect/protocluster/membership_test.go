@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -23,6 +24,17 @@ func must(t *testing.T, err error) {
 	}
 }
 
+// awaitServing waits for the first byte of a gRPC server. Each start of protoactor's remoting replaces gRPC's global logger without a lock,
+// so the server before it must have logged its own start by then.
+func awaitServing(t *testing.T, address string) {
+	t.Helper()
+	conn, err := net.Dial("tcp", address)
+	must(t, err)
+	t.Cleanup(func() { conn.Close() }) // not sooner, since the server logs that too
+	_, err = conn.Read(make([]byte, 1))
+	must(t, err)
+}
+
 // The test is the provider of three actor systems with real connections. The program examples/protocluster runs whole clusters of both kinds.
 func TestListFollowsTheCluster(t *testing.T) {
 	var systems []*cluster.Cluster
@@ -36,6 +48,7 @@ func TestListFollowsTheCluster(t *testing.T) {
 		c.Remote = actorremote.NewRemote(system, c.Config.RemoteConfig)
 		c.Remote.Start()
 		t.Cleanup(func() { c.Remote.Shutdown(false) })
+		awaitServing(t, system.Address())
 		host, port, err := system.GetHostPort()
 		must(t, err)
 		systems, members = append(systems, c), append(members, &cluster.Member{Id: system.ID, Host: host, Port: int32(port)})

@@ -104,7 +104,7 @@ func (h *handler[A, K, E]) ask(ctx context.Context, req request[E]) []sheaf.Outc
 }
 
 func (h *handler[A, K, E]) open(ctx context.Context) (p *sheaf.Producer[K, E], err error) {
-	if p = h.producer.Load(); p != nil {
+	if p := h.producer.Load(); p != nil {
 		return p, nil
 	}
 	select {

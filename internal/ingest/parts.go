@@ -35,7 +35,9 @@ type Parts[K vnode.Key, E any] struct {
 // New makes the parts, without a source or a producer.
 func New[K vnode.Key, E any](here local.Parts, c cluster.Parts, cfg Config[K, E]) Parts[K, E] {
 	cfg.Limits.InFlight = min(cfg.Limits.InFlight, maxInFlight(here.Process.Capacity()))
-	declared := append([]error{vnode.ErrTooLarge, vnode.ErrSeveralKeys, api.ErrFuture, api.ErrSkipped, receipt.ErrReused, receipt.ErrFull, receipt.ErrLate}, cfg.Errors...)
+	declared := append([]error{
+		vnode.ErrTooLarge, vnode.ErrSeveralKeys, api.ErrFuture, api.ErrSkipped, receipt.ErrReused, receipt.ErrFull, receipt.ErrLate,
+	}, cfg.Errors...)
 	pacer := newPacer[E](here.System, here.Process.Capacity())
 	to := target[K, E]{
 		process: here.Process, system: here.System, newest: here.Newest, meters: here.Meters, watch: here.Watch,
