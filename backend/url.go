@@ -136,7 +136,7 @@ func fileURL(u *url.URL) (StoreURL, error) {
 	case u.Host == "." || u.Host == ".." || u.Host == "~":
 		return StoreURL{}, fmt.Errorf("%w: a file URL needs an absolute path: write file:///directory", ErrURL)
 	case u.Host != "" && u.Host != "localhost":
-		return StoreURL{}, fmt.Errorf("%w: a file URL names no host: write file:///%s%s", ErrURL, u.Host, u.EscapedPath())
+		return StoreURL{}, fmt.Errorf("%w: a file URL names no host, and its path is absolute: write file:///%s%s", ErrURL, u.Host, u.EscapedPath())
 	case strings.Trim(u.Path, "/") == "":
 		return StoreURL{}, fmt.Errorf("%w: write file:///directory", ErrEmptyPath)
 	}

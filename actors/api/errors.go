@@ -123,6 +123,13 @@ type PositionError struct {
 
 func (e *PositionError) Error() string {
 	text := fmt.Sprintf("the sink of output %q stands at position %q, and the store says %q: %s: ", e.Output, e.Stored, e.Known, e.Reason)
+	if e.Known == (merger.MessagePosition{}) {
+		return text + "this store has passed it nothing, as if it is new or in memory: open the store that its messages came from; " +
+			"or give the output an empty sink; or set its position to the empty one, and delete its messages if they must not come twice"
+	}
+	if e.Stored == (merger.MessagePosition{}) {
+		text += "check that the sink has the same topic, stream, folder or database as before; if so, "
+	}
 	if e.Stored == (merger.MessagePosition{}) || e.Stored.Store == e.Known.Store && e.Stored.Epoch <= e.Known.Epoch {
 		return text + fmt.Sprintf("restore the sink; or have what it has lost sent again, if that is retained, with sheaf resend-output --name %q --epoch %d; "+
 			"or set its position to the latter, to go on without it", e.Output, max(e.Stored.Epoch, 1))

@@ -14,6 +14,7 @@ type Decoder[E any] struct {
 	name   string
 	text   text
 	decode func([]byte) (E, *RowError)
+	json   bool
 	table  *table[E] // nil unless the format is CSV
 	err    error     // what is wrong with the format
 	at     position  // of the last row
@@ -22,7 +23,7 @@ type Decoder[E any] struct {
 
 // NewDecoder returns a decoder whose errors call the stream by a name.
 func NewDecoder[E any](name string, r io.Reader, format Format[E]) *Decoder[E] {
-	d := &Decoder[E]{name: name, text: text{from: r}, decode: format.line}
+	d := &Decoder[E]{name: name, text: text{from: r}, decode: format.line, json: format.json}
 	if d.decode == nil {
 		d.table, d.err = newTable(format)
 		d.decode = d.table.decode
@@ -72,6 +73,8 @@ func (d *Decoder[E]) row() ([]byte, error) {
 			if d.text.separator, err = d.table.tryHeader(row, line); err != nil {
 				return nil, fmt.Errorf("%s: line %d: %w", d.name, line, err)
 			}
+		case d.json && d.line == 0 && opensDocument(row):
+			return nil, fmt.Errorf("%s: line %d: a value of JSON goes on over several lines: write one event in each line, as jq -c '.[]' does", d.name, line)
 		case d.at.rows() == maxRows:
 			return nil, fmt.Errorf("%s: line %d: a source has at most %d rows: attach the rest as a new one", d.name, line, d.at.rows())
 		default:

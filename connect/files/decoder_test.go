@@ -197,3 +197,14 @@ func FuzzRowsDoNotDependOnChunks(f *testing.F) {
 		}
 	})
 }
+
+func TestThousandsBetweenTabsAreNoFraction(t *testing.T) {
+	wantText(t, "tabs", decoded(strings.NewReader("shop\tcents\na\t1.000\nb\t2.000,00\n"), files.CSV[sale]()), `<f: line 2, column 2 (Cents): "1.000": the mark…>{b 2000}`)
+	wantText(t, "commas", decoded(strings.NewReader("shop,cents\na,1.500\n"), files.CSV[sale]()), `<f: line 2, column 2 (Cents): "1.500" does not fit the type int>`)
+}
+
+func TestJSONOverSeveralLinesIsRefusedWhole(t *testing.T) {
+	for _, text := range []string{"[\n{\"Cents\":1},\n{\"Cents\":2}\n]\n", "\n[{\"Cents\":1},\n{\"Cents\":2}]", "{\n\"Cents\": 1\n}"} {
+		wantText(t, text, decoded(strings.NewReader(text), files.JSON[sale]()), "!f: line …as jq -c '.[]' does")
+	}
+}

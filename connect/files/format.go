@@ -18,6 +18,7 @@ type Format[E any] struct {
 	TimeLayout string // layout of package time that is tried before [ParseTime]; default: none
 
 	line func([]byte) (E, *RowError) // nil for CSV
+	json bool
 }
 
 // CSV is the format of tables with a header. E is a struct. Each exported field takes the column of its name, or of its tag `csv:"name"`,
@@ -40,7 +41,7 @@ func Lines[E any](decode func(line []byte) (E, error)) Format[E] {
 // those of [ParseTime].
 func JSON[E any]() Format[E] {
 	token := regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\.0+\b`)
-	return Format[E]{line: func(line []byte) (E, *RowError) {
+	return Format[E]{json: true, line: func(line []byte) (E, *RowError) {
 		e, bad := fromJSON[E](line)
 		if bad == nil || !json.Valid(line) {
 			return e, bad
@@ -52,6 +53,12 @@ func JSON[E any]() Format[E] {
 			return bytes.Repeat([]byte(" "), len(found)) // columns stay where they are
 		}))
 	}}
+}
+
+// opensDocument reports whether the first line of a file begins a value of JSON that goes on over more lines.
+func opensDocument(line []byte) bool {
+	line = bytes.TrimSpace(line)
+	return string(line) == "{" || bytes.HasPrefix(line, []byte("[")) && !json.Valid(line) && !bytes.HasSuffix(line, []byte("]"))
 }
 
 // maxRespelled bounds the work for one line: each time that is not in the form of RFC 3339 decodes it twice more.

@@ -92,11 +92,14 @@ func wanted(name, pattern string) bool {
 	if strings.HasPrefix(name, ".") {
 		return false
 	}
-	if pattern == "" {
-		return !strings.HasSuffix(name, ".tmp") && !strings.HasSuffix(name, ".part") && !strings.HasSuffix(name, "~")
+	name, pattern = strings.ToLower(name), strings.ToLower(pattern)
+	for _, temporary := range []string{".tmp", ".part", "~"} {
+		if strings.HasSuffix(name, temporary) && !strings.HasSuffix(pattern, temporary) {
+			return false
+		}
 	}
 	is, _ := filepath.Match(pattern, name) // list has checked it
-	return is
+	return is || pattern == ""
 }
 
 // tailSize is the number of bytes that an open file compares after each read.

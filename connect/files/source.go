@@ -15,7 +15,7 @@ import (
 // Config holds the options of a source.
 type Config struct {
 	Follow  bool   // wait for more rows and files; default: the source ends behind the last row, for good
-	Pattern string // the files of a folder that are read, as for [filepath.Match]; default: all but those that end in .tmp, .part or ~
+	Pattern string // the files of a folder that are read, as for [filepath.Match] but in any case; default: all. Temporary files are left out
 	Log     string // name of the log in the store; default: the last element of the path
 }
 

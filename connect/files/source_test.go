@@ -235,3 +235,13 @@ func TestTrimDeletesOnlyWhatIsSealed(t *testing.T) {
 		wantText(t, "a deleted name comes back", r.read(), "refused")
 	})
 }
+
+func TestPatternTakesAnyCaseAndNoTemporaryFile(t *testing.T) {
+	f := folder(t.TempDir())
+	for _, name := range []string{"1.csv", "1.csv~", "1.csv.tmp", "1.csv.part", "2.CSV", "3.txt"} {
+		f.put(name, header+name+",5\n")
+	}
+	for pattern, want := range map[string]string{"*.csv*": "{1.csv 5}{2.CSV 5}end", "*.part": "{1.csv.part 5}end"} {
+		wantText(t, pattern, tailOf(t, files.NewSource(f.path(""), files.CSV[sale](), files.Config{Pattern: pattern}), 0).read(), want)
+	}
+}

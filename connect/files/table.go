@@ -107,7 +107,7 @@ func (t *table[E]) match() (missing []string, matched int, err error) {
 }
 
 func (t *table[E]) begin(header []byte) (err error) {
-	t.header, t.values.semicolons = bytes.Clone(header), t.cells.separator == ';'
+	t.header, t.values.separator = bytes.Clone(header), t.cells.separator
 	if t.fields, err = csvutil.NewDecoder(&t.cells, t.columns...); err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (t *table[E]) begin(header []byte) (err error) {
 }
 
 func (t *table[E]) noHeader(file string) error {
-	return fmt.Errorf("%s: no header with the columns %s: %s", file, strings.Join(t.names, ","), t.nearest)
+	return fmt.Errorf("%s: no header with the columns %s (Config.Pattern keeps other files out): %s", file, strings.Join(t.names, ","), t.nearest)
 }
 
 // isFiller reports whether a row has only empty cells, or repeats the header.
@@ -151,7 +151,11 @@ func (t *table[E]) decode(row []byte) (e E, bad *RowError) {
 			bad.Field, bad.Err = cell.Field, cell.Err
 		}
 		if kind, is := errors.AsType[*csvutil.UnmarshalTypeError](err); is {
-			bad.Err = fmt.Errorf("%.80q does not fit the type %v", kind.Value, kind.Type)
+			text := kind.Value
+			if i := slices.Index(t.columns, bad.Field); bad.Field != "" && i >= 0 {
+				text = t.cells.all[i] // as the file spells it
+			}
+			bad.Err = fmt.Errorf("%.80q does not fit the type %v", text, kind.Type)
 		}
 	}
 	if bad != nil && bad.Field != "" {

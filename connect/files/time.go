@@ -31,7 +31,7 @@ func ParseTime(text string) (time.Time, error) {
 			return time.Date(day.Year(), day.Month(), day.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), t.Location()), nil
 		}
 	}
-	return time.Time{}, fmt.Errorf("%.80q is no time: want one such as 2001-01-31 or 2001-01-31T18:30:00+01:00", text)
+	return time.Time{}, fmt.Errorf("%.80q is no time: for CSV set Format.TimeLayout, or write one such as 2001-01-31 or 2001-01-31T18:30:00+01:00", text)
 }
 
 func parseAny(text string, layouts ...string) (time.Time, bool) {

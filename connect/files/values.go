@@ -17,10 +17,10 @@ import (
 
 // values turns cells as people write them into what package strconv reads.
 type values struct {
-	decimal    byte // 0 if unknown
-	semicolons bool // they separate the cells where a point may group thousands
-	layout     string
-	bad        *RowError // the first cell of the row that was refused
+	decimal   byte // 0 if unknown
+	separator byte
+	layout    string
+	bad       *RowError // the first cell of the row that was refused
 }
 
 // clean is the Map of a [csvutil.Decoder]: zero has the type of the field.
@@ -38,10 +38,10 @@ func (v *values) clean(cell, field string, zero any) string {
 			clean = "false"
 		}
 	case value.CanInt(), value.CanUint():
-		clean, err = v.number(cell)
+		clean, err = v.number(cell, v.separator != ',')
 		clean = withoutExponent(clean)
 	case value.CanFloat():
-		clean, err = v.number(cell)
+		clean, err = v.number(cell, v.separator == ';')
 	}
 	if err != nil && v.bad == nil {
 		v.bad = &RowError{Field: field, Err: fmt.Errorf("%.80q: %w", cell, err)}
@@ -60,8 +60,8 @@ func isDigits(s string) bool {
 
 var errNumber = errors.New("want a number")
 
-// number returns a number without groups of thousands, and with a decimal point only if it is not whole.
-func (v *values) number(cell string) (string, error) {
+// number returns a number without groups of thousands, and with a decimal point only if it is not whole. With pointMayGroup, 1.234 is ambiguous.
+func (v *values) number(cell string, pointMayGroup bool) (string, error) {
 	sign, whole, fraction, exponent := "", strings.TrimPrefix(cell, "+"), "", ""
 	if first, size := utf8.DecodeRuneInString(cell); first == '-' || first == '−' {
 		sign, whole = "-", cell[size:]
@@ -72,7 +72,7 @@ func (v *values) number(cell string) (string, error) {
 	mark := v.decimal
 	if i := strings.LastIndexAny(whole, ".,"); mark == 0 && i >= 0 && strings.IndexByte(whole, whole[i]) == i {
 		mark = whole[i]
-		if _, grouped := ungroup(whole); grouped && exponent == "" && (mark == ',' || v.semicolons) {
+		if _, grouped := ungroup(whole); grouped && exponent == "" && (mark == ',' || pointMayGroup) {
 			return "", errors.New("the mark may stand for thousands or for decimals: write the number without groups, or set Format.Decimal")
 		}
 	}
