@@ -21,6 +21,8 @@ type entry struct {
 	info os.FileInfo
 }
 
+func (e entry) begun() bool { return e.info.Size() > 0 }
+
 func (e entry) isFile(o entry) bool { return e.path == o.path && os.SameFile(e.info, o.info) }
 
 func (e entry) same(o entry) bool {

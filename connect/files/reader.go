@@ -79,10 +79,11 @@ func (r *reader[E]) seek(ctx context.Context, to position) error {
 		"or attach only the unread rows, under a new name and Config.Log", to.rows(), s.path, found, ErrChanged)
 }
 
-// row returns the next row of the listed files. The last file stays open at its end.
+// row returns the next row of the listed files. The last file with bytes stays open at its end: a rotation makes the next file
+// before the writer has finished this one.
 func (r *reader[E]) row() (row []byte, err error) {
 	for len(r.listed.files) > 0 {
-		e, last := r.listed.files[len(r.passed)], len(r.passed) == len(r.listed.files)-1
+		e, last := r.listed.files[len(r.passed)], !slices.ContainsFunc(r.listed.files[len(r.passed)+1:], entry.begun)
 		if r.file == nil {
 			if r.file, err = e.open(); err != nil {
 				return nil, err
@@ -136,7 +137,7 @@ func (r *reader[E]) end(ctx context.Context) error {
 	if changed, err := r.look(ctx); changed || err != nil {
 		return err
 	}
-	if r.at == 0 && !slices.ContainsFunc(r.listed.files, func(e entry) bool { return e.info.Size() > 0 }) {
+	if r.at == 0 && !slices.ContainsFunc(r.listed.files, entry.begun) {
 		return fmt.Errorf("%s has nothing to read: check the path and Config.Pattern, or set Config.Follow", r.source.path)
 	}
 	return io.EOF

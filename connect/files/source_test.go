@@ -245,3 +245,17 @@ func TestPatternTakesAnyCaseAndNoTemporaryFile(t *testing.T) {
 		wantText(t, pattern, tailOf(t, files.NewSource(f.path(""), files.CSV[sale](), files.Config{Pattern: pattern}), 0).read(), want)
 	}
 }
+
+func TestEmptyNextFileEndsNoLine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := folder(t.TempDir())
+		dir.put("app.log", header+"a,23")
+		r := tailOf(t, dir.follow(""), 0)
+		dir.move("app.log", "app-1.log")
+		dir.put("app.log", "")
+		wantText(t, "after the rotation", r.read()+r.read(), "")
+		dir.add("app-1.log", "45\n")
+		dir.add("app.log", header+"b,1\n")
+		wantText(t, "after the rest", r.read(), "{a 2345}{b 1}")
+	})
+}

@@ -5,9 +5,11 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,7 +54,14 @@ func onBrokers(t *testing.T, brokers []string, test func(*bed)) {
 func onFake(t *testing.T, test func(*bed), opts ...kfake.Opt) {
 	synctest.Test(t, func(t *testing.T) {
 		var network kfake.VirtualNetwork
-		b := &bed{T: t, opts: []kgo.Opt{kgo.SeedBrokers("127.0.0.1:1"), kgo.Dialer(network.DialContext)}}
+		dial := func(ctx context.Context, kind, address string) (net.Conn, error) {
+			conn, err := network.DialContext(ctx, kind, address)
+			if err != nil && ctx.Err() == nil { // the client retries only the error of a real network
+				err = &net.OpError{Op: "dial", Net: kind, Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
+			}
+			return conn, err
+		}
+		b := &bed{T: t, opts: []kgo.Opt{kgo.SeedBrokers("127.0.0.1:1"), kgo.Dialer(dial)}}
 		b.start = func() { b.fake = kfake.MustCluster(append(opts, kfake.Ports(1, 2), kfake.ListenFn(network.Listen))...) }
 		b.start()
 		t.Cleanup(func() {

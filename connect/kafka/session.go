@@ -28,7 +28,7 @@ type session struct {
 }
 
 // openSession fences the earlier sessions of an id. Kafka aborts or completes their transaction first.
-func openSession(ctx context.Context, id, topic string, opts []kgo.Opt) (*session, error) {
+func openSession(ctx context.Context, id, topic string, opts []kgo.Opt) (_ *session, err error) {
 	// With later versions of the protocol (KIP-890), each commit changes the epoch, and the client would not learn of writePosition's.
 	ours := []kgo.Opt{kgo.TransactionalID(id), kgo.DefaultProduceTopic(topic), kgo.MaxVersions(kversion.V3_7_0())}
 	client, err := newClient(slices.Concat(opts, ours))
@@ -37,7 +37,7 @@ func openSession(ctx context.Context, id, topic string, opts []kgo.Opt) (*sessio
 	}
 	s := &session{id: id, topic: topic, client: client, close: sync.OnceFunc(client.Close)}
 	ctx, done := s.bounded(ctx)
-	defer done()
+	defer done(&err)
 	if s.producer, s.epoch, err = client.ProducerID(ctx); err != nil {
 		s.close()
 		return nil, fmt.Errorf("fence earlier writers: %w", err)
@@ -45,19 +45,53 @@ func openSession(ctx context.Context, id, topic string, opts []kgo.Opt) (*sessio
 	return s, nil
 }
 
-// bounded gives a call the time of a transaction. It closes the client if the context ends first, since records in flight ignore that.
-func (s *session) bounded(ctx context.Context) (_ context.Context, done func()) {
+// slowCall is the time after which a call asks the brokers why it waits.
+const slowCall = 3 * time.Second
+
+// bounded gives a call the time of a transaction, or less if the brokers or the topic are gone: the client would retry in silence. It closes
+// the client if the context ends first, since records in flight ignore that. The caller passes its error to done, which adds the cause.
+func (s *session) bounded(ctx context.Context) (_ context.Context, done func(*error)) {
 	ctx, cancel := context.WithTimeout(ctx, option[time.Duration](s.client, kgo.TransactionTimeout))
 	stop := context.AfterFunc(ctx, s.close)
-	return ctx, func() { stop(); cancel() }
+	var gone error
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for pause(ctx, slowCall) {
+			if err := s.reach(ctx); err != nil && ctx.Err() == nil {
+				gone = err
+				cancel()
+			}
+		}
+	})
+	return ctx, func(err *error) {
+		stop()
+		cancel()
+		if watching.Wait(); gone != nil && *err != nil {
+			*err = gone
+		}
+	}
+}
+
+// reach returns an error if no broker can be reached, or the topic does not exist.
+func (s *session) reach(ctx context.Context) error {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &s.topic}}
+	resp, err := req.RequestWith(ctx, s.client)
+	if err != nil {
+		return fmt.Errorf("ask the brokers %v: %w", s.client.OptValue(kgo.SeedBrokers), err)
+	}
+	if len(resp.Topics) == 1 && resp.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code {
+		return fmt.Errorf("check the name of the topic, or create it: %w", kerr.UnknownTopicOrPartition)
+	}
+	return nil
 }
 
 // position reads the position; zero if there is none.
-func (s *session) position(ctx context.Context) (sheaf.MessagePosition, error) {
+func (s *session) position(ctx context.Context) (_ sheaf.MessagePosition, err error) {
 	ctx, done := s.bounded(ctx)
-	defer done()
+	defer done(&err)
 	var text string
-	err := onceSettled(ctx, func() error {
+	err = onceSettled(ctx, func() error {
 		req := kmsg.NewPtrOffsetFetchRequest()
 		req.Group, req.RequireStable, req.Topics = s.id, true, []kmsg.OffsetFetchRequestTopic{{Topic: s.topic, Partitions: []int32{0}}}
 		resp, err := req.RequestWith(ctx, s.client)
@@ -78,9 +112,9 @@ func (s *session) position(ctx context.Context) (sheaf.MessagePosition, error) {
 }
 
 // write commits some records with the position of the last.
-func (s *session) write(ctx context.Context, records []*kgo.Record, positionOf func(int) sheaf.MessagePosition) error {
+func (s *session) write(ctx context.Context, records []*kgo.Record, positionOf func(int) sheaf.MessagePosition) (err error) {
 	ctx, done := s.bounded(ctx)
-	defer done()
+	defer done(&err)
 	if err := s.client.BeginTransaction(); err != nil {
 		return err
 	}
@@ -96,9 +130,9 @@ func (s *session) write(ctx context.Context, records []*kgo.Record, positionOf f
 }
 
 // writePosition commits a position alone. The client itself would not end a transaction without records.
-func (s *session) writePosition(ctx context.Context, at sheaf.MessagePosition) error {
+func (s *session) writePosition(ctx context.Context, at sheaf.MessagePosition) (err error) {
 	ctx, done := s.bounded(ctx)
-	defer done()
+	defer done(&err)
 	if err := s.addPosition(ctx, at); err != nil {
 		return err
 	}

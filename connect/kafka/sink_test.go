@@ -154,3 +154,17 @@ func TestPositionCanBeSet(t *testing.T) {
 		b.resume(s, 5)
 	})
 }
+
+func TestSinkSaysSoonWhatIsGone(t *testing.T) {
+	for want, remove := range map[string]func(*bed){"ask the brokers": func(b *bed) { b.fake.Close() }, "UNKNOWN_TOPIC": (*bed).deleteTopic} {
+		onFake(t, func(b *bed) {
+			s := b.sink(0)
+			b.must(s.Emit(b.Context(), messages(1, 2)))
+			remove(b)
+			began := time.Now()
+			if err := s.Emit(b.Context(), messages(3, 4)); err == nil || !strings.Contains(err.Error(), want) || time.Since(began) > 10*time.Second {
+				b.Errorf("got %v after %v, want %q within ten seconds", err, time.Since(began), want)
+			}
+		})
+	}
+}
