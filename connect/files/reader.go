@@ -96,6 +96,9 @@ func (r *reader[E]) row() (row []byte, err error) {
 		if err == nil && r.at == r.from {
 			err = r.source.begin(beginning{e, r.from, string(row)})
 		}
+		if err != nil && err != io.EOF && r.decoder.seeksHeader() && len(r.listed.files) > 1 {
+			err = fmt.Errorf("%w; Config.Pattern keeps a file out that is no table", err)
+		}
 		if r.at = r.decoder.at; err != io.EOF || last {
 			return row, err
 		}

@@ -122,7 +122,7 @@ func (t *table[E]) begin(header []byte) (err error) {
 }
 
 func (t *table[E]) noHeader(file string) error {
-	return fmt.Errorf("%s: no header with the columns %s (Config.Pattern keeps other files out): %s", file, strings.Join(t.names, ","), t.nearest)
+	return fmt.Errorf("%s: no header with the columns %s: %s", file, strings.Join(t.names, ","), t.nearest)
 }
 
 // isFiller reports whether a row has only empty cells, or repeats the header.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -30,7 +31,7 @@ type session struct {
 // openSession fences the earlier sessions of an id. Kafka aborts or completes their transaction first.
 func openSession(ctx context.Context, id, topic string, opts []kgo.Opt) (_ *session, err error) {
 	// With later versions of the protocol (KIP-890), each commit changes the epoch, and the client would not learn of writePosition's.
-	ours := []kgo.Opt{kgo.TransactionalID(id), kgo.DefaultProduceTopic(topic), kgo.MaxVersions(kversion.V3_7_0())}
+	ours := []kgo.Opt{kgo.TransactionalID(id), kgo.DefaultProduceTopic(topic), kgo.MaxVersions(kversion.V3_7_0()), kgo.WithHooks(dialPause{})}
 	client, err := newClient(slices.Concat(opts, ours))
 	if err != nil {
 		return nil, err
@@ -43,6 +44,16 @@ func openSession(ctx context.Context, id, topic string, opts []kgo.Opt) (_ *sess
 		return nil, fmt.Errorf("fence earlier writers: %w", err)
 	}
 	return s, nil
+}
+
+// dialPause makes the client rest after a connection has failed. It would add partitions to a transaction again and again without a pause.
+type dialPause struct{}
+
+// OnBrokerConnect implements [kgo.HookBrokerConnect].
+func (dialPause) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if err != nil {
+		<-time.After(50 * time.Millisecond)
+	}
 }
 
 // slowCall is the time after which a call asks the brokers why it waits.
