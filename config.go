@@ -1,6 +1,7 @@
 package sheaf
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -17,7 +18,7 @@ type Config struct {
 	// State configures the store. Use [backend.InProcess], [backend.Local] or [backend.ObjectStore], or read it from a
 	// file with [backend.Load]. No other field has to change when a program moves from one process to a cluster.
 	State backend.Config
-	// Epoch is the time from one epoch to the next while events arrive; default 1 s. It determines how many events are
+	// Epoch is the time from one epoch to the next while events arrive; default State.Epoch, or 1 s. It determines how many events are
 	// replayed after a crash, and how recent the results are.
 	Epoch time.Duration
 	// SealTimeout is the time that an epoch has to be sealed before it is tried again; default 10 s. It doubles with
@@ -26,6 +27,11 @@ type Config struct {
 	SealTimeout time.Duration
 	// Retain is the number of ledger records, and with them of epochs, that stay readable; default 64.
 	Retain int
+	// PinEvery makes the coordinator pin the state once in each such period in which it seals, so that sheaf rollback can go back further
+	// than Retain allows; by default never. Each pin may keep a whole copy of the state.
+	PinEvery time.Duration
+	// PinsKept is the number of these pins that stay, at most 48; default 24.
+	PinsKept int
 	// Names is the largest number of producers that the store remembers, and also of sources; default 1,024 each.
 	Names int
 	// Backlog is the largest number of epochs whose messages wait for the sink of an output; by default only BacklogBytes limits them.
@@ -45,9 +51,13 @@ type Config struct {
 // longestTime stands for longer times, such as the largest duration for "never", so that their multiples do not overflow.
 const longestTime = 365 * 24 * time.Hour
 
+// mostPinsKept leaves some of [backend.MaxPins] to people and backups.
+const mostPinsKept = 48
+
 // withDefaults sets the fields that the config leaves out.
 func (c Config) withDefaults() Config {
-	set(&c.Epoch, time.Second)
+	set(&c.Epoch, cmp.Or(c.State.Epoch, time.Second))
+	set(&c.PinsKept, 24)
 	set(&c.SealTimeout, 10*time.Second)
 	c.Epoch, c.SealTimeout = min(c.Epoch, longestTime), min(max(c.SealTimeout, time.Millisecond), longestTime)
 	set(&c.Retain, 64)
@@ -77,6 +87,8 @@ func (c Config) Validate() error {
 	wrong(c.Epoch < 0 || (c.Epoch > 0 && c.Epoch < time.Millisecond), "Epoch", c.Epoch, "use 1ms or more, or leave it out")
 	wrong(c.SealTimeout < 0, "SealTimeout", c.SealTimeout, "use a positive time, or leave it out")
 	wrong(c.Retain < 0 || c.Retain == 1, "Retain", c.Retain, "use 2 or more, or leave it out")
+	wrong(c.PinEvery < 0 || c.PinEvery > 0 && c.PinEvery < time.Second, "PinEvery", c.PinEvery, "use 1s or more, or leave it out")
+	wrong(c.PinsKept < 0 || c.PinsKept > mostPinsKept, "PinsKept", c.PinsKept, "use 1 to 48, or leave it out")
 	wrong(c.Names < 0, "Names", c.Names, "use a positive number, or leave it out")
 	wrong(c.Backlog < 0, "Backlog", c.Backlog, "use a positive number, or leave it out")
 	wrong(c.BacklogBytes < 0, "BacklogBytes", c.BacklogBytes, "use a positive number, or leave it out")

@@ -125,6 +125,8 @@ type (
 	//		Stored merger.MessagePosition // position that the sink has stored
 	//		Known  merger.MessagePosition // position of the last message that it took, as far as the store knows
 	//		Reason string
+	//		Undone bool        // the store was rolled back or restored
+	//		Holds  vnode.Epoch // with Undone: the sink's messages of later epochs are void, or come again
 	//	}
 	//	func (e *PositionError) Error() string
 	PositionError = api.PositionError

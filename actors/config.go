@@ -44,6 +44,9 @@ type Config[K vnode.Key, E, S any] struct {
 
 	BacklogBytes int64 // see [protocol.CoordinatorLimits]
 
+	PinEvery time.Duration // see [protocol.CoordinatorLimits]
+	PinsKept int
+
 	Log      *zap.Logger
 	Timeline *Timeline               // holds the steps of opening the store
 	Requests func() backend.Requests // returns the requests made to the store so far
@@ -85,6 +88,7 @@ func assemble[K vnode.Key, E, S any](cfg *Config[K, E, S], self vnode.Member, st
 			Interval: cfg.Epoch, Timeout: cfg.Timeout, Retain: cfg.Retain, Step: max(1, cfg.Retain/2),
 			Producers: cfg.Limits.Producers, Sources: cfg.Limits.Sources, Missed: ingest.AbandonedLooks, Backlog: cfg.Backlog, BacklogBytes: cfg.BacklogBytes,
 			Clock: func() vnode.Millis { return vnode.Millis(time.Now().UnixMilli()) }, Event: cfg.EventTime, Unread: unreadFor,
+			PinEvery: cfg.PinEvery, PinsKept: cfg.PinsKept,
 		},
 	})
 	return all

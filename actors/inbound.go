@@ -29,6 +29,7 @@ type inbound[E any] struct {
 	deadLetters *ingest.DeadLetters[E]
 	pacer       *ingest.Pacer[E]
 	reads       queries
+	describe    func() ([]byte, error) // answers a survey
 	codec       *wire.Codec
 	events      vnode.Codec[E]
 	landings    *local.FreeList[receivedBatch[E]]
@@ -37,15 +38,16 @@ type inbound[E any] struct {
 // queries takes the reads of other instances, and their answers to those of this one.
 type queries interface {
 	AskedBy(peer string, q wire.Query)
+	SurveyedBy(peer string, s wire.Survey, describe func() ([]byte, error))
 	Found(x wire.Answer)
 }
 
-func newInbound[K vnode.Key, E, S any](all *parts[K, E, S], codec *wire.Codec, events vnode.Codec[E]) *inbound[E] {
+func newInbound[K vnode.Key, E, S any](all *parts[K, E, S], codec *wire.Codec, events vnode.Codec[E], describe func() ([]byte, error)) *inbound[E] {
 	return &inbound[E]{
 		process: all.local.Process, newest: all.local.Newest, system: all.local.System,
 		peers: all.cluster.Peers, coordinator: all.cluster.Coordinator, requests: all.cluster.Requests, oneStore: all.cluster.OneStore,
 		storeWatch: all.cluster.StoreWatch, farewell: all.cluster.Farewell,
-		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters, pacer: all.ingest.Pacer, reads: all.state.Reads,
+		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters, pacer: all.ingest.Pacer, reads: all.state.Reads, describe: describe,
 		codec: codec, events: events, landings: local.NewFreeList[receivedBatch[E]](2 * all.local.Process.Capacity()),
 	}
 }
@@ -103,6 +105,8 @@ func (i *inbound[E]) deliver(from vnode.Member, message any) {
 		i.farewell.Heard(from, m)
 	case wire.Query:
 		i.reads.AskedBy(from.Instance, m)
+	case wire.Survey:
+		i.reads.SurveyedBy(from.Instance, m, i.describe)
 	case wire.Answer:
 		i.reads.Found(m)
 	case wire.Rejected:

@@ -5,7 +5,9 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/heat"
 	"github.com/sheaf-go/sheaf/internal/ingest"
 	"github.com/sheaf-go/sheaf/internal/local"
 	"github.com/sheaf-go/sheaf/internal/stall"
@@ -42,6 +44,9 @@ func newVnodeHost[K vnode.Key, E, S any](all *parts[K, E, S]) *vnodeHost[E] {
 
 // Watch returns the watch for a new actor of a vnode.
 func (h *vnodeHost[E]) Watch(v vnode.ID) *stall.Watch { return h.system.Watch(v) }
+
+// Gauge returns the gauge of a vnode.
+func (h *vnodeHost[E]) Gauge(v vnode.ID) *heat.Gauge { return h.meters.Heat().Of(int(v)) }
 
 // Restore implements [vnode.Instance].
 func (h *vnodeHost[E]) Restore(v vnode.ID) { h.restore(v) }
@@ -91,7 +96,7 @@ func (h *vnodeHost[E]) Capture(c vnode.Capture) {
 // Panicked notes a panic of the app, after which the vnode restarts.
 func (h *vnodeHost[E]) Panicked(v vnode.ID, p *vnode.PanicError) {
 	h.meters.AddPanic()
-	h.process.Problems().Note(runVnode(v), p)
+	h.process.Problems().Note(api.ProblemPanic, runVnode(v), p)
 	if p.Doing != "update" {
 		h.coordinator.Tell(wire.CaptureFailed{}) // the open attempt cannot be sealed: the capture of this activation is lost
 	}

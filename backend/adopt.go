@@ -16,6 +16,8 @@ import (
 // members. Without Adopt the copy still names the members of the original's cluster, and an instance that opens the
 // copy in that cluster is refused while they run. No instance may use the copy during the call.
 //
+// Adopt reads everything that it keeps. It refuses a copy whose newest state is not whole, and drops older records and pins that are not.
+//
 // Adopt also takes a store that lost newest records of its ledger (see [LostEndError]). It goes on from the newest
 // record whose whole state is left, and leaves out the numbers of the epochs that are lost.
 func (c Config) Adopt(ctx context.Context) error {
@@ -42,38 +44,49 @@ func (c Config) adopt(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	left, high, err := ledger.takeLeft(ctx, newest)
+	_, err = ledger.Adopt(ctx, newest, vnode.Member{Instance: c.Instance()}, c.Cluster.WithDefaults().Name)
+	return err
+}
+
+// Adopt is [Config.Adopt] on an open ledger with its newest record. It returns the record that it has created.
+func (l *Ledger) Adopt(ctx context.Context, newest *Record, writer vnode.Member, cluster string) (*Record, error) {
+	left, high, err := l.takeLeft(ctx, newest)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	next, err := adopted(left, vnode.Member{Instance: c.Instance()}, c.Cluster.WithDefaults().Name)
+	first := left // the only way across a gap
+	if left == newest {
+		if first, err = l.wholeFrom(ctx, newest); err != nil {
+			return nil, err
+		}
+	}
+	next, err := adopted(left, writer, cluster)
+	if err == nil {
+		err = l.dropDamagedPins(ctx, next, left)
+	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	next.High = max(next.High, high)
-	if left != newest {
-		RaiseFloor(next, left.Seq) // the only way across the gap
-		for i := range next.Outputs {
-			switch o := &next.Outputs[i]; { // what waited for the sink is lost with the records, unless it is parked
-			case o.Seq >= left.Seq:
-			case o.Parked > 0:
-				o.Parked, o.Seq = left.Epoch, left.Seq
-			default:
-				o.Epoch, o.Seq = left.Epoch, left.Seq
-			}
+	RaiseFloor(next, first.Seq)
+	for i := range next.Outputs {
+		switch o := &next.Outputs[i]; { // what waited for the sink is lost with the records, unless it is parked
+		case o.Seq >= first.Seq:
+		case o.Parked > 0:
+			o.Parked, o.Seq = first.Epoch, first.Seq
+		default:
+			o.Epoch, o.Seq = first.Epoch, first.Seq
 		}
 	}
-	switch outcome, _, err := ledger.insist(ctx, next); outcome {
+	switch outcome, _, err := l.insist(ctx, next); outcome {
 	case Won:
-		return errors.Join(ledger.floors.store(ctx, next.Floor), ledger.Close(ctx))
+		return next, errors.Join(l.floors.store(ctx, next.Floor), l.Close(ctx))
 	case Unknown:
-		if _, taken := errors.AsType[*ReplacedError](err); taken { // by a record with the old id
-			return errAdoptBusy
+		if _, taken := errors.AsType[*ReplacedError](err); !taken { // by a record with the old id
+			return nil, err
 		}
-		return err
-	default:
-		return errAdoptBusy
 	}
+	return nil, errAdoptBusy
 }
 
 var errAdoptBusy = errors.New("another instance writes to it: stop that first")
@@ -85,7 +98,7 @@ func adopted(newest *Record, writer vnode.Member, cluster string) (*Record, erro
 		return nil, fmt.Errorf("make an id for the store: %w", err)
 	}
 	n := newest.Next(writer, time.Now())
-	n.Identity.Store, n.Identity.Cluster = id, cluster
+	n.Identity.Store, n.Identity.Cluster, n.Identity.Parent = id, cluster, nil
 	n.Term++
 	n.Coordinator = vnode.Member{}
 	n.Assignment = vnode.Assignment{Version: newest.Assignment.Version + 1, Owners: make([]int, newest.Identity.Capacity)}
@@ -123,9 +136,7 @@ func (l *Ledger) takeLeft(ctx context.Context, newest *Record) (left *Record, hi
 	left = newest
 	for _, seq := range slices.Backward(behind) {
 		r, err := l.whole(ctx, seq, newest, segments)
-		_, corrupt := errors.AsType[*CorruptError](err)
-		_, missing := errors.AsType[*MissingError](err)
-		if err != nil && !corrupt && !missing {
+		if err != nil && !isDamage(err) {
 			return nil, 0, err // perhaps all is there
 		}
 		if err == nil {
@@ -155,9 +166,5 @@ func (l *Ledger) whole(ctx context.Context, seq uint64, newest *Record, segments
 			return nil, &MissingError{Object: key, NamedBy: recordKey(seq)}
 		}
 	}
-	state := *r
-	state.Parcels = nil // a lost parcel stops only its output, and costs no state
-	var faults []error
-	_, err = Verify(ctx, l.objects, func(yield func(*Record, error) bool) { yield(&state, nil) }, func(err error) { faults = append(faults, err) })
-	return r, errors.Join(append(faults, err)...)
+	return r, l.checkState(ctx, r)
 }

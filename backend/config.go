@@ -3,6 +3,7 @@ package backend
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -55,6 +56,8 @@ type Config struct {
 	// MustExist makes an instance refuse a place without a store, instead of beginning one there. Set it after the first start: a typo
 	// in the URL, or a disk that is not mounted, is then an error.
 	MustExist bool `toml:"must_exist" for:"local object_store"`
+	// Epoch is the time between epochs, unless the program sets its own; at least 1 ms.
+	Epoch time.Duration `toml:"epoch"`
 }
 
 // Storage holds the address of an object store and the credentials for it. Empty fields are taken from the provider's

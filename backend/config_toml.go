@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/BurntSushi/toml"
 )
@@ -29,7 +30,7 @@ func Load(path string) (Config, error) {
 // Parse reads a config from TOML, with the tables [state], [state.storage], [cluster], [cluster.tls], [cluster.gossip]
 // and [cluster.limits], and validates it. It reports all errors at once: unknown keys, wrong types, and the errors of
 // [Config.Validate]. A key in the file counts as set even if it has the default value. Each error about a key is a
-// [*ConfigError].
+// [*ConfigError]. The value { env = "NAME" } stands for that of an environment variable.
 func Parse(data []byte) (Config, error) {
 	var doc map[string]any // a struct would make the decoder stop at the first wrong type
 	if err := toml.Unmarshal(data, &doc); err != nil {
@@ -66,7 +67,7 @@ func (ch *configCheck) read(table string, doc map[string]any) {
 			ch.add(key, "", &configFault{"is not a key of this configuration", "remove it" + ch.proposal(key)})
 		case ch.settings[at].key == key:
 			ch.file[key] = true
-			if err := decode(ch.settings[at].field, doc[name]); err != nil {
+			if err := decodeOrFetch(ch.settings[at].field, doc[name]); err != nil {
 				ch.add(key, "", &configFault{err.Error(), "correct it"})
 			}
 		case isTable:
@@ -92,6 +93,12 @@ func decode(field, value any) error {
 		n, ok = value.(int64)
 		*p = int(max(math.MinInt32, min(n, math.MaxInt32))) // beyond every valid range, also on 32-bit machines
 		want = "a whole number"
+	case *time.Duration:
+		var err error
+		if *p, err = time.ParseDuration(text); ok && (err != nil || *p < time.Millisecond) {
+			*p = 0
+			return fmt.Errorf(`= %q is no time of at least 1ms, such as "200ms" or "5s"`, text)
+		}
 	case *[]string:
 		return decodeStrings(p, value)
 	case **VnodeList:

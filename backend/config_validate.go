@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -76,6 +77,9 @@ func (ch *configCheck) run() error {
 		if f := ch.fault(s, value != ""); f != nil {
 			ch.add(s.key, value, f)
 		}
+	}
+	if e := ch.config.Epoch; e != 0 && e < time.Millisecond {
+		ch.add("state.epoch", literal(e.String()), &configFault{"is too short", "use 1ms or more, or leave it out"})
 	}
 	ch.vnodes()
 	ch.seeds()

@@ -23,7 +23,7 @@
 //
 //	ledger/<sequence, 20 digits>  a record, created once, deleted below the floor
 //	ledger/floor/<k>              floor k = 1, 2, 3, …: created once, never lower than the one before; floor_thinning.go
-//	                              says which ones are deleted
+//	                              says which ones are deleted. In a backup or an unfinished copy, floor 1 is "SHEAFNOT" and a text
 //	ledger/head                   hint, overwritten: "<sequence, 20 digits> <k> <CRC-32 of these, 8 hex digits>\n"; it
 //	                              may lag, be lost, or be damaged
 //	segment/<epoch, 20 digits>/<incarnation>.member
@@ -50,8 +50,8 @@
 //
 // Magic, format and digest keep their places in every later format, so that a reader can tell a damaged object from a
 // newer one. Format 3 is that of v0.1.0. Every later release opens the stores of all releases since then, unchanged or by
-// a tested migration (see docs/compatibility.md). This release reads and writes formats 3 and 4: format 1, of commit 9f817fb,
-// has no converter yet, and format 2 was never released. A writer copies all of a record into the next one, and
+// a tested migration (see docs/compatibility.md). This release reads and writes formats 3 and 4: sheaf upgrade converts
+// format 1, of commit 9f817fb, and format 2 was never released. A writer copies all of a record into the next one, and
 // would drop a field that it does not know. So each new field needs a new format, a release refuses formats above its
 // own with a [FormatError], and an unknown field in a known format counts as damage.
 //

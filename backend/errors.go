@@ -67,6 +67,9 @@ func (e *ForeignError) Error() string {
 	if e.Key == "cluster.name" {
 		text += "; to give the store to this cluster, stop all that use it and run sheaf adopt --cluster " + e.Want
 	}
+	if e.Key == "vnode_capacity" {
+		text += "; to change the store's, stop all that use it and run sheaf rescale --vnodes " + e.Want
+	}
 	return text
 }
 
@@ -78,6 +81,9 @@ type FormatError struct {
 }
 
 func (e *FormatError) Error() string {
+	if e.Version == 1 && e.Supported > 1 {
+		return fmt.Sprintf("object %s has format 1: convert the store with sheaf upgrade --state OLD --to NEW, and open the new one", e.Object)
+	}
 	if e.Version < e.Supported {
 		return fmt.Sprintf("object %s has format %d, from before the first release: begin another store", e.Object, e.Version)
 	}

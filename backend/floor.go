@@ -3,6 +3,8 @@ package backend
 import (
 	"encoding/binary"
 	"fmt"
+
+	"github.com/sheaf-go/sheaf/internal/layout"
 )
 
 const (
@@ -22,8 +24,11 @@ func encodeFloor(f Floor) []byte {
 }
 
 // decodeFloor reads the object of floor k. If the floors from k on were lost, it holds a later one (see
-// [Ledger.CheckWhole]). decodeFloor fails with a [CorruptError] or a [FormatError].
+// [Ledger.CheckWhole]). decodeFloor fails with a [CorruptError], a [FormatError] or [ErrNoStore].
 func decodeFloor(k uint64, data []byte) (Floor, error) {
+	if why, closed := layout.ReadNotice(data); closed {
+		return Floor{}, fmt.Errorf("%w: %s", ErrNoStore, why)
+	}
 	key := floorKey(k)
 	body, _, _, err := readFrame(key, floorMagic, data)
 	if err != nil {

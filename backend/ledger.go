@@ -19,6 +19,11 @@ import (
 var (
 	// ErrEmpty says that the store has never held anything.
 	ErrEmpty = errors.New("the store is empty")
+	// ErrNoStore says that the place holds a backup, or a store that a command has not finished.
+	ErrNoStore = errors.New("this place is no store")
+	// ErrBusy says that other writers create records so fast that this one gets none in between.
+	ErrBusy = errors.New("the program creates records faster than this process reaches the store: " +
+		"run it nearer to the store or when the program is less busy, or let the program make the change")
 	// ErrCollected says that the requested record is below the floor and no pin keeps it. It may have been deleted; if
 	// it can still be read, it must not be trusted.
 	ErrCollected = errors.New("collected: it is below the floor")

@@ -11,13 +11,22 @@ import (
 // amendTries limits how often a record is appended again while the outcome is unknown.
 const amendTries = 3
 
+// A writer gives up when it has lost this many records, and has tried for this long.
+const (
+	amendLosses = 8
+	amendTime   = 10 * time.Second
+)
+
 // Amend appends a record for a writer that need not be the coordinator. It passes the successor of the newest record
 // and the newest record itself to change, which edits the successor. If another writer appends first, Amend calls
 // change again with the new records. change must not alter term, members, epoch and outputs; an error from it ends
 // the call. from is a record that the ledger returned or created, or nil. After [ErrUnknown] the record may or may not
-// be in the ledger.
+// be in the ledger. If it loses to other writers for ten seconds, the error is [ErrBusy].
 func (l *Ledger) Amend(ctx context.Context, writer vnode.Member, from *Record, change func(n, newest *Record) error) (*Record, error) {
-	for {
+	for began, lost := time.Now(), 0; ; lost++ {
+		if lost >= amendLosses && time.Since(began) > amendTime {
+			return nil, fmt.Errorf("amend the ledger: %d tries: %w", lost, ErrBusy)
+		}
 		newest, err := l.Newest(ctx, from)
 		if err != nil {
 			return nil, fmt.Errorf("amend the ledger: %w", err)

@@ -6,17 +6,19 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/sheaf-go/sheaf/internal/layout"
 )
 
 const (
-	ledgerPrefix  = "ledger/"
+	ledgerPrefix  = layout.Ledger
 	recordPrefix  = "ledger/0" // prefix of all records; leaves out the many floors
 	floorPrefix   = "ledger/floor/"
 	headKey       = "ledger/head"
-	segmentPrefix = "segment/"
+	segmentPrefix = layout.Segment
 )
 
-func recordKey(seq uint64) string { return fmt.Sprintf("%s%020d", ledgerPrefix, seq) }
+func recordKey(seq uint64) string { return layout.Record(seq) }
 
 // recordSeq returns the sequence number in a record's key; false for other keys.
 func recordSeq(key string) (uint64, bool) {

@@ -33,9 +33,16 @@ func (e *LossError) Error() string {
 }
 
 // ReplacedError says that there is another store now in the place of the one on which a cluster runs.
-type ReplacedError struct{ Store, Want uuid.UUID }
+type ReplacedError struct {
+	Store, Want uuid.UUID
+	Continued   bool // an operator has made that store from this one, so the cluster must end
+}
 
 func (e *ReplacedError) Error() string {
+	if e.Continued {
+		return fmt.Sprintf("store %s was rolled back, rescaled or restored while this process ran, and is store %s now: "+
+			"start the program again; what it has not sealed is lost", e.Want, e.Store)
+	}
 	return fmt.Sprintf("another store, %s, is in the place of this one, %s: nothing is sealed, and the state stays in memory: "+
 		"to keep this state, move the other store away, and it is written there again; to go on with the other store, end this cluster",
 		e.Store, e.Want)
@@ -46,7 +53,7 @@ func (r *Record) samePlace(found *Record) error {
 	if found.Identity.Store == r.Identity.Store {
 		return nil
 	}
-	return &ReplacedError{Store: found.Identity.Store, Want: r.Identity.Store}
+	return &ReplacedError{Store: found.Identity.Store, Want: r.Identity.Store, Continued: found.Identity.Continues(r.Identity.Store)}
 }
 
 // CheckWhole looks whether the store has what rec needs, the newest record. If not, the error is a [LossError] or a

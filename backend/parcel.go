@@ -11,10 +11,11 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/sheaf-go/sheaf/internal/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-const parcelPrefix = "parcel/"
+const parcelPrefix = layout.Parcel
 
 // Parcel names an object with messages that wait for the sink of an output. They were copied out of their segments, so that these can be
 // collected. Unlike a segment, a parcel stays only while the newest record or a pinned one names it.

@@ -69,15 +69,18 @@ func each[A, B any](in []A, f func(A) B) []B {
 }
 
 func packIdentity(id Identity) *recordpb.Identity {
-	m := &recordpb.Identity{
-		Capacity: uint32(id.Capacity), App: id.App,
+	return &recordpb.Identity{
+		Capacity: uint32(id.Capacity), App: id.App, Parent: packParent(id.Parent),
 		KeyCodec: id.KeyCodec, StateCodec: id.StateCodec,
 		Store: packUUID(id.Store), Cluster: id.Cluster, StateShape: id.StateShape, AppVersion: uint32(id.AppVersion),
 	}
-	if p := id.Parent; p != nil {
-		m.Parent = &recordpb.Parent{Url: p.URL, Seq: p.Seq, Epoch: uint64(p.Epoch)}
+}
+
+func packParent(p *Parent) *recordpb.Parent {
+	if p == nil {
+		return nil
 	}
-	return m
+	return &recordpb.Parent{Url: p.URL, Seq: p.Seq, Epoch: uint64(p.Epoch), Parent: packParent(p.Parent)}
 }
 
 func packAssignment(a vnode.Assignment) *recordpb.Assignment {

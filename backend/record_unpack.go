@@ -72,15 +72,19 @@ func unpackRecord(m *recordpb.Record, format uint32) (*Record, error) {
 }
 
 func (u *unpacker) identity(m *recordpb.Identity, format uint32) Identity {
-	id := Identity{
+	return Identity{
+		Parent: unpackParent(m.GetParent()),
 		Format: format, Capacity: int(m.GetCapacity()), App: m.GetApp(),
 		KeyCodec: m.GetKeyCodec(), StateCodec: m.GetStateCodec(),
 		Store: u.uuid(m.GetStore()), Cluster: m.GetCluster(), StateShape: m.GetStateShape(), AppVersion: int(m.GetAppVersion()),
 	}
-	if p := m.GetParent(); p != nil {
-		id.Parent = &Parent{URL: p.GetUrl(), Seq: p.GetSeq(), Epoch: vnode.Epoch(p.GetEpoch())}
+}
+
+func unpackParent(p *recordpb.Parent) *Parent {
+	if p == nil {
+		return nil
 	}
-	return id
+	return &Parent{URL: p.GetUrl(), Seq: p.GetSeq(), Epoch: vnode.Epoch(p.GetEpoch()), Parent: unpackParent(p.GetParent())}
 }
 
 func (u *unpacker) assignment(m *recordpb.Assignment) vnode.Assignment {

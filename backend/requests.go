@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"sync/atomic"
+	"time"
 
 	"github.com/sheaf-go/sheaf/backend/internal/driver"
 )
@@ -35,7 +36,11 @@ type Requests struct {
 	Throttled                    int64        // answers that the server has too many requests
 	TimedOut                     int64        // requests that reached their deadline
 	Unknown                      int64        // creates and puts with an unknown outcome
+	Took                         RequestTimes
 }
+
+// RequestTimes sums up the time that the finished tries of each kind took.
+type RequestTimes struct{ Creates, Puts, Gets, Deletes, Lists time.Duration }
 
 // RequestCount counts the requests of one kind.
 type RequestCount struct {
@@ -61,7 +66,7 @@ type requestCounts struct {
 }
 
 // kindCount holds the counters of [RequestCount].
-type kindCount struct{ asked, repeated, failed, bytes atomic.Int64 }
+type kindCount struct{ asked, repeated, failed, bytes, took atomic.Int64 }
 
 // done counts a finished try, which moved this many bytes.
 func (c *kindCount) done(bytes int, err error) {
@@ -71,6 +76,11 @@ func (c *kindCount) done(bytes int, err error) {
 	}
 	c.asked.Add(1)
 }
+
+// since adds the time of a try.
+func (c *kindCount) since(began time.Time) { c.took.Add(int64(time.Since(began))) }
+
+func (c *kindCount) time() time.Duration { return time.Duration(c.took.Load()) }
 
 // now reads the total last, so that no part is larger than the total.
 func (c *kindCount) now() RequestCount {
@@ -89,6 +99,7 @@ var _ requests = (*counted)(nil)
 
 // Create implements [requests].
 func (o *counted) Create(ctx context.Context, key string, data []byte) error {
+	defer o.count.creates.since(time.Now())
 	err := o.requests.Create(ctx, key, data)
 	o.count.creates.done(len(data), err)
 	return err
@@ -96,6 +107,7 @@ func (o *counted) Create(ctx context.Context, key string, data []byte) error {
 
 // Put implements [requests].
 func (o *counted) Put(ctx context.Context, key string, data []byte) error {
+	defer o.count.puts.since(time.Now())
 	err := o.requests.Put(ctx, key, data)
 	o.count.puts.done(len(data), err)
 	return err
@@ -103,6 +115,7 @@ func (o *counted) Put(ctx context.Context, key string, data []byte) error {
 
 // Get implements [requests].
 func (o *counted) Get(ctx context.Context, key string, part Range) ([]byte, error) {
+	defer o.count.gets.since(time.Now())
 	data, err := o.requests.Get(ctx, key, part)
 	o.count.gets.done(len(data), err)
 	return data, err
@@ -110,6 +123,7 @@ func (o *counted) Get(ctx context.Context, key string, part Range) ([]byte, erro
 
 // Delete implements [requests].
 func (o *counted) Delete(ctx context.Context, key string) error {
+	defer o.count.deletes.since(time.Now())
 	err := o.requests.Delete(ctx, key)
 	o.count.deletes.done(0, err)
 	return err
@@ -117,6 +131,7 @@ func (o *counted) Delete(ctx context.Context, key string) error {
 
 // ListPage implements [requests].
 func (o *counted) ListPage(ctx context.Context, prefix string, token []byte) ([]listedObject, []byte, error) {
+	defer o.count.lists.since(time.Now())
 	page, next, err := o.requests.ListPage(ctx, prefix, token)
 	o.count.lists.done(0, err)
 	return page, next, err
@@ -136,5 +151,6 @@ func (c *requestCounts) now() Requests {
 	return Requests{
 		Creates: c.creates.now(), Puts: c.puts.now(), Gets: c.gets.now(), Deletes: c.deletes.now(), Lists: c.lists.now(),
 		Throttled: c.throttled.Load(), TimedOut: c.timedOut.Load(), Unknown: c.unknown.Load(),
+		Took: RequestTimes{c.creates.time(), c.puts.time(), c.gets.time(), c.deletes.time(), c.lists.time()},
 	}
 }

@@ -1,6 +1,7 @@
 package merger
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -29,6 +30,8 @@ type Encoded struct {
 	After    vnode.MessageIndex
 	Messages []EncodedMessage
 	Cuts     map[string]uint64
+
+	AfterStore uuid.UUID // the store that sealed After, if that is not Store
 }
 
 // EncodedMessage is one encoded message.
@@ -45,7 +48,7 @@ func NewOutlet[M any](name string, codec vnode.Codec[M], s Sink[M]) Outlet {
 		return o
 	}
 	o.Emit = func(ctx context.Context, in Encoded) error {
-		m := Messages[M]{Output: name, After: positionOf(in.Store, in.After), All: make([]Message[M], len(in.Messages)), Cuts: in.Cuts}
+		m := Messages[M]{Output: name, After: positionOf(cmp.Or(in.AfterStore, in.Store), in.After), All: make([]Message[M], len(in.Messages)), Cuts: in.Cuts}
 		return guarded("the sink", func() error {
 			for i, x := range in.Messages {
 				m.All[i].Position = positionOf(in.Store, x.At)

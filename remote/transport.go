@@ -2,6 +2,8 @@ package remote
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/google/uuid"
@@ -104,6 +106,33 @@ type PeerStatus struct {
 	Received uint64 // frames
 	Dropped  uint64 // frames dropped because the queue was full, or because the peer was down and they were not tracked
 	Err      error  // reason why there is no connection
+}
+
+// peerJSON is a peer with the text of its error.
+type peerJSON struct {
+	plainPeer
+	Err *string
+}
+
+type plainPeer PeerStatus
+
+// MarshalJSON encodes the error as its text.
+func (p PeerStatus) MarshalJSON() ([]byte, error) {
+	shown := peerJSON{plainPeer: plainPeer(p)}
+	if p.Err != nil {
+		shown.Err = new(p.Err.Error())
+	}
+	return json.Marshal(shown)
+}
+
+// UnmarshalJSON reads what MarshalJSON has written.
+func (p *PeerStatus) UnmarshalJSON(data []byte) error {
+	var read peerJSON
+	err := json.Unmarshal(data, &read)
+	if *p = PeerStatus(read.plainPeer); read.Err != nil {
+		p.Err = errors.New(*read.Err)
+	}
+	return err
 }
 
 // TransportConfig configures a transport.

@@ -230,3 +230,28 @@ func TestStatusEncodesAsJSON(t *testing.T) {
 		}
 	})
 }
+
+func TestAnyMemberShowsTheWholeCluster(t *testing.T) {
+	t.Parallel()
+	inCluster(t, 3, func(t *testing.T, c *virtualCluster) {
+		p := producer(t, c.all[0], "p")
+		want := len(sendTallies(t.Context(), t, p))
+		flush(t, p)
+		for _, in := range c.all {
+			keys := 0
+			for _, m := range in.Overview(t.Context()).Members {
+				for _, v := range m.Vnodes {
+					keys += int(v.Keys)
+				}
+			}
+			if keys != want {
+				t.Errorf("%s sees %d keys, want %d", in.Status().Member.Instance, keys, want)
+			}
+		}
+		c.crash(0)
+		quiet(10 * time.Second)
+		if all := c.all[1].Overview(t.Context()).Members; all[0].Silent == "" || all[2].Silent != "" || len(all[2].Status.Problems) == 0 {
+			t.Errorf("without the coordinator: got %+v", all)
+		}
+	})
+}

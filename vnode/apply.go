@@ -81,6 +81,7 @@ func (a *Actor[K, E, S]) inBatch(b *Batch[E], first int, apply func(*Batch[E]) i
 	a.watch.Enter(caller[K, E, S]{a})
 	took := apply(&a.applying)
 	a.watch.Leave()
+	a.sample(a.applying.Items, took)
 	a.applying.Items = nil
 	if a.slice.soonest != next {
 		a.inst.WakesAt(a.id, a.slice.soonest)

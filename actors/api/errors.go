@@ -119,10 +119,15 @@ type PositionError struct {
 	Stored merger.MessagePosition // position that the sink has stored
 	Known  merger.MessagePosition // position of the last message that it took, as far as the store knows
 	Reason string
+	Undone bool        // the store was rolled back or restored
+	Holds  vnode.Epoch // with Undone: the sink's messages of later epochs are void, or come again
 }
 
 func (e *PositionError) Error() string {
 	text := fmt.Sprintf("the sink of output %q stands at position %q, and the store says %q: %s: ", e.Output, e.Stored, e.Known, e.Reason)
+	if e.Undone {
+		return text + fmt.Sprintf("delete its messages of epochs above %d, and set its position to the latter", e.Holds)
+	}
 	if e.Known == (merger.MessagePosition{}) {
 		return text + "this store has passed it nothing, as if it is new or in memory: open the store that its messages came from; " +
 			"or give the output an empty sink; or set its position to the empty one, and delete its messages if they must not come twice"
@@ -132,7 +137,7 @@ func (e *PositionError) Error() string {
 	}
 	if e.Stored == (merger.MessagePosition{}) || e.Stored.Store == e.Known.Store && e.Stored.Epoch <= e.Known.Epoch {
 		return text + fmt.Sprintf("restore the sink; or have what it has lost sent again, if that is retained, with sheaf resend-output --name %q --epoch %d; "+
-			"or set its position to the latter, to go on without it", e.Output, max(e.Stored.Epoch, 1))
+			"or go on without it: resend from the oldest epoch that the command names, or not at all, and then set its position to the latter, which a resend changes", e.Output, max(e.Stored.Epoch, 1))
 	}
 	return text + "open the store that its messages came from; or set its position to the latter, and delete the messages behind that " +
 		"if they must not come twice"

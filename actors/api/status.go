@@ -1,7 +1,6 @@
 package api
 
 import (
-	"encoding/json"
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
@@ -37,6 +36,8 @@ type Status struct {
 
 	Attempt  AttemptStatus // the epoch that is being sealed, and its phase
 	LastSeal SealStatus    // phases of the newest epoch that was sealed since this start
+	Phases   PhaseTimes    // counters: time in each phase
+	Unsealed time.Duration // gauge: time for which something has waited for a seal, at most since the last one; 0 if nothing waits
 
 	Outputs   []OutputStatus   // sorted by name
 	Sources   []SourceStatus   // sorted by name
@@ -47,6 +48,9 @@ type Status struct {
 	Problems []Problem
 	// Held names the limits that are reached now and make senders wait.
 	Held []string
+	// Bounds says how much of each limit on bytes is used.
+	Bounds []BoundStatus
+	Load   LoadStatus
 
 	// Rejected describes the events that no dead-letter hook took. It stays after a flush has reported them.
 	Rejected RejectedStatus
@@ -54,6 +58,25 @@ type Status struct {
 	Counts Counts
 	// Requests counts the requests to the store since it was opened, by kind. Each retry counts.
 	Requests backend.Requests
+}
+
+// PhaseTimes sums up the phases of the epochs for which this instance has written a segment since its start.
+type PhaseTimes struct {
+	Epochs                          uint64
+	Barrier, Capture, Write, Append time.Duration
+}
+
+// BoundStatus says how much of a limit is used. Of several producers or outputs, it is the one that uses most.
+type BoundStatus struct {
+	Name         string // "in_flight", "history", "outboxes" or "backlog"
+	Bytes, Limit int64
+}
+
+// LoadStatus describes the events of this instance's vnodes, by samples. It covers the time between two calls for a status that were at least
+// five seconds apart, and is zero before.
+type LoadStatus struct {
+	Rate    float64 // events per second
+	Hottest float64 // share of the key with the most events, 0 to 1
 }
 
 // TimeStatus describes the time of the app, by which wake-ups run.
@@ -169,17 +192,4 @@ type RejectedStatus struct {
 	Origin   string // origin of the newest event
 	Position uint64 // position of the newest event
 	Reason   string // reason for the newest event
-}
-
-// Problem is an operation that failed and is being tried again, or that takes longer than 2 s.
-type Problem struct {
-	Doing string
-	Err   error // error of the last try, or what the operation waits for
-	Since time.Time
-	Times int // failures in a row
-}
-
-// MarshalJSON encodes the error as its text.
-func (p Problem) MarshalJSON() ([]byte, error) {
-	return json.Marshal(map[string]any{"Doing": p.Doing, "Err": p.Err.Error(), "Since": p.Since, "Times": p.Times})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheaf-go/sheaf/internal/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -87,7 +88,7 @@ func (s *assigner) known(sources []vnode.SourceOwner, o SourceLog) bool {
 		return true
 	}
 	cut, sealed := s.rec.CutOf(o.Source)
-	return sealed && (cut.Ended || cut.Log != o.Log) || s.rec.GenerationOf(o.Source) != 0
+	return sealed && (cut.Ended || cut.Log != o.Log && cut.Log != layout.UnknownLog) || s.rec.GenerationOf(o.Source) != 0
 }
 
 // readerOf returns the member that reads a source, without a look at all others.

@@ -105,6 +105,8 @@ func (c *CoordinatorRules) seal() []Effect {
 	}
 	if c.store.loss != nil {
 		n.Pins = slices.DeleteFunc(n.Pins, func(p backend.Pin) bool { return slices.Contains(c.store.loss.Pins, p.Name) })
+	} else if c.limits.PinEvery > 0 && c.limits.Clock != nil {
+		pinOnSchedule(n, c.rec, c.limits.Clock().Time().Truncate(c.limits.PinEvery), c.limits.PinsKept)
 	}
 	c.sealed = true
 	return c.create(n)

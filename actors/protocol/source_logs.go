@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -30,8 +31,8 @@ func (e *LogError) Error() string {
 		return fmt.Sprintf("log %q is read as source %q in this store: attach it under that name, since as %q too its events would count twice; "+
 			"if it is another log, give it another Log, as with the Config.Log of a connector", e.Want, e.Name, e.Source)
 	}
-	text := fmt.Sprintf("source %q reads log %q in this store, not %q: if that is the same log, its Log method must return %[2]q as before, "+
-		"as by the Config.Log of a connector; if it was made anew, start once without it and run sheaf forget-source; "+
+	text := fmt.Sprintf("source %q reads log %q in this store, not %q: if it was made anew, start once without it and run sheaf forget-source; "+
+		"if it is the same log, its Log method must return %[2]q as before (Config.Log of files and NATS); "+
 		"another log needs a name of its own, and is read from its beginning", e.Source, e.Log, e.Want)
 	if e.Name != "" {
 		text += fmt.Sprintf(": attach it as %q", e.Name)
@@ -45,7 +46,7 @@ func RefuseLog(rec *backend.Record, want SourceLog, instance string) error {
 	switch {
 	case rec.GenerationOf(want.Source) != 0:
 		return ErrKind
-	case log == want.Log && known:
+	case known && (log == want.Log || log == layout.UnknownLog):
 		return nil
 	case !known:
 		if name := nameOf(rec, want.Log); name != "" {
@@ -61,13 +62,14 @@ func RefuseLog(rec *backend.Record, want SourceLog, instance string) error {
 // LogOf returns the log that a name stands for; false if the name is free. It is free again once its source has left the
 // assignment without a sealed cut: no event of that source counts.
 func LogOf(rec *backend.Record, source string) (log string, known bool) {
-	if cut, sealed := rec.CutOf(source); sealed {
+	cut, sealed := rec.CutOf(source)
+	if sealed && cut.Log != layout.UnknownLog {
 		return cut.Log, true
 	}
 	sources := rec.Assignment.Sources
 	i := slices.IndexFunc(sources, func(s vnode.SourceOwner) bool { return s.Source == source })
 	if i < 0 {
-		return "", false
+		return cut.Log, sealed
 	}
 	return sources[i].Log, true
 }

@@ -299,7 +299,7 @@ type Identity struct {
 	App           string                 `protobuf:"bytes,2,opt,name=app,proto3" json:"app,omitempty"`
 	KeyCodec      string                 `protobuf:"bytes,3,opt,name=key_codec,json=keyCodec,proto3" json:"key_codec,omitempty"`
 	StateCodec    string                 `protobuf:"bytes,4,opt,name=state_codec,json=stateCodec,proto3" json:"state_codec,omitempty"`
-	Parent        *Parent                `protobuf:"bytes,5,opt,name=parent,proto3" json:"parent,omitempty"` // reserved for forked stores
+	Parent        *Parent                `protobuf:"bytes,5,opt,name=parent,proto3" json:"parent,omitempty"` // the store that this one continues
 	Store         []byte                 `protobuf:"bytes,6,opt,name=store,proto3" json:"store,omitempty"`   // UUID, made with the genesis record
 	Cluster       string                 `protobuf:"bytes,7,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	StateShape    string                 `protobuf:"bytes,8,opt,name=state_shape,json=stateShape,proto3" json:"state_shape,omitempty"`  // see vnode.Shape
@@ -403,9 +403,10 @@ func (x *Identity) GetAppVersion() uint32 {
 
 type Parent struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Url           string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
+	Url           string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"` // urn:uuid: and the id of that store
 	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
-	Epoch         uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Epoch         uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`  // its last epoch that still holds
+	Parent        *Parent                `protobuf:"bytes,4,opt,name=parent,proto3" json:"parent,omitempty"` // format 4
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -459,6 +460,13 @@ func (x *Parent) GetEpoch() uint64 {
 		return x.Epoch
 	}
 	return 0
+}
+
+func (x *Parent) GetParent() *Parent {
+	if x != nil {
+		return x.Parent
+	}
+	return nil
 }
 
 type Member struct {
@@ -1580,11 +1588,12 @@ const file_record_proto_rawDesc = "" +
 	"\vstate_shape\x18\b \x01(\tR\n" +
 	"stateShape\x12\x1f\n" +
 	"\vapp_version\x18\t \x01(\rR\n" +
-	"appVersion\"B\n" +
+	"appVersion\"t\n" +
 	"\x06Parent\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x14\n" +
-	"\x05epoch\x18\x03 \x01(\x04R\x05epoch\"\x81\x01\n" +
+	"\x05epoch\x18\x03 \x01(\x04R\x05epoch\x120\n" +
+	"\x06parent\x18\x04 \x01(\v2\x18.sheaf.backend.v1.ParentR\x06parent\"\x81\x01\n" +
 	"\x06Member\x12\x1a\n" +
 	"\binstance\x18\x01 \x01(\tR\binstance\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\fR\vincarnation\x12\x18\n" +
@@ -1725,14 +1734,15 @@ var file_record_proto_depIdxs = []int32{
 	16, // 13: sheaf.backend.v1.Record.pins:type_name -> sheaf.backend.v1.Pin
 	10, // 14: sheaf.backend.v1.Record.skips:type_name -> sheaf.backend.v1.Skip
 	2,  // 15: sheaf.backend.v1.Identity.parent:type_name -> sheaf.backend.v1.Parent
-	3,  // 16: sheaf.backend.v1.Assignment.members:type_name -> sheaf.backend.v1.Member
-	5,  // 17: sheaf.backend.v1.Assignment.sources:type_name -> sheaf.backend.v1.SourceOwner
-	6,  // 18: sheaf.backend.v1.Tips.attempts:type_name -> sheaf.backend.v1.Attempt
-	19, // [19:19] is the sub-list for method output_type
-	19, // [19:19] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	2,  // 16: sheaf.backend.v1.Parent.parent:type_name -> sheaf.backend.v1.Parent
+	3,  // 17: sheaf.backend.v1.Assignment.members:type_name -> sheaf.backend.v1.Member
+	5,  // 18: sheaf.backend.v1.Assignment.sources:type_name -> sheaf.backend.v1.SourceOwner
+	6,  // 19: sheaf.backend.v1.Tips.attempts:type_name -> sheaf.backend.v1.Attempt
+	20, // [20:20] is the sub-list for method output_type
+	20, // [20:20] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_record_proto_init() }

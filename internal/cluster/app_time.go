@@ -64,7 +64,7 @@ func (t *AppTime) report(doing string, err error) {
 		t.process.Problems().Fine(doing)
 		return
 	}
-	t.process.Problems().Failed(doing, err)
+	t.process.Problems().Failed(api.ProblemTime, doing, err)
 	if doing == advanceTime { // wake-ups wait for the repair
 		t.process.Problems().ExpectRepair()
 	}

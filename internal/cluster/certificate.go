@@ -3,6 +3,8 @@ package cluster
 import (
 	"cmp"
 	"time"
+
+	"github.com/sheaf-go/sheaf/actors/api"
 )
 
 // certified is a transport that can judge its own certificate.
@@ -23,7 +25,7 @@ func (p *Peers) checkCertificate() error {
 	}
 	warning, fault := t.CheckCertificate(p.process.Self().Instance)
 	if err := cmp.Or(fault, warning); err != nil {
-		p.process.Problems().Failed(keepCertificate, err)
+		p.process.Problems().Failed(api.ProblemCertificate, keepCertificate, err)
 	} else {
 		p.process.Problems().Fine(keepCertificate)
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/local"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -74,7 +75,7 @@ func (f *Farewell) Linger(ctx context.Context) (othersGoOn bool) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
-	wait := f.process.Problems().LongWait("close")
+	wait := f.process.Problems().LongWait(api.ProblemWaiting, "close")
 	defer wait.End()
 	f.closing.Store(true)
 	for over := false; !over && ctx.Err() == nil && f.process.Err() == nil; {

@@ -187,7 +187,7 @@ func (f *follower) hearEarly(ctx actor.Context) {
 // noteAstray reports a problem while another instance names a record that is not in this store.
 func (f *follower) noteAstray() {
 	if seq := f.rules.MissingRecord(); seq > 0 {
-		f.process.Problems().Failed(shareStore, fmt.Errorf(
+		f.process.Problems().Failed(api.ProblemStore, shareStore, fmt.Errorf(
 			"instance %s speaks of record %d, which is not in this store: it uses a copy of the store, or this instance does", f.hints, seq))
 	} else {
 		f.process.Problems().Fine(shareStore)
@@ -216,7 +216,7 @@ func (f *follower) noteSilence() {
 		f.heard = time.Now()
 		f.process.Problems().Fine(hearCoordinator)
 	case time.Since(f.heard) > local.TellAfter:
-		f.process.Problems().Failed(hearCoordinator, fmt.Errorf("instance %s coordinates and is silent: no epoch is sealed without it", id))
+		f.process.Problems().Failed(api.ProblemMember, hearCoordinator, fmt.Errorf("instance %s coordinates and is silent: no epoch is sealed without it", id))
 	}
 }
 
@@ -226,7 +226,7 @@ const hearCoordinator = "hear the coordinator"
 func (f *follower) noteOutside(err error) {
 	switch {
 	case err != nil:
-		f.process.Problems().Failed(beAdmitted, err)
+		f.process.Problems().Failed(api.ProblemMember, beAdmitted, err)
 	case f.outside:
 		f.process.Problems().Fine(beAdmitted)
 	}
@@ -241,7 +241,7 @@ func (f *follower) noteBlocked(why string) {
 	case why == "" && f.blocked != "":
 		f.process.Problems().Fine(gatherMembers)
 	case why != "":
-		f.process.Problems().Failed(gatherMembers, errors.New(why))
+		f.process.Problems().Failed(api.ProblemSeal, gatherMembers, errors.New(why))
 	}
 	f.blocked = why
 }
@@ -283,11 +283,11 @@ func (f *follower) carry(ctx actor.Context, effects []protocol.FollowerEffect) {
 			})
 		case e.Search:
 			f.process.Background(func(bg context.Context) {
-				began, end := time.Now(), f.process.Problems().Slow(FindRecord, local.ErrStoreSilent)
+				began, end := time.Now(), f.process.Problems().Slow(api.ProblemStore, FindRecord, local.ErrStoreSilent)
 				rec, err := f.in.Search(bg)
 				end()
 				if err != nil {
-					f.process.Problems().Failed(FindRecord, err)
+					f.process.Problems().Failed(api.ProblemStore, FindRecord, err)
 				} else {
 					f.process.Problems().Fine(FindRecord)
 				}

@@ -130,7 +130,7 @@ func (e *Elastic) noteMembership() {
 		}
 	}
 	for doing, err := range now {
-		e.process.Problems().Note(doing, err)
+		e.process.Problems().Note(api.ProblemMember, doing, err)
 	}
 	e.failing = now
 }
@@ -213,9 +213,9 @@ func (e *Elastic) NoteVersion(k *local.Known) {
 	case !k.Ours || have == runs:
 		problems.Fine(ownVnodes)
 	case have > runs:
-		problems.Failed(ownVnodes, fmt.Errorf("this program has version %d of the app, and the cluster runs version %d until most members have a newer one", have, runs))
+		problems.Failed(api.ProblemMember, ownVnodes, fmt.Errorf("this program has version %d of the app, and the cluster runs version %d until most members have a newer one", have, runs))
 	default:
-		problems.Failed(ownVnodes, fmt.Errorf("this program has version %d of the app, and the cluster runs version %d: replace this program", have, runs))
+		problems.Failed(api.ProblemMember, ownVnodes, fmt.Errorf("this program has version %d of the app, and the cluster runs version %d: replace this program", have, runs))
 	}
 }
 
@@ -230,7 +230,7 @@ func (e *Elastic) amend(report *protocol.MemberReport) {
 	}, time.Now())
 	if report.Refused = err != nil; report.Refused {
 		e.outvotedAt = cmp.Or(e.outvotedAt, time.Now())
-		e.process.Problems().Failed(beAccepted, err)
+		e.process.Problems().Failed(api.ProblemMember, beAccepted, err)
 	} else {
 		e.outvotedAt = time.Time{}
 		e.process.Problems().Fine(beAccepted)

@@ -145,7 +145,7 @@ func older(a, b remote.Hello) bool {
 // otherStore refuses a peer that uses another store, and notes whether the peer outranks this instance.
 func (s *OneStore) otherStore(self, peer remote.Hello) error {
 	s.strangerAt.Store(int64(time.Since(s.process.Began())))
-	s.process.Problems().Note(haveOneStore, otherStoreOf(peer))
+	s.process.Problems().Note(api.ProblemStore, haveOneStore, otherStoreOf(peer))
 	s.weigh(self, peer)
 	kind := remote.RefusedByCheck
 	if !self.Client && outranks(self, peer) {
@@ -255,7 +255,7 @@ func (s *OneStore) Unannounced(by vnode.Member, e vnode.Epoch) {
 			err = s.announce(ctx)
 		}
 		if err != nil {
-			s.process.Problems().Failed(shareStore, err)
+			s.process.Problems().Failed(api.ProblemStore, shareStore, err)
 		} else {
 			s.process.Problems().Fine(shareStore)
 		}

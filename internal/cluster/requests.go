@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/backoff"
@@ -90,7 +91,7 @@ func (p *Requests) Do(ctx context.Context, r protocol.Request) (protocol.Respons
 	r = p.put(r, response)
 	defer p.drop(r.Ticket)
 	p.coordinator.Tell(r)
-	defer p.process.Problems().Slow(r.Doing(), errors.New("the coordinator has not answered yet"))()
+	defer p.process.Problems().Slow(api.ProblemWaiting, r.Doing(), errors.New("the coordinator has not answered yet"))()
 	select {
 	case a := <-response:
 		if err := p.process.Await(ctx, func() bool { return p.newest.Load().Rec.Seq >= a.Seq }); err != nil {

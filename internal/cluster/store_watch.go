@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/local"
@@ -66,7 +67,7 @@ func (w *StoreWatch) Heard(from vnode.Member, reason string) {
 		c.since = c.repeated
 	}
 	w.complaints[from] = c
-	w.process.Problems().Failed(keepMember(from), storeless(from, errors.New(reason)))
+	w.process.Problems().Failed(api.ProblemMember, keepMember(from), storeless(from, errors.New(reason)))
 }
 
 func (w *StoreWatch) drop(m vnode.Member) {
@@ -179,7 +180,7 @@ func (w *StoreWatch) checked(began time.Time, err error) {
 	w.checking, w.checkedAt = false, time.Now()
 	switch w.health.checked(began, w.checkedAt, err); {
 	case w.health.fault != nil:
-		problems.Failed(useStore, storeless(w.process.Self(), w.health.fault))
+		problems.Failed(api.ProblemStore, useStore, storeless(w.process.Self(), w.health.fault))
 	case before != nil: // an instance that was left out does not repeat what failed
 		for _, doing := range []string{useStore, local.PutSegment, local.RestoreVnodes, local.PrepareVnodes} {
 			problems.Fine(doing)

@@ -77,7 +77,7 @@ func AskAll[K vnode.Key, E any](ctx context.Context, p *Producer[K, E], r receip
 
 // answerTo waits for the answer to an event that was taken.
 func (p *Producer[K, E]) answerTo(ctx context.Context, a *asking) ([]byte, error) {
-	wait := p.process.Problems().LongWait("answer to producer " + p.name)
+	wait := p.process.Problems().LongWait(api.ProblemWaiting, "answer to producer "+p.name)
 	defer wait.End()
 	look, hurried := time.NewTicker(local.RepeatAfter), time.Now()
 	defer look.Stop()

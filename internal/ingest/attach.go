@@ -100,7 +100,7 @@ func (ss *Sources[K, E]) followPushed() {
 func (ss *Sources[K, E]) attachAgain(name string) {
 	_, err := ss.requests.Do(ss.process.Context(), protocol.Request{Source: name})
 	if err != nil && !errors.Is(err, protocol.ErrAttached) && ss.process.Context().Err() == nil {
-		ss.process.Problems().Failed(reopenSource+name, err)
+		ss.process.Problems().Failed(api.ProblemSource, reopenSource+name, err)
 	} else {
 		ss.process.Problems().Fine(reopenSource + name)
 	}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/internal/deal"
 	"github.com/sheaf-go/sheaf/internal/deep"
@@ -202,7 +203,7 @@ func (d *dealer[K, E]) awaitCredit() bool {
 		return true
 	}
 	if d.starved == nil {
-		d.starved = new(d.process.Problems().LongWait("send events of " + namesOf(d.sources)))
+		d.starved = new(d.process.Problems().LongWait(api.ProblemWaiting, "send events of "+namesOf(d.sources)))
 	}
 	d.starved.GoesOn(func() string { return "the credit" + d.routing.ToDest(int(d.out.spent[0])) })
 	return false

@@ -3,6 +3,7 @@ package ingest
 import (
 	"sync/atomic"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -65,6 +66,15 @@ func (c *credit) begin(v vnode.ID, dest uint16, size int64) {
 func (c *credit) end(v vnode.ID, dest uint16, size int64) {
 	c.bytes[dest].Add(-size)
 	c.batches[v].Add(-1)
+}
+
+// fullest returns the bytes in flight to the instance that has most.
+func (c *credit) fullest() api.BoundStatus {
+	b := api.BoundStatus{Name: "in_flight", Limit: c.limit}
+	for i := range c.bytes {
+		b.Bytes = max(b.Bytes, c.bytes[i].Load())
+	}
+	return b
 }
 
 // underWay reports whether a batch to a vnode is in flight.

@@ -34,7 +34,7 @@ var errReaderOpen = errors.New("its last reader has not returned from Open, Read
 // withReader waits until the last reader is closed. Then it opens one behind a position, calls use, and closes it. Only use can make it
 // return io.EOF itself.
 func (l *userLog[E]) withReader(ctx context.Context, at uint64, use func(api.Reader[E]) error) error {
-	waited := l.problems.Slow(reopenSource+l.name, errReaderOpen)
+	waited := l.problems.Slow(api.ProblemSource, reopenSource+l.name, errReaderOpen)
 	select {
 	case l.busy <- struct{}{}:
 		defer func() { <-l.busy }()
@@ -90,7 +90,7 @@ func (l *userLog[E]) checkEnd(sealed uint64) error {
 	}
 	err := &api.ChangedLogError{Position: sealed, Sealed: true}
 	l.short = cmp.Or(l.short, time.Now())
-	l.problems.Failed(trustLog+l.name, err)
+	l.problems.Failed(api.ProblemSource, trustLog+l.name, err)
 	return err
 }
 

@@ -115,7 +115,7 @@ func (p *Producer[K, E]) admit(ctx context.Context, inFlight func() int64) error
 // awaitRoom waits until the next event is within the limits, or the producer takes no more.
 func (p *Producer[K, E]) awaitRoom(ctx context.Context, pause time.Duration, inFlight func() int64) error {
 	why := func() string { return cmp.Or(p.admission.limit(), "a late epoch") }
-	wait := p.process.Problems().LongWait("send to producer " + p.name)
+	wait := p.process.Problems().LongWait(api.ProblemWaiting, "send to producer "+p.name)
 	defer wait.End()
 	for ; pause > 0 && p.refuses() == nil; pause = p.admission.pause(inFlight()) {
 		if err := p.news.Await(ctx, &p.mu, pause); err != nil {

@@ -145,7 +145,7 @@ func (s *source[K, E]) noteSealed(cut uint64) {
 
 func (s *source[K, E]) fail(why error) {
 	s.failed = true
-	s.dealer.process.Problems().Failed(reopenSource+s.Source, why)
+	s.dealer.process.Problems().Failed(api.ProblemSource, reopenSource+s.Source, why)
 }
 
 func (s *source[K, E]) fine() {

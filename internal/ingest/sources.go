@@ -98,6 +98,7 @@ func (ss *Sources[K, E]) Describe(st *api.Status) {
 		return
 	}
 	flying, holding := ss.dealer.Load().credit.status()
+	st.Bounds = append(st.Bounds, ss.dealer.Load().credit.fullest())
 	for _, dest := range holding {
 		st.Held = append(st.Held, "in_flight of "+namesOf(read)+ss.routing.ToDest(dest))
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/parcel"
 	"github.com/sheaf-go/sheaf/merger"
@@ -54,8 +55,9 @@ func (b *batch) emit(ctx context.Context) error {
 	if c.outdated(o.newest.Load().Rec) {
 		return errMoved
 	}
-	end := o.process.Problems().Slow(passingTo(o.Name), &sinkError{c, errSinkSilent})
-	err := o.Emit(ctx, merger.Encoded{Store: b.by.Identity.Store, After: o.at.Last, Messages: b.all, Cuts: b.cuts})
+	end := o.process.Problems().Slow(api.ProblemSink, passingTo(o.Name), &sinkError{c, errSinkSilent})
+	storeOf := b.by.Identity.StoreOf
+	err := o.Emit(ctx, merger.Encoded{Store: storeOf(b.at.Epoch), AfterStore: storeOf(o.at.Last.Epoch), After: o.at.Last, Messages: b.all, Cuts: b.cuts})
 	end()
 	if errors.Is(err, errNoSink) || errors.Is(err, errUnlisted) {
 		return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/backoff"
@@ -190,7 +191,7 @@ const (
 func (c *coordinator) noteOutcome(m outcome) {
 	if m.outcome == backend.Unknown {
 		c.pause = c.retry.Next()
-		c.process.Problems().Failed(createRecord, m.err)
+		c.process.Problems().Failed(api.ProblemStore, createRecord, m.err)
 	} else {
 		c.pause = 0
 		c.retry.Reset()
@@ -289,7 +290,7 @@ func (c *coordinator) append(ctx actor.Context, rec *backend.Record) {
 		if pause > 0 && backoff.Pause(bg, pause) != nil {
 			return
 		}
-		end := c.process.Problems().Slow(createRecord, local.ErrStoreSilent)
+		end := c.process.Problems().Slow(api.ProblemStore, createRecord, local.ErrStoreSilent)
 		o, winner, err := c.ledger.Append(bg, rec)
 		end()
 		if bg.Err() != nil {

@@ -88,7 +88,7 @@ func (l *Leading) Lead(rec *backend.Record, report protocol.MemberReport) {
 		if l.process.Started() {
 			if err := rec.CheckTypes(l.program, true); err != nil { // an older program may still pass on what waits
 				if l.config.Merger == "" { // another member may succeed where this one cannot
-					l.process.Problems().Failed(cluster.FindRecord, err)
+					l.process.Problems().Failed(api.ProblemMember, cluster.FindRecord, err)
 					err = fmt.Errorf("%w: %w", protocol.ErrSuperseded, err)
 				}
 				l.system.TellFollower(cluster.Resigned{Why: err})
@@ -176,7 +176,7 @@ func (l *Leading) awaitPreviousSinks(ctx context.Context, last *leadership) bool
 		case <-ctx.Done():
 			return false
 		case <-time.After(local.LetGoTime):
-			l.process.Problems().Failed(beginTerm, last.unreturned())
+			l.process.Problems().Failed(api.ProblemSink, beginTerm, last.unreturned())
 		}
 	}
 }
@@ -255,7 +255,7 @@ func (g leaderHost) stepDown(why error, successor *backend.Record) {
 // abandoned reports why an attempt was given up.
 func (g leaderHost) abandoned(why error) {
 	g.watch.Abandon()
-	g.process.Problems().Failed(sealEpoch, why)
+	g.process.Problems().Failed(api.ProblemSeal, sealEpoch, why)
 	g.system.TellFollower(cluster.Doubt{})
 }
 

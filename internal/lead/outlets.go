@@ -90,7 +90,7 @@ func (o *outlet) run(ctx context.Context) {
 		if o.failure.Store(f); f.stuck {
 			o.search()
 		}
-		o.process.Problems().Failed(doing, err)
+		o.process.Problems().Failed(api.ProblemSink, doing, err)
 		o.process.TellNews()
 		_ = retry.Wait(ctx)
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/backoff"
@@ -62,7 +63,7 @@ func (p *parker) run(ctx context.Context) {
 			fine() // what the sink has taken meanwhile may be collected
 			continue
 		}
-		o.process.Problems().Failed(doing, o.advise(err))
+		o.process.Problems().Failed(api.ProblemStore, doing, o.advise(err))
 		o.search()
 		_ = retry.Wait(ctx)
 	}

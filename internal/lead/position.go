@@ -53,16 +53,21 @@ func (o *outlet) overruled(out *backend.Output) bool {
 
 // accept goes on from the position that the sink has stored, unless messages would then be lost or skipped.
 func (o *outlet) accept(ctx context.Context, newest *backend.Record, stored merger.MessagePosition) error {
-	store := newest.Identity.Store
-	refuse := func(reason string) error {
+	id := newest.Identity
+	refuse := func(reason string) *api.PositionError {
 		e := &api.PositionError{Output: o.Name, Stored: stored, Reason: reason}
 		if o.at.Last != (vnode.MessageIndex{}) {
-			e.Known = merger.MessagePosition{Store: store, Epoch: o.at.Last.Epoch, N: o.at.Last.N}
+			e.Known = merger.MessagePosition{Store: id.StoreOf(o.at.Last.Epoch), Epoch: o.at.Last.Epoch, N: o.at.Last.N}
 		}
 		return e
 	}
 	at := vnode.MessageIndex{Epoch: stored.Epoch, N: stored.N}
-	if stored != (merger.MessagePosition{}) && stored.Store != store {
+	if stored != (merger.MessagePosition{}) && stored.Store != id.StoreOf(stored.Epoch) {
+		if id.Continues(stored.Store) {
+			e := refuse("a rollback or restore has undone its newest messages")
+			e.Undone, e.Holds = true, min(o.at.Epoch, heldOf(id, stored.Store))
+			return e
+		}
 		return refuse("its messages came from another store")
 	}
 	if at.Compare(o.at.Last) < 0 {
@@ -76,6 +81,15 @@ func (o *outlet) accept(ctx context.Context, newest *backend.Record, stored merg
 	}
 	o.at.Last = at
 	return nil
+}
+
+// heldOf returns the last epoch of a parent that still holds.
+func heldOf(id backend.Identity, parent uuid.UUID) vnode.Epoch {
+	p := id.Parent
+	for p.URL != parent.URN() {
+		p = p.Parent
+	}
+	return p.Epoch
 }
 
 // mayHave reports whether the sink can have got messages of an epoch from this ledger. A store that was put back from an older copy has

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"errors"
 	"fmt"
 	"runtime/pprof"
 	"slices"
@@ -32,7 +33,11 @@ func (p Parts) WatchVnodes() {
 			}
 		}
 		for doing, why := range found {
-			p.Process.Problems().waits(doing, why)
+			kind := api.ProblemTime
+			if _, blocked := errors.AsType[*api.BlockedError](why); blocked {
+				kind = api.ProblemBlocked
+			}
+			p.Process.Problems().waits(kind, doing, why)
 		}
 		told = found
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/heat"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -15,9 +16,30 @@ type Meters struct {
 	slices, sliceBytes           atomic.Uint64
 	passes, oldRecords, oldParts atomic.Uint64
 	applied                      []atomic.Uint64 // events by vnode, each counted by the vnode's actor
+	heat                         *heat.Map
 }
 
-func newMeters(capacity int) *Meters { return &Meters{applied: make([]atomic.Uint64, capacity)} }
+func newMeters(capacity int) *Meters {
+	return &Meters{applied: make([]atomic.Uint64, capacity), heat: heat.NewMap(capacity)}
+}
+
+// Heat holds the sizes and the hot keys of the vnodes.
+func (m *Meters) Heat() *heat.Map { return m.heat }
+
+// LoadOf describes a vnode.
+func (m *Meters) LoadOf(v vnode.ID) api.VnodeLoad {
+	keys, bytes := m.heat.Of(int(v)).Size()
+	return api.VnodeLoad{Vnode: v, Keys: keys, Bytes: bytes, Applied: m.applied[v].Load()}
+}
+
+// Load describes the events of all vnodes.
+func (m *Meters) Load() api.LoadStatus {
+	seen := m.heat.Look()
+	if len(seen.Hot) == 0 {
+		return api.LoadStatus{Rate: seen.Rate}
+	}
+	return api.LoadStatus{Rate: seen.Rate, Hottest: seen.Hot[0].Rate / seen.Rate}
+}
 
 // Counts reads a part before its whole, so that, for example, Rejected never exceeds Applied.
 func (m *Meters) Counts() api.Counts {

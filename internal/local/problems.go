@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/backend"
 )
 
 // Problems keeps the current problems. The beginning and the end of each are logged and added to the timeline.
@@ -20,6 +21,7 @@ type Problems struct {
 	ctx    context.Context // the instance's; failures after its end are not noted
 	log    *zap.Logger
 	line   *Timeline
+	stop   func(error) // ends the instance
 	any    atomic.Bool // there may be problems
 	repair atomic.Bool // see ExpectRepair
 	mu     sync.Mutex  // guards now
@@ -36,28 +38,31 @@ type noted struct {
 // sayAgain is the least time from one error of an operation in the log to another one.
 const sayAgain = 10 * time.Second
 
-func newProblems(ctx context.Context, log *zap.Logger, line *Timeline) *Problems {
-	return &Problems{ctx: ctx, log: log, line: line, now: map[string]*noted{}}
+func newProblems(ctx context.Context, log *zap.Logger, line *Timeline, stop func(error)) *Problems {
+	return &Problems{ctx: ctx, log: log, line: line, stop: stop, now: map[string]*noted{}}
 }
 
 // Failed notes that an operation failed and will be tried again.
-func (t *Problems) Failed(doing string, err error) {
-	if t.Note(doing, err) {
+func (t *Problems) Failed(kind api.ProblemKind, doing string, err error) {
+	if t.Note(kind, doing, err) {
 		t.log.Warn("failed, trying again", zap.String("doing", doing), zap.Error(err))
 	}
 }
 
 // Note is Failed for callers that log the error themselves. It returns true if the log should have it: for the first failure in a
 // row, and now and then for another error.
-func (t *Problems) Note(doing string, err error) bool {
+func (t *Problems) Note(kind api.ProblemKind, doing string, err error) bool {
 	if t.ctx.Err() != nil {
 		return false
+	}
+	if replaced, is := errors.AsType[*backend.ReplacedError](err); is && replaced.Continued { // whichever request has found it, no try can succeed
+		t.stop(replaced)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.now[doing]
 	if p == nil {
-		p = &noted{Problem: api.Problem{Doing: doing, Since: time.Now()}}
+		p = &noted{Problem: api.Problem{Kind: kind, Doing: doing, Since: time.Now()}}
 		t.now[doing] = p
 		t.any.Store(true)
 		t.line.add(api.TimelineEntry{At: p.Since, Step: api.StepRetry, Detail: doing + ": " + err.Error()})
@@ -82,12 +87,12 @@ const waitTo = "wait to "
 
 // Slow reports a problem if an operation takes longer than TellAfter: why says what it waits for. The caller calls end when the
 // operation has ended, well or not.
-func (t *Problems) Slow(doing string, why error) (end func()) {
+func (t *Problems) Slow(kind api.ProblemKind, doing string, why error) (end func()) {
 	doing = waitTo + doing // the operation may have an entry of its own, with the error of its last try
 	told := make(chan struct{})
 	timer := time.AfterFunc(TellAfter, func() {
 		defer close(told)
-		t.waits(doing, why)
+		t.waits(kind, doing, why)
 	})
 	return func() {
 		if !timer.Stop() {
@@ -98,8 +103,8 @@ func (t *Problems) Slow(doing string, why error) (end func()) {
 }
 
 // waits notes that an operation has waited for longer than TellAfter, and for what.
-func (t *Problems) waits(doing string, why error) {
-	if t.Note(doing, why) {
+func (t *Problems) waits(kind api.ProblemKind, doing string, why error) {
+	if t.Note(kind, doing, why) {
 		t.log.Warn("waiting", zap.String("doing", doing), zap.Error(why))
 	}
 }
@@ -107,21 +112,22 @@ func (t *Problems) waits(doing string, why error) {
 // LongWait is an operation that waits in many short steps.
 type LongWait struct {
 	problems *Problems
+	kind     api.ProblemKind
 	doing    string
 	began    time.Time
 	told     bool
 }
 
 // LongWait begins an operation that waits in many short steps.
-func (t *Problems) LongWait(doing string) LongWait {
-	return LongWait{problems: t, doing: doing, began: time.Now()}
+func (t *Problems) LongWait(kind api.ProblemKind, doing string) LongWait {
+	return LongWait{problems: t, kind: kind, doing: doing, began: time.Now()}
 }
 
 // GoesOn reports a problem once the wait is longer than TellAfter.
 func (w *LongWait) GoesOn(why func() string) {
 	if time.Since(w.began) > TellAfter {
 		w.told = true
-		w.problems.waits(w.doing, errors.New("it waits for "+why()))
+		w.problems.waits(w.kind, w.doing, errors.New("it waits for "+why()))
 	}
 }
 

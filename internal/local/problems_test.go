@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/sheaf-go/sheaf/actors/api"
 )
 
 // TestLogTellsWhatAnOperationFailsOnNow checks that a problem with a new cause is logged again, but not with each try.
 func TestLogTellsWhatAnOperationFailsOnNow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		problems := newProblems(t.Context(), zap.NewNop(), NewTimeline(zap.NewNop()))
+		problems := newProblems(t.Context(), zap.NewNop(), NewTimeline(zap.NewNop()), nil)
 		for i, c := range []struct {
 			after  time.Duration
 			err    string
@@ -25,7 +27,7 @@ func TestLogTellsWhatAnOperationFailsOnNow(t *testing.T) {
 			{10 * time.Second, "a member is missing", true},
 		} {
 			<-time.After(c.after)
-			if logged := problems.Note("seal an epoch", errors.New(c.err)); logged != c.logged {
+			if logged := problems.Note(api.ProblemSeal, "seal an epoch", errors.New(c.err)); logged != c.logged {
 				t.Errorf("error %d, %q: logged %t, want %t", i, c.err, logged, c.logged)
 			}
 		}

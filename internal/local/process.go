@@ -45,7 +45,7 @@ func newProcess(cfg Config) *Process {
 		began: time.Now(), log: cfg.Log, line: cfg.Timeline, abort: cfg.Abort,
 	}
 	p.ctx, p.cancel = context.WithCancelCause(context.Background())
-	p.problems = newProblems(p.ctx, cfg.Log, cfg.Timeline)
+	p.problems = newProblems(p.ctx, cfg.Log, cfg.Timeline, p.Stop)
 	return p
 }
 

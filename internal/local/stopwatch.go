@@ -1,7 +1,9 @@
 package local
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +26,9 @@ type Stopwatch struct {
 	times   api.SealStatus // finished phases of the open attempt
 	seal    api.SealStatus
 	counts  api.AttemptCounts
+	phases  api.PhaseTimes
+	seals   []api.TimedSeal // the newest, oldest first
+	waits   time.Time       // since when something waits for a seal; zero if nothing is known to
 }
 
 func newStopwatch(interval time.Duration) *Stopwatch { return &Stopwatch{interval: interval} }
@@ -36,6 +41,7 @@ func (w *Stopwatch) Begin(a vnode.Attempt, of int) {
 	w.packBy.Store(0)
 	now := time.Now()
 	w.counts.Opened++
+	w.waits = cmp.Or(w.waits, now)
 	w.of, w.attempt, w.times = of, a, api.SealStatus{Epoch: vnode.Epoch(a.Number)}
 	w.open = api.AttemptStatus{Epoch: vnode.Epoch(a.Number), Opened: now, Phase: api.PhaseBarrier, Since: now}
 }
@@ -117,16 +123,45 @@ func (w *Stopwatch) Stands(a vnode.Attempt) {
 	defer w.mu.Unlock()
 	if a == w.attempt && w.open.Phase == api.PhaseAppend {
 		w.times.Append = w.turn("")
-		w.seal, w.open = w.times, api.AttemptStatus{}
+		t, sum := w.times, w.phases
+		w.phases = api.PhaseTimes{
+			Epochs: sum.Epochs + 1, Barrier: sum.Barrier + t.Barrier, Capture: sum.Capture + t.Capture, Write: sum.Write + t.Write, Append: sum.Append + t.Append,
+		}
+		w.seals = append(w.seals[max(0, len(w.seals)+1-keptSeals):], api.TimedSeal{SealStatus: t, Opened: w.open.Opened})
+		w.seal, w.open = t, api.AttemptStatus{}
 	}
 	w.counts.Sealed++
+	w.waits = time.Time{}
+}
+
+const keptSeals = 90
+
+// Seals returns the newest epochs that were timed, oldest first.
+func (w *Stopwatch) Seals() []api.TimedSeal {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Clone(w.seals)
+}
+
+// Unsealed takes whether anything waits for a seal now, and returns for how long: since an attempt was opened, or else since the first call
+// that said so.
+func (w *Stopwatch) Unsealed(waits bool) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !waits {
+		w.waits = time.Time{}
+		return 0
+	}
+	w.waits = cmp.Or(w.waits, time.Now())
+	return time.Since(w.waits)
 }
 
 // Describe copies the times and counts into a status.
 func (w *Stopwatch) Describe(st *api.Status) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	st.Attempt, st.LastSeal, st.Counts.AttemptCounts = w.open, w.seal, w.counts
+	st.Attempt, st.LastSeal, st.Phases, st.Counts.AttemptCounts = w.open, w.seal, w.phases, w.counts
+	st.Bounds = append(st.Bounds, api.BoundStatus{Name: "outboxes", Bytes: w.outboxes.Load(), Limit: maxOutboxes})
 	if w.open.Epoch != 0 {
 		st.Attempt.Late = max(0, time.Since(w.open.Opened)-w.interval)
 	}

@@ -22,7 +22,7 @@ func Before(ctx context.Context, ledger *backend.Ledger, in backend.Restorer, ou
 	if e > now.Epoch {
 		return backend.Output{}, fmt.Errorf("epoch %d of output %q is still to be sent: by the store, its sink has epoch %d", e, output, now.Epoch)
 	}
-	to, oldest := *now, in.Record.Epoch
+	to, oldest, store := *now, in.Record.Epoch, in.Record.Identity.Store
 	for rec, err := range ledger.Records(ctx, in.Record) {
 		if errors.Is(err, backend.ErrCollected) {
 			break
@@ -30,7 +30,11 @@ func Before(ctx context.Context, ledger *backend.Ledger, in backend.Restorer, ou
 		if err != nil {
 			return to, err
 		}
+		if rec.Identity.Store != store && rec.Epoch != oldest {
+			break // a rollback or rescale has made that epoch: it has no messages, and those before it may be undone
+		}
 		then := OutputOf(rec, output)
+		store = rec.Identity.Store
 		if oldest = rec.Epoch; rec.Epoch < e {
 			to.Epoch, to.Seq, to.Parked, to.Last, in.Record = rec.Epoch, rec.Seq, 0, vnode.MessageIndex{}, rec
 			if then != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/google/uuid"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/actors/protocol"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/backoff"
@@ -257,7 +258,7 @@ func (c *checkpointer) packer() *backend.Packer {
 const putSegment = local.PutSegment
 
 func (c *checkpointer) fail(a vnode.Attempt, err error) {
-	c.process.Problems().Failed(putSegment, err)
+	c.process.Problems().Failed(api.ProblemStore, putSegment, err)
 	c.coordinator.Tell(wire.CaptureFailed{Attempt: a})
 }
 
@@ -266,7 +267,7 @@ func (c *checkpointer) fail(a vnode.Attempt, err error) {
 func (c *checkpointer) put(ctx context.Context, w *work, s backend.Segment) (again bool, err error) {
 	retry := backoff.ForIO()
 	for ; ; again = true {
-		end := c.process.Problems().Slow(putSegment, local.ErrStoreSilent)
+		end := c.process.Problems().Slow(api.ProblemStore, putSegment, local.ErrStoreSilent)
 		err := s.Put(ctx, c.store)
 		end()
 		if err == nil {
@@ -276,7 +277,7 @@ func (c *checkpointer) put(ctx context.Context, w *work, s backend.Segment) (aga
 			return true, ctx.Err()
 		}
 		w.goes.Store(false)
-		c.process.Problems().Failed(putSegment, err)
+		c.process.Problems().Failed(api.ProblemStore, putSegment, err)
 		if err := retry.Wait(ctx); err != nil {
 			return true, err
 		}

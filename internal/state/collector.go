@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/internal/cluster"
@@ -85,7 +86,7 @@ func (c *Collector) CollectLoop() {
 		case errors.Is(err, context.Canceled):
 			return
 		case err != nil:
-			c.process.Problems().Failed(doCollect, err)
+			c.process.Problems().Failed(api.ProblemStore, doCollect, err)
 			if retry.Wait(c.process.Context()) != nil {
 				return
 			}
@@ -158,7 +159,7 @@ func (c *Collector) checkStore(ctx context.Context) bool {
 		c.coordinator.TellLocal(cluster.StoreChecked{Err: err})
 	}
 	if err != nil {
-		c.process.Problems().Failed(keepStore, err)
+		c.process.Problems().Failed(api.ProblemStore, keepStore, err)
 		return false
 	}
 	c.process.Problems().Fine(keepStore)

@@ -95,7 +95,7 @@ func (s *Restorer[K, S]) PrepareLoop() {
 			plan, comes = s.plans.Coming()
 		}
 		before := s.newest.Load().Rec
-		end := s.process.Problems().Slow(doPrepare, local.ErrStoreSilent)
+		end := s.process.Problems().Slow(api.ProblemStore, doPrepare, local.ErrStoreSilent)
 		to, err := s.prepare(comes)
 		end()
 		switch {
@@ -104,7 +104,7 @@ func (s *Restorer[K, S]) PrepareLoop() {
 			s.process.Stop(err)
 			return
 		case err != nil:
-			s.process.Problems().Failed(doPrepare, err)
+			s.process.Problems().Failed(api.ProblemStore, doPrepare, err)
 			if _, missing := errors.AsType[*backend.MissingError](err); missing {
 				s.link.Tell(wire.Want{}) // the coordinator looks at the store only while it creates records
 			}

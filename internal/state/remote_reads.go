@@ -197,6 +197,11 @@ func (rs *Reads[K, S]) answer(peer string, q wire.Query, s *vnode.Slice[K, S], w
 		}
 		return err
 	})
+	rs.tellInParts(peer, x, err)
+}
+
+// tellInParts sends an answer, or an error in its place.
+func (rs *Reads[K, S]) tellInParts(peer string, x wire.Answer, err error) {
 	if err != nil {
 		x.Err, x.Data = err.Error(), nil
 	}

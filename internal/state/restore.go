@@ -89,7 +89,7 @@ func (s *Restorer[K, S]) RestoreLoop() {
 				s.process.Stop(err)
 				return
 			}
-			s.process.Problems().Failed(doRestore, err)
+			s.process.Problems().Failed(api.ProblemStore, doRestore, err)
 			if retry.Wait(s.process.Context()) != nil {
 				return
 			}
@@ -134,7 +134,7 @@ func (s *Restorer[K, S]) restore(vnodes []vnode.ID) (left []vnode.ID, err error)
 			had[v] = backend.Loaded{}
 		}
 	}
-	end := s.process.Problems().Slow(doRestore, fmt.Errorf("%d vnodes wait for their slices from the store", len(vnodes)))
+	end := s.process.Problems().Slow(api.ProblemStore, doRestore, fmt.Errorf("%d vnodes wait for their slices from the store", len(vnodes)))
 	defer end()
 	err = backend.Restorer{Objects: s.store, Record: k.Rec}.Continue(s.process.Context(), had, func(r backend.RestoredSlice) error {
 		if err := s.handOver(k, r, loaded[r.Vnode]); err != nil {
@@ -190,6 +190,11 @@ func (s *Restorer[K, S]) handOver(k *local.Known, r backend.RestoredSlice, loade
 	if err != nil {
 		return err
 	}
+	each := 0
+	if !r.Continues {
+		each = r.Size() / max(slice.Len(), 1)
+	}
+	s.meters.Heat().Of(int(r.Vnode)).SetSize(slice.Len(), each)
 	s.system.TellVnode(r.Vnode, &vnode.Restored[K, S]{
 		Slice: slice, Tip: r.Slice, Positions: r.Positions, View: k.View, Self: s.process.Self(),
 		Activation: vnode.Activation{Incarnation: s.process.Self().Incarnation, N: s.activations.Add(1)},

@@ -33,6 +33,7 @@ type control struct {
 
 	Alive  *Alive  `cbor:"20,keyasint,omitempty"`
 	Inputs *Inputs `cbor:"21,keyasint,omitempty"`
+	Survey *Survey `cbor:"22,keyasint,omitempty"`
 }
 
 // wish is the kind of a message without data.
@@ -59,6 +60,8 @@ func controlOf(message any) (*control, error) {
 		return &control{Alive: &m}, nil
 	case Inputs:
 		return &control{Inputs: &m}, nil
+	case Survey:
+		return &control{Survey: &m}, nil
 	case Cuts:
 		return &control{Cuts: &m}, nil
 	case CaptureFailed:
@@ -127,6 +130,8 @@ func (c *control) message(from remote.Hello) any {
 		return *c.Alive
 	case c.Inputs != nil:
 		return *c.Inputs
+	case c.Survey != nil:
+		return *c.Survey
 	}
 	return nil
 }

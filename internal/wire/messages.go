@@ -70,7 +70,10 @@ type Query struct {
 	Written []vnode.Written `cbor:",omitempty"`
 }
 
-// Answer answers a Query, in several parts if it is long.
+// Survey asks a member for its part of an overview, as JSON.
+type Survey struct{ Ticket uint64 }
+
+// Answer answers a Query or a Survey, in several parts if it is long.
 type Answer struct {
 	Ticket uint64
 	Lost   bool // the vnode has no activation here now

@@ -1,0 +1,54 @@
+package api
+
+import (
+	"encoding/json"
+	"errors"
+	"time"
+)
+
+// Problem is an operation that failed and is being tried again, or that takes longer than 2 s.
+type Problem struct {
+	Doing string
+	Err   error // error of the last try, or what the operation waits for
+	Since time.Time
+	Times int // failures in a row
+	Kind  ProblemKind
+}
+
+// ProblemKind says where the cause of a problem is. Unlike the texts, the kinds stay the same in later releases; these may add some.
+type ProblemKind string
+
+// The kinds of problems.
+const (
+	ProblemStore       ProblemKind = "store"       // the store fails, is slow or full, or has lost objects
+	ProblemSink        ProblemKind = "sink"        // a sink fails or hangs
+	ProblemSource      ProblemKind = "source"      // a source fails, or its log has changed
+	ProblemBlocked     ProblemKind = "blocked"     // a call of the app does not return
+	ProblemPanic       ProblemKind = "panic"       // the app has panicked
+	ProblemTime        ProblemKind = "time"        // the app's time is held back or far ahead, or wake-ups lag
+	ProblemMember      ProblemKind = "member"      // a member is missing, silent, refused, or has another version
+	ProblemCertificate ProblemKind = "certificate" // this instance's certificate is wrong, or expires soon
+	ProblemSeal        ProblemKind = "seal"        // an epoch cannot be sealed; another problem usually says why
+	ProblemWaiting     ProblemKind = "waiting"     // a sender or a call waits; another problem or Held usually says why
+)
+
+// problemJSON is a problem with the text of its error.
+type problemJSON struct {
+	Doing, Err string
+	Since      time.Time
+	Times      int
+	Kind       ProblemKind
+}
+
+// MarshalJSON encodes the error as its text.
+func (p Problem) MarshalJSON() ([]byte, error) {
+	return json.Marshal(problemJSON{p.Doing, p.Err.Error(), p.Since, p.Times, p.Kind})
+}
+
+// UnmarshalJSON reads what MarshalJSON has written.
+func (p *Problem) UnmarshalJSON(data []byte) error {
+	var read problemJSON
+	err := json.Unmarshal(data, &read)
+	*p = Problem{read.Doing, errors.New(read.Err), read.Since, read.Times, read.Kind}
+	return err
+}

@@ -1,0 +1,73 @@
+package actors
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/keytext"
+	"github.com/sheaf-go/sheaf/internal/local"
+	"github.com/sheaf-go/sheaf/remote"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Overview describes all members. It asks the others, and waits at most two seconds for them.
+func (in *Instance[K, E, S]) Overview(ctx context.Context) api.Overview {
+	own, rec := in.ownOverview(), in.local.Newest.Load().Rec
+	o := api.Overview{
+		App: rec.Identity.App, Instance: own.Instance, Coordinator: rec.Coordinator.Instance, Epoch: rec.Epoch, Owners: slices.Clone(rec.Assignment.Owners),
+		Members: make([]api.MemberOverview, len(rec.Assignment.Members)),
+	}
+	ctx, cancel := context.WithTimeout(ctx, local.TellAfter)
+	defer cancel()
+	var asking sync.WaitGroup
+	for i, m := range rec.Assignment.Members {
+		if m.Instance == own.Instance {
+			o.Members[i] = own
+		} else {
+			asking.Go(func() { o.Members[i] = in.overviewOf(ctx, m.Instance, own.Status.Peers) })
+		}
+	}
+	asking.Wait()
+	if rec.Assignment.Index(own.Instance) < 0 { // it is left out, and its problems say why
+		o.Members = append(o.Members, own)
+	}
+	return o
+}
+
+// overviewOf asks another member.
+func (in *Instance[K, E, S]) overviewOf(ctx context.Context, instance string, peers []remote.PeerStatus) (m api.MemberOverview) {
+	i := slices.IndexFunc(peers, func(p remote.PeerStatus) bool { return p.Instance == instance })
+	switch {
+	case i >= 0 && peers[i].Err != nil && !peers[i].Up:
+		return api.MemberOverview{Instance: instance, Silent: fmt.Sprint("it is not connected: ", peers[i].Err)}
+	case i < 0 || !peers[i].Up:
+		return api.MemberOverview{Instance: instance, Silent: "it is not connected"}
+	}
+	answer, err := in.state.Reads.Survey(ctx, instance)
+	if err == nil {
+		err = json.Unmarshal(answer, &m)
+	}
+	if m.Instance = instance; err != nil {
+		return api.MemberOverview{Instance: instance, Silent: fmt.Sprint("it has not answered: ", err)}
+	}
+	return m
+}
+
+func (in *Instance[K, E, S]) ownOverview() api.MemberOverview {
+	m := api.MemberOverview{Instance: in.cfg.Instance, At: time.Now(), Status: in.Status(), Seals: in.local.Watch.Seals()}
+	for _, v := range in.local.Newest.Load().Owned {
+		m.Vnodes = append(m.Vnodes, in.local.Meters.LoadOf(v))
+	}
+	for _, k := range in.local.Meters.Heat().Look().Hot {
+		m.HotKeys = append(m.HotKeys, api.HotKey{Key: keytext.Text(in.cfg.Identity.KeyCodec, k.Bytes), Vnode: vnode.ID(k.Vnode), Rate: k.Rate})
+	}
+	return m
+}
+
+// surveyed answers another member.
+func (in *Instance[K, E, S]) surveyed() ([]byte, error) { return json.Marshal(in.ownOverview()) }

@@ -1,0 +1,36 @@
+package backend
+
+import (
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Parent names the store that this one continues. A restore, a rollback and a rescale give a store a new id, and the old one becomes its parent.
+type Parent struct {
+	URL    string      // the id of that store, as "urn:uuid:…"
+	Seq    uint64      // its newest record at that time
+	Epoch  vnode.Epoch // its last epoch that still holds
+	Parent *Parent     // the store that it continued; format 4
+}
+
+// StoreOf returns the id of the store that sealed an epoch: this one, or a parent. So a message keeps its position for ever.
+func (store Identity) StoreOf(e vnode.Epoch) uuid.UUID {
+	id := store.Store
+	for p := store.Parent; p != nil && e <= p.Epoch; p = p.Parent {
+		if parent, err := uuid.Parse(p.URL); err == nil {
+			id = parent
+		}
+	}
+	return id
+}
+
+// Continues reports whether another store is among the parents of this one.
+func (store Identity) Continues(other uuid.UUID) bool {
+	for p := store.Parent; p != nil; p = p.Parent {
+		if p.URL == other.URN() {
+			return true
+		}
+	}
+	return false
+}

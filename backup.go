@@ -1,0 +1,127 @@
+package sheaf
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/sheaf-go/sheaf/actors/protocol"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/lifecycle"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Errors of [Backup], [Restore] and [Import].
+var (
+	ErrOccupied = lifecycle.ErrOccupied // the target holds a store, or backups of another store
+	ErrNoBackup = lifecycle.ErrNoBackup
+)
+
+// BackupOptions are those of [Backup]. The zero value copies the newest epoch, and keeps all backups.
+type BackupOptions struct {
+	Keep int // older backups than the newest so many are deleted
+	// Pin names the epoch to copy. Backup then only reads the store. Without it, Backup makes a pin of its own, and drops it at its end.
+	Pin string
+	Log *zap.Logger // is told if that pin could not be made or dropped; nil means no log
+}
+
+// BackupInfo describes a backup.
+type BackupInfo struct {
+	Number uint64 // in its place, from 1
+	Epoch  Epoch
+	Time   time.Time // at which the store was as the backup has it
+	Bytes  int64     // of all its objects
+	Copied int64     // bytes that the place did not have yet
+}
+
+// Backup copies a sealed epoch of a store into a place for backups, with the messages that wait for sinks. Programs may run on the store
+// meanwhile. It copies only the objects that the place lacks, and reads these back. If it fails or is killed, the earlier backups stay whole.
+func Backup(ctx context.Context, state, to backend.Config, options BackupOptions) (BackupInfo, error) {
+	if options.Keep < 0 {
+		return BackupInfo{}, &backend.ConfigError{Key: "Keep", Value: fmt.Sprint(options.Keep), Problem: "out of range", Remedy: "use 1 or more, or leave it out"}
+	}
+	set(&options.Log, zap.NewNop())
+	from := lifecycle.Origin{Moment: lifecycle.Moment{Pin: options.Pin}, Warn: func(err error) { options.Log.Warn("backup", zap.Error(err)) }}
+	done, err := lifecycle.BackUpPlace(ctx, state, to, from, lifecycle.BackupOptions{Keep: options.Keep})
+	if err != nil {
+		return BackupInfo{}, fmt.Errorf("back up: %w", err)
+	}
+	p := done.Point
+	return BackupInfo{Number: p.Number, Epoch: p.Epoch, Time: p.Time, Bytes: p.Bytes(), Copied: done.Copied}, nil
+}
+
+// Restore makes a store of the backup with a number, or with 0 of the newest, and returns its epoch. The place of the state must be empty,
+// and no member may run on it. Until the store is whole and verified, [Open] refuses it; after a failure, call Restore again.
+//
+// A sink that has messages of later epochs gets a [*PositionError], which says what to delete.
+func Restore(ctx context.Context, from, state backend.Config, number uint64) (Epoch, error) {
+	done, err := lifecycle.RestorePlace(ctx, from, state, lifecycle.RestoreOptions{Point: number})
+	if err != nil {
+		return 0, fmt.Errorf("restore: %w", err)
+	}
+	return done.Epoch, nil
+}
+
+// Imported is a key with its state, for [Import].
+type Imported[K Key, S any] struct {
+	Key    K
+	State  S
+	WakeAt time.Time // zero if the key has no wake-up
+}
+
+// Import begins the store of an app with states from elsewhere, in an empty place. The cuts say up to which position of each source the
+// states hold its events. Give each the name and the Log of its source: one without Log is that of a resumable producer. An error among the
+// keys, or a key that comes twice, ends the import.
+//
+// Until the store is whole and verified, [Open] refuses it; after a failure, call Import again.
+func Import[K Key, E, S any](ctx context.Context, cfg Config, app App[K, E, S], keys iter.Seq2[Imported[K, S], error], cuts []Cut) error {
+	all := []error{app.validate(inCluster(cfg.State)), cfg.Validate()}
+	for _, c := range cuts {
+		all = append(all, protocol.CheckName(c.Source))
+	}
+	err := errors.Join(all...)
+	if err == nil {
+		app = app.withDefaults()
+		state := lifecycle.State{Cuts: cuts, Entries: entriesOf(keys, app.StateCodec, app.Wake != nil)}
+		err = lifecycle.InPlace(ctx, cfg.State, lifecycle.Creating, func(to backend.Objects) error {
+			_, err := lifecycle.Import(ctx, to, identityOf(cfg, app), []lifecycle.State{state}, "import", nil)
+			return err
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("import: %w", err)
+	}
+	return nil
+}
+
+// entriesOf encodes keys, and checks that each state can be read again.
+func entriesOf[K Key, S any](keys iter.Seq2[Imported[K, S], error], codec vnode.Codec[S], wakes bool) lifecycle.Entries {
+	return func(yield func(vnode.Entry) error) error {
+		ops, e := vnode.NewKeyOps[K](), vnode.Entry{}
+		for k, err := range keys {
+			if err != nil {
+				return err
+			}
+			if e.Key, e.Wake = ops.Append(e.Key[:0], k.Key), 0; !k.WakeAt.IsZero() {
+				e.Wake = max(vnode.MillisOf(k.WakeAt), 1)
+			}
+			if e.Value, err = codec.Append(e.Value[:0], &k.State); err == nil {
+				err = errors.Join(ops.Check(k.Key), codec.Decode(e.Value, new(S)))
+			}
+			if e.Wake != 0 && !wakes {
+				err = errors.New("it has a wake-up, and the app has no Wake")
+			}
+			if err != nil {
+				return fmt.Errorf("key %.100q: %w", fmt.Sprint(k.Key), err)
+			}
+			if err := yield(e); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}

@@ -1,0 +1,42 @@
+// Package layout names the objects of a store, for package backend and for the tools that copy stores. backend/doc.go describes them.
+package layout
+
+import (
+	"bytes"
+	"fmt"
+)
+
+// The prefixes of all objects of a store.
+const (
+	Ledger  = "ledger/"
+	Segment = "segment/"
+	Parcel  = "parcel/"
+)
+
+// The formats of a store that this release opens. A new store has the oldest, until a record needs a field that this lacks.
+const (
+	OldestFormat = 3
+	NewestFormat = 4
+)
+
+// Record returns the key of a record.
+func Record(seq uint64) string { return fmt.Sprintf("%s%020d", Ledger, seq) }
+
+// Notice is the key of the object that closes a place to programs and commands. It is that of the first floor, which every release reads
+// before it trusts or begins a ledger.
+const Notice = Ledger + "floor/1"
+
+const noticeMagic = "SHEAFNOT"
+
+// NewNotice returns the bytes of a notice. The first line of the text says why the place is closed, and what to do.
+func NewNotice(text string) []byte { return []byte(noticeMagic + " " + text) }
+
+// ReadNotice returns the first line of a notice; false if the bytes are no notice.
+func ReadNotice(data []byte) (why string, is bool) {
+	text, is := bytes.CutPrefix(data, []byte(noticeMagic+" "))
+	text, _, _ = bytes.Cut(text, []byte("\n"))
+	return string(text), is
+}
+
+// UnknownLog stands for the log of a source in a store of format 1, which did not name logs. The first reader of the source replaces it.
+const UnknownLog = "(not named by format 1)"

@@ -1,0 +1,92 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// segmentBytes is the number of uncompressed bytes at which a segment ends, since each is built in memory.
+const segmentBytes = 32 << 20
+
+// DuplicateError says that a key came twice.
+type DuplicateError struct{ Key []byte }
+
+func (e *DuplicateError) Error() string {
+	return fmt.Sprintf("the key with the bytes %.100q comes twice: give each key once", e.Key)
+}
+
+// sealBases writes entries as the bases of all vnodes, and makes n the record that seals them as an epoch. It returns the number of keys.
+func sealBases(ctx context.Context, to backend.Objects, n *backend.Record, epoch uint64, all Entries, progress Progress) (int64, error) {
+	capacity := n.Identity.Capacity
+	g, err := regroup(all, capacity, groupBytes)
+	if err != nil {
+		return 0, err
+	}
+	defer g.close()
+	for v := range capacity {
+		if size := g.sizeOf(vnode.ID(v)); size > backend.MaxSlice {
+			return 0, errors.Join(&backend.LimitError{Vnode: vnode.ID(v), What: "a state", Size: size, Limit: backend.MaxSlice}, errFewVnodes)
+		}
+	}
+	attempt := vnode.Attempt{Term: n.Term, Number: epoch, Version: n.Assignment.Version}
+	sealed := make([]backend.SealedCapture, 0, capacity)
+	var packer backend.Packer
+	for len(sealed) < capacity {
+		captures, err := nextBases(g, n, attempt, len(sealed))
+		if err != nil {
+			return 0, err
+		}
+		segment, err := packer.Encode(backend.CaptureMeta(n.Identity, attempt, n.Writer, uuid.Must(uuid.NewV7())), captures)
+		if err == nil {
+			err = segment.Put(ctx, to)
+		}
+		if err != nil {
+			return 0, err
+		}
+		ref := segment.Ref
+		for _, c := range captures {
+			sealed = append(sealed, backend.SealedCapture{Slice: c.Slice, Segment: &ref})
+		}
+		progress.tell("write vnodes", int64(len(sealed)), int64(capacity))
+	}
+	n.Segments = nil
+	return g.entries, backend.SealInto(n, attempt, sealed)
+}
+
+var errFewVnodes = errors.New("take more vnodes")
+
+// nextBases returns the captures of one segment, from a vnode on. Each builds on the tip in n, as a running vnode's would.
+func nextBases(g *groups, n *backend.Record, attempt vnode.Attempt, first int) (captures []backend.Capture, err error) {
+	for v, size := first, 0; v < n.Identity.Capacity && size < segmentBytes; v++ {
+		c := backend.Capture{Vnode: vnode.ID(v)}
+		c.Slice = vnode.SliceID{Activation: vnode.Activation{Incarnation: n.Writer.Incarnation, N: uint64(v + 1)}, Attempt: attempt}
+		if v < len(n.Tips) {
+			c.Base = n.Tips[v]
+		}
+		if c.Delta, err = g.take(c.Vnode); err != nil {
+			return nil, err
+		}
+		seen := map[string]bool{}
+		err := eachEntry(c.Delta, func(e vnode.Entry) error {
+			if c.Entries++; e.Receipt {
+				return nil
+			}
+			if seen[string(e.Key)] {
+				return &DuplicateError{Key: e.Key}
+			}
+			seen[string(e.Key)] = true
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+		captures, size = append(captures, c), size+len(c.Delta)
+	}
+	return captures, nil
+}

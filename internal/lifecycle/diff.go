@@ -1,0 +1,98 @@
+package lifecycle
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Side is one of the two states of a comparison.
+type Side struct {
+	Objects backend.Objects
+	Record  *backend.Record
+}
+
+// Diff calls yield for each key whose bytes or wake-up differ between two states, by the vnodes of the first and then by key. An entry is nil
+// if its state lacks the key.
+func Diff(ctx context.Context, a, b Side, progress Progress, yield func(a, b *vnode.Entry) error) error {
+	if x, y := a.Record.Identity, b.Record.Identity; x.KeyCodec != y.KeyCodec {
+		return fmt.Errorf("the keys cannot be compared: one state has keys of %s, the other of %s", x.KeyCodec, y.KeyCodec)
+	}
+	capacity := a.Record.Identity.Capacity
+	left, err := regroup(a.differing(ctx, b.Record, progress), capacity, groupBytes)
+	if err != nil {
+		return err
+	}
+	defer left.close()
+	right, err := regroup(b.differing(ctx, a.Record, progress), capacity, groupBytes)
+	if err != nil {
+		return err
+	}
+	defer right.close()
+	for v := range capacity {
+		x, err := sortedKeys(left, vnode.ID(v))
+		if err != nil {
+			return err
+		}
+		y, err := sortedKeys(right, vnode.ID(v))
+		if err == nil {
+			err = compare(x, y, yield)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// differing returns the entries of the vnodes whose chains are not those of another record.
+func (s Side) differing(ctx context.Context, other *backend.Record, progress Progress) Entries {
+	rec := s.Record
+	var vnodes []vnode.ID
+	for i := range rec.Identity.Capacity {
+		v := vnode.ID(i)
+		same := func(i, j int) bool { return rec.Segments[i].Footer == other.Segments[j].Footer }
+		if rec.Identity.Capacity != other.Identity.Capacity || !slices.EqualFunc(rec.Chain(v), other.Chain(v), same) {
+			vnodes = append(vnodes, v)
+		}
+	}
+	return entriesIn(ctx, s.Objects, rec, vnodes, progress)
+}
+
+func sortedKeys(g *groups, v vnode.ID) (all []vnode.Entry, err error) {
+	delta, err := g.take(v)
+	if err != nil {
+		return nil, err
+	}
+	err = eachEntry(delta, func(e vnode.Entry) error {
+		if !e.Receipt {
+			all = append(all, e)
+		}
+		return nil
+	})
+	slices.SortFunc(all, func(a, b vnode.Entry) int { return bytes.Compare(a.Key, b.Key) })
+	return all, err
+}
+
+func compare(x, y []vnode.Entry, yield func(a, b *vnode.Entry) error) (err error) {
+	for err == nil && len(x)+len(y) > 0 {
+		switch {
+		case len(y) == 0 || len(x) > 0 && bytes.Compare(x[0].Key, y[0].Key) < 0:
+			err = yield(&x[0], nil)
+			x = x[1:]
+		case len(x) == 0 || !bytes.Equal(x[0].Key, y[0].Key):
+			err = yield(nil, &y[0])
+			y = y[1:]
+		default:
+			if x[0].Wake != y[0].Wake || !bytes.Equal(x[0].Value, y[0].Value) {
+				err = yield(&x[0], &y[0])
+			}
+			x, y = x[1:], y[1:]
+		}
+	}
+	return err
+}

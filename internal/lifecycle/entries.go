@@ -1,0 +1,102 @@
+package lifecycle
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Entries passes each key of a state to yield, with the receipts, until that fails. The bytes of an entry are valid until yield returns.
+type Entries func(yield func(vnode.Entry) error) error
+
+// readAtOnce is the number of uncompressed bytes of slices that are in memory, unless one vnode has more.
+const readAtOnce = 16 << 20
+
+// EntriesOf returns the entries that a record has sealed.
+func EntriesOf(ctx context.Context, objects backend.Objects, rec *backend.Record, progress Progress) Entries {
+	all := make([]vnode.ID, rec.Identity.Capacity)
+	for v := range all {
+		all[v] = vnode.ID(v)
+	}
+	return entriesIn(ctx, objects, rec, all, progress)
+}
+
+func entriesIn(ctx context.Context, objects backend.Objects, rec *backend.Record, vnodes []vnode.ID, progress Progress) Entries {
+	return func(yield func(vnode.Entry) error) error {
+		done := int64(0)
+		return backend.Restorer{Objects: objects, Record: rec, Parallel: 1, Bytes: readAtOnce}.Restore(ctx, vnodes, func(s backend.RestoredSlice) error {
+			done++
+			progress.tell("read vnodes", done, int64(len(vnodes)))
+			return Live(s.Deltas)(yield)
+		})
+	}
+}
+
+// Live returns the entries that are left when deltas are applied in their order.
+func Live(deltas [][]byte) Entries {
+	return func(yield func(vnode.Entry) error) error {
+		newer := map[bool]map[string]bool{false: {}, true: {}} // keys, and receipts
+		for i, delta := range slices.Backward(deltas) {
+			err := eachEntry(delta, func(e vnode.Entry) error {
+				if newer[e.Receipt][string(e.Key)] {
+					return nil
+				}
+				if i > 0 {
+					newer[e.Receipt][string(e.Key)] = true
+				}
+				if e.Deleted {
+					return nil
+				}
+				return yield(e)
+			})
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+func eachEntry(delta []byte, yield func(vnode.Entry) error) error {
+	for len(delta) > 0 {
+		e, rest, err := vnode.NextEntry(delta)
+		if err == nil {
+			err = yield(e)
+		}
+		if err != nil {
+			return err
+		}
+		delta = rest
+	}
+	return nil
+}
+
+// vnodeOf returns the vnode of an entry. A receipt begins with the hash of its event's key.
+func vnodeOf(e vnode.Entry, capacity int) (vnode.ID, error) {
+	if !e.Receipt {
+		return vnode.Of(xxh3.Hash(e.Key), capacity), nil
+	}
+	if len(e.Key) < 8 {
+		return 0, fmt.Errorf("a receipt with a key of %d bytes: %w", len(e.Key), vnode.ErrDelta)
+	}
+	return vnode.Of(binary.LittleEndian.Uint64(e.Key), capacity), nil
+}
+
+// Get returns the entry of a key, given by its canonical bytes, that a record has sealed; nil if there is none.
+func Get(ctx context.Context, objects backend.Objects, rec *backend.Record, key []byte) (found *vnode.Entry, err error) {
+	v := vnode.Of(xxh3.Hash(key), rec.Identity.Capacity)
+	err = entriesIn(ctx, objects, rec, []vnode.ID{v}, nil)(func(e vnode.Entry) error {
+		if !e.Receipt && bytes.Equal(e.Key, key) {
+			found = &e
+		}
+		return nil
+	})
+	return found, err
+}

@@ -1,0 +1,156 @@
+package lifecycle
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// A raw export has a JSON object in each line: a rawHead, a rawLine for each entry, and a rawLine with their number. Bytes are base64.
+const rawFormat = 1
+
+type rawHead struct {
+	Format     int          `json:"sheaf_export"`
+	App        string       `json:"app"`
+	AppVersion int          `json:"app_version"`
+	KeyCodec   string       `json:"key_codec"`
+	StateCodec string       `json:"state_codec"`
+	StateShape string       `json:"state_shape"`
+	Capacity   int          `json:"vnode_capacity"`
+	Cluster    string       `json:"cluster"`
+	Epoch      vnode.Epoch  `json:"epoch"`
+	Clock      vnode.Millis `json:"clock"`
+	Over       bool         `json:"over"`
+	Cuts       []rawCut     `json:"cuts"`
+}
+
+type rawCut struct {
+	Source string       `json:"source"`
+	At     uint64       `json:"at"`
+	Ended  bool         `json:"ended"`
+	Log    string       `json:"log"`
+	Newest vnode.Millis `json:"newest"`
+}
+
+type rawLine struct {
+	Key     *[]byte      `json:"key,omitempty"` // may be empty
+	State   []byte       `json:"state,omitempty"`
+	Wake    vnode.Millis `json:"wake,omitempty"`
+	Receipt bool         `json:"receipt,omitempty"`
+	Entries *int64       `json:"entries,omitempty"`
+}
+
+// ErrRaw says that a stream is no whole raw export.
+var ErrRaw = errors.New("not a whole output of sheaf export --raw")
+
+// WriteRaw writes all that a record has sealed, so that [ReadRaw] can read it.
+func WriteRaw(ctx context.Context, objects backend.Objects, rec *backend.Record, lines *json.Encoder, progress Progress) error {
+	id := rec.Identity
+	head := rawHead{
+		Format: rawFormat, App: id.App, AppVersion: rec.StateVersion, KeyCodec: id.KeyCodec, StateCodec: id.StateCodec, StateShape: id.StateShape,
+		Capacity: id.Capacity, Cluster: id.Cluster, Epoch: rec.Epoch, Clock: rec.Clock, Over: rec.Over, Cuts: []rawCut{},
+	}
+	for _, c := range rec.Cuts {
+		head.Cuts = append(head.Cuts, rawCut(c))
+	}
+	if err := lines.Encode(head); err != nil {
+		return err
+	}
+	n := int64(0)
+	err := EntriesOf(ctx, objects, rec, progress)(func(e vnode.Entry) error {
+		n++
+		return lines.Encode(rawLine{Key: &e.Key, State: e.Value, Wake: e.Wake, Receipt: e.Receipt})
+	})
+	if err != nil {
+		return err
+	}
+	return lines.Encode(rawLine{Entries: &n})
+}
+
+// ReadRaw reads the head of a raw export. The entries of the state read the rest, and fail unless it is whole.
+func ReadRaw(from io.Reader) (backend.Identity, State, error) {
+	r := &rawReader{lines: bufio.NewReaderSize(from, 1<<16)}
+	var head rawHead
+	switch err := next(r, &head); {
+	case head.Format > rawFormat:
+		return backend.Identity{}, State{}, &backend.FormatError{Object: "the export", Version: uint32(head.Format), Supported: rawFormat}
+	case err != nil:
+		return backend.Identity{}, State{}, err
+	case head.Format != rawFormat || head.App == "" || head.KeyCodec == "" || head.StateCodec == "" || head.Cluster == "":
+		return backend.Identity{}, State{}, r.fault("it does not describe a store")
+	}
+	state := State{Clock: head.Clock, Over: head.Over, Entries: r.entries}
+	for _, c := range head.Cuts {
+		state.Cuts = append(state.Cuts, backend.Cut(c))
+	}
+	return backend.Identity{
+		App: head.App, AppVersion: head.AppVersion, KeyCodec: head.KeyCodec, StateCodec: head.StateCodec, StateShape: head.StateShape,
+		Capacity: head.Capacity, Cluster: head.Cluster,
+	}, state, nil
+}
+
+type rawReader struct {
+	lines *bufio.Reader
+	line  int
+	ended bool
+}
+
+func (r *rawReader) fault(why string) error {
+	return fmt.Errorf("line %d: %s: %w", r.line, why, ErrRaw)
+}
+
+// next decodes the next line that is not empty.
+func next[T rawHead | rawLine](r *rawReader, into *T) error {
+	for {
+		text, err := r.lines.ReadBytes('\n')
+		if err != nil && err != io.EOF {
+			return err
+		}
+		r.line++
+		if text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\ufeff"))); len(text) > 0 {
+			line := json.NewDecoder(bytes.NewReader(text))
+			line.DisallowUnknownFields()
+			if err := line.Decode(into); err != nil {
+				return r.fault(err.Error())
+			}
+			if line.More() {
+				return r.fault("it has more than one value")
+			}
+			return nil
+		}
+		if r.ended = err == io.EOF; r.ended {
+			return r.fault("the input ends too early")
+		}
+	}
+}
+
+func (r *rawReader) entries(yield func(vnode.Entry) error) error {
+	for n := int64(0); ; n++ {
+		var line rawLine
+		switch err := next(r, &line); {
+		case err != nil:
+			return err
+		case line.Key != nil && len(*line.Key) > vnode.MaxKeyLen:
+			return r.fault("its key is too long")
+		case line.Key != nil:
+			if err := yield(vnode.Entry{Key: *line.Key, Value: line.State, Wake: line.Wake, Receipt: line.Receipt}); err != nil {
+				return fmt.Errorf("line %d: %w", r.line, err)
+			}
+		case line.Entries == nil:
+			return r.fault("it has no key")
+		case *line.Entries != n:
+			return r.fault(fmt.Sprintf("it counts %d entries, and there were %d", *line.Entries, n))
+		case next(r, &line) == nil || !r.ended:
+			return r.fault("it follows the last line")
+		default:
+			return nil
+		}
+	}
+}

@@ -1,0 +1,29 @@
+package vnode
+
+import "github.com/sheaf-go/sheaf/internal/heat"
+
+// gaugeOf returns the gauge that an instance has for a vnode, or one that nobody reads.
+func gaugeOf[K Key, E, S any](inst Instance[K, E, S], v ID) *heat.Gauge {
+	if gauging, is := inst.(interface{ Gauge(ID) *heat.Gauge }); is {
+		return gauging.Gauge(v)
+	}
+	return &heat.Gauge{}
+}
+
+// sample counts events that were applied for the key of one of their items.
+func (a *Actor[K, E, S]) sample(items []Item[E], taken int) {
+	if taken > 0 && a.gauge.Watched() && !a.watch.Dismissed() {
+		a.gauge.Sample(len(items), taken, func(i int) uint64 { return items[i].Slot.Hash() }, a.slice.keyWith)
+	}
+}
+
+// keyWith returns the canonical bytes of the key with the hash of a [Slot]; nil if the slice has none.
+func (s *Slice[K, S]) keyWith(hash uint64) []byte {
+	p := s.pages.of(hash)
+	for i := p.home(hash); p.slots[i].stamp != none; i = p.next(i) {
+		if k := p.slots[i].key; Slot(s.ops.Hash(k)).Hash() == hash {
+			return s.ops.Append([]byte{}, k)
+		}
+	}
+	return nil
+}
