@@ -1,0 +1,86 @@
+// Package findings says what needs an operator's attention in a cluster, and what to do. The page and sheaf status show the same list.
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+)
+
+// Finding is a problem of a member, or something else that is worth a look.
+type Finding struct {
+	Instance string
+	Kind     string // an [api.ProblemKind], "hot key" or "rejected"
+	Title    string
+	Detail   string
+	Lasts    time.Duration // 0 if that is not known
+	Advice   string
+	Grave    bool // work stands or is at risk
+}
+
+// A key is hot from this share of a member's events on, and from this rate. deploy/alerts.yml has the same numbers.
+const (
+	hotShare = 0.25
+	hotRate  = 1000
+)
+
+// Kinds returns all kinds of problems, causes before their effects.
+func Kinds() []api.ProblemKind {
+	return []api.ProblemKind{
+		api.ProblemStore, api.ProblemBlocked, api.ProblemPanic, api.ProblemSink, api.ProblemSource, api.ProblemCertificate, api.ProblemMember,
+		api.ProblemTime, api.ProblemSeal, api.ProblemWaiting,
+	}
+}
+
+// Advice says what to do about a kind of problem.
+func Advice(kind api.ProblemKind) string {
+	return map[api.ProblemKind]string{
+		api.ProblemStore:       "Keep the members running, and check the store's server, credentials and free space. Sealing goes on by itself.",
+		api.ProblemSink:        "Mend the sink: its messages wait in the store, and epochs go on. Skip a message that it can never take with sheaf skip-output.",
+		api.ProblemSource:      "Mend the source: it is opened again by itself, and the others go on. Skip an event that it cannot read with sheaf skip-event.",
+		api.ProblemBlocked:     "No epoch is sealed until the call returns. Skip its event with sheaf skip-event, or mend the function and restart the member.",
+		api.ProblemPanic:       "Mend the function; the log has the stack. An event that panics each time is rejected.",
+		api.ProblemTime:        "Attach or forget the source that holds the time back. After a wrong clock or event, run sheaf set-time-back.",
+		api.ProblemMember:      "Start the member that is named, or give it the settings and the release of the others. An elastic cluster goes on without it.",
+		api.ProblemCertificate: "Replace the certificate's files. They are read again without a restart.",
+		api.ProblemSeal:        "Look for the cause among the other problems. If there is none, epochs are too slow: add members, or raise Config.SealTimeout.",
+		api.ProblemWaiting:     "Look for the cause among the other problems. If there is none, events come faster than they are sealed.",
+	}[kind]
+}
+
+// In returns the findings of an overview, causes before their effects.
+func In(o api.Overview) []Finding {
+	all := []Finding{}
+	for _, m := range o.Members {
+		add := func(f Finding) {
+			f.Instance = m.Instance
+			all = append(all, f)
+		}
+		if m.Silent != "" {
+			add(Finding{Kind: string(api.ProblemMember), Title: "does not answer", Detail: m.Silent, Advice: Advice(api.ProblemMember), Grave: true})
+		}
+		for _, p := range m.Status.Problems {
+			add(Finding{Kind: string(p.Kind), Title: p.Doing, Detail: p.Err.Error(), Lasts: max(0, m.At.Sub(p.Since)), Advice: Advice(p.Kind), Grave: true})
+		}
+		if load := m.Status.Load; load.Hottest > hotShare && load.Rate > hotRate && len(m.HotKeys) > 0 {
+			k := m.HotKeys[0]
+			add(Finding{
+				Kind: "hot key", Title: k.Key, Detail: fmt.Sprintf("about %.0f%% of this member's events, %.0f a second, in vnode %d", 100*load.Hottest, k.Rate, k.Vnode),
+				Advice: "One key runs on one processor. If that limits the throughput, split the key, or combine its events before they are sent.",
+			})
+		}
+		if r := m.Status.Rejected; r.Count > 0 {
+			add(Finding{
+				Kind: "rejected", Title: fmt.Sprintf("%d events changed nothing", r.Count),
+				Detail: fmt.Sprintf("the newest is position %d of %s: %s", r.Position, r.Origin, r.Reason),
+				Advice: "Mend the events or the update. Set App.DeadLetter to keep such events.",
+			})
+		}
+	}
+	rank := func(f Finding) uint { return uint(slices.Index(Kinds(), api.ProblemKind(f.Kind))) } // other kinds come last
+	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(rank(a), rank(b)) })
+	return all
+}

@@ -1,0 +1,163 @@
+package monitor
+
+import (
+	"context"
+	"embed"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/findings"
+)
+
+//go:embed page
+var page embed.FS
+
+// Options are those of [Handler]. The zero value shows no state.
+type Options struct {
+	// States lets whoever reaches the handler read the state of any key.
+	States bool
+	// Gatherer adds the program's own metrics, such as those of [prometheus.DefaultGatherer]. It must not have a collector of the instance.
+	Gatherer prometheus.Gatherer
+}
+
+// instance is an instance of any app.
+type instance interface {
+	Status() sheaf.Status
+	Overview(context.Context) sheaf.Overview
+	Err() error
+}
+
+type handler struct {
+	in      instance
+	metrics http.Handler
+	state   http.HandlerFunc // nil unless states are shown
+
+	mu       sync.Mutex // guards the fields below; held while an overview is made, so that many viewers cost as much as one
+	overview []byte
+	made     time.Time
+}
+
+// Handler returns the handler of an instance. See the package's documentation for its routes.
+func Handler[K sheaf.Key, E, S any](in *sheaf.Instance[K, E, S], options Options) http.Handler {
+	own := prometheus.NewRegistry()
+	own.MustRegister(NewCollector(in))
+	gatherers := prometheus.Gatherers{own}
+	if options.Gatherer != nil {
+		gatherers = append(gatherers, options.Gatherer)
+	}
+	h := &handler{in: in, metrics: promhttp.HandlerFor(gatherers, promhttp.HandlerOpts{DisableCompression: true})}
+	if options.States {
+		h.state = stateHandler(in.Get)
+	}
+	return h
+}
+
+// policy lets the page load only its own files, so that no text of a user can become code.
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; base-uri 'none'; form-action 'none'; " +
+	"frame-ancestors 'self'"
+
+// ServeHTTP routes by the last element of the path, whatever precedes it.
+func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Security-Policy", policy)
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.Header().Set("Cache-Control", "no-store")
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+		w.Header().Set("Allow", "GET, HEAD")
+		http.Error(w, "the monitor only reads", http.StatusMethodNotAllowed)
+		return
+	}
+	switch _, name := path.Split(r.URL.Path); name {
+	case "healthz":
+		probe(w, h.unhealthy())
+	case "readyz":
+		probe(w, append(h.unhealthy(), unready(h.in.Status())...))
+	case "metrics":
+		h.metrics.ServeHTTP(w, r)
+	case "status":
+		reply(w, http.StatusOK, h.in.Status())
+	case "overview":
+		h.serveOverview(w, r)
+	case "state":
+		if h.state == nil {
+			reply(w, http.StatusForbidden, failure{"this program shows no states: set monitor.Options.States"})
+			return
+		}
+		h.state(w, r)
+	case "page.css", "page.js", "charts.js", "icon.svg":
+		http.ServeFileFS(w, r, page, "page/"+name)
+	default:
+		servePage(w, r, name)
+	}
+}
+
+// servePage serves the page at a path that ends with a slash, since its links are relative.
+func servePage(w http.ResponseWriter, r *http.Request, name string) {
+	asked, err := url.ParseRequestURI(r.RequestURI) // as it was before a prefix was stripped
+	switch {
+	case name != "":
+		http.Error(w, "the monitor has its page at the path that ends with /, and healthz, readyz, metrics, status, overview and state", http.StatusNotFound)
+	case err == nil && !strings.HasSuffix(asked.Path, "/"):
+		w.Header().Set("Location", "./"+url.PathEscape(path.Base(asked.Path))+"/")
+		w.WriteHeader(http.StatusFound)
+	default:
+		html, _ := page.ReadFile("page/page.html") // it is embedded
+		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		_, _ = w.Write(html)
+	}
+}
+
+// freshFor is how long an overview is served again.
+const freshFor = 400 * time.Millisecond
+
+func (h *handler) serveOverview(w http.ResponseWriter, r *http.Request) {
+	overview, err := h.currentOverview(context.WithoutCancel(r.Context())) // it ends within seconds, and others may wait for it
+	if err != nil {
+		reply(w, http.StatusServiceUnavailable, failure{err.Error()})
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(overview)
+}
+
+func (h *handler) currentOverview(ctx context.Context) (_ []byte, err error) {
+	if err := h.in.Err(); err != nil {
+		return nil, fmt.Errorf("the instance has ended: %w", err)
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.overview == nil || time.Since(h.made) > freshFor {
+		o := h.in.Overview(ctx)
+		h.overview, err = json.Marshal(struct {
+			sheaf.Overview
+			Findings []findings.Finding
+			States   bool
+		}{o, findings.In(o), h.state != nil})
+		h.made = time.Now()
+	}
+	return h.overview, err
+}
+
+// failure is the body of an error.
+type failure struct{ Error string }
+
+func reply[T any](w http.ResponseWriter, code int, body T) {
+	data, err := json.Marshal(body)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(code)
+	_, _ = io.WriteString(w, string(data)+"\n")
+}

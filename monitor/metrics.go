@@ -1,0 +1,154 @@
+package monitor
+
+import (
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/findings"
+)
+
+// NewCollector returns the metrics of an instance, for a program that has its own registry. Each scrape takes one status. The labels name
+// sources and outputs, never keys, vnodes or producers. To register several instances, tell them apart with [prometheus.WrapRegistererWith].
+func NewCollector[K sheaf.Key, E, S any](in *sheaf.Instance[K, E, S]) prometheus.Collector {
+	return collector{in}
+}
+
+type collector struct{ in instance }
+
+// Describe implements [prometheus.Collector], from a status that has one of everything.
+func (collector) Describe(to chan<- *prometheus.Desc) {
+	st := sheaf.Status{
+		Sources: []api.SourceStatus{{End: 1}}, Outputs: make([]api.OutputStatus, 1), Bounds: make([]api.BoundStatus, 1),
+		Time: api.TimeStatus{ByEvents: true, Sealed: time.Now()},
+	}
+	scrape{st, func(m prometheus.Metric) { to <- m.Desc() }}.all(false)
+}
+
+// Collect implements [prometheus.Collector].
+func (c collector) Collect(to chan<- prometheus.Metric) {
+	scrape{c.in.Status(), func(m prometheus.Metric) { to <- m }}.all(c.in.Err() != nil)
+}
+
+// scrape turns a status into metrics.
+type scrape struct {
+	sheaf.Status
+	emit func(prometheus.Metric)
+}
+
+// label is the only label of a metric; the zero label is none.
+type label struct{ name, value string }
+
+func (l label) describe(name, help string) (*prometheus.Desc, []string) {
+	if l.name == "" {
+		return prometheus.NewDesc("sheaf_"+name, help, nil, nil), nil
+	}
+	return prometheus.NewDesc("sheaf_"+name, help, []string{l.name}, nil), []string{strings.ToValidUTF8(l.value, "\uFFFD")}
+}
+
+func (s scrape) gauge(name, help string, l label, value float64) {
+	desc, values := l.describe(name, help)
+	s.emit(prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, values...))
+}
+
+func (s scrape) counter(name, help string, l label, value uint64) {
+	desc, values := l.describe(name+"_total", help)
+	s.emit(prometheus.MustNewConstMetric(desc, prometheus.CounterValue, float64(value), values...))
+}
+
+func (s scrape) times(name, help string, l label, n uint64, sum time.Duration) {
+	desc, values := l.describe(name+"_seconds", help)
+	s.emit(prometheus.MustNewConstSummary(desc, n, sum.Seconds(), nil, values...))
+}
+
+func oneIf(is bool) float64 {
+	if is {
+		return 1
+	}
+	return 0
+}
+
+func (s scrape) all(ended bool) {
+	s.gauge("ready", "1 if the route readyz says ok.", label{}, oneIf(!ended && len(unready(s.Status)) == 0))
+	s.members()
+	s.epochs()
+	s.events()
+	s.store()
+	s.lags()
+	kinds := map[api.ProblemKind]float64{}
+	for _, p := range s.Problems {
+		kinds[p.Kind]++
+	}
+	for _, kind := range findings.Kinds() {
+		s.gauge("problems", "Operations that fail and are tried again, or take long.", label{"kind", string(kind)}, kinds[kind])
+	}
+	for _, b := range s.Bounds {
+		s.gauge("buffer_bytes", "Bytes that wait; of several producers, peers or outputs, the most.", label{"buffer", b.Name}, float64(b.Bytes))
+		s.gauge("buffer_limit_bytes", "Bytes at which senders or epochs wait.", label{"buffer", b.Name}, float64(b.Limit))
+	}
+}
+
+func (s scrape) members() {
+	s.gauge("members", "Members in the newest record.", label{}, float64(len(s.Members)))
+	s.gauge("coordinator", "1 if this instance coordinates.", label{}, oneIf(s.Coordinator.Incarnation == s.Member.Incarnation))
+	s.gauge("vnodes", "Vnodes that this instance owns.", label{}, float64(s.Owned))
+	s.gauge("vnodes_restored", "Those of them that have their state.", label{}, float64(s.Restored))
+}
+
+func (s scrape) epochs() {
+	s.gauge("epoch", "Number of the newest sealed epoch.", label{}, float64(s.Epoch))
+	s.gauge("unsealed_seconds", "Time for which something has waited for a seal, at most since the last one; 0 if nothing waits.", label{}, s.Unsealed.Seconds())
+	s.counter("epochs_sealed", "Epochs that were sealed.", label{}, s.Counts.Sealed)
+	s.counter("epochs_abandoned", "Attempts to seal that were given up.", label{}, s.Counts.Abandoned)
+	p := s.Phases
+	for phase, sum := range map[api.Phase]time.Duration{api.PhaseBarrier: p.Barrier, api.PhaseCapture: p.Capture, api.PhaseWrite: p.Write, api.PhaseAppend: p.Append} {
+		s.times("epoch_phase", "Time of the phases of sealed epochs.", label{"phase", string(phase)}, p.Epochs, sum)
+	}
+}
+
+func (s scrape) events() {
+	s.counter("events", "Events that this instance's vnodes took, also rejected and replayed ones.", label{}, s.Counts.Applied)
+	s.counter("events_rejected", "Events that changed nothing.", label{}, s.Counts.Rejected)
+	s.counter("events_replayed", "Events that were sent again.", label{}, s.Counts.Replayed)
+	s.counter("panics", "Panics of the app.", label{}, s.Counts.Panics)
+	s.gauge("hottest_key_ratio", "Share of this instance's events that its hottest key gets, by samples.", label{}, s.Load.Hottest)
+}
+
+func (s scrape) store() {
+	s.gauge("store_bytes", "Size of the segments that hold the newest epoch.", label{}, float64(s.Bytes))
+	kind := func(name string, c backend.RequestCount, took time.Duration) {
+		l := label{"request", name}
+		s.times("store_request", "Time of the requests to the store; each try counts.", l, uint64(c.Asked), took)
+		s.counter("store_request_errors", "Requests that the store failed or did not answer.", l, uint64(c.Failed))
+		s.counter("store_request_bytes", "Bytes of objects that were sent or received.", l, uint64(c.Bytes))
+	}
+	r := s.Requests
+	kind("create", r.Creates, r.Took.Creates)
+	kind("put", r.Puts, r.Took.Puts)
+	kind("get", r.Gets, r.Took.Gets)
+	kind("delete", r.Deletes, r.Took.Deletes)
+	kind("list", r.Lists, r.Took.Lists)
+}
+
+func (s scrape) lags() {
+	for _, x := range s.Sources {
+		l := label{"source", x.Name}
+		s.gauge("source_unsealed_positions", "Positions that are read and not sealed.", l, float64(x.Read-min(x.Read, x.Sealed)))
+		if x.End > 0 {
+			s.gauge("source_lag_positions", "Positions of the log that are not read; only for a source that knows its end.", l, float64(x.End-x.Read))
+		}
+	}
+	for _, x := range s.Outputs {
+		l := label{"output", x.Name}
+		s.gauge("output_lag_epochs", "Epochs that the store keeps for the sink.", l, float64(x.Behind))
+		s.gauge("output_waiting_bytes", "Bytes of the messages that are parked for the sink.", l, float64(x.Bytes))
+		s.counter("output_messages", "Messages that the sink took from this instance as the coordinator.", l, x.Messages)
+	}
+	if t := s.Time; t.ByEvents && !t.Sealed.IsZero() {
+		s.gauge("event_time_lag_seconds", "How far the app's time is behind the clock; only with event time.", label{}, time.Since(t.Sealed).Seconds())
+	}
+}

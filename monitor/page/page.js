@@ -1,0 +1,240 @@
+// The page asks for the overview once a second and shows it. Text reaches the document only as text nodes.
+
+import { VnodeMap, count, drawEpochs, drawLine, memberColour, size, span, totalOf, whole } from "./charts.js";
+
+const $ = (id) => document.getElementById(id);
+const sum = (items, of) => items.reduce((total, item) => total + of(item), 0);
+const between = (from, to) => (new Date(to) - new Date(from)) * 1e6; // nanoseconds, like the durations of an overview
+
+function element(name, className, ...children) {
+  const node = document.createElement(name);
+  node.className = className;
+  node.append(...children);
+  return node;
+}
+
+// fill shows items in a list. It keeps the nodes whose content has not changed, and with them the focus and a selection.
+function fill(list, items, keyOf, contentOf, tag = "tr") {
+  const old = new Map([...list.children].map((node) => [node.dataset.key, node]));
+  items.forEach((item, i) => {
+    const key = keyOf(item), node = old.get(key) ?? element(tag, "");
+    old.delete(key);
+    node.dataset.key = key;
+    contentOf(item, node).forEach((part, j) => {
+      if (!node.children[j]) node.append(part);
+      else if (!node.children[j].isEqualNode(part)) node.children[j].replaceWith(part);
+    });
+    if (list.children[i] !== node) list.insertBefore(node, list.children[i] ?? null);
+  });
+  old.forEach((node) => node.remove());
+}
+
+let overview = null;
+const history = { rate: [], seal: [], lag: [], keys: [] };
+const colourIndexes = new Map(); // by instance, so that a member keeps its colour
+const colourOf = (instance, ...shade) => memberColour(colourIndexes.get(instance), ...shade);
+const answering = () => overview.Members.filter((m) => !m.Silent);
+
+// take adds to an overview what only the one before it can tell.
+function take(next) {
+  for (const m of next.Members) {
+    if (!colourIndexes.has(m.Instance)) colourIndexes.set(m.Instance, colourIndexes.size);
+    const before = overview?.Members.find((x) => x.Instance === m.Instance && x.Status.Started === m.Status.Started && !x.Silent);
+    const seconds = before ? between(before.At, m.At) / 1e9 : 0;
+    const loads = new Map(before?.Vnodes.map((v) => [v.Vnode, v]));
+    m.Vnodes ??= [];
+    for (const v of m.Vnodes) {
+      const was = loads.get(v.Vnode);
+      v.rate = was && seconds > 0 ? (v.Applied - was.Applied) / seconds : (was?.rate ?? 0);
+    }
+    m.rate = seconds > 0 ? (m.Status.Counts.Applied - before.Status.Counts.Applied) / seconds : (before?.rate ?? m.Status.Load.Rate);
+    const { Creates, Took } = m.Status.Requests, created = Creates.Asked - (before?.Status.Requests.Creates.Asked ?? 0);
+    m.latency = created > 0 ? (Took.Creates - (before?.Status.Requests.Took.Creates ?? 0)) / created : before?.latency;
+  }
+  overview = next;
+  const vnodes = answering().flatMap((m) => m.Vnodes), sources = answering().flatMap((m) => m.Status.Sources ?? []);
+  const now = {
+    rate: sum(answering(), (m) => m.rate),
+    seal: totalOf(slowestSeals().at(-1) ?? {}),
+    lag: sum(sources, (s) => Math.max(s.End, s.Read) - s.Sealed),
+    keys: sum(vnodes, (v) => v.Keys),
+  };
+  for (const [name, value] of Object.entries(now)) history[name] = [...history[name], value].slice(-90);
+}
+
+// slowestSeals returns each epoch as the member saw it that took longest.
+function slowestSeals() {
+  const byEpoch = new Map();
+  for (const m of answering()) {
+    for (const seal of m.Seals ?? []) {
+      if (totalOf(seal) >= totalOf(byEpoch.get(seal.Epoch) ?? {})) byEpoch.set(seal.Epoch, { ...seal, Instance: m.Instance });
+    }
+  }
+  return [...byEpoch.values()].sort((a, b) => a.Epoch - b.Epoch);
+}
+
+function showVerdict(text, tone) {
+  if ($("verdict").textContent !== text) $("verdict").textContent = text;
+  $("verdict").className = `pill ${tone}`;
+}
+
+function showHeader() {
+  const problems = overview.Findings.filter((f) => f.Grave).length;
+  $("app").textContent = overview.App;
+  document.title = `${problems ? `(${problems}) ` : ""}${overview.App} · Sheaf`;
+  showVerdict(problems ? `${problems} problem${problems > 1 ? "s" : ""}` : "healthy", problems ? "grave" : "good");
+  $("about").textContent = `epoch ${whole(overview.Epoch)} · ${overview.Owners.length} vnodes · as ${overview.Instance} sees it`;
+}
+
+function showFindings(findings) {
+  const most = 12, shown = findings.slice(0, most);
+  if (findings.length > most) shown.push({ Kind: "more", Title: `${findings.length - most} more`, Detail: "", Advice: "sheaf status lists all." });
+  $("attention").hidden = shown.length === 0;
+  fill($("findings"), shown, (f) => JSON.stringify([f.Instance, f.Kind, f.Title]), (f, node) => {
+    const where = [f.Instance && `on ${f.Instance}`, f.Lasts && `for ${span(f.Lasts)}`].filter(Boolean).join(", ");
+    node.className = `finding ${f.Grave ? "grave" : "mild"}`;
+    return [
+      element("h3", "", element("span", "pill", f.Kind), element("bdi", "", f.Title), element("span", "quiet", where)),
+      element("pre", "quiet", f.Detail),
+      element("p", "", f.Advice),
+    ];
+  }, "article");
+}
+
+function showFigures() {
+  for (const name of ["rate", "lag", "keys"]) $(name).textContent = count(history[name].at(-1));
+  [$("seal").textContent, $("seal-unit").textContent] = history.seal.at(-1) ? span(history.seal.at(-1)).split(" ") : ["–", ""];
+  $("bytes").textContent = `about ${size(sum(answering().flatMap((m) => m.Vnodes), (v) => v.Bytes))}`;
+  for (const [name, values] of Object.entries(history)) drawLine($(`${name}-line`), values);
+}
+
+const map = new VnodeMap($("map"), () => overview && showMap());
+
+function showMap() {
+  const mode = document.querySelector("#mode :checked").value;
+  const loads = new Map(answering().flatMap((m) => m.Vnodes.map((v) => [v.Vnode, v])));
+  const measure = (v) => (mode === "size" ? v.Bytes : v.rate);
+  const most = [...loads.values()].reduce((most, v) => Math.max(most, measure(v)), 0);
+  const ownerOf = (vnode) => overview.Members[overview.Owners[vnode]];
+  map.draw(overview.Owners.map((_, vnode) => {
+    const owner = ownerOf(vnode), load = loads.get(vnode);
+    if (!owner || owner.Silent) return null;
+    const share = mode === "owner" ? 1 : 0.12 + (0.88 * (load ? measure(load) : 0)) / (most || 1);
+    return colourOf(owner.Instance).replace(")", ` / ${share})`);
+  }));
+  const load = loads.get(map.chosen), owner = ownerOf(map.chosen);
+  const legend = { owner: "Each cell is a vnode, in the colour of its owner.", size: `The strongest colour is about ${size(most)}.`, rate: `The strongest colour is ${count(most)} events/s.` };
+  const about = load ? `: ${count(load.Keys)} keys, about ${size(load.Bytes)}, ${count(load.rate)} events/s` : "";
+  $("vnode").textContent = map.chosen < 0 ? legend[mode] : `Vnode ${map.chosen} ${owner ? `on ${owner.Instance}` : "has no owner"}${about}`;
+}
+
+function showEpochs() {
+  const seals = slowestSeals();
+  const open = answering().filter((m) => m.Status.Attempt.Epoch > overview.Epoch).sort((a, b) => a.Status.Attempt.Captured / a.Status.Owned - b.Status.Attempt.Captured / b.Status.Owned)[0];
+  let text = seals.length ? `Epoch ${whole(seals.at(-1).Epoch)} was sealed in ${span(totalOf(seals.at(-1)))}.` : "No epoch was sealed since the start.";
+  if (open) {
+    const { Epoch, Phase, Opened, Captured } = open.Status.Attempt, took = between(Opened, open.At);
+    seals.push({ Epoch, Instance: open.Instance, open: true, [Phase[0].toUpperCase() + Phase.slice(1)]: took });
+    text = `Epoch ${whole(Epoch)} is open for ${span(took)}, in ${Phase} on ${open.Instance}: ${Captured} of ${open.Status.Owned} vnodes have captured.`;
+  }
+  drawEpochs($("epochs"), seals);
+  $("attempt").textContent = text;
+}
+
+const cell = (...children) => element("td", "", ...children);
+
+function showMembers() {
+  fill($("members"), overview.Members, (m) => m.Instance, (m) => {
+    const swatch = element("span", "swatch");
+    swatch.style.background = colourOf(m.Instance);
+    const name = cell(swatch, m.Instance, element("small", "", m.Instance === overview.Coordinator ? "coordinates" : ""));
+    const figures = m.Silent ? ["–", "–", "–", "–", "silent"] : [
+      m.Status.Restored < m.Status.Owned ? `${m.Status.Restored} of ${m.Status.Owned}` : m.Status.Owned, count(sum(m.Vnodes, (v) => v.Keys)),
+      count(m.rate), m.latency ? span(m.latency) : "–", span(between(m.Status.Started, m.At)),
+    ];
+    return [name, ...figures.map((figure) => cell(figure))];
+  });
+}
+
+function showFlows() {
+  const coordinator = answering().find((m) => m.Instance === overview.Coordinator) ?? answering()[0];
+  const { Outputs, Unread, Time } = coordinator.Status;
+  const flows = [
+    ...answering().flatMap((m) => (m.Status.Sources ?? []).map((s) => [s.Name, "source", m.Instance, whole(s.Sealed), s.Ended ? "ended" : count(Math.max(s.End, s.Read) - s.Sealed)])),
+    ...(Unread ?? []).map((name) => [name, "source", "nobody", "–", "–"]),
+  ].sort((a, b) => a[0].localeCompare(b[0], "en", { numeric: true }));
+  for (const o of Outputs ?? []) flows.push([o.Name, "output", overview.Coordinator, `epoch ${whole(o.Epoch)}`, `${count(o.Behind)} epoch${o.Behind === 1 ? "" : "s"}${o.Bytes ? `, ${size(o.Bytes)}` : ""}`]);
+  fill($("flows"), flows, (f) => JSON.stringify(f.slice(0, 3)), ([name, kind, on, sealed, behind]) =>
+    [cell(element("bdi", "", name), element("small", "", kind)), element("td", "text", on), cell(sealed), cell(behind)]);
+  $("time").hidden = !Time.ByEvents;
+  $("time").textContent = `Event time is ${Time.Sealed.startsWith("0001") ? "not begun" : Time.Sealed}${Time.HeldBy ? `, held by ${Time.HeldBy}` : ""}.`;
+}
+
+function showHotKeys() {
+  const all = sum(answering(), (m) => m.Status.Load.Rate);
+  const keys = answering().flatMap((m) => m.HotKeys ?? []).sort((a, b) => b.Rate - a.Rate).slice(0, 8);
+  $("hot-table").hidden = keys.length === 0;
+  $("no-hot").hidden = keys.length > 0;
+  fill($("hot"), keys, (k) => k.Key, (k) => {
+    const share = Math.min(1, k.Rate / (all || k.Rate)), bar = element("span", "share");
+    bar.style.width = `${2 + (70 * k.Rate) / keys[0].Rate}px`;
+    return [cell(element("button", "key", k.Key)), cell(k.Vnode), cell(count(k.Rate)), element("td", "text", bar, `${+(100 * share).toPrecision(2)}%`)];
+  });
+  $("lookup").hidden = !overview.States;
+  $("no-states").hidden = overview.States;
+}
+
+function show() {
+  if (!overview) return;
+  showHeader();
+  showFindings(overview.Findings);
+  showFigures();
+  showMap();
+  showEpochs();
+  showMembers();
+  showFlows();
+  showHotKeys();
+}
+
+// ask returns the body of a route, and throws its error. Numbers that JavaScript would round stay as they are written, if exact is set.
+async function ask(route, exact) {
+  const response = await fetch(route, { signal: AbortSignal.timeout(10000) });
+  const text = await response.text();
+  if (!response.ok) throw new Error(text.startsWith("{") ? JSON.parse(text).Error : `${response.status}: ${text.slice(0, 200)}`);
+  return JSON.parse(text, exact && JSON.rawJSON ? (_, value, { source }) => (typeof value === "number" ? JSON.rawJSON(source) : value) : undefined);
+}
+
+async function poll() {
+  try {
+    if (!overview || (!document.hidden && $("pause").ariaPressed !== "true")) {
+      take(await ask("overview"));
+      document.querySelector("main").className = "";
+      show();
+    }
+  } catch (error) {
+    document.querySelector("main").className = "stale";
+    showVerdict("no answer", "grave");
+    showFindings([{ Kind: "monitor", Title: "this member does not answer", Detail: error.message, Advice: "The figures below are old. Open the page of another member.", Grave: true }]);
+  }
+  setTimeout(poll, 1000);
+}
+
+$("lookup").onsubmit = async (e) => {
+  e.preventDefault();
+  const answer = await ask(`state?key=${encodeURIComponent($("key").value)}`, true).then((a) => JSON.stringify(a.State, null, 2), (error) => error.message);
+  $("state").hidden = false;
+  $("state").textContent = answer;
+};
+$("hot").onclick = (e) => {
+  if (!e.target.matches("button.key") || !overview.States) return;
+  $("key").value = e.target.textContent;
+  $("lookup").requestSubmit();
+};
+$("pause").onclick = () => ($("pause").ariaPressed = String($("pause").ariaPressed !== "true"));
+$("theme").onclick = () => {
+  const dark = document.documentElement.dataset.theme === "dark" || (!document.documentElement.dataset.theme && matchMedia("(prefers-color-scheme: dark)").matches);
+  document.documentElement.dataset.theme = dark ? "light" : "dark";
+  show();
+};
+$("mode").onchange = onresize = show;
+poll();

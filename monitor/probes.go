@@ -1,0 +1,56 @@
+package monitor
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/actors/api"
+)
+
+// stalled is the time without a seal, while something waits for one, after which an instance is not ready.
+const stalled = 30 * time.Second
+
+// unhealthy returns why the process should be restarted. No problem is such a reason: while the store is away, memory holds what is not sealed.
+func (h *handler) unhealthy() []string {
+	if err := h.in.Err(); err != nil {
+		return []string{"the instance has ended: " + err.Error()}
+	}
+	return nil
+}
+
+// unready returns why an instance should get no requests now. A sink or source that fails is no reason.
+func unready(st sheaf.Status) (reasons []string) {
+	if !slices.ContainsFunc(st.Members, func(m api.MemberStatus) bool { return m.Incarnation == st.Member.Incarnation }) {
+		reasons = append(reasons, "the instance is not a member")
+	}
+	if st.Restored < st.Owned {
+		reasons = append(reasons, fmt.Sprintf("%d of its %d vnodes are restored", st.Restored, st.Owned))
+	}
+	if st.Unsealed > stalled {
+		reasons = append(reasons, fmt.Sprintf("no epoch was sealed for %v", st.Unsealed.Round(time.Second)))
+	}
+	for i := 0; len(reasons) > 0 && i < len(st.Problems); i++ {
+		p := st.Problems[i]
+		reasons = append(reasons, fmt.Sprintf("%s: %s: %v", p.Kind, p.Doing, p.Err))
+	}
+	return reasons
+}
+
+// probe answers with "ok", or with one line for each reason.
+func probe(w http.ResponseWriter, reasons []string) {
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	if len(reasons) == 0 {
+		fmt.Fprintln(w, "ok")
+		return
+	}
+	w.WriteHeader(http.StatusServiceUnavailable)
+	for _, reason := range reasons {
+		quoted := strconv.Quote(reason) // a terminal may show it
+		fmt.Fprintln(w, strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`))
+	}
+}
