@@ -23,6 +23,15 @@ const (
 func mayImport() map[string][]string {
 	return map[string][]string{
 		"internal/backoff":     {},
+		"internal/layout":      {},
+		"internal/keytext":     {},
+		"internal/untyped":     {},
+		"internal/heat":        {},
+		"internal/browsertest": {},
+		"internal/lifecycle":   {"vnode", "backend", "merger", "internal/parcel"},
+		"internal/format1":     {"vnode", "backend", "internal/lifecycle"},
+		"internal/findings":    {"actors/api"},
+		"monitor":              {".", "vnode", "backend", "actors/api", "internal/findings", "internal/untyped"},
 		"internal/deep":        {},
 		"internal/stall":       {},
 		"internal/reason":      {},
@@ -51,25 +60,28 @@ func mayImport() map[string][]string {
 		"internal/lead":        roomsBefore("internal/lead"),
 		"actors":               roomsBefore("actors"),
 		"internal/roomtest":    {"vnode", "backend", "remote", "actors/api", "internal/local", "internal/cluster"},
-		".":                    {"vnode", "backend", "merger", "remote", "actors", "actors/api", "actors/protocol", "internal/repair", "internal/receipt", "internal/ingest", "internal/storehook"},
+		".":                    {"vnode", "backend", "merger", "remote", "actors", "actors/api", "actors/protocol", "internal/repair", "internal/receipt", "internal/ingest", "internal/lifecycle", "internal/storehook"},
 		"actors/bridge":        {"."},
 		"connect/kafka":        {".", "backend"},
 		"sheaftest":            {".", "vnode", "backend", "merger", "internal/storehook", "internal/nettest"},
 		"systemtest": {
-			".", "internal/origin", "vnode", "backend", "remote", "internal/repair", "internal/parcel", "actors", "actors/api", "actors/protocol", "internal/storehook",
+			".", "internal/origin", "vnode", "backend", "remote", "internal/repair", "internal/parcel", "actors", "actors/api", "actors/protocol", "internal/lifecycle", "internal/storehook",
 		},
 		"internal/storehook":  {"backend", "remote"},
 		"internal/nettest":    {"vnode", "remote"},
 		"internal/promises":   {".", "vnode", "backend", "remote", "internal/storehook", "internal/nettest"},
 		"internal/servertest": {"backend", "vnode"},
 		"connect/files":       {".", "backend"},
-		"cmd":                 {".", "connect/files", "vnode", "backend", "merger", "remote", "internal/repair", "internal/parcel"},
-		"bench":               {".", "vnode", "backend", "merger", "remote", "internal/storehook"},
+		"cmd": {
+			".", "connect/files", "monitor", "vnode", "backend", "merger", "remote", "actors", "actors/api", "internal/repair", "internal/parcel",
+			"internal/lifecycle", "internal/format1", "internal/findings", "internal/untyped",
+		},
+		"bench": {".", "monitor", "vnode", "backend", "merger", "remote", "internal/storehook"},
 	}
 }
 
 func utilities() []string {
-	return []string{"internal/backoff", "internal/deep", "internal/reason", "internal/protovalue"}
+	return []string{"internal/backoff", "internal/deep", "internal/reason", "internal/protovalue", "internal/layout", "internal/keytext", "internal/heat"}
 }
 
 // roomsBefore lists what a package of the engine may import.

@@ -42,7 +42,7 @@ func (b *batch) register(f *flag.FlagSet) {
 
 // isBatch reports whether the flags of demo cluster ask for a batch, and not for the tour.
 func isBatch(f *flag.FlagSet, instances int) bool {
-	is := instances == 1 && !given(f, "kills")
+	is := instances == 1 && !cli.Given(f, "kills")
 	f.Visit(func(each *flag.Flag) { is = is || each.Name != "instances" && each.Name != "kills" })
 	return is
 }
@@ -50,8 +50,8 @@ func isBatch(f *flag.FlagSet, instances int) bool {
 func (b *batch) run(f *flag.FlagSet, instances int, s cli.Streams) error {
 	err := cli.WrongFlags(f, b.validate(),
 		wrong(instances < 1 || instances > mostInstances, "--instances %d: want 1 to %d", instances, mostInstances),
-		wrong(given(f, "kills"), "--kills goes only with --instances: use --dynamic and --chaos"),
-		wrong(given(f, "chaos") && !b.dynamic, "--chaos: only an elastic cluster goes on: add --dynamic"))
+		wrong(cli.Given(f, "kills"), "--kills goes only with --instances: use --dynamic and --chaos"),
+		wrong(cli.Given(f, "chaos") && !b.dynamic, "--chaos: only an elastic cluster goes on: add --dynamic"))
 	if err != nil {
 		return err
 	}
@@ -83,10 +83,10 @@ func (b *batch) count(ctx context.Context, f *flag.FlagSet, s cli.Streams) error
 		return err
 	}
 	began := progressOf(first.Epoch, first.Cuts)
-	if b.dynamic && !given(f, "sources") {
+	if b.dynamic && !cli.Given(f, "sources") {
 		b.sources = cmp.Or(len(first.Cuts), b.instances)
 	}
-	if given(f, "chaos") && !given(f, "rate") {
+	if cli.Given(f, "chaos") && !cli.Given(f, "rate") {
 		b.rate = int(min(max(float64(want.total().Flights-began.Records)/b.chaos.Span().Seconds(), 1), mostRate))
 	}
 	if !b.isCounted(in, first) {

@@ -89,23 +89,8 @@ func clusterCommand(args []string, s cli.Streams) error {
 // plainLoop counts an input without Sheaf.
 func plainLoop(ctx context.Context, in *input) (b Board, err error) {
 	all := part{input: in, n: 1, fail: func(error) {}, log: zap.NewNop()}
-	rows, err := all.Open(ctx, 0)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	for flights := make([]Flight, 1024); ; {
-		n, err := rows.Read(ctx, flights, nil)
-		if err == io.EOF {
-			return b, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		for _, f := range flights[:n] {
-			b.add(f.Origin, f.stats())
-		}
-	}
+	err = eachFlight(ctx, all, func(f Flight) { b.add(f.Origin, f.stats()) })
+	return b, err
 }
 
 // tour shows a cluster that loses members.

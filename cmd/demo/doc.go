@@ -4,6 +4,7 @@
 //	demo               the same as demo cluster
 //	demo run           count any input into any state, alone or as a member of a cluster; configs/ has examples
 //	demo cluster       count the built-in sample with several processes, kill some of them, and show how the vnodes move
+//	demo watch         keep a cluster counting, and show it in a browser; also as demo --watch
 //	demo certs         make an authority and certificates for the members of a cluster
 //	demo node          demo run for a member that ends when all is counted
 //

@@ -74,22 +74,35 @@ func (p part) Open(_ context.Context, offset uint64) (sheaf.Reader[Flight], erro
 		return nil, err
 	}
 	table := files.NewDecoder(p.input.name, file, files.CSV[row]())
-	r := &rows{Closer: file, part: p, table: table, skip: offset*uint64(p.n) + uint64(p.i), began: time.Now()}
-	if !p.since.IsZero() {
-		r.began, r.read = p.since, int(offset)
+	return &rows{Closer: file, pace: p.paceAt(offset), part: p, table: table, skip: offset*uint64(p.n) + uint64(p.i)}, nil
+}
+
+// pace lets the rows of a part arrive.
+type pace struct {
+	every time.Duration // 0: all are there
+	began time.Time     // arrival of the first row
+	read  int           // rows since then that were read
+}
+
+func (p part) paceAt(offset uint64) pace {
+	if p.rate == 0 {
+		return pace{}
 	}
-	return r, nil
+	every := time.Duration(p.n) * time.Second / time.Duration(p.rate)
+	if p.since.IsZero() {
+		return pace{every, time.Now(), 0}
+	}
+	return pace{every, p.since, int(offset)}
 }
 
 // rows reads a part of an input.
 type rows struct {
 	io.Closer
+	pace
 	part  part
 	table *files.Decoder[row]
-	skip  uint64    // rows before the next one of the part
-	began time.Time // arrival of the first row
-	read  int       // rows since then that were read
-	err   error     // ended the rows; io.EOF behind the last one
+	skip  uint64 // rows before the next one of the part
+	err   error  // ended the rows; io.EOF behind the last one
 }
 
 // Read reads rows that have arrived. It waits for the first.
@@ -110,14 +123,13 @@ func (r *rows) Read(ctx context.Context, into []Flight, _ []uint64) (int, error)
 }
 
 // arrived waits for the next row, and returns how many rows have arrived, 1 to most.
-func (r *rows) arrived(ctx context.Context, most int) (int, error) {
-	if r.part.rate == 0 {
+func (p *pace) arrived(ctx context.Context, most int) (int, error) {
+	if p.every == 0 {
 		return most, ctx.Err()
 	}
-	every := time.Duration(r.part.n) * time.Second / time.Duration(r.part.rate)
 	select {
-	case <-time.After(time.Until(r.began.Add(time.Duration(r.read) * every))):
-		return min(most, int(time.Since(r.began)/every)+1-r.read), nil
+	case <-time.After(time.Until(p.began.Add(time.Duration(p.read) * p.every))):
+		return min(most, int(time.Since(p.began)/p.every)+1-p.read), nil
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}

@@ -12,6 +12,9 @@ func main() { os.Exit(demo(os.Args[1:], cli.Streams{Out: os.Stdout, Notes: os.St
 
 // demo runs a command line and returns the exit code.
 func demo(args []string, s cli.Streams) int {
+	if len(args) > 0 && (args[0] == "--watch" || args[0] == "-watch") {
+		args = slices.Concat([]string{"watch"}, args[1:])
+	}
 	return cli.Program{
 		Name: "demo",
 		About: "Demo counts flights of US airlines with Sheaf, exactly once whatever crashes. Without a command\n" +
@@ -19,6 +22,7 @@ func demo(args []string, s cli.Streams) int {
 		Commands: append([]cli.Command{
 			{Name: "run", Short: "count flights; without --state in memory, with it for good", Run: runCommand},
 			{Name: "cluster", Short: "count with several processes, kill some, and watch the vnodes move", Run: clusterCommand},
+			{Name: "watch", Short: "keep a cluster counting, and show it in a browser; also as demo --watch", Run: watchCommand},
 			{Name: "certs", Short: "make an authority and certificates for the members of a cluster", Run: certsCommand},
 			{Name: "node", Short: "run as a member of a cluster, and end when all is counted", Run: nodeCommand},
 		}, storeCommands()...),

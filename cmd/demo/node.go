@@ -33,7 +33,7 @@ func nodeCommand(args []string, s cli.Streams) error {
 	if err := cli.WrongFlags(f, required("config", o.Config)); err != nil {
 		return err
 	}
-	if given(f, "report") && o.status > 0 {
+	if cli.Given(f, "report") && o.status > 0 {
 		o.log = min(o.log, zapcore.InfoLevel)
 	}
 	if o.State != "" { // members share a directory as an object store

@@ -58,7 +58,10 @@ type options struct {
 	since  time.Time
 	log    zapcore.Level
 	status time.Duration
+	http   string
+	loop   bool
 
+	epochGiven  bool
 	sealTimeout time.Duration // 0: the default; only tests set it
 }
 
@@ -69,6 +72,8 @@ func (o *options) register(f *flag.FlagSet) {
 	f.Lookup("since").DefValue = "" // the zero time says nothing
 	f.TextVar(&o.log, "log", zapcore.WarnLevel, "lowest `level` that is logged: debug, info, warn, error")
 	f.DurationVar(&o.status, "status", 0, "`time` from one line with the status to the next, at level info; 0: none")
+	f.StringVar(&o.http, "http", "", "`host:port` at which to serve probes, metrics and the page, with the states of keys")
+	f.BoolVar(&o.loop, "loop", false, "count the input again and again, until a signal")
 }
 
 // parse reads the flags that were registered.
@@ -76,6 +81,7 @@ func (o *options) parse(f *flag.FlagSet, args []string, s cli.Streams) error {
 	if err := cli.Parse(f, args, s.Out); err != nil {
 		return err
 	}
+	o.epochGiven = cli.Given(f, "epoch")
 	if o.verbose {
 		o.log = min(o.log, zapcore.InfoLevel)
 	}
@@ -90,10 +96,4 @@ func wrong(bad bool, format string, args ...any) error {
 		return nil
 	}
 	return fmt.Errorf(format, args...)
-}
-
-// given reports whether the command line has a flag.
-func given(f *flag.FlagSet, name string) (found bool) {
-	f.Visit(func(each *flag.Flag) { found = found || each.Name == name })
-	return found
 }

@@ -8,7 +8,8 @@ import (
 )
 
 // TestCommandsOfTheDocumentsWork runs the commands of cmd/demo and cmd/sheaf that the documents show: those of a page one after
-// the other, with their files flights.* in a new directory. The one without arguments is that of TestClusterShowsThatItSurvivesAKill.
+// the other, with their files flights.* in a new directory. The one without arguments is that of TestClusterShowsThatItSurvivesAKill,
+// and --watch that of TestWatchShowsAndKills.
 func TestCommandsOfTheDocumentsWork(t *testing.T) {
 	t.Parallel()
 	ran := 0
@@ -36,7 +37,7 @@ func runCommandsOf(t *testing.T, page string) (ran int) {
 	dir := t.TempDir() + string(filepath.Separator)
 	for line := range strings.Lines(string(text)) {
 		args := strings.Fields(strings.ReplaceAll(line, "flights.", dir+"flights."))
-		if !strings.HasPrefix(line, "go run ./cmd/") || len(args) == 3 {
+		if !strings.HasPrefix(line, "go run ./cmd/") || len(args) == 3 || args[3] == "--watch" {
 			continue
 		}
 		if got := call(args[3:]...).want(t, 0); got.out == "" {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/signal"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/monitor"
 	_ "github.com/sheaf-go/sheaf/remote/gossip" // members of an elastic cluster find each other by gossip
 )
 
@@ -43,10 +45,13 @@ func runCommand(args []string, s cli.Streams) error {
 }
 
 // open returns the configuration and the input that the flags name.
-func (o options) open() (backend.Config, *input, error) {
+func (o *options) open() (backend.Config, *input, error) {
 	config, err := o.Backend()
 	if err != nil {
 		return config, nil, err
+	}
+	if config.Epoch != 0 && !o.epochGiven {
+		o.epoch = config.Epoch
 	}
 	in, err := openInput(o.input)
 	return config, in, err
@@ -82,6 +87,18 @@ func (o options) count(ctx context.Context, config backend.Config, in *input, s 
 	if err != nil {
 		return err
 	}
+	if o.http != "" {
+		stop, err := serve(ctx, o.http, func(string) http.Handler { return monitor.Handler(run, monitor.Options{States: true}) })
+		if err != nil {
+			return errors.Join(err, run.Close(alive))
+		}
+		defer stop()
+	}
+	return o.use(ctx, alive, run, isMember(config), o.parts(config, in, fail, log), log, s)
+}
+
+// use counts with an open instance until ctx ends, and closes it while alive has not.
+func (o options) use(ctx, alive context.Context, run *instance, member bool, parts []part, log *zap.Logger, s cli.Streams) error {
 	began := progressOf(run.Status().Epoch, run.Cuts())
 	if began.Records > 0 {
 		fmt.Fprintf(s.Notes, "goes on behind %s flights\n", cli.Count(began.Records))
@@ -91,13 +108,13 @@ func (o options) count(ctx context.Context, config backend.Config, in *input, s 
 		reports.Go(func() { report(run, o.status, log) })
 		defer reports.Wait()
 	}
-	err = read(ctx, run, o.parts(config, in, fail, log), isMember(config))
+	err := o.read(ctx, run, parts, member)
 	if err == nil && o.slow > 0 {
 		err = drain(ctx, run)
 	}
 	switch {
 	case err != nil:
-	case ctx.Err() != nil && !isMember(config):
+	case ctx.Err() != nil && !member && !o.loop:
 		err = fmt.Errorf("stopped early: %w", context.Cause(ctx))
 	case ctx.Err() == nil:
 		var last result
@@ -126,16 +143,20 @@ func (o options) parts(config backend.Config, in *input, fail func(error), log *
 
 // read attaches the parts of the input and waits until their ends are sealed, or until ctx ends. A member of a cluster
 // serves the others until ctx ends.
-func read(ctx context.Context, run *instance, parts []part, serve bool) error {
+func (o options) read(ctx context.Context, run *instance, parts []part, member bool) error {
 	var ends []<-chan struct{}
 	for _, p := range parts {
-		end, err := run.Attach(ctx, p.name(), p)
+		source := sheaf.Source[Flight](p)
+		if o.loop {
+			source = loop{p}
+		}
+		end, err := run.Attach(ctx, p.name(), source)
 		if err != nil {
 			return err
 		}
 		ends = append(ends, end)
 	}
-	if serve {
+	if member {
 		ends = append(ends, nil) // never closed
 	}
 	for _, end := range ends {

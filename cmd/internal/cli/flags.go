@@ -18,7 +18,7 @@ func (e *UsageError) Unwrap() error { return e.err }
 // ExitStatus returns 2.
 func (e *UsageError) ExitStatus() int { return 2 }
 
-// NewFlags returns the flags of a command, which is given with its program, as in "sheaf gc". About describes the command in one
+// NewFlags returns the flags of a command, which is given with its program, as in "sheaf gc" or "sheaf get KEY". About describes the command in one
 // or more sentences.
 func NewFlags(command, about string) *flag.FlagSet {
 	f := flag.NewFlagSet(command, flag.ContinueOnError)
@@ -38,11 +38,17 @@ func writeFlag(w io.Writer, f *flag.Flag) {
 	fmt.Fprintf(w, "  --%s\n        %s\n", strings.TrimSpace(f.Name+" "+value), about)
 }
 
-// Parse reads the flags of a command line and refuses other arguments. If the user asks for help, Parse prints it and returns
-// [flag.ErrHelp].
-func Parse(f *flag.FlagSet, args []string, help io.Writer) error {
+// Parse reads the flags of a command line, and as many operands as it is given places for. These may stand among the flags. If the user asks
+// for help, Parse prints it and returns [flag.ErrHelp].
+func Parse(f *flag.FlagSet, args []string, help io.Writer, operands ...*string) error {
 	err := f.Parse(args)
+	for ; err == nil && f.NArg() > 0 && len(operands) > 0; operands = operands[1:] {
+		*operands[0] = f.Arg(0)
+		err = f.Parse(f.Args()[1:])
+	}
 	switch {
+	case err == nil && len(operands) > 0:
+		err = fmt.Errorf("an argument is missing: want %s", f.Name())
 	case errors.Is(err, flag.ErrHelp):
 		f.SetOutput(help)
 		f.Usage()
@@ -64,5 +70,11 @@ func WrongFlags(f *flag.FlagSet, errs ...error) error {
 	if err == nil {
 		return nil
 	}
-	return &UsageError{fmt.Errorf("%w\nsee %s -h", err, f.Name())}
+	return &UsageError{fmt.Errorf("%w\nsee %s -h", err, strings.TrimRight(f.Name(), " ABCDEFGHIJKLMNOPQRSTUVWXYZ"))}
+}
+
+// Given reports whether the command line has a flag.
+func Given(f *flag.FlagSet, name string) (found bool) {
+	f.Visit(func(each *flag.Flag) { found = found || each.Name == name })
+	return found
 }

@@ -20,6 +20,25 @@ func (p *Place) Register(f *flag.FlagSet) {
 	f.StringVar(&p.State, "state", "", "`directory` or URL of the state, in place of what --config says")
 }
 
+// RegisterAs adds the flags --NAME and --NAME-config, for a second place.
+func (p *Place) RegisterAs(f *flag.FlagSet, name, what string) {
+	f.StringVar(&p.State, name, "", "`directory` or URL of "+what)
+	f.StringVar(&p.Config, name+"-config", "", "TOML `file` that says where that is, if it needs other credentials than the state")
+}
+
+// Beside returns the config of a second place. A plain URL is on the server of the state, if that has its scheme.
+func (p *Place) Beside(state backend.Config) (backend.Config, error) {
+	c, err := p.Backend()
+	own, _ := backend.ParseURL(c.URL)
+	if other, _ := backend.ParseURL(state.URL); p.Config == "" && own.Scheme == other.Scheme && len(own.Query) == 0 {
+		c.Storage = state.Storage
+		if _, query, has := strings.Cut(state.URL, "?"); has {
+			c.URL += "?" + query
+		}
+	}
+	return c, err
+}
+
 // Required returns an error unless a location is given.
 func (p *Place) Required() error {
 	if p.Config == "" && p.State == "" {

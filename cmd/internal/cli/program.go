@@ -40,7 +40,7 @@ func (p Program) Run(args []string, s Streams) int {
 	if _, unlinked := errors.AsType[*backend.DriverError](err); unlinked {
 		err = fmt.Errorf("%w; this command does so if it is built with -tags cloud", err)
 	}
-	fmt.Fprintf(s.Notes, "%s: %s\n", p.Name, errorText(err))
+	fmt.Fprintf(s.Notes, "%s: %s\n", p.Name, Lines(err.Error()))
 	var coded interface {
 		error
 		ExitStatus() int // not ExitCode, which the error of a child process has
@@ -80,7 +80,7 @@ func (p Program) dispatch(args []string, s Streams) error {
 func (p Program) writeUsage(w io.Writer) error {
 	text := p.About + "\n\n"
 	for _, c := range p.Commands {
-		text += fmt.Sprintf("  %s %-10s %s\n", p.Name, c.Name, c.Short)
+		text += fmt.Sprintf("  %s %-13s %s\n", p.Name, c.Name, c.Short)
 	}
 	_, err := fmt.Fprintf(w, "%s\nFlags of a command: %s help COMMAND.\n", text, p.Name)
 	return err

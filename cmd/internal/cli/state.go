@@ -2,35 +2,22 @@ package cli
 
 import (
 	"context"
-	"errors"
-	"fmt"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/lifecycle"
 )
 
 // State is an open state that another process may run meanwhile.
-type State struct {
-	Objects backend.Objects
-	Ledger  *backend.Ledger
-	Newest  *backend.Record
-}
+type State = lifecycle.Store
 
 // Read opens a state while a function runs. It takes no lock.
 func Read(ctx context.Context, config backend.Config, do func(*State) error) error {
-	store, err := config.OpenReader(ctx)
-	if err != nil {
-		return err
-	}
-	return use(ctx, store, do)
+	return lifecycle.InStore(ctx, config, lifecycle.Reading, do)
 }
 
 // Write opens a state while a function runs. The function may write records, even if another process runs the state.
 func Write(ctx context.Context, config backend.Config, do func(*State) error) error {
-	store, err := config.OpenBeside(ctx)
-	if err != nil {
-		return err
-	}
-	return use(ctx, store, func(s *State) error {
+	return lifecycle.InStore(ctx, config, lifecycle.Beside, func(s *State) error {
 		if err := s.Ledger.CheckEnd(ctx, s.Newest); err != nil { // a new record would take the place of a lost one, and hide the loss
 			return err
 		}
@@ -40,14 +27,13 @@ func Write(ctx context.Context, config backend.Config, do func(*State) error) er
 	})
 }
 
-// use calls a function on a store, and closes the store.
-func use(ctx context.Context, store *backend.Store, do func(*State) error) error {
-	var err error
-	s := &State{Objects: store.Objects()}
-	if s.Ledger, s.Newest, err = backend.OpenReader(ctx, s.Objects); err != nil {
-		err = fmt.Errorf("read state: %w", err)
-	} else {
-		err = do(s)
-	}
-	return errors.Join(err, store.Close())
+// Rehearse is Write on a view of the state that keeps all changes to itself.
+func Rehearse(ctx context.Context, config backend.Config, do func(*State) error) error {
+	return lifecycle.InPlace(ctx, config, lifecycle.Reading, func(objects backend.Objects) error {
+		s, err := lifecycle.Open(ctx, backend.DryRun(objects))
+		if err != nil {
+			return err
+		}
+		return do(s)
+	})
 }

@@ -15,9 +15,9 @@ func Text(s string) string {
 	return s
 }
 
-// errorText returns an error for a terminal. Its later lines are indented, so that none passes for a message of its own.
-func errorText(err error) string {
-	lines := strings.Split(err.Error(), "\n")
+// Lines returns a message, such as an error, for a terminal. Its later lines are indented, so that none passes for a message of its own.
+func Lines(message string) string {
+	lines := strings.Split(message, "\n")
 	for i, line := range lines {
 		lines[i] = printable(line)
 	}

@@ -2,41 +2,77 @@ package storetool
 
 import (
 	"context"
-	"errors"
 	"fmt"
+
+	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/parcel"
+	"github.com/sheaf-go/sheaf/vnode"
 )
 
 const aboutAdopt = `Makes a copy of a state a state of its own, for the cluster of that name. Until then the copy still names the members of
 the original's cluster, and a member that opens it is refused while they run. No member may use the copy meanwhile.
 
+It reads all that it keeps. It refuses a copy whose newest state is not whole, and drops older records and pins that are not.
 It also takes a state that lost its newest records, and goes on from the newest epoch whose state is left.`
 
+// adopted is the result of adopt.
+type adopted struct {
+	Store   uuid.UUID   `json:"store"`
+	Cluster string      `json:"cluster"`
+	Epoch   vnode.Epoch `json:"epoch"`
+	Dropped []string    `json:"dropped"`
+}
+
 func adopt(args []string, s cli.Streams) error {
-	f := cli.NewFlags("sheaf adopt", aboutAdopt)
-	name := f.String("cluster", "", "`name` of the cluster that is to use the copy: its cluster.name")
-	config, err := parse(f, args, s, func() error {
-		if *name == "" {
-			return errors.New("--cluster is missing: say which cluster is to use the copy")
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	if config.Backend == backend.KindLocal { // a local state has no cluster
-		url, err := cli.URL(config.Path)
+	c := newCommand("adopt", aboutAdopt, s).mayRehearse()
+	name := c.required("cluster", "`name` of the cluster that is to use the copy: its cluster.name", "which cluster is to use the copy")
+	c.checks = append(c.checks, func() error { return checkCluster(*name) })
+	take := func(ctx context.Context, s *cli.State) error {
+		c.meter.Show("verify", 0, 0)
+		rec, err := s.Ledger.Adopt(ctx, s.Newest, lifecycle.NewWriter("adopt"), *name)
 		if err != nil {
-			return err
+			return fmt.Errorf("adopt: %w", err)
 		}
-		config = backend.ObjectStore(url, "sheaf-adopt")
+		done := adopted{rec.Identity.Store, *name, rec.Epoch, droppedBy(rec, s.Newest)}
+		for _, what := range done.Dropped {
+			fmt.Fprintln(c.Notes, c.did("dropped", "drop"), what)
+		}
+		return report(c, done, fmt.Sprintf("the state %s to cluster %s now, with epoch %d", c.did("belongs", "belong"), *name, rec.Epoch))
 	}
-	config.Cluster.Name = *name
-	if err := config.Adopt(context.Background()); err != nil {
-		return err
+	return c.run(args, func(ctx context.Context) error {
+		if c.dryRun {
+			return cli.Rehearse(ctx, c.state, func(s *cli.State) error { return take(ctx, s) })
+		}
+		return lifecycle.InStore(ctx, c.state, lifecycle.Alone, func(s *cli.State) error { return take(ctx, s) })
+	})
+}
+
+// checkCluster checks the name of a cluster, if there is one.
+func checkCluster(name string) error {
+	c := backend.ObjectStore("mem://", "sheaf")
+	c.Cluster.Name = name
+	return c.Validate()
+}
+
+// droppedBy describes what a record no longer keeps of that before it.
+func droppedBy(rec, before *backend.Record) []string {
+	dropped := []string{}
+	if rec.Floor != before.Floor {
+		dropped = append(dropped, fmt.Sprintf("the records before %d, which are not whole", rec.Floor.Seq))
 	}
-	_, err = fmt.Fprintf(s.Out, "the state belongs to cluster %s now\n", *name)
-	return err
+	for _, p := range before.Pins {
+		if _, kept := rec.PinNamed(p.Name); !kept {
+			dropped = append(dropped, fmt.Sprintf("pin %s of epoch %d", p.Name, p.Epoch))
+		}
+	}
+	for _, o := range before.Outputs {
+		if now := parcel.OutputOf(rec, o.Name); now != nil && parcel.Freed(now) > parcel.Freed(&o) {
+			dropped = append(dropped, fmt.Sprintf("what the sink of output %s lacks of epochs %d to %d", cli.Text(o.Name), parcel.Freed(&o)+1, parcel.Freed(now)))
+		}
+	}
+	return dropped
 }

@@ -3,14 +3,17 @@ package storetool
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/keytext"
+	"github.com/sheaf-go/sheaf/internal/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/untyped"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -19,45 +22,77 @@ epoch. Bytes are printed as base64. So is a state that the program encodes with 
 decode it. In text that is not UTF-8, each wrong byte is printed as U+FFFD and two hex digits.`
 
 func export(args []string, s cli.Streams) error {
-	f := cli.NewFlags("sheaf export", aboutExport)
-	epoch := f.Uint64("epoch", 0, "an older `N` that is still retained or pinned")
-	config, err := parse(f, args, s)
-	if err != nil {
-		return err
-	}
-	ctx := context.Background()
-	return cli.Read(ctx, config, func(state *cli.State) error {
-		warnOfLostEnd(ctx, state, s)
-		rec, err := recordOf(ctx, state.Ledger, state.Newest, vnode.Epoch(*epoch))
-		if err != nil {
-			return err
-		}
-		if err := writeStates(ctx, state.Objects, rec, s); err != nil {
-			return fmt.Errorf("export epoch %d: %w", rec.Epoch, err)
-		}
-		return nil
+	c := newCommand("export", aboutExport, s)
+	m := c.moment("")
+	raw := c.Bool("raw", false, "print the bytes as they are stored, with the positions of the sources: sheaf import reads that")
+	return c.run(args, func(ctx context.Context) error {
+		return c.read(ctx, c.state, *m, func(state *cli.State, rec *backend.Record) error {
+			err := inLines(c.Out, func(lines *json.Encoder) error {
+				if *raw {
+					return lifecycle.WriteRaw(ctx, state.Objects, rec, lines, c.meter.Show)
+				}
+				return c.writeStates(ctx, state.Objects, rec, lines)
+			})
+			if err != nil {
+				return fmt.Errorf("export epoch %d: %w", rec.Epoch, err)
+			}
+			return nil
+		})
 	})
 }
 
-// recordOf returns the newest record, up to newest, that seals epoch e, or the record that a pin keeps for it. Epoch 0 means
-// newest.
-func recordOf(ctx context.Context, ledger *backend.Ledger, newest *backend.Record, e vnode.Epoch) (*backend.Record, error) {
-	if p, found := newest.PinOf(e); found {
-		return ledger.Pinned(ctx, newest, p)
+// inLines lets a function print lines of JSON.
+func inLines(w io.Writer, write func(*json.Encoder) error) error {
+	buffered := bufio.NewWriterSize(w, 1<<16)
+	lines := cli.JSON(buffered)
+	lines.SetEscapeHTML(false)
+	return errors.Join(write(lines), buffered.Flush())
+}
+
+// writeStates prints all keys of a record's sealed epoch.
+func (c *command) writeStates(ctx context.Context, objects backend.Objects, rec *backend.Record, lines *json.Encoder) error {
+	read, err := entryReader(rec.Identity, c.Notes)
+	if err != nil {
+		return err
 	}
-	var there []string
-	for rec, err := range ledger.Retained(ctx, newest) {
-		switch {
-		case err != nil:
-			return nil, fmt.Errorf("look for epoch %d: %w", e, err)
-		case e == 0 || rec.Epoch == e:
-			return rec, nil
+	return backend.Export(ctx, objects, rec, func(v vnode.ID, e vnode.Entry) error {
+		c.meter.Show("read vnodes", int64(v), int64(rec.Identity.Capacity))
+		line, err := read(e)
+		if err != nil {
+			return err
 		}
-		if n := fmt.Sprint(rec.Epoch); len(there) == 0 || there[len(there)-1] != n {
-			there = append(there, n)
-		}
-	}
-	return nil, fmt.Errorf("epoch %d is neither retained nor pinned; these are: %s", e, strings.Join(there, " "))
+		return lines.Encode(line)
+	})
+}
+
+const aboutGet = `Prints the state of one key as export does, as of the newest sealed epoch. Give an array of bytes as hex digits, and a string
+with unusual characters quoted as in Go. Put -- before a key that begins with a minus. If the key has no state, the exit code is 1.`
+
+func get(args []string, s cli.Streams) error {
+	c := newCommand("get KEY", aboutGet, s)
+	m, text := c.moment(""), new(string)
+	c.operands = []*string{text}
+	return c.run(args, func(ctx context.Context) error {
+		return c.read(ctx, c.state, *m, func(state *cli.State, rec *backend.Record) error {
+			key, errKey := keytext.Parse(rec.Identity.KeyCodec, *text)
+			read, err := entryReader(rec.Identity, c.Notes)
+			if err := errors.Join(errKey, err); err != nil {
+				return err
+			}
+			e, err := lifecycle.Get(ctx, state.Objects, rec, key)
+			if err != nil {
+				return err
+			}
+			if e == nil {
+				return fmt.Errorf("key %s has no state at epoch %d", keytext.Text(rec.Identity.KeyCodec, key), rec.Epoch)
+			}
+			line, err := read(*e)
+			if err != nil {
+				return err
+			}
+			return inLines(c.Out, func(lines *json.Encoder) error { return lines.Encode(line) })
+		})
+	})
 }
 
 // exported is a line of an export.
@@ -67,37 +102,25 @@ type exported struct {
 	Wakes string `json:"wakes,omitempty"` // time of the key's wake-up; package json refuses times after the year 9999
 }
 
-// writeStates prints all keys of a record's sealed epoch.
-func writeStates(ctx context.Context, objects backend.Objects, rec *backend.Record, s cli.Streams) error {
-	readKey, err := keyReader(rec.Identity.KeyCodec)
+// entryReader returns the function that decodes the entries of a store for package json.
+func entryReader(id backend.Identity, notes io.Writer) (func(vnode.Entry) (exported, error), error) {
+	readKey, err := keyReader(id.KeyCodec)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	readState, err := valueReader(rec.Identity.StateCodec, s.Notes)
-	if err != nil {
-		return err
-	}
-	buffered := bufio.NewWriterSize(s.Out, 1<<16)
-	lines := cli.JSON(buffered)
-	lines.SetEscapeHTML(false)
-	err = backend.Export(ctx, objects, rec, func(_ vnode.ID, e vnode.Entry) error {
-		key, err := readKey(e.Key)
-		if err != nil {
-			return err
+	readState, err := valueReader(id.StateCodec, notes)
+	return func(e vnode.Entry) (line exported, err error) {
+		if line.Key, err = readKey(e.Key); err == nil {
+			line.State, err = readState(e.Value)
 		}
-		line := exported{Key: key}
+		if err != nil {
+			return line, fmt.Errorf("key %s: %w", keytext.Text(id.KeyCodec, e.Key), err)
+		}
 		if e.Wake != 0 {
 			line.Wakes = e.Wake.Time().Format(time.RFC3339Nano)
 		}
-		if line.State, err = readState(e.Value); err == nil {
-			err = lines.Encode(line)
-		}
-		if err != nil {
-			return fmt.Errorf("key %s: %w", cli.Text(fmt.Sprint(key)), err)
-		}
-		return nil
-	})
-	return errors.Join(err, buffered.Flush())
+		return line, nil
+	}, err
 }
 
 // valueReader returns the function that decodes states for package json. States of an app's own codec stay bytes, and a note
@@ -107,11 +130,6 @@ func valueReader(codec string, notes io.Writer) (func(encoded []byte) (any, erro
 		fmt.Fprintf(notes, "sheaf: the program encodes its states with its own codec %q: they are printed as base64\n", codec)
 		return func(b []byte) (any, error) { return b, nil }, nil
 	}
-	r, err := newStateReader()
-	return func(b []byte) (any, error) {
-		if err := r.mode.Wellformed(b); err != nil {
-			return nil, err
-		}
-		return r.read(b)
-	}, err
+	r, err := untyped.NewReader()
+	return r.Read, err
 }

@@ -11,26 +11,21 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/lifecycle"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 func inspect(args []string, s cli.Streams) error {
-	f := cli.NewFlags("sheaf inspect", "Shows the newest record of a state: its writer, the sealed epoch, and the objects that hold it.")
-	asJSON := f.Bool("json", false, "print it as JSON")
-	config, err := parse(f, args, s)
-	if err != nil {
-		return err
-	}
-	ctx := context.Background()
-	return cli.Read(ctx, config, func(state *cli.State) error {
-		warnOfLostEnd(ctx, state, s)
-		seen := describe(state.Newest)
-		if *asJSON {
-			lines := cli.JSON(s.Out)
-			lines.SetIndent("", "  ")
-			return lines.Encode(seen)
-		}
-		return seen.write(s.Out)
+	c := newCommand("inspect", "Shows the newest record of a state: its writer, the sealed epoch, and the objects that hold it.", s)
+	return c.run(args, func(ctx context.Context) error {
+		return c.read(ctx, c.state, lifecycle.Moment{}, func(_ *cli.State, rec *backend.Record) error {
+			if c.json {
+				lines := cli.JSON(c.Out)
+				lines.SetIndent("", "  ")
+				return lines.Encode(describe(rec))
+			}
+			return describe(rec).write(c.Out)
+		})
 	})
 }
 
@@ -110,6 +105,8 @@ type pinned struct {
 	Record uint64 `json:"record"`
 }
 
+func newPinned(p backend.Pin) pinned { return pinned{p.Name, uint64(p.Epoch), p.Seq} }
+
 func newMember(m vnode.Member) member { return member{m.Instance, m.Incarnation.String()} }
 
 func describe(rec *backend.Record) *inspection {
@@ -141,7 +138,7 @@ func describe(rec *backend.Record) *inspection {
 		i.Skips = append(i.Skips, skipped(s))
 	}
 	for _, p := range rec.Pins {
-		i.Pins = append(i.Pins, pinned{p.Name, uint64(p.Epoch), p.Seq})
+		i.Pins = append(i.Pins, newPinned(p))
 	}
 	return i
 }

@@ -3,9 +3,7 @@ package storetool
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 
 	"github.com/sheaf-go/sheaf/backend"
@@ -23,10 +21,10 @@ type messageRange struct {
 	Message uint64 `json:"message,omitempty"`
 }
 
-func (m *messageRange) register(f *flag.FlagSet) (asJSON *bool) {
-	f.StringVar(&m.Output, "name", "", "`name` of the output")
-	f.Uint64Var(&m.Epoch, "epoch", 0, "epoch `N` of the first message")
-	return f.Bool("json", false, "print it as JSON")
+func (m *messageRange) register(c *command) {
+	c.StringVar(&m.Output, "name", "", "`name` of the output")
+	c.Uint64Var(&m.Epoch, "epoch", 0, "epoch `N` of the first message")
+	c.checks = append(c.checks, m.check)
 }
 
 func (m *messageRange) check() error {
@@ -51,31 +49,44 @@ func (m *messageRange) String() string {
 	return fmt.Sprintf("epochs %d to %d of output %q", m.Epoch, m.Through, m.Output)
 }
 
-func skipOutput(args []string, s cli.Streams) error {
-	f := cli.NewFlags("sheaf skip-output", "Keeps one waiting message, or those of some epochs, from the sink of an output. All others keep their positions.")
-	var m messageRange
-	asJSON := m.register(f)
-	f.Uint64Var(&m.Message, "message", 0, "number `N` of the message in its epoch, from 1; default: all")
-	f.Uint64Var(&m.Through, "through", 0, "last epoch `N` to skip; default: that of --epoch")
-	config, err := parse(f, args, s, m.check, func() (err error) {
-		f.Visit(func(given *flag.Flag) {
-			if given.Name == "message" && m.Message == 0 {
-				err = errors.New("--message 0: messages count from 1; leave it out to skip the whole epoch")
+func dropOutput(args []string, s cli.Streams) error {
+	c := newCommand("drop-output", "Drops an output, with the messages that its sink lacks. If the program lists it, it goes on with the next epoch.", s)
+	name := c.mayRehearse().required("name", "`name` of the output", "which output; inspect lists them")
+	return c.run(args, func(ctx context.Context) error {
+		var lost messageRange
+		_, err := c.amend(ctx, func(_ *cli.State, n, newest *backend.Record) error {
+			lost = messageRange{Output: *name}
+			if o := parcel.OutputOf(newest, *name); o != nil && o.Epoch < newest.Epoch {
+				lost.Epoch, lost.Through = uint64(o.Epoch+1), uint64(newest.Epoch)
 			}
+			return backend.DropOutput(n, *name)
 		})
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return amend(config, s.Notes, "skip-output", func(_ context.Context, _ *cli.State, n, _ *backend.Record) error {
-		return parcel.Skip(n, backend.SkippedMessages{Output: m.Output, First: vnode.Epoch(m.Epoch), Last: vnode.Epoch(m.Through), N: m.Message})
-	}, func(*backend.Record) error {
-		if *asJSON {
-			return json.NewEncoder(s.Out).Encode(m)
+		if err != nil {
+			return err
 		}
-		_, err := fmt.Fprintln(s.Out, "skipped", &m)
-		return err
+		waits := "nothing waited for its sink"
+		if lost.Epoch > 0 {
+			waits = fmt.Sprintf("with the messages of epochs %d to %d, which its sink lacked", lost.Epoch, lost.Through)
+		}
+		return report(c, lost, fmt.Sprintf("%s output %s: %s", c.did("dropped", "drop"), cli.Text(*name), waits))
+	})
+}
+
+func skipOutput(args []string, s cli.Streams) error {
+	c := newCommand("skip-output", "Keeps one waiting message, or those of some epochs, from the sink of an output. All others keep their positions.", s)
+	var m messageRange
+	m.register(c.mayRehearse())
+	c.Uint64Var(&m.Message, "message", 0, "number `N` of the message in its epoch, from 1; default: all")
+	c.Uint64Var(&m.Through, "through", 0, "last epoch `N` to skip; default: that of --epoch")
+	c.check(func() bool { return m.Message == 0 && cli.Given(c.FlagSet, "message") }, "--message 0: messages count from 1; leave it out to skip the whole epoch")
+	return c.run(args, func(ctx context.Context) error {
+		_, err := c.amend(ctx, func(_ *cli.State, n, _ *backend.Record) error {
+			return parcel.Skip(n, backend.SkippedMessages{Output: m.Output, First: vnode.Epoch(m.Epoch), Last: vnode.Epoch(m.Through), N: m.Message})
+		})
+		if err != nil {
+			return err
+		}
+		return report(c, m, c.did("skipped ", "skip ")+m.String())
 	})
 }
 
@@ -83,33 +94,29 @@ const aboutResend = `Has the messages of an output sent again, from a retained e
 gets only those behind that position, so set it back first. An idle program without a problem begins at its next epoch.`
 
 func resendOutput(args []string, s cli.Streams) error {
-	f := cli.NewFlags("sheaf resend-output", aboutResend)
+	c := newCommand("resend-output", aboutResend, s)
 	var m struct {
 		messageRange
 		After string `json:"after"` // position of the message before them
 	}
-	asJSON := m.register(f)
-	config, err := parse(f, args, s, m.check)
-	if err != nil {
-		return err
-	}
-	var to backend.Output
-	return amend(config, s.Notes, "resend-output", func(ctx context.Context, s *cli.State, n, newest *backend.Record) (err error) {
-		if to.Name == "" { // only once: a slow try would lose each time to a running program
-			if to, err = parcel.Before(ctx, s.Ledger, backend.Restorer{Objects: s.Objects, Record: newest}, m.Output, vnode.Epoch(m.Epoch)); err != nil {
-				return err
+	m.register(c)
+	return c.run(args, func(ctx context.Context) error {
+		var to backend.Output
+		rec, err := c.amend(ctx, func(s *cli.State, n, newest *backend.Record) (err error) {
+			if to.Name == "" { // only once: a slow try would lose each time to a running program
+				if to, err = parcel.Before(ctx, s.Ledger, backend.Restorer{Objects: s.Objects, Record: newest}, m.Output, vnode.Epoch(m.Epoch)); err != nil {
+					return err
+				}
 			}
+			return parcel.Rewind(n, to)
+		})
+		if err != nil {
+			return err
 		}
-		return parcel.Rewind(n, to)
-	}, func(rec *backend.Record) error {
 		if m.Through = uint64(rec.Epoch); to.Last.N > 0 {
-			m.After = merger.MessagePosition{Store: rec.Identity.Store, Epoch: to.Last.Epoch, N: to.Last.N}.String()
+			m.After = merger.MessagePosition{Store: rec.Identity.StoreOf(to.Last.Epoch), Epoch: to.Last.Epoch, N: to.Last.N}.String()
 		}
-		if *asJSON {
-			return json.NewEncoder(s.Out).Encode(m)
-		}
-		_, err := fmt.Fprintf(s.Out, "%v are sent again, after position %q; an idle program begins with its next epoch\n", &m, m.After)
-		return err
+		return report(c, m, fmt.Sprintf("%v are sent again, after position %q; an idle program begins with its next epoch", &m, m.After))
 	})
 }
 

@@ -2,9 +2,6 @@ package storetool
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"flag"
 	"fmt"
 	"slices"
 	"time"
@@ -17,49 +14,49 @@ import (
 
 // repairCommand is a command that writes one repair into the ledger.
 type repairCommand struct {
-	name  string
-	flags *flag.FlagSet
-	now   bool // the time is that of this machine
+	*command
+	now bool // the time is that of this machine
 	repair.Repair
 }
 
-func newRepairCommand(name string, kind repair.Kind, about string) *repairCommand {
-	c := &repairCommand{name: name, flags: cli.NewFlags("sheaf "+name, about), Repair: repair.Repair{Kind: kind}}
+func newRepairCommand(name string, kind repair.Kind, about string, s cli.Streams) *repairCommand {
+	c := &repairCommand{command: newCommand(name, about, s).mayRehearse(), Repair: repair.Repair{Kind: kind}}
 	if kind != repair.SetBack {
-		c.flags.StringVar(&c.Source, "source", "", "`name` of the source or resumable producer")
+		c.StringVar(&c.Source, "source", "", "`name` of the source or resumable producer")
+		c.check(func() bool { return c.Source == "" }, "--source is missing: say which source; inspect lists them")
 	}
 	return c
 }
 
 func skipEvent(args []string, s cli.Streams) error {
-	c := newRepairCommand("skip-event", repair.Skip, "Sends an unsealed event to the dead letters: one whose update never returns, or that cannot be read.")
-	c.flags.Uint64Var(&c.Position, "position", 0, "position `N` of the event")
-	cancel := c.flags.Bool("cancel", false, "take back a skip whose event is not sealed yet")
-	return c.run(args, s, func() error {
+	c := newRepairCommand("skip-event", repair.Skip, "Sends an unsealed event to the dead letters: one whose update never returns, or that cannot be read.", s)
+	c.Uint64Var(&c.Position, "position", 0, "position `N` of the event")
+	c.check(func() bool { return c.Position == 0 }, "--position is missing: say which event; the status of the program names it")
+	cancel := c.Bool("cancel", false, "take back a skip whose event is not sealed yet")
+	return c.run(args, func(ctx context.Context) error {
 		if *cancel {
 			c.Kind = repair.Unskip
 		}
-		if c.Position == 0 {
-			return errors.New("--position is missing: say which event; the status of the program names it")
-		}
-		return nil
+		return c.apply(ctx)
 	})
 }
 
 func forgetSource(args []string, s cli.Streams) error {
-	return newRepairCommand("forget-source", repair.Forget,
-		"Removes the name and the position of a source that nobody reads. If it is ever attached again, its events count again.").run(args, s)
+	c := newRepairCommand("forget-source", repair.Forget,
+		"Removes the name and the position of a source that nobody reads. If it is ever attached again, its events count again.", s)
+	return c.run(args, c.apply)
 }
 
 func reopenSource(args []string, s cli.Streams) error {
-	return newRepairCommand("reopen-source", repair.Reopen,
-		"Takes back the end of a source. After its next start, the program reads on behind the last sealed event.").run(args, s)
+	c := newRepairCommand("reopen-source", repair.Reopen,
+		"Takes back the end of a source. After its next start, the program reads on behind the last sealed event.", s)
+	return c.run(args, c.apply)
 }
 
 func setTimeBack(args []string, s cli.Streams) error {
-	c := newRepairCommand("set-time-back", repair.SetBack, "Sets the time of the app back, after a wrong clock or an event from the future.")
-	to := c.flags.String("to", "", "the right `time`: now, or with event time that of the newest right event, such as 2026-03-01T12:00:00Z")
-	return c.run(args, s, func() (err error) {
+	c := newRepairCommand("set-time-back", repair.SetBack, "Sets the time of the app back, after a wrong clock or an event from the future.", s)
+	to := c.FlagSet.String("to", "", "the right `time`: now, or with event time that of the newest right event, such as 2026-03-01T12:00:00Z")
+	c.checks = append(c.checks, func() (err error) {
 		at := time.Now()
 		if c.now = *to == "now"; !c.now {
 			at, err = time.Parse(time.RFC3339, *to)
@@ -69,6 +66,7 @@ func setTimeBack(args []string, s cli.Streams) error {
 		}
 		return nil
 	})
+	return c.run(args, c.apply)
 }
 
 // repaired is the output of a repair.
@@ -78,19 +76,9 @@ type repaired struct {
 	Record uint64 `json:"record,omitempty"` // 0 for a dry run
 }
 
-func (c *repairCommand) run(args []string, s cli.Streams, checks ...func() error) error {
-	dry, asJSON := c.flags.Bool("dry-run", false, "only check that the repair fits"), c.flags.Bool("json", false, "print the result as JSON")
-	config, err := parse(c.flags, args, s, append(checks, func() error {
-		if c.Kind != repair.SetBack && c.Source == "" {
-			return errors.New("--source is missing: say which source; inspect lists them")
-		}
-		return nil
-	})...)
-	if err != nil {
-		return err
-	}
-	done := repaired{Repair: c.String()}
-	change := func(_ context.Context, _ *cli.State, n, newest *backend.Record) error {
+func (c *repairCommand) apply(ctx context.Context) error {
+	done := repaired{Repair: c.Repair.String()}
+	rec, err := c.amend(ctx, func(_ *cli.State, n, newest *backend.Record) error {
 		cut, _ := newest.CutOf(c.Source)
 		done.Cut = cut.At
 		if c.now && slices.ContainsFunc(newest.Cuts, func(c backend.Cut) bool { return c.Newest != 0 }) {
@@ -98,23 +86,17 @@ func (c *repairCommand) run(args []string, s cli.Streams, checks ...func() error
 				"such as %s if they are live", c.Time.Time().Format(time.RFC3339))
 		}
 		return c.Apply(n)
-	}
-	if ctx := context.Background(); *dry {
-		err = cli.Read(ctx, config, func(s *cli.State) error { return change(ctx, s, s.Newest.Next(vnode.Member{}, time.Now()), s.Newest) })
-	} else {
-		err = amend(config, s.Notes, c.name, change, func(rec *backend.Record) error { done.Record = rec.Seq; return nil })
-	}
+	})
 	if err != nil {
 		return err
 	}
+	if !c.dryRun {
+		done.Record = rec.Seq
+	}
 	if c.Kind == repair.Forget {
-		fmt.Fprintln(s.Notes, "a program that attaches this source again counts its events again")
+		fmt.Fprintln(c.Notes, "a program that attaches this source again counts its events again")
 	}
-	if *asJSON {
-		return json.NewEncoder(s.Out).Encode(done)
-	}
-	_, err = fmt.Fprintln(s.Out, done)
-	return err
+	return report(c.command, done, done.String())
 }
 
 func (r repaired) String() string {

@@ -5,32 +5,177 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/lifecycle"
+	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// parse reads the flags of a command, and returns the config of the state that they name. A check returns the errors of the
-// command's own flags.
-func parse(f *flag.FlagSet, args []string, s cli.Streams, checks ...func() error) (backend.Config, error) {
-	var where cli.Place
-	where.Register(f)
-	if err := cli.Parse(f, args, s.Out); err != nil {
-		return backend.Config{}, err
-	}
-	errs := []error{where.Required()}
-	for _, check := range checks {
-		errs = append(errs, check())
-	}
-	if err := cli.WrongFlags(f, errs...); err != nil {
-		return backend.Config{}, err
-	}
-	return where.Backend()
+// command is one run of a command on a state.
+type command struct {
+	*flag.FlagSet
+	cli.Streams
+	name     string
+	meter    *cli.Meter
+	operands []*string
+	checks   []func() error // return the errors of flags
+
+	state  backend.Config
+	json   bool
+	dryRun bool
 }
 
-// warnOfLostEnd says so if a command shows an older record than the newest that the store had.
-func warnOfLostEnd(ctx context.Context, state *cli.State, s cli.Streams) {
-	if lost, is := errors.AsType[*backend.LostEndError](state.Ledger.CheckEnd(ctx, state.Newest)); is {
-		fmt.Fprintln(s.Notes, "warning:", lost)
+// newCommand returns a command with the flags that all have.
+func newCommand(name, about string, s cli.Streams) *command {
+	meter := cli.NewMeter(s)
+	c := &command{FlagSet: cli.NewFlags("sheaf "+name, about), name: name, meter: meter}
+	c.Streams = cli.Streams{Out: meter.Above(s.Out), Notes: meter.Above(s.Notes)}
+	c.BoolVar(&c.json, "json", false, "print the result as JSON")
+	return c
+}
+
+// mayRehearse adds the flag --dry-run.
+func (c *command) mayRehearse() *command {
+	c.BoolVar(&c.dryRun, "dry-run", false, "say what would happen, and change nothing")
+	return c
+}
+
+// check makes a command line wrong if a condition holds once it is read.
+func (c *command) check(wrong func() bool, why string) {
+	c.checks = append(c.checks, func() error {
+		if wrong() {
+			return errors.New(why)
+		}
+		return nil
+	})
+}
+
+// required adds a flag that must be given.
+func (c *command) required(name, usage, say string) *string {
+	value := c.String(name, "", usage)
+	c.check(func() bool { return *value == "" }, "--"+name+" is missing: say "+say)
+	return value
+}
+
+// place adds the flags of a second place, which must be given. The result may be called once the command line is read.
+func (c *command) place(name, what string) func() (backend.Config, error) {
+	var p cli.Place
+	p.RegisterAs(c.FlagSet, name, what)
+	c.check(func() bool { return p == cli.Place{} }, "--"+name+" is missing: say the directory or URL of "+what)
+	return func() (backend.Config, error) { return p.Beside(c.state) }
+}
+
+// moment adds the flags that name a kept epoch, behind a prefix.
+func (c *command) moment(prefix string) *lifecycle.Moment {
+	m := &lifecycle.Moment{}
+	c.Uint64Var((*uint64)(&m.Epoch), prefix+"epoch", 0, "a retained or pinned epoch `N`")
+	c.StringVar(&m.Pin, prefix+"pin", "", "the epoch that the pin of this `name` keeps")
+	at := c.String(prefix+"time", "", "the newest kept epoch that is not after this `time`: 2026-03-01T12:00:00Z, or 90m for so long ago")
+	c.checks = append(c.checks, func() (err error) {
+		if ago, notAgo := time.ParseDuration(*at); notAgo == nil && ago > 0 {
+			m.Time = time.Now().Add(-ago)
+		} else if m.Time, err = time.Parse(time.RFC3339, *at); *at != "" && (err != nil || m.Time.IsZero()) {
+			return fmt.Errorf("--%stime is %q: want one with its zone, such as 2026-03-01T12:00:00Z, or 90m for so long ago", prefix, *at)
+		}
+		if m.Epoch != 0 && m.Pin != "" || *at != "" && (m.Epoch != 0 || m.Pin != "") {
+			return fmt.Errorf("give only one of --%sepoch, --%[1]spin and --%[1]stime", prefix)
+		}
+		return nil
+	})
+	return m
+}
+
+// run reads the command line, and then calls do with a context that a signal ends.
+func (c *command) run(args []string, do func(context.Context) error) (err error) {
+	var where cli.Place
+	where.Register(c.FlagSet)
+	if err := cli.Parse(c.FlagSet, args, c.Out, c.operands...); err != nil {
+		return err
 	}
+	errs := []error{where.Required()}
+	for _, check := range c.checks {
+		errs = append(errs, check())
+	}
+	if err := cli.WrongFlags(c.FlagSet, errs...); err != nil {
+		return err
+	}
+	if c.state, err = where.Backend(); err != nil {
+		return err
+	}
+	ctx, release := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer release()
+	context.AfterFunc(ctx, release) // a second signal ends the process at once
+	defer c.meter.Clear()
+	return do(ctx)
+}
+
+// read calls do with a kept record of the state.
+func (c *command) read(ctx context.Context, config backend.Config, m lifecycle.Moment, do func(*cli.State, *backend.Record) error) error {
+	return cli.Read(ctx, config, func(s *cli.State) error {
+		if lost, is := errors.AsType[*backend.LostEndError](s.Ledger.CheckEnd(ctx, s.Newest)); is {
+			c.warn(lost)
+		}
+		rec, err := s.At(ctx, m)
+		if err != nil {
+			return err
+		}
+		err = do(s, rec)
+		if missing, is := errors.AsType[*backend.MissingError](err); is && errors.Is(s.Ledger.Absent(ctx, missing.Object, rec), backend.ErrCollected) {
+			return fmt.Errorf("epoch %d was collected while it was read: keep it with sheaf pin, and name the pin: %w", rec.Epoch, backend.ErrCollected)
+		}
+		return err
+	})
+}
+
+// write calls do with the state, on which a program may run. In a dry run, what do writes stays in memory.
+func (c *command) write(ctx context.Context, do func(*cli.State) error) error {
+	if c.dryRun {
+		return cli.Rehearse(ctx, c.state, do)
+	}
+	return cli.Write(ctx, c.state, do)
+}
+
+// amend appends a record to the state, and returns it.
+func (c *command) amend(ctx context.Context, change func(s *cli.State, n, newest *backend.Record) error) (rec *backend.Record, err error) {
+	err = c.write(ctx, func(s *cli.State) error {
+		if c.dryRun { // a running program would take the number of the record
+			rec = s.Newest.Next(vnode.Member{}, time.Now())
+			return change(s, rec, s.Newest)
+		}
+		c.meter.Show("write a record", 0, 0)
+		rec, err = s.Ledger.Amend(ctx, lifecycle.NewWriter(c.name), s.Newest, func(n, newest *backend.Record) error { return change(s, n, newest) })
+		if err != nil {
+			return err
+		}
+		if was, is := s.Newest.Identity.Format, rec.Next(rec.Writer, rec.Time).Identity.Format; is != was {
+			fmt.Fprintf(c.Notes, "the store has format %d now: a program of v0.1.0 seals nothing more on it, until it is built with this release\n", is)
+		}
+		return nil
+	})
+	return rec, err
+}
+
+func (c *command) warn(err error) { fmt.Fprintln(c.Notes, "warning:", cli.Lines(err.Error())) }
+
+// did returns the first of two wordings, or in a dry run "would" and the second.
+func (c *command) did(done, planned string) string {
+	if c.dryRun {
+		return "would " + planned
+	}
+	return done
+}
+
+// report prints the result of a command as JSON, or else a text.
+func report[T any](c *command, result T, text string) error {
+	if c.json {
+		return cli.JSON(c.Out).Encode(result)
+	}
+	_, err := io.WriteString(c.Out, text+"\n")
+	return err
 }

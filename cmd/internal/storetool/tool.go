@@ -1,4 +1,4 @@
-// Package storetool has the commands of cmd/sheaf. They work on the store of any program, also while the program runs.
+// Package storetool has the commands of cmd/sheaf. They work on the store of any program.
 package storetool
 
 import "github.com/sheaf-go/sheaf/cmd/internal/cli"
@@ -6,12 +6,24 @@ import "github.com/sheaf-go/sheaf/cmd/internal/cli"
 // Program returns the program sheaf.
 func Program() cli.Program {
 	return cli.Program{
-		Name:  "sheaf",
-		About: "Sheaf inspects, checks and tidies the state that a program keeps with Sheaf. The program may run meanwhile.",
+		Name: "sheaf",
+		About: "Sheaf shows, backs up and repairs the state that a program keeps with Sheaf. The program may run meanwhile,\n" +
+			"except for restore, rollback, rescale, import, upgrade and adopt.",
 		Commands: []cli.Command{
+			{Name: "status", Short: "show a running cluster, by the URL of its monitor", Run: status},
 			{Name: "inspect", Short: "show what the newest record of a state says", Run: inspect},
 			{Name: "verify", Short: "check that everything that a state retains is whole", Run: verify},
 			{Name: "export", Short: "print all keys of an epoch as JSON lines", Run: export},
+			{Name: "get", Short: "print the state of one key", Run: get},
+			{Name: "diff", Short: "print the keys and fields that differ between two epochs or states", Run: diff},
+			{Name: "backup", Short: "copy an epoch into a place for backups", Run: backup},
+			{Name: "backups", Short: "list the backups in a place", Run: backups},
+			{Name: "restore", Short: "make a state of a backup", Run: restore},
+			{Name: "fork", Short: "copy a state, to try other code on it", Run: fork},
+			{Name: "rollback", Short: "go back to a pin, an epoch or a time", Run: rollback},
+			{Name: "rescale", Short: "change the number of vnodes", Run: rescale},
+			{Name: "import", Short: "make a state of a raw export", Run: importRaw},
+			{Name: "upgrade", Short: "convert a state of format 1", Run: upgrade},
 			{Name: "pin", Short: "keep an epoch of a state under a name", Run: pin},
 			{Name: "unpin", Short: "drop a pin", Run: unpin},
 			{Name: "drop-output", Short: "drop an output, with the messages that wait for its sink", Run: dropOutput},
@@ -23,6 +35,7 @@ func Program() cli.Program {
 			{Name: "set-time-back", Short: "set the time of the app back", Run: setTimeBack},
 			{Name: "adopt", Short: "make a copy of a state a state of its own", Run: adopt},
 			{Name: "gc", Short: "delete what nothing in a state reaches any more", Run: gc},
+			{Name: "version", Short: "print the release and its formats", Run: version},
 		},
 	}
 }

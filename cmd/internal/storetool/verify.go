@@ -13,33 +13,33 @@ import (
 )
 
 func verify(args []string, s cli.Streams) error {
-	f := cli.NewFlags("sheaf verify", "Reads everything that a state retains and names each object that is missing, damaged or out of its chain.")
-	config, err := parse(f, args, s)
-	if err != nil {
-		return err
-	}
-	ctx := context.Background()
-	return cli.Read(ctx, config, func(state *cli.State) error {
-		v, err := verifyState(ctx, state)
-		if err != nil {
-			return err
-		}
-		pinned := ""
-		if v.pinned > 0 {
-			pinned = fmt.Sprintf(" and %d older pinned ones", v.pinned)
-		}
-		_, err = fmt.Fprintf(s.Out, "whole: epochs %d to %d%s, %s records, %s segments of %s bytes\n", v.oldest, v.newest, pinned,
-			cli.Count(int64(v.Records)), cli.Count(int64(v.Segments)), cli.Count(v.Bytes))
-		return err
+	c := newCommand("verify", "Reads everything that a state retains and names each object that is missing, damaged or out of its chain.", s)
+	return c.run(args, func(ctx context.Context) error {
+		return cli.Read(ctx, c.state, func(state *cli.State) error {
+			c.meter.Show("verify", 0, 0)
+			v, err := verifyState(ctx, state)
+			if err != nil {
+				return err
+			}
+			pinned := ""
+			if v.Pinned > 0 {
+				pinned = fmt.Sprintf(" and %d older pinned ones", v.Pinned)
+			}
+			return report(c, v, fmt.Sprintf("whole: epochs %d to %d%s, %s records, %s segments of %s bytes", v.Oldest, v.Newest, pinned,
+				cli.Count(int64(v.Records)), cli.Count(int64(v.Segments)), cli.Count(v.Bytes)))
+		})
 	})
 }
 
 // verified describes a state that was found whole.
 type verified struct {
-	backend.Verified
-	oldest, newest vnode.Epoch
-	floor          uint64
-	pinned         int // records below the floor
+	Oldest   vnode.Epoch `json:"oldest_epoch"`
+	Newest   vnode.Epoch `json:"newest_epoch"`
+	Pinned   int         `json:"pinned"` // records below the floor
+	Records  int         `json:"records"`
+	Segments int         `json:"segments"`
+	Bytes    int64       `json:"bytes"`
+	floor    uint64
 }
 
 // verifyTries bounds how often verify starts again because a collection changed the state.
@@ -66,10 +66,10 @@ func verifyState(ctx context.Context, s *cli.State) (v verified, err error) {
 }
 
 func verifyOnce(ctx context.Context, s *cli.State) (verified, error) {
-	v := verified{oldest: s.Newest.Epoch, newest: s.Newest.Epoch, floor: s.Newest.Floor.Seq}
+	v := verified{Oldest: s.Newest.Epoch, Newest: s.Newest.Epoch, floor: s.Newest.Floor.Seq}
 	var faults []error
 	done, err := backend.Verify(ctx, s.Objects, v.seen(s.Ledger.Retained(ctx, s.Newest)), func(fault error) { faults = append(faults, fault) })
-	v.Verified = done
+	v.Records, v.Segments, v.Bytes = done.Records, done.Segments, done.Bytes
 	return v, errors.Join(append(faults, err, s.Ledger.CheckEnd(ctx, s.Newest))...)
 }
 
@@ -78,9 +78,9 @@ func (v *verified) seen(records iter.Seq2[*backend.Record, error]) iter.Seq2[*ba
 	return func(yield func(*backend.Record, error) bool) {
 		for rec, err := range records {
 			if rec != nil && rec.Seq < v.floor {
-				v.pinned++
+				v.Pinned++
 			} else if rec != nil {
-				v.oldest = rec.Epoch
+				v.Oldest = rec.Epoch
 			}
 			if !yield(rec, err) {
 				return

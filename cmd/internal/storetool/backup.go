@@ -1,0 +1,147 @@
+package storetool
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/lifecycle"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+const aboutBackup = `Copies the newest epoch of a state into a place for backups, with the messages that wait for sinks. The program may run
+meanwhile. Only what the place lacks is copied, and read back. The command pins the epoch while it runs; with --pin it only reads.`
+
+// point is a backup in the form that the commands print.
+type point struct {
+	Number uint64      `json:"backup"`
+	App    string      `json:"app"`
+	Epoch  vnode.Epoch `json:"epoch"`
+	Time   time.Time   `json:"time"`
+	Bytes  int64       `json:"bytes"`
+}
+
+func newPoint(p *lifecycle.Point) point { return point{p.Number, p.App, p.Epoch, p.Time, p.Bytes()} }
+
+func (p point) String() string {
+	return fmt.Sprintf("backup %d: epoch %d of %s, as of %s, %s bytes", p.Number, p.Epoch, cli.Text(p.App), p.Time.Format(time.RFC3339), cli.Count(p.Bytes))
+}
+
+func backup(args []string, s cli.Streams) error {
+	c := newCommand("backup", aboutBackup, s).mayRehearse()
+	to, m := c.place("to", "the backups"), c.moment("")
+	keep := c.Int("keep", 0, "delete all but the newest `N` backups; default: keep all")
+	c.check(func() bool { return *keep < 0 || *keep == 0 && cli.Given(c.FlagSet, "keep") }, "--keep: want 1 or more")
+	return c.run(args, func(ctx context.Context) error {
+		place, err := to()
+		if err != nil {
+			return err
+		}
+		options := lifecycle.BackupOptions{Keep: *keep, DryRun: c.dryRun, Progress: c.meter.Show}
+		done, err := lifecycle.BackUpPlace(ctx, c.state, place, lifecycle.Origin{Moment: *m, Warn: c.warn}, options)
+		if err != nil {
+			return err
+		}
+		result := struct {
+			point
+			Copied  int64    `json:"copied"`
+			Deleted []uint64 `json:"deleted"`
+		}{newPoint(done.Point), done.Copied, append([]uint64{}, done.Pruned...)}
+		text := fmt.Sprintf("%v; %s %s", result.point, c.did("copied and verified", "copy"), cli.Count(done.Copied))
+		if len(done.Pruned) > 0 {
+			text += fmt.Sprintf("\n%s the backups %v", c.did("deleted", "delete"), done.Pruned)
+		}
+		return report(c, result, text)
+	})
+}
+
+const aboutRestore = `Makes a state of a backup, by default the newest. The place of the state must be empty, and no member may run on it.
+Programs refuse it until it is whole and verified. With --dry-run, the command verifies the backup.`
+
+func restore(args []string, s cli.Streams) error {
+	c := newCommand("restore", aboutRestore, s).mayRehearse()
+	from := c.place("from", "the backups")
+	number := c.Uint64("backup", 0, "number `N` of the backup; sheaf backups lists them")
+	return c.run(args, func(ctx context.Context) error {
+		place, err := from()
+		if err != nil {
+			return err
+		}
+		done, err := lifecycle.RestorePlace(ctx, place, c.state, lifecycle.RestoreOptions{Point: *number, DryRun: c.dryRun, Progress: c.meter.Show})
+		if err != nil {
+			return err
+		}
+		return report(c, done, fmt.Sprintf("%s %s, verified\n%s", c.did("restored", "restore"), epochOf(done), undone(done)))
+	})
+}
+
+func backups(args []string, s cli.Streams) error {
+	c := newCommand("backups", "Lists the backups in a place, which --state or --config names.", s)
+	verify := c.Bool("verify", false, "read all of each backup, and fail if one could not be restored")
+	return c.run(args, func(ctx context.Context) error {
+		return lifecycle.InPlace(ctx, c.state, lifecycle.Reading, func(archive backend.Objects) error {
+			found, err := lifecycle.Points(ctx, archive)
+			if len(found) == 0 {
+				return errors.Join(fmt.Errorf("%w: name the place that sheaf backup wrote to", lifecycle.ErrNoBackup), err)
+			}
+			var points []point
+			var lines []string
+			for _, p := range found {
+				points, lines = append(points, newPoint(p)), append(lines, newPoint(p).String())
+				if *verify {
+					c.meter.Show("verify", int64(len(points)-1), int64(len(found)))
+					err = errors.Join(err, lifecycle.CheckBackup(ctx, archive, p.Number))
+				}
+			}
+			if *verify && err == nil {
+				lines = append(lines, "all are whole")
+			}
+			return errors.Join(report(c, points, strings.Join(lines, "\n")), err)
+		})
+	})
+}
+
+const aboutFork = `Copies an epoch of a state into an empty place, to try other code on it. The program may run meanwhile. The copy knows no
+outputs, and no sink that stores its position takes messages from it. Give the trial sinks of its own all the same.`
+
+func fork(args []string, s cli.Streams) error {
+	c := newCommand("fork", aboutFork, s)
+	to, m := c.place("to", "the copy"), c.moment("")
+	cluster := c.String("cluster", "", "`name` of the cluster that is to use the copy; default: that of the original, or for a directory sheaf")
+	c.checks = append(c.checks, func() error { return checkCluster(*cluster) })
+	return c.run(args, func(ctx context.Context) error {
+		place, err := to()
+		if err != nil {
+			return err
+		}
+		access := lifecycle.Beside
+		if m.Pin != "" {
+			access = lifecycle.Reading
+		}
+		return lifecycle.InStore(ctx, c.state, access, func(s *cli.State) error {
+			return lifecycle.InPlace(ctx, place, lifecycle.Creating, func(objects backend.Objects) error {
+				from := lifecycle.Origin{Store: s, Moment: *m, Target: lifecycle.NameOf(place), Warn: c.warn}
+				done, err := lifecycle.Fork(ctx, from, objects, clusterOf(*cluster, place, ""), c.meter.Show)
+				if err != nil {
+					return err
+				}
+				return report(c, done, fmt.Sprintf("forked %s, for cluster %s%s", epochOf(done), done.Cluster, cutsOf(done)))
+			})
+		})
+	})
+}
+
+// clusterOf returns the cluster of a new state: by a flag, by its config, or else a given one. That of a local state is always the default.
+func clusterOf(flag string, place backend.Config, otherwise string) string {
+	switch {
+	case flag != "":
+		return flag
+	case place.Backend == backend.KindLocal || place.Cluster.Name != "":
+		return place.Cluster.WithDefaults().Name
+	}
+	return otherwise
+}

@@ -1,0 +1,147 @@
+package storetool
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/keytext"
+	"github.com/sheaf-go/sheaf/internal/lifecycle"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+const aboutDiff = `Prints the keys and fields that differ between an epoch of a state and another one, of the same state or of --other. Both are by
+default the newest. The positions of the sources come first, since other events explain other states. In the lines, - is a key
+that only the first has, and + one that only the other has. Beside a running program, compare pins.`
+
+func diff(args []string, s cli.Streams) error {
+	c := newCommand("diff", aboutDiff, s)
+	var other cli.Place
+	other.RegisterAs(c.FlagSet, "other", "the other state")
+	first, second := c.moment(""), c.moment("other-")
+	c.check(func() bool { return other == cli.Place{} && *first == *second }, "say what to compare with: --other, or an older --epoch, --pin or --time")
+	return c.run(args, func(ctx context.Context) (err error) {
+		place := c.state
+		if other != (cli.Place{}) {
+			if place, err = other.Beside(c.state); err != nil {
+				return err
+			}
+		}
+		return c.read(ctx, c.state, *first, func(s *cli.State, a *backend.Record) error {
+			return c.read(ctx, place, *second, func(t *cli.State, b *backend.Record) error {
+				out := bufio.NewWriter(c.Out)
+				return errors.Join(c.compare(ctx, lifecycle.Side{Objects: s.Objects, Record: a}, lifecycle.Side{Objects: t.Objects, Record: b}, out), out.Flush())
+			})
+		})
+	})
+}
+
+// The lines of diff --json: a diffHead, a keyChange for each key, and a diffCounts.
+type (
+	diffHead struct {
+		Epoch      vnode.Epoch       `json:"epoch"`
+		OtherEpoch vnode.Epoch       `json:"other_epoch"`
+		Cuts       map[string]uint64 `json:"cuts"`
+		OtherCuts  map[string]uint64 `json:"other_cuts"`
+	}
+	keyChange struct {
+		Key    any           `json:"key"`
+		Change string        `json:"change"` // "changed", "removed" or "added"
+		Fields []fieldChange `json:"fields"`
+	}
+	diffCounts struct {
+		Changed int64 `json:"changed"`
+		Removed int64 `json:"removed"`
+		Added   int64 `json:"added"`
+	}
+)
+
+func (c *command) compare(ctx context.Context, a, b lifecycle.Side, out io.Writer) error {
+	readA, errA := entryReader(a.Record.Identity, c.Notes)
+	readB, errB := entryReader(b.Record.Identity, io.Discard)
+	if err := errors.Join(errA, errB); err != nil {
+		return err
+	}
+	lines, fields := cli.JSON(out), newFieldComparer(a.Record.Identity.StateShape, b.Record.Identity.StateShape)
+	head := diffHead{a.Record.Epoch, b.Record.Epoch, cutsIn(a.Record), cutsIn(b.Record)}
+	if !c.json {
+		head.write(out)
+	} else if err := lines.Encode(head); err != nil {
+		return err
+	}
+	var counts diffCounts
+	err := lifecycle.Diff(ctx, a, b, c.meter.Show, func(x, y *vnode.Entry) error {
+		before, errA := readIf(readA, x)
+		after, errB := readIf(readB, y)
+		if err := errors.Join(errA, errB); err != nil {
+			return err
+		}
+		change := keyChange{Key: cmp.Or(before, after).Key, Fields: fields.between(before, after)}
+		if len(change.Fields) == 0 {
+			return nil
+		}
+		mark := counts.add(&change, x != nil, y != nil)
+		if c.json {
+			return lines.Encode(change)
+		}
+		_, err := fmt.Fprintf(out, "%s %s%s\n", mark, keytext.Text(a.Record.Identity.KeyCodec, cmp.Or(x, y).Key), textOf(change.Fields))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if c.json {
+		return lines.Encode(counts)
+	}
+	_, err = fmt.Fprintf(out, "%s keys changed, %s removed, %s added\n", cli.Count(counts.Changed), cli.Count(counts.Removed), cli.Count(counts.Added))
+	return err
+}
+
+func readIf(read func(vnode.Entry) (exported, error), e *vnode.Entry) (*exported, error) {
+	if e == nil {
+		return nil, nil
+	}
+	line, err := read(*e)
+	return &line, err
+}
+
+// add counts a key, names its change, and returns the mark of its line.
+func (n *diffCounts) add(change *keyChange, inFirst, inOther bool) (mark string) {
+	count := &n.Changed
+	switch mark, change.Change = "~", "changed"; {
+	case !inOther:
+		mark, change.Change, count = "-", "removed", &n.Removed
+	case !inFirst:
+		mark, change.Change, count = "+", "added", &n.Added
+	}
+	*count++
+	return mark
+}
+
+func cutsIn(rec *backend.Record) map[string]uint64 {
+	cuts := map[string]uint64{}
+	for _, c := range rec.Cuts {
+		cuts[c.Source] = c.At
+	}
+	return cuts
+}
+
+func (h diffHead) write(w io.Writer) {
+	fmt.Fprintf(w, "epoch %d against epoch %d\n", h.Epoch, h.OtherEpoch)
+	all := maps.Clone(h.Cuts)
+	maps.Copy(all, h.OtherCuts)
+	for _, source := range slices.Sorted(maps.Keys(all)) {
+		if x, y := h.Cuts[source], h.OtherCuts[source]; x == y {
+			fmt.Fprintf(w, "source %s: both at position %d\n", cli.Text(source), x)
+		} else {
+			fmt.Fprintf(w, "source %s: position %d against %d, so they hold other events\n", cli.Text(source), x, y)
+		}
+	}
+}

@@ -1,0 +1,81 @@
+package storetool
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/format1"
+	"github.com/sheaf-go/sheaf/internal/lifecycle"
+)
+
+const aboutImport = `Begins a state with the output of sheaf export --raw, in an empty place. Programs refuse it until it is whole and verified.
+With --config, it gets the vnode_capacity and the cluster.name that the file sets.`
+
+func importRaw(args []string, s cli.Streams) error {
+	c := newCommand("import", aboutImport, s)
+	from := c.required("from", "`file` with the export, or - for the standard input", "which file holds the export")
+	return c.run(args, func(ctx context.Context) (err error) {
+		file := os.Stdin
+		if *from != "-" {
+			if file, err = os.Open(*from); err != nil {
+				return err
+			}
+			defer file.Close()
+		}
+		defer context.AfterFunc(ctx, func() { _ = file.Close() })() // ends a read that waits
+		id, state, err := lifecycle.ReadRaw(file)
+		if err == nil {
+			id.Capacity, id.Cluster = cmp.Or(c.state.VnodeCapacity, id.Capacity), clusterOf("", c.state, id.Cluster)
+			err = c.begin(ctx, c.state, id, []lifecycle.State{state})
+		}
+		if err != nil {
+			return fmt.Errorf("import %s: %w", cli.Text(*from), err)
+		}
+		return nil
+	})
+}
+
+const aboutUpgrade = `Converts a state of format 1 into a new state, in an empty place: its keys, the positions of its sources, and its pins. Stop
+the old program first. The old state stays as it is.`
+
+func upgrade(args []string, s cli.Streams) error {
+	c := newCommand("upgrade", aboutUpgrade, s)
+	to := c.place("to", "the new state")
+	cluster := c.String("cluster", "", "`name` of the cluster that is to use it; default: the cluster.name of the config, or sheaf")
+	c.checks = append(c.checks, func() error { return checkCluster(*cluster) })
+	return c.run(args, func(ctx context.Context) error {
+		place, err := to()
+		if err != nil {
+			return err
+		}
+		return lifecycle.InPlace(ctx, c.state, lifecycle.Reading, func(objects backend.Objects) error {
+			old, err := format1.Open(ctx, objects)
+			if err != nil {
+				return err
+			}
+			states, err := old.States(ctx, c.meter.Show)
+			if err != nil {
+				return err
+			}
+			id := old.Identity()
+			id.Cluster = clusterOf(*cluster, place, c.state.Cluster.WithDefaults().Name)
+			return c.begin(ctx, place, id, states)
+		})
+	})
+}
+
+// begin builds a new state, and reports it.
+func (c *command) begin(ctx context.Context, place backend.Config, id backend.Identity, states []lifecycle.State) error {
+	return lifecycle.InPlace(ctx, place, lifecycle.Creating, func(to backend.Objects) error {
+		done, err := lifecycle.Import(ctx, to, id, states, c.name, c.meter.Show)
+		if err != nil {
+			return err
+		}
+		return report(c, done, fmt.Sprintf("wrote %s keys of %s as epoch %d, in %d vnodes, for cluster %s%s",
+			cli.Count(done.Keys), cli.Text(id.App), done.Epoch, done.Vnodes, cli.Text(done.Cluster), cutsOf(done)))
+	})
+}

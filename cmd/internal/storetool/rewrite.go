@@ -1,0 +1,91 @@
+package storetool
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/lifecycle"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+const aboutRollback = `Makes an older epoch the newest again: its states, wake-ups, time, version and the positions of its sources. Stop all members
+first. The epoch before gets a pin, for the way back. The command says what to do with the sinks.`
+
+func rollback(args []string, s cli.Streams) error {
+	c := newCommand("rollback", aboutRollback, s).mayRehearse()
+	m := c.moment("")
+	c.check(func() bool { return *m == lifecycle.Moment{} }, "say where to go back to, with --pin, --epoch or --time; inspect lists the pins")
+	return c.run(args, func(ctx context.Context) error {
+		done, err := c.rewrite(ctx, lifecycle.RewriteOptions{From: *m})
+		if err != nil {
+			return err
+		}
+		return report(c, done, fmt.Sprintf("%s back to %s: %s keys, now epoch %d\n%s%s",
+			c.did("rolled", "roll"), epochOf(done), cli.Count(done.Keys), done.Epoch, undone(done), c.wayBack(done)))
+	})
+}
+
+const aboutRescale = `Spreads the keys of a state over another number of vnodes. Stop all members first, and then give them the new vnode_capacity.`
+
+func rescale(args []string, s cli.Streams) error {
+	c := newCommand("rescale", aboutRescale, s).mayRehearse()
+	vnodes := c.Int("vnodes", 0, "the new `number` of vnodes, 1 to 65,535")
+	c.check(func() bool { return *vnodes < 1 || *vnodes > vnode.MaxCapacity }, "--vnodes: want 1 to 65,535")
+	return c.run(args, func(ctx context.Context) error {
+		done, err := c.rewrite(ctx, lifecycle.RewriteOptions{Capacity: *vnodes})
+		if err != nil {
+			return err
+		}
+		return report(c, done, fmt.Sprintf("%s %s keys over %d vnodes, as epoch %d\nset vnode_capacity = %[3]d on all members, and in a static cluster their vnodes%[5]s",
+			c.did("spread", "spread"), cli.Count(done.Keys), done.Vnodes, done.Epoch, c.wayBack(done)))
+	})
+}
+
+func (c *command) rewrite(ctx context.Context, options lifecycle.RewriteOptions) (done lifecycle.Outcome, err error) {
+	access := lifecycle.Alone
+	if options.DryRun, options.Progress = c.dryRun, c.meter.Show; c.dryRun {
+		access = lifecycle.Reading
+	}
+	err = lifecycle.InStore(ctx, c.state, access, func(s *cli.State) (err error) {
+		done, err = lifecycle.Rewrite(ctx, s, c.name, options)
+		return err
+	})
+	return done, err
+}
+
+func epochOf(o lifecycle.Outcome) string {
+	return fmt.Sprintf("epoch %d of %s", o.From, o.FromTime.Format(time.RFC3339))
+}
+
+func cutsOf(o lifecycle.Outcome) (text string) {
+	for _, source := range slices.Sorted(maps.Keys(o.Cuts)) {
+		text += fmt.Sprintf("\nsource %s is read on behind position %d: it must still hold those events", cli.Text(source), o.Cuts[source])
+	}
+	return text
+}
+
+// undone says what going back discards, and what the operator has to do.
+func undone(o lifecycle.Outcome) string {
+	text := "what plain producers sent after that epoch is gone, even if it was answered" + cutsOf(o)
+	for _, s := range o.Sinks {
+		text += fmt.Sprintf("\noutput %s: if its sink is beyond epoch %d, delete its messages of epochs above %d, and set its position to %q",
+			cli.Text(s.Output), o.From, s.DeleteAbove, s.Position)
+	}
+	if len(o.Sinks) > 0 && o.Redone {
+		text += "\nan earlier rollback undid this epoch, and its messages are not sent again: if you deleted them then, only a backup of the sink has them"
+	} else if len(o.Sinks) > 0 {
+		text += "\na sink that stores no position gets the messages of those events again"
+	}
+	return text
+}
+
+func (c *command) wayBack(o lifecycle.Outcome) string {
+	if o.WayBack == "" {
+		return ""
+	}
+	return fmt.Sprintf("\npin %s %s the state before; drop it with sheaf unpin when all is well", o.WayBack, c.did("keeps", "keep"))
+}

@@ -1,0 +1,145 @@
+package storetool
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/findings"
+)
+
+const aboutStatus = `Shows a running cluster. URL is where any of its members mounts the handler of package monitor, as in http://127.0.0.1:8080/sheaf/.
+The exit code is 3 if the cluster has a problem.`
+
+const (
+	statusTime      = 10 * time.Second
+	largestOverview = 256 << 20
+)
+
+// troubled is the error of a cluster with problems.
+type troubled int
+
+func (n troubled) Error() string { return fmt.Sprintf("problems: %d", int(n)) }
+
+// ExitStatus returns 3.
+func (troubled) ExitStatus() int { return 3 }
+
+func status(args []string, s cli.Streams) error {
+	c, address := newCommand("status URL", aboutStatus, s), ""
+	if err := cli.Parse(c.FlagSet, args, c.Out, &address); err != nil {
+		return err
+	}
+	if !strings.Contains(address, "://") {
+		address = "http://" + address
+	}
+	at, err := url.Parse(address)
+	if err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" {
+		return cli.WrongFlags(c.FlagSet, errors.New("want the URL of a monitor, such as http://127.0.0.1:8080/"))
+	}
+	o, err := fetchOverview(at.JoinPath("overview"))
+	if err != nil {
+		return fmt.Errorf("ask %s: %w", at.Redacted(), err)
+	}
+	found := findings.In(o)
+	result := struct {
+		api.Overview
+		Findings []findings.Finding
+	}{o, found}
+	if err := report(c, result, overviewText(o)+findingsText(found)); err != nil {
+		return err
+	}
+	var problems troubled
+	for _, f := range found {
+		if f.Grave {
+			problems++
+		}
+	}
+	if problems > 0 {
+		return problems
+	}
+	return nil
+}
+
+func fetchOverview(at *url.URL) (o api.Overview, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), statusTime)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, at.String(), http.NoBody)
+	if err != nil {
+		return o, err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return o, err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(response.Body, largestOverview))
+	switch {
+	case err != nil:
+		return o, err
+	case response.StatusCode == http.StatusServiceUnavailable:
+		return o, fmt.Errorf("%.500s", body)
+	case response.StatusCode != http.StatusOK || json.Unmarshal(body, &o) != nil || o.Instance == "":
+		return o, fmt.Errorf("%s, and no overview: give the path under which the program mounts its monitor", response.Status)
+	}
+	return o, nil
+}
+
+func overviewText(o api.Overview) string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "%s: epoch %d, %d vnodes, coordinated by %s\n\n", cli.Text(o.App), o.Epoch, len(o.Owners), cli.Text(o.Coordinator))
+	t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "member\tvnodes\tkeys\tevents\tlast seal\tunsealed for\tup for")
+	for _, m := range o.Members {
+		if m.Silent != "" {
+			fmt.Fprintf(t, "%s\t-\t-\t-\t-\t-\tsilent\n", cli.Text(m.Instance))
+			continue
+		}
+		st, keys := m.Status, int64(0)
+		for _, v := range m.Vnodes {
+			keys += v.Keys
+		}
+		fmt.Fprintf(t, "%s\t%d\t%s\t%s\t%v\t%v\t%v\n", cli.Text(m.Instance), st.Owned, cli.Count(keys), cli.Count(int64(st.Counts.Applied)),
+			st.LastSeal.Total().Round(100*time.Microsecond), st.Unsealed.Round(time.Millisecond), m.At.Sub(st.Started).Round(time.Second))
+	}
+	_ = t.Flush() // a builder does not fail
+	for _, m := range o.Members {
+		for _, s := range m.Status.Sources {
+			fmt.Fprintf(&text, "\nsource %s on %s: read %d, sealed %d", cli.Text(s.Name), cli.Text(m.Instance), s.Read, s.Sealed)
+			if s.Ended {
+				text.WriteString(", ended")
+			} else if s.End > 0 {
+				fmt.Fprintf(&text, ", %d behind", s.End-min(s.End, s.Read))
+			}
+		}
+	}
+	for _, m := range o.Members {
+		for i := 0; m.Instance == o.Coordinator && i < len(m.Status.Outputs); i++ {
+			x := m.Status.Outputs[i]
+			fmt.Fprintf(&text, "\noutput %s: its sink has epoch %d; %s bytes are parked", cli.Text(x.Name), x.Epoch, cli.Count(x.Bytes))
+		}
+	}
+	return strings.TrimRight(text.String(), "\n")
+}
+
+func findingsText(all []findings.Finding) (text string) {
+	if len(all) == 0 {
+		return "\n\nno problems"
+	}
+	for _, f := range all {
+		lasts := ""
+		if f.Lasts > 0 {
+			lasts = fmt.Sprint(", for ", f.Lasts.Round(time.Second))
+		}
+		text += fmt.Sprintf("\n\n%s on %s%s: %s\n  %s\n  → %s", cli.Text(f.Kind), cli.Text(f.Instance), lasts, cli.Lines(f.Title), cli.Lines(f.Detail), f.Advice)
+	}
+	return text
+}
