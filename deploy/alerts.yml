@@ -1,0 +1,62 @@
+# Alert rules for Prometheus. docs/monitoring.md says what to do about each kind of problem.
+groups:
+  - name: sheaf
+    rules:
+      - alert: SheafNotSealing
+        expr: sheaf_unsealed_seconds > 60
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has sealed nothing for {{ $value | humanizeDuration }}, and events wait."
+      - alert: SheafStoreFailing
+        expr: sheaf_problems{kind="store"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The store fails {{ $labels.instance }}. Keep the members running."
+      - alert: SheafUpdateBlocked
+        expr: sheaf_problems{kind="blocked"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A call of the app does not return on {{ $labels.instance }}."
+      - alert: SheafSinkFailing
+        expr: sheaf_problems{kind="sink"} > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A sink fails or hangs on {{ $labels.instance }}. Its messages wait in the store."
+      - alert: SheafSourceFailing
+        expr: sheaf_problems{kind="source"} > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A source fails on {{ $labels.instance }}."
+      - alert: SheafProblem
+        expr: sheaf_problems{kind=~"member|certificate|time|panic"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has a problem of kind {{ $labels.kind }}."
+      - alert: SheafMemberDown
+        expr: up == 0 and on (job, instance) last_over_time(sheaf_members[1h])
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer."
+      - alert: SheafBacklogFilling
+        expr: sheaf_buffer_bytes{buffer="backlog"} / sheaf_buffer_limit_bytes{buffer="backlog"} > 0.5
+        labels: { severity: critical }
+        annotations:
+          summary: "Messages for a sink take {{ $value | humanizePercentage }} of Config.BacklogBytes. Sealing stops at that limit."
+      - alert: SheafEventsRejected
+        expr: increase(sheaf_events_rejected_total[10m]) > 0
+        labels: { severity: info }
+        annotations:
+          summary: "{{ $labels.instance }} rejects events."
+      - alert: SheafHotKey
+        expr: sheaf_hottest_key_ratio > 0.25 and rate(sheaf_events_total[1m]) > 1000
+        for: 2m
+        labels: { severity: info }
+        annotations:
+          summary: "One key gets {{ $value | humanizePercentage }} of the events of {{ $labels.instance }}. The page names it."
