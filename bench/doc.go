@@ -23,6 +23,8 @@
 //	BenchmarkOutput         messages per second that a sink takes, with one member and with three, beside the same sink without Sheaf
 //	BenchmarkSinkDown       what a sink that is down for -sink.down does to a source at full load
 //	BenchmarkAskRemote      answers per second, and requests per thousand answers, on a store with latency; bench/peers has the local ones
+//	BenchmarkWatched        what an open page and a scrape per second cost
+//	BenchmarkLifecycle      time and memory of sheaf backup and sheaf rescale, beside a plain copy; -lifecycle.mb sets the size of the state
 //	BenchmarkFailover       time from kill -9 of a member to the next sealed epoch, and pause of vnodes that move;
 //	                        -failover.mb and -failover.kills set the size of the state and the number of kills, and with
 //	                        -tags cloud -failover.url sets the store

@@ -57,11 +57,11 @@ func Run(t *testing.T, duration time.Duration, world func(t *testing.T, port int
 	}
 	t.Run("one process", func(t *testing.T) {
 		t.Parallel()
-		world(t, freePort(t, 0)).run(t, duration, backend.Local(filepath.Join(t.TempDir(), "state")))
+		world(t, FreePort(t, 0)).run(t, duration, backend.Local(filepath.Join(t.TempDir(), "state")))
 	})
 	t.Run("three members", func(t *testing.T) {
 		t.Parallel()
-		dir, gossip := t.TempDir(), []string{Address(freePort(t, 1)), Address(freePort(t, 2)), Address(freePort(t, 3))}
+		dir, gossip := t.TempDir(), []string{Address(FreePort(t, 1)), Address(FreePort(t, 2)), Address(FreePort(t, 3))}
 		var all []backend.Config
 		for i := range gossip {
 			c := backend.ObjectStore("file://"+dir, fmt.Sprint("n", i))
@@ -69,15 +69,15 @@ func Run(t *testing.T, duration time.Duration, world func(t *testing.T, port int
 			c.Cluster.Listen, c.Cluster.Gossip.Listen = Address(0), gossip[i]
 			all = append(all, c)
 		}
-		world(t, freePort(t, 4)).run(t, duration, all...)
+		world(t, FreePort(t, 4)).run(t, duration, all...)
 	})
 }
 
 // Address returns that of a port on this machine.
 func Address(port int) string { return fmt.Sprint("127.0.0.1:", port) }
 
-// freePort returns a port of one of several ranges below those of outgoing connections, so it is still free after a restart.
-func freePort(t *testing.T, of int) int {
+// FreePort returns a port of one of several ranges below those of outgoing connections, so it is still free after a restart.
+func FreePort(t *testing.T, of int) int {
 	for {
 		port := 12_000 + of*1000 + rand.IntN(1000)
 		if l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", Address(port)); err == nil && l.Close() == nil {
