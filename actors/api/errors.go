@@ -137,7 +137,8 @@ func (e *PositionError) Error() string {
 	}
 	if e.Stored == (merger.MessagePosition{}) || e.Stored.Store == e.Known.Store && e.Stored.Epoch <= e.Known.Epoch {
 		return text + fmt.Sprintf("restore the sink; or have what it has lost sent again, if that is retained, with sheaf resend-output --name %q --epoch %d; "+
-			"or go on without it: resend from the oldest epoch that the command names, or not at all, and then set its position to the latter, which a resend changes", e.Output, max(e.Stored.Epoch, 1))
+			"or go on without it: resend from the oldest epoch that the command names, or not at all, and then set its position to the latter, which a resend changes",
+			e.Output, max(e.Stored.Epoch, 1))
 	}
 	return text + "open the store that its messages came from; or set its position to the latter, and delete the messages behind that " +
 		"if they must not come twice"

@@ -54,7 +54,8 @@ func watchCommand(args []string, s cli.Streams) error {
 	if w.dir, err = os.MkdirTemp("", "sheaf-demo-"); err != nil {
 		return err
 	}
-	if err = w.run(ctx, *instances, *port); ctx.Err() != nil {
+	err = w.run(ctx, *instances, *port)
+	if ctx.Err() != nil {
 		err = nil
 	}
 	return errors.Join(err, os.RemoveAll(w.dir))

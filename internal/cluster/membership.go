@@ -213,9 +213,11 @@ func (e *Elastic) NoteVersion(k *local.Known) {
 	case !k.Ours || have == runs:
 		problems.Fine(ownVnodes)
 	case have > runs:
-		problems.Failed(api.ProblemMember, ownVnodes, fmt.Errorf("this program has version %d of the app, and the cluster runs version %d until most members have a newer one", have, runs))
+		problems.Failed(api.ProblemMember, ownVnodes,
+			fmt.Errorf("this program has version %d of the app, and the cluster runs version %d until most members have a newer one", have, runs))
 	default:
-		problems.Failed(api.ProblemMember, ownVnodes, fmt.Errorf("this program has version %d of the app, and the cluster runs version %d: replace this program", have, runs))
+		problems.Failed(api.ProblemMember, ownVnodes,
+			fmt.Errorf("this program has version %d of the app, and the cluster runs version %d: replace this program", have, runs))
 	}
 }
 

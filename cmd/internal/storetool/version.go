@@ -26,5 +26,6 @@ func version(args []string, s cli.Streams) error {
 	if build, known := debug.ReadBuildInfo(); known {
 		r.Version, r.Go = build.Main.Version, build.GoVersion
 	}
-	return report(c, r, fmt.Sprintf("sheaf %s, %s: store formats %d to %d, and 1 by sheaf upgrade; wire format %d", r.Version, r.Go, r.Formats[0], r.Formats[1], r.Wire))
+	return report(c, r, fmt.Sprintf("sheaf %s, %s: store formats %d to %d, and 1 by sheaf upgrade; wire format %d",
+		r.Version, r.Go, r.Formats[0], r.Formats[1], r.Wire))
 }
