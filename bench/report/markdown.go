@@ -26,7 +26,7 @@ func write(folder, origin string, all *results, docs map[string]string) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "# Results of the benchmarks\n\n%s\n\n", origin)
 	text.WriteString("Where a benchmark ran in several rounds, the median is shown, and of the longest times (max, worst) the longest.\n")
-	text.WriteString("Except in a short run, Throughput, Latency and Cost run with -full. The others run without it.\n")
+	text.WriteString("Except in a short run, Throughput, Latency, Lifecycle, Watched and Cost run with -full. The others run without it.\n")
 	var last string
 	for _, r := range all.rows {
 		if r.benchmark == last {

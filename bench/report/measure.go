@@ -20,12 +20,14 @@ type suite struct {
 // suites lists the benchmarks. The peers run in several rounds, so that a slow moment of the machine affects all of them.
 func suites(quick bool) []suite {
 	const peers, longer = "-test.bench=.", "-test.bench=Throughput|Latency"
-	others := suite{"bench", []string{"-test.bench=.", "-test.skip=Throughput|Latency|Cost", "-test.benchtime=1x"}, 1}
+	others := suite{"bench", []string{"-test.bench=.", "-test.skip=Throughput|Latency|Cost|Lifecycle|Watched", "-test.benchtime=1x"}, 1}
+	operated := suite{"bench", []string{"-test.bench=Lifecycle|Watched", "-test.benchtime=1x", fmt.Sprint("-full=", !quick)}, 1}
 	if quick {
 		return []suite{
 			{"bench/peers", []string{peers, "-test.benchtime=1x", "-test.short"}, 1},
 			{"bench", []string{longer, "-test.benchtime=1x", "-test.short"}, 1},
 			others,
+			operated,
 			costs(quick),
 		}
 	}
@@ -33,6 +35,7 @@ func suites(quick bool) []suite {
 		{"bench/peers", []string{peers, "-test.benchtime=1x"}, 3},
 		{"bench", []string{longer, "-test.benchtime=3x", "-full"}, 1},
 		others,
+		operated,
 		costs(quick),
 	}
 }
