@@ -56,6 +56,7 @@ func TestBackupsUnderLoadAreExact(t *testing.T) {
 }
 
 func TestBackupCopiesWhatIsNewAndKeepsTheNewest(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		archive := newStore(t)
 		for n := 100; n <= 500; n += 100 {
@@ -78,6 +79,7 @@ func TestBackupCopiesWhatIsNewAndKeepsTheNewest(t *testing.T) {
 }
 
 func TestKeepDeletesNoLaterWork(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		archive := newStore(t)
 		s.readUpTo(small(), tallies(), 100)
@@ -104,6 +106,7 @@ func TestKeepDeletesNoLaterWork(t *testing.T) {
 }
 
 func TestCopiesTouchNothingOfOthers(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		other, archive := newStore(t), newStore(t)
 		s.readUpTo(small(), tallies(), 100)
@@ -133,6 +136,7 @@ func (s *store) damage(key string) {
 }
 
 func TestDamageIsNeitherBackedUpNorRestored(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		s.readUpTo(small(), tallies(), 100)
 		archive, to, key := newStore(t), newStore(t), s.opened().Newest.Segments[0].Key()
@@ -165,6 +169,7 @@ func TestDamageIsNeitherBackedUpNorRestored(t *testing.T) {
 // TestRestoredStoreTakesTheEventsOfProducers: if the ledger began anew, a producer would get a generation under which the segments hold
 // positions, and its first events would count as repeated.
 func TestRestoredStoreTakesTheEventsOfProducers(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		archive := newStore(t)
 		for round := range 3 {
@@ -182,6 +187,7 @@ func TestRestoredStoreTakesTheEventsOfProducers(t *testing.T) {
 
 // TestRestoredStoreUsesNoEpochAgain: a sink that knows only epochs would skip the messages of those that the original had sealed.
 func TestRestoredStoreUsesNoEpochAgain(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		archive, sink := newStore(t), &serialRows{}
 		s.readUpTo(small(), copying(sink), 100)
@@ -204,6 +210,7 @@ func TestRestoredStoreUsesNoEpochAgain(t *testing.T) {
 }
 
 func TestForkTakesNoSinkOver(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink, trial := &serialRows{}, newStore(t)
 		s.readUpTo(small(), copying(sink), 100)
@@ -315,6 +322,7 @@ func TestToolGivesUpBesideABusyProgram(t *testing.T) {
 }
 
 func TestAdoptKeepsOnlyWhatIsWhole(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		s.readUpTo(small(), tallies(), 100)
 		s.edit(func(_ *backend.Ledger, n, newest *backend.Record) error { return backend.WithPin(n, "old", newest) })

@@ -16,6 +16,7 @@ import (
 
 // TestRollbackOutlivesCollection: if the rollback named the old segments again, the next collection would delete them.
 func TestRollbackOutlivesCollection(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink := &serialRows{}
 		s.readUpTo(small(), copying(sink), 100)
@@ -33,6 +34,7 @@ func TestRollbackOutlivesCollection(t *testing.T) {
 
 // TestRollbackUndoesABadRelease goes back by time to a pin of the schedule, across a migration, an event from the future and the end of the source.
 func TestRollbackUndoesABadRelease(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		cfg, sink := small(), &serialRows{}
 		cfg.Retain, cfg.PinEvery, cfg.PinsKept = 2, time.Second, 3
@@ -99,6 +101,7 @@ func TestRescaleKeepsStatesWakeupsAndReceipts(t *testing.T) {
 }
 
 func TestRewriteLosesNoMessageThatHolds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink := &serialRows{}
 		s.readUpTo(small(), copying(sink), 100)
@@ -119,6 +122,7 @@ func TestRewriteLosesNoMessageThatHolds(t *testing.T) {
 
 // TestRollbackForwardLosesNoMessageThatWaited: the first rollback has given them up, so its record says that nothing waits.
 func TestRollbackForwardLosesNoMessageThatWaited(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink := &serialRows{}
 		s.readUpTo(small(), copying(sink), 100)
@@ -199,6 +203,7 @@ func TestRewriteStoppedAtAnyWriteIsOldOrNew(t *testing.T) {
 }
 
 func TestNothingIsResentAcrossARewrite(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		s.readUpTo(small(), copying(&serialRows{}), 200)
 		done := s.rewrite(lifecycle.RewriteOptions{Capacity: 16})
@@ -213,6 +218,7 @@ func TestNothingIsResentAcrossARewrite(t *testing.T) {
 
 // TestRollbackTakesBackTheTypes: a release adds a field to the state, and the one before it must run again.
 func TestRollbackTakesBackTheTypes(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		s.readUpTo(small(), tallies(), 100)
 		before := s.opened().Newest

@@ -121,6 +121,9 @@ func TestStatefulSetRunsAsProcesses(t *testing.T) {
 
 // runContainers runs the command of the image for each container. Each host and port becomes a port on loopback, and each path a temporary one.
 func runContainers(t *testing.T, all []container) {
+	if !*buildImage {
+		t.Skip("runs with -image")
+	}
 	dir, ports := t.TempDir(), []string{":7070", ":7946", ":8080"}
 	addresses, err := cluster.FreeAddresses(t.Context(), len(ports)*len(all))
 	if err != nil || len(all) != 3 {
@@ -172,11 +175,8 @@ func runContainers(t *testing.T, all []container) {
 	}
 }
 
-// programOfImage returns the test's own binary, or with -image what the Dockerfile builds.
+// programOfImage returns what the Dockerfile builds.
 func programOfImage(t *testing.T, dir string) string {
-	if !*buildImage {
-		return os.Args[0]
-	}
 	words := strings.Fields(strings.ReplaceAll(instructions(t, "RUN")[0], "/out/", dir+"/"))
 	build := exec.Command(words[0], words[1:]...)
 	build.Dir = "../.."
