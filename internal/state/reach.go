@@ -24,6 +24,8 @@ const (
 	groups = 8
 	// rewrite is the number of changed entries above a base, as a multiple of the keys, from which a vnode writes a new base.
 	rewrite = 1.15
+	// overdue is that multiple above which a vnode does not wait for its turn, which it may have missed after a quiet epoch.
+	overdue = 1.75
 )
 
 // Reaches is the compaction policy of one instance. In attempt n, a vnode reaches back over the largest power of radix that
@@ -68,7 +70,8 @@ func (r *Reaches) Of(a vnode.Attempt, v vnode.ID, s vnode.Sizes) vnode.Epoch {
 // outgrown reports whether the next changes of a vnode would make the changes above its base too many. If many keys change, all
 // vnodes come to that point in the same attempt. So only half of them write their bases then, and the others in the next one.
 func outgrown(a vnode.Attempt, v vnode.ID, s vnode.Sizes) bool {
-	return a.Number%2 == uint64(v)%2 && float64(s.Since+s.Newest) >= rewrite*float64(s.Keys)
+	changes, keys := float64(s.Since+s.Newest), float64(s.Keys)
+	return changes > overdue*keys || a.Number%2 == uint64(v)%2 && changes >= rewrite*keys
 }
 
 func (r *Reaches) plan(rec *backend.Record, owned []vnode.ID) {
