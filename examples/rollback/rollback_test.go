@@ -137,17 +137,21 @@ func (w world) run(url, release string, members, end int) {
 	for i := range members {
 		seeds = append(seeds, campaign.Address(campaign.FreePort(w.T, i)))
 	}
+	var running []*exec.Cmd
+	defer func() {
+		for _, member := range running {
+			if err := errors.Join(member.Process.Signal(syscall.SIGTERM), member.Wait()); err != nil {
+				w.Errorf("a member of the %s release: %v", release, err)
+			}
+		}
+	}()
 	for i, seed := range seeds {
 		c, file := backend.ObjectStore(url, fmt.Sprint("n", i)), filepath.Join(w.TempDir(), "member.toml")
 		c.Discovery, c.SeedPeers, c.Cluster.Listen, c.Cluster.Gossip.Listen, c.Epoch = backend.DiscoveryDynamic, seeds, campaign.Address(0), seed, 200*time.Millisecond
 		member := exec.CommandContext(w.Context(), os.Args[0], "member", file, release, strconv.Itoa(end))
 		member.Stderr = os.Stderr
 		must(0, errors.Join(os.WriteFile(file, must(c.Encode()), 0o600), member.Start()))
-		defer func() {
-			if err := errors.Join(member.Process.Signal(syscall.SIGTERM), member.Wait()); err != nil {
-				w.Errorf("a member of the %s release: %v", release, err)
-			}
-		}()
+		running = append(running, member)
 	}
 	for limit := time.Now().Add(2**badTime + 2*time.Minute); time.Now().Before(limit); <-time.After(300 * time.Millisecond) {
 		var state struct {
