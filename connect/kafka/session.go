@@ -87,7 +87,11 @@ func (s *session) bounded(ctx context.Context) (_ context.Context, done func(*er
 func (s *session) reach(ctx context.Context) error {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &s.topic}}
-	resp, err := req.RequestWith(ctx, s.client)
+	var resp *kmsg.MetadataResponse
+	err := s.client.Ping(ctx) // it tries each broker once, whereas the client repeats a request for many seconds
+	if err == nil {
+		resp, err = req.RequestWith(ctx, s.client)
+	}
 	if err != nil {
 		return fmt.Errorf("ask the brokers %v: %w", s.client.OptValue(kgo.SeedBrokers), err)
 	}
