@@ -21,6 +21,9 @@ import (
 // the sink. In half of the runs the sink is down, so that its messages are parked while they are copied.
 func TestBackupsUnderLoadAreExact(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("restores twenty backups")
+	}
 	for _, down := range []error{nil, errSinkDown} {
 		sink, moved := &serialRows{}, 0
 		inCluster(t, 3, func(t *testing.T, c *virtualCluster) {

@@ -71,6 +71,9 @@ func errorOf[T any](_ T, err error) error { return err }
 // TestRescaleKeepsStatesWakeupsAndReceipts also rescales twice in a row, so that the sink is two stores behind.
 func TestRescaleKeepsStatesWakeupsAndReceipts(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("rescales to a thousand vnodes")
+	}
 	bubble(t, func(t *testing.T, s *store) {
 		cfg, sink, at := small(), &serialRows{}, time.Now().Add(time.Minute)
 		app := copying(sink)
