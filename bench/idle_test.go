@@ -32,6 +32,7 @@ func TestMain(m *testing.M) {
 	vnodes, isIdle := os.LookupEnv(idleEnv)
 	pair, isMember := os.LookupEnv(memberEnv)
 	elastic, isElastic := os.LookupEnv(elasticEnv)
+	documents, isMemory := os.LookupEnv(memoryEnv)
 	var err error
 	switch {
 	case isIdle:
@@ -40,6 +41,8 @@ func TestMain(m *testing.M) {
 		err = member(pair)
 	case isElastic:
 		err = runElastic(elastic)
+	case isMemory:
+		err = memoryChild(documents, os.Args[1])
 	default:
 		os.Exit(m.Run())
 	}

@@ -1,7 +1,9 @@
 package bench_test
 
 import (
+	"context"
 	"flag"
+	"sync"
 	"testing"
 	"time"
 
@@ -64,5 +66,43 @@ func pause(b *testing.B, d time.Duration) {
 	case <-timer.C:
 	case <-b.Context().Done():
 		b.Fatal(b.Context().Err())
+	}
+}
+
+// peakOf returns the largest value that a gauge showed during a call. It looks every 5 ms, and at the end.
+func peakOf(gauge func() float64, call func()) (peak float64) {
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	var looking sync.WaitGroup
+	looking.Go(func() {
+		look := time.NewTicker(5 * time.Millisecond)
+		defer look.Stop()
+		for ctx.Err() == nil {
+			select {
+			case <-look.C:
+			case <-ctx.Done():
+			}
+			peak = max(peak, gauge())
+		}
+	})
+	call()
+	stop()
+	looking.Wait()
+	return max(peak, gauge())
+}
+
+// readAll attaches a source, and waits until its end is sealed.
+func readAll[K sheaf.Key, E, S any](ctx context.Context, in *sheaf.Instance[K, E, S], from workload.Generated[E]) error {
+	ended, err := in.Attach(ctx, "generated", from)
+	if err != nil {
+		return err
+	}
+	select {
+	case <-ended:
+		return nil
+	case <-in.Done():
+		return in.Err()
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
