@@ -20,6 +20,7 @@
 //	BenchmarkRestoreRemote  the same from a store with latency, without the slices
 //	BenchmarkIdle           memory, goroutines and CPU of an idle instance
 //	BenchmarkMemory         peak memory and idle heap beside the size of the state, under GOMEMLIMIT
+//	BenchmarkLean           what idle keys, producers and members cost, and the requests of GetSealed
 //	BenchmarkWakeups        time to set and to run a wake-up for each of many keys, and the bytes of one
 //	BenchmarkOutput         messages per second that a sink takes, with one member and with three, beside the same sink without Sheaf
 //	BenchmarkSinkDown       what a sink that is down for -sink.down does to a source at full load
