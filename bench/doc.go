@@ -21,6 +21,7 @@
 //	BenchmarkIdle           memory, goroutines and CPU of an idle instance
 //	BenchmarkMemory         peak memory and idle heap beside the size of the state, under GOMEMLIMIT
 //	BenchmarkLean           what idle keys, producers and members cost, and the requests of GetSealed
+//	BenchmarkNexmark        events per second and heap of Nexmark's q5, q7 and q11, beside a plain loop that is not durable
 //	BenchmarkWakeups        time to set and to run a wake-up for each of many keys, and the bytes of one
 //	BenchmarkOutput         messages per second that a sink takes, with one member and with three, beside the same sink without Sheaf
 //	BenchmarkSinkDown       what a sink that is down for -sink.down does to a source at full load

@@ -1,0 +1,86 @@
+package nexmark
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/sheaf-go/sheaf/bench/workload"
+)
+
+// Bid is an offer of a person in an auction.
+type Bid struct {
+	Auction, Bidder string
+	Price           int64 // in cents
+	At              int64 // in Unix milliseconds
+}
+
+func timeOf(b Bid) time.Time { return time.UnixMilli(b.At) }
+
+const (
+	firstTime = 1_600_000_000_000 // time of the first bid
+
+	// A group is 50 events: one person, some auctions, and the bids.
+	groupMillis   = 5 // so there are 10,000 events per second
+	groupAuctions = 3
+	groupBids     = 46
+
+	openAuctions  = 100  // bids go to this many of the newest auctions
+	activeBidders = 1000 // bids come from this many of the newest people
+	hotEvery      = 100  // of this many auctions, or people, one is hot until the next one appears
+
+	idLen = 10
+)
+
+// Bids is a sequence of bids. Half of them go to the hot auction, and three quarters come from the hot bidder.
+type Bids struct {
+	count, seed uint64
+	ids         string // all ids in a row, so that a bid allocates nothing
+}
+
+// NewBids returns a number of bids, which depend only on the seed.
+func NewBids(count, seed uint64) *Bids {
+	n := max((count/groupBids+1)*groupAuctions+openAuctions, count/groupBids+activeBidders) + 2
+	ids := make([]byte, 0, n*idLen)
+	for i := range n {
+		ids = fmt.Appendf(ids, "%0*d", idLen, i)
+	}
+	return &Bids{count: count, seed: workload.Mix(seed), ids: string(ids)}
+}
+
+// Source returns the bids as a source.
+func (s *Bids) Source() workload.Generated[Bid] {
+	return workload.Generated[Bid]{Events: s.count, Fill: s.fill}
+}
+
+// batches yields all bids, in a slice that it reuses.
+func (s *Bids) batches(yield func([]Bid) bool) {
+	batch := make([]Bid, 1024)
+	for at := uint64(0); at < s.count; at += uint64(len(batch)) {
+		batch = batch[:min(uint64(len(batch)), s.count-at)]
+		if s.fill(at, batch); !yield(batch) {
+			return
+		}
+	}
+}
+
+func (s *Bids) fill(at uint64, into []Bid) {
+	for i := range into {
+		n := at + uint64(i)
+		group, r := n/groupBids, workload.Mix(s.seed+n)
+		auction, bidder := group*groupAuctions+openAuctions, group+activeBidders // the newest ones
+		if r&1 == 0 {
+			auction -= auction % hotEvery
+		} else {
+			auction -= (r >> 3 & 0xffff) % openAuctions
+		}
+		if r&6 != 0 {
+			bidder -= bidder % hotEvery
+		} else {
+			bidder -= (r >> 19 & 0xffff) % activeBidders
+		}
+		price := 100 * (1<<20 | r>>44) >> (1 + (r>>35&0x1ff)%20) // from one dollar to a million, about evenly in its logarithm
+		into[i] = Bid{Auction: s.id(auction), Bidder: s.id(bidder), Price: int64(price), At: firstTime + int64(n*groupMillis/groupBids)}
+	}
+}
+
+func (s *Bids) id(n uint64) string { return s.ids[n*idLen : (n+1)*idLen] }
