@@ -15,7 +15,7 @@ import (
 
 // BenchmarkAsk measures questions whose answer is durable when it comes: each adds one to a key and returns its count. Between 1 and
 // 4,096 callers ask again as soon as they have an answer. Sheaf runs beside SQLite, with a transaction for each question and with one for
-// all that wait. An iteration takes a second for each.
+// all that wait. An iteration takes a second for each. x-sqlite-group is Sheaf's answers per second divided by those of the latter.
 func BenchmarkAsk(b *testing.B) {
 	db := openAccounts(b)
 	group := make(chan question, 4096)
@@ -40,13 +40,17 @@ func BenchmarkAsk(b *testing.B) {
 	for _, callers := range []int{1, 64, 4096} {
 		b.Run(fmt.Sprintf("callers=%d", callers), func(b *testing.B) {
 			took := make([][]float64, len(all))
-			seconds := 0.0
+			var ratios []float64
 			for b.Loop() {
-				seconds++
+				answers := map[string]float64{}
 				for i, x := range all {
-					took[i] = append(took[i], askFor(b, time.Second, callers, x.ask)...)
+					times := askFor(b, time.Second, callers, x.ask)
+					took[i], answers[x.name] = append(took[i], times...), float64(len(times))
 				}
+				ratios = append(ratios, answers["sheaf"]/answers["sqlite-group"])
 			}
+			seconds := float64(len(ratios))
+			b.ReportMetric(workload.Quantile(ratios, .5), "x-sqlite-group")
 			b.ReportMetric(0, "ns/op")
 			for i, x := range all {
 				b.ReportMetric(workload.Quantile(took[i], .5), x.name+"-p50-ms")
