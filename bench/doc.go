@@ -3,6 +3,8 @@
 //
 //	go run ./bench/report
 //
+// With -only and some names, such as -only Memory,Ask, it measures only these and keeps the other results.
+//
 // Single benchmarks run with go test, and -full lets them take longer:
 //
 //	go test ./bench -run '^$' -bench Throughput/vnodes -benchtime 5x

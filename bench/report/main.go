@@ -4,7 +4,8 @@
 //	go run ./bench/report                  everything, on a machine that does nothing else
 //	go run ./bench/report -repeat 5        the medians of five times as many rounds
 //	go run ./bench/report -quick -o bin    every benchmark once and briefly; the results go to the folder bin
-//	go run ./bench/report -cost            only the section Cost, which counts requests and so needs no idle machine
+//	go run ./bench/report -only Lean,Ask   only these benchmarks; their sections and plots are replaced or added
+//	go run ./bench/report -cost            the same as -only Cost, which counts requests and so needs no idle machine
 //
 // It must run in the root folder of the module. A benchmark that is added to bench or to bench/peers gets a section of the
 // results by itself: its comment, and a table of its metrics.
@@ -12,13 +13,16 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -30,10 +34,15 @@ func main() {
 	quick := flag.Bool("quick", false, "run every benchmark once and briefly")
 	repeat := flag.Int("repeat", 1, "how often to measure everything")
 	out := flag.String("o", usual, "folder for RESULTS.md and the plots; the README changes only with the default")
-	cost := flag.Bool("cost", false, "measure only the costs, and replace their section of RESULTS.md")
+	cost := flag.Bool("cost", false, "the same as -only Cost")
+	only := flag.String("only", "", "measure only the benchmarks with these `names`, separated by commas, and replace or add their sections of RESULTS.md")
 	flag.Parse()
+	names := strings.FieldsFunc(*only, func(r rune) bool { return r == ',' || r == ' ' })
+	if *cost {
+		names = append(names, "Cost")
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, *quick, *cost, *repeat, *out)
+	err := run(ctx, *quick, names, *repeat, *out)
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "report:", err)
@@ -41,33 +50,40 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, quick, cost bool, repeat int, out string) error {
+// run measures the benchmarks with some names, or all if there are no names, and writes the results.
+func run(ctx context.Context, quick bool, only []string, repeat int, out string) error {
 	commit, began := commitOf(ctx), time.Now()
-	chosen := suites(quick)
-	if cost {
-		chosen = []suite{costs(quick)}
+	docs, err1 := comments("bench/*_test.go")
+	peers, err2 := comments("bench/peers/*_test.go")
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	chosen, save := suites(quick, slices.Sorted(maps.Keys(docs)), slices.Sorted(maps.Keys(peers))), write
+	maps.Copy(docs, peers)
+	file := filepath.Join(out, resultsName)
+	if len(only) > 0 {
+		var err error
+		if chosen, err = narrow(chosen, only); err != nil {
+			return err
+		}
+		if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {
+			save = update
+		}
 	}
 	all, err := measure(ctx, chosen, repeat)
 	if err != nil {
 		return err
 	}
-	docs, err := comments("bench/*_test.go", "bench/peers/*_test.go")
-	if err != nil {
-		return err
-	}
-	origin := fmt.Sprintf("Measured on %s at commit %s with %s, in %.0f minutes: %d cores of %s, %s/%s, %s.",
+	origin := fmt.Sprintf(originBegins+"on %s at commit %s with %s, in %.0f minutes: %d cores of %s, %s/%s, %s.",
 		began.UTC().Format(time.DateOnly), commit, commandLine(), time.Since(began).Minutes(),
 		runtime.NumCPU(), all.cpu, runtime.GOOS, runtime.GOARCH, runtime.Version())
 	if quick {
-		origin = "**A short run, which shows the form of the results. Its figures are not reliable.** " + origin
+		origin = quickOriginBegins + origin
 	}
-	if cost {
-		return replaceSection(filepath.Join(out, "RESULTS.md"), "Cost", origin+"\n\n"+docs["Cost"]+"\n"+table(all.of("Cost")))
-	}
-	if err := write(out, origin, all, docs); err != nil || filepath.Clean(out) != usual {
+	if err := save(out, origin, all, docs); err != nil || filepath.Clean(out) != usual {
 		return err
 	}
-	return replaceExcerpt("README.md", excerpt(origin, all))
+	return replaceExcerpt("README.md", file)
 }
 
 func commandLine() string {

@@ -8,15 +8,10 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 )
 
-// The README has the figures between these two lines.
-const (
-	excerptBegins = "<!-- figures of bench/RESULTS.md, written by go run ./bench/report -->\n"
-	excerptEnds   = "<!-- end of the figures -->\n"
-)
+const resultsName = "RESULTS.md"
 
 // write writes the results and their plots to a folder.
 func write(folder, origin string, all *results, docs map[string]string) error {
@@ -26,26 +21,45 @@ func write(folder, origin string, all *results, docs map[string]string) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "# Results of the benchmarks\n\n%s\n\n", origin)
 	text.WriteString("Where a benchmark ran in several rounds, the median is shown, and of the longest times (max, worst) the longest.\n")
-	text.WriteString("Except in a short run, Throughput, Latency, Lifecycle, Watched and Cost run with -full. The others run without it.\n")
-	var last string
-	for _, r := range all.rows {
-		if r.benchmark == last {
+	text.WriteString("Except in a short run, Throughput, Latency, Lifecycle, Watched, Memory, Lean, Nexmark and Cost run with -full. The others run without it.\n")
+	for _, benchmark := range all.benchmarks() {
+		section, err := drawSection(folder, benchmark, all, docs)
+		if err != nil {
+			return err
+		}
+		text.WriteString(heading(benchmark) + section)
+	}
+	return os.WriteFile(filepath.Join(folder, resultsName), []byte(text.String()), 0o644)
+}
+
+// update replaces or adds the sections and plots of the measured benchmarks in a folder. Each section begins with its origin.
+func update(folder, origin string, all *results, docs map[string]string) error {
+	for _, benchmark := range all.benchmarks() {
+		section, err := drawSection(folder, benchmark, all, docs)
+		if err != nil {
+			return err
+		}
+		if err := replaceSection(filepath.Join(folder, resultsName), benchmark, origin+"\n\n"+section); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// drawSection writes the plots of a benchmark to a folder, and returns the text of its section.
+func drawSection(folder, benchmark string, all *results, docs map[string]string) (string, error) {
+	var text strings.Builder
+	fmt.Fprintln(&text, docs[benchmark])
+	for _, p := range plots() {
+		if p.benchmark != benchmark {
 			continue
 		}
-		last = r.benchmark
-		fmt.Fprintf(&text, "\n## %s\n\n%s\n", last, docs[last])
-		for _, p := range plots() {
-			if p.benchmark != last {
-				continue
-			}
-			if err := os.WriteFile(filepath.Join(folder, p.file), []byte(p.draw(all)), 0o644); err != nil {
-				return err
-			}
-			fmt.Fprintf(&text, "![%s](%s)\n\n", p.title, p.file)
+		if err := os.WriteFile(filepath.Join(folder, p.file), []byte(p.draw(all)), 0o644); err != nil {
+			return "", err
 		}
-		text.WriteString(table(all.of(last)))
+		fmt.Fprintf(&text, "![%s](%s)\n\n", p.title, p.file)
 	}
-	return os.WriteFile(filepath.Join(folder, "RESULTS.md"), []byte(text.String()), 0o644)
+	return text.String() + table(all.of(benchmark)), nil
 }
 
 // table returns a table with a line for each row. A single row becomes a table with a line for each metric.
@@ -77,67 +91,24 @@ func table(rows []*row) string {
 // plain returns a unit with spaces, which units of benchmarks cannot have.
 func plain(unit string) string { return strings.ReplaceAll(unit, "-", " ") }
 
-// comments returns the comments of all benchmarks in some files, as Markdown.
-func comments(patterns ...string) (map[string]string, error) {
+// comments returns the comments of all benchmarks in the files that match a pattern, as Markdown.
+func comments(pattern string) (map[string]string, error) {
+	files, err := filepath.Glob(pattern)
+	if err != nil {
+		return nil, err
+	}
 	docs := map[string]string{}
-	for _, pattern := range patterns {
-		files, err := filepath.Glob(pattern)
+	for _, file := range files {
+		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			return nil, err
 		}
-		for _, file := range files {
-			parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ParseComments|parser.SkipObjectResolution)
-			if err != nil {
-				return nil, err
-			}
-			for _, d := range parsed.Decls {
-				if f, ok := d.(*ast.FuncDecl); ok && strings.HasPrefix(f.Name.Name, "Benchmark") {
-					text := new(comment.Parser).Parse(f.Doc.Text())
-					docs[strings.TrimPrefix(f.Name.Name, "Benchmark")] = string(new(comment.Printer).Markdown(text))
-				}
+		for _, d := range parsed.Decls {
+			if f, ok := d.(*ast.FuncDecl); ok && strings.HasPrefix(f.Name.Name, "Benchmark") {
+				text := new(comment.Parser).Parse(f.Doc.Text())
+				docs[strings.TrimPrefix(f.Name.Name, "Benchmark")] = string(new(comment.Printer).Markdown(text))
 			}
 		}
 	}
 	return docs, nil
-}
-
-// replaceSection replaces the text under the heading of one benchmark in the results.
-func replaceSection(file, benchmark, section string) error {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	heading := "\n## " + benchmark + "\n\n"
-	before, rest, found := strings.Cut(string(text), heading)
-	if !found {
-		return fmt.Errorf("%s has no section %s", file, benchmark)
-	}
-	if next := strings.Index(rest, "\n## "); next >= 0 {
-		section += rest[next:]
-	}
-	return os.WriteFile(file, []byte(before+heading+section), 0o644)
-}
-
-// excerpt returns the headline figures that the README shows. All its lines are also in RESULTS.md.
-func excerpt(origin string, all *results) string {
-	headlines := func(benchmark string, parts ...string) string {
-		return table(slices.DeleteFunc(all.of(benchmark), func(r *row) bool { return !slices.Contains(parts, r.part) }))
-	}
-	return origin + "\n\n" +
-		headlines("Peers", "Sheaf, events from a source", "Sheaf, events from Send", "map, not durable", "map and bbolt") + "\n" +
-		headlines("Latency", "idle, Get", "idle, Send until sealed", "busy, Get", "busy, Send until sealed")
-}
-
-// replaceExcerpt replaces the figures in a document.
-func replaceExcerpt(file, figures string) error {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	before, rest, begins := strings.Cut(string(text), excerptBegins)
-	_, after, ends := strings.Cut(rest, excerptEnds)
-	if !begins || !ends {
-		return fmt.Errorf("%s has no place for figures: want the lines\n%s%s", file, excerptBegins, excerptEnds)
-	}
-	return os.WriteFile(file, []byte(before+excerptBegins+"\n"+figures+"\n"+excerptEnds+after), 0o644)
 }

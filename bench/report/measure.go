@@ -8,41 +8,52 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 )
 
 // suite is a part of the benchmarks, which is run in a process of its own.
 type suite struct {
-	folder string
-	args   []string // flags of the test binary
-	rounds int
+	folder     string
+	benchmarks []string // names, without "Benchmark"
+	args       []string // flags of the test binary
+	rounds     int
 }
 
-// suites lists the benchmarks. The peers run in several rounds, so that a slow moment of the machine affects all of them.
-func suites(quick bool) []suite {
-	const peers, longer = "-test.bench=.", "-test.bench=Throughput|Latency"
-	others := suite{"bench", []string{"-test.bench=.", "-test.skip=Throughput|Latency|Cost|Lifecycle|Watched", "-test.benchtime=1x"}, 1}
-	operated := suite{"bench", []string{"-test.bench=Lifecycle|Watched", "-test.benchtime=1x", fmt.Sprint("-full=", !quick)}, 1}
+// suites divides the benchmarks of bench and of bench/peers into suites. The peers run in several rounds, so that a slow moment of the
+// machine affects all of them. Only a full run of Cost lasts long enough to count the requests of collection.
+func suites(quick bool, own, peers []string) []suite {
+	once, full := []string{"-test.benchtime=1x"}, []string{"-test.benchtime=1x", fmt.Sprint("-full=", !quick)}
+	compared := suite{"bench/peers", peers, once, 5}
+	longer := suite{"bench", []string{"Throughput", "Latency"}, []string{"-test.benchtime=3x", "-full"}, 1}
 	if quick {
-		return []suite{
-			{"bench/peers", []string{peers, "-test.benchtime=1x", "-test.short"}, 1},
-			{"bench", []string{longer, "-test.benchtime=1x", "-test.short"}, 1},
-			others,
-			operated,
-			costs(quick),
+		short := []string{"-test.benchtime=1x", "-test.short"}
+		compared.args, compared.rounds, longer.args = short, 1, short
+	}
+	operated := suite{"bench", []string{"Lifecycle", "Watched"}, full, 1}
+	lean := suite{"bench", []string{"Memory", "Lean", "Nexmark"}, full, 1}
+	costs := suite{"bench", []string{"Cost"}, full, 1}
+	named := slices.Concat(longer.benchmarks, operated.benchmarks, lean.benchmarks, costs.benchmarks)
+	others := suite{"bench", slices.DeleteFunc(slices.Clone(own), func(name string) bool { return slices.Contains(named, name) }), once, 1}
+	return []suite{compared, longer, others, operated, lean, costs}
+}
+
+// narrow leaves only the benchmarks with some names in the suites.
+func narrow(all []suite, names []string) (chosen []suite, err error) {
+	var known []string
+	for _, s := range all {
+		known = append(known, s.benchmarks...)
+		s.benchmarks = slices.DeleteFunc(slices.Clone(s.benchmarks), func(name string) bool { return !slices.Contains(names, name) })
+		if len(s.benchmarks) > 0 {
+			chosen = append(chosen, s)
 		}
 	}
-	return []suite{
-		{"bench/peers", []string{peers, "-test.benchtime=1x"}, 3},
-		{"bench", []string{longer, "-test.benchtime=3x", "-full"}, 1},
-		others,
-		operated,
-		costs(quick),
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return nil, fmt.Errorf("no benchmark is called %q: choose from %s", name, strings.Join(slices.Sorted(slices.Values(known)), ", "))
+		}
 	}
-}
-
-// costs returns the suite of BenchmarkCost. Only a full run lasts long enough to count the requests of collection.
-func costs(quick bool) suite {
-	return suite{"bench", []string{"-test.bench=Cost", "-test.benchtime=1x", fmt.Sprint("-full=", !quick)}, 1}
+	return chosen, nil
 }
 
 // measure builds the benchmarks and runs them, round after round. With repeat, each suite has that many times its rounds.
@@ -67,7 +78,7 @@ func measure(ctx context.Context, chosen []suite, repeat int) (*results, error) 
 				}
 			}
 			var lines bytes.Buffer
-			args := append([]string{"-test.run=^$", "-test.timeout=30m"}, s.args...)
+			args := append([]string{"-test.run=^$", "-test.timeout=30m", "-test.bench=^Benchmark(" + strings.Join(s.benchmarks, "|") + ")$"}, s.args...)
 			if err := command(ctx, s.folder, io.MultiWriter(&lines, os.Stdout), built[s.folder], args...).Run(); err != nil {
 				return nil, fmt.Errorf("run the benchmarks in %s: %w", s.folder, err)
 			}

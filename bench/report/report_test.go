@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -63,7 +64,7 @@ func TestReadmeAndResultsAgree(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 { // the second time replaces the figures of the first
-		if err := replaceExcerpt(readme, excerpt("Measured here.", all)); err != nil {
+		if err := replaceExcerpt(readme, filepath.Join(dir, resultsName)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -85,14 +86,55 @@ func TestReplacingASectionKeepsTheOthers(t *testing.T) {
 	if err := os.WriteFile(file, []byte("# All\n\n## A\n\na\n\n## B\n\nb\n\n## C\n\nc\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(replaceSection(file, "A", "first\n"), replaceSection(file, "C", "last\n")); err != nil {
+	if err := errors.Join(replaceSection(file, "A", "first\n"), replaceSection(file, "C", "last\n"), replaceSection(file, "D", "new\n")); err != nil {
 		t.Fatal(err)
 	}
-	if err := replaceSection(file, "D", "d\n"); err == nil {
-		t.Error("replacing a section that does not exist: got no error")
-	}
-	if got, want := read(t, file), "# All\n\n## A\n\nfirst\n\n## B\n\nb\n\n## C\n\nlast\n"; got != want {
+	if got, want := read(t, file), "# All\n\n## A\n\nfirst\n\n## B\n\nb\n\n## C\n\nlast\n\n## D\n\nnew\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestUpdatedFiguresHaveTheirOwnOrigin(t *testing.T) {
+	dir, later := t.TempDir(), &results{}
+	later.row("Peers", "map, not durable").metrics["M-events/s"] = []float64{7}
+	later.row("Peers", "another").metrics["M-events/s"] = []float64{8}
+	if err := errors.Join(write(dir, "Measured first.", rounds(t), nil), update(dir, "Measured later.", later, nil)); err != nil {
+		t.Fatal(err)
+	}
+	want := `Measured later.
+
+| | M events/s |
+|---|---|
+| map, not durable | 7 |
+
+Measured first.
+
+| | latency p50 ms | latency p99 ms |
+|---|---|---|
+| idle, Get | 0.0012 | 2 |
+| busy, Get | 0.2 | 3 |
+`
+	if got := excerpt(read(t, filepath.Join(dir, resultsName))); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+	if plot := read(t, filepath.Join(dir, "peers.svg")); !strings.Contains(plot, "another") {
+		t.Errorf("the plot is not drawn again:\n%s", plot)
+	}
+}
+
+func TestChosenBenchmarksRunAsInAFullReport(t *testing.T) {
+	all := suites(false, []string{"AskRemote", "Cost", "Idle", "Lean"}, []string{"Ask", "Peers"})
+	got, err := narrow(all, []string{"Lean", "Ask", "Idle"})
+	want := []suite{
+		{"bench/peers", []string{"Ask"}, []string{"-test.benchtime=1x"}, 5},
+		{"bench", []string{"Idle"}, []string{"-test.benchtime=1x"}, 1},
+		{"bench", []string{"Lean"}, []string{"-test.benchtime=1x", "-full=true"}, 1},
+	}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, %v, want %v", got, err, want)
+	}
+	if _, err := narrow(all, []string{"Lean", "Lea"}); err == nil {
+		t.Error("choosing a benchmark that does not exist: got no error")
 	}
 }
 

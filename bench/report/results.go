@@ -58,6 +58,16 @@ func (r *results) row(benchmark, part string) *row {
 	return added
 }
 
+// benchmarks returns the names of the benchmarks that have rows.
+func (r *results) benchmarks() (names []string) {
+	for _, have := range r.rows {
+		if !slices.Contains(names, have.benchmark) {
+			names = append(names, have.benchmark)
+		}
+	}
+	return names
+}
+
 // of returns the rows of a benchmark.
 func (r *results) of(benchmark string) (rows []*row) {
 	for _, have := range r.rows {

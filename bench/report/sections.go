@@ -1,0 +1,105 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+)
+
+// A line of origin says when, where and how figures were measured. It begins with one of these.
+const (
+	originBegins      = "Measured "
+	quickOriginBegins = "**A short run, which shows the form of the results. Its figures are not reliable.** "
+)
+
+// The README has the figures between these two lines.
+const (
+	excerptBegins = "<!-- figures of bench/RESULTS.md, written by go run ./bench/report -->\n"
+	excerptEnds   = "<!-- end of the figures -->\n"
+)
+
+func heading(benchmark string) string { return "\n## " + benchmark + "\n\n" }
+
+// cutSection cuts the results around the text under the heading of a benchmark. Without that heading, before is all of them.
+func cutSection(text, benchmark string) (before, section, after string) {
+	before, section, _ = strings.Cut(text, heading(benchmark))
+	if next := strings.Index(section, "\n## "); next >= 0 {
+		return before, section[:next], section[next:]
+	}
+	return before, section, ""
+}
+
+// replaceSection replaces the text under the heading of one benchmark in the results, or adds both at the end.
+func replaceSection(file, benchmark, section string) error {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	before, _, after := cutSection(string(text), benchmark)
+	return os.WriteFile(file, []byte(before+heading(benchmark)+section+after), 0o644)
+}
+
+// originOf returns the first line of origin in a text; "" if it has none.
+func originOf(text string) string {
+	for line := range strings.SplitSeq(text, "\n") {
+		if strings.HasPrefix(line, originBegins) || strings.HasPrefix(line, quickOriginBegins) {
+			return line
+		}
+	}
+	return ""
+}
+
+// excerpt returns the headline figures that the README shows, each table below its origin. All its lines are lines of the results.
+func excerpt(results string) string {
+	var blocks []string
+	var last string
+	for _, h := range []struct {
+		benchmark string
+		parts     []string
+	}{
+		{"Peers", []string{"Sheaf, events from a source", "Sheaf, events from Send", "map, not durable", "map and bbolt"}},
+		{"Latency", []string{"idle, Get", "idle, Send until sealed", "busy, Get", "busy, Send until sealed"}},
+	} {
+		_, section, _ := cutSection(results, h.benchmark)
+		origin := originOf(results)
+		if own := originOf(section); own != "" && strings.HasPrefix(section, own) {
+			origin = own
+		}
+		if origin != last {
+			blocks, last = append(blocks, origin+"\n"), origin
+		}
+		blocks = append(blocks, tableOf(section, h.parts))
+	}
+	return strings.Join(blocks, "\n")
+}
+
+// tableOf returns the head of the table in a section, and the lines of some parts.
+func tableOf(section string, parts []string) string {
+	var text strings.Builder
+	for line := range strings.Lines(section) {
+		isPart := func(part string) bool { return strings.HasPrefix(line, "| "+part+" |") }
+		if strings.HasPrefix(line, "| |") || strings.HasPrefix(line, "|---") || slices.ContainsFunc(parts, isPart) {
+			text.WriteString(line)
+		}
+	}
+	return text.String()
+}
+
+// replaceExcerpt replaces the figures in a document by those of a file of results.
+func replaceExcerpt(file, resultsFile string) error {
+	results, err := os.ReadFile(resultsFile)
+	if err != nil {
+		return err
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	before, rest, begins := strings.Cut(string(text), excerptBegins)
+	_, after, ends := strings.Cut(rest, excerptEnds)
+	if !begins || !ends {
+		return fmt.Errorf("%s has no place for figures: want the lines\n%s%s", file, excerptBegins, excerptEnds)
+	}
+	return os.WriteFile(file, []byte(before+excerptBegins+"\n"+excerpt(string(results))+"\n"+excerptEnds+after), 0o644)
+}
