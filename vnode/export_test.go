@@ -3,7 +3,9 @@ package vnode
 // Changed counts the keys that changed since the newest sealed capture, including tombstones.
 func (s *Slice[K, S]) Changed() int {
 	n := 0
-	s.unsealed(func(*entry[K, S], Millis) bool { n++; return true })
+	for _, p := range s.pages.list {
+		p.changedAfter(s.sealed, func(*entry[K, S], Millis) bool { n++; return true })
+	}
 	return n
 }
 

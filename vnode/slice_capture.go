@@ -41,6 +41,7 @@ type Sizes struct {
 	Keys    int   // with the receipts
 	Since   int   // entries of the chain above its base
 	Newest  int   // entries of the newest capture that replaced nothing: about as many will change until the next one
+	Changed int   // about the entries that changed since the newest sealed capture
 	Base    Epoch // epoch of the base
 	Last    Epoch // epoch of the newest slice of the chain
 	Chained int   // number of slices in the chain
@@ -48,7 +49,10 @@ type Sizes struct {
 
 // Sizes returns the sizes of the slice.
 func (s *Slice[K, S]) Sizes() Sizes {
-	z := Sizes{Keys: s.keys + s.receipts.Len(), Newest: s.changes, Chained: len(s.chain)}
+	z := Sizes{Keys: s.keys + s.receipts.Len(), Newest: s.changes, Changed: s.fresh, Chained: len(s.chain)}
+	if len(s.pending) > 0 {
+		z.Changed = max(z.Changed, s.changes)
+	}
 	if len(s.chain) == 0 {
 		return z
 	}
@@ -65,9 +69,22 @@ func (z Sizes) atMost(reach Epoch) int {
 	case z.Chained == 0 || reach < z.Base:
 		return z.Keys
 	case reach < z.Last:
-		return min(z.Keys, z.Since+z.Newest)
+		return min(z.Keys, z.Since+z.Changed)
 	}
-	return z.Newest
+	return z.Changed
+}
+
+// Replaces reports whether a capture that reaches back to an epoch replaces slices of the chain.
+func (z Sizes) Replaces(reach Epoch) bool { return z.Chained > 0 && reach < z.Last }
+
+// withRoom grows a delta that is about to be full, for the entries that are expected to follow. The first ones may be much larger than the
+// others, so it grows at most eightfold.
+func withRoom(delta []byte, entries, expected int) []byte {
+	if free := cap(delta) - len(delta); entries == 0 || expected <= entries || free*entries >= len(delta) {
+		return delta
+	}
+	more := (expected - entries) * (len(delta)/entries + 1)
+	return slices.Grow(delta, max(len(delta)/4, min(more+more/16, 7*len(delta))))
 }
 
 // Capture appends to delta an entry for every key that changed since a slice of the chain: the newest one with an epoch of at
@@ -80,26 +97,27 @@ func (s *Slice[K, S]) Capture(delta []byte, reach, now Epoch) (out []byte, t Tak
 		keep--
 	}
 	t.Deeper = keep < len(s.chain)
-	out = delta
+	out, expected := delta, s.Sizes().atMost(reach)
 	take := func(e *entry[K, S], wake Millis) bool {
 		if keep == 0 && e.stamp.deleted() {
 			return true // a base replaces everything below it, so it needs no tombstones
 		}
+		out, err = s.captureEntry(withRoom(out, t.Entries, expected), e, wake)
 		t.Entries++
-		out, err = s.captureEntry(out, e, wake)
 		return err == nil
 	}
 	since := Mark(0)
 	if keep > 0 {
 		since = s.chain[keep-1].mark
 	}
+	after := since
 	if keep == len(s.chain) && keep > 0 {
-		s.unsealed(take)
-	} else {
-		s.changedAfter(since, take)
+		after = s.sealed
 	}
-	if err != nil {
-		return delta, Taken{}, err
+	for _, p := range s.pages.list {
+		if !p.changedAfter(after, take) {
+			return delta, Taken{}, err
+		}
 	}
 	for key, value := range s.receipts.After(uint64(since)) {
 		out, t.Entries = AppendEntry(out, Entry{Key: key, Value: value, Receipt: true}), t.Entries+1
@@ -111,32 +129,12 @@ func (s *Slice[K, S]) Capture(delta []byte, reach, now Epoch) (out []byte, t Tak
 		}
 	}
 	t.Mark = s.live.mark()
-	s.live = stampOf(t.Mark + 1)
+	s.live, s.fresh = stampOf(t.Mark+1), 0
 	s.pending = append(s.pending, pendingLink{link: link{now, t.Mark, t.Entries}, from: t.From, needed: t.Entries > 0})
 	if len(s.pending) > 2*maxPending {
 		s.pending = slices.Delete(s.pending, 0, 1)
 	}
 	return out, t, nil
-}
-
-// unsealed calls yield for each entry that changed since the newest sealed capture, until it returns false.
-func (s *Slice[K, S]) unsealed(yield func(*entry[K, S], Millis) bool) {
-	for _, p := range s.pages.list {
-		if !p.changedSince(s.sealed, yield) {
-			return
-		}
-	}
-}
-
-// changedAfter calls yield for each entry with a mark above m, until it returns false. It visits all entries.
-func (s *Slice[K, S]) changedAfter(m Mark, yield func(*entry[K, S], Millis) bool) {
-	for _, p := range s.pages.list {
-		for i := range p.slots {
-			if e := &p.slots[i]; e.stamp != none && e.stamp.mark() > m && !yield(e, p.wake(uint32(i))) {
-				return
-			}
-		}
-	}
 }
 
 // captureEntry appends an entry as [AppendEntry] does, but encodes key and state in their places.
@@ -184,6 +182,12 @@ func (s *Slice[K, S]) Sealed(m Mark) {
 	s.dropTombstones()
 }
 
+// Unchanged reports whether a key is as in the newest sealed capture: with the same state, or absent from both.
+func (s *Slice[K, S]) Unchanged(hash uint64, k K) bool {
+	p, i, found := s.pages.find(hash, k)
+	return !found || p.slots[i].stamp.mark() <= s.sealed
+}
+
 // dropTombstones removes the tombstones that the base covers. All vnodes do this at about the same time, so it visits no keys if
 // no tombstone can be removed.
 func (s *Slice[K, S]) dropTombstones() {
@@ -196,12 +200,7 @@ func (s *Slice[K, S]) dropTombstones() {
 	}
 	s.cleared, s.graves = upTo, false
 	for _, p := range s.pages.list {
-		touched, used := p.touched, p.used
-		p.touched = ^uint64(0) // a sealed tombstone is in no touched block
 		s.graves = p.removeTombstones(s.ops, upTo) || s.graves
-		if p.used == used {
-			p.touched = touched
-		}
 	}
 	s.pages.shrink(s.ops)
 }
@@ -261,7 +260,7 @@ func (s *Slice[K, S]) load(in Entry, m Mark) error {
 		s.drop(p, i)
 	}
 	p, i = s.pages.insert(s.ops, hash)
-	p.unfolded |= blockOf(i)
+	p.touch(i)
 	e := &p.slots[i]
 	e.stamp, e.key = tagOf(hash)|stampOf(m), k
 	if in.Deleted {

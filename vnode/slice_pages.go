@@ -52,7 +52,9 @@ const (
 type page[K Key, S any] struct {
 	slots    []entry[K, S] // a power of two in length, at most three quarters used
 	used     int           // entries, including tombstones
-	touched  uint64        // blocks that may hold an entry changed since the last seal
+	marks    []Mark        // by block: unless it is touched, none of its entries has a higher mark
+	newest   Mark          // highest of marks
+	touched  uint64        // blocks that changed since the last capture, in any way
 	unfolded uint64        // blocks that changed since the last fold, in any way
 	depth    uint8         // number of leading hash bits that all its keys share
 	wakes    []Millis      // time of the wake-up of each slot; nil if there is none
@@ -60,7 +62,7 @@ type page[K Key, S any] struct {
 }
 
 func newPage[K Key, S any](slots int, depth uint8) *page[K, S] {
-	return &page[K, S]{slots: make([]entry[K, S], slots), unfolded: ^uint64(0), depth: depth}
+	return &page[K, S]{slots: make([]entry[K, S], slots), marks: make([]Mark, (slots+blockSlots-1)/blockSlots), unfolded: ^uint64(0), depth: depth}
 }
 
 // home returns the first slot for a hash. It uses bits 20-31: the low bits chose the vnode, and the tag and the directory use the
@@ -78,8 +80,6 @@ func (p *page[K, S]) touch(i uint32) {
 	p.touched |= blockOf(i)
 	p.unfolded |= blockOf(i)
 }
-
-func (p *page[K, S]) touchedAt(i uint32) bool { return p.touched&blockOf(i) != 0 }
 
 func (p *page[K, S]) full() bool { return 4*(p.used+1) > 3*len(p.slots) }
 
@@ -100,10 +100,7 @@ func (p *page[K, S]) remove(ops KeyOps[K], i uint32) {
 		if (j-p.home(ops.Hash(p.slots[j].key)))&p.last() >= (j-i)&p.last() {
 			p.slots[i] = p.slots[j]
 			p.setWake(i, p.wake(j))
-			p.unfolded |= blockOf(i)
-			if p.touchedAt(j) {
-				p.touch(i)
-			}
+			p.touch(i)
 			i = j
 		}
 	}
@@ -145,44 +142,39 @@ func (p *page[K, S]) move(ops KeyOps[K], to func(hash uint64) *page[K, S]) {
 		at := q.insert(hash)
 		q.slots[at] = *e
 		q.setWake(at, p.wake(uint32(i)))
-		if p.touchedAt(uint32(i)) {
-			q.touch(at)
-		}
+		q.touch(at)
 	}
 }
 
-// changedSince calls yield for each entry with a mark above m and its wake-up, until it returns false. The capture of m must be sealed. Blocks
-// without such an entry are no longer marked as touched.
-func (p *page[K, S]) changedSince(m Mark, yield func(*entry[K, S], Millis) bool) bool {
-	still := *p
-	still.touched = 0
-	for i := uint32(0); p.touched != 0 && int(i) < len(p.slots); i++ {
-		if !p.touchedAt(i) {
-			i |= blockSlots - 1
-			continue
-		}
-		e := &p.slots[i]
-		if e.stamp.mark() <= m {
-			continue
-		}
-		still.touch(i)
-		if !yield(e, p.wake(i)) {
-			return false
-		}
+// changedAfter calls yield for each entry with a mark above m and its wake-up, until it returns false. It visits only the blocks that are
+// touched or hold such an entry.
+func (p *page[K, S]) changedAfter(m Mark, yield func(*entry[K, S], Millis) bool) bool {
+	if p.touched == 0 && p.newest <= m {
+		return true
 	}
-	p.touched = still.touched
+	for block, newest := range p.marks {
+		first := block * blockSlots
+		if newest <= m && p.touched&blockOf(uint32(first)) == 0 {
+			continue
+		}
+		for i := first; i < min(first+blockSlots, len(p.slots)); i++ {
+			e := &p.slots[i]
+			mark := e.stamp.mark()
+			if newest = max(newest, mark); mark > m && !yield(e, p.wake(uint32(i))) {
+				return false
+			}
+		}
+		p.marks[block], p.newest = newest, max(p.newest, newest)
+	}
+	p.touched = 0
 	return true
 }
 
-// removeTombstones removes the tombstones up to mark m from the touched blocks, and reports whether others remain.
+// removeTombstones removes the tombstones up to mark m, and reports whether others remain.
 func (p *page[K, S]) removeTombstones(ops KeyOps[K], m Mark) (others bool) {
-	for i := uint32(0); int(i) < len(p.slots); i++ {
-		if !p.touchedAt(i) {
-			i |= blockSlots - 1
-			continue
-		}
+	for i := range p.slots {
 		for e := &p.slots[i]; e.stamp.deleted() && e.stamp.mark() <= m; {
-			p.remove(ops, i) // may move another entry into slot i
+			p.remove(ops, uint32(i)) // may move another entry into slot i
 		}
 		others = others || p.slots[i].stamp.deleted()
 	}
