@@ -52,6 +52,7 @@ func (ss *Sources[K, E]) attach(s *source[K, E]) error {
 	s.pushed.begin(cut.At, cut.Ended)
 	s.ended.Store(cut.Ended)
 	ss.replies.setOrigin(s.Source, s)
+	ss.replies.setWriter(s, true)
 	err := ss.handOver(s)
 	s.granted.Store(true)
 	ss.followPushed() // a record that came before was not applied to it

@@ -26,6 +26,7 @@ type Producer[K vnode.Key, E any] struct {
 	linger    lingerTimer
 	askers    askers
 	news      local.News
+	writes    bool // reads ask it for its unsealed events
 	closing   bool // accepts no more events
 	yielding  bool // accepts no more events, unless the opening of a newer producer fails
 	err       error
@@ -58,6 +59,7 @@ func (p *Producer[K, E]) take(ctx context.Context, e E, ask *asking) (position u
 	if err := p.admit(ctx, func() int64 { return p.history.inFlight()[p.routing.Route().Dest[v]] }); err != nil {
 		return 0, fmt.Errorf("send to producer %s: %w", p.name, err)
 	}
+	p.setWrites(true)
 	alone := p.history.alone()
 	if ask != nil {
 		ask.vnode, ask.position = v, p.history.ask(v, ask.now, ask.ticket)
@@ -89,6 +91,7 @@ func (p *Producer[K, E]) SendBatch(ctx context.Context, events []E) (position ui
 	if err := p.admit(ctx, func() int64 { return slices.Max(p.history.inFlight()) }); err != nil {
 		return 0, fmt.Errorf("send to producer %s: %w", p.name, err)
 	}
+	p.setWrites(true)
 	alone := p.history.alone()
 	for i, hash := range hashes {
 		p.history.put(vnode.Of(hash, p.process.Capacity()), events[i], hash)
@@ -176,11 +179,19 @@ func (p *Producer[K, E]) replied(r vnode.Reply) {
 func (p *Producer[K, E]) written(v vnode.ID) (w vnode.Written, some bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.err != nil {
+	if p.err != nil || p.history.size() == 0 {
+		p.setWrites(false)
 		return w, false
 	}
 	at := p.history.sendTo(v)
 	return vnode.Written{Origin: p.name, Generation: p.generation, At: at}, at > 0
+}
+
+func (p *Producer[K, E]) setWrites(writes bool) {
+	if p.writes != writes {
+		p.writes = writes
+		p.replies.setWriter(p, writes)
+	}
 }
 
 func (p *Producer[K, E]) describe(st *api.Status) {

@@ -2,6 +2,7 @@ package ingest
 
 import (
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -19,6 +20,9 @@ type Replies struct {
 	declared []error
 	mu       sync.Mutex                        // held while origins is replaced
 	origins  atomic.Pointer[map[string]origin] // by name; the map is replaced, not changed
+
+	writing sync.RWMutex        // guards writers
+	writers map[origin]struct{} // origins that may have unsealed events
 }
 
 // origin is the dealer, which has the empty name, or a producer of this process.
@@ -31,7 +35,7 @@ type origin interface {
 }
 
 func newReplies(p *local.Process, peers *cluster.Peers, declared []error) *Replies {
-	r := &Replies{process: p, peers: peers, declared: declared}
+	r := &Replies{process: p, peers: peers, declared: declared, writers: map[origin]struct{}{}}
 	r.origins.Store(&map[string]origin{})
 	return r
 }
@@ -80,6 +84,7 @@ func (r *Replies) setOrigin(name string, o origin) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	next := maps.Clone(*r.origins.Load())
+	r.setWriter(next[name], false)
 	next[name] = o
 	if o == nil {
 		delete(next, name)
@@ -87,10 +92,24 @@ func (r *Replies) setOrigin(name string, o origin) {
 	r.origins.Store(&next)
 }
 
+// setWriter says whether an origin may have unsealed events. Reads ask only those, so idle producers cost them nothing.
+func (r *Replies) setWriter(o origin, writes bool) {
+	r.writing.Lock()
+	defer r.writing.Unlock()
+	if writes {
+		r.writers[o] = struct{}{}
+	} else {
+		delete(r.writers, o)
+	}
+}
+
 // Written names the events that producers and resumable producers of this process have sent to a vnode. A read names them, and the
 // vnode answers once it has taken them ([vnode.Rules.Shows]): so a program sees what it wrote.
 func (r *Replies) Written(v vnode.ID) (all []vnode.Written) {
-	for _, o := range *r.origins.Load() {
+	r.writing.RLock()
+	writers := slices.Collect(maps.Keys(r.writers))
+	r.writing.RUnlock()
+	for _, o := range writers {
 		if w, some := o.written(v); some {
 			all = append(all, w)
 		}
