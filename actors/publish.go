@@ -41,7 +41,7 @@ func (p publisher[K, E, S]) Publish(rec *backend.Record, sealed bool) {
 	}
 	p.cluster.Elastic.NoteVersion(k)
 	p.state.Restorer.RestoreGained(old, k)
-	p.local.System.TellVnodes(k.View)
+	p.local.Rests.Publish(k)
 	p.ingest.Sources.Learn(old, k)
 	if sealed {
 		p.sealed(rec)
@@ -66,17 +66,19 @@ func (p publisher[K, E, S]) sealed(rec *backend.Record) {
 	p.local.Process.Problems().Forget(local.PutSegment) // the epoch has done without it
 	p.local.Watch.Stands(rec.Attempt)
 	p.cluster.Plans.Stir()
+	if p.cluster.Changes.Changed() > 0 && rec.Coordinator != p.local.Process.Self() {
+		p.cluster.Coordinator.Tell(wire.Want{}) // it ignores that while an attempt is open
+	}
 }
 
-// Opened passes an open attempt on to the sources, which send barriers. Without sources it goes to the checkpointer, which
+// Opened passes an open attempt on to the checkpointer, and to the sources, which send barriers. Without sources the checkpointer
 // lets a few vnodes capture at a time. It may be called again for the same attempt.
 func (p publisher[K, E, S]) Opened(a vnode.Attempt) {
 	k := p.local.Newest.Load()
 	if p.local.Newest.Opened(a) {
 		p.local.Watch.Begin(a, len(k.Owned))
 	}
-	if len(k.View.Sources) == 0 {
-		p.local.System.TellCheckpointer(&vnode.OpenAttempt{Attempt: a, View: k.View})
+	if p.local.System.TellCheckpointer(&vnode.OpenAttempt{Attempt: a, View: k.View}); len(k.View.Sources) == 0 {
 		return
 	}
 	if p.cluster.Elastic.Leaves() && p.cluster.Plans.CarriedOutBy(a) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/gate"
 	"github.com/sheaf-go/sheaf/internal/heat"
 	"github.com/sheaf-go/sheaf/internal/ingest"
 	"github.com/sheaf-go/sheaf/internal/local"
@@ -28,6 +29,8 @@ type vnodeHost[E any] struct {
 	deadLetters *ingest.DeadLetters[E]
 	meters      *local.Meters
 	watch       *local.Stopwatch
+	rests       *local.Rests
+	gate        *gate.Gate
 	reaches     *state.Reaches
 	restore     func(vnode.ID)
 }
@@ -36,7 +39,7 @@ var _ vnode.Instance[string, int, int] = (*vnodeHost[int])(nil)
 
 func newVnodeHost[K vnode.Key, E, S any](all *parts[K, E, S]) *vnodeHost[E] {
 	return &vnodeHost[E]{
-		process: all.local.Process, system: all.local.System, meters: all.local.Meters, watch: all.local.Watch,
+		process: all.local.Process, system: all.local.System, meters: all.local.Meters, watch: all.local.Watch, rests: all.local.Rests, gate: all.local.Gate,
 		coordinator: all.cluster.Coordinator, plans: all.cluster.Plans, changes: all.cluster.Changes, wakeups: all.cluster.Wakeups,
 		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters, reaches: all.state.Reaches, restore: all.state.Restorer.Queue,
 	}
@@ -47,6 +50,20 @@ func (h *vnodeHost[E]) Watch(v vnode.ID) *stall.Watch { return h.system.Watch(v)
 
 // Gauge returns the gauge of a vnode.
 func (h *vnodeHost[E]) Gauge(v vnode.ID) *heat.Gauge { return h.meters.Heat().Of(int(v)) }
+
+// Gate returns the gate that vnodes pass before they capture.
+func (h *vnodeHost[E]) Gate() *gate.Gate { return h.gate }
+
+// MayRest reports whether the next epoch may keep sealed slices.
+func (h *vnodeHost[E]) MayRest() bool { return !h.reaches.NeedBases() }
+
+// Rests notes that a vnode has the state of its sealed slice.
+func (h *vnodeHost[E]) Rests(v vnode.ID, tip vnode.SliceID, until vnode.Millis, s vnode.Sizes) {
+	h.rests.Begin(v, &local.Rest{Tip: tip, Until: until, Sizes: s})
+}
+
+// Rises takes that back, and returns the newest view.
+func (h *vnodeHost[E]) Rises(v vnode.ID) *vnode.View { return h.rests.End(v) }
 
 // Restore implements [vnode.Instance].
 func (h *vnodeHost[E]) Restore(v vnode.ID) { h.restore(v) }

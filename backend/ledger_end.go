@@ -104,10 +104,8 @@ func (l *Ledger) laterEpoch(ctx context.Context, newest *Record) (vnode.Epoch, s
 		case err != nil:
 			return 0, "", fmt.Errorf("look for the end of the ledger: %w", err)
 		}
-		for _, slice := range s.index.slices {
-			if e := vnode.Epoch(slice.Base.Attempt.Number); e > newest.Epoch {
-				return e, ref.Key(), nil
-			}
+		if e := max(s.index.meta.After, s.index.newestBase()); e > newest.Epoch {
+			return e, ref.Key(), nil
 		}
 	}
 	return 0, "", nil

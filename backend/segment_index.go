@@ -87,13 +87,19 @@ func (w *indexWriter) attempt(a vnode.Attempt) {
 const (
 	zstdFrames = 1
 	s2Frames   = 2
+	withAfter  = 2 // is added if [SegmentMeta.After] follows
 )
 
 func (w *indexWriter) meta(m SegmentMeta) {
+	frames := uint64(zstdFrames)
 	if m.Near {
-		w.uint(s2Frames)
+		frames = s2Frames
+	}
+	if m.After == 0 {
+		w.uint(frames)
 	} else {
-		w.uint(zstdFrames)
+		w.uint(frames + withAfter)
+		w.uint(uint64(m.After))
 	}
 	w.uint(uint64(m.Epoch))
 	w.uint(uint64(m.Through))
@@ -254,6 +260,10 @@ func (r *indexReader) attempt() vnode.Attempt {
 func (r *indexReader) meta() SegmentMeta {
 	var m SegmentMeta
 	frames := r.uint()
+	if frames > withAfter {
+		frames, m.After = frames-withAfter, vnode.Epoch(r.uint())
+		r.check(m.After != 0)
+	}
 	r.check(frames == zstdFrames || frames == s2Frames)
 	m.Near = frames == s2Frames
 	m.Epoch = vnode.Epoch(r.uint())

@@ -27,6 +27,7 @@ func mayImport() map[string][]string {
 		"internal/keytext":     {},
 		"internal/untyped":     {},
 		"internal/heat":        {},
+		"internal/gate":        {},
 		"internal/browsertest": {},
 		"internal/lifecycle":   {"vnode", "backend", "merger", "internal/parcel"},
 		"internal/format1":     {"vnode", "backend", "internal/lifecycle"},
@@ -81,7 +82,7 @@ func mayImport() map[string][]string {
 }
 
 func utilities() []string {
-	return []string{"internal/backoff", "internal/deep", "internal/reason", "internal/protovalue", "internal/layout", "internal/keytext", "internal/heat"}
+	return []string{"internal/backoff", "internal/deep", "internal/reason", "internal/protovalue", "internal/layout", "internal/keytext", "internal/heat", "internal/gate"}
 }
 
 // roomsBefore lists what a package of the engine may import.

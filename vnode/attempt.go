@@ -61,9 +61,8 @@ func (p Positions) Equal(q Positions) bool { return maps.Equal(p, q) }
 
 // Clone returns a copy.
 func (p Positions) Clone() Positions {
-	c := make(Positions, len(p))
-	for k, v := range p {
-		c[k] = v
+	if p == nil {
+		return Positions{}
 	}
-	return c
+	return maps.Clone(p)
 }

@@ -138,12 +138,13 @@ type wakeup[K Key] struct {
 	at  Millis
 }
 
-// wake runs the wake-ups that are due by the time of the newest sealed epoch. It is called after each seal and each restore, before the
+// wake runs the wake-ups that are due by the time of the newest sealed epoch. It does so once after each seal and each restore, before the
 // next capture. So at each cut all vnodes have run the same wake-ups (I14).
 func (a *Actor[K, E, S]) wake() {
-	if a.app.Wake == nil {
+	if a.app.Wake == nil || a.woken != nil && a.woken.Epoch == a.rules.view.Epoch {
 		return
 	}
+	a.woken = a.rules.view
 	a.doing, a.turn.origin, a.turn.position, a.turn.existed = "wake", "", 0, true
 	a.clock.read = 0
 	var ran int

@@ -28,6 +28,7 @@ const (
 	ProblemTime        ProblemKind = "time"        // the app's time is held back or far ahead, or wake-ups lag
 	ProblemMember      ProblemKind = "member"      // a member is missing, silent, refused, or has another version
 	ProblemCertificate ProblemKind = "certificate" // this instance's certificate is wrong, or expires soon
+	ProblemMemory      ProblemKind = "memory"      // the live heap is near GOMEMLIMIT
 	ProblemSeal        ProblemKind = "seal"        // an epoch cannot be sealed; another problem usually says why
 	ProblemWaiting     ProblemKind = "waiting"     // a sender or a call waits; another problem or Held usually says why
 )

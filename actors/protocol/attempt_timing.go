@@ -63,10 +63,17 @@ func (t *attemptTiming) work(a vnode.Attempt, now time.Duration) {
 	}
 }
 
+// advance gives the open attempt its whole time again, since a segment with further vnodes has arrived. A large state needs many.
+func (t *attemptTiming) advance(now time.Duration) {
+	if a := t.open; !a.failed {
+		a.deadline, a.latest = max(a.deadline, now+t.timeout<<t.backoff), now+max(t.timeout<<maxBackoff, ampleTime)
+	}
+}
+
 // fail lets the open attempt end soon instead of at its deadline, if it is a; a zero attempt means the open one.
 func (t *attemptTiming) fail(a vnode.Attempt, now time.Duration) {
 	if t.open != nil && (a.IsZero() || t.open.id == a) {
 		t.open.deadline = min(t.open.deadline, now+t.interval<<min(t.backoff, maxBackoff))
-		t.open.latest = t.open.deadline // members that still work on it no longer extend the deadline
+		t.open.latest, t.open.failed = t.open.deadline, true // members that still work on it no longer extend the deadline
 	}
 }

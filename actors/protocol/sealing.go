@@ -65,8 +65,11 @@ func (c *CoordinatorRules) Captured(m Captured) []Effect {
 	if a == nil || m.Attempt != a.id || c.sealed {
 		return nil
 	}
+	had := len(a.captures)
 	if vain := a.capture(m, c.rec); vain {
 		c.attempts.fail(a.id, c.now)
+	} else if len(a.captures) > had {
+		c.attempts.advance(c.now)
 	}
 	return c.step()
 }

@@ -84,7 +84,7 @@ func (o *oracle) versions(r, prev *backend.Record) {
 
 // wrote checks the sealed chain of a vnode: one version wrote all of it (I10).
 func (o *oracle) wrote(r *backend.Record, v vnode.ID, c *chain) {
-	if by := o.programs[r.Tips[v].Activation.Incarnation]; by != r.StateVersion {
+	if by := o.programs[r.Tips[v].Activation.Incarnation]; by != r.StateVersion && !r.Tips[v].IsZero() {
 		failf("I10 epoch %d v%d was captured by version %d, and names version %d", r.Epoch, v, by, r.StateVersion)
 	}
 	if len(c.epochs) > 0 && slices.Min(c.epochs) < o.migrated {

@@ -48,9 +48,10 @@ func (n *simVnode) setAlarm(rec *backend.Record) {
 
 // wake runs the wake-ups that are due.
 func (n *simVnode) wake() {
-	if n.rules == nil {
+	if n.rules == nil || n.woken != nil && n.woken.Epoch == n.view.Epoch {
 		return
 	}
+	n.woken = n.view
 	at := n.view.Clock
 	if n.p.w.mutation == ownClocks {
 		at = n.p.clock()

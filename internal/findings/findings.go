@@ -31,7 +31,7 @@ const (
 func Kinds() []api.ProblemKind {
 	return []api.ProblemKind{
 		api.ProblemStore, api.ProblemBlocked, api.ProblemPanic, api.ProblemSink, api.ProblemSource, api.ProblemCertificate, api.ProblemMember,
-		api.ProblemTime, api.ProblemSeal, api.ProblemWaiting,
+		api.ProblemTime, api.ProblemMemory, api.ProblemSeal, api.ProblemWaiting,
 	}
 }
 
@@ -46,6 +46,7 @@ func Advice(kind api.ProblemKind) string {
 		api.ProblemTime:        "Attach or forget the source that holds the time back. After a wrong clock or event, run sheaf set-time-back.",
 		api.ProblemMember:      "Start the member that is named, or give it the settings and the release of the others. An elastic cluster goes on without it.",
 		api.ProblemCertificate: "Replace the certificate's files. They are read again without a restart.",
+		api.ProblemMemory:      "Raise GOMEMLIMIT and the memory of the machine, or add members. The state of all keys stays in memory.",
 		api.ProblemSeal:        "Look for the cause among the other problems. If there is none, epochs are too slow: add members, or raise Config.SealTimeout.",
 		api.ProblemWaiting:     "Look for the cause among the other problems. If there is none, events come faster than they are sealed.",
 	}[kind]

@@ -16,7 +16,8 @@ import (
 // lookForBlocked is the time between two looks at the vnodes. Looks are counted, so that a suspension of the process blames no call.
 const lookForBlocked = time.Second
 
-// WatchVnodes reports calls of the app that do not return, until the instance ends. It replaces the actor once no epoch needs the call (I15).
+// WatchVnodes reports calls of the app that do not return, and a heap near its limit, until the instance ends. It replaces an actor once no epoch
+// needs its call (I15).
 func (p Parts) WatchVnodes() {
 	tick := time.NewTicker(lookForBlocked)
 	defer tick.Stop()
@@ -26,6 +27,7 @@ func (p Parts) WatchVnodes() {
 			return
 		case <-tick.C:
 		}
+		p.lookAtMemory()
 		found := p.lookAtVnodes(told)
 		for doing := range told {
 			if found[doing] == nil {

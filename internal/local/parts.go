@@ -1,10 +1,12 @@
 package local
 
 import (
+	"runtime"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/sheaf-go/sheaf/internal/gate"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -26,13 +28,23 @@ type Parts struct {
 	System  *System
 	Meters  *Meters
 	Watch   *Stopwatch
+	Rests   *Rests
+	Gate    *gate.Gate
 }
 
 // New makes the parts. Nothing runs yet.
 func New(cfg Config) Parts {
 	p := newProcess(cfg)
-	return Parts{Process: p, Newest: newNewest(p), System: newSystem(p), Meters: newMeters(cfg.Capacity), Watch: newStopwatch(cfg.Epoch)}
+	system := newSystem(p)
+	return Parts{
+		Process: p, Newest: newNewest(p), System: system, Meters: newMeters(cfg.Capacity), Watch: newStopwatch(cfg.Epoch),
+		Rests: newRests(system, cfg.Capacity),
+		Gate:  gate.New(max(4, runtime.GOMAXPROCS(0)), 4*SegmentBytes, func(v int) { system.TellVnode(vnode.ID(v), gate.Pass{}) }),
+	}
 }
+
+// SegmentBytes is the number of captured bytes at which a segment ends. About four times as many wait for the store at most.
+const SegmentBytes = 32 << 20
 
 // Times that several parts share.
 const (

@@ -115,6 +115,13 @@ func (f *FreeList[T]) Take() *T {
 		return nil
 	}
 	x := f.kept[n]
-	f.kept = f.kept[:n]
+	f.kept[n], f.kept = nil, f.kept[:n]
 	return x
+}
+
+// Clear drops all values.
+func (f *FreeList[T]) Clear() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.kept = nil
 }

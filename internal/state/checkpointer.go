@@ -2,22 +2,15 @@ package state
 
 import (
 	"context"
-	"maps"
-	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/google/uuid"
 
-	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/actors/protocol"
-	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/gate"
 	"github.com/sheaf-go/sheaf/internal/local"
 	"github.com/sheaf-go/sheaf/internal/wire"
-	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -30,278 +23,236 @@ const (
 	openEvery  = 4 * time.Millisecond
 )
 
-// checkpointer packs the captures of all local vnodes of an attempt into one segment and stores it. Then it notifies the
-// coordinator and the merger. If there are no sources, it also sends the attempt to the vnodes, a few at a time.
+// checkpointer gathers the captures of the local vnodes, and has them written as they come: a segment for every
+// [local.SegmentBytes], and none if all vnodes rest. If there are no sources, it also sends the attempt to the vnodes, a few at a time.
 type checkpointer struct {
-	store       backend.Objects
-	near        bool // see [backend.SegmentMeta]
-	identity    backend.Identity
 	process     *local.Process
 	newest      *local.Newest
 	system      *local.System
-	coordinator *cluster.Link
 	watch       *local.Stopwatch
+	rests       *local.Rests
+	gate        *gate.Gate
+	coordinator *cluster.Link
+	plans       *cluster.Plans
+	reaches     *Reaches
+	writer      *segmentWriter
 
-	attempt  vnode.Attempt // highest attempt seen; lower ones are over
-	captures map[vnode.ID]vnode.Capture
-	opening  *vnode.OpenAttempt
-	untold   []vnode.ID         // vnodes that have not received opening yet
-	timer    *time.Timer        // for the next openMore; nil before the first one
-	said     *protocol.Captured // newest report, repeated until its epoch is sealed or a higher attempt begins
-	saidAt   time.Time
-	taken    int   // number of captures at the last sign of progress
-	work     *work // the segment of attempt; nil while captures are missing
-	packers  *local.FreeList[backend.Packer]
+	attempt vnode.Attempt // highest attempt seen; lower ones are over
+	round   *round        // of attempt; nil once that is over
+	timer   *time.Timer   // for the next openMore; nil before the first one
+}
+
+// round is the work for one attempt.
+type round struct {
+	ctx    context.Context // ends with the attempt
+	cancel context.CancelFunc
+	owned  int // number of vnodes that capture or rest
+
+	opening *vnode.OpenAttempt // nil unless the checkpointer opens the attempt
+	untold  []vnode.ID         // vnodes that have not received opening yet
+
+	done    vnode.Set // vnodes that rest or have captured
+	next    bundle    // those of them that are in no segment yet
+	writing int       // segments that are not stored yet
+	packing int       // those of them that are not made yet
+	stored  int64     // bytes of the others
+
+	said   []protocol.Captured // repeated until the attempt is over
+	saidAt time.Time
+	shown  int // number of vnodes that were done at the last sign of progress
 }
 
 // NewCheckpointer returns the actor that makes the segments of an instance.
-func NewCheckpointer(here local.Parts, coordinator *cluster.Link, store Store) actor.Actor {
+func NewCheckpointer(here local.Parts, c cluster.Parts, reaches *Reaches, store Store) actor.Actor {
 	return &checkpointer{
-		store: store.Objects, near: store.Near, identity: store.Identity, packers: local.NewFreeList[backend.Packer](1),
-		process: here.Process, newest: here.Newest, system: here.System, watch: here.Watch, coordinator: coordinator,
+		process: here.Process, newest: here.Newest, system: here.System, watch: here.Watch, rests: here.Rests, gate: here.Gate,
+		coordinator: c.Coordinator, plans: c.Plans, reaches: reaches, writer: newSegmentWriter(here, c.Coordinator, store),
 	}
-}
-
-// work is a segment that is being made.
-type work struct {
-	attempt  vnode.Attempt
-	captures map[vnode.ID]vnode.Capture
-	ctx      context.Context // ends with the attempt
-	cancel   context.CancelFunc
-	goes     atomic.Bool // the segment is being made, and no try has failed
 }
 
 // Messages to the checkpointer, besides *vnode.OpenAttempt and vnode.Capture.
 type (
-	packedUp struct{ captured *protocol.Captured }
 	// Remind makes the checkpointer repeat what the coordinator may not have got.
 	Remind   struct{}
-	openMore struct{ attempt vnode.Attempt }
+	openMore struct{ round *round }
+	packed   struct{ round *round }
+	stored   struct {
+		round    *round
+		captured protocol.Captured
+	}
 )
 
 func (c *checkpointer) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *vnode.OpenAttempt:
-		c.begin(ctx, m)
+		c.begin(m)
 	case vnode.Capture:
-		c.take(ctx, m)
-	case packedUp:
-		if m.captured.Attempt == c.attempt {
-			c.said, c.saidAt = m.captured, time.Now()
+		c.take(&m)
+	case packed:
+		if m.round.packing--; m.round == c.round && m.round.whole() && m.round.packing == 0 {
+			c.watch.Packed()
+		}
+	case stored:
+		if m.round.writing--; m.round == c.round {
+			c.report(m.captured)
 		}
 	case Remind:
 		c.remind()
 	case openMore:
-		if m.attempt == c.attempt {
-			c.openMore(ctx)
+		if m.round == c.round {
+			c.openMore()
 		}
 	case *actor.Stopping:
-		if c.timer != nil {
-			c.timer.Stop()
-		}
 		c.drop()
 	}
 }
 
-// begin opens an attempt if there are no sources: the vnodes then capture when they receive the attempt, not at barriers. The
-// message may be repeated.
-func (c *checkpointer) begin(ctx actor.Context, m *vnode.OpenAttempt) {
-	owned, inForce := c.newest.OwnedUnder(m.Attempt.Version)
-	if m.Attempt.Compare(c.attempt) <= 0 || !inForce {
-		return
+// whole reports whether all vnodes rest or have captured.
+func (r *round) whole() bool { return r.done.Len() == r.owned }
+
+// rise makes a the newest attempt and gives up the one before, if that is lower. It returns the round of a; nil if a is over.
+func (c *checkpointer) rise(a vnode.Attempt) *round {
+	if a.Compare(c.attempt) > 0 {
+		c.drop()
+		c.attempt = a
+		if owned, inForce := c.newest.OwnedUnder(a.Version); inForce && len(owned) > 0 {
+			c.round = &round{owned: len(owned)}
+			c.round.ctx, c.round.cancel = context.WithCancel(c.process.Context())
+		}
 	}
-	c.rise(m.Attempt)
-	c.opening, c.untold = m, owned
-	for range maxOpening {
-		c.open(ctx)
+	if a != c.attempt {
+		return nil
 	}
-	c.openLater(ctx)
+	return c.round
 }
 
-func (c *checkpointer) openMore(ctx actor.Context) {
-	for range 1 + c.process.Capacity()/openShare {
-		c.open(ctx)
+// drop ends the round, and frees its captures.
+func (c *checkpointer) drop() {
+	if c.timer != nil {
+		c.timer.Stop()
 	}
-	c.openLater(ctx)
+	if r := c.round; r != nil {
+		r.cancel()
+		c.gate.Free(r.next.bytes)
+		r.next, c.round = bundle{}, nil
+	}
+}
+
+// begin takes an attempt, which may be repeated. If there are no sources, the vnodes capture when they receive it, not at barriers. Those that
+// rest do not even get it, unless their chains are to be compacted or they may have to stop for a move.
+func (c *checkpointer) begin(m *vnode.OpenAttempt) {
+	r := c.rise(m.Attempt)
+	if r == nil || r.opening != nil || len(m.View.Sources) > 0 {
+		return
+	}
+	owned, _ := c.newest.OwnedUnder(m.Attempt.Version)
+	all := c.reaches.NeedBases() || c.plans.CarriedOutBy(m.Attempt)
+	for _, v := range owned {
+		if rest := c.rests.Under(m.View, v); all || rest == nil || rest.Sizes.Replaces(c.reaches.Of(m.Attempt, v, rest.Sizes)) {
+			r.untold = append(r.untold, v)
+		} else {
+			r.done.Add(v)
+			r.next.rest(v, m.View.Epoch)
+		}
+	}
+	r.opening = m
+	for range maxOpening {
+		c.open()
+	}
+	if c.openLater(); len(r.untold) == 0 && r.whole() {
+		c.flush()
+	}
+}
+
+func (c *checkpointer) openMore() {
+	for range 1 + c.process.Capacity()/openShare {
+		c.open()
+	}
+	c.openLater()
 }
 
 // openLater arranges that more vnodes get the attempt soon.
-func (c *checkpointer) openLater(ctx actor.Context) {
-	if len(c.untold) == 0 {
-		return
-	}
-	root, self, next := ctx.ActorSystem().Root, ctx.Self(), openMore{c.attempt}
-	c.timer = time.AfterFunc(openEvery, func() { root.Send(self, next) })
-}
-
-// remind repeats the report of the newest segment, since the first one may have been lost. While captures arrive or the
-// segment is being made, it sends the coordinator a sign of progress.
-func (c *checkpointer) remind() {
-	if n := len(c.captures); n > c.taken || c.work != nil && c.work.goes.Load() {
-		c.taken = n
-		c.coordinator.Tell(wire.Working{Attempt: c.attempt})
-	}
-	if c.said == nil || c.said.Attempt != c.attempt || vnode.Epoch(c.attempt.Number) <= c.newest.SealedEpoch() {
-		c.said = nil
-		return
-	}
-	if time.Since(c.saidAt) > local.RepeatAfter {
-		c.saidAt = time.Now()
-		c.coordinator.Tell(*c.said)
+func (c *checkpointer) openLater() {
+	if r := c.round; len(r.untold) > 0 {
+		c.timer = time.AfterFunc(openEvery, func() { c.system.TellCheckpointer(openMore{r}) })
 	}
 }
 
-// rise makes a the newest attempt and gives up the one before, if that is lower.
-func (c *checkpointer) rise(a vnode.Attempt) {
-	if a.Compare(c.attempt) <= 0 {
-		return
-	}
-	c.drop()
-	c.attempt, c.captures, c.opening = a, map[vnode.ID]vnode.Capture{}, nil
-	c.taken = 0
-}
-
-func (c *checkpointer) drop() {
-	if c.work != nil {
-		c.work.cancel()
-		c.work = nil
+// open sends the attempt to the next vnode, unless that would only stand at the gate.
+func (c *checkpointer) open() {
+	if r := c.round; len(r.untold) > 0 && !c.gate.Full() {
+		c.system.TellVnode(r.untold[0], r.opening)
+		r.untold = r.untold[1:]
 	}
 }
 
-// open sends the attempt to the next vnode.
-func (c *checkpointer) open(ctx actor.Context) {
-	if c.opening != nil && len(c.untold) > 0 {
-		ctx.Send(c.system.Vnode(c.untold[0]), c.opening)
-		c.untold = c.untold[1:]
+// take takes the first capture of a vnode for an attempt. If a later activation has captured too, the seal ends it or makes it capture again.
+func (c *checkpointer) take(m *vnode.Capture) {
+	r := c.rise(m.Attempt)
+	if r == nil || r.done.Has(m.Vnode) {
+		c.gate.Free(m.Size())
+		return
+	}
+	r.done.Add(m.Vnode)
+	r.next.add(m)
+	if c.open(); r.whole() || r.next.bytes >= local.SegmentBytes {
+		c.flush()
+	} else {
+		c.watch.Captured(c.attempt, r.done.Len())
 	}
 }
 
-func (c *checkpointer) take(ctx actor.Context, m vnode.Capture) {
-	c.rise(m.Attempt)
-	if m.Attempt != c.attempt || c.captures == nil {
+// flush has the captures written that are in no segment yet.
+func (c *checkpointer) flush() {
+	r, a, b := c.round, c.attempt, c.round.next
+	r.next = bundle{}
+	c.watch.Captured(a, r.done.Len())
+	if len(b.captures) == 0 {
+		if r.packing == 0 {
+			c.watch.Packed()
+		}
+		c.report(b.report(a, c.process.Self()))
 		return
 	}
-	c.captures[m.Vnode] = m
-	c.open(ctx)
-	owned, inForce := c.newest.OwnedUnder(m.Attempt.Version)
-	if !inForce {
-		return // no segment is made, so that nobody may wait for it
-	}
-	c.watch.Captured(m.Attempt, len(c.captures))
-	if len(c.captures) < len(owned) {
-		return
-	}
-	w := &work{attempt: m.Attempt, captures: c.captures}
-	w.ctx, w.cancel = context.WithCancel(context.Background())
-	w.goes.Store(true)
-	c.work, c.captures = w, nil // captures of this attempt by a later activation of a vnode come too late
-	root, self := ctx.ActorSystem().Root, ctx.Self()
-	c.process.Background(func(bg context.Context) {
-		defer w.goes.Store(false)
-		if captured := c.pack(bg, w); captured != nil {
-			root.Send(self, packedUp{captured})
+	r.writing, r.packing = r.writing+1, r.packing+1
+	c.process.Background(func(context.Context) {
+		m, err := c.writer.write(r.ctx, a, &b, func() { c.system.TellCheckpointer(packed{r}) })
+		if c.gate.Free(b.bytes); err == nil {
+			c.system.TellCheckpointer(stored{r, m})
 		}
 	})
 }
 
-// pack makes the segment, stores it and reports it. If the attempt ends first, pack gives up and returns nil.
-func (c *checkpointer) pack(bg context.Context, w *work) *protocol.Captured {
-	ctx, cancel := context.WithCancel(bg)
-	defer cancel()
-	defer context.AfterFunc(w.ctx, cancel)()
-	a := w.attempt
-	id, err := uuid.NewV7()
-	if err != nil {
-		c.fail(a, err)
-		return nil
+// report tells the coordinator of a segment, or of vnodes that need none.
+func (c *checkpointer) report(m protocol.Captured) {
+	r := c.round
+	r.said, r.saidAt, r.stored = append(r.said, m), time.Now(), r.stored+m.Segment.Size
+	if r.whole() && r.writing == 0 {
+		c.watch.Written(c.attempt, r.stored)
 	}
-	packer := c.packer()
-	meta := backend.CaptureMeta(c.identity, a, c.process.Self(), id)
-	meta.Near = c.near
-	segment, err := packer.Encode(meta, captures(w.captures))
-	c.watch.Packed()
-	if err != nil {
-		c.fail(a, err)
-		return nil
-	}
-	again, err := c.put(ctx, w, segment)
-	if err != nil {
-		return nil
-	}
-	// A request that was given up may still read the packer's bytes, so the packer is not used again after a second try. A
-	// request that the store's client repeated by itself does no harm: the complete object already has the name.
-	if !again {
-		c.packers.Put(packer)
-	}
-	c.watch.Written(a, segment.Ref.Size)
-	c.process.Problems().Fine(putSegment)
-	m := protocol.Captured{Attempt: a, From: c.process.Self(), Segment: segment.Ref, Notes: make([]protocol.CaptureNote, 0, len(w.captures))}
-	parts := merger.Partials{Attempt: a, Parts: make([]merger.Partial, 0, len(w.captures))}
-	for v, x := range w.captures {
-		m.Notes = append(m.Notes, protocol.CaptureNote{Vnode: v, Slice: x.Slice, Base: x.Base, Positions: x.Sources, From: x.From, Behind: x.Behind})
-		parts.Parts = append(parts.Parts, merger.Partial{Vnode: v, Slice: x.Slice, Bytes: x.Partial})
-	}
-	m.Accepted = accepted(w.captures)
-	c.coordinator.Merge(parts)
 	c.coordinator.Tell(m)
-	return &m
 }
 
-// packer returns an unused packer: that of the last attempt, unless a request may still read its bytes.
-func (c *checkpointer) packer() *backend.Packer {
-	if p := c.packers.Take(); p != nil {
-		return p
+// remind repeats the reports, since they may have been lost. While captures arrive or segments are being made, it sends the
+// coordinator a sign of progress.
+func (c *checkpointer) remind() {
+	_, inForce := c.newest.OwnedUnder(c.attempt.Version)
+	if !inForce || vnode.Epoch(c.attempt.Number) <= c.newest.SealedEpoch() {
+		c.drop()
 	}
-	return new(backend.Packer)
-}
-
-const putSegment = local.PutSegment
-
-func (c *checkpointer) fail(a vnode.Attempt, err error) {
-	c.process.Problems().Failed(api.ProblemStore, putSegment, err)
-	c.coordinator.Tell(wire.CaptureFailed{Attempt: a})
-}
-
-// put creates the segment's object. It tries until the object exists or the attempt is over, and reports whether it made more
-// than one try.
-func (c *checkpointer) put(ctx context.Context, w *work, s backend.Segment) (again bool, err error) {
-	retry := backoff.ForIO()
-	for ; ; again = true {
-		end := c.process.Problems().Slow(api.ProblemStore, putSegment, local.ErrStoreSilent)
-		err := s.Put(ctx, c.store)
-		end()
-		if err == nil {
-			return again, nil
-		}
-		if ctx.Err() != nil {
-			return true, ctx.Err()
-		}
-		w.goes.Store(false)
-		c.process.Problems().Failed(api.ProblemStore, putSegment, err)
-		if err := retry.Wait(ctx); err != nil {
-			return true, err
+	r := c.round
+	if r == nil {
+		c.writer.tidy()
+		return
+	}
+	if n := r.done.Len(); n > r.shown && !r.whole() || r.writing > 0 && c.writer.goes() {
+		r.shown = n
+		c.coordinator.Tell(wire.Working{Attempt: c.attempt})
+	}
+	if time.Since(r.saidAt) > local.RepeatAfter {
+		r.saidAt = time.Now()
+		for i := range r.said {
+			c.coordinator.Tell(r.said[i])
 		}
 	}
-}
-
-func captures(all map[vnode.ID]vnode.Capture) []backend.Capture {
-	out := make([]backend.Capture, 0, len(all))
-	for _, v := range slices.Sorted(maps.Keys(all)) {
-		c := all[v]
-		out = append(out, backend.Capture{
-			Vnode: v, Slice: c.Slice, Base: c.Base, From: c.From, Entries: c.Entries, Positions: c.Producers, Delta: c.Delta, Partial: c.Partial, Outbox: c.Outbox,
-		})
-	}
-	return out
-}
-
-// accepted returns, by source, the time of the newest event that any of the vnodes has accepted.
-func accepted(all map[vnode.ID]vnode.Capture) map[string]vnode.Millis {
-	newest := map[string]vnode.Millis{}
-	for v := range all {
-		for source, at := range all[v].Accepted {
-			newest[source] = newest[source].Later(at)
-		}
-	}
-	return newest
 }

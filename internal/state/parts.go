@@ -43,7 +43,7 @@ func New[K vnode.Key, S any](here local.Parts, c cluster.Parts, replies *ingest.
 	return Parts[K, S]{
 		Epochs:    epochs,
 		Collector: newCollector(here, c.Coordinator, cfg.Store, epochs, cfg.Epoch),
-		Reaches:   newReaches(here.Newest, c.Plans),
+		Reaches:   newReaches(here.Newest, c.Plans, c.Changes),
 		Restorer:  newRestorer(here, c, cfg),
 		Reads:     newReads(here, c, replies, epochs, cfg),
 	}

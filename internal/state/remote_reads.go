@@ -123,7 +123,9 @@ func (rs *Reads[K, S]) askRemoteOnce(ctx context.Context, q wire.Query, patience
 	}
 	ticket, answers := rs.finds.put()
 	defer rs.finds.drop(ticket)
-	q.Ticket, q.Tip, q.Written = ticket, rs.newest.Load().View.Tips[q.Vnode], rs.replies.Written(q.Vnode)
+	if q.Ticket = ticket; !q.Sealed {
+		q.Tip, q.Written = rs.newest.Load().View.Tips[q.Vnode], rs.replies.Written(q.Vnode)
+	}
 	rs.system.Send(pid, q)
 	silence := time.NewTimer(patience)
 	defer silence.Stop()
@@ -168,11 +170,7 @@ func (rs *Reads[K, S]) AskedBy(peer string, q wire.Query) {
 		rs.peers.Tell(peer, wire.Answer{Ticket: q.Ticket, Lost: true})
 		return
 	}
-	x := &vnode.Query[K, S]{
-		Tip: q.Tip, Written: q.Written,
-		Run:  func(s *vnode.Slice[K, S], w *vnode.View) { rs.answer(peer, q, s, w) },
-		Lost: func() { rs.peers.Tell(peer, wire.Answer{Ticket: q.Ticket, Lost: true}) },
-	}
+	x := rs.queryOf(q, func(x wire.Answer) { rs.tellInParts(peer, x) })
 	if !q.All {
 		rs.vnodes[q.Vnode].Ask(x)
 		return
@@ -180,8 +178,17 @@ func (rs *Reads[K, S]) AskedBy(peer string, q wire.Query) {
 	rs.process.Spawn(func() { rs.vnodes[q.Vnode].Ask(x) })
 }
 
-// answer sends what another instance has asked for.
-func (rs *Reads[K, S]) answer(peer string, q wire.Query, s *vnode.Slice[K, S], w *vnode.View) {
+// queryOf returns the query to a vnode of this instance that gives the whole answer to q.
+func (rs *Reads[K, S]) queryOf(q wire.Query, give func(wire.Answer)) *vnode.Query[K, S] {
+	return &vnode.Query[K, S]{
+		Tip: q.Tip, Written: q.Written,
+		Run:  func(s *vnode.Slice[K, S], w *vnode.View) { give(rs.answer(q, s, w)) },
+		Lost: func() { give(wire.Answer{Ticket: q.Ticket, Lost: true}) },
+	}
+}
+
+// answer reads what a query asks for.
+func (rs *Reads[K, S]) answer(q wire.Query, s *vnode.Slice[K, S], w *vnode.View) wire.Answer {
 	x := wire.Answer{
 		Ticket: q.Ticket, Version: w.Assignment.Version, Incarnation: rs.process.Self().Incarnation, Epoch: w.Epoch,
 		AppVersion: rs.states.version, Found: true, Last: true,
@@ -192,19 +199,23 @@ func (rs *Reads[K, S]) answer(peer string, q wire.Query, s *vnode.Slice[K, S], w
 			return err
 		}
 		k, err := rs.keys.Decode(q.Key)
-		if err == nil {
-			x.Data, x.Found, err = rs.encodeState(s, rs.keys.Hash(k), k)
+		if err != nil {
+			return err
+		}
+		hash := rs.keys.Hash(k)
+		if x.Lost = q.Sealed && (w.Tips[q.Vnode] != q.Tip || !s.Unchanged(hash, k)); !x.Lost {
+			x.Data, x.Found, err = rs.encodeState(s, hash, k)
 		}
 		return err
 	})
-	rs.tellInParts(peer, x, err)
-}
-
-// tellInParts sends an answer, or an error in its place.
-func (rs *Reads[K, S]) tellInParts(peer string, x wire.Answer, err error) {
 	if err != nil {
 		x.Err, x.Data = err.Error(), nil
 	}
+	return x
+}
+
+// tellInParts sends an answer.
+func (rs *Reads[K, S]) tellInParts(peer string, x wire.Answer) {
 	for ; len(x.Data) > partSize; x.Part++ {
 		part := x
 		part.Data, part.Last = x.Data[:partSize], false

@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// GetSealed reads the state of a key at the newest sealed epoch from the store. After [backend.ErrCollected], a newer epoch has it.
+// GetSealed reads the state of a key at the newest sealed epoch: from its vnode if the key has not changed since, else from the store.
+// After [backend.ErrCollected], a newer epoch has it.
 func (rs *Reads[K, S]) GetSealed(ctx context.Context, k K) (s S, found bool, epoch vnode.Epoch, err error) {
 	if err := rs.keys.Check(k); err != nil {
 		return s, false, 0, fmt.Errorf("get sealed: %w", err)
@@ -19,12 +22,15 @@ func (rs *Reads[K, S]) GetSealed(ctx context.Context, k K) (s S, found bool, epo
 	if err != nil {
 		return s, false, 0, fmt.Errorf("get sealed: %w", rs.because(err))
 	}
+	v, key := vnode.Of(rs.keys.Hash(k), rs.process.Capacity()), rs.keys.Append(nil, k)
+	if s, found, err := rs.getUnchanged(ctx, wire.Query{Vnode: v, Key: key, Tip: rec.Tips[v], Sealed: true}); err == nil {
+		return s, found, rec.Epoch, nil
+	}
 	codec, err := rs.states.of(rec.StateVersion)
 	if err != nil {
 		return s, false, 0, fmt.Errorf("get sealed: %w", err)
 	}
-	v := vnode.Of(rs.keys.Hash(k), rs.process.Capacity())
-	want := string(rs.keys.Append(nil, k))
+	want := string(key)
 	slices := backend.Restorer{Objects: rs.store, Record: rec}
 	err = slices.Restore(ctx, []vnode.ID{v}, func(r backend.RestoredSlice) error {
 		return r.Apply(func(e vnode.Entry) (err error) {
@@ -42,6 +48,34 @@ func (rs *Reads[K, S]) GetSealed(ctx context.Context, k K) (s S, found bool, epo
 		return s, false, 0, fmt.Errorf("get sealed: %w", rs.because(rs.missed(ctx, rec, err)))
 	}
 	return s, found, rec.Epoch, nil
+}
+
+// unchangedTime is how long GetSealed waits for a vnode, which may be blocked or away, before it reads the store.
+const unchangedTime = 100 * time.Millisecond
+
+// getUnchanged asks a vnode once for the sealed state of a key. After any error the store has the answer.
+func (rs *Reads[K, S]) getUnchanged(ctx context.Context, q wire.Query) (s S, found bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, unchangedTime)
+	defer cancel()
+	var x wire.Answer
+	if rs.newest.Load().Owns(q.Vnode) {
+		answers := make(chan wire.Answer, 1)
+		rs.vnodes[q.Vnode].Ask(rs.queryOf(q, func(x wire.Answer) { answers <- x }))
+		select {
+		case x = <-answers:
+		case <-ctx.Done():
+			x.Lost = true
+		}
+	} else {
+		err = rs.askRemoteOnce(ctx, q, unchangedTime, func(part wire.Answer) { part.Data = part.Join(x.Data); x = part })
+	}
+	if err != nil || x.Lost || x.Err != "" || x.AppVersion != rs.states.version {
+		return s, false, errLost
+	}
+	if x.Found {
+		err = guarded(func() error { return rs.state.Decode(x.Data, &s) })
+	}
+	return s, x.Found, err
 }
 
 // ScanAt calls yield with the state of every key at a retained or pinned epoch, until yield returns false.

@@ -38,6 +38,10 @@ func (rs *Reads[K, S]) Survey(ctx context.Context, instance string) (answer []by
 func (rs *Reads[K, S]) SurveyedBy(peer string, s wire.Survey, describe func() ([]byte, error)) {
 	rs.process.Spawn(func() {
 		data, err := describe()
-		rs.tellInParts(peer, wire.Answer{Ticket: s.Ticket, Last: true, Data: data}, err)
+		x := wire.Answer{Ticket: s.Ticket, Last: true, Data: data}
+		if err != nil {
+			x.Err, x.Data = err.Error(), nil
+		}
+		rs.tellInParts(peer, x)
 	})
 }

@@ -63,6 +63,11 @@ func (m cborModes) appendCaptured(b []byte, c *protocol.Captured) ([]byte, error
 		w.str(source)
 		w.uint(uint64(c.Accepted[source]))
 	}
+	w.uint(uint64(c.Heard))
+	w.uint(uint64(len(c.Resting)))
+	for _, word := range c.Resting {
+		w.uint(word)
+	}
 	return w.b, nil
 }
 
@@ -114,6 +119,10 @@ func (m cborModes) decodeCaptured(b []byte) (*protocol.Captured, error) {
 			c.Accepted = map[string]vnode.Millis{}
 		}
 		c.Accepted[r.str()] = vnode.Millis(r.uint())
+	}
+	c.Heard = vnode.Epoch(r.uint())
+	for range r.count(1) {
+		c.Resting = append(c.Resting, r.uint())
 	}
 	return c, r.end("captured")
 }

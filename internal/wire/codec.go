@@ -21,7 +21,8 @@ import (
 //	            each its position, whether it refuses, whether it has a value, its text, and the declared errors that it is; positions seen
 //	3 record    see backend.RecordWire
 //	4 captured  attempt, CBOR of the segment (text), positions (a table), number of notes, and of each its vnode, slice,
-//	            base, reach, place in the table and whether it is behind; number of accepted times, and of each its source and time
+//	            base, reach, place in the table and whether it is behind; number of accepted times, and of each its source and time;
+//	            the epoch heard; the set of resting vnodes, as a number of words and the words
 //	5 partials  attempt, number, and of each its vnode, slice and text
 //	6 control   CBOR of control
 //	7 lane      parts, each a tag with its source, its base, and its events: a tag, the slot and the text; a last tag; vnode, header, whether

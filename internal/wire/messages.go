@@ -68,6 +68,8 @@ type Query struct {
 	// Tip is the newest sealed slice that the asking instance knows, and Written are its events. The answer must include both.
 	Tip     vnode.SliceID
 	Written []vnode.Written `cbor:",omitempty"`
+	// Sealed asks for the state of the key in exactly the slice Tip. If the vnode does not have that any more, the answer is lost.
+	Sealed bool `cbor:",omitempty"`
 }
 
 // Survey asks a member for its part of an overview, as JSON.

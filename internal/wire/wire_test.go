@@ -49,7 +49,7 @@ func wireFrames(t testing.TB, w coder) [][]byte {
 	}))
 	positions := vnode.Positions{"flights-0": {At: 140}}
 	add(w.encode(protocol.Captured{
-		Attempt: attempt, Segment: backend.SegmentRef{Epoch: 41, Instance: "n1", ID: id(2), Size: 99, Through: 41},
+		Attempt: attempt, Segment: backend.SegmentRef{Epoch: 41, Instance: "n1", ID: id(2), Size: 99, Through: 41}, Resting: vnode.Set{1 << 63}, Heard: 40,
 		Notes: []protocol.CaptureNote{
 			{Vnode: 1, Slice: slice(4), Base: slice(3), Positions: positions}, {Vnode: 2, Slice: slice(5), Base: vnode.SliceID{}, Positions: positions},
 		},

@@ -1,0 +1,143 @@
+package vnode
+
+import (
+	"fmt"
+	"maps"
+
+	"github.com/sheaf-go/sheaf/internal/gate"
+)
+
+// Capture is the result of a vnode's capture at a barrier (I3).
+type Capture struct {
+	CaptureOrder
+	Vnode   ID
+	Entries int
+	Delta   []byte
+	Partial []byte // partials of all results, see [PartialOf]
+	Outbox  []byte // see [Outbox]
+	From    Epoch
+
+	Accepted map[string]Millis // with event time, by source: time of the newest event that was not rejected, if no record has that yet
+	Behind   bool              // wake-ups are due by event time, and left for the next epoch
+	Rests    bool              // nothing was captured, since the sealed slice is the state at the barrier
+}
+
+// Size returns the number of bytes that the capture holds.
+func (c *Capture) Size() int { return len(c.Delta) + len(c.Partial) + len(c.Outbox) }
+
+// gateOf returns the gate of an instance; nil if it has none.
+func gateOf[K Key, E, S any](inst Instance[K, E, S]) *gate.Gate {
+	if gating, is := inst.(interface{ Gate() *gate.Gate }); is {
+		return gating.Gate()
+	}
+	return nil
+}
+
+// gatedStep is a step whose events are applied, and whose capture waits for a place.
+type gatedStep[E any] struct {
+	Step
+	batch *Batch[E]
+}
+
+// pass goes on with the step that has waited, and then with all that came meanwhile.
+func (a *Actor[K, E, S]) pass() {
+	waited := a.gated
+	if a.gated, a.inGate = nil, true; waited == nil { // its activation has ended
+		a.leaveGate(0)
+		return
+	}
+	waited.Apply, waited.Lanes = false, nil
+	a.do(waited.Step, waited.batch)
+	if a.view != nil {
+		a.learn(a.view)
+	}
+	if a.opened != nil {
+		a.open(a.opened)
+	}
+	a.release()
+}
+
+func (a *Actor[K, E, S]) leaveGate(captured int) {
+	if a.inGate {
+		a.inGate = false
+		a.gate.Leave(captured)
+	}
+}
+
+// capture carries out an order. It returns false if that has to wait for a [gate.Pass].
+func (a *Actor[K, E, S]) capture(o *CaptureOrder) bool {
+	sizes := a.slice.Sizes()
+	reach := a.inst.Reach(o.Attempt, a.id, sizes)
+	c := Capture{CaptureOrder: *o, Vnode: a.id}
+	c.Rests = !a.inGate && a.unchanged() && !sizes.Replaces(reach) && a.board.MayRest() && a.rules.Rest(o)
+	if !c.Rests {
+		if a.inGate = a.inGate || a.gate.Enter(int(a.id)); !a.inGate {
+			return false
+		}
+		a.fill(&c, reach, sizes.atMost(reach))
+		a.leaveGate(c.Size())
+		a.note(false)
+		a.answers.hurried = false
+	}
+	a.inst.Capture(c)
+	if a.inst.Moves(o.Attempt, a.id) {
+		a.rules.Stop(o.Attempt)
+	}
+	return true
+}
+
+// firstRoom is the most memory with which a delta begins, in bytes: the entries of the last one may have been much larger.
+const firstRoom = 1 << 20
+
+// fill copies every change since an epoch and folds the partial, both in this turn (I3).
+func (a *Actor[K, E, S]) fill(c *Capture, reach Epoch, entries int) {
+	a.doing = "capture"
+	a.watch.Enter(caller[K, E, S]{a})
+	c.Accepted, c.Behind = a.accepted.unsealed(a.rules.view), a.behind
+	room := min(entries*a.each, firstRoom)
+	delta, taken, err := a.slice.Capture(make([]byte, 0, room+room/8), reach, Epoch(c.Attempt.Number))
+	if err != nil {
+		panic(fmt.Errorf("capture: %w", err))
+	}
+	if most := a.app.MaxStates; most > 0 && len(delta) > most && !a.poison.unfit.reached(1) { // a second replay would find no more
+		panic(overfull("states", len(delta), most))
+	}
+	if err := checkReadable(a.app.State, delta); err != nil {
+		panic(fmt.Errorf("decode a captured state again: %w", err))
+	}
+	c.Delta, c.Entries, c.From = delta, taken.Entries, taken.From
+	if taken.Entries > 0 {
+		a.each = len(delta)/taken.Entries + 1
+	}
+	a.gauge.SetSize(a.slice.Len(), a.each)
+	if taken.Deeper { // the replaced slices may hold positions that this capture does not change
+		c.Producers = c.All
+	}
+	if a.outbox != nil {
+		c.Outbox = a.outbox.Capture(&c.CaptureOrder)
+	}
+	if len(c.Producers) > 0 || len(c.Outbox) > 0 {
+		a.slice.Needed()
+	}
+	a.marks[c.Mark] = taken.Mark
+	maps.DeleteFunc(a.marks, func(n uint64, _ Mark) bool { return n+maxPending <= c.Mark })
+	if len(a.app.Results) > 0 {
+		a.watch.Step(func() { a.doing = "fold" })
+		if c.Partial, err = a.partials.of(a.slice); err != nil {
+			panic(fmt.Errorf("encode the partials: %w", err))
+		}
+	}
+	a.watch.Leave()
+}
+
+// seal lets the slice forget the changes that are in a sealed capture or an earlier one.
+func (a *Actor[K, E, S]) seal(number uint64) {
+	a.slice.Sealed(a.marks[number])
+	if a.outbox != nil {
+		a.outbox.Sealed(number)
+		a.reportOutbox()
+	}
+	maps.DeleteFunc(a.marks, func(n uint64, _ Mark) bool { return n <= number })
+	a.poison.forget(a.rules)
+	a.answers.forget(a.rules)
+}
