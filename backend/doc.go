@@ -35,7 +35,7 @@
 //
 //	offset  size  content
 //	0       8     magic "SHEAFREC"
-//	8       4     format: 3, or 4 from the first record on that has a field of that format
+//	8       4     format: 3, or 4 from the first record on that has a field of that format, or a tip of an older epoch
 //	12      …     body, a zstd frame; inside, at most 16 MiB: the message Record of recordpb/record.proto
 //	end-32  32    SHA-256 of everything before it: the next record names this one by it
 //

@@ -23,7 +23,8 @@ const privateDir = ".sheaf"
 // This driver
 //
 //   - writes an unfinished file in a directory of its own, syncs it, links it to its name (or renames it and replaces the
-//     old file), then syncs the directories above: an object is complete and durable, or absent;
+//     old file), then syncs the directories above: an object is complete and durable, or absent. Only new
+//     segments are written in their places ([inPlaceWriter]);
 //   - lets the file system decide which creator wins: link(2) fails if the name is taken. It needs hard links, which
 //     ext4, xfs, btrfs, zfs, tmpfs, APFS, NTFS and NFS have, and FAT has not;
 //   - allows any number of processes on one root.

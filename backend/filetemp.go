@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"sync/atomic"
 
 	"github.com/gofrs/flock"
@@ -20,6 +21,9 @@ type tempDir struct {
 	path string
 	lock *flock.Flock
 	last atomic.Uint64 // number of the newest file
+
+	mu    sync.Mutex    // guards spare
+	spare chan *os.File // gets the file of prepare, or nil if that failed; nil if none is prepared
 }
 
 // openTempDir makes a temp directory for the store at root.
@@ -80,8 +84,49 @@ func removeDead(base string) {
 	}
 }
 
-// create opens a new file.
+// prepare makes the next file ahead, unless that is done. The first sync of a file may have to write its directory too, which then does not
+// delay the record that goes into it.
+func (t *tempDir) prepare(d disk) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.spare != nil {
+		return
+	}
+	made := make(chan *os.File, 1)
+	t.spare = made
+	go func() {
+		f, err := t.open()
+		if err == nil && d.sync(f) != nil { // a later sync of this file might not report the error again
+			_, _, f = f.Close(), os.Remove(f.Name()), nil
+		}
+		made <- f
+	}()
+}
+
+// takeSpare returns the file that was prepared; nil if there is none.
+func (t *tempDir) takeSpare() *os.File {
+	t.mu.Lock()
+	made := t.spare
+	t.spare = nil
+	t.mu.Unlock()
+	if made == nil {
+		return nil
+	}
+	return <-made
+}
+
+// create returns an empty file.
 func (t *tempDir) create() (*os.File, error) {
+	if f := t.takeSpare(); f != nil {
+		if _, err := os.Lstat(f.Name()); err == nil {
+			return f, nil
+		}
+		_ = f.Close() // the store was removed meanwhile
+	}
+	return t.open()
+}
+
+func (t *tempDir) open() (*os.File, error) {
 	name := filepath.Join(t.path, strconv.FormatUint(t.last.Add(1), 10))
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if errors.Is(err, fs.ErrNotExist) && os.MkdirAll(t.path, 0o777) == nil { // a copy replaced the store
@@ -92,6 +137,9 @@ func (t *tempDir) create() (*os.File, error) {
 
 // close removes the directory and frees its lock.
 func (t *tempDir) close() error {
+	if f := t.takeSpare(); f != nil {
+		_ = f.Close() // it is empty
+	}
 	err := os.RemoveAll(t.path)
 	lockErr := t.lock.Close()
 	if err != nil {

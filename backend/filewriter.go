@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	"gocloud.dev/blob/driver"
+
+	"github.com/sheaf-go/sheaf/internal/layout"
 )
 
 var (
@@ -39,6 +41,9 @@ var (
 
 // NewTypedWriter implements [driver.Bucket].
 func (d *fileDriver) NewTypedWriter(ctx context.Context, key, _ string, opts *driver.WriterOptions) (driver.Writer, error) {
+	if final, err := d.path(key); err == nil && d.temp != nil && layout.IsUnnamed(ctx, key) {
+		return d.newInPlaceWriter(ctx, final)
+	}
 	w, err := d.newWriter(ctx, key, opts)
 	if err != nil {
 		return nil, err

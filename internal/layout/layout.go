@@ -3,6 +3,7 @@ package layout
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 )
 
@@ -40,3 +41,13 @@ func ReadNotice(data []byte) (why string, is bool) {
 
 // UnknownLog stands for the log of a source in a store of format 1, which did not name logs. The first reader of the source replaces it.
 const UnknownLog = "(not named by format 1)"
+
+type unnamedKey struct{}
+
+// Unnamed returns the context for creating a segment whose key nobody else uses, and that no record names before the create has succeeded.
+func Unnamed(ctx context.Context, key string) context.Context {
+	return context.WithValue(ctx, unnamedKey{}, key)
+}
+
+// IsUnnamed reports whether a context says that of a key. The object then need not appear whole.
+func IsUnnamed(ctx context.Context, key string) bool { return ctx.Value(unnamedKey{}) == key }

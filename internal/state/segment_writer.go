@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/backoff"
 	"github.com/sheaf-go/sheaf/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/layout"
 	"github.com/sheaf-go/sheaf/internal/local"
 	"github.com/sheaf-go/sheaf/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -94,7 +95,7 @@ func (w *segmentWriter) pack(packer *backend.Packer, a vnode.Attempt, b *bundle)
 // put tries once to create the object of a segment.
 func (w *segmentWriter) put(ctx context.Context, s backend.Segment) error {
 	end := w.process.Problems().Slow(api.ProblemStore, putSegment, local.ErrStoreSilent)
-	err := s.Put(ctx, w.store.Objects)
+	err := s.Put(layout.Unnamed(ctx, s.Ref.Key()), w.store.Objects)
 	if end(); err != nil && ctx.Err() == nil {
 		w.process.Problems().Failed(api.ProblemStore, putSegment, err)
 	}
