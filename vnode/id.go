@@ -12,7 +12,12 @@ const MaxCapacity = 65_535
 type ID uint16
 
 // Of returns the vnode that owns the keys with a hash (see [KeyOps.Hash]): hash % capacity.
-func Of(hash uint64, capacity int) ID { return ID(hash % uint64(capacity)) }
+func Of(hash uint64, capacity int) ID {
+	if capacity&(capacity-1) == 0 && capacity > 0 { // a division takes longer than the hash
+		return ID(hash & uint64(capacity-1))
+	}
+	return ID(hash % uint64(capacity))
+}
 
 // Set is a set of vnodes: a bitmap that grows to its highest member. The zero Set is empty.
 type Set []uint64

@@ -12,6 +12,7 @@ type Walker[T any] struct {
 	walk
 	root    *layout
 	mutable bool
+	texts   []uintptr // offsets of the strings, if a T refers to nothing else
 }
 
 // For returns the walker of T; nil if a T refers to no memory, so that such events cost nothing.
@@ -22,15 +23,32 @@ func For[T any]() *Walker[T] {
 	if root == nil {
 		return nil
 	}
-	return &Walker[T]{walk: walk{layouts: all, seen: map[reference]reflect.Value{}}, root: root, mutable: root.mutable()}
+	return &Walker[T]{walk: walk{layouts: all, seen: map[reference]reflect.Value{}}, root: root, mutable: root.mutable(), texts: textsOf(root)}
+}
+
+// textsOf returns the offsets of the fields of a struct if all that refer to memory are strings, as in most events; else nil.
+func textsOf(l *layout) (offsets []uintptr) {
+	for _, f := range l.fields {
+		if f.layout.kind != reflect.String {
+			return nil
+		}
+		offsets = append(offsets, f.offset)
+	}
+	return offsets
 }
 
 // Mutable reports whether an assigned T shares memory with the original that either may change. The walker may be nil.
 func (w *Walker[T]) Mutable() bool { return w != nil && w.mutable }
 
 // Size estimates the bytes that a value refers to, without its own.
-func (w *Walker[T]) Size(v *T) int64 {
-	n := w.size(w.root, unsafe.Pointer(v))
+func (w *Walker[T]) Size(v *T) (n int64) {
+	if w.texts != nil {
+		for _, offset := range w.texts {
+			n += int64(len(*(*string)(unsafe.Add(unsafe.Pointer(v), offset))))
+		}
+		return n
+	}
+	n = w.size(w.root, unsafe.Pointer(v))
 	w.forget()
 	return n
 }

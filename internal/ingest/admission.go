@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
@@ -10,10 +11,8 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-const (
-	halfEvery = 1 << 14 // events that a producer with a half-full history takes between two requests for an epoch
-	lateEvery = 1 << 8  // events between two looks whether an epoch is late
-)
+// lateEvery is the number of events between two looks whether an epoch is late.
+const lateEvery = 1 << 8
 
 // admission decides whether the next event of a plain producer must wait (I8). The producer's lock guards it.
 type admission[E any] struct {
@@ -24,8 +23,8 @@ type admission[E any] struct {
 	routing     *cluster.Routing
 	history     *history[E]
 
-	looked    uint64 // position / lateEvery at the last look whether an epoch is late
-	hurriedAt uint64 // position / halfEvery at the last request for an epoch
+	looked  uint64 // position / lateEvery at the last look whether an epoch is late
+	freedBy int64  // the history's freed bytes from which the last request for an epoch counts as fulfilled
 }
 
 func newAdmission[K vnode.Key, E any](name string, to target[K, E], h *history[E]) admission[E] {
@@ -33,11 +32,12 @@ func newAdmission[K vnode.Key, E any](name string, to target[K, E], h *history[E
 }
 
 // pause returns how long the next event waits before another look at the limits; 0 if it is within them. The bytes in flight are those to
-// its vnode's instance. Once half of the history is full, pause requests an epoch, so that callers seldom wait.
+// its vnode's instance. Once half of the history is full, pause requests an epoch, so that callers seldom wait. It does so again only when
+// that epoch is sealed: a request while it is open would cause a second one, with few events.
 func (a *admission[E]) pause(inFlight int64) time.Duration {
 	size, at := a.history.size(), a.history.at()
-	if size >= a.limits.History/2 && a.hurriedAt != at/halfEvery {
-		a.hurriedAt = at / halfEvery
+	if size >= a.limits.History/2 && a.history.freed >= a.freedBy {
+		a.freedBy = a.history.freed + size/2
 		a.coordinator.Tell(wire.Hurry{})
 	}
 	switch full := size >= a.limits.History; {
@@ -54,6 +54,11 @@ func (a *admission[E]) pause(inFlight int64) time.Duration {
 		a.looked = at / lateEvery
 	}
 	return 0
+}
+
+// room returns a number of events that are within the limits, even if each begins a batch.
+func (a *admission[E]) room() int64 {
+	return min(a.limits.History-a.history.size(), a.limits.InFlight-slices.Max(a.history.inFlight())) / weightOf[E](1)
 }
 
 // limit names the limit that makes senders wait; empty if none does.

@@ -26,8 +26,10 @@ type history[E any] struct {
 	rules    *protocol.ProducerRules[*keptBatch[E]]
 	buffers  []*keptBatch[E] // one per vnode
 	buffered int             // events in buffers
-	unsealed int64           // bytes of batches that are not sealed, with those in buffers
-	free     sync.Pool       // empty *keptBatch[E] with room for a full batch
+	staging  staging[E]
+	unsealed int64     // bytes of batches that are not sealed, with those in buffers
+	freed    int64     // bytes of all batches that were sealed
+	free     sync.Pool // empty *keptBatch[E] with room for a full batch
 	flights  flights
 	stopped  bool // the producer has ended: events that it reported as lost must not count later
 }
@@ -46,10 +48,10 @@ func newHistory[K vnode.Key, E any](of generation, to target[K, E], owner batchO
 }
 
 // at is the position of the newest event.
-func (h *history[E]) at() uint64 { return h.rules.At() }
+func (h *history[E]) at() uint64 { return h.rules.At() + uint64(len(h.staging.items)) }
 
 // size is the number of unsealed bytes.
-func (h *history[E]) size() int64 { return h.unsealed }
+func (h *history[E]) size() int64 { return h.unsealed + wire.BytesOf[E](len(h.staging.items)) }
 
 // inFlight returns the bytes that are sent and not finished, by [cluster.Routes.Dest].
 func (h *history[E]) inFlight() []int64 { return h.flights.bytes }
@@ -112,7 +114,7 @@ func (h *history[E]) makeRoom(v vnode.ID) {
 }
 
 func (h *history[E]) sendBuffers() {
-	if h.buffered == 0 {
+	if h.unstage(); h.buffered == 0 {
 		return
 	}
 	for v := range h.buffers {
@@ -196,7 +198,7 @@ func (h *history[E]) sendSilent(all bool) {
 
 // sendTo sends what waits for v, and returns the position of v's newest event; 0 if there is none.
 func (h *history[E]) sendTo(v vnode.ID) uint64 {
-	if h.waitingFor(v) {
+	if h.unstage(); h.waitingFor(v) {
 		h.sendBuffer(v)
 	}
 	return h.rules.Sent(v)
@@ -216,7 +218,8 @@ func (h *history[E]) finished(k *keptBatch[E], b *vnode.Batch[E]) {
 func (h *history[E]) replied(r vnode.Reply) (superseded bool) {
 	h.flights.hear(r.Vnode)
 	again, superseded := h.rules.Reply(r, func(k *keptBatch[E]) {
-		h.unsealed -= weightOf[E](len(k.batch.Items)) + k.payload
+		size := weightOf[E](len(k.batch.Items)) + k.payload
+		h.unsealed, h.freed = h.unsealed-size, h.freed+size
 		k.sealed = true
 		h.recycle(k)
 	})
@@ -228,6 +231,7 @@ func (h *history[E]) replied(r vnode.Reply) (superseded bool) {
 
 // left counts the events that are not known to be sealed, and returns the position of the first.
 func (h *history[E]) left() (n int, first uint64) {
+	h.unstage()
 	count := func(k *keptBatch[E]) {
 		if len(k.batch.Items) == 0 {
 			return
@@ -248,7 +252,10 @@ func (h *history[E]) left() (n int, first uint64) {
 func (h *history[E]) stop() { h.stopped = true }
 
 // release frees the buffers of a history that is stopped and holds nothing.
-func (h *history[E]) release() { clear(h.buffers) }
+func (h *history[E]) release() {
+	clear(h.buffers)
+	h.staging = staging[E]{}
+}
 
 // keptBatch is a batch that is kept until it is sealed, and may be sent more than once.
 type keptBatch[E any] struct {
@@ -267,27 +274,19 @@ type batchOwner[E any] interface {
 // Finish is called in a vnode's turn, or by the transport.
 func (k *keptBatch[E]) Finish(b *vnode.Batch[E]) { k.owner.finished(k, b) }
 
-// takeBuffer returns v's events, and leaves an empty buffer. A few events are copied, since they may be kept for a whole epoch, and the
-// memory of a large buffer with them.
+// takeBuffer returns a copy of v's events, and empties its buffer. That stays in the processor's cache, unlike memory that was kept for an epoch.
 func (h *history[E]) takeBuffer(v vnode.ID) *keptBatch[E] {
-	k := h.buffers[v]
-	size := cap(k.batch.Items)
-	if len(k.batch.Items) < size/2 {
-		few := &keptBatch[E]{owner: h.owner}
-		few.batch.Run, few.batch.Asks = vnode.Run[E]{Base: k.batch.Base, Items: slices.Clone(k.batch.Items)}, k.batch.Asks
-		k.batch.Reset()
-		few.payload, k.payload = k.payload, 0
-		return few
+	from := h.buffers[v]
+	var k *keptBatch[E]
+	if len(from.batch.Items) >= h.batch {
+		k, _ = h.free.Get().(*keptBatch[E])
 	}
-	if size >= h.batch {
-		h.buffers[v], _ = h.free.Get().(*keptBatch[E])
-	} else {
-		h.buffers[v] = nil
+	if k == nil {
+		k = &keptBatch[E]{owner: h.owner}
 	}
-	if h.buffers[v] == nil {
-		h.buffers[v] = &keptBatch[E]{owner: h.owner}
-		h.buffers[v].batch.Items = make([]vnode.Item[E], 0, min(size, h.batch))
-	}
+	k.batch.Base, k.batch.Items, k.batch.Asks = from.batch.Base, append(k.batch.Items, from.batch.Items...), from.batch.Asks
+	k.payload, from.payload = from.payload, 0
+	from.batch.Reset()
 	return k
 }
 

@@ -53,12 +53,24 @@ func (p *Producer[K, E]) take(ctx context.Context, e E, ask *asking) (position u
 	if err != nil {
 		return 0, fmt.Errorf("send to producer %s: %w", p.name, err)
 	}
+	live := ctx.Err() == nil
 	p.mu.Lock()
+	if ask == nil && live && p.history.stages() && p.refuses() == nil {
+		position = p.history.stage(e, hash)
+		p.mu.Unlock()
+		return position, nil
+	}
 	defer p.mu.Unlock()
+	return p.admitted(ctx, e, hash, ask)
+}
+
+// admitted is take for an event that has to pass the limits. The caller holds the lock.
+func (p *Producer[K, E]) admitted(ctx context.Context, e E, hash uint64, ask *asking) (position uint64, err error) {
 	v := vnode.Of(hash, p.process.Capacity())
 	if err := p.admit(ctx, func() int64 { return p.history.inFlight()[p.routing.Route().Dest[v]] }); err != nil {
 		return 0, fmt.Errorf("send to producer %s: %w", p.name, err)
 	}
+	p.history.unstage()
 	p.setWrites(true)
 	alone := p.history.alone()
 	if ask != nil {
@@ -74,6 +86,7 @@ func (p *Producer[K, E]) take(ctx context.Context, e E, ask *asking) (position u
 		p.history.sendBuffer(v)
 	default:
 		p.linger.start(p.history.at())
+		p.history.openStage(p.admission.room())
 	}
 	return p.history.at(), nil
 }
@@ -91,6 +104,7 @@ func (p *Producer[K, E]) SendBatch(ctx context.Context, events []E) (position ui
 	if err := p.admit(ctx, func() int64 { return slices.Max(p.history.inFlight()) }); err != nil {
 		return 0, fmt.Errorf("send to producer %s: %w", p.name, err)
 	}
+	p.history.unstage()
 	p.setWrites(true)
 	alone := p.history.alone()
 	for i, hash := range hashes {

@@ -71,13 +71,12 @@ func (p *Producer[K, E]) fail(err error) {
 }
 
 func (p *Producer[K, E]) end(err error) {
-	if p.err == nil {
+	if p.history.stop(); p.err == nil {
 		if errors.Is(err, api.ErrFenced) {
 			err = p.fenced()
 		}
 		p.err = err
 	}
-	p.history.stop()
 	p.linger.stop()
 }
 
