@@ -41,6 +41,9 @@ func (p publisher[K, E, S]) Publish(rec *backend.Record, sealed bool) {
 	}
 	p.cluster.Elastic.NoteVersion(k)
 	p.state.Restorer.RestoreGained(old, k)
+	if sealed {
+		p.local.Crowd.Sealed() // before any vnode answers
+	}
 	p.local.Rests.Publish(k)
 	p.ingest.Sources.Learn(old, k)
 	if sealed {

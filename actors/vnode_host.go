@@ -30,6 +30,7 @@ type vnodeHost[E any] struct {
 	meters      *local.Meters
 	watch       *local.Stopwatch
 	rests       *local.Rests
+	crowd       *local.Crowd
 	gate        *gate.Gate
 	reaches     *state.Reaches
 	restore     func(vnode.ID)
@@ -39,7 +40,8 @@ var _ vnode.Instance[string, int, int] = (*vnodeHost[int])(nil)
 
 func newVnodeHost[K vnode.Key, E, S any](all *parts[K, E, S]) *vnodeHost[E] {
 	return &vnodeHost[E]{
-		process: all.local.Process, system: all.local.System, meters: all.local.Meters, watch: all.local.Watch, rests: all.local.Rests, gate: all.local.Gate,
+		process: all.local.Process, system: all.local.System, meters: all.local.Meters, watch: all.local.Watch,
+		rests: all.local.Rests, crowd: all.local.Crowd, gate: all.local.Gate,
 		coordinator: all.cluster.Coordinator, plans: all.cluster.Plans, changes: all.cluster.Changes, wakeups: all.cluster.Wakeups,
 		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters, reaches: all.state.Reaches, restore: all.state.Restorer.Queue,
 	}
@@ -64,6 +66,9 @@ func (h *vnodeHost[E]) Rests(v vnode.ID, tip vnode.SliceID, until vnode.Millis, 
 
 // Rises takes that back, and returns the newest view.
 func (h *vnodeHost[E]) Rises(v vnode.ID) *vnode.View { return h.rests.End(v) }
+
+// Awaited counts events whose senders wait for a seal.
+func (h *vnodeHost[E]) Awaited(n int) { h.crowd.Ask(n) }
 
 // Restore implements [vnode.Instance].
 func (h *vnodeHost[E]) Restore(v vnode.ID) { h.restore(v) }

@@ -116,6 +116,7 @@ type keptAnswer struct {
 
 // answerTo collects the answers to the events of b that lie above a position. It returns those that are given at once.
 func (a *Actor[K, E, S]) answerTo(b *Batch[E], above uint64) (now []Answer) {
+	had := len(a.answers.kept)
 	for _, ask := range b.Asks {
 		if ask.Position <= above || ask.Position > b.To {
 			continue
@@ -129,6 +130,11 @@ func (a *Actor[K, E, S]) answerTo(b *Batch[E], above uint64) (now []Answer) {
 			continue
 		}
 		a.answers.kept = append(a.answers.kept, keptAnswer{b.Origin, b.Generation, x})
+	}
+	if n := len(a.answers.kept) - had; n > 0 {
+		if a.board != nil {
+			a.board.Awaited(n)
+		}
 		if !a.answers.hurried {
 			a.answers.hurried = true
 			a.inst.Hurry()

@@ -86,6 +86,7 @@ func (a *Actor[K, E, S]) inBatch(b *Batch[E], first int, apply func(*Batch[E]) i
 	if a.slice.soonest != next {
 		a.inst.WakesAt(a.id, a.slice.soonest)
 	}
+	a.noteBackfill()
 	a.tellRejected()
 	a.reportOutbox()
 	a.inst.Took(a.id, took)

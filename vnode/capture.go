@@ -19,6 +19,7 @@ type Capture struct {
 
 	Accepted map[string]Millis // with event time, by source: time of the newest event that was not rejected, if no record has that yet
 	Behind   bool              // wake-ups are due by event time, and left for the next epoch
+	Awaited  int               // number of events whose senders wait for the seal
 	Rests    bool              // nothing was captured, since the sealed slice is the state at the barrier
 }
 
@@ -77,7 +78,7 @@ func (a *Actor[K, E, S]) capture(o *CaptureOrder) bool {
 		a.fill(&c, reach, sizes.atMost(reach))
 		a.leaveGate(c.Size())
 		a.note(false)
-		a.answers.hurried = false
+		c.Awaited, a.answers.hurried, a.backfill.event = len(a.answers.kept), false, 0
 	}
 	a.inst.Capture(c)
 	if a.inst.Moves(o.Attempt, a.id) {

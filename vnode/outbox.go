@@ -22,6 +22,7 @@ type Outbox struct {
 	output string         // output of the newest message in open; empty if the next one must name its own
 	whole  int            // length of open without the messages of the current turn
 	spare  []byte         // memory for the next open
+	place  any            // *M for the message that is being encoded, which would otherwise be allocated
 }
 
 // messageGroup holds the messages between two captures.
@@ -51,7 +52,14 @@ func Emit[M any](t *Turn, output string, codec Codec[M], m M) {
 		panic(fmt.Errorf("the app does not list output %q in App.Outputs", output))
 	}
 	t.did |= emits
-	if err := add(t.outbox, output, codec, &m); err != nil {
+	place, fits := t.outbox.place.(*M)
+	if !fits {
+		place = new(M)
+		t.outbox.place = place
+	}
+	*place = m
+	err := add(t.outbox, output, codec, place)
+	if *place = *new(M); err != nil {
 		panic(fmt.Errorf("emit a message to output %q: %w", output, err))
 	}
 }
@@ -59,6 +67,9 @@ func Emit[M any](t *Turn, output string, codec Codec[M], m M) {
 func add[M any](o *Outbox, output string, codec Codec[M], m *M) error {
 	if o.open == nil {
 		o.open, o.spare = o.spare, nil
+	}
+	if cap(o.open)-len(o.open) < 64 { // append would grow it by only a quarter
+		o.open = slices.Grow(o.open, max(64, len(o.open)))
 	}
 	out := o.open // changed only once the message is complete, since the update may recover from a panic
 	if o.output == output {

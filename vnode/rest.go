@@ -11,6 +11,8 @@ type board interface {
 	Rests(v ID, tip SliceID, until Millis, s Sizes)
 	// Rises takes that back, and returns the newest view.
 	Rises(v ID) *View
+	// Awaited counts applied events whose senders wait for a seal. Small epochs are so quick that they may have to wait for more.
+	Awaited(n int)
 }
 
 // unchanged reports whether nothing has happened that an epoch must hold, if the instance lets vnodes rest.

@@ -157,6 +157,7 @@ func (a *Actor[K, E, S]) wake() {
 	a.watch.Leave()
 	a.doing = ""
 	if ran > 0 {
+		a.backfill.hurried = false
 		a.note(true)
 	}
 	a.tellRejected()

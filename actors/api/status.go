@@ -68,7 +68,7 @@ type PhaseTimes struct {
 
 // BoundStatus says how much of a limit is used. Of several producers or outputs, it is the one that uses most.
 type BoundStatus struct {
-	Name         string // "in_flight", "history", "outboxes" or "backlog"
+	Name         string // "in_flight", "history", "outboxes", "captures", "backlog", or with GOMEMLIMIT "memory"
 	Bytes, Limit int64
 }
 

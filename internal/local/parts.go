@@ -29,6 +29,7 @@ type Parts struct {
 	Meters  *Meters
 	Watch   *Stopwatch
 	Rests   *Rests
+	Crowd   *Crowd
 	Gate    *gate.Gate
 }
 
@@ -38,13 +39,13 @@ func New(cfg Config) Parts {
 	system := newSystem(p)
 	return Parts{
 		Process: p, Newest: newNewest(p), System: system, Meters: newMeters(cfg.Capacity), Watch: newStopwatch(cfg.Epoch),
-		Rests: newRests(system, cfg.Capacity),
-		Gate:  gate.New(max(4, runtime.GOMAXPROCS(0)), 4*SegmentBytes, func(v int) { system.TellVnode(vnode.ID(v), gate.Pass{}) }),
+		Rests: newRests(system, cfg.Capacity), Crowd: &Crowd{system: system},
+		Gate: gate.New(max(4, runtime.GOMAXPROCS(0)), 4*SegmentBytes, func(v int) { system.TellVnode(vnode.ID(v), gate.Pass{}) }),
 	}
 }
 
 // SegmentBytes is the number of captured bytes at which a segment ends. About four times as many wait for the store at most.
-const SegmentBytes = 32 << 20
+const SegmentBytes = 16 << 20
 
 // Times that several parts share.
 const (

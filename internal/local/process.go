@@ -103,7 +103,12 @@ func (p *Process) Spawn(f func()) bool {
 }
 
 // Background is Spawn for a function that takes the instance's context.
-func (p *Process) Background(f func(context.Context)) { p.Spawn(func() { f(p.ctx) }) }
+func (p *Process) Background(f func(context.Context)) {
+	p.Spawn(func() {
+		growStack(0)
+		f(p.ctx)
+	})
+}
 
 // WhileRunning calls f unless the instance has ended, and reports whether it did. Join waits for f.
 func (p *Process) WhileRunning(f func()) bool {

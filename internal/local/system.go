@@ -51,7 +51,7 @@ func (a *System) Start(resolve actor.AddressResolver) {
 
 // Spawn spawns an actor that is never restarted: its panic ends the instance.
 func (a *System) Spawn(x actor.Actor) *actor.PID {
-	return a.actors.Root.Spawn(actor.PropsFromProducer(func() actor.Actor { return x }, a.fatal))
+	return a.actors.Root.Spawn(actor.PropsFromProducer(func() actor.Actor { return x }, a.fatal, actor.WithDispatcher(roomy{})))
 }
 
 // SpawnFollower spawns the receiver of TellFollower.

@@ -16,11 +16,13 @@ import (
 
 // If there are no sources to send barriers, the checkpointer opens the attempt at maxOpening vnodes at a time, so that the
 // others go on applying events. Under load an attempt waits behind the events of its vnode. So one more in openShare of all
-// vnodes get it every openEvery, however few have captured.
+// vnodes get it every openEvery, however few have captured. A capture below smallCapture delays nobody, and makes room for two more.
 const (
 	maxOpening = 4
 	openShare  = 64
 	openEvery  = 4 * time.Millisecond
+
+	smallCapture = 4 << 10
 )
 
 // checkpointer gathers the captures of the local vnodes, and has them written as they come: a segment for every
@@ -31,6 +33,7 @@ type checkpointer struct {
 	system      *local.System
 	watch       *local.Stopwatch
 	rests       *local.Rests
+	crowd       *local.Crowd
 	gate        *gate.Gate
 	coordinator *cluster.Link
 	plans       *cluster.Plans
@@ -46,12 +49,14 @@ type checkpointer struct {
 type round struct {
 	ctx    context.Context // ends with the attempt
 	cancel context.CancelFunc
-	owned  int // number of vnodes that capture or rest
+	owned  []vnode.ID // vnodes that capture or rest
 
 	opening *vnode.OpenAttempt // nil unless the checkpointer opens the attempt
+	gathers bool               // it waits for callers before it does
 	untold  []vnode.ID         // vnodes that have not received opening yet
 
 	done    vnode.Set // vnodes that rest or have captured
+	awaited int       // see [vnode.Capture]
 	next    bundle    // those of them that are in no segment yet
 	writing int       // segments that are not stored yet
 	packing int       // those of them that are not made yet
@@ -65,12 +70,12 @@ type round struct {
 // NewCheckpointer returns the actor that makes the segments of an instance.
 func NewCheckpointer(here local.Parts, c cluster.Parts, reaches *Reaches, store Store) actor.Actor {
 	return &checkpointer{
-		process: here.Process, newest: here.Newest, system: here.System, watch: here.Watch, rests: here.Rests, gate: here.Gate,
+		process: here.Process, newest: here.Newest, system: here.System, watch: here.Watch, rests: here.Rests, crowd: here.Crowd, gate: here.Gate,
 		coordinator: c.Coordinator, plans: c.Plans, reaches: reaches, writer: newSegmentWriter(here, c.Coordinator, store),
 	}
 }
 
-// Messages to the checkpointer, besides *vnode.OpenAttempt and vnode.Capture.
+// Messages to the checkpointer, besides *vnode.OpenAttempt, vnode.Capture and local.Gathered.
 type (
 	// Remind makes the checkpointer repeat what the coordinator may not have got.
 	Remind   struct{}
@@ -96,6 +101,11 @@ func (c *checkpointer) Receive(ctx actor.Context) {
 		if m.round.writing--; m.round == c.round {
 			c.report(m.captured)
 		}
+	case local.Gathered:
+		if r := c.round; r != nil && r.gathers {
+			c.timer.Stop()
+			c.openFirst()
+		}
 	case Remind:
 		c.remind()
 	case openMore:
@@ -108,7 +118,7 @@ func (c *checkpointer) Receive(ctx actor.Context) {
 }
 
 // whole reports whether all vnodes rest or have captured.
-func (r *round) whole() bool { return r.done.Len() == r.owned }
+func (r *round) whole() bool { return r.done.Len() == len(r.owned) }
 
 // rise makes a the newest attempt and gives up the one before, if that is lower. It returns the round of a; nil if a is over.
 func (c *checkpointer) rise(a vnode.Attempt) *round {
@@ -116,7 +126,7 @@ func (c *checkpointer) rise(a vnode.Attempt) *round {
 		c.drop()
 		c.attempt = a
 		if owned, inForce := c.newest.OwnedUnder(a.Version); inForce && len(owned) > 0 {
-			c.round = &round{owned: len(owned)}
+			c.round = &round{owned: owned}
 			c.round.ctx, c.round.cancel = context.WithCancel(c.process.Context())
 		}
 	}
@@ -138,16 +148,26 @@ func (c *checkpointer) drop() {
 	}
 }
 
-// begin takes an attempt, which may be repeated. If there are no sources, the vnodes capture when they receive it, not at barriers. Those that
-// rest do not even get it, unless their chains are to be compacted or they may have to stop for a move.
+// begin takes an attempt, which may be repeated. If there are no sources, the vnodes capture when they receive it, not at barriers.
 func (c *checkpointer) begin(m *vnode.OpenAttempt) {
 	r := c.rise(m.Attempt)
 	if r == nil || r.opening != nil || len(m.View.Sources) > 0 {
 		return
 	}
-	owned, _ := c.newest.OwnedUnder(m.Attempt.Version)
+	r.opening = m
+	if wait := c.crowd.Await(); wait > 0 {
+		r.gathers, c.timer = true, time.AfterFunc(wait, func() { c.system.TellCheckpointer(local.Gathered{}) })
+		return
+	}
+	c.openFirst()
+}
+
+// openFirst opens the attempt at the first vnodes. Those that rest never get it, unless their chains are to be compacted or they may have to stop
+// for a move.
+func (c *checkpointer) openFirst() {
+	r, m := c.round, c.round.opening
 	all := c.reaches.NeedBases() || c.plans.CarriedOutBy(m.Attempt)
-	for _, v := range owned {
+	for _, v := range r.owned {
 		if rest := c.rests.Under(m.View, v); all || rest == nil || rest.Sizes.Replaces(c.reaches.Of(m.Attempt, v, rest.Sizes)) {
 			r.untold = append(r.untold, v)
 		} else {
@@ -155,7 +175,7 @@ func (c *checkpointer) begin(m *vnode.OpenAttempt) {
 			r.next.rest(v, m.View.Epoch)
 		}
 	}
-	r.opening = m
+	r.gathers = false
 	for range maxOpening {
 		c.open()
 	}
@@ -194,7 +214,10 @@ func (c *checkpointer) take(m *vnode.Capture) {
 		return
 	}
 	r.done.Add(m.Vnode)
-	r.next.add(m)
+	r.awaited += m.Awaited
+	if r.next.add(m); m.Size() < smallCapture {
+		c.open()
+	}
 	if c.open(); r.whole() || r.next.bytes >= local.SegmentBytes {
 		c.flush()
 	} else {
@@ -206,7 +229,9 @@ func (c *checkpointer) take(m *vnode.Capture) {
 func (c *checkpointer) flush() {
 	r, a, b := c.round, c.attempt, c.round.next
 	r.next = bundle{}
-	c.watch.Captured(a, r.done.Len())
+	if c.watch.Captured(a, r.done.Len()); r.whole() {
+		c.crowd.Cut(r.awaited)
+	}
 	if len(b.captures) == 0 {
 		if r.packing == 0 {
 			c.watch.Packed()

@@ -6,5 +6,5 @@
 //	Restorer    gives vnodes their slices, and loads those that are about to move here
 //	Reads       reads live states, here or on other instances, and sealed ones
 //
-// The checkpointer is the actor that packs the captures of an attempt into one segment. Package actors has the whole picture.
+// The checkpointer is the actor that packs the captures of an attempt into segments. Package actors has the whole picture.
 package state

@@ -1,0 +1,32 @@
+package vnode
+
+import "time"
+
+// Only a seal runs wake-ups. While old events are read, hours of their time pass in one epoch, and the keys of all its windows would stay
+// in memory until its end. So a vnode then asks for an epoch early.
+const (
+	backfillKeys = 1 << 16 // new keys of all vnodes together, from which an epoch pays
+	backfillPace = 10      // least ratio of the time of the events to that of the clock
+)
+
+// backfill describes a vnode's first batch with event time since its last capture, or since keys have expired.
+type backfill struct {
+	at      time.Time
+	event   Millis // 0 before that batch
+	keys    int
+	hurried bool // the vnode has asked, and no wake-up has run since: a source may hold the time back
+}
+
+// noteBackfill follows a batch. It asks for an epoch if that would let many keys expire.
+func (a *Actor[K, E, S]) noteBackfill() {
+	b, now := &a.backfill, a.clock.event
+	switch {
+	case now == 0 || a.app.Wake == nil:
+	case b.event == 0 || a.slice.Len() < b.keys:
+		b.at, b.event, b.keys = time.Now(), now, a.slice.Len()
+	case b.hurried || (a.slice.Len()-b.keys)*len(a.rules.view.Tips) < backfillKeys || a.slice.soonest > now:
+	case int64(now-b.event) > backfillPace*time.Since(b.at).Milliseconds():
+		b.hurried = true
+		a.inst.Hurry()
+	}
+}
