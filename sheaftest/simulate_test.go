@@ -1,6 +1,7 @@
 package sheaftest_test
 
 import (
+	"runtime"
 	"errors"
 	"runtime/debug"
 	"slices"
@@ -13,7 +14,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(800) // each of thousands of instances allocates megabytes, and few are alive at a time
+	// Each of thousands of instances allocates megabytes, and few are alive at a time. With a ballast the runtime keeps that memory.
+	debug.SetGCPercent(400)
+	defer runtime.KeepAlive(make([]byte, 48<<20))
 	goleak.VerifyTestMain(m)
 }
 

@@ -32,6 +32,7 @@ func sealsOneMore(t *testing.T, in *tallyInstance, want int64) {
 }
 
 func TestAdviceForAMemberOfAStaticCluster(t *testing.T) {
+	t.Parallel()
 	for advice, change := range map[string]func(*backend.Config, *tallyApp){
 		"close all members first":                  func(_ *backend.Config, app *tallyApp) { app.Version = 1 },
 		"merger_instance must be the same for all": func(c *backend.Config, _ *tallyApp) { c.MergerInstance = "n1" },
@@ -74,6 +75,7 @@ func (c *virtualCluster) tryOpen(cfg sheaf.Config, app tallyApp) (*tallyInstance
 }
 
 func TestAdviceForAnIdInUse(t *testing.T) {
+	t.Parallel()
 	for advice, id := range map[string]string{"stop it first": "n1", "an id of its own": "n2"} {
 		virtually(t, func(t *testing.T, c *virtualCluster) {
 			first := c.newcomers("n1")[0]
@@ -97,6 +99,7 @@ func TestAdviceForAnIdInUse(t *testing.T) {
 }
 
 func TestAdviceForAProcessWithoutTheClustersSettings(t *testing.T) {
+	t.Parallel()
 	virtually(t, func(t *testing.T, c *virtualCluster) {
 		member := c.newcomers("n1")[0]
 		sealsOneMore(t, member, 1)
@@ -114,6 +117,7 @@ func TestAdviceForAProcessWithoutTheClustersSettings(t *testing.T) {
 }
 
 func TestAdviceForALogThatEndsBelowItsCut(t *testing.T) {
+	t.Parallel()
 	for advice, follow := range map[string]func(*testing.T, *tallyInstance){
 		"restore the log and restart": func(t *testing.T, in *tallyInstance) { attach(t, in, "s", new(fickle).holds(1, 2, 3, 4)) },
 		"under a new name and Log":    func(t *testing.T, in *tallyInstance) { attach(t, in, "anew", remade{new(fickle).holds(1)}) },
@@ -141,6 +145,7 @@ type remade struct{ *fickle }
 func (remade) Log() string { return "made anew" }
 
 func TestAdviceForRefusedEvents(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app, dead := tallies(), new(letters)
 		in := s.open(small(), app)

@@ -23,6 +23,7 @@ var updateAliases = flag.Bool("aliases", false, "write the members of aliased ty
 // TestAliasesListTheirMembers checks the comments of the types that package sheaf takes from other packages, and package actors
 // from internal ones. For an alias, go doc prints nothing but that comment, so it lists the fields and methods of the type.
 func TestAliasesListTheirMembers(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob("../*.go")
 	if err != nil {
 		t.Fatal(err)

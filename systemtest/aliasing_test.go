@@ -22,6 +22,7 @@ type basket struct {
 // A state that holds a map may change while its capture is written, read and folded, since they share no memory. The
 // race detector checks this.
 func TestStateWithAMapIsSafeWhileItIsCaptured(t *testing.T) {
+	t.Parallel()
 	goods := sheaf.NewResult("goods", func(r *map[string]int, _ string, b *basket) {
 		if *r == nil {
 			*r = map[string]int{}
@@ -149,6 +150,7 @@ func (r *visitReader) Close() error { return nil }
 
 // An event does not change after it was read: no reader gets it again to write into.
 func TestReaderIsGivenNoEventOfBefore(t *testing.T) {
+	t.Parallel()
 	app := sheaf.App[string, visit, int]{
 		Name:  "visits",
 		KeyOf: func(e visit) string { return e.Who },

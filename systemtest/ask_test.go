@@ -53,6 +53,7 @@ func wantRefused(t *testing.T, err error, position uint64, text string) {
 
 // TestAskReturnsWhatTheUpdateAnswers: the answer comes with the next epoch, which does not wait for its time, or at once.
 func TestAskReturnsWhatTheUpdateAnswers(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(hourly(), answering())
 		p := producer(t, in, "p")
@@ -90,6 +91,7 @@ func TestAskReturnsWhatTheUpdateAnswers(t *testing.T) {
 
 // TestRefusalOfAnAskerWhoLeftIsTold: nobody waits for the answer any more, so the next flush reports the refusal.
 func TestRefusalOfAnAskerWhoLeftIsTold(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(hourly(), answering())
 		p := producer(t, in, "p")
@@ -105,6 +107,7 @@ func TestRefusalOfAnAskerWhoLeftIsTold(t *testing.T) {
 
 // TestAskWithoutAnAnswer: the update counts the event and says nothing.
 func TestAskWithoutAnAnswer(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app := answering()
 		add := app.Update
@@ -119,6 +122,7 @@ func TestAskWithoutAnAnswer(t *testing.T) {
 
 // TestAskersShareEpochs: many ask at the same time, and the store is asked seldom.
 func TestAskersShareEpochs(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), answering())
 		p := producer(t, in, "p")
@@ -144,6 +148,7 @@ func TestAskersShareEpochs(t *testing.T) {
 
 // TestQuestionsAreSentAtOnce: unlike other events, they do not wait for more while earlier ones are on their way.
 func TestQuestionsAreSentAtOnce(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app, goOn := answering(), make(chan struct{})
 		update := app.Update

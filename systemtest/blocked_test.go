@@ -11,6 +11,7 @@ import (
 
 // Functions of the app that block in many vnodes, more than there are processors, do not stop other vnodes.
 func TestBlockedVnodesDoNotHoldUpTheOthers(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app, free := tallies(&inbox{}), make(chan struct{})
 		let := sync.OnceFunc(func() { close(free) })

@@ -24,6 +24,7 @@ func (c picky) Decode(src []byte, b *cart) error {
 
 // TestEventThatLeavesAnUnfitStateIsRejected: it changes nothing, and the events around it are sealed, also those of its own key.
 func TestEventThatLeavesAnUnfitStateIsRejected(t *testing.T) {
+	t.Parallel()
 	fold := func(_ *total, _ string, b *cart) {
 		if b.Seen.Year() == 666 {
 			panic("no such year")
@@ -72,6 +73,7 @@ func TestEventThatLeavesAnUnfitStateIsRejected(t *testing.T) {
 }
 
 func TestWakeupThatLeavesAnUnfitStateIsRejected(t *testing.T) {
+	t.Parallel()
 	withEachProducer(t, func(t *testing.T, s *store, open func(*cartInstance) pusher) {
 		app := carts()
 		app.DeadLetter = nil

@@ -88,6 +88,7 @@ func wantChangedLog(t *testing.T, err error, want sheaf.ChangedLogError) {
 }
 
 func TestReaderIsClosedBeforeTheNextIsOpened(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in, log := s.open(small(), panicsOnceAt(3, func() {})), new(fickle).holds(1, 2, 3)
 		attach(t, in, "s", log)
@@ -129,6 +130,7 @@ func TestReplayThatSkipsEventsIsNamed(t *testing.T) {
 
 // TestLogThatEndsBelowItsCutIsNamed: the problem stays when the new log has grown beyond the cut, and its end does not end the source.
 func TestLogThatEndsBelowItsCutIsNamed(t *testing.T) {
+	t.Parallel()
 	for _, ends := range []bool{false, true} {
 		bubble(t, func(t *testing.T, s *store) {
 			in := s.open(small(), tallies())
@@ -146,6 +148,7 @@ func TestLogThatEndsBelowItsCutIsNamed(t *testing.T) {
 }
 
 func TestResumableRefusesPositionsThatItWouldDrop(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		r, one := resumable(t, in, "r"), event{Key: "a", Add: 1}
@@ -166,6 +169,7 @@ func TestResumableRefusesPositionsThatItWouldDrop(t *testing.T) {
 }
 
 func TestReplayThatWaitsForLostEventsIsNamed(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		log := new(fickle).holds(1, 2, 3)
 		in := s.open(small(), panicsOnceAt(3, func() { log.holds(1, 2) }))

@@ -81,6 +81,7 @@ func goroutinesOf(functions ...string) string {
 
 // A second Close that does not wait leaves the store open for the first.
 func TestImpatientCloseLeavesTheStoreToThePatientOne(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p := producer(t, in, "p")
@@ -106,6 +107,7 @@ func TestImpatientCloseLeavesTheStoreToThePatientOne(t *testing.T) {
 // A sink that does not return although its context has ended keeps the instance from ending. Close returns
 // nevertheless, with an error that names the sink.
 func TestCloseNamesTheSinkThatDoesNotReturn(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		release := make(chan struct{})
 		deaf := sheaf.SinkFunc[total](func(context.Context, sheaf.Messages[total]) error { <-release; return nil })
@@ -131,6 +133,7 @@ func TestCloseNamesTheSinkThatDoesNotReturn(t *testing.T) {
 
 // A sink that fails does not keep an instance from closing for long. The error names its output, and the next start goes on.
 func TestCloseLeavesASinkThatFails(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		f, sink := &trouble{}, &inbox{}
 		f.on.Store(true)
@@ -163,6 +166,7 @@ func TestCloseLeavesASinkThatFails(t *testing.T) {
 
 // Close seals and emits all accepted events. A source continues after a restart where it was.
 func TestCloseSealsAndEmits(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		const n = 3000
 		source := &script{events: repeated(n), chunk: 10, every: time.Millisecond}
@@ -190,6 +194,7 @@ func TestCloseSealsAndEmits(t *testing.T) {
 
 // While an instance closes, it accepts no event that it does not seal.
 func TestNothingIsTakenWhileClosing(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p, r := producer(t, in, "p"), resumable(t, in, "r")

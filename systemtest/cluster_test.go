@@ -74,6 +74,7 @@ func openAllOn(ctx context.Context, t *testing.T, configs []sheaf.Config, sinks 
 }
 
 func TestClusterCountsWhatEveryMemberSends(t *testing.T) {
+	t.Parallel()
 	const keys, each = 100, 2000
 	var mu sync.Mutex // guards last
 	var last seen
@@ -253,6 +254,7 @@ func TestClientSendsAndReads(t *testing.T) {
 // TestProducerOutlivesItsMember flushes a producer after its instance has ended. Flush must return the reason for that
 // end, and not wait for ever while it holds the producer's lock.
 func TestProducerOutlivesItsMember(t *testing.T) {
+	t.Parallel()
 	all := openAll(t, members(t, "file://"+t.TempDir(), 2))
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
@@ -273,6 +275,7 @@ func TestProducerOutlivesItsMember(t *testing.T) {
 
 // TestClientFindsTheOtherMembers: the client's config names one member, and that member names the others.
 func TestClientFindsTheOtherMembers(t *testing.T) {
+	t.Parallel()
 	configs := members(t, "file://"+t.TempDir(), 2)
 	openAll(t, configs)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -320,6 +323,7 @@ func (m moody) Decode(b []byte, e *event) error {
 // TestEventsThatCannotTravelAreRejected sends batches that are larger than the limit of a message. Some events are too
 // large for any message, and for others the codec fails. All other events count (I11).
 func TestEventsThatCannotTravelAreRejected(t *testing.T) {
+	t.Parallel()
 	const length = 3000
 	var box inbox
 	var mu sync.Mutex // guards rejected

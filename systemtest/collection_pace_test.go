@@ -23,6 +23,7 @@ func (s *store) usage(prefix string) (objects int, bytes int64) {
 
 // TestDeletesKeepUpWithFlushes (I8): a delete takes longer than an epoch, and a listing much longer.
 func TestDeletesKeepUpWithFlushes(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		cfg := small()
 		cfg.Retain = 16
@@ -40,6 +41,7 @@ func TestDeletesKeepUpWithFlushes(t *testing.T) {
 
 // TestCloseNeedsNoListing (I15): listings hang or fail. Close seals what was sent, and still notices what the store has lost.
 func TestCloseNeedsNoListing(t *testing.T) {
+	t.Parallel()
 	for _, hangs := range []bool{true, false} {
 		bubble(t, func(t *testing.T, s *store) {
 			in := s.open(hourly(), tallies())

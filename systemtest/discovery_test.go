@@ -25,6 +25,7 @@ func wantOtherDiscovery(t *testing.T, cfg sheaf.Config, kind string) {
 
 // A member that may come and go would take vnodes away from the members of a fixed list, through the store that they share.
 func TestFixedListRefusesMembersThatComeAndGo(t *testing.T) {
+	t.Parallel()
 	url := "file://" + t.TempDir()
 	all := openAll(t, members(t, url, 3))
 	flush(t, all[0])
@@ -33,6 +34,7 @@ func TestFixedListRefusesMembersThatComeAndGo(t *testing.T) {
 }
 
 func TestMembersThatComeAndGoRefuseAFixedList(t *testing.T) {
+	t.Parallel()
 	url := "file://" + t.TempDir()
 	var m manager
 	cfg := elastic(url, "a")

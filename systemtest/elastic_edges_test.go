@@ -147,6 +147,7 @@ func dialedWith(
 
 // TestLastMemberClosesWhileAClientIsThere: Close must not wait for the client to take over vnodes.
 func TestLastMemberClosesWhileAClientIsThere(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	cfg := elastic("file://"+t.TempDir(), "n0")
@@ -223,6 +224,7 @@ func TestClientMayKnowAnyMember(t *testing.T) {
 // TestNamesOfOfferedSourcesAreCountedOnce: a source that is attached and has a sealed position counts as one name. One
 // name too many is refused.
 func TestNamesOfOfferedSourcesAreCountedOnce(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	cfg := elastic("file://"+t.TempDir(), "n0")

@@ -12,6 +12,7 @@ import (
 // Results that were sealed but not emitted before a crash are emitted after it, in order, with the same epochs and
 // bytes (I6).
 func TestSealedResultsAreEmittedAfterACrash(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		before := &inbox{}
 		full := sheaf.SinkFunc[total](func(ctx context.Context, m sheaf.Messages[total]) error {
@@ -51,6 +52,7 @@ func TestSealedResultsAreEmittedAfterACrash(t *testing.T) {
 
 // At reads the state of any retained epoch, and fails for others.
 func TestAtReadsRetainedEpochs(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		cfg := small()
 		cfg.Retain = 4
@@ -93,6 +95,7 @@ func TestAtReadsRetainedEpochs(t *testing.T) {
 }
 
 func TestScanStopsWhereItsReaderDoes(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		ended(t, in, attach(t, in, "s", scripted(repeated(100))))
@@ -120,6 +123,7 @@ func TestScanStopsWhereItsReaderDoes(t *testing.T) {
 
 // GetSealed returns all state that was flushed before, and a crash does not undo it.
 func TestGetSealedShowsWhatWasFlushed(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p := producer(t, in, "p")

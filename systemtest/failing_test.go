@@ -123,6 +123,7 @@ func problemIn(t *testing.T, in *tallyInstance, doing []string) error {
 
 // A sink that fails or panics gets the same result again. The other sinks get each result once, and do not wait.
 func TestFailingSinkIsOfferedTheResultAgain(t *testing.T) {
+	t.Parallel()
 	for name, strike := range map[string]func() error{
 		"error": func() error { return errors.New("the sink is full") },
 		"panic": func() error { panic("the sink is full") },
@@ -169,6 +170,7 @@ func TestFailingSinkIsOfferedTheResultAgain(t *testing.T) {
 
 // Failed requests to the store are repeated, Status shows them, and nothing is lost.
 func TestFailingStoreIsVisibleAndHeals(t *testing.T) {
+	t.Parallel()
 	cases := map[string]struct {
 		rule  backendtest.Rule
 		doing string
@@ -209,6 +211,7 @@ func TestFailingStoreIsVisibleAndHeals(t *testing.T) {
 // If a segment takes longer to write than the time-out of an epoch, the epoch waits for it, since a new attempt would
 // take even longer. An attempt whose segment is never written is given up in the end.
 func TestEpochsWaitForWhatIsBeingMade(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		takes     time.Duration
 		abandoned bool

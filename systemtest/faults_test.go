@@ -46,6 +46,7 @@ func TestEveryFaultOfTheStoreIsOutlived(t *testing.T) {
 
 // TestTornReadsAreTold: if Open reads only half an object, its error names that object. The next Open succeeds (I10).
 func TestTornReadsAreTold(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		l := newLives(backend.Config{})
 		through := func(backend.Objects) backend.Objects { return s.faults }
@@ -70,6 +71,7 @@ func TestTornReadsAreTold(t *testing.T) {
 
 // TestCollectionBelievesNoStaleList proves I9: a list that shows deleted objects and hides new ones does no harm.
 func TestCollectionBelievesNoStaleList(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		before := collectable(t, s)
 		killed := before.store(t)
@@ -88,6 +90,7 @@ func TestCollectionBelievesNoStaleList(t *testing.T) {
 // instance takes over, and the floor passes the number of that record. When the first instance then creates the record,
 // the record is void, and the instance ends with an error that says so.
 func TestSleepingInstanceIsVoid(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		cfg := small()
 		cfg.Retain = 2

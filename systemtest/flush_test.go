@@ -31,6 +31,7 @@ func records(s *store) int {
 
 // A flush costs one epoch, and an epoch one record, although its emission must be recorded too.
 func TestEachFlushCostsOneRecord(t *testing.T) {
+	t.Parallel()
 	const flushes = 40
 	for name, open := range map[string]func(*testing.T, *tallyInstance) func(){
 		"producer": func(t *testing.T, in *tallyInstance) func() {
@@ -74,6 +75,7 @@ func TestEachFlushCostsOneRecord(t *testing.T) {
 // Flushes that wait at the same time share an epoch: all flushes whose events are too late for the current epoch wait
 // for the next one.
 func TestConcurrentFlushesShareEpochs(t *testing.T) {
+	t.Parallel()
 	const flushers, rounds = 64, 5
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(hourly(), tallies(&inbox{}))
@@ -101,6 +103,7 @@ func TestConcurrentFlushesShareEpochs(t *testing.T) {
 
 // A flush also seals the positions of rejected events, although no state has changed.
 func TestFlushSealsRejectedEvents(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(hourly(), tallies())
 		r := resumable(t, in, "r")

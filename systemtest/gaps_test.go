@@ -71,6 +71,7 @@ func newTopic() (p *topic, sum int64) {
 
 // TestPositionsOfASourceMayHaveGaps: each event counts once, also when the process is killed again and again.
 func TestPositionsOfASourceMayHaveGaps(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		p, want := newTopic()
 		for range 5 {
@@ -93,6 +94,7 @@ func TestPositionsOfASourceMayHaveGaps(t *testing.T) {
 
 // TestTrimmedLogIsAProblem: the log no longer has the events that follow the sealed ones.
 func TestTrimmedLogIsAProblem(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		p, _ := newTopic()
 		p.trimmed.Store(17)

@@ -20,6 +20,7 @@ func (c slowCodec) Append(dst []byte, v *int64) ([]byte, error) {
 
 // The vnode may answer a read after its caller has given up. The race detector finds memory that both use.
 func TestReadMayBeGivenUp(t *testing.T) {
+	t.Parallel()
 	app, cfg := tallies(), small()
 	app.StateCodec, cfg.Epoch = slowCodec{sheaf.CBOR[int64]()}, time.Hour
 	in := newStore(t).open(cfg, app)

@@ -10,6 +10,7 @@ import (
 
 // TestStoreOfOneProcessBecomesAnElasticCluster: the process that ran alone has no address, and none of the members has its id.
 func TestStoreOfOneProcessBecomesAnElasticCluster(t *testing.T) {
+	t.Parallel()
 	virtually(t, func(t *testing.T, c *virtualCluster) {
 		alone := c.s.open(sheaf.Config{State: backend.Config{VnodeCapacity: 16}}, tallies())
 		sealEach(t, producer(t, alone, "p"), 1)

@@ -1,6 +1,7 @@
 package systemtest_test
 
 import (
+	"runtime"
 	"context"
 	"errors"
 	"flag"
@@ -23,7 +24,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(400) // each of thousands of instances allocates megabytes, and few are alive at a time
+	// Each of thousands of instances allocates megabytes, and few are alive at a time. With a ballast the runtime keeps that memory.
+	debug.SetGCPercent(200)
+	defer runtime.KeepAlive(make([]byte, 128<<20))
 	flag.Parse()
 	if n := flag.Lookup("test.parallel"); n.Value.String() == n.DefValue {
 		_ = n.Value.Set("8") // parallel tests mostly wait

@@ -15,6 +15,7 @@ import (
 // Events that are sent one by one are batches of their own, which take far more memory than the events. The limit of the history
 // includes that (I8).
 func TestHistoryCountsItsBatches(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		cfg := small()
 		cfg.State.Cluster.Limits = backend.Limits{History: 1 << 14}

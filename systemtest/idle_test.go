@@ -12,6 +12,7 @@ import (
 // An idle instance writes nothing: after the last epoch and one more record it sends no requests to the store, for all
 // kinds of sources.
 func TestIdleInstanceAsksNothingOfTheStore(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies(&inbox{}))
 		attach(t, in, "s", &script{events: repeated(1000), live: true})
@@ -32,6 +33,7 @@ func TestIdleInstanceAsksNothingOfTheStore(t *testing.T) {
 }
 
 func TestFreshInstanceSealsNothing(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies(&inbox{}))
 		flush(t, in)
@@ -47,6 +49,7 @@ func TestFreshInstanceSealsNothing(t *testing.T) {
 
 // No epoch is opened if nothing has changed since the last one.
 func TestEveryEpochHoldsAChange(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink := &inbox{}
 		slow := sheaf.SinkFunc[total](func(context.Context, sheaf.Messages[total]) error {

@@ -220,6 +220,7 @@ func TestProtoactorIsUsedForActorsAlone(t *testing.T) {
 }
 
 func TestCoreLinksNoCloud(t *testing.T) {
+	t.Parallel()
 	modules := map[string]bool{}
 	for _, p := range goList(t, "-deps", module) {
 		if p.Module != nil && p.Module.Path != module {

@@ -87,11 +87,13 @@ func TestNameStandsForOneLogInAnElasticCluster(t *testing.T) {
 
 // The coordinator is on the first member, so the second gets the error over the network.
 func TestNameStandsForOneLogInAStaticCluster(t *testing.T) {
+	t.Parallel()
 	all := openAll(t, members(t, "file://"+t.TempDir(), 2))
 	twoLogs(t, all[0], all[1])
 }
 
 func TestNameStandsForOneLogAfterARestart(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		monday := logged("monday.csv", 1000)
@@ -113,6 +115,7 @@ func TestNameStandsForOneLogAfterARestart(t *testing.T) {
 
 // A name is free again if no event of its source was sealed and the vnodes have restarted.
 func TestNameThatNothingWasSealedOfIsFree(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		attach(t, in, "clicks", &script{log: "a.csv", live: true})
@@ -126,6 +129,7 @@ func TestNameThatNothingWasSealedOfIsFree(t *testing.T) {
 // A source and a resumable producer cannot share a name, since the numbers of the producer are not the offsets of the
 // source.
 func TestSourceAndResumableNeedTheirOwnNames(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		wantApart := func(when string) {
@@ -153,6 +157,7 @@ func TestSourceAndResumableNeedTheirOwnNames(t *testing.T) {
 }
 
 func TestLogWithoutAUsableNameIsRefused(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		for what, log := range map[string]string{"too long": strings.Repeat("n", 256), "no UTF-8": "a\xff"} {
@@ -182,6 +187,7 @@ func onlyMember(ctx context.Context, t *testing.T, s *store) *tallyInstance {
 // If the caller of Attach has gone when the cluster learns of its source, no source is left that would delay every
 // epoch.
 func TestAbandonedOfferHoldsNothingUp(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	s := newStore(t)

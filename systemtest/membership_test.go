@@ -10,6 +10,7 @@ import (
 )
 
 func TestMembersOfAConfigAreChecked(t *testing.T) {
+	t.Parallel()
 	one := backend.ObjectStore("file:///tmp/x", "a")
 	some, peers, dynamic, merger := one, one, one, one
 	some.Vnodes = backend.ListVnodes(backend.VnodeRange{First: 0, Last: 7})

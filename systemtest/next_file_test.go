@@ -10,6 +10,7 @@ import (
 
 // TestWakeupsRunAfterEachFile: a nightly job attaches one file after the other. It must not matter whether a file takes one epoch or many.
 func TestWakeupsRunAfterEachFile(t *testing.T) {
+	t.Parallel()
 	for _, pause := range []time.Duration{0, time.Second} {
 		bubble(t, func(t *testing.T, s *store) {
 			app := tallies()

@@ -39,6 +39,7 @@ func (d *database) Emit(_ context.Context, m sheaf.Messages[total]) error {
 // TestSinkAheadOfItsStoreSkipsNothing (I13): the store is put back from an older copy, or is another one. It seals more epochs than the
 // sink has. The problem stays until somebody follows its advice, and then the sink gets every new message.
 func TestSinkAheadOfItsStoreSkipsNothing(t *testing.T) {
+	t.Parallel()
 	for _, how := range []string{"an older copy", "an older copy and a restart", "an older copy while the sink is down", "another store"} {
 		t.Run(how, func(t *testing.T) {
 			bubble(t, func(t *testing.T, s *store) {

@@ -15,6 +15,7 @@ import (
 )
 
 func TestRepeatedRequestGetsItsFirstOutcome(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), answering())
 		once := func(id, content string, e event) (receipt, error) {
@@ -55,6 +56,7 @@ func TestRepeatedRequestGetsItsFirstOutcome(t *testing.T) {
 }
 
 func TestAnotherBatchUnderAnOldIDCountsForNoneOfItsKeys(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), answering())
 		p, a, b := producer(t, in, "p"), event{Key: "a", Add: 1}, event{Key: "b", Add: 1}
@@ -71,6 +73,7 @@ func TestAnotherBatchUnderAnOldIDCountsForNoneOfItsKeys(t *testing.T) {
 
 // Requests are given up at any step of their epoch, the process crashes, and chains are compacted.
 func TestRequestsCountOnceThroughCrashes(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		random, answers := rand.New(rand.NewPCG(1, 2)), map[int]receipt{}
 		in := s.open(small(), answering())

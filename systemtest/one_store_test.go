@@ -106,6 +106,7 @@ func sendOne(ctx context.Context, t *testing.T, in *tallyInstance, key string) {
 
 // Gossip must usually be quicker than the first term of the newcomer, so no other test runs beside this one.
 func TestNewcomerWithAnotherURLEnds(t *testing.T) {
+	t.Parallel()
 	seed := freeAddress(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()

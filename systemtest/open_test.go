@@ -17,6 +17,7 @@ import (
 
 // Open reports all problems of app and config together.
 func TestOpenReportsEveryMistake(t *testing.T) {
+	t.Parallel()
 	elsewhere := sheaf.NewResult("elsewhere", func(*total, int, *int64) {}, func(*total, total) {})
 	app := tallyApp{Tries: -1, Outputs: []sheaf.Outlet{sheaf.NewResult[string, int64, total]("nothing", nil, nil).To(nil), elsewhere.To(nil)}}
 	cfg := sheaf.Config{Epoch: 1, SealTimeout: -1, Retain: 1, Names: -1, State: backend.Config{VnodeCapacity: 70_000, Path: "x"}}
@@ -39,6 +40,7 @@ func TestOpenReportsEveryMistake(t *testing.T) {
 }
 
 func TestNamesAreBounded(t *testing.T) {
+	t.Parallel()
 	app := tallies()
 	app.Name = strings.Repeat("n", 256)
 	_, err := sheaf.Open(t.Context(), sheaf.Config{}, app)
@@ -54,6 +56,7 @@ func (renamed) ID() string { return "other" }
 
 // Open refuses a store that was created with other settings, and names every setting that differs (I10).
 func TestForeignStoreIsRefused(t *testing.T) {
+	t.Parallel()
 	dir := filledStore(t)
 	cases := map[string]struct {
 		change func(*sheaf.Config, *tallyApp)
@@ -85,6 +88,7 @@ func TestForeignStoreIsRefused(t *testing.T) {
 }
 
 func TestKeysOfAnotherTypeAreRefused(t *testing.T) {
+	t.Parallel()
 	dir := filledStore(t)
 	app := numberedApp{
 		Name: "tallies", KeyOf: func(e event) int64 { return e.Add }, Update: tally,
@@ -96,6 +100,7 @@ func TestKeysOfAnotherTypeAreRefused(t *testing.T) {
 }
 
 func TestStoreInUseIsRefused(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	in, err := sheaf.Open(t.Context(), local(dir), tallies())
 	if err != nil {
@@ -111,6 +116,7 @@ func TestStoreInUseIsRefused(t *testing.T) {
 // Open refuses a store with a damaged object, and its error names the object. It never starts with an empty store
 // instead (I10).
 func TestDamagedStoreIsRefused(t *testing.T) {
+	t.Parallel()
 	damages := map[string]func(t *testing.T, path string){
 		"truncated": func(t *testing.T, path string) { rewrite(t, path, func(b []byte) []byte { return b[:len(b)/2] }) },
 		"emptied":   func(t *testing.T, path string) { rewrite(t, path, func([]byte) []byte { return nil }) },
@@ -149,6 +155,7 @@ func wantNamed(t *testing.T, err error, object string) {
 }
 
 func TestNewerFormatIsRefused(t *testing.T) {
+	t.Parallel()
 	dir := filledStore(t)
 	object := victim(t, dir, "record")
 	rewrite(t, filepath.Join(dir, filepath.FromSlash(object)), func(b []byte) []byte {

@@ -10,6 +10,7 @@ import (
 
 // TestSinksKnowTheirApp: by this, sqlsink keeps the positions of two apps apart.
 func TestSinksKnowTheirApp(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		var got, want origin.App
 		in := s.open(small(), tallies(sheaf.SinkFunc[total](func(ctx context.Context, m sheaf.Messages[total]) error {

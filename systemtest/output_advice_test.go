@@ -16,6 +16,7 @@ import (
 // Each test of this file does what an error advises (I15).
 
 func TestFullBacklogEndsAsAdvised(t *testing.T) {
+	t.Parallel()
 	for limit, set := range map[string]func(*sheaf.Config){
 		"Config.Backlog,":      func(c *sheaf.Config) { c.Backlog = 3 },
 		"Config.BacklogBytes,": func(c *sheaf.Config) { c.BacklogBytes = 20 },
@@ -55,6 +56,7 @@ func TestFullBacklogEndsAsAdvised(t *testing.T) {
 }
 
 func TestRefusedMessageIsSkippedAsAdvised(t *testing.T) {
+	t.Parallel()
 	for _, how := range []string{"refused", "the sink hangs", "not parked", "the whole epoch", "a restart"} {
 		t.Run(how, func(t *testing.T) {
 			bubble(t, func(t *testing.T, s *store) {
@@ -87,6 +89,7 @@ func TestRefusedMessageIsSkippedAsAdvised(t *testing.T) {
 
 // TestLostMessagesAreGivenUpAsAdvised: only the messages of the lost object are given up, unless that is a record.
 func TestLostMessagesAreGivenUpAsAdvised(t *testing.T) {
+	t.Parallel()
 	for _, lost := range []string{"parcel", "damaged parcel", "segment", "record"} {
 		t.Run(lost, func(t *testing.T) {
 			bubble(t, func(t *testing.T, s *store) {
@@ -127,6 +130,7 @@ func TestLostMessagesAreGivenUpAsAdvised(t *testing.T) {
 }
 
 func TestResultThatCannotBeMergedIsSkippedAsAdvised(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink, app := &inbox{}, tallies()
 		app.Outputs = []sheaf.Outlet{sheaf.NewResult("total", (*total).add, func(into *total, from total) {
@@ -149,6 +153,7 @@ func TestResultThatCannotBeMergedIsSkippedAsAdvised(t *testing.T) {
 }
 
 func TestSinkThatLostMessagesGoesOnAsAdvised(t *testing.T) {
+	t.Parallel()
 	for _, advice := range []string{"sheaf resend-output", "set its position to the latter"} {
 		bubble(t, func(t *testing.T, s *store) {
 			sink := &memory{}
@@ -184,6 +189,7 @@ func TestSinkThatLostMessagesGoesOnAsAdvised(t *testing.T) {
 
 // TestEmptiedSinkOfAnIdleProgramIsFilledAsAdvised: no message waits, and no event comes.
 func TestEmptiedSinkOfAnIdleProgramIsFilledAsAdvised(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in, emptied := s.open(small(), echoes(&memory{})), &memory{}
 		sayEach(t, producer(t, in, "p"), "a", "b")
@@ -196,6 +202,7 @@ func TestEmptiedSinkOfAnIdleProgramIsFilledAsAdvised(t *testing.T) {
 
 // TestResentMessagesAreTheSame: the coordinator remembers that the sink was further, whether or not a record says so yet.
 func TestResentMessagesAreTheSame(t *testing.T) {
+	t.Parallel()
 	for _, idle := range []bool{true, false} {
 		bubble(t, func(t *testing.T, s *store) {
 			calls := make(chan sheaf.Messages[string], 100)
@@ -223,6 +230,7 @@ func TestResentMessagesAreTheSame(t *testing.T) {
 
 // TestChangedOutputGoesOnAsAdvised: messages are parked, and the next program cannot pass them on.
 func TestChangedOutputGoesOnAsAdvised(t *testing.T) {
+	t.Parallel()
 	for advice, outputs := range map[string][]sheaf.Outlet{
 		"let the old program run":               {sheaf.NewOutput[int64]("words").To(&taker{})},
 		"only the old program can pass them on": {totals("words").To(&inbox{})},

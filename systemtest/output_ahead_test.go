@@ -12,6 +12,7 @@ import (
 
 // TestSinkMayBeSeveralEpochsAhead: the process ended after its sink had stored the messages of several epochs, and before a record said so.
 func TestSinkMayBeSeveralEpochsAhead(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, _ *store) {
 		sink := &memory{}
 		app := alertsApp(sheaf.NewOutput[string]("alerts"), sink)

@@ -14,6 +14,7 @@ import (
 )
 
 func TestRecoveredPanicOfEmitLeavesNoMessage(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, _ *store) {
 		out, sink := sheaf.NewOutput[string]("alerts"), &memory{}
 		app := alertsApp(out, sink)
@@ -54,6 +55,7 @@ func drop(t *testing.T, cfg sheaf.Config, name string) {
 }
 
 func TestDroppedOutputGoesOnWithTheNextMessage(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, _ *store) {
 		out, sink := sheaf.NewOutput[string]("alerts"), &memory{}
 		cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: 5 * time.Millisecond}
@@ -73,6 +75,7 @@ func TestDroppedOutputGoesOnWithTheNextMessage(t *testing.T) {
 }
 
 func TestDroppedOutputThatTheAppLacksIsNoProblem(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, _ *store) {
 		cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: 5 * time.Millisecond}
 		in, pay := openAlerts(t, cfg, alertsApp(sheaf.NewOutput[string]("alerts"), &memory{fail: errors.New("the sink is down")}))
@@ -97,6 +100,7 @@ func TestDroppedOutputThatTheAppLacksIsNoProblem(t *testing.T) {
 // TestFailedCallIsRepeatedAlone: after an error, a sink that stores no position gets only what it has not taken, also if records without an
 // epoch have followed the last one.
 func TestFailedCallIsRepeatedAlone(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, _ *store) {
 		var at sheaf.MessagePosition
 		fails, got := true, 0
@@ -169,6 +173,7 @@ func (*bomb) UnmarshalBinary([]byte) error  { bombs.strike("a bomb"); return nil
 func (bomb) MarshalBinary() ([]byte, error) { return []byte{1}, nil }
 
 func TestDecoderThatPanicsIsAProblem(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, _ *store) {
 		out := sheaf.NewOutput[bomb]("alerts")
 		app := alertsApp(nil, nil)

@@ -173,6 +173,7 @@ func TestSinkThatIsDownHoldsNothingBack(t *testing.T) {
 }
 
 func TestPositionOfASinkMustFit(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, _ *store) {
 		out, sink := sheaf.NewOutput[string]("alerts"), &memory{}
 		cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: 5 * time.Millisecond}
@@ -207,6 +208,7 @@ func TestPositionOfASinkMustFit(t *testing.T) {
 }
 
 func TestRenamedOutputIsReported(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, _ *store) {
 		sink := &memory{}
 		cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: 5 * time.Millisecond}
@@ -226,6 +228,7 @@ func TestRenamedOutputIsReported(t *testing.T) {
 
 // A message whose type has changed would be read with zeros while old ones wait.
 func TestChangedMessageIsRefusedWhileOldOnesWait(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, _ *store) {
 		type old struct{ Sum int }
 		type renamed struct{ Total int }
@@ -249,6 +252,7 @@ func TestChangedMessageIsRefusedWhileOldOnesWait(t *testing.T) {
 }
 
 func TestOutputLeavesOnceAndInOrder(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	out, sink := sheaf.NewOutput[string]("alerts"), &memory{}
@@ -284,6 +288,7 @@ func TestOutputLeavesOnceAndInOrder(t *testing.T) {
 
 // Without a limit, messages would fill the memory until the next epoch.
 func TestUnsealedMessagesAreBounded(t *testing.T) {
+	t.Parallel()
 	var got atomic.Int64
 	out := sheaf.NewOutput[[]byte]("copies")
 	app := alertsApp(nil, nil)

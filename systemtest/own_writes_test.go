@@ -14,6 +14,7 @@ import (
 
 // A program sees what it wrote, also after a panic has set the vnode back to its last sealed slice.
 func TestGetSeesWhatTheProgramSent(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		cfg := small()
 		cfg.Epoch = time.Hour
@@ -50,6 +51,7 @@ func wantState(t *testing.T, in interface {
 
 // Reads of other members wait for the program's own events too.
 func TestGetFromAnotherMemberSeesWhatTheProgramSent(t *testing.T) {
+	t.Parallel()
 	configs := members(t, "file://"+t.TempDir(), 2)
 	all := openAll(t, configs)
 	client, err := sheaf.Dial(t.Context(), sheaf.Config{State: backend.Config{
@@ -76,6 +78,7 @@ func TestGetFromAnotherMemberSeesWhatTheProgramSent(t *testing.T) {
 
 // An event waits for others only while earlier ones are on their way.
 func TestLoneEventIsSentAtOnce(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app := tallies()
 		var updates atomic.Int64 // vnodes update at the same time

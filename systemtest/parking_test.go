@@ -16,6 +16,7 @@ import (
 
 // TestOnlyMessagesWaitForASink (I15): for ten minutes the sink is down, and every second changes the whole state.
 func TestOnlyMessagesWaitForASink(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink, random, cfg := &memory{}, rand.New(rand.NewPCG(1, 2)), small()
 		cfg.Epoch, cfg.State.VnodeCapacity = time.Second, 2
@@ -58,6 +59,7 @@ func TestOnlyMessagesWaitForASink(t *testing.T) {
 // TestParkedResultsAreThoseOfTheirEpochs (I6): one of two sinks hangs, writes of parcels fail, and the program crashes. In the end both
 // sinks have the same positions, cuts and values.
 func TestParkedResultsAreThoseOfTheirEpochs(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		cfg, prompt, late := small(), &inbox{}, &inbox{}
 		cfg.Retain = 4
@@ -87,6 +89,7 @@ func TestParkedResultsAreThoseOfTheirEpochs(t *testing.T) {
 
 // TestEpochsWithoutMessagesUseNoBacklog (I15): one message waits, and a caller makes epoch after epoch.
 func TestEpochsWithoutMessagesUseNoBacklog(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		cfg, sink := hourly(), &memory{fail: errSinkDown}
 		cfg.Backlog = 5
@@ -103,6 +106,7 @@ func TestEpochsWithoutMessagesUseNoBacklog(t *testing.T) {
 
 // TestParkingKeepsUpWithFlushes: it takes longer to read an epoch than to seal one.
 func TestParkingKeepsUpWithFlushes(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink := &memory{fail: errSinkDown}
 		p := producer(t, s.open(small(), echoes(sink)), "p")
@@ -119,6 +123,7 @@ func TestParkingKeepsUpWithFlushes(t *testing.T) {
 
 // TestLargeBacklogFillsSeveralParcels (I8): a parcel is read into memory as a whole.
 func TestLargeBacklogFillsSeveralParcels(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink, out, padding := &memory{fail: errSinkDown}, sheaf.NewOutput[string]("words"), strings.Repeat(" ", 1_000_000)
 		app := echoes(sink)
@@ -160,6 +165,7 @@ func (c *crampedStore) Create(ctx context.Context, key string, data []byte) erro
 
 // TestStoreThatASinkFilledHeals (I15): parcels have filled the store, or segments that could not be parked. Then the sink returns.
 func TestStoreThatASinkFilledHeals(t *testing.T) {
+	t.Parallel()
 	for _, parks := range []bool{true, false} {
 		bubble(t, func(t *testing.T, s *store) {
 			cramped := &crampedStore{Objects: s.objects, s: s, room: 30_000, parks: parks}
@@ -191,6 +197,7 @@ func TestStoreThatASinkFilledHeals(t *testing.T) {
 // TestUpgradeWhileASinkIsDown (I15): a newer version takes over the messages that wait. If it cannot read them, the old one goes on
 // sealing until the sink has them, or they are dropped.
 func TestUpgradeWhileASinkIsDown(t *testing.T) {
+	t.Parallel()
 	for _, how := range []string{"the same type", "the sink returns", "drop-output"} {
 		t.Run(how, func(t *testing.T) {
 			virtually(t, func(t *testing.T, c *virtualCluster) {

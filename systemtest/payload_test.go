@@ -116,6 +116,7 @@ func (push pusher) must(t *testing.T, all ...parcel) {
 
 // TestEventsAreReplayedAsTheyWereSent (I4): a state keeps the map of an event and changes it, and then another key panics.
 func TestEventsAreReplayedAsTheyWereSent(t *testing.T) {
+	t.Parallel()
 	withEachProducer(t, func(t *testing.T, s *store, open func(*cartInstance) pusher) {
 		in := s.openCarts(oneVnode(), carts())
 		open(in).must(t, tea("a", 1), tea("a", 2), parcel{Key: "b", Panics: true})
@@ -126,6 +127,7 @@ func TestEventsAreReplayedAsTheyWereSent(t *testing.T) {
 
 // TestHistoryCountsPayloads (I8): while nothing is sealed, a producer takes as many bytes as its limit says, and as many again afterwards.
 func TestHistoryCountsPayloads(t *testing.T) {
+	t.Parallel()
 	withEachProducer(t, func(t *testing.T, s *store, open func(*cartInstance) pusher) {
 		cfg := small()
 		cfg.State.Cluster.Limits.History = 1 << 20
@@ -176,6 +178,7 @@ func (b *bulky) Read(_ context.Context, into []parcel, _ []uint64) (n int, err e
 // TestSourceCountsPayloads (I8): while updates take their time, a source reads about as much ahead as its ring, its buffers and its
 // credit hold.
 func TestSourceCountsPayloads(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app, goOn := carts(), make(chan struct{})
 		app.Update = func(*sheaf.Turn, *cart, parcel) error { <-goOn; return nil }

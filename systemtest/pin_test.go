@@ -80,6 +80,7 @@ func (p *pinned) pin(name string) sheaf.Epoch {
 // TestPinStaysReadable proves I9 for pins: other epochs are collected, but a pinned one is kept, also after a restart.
 // Without its pin, it is collected as well.
 func TestPinStaysReadable(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	in := openPinned(t, dir)
 	in.send(7)
@@ -114,6 +115,7 @@ func TestPinStaysReadable(t *testing.T) {
 }
 
 func TestPinHoldsWhatWasSentBefore(t *testing.T) {
+	t.Parallel()
 	in := openPinned(t, t.TempDir())
 	defer in.close()
 	if _, err := in.p.Send(t.Context(), event{Add: 5}); err != nil {
@@ -126,6 +128,7 @@ func TestPinHoldsWhatWasSentBefore(t *testing.T) {
 }
 
 func TestPinsSayWhatIsWrong(t *testing.T) {
+	t.Parallel()
 	in, ctx := openPinned(t, t.TempDir()), t.Context()
 	defer in.close()
 	if _, err := in.Pin(ctx, "early"); !errors.Is(err, sheaf.ErrUnsealed) {
@@ -156,6 +159,7 @@ func TestPinsSayWhatIsWrong(t *testing.T) {
 
 // TestPinOfAToolBesideIsSeen: another process writes a record with a pin while the instance runs.
 func TestPinOfAToolBesideIsSeen(t *testing.T) {
+	t.Parallel()
 	dir, ctx := t.TempDir(), t.Context()
 	in := openPinned(t, dir)
 	defer in.close()

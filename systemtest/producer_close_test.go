@@ -15,6 +15,7 @@ import (
 
 // An event that is sent while its producer is being closed is either sealed or refused (I4).
 func TestCloseOfAProducerSealsWhatItTook(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		s.faults.Add(backendtest.Rule{Op: backendtest.Create, Key: "segment/*", Delay: 20 * time.Millisecond}) // slows the close
@@ -52,6 +53,7 @@ func TestCloseOfAProducerSealsWhatItTook(t *testing.T) {
 
 // The same holds for a resumable producer, which ends with Finish.
 func TestFinishSealsWhatAResumableTook(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		s.faults.Add(backendtest.Rule{Op: backendtest.Create, Key: "segment/*", Delay: 20 * time.Millisecond}) // slows the close
@@ -85,6 +87,7 @@ func TestFinishSealsWhatAResumableTook(t *testing.T) {
 // If Close gives up, its events stay with the producer. Other calls can finish the close, and only then is the name
 // free.
 func TestCloseThatGaveUpIsFinishedByOthers(t *testing.T) {
+	t.Parallel()
 	for name, again := range map[string]func(*tallyInstance, *tallyProducer) error{
 		"the next Close":     func(_ *tallyInstance, p *tallyProducer) error { return p.Close(context.Background()) },
 		"Flush":              func(_ *tallyInstance, p *tallyProducer) error { return p.Flush(context.Background()) },
@@ -126,6 +129,7 @@ func TestCloseThatGaveUpIsFinishedByOthers(t *testing.T) {
 
 // Flush returns an error if the instance ends before everything is sealed.
 func TestFlushHearsThatTheInstanceEnded(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p := producer(t, in, "p")

@@ -17,6 +17,7 @@ import (
 
 // Events that a producer has flushed survive a crash. Other events may be lost (I4).
 func TestFlushedEventsSurviveACrashOnce(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p := producer(t, in, "p")
@@ -38,6 +39,7 @@ func TestFlushedEventsSurviveACrashOnce(t *testing.T) {
 }
 
 func TestPositionsCountFromOneInEveryGeneration(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		for range 2 {
@@ -55,6 +57,7 @@ func TestPositionsCountFromOneInEveryGeneration(t *testing.T) {
 }
 
 func TestOpeningANameAgainFencesTheFirst(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		first := producer(t, in, "p")
@@ -71,6 +74,7 @@ func TestOpeningANameAgainFencesTheFirst(t *testing.T) {
 }
 
 func TestSendFailsAfterClose(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p, q := producer(t, in, "p"), producer(t, in, "q")
@@ -100,6 +104,7 @@ func TestSendFailsAfterClose(t *testing.T) {
 }
 
 func TestContextEndsSendAndFlush(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p, q := producer(t, in, "p"), producer(t, in, "q")
@@ -132,6 +137,7 @@ func TestContextEndsSendAndFlush(t *testing.T) {
 }
 
 func TestCloseSaysWhatIsNotSealed(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p := producer(t, in, "p")
@@ -152,6 +158,7 @@ func TestCloseSaysWhatIsNotSealed(t *testing.T) {
 }
 
 func TestOverlongKeyIsRefusedWithItsLimit(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p := producer(t, in, "p")
@@ -171,6 +178,7 @@ func TestOverlongKeyIsRefusedWithItsLimit(t *testing.T) {
 }
 
 func TestPanickingKeyIsAnErrorOfSend(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p := producer(t, in, "p")
@@ -185,6 +193,7 @@ func TestPanickingKeyIsAnErrorOfSend(t *testing.T) {
 
 // A flush waits for events that were sent before it, not for later ones.
 func TestFlushReturnsWhileOthersSend(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p := producer(t, in, "p")
@@ -220,6 +229,7 @@ func TestFlushReturnsWhileOthersSend(t *testing.T) {
 
 // If the store is slow, a producer waits at the bound of its history, and Status names that bound (I8).
 func TestHistoryIsBounded(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		cfg := small()
 		cfg.State.Cluster.Limits = backend.Limits{History: 1 << 12}
@@ -258,6 +268,7 @@ func TestHistoryIsBounded(t *testing.T) {
 }
 
 func TestNamesAreBoundedAndIdleOnesRetire(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		cfg := small()
 		cfg.Names = 2

@@ -124,6 +124,7 @@ func buildProgram(t *testing.T, program string) string {
 
 // TestCodeOfTheReadmeIsAnExample compares the program of the README with an example that is compiled and run.
 func TestCodeOfTheReadmeIsAnExample(t *testing.T) {
+	t.Parallel()
 	example := textOf(t, "example_readme_test.go")
 	example = regexp.MustCompile(`\t// Output: .*\n`).ReplaceAllString(example, "")
 	example = strings.NewReplacer("package sheaf_test\n", "package main\n", "func Example_embedded()", "func main()").Replace(example)
@@ -169,6 +170,7 @@ func TestPartsOfTheManualMakeOneProgram(t *testing.T) {
 // TestDocumentsQuoteTestedCode checks that each block of Go is, apart from white space, part of a test, of an example, or of
 // a program that a test runs. Quoting costs no compilation.
 func TestDocumentsQuoteTestedCode(t *testing.T) {
+	t.Parallel()
 	sources := []string{codeOf(t, "README.md"), programOfTheManual(t), codeOf(t, tutorial)}
 	for _, file := range filesOf(t, ".go") {
 		if strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "examples/") {
@@ -188,6 +190,7 @@ func TestDocumentsQuoteTestedCode(t *testing.T) {
 
 // TestDocumentsNameWhatExists checks every test, file and folder that a document names. Paths begin at the root.
 func TestDocumentsNameWhatExists(t *testing.T) {
+	t.Parallel()
 	const name = `((?:Test|Fuzz|Benchmark|Example)[A-Z_]\w+)`
 	declared, tests := regexp.MustCompile(`\nfunc `+name), map[string]bool{}
 	for _, file := range filesOf(t, "_test.go") {
@@ -229,6 +232,7 @@ func eachMatch(t *testing.T, pattern string, check func(doc, match string)) {
 
 // TestLinksOfTheDocumentsResolve checks the file and the heading of every link within the repository.
 func TestLinksOfTheDocumentsResolve(t *testing.T) {
+	t.Parallel()
 	punctuation := regexp.MustCompile(`[^\w -]`)
 	// A link follows white space or a bracket, unlike the type arguments of a call.
 	eachMatch(t, `[\s(!*]\[[^\[\]]+\]\(([^\s:)]+)\)`, func(doc, link string) {
@@ -256,6 +260,7 @@ func TestLinksOfTheDocumentsResolve(t *testing.T) {
 
 // TestArchitectureHasTheImportTable compares the import table of the document with the one that the tests enforce.
 func TestArchitectureHasTheImportTable(t *testing.T) {
+	t.Parallel()
 	const doc = "docs/internals/architecture.md"
 	text := textOf(t, doc)
 	for folder, allowed := range mayImport() {
@@ -276,6 +281,7 @@ func TestArchitectureHasTheImportTable(t *testing.T) {
 }
 
 func TestConfigsOfTheDocumentsAreValid(t *testing.T) {
+	t.Parallel()
 	eachMatch(t, "(?s)```toml\n(.*?)```", func(doc, text string) {
 		c, err := backend.Parse([]byte(text))
 		if err == nil {
@@ -289,6 +295,7 @@ func TestConfigsOfTheDocumentsAreValid(t *testing.T) {
 
 // TestEveryKeyOfTheConfigIsDocumented wants a row for each key under the heading of its table, and no other rows.
 func TestEveryKeyOfTheConfigIsDocumented(t *testing.T) {
+	t.Parallel()
 	const doc = "docs/configuration.md"
 	keys := append(tomlKeys("state", reflect.TypeFor[backend.Config]()), tomlKeys("cluster", reflect.TypeFor[backend.Cluster]())...)
 	for field := range reflect.TypeFor[sheaf.Config]().Fields() {
@@ -336,6 +343,7 @@ func tomlKeys(table string, of reflect.Type) (keys []string) {
 // TestFiguresOfTheReadmeAreMeasured checks that the README has figures, and that each line of them is also in the results
 // of the benchmarks.
 func TestFiguresOfTheReadmeAreMeasured(t *testing.T) {
+	t.Parallel()
 	results := linesOf(t, "bench/RESULTS.md")
 	eachMatch(t, `(?s)<!-- figures of bench/RESULTS.md[^\n]*(.*\| \d.*)<!-- end of the figures`, func(doc, figures string) {
 		for line := range strings.SplitSeq(figures, "\n") {

@@ -33,6 +33,7 @@ func wantRejected(t *testing.T, what string, err error, origin string, count int
 
 // If an app has no dead-letter hook, the next flush reports all rejected events, once.
 func TestFlushTellsOfRejectedEvents(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(hourly(), tallies())
 		p, r := producer(t, in, "p"), resumable(t, in, "r")
@@ -66,6 +67,7 @@ func TestFlushTellsOfRejectedEvents(t *testing.T) {
 // An update that writes to a nil map rejects every event. The error says so, and counts each event once, however often
 // its vnode restarts.
 func TestWriteToANilMapIsTold(t *testing.T) {
+	t.Parallel()
 	const n = 20
 	bubble(t, func(t *testing.T, s *store) {
 		app := sheaf.App[string, event, basket]{
@@ -98,6 +100,7 @@ func TestWriteToANilMapIsTold(t *testing.T) {
 // Close reports the rejected events that no flush has reported, also those of a source that has ended, and closes the
 // instance nevertheless.
 func TestCloseTellsOfRejectedEvents(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p := producer(t, in, "p")
@@ -125,6 +128,7 @@ func TestCloseTellsOfRejectedEvents(t *testing.T) {
 
 // If there is a dead-letter hook, only the hook gets the events, and no flush returns an error.
 func TestDeadLetterHookIsToldAlone(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		dead := &letters{}
 		app := tallies()
@@ -165,6 +169,7 @@ func keysOf(ctx context.Context, t *testing.T, owner *tallyInstance, n int) []st
 
 // In a cluster, the program that sent an event is notified, not the program on the member that rejected it.
 func TestSenderHearsOfEventsRejectedElsewhere(t *testing.T) {
+	t.Parallel()
 	configs := members(t, "file://"+t.TempDir(), 2)
 	all := openAll(t, configs)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -218,6 +223,7 @@ func TestSenderHearsOfEventsRejectedElsewhere(t *testing.T) {
 
 // One member reads a source, and another rejects its events.
 func TestReaderHearsOfEventsRejectedElsewhere(t *testing.T) {
+	t.Parallel()
 	all := openAll(t, members(t, "file://"+t.TempDir(), 2))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -293,6 +299,7 @@ func TestFlushWaitsForNewsOfRejectedEvents(t *testing.T) {
 
 // An event whose codec fails never reaches a vnode. Its sender is notified too.
 func TestSenderHearsOfEventsThatCannotTravel(t *testing.T) {
+	t.Parallel()
 	app := tallies()
 	app.EventCodec = moody{sheaf.CBOR[event]()}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -17,6 +17,7 @@ import (
 
 // If a name is opened again on the same instance, no event of the earlier producer is lost (I4).
 func TestOpeningANameAgainLosesNothing(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		const n = 1000
 		in := s.open(hourly(), tallies())
@@ -40,6 +41,7 @@ func TestOpeningANameAgainLosesNothing(t *testing.T) {
 
 // If Close gave up, the next opening of the name seals the events that are left.
 func TestOpeningANameAgainFinishesACloseThatGaveUp(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		first := producer(t, in, "p")
@@ -57,6 +59,7 @@ func TestOpeningANameAgainFinishesACloseThatGaveUp(t *testing.T) {
 
 // If the name cannot be opened in time, the earlier producer continues with all of its events.
 func TestProducerGoesOnIfItsNameIsNotOpened(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p := producer(t, in, "p")
@@ -80,6 +83,7 @@ func TestProducerGoesOnIfItsNameIsNotOpened(t *testing.T) {
 // Several goroutines open one name at once, and send until another has opened it. Each accepted event counts, and no
 // call waits for ever.
 func TestManyOpenOneNameAtOnce(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		var taken atomic.Int64

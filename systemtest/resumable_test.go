@@ -34,6 +34,7 @@ func push(t *testing.T, r *sheaf.Resumable[event], from, to uint64) {
 
 // A resumable producer continues behind the sealed events, and an event that is sent twice counts once (I4).
 func TestResumableGoesOnAfterACrash(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		r := resumable(t, in, "r")
@@ -88,6 +89,7 @@ func TestAbandonedResumableHoldsNothingUp(t *testing.T) {
 
 // The positions of a resumable producer may have gaps, as the ids of rows have.
 func TestPositionsOfAResumableMayHaveGaps(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		r := resumable(t, in, "r")
@@ -120,6 +122,7 @@ func TestPositionsOfAResumableMayHaveGaps(t *testing.T) {
 }
 
 func TestInstanceFlushSealsWhatResumablesWereSent(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		r := resumable(t, in, "r")
@@ -132,6 +135,7 @@ func TestInstanceFlushSealsWhatResumablesWereSent(t *testing.T) {
 }
 
 func TestCloseSealsWhatResumablesWereSent(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		push(t, resumable(t, in, "r"), 1, 5000)
@@ -144,6 +148,7 @@ func TestCloseSealsWhatResumablesWereSent(t *testing.T) {
 }
 
 func TestFinishedResumableStaysFinished(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		r := resumable(t, in, "r")
@@ -167,6 +172,7 @@ func TestFinishedResumableStaysFinished(t *testing.T) {
 
 // If the store is slow, a resumable producer waits at the bound of its history, and Status names that bound (I8).
 func TestResumableHistoryIsBounded(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		cfg := small()
 		cfg.State.Cluster.Limits = backend.Limits{History: 1 << 12}
@@ -193,6 +199,7 @@ func TestResumableHistoryIsBounded(t *testing.T) {
 }
 
 func TestContextEndsFlushOfAResumable(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		r := resumable(t, s.open(small(), tallies()), "r")
 		s.faults.Add(backendtest.Rule{Op: backendtest.Create, Key: "segment/*"})

@@ -14,6 +14,7 @@ func ones(keys ...string) (events []event) {
 
 // A batch that fails leaves no events behind, so that the program can send all of it again.
 func TestBatchIsTakenWholeOrNotAtAll(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p := producer(t, in, "p")
@@ -42,6 +43,7 @@ func TestBatchIsTakenWholeOrNotAtAll(t *testing.T) {
 }
 
 func TestNumberedBatchCountsEachNumberOnce(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		r, err := in.Resumable(t.Context(), "r")

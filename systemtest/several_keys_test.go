@@ -48,6 +48,7 @@ func between(n int) (events []event, want map[string]int64) {
 
 // Every epoch holds an event for all of its keys, or for none (I5). After crashes, each key has got it once (I4).
 func TestEventCountsForAllOfItsKeysAcrossCrashes(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		events, want := between(5000)
 		source, sink := &script{events: events, chunk: 50, every: 10 * time.Millisecond}, &inbox{}
@@ -93,6 +94,7 @@ func TestEventsWithSeveralKeysFillManyBatches(t *testing.T) {
 
 // Each different key of an event counts once. An event that is rejected for one key counts for the others, unless its keys are not valid.
 func TestKeysOfAnEventAreRejectedOneByOne(t *testing.T) {
+	t.Parallel()
 	events := []event{
 		{Key: "a b", Add: 1},
 		{Key: "c c", Add: 10}, // one key
@@ -134,6 +136,7 @@ func TestKeysOfAnEventAreRejectedOneByOne(t *testing.T) {
 
 // A read shows what the same program sent before, for each of its keys.
 func TestReadSeesAllKeysOfAnEvent(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), transfers())
 		r := resumable(t, in, "r")
@@ -152,6 +155,7 @@ func TestReadSeesAllKeysOfAnEvent(t *testing.T) {
 
 // A plain producer has no cut, so an epoch could hold one of its events for a part of the keys. It takes events with at most one.
 func TestPlainProducerRefusesSeveralKeys(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), transfers())
 		p := producer(t, in, "p")
@@ -174,6 +178,7 @@ func TestPlainProducerRefusesSeveralKeys(t *testing.T) {
 
 // KeyOf also works in an app with one key per event, and in a wake-up.
 func TestKeyOfNamesTheKeyOfEachTurn(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app := tallies()
 		app.Update = func(turn *sheaf.Turn, s *int64, e event) error {
@@ -205,6 +210,7 @@ func TestKeyOfNamesTheKeyOfEachTurn(t *testing.T) {
 }
 
 func TestAppHasKeyOfOrKeysOf(t *testing.T) {
+	t.Parallel()
 	for name, change := range map[string]func(*tallyApp){
 		"KeyOf":  func(a *tallyApp) { a.KeysOf = nil },
 		"KeysOf": func(a *tallyApp) { a.KeyOf = tallies().KeyOf },

@@ -27,6 +27,7 @@ func (d *dropping) Open(ctx context.Context, at uint64) (sheaf.Reader[event], er
 
 // TestOnlyEOFItselfEndsASource: a connection that is dropped gives errors that wrap io.EOF, or io.EOF itself while it is opened.
 func TestOnlyEOFItselfEndsASource(t *testing.T) {
+	t.Parallel()
 	const n = 100
 	dropped := fmt.Errorf("get the next page: %w", io.EOF)
 	dropsAt := func(position uint64) *script {
@@ -62,6 +63,7 @@ func TestOnlyEOFItselfEndsASource(t *testing.T) {
 }
 
 func TestProblemOfAQuietSourceEnds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		attach(t, in, "s", &dropping{script: &script{live: true}, err: io.EOF})
@@ -72,6 +74,7 @@ func TestProblemOfAQuietSourceEnds(t *testing.T) {
 
 // TestMemberClosesWhileItCatchesUp: its vnodes hold events that a dead member read. It has taken the source over, and is not so far yet.
 func TestMemberClosesWhileItCatchesUp(t *testing.T) {
+	t.Parallel()
 	virtually(t, func(t *testing.T, c *virtualCluster) {
 		c.epoch = time.Minute
 		members := c.newcomers("n1", "n2")

@@ -104,6 +104,7 @@ func ended(t *testing.T, in *tallyInstance, done <-chan struct{}) {
 }
 
 func TestSourceIsAppliedSealedAndEmitted(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink := &inbox{}
 		in := s.open(small(), tallies(sink))
@@ -119,6 +120,7 @@ func TestSourceIsAppliedSealedAndEmitted(t *testing.T) {
 
 // Every result holds exactly the events up to its cut, across crashes, and the cuts only grow (I5, I6).
 func TestResultsHoldExactlyTheirCutsAcrossCrashes(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		const n = 5000
 		source := &script{events: repeated(n), chunk: 50, every: 10 * time.Millisecond}
@@ -147,6 +149,7 @@ func TestResultsHoldExactlyTheirCutsAcrossCrashes(t *testing.T) {
 }
 
 func TestEndedSourceStaysEnded(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		ended(t, in, attach(t, in, "s", scripted(repeated(100))))
@@ -166,6 +169,7 @@ func tenEach(n int64) map[string]int64 {
 }
 
 func TestNameIsAttachedOnce(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		attach(t, in, "s", &script{live: true})
@@ -182,6 +186,7 @@ func TestNameIsAttachedOnce(t *testing.T) {
 }
 
 func TestReaderIsOpenedAgainAfterAnError(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		var broken, once atomic.Bool
 		broken.Store(true)
@@ -210,6 +215,7 @@ func TestReaderIsOpenedAgainAfterAnError(t *testing.T) {
 }
 
 func TestUnusableKeysOfASourceAreRejectedAndCounted(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		events := repeated(1000)
 		events[499] = event{Do: badKey}
@@ -233,6 +239,7 @@ func TestUnusableKeysOfASourceAreRejectedAndCounted(t *testing.T) {
 
 // A source that waits for an event delays neither epochs with its earlier events nor those of other sources.
 func TestWaitingSourceDoesNotHoldUpEpochs(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		attach(t, in, "waiting", &script{events: repeated(100), live: true})
@@ -255,6 +262,7 @@ func TestWaitingSourceDoesNotHoldUpEpochs(t *testing.T) {
 
 // If the caller of Attach has gone when Attach is granted, no source is left that would delay every epoch.
 func TestAbandonedAttachHoldsNothingUp(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p := producer(t, in, "p")

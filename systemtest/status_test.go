@@ -19,6 +19,7 @@ import (
 
 // While an epoch is delayed, Status shows the reason. After the seal, it shows the duration of each phase.
 func TestStatusSaysWhatAnEpochWaitsFor(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		slow := sheaf.SinkFunc[total](func(context.Context, sheaf.Messages[total]) error { quiet(7 * time.Second); return nil })
 		cfg := hourly()
@@ -61,6 +62,7 @@ func TestStatusSaysWhatAnEpochWaitsFor(t *testing.T) {
 
 // The counters show the numbers of epochs, events and slices.
 func TestStatusCounts(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app := tallies(&inbox{})
 		var armed atomic.Bool // only the next event panics, since an event that panics often is rejected
@@ -112,6 +114,7 @@ func TestStatusCounts(t *testing.T) {
 
 // Requests are counted at the store, so all of them count.
 func TestStatusCountsRequests(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, _ *store) {
 		var seen *backendtest.Faults
 		ctx := storehook.With(t.Context(), func(own backend.Objects) backend.Objects {
@@ -165,6 +168,7 @@ func TestStatusCountsRequests(t *testing.T) {
 
 // Status never contradicts itself or an earlier status, at any time and rate of reading.
 func TestStatusIsConsistent(t *testing.T) {
+	t.Parallel()
 	cfg := sheaf.Config{State: backend.Config{VnodeCapacity: 8}, Epoch: time.Millisecond}
 	in, err := sheaf.Open(t.Context(), cfg, tallies(&inbox{}))
 	if err != nil {
@@ -216,6 +220,7 @@ func sealedOf(st sheaf.Status) (n uint64) {
 
 // A status encodes as JSON, including the texts of errors.
 func TestStatusEncodesAsJSON(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies(sheaf.SinkFunc[total](func(context.Context, sheaf.Messages[total]) error {
 			return errors.New("the disk is full")
@@ -237,6 +242,7 @@ func TestAnyMemberShowsTheWholeCluster(t *testing.T) {
 		p := producer(t, c.all[0], "p")
 		want := len(sendTallies(t.Context(), t, p))
 		flush(t, p)
+		quiet(2 * time.Second) // an epoch needs no connection between two members that do not coordinate
 		for _, in := range c.all {
 			keys := 0
 			for _, m := range in.Overview(t.Context()).Members {

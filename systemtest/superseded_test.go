@@ -98,6 +98,7 @@ func (d *door) shut() {
 // members accept messages only from the new process, at its own address. The old coordinator learns of the new one from
 // the hellos of the other members.
 func TestCoordinatorThatNobodyReachesHearsOfItsSuccessor(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	within, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()

@@ -30,6 +30,7 @@ func steps(events []sheaf.TimelineEntry) (out []actors.Step) {
 // A start adds its steps in order, with their details. It also adds the emission of epochs that the previous process
 // left.
 func TestTimelineTellsOfAStart(t *testing.T) {
+	t.Parallel()
 	cfg := sheaf.Config{State: backend.Local(t.TempDir()), Epoch: time.Hour}
 	var full atomic.Bool
 	full.Store(true)
@@ -84,6 +85,7 @@ func TestTimelineTellsOfAStart(t *testing.T) {
 // the number of tries, and each is logged once. It also shows the restore of a vnode that panicked, and the events that
 // are replayed to it.
 func TestTimelineTellsOfTrouble(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		core, logged := observer.New(zap.DebugLevel)
 		cfg, broken := small(), &trouble{}
@@ -145,6 +147,7 @@ func TestTimelineTellsOfTrouble(t *testing.T) {
 
 // A timeline is bounded: it keeps the first events and the newest (I8).
 func TestTimelineIsBounded(t *testing.T) {
+	t.Parallel()
 	line := actors.NewTimeline(zap.NewNop())
 	for i := range 1000 {
 		line.Note(time.Time{}, actors.StepRetry, "%d", i)

@@ -123,6 +123,7 @@ func wantType(t *testing.T, err error, value string, says ...string) {
 // TestTypesThatLoseFieldsAreRefused: the error names all fields that would not be stored. Fields of events matter only
 // if events are sent to other instances.
 func TestTypesThatLoseFieldsAreRefused(t *testing.T) {
+	t.Parallel()
 	type state struct {
 		Seen  int
 		Inner struct{ count int }
@@ -161,6 +162,7 @@ func TestTypesThatLoseFieldsAreRefused(t *testing.T) {
 
 // TestRenamedFieldIsRefused: the store is unchanged, and the program that wrote it still finds everything.
 func TestRenamedFieldIsRefused(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		closeApp(t, sent(s, counting(addCount)))
 		_, err := openApp(s, counting(addCountAs))
@@ -175,6 +177,7 @@ func TestRenamedFieldIsRefused(t *testing.T) {
 
 // TestEmptyStoreTakesAnyType: an empty store has no data to lose.
 func TestEmptyStoreTakesAnyType(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in, err := openApp(s, counting(addCount))
 		if err != nil {
@@ -189,6 +192,7 @@ func TestEmptyStoreTakesAnyType(t *testing.T) {
 
 // TestNewFieldShutsOlderProgramsOut: a program that lacks a field would remove it from every state that it writes.
 func TestNewFieldShutsOlderProgramsOut(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		closeApp(t, sent(s, counting(addCount)))
 		in := sent(s, counting(addCountMore))
@@ -223,6 +227,7 @@ func (r *results[R]) Emit(ctx context.Context, m sheaf.Messages[R]) error {
 // TestResultTypeChangesBetweenEmissions: results that wait for the sink must be passed on by a program that can read them. After that, the
 // type may change.
 func TestResultTypeChangesBetweenEmissions(t *testing.T) {
+	t.Parallel()
 	old := func(s sheaf.Sink[count]) sheaf.App[string, event, count] {
 		return counting(addCount, perKey(func(r *count, n int) { r.Total += n }, s))
 	}
@@ -253,6 +258,7 @@ func TestResultTypeChangesBetweenEmissions(t *testing.T) {
 
 // TestResultThatIsNewBeginsWithTheNextEpoch: the epochs that were sealed before have no partials of it.
 func TestResultThatIsNewBeginsWithTheNextEpoch(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		crashApp(s, sent(s, counting(addCount)))
 		sink := &results[count]{}
@@ -270,6 +276,7 @@ func (unreadable[T]) Decode([]byte, *T) error { return errors.New("no bytes of m
 
 // TestStoreThatIsNotDecodedIsRefused: trying again does not help, so Open returns an error that names the cause.
 func TestStoreThatIsNotDecodedIsRefused(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app := counting(addCount)
 		closeApp(t, sent(s, app))
@@ -344,6 +351,7 @@ func TestNewcomerThatDecodesNothingEnds(t *testing.T) {
 // TestVnodeThatIsNotDecodedLaterWaits: an instance that has started continues, and shows the problem until it is
 // solved.
 func TestVnodeThatIsNotDecodedLaterWaits(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app, f := tallies(), &trouble{}
 		app.StateCodec, app.Tries = brittleCBOR[int64](f, "decode"), 1

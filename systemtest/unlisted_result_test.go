@@ -8,6 +8,7 @@ import (
 
 // TestResultThatWaitsIsNotLost: only a program that has the result can merge the partials that wait.
 func TestResultThatWaitsIsNotLost(t *testing.T) {
+	t.Parallel()
 	totals := func(s sheaf.Sink[count]) sheaf.App[string, event, count] {
 		return counting(addCount, perKey(func(r *count, n int) { r.Total += n }, s))
 	}
@@ -36,6 +37,7 @@ func TestResultThatWaitsIsNotLost(t *testing.T) {
 
 // TestResultGoesOnceItsSinkHasEverything: after that, epochs are sealed without the result, so nothing waits for its sink.
 func TestResultGoesOnceItsSinkHasEverything(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		closeApp(t, sent(s, counting(addCount, perKey(func(r *count, n int) { r.Total += n }, &results[count]{}))))
 		crashApp(s, sent(s, counting(addCount)))

@@ -15,6 +15,7 @@ import (
 // A record that can be read but is not durable proves nothing (I1, I6). The fault imitates a disk that cannot sync the
 // ledger's directory: each create takes effect, but returns an error that says that the outcome is unknown.
 func TestNothingIsAcknowledgedBeforeItIsDurable(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink := &inbox{}
 		in := s.open(small(), tallies(sink))
@@ -49,6 +50,7 @@ func TestNothingIsAcknowledgedBeforeItIsDurable(t *testing.T) {
 // A search that finds a record before the record is durable proves nothing either. Here the search begins while
 // segments fail, and ends after the next record was created.
 func TestSearchAcknowledgesNothingBeforeItIsDurable(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies())
 		p := producer(t, in, "p")
@@ -76,6 +78,7 @@ func TestSearchAcknowledgesNothingBeforeItIsDurable(t *testing.T) {
 // If a process died before its records were durable, the next process does not emit their epochs before the records are
 // durable.
 func TestNothingIsEmittedBeforeItIsDurable(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), tallies(&inbox{}))
 		p := producer(t, in, "p")

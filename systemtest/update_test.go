@@ -12,6 +12,7 @@ import (
 
 // A deleted key has no state any more: neither live, nor in results, nor in later epochs, nor after a restart.
 func TestDeletedKeyStaysAway(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink := &inbox{}
 		in := s.open(small(), tallies(sink))
@@ -44,6 +45,7 @@ func TestDeletedKeyStaysAway(t *testing.T) {
 }
 
 func TestDeletedKeyBeginsAnew(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		var mu sync.Mutex // guards existed
 		existed := map[string][]bool{}
@@ -66,6 +68,7 @@ func TestDeletedKeyBeginsAnew(t *testing.T) {
 }
 
 func TestRejectedEventsGoToTheDeadLetterHookAndChangeNothing(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		dead := &letters{}
 		app := tallies()
@@ -88,6 +91,7 @@ func TestRejectedEventsGoToTheDeadLetterHookAndChangeNothing(t *testing.T) {
 // An event that panics once restarts its vnode, which continues from its last sealed slice. No event is lost or counted
 // twice (I11, I4).
 func TestPanicRestartsTheVnodeAndReplays(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		var panics atomic.Int64
 		var met sync.Map // events that have panicked
@@ -135,6 +139,7 @@ func TestPanicRestartsTheVnodeAndReplays(t *testing.T) {
 // An event that always panics is tried as often as the app says, and then goes to the dead-letter hook. Its vnode
 // continues with exactly the other events (I11).
 func TestEventThatAlwaysPanicsIsGivenUp(t *testing.T) {
+	t.Parallel()
 	for name, tries := range map[string]int{"default": 0, "one": 1, "five": 5} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T, s *store) {
@@ -169,6 +174,7 @@ func TestEventThatAlwaysPanicsIsGivenUp(t *testing.T) {
 }
 
 func TestDeadLetterHookMayPanic(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app := tallies()
 		app.DeadLetter = func(sheaf.Rejected[event]) { panic("the hook") }

@@ -19,6 +19,7 @@ func renamedCount(version int) sheaf.App[string, event, countAs] {
 // TestOpenMigratesStates: a new version takes over the states of the old one, also after a crash before its first epoch. Once that is
 // sealed, the store holds only new states, and the old program is refused by name.
 func TestOpenMigratesStates(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		old := counting(addCount)
 		closeApp(t, sent(s, old))
@@ -64,6 +65,7 @@ func TestOpenMigratesStates(t *testing.T) {
 
 // TestMigrationThatLacksAFieldIsRefused: a field that the old type does not name would be lost without a word.
 func TestMigrationThatLacksAFieldIsRefused(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		closeApp(t, sent(s, counting(addCount)))
 		app := renamedCount(1)
@@ -86,6 +88,7 @@ func TestMigrationThatLacksAFieldIsRefused(t *testing.T) {
 // TestMigrationWritesIdleStates: the first epoch of a new version holds every state, also those that no event changes. So the next
 // program needs no App.Migrate.
 func TestMigrationWritesIdleStates(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		closeApp(t, sent(s, counting(addCount)))
 		app := renamedCount(1)
@@ -116,6 +119,7 @@ func TestMigrationWritesIdleStates(t *testing.T) {
 
 // TestKeyOfChangesBetweenRuns: events count under the key that the program of their time gave them.
 func TestKeyOfChangesBetweenRuns(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app := counting(addCount)
 		closeApp(t, sent(s, app))

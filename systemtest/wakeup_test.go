@@ -61,6 +61,7 @@ func TestWakeupsRunInAnIdleSystem(t *testing.T) {
 }
 
 func TestWakeupsThatAreOverdueRunAfterARestart(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), waking())
 		send(t, producer(t, in, "p"), event{Key: "a", Add: 30}, event{Key: "b", Add: 180})

@@ -11,6 +11,7 @@ import (
 
 // A state that takes several parts of an answer arrives in full from another member.
 func TestGetFromAnotherMemberReturnsWholeStates(t *testing.T) {
+	t.Parallel()
 	app := heavyApp{
 		Name: "texts", KeyOf: func(e event) string { return e.Key },
 		Update: func(_ *sheaf.Turn, s *heavy, e event) error {

@@ -16,6 +16,7 @@ import (
 
 // TestMemberWithATypoThatStartsFirstEnds: all members restart, and the first one seals into a new store until it meets the others.
 func TestMemberWithATypoThatStartsFirstEnds(t *testing.T) {
+	t.Parallel()
 	virtually(t, func(t *testing.T, c *virtualCluster) {
 		right, before := c.s, c.newcomers("n1")[0]
 		sealEach(t, producer(t, before, "p"), 1)
@@ -42,6 +43,7 @@ func TestMemberWithATypoThatStartsFirstEnds(t *testing.T) {
 
 // TestEmptiedStoreIsNoticedWithinSeconds: one flush is acknowledged after the loss, and the program crashes a little later.
 func TestEmptiedStoreIsNoticedWithinSeconds(t *testing.T) {
+	t.Parallel()
 	for _, lost := range []string{"", "segment/", "ledger/"} {
 		bubble(t, func(t *testing.T, s *store) {
 			in := s.open(small(), tallies())
@@ -62,6 +64,7 @@ func TestEmptiedStoreIsNoticedWithinSeconds(t *testing.T) {
 
 // TestStoreThatMustExistIsNotBegun: neither a missing or empty directory is a store, nor what a refused start has left.
 func TestStoreThatMustExistIsNotBegun(t *testing.T) {
+	t.Parallel()
 	empty, begun := t.TempDir(), t.TempDir()
 	left, err := backend.Local(begun).Open(t.Context())
 	if err != nil {

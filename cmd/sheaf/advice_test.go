@@ -10,6 +10,7 @@ import (
 )
 
 func TestAdviceForARenamedCluster(t *testing.T) {
+	t.Parallel()
 	url, err := cli.URL(makeState(t, counter[string](), "ann"))
 	if err != nil {
 		t.Fatal(err)
@@ -34,6 +35,7 @@ func TestAdviceForARenamedCluster(t *testing.T) {
 }
 
 func TestAdviceForAMissingDriverFitsACommand(t *testing.T) {
+	t.Parallel()
 	var notes strings.Builder
 	cli.Program{Bare: func(cli.Streams) error { return &backend.DriverError{Scheme: "s3"} }}.Run(nil, cli.Streams{Notes: &notes})
 	if !strings.Contains(notes.String(), "-tags cloud") {

@@ -95,6 +95,7 @@ func makeState[K sheaf.Key, E, S any](t *testing.T, app sheaf.App[K, E, S], even
 }
 
 func TestWrongCommandLinesSayWhatIsWrong(t *testing.T) {
+	t.Parallel()
 	for args, want := range map[string][]string{
 		"":                                  {"no command is given", "sheaf help"},
 		"run":                               {`"run"`, "sheaf help"},
@@ -116,6 +117,7 @@ func TestWrongCommandLinesSayWhatIsWrong(t *testing.T) {
 }
 
 func TestHelpIsAnAnswer(t *testing.T) {
+	t.Parallel()
 	for args, want := range map[string]string{
 		"help": "sheaf verify", "-h": "sheaf verify", "inspect --help": "--json", "help verify": "--state directory", "help export": "--epoch N",
 	} {
@@ -126,6 +128,7 @@ func TestHelpIsAnAnswer(t *testing.T) {
 }
 
 func TestCommandsOnNoStateSaySo(t *testing.T) {
+	t.Parallel()
 	empty := t.TempDir()
 	for _, command := range []string{"inspect", "verify", "export"} {
 		call(t, command, "--state", filepath.Join(empty, "none")).want(t, 1, "none", "no such file")

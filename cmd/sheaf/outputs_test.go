@@ -12,6 +12,7 @@ import (
 )
 
 func TestOutputIsShownAndDropped(t *testing.T) {
+	t.Parallel()
 	app := counter[string]()
 	app.Outputs = []sheaf.Outlet{sheaf.NewOutput[string]("alerts").To(sheaf.SinkFunc[string](func(context.Context, sheaf.Messages[string]) error { return nil }))}
 	state := makeState(t, app, "a", "b")
@@ -27,6 +28,7 @@ func TestOutputIsShownAndDropped(t *testing.T) {
 
 // As TestRecordBehindAGapIsNotGivenUp, with an output whose sink has every message.
 func TestAdoptedStateKeepsItsOutputs(t *testing.T) {
+	t.Parallel()
 	out := sheaf.NewOutput[string]("alerts")
 	app := counter[string]()
 	app.Update = func(t *sheaf.Turn, n *int64, k string) error { *n++; out.Emit(t, k); return nil }

@@ -56,6 +56,7 @@ func spell(t *testing.T, dir string, down bool, events ...string) (took string) 
 }
 
 func TestMessagesAreSkippedAndSentAgain(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	spell(t, dir, true, "abc", "de", "f")
 	run := func(line string) answer {
@@ -87,6 +88,7 @@ func TestMessagesAreSkippedAndSentAgain(t *testing.T) {
 }
 
 func TestCommandsKeepAndCheckParcels(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	spell(t, dir, true, "abc", "de")
 	call(t, "gc", "--state", dir, "--retain", "2").want(t, 0)
@@ -121,6 +123,7 @@ func TestCommandsKeepAndCheckParcels(t *testing.T) {
 }
 
 func TestParkedMessagesOutliveAGapInTheLedger(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	spell(t, dir, true, strings.Split("abcdefghi", "")...)
 	if err := errors.Join(os.Remove(filepath.Join(dir, "ledger", "00000000000000000008")), os.Remove(filepath.Join(dir, "ledger", "head"))); err != nil {

@@ -11,6 +11,7 @@ import (
 )
 
 func TestInspectShowsTheNewestRecord(t *testing.T) {
+	t.Parallel()
 	state := makeState(t, counter[string](), "ann", "bob", "ann")
 	var seen struct {
 		Epoch     uint64

@@ -10,6 +10,7 @@ import (
 
 // TestReleasedJSONKeepsItsFields compares with what v0.1.0 printed about a store of its own. Fields may be added.
 func TestReleasedJSONKeepsItsFields(t *testing.T) {
+	t.Parallel()
 	state := t.TempDir()
 	if err := os.CopyFS(state, os.DirFS("../../internal/promises/stores/testdata/v0.1.0/elastic/store")); err != nil {
 		t.Fatal(err)

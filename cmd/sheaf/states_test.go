@@ -17,6 +17,7 @@ func exportOf(t *testing.T, state string, notes ...string) string {
 }
 
 func TestExportReadsKeysOfEveryCodec(t *testing.T) {
+	t.Parallel()
 	for got, want := range map[string]string{
 		exportOf(t, makeState(t, counter[string](), "<ann>", "<ann>")): `{"key":"<ann>","state":2}`,
 		exportOf(t, makeState(t, counter[int32](), -5)):                `{"key":-5,"state":1}`,
@@ -30,6 +31,7 @@ func TestExportReadsKeysOfEveryCodec(t *testing.T) {
 }
 
 func TestExportShowsWakeups(t *testing.T) {
+	t.Parallel()
 	app := counter[string]()
 	app.Update = func(t *sheaf.Turn, n *int64, _ string) error {
 		t.WakeAt(time.Date(2100, 1, 2, 3, 4, 5, 0, time.UTC))
@@ -55,6 +57,7 @@ type parts struct {
 }
 
 func TestExportNeedsNoTypes(t *testing.T) {
+	t.Parallel()
 	app := sheaf.App[string, string, parts]{
 		Name: "parts", KeyOf: func(k string) string { return k },
 		Update: func(_ *sheaf.Turn, p *parts, _ string) error {
@@ -86,6 +89,7 @@ func (ownCodec) Append(dst []byte, n *int64) ([]byte, error) { return append(dst
 func (ownCodec) Decode(src []byte, n *int64) error { *n = int64(src[0]); return nil }
 
 func TestExportPrintsStatesOfAnOwnCodecAsBytes(t *testing.T) {
+	t.Parallel()
 	app := counter[string]()
 	app.StateCodec = ownCodec{}
 	if got, want := exportOf(t, makeState(t, app, "ann"), `"one-byte/1"`, "base64"), `{"key":"ann","state":"AQ=="}`+"\n"; got != want {

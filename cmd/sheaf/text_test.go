@@ -10,6 +10,7 @@ import (
 )
 
 func TestNamesArePrintedAsText(t *testing.T) {
+	t.Parallel()
 	const name = "a\nforged\t\x1b[2J\u009b\u202e"
 	app := counter[string]()
 	app.Name = name
@@ -34,6 +35,7 @@ func TestNamesArePrintedAsText(t *testing.T) {
 }
 
 func TestExportKeepsBytesThatAreNotUTF8(t *testing.T) {
+	t.Parallel()
 	app := sheaf.App[string, string, parts]{
 		Name: "parts", KeyOf: func(k string) string { return k },
 		Update: func(_ *sheaf.Turn, p *parts, _ string) error {
@@ -50,6 +52,7 @@ func TestExportKeepsBytesThatAreNotUTF8(t *testing.T) {
 }
 
 func TestExportShowsWakeupsOfAnyYear(t *testing.T) {
+	t.Parallel()
 	app := counter[string]()
 	app.Update = func(t *sheaf.Turn, _ *int64, _ string) error {
 		t.WakeAt(time.Date(12000, 1, 2, 0, 0, 0, 0, time.UTC))
