@@ -33,7 +33,7 @@ func (l *Ledger) CheckEnd(ctx context.Context, newest *Record) error {
 	}
 	epoch := vnode.Epoch(0)
 	if last <= newest.Seq {
-		if epoch, witness, err = l.laterEpoch(ctx, newest); err != nil || epoch <= newest.Epoch {
+		if epoch, witness, err = laterEpoch(ctx, l.objects, newest); err != nil || epoch <= newest.Epoch {
 			return err
 		}
 	}
@@ -73,10 +73,10 @@ func listFrom(ctx context.Context, objects Objects, prefix string, from uint64, 
 
 // laterEpoch returns the newest epoch above newest's that a segment builds on, and the segment's key; 0 if there is
 // none. The first attempt after newest builds on newest, so its segments are not read.
-func (l *Ledger) laterEpoch(ctx context.Context, newest *Record) (vnode.Epoch, string, error) {
+func laterEpoch(ctx context.Context, objects Objects, newest *Record) (vnode.Epoch, string, error) {
 	found := map[vnode.Epoch]SegmentRef{} // one segment of each attempt
 	last := vnode.Epoch(0)
-	err := listFrom(ctx, l.objects, segmentPrefix, newest.High+2, segmentDigits, func(key string, size int64) bool {
+	err := listFrom(ctx, objects, segmentPrefix, newest.High+2, segmentDigits, func(key string, size int64) bool {
 		if ref, ok := refOf(key, size); ok && uint64(ref.Epoch) > newest.High+1 {
 			found[ref.Epoch], last = ref, max(last, ref.Epoch)
 		}
@@ -96,7 +96,7 @@ func (l *Ledger) laterEpoch(ctx context.Context, newest *Record) (vnode.Epoch, s
 		}
 		delete(found, last)
 		tries++
-		s, err := openUnnamed(ctx, l.objects, ref, d)
+		s, err := openUnnamed(ctx, objects, ref, d)
 		var damaged *CorruptError
 		switch {
 		case errors.As(err, &damaged), errors.Is(err, ErrNotFound): // nobody needs it

@@ -77,7 +77,7 @@ func (l *Ledger) CheckWhole(ctx context.Context, rec *Record) error {
 	if !found { // until the floor is above the loss, only a hint leads to the newest record
 		_ = l.hints.writeAgain(ctx)
 	}
-	return l.withLostPins(ctx, rec, lost)
+	return withLostPins(ctx, l.objects, rec, lost)
 }
 
 // A listing of the segments only saves gets. In a bucket with versions it passes every deleted object, and may take minutes.
@@ -108,9 +108,9 @@ func missingSegments(ctx context.Context, objects Objects, rec *Record) ([]strin
 }
 
 // withLostPins adds the pins to lost whose records are missing.
-func (l *Ledger) withLostPins(ctx context.Context, rec *Record, lost *LossError) error {
+func withLostPins(ctx context.Context, objects Objects, rec *Record, lost *LossError) error {
 	for _, p := range rec.Pins {
-		switch _, err := l.objects.Get(ctx, recordKey(p.Seq), Range{Size: 1}); {
+		switch _, err := objects.Get(ctx, recordKey(p.Seq), Range{Size: 1}); {
 		case errors.Is(err, ErrNotFound):
 			lost.Pins = append(lost.Pins, p.Name)
 		case err != nil:

@@ -1,8 +1,8 @@
 package sheaftest_test
 
 import (
-	"runtime"
 	"errors"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"testing"

@@ -1,12 +1,12 @@
 package systemtest_test
 
 import (
-	"runtime"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"maps"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"sync"

@@ -132,8 +132,8 @@ func (a *Actor[K, E, S]) answerTo(b *Batch[E], above uint64) (now []Answer) {
 		a.answers.kept = append(a.answers.kept, keptAnswer{b.Origin, b.Generation, x})
 	}
 	if n := len(a.answers.kept) - had; n > 0 {
-		if a.board != nil {
-			a.board.Awaited(n)
+		if a.rest.board != nil {
+			a.rest.board.Awaited(n)
 		}
 		if !a.answers.hurried {
 			a.answers.hurried = true

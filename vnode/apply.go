@@ -86,7 +86,9 @@ func (a *Actor[K, E, S]) inBatch(b *Batch[E], first int, apply func(*Batch[E]) i
 	if a.slice.soonest != next {
 		a.inst.WakesAt(a.id, a.slice.soonest)
 	}
-	a.noteBackfill()
+	if a.backfill.due(a.clock.event, a.slice.soonest, a.slice.Len(), len(a.rules.view.Tips)) {
+		a.inst.Hurry()
+	}
 	a.tellRejected()
 	a.reportOutbox()
 	a.inst.Took(a.id, took)
@@ -135,7 +137,7 @@ func applyOnce[K Key, E, S any](a *Actor[K, E, S], b *Batch[E], from, to int, pl
 func (a *Actor[K, E, S]) applyAt(b *Batch[E], index int, items []Item[E], places []Place[K, S]) {
 	keyOf, timeOf, update, base := a.app.KeyOf, a.app.TimeOf, a.app.Update, b.Base
 	if a.poison.careful() {
-		update = a.carefulUpdate
+		update = carefulTurn[K, E, S]{a}.update
 	}
 	suspect := len(a.poison.panics) > 0
 	places = places[:len(items)]

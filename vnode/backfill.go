@@ -17,16 +17,16 @@ type backfill struct {
 	hurried bool // the vnode has asked, and no wake-up has run since: a source may hold the time back
 }
 
-// noteBackfill follows a batch. It asks for an epoch if that would let many keys expire.
-func (a *Actor[K, E, S]) noteBackfill() {
-	b, now := &a.backfill, a.clock.event
+// due follows a batch, which has ended at a time of the events. It reports once that an epoch would let many keys expire.
+func (b *backfill) due(now, soonestWakeup Millis, keys, vnodes int) bool {
 	switch {
-	case now == 0 || a.app.Wake == nil:
-	case b.event == 0 || a.slice.Len() < b.keys:
-		b.at, b.event, b.keys = time.Now(), now, a.slice.Len()
-	case b.hurried || (a.slice.Len()-b.keys)*len(a.rules.view.Tips) < backfillKeys || a.slice.soonest > now:
+	case now == 0 || soonestWakeup == Never:
+	case b.event == 0 || keys < b.keys:
+		b.at, b.event, b.keys = time.Now(), now, keys
+	case b.hurried || (keys-b.keys)*vnodes < backfillKeys || soonestWakeup > now:
 	case int64(now-b.event) > backfillPace*time.Since(b.at).Milliseconds():
 		b.hurried = true
-		a.inst.Hurry()
+		return true
 	}
+	return false
 }

@@ -26,12 +26,12 @@ type Capture struct {
 // Size returns the number of bytes that the capture holds.
 func (c *Capture) Size() int { return len(c.Delta) + len(c.Partial) + len(c.Outbox) }
 
-// gateOf returns the gate of an instance; nil if it has none.
-func gateOf[K Key, E, S any](inst Instance[K, E, S]) *gate.Gate {
+// placeOf returns the place of a vnode at the gate of an instance, which need not have one.
+func placeOf[K Key, E, S any](inst Instance[K, E, S], v ID) gate.Place {
 	if gating, is := inst.(interface{ Gate() *gate.Gate }); is {
-		return gating.Gate()
+		return gating.Gate().PlaceOf(int(v))
 	}
-	return nil
+	return gate.Place{}
 }
 
 // gatedStep is a step whose events are applied, and whose capture waits for a place.
@@ -43,11 +43,11 @@ type gatedStep[E any] struct {
 // pass goes on with the step that has waited, and then with all that came meanwhile.
 func (a *Actor[K, E, S]) pass() {
 	waited := a.gated
-	if a.gated, a.inGate = nil, true; waited == nil { // its activation has ended
-		a.leaveGate(0)
+	if a.place.Grant(); waited == nil { // its activation has ended
+		a.place.Leave(0)
 		return
 	}
-	waited.Apply, waited.Lanes = false, nil
+	a.gated, waited.Apply, waited.Lanes = nil, false, nil
 	a.do(waited.Step, waited.batch)
 	if a.view != nil {
 		a.learn(a.view)
@@ -58,25 +58,19 @@ func (a *Actor[K, E, S]) pass() {
 	a.release()
 }
 
-func (a *Actor[K, E, S]) leaveGate(captured int) {
-	if a.inGate {
-		a.inGate = false
-		a.gate.Leave(captured)
-	}
-}
-
 // capture carries out an order. It returns false if that has to wait for a [gate.Pass].
 func (a *Actor[K, E, S]) capture(o *CaptureOrder) bool {
 	sizes := a.slice.Sizes()
 	reach := a.inst.Reach(o.Attempt, a.id, sizes)
 	c := Capture{CaptureOrder: *o, Vnode: a.id}
-	c.Rests = !a.inGate && a.unchanged() && !sizes.Replaces(reach) && a.board.MayRest() && a.rules.Rest(o)
-	if !c.Rests {
-		if a.inGate = a.inGate || a.gate.Enter(int(a.id)); !a.inGate {
+	if c.Rests = !a.changed && !a.behind && !sizes.Replaces(reach) && a.rest.allowed() && a.rules.Rest(o); c.Rests {
+		a.place.Leave(0) // it may have waited for a compaction that is no longer due
+	} else {
+		if !a.place.Take() {
 			return false
 		}
 		a.fill(&c, reach, sizes.atMost(reach))
-		a.leaveGate(c.Size())
+		a.place.Leave(c.Size())
 		a.note(false)
 		c.Awaited, a.answers.hurried, a.backfill.event = len(a.answers.kept), false, 0
 	}

@@ -11,9 +11,12 @@ import (
 //
 // Then the turns of the vnode are careful, until an epoch passes without such faults: each encodes its state first, and so can take itself back.
 
-// carefulUpdate takes the place of the app's update.
-func (a *Actor[K, E, S]) carefulUpdate(t *Turn, state *S, e E) error {
-	return carefulTurn[K, E, S]{a}.run(state, a.poison.panics[eventOf(&a.applying, a.index, a.keyed.number)], func() error {
+// carefulTurn is the current turn of an actor, which can be taken back.
+type carefulTurn[K Key, E, S any] struct{ *Actor[K, E, S] }
+
+// update takes the place of the app's update.
+func (a carefulTurn[K, E, S]) update(t *Turn, state *S, e E) error {
+	return a.run(state, a.poison.panics[eventOf(&a.applying, a.index, a.keyed.number)], func() error {
 		given := e
 		if events := a.events(); events.Mutable() {
 			events.Unshare(&e) // for the next try
@@ -22,13 +25,10 @@ func (a *Actor[K, E, S]) carefulUpdate(t *Turn, state *S, e E) error {
 	})
 }
 
-// carefulWake takes the place of the app's Wake.
-func (a *Actor[K, E, S]) carefulWake(t *Turn, k K, state *S) error {
-	return carefulTurn[K, E, S]{a}.run(state, a.poison.wakeups[a.waking], func() error { return a.app.Wake(t, k, state) })
+// wake takes the place of the app's Wake.
+func (a carefulTurn[K, E, S]) wake(t *Turn, k K, state *S) error {
+	return a.run(state, a.poison.wakeups[a.waking], func() error { return a.app.Wake(t, k, state) })
 }
-
-// carefulTurn is the current turn of an actor, which can be taken back.
-type carefulTurn[K Key, E, S any] struct{ *Actor[K, E, S] }
 
 // run runs a turn that has had some panics before. If it keeps panicking, or leaves a state that no capture can hold, it changes nothing
 // and returns the reason.
@@ -72,7 +72,7 @@ func (a carefulTurn[K, E, S]) takeBack(state *S) {
 	t.did, t.answers = 0, slices.DeleteFunc(t.answers, func(x Answer) bool { return x.Position == t.position })
 }
 
-func (a *Actor[K, E, S]) stateBefore(into *S) error {
+func (a carefulTurn[K, E, S]) stateBefore(into *S) error {
 	if *into = *new(S); !a.turn.existed {
 		return nil
 	}

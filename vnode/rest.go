@@ -15,30 +15,38 @@ type board interface {
 	Awaited(n int)
 }
 
-// unchanged reports whether nothing has happened that an epoch must hold, if the instance lets vnodes rest.
-func (a *Actor[K, E, S]) unchanged() bool { return a.board != nil && !a.changed && !a.behind }
-
-// rest tells the board if the vnode rests, at the end of a turn.
-func (a *Actor[K, E, S]) rest() {
-	if a.watch.Dismissed() || a.resting || a.rules == nil || !a.unchanged() || !a.rules.settled() || len(a.rules.view.Sources) > 0 {
-		return
-	}
-	a.resting = true
-	a.board.Rests(a.id, a.rules.base, a.slice.soonest, a.slice.Sizes())
+// rest is the entry of one vnode on the board.
+type rest struct {
+	board board // nil if the vnode never rests
+	vnode ID
+	lasts bool
 }
 
-// rise ends the rest, and returns the newest view; nil if the vnode did not rest.
-func (a *Actor[K, E, S]) rise() *View {
-	if !a.resting {
+func (r *rest) allowed() bool { return r.board != nil && r.board.MayRest() }
+
+// end ends the rest, and returns the newest view; nil if the vnode did not rest.
+func (r *rest) end() *View {
+	if !r.lasts {
 		return nil
 	}
-	a.resting = false
-	return a.board.Rises(a.id)
+	r.lasts = false
+	return r.board.Rises(r.vnode)
+}
+
+// settle begins a rest at the end of a turn, if nothing has happened that an epoch must hold.
+func (a *Actor[K, E, S]) settle() {
+	if a.watch.Dismissed() || a.rest.board == nil || a.rest.lasts || a.changed || a.behind {
+		return
+	}
+	if r := a.rules; r != nil && r.settled() && len(r.view.Sources) == 0 {
+		a.rest.lasts = true
+		a.rest.board.Rests(a.id, r.base, a.slice.soonest, a.slice.Sizes())
+	}
 }
 
 // stir ends the rest for a message. The vnode may have missed records that only moved the time.
 func (a *Actor[K, E, S]) stir() {
-	if w := a.rise(); w != nil && w.Clock < a.slice.soonest && !w.Over { // a view that makes wake-ups due comes as a message
+	if w := a.rest.end(); w != nil && w.Clock < a.slice.soonest && !w.Over { // a view that makes wake-ups due comes as a message
 		a.learn(w)
 	}
 }

@@ -109,7 +109,7 @@ func (a *Actor[K, E, S]) applyToKey(b *Batch[E], hash uint64, place Place[K, S])
 	a.clock.accept()
 	update := a.app.Update
 	if a.poison.careful() {
-		update = a.carefulUpdate
+		update = carefulTurn[K, E, S]{a}.update
 	}
 	err := update(&a.turn, state, b.Items[a.index].Event)
 	if err != nil {

@@ -197,7 +197,7 @@ func (a *Actor[K, E, S]) wakeByEvents(v *View) (ran int) {
 func (a *Actor[K, E, S]) wakeUntil(due Millis) (ran int) {
 	wake := a.app.Wake
 	if a.poison.careful() {
-		wake = a.carefulWake
+		wake = carefulTurn[K, E, S]{a}.wake
 	}
 	a.slice.Wake(due, func(hash uint64, k K, at Millis, state *S) {
 		if ran++; ran%WarmLen == 0 {

@@ -4,10 +4,10 @@ package gate
 
 import "sync"
 
-// Pass is the message that gives a place to a vnode that has waited. Its receiver must call [Gate.Leave].
+// Pass is the message that gives a place to a vnode that has waited. Its receiver calls [Place.Grant].
 type Pass struct{}
 
-// Gate belongs to one instance. A nil Gate lets everybody pass.
+// Gate belongs to one instance.
 type Gate struct {
 	places int   // captures that may run at once, since their sizes are known only afterwards
 	limit  int64 // bytes from which no further capture begins
@@ -24,11 +24,34 @@ func New(places int, limit int64, admit func(vnode int)) *Gate {
 	return &Gate{places: places, limit: limit, admit: admit}
 }
 
-// Enter takes a place. If it returns false, the vnode gets a [Pass] later.
-func (g *Gate) Enter(vnode int) bool {
-	if g == nil {
-		return true
+// Place is the way of one vnode through a gate. The zero Place has no gate, and never waits.
+type Place struct {
+	gate  *Gate
+	vnode int
+	held  bool
+}
+
+// PlaceOf returns the place of a vnode, which does not hold it yet.
+func (g *Gate) PlaceOf(vnode int) Place { return Place{gate: g, vnode: vnode} }
+
+// Take reports whether the vnode holds the place now. If not, it gets a [Pass] later.
+func (p *Place) Take() bool {
+	p.held = p.held || p.gate == nil || p.gate.enter(p.vnode)
+	return p.held
+}
+
+// Grant follows a [Pass].
+func (p *Place) Grant() { p.held = true }
+
+// Leave gives the place back if the vnode holds it, and counts the bytes that were captured there.
+func (p *Place) Leave(bytes int) {
+	if p.held && p.gate != nil {
+		p.gate.change(-1, bytes)
 	}
+	p.held = false
+}
+
+func (g *Gate) enter(vnode int) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !g.open() {
@@ -37,13 +60,6 @@ func (g *Gate) Enter(vnode int) bool {
 	}
 	g.inside++
 	return true
-}
-
-// Leave gives a place back, and counts the bytes that were captured there.
-func (g *Gate) Leave(bytes int) {
-	if g != nil {
-		g.change(-1, bytes)
-	}
 }
 
 // Free no longer counts some bytes.

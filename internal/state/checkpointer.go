@@ -143,6 +143,7 @@ func (c *checkpointer) drop() {
 	}
 	if r := c.round; r != nil {
 		r.cancel()
+		c.watch.Packed() // nobody waits for its segments any more
 		c.gate.Free(r.next.bytes)
 		r.next, c.round = bundle{}, nil
 	}
