@@ -24,8 +24,8 @@ type history[E any] struct {
 	batch   int             // events of a full batch
 
 	rules    *protocol.ProducerRules[*keptBatch[E]]
-	buffers  []*keptBatch[E] // one per vnode
-	buffered int             // events in buffers
+	buffers  []unsent[E] // one per vnode
+	buffered int         // events in buffers
 	staging  staging[E]
 	unsealed int64     // bytes of batches that are not sealed, with those in buffers
 	freed    int64     // bytes of all batches that were sealed
@@ -34,17 +34,20 @@ type history[E any] struct {
 	stopped  bool // the producer has ended: events that it reported as lost must not count later
 }
 
+// unsent holds the events for one vnode that are in no batch yet.
+type unsent[E any] struct {
+	vnode.Run[E]
+	asks    []vnode.Ask
+	payload int64 // bytes that the events refer to
+}
+
 func newHistory[K vnode.Key, E any](of generation, to target[K, E], owner batchOwner[E]) *history[E] {
 	n := to.process.Capacity()
-	h := &history[E]{
+	return &history[E]{
 		system: to.system, routing: to.routing, meters: to.meters, owner: owner, events: deep.For[E](), batch: batchLen[E](n),
 		rules:   protocol.NewProducerRules[*keptBatch[E]](of.name, of.number, to.process.Sender(), n),
-		buffers: make([]*keptBatch[E], n), flights: newFlights(n, to.routing.DestinationCount()),
+		buffers: make([]unsent[E], n), flights: newFlights(n, to.routing.DestinationCount()),
 	}
-	for v := range h.buffers {
-		h.buffers[v] = &keptBatch[E]{owner: owner}
-	}
-	return h
 }
 
 // at is the position of the newest event.
@@ -60,7 +63,7 @@ func (h *history[E]) inFlight() []int64 { return h.flights.bytes }
 func (h *history[E]) waiting() bool { return h.buffered > 0 }
 
 // waitingFor reports whether an event waits in v's buffer.
-func (h *history[E]) waitingFor(v vnode.ID) bool { return len(h.buffers[v].batch.Items) > 0 }
+func (h *history[E]) waitingFor(v vnode.ID) bool { return len(h.buffers[v].Items) > 0 }
 
 // applied reports whether v has taken its events up to a position.
 func (h *history[E]) applied(v vnode.ID, to uint64) bool { return h.rules.Applied(v, to) }
@@ -81,14 +84,14 @@ func (h *history[E]) alone() bool { return h.buffered == 0 && h.flights.none() }
 func (h *history[E]) ask(v vnode.ID, now bool, ticket receipt.Ticket) (position uint64) {
 	h.makeRoom(v)
 	position = h.rules.At() + 1
-	h.buffers[v].batch.Asks = append(h.buffers[v].batch.Asks, vnode.Ask{Position: position, Now: now, Ticket: string(ticket)})
+	h.buffers[v].asks = append(h.buffers[v].asks, vnode.Ask{Position: position, Now: now, Ticket: string(ticket)})
 	return position
 }
 
 // put buffers an event and sends the buffer if it is full.
 func (h *history[E]) put(v vnode.ID, e E, hash uint64) {
 	h.makeRoom(v)
-	b, at := &h.buffers[v].batch, h.rules.Count()
+	b, at := &h.buffers[v], h.rules.Count()
 	if len(b.Items) == 0 {
 		b.Base = at - 1
 		h.unsealed += batchRoom
@@ -98,7 +101,7 @@ func (h *history[E]) put(v vnode.ID, e E, hash uint64) {
 	h.unsealed += wire.BytesOf[E](1)
 	if h.events != nil {
 		payload := h.events.Size(&b.Items[len(b.Items)-1].Event)
-		h.buffers[v].payload += payload
+		b.payload += payload
 		h.unsealed += payload
 	}
 	if len(b.Items) >= h.batch {
@@ -108,7 +111,7 @@ func (h *history[E]) put(v vnode.ID, e E, hash uint64) {
 
 // makeRoom sends v's buffer if the next event is too far from its first one.
 func (h *history[E]) makeRoom(v vnode.ID) {
-	if b := &h.buffers[v].batch; len(b.Items) > 0 && h.rules.At()+1-b.Base > vnode.MaxOffset {
+	if b := &h.buffers[v]; len(b.Items) > 0 && h.rules.At()+1-b.Base > vnode.MaxOffset {
 		h.sendBuffer(v)
 	}
 }
@@ -118,7 +121,7 @@ func (h *history[E]) sendBuffers() {
 		return
 	}
 	for v := range h.buffers {
-		if len(h.buffers[v].batch.Items) > 0 {
+		if len(h.buffers[v].Items) > 0 {
 			h.sendBuffer(vnode.ID(v))
 		}
 	}
@@ -232,19 +235,19 @@ func (h *history[E]) replied(r vnode.Reply) (superseded bool) {
 // left counts the events that are not known to be sealed, and returns the position of the first.
 func (h *history[E]) left() (n int, first uint64) {
 	h.unstage()
-	count := func(k *keptBatch[E]) {
-		if len(k.batch.Items) == 0 {
+	count := func(r *vnode.Run[E]) {
+		if len(r.Items) == 0 {
 			return
 		}
-		if at := k.batch.Position(0); n == 0 || at < first {
+		if at := r.Position(0); n == 0 || at < first {
 			first = at
 		}
-		n += len(k.batch.Items)
+		n += len(r.Items)
 	}
-	for _, k := range h.buffers {
-		count(k)
+	for v := range h.buffers {
+		count(&h.buffers[v].Run)
 	}
-	h.rules.Kept(count)
+	h.rules.Kept(func(k *keptBatch[E]) { count(&k.batch.Run) })
 	return n, first
 }
 
@@ -276,17 +279,17 @@ func (k *keptBatch[E]) Finish(b *vnode.Batch[E]) { k.owner.finished(k, b) }
 
 // takeBuffer returns a copy of v's events, and empties its buffer. That stays in the processor's cache, unlike memory that was kept for an epoch.
 func (h *history[E]) takeBuffer(v vnode.ID) *keptBatch[E] {
-	from := h.buffers[v]
+	from := &h.buffers[v]
 	var k *keptBatch[E]
-	if len(from.batch.Items) >= h.batch {
+	if len(from.Items) >= h.batch {
 		k, _ = h.free.Get().(*keptBatch[E])
 	}
 	if k == nil {
 		k = &keptBatch[E]{owner: h.owner}
 	}
-	k.batch.Base, k.batch.Items, k.batch.Asks = from.batch.Base, append(k.batch.Items, from.batch.Items...), from.batch.Asks
-	k.payload, from.payload = from.payload, 0
-	from.batch.Reset()
+	k.batch.Base, k.batch.Items, k.batch.Asks = from.Base, append(k.batch.Items, from.Items...), from.asks
+	k.payload, from.payload, from.asks = from.payload, 0, nil
+	from.Reset()
 	return k
 }
 
