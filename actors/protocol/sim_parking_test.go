@@ -31,7 +31,7 @@ type parkedResult struct {
 	result uint64
 }
 
-// parkMessages writes the results that the sink lacks into a parcel, which now and then absorbs the one before.
+// parkMessages writes the results that the sink lacks into a parcel, which now and then absorbs the one before, if the sink has not begun that.
 func (p *process) parkMessages() {
 	w := p.w
 	if !w.parks() || w.mutation == nothingParked || !p.passes() || !w.chance(.3) {
@@ -42,7 +42,7 @@ func (p *process) parkMessages() {
 		return
 	}
 	var content []parkedResult
-	if all := p.rec.ParcelsOf(at.Name); len(all) > 0 && w.chance(.7) {
+	if all := p.rec.ParcelsOf(at.Name); len(all) > 0 && w.chance(.7) && all[len(all)-1].First > at.Epoch {
 		content = slices.Clone(w.parcels[all[len(all)-1]])
 	}
 	for _, r := range w.store.truth[at.Seq+1 : p.rec.Seq+1] {

@@ -41,7 +41,7 @@ func (p *process) mustWriteBases() bool {
 // sleeps reports whether the vnode rests under a view without being told of it.
 func (n *simVnode) sleeps(view *vnode.View) bool {
 	w := n.p.w
-	if !w.rests || n.rules == nil || n.dirty || n.owed > 0 || len(n.held) > 0 || len(view.Sources) > 0 || n.p.mustWriteBases() {
+	if !w.rests || n.rules == nil || n.dirty || n.unsealed > 0 || len(n.held) > 0 || len(view.Sources) > 0 || n.p.mustWriteBases() {
 		return false
 	}
 	same := n.view.Assignment.Version == view.Assignment.Version && n.view.LastGeneration == view.LastGeneration &&
