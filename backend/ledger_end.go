@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/google/uuid"
@@ -74,11 +75,10 @@ func listFrom(ctx context.Context, objects Objects, prefix string, from uint64, 
 // laterEpoch returns the newest epoch above newest's that a segment builds on, and the segment's key; 0 if there is
 // none. The first attempt after newest builds on newest, so its segments are not read.
 func laterEpoch(ctx context.Context, objects Objects, newest *Record) (vnode.Epoch, string, error) {
-	found := map[vnode.Epoch]SegmentRef{} // one segment of each attempt
-	last := vnode.Epoch(0)
+	var found []SegmentRef // ascending by attempt
 	err := listFrom(ctx, objects, segmentPrefix, newest.High+2, segmentDigits, func(key string, size int64) bool {
 		if ref, ok := refOf(key, size); ok && uint64(ref.Epoch) > newest.High+1 {
-			found[ref.Epoch], last = ref, max(last, ref.Epoch)
+			found = append(found, ref)
 		}
 		return true
 	})
@@ -89,17 +89,15 @@ func laterEpoch(ctx context.Context, objects Objects, newest *Record) (vnode.Epo
 	if err != nil {
 		return 0, "", err
 	}
-	for tries := 0; len(found) > 0 && tries < laterTries; last-- {
-		ref, ok := found[last]
-		if !ok {
+	var read []vnode.Epoch // attempts of which a segment was read
+	for _, ref := range slices.Backward(found) {
+		if len(read) == laterTries || slices.Contains(read, ref.Epoch) {
 			continue
 		}
-		delete(found, last)
-		tries++
 		s, err := openUnnamed(ctx, objects, ref, d)
 		var damaged *CorruptError
 		switch {
-		case errors.As(err, &damaged), errors.Is(err, ErrNotFound): // nobody needs it
+		case errors.As(err, &damaged), errors.Is(err, ErrNotFound): // a crash has torn it, or it was deleted; others of its attempt may be whole
 			continue
 		case err != nil:
 			return 0, "", fmt.Errorf("look for the end of the ledger: %w", err)
@@ -107,11 +105,12 @@ func laterEpoch(ctx context.Context, objects Objects, newest *Record) (vnode.Epo
 		if e := max(s.index.meta.After, s.index.newestBase()); e > newest.Epoch {
 			return e, ref.Key(), nil
 		}
+		read = append(read, ref.Epoch)
 	}
 	return 0, "", nil
 }
 
-// laterTries bounds how many segments are read to find a later epoch. Many attempts in a row may have failed.
+// laterTries bounds how many whole segments are read to find a later epoch. Many attempts in a row may have failed.
 const laterTries = 4
 
 // refOf returns what a segment's key and size say of it; false if the key is not a segment's.

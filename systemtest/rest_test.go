@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"path"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
@@ -68,7 +71,7 @@ func keysOfVnodes(n int) (keys []string) {
 	return keys
 }
 
-// I10: no slice builds on a lost epoch here, since each epoch changes another vnode.
+// I10: no slice builds on a lost epoch here, since each epoch changes another vnode. And a crash has torn the last segment of each attempt.
 func TestLostEndIsToldThoughVnodesRest(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
@@ -82,6 +85,11 @@ func TestLostEndIsToldThoughVnodesRest(t *testing.T) {
 		s.crash(in)
 		for _, key := range []string{layout.Ledger + "head", layout.Record(newest), layout.Record(newest - 1)} {
 			if err := s.objects.Delete(t.Context(), key); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, key := range s.keys(layout.Segment) {
+			if err := s.objects.Create(t.Context(), path.Dir(key)+"/z-"+uuid.NewString(), []byte("sheafseg")); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -120,6 +128,7 @@ func TestGetSealedAsksTheVnodeFirst(t *testing.T) {
 				get(k, 5, true)
 			}
 			held.Release()
+			c.faults[0].Remove(held)
 			flush(t, p)
 			quiet(time.Millisecond)
 			get(k, 0, false)

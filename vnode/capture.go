@@ -40,22 +40,24 @@ type gatedStep[E any] struct {
 	batch *Batch[E]
 }
 
-// pass goes on with the step that has waited, and then with all that came meanwhile.
+// pass goes on with the step that has waited, if its activation has not ended, and then with all that came meanwhile.
 func (a *Actor[K, E, S]) pass() {
+	a.place.Grant()
+	a.stir()
 	waited := a.gated
-	if a.place.Grant(); waited == nil { // its activation has ended
-		a.place.Leave(0)
-		return
-	}
-	a.gated, waited.Apply, waited.Lanes = nil, false, nil
-	a.do(waited.Step, waited.batch)
-	if a.view != nil {
-		a.learn(a.view)
+	if waited != nil {
+		a.gated, waited.Apply, waited.Lanes = nil, false, nil
+		a.do(waited.Step, waited.batch)
+		if a.view != nil {
+			a.learn(a.view)
+		}
 	}
 	if a.opened != nil {
 		a.open(a.opened)
 	}
-	a.release()
+	if a.place.Leave(0); waited != nil {
+		a.release()
+	}
 }
 
 // capture carries out an order. It returns false if that has to wait for a [gate.Pass].
@@ -64,7 +66,7 @@ func (a *Actor[K, E, S]) capture(o *CaptureOrder) bool {
 	reach := a.inst.Reach(o.Attempt, a.id, sizes)
 	c := Capture{CaptureOrder: *o, Vnode: a.id}
 	if c.Rests = !a.changed && !a.behind && !sizes.Replaces(reach) && a.rest.allowed() && a.rules.Rest(o); c.Rests {
-		a.place.Leave(0) // it may have waited for a compaction that is no longer due
+		a.place.Leave(0)
 	} else {
 		if !a.place.Take() {
 			return false

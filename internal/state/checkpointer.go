@@ -100,6 +100,8 @@ func (c *checkpointer) Receive(ctx actor.Context) {
 	case stored:
 		if m.round.writing--; m.round == c.round {
 			c.report(m.captured)
+		} else { // the coordinator never hears of it
+			c.writer.discard(m.captured.Segment)
 		}
 	case local.Gathered:
 		if r := c.round; r != nil && r.gathers {
@@ -136,7 +138,8 @@ func (c *checkpointer) rise(a vnode.Attempt) *round {
 	return c.round
 }
 
-// drop ends the round, and frees its captures.
+// drop ends the round, and frees its captures. If some were never reported, no record can seal the attempt, and its segments are deleted: they
+// may be what has filled the store.
 func (c *checkpointer) drop() {
 	if c.timer != nil {
 		c.timer.Stop()
@@ -145,6 +148,9 @@ func (c *checkpointer) drop() {
 		r.cancel()
 		c.watch.Packed() // nobody waits for its segments any more
 		c.gate.Free(r.next.bytes)
+		for i := 0; i < len(r.said) && (!r.whole() || r.writing > 0); i++ {
+			c.writer.discard(r.said[i].Segment)
+		}
 		r.next, c.round = bundle{}, nil
 	}
 }
@@ -264,6 +270,11 @@ func (c *checkpointer) report(m protocol.Captured) {
 func (c *checkpointer) remind() {
 	_, inForce := c.newest.OwnedUnder(c.attempt.Version)
 	if !inForce || vnode.Epoch(c.attempt.Number) <= c.newest.SealedEpoch() {
+		c.drop()
+	}
+	// While the store fails, a large attempt neither lets vnodes wait nor keeps the room of its other segments.
+	if r := c.round; r != nil && r.writing > 0 && !c.writer.goes() && (r.stored > 0 || c.gate.Full()) {
+		c.coordinator.Tell(wire.CaptureFailed{Attempt: c.attempt})
 		c.drop()
 	}
 	r := c.round

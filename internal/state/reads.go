@@ -138,13 +138,18 @@ func (rs *Reads[K, S]) query(ctx context.Context, v vnode.ID, run func(*vnode.Sl
 				return err
 			}
 		case <-ctx.Done():
-			return fmt.Errorf("vnode %d has not answered: %w", v, context.Cause(ctx))
+			return rs.silent(ctx, v)
 		case <-rs.process.Context().Done():
 			return rs.process.Err()
 		}
 		_ = retry.Wait(ctx)
 	}
-	return fmt.Errorf("vnode %d has not answered: %w", v, context.Cause(ctx))
+	return rs.silent(ctx, v)
+}
+
+// silent is the error of a query to a vnode of this instance whose context has ended.
+func (rs *Reads[K, S]) silent(ctx context.Context, v vnode.ID) error {
+	return rs.process.GaveUp(ctx, fmt.Errorf("vnode %d has not answered: %w", v, context.Cause(ctx)))
 }
 
 // awaitCurrent waits until this instance knows the newest record, if the process was suspended: other members may own its vnodes by now.

@@ -82,6 +82,13 @@ func (w *segmentWriter) write(ctx context.Context, a vnode.Attempt, b *bundle, p
 	return m, nil
 }
 
+// discard deletes a segment that no record will name. If that fails, a collection takes it later.
+func (w *segmentWriter) discard(s backend.SegmentRef) {
+	if s.Size > 0 {
+		w.process.Background(func(ctx context.Context) { _ = w.store.Objects.Delete(ctx, s.Key()) })
+	}
+}
+
 func (w *segmentWriter) pack(packer *backend.Packer, a vnode.Attempt, b *bundle) (backend.Segment, error) {
 	id, err := uuid.NewV7()
 	if err != nil {
