@@ -10,8 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/cmd/demo/internal/cluster"
 )
 
-var partitionFlag = flag.Duration("partition", 0,
-	"time for which TestPartitionedClusterSealsOn cuts a cluster, in every way, and then it must not be skipped; default: 8 s, in two ways")
+var partitionFlag = flag.Duration("partition", 0, "time for which TestPartitionedClusterSealsOn cuts a cluster in each way; it needs root")
 
 // cutLink is a direction in which no packet arrives, from one rank to another. Rank 0 is the coordinator at the time of the
 // cut; the other members follow in the order of their places.
@@ -23,15 +22,9 @@ func bothWays(a, b int) []cutLink { return []cutLink{{a, b}, {b, a}} }
 // each other go on sealing, and the two sides do not replace each other's coordinator for ever. After the repair the cluster
 // becomes whole again without help.
 func TestPartitionedClusterSealsOn(t *testing.T) {
-	if testing.Short() {
-		t.Skip("cuts a network for some seconds")
-	}
-	lasts, asked := 8*time.Second, *partitionFlag != 0
-	if asked {
-		lasts = *partitionFlag
-	}
-	if !asked { // else the times between seals are checked
-		t.Parallel()
+	lasts := *partitionFlag
+	if lasts == 0 {
+		t.Skip("needs -partition, as in .ci/long partitions")
 	}
 	input := inputOf(t, 30_000)
 	for name, links := range map[string][]cutLink{
@@ -44,18 +37,12 @@ func TestPartitionedClusterSealsOn(t *testing.T) {
 		"coordinator and both":       slices.Concat(bothWays(0, 1), bothWays(0, 2)),
 		"member and both":            slices.Concat(bothWays(1, 0), bothWays(1, 2)),
 	} {
-		if quick := name == "coordinator and member" || name == "member to member"; !quick && !asked {
-			continue
-		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			const places = 3
 			net, err := newLan(t, places)
-			switch {
-			case err != nil && asked:
+			if err != nil {
 				t.Fatal(err)
-			case err != nil:
-				t.Skip(err)
 			}
 			configs := elastic(t, fileURL(t), places)
 			var gossip []string
@@ -78,7 +65,7 @@ func TestPartitionedClusterSealsOn(t *testing.T) {
 }
 
 const (
-	sealWithin  = 5 * time.Second // longest allowed time between two seals; only with -partition, when no other test runs
+	sealWithin  = 5 * time.Second // longest allowed time between two seals
 	termChanges = 2               // most new terms from a cut until the repaired cluster is stable
 )
 
@@ -137,7 +124,7 @@ func (m *members) sealing(began time.Time, lasts time.Duration) (first, longest 
 		if first == 0 {
 			first = took
 		}
-		if longest = max(longest, took); took > sealWithin && *partitionFlag != 0 {
+		if longest = max(longest, took); took > sealWithin {
 			m.t.Errorf("epoch %d of term %d: sealed %v after the one before, %v after the cut", rec.Epoch, rec.Term, took, time.Since(began))
 		}
 	}

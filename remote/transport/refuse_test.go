@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -152,14 +153,18 @@ func TestStrangersThatDialAreRefused(t *testing.T) {
 			secured(t, []string{"a", "b"}, func(t *testing.T, dir string) {
 				a, b := open(t, dir, "a"), open(t, dir, "b")
 				a.Dial([]remote.Member{b.member()})
+				var strangers sync.WaitGroup
 				for range 2 {
 					conn, err := net.Dial("tcp", a.Address())
 					if err != nil {
 						t.Fatal(err)
 					}
-					c.do(conn) // returns when a closes the connection
-					conn.Close()
+					strangers.Go(func() {
+						c.do(conn) // returns when a closes the connection
+						conn.Close()
+					})
 				}
+				strangers.Wait()
 				kind := c.plain
 				if dir != "" {
 					kind = c.tls
