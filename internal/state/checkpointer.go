@@ -2,6 +2,7 @@ package state
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -55,12 +56,13 @@ type round struct {
 	gathers bool               // it waits for callers before it does
 	untold  []vnode.ID         // vnodes that have not received opening yet
 
-	done    vnode.Set // vnodes that rest or have captured
-	awaited int       // see [vnode.Capture]
-	next    bundle    // those of them that are in no segment yet
-	writing int       // segments that are not stored yet
-	packing int       // those of them that are not made yet
-	stored  int64     // bytes of the others
+	done    vnode.Set    // vnodes that rest or have captured
+	awaited int          // see [vnode.Capture]
+	next    bundle       // those of them that are in no segment yet
+	writing int          // segments that are not stored yet
+	packing int          // those of them that are not made yet
+	failing atomic.Int32 // those of them that have met a failure
+	stored  int64        // bytes of the segments that are stored
 
 	said   []protocol.Captured // repeated until the attempt is over
 	saidAt time.Time
@@ -121,6 +123,9 @@ func (c *checkpointer) Receive(ctx actor.Context) {
 
 // whole reports whether all vnodes rest or have captured.
 func (r *round) whole() bool { return r.done.Len() == len(r.owned) }
+
+// goes reports whether a segment is being made or stored, and has met no failure.
+func (r *round) goes() bool { return r.writing > int(r.failing.Load()) }
 
 // rise makes a the newest attempt and gives up the one before, if that is lower. It returns the round of a; nil if a is over.
 func (c *checkpointer) rise(a vnode.Attempt) *round {
@@ -248,7 +253,7 @@ func (c *checkpointer) flush() {
 	}
 	r.writing, r.packing = r.writing+1, r.packing+1
 	c.process.Background(func(context.Context) {
-		m, err := c.writer.write(r.ctx, a, &b, func() { c.system.TellCheckpointer(packed{r}) })
+		m, err := c.writer.write(r.ctx, a, &b, func() { c.system.TellCheckpointer(packed{r}) }, &r.failing)
 		if c.gate.Free(b.bytes); err == nil {
 			c.system.TellCheckpointer(stored{r, m})
 		}
@@ -273,7 +278,7 @@ func (c *checkpointer) remind() {
 		c.drop()
 	}
 	// While the store fails, a large attempt neither lets vnodes wait nor keeps the room of its other segments.
-	if r := c.round; r != nil && r.writing > 0 && !c.writer.goes() && (r.stored > 0 || c.gate.Full()) {
+	if r := c.round; r != nil && r.writing > 0 && !r.goes() && (r.stored > 0 || c.gate.Full()) {
 		c.coordinator.Tell(wire.CaptureFailed{Attempt: c.attempt})
 		c.drop()
 	}
@@ -282,7 +287,7 @@ func (c *checkpointer) remind() {
 		c.writer.tidy()
 		return
 	}
-	if n := r.done.Len(); n > r.shown && !r.whole() || r.writing > 0 && c.writer.goes() {
+	if n := r.done.Len(); n > r.shown && !r.whole() || r.goes() {
 		r.shown = n
 		c.coordinator.Tell(wire.Working{Attempt: c.attempt})
 	}

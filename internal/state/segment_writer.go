@@ -25,7 +25,6 @@ type segmentWriter struct {
 	coordinator *cluster.Link
 	packers     *local.FreeList[backend.Packer]
 	usedAt      atomic.Int64 // when a packer was last put back, in Unix nanoseconds
-	hopeful     atomic.Int32 // segments in progress of which no try has failed
 }
 
 const (
@@ -38,9 +37,6 @@ func newSegmentWriter(here local.Parts, coordinator *cluster.Link, store Store) 
 	return &segmentWriter{store: store, process: here.Process, coordinator: coordinator, packers: local.NewFreeList[backend.Packer](keptPackers)}
 }
 
-// goes reports whether a segment is being made or stored, and has met no failure.
-func (w *segmentWriter) goes() bool { return w.hopeful.Load() > 0 }
-
 // tidy frees the packers if no segment was made for a while.
 func (w *segmentWriter) tidy() {
 	if time.Since(time.Unix(0, w.usedAt.Load())) > packersKept {
@@ -49,27 +45,28 @@ func (w *segmentWriter) tidy() {
 }
 
 // write makes the segment of a bundle, calls packed, and stores it. It sends the partials to the merger, and returns the report for the
-// coordinator. It fails only if the segment cannot be made, or ctx ends.
-func (w *segmentWriter) write(ctx context.Context, a vnode.Attempt, b *bundle, packed func()) (protocol.Captured, error) {
-	w.hopeful.Add(1)
+// coordinator. It fails only if the segment cannot be made, or ctx ends. From its first failure until it succeeds, it is counted in failing.
+func (w *segmentWriter) write(ctx context.Context, a vnode.Attempt, b *bundle, packed func(), failing *atomic.Int32) (protocol.Captured, error) {
 	m, packer := b.report(a, w.process.Self()), w.packers.Take()
 	if packer == nil {
 		packer = new(backend.Packer)
 	}
 	segment, err := w.pack(packer, a, b)
 	if packed(); err != nil {
-		w.hopeful.Add(-1)
+		failing.Add(1)
 		w.process.Problems().Failed(api.ProblemStore, putSegment, err)
 		w.coordinator.Tell(wire.CaptureFailed{Attempt: a})
 		return m, err
 	}
 	err = w.put(ctx, segment)
-	w.hopeful.Add(-1)
 	// A request that was given up may still read the packer's bytes, so the packer is not used again after a failure. A
 	// request that the store's client repeated by itself does no harm: the complete object already has the name.
 	if err == nil {
 		w.usedAt.Store(time.Now().UnixNano())
 		w.packers.Put(packer)
+	} else {
+		failing.Add(1)
+		defer failing.Add(-1)
 	}
 	for retry := backoff.ForIO(); err != nil; err = w.put(ctx, segment) {
 		if err := retry.Wait(ctx); err != nil {
