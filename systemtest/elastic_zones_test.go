@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/sheaf-go/sheaf/actors"
 	"github.com/sheaf-go/sheaf/backend"
@@ -15,7 +14,7 @@ import (
 // lost.
 func TestStatusNamesTheZoneWhoseLossTakesMost(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
 	url, seed := "file://"+t.TempDir(), freeAddress(t)
 	zones := []string{"west", "west", "east", "north"}
