@@ -17,6 +17,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/bench/internal/generated"
 	"github.com/sheaf-go/sheaf/bench/workload"
 )
 
@@ -86,7 +87,7 @@ func memoryChild(documents, dir string) error {
 	if err != nil {
 		return err
 	}
-	edits := workload.Generated[workload.Event]{Events: editions * keys, Fill: func(at uint64, into []workload.Event) {
+	edits := generated.Source[workload.Event]{Events: editions * keys, Fill: func(at uint64, into []workload.Event) {
 		for i := range into {
 			n := at + uint64(i)
 			into[i] = workload.Event{Key: workload.KeyOf(n % keys), Value: int64(n / keys)}
@@ -108,9 +109,9 @@ func memoryChild(documents, dir string) error {
 
 // document returns the state that an event writes.
 func document(e workload.Event) []byte {
-	text, seed := make([]byte, documentSize), workload.Mix(e.Key+uint64(e.Value))
+	text, seed := make([]byte, documentSize), generated.Mix(e.Key+uint64(e.Value))
 	for i := 0; i < len(text); i += 8 {
-		binary.LittleEndian.PutUint64(text[i:], workload.Mix(seed+uint64(i)))
+		binary.LittleEndian.PutUint64(text[i:], generated.Mix(seed+uint64(i)))
 	}
 	return text
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/bench/nexmark"
+	"github.com/sheaf-go/sheaf/bench/internal/nexmark"
 )
 
 // query is a query of Nexmark in both forms.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/bench/internal/generated"
 	"github.com/sheaf-go/sheaf/bench/workload"
 )
 
@@ -92,7 +93,7 @@ func peakOf(gauge func() float64, call func()) (peak float64) {
 }
 
 // readAll attaches a source, and waits until its end is sealed.
-func readAll[K sheaf.Key, E, S any](ctx context.Context, in *sheaf.Instance[K, E, S], from workload.Generated[E]) error {
+func readAll[K sheaf.Key, E, S any](ctx context.Context, in *sheaf.Instance[K, E, S], from generated.Source[E]) error {
 	ended, err := in.Attach(ctx, "generated", from)
 	if err != nil {
 		return err

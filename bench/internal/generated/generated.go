@@ -1,4 +1,5 @@
-package workload
+// Package generated makes sources whose events are computed, for benchmarks.
+package generated
 
 import (
 	"context"
@@ -7,22 +8,22 @@ import (
 	"github.com/sheaf-go/sheaf"
 )
 
-// Generated is a source of a fixed number of events, which are computed as they are read.
-type Generated[E any] struct {
+// Source is a source of a fixed number of events, which are computed as they are read.
+type Source[E any] struct {
 	Events uint64
 	Fill   func(at uint64, into []E) // writes len(into) events, from a position on
 }
 
 // Log implements [sheaf.Source].
-func (Generated[E]) Log() string { return "generated" }
+func (Source[E]) Log() string { return "generated" }
 
 // Open implements [sheaf.Source].
-func (g Generated[E]) Open(_ context.Context, position uint64) (sheaf.Reader[E], error) {
+func (g Source[E]) Open(_ context.Context, position uint64) (sheaf.Reader[E], error) {
 	return &generating[E]{g, position}, nil
 }
 
 type generating[E any] struct {
-	from Generated[E]
+	from Source[E]
 	at   uint64
 }
 
@@ -40,7 +41,7 @@ func (*generating[E]) Close() error { return nil }
 
 // Mix returns bits that look random, and differ for each number. It is the output function of SplitMix64.
 func Mix(x uint64) uint64 {
-	x *= spread
+	x *= 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31

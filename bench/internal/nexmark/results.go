@@ -1,6 +1,6 @@
 package nexmark
 
-import "github.com/sheaf-go/sheaf/bench/workload"
+import "github.com/sheaf-go/sheaf/bench/internal/generated"
 
 // Lengths of time, in milliseconds.
 const (
@@ -27,12 +27,12 @@ func (r Row) beats(other Row) bool {
 type Digest struct{ Rows, Hash uint64 }
 
 func (d *Digest) add(r Row) {
-	h := workload.Mix(workload.Mix(uint64(r.Start)) + uint64(r.End))
+	h := generated.Mix(generated.Mix(uint64(r.Start)) + uint64(r.End))
 	for i := range len(r.Key) {
 		h = 31*h + uint64(r.Key[i])
 	}
 	d.Rows++
-	d.Hash += workload.Mix(workload.Mix(h) + uint64(r.Value))
+	d.Hash += generated.Mix(generated.Mix(h) + uint64(r.Value))
 }
 
 // Results receives the rows of a query. The zero value is empty.

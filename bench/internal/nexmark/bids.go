@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/sheaf-go/sheaf/bench/workload"
+	"github.com/sheaf-go/sheaf/bench/internal/generated"
 )
 
 // Bid is an offer of a person in an auction.
@@ -44,12 +44,12 @@ func NewBids(count, seed uint64) *Bids {
 	for i := range n {
 		ids = fmt.Appendf(ids, "%0*d", idLen, i)
 	}
-	return &Bids{count: count, seed: workload.Mix(seed), ids: string(ids)}
+	return &Bids{count: count, seed: generated.Mix(seed), ids: string(ids)}
 }
 
 // Source returns the bids as a source.
-func (s *Bids) Source() workload.Generated[Bid] {
-	return workload.Generated[Bid]{Events: s.count, Fill: s.fill}
+func (s *Bids) Source() generated.Source[Bid] {
+	return generated.Source[Bid]{Events: s.count, Fill: s.fill}
 }
 
 // batches yields all bids, in a slice that it reuses.
@@ -66,7 +66,7 @@ func (s *Bids) batches(yield func([]Bid) bool) {
 func (s *Bids) fill(at uint64, into []Bid) {
 	for i := range into {
 		n := at + uint64(i)
-		group, r := n/groupBids, workload.Mix(s.seed+n)
+		group, r := n/groupBids, generated.Mix(s.seed+n)
 		auction, bidder := group*groupAuctions+openAuctions, group+activeBidders // the newest ones
 		if r&1 == 0 {
 			auction -= auction % hotEvery
