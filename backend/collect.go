@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
+	"github.com/sheaf-go/sheaf/internal/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -308,9 +308,8 @@ func (c *Collector) list(ctx context.Context, floor *keptRecord) (full bool, err
 
 // segmentEpoch returns the epoch in a segment's key; false if key is not a segment's.
 func segmentEpoch(key string) (vnode.Epoch, bool) {
-	digits, _, ok := strings.Cut(strings.TrimPrefix(key, segmentPrefix), "/")
-	epoch, err := strconv.ParseUint(digits, 10, 64)
-	return vnode.Epoch(epoch), ok && err == nil && len(digits) == 20
+	epoch, ok := layout.SegmentEpoch(key)
+	return vnode.Epoch(epoch), ok
 }
 
 // delete deletes one pass's share of the deletable objects in the order of their keys, beginning where the last pass

@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"strconv"
+	"strings"
 )
 
 // The prefixes of all objects of a store.
@@ -22,6 +24,13 @@ const (
 
 // Record returns the key of a record.
 func Record(seq uint64) string { return fmt.Sprintf("%s%020d", Ledger, seq) }
+
+// SegmentEpoch returns the epoch in a segment's key; false if key is not a segment's.
+func SegmentEpoch(key string) (uint64, bool) {
+	digits, _, ok := strings.Cut(strings.TrimPrefix(key, Segment), "/")
+	epoch, err := strconv.ParseUint(digits, 10, 64)
+	return epoch, ok && err == nil && len(digits) == 20
+}
 
 // Notice is the key of the object that closes a place to programs and commands. It is that of the first floor, which every release reads
 // before it trusts or begins a ledger.

@@ -3,8 +3,6 @@ package state
 import (
 	"context"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
@@ -28,8 +26,7 @@ func FindLeftovers(ctx context.Context, store backend.Objects, sealed vnode.Epoc
 	defer cancel()
 	found := Leftovers{}
 	_ = store.List(ctx, fmt.Sprintf("%s%018d", layout.Segment, (sealed+1)/100), func(key string, size int64) bool {
-		digits, _, _ := strings.Cut(strings.TrimPrefix(key, layout.Segment), "/")
-		if e, err := strconv.ParseUint(digits, 10, 64); err == nil && vnode.Epoch(e) > sealed && size >= largeLeftover {
+		if e, ok := layout.SegmentEpoch(key); ok && vnode.Epoch(e) > sealed && size >= largeLeftover {
 			found[key] = vnode.Epoch(e)
 		}
 		return true
