@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"path"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -147,25 +148,35 @@ func TestBackfillLetsWindowsExpireEarly(t *testing.T) {
 		const windows = 300_000
 		app, cfg := tallies(), small()
 		app.TimeOf = func(e event) time.Time { return time.Unix(e.Add, 0) }
-		app.Update = func(turn *sheaf.Turn, _ *int64, _ event) error { turn.WakeAt(turn.Now().Add(time.Second)); return nil }
-		app.Wake = func(turn *sheaf.Turn, _ string, _ *int64) error { turn.Delete(); return nil }
+		var opened, closed, most atomic.Int64
+		app.Update = func(turn *sheaf.Turn, _ *int64, _ event) error {
+			opened.Add(1)
+			turn.WakeAt(turn.Now().Add(time.Second))
+			return nil
+		}
+		app.Wake = func(turn *sheaf.Turn, _ string, _ *int64) error {
+			if open := opened.Load() - closed.Add(1); open > most.Load() {
+				most.Store(open)
+			}
+			turn.Delete()
+			return nil
+		}
 		events := make([]event, windows)
 		for i := range events {
 			events[i] = event{Key: fmt.Sprint(i), Add: int64(i + 1)}
 		}
 		cfg.Epoch = time.Hour
-		in, began, most := s.open(cfg, app), time.Now(), 0
+		in, began := s.open(cfg, app), time.Now()
 		attach(t, in, "old", &script{events: events, chunk: 1000, every: time.Millisecond})
 		eventually(t, "all windows to expire", func() bool {
-			keys := 0
+			keys := int64(0)
 			for _, v := range in.Overview(t.Context()).Members[0].Vnodes {
-				keys += int(v.Keys)
+				keys += v.Keys // as of its last capture
 			}
-			most = max(most, keys)
-			return cutOf(in.Cuts()) == windows && keys == 0
+			return closed.Load() == windows && keys == 0
 		})
-		if took := time.Since(began); most == 0 || most > windows/2 || took > time.Minute {
-			t.Errorf("up to %d of %d windows were open, and the last one closed after %v", most, windows, took)
+		if took := time.Since(began); most.Load() == 0 || most.Load() > windows/2 || took > time.Minute {
+			t.Errorf("up to %d of %d windows were open, and the last one closed after %v", most.Load(), windows, took)
 		}
 	})
 }
