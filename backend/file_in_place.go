@@ -12,8 +12,8 @@ import (
 	"gocloud.dev/blob/driver"
 )
 
-// inPlaceWriter writes a new segment under its final name, which takes half the time on some file systems. Nobody reads the segment before a
-// record names it, so a crash may leave a part of it: that is garbage, like a whole segment that no record names.
+// inPlaceWriter writes a new segment under its final name, which takes half the time on some file systems. No state is read from it before a
+// record names it, so a crash may leave a part of it. That is garbage, which [Ledger.CheckEnd] passes over.
 type inPlaceWriter struct {
 	ctx    context.Context
 	driver *fileDriver

@@ -16,6 +16,8 @@ type Objects interface {
 	// [ErrUnknown] if the outcome is unknown: the object may exist, or may still appear later. Any other error means
 	// that nothing was or will be written.
 	//
+	// On a disk, only a new segment of a running instance may be seen in part, until a record names it.
+	//
 	// Different creators write different bytes, or it does not matter which of them wins: a creator whose answer was
 	// lost is told that it won if the object holds its bytes.
 	//

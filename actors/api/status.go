@@ -108,7 +108,7 @@ type Phase string
 const (
 	PhaseBarrier Phase = "barrier" // the sources name cuts, and the first vnode reaches all of them
 	PhaseCapture Phase = "capture" // the other vnodes capture
-	PhaseWrite   Phase = "write"   // the segment is encoded and put
+	PhaseWrite   Phase = "write"   // the last segments are encoded and put
 	PhaseAppend  Phase = "append"  // the record is created
 )
 
@@ -118,7 +118,7 @@ type AttemptStatus struct {
 	Opened   time.Time
 	Phase    Phase
 	Since    time.Time // start of this phase
-	Captured int       // vnodes that have captured, out of Owned
+	Captured int       // vnodes that have captured or rest, out of Owned
 	// Late is how long the next epoch has been due: it is opened once this one is sealed.
 	Late time.Duration
 }
@@ -127,7 +127,7 @@ type AttemptStatus struct {
 type SealStatus struct {
 	Epoch                           vnode.Epoch
 	Barrier, Capture, Write, Append time.Duration
-	Bytes                           int64 // size of its segment
+	Bytes                           int64 // size of this instance's segments
 }
 
 // Total is the time from the opening to the seal.
