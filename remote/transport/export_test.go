@@ -1,6 +1,13 @@
 package transport
 
-import "google.golang.org/grpc"
+import (
+	"time"
+
+	"google.golang.org/grpc"
+)
+
+// BePatient makes Close wait a minute for the last frames, which a busy machine may not send in half a second. Call it before Dial.
+func (t *Transport) BePatient() { t.patience = time.Minute }
 
 // Bare returns the options that make another gRPC stream behave like a stream of the transport.
 func (t *Transport) Bare() ([]grpc.ServerOption, []grpc.DialOption) {

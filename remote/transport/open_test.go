@@ -195,6 +195,7 @@ func TestCloseIsQuick(t *testing.T) {
 
 func TestCloseSendsWhatWaits(t *testing.T) {
 	a, b := open(t, "", "a"), open(t, "", "b")
+	a.BePatient()
 	a.Dial([]remote.Member{b.member()})
 	goesOnUp(t, a, 1)
 	for i := range 1000 {
@@ -210,6 +211,7 @@ func TestCloseSendsTheLastFrame(t *testing.T) {
 	b := open(t, "", "b")
 	for i := range 200 {
 		a := open(t, "", "a")
+		a.BePatient()
 		a.Dial([]remote.Member{b.member()})
 		goesOnUp(t, a, 1)
 		a.Send("b", number(2*i))
@@ -220,4 +222,25 @@ func TestCloseSendsTheLastFrame(t *testing.T) {
 		a.Close()
 		b.await(t, "the last frame", func() bool { return len(b.got) == 2*i+2 })
 	}
+}
+
+// TestCloseWaitsForASlowNetwork: frames that are written have not arrived yet, and get the same time as those that wait.
+func TestCloseWaitsForASlowNetwork(t *testing.T) {
+	t.Parallel()
+	a, b := open(t, "", "a"), open(t, "", "b")
+	network := newProxy(t, b.Address())
+	a.BePatient()
+	a.Dial([]remote.Member{network.member("b")})
+	goesOnUp(t, a, 1)
+	network.mu.Lock() // the proxy holds all bytes back
+	a.Send("b", number(0))
+	closed := make(chan error, 1)
+	go func() { closed <- a.Close() }()
+	select {
+	case <-closed:
+		t.Error("Close returned while the last frame was on its way")
+	case <-time.After(400 * time.Millisecond):
+	}
+	network.mu.Unlock()
+	b.await(t, "the last frame", func() bool { return len(b.got) == 1 })
 }

@@ -69,7 +69,11 @@ func (s *session) end(cause error) {
 	s.once.Do(func() {
 		s.cause = cause
 		close(s.closing)
-		s.conn.closeAfter(linger, cause) // also frees a writer that is blocked because the peer does not read
+		wait := linger
+		if cause == errClosed {
+			wait = s.t.patience // gRPC may still hold the last frames
+		}
+		s.conn.closeAfter(wait, cause) // also frees a writer that is blocked because the peer does not read
 	})
 }
 

@@ -33,7 +33,8 @@ type Transport struct {
 	keys     *keys  // nil without TLS
 	buffers  *buffers
 	refusals *refusals
-	server   *grpc.Server // nil for a client
+	server   *grpc.Server  // nil for a client
+	patience time.Duration // closeTime, except in tests
 
 	closing     chan struct{}   // closed when no more frames and connections are accepted
 	dialing     context.Context // ends with closing
@@ -71,7 +72,7 @@ func New(cfg remote.TransportConfig) (*Transport, error) {
 		return nil, fmt.Errorf("open transport: %w", err)
 	}
 	t := &Transport{
-		cfg: cfg, keys: k, buffers: &buffers{}, refusals: newRefusals(cfg.Log), closing: make(chan struct{}),
+		cfg: cfg, keys: k, buffers: &buffers{}, refusals: newRefusals(cfg.Log), patience: closeTime, closing: make(chan struct{}),
 		peers: map[string]*peer{}, leaving: map[string]*peer{}, incoming: map[string]*session{},
 	}
 	t.dialing, t.stopDialing = context.WithCancel(context.Background())
@@ -272,7 +273,7 @@ func (t *Transport) close() {
 	}
 	close(t.closing)
 	t.stopDialing()
-	force := time.AfterFunc(closeTime, func() {
+	force := time.AfterFunc(t.patience, func() {
 		t.stopLiving()
 		for _, s := range sessions {
 			s.conn.kill(errClosed)
