@@ -11,7 +11,7 @@ import (
 // usage returns the number and the bytes of the objects whose keys begin with a prefix.
 func (s *store) usage(prefix string) (objects int, bytes int64) {
 	s.t.Helper()
-	err := s.objects.List(s.t.Context(), prefix, func(_ string, size int64) bool {
+	err := s.objects.List(context.Background(), prefix, func(_ string, size int64) bool { // an instance may call it while the test ends
 		objects, bytes = objects+1, bytes+size
 		return true
 	})
