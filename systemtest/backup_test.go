@@ -15,15 +15,14 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 )
 
 // TestBackupsUnderLoadAreExact takes 20 backups beside three members that keep two records. Each is restored, and goes on with a copy of
 // the sink. In half of the runs the sink is down, so that its messages are parked while they are copied.
 func TestBackupsUnderLoadAreExact(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("restores twenty backups")
-	}
+	slowtest.Mark(t, "restores twenty backups")
 	for _, down := range []error{nil, errSinkDown} {
 		sink, moved := &serialRows{}, 0
 		inCluster(t, 3, func(t *testing.T, c *virtualCluster) {

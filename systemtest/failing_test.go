@@ -11,6 +11,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 )
 
 // trouble makes functions of an app panic while it is on.
@@ -240,9 +241,7 @@ func TestEpochsWaitForWhatIsBeingMade(t *testing.T) {
 // The size of a partial result has a limit, and the event that passes it is rejected.
 func TestOverlongPartialNamesItsLimit(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("makes partials of more than 64 MiB")
-	}
+	slowtest.Mark(t, "makes partials of more than 64 MiB")
 	bubble(t, func(t *testing.T, s *store) {
 		bytes := sheaf.NewResult("bytes",
 			func(r *[]byte, _ string, s *int64) { *r = make([]byte, *s) }, func(into *[]byte, from []byte) { *into = append(*into, from...) })

@@ -29,6 +29,7 @@ func mayImport() map[string][]string {
 		"internal/heat":        {},
 		"internal/gate":        {},
 		"internal/browsertest": {},
+		"internal/slowtest":    {},
 		"internal/lifecycle":   {"vnode", "backend", "merger", "internal/parcel", "internal/feed"},
 		"internal/feed":        {"vnode", "backend", "internal/parcel", "actors/api"},
 		"window":               {"."},

@@ -14,15 +14,14 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/internal/layout"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 )
 
 // largeEpoch runs a test with about 100 MB of events that are applied and not sealed, from a producer and from a source. The store has a fault for
 // their segments. Such a test takes a gigabyte, so it runs alone.
 func largeEpoch(t *testing.T, rule backendtest.Rule, test func(t *testing.T, l *large)) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("a hundred megabytes of state")
-	}
+	slowtest.Mark(t, "a hundred megabytes of state")
 	events, padding := make([]event, 24_000), strings.Repeat(" ", 4000)
 	for i := range events {
 		events[i] = event{Key: fmt.Sprint(i, padding), Add: int64(i + 1)}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 )
 
 // root is the root folder of the module, as seen from the folder of these tests. Files are named relative to it.
@@ -107,9 +108,7 @@ func writeText(t *testing.T, file, text string) {
 // the build cache keeps it.
 func buildProgram(t *testing.T, program string) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("builds a program")
-	}
+	slowtest.Mark(t, "builds a program")
 	dir := t.TempDir()
 	source, overlay, binary := filepath.Join(dir, "main.go"), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "program")
 	writeText(t, source, program)

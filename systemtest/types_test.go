@@ -11,6 +11,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 	"github.com/sheaf-go/sheaf/internal/storehook"
 )
 
@@ -298,9 +299,7 @@ func TestStoreThatIsNotDecodedIsRefused(t *testing.T) {
 
 // TestFailedStartsLeaveBoundedRecords (I8): a program that cannot read its store is started again and again.
 func TestFailedStartsLeaveBoundedRecords(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts 200 instances")
-	}
+	slowtest.Mark(t, "starts 200 instances")
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		app := counting(addCount)

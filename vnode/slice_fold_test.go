@@ -6,6 +6,7 @@ import (
 	"math/rand"
 	"testing"
 
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -46,9 +47,7 @@ func (l *linked) merge(from linked) {
 // captures are never sealed. The number of keys grows and shrinks, so that pages split and shrink, and tombstones are removed.
 func TestFoldByChangeIsTheFoldOfAll(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("thousands of folds in one goroutine")
-	}
+	slowtest.Mark(t, "thousands of folds in one goroutine")
 	for name, key := range map[string]func(uint64) int64{
 		"even":          func(i uint64) int64 { return int64(i) },
 		"sixteen homes": func(i uint64) int64 { return keyOf(i&15<<20 | i<<44) },

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 )
 
 // startCluster starts the demo and waits until its three members own vnodes. It returns their processes.
@@ -93,9 +95,7 @@ func alive(pid int) bool {
 // Without arguments the demo kills a member, starts it again, and still comes to the result of a plain loop. Without a
 // terminal it prints only lines.
 func TestClusterShowsThatItSurvivesAKill(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs processes for some seconds")
-	}
+	slowtest.Mark(t, "runs processes for some seconds")
 	t.Parallel()
 	p, members := startCluster(t)
 	awaitNote(t, p, "killed: n")
@@ -117,9 +117,7 @@ func TestClusterShowsThatItSurvivesAKill(t *testing.T) {
 // The demo leaves nothing behind if it is interrupted, even many times, or if a member dies that it did not kill. If it is
 // killed, the kernel ends its members.
 func TestClusterLeavesNothingBehind(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs processes for some seconds")
-	}
+	slowtest.Mark(t, "runs processes for some seconds")
 	t.Parallel()
 	long := []string{"cluster", "--kills", "1000"} // does not end before the test ends it
 	t.Run("interrupted", func(t *testing.T) {

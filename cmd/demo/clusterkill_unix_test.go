@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 )
 
 // I2, I4, I5, I6 with real processes and kill -9 of any member, and most often of the one that coordinates and merges:
@@ -27,9 +28,7 @@ func TestElasticClusterSurvivesKills(t *testing.T) {
 }
 
 func clusterSurvivesKills(t *testing.T, configs []backend.Config) {
-	if testing.Short() {
-		t.Skip("kills processes for some seconds")
-	}
+	slowtest.Mark(t, "kills processes for some seconds")
 	isElastic := configs[0].Discovery == backend.DiscoveryDynamic
 	input, epoch, rate := *inputFlag, 100*time.Millisecond, 6000
 	if input == "" {

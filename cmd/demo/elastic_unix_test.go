@@ -9,6 +9,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/demo/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -16,9 +17,7 @@ import (
 // then resumes. No epoch gets a second content, since --out refuses it. The old coordinator emits only epochs that it
 // sealed itself, and becomes a member again without help.
 func TestStoppedCoordinatorChangesNothing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("stops processes for some seconds")
-	}
+	slowtest.Mark(t, "stops processes for some seconds")
 	t.Parallel()
 	input := inputOf(t, 30_000)
 	m := newMembers(t, elastic(t, fileURL(t), 3), 8, input, "--epoch", "100ms")
@@ -56,9 +55,7 @@ func TestStoppedCoordinatorChangesNothing(t *testing.T) {
 // A fourth member gets exactly a quarter of the vnodes, and no other vnode moves. Members that receive SIGTERM leave with
 // exit code 0, even the coordinator, and only their vnodes move. Nothing is lost (I4, I5).
 func TestDrainedMemberLeaves(t *testing.T) {
-	if testing.Short() {
-		t.Skip("stops processes for some seconds")
-	}
+	slowtest.Mark(t, "stops processes for some seconds")
 	t.Parallel()
 	input := inputOf(t, 30_000)
 	m := newMembers(t, elastic(t, fileURL(t), 4), 8, input, "--epoch", "100ms")

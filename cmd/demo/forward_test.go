@@ -12,6 +12,7 @@ import (
 
 	demo "github.com/sheaf-go/sheaf/cmd/demo"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 )
 
 // printed is what --json prints, with the names of commit 9f817fb.
@@ -102,6 +103,7 @@ func TestForwardedChaosChangesNoResult(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("no process can be stopped")
 	}
+	slowtest.Mark(t, "kills processes for some seconds")
 	t.Parallel()
 	input := inputOf(t, 2000)
 	got := launch(t, "cluster", "--dynamic", "--chaos", "kill 1s, stop=200ms", "--input", input, "--epoch", "50ms", "--json").end()

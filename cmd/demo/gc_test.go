@@ -16,6 +16,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 )
 
 // collected is the output of sheaf gc --json.
@@ -111,9 +112,7 @@ func gcIsKilled(t *testing.T, state string, most time.Duration) bool {
 // I9 with real processes: collectors, pins and readers work beside a writer, and some collectors are killed. The writer is not
 // disturbed.
 func TestGCBesideAWriterAndReaders(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs processes for some seconds")
-	}
+	slowtest.Mark(t, "runs processes for some seconds")
 	t.Parallel()
 	input := newEndless(t, inputOf(t, 20_000))
 	state := filepath.Join(t.TempDir(), "state")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	demo "github.com/sheaf-go/sheaf/cmd/demo"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 )
 
 var stopFlag = flag.Duration("stop", 3*time.Second, "time for which TestStoppedMemberSlowsTheOthers stops a member")
@@ -22,9 +23,7 @@ var stopFlag = flag.Duration("stop", 3*time.Second, "time for which TestStoppedM
 // I8 with real processes: one member is stopped. The other members read on up to their limits and no further, and they
 // name these limits. Their memory is bounded, and nothing is lost.
 func TestStoppedMemberSlowsTheOthers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("stops processes for some seconds")
-	}
+	slowtest.Mark(t, "stops processes for some seconds")
 	t.Parallel()
 	const sources = 6
 	// At this rate, the bytes in flight to the stopped member reach their limit after about two seconds.

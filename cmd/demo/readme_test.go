@@ -5,12 +5,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 )
 
 // TestCommandsOfTheDocumentsWork runs the commands of cmd/demo and cmd/sheaf that the documents show: those of a page one after
 // the other, with their files flights.* in a new directory. The one without arguments is that of TestClusterShowsThatItSurvivesAKill,
 // and --watch that of TestWatchShowsAndKills.
 func TestCommandsOfTheDocumentsWork(t *testing.T) {
+	slowtest.Mark(t, "counts the whole sample several times")
 	t.Parallel()
 	ran := 0
 	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../docs/*/*.md"} {

@@ -10,14 +10,13 @@ import (
 	"testing"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 )
 
 // I9 with real processes: a writer is stopped, another one takes over, and the floor passes the first writer's records. The
 // first writer resumes, learns that it was replaced, and leaves no trace.
 func TestStoppedWriterLearnsThatTheFloorPassed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs processes for some seconds")
-	}
+	slowtest.Mark(t, "runs processes for some seconds")
 	t.Parallel()
 	input, dir := newEndless(t, inputOf(t, 40_000)), t.TempDir()
 	path := filepath.Join(dir, "state")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/demo/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 )
 
 // Three members of a fixed list come to the result of a plain program. Started again, they find nothing left to read.
@@ -35,9 +36,7 @@ func membersCountAsOneProcess(t *testing.T, url string) {
 
 // On a file system, the lock of an id refuses a successor as long as its holder lives, even if the holder is stopped.
 func TestLockedIDRefusesASuccessor(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs processes for some seconds")
-	}
+	slowtest.Mark(t, "runs processes for some seconds")
 	t.Parallel()
 	input := inputOf(t, 20_000)
 	m := newMembers(t, fixed(t, fileURL(t), 3), 6, input, "--epoch", "50ms", "--rate", "15000")
@@ -63,9 +62,7 @@ func elsewhere(t *testing.T, config backend.Config) backend.Config {
 
 // One member receives SIGTERM, and later all members do. Each ends well, and the next start goes on from there.
 func TestStoppedMembersGoOnLater(t *testing.T) {
-	if testing.Short() {
-		t.Skip("stops processes for some seconds")
-	}
+	slowtest.Mark(t, "stops processes for some seconds")
 	t.Parallel()
 	input := inputOf(t, 60_000)
 	m := newMembers(t, fixed(t, fileURL(t), 3), 6, input, "--epoch", "50ms")

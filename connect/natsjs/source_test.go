@@ -13,6 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/connect/natsjs"
 	"github.com/sheaf-go/sheaf/internal/connecttest"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 )
 
 func TestSourceConforms(t *testing.T) {
@@ -125,9 +126,8 @@ func (l slowLink) Read(p []byte) (int, error) {
 }
 
 func TestAnswerMayWaitBehindABacklog(t *testing.T) {
-	if t.Parallel(); testing.Short() {
-		t.Skip("the backlog takes nine seconds")
-	}
+	slowtest.Mark(t, "the backlog takes nine seconds")
+	t.Parallel()
 	b := newBed(t)
 	b.publish("s.n", slices.Repeat([]string{"1" + strings.Repeat(" ", 10_000)}, 85)...)
 	b.slow.Store(true)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -78,9 +79,7 @@ func oneAppenderWinsEachRecord(t *testing.T, records uint64, place func(t *testi
 }
 
 func TestOneAppenderWinsEachRecordOnDisk(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs 32 appenders for some seconds")
-	}
+	slowtest.Mark(t, "runs 32 appenders for some seconds")
 	oneAppenderWinsEachRecord(t, 300, func(t *testing.T) backend.Config {
 		dir := filepath.ToSlash(t.TempDir())
 		return backend.ObjectStore("file:///"+strings.TrimPrefix(dir, "/"), "node-0")

@@ -1,0 +1,16 @@
+// Package slowtest keeps the tests that take seconds out of a plain "go test ./...". The scripts of .ci run them all.
+package slowtest
+
+import (
+	"flag"
+	"os"
+	"testing"
+)
+
+// Mark skips a test unless SHEAF_TEST_SLOW is set or -run selects tests. With -short it always skips. The reason says what takes the time.
+func Mark(t *testing.T, reason string) {
+	t.Helper()
+	if testing.Short() || os.Getenv("SHEAF_TEST_SLOW") == "" && flag.Lookup("test.run").Value.String() == "" {
+		t.Skipf("%s: name it with -run, or set SHEAF_TEST_SLOW=1, without -short", reason)
+	}
+}
