@@ -69,7 +69,7 @@ func (c *virtualCluster) tryOpen(cfg sheaf.Config, app tallyApp) (*tallyInstance
 	defer cancel()
 	in, err := sheaf.Open(c.on(ctx, c.s.objects), cfg, app)
 	if err == nil {
-		c.t.Cleanup(func() { abort(in) })
+		abortAtEnd(c.t, in)
 	}
 	return in, err
 }

@@ -97,7 +97,7 @@ func (c *virtualCluster) open(i int) {
 		c.t.Errorf("open member %d: %v", i, err)
 		return
 	}
-	c.t.Cleanup(func() { abort(in) })
+	abortAtEnd(c.t, in)
 	c.all[i] = in
 }
 
@@ -149,7 +149,7 @@ func (c *virtualCluster) newcomer(ctx context.Context, id string, faults ...back
 		State: state, Epoch: c.epoch, SealTimeout: 2 * time.Second, Membership: c.roster.Membership(0),
 	}, tallies(c.sinks...))
 	if err == nil {
-		c.t.Cleanup(func() { abort(in) })
+		abortAtEnd(c.t, in)
 	}
 	return in, err
 }
@@ -180,6 +180,6 @@ func (c *virtualCluster) running(id string, app tallyApp, limits backend.Limits)
 	if err != nil {
 		c.t.Fatalf("open %s: %v", id, err)
 	}
-	c.t.Cleanup(func() { abort(in) })
+	abortAtEnd(c.t, in)
 	return in
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -24,15 +23,8 @@ func members(t *testing.T, url string, n int) []sheaf.Config {
 	const capacity = 16
 	var addresses, seeds []string
 	for i := range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		addresses = append(addresses, l.Addr().String())
+		addresses = append(addresses, freeAddress(t))
 		seeds = append(seeds, fmt.Sprintf("n%d=%s", i, addresses[i]))
-		if err := l.Close(); err != nil {
-			t.Fatal(err)
-		}
 	}
 	var out []sheaf.Config
 	for i := range n {
@@ -68,7 +60,7 @@ func openAllOn(ctx context.Context, t *testing.T, configs []sheaf.Config, sinks 
 		if err != nil {
 			t.Fatalf("open member %d: %v", i, err)
 		}
-		t.Cleanup(func() { abort(out[i]) })
+		abortAtEnd(t, out[i])
 	}
 	return out
 }
@@ -180,7 +172,7 @@ func TestClusterOutlivesItsMembers(t *testing.T) {
 		if err != nil {
 			t.Fatalf("open member %d again: %v", i, err)
 		}
-		t.Cleanup(func() { abort(in) })
+		abortAtEnd(t, in)
 		all[i] = in
 		attach(i)
 	}

@@ -92,7 +92,7 @@ func pushedSourceComesBack(t *testing.T, c *virtualCluster) {
 		if err != nil {
 			t.Fatalf("open %s: %v", id, err)
 		}
-		t.Cleanup(func() { abort(in) })
+		abortAtEnd(t, in)
 		all = append(all, in)
 	}
 	r, err := all[0].Resumable(ctx, "r")

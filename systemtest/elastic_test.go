@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,17 +26,21 @@ func elastic(url, id string, seeds ...string) sheaf.Config {
 	return sheaf.Config{State: c, Epoch: 50 * time.Millisecond, SealTimeout: 2 * time.Second}
 }
 
-// freeAddress returns an address that is not in use at the moment.
+var portsTried atomic.Int64 //nolint:gochecknoglobals // the tests of a process share its ports
+
+// freeAddress returns a free address that no other test gets. Its port lies below those that the system gives out and those of
+// the demo, so it is still free when a member starts again.
 func freeAddress(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+	const first, ports = 16_000, 4000
+	for range ports {
+		address := fmt.Sprint("127.0.0.1:", first+(int64(os.Getpid())*500+portsTried.Add(1))%ports)
+		if l, err := net.Listen("tcp", address); err == nil && l.Close() == nil {
+			return address
+		}
 	}
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return l.Addr().String()
+	t.Fatalf("all %d ports from %d on are in use", ports, first)
+	return ""
 }
 
 // manager stands for an external system that manages instances. The instances register with it.
@@ -102,7 +108,7 @@ func openElastic(t *testing.T, cfg sheaf.Config, sinks ...sheaf.Sink[total]) *ta
 	if err != nil {
 		t.Fatalf("open %s: %v", cfg.State.InstanceID, err)
 	}
-	t.Cleanup(func() { abort(in) })
+	abortAtEnd(t, in)
 	return in
 }
 

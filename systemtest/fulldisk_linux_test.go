@@ -75,7 +75,7 @@ func openLocal(t *testing.T, dir string, sinks ...sheaf.Sink[total]) *tallyInsta
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { abort(in) })
+	abortAtEnd(t, in)
 	return in
 }
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"go.uber.org/goleak"
 
@@ -142,7 +143,7 @@ func (s *store) tryOpen(cfg sheaf.Config, app tallyApp) (*tallyInstance, error) 
 	ctx := storehook.With(s.t.Context(), func(backend.Objects) backend.Objects { return s.faults })
 	in, err := sheaf.Open(ctx, cfg, app)
 	if err == nil {
-		s.t.Cleanup(func() { abort(in) })
+		abortAtEnd(s.t, in)
 	}
 	return in, err
 }
@@ -168,6 +169,16 @@ func abort(in *tallyInstance) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	_ = in.Close(ctx)
+}
+
+// abortAtEnd aborts an instance at the end of the test. It keeps no closed one in memory: some tests open hundreds, of 2 MB each.
+func abortAtEnd(t *testing.T, in *tallyInstance) {
+	open := weak.Make(in)
+	t.Cleanup(func() {
+		if in := open.Value(); in != nil {
+			abort(in)
+		}
+	})
 }
 
 // bubble runs a test in virtual time. The test fails if it leaves a goroutine behind.

@@ -180,7 +180,7 @@ func onlyMember(ctx context.Context, t *testing.T, s *store) *tallyInstance {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { abort(in) })
+	abortAtEnd(t, in)
 	return in
 }
 

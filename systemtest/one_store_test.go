@@ -33,7 +33,7 @@ func endOf(ctx context.Context, t *testing.T, cfg sheaf.Config) error {
 	if err != nil {
 		return err
 	}
-	t.Cleanup(func() { abort(in) })
+	abortAtEnd(t, in)
 	return whyEnded(ctx, t, in)
 }
 
@@ -78,7 +78,7 @@ func TestMemberWithAnotherURLEnds(t *testing.T) {
 		t.Fatalf("the cluster does not start with the right URL: %v", err)
 	}
 	for _, in := range all {
-		t.Cleanup(func() { abort(in) })
+		abortAtEnd(t, in)
 	}
 }
 
@@ -118,7 +118,7 @@ func TestNewcomerWithAnotherURLEnds(t *testing.T) {
 			wantOtherStore(t, err, "n0", false)
 			break
 		}
-		t.Cleanup(func() { abort(typo) })
+		abortAtEnd(t, typo)
 		wantOtherStore(t, whyEnded(ctx, t, typo), "n0", false)
 		if tries == 3 { // an instance may begin a term before it finds the cluster
 			t.Fatal("newcomers with another URL begin terms in stores of their own")
@@ -145,7 +145,7 @@ func TestBusyNewcomerWithAnotherURLEnds(t *testing.T) {
 	for _, url := range []string{"file://" + t.TempDir(), older} {
 		typo, err := sheaf.Open(ctx, elastic(url, "n1", seed), tallies())
 		if err == nil {
-			t.Cleanup(func() { abort(typo) })
+			abortAtEnd(t, typo)
 			if p, err := typo.Producer(ctx, "p"); err == nil {
 				_, _ = p.Send(ctx, event{Key: "a", Add: 1})
 				_ = p.Flush(ctx) // the instance may have ended
@@ -217,7 +217,7 @@ func TestEstablishedInstancesWithTwoStoresSaySo(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				t.Cleanup(func() { abort(in) })
+				abortAtEnd(t, in)
 				all[i] = in
 				sendOne(ctx, t, in, "a")
 			}

@@ -253,6 +253,6 @@ func (c *virtualCluster) memberWith(id string, app tallyApp) *tallyInstance {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.t.Cleanup(func() { abort(in) })
+	abortAtEnd(c.t, in)
 	return in
 }

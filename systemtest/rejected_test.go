@@ -314,7 +314,7 @@ func TestSenderHearsOfEventsThatCannotTravel(t *testing.T) {
 				t.Errorf("open member %d: %v", i, err)
 				return
 			}
-			t.Cleanup(func() { abort(all[i]) })
+			abortAtEnd(t, all[i])
 		})
 	}
 	wg.Wait()

@@ -145,7 +145,7 @@ func TestCoordinatorThatNobodyReachesHearsOfItsSuccessor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { abort(heir) })
+	abortAtEnd(t, heir)
 	select {
 	case <-all[0].Done():
 	case <-ctx.Done():

@@ -40,7 +40,7 @@ func TestNewcomerWithWrongSecretsKnowsThatTheMembersLive(t *testing.T) {
 	open := func(ctx context.Context, cfg sheaf.Config) error {
 		in, err := sheaf.Open(ctx, cfg, tallies())
 		if err == nil {
-			t.Cleanup(func() { abort(in) })
+			abortAtEnd(t, in)
 			if by := in.Status().Coordinator.Instance; by != "n0" {
 				t.Errorf("%s coordinates, want n0", by)
 			}
