@@ -7,7 +7,6 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/storehook"
 )
 
 // input is the one source of a [Cluster].
@@ -60,7 +59,7 @@ type feedInput[K sheaf.Key, E, S any] struct {
 }
 
 func (f feedInput[K, E, S]) attach(ctx context.Context, member *sheaf.Instance[K, E, S]) error {
-	_, err := member.Follow(storehook.With(ctx, func(backend.Objects) backend.Objects { return f.store }), f.output, f.feed)
+	_, err := member.Follow(storedIn(ctx, f.store), f.output, f.feed)
 	return err
 }
 

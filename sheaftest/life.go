@@ -39,7 +39,7 @@ type life[K sheaf.Key, E, S any] struct {
 func (w *world[K, E, S]) open(ctx context.Context, store backend.Objects, crasher *panics) (*life[K, E, S], error) {
 	l := &life[K, E, S]{w: w, faults: backendtest.NewFaults(store, w.chance.Uint64()), pushed: make(chan error, 1)}
 	cfg := sheaf.Config{State: backend.Config{VnodeCapacity: simCapacity}, Epoch: time.Duration(5+w.chance.IntN(50)) * time.Millisecond}
-	ctx = storehook.With(ctx, func(backend.Objects) backend.Objects { return l.faults })
+	ctx = storedIn(ctx, l.faults)
 	var err error
 	app := w.panicking(crasher)
 	app.Outputs = w.emits.recorded(app.Outputs, w.did.crashes, false)
@@ -162,7 +162,7 @@ func (l *life[K, E, S]) states(ctx context.Context) (map[K]string, error) {
 // reopened returns the state of every key after one more restart.
 func (w *world[K, E, S]) reopened(ctx context.Context, store backend.Objects) (map[K]string, error) {
 	l := &life[K, E, S]{w: w, faults: backendtest.NewFaults(store, 0)}
-	ctx = storehook.With(ctx, func(backend.Objects) backend.Objects { return l.faults })
+	ctx = storedIn(ctx, l.faults)
 	var err error
 	app := w.App
 	app.Outputs = w.emits.recorded(app.Outputs, w.did.crashes+1, false)
@@ -171,4 +171,10 @@ func (w *world[K, E, S]) reopened(ctx context.Context, store backend.Objects) (m
 	}
 	got, err := l.states(ctx)
 	return got, errors.Join(err, l.crash())
+}
+
+// storedIn returns a context whose instances use a store. The context must not lead to an instance: finalizers of the blob library keep it
+// for one more collection, and each crashed instance would then raise the goal of the heap.
+func storedIn(ctx context.Context, store backend.Objects) context.Context {
+	return storehook.With(ctx, func(backend.Objects) backend.Objects { return store })
 }
