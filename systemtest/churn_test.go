@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 )
 
 var churnFor = flag.Duration("churn", 3*time.Second, "how long keys are inserted and deleted")
@@ -51,6 +52,7 @@ func loadOf(t *testing.T, dir string) load {
 // TestChurnStaysFlat proves I8 for a state whose keys are inserted and deleted: memory and store grow with the live
 // keys, not with deleted ones. Run it for longer with -churn 10m.
 func TestChurnStaysFlat(t *testing.T) {
+	slowtest.Mark(t, "measures memory for seconds, alone")
 	window := int64(1_000) // live keys
 	if *churnFor > time.Minute {
 		window = 20_000

@@ -13,6 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 	"github.com/sheaf-go/sheaf/internal/storehook"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -236,6 +237,7 @@ func usurp(ctx context.Context, t *testing.T, s *store, source vnode.SourceOwner
 // A member that a record has left out may find that the name of one of its sources now belongs to another log. It
 // reports that and reads nothing. When the name is free again, it continues.
 func TestMemberSaysWhichOfItsLogsLostItsName(t *testing.T) {
+	slowtest.Mark(t, "waits for seconds in real time")
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()

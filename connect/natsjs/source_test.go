@@ -59,6 +59,7 @@ func (b *bed) stalled(c natsjs.Config) sheaf.Reader[int] {
 }
 
 func TestMuteConsumerIsNoSilence(t *testing.T) {
+	slowtest.Mark(t, "waits for a consumer that is mute")
 	t.Parallel()
 	b := newBed(t)
 	r := b.stalled(natsjs.Config{})

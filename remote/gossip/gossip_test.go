@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/remote/gossip"
 )
@@ -160,6 +161,7 @@ func TestNewestOfTwoLiveIncarnationsIsListed(t *testing.T) {
 }
 
 func TestIsolatedInstanceComesBack(t *testing.T) {
+	slowtest.Mark(t, "waits for gossip to lose and find a member")
 	t.Parallel()
 	all := cluster(t, 3)
 	addresses := []string{all[1].Address(), all[2].Address()}

@@ -7,11 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/remote/gossip"
 )
 
 func TestKeysAreReplacedUnderALiveCluster(t *testing.T) {
+	slowtest.Mark(t, "waits for the key files to be read again")
 	t.Parallel()
 	first, second, third := gossip.NewKey(), gossip.NewKey(), gossip.NewKey()
 	var configs []remote.GossipConfig

@@ -13,11 +13,13 @@ import (
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/zap"
 
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/remote/gossip"
 )
 
 func TestOtherClustersAreRefusedWithTheReason(t *testing.T) {
+	slowtest.Mark(t, "waits for several joins to fail")
 	t.Parallel()
 	for _, c := range []struct {
 		kind, reason string

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/slowtest"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -284,6 +285,7 @@ func TestFrameThatCannotBeEncodedIsDroppedAlone(t *testing.T) {
 }
 
 func TestVanishedPeerIsNoticed(t *testing.T) {
+	slowtest.Mark(t, "waits longer than a peer may be silent")
 	t.Parallel()
 	a, b := open(t, "", "a"), open(t, "", "b")
 	network := newProxy(t, b.Address())
@@ -305,6 +307,7 @@ func TestVanishedPeerIsNoticed(t *testing.T) {
 // TestSlowReceiverIsNotGone: a receiver reads nothing for longer than the allowed silence, and both ends stay
 // connected.
 func TestSlowReceiverIsNotGone(t *testing.T) {
+	slowtest.Mark(t, "waits longer than a peer may be silent")
 	t.Parallel()
 	const frames, size = 400, 64 << 10 // more than windows and buffers can hold
 	resume := make(chan struct{})
