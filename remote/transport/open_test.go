@@ -237,8 +237,8 @@ func TestCloseWaitsForASlowNetwork(t *testing.T) {
 	closed := make(chan error, 1)
 	go func() { closed <- a.Close() }()
 	select {
-	case <-closed:
-		t.Error("Close returned while the last frame was on its way")
+	case err := <-closed:
+		t.Errorf("Close returned %v while the last frame was on its way", err)
 	case <-time.After(400 * time.Millisecond):
 	}
 	network.mu.Unlock()
