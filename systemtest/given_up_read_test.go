@@ -39,10 +39,14 @@ func TestReadMayBeGivenUp(t *testing.T) {
 			return all.Err()
 		},
 	} {
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-		if err := read(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		var err error
+		for tries := 0; err == nil && tries < 20; tries++ { // on a busy machine the answer may come with the deadline
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+			err = read(ctx)
+			cancel()
+		}
+		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("a read that was given up returned %v", err)
 		}
-		cancel()
 	}
 }
