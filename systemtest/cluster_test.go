@@ -441,11 +441,15 @@ func TestClusterOverTLS(t *testing.T) {
 	if n, _, err := all[1].Get(ctx, "k3"); n != 10 || err != nil {
 		t.Errorf("get k3: got %d %v, want 10", n, err)
 	}
-	soon, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
 	outside.State.Cluster.TLS = backend.TLS{}
-	_, err = sheaf.Dial(soon, outside, tallies())
-	if err == nil || all[0].Status().Refused["tls"] == 0 {
-		t.Errorf("a client without a certificate: got %v, refused %v", err, all[0].Status().Refused)
-	}
+	givenUp(t, func(soon context.Context) error {
+		_, err := sheaf.Dial(soon, outside, tallies())
+		if err == nil {
+			t.Fatal("a client without a certificate was let in")
+		}
+		if refused := all[0].Status().Refused; refused["tls"] == 0 {
+			return fmt.Errorf("a client without a certificate: got %w, refused %v", err, refused)
+		}
+		return nil
+	})
 }

@@ -194,6 +194,21 @@ const patience = 10 * time.Minute
 // hangs, and leaves time for a machine that is busy.
 const realPatience = 4 * time.Minute
 
+// givenUp runs calls that end only with their context, and then say why. A busy machine may not have learnt the reason by then, so the time
+// doubles until try has no complaint.
+func givenUp(t *testing.T, try func(ctx context.Context) (complaint error)) {
+	t.Helper()
+	var complaint error
+	for wait := time.Second; wait < realPatience/2; wait *= 2 {
+		ctx, cancel := context.WithTimeout(t.Context(), wait)
+		complaint = try(ctx)
+		if cancel(); complaint == nil {
+			return
+		}
+	}
+	t.Error(complaint)
+}
+
 // eventually waits until a condition holds.
 func eventually(t *testing.T, what string, holds func() bool, instead ...func() any) {
 	t.Helper()

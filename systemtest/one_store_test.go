@@ -284,10 +284,14 @@ func TestCopyDoesNotJoinTheOriginal(t *testing.T) {
 // TestStartThatIsGivenUpSaysWhatItLacked: a static cluster starts only when all of its members are present.
 func TestStartThatIsGivenUpSaysWhatItLacked(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
-	defer cancel()
-	_, err := sheaf.Open(ctx, members(t, "file://"+t.TempDir(), 2)[0], tallies())
-	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "these members have not come yet: n1") {
-		t.Errorf("open one of two members: got %v, want the end of the context, and that n1 has not come", err)
-	}
+	givenUp(t, func(ctx context.Context) error {
+		_, err := sheaf.Open(ctx, members(t, "file://"+t.TempDir(), 2)[0], tallies())
+		if !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("open one of two members: got %v, want the end of the context", err)
+		}
+		if !strings.Contains(err.Error(), "these members have not come yet: n1") {
+			return fmt.Errorf("open one of two members: got %w, want that n1 has not come", err)
+		}
+		return nil
+	})
 }

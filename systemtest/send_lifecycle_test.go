@@ -130,7 +130,12 @@ func TestLostEventsOnTheirWayAreNamed(t *testing.T) {
 			s.objects = lossy
 			in := s.far().open(small(), sending(countdown))
 			lossy.loses.Store(true)
-			want := underWay(t, in, 10)
+			p, want := producer(t, in, "p"), map[string]int64{}
+			for _, key := range numerals(10) {
+				want[key] = 1
+			}
+			send(t, p, event{Key: "0", Add: 10}) // only one epoch is sealed, and it may begin behind the first event
+			flush(t, p)
 			problemWith(t, in, "forget-source --source "+sheaf.SentSource)
 			if n := in.Status().OnTheirWay; n == 0 {
 				t.Error("an epoch has passed the events that were on their way")

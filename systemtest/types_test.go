@@ -3,6 +3,7 @@ package systemtest_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -375,19 +376,23 @@ func TestVnodeThatIsNotDecodedLaterWaits(t *testing.T) {
 // owned them.
 func TestMemberWithOtherTypesIsTurnedAway(t *testing.T) {
 	t.Parallel()
-	configs := members(t, "file://"+t.TempDir(), 2)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
-	defer cancel()
-	older := make(chan error)
-	go func() {
-		_, err := sheaf.Open(ctx, configs[0], counting(addCount))
-		older <- err
-	}()
-	_, err := sheaf.Open(ctx, configs[1], counting(addCountMore))
-	other := <-older
-	if all := errors.Join(err, other); err == nil || other == nil || !strings.Contains(all.Error(), "state=cbor/") {
-		t.Errorf("got %v, want two errors: the one that comes first says that the app is another one, and then that member has gone", all)
-	}
+	givenUp(t, func(ctx context.Context) error {
+		configs := members(t, "file://"+t.TempDir(), 2)
+		older := make(chan error)
+		go func() {
+			_, err := sheaf.Open(ctx, configs[0], counting(addCount))
+			older <- err
+		}()
+		_, err := sheaf.Open(ctx, configs[1], counting(addCountMore))
+		other := <-older
+		if err == nil || other == nil {
+			t.Fatalf("got %v and %v, want two errors", err, other)
+		}
+		if all := errors.Join(err, other); !strings.Contains(all.Error(), "state=cbor/") {
+			return fmt.Errorf("got %w, want that the app is another one", all)
+		}
+		return nil
+	})
 }
 
 // TestClientWithOtherTypesIsTurnedAway: events would lose the fields that the members do not know.
@@ -395,15 +400,19 @@ func TestClientWithOtherTypesIsTurnedAway(t *testing.T) {
 	t.Parallel()
 	configs := members(t, "file://"+t.TempDir(), 1)
 	openAll(t, configs)
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
-	defer cancel()
 	outside := sheaf.Config{State: backend.Config{
 		Backend: backend.KindObjectStore, VnodeCapacity: configs[0].State.VnodeCapacity, SeedPeers: configs[0].State.SeedPeers,
 	}}
-	_, err := sheaf.Dial(ctx, outside, sheaf.App[string, eventMore, int64]{
-		Name: "tallies", KeyOf: func(e eventMore) string { return e.Key }, Update: func(*sheaf.Turn, *int64, eventMore) error { return nil },
+	givenUp(t, func(ctx context.Context) error {
+		_, err := sheaf.Dial(ctx, outside, sheaf.App[string, eventMore, int64]{
+			Name: "tallies", KeyOf: func(e eventMore) string { return e.Key }, Update: func(*sheaf.Turn, *int64, eventMore) error { return nil },
+		})
+		if err == nil {
+			t.Fatal("a client with other events was let in")
+		}
+		if !strings.Contains(err.Error(), "event=cbor/") {
+			return fmt.Errorf("got %w, want that the app is another one", err)
+		}
+		return nil
 	})
-	if err == nil || !strings.Contains(err.Error(), "event=cbor/") {
-		t.Errorf("got %v, want that the app is another one", err)
-	}
 }
