@@ -21,7 +21,7 @@ func NewOutput[M any](name string) *Output[M] { return &Output[M]{name, vnode.De
 // Name returns the name of the output.
 func (o *Output[M]) Name() string { return o.name }
 
-// Emit adds a message to the output. The message is encoded at once. It leaves the app when the event is sealed, behind all earlier messages
+// Emit adds a message to the output. The message is encoded at once. It leaves the app when the event is sealed, after all earlier messages
 // that events of the same key have emitted; it never does if the update returns an error.
 //
 // Emit panics if the app does not list the output, or if the message has more than 1 MiB.
@@ -119,7 +119,7 @@ type (
 	MessagePosition = merger.MessagePosition
 	// PositionError says that the position that a sink has stored does not fit the store: the sink has lost messages, belongs to another
 	// store, or is ahead of a store that was put back from a copy. [Status] shows it under Problems, and the output waits. Restore the sink or
-	// the store; or set the sink's position to Known, to go on from what the store knows.
+	// the store; or set the sink's position to Known, to continue from what the store knows.
 	//
 	//	struct {
 	//		Output string

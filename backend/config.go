@@ -33,7 +33,7 @@ const (
 //
 // The tags of the fields say how a file names and uses them:
 //   - toml: the key
-//   - for: the backends, or the one discovery, that use the key; by default those of the table
+//   - for: the backends, or the one discovery, that use the key; by default the backends of the table
 //   - required: the backend that requires the key
 //   - scheme: the schemes of the store URLs that use the key
 //   - param: the parameter of a store URL that says the same

@@ -30,7 +30,7 @@ func Load(path string) (Config, error) {
 // Parse reads a config from TOML, with the tables [state], [state.storage], [cluster], [cluster.tls], [cluster.gossip]
 // and [cluster.limits], and validates it. It reports all errors at once: unknown keys, wrong types, and the errors of
 // [Config.Validate]. A key in the file counts as set even if it has the default value. Each error about a key is a
-// [*ConfigError]. The value { env = "NAME" } stands for that of an environment variable.
+// [*ConfigError]. The value { env = "NAME" } stands for the value of an environment variable.
 func Parse(data []byte) (Config, error) {
 	var doc map[string]any // a struct would make the decoder stop at the first wrong type
 	if err := toml.Unmarshal(data, &doc); err != nil {

@@ -19,8 +19,8 @@ import (
 var (
 	// ErrEmpty says that the store has never held anything.
 	ErrEmpty = errors.New("the store is empty")
-	// ErrNoStore says that the place holds a backup, or a store that a command has not finished.
-	ErrNoStore = errors.New("this place is no store")
+	// ErrNoStore says that the directory or URL holds a backup, or a store that a command has not finished.
+	ErrNoStore = errors.New("this directory or URL holds no store")
 	// ErrBusy says that other writers create records so fast that this one gets none in between.
 	ErrBusy = errors.New("the program creates records faster than this process reaches the store: " +
 		"run it nearer to the store or when the program is less busy, or let the program make the change")
@@ -262,7 +262,7 @@ func (l *Ledger) before(ctx context.Context, r *Record) (*Record, error) {
 }
 
 // Absent explains why an object is missing that by names, a record that the ledger returned. It returns [ErrCollected]
-// if the floor has passed that record, and the caller then goes on from the newest one; otherwise a [MissingError] (I9,
+// if the floor has passed that record, and the caller then continues from the newest one; otherwise a [MissingError] (I9,
 // I10).
 func (l *Ledger) Absent(ctx context.Context, key string, by *Record) error {
 	return l.explain(ctx, by.Seq, &MissingError{Object: key, NamedBy: recordKey(by.Seq)})

@@ -11,7 +11,7 @@ import (
 // amendTries limits how often a record is appended again while the outcome is unknown.
 const amendTries = 3
 
-// A writer gives up when it has lost this many records, and has tried for this long.
+// A writer stops when it has lost this many records, and has tried for this long.
 const (
 	amendLosses = 8
 	amendTime   = 10 * time.Second

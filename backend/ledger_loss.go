@@ -27,7 +27,7 @@ func (e *LossError) Error() string {
 	text := fmt.Sprintf("the store has lost %s and, of the segments that the newest record names, %d: "+
 		"the next epoch writes the whole state again, from memory", e.Object, e.Segments)
 	if len(e.Pins) > 0 {
-		text += "; lost for good are the pins " + strings.Join(e.Pins, ", ")
+		text += "; these pins are permanently lost: " + strings.Join(e.Pins, ", ")
 	}
 	return text
 }
@@ -43,8 +43,8 @@ func (e *ReplacedError) Error() string {
 		return fmt.Sprintf("store %s was rolled back, rescaled or restored while this process ran, and is store %s now: "+
 			"start the program again; what it has not sealed is lost", e.Want, e.Store)
 	}
-	return fmt.Sprintf("another store, %s, is in the place of this one, %s: nothing is sealed, and the state stays in memory: "+
-		"to keep this state, move the other store away, and it is written there again; to go on with the other store, end this cluster",
+	return fmt.Sprintf("another store, %s, has replaced this one, %s: nothing is sealed, and the state stays in memory: "+
+		"to keep this state, move the other store away, and it is written there again; to continue with the other store, end this cluster",
 		e.Store, e.Want)
 }
 

@@ -14,7 +14,7 @@ type Parent struct {
 	Parent *Parent     // the store that it continued; format 4
 }
 
-// StoreOf returns the id of the store that sealed an epoch: this one, or a parent. So a message keeps its position for ever.
+// StoreOf returns the id of the store that sealed an epoch: this one, or a parent. So a message keeps its position forever.
 func (store Identity) StoreOf(e vnode.Epoch) uuid.UUID {
 	id := store.Store
 	for p := store.Parent; p != nil && e <= p.Epoch; p = p.Parent {

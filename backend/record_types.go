@@ -126,7 +126,7 @@ func ListOutputs(rec *Record, outputs []Output) {
 }
 
 // DropOutput removes an output from rec, which [Record.Next] returned, with the messages that its sink lacks. If the program still lists
-// the output, it goes on with the next epoch.
+// the output, it continues with the next epoch.
 func DropOutput(rec *Record, name string) error {
 	i, found := findOutput(rec.Outputs, name)
 	if !found {

@@ -9,7 +9,7 @@ import (
 )
 
 // A request to a store ends at its deadline: after requestTime at most, plus timePerMiB for each MiB that it moves. A
-// slower request counts as failed. Without this limit some drivers retry a failing server for ever.
+// slower request counts as failed. Without this limit some drivers retry a failing server forever.
 const (
 	requestTime = 30 * time.Second
 	timePerMiB  = time.Second

@@ -36,7 +36,7 @@ func PlanFloor(newest *Record, retain, step int, needed uint64) (uint64, bool) {
 	return seq, seq >= newest.Floor.Seq+uint64(max(step, 1))
 }
 
-// FirstKept returns the number of the first record that the sink of an output needs, and that of this record if none waits for messages.
+// FirstKept returns the number of the first record that the sink of an output needs, or this record's number if none waits for messages.
 func (r *Record) FirstKept() uint64 {
 	first := r.Seq
 	for _, o := range r.Outputs {

@@ -163,7 +163,7 @@ func bucketURL(u *url.URL) (StoreURL, error) {
 }
 
 // RedactURL returns a valid URL whole, and any other without the parts that may hold a secret: a query, a fragment, and
-// everything behind the scheme if there is an @.
+// everything after the scheme if there is an @.
 func RedactURL(raw string) string {
 	_, err := splitURL(raw)
 	scheme, rest, found := strings.Cut(raw, "://")

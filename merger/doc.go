@@ -1,4 +1,6 @@
-// Package merger turns the partials of vnodes into results, and passes results and messages to sinks.
+// Package merger is part of the engine: programs do not need this package, and use its types through package sheaf.
+//
+// It turns the partials of vnodes into results, and passes results and messages to sinks.
 //
 //	checkpointers ── partials ──▶ merger ── one result per sealed epoch ──┐
 //	segments ─────── messages that updates emitted ───────────────────────┴──▶ outlet ──▶ sink

@@ -32,7 +32,7 @@ const maxAttempts = 4
 // Gathered holds the partials of the newest attempts, ascending. Its zero value is empty.
 type Gathered struct{ attempts []Partials }
 
-// Add takes partials, and forgets those of the oldest attempt if there are too many.
+// Add takes partials, and forgets the partials of the oldest attempt if there are too many.
 func (g *Gathered) Add(p Partials) {
 	i, found := slices.BinarySearchFunc(g.attempts, p.Attempt, func(x Partials, a vnode.Attempt) int { return x.Attempt.Compare(a) })
 	if found {

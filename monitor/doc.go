@@ -7,10 +7,10 @@
 //	.              the page
 //	healthz        200 until the instance has ended
 //	readyz         200 while it serves its vnodes and epochs are sealed; else 503 and the reasons
-//	metrics        those of [NewCollector], for Prometheus
+//	metrics        the metrics of [NewCollector], for Prometheus
 //	status         the instance's sheaf.Status, as JSON
 //	overview       the cluster's sheaf.Overview with what needs attention, as JSON
 //	state?key=K    the live state of a key, as JSON; only with [Options.States]
 //
-// It checks no credentials, and problems and hot keys name keys. So mount it on an internal port, or behind the program's own checks.
+// It checks no credentials, and problems and hot keys name keys. So mount it on an internal port, or guard it with the program's own checks.
 package monitor

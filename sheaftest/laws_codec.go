@@ -60,7 +60,7 @@ func checkBytes[T any](what string, c sheaf.Codec[T], v *T, b string) error {
 		return err
 	})
 	if got, found := strings.CutPrefix(string(longer), before); err != nil || !found || got != b {
-		return broken("the encoder of "+what+"s appends", "%+v behind %q became %x (%v), want it followed by %x", *v, before, longer, err, b)
+		return broken("the encoder of "+what+"s appends", "%+v appended to %q became %x (%v), want it followed by %x", *v, before, longer, err, b)
 	}
 	src, back := []byte(b), new(T)
 	if err := guarded("the decoder of "+what+"s", func() error { return c.Decode(src, back) }); err != nil {

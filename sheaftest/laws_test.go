@@ -92,7 +92,7 @@ func TestBrokenCodecsAreCaught(t *testing.T) {
 	t.Run("a hidden field", func(t *testing.T) { wantLaw(t, hiding(), sell, "a state that was encoded and decoded is the same") })
 	t.Run("an interface", func(t *testing.T) { wantLaw(t, unfilled(), sell, "a state that was encoded and decoded is the same") })
 	t.Run("map order", func(t *testing.T) { wantLaw(t, unordered(), sell, "equal states have equal bytes") })
-	t.Run("lazy", func(t *testing.T) { wantLaw(t, lazy(), sell, "a state goes on as before once encoded and decoded") })
+	t.Run("lazy", func(t *testing.T) { wantLaw(t, lazy(), sell, "a state continues as before once encoded and decoded") })
 	t.Run("bytes kept", func(t *testing.T) {
 		wantLaw(t, raw(rawCodec{appends: true}), sell, "a decoded state shares nothing with the bytes")
 	})

@@ -67,7 +67,7 @@ func (m *model[K, E, S]) apply(origin string, position uint64, e E) error {
 	err := m.applyToKeys(origin, position, e)
 	for n := 0; err == nil && len(m.sent) > 0; n++ {
 		if n == maxHops {
-			return broken("the events that keys send come to an end", "%+v has caused %d events, and %d more are on their way", e, n, len(m.sent))
+			return broken("the events that keys send come to an end", "%+v has caused %d events, and %d more are in flight", e, n, len(m.sent))
 		}
 		var next *E
 		if next, err = decode("event", m.events(), m.sent[0]); err == nil {

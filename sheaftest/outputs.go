@@ -59,7 +59,7 @@ func (m *emissions) order() error {
 	for _, e := range m.all {
 		before := last[e.output]
 		if before.life == e.life && before.Messages != nil && e.Messages[0].At.Compare(before.Messages[len(before.Messages)-1].At) <= 0 {
-			return broken("messages come in order", "output %q: message %v came behind %v", e.output, e.Messages[0].At, before.Messages[len(before.Messages)-1].At)
+			return broken("messages come in order", "output %q: message %v came after %v", e.output, e.Messages[0].At, before.Messages[len(before.Messages)-1].At)
 		}
 		last[e.output] = e
 	}
@@ -126,7 +126,7 @@ func (o *oracle[K, E, S]) results(m *model[K, E, S], at vnode.Epoch, sealed map[
 		}
 		if want != string(got.Bytes) {
 			return broken("every result is the fold of exactly the events up to its cut",
-				"epoch %d at %v: result %q is %s, that of a plain program %s", at, got.cuts, out.Name, show(got.Bytes), show([]byte(want)))
+				"epoch %d at %v: result %q is %s, and a plain program's is %s", at, got.cuts, out.Name, show(got.Bytes), show([]byte(want)))
 		}
 	}
 	return nil
@@ -177,7 +177,7 @@ func (s *Sink[M]) Emit(_ context.Context, m sheaf.Messages[M]) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if at := s.last(); m.After != at {
-		return fmt.Errorf("messages behind %q came to a sink that stands at %q", m.After, at)
+		return fmt.Errorf("messages after %q came to a sink that stands at %q", m.After, at)
 	}
 	s.all = append(s.all, m.All...)
 	return nil

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	restartLaw    = "a state goes on as before once encoded and decoded"
+	restartLaw    = "a state continues as before once encoded and decoded"
 	restartLosses = "a restart keeps the offset of a time but not its named zone, and gives two pointers, slices or maps that shared memory a copy each"
 )
 

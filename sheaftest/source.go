@@ -18,7 +18,7 @@ import (
 //   - Log returns the same name of 1 to 255 bytes every time,
 //   - Read returns at least one event or an error, and positions are above 0 and grow,
 //   - an event stays unchanged by later calls of Read and by Close: the reader does not reuse its memory,
-//   - a reader begins behind the position that Open got, and returns the same events at the same positions, in batches of any size,
+//   - a reader begins after the position that Open got, and returns the same events at the same positions, in batches of any size,
 //   - Read returns within five seconds of the end of its context.
 //
 // Give the log different events, and more bytes than the reader's buffers hold. The last check needs a reader that waits, so n should
@@ -75,7 +75,7 @@ func readAgain[E any](ctx context.Context, source sheaf.Source[E], from uint64, 
 	got, err := readLog(ctx, source, from, len(want), batch)
 	for i, e := range got {
 		if w := want[i]; e.position != w.position || e.was != w.was {
-			return fmt.Errorf("opened again at %d, it has %s at position %d in place of %s at position %d", from, e.was, e.position, w.was, w.position)
+			return fmt.Errorf("opened again at %d, it has %s at position %d instead of %s at position %d", from, e.was, e.position, w.was, w.position)
 		}
 	}
 	return err

@@ -38,7 +38,7 @@ func TestTrapsAreCaught(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const restart = "a state goes on as before once encoded and decoded"
+	const restart = "a state continues as before once encoded and decoded"
 	due := sheaf.NewOutput[int]("due")
 	for name, c := range map[string]struct {
 		law  string

@@ -154,7 +154,7 @@ func TestResultThatCannotBeMergedIsSkippedAsAdvised(t *testing.T) {
 
 func TestSinkThatLostMessagesGoesOnAsAdvised(t *testing.T) {
 	t.Parallel()
-	for _, advice := range []string{"sheaf resend-output", "set its position to the latter"} {
+	for _, advice := range []string{"sheaf resend-output", "set the sink's position to the one that the store says"} {
 		bubble(t, func(t *testing.T, s *store) {
 			sink := &memory{}
 			in := s.open(small(), echoes(sink))

@@ -121,7 +121,7 @@ func TestTimelineTellsOfTrouble(t *testing.T) {
 			t.Errorf("got %v, want a %s of %q", events, step, detail)
 			return sheaf.TimelineEntry{}
 		}
-		find(actors.StepAttach, "source s goes on behind 0")
+		find(actors.StepAttach, "source s resumes after 0")
 		find(actors.StepRetry, "run vnode")
 		find(actors.StepRestore, "slices of epoch 1,")
 		find(actors.StepReplay, "of source s up to")

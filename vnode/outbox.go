@@ -14,7 +14,7 @@ import (
 // captures. So each group of messages names the attempt that first captured it, and [EachMessage] leaves out what was sealed before.
 //
 // An encoded outbox consists of groups: term and number of the attempt, the length of the messages, and the messages. A message consists of
-// the length of its output's name, the name, its own length, and its bytes. If the length of the name is 0, the output is that of the
+// the length of its output's name, the name, its own length, and its bytes. If the length of the name is 0, the output is the same as for the
 // message before. All numbers are unsigned varints.
 type Outbox struct {
 	groups []messageGroup // oldest first

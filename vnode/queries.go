@@ -44,7 +44,7 @@ type absent[K Key, S any] struct{}
 func (absent[K, S]) query(x *Query[K, S]) { x.Lost() }
 
 // NewQueries returns the queries of one vnode. The function late sends a query to the vnode as a message. It is called for a
-// query that must see events which the vnode has not taken yet: they are in its mailbox or on their way.
+// query that must see events which the vnode has not taken yet: they are in its mailbox or in flight.
 func NewQueries[K Key, S any](late func(*Query[K, S])) *Queries[K, S] {
 	q := &Queries[K, S]{late: late, vnode: absent[K, S]{}}
 	q.free.L = &q.mu

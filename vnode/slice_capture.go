@@ -206,7 +206,7 @@ func (s *Slice[K, S]) dropTombstones() {
 }
 
 // Load applies the next slice of the sealed chain, which was captured at the end of an epoch. Its entries count as unchanged and
-// replace those of the slice. If the delta, a key or a state cannot be decoded, the error wraps [ErrDelta], [ErrKey] or the
+// replace the slice's own. If the delta, a key or a state cannot be decoded, the error wraps [ErrDelta], [ErrKey] or the
 // codec's error. The slice is then partly loaded and must not be used.
 func (s *Slice[K, S]) Load(delta []byte, epoch Epoch) error {
 	if s.keys == 0 && !s.graves {

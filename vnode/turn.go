@@ -28,7 +28,7 @@ func NewTurn(v ID, origin string, position uint64, existed bool) *Turn {
 	return &Turn{vnode: v, origin: origin, position: position, existed: existed, wakes: true, clock: &clock{}}
 }
 
-// SetNow sets the time of a turn that [NewTurn] returned to that of its event.
+// SetNow sets the time of a turn that [NewTurn] returned to the time of its event.
 func SetNow(t *Turn, at time.Time) { t.clock.setEvent(at, 0) }
 
 // did is a set of requests of an update.
@@ -47,11 +47,11 @@ func (t *Turn) Deleted() bool { return t.did&deletes != 0 }
 func (t *Turn) Delete() { t.did |= deletes }
 
 // Now returns the time in milliseconds, UTC. If the app has event time, this is the time of the event, or the time for which the wake-up
-// was set. Otherwise it is that of this machine's clock, but never less than the time of the newest sealed epoch; after a crash an event
+// was set. Otherwise it is this machine's clock, but never less than the time of the newest sealed epoch; after a crash an event
 // is applied again, at a later time.
 func (t *Turn) Now() time.Time { return t.clock.now().Time() }
 
-// AppTime returns the time of the app, UTC: that of the newest seal, up to which wake-ups have run. It is zero until the time has begun.
+// AppTime returns the time of the app, UTC: the time that the newest seal set, up to which wake-ups have run. It is zero until the time has begun.
 func (t *Turn) AppTime() time.Time {
 	if t.view == nil || t.view.Clock == 0 {
 		return time.Time{}
@@ -59,7 +59,7 @@ func (t *Turn) AppTime() time.Time {
 	return t.view.Clock.Time()
 }
 
-// Late reports whether wake-ups of later times than that of the event may have run: it is before [Turn.AppTime], or the turn is [Turn.Ending].
+// Late reports whether wake-ups later than the event may have run: the event's time is before [Turn.AppTime], or the turn is [Turn.Ending].
 // It is false without event time, and in a wake-up. An event that is applied again after a crash may be late only then.
 func (t *Turn) Late() bool {
 	return t.origin != "" && t.clock.event != 0 && t.view != nil && (t.view.AfterLast || t.view.Clock != 0 && t.clock.event < t.view.Clock)

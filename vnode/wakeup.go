@@ -180,7 +180,7 @@ func (a *Actor[K, E, S]) wakeByEvents(v *View) (ran int) {
 		ran += a.wakeUntil(v.Clock)
 	}
 	if a.behind = due(); a.behind {
-		a.watch.Lags(fmt.Errorf("each sets the next, and key %#v is only at %s of %s: they go on with the next epoch; if the time of the key is wrong, "+
+		a.watch.Lags(fmt.Errorf("each sets the next, and key %#v is only at %s of %s: they continue with the next epoch; if the time of the key is wrong, "+
 			"send an event that deletes it or sets its wake-up", a.waking.key, a.waking.at.Time().Format(time.RFC3339), v.Clock.Time().Format(time.RFC3339)))
 		a.inst.Hurry()
 		return ran

@@ -23,7 +23,7 @@ type Aggregate[K sheaf.Key, E, A any] struct {
 	Zero func() A
 	// Add adds an event to the value of a window. Events may come in any order.
 	Add func(sum *A, e E)
-	// Merge adds the value of a later session to that of an earlier one, when an event joins them. Only sessions need it.
+	// Merge adds the value of a later session to the value of an earlier one, when an event joins them. Only sessions need it.
 	Merge func(into *A, later A)
 	// Close gets each window that is over, in the order of their ends. It may emit and send. But what it sends may come too late for other
 	// windows of the same app, so feed those to a second app.

@@ -26,14 +26,14 @@ type BlockedError struct {
 }
 
 func (e *BlockedError) Error() string {
-	what, advice := "the "+e.Doing, "mend that function and restart this process"
+	what, advice := "the "+e.Doing, "fix that function and restart this process"
 	if e.Key != nil {
 		what += fmt.Sprintf(" of key %#v", e.Key)
 	}
 	switch {
 	case e.Generation != 0:
 		what += fmt.Sprintf(" for event %d of producer %q", e.Position, e.Origin)
-		advice = "end the process of that producer, which gives up its unsealed events, and restart this one"
+		advice = "end the process of that producer, which discards its unsealed events, and restart this one"
 	case e.Origin != "":
 		what += fmt.Sprintf(" for event %d of source %q", e.Position, e.Origin)
 		advice = "pass that source and position to sheaf skip-event, or to Instance.SkipEvent"

@@ -13,8 +13,8 @@ type Source[E any] interface {
 	// after each restart and on every member that can read the log, so it is not a path that differs by machine. Different
 	// logs have different names: if each member has its own log, the name includes the member.
 	Log() string
-	// Open returns a reader that begins with the first event behind a position; 0 is the beginning of the log. If the log no longer
-	// has all events behind that position, the error is a [*TrimmedError].
+	// Open returns a reader that begins with the first event after a position; 0 is the beginning of the log. If the log no longer
+	// has all events after that position, the error is a [*TrimmedError].
 	Open(ctx context.Context, position uint64) (Reader[E], error)
 }
 
@@ -26,15 +26,15 @@ type Reader[E any] interface {
 	// while it has some. It returns soon after ctx ends.
 	//
 	// Sheaf owns the memory that a returned event refers to, and uses it after later calls of Read. So copy bytes out of a buffer that
-	// is reused, such as that of [bufio.Scanner.Bytes]. The function Source of package sheaftest checks this.
+	// is reused, such as the buffer of [bufio.Scanner.Bytes]. The function Source of package sheaftest checks this.
 	//
 	// Only io.EOF itself ends the source. After any other error, also one that wraps io.EOF, and after every error of Open, the source is
-	// opened again. But a [*Progress] and an [*UndecodableError] are no failures, and the same reader is read on.
+	// opened again. But a [*Progress] and an [*UndecodableError] are no failures, and Sheaf keeps reading from the same reader.
 	Read(ctx context.Context, events []E, positions []uint64) (int, error)
 	Close() error
 }
 
-// Ender is a [Reader] that knows how far its log reaches. Then [Status] tells how far the source is behind. A reader is asked only between two reads.
+// Ender is a [Reader] that knows how far its log reaches. Then [Status] tells how far the source lags. A reader is asked only between two reads.
 // A [Source] of another type than its reader may be an Ender too: another goroutine asks it, also while Read waits.
 type Ender interface {
 	End() uint64 // position of the newest event in the log, as far as known; called about once a second
@@ -49,7 +49,7 @@ type Progress struct { //nolint:errname // like io.EOF, it is no failure
 
 func (p *Progress) Error() string { return fmt.Sprint("no more events up to position ", p.Position) }
 
-// UndecodableError is what Read returns, behind the events before it, for a record that is no event. The record is rejected with this reason.
+// UndecodableError is what Read returns, after the preceding events, for a record that is no event. The record is rejected with this reason.
 type UndecodableError struct {
 	Position uint64
 	Data     []byte // the record; Sheaf owns it
@@ -62,18 +62,18 @@ func (e *UndecodableError) Error() string {
 
 func (e *UndecodableError) Unwrap() error { return e.Err }
 
-// TrimmedError says that a log no longer has events that are not sealed yet. To go on without them, the source returns a reader
+// TrimmedError says that a log no longer has events that are not sealed yet. To continue without them, the source returns a reader
 // that begins at First.
 type TrimmedError struct {
-	Position uint64 // the events behind it are wanted
+	Position uint64 // the events after this position are wanted
 	First    uint64 // position of the oldest event that the log still has; 0 if unknown
 }
 
 func (e *TrimmedError) Error() string {
 	if e.First == 0 {
-		return fmt.Sprintf("the log no longer has the events behind position %d: restore it, or let the source go on behind the gap", e.Position)
+		return fmt.Sprintf("the log no longer has the events after position %d: restore it, or let the source continue after the gap", e.Position)
 	}
-	return fmt.Sprintf("the log no longer has the events behind position %d, it begins at %d: restore it, or let the source go on from there",
+	return fmt.Sprintf("the log no longer has the events after position %d, it begins at %d: restore it, or let the source continue from there",
 		e.Position, e.First)
 }
 
@@ -90,5 +90,5 @@ func (e *ChangedLogError) Error() string {
 			"that this name has read of it", e.Position)
 	}
 	return fmt.Sprintf("the log no longer has the event at position %d, which was read before and is not sealed: "+
-		"restore the log; or restart this process, to go on with the log as it is now", e.Position)
+		"restore the log; or restart this process, to continue with the log as it is now", e.Position)
 }

@@ -156,10 +156,10 @@ type Counts struct {
 type AttemptCounts struct {
 	Opened    uint64
 	Sealed    uint64 // may include an epoch that the previous process opened, which Opened does not count
-	Abandoned uint64 // attempts given up without a seal; their changes are part of a later epoch
+	Abandoned uint64 // attempts abandoned without a seal; their changes are part of a later epoch
 }
 
-// OutputStatus says how far the sink of an output is. On other instances than that of the coordinator, it is what the newest known record
+// OutputStatus says how far the sink of an output is. On an instance that does not coordinate, it is what the newest known record
 // says, which lags behind.
 type OutputStatus struct {
 	Name     string

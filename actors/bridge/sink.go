@@ -39,7 +39,7 @@ type sink[M any] receiver
 
 // Emit sends messages and waits for the answer.
 func (s *sink[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
-	what := fmt.Sprintf("the messages of output %q behind %q", m.Output, m.After)
+	what := fmt.Sprintf("the messages of output %q after %q", m.Output, m.After)
 	at, err := (*receiver)(s).position(ctx, m, what)
 	if err == nil && at != m.Last() {
 		return (*receiver)(s).failed(what, fmt.Sprintf("it stands at %q", at))

@@ -14,7 +14,7 @@
 //	secret_key = { file = "/run/secrets/store" }           # AWS_SECRET_ACCESS_KEY  AWS SDK: profiles, web
 //	session_token = { file = "/run/secrets/token" }        # AWS_SESSION_TOKEN      identity, the instance's role
 //
-// Keys in the config are read again for each request, and those of the environment after the server has refused one. So
+// Keys in the config are read again for each request, and keys from the environment after the server has refused one. So
 // they can be replaced while the program runs. It is an error to give the same setting as an option and as a parameter
 // of the URL. The URL takes these parameters, none of them a secret:
 //

@@ -1,4 +1,6 @@
-// Package workload holds what the benchmarks of Sheaf share with those of the programs that could replace it: the
+// Package workload serves the benchmarks: programs do not need this package.
+//
+// It holds what the benchmarks of Sheaf share with the benchmarks of the programs that could replace it: the
 // events, the sums that are kept for each key, and the way in which a subject is measured.
 //
 // A [Stream] defines all events by their positions, so every subject gets the same ones, and [Stream.Check] can say

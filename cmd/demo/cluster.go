@@ -25,7 +25,7 @@ import (
 )
 
 const aboutCluster = `Counts the sample with an elastic cluster of processes on this machine, each of them a demo run. One after the other is
-killed and comes back, and the vnodes move. In the end the result is compared with that of a plain loop.
+killed and comes back, and the vnodes move. In the end the result is compared with a plain loop's.
 
 With any flag besides --instances and --kills, the processes count as demo run does: as a static cluster unless --dynamic
 is given, and undisturbed unless --chaos is.`

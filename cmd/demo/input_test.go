@@ -78,5 +78,5 @@ func TestStoreOfTheReleaseGoesOnInTheMiddleOfAFile(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	wantPrinted(t, call("run", "--input", input, "--state", state, "--sources", "2", "--json").want(t, 0, "goes on behind 171 flights"), input, 2)
+	wantPrinted(t, call("run", "--input", input, "--state", state, "--sources", "2", "--json").want(t, 0, "resumes after 171 flights"), input, 2)
 }

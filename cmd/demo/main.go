@@ -20,7 +20,7 @@ func demo(args []string, s cli.Streams) int {
 		About: "Demo counts flights of US airlines with Sheaf, exactly once whatever crashes. Without a command\n" +
 			"three processes count the built-in sample, and one of them is killed.",
 		Commands: append([]cli.Command{
-			{Name: "run", Short: "count flights; without --state in memory, with it for good", Run: runCommand},
+			{Name: "run", Short: "count flights; in memory, or durably with --state", Run: runCommand},
 			{Name: "cluster", Short: "count with several processes, kill some, and watch the vnodes move", Run: clusterCommand},
 			{Name: "watch", Short: "keep a cluster counting, and show it in a browser; also as demo --watch", Run: watchCommand},
 			{Name: "certs", Short: "make an authority and certificates for the members of a cluster", Run: certsCommand},

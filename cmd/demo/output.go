@@ -39,7 +39,7 @@ func boards(notes io.Writer, out *backend.Store, fail func(error)) sheaf.Sink[Bo
 			err = backend.CreateOnce(ctx, out.Objects(), epochFileName(epoch), file)
 		}
 		if errors.Is(err, backend.ErrConflict) {
-			fail(fmt.Errorf("--out has the results of another run, choose another place: %w", err))
+			fail(fmt.Errorf("--out has the results of another run, choose another directory or URL: %w", err))
 		}
 		return err
 	})

@@ -24,7 +24,7 @@ import (
 )
 
 const aboutRun = `Counts the flights of an input by route and day, and prints the airports. With --state, run it again after a crash or
-a signal: it goes on where the last sealed epoch ended.
+a signal: it continues where the last sealed epoch ended.
 
 If --config names other members, this process is one member of a cluster: it serves until a signal ends it, and all
 members get the same flags. The members of a fixed list share the sources; in an elastic cluster each member offers to
@@ -101,7 +101,7 @@ func (o options) count(ctx context.Context, config backend.Config, in *input, s 
 func (o options) use(ctx, alive context.Context, run *instance, member bool, parts []part, log *zap.Logger, s cli.Streams) error {
 	began := progressOf(run.Status().Epoch, run.Cuts())
 	if began.Records > 0 {
-		fmt.Fprintf(s.Notes, "goes on behind %s flights\n", cli.Count(began.Records))
+		fmt.Fprintf(s.Notes, "resumes after %s flights\n", cli.Count(began.Records))
 	}
 	if o.status > 0 {
 		var reports sync.WaitGroup

@@ -39,7 +39,7 @@ func TestEveryWayToNameAStateLeadsThere(t *testing.T) {
 		if !strings.Contains(got.out, " 2,000 ") {
 			t.Errorf("%v: got %s, want 2,000 flights", place, got.out)
 		}
-		if resumed := strings.Contains(got.notes, "goes on behind 2,000 flights\n"); resumed != (i > 0) {
+		if resumed := strings.Contains(got.notes, "resumes after 2,000 flights\n"); resumed != (i > 0) {
 			t.Errorf("%v, run %d: got notes %s", place, i+1, got.notes)
 		}
 	}
@@ -98,7 +98,7 @@ func TestInputsThatCannotBeReadEndTheRun(t *testing.T) {
 	}
 }
 
-// Each source reads every n-th row, and goes on behind any offset, however many rows are read at once.
+// Each source reads every n-th row, and resumes after any offset, however many rows are read at once.
 func TestPartsHoldEachRowOnce(t *testing.T) {
 	const rows, parts = 1000, 7
 	input := inputOf(t, rows)

@@ -66,16 +66,16 @@ func TestEventsOnTheirWayAreShownAndGivenUp(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"inspect"}, "2 events are on their way"},
+		{[]string{"inspect"}, "2 events are in flight"},
 		{[]string{"inspect"}, "names: ends at position 2"},
-		{[]string{"forget-source", "--source", sheaf.SentSource, "--dry-run"}, "would give up the events on their way between keys, which are 2"},
+		{[]string{"forget-source", "--source", sheaf.SentSource, "--dry-run"}, "would discard the events in flight between keys, which are 2"},
 		{[]string{"forget-source", "--source", sheaf.SentSource, "--json"}, `"given_up":2`},
 	} {
 		if got := call(t, append(step.args, "--state", dir)...).want(t, 0).out; !strings.Contains(got, step.want) {
 			t.Errorf("%v: got %s, want %q", step.args, got, step.want)
 		}
 	}
-	call(t, "forget-source", "--state", dir, "--source", sheaf.SentSource).want(t, 1, "no event is on its way")
+	call(t, "forget-source", "--state", dir, "--source", sheaf.SentSource).want(t, 1, "no event is in flight")
 	call(t, "rescale", "--state", dir, "--vnodes", "3").want(t, 1, "follows this feed")
 	call(t, "verify", "--state", dir).want(t, 0)
 }

@@ -18,7 +18,7 @@
 //
 // The key file holds one or more keys of 16, 24 or 32 bytes in base64 or hex, one on each line; [NewKey] makes one.
 // Lines that begin with # are ignored. The file is read every second. To replace a key, change the files of all members
-// three times: add the new key behind the old one, put the new key first, and remove the old key. Each change must
+// three times: add the new key after the old one, put the new key first, and remove the old key. Each change must
 // reach all members before the next one.
 //
 // # Meta, version 1
@@ -35,7 +35,7 @@
 //	40      4     weight
 //	44      …     instance, address, zone: each after its length in 2 bytes
 //
-// Bytes behind the zone belong to a newer release and are ignored. The name of a node is its instance, a dash, and the
+// Bytes after the zone belong to a newer release and are ignored. The name of a node is its instance, a dash, and the
 // last six bytes of its incarnation in hex; so a new process need not wait until the name of its predecessor is free.
 // All packets carry the name of the cluster as their label.
 //

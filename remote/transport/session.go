@@ -202,7 +202,7 @@ func (s *session) take(f wire.Frame) error {
 	case wire.KindAlive:
 		return nil
 	default:
-		return s.refuse(remote.RefusedFrame, fmt.Sprintf("a frame of kind %d came behind the hellos", f.Kind))
+		return s.refuse(remote.RefusedFrame, fmt.Sprintf("a frame of kind %d came after the hellos", f.Kind))
 	}
 }
 

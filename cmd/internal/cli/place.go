@@ -16,14 +16,14 @@ type Place struct{ Config, State string }
 
 // Register adds the flags --config and --state.
 func (p *Place) Register(f *flag.FlagSet) {
-	f.StringVar(&p.Config, "config", "", "TOML `file` that says where the state is")
-	f.StringVar(&p.State, "state", "", "`directory` or URL of the state, in place of what --config says")
+	f.StringVar(&p.Config, "config", "", "TOML `file` that says where the store is")
+	f.StringVar(&p.State, "state", "", "`directory` or URL of the store; overrides --config")
 }
 
 // RegisterAs adds the flags --NAME and --NAME-config, for a second place.
 func (p *Place) RegisterAs(f *flag.FlagSet, name, what string) {
 	f.StringVar(&p.State, name, "", "`directory` or URL of "+what)
-	f.StringVar(&p.Config, name+"-config", "", "TOML `file` that says where that is, if it needs other credentials than the state")
+	f.StringVar(&p.Config, name+"-config", "", "TOML `file` that says where that is, if it needs other credentials than the store")
 }
 
 // Beside returns the config of a second place. A plain URL is on the server of the state, if that has its scheme.

@@ -21,7 +21,7 @@ func (c *command) pinName() *string {
 }
 
 func pin(args []string, s cli.Streams) error {
-	c := newCommand("pin", "Keeps an epoch of a state under a name, by default the newest. It can be read, and gone back to, however many epochs follow.", s)
+	c := newCommand("pin", "Keeps an epoch of a store under a name, by default the newest. You can read it, and roll back to it, however many epochs follow.", s)
 	name, m := c.pinName(), c.moment("")
 	return c.run(args, func(ctx context.Context) error {
 		rec, err := c.amend(ctx, func(s *cli.State, n, newest *backend.Record) error {
@@ -41,7 +41,7 @@ func pin(args []string, s cli.Streams) error {
 }
 
 func unpin(args []string, s cli.Streams) error {
-	c := newCommand("unpin", "Drops a pin of a state. The next gc, or the next run, deletes what it alone kept.", s).mayRehearse()
+	c := newCommand("unpin", "Drops a pin of a store. The next gc, or the next run, deletes what it alone kept.", s).mayRehearse()
 	name := c.pinName()
 	return c.run(args, func(ctx context.Context) error {
 		var p backend.Pin

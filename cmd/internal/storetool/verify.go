@@ -8,7 +8,7 @@ import (
 )
 
 func verify(args []string, s cli.Streams) error {
-	c := newCommand("verify", "Reads everything that a state retains and names each object that is missing, damaged or out of its chain.", s)
+	c := newCommand("verify", "Reads everything that a store retains and names each object that is missing, damaged or out of its chain.", s)
 	return c.run(args, func(ctx context.Context) error {
 		return cli.Read(ctx, c.state, func(state *cli.State) error {
 			c.meter.Show("verify", 0, 0)

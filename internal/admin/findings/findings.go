@@ -38,14 +38,14 @@ func Kinds() []api.ProblemKind {
 // Advice says what to do about a kind of problem.
 func Advice(kind api.ProblemKind) string {
 	return map[api.ProblemKind]string{
-		api.ProblemStore:       "Keep the members running, and check the store's server, credentials and free space. Sealing goes on by itself.",
-		api.ProblemSink:        "Mend the sink: its messages wait in the store, and epochs go on. Skip a message that it can never take with sheaf skip-output.",
-		api.ProblemSource:      "Mend the source: it is opened again by itself, and the others go on. Skip an event that it cannot read with sheaf skip-event.",
-		api.ProblemBlocked:     "No epoch is sealed until the call returns. Skip its event with sheaf skip-event, or mend the function and restart the member.",
-		api.ProblemPanic:       "Mend the function; the log has the stack. An event that panics each time is rejected.",
+		api.ProblemStore:       "Keep the members running, and check the store's server, credentials and free space. Sealing continues by itself.",
+		api.ProblemSink:        "Fix the sink: its messages wait in the store, and epochs continue. Skip a message that it can never take with sheaf skip-output.",
+		api.ProblemSource:      "Fix the source: it is opened again by itself, and the others continue. Skip an event that it cannot read with sheaf skip-event.",
+		api.ProblemBlocked:     "No epoch is sealed until the call returns. Skip its event with sheaf skip-event, or fix the function and restart the member.",
+		api.ProblemPanic:       "Fix the function; the log has the stack. An event that panics each time is rejected.",
 		api.ProblemTime:        "Attach or forget the source that holds the time back. After a wrong clock or event, run sheaf set-time-back.",
-		api.ProblemLoop:        "Mend the update that multiplies events, or raise Config.SendBytes. The rejected events went to App.DeadLetter.",
-		api.ProblemMember:      "Start the member that is named, or give it the settings and the release of the others. An elastic cluster goes on without it.",
+		api.ProblemLoop:        "Fix the update that multiplies events, or raise Config.SendBytes. The rejected events went to App.DeadLetter.",
+		api.ProblemMember:      "Start the member that is named, or give it the settings and the release of the others. An elastic cluster continues without it.",
 		api.ProblemCertificate: "Replace the certificate's files. They are read again without a restart.",
 		api.ProblemMemory:      "Raise GOMEMLIMIT and the memory of the machine, or add members. The state of all keys stays in memory.",
 		api.ProblemSeal:        "Look for the cause among the other problems. If there is none, epochs are too slow: add members, or raise Config.SealTimeout.",
@@ -78,7 +78,7 @@ func In(o api.Overview) []Finding {
 			add(Finding{
 				Kind: "rejected", Title: fmt.Sprintf("%d events changed nothing", r.Count),
 				Detail: fmt.Sprintf("the newest is position %d of %s: %s", r.Position, r.Origin, r.Reason),
-				Advice: "Mend the events or the update. Set App.DeadLetter to keep such events.",
+				Advice: "Fix the events or the update. Set App.DeadLetter to keep such events.",
 			})
 		}
 	}

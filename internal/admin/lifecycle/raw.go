@@ -93,7 +93,7 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 		return backend.Identity{}, State{}, r.fault("it does not describe a store")
 	}
 	if slices.ContainsFunc(slices.Concat(head.Sent.Events...), func(event []byte) bool { return len(event) > vnode.MaxMessage }) {
-		return backend.Identity{}, State{}, r.fault("an event on its way is larger than any that a key can send")
+		return backend.Identity{}, State{}, r.fault("an event in flight is larger than any that a key can send")
 	}
 	state := State{Clock: head.Clock, Over: head.Over, Entries: r.entries, Sent: head.Sent}
 	for _, c := range head.Cuts {

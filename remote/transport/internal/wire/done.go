@@ -50,7 +50,7 @@ func ParseDone(into []Range, body []byte) ([]Range, error) {
 	for ; len(body) > 0; body = body[rangeSize:] {
 		r := Range{binary.LittleEndian.Uint64(body), binary.LittleEndian.Uint64(body[8:])}
 		if r.First <= last || r.Last < r.First {
-			return into, malformed("range %d to %d behind %d", r.First, r.Last, last)
+			return into, malformed("range %d to %d after %d", r.First, r.Last, last)
 		}
 		into, last = append(into, r), r.Last
 	}

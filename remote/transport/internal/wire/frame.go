@@ -127,7 +127,7 @@ func (r *Reader) data(f *Frame, size int64) (int64, error) {
 		}
 		f.Number = binary.LittleEndian.Uint64(b)
 		if f.Number <= r.number {
-			return 0, malformed("number %d behind %d", f.Number, r.number)
+			return 0, malformed("number %d after %d", f.Number, r.number)
 		}
 		r.number, size, limit = f.Number, size-numberSize, int64(r.limit)
 	case KindPlain:
