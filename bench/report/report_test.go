@@ -71,7 +71,7 @@ func TestReadmeAndResultsAgree(t *testing.T) {
 	got, results := read(t, readme), strings.Split(read(t, filepath.Join(dir, "RESULTS.md")), "\n")
 	figures, ok := strings.CutPrefix(got, "before\n"+excerptBegins)
 	figures, ends := strings.CutSuffix(figures, excerptEnds+"after\n")
-	if !ok || !ends || strings.Contains(figures, "old") || strings.Count(figures, "\n|---") != 2 {
+	if !ok || !ends || strings.Contains(figures, "old") || strings.Count(figures, "\n|---") != 1 {
 		t.Fatalf("README.md became\n%s", got)
 	}
 	for _, line := range strings.Split(figures, "\n") {
@@ -106,13 +106,6 @@ func TestUpdatedFiguresHaveTheirOwnOrigin(t *testing.T) {
 | | M events/s |
 |---|---|
 | map, not durable | 7 |
-
-Measured first.
-
-| | latency p50 ms | latency p99 ms |
-|---|---|---|
-| idle, Get | 0.0012 | 2 |
-| busy, Get | 0.2 | 3 |
 `
 	if got := excerpt(read(t, filepath.Join(dir, resultsName))); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

@@ -50,28 +50,14 @@ func originOf(text string) string {
 	return ""
 }
 
-// excerpt returns the headline figures that the README shows, each table below its origin. All its lines are lines of the results.
+// excerpt returns the headline figures that the README shows: one table below its origin. All its lines are lines of the results.
 func excerpt(results string) string {
-	var blocks []string
-	var last string
-	for _, h := range []struct {
-		benchmark string
-		parts     []string
-	}{
-		{"Peers", []string{"Sheaf, events from a source", "Sheaf, events from Send", "map, not durable", "map and bbolt"}},
-		{"Latency", []string{"idle, Get", "idle, Send until sealed", "busy, Get", "busy, Send until sealed"}},
-	} {
-		_, section, _ := cutSection(results, h.benchmark)
-		origin := originOf(results)
-		if own := originOf(section); own != "" && strings.HasPrefix(section, own) {
-			origin = own
-		}
-		if origin != last {
-			blocks, last = append(blocks, origin+"\n"), origin
-		}
-		blocks = append(blocks, tableOf(section, h.parts))
+	_, section, _ := cutSection(results, "Peers")
+	origin := originOf(results)
+	if own := originOf(section); own != "" && strings.HasPrefix(section, own) {
+		origin = own
 	}
-	return strings.Join(blocks, "\n")
+	return origin + "\n\n" + tableOf(section, []string{"Sheaf, events from a source", "Sheaf, events from Send", "map, not durable", "map and bbolt"})
 }
 
 // tableOf returns the head of the table in a section, and the lines of some parts.
