@@ -38,8 +38,8 @@ type Result[K Key, S, R any] struct{ fold vnode.Result[K, S, R] }
 // NewResult returns a result. The store keeps how far its sink is, by name.
 //
 // The function fold adds the state of one key to the partial result of some keys, which starts as the zero R. The function merge adds one
-// partial result to another. It runs in a vnode, which folds only groups of keys that changed, and merges their partial results with those
-// that it kept. It also merges the partial results of all vnodes. At the first call, into is the zero R.
+// partial result to another. It runs in a vnode, which folds only groups of keys that changed, and merges their partial results with the
+// ones that it kept. It also merges the partial results of all vnodes. At the first call, into is the zero R.
 //
 // The result must not depend on the order of the keys, nor on how they are grouped. So merge must not count its calls, and a result must not
 // hold the sum of floating-point numbers, whose last bits depend on the order. The function Laws of package sheaftest checks this.

@@ -15,7 +15,7 @@ var _ actor.Actor = (*Actor)(nil)
 type Request struct {
 	Epoch   *Sealed
 	Merge   func(partials [][]byte) ([]byte, error) // see [Outlet]
-	Fetched [][]byte                                // partials from the epoch's segments; nil: use those that were gathered
+	Fetched [][]byte                                // partials from the epoch's segments; nil: use the gathered partials
 	Reply   func(result []byte, err error)          // must not block
 }
 

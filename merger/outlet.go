@@ -22,7 +22,7 @@ type Outlet struct {
 	Fold any
 	// Merge returns the encoded result from the partials of all vnodes, ascending; nil if updates emit the messages.
 	Merge func(partials [][]byte) ([]byte, error)
-	// Feed says that another app reads the messages from the store, in place of a sink.
+	// Feed says that another app reads the messages from the store, instead of a sink.
 	Feed bool
 }
 

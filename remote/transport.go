@@ -75,7 +75,7 @@ type Handler interface {
 type Transport interface {
 	// Address returns the address that peers dial; empty for a client.
 	Address() string
-	// Dial keeps a connection to each of these members, and closes those to all others.
+	// Dial keeps a connection to each of these members, and closes the connections to all others.
 	Dial(members []Member)
 	// Send queues a frame for a peer, named by its instance id, and never waits. It returns false if the frame was
 	// dropped; then Done is not called. A frame is dropped if there is no such peer. A frame that is not tracked is

@@ -28,7 +28,7 @@ type Aggregate[K sheaf.Key, E, A any] struct {
 	// Close gets each window that is over, in the order of their ends. It may emit and send. But what it sends may come too late for other
 	// windows of the same app, so feed those to a second app.
 	Close func(t *sheaf.Turn, key K, w Span, sum A)
-	// Late gets the events whose windows are all closed. With sessions, it gets those that are older than the grace allows and lie in no open
+	// Late gets the events whose windows are all closed. With sessions, it gets the events that are older than the grace allows and lie in no open
 	// session. The app lists it among its outputs. If it is nil, they are rejected with [ErrLate].
 	Late *sheaf.Output[E]
 }

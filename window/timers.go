@@ -18,7 +18,7 @@ type Timer struct {
 	At   int64  `cbor:"t"`
 }
 
-// Set sets a timer, in place of an earlier one of that name. The zero time cancels it.
+// Set sets a timer, replacing an earlier one of that name. The zero time cancels it.
 func (ts *Timers) Set(t *sheaf.Turn, name string, at time.Time) {
 	*ts = slices.DeleteFunc(*ts, func(x Timer) bool { return x.Name == name })
 	if !at.IsZero() {
@@ -40,7 +40,7 @@ func (ts *Timers) At(name string) time.Time {
 	return time.Time{}
 }
 
-// Due removes the timers whose time has come, one by one and the earliest first, and yields their names. It leaves out those that the body of the
+// Due removes the timers whose time has come, one by one and the earliest first, and yields their names. It leaves out timers that the body of the
 // loop cancels or sets. In a wake-up after the end of all sources, all timers are due.
 //
 // With event time, an event may be applied before a wake-up of an earlier time. So range over Due at the beginning of an update too, once that is

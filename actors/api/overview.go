@@ -22,7 +22,7 @@ type MemberOverview struct {
 	Silent   string    // why the member has not answered; the other fields are then zero
 	At       time.Time // by its clock
 	Status   Status
-	Vnodes   []VnodeLoad // those that it owns
+	Vnodes   []VnodeLoad // the vnodes that it owns
 	HotKeys  []HotKey    // hottest first
 	Seals    []TimedSeal // the newest, oldest first
 }

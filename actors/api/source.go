@@ -43,7 +43,7 @@ type Ender interface {
 // Progress is what Read returns as its error, with or without events, to say how far the reader is. Like the events, the position must come
 // again, or a later one, when the log is read again.
 type Progress struct { //nolint:errname // like io.EOF, it is no failure
-	Position uint64    // the log has no other events up to here than those that were returned; 0 if the reader does not know more
+	Position uint64    // the log has no events up to here besides the returned ones; 0 if the reader does not know more
 	CaughtUp time.Time // every event that the log had at this time was returned; zero if that is not known
 }
 

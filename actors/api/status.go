@@ -165,7 +165,7 @@ type OutputStatus struct {
 	Name     string
 	Epoch    vnode.Epoch // the sink has the messages of all epochs up to this one
 	Behind   int         // gauge: epochs with parked messages, and newer records, that the store keeps for the sink
-	Bytes    int64       // gauge: bytes of parked messages; those that a sink lacks are parked within seconds
+	Bytes    int64       // gauge: bytes of parked messages; messages that a sink lacks are parked within seconds
 	Messages uint64      // counter: messages that the sink took from this instance since that began to coordinate
 }
 

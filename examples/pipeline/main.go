@@ -49,7 +49,7 @@ func cards(sink sheaf.Sink[string]) sheaf.App[int, payment, int] {
 	}
 }
 
-// sender is an actor that sends the payments. After a crash it goes on behind the last one that is sealed.
+// sender is an actor that sends the payments. After a crash it resumes after the last one that is sealed.
 type sender struct {
 	out *sheaf.Resumable[payment]
 }
@@ -64,7 +64,7 @@ func (s sender) Receive(c actor.Context) {
 	c.Respond("sent")
 }
 
-// writer is an actor that appends the alerts to a file, each behind its position. So the file says how far it is.
+// writer is an actor that appends the alerts to a file, each after its position. So the file says how far it is.
 type writer struct {
 	name string
 	file *os.File
