@@ -1,0 +1,14 @@
+// Package releasetest runs tests on files that a release wrote, to prove that today's code continues from them.
+//
+// A [Script] has two halves. Write runs a program up to a crash, and Continue opens what the program left and finishes the
+// work. The folder testdata/RELEASE/NAME beside the test holds what Write left when that release ran it. These files never
+// change, so a script may only change in ways that still fit them.
+//
+// To record a release, run the tests in a checkout of it with the name of the release in the environment, and add that name
+// to [Releases]:
+//
+//	SHEAF_RECORD_RELEASE=v0.3.0 go test -run 'TestReleased.*/today' ./connect/... ./internal/promises/stores
+//
+// [Connector] is the script that all sources and sinks share. This package imports only the public API, so it can be copied
+// into the checkout of any release.
+package releasetest

@@ -1,0 +1,80 @@
+package releasetest
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+)
+
+// Today stands for the release when today's code has written the files.
+const Today = "today"
+
+// Releases lists the releases that have run the scripts. A missing folder fails the test.
+func Releases() []string { return []string{"v0.2.0"} }
+
+// Script is a run of a program that a crash cuts in two.
+type Script struct {
+	Name     string
+	Virtual  bool // each half runs in a bubble of virtual time, and the second begins an hour after the first
+	Write    func(t *testing.T, dir string)
+	Continue func(t *testing.T, dir, release string) // dir is a copy
+}
+
+// Run continues from the files of every release. It also runs both halves with today's code, which keeps Write ready for
+// the next release.
+func (s Script) Run(t *testing.T) {
+	for _, release := range Releases() {
+		t.Run(release+"/"+s.Name, func(t *testing.T) {
+			dir := t.TempDir()
+			Must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", release, s.Name))))
+			s.half(t, time.Hour, func(t *testing.T) { s.Continue(t, dir, release) })
+		})
+	}
+	t.Run(Today+"/"+s.Name, func(t *testing.T) {
+		dir := t.TempDir()
+		s.half(t, 0, func(t *testing.T) { s.Write(t, dir) })
+		if release := os.Getenv("SHEAF_RECORD_RELEASE"); release != "" {
+			folder := filepath.Join("testdata", release)
+			Must(t, os.CopyFS(filepath.Join(folder, s.Name), os.DirFS(dir))) // it overwrites no file
+			Must(t, os.WriteFile(filepath.Join(folder, ".gitattributes"), []byte("* -text\n"), 0o666))
+		}
+		s.half(t, time.Hour, func(t *testing.T) { s.Continue(t, dir, Today) })
+	})
+}
+
+// half runs a half of the script with its cleanups, and ends the test if the half fails.
+func (s Script) half(t *testing.T, delay time.Duration, run func(*testing.T)) {
+	if !s.Virtual {
+		if !t.Run("half", run) {
+			t.FailNow()
+		}
+		return
+	}
+	synctest.Test(t, func(t *testing.T) {
+		<-time.After(delay)
+		run(t)
+	})
+}
+
+// Crash ends an instance without a last record, and waits until it has released its store.
+func Crash[K sheaf.Key, E, S any](in *sheaf.Instance[K, E, S]) {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = in.Close(ended) // it says that the context has ended
+	<-in.Done()
+	_ = in.Close(ended)            // waits for the lock of the store
+	<-time.After(time.Millisecond) // protoactor ends a goroutine some time after a message to a stopped actor
+}
+
+// Must ends the test after an error.
+func Must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
