@@ -31,10 +31,11 @@ type mark struct {
 // bookmark is the position of an output. The headers of its messages decide, and a mark in a bucket outlives these.
 type bookmark struct {
 	mark
-	in    stream
-	marks jetstream.KeyValue
-	key   string
-	saved *mark // as read; nil if the bucket has none
+	in     stream
+	method method
+	marks  jetstream.KeyValue
+	key    string
+	saved  *mark // as read; nil if the bucket has none
 }
 
 // bookmarkAtEnd returns a bookmark without a position.
@@ -53,7 +54,7 @@ func (s stream) bookmarkAtEnd(ctx context.Context, output string) (*bookmark, er
 		return nil, fmt.Errorf("open or create the key-value bucket %s: %w", bucket, err)
 	}
 	key := fmt.Sprintf("%.16x.%d", sha256.Sum256([]byte(s.name+" "+output)), info.Created.UnixNano())
-	return &bookmark{mark: mark{Sequence: info.State.LastSeq}, in: s, marks: marks, key: key}, nil
+	return &bookmark{mark: mark{Sequence: info.State.LastSeq}, in: s, method: methodFor(info), marks: marks, key: key}, nil
 }
 
 func (b *bookmark) load(ctx context.Context) error {

@@ -1,13 +1,10 @@
 package natsjs
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"maps"
-	"net/url"
-	"slices"
 	"sync"
 
 	"github.com/nats-io/nats.go"
@@ -30,9 +27,6 @@ var (
 	_ sheaf.Sink[int] = (*Sink[int])(nil)
 	_ sheaf.Resumer   = (*Sink[int])(nil)
 )
-
-// window is the number of messages that are published before their acknowledgements are awaited.
-const window = 1024
 
 // NewSink returns a sink for a stream with the retention Limits, which must exist. The function encode returns a message with one of the
 // stream's subjects.
@@ -93,79 +87,38 @@ func (s *Sink[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
 		if b.Position != m.After.String() {
 			return fmt.Errorf("the messages follow position %q, but the stream is at %q", m.After, b.Position)
 		}
-		if err := s.stream.connected(); err != nil {
-			return err
-		}
-		publisher, err := jetstream.New(s.stream.js.Conn()) // its unanswered messages must not pile up in the program's
+		p, err := newPublisher(b)
 		if err != nil {
 			return err
 		}
-		defer publisher.CleanupPublisher()
-		for some := range slices.Chunk(m.All, window) {
-			if err := s.publish(ctx, publisher, b, m.Output, some); err != nil {
+		defer p.close()
+		for rest := m.All; len(rest) > 0; {
+			some, unfit := s.encodeSome(m.Output, rest)
+			if err := cmp.Or(p.publish(ctx, some), unfit); err != nil {
 				return err
 			}
+			rest = rest[len(some):]
 		}
 		return b.save(ctx)
 	})
 }
 
-// publish sends a chain of messages, of which the server takes none behind one that is refused or lost. Sequence numbers alone would not
-// do: a stranger's message could take the place of a refused one.
-func (s *Sink[M]) publish(ctx context.Context, to jetstream.Publisher, b *bookmark, output string, all []sheaf.Message[M]) (unsent error) {
-	var sent []jetstream.PubAckFuture
-	chain, before := rand.Text(), ""
-	for i, m := range all {
-		id := fmt.Sprint(chain, "-", i)
-		ack, err := s.send(to, output, m, jetstream.WithExpectStream(s.stream.name), jetstream.WithRetryAttempts(0),
-			jetstream.WithExpectLastSequence(b.Sequence+uint64(i)), jetstream.WithExpectLastMsgID(before), jetstream.WithMsgID(id))
-		if err != nil {
-			unsent = fmt.Errorf("message %v: %w", m.Position, err)
+// encodeSome encodes the first messages, as many as are published together. With an error it returns those before the faulty one.
+func (s *Sink[M]) encodeSome(output string, all []sheaf.Message[M]) (some []outgoing, err error) {
+	size := 0
+	for _, m := range all {
+		if len(some) == maxGroup || size >= maxGroupBytes {
 			break
 		}
-		sent, before = append(sent, ack), id
-	}
-	for i, ack := range sent {
-		if err := s.stream.await(ctx, ack); err != nil {
-			return fmt.Errorf("message %v on subject %q: %w", all[i].Position, ack.Msg().Subject, err)
+		encoded, err := s.encode(m.Value)
+		if err != nil {
+			return some, fmt.Errorf("message %v: encode it: %w", m.Position, err)
 		}
-		b.Sequence++
-	}
-	b.Position = all[len(all)-1].Position.String()
-	return unsent
-}
-
-func (s *Sink[M]) send(to jetstream.Publisher, output string, m sheaf.Message[M], opts ...jetstream.PublishOpt) (jetstream.PubAckFuture, error) {
-	encoded, err := s.encode(m.Value)
-	if err != nil {
-		return nil, fmt.Errorf("encode it: %w", err)
-	}
-	if encoded == nil {
-		return nil, errors.New("the encoder returned no message")
-	}
-	out := &nats.Msg{Subject: encoded.Subject, Data: encoded.Data, Header: nats.Header{}}
-	maps.Copy(out.Header, encoded.Header)
-	out.Header.Set(OutputHeader, url.QueryEscape(output))
-	out.Header.Set(PositionHeader, m.Position.String())
-	return to.PublishMsgAsync(out, opts...)
-}
-
-func (s stream) await(ctx context.Context, ack jetstream.PubAckFuture) error {
-	const otherStream, wrongLastID jetstream.ErrorCode = 10060, 10070
-	ctx, cancel := s.patient(ctx)
-	defer cancel()
-	select {
-	case <-ack.Ok():
-		return nil
-	case err := <-ack.Err():
-		if e, is := errors.AsType[*jetstream.APIError](err); is && (e.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequence || e.ErrorCode == wrongLastID) {
-			return ErrFenced
+		if encoded == nil {
+			return some, fmt.Errorf("message %v: the encoder returned no message", m.Position)
 		}
-		if errors.Is(err, jetstream.ErrNoStreamResponse) || errors.Is(err, &jetstream.APIError{ErrorCode: otherStream}) {
-			return fmt.Errorf("%w: the stream lacks that subject, or a leader", err)
-		}
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
+		some = append(some, outgoing{encoded, output, m.Position})
+		size += encoded.Size()
 	}
+	return some, nil
 }
