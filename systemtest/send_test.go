@@ -148,10 +148,15 @@ func TestHopsWaitForNoInterval(t *testing.T) {
 	})
 }
 
+// sentWeight returns what an event for a key counts towards Config.SendBytes: its bytes, two that frame them, and 32 more.
+func sentWeight(t *testing.T, key string) uint64 {
+	return uint64(len(valueOf(sheaf.CBOR[event]().Append(nil, &event{Key: key}))(t))) + 2 + 32
+}
+
 func TestLoopThatMultipliesIsBoundedNamedAndEnded(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
-		const bound, weight = 256 << 10, 50
+		const bound = 256 << 10
 		var rejected atomic.Int64
 		cfg, app := small(), sending(func(turn *sheaf.Turn, s *int64, e event) error {
 			if *s++; strings.HasPrefix(e.Key, "loop") {
@@ -183,14 +188,51 @@ func TestLoopThatMultipliesIsBoundedNamedAndEnded(t *testing.T) {
 		for rec, err := range o.Ledger.Retained(t.Context(), o.Newest) {
 			most = max(most, valueOf(rec, err)(t).Sent.Count)
 		}
-		if most*weight < bound/2 || most*weight > 2*bound {
-			t.Errorf("at most %d events were on their way, of about %d bytes each; the bound is %d", most, weight, bound)
+		// Each vnode may finish one update, of two events, after the bound is reached. The chain adds one event.
+		excess := uint64(2*cfg.State.VnodeCapacity + 1)
+		if least, limit := bound/sentWeight(t, "loop10")*9/10, bound/sentWeight(t, "loop1")+excess; most < least || most > limit {
+			t.Errorf("at most %d events were in flight, want %d to %d", most, least, limit)
 		}
 		if all := in.Status().Problems; len(all) != 1 || all[0].Kind != api.ProblemLoop || !strings.Contains(all[0].Err.Error(), `key "loop`) {
 			t.Errorf("the problems are %v", all)
 		}
 		quiet(time.Hour)
 		healthy(t, in)
+	})
+}
+
+// Vnodes that have captured their events must not make room for those of a slow vnode.
+func TestBoundOnSentEventsHoldsForTheWholeEpoch(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T, s *store) {
+		const bound, keys, fanOut = 64 << 10, 64, 100
+		cfg, app := small(), sending(func(turn *sheaf.Turn, _ *int64, e event) error {
+			switch e.Key {
+			case "start":
+				for i := range keys {
+					sheaf.Send(turn, event{Key: fmt.Sprint("fan", i), Add: int64(i)})
+				}
+			case "end":
+			default:
+				<-time.After(time.Duration(e.Add) * time.Millisecond)
+				for range fanOut {
+					sheaf.Send(turn, event{Key: "end"})
+				}
+			}
+			return nil
+		})
+		cfg.SendBytes, app.DeadLetter = bound, func(sheaf.Rejected[event]) {}
+		in := s.far().open(cfg, app)
+		send(t, producer(t, in, "p"), event{Key: "start"})
+		settle(t, in)
+		o, most := s.opened(), uint64(0)
+		for rec, err := range o.Ledger.Retained(t.Context(), o.Newest) {
+			most = max(most, valueOf(rec, err)(t).Sent.Count)
+		}
+		fit := bound / sentWeight(t, "end")
+		if limit := fit + uint64(cfg.State.VnodeCapacity*fanOut); most < fit || most > limit {
+			t.Errorf("at most %d events were in flight, want %d to %d", most, fit, limit)
+		}
 	})
 }
 

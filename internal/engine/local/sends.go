@@ -23,7 +23,14 @@ type Sends struct {
 	log    *zap.Logger
 	limit  int64        // 0 if the app sends none
 	weight atomic.Int64 // of those that no capture holds yet
+	recent atomic.Pointer[sentSince]
 	loop   atomic.Pointer[api.Problem]
+}
+
+// sentSince is the weight of the events that keys have sent since an epoch was sealed.
+type sentSince struct {
+	sealed vnode.Epoch
+	weight atomic.Int64
 }
 
 // Add adds to their weight, and reports whether these are the first.
@@ -34,8 +41,23 @@ func (s *Sends) Add(weight int) (first bool) {
 // Crowded reports whether sources and producers have to wait for the next epoch.
 func (s *Sends) Crowded() bool { return s.weight.Load() > s.limit/inputShare }
 
-// Overflows reports whether sent events must not multiply any more.
-func (s *Sends) Overflows() bool { return s.weight.Load() > s.limit }
+// AddSince adds to the weight of the events that were sent since an epoch was sealed. Only the newest epoch is counted.
+func (s *Sends) AddSince(sealed vnode.Epoch, weight int) {
+	r := s.recent.Load()
+	for r == nil || r.sealed < sealed {
+		s.recent.CompareAndSwap(r, &sentSince{sealed: sealed})
+		r = s.recent.Load()
+	}
+	if r.sealed == sealed {
+		r.weight.Add(int64(weight))
+	}
+}
+
+// Overflows reports whether sent events must not multiply any more until the epoch after a sealed one is sealed too.
+func (s *Sends) Overflows(sealed vnode.Epoch) bool {
+	r := s.recent.Load()
+	return r != nil && r.sealed == sealed && r.weight.Load() > s.limit
+}
 
 // Multiplied notes a key whose update was rejected for that.
 func (s *Sends) Multiplied(key string) {
