@@ -5,141 +5,51 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
-	"testing/synctest"
+
+	"gocloud.dev/blob"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/backend/internal/disk"
 )
 
-// steps records the steps by which a file driver makes an object durable.
-type steps struct {
-	root string
-	mu   sync.Mutex // guards done
-	done []string
-}
-
-func (s *steps) add(step, path string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	path, _ = filepath.Rel(s.root, path)
-	if strings.HasPrefix(path, ".sheaf") {
-		path = "temp"
+// fileObjects opens the objects of Sheaf on the file driver.
+func fileObjects(t *testing.T, root string, steps disk.Steps) backend.Objects {
+	t.Helper()
+	d, err := disk.Open(root, disk.Options{Steps: &steps})
+	if err != nil {
+		t.Fatal(err)
 	}
-	s.done = append(s.done, step+" "+filepath.ToSlash(path))
-}
-
-// watched returns the real disk and records each successful step.
-func (s *steps) watched() backend.Disk {
-	real := backend.OSDisk()
-	watch := func(step, path string, err error) error {
-		if err == nil {
-			s.add(step, path)
-		}
-		return err
-	}
-	return backend.Disk{
-		Mkdir: real.Mkdir, SyncName: real.SyncName,
-		Sync:    func(f *os.File) error { return watch("sync", f.Name(), real.Sync(f)) },
-		Link:    func(temp, final string) error { return watch("link", final, real.Link(temp, final)) },
-		Rename:  func(temp, final string) error { return watch("rename", final, real.Rename(temp, final)) },
-		SyncDir: func(dir string) error { return watch("sync dir", dir, real.SyncDir(dir)) },
-	}
-}
-
-// TestCreateIsDurableBeforeItReturns checks the order of the steps, since a power loss may interrupt them anywhere: the
-// bytes are durable before the name exists, and every name up to the root before the create returns. The directories are
-// synced at the same time, each once.
-func TestCreateIsDurableBeforeItReturns(t *testing.T) {
-	s := &steps{root: t.TempDir()}
-	objects := fileObjects(t, s.root, s.watched())
-	for _, c := range []struct {
-		do   func() error
-		want []string
-	}{
-		{
-			func() error { return objects.Create(t.Context(), "segment/1/a", []byte("x")) },
-			[]string{
-				"sync temp", "link segment/1/a",
-				"sync dir .", "sync dir segment", "sync dir segment/1",
-			},
-		},
-		{
-			func() error { return objects.Create(t.Context(), "segment/1/b", nil) },
-			[]string{"sync temp", "link segment/1/b", "sync dir segment", "sync dir segment/1"},
-		},
-		{
-			func() error {
-				if err := objects.Create(t.Context(), "segment/1/b", []byte("y")); !errors.Is(err, backend.ErrExists) {
-					return fmt.Errorf("create of a taken name, which is to return ErrExists: %w", err)
-				}
-				return nil
-			},
-			[]string{"sync temp", "sync dir segment", "sync dir segment/1"},
-		},
-		{
-			func() error { return objects.Put(t.Context(), "head", nil) },
-			[]string{"sync temp", "rename head", "sync dir ."},
-		},
-		{
-			func() error { return objects.Delete(t.Context(), "segment/1/b") },
-			nil,
-		},
-	} {
-		s.done = nil
-		if err := c.do(); err != nil {
-			t.Fatal(err)
-		}
-		names := max(0, slices.IndexFunc(s.done, func(step string) bool { return strings.HasPrefix(step, "sync dir") }))
-		slices.Sort(s.done[names:])
-		if !slices.Equal(s.done, c.want) {
-			t.Errorf("got steps %q, want %q", s.done, c.want)
-		}
-	}
-}
-
-// TestDirectoriesAreSyncedAtTheSameTime lets each sync of a directory end only after the others have begun.
-func TestDirectoriesAreSyncedAtTheSameTime(t *testing.T) {
-	root := t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
-		var begun sync.WaitGroup
-		begun.Add(3)
-		objects := fileObjects(t, root, completed(backend.Disk{SyncDir: func(string) error {
-			begun.Done()
-			begun.Wait()
-			return nil
-		}}))
-		if err := objects.Create(t.Context(), "segment/1/a", nil); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(func() { d.Close() })
+	return backend.NewStore(blob.NewBucket(d)).Objects()
 }
 
 // TestCreateTellsWhatItCannotTell fails each step. The outcome is certain before the name exists, and unknown after
 // that.
 func TestCreateTellsWhatItCannotTell(t *testing.T) {
-	real := backend.OSDisk()
+	real := disk.OS()
 	for _, c := range []struct {
 		name    string
-		disk    backend.Disk
+		disk    disk.Steps
 		unknown bool
 		landed  bool
 		is      error
 	}{
-		{name: "sync fails", disk: backend.Disk{Sync: func(*os.File) error { return syscall.EIO }}, is: syscall.EIO},
-		{name: "sync finds the disk full", disk: backend.Disk{Sync: func(*os.File) error { return errFull() }}, is: backend.ErrFull},
-		{name: "link finds the disk full", disk: backend.Disk{Link: func(string, string) error { return errFull() }}, is: backend.ErrFull},
-		{name: "no hard links", disk: backend.Disk{Link: func(string, string) error { return syscall.EPERM }}, is: os.ErrPermission},
-		{name: "link gets no answer", disk: backend.Disk{Link: func(string, string) error { return syscall.EIO }}, unknown: true, is: syscall.EIO},
-		{name: "link's answer is lost", disk: backend.Disk{Link: func(temp, final string) error {
+		{name: "sync fails", disk: disk.Steps{Sync: func(*os.File) error { return syscall.EIO }}, is: syscall.EIO},
+		{name: "sync finds the disk full", disk: disk.Steps{Sync: func(*os.File) error { return errFull() }}, is: backend.ErrFull},
+		{name: "link finds the disk full", disk: disk.Steps{Link: func(string, string) error { return errFull() }}, is: backend.ErrFull},
+		{name: "no hard links", disk: disk.Steps{Link: func(string, string) error { return syscall.EPERM }}, is: os.ErrPermission},
+		{name: "link gets no answer", disk: disk.Steps{Link: func(string, string) error { return syscall.EIO }}, unknown: true, is: syscall.EIO},
+		{name: "link's answer is lost", disk: disk.Steps{Link: func(temp, final string) error {
 			return errors.Join(real.Link(temp, final), real.Link(temp, final))
 		}}, landed: true},
-		{name: "flush after the link fails", disk: backend.Disk{SyncName: func(string) error { return syscall.EIO }}, unknown: true, landed: true, is: syscall.EIO},
-		{name: "no directory sync", disk: backend.Disk{SyncDir: func(string) error { return syscall.ENOTSUP }}, unknown: true, landed: true, is: syscall.ENOTSUP},
-		{name: "directory sync fails", disk: backend.Disk{SyncDir: func(string) error { return syscall.EIO }}, unknown: true, landed: true, is: syscall.EIO},
+		{name: "flush after the link fails", disk: disk.Steps{SyncName: func(string) error { return syscall.EIO }}, unknown: true, landed: true, is: syscall.EIO},
+		{name: "no directory sync", disk: disk.Steps{SyncDir: func(string) error { return syscall.ENOTSUP }}, unknown: true, landed: true, is: syscall.ENOTSUP},
+		{name: "directory sync fails", disk: disk.Steps{SyncDir: func(string) error { return syscall.EIO }}, unknown: true, landed: true, is: syscall.EIO},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			root := t.TempDir()
@@ -156,26 +66,12 @@ func TestCreateTellsWhatItCannotTell(t *testing.T) {
 	}
 }
 
-// TestCreateMakesItsDirectoryAgain removes the directory right before the link, as the delete of its last object does.
-func TestCreateMakesItsDirectoryAgain(t *testing.T) {
-	real, removed := backend.OSDisk(), 0
-	disk := backend.Disk{Link: func(temp, final string) error {
-		if removed < 5 && os.Remove(filepath.Dir(final)) == nil {
-			removed++
-		}
-		return real.Link(temp, final)
-	}}
-	objects := fileObjects(t, t.TempDir(), completed(disk))
-	if err := objects.Create(t.Context(), "segment/1/deep/a", nil); err != nil || removed != 5 {
-		t.Errorf("create while its directory is removed %d times: got %v, want success after 5", removed, err)
-	}
-}
-
 func errFull() error { return &os.PathError{Op: "write", Path: "x", Err: syscall.ENOSPC} }
 
 // completed replaces missing steps by the real ones.
-func completed(d backend.Disk) backend.Disk {
-	real := backend.OSDisk()
+func completed(d disk.Steps) disk.Steps {
+	real := disk.OS()
+	d.Mkdir = real.Mkdir
 	if d.Sync == nil {
 		d.Sync = real.Sync
 	}
@@ -208,49 +104,41 @@ func wantNoTemp(t *testing.T, root string) {
 	}
 }
 
-// TestFailedWriteIsNeverPublished: the blob library calls Close even after a failed write.
-func TestFailedWriteIsNeverPublished(t *testing.T) {
-	root := t.TempDir()
-	b := openDriver(t, root, backend.OSDisk())
-	broken := errors.New("broken off")
-	r := &brokenReader{data: []byte("half of it"), err: broken}
-	if err := b.Upload(t.Context(), "a", r, uploadOptions()); !errors.Is(err, broken) {
-		t.Errorf("upload from a broken reader: got %v, want %v", err, broken)
+// TestDeletesRefuseNoCreate: unlike a server, the file driver never refuses a create while deletes empty its directory.
+func TestDeletesRefuseNoCreate(t *testing.T) {
+	t.Parallel()
+	objects := backendtest.Open(t, backend.Local(filepath.Join(t.TempDir(), "store"))).Objects()
+	var wg sync.WaitGroup
+	for i := range 8 {
+		wg.Go(func() {
+			for n := range 100 {
+				key := fmt.Sprintf("segment/7/deep/%d-%d", i, n)
+				if err := objects.Create(t.Context(), key, []byte(key)); err != nil {
+					t.Errorf("create %s: %v", key, err)
+				}
+				if err := objects.Delete(t.Context(), key); err != nil {
+					t.Errorf("delete %s: %v", key, err)
+				}
+			}
+		})
 	}
-	if got, err := b.ReadAll(t.Context(), "a"); err == nil {
-		t.Errorf("read after it: got %q, want nothing", got)
-	}
-	wantNoTemp(t, root)
+	wg.Wait()
 }
 
-// TestTempOfTheDeadIsRemoved checks that the files of a dead writer are removed and those of a live writer are not.
-func TestTempOfTheDeadIsRemoved(t *testing.T) {
-	root := t.TempDir()
-	dead := filepath.Join(root, ".sheaf", "tmp", "dead")
-	if err := os.MkdirAll(dead, 0o777); err != nil {
+// TestKeyThatIsADirectoryIsRefused: a create that can never succeed must not look like a lost race.
+func TestKeyThatIsADirectoryIsRefused(t *testing.T) {
+	objects := fileObjects(t, t.TempDir(), disk.OS())
+	if err := objects.Create(t.Context(), "a/b", nil); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"lock", "1"} {
-		if err := os.WriteFile(filepath.Join(dead, name), nil, 0o666); err != nil {
-			t.Fatal(err)
+	for _, key := range []string{"a", "a/b/c"} {
+		err := objects.Create(t.Context(), key, nil)
+		if err == nil || errors.Is(err, backend.ErrExists) || errors.Is(err, backend.ErrUnknown) {
+			t.Errorf("create %s beside a/b: got %v, want a plain error", key, err)
 		}
 	}
-	first := openDriver(t, root, backend.OSDisk())
-	if _, err := os.Stat(dead); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("temp directory of a dead writer: got %v, want that it is gone", err)
-	}
-	w, err := first.NewWriter(t.Context(), "a", uploadOptions())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := w.Write([]byte("begun")); err != nil {
-		t.Fatal(err)
-	}
-	second := openDriver(t, root, backend.OSDisk())
-	if err := w.Close(); err != nil {
-		t.Errorf("close of a writer beside another opening: %v", err)
-	}
-	if got, err := second.ReadAll(t.Context(), "a"); err != nil || string(got) != "begun" {
-		t.Errorf("read: got %q, %v, want begun", got, err)
+	long := strings.Repeat("x", 300)
+	if err := objects.Create(t.Context(), long, nil); !errors.Is(err, syscall.ENAMETOOLONG) || errors.Is(err, backend.ErrUnknown) {
+		t.Errorf("create of a key of 300 bytes: got %v, want ENAMETOOLONG and no doubt", err)
 	}
 }

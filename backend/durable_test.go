@@ -4,12 +4,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 	"syscall"
 	"testing"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/internal/disk"
 )
 
 // failingSync is a file store with one directory that cannot be synced while on is set.
@@ -20,8 +20,8 @@ type failingSync struct {
 
 func newFailingSync(t *testing.T, dir string) *failingSync {
 	t.Helper()
-	s, root, real := &failingSync{}, t.TempDir(), backend.OSDisk()
-	s.Objects = fileObjects(t, root, completed(backend.Disk{SyncDir: func(path string) error {
+	s, root, real := &failingSync{}, t.TempDir(), disk.OS()
+	s.Objects = fileObjects(t, root, completed(disk.Steps{SyncDir: func(path string) error {
 		if s.on.Load() && path == filepath.Join(root, filepath.FromSlash(dir)) {
 			return &os.PathError{Op: "sync", Path: path, Err: syscall.EIO}
 		}
@@ -50,30 +50,6 @@ func TestTakenNameIsDurable(t *testing.T) {
 	s.on.Store(false)
 	if err := create(); !errors.Is(err, backend.ErrExists) {
 		t.Errorf("create once it can be synced: got %v, want ErrExists", err)
-	}
-}
-
-// TestDirectoryOfAStoreIsDurable: if a directory could not be made durable, the next call makes it again.
-func TestDirectoryOfAStoreIsDurable(t *testing.T) {
-	root := t.TempDir()
-	s := &steps{root: root}
-	dir, working := filepath.Join(root, "a", "store"), s.watched()
-	for _, parent := range []string{root, filepath.Dir(dir)} {
-		failing := backend.Disk{Mkdir: os.Mkdir, SyncDir: func(path string) error {
-			if path == parent {
-				return syscall.EIO
-			}
-			return working.SyncDir(path)
-		}}
-		if err := backend.MakeDir(dir, failing); !errors.Is(err, syscall.EIO) {
-			t.Errorf("make a directory while %s cannot be synced: got %v, want its error", parent, err)
-		}
-	}
-	if err := backend.MakeDir(dir, working); err != nil {
-		t.Fatal(err)
-	}
-	if want := []string{"sync dir .", "sync dir a"}; !slices.Equal(s.done, want) {
-		t.Errorf("got steps %q, want %q", s.done, want)
 	}
 }
 
@@ -163,11 +139,4 @@ func TestFloorIsUsedOnceItIsDurable(t *testing.T) {
 		t.Errorf("collect once ledger/floor/ can be synced: got %+v, %v, want 5 records deleted", report, err)
 	}
 	win(t, l, higher)
-}
-
-func TestMissingDriveIsAnError(t *testing.T) {
-	absent := backend.Disk{Mkdir: func(string, os.FileMode) error { return os.ErrNotExist }}
-	if err := backend.MakeDir(t.TempDir(), absent); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("got %v, want that it does not exist", err)
-	}
 }

@@ -1,7 +1,6 @@
-package backend_test
+package disk_test
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,7 +8,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/sheaf-go/sheaf/backend"
+	"gocloud.dev/gcerrors"
+
+	"github.com/sheaf-go/sheaf/backend/internal/disk"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
 )
 
@@ -18,7 +19,7 @@ import (
 func TestSegmentInPlaceIsDurable(t *testing.T) {
 	t.Parallel()
 	const key = "segment/7/a"
-	root, disk := t.TempDir(), backend.OSDisk()
+	root, steps := t.TempDir(), disk.OS()
 	var mu sync.Mutex // guards synced and fails
 	var synced []string
 	fails := true
@@ -31,19 +32,19 @@ func TestSegmentInPlaceIsDurable(t *testing.T) {
 		}
 		return nil
 	}
-	disk.SyncDir = note
-	disk.Sync = func(f *os.File) error {
+	steps.SyncDir = note
+	steps.Sync = func(f *os.File) error {
 		if info, err := f.Stat(); err != nil || info.Size() == 0 {
 			return err
 		}
 		return note(f.Name())
 	}
-	objects, ctx := fileObjects(t, root, disk), layout.Unnamed(t.Context(), key)
+	objects, ctx := bucket{openDriver(t, root, steps)}, layout.Unnamed(t.Context(), key)
 	if err := objects.Create(ctx, key, []byte("lost")); err == nil {
 		t.Fatal("a create succeeded although its sync failed")
 	}
-	if _, err := objects.Get(ctx, key, backend.Range{}); !errors.Is(err, backend.ErrNotFound) {
-		t.Errorf("after the failed sync: got %v, want ErrNotFound", err)
+	if _, err := objects.ReadAll(ctx, key); gcerrors.Code(err) != gcerrors.NotFound {
+		t.Errorf("after the failed sync: got %v, want NotFound", err)
 	}
 	synced = nil
 	if err := objects.Create(ctx, key, []byte("whole")); err != nil {
@@ -61,7 +62,7 @@ func TestSegmentInPlaceIsDurable(t *testing.T) {
 	if len(synced) < 2 || filepath.Base(filepath.Dir(filepath.Dir(synced[0]))) != "tmp" || !slices.Contains(synced, filepath.Join(root, "ledger")) {
 		t.Errorf("for the record these were synced: %v", synced)
 	}
-	if err := objects.Create(ctx, "ledger/1", []byte("another")); !errors.Is(err, backend.ErrExists) {
-		t.Errorf("another record of that number: got %v, want ErrExists", err)
+	if err := objects.Create(ctx, "ledger/1", []byte("another")); gcerrors.Code(err) != gcerrors.FailedPrecondition {
+		t.Errorf("another record of that number: got %v, want FailedPrecondition", err)
 	}
 }

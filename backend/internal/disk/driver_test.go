@@ -1,17 +1,15 @@
-package backend_test
+package disk_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 
 	"gocloud.dev/blob"
@@ -19,15 +17,14 @@ import (
 	"gocloud.dev/blob/drivertest"
 	"gocloud.dev/gcerrors"
 
-	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/backend/internal/disk"
 )
 
 // driverHarness describes the file driver to the conformance tests of the blob library.
 type driverHarness struct{ dir string }
 
 func (h driverHarness) MakeDriver(context.Context) (driver.Bucket, error) {
-	return backend.OpenFileDriver(h.dir, backend.OSDisk())
+	return disk.Open(h.dir, disk.Options{})
 }
 
 func (driverHarness) MakeDriverForNonexistentBucket(context.Context) (driver.Bucket, error) {
@@ -56,9 +53,9 @@ func TestFileDriverConformsToBlobLibrary(t *testing.T) {
 }
 
 // openDriver opens a bucket on the file driver.
-func openDriver(t *testing.T, root string, disk backend.Disk) *blob.Bucket {
+func openDriver(t *testing.T, root string, steps disk.Steps) *blob.Bucket {
 	t.Helper()
-	d, err := backend.OpenFileDriver(root, disk)
+	d, err := disk.Open(root, disk.Options{Steps: &steps})
 	if err != nil {
 		t.Fatalf("open driver: %v", err)
 	}
@@ -71,14 +68,25 @@ func openDriver(t *testing.T, root string, disk backend.Disk) *blob.Bucket {
 	return b
 }
 
-// fileObjects opens the objects of Sheaf on the file driver.
-func fileObjects(t *testing.T, root string, disk backend.Disk) backend.Objects {
-	t.Helper()
-	return backend.NewStore(openDriver(t, root, disk)).Objects()
+// bucket writes as the stores of package backend do.
+type bucket struct{ *blob.Bucket }
+
+func uploadOptions() *blob.WriterOptions {
+	return &blob.WriterOptions{ContentType: "application/octet-stream"}
+}
+
+func (b bucket) Put(ctx context.Context, key string, data []byte) error {
+	return b.Upload(ctx, key, bytes.NewReader(data), uploadOptions())
+}
+
+func (b bucket) Create(ctx context.Context, key string, data []byte) error {
+	o := uploadOptions()
+	o.IfNotExist = true
+	return b.Upload(ctx, key, bytes.NewReader(data), o)
 }
 
 func TestFileDriverCopies(t *testing.T) {
-	b := openDriver(t, t.TempDir(), backend.OSDisk())
+	b := openDriver(t, t.TempDir(), disk.OS())
 	ctx := t.Context()
 	for key, data := range map[string]string{"from": "new", "to": "a longer old"} {
 		if err := b.WriteAll(ctx, key, []byte(data), nil); err != nil {
@@ -94,7 +102,7 @@ func TestFileDriverCopies(t *testing.T) {
 }
 
 func TestFileDriverRefusesMetadata(t *testing.T) {
-	b := openDriver(t, t.TempDir(), backend.OSDisk())
+	b := openDriver(t, t.TempDir(), disk.OS())
 	for name, opts := range map[string]*blob.WriterOptions{
 		"metadata":      {Metadata: map[string]string{"a": "b"}},
 		"cache control": {CacheControl: "no-store"},
@@ -124,13 +132,13 @@ func TestKeysMapToFilesAndBack(t *testing.T) {
 		"console/com10":   "console/com10",
 		"grüße/☺":         "grüße/☺",
 	} {
-		got := backend.FileName(key)
+		got := disk.FileName(key)
 		if got != want {
 			t.Errorf("file of %q: got %q, want %q", key, got, want)
 		}
 		var back []string
 		for _, name := range strings.Split(got, "/") {
-			segment, ok := backend.KeySegment(name)
+			segment, ok := disk.KeySegment(name)
 			if !ok {
 				t.Errorf("file %q of %q names no key", got, key)
 			}
@@ -147,10 +155,10 @@ func FuzzKeysMapToFilesAndBack(f *testing.F) {
 		f.Add(name)
 	}
 	f.Fuzz(func(t *testing.T, name string) {
-		if segment, ok := backend.KeySegment(name); ok && backend.FileName(segment) != name {
-			t.Errorf("name %q: got key %q, which is stored as %q", name, segment, backend.FileName(segment))
+		if segment, ok := disk.KeySegment(name); ok && disk.FileName(segment) != name {
+			t.Errorf("name %q: got key %q, which is stored as %q", name, segment, disk.FileName(segment))
 		}
-		for _, segment := range strings.Split(backend.FileName(name), "/") {
+		for _, segment := range strings.Split(disk.FileName(name), "/") {
 			if segment == "" || segment[0] == '.' || strings.ContainsAny(segment, "\\:*?\"<>|\x00") {
 				t.Errorf("key %q is stored as %q", name, segment)
 			}
@@ -161,7 +169,7 @@ func FuzzKeysMapToFilesAndBack(f *testing.F) {
 // TestListSkipsWhatIsNoObject puts files and links of other programs into the tree.
 func TestListSkipsWhatIsNoObject(t *testing.T) {
 	root := t.TempDir()
-	b := openDriver(t, root, backend.OSDisk())
+	b := openDriver(t, root, disk.OS())
 	if err := b.WriteAll(t.Context(), "a/b", []byte("x"), nil); err != nil {
 		t.Fatal(err)
 	}
@@ -193,13 +201,13 @@ func TestListSkipsWhatIsNoObject(t *testing.T) {
 // names.
 func TestDeleteLeavesNoEmptyDirectory(t *testing.T) {
 	root := t.TempDir()
-	objects := fileObjects(t, root, backend.OSDisk())
+	objects := bucket{openDriver(t, root, disk.OS())}
 	for _, key := range []string{"segment/1/deep/a", "segment/2/b"} {
 		if err := objects.Create(t.Context(), key, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := objects.Delete(t.Context(), "segment/1"); err != nil {
+	if err := objects.Delete(t.Context(), "segment/1"); err != nil && gcerrors.Code(err) != gcerrors.NotFound {
 		t.Errorf("delete of a directory's name: %v", err)
 	}
 	if err := objects.Delete(t.Context(), "segment/1/deep/a"); err != nil {
@@ -213,44 +221,5 @@ func TestDeleteLeavesNoEmptyDirectory(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(root, "segment")); err != nil {
 		t.Errorf("segment after its last object: %v, want that it stays", err)
-	}
-}
-
-// TestDeletesRefuseNoCreate: unlike a server, the file driver never refuses a create while deletes empty its directory.
-func TestDeletesRefuseNoCreate(t *testing.T) {
-	t.Parallel()
-	objects := backendtest.Open(t, backend.Local(filepath.Join(t.TempDir(), "store"))).Objects()
-	var wg sync.WaitGroup
-	for i := range 8 {
-		wg.Go(func() {
-			for n := range 100 {
-				key := fmt.Sprintf("segment/7/deep/%d-%d", i, n)
-				if err := objects.Create(t.Context(), key, []byte(key)); err != nil {
-					t.Errorf("create %s: %v", key, err)
-				}
-				if err := objects.Delete(t.Context(), key); err != nil {
-					t.Errorf("delete %s: %v", key, err)
-				}
-			}
-		})
-	}
-	wg.Wait()
-}
-
-// TestKeyThatIsADirectoryIsRefused: a create that can never succeed must not look like a lost race.
-func TestKeyThatIsADirectoryIsRefused(t *testing.T) {
-	objects := fileObjects(t, t.TempDir(), backend.OSDisk())
-	if err := objects.Create(t.Context(), "a/b", nil); err != nil {
-		t.Fatal(err)
-	}
-	for _, key := range []string{"a", "a/b/c"} {
-		err := objects.Create(t.Context(), key, nil)
-		if err == nil || errors.Is(err, backend.ErrExists) || errors.Is(err, backend.ErrUnknown) {
-			t.Errorf("create %s beside a/b: got %v, want a plain error", key, err)
-		}
-	}
-	long := strings.Repeat("x", 300)
-	if err := objects.Create(t.Context(), long, nil); !errors.Is(err, syscall.ENAMETOOLONG) || errors.Is(err, backend.ErrUnknown) {
-		t.Errorf("create of a key of 300 bytes: got %v, want ENAMETOOLONG and no doubt", err)
 	}
 }

@@ -1,0 +1,53 @@
+package disk
+
+import "errors"
+
+// Options say how a directory is opened. The zero value opens it for writing, without a lock.
+type Options struct {
+	ReadOnly bool   // nothing is created, and no lock is taken
+	Owner    *Owner // takes a lock until Close
+	Steps    *Steps // nil for those of the operating system
+}
+
+// Owner is a process that locks a store.
+type Owner struct {
+	Instance string // no other process may use this id
+	Alone    bool   // no other owner may use the store
+}
+
+// Open opens the store in an absolute directory. For writing, it creates a missing directory. If another owner is in the way, the error is a
+// [LockedError].
+func Open(root string, o Options) (*Driver, error) {
+	d := &Driver{root: root, disk: OS()}
+	if o.Steps != nil {
+		d.disk = *o.Steps
+	}
+	if o.ReadOnly {
+		if err := mustBeDir(root); err != nil {
+			return nil, err
+		}
+		return d, nil
+	}
+	err := named(d.disk.makeDir(root))
+	if err == nil && o.Owner != nil {
+		d.lock, err = lockStore(root, o.Owner.Instance, o.Owner.Alone)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if d.temp, err = openTempDir(root); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
+// Close removes the unfinished files, and then frees the lock.
+func (d *Driver) Close() (err error) {
+	if d.temp != nil {
+		err = d.temp.close()
+	}
+	if d.lock != nil {
+		err = errors.Join(err, d.lock.release())
+	}
+	return err
+}
