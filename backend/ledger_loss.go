@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/internal/base/fanout"
 )
 
 // A store may lose objects under a running cluster: a bucket is emptied or made again, or a directory is removed. The
@@ -96,7 +98,7 @@ func missingSegments(ctx context.Context, objects Objects, rec *Record) ([]strin
 		return len(unseen) > 0
 	})
 	keys := slices.Sorted(maps.Keys(unseen))
-	err := inParallel(ctx, getsAtOnce, len(keys), func(ctx context.Context, i int) error {
+	err := fanout.Do(ctx, getsAtOnce, len(keys), func(ctx context.Context, i int) error {
 		_, err := objects.Get(ctx, keys[i], Range{Size: 1})
 		found, err := present(err)
 		if found {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/sheaf-go/sheaf/internal/base/fanout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -41,7 +42,7 @@ func (r Restorer) Continue(ctx context.Context, loaded map[vnode.ID]Loaded, yiel
 		return fmt.Errorf("restore epoch %d: %w", r.Record.Epoch, err)
 	}
 	parts := c.split(r.bytes() / int64(r.parallel()))
-	return inParallel(ctx, r.parallel(), len(parts), func(ctx context.Context, i int) error {
+	return fanout.Do(ctx, r.parallel(), len(parts), func(ctx context.Context, i int) error {
 		return c.load(ctx, parts[i], func(s RestoredSlice) error {
 			l, ok := above[s.Vnode]
 			return yield(s.on(l, ok, r.Record))

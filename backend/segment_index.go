@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/sheaf-go/sheaf/internal/base/varint"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -173,106 +174,56 @@ var errIndex = errors.New("malformed index")
 // parseIndex decodes the index of a segment whose frames take that many bytes. It allocates memory for a number of
 // items only after checking that the remaining bytes can hold them.
 func parseIndex(raw []byte, framed int64) (*segmentIndex, error) {
-	r := indexReader{rest: raw}
+	r := indexReader{varint.NewReader(raw)}
 	x := &segmentIndex{meta: r.meta()}
-	incarnations := make([]uuid.UUID, r.count(len(uuid.UUID{})))
+	incarnations := make([]uuid.UUID, r.Count(len(uuid.UUID{})))
 	for i := range incarnations {
-		r.bytes(incarnations[i][:])
+		r.readInto(incarnations[i][:])
 	}
-	attempts := make([]vnode.Attempt, r.count(3))
+	attempts := make([]vnode.Attempt, r.Count(3))
 	for i := range attempts {
 		attempts[i] = r.attempt()
 	}
-	x.names = make([]string, r.count(1))
+	x.names = make([]string, r.Count(1))
 	for i := range x.names {
 		x.names[i] = r.text()
-		r.check(i == 0 || x.names[i-1] < x.names[i])
+		r.Check(i == 0 || x.names[i-1] < x.names[i])
 	}
 	r.slices(x, incarnations, attempts)
 	r.frames(x, framed)
-	r.check(len(r.rest) == 0)
-	if r.bad {
+	if !r.Done() {
 		return nil, errIndex
 	}
 	return x, nil
 }
 
-// indexReader decodes an index. After the first error bad is set, and all methods return zeros.
-type indexReader struct {
-	rest []byte
-	bad  bool
-}
+// indexReader decodes an index.
+type indexReader struct{ varint.Reader }
 
-func (r *indexReader) check(ok bool) {
-	if !ok {
-		r.bad, r.rest = true, nil
-	}
-}
+func (r *indexReader) readInto(into []byte) { copy(into, r.Bytes(len(into))) }
 
-func (r *indexReader) uint() uint64 {
-	n, size := binary.Uvarint(r.rest)
-	r.check(size > 0)
-	if r.bad {
-		return 0
-	}
-	r.rest = r.rest[size:]
-	return n
-}
-
-// upTo reads an integer that is at most limit.
-func (r *indexReader) upTo(limit uint64) uint64 {
-	n := r.uint()
-	r.check(n <= limit)
-	if r.bad {
-		return 0
-	}
-	return n
-}
-
-// count reads a number of items, each of which takes at least size bytes.
-func (r *indexReader) count(size int) int {
-	n := r.upTo(maxIndex)
-	r.check(n <= uint64(len(r.rest)/size))
-	if r.bad {
-		return 0
-	}
-	return int(n)
-}
-
-func (r *indexReader) bytes(into []byte) {
-	r.check(len(into) <= len(r.rest))
-	if !r.bad {
-		copy(into, r.rest)
-		r.rest = r.rest[len(into):]
-	}
-}
-
-func (r *indexReader) text() string {
-	b := make([]byte, r.count(1))
-	r.bytes(b)
-	return string(b)
-}
+func (r *indexReader) text() string { return string(r.Text()) }
 
 func (r *indexReader) attempt() vnode.Attempt {
-	return vnode.Attempt{Term: r.uint(), Number: r.uint(), Version: r.uint()}
+	return vnode.Attempt{Term: r.Uint(), Number: r.Uint(), Version: r.Uint()}
 }
 
 func (r *indexReader) meta() SegmentMeta {
 	var m SegmentMeta
-	frames := r.uint()
+	frames := r.Uint()
 	if frames > withAfter {
-		frames, m.After = frames-withAfter, vnode.Epoch(r.uint())
-		r.check(m.After != 0)
+		frames, m.After = frames-withAfter, vnode.Epoch(r.Uint())
+		r.Check(m.After != 0)
 	}
-	r.check(frames == zstdFrames || frames == s2Frames)
+	r.Check(frames == zstdFrames || frames == s2Frames)
 	m.Near = frames == s2Frames
-	m.Epoch = vnode.Epoch(r.uint())
-	m.Through = vnode.Epoch(r.uint())
+	m.Epoch = vnode.Epoch(r.Uint())
+	m.Through = vnode.Epoch(r.Uint())
 	m.Attempt = r.attempt()
 	m.Writer.Instance = r.text()
-	r.bytes(m.Writer.Incarnation[:])
-	r.bytes(m.ID[:])
-	m.Capacity = int(r.upTo(vnode.MaxCapacity))
+	r.readInto(m.Writer.Incarnation[:])
+	r.readInto(m.ID[:])
+	m.Capacity = int(r.UpTo(vnode.MaxCapacity))
 	m.App = r.text()
 	return m
 }
@@ -281,7 +232,7 @@ func (r *indexReader) meta() SegmentMeta {
 const sliceColumns = 13
 
 func (r *indexReader) slices(x *segmentIndex, incarnations []uuid.UUID, attempts []vnode.Attempt) {
-	x.slices = make([]SliceInfo, r.count(sliceColumns))
+	x.slices = make([]SliceInfo, r.Count(sliceColumns))
 	column := func(take func(s *SliceInfo)) {
 		for i := range x.slices {
 			take(&x.slices[i])
@@ -289,8 +240,8 @@ func (r *indexReader) slices(x *segmentIndex, incarnations []uuid.UUID, attempts
 	}
 	next := uint64(0)
 	column(func(s *SliceInfo) {
-		next += r.upTo(vnode.MaxCapacity)
-		r.check(next < uint64(x.meta.Capacity))
+		next += r.UpTo(vnode.MaxCapacity)
+		r.Check(next < uint64(x.meta.Capacity))
 		s.Vnode = vnode.ID(next)
 		next++
 	})
@@ -299,17 +250,17 @@ func (r *indexReader) slices(x *segmentIndex, incarnations []uuid.UUID, attempts
 		func(s *SliceInfo) *vnode.SliceID { return &s.Base },
 	} {
 		column(func(s *SliceInfo) { id(s).Activation.Incarnation = item(r, incarnations) })
-		column(func(s *SliceInfo) { id(s).Activation.N = r.uint() })
+		column(func(s *SliceInfo) { id(s).Activation.N = r.Uint() })
 		column(func(s *SliceInfo) { id(s).Attempt = item(r, attempts) })
 	}
-	column(func(s *SliceInfo) { s.From = x.meta.Through - vnode.Epoch(r.upTo(uint64(x.meta.Through))) })
-	column(func(s *SliceInfo) { s.Entries = int(r.upTo(MaxSlice)) })
+	column(func(s *SliceInfo) { s.From = x.meta.Through - vnode.Epoch(r.UpTo(uint64(x.meta.Through))) })
+	column(func(s *SliceInfo) { s.Entries = int(r.UpTo(MaxSlice)) })
 	column(func(s *SliceInfo) {
-		s.bytes[deltas].size = int(r.upTo(MaxSlice))
-		r.check(s.Entries <= s.bytes[deltas].size && (s.Entries > 0) == (s.bytes[deltas].size > 0))
+		s.bytes[deltas].size = int(r.UpTo(MaxSlice))
+		r.Check(s.Entries <= s.bytes[deltas].size && (s.Entries > 0) == (s.bytes[deltas].size > 0))
 	})
-	column(func(s *SliceInfo) { s.bytes[partials].size = int(r.upTo(MaxPartial)) })
-	column(func(s *SliceInfo) { s.bytes[outboxes].size = int(r.upTo(MaxSlice)) })
+	column(func(s *SliceInfo) { s.bytes[partials].size = int(r.UpTo(MaxPartial)) })
+	column(func(s *SliceInfo) { s.bytes[outboxes].size = int(r.UpTo(MaxSlice)) })
 	r.positions(x)
 }
 
@@ -317,37 +268,37 @@ func (r *indexReader) slices(x *segmentIndex, incarnations []uuid.UUID, attempts
 func (r *indexReader) positions(x *segmentIndex) {
 	counts, total := make([]int, len(x.slices)), 0
 	for i := range counts {
-		counts[i] = r.count(1)
+		counts[i] = r.Count(1)
 		total += counts[i]
 	}
-	r.check(total <= len(r.rest)/3)
-	if r.bad {
+	r.Check(total <= r.Len()/3)
+	if r.Failed() {
 		return
 	}
 	all := make([]indexPosition, total)
 	for i := range all {
-		all[i].name = r.uint()
-		r.check(all[i].name < uint64(len(x.names)))
+		all[i].name = r.Uint()
+		r.Check(all[i].name < uint64(len(x.names)))
 	}
 	for i := range all {
-		all[i].at.Generation = r.uint()
+		all[i].at.Generation = r.Uint()
 	}
 	for i := range all {
-		all[i].at.At = r.uint()
+		all[i].at.At = r.Uint()
 	}
 	for i, n := range counts {
 		x.slices[i].positions, all = all[:n:n], all[n:]
 		for j, p := range x.slices[i].positions {
-			r.check(j == 0 || x.slices[i].positions[j-1].name < p.name)
+			r.Check(j == 0 || x.slices[i].positions[j-1].name < p.name)
 		}
 	}
 }
 
 // item reads an index into table and returns the item there.
 func item[T any](r *indexReader, table []T) T {
-	n := r.uint()
-	r.check(n < uint64(len(table)))
-	if r.bad {
+	n := r.Uint()
+	r.Check(n < uint64(len(table)))
+	if r.Failed() {
 		var zero T
 		return zero
 	}
@@ -365,25 +316,25 @@ func (r *indexReader) frames(x *segmentIndex, framed int64) {
 	var counts [payloads]int
 	total := 0
 	for i := range counts {
-		counts[i] = r.count(2 + len(Digest{}))
+		counts[i] = r.Count(2 + len(Digest{}))
 		total += counts[i]
 	}
-	r.check(total*(2+len(Digest{})) <= len(r.rest))
-	if r.bad {
+	r.Check(total*(2+len(Digest{})) <= r.Len())
+	if r.Failed() {
 		return
 	}
 	all := make([]frameInfo, total)
 	for i := range all {
-		all[i].slices = int(r.upTo(vnode.MaxCapacity))
+		all[i].slices = int(r.UpTo(vnode.MaxCapacity))
 	}
 	offset := int64(len(segmentMagic))
 	for i := range all {
-		all[i].stored = int(r.upTo(uint64(framed)))
+		all[i].stored = int(r.UpTo(uint64(framed)))
 		all[i].offset, offset = offset, offset+int64(all[i].stored)
 	}
-	r.check(offset == framed+int64(len(segmentMagic)))
+	r.Check(offset == framed+int64(len(segmentMagic)))
 	for i := range all {
-		r.bytes(all[i].digest[:])
+		r.readInto(all[i].digest[:])
 	}
 	for of, n := range counts {
 		x.frames[of], all = all[:n:n], all[n:]
@@ -406,9 +357,9 @@ func (r *indexReader) fill(x *segmentIndex, of payload) {
 				n++
 			}
 		}
-		r.check(n == f.slices && f.raw > 0 && f.raw/ratio <= f.stored)
+		r.Check(n == f.slices && f.raw > 0 && f.raw/ratio <= f.stored)
 	}
 	for ; next < len(x.slices); next++ {
-		r.check(x.slices[next].bytes[of].size == 0)
+		r.Check(x.slices[next].bytes[of].size == 0)
 	}
 }

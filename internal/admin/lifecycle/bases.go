@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/delta"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -74,7 +75,7 @@ func nextBases(g *groups, sent OnTheirWay, n *backend.Record, attempt vnode.Atte
 			return nil, err
 		}
 		seen := map[string]bool{}
-		err := eachEntry(c.Delta, func(e vnode.Entry) error {
+		err := delta.Each(c.Delta, func(e vnode.Entry) error {
 			if c.Entries++; e.Receipt {
 				return nil
 			}

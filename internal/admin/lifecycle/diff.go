@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/delta"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -64,11 +65,11 @@ func (s Side) differing(ctx context.Context, other *backend.Record, progress Pro
 }
 
 func sortedKeys(g *groups, v vnode.ID) (all []vnode.Entry, err error) {
-	delta, err := g.take(v)
+	entries, err := g.take(v)
 	if err != nil {
 		return nil, err
 	}
-	err = eachEntry(delta, func(e vnode.Entry) error {
+	err = delta.Each(entries, func(e vnode.Entry) error {
 		if !e.Receipt {
 			all = append(all, e)
 		}

@@ -5,11 +5,11 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"slices"
 
 	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/delta"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -34,48 +34,9 @@ func entriesIn(ctx context.Context, objects backend.Objects, rec *backend.Record
 		return backend.Restorer{Objects: objects, Record: rec, Parallel: 1, Bytes: readAtOnce}.Restore(ctx, vnodes, func(s backend.RestoredSlice) error {
 			done++
 			progress.tell("read vnodes", done, int64(len(vnodes)))
-			return Live(s.Deltas)(yield)
+			return delta.Fold(s.Deltas, yield)
 		})
 	}
-}
-
-// Live returns the entries that are left when deltas are applied in their order.
-func Live(deltas [][]byte) Entries {
-	return func(yield func(vnode.Entry) error) error {
-		newer := map[bool]map[string]bool{false: {}, true: {}} // keys, and receipts
-		for i, delta := range slices.Backward(deltas) {
-			err := eachEntry(delta, func(e vnode.Entry) error {
-				if newer[e.Receipt][string(e.Key)] {
-					return nil
-				}
-				if i > 0 {
-					newer[e.Receipt][string(e.Key)] = true
-				}
-				if e.Deleted {
-					return nil
-				}
-				return yield(e)
-			})
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-}
-
-func eachEntry(delta []byte, yield func(vnode.Entry) error) error {
-	for len(delta) > 0 {
-		e, rest, err := vnode.NextEntry(delta)
-		if err == nil {
-			err = yield(e)
-		}
-		if err != nil {
-			return err
-		}
-		delta = rest
-	}
-	return nil
 }
 
 // vnodeOf returns the vnode of an entry. A receipt begins with the hash of its event's key.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/sheaf-go/sheaf/internal/base/varint"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -76,98 +77,43 @@ func (w *writer) slice(s vnode.SliceID) {
 	}
 }
 
-// reader reads a frame. After the first error it returns zero values, and err is set.
+// reader reads a frame.
 type reader struct {
-	b            []byte
-	err          error
+	varint.Reader
 	incarnations []uuid.UUID
 	attempts     []vnode.Attempt
 }
 
-func (r *reader) fail() {
-	r.b = nil
-	if r.err == nil {
-		r.err = ErrMalformed
-	}
-}
+func newReader(frame []byte) reader { return reader{Reader: varint.NewReader(frame)} }
 
-func (r *reader) uint() uint64 {
-	x, n := binary.Uvarint(r.b)
-	if n <= 0 {
-		r.fail()
-		return 0
-	}
-	r.b = r.b[n:]
-	return x
-}
-
-func (r *reader) bool() bool { return r.uint() != 0 }
-
-// count reads the number of items that follow, each of at least size bytes.
-func (r *reader) count(size int) int {
-	n := r.uint()
-	if n > uint64(len(r.b)/size) {
-		r.fail()
-		return 0
-	}
-	return int(n)
-}
-
-func (r *reader) bytes(n int) []byte {
-	if n > len(r.b) {
-		r.fail()
-		return nil
-	}
-	out := r.b[:n]
-	r.b = r.b[n:]
-	return out
-}
+func (r *reader) bool() bool { return r.Uint() != 0 }
 
 // fixed reads 8 bytes, little-endian.
 func (r *reader) fixed() uint64 {
-	if len(r.b) < 8 {
-		r.fail()
-		return 0
+	if b := r.Bytes(8); b != nil {
+		return binary.LittleEndian.Uint64(b)
 	}
-	x := binary.LittleEndian.Uint64(r.b)
-	r.b = r.b[8:]
-	return x
+	return 0
 }
 
-func (r *reader) text() []byte {
-	if len(r.b) == 0 || r.b[0] >= 0x80 || int(r.b[0]) >= len(r.b) { // long or malformed; nearly all texts are short
-		return r.bytes(r.count(1))
-	}
-	n := 1 + int(r.b[0])
-	out := r.b[1:n]
-	r.b = r.b[n:]
-	return out
-}
+func (r *reader) str() string { return string(r.Text()) }
 
-func (r *reader) str() string { return string(r.text()) }
-
-func (r *reader) vnode() vnode.ID {
-	v := r.uint()
-	if v >= vnode.MaxCapacity {
-		r.fail()
-	}
-	return vnode.ID(v)
-}
+func (r *reader) vnode() vnode.ID { return vnode.ID(r.UpTo(vnode.MaxCapacity - 1)) }
 
 func (r *reader) attempt() vnode.Attempt {
-	return vnode.Attempt{Term: r.uint(), Number: r.uint(), Version: r.uint()}
+	return vnode.Attempt{Term: r.Uint(), Number: r.Uint(), Version: r.Uint()}
 }
 
 func (r *reader) header(h *vnode.Header) {
-	h.Origin, h.Generation, h.Version = r.str(), r.uint(), r.uint()
-	h.From, h.To, h.Barrier, h.Epoch, h.Round = r.uint(), r.uint(), r.attempt(), vnode.Epoch(r.uint()), r.uint()
+	h.Origin, h.Generation, h.Version = r.str(), r.Uint(), r.Uint()
+	h.From, h.To, h.Barrier, h.Epoch, h.Round = r.Uint(), r.Uint(), r.attempt(), vnode.Epoch(r.Uint()), r.Uint()
 }
 
-// count4 is count for a number in 4 bytes, little-endian.
+// count4 is Count for a number in 4 bytes, little-endian.
 func (r *reader) count4(size int) int {
-	b := r.bytes(4)
-	if b == nil || int64(binary.LittleEndian.Uint32(b)) > int64(len(r.b)/size) {
-		r.fail()
+	b := r.Bytes(4)
+	if b == nil || int64(binary.LittleEndian.Uint32(b)) > int64(r.Len()/size) {
+		r.Check(false)
 		return 0
 	}
 	return int(binary.LittleEndian.Uint32(b))
@@ -175,35 +121,32 @@ func (r *reader) count4(size int) int {
 
 func (r *reader) slice() vnode.SliceID {
 	var s vnode.SliceID
-	switch i := r.uint(); {
+	switch i := r.Uint(); {
 	case i < uint64(len(r.incarnations)):
 		s.Activation.Incarnation = r.incarnations[i]
 	case i == uint64(len(r.incarnations)):
-		copy(s.Activation.Incarnation[:], r.bytes(16))
+		copy(s.Activation.Incarnation[:], r.Bytes(16))
 		r.incarnations = append(r.incarnations, s.Activation.Incarnation)
 	default:
-		r.fail()
+		r.Check(false)
 	}
-	s.Activation.N = r.uint()
-	switch i := r.uint(); {
+	s.Activation.N = r.Uint()
+	switch i := r.Uint(); {
 	case i < uint64(len(r.attempts)):
 		s.Attempt = r.attempts[i]
 	case i == uint64(len(r.attempts)):
 		s.Attempt = r.attempt()
 		r.attempts = append(r.attempts, s.Attempt)
 	default:
-		r.fail()
+		r.Check(false)
 	}
 	return s
 }
 
 // end returns the error of the whole frame. Bytes that are left over are an error.
 func (r *reader) end(what string) error {
-	if r.err == nil && len(r.b) > 0 {
-		r.err = ErrMalformed
-	}
-	if r.err != nil {
-		return fmt.Errorf("%s: %w", what, r.err)
+	if !r.Done() {
+		return fmt.Errorf("%s: %w", what, ErrMalformed)
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/varint"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -35,10 +36,10 @@ func (e *Epoch) Size() int { return len(e.messages) }
 
 // Each calls yield for each message, until that fails.
 func (e *Epoch) Each(yield func(message []byte) error) error {
-	for r := (reader{rest: e.messages}); len(r.rest) > 0; {
-		message := r.text()
-		if r.err != nil {
-			return r.err
+	for r := varint.NewReader(e.messages); r.Len() > 0; {
+		message := r.Text()
+		if r.Failed() {
+			return errMalformed
 		}
 		if err := yield(message); err != nil {
 			return err
@@ -114,16 +115,16 @@ func Read(ctx context.Context, from backend.Restorer, p backend.Parcel) ([]Epoch
 		return nil, err
 	}
 	var all []Epoch
-	r := reader{rest: body}
-	for len(r.rest) > 0 {
-		e := Epoch{Number: vnode.Epoch(r.number()), Cuts: map[string]uint64{}}
-		for n := r.number(); n > 0 && r.err == nil; n-- {
-			e.takeStoredCut(string(r.text()), r.number())
+	r := varint.NewReader(body)
+	for r.Len() > 0 {
+		e := Epoch{Number: vnode.Epoch(r.Uint()), Cuts: map[string]uint64{}}
+		for n := r.Uint(); n > 0 && !r.Failed(); n-- {
+			e.takeStoredCut(string(r.Text()), r.Uint())
 		}
-		e.messages = r.text()
+		e.messages = r.Text()
 		all = append(all, e)
 	}
-	if n := len(all); r.err != nil || n == 0 || int64(n) != p.Epochs || all[0].Number != p.First || all[n-1].Number != p.Last {
+	if n := len(all); r.Failed() || n == 0 || int64(n) != p.Epochs || all[0].Number != p.First || all[n-1].Number != p.Last {
 		return nil, &backend.CorruptError{Object: p.Key(), Reason: fmt.Sprintf("it does not hold %d epochs from %d to %d", p.Epochs, p.First, p.Last)}
 	}
 	return all, nil
@@ -153,29 +154,3 @@ func appendText(b, text []byte) []byte {
 }
 
 var errMalformed = errors.New("malformed messages in a parcel")
-
-// reader reads a body. After an error nothing is left to read.
-type reader struct {
-	rest []byte
-	err  error
-}
-
-func (r *reader) number() uint64 {
-	x, n := binary.Uvarint(r.rest)
-	if n <= 0 {
-		r.rest, r.err = nil, errMalformed
-		return 0
-	}
-	r.rest = r.rest[n:]
-	return x
-}
-
-func (r *reader) text() (text []byte) {
-	n := r.number()
-	if n > uint64(len(r.rest)) {
-		r.rest, r.err = nil, errMalformed
-		return nil
-	}
-	text, r.rest = r.rest[:n:n], r.rest[n:]
-	return text
-}

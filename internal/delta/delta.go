@@ -1,0 +1,52 @@
+// Package delta reads the encoded changes of a vnode without the types of its app.
+package delta
+
+import (
+	"slices"
+	"unsafe"
+
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Each calls yield for each entry of a delta, until that fails. The bytes of an entry are part of the delta.
+func Each(delta []byte, yield func(vnode.Entry) error) error {
+	for len(delta) > 0 {
+		e, rest, err := vnode.NextEntry(delta)
+		if err == nil {
+			err = yield(e)
+		}
+		if err != nil {
+			return err
+		}
+		delta = rest
+	}
+	return nil
+}
+
+// Fold calls yield for each state and receipt that is left when deltas are applied in their order, until that fails.
+func Fold(deltas [][]byte, yield func(vnode.Entry) error) error {
+	type key struct {
+		bytes   string // points into a delta
+		receipt bool
+	}
+	replaced := map[key]struct{}{}
+	for i, delta := range slices.Backward(deltas) {
+		err := Each(delta, func(e vnode.Entry) error {
+			k := key{unsafe.String(unsafe.SliceData(e.Key), len(e.Key)), e.Receipt}
+			if _, newer := replaced[k]; newer {
+				return nil
+			}
+			if i > 0 {
+				replaced[k] = struct{}{}
+			}
+			if e.Deleted {
+				return nil
+			}
+			return yield(e)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
