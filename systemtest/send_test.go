@@ -236,6 +236,34 @@ func TestBoundOnSentEventsHoldsForTheWholeEpoch(t *testing.T) {
 	})
 }
 
+// Each update sends one event, but that has two keys. Or it sends two with one key each.
+func TestLoopThatMultipliesEndsInAnAppWithSeveralKeys(t *testing.T) {
+	t.Parallel()
+	for name, loop := range map[string][]string{"two events": {"a", "b"}, "two keys": {"a b"}} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, s *store) {
+				var turns atomic.Int64
+				cfg, app := small(), sending(func(turn *sheaf.Turn, _ *int64, _ event) error {
+					if turns.Add(1) > 100_000 {
+						return nil
+					}
+					for _, keys := range loop {
+						sheaf.Send(turn, event{Key: keys})
+					}
+					return nil
+				})
+				app.KeyOf, app.KeysOf = nil, func(keys []string, e event) []string { return append(keys, strings.Fields(e.Key)...) }
+				cfg.SendBytes, app.DeadLetter = 32<<10, func(sheaf.Rejected[event]) {}
+				in := s.far().open(cfg, app)
+				send(t, producer(t, in, "p"), event{Key: "a"})
+				if settle(t, in); turns.Load() > 100_000 {
+					t.Error("the bound has not ended the loop")
+				}
+			})
+		})
+	}
+}
+
 func TestLoopThatMultipliesAtEveryThirdHopEnds(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {

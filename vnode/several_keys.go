@@ -108,10 +108,13 @@ func (a *Actor[K, E, S]) applyToKey(b *Batch[E], hash uint64, place Place[K, S])
 	a.turn.position, a.turn.existed, a.turn.did = b.Position(a.index), existed, 0
 	a.clock.accept()
 	update := a.app.Update
-	if a.poison.careful() {
+	if a.bound.reached(b.Origin, a.turn.view) {
+		update = carefulTurn[K, E, S]{a}.updateOnce
+	} else if a.poison.careful() {
 		update = carefulTurn[K, E, S]{a}.update
 	}
 	err := update(&a.turn, state, b.Items[a.index].Event)
+	a.reportFanOut()
 	if err != nil {
 		err = &KeyError{k, err}
 	}
