@@ -41,7 +41,7 @@ func TestPageOfTheCommandsIsTheirHelp(t *testing.T) {
 		}
 	}
 	if got, err := os.ReadFile(commandsPage); err != nil || string(got) != want {
-		t.Errorf("docs/commands.md differs from the help (error of reading it: %v); write it again with\n%s", err, regenerate)
+		t.Errorf("docs/commands.md differs from the help (read error: %v); write it again with\n%s", err, regenerate)
 	}
 }
 
@@ -60,7 +60,7 @@ func sectionOf(t *testing.T, program string, help func(args ...string) string, s
 		name, about := program+" "+m[1], help("help", m[1])
 		text += "\n### " + name + "\n\n"
 		if first, forwarded := seen[about]; forwarded {
-			text += fmt.Sprintf("The same as [`%s`](#%s).\n", first, strings.ReplaceAll(first, " ", "-"))
+			text += fmt.Sprintf("The same as [%#q](#%s).\n", first, strings.ReplaceAll(first, " ", "-"))
 			continue
 		}
 		seen[about] = name
