@@ -105,11 +105,28 @@ func (w *world) panic(p *process) {
 	n.restore()
 }
 
+// restartLate ends an activation that has just captured. The next one starts from the record before the seal of that capture, and hears of
+// no newer one for a while. Dealers may know the seal by then.
+func (w *world) restartLate(n *simVnode) {
+	if w.quiet || !w.chance(.01) {
+		return
+	}
+	rec, view, life := n.p.rec, n.p.view, n.restores
+	n.deafUntil = w.now + 60*turn
+	w.pending.put(pendingCall{p: n.p, at: w.now + time.Duration(w.r.IntN(30))*turn, call: func() {
+		if n.restores == life {
+			w.sayf("RESTART %s v%d from record %d", w.who(n.p.self), n.id, rec.Seq)
+			w.count("late restart")
+			n.restoreFrom(rec, view)
+		}
+	}})
+}
+
 // reopen opens a source again at its sealed cut, although vnodes may have taken later events.
 func (w *world) reopen(p *process) {
 	i := w.r.IntN(len(p.sources))
 	if s := p.sources[i]; s != nil && !s.done {
-		w.sayf("REOPEN %s of %s at %d", s.name, w.who(p.self), s.rules.Sealed())
+		w.sayf("REOPEN %s of %s at %d", s.name, w.who(p.self), s.sealed)
 		w.count("reopen")
 		p.sources[i] = newSimSource(p, s.simOrigin)
 	}

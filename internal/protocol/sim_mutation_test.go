@@ -17,7 +17,7 @@ const (
 	freedOnAck mutation = "history freed on ack instead of on seal"
 	// All parts learn a record before its creation is known to have won (I1).
 	toldEarly mutation = "told before the create is known"
-	// The first barrier counts for all sources, and captures claim to stand at the cuts (I5).
+	// The first barrier counts for all dealers (I5).
 	unaligned mutation = "no cut check and no alignment"
 	// A capture names the newest slice as its base, and a vnode continues although another state was sealed (I2).
 	noActivations mutation = "no activations"
@@ -37,7 +37,7 @@ const (
 	reachUnchecked mutation = "captures that replace what they do not know"
 	// A capture that replaces slices omits positions that have not changed since the newest of these (I4).
 	positionsLeft mutation = "positions replaced and not written again"
-	// A barrier is accepted at any position of the vnode (I5).
+	// A vnode counts a barrier although a batch before it is missing (I5).
 	barrierAnywhere mutation = "barriers without a position"
 	// The collector keeps only the segments that retained records name, and ignores pins (I9).
 	pinsUnknown mutation = "collection that knows no pins"
@@ -48,21 +48,29 @@ const (
 	nobodyCalled mutation = "nobody is called before a report"
 	// A vnode keeps the unsealed events of a source that has left the assignment (I5).
 	unsealedKept mutation = "unsealed events of a source that has left"
-	// The same, with lanes (I5).
-	leftUnnoticed mutation = "unsealed events of a source that has left its lane"
+	// A vnode takes a late batch of a dealer although another dealer reads one of its sources by now (I5).
+	formerReader mutation = "late events of a former reader"
+	// A vnode takes a batch although it does not know the newest seal that the dealer knows (I4).
+	sealUnawaited mutation = "batches that wait for no seal"
+	// A dealer reads on although the cut of its source has fallen (I4).
+	fallenCutUnseen mutation = "a reader that does not see its cut fall"
+	// A dealer begins a source although the record names another log for it (I4).
+	anyLog mutation = "a reader of any log"
+	// A dealer names a cut while it reads its events again after a repair (I14).
+	cutWhileRedoing mutation = "cuts whose time is not known yet"
 	// A vnode takes a batch of a lane although one before it is missing (I4).
 	lanesWithGaps mutation = "lanes with gaps"
-	// A round does not say behind which positions it begins, so a later activation takes it too (I4).
+	// A round does not say after which positions it begins, so a later activation takes it too (I4).
 	nothingAssumed mutation = "rounds that assume nothing"
-	// A vnode counts a dealer's barrier although it has events behind the cuts (I5).
+	// A vnode counts a dealer's barrier although it has events after the cuts (I5).
 	cutsUnchecked mutation = "barriers without their cuts"
-	// A dealer reads on behind its cuts while a barrier is still to be sent (I5).
+	// A dealer reads on after its cuts while a barrier is still to be sent (I5).
 	pastTheCut mutation = "events that pass a barrier"
 	// Epochs wait for ever for a source without a reader (I15).
 	readerAwaited mutation = "a reader that is awaited for ever"
 	// A vnode keeps its unsealed events after a repair (I4).
 	repairUnheeded mutation = "repairs that no vnode heeds"
-	// A vnode counts a barrier although its position lies above the cut, and its capture claims to stand at the cut (I5).
+	// A dealer names cuts below the positions that vnodes have told it, and the vnodes count its barrier (I5).
 	aheadCounted mutation = "barriers counted beyond their cut"
 	// An instance continues under a record that names another incarnation, and the seal compares only ids (I2).
 	idsAlone mutation = "ids without incarnations"
@@ -78,7 +86,7 @@ const (
 	termsUnnoticed mutation = "captures forgotten with their coordinator"
 	// A coordinator does not notice that another has begun a term (I1).
 	termUnended mutation = "a term that ends unheard"
-	// A source asks for a vnode's position only once, although the question may be lost (liveness).
+	// A dealer asks for a vnode's position only once, although the question may be lost (liveness).
 	askedOnce mutation = "a question that is not asked again"
 
 	// An incarnation that was left out and joins again continues with its old state (I5).
@@ -118,7 +126,7 @@ const (
 	oldBases mutation = "captures that have not heard of the last seal"
 	// A vnode with a wake-up that is due does not ask for an epoch (liveness).
 	dueUnsaid mutation = "wake-ups for which nobody asks"
-	// A cut names the newest time that its source has read, also of events behind the cut (I14).
+	// A cut names the newest time that its source has read, also of events after the cut (I14).
 	timesAhead mutation = "cuts with the times of later events"
 	// A new reader of a source does not know the time of the events before its start (I14).
 	timesForgotten mutation = "readers that begin without a time"
@@ -193,53 +201,57 @@ var mutations = []struct {
 	{deltaSinceCapture, []string{"I4"}, 0},
 	{freedOnAck, []string{"I4"}, 0},
 	{toldEarly, []string{"I1", "I4"}, 1},
-	{unaligned, []string{"I4"}, 0},
-	{noActivations, []string{"I4"}, 0},
-	{floorUnchecked, []string{"I1"}, 32},
+	{unaligned, []string{"I4"}, 1},
+	{noActivations, []string{"I4"}, 1},
+	{floorUnchecked, []string{"I1"}, 319},
 	{noGenerations, []string{"I4"}, 0},
 	{readBackFailed, []string{"I1", "liveness"}, 6},
-	{unboundPartials, []string{"I6"}, 341},
+	{unboundPartials, []string{"I6"}, 9},
 	{tombstonesDropped, []string{"I4"}, 2},
 	{tombstonesUnread, []string{"I4"}, 0},
-	{reachUnchecked, []string{"I4"}, 112},
+	{reachUnchecked, []string{"I4"}, 17},
 	{positionsLeft, []string{"I4"}, 1},
 	{barrierAnywhere, []string{"I4"}, 0},
-	{pinsUnknown, []string{"I9"}, 3},
-	{reportsUnchecked, []string{"I2"}, 26},
+	{pinsUnknown, []string{"I9"}, 1},
+	{reportsUnchecked, []string{"I2"}, 13},
 	{nobodyCalled, []string{"I2"}, 2},
 	{unsealedKept, []string{"I4/I5"}, 3},
-	{leftUnnoticed, []string{"I4"}, 0},
+	{formerReader, []string{"I4/I5"}, 156},
+	{sealUnawaited, []string{"I4"}, 7},
+	{fallenCutUnseen, []string{"I4"}, 22},
+	{anyLog, []string{"I4"}, 179},
+	{cutWhileRedoing, []string{"I14"}, 47},
 	{lanesWithGaps, []string{"I4"}, 1},
-	{nothingAssumed, []string{"I4"}, 443},
-	{cutsUnchecked, []string{"I4"}, 335},
+	{nothingAssumed, []string{"I4"}, 24},
+	{cutsUnchecked, []string{"I4"}, 362},
 	{pastTheCut, []string{"I4"}, 0},
 	{readerAwaited, []string{"liveness"}, 59},
 	{repairUnheeded, []string{"I4"}, 19},
-	{aheadCounted, []string{"I4"}, 1},
+	{aheadCounted, []string{"I4"}, 0},
 	{idsAlone, []string{"I2"}, 1},
 	{restoredEarly, []string{"I2"}, 2},
 	{othersAnswer, []string{"I2"}, 0},
-	{answersFirst, []string{"I8", "liveness"}, 1774},
+	{answersFirst, []string{"I8", "liveness"}, 0},
 	{ownedUnread, []string{"liveness"}, 59},
 	{termsUnnoticed, []string{"liveness"}, 51},
-	{termUnended, []string{"liveness"}, 3},
-	{askedOnce, []string{"liveness"}, 5299},
+	{termUnended, []string{"liveness"}, 5},
+	{askedOnce, []string{"liveness"}, 4},
 	{cameAgain, []string{"I4", "I5"}, 3},
-	{sameTerm, []string{"I1", "I2", "I4", "I5", "I6"}, 3},
+	{sameTerm, []string{"I1", "I2", "I4", "I5", "I6"}, 33},
 	{lossTaken, []string{"I1"}, 2},
-	{openedAgain, []string{"I4 generation"}, 18},
-	{openersUnseen, []string{"I4 generation"}, 2279},
-	{pinnedAgain, []string{"I8 pin"}, 222},
+	{openedAgain, []string{"I4 generation"}, 11},
+	{openersUnseen, []string{"I4 generation"}, 9},
+	{pinnedAgain, []string{"I8 pin"}, 185},
 	{logsMixed, []string{"I4"}, 26},
-	{outboxAgain, []string{"I13"}, 35},
+	{outboxAgain, []string{"I13"}, 66},
 	{nothingParked, []string{"liveness: chains and records"}, 11},
 	{gapsParked, []string{"I13"}, 39},
-	{parcelsSweptEarly, []string{"I9"}, 3},
-	{misreadsUnsaid, []string{"I15"}, 41},
+	{parcelsSweptEarly, []string{"I9"}, 7},
+	{misreadsUnsaid, []string{"I15"}, 167},
 	{versionsHidden, []string{"I10"}, 20},
 	{ownClocks, []string{"I14"}, 7},
 	{clockSetBack, []string{"I14"}, 1},
-	{oldBases, []string{"I14"}, 545},
+	{oldBases, []string{"I14"}, 7},
 	{dueUnsaid, []string{"liveness"}, 7},
 	{timesAhead, []string{"I14"}, 11},
 	{timesForgotten, []string{"I14"}, 30},
@@ -247,27 +259,27 @@ var mutations = []struct {
 	{endUnsaid, []string{"I14"}, 11},
 	{changedRests, []string{"I4"}, 0},
 	{unsealedRests, []string{"I4"}, 0},
-	{oldRests, []string{"I14"}, 570},
+	{oldRests, []string{"I14"}, 599},
 	{dueRests, []string{"I14"}, 7},
 	{sentUnawaited, []string{"I4"}, 0},
 	{sentUncounted, []string{"I18"}, 0},
-	{sentAgain, []string{"I18"}, 4},
+	{sentAgain, []string{"I18"}, 0},
 	{earliestUnsaid, []string{"I18"}, 11},
 	{lastWakeupsEarly, []string{"I18"}, 11},
 	{sentToAnyVersion, []string{"I18"}, 41},
 	{emittedUncounted, []string{"I19"}, 0},
 	{settledEarly, []string{"I19"}, 11},
 	{endedEarly, []string{"I19"}, 0},
-	{storelessKept, []string{"I15"}, 99},
+	{storelessKept, []string{"I15"}, 93},
 	{storelessFollowed, []string{"I15"}, 5973},
-	{storelessJoins, []string{"I15"}, 3},
-	{storelessLeads, []string{"I15"}, 186},
-	{refusedStays, []string{"I15"}, 93},
-	{refusedLeads, []string{"I15"}, 51},
+	{storelessJoins, []string{"I15"}, 57},
+	{storelessLeads, []string{"I15"}, 93},
+	{refusedStays, []string{"I15"}, 270},
+	{refusedLeads, []string{"I15"}, 3},
 	{anyReader, []string{"I4"}, 20},
 	{anyBarrier, []string{"liveness"}, 0},
 	{anyOpener, []string{"I4"}, 0},
 	{anyCoordinator, []string{"liveness"}, 8},
 	{anyCut, []string{"I5", "liveness"}, 0},
-	{anyOwner, []string{"I2"}, 2},
+	{anyOwner, []string{"I2"}, 0},
 }

@@ -1,0 +1,48 @@
+package protocol_test
+
+import (
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// TestRequestsDoNotKeepEpochsFromBeingOpened: a client asks for one name after the other, so that a request always waits. It also asks
+// for names that no record may hold: a record that cannot be written would end the coordinator.
+func TestRequestsDoNotKeepEpochsFromBeingOpened(t *testing.T) {
+	self := vnode.Member{Instance: "a", Incarnation: uuid.New()}
+	rec := &backend.Record{Identity: backend.Identity{Capacity: 1}, Tips: make([]vnode.SliceID, 1)}
+	limits := protocol.CoordinatorLimits{Interval: time.Second, Timeout: time.Second, Retain: 9, Step: 3, Producers: 9, Sources: 1}
+	cluster := protocol.Cluster{Report: protocol.MemberReport{From: self, Claim: backend.Claim{Instance: "a"}}, Placement: protocol.Placement{Static: []string{"a"}}}
+	rules, _ := protocol.NewCoordinatorRules(self, cluster, limits, rec, 0)
+	for _, r := range []protocol.Request{{Producer: strings.Repeat("p", 1000)}, {Producer: "\xff"}, {Source: strings.Repeat("s", 1000)}, {}} {
+		r.From = self
+		rules.Request(r)
+	}
+	refused := 0
+	ask := func() []protocol.Effect {
+		return rules.Request(protocol.Request{Producer: "p", Version: math.MaxUint64})
+	}
+	ask()
+	rules.Want()
+	for n := 0; rules.Open().IsZero(); n++ {
+		if n == 100 {
+			t.Fatal("100 records were created for requests, and no attempt was opened")
+		}
+		ask()
+		for _, e := range rules.Outcome(backend.Won, nil) {
+			if e.Response != nil && e.Response.Err != nil {
+				refused++
+			}
+		}
+	}
+	if refused != 4 {
+		t.Errorf("%d requests were refused, want the 4 with impossible names", refused)
+	}
+}
