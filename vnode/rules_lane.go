@@ -12,7 +12,7 @@ func (r *Rules) deliverLane(h *Header) Step {
 		return r.hold()
 	case !slices.Contains(r.view.Lanes.Dealers, dealer):
 		return Step{Foreign: h.Version == r.view.Assignment.Version} // a former dealer sends nothing once it knows this version
-	case h.Epoch > r.view.Epoch: // it builds on cuts that are not known here, and wake-ups may have to run first (I14)
+	case h.Epoch > r.view.Epoch: // it omits events that are sealed and may be missing here (I4), and wake-ups may have to run first (I14)
 		return r.hold()
 	case r.raise(h.Barrier) && r.holding:
 		r.holding = false

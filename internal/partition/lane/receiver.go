@@ -68,6 +68,8 @@ func (r *Receiver) Reads(dealer, version uint64, l *Load) bool {
 	return !slices.ContainsFunc(l.Bad, func(b Bad) bool { return !r.readBy(dealer, l.Table, b.Source) })
 }
 
+// readBy reports whether the newest table names a dealer as the reader of a source of table t. A former reader's events could lie after
+// a cut that the vnode has counted already (I5).
 func (r *Receiver) readBy(dealer uint64, t *Table, source int) bool {
 	if source >= len(t.Sources) {
 		return false
@@ -103,7 +105,7 @@ func (r *Receiver) Take(l *Load, source int, last uint64) (above uint64) {
 	return above
 }
 
-// At returns a position up to which the vnode has all its events of a source, and none behind.
+// At returns a position up to which the vnode has all its events of a source, and none after.
 func (r *Receiver) At(name string) (at uint64, listed bool) {
 	if i, listed := r.table.Find(name); listed {
 		return max(r.seen[i], r.table.Sources[i].Cut), true
@@ -122,7 +124,7 @@ func (r *Receiver) Positions(dealer uint64) map[string]uint64 {
 	return all
 }
 
-// Beyond reports whether an event was taken that lies behind the cuts of a dealer's barrier.
+// Beyond reports whether an event was taken that lies after the cuts of a dealer's barrier.
 func (r *Receiver) Beyond(dealer uint64, cuts []Mark) bool {
 	for i, at := range r.seen {
 		if s := &r.table.Sources[i]; at == 0 || at <= s.Cut || s.Reader != dealer {
