@@ -16,6 +16,9 @@ import (
 const (
 	simVnodes = 3
 	simLength = 60 // events of each source; the one at position p belongs to vnode p modulo simVnodes
+
+	vnodeRestarts  = 1 // percent of the faulty steps
+	sourceRestarts = 1 // percent of the faulty steps
 )
 
 // TestSourceRulesStayAsReleased runs two sources and the rules of three vnodes through seeded schedules. Messages are lost, repeated and
@@ -132,9 +135,9 @@ func (w *world) post(deliver func()) {
 func (w *world) step() {
 	i, v := w.r.IntN(len(w.sources)), vnode.ID(w.r.IntN(simVnodes))
 	switch {
-	case w.fails(1):
+	case w.fails(vnodeRestarts):
 		w.restore(v)
-	case w.fails(1):
+	case w.fails(sourceRestarts):
 		w.sources[i] = w.newSource(w.sources[i].name)
 	case w.fails(1) && w.fails(30):
 		next := *w.view
