@@ -16,7 +16,15 @@ type Output[M any] struct {
 }
 
 // NewOutput returns an output with messages of type M. The store keeps how far each output is, by name.
-func NewOutput[M any](name string) *Output[M] { return &Output[M]{name, vnode.DefaultCodec[M]()} }
+func NewOutput[M any](name string) *Output[M] {
+	if m, is := any(new(M)).(selfCoded[M]); is {
+		return &Output[M]{name, m.ownCodec()}
+	}
+	return &Output[M]{name, vnode.DefaultCodec[M]()}
+}
+
+// selfCoded is a type of messages that chooses its codec.
+type selfCoded[M any] interface{ ownCodec() Codec[M] }
 
 // Name returns the name of the output.
 func (o *Output[M]) Name() string { return o.name }

@@ -142,6 +142,9 @@ func (o *oracle[K, E, S]) messages(m *model[K, E, S]) error {
 		if err != nil {
 			return err
 		}
+		if o.RejectTo != nil && out.Name == o.RejectTo.Name() {
+			continue // no update emits these
+		}
 		lacks := map[string]int{} // number of times that each message is missing
 		for _, message := range m.emitted[out.Name] {
 			lacks[message]++

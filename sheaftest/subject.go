@@ -18,6 +18,9 @@ func subjectOf[K sheaf.Key, E, S any](app sheaf.App[K, E, S]) subject[K, E, S] {
 	if app.StateCodec == nil {
 		app.StateCodec = vnode.DefaultCodec[S]()
 	}
+	if app.RejectTo != nil && app.DeadLetter == nil {
+		app.DeadLetter = func(sheaf.Rejected[E]) {} // the app expects rejections
+	}
 	return subject[K, E, S]{app}
 }
 

@@ -1,5 +1,13 @@
 package vnode
 
+import (
+	"errors"
+	"fmt"
+
+	"github.com/sheaf-go/sheaf/internal/partition/deadletter"
+	"github.com/sheaf-go/sheaf/internal/partition/lane"
+)
+
 // Rejected is an event that the app refused, or that panicked too often. Err is a [*WakeupError] if it was a wake-up: then the origin is
 // empty, and there is no event.
 type Rejected[E any] struct {
@@ -23,8 +31,40 @@ func (a *Actor[K, E, S]) reject(b *Batch[E], i int, err error) {
 		a.turn.answer(Answer{Position: at, Refused: err})
 		return
 	}
-	a.rejected = append(a.rejected, RejectedOf(b, i, err))
+	a.noteRejected(RejectedOf(b, i, err), &b.Items[i].Event)
 }
+
+// noteRejected keeps a rejection for the instance, and adds its dead letter to the outbox. It is called between turns. The event is nil if
+// there is none.
+func (a *Actor[K, E, S]) noteRejected(r Rejected[E], e *E) {
+	a.rejected = append(a.rejected, r)
+	if w := a.app.DeadLetters; w != nil {
+		a.emitLetter(w.Encode(deadletter.Letter[E]{Source: r.Origin, Generation: r.Generation, Position: r.Position, Event: e, Err: r.Err}, MaxMessage))
+	}
+}
+
+// takeLetter takes item i of a batch, which stands for a record that was rejected on its way here.
+func (a *Actor[K, E, S]) takeLetter(b *Batch[E], i int, l *lane.Letter) {
+	if l.Err != nil {
+		a.noteRejected(RejectedOf(b, i, l.Err), nil)
+	} else if a.app.DeadLetters != nil && l.Message != nil { // while a release that adds the output is rolled out, one end may lack it
+		a.emitLetter(l.Message)
+	}
+}
+
+func (a *Actor[K, E, S]) emitLetter(message []byte) {
+	if err := add(a.outbox, a.app.DeadLetters.Output, encoded{}, &message); err != nil {
+		panic(fmt.Errorf("emit a dead letter: %w", err))
+	}
+	a.outbox.EndTurn(true)
+}
+
+// encoded is the codec of messages that are bytes already.
+type encoded struct{}
+
+func (encoded) ID() string                                   { return "encoded" }
+func (encoded) Append(dst []byte, m *[]byte) ([]byte, error) { return append(dst, *m...), nil }
+func (encoded) Decode([]byte, *[]byte) error                 { return errors.ErrUnsupported }
 
 // tellRejected reports the rejected events of a batch, after all of it is applied and before the vnode answers it. If an update
 // panics before that, the next activation rejects the same events again.

@@ -218,7 +218,7 @@ func (a *Actor[K, E, S]) wakeUntil(due Millis) (ran int) {
 			a.turn.wake = a.turn.wake.Later(cmp.Or(at+1, 1))
 		}
 		if a.endTurn(hash, k, err); err != nil {
-			a.rejected = append(a.rejected, Rejected[E]{Vnode: a.id, Err: &WakeupError{Key: k, At: at.Time(), Err: err}})
+			a.noteRejected(Rejected[E]{Vnode: a.id, Err: &WakeupError{Key: k, At: at.Time(), Err: err}}, nil)
 		}
 	})
 	return ran

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 )
@@ -50,11 +51,23 @@ type Progress struct { //nolint:errname // like io.EOF, it is no failure
 func (p *Progress) Error() string { return fmt.Sprint("no more events up to position ", p.Position) }
 
 // UndecodableError is what Read returns, after the preceding events, for a record that is no event. The record is rejected with this reason.
+// But if Err is an [ErrTryAgain], a failure of the network or the end of a context, the source is opened again, and waits at this record.
 type UndecodableError struct {
 	Position uint64
-	Data     []byte // the record; Sheaf owns it
+	Data     []byte // the record; Sheaf owns it, and Key and Headers
 	Err      error
+	Key      []byte // the record's key, or its subject; nil if the log has none
+	Headers  []Header
 }
+
+// Header is a header of a record. A name may occur several times.
+type Header struct {
+	Name  string
+	Value []byte
+}
+
+// ErrTryAgain is wrapped by a decoder whose failure is not the fault of its record, such as that of a schema registry that is down.
+var ErrTryAgain = errors.New("try again")
 
 func (e *UndecodableError) Error() string {
 	return fmt.Sprintf("the record at position %d cannot be decoded: %v", e.Position, e.Err)

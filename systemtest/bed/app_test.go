@@ -1,6 +1,7 @@
 package bed_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -17,6 +18,7 @@ type event struct {
 	Also    string // another key, or the same, or none
 	N       uint64 // position in its origin, from 1
 	Deletes bool   // the event deletes its keys
+	Refused bool   // the update returns an error; in a source, every second such record cannot be decoded
 }
 
 func (e event) appendKeys(keys []string) []string {
@@ -28,6 +30,11 @@ func (e event) appendKeys(keys []string) []string {
 
 // of returns the event as it looks to one of its keys.
 func (e event) of(key string) event { return event{Key: key, N: e.N, Deletes: e.Deletes} }
+
+// undecodable reports whether the reader of a source rejects the event.
+func (e event) undecodable() bool { return e.Refused && e.N%2 == 0 }
+
+var errRefused = errors.New("the event is refused")
 
 // state is the state of a key. It shows which events were applied since the key was created, how often, and in which order.
 type state struct {
@@ -73,6 +80,9 @@ func appOf(update func(*sheaf.Turn, *state, event) error, outputs ...sheaf.Outle
 		Name:   "bed",
 		KeysOf: func(keys []string, e event) []string { return e.appendKeys(keys) },
 		Update: func(turn *sheaf.Turn, s *state, e event) error {
+			if e.Refused {
+				return errRefused
+			}
 			return update(turn, s, e.of(sheaf.KeyOf[string](turn)))
 		},
 		Outputs: outputs,
@@ -153,6 +163,7 @@ func (o *origin) event(n uint64) event {
 	if !o.plain && x>>36%3 == 0 {
 		e.Also = o.key(int(x >> 40 % keysPerOrigin))
 	}
+	e.Refused = !o.plain && x>>48%29 == 0
 	return e
 }
 
@@ -160,6 +171,9 @@ func (o *origin) event(n uint64) event {
 func (o *origin) compute(n uint64) {
 	for ; o.known < n; o.known++ {
 		e := o.event(o.known + 1)
+		if e.Refused {
+			continue
+		}
 		for _, key := range slices.Compact(e.appendKeys(nil)) {
 			o.points[key] = append(o.points[key], after(o.points[key], e))
 		}

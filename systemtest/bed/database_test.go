@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,20 +17,23 @@ import (
 // applied is an output with a message for each event that was applied.
 var applied = sheaf.NewOutput[event]("applied") //nolint:gochecknoglobals // as in a program
 
-// database is the sink of the output, shared by all members. It stores the messages and their last position at once. Calls of former
+// rejected is the output of the dead letters.
+var rejected = sheaf.NewOutput[sheaf.DeadLetter[event]]("rejected") //nolint:gochecknoglobals // as in a program
+
+// database is the sink of an output, shared by all members. It stores the messages and their last position at once. Calls of former
 // coordinators may still arrive.
-type database struct {
+type database[M any] struct {
 	b    *bed
 	down atomic.Bool
 	mu   sync.Mutex // guards the fields below
 	last sheaf.MessagePosition
-	all  []event
+	all  []M
 }
 
 var errDatabase = errors.New("the database fails")
 
 // Resume implements [sheaf.Resumer].
-func (d *database) Resume(ctx context.Context, _ string) (sheaf.MessagePosition, error) {
+func (d *database[M]) Resume(ctx context.Context, _ string) (sheaf.MessagePosition, error) {
 	if err := d.b.sinkFault(ctx); err != nil {
 		return sheaf.MessagePosition{}, err
 	}
@@ -38,7 +43,7 @@ func (d *database) Resume(ctx context.Context, _ string) (sheaf.MessagePosition,
 }
 
 // Emit implements [sheaf.Sink].
-func (d *database) Emit(ctx context.Context, m sheaf.Messages[event]) error {
+func (d *database[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
 	if d.down.Load() {
 		return errLasting
 	}
@@ -60,10 +65,10 @@ func (d *database) Emit(ctx context.Context, m sheaf.Messages[event]) error {
 	return early
 }
 
-// check checks that the messages are those of exactly the events in the states of a result, in the order in which each key got them (I13).
-func (d *database) check(want map[string]state) error {
+// checkApplied checks that the messages are those of exactly the events in the states of a result, in the order in which each key got them (I13).
+func checkApplied(all []event, want map[string]state) error {
 	got := map[string]state{}
-	for _, e := range d.all {
+	for _, e := range all {
 		s := got[e.Key]
 		if err := apply(nil, &s, event{Key: e.Key, N: e.N}); err != nil {
 			return err
@@ -74,6 +79,33 @@ func (d *database) check(want map[string]state) error {
 	}
 	if !maps.Equal(got, want) {
 		return fmt.Errorf("the messages make the states %v, and the last result has %v", got, want)
+	}
+	return nil
+}
+
+// checkRejected checks that the dead letters are those of exactly the refused events up to some cuts: one for a record that could not be
+// decoded, and else one for each key.
+func (o *oracle) checkRejected(all []sheaf.DeadLetter[event], cuts map[string]uint64) error {
+	got, want := map[string]int{}, map[string]int{}
+	for _, d := range all {
+		if d.Event != nil {
+			got[fmt.Sprint(d.Source, " ", d.Position, " ", *d.Event)]++
+		} else {
+			got[fmt.Sprint(d.Source, " ", d.Position, " ", string(d.Data))]++
+		}
+	}
+	for name, cut := range cuts {
+		for n := uint64(1); n <= cut; n++ {
+			switch e := o.origins[name].event(n); {
+			case e.undecodable() && !strings.HasPrefix(name, "r-"):
+				want[fmt.Sprint(name, " ", n, " ", e.Key)]++
+			case e.Refused:
+				want[fmt.Sprint(name, " ", n, " ", e)] += len(slices.Compact(e.appendKeys(nil)))
+			}
+		}
+	}
+	if !maps.Equal(got, want) {
+		return fmt.Errorf("the dead letters are %v, want %v", got, want)
 	}
 	return nil
 }

@@ -63,7 +63,15 @@ func (r *reader) Read(ctx context.Context, into []event, _ []uint64) (int, error
 	n := 0
 	for ; n < min(len(into), 1+r.b.draw(8)) && r.at < r.o.length; n++ {
 		r.at++
-		into[n] = r.o.event(r.at)
+		e := r.o.event(r.at)
+		switch {
+		case r.b.sinksFail() && r.b.draw(20) == 0: // the decoder needs a server that fails with the sinks
+			r.b.count("postponed records", 1)
+			return n, &sheaf.UndecodableError{Position: r.at, Err: sheaf.ErrTryAgain}
+		case e.undecodable():
+			return n, &sheaf.UndecodableError{Position: r.at, Data: []byte(e.Key), Err: errRefused}
+		}
+		into[n] = e
 	}
 	return n, ctx.Err()
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -76,7 +77,7 @@ func (r *reader[E]) put(position uint64, message []byte) error {
 		return nil
 	}
 	r.at = position
-	if err := r.decode(message, &r.events[r.n]); err != nil {
+	if err := r.decodeNext(message); err != nil {
 		return r.pass(&api.UndecodableError{Position: position, Data: slices.Clone(message), Err: err})
 	}
 	r.positions[r.n] = position
@@ -84,6 +85,11 @@ func (r *reader[E]) put(position uint64, message []byte) error {
 		return r.pass(nil)
 	}
 	return nil
+}
+
+func (r *reader[E]) decodeNext(message []byte) (err error) {
+	defer safely.Recover("the codec, or the function of MapFeed,", &err)
+	return r.decode(message, &r.events[r.n])
 }
 
 // pass ends the call of Read with the events so far, and with a note that is no failure. It returns at the next call.

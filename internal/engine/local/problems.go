@@ -14,6 +14,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/waiting"
 )
 
 // Problems keeps the current problems. The beginning and the end of each are logged and added to the timeline.
@@ -100,6 +101,18 @@ func (t *Problems) Slow(kind api.ProblemKind, doing string, why error) (end func
 			t.Fine(doing)
 		}
 	}
+}
+
+// Watch returns a context for calls of a source or a sink. A wait under it, see [waiting.For], is a problem once it takes longer than TellAfter.
+// The function explain gets the reason of the wait, or nil at its end, and returns the error of the problem.
+func (t *Problems) Watch(ctx context.Context, kind api.ProblemKind, doing string, explain func(why error) error) context.Context {
+	return waiting.Watch(ctx, TellAfter, func(why error) {
+		if err := explain(why); why == nil {
+			t.Fine(waitTo + doing)
+		} else {
+			t.waits(kind, waitTo+doing, err)
+		}
+	})
 }
 
 // waits notes that an operation has waited for longer than TellAfter, and for what.

@@ -65,7 +65,7 @@ func (r *Receiver) Reads(dealer, version uint64, l *Load) bool {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(l.Bad, func(b Bad) bool { return !r.readBy(dealer, l.Table, b.Source) })
+	return true
 }
 
 // readBy reports whether the newest table names a dealer as the reader of a source of table t. A former reader's events could lie after
