@@ -149,7 +149,8 @@ func (s releasedServer) bucket() jetstream.KeyValue {
 	return bucket
 }
 
-// markKey returns the key under which v0.2.0 keeps the sink's position in the bucket.
+// markKey returns the key under which v0.2.0 keeps the sink's position in the bucket. Write relies on that layout too, so it must
+// follow if a later release changes the layout.
 func (s releasedServer) markKey() string {
 	return fmt.Sprintf("%.16x.%d", sha256.Sum256([]byte("OUT "+releasetest.Output)), s.out().CachedInfo().Created.UnixNano())
 }

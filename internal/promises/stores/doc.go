@@ -1,12 +1,15 @@
 // Package stores tests that the stores of every release open whole. It has only tests.
 //
-// The folder testdata/RELEASE/SHAPE holds what that release left of one script, run by one process, by a static cluster
-// or by an elastic cluster: the store, and what the sinks had taken. These files never change, and so the script must
-// not. The run ended as in a crash, with the segments of an epoch written and its record not.
+// The folder testdata/RELEASE/NAME holds what that release left of a script at a crash: the store, and what the sinks had
+// taken. These files never change, so a script may only change in ways that still fit them.
 //
-// The writer is in write_test.go. To add a release, run this in a checkout of it, and add its name to releases:
+//	process, static, elastic   one script, run by one process or by a cluster: pins, deleted keys, wake-ups, waiting messages
+//	                           and results, and the segments of an epoch without its record
+//	bank                       events in flight between keys, parked messages, request ids, and a backup of these
+//	feed                       two apps; the second has read half of the first app's feed
+//	sliding, sessions, join,   the open states of package window, with their wake-ups
+//	expiry, timers
 //
-//	go test ./internal/promises/stores -run TestNewStoresOpenWhole -stores.keep testdata/RELEASE
-//
-// The stores of v0.1.0 come from a checkout of commit 3b899bb to which only this folder was added.
+// Release v0.1.0 has only the first row. Each release wrote its stores in a checkout to which only the tests were added.
+// docs/compatibility.md says how to record a new release.
 package stores

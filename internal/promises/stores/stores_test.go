@@ -15,12 +15,13 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
 )
 
 var keep = flag.String("stores.keep", "", "new `directory` in which TestNewStoresOpenWhole keeps the stores that it writes")
 
 // releases lists the folders of testdata, so that a missing one fails.
-var releases = []string{"v0.1.0"}
+var releases = append([]string{"v0.1.0"}, releasetest.Releases()...)
 
 func TestReleasedStoresOpenWhole(t *testing.T) {
 	t.Parallel()
@@ -53,7 +54,7 @@ func TestWaitingMessagesOfAReleaseAreParked(t *testing.T) {
 				_, kill := s.open(t.Context(), t, dir, &to)
 				pass(5 * time.Second)
 				kill()
-				if got := verified(t, dir).Parcels; down && len(got) != 2 {
+				if got := verifiedStore(t, filepath.Join(dir, "store")).Parcels; down && len(got) != 2 {
 					t.Errorf("got the parcels %v, want one for each output", got)
 				}
 			}
@@ -117,7 +118,7 @@ func opensWhole(t *testing.T, s shape, dir string) {
 	wantStates(t, "after the wake-ups", in.Scan(ctx), want)
 	kill()
 
-	verified(t, dir)
+	verifiedStore(t, filepath.Join(dir, "store"))
 	in, _ = s.open(ctx, t, dir, &to)
 	pass(10 * time.Second)
 	wantStates(t, "after the second start", in.Scan(ctx), want)
@@ -125,23 +126,10 @@ func opensWhole(t *testing.T, s shape, dir string) {
 	wantPins(ctx, t, in)
 }
 
-// verified reads every object that a store retains, and returns its newest record.
-func verified(t *testing.T, dir string) *backend.Record {
-	t.Helper()
-	store, err := backend.Local(filepath.Join(dir, "store")).OpenReader(t.Context())
-	must(t, err)
-	defer store.Close()
-	ledger, newest, err := backend.OpenReader(t.Context(), store.Objects())
-	must(t, err)
-	_, err = backend.Verify(t.Context(), store.Objects(), ledger.Retained(t.Context(), newest), func(fault error) { t.Error(fault) })
-	must(t, err)
-	return newest
-}
-
 // wantCrashed checks that a store has the things that the test is about.
 func wantCrashed(t *testing.T, s shape, dir string) {
 	t.Helper()
-	rec, m := verified(t, dir), modelAfter(lastSealed)
+	rec, m := verifiedStore(t, filepath.Join(dir, "store")), modelAfter(lastSealed)
 	unsealed, err := os.ReadDir(filepath.Join(dir, "store", "segment", fmt.Sprintf("%020d", rec.Epoch+1)))
 	must(t, err)
 	owners := slices.Compact(slices.Sorted(slices.Values(rec.Assignment.Owners)))
