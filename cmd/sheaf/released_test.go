@@ -8,20 +8,22 @@ import (
 	"testing"
 )
 
-// TestReleasedJSONKeepsItsFields compares with what v0.1.0 printed about a store of its own. Fields may be added.
+// TestReleasedJSONKeepsItsFields compares with what each release printed about a store of its own. Fields may be added.
 func TestReleasedJSONKeepsItsFields(t *testing.T) {
 	t.Parallel()
-	state := t.TempDir()
-	if err := os.CopyFS(state, os.DirFS("../../internal/promises/stores/testdata/v0.1.0/elastic/store")); err != nil {
-		t.Fatal(err)
-	}
-	for _, args := range [][]string{{"inspect", "--json"}, {"export"}, {"gc", "--dry-run", "--json"}} {
-		released, err := os.ReadFile("testdata/v0.1.0/" + args[0] + ".json")
-		if err != nil {
+	for _, release := range []string{"v0.1.0", "v0.2.0"} {
+		state := t.TempDir()
+		if err := os.CopyFS(state, os.DirFS("../../internal/promises/stores/testdata/"+release+"/elastic/store")); err != nil {
 			t.Fatal(err)
 		}
-		got := call(t, append(args, "--state", state)...).want(t, 0)
-		wantFields(t, args[0], jsonValues(t, got.out), jsonValues(t, string(released)))
+		for _, args := range [][]string{{"inspect", "--json"}, {"export"}, {"gc", "--dry-run", "--json"}} {
+			released, err := os.ReadFile("testdata/" + release + "/" + args[0] + ".json")
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := call(t, append(args, "--state", state)...).want(t, 0)
+			wantFields(t, release+" "+args[0], jsonValues(t, got.out), jsonValues(t, string(released)))
+		}
 	}
 }
 

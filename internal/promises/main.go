@@ -27,7 +27,7 @@ func run(ctx context.Context, args []string) error {
 	}
 	parts := args[1:]
 	if len(parts) == 0 {
-		parts = []string{"api", "commands", "config", "record"}
+		parts = allParts()
 	}
 	var errs []error
 	for _, part := range parts {
@@ -37,65 +37,53 @@ func run(ctx context.Context, args []string) error {
 }
 
 func list(ctx context.Context, part string) error {
-	now, err := current(ctx, part, nil)
+	now, err := observe(ctx, part)
 	if err != nil {
 		return err
 	}
-	_, err = os.Stdout.WriteString(now.String())
+	_, err = os.Stdout.WriteString(now(nil).String())
 	return err
 }
 
 // check compares a part with every release that recorded it.
 func check(ctx context.Context, part string) error {
-	pattern := filepath.Join("internal", "promises", "released", "*", part+".txt")
-	files, err := filepath.Glob(pattern)
-	if err != nil || len(files) == 0 {
-		return errors.Join(fmt.Errorf("check %s: no file matches %s", part, pattern), err)
+	now, err := observe(ctx, part)
+	if err != nil {
+		return fmt.Errorf("check %s: %w", part, err)
+	}
+	releases, err := releasesOf(part)
+	if err != nil {
+		return fmt.Errorf("check %s: %w", part, err)
 	}
 	var errs []error
-	for _, file := range files {
-		if err := checkFile(ctx, part, file); err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", file, err))
+	for _, r := range releases {
+		if broken := r.facts.BrokenBy(now(r.facts)); len(broken) > 0 {
+			errs = append(errs, fmt.Errorf("%s: %d of %d facts no longer hold:\n\t%s", r.file, len(broken), len(r.facts), strings.Join(broken, "\n\t")))
+		} else {
+			fmt.Printf("%s: all %d facts hold\n", r.file, len(r.facts))
 		}
+	}
+	if part == "api" {
+		errs = append(errs, checkAdditions(now, releases[len(releases)-1].facts))
 	}
 	return errors.Join(errs...)
 }
 
-func checkFile(ctx context.Context, part, file string) error {
+// checkAdditions prints the names that the engine has gained since the newest release, and fails unless each is accepted.
+func checkAdditions(now view, newest surface.Facts) error {
+	file := filepath.Join(folder, "accepted.txt")
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	released, err := surface.Parse(string(text))
-	if err != nil {
-		return err
+	added := surface.NewInEngine(now(newest), newest)
+	if wrong := surface.Undecided(added, string(text)); len(wrong) > 0 {
+		return fmt.Errorf("%s does not match the new names of the engine; list each with a reason, or move it below internal/:\n\t%s",
+			file, strings.Join(wrong, "\n\t"))
 	}
-	now, err := current(ctx, part, released)
-	if err != nil {
-		return err
+	fmt.Printf("%s: all %d new names of the engine are accepted\n", file, len(added))
+	for _, name := range added {
+		fmt.Println("\t" + name)
 	}
-	if broken := released.BrokenBy(now); len(broken) > 0 {
-		return fmt.Errorf("%d of %d facts no longer hold:\n\t%s", len(broken), len(released), strings.Join(broken, "\n\t"))
-	}
-	fmt.Printf("%s: all %d facts hold\n", file, len(released))
 	return nil
-}
-
-// current returns the facts of a part that hold now. Types have the names that a release gave them.
-func current(ctx context.Context, part string, released surface.Facts) (surface.Facts, error) {
-	switch part {
-	case "api":
-		packages, err := surface.Load(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return surface.API(packages, released), nil
-	case "commands":
-		return surface.Commands(ctx, "demo", "sheaf")
-	case "config":
-		return surface.Config(), nil
-	case "record":
-		return surface.Record(), nil
-	}
-	return nil, fmt.Errorf("no part %q: want api, commands, config or record", part)
 }

@@ -19,7 +19,7 @@ func Commands(ctx context.Context, programs ...string) (_ Facts, err error) {
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	facts := Facts{}
 	for _, program := range programs {
-		if _, err := output(ctx, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", dir, "./cmd/"+program); err != nil {
+		if err := Build(ctx, dir, program); err != nil {
 			return nil, err
 		}
 		if err := facts.addCommands(ctx, dir, program); err != nil {
@@ -27,6 +27,12 @@ func Commands(ctx context.Context, programs ...string) (_ Facts, err error) {
 		}
 	}
 	return facts, nil
+}
+
+// Build compiles a program of the folder cmd into dir.
+func Build(ctx context.Context, dir, program string) error {
+	_, err := output(ctx, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", dir, "./cmd/"+program)
+	return err
 }
 
 func (f Facts) addCommands(ctx context.Context, dir, program string) error {

@@ -36,28 +36,37 @@ func TestRecordIsAsItsSourceSays(t *testing.T) {
 	}
 }
 
-// TestReleasedConfigsKeepTheirValues reads files that together set every key of v0.1.0.
+// TestReleasedConfigsKeepTheirValues reads the files of each release. Together with those of the earlier releases, they set
+// every key of that release.
 func TestReleasedConfigsKeepTheirValues(t *testing.T) {
-	const dir = "../released/v0.1.0"
 	var set string
-	for _, name := range []string{"in_process", "local", "static", "dynamic"} {
-		text := read(t, filepath.Join(dir, name+".toml"))
-		config, err := backend.Parse([]byte(text))
+	for _, release := range []struct {
+		name  string
+		files []string
+	}{
+		{"v0.1.0", []string{"in_process", "local", "static", "dynamic"}},
+		{"v0.2.0", []string{"added"}},
+	} {
+		dir := filepath.Join("..", "released", release.name)
+		for _, name := range release.files {
+			text := read(t, filepath.Join(dir, name+".toml"))
+			config, err := backend.Parse([]byte(text))
+			if err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
+			if got, err := config.Encode(); err != nil || string(got) != text {
+				t.Errorf("%s, read and written again: got\n%s(error %v), want\n%s", name, got, err, text)
+			}
+			set += config.String()
+		}
+		released, err := surface.Parse(read(t, filepath.Join(dir, "config.txt")))
 		if err != nil {
-			t.Fatalf("%s: %v", name, err)
+			t.Fatal(err)
 		}
-		if got, err := config.Encode(); err != nil || string(got) != text {
-			t.Errorf("%s, read and written again: got\n%s(error %v), want\n%s", name, got, err, text)
-		}
-		set += config.String()
-	}
-	released, err := surface.Parse(read(t, filepath.Join(dir, "config.txt")))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for subject := range released {
-		if key, ok := strings.CutPrefix(subject, "key "); ok && !strings.Contains(set, key+" = ") {
-			t.Errorf("no file sets %s", key)
+		for subject := range released {
+			if key, ok := strings.CutPrefix(subject, "key "); ok && !strings.Contains(set, key+" = ") {
+				t.Errorf("no file up to %s sets %s", release.name, key)
+			}
 		}
 	}
 }

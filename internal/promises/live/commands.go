@@ -1,0 +1,130 @@
+package live
+
+import (
+	"archive/zip"
+	"context"
+	"errors"
+	"fmt"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/sheaf-go/sheaf/internal/promises/surface"
+	"github.com/sheaf-go/sheaf/monitor"
+)
+
+// The stores that the commands work on, from the root of the module.
+const (
+	releasedStores = "internal/promises/stores/testdata/v0.2.0"
+	storeOfFormat1 = "cmd/sheaf/testdata/format1.zip"
+)
+
+// commandLines returns the command lines whose output is listed, in the order in which they run. They run in a folder with
+// copies of the stores of v0.2.0, and with the store of format 1 in "old". "> FILE" saves the output.
+func commandLines() []string {
+	return []string{
+		"sheaf version --json",
+		"sheaf inspect --json --state bank/store",
+		"sheaf inspect --json --state elastic/store",
+		"sheaf inspect --json --state feed/first",
+		"sheaf inspect --json --state feed/second",
+		"sheaf verify --json --state bank/store",
+		"sheaf export --state process/store",
+		"sheaf export --raw --state bank/store > raw",
+		"sheaf import --json --from raw --state imported",
+		"sheaf get --json --state process/store account-05",
+		"sheaf diff --json --state process/store --pin early --other-pin late",
+		"sheaf backup --json --state bank/store --to bank/backups --keep 1",
+		"sheaf backups --json --state bank/backups",
+		"sheaf restore --json --from bank/backups --state restored",
+		"sheaf backup --json --state feed/first --to feed/backups",
+		"sheaf restore --json --from feed/backups --state feed/restored",
+		"sheaf fork --json --state process/store --to forked",
+		"sheaf rescale --json --state forked --vnodes 3",
+		"sheaf adopt --json --state elastic/store --cluster sheaf",
+		"sheaf upgrade --json --state old --to upgraded",
+		"sheaf pin --json --state process/store --name now",
+		"sheaf unpin --json --state process/store --name now",
+		"sheaf skip-output --json --state bank/store --name receipts --epoch 5 --message 1",
+		"sheaf resend-output --json --state bank/store --name receipts --epoch 1",
+		"sheaf skip-event --json --state process/store --source orders --position 1000",
+		"sheaf inspect --json --state process/store",
+		"sheaf inspect --json --state bank/store",
+		"sheaf reopen-source --json --state process/store --source opening",
+		"sheaf forget-source --json --state process/store --source opening",
+		"sheaf forget-source --json --state bank/store --source sheaf:sent",
+		"sheaf set-time-back --json --state process/store --to 1999-01-01T00:00:00Z",
+		"sheaf drop-output --json --state process/store --name notices",
+		"sheaf rollback --json --state static/store --pin early",
+		"sheaf gc --json --state process/store --retain 2",
+	}
+}
+
+// CommandJSON builds the programs, runs each command that prints JSON, and lists the fields of its output.
+func CommandJSON(ctx context.Context) (_ surface.Facts, err error) {
+	dir, err := os.MkdirTemp("", "sheaf-promises-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	sh := shell{surface.Facts{}, dir}
+	if err := errors.Join(surface.Build(ctx, dir, "sheaf"), surface.Build(ctx, dir, "demo"), sh.copyStores()); err != nil {
+		return nil, err
+	}
+	for _, line := range commandLines() {
+		if err := sh.add(ctx, line, nil); err != nil {
+			return nil, err
+		}
+	}
+	for range 2 { // the second run says where it has resumed
+		if err := sh.add(ctx, "demo run --json --state flights", []string{"cut", "resumed_from", "resumed_from.cut"}); err != nil {
+			return nil, err
+		}
+	}
+	return sh.facts, withInstance(ctx, func(in *instance) error {
+		server := httptest.NewServer(monitor.Handler(in, monitor.Options{}))
+		defer server.Close()
+		return sh.add(ctx, "sheaf status --json "+server.URL, statusFields())
+	})
+}
+
+// shell runs the programs in a folder that also holds them.
+type shell struct {
+	facts surface.Facts
+	dir   string
+}
+
+func (s shell) copyStores() error {
+	packed, err := zip.OpenReader(storeOfFormat1)
+	if err != nil {
+		return err
+	}
+	defer packed.Close()
+	return errors.Join(os.CopyFS(s.dir, os.DirFS(releasedStores)), os.CopyFS(filepath.Join(s.dir, "old"), packed))
+}
+
+// add runs a command line, and adds the fields of its output under the name of the command.
+func (s shell) add(ctx context.Context, line string, within []string) error {
+	const troubled = 3 // the exit code of sheaf status if the cluster has a problem, as that of withInstance has
+	line, file, saves := strings.Cut(line, " > ")
+	words := strings.Fields(line)
+	var notes strings.Builder
+	cmd := exec.CommandContext(ctx, filepath.Join(s.dir, words[0]), words[1:]...)
+	cmd.Dir, cmd.Stderr = s.dir, &notes
+	out, err := cmd.Output()
+	if err != nil && (words[1] != "status" || cmd.ProcessState.ExitCode() != troubled) {
+		return fmt.Errorf("run %s: %w\n%s", line, err, &notes)
+	}
+	if saves {
+		if err := os.WriteFile(filepath.Join(s.dir, file), out, 0o666); err != nil {
+			return err
+		}
+	}
+	command := strings.Join(words[:2], " ")
+	if words[2] == "--raw" {
+		command += " --raw"
+	}
+	return shape{s.facts, "json " + command, within}.addAll(out)
+}
