@@ -45,7 +45,7 @@ func TestReleasedConfigsKeepTheirValues(t *testing.T) {
 		files []string
 	}{
 		{"v0.1.0", []string{"in_process", "local", "static", "dynamic"}},
-		{"v0.2.0", []string{"added"}},
+		{"v0.2.0", []string{"local", "dynamic"}},
 	} {
 		dir := filepath.Join("..", "released", release.name)
 		for _, name := range release.files {
