@@ -1,13 +1,19 @@
 package peers_test
 
 import (
+	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
@@ -18,16 +24,27 @@ const kafkaEvents = 1 << 20
 
 type charge struct{ Card, Cents int }
 
-// BenchmarkKafka reads a backlog of JSON records from a broker in the process, and keeps a sum for each of 10,000 keys. The bare client does
+// BenchmarkKafka reads a backlog of JSON records from Apache Kafka, and keeps a sum for each of 10,000 keys. The bare client does
 // that in one goroutine with a map, and Sheaf until the last event is sealed on a local disk. The ratio should be at least 0.8.
+//
+// The broker is that of `.ci/servers --only kafka run`, in SHEAF_KAFKA_BROKERS. Without it, the rows are named broker=kfake, and use a
+// broker in the process.
 func BenchmarkKafka(b *testing.B) {
+	brokers, kind := os.Getenv("SHEAF_KAFKA_BROKERS"), "apache"
+	if brokers == "" {
+		fake := kfake.MustCluster(kfake.NumBrokers(1))
+		defer fake.Close()
+		brokers, kind = fake.ListenAddrs()[0], "kfake"
+	}
+	seeds := kgo.SeedBrokers(strings.Split(brokers, ",")...)
 	for _, partitions := range []int32{1, 64, 512} {
-		b.Run(fmt.Sprint("partitions=", partitions), func(b *testing.B) {
-			seeds := filledBroker(b, partitions)
+		b.Run(fmt.Sprintf("broker=%s/partitions=%d", kind, partitions), func(b *testing.B) {
+			topic := filledTopic(b, seeds, partitions)
+			sumWithClient(b, seeds, topic) // warms the broker up
 			var bare, through time.Duration
 			for b.Loop() {
-				bare += sumWithClient(b, seeds)
-				through += sumWithSheaf(b, seeds)
+				bare += sumWithClient(b, seeds, topic)
+				through += sumWithSheaf(b, seeds, topic)
 			}
 			b.ReportMetric(float64(b.N)*kafkaEvents/bare.Seconds(), "client-events/s")
 			b.ReportMetric(float64(b.N)*kafkaEvents/through.Seconds(), "sheaf-events/s")
@@ -36,29 +53,40 @@ func BenchmarkKafka(b *testing.B) {
 	}
 }
 
-func filledBroker(b *testing.B, partitions int32) kgo.Opt {
-	broker := kfake.MustCluster(kfake.NumBrokers(1), kfake.SeedTopics(partitions, "charges"))
-	b.Cleanup(broker.Close)
-	seeds := kgo.SeedBrokers(broker.ListenAddrs()...)
-	client, err := kgo.NewClient(seeds, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+// filledTopic returns a new topic with the backlog.
+func filledTopic(b *testing.B, seeds kgo.Opt, partitions int32) string {
+	client, err := kgo.NewClient(seeds, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1))
 	if err != nil {
 		b.Fatal(err)
 	}
-	defer client.Close()
+	topic, create, remove := "sheaf-bench-"+rand.Text(), kmsg.NewPtrCreateTopicsRequest(), kmsg.NewPtrDeleteTopicsRequest()
+	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: partitions, ReplicationFactor: -1}}
+	remove.TopicNames, remove.Topics = []string{topic}, []kmsg.DeleteTopicsRequestTopic{{Topic: &topic}}
+	b.Cleanup(func() {
+		_, _ = remove.RequestWith(context.Background(), client) // a topic that stays only takes space
+		client.Close()
+	})
+	created, err := create.RequestWith(b.Context(), client)
+	if err == nil {
+		err = kerr.ErrorForCode(created.Topics[0].ErrorCode)
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
 	var produced kgo.FirstErrPromise
 	for i := range int32(kafkaEvents) {
 		value := fmt.Appendf(nil, `{"Card":%d,"Cents":%d}`, i%10_000, i%97)
-		client.Produce(b.Context(), &kgo.Record{Topic: "charges", Partition: i / 256 % partitions, Value: value}, produced.Promise())
+		client.Produce(b.Context(), &kgo.Record{Topic: topic, Partition: i / 256 % partitions, Value: value}, produced.Promise())
 	}
 	if err := produced.Err(); err != nil {
 		b.Fatal(err)
 	}
-	return seeds
+	return topic
 }
 
-func sumWithClient(b *testing.B, seeds kgo.Opt) time.Duration {
+func sumWithClient(b *testing.B, seeds kgo.Opt, topic string) time.Duration {
 	began, sums := time.Now(), map[int]int{}
-	client, err := kgo.NewClient(seeds, kgo.ConsumeTopics("charges"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	client, err := kgo.NewClient(seeds, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -80,7 +108,7 @@ func sumWithClient(b *testing.B, seeds kgo.Opt) time.Duration {
 	return time.Since(began)
 }
 
-func sumWithSheaf(b *testing.B, seeds kgo.Opt) time.Duration {
+func sumWithSheaf(b *testing.B, seeds kgo.Opt, topic string) time.Duration {
 	in, err := sheaf.Open(b.Context(), sheaf.Config{State: backend.Local(b.TempDir())}, sheaf.App[int, charge, int]{
 		Name:   "charges",
 		KeyOf:  func(c charge) int { return c.Card },
@@ -90,7 +118,7 @@ func sumWithSheaf(b *testing.B, seeds kgo.Opt) time.Duration {
 		b.Fatal(err)
 	}
 	began := time.Now()
-	topics, err := kafka.Open(b.Context(), kafka.Config{Client: []kgo.Opt{seeds}, Topics: []string{"charges"}}, kafka.FromJSON[charge])
+	topics, err := kafka.Open(b.Context(), kafka.Config{Client: []kgo.Opt{seeds}, Topics: []string{topic}}, kafka.FromJSON[charge])
 	if err != nil {
 		b.Fatal(err)
 	}

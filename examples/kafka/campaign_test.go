@@ -6,11 +6,13 @@ import (
 	"flag"
 	"maps"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/examples/internal/campaign"
@@ -20,7 +22,11 @@ var duration = flag.Duration("campaign", 0, "kill the join every 5 s for so long
 
 func TestMain(m *testing.M) {
 	campaign.Main(m, func(c sheaf.Config, args []string) error {
-		return join(context.Background(), c, kgo.SeedBrokers(args[0]))
+		client := []kgo.Opt{kgo.SeedBrokers(strings.Split(args[0], ",")...)}
+		if len(args) > 1 {
+			client = append(client, kgo.SASL(plain.Auth{User: args[1], Pass: args[2]}.AsMechanism()))
+		}
+		return join(context.Background(), c, client...)
 	})
 }
 
@@ -34,7 +40,7 @@ func TestJoinSurvivesKills(t *testing.T) {
 		for _, topic := range []string{"orders", "payments", "sales"} {
 			c.must(c.broker.CreateTopic(topic, 32, nil))
 		}
-		return campaign.World{Args: []string{campaign.Address(port)}, Patience: patience, Start: c.startBroker, Stop: stop, Produce: c.produce, Read: c.read}
+		return campaign.World{Args: []string{campaign.Address(port)}, Patience: patience, Start: c.startBroker, Stop: stop, Produce: producer(t, campaign.Address(port)), Read: c.read}
 	})
 }
 
@@ -58,19 +64,22 @@ func (c *cluster) startBroker() {
 	c.broker = broker
 }
 
-func (c *cluster) produce(parts map[string][]campaign.Sale, commit bool) error {
-	var records []*kgo.Record
-	for topic, sales := range parts {
-		for _, s := range sales {
-			value, _ := json.Marshal(s)
-			records = append(records, &kgo.Record{Topic: topic, Key: value, Value: value})
+// producer returns the function Produce of a world.
+func producer(t *testing.T, seeds ...string) func(map[string][]campaign.Sale, bool) error {
+	return func(parts map[string][]campaign.Sale, commit bool) error {
+		var records []*kgo.Record
+		for topic, sales := range parts {
+			for _, s := range sales {
+				value, _ := json.Marshal(s)
+				records = append(records, &kgo.Record{Topic: topic, Key: value, Value: value})
+			}
 		}
+		return transact(t.Context(), seeds, records, kgo.TransactionEndTry(commit))
 	}
-	return c.transact(records, kgo.TransactionEndTry(commit))
 }
 
-func (c *cluster) transact(records []*kgo.Record, commit kgo.TransactionEndTry) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(campaign.Address(c.port)), kgo.TransactionalID("world"))
+func transact(ctx context.Context, seeds []string, records []*kgo.Record, commit kgo.TransactionEndTry) error {
+	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.TransactionalID("world"))
 	if err != nil {
 		return err
 	}
@@ -79,14 +88,14 @@ func (c *cluster) transact(records []*kgo.Record, commit kgo.TransactionEndTry) 
 		return err
 	}
 	began := time.Now()
-	if err := client.ProduceSync(c.Context(), records...).FirstErr(); err != nil {
+	if err := client.ProduceSync(ctx, records...).FirstErr(); err != nil {
 		return err
 	}
 	if time.Since(began) > 900*time.Millisecond { // the app's Lateness covers a second on the way to the log
 		commit = kgo.TryAbort
 	}
 	<-time.After(500 * time.Millisecond)
-	return client.EndTransaction(c.Context(), commit)
+	return client.EndTransaction(ctx, commit)
 }
 
 // read returns the committed records of a topic, by the client's own consumer.

@@ -26,7 +26,8 @@ type Sale struct {
 type World struct {
 	Args        []string // for the join's process
 	Patience    time.Duration
-	Start, Stop func() // the broker, which runs at first
+	Start, Stop func()                // the only broker, which runs at first; nil with Harm
+	Harm        func(until time.Time) // disturbs some of several brokers, and leaves them all running
 	// Produce writes orders and payments by the name of their log, and takes half a second. Without commit, they must not count.
 	Produce func(parts map[string][]Sale, commit bool) error
 	Read    func(log string) []Sale // "orders", "payments" or "sales"
@@ -56,8 +57,11 @@ func (w World) run(t *testing.T, duration time.Duration, configs ...backend.Conf
 	defer producing.Wait()
 	end, kills := time.Now().Add(duration), 0
 	producing.Go(func() { w.produce(t, end.Add(-5*time.Second)) })
+	if w.Harm != nil {
+		producing.Go(func() { w.Harm(end) })
+	}
 	for tick := time.Tick(5 * time.Second); time.Now().Before(end); kills++ {
-		if kills%12 == 4 {
+		if w.Stop != nil && kills%12 == 4 {
 			<-time.After(rand.N(2 * time.Second))
 			w.Stop()
 			<-time.After(w.Patience + 2*time.Second)
