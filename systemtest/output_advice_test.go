@@ -21,7 +21,7 @@ func TestFullBacklogEndsAsAdvised(t *testing.T) {
 		"Config.Backlog,":      func(c *sheaf.Config) { c.Backlog = 3 },
 		"Config.BacklogBytes,": func(c *sheaf.Config) { c.BacklogBytes = 20 },
 	} {
-		for _, advice := range []string{"mend the sink", "raise " + limit, "sheaf drop-output"} {
+		for _, advice := range []string{"fix the sink", "raise " + limit, "sheaf drop-output"} {
 			t.Run(limit+advice, func(t *testing.T) {
 				bubble(t, func(t *testing.T, s *store) {
 					cfg, sink := small(), &memory{fail: errSinkDown}
@@ -34,7 +34,7 @@ func TestFullBacklogEndsAsAdvised(t *testing.T) {
 						t.Fatalf("an epoch was sealed, though this waits: %+v", in.Status().Outputs)
 					}
 					switch problemWith(t, in, advice); advice {
-					case "mend the sink":
+					case "fix the sink":
 						sink.failWith(nil)
 					case "sheaf drop-output":
 						s.dropOutput("words")

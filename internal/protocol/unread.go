@@ -57,9 +57,9 @@ func (u *unreadSources) deadlines(a vnode.Assignment) (at []time.Duration) {
 
 // unread returns the error for a source without a reader.
 func unread(s vnode.SourceOwner) error {
-	const goOn = "or epochs go on without it in a few seconds"
+	const otherwise = "or epochs continue without it in a few seconds"
 	if s.Log == "" {
-		return fmt.Errorf("resumable producer %q is open nowhere since its member restarted or died: open it again, %s", s.Source, goOn)
+		return fmt.Errorf("resumable producer %q is open nowhere since its member restarted or died: open it again, %s", s.Source, otherwise)
 	}
-	return fmt.Errorf("no member reads source %q since its reader restarted or died: attach it again, with log %q, %s", s.Source, s.Log, goOn)
+	return fmt.Errorf("no member reads source %q since its reader restarted or died: attach it again, with log %q, %s", s.Source, s.Log, otherwise)
 }
