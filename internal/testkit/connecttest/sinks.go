@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -55,11 +56,16 @@ func Messages(after int, numbers ...int) sheaf.Messages[Number] {
 	return m
 }
 
-// Resumed returns a sink after it has named the position of a number, if it stores any.
+// Resumed returns a sink after it has named the position of a number, if it stores any. Like an instance, it asks again after an error: a
+// new server may need some seconds.
 func (a *App) Resumed(s sheaf.Sink[Number], at int) sheaf.Sink[Number] {
 	a.Helper()
 	if r, stores := s.(sheaf.Resumer); stores {
-		if got, err := r.Resume(a.Context(), Output); err != nil || got != Messages(at).After {
+		got, err := r.Resume(a.Context(), Output)
+		for end := time.Now().Add(30 * time.Second); err != nil && time.Now().Before(end); got, err = r.Resume(a.Context(), Output) {
+			<-time.After(100 * time.Millisecond)
+		}
+		if err != nil || got != Messages(at).After {
 			a.Fatalf("resumed at %q, %v; want %q", got, err, Messages(at).After)
 		}
 	}
