@@ -2,9 +2,14 @@ package protovalue
 
 import (
 	"bytes"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
+	"reflect"
+	"unicode/utf16"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protojson"
 )
@@ -21,23 +26,29 @@ func ToJSON[T any](v T) ([]byte, error) {
 	return json.Marshal(json.RawMessage(text)) // without the spaces that protojson adds at random
 }
 
-// FromJSON decodes what [ToJSON] wrote. It ignores fields that T lacks, and refuses null.
+// FromJSON decodes what [ToJSON] wrote. It ignores fields that T lacks. It refuses null, an object without any field of T, and what
+// [CheckUnicode] refuses.
 func FromJSON[T any](text []byte) (v T, err error) {
-	if isNull(text) {
-		return v, errNull
+	if err := check(text); err != nil {
+		return v, err
 	}
 	if Is[T]() {
-		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(text, emptyIn(&v))
-	} else {
-		err = json.Unmarshal(text, &v)
+		m := emptyIn(&v)
+		if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(text, m); err != nil {
+			return v, err
+		}
+		return v, checkKeysOfMessage(text, m.ProtoReflect())
 	}
-	return v, err
+	if err := json.Unmarshal(text, &v); err != nil {
+		return v, err
+	}
+	return v, checkKeys(text, reflect.ValueOf(&v))
 }
 
-// FromStrictJSON is [FromJSON], except that it refuses fields that T lacks.
+// FromStrictJSON is [FromJSON], except that it refuses each field that T lacks, and always accepts an empty object.
 func FromStrictJSON[T any](text []byte) (v T, err error) {
-	if isNull(text) {
-		return v, errNull
+	if err := check(text); err != nil {
+		return v, err
 	}
 	if Is[T]() {
 		err = protojson.Unmarshal(text, emptyIn(&v))
@@ -54,10 +65,51 @@ func FromStrictJSON[T any](text []byte) (v T, err error) {
 	return v, nil
 }
 
-var errNull = errors.New("it is empty or null")
+var (
+	errNull = errors.New("it is empty or null")
+	errUTF8 = errors.New("the text is not UTF-8: encode it as UTF-8")
+)
 
-// isNull reports whether package json would make a zero value of a text, or find none.
-func isNull(text []byte) bool {
-	text = bytes.TrimSpace(text)
-	return len(text) == 0 || string(text) == "null"
+// check refuses the texts that package json would turn into a wrong value without an error.
+func check(text []byte) error {
+	if text = bytes.TrimSpace(text); len(text) == 0 || string(text) == "null" {
+		return errNull
+	}
+	return CheckUnicode(text)
+}
+
+// CheckUnicode refuses JSON that is not UTF-8, or that escapes half of a surrogate pair. Package json replaces both with U+FFFD, so
+// different keys would become one.
+func CheckUnicode(text []byte) error {
+	if !utf8.Valid(text) {
+		return errUTF8
+	}
+	const size = len(`\u0000`)
+	for {
+		i := bytes.IndexByte(text, '\\')
+		if i < 0 {
+			return nil
+		}
+		text = text[i:]
+		switch first := escaped(text); {
+		case !utf16.IsSurrogate(first):
+			text = text[min(2, len(text)):]
+		case utf16.DecodeRune(first, escaped(text[size:])) == utf8.RuneError:
+			return fmt.Errorf("%s is half of a surrogate pair: write the whole character", text[:size])
+		default:
+			text = text[2*size:]
+		}
+	}
+}
+
+// escaped returns the code of the escape \uXXXX at the start of a text; 0 if there is none.
+func escaped(text []byte) rune {
+	var code [2]byte
+	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
+		return 0
+	}
+	if _, err := hex.Decode(code[:], text[2:6]); err != nil {
+		return 0
+	}
+	return rune(code[0])<<8 | rune(code[1])
 }
