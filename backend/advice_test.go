@@ -37,7 +37,7 @@ func TestAdviceForAConfig(t *testing.T) {
 	for _, c := range []struct{ kept, dropped, advice, added string }{
 		{"state.backend='local'", "", "set it", "state.path='d'"},
 		{"state.path='d'", "", `set state.backend = "local"`, "state.backend='local'"},
-		{"", "state.vnode_capacity=70000", "leave the key out", ""},
+		{"state.backend='in_process'", "state.vnode_capacity=70000", "leave the key out", ""},
 		{"state.backend='local'", "state.path='s3://b'", "give a directory", "state.path='d'"},
 		{member + "cluster.weight=2", "", `set state.discovery = "dynamic"`, "state.discovery='dynamic'"},
 		{member, "cluster.weight=2", "remove it", ""},

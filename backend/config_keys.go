@@ -132,5 +132,8 @@ func (c Config) Encode() ([]byte, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("encode config: %w", err)
 	}
+	if out.Len() == 0 { // Parse refuses an empty file
+		fmt.Fprintf(&out, "[state]\nbackend = %q\n", c.Backend)
+	}
 	return []byte(out.String()), nil
 }

@@ -31,6 +31,8 @@ func Load(path string) (Config, error) {
 // and [cluster.limits], and validates it. It reports all errors at once: unknown keys, wrong types, and the errors of
 // [Config.Validate]. A key in the file counts as set even if it has the default value. Each error about a key is a
 // [*ConfigError]. The value { env = "NAME" } stands for the value of an environment variable.
+//
+// A file without any key is refused: a failed copy or template must not move the state into memory.
 func Parse(data []byte) (Config, error) {
 	var doc map[string]any // a struct would make the decoder stop at the first wrong type
 	if err := toml.Unmarshal(data, &doc); err != nil {
@@ -41,6 +43,9 @@ func Parse(data []byte) (Config, error) {
 	ch.read("", doc)
 	if err := ch.run(); err != nil {
 		return Config{}, err
+	}
+	if len(ch.file) == 0 {
+		return Config{}, &ConfigError{"state.backend", "", "is missing, and the file sets no other key", `restore the file, or set it to "in_process" for state in memory`}
 	}
 	return c, nil
 }

@@ -62,7 +62,7 @@ func fileConfigs() map[string]backend.Config {
 	constellation.Cluster = backend.Cluster{Listen: "10.0.0.3:7070", Insecure: true}
 
 	return map[string]backend.Config{
-		"empty.toml": {}, "in_process.toml": backend.InProcess(), "local.toml": local, "static.toml": static,
+		"in_process.toml": backend.InProcess(), "local.toml": local, "static.toml": static,
 		"pure_merger.toml": merger, "dynamic.toml": dynamic, "constellation.toml": constellation,
 	}
 }
@@ -244,4 +244,17 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("parse %q: %v\nencoded %s\nagain %v, %v", data, c, encoded, again, err)
 		}
 	})
+}
+
+func TestFileWithoutAKeyIsRefused(t *testing.T) {
+	for _, text := range []string{"", "\ufeff", " \r\n", "# rendered from a template\n", "[state]\n", "[state.storage]\n[cluster]\n"} {
+		_, err := backend.Parse([]byte(text))
+		if wrong, is := errors.AsType[*backend.ConfigError](err); !is || wrong.Key != "state.backend" {
+			t.Errorf("%q: got %v, want an error about state.backend", text, err)
+		}
+	}
+	text, err := backend.Config{}.Encode()
+	if c, errParse := backend.Parse(text); err != nil || errParse != nil || !c.Equal(backend.InProcess()) {
+		t.Errorf("the zero config through %q: got %v, %v, %v, want state in memory", text, c, err, errParse)
+	}
 }
