@@ -2,9 +2,10 @@ package api
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/passing"
 )
 
 // Source is a log whose events have positions, and that can be read again from any of them: a file, a table, a topic. Positions
@@ -67,7 +68,7 @@ type Header struct {
 }
 
 // ErrTryAgain is wrapped by a decoder whose failure is not the fault of its record, such as that of a schema registry that is down.
-var ErrTryAgain = errors.New("try again")
+var ErrTryAgain = passing.ErrTryAgain
 
 func (e *UndecodableError) Error() string {
 	return fmt.Sprintf("the record at position %d cannot be decoded: %v", e.Position, e.Err)

@@ -17,8 +17,8 @@ import (
 
 // Config holds the options of a handler. The zero Config works. A size or time that is not positive stands for its default.
 type Config[E any] struct {
-	// Decode makes an event of a body of any type, or of one line of application/x-ndjson. Its error goes to the client. By default the body is
-	// JSON without unknown fields, and an array holds several events.
+	// Decode makes an event of a body of any type, or of one line of application/x-ndjson. Its error or panic goes to the client with status
+	// 400, but a [sheaf.ErrTryAgain] makes the status 503. By default the body is JSON without unknown fields, and an array holds several events.
 	Decode func(r *http.Request, body []byte) (E, error)
 	// MaxBody is the largest body in bytes; default 1 MiB.
 	MaxBody int64
@@ -28,7 +28,7 @@ type Config[E any] struct {
 	Keep time.Duration
 	// RequireKey refuses requests without an Idempotency-Key.
 	RequireKey bool
-	// Caller names who sent a request, so that nobody gets an answer by another's key. By default all callers share their keys.
+	// Caller names the sender of a request, so that nobody gets an answer with another sender's key. By default all callers share their keys.
 	Caller func(*http.Request) string
 	// Status returns the HTTP status for an error of the update, from 400 to 599; any other number means 422. List the errors that it looks for
 	// in [sheaf.App].Errors.
@@ -71,6 +71,7 @@ type handler[A any, K sheaf.Key, E any] struct {
 func (h *handler[A, K, E]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	req, wrong := h.config.read(w, r)
 	if wrong != nil {
+		h.log(r, wrong)
 		wrong.write(w)
 		return
 	}
@@ -79,16 +80,20 @@ func (h *handler[A, K, E]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	results := make([]result, 0, len(req.events))
 	for _, o := range h.ask(ctx, req) {
 		one := resultOf(o, h.config.Status)
-		if one.cause != nil {
-			h.config.Logger.Warn("a request has failed", zap.String("path", r.URL.Path), zap.Int("status", one.Status), zap.Error(one.cause))
-		}
-		if one.cause != nil || !req.several {
+		if h.log(r, &one); one.cause != nil || !req.several {
 			one.write(w)
 			return
 		}
 		results = append(results, one)
 	}
 	writeAll(w, results)
+}
+
+// log records a fault of the server, whose reason the client does not get.
+func (h *handler[A, K, E]) log(r *http.Request, of *result) {
+	if of.cause != nil {
+		h.config.Logger.Warn("a request has failed", zap.String("path", r.URL.Path), zap.Int("status", of.Status), zap.Error(of.cause))
+	}
 }
 
 func (h *handler[A, K, E]) ask(ctx context.Context, req request[E]) []sheaf.Outcome[A] {

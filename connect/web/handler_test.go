@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -91,7 +92,7 @@ func TestNothingCountsOfAMalformedRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		in := list(t, backend.Config{})
 		h := web.Events(in, web.Config[int]{MaxBody: 10_000})
-		for _, body := range []string{"", "null", "1 2", "[1,", `[1,"two"]`, "[1,null]"} {
+		for _, body := range []string{"", "null", "1 2", "[1,", "[1", "[1,]", "[1 2]", "[1}", "[1] 2", `[1,"two"]`, "[1,null]"} {
 			post(t, h, body, "400")
 		}
 		post(t, h, "1", "400", key, "")
@@ -123,5 +124,43 @@ func TestRequestWithAnUnknownOutcomeIsSentAgain(t *testing.T) {
 		}
 		post(t, h, "1", "503", key, "b")
 		post(t, h, "1", "200 2\n", key, "b")
+	})
+}
+
+func TestTooManyEventsAreRefusedBeforeAllAreParsed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := web.Events(list(t, backend.Config{}), web.Config[int]{})
+		for media, body := range map[string]string{"application/json": "[" + strings.Repeat("0,", 500_000) + "0]", "application/x-ndjson": strings.Repeat("0\n", 500_000)} {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			post(t, h, body, "413", "Content-Type", media)
+			if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 8<<20 {
+				t.Errorf("%s: the refusal of 1 MB has allocated %d bytes", media, after.TotalAlloc-before.TotalAlloc)
+			}
+		}
+	})
+}
+
+func TestFailingFunctionOfTheUserCostsOneRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in := list(t, backend.Config{})
+		h := web.Events(in, web.Config[int]{
+			Decode: func(_ *http.Request, body []byte) (int, error) {
+				if string(body) == "later" {
+					return 0, fmt.Errorf("%w: registry.internal is down", sheaf.ErrTryAgain)
+				}
+				return int(body[0]) - 'b', nil
+			},
+			Caller: func(r *http.Request) string { return r.Header["User"][0] },
+			Status: func(error) int { panic("oops") },
+		})
+		post(t, h, "", `400 {"status":400,"code":"invalid","detail":"event 1: the decoder panicked`)
+		post(t, h, "later", `503 {"status":503,"code":"unavailable","detail":"the request does not count: send it again later"}`)
+		post(t, h, "d", `503 {"status":503,"code":"unavailable"`, key, "a")
+		post(t, h, "a", `422 {"status":422,"code":"refused"`)
+		post(t, h, "c", "204")
+		if got, _, _, err := in.GetSealed(t.Context(), 0); fmt.Sprint(got) != "[1]" {
+			t.Errorf("sealed are %v, %v", got, err)
+		}
 	})
 }

@@ -68,7 +68,9 @@ func addUp(ctx context.Context, brokers []string, registryURL string, lines chan
 		RejectTo: dead,
 		Outputs: []sheaf.Outlet{
 			sums.To(printing(lines, func(p payment) string { return fmt.Sprintf("%s has %d %s", p.Account, p.Cents, p.Currency) })),
-			dead.To(printing(lines, func(d sheaf.DeadLetter[payment]) string { return fmt.Sprintf("dead: %s at %d is %q", d.Source, d.Position, d.Data) })),
+			dead.To(printing(lines, func(d sheaf.DeadLetter[payment]) string {
+				return fmt.Sprintf("dead: %s at %d is %q", d.Source, d.Position, d.Data)
+			})),
 		},
 	})
 	if err != nil {
