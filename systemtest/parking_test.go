@@ -225,7 +225,7 @@ func TestUpgradeWhileASinkIsDown(t *testing.T) {
 				}
 				if how != "the same type" {
 					runs(0)
-					problemWith(t, old, "keep one of its members until the sink has them, or give them up with sheaf drop-output")
+					problemWith(t, old, "keep one of its members until the sink has them, or discard them with sheaf drop-output")
 				}
 				switch how {
 				case "drop-output":
