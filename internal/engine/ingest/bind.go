@@ -1,0 +1,83 @@
+package ingest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/protocol"
+)
+
+// binder is a source of a connector that depends on what the store knows. For example, it recognizes a former name of its log, or keeps
+// its start position in that name.
+type binder[E any] interface {
+	// Bind returns the source to attach under a name. It gets the logs of the store by the names of their sources, and must not change them.
+	// With seal, attaching returns only when the name of the log is sealed: until then, a restart forgets it.
+	Bind(ctx context.Context, name string, logs map[string]string) (_ api.Source[E], seal bool, _ error)
+}
+
+// binding holds some sources, with each [binder] replaced by its result.
+type binding[E any] struct {
+	sources map[string]api.Source[E]
+	logs    map[string]string // as the binders got them; nil if there was none
+	toSeal  []string
+}
+
+func bind[E any](ctx context.Context, sources map[string]api.Source[E], rec *backend.Record) (binding[E], error) {
+	b := binding[E]{sources: maps.Clone(sources)}
+	for name, s := range sources {
+		unbound, binds := s.(binder[E])
+		if !binds {
+			continue
+		}
+		if b.logs == nil {
+			b.logs = logsOf(rec)
+		}
+		bound, seal, err := unbound.Bind(ctx, name, b.logs)
+		if err != nil {
+			return b, fmt.Errorf("attach source %q: %w", name, err)
+		}
+		if b.sources[name] = bound; seal {
+			b.toSeal = append(b.toSeal, name)
+		}
+	}
+	return b, nil
+}
+
+func logsOf(rec *backend.Record) map[string]string {
+	logs := map[string]string{}
+	for _, s := range rec.Assignment.Sources {
+		logs[s.Source] = s.Log
+	}
+	for _, c := range rec.Cuts {
+		logs[c.Source], _ = protocol.LogOf(rec, c.Source)
+	}
+	return logs
+}
+
+// outdatedBy reports whether a refusal names a log that the binders did not know, since another member has attached it meanwhile.
+func (b binding[E]) outdatedBy(err error) bool {
+	other, refused := errors.AsType[*protocol.LogError](err)
+	return refused && b.logs != nil && other.Log != "" && b.logs[other.Source] != other.Log
+}
+
+// sealNames demands epochs until some sources have cuts, or ctx or the instance ends. The sources stay attached either way.
+func (ss *Sources[K, E]) sealNames(ctx context.Context, names []string) {
+	sealed := func() bool {
+		rec := ss.newest.Load().Rec
+		return !slices.ContainsFunc(names, func(name string) bool { _, has := rec.CutOf(name); return !has })
+	}
+	for !sealed() && ctx.Err() == nil && ss.process.Err() == nil {
+		ss.coordinator.Tell(wire.Hurry{})
+		ss.coordinator.Tell(wire.Want{})
+		wait, cancel := context.WithTimeout(ctx, local.RepeatAfter)
+		_ = ss.process.Await(wait, sealed) // the loop's condition tells why it has returned
+		cancel()
+	}
+}
