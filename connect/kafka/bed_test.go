@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -30,6 +31,7 @@ type bed struct {
 	opts  []kgo.Opt
 	admin *kgo.Client
 	topic string
+	nodes []kmsg.MetadataResponseBroker
 	fake  *kfake.Cluster // nil with real brokers
 	start func()         // starts fake again
 }
@@ -62,7 +64,9 @@ func onFake(t *testing.T, test func(*bed), opts ...kfake.Opt) {
 			return conn, err
 		}
 		b := &bed{T: t, opts: []kgo.Opt{kgo.SeedBrokers("127.0.0.1:1"), kgo.Dialer(dial)}}
-		b.start = func() { b.fake = kfake.MustCluster(append(opts, kfake.Ports(1, 2), kfake.ListenFn(network.Listen))...) }
+		b.start = func() {
+			b.fake = kfake.MustCluster(slices.Concat([]kfake.Opt{kfake.Ports(1, 2), kfake.ListenFn(network.Listen)}, opts)...)
+		}
 		b.start()
 		t.Cleanup(func() {
 			b.fake.Close()
@@ -76,6 +80,9 @@ func onFake(t *testing.T, test func(*bed), opts ...kfake.Opt) {
 func (b *bed) prepare() {
 	b.admin, b.topic = b.client(), "sheaf-test-"+rand.Text()
 	b.createTopic()
+	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(b.Context(), b.admin)
+	b.must(err)
+	b.nodes = resp.Brokers
 }
 
 func (b *bed) must(err error) {
@@ -165,9 +172,10 @@ type adder struct {
 	dead chan sheaf.Rejected[int]
 }
 
-func (b *bed) unfed(dir string) *adder {
+func (b *bed) unfed(dir string) *adder { return b.unfedWith(dir, sheaf.Config{}) }
+
+func (b *bed) unfedWith(dir string, c sheaf.Config) *adder {
 	a := &adder{bed: b, fed: make(chan error, 1), dead: make(chan sheaf.Rejected[int], 10)}
-	var c sheaf.Config
 	if dir != "" {
 		c.State = backend.Local(dir)
 	}
@@ -210,4 +218,89 @@ func (a *adder) awaitProblem(text string) (err error) {
 		return err != nil
 	})
 	return err
+}
+
+// awaitProblemSoon wants a problem within ten seconds.
+func (a *adder) awaitProblemSoon(text string) {
+	a.Helper()
+	began := time.Now()
+	if err := a.awaitProblem(text); time.Since(began) > 10*time.Second {
+		a.Errorf("it took %v to show the problem %v", time.Since(began), err)
+	}
+}
+
+func (a *adder) awaitHealth() {
+	a.Helper()
+	a.await("the end of the problems", func() bool { return len(a.in.Status().Problems) == 0 })
+}
+
+// intercept lets a function answer in the place of kfake, until end is called. If it returns nil, kfake answers.
+func intercept[R kmsg.Request](b *bed, answer func(R) kmsg.Response) (end func()) {
+	var ended atomic.Bool
+	fake := b.fake
+	fake.Control(func(req kmsg.Request) (kmsg.Response, error, bool) {
+		fake.KeepControl()
+		if req, is := req.(R); is && !ended.Load() {
+			resp := answer(req)
+			return resp, nil, resp != nil
+		}
+		return nil, nil, false
+	})
+	return func() { ended.Store(true) }
+}
+
+// freeze makes a broker take connections and requests, and answer none.
+func (b *bed) freeze(node int32) {
+	b.fake.Control(func(kmsg.Request) (kmsg.Response, error, bool) {
+		b.fake.KeepControl()
+		return nil, nil, b.fake.CurrentNode() == node
+	})
+}
+
+// lead makes a broker the leader of both partitions.
+func (b *bed) lead(node int32) {
+	b.must(errors.Join(b.fake.MoveTopicPartition(b.topic, 0, node), b.fake.MoveTopicPartition(b.topic, 1, node)))
+}
+
+// describe answers a request for metadata as a broker that knows only partition 0.
+func (b *bed) describe(req *kmsg.MetadataRequest, id [16]byte, leader, epoch int32) kmsg.Response {
+	return &kmsg.MetadataResponse{
+		Version: req.Version, Brokers: b.nodes,
+		Topics: []kmsg.MetadataResponseTopic{{
+			Topic: &b.topic, TopicID: id, Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: leader, LeaderEpoch: epoch}},
+		}},
+	}
+}
+
+// withoutRecords answers a fetch with only the end of each partition.
+func withoutRecords(req *kmsg.FetchRequest, end int64) *kmsg.FetchResponse {
+	resp := &kmsg.FetchResponse{Version: req.Version}
+	for _, t := range req.Topics {
+		said := kmsg.FetchResponseTopic{Topic: t.Topic, TopicID: t.TopicID}
+		for _, p := range t.Partitions {
+			part := kmsg.FetchResponseTopicPartition{Partition: p.Partition, HighWatermark: end, LastStableOffset: end}
+			if p.FetchOffset > end {
+				part.ErrorCode = kerr.OffsetOutOfRange.Code
+			}
+			said.Partitions = append(said.Partitions, part)
+		}
+		resp.Topics = append(resp.Topics, said)
+	}
+	return resp
+}
+
+func (b *bed) addPartitions(count int32) {
+	req := kmsg.NewPtrCreatePartitionsRequest()
+	req.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: b.topic, Count: count}}
+	_, err := req.RequestWith(b.Context(), b.admin)
+	b.must(err)
+}
+
+func (b *bed) groupOffset(group string) int64 {
+	req := kmsg.OffsetFetchRequest{Group: group, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: b.topic, Partitions: []int32{0}}}}
+	resp, err := req.RequestWith(b.Context(), b.admin)
+	if err != nil || len(resp.Topics) != 1 {
+		return -1
+	}
+	return resp.Topics[0].Partitions[0].Offset
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,42 +13,50 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ErrRecreated says that a topic has another id than when it was first read, so the sealed offsets do not apply to it.
-var ErrRecreated = errors.New("the topic was deleted and created again, or this is another Kafka cluster: " +
-	"to read it from its start, run the program without it, forget its sources (sheaf forget-source), and add it again")
+// readCommitted is the isolation level of all requests.
+const readCommitted = 1
 
-var errClosed = errors.New("the Kafka connector is closed: close the instance first")
-
-// partition is a partition of one incarnation of a topic.
-type partition struct {
-	topic  string
-	id     [16]byte
-	number int32
+// leader is the broker that leads a partition.
+type leader struct {
+	broker int32   // negative if there is none
+	epoch  int32   // grows with each election; negative if the brokers do not tell it
+	id     topicID // of the topic, as the brokers name it now
 }
 
-// String returns the name of the source.
-func (p partition) String() string { return fmt.Sprintf("%s/%d", p.topic, p.number) }
-
-// Log fits into 255 bytes for any topic.
-func (p partition) Log() string { return fmt.Sprintf("kafka:%.200s/%x/%d", p.topic, p.id, p.number) }
-
-// leader is the broker that leads a partition; negative if none does.
-type leader struct{ broker, epoch int32 }
-
-// topic is what the brokers have last said of a topic.
+// topic is the newest that any broker has said of a topic.
 type topic struct {
-	id      [16]byte // as first seen
+	id      topicID // the newest that was not zero
 	leaders map[int32]leader
 	err     error
 }
 
+// learn takes in what one broker says. Each broker answers from its own copy of the metadata, which may be old.
+func (t *topic) learn(said *kmsg.MetadataResponseTopic, accepted []string) error {
+	if said.ErrorCode != 0 {
+		return needing("Read on the topic", kerr.ErrorForCode(said.ErrorCode))
+	}
+	id := topicID(said.TopicID)
+	if !id.continues(t.id, accepted) {
+		return id.errChanged()
+	}
+	t.id = cmp.Or(id, t.id)
+	for _, p := range said.Partitions {
+		old, known := t.leaders[p.Partition]
+		if !known || p.LeaderEpoch > old.epoch || p.Leader >= 0 && (p.LeaderEpoch == old.epoch || p.LeaderEpoch < 0) {
+			t.leaders[p.Partition] = leader{p.Leader, p.LeaderEpoch, id}
+		}
+	}
+	return nil
+}
+
 // brokers knows which broker leads each partition, and runs their fetchers.
 type brokers struct {
-	client  *kgo.Client
-	names   []string
-	life    context.Context
-	close   func()
-	running sync.WaitGroup
+	client   *kgo.Client
+	names    []string
+	accepted []string // Config.AcceptIDs
+	life     context.Context
+	close    func()
+	running  sync.WaitGroup
 
 	mu       sync.Mutex // guards the maps, and the end of life against the start of a fetcher
 	topics   map[string]*topic
@@ -55,12 +64,17 @@ type brokers struct {
 }
 
 func openBrokers(ctx context.Context, c Config) (*brokers, error) {
-	client, err := newClient(append([]kgo.Opt{kgo.FetchMaxBytes(16 << 20)}, c.Client...))
+	client, err := newClient(append([]kgo.Opt{kgo.FetchMaxBytes(16 << 20), kgo.FetchIsolationLevel(kgo.ReadCommitted())}, c.Client...))
 	if err != nil {
 		return nil, err
 	}
-	b := &brokers{client: client, names: c.Topics, topics: map[string]*topic{}, fetchers: map[int32]*fetcher{}}
-	if err := b.list(ctx); err != nil {
+	warnOfIgnored(c.Logger, client, "options of the Kafka client have no effect on reading; a start position is set with kafka.Config.Start",
+		ignoredByTopics(client, c.Client))
+	b := &brokers{client: client, names: c.Topics, accepted: c.AcceptIDs, topics: map[string]*topic{}, fetchers: map[int32]*fetcher{}}
+	for _, name := range c.Topics {
+		b.topics[name] = &topic{leaders: map[int32]leader{}}
+	}
+	if _, err := b.list(ctx, manyBrokers); err != nil {
 		client.Close()
 		return nil, err
 	}
@@ -74,49 +88,80 @@ func openBrokers(ctx context.Context, c Config) (*brokers, error) {
 	})
 	b.running.Go(func() {
 		for pause(life, lookEvery) {
-			_ = b.list(life) // the readers that it concerns report it
+			_, _ = b.list(life, fewBrokers) // the readers that it concerns report it
 		}
 	})
 	return b, nil
 }
 
-// list asks for the partitions and their leaders.
-func (b *brokers) list(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTime)
+// How many brokers are asked for a second opinion. Of two, at least one is not a deposed leader.
+const (
+	fewBrokers  = 2
+	manyBrokers = 5
+)
+
+// list asks any broker for the partitions and their leaders, and then some brokers by name. It reports whether most of these have answered.
+func (b *brokers) list(ctx context.Context, some int) (confirmed bool, err error) {
+	ask := metadataOf(b.names...)
+	limited, cancel := context.WithTimeout(ctx, requestTime)
 	defer cancel()
-	req := kmsg.NewPtrMetadataRequest()
-	for _, name := range b.names {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-	}
-	resp, err := req.RequestWith(ctx, b.client)
+	first, err := hedged(limited, b.client, ask)
 	if err != nil {
-		return fmt.Errorf("ask the brokers %v: %w", b.client.OptValue(kgo.SeedBrokers), err)
+		return false, err
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, said := range resp.Topics {
-		if said.Topic == nil {
-			continue
-		}
-		t := cmp.Or(b.topics[*said.Topic], &topic{id: said.TopicID, leaders: map[int32]leader{}})
-		b.topics[*said.Topic] = t
-		if t.err = kerr.ErrorForCode(said.ErrorCode); t.err == nil && said.TopicID != t.id {
-			t.err = ErrRecreated
-		}
-		if t.err != nil {
-			t.err = fmt.Errorf("topic %q: %w", *said.Topic, t.err)
-			err = errors.Join(err, t.err)
-			continue
-		}
-		for _, p := range said.Partitions {
-			t.leaders[p.Partition] = leader{p.Leader, p.LeaderEpoch}
-		}
+	limited, cancel = context.WithTimeout(ctx, lookEvery)
+	defer cancel()
+	others := shuffled(b.client.DiscoveredBrokers())
+	answers := make([]*kmsg.MetadataResponse, min(some, len(others)))
+	var asking sync.WaitGroup
+	for i := range answers {
+		asking.Go(func() {
+			if resp, err := ask(limited, others[i]); err == nil {
+				answers[i] = resp
+			}
+		})
 	}
-	return err
+	asking.Wait()
+	got := slices.DeleteFunc(answers, func(resp *kmsg.MetadataResponse) bool { return resp == nil })
+	return 2*len(got) > len(answers), b.learn(append(got, first))
 }
 
-// partitions returns those of the topics that still exist.
-func (b *brokers) partitions() (all []partition) {
+// learn merges the answers of several brokers. A topic exists if one of them knows it, and was recreated if one of them says so.
+func (b *brokers) learn(answers []*kmsg.MetadataResponse) (all error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	verdicts := map[string]error{}
+	for _, resp := range answers {
+		for i := range resp.Topics {
+			name := *cmp.Or(resp.Topics[i].Topic, new(""))
+			if b.topics[name] == nil {
+				continue
+			}
+			err := b.topics[name].learn(&resp.Topics[i], b.accepted)
+			if old, judged := verdicts[name]; !judged || errors.Is(err, ErrRecreated) || err == nil && !errors.Is(old, ErrRecreated) {
+				verdicts[name] = err
+			}
+		}
+	}
+	for _, name := range b.names {
+		t := b.topics[name]
+		if t.err = verdicts[name]; t.err != nil {
+			t.err = fmt.Errorf("topic %q: %w", name, t.err)
+			all = errors.Join(all, t.err)
+		}
+	}
+	return all
+}
+
+// expect notes the id that the store has for a topic, in case the brokers have told none yet.
+func (b *brokers) expect(name string, id topicID) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.topics[name].id = cmp.Or(b.topics[name].id, id)
+}
+
+// partitions returns the partitions of the topics that still exist.
+func (b *brokers) partitions() (all []logName) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for name, t := range b.topics {
@@ -124,7 +169,7 @@ func (b *brokers) partitions() (all []partition) {
 			continue
 		}
 		for number := range t.leaders {
-			all = append(all, partition{name, t.id, number})
+			all = append(all, logName{partition: partition{name, number}, id: t.id})
 		}
 	}
 	return all
@@ -136,7 +181,7 @@ func (b *brokers) leaderOf(p partition) (leader, error) {
 	t := b.topics[p.topic]
 	l := t.leaders[p.number]
 	if t.err == nil && l.broker < 0 {
-		return l, fmt.Errorf("no Kafka broker leads %v: %w", p, kerr.LeaderNotAvailable)
+		return l, fmt.Errorf("no Kafka broker leads %v: start a broker that has a replica of it: %w", p, kerr.LeaderNotAvailable)
 	}
 	return l, t.err
 }
@@ -165,16 +210,21 @@ const (
 	earliest = -2
 )
 
-// offset asks where a partition begins or ends.
-func (b *brokers) offset(ctx context.Context, p partition, which int64) (int64, error) {
+// offset asks the leader of a partition for the first offset at or after a timestamp; -1 if there is none. The request names the leader's
+// epoch, so that a deposed leader refuses it.
+func (b *brokers) offset(ctx context.Context, p partition, timestamp int64, isolation int8) (int64, error) {
+	l, err := b.leaderOf(p)
+	if err != nil {
+		return 0, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, requestTime)
 	defer cancel()
 	req, part := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
-	part.Partition, part.Timestamp = p.number, which
+	part.Partition, part.Timestamp, part.CurrentLeaderEpoch, req.IsolationLevel = p.number, timestamp, l.epoch, isolation
 	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: p.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{part}}}
-	resp, err := req.RequestWith(ctx, b.client)
+	resp, err := req.RequestWith(ctx, b.client.Broker(int(l.broker)))
 	if err != nil {
-		return 0, err
+		return 0, fmt.Errorf("ask Kafka broker %d: %w", l.broker, err)
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return 0, errOmitted

@@ -1,27 +1,43 @@
 package kafka
 
 import (
+	"errors"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// The reasons why a partition does not move although it has not reached its end.
+var (
+	errWithheld = errors.New("the broker sends no records: if they are in tiered storage, raise kgo.FetchMaxWait; " +
+		"if compaction has removed the last offsets, write a record to the partition")
+	errUndecided = errors.New("a producer's transaction is open there: wait until it ends, or find it with kafka-transactions.sh")
+)
+
+// longTransaction is the time after which an open transaction counts as a stall.
+const longTransaction = 5 * time.Second
+
 // piece is what one fetch has brought for a partition.
 type piece struct {
-	records  []*kgo.Record
-	next     int64     // offset behind the records, and behind the markers and aborted records that follow them
+	packed   packed
+	next     int64     // offset after the batches
 	end      int64     // the high watermark
 	caughtUp time.Time // at this time the partition ended at or before next; may be zero
+	stall    error     // why next stays below end; may be nil
 	err      error
 }
 
-// cursor is the place of a reader in its partition. The reader uses only pieces; the rest belongs to the fetcher.
+// cursor is the place of a reader in its partition. The reader uses only partition and pieces; the rest belongs to the fetcher.
 type cursor struct {
 	partition partition
 	pieces    chan piece // holds one; while it is full, the partition is not fetched
+	leader    leader     // as named in the newest fetch
 	next      int64
+	stable    int64 // offset before which all transactions have ended
 	answered  bool
+	stall     error
+	flowed    time.Time // when it last moved, or was at the end
+	rests     time.Time // until then, fetches do not wait long for this cursor
 	told      time.Time // when the newest piece was fetched
 	goal      watermark // the oldest that is not reached; zero if there is none
 	confirmed time.Time // the newest caughtUp
@@ -33,27 +49,37 @@ type watermark struct {
 	at     time.Time
 }
 
-// take passes on the answer to a fetch that was sent at some time, unless it is an error.
-func (c *cursor) take(said *kmsg.FetchResponseTopicPartition, asked time.Time, d kgo.Decompressor) error {
-	opts := kgo.ProcessFetchPartitionOpts{Offset: c.next, IsolationLevel: kgo.ReadCommitted(), Topic: c.partition.topic, Partition: c.partition.number}
-	got, next := kgo.ProcessFetchPartition(opts, said, d, nil)
-	if got.Err != nil {
-		if len(got.Records) == 0 {
-			return got.Err
-		}
-		next = got.Records[len(got.Records)-1].Offset + 1 // the next fetch begins with the damage
+// expects reports whether the broker has records for the cursor, so that a fetch should give it the time to get them.
+func (c *cursor) expects(now time.Time) bool { return c.next < c.stable && !now.Before(c.rests) }
+
+// take passes on the answer to a fetch that was sent at some time. If the partition is crowded, others may have used up the fetch's bytes.
+func (c *cursor) take(said *kmsg.FetchResponseTopicPartition, asked time.Time, crowded bool) {
+	batches, before := newPacked(c.partition, said, c.next), c.stall
+	if c.stable = said.LastStableOffset; c.stable < 0 {
+		c.stable = said.HighWatermark
 	}
-	p := piece{records: got.Records, next: next, end: got.HighWatermark, caughtUp: c.reach(next, watermark{got.HighWatermark, asked})}
-	if next > c.next || !p.caughtUp.IsZero() || asked.Sub(c.told) >= lookEvery {
-		c.next, c.answered, c.told = next, true, asked
+	switch {
+	case batches.left() || c.next >= said.HighWatermark || c.flowed.IsZero() && c.next >= c.stable:
+		c.stall, c.flowed = nil, asked
+	case c.next >= c.stable:
+		if asked.Sub(c.flowed) >= longTransaction {
+			c.stall = errUndecided
+		}
+	case !crowded:
+		if c.stall = errWithheld; before != nil && c.expects(asked) {
+			c.rests = time.Now().Add(10 * time.Since(asked)) // a long wait delays the broker's other partitions
+		}
+	}
+	p := piece{packed: batches, next: batches.to, end: said.HighWatermark, stall: c.stall}
+	if p.caughtUp = c.reach(p.next, watermark{p.end, asked}); batches.left() || !p.caughtUp.IsZero() || asked.Sub(c.told) >= lookEvery {
+		c.next, c.answered, c.told = p.next, true, asked
 		c.pieces <- p
 	}
-	return nil
 }
 
 // reach returns, about once a second, a time at which the partition ended before an offset; otherwise zero.
 //
-// The end is the high watermark, not the last stable offset: committed records may wait behind an open transaction. Where transactions
+// The end is the high watermark, not the last stable offset: committed records may wait for an open transaction. Where transactions
 // always overlap, a reader never gets to the newest watermark, so an older one is kept as the goal.
 func (c *cursor) reach(next int64, now watermark) time.Time {
 	if next > now.offset { // a new leader that does not know the end yet

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,7 +20,7 @@ const (
 	shortPoll = 50 * time.Millisecond  // between two empty fetches while some reader has no room
 )
 
-var errOmitted = errors.New("the broker's answer omits the partition")
+var errNoAnswer = errors.New("it has not answered yet: check the broker and its quotas; reading continues once it answers, or another broker leads")
 
 // fetcher fetches from one broker, with one request for all cursors that have room. It retries nothing: an error ends the cursor, and
 // Sheaf shows it and opens the source again.
@@ -26,18 +28,33 @@ type fetcher struct {
 	brokers      *brokers
 	broker       int32
 	decompressor kgo.Decompressor
-	news         chan struct{} // a cursor is new, or has room again
+	patience     time.Duration             // for which a broker may look for records that it has, as in tiered storage
+	news         chan struct{}             // a cursor is new, or has room again
+	due          atomic.Pointer[time.Time] // when the broker should have answered the newest fetch
 
 	mu      sync.Mutex // guards cursors
 	cursors map[*cursor]bool
 }
 
 func newFetcher(b *brokers, broker int32) *fetcher {
-	f := &fetcher{brokers: b, broker: broker, news: make(chan struct{}, 1), cursors: map[*cursor]bool{}}
-	if f.decompressor = option[kgo.Decompressor](b.client, kgo.WithDecompressor); f.decompressor == nil {
-		f.decompressor = kgo.DefaultDecompressor()
+	return &fetcher{
+		brokers: b, broker: broker, news: make(chan struct{}, 1), cursors: map[*cursor]bool{},
+		decompressor: option[kgo.Decompressor](b.client, kgo.WithDecompressor), patience: option[time.Duration](b.client, kgo.FetchMaxWait),
 	}
-	return f
+}
+
+func (f *fetcher) overdue() bool {
+	due := f.due.Load()
+	return due != nil && time.Now().After(*due)
+}
+
+// leads returns an error unless this broker leads a partition.
+func (f *fetcher) leads(p partition) (leader, error) {
+	l, err := f.brokers.leaderOf(p)
+	if err == nil && l.broker != f.broker {
+		err = kerr.NotLeaderForPartition
+	}
+	return l, err
 }
 
 func (f *fetcher) add(c *cursor) {
@@ -77,19 +94,23 @@ func (f *fetcher) run() {
 	}
 }
 
-// ready returns the cursors that have room, and how long the broker may wait for records. It must not wait while a cursor is left out,
-// or idle partitions would slow down a busy one.
+// ready returns the cursors that have room, and how long the broker may wait for records. It must not wait for new records while a cursor
+// is left out, or idle partitions would slow down a busy one. If it has records already, it answers as soon as it has read them.
 func (f *fetcher) ready() (ready map[partition]*cursor, wait time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	ready, wait = make(map[partition]*cursor, len(f.cursors)), longPoll
+	now, expected := time.Now(), false
 	for c := range f.cursors {
 		if len(c.pieces) == 0 {
-			ready[c.partition] = c
+			ready[c.partition], expected = c, expected || c.expects(now)
 		}
 		if !c.answered {
 			wait = 0
 		}
+	}
+	if expected {
+		return ready, f.patience
 	}
 	if len(ready) < len(f.cursors) {
 		wait = 0
@@ -100,25 +121,24 @@ func (f *fetcher) ready() (ready map[partition]*cursor, wait time.Duration) {
 // fetch gives each cursor at most one piece, and reports whether any has moved.
 func (f *fetcher) fetch(ready map[partition]*cursor, wait time.Duration) (moved bool) {
 	req, asked := f.request(ready, wait), time.Now()
-	resp, err := req.RequestWith(f.brokers.life, f.brokers.client.Broker(int(f.broker)))
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
+	if len(req.Topics) == 0 {
+		return false
 	}
+	f.due.Store(new(asked.Add(wait)))
+	resp, err := f.send(req)
 	if err == nil && resp.ThrottleMillis > 0 && len(resp.Topics) == 0 { // over a quota; the client delays the next request
 		return false
 	}
-	for i := 0; err == nil && i < len(resp.Topics); i++ {
-		t := &resp.Topics[i]
-		p := topicOf(req, t)
-		for j := range t.Partitions {
-			p.number = t.Partitions[j].Partition
-			if c := ready[p]; c != nil {
-				delete(ready, p)
-				before := c.next
-				if err := c.take(&t.Partitions[j], asked, f.decompressor); err != nil {
-					f.fail(c, err)
+	if err == nil {
+		first, filled := partition{req.Topics[0].Topic, req.Topics[0].Partitions[0].Partition}, hasBatches(resp)
+		for i := range resp.Topics {
+			t := &resp.Topics[i]
+			name := topicOf(req, t)
+			for j := range t.Partitions {
+				if c := ready[partition{name, t.Partitions[j].Partition}]; c != nil {
+					delete(ready, c.partition)
+					moved = f.pass(c, &t.Partitions[j], asked, filled && c.partition != first) || moved
 				}
-				moved = moved || c.next > before
 			}
 		}
 	}
@@ -128,35 +148,78 @@ func (f *fetcher) fetch(ready map[partition]*cursor, wait time.Duration) (moved 
 	return moved
 }
 
+// pass gives a cursor its answer, unless a newer leader has become known meanwhile. It reports whether the cursor has moved.
+func (f *fetcher) pass(c *cursor, said *kmsg.FetchResponseTopicPartition, asked time.Time, crowded bool) bool {
+	now, err := f.leads(c.partition)
+	if err = cmp.Or(err, kerr.ErrorForCode(said.ErrorCode)); err != nil {
+		f.fail(c, err)
+		return false
+	}
+	before := c.next
+	if now.epoch == c.leader.epoch {
+		c.take(said, asked, crowded)
+	}
+	return c.next > before
+}
+
+func hasBatches(resp *kmsg.FetchResponse) bool {
+	return slices.ContainsFunc(resp.Topics, func(t kmsg.FetchResponseTopic) bool {
+		return slices.ContainsFunc(t.Partitions, func(p kmsg.FetchResponseTopicPartition) bool { return len(p.RecordBatches) > 0 })
+	})
+}
+
+func (f *fetcher) send(req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
+	var sent kmsg.Request = req
+	if slices.ContainsFunc(req.Topics, func(t kmsg.FetchRequestTopic) bool { return t.TopicID == topicID{} }) {
+		sent = fetchByName{req}
+	}
+	answer, err := f.brokers.client.Broker(int(f.broker)).Request(f.brokers.life, sent)
+	resp, is := answer.(*kmsg.FetchResponse)
+	if err != nil || !is {
+		return nil, cmp.Or(err, errOmitted)
+	}
+	return resp, kerr.ErrorForCode(resp.ErrorCode)
+}
+
+// fetchByName is a fetch for topics without ids. A broker may offer the versions that need ids, and still have none.
+type fetchByName struct{ *kmsg.FetchRequest }
+
+func (fetchByName) MaxVersion() int16 { return 12 }
+
+// Timeout and SetTimeout implement [kmsg.TimeoutRequest], so that the client allows for the fetch's waiting time.
+func (r fetchByName) Timeout() int32          { return r.MaxWaitMillis }
+func (r fetchByName) SetTimeout(millis int32) { r.MaxWaitMillis = millis }
+
 // topicOf finds the topic of an answer, which has only its name or only its id.
-func topicOf(req *kmsg.FetchRequest, said *kmsg.FetchResponseTopic) partition {
+func topicOf(req *kmsg.FetchRequest, said *kmsg.FetchResponseTopic) string {
 	for _, t := range req.Topics {
-		if said.Topic == t.Topic || said.Topic == "" && said.TopicID == t.TopicID {
-			return partition{topic: t.Topic, id: t.TopicID}
+		if said.Topic == "" && said.TopicID == t.TopicID {
+			return t.Topic
 		}
 	}
-	return partition{}
+	return said.Topic
 }
 
 // request returns a fetch for some cursors. It ends and deletes those whose partitions this broker no longer leads.
 func (f *fetcher) request(ready map[partition]*cursor, wait time.Duration) *kmsg.FetchRequest {
 	req, most := kmsg.NewPtrFetchRequest(), option[int32](f.brokers.client, kgo.FetchMaxPartitionBytes)
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(wait.Milliseconds()), 1, option[int32](f.brokers.client, kgo.FetchMaxBytes)
-	req.ReplicaID, req.SessionEpoch, req.IsolationLevel = -1, -1, 1 // a consumer without a session that reads committed records
-	byTopic := map[partition][]kmsg.FetchRequestTopicPartition{}
+	req.ReplicaID, req.SessionEpoch, req.IsolationLevel = -1, -1, readCommitted // a consumer without a session
+	byTopic := map[string]kmsg.FetchRequestTopic{}
 	for p, c := range ready {
-		l, err := f.brokers.leaderOf(p)
-		if err != nil || l.broker != f.broker {
-			f.fail(c, cmp.Or[error](err, kerr.NotLeaderForPartition))
+		var err error
+		if c.leader, err = f.leads(p); err != nil {
+			f.fail(c, err)
 			delete(ready, p)
 			continue
 		}
-		part, t := kmsg.NewFetchRequestTopicPartition(), partition{topic: p.topic, id: p.id}
-		part.Partition, part.CurrentLeaderEpoch, part.FetchOffset, part.PartitionMaxBytes = p.number, l.epoch, c.next, most
-		byTopic[t] = append(byTopic[t], part)
+		part := kmsg.NewFetchRequestTopicPartition()
+		part.Partition, part.CurrentLeaderEpoch, part.FetchOffset, part.PartitionMaxBytes = p.number, c.leader.epoch, c.next, most
+		byTopic[p.topic] = kmsg.FetchRequestTopic{Topic: p.topic, TopicID: c.leader.id, Partitions: append(byTopic[p.topic].Partitions, part)}
 	}
-	for t, parts := range byTopic {
-		req.Topics = append(req.Topics, kmsg.FetchRequestTopic{Topic: t.topic, TopicID: t.id, Partitions: shuffled(parts)})
+	for _, t := range byTopic {
+		t.Partitions = shuffled(t.Partitions)
+		req.Topics = append(req.Topics, t)
 	}
 	req.Topics = shuffled(req.Topics)
 	return req
@@ -170,5 +233,13 @@ func shuffled[T any](s []T) []T {
 
 func (f *fetcher) fail(c *cursor, err error) {
 	f.remove(c)
-	c.pieces <- piece{err: fmt.Errorf("fetch %v from Kafka broker %d: %w", c.partition, f.broker, err)}
+	c.pieces <- piece{err: f.explain(c.partition, err)}
+}
+
+func (f *fetcher) explain(p partition, err error) error {
+	if errors.Is(err, kerr.UnknownLeaderEpoch) {
+		err = fmt.Errorf("if this lasts, the broker has lost its controller, or the topic was restored or created again: "+
+			"check both, then restart the program: %w", err)
+	}
+	return fmt.Errorf("fetch %v from Kafka broker %d: %w", p, f.broker, needing("Read on the topic", err))
 }

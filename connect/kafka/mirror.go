@@ -1,15 +1,15 @@
 package kafka
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 )
+
+// lastCommitTime is the longest that the last commit to the group delays the return of Feed.
+const lastCommitTime = 2 * time.Second
 
 // mirror commits the sealed offsets to the group while the instance coordinates, and once more when ctx ends.
 func (t *Topics[E]) mirror(ctx context.Context, in Instance[E]) {
@@ -18,8 +18,10 @@ func (t *Topics[E]) mirror(ctx context.Context, in Instance[E]) {
 		when      time.Time
 		failing   bool
 	)
-	for more := true; more; {
-		more = pause(ctx, lookEvery)
+	for limit, more := requestTime, true; more; {
+		if more = pause(ctx, lookEvery); !more {
+			ctx, limit = t.brokers.life, lastCommitTime
+		}
 		if s := in.Status(); s.Member != s.Coordinator {
 			continue
 		}
@@ -27,52 +29,32 @@ func (t *Topics[E]) mirror(ctx context.Context, in Instance[E]) {
 		if len(sealed) == 0 || maps.Equal(sealed, committed) && time.Since(when) < renewEvery {
 			continue
 		}
-		err := t.commit(sealed)
-		if err == nil {
+		limited, cancel := context.WithTimeout(ctx, limit)
+		err := t.brokers.commit(limited, t.config.Group, sealed)
+		if cancel(); err == nil {
 			committed, when = sealed, time.Now()
-		} else if !failing && t.brokers.life.Err() == nil {
+		} else if ctx.Err() != nil || t.brokers.life.Err() != nil {
+			continue
+		} else if !failing {
 			t.config.Logger.Warn("the Kafka group does not take the sealed offsets, so its lag is out of date; it must have no consumers",
-				zap.String("group", t.config.Group), zap.Error(err))
+				zap.String("group", t.config.Group), zap.Error(needing("Read on the group", err)))
 		}
 		failing = err != nil
 	}
 }
 
+// sealed returns the offset at which each partition continues after a restart.
 func (t *Topics[E]) sealed(in Instance[E]) map[partition]int64 {
-	byLog, sealed := map[string]uint64{}, map[partition]int64{}
-	for _, cut := range in.Cuts() {
-		byLog[cut.Log] = cut.At
+	byName, sealed := map[string]logName{}, map[partition]int64{}
+	for _, now := range t.brokers.partitions() {
+		byName[now.partition.String()] = now
 	}
-	for _, p := range t.brokers.partitions() {
-		if at, known := byLog[p.Log()]; known {
-			sealed[p] = int64(at)
+	for _, cut := range in.Cuts() {
+		if now, ours := byName[cut.Source]; ours {
+			if stored, is := parseLog(cut.Log, now.topic); is && now.id.continues(stored.id, t.config.AcceptIDs) {
+				sealed[now.partition] = max(int64(cut.At), stored.start)
+			}
 		}
 	}
 	return sealed
-}
-
-func (t *Topics[E]) commit(offsets map[partition]int64) error {
-	ctx, cancel := context.WithTimeout(t.brokers.life, requestTime)
-	defer cancel()
-	byTopic := map[partition][]kmsg.OffsetCommitRequestTopicPartition{}
-	for p, offset := range offsets {
-		part, of := kmsg.NewOffsetCommitRequestTopicPartition(), partition{topic: p.topic, id: p.id}
-		part.Partition, part.Offset = p.number, offset
-		byTopic[of] = append(byTopic[of], part)
-	}
-	req := kmsg.NewPtrOffsetCommitRequest()
-	req.Group = t.config.Group
-	for of, parts := range byTopic {
-		req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: of.topic, TopicID: of.id, Partitions: parts})
-	}
-	resp, err := req.RequestWith(ctx, t.brokers.client)
-	if err != nil {
-		return err
-	}
-	for _, said := range resp.Topics {
-		for _, p := range said.Partitions {
-			err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
-		}
-	}
-	return err
 }

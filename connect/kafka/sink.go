@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/base/waiting"
 )
 
 // Sink writes messages to a topic. A consumer that reads only committed records gets each exactly once.
@@ -34,6 +36,7 @@ var (
 //
 // The id must be the same on all members and after every restart, and no other app may have it. "ID.OUTPUT" is the transactional id, and
 // the consumer group that holds the position. The function encode returns a new record for each message, which may name another topic.
+// If it fails or panics, the output stops at that message. Options without effect go to the client's logger, or else to that of package slog.
 func NewSink[M any](id, topic string, encode func(M) (*kgo.Record, error), client ...kgo.Opt) *Sink[M] {
 	life, cancel := context.WithCancel(context.Background())
 	return &Sink[M]{id: id, topic: topic, encode: encode, opts: slices.Clone(client), life: life, cancel: cancel, writers: map[string]*writer{}}
@@ -58,25 +61,36 @@ func (s *Sink[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
 		if m.After != w.at {
 			return fmt.Errorf("the messages follow position %q, but the topic is at %q", m.After, w.at)
 		}
-		records := make([]*kgo.Record, len(m.All))
-		for i, message := range m.All {
-			var err error
-			if records[i], err = s.encode(message.Value); err == nil && records[i] == nil {
-				err = errors.New("the encoder returned no record")
-			}
-			if err != nil {
-				return fmt.Errorf("encode message %v: %w", message.Position, err)
-			}
-		}
-		if err := w.session.write(ctx, records, func(i int) sheaf.MessagePosition { return m.All[i].Position }); err != nil {
+		all, err := s.encodeAll(ctx, m.All)
+		if err != nil || len(all) == 0 {
 			return err
 		}
-		w.at = m.Last()
-		return nil
+		return w.write(ctx, all)
 	})
 }
 
-// SetPosition overwrites the position of an output. It is the way out of a [*sheaf.PositionError]: pass its Output and Known. It may be
+var errSlowEncoder = errors.New("the encoder of kafka.NewSink is slow or hangs: check what it calls, such as a schema registry")
+
+func (s *Sink[M]) encodeAll(ctx context.Context, some []sheaf.Message[M]) ([]message, error) {
+	defer waiting.For(ctx, errSlowEncoder)()
+	all := make([]message, len(some))
+	for i, m := range some {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		record, err := safely.Call("the encoder", s.encode, m.Value)
+		if err == nil && record == nil {
+			err = errors.New("the encoder returned no record")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("encode message %v: %w", m.Position, err)
+		}
+		all[i] = message{m.Position, record}
+	}
+	return all, nil
+}
+
+// SetPosition overwrites the position of an output. It is the remedy for a [*sheaf.PositionError]: pass its Output and Known. It may be
 // called while the app runs, also by another program.
 func (s *Sink[M]) SetPosition(ctx context.Context, output string, at sheaf.MessagePosition) error {
 	return s.with(ctx, output, func(ctx context.Context, w *writer) error {

@@ -60,7 +60,12 @@ func (b *bed) resume(s *kafka.Sink[int], want int) {
 
 func (b *bed) wantCommitted(want ...int) {
 	b.Helper()
-	if h := b.listen(b.reader(kafka.Config{}), 2*time.Second); !slices.Equal(h.events, want) {
+	b.wantCommittedWith(kafka.Config{}, want...)
+}
+
+func (b *bed) wantCommittedWith(c kafka.Config, want ...int) {
+	b.Helper()
+	if h := b.listen(b.reader(c), 2*time.Second); !slices.Equal(h.events, want) {
 		b.Errorf("the topic has %v, want %v", h, want)
 	}
 }

@@ -30,20 +30,16 @@ func TestPartitionIsASource(t *testing.T) {
 	onFake(t, check, kfake.MaxVersions(kversion.V2_8_0())) // fetches name their topics
 }
 
-func TestResumesBehindGapsAndMirrorsOffsets(t *testing.T) {
+func TestResumesAfterGapsAndMirrorsOffsets(t *testing.T) {
 	onKafka(t, func(b *bed) {
 		dir, c := b.TempDir(), kafka.Config{Group: b.topic}
-		mirrored := func(want int64) bool {
-			req := kmsg.OffsetFetchRequest{Group: c.Group, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: b.topic, Partitions: []int32{0}}}}
-			resp, err := req.RequestWith(b.Context(), b.admin)
-			return err == nil && len(resp.Topics) == 1 && resp.Topics[0].Partitions[0].Offset == want
-		}
+		mirrored := func(want int64) bool { return b.groupOffset(c.Group) == want }
 		b.begin("1", "2")(kgo.TryCommit)
 		b.begin("100", "200")(kgo.TryAbort)
 		b.produce(1, "4")
 		a := b.run(dir, c)
 		a.awaitSum(7)
-		b.await("the offset behind the last marker", func() bool { return mirrored(6) })
+		b.await("the offset after the last marker", func() bool { return mirrored(6) })
 		a.stop()
 
 		b.produce(0, "8")
@@ -89,7 +85,7 @@ func TestOpenTransactionsHoldBackTheTime(t *testing.T) {
 		b.produce(0, "2")
 		r := b.reader(kafka.Config{})
 		if h, end := b.listen(r, 3*time.Second), r.(sheaf.Ender).End(); len(h.events)+len(h.caughtUp) > 0 || end != 2 {
-			b.Fatalf("behind an open transaction: got %v and the end %d, want nothing and 2", h, end)
+			b.Fatalf("after an open transaction: got %v and the end %d, want nothing and 2", h, end)
 		}
 		began, second := time.Now(), b.begin("3")
 		first(kgo.TryCommit)
@@ -224,10 +220,7 @@ func TestFindsNewPartitions(t *testing.T) {
 		b.produce(0, "1")
 		a := b.run("", kafka.Config{})
 		a.awaitSum(1)
-		req := kmsg.NewPtrCreatePartitionsRequest()
-		req.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: b.topic, Count: 4}}
-		_, err := req.RequestWith(b.Context(), b.admin)
-		b.must(err)
+		b.addPartitions(4)
 		b.await("four sources", func() bool { return len(a.in.Status().Sources) == 4 })
 		b.produce(3, "2")
 		a.awaitSum(3)

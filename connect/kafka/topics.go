@@ -19,17 +19,24 @@ import (
 // Config says which topics to read.
 type Config struct {
 	// Client holds the options of the client: kgo.SeedBrokers, and those for TLS and SASL. Of the options for consuming, FetchMaxBytes,
-	// FetchMaxPartitionBytes and WithDecompressor apply. Those that name topics or a group are refused.
+	// FetchMaxPartitionBytes, FetchMaxWait, MaxDecompressBatchBytes and WithDecompressor apply. Options that name topics or a group are
+	// refused. Other options without effect are logged.
 	Client []kgo.Opt
 	// Topics are the names of the topics, at least one. They must exist.
 	Topics []string
-	// Group is a consumer group that gets the sealed offsets, so that Kafka's tools show the lag. They are never read back. Default: none.
+	// Group is a consumer group that gets the sealed offsets, so that Kafka's tools show the lag. Only [StartAtGroup] reads them. Default: none.
 	Group string
-	// SkipDeleted lets a partition go on at its oldest record if Kafka has deleted records that were not read. By default it stops with a
+	// SkipDeleted lets a partition continue at its oldest record if Kafka has deleted records that were not read. By default it stops with a
 	// [*sheaf.TrimmedError].
 	SkipDeleted bool
-	// Logger is told of skipped records, and of offsets that the group did not take. Default: silent.
+	// Logger is told of skipped records, and of offsets that the group did not take. Default: silent, except that options without effect
+	// go to the client's logger, or else to the default logger of package slog.
 	Logger *zap.Logger
+	// Start says where a topic is first read. Default: at its oldest record.
+	Start Start
+	// AcceptIDs lists new ids of topics that still have their old records at their old offsets, as after a downgrade and an upgrade of
+	// Kafka. The error that wraps [ErrRecreated] names the id. Keep it in the list. If the topic was in fact recreated, records are missed.
+	AcceptIDs []string
 }
 
 // Topics reads the partitions of some topics over one client.
@@ -37,12 +44,14 @@ type Topics[E any] struct {
 	config  Config
 	decode  func(*kgo.Record) (E, error)
 	brokers *brokers
+	starts  *starts
 }
 
 // Open connects to Kafka and lists the partitions. It fails if a topic does not exist, or no broker answers within ten seconds.
 //
-// Several goroutines call decode at once. If it returns an error or panics, the record goes to the app's dead letters. An event may refer to
-// the bytes of its record, but then keeps the whole fetch in memory.
+// Several goroutines call decode at once. If it returns an error or panics, the record goes to the app's dead letters. But after
+// [sheaf.ErrTryAgain] or an error of the network, the partition waits and decode gets the record again. The record's Context ends when
+// reading stops. An event may refer to the bytes of its record, but then keeps the whole fetch in memory.
 func Open[E any](ctx context.Context, c Config, decode func(*kgo.Record) (E, error)) (*Topics[E], error) {
 	if len(c.Topics) == 0 || slices.Contains(c.Topics, "") {
 		return nil, fmt.Errorf("%w: kafka.Config.Topics is empty, or holds an empty name", ErrConfig)
@@ -50,19 +59,23 @@ func Open[E any](ctx context.Context, c Config, decode func(*kgo.Record) (E, err
 	if decode == nil {
 		return nil, fmt.Errorf("%w: decode of kafka.Open is nil: pass kafka.FromJSON or your own", ErrConfig)
 	}
-	c.Topics, c.Logger = slices.Compact(slices.Sorted(slices.Values(c.Topics))), cmp.Or(c.Logger, zap.NewNop())
+	if err := c.Start.validate(); err != nil {
+		return nil, err
+	}
+	c.Topics, c.AcceptIDs = slices.Compact(slices.Sorted(slices.Values(c.Topics))), slices.Clone(c.AcceptIDs)
 	b, err := openBrokers(ctx, c)
 	if err != nil {
 		return nil, fmt.Errorf("open Kafka topics %q: %w", c.Topics, err)
 	}
-	return &Topics[E]{c, decode, b}, nil
+	c.Logger = cmp.Or(c.Logger, zap.NewNop())
+	return &Topics[E]{c, decode, b, findStarts(ctx, c.Start, b)}, nil
 }
 
 // Sources returns a source for each partition that is known now, with names such as "orders/3". [Topics.Feed] attaches them for you.
 func (t *Topics[E]) Sources() map[string]sheaf.Source[E] {
 	all := map[string]sheaf.Source[E]{}
-	for _, p := range t.brokers.partitions() {
-		all[p.String()] = &source[E]{partition: p, topics: t}
+	for _, l := range t.brokers.partitions() {
+		all[l.partition.String()] = newSource(t, l)
 	}
 	return all
 }
@@ -80,7 +93,7 @@ type Instance[E any] interface {
 // Call it once, on every member of an elastic cluster.
 //
 // It returns nil when the instance or the topics are closed. It returns an error when the instance fails, a partition cannot be attached, or
-// ctx ends. Attached partitions are read on until the instance is closed. A broker that is away does not end Feed: see [sheaf.Status].
+// ctx ends. Attached partitions are read until the instance is closed. A broker that is away does not end Feed: see [sheaf.Status].
 func (t *Topics[E]) Feed(ctx context.Context, in Instance[E]) error {
 	var mirroring sync.WaitGroup
 	defer mirroring.Wait()
@@ -113,11 +126,25 @@ func attach[E any](ctx context.Context, in Instance[E], sources map[string]sheaf
 		return nil
 	}
 	_, err := in.AttachAll(ctx, sources)
-	if _, is := errors.AsType[*sheaf.LogError](err); is {
-		return fmt.Errorf("%w: %w", err, ErrRecreated)
+	if other, is := errors.AsType[*sheaf.LogError](err); is && other.Log != "" {
+		if s, ours := sources[other.Source].(*source[E]); ours {
+			return &changedError{other, s.log.id.errChanged()}
+		}
 	}
 	return err
 }
+
+// changedError replaces the general advice of a [*sheaf.LogError] with the advice for a topic.
+type changedError struct {
+	refusal *sheaf.LogError
+	advice  error
+}
+
+func (e *changedError) Error() string {
+	return fmt.Sprintf("source %q reads log %q in this store, not %q: %v", e.refusal.Source, e.refusal.Log, e.refusal.Want, e.advice)
+}
+
+func (e *changedError) Unwrap() []error { return []error{e.refusal, e.advice} }
 
 func unlessClosed(err error) error {
 	if errors.Is(err, sheaf.ErrClosed) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,7 +30,9 @@ type writer struct {
 	busy    chan struct{} // holds a token during a turn; guards the fields below
 	session *session      // nil after an error
 	at      sheaf.MessagePosition
-	fenced  bool // another writer has taken over
+	fenced  bool    // another writer has taken over
+	dialer  *dialer // nil before the first session
+	trouble trouble
 }
 
 // turn calls do while nothing else uses the writer.
@@ -60,11 +64,31 @@ func (w *writer) hangUp() {
 	}
 }
 
-func (w *writer) fence(ctx context.Context) (err error) {
+func (w *writer) fence(ctx context.Context) error {
 	w.hangUp()
 	w.fenced = false
-	w.session, err = openSession(ctx, w.id, w.topic, w.opts)
+	if w.dialer == nil {
+		if err := w.readOptions(); err != nil {
+			return err
+		}
+	}
+	s, err := openSession(ctx, w.id, w.topic, slices.Concat(w.opts, []kgo.Opt{kgo.DialTLSConfig(nil), kgo.Dialer(w.dialer.dial)}))
+	if err == nil {
+		w.session = s
+	}
 	return err
+}
+
+// readOptions takes over the way in which the program's options connect, which includes TLS.
+func (w *writer) readOptions() error {
+	client, err := newClient(append(slices.Clone(w.opts), kgo.TransactionalID(w.id)))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	warnOfIgnored(nil, client, "options of the Kafka client have no effect on a sink", ignoredBySink(w.opts))
+	w.dialer = &dialer{connect: option[func(context.Context, string, string) (net.Conn, error)](client, kgo.Dialer), last: map[string]greeting{}}
+	return nil
 }
 
 func (w *writer) resume(ctx context.Context) (err error) {

@@ -1,0 +1,163 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Start says where a topic is first read, for [Config]. The zero value is its oldest record.
+//
+// It applies only while the store knows no partition of the topic. The store keeps the offsets as soon as the partitions are attached,
+// so all members and all later runs use the same ones. A partition that is added to the topic later is read from its oldest record.
+type Start struct {
+	kind  startKind
+	time  time.Time
+	group string
+}
+
+type startKind int
+
+const (
+	atOldest startKind = iota
+	atNewest
+	atTime
+	atGroup
+)
+
+// StartAtNewest skips the records that are committed when [Open] is first called.
+func StartAtNewest() Start { return Start{kind: atNewest} }
+
+// StartAtTime begins each partition at its first record whose timestamp is t or later, or at its end if it has none. The time must not be in the future.
+func StartAtTime(t time.Time) Start { return Start{kind: atTime, time: t} }
+
+// StartAtGroup continues where a consumer group has committed its offsets. Stop its consumers first. A partition for which the group has no
+// offset is read from its oldest record. If the group has no offset for any of the topics, they cannot be attached.
+func StartAtGroup(group string) Start { return Start{kind: atGroup, group: group} }
+
+func (s Start) validate() error {
+	switch {
+	case s.kind == atGroup && s.group == "":
+		return fmt.Errorf("%w: the group of kafka.StartAtGroup is empty", ErrConfig)
+	case s.kind == atTime && (s.time.IsZero() || time.Until(s.time) > time.Minute):
+		return fmt.Errorf("%w: the time of kafka.StartAtTime is zero or in the future: %v", ErrConfig, s.time)
+	}
+	return nil
+}
+
+// startTime is the longest that Open waits for the start offsets. It does not fail without them, since most runs do not need them.
+const startTime = 2 * time.Second
+
+// starts finds the offsets of a [Start] for the partitions that existed at Open. An offset does not change once it is found.
+type starts struct {
+	Start
+	brokers *brokers
+	counts  map[string]int32 // number of partitions of each topic; empty for a start at the oldest record
+
+	mu      sync.Mutex // guards the fields below, and is held during a search
+	missing []partition
+	found   map[partition]int64 // -1 if the group has no offset
+}
+
+func findStarts(ctx context.Context, s Start, b *brokers) *starts {
+	all := &starts{Start: s, brokers: b, counts: map[string]int32{}, found: map[partition]int64{}}
+	if s.kind != atOldest {
+		for _, l := range b.partitions() {
+			all.counts[l.topic]++
+			all.missing = append(all.missing, l.partition)
+		}
+		_ = all.search(ctx, startTime) // offsetOf tries again
+	}
+	return all
+}
+
+// offsetOf returns the start of a partition. If that is not found yet, it searches for some time.
+func (s *starts) offsetOf(ctx context.Context, p partition, limit time.Duration) (int64, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var err error
+	if _, found := s.found[p]; !found {
+		err = s.search(ctx, limit)
+	}
+	if offset, found := s.found[p]; found {
+		return offset, nil
+	}
+	return 0, fmt.Errorf("find the offset of kafka.Config.Start for %v: %w", p, err)
+}
+
+// known returns the start of a partition if it is found.
+func (s *starts) known(p partition) (offset int64, found bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	offset, found = s.found[p]
+	return offset, found
+}
+
+// search asks for the missing offsets until it has all, or some time has passed.
+func (s *starts) search(ctx context.Context, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	ask := s.askLeaders
+	if s.kind == atGroup {
+		ask = s.askGroup
+	}
+	for first := error(nil); ; {
+		err := ask(ctx)
+		s.missing = slices.DeleteFunc(s.missing, func(p partition) bool { _, found := s.found[p]; return found })
+		if first = cmp.Or(first, err); err == nil || errors.Is(err, ErrConfig) {
+			return err
+		}
+		if !pause(ctx, hedgeAfter) {
+			return first // later errors may only say that the time is over
+		}
+	}
+}
+
+func (s *starts) askGroup(ctx context.Context) error {
+	offsets, err := s.brokers.committed(ctx, s.group, s.missing)
+	if err != nil {
+		return fmt.Errorf("group %q: %w", s.group, needing("Describe on the group", err))
+	}
+	if len(offsets) == 0 {
+		return fmt.Errorf("%w: group %q has no offsets for these topics: check its name, or choose another start", ErrConfig, s.group)
+	}
+	for _, p := range s.missing {
+		s.found[p] = -1
+	}
+	maps.Copy(s.found, offsets)
+	return nil
+}
+
+func (s *starts) askLeaders(ctx context.Context) (err error) {
+	offsets, errs := make([]int64, len(s.missing)), make([]error, len(s.missing))
+	var asking sync.WaitGroup
+	for i, p := range s.missing {
+		asking.Go(func() { offsets[i], errs[i] = s.askLeader(ctx, p) })
+	}
+	asking.Wait()
+	for i, p := range s.missing {
+		if errs[i] == nil {
+			s.found[p] = offsets[i]
+		}
+	}
+	return cmp.Or(errs...)
+}
+
+// askLeader asks for the end first, so that no record is missed that arrives between the two requests. The end is the first offset of an open
+// transaction, if there is one.
+func (s *starts) askLeader(ctx context.Context, p partition) (int64, error) {
+	end, err := s.brokers.offset(ctx, p, latest, readCommitted)
+	if err != nil || s.kind == atNewest {
+		return end, err
+	}
+	first, err := s.brokers.offset(ctx, p, max(s.time.UnixMilli(), 0), readCommitted)
+	if first < 0 {
+		first = end
+	}
+	return first, err
+}
