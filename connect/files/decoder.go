@@ -2,31 +2,38 @@ package files
 
 import (
 	"bytes"
-	"errors"
+	"context"
 	"fmt"
 	"io"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
 )
 
-// Decoder reads the events of one stream, such as an embedded file or an upload. It takes all that a [Source] takes.
+// Decoder reads the events of one stream, such as an embedded file, a pipe or an upload. It accepts all that a [Source] accepts.
+// To interrupt it, let the stream return an error.
 type Decoder[E any] struct {
 	name   string
 	text   text
-	decode func([]byte) (E, *RowError)
-	json   bool
+	format Format[E]
+	times  times
 	table  *table[E] // nil unless the format is CSV
 	err    error     // what is wrong with the format
 	at     position  // of the last row
-	line   int       // where that begins
+	line   int       // where that row begins
+	header bool      // that row is a further header: it has a position, but is no event
 }
 
 // NewDecoder returns a decoder whose errors call the stream by a name.
 func NewDecoder[E any](name string, r io.Reader, format Format[E]) *Decoder[E] {
-	d := &Decoder[E]{name: name, text: text{from: r}, decode: format.line, json: format.json}
-	if d.decode == nil {
-		d.table, d.err = newTable(format)
-		d.decode = d.table.decode
+	format.warn(name)
+	return newDecoder(name, r, format)
+}
+
+func newDecoder[E any](name string, r io.Reader, format Format[E]) *Decoder[E] {
+	d := &Decoder[E]{name: name, text: text{from: r}, format: format, times: newTimes(format.TimeLayout, format.Location)}
+	if format.line == nil {
+		d.table, d.err = newTable(format, d.times)
 	}
 	return d
 }
@@ -34,17 +41,25 @@ func NewDecoder[E any](name string, r io.Reader, format Format[E]) *Decoder[E] {
 // Next returns the event of the next row, or [io.EOF]. For a row that is no event it returns a [*sheaf.UndecodableError] with a
 // [*RowError]; only after that error may it be called again.
 func (d *Decoder[E]) Next() (none E, err error) {
-	row, err := d.row()
+	row, err := d.dataRow()
 	if err != nil {
-		return none, d.unlessEmpty(err)
+		return none, err
 	}
-	return d.event(row)
+	return d.event(context.Background(), row)
 }
 
 // Skip passes over a row without decoding it.
 func (d *Decoder[E]) Skip() error {
-	_, err := d.row()
-	return d.unlessEmpty(err)
+	_, err := d.dataRow()
+	return err
+}
+
+func (d *Decoder[E]) dataRow() ([]byte, error) {
+	for {
+		if row, err := d.row(context.Background()); err != nil || !d.header {
+			return row, d.unlessEmpty(err)
+		}
+	}
 }
 
 // unlessEmpty refuses the end of a table without a header.
@@ -58,9 +73,9 @@ func (d *Decoder[E]) unlessEmpty(err error) error {
 func (d *Decoder[E]) seeksHeader() bool { return d.table != nil && d.text.separator == 0 }
 
 // row returns the next row, which is valid until the next call.
-func (d *Decoder[E]) row() ([]byte, error) {
+func (d *Decoder[E]) row(ctx context.Context) ([]byte, error) {
 	for d.err == nil {
-		row, line, err := d.text.next()
+		row, line, err := d.text.next(ctx)
 		switch {
 		case d.seeksHeader() && (d.table.titles > maxTitles || err == io.EOF && d.table.titles > 0):
 			return nil, d.table.noHeader(d.name)
@@ -68,17 +83,21 @@ func (d *Decoder[E]) row() ([]byte, error) {
 			return nil, err
 		case err != nil:
 			return nil, fmt.Errorf("%s: line %d: %w", d.name, line, err)
-		case len(row) <= maxRow && (len(bytes.TrimSpace(row)) == 0 || d.text.separator != 0 && d.table.isFiller(row)):
+		case len(row) <= maxRow && (len(bytes.TrimSpace(row)) == 0 || d.text.separator != 0 && d.table.isFiller(row, line)):
 		case d.seeksHeader():
 			if d.text.separator, err = d.table.tryHeader(row, line); err != nil {
 				return nil, fmt.Errorf("%s: line %d: %w", d.name, line, err)
 			}
-		case d.json && d.line == 0 && opensDocument(row):
-			return nil, fmt.Errorf("%s: line %d: a value of JSON goes on over several lines: write one event in each line, as jq -c '.[]' does", d.name, line)
+		case d.format.json && d.line == 0 && opensDocument(row):
+			return nil, fmt.Errorf("%s: line %d: a value of JSON continues over several lines: write one event in each line, as jq -c '.[]' does", d.name, line)
 		case d.at.rows() == maxRows:
 			return nil, fmt.Errorf("%s: line %d: a source has at most %d rows: attach the rest as a new one", d.name, line, d.at.rows())
 		default:
-			d.at, d.line = d.at.next(row), line
+			d.at, d.line, d.header = d.at.next(row), line, false
+			if d.table != nil && len(row) <= maxRow {
+				d.header = d.table.takeHeader(row, line)
+				d.table.noteDecimalComma(row)
+			}
 			return row, nil
 		}
 	}
@@ -86,13 +105,30 @@ func (d *Decoder[E]) row() ([]byte, error) {
 }
 
 // event decodes the last row.
-func (d *Decoder[E]) event(row []byte) (e E, err error) {
-	var bad *RowError
-	if len(row) > maxRow {
-		bad = &RowError{Err: errors.New("the row is longer than the limit of 1 MiB")}
-	} else if e, bad = d.decode(row); bad == nil {
+func (d *Decoder[E]) event(ctx context.Context, row []byte) (E, error) {
+	e, bad, panicked := d.decode(ctx, row)
+	if panicked != nil {
+		bad = &RowError{Err: panicked}
+	} else if bad == nil {
 		return e, nil
 	}
 	bad.File, bad.Line = d.name, d.line
 	return *new(E), &sheaf.UndecodableError{Position: uint64(d.at), Data: bytes.Clone(row), Err: bad}
+}
+
+func (d *Decoder[E]) decode(ctx context.Context, row []byte) (e E, bad *RowError, panicked error) {
+	defer safely.Recover("the decoder", &panicked)
+	switch text, ok := toUTF8(d.format.Charset, row); {
+	case len(row) > maxRow:
+		bad = &RowError{Err: errLongRow}
+	case !ok:
+		bad = &RowError{Err: errCharset}
+	case d.text.utf16 && bytes.Contains(row, []byte("\ufffd")):
+		bad = &RowError{Err: errUTF16}
+	case d.table != nil:
+		e, bad = d.table.decode(text)
+	default:
+		e, bad = d.format.line(ctx, text, d.times)
+	}
+	return e, bad, nil
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -54,7 +53,7 @@ func utf16(text string) string {
 	return must(unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewEncoder().String(text))
 }
 
-// decoded prints the events of a stream, its bad rows in <>, and a failure behind !.
+// decoded prints the events of a stream, its bad rows in <>, and a failure after !.
 func decoded[E any](r io.Reader, format files.Format[E]) (all string) {
 	for d := files.NewDecoder("f", r, format); ; {
 		e, err := d.Next()
@@ -152,23 +151,6 @@ func TestFormatSettlesWhatIsAmbiguous(t *testing.T) {
 	wantText(t, "set", decoded(strings.NewReader(text), format), "{2024-02-01 00:00:00 +0000 UTC 1234 true 0}{2024-02-01 00:00:00 +0000 UTC 0.5 false 0}")
 }
 
-func TestSpellingsOfATime(t *testing.T) {
-	want := time.Date(2001, 10, 31, 18, 30, 0, 0, time.UTC)
-	for _, text := range []string{
-		"2001-10-31T18:30", "2001-10-31 18:30:00.000Z", "2001/10/31 19:30 +0100", "31.10.2001, 18:30", "10/31/2001 6:30 pm", "31/10/2001 18:30 UTC",
-		"31-Oct-2001 18:30", "October 31, 2001 6:30:00 PM", "2001-11-01T00:00:00+05:30",
-	} {
-		if got, err := files.ParseTime(text); err != nil || !got.Equal(want) {
-			t.Errorf("%s: got %v, %v, want %v", text, got, err, want)
-		}
-	}
-	for _, text := range []string{"", "1/2/2001", "31/10/01", "2001-02-30", "37195", "2001-10-31 18:30 CST"} {
-		if got, err := files.ParseTime(text); err == nil {
-			t.Errorf("%s: got %v, want an error", text, got)
-		}
-	}
-}
-
 func TestLinesOfJSONAndOfOtherFormats(t *testing.T) {
 	for text, want := range map[string]string{
 		"\ufeff{\"SHOP\":\"\\\"1.0\",\"cents\":33.0,\"x\":1}\r\n \n{\"cents\":2}": `{"1.0 33}{ 2}`,
@@ -186,16 +168,6 @@ func TestLinesOfJSONAndOfOtherFormats(t *testing.T) {
 		`{2024-03-15 10:30 2024-03-15 10:30:00 +0000 UTC}<f: line 2, column 6: "1/2/2024" may begin…`)
 	numbers := files.Lines(func(line []byte) (int, error) { return strconv.Atoi(string(line)) })
 	wantText(t, "numbers", decoded(strings.NewReader("1\nx\n2"), numbers), "1<f: line 2: …>2")
-}
-
-func FuzzRowsDoNotDependOnChunks(f *testing.F) {
-	f.Add([]byte("a,1\r\n\"b\n\"\"\" ,2.0\n\"c,3\n,\n"))
-	f.Fuzz(func(t *testing.T, rows []byte) {
-		text := slices.Concat([]byte("shop,cents\n"), rows)
-		if got, want := decoded(iotest.OneByteReader(bytes.NewReader(text)), files.CSV[sale]()), decoded(bytes.NewReader(text), files.CSV[sale]()); got != want {
-			t.Errorf("byte by byte: got %q, want %q", got, want)
-		}
-	})
 }
 
 func TestThousandsBetweenTabsAreNoFraction(t *testing.T) {

@@ -2,13 +2,15 @@ package files
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -19,6 +21,7 @@ var errMoved = errors.New("the files changed while they were read")
 type entry struct {
 	path string
 	info os.FileInfo
+	mute bool // its rows have positions, but are no events
 }
 
 func (e entry) begun() bool { return e.info.Size() > 0 }
@@ -37,15 +40,19 @@ type passed struct {
 
 // listing is the files of a log at some time.
 type listing struct {
-	files []entry
-	twins []string // names of compressed copies of them
-	start position // before the first row
-	at    time.Time
-	took  time.Duration
+	files  []entry
+	last   int               // index of the last file with bytes; 0 if there is none
+	copies map[string]string // names of compressed copies and of links, each with the name of the file that is read in its place
+	extras bool              // the folder has markers, or several names of one file
+	start  position          // before the first row
+	at     time.Time
+	took   time.Duration
 }
 
-func list(path, pattern string) (l listing, err error) {
-	l.at = time.Now()
+// list returns the files of a log. Release v0.2.0 counted the rows of markers and links, so a position of that release may depend on
+// them. With withExtras they are listed as mute files.
+func list(ctx context.Context, path, pattern string, withExtras bool) (l listing, err error) {
+	l.at, l.copies = time.Now(), map[string]string{}
 	if _, err := filepath.Match(pattern, ""); err != nil {
 		return l, fmt.Errorf("read %s with Config.Pattern %q: %w", path, pattern, err)
 	}
@@ -53,55 +60,65 @@ func list(path, pattern string) (l listing, err error) {
 	case err != nil:
 		return l, err
 	case info.Mode().IsRegular():
-		l.files = []entry{{path, info}}
+		l.files = []entry{{path: path, info: info}}
 		return l, nil
 	case !info.IsDir():
-		return l, fmt.Errorf("%s cannot be read twice: want a file or a folder", path)
+		return l, fmt.Errorf("%s cannot be read again after a crash: want a file or a folder; read a pipe with files.NewDecoder", path)
 	}
 	all, errList := os.ReadDir(path)
 	gone, errNote := readTrimmed(path)
 	if err := errors.Join(errList, errNote); err != nil {
 		return l, err
 	}
-	names := map[string]bool{}
-	for _, each := range all {
-		if _, isGone := slices.BinarySearch(gone.Files, each.Name()); isGone || !wanted(each.Name(), pattern) {
-			continue
-		}
-		unpacked := unpackedName(each.Name())
-		if names[unpacked] { // it is being compressed
-			l.twins = append(l.twins, each.Name())
-			continue
-		}
-		names[unpacked] = true
-		e := entry{path: filepath.Join(path, each.Name())}
-		if e.info, err = os.Stat(e.path); err != nil {
-			return l, err
-		}
-		if e.info.Mode().IsRegular() {
-			l.files = append(l.files, e)
-		}
-	}
+	all = slices.DeleteFunc(all, func(each fs.DirEntry) bool {
+		_, isGone := slices.BinarySearch(gone.Files, each.Name())
+		return isGone || !wanted(each.Name(), pattern)
+	})
+	err = l.add(ctx, path, all, pattern, withExtras)
 	l.start, l.took = gone.Position, time.Since(l.at)
-	return l, nil
+	return l, err
 }
 
-func unpackedName(name string) string {
-	return strings.TrimSuffix(strings.TrimSuffix(name, ".gz"), ".zst")
-}
-
-func wanted(name, pattern string) bool {
-	if strings.HasPrefix(name, ".") {
-		return false
+// add lists each file of a folder under one name.
+func (l *listing) add(ctx context.Context, dir string, all []fs.DirEntry, pattern string, withExtras bool) error {
+	resolved, errAbs := filepath.Abs(dir)
+	resolved, err := filepath.EvalSymlinks(resolved)
+	if err := errors.Join(errAbs, err); err != nil {
+		return err
 	}
-	name, pattern = strings.ToLower(name), strings.ToLower(pattern)
-	for _, temporary := range []string{".tmp", ".part", "~"} {
-		if strings.HasSuffix(name, temporary) && !strings.HasSuffix(pattern, temporary) {
-			return false
+	byName, byIdentity := map[string]string{}, map[string]string{}
+	for _, each := range all {
+		name := each.Name()
+		e := entry{path: filepath.Join(dir, name), mute: isMarker(name, pattern)}
+		if !withExtras && (e.mute || linksWithin(dir, each, pattern)) {
+			l.extras = true
+			continue
+		}
+		if first, is := byName[unpackedName(name)]; is { // it is being compressed
+			l.copies[name] = first
+			continue
+		}
+		byName[unpackedName(name)] = name
+		if e.info, err = os.Stat(e.path); err != nil || ctx.Err() != nil {
+			return cmp.Or(err, ctx.Err())
+		}
+		if !e.info.Mode().IsRegular() {
+			continue
+		}
+		id := identity(resolved, each, e.info)
+		if first, is := byIdentity[id]; is {
+			l.copies[name], l.extras, e.mute = first, true, true
+		} else if !e.mute {
+			byIdentity[id] = name
+		}
+		if e.mute && !withExtras {
+			continue
+		}
+		if l.files = append(l.files, e); e.begun() {
+			l.last = len(l.files) - 1
 		}
 	}
-	is, _ := filepath.Match(pattern, name) // list has checked it
-	return is || pattern == ""
+	return nil
 }
 
 // tailSize is the number of bytes that an open file compares after each read.
@@ -110,12 +127,13 @@ const tailSize = 4 << 10
 // openFile reads a file, and notices if it is cut or written anew meanwhile.
 type openFile struct {
 	file   *os.File
+	ended  func() error // tells whether the context of the current call has ended
 	offset int64
 	tail   []byte // the bytes before offset
 	again  [tailSize]byte
 }
 
-func (e entry) open() (*openFile, error) {
+func (e entry) open(ended func() error) (*openFile, error) {
 	file, err := os.Open(e.path)
 	if err != nil {
 		return nil, err
@@ -123,10 +141,13 @@ func (e entry) open() (*openFile, error) {
 	if info, err := file.Stat(); err != nil || !os.SameFile(info, e.info) {
 		return nil, errors.Join(errMoved, err, file.Close())
 	}
-	return &openFile{file: file}, nil
+	return &openFile{file: file, ended: ended}, nil
 }
 
 func (f *openFile) Read(into []byte) (int, error) {
+	if err := f.ended(); err != nil { // a decompressor may read much and return nothing
+		return 0, err
+	}
 	n, err := f.file.Read(into)
 	found, failed := f.file.ReadAt(f.again[:len(f.tail)], f.offset-int64(len(f.tail)))
 	if failed != nil && failed != io.EOF {

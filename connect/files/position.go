@@ -14,7 +14,7 @@ const (
 
 func (p position) rows() uint64 { return uint64(p) >> rowShift }
 
-// next returns the position of the row behind p. A sum keeps a difference for ever, where a chain of short hashes would lose it in time.
+// next returns the position of the row after p. A sum keeps a difference for ever, where a chain of short hashes would lose it in time.
 func (p position) next(row []byte) position {
 	n := p.rows() + 1
 	sum := uint64(p) + xxh3.HashSeed(row, n)<<spareBits

@@ -1,30 +1,40 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/waiting"
 )
 
 const (
-	pollTime = 100 * time.Millisecond // least time between two looks for more rows
-	pollRest = 20                     // that time is also so many times that of a look
-	tornTime = 3 * time.Second        // for which a followed file may end within quotes or a compressed stream, before that is an error
+	pollTime  = 100 * time.Millisecond // least time between two looks for more rows
+	pollRest  = 20                     // that time is also so many times that of a look
+	maxBatch  = 1 << 20                // unpacked bytes of rows after which Read returns
+	longBatch = 100 * time.Millisecond // time after which Read soon returns the events that it has
+	tornTime  = 3 * time.Second        // for which a followed file may end within quotes or a compressed stream, before that is an error
 )
 
 // reader reads the files of a listing. When they do anything but grow at their end, it seeks its position again.
 type reader[E any] struct {
 	source *Source[E]
-	listed listing
-	passed []passed // the first of the listed files
-	at     position
+	place  *place
+	ended  func() error // Err of the context of the current call
+	lost   bool         // a context ended within a row, so the reader must seek its position again
 
-	file    *openFile // the one behind those; nil if it is not open
+	withExtras bool // see list
+	listed     listing
+	passed     []passed // the first of the listed files
+	at         position
+
+	file    *openFile // the file after the passed files; nil if it is not open
 	decoder *Decoder[E]
 	from    position // before its first row
 
@@ -33,10 +43,42 @@ type reader[E any] struct {
 	tornSince time.Time // since when it gets no further there, although it is not caught up
 }
 
-// seek goes behind a position, if the files still lead to it.
+// place is where a reader is. As an error it explains a wait, and other goroutines read it.
+type place struct {
+	file atomic.Pointer[string]
+	line atomic.Int64 // of the row that is being decoded; 0 between two rows
+}
+
+func (p *place) Error() string {
+	if line := p.line.Load(); line > 0 {
+		return fmt.Sprintf("%s: line %d: the decoder has not returned: check what it waits for", *p.file.Load(), line)
+	}
+	return fmt.Sprintf("still reading %s: after a start, the rows up to the position are checked first; "+
+		"otherwise check the disk, and that the file has lines of text", *p.file.Load())
+}
+
+// enter begins a call that may hang.
+func (r *reader[E]) enter(ctx context.Context) (leave func()) {
+	r.ended = ctx.Err
+	return waiting.For(ctx, r.place)
+}
+
+// seek continues after a position, if the files still lead to it.
 func (r *reader[E]) seek(ctx context.Context, to position) error {
+	err := r.seekIn(ctx, to, false)
+	if errors.Is(err, ErrChanged) && r.listed.extras && r.seekIn(ctx, to, true) == nil {
+		return nil
+	}
+	if err != nil {
+		r.at, r.lost = to, true
+	}
+	return cmp.Or(ctx.Err(), err)
+}
+
+func (r *reader[E]) seekIn(ctx context.Context, to position, withExtras bool) error {
 	s, furthest := r.source, r.source.furthest.Load()
-	listed, err := list(s.path, s.config.Pattern)
+	r.place.file.Store(&s.path)
+	listed, err := list(ctx, s.path, s.config.Pattern, withExtras)
 	if err := errors.Join(err, r.Close()); err != nil {
 		return err
 	}
@@ -44,7 +86,7 @@ func (r *reader[E]) seek(ctx context.Context, to position) error {
 		return fmt.Errorf("%s was trimmed (remove %s after you restore all its files, or to let a new store count only those that are left): %w",
 			s.path, trimmedName, &sheaf.TrimmedError{Position: uint64(to)})
 	}
-	*r = reader[E]{source: s, listed: listed, at: listed.start, tornSince: listed.at}
+	*r = reader[E]{source: s, place: r.place, ended: r.ended, withExtras: withExtras, listed: listed, at: listed.start, tornSince: listed.at}
 	if known := s.known.Load(); known != nil {
 		for i, p := range *known {
 			if i+1 >= len(listed.files) || !p.same(listed.files[i]) || p.from != r.at || p.to.rows() > to.rows() {
@@ -55,7 +97,7 @@ func (r *reader[E]) seek(ctx context.Context, to position) error {
 	}
 	for err == nil && r.at.rows() < to.rows() {
 		if err = ctx.Err(); err == nil {
-			_, err = r.row()
+			_, err = r.row(ctx)
 		}
 	}
 	var found string
@@ -81,22 +123,23 @@ func (r *reader[E]) seek(ctx context.Context, to position) error {
 
 // row returns the next row of the listed files. The last file with bytes stays open at its end: a rotation makes the next file
 // before the writer has finished this one.
-func (r *reader[E]) row() (row []byte, err error) {
+func (r *reader[E]) row(ctx context.Context) (row []byte, err error) {
 	for len(r.listed.files) > 0 {
-		e, last := r.listed.files[len(r.passed)], !slices.ContainsFunc(r.listed.files[len(r.passed)+1:], entry.begun)
+		e, last := r.listed.files[len(r.passed)], len(r.passed) >= r.listed.last
 		if r.file == nil {
-			if r.file, err = e.open(); err != nil {
+			r.place.file.Store(new(e.path))
+			if r.file, err = e.open(func() error { return r.ended() }); err != nil {
 				return nil, err
 			}
-			r.decoder = NewDecoder(e.path, r.file, r.source.format)
+			r.decoder = newDecoder(e.path, r.file, r.source.format)
 			r.decoder.at, r.from = r.at, r.at
 		}
 		r.decoder.text.growing = last && r.source.config.Follow
-		row, err = r.decoder.row()
+		row, err = r.decoder.row(ctx)
 		if err == nil && r.at == r.from {
 			err = r.source.begin(beginning{e, r.from, string(row)})
 		}
-		if err != nil && err != io.EOF && r.decoder.seeksHeader() && len(r.listed.files) > 1 {
+		if err != nil && err != io.EOF && ctx.Err() == nil && r.decoder.seeksHeader() && len(r.listed.files) > 1 {
 			err = fmt.Errorf("%w; Config.Pattern keeps a file out that is no table", err)
 		}
 		if r.at = r.decoder.at; err != io.EOF || last {
@@ -113,29 +156,65 @@ func (r *reader[E]) row() (row []byte, err error) {
 
 // Read returns the rows that are there. At the end of a followed log it says so once for each look.
 func (r *reader[E]) Read(ctx context.Context, events []E, positions []uint64) (n int, err error) {
-	for err == nil && n < len(events) {
-		if err := r.wait(ctx); err != nil {
-			return n, err
-		}
+	if err := r.rest(ctx); err != nil {
+		return 0, err
+	}
+	defer r.enter(ctx)()
+	if r.lost {
+		err = r.seek(ctx, r.at)
+	} else if r.idle {
+		r.idle = false
+		_, err = r.look(ctx)
+	}
+	for size, began := 0, time.Now(); err == nil && n < len(events) && size < maxBatch; {
 		var row []byte
-		switch row, err = r.row(); {
-		case err == nil:
-			if events[n], err = r.decoder.event(row); err == nil {
-				positions[n] = uint64(r.at)
-				n++
+		before := r.at
+		switch row, err = r.row(ctx); {
+		case err != nil:
+			err = r.noRow(ctx, err)
+		case !r.decoder.header && !r.listed.files[len(r.passed)].mute:
+			if events[n], err = r.event(ctx, row, before); err != nil {
+				return n, err
 			}
-		case errors.Is(err, errMoved):
-			err = r.seek(ctx, r.at)
-		case r.source.config.Follow:
-			err = r.pause(err)
-		case err == io.EOF:
-			err = r.end(ctx)
+			positions[n], size = uint64(r.at), size+len(row)
+			if n++; n&(n-1) == 0 && time.Since(began) > longBatch { // so a slow decoder does not look like one that hangs
+				return n, nil
+			}
 		}
 	}
 	return n, err
 }
 
-// end returns io.EOF unless the files have changed. An end is for good, so a wrong folder or a file that was just created has none.
+// event decodes the last row. If the context ends meanwhile, the row is not at fault, and it is read again.
+func (r *reader[E]) event(ctx context.Context, row []byte, before position) (e E, err error) {
+	if err = ctx.Err(); err == nil {
+		r.place.line.Store(int64(r.decoder.line))
+		e, err = r.decoder.event(ctx, row)
+		r.place.line.Store(0)
+	}
+	if err != nil && ctx.Err() != nil {
+		r.at, r.lost, err = before, true, ctx.Err()
+	}
+	return e, err
+}
+
+// noRow returns what Read says about an error of row; nil if it can try again.
+func (r *reader[E]) noRow(ctx context.Context, err error) error {
+	switch {
+	case ctx.Err() != nil:
+		r.lost = true
+		return ctx.Err()
+	case errors.Is(err, errMoved):
+		return r.seek(ctx, r.at)
+	case r.source.config.Follow:
+		return r.pause(err)
+	case err == io.EOF:
+		return r.end(ctx)
+	}
+	return err
+}
+
+// end returns io.EOF unless the files have changed. An end is permanent, so a wrong folder or a file that was just created has none.
 func (r *reader[E]) end(ctx context.Context) error {
 	if changed, err := r.look(ctx); changed || err != nil {
 		return err
@@ -167,24 +246,20 @@ func (r *reader[E]) pause(err error) error {
 	return err
 }
 
-// wait lets an idle reader rest, and look again.
-func (r *reader[E]) wait(ctx context.Context) error {
-	if !r.idle {
-		return ctx.Err()
+// rest lets an idle reader wait for its next look.
+func (r *reader[E]) rest(ctx context.Context) error {
+	if r.idle {
+		select {
+		case <-ctx.Done():
+		case <-time.After(max(pollTime, pollRest*r.listed.took)):
+		}
 	}
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(max(pollTime, pollRest*r.listed.took)):
-	}
-	r.idle = false
-	_, err := r.look(ctx)
-	return err
+	return ctx.Err()
 }
 
 // look lists the files again.
 func (r *reader[E]) look(ctx context.Context) (changed bool, err error) {
-	now, err := list(r.source.path, r.source.config.Pattern)
+	now, err := list(ctx, r.source.path, r.source.config.Pattern, r.withExtras)
 	if err != nil {
 		return false, err
 	}

@@ -40,7 +40,7 @@ func TestSecondWriterIsFenced(t *testing.T) {
 	fenced := func(m sheaf.Messages[int], want string) {
 		t.Helper()
 		if err := old.Emit(ctx, m); !errors.Is(err, files.ErrFenced) {
-			t.Errorf("behind %v: got %v, want ErrFenced", m.After, err)
+			t.Errorf("after %v: got %v, want ErrFenced", m.After, err)
 		}
 		wantText(t, "files", fmt.Sprint(written(string(dir))), want)
 	}

@@ -125,19 +125,19 @@ func TestChangesAreFollowedOrRefused(t *testing.T) {
 		change         func(folder)
 		file, inFolder string
 	}{
-		"cut":             {func(f folder) { f.put("5", header) }, "refused", "refused"},
-		"cut and regrown": {func(f folder) { f.put("5", header+"x,2\nc,3\nd,4\n") }, "refused", "refused"},
-		"sorted":          {func(f folder) { f.put("n", header+"c,3\nb,2\n"); f.move("n", "5") }, "refused", "refused"},
-		"saved with more": {func(f folder) { f.put("n", old+"d,4\n"); f.move("n", "5") }, "{d 4}", "{d 4}"},
-		"other line ends": {func(f folder) { f.put("5", strings.ReplaceAll(old+"d,4\n", "\n", "\r\n")) }, "{d 4}", "{d 4}"},
-		"rotated":         {func(f folder) { f.add("5", "d,4\n"); f.move("5", "4"); f.put("5", header+"e,5\n") }, "refused", "{d 4}{e 5}"},
-		"copied and cut":  {func(f folder) { f.put("4", gzipped(old)); f.put("5", header+"e,5\n") }, "refused", "{e 5}"},
-		"rotated behind":  {func(f folder) { f.move("5", "5.1"); f.put("5", header+"e,5\nf,6\n") }, "refused", "refused"},
-		"half compressed": {func(f folder) { f.put("5.gz", gzipped(old)) }, "", ""},
-		"late file":       {func(f folder) { f.put("2", header+"x,1\n") }, "", "refused"},
-		"late row":        {func(f folder) { f.add("1", "x,1\n") }, "", "refused"},
-		"first removed":   {func(f folder) { f.move("1", ".1"); f.add("5", "d,4\ne,5\n") }, "{d 4}{e 5}", "refused"},
-		"unfinished":      {func(f folder) { f.put("6.tmp", old); f.put(".6", old) }, "", ""},
+		"cut":                     {func(f folder) { f.put("5", header) }, "refused", "refused"},
+		"cut and regrown":         {func(f folder) { f.put("5", header+"x,2\nc,3\nd,4\n") }, "refused", "refused"},
+		"sorted":                  {func(f folder) { f.put("n", header+"c,3\nb,2\n"); f.move("n", "5") }, "refused", "refused"},
+		"saved with more":         {func(f folder) { f.put("n", old+"d,4\n"); f.move("n", "5") }, "{d 4}", "{d 4}"},
+		"other line ends":         {func(f folder) { f.put("5", strings.ReplaceAll(old+"d,4\n", "\n", "\r\n")) }, "{d 4}", "{d 4}"},
+		"rotated":                 {func(f folder) { f.add("5", "d,4\n"); f.move("5", "4"); f.put("5", header+"e,5\n") }, "refused", "{d 4}{e 5}"},
+		"copied and cut":          {func(f folder) { f.put("4", gzipped(old)); f.put("5", header+"e,5\n") }, "refused", "{e 5}"},
+		"rotated to a later name": {func(f folder) { f.move("5", "5.1"); f.put("5", header+"e,5\nf,6\n") }, "refused", "refused"},
+		"half compressed":         {func(f folder) { f.put("5.gz", gzipped(old)) }, "", ""},
+		"late file":               {func(f folder) { f.put("2", header+"x,1\n") }, "", "refused"},
+		"late row":                {func(f folder) { f.add("1", "x,1\n") }, "", "refused"},
+		"first removed":           {func(f folder) { f.move("1", ".1"); f.add("5", "d,4\ne,5\n") }, "{d 4}{e 5}", "refused"},
+		"unfinished":              {func(f folder) { f.put("6.tmp", old); f.put(".6", old) }, "", ""},
 	} {
 		for path, want := range map[string]string{"5": c.file, "": c.inFolder} {
 			synctest.Test(t, func(t *testing.T) {
@@ -151,7 +151,7 @@ func TestChangesAreFollowedOrRefused(t *testing.T) {
 				wantText(t, name+", restarted "+path, tailOf(t, dir.follow(path), r.at).read(), want)
 				wantText(t, name+", reopened "+path, tailOf(t, source, r.at).read(), want)
 				wantText(t, name+", running "+path, r.read(), want)
-				if name == "rotated behind" && path == "" {
+				if name == "rotated to a later name" && path == "" {
 					dir.move("5.1", "4")
 					wantText(t, "renamed", tailOf(t, source, r.at).read(), "{e 5}{f 6}")
 				}

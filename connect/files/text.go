@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"compress/gzip"
+	"context"
 	"io"
 
 	"github.com/klauspost/compress/zstd"
@@ -22,13 +23,33 @@ type text struct {
 	from      io.Reader
 	separator byte // of cells, whose quotes may hold line ends; 0: a row is a line
 	growing   bool // more may follow the end, so a row is whole only with its line end
-	plain     bool // it can be read on behind an end
+	plain     bool // it can be read further after an end
+	utf16     bool
 
 	chunk   []byte       // nil before the first read
 	unread  bytes.Buffer // at most a row and a chunk
 	afterCR bool
 	err     error // came with the last chunk
 	lines   int   // that were returned
+	scan    scan
+}
+
+// scan is what is known about the unread bytes, so that none is searched once for each row or chunk. Its numbers are offsets in them.
+// A line that begins within quotes has the same end whichever row has opened them, so the lines after a stray quote are read only once.
+type scan struct {
+	first    int  // no line ends before it
+	open     bool // the first line ends within quotes
+	quoted   int  // start of a line; each line between the first and this one begins and ends within quotes
+	searched int  // no line ends between quoted and it
+	spoiled  bool // the line at quoted has a stray quote if it begins within quotes
+}
+
+// after returns the scan of the bytes that follow a row.
+func (s scan) after(row int) scan {
+	if row >= s.quoted {
+		return scan{}
+	}
+	return scan{quoted: s.quoted - row, searched: s.searched - row, spoiled: s.spoiled}
 }
 
 // unpack looks at the first bytes of the stream.
@@ -57,16 +78,19 @@ func (t *text) unpack() error {
 		return err
 	}
 	if t.from = r; string(head) == "\xff\xfe" || string(head) == "\xfe\xff" {
-		t.from, t.plain = unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Reader(r), false
+		t.from, t.plain, t.utf16 = unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Reader(r), false, true
 	}
 	return nil
 }
 
 // next returns the next row, which is valid until the next call, and the number of its first line. Of a row that is too long
 // it returns maxRow+1 bytes.
-func (t *text) next() (row []byte, line int, err error) {
+func (t *text) next(ctx context.Context) (row []byte, line int, err error) {
 	end := t.rowEnd(false)
 	for end < 0 {
+		if err := ctx.Err(); err != nil {
+			return nil, t.lines + 1, err
+		}
 		err := t.fill()
 		if err != nil && (err != io.EOF || t.growing || t.unread.Len() == 0) {
 			return nil, t.lines + 1, err
@@ -76,7 +100,7 @@ func (t *text) next() (row []byte, line int, err error) {
 		}
 		end = t.rowEnd(err != nil)
 	}
-	row, line = t.unread.Next(end+1), t.lines+1
+	row, line, t.scan = t.unread.Next(end+1), t.lines+1, t.scan.after(end+1)
 	t.lines += bytes.Count(row, []byte("\n"))
 	if end > maxRow {
 		return row[:maxRow+1], line, nil
@@ -84,62 +108,47 @@ func (t *text) next() (row []byte, line int, err error) {
 	return bytes.TrimPrefix(row[:end], []byte(bom)), line, nil // files that were joined have one in the middle
 }
 
-// rowEnd returns the index of the line end behind the first row; -1 if that needs more bytes. A stray quote spoils only its own line.
+// rowEnd returns the index of the line end after the first row; -1 if that needs more bytes. A stray quote spoils only its own line.
 func (t *text) rowEnd(last bool) int {
-	data := t.unread.Bytes()
-	end := bytes.IndexByte(data, '\n')
-	if end < 0 {
-		t.unread.Truncate(min(len(data), maxRow+1))
+	data, s := t.unread.Bytes(), &t.scan
+	n := bytes.IndexByte(data[s.first:], '\n')
+	if n < 0 {
+		s.first = min(len(data), maxRow+1)
+		t.unread.Truncate(s.first)
 		return -1
 	}
-	if t.separator == 0 || bytes.IndexByte(data[:end], '"') < 0 {
-		return end
+	s.first += n
+	if line := data[:s.first]; !s.open && (t.separator == 0 || bytes.IndexByte(line, '"') < 0 || quotesOf(line, t.separator, false) != open) {
+		return s.first
 	}
-	if data = data[:min(len(data), maxRow+1)]; len(data) <= maxRow {
-		data = data[:bytes.LastIndexByte(data, '\n')+1] // an unfinished line may end in half a character of UTF-16
+	if s.open = true; s.quoted <= s.first {
+		s.quoted, s.searched, s.spoiled = s.first+1, s.first+1, false
 	}
-	for at := 0; ; at++ {
-		n, ok := cellEnd(data[at:], t.separator)
-		switch at += n; {
-		case at == len(data) && !last && at <= maxRow:
-			return -1
-		case at == len(data) || !ok:
+	for limit := min(len(data), maxRow+1); !s.spoiled && s.searched < limit; {
+		if n = bytes.IndexByte(data[s.searched:limit], '\n'); n < 0 {
+			s.searched = limit
+			break
+		}
+		end := s.searched + n
+		switch quotesOf(data[s.quoted:end], t.separator, true) {
+		case closed:
 			return end
-		case data[at] == '\n':
-			return at
+		case stray:
+			s.spoiled = true
+		case open:
+			s.quoted, s.searched = end+1, end+1
 		}
 	}
+	if s.spoiled || last || len(data) > maxRow {
+		return s.first
+	}
+	return -1
 }
 
 // inQuotes reports whether whole lines wait for a closing quote.
 func (t *text) inQuotes() bool { return bytes.IndexByte(t.unread.Bytes(), '\n') >= 0 }
 
-// cellEnd returns the length of the first cell. If its quotes are wrong, it returns false, and where that shows.
-func cellEnd(data []byte, separator byte) (n int, ok bool) {
-	ends := func() bool { return n == len(data) || data[n] == separator || data[n] == '\n' }
-	skipSpaces := func() {
-		for !ends() && (data[n] == ' ' || data[n] == '\t') {
-			n++
-		}
-	}
-	if skipSpaces(); ends() || data[n] != '"' {
-		for !ends() {
-			n++
-		}
-		return n, true
-	}
-	for n < len(data) && data[n] == '"' {
-		inside := bytes.IndexByte(data[n+1:], '"')
-		if inside < 0 {
-			return len(data), false
-		}
-		n += inside + 2
-	}
-	skipSpaces()
-	return n, ends()
-}
-
-// fill reads a chunk, or returns the error behind the last one.
+// fill reads a chunk, or returns the error that came with the last one.
 func (t *text) fill() error {
 	if t.chunk == nil {
 		t.chunk, t.err = make([]byte, chunkSize), t.unpack()

@@ -2,41 +2,259 @@ package files
 
 import (
 	"fmt"
+	"math"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
 
-// ParseTime reads a date as [CSV] does: 2001-01-31, 2001/1/31, 20010131, 31.1.2001, 31 Jan 2001, January 31, 2001, and 1/31/2001 or
-// 31/1/2001 if day and month cannot be confused. A time of day may follow, with 24 hours or AM and PM, and then an offset; without one it is UTC.
-func ParseTime(text string) (time.Time, error) {
+// ParseTime reads a time as [CSV] does. A date is 2001-01-31, 2001/1/31, 20010131, 31.1.2001, 31 Jan 2001, January 31, 2001, or 1/31/2001
+// and 31/1/2001 if day and month cannot be confused. A time of day may follow, with 24 hours or AM and PM, and then an offset; without
+// one it is UTC. It also reads RFC 1123, the form of [time.Time.String], and Unix times from 1980 to 2064 in seconds, milliseconds,
+// microseconds or nanoseconds. It refuses an abbreviation of a zone without an offset, except UTC and GMT.
+func ParseTime(text string) (time.Time, error) { return times{}.parse(text) }
+
+// maxTime bounds the bytes of a time for which many layouts are tried.
+const maxTime = 200
+
+// times reads times with the settings of a [Format]. It first reads the wall clock, and then finds its zone.
+type times struct {
+	layout   string
+	location *time.Location // nil: UTC
+	sample   string         // 22 November 2033 in the layout, which shows the order of its parts
+}
+
+func newTimes(layout string, location *time.Location) times {
+	return times{layout, location, time.Date(2033, 11, 22, 0, 0, 0, 0, time.UTC).Format(layout)}
+}
+
+// noZone marks a time whose text has no offset. No real zone has its offset, so the machine's zone does not matter either.
+var noZone = time.FixedZone("", 1) //nolint:gochecknoglobals // constant, and compared by its address
+
+func (s times) parse(text string) (time.Time, error) {
+	if unit := unixUnit(s.layout); unit != 0 {
+		if t, ok := unixTime(text, unit); ok {
+			return t, nil
+		}
+	} else if s.layout != "" {
+		if t, ok := parseAny(text, s.layout); ok {
+			name, _ := t.Zone()
+			if name != "" && !strings.Contains(s.layout, "-07") && !strings.Contains(s.layout, "Z07") {
+				return s.place(text, t, name) // package time makes up a zone for an abbreviation
+			}
+			return s.placed(text, t)
+		}
+		if year, month, day := s.order(); isDigits(s.sample) && isDigits(text) || 0 <= year && year < day && day < month {
+			return time.Time{}, s.contradicts(text) // any other form with these digits would mean another day
+		}
+	}
 	if t, ok := parseAny(text, time.RFC3339); ok {
 		return t, nil
 	}
-	date, clock := strings.ToUpper(strings.Join(strings.Fields(strings.ReplaceAll(text, ",", ", ")), " ")), "0:00"
-	if colon := strings.IndexByte(date, ':'); colon >= 0 {
-		if i := strings.LastIndexAny(date[:colon], "T "); i >= 0 {
-			date, clock = date[:i], strings.ReplaceAll(date[i+1:], " ", "")
+	switch whole, _, _ := strings.Cut(text, "."); {
+	case len(text) > maxTime:
+		return time.Time{}, noTime(text)
+	case len(whole) > len("20060102") && isDigits(whole):
+		return s.number(text, whole)
+	}
+	return s.words(text)
+}
+
+// order returns where the layout has the parts of a date as numbers; -1 for a part that it lacks.
+func (s times) order() (year, month, day int) {
+	return strings.Index(s.sample, "33"), strings.Index(s.sample, "11"), strings.Index(s.sample, "22")
+}
+
+func (s times) contradicts(text string) error {
+	return fmt.Errorf("%.80q does not fit Format.TimeLayout %q: correct the file or the layout", text, s.layout)
+}
+
+func noTime(text string) error {
+	return fmt.Errorf("%.80q is no time: set Format.TimeLayout, or write one such as 2001-01-31 or 2001-01-31T18:30:00+01:00", text)
+}
+
+// unixUnit returns the unit that a layout names; 0 for a layout of package time.
+func unixUnit(layout string) time.Duration {
+	switch layout {
+	case "unix":
+		return time.Second
+	case "unixmilli":
+		return time.Millisecond
+	case "unixmicro":
+		return time.Microsecond
+	case "unixnano":
+		return time.Nanosecond
+	}
+	return 0
+}
+
+// unixTime reads a number of units since 1970, with or without a fraction, if the year has four digits.
+func unixTime(text string, unit time.Duration) (time.Time, bool) {
+	whole, fraction, _ := strings.Cut(text, ".")
+	n, err := strconv.ParseInt(whole, 10, 64)
+	if err != nil || !isDigits("0"+fraction) {
+		return time.Time{}, false
+	}
+	billionths, _ := strconv.ParseInt((fraction + "000000000")[:9], 10, 64)
+	if whole[0] == '-' {
+		billionths = -billionths
+	}
+	perSecond := int64(time.Second / unit)
+	t := time.Unix(n/perSecond, n%perSecond*int64(unit)+billionths/perSecond).UTC()
+	return t, math.Abs(float64(n/perSecond)) < 1e12 && t.Year() >= 0 && t.Year() <= 9999
+}
+
+// number reads a time that is one long number. The range of years is so narrow that only one unit fits.
+func (s times) number(text, whole string) (time.Time, error) {
+	if unixUnit(s.layout) != 0 {
+		return time.Time{}, s.contradicts(text)
+	}
+	if t, ok := parseAny(text, "20060102150405", "200601021504", "2006010215"); ok && t.Year() >= 1970 && t.Year() < 2100 {
+		if len(whole) == len("2006010215") {
+			return time.Time{}, fmt.Errorf(`%.80q may be a Unix time or a date with its hour: set Format.TimeLayout to "unix" or "2006010215"`, text)
+		}
+		return s.placed(text, t)
+	}
+	for unit := time.Second; unit > 0; unit /= 1000 {
+		if t, ok := unixTime(text, unit); ok && t.Year() >= 1980 && t.Year() <= 2064 {
+			return t, nil
 		}
 	}
-	date = strings.ReplaceAll(strings.ReplaceAll(date, ",", ""), "/", "-")
-	day, ok := parseAny(date, "2006-1-2", "2006.1.2", "20060102", "2.1.2006", "2 Jan 2006", "2-Jan-2006", "2 January 2006", "Jan 2 2006", "January 2 2006")
-	if !ok {
-		day, ok = parseAny(date, "1-2-2006", "2-1-2006")
-		if ok && day.Day() <= 12 && day.Day() != int(day.Month()) {
-			return time.Time{}, fmt.Errorf("%.80q may begin with the day or the month: write the year first, or for CSV set Format.TimeLayout", text)
+	return time.Time{}, noTime(text)
+}
+
+// words reads a date, which a time of day and a zone may follow.
+func (s times) words(text string) (time.Time, error) {
+	if strings.IndexByte(text, 'T') == len("20060102") {
+		if t, ok := parseAny(text, "20060102T150405Z0700", "20060102T150405"); ok {
+			return s.placed(text, t)
 		}
 	}
-	for _, zone := range []string{"", "Z07:00", "Z0700", "Z07", "UTC", "GMT"} {
-		if t, is := parseAny(clock, "15:04:05"+zone, "15:04"+zone, "3:04:05PM"+zone, "3:04PM"+zone); is && ok {
-			return time.Date(day.Year(), day.Month(), day.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), t.Location()), nil
+	date, clock, zone := splitTime(text)
+	day, err := s.date(text, date)
+	if err != nil {
+		return day, err
+	}
+	for _, offset := range []string{"", "Z07:00", "Z0700", "Z07"} {
+		for _, layout := range []string{"15:04:05", "15:04", "3:04:05PM", "3:04PM"} {
+			t, ok := parseAny(clock, layout+offset)
+			if !ok {
+				continue
+			}
+			if t = onDay(day, t, t.Location()); offset != "" {
+				return t, nil
+			}
+			return s.place(text, t, zone)
 		}
 	}
-	return time.Time{}, fmt.Errorf("%.80q is no time: for CSV set Format.TimeLayout, or write one such as 2001-01-31 or 2001-01-31T18:30:00+01:00", text)
+	return time.Time{}, noTime(text)
+}
+
+// splitTime returns the parts of a time in capitals. The clock includes its offset, and zone is an abbreviation.
+func splitTime(text string) (date, clock, zone string) {
+	text, _, _ = strings.Cut(strings.ToUpper(strings.Join(strings.Fields(text), " ")), " M=") // Go prints its monotonic clock there
+	start := strings.IndexByte(text, ':')
+	if start >= 0 {
+		start = strings.LastIndexAny(text[:start], "T ,")
+	}
+	if start < 0 {
+		return text, "0:00", ""
+	}
+	date, words := text[:start], strings.Fields(strings.TrimLeft(text[start:], "T,"))
+	last := len(words) - 1
+	switch {
+	case last > 0 && len(words[last]) == len("2006") && isDigits(words[last]) && !strings.HasSuffix(words[last-1], "+") && !strings.HasSuffix(words[last-1], "-"):
+		date, words = date+" "+words[last], words[:last] // as the command date prints it
+	case last > 1 && len(words[last]) > 1 && strings.HasPrefix(words[last-1], words[last]) && strings.ContainsAny(words[last][:1], "+-"):
+		words = words[:last] // Go prints the offset twice for a zone without a name
+	}
+	clock = strings.Join(words, "")
+	zone = clock[len(strings.TrimRight(clock, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")):]
+	if strings.HasPrefix(zone, "AM") || strings.HasPrefix(zone, "PM") {
+		zone = zone[2:]
+	}
+	if len(zone) < len("UTC") {
+		zone = ""
+	}
+	return date, strings.TrimSuffix(clock, zone), zone
+}
+
+// date reads the date of a text. If day and month are numbers before the year, the layout decides their order.
+func (s times) date(text, date string) (time.Time, error) {
+	words := strings.Fields(strings.ReplaceAll(strings.ReplaceAll(date, ",", " "), "/", "-"))
+	if len(words) > 1 && slices.ContainsFunc([]string{"MONDAY", "TUESDAY", "WEDNESDAY", "THURSDAY", "FRIDAY", "SATURDAY", "SUNDAY"},
+		func(name string) bool { return words[0] == name || words[0] == name[:3] }) {
+		words = words[1:]
+	}
+	date = strings.Join(words, " ")
+	if t, ok := parseAny(date, "2006-1-2", "2006.1.2", "20060102", "2 Jan 2006", "2-Jan-2006", "2 January 2006", "Jan 2 2006", "January 2 2006", "2006 Jan 2"); ok {
+		return t, nil
+	}
+	dayFirst, fitsDayFirst := parseAny(date, "2.1.2006", "2-1-2006")
+	monthFirst, fitsMonthFirst := parseAny(date, "1.2.2006", "1-2-2006")
+	year, month, day := s.order()
+	ordered := min(month, day) >= 0 && (year < 0 || year > max(month, day))
+	if strings.Contains(date, ".") && !strings.Contains(s.sample, "11.22") { // dots mean that the day comes first
+		fitsMonthFirst, ordered = false, false
+	}
+	switch {
+	case !fitsDayFirst && !fitsMonthFirst:
+		return time.Time{}, noTime(text)
+	case ordered && day < month && fitsDayFirst:
+		return dayFirst, nil
+	case ordered && month < day && fitsMonthFirst:
+		return monthFirst, nil
+	case ordered:
+		return time.Time{}, s.contradicts(text)
+	case !fitsMonthFirst:
+		return dayFirst, nil
+	case !fitsDayFirst || dayFirst.Equal(monthFirst):
+		return monthFirst, nil
+	}
+	return time.Time{}, fmt.Errorf("%.80q may begin with the day or the month: write the year first, or set Format.TimeLayout", text)
+}
+
+// placed gives a time a zone, unless its text has an offset.
+func (s times) placed(text string, t time.Time) (time.Time, error) {
+	if t.Location() != noZone {
+		return t, nil
+	}
+	return s.place(text, t, "")
+}
+
+// place returns the one instant at which the location shows a wall clock, under an abbreviation if that is not empty.
+func (s times) place(text string, wall time.Time, zone string) (time.Time, error) {
+	utc := onDay(wall, wall, time.UTC)
+	if zone == "UTC" || zone == "GMT" || zone == "" && s.location == nil {
+		return utc, nil
+	}
+	var found []time.Time
+	if s.location != nil {
+		for _, near := range []time.Duration{-24 * time.Hour, 24 * time.Hour} { // a change of the clocks lies between them
+			_, offset := utc.Add(near).In(s.location).Zone()
+			t := utc.Add(-time.Duration(offset) * time.Second).In(s.location)
+			if name, there := t.Zone(); there == offset && (zone == "" || strings.EqualFold(name, zone)) && !slices.ContainsFunc(found, t.Equal) {
+				found = append(found, t)
+			}
+		}
+	}
+	switch {
+	case len(found) == 1:
+		return found[0], nil
+	case len(found) == 0 && zone != "":
+		return time.Time{}, fmt.Errorf("%.80q: the offset of %.20s is not known: write an offset, or set Format.Location to a place with that zone", text, zone)
+	}
+	return time.Time{}, fmt.Errorf("%.80q occurs %d times in %v, since the clocks change then: write it with an offset", text, len(found), s.location)
+}
+
+func onDay(day, clock time.Time, zone *time.Location) time.Time {
+	return time.Date(day.Year(), day.Month(), day.Day(), clock.Hour(), clock.Minute(), clock.Second(), clock.Nanosecond(), zone)
 }
 
 func parseAny(text string, layouts ...string) (time.Time, bool) {
 	for _, layout := range layouts {
-		if t, err := time.ParseInLocation(layout, text, time.UTC); err == nil { // the machine's zone must not matter
+		if t, err := time.ParseInLocation(layout, text, noZone); err == nil {
 			return t, true
 		}
 	}

@@ -51,9 +51,9 @@ func (s *Source[E]) trim(ctx context.Context, sealed uint64) error {
 			t.Position, t.Files = p.to, append(t.Files, filepath.Base(p.path))
 		}
 	}
-	for _, twin := range r.listed.twins {
-		if slices.ContainsFunc(t.Files, func(name string) bool { return unpackedName(name) == unpackedName(twin) }) {
-			return fmt.Errorf("%s would take the place of a file of which it is a copy: remove one of the two", twin)
+	for other, first := range r.listed.copies {
+		if slices.Contains(t.Files, first) && !slices.Contains(t.Files, other) {
+			return fmt.Errorf("%s is a copy of %s or a link to it, and would take its place: remove %[1]s", other, first)
 		}
 	}
 	return t.carryOut(s.path)

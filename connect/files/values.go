@@ -19,29 +19,32 @@ import (
 type values struct {
 	decimal   byte // 0 if unknown
 	separator byte
-	layout    string
+	sawComma  bool // a number of this file had a decimal comma
+	times     times
+	field     string    // the field that is being decoded
 	bad       *RowError // the first cell of the row that was refused
 }
 
 // clean is the Map of a [csvutil.Decoder]: zero has the type of the field.
 func (v *values) clean(cell, field string, zero any) string {
 	clean, err := cell, error(nil)
+	v.field = field
 	switch value := reflect.ValueOf(zero); {
 	case !utf8.ValidString(cell):
 		err = errEncoding
 	case value.Kind() == reflect.String, isDigits(strings.TrimPrefix(cell, "-")), decodesItself(value.Type()):
 	case value.Kind() == reflect.Bool:
 		switch clean = strings.ToLower(cell); clean {
-		case "yes":
+		case "yes", "y":
 			clean = "true"
-		case "no":
+		case "no", "n":
 			clean = "false"
 		}
 	case value.CanInt(), value.CanUint():
 		clean, err = v.number(cell, v.separator != ',')
 		clean = withoutExponent(clean)
 	case value.CanFloat():
-		clean, err = v.number(cell, v.separator == ';')
+		clean, err = v.number(cell, v.separator == ';' || v.sawComma)
 	}
 	if err != nil && v.bad == nil {
 		v.bad = &RowError{Field: field, Err: fmt.Errorf("%.80q: %w", cell, err)}
@@ -120,11 +123,6 @@ func ungroup(s string) (digits string, grouped bool) {
 }
 
 func (v *values) time(cell []byte, into *time.Time) (err error) {
-	if v.layout != "" {
-		if *into, err = time.ParseInLocation(v.layout, string(cell), time.UTC); err == nil {
-			return nil
-		}
-	}
-	*into, err = ParseTime(string(cell))
+	*into, err = v.times.parse(string(cell))
 	return err
 }
