@@ -36,6 +36,8 @@ func openInput(path string) (*input, error) {
 	in := &input{name: path, file: func() (io.ReadCloser, error) { return os.Open(path) }}
 	if path == "" {
 		in = &input{name: "sample.csv.zst", file: func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(sample)), nil }}
+	} else if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("the input %s is no regular file, and the demo reads it several times: save it to a file first", path)
 	}
 	file, err := in.file()
 	if err != nil {
@@ -73,8 +75,22 @@ func (p part) Open(_ context.Context, offset uint64) (sheaf.Reader[Flight], erro
 		p.fail(err)
 		return nil, err
 	}
-	table := files.NewDecoder(p.input.name, file, files.CSV[row]())
-	return &rows{Closer: file, pace: p.paceAt(offset), part: p, table: table, skip: offset*uint64(p.n) + uint64(p.i)}, nil
+	from := &stream{ReadCloser: file}
+	table := files.NewDecoder(p.input.name, from, files.CSV[row]())
+	return &rows{Closer: file, from: from, pace: p.paceAt(offset), part: p, table: table, skip: offset*uint64(p.n) + uint64(p.i)}, nil
+}
+
+// stream is a file that fails once a context has ended, which stops the decoder within a long line and while it skips rows.
+type stream struct {
+	io.ReadCloser
+	ended func() error
+}
+
+func (s *stream) Read(into []byte) (int, error) {
+	if err := s.ended(); err != nil {
+		return 0, err
+	}
+	return s.ReadCloser.Read(into)
 }
 
 // pace lets the rows of a part arrive.
@@ -100,9 +116,10 @@ type rows struct {
 	io.Closer
 	pace
 	part  part
+	from  *stream
 	table *files.Decoder[row]
 	skip  uint64 // rows before the next one of the part
-	err   error  // ended the rows; io.EOF behind the last one
+	err   error  // ended the rows; io.EOF after the last one
 }
 
 // Read reads rows that have arrived. It waits for the first.
@@ -111,6 +128,7 @@ func (r *rows) Read(ctx context.Context, into []Flight, _ []uint64) (int, error)
 	if err != nil {
 		return 0, err
 	}
+	r.from.ended = ctx.Err
 	for n := range most {
 		if into[n], err = r.next(); err != nil && n == 0 {
 			return 0, err
@@ -147,7 +165,7 @@ func (r *rows) next() (f Flight, err error) {
 	if err == nil {
 		next, err = r.table.Next()
 	}
-	if err != nil && err != io.EOF {
+	if err != nil && err != io.EOF && r.from.ended() == nil {
 		if bad, is := errors.AsType[*files.RowError](err); is {
 			err = bad // a board without the row would be wrong, so it is no dead letter
 		}

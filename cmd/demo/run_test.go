@@ -85,6 +85,7 @@ func TestInputsThatCannotBeReadEndTheRun(t *testing.T) {
 	}{
 		"missing":           {filepath.Join(t.TempDir(), "none.csv"), "none.csv"},
 		"of another kind":   {fileOf(t, "flights.txt", []byte("flights\n")), `no header with the columns time,origin,destination,delay: line 1, "flights"`},
+		"no regular file":   {os.DevNull, "save it to a file first"},
 		"empty":             {fileOf(t, "f.csv", nil), "the file is empty"},
 		"cut off":           {fileOf(t, "f.csv", text[:len(text)-9]), "line 20001, column 4: the row has 3 cells"},
 		"cut off, in zstd":  {fileOf(t, "f.csv.zst", sample[:len(sample)/3]), "unexpected EOF"},
