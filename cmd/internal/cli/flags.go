@@ -41,10 +41,10 @@ func writeFlag(w io.Writer, f *flag.Flag) {
 // Parse reads the flags of a command line, and as many operands as it is given places for. These may stand among the flags. If the user asks
 // for help, Parse prints it and returns [flag.ErrHelp].
 func Parse(f *flag.FlagSet, args []string, help io.Writer, operands ...*string) error {
-	err := f.Parse(args)
+	err := parseDecimal(f, args)
 	for ; err == nil && f.NArg() > 0 && len(operands) > 0; operands = operands[1:] {
 		*operands[0] = f.Arg(0)
-		err = f.Parse(f.Args()[1:])
+		err = parseDecimal(f, f.Args()[1:])
 	}
 	switch {
 	case err == nil && len(operands) > 0:
@@ -62,6 +62,34 @@ func Parse(f *flag.FlagSet, args []string, help io.Writer, operands ...*string) 
 		}
 	})
 	return WrongFlags(f, err)
+}
+
+// parseDecimal parses flags, and reads 010 as ten. Package flag reads it as octal, but the names of records and backups have such zeros.
+func parseDecimal(f *flag.FlagSet, args []string) error {
+	restore := map[*flag.Flag]flag.Value{} // the help derives a flag's type from its value
+	f.VisitAll(func(each *flag.Flag) {
+		if getter, is := each.Value.(flag.Getter); is {
+			switch getter.Get().(type) {
+			case int, int64, uint, uint64:
+				restore[each], each.Value = getter, decimal{getter}
+			}
+		}
+	})
+	err := f.Parse(args)
+	for each, value := range restore {
+		each.Value = value
+	}
+	return err
+}
+
+// decimal is a whole number without leading zeros.
+type decimal struct{ flag.Value }
+
+func (d decimal) Set(text string) error {
+	for len(text) > 1 && text[0] == '0' && '0' <= text[1] && text[1] <= '9' {
+		text = text[1:]
+	}
+	return d.Value.Set(text)
 }
 
 // WrongFlags joins all errors of a command's flags into a UsageError; nil if there are none.
