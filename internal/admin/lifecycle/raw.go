@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -124,12 +125,15 @@ func next[T rawHead | rawLine](r *rawReader, into *T) error {
 		}
 		r.line++
 		if text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\ufeff"))); len(text) > 0 {
+			if err := protovalue.CheckUnicode(text); err != nil {
+				return r.fault(err.Error())
+			}
 			line := json.NewDecoder(bytes.NewReader(text))
 			line.DisallowUnknownFields()
 			if err := line.Decode(into); err != nil {
 				return r.fault(err.Error())
 			}
-			if line.More() {
+			if line.InputOffset() < int64(len(text)) {
 				return r.fault("it has more than one value")
 			}
 			return nil

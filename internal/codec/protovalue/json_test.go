@@ -9,8 +9,8 @@ import (
 
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 	pb "github.com/sheaf-go/sheaf/backend/recordpb"
+	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 )
 
 type payment struct {
