@@ -40,13 +40,13 @@ func ParseMessagePosition(text string) (p MessagePosition, err error) {
 	}
 	parts := strings.Split(text, "/")
 	if len(parts) != 3 {
-		return p, fmt.Errorf("%q is no position of a message: want store/epoch/number", text)
+		return p, fmt.Errorf("%.100q is no position of a message: want store/epoch/number", text)
 	}
 	store, errStore := uuid.Parse(parts[0])
 	epoch, errEpoch := strconv.ParseUint(parts[1], 10, 64)
 	n, errN := strconv.ParseUint(parts[2], 10, 64)
 	if errStore != nil || errEpoch != nil || errN != nil {
-		return p, fmt.Errorf("%q is no position of a message: want store/epoch/number", text)
+		return p, fmt.Errorf("%.100q is no position of a message: want store/epoch/number", text)
 	}
 	return MessagePosition{store, vnode.Epoch(epoch), n}, nil
 }
