@@ -2,7 +2,7 @@
 //
 // The program connects with github.com/nats-io/nats.go, with its own options for TLS and credentials, and with nats.MaxReconnects(-1).
 //
-// [Open] returns a source, whose positions are the sequence numbers of the stream. Sheaf's store alone says where reading goes on: each reader
-// has a consumer of its own, and acknowledges nothing. A [Sink] puts the position into a header of each message, and publishes each on
+// [Open] returns a source, whose positions are the sequence numbers of the stream. Only Sheaf's store says where reading continues: each reader
+// has its own consumer, and acknowledges nothing. A [Sink] puts the position into a header of each message, and publishes each message on
 // the condition that it follows the one before.
 package natsjs

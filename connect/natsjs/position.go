@@ -7,11 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"strconv"
+	"strings"
+	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/waiting"
 )
 
 // Headers of the messages of a [Sink].
@@ -21,6 +24,8 @@ const (
 )
 
 const bucket = "sheaf_positions"
+
+var errSearching = errors.New("the NATS sink searches the messages of other publishers for its own last one: give each output its own stream")
 
 // mark says which position an output had when its stream ended at a sequence number. That stays true, so a late write of a mark does no harm.
 type mark struct {
@@ -32,10 +37,10 @@ type mark struct {
 type bookmark struct {
 	mark
 	in     stream
-	method method
+	info   *jetstream.StreamInfo // as of the bookmark's creation
 	marks  jetstream.KeyValue
-	key    string
-	saved  *mark // as read; nil if the bucket has none
+	prefix string // of the output's keys, each of which ends with a time of creation of the stream
+	saved  *mark  // as read; nil if the key has none
 }
 
 // bookmarkAtEnd returns a bookmark without a position.
@@ -44,30 +49,69 @@ func (s stream) bookmarkAtEnd(ctx context.Context, output string) (*bookmark, er
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := s.patient(ctx)
-	defer cancel()
-	marks, err := s.js.KeyValue(ctx, bucket)
-	if errors.Is(err, jetstream.ErrBucketNotFound) {
-		marks, err = s.js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: bucket, Replicas: info.Config.Replicas, MaxBytes: 16 << 20})
+	if info.Config.NoAck || info.Config.Mirror != nil {
+		return nil, fmt.Errorf("%w: a mirror, or a stream with NoAck, acknowledges no message: use another stream", ErrConfig)
 	}
+	marks, err := ask(ctx, s, "open or create the key-value bucket "+bucket, func(ctx context.Context) (jetstream.KeyValue, error) {
+		marks, err := s.js.KeyValue(ctx, bucket)
+		if errors.Is(err, jetstream.ErrBucketNotFound) {
+			return s.js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: bucket, Replicas: info.Config.Replicas, MaxBytes: 16 << 20})
+		}
+		return marks, err
+	})
 	if err != nil {
-		return nil, fmt.Errorf("open or create the key-value bucket %s: %w", bucket, err)
+		return nil, err
 	}
-	key := fmt.Sprintf("%.16x.%d", sha256.Sum256([]byte(s.name+" "+output)), info.Created.UnixNano())
-	return &bookmark{mark: mark{Sequence: info.State.LastSeq}, in: s, method: methodFor(info), marks: marks, key: key}, nil
+	prefix := fmt.Sprintf("%.16x.", sha256.Sum256([]byte(s.name+" "+output)))
+	return &bookmark{mark: mark{Sequence: info.State.LastSeq}, in: s, info: info, marks: marks, prefix: prefix}, nil
 }
 
-func (b *bookmark) load(ctx context.Context) error {
-	ctx, cancel := b.in.patient(ctx)
-	defer cancel()
-	entry, err := b.marks.Get(ctx, b.key)
-	if err == nil {
-		err = json.Unmarshal(entry.Value(), &b.saved)
+func (b *bookmark) key(created time.Time) string { return fmt.Sprint(b.prefix, created.UnixNano()) }
+
+// load returns the saved mark; nil if there is none. If the stream's time of creation has moved, the mark is under an earlier key.
+func (b *bookmark) load(ctx context.Context) (_ *mark, err error) {
+	if b.saved, _, err = b.read(ctx, b.info.Created); b.saved != nil || err != nil {
+		return b.saved, err
 	}
-	if err != nil && !errors.Is(err, jetstream.ErrKeyNotFound) {
-		return fmt.Errorf("read key %s of bucket %s: %w", b.key, bucket, err)
+	created, err := b.formerCreation(ctx)
+	if err != nil || created.IsZero() {
+		return nil, err
 	}
-	return nil
+	former, written, err := b.read(ctx, created)
+	if former == nil || !(&identity{created, former.Sequence, written}).matches(b.info) {
+		return nil, err
+	}
+	return former, nil
+}
+
+// read returns the mark for a time of creation, and when it was written; nil if there is none.
+func (b *bookmark) read(ctx context.Context, created time.Time) (saved *mark, written time.Time, _ error) {
+	key := b.key(created)
+	entry, err := ask(ctx, b.in, "read key "+key+" of bucket "+bucket, func(ctx context.Context) (jetstream.KeyValueEntry, error) { return b.marks.Get(ctx, key) })
+	if errors.Is(err, jetstream.ErrKeyNotFound) {
+		return nil, written, nil
+	}
+	if err != nil {
+		return nil, written, err
+	}
+	if err := json.Unmarshal(entry.Value(), &saved); err != nil {
+		return nil, written, fmt.Errorf("read key %s of bucket %s: %w", key, bucket, err)
+	}
+	return saved, entry.Created(), nil
+}
+
+// formerCreation returns the latest time of creation for which the output has a key; zero if it has none. The bucket's own method
+// for listing keys would need the permission to create a consumer.
+func (b *bookmark) formerCreation(ctx context.Context) (latest time.Time, _ error) {
+	prefix := "$KV." + bucket + "." + b.prefix
+	request, _ := json.Marshal(map[string]string{"subjects_filter": prefix + "*"}) // a text
+	info, err := call[jetstream.StreamInfo](ctx, b.in, "list the keys of bucket "+bucket, "STREAM.INFO.KV_"+bucket, request)
+	for subject := range info.State.Subjects {
+		if n, err := strconv.ParseInt(strings.TrimPrefix(subject, prefix), 10, 64); err == nil && time.Unix(0, n).After(latest) {
+			latest = time.Unix(0, n)
+		}
+	}
+	return latest, err
 }
 
 // save writes no mark again: a sink that is tried again and again would overwrite what an operator sets.
@@ -75,21 +119,24 @@ func (b *bookmark) save(ctx context.Context) error {
 	if b.saved != nil && *b.saved == b.mark {
 		return nil
 	}
+	defer b.in.waitsTo(ctx, "write to the key-value bucket "+bucket)()
 	ctx, cancel := b.in.patient(ctx)
 	defer cancel()
+	key := b.key(b.info.Created)
 	value, _ := json.Marshal(b.mark) // a number and a text
-	if _, err := b.marks.Put(ctx, b.key, value); err != nil {
-		return fmt.Errorf("write key %s of bucket %s: %w", b.key, bucket, err)
+	if _, err := b.marks.Put(ctx, key, value); err != nil {
+		return fmt.Errorf("write key %s of bucket %s: %w", key, bucket, err)
 	}
 	return nil
 }
 
-// positionAt returns the position of an output at a bookmark: that of its newest message behind the saved mark, or else the mark's.
+// positionAt returns the position of an output at a bookmark: the position of its newest message after the saved mark, or else of that mark.
 func (s stream) positionAt(ctx context.Context, b *bookmark, output string) (sheaf.MessagePosition, error) {
-	if err := b.load(ctx); err != nil {
+	saved, err := b.load(ctx)
+	if err != nil {
 		return sheaf.MessagePosition{}, err
 	}
-	saved := b.saved
+	defer waiting.For(ctx, errSearching)()
 	known := saved != nil && saved.Sequence <= b.Sequence
 	if !known { // the output is new, or the bucket or the end of the stream is lost: Sheaf refuses a position that is too low
 		saved = &mark{Sequence: max(b.Sequence, 1) - 1}
@@ -99,10 +146,10 @@ func (s stream) positionAt(ctx context.Context, b *bookmark, output string) (she
 		case err != nil:
 			return sheaf.MessagePosition{}, err
 		case m == nil && known:
-			return sheaf.MessagePosition{}, fmt.Errorf("message %d was deleted before its position was noted: call Sink.SetPosition with that of "+
-				"the last message that consumers got, or with %q to repeat up to %d", seq, saved.Position, seq-saved.Sequence)
+			return sheaf.MessagePosition{}, fmt.Errorf("message %d was deleted before its position was noted: call Sink.SetPosition with the position of "+
+				"the last message that consumers got, or with %q, after which they get up to %d messages twice", seq, saved.Position, seq-saved.Sequence)
 		case m != nil:
-			if h, err := nats.DecodeHeadersMsg(m.Header); err == nil && h.Get(OutputHeader) == url.QueryEscape(output) {
+			if h := m.headers(); h.Get(OutputHeader) == url.QueryEscape(output) {
 				return sheaf.ParseMessagePosition(h.Get(PositionHeader))
 			}
 		}

@@ -61,67 +61,97 @@ type outgoing struct {
 	position sheaf.MessagePosition
 }
 
-// message returns a copy for a stream. It lacks the encoder's conditions, which a forwarded message has from its first stream.
+// isCondition reports whether the sink drops an encoder's header. A forwarded message has such headers from its first stream.
+func isCondition(name string) bool {
+	return strings.HasPrefix(name, "Nats-Expected-") || strings.HasPrefix(name, "Nats-Batch-") || name == jetstream.MsgIDHeader
+}
+
+// message returns a copy with the sink's headers. Only the named stream takes it, or any stream if the name is empty.
 func (o outgoing) message(stream, id string) *nats.Msg {
 	m := &nats.Msg{Subject: o.encoded.Subject, Data: o.encoded.Data, Header: nats.Header{}}
 	for name, values := range o.encoded.Header {
-		if !strings.HasPrefix(name, "Nats-Expected-") && !strings.HasPrefix(name, "Nats-Batch-") {
+		if !isCondition(name) {
 			m.Header[name] = values
 		}
 	}
 	m.Header.Set(OutputHeader, url.QueryEscape(o.output))
 	m.Header.Set(PositionHeader, o.position.String())
-	m.Header.Set(jetstream.ExpectedStreamHeader, stream)
+	if stream != "" {
+		m.Header.Set(jetstream.ExpectedStreamHeader, stream)
+	}
 	m.Header.Set(jetstream.MsgIDHeader, id)
 	return m
 }
 
 func (o outgoing) failed(err error) error {
-	return fmt.Errorf("message %v on subject %q: %w", o.position, o.encoded.Subject, err)
+	return fmt.Errorf("message %v on subject %.200q: %w", o.position, o.encoded.Subject, err)
 }
 
 // publisher appends messages at a bookmark, and moves it.
 type publisher struct {
 	*bookmark
-	async jetstream.JetStream // not the program's, in which unanswered messages would pile up
+	async     jetstream.JetStream // not the program's, in which unanswered messages would pile up
+	listeners *listeners
 }
 
-func newPublisher(b *bookmark) (publisher, error) {
+func newPublisher(b *bookmark, l *listeners) (publisher, error) {
 	if err := b.in.connected(); err != nil {
 		return publisher{}, err
 	}
 	async, err := jetstream.New(b.in.js.Conn())
-	return publisher{b, async}, err
+	return publisher{b, async, l}, err
 }
 
 func (p publisher) close() { p.async.CleanupPublisher() }
 
 func (p publisher) publish(ctx context.Context, all []outgoing) error {
-	switch {
+	listens, err := p.listeners.inStep(ctx, p.bookmark, all)
+	if err != nil {
+		return err
+	}
+	defer p.in.waitsTo(ctx, "publish messages")()
+	if listens {
+		return p.publishForListeners(ctx, all)
+	}
+	switch method := methodFor(p.info); {
 	case len(all) < 2:
-	case p.method == chained && p.in.js.Conn().ConnectedClusterName() == "": // the server may have joined a cluster since Resume
-		return p.chain(ctx, all)
-	case p.method == batched:
+	case method == chained && p.in.js.Conn().ConnectedClusterName() == "": // the server may have joined a cluster since Resume
+		return p.chain(ctx, p.in.name, all)
+	case method == batched:
 		// A refusal does not say which message is to blame. If the batch was stored after all, the first single message is fenced.
 		if err := p.batch(ctx, all); err == nil || errors.Is(err, ErrFenced) || ctx.Err() != nil {
 			return err
 		}
 	}
 	for i := range all {
-		if err := p.chain(ctx, all[i:i+1]); err != nil {
+		if err := p.chain(ctx, p.in.name, all[i:i+1]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// publishForListeners publishes with no condition but the sequence number, so it checks itself that no other stream gets the subject.
+func (p publisher) publishForListeners(ctx context.Context, all []outgoing) error {
+	for i, o := range all {
+		if !overlapsAny(p.info.Config.Subjects, o.encoded.Subject) {
+			return o.failed(errors.New("the stream lacks that subject"))
+		}
+		if err := p.chain(ctx, "", all[i:i+1]); err != nil {
+			return err
+		}
+	}
+	_, err := p.listeners.inStep(ctx, p.bookmark, all)
+	return err
+}
+
 // chain publishes messages without waiting between them. The server takes none after one that is refused or lost.
-func (p publisher) chain(ctx context.Context, all []outgoing) (unsent error) {
+func (p publisher) chain(ctx context.Context, stream string, all []outgoing) (unsent error) {
 	var sent []jetstream.PubAckFuture
 	chain, before := rand.Text(), ""
 	for i, o := range all {
 		id := fmt.Sprint(chain, "-", i)
-		ack, err := p.async.PublishMsgAsync(o.message(p.in.name, id), jetstream.WithRetryAttempts(0),
+		ack, err := p.async.PublishMsgAsync(o.message(stream, id), jetstream.WithRetryAttempts(0),
 			jetstream.WithExpectLastSequence(p.Sequence+uint64(i)), jetstream.WithExpectLastMsgID(before))
 		if err != nil {
 			unsent = o.failed(err)
@@ -179,7 +209,10 @@ func (s stream) await(ctx context.Context, ack jetstream.PubAckFuture) error {
 	ctx, cancel := s.patient(ctx)
 	defer cancel()
 	select {
-	case <-ack.Ok():
+	case stored := <-ack.Ok():
+		if stored.Stream != s.name {
+			return fmt.Errorf("stream %q has taken it: give the subject back to the sink's stream", stored.Stream)
+		}
 		return nil
 	case err := <-ack.Err():
 		if e, is := errors.AsType[*jetstream.APIError](err); is {

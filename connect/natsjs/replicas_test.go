@@ -9,13 +9,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/connect/natsjs"
 	"github.com/sheaf-go/sheaf/internal/testkit/connecttest"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // cluster is a bed with three servers.
@@ -29,12 +32,7 @@ type cluster struct {
 func newCluster(t *testing.T, stream jetstream.StreamConfig) *cluster {
 	c := &cluster{bed: &bed{App: connecttest.NewApp(t), dir: t.TempDir()}}
 	var held []net.Listener
-	for range c.servers {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		c.Must(err)
-		held = append(held, l)
-		c.ports, c.routes = append(c.ports, l.Addr().(*net.TCPAddr).Port), append(c.routes, "nats://"+l.Addr().String())
-	}
+	held, c.ports, c.routes = c.reserveRoutes()
 	for i := range c.servers {
 		held[i].Close()
 		c.start(i)
@@ -45,12 +43,22 @@ func newCluster(t *testing.T, stream jetstream.StreamConfig) *cluster {
 	return c
 }
 
+// reserveRoutes holds a port for each of three servers.
+func (b *bed) reserveRoutes() (held []net.Listener, ports []int, routes []string) {
+	for range 3 {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		b.Must(err)
+		held, ports, routes = append(held, l), append(ports, l.Addr().(*net.TCPAddr).Port), append(routes, "nats://"+l.Addr().String())
+	}
+	return held, ports, routes
+}
+
 func (c *cluster) start(i int) {
 	c.servers[i] = c.serve(&server.Options{
 		ServerName: fmt.Sprint("n", i), StoreDir: fmt.Sprint(c.dir, "/", i), Routes: server.RoutesFromStr(strings.Join(c.routes, ",")),
 		Cluster: server.ClusterOpts{Name: "test", Host: "127.0.0.1", Port: c.ports[i]},
 	})
-	c.server.Store(c.servers[i])
+	c.address.Store(new(c.servers[i].Addr().String()))
 }
 
 func (c *cluster) stop(i int) {
@@ -149,6 +157,35 @@ func TestRefusedBatchNamesItsFaultyMessage(t *testing.T) {
 	}
 	c.Must(c.Resumed(s, 12).Emit(c.Context(), connecttest.Messages(12, 14, 15)))
 	c.AwaitList(c.read, 11, 12, 14, 15)
+}
+
+// A leader without its replicas answers for ten more seconds. Had they been cut off and not stopped, they would take messages meanwhile.
+func TestLeaderWithoutReplicasCatchesUpNobody(t *testing.T) {
+	slowtest.Mark(t, "waits until the leader is doubted")
+	t.Parallel()
+	c := newCluster(t, jetstream.StreamConfig{Replicas: 3})
+	leader := -1
+	c.retry(func(context.Context) error {
+		if leader = slices.IndexFunc(c.servers[:], func(s *server.Server) bool { return s.JetStreamIsStreamLeader(server.DEFAULT_GLOBAL_ACCOUNT, "S") }); leader < 0 {
+			return errors.New("no leader")
+		}
+		return nil
+	})
+	c.address.Store(new(c.servers[leader].Addr().String()))
+	c.connect()
+	r := c.reader(c.source(natsjs.Config{}))
+	c.stop((leader + 1) % 3)
+	c.stop((leader + 2) % 3)
+	alone := time.Now().Add(200 * time.Millisecond) // their last answers may be in flight
+	for {
+		_, err := r.Read(c.Context(), make([]int, 1), make([]uint64, 1))
+		if p, is := errors.AsType[*sheaf.Progress](err); !is {
+			c.wantError(err, "leader")
+			return
+		} else if p.CaughtUp.After(alone) {
+			t.Fatalf("it has caught up %v after the leader lost its replicas", p.CaughtUp.Sub(alone))
+		}
+	}
 }
 
 var leaders = flag.Int("leaders", 0, "stop the leader of a stream with three replicas so many times")

@@ -5,22 +5,31 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/base/waiting"
 )
 
 // Sink publishes the messages of one output to a stream, each exactly once and in order. Nobody else should publish to that stream:
 // each such message makes the sink fail and look for its position.
 type Sink[M any] struct {
+	// MaxControlLine is the max_control_line of the servers, in bytes. Default: 4,096, which is their default. The sink refuses a message whose
+	// subject does not fit, since the server would close the connection permanently. Set it before the first call.
+	MaxControlLine int
+
 	stream stream
 	encode func(M) (*nats.Msg, error)
 
-	mu sync.Mutex           // held during a call
-	at map[string]*bookmark // by output; nil if the position is not known
+	mu        sync.Mutex           // held during a call
+	at        map[string]*bookmark // by output; nil if the position is not known
+	listeners listeners
+	warned    bool // about a part of an encoder's message that has no effect
 }
 
 var (
@@ -28,10 +37,12 @@ var (
 	_ sheaf.Resumer   = (*Sink[int])(nil)
 )
 
+var errEncoding = errors.New("the encoder of a NATS sink is slow or hangs: check what it waits for")
+
 // NewSink returns a sink for a stream with the retention Limits, which must exist. The function encode returns a message with one of the
 // stream's subjects.
 func NewSink[M any](js jetstream.JetStream, streamName string, encode func(M) (*nats.Msg, error)) *Sink[M] {
-	return &Sink[M]{stream: stream{js, streamName}, encode: encode, at: map[string]*bookmark{}}
+	return &Sink[M]{stream: stream{js, streamName}, encode: encode, at: map[string]*bookmark{}, listeners: listeners{stream: stream{js, streamName}}}
 }
 
 // with runs a call. After an error, the position of its output is not known.
@@ -39,11 +50,14 @@ func (s *Sink[M]) with(ctx context.Context, output string, call func() error) er
 	if s.stream.js == nil || s.stream.name == "" || s.encode == nil {
 		return fmt.Errorf("%w: js, streamName or encode of natsjs.NewSink is missing", ErrConfig)
 	}
+	if s.MaxControlLine < 0 {
+		return fmt.Errorf("%w: natsjs.Sink.MaxControlLine is negative", ErrConfig)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := call(); err != nil {
 		delete(s.at, output)
-		return fmt.Errorf("write to NATS stream %q: %w", s.stream.name, s.stream.explained(ctx, err))
+		return fmt.Errorf("write to NATS stream %.255q: %w", s.stream.name, s.stream.explained(ctx, err))
 	}
 	return nil
 }
@@ -64,7 +78,7 @@ func (s *Sink[M]) Resume(ctx context.Context, output string) (at sheaf.MessagePo
 	return at, err
 }
 
-// SetPosition overwrites the position of an output. It is the way out of a [*sheaf.PositionError]: pass its Output and Known. It may be
+// SetPosition overwrites the position of an output. It is the remedy for a [*sheaf.PositionError]: pass its Output and Known. It may be
 // called while the app runs, also by another program.
 func (s *Sink[M]) SetPosition(ctx context.Context, output string, at sheaf.MessagePosition) error {
 	return s.with(ctx, output, func() error {
@@ -87,13 +101,13 @@ func (s *Sink[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
 		if b.Position != m.After.String() {
 			return fmt.Errorf("the messages follow position %q, but the stream is at %q", m.After, b.Position)
 		}
-		p, err := newPublisher(b)
+		p, err := newPublisher(b, &s.listeners)
 		if err != nil {
 			return err
 		}
 		defer p.close()
 		for rest := m.All; len(rest) > 0; {
-			some, unfit := s.encodeSome(m.Output, rest)
+			some, unfit := s.encodeSome(ctx, m.Output, rest)
 			if err := cmp.Or(p.publish(ctx, some), unfit); err != nil {
 				return err
 			}
@@ -103,22 +117,44 @@ func (s *Sink[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
 	})
 }
 
-// encodeSome encodes the first messages, as many as are published together. With an error it returns those before the faulty one.
-func (s *Sink[M]) encodeSome(output string, all []sheaf.Message[M]) (some []outgoing, err error) {
-	size := 0
+// encodeSome encodes the first messages, as many as are published together. With an error it returns the messages before the faulty one.
+func (s *Sink[M]) encodeSome(ctx context.Context, output string, all []sheaf.Message[M]) (some []outgoing, err error) {
+	defer waiting.For(ctx, errEncoding)()
+	size, rules := 0, rulesFor(s.stream.js.Conn(), cmp.Or(s.MaxControlLine, defaultControlLine))
 	for _, m := range all {
 		if len(some) == maxGroup || size >= maxGroupBytes {
 			break
 		}
-		encoded, err := s.encode(m.Value)
+		encoded, err := safely.Call("the encoder", s.encode, m.Value)
 		if err != nil {
 			return some, fmt.Errorf("message %v: encode it: %w", m.Position, err)
 		}
 		if encoded == nil {
 			return some, fmt.Errorf("message %v: the encoder returned no message", m.Position)
 		}
-		some = append(some, outgoing{encoded, output, m.Position})
-		size += encoded.Size()
+		o := outgoing{encoded, output, m.Position}
+		if err := rules.check(encoded.Subject); err != nil {
+			return some, o.failed(err)
+		}
+		s.warnOfDropped(ctx, encoded)
+		some, size = append(some, o), size+encoded.Size()
 	}
 	return some, nil
+}
+
+// warnOfDropped logs the first header or reply subject of the encoder that the sink drops.
+func (s *Sink[M]) warnOfDropped(ctx context.Context, m *nats.Msg) {
+	dropped := ""
+	if m.Reply != "" {
+		dropped = "Reply"
+	}
+	for name := range m.Header {
+		if isCondition(name) {
+			dropped = name
+		}
+	}
+	if dropped != "" && !s.warned {
+		s.warned = true
+		slog.WarnContext(ctx, "natsjs: the sink drops a part of the encoder's messages, since it sets its own", "stream", s.stream.name, "dropped", dropped)
+	}
 }

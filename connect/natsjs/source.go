@@ -3,10 +3,9 @@ package natsjs
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -20,105 +19,136 @@ import (
 type Config struct {
 	// Stream is the name of a stream with the retention Limits. It must exist.
 	Stream string
-	// Subjects are those that are read, perhaps with wildcards; default: all. They are part of the name of the log.
+	// Subjects are the subjects to read, perhaps with wildcards. Default: all. They are part of the name of the log.
 	Subjects []string
-	// SkipDeleted lets the source go on at the oldest message if the server has deleted messages that were not read. By default it stops with a
+	// SkipDeleted lets the source continue at the oldest message if the server has deleted messages that were not read. By default it stops with a
 	// [*sheaf.TrimmedError].
 	SkipDeleted bool
-	// Log names the log in place of the stream's name, subjects and time of creation. It lets a source go on at its position after the stream
-	// was restored from a backup, or with other Subjects. A stream that is created anew between two runs is then no longer noticed.
+	// Log names the log in place of the stream's name, subjects and time of creation. It lets a source continue at its position after the stream
+	// was restored from a backup, or with other Subjects. A stream that is recreated between two runs is then no longer noticed.
 	Log string
-	// Logger is told of skipped messages. Default: silent.
+	// Logger is told of skipped messages, of a time of creation that has moved, and of a consumer of Start that is still in use. Default: silent.
 	Logger *zap.Logger
+	// Start says where the stream is first read. Default: at its oldest message.
+	Start Start
 }
 
-// Open returns the source of a stream, for [sheaf.Instance.Attach]. It fails if the stream does not exist, or no server answers within ten
-// seconds. If decode returns an error or panics, the message goes to the app's dead letters.
+// Open returns the source of a stream, for [sheaf.Instance.Attach]. It fails if the stream does not exist, or if its leader has not
+// answered after ten to twenty seconds.
+//
+// If decode returns an error or panics, the message goes to the app's dead letters. But after [sheaf.ErrTryAgain] or an error of the
+// network, the source waits and decode gets the message again. [ContextOf] gives decode a context.
 func Open[E any](ctx context.Context, js jetstream.JetStream, c Config, decode func(jetstream.Msg) (E, error)) (sheaf.Source[E], error) {
 	if js == nil || c.Stream == "" || decode == nil {
 		return nil, fmt.Errorf("%w: js, Config.Stream or decode of natsjs.Open is missing", ErrConfig)
 	}
+	if err := c.Start.validate(); err != nil {
+		return nil, err
+	}
+	if c.Start.kind != atOldest && len(parseLog(c.Log).base) > maxBase {
+		return nil, fmt.Errorf("%w: with a Start, natsjs.Config.Log has at most %d bytes", ErrConfig, maxBase)
+	}
 	c.Subjects, c.Logger = slices.Compact(slices.Sorted(slices.Values(c.Subjects))), cmp.Or(c.Logger, zap.NewNop())
-	s := &source[E]{stream: stream{js, c.Stream}, config: c, decode: decode}
-	info, err := s.info(ctx)
+	s := &source[E]{opened: &opened{stream: stream{js, c.Stream}, config: c}, decode: decode}
+	info, err := s.firstInfo(ctx)
 	if err == nil {
-		s.created, err = info.Created, checkSubjects(c.Subjects, &info.Config)
+		err = checkFilters(c.Subjects, &info.Config, js.Conn())
 	}
 	if err != nil {
 		return nil, s.named(ctx, err)
 	}
-	return s, nil
+	s.first = info
+	s.seen.Store(identityOf(info))
+	ctx, cancel := context.WithTimeout(ctx, startTime)
+	defer cancel()
+	return s.asNew(ctx), nil
 }
 
-// checkSubjects refuses a subject that no message of a stream can have. The server would deliver nothing, without a word.
-func checkSubjects(wanted []string, c *jetstream.StreamConfig) error {
-	if c.Mirror != nil || len(c.Sources) > 0 || c.SubjectTransform != nil {
-		return nil
-	}
-	for _, subject := range wanted {
-		if !slices.ContainsFunc(c.Subjects, func(has string) bool { return overlap(has, subject) }) {
-			return fmt.Errorf("%w: it has the subjects %q, and none matches %q", ErrConfig, c.Subjects, subject)
-		}
-	}
-	return nil
-}
-
-// overlap reports whether a subject can match two patterns.
-func overlap(a, b string) bool {
-	x, y := strings.Split(a, "."), strings.Split(b, ".")
-	for i := range min(len(x), len(y)) {
-		if x[i] == ">" || y[i] == ">" {
-			return true
-		}
-		if x[i] != y[i] && x[i] != "*" && y[i] != "*" {
-			return false
-		}
-	}
-	return len(x) == len(y)
+// opened is what all sources of one call of [Open] share.
+type opened struct {
+	stream
+	config Config
+	first  *jetstream.StreamInfo    // as of Open
+	seen   atomic.Pointer[identity] // as of the last look
+	cut    atomic.Pointer[error]    // the stream has lost its end; this stays, since other messages will get the same numbers
 }
 
 type source[E any] struct {
-	stream
-	config  Config
+	*opened
 	decode  func(jetstream.Msg) (E, error)
-	created time.Time
-	cut     atomic.Pointer[error] // the stream has lost its end; this stays, since other messages will get the same numbers
+	log     logName
+	noStart error // why the start is not known
 }
 
-func (s *source[E]) Log() string {
-	name := strings.Join(append([]string{s.name}, s.config.Subjects...), " ")
-	if len(name) > 200 {
-		name = fmt.Sprintf("%x", sha256.Sum256([]byte(name)))
+func (s *source[E]) Log() string { return s.log.String() }
+
+// asNew returns the source for a store that does not know it.
+func (s *source[E]) asNew(ctx context.Context) *source[E] {
+	start, err := s.config.Start.find(ctx, s.stream, &s.first.State, s.config.Logger)
+	return &source[E]{s.opened, s.decode, s.config.newLog(s.first.Created, start), err}
+}
+
+// Bind is called by Sheaf before it attaches the source under a name. It gets the logs that the store has, by the names of their sources.
+// If another name has this log, Bind returns that log too, and Sheaf refuses to count it twice. A new start must be sealed, or a crash would move it.
+func (s *source[E]) Bind(ctx context.Context, name string, logs map[string]string) (_ sheaf.Source[E], seal bool, _ error) {
+	seal = s.config.Start.kind != atOldest
+	candidates := []string{logs[name]}
+	if logs[name] == "" {
+		candidates = slices.Sorted(maps.Values(logs))
 	}
-	return cmp.Or(s.config.Log, fmt.Sprintf("nats %s, created %s", name, s.created.UTC().Format(time.RFC3339Nano)))
+	for _, text := range candidates {
+		if l := parseLog(text); s.config.continues(l, s.first) {
+			if l.base != s.config.newLog(s.first.Created, l.start).base {
+				s.config.Logger.Warn("NATS reports a later time of creation for a stream that has older messages: it is read as the same log",
+					zap.String("log", text), zap.Time("created", s.first.Created))
+			}
+			return &source[E]{opened: s.opened, decode: s.decode, log: l}, seal, nil
+		}
+	}
+	if s.noStart == nil {
+		return s, seal, nil
+	}
+	fresh := s.asNew(ctx)
+	if fresh.noStart != nil {
+		return nil, false, s.named(ctx, fresh.noStart)
+	}
+	return fresh, seal, nil
 }
 
-func (s *source[E]) named(ctx context.Context, err error) error {
-	return fmt.Errorf("read NATS stream %q: %w", s.name, s.explained(ctx, err))
+func (o *opened) named(ctx context.Context, err error) error {
+	return fmt.Errorf("read NATS stream %.255q: %w", o.name, o.explained(ctx, err))
 }
 
 func (s *source[E]) Open(ctx context.Context, position uint64) (sheaf.Reader[E], error) {
-	if _, err := s.stateBehind(ctx, position); err != nil {
+	if s.noStart != nil {
+		return nil, s.named(ctx, fmt.Errorf("%w; if the source has run before, attach it without a wrapper", s.noStart))
+	}
+	position = max(position, s.log.start)
+	info, err := s.infoAfter(ctx, position)
+	if err != nil {
 		return nil, s.named(ctx, err)
 	}
-	c, err := consume(ctx, s.stream, s.config.Subjects, position)
+	c, err := consume(ctx, s.stream, &info.Config, s.config.Subjects, position)
 	if err != nil {
 		return nil, s.named(ctx, err)
 	}
 	return &reader[E]{source: s, consumer: c, at: position, look: time.NewTimer(0)}, nil
 }
 
-// stateBehind returns the state of the stream, provided that it still has what follows a position.
-func (s *source[E]) stateBehind(ctx context.Context, position uint64) (*jetstream.StreamState, error) {
+// infoAfter returns the state of the stream, provided that it still has the messages after a position.
+func (s *source[E]) infoAfter(ctx context.Context, position uint64) (*jetstream.StreamInfo, error) {
 	if err := s.cut.Load(); err != nil {
 		return nil, *err
 	}
 	info, err := s.info(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case !info.Created.Equal(s.created):
+	}
+	if !s.seen.Load().matches(info) {
 		return nil, fmt.Errorf("log %q: %w", s.Log(), ErrRecreated)
+	}
+	s.seen.Store(identityOf(info))
+	switch {
 	case info.State.LastSeq < position:
 		err = fmt.Errorf("it was read to message %d, but ends at %d: NATS has lost messages; "+
 			"restore them, or let it grow to that number and miss the messages between; then restart the program", position, info.State.LastSeq)
@@ -129,7 +159,7 @@ func (s *source[E]) stateBehind(ctx context.Context, position uint64) (*jetstrea
 	case trimmed(position, &info.State) && !s.config.SkipDeleted:
 		return nil, fmt.Errorf("%w, with natsjs.Config.SkipDeleted", &sheaf.TrimmedError{Position: position, First: info.State.FirstSeq})
 	}
-	return &info.State, nil
+	return info, nil
 }
 
 func trimmed(position uint64, state *jetstream.StreamState) bool {
