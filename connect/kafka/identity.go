@@ -12,7 +12,7 @@ import (
 
 // ErrRecreated says that a topic has another id than when it was first read, so the sealed offsets may not apply to it.
 var ErrRecreated = errors.New("the topic was deleted and created again, or this is another Kafka cluster: " +
-	"to read it as a new topic, run the program without it, forget its sources (sheaf forget-source), and add it again; " +
+	"to read it as a new topic, run the program without it, forget its sources (sheaf forget-source), and add it again without Config.Start; " +
 	"any record in it that was read before then counts twice")
 
 // partition is a partition of a topic.

@@ -109,13 +109,16 @@ func (r *reader[E]) decodeInto(ctx context.Context, events []E, positions []uint
 		return 0, nil
 	}
 	defer waiting.For(ctx, errSlowDecoder)()
+	var headers []kgo.RecordHeader
 	for ; n < len(events) && len(r.records) > 0; n++ {
 		if err := ctx.Err(); err != nil {
 			return n, err
 		}
 		record := r.records[0]
 		r.records, positions[n], record.Context = r.records[1:], uint64(record.Offset)+1, ctx
-		whole := kgo.Record{Key: record.Key, Value: record.Value, Headers: record.Headers} // a decoder may cut a prefix off the value
+		// A decoder may cut a prefix off the value, or remove a header.
+		headers = append(headers[:0], record.Headers...)
+		whole := kgo.Record{Key: record.Key, Value: record.Value, Headers: headers}
 		if events[n], err = safely.Call("the decoder", r.decode, record); err != nil {
 			return n, undecodable(&whole, positions[n], err)
 		}

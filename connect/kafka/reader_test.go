@@ -57,7 +57,10 @@ func TestDeadLetterHasTheWholeRecord(t *testing.T) {
 	onKafka(t, func(b *bed) {
 		record := &kgo.Record{Topic: b.topic, Key: []byte("k"), Value: []byte("v1:x"), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("w")}}}
 		b.must(b.admin.ProduceSync(b.Context(), record).FirstErr())
-		a := b.runDecoder(func(r *kgo.Record) (int, error) { r.Value = r.Value[3:]; return kafka.FromJSON[int](r) })
+		a := b.runDecoder(func(r *kgo.Record) (int, error) {
+			r.Value, r.Headers = r.Value[3:], slices.Delete(r.Headers, 0, 1)
+			return kafka.FromJSON[int](r)
+		})
 		got, _ := errors.AsType[*sheaf.UndecodableError]((<-a.dead).Err)
 		if string(got.Data) != "v1:x" || string(got.Key) != "k" || !reflect.DeepEqual(got.Headers, []sheaf.Header{{Name: "h", Value: []byte("w")}}) {
 			b.Errorf("got %+v, want the value, key and header", *got)

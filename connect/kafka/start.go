@@ -9,11 +9,13 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/fanout"
 )
 
 // Start says where a topic is first read, for [Config]. The zero value is its oldest record.
 //
-// It applies only while the store knows no partition of the topic. The store keeps the offsets as soon as the partitions are attached,
+// It applies to a partition only while the store does not know it. The store keeps the offsets as soon as the partitions are attached,
 // so all members and all later runs use the same ones. A partition that is added to the topic later is read from its oldest record.
 type Start struct {
 	kind  startKind
@@ -126,6 +128,9 @@ func (s *starts) askGroup(ctx context.Context) error {
 	if len(offsets) == 0 {
 		return fmt.Errorf("%w: group %q has no offsets for these topics: check its name, or choose another start", ErrConfig, s.group)
 	}
+	if err := s.checkEnds(ctx, offsets); err != nil {
+		return err
+	}
 	for _, p := range s.missing {
 		s.found[p] = -1
 	}
@@ -133,13 +138,25 @@ func (s *starts) askGroup(ctx context.Context) error {
 	return nil
 }
 
+// checkEnds refuses an offset beyond the end of its partition. Once sealed, it would skip the records up to there.
+func (s *starts) checkEnds(ctx context.Context, offsets map[partition]int64) error {
+	all := slices.Collect(maps.Keys(offsets))
+	return cmp.Or(fanout.Each(len(all), func(i int) error {
+		end, err := s.brokers.offset(ctx, all[i], latest, 0)
+		if offset := offsets[all[i]]; err == nil && offset > end {
+			return fmt.Errorf("%w: group %q has the offset %d for %v, which ends at %d: reset the group's offsets, or choose another start",
+				ErrConfig, s.group, offset, all[i], end)
+		}
+		return err
+	})...)
+}
+
 func (s *starts) askLeaders(ctx context.Context) (err error) {
-	offsets, errs := make([]int64, len(s.missing)), make([]error, len(s.missing))
-	var asking sync.WaitGroup
-	for i, p := range s.missing {
-		asking.Go(func() { offsets[i], errs[i] = s.askLeader(ctx, p) })
-	}
-	asking.Wait()
+	offsets := make([]int64, len(s.missing))
+	errs := fanout.Each(len(s.missing), func(i int) (err error) {
+		offsets[i], err = s.askLeader(ctx, s.missing[i])
+		return err
+	})
 	for i, p := range s.missing {
 		if errs[i] == nil {
 			s.found[p] = offsets[i]

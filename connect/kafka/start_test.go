@@ -157,6 +157,11 @@ func TestWrongStartIsRefused(t *testing.T) {
 		if err := <-b.run("", kafka.Config{Start: kafka.StartAtGroup("typo")}).fed; !errors.Is(err, kafka.ErrConfig) || !strings.Contains(err.Error(), "typo") {
 			b.Errorf("got %v, want that the group has no offsets", err)
 		}
+		b.produce(0, "1")
+		b.commitToGroup(b.topic, 3)
+		if err := <-b.run("", kafka.Config{Start: kafka.StartAtGroup(b.topic)}).fed; !errors.Is(err, kafka.ErrConfig) || !strings.Contains(err.Error(), "ends at 1") {
+			b.Errorf("got %v, want that the offset is beyond the end", err)
+		}
 	})
 }
 
