@@ -227,7 +227,7 @@ func TestDeadLetterHoldsAProtobufEvent(t *testing.T) {
 
 func TestPassingFailureOfADecoderRejectsNothing(t *testing.T) {
 	t.Parallel()
-	_, unparsed := url.Parse("%zz")
+	_, unparsed := url.ParseRequestURI("no URL")
 	_, _, unsplit := net.SplitHostPort("no port")
 	for why, passes := range map[error]bool{
 		fmt.Errorf("%w: status 503", sheaf.ErrTryAgain):            true,
