@@ -1,12 +1,15 @@
 package vnode_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"math/bits"
 	"math/rand"
+	"os"
+	"os/exec"
 	"runtime"
 	"slices"
 	"testing"
@@ -374,6 +377,9 @@ func TestSizesTellOfChangesBehindABase(t *testing.T) {
 
 // TestChurnLeavesMemoryFlat inserts and deletes new keys all the time (I8).
 func TestChurnLeavesMemoryFlat(t *testing.T) {
+	if !alone(t) {
+		return
+	}
 	ops := vnode.NewKeyOps[int64]()
 	base := heap(nil)
 	s := vnode.NewSlice(ops, vnode.CBOR[int64]())
@@ -627,4 +633,19 @@ func FuzzLoad(f *testing.F) {
 			t.Fatalf("loaded %v, %v, want %v", contents(loaded), err, want)
 		}
 	})
+}
+
+// alone reports whether a test has its process to itself. If not, it runs the test in such a process. The heap of this one also holds
+// what the actors of earlier tests still allocate.
+func alone(t *testing.T) bool {
+	const variable = "SHEAF_TEST_ALONE"
+	if os.Getenv(variable) != "" {
+		return true
+	}
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run", "^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), variable+"=1")
+	if out, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(out, []byte("--- PASS: "+t.Name())) {
+		t.Errorf("in a process of its own: %v\n%s", err, out)
+	}
+	return false
 }
