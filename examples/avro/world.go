@@ -47,11 +47,11 @@ func startWorld() world {
 
 	back := time.Now().Add(2 * time.Second)
 	registry.Intercept(func(w http.ResponseWriter, _ *http.Request) (handled bool) {
-		down := time.Now().Before(back)
-		if down {
-			http.Error(w, "restarting", http.StatusServiceUnavailable)
+		if time.Now().After(back) {
+			return false
 		}
-		return down
+		http.Error(w, "restarting", http.StatusServiceUnavailable)
+		return true
 	})
 	return world{broker.ListenAddrs(), registry.URL(), len(records), func() { broker.Close(); registry.Close() }}
 }
