@@ -61,7 +61,7 @@ func (s Side) differing(ctx context.Context, other *backend.Record, progress Pro
 			vnodes = append(vnodes, v)
 		}
 	}
-	return entriesIn(ctx, s.Objects, rec, vnodes, progress)
+	return basesIn(ctx, s.Objects, rec, vnodes, progress).entries
 }
 
 func sortedKeys(g *groups, v vnode.ID) (all []vnode.Entry, err error) {

@@ -142,7 +142,7 @@ func (w *StoreWatch) inDoubt() bool {
 		patience = checkTime // no epoch waits for a newcomer, and its load may well be slow
 	}
 	return w.peers.anyMember() &&
-		w.process.Problems().Lasting(patience, local.CreateRecord, local.FindRecord, local.PutSegment, local.RestoreVnodes, local.PrepareVnodes) != nil
+		w.process.Problems().Lasting(patience, local.CreateRecord, local.FindRecord, local.PutSegment, local.ReadTable, local.RestoreVnodes, local.PrepareVnodes) != nil
 }
 
 // check creates an object, reads it and deletes it. It has the name of a segment, so it needs the same permissions, and is collected
