@@ -28,6 +28,7 @@ import (
 var (
 	failoverURL   = flag.String("failover.url", "", "where the cluster keeps its state; default: a directory; a bucket needs -tags cloud")
 	failoverMB    = flag.Uint64("failover.mb", 0, "encoded state, in MB; default 20, with -full 200")
+	failoverMiB   = flag.Int64("failover.memory", 0, "the setting state.memory of each member, in MiB; default none")
 	failoverKills = flag.Int("failover.kills", -1, "kills; default 3, with -full 30")
 )
 
@@ -44,6 +45,7 @@ type elasticMember struct {
 	Began                 time.Time
 	Trip                  time.Duration
 	Far                   bool
+	Memory                backend.Size
 }
 
 const (
@@ -123,6 +125,7 @@ func runElastic(arguments string) error {
 	c := backend.ObjectStore(m.URL, m.ID)
 	c.Discovery, c.SeedPeers = backend.DiscoveryDynamic, []string{m.Seed}
 	c.Cluster.Listen, c.Cluster.Gossip.Listen = "127.0.0.1:0", m.Gossip
+	c.Memory = m.Memory
 	app := blobs()
 	app.EventCodec = blobEventCodec{}
 	opening := withDelay(ctx, m.Trip)
@@ -209,7 +212,7 @@ func newHerd(b *testing.B, keys uint64) *herd {
 		url = "file://" + b.TempDir()
 	}
 	h := &herd{b: b, up: map[string]*exec.Cmd{}, hold: map[string]io.Closer{}}
-	h.base = elasticMember{URL: url, Seed: freeAddress(b), Keys: keys, Began: time.Now()}
+	h.base = elasticMember{URL: url, Seed: freeAddress(b), Keys: keys, Began: time.Now(), Memory: backend.Size(*failoverMiB << 20)}
 	b.Cleanup(func() {
 		for id := range h.up {
 			h.kill(id)
