@@ -212,6 +212,9 @@ func textFault(key, text string) *configFault {
 		if strings.Contains(text, "://") {
 			return &configFault{"is a URL", "give a directory on a local disk"}
 		}
+		if strings.HasPrefix(text, "~") {
+			return &configFault{"begins with ~, which only a shell knows", "write the whole path, or leave the key out for the user's cache directory"}
+		}
 	case "state.url":
 		if _, err := splitURL(text); err != nil {
 			return &configFault{"is refused", err.Error()}

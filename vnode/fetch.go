@@ -30,7 +30,7 @@ func (f *fetch[K, E, S]) keep(app *App[K, E, S]) func(*table.Entry) error {
 		if e.Deleted {
 			return nil
 		}
-		f.found = append(f.found, fetched[K, S]{wake: Millis(e.Wake)})
+		f.found = append(f.found, fetched[K, S]{wake: Millis(e.Wake), size: len(e.Bytes)})
 		x := &f.found[len(f.found)-1]
 		if x.key, err = app.Keys.Decode(e.Key); err == nil {
 			err = safely(func() error { return app.State.Decode(e.Value, &x.state) })
@@ -49,16 +49,16 @@ func (a *Actor[K, E, S]) fetchFor(s Step, b *Batch[E]) bool {
 	if len(b.Items) == 0 {
 		return false
 	}
-	if len(shelf.Tables()) == 0 {
+	var misses [][]byte
+	if len(shelf.Tables()) > 0 {
+		misses = a.missesOf(b)
+	}
+	if len(misses) == 0 {
 		shelf.Count(len(b.Items), 0)
 		return false
 	}
-	misses := a.missesOf(b)
-	if shelf.Count(max(0, len(b.Items)-len(misses)), len(misses)); len(misses) == 0 {
-		return false
-	}
 	a.fetch = &fetch[K, E, S]{step: &pausedStep[E]{s, b}, found: make([]fetched[K, S], 0, len(misses))}
-	a.fetch.read = shelf.Find(misses, a.fetch.keep(a.app))
+	a.fetch.read = shelf.Find(len(b.Items), misses, a.fetch.keep(a.app))
 	return true
 }
 
@@ -100,7 +100,7 @@ func (a *Actor[K, E, S]) missesOf(b *Batch[E]) (misses [][]byte) {
 // that do not fit in the memory for the next epochs.
 func (a *Actor[K, E, S]) fetchDue(all bool) bool {
 	shelf, v := a.slice.cold.shelf, a.rules.view
-	w := &table.Sweep{Until: int64(Never - 1), Most: cmp.Or(shelf.Limits().Due, shelf.Limits().Share/a.slice.entryBytes()/4, 1)}
+	w := &table.Sweep{Until: int64(Never - 1), Most: cmp.Or(shelf.Limits().Due, shelf.Limits().Share/a.slice.broughtBytes()/4, 1)}
 	last := a.wakesLast(v) && a.soonestInTables() != Never
 	switch {
 	case last && (all || a.app.Sends != nil): // what the last wake-ups send must find that all have run

@@ -95,6 +95,7 @@ type fetched[K Key, S any] struct {
 	key   K
 	state S
 	wake  Millis
+	size  int // of the entry
 }
 
 // admit enters a key as unchanged, and reports whether it did: what the memory knows of it is newer.
@@ -107,6 +108,7 @@ func (s *Slice[K, S]) admit(f *fetched[K, S]) bool {
 	p.slots[i] = entry[K, S]{tagOf(hash) | stampOf(loaded), f.key, f.state}
 	s.setWake(p, i, f.wake)
 	s.keys, s.cold.absent = s.keys+1, s.cold.absent-1
+	s.cold.shelf.Brought(f.size)
 	return true
 }
 
@@ -157,6 +159,14 @@ func (s *Slice[K, S]) entryBytes() int {
 	return s.slotBytes() + max(s.cold.heap, s.cold.encoded())
 }
 
+// broughtBytes estimates the memory of an entry that comes from the tables, which may have larger ones than those that change.
+func (s *Slice[K, S]) broughtBytes() int {
+	if !s.refers() {
+		return s.slotBytes()
+	}
+	return max(s.entryBytes(), s.slotBytes()+s.cold.shelf.EntryBytes())
+}
+
 // room returns the number of entries that fit in the vnode's share of the memory.
 func (s *Slice[K, S]) room() int {
 	l := s.cold.shelf.Limits()
@@ -177,7 +187,7 @@ func (s *Slice[K, S]) used() (n int) {
 // use estimates the bytes in memory.
 func (s *Slice[K, S]) use() cold.Use {
 	each := int64(s.entryBytes())
-	return cold.Use{Held: each * int64(s.keys), Fresh: each * int64(s.fresh), Captured: each * int64(s.cold.captured)}
+	return cold.Use{Held: each * int64(s.keys), Fresh: each * int64(s.fresh), Captured: each * int64(s.cold.captured), Each: int64(s.broughtBytes())}
 }
 
 // captureCold is Capture for a slice with a shelf. If it returns a flush, the delta is only a part of what is stored.

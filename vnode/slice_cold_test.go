@@ -21,6 +21,7 @@ type atOnce struct {
 }
 
 func (h atOnce) Limits() cold.Limits              { return h.limits }
+func (atOnce) Count(int, int)                     {}
 func (atOnce) MayMerge(uint64, int64, int64) bool { return true }
 
 func (atOnce) Start(_ int, job func(context.Context) error) *cold.Read {
@@ -90,7 +91,7 @@ func (m *coldModel) update() {
 		keys[i] = m.Uint64N(300)
 		encoded = append(encoded, m.app.Keys.Append(nil, keys[i]))
 	}
-	m.bring(func(found func(*table.Entry) error) { m.slice.cold.shelf.Find(encoded, found) })
+	m.bring(func(found func(*table.Entry) error) { m.slice.cold.shelf.Find(len(keys), encoded, found) })
 	for _, k := range keys {
 		hash := m.app.Keys.Hash(k)
 		state, existed := m.slice.Upsert(hash, k)

@@ -1,7 +1,7 @@
 package local
 
 import (
-	"fmt"
+	"math"
 	"sync/atomic"
 
 	"github.com/sheaf-go/sheaf/actors/api"
@@ -12,6 +12,7 @@ import (
 type States struct {
 	limit                 int64 // 0 if all states stay
 	held, fresh, captured atomic.Int64
+	each                  atomic.Int64  // bytes of an entry, as a vnode has last told
 	hurriedAfter          atomic.Uint64 // newest epoch whose seal has asked for the next
 	uncopied              atomic.Bool
 }
@@ -19,11 +20,25 @@ type States struct {
 // Add adds to the bytes, and reports whether they call for an epoch: if the changes that no capture holds pass a quarter of the memory, or are
 // above it after a seal.
 func (s *States) Add(more cold.Use, sealed uint64) (hurry bool) {
+	if more.Each > 0 {
+		s.each.Store(more.Each)
+	}
 	s.held.Add(more.Held)
 	s.captured.Add(more.Captured)
 	fresh := s.fresh.Add(more.Fresh)
 	return fresh > s.limit/4 && (fresh-more.Fresh <= s.limit/4 || sealed != 0 && s.hurriedAfter.Swap(sealed) != sealed)
 }
+
+// Window returns how many events a sender may have in its buffers, and as many in flight to this instance: each may bring a state into memory, and a vnode
+// cannot refuse them.
+func (s *States) Window() int {
+	if each := s.each.Load(); each > 0 {
+		return int(min(max(leastWindow, s.limit/8/each), math.MaxInt32))
+	}
+	return math.MaxInt32
+}
+
+const leastWindow = 8
 
 // SetUncopied says whether the disk refuses the copy of a table. Each miss would then be a request to the store.
 func (s *States) SetUncopied(some bool) { s.uncopied.Store(some) }
@@ -47,7 +62,7 @@ func (s *States) Describe(st *api.Status) (crowded bool) {
 	case s.uncopied.Load():
 		st.Held = append(st.Held, "the disk does not take the copy of a table: senders wait until it has room")
 	case n > s.limit/2:
-		st.Held = append(st.Held, fmt.Sprintf("unsealed changes take %d MiB, half of state.memory: senders wait for the next epoch", n>>20))
+		st.Held = append(st.Held, "unsealed changes take over half of state.memory: senders wait for the next epoch")
 	default:
 		return false
 	}

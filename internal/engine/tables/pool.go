@@ -209,7 +209,7 @@ func (p *Pool) Describe(st *api.Status) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, s := range p.all() {
-		if t.IndexBytes += s.table.Resident(); s.file.Load() != nil {
+		if t.IndexBytes += s.table.Resident(); s.file.Load() != nil || s.wanted && p.cfg.Root != "" {
 			t.DiskBytes += s.place.Stored()
 		} else if s.wanted && p.cfg.Disk != nil {
 			t.UncopiedBytes += s.place.Stored()

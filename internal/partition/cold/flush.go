@@ -11,6 +11,8 @@ const (
 	maxTables = 8
 	// maxMerged is the most bytes that a flush takes in by choice. A slice has at most 1 GiB.
 	maxMerged = 768 << 20
+	// slight is a number of bytes for which no base is written.
+	slight = 16 << 10
 )
 
 // Flush makes a table of a capture that reaches back to the floor. The writer of the segment builds it, outside the vnode's turn.
@@ -56,7 +58,7 @@ func (s *Shelf) spread() int { return s.vnode * 37 % 64 }
 // Flushes reports whether a capture is to be a table: if the entries above the floor fill a quarter to a half of the room.
 func (s *Shelf) Flushes(epoch uint64, a Above, aim Aim) bool {
 	switch {
-	case aim != Changes && len(s.stack) > 0:
+	case len(s.stack) > 0 && (aim != Changes || s.shrinks()):
 		return true
 	case a.Entries > 0 && (256*a.Entries >= a.Room*(64+s.spread()) || 128*a.Bytes >= s.Limits().Plain*(64+s.spread())):
 		return true
@@ -64,13 +66,22 @@ func (s *Shelf) Flushes(epoch uint64, a Above, aim Aim) bool {
 	return s.scratch != nil && s.MayMerge(epoch, s.scratch.Head().Size, 0)
 }
 
+// shrinks reports whether a third of the tables may be large entries that are deleted or have shrunk. Their tombstones are too small to cause a merge.
+func (s *Shelf) shrinks() bool { return s.stale > max(slight, s.size()/3) && s.size() <= maxMerged }
+
 // Keeps returns the number of tables that stay below a flush of so many bytes. It takes in those of up to two to four times its size.
 func (s *Shelf) Keeps(epoch uint64, bytes int, aim Aim) int {
-	most, all := len(s.Stored()), int64(bytes)
-	for _, t := range s.stack {
-		all += t.Head().Size
+	keep := s.keeps(epoch, bytes, aim)
+	if keep == 0 {
+		s.stale = 0
 	}
-	if aim == NeedBase || aim == WantBase && all <= maxMerged {
+	return keep
+}
+
+func (s *Shelf) keeps(epoch uint64, bytes int, aim Aim) int {
+	most := len(s.Stored())
+	s.stale = max(0, s.stale-int64(bytes))
+	if aim == NeedBase || aim == WantBase && s.size()+int64(bytes) <= maxMerged || s.shrinks() && s.MayMerge(epoch, s.size(), 0) {
 		return 0
 	}
 	own := int64(bytes)

@@ -43,6 +43,8 @@ type Use struct {
 	Held     int64 // of all keys and states
 	Fresh    int64 // of those that have changed since their capture
 	Captured int64 // of those in captures that are not sealed
+
+	Each int64 // of one key that an event may bring; it is no sum
 }
 
 // Read is a job that runs for a vnode, and the message that it has ended.
@@ -84,6 +86,7 @@ type Shelf struct {
 	scratch *table.Table
 	alarms  table.Alarms
 	use     Use
+	stale   int64 // about the bytes by which the tables would shrink in a new base
 }
 
 // NewShelf returns the shelf of a vnode with some tables of the store. A scratch table may stand on them: it exists only here, for the rest of
@@ -121,9 +124,10 @@ func (s *Shelf) Stand(tables table.Stack) {
 // Soonest returns a time before which the tables have no wake-up that is still to run.
 func (s *Shelf) Soonest() int64 { return s.alarms.Soonest(s.stack) }
 
-// Find starts [table.Stack.Find]. After a failure it begins again, so found may get a key twice.
-func (s *Shelf) Find(keys [][]byte, found func(*table.Entry) error) *Read {
-	stack := s.stack
+// Find starts [table.Stack.Find], for the keys of some events that are not in memory. After a failure it begins again, so found may get a key twice.
+func (s *Shelf) Find(events int, keys [][]byte, found func(*table.Entry) error) *Read {
+	stack, keys := s.stack, table.Distinct(keys)
+	s.Count(max(0, events-len(keys)), len(keys))
 	return s.Start(s.vnode, func(ctx context.Context) error {
 		return stack.Find(ctx, keys, func(_ int, e *table.Entry) error { return found(e) })
 	})
@@ -135,6 +139,25 @@ func (s *Shelf) Search(w *table.Sweep, found func(*table.Entry) error) *Read {
 	return s.Start(s.vnode, func(ctx context.Context) error { return s.alarms.Search(ctx, stack, w, found) })
 }
 
+// Brought notes that entries of so many bytes have come from the tables, to be changed or deleted.
+func (s *Shelf) Brought(bytes int) { s.stale += int64(bytes) }
+
+// EntryBytes returns the average size of an entry in the tables.
+func (s *Shelf) EntryBytes() int {
+	var entries int64
+	for _, t := range s.stack {
+		entries += t.Head().Entries
+	}
+	return int(s.size() / max(1, entries))
+}
+
+func (s *Shelf) size() (n int64) {
+	for _, t := range s.stack {
+		n += t.Head().Size
+	}
+	return n
+}
+
 // Pass is [table.Alarms.Pass].
 func (s *Shelf) Pass(w *table.Sweep) { s.alarms.Pass(w) }
 
@@ -142,5 +165,5 @@ func (s *Shelf) Pass(w *table.Sweep) { s.alarms.Pass(w) }
 func (s *Shelf) Report(now Use, sealed uint64) (hurry bool) {
 	was := s.use
 	s.use = now
-	return s.Weigh(Use{now.Held - was.Held, now.Fresh - was.Fresh, now.Captured - was.Captured}, sealed)
+	return s.Weigh(Use{now.Held - was.Held, now.Fresh - was.Fresh, now.Captured - was.Captured, now.Each}, sealed)
 }

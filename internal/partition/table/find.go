@@ -1,6 +1,7 @@
 package table
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -20,16 +21,30 @@ type sought struct {
 	block  int // in which it is looked for now; -1 for none
 }
 
+func byHash(keys [][]byte) []sought {
+	all := make([]sought, len(keys))
+	for i, key := range keys {
+		all[i] = sought{hash: xxh3.Hash(key), number: i}
+	}
+	slices.SortFunc(all, func(a, b sought) int { return cmp.Compare(a.hash, b.hash) })
+	return all
+}
+
+// Distinct returns keys in the order in which Find takes them fastest, and without repetitions unless hashes collide.
+func Distinct(keys [][]byte) [][]byte {
+	out := make([][]byte, 0, len(keys))
+	for _, k := range byHash(keys) {
+		out = append(out, keys[k.number])
+	}
+	return slices.CompactFunc(out, bytes.Equal)
+}
+
 // Find calls found with the newest entry of each key that has one, which may be a tombstone. The entry is valid until found returns.
 func (s Stack) Find(ctx context.Context, keys [][]byte, found func(key int, e *Entry) error) error {
 	if err := s.open(ctx); err != nil {
 		return err
 	}
-	left := make([]sought, len(keys))
-	for i, key := range keys {
-		left[i] = sought{hash: xxh3.Hash(key), number: i}
-	}
-	slices.SortFunc(left, func(a, b sought) int { return cmp.Compare(a.hash, b.hash) })
+	left := byHash(keys)
 	for _, t := range slices.Backward(s) {
 		if err := t.find(ctx, keys, left, found); err != nil {
 			return err
