@@ -33,12 +33,14 @@ func TestManyWakeupsAtOnceStayWithinTheMemory(t *testing.T) {
 		for k := range x.want {
 			x.want[k] *= 10
 		}
+		p := producer(t, x.tallyInstance, "p")
 		s.faults.Add(backendtest.Rule{Op: backendtest.Create, Delay: 100 * time.Millisecond})
 		quiet(time.Until(due) - time.Second)
 		eventually(t, "the first wake-ups", func() bool { return woken.Load() > 0 })
-		if x.addTo(0, 100); woken.Load() == manyKeys { // these events come after the wake-ups of their keys
-			t.Error("all wake-ups have run at once")
+		if quiet(50 * time.Millisecond); woken.Load() > manyKeys/2 {
+			t.Errorf("%d wake-ups have run in one epoch", woken.Load())
 		}
+		valueOf(p.SendBatch(t.Context(), oneEach(x.want, 0, 100)))(t) // each comes after the wake-up of its key
 		eventually(t, "all wake-ups", func() bool { return woken.Load() == manyKeys })
 		quiet(time.Second) // the last ones are sealed
 		x.wantSmall("after the wake-ups")

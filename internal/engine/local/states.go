@@ -33,12 +33,15 @@ func (s *States) Add(more cold.Use, sealed uint64) (hurry bool) {
 // cannot refuse them.
 func (s *States) Window() int {
 	if each := s.each.Load(); each > 0 {
-		return int(min(max(leastWindow, s.limit/8/each), math.MaxInt32))
+		return int(max(leastWindow, s.limit/max(8*each, windowShare)))
 	}
 	return math.MaxInt32
 }
 
-const leastWindow = 8
+const (
+	leastWindow = 8
+	windowShare = 2 << 10 // bytes of the memory for an event of the window, at least: a barrier waits behind all of them, and each may wait for the disk
+)
 
 // SetUncopied says whether the disk refuses the copy of a table. Each miss would then be a request to the store.
 func (s *States) SetUncopied(some bool) { s.uncopied.Store(some) }
