@@ -24,7 +24,7 @@ type (
 	tablePlaces = hidden.Value[[]table.Place]   // of a RestoredSlice: one for each of its first deltas that is a table
 )
 
-func (c *Capture) table() *table.Head { return *hidden.Of(c) }
+func (c *Capture) table() *table.Head { return *hidden.Of(&c.tableHead) }
 
 type storedHead struct {
 	Slice uint32
@@ -133,7 +133,7 @@ func (c *chains) whole(i int) []int {
 func (c *chains) linkTables(ctx context.Context, p part, out []RestoredSlice) error {
 	var reads []func(context.Context) error
 	for i := range out {
-		slice, places := &out[i], hidden.Of(&out[i])
+		slice, places := &out[i], hidden.Of(&out[i].tablePlaces)
 		for n, place := range c.tables(p.begin + i) {
 			s := c.readers[place]
 			info, _ := s.Slice(slice.Vnode)

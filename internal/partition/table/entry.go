@@ -29,7 +29,7 @@ func (e *Entry) Read(delta []byte) (rest []byte, _ error) {
 	}
 	e.Key, e.Value, e.Wake, e.Deleted, e.Receipt = delta[at:at+int(size)], nil, 0, head&1 != 0, head&receipted != 0
 	if at += int(size); !e.Deleted {
-		n := 0
+		var n int
 		if head&waking != 0 {
 			if e.Wake, n = binary.Varint(delta[at:]); n <= 0 {
 				return nil, errMalformed
