@@ -45,7 +45,7 @@ type elasticMember struct {
 	Began                 time.Time
 	Trip                  time.Duration
 	Far                   bool
-	Memory                backend.Size
+	Memory                int64
 }
 
 const (
@@ -125,7 +125,7 @@ func runElastic(arguments string) error {
 	c := backend.ObjectStore(m.URL, m.ID)
 	c.Discovery, c.SeedPeers = backend.DiscoveryDynamic, []string{m.Seed}
 	c.Cluster.Listen, c.Cluster.Gossip.Listen = "127.0.0.1:0", m.Gossip
-	c.Memory = m.Memory
+	c.Memory = backend.Size(m.Memory)
 	app := blobs()
 	app.EventCodec = blobEventCodec{}
 	opening := withDelay(ctx, m.Trip)
@@ -212,7 +212,7 @@ func newHerd(b *testing.B, keys uint64) *herd {
 		url = "file://" + b.TempDir()
 	}
 	h := &herd{b: b, up: map[string]*exec.Cmd{}, hold: map[string]io.Closer{}}
-	h.base = elasticMember{URL: url, Seed: freeAddress(b), Keys: keys, Began: time.Now(), Memory: backend.Size(*failoverMiB << 20)}
+	h.base = elasticMember{URL: url, Seed: freeAddress(b), Keys: keys, Began: time.Now(), Memory: *failoverMiB << 20}
 	b.Cleanup(func() {
 		for id := range h.up {
 			h.kill(id)
