@@ -57,13 +57,32 @@ func (a *Actor[K, E, S]) fetchFor(s Step, b *Batch[E]) bool {
 		shelf.Count(len(b.Items), 0)
 		return false
 	}
+	if !shelf.Tables().Near() { // otherwise each small batch would wait for requests of its own, and the barrier behind them all
+		for _, next := range a.queue {
+			_ = safely(func() error { misses = a.appendMisses(misses, next, new(int), nil); return nil }) // it is asked again in its own time
+		}
+	}
 	a.fetch = &fetch[K, E, S]{step: &pausedStep[E]{s, b}, found: make([]fetched[K, S], 0, len(misses))}
 	a.fetch.read = shelf.Find(len(b.Items), misses, a.fetch.keep(a.app))
 	return true
 }
 
 // missesOf returns the keys of a batch that are not in memory. If the app panics at an event, that counts as it would in the event's turn.
-func (a *Actor[K, E, S]) missesOf(b *Batch[E]) (misses [][]byte) {
+func (a *Actor[K, E, S]) missesOf(b *Batch[E]) [][]byte {
+	i := 0
+	defer func() {
+		if i < len(b.Items) {
+			a.applying, a.index, a.keyed.number, a.doing, a.turn.did = b.partWith(i), i, 0, "update", 0
+		}
+	}()
+	if len(a.poison.panics) == 0 {
+		return a.appendMisses(nil, b, &i, nil)
+	}
+	return a.appendMisses(nil, b, &i, func() bool { return a.poison.spent(a.poison.panics[eventOf(new(b.partWith(i)), i, 0)]) != nil })
+}
+
+// appendMisses counts through the events of a batch in i. It leaves out those for which a function, if there is one, says that they will be rejected.
+func (a *Actor[K, E, S]) appendMisses(misses [][]byte, b *Batch[E], i *int, spent func() bool) [][]byte {
 	var text []byte
 	want := func(hash uint64, k K) {
 		if !a.slice.knows(hash, k) {
@@ -72,17 +91,11 @@ func (a *Actor[K, E, S]) missesOf(b *Batch[E]) (misses [][]byte) {
 			misses = append(misses, text[at:])
 		}
 	}
-	i, suspect := 0, len(a.poison.panics) > 0
-	defer func() {
-		if i < len(b.Items) {
-			a.applying, a.index, a.keyed.number, a.doing, a.turn.did = b.partWith(i), i, 0, "update", 0
-		}
-	}()
-	for letters := b.letters(); i < len(b.Items); i++ {
-		switch item := &b.Items[i]; {
-		case len(letters) > 0 && letters[0] == i:
+	for letters := b.letters(); *i < len(b.Items); *i++ {
+		switch item := &b.Items[*i]; {
+		case len(letters) > 0 && letters[0] == *i:
 			letters = letters[1:]
-		case suspect && a.poison.spent(a.poison.panics[eventOf(new(b.partWith(i)), i, 0)]) != nil:
+		case spent != nil && spent():
 		case a.app.KeysOf == nil:
 			want(item.Slot.Hash(), a.app.KeyOf(item.Event))
 		default:

@@ -84,15 +84,17 @@ func (s *source) current() *source {
 // Near implements [table.Source].
 func (s *source) Near() bool { return s.pool.cfg.Disk == nil || s.file.Load() != nil }
 
-// copyFrom is the number of ranges of one read from which the whole table is copied at once.
-const copyFrom = 64
+// copyPays reports whether the whole table is copied at once for a read of so many ranges: 64 or more, and about an eighth of its blocks.
+func (s *source) copyPays(ranges int) bool {
+	return s.pool.cfg.Root != "" || int64(ranges) >= max(64, s.place.Blocks/(32<<10))
+}
 
 // Read implements [table.Source].
 func (s *source) Read(ctx context.Context, ranges []table.Range, use func(int, []byte) error) error {
 	p := s.pool
 	p.reads.Add(uint64(len(ranges)))
 	if s.file.Load() == nil && s.place.Object != "" {
-		if s = s.current(); (len(ranges) >= copyFrom || p.cfg.Root != "") && !s.refused.Load() && s.isNamed() {
+		if s = s.current(); s.copyPays(len(ranges)) && !s.refused.Load() && s.isNamed() {
 			_ = s.copy(ctx, nil) // the requests below name a fault of the store
 		}
 	}

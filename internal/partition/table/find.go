@@ -14,6 +14,9 @@ import (
 // Stack holds tables of one chain, oldest first. It is immutable.
 type Stack []*Table
 
+// Near reports whether no read of the tables needs a request to a store.
+func (s Stack) Near() bool { return !slices.ContainsFunc(s, func(t *Table) bool { return !t.Near() }) }
+
 // sought is a key that is not found yet.
 type sought struct {
 	hash   uint64
