@@ -283,7 +283,7 @@ func TestFailingStoreRejectsNothingAndBlocksNoTurn(t *testing.T) {
 			t.Fatalf("a key in memory: got %d, %v", got, err)
 		}
 		p := producer(t, x.tallyInstance, "p")
-		send(t, p, oneEach(x.want, 1, 100)...)
+		valueOf(p.SendBatch(t.Context(), oneEach(x.want, 1, 100)))(t) // single events would wait for the store
 		if err := problem(t, x.tallyInstance, "read a table"); !strings.Contains(err.Error(), "events of vnode") {
 			t.Errorf("the problem is %v", err)
 		}

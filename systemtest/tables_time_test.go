@@ -15,6 +15,7 @@ import (
 
 func TestManyWakeupsAtOnceStayWithinTheMemory(t *testing.T) {
 	t.Parallel()
+	const keys = 4 * manyKeys // an epoch takes whole blocks, so a vnode needs more than two
 	bubble(t, func(t *testing.T, s *store) {
 		app, due := tallies(), time.Now().Add(time.Hour)
 		var woken atomic.Int64
@@ -29,7 +30,11 @@ func TestManyWakeupsAtOnceStayWithinTheMemory(t *testing.T) {
 			woken.Add(1)
 			return nil
 		}
-		x := s.filled(app).restart(app)
+		x := s.openTabled(app, map[string]int64{})
+		first := producer(t, x.tallyInstance, "first")
+		valueOf(first.SendBatch(t.Context(), oneEach(x.want, 0, keys)))(t)
+		flush(t, first)
+		x = x.restart(app)
 		for k := range x.want {
 			x.want[k] *= 10
 		}
@@ -37,16 +42,16 @@ func TestManyWakeupsAtOnceStayWithinTheMemory(t *testing.T) {
 		s.faults.Add(backendtest.Rule{Op: backendtest.Create, Delay: 100 * time.Millisecond})
 		quiet(time.Until(due) - time.Second)
 		eventually(t, "the first wake-ups", func() bool { return woken.Load() > 0 })
-		if quiet(50 * time.Millisecond); woken.Load() > manyKeys/2 {
+		if quiet(50 * time.Millisecond); woken.Load() > keys/2 {
 			t.Errorf("%d wake-ups have run in one epoch", woken.Load())
 		}
 		valueOf(p.SendBatch(t.Context(), oneEach(x.want, 0, 100)))(t) // each comes after the wake-up of its key
-		eventually(t, "all wake-ups", func() bool { return woken.Load() == manyKeys })
+		eventually(t, "all wake-ups", func() bool { return woken.Load() == keys })
 		quiet(time.Second) // the last ones are sealed
 		x.wantSmall("after the wake-ups")
 		x = x.restart(app)
-		if quiet(time.Minute); woken.Load() != manyKeys {
-			t.Errorf("%d wake-ups have run, want %d", woken.Load(), manyKeys)
+		if quiet(time.Minute); woken.Load() != keys {
+			t.Errorf("%d wake-ups have run, want %d", woken.Load(), keys)
 		}
 		x.wantRight("after a restart")
 	})
