@@ -8,10 +8,8 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/codec"
-	"github.com/sheaf-go/sheaf/internal/delta"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -68,9 +66,7 @@ func (l *loader[K, S]) load(ctx context.Context, rec *backend.Record, continues 
 	}
 	if len(moved) > 0 {
 		l.table = slices.Clone(l.table) // a snapshot may have it
-		from := backend.Restorer{Objects: l.objects, Record: rec}
-		hidden.Of(&from).Frugal = l.config.Filter != nil // the states may be far larger than the memory
-		if err := from.Continue(ctx, moved, l.take); err != nil {
+		if err := (backend.Restorer{Objects: l.objects, Record: rec}).Continue(ctx, moved, l.take); err != nil {
 			return nil, err
 		}
 	}
@@ -108,12 +104,12 @@ func (l *loader[K, S]) migrates(rec *backend.Record) bool {
 // take replaces the shard of a vnode. Several goroutines call it at once, for different vnodes.
 func (l *loader[K, S]) take(s backend.RestoredSlice) (err error) {
 	defer safely.Recover("the filter, codec or migration of the view", &err)
-	old := &l.table[s.Vnode]
+	newest, old := map[string]vnode.Entry{}, &l.table[s.Vnode]
+	if err := s.Apply(func(e vnode.Entry) error { newest[string(e.Key)] = e; return nil }); err != nil {
+		return err
+	}
 	var slots []slot[K, S]
-	err = delta.Newest(s.Deltas, func(e vnode.Entry) error {
-		if e.Receipt {
-			return nil
-		}
+	for _, e := range newest {
 		x, changed, err := l.read(e, old)
 		if err != nil {
 			return fmt.Errorf("decode the state of key %q in epoch %d: %w", fmt.Sprint(x.key), l.record.Epoch, err)
@@ -121,10 +117,6 @@ func (l *loader[K, S]) take(s backend.RestoredSlice) (err error) {
 		if s.Continues && changed || !s.Continues && x.digest != 0 {
 			slots = append(slots, x)
 		}
-		return nil
-	})
-	if err != nil {
-		return err
 	}
 	if s.Continues {
 		*old = old.with(slots)

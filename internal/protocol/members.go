@@ -10,7 +10,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/order"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -49,7 +48,7 @@ func (s *assigner) reassigned(blocked, stopped bool) (a vnode.Assignment, change
 	if blocked || stopped {
 		a.Members = append(a.Members, s.joiners()...)
 	}
-	order.By(a.Members, ByInstance)
+	slices.SortFunc(a.Members, ByInstance)
 	for v := range old.Owners {
 		owner, _ := old.Owner(vnode.ID(v))
 		i := a.Index(owner.Instance)
@@ -135,7 +134,7 @@ func (s *assigner) joiners() []vnode.Member {
 			out = append(out, report.From)
 		}
 	}
-	order.By(out, ByInstance)
+	slices.SortFunc(out, ByInstance)
 	return out
 }
 

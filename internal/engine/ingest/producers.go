@@ -10,7 +10,6 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/order"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -52,9 +51,7 @@ func (ps *Producers[K, E]) RefuseNew() {
 func (ps *Producers[K, E]) all() []*Producer[K, E] {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	all := slices.Collect(maps.Values(ps.byName))
-	order.By(all, func(a, b *Producer[K, E]) int { return strings.Compare(a.name, b.name) })
-	return all
+	return slices.SortedFunc(maps.Values(ps.byName), func(a, b *Producer[K, E]) int { return strings.Compare(a.name, b.name) })
 }
 
 func (ps *Producers[K, E]) named(name string) *Producer[K, E] {
