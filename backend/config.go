@@ -58,6 +58,11 @@ type Config struct {
 	MustExist bool `toml:"must_exist" for:"local object_store"`
 	// Epoch is the time between epochs, unless the program sets its own; at least 1 ms.
 	Epoch time.Duration `toml:"epoch"`
+	// Memory bounds the keys and states that this instance keeps in memory; by default it keeps all. It reads the others from tables when they are
+	// needed. An app with a result cannot have it.
+	Memory Size `toml:"memory"`
+	// CacheDir is the directory for the local copies of these tables; default "sheaf" in the user's cache directory. Instances may share it.
+	CacheDir string `toml:"cache_dir"`
 }
 
 // Storage holds the address of an object store and the credentials for it. Empty fields are taken from the provider's

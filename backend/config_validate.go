@@ -81,6 +81,9 @@ func (ch *configCheck) run() error {
 	if e := ch.config.Epoch; e != 0 && e < time.Millisecond {
 		ch.add("state.epoch", literal(e.String()), &configFault{"is too short", "use 1ms or more, or leave it out"})
 	}
+	if c := ch.config; c.CacheDir != "" && c.Memory == 0 {
+		ch.missing("state.memory", "state.cache_dir", "set it, or remove both: without it all states stay in memory")
+	}
 	ch.vnodes()
 	ch.seeds()
 	ch.merger()
@@ -204,6 +207,13 @@ func textFault(key, text string) *configFault {
 	case "state.path":
 		if strings.Contains(text, "://") {
 			return &configFault{"is a URL", `set state.backend = "object_store" and state.url, or give a directory`}
+		}
+	case "state.cache_dir":
+		if strings.Contains(text, "://") {
+			return &configFault{"is a URL", "give a directory on a local disk"}
+		}
+		if strings.HasPrefix(text, "~") {
+			return &configFault{"begins with ~, which only a shell knows", "write the whole path, or leave the key out for the user's cache directory"}
 		}
 	case "state.url":
 		if _, err := splitURL(text); err != nil {

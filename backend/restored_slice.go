@@ -6,7 +6,10 @@ import (
 	"maps"
 	"slices"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/sheaf-go/sheaf/internal/base/fanout"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -41,8 +44,18 @@ func (r Restorer) Continue(ctx context.Context, loaded map[vnode.ID]Loaded, yiel
 	if err != nil {
 		return fmt.Errorf("restore epoch %d: %w", r.Record.Epoch, err)
 	}
+	how, room := *hidden.Of(&r.restoring), semaphore.NewWeighted(r.bytes())
+	if how.Shallow { // little is left to read, in many segments
+		c.atOnce, c.shallow = segmentsAtOnce, func(v vnode.ID) bool { _, continues := above[v]; return !continues }
+	}
 	parts := c.split(r.bytes() / int64(r.parallel()))
 	return fanout.Do(ctx, r.parallel(), len(parts), func(ctx context.Context, i int) error {
+		if n := min(parts[i].size, r.bytes()); how.Frugal {
+			if err := room.Acquire(ctx, n); err != nil {
+				return err
+			}
+			defer room.Release(n)
+		}
 		return c.load(ctx, parts[i], func(s RestoredSlice) error {
 			l, ok := above[s.Vnode]
 			return yield(s.on(l, ok, r.Record))

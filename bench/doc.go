@@ -37,8 +37,8 @@
 //	BenchmarkWatched        what an open page and a scrape per second cost
 //	BenchmarkLifecycle      time and memory of sheaf backup and sheaf rescale, beside a plain copy; -lifecycle.mb sets the size of the state
 //	BenchmarkFailover       time from kill -9 of a member to the next sealed epoch, and pause of vnodes that move;
-//	                        -failover.mb and -failover.kills set the size of the state and the number of kills, and with
-//	                        -tags cloud -failover.url sets the store
+//	                        -failover.mb, -failover.rate and -failover.kills set the state, the load and the kills, -failover.memory gives the members
+//	                        tables (see also bench/peers/tables), and with -tags cloud -failover.url sets the store
 //
 // What is compared is measured alternately, round after round, so that a slow machine affects both. The median is
 // reported. A ratio is the median of the ratios of single rounds.

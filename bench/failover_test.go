@@ -28,6 +28,8 @@ import (
 var (
 	failoverURL   = flag.String("failover.url", "", "where the cluster keeps its state; default: a directory; a bucket needs -tags cloud")
 	failoverMB    = flag.Uint64("failover.mb", 0, "encoded state, in MB; default 20, with -full 200")
+	failoverMiB   = flag.Int64("failover.memory", 0, "the setting state.memory of each member, in MiB; default none")
+	failoverRate  = flag.Uint64("failover.rate", 20_000, "events per second, once every key exists")
 	failoverKills = flag.Int("failover.kills", -1, "kills; default 3, with -full 30")
 )
 
@@ -40,24 +42,24 @@ const elasticEnv = "SHEAF_BENCH_ELASTIC"
 
 type elasticMember struct {
 	URL, ID, Gossip, Seed string
-	Keys                  uint64
+	Keys, Rate            uint64
 	Began                 time.Time
 	Trip                  time.Duration
 	Far                   bool
+	Memory                int64
 }
 
 const (
 	elasticSources = 4
 	elasticEpoch   = 200 * time.Millisecond
-	trickle        = 5_000   // events per second and source, once every key exists
-	torrent        = 100_000 // events per second and source before that
+	torrent        = 100_000 // events per second and source, until every key exists
 )
 
-// growing is a source that first creates keys at the rate torrent, and then changes them at the rate trickle. It is a
+// growing is a source that first creates keys at the rate torrent, and then changes them at its share of a rate. It is a
 // log: a second reader gets all written events at once.
 type growing struct {
-	source, keys uint64
-	began        time.Time
+	source, keys, rate uint64
+	began              time.Time
 }
 
 // written returns the number of events that the source has at a time.
@@ -67,7 +69,7 @@ func (g growing) written(at time.Time) uint64 {
 	if old < filling {
 		return uint64(max(0, old) * torrent)
 	}
-	return fill + uint64((old-filling)*trickle)
+	return fill + uint64((old-filling)*float64(g.rate)/elasticSources)
 }
 
 func (g growing) Log() string { return fmt.Sprint("growing ", g.source) }
@@ -123,6 +125,7 @@ func runElastic(arguments string) error {
 	c := backend.ObjectStore(m.URL, m.ID)
 	c.Discovery, c.SeedPeers = backend.DiscoveryDynamic, []string{m.Seed}
 	c.Cluster.Listen, c.Cluster.Gossip.Listen = "127.0.0.1:0", m.Gossip
+	c.Memory = backend.Size(m.Memory)
 	app := blobs()
 	app.EventCodec = blobEventCodec{}
 	opening := withDelay(ctx, m.Trip)
@@ -134,7 +137,7 @@ func runElastic(arguments string) error {
 		return err
 	}
 	for i := range uint64(elasticSources) {
-		if _, err := in.Attach(ctx, fmt.Sprint("s", i), growing{i, m.Keys, m.Began}); err != nil {
+		if _, err := in.Attach(ctx, fmt.Sprint("s", i), growing{i, m.Keys, m.Rate, m.Began}); err != nil {
 			return err
 		}
 	}
@@ -209,7 +212,7 @@ func newHerd(b *testing.B, keys uint64) *herd {
 		url = "file://" + b.TempDir()
 	}
 	h := &herd{b: b, up: map[string]*exec.Cmd{}, hold: map[string]io.Closer{}}
-	h.base = elasticMember{URL: url, Seed: freeAddress(b), Keys: keys, Began: time.Now()}
+	h.base = elasticMember{URL: url, Seed: freeAddress(b), Keys: keys, Rate: *failoverRate, Began: time.Now(), Memory: *failoverMiB << 20}
 	b.Cleanup(func() {
 		for id := range h.up {
 			h.kill(id)
@@ -327,7 +330,7 @@ func even(n int, rec *backend.Record) bool {
 
 // grown reports whether every key exists, and the cluster has caught up with its sources.
 func (h *herd) grown(rec *backend.Record) bool {
-	g := growing{keys: h.base.Keys, began: h.base.Began}
+	g := growing{keys: h.base.Keys, rate: h.base.Rate, began: h.base.Began}
 	for i := range elasticSources {
 		if cut, known := rec.CutOf(fmt.Sprint("s", i)); !known || cut.At < max(g.keys/elasticSources, g.written(rec.Time.Add(-time.Second))) {
 			return false
@@ -460,8 +463,8 @@ func (h *herd) failover(p *phases, i int) {
 		p.add("replayed", replayed.Sub(killed))
 	}
 	p.add("sealed", sealed.Time.Sub(killed))
-	h.b.Logf("kill %d of %s: noticed after %v, taken over after %v, sealed after %v",
-		i, victim.Instance, noticed.Sub(killed), taken.Sub(killed), sealed.Time.Sub(killed))
+	h.b.Logf("kill %d of %s: noticed after %v, taken over after %v, restored after %v, sealed after %v",
+		i, victim.Instance, noticed.Sub(killed), taken.Sub(killed), restored.Sub(killed), sealed.Time.Sub(killed))
 	h.start(victim.Instance)
 	h.await("three members again", func(rec *backend.Record) bool { return even(3, rec) && rec.Epoch > sealed.Epoch })
 }

@@ -12,6 +12,8 @@
 //
 // With [Members], Simulate runs a cluster whose members crash, come back and are cut off.
 //
+// Unless the app has a result, all states leave the memory at every seal, so that each passes through its codec again and again.
+//
 // [NewCluster] starts such a cluster for a test that decides by itself what happens to the members. It takes milliseconds, since
 // the time is virtual. The test moves the time when it waits, and wake-ups then run as they do in a program. In an app with event time, the
 // events of [Cluster.Send] move it. [Follow] starts a second cluster on a feed of the first.

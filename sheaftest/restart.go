@@ -1,6 +1,7 @@
 package sheaftest
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -71,6 +72,15 @@ func (o *oracle[K, E, S]) restarts() error {
 		return err
 	}
 	return checkRestarts(plain, o.play)
+}
+
+// orRestarts is restarts after a run. If that has failed, the cause may be a state that has changed in its codec when it left the memory.
+func (o *oracle[K, E, S]) orRestarts(failed error) error {
+	err := o.restarts()
+	if law, is := errors.AsType[*LawError](err); failed == nil || is && law.Law == restartLaw {
+		return err
+	}
+	return failed
 }
 
 // play applies all events to a new plain program.

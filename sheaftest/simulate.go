@@ -60,8 +60,8 @@ func checkSimulation[K sheaf.Key, E, S any](t *testing.T, app sheaf.App[K, E, S]
 			run = func(t *testing.T) error { return w.runCluster(t, o.size) }
 		}
 		synctest.Test(t, func(t *testing.T) {
-			if err = run(t); err == nil && i == o.runs-1 {
-				err = w.restarts()
+			if err = run(t); err != nil || i == o.runs-1 {
+				err = w.orRestarts(err)
 			}
 		})
 		did.add(w.did)

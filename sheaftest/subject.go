@@ -1,11 +1,14 @@
 package sheaftest
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/partition/cold"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -57,6 +60,15 @@ func (a subject[K, E, S]) keys(e E) (keys []K, err error) {
 		return nil
 	})
 	return keys, err
+}
+
+// evicting makes all states leave the memory at every seal, as any may with the setting state.memory. An app with a result cannot have that.
+func (a subject[K, E, S]) evicting(ctx context.Context, cfg *sheaf.Config) context.Context {
+	if len(a.outputs()) < len(a.Outputs) {
+		return ctx
+	}
+	cfg.State.Memory = 1 << 40 // so no sender waits
+	return storehook.WithTables(ctx, storehook.Tables{Tuning: cold.Tuning{Keys: -1}})
 }
 
 // outputs returns the names of the outputs to which updates emit.

@@ -8,8 +8,10 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/delta"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -66,7 +68,9 @@ func (l *loader[K, S]) load(ctx context.Context, rec *backend.Record, continues 
 	}
 	if len(moved) > 0 {
 		l.table = slices.Clone(l.table) // a snapshot may have it
-		if err := (backend.Restorer{Objects: l.objects, Record: rec}).Continue(ctx, moved, l.take); err != nil {
+		from := backend.Restorer{Objects: l.objects, Record: rec}
+		hidden.Of(&from).Frugal = l.config.Filter != nil // the states may be far larger than the memory
+		if err := from.Continue(ctx, moved, l.take); err != nil {
 			return nil, err
 		}
 	}
@@ -104,12 +108,12 @@ func (l *loader[K, S]) migrates(rec *backend.Record) bool {
 // take replaces the shard of a vnode. Several goroutines call it at once, for different vnodes.
 func (l *loader[K, S]) take(s backend.RestoredSlice) (err error) {
 	defer safely.Recover("the filter, codec or migration of the view", &err)
-	newest, old := map[string]vnode.Entry{}, &l.table[s.Vnode]
-	if err := s.Apply(func(e vnode.Entry) error { newest[string(e.Key)] = e; return nil }); err != nil {
-		return err
-	}
+	old := &l.table[s.Vnode]
 	var slots []slot[K, S]
-	for _, e := range newest {
+	err = delta.Newest(s.Deltas, func(e vnode.Entry) error {
+		if e.Receipt {
+			return nil
+		}
 		x, changed, err := l.read(e, old)
 		if err != nil {
 			return fmt.Errorf("decode the state of key %q in epoch %d: %w", fmt.Sprint(x.key), l.record.Epoch, err)
@@ -117,6 +121,10 @@ func (l *loader[K, S]) take(s backend.RestoredSlice) (err error) {
 		if s.Continues && changed || !s.Continues && x.digest != 0 {
 			slots = append(slots, x)
 		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	if s.Continues {
 		*old = old.with(slots)

@@ -20,11 +20,28 @@ func (b *Batch[E]) finish() { b.Owner.Finish(b) }
 
 // locate returns the origin and the position of event i.
 func (b *Batch[E]) locate(i int) (origin string, position uint64) {
-	if b.Lane == nil {
-		return b.Origin, b.Position(i)
+	part := b.partWith(i)
+	return part.Origin, part.Position(i)
+}
+
+// partWith returns a copy of the batch that has the origin of event i, and its positions.
+func (b *Batch[E]) partWith(i int) Batch[E] {
+	part := *b
+	if b.Lane != nil {
+		p := b.Lane.PartOf(i)
+		part.Origin, part.Base, part.Lane = b.Lane.Table.Sources[p.Source].Name, p.Base, nil
 	}
-	part := b.Lane.PartOf(i)
-	return b.Lane.Table.Sources[part.Source].Name, part.Base + b.Items[i].Slot.offset()
+	return part
+}
+
+// letters returns the indexes of the items that are no events.
+func (b *Batch[E]) letters() (all []int) {
+	for i := 0; b.Lane != nil && i < len(b.Lane.Parts); i++ {
+		if p := &b.Lane.Parts[i]; p.Letter != nil {
+			all = append(all, int(p.First))
+		}
+	}
+	return all
 }
 
 // Reset empties the batch's run, which then asks for nothing.

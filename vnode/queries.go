@@ -126,6 +126,12 @@ func (a *Actor[K, E, S]) query(x *Query[K, S]) {
 	switch {
 	case a.rules == nil:
 		x.Lost()
+	case a.fetch != nil && a.fetch.step != nil && len(x.Written) > 0: // the positions include the batch that waits
+		if len(a.parked) == maxParked {
+			x.Lost()
+			return
+		}
+		a.parked = append(a.parked, x)
 	case a.rules.Shows(x.Version, x.Tip, x.Written):
 		x.Run(a.slice, a.rules.view)
 	case x.late:

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/base/order"
 )
 
 // Candidate is a member that can own vnodes.
@@ -20,7 +22,7 @@ type Candidate struct {
 // candidates no vnode has an owner. A source that has lost its owner has none.
 func Rebalance(old Assignment, candidates []Candidate, byZone bool) Assignment {
 	candidates = slices.Clone(candidates)
-	slices.SortFunc(candidates, func(a, b Candidate) int { return cmp.Compare(a.Instance, b.Instance) })
+	order.By(candidates, func(a, b Candidate) int { return cmp.Compare(a.Instance, b.Instance) })
 	next := old.Clone()
 	next.Version++
 	next.Members = nil
@@ -119,14 +121,14 @@ func domains(candidates []Candidate, held []int, byZone bool) []*domain {
 func shareOut(n int, domains []*domain) []int {
 	low, more := n/len(domains), n%len(domains)
 	members := 0
-	order, gain := make([]int, len(domains)), make([]int, len(domains))
+	ranked, gain := make([]int, len(domains)), make([]int, len(domains))
 	for i, d := range domains {
 		members += len(d.places)
-		order[i], gain[i] = i, d.kept(d.shares(low+1))-d.kept(d.shares(low))
+		ranked[i], gain[i] = i, d.kept(d.shares(low+1))-d.kept(d.shares(low))
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(gain[b], gain[a]) })
+	order.By(ranked, func(a, b int) int { return cmp.Compare(gain[b], gain[a]) })
 	all := make([]int, members)
-	for rank, i := range order {
+	for rank, i := range ranked {
 		share := low
 		if rank < more {
 			share++
@@ -155,21 +157,21 @@ func (d *domain) shares(n int) []int {
 		total += w
 	}
 	parts := make([]int, len(d.weights))
-	rest, order := make([]uint64, len(d.weights)), make([]int, len(d.weights))
+	rest, ranked := make([]uint64, len(d.weights)), make([]int, len(d.weights))
 	left := n
 	for i, w := range d.weights {
 		exact := uint64(n) * w
-		parts[i], rest[i], order[i] = int(exact/total), exact%total, i
+		parts[i], rest[i], ranked[i] = int(exact/total), exact%total, i
 		left -= parts[i]
 	}
-	slices.SortFunc(order, func(a, b int) int {
+	order.By(ranked, func(a, b int) int {
 		return cmp.Or(
 			cmp.Compare(rest[b], rest[a]),
 			compareBool(d.held[b] > parts[b], d.held[a] > parts[a]),
 			cmp.Compare(a, b),
 		)
 	})
-	for _, i := range order[:left] {
+	for _, i := range ranked[:left] {
 		parts[i]++
 	}
 	return parts

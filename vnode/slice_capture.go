@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/partition/cold"
+	"github.com/sheaf-go/sheaf/internal/partition/table"
 )
 
 // The sealed chain of a slice is a base, which holds every key, and the changes of later epochs. A capture holds every change
@@ -19,13 +22,16 @@ type link struct {
 	epoch   Epoch // epoch at the end of which the slice was captured
 	mark    Mark
 	entries int
+	bytes   int          // of a delta
+	table   *table.Table // nil unless the slice has a shelf, and this is a table
 }
 
 // pendingLink is a capture that is not sealed yet.
 type pendingLink struct {
 	link
 	from   Epoch
-	needed bool // the chain includes this capture once it is sealed
+	needed bool        // the chain includes this capture once it is sealed
+	flush  *cold.Flush // nil unless the capture is to be a table
 }
 
 // Taken describes a capture.
@@ -54,17 +60,22 @@ type Sizes struct {
 
 // Sizes returns the sizes of the slice.
 func (s *Slice[K, S]) Sizes() Sizes {
-	z := Sizes{Keys: s.keys + s.receipts.Len(), Newest: s.changes, Changed: s.fresh, Chained: len(s.chain)}
+	z := Sizes{Keys: s.Len() + s.receipts.Len(), Newest: s.changes, Changed: s.fresh, Chained: len(s.chain)}
 	if len(s.pending) > 0 {
 		z.Changed = max(z.Changed, s.changes)
 	}
 	if len(s.chain) == 0 {
 		return z
 	}
-	z.IdleBytes, z.IdleWeight = s.bulk.weigh()
-	z.Surplus = s.bulk.surplus(s.keys)
-	z.Base, z.Last = s.chain[0].epoch, s.chain[len(s.chain)-1].epoch
-	for _, l := range s.chain[1:] {
+	base := 0
+	if s.cold != nil && s.cold.floor.table != nil { // the shelf merges its tables, so the floor stands for the base
+		base = len(s.cold.shelf.Tables()) - 1
+	} else {
+		z.IdleBytes, z.IdleWeight = s.bulk.weigh()
+		z.Surplus = s.bulk.surplus(s.keys)
+	}
+	z.Base, z.Last = s.chain[base].epoch, s.chain[len(s.chain)-1].epoch
+	for _, l := range s.chain[base+1:] {
 		z.Since += l.entries
 	}
 	return z
@@ -142,7 +153,7 @@ func (s *Slice[K, S]) Capture(delta []byte, reach, now Epoch) (out []byte, t Tak
 	}
 	t.Mark = s.live.mark()
 	s.live, s.fresh = stampOf(t.Mark+1), 0
-	s.pending = append(s.pending, pendingLink{link: link{now, t.Mark, t.Entries}, from: t.From, needed: t.Entries > 0})
+	s.pending = append(s.pending, pendingLink{link: link{now, t.Mark, t.Entries, len(out) - len(delta), nil}, from: t.From, needed: t.Entries > 0})
 	if len(s.pending) > 2*maxPending {
 		s.pending = slices.Delete(s.pending, 0, 1)
 	}
@@ -191,7 +202,9 @@ func (s *Slice[K, S]) Sealed(m Mark) {
 	}
 	p := s.pending[i]
 	s.pending = slices.Delete(s.pending, 0, i+1)
-	s.sealed = m
+	if s.sealed = m; p.flush != nil {
+		s.built(&p)
+	}
 	// The record follows the same rule: if no slice ends at that epoch any more, another capture replaced it, and all slices
 	// stay.
 	if p.from == 0 || slices.ContainsFunc(s.chain, func(l link) bool { return l.epoch == p.from }) {
@@ -203,6 +216,9 @@ func (s *Slice[K, S]) Sealed(m Mark) {
 	if s.dropTombstones(); s.thinned {
 		s.thinned = false
 		s.pages.shrink()
+	}
+	if s.cold != nil {
+		s.sealedCold()
 	}
 }
 
@@ -236,7 +252,7 @@ func (s *Slice[K, S]) Load(delta []byte, epoch Epoch) error {
 	if s.keys == 0 && !s.graves {
 		s.pages = newDirectory[K, S](countKeys(delta)) // no page is split or moved during the load
 	}
-	m, n := s.live.mark(), 0
+	m, n, had := s.live.mark(), 0, s.keys
 	for rest := delta; len(rest) > 0; n++ {
 		at := len(delta) - len(rest)
 		in, next, err := NextEntry(rest)
@@ -249,7 +265,10 @@ func (s *Slice[K, S]) Load(delta []byte, epoch Epoch) error {
 		rest = next
 	}
 	s.live, s.sealed = stampOf(m+1), m
-	s.chain = append(s.chain, link{epoch, m, n})
+	if s.chain = append(s.chain, link{epoch, m, n, len(delta), nil}); s.cold != nil {
+		s.cold.absent -= s.keys - had // most are in the tables too
+		s.cold.weigh(n, len(delta))
+	}
 	s.pages.shrink()
 	return nil
 }

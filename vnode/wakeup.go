@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/sheaf-go/sheaf/internal/partition/table"
 )
 
 // A page with wake-ups has their times in a list beside its slots. So apps without wake-ups need no memory for them, and a search for
@@ -111,7 +113,7 @@ func (s *Slice[K, S]) wakePage(p *page[K, S], due Millis, run func(uint64, K, Mi
 	p.soonest = Never
 	for i := (empty - 1) & p.last(); i != empty; i = (i - 1) & p.last() {
 		at := p.wakes[i]
-		if at != 0 && at <= due {
+		if at != 0 && at <= due && (s.spared == nil || !s.spared[p.slots[i].key]) {
 			p.wakes[i] = 0
 			s.touch(p, i)
 			e := &p.slots[i]
@@ -147,16 +149,47 @@ type wakeup[K Key] struct {
 // wake runs the wake-ups that are due by the time of the newest sealed epoch. It does so once after each seal and each restore, before the
 // next capture. So at each cut all vnodes have run these wake-ups (I14).
 func (a *Actor[K, E, S]) wake() {
-	if a.app.Wake == nil || a.woken != nil && a.woken.Epoch == a.rules.view.Epoch {
+	if a.app.Wake == nil || a.fetch != nil || a.woken != nil && a.woken.Epoch == a.rules.view.Epoch {
 		return
 	}
-	v := a.rules.view
-	if a.woken = v; a.app.TimeOf == nil {
-		a.runWakeups(func() int { return a.wakeUntil(v.Clock, 1) })
-	} else {
-		a.runWakeups(func() int { return a.wakeByEvents(v) })
+	if a.slice.cold == nil || !a.fetchDue(false) {
+		a.wakeAfterSeal(nil, 0)
 	}
 }
+
+// wakeAfterSeal is wake once a sweep of the tables has brought so many keys into memory. The sweep is nil if none was needed.
+func (a *Actor[K, E, S]) wakeAfterSeal(w *table.Sweep, brought int) {
+	v := a.rules.view
+	a.woken, a.behind = v, false
+	var ending bool // the last wake-ups have run, of the keys in memory
+	a.runWakeups(func() (ran int) {
+		if ran = a.wakeByClock(v); a.app.TimeOf != nil && a.lags(v) {
+			return ran
+		}
+		if ending = a.wakesLast(v) && (w == nil || w.Until == int64(Never-1)); ending {
+			ran += a.wakeLast()
+		}
+		return ran
+	})
+	if a.slice.spared = nil; a.behind {
+		a.inst.Hurry()
+		return
+	}
+	if w == nil {
+		return
+	}
+	a.slice.cold.shelf.Pass(w)
+	switch last := a.wakesLast(v); {
+	case a.dueInTables(v.Clock) || last && a.soonestInTables() != Never:
+		a.leaveDue(brought, ending && a.slice.NextWake(Never-1) < Never)
+	case last && !ending:
+		a.wakeAfterSeal(nil, 0)
+	}
+	a.inst.WakesAt(a.id, a.soonest())
+}
+
+// soonest returns a time before which no wake-up is due.
+func (a *Actor[K, E, S]) soonest() Millis { return min(a.slice.soonest, a.soonestInTables()) }
 
 // runWakeups calls a function that runs wake-ups and returns their number.
 func (a *Actor[K, E, S]) runWakeups(run func() int) {
@@ -172,7 +205,8 @@ func (a *Actor[K, E, S]) runWakeups(run func() int) {
 	}
 	a.tellRejected()
 	a.reportOutbox()
-	a.inst.WakesAt(a.id, a.slice.soonest)
+	a.reportUse(0)
+	a.inst.WakesAt(a.id, a.soonest())
 }
 
 // maxLast is how often a key wakes up at most once all sources have ended, if each wake-up sets the next one.
@@ -185,21 +219,36 @@ const maxChained = 1 << 14
 // inARow is how many wake-ups of a chain run while their key is in the processor's cache. Then the other keys have their turns.
 const inARow = 8
 
-// wakeByEvents runs the wake-ups that are due by event time, and those that they set: a chain of them must not depend on the number of
-// epochs. If all sources have ended, it then runs the others, for which no event will ever move the time.
-func (a *Actor[K, E, S]) wakeByEvents(v *View) (ran int) {
-	ran = a.wakeChains(v.Clock)
-	if a.behind = a.wakeIsDue(v.Clock); a.behind {
-		a.watch.Lags(fmt.Errorf("each sets the next, and key %#v is only at %s of %s: they continue with the next epoch; if the time of the key is wrong, "+
-			"send an event that deletes it or sets its wake-up", a.waking.key, a.waking.at.Time().Format(time.RFC3339), v.Clock.Time().Format(time.RFC3339)))
-		a.inst.Hurry()
-		return ran
+// wakeByClock runs the wake-ups that are due by the time of a view. With event time it also runs those that they set: a chain of them must not
+// depend on the number of epochs.
+func (a *Actor[K, E, S]) wakeByClock(v *View) int {
+	if a.app.TimeOf == nil {
+		return a.wakeUntil(v.Clock, 1)
 	}
-	a.watch.Lags(nil)
-	last := v.Over && (v.Waking.Len() == 0 || v.Waking.Has(a.id))
-	for rounds, most := 0, ran+maxChained; rounds < maxLast && last; {
+	return a.wakeChains(v.Clock)
+}
+
+// lags reports whether such a chain is left for the next epoch.
+func (a *Actor[K, E, S]) lags(v *View) bool {
+	var why error
+	if a.behind = a.wakeIsDue(v.Clock); a.behind {
+		why = fmt.Errorf("each sets the next, and key %#v is only at %s of %s: they continue with the next epoch; if the time of the key is wrong, "+
+			"send an event that deletes it or sets its wake-up", a.waking.key, a.waking.at.Time().Format(time.RFC3339), v.Clock.Time().Format(time.RFC3339))
+	}
+	a.watch.Lags(why)
+	return a.behind
+}
+
+// wakesLast reports whether all sources have ended, so that the wake-ups are to run for which no event will ever move the time.
+func (a *Actor[K, E, S]) wakesLast(v *View) bool {
+	return a.app.TimeOf != nil && v.Over && (v.Waking.Len() == 0 || v.Waking.Has(a.id))
+}
+
+// wakeLast runs these wake-ups.
+func (a *Actor[K, E, S]) wakeLast() (ran int) {
+	for rounds := 0; rounds < maxLast; {
 		a.turn.steps.cutShort = false
-		if ran += a.wakeUntil(Never-1, 1); !a.turn.steps.cutShort || ran >= most { // the steps after a failed one are still owed
+		if ran += a.wakeUntil(Never-1, 1); !a.turn.steps.cutShort || ran >= maxChained { // the steps after a failed one are still owed
 			rounds++
 		}
 	}
@@ -271,7 +320,7 @@ func (a *Actor[K, E, S]) lookForWakeups(now Millis) {
 	if a.rules == nil {
 		return
 	}
-	next := a.slice.NextWake(now)
+	next := min(a.slice.NextWake(now), a.soonestInTables())
 	a.inst.WakesAt(a.id, next)
 	if next <= now {
 		a.inst.Due(next)

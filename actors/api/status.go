@@ -52,6 +52,7 @@ type Status struct {
 	// Bounds says how much of each limit on bytes is used.
 	Bounds []BoundStatus
 	Load   LoadStatus
+	Tables TableStatus
 
 	// Rejected describes the events that no dead-letter hook took. It stays after a flush has reported them.
 	Rejected RejectedStatus
@@ -69,7 +70,7 @@ type PhaseTimes struct {
 
 // BoundStatus says how much of a limit is used. Of several producers or outputs, it is the one that uses most.
 type BoundStatus struct {
-	Name         string // "in_flight", "history", "outboxes", "captures", "backlog", with App.Sends "sends", or with GOMEMLIMIT "memory"
+	Name         string // "in_flight", "history", "outboxes", "captures", "backlog", with App.Sends "sends", with state.memory "changes", or with GOMEMLIMIT "memory"
 	Bytes, Limit int64
 }
 
@@ -78,6 +79,20 @@ type BoundStatus struct {
 type LoadStatus struct {
 	Rate    float64 // events per second
 	Hottest float64 // share of the key with the most events, 0 to 1
+}
+
+// TableStatus describes the states of an instance with the setting state.memory; it is zero without.
+type TableStatus struct {
+	Memory        int64 // the setting
+	StateBytes    int64 // gauge: keys and states in memory, as an estimate
+	IndexBytes    int64 // gauge: indexes and filters in memory
+	DiskBytes     int64 // gauge: tables that are read from the local disk
+	UncopiedBytes int64 // gauge: tables that are read from the store, until they are copied
+
+	Hits       uint64 // counter: events whose key was in memory
+	Misses     uint64 // counter: keys that were looked for in tables, also new ones
+	Reads      uint64 // counter: reads of tables, for misses, wake-ups, merges, Get and Scan
+	StoreReads uint64 // counter: those of them that were requests to the store
 }
 
 // TimeStatus describes the time of the app, by which wake-ups run.

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,11 +22,17 @@ import (
 	"github.com/sheaf-go/sheaf/view"
 )
 
-var kills = flag.Int("kills", 3, "number of kills")
+var (
+	kills  = flag.Int("kills", 3, "number of kills")
+	memory = flag.Int64("memory", 0, "the setting state.memory of two of the three members, in KiB; default none")
+)
 
-// The arguments of a member are the URL of the payment service, and the addresses of the members n0 to n2.
+// The arguments of a member are the URL of the payment service, the addresses of the members n0 to n2, and the flag -memory.
 func TestMain(m *testing.M) {
 	campaign.Main(m, func(c sheaf.Config, args []string) error {
+		if kib, _ := strconv.ParseInt(args[4], 10, 64); c.State.InstanceID != "n2" {
+			c.State.Memory = backend.Size(kib << 10)
+		}
 		in, routes, err := open(context.Background(), c, args[0])
 		if err != nil {
 			return err
@@ -103,7 +110,7 @@ func TestMoneyAndStockAddUpUnderKills(t *testing.T) {
 	payments := httptest.NewServer(unreliable(service))
 	t.Cleanup(payments.Close)
 	shops := members{campaign.Address(campaign.FreePort(t, 0)), campaign.Address(campaign.FreePort(t, 4)), campaign.Address(campaign.FreePort(t, 5))}
-	cluster := campaign.StartElastic(t, append([]string{payments.URL}, shops...)...)
+	cluster := campaign.StartElastic(t, payments.URL, shops[0], shops[1], shops[2], fmt.Sprint(*memory))
 	shops.insist(t, "POST", "/stock/pen", fmt.Sprintf(`{"N": %d}`, plenty))
 	shops.insist(t, "POST", "/stock/ink", fmt.Sprintf(`{"N": %d}`, scarce))
 	var customers, watchers sync.WaitGroup

@@ -25,6 +25,16 @@ func Each(delta []byte, yield func(vnode.Entry) error) error {
 
 // Fold calls yield for each state and receipt that is left when deltas are applied in their order, until that fails.
 func Fold(deltas [][]byte, yield func(vnode.Entry) error) error {
+	return Newest(deltas, func(e vnode.Entry) error {
+		if e.Deleted {
+			return nil
+		}
+		return yield(e)
+	})
+}
+
+// Newest is Fold, with the tombstones of the keys that are not left.
+func Newest(deltas [][]byte, yield func(vnode.Entry) error) error {
 	type key struct {
 		bytes   string // points into a delta
 		receipt bool
@@ -38,9 +48,6 @@ func Fold(deltas [][]byte, yield func(vnode.Entry) error) error {
 			}
 			if i > 0 {
 				replaced[k] = struct{}{}
-			}
-			if e.Deleted {
-				return nil
 			}
 			return yield(e)
 		})

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/order"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -48,7 +49,7 @@ func (s *assigner) reassigned(blocked, stopped bool) (a vnode.Assignment, change
 	if blocked || stopped {
 		a.Members = append(a.Members, s.joiners()...)
 	}
-	slices.SortFunc(a.Members, ByInstance)
+	order.By(a.Members, ByInstance)
 	for v := range old.Owners {
 		owner, _ := old.Owner(vnode.ID(v))
 		i := a.Index(owner.Instance)
@@ -134,7 +135,7 @@ func (s *assigner) joiners() []vnode.Member {
 			out = append(out, report.From)
 		}
 	}
-	slices.SortFunc(out, ByInstance)
+	order.By(out, ByInstance)
 	return out
 }
 

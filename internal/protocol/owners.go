@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sheaf-go/sheaf/internal/base/order"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -83,7 +84,7 @@ func (s *assigner) claimed(members []vnode.Candidate) (to vnode.Assignment, ok b
 	for _, m := range members {
 		to.Members = append(to.Members, m.Member)
 	}
-	slices.SortFunc(to.Members, ByInstance)
+	order.By(to.Members, ByInstance)
 	owners, conflict := s.reports.claimedOwners(s.placement.Static, len(s.rec.Assignment.Owners))
 	for _, id := range owners {
 		to.Owners = append(to.Owners, to.Index(id))

@@ -53,6 +53,9 @@ function take(next) {
       v.rate = was && seconds > 0 ? (v.Applied - was.Applied) / seconds : (was?.rate ?? 0);
     }
     m.rate = seconds > 0 ? (m.Status.Counts.Applied - before.Status.Counts.Applied) / seconds : (before?.rate ?? m.Status.Load.Rate);
+    const since = (counter) => m.Status.Tables[counter] - (before?.Status.Tables[counter] ?? 0), looks = since("Hits") + since("Misses");
+    m.hits = looks > 0 ? since("Hits") / looks : before?.hits;
+    m.misses = seconds > 0 ? since("Misses") / seconds : before?.misses;
     const { Creates, Took } = m.Status.Requests, created = Creates.Asked - (before?.Status.Requests.Creates.Asked ?? 0);
     m.latency = created > 0 ? (Took.Creates - (before?.Status.Requests.Took.Creates ?? 0)) / created : before?.latency;
   }
@@ -171,6 +174,15 @@ function showMembers() {
   });
 }
 
+function showTables() {
+  const members = answering().filter((m) => m.Status.Tables.Memory > 0);
+  $("table-card").hidden = members.length === 0;
+  fill($("tables"), members, (m) => m.Instance, ({ Instance, hits, misses, Status: { Tables: t } }) => [
+    Instance, hits === undefined ? "–" : `${Math.floor(100 * hits)}%`, `${size(t.StateBytes)} of ${size(t.Memory)}`,
+    size(t.IndexBytes), size(t.DiskBytes), size(t.UncopiedBytes), misses === undefined ? "–" : count(misses),
+  ].map((figure) => cell(figure)));
+}
+
 function showIncidents(list, shows) {
   const all = (overview.Incidents ?? []).filter(shows), tones = { failover: "grave", problem: "mild" };
   $(list).hidden = all.length === 0;
@@ -229,6 +241,7 @@ function show() {
   showEpochs();
   showMembers();
   showFlows();
+  showTables();
   showIncidents("incidents", (i) => i.Kind !== "problem");
   showIncidents("past", (i) => i.Kind === "problem");
   showWaysBack();

@@ -19,6 +19,7 @@ var (
 	bedFrom  = flag.Uint64("bed.from", 1, "first seed")
 	bedSeed  = flag.Uint64("bed.seed", 0, "run only this schedule, and print its trace")
 	bedAll   = flag.Bool("bed.all", false, "go on after a schedule has failed")
+	bedWith  = flag.String("bed.with", "", "features that every schedule has, with commas between them")
 	bedSkip  = flag.String("bed.without", "", "features and operations to leave out, with commas between them")
 )
 

@@ -42,6 +42,9 @@ func (c *cluster) fault() {
 		{"hide", func() { c.roster.Hide(id, true); c.endLater(func() { c.roster.Hide(id, false) }) }},
 	}
 	f := faults[c.plan.draw(len(faults))]
+	if c.tabled != nil && c.plan.draw(4) == 0 {
+		f.name, f.do = "disk", func() { c.spoilDisk(p) }
+	}
 	c.count(f.name, 1)
 	c.tracef("FAULT %s %s (%s)", f.name, p.name, other)
 	f.do()

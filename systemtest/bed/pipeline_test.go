@@ -14,7 +14,7 @@ import (
 func features() []feature {
 	return []feature{
 		sources, resumable, earlyEnd, severalKeys, stragglers, deadLetters, asks, sends, feed, entities, laggingSinks, fastEpochs,
-		aggregates, sessions, calendar, running, joins, expiry, timers, inOrder, rollingSums, failingParts, turnTimeout, views, differingTries,
+		aggregates, sessions, calendar, running, joins, expiry, timers, inOrder, rollingSums, failingParts, turnTimeout, views, differingTries, tables,
 	}
 }
 
@@ -126,7 +126,8 @@ func newPipeline(w *world) *pipeline {
 	r := &pipeline{world: w, gap: 60 * time.Millisecond, seen: map[string]bool{}, changed: make(chan struct{})}
 	r.first, r.logs, r.kinds = r.newStage("first", 1+w.plan.draw(3)), []*factLog{{name: "log0"}}, []*kind{&tallies}
 	for _, f := range features() {
-		if r.plan.draw(2) == 0 && (f.name != entities.name || r.plan.draw(2) == 0) && !leftOut(f.name) {
+		drawn := r.plan.draw(2) == 0 && (f.name != entities.name || r.plan.draw(2) == 0)
+		if drawn && !leftOut(f.name) || slices.Contains(strings.Split(*bedWith, ","), f.name) {
 			f.add(r)
 			r.used(f.name)
 		}

@@ -30,8 +30,8 @@ const (
 // Kinds returns all kinds of problems, causes before their effects.
 func Kinds() []api.ProblemKind {
 	return []api.ProblemKind{
-		api.ProblemStore, api.ProblemBlocked, api.ProblemPanic, api.ProblemSink, api.ProblemCall, api.ProblemSource, api.ProblemCertificate, api.ProblemMember,
-		api.ProblemTime, api.ProblemSlow, api.ProblemLag, api.ProblemLoop, api.ProblemMemory, api.ProblemSeal, api.ProblemWaiting,
+		api.ProblemStore, api.ProblemDisk, api.ProblemBlocked, api.ProblemPanic, api.ProblemSink, api.ProblemCall, api.ProblemSource, api.ProblemCertificate,
+		api.ProblemMember, api.ProblemTime, api.ProblemSlow, api.ProblemLag, api.ProblemLoop, api.ProblemMemory, api.ProblemSeal, api.ProblemWaiting,
 	}
 }
 
@@ -39,6 +39,7 @@ func Kinds() []api.ProblemKind {
 func Advice(kind api.ProblemKind) string {
 	return map[api.ProblemKind]string{
 		api.ProblemStore:       "Keep the members running, and check the store's server, credentials and free space. Sealing continues by itself.",
+		api.ProblemDisk:        "Free space on the disk of state.cache_dir, or restart the member with another one. Senders wait meanwhile, and nothing is lost.",
 		api.ProblemSink:        "Fix the sink: its messages wait in the store, and epochs continue. Skip a message that it can never take with sheaf skip-output.",
 		api.ProblemLag:         "Make the sink faster, or let it take many epochs in a call. Its messages wait in the store, up to Config.BacklogBytes.",
 		api.ProblemCall:        "Fix what the entities call, or run a program that lists the command. The calls and commands wait in their entities, and are tried again.",
@@ -50,7 +51,7 @@ func Advice(kind api.ProblemKind) string {
 		api.ProblemLoop:        "Fix the update that multiplies events, or raise Config.SendBytes. The rejected events went to App.DeadLetter.",
 		api.ProblemMember:      "Start the member that is named, or give it the settings and the release of the others. An elastic cluster continues without it.",
 		api.ProblemCertificate: "Replace the certificate's files. They are read again without a restart.",
-		api.ProblemMemory:      "Raise GOMEMLIMIT and the memory of the machine, or add members. The state of all keys stays in memory.",
+		api.ProblemMemory:      "Raise GOMEMLIMIT and the memory of the machine, add members, or bound the states in memory with state.memory.",
 		api.ProblemSeal:        "Look for the cause among the other problems. If there is none, epochs are too slow: add members, or raise Config.SealTimeout.",
 		api.ProblemWaiting:     "Look for the cause among the other problems. If there is none, events come faster than they are sealed.",
 	}[kind]

@@ -8,7 +8,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/delta"
+	"github.com/sheaf-go/sheaf/internal/partition/table"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -22,11 +24,18 @@ func (e *DuplicateError) Error() string {
 	return fmt.Sprintf("the key with the bytes %.100q comes twice: give each key once", e.Key)
 }
 
+// bases is the content of an epoch that is written anew.
+type bases struct {
+	entries Entries
+	sent    OnTheirWay
+	tabled  func() bool // reports, once the entries are read, whether they are to be stored as tables
+}
+
 // sealBases writes entries as the bases of all vnodes, and makes n the record that seals them as an epoch, with the events that are on their way.
 // It returns the number of keys.
-func sealBases(ctx context.Context, to backend.Objects, n *backend.Record, epoch uint64, all Entries, sent OnTheirWay, progress Progress) (int64, error) {
+func sealBases(ctx context.Context, to backend.Objects, n *backend.Record, epoch uint64, of bases, progress Progress) (int64, error) {
 	capacity := n.Identity.Capacity
-	g, err := regroup(all, capacity, groupBytes)
+	g, err := regroup(of.entries, capacity, groupBytes)
 	if err != nil {
 		return 0, err
 	}
@@ -40,7 +49,10 @@ func sealBases(ctx context.Context, to backend.Objects, n *backend.Record, epoch
 	sealed := make([]backend.SealedCapture, 0, capacity)
 	var packer backend.Packer
 	for len(sealed) < capacity {
-		captures, err := nextBases(g, sent, n, attempt, len(sealed))
+		captures, err := nextBases(g, of.sent, n, attempt, len(sealed))
+		if err == nil && of.tabled() {
+			err = makeTables(ctx, captures)
+		}
 		if err != nil {
 			return 0, err
 		}
@@ -57,7 +69,7 @@ func sealBases(ctx context.Context, to backend.Objects, n *backend.Record, epoch
 		}
 		progress.tell("write vnodes", int64(len(sealed)), int64(capacity))
 	}
-	n.Segments, n.Sent = nil, sent.summary()
+	n.Segments, n.Sent = nil, of.sent.summary()
 	return g.entries, backend.SealInto(n, attempt, sealed)
 }
 
@@ -91,4 +103,23 @@ func nextBases(g *groups, sent OnTheirWay, n *backend.Record, attempt vnode.Atte
 		captures, size = append(captures, c), size+len(c.Delta)+len(c.Outbox)
 	}
 	return captures, nil
+}
+
+// makeTables replaces the deltas of bases by tables.
+func makeTables(ctx context.Context, captures []backend.Capture) error {
+	for i := range captures {
+		c := &captures[i]
+		receipts, err := table.Receipts(c.Delta)
+		if err != nil {
+			return err
+		}
+		stored, head, err := table.Draft{Deltas: [][]byte{c.Delta}, Receipts: receipts, Base: true}.Build(ctx)
+		if err != nil {
+			return err
+		}
+		if stored != nil {
+			c.Delta, *hidden.Of(c) = stored, &head
+		}
+	}
+	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/order"
 	"github.com/sheaf-go/sheaf/internal/delta"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -61,7 +62,7 @@ func (s Side) differing(ctx context.Context, other *backend.Record, progress Pro
 			vnodes = append(vnodes, v)
 		}
 	}
-	return entriesIn(ctx, s.Objects, rec, vnodes, progress)
+	return basesIn(ctx, s.Objects, rec, vnodes, progress).entries
 }
 
 func sortedKeys(g *groups, v vnode.ID) (all []vnode.Entry, err error) {
@@ -75,7 +76,7 @@ func sortedKeys(g *groups, v vnode.ID) (all []vnode.Entry, err error) {
 		}
 		return nil
 	})
-	slices.SortFunc(all, func(a, b vnode.Entry) int { return bytes.Compare(a.Key, b.Key) })
+	order.Distinct(all, func(a, b vnode.Entry) int { return bytes.Compare(a.Key, b.Key) })
 	return all, err
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/delta"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -21,22 +22,29 @@ const readAtOnce = 16 << 20
 
 // EntriesOf returns the entries that a record has sealed.
 func EntriesOf(ctx context.Context, objects backend.Objects, rec *backend.Record, progress Progress) Entries {
+	return basesOf(ctx, objects, rec, progress).entries
+}
+
+// basesOf returns the entries of a record, which are to be tables if it has some.
+func basesOf(ctx context.Context, objects backend.Objects, rec *backend.Record, progress Progress) bases {
 	all := make([]vnode.ID, rec.Identity.Capacity)
 	for v := range all {
 		all[v] = vnode.ID(v)
 	}
-	return entriesIn(ctx, objects, rec, all, progress)
+	return basesIn(ctx, objects, rec, all, progress)
 }
 
-func entriesIn(ctx context.Context, objects backend.Objects, rec *backend.Record, vnodes []vnode.ID, progress Progress) Entries {
-	return func(yield func(vnode.Entry) error) error {
+func basesIn(ctx context.Context, objects backend.Objects, rec *backend.Record, vnodes []vnode.ID, progress Progress) bases {
+	tabled := false
+	entries := func(yield func(vnode.Entry) error) error {
 		done := int64(0)
 		return backend.Restorer{Objects: objects, Record: rec, Parallel: 1, Bytes: readAtOnce}.Restore(ctx, vnodes, func(s backend.RestoredSlice) error {
-			done++
+			done, tabled = done+1, tabled || len(*hidden.Of(&s)) > 0
 			progress.tell("read vnodes", done, int64(len(vnodes)))
 			return delta.Fold(s.Deltas, yield)
 		})
 	}
+	return bases{entries: entries, tabled: func() bool { return tabled }}
 }
 
 // vnodeOf returns the vnode of an entry. A receipt begins with the hash of its event's key.
@@ -53,7 +61,7 @@ func vnodeOf(e vnode.Entry, capacity int) (vnode.ID, error) {
 // Get returns the entry of a key, given by its canonical bytes, that a record has sealed; nil if there is none.
 func Get(ctx context.Context, objects backend.Objects, rec *backend.Record, key []byte) (found *vnode.Entry, err error) {
 	v := vnode.Of(xxh3.Hash(key), rec.Identity.Capacity)
-	err = entriesIn(ctx, objects, rec, []vnode.ID{v}, nil)(func(e vnode.Entry) error {
+	err = basesIn(ctx, objects, rec, []vnode.ID{v}, nil).entries(func(e vnode.Entry) error {
 		if !e.Receipt && bytes.Equal(e.Key, key) {
 			found = &e
 		}

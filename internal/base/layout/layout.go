@@ -44,6 +44,9 @@ const (
 	MaxCarriedInAll = 1 << 20
 )
 
+// FirstFrame is the offset in a segment of its frames of deltas, which follow each other in the order of their vnodes.
+const FirstFrame = 8
+
 // Record returns the key of a record.
 func Record(seq uint64) string { return fmt.Sprintf("%s%020d", Ledger, seq) }
 

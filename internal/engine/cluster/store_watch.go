@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/order"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -107,7 +107,7 @@ func (w *StoreWatch) amend(report *protocol.MemberReport) {
 			report.Storeless = append(report.Storeless, m)
 		}
 	}
-	slices.SortFunc(report.Storeless, protocol.ByInstance)
+	order.By(report.Storeless, protocol.ByInstance)
 }
 
 // look begins a check if one is due.
@@ -142,7 +142,7 @@ func (w *StoreWatch) inDoubt() bool {
 		patience = checkTime // no epoch waits for a newcomer, and its load may well be slow
 	}
 	return w.peers.anyMember() &&
-		w.process.Problems().Lasting(patience, local.CreateRecord, local.FindRecord, local.PutSegment, local.RestoreVnodes, local.PrepareVnodes) != nil
+		w.process.Problems().Lasting(patience, local.CreateRecord, local.FindRecord, local.PutSegment, local.ReadTable, local.RestoreVnodes, local.PrepareVnodes) != nil
 }
 
 // check creates an object, reads it and deletes it. It has the name of a segment, so it needs the same permissions, and is collected

@@ -13,6 +13,7 @@ type flights struct {
 	bytes   []int64  // by [cluster.Routes.Dest]
 	batches []int    // by vnode
 	events  []int    // by vnode
+	here    int      // events to this instance
 	total   int      // sum of batches
 	looks   uint32   // calls of look
 	heard   []uint32 // value of looks at the last batch or reply, by vnode
@@ -23,14 +24,18 @@ func newFlights(vnodes, dests int) flights {
 }
 
 func (f *flights) begin(v vnode.ID, dest uint16, events int, size int64) {
-	f.events[v] += events
+	if f.events[v] += events; dest == 0 {
+		f.here += events
+	}
 	f.bytes[dest] += size
 	f.batches[v]++
 	f.total++
 }
 
 func (f *flights) end(v vnode.ID, dest uint16, events int, size int64) {
-	f.events[v] -= events
+	if f.events[v] -= events; dest == 0 {
+		f.here -= events
+	}
 	f.bytes[dest] -= size
 	f.batches[v]--
 	f.total--

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/order"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -51,7 +52,9 @@ func (ps *Producers[K, E]) RefuseNew() {
 func (ps *Producers[K, E]) all() []*Producer[K, E] {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	return slices.SortedFunc(maps.Values(ps.byName), func(a, b *Producer[K, E]) int { return strings.Compare(a.name, b.name) })
+	all := slices.Collect(maps.Values(ps.byName))
+	order.By(all, func(a, b *Producer[K, E]) int { return strings.Compare(a.name, b.name) })
+	return all
 }
 
 func (ps *Producers[K, E]) named(name string) *Producer[K, E] {

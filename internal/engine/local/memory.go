@@ -24,7 +24,7 @@ func (p Parts) lookAtMemory() {
 	const doing = "stay within GOMEMLIMIT"
 	if b, limited := Memory(); limited && float64(b.Bytes) >= nearLimit*float64(b.Limit) {
 		p.Process.Problems().waits(api.ProblemMemory, doing, fmt.Errorf(
-			"the live heap of this process is %d of %d MiB: raise the limit, add members, or let keys expire", b.Bytes>>20, b.Limit>>20))
+			"the live heap of this process is %d of %d MiB: raise the limit, add members, let keys expire, or bound the states with state.memory", b.Bytes>>20, b.Limit>>20))
 	} else {
 		p.Process.Problems().Fine(doing)
 	}

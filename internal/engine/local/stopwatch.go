@@ -19,6 +19,7 @@ type Stopwatch struct {
 	packBy   atomic.Int64
 	outboxes atomic.Int64 // bytes of unsealed messages
 	sends    *Sends
+	states   *States
 
 	mu      sync.Mutex // guards the fields below
 	of      int        // number of vnodes that capture
@@ -32,8 +33,8 @@ type Stopwatch struct {
 	waits   time.Time       // since when something waits for a seal; zero if nothing is known to
 }
 
-func newStopwatch(interval time.Duration, sends *Sends) *Stopwatch {
-	return &Stopwatch{interval: interval, sends: sends}
+func newStopwatch(interval time.Duration, sends *Sends, states *States) *Stopwatch {
+	return &Stopwatch{interval: interval, sends: sends, states: states}
 }
 
 // Begin starts an attempt in which the given number of vnodes capture. If another attempt is open, it counts as abandoned.
@@ -97,10 +98,10 @@ func (w *Stopwatch) Holds(n int) (hurry bool) {
 	return (now-1)/hurryOutboxes > (now-1-int64(n))/hurryOutboxes
 }
 
-// Late reports whether the next epoch is due while the segment of the last one is still being made, or unsealed messages take too much
+// Late reports whether the next epoch is due while the segment of the last one is still being made, or unsealed messages or changes take too much
 // memory, or keys have sent enough for one epoch. Sources and senders then wait: load costs throughput, not time between epochs.
 func (w *Stopwatch) Late() bool {
-	if w.outboxes.Load() > maxOutboxes || w.sends.Crowded() {
+	if w.outboxes.Load() > maxOutboxes || w.sends.Crowded() || w.states.Crowded() {
 		return true
 	}
 	by := w.packBy.Load()
@@ -172,11 +173,11 @@ func (w *Stopwatch) Describe(st *api.Status) {
 	if w.open.Epoch != 0 {
 		st.Attempt.Late = max(0, time.Since(w.open.Opened)-w.interval)
 	}
-	if n := w.outboxes.Load(); n > maxOutboxes {
+	if n, crowded := w.outboxes.Load(), w.states.Describe(st); n > maxOutboxes {
 		st.Held = append(st.Held, fmt.Sprintf("unsealed messages take %d MiB: senders wait for the next epoch", n>>20))
 	} else if w.sends.Crowded() {
 		st.Held = append(st.Held, "keys have sent many events: sources and producers wait for the next epoch")
-	} else if w.Late() {
+	} else if !crowded && w.Late() {
 		st.Held = append(st.Held, fmt.Sprintf("epoch %d is late: sources wait until its segment is made", w.open.Epoch))
 	}
 }

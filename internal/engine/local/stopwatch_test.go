@@ -15,7 +15,7 @@ import (
 func TestSourcesWaitForALateSegment(t *testing.T) {
 	attempt := vnode.Attempt{Number: 1}
 	synctest.Test(t, func(t *testing.T) {
-		watch := newStopwatch(time.Second, &Sends{})
+		watch := newStopwatch(time.Second, &Sends{}, &States{})
 		watch.Begin(attempt, 1)
 		check := func(when string, late time.Duration, wait bool) {
 			t.Helper()
@@ -36,7 +36,7 @@ func TestSourcesWaitForALateSegment(t *testing.T) {
 		check("while the segment is stored", 1500*time.Millisecond, false)
 	})
 	synctest.Test(t, func(t *testing.T) {
-		watch := newStopwatch(time.Second, &Sends{})
+		watch := newStopwatch(time.Second, &Sends{}, &States{})
 		watch.Begin(attempt, 1)
 		watch.Captured(attempt, 1)
 		if watch.Late() {
@@ -46,7 +46,7 @@ func TestSourcesWaitForALateSegment(t *testing.T) {
 }
 
 func TestMessagesAskForAnEpochLongBeforeSendersWait(t *testing.T) {
-	watch := newStopwatch(time.Second, &Sends{})
+	watch := newStopwatch(time.Second, &Sends{}, &States{})
 	var hurries []int
 	for mib := 1; !watch.Late(); mib++ {
 		if watch.Holds(1 << 20) {

@@ -10,6 +10,7 @@ const (
 	CreateRecord  = "create a record"
 	FindRecord    = "look for the newest record"
 	PutSegment    = "put a segment"
+	ReadTable     = "read a table"
 	RestoreVnodes = "restore vnodes"
 	PrepareVnodes = "load vnodes that are to move here"
 )

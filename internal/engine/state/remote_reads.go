@@ -183,20 +183,25 @@ func (rs *Reads[K, S]) AskedBy(peer string, q wire.Query) {
 func (rs *Reads[K, S]) queryOf(q wire.Query, give func(wire.Answer)) *vnode.Query[K, S] {
 	return &vnode.Query[K, S]{
 		Tip: q.Tip, Written: q.Written,
-		Run:  func(s *vnode.Slice[K, S], w *vnode.View) { give(rs.answer(q, s, w)) },
+		Run: func(s *vnode.Slice[K, S], w *vnode.View) {
+			if x, l := rs.answer(q, s, w); len(l.tables) == 0 {
+				give(x)
+			} else {
+				rs.finishLater(x, l, give)
+			}
+		},
 		Lost: func() { give(wire.Answer{Ticket: q.Ticket, Lost: true}) },
 	}
 }
 
-// answer reads what a query asks for.
-func (rs *Reads[K, S]) answer(q wire.Query, s *vnode.Slice[K, S], w *vnode.View) wire.Answer {
-	x := wire.Answer{
-		Ticket: q.Ticket, Version: w.Assignment.Version, Incarnation: rs.process.Self().Incarnation, Epoch: w.Epoch,
-		AppVersion: rs.states.version, Found: true, Last: true,
+// answer reads what a query asks for, as far as it is in memory.
+func (rs *Reads[K, S]) answer(q wire.Query, s *vnode.Slice[K, S], w *vnode.View) (x wire.Answer, l looked) {
+	x = wire.Answer{
+		Ticket: q.Ticket, Version: w.Assignment.Version, Incarnation: rs.process.Self().Incarnation, Epoch: w.Epoch, AppVersion: rs.states.version, Last: true,
 	}
 	err := guarded(func() (err error) {
 		if q.All {
-			x.Data, err = rs.copyOf(s)
+			l, err = rs.lookAtAll(s)
 			return err
 		}
 		k, err := rs.keys.Decode(q.Key)
@@ -205,14 +210,32 @@ func (rs *Reads[K, S]) answer(q wire.Query, s *vnode.Slice[K, S], w *vnode.View)
 		}
 		hash := rs.keys.Hash(k)
 		if x.Lost = q.Sealed && (w.Tips[q.Vnode] != q.Tip || !s.Unchanged(hash, k)); !x.Lost {
-			x.Data, x.Found, err = rs.encodeState(s, hash, k)
+			l, err = rs.lookAt(s, hash, k)
 		}
 		return err
 	})
 	if err != nil {
-		x.Err, x.Data = err.Error(), nil
+		x.Err = err.Error()
+		return x, looked{}
 	}
-	return x
+	x.Data, x.Found = l.data, l.found
+	return x, l
+}
+
+// finishLater reads the rest of an answer from tables, in another goroutine. It tries once, since the other instance asks again.
+func (rs *Reads[K, S]) finishLater(x wire.Answer, l looked, give func(wire.Answer)) {
+	rs.process.Background(func(ctx context.Context) {
+		err := l.finish(ctx)
+		switch x.Data = nil; {
+		case err == nil:
+			x.Data, x.Found = l.data, l.found
+		case rs.lasts(ctx, err):
+			x.Err = err.Error()
+		default:
+			x.Lost = true
+		}
+		give(x)
+	})
 }
 
 // tellInParts sends an answer.

@@ -7,6 +7,8 @@ import (
 	"context"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/engine/tables"
+	"github.com/sheaf-go/sheaf/internal/partition/cold"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -52,3 +54,25 @@ func WithSegmentsApart(ctx context.Context) context.Context {
 
 // Apart reports whether an instance opened with ctx does so.
 func Apart(ctx context.Context) bool { return ctx.Value(apartKey{}) != nil }
+
+// Tables is what a test changes in an instance with the setting state.memory.
+type Tables struct {
+	cold.Tuning
+	Disk tables.Disk // if set, it holds the copies, whatever the store
+}
+
+// File is a file of that disk.
+type File = tables.File
+
+type tablesKey struct{}
+
+// WithTables returns a context for opening an instance with these changes.
+func WithTables(ctx context.Context, t Tables) context.Context {
+	return context.WithValue(ctx, tablesKey{}, t)
+}
+
+// TablesOf returns the changes for an instance opened with ctx.
+func TablesOf(ctx context.Context) Tables {
+	t, _ := ctx.Value(tablesKey{}).(Tables)
+	return t
+}

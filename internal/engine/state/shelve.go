@@ -1,0 +1,124 @@
+package state
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/engine/tables"
+	"github.com/sheaf-go/sheaf/internal/partition/cold"
+	"github.com/sheaf-go/sheaf/internal/partition/table"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// chainsOf returns the reader of a record's chains. With tables it leaves these in the store, unless their states are to be migrated.
+func (s *Restorer[K, S]) chainsOf(rec *backend.Record) backend.Restorer {
+	from := backend.Restorer{Objects: s.store, Record: rec}
+	if s.pool.On() {
+		*hidden.Of(&from) = table.Restoring{Frugal: true, Shallow: rec.StateVersion == s.states.version}
+	}
+	return from
+}
+
+// tablesOf returns the tables of a slice that a shallow restore has left in the store.
+func tablesOf(pool *tables.Pool, r *backend.RestoredSlice) (all table.Stack) {
+	for i, at := range *hidden.Of(r) {
+		all = append(all, pool.Table(r.Vnode, r.Epochs[i], at, i == 0))
+	}
+	return all
+}
+
+// shelfOf returns nil for a slice that has all its keys in memory.
+func shelfOf[K vnode.Key, S any](s *vnode.Slice[K, S]) *cold.Shelf { return (*hidden.Of(s)).Shelf() }
+
+// shelve gives an empty slice its shelf, and returns the number of deltas that it has loaded for that. If the deltas above the tables do not fit in the
+// memory, they become a scratch table. That is the case after a program without tables, and in a migration.
+func (s *Restorer[K, S]) shelve(ctx context.Context, slice *vnode.Slice[K, S], r *backend.RestoredSlice, version int) (loaded int, err error) {
+	var stored table.Stack
+	if version == s.states.version {
+		stored = tablesOf(s.pool, r)
+	}
+	deltas, epochs, door := r.Deltas[:len(stored):len(stored)], r.Epochs[:len(stored):len(stored)], *hidden.Of(slice)
+	var scratch *table.Table
+	if loaded = len(stored); !s.fits(door, r.Deltas[loaded:]) {
+		receipts, err := table.Receipts(r.Deltas[loaded:]...)
+		if err != nil {
+			return 0, &api.DecodeError{Vnode: r.Vnode, Err: err}
+		}
+		if scratch, err = s.scratch(ctx, r, stored, version); err != nil {
+			return 0, err
+		}
+		loaded, deltas, epochs = len(r.Deltas), append(deltas, receipts), append(epochs, r.Epochs[len(r.Epochs)-1])
+	}
+	for i, receipts := range deltas {
+		if err := slice.Load(receipts, epochs[i]); err != nil {
+			return 0, &api.DecodeError{Vnode: r.Vnode, Err: err}
+		}
+	}
+	door.Shelve(cold.NewShelf(s.pool, int(r.Vnode), stored, scratch))
+	return loaded, nil
+}
+
+func (s *Restorer[K, S]) fits(slice cold.Slice, deltas [][]byte) bool {
+	_, coming := s.plans.Coming()
+	limits, entries := s.pool.LimitsWith(len(coming)), table.Count(deltas...)
+	if limits.Keys != 0 {
+		return entries <= max(0, limits.Keys)
+	}
+	return slice.Footprint(entries, backend.RestoredSlice{Deltas: deltas}.Size()) <= limits.Share
+}
+
+// scratch makes one table of the deltas above the stored ones; nil if they leave no entry.
+func (s *Restorer[K, S]) scratch(ctx context.Context, r *backend.RestoredSlice, stored table.Stack, version int) (*table.Table, error) {
+	draft := table.Draft{Deltas: r.Deltas[len(stored):], Base: len(stored) == 0, Block: s.pool.Limits().Block}
+	if draft.Keys = table.Count(draft.Deltas...); !draft.Base {
+		draft.Keys = max(draft.Keys, int(stored[len(stored)-1].Head().Keys))
+	}
+	if version != s.states.version {
+		older, err := s.states.of(version)
+		if err != nil {
+			return nil, &api.DecodeError{Vnode: r.Vnode, Err: err}
+		}
+		draft.Convert = s.converter(older)
+	}
+	data, head, err := draft.Build(ctx)
+	if err != nil {
+		return nil, &api.DecodeError{Vnode: r.Vnode, Err: err}
+	}
+	if data == nil {
+		return nil, nil //nolint:nilnil // see above
+	}
+	return s.pool.Scratch(r.Vnode, head, draft.Base, data)
+}
+
+// converter returns the function that encodes the entries of an older version of the app anew.
+func (s *Restorer[K, S]) converter(older vnode.Codec[S]) func(*table.Entry) ([]byte, error) {
+	var value, entry []byte
+	return func(e *table.Entry) ([]byte, error) {
+		var state, again S
+		err := older.Decode(e.Value, &state)
+		if err == nil {
+			value, err = s.states.codec.Append(value[:0], &state)
+		}
+		if err == nil {
+			err = s.states.codec.Decode(value, &again) // as for a capture
+		}
+		if err != nil {
+			k, _ := s.keys.Decode(e.Key)
+			return nil, fmt.Errorf("migrate the state of key %v: %w", k, err)
+		}
+		entry = vnode.AppendEntry(entry[:0], vnode.Entry{Key: e.Key, Value: value, Wake: vnode.Millis(e.Wake)})
+		return entry, nil
+	}
+}
+
+// continues reports whether a record still has the stored tables of a slice that was loaded before.
+func (x *prefetchedSlice[K, S]) continues(rec *backend.Record, v vnode.ID) bool {
+	chain := rec.Chain(v)
+	return len(chain) >= len(x.tables) && slices.EqualFunc(x.tables, chain[:len(x.tables)], func(e vnode.Epoch, place int) bool {
+		return rec.Segments[place].Through == e
+	})
+}

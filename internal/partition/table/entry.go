@@ -1,0 +1,99 @@
+package table
+
+import (
+	"bytes"
+	"encoding/binary"
+)
+
+// Entry is an entry of a delta, as package vnode describes it. That package imports this one, which reads into an entry in place: a merge passes millions.
+type Entry struct {
+	Bytes      []byte // all of it
+	Key, Value []byte
+	Wake       int64 // 0 for none
+	Deleted    bool
+	Receipt    bool
+}
+
+// Flags in the head of an entry.
+const (
+	waking    = 1 << 20
+	receipted = 1 << 21
+)
+
+// Read reads the first entry of a delta, and returns the rest. The entry points into the delta.
+func (e *Entry) Read(delta []byte) (rest []byte, _ error) {
+	head, at := binary.Uvarint(delta)
+	size := head &^ (waking | receipted) >> 1
+	if at <= 0 || size > uint64(len(delta)-at) {
+		return nil, errMalformed
+	}
+	e.Key, e.Value, e.Wake, e.Deleted, e.Receipt = delta[at:at+int(size)], nil, 0, head&1 != 0, head&receipted != 0
+	if at += int(size); !e.Deleted {
+		var n int
+		if head&waking != 0 {
+			if e.Wake, n = binary.Varint(delta[at:]); n <= 0 {
+				return nil, errMalformed
+			}
+			at += n
+		}
+		if size, n = binary.Uvarint(delta[at:]); n <= 0 || size > uint64(len(delta)-at-n) {
+			return nil, errMalformed
+		}
+		e.Value, at = delta[at+n:at+n+int(size)], at+n+int(size)
+	}
+	e.Bytes = delta[:at]
+	return delta[at:], nil
+}
+
+// seek reads the entry of a key in a block, and reports whether there is one.
+func (e *Entry) seek(block, key []byte) (found bool, err error) {
+	for at := 0; at < len(block); {
+		// Most entries are short and have no flag, and the first byte of their key differs.
+		if head := int(block[at]); head&0x81 == 0 && head > 0 && at+head>>1+1 < len(block) && (head>>1 != len(key) || block[at+1] != key[0]) {
+			if size := int(block[at+head>>1+1]); size < 0x80 {
+				at += head>>1 + 2 + size
+				continue
+			}
+		}
+		if _, err := e.Read(block[at:]); err != nil || bytes.Equal(e.Key, key) {
+			return err == nil, err
+		}
+		at += len(e.Bytes)
+	}
+	return false, nil
+}
+
+// each calls yield for the entries of a delta, until that fails.
+func each(delta []byte, yield func(*Entry) error) (err error) {
+	var e Entry
+	for len(delta) > 0 && err == nil {
+		if delta, err = e.Read(delta); err == nil {
+			err = yield(&e)
+		}
+	}
+	return err
+}
+
+// Receipts returns the receipts of some deltas, as one.
+func Receipts(deltas ...[]byte) (out []byte, _ error) {
+	for _, delta := range deltas {
+		err := each(delta, func(e *Entry) error {
+			if e.Receipt {
+				out = append(out, e.Bytes...)
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+// Count returns the number of entries in some deltas, up to the first malformed one of each.
+func Count(deltas ...[]byte) (n int) {
+	for _, delta := range deltas {
+		_ = each(delta, func(*Entry) error { n++; return nil }) // whoever loads the delta names the fault
+	}
+	return n
+}

@@ -1,0 +1,89 @@
+// Package disktest is a disk in memory for the copies of tables, which a test can fill and damage.
+package disktest
+
+import (
+	"bytes"
+	"os"
+	"sync"
+	"syscall"
+
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+)
+
+// Disk is empty and has room at first.
+type Disk struct {
+	mu    sync.Mutex // guards the fields below, and those of the files
+	files map[*file]bool
+	full  bool
+}
+
+type file struct {
+	disk *Disk
+	data []byte
+}
+
+// Create returns a new file.
+func (d *Disk) Create() (storehook.File, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.files == nil {
+		d.files = map[*file]bool{}
+	}
+	f := &file{disk: d}
+	d.files[f] = true
+	return f, nil
+}
+
+// SetFull says whether writes fail.
+func (d *Disk) SetFull(full bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.full = full
+}
+
+// Damage changes every so many bytes of all files.
+func (d *Disk) Damage(every int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for f := range d.files {
+		for i := every - 1; i < len(f.data); i += every {
+			f.data[i]++
+		}
+	}
+}
+
+// Use returns the number of open files, and their bytes.
+func (d *Disk) Use() (files int, size int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for f := range d.files {
+		size += int64(len(f.data))
+	}
+	return len(d.files), size
+}
+
+func (f *file) Write(p []byte) (int, error) {
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	if f.disk.full {
+		return 0, syscall.ENOSPC
+	}
+	f.data = append(f.data, p...)
+	return len(p), nil
+}
+
+func (f *file) ReadAt(p []byte, offset int64) (int, error) {
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	if !f.disk.files[f] {
+		return 0, os.ErrClosed
+	}
+	return bytes.NewReader(f.data).ReadAt(p, offset)
+}
+
+func (f *file) Close() error {
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	delete(f.disk.files, f)
+	return nil
+}
