@@ -107,6 +107,11 @@ func adopted(newest *Record, writer vnode.Member, cluster string) (*Record, erro
 	for v := range n.Assignment.Owners {
 		n.Assignment.Owners[v] = vnode.Unowned
 	}
+	for i := 0; i < len(newest.Assignment.Sources) && n.journal().ID != 0; i++ { // its notes may have positions in them
+		s := newest.Assignment.Sources[i]
+		s.Owner = vnode.Unowned
+		n.Assignment.Sources = append(n.Assignment.Sources, s)
+	}
 	return n, nil
 }
 

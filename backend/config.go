@@ -63,6 +63,10 @@ type Config struct {
 	Memory Size `toml:"memory"`
 	// CacheDir is the directory for the local copies of these tables; default "sheaf" in the user's cache directory. Instances may share it.
 	CacheDir string `toml:"cache_dir"`
+
+	// Journal lets an answer wait for one synced write instead of an epoch. An answered event is then durable at once, and sealed within an epoch.
+	// After a crash, no epoch is sealed until the sources are attached again.
+	Journal bool `toml:"journal" for:"local"`
 }
 
 // Storage holds the address of an object store and the credentials for it. Empty fields are taken from the provider's

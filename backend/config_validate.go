@@ -142,6 +142,12 @@ func (ch *configCheck) fault(s setting, isSet bool) *configFault {
 // misplaced names the setting that makes a key unused, and the remedy.
 func (ch *configCheck) misplaced(s setting) *configFault {
 	c := ch.config
+	if s.key == "state.journal" {
+		return &configFault{
+			fmt.Sprintf("does not go with state.backend = %q, since a journal needs a disk that one process has to itself", c.Backend),
+			`remove it, or set state.backend = "local"`,
+		}
+	}
 	if c.Backend == KindObjectStore && overlap(s.forms, "static dynamic") {
 		return &configFault{
 			fmt.Sprintf("does not go with state.discovery = %q", c.Discovery),

@@ -58,7 +58,7 @@ func packRecord(r *Record) *recordpb.Record {
 		History: each(r.History, func(s Step) *recordpb.Step {
 			return &recordpb.Step{Seq: s.Seq, Epoch: uint64(s.Epoch), Digest: packDigest(s.Digest), Time: int64(s.Time)}
 		}),
-		Copies: each(r.Copies, packCopy),
+		Copies: each(r.Copies, packCopy), Journal: packJournal(r.journal()),
 
 		StateVersion: uint32(r.StateVersion),
 	}

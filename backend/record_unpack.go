@@ -76,6 +76,7 @@ func unpackRecord(m *recordpb.Record, format uint32) (*Record, error) {
 
 		StateVersion: int(m.GetStateVersion()),
 	}
+	*r.journal() = unpackJournal(m.GetJournal())
 	return r, u.err
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/journal"
 )
 
 // A look at an idle store takes two requests, and a search from its hint about ten. So by default an idle view makes less than one a second.
@@ -25,6 +26,9 @@ type origin struct {
 	ledger  *backend.Ledger // nil: search from the hint
 	opened  time.Time
 	member  bool // the ledger is that of an instance, which ends if its store is replaced
+
+	journal journal.Disk                // nil in a member
+	seal    func(context.Context) error // in a member: see [inside.Parts]
 }
 
 // newest returns the newest record of the store, given the last one that it returned. A backup or an older copy in place of the store may have no
@@ -118,12 +122,60 @@ func (v *View[K, S]) listen(await func(context.Context, func(*backend.Record) bo
 
 // Sync returns when the view holds everything that was sealed before the call, such as an event for which [sheaf.Ask] has returned on any
 // member. It asks the store for the newest epoch; calls at the same time share that.
-func (v *View[K, S]) Sync(ctx context.Context) error { return v.look(ctx, true) }
+//
+// If the store has a journal, Sync first waits for an epoch that seals the answers in it. If none can come, the error is a [*sheaf.UnreadError],
+// or [backend.ErrJournal] while no program runs.
+func (v *View[K, S]) Sync(ctx context.Context) (err error) {
+	if v.origin.member {
+		err = v.origin.seal(ctx)
+	}
+	if err == nil {
+		err = v.look(ctx, true)
+	}
+	if err == nil {
+		err = v.settle(ctx, journal.Patience)
+	}
+	if err != nil {
+		return fmt.Errorf("sync view: %w", err)
+	}
+	return nil
+}
+
+// begin is the first Sync. It does without the answers of a journal if no epoch can seal them now.
+func (v *View[K, S]) begin(ctx context.Context) error {
+	if err := v.look(ctx, true); err != nil {
+		return err
+	}
+	err := v.settle(ctx, 0)
+	if _, unread := errors.AsType[*journal.UnreadError](err); unread || errors.Is(err, backend.ErrJournal) {
+		return nil
+	}
+	return err
+}
+
+// settle follows a sure look of a view in another process. It loads epochs until these have the answers that the store's journal has now.
+func (v *View[K, S]) settle(ctx context.Context, patience time.Duration) error {
+	rec := v.journaled.Load()
+	if rec == nil {
+		return nil
+	}
+	newest := func(ctx context.Context, _ *backend.Record) (rec *backend.Record, err error) {
+		err = v.exclusively(ctx, func(ctx context.Context) error {
+			if rec, err = v.origin.newest(ctx, v.loader.record, true); err != nil {
+				return err
+			}
+			return v.advance(ctx, rec)
+		})
+		return rec, err
+	}
+	_, err := journal.Reader{Disk: v.origin.journal, Newest: newest}.Settle(ctx, rec, patience)
+	return err
+}
 
 // look loads the newest record; for sure, see [origin.newest].
 func (v *View[K, S]) look(ctx context.Context, sure bool) error {
 	begun := v.searches.Load()
-	err := v.exclusively(ctx, func(ctx context.Context) error {
+	return v.exclusively(ctx, func(ctx context.Context) error {
 		if v.found > begun {
 			return nil
 		}
@@ -136,14 +188,13 @@ func (v *View[K, S]) look(ctx context.Context, sure bool) error {
 			v.setChecked(began)
 		}
 		if err == nil && sure {
-			v.found = n
+			if v.found = n; v.origin.member || journal.IDOf(rec) == 0 {
+				rec = nil
+			}
+			v.journaled.Store(rec)
 		}
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("sync view: %w", err)
-	}
-	return nil
 }
 
 // exclusively runs a function that uses the loader and the origin, and keeps its error for the status.

@@ -40,11 +40,12 @@ type View[K sheaf.Key, S any] struct {
 	store   *backend.Store // nil in a member
 	closing sync.Once
 
-	searches atomic.Uint64 // searches for the newest record that have begun
-	turn     chan struct{} // holds a value while a goroutine uses the three fields below
-	origin   origin
-	loader   *loader[K, S]
-	found    uint64 // the number of the last search of Sync that has succeeded
+	searches  atomic.Uint64                  // searches for the newest record that have begun
+	journaled atomic.Pointer[backend.Record] // the last that Sync has found, if it names a journal of another process
+	turn      chan struct{}                  // holds a value while a goroutine uses the three fields below
+	origin    origin
+	loader    *loader[K, S]
+	found     uint64 // the number of the last search of Sync that has succeeded
 
 	mu      sync.Mutex // guards the fields below
 	err     error
@@ -71,7 +72,7 @@ func Open[K sheaf.Key, S any](ctx context.Context, state backend.Config, c Confi
 	if err != nil {
 		return nil, fmt.Errorf("open view: %w", err)
 	}
-	v, err := open(ctx, c, origin{objects: storehook.Apply(ctx, store.Objects())})
+	v, err := open(ctx, c, origin{objects: storehook.Apply(ctx, store.Objects()), journal: storehook.Journal(ctx, state)})
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
@@ -85,7 +86,12 @@ func Open[K sheaf.Key, S any](ctx context.Context, state backend.Config, c Confi
 func Of[K sheaf.Key, E, S any](ctx context.Context, in *sheaf.Instance[K, E, S], filter func(K, S) bool) (*View[K, S], error) {
 	p := inside.PartsOf[S](in)
 	c := Config[K, S]{Filter: filter, StateCodec: p.Codec, Version: p.Version, Migrate: p.Migrate}
-	v, err := open(ctx, c, origin{objects: p.Objects, ledger: p.Ledger, member: true})
+	if p.Stalled() == nil { // otherwise the program may be about to attach its sources
+		if err := p.Seal(ctx); err != nil && p.Stalled() == nil {
+			return nil, fmt.Errorf("open view: %w", err)
+		}
+	}
+	v, err := open(ctx, c, origin{objects: p.Objects, ledger: p.Ledger, member: true, seal: p.Seal})
 	if err != nil {
 		return nil, err
 	}
@@ -110,9 +116,9 @@ func open[K sheaf.Key, S any](ctx context.Context, c Config[K, S], from origin) 
 	v := &View[K, S]{origin: from, loader: l, turn: make(chan struct{}, 1)}
 	v.life, v.end = context.WithCancelCause(context.Background())
 	v.now.Store(&Snapshot[K, S]{keys: l.keys})
-	if err := v.Sync(ctx); err != nil {
+	if err := v.begin(ctx); err != nil {
 		v.end(err)
-		return nil, fmt.Errorf("open view: %w", errors.Unwrap(err))
+		return nil, fmt.Errorf("open view: %w", err)
 	}
 	return v, nil
 }

@@ -104,8 +104,9 @@ var errUndecoded = errors.New("the event could not be encoded or decoded, or it 
 
 // answers holds the answers that a vnode gives when their events are sealed.
 type answers struct {
-	kept    []keptAnswer
-	hurried bool // an epoch was requested since the last capture
+	kept     []keptAnswer
+	hurried  bool // an epoch was requested since the last capture
+	declined bool // a note was encoded in vain since the last seal
 }
 
 type keptAnswer struct {
@@ -131,21 +132,27 @@ func (a *Actor[K, E, S]) answerTo(b *Batch[E], above uint64) (now []Answer) {
 		}
 		a.answers.kept = append(a.answers.kept, keptAnswer{b.Origin, b.Generation, x})
 	}
-	if n := len(a.answers.kept) - had; n > 0 {
+	a.turn.asks, a.turn.answers = nil, nil
+	if n := len(a.answers.kept) - had; n > 0 && !a.writeNote() {
 		if a.rest.board != nil {
 			a.rest.board.Awaited(n)
 		}
-		if !a.answers.hurried {
-			a.answers.hurried = true
-			a.inst.Hurry()
-		}
+		a.hurry()
 	}
-	a.turn.asks, a.turn.answers = nil, nil
 	return now
 }
 
-// forget drops the answers to producers whose name was opened again.
+// hurry asks for an epoch, once between two captures.
+func (a *Actor[K, E, S]) hurry() {
+	if !a.answers.hurried {
+		a.answers.hurried = true
+		a.inst.Hurry()
+	}
+}
+
+// forget follows a seal, and drops the answers to producers whose name was opened again.
 func (x *answers) forget(r *Rules) {
+	x.declined = false
 	x.kept = slices.DeleteFunc(x.kept, func(k keptAnswer) bool { return r.view.Generations[k.origin] != k.generation })
 }
 

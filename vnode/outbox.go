@@ -22,6 +22,7 @@ type Outbox struct {
 	open   []byte         // messages since the newest capture
 	output string         // output of the newest message in open; empty if the next one must name its own
 	whole  int            // length of open without the messages of the current turn
+	noted  int            // length of the part of open that the journal has
 	place  any            // *M for the message that is being encoded, which would otherwise be allocated
 	sends  sends          // of open
 }
@@ -32,6 +33,7 @@ type messageGroup struct {
 	attempt  Attempt
 	messages []byte
 	sends    sends
+	noted    int
 }
 
 // MessageIndex is the place of a message in its output: the epoch that sealed it, and its number there, from 1.
@@ -121,12 +123,12 @@ func (o *Outbox) EndTurn(keep bool) {
 // Capture returns the encoded outbox, and nil if it is empty. The caller only reads it.
 func (o *Outbox) Capture(order *CaptureOrder) []byte {
 	if len(o.open) > 0 {
-		o.groups = append(o.groups, messageGroup{order.Mark, order.Attempt, o.open, o.sends})
+		o.groups = append(o.groups, messageGroup{order.Mark, order.Attempt, o.open, o.sends, o.noted})
 	}
 	if 0 < cap(o.open) && cap(o.open) <= maxSpare {
 		defer spareMessages.Put(new(o.open[:0]))
 	}
-	o.open, o.output, o.whole, o.sends = nil, "", 0, sends{}
+	o.open, o.output, o.whole, o.noted, o.sends = nil, "", 0, 0, sends{}
 	size := 0
 	for _, g := range o.groups {
 		size += len(g.messages) + 3*binary.MaxVarintLen64

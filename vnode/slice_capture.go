@@ -152,7 +152,7 @@ func (s *Slice[K, S]) Capture(delta []byte, reach, now Epoch) (out []byte, t Tak
 		}
 	}
 	t.Mark = s.live.mark()
-	s.live, s.fresh = stampOf(t.Mark+1), 0
+	s.live, s.fresh, s.counted = stampOf(t.Mark+1), 0, t.Mark
 	s.pending = append(s.pending, pendingLink{link: link{now, t.Mark, t.Entries, len(out) - len(delta), nil}, from: t.From, needed: t.Entries > 0})
 	if len(s.pending) > 2*maxPending {
 		s.pending = slices.Delete(s.pending, 0, 1)
@@ -264,7 +264,7 @@ func (s *Slice[K, S]) Load(delta []byte, epoch Epoch) error {
 		}
 		rest = next
 	}
-	s.live, s.sealed = stampOf(m+1), m
+	s.live, s.sealed, s.counted = stampOf(m+1), m, m
 	if s.chain = append(s.chain, link{epoch, m, n, len(delta), nil}); s.cold != nil {
 		s.cold.absent -= s.keys - had // most are in the tables too
 		s.cold.weigh(n, len(delta))

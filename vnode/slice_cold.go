@@ -4,14 +4,10 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/codec/deep"
 	"github.com/sheaf-go/sheaf/internal/partition/cold"
 	"github.com/sheaf-go/sheaf/internal/partition/table"
 )
-
-// coldDoor shows the engine a [coldSlice].
-type coldDoor = hidden.Value[cold.Slice]
 
 // coldPart is what a slice has besides if its states may leave the memory; see package cold.
 type coldPart[S any] struct {
@@ -27,11 +23,8 @@ type coldPart[S any] struct {
 	sampled        int // number of fresh entries at the last sample
 }
 
-// coldSlice implements [cold.Slice].
-type coldSlice[K Key, S any] struct{ *Slice[K, S] }
-
 // Shelve implements [cold.Slice].
-func (s coldSlice[K, S]) Shelve(shelf *cold.Shelf) {
+func (s innerSlice[K, S]) Shelve(shelf *cold.Shelf) {
 	c := &coldPart[S]{shelf: shelf, walker: deep.For[S]()}
 	for i, t := range shelf.Tables() {
 		h := t.Head()
@@ -43,7 +36,7 @@ func (s coldSlice[K, S]) Shelve(shelf *cold.Shelf) {
 }
 
 // Shelf implements [cold.Slice].
-func (s coldSlice[K, S]) Shelf() *cold.Shelf {
+func (s innerSlice[K, S]) Shelf() *cold.Shelf {
 	if s.cold == nil {
 		return nil
 	}
@@ -51,16 +44,16 @@ func (s coldSlice[K, S]) Shelf() *cold.Shelf {
 }
 
 // Footprint implements [cold.Slice].
-func (s coldSlice[K, S]) Footprint(entries, bytes int) int { return entries*s.slotBytes() + bytes }
+func (s innerSlice[K, S]) Footprint(entries, bytes int) int { return entries*s.slotBytes() + bytes }
 
 // Knows implements [cold.Slice].
-func (s coldSlice[K, S]) Knows(key []byte) bool {
+func (s innerSlice[K, S]) Knows(key []byte) bool {
 	k, err := s.ops.Decode(key)
 	return err == nil && s.knows(s.ops.Hash(k), k)
 }
 
 // AboveFloor implements [cold.Slice].
-func (s coldSlice[K, S]) AboveFloor() (delta []byte, err error) {
+func (s innerSlice[K, S]) AboveFloor() (delta []byte, err error) {
 	for _, p := range s.pages.list {
 		for i := range p.slots {
 			if e := &p.slots[i]; e.stamp.mark() > s.cold.floor.mark {

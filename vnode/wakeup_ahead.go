@@ -6,11 +6,12 @@ import "github.com/sheaf-go/sheaf/internal/partition/lane"
 //
 // An app that sends waits for the seal, since only that knows the events on their way (I18). So does an app with a result, which would not
 // see the keys that live within one epoch. And only the first attempt after a seal goes ahead: if slow wake-ups have ended that, each further one
-// would bring more of them, and none would be sealed (I15). Wake-ups in tables wait for the seal too, since they must be read first.
+// would bring more of them, and none would be sealed (I15). Wake-ups in tables wait for the seal too, since they must be read first. So do
+// those of a vnode with a journal, since it could not go back behind a note.
 func (a *Actor[K, E, S]) wakeAhead(lanes *lane.Receiver, of Attempt) {
 	t := lane.TimeOf(lanes)
 	at, sealed := Millis(t.AtCuts()), a.rules.view
-	if a.app.Wake == nil || a.app.TimeOf == nil || a.app.Sends != nil || len(a.app.Results) > 0 || a.behind || sealed.Over {
+	if a.app.Wake == nil || a.app.TimeOf == nil || a.app.Sends != nil || len(a.app.Results) > 0 || a.behind || sealed.Over || a.journal != nil {
 		return
 	}
 	if Epoch(of.Number) != sealed.Epoch+1 || sealed.Clock.Later(at) == sealed.Clock || !a.wakeIsDue(at) || a.dueInTables(at) {

@@ -56,12 +56,13 @@ type Record struct {
 	StateVersion    uint32                 `protobuf:"varint,23,opt,name=state_version,json=stateVersion,proto3" json:"state_version,omitempty"` // version of the app that wrote the segments
 	Over            bool                   `protobuf:"varint,24,opt,name=over,proto3" json:"over,omitempty"`                                     // with event time: the newest seal ended the last source
 	// Format 4.
-	Waking        []byte  `protobuf:"bytes,25,opt,name=waking,proto3" json:"waking,omitempty"`      // with over: bitmap of the vnodes that need another epoch for their last wake-ups
-	Repaired      uint64  `protobuf:"varint,26,opt,name=repaired,proto3" json:"repaired,omitempty"` // newest record that repaired a source or the time
-	Skips         []*Skip `protobuf:"bytes,27,rep,name=skips,proto3" json:"skips,omitempty"`        // by source and position
-	Sent          *Sent   `protobuf:"bytes,28,opt,name=sent,proto3" json:"sent,omitempty"`
-	Settled       int64   `protobuf:"zigzag64,29,opt,name=settled,proto3" json:"settled,omitempty"` // everything up to this time has had its effects, in milliseconds since 1970
-	Marks         []*Mark `protobuf:"bytes,40,rep,name=marks,proto3" json:"marks,omitempty"`        // format 5; by name
+	Waking        []byte   `protobuf:"bytes,25,opt,name=waking,proto3" json:"waking,omitempty"`      // with over: bitmap of the vnodes that need another epoch for their last wake-ups
+	Repaired      uint64   `protobuf:"varint,26,opt,name=repaired,proto3" json:"repaired,omitempty"` // newest record that repaired a source or the time
+	Skips         []*Skip  `protobuf:"bytes,27,rep,name=skips,proto3" json:"skips,omitempty"`        // by source and position
+	Sent          *Sent    `protobuf:"bytes,28,opt,name=sent,proto3" json:"sent,omitempty"`
+	Settled       int64    `protobuf:"zigzag64,29,opt,name=settled,proto3" json:"settled,omitempty"` // everything up to this time has had its effects, in milliseconds since 1970
+	Marks         []*Mark  `protobuf:"bytes,40,rep,name=marks,proto3" json:"marks,omitempty"`        // format 5; by name
+	Journal       *Journal `protobuf:"bytes,45,opt,name=journal,proto3" json:"journal,omitempty"`    // format 5; absent if the store has none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -348,6 +349,119 @@ func (x *Record) GetMarks() []*Mark {
 	return nil
 }
 
+func (x *Record) GetJournal() *Journal {
+	if x != nil {
+		return x.Journal
+	}
+	return nil
+}
+
+// The journal of a store on a local disk, which may hold answers that no epoch has sealed.
+type Journal struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"`
+	Forgotten     []*Forgotten           `protobuf:"bytes,2,rep,name=forgotten,proto3" json:"forgotten,omitempty"` // by source
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Journal) Reset() {
+	*x = Journal{}
+	mi := &file_record_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Journal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Journal) ProtoMessage() {}
+
+func (x *Journal) ProtoReflect() protoreflect.Message {
+	mi := &file_record_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Journal.ProtoReflect.Descriptor instead.
+func (*Journal) Descriptor() ([]byte, []int) {
+	return file_record_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Journal) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Journal) GetForgotten() []*Forgotten {
+	if x != nil {
+		return x.Forgotten
+	}
+	return nil
+}
+
+// A source that was forgotten since the last seal.
+type Forgotten struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Source        string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"` // of the record with that repair
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Forgotten) Reset() {
+	*x = Forgotten{}
+	mi := &file_record_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Forgotten) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Forgotten) ProtoMessage() {}
+
+func (x *Forgotten) ProtoReflect() protoreflect.Message {
+	mi := &file_record_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Forgotten.ProtoReflect.Descriptor instead.
+func (*Forgotten) Descriptor() ([]byte, []int) {
+	return file_record_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Forgotten) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *Forgotten) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
 // How far windows are closed.
 type Mark struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -359,7 +473,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_record_proto_msgTypes[1]
+	mi := &file_record_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -371,7 +485,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[1]
+	mi := &file_record_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -384,7 +498,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{1}
+	return file_record_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Mark) GetName() string {
@@ -414,7 +528,7 @@ type Sent struct {
 
 func (x *Sent) Reset() {
 	*x = Sent{}
-	mi := &file_record_proto_msgTypes[2]
+	mi := &file_record_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -426,7 +540,7 @@ func (x *Sent) String() string {
 func (*Sent) ProtoMessage() {}
 
 func (x *Sent) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[2]
+	mi := &file_record_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -439,7 +553,7 @@ func (x *Sent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sent.ProtoReflect.Descriptor instead.
 func (*Sent) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{2}
+	return file_record_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Sent) GetCount() uint64 {
@@ -488,7 +602,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_record_proto_msgTypes[3]
+	mi := &file_record_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -500,7 +614,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[3]
+	mi := &file_record_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -513,7 +627,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{3}
+	return file_record_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Identity) GetCapacity() uint32 {
@@ -591,7 +705,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_record_proto_msgTypes[4]
+	mi := &file_record_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -603,7 +717,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[4]
+	mi := &file_record_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -616,7 +730,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{4}
+	return file_record_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Parent) GetUrl() string {
@@ -659,7 +773,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_record_proto_msgTypes[5]
+	mi := &file_record_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -671,7 +785,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[5]
+	mi := &file_record_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -684,7 +798,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{5}
+	return file_record_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Member) GetInstance() string {
@@ -728,7 +842,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_record_proto_msgTypes[6]
+	mi := &file_record_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -740,7 +854,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[6]
+	mi := &file_record_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -753,7 +867,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{6}
+	return file_record_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Assignment) GetVersion() uint64 {
@@ -803,7 +917,7 @@ type SourceOwner struct {
 
 func (x *SourceOwner) Reset() {
 	*x = SourceOwner{}
-	mi := &file_record_proto_msgTypes[7]
+	mi := &file_record_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -815,7 +929,7 @@ func (x *SourceOwner) String() string {
 func (*SourceOwner) ProtoMessage() {}
 
 func (x *SourceOwner) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[7]
+	mi := &file_record_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -828,7 +942,7 @@ func (x *SourceOwner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceOwner.ProtoReflect.Descriptor instead.
 func (*SourceOwner) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{7}
+	return file_record_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SourceOwner) GetSource() string {
@@ -870,7 +984,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_record_proto_msgTypes[8]
+	mi := &file_record_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -882,7 +996,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[8]
+	mi := &file_record_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -895,7 +1009,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{8}
+	return file_record_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Attempt) GetTerm() uint64 {
@@ -934,7 +1048,7 @@ type Tips struct {
 
 func (x *Tips) Reset() {
 	*x = Tips{}
-	mi := &file_record_proto_msgTypes[9]
+	mi := &file_record_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -946,7 +1060,7 @@ func (x *Tips) String() string {
 func (*Tips) ProtoMessage() {}
 
 func (x *Tips) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[9]
+	mi := &file_record_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -959,7 +1073,7 @@ func (x *Tips) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tips.ProtoReflect.Descriptor instead.
 func (*Tips) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{9}
+	return file_record_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Tips) GetIncarnations() [][]byte {
@@ -1018,7 +1132,7 @@ type Segment struct {
 
 func (x *Segment) Reset() {
 	*x = Segment{}
-	mi := &file_record_proto_msgTypes[10]
+	mi := &file_record_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1030,7 +1144,7 @@ func (x *Segment) String() string {
 func (*Segment) ProtoMessage() {}
 
 func (x *Segment) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[10]
+	mi := &file_record_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1043,7 +1157,7 @@ func (x *Segment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Segment.ProtoReflect.Descriptor instead.
 func (*Segment) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{10}
+	return file_record_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Segment) GetPrefix() string {
@@ -1150,7 +1264,7 @@ type Cut struct {
 
 func (x *Cut) Reset() {
 	*x = Cut{}
-	mi := &file_record_proto_msgTypes[11]
+	mi := &file_record_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1162,7 +1276,7 @@ func (x *Cut) String() string {
 func (*Cut) ProtoMessage() {}
 
 func (x *Cut) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[11]
+	mi := &file_record_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1175,7 +1289,7 @@ func (x *Cut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cut.ProtoReflect.Descriptor instead.
 func (*Cut) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{11}
+	return file_record_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Cut) GetSource() string {
@@ -1223,7 +1337,7 @@ type Skip struct {
 
 func (x *Skip) Reset() {
 	*x = Skip{}
-	mi := &file_record_proto_msgTypes[12]
+	mi := &file_record_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1235,7 +1349,7 @@ func (x *Skip) String() string {
 func (*Skip) ProtoMessage() {}
 
 func (x *Skip) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[12]
+	mi := &file_record_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1248,7 +1362,7 @@ func (x *Skip) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Skip.ProtoReflect.Descriptor instead.
 func (*Skip) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{12}
+	return file_record_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Skip) GetSource() string {
@@ -1276,7 +1390,7 @@ type Producer struct {
 
 func (x *Producer) Reset() {
 	*x = Producer{}
-	mi := &file_record_proto_msgTypes[13]
+	mi := &file_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1288,7 +1402,7 @@ func (x *Producer) String() string {
 func (*Producer) ProtoMessage() {}
 
 func (x *Producer) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[13]
+	mi := &file_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1301,7 +1415,7 @@ func (x *Producer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Producer.ProtoReflect.Descriptor instead.
 func (*Producer) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{13}
+	return file_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Producer) GetName() string {
@@ -1343,7 +1457,7 @@ type Output struct {
 
 func (x *Output) Reset() {
 	*x = Output{}
-	mi := &file_record_proto_msgTypes[14]
+	mi := &file_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1355,7 +1469,7 @@ func (x *Output) String() string {
 func (*Output) ProtoMessage() {}
 
 func (x *Output) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[14]
+	mi := &file_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1368,7 +1482,7 @@ func (x *Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Output.ProtoReflect.Descriptor instead.
 func (*Output) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{14}
+	return file_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Output) GetName() string {
@@ -1453,7 +1567,7 @@ type Feed struct {
 
 func (x *Feed) Reset() {
 	*x = Feed{}
-	mi := &file_record_proto_msgTypes[15]
+	mi := &file_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1465,7 +1579,7 @@ func (x *Feed) String() string {
 func (*Feed) ProtoMessage() {}
 
 func (x *Feed) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[15]
+	mi := &file_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1478,7 +1592,7 @@ func (x *Feed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Feed.ProtoReflect.Descriptor instead.
 func (*Feed) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{15}
+	return file_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Feed) GetLog() string {
@@ -1521,7 +1635,7 @@ type Gap struct {
 
 func (x *Gap) Reset() {
 	*x = Gap{}
-	mi := &file_record_proto_msgTypes[16]
+	mi := &file_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1533,7 +1647,7 @@ func (x *Gap) String() string {
 func (*Gap) ProtoMessage() {}
 
 func (x *Gap) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[16]
+	mi := &file_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1546,7 +1660,7 @@ func (x *Gap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Gap.ProtoReflect.Descriptor instead.
 func (*Gap) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{16}
+	return file_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Gap) GetOutput() string {
@@ -1589,7 +1703,7 @@ type Parcel struct {
 
 func (x *Parcel) Reset() {
 	*x = Parcel{}
-	mi := &file_record_proto_msgTypes[17]
+	mi := &file_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1601,7 +1715,7 @@ func (x *Parcel) String() string {
 func (*Parcel) ProtoMessage() {}
 
 func (x *Parcel) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[17]
+	mi := &file_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1614,7 +1728,7 @@ func (x *Parcel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parcel.ProtoReflect.Descriptor instead.
 func (*Parcel) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{17}
+	return file_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Parcel) GetOutput() string {
@@ -1706,7 +1820,7 @@ type SkippedMessages struct {
 
 func (x *SkippedMessages) Reset() {
 	*x = SkippedMessages{}
-	mi := &file_record_proto_msgTypes[18]
+	mi := &file_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1718,7 +1832,7 @@ func (x *SkippedMessages) String() string {
 func (*SkippedMessages) ProtoMessage() {}
 
 func (x *SkippedMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[18]
+	mi := &file_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1731,7 +1845,7 @@ func (x *SkippedMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkippedMessages.ProtoReflect.Descriptor instead.
 func (*SkippedMessages) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{18}
+	return file_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SkippedMessages) GetOutput() string {
@@ -1772,7 +1886,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_record_proto_msgTypes[19]
+	mi := &file_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1784,7 +1898,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[19]
+	mi := &file_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1797,7 +1911,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{19}
+	return file_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Floor) GetK() uint64 {
@@ -1826,7 +1940,7 @@ type Pin struct {
 
 func (x *Pin) Reset() {
 	*x = Pin{}
-	mi := &file_record_proto_msgTypes[20]
+	mi := &file_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1838,7 +1952,7 @@ func (x *Pin) String() string {
 func (*Pin) ProtoMessage() {}
 
 func (x *Pin) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[20]
+	mi := &file_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1851,7 +1965,7 @@ func (x *Pin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pin.ProtoReflect.Descriptor instead.
 func (*Pin) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{20}
+	return file_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Pin) GetName() string {
@@ -1895,7 +2009,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_record_proto_msgTypes[21]
+	mi := &file_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1907,7 +2021,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[21]
+	mi := &file_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1920,7 +2034,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{21}
+	return file_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Step) GetSeq() uint64 {
@@ -1969,7 +2083,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_record_proto_msgTypes[22]
+	mi := &file_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1981,7 +2095,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[22]
+	mi := &file_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1994,7 +2108,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{22}
+	return file_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Copy) GetOutput() string {
@@ -2064,7 +2178,7 @@ var File_record_proto protoreflect.FileDescriptor
 
 const file_record_proto_rawDesc = "" +
 	"\n" +
-	"\frecord.proto\x12\x10sheaf.backend.v1\"\x9d\v\n" +
+	"\frecord.proto\x12\x10sheaf.backend.v1\"\xd2\v\n" +
 	"\x06Record\x126\n" +
 	"\bidentity\x18\x01 \x01(\v2\x1a.sheaf.backend.v1.IdentityR\bidentity\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
@@ -2107,7 +2221,14 @@ const file_record_proto_rawDesc = "" +
 	"\x05skips\x18\x1b \x03(\v2\x16.sheaf.backend.v1.SkipR\x05skips\x12*\n" +
 	"\x04sent\x18\x1c \x01(\v2\x16.sheaf.backend.v1.SentR\x04sent\x12\x18\n" +
 	"\asettled\x18\x1d \x01(\x12R\asettled\x12,\n" +
-	"\x05marks\x18( \x03(\v2\x16.sheaf.backend.v1.MarkR\x05marks\"*\n" +
+	"\x05marks\x18( \x03(\v2\x16.sheaf.backend.v1.MarkR\x05marks\x123\n" +
+	"\ajournal\x18- \x01(\v2\x19.sheaf.backend.v1.JournalR\ajournal\"T\n" +
+	"\aJournal\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x06R\x02id\x129\n" +
+	"\tforgotten\x18\x02 \x03(\v2\x1b.sheaf.backend.v1.ForgottenR\tforgotten\"5\n" +
+	"\tForgotten\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"*\n" +
 	"\x04Mark\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x12R\x02at\"b\n" +
@@ -2269,65 +2390,69 @@ func file_record_proto_rawDescGZIP() []byte {
 	return file_record_proto_rawDescData
 }
 
-var file_record_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_record_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_record_proto_goTypes = []any{
 	(*Record)(nil),          // 0: sheaf.backend.v1.Record
-	(*Mark)(nil),            // 1: sheaf.backend.v1.Mark
-	(*Sent)(nil),            // 2: sheaf.backend.v1.Sent
-	(*Identity)(nil),        // 3: sheaf.backend.v1.Identity
-	(*Parent)(nil),          // 4: sheaf.backend.v1.Parent
-	(*Member)(nil),          // 5: sheaf.backend.v1.Member
-	(*Assignment)(nil),      // 6: sheaf.backend.v1.Assignment
-	(*SourceOwner)(nil),     // 7: sheaf.backend.v1.SourceOwner
-	(*Attempt)(nil),         // 8: sheaf.backend.v1.Attempt
-	(*Tips)(nil),            // 9: sheaf.backend.v1.Tips
-	(*Segment)(nil),         // 10: sheaf.backend.v1.Segment
-	(*Cut)(nil),             // 11: sheaf.backend.v1.Cut
-	(*Skip)(nil),            // 12: sheaf.backend.v1.Skip
-	(*Producer)(nil),        // 13: sheaf.backend.v1.Producer
-	(*Output)(nil),          // 14: sheaf.backend.v1.Output
-	(*Feed)(nil),            // 15: sheaf.backend.v1.Feed
-	(*Gap)(nil),             // 16: sheaf.backend.v1.Gap
-	(*Parcel)(nil),          // 17: sheaf.backend.v1.Parcel
-	(*SkippedMessages)(nil), // 18: sheaf.backend.v1.SkippedMessages
-	(*Floor)(nil),           // 19: sheaf.backend.v1.Floor
-	(*Pin)(nil),             // 20: sheaf.backend.v1.Pin
-	(*Step)(nil),            // 21: sheaf.backend.v1.Step
-	(*Copy)(nil),            // 22: sheaf.backend.v1.Copy
+	(*Journal)(nil),         // 1: sheaf.backend.v1.Journal
+	(*Forgotten)(nil),       // 2: sheaf.backend.v1.Forgotten
+	(*Mark)(nil),            // 3: sheaf.backend.v1.Mark
+	(*Sent)(nil),            // 4: sheaf.backend.v1.Sent
+	(*Identity)(nil),        // 5: sheaf.backend.v1.Identity
+	(*Parent)(nil),          // 6: sheaf.backend.v1.Parent
+	(*Member)(nil),          // 7: sheaf.backend.v1.Member
+	(*Assignment)(nil),      // 8: sheaf.backend.v1.Assignment
+	(*SourceOwner)(nil),     // 9: sheaf.backend.v1.SourceOwner
+	(*Attempt)(nil),         // 10: sheaf.backend.v1.Attempt
+	(*Tips)(nil),            // 11: sheaf.backend.v1.Tips
+	(*Segment)(nil),         // 12: sheaf.backend.v1.Segment
+	(*Cut)(nil),             // 13: sheaf.backend.v1.Cut
+	(*Skip)(nil),            // 14: sheaf.backend.v1.Skip
+	(*Producer)(nil),        // 15: sheaf.backend.v1.Producer
+	(*Output)(nil),          // 16: sheaf.backend.v1.Output
+	(*Feed)(nil),            // 17: sheaf.backend.v1.Feed
+	(*Gap)(nil),             // 18: sheaf.backend.v1.Gap
+	(*Parcel)(nil),          // 19: sheaf.backend.v1.Parcel
+	(*SkippedMessages)(nil), // 20: sheaf.backend.v1.SkippedMessages
+	(*Floor)(nil),           // 21: sheaf.backend.v1.Floor
+	(*Pin)(nil),             // 22: sheaf.backend.v1.Pin
+	(*Step)(nil),            // 23: sheaf.backend.v1.Step
+	(*Copy)(nil),            // 24: sheaf.backend.v1.Copy
 }
 var file_record_proto_depIdxs = []int32{
-	3,  // 0: sheaf.backend.v1.Record.identity:type_name -> sheaf.backend.v1.Identity
-	5,  // 1: sheaf.backend.v1.Record.writer:type_name -> sheaf.backend.v1.Member
-	5,  // 2: sheaf.backend.v1.Record.coordinator:type_name -> sheaf.backend.v1.Member
-	6,  // 3: sheaf.backend.v1.Record.assignment:type_name -> sheaf.backend.v1.Assignment
-	8,  // 4: sheaf.backend.v1.Record.attempt:type_name -> sheaf.backend.v1.Attempt
-	9,  // 5: sheaf.backend.v1.Record.tips:type_name -> sheaf.backend.v1.Tips
-	10, // 6: sheaf.backend.v1.Record.segments:type_name -> sheaf.backend.v1.Segment
-	11, // 7: sheaf.backend.v1.Record.cuts:type_name -> sheaf.backend.v1.Cut
-	13, // 8: sheaf.backend.v1.Record.producers:type_name -> sheaf.backend.v1.Producer
-	14, // 9: sheaf.backend.v1.Record.outputs:type_name -> sheaf.backend.v1.Output
-	17, // 10: sheaf.backend.v1.Record.parcels:type_name -> sheaf.backend.v1.Parcel
-	18, // 11: sheaf.backend.v1.Record.skipped_messages:type_name -> sheaf.backend.v1.SkippedMessages
-	16, // 12: sheaf.backend.v1.Record.gaps:type_name -> sheaf.backend.v1.Gap
-	19, // 13: sheaf.backend.v1.Record.floor:type_name -> sheaf.backend.v1.Floor
-	20, // 14: sheaf.backend.v1.Record.pins:type_name -> sheaf.backend.v1.Pin
-	21, // 15: sheaf.backend.v1.Record.history:type_name -> sheaf.backend.v1.Step
-	22, // 16: sheaf.backend.v1.Record.copies:type_name -> sheaf.backend.v1.Copy
-	12, // 17: sheaf.backend.v1.Record.skips:type_name -> sheaf.backend.v1.Skip
-	2,  // 18: sheaf.backend.v1.Record.sent:type_name -> sheaf.backend.v1.Sent
-	1,  // 19: sheaf.backend.v1.Record.marks:type_name -> sheaf.backend.v1.Mark
-	4,  // 20: sheaf.backend.v1.Identity.parent:type_name -> sheaf.backend.v1.Parent
-	4,  // 21: sheaf.backend.v1.Parent.parent:type_name -> sheaf.backend.v1.Parent
-	5,  // 22: sheaf.backend.v1.Assignment.members:type_name -> sheaf.backend.v1.Member
-	7,  // 23: sheaf.backend.v1.Assignment.sources:type_name -> sheaf.backend.v1.SourceOwner
-	8,  // 24: sheaf.backend.v1.Tips.attempts:type_name -> sheaf.backend.v1.Attempt
-	15, // 25: sheaf.backend.v1.Output.feed:type_name -> sheaf.backend.v1.Feed
-	17, // 26: sheaf.backend.v1.Copy.parcel:type_name -> sheaf.backend.v1.Parcel
-	27, // [27:27] is the sub-list for method output_type
-	27, // [27:27] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	5,  // 0: sheaf.backend.v1.Record.identity:type_name -> sheaf.backend.v1.Identity
+	7,  // 1: sheaf.backend.v1.Record.writer:type_name -> sheaf.backend.v1.Member
+	7,  // 2: sheaf.backend.v1.Record.coordinator:type_name -> sheaf.backend.v1.Member
+	8,  // 3: sheaf.backend.v1.Record.assignment:type_name -> sheaf.backend.v1.Assignment
+	10, // 4: sheaf.backend.v1.Record.attempt:type_name -> sheaf.backend.v1.Attempt
+	11, // 5: sheaf.backend.v1.Record.tips:type_name -> sheaf.backend.v1.Tips
+	12, // 6: sheaf.backend.v1.Record.segments:type_name -> sheaf.backend.v1.Segment
+	13, // 7: sheaf.backend.v1.Record.cuts:type_name -> sheaf.backend.v1.Cut
+	15, // 8: sheaf.backend.v1.Record.producers:type_name -> sheaf.backend.v1.Producer
+	16, // 9: sheaf.backend.v1.Record.outputs:type_name -> sheaf.backend.v1.Output
+	19, // 10: sheaf.backend.v1.Record.parcels:type_name -> sheaf.backend.v1.Parcel
+	20, // 11: sheaf.backend.v1.Record.skipped_messages:type_name -> sheaf.backend.v1.SkippedMessages
+	18, // 12: sheaf.backend.v1.Record.gaps:type_name -> sheaf.backend.v1.Gap
+	21, // 13: sheaf.backend.v1.Record.floor:type_name -> sheaf.backend.v1.Floor
+	22, // 14: sheaf.backend.v1.Record.pins:type_name -> sheaf.backend.v1.Pin
+	23, // 15: sheaf.backend.v1.Record.history:type_name -> sheaf.backend.v1.Step
+	24, // 16: sheaf.backend.v1.Record.copies:type_name -> sheaf.backend.v1.Copy
+	14, // 17: sheaf.backend.v1.Record.skips:type_name -> sheaf.backend.v1.Skip
+	4,  // 18: sheaf.backend.v1.Record.sent:type_name -> sheaf.backend.v1.Sent
+	3,  // 19: sheaf.backend.v1.Record.marks:type_name -> sheaf.backend.v1.Mark
+	1,  // 20: sheaf.backend.v1.Record.journal:type_name -> sheaf.backend.v1.Journal
+	2,  // 21: sheaf.backend.v1.Journal.forgotten:type_name -> sheaf.backend.v1.Forgotten
+	6,  // 22: sheaf.backend.v1.Identity.parent:type_name -> sheaf.backend.v1.Parent
+	6,  // 23: sheaf.backend.v1.Parent.parent:type_name -> sheaf.backend.v1.Parent
+	7,  // 24: sheaf.backend.v1.Assignment.members:type_name -> sheaf.backend.v1.Member
+	9,  // 25: sheaf.backend.v1.Assignment.sources:type_name -> sheaf.backend.v1.SourceOwner
+	10, // 26: sheaf.backend.v1.Tips.attempts:type_name -> sheaf.backend.v1.Attempt
+	17, // 27: sheaf.backend.v1.Output.feed:type_name -> sheaf.backend.v1.Feed
+	19, // 28: sheaf.backend.v1.Copy.parcel:type_name -> sheaf.backend.v1.Parcel
+	29, // [29:29] is the sub-list for method output_type
+	29, // [29:29] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_record_proto_init() }
@@ -2341,7 +2466,7 @@ func file_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_record_proto_rawDesc), len(file_record_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

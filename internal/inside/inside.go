@@ -19,6 +19,8 @@ type Parts[S any] struct {
 	Await   func(context.Context, func(*backend.Record) bool) (*backend.Record, error) // returns the newest known record, once it meets a condition
 	Note    func(kind api.ProblemKind, doing string, err error)                        // shows a problem in the status; a nil error ends it
 
+	Seal    func(context.Context) error // returns once an epoch has the answers in the journal
+	Stalled func() error                // says that no epoch can have them now
 	Errors  []error
 	Codec   vnode.Codec[S]
 	Version int

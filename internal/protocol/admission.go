@@ -82,7 +82,7 @@ func (c *CoordinatorRules) blocked() error {
 	if c.store.halted != nil {
 		return c.store.halted
 	}
-	err := unowned(c.rec.Assignment)
+	err := unowned(c.rec.Assignment, c.unread)
 	if err != nil && c.conflict != nil {
 		return fmt.Errorf("%w: %w", err, c.conflict)
 	}

@@ -142,7 +142,7 @@ func (f *FollowerRules) turnAt() (time.Duration, bool) {
 		return f.moved + e.Again + turns, true
 	case f.missed > 0:
 		return f.moved + e.Outside + turns, true
-	case f.wanted > 0 && unowned(f.rec.Assignment) == nil:
+	case f.wanted > 0 && unowned(f.rec.Assignment, new(unreadSources)) == nil:
 		return max(f.moved, f.wanted, f.worked) + e.Still<<f.lost + turns, true
 	}
 	return 0, false

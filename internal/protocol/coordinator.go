@@ -44,6 +44,8 @@ type CoordinatorLimits struct {
 
 	Clock func() vnode.Millis // the machine's clock; nil: time goes on from the newest record
 	Event *EventTime          // the time follows the events; nil: it follows Clock
+
+	notedDoor
 }
 
 // CoordinatorRules decides which records the coordinator writes: changes of members, sources, producers and pins, seals, and the
@@ -96,12 +98,12 @@ type Effect struct {
 func NewCoordinatorRules(
 	self vnode.Member, cluster Cluster, limits CoordinatorLimits, newest *backend.Record, now time.Duration,
 ) (*CoordinatorRules, []Effect) {
-	r, unread := newReports(self, cluster.Report), &unreadSources{wait: limits.Unread, since: map[string]time.Duration{}}
+	r, unread := newReports(self, cluster.Report), newUnreadSources(&limits)
 	c := &CoordinatorRules{
 		self: self, program: cluster.Program, placement: cluster.Placement, limits: limits, rec: newest, now: now,
 		reports: r, excluded: exclusions{}, unread: unread, review: true, planner: newPlanner(cluster.Placement, r),
 		attempts: attemptTiming{interval: limits.Interval, timeout: limits.Timeout, wakes: cluster.Program.Wakes, number: newest.High, due: now, wanted: newest.Over},
-		requests: requests{sources: limits.Sources, producers: limits.Producers, openers: openers{most: limits.Missed}},
+		requests: requests{sources: limits.Sources, producers: limits.Producers, noted: unread.noted, openers: openers{most: limits.Missed}},
 		store:    storeState{retain: limits.Retain, step: limits.Step, floor: cluster.Floor},
 		outputs:  newOutputProgress(cluster.Program.Outputs, limits),
 		clock:    appClock{machine: limits.Clock, least: newest.Clock, since: now},

@@ -59,7 +59,7 @@ func (s *assigner) reassigned(blocked, stopped bool) (a vnode.Assignment, change
 		a.Owners = append(a.Owners, i)
 	}
 	conflict = s.assignVnodes(a)
-	a.Sources = s.offered(carriedSources(old, a.Members), a.Members)
+	a.Sources = s.offered(s.carriedSources(a.Members), a.Members)
 	s.assignSources(a)
 	a.Sources = slices.DeleteFunc(a.Sources, func(x vnode.SourceOwner) bool { return s.unread.givenUp(x, s.now) })
 	return a, !sameOwners(a, old) || !slices.Equal(a.Sources, old.Sources), conflict

@@ -94,13 +94,13 @@ func (s *assigner) claimed(members []vnode.Candidate) (to vnode.Assignment, ok b
 
 // unowned returns an error that names a vnode or source without an owner, which keeps every epoch from being sealed; nil if there
 // is none.
-func unowned(a vnode.Assignment) error {
+func unowned(a vnode.Assignment, unread *unreadSources) error {
 	if v := slices.Index(a.Owners, vnode.Unowned); v >= 0 {
 		return fmt.Errorf("no member owns vnode %d", v)
 	}
 	for _, s := range a.Sources {
 		if s.Owner == vnode.Unowned {
-			return unread(s)
+			return unread.why(s)
 		}
 	}
 	return nil

@@ -38,12 +38,14 @@ func (s *assigner) assignSources(a vnode.Assignment) {
 }
 
 // carriedSources returns the sources of the old assignment, for one with other members. A source that lost its reader stays, and
-// waits for a new one (see [unreadSources]). If no old member remains, no vnode holds unsealed events, and the sources are dropped.
-func carriedSources(old vnode.Assignment, members []vnode.Member) []vnode.SourceOwner {
-	if !slices.ContainsFunc(old.Members, func(m vnode.Member) bool { return slices.Contains(members, m) }) {
-		return nil
+// waits for a new one (see [unreadSources]). If no old member remains, only a journal holds unsealed events, and the other sources are dropped.
+func (s *assigner) carriedSources(members []vnode.Member) []vnode.SourceOwner {
+	old := s.rec.Assignment
+	sources := withReaders(old, members)
+	if slices.ContainsFunc(old.Members, func(m vnode.Member) bool { return slices.Contains(members, m) }) {
+		return sources
 	}
-	return withReaders(old, members)
+	return slices.DeleteFunc(sources, func(x vnode.SourceOwner) bool { return !s.unread.noted(s.rec, x.Source) })
 }
 
 // withReaders returns the sources of an assignment for other members. Those whose reader is not one of them have none.

@@ -83,7 +83,7 @@ func (q *requests) write(n, rec *backend.Record, r Request) error {
 	case r.Repair != nil:
 		return r.Repair.Apply(n)
 	case r.Detach != "":
-		return detach(n, r, rec.Assignment.Version)
+		return q.detach(n, rec, r)
 	}
 	return attach(n, r, q.sources)
 }
@@ -125,16 +125,16 @@ func attach(n *backend.Record, r Request, limit int) error {
 // detach takes a source away from its reader. A source that was read waits a while for another reader, since vnodes
 // may hold events of it. A late request, whose sender has attached the source again since, names another version than that of the
 // newest assignment, and is refused.
-func detach(n *backend.Record, r Request, version uint64) error {
+func (q *requests) detach(n, rec *backend.Record, r Request) error {
 	a := &n.Assignment
 	i := slices.IndexFunc(a.Sources, func(s vnode.SourceOwner) bool { return s.Source == r.Detach })
 	switch {
 	case i < 0 || a.Sources[i].Owner == vnode.Unowned || a.Members[a.Sources[i].Owner] != r.From:
 		return nil
-	case r.Version != version:
+	case r.Version != rec.Assignment.Version:
 		return fmt.Errorf("detach source %q: %w", r.Detach, ErrChanged)
 	}
-	if r.Drop || a.Sources[i].Fresh || a.Sources[i].Log == "" { // no member offers a resumable producer
+	if (r.Drop || a.Sources[i].Fresh || a.Sources[i].Log == "") && !q.noted(rec, r.Detach) { // no member offers a resumable producer
 		a.Sources = slices.Delete(a.Sources, i, i+1)
 	} else {
 		a.Sources[i].Owner = vnode.Unowned

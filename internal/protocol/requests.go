@@ -14,6 +14,7 @@ const maxPassed = 16
 type requests struct {
 	sources   int // most names of sources
 	producers int // most names of plain producers
+	noted     Noted
 	open      []Request
 	passed    int // records for requests since the last attempt was opened
 	openers   openers

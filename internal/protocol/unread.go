@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/record/journal"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -15,6 +17,22 @@ import (
 type unreadSources struct {
 	wait  time.Duration // 0: for ever
 	since map[string]time.Duration
+	noted Noted
+	held  map[string]bool // sources without a reader for which epochs wait however long it takes
+}
+
+// Noted reports whether a journal holds unsealed events of a source, which must then stay in the assignment of a record; see notes.Claims.
+type Noted func(rec *backend.Record, source string) bool
+
+// notedDoor is nil without a journal.
+type notedDoor = hidden.Value[Noted]
+
+func newUnreadSources(limits *CoordinatorLimits) *unreadSources {
+	u := &unreadSources{wait: limits.Unread, since: map[string]time.Duration{}, noted: *hidden.Of(limits), held: map[string]bool{}}
+	if u.noted == nil {
+		u.noted = func(*backend.Record, string) bool { return false }
+	}
+	return u
 }
 
 // note takes a record with a new assignment.
@@ -23,8 +41,11 @@ func (u *unreadSources) note(rec *backend.Record, now time.Duration) {
 	for _, c := range rec.Cuts {
 		unread[c.Source] = !c.Ended
 	}
+	clear(u.held)
 	for _, s := range rec.Assignment.Sources {
-		unread[s.Source] = s.Owner == vnode.Unowned
+		if unread[s.Source] = s.Owner == vnode.Unowned; unread[s.Source] && u.noted(rec, s.Source) {
+			u.held[s.Source] = true
+		}
 	}
 	maps.DeleteFunc(u.since, func(name string, _ time.Duration) bool { return !unread[name] })
 	for name, is := range unread {
@@ -37,7 +58,7 @@ func (u *unreadSources) note(rec *backend.Record, now time.Duration) {
 // givenUp reports whether epochs have waited long enough for a reader of a source.
 func (u *unreadSources) givenUp(s vnode.SourceOwner, now time.Duration) bool {
 	since, known := u.since[s.Source]
-	return s.Owner == vnode.Unowned && known && u.wait > 0 && now-since >= u.wait
+	return s.Owner == vnode.Unowned && known && u.wait > 0 && !u.held[s.Source] && now-since >= u.wait
 }
 
 // anyGivenUp reports whether a source is to leave an assignment.
@@ -48,16 +69,19 @@ func (u *unreadSources) anyGivenUp(a vnode.Assignment, now time.Duration) bool {
 // deadlines returns when the sources of an assignment that have no reader are given up.
 func (u *unreadSources) deadlines(a vnode.Assignment) (at []time.Duration) {
 	for _, s := range a.Sources {
-		if s.Owner == vnode.Unowned && u.wait > 0 {
+		if s.Owner == vnode.Unowned && u.wait > 0 && !u.held[s.Source] {
 			at = append(at, u.since[s.Source]+u.wait)
 		}
 	}
 	return at
 }
 
-// unread returns the error for a source without a reader.
-func unread(s vnode.SourceOwner) error {
+// why returns the error for a source without a reader.
+func (u *unreadSources) why(s vnode.SourceOwner) error {
 	const otherwise = "or epochs continue without it in a few seconds"
+	if u.held[s.Source] {
+		return &journal.UnreadError{Source: s.Source, Log: s.Log}
+	}
 	if s.Log == "" {
 		return fmt.Errorf("resumable producer %q is open nowhere since its member restarted or died: open it again, %s", s.Source, otherwise)
 	}

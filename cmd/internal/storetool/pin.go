@@ -26,6 +26,9 @@ func pin(args []string, s cli.Streams) error {
 	name, m := c.pinName(), c.moment("")
 	return c.run(args, func(ctx context.Context) error {
 		find := lifecycle.Finder{Moment: *m}
+		if err := cli.Read(ctx, c.state, func(s *cli.State) error { return c.settle(ctx, s, *m) }); err != nil {
+			return err
+		}
 		rec, err := c.amend(ctx, func(s *cli.State, n, newest *backend.Record) error {
 			pinned, err := find.In(ctx, s, newest)
 			if err != nil {

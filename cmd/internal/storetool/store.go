@@ -143,11 +143,21 @@ func (c *command) run(args []string, do func(context.Context) error) (err error)
 	return do(ctx)
 }
 
-// read calls do with a kept record of the state.
-func (c *command) read(ctx context.Context, config backend.Config, m lifecycle.Moment, do func(*cli.State, *backend.Record) error) error {
+// open calls do with the state, and warns if that has lost its end.
+func (c *command) open(ctx context.Context, config backend.Config, do func(*cli.State) error) error {
 	return cli.Read(ctx, config, func(s *cli.State) error {
 		if lost, is := errors.AsType[*backend.LostEndError](s.Ledger.CheckEnd(ctx, s.Newest)); is {
 			c.warn(lost)
+		}
+		return do(s)
+	})
+}
+
+// read calls do with a kept record of the state.
+func (c *command) read(ctx context.Context, config backend.Config, m lifecycle.Moment, do func(*cli.State, *backend.Record) error) error {
+	return c.open(ctx, config, func(s *cli.State) error {
+		if err := c.settle(ctx, s, m); err != nil {
+			return err
 		}
 		rec, err := s.At(ctx, m)
 		if err != nil {
@@ -159,6 +169,15 @@ func (c *command) read(ctx context.Context, config backend.Config, m lifecycle.M
 		}
 		return err
 	})
+}
+
+// settle is [lifecycle.Store.Settle] for a command that can also use an older epoch.
+func (c *command) settle(ctx context.Context, s *cli.State, m lifecycle.Moment) error {
+	err := s.Settle(ctx, m, c.meter.Show)
+	if errors.Is(err, backend.ErrJournal) {
+		return fmt.Errorf("%w; or name epoch %d, which lacks them", err, s.Newest.Epoch)
+	}
+	return err
 }
 
 // write calls do with the state, on which a program may run. In a dry run, what do writes stays in memory.

@@ -13,6 +13,9 @@ func verify(args []string, s cli.Streams) error {
 		return cli.Read(ctx, c.state, func(state *cli.State) error {
 			c.meter.Show("verify", 0, 0)
 			v, err := state.Verify(ctx)
+			if err == nil {
+				_, _, err = state.Notes().Look(ctx, state.Newest)
+			}
 			if err != nil {
 				return err
 			}

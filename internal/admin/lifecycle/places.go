@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 )
 
 // Access says how a place is opened.
@@ -45,6 +46,7 @@ func InStore(ctx context.Context, place backend.Config, access Access, do func(*
 		if err != nil {
 			return err
 		}
+		s.Journal = storehook.Journal(ctx, place)
 		return do(s)
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/record/journal"
 	"github.com/sheaf-go/sheaf/internal/record/kept"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -21,6 +22,7 @@ type Store struct {
 	Objects backend.Objects
 	Ledger  *backend.Ledger
 	Newest  *backend.Record
+	Journal journal.Disk // nil if the store is in no directory
 }
 
 // Open finds the newest record of a store.
@@ -30,6 +32,25 @@ func Open(ctx context.Context, objects backend.Objects) (*Store, error) {
 		return nil, fmt.Errorf("read state: %w", err)
 	}
 	return &Store{Objects: objects, Ledger: ledger, Newest: newest}, nil
+}
+
+// Notes returns the reader of the store's journal.
+func (s *Store) Notes() journal.Reader {
+	return journal.Reader{Disk: s.Journal, Newest: s.Ledger.Newest}
+}
+
+// Settle comes before a use of a moment. The newest epoch must hold every answer that was given: so with a journal, Settle waits for a program that
+// runs to seal these, and otherwise refuses. It moves Newest on.
+func (s *Store) Settle(ctx context.Context, m Moment, progress Progress) error {
+	if m != (Moment{}) || journal.IDOf(s.Newest) == 0 {
+		return nil
+	}
+	progress.tell("wait for an epoch", 0, 0)
+	rec, err := s.Notes().Settle(ctx, s.Newest, journal.Patience)
+	if err == nil {
+		s.Newest = rec
+	}
+	return err
 }
 
 // Progress is told how much of a step is done. The total is 0 if it is not known. A nil Progress is told nothing.

@@ -85,3 +85,9 @@ func Unnamed(ctx context.Context, key string) context.Context {
 
 // IsUnnamed reports whether a context says that of a key. The object then need not appear whole.
 func IsUnnamed(ctx context.Context, key string) bool { return ctx.Value(unnamedKey{}) == key }
+
+// Journal is what a record says about the journal of its store.
+type Journal struct {
+	ID        uint64            // in each of its frames; 0 if the store has none
+	Forgotten map[string]uint64 // the records that have forgotten sources since the last seal; never changed in place
+}

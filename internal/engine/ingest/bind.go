@@ -67,13 +67,14 @@ func (b binding[E]) outdatedBy(err error) bool {
 	return refused && b.logs != nil && other.Log != "" && b.logs[other.Source] != other.Log
 }
 
-// sealNames demands epochs until some sources have cuts, or ctx or the instance ends. The sources stay attached either way.
+// sealNames demands epochs until some sources have cuts, or ctx or the instance ends. The sources stay attached either way. It does not wait for
+// an epoch that needs another source, which the program may attach next.
 func (ss *Sources[K, E]) sealNames(ctx context.Context, names []string) {
 	sealed := func() bool {
 		rec := ss.newest.Load().Rec
 		return !slices.ContainsFunc(names, func(name string) bool { _, has := rec.CutOf(name); return !has })
 	}
-	for !sealed() && ctx.Err() == nil && ss.process.Err() == nil {
+	for !sealed() && ctx.Err() == nil && ss.process.Err() == nil && ss.process.Scribe().Waits() == nil {
 		ss.coordinator.Tell(wire.Hurry{})
 		ss.coordinator.Tell(wire.Want{})
 		wait, cancel := context.WithTimeout(ctx, local.RepeatAfter)

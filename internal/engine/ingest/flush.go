@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
@@ -57,11 +58,13 @@ func (ss *Sources[K, E]) sealCuts(ctx context.Context, positions map[string]uint
 // lower cut.
 func (ss *Sources[K, E]) sealCut(ctx context.Context, name string, at uint64) error {
 	var asked *vnode.View
-	for {
+	for began := time.Now(); ; {
 		view := ss.newest.Load().View
-		switch {
+		switch stalled := ss.process.Scribe().Stalled(began); {
 		case view.Cuts[name] >= at:
 			return nil
+		case stalled != nil:
+			return stalled
 		case asked == nil || view.Epoch > asked.Epoch:
 			asked = view
 			ss.coordinator.Tell(wire.Hurry{})

@@ -151,7 +151,10 @@ func (p *Producer[K, E]) Flush(ctx context.Context) error {
 func (p *Producer[K, E]) seal(ctx context.Context) error {
 	p.history.sendBuffers()
 	var asked time.Time // time of the last request for an epoch
-	for to := p.history.at(); p.err == nil && !p.history.sealed(to); {
+	for to, began := p.history.at(), time.Now(); p.err == nil && !p.history.sealed(to); {
+		if err := p.process.Scribe().Stalled(began); err != nil {
+			return fmt.Errorf("flush producer %s: %w", p.name, err)
+		}
 		if time.Since(asked) > resendAfter && p.history.allApplied(to) {
 			asked = time.Now()
 			p.coordinator.Tell(wire.Hurry{})

@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/sheaf-go/sheaf/internal/engine/scribe"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -24,6 +25,7 @@ type Process struct {
 	log      *zap.Logger
 	line     *Timeline
 	problems *Problems
+	scribe   *scribe.Scribe
 	// unconnected returns why other instances are not connected; nil if the instance runs alone.
 	unconnected func() []error
 
@@ -42,7 +44,7 @@ type Process struct {
 func newProcess(cfg Config) *Process {
 	p := &Process{
 		self: cfg.Self, sender: vnode.SenderOf(cfg.Self.Instance, cfg.Self.Incarnation, cfg.Client), capacity: cfg.Capacity, client: cfg.Client,
-		began: time.Now(), log: cfg.Log, line: cfg.Timeline, abort: cfg.Abort,
+		began: time.Now(), log: cfg.Log, line: cfg.Timeline, scribe: cfg.Scribe, abort: cfg.Abort,
 	}
 	p.ctx, p.cancel = context.WithCancelCause(context.Background())
 	p.problems = newProblems(p.ctx, cfg.Log, cfg.Timeline, p.Stop)
@@ -69,6 +71,9 @@ func (p *Process) Log() *zap.Logger { return p.log }
 
 // Timeline holds the steps that this process took to recover.
 func (p *Process) Timeline() *Timeline { return p.line }
+
+// Scribe keeps the journal; nil if the store has none.
+func (p *Process) Scribe() *scribe.Scribe { return p.scribe }
 
 // Problems holds what fails now and is tried again.
 func (p *Process) Problems() *Problems { return p.problems }

@@ -5,10 +5,12 @@ package storehook
 
 import (
 	"context"
+	"path/filepath"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/tables"
 	"github.com/sheaf-go/sheaf/internal/partition/cold"
+	"github.com/sheaf-go/sheaf/internal/record/journal"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -75,4 +77,23 @@ func WithTables(ctx context.Context, t Tables) context.Context {
 func TablesOf(ctx context.Context) Tables {
 	t, _ := ctx.Value(tablesKey{}).(Tables)
 	return t
+}
+
+type journalKey struct{}
+
+// WithJournal returns a context for instances, views and tools that find the journal of their store on a disk of a test.
+func WithJournal(ctx context.Context, d journal.Disk) context.Context {
+	return context.WithValue(ctx, journalKey{}, d)
+}
+
+// Journal returns the disk of a store's journal; nil if the store is in no directory.
+func Journal(ctx context.Context, c backend.Config) journal.Disk {
+	if d, ok := ctx.Value(journalKey{}).(journal.Disk); ok {
+		return d
+	}
+	dir, onDisk := c.LocalDir()
+	if abs, err := filepath.Abs(dir); onDisk && err == nil {
+		return journal.Beside(abs)
+	}
+	return nil
 }

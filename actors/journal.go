@@ -1,0 +1,74 @@
+package actors
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/engine/scribe"
+	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/partition/notes"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// writeJournal is the goroutine of the scribe.
+func (p *parts[K, E, S]) writeJournal(ctx context.Context) {
+	p.local.Process.Scribe().Run(ctx, p.ingest.Replies.DeliverHere, func(err error) {
+		p.local.Process.Problems().Failed(api.ProblemDisk, "write the journal", err)
+		p.cluster.Coordinator.Tell(wire.Hurry{})
+	})
+}
+
+// tendJournal does for a journal what only the passing of time asks for.
+func (p *parts[K, E, S]) tendJournal(s *scribe.Scribe) {
+	if s.WantsEpoch() {
+		p.cluster.Coordinator.Tell(wire.Hurry{})
+	}
+	if s.Waits() != nil {
+		p.local.Process.Problems().ExpectRepair()
+	}
+}
+
+// sealDoor shows the root package a call of sealNotes for all vnodes.
+type sealDoor = hidden.Value[func(context.Context) error]
+
+// allVnodes stands for every vnode in sealNotes.
+const allVnodes = -1
+
+// sealNotes returns when an epoch holds all that the journal has of a vnode now.
+func (p *parts[K, E, S]) sealNotes(ctx context.Context, of int) error {
+	s := p.local.Process.Scribe()
+	if s == nil {
+		return nil
+	}
+	pending := s.Pending()
+	maps.DeleteFunc(pending, func(v int, _ notes.Follows) bool { return of != allVnodes && v != of })
+	began, asked := time.Now(), ^vnode.Epoch(0)
+	for k := p.local.Newest.Load(); !pending.Prune(k.Rec); k = p.local.Newest.Load() {
+		if err := s.Stalled(began); err != nil {
+			return err
+		}
+		if k.Rec.Epoch != asked {
+			asked = k.Rec.Epoch
+			p.cluster.Coordinator.Tell(wire.Hurry{})
+		}
+		soon, cancel := context.WithTimeout(ctx, local.RepeatAfter)
+		err := p.local.Process.Await(soon, func() bool { return p.local.Newest.Load() != k })
+		if cancel(); err != nil && (ctx.Err() != nil || p.local.Process.Err() != nil) {
+			return fmt.Errorf("no epoch has sealed the answers in the journal yet: %w", err)
+		}
+	}
+	return nil
+}
+
+// MayNote reports whether the journal takes notes now. It takes none while the store lacks states, or has those of an older version.
+func (h *vnodeHost[E]) MayNote() bool { return h.process.Scribe().MayNote() && h.MayRest() }
+
+// Note passes a note to the journal.
+func (h *vnodeHost[E]) Note(n *notes.Note, replies []vnode.Reply) bool {
+	return h.process.Scribe().Note(n, replies)
+}

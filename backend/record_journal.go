@@ -1,0 +1,37 @@
+package backend
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/backend/recordpb"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
+)
+
+// journalState is what a record says about the journal; see package internal/record/journal. It needs format 5.
+type journalState = hidden.Value[layout.Journal]
+
+func (r *Record) journal() *layout.Journal { return hidden.Of(&r.journalState) }
+
+func packJournal(j *layout.Journal) *recordpb.Journal {
+	if j.ID == 0 {
+		return nil
+	}
+	m := &recordpb.Journal{Id: j.ID}
+	for _, source := range slices.Sorted(maps.Keys(j.Forgotten)) {
+		m.Forgotten = append(m.Forgotten, &recordpb.Forgotten{Source: source, Seq: j.Forgotten[source]})
+	}
+	return m
+}
+
+func unpackJournal(m *recordpb.Journal) layout.Journal {
+	j := layout.Journal{ID: m.GetId()}
+	for _, f := range m.GetForgotten() {
+		if j.Forgotten == nil {
+			j.Forgotten = map[string]uint64{}
+		}
+		j.Forgotten[f.GetSource()] = f.GetSeq()
+	}
+	return j
+}

@@ -1,0 +1,76 @@
+package storetool
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/record/journal"
+)
+
+// journalState is the journal of a store in the form that commands print.
+type journalState struct {
+	Notes   int      `json:"notes"`             // that no epoch has replaced
+	Sources []string `json:"sources,omitempty"` // of which these have unsealed events
+	Error   string   `json:"error,omitempty"`
+}
+
+// describeJournal returns nil if the store has none.
+func describeJournal(ctx context.Context, s *cli.State) *journalState {
+	if journal.IDOf(s.Newest) == 0 {
+		return nil
+	}
+	found, rec, err := s.Notes().Look(ctx, s.Newest)
+	if err != nil {
+		return &journalState{Error: err.Error()}
+	}
+	j := &journalState{Notes: found.Notes}
+	for _, source := range rec.Assignment.Sources {
+		if found.Claims.Of(source.Source) > 0 {
+			j.Sources = append(j.Sources, source.Source)
+		}
+	}
+	return j
+}
+
+func (j *journalState) holdsAnswers() bool { return j != nil && (j.Notes > 0 || j.Error != "") }
+
+// String completes a sentence that begins with the journal.
+func (j *journalState) String() string {
+	switch {
+	case j.Error != "":
+		return "cannot be read: " + cli.Text(j.Error)
+	case len(j.Sources) > 0:
+		return fmt.Sprintf("has %s notes that no epoch has sealed, with events of the sources %q", cli.Count(int64(j.Notes)), j.Sources)
+	}
+	return fmt.Sprintf("has %s notes that no epoch has sealed", cli.Count(int64(j.Notes)))
+}
+
+const aboutDropJournal = `Gives up the journal of a store, if that is damaged or no program can seal it. The store goes back to its newest epoch: events
+that were answered since are lost, and sources are read again from their cuts. Stop the program first.`
+
+func dropJournal(args []string, s cli.Streams) error {
+	c := newCommand("drop-journal", aboutDropJournal, s).mayRehearse()
+	return c.run(args, func(ctx context.Context) error {
+		access := lifecycle.Alone
+		if c.dryRun {
+			access = lifecycle.Reading
+		}
+		return lifecycle.InStore(ctx, c.state, access, func(s *cli.State) error {
+			j := describeJournal(ctx, s)
+			if j == nil {
+				return report(c, journalState{}, "the store has no journal")
+			}
+			err := s.Ledger.CheckEnd(ctx, s.Newest)
+			if err == nil && !c.dryRun {
+				err = journal.End(ctx, s.Journal, s.Ledger, lifecycle.NewWriter(c.name), s.Newest)
+				_ = s.Ledger.Close(ctx) // an error costs only the hint
+			}
+			if err != nil {
+				return err
+			}
+			return report(c, j, fmt.Sprintf("%s the journal, and %s epoch %d\nthe journal %v", c.did("dropped", "drop"), c.did("kept", "keep"), s.Newest.Epoch, j))
+		})
+	})
+}

@@ -1,0 +1,56 @@
+package scribe
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/partition/notes"
+	"github.com/sheaf-go/sheaf/internal/record/journal"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Found is what the journal has of a vnode.
+type Found struct {
+	notes.Sum
+	Deltas [][]byte
+}
+
+// Find returns the notes that fit the sealed slices of some vnodes, also those that are not durable yet. If the record is not the newest, some may
+// be missing; but no epoch seals what is built on it.
+func (s *Scribe) Find(rec *backend.Record, vnodes []vnode.ID) (map[vnode.ID]*Found, error) {
+	all, pending, some := map[vnode.ID]*Found{}, s.Pending(), false
+	for _, v := range vnodes {
+		_, has := pending[int(v)]
+		all[v], some = &Found{}, some || has
+	}
+	if !some {
+		return all, nil
+	}
+	repairs := journal.RepairsOf(rec)
+	take := func(n *notes.Note, _ []byte) error {
+		if f, tip := all[vnode.ID(n.Vnode)], journal.TipOf(rec, n.Vnode); f != nil && n.Fits(tip) {
+			f.Add(n, tip, repairs)
+			f.Deltas = append(f.Deltas, n.Delta)
+		}
+		return nil
+	}
+	s.io.Lock()
+	defer s.io.Unlock()
+	if err := s.files.Each(take); err != nil {
+		return nil, fmt.Errorf("read the journal: %w", err)
+	}
+	s.mu.Lock()
+	unwritten := slices.Clone(s.next[journal.HeadSize:])
+	s.mu.Unlock()
+	return all, notes.Each(unwritten, take)
+}
+
+// Activates notes that a vnode begins an activation, and reports whether that is its first in this process.
+func (s *Scribe) Activates(v vnode.ID) (first bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	first = !s.restored.Has(v)
+	s.restored.Add(v)
+	return first
+}

@@ -1,0 +1,54 @@
+package scribe
+
+import (
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/record/journal"
+)
+
+// Holds implements protocol.Noted.
+func (s *Scribe) Holds(rec *backend.Record, source string) bool {
+	cut, _ := rec.CutOf(source)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.claims.Hold(source, cut.At, rec.Assignment.Version)
+}
+
+// FallsShort says whether the reader of a source has given up on events that vnodes have. If notes hold some that are not sealed, it returns why epochs wait.
+func (s *Scribe) FallsShort(source, log string, short bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if delete(s.short, source); !short || !s.claimed(source) {
+		return nil
+	}
+	s.short[source] = log
+	return &journal.UnreadError{Source: source, Log: log, Attached: true}
+}
+
+func (s *Scribe) claimed(source string) bool {
+	cut, _ := s.rec.CutOf(source)
+	return s.claims.Of(source) > cut.At
+}
+
+// Stalled returns a [*journal.UnreadError] if epochs wait for a source, and a call that needs one has waited for [journal.Patience] since it began.
+// The scribe may be nil.
+func (s *Scribe) Stalled(began time.Time) error {
+	if s == nil || time.Since(began) < journal.Patience {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if unread := journal.Unattached(s.rec, &s.claims); unread != nil {
+		return unread
+	}
+	for source, log := range s.short {
+		if s.claimed(source) {
+			return &journal.UnreadError{Source: source, Log: log, Attached: true}
+		}
+	}
+	return nil
+}
+
+// Waits is Stalled without patience.
+func (s *Scribe) Waits() error { return s.Stalled(time.Time{}) }

@@ -1,0 +1,104 @@
+package journal
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+
+	"github.com/gofrs/flock"
+)
+
+// Disk is the directory of a journal.
+type Disk interface {
+	// Open opens a file. If there is none, the error is [fs.ErrNotExist].
+	Open(name string, write bool) (File, error)
+	// Create makes an empty file, in place of any other of that name. The name is durable when it returns.
+	Create(name string) (File, error)
+	// Remove removes the directory.
+	Remove() error
+	// Hold tells other processes that a program uses the journal, until the result is closed or the process ends.
+	Hold() (io.Closer, error)
+	// Held reports whether a program does.
+	Held() bool
+}
+
+// File is a file of a journal.
+type File interface {
+	io.ReaderAt
+	io.WriterAt
+	io.Closer
+	Size() (int64, error)
+	Truncate(size int64) error
+	// Sync makes the bytes and the size durable.
+	Sync() error
+}
+
+// folder is the name of a journal's directory in that of its store.
+const folder = "journal"
+
+// Beside returns the disk of the journal of the store in a directory.
+func Beside(store string) Disk { return directory(filepath.Join(store, folder)) }
+
+type directory string
+
+func (d directory) path(name string) string { return filepath.Join(string(d), name) }
+
+func (d directory) Open(name string, write bool) (File, error) {
+	flag := os.O_RDONLY
+	if write {
+		flag = os.O_RDWR
+	}
+	f, err := os.OpenFile(d.path(name), flag, 0)
+	if err != nil {
+		return nil, err
+	}
+	return osFile{f}, nil
+}
+
+func (d directory) Create(name string) (File, error) {
+	if err := os.Mkdir(string(d), 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
+		return nil, err
+	}
+	f, err := os.Create(d.path(name))
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(f.Sync(), syncNames(string(d)), syncNames(filepath.Dir(string(d)))); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return osFile{f}, nil
+}
+
+// syncNames makes the names in a directory durable. On Windows the sync of a file has done that.
+func syncNames(dir string) error {
+	if runtime.GOOS == "windows" {
+		return nil
+	}
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}
+
+func (d directory) Remove() error { return os.RemoveAll(string(d)) }
+
+// Hold waits for the lock. It is not that of the store, which a look of Held would keep from a program that starts.
+func (d directory) Hold() (io.Closer, error) {
+	lock := flock.New(d.path("lock"), flock.SetPermissions(0o666))
+	return lock, lock.Lock()
+}
+
+func (d directory) Held() bool {
+	lock := flock.New(d.path("lock"), flock.SetFlag(os.O_RDONLY))
+	defer lock.Close() //nolint:errcheck // nothing was written
+	free, err := lock.TryRLock()
+	return !free && err == nil
+}
+
+type osFile struct{ *os.File }
+
+func (f osFile) Size() (int64, error) { return f.Seek(0, io.SeekEnd) }

@@ -1,0 +1,113 @@
+package journal
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Patience is how long a call that needs an epoch waits for a source to be attached.
+const Patience = 3 * time.Second
+
+// IDOf returns the id of a store's journal; 0 if it has none.
+func IDOf(rec *backend.Record) uint64 { return hidden.Of(rec).ID }
+
+// Leave makes a new record one of a store without a journal.
+func Leave(n *backend.Record) { *hidden.Of(n) = layout.Journal{} }
+
+// Begin gives a store a journal, and returns the record that says so. The caller has the store to itself.
+func Begin(ctx context.Context, d Disk, l *backend.Ledger, writer vnode.Member, newest *backend.Record) (*backend.Record, error) {
+	id := rand.Uint64() | 1
+	if err := create(d, id, newest); err != nil {
+		return nil, fmt.Errorf("make the journal: %w", err)
+	}
+	return l.Amend(ctx, writer, newest, func(n, _ *backend.Record) error {
+		*hidden.Of(n) = layout.Journal{ID: id}
+		return nil
+	})
+}
+
+// End takes the journal from a store, with any notes that it has. The caller has the store to itself.
+func End(ctx context.Context, d Disk, l *backend.Ledger, writer vnode.Member, newest *backend.Record) error {
+	if _, err := l.Amend(ctx, writer, newest, func(n, _ *backend.Record) error { Leave(n); return nil }); err != nil {
+		return fmt.Errorf("end the journal: %w", err)
+	}
+	if d != nil {
+		_ = d.Remove() // without the id, the files mean nothing
+	}
+	return nil
+}
+
+// Reader reads the journal of a store that a program may run meanwhile.
+type Reader struct {
+	Disk Disk // nil if the store is in no directory
+	// Newest returns the newest record, given an earlier one.
+	Newest func(ctx context.Context, known *backend.Record) (*backend.Record, error)
+}
+
+// Look returns the notes that no epoch has replaced, and the record by which that is so. They hold every answer that was given before the record known
+// was found. Unless a program runs, Look also checks that the journal is whole.
+func (r Reader) Look(ctx context.Context, known *backend.Record) (*Unsealed, *backend.Record, error) {
+	id := IDOf(known)
+	if id == 0 {
+		return &Unsealed{}, known, nil
+	}
+	if r.Disk == nil {
+		return nil, nil, damage(&backend.MissingError{Object: objectOf(0), NamedBy: layout.Record(known.Seq)})
+	}
+	held := r.Disk.Held()
+	files, unread := open(r.Disk, known, false)
+	var all []frame
+	if unread == nil {
+		all, unread = readFrames(files, id)
+		unread = errors.Join(unread, closeAll(files[:]))
+	}
+	rec, err := r.Newest(ctx, known) // at least the one that the newest frame names
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case IDOf(rec) != id: // the program has closed meanwhile
+		return &Unsealed{}, rec, nil
+	case unread != nil:
+		return nil, nil, unread
+	}
+	found, err := unsealedIn(all, rec, !held && !r.Disk.Held())
+	return found, rec, err
+}
+
+// ErrStopped is the error of [Reader.Settle] for a store whose program has crashed.
+var ErrStopped = fmt.Errorf("%w, and no program runs on it: start the program once, with its sources, and close it", backend.ErrJournal)
+
+// Settle returns a record that has sealed every answer that was given before the record known was found. It waits for the program's next epoch if it must.
+// If none will come, the error is [ErrStopped], or after some patience an [*UnreadError]; the record is then the newest.
+func (r Reader) Settle(ctx context.Context, known *backend.Record, patience time.Duration) (*backend.Record, error) {
+	found, rec, err := r.Look(ctx, known)
+	if err != nil {
+		return nil, err
+	}
+	for began, id, runs := time.Now(), IDOf(rec), true; IDOf(rec) == id && !found.Pending.Prune(rec); {
+		if !runs {
+			return rec, ErrStopped
+		}
+		if runs = r.Disk.Held(); runs {
+			if unread := Unattached(rec, &found.Claims); unread != nil && time.Since(began) >= patience {
+				return rec, unread
+			}
+			if err := backoff.Pause(ctx, min(time.Since(began)/4+time.Millisecond, 100*time.Millisecond)); err != nil {
+				return nil, fmt.Errorf("wait for an epoch that seals the answers in the journal: %w", err)
+			}
+		}
+		if rec, err = r.Newest(ctx, rec); err != nil {
+			return nil, err
+		}
+	}
+	return rec, nil
+}

@@ -1,0 +1,115 @@
+package vnode
+
+import (
+	"fmt"
+	"maps"
+	"sync"
+
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/partition/notes"
+)
+
+// journal is an instance that has a journal. An answer then waits for a note, and for no epoch; see package notes.
+type journal interface {
+	// MayNote reports whether the journal takes notes now.
+	MayNote() bool
+	// Note copies a note, and sends the replies once that is durable. It returns at once, and reports whether it has taken them.
+	Note(n *notes.Note, replies []Reply) bool
+}
+
+// restoredNotes is nil in a [Restored] of an instance without a journal. The slice has the states of the notes already.
+type restoredNotes = hidden.Value[*notes.Sum]
+
+// draft is the memory in which a note is made.
+type draft struct {
+	notes.Note
+	replies []Reply
+}
+
+var drafts = sync.Pool{New: func() any { return new(draft) }} //nolint:gochecknoglobals // a pool, which the collector empties
+
+// resumeNotes makes a new activation what the last one was at its newest note.
+func (a *Actor[K, E, S]) resumeNotes(m *Restored[K, S]) {
+	sum := *hidden.Of(&m.restoredNotes)
+	if sum == nil {
+		return
+	}
+	a.journal, _ = a.inst.(journal)
+	if a.rules.noting().Resume(a.rules, a.outbox, sum); sum.Notes == 0 {
+		return
+	}
+	if len(sum.Times) > 0 {
+		first := *m.View
+		first.Newest, a.turn.steps.marks.first = map[string]Millis{}, &first
+		maps.Copy(first.Newest, m.View.Newest)
+		for name, at := range sum.Times {
+			a.accepted[name], first.Newest[name] = Millis(at), first.Newest[name].Later(Millis(at))
+		}
+	}
+	a.note(true)
+	if a.reportOutbox(); len(sum.Messages) > 0 {
+		a.hurry()
+	}
+}
+
+// writeNote passes the kept answers to the journal, with all that has changed, and reports whether that has taken them.
+func (a *Actor[K, E, S]) writeNote() bool {
+	if a.journal == nil || a.answers.declined || a.slice.live.mark() >= lastNoted || !a.journal.MayNote() {
+		return false
+	}
+	d := drafts.Get().(*draft) //nolint:forcetypeassert // see New
+	defer func() {
+		d.Reset()
+		clear(d.replies)
+		d.replies = d.replies[:0]
+		drafts.Put(d)
+	}()
+	if !a.rules.noting().Describe(&d.Note, a.outbox) {
+		return false
+	}
+	for name, at := range a.accepted {
+		d.Times = append(d.Times, notes.Time{Name: name, At: int64(at)})
+	}
+	a.encodeNote(&d.Note)
+	d.replies = a.answers.asReplies(d.replies, a.id)
+	if a.answers.declined = len(d.Delta) > notes.MaxSize || !a.journal.Note(&d.Note, d.replies); a.answers.declined {
+		return false
+	}
+	innerSlice[K, S]{a.slice}.Noted()
+	a.rules.noting().Noted(a.outbox)
+	clear(a.answers.kept)
+	if a.answers.kept = a.answers.kept[:0]; len(d.Messages) > 0 { // only a seal lets them leave
+		a.hurry()
+	}
+	return true
+}
+
+// encodeNote tries the changed states as a capture does: one that no epoch can hold must not become durable.
+func (a *Actor[K, E, S]) encodeNote(n *notes.Note) {
+	a.doing = "capture"
+	a.watch.Enter(caller[K, E, S]{a})
+	var err error
+	if n.Delta, err = (innerSlice[K, S]{a.slice}).Changes(n.Delta); err == nil {
+		err = checkReadable(a.app.State, n.Delta)
+	}
+	if err == nil && len(a.app.Results) > 0 {
+		a.watch.Step(func() { a.doing = "fold" })
+		_, err = a.partials.of(a.slice)
+	}
+	if err != nil {
+		panic(fmt.Errorf("write a note: %w", err))
+	}
+	a.watch.Leave()
+}
+
+// asReplies appends the kept answers as replies.
+func (x *answers) asReplies(all []Reply, v ID) []Reply {
+	for _, k := range x.kept {
+		if n := len(all); n == 0 || all[n-1].Origin != k.origin || all[n-1].Generation != k.generation {
+			all = append(all, Reply{Kind: Took, Vnode: v, Origin: k.origin, Generation: k.generation})
+		}
+		r := &all[len(all)-1]
+		r.Answers = append(r.Answers, k.Answer)
+	}
+	return all
+}

@@ -1,0 +1,50 @@
+package vnode
+
+import (
+	"fmt"
+
+	"github.com/sheaf-go/sheaf/internal/partition/notes"
+)
+
+// lastNoted is the mark from which a slice takes no more notes, each of which takes a mark. The rest of a stamp's bits are left to captures.
+const lastNoted Mark = 1 << 41
+
+// Changes implements [notes.States].
+func (s innerSlice[K, S]) Changes(delta []byte) (_ []byte, err error) {
+	after := max(s.noted, s.sealed)
+	take := func(e *entry[K, S], wake Millis) bool {
+		delta, err = s.captureEntry(delta, e, wake)
+		return err == nil && len(delta) <= notes.MaxSize
+	}
+	for _, p := range s.pages.list {
+		if !p.changedAfter(after, take) {
+			return delta, err
+		}
+	}
+	for key, value := range s.receipts.After(uint64(after)) {
+		delta = AppendEntry(delta, Entry{Key: key, Value: value, Receipt: true})
+	}
+	return delta, nil
+}
+
+// Noted implements [notes.States]. With the new mark a key is no longer young, so it leaves a tombstone for the next note.
+func (s innerSlice[K, S]) Noted() { s.noted, s.live = s.live.mark(), stampOf(s.live.mark()+1) }
+
+// LoadNote implements [notes.States].
+func (s innerSlice[K, S]) LoadNote(delta []byte) error {
+	had := s.keys
+	for len(delta) > 0 {
+		e, rest, err := NextEntry(delta)
+		if err == nil {
+			err = s.load(e, s.live.mark())
+		}
+		if err != nil {
+			return fmt.Errorf("load a note of the journal: %w", err)
+		}
+		delta, s.fresh = rest, min(s.fresh+1, s.keys+1)
+	}
+	if s.Noted(); s.cold != nil {
+		s.cold.absent -= s.keys - had // as in Load
+	}
+	return nil
+}
