@@ -3,9 +3,10 @@ package backend
 import (
 	"context"
 	"path"
-	"slices"
 	"strings"
 	"sync"
+
+	"github.com/sheaf-go/sheaf/internal/base/order"
 )
 
 // maxEmpty bounds the empty directories that are remembered; a later list finds the rest.
@@ -67,7 +68,7 @@ type flattened struct {
 func (f flattened) ListPage(ctx context.Context, prefix string, token []byte) ([]listedObject, []byte, error) {
 	page, next, err := f.requests.ListPage(ctx, prefix, token)
 	f.dirs.note(page)
-	return slices.DeleteFunc(page, listedObject.isDirectory), next, err
+	return order.Drop(page, listedObject.isDirectory), next, err
 }
 
 // Delete implements [requests]. The server refuses to delete a directory that holds an object, and makes it again for a new one.

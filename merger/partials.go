@@ -3,6 +3,7 @@ package merger
 import (
 	"slices"
 
+	"github.com/sheaf-go/sheaf/internal/base/order"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -39,7 +40,7 @@ func (g *Gathered) Add(p Partials) {
 		g.attempts[i].Parts = append(g.attempts[i].Parts, p.Parts...)
 		return
 	}
-	g.attempts = slices.Insert(g.attempts, i, p)
+	g.attempts = order.Insert(g.attempts, i, p)
 	g.attempts = slices.Delete(g.attempts, 0, max(0, len(g.attempts)-maxAttempts))
 }
 

@@ -75,7 +75,7 @@ func (a *Actor[K, E, S]) writeNote() bool {
 	if a.answers.declined = len(d.Delta) > notes.MaxSize || !a.journal.Note(&d.Note, d.replies); a.answers.declined {
 		return false
 	}
-	innerSlice[K, S]{a.slice}.Noted()
+	a.slice.inner().Noted()
 	a.rules.noting().Noted(a.outbox)
 	clear(a.answers.kept)
 	if a.answers.kept = a.answers.kept[:0]; len(d.Messages) > 0 { // only a seal lets them leave
@@ -89,7 +89,7 @@ func (a *Actor[K, E, S]) encodeNote(n *notes.Note) {
 	a.doing = "capture"
 	a.watch.Enter(caller[K, E, S]{a})
 	var err error
-	if n.Delta, err = (innerSlice[K, S]{a.slice}).Changes(n.Delta); err == nil {
+	if n.Delta, err = a.slice.inner().Changes(n.Delta); err == nil {
 		err = checkReadable(a.app.State, n.Delta)
 	}
 	if err == nil && len(a.app.Results) > 0 {

@@ -24,7 +24,7 @@ type coldPart[S any] struct {
 }
 
 // Shelve implements [cold.Slice].
-func (s innerSlice[K, S]) Shelve(shelf *cold.Shelf) {
+func (s *innerSlice[K, S]) Shelve(shelf *cold.Shelf) {
 	c := &coldPart[S]{shelf: shelf, walker: deep.For[S]()}
 	for i, t := range shelf.Tables() {
 		h := t.Head()
@@ -36,7 +36,7 @@ func (s innerSlice[K, S]) Shelve(shelf *cold.Shelf) {
 }
 
 // Shelf implements [cold.Slice].
-func (s innerSlice[K, S]) Shelf() *cold.Shelf {
+func (s *innerSlice[K, S]) Shelf() *cold.Shelf {
 	if s.cold == nil {
 		return nil
 	}
@@ -44,20 +44,22 @@ func (s innerSlice[K, S]) Shelf() *cold.Shelf {
 }
 
 // Footprint implements [cold.Slice].
-func (s innerSlice[K, S]) Footprint(entries, bytes int) int { return entries*s.slotBytes() + bytes }
+func (s *innerSlice[K, S]) Footprint(entries, bytes int) int {
+	return entries*s.outer().slotBytes() + bytes
+}
 
 // Knows implements [cold.Slice].
-func (s innerSlice[K, S]) Knows(key []byte) bool {
+func (s *innerSlice[K, S]) Knows(key []byte) bool {
 	k, err := s.ops.Decode(key)
-	return err == nil && s.knows(s.ops.Hash(k), k)
+	return err == nil && s.outer().knows(s.ops.Hash(k), k)
 }
 
 // AboveFloor implements [cold.Slice].
-func (s innerSlice[K, S]) AboveFloor() (delta []byte, err error) {
+func (s *innerSlice[K, S]) AboveFloor() (delta []byte, err error) {
 	for _, p := range s.pages.list {
 		for i := range p.slots {
 			if e := &p.slots[i]; e.stamp.mark() > s.cold.floor.mark {
-				if delta, err = s.captureEntry(delta, e, 0); err != nil {
+				if delta, err = s.outer().captureEntry(delta, e, 0); err != nil {
 					return nil, err
 				}
 			}

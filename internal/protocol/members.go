@@ -61,7 +61,7 @@ func (s *assigner) reassigned(blocked, stopped bool) (a vnode.Assignment, change
 	conflict = s.assignVnodes(a)
 	a.Sources = s.offered(s.carriedSources(a.Members), a.Members)
 	s.assignSources(a)
-	a.Sources = slices.DeleteFunc(a.Sources, func(x vnode.SourceOwner) bool { return s.unread.givenUp(x, s.now) })
+	a.Sources = order.Drop(a.Sources, func(x vnode.SourceOwner) bool { return s.unread.givenUp(x, s.now) })
 	return a, !sameOwners(a, old) || !slices.Equal(a.Sources, old.Sources), conflict
 }
 
@@ -71,7 +71,7 @@ func (s *assigner) reassigned(blocked, stopped bool) (a vnode.Assignment, change
 func (s *assigner) gone() []vnode.Member {
 	members := s.rec.Assignment.Members
 	if s.placement.Static != nil { // an absent member of the list is awaited
-		return slices.DeleteFunc(slices.Clone(members), func(m vnode.Member) bool { return s.placement.admits(m.Instance) })
+		return order.Drop(slices.Clone(members), func(m vnode.Member) bool { return s.placement.admits(m.Instance) })
 	}
 	cut := s.cutLinks()
 	var gone []vnode.Member
@@ -142,7 +142,7 @@ func (s *assigner) joiners() []vnode.Member {
 // stayers returns the members that stay and the instances that join, without newcomers that are late; false if a member has not
 // reported in this term. If all members leave, this instance stays until it is alone.
 func (s *assigner) stayers(late map[vnode.Member]bool) (all []vnode.Candidate, known bool) {
-	joiners := slices.DeleteFunc(s.joiners(), func(m vnode.Member) bool { return late[m] })
+	joiners := order.Drop(s.joiners(), func(m vnode.Member) bool { return late[m] })
 	members := append(slices.Clone(s.rec.Assignment.Members), joiners...)
 	stays := slices.ContainsFunc(members, func(m vnode.Member) bool { report, _ := s.reports.of(m); return !report.Leaving })
 	for _, m := range members {

@@ -21,7 +21,7 @@ func pinOnSchedule(n, before *backend.Record, period time.Time, kept int) {
 	if _, made := n.PinNamed(name); made || before.Epoch == 0 || before.Attempt.Term != before.Term {
 		return
 	}
-	scheduled := slices.DeleteFunc(slices.Clone(n.Pins), func(p backend.Pin) bool {
+	scheduled := order.Drop(slices.Clone(n.Pins), func(p backend.Pin) bool {
 		_, err := time.Parse(scheduledPin, p.Name)
 		return err != nil
 	})

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/order"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -50,5 +51,5 @@ func movesOf(old, to vnode.Assignment) []Move {
 			gets[to.Owners[v]].Vnodes.Add(vnode.ID(v))
 		}
 	}
-	return slices.DeleteFunc(gets, func(m Move) bool { return m.To == "" })
+	return order.Drop(gets, func(m Move) bool { return m.To == "" })
 }

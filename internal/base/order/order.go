@@ -1,4 +1,4 @@
-// Package order sorts lists whose speed does not matter. Package slices is faster, but adds some 20 kB to every program for each type of element.
+// Package order sorts and edits lists. Package slices is a little faster, but adds up to 20 kB to every program for each type of element.
 package order
 
 import "sort"
@@ -11,4 +11,25 @@ func By[T any](list []T, compare func(a, b T) int) {
 // Distinct sorts a list in which no two elements are equal. On a long list it is faster than By.
 func Distinct[T any](list []T, compare func(a, b T) int) {
 	sort.Slice(list, func(i, j int) bool { return compare(list[i], list[j]) < 0 })
+}
+
+// Insert inserts an element at an index.
+func Insert[T any](list []T, i int, x T) []T {
+	list = append(list, x)
+	copy(list[i+1:], list[i:])
+	list[i] = x
+	return list
+}
+
+// Drop removes the elements for which a function is true, and zeroes the rest of the list.
+func Drop[T any](list []T, drop func(T) bool) []T {
+	n := 0
+	for i := range list {
+		if !drop(list[i]) {
+			list[n] = list[i]
+			n++
+		}
+	}
+	clear(list[n:])
+	return list[:n]
 }

@@ -19,7 +19,7 @@ type Origin struct {
 // ledger follows the ledger of an origin, as long as that is of one store. It knows only durable records: a reader must not act on one that a
 // power loss could take back.
 type ledger struct {
-	*backend.Ledger
+	stored *backend.Ledger
 	origin Origin
 	newest *backend.Record
 }
@@ -39,7 +39,7 @@ var errReplaced = errors.New("the store of the other app was rolled back, restor
 
 // search looks for a newer record.
 func (l *ledger) search(ctx context.Context) error {
-	rec, err := l.NewestDurable(ctx, l.newest)
+	rec, err := l.stored.NewestDurable(ctx, l.newest)
 	if _, replaced := errors.AsType[*backend.ReplacedError](err); replaced {
 		return errReplaced
 	}

@@ -86,19 +86,19 @@ func (b *Inbox[T]) Take(used []T) []T {
 	return out
 }
 
-// FreeList keeps values for reuse. It returns the newest first, which is the likeliest to be in a processor's cache.
+// FreeList keeps pointers for reuse. It returns the newest first, which is the likeliest to be in a processor's cache.
 type FreeList[T any] struct {
 	most int // largest number of values kept
 
 	mu   sync.Mutex // guards kept
-	kept []*T
+	kept []T
 }
 
 // NewFreeList returns a list that keeps a number of values at most.
 func NewFreeList[T any](most int) *FreeList[T] { return &FreeList[T]{most: most} }
 
 // Put keeps a value, or drops it if the list is full.
-func (f *FreeList[T]) Put(x *T) {
+func (f *FreeList[T]) Put(x T) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.kept) < f.most {
@@ -107,15 +107,15 @@ func (f *FreeList[T]) Put(x *T) {
 }
 
 // Take returns nil if the list is empty.
-func (f *FreeList[T]) Take() *T {
+func (f *FreeList[T]) Take() (none T) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	n := len(f.kept) - 1
 	if n < 0 {
-		return nil
+		return none
 	}
 	x := f.kept[n]
-	f.kept[n], f.kept = nil, f.kept[:n]
+	f.kept[n], f.kept = none, f.kept[:n]
 	return x
 }
 

@@ -52,14 +52,17 @@ func (d Directory) Create() (File, error) {
 		return nil, err
 	}
 	if os.Remove(f.Name()) != nil { // Windows refuses
-		return namedFile{f}, nil
+		return namedFile{f, f.Name()}, nil
 	}
 	return f, nil
 }
 
-type namedFile struct{ *os.File }
+type namedFile struct {
+	File
+	name string
+}
 
-func (f namedFile) Close() error { return errors.Join(f.File.Close(), os.Remove(f.Name())) }
+func (f namedFile) Close() error { return errors.Join(f.File.Close(), os.Remove(f.name)) }
 
 // diskError is a failure of the disk, as opposed to one of the store.
 type diskError struct{ error }

@@ -99,6 +99,11 @@ func (d directory) Held() bool {
 	return !free && err == nil
 }
 
-type osFile struct{ *os.File }
+type osFile struct{ file *os.File }
 
-func (f osFile) Size() (int64, error) { return f.Seek(0, io.SeekEnd) }
+func (f osFile) ReadAt(b []byte, at int64) (int, error)  { return f.file.ReadAt(b, at) }
+func (f osFile) WriteAt(b []byte, at int64) (int, error) { return f.file.WriteAt(b, at) }
+func (f osFile) Size() (int64, error)                    { return f.file.Seek(0, io.SeekEnd) }
+func (f osFile) Truncate(size int64) error               { return f.file.Truncate(size) }
+func (f osFile) Sync() error                             { return syncData(f.file) }
+func (f osFile) Close() error                            { return f.file.Close() }

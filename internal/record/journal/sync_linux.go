@@ -2,11 +2,12 @@ package journal
 
 import (
 	"io/fs"
+	"os"
 	"syscall"
 )
 
-// Sync leaves out the time of the last change, which would cost a write of its own.
-func (f osFile) Sync() error {
+// syncData leaves out the time of the last change, which would cost a write of its own.
+func syncData(f *os.File) error {
 	for {
 		switch err := syscall.Fdatasync(int(f.Fd())); err { //nolint:errorlint // a bare errno
 		case nil:
