@@ -18,46 +18,44 @@ import (
 // all that wait. An iteration takes a second for each. x-sqlite-group is Sheaf's answers per second divided by those of the latter.
 func BenchmarkAsk(b *testing.B) {
 	db := openAccounts(b)
-	group := make(chan question, 4096)
-	go db.serve(group)
-	b.Cleanup(func() { close(group) })
-	all := []struct {
-		name string
-		ask  func(key uint64) (int64, error)
-	}{
-		{"sheaf", openAnswering(b)},
+	all := []answerer{
+		{"sheaf", openAnswering(b, backend.Local(b.TempDir()))},
 		{"sqlite", func(key uint64) (int64, error) {
 			counts, err := db.add(key)
 			return append(counts, 0)[0], err
 		}},
-		{"sqlite-group", func(key uint64) (int64, error) {
-			q := question{key, make(chan answer, 1)}
-			group <- q
-			a := <-q.answer
-			return a.count, a.err
-		}},
+		{"sqlite-group", db.inGroups(b)},
 	}
 	for _, callers := range []int{1, 64, 4096} {
-		b.Run(fmt.Sprintf("callers=%d", callers), func(b *testing.B) {
-			took := make([][]float64, len(all))
-			var ratios []float64
-			for b.Loop() {
-				answers := map[string]float64{}
-				for i, x := range all {
-					times := askFor(b, time.Second, callers, x.ask)
-					took[i], answers[x.name] = append(took[i], times...), float64(len(times))
-				}
-				ratios = append(ratios, answers["sheaf"]/answers["sqlite-group"])
-			}
-			seconds := float64(len(ratios))
-			b.ReportMetric(workload.Quantile(ratios, .5), "x-sqlite-group")
-			b.ReportMetric(0, "ns/op")
-			for i, x := range all {
-				b.ReportMetric(workload.Quantile(took[i], .5), x.name+"-p50-ms")
-				b.ReportMetric(workload.Quantile(took[i], .99), x.name+"-p99-ms")
-				b.ReportMetric(float64(len(took[i]))/seconds, x.name+"-answers/s")
-			}
-		})
+		b.Run(fmt.Sprintf("callers=%d", callers), func(b *testing.B) { compareAnswers(b, callers, all...) })
+	}
+}
+
+// answerer adds one to a key, and returns its count once that is durable.
+type answerer struct {
+	name string
+	ask  func(key uint64) (int64, error)
+}
+
+// compareAnswers lets the callers ask one answerer after the other in each iteration.
+func compareAnswers(b *testing.B, callers int, all ...answerer) {
+	took := make([][]float64, len(all))
+	var ratios []float64
+	for b.Loop() {
+		answers := map[string]float64{}
+		for i, x := range all {
+			times := askFor(b, time.Second, callers, x.ask)
+			took[i], answers[x.name] = append(took[i], times...), float64(len(times))
+		}
+		ratios = append(ratios, answers["sheaf"]/answers["sqlite-group"])
+	}
+	seconds := float64(len(ratios))
+	b.ReportMetric(workload.Quantile(ratios, .5), "x-sqlite-group")
+	b.ReportMetric(0, "ns/op")
+	for i, x := range all {
+		b.ReportMetric(workload.Quantile(took[i], .5), x.name+"-p50-ms")
+		b.ReportMetric(workload.Quantile(took[i], .99), x.name+"-p99-ms")
+		b.ReportMetric(float64(len(took[i]))/seconds, x.name+"-answers/s")
 	}
 }
 
@@ -89,9 +87,8 @@ func askFor(b *testing.B, d time.Duration, callers int, ask func(uint64) (int64,
 }
 
 // openAnswering returns a question to Sheaf on a local store.
-func openAnswering(b *testing.B) func(uint64) (int64, error) {
-	ctx := context.Background()
-	in, err := sheaf.Open(ctx, sheaf.Config{State: backend.Local(b.TempDir())}, sheaf.App[uint64, uint64, int64]{
+func openAnswering(b *testing.B, state backend.Config) func(uint64) (int64, error) {
+	p := openProducer(b, state, sheaf.App[uint64, uint64, int64]{
 		Name: "answering", KeyOf: func(key uint64) uint64 { return key },
 		Update: func(t *sheaf.Turn, count *int64, _ uint64) error {
 			*count++
@@ -99,6 +96,18 @@ func openAnswering(b *testing.B) func(uint64) (int64, error) {
 			return nil
 		},
 	})
+	return func(key uint64) (int64, error) { return sheaf.Ask[int64](context.Background(), p.Producer, key) }
+}
+
+// producing is a producer with its instance.
+type producing[K sheaf.Key, E, S any] struct {
+	*sheaf.Producer[K, E]
+	in *sheaf.Instance[K, E, S]
+}
+
+func openProducer[K sheaf.Key, E, S any](b *testing.B, state backend.Config, app sheaf.App[K, E, S]) producing[K, E, S] {
+	ctx := context.Background()
+	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, app)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -107,7 +116,7 @@ func openAnswering(b *testing.B) func(uint64) (int64, error) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	return func(key uint64) (int64, error) { return sheaf.Ask[int64](ctx, p, key) }
+	return producing[K, E, S]{p, in}
 }
 
 type question struct {
@@ -143,6 +152,19 @@ func (a accounts) add(keys ...uint64) ([]int64, error) {
 		}
 	}
 	return counts, tx.Commit()
+}
+
+// inGroups returns a question that shares its transaction with all that wait.
+func (a accounts) inGroups(b *testing.B) func(uint64) (int64, error) {
+	group := make(chan question, 4096)
+	go a.serve(group)
+	b.Cleanup(func() { close(group) })
+	return func(key uint64) (int64, error) {
+		q := question{key, make(chan answer, 1)}
+		group <- q
+		a := <-q.answer
+		return a.count, a.err
+	}
 }
 
 // serve answers all questions that wait, after one transaction for them.

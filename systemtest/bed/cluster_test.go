@@ -30,6 +30,7 @@ type cluster struct {
 	delay   time.Duration // most time that a message needs
 	loss    float64       // part of the messages that is lost
 
+	local  *localDisk // nil unless the only member has a local store
 	place  *place
 	net    *nettest.Network
 	roster *nettest.Roster

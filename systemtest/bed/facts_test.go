@@ -36,6 +36,7 @@ type fact struct {
 	Garbled   bool   // its record cannot be decoded
 	Drew      uint64 // by the try that has sent it; 0 for none
 	Straggles bool   // it is older than the lateness allows, so it may be rejected as late
+	Peeks     bool   // it only asks what its key holds
 }
 
 // keys returns the keys that get the fact next.

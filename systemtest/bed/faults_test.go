@@ -42,6 +42,11 @@ func (c *cluster) fault() {
 		{"hide", func() { c.roster.Hide(id, true); c.endLater(func() { c.roster.Hide(id, false) }) }},
 	}
 	f := faults[c.plan.draw(len(faults))]
+	if c.local != nil { // it has no network
+		if f = oneOf(c.plan, faults[0], faults[0], faults[5], faults[9]); c.plan.draw(4) == 0 {
+			f.name, f.do = "journal", func() { c.spoilJournal(p) }
+		}
+	}
 	if c.tabled != nil && c.plan.draw(4) == 0 {
 		f.name, f.do = "disk", func() { c.spoilDisk(p) }
 	}

@@ -176,6 +176,7 @@ func (c *clerk) open(ctx context.Context, cfg sheaf.Config) (_ instance, err err
 	}
 	parts := []entity.Part{
 		entity.Applies[placeOrder](), entity.Applies[reserve](), entity.Applies[reserved](), entity.Applies[remind](), entity.Applies[nudge](),
+		entity.Answers[showStock](), entity.Answers[showOrder](),
 		entity.Applies[expire](), entity.Calls(service.charge, entity.CallLimits{Timeout: time.Second, Parallel: 4}),
 	}
 	if c.settings.version > 0 {
@@ -193,7 +194,7 @@ func (c *clerk) open(ctx context.Context, cfg sheaf.Config) (_ instance, err err
 
 // begin implements [program].
 func (c *clerk) begin() {
-	if !c.elastic && c.p.id != c.members[0] {
+	if peek(c.job, c.shop, c.askEntity); !c.elastic && c.p.id != c.members[0] {
 		return
 	}
 	attach := func(name string, command func(fact) entity.Event) {

@@ -50,7 +50,7 @@ var views = feature{"views", func(r *pipeline) {
 const watchedKey = "tally/0"
 
 func openView[S any](ctx context.Context, s *stage, store backend.Objects, config view.Config[string, S]) (*view.View[string, S], error) {
-	return view.Open(storehook.With(ctx, func(backend.Objects) backend.Objects { return store }), backend.Local(s.folder), config)
+	return view.Open(storehook.With(s.local.within(ctx), func(backend.Objects) backend.Objects { return store }), backend.Local(s.folder), config)
 }
 
 // runView keeps the view of a member, which its updates may read, until the process ends.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 )
@@ -85,7 +86,11 @@ func (s *stage) copyStore(tool string, do func(context.Context, lifecycle.Origin
 	if s.awaitEpoch(); s.failed() {
 		return
 	}
-	err := s.inStore(command)
+	var err error
+	s.r.attend("the program runs, with its sources", func() bool {
+		err = s.inStore(command)
+		return !errors.Is(err, backend.ErrJournal) && !errors.As(err, new(*sheaf.UnreadError))
+	})
 	if err != nil && strings.Contains(err.Error(), "name one that the program has made") {
 		s.tracef("ADVICE %v", err)
 		moment.Pin = s.pin()

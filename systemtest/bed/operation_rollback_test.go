@@ -82,6 +82,8 @@ func (s *stage) rewrite(tool string, options lifecycle.RewriteOptions) (done lif
 		switch waits := errors.Is(err, lifecycle.ErrWaiting); {
 		case try == 6:
 			s.failf("the advice of %s has no end: %v", tool, err)
+		case errors.Is(err, backend.ErrJournal):
+			s.sealJournal()
 		case errors.Is(err, lifecycle.ErrRunning): // the late write of a process that has crashed
 		case waits && strings.Contains(err.Error(), "let the program run until the sink has them, and close it"):
 			s.startAll()

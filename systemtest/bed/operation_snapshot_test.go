@@ -6,6 +6,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/testkit/disktest"
 )
 
 // snapshot copies the files of an app that follows no feed while it is stopped, lets it run, and puts the copy back. Half of the operators forget to adopt it.
@@ -16,12 +17,17 @@ var snapshot = operation{"snapshot", func(s *stage) {
 	}
 	s.r.pinAll()
 	s.stop()
-	files := s.copyFiles()
+	files, notes := s.copyFiles(), disktest.NewJournal(s.seed)
+	if s.local != nil {
+		s.local.CopyTo(notes)
+	}
 	s.startAll()
 	s.r.advance()
 	s.stop()
 	s.mend()
-	s.replaceStore(files)
+	if s.replaceStore(files); s.local != nil {
+		notes.CopyTo(s.local.Journal)
+	}
 	adopts := s.plan.draw(2) == 0
 	s.tracef("BACK %s to a copy of its files; adopted: %v", s.name, adopts)
 	if adopts {

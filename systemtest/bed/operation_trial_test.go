@@ -47,6 +47,11 @@ func (s *stage) runBeside(copied backend.Objects, done lifecycle.Outcome) {
 	s.mend()
 	s.net.Disturb(s.delay, 0)
 	defer s.net.Disturb(s.delay, s.loss)
+	if s.local != nil {
+		s.local.calm.Store(true)
+		defer s.local.calm.Store(false)
+		<-time.After(time.Second)
+	}
 	var members []*process
 	s.r.attend("every member seals", func() bool {
 		members = s.opened()
@@ -101,6 +106,9 @@ func (s *stage) trialOn(copied backend.Objects, vnodes int) *stage {
 			base: s.base, limits: s.limits, latency: s.latency, place: newPlace(copied), net: s.net, roster: s.roster,
 			starts: map[string]int{}, current: map[string]*process{},
 		},
+	}
+	if s.local != nil {
+		trial.goLocal()
 	}
 	trial.program = trial.newJob
 	return trial

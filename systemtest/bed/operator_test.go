@@ -50,6 +50,7 @@ func (s *stage) inStore(do func(ctx context.Context, store *lifecycle.Store) err
 		if err != nil {
 			return err
 		}
+		store.Journal = s.local.reader()
 		return do(ctx, store)
 	})
 }

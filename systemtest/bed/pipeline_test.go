@@ -10,10 +10,10 @@ import (
 )
 
 // features lists what the apps of a [pipeline] may use. Each has a file feature_*_test.go, and is drawn for half of the schedules;
-// entities, which cost a cluster of their own, for a quarter.
+// entities, which cost a cluster of their own, and journals, which leave none, for a quarter.
 func features() []feature {
 	return []feature{
-		sources, resumable, earlyEnd, severalKeys, stragglers, deadLetters, asks, sends, feed, entities, laggingSinks, fastEpochs,
+		journals, sources, resumable, earlyEnd, severalKeys, stragglers, deadLetters, asks, sends, feed, entities, laggingSinks, fastEpochs,
 		aggregates, sessions, calendar, running, joins, expiry, timers, inOrder, rollingSums, failingParts, turnTimeout, views, differingTries, tables,
 	}
 }
@@ -81,6 +81,7 @@ type pipeline struct {
 	beside      sync.WaitGroup          // goroutines that end with their process or with the schedule
 	tries       *tries                  // nil if all tries of a turn are alike
 	turnTimeout time.Duration
+	journals    bool            // each app is one process with a journal
 	endsSoon    bool            // the logs end without waiting for the operator
 	gap         time.Duration   // most time between two reads of a log
 	seen        map[string]bool // features and operations that the schedule had; the operator's goroutine writes it
@@ -113,7 +114,9 @@ func runPipeline(w *world) {
 	for _, s := range r.stages() {
 		s.closeAll()
 		s.running.Wait()
-		s.visitors.Wait()
+		if s.visitors.Wait(); s.local != nil {
+			r.count("writes that met a loss of power", s.local.Lost())
+		}
 	}
 	r.beside.Wait()
 	if !r.failed() {
@@ -126,7 +129,7 @@ func newPipeline(w *world) *pipeline {
 	r := &pipeline{world: w, gap: 60 * time.Millisecond, seen: map[string]bool{}, changed: make(chan struct{})}
 	r.first, r.logs, r.kinds = r.newStage("first", 1+w.plan.draw(3)), []*factLog{{name: "log0"}}, []*kind{&tallies}
 	for _, f := range features() {
-		drawn := r.plan.draw(2) == 0 && (f.name != entities.name || r.plan.draw(2) == 0)
+		drawn := r.plan.draw(2) == 0 && (f.name != entities.name && f.name != journals.name || r.plan.draw(2) == 0)
 		if drawn && !leftOut(f.name) || slices.Contains(strings.Split(*bedWith, ","), f.name) {
 			f.add(r)
 			r.used(f.name)

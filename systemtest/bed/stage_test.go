@@ -107,6 +107,9 @@ func (r *pipeline) newStage(name string, members int) *stage {
 		rows: &database[row]{w: r.world}, letters: &database[sheaf.DeadLetter[fact]]{w: r.world},
 	}
 	s.program, s.latency = s.newJob, oneOf(r.plan, time.Millisecond, 5*time.Millisecond, 20*time.Millisecond)
+	if r.journals {
+		s.goLocal()
+	}
 	grace := drawGrace(r.plan)
 	for _, id := range s.members {
 		s.settings[id] = settings{grace: grace}
@@ -188,7 +191,7 @@ func (j *job) open(ctx context.Context, cfg sheaf.Config) (_ instance, err error
 
 // begin implements [program].
 func (j *job) begin() {
-	if !j.isFirst() {
+	if peek(j, j.in, j.askTally); !j.isFirst() {
 		j.keepTrying("follow", j.follow)
 		return
 	}
@@ -232,7 +235,9 @@ func (j *job) update(t *sheaf.Turn, s *holding, f fact) error {
 		}
 		return errRefused
 	}
-	j.checkVersion(t, s)
+	if j.checkVersion(t, s); f.Peeks {
+		return show(t, s)
+	}
 	own := j.newTurn(t, f.Drew)
 	err := j.r.kindOf(own.key()).update(own, s, f)
 	if err == nil {

@@ -35,8 +35,8 @@ func (s *Scribe) Find(rec *backend.Record, vnodes []vnode.ID) (map[vnode.ID]*Fou
 		}
 		return nil
 	}
-	s.io.Lock()
-	defer s.io.Unlock()
+	s.io <- struct{}{}
+	defer func() { <-s.io }()
 	if err := s.files.Each(take); err != nil {
 		return nil, fmt.Errorf("read the journal: %w", err)
 	}

@@ -31,7 +31,7 @@ type Scribe struct {
 	size  atomic.Int64 // of the files, and of the notes that wait for them
 	dead  atomic.Bool  // a write has failed
 
-	io    sync.Mutex // guards files, and is held while notes are neither there nor in next
+	io    chan struct{} // holds a value while files is used, and so while notes are neither there nor in next
 	files *journal.Files
 
 	mu       sync.Mutex // guards the fields below
@@ -57,8 +57,9 @@ type answer struct {
 // New returns the scribe of an open journal, with its notes at the newest record. Unless takes is set, it writes none.
 func New(files *journal.Files, found *journal.Unsealed, newest *backend.Record, types uint64, takes bool) *Scribe {
 	s := &Scribe{
-		types: types, takes: takes, wake: make(chan struct{}, 1), files: files, rec: newest, next: make([]byte, journal.HeadSize),
-		pending: found.Pending, older: maps.Clone(found.Pending), since: time.Now(), claims: found.Claims, short: map[string]string{},
+		types: types, takes: takes, wake: make(chan struct{}, 1), io: make(chan struct{}, 1), files: files, rec: newest,
+		next: make([]byte, journal.HeadSize), short: map[string]string{},
+		pending: found.Pending, older: maps.Clone(found.Pending), since: time.Now(), claims: found.Claims,
 	}
 	s.size.Store(files.Size())
 	return s

@@ -62,8 +62,8 @@ func (s *Scribe) gather(answered int) {
 
 // write writes the next frame, and appends the answers that are due then. It returns memory for the frame after the next.
 func (s *Scribe) write(spare []byte, due []answer) ([]byte, []answer, error) {
-	s.io.Lock()
-	defer s.io.Unlock()
+	s.io <- struct{}{}
+	defer func() { <-s.io }()
 	s.mu.Lock()
 	frame, rec, replaced := s.next, s.rec, len(s.older) == 0
 	if full := s.size.Load() >= MaxBytes; len(frame) == journal.HeadSize && (!full || !replaced) { // an empty frame may free a file

@@ -1,4 +1,4 @@
-// Package disktest is a disk in memory for the copies of tables, which a test can fill and damage.
+// Package disktest has disks in memory: one for the copies of tables, which a test can fill and damage, and one for a journal, which loses its power.
 package disktest
 
 import (

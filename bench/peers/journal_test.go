@@ -1,0 +1,92 @@
+package peers_test
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/bench/workload"
+	"github.com/sheaf-go/sheaf/entity"
+)
+
+// BenchmarkJournal is Ask with the setting state.journal, for a plain app and for an entity. SQLite has one transaction for all questions that wait.
+// An iteration takes a second for each.
+func BenchmarkJournal(b *testing.B) {
+	group, plain := openAccounts(b).inGroups(b), openAnswering(b, withJournal(b))
+	for _, x := range []struct {
+		name    string
+		callers int
+		ask     func(uint64) (int64, error)
+	}{{"callers=1", 1, plain}, {"callers=64", 64, plain}, {"callers=4096", 4096, plain}, {"entity, callers=1", 1, openEntities(b)}} {
+		b.Run(x.name, func(b *testing.B) { compareAnswers(b, x.callers, answerer{"sheaf", x.ask}, answerer{"sqlite-group", group}) })
+	}
+}
+
+func withJournal(b *testing.B) backend.Config {
+	state := backend.Local(b.TempDir())
+	state.Journal = true
+	return state
+}
+
+// Counter is an entity.
+type Counter struct{ N int64 }
+
+type increment struct{}
+
+func (increment) Answer(_ *entity.Turn, c *Counter) (int64, error) { c.N++; return c.N, nil }
+
+func openEntities(b *testing.B) func(uint64) (int64, error) {
+	p := openProducer(b, withJournal(b), entity.App[struct{ Counter *Counter }]("counters", entity.Answers[increment]()))
+	return func(key uint64) (int64, error) {
+		return entity.Ask(context.Background(), p.Producer, strconv.FormatUint(key, 10), increment{})
+	}
+}
+
+// BenchmarkAskBesideSource measures one caller who asks for any of a million keys, while a source changes these at full speed. pace is the rate of
+// the source, divided by its rate without the caller. An iteration takes four seconds with the caller, and four without.
+func BenchmarkAskBesideSource(b *testing.B) {
+	const keys, each = 1_000_000, 4 * time.Second
+	for _, journal := range []bool{false, true} {
+		b.Run(fmt.Sprint("journal=", journal), func(b *testing.B) {
+			ctx, state, app := context.Background(), backend.Local(b.TempDir()), workload.TallyApp()
+			app.Update = func(t *sheaf.Turn, s *workload.Tally, e workload.Event) error {
+				s.Add(e)
+				sheaf.Answer(t, s.Count)
+				return nil
+			}
+			state.Journal = journal
+			p := openProducer(b, state, app)
+			if _, err := p.in.Attach(ctx, "stream", workload.NewStream(workload.Uniform, keys).Source(ctx, math.MaxUint64, 0)); err != nil {
+				b.Fatal(err)
+			}
+			readIn := func(wait func()) float64 {
+				from, began := p.in.Status().Counts.Applied, time.Now()
+				wait()
+				return float64(p.in.Status().Counts.Applied-from) / time.Since(began).Seconds()
+			}
+			time.Sleep(each)
+			var took, alone, paces []float64
+			for asked := int64(0); b.Loop(); {
+				alone = append(alone, readIn(func() { time.Sleep(each) }))
+				paces = append(paces, readIn(func() {
+					took = append(took, askFor(b, each, 1, func(uint64) (int64, error) {
+						_, err := sheaf.Ask[int64](ctx, p.Producer, workload.Event{Key: workload.KeyOf(rand.Uint64N(keys))})
+						asked++
+						return asked, err
+					})...)
+				})/alone[len(alone)-1])
+			}
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(workload.Quantile(took, .5), "p50-ms")
+			b.ReportMetric(workload.Quantile(took, .99), "p99-ms")
+			b.ReportMetric(workload.Quantile(paces, .5), "pace")
+			b.ReportMetric(workload.Quantile(alone, .5)/1e6, "alone-M-events/s")
+		})
+	}
+}
