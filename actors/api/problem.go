@@ -21,7 +21,7 @@ type ProblemKind string
 // The kinds of problems.
 const (
 	ProblemStore       ProblemKind = "store"       // the store fails, is slow or full, or has lost objects
-	ProblemDisk        ProblemKind = "disk"        // the disk for the copies of tables fails or is full
+	ProblemDisk        ProblemKind = "disk"        // the disk for the copies of tables, or for the journal, fails or is full
 	ProblemSink        ProblemKind = "sink"        // a sink fails or hangs
 	ProblemLag         ProblemKind = "lag"         // a sink works, but keeps falling behind
 	ProblemCall        ProblemKind = "call"        // calls of entities to the outside fail, or a command waits for a program that knows it
