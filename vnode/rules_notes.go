@@ -78,8 +78,7 @@ func (x *noteRules) Noted(o *Outbox) {
 func (o *Outbox) describe(n *notes.Note) (size int) {
 	add := func(a Attempt, messages []byte, s *sends) {
 		if size += len(messages); len(messages) > 0 {
-			n.Messages = append(n.Messages, notes.Run{Captured: notes.Attempt{Term: a.Term, Number: a.Number}, Bytes: messages})
-			n.Earliest = int64(Millis(n.Earliest).Earlier(s.earliest))
+			n.Messages = append(n.Messages, notes.Run{Captured: notes.Attempt{Term: a.Term, Number: a.Number}, Earliest: int64(s.earliest), Bytes: messages})
 		}
 	}
 	for i := range o.groups {

@@ -25,15 +25,15 @@ func bytesOf(s *backend.SegmentRef) []byte {
 	return bytes.Repeat(s.ID[:], int(s.Size)/len(s.ID)+1)[:s.Size]
 }
 
-// hidden returns a field that a record shows only to the ledger, whose part the simulator plays.
-func hidden(rec *backend.Record, field string) reflect.Value {
+// ledgerField returns a field that a record shows only to the ledger, whose part the simulator plays.
+func ledgerField(rec *backend.Record, field string) reflect.Value {
 	return reflect.ValueOf(rec).Elem().FieldByName(field)
 }
 
 // host makes the segments readable that a new record of the ledger carries, if it has their bytes.
 func (w *world) host(rec *backend.Record) {
 	const carriedAt = 20 // in the object
-	carried := hidden(rec, "carried").Bytes()
+	carried := ledgerField(rec, "carried").Bytes()
 	for i := range rec.Segments {
 		ref := &rec.Segments[i]
 		if s := w.store.segments[ref.ID]; s != nil && s.host != ref.Host {
@@ -53,7 +53,7 @@ func (w *world) host(rec *backend.Record) {
 
 // trusts reports whether the creation of a record will succeed now, and its writer then reads no floor.
 func (w *world) trusts(rec *backend.Record) bool {
-	follows := hidden(rec, "afterHost").Bool() && !hidden(rec, "fence").Bool()
+	follows := ledgerField(rec, "afterHost").Bool() && !ledgerField(rec, "fence").Bool()
 	if w.mutation == anyRecordTrusted {
 		follows = w.store.truth[min(rec.Seq, uint64(len(w.store.truth)))-1].Writer == rec.Writer
 	}
@@ -73,7 +73,7 @@ func (w *world) remove(seq uint64) {
 		return
 	}
 	delete(w.store.records, seq)
-	if hidden(rec, "fence").Bool() && w.mutation != fencesCollected {
+	if ledgerField(rec, "fence").Bool() && w.mutation != fencesCollected {
 		w.count("fence emptied")
 		w.store.emptied[seq] = true
 	}

@@ -34,7 +34,7 @@ type dials struct {
 func (w *world) populate() {
 	w.placement = protocol.Placement{Settle: time.Duration(w.r.IntN(40)) * turn, Patience: time.Duration(1+w.r.IntN(100)) * turn}
 	w.choosy = w.chance(.3)
-	elastic := w.chance(.5)
+	elastic := w.chance(.5) && w.journal == nil
 	if elastic {
 		w.placement.ByZone = w.chance(.3)
 		w.instances += w.r.IntN(2)

@@ -185,6 +185,19 @@ const (
 	// A vnode keeps the answers of an activation that has ended, and gives them when the next one seals their positions (I20).
 	staleAnswers mutation = "answers of a try that is not sealed"
 
+	// A note has the events of sources, and not their positions (I22).
+	sourcesUnnoted mutation = "notes without positions of sources"
+	// After a crash, epochs go on without a source of which notes hold events (I22).
+	claimsUnheld mutation = "epochs that wait for no noted source"
+	// A note fits no capture but the one that was sealed before it (I22).
+	sealEndsNotes mutation = "seals that end all notes"
+	// A vnode writes notes while a capture of its last activation may still be sealed (I22).
+	notesAfterPanic mutation = "notes right after a panic"
+	// A restore takes the messages of a note that its slice has sealed (I22).
+	notedAgain mutation = "noted messages that were sealed"
+	// A note is written without the fold (I22).
+	unfoldedNotes mutation = "notes that no epoch can hold"
+
 	// The coordinator keeps a member that cannot use the store (I15).
 	storelessKept mutation = "members that need no store"
 	// The members keep a coordinator that cannot use the store (I15).
@@ -304,6 +317,12 @@ var mutations = []struct {
 	{staleMessages, []string{"I20"}, 0},
 	{staleSent, []string{"I20"}, 3},
 	{staleAnswers, []string{"I20"}, 0},
+	{sourcesUnnoted, []string{"I4/I5"}, 3},
+	{claimsUnheld, []string{"I4/I5"}, 14},
+	{sealEndsNotes, []string{"I22"}, 0},
+	{notesAfterPanic, []string{"I22"}, 1},
+	{notedAgain, []string{"I13"}, 4},
+	{unfoldedNotes, []string{"liveness"}, 7},
 	{storelessKept, []string{"I15"}, 93},
 	{storelessFollowed, []string{"I15"}, 5973},
 	{storelessJoins, []string{"I15"}, 57},

@@ -31,6 +31,9 @@ func (n *simVnode) emit(b *simBatch, e simEvent, try uint64) {
 	if n.outbox.EndTurn(true); m.sends() {
 		n.send(n.stale(m, staleSent))
 	}
+	if n.p.w.journal != nil {
+		n.tried = append(n.tried, m)
+	}
 	if m.N != 0 && try != 0 {
 		n.answers = append(n.answers, m)
 	}

@@ -71,7 +71,7 @@ func (c *tally) tooLittle(seeds int) error {
 	for _, kind := range []string{
 		"ahead", "cut", "dealt", "detach", "drained", "deeper", "prefetch", "in use", "migrated", "other log", "pin", "refused", "relist", "reopen", "revived", "resigned", "search", "segment", "sink", "stopped", "superseded", "twin", "yielded",
 		"new round", "left", "repair", "forgotten", "stalled lane", "handed over", "late restart", "swapped log", "source gone", "rested", "slept", "no segment", "passed", "sent",
-		"carried", "floor unread", "fence emptied",
+		"carried", "floor unread", "fence emptied", "answer by note", "note applied", "note lost", "source held", "fold failed",
 	} {
 		if c.byKind[kind] == 0 {
 			return fmt.Errorf("no schedule has %q: %s", kind, c.report(seeds))

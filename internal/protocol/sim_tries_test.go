@@ -14,10 +14,12 @@ import (
 
 // drawTry returns the number of a new try; 0 if the world breaks another rule, which has other effects to be found by.
 func (w *world) drawTry() uint64 {
-	if m := w.mutation; m != noMutation && m != staleMessages && m != staleSent && m != staleAnswers {
+	if m := w.mutation; w.journal == nil && m != noMutation && m != staleMessages && m != staleSent && m != staleAnswers {
 		return 0
 	}
-	w.oracle.tries++
+	if w.oracle.tries++; w.journal != nil && !w.quiet && w.chance(.003) {
+		return w.oracle.tries + unfoldable
+	}
 	return w.oracle.tries
 }
 
@@ -60,6 +62,7 @@ func (o *oracle) oneTry(r, prev *backend.Record, v vnode.ID, have *vnode.Slice[u
 	}
 	s := &o.vnodes[v]
 	o.eachMessage(r, v, prev.Tips[v], "sim", func(m simMessage) {
+		o.keeps(m)
 		s.tries[m.turn()] = m.Try
 		e, _ := o.w.event(cmp.Or(o.logs[m.Name], m.Name), m.N, m.At)
 		if s.drawn[e.key] += m.Try; e.deletes {

@@ -66,7 +66,7 @@ func (n *simVnode) wake() {
 // wakeAhead runs the wake-ups that are due by the time of the barriers. Unlike a real vnode it does so in any attempt, which is as safe.
 func (n *simVnode) wakeAhead(t *lane.Time) {
 	w, at := n.p.w, vnode.Millis(t.AtCuts())
-	if w.sends || n.view.Over || at <= n.view.Clock || n.slice.NextWake(at) > at {
+	if w.sends || w.journal != nil || n.view.Over || at <= n.view.Clock || n.slice.NextWake(at) > at {
 		return
 	}
 	if w.mutation != aheadKept {
@@ -125,6 +125,10 @@ func (o *oracle) sealedAlarm(r, prev *backend.Record, v vnode.ID, want *sealedVn
 		s.update(s.N)
 	}
 	got, found := have.Get(simKeys.Hash(k), k)
+	for found && o.w.journal != nil && s.N < got.N && (alarmAt(s.N) <= prev.Clock || prev.Over) { // each restore from notes runs those that are due
+		rung = append(rung, s.N)
+		s.update(s.N)
+	}
 	for found && o.w.events && !o.w.sends && s.N < got.N && alarmAt(s.N) <= r.Clock {
 		s.update(s.N)
 	}

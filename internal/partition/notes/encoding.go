@@ -26,9 +26,9 @@ func Append(b []byte, n *Note) []byte {
 	}
 	b = appendNumbers(appendText(b, n.Delta), uint64(len(n.Messages)))
 	for _, run := range n.Messages {
-		b = appendText(appendNumbers(b, run.Captured.Term, run.Captured.Number), run.Bytes)
+		b = appendText(appendNumbers(b, run.Captured.Term, run.Captured.Number, uint64(run.Earliest)), run.Bytes)
 	}
-	b = appendNumbers(b, uint64(n.Earliest), n.Types)
+	b = appendNumbers(b, n.Types)
 	binary.LittleEndian.PutUint32(b[at:], uint32(len(b)-at-4))
 	return b
 }
@@ -87,10 +87,10 @@ func (n *Note) read(r *varint.Reader) {
 		n.Times = append(n.Times, Time{string(r.Text()), int64(r.Uint())})
 	}
 	n.Delta = r.Text()
-	for range r.Count(3) {
-		n.Messages = append(n.Messages, Run{Attempt{r.Uint(), r.Uint()}, r.Text()})
+	for range r.Count(4) {
+		n.Messages = append(n.Messages, Run{Attempt{r.Uint(), r.Uint()}, int64(r.Uint()), r.Text()})
 	}
-	n.Earliest, n.Types = int64(r.Uint()), r.Uint()
+	n.Types = r.Uint()
 }
 
 func readSlice(r *varint.Reader) Slice {

@@ -53,7 +53,6 @@ type Note struct {
 	Times     []Time     // all that no record has yet
 	Delta     []byte
 	Messages  []Run
-	Earliest  int64  // no event that the messages send holds the time before this; 0 for none
 	Types     uint64 // with messages: stands for their types
 }
 
@@ -72,6 +71,7 @@ type Time struct {
 // Run is a part of an outbox. Its first message names its output.
 type Run struct {
 	Captured Attempt // of the first capture that holds it; zero if none does
+	Earliest int64   // no event that it sends holds the time before this; 0 for none
 	Bytes    []byte
 }
 

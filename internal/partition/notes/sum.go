@@ -36,14 +36,13 @@ func (s *Sum) Add(n *Note, tip Slice, r Repairs) {
 	for i := 0; i < len(n.Times) && n.Version >= r.Newest; i++ { // they would undo a repair of the time
 		s.Times[n.Times[i].Name] = n.Times[i].At
 	}
-	had := len(s.Messages)
 	for _, run := range n.Messages {
-		if !n.sealed(run, tip) {
-			s.Messages = append(s.Messages, run.Bytes...)
+		if n.sealed(run, tip) {
+			continue
 		}
-	}
-	if len(s.Messages) > had && n.Earliest != 0 && (s.Earliest == 0 || n.Earliest < s.Earliest) {
-		s.Earliest = n.Earliest
+		if s.Messages = append(s.Messages, run.Bytes...); run.Earliest != 0 && (s.Earliest == 0 || run.Earliest < s.Earliest) {
+			s.Earliest = run.Earliest
+		}
 	}
 }
 
