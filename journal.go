@@ -41,11 +41,19 @@ func journalOf(ctx context.Context, c backend.Config, l *backend.Ledger, newest 
 	}
 	types := messageTypes(p)
 	if found.Types != 0 && found.Types != types { // no record knows of these messages, so none has checked their types
-		return j, nil, errors.Join(fmt.Errorf("%w, with messages of a program that has other outputs or events: start that program once, and close it",
-			backend.ErrJournal), files.Close())
+		return j, nil, errors.Join(fmt.Errorf("%w, with messages of a program that sends other events or has other outputs (%s): "+
+			"start that program once, and close it", backend.ErrJournal, outputNames(newest)), files.Close())
 	}
 	j.scribe = scribe.New(files, found, newest, types, c.Journal)
 	return j, newest, nil
+}
+
+func outputNames(rec *backend.Record) string {
+	var names []string
+	for i := range rec.Outputs {
+		names = append(names, rec.Outputs[i].Name)
+	}
+	return fmt.Sprintf("the store has %q", names)
 }
 
 // messageTypes returns a number that stands for the outputs of a program, and for the events that its keys send.

@@ -88,7 +88,7 @@ func peek[E, S any](j *job, in *sheaf.Instance[string, E, S], ask func(context.C
 	if j.local == nil || j.trial {
 		return
 	}
-	returns, last := j.returns.Load(), j.draw(400)
+	returns, last := j.returns.Load(), j.draw(150)
 	for caller := range 2 {
 		j.keepTrying("peek", func() error {
 			producer, err := in.Producer(j.p.ctx, fmt.Sprint("peek", caller))

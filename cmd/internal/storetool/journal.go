@@ -47,6 +47,14 @@ func (j *journalState) String() string {
 	return fmt.Sprintf("has %s notes that no epoch has sealed", cli.Count(int64(j.Notes)))
 }
 
+// asLost names a journal that a command drops.
+func (j *journalState) asLost() string {
+	if j.Error != "" {
+		return "the journal, which could not be read"
+	}
+	return fmt.Sprintf("the journal with %s notes that no epoch has sealed", cli.Count(int64(j.Notes)))
+}
+
 const aboutDropJournal = `Gives up the journal of a store, if that is damaged or no program can seal it. The store goes back to its newest epoch: events
 that were answered since are lost, and sources are read again from their cuts. Stop the program first.`
 
@@ -70,7 +78,7 @@ func dropJournal(args []string, s cli.Streams) error {
 			if err != nil {
 				return err
 			}
-			return report(c, j, fmt.Sprintf("%s the journal, and %s epoch %d\nthe journal %v", c.did("dropped", "drop"), c.did("kept", "keep"), s.Newest.Epoch, j))
+			return report(c, j, fmt.Sprintf("%s %s, and %s epoch %d", c.did("dropped", "drop"), j.asLost(), c.did("kept", "keep"), s.Newest.Epoch))
 		})
 	})
 }

@@ -8,7 +8,7 @@ func Program() cli.Program {
 	return cli.Program{
 		Name: "sheaf",
 		About: "Sheaf shows, backs up and repairs the store of any program that uses Sheaf. The program may run meanwhile,\n" +
-			"except for restore, rollback, rescale, import, upgrade and adopt.",
+			"except for restore, rollback, rescale, import, upgrade, adopt and drop-journal.",
 		Commands: []cli.Command{
 			{Name: "status", Short: "show a running cluster, by the URL of its monitor", Run: status},
 			{Name: "inspect", Short: "show what the newest record of a store says", Run: inspect},

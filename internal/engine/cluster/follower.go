@@ -34,6 +34,7 @@ type follower struct {
 	began       time.Time
 	timer       *time.Timer
 	blocked     string          // problem that the coordinator last reported
+	withheld    bool            // blocked is not reported yet
 	early       *wire.Heartbeat // newest heartbeat of an instance that is not the coordinator by the newest known record
 	hints       string          // instance that last named a record unknown here
 
@@ -124,6 +125,9 @@ func (f *follower) Receive(ctx actor.Context) {
 		if time.Since(f.asked) >= lookForRepair && f.process.Problems().RepairExpected() {
 			f.asked = time.Now()
 			f.carry(ctx, f.rules.Doubt())
+		}
+		if f.withheld {
+			f.noteBlocked(f.blocked)
 		}
 		f.look(ctx)
 		f.in.Repeat()
@@ -237,10 +241,11 @@ const beAdmitted = "be admitted by who coordinates"
 
 // noteBlocked reports a problem of the coordinator as one of this instance too.
 func (f *follower) noteBlocked(why string) {
+	f.withheld = why != "" && f.process.Scribe() != nil && f.now() < local.TellAfter // the program is about to attach the sources of its notes
 	switch {
 	case why == "" && f.blocked != "":
 		f.process.Problems().Fine(gatherMembers)
-	case why != "":
+	case why != "" && !f.withheld:
 		f.process.Problems().Failed(api.ProblemSeal, gatherMembers, errors.New(why))
 	}
 	f.blocked = why

@@ -24,6 +24,7 @@ type overrun struct {
 
 // checkCopy returns an error if a reader's position is not one of the history that the store has. Otherwise the reader enters the newest term.
 func (f *Feed[E]) checkCopy(ctx context.Context, l *ledger, at uint64) error {
+	at = max(at, f.cfg.Noted())
 	err := f.checkTerms(ctx, l, at)
 	if err == nil {
 		err = f.checkOverrun(ctx, l.newest, at)

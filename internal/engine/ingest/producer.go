@@ -151,8 +151,8 @@ func (p *Producer[K, E]) awaitRoom(ctx context.Context, pause time.Duration, nex
 	why := func() string { return cmp.Or(p.admission.limit(), "a late epoch") }
 	wait := p.process.Problems().LongWait(api.ProblemWaiting, "send to producer "+p.name)
 	defer wait.End()
-	for ; pause > 0 && p.refuses() == nil; pause = next() {
-		if err := p.news.Await(ctx, &p.mu, pause); err != nil {
+	for began := time.Now(); pause > 0 && p.refuses() == nil; pause = next() {
+		if err := cmp.Or(p.news.Await(ctx, &p.mu, pause), p.process.Scribe().Stalled(began)); err != nil {
 			return fmt.Errorf("it waits for %s: %w", why(), err)
 		}
 		wait.GoesOn(why)

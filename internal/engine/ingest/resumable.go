@@ -136,7 +136,7 @@ func (r *Resumable[E]) take(e E, position uint64) {
 
 // admit waits until an event is within the limit, and releases the lock meanwhile.
 func (r *Resumable[E]) admit(ctx context.Context) error {
-	for {
+	for began := (time.Time{}); ; {
 		switch {
 		case r.open.Err() != nil:
 			return context.Cause(r.open)
@@ -148,9 +148,11 @@ func (r *Resumable[E]) admit(ctx context.Context) error {
 			return context.Cause(ctx)
 		case wire.BytesOf[E](len(r.events))+r.payload < r.limit:
 			return nil
+		case began.IsZero():
+			began = time.Now()
 		}
 		r.coordinator.Tell(wire.Hurry{})
-		if err := r.news.Await(ctx, &r.mu, local.RepeatAfter); err != nil {
+		if err := cmp.Or(r.news.Await(ctx, &r.mu, local.RepeatAfter), r.process.Scribe().Stalled(began)); err != nil {
 			return err
 		}
 	}

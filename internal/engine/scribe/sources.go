@@ -15,6 +15,16 @@ func (s *Scribe) Holds(rec *backend.Record, source string) bool {
 	return s.claims.Hold(source, cut.At, rec.Assignment.Version)
 }
 
+// Claim returns the highest position of a source that notes hold; 0 if they hold no unsealed event of it. The scribe may be nil.
+func (s *Scribe) Claim(source string) uint64 {
+	if s == nil {
+		return 0
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.claims.Of(source)
+}
+
 // FallsShort says whether the reader of a source has given up on events that vnodes have. If notes hold some that are not sealed, it returns why epochs wait.
 func (s *Scribe) FallsShort(source, log string, short bool) error {
 	s.mu.Lock()

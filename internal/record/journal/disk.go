@@ -84,7 +84,10 @@ func syncNames(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-func (d directory) Remove() error { return os.RemoveAll(string(d)) }
+// Remove leaves the files of others alone.
+func (d directory) Remove() error {
+	return errors.Join(os.Remove(d.path("0")), os.Remove(d.path("1")), os.Remove(d.path("lock")), os.Remove(string(d)))
+}
 
 // Hold waits for the lock. It is not that of the store, which a look of Held would keep from a program that starts.
 func (d directory) Hold() (io.Closer, error) {

@@ -88,7 +88,7 @@ func objectOf(file int) string { return folder + "/" + strconv.Itoa(file) }
 
 // damage returns the error for a journal that lacks something.
 func damage(err error) error {
-	return fmt.Errorf("%w: put the journal back; or run sheaf drop-journal, which gives up the answers since the last epoch", err)
+	return fmt.Errorf("%w: put back the files of the journal as they were at the crash; or run sheaf drop-journal, which gives up the answers since the last epoch", err)
 }
 
 func corrupt(file int, format string, args ...any) error {
@@ -153,7 +153,12 @@ func checkFrames(all []frame, rec *backend.Record) error {
 		}
 	}
 	if last.record > rec.Seq || last.epoch > rec.Epoch {
-		return corrupt(last.file, "it follows record %d with epoch %d, and the ledger ends with record %d and epoch %d", last.record, last.epoch, rec.Seq, rec.Epoch)
+		return fmt.Errorf("the ledger ends with record %d and epoch %d, and the journal follows epoch %d: %w: put back the ledger's records; or run "+
+			"sheaf drop-journal, which gives up all epochs and answers after epoch %[2]d", rec.Seq, rec.Epoch, last.epoch, missingRecord(max(last.record, rec.Seq+1)))
 	}
 	return nil
+}
+
+func missingRecord(seq uint64) error {
+	return &backend.MissingError{Object: layout.Record(seq), NamedBy: objectOf(0)}
 }

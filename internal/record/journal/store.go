@@ -23,6 +23,24 @@ func IDOf(rec *backend.Record) uint64 { return hidden.Of(rec).ID }
 // Leave makes a new record one of a store without a journal.
 func Leave(n *backend.Record) { *hidden.Of(n) = layout.Journal{} }
 
+// CheckLedger returns an error if a place has the files of a journal and no ledger. A new store would take their place. The disk may be nil.
+func CheckLedger(ctx context.Context, d Disk, objects backend.Objects) error {
+	if d == nil {
+		return nil
+	}
+	f, err := d.Open("0", false)
+	if err != nil {
+		return nil //nolint:nilerr // if a record names the journal, Open reports it
+	}
+	start := make([]byte, len(magic))
+	if _, _ = f.ReadAt(start, 0); f.Close() == nil && string(start) == magic {
+		if _, _, err := backend.OpenReader(ctx, objects); errors.Is(err, backend.ErrEmpty) {
+			return fmt.Errorf("%w: put the ledger back; or to begin a new store, remove the folder %s", missingRecord(0), folder)
+		}
+	}
+	return nil
+}
+
 // Begin gives a store a journal, and returns the record that says so. The caller has the store to itself.
 func Begin(ctx context.Context, d Disk, l *backend.Ledger, writer vnode.Member, newest *backend.Record) (*backend.Record, error) {
 	id := rand.Uint64() | 1

@@ -84,10 +84,10 @@ type UnreadError struct {
 func (e *UnreadError) Error() string {
 	what := fmt.Sprintf("attach it again, with log %q", e.Log)
 	if e.Attached {
-		what = "it is attached, but does not bring them again: mend its log"
+		what = "it is attached, but does not bring them again: mend its log, as the other problems in Status say"
 	}
 	return fmt.Sprintf("no epoch is sealed without source %q, since answers in the journal have seen its unsealed events: %s; "+
-		"or run the program without it, and give it up with sheaf forget-source or Instance.ForgetSource, which keeps those events", e.Source, what)
+		"if the log is lost, run the program without it and use sheaf forget-source or Instance.ForgetSource, which gives up its other unsealed events", e.Source, what)
 }
 
 // Unattached returns an error for a source that has a claim and no reader; nil if there is none.

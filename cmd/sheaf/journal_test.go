@@ -1,0 +1,150 @@
+package main_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+)
+
+type counting = sheaf.Instance[string, string, int64]
+
+// openWithJournal opens a counter that answers with its count.
+func openWithJournal(ctx context.Context, dir string) (*counting, error) {
+	cfg, app := sheaf.Config{State: backend.Local(dir), Epoch: time.Hour}, counter[string]()
+	cfg.State.Journal = true
+	app.Update = func(t *sheaf.Turn, n *int64, _ string) error { *n++; sheaf.Answer(t, *n); return nil }
+	return sheaf.Open(ctx, cfg, app)
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// answered opens a state, and asks for some keys. The end of the test, or the function, ends the instance as a crash does.
+func answered(t *testing.T, dir string, keys ...string) (crash func()) {
+	t.Helper()
+	in, err := openWithJournal(t.Context(), dir)
+	must(t, err)
+	crash = func() {
+		ctx, cancel := context.WithCancel(context.Background())
+		cancel()
+		_ = in.Close(ctx)
+	}
+	t.Cleanup(crash)
+	p, err := in.Producer(t.Context(), "test")
+	for _, key := range keys {
+		must(t, err)
+		_, err = sheaf.Ask[int64](t.Context(), p, key)
+	}
+	must(t, err)
+	return crash
+}
+
+// crashedState returns a state in which ann has the count 1 in an epoch, and three notes follow.
+func crashedState(t *testing.T) string {
+	t.Helper()
+	for range 20 { // on a busy machine an epoch may come first
+		dir := makeState(t, counter[string](), "ann")
+		answered(t, dir, "ann", "first mark", "ann")()
+		if strings.Contains(says(t, "inspect --state "+dir), "has 3 notes") {
+			return dir
+		}
+	}
+	t.Fatal("no crash has left three notes")
+	return ""
+}
+
+func TestCommandsBesideAJournalSeeEveryAnswer(t *testing.T) {
+	t.Parallel()
+	state, dir := makeState(t, counter[string](), "ann"), t.TempDir()
+	answered(t, state, "ann", "ann")
+	says(t, "backup --state "+state+" --to "+dir+"/backups")
+	says(t, "restore --from "+dir+"/backups --state "+dir+"/restored")
+	says(t, "get ann --state "+dir+"/restored", `"state":3`)
+	says(t, "verify --state "+state)
+	call(t, "drop-journal", "--state", state).want(t, 1)
+}
+
+func TestCommandsOnACrashedStoreKeepItsAnswers(t *testing.T) {
+	t.Parallel()
+	state, dir := crashedState(t), t.TempDir()
+	for _, line := range []string{"backup --to " + dir + "/b", "fork --to " + dir + "/f", "export", "get ann", "pin --name p", "rescale --vnodes 7"} {
+		call(t, append(strings.Fields(line), "--state", state)...).want(t, 1, "journal", "start the program once")
+	}
+	says(t, "get ann --epoch 1 --state "+state, `"state":1`)
+	says(t, "verify --state "+state)
+	says(t, "gc --state "+state)
+	says(t, "drop-journal --dry-run --state "+state, "3 notes")
+
+	back := t.TempDir()
+	must(t, os.CopyFS(back, os.DirFS(state)))
+	call(t, "rollback", "--epoch", "1", "--state", back).want(t, 0, "dropped the journal", "3 notes")
+	says(t, "get ann --state "+back, `"state":1`)
+
+	answered(t, state)
+	says(t, "get ann --state "+state, `"state":3`)
+}
+
+func TestJournalWithoutALedgerIsNoEmptyStore(t *testing.T) {
+	t.Parallel()
+	state, away := crashedState(t), filepath.Join(t.TempDir(), "ledger")
+	must(t, os.Rename(state+"/ledger", away))
+	if _, err := openWithJournal(t.Context(), state); !errors.As(err, new(*backend.MissingError)) {
+		t.Fatalf("got %v, want the ledger missing", err)
+	}
+	must(t, errors.Join(os.RemoveAll(state+"/ledger"), os.Rename(away, state+"/ledger")))
+	answered(t, state)
+	says(t, "get ann --state "+state, `"state":3`)
+}
+
+func TestDamageOfAJournalIsNamed(t *testing.T) {
+	t.Parallel()
+	whole, other := crashedState(t), crashedState(t)
+	rewrite := func(change func(b []byte) []byte) func(string) error {
+		return func(dir string) error {
+			b, err := os.ReadFile(dir + "/journal/0")
+			return errors.Join(err, os.WriteFile(dir+"/journal/0", change(b), 0o600))
+		}
+	}
+	for name, c := range map[string]struct {
+		damage  func(dir string) error
+		missing bool
+	}{
+		"no folder":      {func(dir string) error { return os.RemoveAll(dir + "/journal") }, true},
+		"no second file": {func(dir string) error { return os.Remove(dir + "/journal/1") }, true},
+		"empty file":     {damage: rewrite(func([]byte) []byte { return nil })},
+		"short file":     {damage: rewrite(func(b []byte) []byte { return b[:bytes.Index(b, []byte("first mark"))] })},
+		"no frames":      {damage: rewrite(func(b []byte) []byte { clear(b[4096:]); return b })},
+		"changed frame":  {damage: rewrite(func(b []byte) []byte { return bytes.Replace(b, []byte("first mark"), []byte("first mask"), 1) })},
+		"another store's": {damage: func(dir string) error {
+			return errors.Join(os.RemoveAll(dir+"/journal"), os.CopyFS(dir+"/journal", os.DirFS(other+"/journal")))
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := filepath.Join(t.TempDir(), "state")
+			must(t, os.CopyFS(dir, os.DirFS(whole)))
+			must(t, c.damage(dir))
+			_, err := openWithJournal(t.Context(), dir)
+			_, missing := errors.AsType[*backend.MissingError](err)
+			if _, corrupt := errors.AsType[*backend.CorruptError](err); missing != c.missing || corrupt == c.missing {
+				t.Fatalf("got %v, want damage; missing: %v", err, c.missing)
+			}
+			call(t, "verify", "--state", dir).want(t, 1, "journal/", "drop-journal")
+			call(t, "export", "--state", dir).want(t, 1, "journal/")
+			says(t, "drop-journal --state "+dir, "kept epoch 1")
+			answered(t, dir, "ann")
+			says(t, "get ann --state "+dir, `"state":2`)
+		})
+	}
+}
