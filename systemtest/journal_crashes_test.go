@@ -39,21 +39,20 @@ func TestAnswersHoldThroughPowerLosses(t *testing.T) {
 			m.sync = disktest.After(2 * time.Millisecond)
 			for range 12 {
 				m.cfg.State.Journal, m.cfg.State.Memory = chance.IntN(5) > 0, backend.Size(chance.IntN(2)<<20)
-				in, done := m.start(announcing(sink)), make(chan error)
+				in, ended := m.start(announcing(sink)), make(chan struct{})
 				log := &script{events: serials(0, length), log: "log", chunk: 10, every: time.Millisecond, live: true}
-				if !m.cfg.State.Journal { // every answer needs an epoch, and that the log
+				if m.cfg.State.Journal {
+					go func() {
+						defer close(ended)
+						_ = askAll(t.Context(), in, log, book.all(), book.enter) // until the crash
+					}()
+				} else { // its first questions would wait for the log
 					attach(t, in, "log", log)
+					close(ended)
 				}
-				go func() {
-					if !m.cfg.State.Journal {
-						done <- nil
-						return
-					}
-					done <- askAll(t.Context(), in, log, book.all(), book.enter)
-				}()
 				quiet(time.Duration(chance.IntN(100_000)) * time.Microsecond)
 				m.losePower(in)
-				<-done
+				<-ended
 			}
 			m.cfg.State.Journal = true
 			want := book.finish(m.start(announcing(sink)), length)

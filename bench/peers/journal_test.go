@@ -24,7 +24,9 @@ func BenchmarkJournal(b *testing.B) {
 		callers int
 		ask     func(uint64) (int64, error)
 	}{{"callers=1", 1, plain}, {"callers=64", 64, plain}, {"callers=4096", 4096, plain}, {"entity, callers=1", 1, openEntities(b)}} {
-		b.Run(x.name, func(b *testing.B) { compareAnswers(b, x.callers, answerer{"sheaf", x.ask}, answerer{"sqlite-group", group}) })
+		b.Run(x.name, func(b *testing.B) {
+			compareAnswers(b, x.callers, answerer{"sheaf", x.ask}, answerer{"sqlite-group", group})
+		})
 	}
 }
 

@@ -124,7 +124,7 @@ func TestDamageOfAJournalIsNamed(t *testing.T) {
 		"no folder":      {func(dir string) error { return os.RemoveAll(dir + "/journal") }, true},
 		"no second file": {func(dir string) error { return os.Remove(dir + "/journal/1") }, true},
 		"empty file":     {damage: rewrite(func([]byte) []byte { return nil })},
-		"short file":     {damage: rewrite(func(b []byte) []byte { return b[:bytes.Index(b, []byte("first mark"))] })},
+		"short file":     {damage: rewrite(func(b []byte) []byte { return b[:4096+100] })},
 		"no frames":      {damage: rewrite(func(b []byte) []byte { clear(b[4096:]); return b })},
 		"changed frame":  {damage: rewrite(func(b []byte) []byte { return bytes.Replace(b, []byte("first mark"), []byte("first mask"), 1) })},
 		"another store's": {damage: func(dir string) error {

@@ -28,7 +28,7 @@ type Noted func(rec *backend.Record, source string) bool
 type notedDoor = hidden.Value[Noted]
 
 func newUnreadSources(limits *CoordinatorLimits) *unreadSources {
-	u := &unreadSources{wait: limits.Unread, since: map[string]time.Duration{}, noted: *hidden.Of(limits), held: map[string]bool{}}
+	u := &unreadSources{wait: limits.Unread, since: map[string]time.Duration{}, noted: *hidden.Of(&limits.notedDoor), held: map[string]bool{}}
 	if u.noted == nil {
 		u.noted = func(*backend.Record, string) bool { return false }
 	}

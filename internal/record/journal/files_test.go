@@ -106,10 +106,11 @@ func TestSyncedFramesOutliveEveryCrash(t *testing.T) {
 			if len(found) > 0 {
 				synced = max(synced, found[len(found)-1])
 			}
-			for older, turned := synced, false; err == nil; {
+			for older := synced; err == nil; {
 				if chance.IntN(4) == 0 {
 					sealed = synced
 				}
+				var turned bool
 				if turned, err = w.write(synced+1, make([]byte, chance.IntN(1<<(8+chance.IntN(13)))), sealed >= older); err == nil {
 					synced++
 				}
