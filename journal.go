@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/zeebo/xxh3"
-
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/engine/scribe"
@@ -31,7 +29,7 @@ func journalOf(ctx context.Context, c backend.Config, l *backend.Ledger, newest 
 	}
 	j.disk, j.ledger = storehook.Journal(ctx, c), l
 	if journal.IDOf(newest) == 0 {
-		if newest, err = journal.Begin(ctx, j.disk, l, lifecycle.NewWriter("journal"), newest); err != nil {
+		if newest, err = journal.Begin(ctx, j.disk, l, lifecycle.NewWriter("journal"), newest, p); err != nil {
 			return j, nil, err
 		}
 	}
@@ -39,35 +37,11 @@ func journalOf(ctx context.Context, c backend.Config, l *backend.Ledger, newest 
 	if err != nil {
 		return j, nil, err
 	}
-	types := messageTypes(p)
-	if found.Types != 0 && found.Types != types { // no record knows of these messages, so none has checked their types
-		return j, nil, errors.Join(fmt.Errorf("%w, with messages of a program that sends other events or has other outputs (%s): "+
-			"start that program once, and close it", backend.ErrJournal, outputNames(newest)), files.Close())
+	if newest, err = found.Admit(ctx, l, lifecycle.NewWriter("journal"), newest, p); err != nil {
+		return j, nil, errors.Join(err, files.Close())
 	}
-	j.scribe = scribe.New(files, found, newest, types, c.Journal)
+	j.scribe = scribe.New(files, found, newest, journal.TypesOf(p), c.Journal)
 	return j, newest, nil
-}
-
-func outputNames(rec *backend.Record) string {
-	var names []string
-	for i := range rec.Outputs {
-		names = append(names, rec.Outputs[i].Name)
-	}
-	return fmt.Sprintf("the store has %q", names)
-}
-
-// messageTypes returns a number that stands for the outputs of a program, and for the events that its keys send.
-func messageTypes(p backend.Program) uint64 {
-	var text []byte
-	for _, o := range p.Outputs {
-		if !o.Result {
-			text = fmt.Appendf(text, "%q %q ", o.Name, o.Shape)
-		}
-	}
-	if p.Sends {
-		text = append(text, p.EventShape...)
-	}
-	return xxh3.Hash(text) | 1
 }
 
 // close closes the files. If it is to end the journal and epochs have replaced all notes, the store then has none.

@@ -18,7 +18,7 @@ func packJournal(j *layout.Journal) *recordpb.Journal {
 	if j.ID == 0 {
 		return nil
 	}
-	m := &recordpb.Journal{Id: j.ID}
+	m := &recordpb.Journal{Id: j.ID, Sends: j.Sent.Sends, EventShape: j.Sent.Shape}
 	for _, source := range slices.Sorted(maps.Keys(j.Forgotten)) {
 		m.Forgotten = append(m.Forgotten, &recordpb.Forgotten{Source: source, Seq: j.Forgotten[source]})
 	}
@@ -26,7 +26,7 @@ func packJournal(j *layout.Journal) *recordpb.Journal {
 }
 
 func unpackJournal(m *recordpb.Journal) layout.Journal {
-	j := layout.Journal{ID: m.GetId()}
+	j := layout.Journal{ID: m.GetId(), Sent: layout.SentType{Sends: m.GetSends(), Shape: m.GetEventShape()}}
 	for _, f := range m.GetForgotten() {
 		if j.Forgotten == nil {
 			j.Forgotten = map[string]uint64{}

@@ -43,6 +43,20 @@ func TestReaderOfAFeedThatHasEndedNoticesARollback(t *testing.T) {
 	})
 }
 
+func TestMissingParcelDoesNotHideARestoreFromSettle(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T, s *store) {
+		u := newUpstream(t)
+		u.emitUpTo(100)
+		archive := newStore(t)
+		u.backUp(archive.objects, 0)
+		closeAll(t, u.readToTheEnd(s, 200))
+		u.store, _ = archive.restored(0)
+		valueOf(0, u.objects.Delete(t.Context(), u.keys("parcel/")[0]))(t)
+		wantFeedError(t, u.followedBy(s).Settle(t.Context()), `--cut "first=100"`)
+	})
+}
+
 func TestReaderOfAFeedThatHasEndedDoesNotNeedTheOtherStore(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {

@@ -328,8 +328,38 @@ func TestProgramsThatCannotSealAJournalRefuseIt(t *testing.T) {
 		wantError(t, "another backend", err, backend.ErrJournal)
 		_, err = m.tryStart(answering())
 		wantError(t, "a program without the output", err, backend.ErrJournal)
-		closeAll(t, m.start(announcing(sink)))
+		grown := announcing(sink)
+		grown.Sends, grown.Outputs = true, append(grown.Outputs, sheaf.NewOutput[string]("new").To(&memory{}))
+		closeAll(t, m.start(grown))
 		wantEachOnce(t, sink.all, []string{"a 1", "a 2"})
+	})
+}
+
+func TestSentEventsOfANoteNeedAProgramThatSends(t *testing.T) {
+	t.Parallel()
+	onMachine(t, 1, func(t *testing.T, m *machine) {
+		in := m.start(answering())
+		answerTwice(t, in)
+		m.losePower(in)
+		app := answering()
+		update := app.Update
+		app.Sends, app.Update = true, func(turn *sheaf.Turn, s *int64, e event) error {
+			if e.Key == "a" {
+				sheaf.Send(turn, event{Key: "b", Add: 5})
+			}
+			return update(turn, s, e)
+		}
+		in = m.start(app)
+		p := producer(t, in, "p")
+		m.faults.Crash()
+		wantAnswer(t, p, event{Key: "a", Add: 1}, 3)
+		m.losePower(in)
+
+		_, err := m.tryStart(answering())
+		wantError(t, "a program that does not send", err, backend.ErrJournal)
+		in = m.start(app)
+		settle(t, in)
+		wantTallies(t, "with one that does", live(t, in), map[string]int64{"a": 3, "b": 5})
 	})
 }
 

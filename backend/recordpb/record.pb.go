@@ -360,7 +360,9 @@ func (x *Record) GetJournal() *Journal {
 type Journal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"`
-	Forgotten     []*Forgotten           `protobuf:"bytes,2,rep,name=forgotten,proto3" json:"forgotten,omitempty"` // by source
+	Forgotten     []*Forgotten           `protobuf:"bytes,2,rep,name=forgotten,proto3" json:"forgotten,omitempty"`                     // by source
+	Sends         bool                   `protobuf:"varint,3,opt,name=sends,proto3" json:"sends,omitempty"`                            // the keys of the program that writes it send events
+	EventShape    string                 `protobuf:"bytes,4,opt,name=event_shape,json=eventShape,proto3" json:"event_shape,omitempty"` // of these
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -407,6 +409,20 @@ func (x *Journal) GetForgotten() []*Forgotten {
 		return x.Forgotten
 	}
 	return nil
+}
+
+func (x *Journal) GetSends() bool {
+	if x != nil {
+		return x.Sends
+	}
+	return false
+}
+
+func (x *Journal) GetEventShape() string {
+	if x != nil {
+		return x.EventShape
+	}
+	return ""
 }
 
 // A source that was forgotten since the last seal.
@@ -2222,10 +2238,13 @@ const file_record_proto_rawDesc = "" +
 	"\x04sent\x18\x1c \x01(\v2\x16.sheaf.backend.v1.SentR\x04sent\x12\x18\n" +
 	"\asettled\x18\x1d \x01(\x12R\asettled\x12,\n" +
 	"\x05marks\x18( \x03(\v2\x16.sheaf.backend.v1.MarkR\x05marks\x123\n" +
-	"\ajournal\x18- \x01(\v2\x19.sheaf.backend.v1.JournalR\ajournal\"T\n" +
+	"\ajournal\x18- \x01(\v2\x19.sheaf.backend.v1.JournalR\ajournal\"\x8b\x01\n" +
 	"\aJournal\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x129\n" +
-	"\tforgotten\x18\x02 \x03(\v2\x1b.sheaf.backend.v1.ForgottenR\tforgotten\"5\n" +
+	"\tforgotten\x18\x02 \x03(\v2\x1b.sheaf.backend.v1.ForgottenR\tforgotten\x12\x14\n" +
+	"\x05sends\x18\x03 \x01(\bR\x05sends\x12\x1f\n" +
+	"\vevent_shape\x18\x04 \x01(\tR\n" +
+	"eventShape\"5\n" +
 	"\tForgotten\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"*\n" +

@@ -115,7 +115,7 @@ func (j *job) checkAnswer(returns int32, ask func() (string, answer, error)) err
 	before := maps.Clone(d.shown)
 	d.mu.Unlock()
 	key, got, err := ask()
-	if errors.Is(err, sheaf.ErrAnswerLost) {
+	if errors.Is(err, sheaf.ErrAnswerLost) && j.p.instance().Status().Counts.Slices <= uint64(j.vnodes) { // only a vnode that restarts may lose one
 		j.failf("%s: %v", j.p.name, err)
 	}
 	if err != nil {

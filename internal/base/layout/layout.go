@@ -90,4 +90,11 @@ func IsUnnamed(ctx context.Context, key string) bool { return ctx.Value(unnamedK
 type Journal struct {
 	ID        uint64            // in each of its frames; 0 if the store has none
 	Forgotten map[string]uint64 // the records that have forgotten sources since the last seal; never changed in place
+	Sent      SentType          // of the newest program that has opened it
+}
+
+// SentType says whether the keys of a program send events, and of which shape.
+type SentType struct {
+	Sends bool
+	Shape string
 }

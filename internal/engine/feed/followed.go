@@ -81,8 +81,11 @@ func (all *Followed[E]) CatchUp(ctx context.Context, await Await, flush func(con
 				return fmt.Errorf("source %q is sealed up to %d of %d: %w", source, cut.At, to.At, err)
 			}
 		}
+		missed := "" // the other app may have moved what a look misses
 		final := func(err error) bool {
-			return errors.As(err, new(*api.FeedError)) || errors.Is(err, backend.ErrClosed) || parcel.Damaged(err)
+			again := err.Error() == missed
+			missed = err.Error()
+			return errors.As(err, new(*api.FeedError)) || errors.Is(err, backend.ErrClosed) || parcel.Damaged(err) && again
 		}
 		_, err = backoff.Retry(ctx, final, func() (*ledger, error) { return f.checkSealed(ctx, cut.At) })
 		if isUndone(err) || err != nil && ctx.Err() != nil { // it has come that far with other messages, or that is not known

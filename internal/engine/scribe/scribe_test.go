@@ -29,7 +29,7 @@ func newScribe(t *testing.T) (*scribe.Scribe, *backend.Record) {
 	ledger, rec, err := backend.OpenLedger(t.Context(), store.Objects(), backend.Identity{App: "test", Capacity: 1, KeyCodec: "k", StateCodec: "s"})
 	must(t, err)
 	disk := journal.Beside(t.TempDir())
-	rec, err = journal.Begin(t.Context(), disk, ledger, vnode.Member{Instance: "test"}, rec)
+	rec, err = journal.Begin(t.Context(), disk, ledger, vnode.Member{Instance: "test"}, rec, backend.Program{})
 	must(t, err)
 	files, found, err := journal.Open(disk, rec)
 	must(t, err)

@@ -42,13 +42,13 @@ func CheckLedger(ctx context.Context, d Disk, objects backend.Objects) error {
 }
 
 // Begin gives a store a journal, and returns the record that says so. The caller has the store to itself.
-func Begin(ctx context.Context, d Disk, l *backend.Ledger, writer vnode.Member, newest *backend.Record) (*backend.Record, error) {
+func Begin(ctx context.Context, d Disk, l *backend.Ledger, writer vnode.Member, newest *backend.Record, p backend.Program) (*backend.Record, error) {
 	id := rand.Uint64() | 1
 	if err := create(d, id, newest); err != nil {
 		return nil, fmt.Errorf("make the journal: %w", err)
 	}
 	return l.Amend(ctx, writer, newest, func(n, _ *backend.Record) error {
-		*hidden.Of(n) = layout.Journal{ID: id}
+		*hidden.Of(n) = layout.Journal{ID: id, Sent: sentTypeOf(p)}
 		return nil
 	})
 }
