@@ -52,7 +52,10 @@ func TestMissingParcelDoesNotHideARestoreFromSettle(t *testing.T) {
 		u.backUp(archive.objects, 0)
 		closeAll(t, u.readToTheEnd(s, 200))
 		u.store, _ = archive.restored(0)
-		valueOf(0, u.objects.Delete(t.Context(), u.keys("parcel/")[0]))(t)
+		p := u.runAlone(small())
+		p.sell(300)
+		closeAll(t, p.first)
+		u.lose("parcel/")
 		wantFeedError(t, u.followedBy(s).Settle(t.Context()), `--cut "first=100"`)
 	})
 }

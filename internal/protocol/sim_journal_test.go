@@ -4,6 +4,7 @@ import (
 	"flag"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
@@ -145,6 +146,7 @@ func (n *simVnode) writeNote() {
 	}
 	(*hidden.Of(n.slice)).Noted()
 	hidden.Of(n.rules).Noted(&n.outbox)
+	slices.SortFunc(note.Producers, func(a, b notes.Position) int { return strings.Compare(a.Name, b.Name) }) // they come from a map
 	w.sayf("NOTE %d of v%d: %v %v on %v", len(j.notes), n.id, note.Producers, note.Sources, note.Follows)
 	n.answers, p.scribe.waiting = nil, append(p.scribe.waiting, len(j.notes))
 	j.notes = append(j.notes, simNote{note.Follows, notes.Append(nil, &note), slices.Clip(n.tried), maps.Clone(n.applied), maps.Clone(n.taken)})

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/backend"
 )
 
 // deposit is the event of the app. An update refuses a negative amount, and answers a positive amount with the balance.
@@ -24,13 +26,19 @@ var (
 	errSinkDown = errors.New("the sink is down")
 )
 
-// withInstance calls use with an instance that has everything which a metric or a route can show: event time, sent events,
+// withInstance calls use with an instance that has everything which a metric or a route can show: event time, sent events, tables,
 // a source that knows its end, a state for the key "ann", and an output whose sink fails.
 func withInstance(ctx context.Context, use func(*instance) error) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
+	cache, err := os.MkdirTemp("", "sheaf-promises-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(cache)
+	cfg := sheaf.Config{Epoch: 20 * time.Millisecond, State: backend.Config{Memory: 64 << 20, CacheDir: cache}}
 	notices := sheaf.NewOutput[int64]("notices")
-	in, err := sheaf.Open(ctx, sheaf.Config{Epoch: 20 * time.Millisecond}, sheaf.App[string, deposit, int64]{
+	in, err := sheaf.Open(ctx, cfg, sheaf.App[string, deposit, int64]{
 		Name:   "accounts",
 		Sends:  true,
 		KeyOf:  func(d deposit) string { return d.Account },
