@@ -60,8 +60,8 @@ func TestPackagesAreWithinBudget(t *testing.T) {
 	}
 }
 
-// maxProgram is the largest size of the README's program, without symbols, in bytes. On linux/amd64 it has 18.8 MB, of which the
-// transport of clusters takes 1.5 MB. That is a twelfth, and a lower price than an import that every user of clusters must remember.
+// maxProgram is the largest size of the README's program, without symbols, in bytes. On linux/amd64 it has 20.9 MB, of which the
+// transport of clusters takes 1.5 MB. That is a lower price than an import that every user of clusters must remember.
 const maxProgram = 20 << 20
 
 func wantWithinBudget(t *testing.T, program string) {

@@ -51,10 +51,11 @@ func (d Directory) Create() (File, error) {
 	if err != nil {
 		return nil, err
 	}
+	file := freeLast(f)
 	if os.Remove(f.Name()) != nil { // Windows refuses
-		return namedFile{f, f.Name()}, nil
+		return namedFile{file, f.Name()}, nil
 	}
-	return f, nil
+	return file, nil
 }
 
 type namedFile struct {
