@@ -51,7 +51,7 @@ func (e *Entry) seek(block, key []byte) (found bool, err error) {
 		// Most entries are short and have no flag, and the first byte of their key differs.
 		if head := int(block[at]); head&0x81 == 0 && head > 0 && at+head>>1+1 < len(block) && (head>>1 != len(key) || block[at+1] != key[0]) {
 			if size := int(block[at+head>>1+1]); size < 0x80 {
-				at += head>>1 + 2 + size
+				at += passAlike(block[at:], head>>1+1, head>>1+2+size, key)
 				continue
 			}
 		}
@@ -61,6 +61,19 @@ func (e *Entry) seek(block, key []byte) (found bool, err error) {
 		at += len(e.Bytes)
 	}
 	return false, nil
+}
+
+// passAlike passes the first entry, and the next ones that have the same sizes and cannot have the key. It returns their bytes. With a known stride, the
+// processor need not wait for one entry to find the next.
+func passAlike(entries []byte, sizeAt, stride int, key []byte) int {
+	at := stride
+	if len(key) > 0 {
+		head, size, first := entries[0], entries[sizeAt], key[0]
+		for at+stride <= len(entries) && entries[at] == head && entries[at+sizeAt] == size && entries[at+1] != first {
+			at += stride
+		}
+	}
+	return at
 }
 
 // each calls yield for the entries of a delta, until that fails.
