@@ -35,7 +35,7 @@ func withInstance(ctx context.Context, use func(*instance) error) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(cache)
+	defer func() { _ = os.RemoveAll(cache) }()
 	cfg := sheaf.Config{Epoch: 20 * time.Millisecond, State: backend.Config{Memory: 64 << 20, CacheDir: cache}}
 	notices := sheaf.NewOutput[int64]("notices")
 	in, err := sheaf.Open(ctx, cfg, sheaf.App[string, deposit, int64]{
