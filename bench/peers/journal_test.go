@@ -72,10 +72,10 @@ func BenchmarkAskBesideSource(b *testing.B) {
 				wait()
 				return float64(p.in.Status().Counts.Applied-from) / time.Since(began).Seconds()
 			}
-			time.Sleep(each)
+			<-time.After(each)
 			var took, alone, paces []float64
 			for asked := int64(0); b.Loop(); {
-				alone = append(alone, readIn(func() { time.Sleep(each) }))
+				alone = append(alone, readIn(func() { <-time.After(each) }))
 				paces = append(paces, readIn(func() {
 					took = append(took, askFor(b, each, 1, func(uint64) (int64, error) {
 						_, err := sheaf.Ask[int64](ctx, p.Producer, workload.Event{Key: workload.KeyOf(rand.Uint64N(keys))})
