@@ -73,3 +73,24 @@ func TestReaderOfAFeedThatHasEndedDoesNotNeedTheOtherStore(t *testing.T) {
 		closeAll(t, second)
 	})
 }
+
+// A restore makes the positions of a feed jump. A reader whose source has ended stays before the jump, and lacks nothing.
+func TestRestoredFeedThatWasReadToItsEndAllowsARescale(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T, s *store) {
+		u := newUpstream(t)
+		closeAll(t, u.readToTheEnd(s, 100))
+		for range 2 {
+			archive := newStore(t)
+			u.backUp(archive.objects, 0)
+			u.store, _ = archive.restored(0)
+		}
+		if _, err := lifecycle.Rewrite(t.Context(), u.opened(), "test", lifecycle.RewriteOptions{Capacity: 5}); !errors.Is(err, lifecycle.ErrWaiting) {
+			t.Fatalf("got %v, want a refusal until the reader has said how far it is", err)
+		}
+		second := u.followedBy(s)
+		settle(t, second)
+		closeAll(t, second)
+		u.rewrite(lifecycle.RewriteOptions{Capacity: 5})
+	})
+}

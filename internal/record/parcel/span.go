@@ -34,6 +34,16 @@ func Emitted(rec *backend.Record, output string) uint64 {
 	return 0
 }
 
+// PastGaps returns the position after the gaps that follow a position of a feed at once. A reader at either has the same messages.
+func PastGaps(rec *backend.Record, output string, at uint64) uint64 {
+	for _, gap := range rec.Gaps {
+		if gap.Output == output && gap.After == at {
+			at = gap.Through + 1
+		}
+	}
+	return at
+}
+
 // A span is stored among the cuts, under names that no source can have.
 const spanAfter, spanThrough, spanTime, spanTerm = "\xffafter", "\xffthrough", "\xfftime", "\xffterm"
 
