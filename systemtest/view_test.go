@@ -15,6 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/view"
 )
@@ -188,6 +189,42 @@ func TestViewNoticesAnOlderCopyOfItsStore(t *testing.T) {
 		want["new"] = 150
 		wantTallies(t, "when the copy has overtaken the view", synced(t, overtaken), want)
 	})
+}
+
+// A restored store may keep the view's record, for messages that a sink lacks, and collect the next ones; the test puts that record back. Only the
+// hint then tells of later records, and a young store has none.
+func TestSyncNoticesARestoreThatKeepsTheRecordOfTheView(t *testing.T) {
+	t.Parallel()
+	for _, epochs := range []int{35, 80} {
+		bubble(t, func(t *testing.T, s *store) {
+			cfg := small()
+			cfg.Retain = 4
+			run := func(key string, n int) *tallyInstance {
+				in := s.open(cfg, tallies())
+				p := producer(t, in, "p")
+				for range n {
+					send(t, p, event{Key: key, Add: 1})
+					flush(t, p)
+					quiet(100 * time.Millisecond)
+				}
+				return in
+			}
+			closeAll(t, run("old", epochs))
+			v, _ := s.view(tallyViewed{Every: time.Hour})
+			known := layout.Record(s.opened().Newest.Seq)
+			kept := valueOf(s.objects.Get(t.Context(), known, backend.Range{}))(t)
+			closeAll(t, run("old", 1))
+			archive := newStore(t)
+			s.backUp(archive.objects, 0)
+			for _, key := range s.keys("") {
+				valueOf(0, s.objects.Delete(t.Context(), key))(t)
+			}
+			valueOf(lifecycle.Restore(t.Context(), archive.objects, s.objects, lifecycle.RestoreOptions{}))(t)
+			run("new", 15)
+			valueOf(0, s.objects.Create(t.Context(), known, kept))(t)
+			wantTallies(t, fmt.Sprint("after ", epochs, " epochs and a restore"), synced(t, v), map[string]int64{"old": int64(epochs + 1), "new": 15})
+		})
+	}
 }
 
 func TestViewAsksTheStoreLittle(t *testing.T) {
