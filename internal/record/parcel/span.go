@@ -34,7 +34,7 @@ func Emitted(rec *backend.Record, output string) uint64 {
 	return 0
 }
 
-// PastGaps returns the position after the gaps that follow a position of a feed at once. A reader at either has the same messages.
+// PastGaps moves a position of a feed over the gaps that begin right after it. Gaps hold no messages, so a reader has the same ones at both.
 func PastGaps(rec *backend.Record, output string, at uint64) uint64 {
 	for _, gap := range rec.Gaps {
 		if gap.Output == output && gap.After == at {
