@@ -101,7 +101,7 @@ func (m *machine) crashAfterAnswer(in *tallyInstance, p *tallyProducer, tally in
 
 func wantUnread(t *testing.T, what string, err error, attached bool) {
 	t.Helper()
-	if e, is := errors.AsType[*sheaf.UnreadError](err); !is || *e != (sheaf.UnreadError{Source: "log", Log: "log", Attached: attached}) {
+	if e, is := errors.AsType[*sheaf.UnreadError](err); !is || e.Source != "log" || e.Log != "log" || e.Attached != attached {
 		t.Errorf("%s: got %v, want the source log unread; attached: %v", what, err, attached)
 	}
 }
@@ -166,6 +166,29 @@ func TestSourceOfANoteCanBeGivenUp(t *testing.T) {
 	})
 }
 
+// The store shows only that the source is attached, and not that its log is too short.
+func TestNobodyWaitsForEverBesideAProgramThatCannotSeal(t *testing.T) {
+	t.Parallel()
+	onMachine(t, 1, func(t *testing.T, m *machine) {
+		attach(t, crashBesideSource(t, m), "log", scripted(serials(0, 20)))
+		ctx, cancel := context.WithTimeout(m.context(), 4*stored.SealPatience)
+		defer cancel()
+		v := valueOf(view.Open(ctx, m.cfg.State, view.Config[string, int64]{}))(t)
+		defer v.Close()
+		if got, _ := v.Get("a"); got == 0 {
+			t.Error("the view lacks the last epoch")
+		}
+		wantError(t, "Sync", v.Sync(ctx), backend.ErrJournal)
+
+		store := m.opened()
+		store.Journal = m.disk.Mount(nil)
+		err := store.Settle(ctx, lifecycle.Moment{}, nil)
+		if wantError(t, "a command", err, backend.ErrJournal); !strings.Contains(fmt.Sprint(err), "Status.Problems") {
+			t.Errorf("a command: got %v, want where to find the reason", err)
+		}
+	})
+}
+
 func TestSendersAtABoundAreToldOfTheSource(t *testing.T) {
 	t.Parallel()
 	onMachine(t, 1, func(t *testing.T, m *machine) {
@@ -203,7 +226,9 @@ func TestLogThatChangesUnderANoteIsRefused(t *testing.T) {
 		write("2.jsonl", `{"Key":"k1","Add":20}`+"\n")
 		in = m.start(answering())
 		attach(t, in, "log", log())
-		wantUnread(t, "Flush", in.Flush(t.Context()), true)
+		err := in.Flush(t.Context())
+		wantUnread(t, "Flush", err, true)
+		wantError(t, "Flush", err, files.ErrChanged)
 		wantError(t, "the source", problem(t, in, "read source log"), files.ErrChanged)
 		valueOf(0, os.Rename(filepath.Join(dir, "2.jsonl"), filepath.Join(dir, "4.jsonl")))(t)
 		eventually(t, "both rows", func() bool { return live(t, in)["k1"] == 23 })
@@ -235,12 +260,13 @@ func TestFeedThatGoesBackUnderANoteIsRefused(t *testing.T) {
 
 			u = back(u, copied, good)
 			u.emitUpTo(300)
-			for range 2 {
+			for _, call := range []func(*tallyInstance, context.Context) error{(*tallyInstance).Settle, (*tallyInstance).Close, (*tallyInstance).Flush} {
 				in = m.start(answering())
 				valueOf(u.tryFollow(in, u.feed))(t)
 				wantFeedError(t, problem(t, in, "read source first"), want)
-				if err := in.Settle(t.Context()); !errors.As(err, new(*sheaf.UnreadError)) {
-					t.Errorf("Settle: got %v", err)
+				err := call(in, t.Context())
+				if wantFeedError(t, err, want); !errors.As(err, new(*sheaf.UnreadError)) {
+					t.Errorf("got %v, want the feed unread", err)
 				}
 				m.losePower(in)
 			}

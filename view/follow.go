@@ -125,7 +125,7 @@ func (v *View[K, S]) listen(await func(context.Context, func(*backend.Record) bo
 // member. It asks the store for the newest epoch; calls at the same time share that.
 //
 // If the store has a journal, Sync first waits for an epoch that seals the answers in it. If none can come, the error is a [*sheaf.UnreadError],
-// or [backend.ErrJournal] while no program runs.
+// or [backend.ErrJournal] if no program runs, or the program of a view from [Open] does not seal them within 30 seconds.
 func (v *View[K, S]) Sync(ctx context.Context) (err error) {
 	if v.origin.member {
 		err = v.origin.seal(ctx)

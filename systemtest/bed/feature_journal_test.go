@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -172,10 +173,49 @@ func (c *clerk) askEntity(ctx context.Context, p *sheaf.Producer[string, entity.
 	return entity.Key[Order](id), got, err
 }
 
+// strandReader comes before an app goes back. In half of the schedules, the app that follows it answers for a while without an epoch, and crashes.
+// So only its notes have messages which the feed then loses. The result starts it again.
+func (s *stage) strandReader() (start func()) {
+	reader := s.r.second
+	if s.local == nil || !s.feeds() || reader.stopped || s.seed%2 == 0 {
+		return func() {}
+	}
+	s.tracef("STRAND %s", reader.name)
+	reader.stopAll(func(p *process) {
+		p.store.Crash()
+		s.r.change(func() { s.r.released = min(s.r.released+10, 100) })
+		<-time.After(time.Second)
+		p.crash()
+	})
+	return reader.startAll
+}
+
+// isStranded reports whether an error says that an app can seal nothing until it goes back, since its notes have messages that the feed has lost.
+func isStranded(err error) bool {
+	unread, is := errors.AsType[*sheaf.UnreadError](err)
+	if !is {
+		return false
+	}
+	stopped, is := errors.AsType[*sheaf.FeedError](unread.Err)
+	return is && stopped.Undone
+}
+
+// awaitSealedJournal waits until the program has sealed its notes. If its status says that it is stranded, the operator follows that advice.
+func (s *stage) awaitSealedJournal() {
+	s.throughAMember("the journal is sealed", func(ctx context.Context, j *job) error {
+		err := j.p.instance().Flush(ctx)
+		if slices.ContainsFunc(complaints[error](s), isStranded) {
+			s.count("stranded readers mended for a command", 1)
+			s.r.mendFeed()
+		}
+		return err
+	})
+}
+
 // sealJournal starts the program of an app that is stopped once, and closes it.
 func (s *stage) sealJournal() {
 	s.count("journals sealed as advised", 1)
 	s.startAll()
-	s.throughAMember("the journal is sealed", func(ctx context.Context, j *job) error { return j.p.instance().Flush(ctx) })
+	s.awaitSealedJournal()
 	s.stopAll((*process).terminate)
 }

@@ -89,7 +89,12 @@ func (s *stage) copyStore(tool string, do func(context.Context, lifecycle.Origin
 	var err error
 	s.r.attend("the program runs, with its sources", func() bool {
 		err = s.inStore(command)
-		return !errors.Is(err, backend.ErrJournal) && !errors.As(err, new(*sheaf.UnreadError))
+		refused := errors.Is(err, backend.ErrJournal) || errors.As(err, new(*sheaf.UnreadError))
+		if refused {
+			s.tracef("ADVICE %v", err)
+			s.awaitSealedJournal()
+		}
+		return !refused
 	})
 	if err != nil && strings.Contains(err.Error(), "name one that the program has made") {
 		s.tracef("ADVICE %v", err)

@@ -90,6 +90,7 @@ func (s *stage) rewrite(tool string, options lifecycle.RewriteOptions) (done lif
 			s.r.attend("the sinks have all that is sealed", s.delivered)
 			s.stopAll((*process).terminate)
 		case waits && strings.Contains(err.Error(), "let the app that follows this feed run until Instance.Settle returns, and close it"):
+			s.r.second.startAll()
 			s.r.mendFeed()
 			s.r.second.stopAll((*process).terminate)
 			s.r.second.startAll()

@@ -23,6 +23,7 @@ var snapshot = operation{"snapshot", func(s *stage) {
 	}
 	s.startAll()
 	s.r.advance()
+	defer s.strandReader()()
 	s.stop()
 	s.mend()
 	if s.replaceStore(files); s.local != nil {

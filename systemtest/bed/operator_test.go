@@ -178,6 +178,7 @@ func (s *stage) followPositionError(err *sheaf.PositionError) {
 // goBack stops the members, takes the app back to a point, and starts it. The sinks are set back as the command prints it, or later as their
 // errors do.
 func (s *stage) goBack(to savepoint) {
+	defer s.strandReader()()
 	s.stop()
 	s.tracef("BACK %s to %+v", s.name, to)
 	var done lifecycle.Outcome

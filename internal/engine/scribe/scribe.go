@@ -43,7 +43,7 @@ type Scribe struct {
 	older    journal.Pending // notes that may be in the file of the last turn
 	since    time.Time       // from when pending has waited for an epoch
 	claims   notes.Claims
-	short    map[string]string // the logs of attached sources that do not reach their claims
+	short    map[string]error // of attached sources that do not reach their claims
 	restored vnode.Set
 }
 
@@ -58,7 +58,7 @@ type answer struct {
 func New(files *journal.Files, found *journal.Unsealed, newest *backend.Record, types uint64, takes bool) *Scribe {
 	s := &Scribe{
 		types: types, takes: takes, wake: make(chan struct{}, 1), io: make(chan struct{}, 1), files: files, rec: newest,
-		next: make([]byte, journal.HeadSize), short: map[string]string{},
+		next: make([]byte, journal.HeadSize), short: map[string]error{},
 		pending: found.Pending, older: maps.Clone(found.Pending), since: time.Now(), claims: found.Claims,
 	}
 	s.size.Store(files.Size())

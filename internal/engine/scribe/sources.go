@@ -25,15 +25,16 @@ func (s *Scribe) Claim(source string) uint64 {
 	return s.claims.Of(source)
 }
 
-// FallsShort says whether the reader of a source has given up on events that vnodes have. If notes hold some that are not sealed, it returns why epochs wait.
-func (s *Scribe) FallsShort(source, log string, short bool) error {
+// FallsShort says whether the reader of a source has given up on events that vnodes have, and with which error, if any. If notes hold some that are not
+// sealed, it returns why epochs wait.
+func (s *Scribe) FallsShort(source, log string, short bool, cause error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if delete(s.short, source); !short || !s.claimed(source) {
 		return nil
 	}
-	s.short[source] = log
-	return &journal.UnreadError{Source: source, Log: log, Attached: true}
+	s.short[source] = &journal.UnreadError{Source: source, Log: log, Attached: true, Err: cause}
+	return s.short[source]
 }
 
 func (s *Scribe) claimed(source string) bool {
@@ -52,9 +53,9 @@ func (s *Scribe) Stalled(began time.Time) error {
 	if unread := journal.Unattached(s.rec, &s.claims); unread != nil {
 		return unread
 	}
-	for source, log := range s.short {
+	for source, unread := range s.short {
 		if s.claimed(source) {
-			return &journal.UnreadError{Source: source, Log: log, Attached: true}
+			return unread
 		}
 	}
 	return nil

@@ -104,22 +104,34 @@ func (r Reader) Look(ctx context.Context, known *backend.Record) (*Unsealed, *ba
 // ErrStopped is the error of [Reader.Settle] for a store whose program has crashed.
 var ErrStopped = fmt.Errorf("%w, and no program runs on it: start the program once, with its sources, and close it", backend.ErrJournal)
 
+// SealPatience is how long [Reader.Settle] waits for a program that runs. Only that program knows why it seals nothing: the store does not show
+// that an attached source fails.
+const SealPatience = 30 * time.Second
+
+var errNoSeal = fmt.Errorf("%w, and its program has not sealed them within %v: do what its log or Status.Problems says, and try again",
+	backend.ErrJournal, SealPatience)
+
 // Settle returns a record that has sealed every answer that was given before the record known was found. It waits for the program's next epoch if it must.
-// If none will come, the error is [ErrStopped], or after some patience an [*UnreadError]; the record is then the newest.
+// If none will come, the error is [ErrStopped], or after some patience an [*UnreadError], or after [SealPatience] another [backend.ErrJournal].
+// The record is then the newest.
 func (r Reader) Settle(ctx context.Context, known *backend.Record, patience time.Duration) (*backend.Record, error) {
 	found, rec, err := r.Look(ctx, known)
 	if err != nil {
 		return nil, err
 	}
-	for began, id, runs := time.Now(), IDOf(rec), true; IDOf(rec) == id && !found.Pending.Prune(rec); {
-		if !runs {
-			return rec, ErrStopped
-		}
-		if runs = r.Disk.Held(); runs {
-			if unread := Unattached(rec, &found.Claims); unread != nil && time.Since(began) >= patience {
-				return rec, unread
-			}
-			if err := backoff.Pause(ctx, min(time.Since(began)/4+time.Millisecond, 100*time.Millisecond)); err != nil {
+	var refusal error // counts only if one more look finds no seal, since a look may take long
+	for began, id := time.Now(), IDOf(rec); IDOf(rec) == id && !found.Pending.Prune(rec); {
+		switch unread, waited := Unattached(rec, &found.Claims), time.Since(began); {
+		case refusal != nil:
+			return rec, refusal
+		case !r.Disk.Held():
+			refusal = ErrStopped
+		case unread != nil && waited >= patience:
+			return rec, unread
+		case waited >= SealPatience:
+			refusal = errNoSeal
+		default:
+			if err := backoff.Pause(ctx, min(waited/4+time.Millisecond, 100*time.Millisecond)); err != nil {
 				return nil, fmt.Errorf("wait for an epoch that seals the answers in the journal: %w", err)
 			}
 		}

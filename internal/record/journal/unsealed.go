@@ -78,17 +78,23 @@ func unsealedIn(all []frame, rec *backend.Record, check bool) (*Unsealed, error)
 type UnreadError struct {
 	Source   string
 	Log      string
-	Attached bool // the source is attached, but its log ends or stalls before these events
+	Attached bool  // the source is attached, but its log ends or stalls before these events
+	Err      error // why the attached source cannot be read; nil if it has reported no error
 }
 
 func (e *UnreadError) Error() string {
 	what := fmt.Sprintf("attach it again, with log %q", e.Log)
-	if e.Attached {
-		what = "it is attached, but does not bring them again: mend its log, as the other problems in Status say"
+	switch {
+	case e.Err != nil:
+		what = e.Err.Error()
+	case e.Attached:
+		what = "it is attached, but its log ends or stalls before them: put the whole log back"
 	}
 	return fmt.Sprintf("no epoch is sealed without source %q, since answers in the journal have seen its unsealed events: %s; "+
 		"if the log is lost, run the program without it and use sheaf forget-source or Instance.ForgetSource, which gives up its other unsealed events", e.Source, what)
 }
+
+func (e *UnreadError) Unwrap() error { return e.Err }
 
 // Unattached returns an error for a source that has a claim and no reader; nil if there is none.
 func Unattached(rec *backend.Record, claims *notes.Claims) *UnreadError {
