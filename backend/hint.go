@@ -1,12 +1,12 @@
 package backend
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"hash/crc32"
 	"sync"
 	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 )
 
 // hintEvery is the number of records between two hints. If the hint is lost or old, a search takes a few more gets.
@@ -21,10 +21,7 @@ type head struct {
 	k   uint64
 }
 
-func (h head) encode() []byte {
-	text := fmt.Appendf(nil, "%020d %d", h.seq, h.k)
-	return fmt.Appendf(text, " %08x\n", crc32.ChecksumIEEE(text))
-}
+func (h head) encode() []byte { return layout.EncodeHint(h.seq, h.k) }
 
 // hints reads and writes the hint of a store.
 type hints struct {
@@ -39,12 +36,8 @@ type hints struct {
 // read reads the hint. It returns zero if the hint is missing or damaged.
 func (s *hints) read(ctx context.Context) head {
 	var h head
-	data, err := s.objects.Get(ctx, headKey, Range{})
-	if err != nil {
-		return h
-	}
-	if _, err := fmt.Sscanf(string(data), "%d %d", &h.seq, &h.k); err != nil || !bytes.Equal(data, h.encode()) {
-		return head{}
+	if text, err := s.objects.Get(ctx, headKey, Range{}); err == nil {
+		h.seq, h.k = layout.DecodeHint(text)
 	}
 	return h
 }

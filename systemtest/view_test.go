@@ -192,10 +192,10 @@ func TestViewNoticesAnOlderCopyOfItsStore(t *testing.T) {
 }
 
 // A restored store may keep the view's record, for messages that a sink lacks, and collect the next ones; the test puts that record back. Only the
-// hint then tells of later records, and a young store has none.
+// hint then tells of later records, and a young store has none, or a damaged one.
 func TestSyncNoticesARestoreThatKeepsTheRecordOfTheView(t *testing.T) {
 	t.Parallel()
-	for _, epochs := range []int{35, 80} {
+	for epochs, damagedHint := range map[int]string{35: "", 36: "00000000000000000001 0 00000000\n", 80: ""} {
 		bubble(t, func(t *testing.T, s *store) {
 			cfg := small()
 			cfg.Retain = 4
@@ -222,6 +222,9 @@ func TestSyncNoticesARestoreThatKeepsTheRecordOfTheView(t *testing.T) {
 			valueOf(lifecycle.Restore(t.Context(), archive.objects, s.objects, lifecycle.RestoreOptions{}))(t)
 			run("new", 15)
 			valueOf(0, s.objects.Create(t.Context(), known, kept))(t)
+			if damagedHint != "" {
+				valueOf(0, s.objects.Put(t.Context(), layout.Hint, []byte(damagedHint)))(t)
+			}
 			wantTallies(t, fmt.Sprint("after ", epochs, " epochs and a restore"), synced(t, v), map[string]int64{"old": int64(epochs + 1), "new": 15})
 		})
 	}

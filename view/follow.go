@@ -52,12 +52,8 @@ func (o *origin) newest(ctx context.Context, known *backend.Record, sure bool) (
 // endsWith reports whether the ledger surely ends with a record that a search has found: it is still there, and the hint names no later one.
 // Without a hint that is not sure: a restored store may keep the record, and have collected the next ones.
 func (o *origin) endsWith(ctx context.Context, rec, known *backend.Record) bool {
-	var hinted uint64
 	hint, err := o.objects.Get(ctx, layout.Hint, backend.Range{})
-	if err == nil {
-		_, err = fmt.Sscanf(string(hint), "%d", &hinted)
-	}
-	if err != nil || hinted > rec.Seq {
+	if hinted, _ := layout.DecodeHint(hint); err != nil || hinted == 0 || hinted > rec.Seq {
 		return false
 	}
 	if rec != known {

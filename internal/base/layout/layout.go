@@ -20,9 +20,6 @@ const (
 // Backups is the key of the note on the backups of a store.
 const Backups = "note/backups"
 
-// Hint is the key of a text that begins with the number of a recent record.
-const Hint = Ledger + "head"
-
 // Sent names the events that keys send to keys: as an output in the outboxes, and as the source, and its log, that brings them back.
 const Sent = "sheaf:sent"
 
