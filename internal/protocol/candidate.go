@@ -38,6 +38,8 @@ type candidacy struct {
 	worked  time.Duration // time at which, according to the coordinator, members last worked on an epoch
 	proven  bool          // a search has found no newer record
 	proveAt time.Duration // earliest time of the next such search
+
+	ended []vnode.Member // see [NoteEnded]
 }
 
 // witness updates the candidacy after a new record.
@@ -47,7 +49,18 @@ func (f *FollowerRules) witness(sealed bool) {
 	if sealed && f.inForce() == f.self {
 		f.lost = 0
 	}
-	f.suspect()
+	if f.suspect(); f.heardLastRecord() {
+		f.proveAt = f.now
+	}
+}
+
+// NoteEnded sets the unreachable members that are not just silent: their address refuses connections, or a newer incarnation has their id. A mistake
+// costs only a term. It is no method, since those of [FollowerRules] are public.
+func NoteEnded(f *FollowerRules, members []vnode.Member) { f.ended = members }
+
+// heardLastRecord reports whether one record has come since the coordinator ended. It had no time to announce that one, which is no sign of life.
+func (f *FollowerRules) heardLastRecord() bool {
+	return f.missed > 0 && f.heard == 1 && slices.Contains(f.ended, f.rec.Coordinator)
 }
 
 // ReportUnreachable sets the members that this instance cannot reach now, and reports them to the coordinator.
@@ -139,6 +152,8 @@ func (f *FollowerRules) turnAt() (time.Duration, bool) {
 		return f.moved + e.Outside, true
 	case f.missed > 0 && f.heard == 0:
 		return f.missed + turns, true
+	case f.heardLastRecord():
+		return f.moved + turns, true
 	case f.missed > 0 && f.heard == 1: // the last record of a failed coordinator, or other members still reach it
 		return f.moved + e.Again + turns, true
 	case f.missed > 0:

@@ -203,8 +203,10 @@ const shareStore = "share one store with the other members"
 // look does what is due.
 func (f *follower) look(ctx actor.Context) {
 	f.rules.Wants(f.changes.Changed() > 0)
+	missed, ended := f.elastic.unreachableMembers()
+	protocol.NoteEnded(f.rules, ended)
 	f.carry(ctx, f.rules.Say(func(report *protocol.MemberReport) {
-		report.Unreachable = f.elastic.unreachableMembers()
+		report.Unreachable = missed
 		f.in.Amend(report)
 	}))
 	f.carry(ctx, f.rules.Tick(f.now()))
