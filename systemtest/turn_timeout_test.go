@@ -147,6 +147,25 @@ func TestKeyThatAlwaysTimesOutIsBarredForAWhile(t *testing.T) {
 	})
 }
 
+// A repair makes the vnode apply its unsealed events again, among them those that have timed out.
+func TestReplayOfATimeOutBarsNoKey(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T, s *store) {
+		h, cfg := newHanging(t), small()
+		cfg.Epoch = time.Hour
+		in := s.open(cfg, h.tallyApp)
+		attach(t, in, "s", &script{events: repeated(1), live: true})
+		p := producer(t, in, "p")
+		send(t, p, event{Key: "bad"}, event{Key: "bad"}, event{Key: "bad", Add: 1})
+		quiet(4 * h.TurnTimeout)
+		check(t, in.SkipEvent(t.Context(), "s", 100))
+		flush(t, p)
+		if got := live(t, in)["bad"]; got != 1 || h.calls.Load() != 2 {
+			t.Errorf("got %d after %d time-outs, want the third event counted after two; rejected: %v", got, h.calls.Load(), h.rejected())
+		}
+	})
+}
+
 // The time-out is for one turn, not for a batch. And a turn that blocks does not keep its instance from ending.
 func TestTurnTimeoutSparesSlowTurnsAndLetsTheInstanceEnd(t *testing.T) {
 	t.Parallel()

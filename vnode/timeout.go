@@ -3,6 +3,7 @@ package vnode
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/partition/stall"
@@ -24,10 +25,10 @@ type timedTurns[K Key, E, S any] struct {
 	keys  map[K]strikes // those with events that this actor has rejected for a time-out
 }
 
-// strikes counts the time-outs of a key that have followed each other closely.
+// strikes lists the time-outs of a key that have followed each other closely.
 type strikes struct {
-	n     int
-	until time.Time
+	events []event // each once, however often it is replayed; at most as many as bar the key
+	until  time.Time
 }
 
 // timeTurns gives an actor an app of its own, whose turns pass through its watch.
@@ -63,12 +64,15 @@ func (x *timedTurns[K, E, S]) refuse() error {
 		had = strikes{}
 		delete(x.keys, k)
 	}
-	switch {
-	case a.poison.panics[eventOf(&a.applying, a.index, a.keyed.number)].timedOut:
-		x.keys[k] = strikes{had.n + 1, time.Now().Add(barredFor * timeout)}
+	switch e, n := eventOf(&a.applying, a.index, a.keyed.number), len(had.events); {
+	case a.poison.panics[e].timedOut:
+		if n < a.poison.Tries && !slices.Contains(had.events, e) {
+			had.events = append(had.events, e)
+		}
+		x.keys[k] = strikes{had.events, time.Now().Add(barredFor * timeout)}
 		return fmt.Errorf("the update of key %#v was given up after %v: %w", k, timeout, stall.ErrTimeout)
-	case had.n >= a.poison.Tries:
-		return fmt.Errorf("key %#v takes no events until %s, since %d times %w", k, had.until.UTC().Format(time.RFC3339), had.n, stall.ErrTimeout)
+	case n >= a.poison.Tries:
+		return fmt.Errorf("key %#v takes no events until %s, since %d times %w", k, had.until.UTC().Format(time.RFC3339), n, stall.ErrTimeout)
 	}
 	return nil
 }
