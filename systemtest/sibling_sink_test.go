@@ -71,6 +71,41 @@ func TestAdviceAfterAdoptIncludesWhatARollbackUndid(t *testing.T) {
 	})
 }
 
+// The sink has nothing that is undone: it was set back as the rollback said, or took nothing after the pin. An earlier rescale undid nothing either.
+func TestAdviceAfterAdoptKeepsWhatARollbackKept(t *testing.T) {
+	t.Parallel()
+	for _, took := range []int{300, 200} {
+		t.Run(fmt.Sprint(took, " messages"), func(t *testing.T) {
+			bubble(t, func(t *testing.T, s *store) {
+				sink := new(serialRows)
+				s.readUpTo(small(), copying(sink), 100)
+				s.rewrite(lifecycle.RewriteOptions{Capacity: 8})
+				in := s.open(small(), copying(sheaf.SinkFunc[string](refuseAll)))
+				attach(t, in, "log", &script{events: serials(0, 200), chunk: 20, live: true})
+				eventually(t, "the log to be sealed", func() bool { return cutOf(in.Cuts()) == 200 })
+				valueOf(in.Pin(t.Context(), "lagging"))(t)
+				s.crash(in)
+				s.readUpTo(small(), copying(sink), took)
+				for range 2 {
+					sink.follow(t, s.rewrite(lifecycle.RewriteOptions{From: lifecycle.Moment{Pin: "lagging"}}))
+				}
+				o := s.opened()
+				valueOf(o.Ledger.Adopt(t.Context(), o.Newest, lifecycle.NewWriter("adopt"), "sheaf"))(t)
+
+				in = s.open(small(), copying(sink))
+				e, is := errors.AsType[*sheaf.PositionError](problem(t, in, `pass messages to the sink of output "serials"`))
+				if s.crash(in); !is {
+					t.Fatal("the sink is not refused")
+				}
+				deletes := func(m sheaf.Message[string]) bool { return m.Position.Epoch > max(e.Holds, e.Known.Epoch) }
+				sink.rows, sink.last = slices.DeleteFunc(sink.rows, deletes), e.Known
+				s.readUpTo(small(), copying(sink), 300)
+				sink.wantEachOnce(t, 300)
+			})
+		})
+	}
+}
+
 func refuseAll(context.Context, sheaf.Messages[string]) error {
 	return errors.New("the database is down")
 }
