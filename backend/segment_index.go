@@ -71,9 +71,6 @@ func places[K comparable](list []K) map[K]uint64 {
 // indexWriter appends the parts of an index.
 type indexWriter struct{ buf []byte }
 
-// uint appends a number. Inlined at each field, it would add kilobytes to every program.
-//
-//go:noinline
 func (w *indexWriter) uint(n uint64) { w.buf = binary.AppendUvarint(w.buf, n) }
 
 func (w *indexWriter) text(s string) {

@@ -26,40 +26,45 @@ type (
 
 func (c *Capture) table() *table.Head { return *hidden.Of(&c.tableHead) }
 
+type storedHead struct {
+	Slice uint32
+	table.Head
+}
+
 func (x *segmentIndex) appendHeads(data []byte) []byte {
-	var heads []byte
-	le := binary.LittleEndian
+	var heads []storedHead
 	for i := range x.slices {
 		if h := x.slices[i].table; h != nil {
-			heads = table.AppendHead(le.AppendUint32(heads, uint32(i)), h)
+			heads = append(heads, storedHead{uint32(i), *h})
 		}
 	}
 	if heads == nil {
 		return data
 	}
-	return append(le.AppendUint32(le.AppendUint32(data, headsMagic), uint32(len(heads))), heads...)
+	le := binary.LittleEndian
+	data, _ = binary.Append(le.AppendUint32(le.AppendUint32(data, headsMagic), uint32(binary.Size(heads))), le, heads) // their size is fixed
+	return data
 }
 
 func (x *segmentIndex) parseHeads(footer []byte) error {
-	const each = 4 + table.HeadSize
 	le := binary.LittleEndian
 	if len(footer) < 8 || le.Uint32(footer) != headsMagic {
 		return nil
 	}
-	size := int64(le.Uint32(footer[4:]))
-	if size > int64(len(footer)-8) || size%each != 0 {
+	heads := make([]storedHead, min(int64(le.Uint32(footer[4:])), int64(len(footer)))/int64(binary.Size(storedHead{})))
+	if _, err := binary.Decode(footer[8:], le, heads); err != nil {
 		return errIndex
 	}
-	for heads := footer[8:][:size]; len(heads) > 0; heads = heads[each:] {
-		i, h := int64(le.Uint32(heads)), table.ReadHead([table.HeadSize]byte(heads[4:]))
-		if x.meta.Near || i >= int64(len(x.slices)) || x.slices[i].Entries == 0 {
+	for i := range heads {
+		h := &heads[i]
+		if x.meta.Near || int64(h.Slice) >= int64(len(x.slices)) || x.slices[h.Slice].Entries == 0 {
 			return errIndex
 		}
-		s := &x.slices[i]
+		s := &x.slices[h.Slice]
 		if f := x.frameOf(s); f.slices != 1 || !h.Fits(f.stored, f.raw, s.Entries) {
 			return errIndex
 		}
-		s.table = h
+		s.table = &h.Head
 	}
 	return nil
 }

@@ -17,9 +17,6 @@ type writer struct {
 	attempts     map[vnode.Attempt]uint64
 }
 
-// uint appends a number. Inlined at each field, it would add kilobytes to every program.
-//
-//go:noinline
 func (w *writer) uint(x uint64) { w.b = binary.AppendUvarint(w.b, x) }
 
 func (w *writer) bool(x bool) {

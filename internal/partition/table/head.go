@@ -15,7 +15,7 @@ var ErrDamaged = errors.New("a part of a table does not match its checksum")
 
 var errMalformed = errors.New("malformed table")
 
-// Head describes a table. Its fields are stored in this order, the numbers in little-endian.
+// Head describes a table. It is stored as [binary.Append] encodes it.
 type Head struct {
 	Size, Entries int64 // of the delta, with its receipts
 	Keys          int64 // about the keys of the whole vnode
@@ -32,32 +32,6 @@ const (
 	skippedHeader = 8
 	indexEntry    = 28
 )
-
-// HeadSize is the number of bytes of a stored head.
-const HeadSize = 10*8 + sha256.Size
-
-func (h *Head) numbers() [8]*int64 {
-	return [...]*int64{&h.Size, &h.Entries, &h.Keys, &h.Soonest, &h.Blocks, &h.Receipts, &h.Filter, &h.Index}
-}
-
-// AppendHead appends the stored form of a head.
-func AppendHead(to []byte, h *Head) []byte {
-	le := binary.LittleEndian
-	for _, n := range h.numbers() {
-		to = le.AppendUint64(to, uint64(*n))
-	}
-	return append(le.AppendUint64(le.AppendUint64(to, h.ReceiptsSum), h.FilterSum), h.IndexSum[:]...)
-}
-
-// ReadHead reads a stored head.
-func ReadHead(from [HeadSize]byte) *Head {
-	le := binary.LittleEndian
-	h := &Head{ReceiptsSum: le.Uint64(from[64:]), FilterSum: le.Uint64(from[72:]), IndexSum: [sha256.Size]byte(from[80:])}
-	for i, n := range h.numbers() {
-		*n = int64(le.Uint64(from[8*i:]))
-	}
-	return h
-}
 
 // Stored returns the number of bytes of the table.
 func (h *Head) Stored() int64 { return h.Blocks + h.Receipts + skippedHeader + h.Filter + h.Index }
