@@ -55,7 +55,7 @@ linters:
       lines: 60
       statements: -1
     lll:
-      line-length: 165
+      line-length: 165 # for old lines; see .golangci.lines.yml
     gocritic:
       enabled-tags: [diagnostic]
       disabled-checks: [dupOption, evalOrder]
