@@ -36,7 +36,7 @@ func KeepHistory(rec, before *Record, now vnode.Millis, span time.Duration) (dro
 		all, dropped = all[1:], true
 	}
 	n := len(all)
-	keep := ahead || rec.Term > before.Term && before.format() == format5
+	keep := ahead || rec.Term > before.Term && before.format() >= format5
 	if rec.Epoch > before.Epoch {
 		keep = (ahead || before.Attempt.Term == before.Term) && (n == 0 || all[n-1].Time/each != now/each)
 	}

@@ -36,7 +36,8 @@ func (r SegmentRef) Object() string {
 // carry makes the record the host of a new segment.
 func (r *Record) carry(s *SegmentRef, data []byte) {
 	s.Host, s.Offset = r.Seq, int64(carriedAt+len(r.carried))
-	r.carried, r.Identity.Format = append(r.carried, data...), format5
+	r.carried = append(r.carried, data...)
+	r.Identity.Format = max(r.Identity.Format, format5)
 }
 
 // hosts reports whether the record carries segments. These are of its own epoch, and so the last ones.
@@ -83,10 +84,12 @@ func withCarried(bare, carried []byte) []byte {
 // name the damage to whoever reads it from the store.
 func withoutCarried(data []byte) (bare, carried []byte) {
 	const sum = len(Digest{})
-	if len(data) < carriedAt+2*sum || binary.LittleEndian.Uint32(data[frameMagic:]) != format5 || binary.LittleEndian.Uint32(data[frameHeader:]) != skippableMagic {
+	le := binary.LittleEndian
+	if len(data) < carriedAt+2*sum ||
+		le.Uint32(data[frameMagic:]) < format5 || le.Uint32(data[frameHeader:]) != skippableMagic {
 		return data, nil
 	}
-	size := int64(binary.LittleEndian.Uint32(data[frameHeader+4:]))
+	size := int64(le.Uint32(data[frameHeader+4:]))
 	if size <= int64(sum) || size > int64(len(data)-carriedAt-sum) {
 		return data, nil
 	}

@@ -42,7 +42,9 @@ func (x *segmentIndex) appendHeads(data []byte) []byte {
 		return data
 	}
 	le := binary.LittleEndian
-	data, _ = binary.Append(le.AppendUint32(le.AppendUint32(data, headsMagic), uint32(binary.Size(heads))), le, heads) // their size is fixed
+	data = le.AppendUint32(data, headsMagic)
+	data = le.AppendUint32(data, uint32(binary.Size(heads)))
+	data, _ = binary.Append(data, le, heads) // their size is fixed
 	return data
 }
 

@@ -15,17 +15,22 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// State is what the store keeps for the key of an entity. U is the struct of all kinds, of which at most one field is set.
+// State is what the store keeps for the key of an entity. U is the struct of all kinds, of which
+// at most one field is set. The other fields belong to the library, and are no part of the app's
+// types: a release of Sheaf may add some without a new App.Version.
 type State[U any] struct {
 	Of        U
-	Pending   []Pending `cbor:",omitempty"`
-	LastTimer Timer     `cbor:",omitempty"` // counts all timers and calls so far
+	Pending   []Pending    `cbor:",omitempty"`
+	LastTimer Timer        `cbor:",omitempty"` // counts all timers and calls so far
+	Format    codec.Format `cbor:",omitzero"`  // version of the library's fields
 }
 
 // Migrate returns the function for App.Migrate that converts the kinds of an older version, and keeps timers and calls. A kind is part of the
 // keys of its entities, so it cannot get another name.
 func Migrate[Old, U any](convert func(Old) U) func(from int, state []byte) (State[U], error) {
-	return sheaf.Migrate(func(old State[Old]) State[U] { return State[U]{convert(old.Of), old.Pending, old.LastTimer} })
+	return sheaf.Migrate(func(old State[Old]) State[U] {
+		return State[U]{Of: convert(old.Of), Pending: old.Pending, LastTimer: old.LastTimer}
+	})
 }
 
 // Part is a command or a call of an app. [Applies], [Answers] and [Calls] return one.
@@ -94,6 +99,7 @@ func App[U any](name string, parts ...Part) sheaf.App[string, Event, State[U]] {
 		StateCodec: codec.WithCommands[State[U]](list.shapes), EventCodec: codec.WithCommands[Event](list.shapes),
 		Outputs: []sheaf.Outlet{list.notices.To(sheaf.SinkFunc[notice](passOn))},
 	}
+	app.Outputs[0].Shape = "" // a notice belongs to the library, and may gain fields in any release
 	inside.Plug[*Instance[U]](&app, inside.Escort[*Instance[U]]{
 		Faults: faults, Outlet: app.Outputs[0], Errors: []error{ErrUnknownCommand},
 		Companion: func() inside.Companion[*Instance[U]] { return newCaller[U](list) },

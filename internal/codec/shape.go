@@ -39,6 +39,8 @@ func ShapeChanges(stored, own string) []string {
 		return nil
 	}
 	was, is := typesByPath(stored), typesByPath(own)
+	alignEnvelopes(was, is)
+	alignEnvelopes(is, was)
 	var lost, added []string
 	for _, path := range slices.Sorted(maps.Keys(was)) {
 		switch now, kept := is[path]; {
@@ -169,7 +171,11 @@ func (w *typeWalk) plain(t reflect.Type, at place) {
 		w.value(t.Key(), place{at.field + "[key]", at.path + "{key}", true})
 		w.value(t.Elem(), place{at.field + "[]", at.path + "{}", at.key})
 	case reflect.Struct:
-		w.structure(t, at)
+		if isEnvelope(t) {
+			w.envelope(t, at)
+		} else {
+			w.structure(t, at)
+		}
 	case reflect.Interface:
 		w.fault(at, "is an interface: what it holds would come back as another type; use the type itself")
 	default:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -118,6 +119,7 @@ func NewCoordinatorRules(
 	}
 	n.Term = n.Seq
 	n.Coordinator = c.self
+	n.Identity.Format = layout.NewestFormat // older releases would misread what this term seals
 	c.keepHistory(n)
 	r.dropVoid(newest.Assignment)
 	n.Assignment, _, c.conflict = newAssigner(c).reassigned(false, false)

@@ -29,10 +29,11 @@ const Calls = "sheaf:calls"
 // FeedLog begins the name of the log that an output is for another app.
 const FeedLog = "sheaf:feed/"
 
-// The formats of a store that this release opens. A new store has the oldest, until a record needs a field that this lacks.
+// The formats of a store that this release opens. A store gets the newest when a program starts on
+// it. Tools leave the format as it is, unless a record needs a field that this lacks.
 const (
 	OldestFormat = 3
-	NewestFormat = 5
+	NewestFormat = 6
 )
 
 // The most bytes of one segment that a record carries, and of all.

@@ -293,6 +293,7 @@ func (f *follower) carry(ctx actor.Context, effects []protocol.FollowerEffect) {
 				began, end := time.Now(), f.process.Problems().Slow(api.ProblemStore, FindRecord, local.ErrStoreSilent)
 				rec, err := f.in.Search(bg)
 				end()
+				f.process.StopIfOutdated(FindRecord, err)
 				if err != nil {
 					f.process.Problems().Failed(api.ProblemStore, FindRecord, err)
 				} else {

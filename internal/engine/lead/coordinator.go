@@ -305,6 +305,7 @@ func (c *coordinator) append(ctx actor.Context, rec *backend.Record) {
 			c.process.Stop(fmt.Errorf("internal: %w", err))
 			return
 		}
+		c.process.StopIfOutdated(createRecord, err)
 		root.Send(self, outcome{o, winner, err})
 		_ = c.ledger.Hint(bg) // losing a hint does no harm
 	})

@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/scribe"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -146,6 +147,15 @@ func (p *Process) Stop(err error) {
 	defer p.over.RUnlock()
 	if !p.ended {
 		p.stops.Go(func() { p.abort(err) })
+	}
+}
+
+// StopIfOutdated ends the instance if an error says that the ledger has a newer format. The others
+// have upgraded the store without this instance, so no later try could succeed.
+func (p *Process) StopIfOutdated(doing string, err error) {
+	format, is := errors.AsType[*backend.FormatError](err)
+	if is && format.Version > format.Supported {
+		p.Stop(fmt.Errorf("%s: %w", doing, err))
 	}
 }
 

@@ -1,0 +1,95 @@
+package codec
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+
+	"github.com/fxamacker/cbor/v2"
+)
+
+// The state of an entity is an envelope: a struct of the library around a value of the app, which
+// is in its field Of. The other fields change with Sheaf's releases, and not with the app's. So
+// the shape lists only Of, and a [Format] guards the rest:
+//
+//	.               envelope
+//	Of              struct
+//	Of.Order.Cents  int64
+
+const (
+	kindEnvelope = "envelope"
+	contentField = "Of"
+)
+
+// Format is the version of the library's fields in an envelope. A struct with a field of this type
+// is an envelope. A release raises it only in the values that use a new field, so a value that
+// decodes has lost nothing.
+type Format uint8
+
+// NewestFormat is the highest Format that this release reads.
+const NewestFormat Format = 0
+
+// NewerFormatError says that a newer release of Sheaf has written an envelope.
+type NewerFormatError struct{ Format Format }
+
+func (e *NewerFormatError) Error() string {
+	return fmt.Sprintf("its timers and calls have format %d, and this release of Sheaf reads up to %d: "+
+		"run the release that wrote it, or a newer one", e.Format, NewestFormat)
+}
+
+// MarshalCBOR implements [cbor.Marshaler].
+func (f Format) MarshalCBOR() ([]byte, error) { return appendHead(nil, cborUint, uint64(f)), nil }
+
+// UnmarshalCBOR implements [cbor.Unmarshaler]. It refuses a format above [NewestFormat].
+func (f *Format) UnmarshalCBOR(data []byte) error {
+	if err := cbor.Unmarshal(data, (*uint8)(f)); err != nil {
+		return err
+	}
+	if *f > NewestFormat {
+		return &NewerFormatError{*f}
+	}
+	return nil
+}
+
+func isEnvelope(t reflect.Type) bool {
+	for f := range t.Fields() {
+		if f.Type == reflect.TypeFor[Format]() {
+			return true
+		}
+	}
+	return false
+}
+
+// envelope adds the app's part of an envelope.
+func (w *typeWalk) envelope(t reflect.Type, at place) {
+	content, _ := t.FieldByName(contentField)
+	path := strings.TrimPrefix(at.path+"."+contentField, ".")
+	w.line(at, kindEnvelope)
+	w.value(content.Type, place{at.field + "." + contentField, path, at.key})
+}
+
+// alignEnvelopes rewrites the structs of one shape that are envelopes in another. Release v0.3.0
+// stored an envelope as a struct, with all of the library's fields.
+func alignEnvelopes(types, other map[string]string) {
+	for path, kind := range other {
+		if kind != kindEnvelope || types[path] != "struct" {
+			continue
+		}
+		prefix := strings.TrimPrefix(path+".", "..")
+		if _, has := types[prefix+contentField]; !has {
+			continue
+		}
+		types[path] = kindEnvelope
+		for inner := range types {
+			field, inside := strings.CutPrefix(inner, prefix)
+			if inside && isLibraryField(field) {
+				delete(types, inner)
+			}
+		}
+	}
+}
+
+// isLibraryField reports whether v0.3.0 listed a path for the library's part of an envelope.
+func isLibraryField(path string) bool {
+	return path == "LastTimer" || strings.HasPrefix(path, "Pending[]")
+}
