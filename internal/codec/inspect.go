@@ -18,7 +18,7 @@ const (
 
 var errTooDeep = fmt.Errorf("the value is nested more than %d levels deep: keep a long chain in a slice", maxNesting)
 
-// inspection walks through one value before package cbor encodes it.
+// inspection walks through one value before it is encoded.
 type inspection struct {
 	trees     *riskTrees
 	path      map[reference]bool // references that lead to the current place, beyond untrackedSteps

@@ -122,8 +122,10 @@ func (d *drawing) compound(v reflect.Value) {
 			v.Set(reflect.Append(v, fresh(t.Elem())))
 		}
 	case reflect.Map:
-		v.Set(reflect.MakeMap(t))
-		for range d.IntN(3) {
+		for i := range d.IntN(3) {
+			if i == 0 { // package cbor would drop an empty map
+				v.Set(reflect.MakeMap(t))
+			}
 			v.SetMapIndex(fresh(t.Key()), fresh(t.Elem()))
 		}
 	case reflect.Array:
@@ -149,9 +151,9 @@ func TestRandomValuesOfRandomTypesComeBackOrAreRefused(t *testing.T) {
 			d.fill(v.Elem())
 			return v, d.unfit
 		}
-		encode, decode := codec.CBORFor(typ)
+		c := codec.NewDynamic(typ, false)
 		v, unfit := draw(false)
-		got, err := encode(v)
+		got, err := c.Encode(v)
 		if unfit != (err != nil) {
 			t.Fatalf("seed %d, %v: append: %v, want an error: %v", seed, typ, err, unfit)
 		}
@@ -163,7 +165,7 @@ func TestRandomValuesOfRandomTypesComeBackOrAreRefused(t *testing.T) {
 			t.Fatalf("seed %d: append changed %v to %v", seed, twin, v)
 		}
 		decoded := reflect.New(typ)
-		if err := decode(got, decoded); err != nil {
+		if err := c.Decode(got, decoded); err != nil {
 			t.Fatalf("seed %d, %v: decode: %v", seed, typ, err)
 		}
 		stored, _ := draw(true)
@@ -218,5 +220,5 @@ func alike(x, y reflect.Value) bool {
 }
 
 func isNull(v reflect.Value) bool {
-	return v.Kind() == reflect.Slice && v.IsNil() || v.Kind() == reflect.Pointer && (v.IsNil() || isNull(v.Elem()))
+	return (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.IsNil() || v.Kind() == reflect.Pointer && (v.IsNil() || isNull(v.Elem()))
 }

@@ -16,6 +16,7 @@ const (
 	cborText  = 3 << 5
 	cborArray = 4 << 5
 	cborMap   = 5 << 5
+	cborTag   = 6 << 5
 	cborFalse = 0xf4
 	cborTrue  = 0xf5
 	cborNull  = 0xf6
@@ -200,6 +201,11 @@ func fromHalf(half uint16) float32 {
 		return math.Float32frombits(sign | 0x7f800000 | b)
 	}
 	return math.Float32frombits(sign|b) * 0x1p112
+}
+
+// appendString appends a text or bytes with their head.
+func appendString[S string | []byte](dst []byte, major byte, s S) []byte {
+	return append(appendHead(dst, major, uint64(len(s))), s...)
 }
 
 // cutString reads a head and the bytes that it announces.
