@@ -25,7 +25,7 @@ const maxMisreadings = 16
 func (c *CBOR[T]) Misreads(data []byte) []string { return c.misreads(data) }
 
 func (c *typeCodec) misreads(data []byte) []string {
-	r := misreader{rest: data}
+	r := misreader{rest: data, at: make(trail, 0, 8)}
 	r.value(c.form())
 	if r.damaged || len(r.rest) > 0 {
 		return []string{"the value is not one that this codec writes"}
