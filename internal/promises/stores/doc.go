@@ -9,7 +9,12 @@
 //	feed                       two apps; the second has read half of the first app's feed
 //	sliding, sessions, join,   the open states of package window, with their wake-ups
 //	expiry, timers
+//	meters-tables              a plain app with state.memory, and its backup
+//	meters-journal             the same with state.journal: answers that no epoch has, and unsealed events
+//	entities-memory, -tables,  timers, calls, commands that are in flight or wait, and request ids, with a
+//	-journal                   backup; calls.json has the ids of the calls
 //
-// Release v0.1.0 has only the first row. Each release wrote its stores in a checkout to which only the tests were added.
+// Release v0.1.0 has only the first row, and v0.2.0 has neither meters nor entities. The files of a journal are
+// compressed with gzip. Each release wrote its stores in a checkout to which only the tests were added.
 // docs/compatibility.md says how to record a new release.
 package stores

@@ -1,9 +1,11 @@
 package releasetest
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,12 +16,13 @@ import (
 // Today stands for the release when today's code has written the files.
 const Today = "today"
 
-// Releases lists the releases that have run the scripts. A missing folder fails the test.
-func Releases() []string { return []string{"v0.2.0"} }
+// Releases lists the releases that have run the scripts, oldest first. A missing folder fails the test.
+func Releases() []string { return []string{"v0.2.0", "v0.3.0"} }
 
 // Script is a run of a program that a crash cuts in two.
 type Script struct {
 	Name     string
+	Since    string // the first release that ran the script; by default the first of [Releases]
 	Virtual  bool // each half runs in a bubble of virtual time, and the second begins an hour after the first
 	Write    func(t *testing.T, dir string)
 	Continue func(t *testing.T, dir, release string) // dir is a copy
@@ -28,7 +31,11 @@ type Script struct {
 // Run continues from the files of every release. It also runs both halves with today's code, which keeps Write ready for
 // the next release.
 func (s Script) Run(t *testing.T) {
-	for _, release := range Releases() {
+	first := slices.Index(Releases(), cmp.Or(s.Since, Releases()[0]))
+	if first < 0 {
+		t.Fatalf("script %s: %s is not among the releases %v", s.Name, s.Since, Releases())
+	}
+	for _, release := range Releases()[first:] {
 		t.Run(release+"/"+s.Name, func(t *testing.T) {
 			dir := t.TempDir()
 			Must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", release, s.Name))))
