@@ -23,7 +23,7 @@ func Releases() []string { return []string{"v0.2.0", "v0.3.0"} }
 type Script struct {
 	Name     string
 	Since    string // the first release that ran the script; by default the first of [Releases]
-	Virtual  bool // each half runs in a bubble of virtual time, and the second begins an hour after the first
+	Virtual  bool   // each half runs in a bubble of virtual time, and the second begins an hour after the first
 	Write    func(t *testing.T, dir string)
 	Continue func(t *testing.T, dir, release string) // dir is a copy
 }
