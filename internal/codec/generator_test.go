@@ -154,8 +154,9 @@ func (g *generator) leaf(v reflect.Value) bool {
 	case *note:
 		x.text = text
 	case *verbatim:
-		x.encoded = oneOf(g.Rand, "\x01", "\x18\x01", "\x61a", "\x41a", "\xf9\x3c\x00", "\xfa\x3f\x80\x00\x00", "\xf9\x7e\x01",
-			"\xf0", "\xc4\x82\x21\x05", "\xc2\x41\x01", "\xa2\x611\x01\x01\x80", "\xa1\x64$hex\x6200", "\x98\x01\x01")
+		x.encoded = oneOf(g.Rand, "\x01", "\x18\x01", "\x61a", "\x41a", "\xf9\x3c\x00", "\xfa\x3f\x80\x00\x00",
+			"\xf9\x7e\x01", "\xf0", "\xc4\x82\x21\x05", "\xc2\x41\x01", "\xa2\x611\x01\x01\x80",
+			"\xa1\x64$hex\x6200", "\x98\x01\x01")
 	default:
 		return g.scalar(v, text)
 	}
@@ -173,7 +174,8 @@ func (g *generator) scalar(v reflect.Value, text string) bool {
 	case v.CanUint():
 		v.SetUint(oneOf[uint64](g.Rand, 1, math.MaxUint64))
 	case v.CanFloat():
-		v.SetFloat(oneOf(g.Rand, math.Copysign(0, -1), math.Copysign(0, -1), 5, 0.1, 1e30, 1e-40, math.NaN(), math.Inf(1), math.Inf(-1)))
+		minusZero := math.Copysign(0, -1)
+		v.SetFloat(oneOf(g.Rand, minusZero, minusZero, 5, 0.1, 1e30, 1e-40, math.NaN(), math.Inf(1), math.Inf(-1)))
 	default:
 		return false
 	}

@@ -202,7 +202,8 @@ type envelope struct {
 func BenchmarkOptions(b *testing.B) {
 	v := envelope{Last: 7}
 	v.Of.Account = &optional{B: 500}
-	for name, c := range map[string]*codec.CBOR[envelope]{"usual": codec.New[envelope](), "sparse": codec.NewSparse[envelope]()} {
+	codecs := map[string]*codec.CBOR[envelope]{"usual": codec.New[envelope](), "sparse": codec.NewSparse[envelope]()}
+	for name, c := range codecs {
 		data := encoded(b, c, v)
 		b.Run(name+"/append", func(b *testing.B) {
 			for buf := []byte(nil); b.Loop(); {
