@@ -29,6 +29,9 @@ const leastSchedules = 4
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(-1) // a schedule needs little memory for a short time
 	debug.SetMemoryLimit(1 << 30)
+	if replayed() {
+		prepareReplay()
+	}
 	goleak.VerifyTestMain(m)
 }
 
@@ -39,7 +42,7 @@ func TestMain(m *testing.M) {
 // lost, everything must be sealed and emitted, and every member must close. Half of the schedules get a fault before that which
 // does not heal (I15).
 //
-// A seed fixes the faults, but not the order of goroutines: a schedule that failed may pass when it is repeated.
+// A seed fixes the faults. It fixes the order of goroutines only under the command internal/testkit/replay.
 func TestClustersKeepTheirPromises(t *testing.T) {
 	campaign(t, keepPromises)
 }
@@ -76,7 +79,7 @@ func campaign(t *testing.T, schedule func(*world)) *counts {
 func run(t *testing.T, test string, schedule func(*world), seed uint64, total *counts) {
 	t.Helper()
 	w := &world{seed: seed, folder: t.TempDir()}
-	repeat := fmt.Sprintf("\nseed %d; repeat: go test ./systemtest/bed -run %s -bed.seed %[1]d -v", seed, test)
+	repeat := howToRepeat(test, seed)
 	if end, limited := t.Deadline(); limited {
 		hangs := time.AfterFunc(time.Until(end)-5*time.Second, func() { panic(w.trace.String() + "\nthe schedule has no end" + repeat) })
 		defer hangs.Stop()

@@ -59,6 +59,7 @@ func (s *stage) backUp() {
 		if made, err = lifecycle.Backup(ctx, from, s.archive, lifecycle.BackupOptions{}); errors.Is(err, lifecycle.ErrOccupied) {
 			s.tracef("ADVICE %v", err)
 			s.archive = newPlace(s.newObjects())
+			s.archives++
 			made, err = lifecycle.Backup(ctx, from, s.archive, lifecycle.BackupOptions{})
 		}
 		return err
@@ -81,7 +82,12 @@ func (s *stage) backUp() {
 func (s *stage) copyStore(tool string, do func(context.Context, lifecycle.Origin) error) {
 	var moment lifecycle.Moment
 	command := func(ctx context.Context, store *lifecycle.Store) error {
-		return do(ctx, lifecycle.Origin{Store: store, Moment: moment, Target: fmt.Sprintf("%s %p", tool, s.archive), Warn: func(err error) { s.tracef("%s: %v", tool, err) }})
+		return do(ctx, lifecycle.Origin{
+			Store:  store,
+			Moment: moment,
+			Target: fmt.Sprint(tool, " ", s.archives),
+			Warn:   func(err error) { s.tracef("%s: %v", tool, err) },
+		})
 	}
 	if s.awaitEpoch(); s.failed() {
 		return
