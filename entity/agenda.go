@@ -1,7 +1,5 @@
 package entity
 
-import "strings"
-
 // maxCalls is the number of calls of one type that a caller has in progress or lets wait. It drops the notices of further ones. With one bound for
 // all types, a service that is down would take the room of the others.
 const maxCalls = 1 << 16
@@ -21,8 +19,7 @@ func (a agenda) has(id string) bool {
 
 // admit adds a call that the agenda lacks, if its type has room.
 func (a agenda) admit(n notice) bool {
-	kind, _, _ := strings.Cut(n.Key, "/")
-	name := partName{kind, n.Name}
+	name := partName{kindIn(n.Key), n.Name}
 	if a.counts[name] >= maxCalls {
 		return false
 	}

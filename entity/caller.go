@@ -4,36 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
-
-// notice tells the coordinator that a call is due. The call itself is in the state of its entity, which repeats the notice until it has a result.
-// So a caller keeps nothing that a crash could lose, and may drop any notice.
-type notice struct {
-	Key   string
-	Call  string `cbor:",omitempty"`
-	Name  string `cbor:",omitempty"` // of the type of the request
-	Waits string `cbor:",omitempty"` // instead of a call: why a command cannot be sent
-}
-
-// passOn is the sink of the notices. It never waits for a call.
-func passOn(ctx context.Context, m sheaf.Messages[notice]) error {
-	type taker interface {
-		take(context.Context, []sheaf.Message[notice]) error
-	}
-	if c, found := inside.CompanionOf[taker](ctx); found {
-		return c.take(ctx, m.All)
-	}
-	return nil
-}
 
 // caller makes the calls of the entities of one instance, while that coordinates.
 type caller[U any] struct {
@@ -122,7 +102,7 @@ func (c *caller[U]) take(ctx context.Context, notices []sheaf.Message[notice]) e
 		n := m.Value
 		switch {
 		case n.Call == "":
-			c.failing.failed("send a command", n.Key, fmt.Errorf("it waits in entity %q: %s", n.Key, n.Waits))
+			c.failing.command(n, c.list.rules)
 		case c.running.has(n.Call):
 			c.failing.lasts(n.Call)
 		case c.running.admit(n):
@@ -176,10 +156,10 @@ func (c *caller[U]) leave(id string) {
 // call tries a call once, and gives the entity its result.
 func (c *caller[U]) call(key string, p Pending, term uint64) {
 	defer c.leave(p.Call)
-	kind, _, _ := strings.Cut(key, "/")
 	failed := func(err error) {
 		if c.ctx.Err() == nil {
-			c.failing.failed("call "+partName{kind, p.Name}.String(), p.Call, fmt.Errorf("call %s of entity %q: %w", p.Call, key, err))
+			of := subject{api.ProblemCall, "call " + partName{kindIn(key), p.Name}.String()}
+			c.failing.failed(of, p.Call, fmt.Errorf("call %s of entity %q: %w", p.Call, key, err), forgetAfter)
 		}
 	}
 	x, err := c.list.call(key, p.Name)
@@ -196,12 +176,12 @@ func (c *caller[U]) call(key string, p Pending, term uint64) {
 		return // the end of its context may be what has failed it
 	}
 	if _, final := errors.AsType[finalError](err); final {
-		result, err = failure(formFailure, err), nil
+		result, err = c.failure(formFailure, err), nil
 	} else if after := x.outside.limits.GiveUpAfter; err != nil && after > 0 && time.Since(time.UnixMilli(p.Since)) >= after {
-		result, err = failure(formGaveUp, err), nil
+		result, err = c.failure(formGaveUp, err), nil
 	}
 	if result.name = p.Call; err == nil {
-		err = c.deliver(Event{key, result})
+		err = c.deliver(Event{key, &result})
 	}
 	if err != nil {
 		failed(err)
@@ -210,8 +190,8 @@ func (c *caller[U]) call(key string, p Pending, term uint64) {
 	c.failing.fine(p.Call)
 }
 
-func failure(f form, err error) encoded {
-	return encoded{form: f, body: fmt.Appendf(nil, "%.1000s", strings.ToValidUTF8(err.Error(), "\uFFFD"))}
+func (c *caller[U]) failure(f form, err error) encoded {
+	return encoded{head: head{form: f, failure: portable(err, inside.PartsOf[State[U]](c.in).Errors)}}
 }
 
 // try waits for a slot, and runs the function of a call until its deadline. It calls slow if all that takes a third of the time-out.

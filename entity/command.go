@@ -9,11 +9,16 @@ import (
 	"unsafe"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// Command changes an entity with a state of type S. The state of a new entity is the zero S. An error rejects the command, and undoes its
-// commands, timers and calls. It does not undo a change of the state: check first, then change.
+// Command changes an entity with a state of type S. The state of a new entity is the zero S. An error
+// refuses the command, and undoes its turn: the change of the state, and all that it has sent,
+// delayed, called and emitted.
+//
+// If an entity of kind F sends the command, and the command has this method, a refusal goes back to
+// that entity. The error has the text of the refusal, and is those of App.Errors that the refusal was.
+//
+//	Refused(t *Turn, sender *F, err error)
 type Command[S any] interface {
 	Apply(t *Turn, state *S) error
 }
@@ -44,11 +49,11 @@ func kindOf[S any]() string {
 }
 
 // Telling returns a command as an event, for a producer or a source.
-func Telling[S any, C Command[S]](id string, c C) Event { return Event{Key[S](id), applied[S, C]{c}} }
+func Telling[S any, C Command[S]](id string, c C) Event { return Event{Key[S](id), told[S, C]{c}} }
 
 // Asking is [Telling] for a question.
 func Asking[S, R any, Q Question[S, R]](id string, q Q) Event {
-	return Event{Key[S](id), answered[S, R, Q]{q}}
+	return Event{Key[S](id), asked[S, R, Q]{q}}
 }
 
 // Ask returns the reply of an entity once it is sealed, with the errors of [sheaf.Ask].
@@ -56,63 +61,106 @@ func Ask[S, R any, Q Question[S, R]](ctx context.Context, p sheaf.Asked[Event], 
 	return sheaf.Ask[R](ctx, p, Asking[S, R](id, q))
 }
 
-// AskOnce is [Ask] for a request that may be repeated; see [sheaf.AskOnce].
+// AskOnce is [Ask] for a request that may be repeated; see [sheaf.AskOnce]. The id of the request is
+// refused for another command, or other fields, with [sheaf.ErrIDReused].
 func AskOnce[S, R any, Q Question[S, R]](ctx context.Context, p sheaf.Asked[Event], once sheaf.Once, id string, q Q) (R, error) {
 	return sheaf.AskOnce[R](ctx, p, once, Asking[S, R](id, q))
 }
 
-// runnable is a command or a result as a value of its type.
+// runnable is a command, a refusal or a result as a value of its type.
 type runnable interface {
 	// run changes the entity in a field of the struct of kinds.
 	run(t *Turn, field unsafe.Pointer) error
 }
 
-// typed is a command that has not been encoded.
+// typed is a command that has not been encoded. Its method gets the value that it would get then.
 type typed interface {
 	payload
 	runnable
 	goType() reflect.Type
 }
 
-type applied[S any, C Command[S]] struct{ command C }
+// told is a typed command.
+type told[S any, C Command[S]] struct{ command C }
 
-func (applied[S, C]) goType() reflect.Type { return reflect.TypeFor[C]() }
+func (told[S, C]) goType() reflect.Type { return reflect.TypeFor[C]() }
 
-func (a applied[S, C]) encode() (encoded, error) { return encodeValue(a.command) }
+func (c told[S, C]) encode() (encoded, error) { return encodeCommand(c.command, formApply) }
 
-func (a applied[S, C]) run(t *Turn, field unsafe.Pointer) error {
+func (c told[S, C]) run(t *Turn, field unsafe.Pointer) (err error) {
+	if !t.part.of.exact {
+		if c.command, err = asStored(c.command); err != nil {
+			return err
+		}
+	}
+	return decodedCommand[S, C](c).run(t, field)
+}
+
+// asked is a typed question.
+type asked[S, R any, Q Question[S, R]] struct{ question Q }
+
+func (asked[S, R, Q]) goType() reflect.Type { return reflect.TypeFor[Q]() }
+
+func (q asked[S, R, Q]) encode() (encoded, error) { return encodeCommand(q.question, formAnswer) }
+
+func (q asked[S, R, Q]) run(t *Turn, field unsafe.Pointer) (err error) {
+	if !t.part.of.exact {
+		if q.question, err = asStored(q.question); err != nil {
+			return err
+		}
+	}
+	return decodedQuestion[S, R, Q](q).run(t, field)
+}
+
+// encodeCommand encodes a command for one of its methods.
+func encodeCommand[C any](c C, method form) (encoded, error) {
+	of := typeOf[C]()
+	e, err := of.encode(c)
+	if of.twoWays {
+		e.form = method
+	}
+	return e, err
+}
+
+type decodedCommand[S any, C Command[S]] struct{ command C }
+
+func (c decodedCommand[S, C]) run(t *Turn, field unsafe.Pointer) error {
 	state := stateIn[S](field)
-	if err := a.command.Apply(t, state); err != nil {
+	if err := c.command.Apply(t, state); err != nil {
 		return err
 	}
-	keep(t, field, state)
+	keep(field, state)
 	return nil
 }
 
-type answered[S, R any, Q Question[S, R]] struct{ question Q }
+type decodedQuestion[S, R any, Q Question[S, R]] struct{ question Q }
 
-func (answered[S, R, Q]) goType() reflect.Type { return reflect.TypeFor[Q]() }
-
-func (a answered[S, R, Q]) encode() (encoded, error) { return encodeValue(a.question) }
-
-func (a answered[S, R, Q]) run(t *Turn, field unsafe.Pointer) error {
+func (q decodedQuestion[S, R, Q]) run(t *Turn, field unsafe.Pointer) error {
 	state := stateIn[S](field)
-	reply, err := a.question.Answer(t, state)
+	reply, err := q.question.Answer(t, state)
 	if err != nil {
 		return err
 	}
-	sheaf.Answer(t.turn, reply)
-	keep(t, field, state)
+	if err := answer(t, reply); err != nil {
+		return err
+	}
+	keep(field, state)
 	return nil
 }
 
-func encodeValue[C any](c C) (e encoded, err error) {
-	codec, err := vnode.AnswerCodec[C]() // the default codec, from a cache
-	if err == nil {
-		e.name = reflect.TypeFor[C]().Name()
-		e.body, err = codec.Append(nil, &c)
-	}
-	return e, err
+// answer gives the caller a reply. One that is too large is the caller's error, and no panic.
+func answer[R any](t *Turn, reply R) (err error) {
+	defer func() {
+		value := recover()
+		err, _ = value.(error)
+		if errors.Is(err, sheaf.ErrTooLarge) {
+			t.undo = true
+		} else if value != nil {
+			panic(value)
+		}
+	}()
+	sheaf.Answer(t.turn, reply)
+	return nil
 }
 
 // stateIn returns the state in a field of type *S, or that of a new entity.
@@ -123,11 +171,10 @@ func stateIn[S any](field unsafe.Pointer) *S {
 	return new(S)
 }
 
-// keep stores a state in its field after a turn. A new entity whose state is still zero is not stored, so a question leaves no trace.
-func keep[S any](t *Turn, field unsafe.Pointer, state *S) {
-	if stored := (**S)(field); t.deleted {
-		*stored = nil
-	} else if *stored == nil && !reflect.ValueOf(state).Elem().IsZero() {
+// keep stores the state of a new entity in its field. One that is still zero is not stored, so a
+// question leaves no trace.
+func keep[S any](field unsafe.Pointer, state *S) {
+	if stored := (**S)(field); *stored == nil && !reflect.ValueOf(state).Elem().IsZero() {
 		*stored = state
 	}
 }

@@ -2,12 +2,16 @@ package entity
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/varint"
+	"github.com/sheaf-go/sheaf/internal/codec"
 )
 
-// Event is a command on its way to an entity; [Telling] and [Asking] make one. It is the type of the events of an [App].
+// Event is a command on its way to an entity; [Telling] and [Asking] make one. It is the type of the
+// events of an app of entities.
 type Event struct {
 	key     string
 	payload payload // nil in the zero Event
@@ -17,22 +21,13 @@ type payload interface{ encode() (encoded, error) }
 
 // encoded is a command under the name of its type, or the result of a call under the call's id.
 type encoded struct {
-	form form
+	head
 	name string
-	body []byte // for a failure, its text
+	body []byte
+	from string // key of the entity that has sent it; empty if none has
 }
 
-type form byte
-
-// The numbers are stored.
-const (
-	formCommand form = iota
-	formResult
-	formFailure
-	formGaveUp
-)
-
-func (e encoded) encode() (encoded, error) { return e, nil }
+func (e *encoded) encode() (encoded, error) { return *e, nil }
 
 // Key returns the key of the entity.
 func (e Event) Key() string { return e.key }
@@ -40,17 +35,28 @@ func (e Event) Key() string { return e.key }
 // String names the command and its entity.
 func (e Event) String() string {
 	x, _ := e.encode() // the name is there in any case
-	if x.form != formCommand {
+	switch {
+	case x.form.endsCall():
 		return fmt.Sprintf("the result of call %s to %q", x.name, e.key)
+	case x.form == formRefusal:
+		return fmt.Sprintf("the refusal of %s to %q", x.name, e.key)
 	}
 	return fmt.Sprintf("%s to %q", x.name, e.key)
 }
 
 // Equal reports whether two events are the same command to the same entity, encoded or not.
 func (e Event) Equal(other Event) bool {
-	a, errA := e.MarshalBinary()
-	b, errB := other.MarshalBinary()
-	return errA == nil && errB == nil && bytes.Equal(a, b)
+	a, errA := e.encode()
+	b, errB := other.encode()
+	return errA == nil && errB == nil &&
+		e.key == other.key && a.form == b.form && a.name == b.name && bytes.Equal(a.body, b.body)
+}
+
+// appendContent appends what tells a command from another one with the same request id.
+func appendContent(dst []byte, e Event) []byte {
+	x, _ := e.encode() // the entity refuses one that cannot be encoded
+	dst = append(dst, byte(x.form))
+	return appendText(appendText(dst, x.name), x.body)
 }
 
 func (e Event) encode() (encoded, error) {
@@ -60,35 +66,95 @@ func (e Event) encode() (encoded, error) {
 	return e.payload.encode()
 }
 
-// MarshalBinary returns the form in one byte, the key and the name each after its length as a varint, and the body.
+// withHead is the first byte of an event whose head says more than its form. The sender and the head
+// then follow the name, each after its length.
+const withHead = 0x80
+
+// MarshalBinary returns the form in one byte, the key and the name each after its length as a varint,
+// and the body. An event that has passed through an app has more between the name and the body.
 func (e Event) MarshalBinary() ([]byte, error) {
 	x, err := e.encode()
 	if err != nil {
 		return nil, err
 	}
-	data := append(make([]byte, 0, 8+len(e.key)+len(x.name)+len(x.body)), byte(x.form))
-	for _, text := range [...]string{e.key, x.name} {
-		data = append(binary.AppendUvarint(data, uint64(len(text))), text...)
+	return x.appendTo(make([]byte, 0, 16+len(e.key)+len(x.name)+len(x.body)), e.key), nil
+}
+
+// appendTo appends the event for a key.
+func (e *encoded) appendTo(dst []byte, key string) []byte {
+	bare := e.from == "" && e.head == head{form: e.form} && e.form != formRefusal
+	if bare {
+		dst = append(dst, byte(e.form))
+	} else {
+		dst = append(dst, withHead)
 	}
-	return append(data, x.body...), nil
+	dst = appendText(appendText(dst, key), e.name)
+	if !bare {
+		var room [32]byte
+		dst = appendText(appendText(dst, e.from), e.append(room[:0]))
+	}
+	return append(dst, e.body...)
 }
 
 var errNoEvent = errors.New("the bytes are not those of an entity.Event")
 
 // UnmarshalBinary reads what MarshalBinary returned. The entity decodes the command itself.
 func (e *Event) UnmarshalBinary(data []byte) error {
-	if len(data) == 0 || form(data[0]) > formGaveUp {
+	if len(data) == 0 || data[0] != withHead && form(data[0]) >= formRefusal {
 		return errNoEvent
 	}
-	var texts [2]string
-	rest := data[1:]
-	for i := range texts {
-		size, n := binary.Uvarint(rest)
-		if n <= 0 || size > uint64(len(rest)-n) {
-			return errNoEvent
-		}
-		texts[i], rest = string(rest[n:][:size]), rest[n:][size:]
+	r := varint.NewReader(data[1:])
+	key := string(r.Text())
+	x := &encoded{head: head{form: form(data[0])}, name: string(r.Text())}
+	if data[0] == withHead {
+		var ok bool
+		x.from = string(r.Text())
+		x.head, ok = parseHead(r.Text())
+		r.Check(ok)
 	}
-	*e = Event{texts[0], encoded{form(data[0]), texts[1], bytes.Clone(rest)}}
+	if r.Failed() {
+		return errNoEvent
+	}
+	x.body = bytes.Clone(r.Bytes(r.Len()))
+	*e = Event{key, x}
 	return nil
+}
+
+// eventCodec returns the codec of the events of a version. It writes that into each command, so that
+// a later version can convert it, and an earlier one knows when it must not run it.
+func (l *listing) eventCodec(version stamp) sheaf.Codec[Event] {
+	return &codec.Binary[Event]{
+		CBOR: codec.WithCommands[Event](l.shapes),
+		AppendBytes: func(dst []byte, e *Event) ([]byte, error) {
+			x, err := e.encode()
+			if err != nil {
+				return nil, err
+			}
+			l.stamp(&x, e.key, version)
+			return x.appendTo(dst, e.key), nil
+		},
+		ParseBytes: func(src []byte, e *Event) error { return e.UnmarshalBinary(src) },
+	}
+}
+
+// stamp gives a command for a key the version of this program, unless it has one.
+func (l *listing) stamp(c *encoded, key string, version stamp) {
+	if version == noVersion || c.version != noVersion || c.form.endsCall() || c.name == "" {
+		return
+	}
+	c.version = version
+	if version == stampOf(0) {
+		return // there is no step
+	}
+	if x := l.byName[partName{kindIn(c.receiver(key)), c.name}]; x != nil {
+		c.changed = stampOf(x.steps.Reaches())
+	}
+}
+
+// receiver returns the key of the entity whose method takes the command in an event for a key.
+func (e *encoded) receiver(key string) string {
+	if e.form == formRefusal {
+		return e.from
+	}
+	return key
 }

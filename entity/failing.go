@@ -17,7 +17,7 @@ type failing struct {
 
 	mu       sync.Mutex // guards the fields below
 	calls    map[string]*failingCall
-	problems map[string]*problem
+	problems map[subject]*problem
 }
 
 type failingCall struct {
@@ -26,33 +26,40 @@ type failingCall struct {
 	forget *time.Timer
 }
 
+// subject names a problem.
+type subject struct {
+	kind  api.ProblemKind
+	doing string
+}
+
 // problem holds the failing calls of one type.
 type problem struct {
-	doing string
+	subject
 	calls map[*failingCall]struct{}
 	shown *failingCall
 }
 
 func newFailing(note func(api.ProblemKind, string, error)) *failing {
-	return &failing{note: note, calls: map[string]*failingCall{}, problems: map[string]*problem{}}
+	return &failing{note: note, calls: map[string]*failingCall{}, problems: map[subject]*problem{}}
 }
 
-func (f *failing) failed(doing, id string, err error) {
+// failed notes a failure, and forgets it after some time unless it is repeated.
+func (f *failing) failed(of subject, id string, err error, shown time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	c := f.calls[id]
 	if c == nil {
-		if f.calls == nil || f.problems[doing] != nil && len(f.problems[doing].calls) >= maxCalls {
+		if f.calls == nil || f.problems[of] != nil && len(f.problems[of].calls) >= maxCalls {
 			return
 		}
-		if f.problems[doing] == nil {
-			f.problems[doing] = &problem{doing: doing, calls: map[*failingCall]struct{}{}}
+		if f.problems[of] == nil {
+			f.problems[of] = &problem{subject: of, calls: map[*failingCall]struct{}{}}
 		}
-		c = &failingCall{of: f.problems[doing], forget: time.AfterFunc(forgetAfter, func() { f.fine(id) })}
+		c = &failingCall{of: f.problems[of], forget: time.AfterFunc(shown, func() { f.fine(id) })}
 		f.calls[id], c.of.calls[c] = c, struct{}{}
 	}
 	c.err = err
-	c.forget.Reset(forgetAfter)
+	c.forget.Reset(shown)
 	f.show(c)
 }
 
@@ -61,7 +68,7 @@ func (f *failing) show(c *failingCall) {
 	if c.of.shown = c; len(c.of.calls) > 1 {
 		err = fmt.Errorf("one of about %d: %w", len(c.of.calls), err)
 	}
-	f.note(api.ProblemCall, c.of.doing, err)
+	f.note(c.of.kind, c.of.doing, err)
 }
 
 // lasts notes that a call is still pending.
@@ -89,7 +96,7 @@ func (f *failing) fine(id string) {
 		f.show(other)
 		return
 	}
-	f.note(api.ProblemCall, c.of.doing, nil)
+	f.note(c.of.kind, c.of.doing, nil)
 }
 
 // close stops the timers.

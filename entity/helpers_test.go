@@ -143,6 +143,7 @@ type branch struct {
 	t       *testing.T
 	objects backend.Objects
 	vnodes  int
+	config  func(*sheaf.Config) // changes the config of the next instance; may be nil
 	in      *bankInstance
 	desk    *sheaf.Producer[string, entity.Event]
 }
@@ -165,13 +166,24 @@ func inBubble(t *testing.T, test func(*testing.T, *branch)) {
 }
 
 func (b *branch) tryOpen(app bankApp) error {
-	ctx := storehook.With(b.t.Context(), func(backend.Objects) backend.Objects { return b.objects })
-	in, err := sheaf.Open(ctx, sheaf.Config{State: backend.Config{VnodeCapacity: b.vnodes}, Epoch: 100 * time.Millisecond}, app)
+	in, err := sheaf.Open(b.context(), b.settings(), app)
 	if err == nil {
 		b.in = in
-		b.desk, err = in.Producer(ctx, "desk")
+		b.desk, err = in.Producer(b.t.Context(), "desk")
 	}
 	return err
+}
+
+func (b *branch) context() context.Context {
+	return storehook.With(b.t.Context(), func(backend.Objects) backend.Objects { return b.objects })
+}
+
+func (b *branch) settings() sheaf.Config {
+	cfg := sheaf.Config{State: backend.Config{VnodeCapacity: b.vnodes}, Epoch: 100 * time.Millisecond}
+	if b.config != nil {
+		b.config(&cfg)
+	}
+	return cfg
 }
 
 func (b *branch) open(app bankApp) { b.t.Helper(); must(b.t, b.tryOpen(app)) }

@@ -10,15 +10,36 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// Turn is that of one command, or of one result of a call. It must not be used after the method has returned.
+// Turn is that of one command, one refusal, or one result of a call. It must not be used after the
+// method has returned.
 type Turn struct {
 	turn    *sheaf.Turn
 	list    *listing
+	part    *listed
 	key     string
-	pending []Pending // those of the state, until the turn changes them
-	changed bool      // the turn has changed pending
-	timers  Timer
+	pending schedule // as the turn found it; only a turn that succeeds changes that
+	ending  Timer    // the timer whose command runs
+	timers  Timer    // see [State].LastTimer
 	deleted bool
+	undo    bool // its error undoes it, whatever the rules
+
+	sends     []outgoing
+	added     []staged
+	cancelled []Timer
+
+	before, after []byte // the encoded kinds
+}
+
+// outgoing is a command that a turn sends.
+type outgoing struct {
+	to string
+	encoded
+}
+
+// staged is a timer or a call that a turn adds.
+type staged struct {
+	Pending
+	head head
 }
 
 // ID returns the id of the entity.
@@ -27,35 +48,71 @@ func (t *Turn) ID() string { return ID(t.key) }
 // Now returns the time of the turn, by the clock of the machine.
 func (t *Turn) Now() time.Time { return t.turn.Now() }
 
-// Delete removes the entity after the turn. Its timers and calls continue: a result then finds the zero state.
+// Delete removes the entity after the turn. Its timers to itself end, and no result of its calls and
+// no refusal of its commands reaches a later entity with its id. Its calls, and the commands that it
+// has sent or delayed to others, still go out.
 func (t *Turn) Delete() { t.deleted = true }
 
 // Emit adds a message to an output of the app; see [sheaf.Output.Emit].
 func Emit[M any](t *Turn, to *sheaf.Output[M], m M) { to.Emit(t.turn, m) }
 
-// Send sends a command to the entity of kind S with an id. It arrives exactly once, and after the earlier commands from this entity. Send panics if the
-// app does not list the command, or if the id is too long for a key.
+// Send sends a command to the entity of kind S with an id. It arrives exactly once, and after the
+// earlier commands from this entity. If its method panics, it waits there until that is mended. For a
+// refusal, see [Command].
+//
+// Send panics if the app does not list the command, or if the id is too long for a key.
 func Send[S any, C Command[S]](t *Turn, id string, c C) {
-	t.mustList(reflect.TypeFor[C]())
-	sheaf.Send(t.turn, Event{mustReach[S](id), applied[S, C]{c}})
+	x, to := t.mustList(reflect.TypeFor[C]()), mustReach[S](id)
+	e, err := encodeCommand(c, formApply)
+	returns := x.refused.reaches(t.key)
+	if returns || err != nil || len(e.body)+len(to)+len(t.key) > maxSent {
+		mustFit(e, err)
+	}
+	if returns {
+		e.life = anyLife // until the end of the turn tells
+	}
+	t.sends = append(t.sends, outgoing{to, e})
 }
 
-// Timer identifies a command that an entity has delayed. An entity may keep it in its state. The zero Timer is none.
-// An entity that was removed, or never stored, may use the same numbers again.
+// maxSent is the most bytes of a sent command with its two keys. The rest of a message is for its
+// name and its head.
+const maxSent = vnode.MaxMessage - 512
+
+// Timer identifies a command that an entity has delayed. An entity may keep it in its state. The zero
+// Timer is none. An entity that was removed, or never stored, may use the same numbers again.
 type Timer uint64
 
-// SendAfter is [Send] after a time, to another entity or to this one. The command is sent within about two epochs after it is due.
+// SendAfter is [Send] after a time, to another entity or to this one. The timers of an entity are due
+// in the order of their times, also after an outage.
 func SendAfter[S any, C Command[S]](t *Turn, d time.Duration, id string, c C) Timer {
-	t.mustList(reflect.TypeFor[C]())
-	e := mustEncode(c)
+	x, to := t.mustList(reflect.TypeFor[C]()), mustReach[S](id)
+	e := mustFit(encodeCommand(c, formApply))
+	if x.refused.reaches(t.key) {
+		e.life = anyLife
+	}
+	at := t.Now().Add(max(d, 0)).UnixMilli()
+	at = max(at, t.turn.AppTime().UnixMilli()+1) // so a chain of timers ends within its epoch
 	t.timers++
-	t.add(Pending{At: t.Now().Add(max(d, 0)).UnixMilli(), Name: e.name, Body: e.body, To: mustReach[S](id), Timer: t.timers})
+	timer := Pending{At: at, Name: e.name, Body: e.body, To: to, Timer: t.timers}
+	t.added = append(t.added, staged{timer, e.head})
 	return t.timers
 }
 
-// Cancel stops a timer of this entity. It returns false if the timer was stopped before, or if its command is sent already; that may still arrive.
+// Cancel stops a timer of this entity. It returns false if the timer was stopped before, has run, or
+// has sent its command to another entity; that may still arrive.
 func (t *Turn) Cancel(timer Timer) bool {
-	return timer != 0 && t.remove(slices.IndexFunc(t.pending, func(p Pending) bool { return p.Timer == timer }))
+	if timer == 0 || timer == t.ending || slices.Contains(t.cancelled, timer) {
+		return false
+	}
+	if i := slices.IndexFunc(t.added, func(x staged) bool { return x.Timer == timer }); i >= 0 {
+		t.added = slices.Delete(t.added, i, i+1)
+		return true
+	}
+	if t.pending.indexOfTimer(timer) < 0 {
+		return false
+	}
+	t.cancelled = append(t.cancelled, timer)
+	return true
 }
 
 func (t *Turn) mustList(command reflect.Type) *listed {
@@ -66,17 +123,19 @@ func (t *Turn) mustList(command reflect.Type) *listed {
 	return x
 }
 
-// mustReach returns the key of a receiver. If it is too long, that undoes the turn of the sender: later the command could only be lost.
+// mustReach returns the key of a receiver. If it is too long, that undoes the turn of the sender:
+// later the command could only be lost.
 func mustReach[S any](id string) string {
 	key := Key[S](id)
 	if len(key) > vnode.MaxKeyLen {
-		panic(fmt.Errorf("send a command to %.40q: %w", key, &vnode.KeyTooLongError{Len: len(key), Limit: vnode.MaxKeyLen}))
+		tooLong := &vnode.KeyTooLongError{Len: len(key), Limit: vnode.MaxKeyLen}
+		panic(fmt.Errorf("send a command to %.40q: %w", key, tooLong))
 	}
 	return key
 }
 
-func mustEncode[C any](c C) encoded {
-	e, err := encodeValue(c)
+// mustFit returns an encoded value that is small enough to be stored.
+func mustFit(e encoded, err error) encoded {
 	if err != nil {
 		panic(err)
 	}
@@ -84,14 +143,4 @@ func mustEncode[C any](c C) encoded {
 		panic(tooLarge(e))
 	}
 	return e
-}
-
-// add appends to the pending ones of the state, which does not change it: its length stays if the turn fails.
-func (t *Turn) add(p Pending) { t.pending, t.changed = append(t.pending, p), true }
-
-func (t *Turn) remove(i int) bool {
-	if i >= 0 {
-		t.pending, t.changed = slices.Concat(t.pending[:i], t.pending[i+1:]), true
-	}
-	return i >= 0
 }

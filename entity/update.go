@@ -4,176 +4,222 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
-	"sync"
-	"time"
-	"unsafe"
+	"strings"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/safely"
 )
-
-// Pending is a part of the [State] of an entity: a delayed command, a command that waits for a program that knows it, or a call without a result.
-type Pending struct {
-	At   int64  // when it is due next, in milliseconds since 1970
-	Name string // of its type
-	Body []byte
-	// Repeats is how often it was due in vain.
-	Repeats uint32 `cbor:",omitempty"`
-
-	To    string `cbor:",omitempty"` // the key to which a command goes
-	Timer Timer  `cbor:",omitempty"`
-
-	Call  string `cbor:",omitempty"` // the id of a call
-	Since int64  `cbor:",omitempty"` // when the call was made
-}
-
-// What is pending is due again after 1, 2, 4 and so on seconds, up to longestPause.
-const (
-	firstPause   = time.Second
-	longestPause = 32 * time.Second
-)
-
-// maxBody is the largest encoded command or result that is stored. With its key it fits into a sent event.
-const maxBody = 512 << 10
-
-func tooLarge(e encoded) error {
-	return fmt.Errorf("%w: %s has %d bytes, at most %d are allowed", sheaf.ErrTooLarge, e.name, len(e.body), maxBody)
-}
-
-// entities are the functions of an app.
-type entities[U any] struct{ list *listing }
-
-var turns = sync.Pool{New: func() any { return new(Turn) }} //nolint:gochecknoglobals // a turn would otherwise be allocated for each command
 
 var errZeroEvent = errors.New("the event is zero: make it with entity.Telling or entity.Asking")
 
-func (es entities[U]) update(turn *sheaf.Turn, s *State[U], e Event) error {
+// update gives an entity an event.
+func (es *entities[U]) update(turn *sheaf.Turn, s *State[U], e Event) error {
+	v := es.visit(turn, e.key, s)
+	s.upgrade(e.key)
 	switch c := e.payload.(type) {
-	case encoded:
-		if c.form != formCommand {
-			return es.finish(turn, s, e.key, c)
+	case *encoded:
+		if c.form.endsCall() {
+			return v.finish(c)
 		}
-		x, command, err := es.list.command(e.key, c.name, c.body)
-		if err == nil {
-			return es.run(turn, s, e.key, x, command, -1)
-		}
-		if turn.Asked() || c.name == "" || len(c.body) > maxBody {
-			return err
-		}
-		s.Pending = append(s.Pending, Pending{At: turn.Now().UnixMilli(), Name: c.name, Body: c.body, To: e.key}) // a member of a newer version has sent it
-		wakeFor(turn, s.Pending)
-		return nil
+		return v.take(*c)
 	case typed:
 		x := es.list.byType[c.goType()]
 		if x == nil {
-			return unlisted(c.goType())
+			return v.refuse(unlisted(c.goType()))
 		}
-		return es.run(turn, s, e.key, x, c, -1)
+		if len(s.Pending) == 0 || !s.schedule().holds(senderOf(turn.Origin())) {
+			return v.run(job{c, x, x.offset}, nothing)
+		}
+		later, err := c.encode()
+		if err != nil {
+			return v.refuse(err)
+		}
+		return v.take(later)
 	}
-	return errZeroEvent
+	return v.refuse(errZeroEvent)
 }
 
-// finish gives an entity the result of a call, unless it has one already.
-func (es entities[U]) finish(turn *sheaf.Turn, s *State[U], key string, result encoded) error {
-	i := slices.IndexFunc(s.Pending, func(p Pending) bool { return p.Call != "" && p.Call == result.name })
-	if i < 0 {
-		if !turn.Existed() {
-			turn.Delete()
+// refuse rejects an event that has changed nothing.
+func (v visit[U]) refuse(why error) error {
+	v.host.Unchanged()
+	return why
+}
+
+// take runs an encoded command, or lets it wait.
+func (v visit[U]) take(c encoded) error {
+	if c.name == "" {
+		return v.refuse(errZeroEvent)
+	}
+	if c.isJSON {
+		if err := v.fromJSON(&c); err != nil {
+			return v.refuse(err)
 		}
+	}
+
+	// A command does not overtake one of its sender that waits.
+	c.from = v.senderOf(&c)
+	if v.state.schedule().holds(c.from) {
+		if v.turn.Asked() {
+			return v.refuse(fmt.Errorf("%w: an earlier command of producer %q waits in the entity: see Status.Problems",
+				ErrUnknownCommand, v.turn.Origin()))
+		}
+		v.hold(c, afterThat)
 		return nil
 	}
-	x, err := es.list.call(key, s.Pending[i].Name)
-	if err != nil {
-		return err
-	}
-	done, err := x.outside.decode(s.Pending[i].Body, result)
-	if err != nil {
-		return err
-	}
-	return es.run(turn, s, key, x, done, i)
-}
 
-// run gives an entity its turn. If that succeeds, the pending one with the index finished goes, unless that is negative.
-func (es entities[U]) run(turn *sheaf.Turn, s *State[U], key string, x *listed, r runnable, finished int) error {
-	t := turns.Get().(*Turn) //nolint:forcetypeassert // see New
-	*t = Turn{turn: turn, list: es.list, key: key, pending: s.Pending, timers: s.LastTimer}
-	t.remove(finished)
-	field := unsafe.Add(unsafe.Pointer(&s.Of), x.offset)
-	err := r.run(t, field)
-	if err == nil {
-		if t.changed {
-			s.Pending, s.LastTimer = t.pending, t.timers
-			wakeFor(turn, s.Pending)
-		}
-		if len(s.Pending) == 0 && *(*unsafe.Pointer)(field) == nil {
-			turn.Delete()
-		}
-	}
-	*t = Turn{}
-	turns.Put(t)
-	return err
-}
-
-// wake sends the commands that are due, and reminds the caller of the calls without a result: it may have failed, or crashed.
-func (es entities[U]) wake(turn *sheaf.Turn, key string, s *State[U]) error {
-	now := turn.Now().UnixMilli()
-	due, left := dueAt(now, s.Pending)
-	for _, p := range due {
-		n := notice{Key: key, Call: p.Call, Name: p.Name}
-		if p.Call == "" {
-			err := es.list.takes(p)
-			if err == nil {
-				sheaf.Send(turn, Event{p.To, encoded{name: p.Name, body: p.Body}})
-				continue
-			}
-			n.Waits = err.Error()
-		}
-		es.list.notices.Emit(turn, n)
-		p.Repeats++
-		p.At = now + min(firstPause<<min(p.Repeats, 10), longestPause).Milliseconds()
-		left = append(left, p)
-	}
-	if s.Pending = left; len(left) == 0 && reflect.ValueOf(&s.Of).Elem().IsZero() {
-		turn.Delete()
+	// A burst of timers must not fill the epoch with what their commands send; wake-ups are paced.
+	if c.delayed && v.host.Swamped() {
+		v.hold(c, atOnce)
 		return nil
 	}
-	wakeFor(turn, left)
+
+	j, err := v.jobOf(c)
+	switch {
+	case err == nil:
+		return v.run(j, nothing)
+	case v.turn.Asked() || !errors.Is(err, ErrUnknownCommand):
+		return v.refuse(err)
+	}
+	v.park(v.waiting(c), err) // a member of a newer version has sent it
 	return nil
 }
 
-// dueAt divides what is pending into that which is due, in order, and the rest. The commands that wait for a program are due together, and first:
-// pauses of their own would mix them up.
-func dueAt(now int64, pending []Pending) (due, left []Pending) {
-	var waiting []Pending
-	for _, p := range pending {
-		switch {
-		case p.Call == "" && p.Repeats > 0:
-			waiting = append(waiting, p)
-		case p.At <= now:
-			due = append(due, p)
-		default:
-			left = append(left, p)
+// senderOf returns the sender of a command that has just arrived.
+func (v visit[U]) senderOf(c *encoded) string {
+	if c.from != "" {
+		return c.from
+	}
+	return senderOf(v.turn.Origin())
+}
+
+// fromJSON encodes the fields of a command that a person has given. A mistake is refused at once.
+func (v visit[U]) fromJSON(c *encoded) error {
+	x, err := v.list.named(v.key, c.name)
+	if err != nil {
+		return err
+	}
+	own := v.host.Settings().Version
+	version := cmp.Or(c.version, stampOf(own)).version()
+	if version > own {
+		return fmt.Errorf("%w: it is for version %d of the app, and this is version %d", ErrUnknownCommand, version, own)
+	}
+	read := x.of.fromJSON
+	if steps := x.steps.Since(version); len(steps) > 0 {
+		read = steps.FromJSON
+	}
+	if c.body, err = read(c.body); err != nil {
+		return fmt.Errorf("read the fields of %v: %w", x.name, err)
+	}
+	c.isJSON = false
+	return nil
+}
+
+// jobOf decodes a command or a refusal. If a later program may be able to, the error is an
+// [ErrUnknownCommand].
+func (v visit[U]) jobOf(c encoded) (job, error) {
+	x, err := v.list.named(c.receiver(v.key), c.name)
+	if err != nil {
+		return job{}, err
+	}
+	if c.form == formRefusal && c.life != anyLife && c.life != v.state.Life {
+		return job{}, errSenderDeleted
+	}
+	j, err := x.decode(v.key, c, v.host.Settings().Version)
+	if err != nil {
+		return job{}, fmt.Errorf("%w: %v: %w", ErrUnknownCommand, x.name, err)
+	}
+	return j, nil
+}
+
+var errSenderDeleted = errors.New("its sender was deleted")
+
+// decode decodes a command, or its refusal, for the entity with a key in a version of the app.
+func (x *listed) decode(key string, c encoded, version int) (j job, err error) {
+	defer recoverTurn(&err)
+	if c.changed > stampOf(version) {
+		return j, fmt.Errorf("version %d of the app has changed it, and this is version %d", c.changed.version(), version)
+	}
+	if c.version != noVersion {
+		if c.body, err = x.steps.Since(c.version.version()).Apply(c.body); err != nil {
+			return j, err
 		}
 	}
-	slices.SortStableFunc(due, byTime)
-	return append(waiting, due...), left
-}
-
-// takes returns why a pending command cannot be sent. It never panics: after a rejected wake-up, no timer or call of the entity would be due again.
-func (l *listing) takes(p Pending) (err error) {
-	defer safely.Recover("the decoder of "+p.Name, &err)
-	_, _, err = l.command(p.To, p.Name, p.Body)
-	return err
-}
-
-func byTime(a, b Pending) int { return cmp.Compare(a.At, b.At) }
-
-func wakeFor(turn *sheaf.Turn, pending []Pending) {
-	var at time.Time // none
-	if len(pending) > 0 {
-		at = time.UnixMilli(slices.MinFunc(pending, byTime).At)
+	if c.form == formRefusal {
+		return x.refusal(key, c)
 	}
-	turn.WakeAt(at)
+	method, err := x.method(c)
+	if err != nil {
+		return j, err
+	}
+	r, err := method(c.body)
+	if err != nil {
+		return j, fmt.Errorf("it has other fields: %w", err)
+	}
+	return job{r, x, x.offset}, nil
+}
+
+// method returns the method that the sender of a command has meant.
+func (x *listed) method(c encoded) (decodeFunc, error) {
+	switch {
+	case x.outside != nil:
+		return nil, errors.New("it is listed as a call")
+	case c.form == formAnswer && x.answer == nil:
+		return nil, errors.New("it is not listed with entity.Answers")
+	case c.form == formApply && x.apply == nil:
+		return nil, errors.New("it has no method Apply")
+	case c.form == formApply, x.answer == nil, c.form == formCommand && isEntity(c.from) && x.apply != nil:
+		return x.apply, nil
+	}
+	return x.answer, nil
+}
+
+// finish gives an entity the result of a call, unless it has one already.
+func (v visit[U]) finish(result *encoded) error {
+	i := slices.IndexFunc(v.state.Pending, func(p Pending) bool { return p.Call != "" && p.Call == result.name })
+	if i < 0 {
+		v.leave()
+		return nil
+	}
+	call := &v.state.Pending[i]
+	if call.head().ended {
+		v.state.schedule().end(i)
+		v.conclude(v.stands())
+		return nil
+	}
+	x, err := v.list.call(v.key, call.Name)
+	if err != nil {
+		return v.refuse(err)
+	}
+	done, err := x.outside.decode(call.Body, *result)
+	if err != nil {
+		return v.refuse(err)
+	}
+	return v.run(job{done, x, x.offset}, i)
+}
+
+// leave ends a turn that has changed nothing.
+func (v visit[U]) leave() {
+	v.host.Unchanged()
+	if !v.turn.Existed() {
+		v.turn.Delete()
+	}
+}
+
+// remembered returns why the sender of a repeated question would misread the reply to its first try.
+func (l *listing) remembered(e Event, answer []byte) error {
+	var x *listed
+	switch c := e.payload.(type) {
+	case typed:
+		x = l.byType[c.goType()]
+	case *encoded:
+		x = l.byName[partName{kindIn(e.key), c.name}]
+	}
+	if x == nil || x.reply == nil {
+		return nil
+	}
+	if changes := x.reply(answer); changes != nil {
+		return fmt.Errorf("the request has counted, and an earlier version of %v has replied to it: %s",
+			x.name, strings.Join(changes, "; "))
+	}
+	return nil
 }

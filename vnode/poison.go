@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/partition/extension"
 )
 
 // Poison remembers which events panicked and how often, across the activations of a vnode. An event is applied at most Tries
@@ -13,6 +16,7 @@ type Poison struct {
 	panics  map[event]panicked
 	wakeups map[any]panicked // the same by wake-up
 	steps   map[keyStep]panicked
+	strikes map[any]strikes // by key; each time-out replaces the actor, which so cannot keep them
 
 	unfit   alarm // raised by a capture that failed, and by a state that would fail one
 	crowded alarm // raised by events and wake-ups that were given up
@@ -95,12 +99,20 @@ func (p *Poison) timeOutWakeup(w any) {
 	p.wakeups[w] = panicked{timedOut: true}
 }
 
+// strike notes the time-outs of a key.
+func (p *Poison) strike(key any, s strikes) {
+	if p.strikes == nil {
+		p.strikes = map[any]strikes{}
+	}
+	p.strikes[key] = s
+}
+
 // spent returns the reason for rejecting an event or a wake-up that has panicked too often, else nil.
 func (p *Poison) spent(x panicked) error {
 	if x.times < p.Tries {
 		return nil
 	}
-	return fmt.Errorf("it panicked %d times, the last time: %w", x.times, x.last)
+	return extension.Spent{Err: fmt.Errorf("it panicked %d times, the last time: %w", x.times, x.last)}
 }
 
 // forget drops the events that are sealed, those of old producer generations, and all wake-ups and steps: those that ran before the seal are sealed,
@@ -110,6 +122,7 @@ func (p *Poison) forget(r *Rules) {
 	p.crowded.seal()
 	clear(p.wakeups)
 	clear(p.steps)
+	maps.DeleteFunc(p.strikes, func(_ any, s strikes) bool { return time.Now().After(s.until) })
 	maps.DeleteFunc(p.panics, func(e event, _ panicked) bool {
 		if e.generation != 0 && r.view.Generations[e.origin] != e.generation {
 			return true

@@ -111,13 +111,7 @@ func (a *Actor[K, E, S]) applyToKey(b *Batch[E], hash uint64, place Place[K, S])
 	state, existed := a.slice.UpsertAt(place, hash, k)
 	a.turn.position, a.turn.existed, a.turn.did = b.Position(a.index), existed, 0
 	a.clock.accept()
-	update := a.app.Update
-	if a.bound.reached(b.Origin, a.turn.view) {
-		update = carefulTurn[K, E, S]{a}.updateOnce
-	} else if a.poison.careful() {
-		update = carefulTurn[K, E, S]{a}.update
-	}
-	err := update(&a.turn, state, b.Items[a.index].Event)
+	err := a.updateFor(b.Origin)(&a.turn, state, b.Items[a.index].Event)
 	if a.stops(k) {
 		return
 	}

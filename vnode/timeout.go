@@ -2,7 +2,6 @@ package vnode
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -22,7 +21,6 @@ type timedTurns[K Key, E, S any] struct {
 	app   *App[K, E, S] // as the program gave it
 	event E             // of the current turn, whose batch is used again if the turn is given up
 	step  keyStep       // that runs; zero if none does. It changes only while no time-out can come.
-	keys  map[K]strikes // those with events that this actor has rejected for a time-out
 }
 
 // strikes lists the time-outs of a key that have followed each other closely.
@@ -34,7 +32,7 @@ type strikes struct {
 // timeTurns gives an actor an app of its own, whose turns pass through its watch.
 func timeTurns[K Key, E, S any](a *Actor[K, E, S]) {
 	own := *a.app
-	a.timed = &timedTurns[K, E, S]{actor: a, app: a.app, keys: map[K]strikes{}}
+	a.timed = &timedTurns[K, E, S]{actor: a, app: a.app}
 	if own.Update = a.timed.update; own.Wake != nil {
 		own.Wake = a.timed.wake
 	}
@@ -43,8 +41,10 @@ func timeTurns[K Key, E, S any](a *Actor[K, E, S]) {
 
 func (x *timedTurns[K, E, S]) update(t *Turn, state *S, e E) error {
 	a := x.actor
-	if x.event = e; len(a.poison.panics) > 0 || len(x.keys) > 0 {
-		if err := x.refuse(); err != nil {
+	x.event = e
+	if len(a.poison.panics) > 0 || len(a.poison.strikes) > 0 {
+		id := eventOf(&a.applying, a.index, a.keyed.number)
+		if err := x.refuse(id, a.poison.panics[id].timedOut); err != nil {
 			return err
 		}
 	}
@@ -54,32 +54,40 @@ func (x *timedTurns[K, E, S]) update(t *Turn, state *S, e E) error {
 	return x.app.Update(t, state, e)
 }
 
-// refuse returns why the current event is not tried: it has had a time-out, or its key is barred, since it has had as many as an event may have
-// panics. Otherwise a backlog for that key would stop all sealing, one time-out after the other (I15).
-func (x *timedTurns[K, E, S]) refuse() error {
+// refuse returns why the current turn is not tried: it has had a time-out, or its key is barred,
+// since it has had as many as an event may have panics. Otherwise a backlog for that key would stop
+// all sealing, one time-out after the other (I15).
+func (x *timedTurns[K, E, S]) refuse(e event, timedOut bool) error {
 	a := x.actor
 	k, timeout := a.key(), a.watch.Timeout()
-	had, known := x.keys[k]
-	if known && time.Now().After(had.until) {
+	had := a.poison.strikes[k]
+	if time.Now().After(had.until) {
 		had = strikes{}
-		delete(x.keys, k)
 	}
-	switch e, n := eventOf(&a.applying, a.index, a.keyed.number), len(had.events); {
-	case a.poison.panics[e].timedOut:
+	switch n := len(had.events); {
+	case timedOut:
 		if n < a.poison.Tries && !slices.Contains(had.events, e) {
 			had.events = append(had.events, e)
 		}
-		x.keys[k] = strikes{had.events, time.Now().Add(barredFor * timeout)}
+		a.poison.strike(k, strikes{had.events, time.Now().Add(barredFor * timeout)})
 		return fmt.Errorf("the update of key %#v was given up after %v: %w", k, timeout, stall.ErrTimeout)
 	case n >= a.poison.Tries:
-		return fmt.Errorf("key %#v takes no events until %s, since %d times %w", k, had.until.UTC().Format(time.RFC3339), n, stall.ErrTimeout)
+		until := had.until.UTC().Format(time.RFC3339)
+		return fmt.Errorf("key %#v takes no events until %s, since %d times %w", k, until, n, stall.ErrTimeout)
 	}
 	return nil
 }
 
 func (x *timedTurns[K, E, S]) wake(t *Turn, k K, state *S) error {
 	a := x.actor
-	if len(a.poison.wakeups) > 0 && a.poison.wakeups[a.waking].timedOut {
+	timedOut := len(a.poison.wakeups) > 0 && a.poison.wakeups[a.waking].timedOut
+	switch {
+	case a.hooks != nil && (timedOut || len(a.poison.strikes) > 0): // an entity runs commands in its wake-ups
+		id := event{position: uint64(a.waking.at), key: a.waking.nth}
+		if err := x.refuse(id, timedOut); err != nil {
+			return err
+		}
+	case timedOut:
 		return x.gaveUp()
 	}
 	x.step = keyStep{}
@@ -98,12 +106,5 @@ func (x *timedTurns[K, E, S]) restart(id step.ID) {
 	defer x.actor.watch.Turn()
 	if x.step = (keyStep{id: id}); id != (step.ID{}) {
 		x.step.key = x.actor.key()
-	}
-}
-
-// forget drops the keys whose time-outs are long ago (I8).
-func (x *timedTurns[K, E, S]) forget() {
-	if x != nil {
-		maps.DeleteFunc(x.keys, func(_ K, s strikes) bool { return time.Now().After(s.until) })
 	}
 }

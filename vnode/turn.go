@@ -28,6 +28,8 @@ type Turn struct {
 
 	stepSlot //nolint:unused // package step calls its promoted method
 	steps    steps
+
+	turnHost
 }
 
 // NewTurn returns the turn of an event, for code that calls an update outside a vnode.
@@ -45,7 +47,7 @@ func SetNow(t *Turn, at time.Time) { t.clock.setEvent(at, 0) }
 func SetClock(t *Turn, now time.Time) { t.clock.read = Millis(now.UnixMilli()) }
 
 // did is a set of requests of an update.
-type did uint8
+type did uint16
 
 const (
 	deletes did = 1 << iota
@@ -55,6 +57,7 @@ const (
 	keeps
 	rejects
 	stepped
+	unchanged // see [commandTurn]
 )
 
 // Deleted reports whether the update deleted the key.

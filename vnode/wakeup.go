@@ -87,6 +87,11 @@ func (p *page[K, S]) nextWake(now Millis) Millis {
 // Wake removes each wake-up that is due at a time, marks its key as changed, and calls run for it. In these calls, only that key may
 // change. A wake-up that run sets is left for the next call of Wake, whatever its time.
 func (s *Slice[K, S]) Wake(due Millis, run func(hash uint64, k K, at Millis, state *S)) {
+	s.wakeWhile(due, always, run)
+}
+
+// wakeWhile is Wake, but leaves each wake-up before which may returns false.
+func (s *Slice[K, S]) wakeWhile(due Millis, may func() bool, run func(uint64, K, Millis, *S)) {
 	if s.soonest > due {
 		return
 	}
@@ -95,8 +100,8 @@ func (s *Slice[K, S]) Wake(due Millis, run func(hash uint64, k K, at Millis, sta
 		if p.wakes == nil {
 			continue
 		}
-		if p.soonest <= due {
-			s.wakePage(p, due, run)
+		if p.soonest <= due && may() {
+			s.wakePage(p, due, may, run)
 		}
 		if s.soonest = min(s.soonest, p.soonest); p.soonest == Never {
 			p.wakes = nil
@@ -105,7 +110,7 @@ func (s *Slice[K, S]) Wake(due Millis, run func(hash uint64, k K, at Millis, sta
 }
 
 // wakePage goes backwards from an empty slot: a removal then moves only entries that it has passed.
-func (s *Slice[K, S]) wakePage(p *page[K, S], due Millis, run func(uint64, K, Millis, *S)) {
+func (s *Slice[K, S]) wakePage(p *page[K, S], due Millis, may func() bool, run func(uint64, K, Millis, *S)) {
 	empty := uint32(0)
 	for p.slots[empty].stamp != none {
 		empty++
@@ -113,7 +118,7 @@ func (s *Slice[K, S]) wakePage(p *page[K, S], due Millis, run func(uint64, K, Mi
 	p.soonest = Never
 	for i := (empty - 1) & p.last(); i != empty; i = (i - 1) & p.last() {
 		at := p.wakes[i]
-		if at != 0 && at <= due && (s.spared == nil || !s.spared[p.slots[i].key]) {
+		if at != 0 && at <= due && (s.spared == nil || !s.spared[p.slots[i].key]) && may() {
 			p.wakes[i] = 0
 			s.touch(p, i)
 			e := &p.slots[i]
@@ -144,6 +149,7 @@ func (e *WakeupError) Unwrap() error { return e.Err }
 type wakeup[K Key] struct {
 	key K
 	at  Millis
+	nth int // of an entity: the turns that its key has had since that time was due
 }
 
 // wake runs the wake-ups that are due by the time of the newest sealed epoch. It does so once after each seal and each restore, before the
@@ -161,9 +167,11 @@ func (a *Actor[K, E, S]) wake() {
 func (a *Actor[K, E, S]) wakeAfterSeal(w *table.Sweep, brought int) {
 	v := a.rules.view
 	a.woken, a.behind = v, false
+	a.woke, a.paced = false, false
 	var ending bool // the last wake-ups have run, of the keys in memory
 	a.runWakeups(func() (ran int) {
-		if ran = a.wakeByClock(v); a.app.TimeOf != nil && a.lags(v) {
+		ran = a.wakeByClock(v)
+		if a.leavesPaced(v.Clock) || a.app.TimeOf != nil && a.lags(v) {
 			return ran
 		}
 		if ending = a.wakesLast(v) && (w == nil || w.Until == int64(Never-1)); ending {
@@ -171,8 +179,11 @@ func (a *Actor[K, E, S]) wakeAfterSeal(w *table.Sweep, brought int) {
 		}
 		return ran
 	})
-	if a.slice.spared = nil; a.behind {
+	a.slice.spared = nil
+	if a.behind || a.woke && a.prompt() {
 		a.inst.Hurry()
+	}
+	if a.behind {
 		return
 	}
 	if w == nil {
@@ -222,8 +233,11 @@ const inARow = 8
 // wakeByClock runs the wake-ups that are due by the time of a view. With event time it also runs those that they set: a chain of them must not
 // depend on the number of epochs.
 func (a *Actor[K, E, S]) wakeByClock(v *View) int {
-	if a.app.TimeOf == nil {
-		return a.wakeUntil(v.Clock, 1)
+	switch {
+	case a.hooks != nil:
+		return a.wakeCommands(v.Clock)
+	case a.app.TimeOf == nil:
+		return a.wakeUntil(v.Clock, 1, a.mayWake)
 	}
 	return a.wakeChains(v.Clock)
 }
@@ -248,7 +262,8 @@ func (a *Actor[K, E, S]) wakesLast(v *View) bool {
 func (a *Actor[K, E, S]) wakeLast() (ran int) {
 	for rounds := 0; rounds < maxLast; {
 		a.turn.steps.cutShort = false
-		if ran += a.wakeUntil(Never-1, 1); !a.turn.steps.cutShort || ran >= maxChained { // the steps after a failed one are still owed
+		ran += a.wakeUntil(Never-1, 1, always)
+		if !a.turn.steps.cutShort || ran >= maxChained { // the steps after a failed one are still owed
 			rounds++
 		}
 	}
@@ -259,24 +274,22 @@ func (a *Actor[K, E, S]) wakeIsDue(at Millis) bool { return at != 0 && a.slice.N
 
 // wakeChains runs the wake-ups that are due at a time, and up to about maxChained of those that they set.
 func (a *Actor[K, E, S]) wakeChains(at Millis) (ran int) {
-	for ran < maxChained && a.wakeIsDue(at) {
-		ran += a.wakeUntil(at, inARow)
+	for ran < maxChained && a.wakeIsDue(at) && a.mayWake() {
+		ran += a.wakeUntil(at, inARow, a.mayWake)
 	}
 	return ran
 }
 
 // wakeUntil runs the wake-ups that are due at a time, at most so many for each key, and returns their number.
-func (a *Actor[K, E, S]) wakeUntil(due Millis, most int) (ran int) {
-	wake := a.app.Wake
-	if a.poison.careful() {
-		wake = carefulTurn[K, E, S]{a}.wake
-	}
-	a.slice.Wake(due, func(hash uint64, k K, at Millis, state *S) {
+func (a *Actor[K, E, S]) wakeUntil(due Millis, most int, may func() bool) (ran int) {
+	wake := a.wakeFunction()
+	a.slice.wakeWhile(due, may, func(hash uint64, k K, at Millis, state *S) {
 		for left, t := most-1, &a.turn; ; left-- {
 			if ran++; ran%WarmLen == 0 {
 				a.queries.amid(a)
 			}
-			err := a.wakeKey(wake, k, at, state)
+			err := a.wakeKey(wake, wakeup[K]{key: k, at: at}, state)
+			a.woke = true
 			if left > 0 && err == nil && t.did&(deletes|setsWake) == setsWake && t.wake != 0 && t.wake <= due {
 				at, t.did = t.wake, t.did&^setsWake
 				a.endTurn(hash, k, nil)
@@ -291,9 +304,18 @@ func (a *Actor[K, E, S]) wakeUntil(due Millis, most int) (ran int) {
 	return ran
 }
 
+// wakeFunction returns the app's Wake, or one that can take it back.
+func (a *Actor[K, E, S]) wakeFunction() func(*Turn, K, *S) error {
+	if a.poison.careful() {
+		return carefulTurn[K, E, S]{a}.wake
+	}
+	return a.app.Wake
+}
+
 // wakeKey runs the turn of a wake-up, but does not end it.
-func (a *Actor[K, E, S]) wakeKey(wake func(*Turn, K, *S) error, k K, at Millis, state *S) (err error) {
-	a.watch.Step(func() { a.waking = wakeup[K]{k, at} })
+func (a *Actor[K, E, S]) wakeKey(wake func(*Turn, K, *S) error, w wakeup[K], state *S) (err error) {
+	k, at := w.key, w.at
+	a.watch.Step(func() { a.waking = w })
 	if a.app.TimeOf != nil {
 		a.clock.read = at
 	}

@@ -25,6 +25,7 @@ const (
 	ProblemSink        ProblemKind = "sink"        // a sink fails or hangs
 	ProblemLag         ProblemKind = "lag"         // a sink works, but keeps falling behind
 	ProblemCall        ProblemKind = "call"        // calls of entities to the outside fail, or a command waits for a program that knows it
+	ProblemCommand     ProblemKind = "command"     // a sent command waits in its entity, or was refused
 	ProblemSource      ProblemKind = "source"      // a source fails, or its log has changed
 	ProblemBlocked     ProblemKind = "blocked"     // a call of the app does not return
 	ProblemSlow        ProblemKind = "slow"        // a vnode has a backlog of slow updates, for which its senders wait

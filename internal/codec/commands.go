@@ -1,29 +1,71 @@
 package codec
 
 import (
+	"errors"
 	"reflect"
 	"slices"
 	"strings"
 )
 
-// Entities keep their commands as bytes, in events and in states. So the shapes of both also list the commands, under paths in parentheses:
+// Entities keep their commands as bytes, in events and in states. So the shapes of both also list
+// the commands, under paths in parentheses:
 //
 //	(Order.Place)        struct
 //	(Order.Place).Cents  int64
 
 const commandMark = "("
 
-// CommandShape returns the lines of a command whose type has a shape.
-func CommandShape(name, shape string) []string {
+// CommandPath returns the path of a command in a shape.
+func CommandPath(name string) string { return commandMark + name + ")" }
+
+// KindPath returns the path in the shape of an envelope of a field of its content.
+func KindPath(storedName string) string { return contentField + "." + storedName }
+
+// ShapeAt returns the lines that a type with a shape has in another shape, where it is at a path.
+func ShapeAt(path, shape string) string {
+	below := func(inner string) string {
+		switch {
+		case inner == ".":
+			return path
+		case strings.HasPrefix(inner, "[") || strings.HasPrefix(inner, "{"):
+			return path + inner
+		}
+		return path + "." + inner
+	}
 	var lines []string
 	for line := range strings.SplitSeq(shape, "\n") {
-		path, kind, _ := strings.Cut(line, "\t")
-		if path != "." && !strings.HasPrefix(path, "[") && !strings.HasPrefix(path, "{") {
-			path = "." + path
+		inner, kind, _ := strings.Cut(line, "\t")
+		began, recurs := strings.CutPrefix(kind, "like ")
+		if recurs && !strings.HasPrefix(path, commandMark) { // a command's paths are stored as its own
+			kind = "like " + below(began)
 		}
-		lines = append(lines, commandMark+name+")"+strings.TrimSuffix(path, ".")+"\t"+kind)
+		lines = append(lines, below(inner)+"\t"+kind)
 	}
-	return lines
+	return strings.Join(lines, "\n")
+}
+
+// PartOf returns the lines of a shape for the value at a path; empty if there is none.
+func PartOf(shape, path string) string {
+	return filter(shape, func(line string) bool {
+		rest, below := strings.CutPrefix(line, path)
+		return below && strings.IndexAny(rest, "\t.[{") == 0
+	})
+}
+
+// Commands returns the names of the commands in a shape.
+func Commands(shape string) (names []string) {
+	for line := range strings.SplitSeq(shape, "\n") {
+		if rest, is := strings.CutPrefix(line, commandMark); is {
+			name, _, _ := strings.Cut(rest, ")")
+			names = append(names, name)
+		}
+	}
+	return slices.Compact(names)
+}
+
+func filter(shape string, keep func(line string) bool) string {
+	lines := slices.DeleteFunc(strings.Split(shape, "\n"), func(line string) bool { return !keep(line) })
+	return strings.Join(lines, "\n")
 }
 
 // WithCommands is [New] for a codec whose shape also has the lines of some commands.
@@ -39,10 +81,61 @@ func (c *CBOR[T]) Shape() (string, []TypeFault) {
 	if len(c.commands) == 0 {
 		return shape, faults
 	}
-	return strings.Join(slices.Sorted(slices.Values(append(strings.Split(shape, "\n"), c.commands...))), "\n"), faults
+	lines := append(strings.Split(shape, "\n"), c.commands...)
+	slices.Sort(lines)
+	return strings.Join(lines, "\n"), faults
 }
 
-// WithoutCommands returns a shape without the lines of commands.
+// WithoutCommands returns a shape without the lines of commands, and without its note.
 func WithoutCommands(shape string) string {
-	return strings.Join(slices.DeleteFunc(strings.Split(shape, "\n"), func(line string) bool { return strings.HasPrefix(line, commandMark) }), "\n")
+	return filter(shape, func(line string) bool {
+		return !strings.HasPrefix(line, commandMark) && !strings.HasPrefix(line, noteMark)
+	})
+}
+
+// noteMark begins a line of a stored shape that describes no type. It names the migration that wrote
+// the states, and so goes wherever they go.
+const noteMark = "<migrated>\t"
+
+// WithNote adds a note to a shape, unless one of them is empty.
+func WithNote(shape, note string) string {
+	if shape == "" || note == "" {
+		return shape
+	}
+	return shape + "\n" + noteMark + note
+}
+
+// NoteOf returns the note of a shape; empty if it has none.
+func NoteOf(shape string) string {
+	_, note, _ := strings.Cut(shape, "\n"+noteMark)
+	return note
+}
+
+// Binary is the codec of a type that encodes itself as bytes. It has the id, the shape and the bytes
+// of its CBOR, and calls two functions instead of the type's methods.
+type Binary[T any] struct {
+	*CBOR[T]
+	AppendBytes func(dst []byte, v *T) ([]byte, error)
+	ParseBytes  func(src []byte, v *T) error
+}
+
+// Append implements vnode.Codec.
+func (c *Binary[T]) Append(dst []byte, v *T) ([]byte, error) {
+	out, err := c.AppendBytes(dst, v)
+	if err != nil {
+		return dst, err
+	}
+	var head [9]byte
+	return slices.Insert(out, len(dst), appendHead(head[:0], cborBytes, uint64(len(out)-len(dst)))...), nil
+}
+
+var errNoBytes = errors.New("the value is not one string of bytes")
+
+// Decode implements vnode.Codec.
+func (c *Binary[T]) Decode(src []byte, v *T) error {
+	major, n, rest, ok := cutHead(src)
+	if !ok || major != cborBytes || n != uint64(len(rest)) {
+		return errNoBytes
+	}
+	return c.ParseBytes(rest, v)
 }

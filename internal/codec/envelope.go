@@ -26,8 +26,8 @@ const (
 // decodes has lost nothing.
 type Format uint8
 
-// NewestFormat is the highest Format that this release reads.
-const NewestFormat Format = 0
+// NewestFormat is the highest Format that this release reads. Release v0.3.0 wrote 0.
+const NewestFormat Format = 1
 
 // NewerFormatError says that a newer release of Sheaf has written an envelope.
 type NewerFormatError struct{ Format Format }

@@ -75,7 +75,9 @@ func typesByPath(shape string) map[string]string {
 	types := map[string]string{}
 	for line := range strings.Lines(shape) {
 		path, kind, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
-		types[path] = kind
+		if !strings.HasPrefix(line, noteMark) {
+			types[path] = kind
+		}
 	}
 	return types
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/partition/extension"
+	"github.com/sheaf-go/sheaf/internal/upgrade"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -48,41 +50,57 @@ type Companion[I any] interface {
 	Wait(ctx context.Context) error
 }
 
-// Escort gives each instance of an app a companion.
-type Escort[I any] struct {
-	Faults    error         // what is wrong with the app
-	Outlet    merger.Outlet // its sink finds the companion with [CompanionOf]
-	Errors    []error       // of the app, besides those that the program lists
+// Escort is what package entity adds to an app, whose instances have the type I. A program sets the
+// version and the errors of its app afterwards, so the functions get these when it is opened.
+type Escort[I, K, E, S any] struct {
+	Outlet merger.Outlet // its sink finds the companion with [CompanionOf]
+	Errors []error       // of the app, besides those that the program lists
+	Hooks  extension.Hooks[vnode.Turn, K, E, S]
+
 	Companion func() Companion[I]
+	// Validate returns what is wrong with an app of some version, which has a Migrate or not.
+	Validate func(version int, migrates bool) error
+	// Events returns the codec of the events of a version.
+	Events func(version int) vnode.Codec[E]
+	// Migrate returns the App.Migrate for a store; nil if the codec reads its states.
+	Migrate func(Release[S]) (func(from int, state []byte) (S, error), error)
+}
+
+// Release is a program that opens a store.
+type Release[S any] struct {
+	Version int
+	Migrate func(from int, state []byte) (S, error) // as the program has set it
+	Stored  upgrade.Stored
+	Record  *backend.Record
 }
 
 // Socket is embedded in an app.
-type Socket[I any] struct{ escort *Escort[I] }
+type Socket[I, K, E, S any] struct{ escort *Escort[I, K, E, S] }
 
-func (s *Socket[I]) socket() *Socket[I] { return s }
+func (s *Socket[I, K, E, S]) socket() *Socket[I, K, E, S] { return s }
 
-type app[I any] interface{ socket() *Socket[I] }
+type app[I, K, E, S any] interface{ socket() *Socket[I, K, E, S] }
 
 // Plug gives an app an escort.
-func Plug[I any](a app[I], e Escort[I]) { a.socket().escort = &e }
+func Plug[I, K, E, S any](a app[I, K, E, S], e Escort[I, K, E, S]) { a.socket().escort = &e }
 
 // EscortOf returns the escort of an app; nil if it has none.
-func EscortOf[I any](a app[I]) *Escort[I] { return a.socket().escort }
+func EscortOf[I, K, E, S any](a app[I, K, E, S]) *Escort[I, K, E, S] { return a.socket().escort }
 
 // Outputs returns the outputs of an app with that of the escort, which a program may have replaced by its own list.
-func (e *Escort[I]) Outputs(listed []merger.Outlet) []merger.Outlet {
+func (e *Escort[I, K, E, S]) Outputs(listed []merger.Outlet) []merger.Outlet {
 	if slices.ContainsFunc(listed, e.owns) {
 		return listed
 	}
 	return append(slices.Clip(listed), e.Outlet)
 }
 
-func (e *Escort[I]) owns(o merger.Outlet) bool { return o.Name == e.Outlet.Name }
+func (e *Escort[I, K, E, S]) owns(o merger.Outlet) bool { return o.Name == e.Outlet.Name }
 
 type companionKey struct{}
 
 // Accompany returns a new companion, and the outputs for its instance.
-func (e *Escort[I]) Accompany(outputs []merger.Outlet) (Companion[I], []merger.Outlet) {
+func (e *Escort[I, K, E, S]) Accompany(outputs []merger.Outlet) (Companion[I], []merger.Outlet) {
 	c, outputs := e.Companion(), slices.Clone(e.Outputs(outputs))
 	own := &outputs[slices.IndexFunc(outputs, e.owns)]
 	if emit := own.Emit; emit != nil {

@@ -30,7 +30,8 @@ const (
 // Kinds returns all kinds of problems, causes before their effects.
 func Kinds() []api.ProblemKind {
 	return []api.ProblemKind{
-		api.ProblemStore, api.ProblemDisk, api.ProblemBlocked, api.ProblemPanic, api.ProblemSink, api.ProblemCall, api.ProblemSource, api.ProblemCertificate,
+		api.ProblemStore, api.ProblemDisk, api.ProblemBlocked, api.ProblemPanic, api.ProblemSink, api.ProblemCall,
+		api.ProblemCommand, api.ProblemSource, api.ProblemCertificate,
 		api.ProblemMember, api.ProblemTime, api.ProblemSlow, api.ProblemLag, api.ProblemLoop, api.ProblemMemory, api.ProblemSeal, api.ProblemWaiting,
 	}
 }
@@ -43,6 +44,7 @@ func Advice(kind api.ProblemKind) string {
 		api.ProblemSink:        "Fix the sink: its messages wait in the store, and epochs continue. Skip a message that it can never take with sheaf skip-output.",
 		api.ProblemLag:         "Make the sink faster, or let it take many epochs in a call. Its messages wait in the store, up to Config.BacklogBytes.",
 		api.ProblemCall:        "Fix what the entities call, or run a program that lists the command. The calls and commands wait in their entities, and are tried again.",
+		api.ProblemCommand:     "Fix the method of a command that waits. Give one that is refused a method Refused.",
 		api.ProblemSource:      "Fix the source: it is opened again by itself, and the others continue. Skip an event that it cannot read with sheaf skip-event.",
 		api.ProblemBlocked:     "No epoch is sealed until the call returns. Skip its event with sheaf skip-event, or fix the function and restart the member.",
 		api.ProblemSlow:        "Make the update of the key that is named faster, or split the key. Its sources wait for it, and epochs continue.",

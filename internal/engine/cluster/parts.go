@@ -22,6 +22,7 @@ type Config struct {
 	Folds     bool                // the app has a result
 	Wakes     bool                // the app has wake-ups
 	EventTime *protocol.EventTime // nil: they run by the machine's clock
+	Prompt    bool                // one that is due brings its epoch at once
 }
 
 // Parts are the parts of this package, for the constructors of later ones. Its methods are the steps that take several of them.
@@ -53,7 +54,7 @@ func New(here local.Parts, cfg Config) Parts {
 	c.Coordinator = newLink(here, c.Peers, cfg.Folds)
 	c.Requests = newRequests(here.Process, here.Newest, c.Coordinator)
 	c.Changes = newChanges(c.Coordinator)
-	c.Wakeups = newWakeups(here.Process, here.System, c.Coordinator, cfg.EventTime != nil && !cfg.EventTime.Follows)
+	c.Wakeups = newWakeups(here.Process, here.System, c.Coordinator, cfg)
 	c.Time = newAppTime(here, cfg)
 	c.StoreWatch = newStoreWatch(here, c, cfg.Store)
 	c.Farewell = newFarewell(here, c)

@@ -53,10 +53,11 @@ func (s *Sends) AddSince(sealed vnode.Epoch, weight int) {
 	}
 }
 
-// Overflows reports whether sent events must not multiply any more until the epoch after a sealed one is sealed too.
-func (s *Sends) Overflows(sealed vnode.Epoch) bool {
+// Exceeds reports whether the events that were sent since an epoch was sealed weigh more than the
+// bound, divided by a number.
+func (s *Sends) Exceeds(sealed vnode.Epoch, share int) bool {
 	r := s.recent.Load()
-	return r != nil && r.sealed == sealed && r.weight.Load() > s.limit
+	return r != nil && r.sealed == sealed && r.weight.Load() > s.limit/int64(share)
 }
 
 // Multiplied notes a key whose update was rejected for that.

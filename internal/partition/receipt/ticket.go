@@ -30,12 +30,26 @@ type Request struct {
 	content [8]byte
 	sent    time.Time
 	keep    time.Duration
+	derived bool // the content is that of the events, since the sender named none
 }
 
 // NewRequest describes a request that is sent now, and whose receipts are to be kept for some time.
 func NewRequest(id string, content []byte, keep time.Duration) Request {
 	sum := sha256.Sum256(content)
-	return Request{id, [8]byte(sum[:]), time.Now(), keep}
+	return Request{id: id, content: [8]byte(sum[:]), sent: time.Now(), keep: keep}
+}
+
+// noContent is the digest of a request whose sender named no content.
+const noContent = "\xe3\xb0\xc4\x42\x98\xfc\x1c\x14"
+
+// LacksContent reports whether the request has an id, and nothing that tells it from another one with that id.
+func (r Request) LacksContent() bool { return r.id != "" && string(r.content[:]) == noContent }
+
+// Deriving returns the request with a content that was derived from its events.
+func (r Request) Deriving(content []byte) Request {
+	sum := sha256.Sum256(content)
+	r.content, r.derived = [8]byte(sum[:]), true
+	return r
 }
 
 // Ticket returns the ticket of an event, from the hash of its key and its index among the events of that key.
@@ -47,14 +61,20 @@ func (r Request) Ticket(index int, hash uint64) Ticket {
 	le := binary.LittleEndian
 	id := sha256.Sum256([]byte(r.id))
 	t := append(le.AppendUint32(append(le.AppendUint64(make([]byte, 0, TicketLen), hash), id[:12]...), uint32(index)), r.content[:]...)
-	return Ticket(le.AppendUint64(le.AppendUint64(t, uint64(r.sent.UnixMilli())), uint64(r.keep.Milliseconds())))
+	t = le.AppendUint64(t, uint64(r.sent.UnixMilli()))
+	t = le.AppendUint64(t, uint64(r.keep.Milliseconds()))
+	if r.derived {
+		return Ticket(append(t, 1))
+	}
+	return Ticket(append(t, 0))
 }
 
-// Ticket travels with an event: the key of its receipt, the digest of the content, when it was sent, and how long to keep the receipt.
+// Ticket travels with an event: the key of its receipt, the digest of the content, when it was
+// sent, how long to keep the receipt, and whether the content is derived.
 type Ticket string
 
 // TicketLen is the length of every ticket.
-const TicketLen = keyLen + 24
+const TicketLen = keyLen + 25
 
 const keyLen = 24
 
@@ -63,5 +83,10 @@ func (t Ticket) firstKey() string { return string(t[:keyLen-4]) + "\x00\x00\x00\
 func (t Ticket) content() string  { return string(t[keyLen:][:8]) }
 func (t Ticket) sent() int64      { return number(string(t[keyLen+8:])) }
 func (t Ticket) keep() int64      { return number(string(t[keyLen+16:])) }
+
+// matches reports whether a receipt has the ticket's content. Release v0.3.0 derived none.
+func (t Ticket) matches(e entry) bool {
+	return e.content() == t.content() || t[keyLen+24] == 1 && e.content() == noContent
+}
 
 func number(s string) int64 { return int64(binary.LittleEndian.Uint64([]byte(s[:8]))) }

@@ -1,0 +1,118 @@
+package entity
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/sheaf-go/sheaf/internal/codec"
+)
+
+// eventJSON is an event as people read and write it.
+type eventJSON struct {
+	Entity  string          `json:",omitempty"`
+	Command string          `json:",omitempty"`
+	Method  string          `json:",omitempty"` // if the type has both Apply and Answer
+	Version *int            `json:",omitempty"` // of the app whose type the fields have; default: the running one
+	Fields  json.RawMessage `json:",omitempty"`
+	Bytes   []byte          `json:",omitempty"` // the whole event, if the rest cannot hold it
+}
+
+func (f form) method() string {
+	return map[form]string{formApply: "Apply", formAnswer: "Answer"}[f]
+}
+
+// MarshalJSON returns the entity, the command and its fields, under their stored names:
+//
+//	{"Entity":"Account/ann","Command":"credit","Fields":{"Cents":200}}
+//
+// A field that is zero is left out. An event that has passed through an app also has its Version.
+func (e Event) MarshalJSON() ([]byte, error) {
+	x, err := e.encode()
+	if err != nil {
+		return nil, err
+	}
+	j := eventJSON{Entity: e.key, Command: x.name, Method: x.form.method(), Fields: x.body}
+	if x.version != noVersion {
+		j.Version = new(x.version.version())
+	}
+	readable := !x.opaque && !x.form.endsCall() && x.form != formRefusal
+	if x.isJSON {
+		readable = readable && json.Valid(x.body)
+	} else if readable && e.payload != nil {
+		j.Fields, err = codec.ToJSON(x.body)
+	}
+	if !readable || err != nil {
+		j.Fields = nil
+	}
+	if !readable || err != nil || !utf8.ValidString(e.key) {
+		j.Bytes = x.appendTo(nil, e.key)
+	}
+	return json.Marshal(j)
+}
+
+// UnmarshalJSON reads what MarshalJSON returned, or a person wrote. The entity reads the fields, and
+// refuses a command or a field that its app does not know.
+func (e *Event) UnmarshalJSON(data []byte) error {
+	var j eventJSON
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&j); err != nil {
+		return fmt.Errorf("read a command: %w", err)
+	}
+	switch {
+	case j.Bytes != nil:
+		return e.unmarshalCommand(j.Bytes)
+	case j.Entity == "" && j.Command == "" && j.Fields == nil:
+		*e = Event{}
+		return nil
+	case !strings.Contains(j.Entity, "/") || j.Command == "":
+		return errors.New(`read a command: it needs an Entity, such as "Account/ann", and a Command`)
+	}
+	x := &encoded{head: head{isJSON: true}, name: j.Command, body: j.Fields}
+	if j.Fields == nil {
+		x.body = []byte("{}")
+	}
+	switch j.Method {
+	case "":
+	case formApply.method():
+		x.form = formApply
+	case formAnswer.method():
+		x.form = formAnswer
+	default:
+		return fmt.Errorf("read a command: its Method is %.40q: use Apply or Answer, or leave it out", j.Method)
+	}
+	if j.Version != nil {
+		if *j.Version < 0 || *j.Version > math.MaxInt32 {
+			return fmt.Errorf("read a command: its Version is %d: use one of the app, or leave it out", *j.Version)
+		}
+		x.version = stampOf(*j.Version)
+		x.changed = x.version // an older program cannot know better
+	}
+	*e = Event{j.Entity, x}
+	return nil
+}
+
+// unmarshalCommand is UnmarshalBinary for bytes from outside, which may hold only a command.
+func (e *Event) unmarshalCommand(data []byte) error {
+	var read Event
+	if err := read.UnmarshalBinary(data); err != nil {
+		return fmt.Errorf("read a command: %w", err)
+	}
+	x, _ := read.encode() // it is encoded already
+	if x.form.endsCall() || x.form == formRefusal {
+		return fmt.Errorf("read a command: %v is no command", read)
+	}
+	*e = x.bare(read.key)
+	return nil
+}
+
+// bare returns a command for a key as a program would give it: without its sender and its way so far.
+func (e *encoded) bare(key string) Event {
+	h := head{form: e.form, opaque: e.opaque, isJSON: e.isJSON, version: e.version, changed: e.changed}
+	return Event{key, &encoded{head: h, name: e.name, body: e.body}}
+}

@@ -1,0 +1,192 @@
+package entity
+
+import (
+	"errors"
+	"fmt"
+	"go/token"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/upgrade"
+)
+
+// listing holds the parts of an app.
+type listing struct {
+	app     string
+	rules   rules
+	kinds   reflect.Type
+	byType  map[reflect.Type]*listed
+	byName  map[partName]*listed
+	steps   map[string]upgrade.Chain // of the kinds, by name
+	shapes  []string
+	faults  []error
+	notices *sheaf.Output[notice]
+}
+
+// resultOf begins the name under which a shape lists the result of a request.
+const resultOf = "result of "
+
+type partName struct{ kind, command string }
+
+func (n partName) String() string { return n.kind + "." + n.command }
+
+// listed is a command or a request.
+type listed struct {
+	Part
+	name    partName
+	offset  uintptr // of the kind's field
+	steps   upgrade.Chain
+	refused *refusedMethod // nil if the command has none
+}
+
+func newListing(app string, r rules, kinds reflect.Type, parts []Part) *listing {
+	l := &listing{
+		app: app, rules: r, kinds: kinds,
+		byType: map[reflect.Type]*listed{}, byName: map[partName]*listed{}, steps: map[string]upgrade.Chain{},
+		notices: sheaf.NewOutput[notice](layout.Calls),
+	}
+	for i, p := range parts {
+		if p.step == nil {
+			l.check(fmt.Sprint("part ", i+1), l.add(p))
+		}
+	}
+	for i, p := range parts { // a step may be listed before its command
+		if p.step != nil {
+			l.check(fmt.Sprint("part ", i+1), l.addStep(p))
+		}
+	}
+	for _, x := range l.all() {
+		if r == safeRules && x.of.twoWays && x.outside == nil && x.answer == nil {
+			l.check(x.name.String(), errors.New("it has the method Answer too: list it with entity.Answers"))
+		}
+	}
+	return l
+}
+
+// all returns the commands and requests, by name.
+func (l *listing) all() []*listed {
+	return slices.SortedFunc(maps.Values(l.byName), func(a, b *listed) int {
+		return strings.Compare(a.name.String(), b.name.String())
+	})
+}
+
+// check notes the fault of a part, if it has one.
+func (l *listing) check(part string, fault error) {
+	l.faults = append(l.faults, wrongPart(part, fault))
+}
+
+func wrongPart(part string, fault error) error {
+	if fault == nil {
+		return nil
+	}
+	return &sheaf.AppError{Field: part + " of the entities", Reason: "is wrong: " + fault.Error()}
+}
+
+// validate returns all that is wrong with an app of some version, which has a Migrate or not.
+func (l *listing) validate(version int, migrates bool) error {
+	faults := slices.Clone(l.faults)
+	for _, kind := range slices.Sorted(maps.Keys(l.steps)) {
+		faults = append(faults, wrongPart("the migration of "+kind, l.steps[kind].Validate(version)))
+	}
+	for _, x := range l.all() {
+		faults = append(faults, wrongPart("the migration of "+x.name.String(), x.steps.Validate(version)))
+	}
+	if migrates && len(l.steps) > 0 {
+		reason := "is given, and so is entity.MigrateFrom for a kind: make it a step too"
+		faults = append(faults, &sheaf.AppError{Field: "Migrate", Reason: reason})
+	}
+	return errors.Join(faults...)
+}
+
+func (l *listing) add(p Part) (err error) {
+	if p.of == nil {
+		return errors.New("it is zero: use entity.Applies, entity.Answers or entity.Calls")
+	}
+	x := &listed{Part: p, name: partName{p.kind.Name(), p.of.goType.Name()}}
+	if x.offset, err = offsetOf(l.kinds, p.kind); err != nil {
+		return err
+	}
+	if !token.IsIdentifier(x.name.command) {
+		return fmt.Errorf("%v has no plain name, under which it could be stored: "+
+			"use a type that is no pointer and has no type arguments", p.of.goType)
+	}
+	if had := l.byName[x.name]; had != nil {
+		return had.join(p)
+	}
+	l.byName[x.name] = x
+	l.byType[p.of.goType] = x
+	l.shapes = append(l.shapes, p.of.lines(x.name.String())...)
+	if p.outside != nil {
+		l.shapes = append(l.shapes, p.outside.result.lines(resultOf+x.name.String())...)
+	}
+	x.refused, err = refusedOf(l.kinds, p.of.goType)
+	if l.rules == olderRules {
+		err = nil // such a program may have a method of that name for something else
+	}
+	return errors.Join(p.of.fault, p.fault, err)
+}
+
+// join takes a type that is listed once as a command, and once as a question.
+func (x *listed) join(p Part) error {
+	if x.of != p.of || x.outside != nil || p.outside != nil || (x.answer == nil) == (p.answer == nil) {
+		return fmt.Errorf("%v is listed twice", x.name)
+	}
+	if p.answer != nil {
+		x.Part = p
+	}
+	return p.fault
+}
+
+func (l *listing) addStep(p Part) error {
+	t := p.of.goType
+	if x := l.byType[t]; x != nil {
+		x.steps = x.steps.With(*p.step)
+		return nil
+	}
+	if _, err := offsetOf(l.kinds, t); err != nil {
+		return fmt.Errorf("it migrates %v, which is no kind, command or request of this app", t)
+	}
+	l.steps[t.Name()] = l.steps[t.Name()].With(*p.step)
+	return nil
+}
+
+// offsetOf returns the place of a kind in the struct of all. The field has the name of the type, so
+// the store notices if that name changes.
+func offsetOf(kinds, kind reflect.Type) (uintptr, error) {
+	if kinds.Kind() == reflect.Struct {
+		f, found := kinds.FieldByName(kind.Name())
+		if found && len(f.Index) == 1 && f.IsExported() && !f.Anonymous && f.Type == reflect.PointerTo(kind) {
+			return f.Offset, nil
+		}
+	}
+	return 0, fmt.Errorf("%v needs the exported field %s *%[2]s", kinds, kind.Name())
+}
+
+func kindIn(key string) string {
+	kind, _, _ := strings.Cut(key, "/")
+	return kind
+}
+
+// named returns the part that takes an encoded command or call for a key.
+func (l *listing) named(key, name string) (*listed, error) {
+	n := partName{kindIn(key), name}
+	if x := l.byName[n]; x != nil {
+		return x, nil
+	}
+	return nil, unknown(n.String())
+}
+
+func unknown(name string) error {
+	return fmt.Errorf("%w: %q: list it among the parts of the app", ErrUnknownCommand, name)
+}
+
+func unlisted(command reflect.Type) error {
+	if command.Kind() == reflect.Pointer {
+		return fmt.Errorf("%w: %v is a pointer: pass the value", ErrUnknownCommand, command)
+	}
+	return unknown(command.Name())
+}

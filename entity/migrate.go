@@ -1,0 +1,241 @@
+package entity
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/upgrade"
+)
+
+// MigrateFrom lists the step that converts a kind, a command or a request from a version of the app to
+// the next one. T is its present type, Old its type in that version, and New its type in the next.
+//
+//	entity.MigrateFrom[Order](1, func(o orderV1) Order { return Order{Cents: 100 * o.Euros} })
+//
+// The steps of a type run in order, each once, on all entities of the kind, or on all commands or
+// requests that are pending or in flight. All other types stay as they are. The function must depend
+// on its argument alone, and many vnodes call it at once.
+func MigrateFrom[T, Old, New any](version int, convert func(Old) New) Part {
+	return Part{of: &valueType{goType: reflect.TypeFor[T]()}, step: new(upgrade.NewStep(version, convert))}
+}
+
+// Migrate returns the function for App.Migrate that converts the kinds of an older version, and keeps
+// timers and calls. It fails for an entity that convert leaves out although U has its kind. A kind is
+// part of the keys of its entities, so it cannot get another name.
+//
+// Deprecated: Use [MigrateFrom]; see [sheaf.Migrate] for why.
+func Migrate[Old, U any](convert func(Old) U) func(from int, state []byte) (State[U], error) {
+	return upgrade.Unversioned(func(old State[Old]) (State[U], error) {
+		kind := kindSet(reflect.ValueOf(old.Of))
+		s := withKinds(old, convert(old.Of))
+		if kind == "" {
+			return s, nil
+		}
+		if f := reflect.ValueOf(s.Of).FieldByName(kind); f.IsValid() && f.IsZero() {
+			return s, fmt.Errorf("the function of entity.Migrate has left out an entity of the kind %s: "+
+				"copy that field, or use entity.MigrateFrom, which leaves other kinds alone", kind)
+		}
+		return s, nil
+	}, convert)
+}
+
+// withKinds returns a state with the library's part of another.
+func withKinds[Old, U any](old State[Old], kinds U) State[U] {
+	return State[U]{Of: kinds, Pending: old.Pending, LastTimer: old.LastTimer, Life: old.Life, Format: old.Format}
+}
+
+// kindSet returns the name of the field that is set in a struct of kinds; empty if none is.
+func kindSet(kinds reflect.Value) string {
+	if kinds.Kind() != reflect.Struct {
+		return ""
+	}
+	for f, value := range kinds.Fields() {
+		if !value.IsZero() {
+			return f.Name
+		}
+	}
+	return ""
+}
+
+// migration converts the entities of older versions for one release of a program.
+type migration[U any] struct {
+	*entities[U]
+	inside.Release[State[U]]
+	fields map[string]string     // the kinds by their stored names
+	stale  map[partName][]string // what the stored commands of a name would lose, for lack of a step
+	raw    *codec.CBOR[State[map[string]cbor.RawMessage]]
+}
+
+// migration returns the App.Migrate of a release; nil if the codec reads the stored states.
+func (es *entities[U]) migration(r inside.Release[State[U]]) (func(int, []byte) (State[U], error), error) {
+	m := &migration[U]{entities: es, Release: r, fields: map[string]string{}, stale: map[partName][]string{}}
+	hasSteps := len(es.list.steps) > 0 ||
+		slices.ContainsFunc(es.list.all(), func(x *listed) bool { return len(x.steps) > 0 })
+	own, _ := es.states.Shape()
+	changes := r.Stored.Version < r.Version && codec.ShapeChanges(r.Stored.Shape, own) != nil
+	if r.Migrate == nil && !hasSteps && (!changes || es.list.rules == olderRules) {
+		return nil, nil
+	}
+	for f := range es.list.kinds.Fields() {
+		name, _, _ := strings.Cut(cmp.Or(f.Tag.Get("cbor"), f.Tag.Get("json")), ",")
+		m.fields[cmp.Or(name, f.Name)] = f.Name
+	}
+	m.raw = codec.New[State[map[string]cbor.RawMessage]]()
+	if r.Stored.Version < r.Version {
+		if err := m.check(own); err != nil {
+			return nil, err
+		}
+	}
+	return m.convert, nil
+}
+
+// check compares the stored shape with the program's own. A kind that lacks a step is refused now. A
+// command that lacks one is refused only if an entity holds one, so it may go once none does.
+func (m *migration[U]) check(own string) error {
+	losses := func(steps upgrade.Chain, path string) []string {
+		place := func(shape string) string { return codec.ShapeAt(path, shape) }
+		return steps.Since(m.Stored.Version).Losses(codec.PartOf(m.Stored.Shape, path), codec.PartOf(own, path), place)
+	}
+	for _, stored := range slices.Sorted(maps.Keys(m.fields)) {
+		kind := m.fields[stored]
+		if lost := losses(m.list.steps[kind], codec.KindPath(stored)); lost != nil && m.Migrate == nil {
+			return &backend.TypeError{Value: "state", Changes: lost, Remedy: m.addStep(kind)}
+		}
+	}
+	for _, stored := range codec.Commands(m.Stored.Shape) {
+		if strings.HasPrefix(stored, resultOf) {
+			continue // no entity holds a result
+		}
+		kind, command, _ := strings.Cut(stored, ".")
+		name := partName{kind, command}
+		x := m.list.byName[name]
+		if x == nil {
+			m.stale[name] = []string{"command " + codec.CommandPath(stored) + " is gone"}
+			continue
+		}
+		m.stale[name] = losses(x.steps, codec.CommandPath(stored))
+		if len(x.steps.Since(m.Stored.Version)) > 0 && m.Record.Sent.Count > 0 && m.Record.Identity.Format < stamped {
+			return &backend.TypeError{
+				Value: "event", Changes: []string{name.String() + " has a step, and the commands in flight name no version"},
+				Remedy: "let the old program run until Instance.Settle returns, then start this one",
+			}
+		}
+	}
+	return nil
+}
+
+// stamped is the format of the store since which the commands in flight have their version.
+const stamped = 6
+
+func (m *migration[U]) addStep(to string) string {
+	return fmt.Sprintf("the store has version %d of the app: list entity.MigrateFrom[%s] for this change",
+		m.Stored.Version, to)
+}
+
+// convert is the App.Migrate.
+func (m *migration[U]) convert(from int, data []byte) (s State[U], err error) {
+	if m.Migrate != nil {
+		s, err = m.Migrate(from, data)
+	} else {
+		s, err = m.convertKinds(from, data)
+	}
+	kind := kindSet(reflect.ValueOf(&s.Of).Elem())
+	for i := 0; i < len(s.Pending) && err == nil; i++ {
+		err = m.convertPending(from, kind, &s.Pending[i])
+	}
+	return s, err
+}
+
+var null = []byte{0xf6} //nolint:gochecknoglobals // never changed
+
+// convertKinds takes the state of an entity through the steps of its kind.
+func (m *migration[U]) convertKinds(from int, data []byte) (s State[U], err error) {
+	var old State[map[string]cbor.RawMessage]
+	if err := m.raw.Decode(data, &old); err != nil {
+		return s, err
+	}
+	for stored, state := range old.Of {
+		kind, known := m.fields[stored]
+		switch {
+		case bytes.Equal(state, null):
+			delete(old.Of, stored)
+		case !known:
+			return s, &backend.TypeError{
+				Value: "state", Changes: []string{"the kind " + stored + " is gone, and the store has an entity of it"},
+				Remedy: "keep its field, or delete its entities first",
+			}
+		default:
+			if old.Of[stored], err = m.list.steps[kind].Since(from).Apply(state); err != nil {
+				return s, fmt.Errorf("migrate the kind %s: %w", kind, err)
+			}
+		}
+	}
+	if data, err = m.raw.Append(nil, &old); err != nil {
+		return s, err
+	}
+	err = m.states.Decode(data, &s)
+	return s, err
+}
+
+// convertPending takes a pending command or request of an entity through its steps.
+func (m *migration[U]) convertPending(from int, kind string, p *Pending) (err error) {
+	h := p.head()
+	name := m.nameOf(kind, p, h)
+	if h.version != noVersion { // it came from another version than that of the state
+		from = h.version.version()
+	}
+	if lost := m.stale[name]; from == m.Stored.Version && m.refuses(lost) {
+		remedy := m.addStep(name.command) + ", or keep it as it was until no entity holds one"
+		return &backend.TypeError{Value: "state", Changes: lost, Remedy: remedy}
+	}
+	x := m.list.byName[name]
+	if x == nil || from > m.Version {
+		return nil
+	}
+	if p.Body, err = x.steps.Since(from).Apply(p.Body); err != nil {
+		return fmt.Errorf("migrate a pending %v: %w", name, err)
+	}
+	h.version, h.changed = noVersion, noVersion
+	p.Head = h.append(nil)
+	return nil
+}
+
+// refuses reports whether the losses of a pending command refuse the release. With App.Migrate, a
+// command or a field that is gone only lets the command wait; one of another type would be misread.
+func (m *migration[U]) refuses(lost []string) bool {
+	retyped := func(change string) bool { return strings.Contains(change, " and is ") }
+	return lost != nil && m.Migrate == nil || slices.ContainsFunc(lost, retyped)
+}
+
+// nameOf returns the name of what is pending in an entity of a kind, which is empty if it has no state.
+func (m *migration[U]) nameOf(kind string, p *Pending, h head) partName {
+	switch {
+	case h.form == formRefusal:
+		return partName{kindIn(p.From), p.Name}
+	case p.Call == "":
+		return partName{kindIn(p.To), p.Name}
+	case kind != "":
+		return partName{kind, p.Name}
+	}
+	for name := range m.stale {
+		if x := m.list.byName[name]; name.command == p.Name && (x == nil || x.outside != nil) {
+			return name
+		}
+	}
+	for name, x := range m.list.byName {
+		if name.command == p.Name && x.outside != nil {
+			return name
+		}
+	}
+	return partName{}
+}

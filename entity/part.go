@@ -1,0 +1,140 @@
+package entity
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"sync"
+
+	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/upgrade"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Part is a command, a call or a migration of an app. [Applies], [Answers], [Calls] and
+// [MigrateFrom] return one.
+type Part struct {
+	kind    reflect.Type // nil for a migration
+	of      *valueType   // the command or request; for a migration perhaps a kind
+	fault   error        // why the part cannot be used
+	apply   decodeFunc   // nil unless the type has that method
+	answer  decodeFunc   // nil unless it is listed as a question
+	reply   func(answer []byte) (misread []string)
+	outside *outside      // nil unless it is a call
+	step    *upgrade.Step // nil unless it is a migration
+}
+
+// decodeFunc decodes a command for one of its methods.
+type decodeFunc func(body []byte) (runnable, error)
+
+// Applies lists a command.
+func Applies[C Command[S], S any]() Part {
+	of := typeOf[C]()
+	return Part{kind: reflect.TypeFor[S](), of: &of.valueType, apply: func(body []byte) (runnable, error) {
+		c, err := of.decode(body)
+		return decodedCommand[S, C]{c}, err
+	}}
+}
+
+// Answers lists a question. If its type also has the method Apply, it is listed as a command too.
+func Answers[Q Question[S, R], S, R any]() Part {
+	of := typeOf[Q]()
+	p := Part{kind: reflect.TypeFor[S](), of: &of.valueType}
+	p.answer = func(body []byte) (runnable, error) {
+		q, err := of.decode(body)
+		return decodedQuestion[S, R, Q]{q}, err
+	}
+	if of.goType.Implements(reflect.TypeFor[Command[S]]()) {
+		p.apply = func(body []byte) (runnable, error) {
+			q, err := of.decode(body)
+			c, _ := any(q).(Command[S])
+			return decodedCommand[S, Command[S]]{c}, err
+		}
+	}
+	var replies vnode.Codec[R]
+	replies, p.fault = vnode.AnswerCodec[R]()
+	if ours, isCBOR := replies.(*codec.CBOR[R]); isCBOR {
+		p.reply = ours.Misreads
+	}
+	return p
+}
+
+// valueType describes the type of a command, a request or a result.
+type valueType struct {
+	goType   reflect.Type
+	shape    string
+	fault    error // the part that its codec would lose
+	exact    bool  // a value comes back from the codec as it was, and shares no memory
+	opaque   bool  // its bytes are not CBOR
+	twoWays  bool  // it has both Apply and Answer, so an event must say which is meant
+	fromJSON func(text []byte) ([]byte, error)
+	toValue  func(body []byte) (reflect.Value, error)
+}
+
+// lines returns the lines that the type adds to the shapes of states and events, under a name.
+func (v *valueType) lines(name string) []string {
+	return strings.Split(codec.ShapeAt(codec.CommandPath(name), v.shape), "\n")
+}
+
+// typedValues is a valueType with its codec. That writes no field which is zero, so an older
+// program takes a command whose new fields are unused. And it refuses a field that T lacks, which a
+// newer program has set.
+type typedValues[T any] struct {
+	valueType
+	codec vnode.Codec[T]
+}
+
+var valueTypes sync.Map //nolint:gochecknoglobals // a cache: to make a codec takes longer than to use it
+
+func typeOf[T any]() *typedValues[T] {
+	t := reflect.TypeFor[T]()
+	if known, found := valueTypes.Load(t); found {
+		return known.(*typedValues[T]) //nolint:forcetypeassert // stored below
+	}
+	v := &typedValues[T]{codec: vnode.DefaultCodec[T]()}
+	v.goType = t
+	v.shape, v.fault = upgrade.ShapeOf[T]()
+	if _, isCBOR := v.codec.(*codec.CBOR[T]); isCBOR {
+		sparse := codec.NewSparse[T]()
+		v.codec, v.exact = sparse, sparse.Exact()
+	} else {
+		v.opaque = true
+	}
+	_, applies := t.MethodByName("Apply")
+	_, answers := t.MethodByName("Answer")
+	v.twoWays = applies && answers
+	v.fromJSON = upgrade.FromJSON(v.codec)
+	v.toValue = func(body []byte) (reflect.Value, error) {
+		value, err := v.decode(body)
+		return reflect.ValueOf(&value).Elem(), err
+	}
+	valueTypes.Store(t, v)
+	return v
+}
+
+func (v *typedValues[T]) decode(body []byte) (value T, err error) {
+	err = v.codec.Decode(body, &value)
+	return value, err
+}
+
+func (v *typedValues[T]) encode(value T) (e encoded, err error) {
+	e.name = v.goType.Name()
+	e.opaque = v.opaque
+	if v.fault != nil {
+		return e, v.fault
+	}
+	if e.body, err = v.codec.Append(make([]byte, 0, 32), &value); err != nil {
+		return e, fmt.Errorf("encode %v: %w", v.goType, err)
+	}
+	return e, nil
+}
+
+// asStored returns a value as it would arrive at another member, or after a delay.
+func asStored[T any](value T) (T, error) {
+	of := typeOf[T]()
+	e, err := of.encode(value)
+	if err != nil {
+		return value, err
+	}
+	return of.decode(e.body)
+}

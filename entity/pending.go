@@ -1,0 +1,173 @@
+package entity
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/codec"
+)
+
+// Pending is a part of the [State] of an entity: a delayed command, a command that waits, or a call
+// without a result.
+type Pending struct {
+	At   int64  // when it is due next, in milliseconds since 1970
+	Name string // of its type
+	Body []byte
+	// Repeats is how often it was due in vain.
+	Repeats uint32 `cbor:",omitempty"`
+
+	To    string `cbor:",omitempty"` // the key to which a command goes
+	Timer Timer  `cbor:",omitempty"`
+
+	Call  string `cbor:",omitempty"` // the id of a call
+	Since int64  `cbor:",omitempty"` // when the call was made, or the command failed last
+
+	// From is set in a command that waits: the key of its sender, or "@" and the name of a producer or
+	// source. Only the first command of each sender is ever due.
+	From  string `cbor:",omitempty"`
+	Fault string `cbor:",omitempty"` // why it waits; empty if it waits only for its turn
+	Head  []byte `cbor:",omitempty"` // the rest of what the library knows of it
+}
+
+// What is pending is due again after 1, 2, 4 and so on seconds, up to longestPause.
+const (
+	firstPause   = time.Second
+	longestPause = 32 * time.Second
+)
+
+// Times of commands that wait.
+const (
+	atOnce    = 1             // it is the next of its sender
+	afterThat = math.MaxInt64 // an earlier one of its sender waits
+)
+
+// maxBody is the largest encoded command or result that is stored. With its key it fits into a sent event.
+const maxBody = 512 << 10
+
+func tooLarge(e encoded) error {
+	return fmt.Errorf("%w: %s has %d bytes, at most %d are allowed", sheaf.ErrTooLarge, e.name, len(e.body), maxBody)
+}
+
+// head returns the head. Only this package writes one, and the store notices damage.
+func (p *Pending) head() head {
+	h, _ := parseHead(p.Head)
+	return h
+}
+
+func (p *Pending) editHead(edit func(*head)) {
+	h := p.head()
+	edit(&h)
+	p.Head = h.append(nil)
+}
+
+// command returns a pending command of the entity with a key.
+func (p *Pending) command(key string) encoded {
+	return encoded{head: p.head(), name: p.Name, body: p.Body, from: cmp.Or(p.From, key)}
+}
+
+// postpone makes it due again after the next pause.
+func (p *Pending) postpone(now int64) {
+	p.Repeats++
+	p.At = now + min(firstPause<<min(p.Repeats, 10), longestPause).Milliseconds()
+}
+
+// schedule is the list of what is pending in an entity, by time. Among equal times, and so among
+// the commands that wait after others, it keeps the order of arrival. The costs of a long list lie
+// in searches for a sender, a timer or a call: to take the first or add a last one is quick.
+type schedule []Pending
+
+func (s *State[U]) schedule() *schedule { return (*schedule)(&s.Pending) }
+
+func (q *schedule) add(p Pending) {
+	all := *q
+	i := sort.Search(len(all), func(i int) bool { return all[i].At > p.At })
+	*q = slices.Insert(all, i, p)
+}
+
+// take removes one, and leaves the others as they are.
+func (q *schedule) take(i int) Pending {
+	all := *q
+	p := all[i]
+	switch {
+	case len(all) == 1:
+		*q = nil
+	case i < len(all)/2:
+		copy(all[1:], all[:i])
+		all[0] = Pending{}
+		*q = all[1:]
+	default:
+		*q = slices.Delete(all, i, i+1)
+	}
+	return p
+}
+
+// end removes one for good. If other commands have waited for it, the first of them is now due.
+func (q *schedule) end(i int) {
+	if p := q.take(i); p.From != "" && p.At != afterThat {
+		q.advance(p.From)
+	}
+}
+
+// advance makes the first command of a sender due, if that waits only for an earlier one that is gone.
+func (q *schedule) advance(from string) {
+	all := *q
+	i := slices.IndexFunc(all, func(p Pending) bool { return p.From == from })
+	if i < 0 || all[i].At != afterThat {
+		return
+	}
+	next := all[i]
+	next.At = atOnce
+	copy(all[1:], all[:i])
+	all[0] = next
+}
+
+// holds reports whether a command of a sender waits.
+func (q *schedule) holds(from string) bool {
+	for i := len(*q) - 1; i >= 0; i-- {
+		if (*q)[i].From == from {
+			return true
+		}
+	}
+	return false
+}
+
+func (q *schedule) indexOfTimer(timer Timer) int {
+	return slices.IndexFunc(*q, func(p Pending) bool { return p.Timer == timer })
+}
+
+// senderOf returns the name under which the commands of a turn's producer or source wait.
+func senderOf(origin string) string { return "@" + origin }
+
+// isEntity reports whether a sender is an entity. Release v0.3.0 did not say which one.
+func isEntity(sender string) bool {
+	return !strings.HasPrefix(sender, senderOf("")) || sender == senderOf(layout.Sent)
+}
+
+// upgrade brings a state that release v0.3.0 wrote to the present format. That release kept no order,
+// and no senders: a command that waited had been due in vain, or had no timer.
+func (s *State[U]) upgrade(key string) {
+	if s.Format != 0 || len(s.Pending) == 0 {
+		return
+	}
+	next := int64(atOnce)
+	for i := range s.Pending {
+		p := &s.Pending[i]
+		switch {
+		case p.Call != "" || p.Repeats == 0 && p.Timer != 0:
+		case p.To == key:
+			p.From, p.At = senderOf(layout.Sent), next
+			next = afterThat
+		default:
+			p.At = atOnce // it now waits in its receiver
+		}
+	}
+	slices.SortStableFunc(s.Pending, func(a, b Pending) int { return cmp.Compare(a.At, b.At) })
+	s.Format = codec.NewestFormat
+}

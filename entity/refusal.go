@@ -1,0 +1,70 @@
+package entity
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"unsafe"
+)
+
+// refusedMethod is the method Refused of a command. It is called by reflection, since the kind of the
+// sender is in no type argument of [Applies].
+type refusedMethod struct {
+	function reflect.Value
+	sender   reflect.Type
+	offset   uintptr // of the sender's field in the struct of kinds
+}
+
+// refusedOf returns the method of a command; nil if it has none.
+func refusedOf(kinds, command reflect.Type) (*refusedMethod, error) {
+	m, has := reflect.PointerTo(command).MethodByName("Refused")
+	if !has {
+		return nil, nil
+	}
+	t := m.Type
+	if t.NumIn() != 4 || t.NumOut() != 0 ||
+		t.In(1) != reflect.TypeFor[*Turn]() || t.In(2).Kind() != reflect.Pointer || t.In(3) != reflect.TypeFor[error]() {
+		return nil, fmt.Errorf("the method of %v must be Refused(*entity.Turn, *Sender, error), without a result", command)
+	}
+	sender := t.In(2).Elem()
+	offset, err := offsetOf(kinds, sender)
+	if err != nil {
+		return nil, fmt.Errorf("the method Refused of %v: %w", command, err)
+	}
+	return &refusedMethod{m.Func, sender, offset}, nil
+}
+
+// reaches reports whether the method takes the entity with a key.
+func (m *refusedMethod) reaches(key string) bool { return m != nil && m.sender.Name() == kindIn(key) }
+
+// refusal decodes the refusal of a command for its sender, which has a key.
+func (x *listed) refusal(key string, c encoded) (job, error) {
+	if !x.refused.reaches(key) {
+		return job{}, errors.New("it has no method Refused for its sender")
+	}
+	command, err := x.of.toValue(c.body)
+	if err != nil {
+		return job{}, fmt.Errorf("it has other fields: %w", err)
+	}
+	return job{refusal{x.refused, command, c.failure}, x, x.refused.offset}, nil
+}
+
+// refusal is a refused command at its sender.
+type refusal struct {
+	method  *refusedMethod
+	command reflect.Value
+	why     error
+}
+
+func (r refusal) run(t *Turn, field unsafe.Pointer) error {
+	stored := reflect.NewAt(reflect.PointerTo(r.method.sender), field).Elem()
+	state := stored
+	if stored.IsNil() {
+		state = reflect.New(r.method.sender)
+	}
+	r.method.function.Call([]reflect.Value{r.command.Addr(), reflect.ValueOf(t), state, reflect.ValueOf(r.why)})
+	if stored.IsNil() && !state.Elem().IsZero() {
+		stored.Set(state)
+	}
+	return nil
+}

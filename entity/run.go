@@ -1,0 +1,268 @@
+package entity
+
+import (
+	"bytes"
+	"fmt"
+	"path"
+	"reflect"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+	"unsafe"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/partition/extension"
+)
+
+// A turn is all or nothing. Its sends, timers and calls are staged in the Turn, and count only when
+// the method has succeeded. The state is changed in place, so it is encoded first: those bytes undo
+// a turn that fails, and show that one has changed nothing.
+
+// visit is one turn of the vnode at the key of an entity. Its methods run the rules of this package.
+type visit[U any] struct {
+	*entities[U]
+	turn  *sheaf.Turn
+	host  extension.Turn
+	key   string
+	state *State[U]
+
+	hadPending bool // and so a wake-up, when the turn began
+}
+
+func (es *entities[U]) visit(turn *sheaf.Turn, key string, s *State[U]) visit[U] {
+	host := *hidden.Of(turn)
+	if host == nil {
+		host = noVnode{}
+	}
+	return visit[U]{es, turn, host, key, s, len(s.Pending) > 0}
+}
+
+// noVnode is the host of a turn that a test gives.
+type noVnode struct{}
+
+func (noVnode) Settings() *extension.Settings { return &extension.Settings{} }
+func (noVnode) Dirty() bool                   { return true }
+func (noVnode) Unchanged()                    {}
+func (noVnode) Swamped() bool                 { return false }
+
+// job is a method that is ready to run.
+type job struct {
+	runnable
+	part   *listed
+	offset uintptr // of the field of the entity's kind
+}
+
+// nothing is the index of no pending one.
+const nothing = -1
+
+var turns = sync.Pool{New: func() any { return new(Turn) }} //nolint:gochecknoglobals // saves allocations
+
+// run gives the entity a turn. If that succeeds, the pending one at an index has ended.
+func (v visit[U]) run(j job, ends int) error {
+	t := turns.Get().(*Turn) //nolint:forcetypeassert // see New
+	t.turn, t.list, t.part, t.key = v.turn, v.list, j.part, v.key
+	t.pending, t.timers = v.state.Pending, v.state.LastTimer
+	if ends != nothing {
+		t.ending = t.pending[ends].Timer
+	}
+	err := v.runIn(t, j, ends)
+	t.reset()
+	turns.Put(t)
+	return err
+}
+
+func (v visit[U]) runIn(t *Turn, j job, ends int) (err error) {
+	field := (*unsafe.Pointer)(unsafe.Add(unsafe.Pointer(&v.state.Of), j.offset))
+	existed := *field != nil
+
+	// Under the older rules only a reply that is too large undoes a change, so only a question pays.
+	safe := v.list.rules == safeRules
+	guarded := existed && (safe || v.turn.Asked())
+	if guarded {
+		if t.before, err = v.kinds.Append(t.before, &v.state.Of); err != nil {
+			return &panicked{fmt.Errorf("encode the state: %w", err)}
+		}
+	}
+	if safe {
+		err = runSafely(j, t, unsafe.Pointer(field))
+	} else {
+		err = j.run(t, unsafe.Pointer(field))
+	}
+
+	// Find out whether the state has changed, unless it is written in any case.
+	changed := existed || *field != nil
+	if guarded && (err != nil || !v.host.Dirty()) {
+		var unfit error
+		t.after, unfit = v.kinds.Append(t.after, &v.state.Of)
+		changed = unfit != nil || !bytes.Equal(t.before, t.after)
+	}
+	if err != nil {
+		if changed && guarded && (safe || t.undo) {
+			v.restore(t.before)
+			changed = false
+		}
+		if !changed {
+			v.host.Unchanged()
+		}
+		return err
+	}
+
+	if t.deleted {
+		changed = existed
+		*field = nil
+	}
+	changed = v.commit(t, *field != nil, ends) || changed
+	if changed || !v.turn.Existed() {
+		v.conclude(*field != nil)
+	} else {
+		v.host.Unchanged()
+	}
+	return nil
+}
+
+// restore undoes the change of the state. If that fails, the vnode restarts from its sealed slice.
+func (v visit[U]) restore(before []byte) {
+	v.state.Of = *new(U)
+	if err := v.kinds.Decode(before, &v.state.Of); err != nil {
+		panic(fmt.Errorf("decode the state as it was before the turn: %w", err))
+	}
+}
+
+// commit carries out what a turn has staged, and reports whether that has changed the library's part
+// of the state. The entity has a state afterwards if it stands.
+func (v visit[U]) commit(t *Turn, stands bool, ends int) (changed bool) {
+	s, q := v.state, v.state.schedule()
+	life, had := s.Life, len(s.Pending)
+	if ends != nothing {
+		q.end(ends)
+	}
+	for _, timer := range t.cancelled {
+		q.end(q.indexOfTimer(timer))
+	}
+	for _, x := range t.added {
+		x.head.life = v.lifeFor(x.head.life, t, stands)
+		x.Head = x.head.append(nil)
+		q.add(x.Pending)
+	}
+	for _, x := range t.sends {
+		x.from = v.key
+		x.life = v.lifeFor(x.life, t, stands)
+		sheaf.Send(v.turn, Event{x.to, &x.encoded})
+	}
+	if t.deleted && v.list.rules == safeRules {
+		v.endLife()
+	}
+	changed = ends != nothing || len(t.cancelled) > 0 || t.timers != s.LastTimer || s.Life != life || t.deleted && had > 0
+	s.LastTimer = t.timers
+	return changed
+}
+
+// lifeFor returns the life to which the refusal of a command is to go back, if one is wanted at all.
+// An entity gets the number of its life when it first needs one.
+func (v visit[U]) lifeFor(wanted uint64, t *Turn, stands bool) uint64 {
+	switch {
+	case wanted == 0 || v.list.rules == olderRules:
+		return wanted
+	case t.deleted:
+		return 0
+	case !stands:
+		return anyLife
+	case v.state.Life == 0:
+		turn := fmt.Sprint(v.turn.Origin(), v.turn.Position(), t.Now().UnixMilli(), t.timers, len(v.state.Pending))
+		v.state.Life = max(xxh3.HashString(turn)>>16, anyLife+1) // exact as a number in JSON
+	}
+	return v.state.Life
+}
+
+// endLife ends what belongs to an entity that was deleted.
+func (v visit[U]) endLife() {
+	v.state.Life = 0
+	q := v.state.schedule()
+	*q = slices.DeleteFunc(*q, func(p Pending) bool { return p.Timer != 0 && p.To == v.key })
+	q.advance(v.key)
+	for i := range *q {
+		switch p := &(*q)[i]; {
+		case p.Call != "":
+			p.editHead(func(h *head) { h.ended = true })
+		case p.From == "":
+			p.editHead(func(h *head) { h.life = 0 })
+		}
+	}
+}
+
+// conclude ends a turn that has changed something. The entity has a state if it stands.
+func (v visit[U]) conclude(stands bool) {
+	s := v.state
+	s.Format = 0
+	if len(s.Pending) == 0 {
+		s.Pending = nil // an empty list would be stored
+	}
+	if len(s.Pending) > 0 || s.Life != 0 {
+		s.Format = codec.NewestFormat
+	}
+	switch {
+	case len(s.Pending) > 0:
+		v.turn.WakeAt(time.UnixMilli(s.Pending[0].At))
+	case !stands:
+		v.turn.Delete()
+	case v.hadPending:
+		v.turn.WakeAt(time.Time{})
+	}
+}
+
+// stands reports whether the entity has a state.
+func (v visit[U]) stands() bool { return !reflect.ValueOf(&v.state.Of).Elem().IsZero() }
+
+// reset prepares a turn for the next use. It keeps the room of its lists, unless that is large.
+func (t *Turn) reset() {
+	const most = 1 << 20
+	clear(t.sends)
+	clear(t.added)
+	kept := Turn{sends: t.sends[:0], added: t.added[:0], cancelled: t.cancelled[:0]}
+	if cap(t.before) <= most {
+		kept.before, kept.after = t.before[:0], t.after[:0]
+	}
+	*t = kept
+}
+
+// panicked is the error of a turn that has failed for a fault of the program, and was undone.
+type panicked struct{ error }
+
+func (e *panicked) Unwrap() error { return e.error }
+
+func runSafely(r runnable, t *Turn, field unsafe.Pointer) (err error) {
+	defer recoverTurn(&err)
+	return r.run(t, field)
+}
+
+// recoverTurn is deferred around code of the program, and turns a panic into a [panicked].
+func recoverTurn(err *error) {
+	switch value := recover().(type) {
+	case nil:
+	case error:
+		*err = &panicked{fmt.Errorf("it panicked at %s: %w", panicPlace(), value)}
+	default:
+		*err = &panicked{fmt.Errorf("it panicked at %s: %v", panicPlace(), value)}
+	}
+}
+
+// panicPlace returns the innermost place outside Go's runtime and this package of a panic that is
+// being recovered.
+func panicPlace() string {
+	var callers [32]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(3, callers[:])])
+	own := reflect.TypeFor[Turn]().PkgPath() + "."
+	for {
+		f, more := frames.Next()
+		internal := strings.HasPrefix(f.Function, "runtime.") || strings.HasPrefix(f.Function, "internal/")
+		if !more || !internal && !strings.HasPrefix(f.Function, own) {
+			return fmt.Sprintf("%s:%d", path.Base(f.File), f.Line)
+		}
+	}
+}

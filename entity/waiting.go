@@ -1,0 +1,170 @@
+package entity
+
+import (
+	"cmp"
+	"errors"
+	"math"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/partition/extension"
+)
+
+// A command that an entity has sent or delayed never vanishes. If it cannot run, it waits in its
+// receiver, and so do the later ones of its sender. If it is refused, the refusal goes back to the
+// sender, or else is reported as a rejected event and as a problem.
+
+// rejected follows each turn that was rejected; see [extension.Hooks].
+func (es *entities[U]) rejected(turn *sheaf.Turn, key string, s *State[U], e *Event, cause error) (Event, error) {
+	v := es.visit(turn, key, s)
+	if e == nil {
+		return v.rejectedPending(cause)
+	}
+	s.upgrade(key)
+	c, isEncoded := e.payload.(*encoded)
+	if !isEncoded || turn.Origin() != sheaf.SentSource {
+		return v.rejectedInput(*e, cause)
+	}
+	sent := *c
+	sent.from = v.senderOf(c)
+	switch {
+	case sent.delayed && errors.Is(cause, sheaf.ErrMultiplied):
+		v.hold(sent, atOnce)
+		return Event{}, nil
+	case isFault(cause):
+		v.park(v.waiting(sent), cause)
+		return Event{}, nil
+	}
+	v.leave()
+	return v.refused(sent, cause)
+}
+
+// rejectedInput follows the command of a producer or a source, whose program learns of the rejection.
+func (v visit[U]) rejectedInput(e Event, cause error) (Event, error) {
+	v.leave()
+	_, bug := errors.AsType[*panicked](cause)
+	c, isEncoded := e.payload.(*encoded)
+	if t, isTyped := e.payload.(typed); isTyped && (bug || !v.turn.Asked()) {
+		x, err := encodeSafely(t)
+		c, isEncoded = &x, err == nil
+	}
+	if !isEncoded || c.form.endsCall() {
+		return e, cause
+	}
+	if bug {
+		v.tell(notice{Name: c.name, From: v.senderOf(c), Rejected: reasonOf(cause)})
+	}
+	return v.letter(*c), cause
+}
+
+func encodeSafely(c typed) (_ encoded, err error) {
+	defer recoverTurn(&err)
+	return c.encode()
+}
+
+// rejectedPending follows the wake-up of the first one that is pending.
+func (v visit[U]) rejectedPending(cause error) (Event, error) {
+	if !v.nextRunsHere() {
+		return Event{}, nil // the key is barred, and that needed no code of the program
+	}
+	q := v.state.schedule()
+	if isFault(cause) {
+		v.park(q.take(0), cause)
+		return Event{}, nil
+	}
+	p := (*q)[0]
+	q.end(0)
+	v.conclude(v.stands())
+	c := p.command(v.key)
+	if p.Fault != "" {
+		v.tell(notice{From: c.from})
+	}
+	return v.refused(c, cause)
+}
+
+// isFault reports whether a turn was rejected for a fault of the program, and not by its method.
+func isFault(cause error) bool {
+	_, undone := errors.AsType[*panicked](cause)
+	return undone || isCostly(cause)
+}
+
+// isCostly reports whether the engine has given a turn up, at the cost of a restart of its vnode.
+func isCostly(cause error) bool {
+	_, spent := errors.AsType[extension.Spent](cause)
+	_, unfit := errors.AsType[*sheaf.StateError](cause)
+	return spent || unfit || errors.Is(cause, sheaf.ErrTurnTimeout)
+}
+
+// refused sends the refusal of a command back to its sender. If nobody takes it there, it returns the
+// command as a rejected event.
+func (v visit[U]) refused(c encoded, why error) (Event, error) {
+	if c.life != 0 && c.form != formRefusal {
+		back := c
+		back.head = head{form: formRefusal, opaque: c.opaque, life: c.life, version: c.version, changed: c.changed}
+		back.failure = portable(why, v.host.Settings().Errors)
+		back.from = v.key
+		sheaf.Send(v.turn, Event{c.from, &back})
+		return Event{}, nil
+	}
+	if c.form == formRefusal {
+		why = errors.Join(c.failure, why)
+		v.key, c.from = c.from, v.key // the command went the other way
+		c.form = formCommand
+	}
+	if x := v.list.byName[partName{kindIn(v.key), c.name}]; x != nil && x.of.twoWays && isEntity(c.from) {
+		c.form = formApply
+	}
+	v.tell(notice{Name: c.name, From: c.from, Rejected: reasonOf(why)})
+	return v.letter(c), why
+}
+
+// letter returns a rejected command in a form in which it can be given again, also to a later version.
+func (v visit[U]) letter(c encoded) Event {
+	v.list.stamp(&c, v.key, stampOf(v.host.Settings().Version))
+	return c.bare(v.key)
+}
+
+// waiting returns a command that has just arrived as a pending one.
+func (v visit[U]) waiting(c encoded) Pending {
+	own := stampOf(v.host.Settings().Version)
+	if c.version >= own && c.changed <= own {
+		c.version, c.changed = noVersion, noVersion // it is converted with the state from now on
+	}
+	c.delayed = false
+	return Pending{Name: c.name, Body: c.body, To: v.key, From: c.from, Head: c.append(nil)}
+}
+
+// hold lets a sound command wait until a time.
+func (v visit[U]) hold(c encoded, at int64) {
+	p := v.waiting(c)
+	p.At = at
+	v.state.schedule().add(p)
+	v.conclude(true)
+}
+
+// park lets a command wait that could not run. It is not in the schedule, and is the first of its sender.
+func (v visit[U]) park(p Pending, why error) {
+	p.From = cmp.Or(p.From, v.key)
+	p.Fault = reasonOf(why)
+	p.Since = v.turn.Now().UnixMilli()
+	p.editHead(func(h *head) {
+		if !isCostly(why) {
+			h.costly = 0
+		} else if h.costly < math.MaxUint8 {
+			h.costly++
+		}
+	})
+	v.remind(p)
+	v.conclude(true)
+}
+
+// remind tells the coordinator of a command that waits, and puts it back for its next try.
+func (v visit[U]) remind(p Pending) {
+	v.tell(notice{Name: p.Name, From: p.From, Waits: p.Fault})
+	p.postpone(v.turn.Now().UnixMilli())
+	v.state.schedule().add(p)
+}
+
+func (v visit[U]) tell(n notice) {
+	n.Key = v.key
+	v.list.notices.Emit(v.turn, n)
+}

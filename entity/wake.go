@@ -1,0 +1,90 @@
+package entity
+
+import (
+	"errors"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+)
+
+// wake takes the first one that is due of what is pending. The vnode calls it again while another is
+// due, so each has a turn of its own, and an earlier timer can cancel a later one.
+func (es *entities[U]) wake(turn *sheaf.Turn, key string, s *State[U]) error {
+	v := es.visit(turn, key, s)
+	if !v.nextRunsHere() {
+		return nil
+	}
+	p := &s.Pending[0]
+	waited := p.Fault != ""
+	c := p.command(key)
+	j, err := v.jobOf(c)
+	if errors.Is(err, ErrUnknownCommand) {
+		v.park(s.schedule().take(0), err)
+		return nil
+	}
+	if err == nil {
+		err = v.run(j, 0)
+	}
+	if err == nil && waited {
+		v.tell(notice{From: c.from})
+	}
+	return err
+}
+
+// nextRunsHere reports whether the first one that is pending is a command for this entity, to be run
+// now. Otherwise it does what is due instead, and ends the turn.
+func (v visit[U]) nextRunsHere() bool {
+	v.state.upgrade(v.key)
+	q, now := v.state.schedule(), v.turn.Now().UnixMilli()
+	if len(*q) == 0 || (*q)[0].At > v.due() {
+		v.conclude(v.stands())
+		return false
+	}
+	switch p := (*q)[0]; {
+	case p.Call != "": // the caller may have failed, or crashed
+		q.take(0)
+		v.tell(notice{Call: p.Call, Name: p.Name})
+		p.postpone(now)
+		q.add(p)
+	case p.To != v.key:
+		q.take(0)
+		c := p.command(v.key)
+		c.delayed = true
+		sheaf.Send(v.turn, Event{p.To, &c})
+	case p.From == "" && q.holds(v.key): // an earlier timer waits
+		q.take(0)
+		p.From, p.At = v.key, afterThat
+		q.add(p)
+	case v.rests(&p, now):
+		q.take(0)
+		v.remind(p)
+	default:
+		return true
+	}
+	v.conclude(v.stands())
+	return false
+}
+
+// due returns the time up to which timers are due: that of the app, which may wait for its sources.
+func (v visit[U]) due() int64 {
+	if at := v.turn.AppTime(); !at.IsZero() {
+		return at.UnixMilli()
+	}
+	return v.turn.Now().UnixMilli()
+}
+
+// A try that times out, or restarts the vnode, delays all other entities. The next one comes with the
+// next start of the program, or after 1, 4, 16 and so on minutes, up to a day.
+const (
+	firstRest   = time.Minute
+	longestRest = 24 * time.Hour
+)
+
+// rests reports whether it is too early for the next try of a command that waits.
+func (v visit[U]) rests(p *Pending, now int64) bool {
+	costly := p.head().costly
+	if costly == 0 || p.Since <= v.host.Settings().Started.UnixMilli() {
+		return false
+	}
+	return now < p.Since+min(firstRest<<(2*min(costly-1, 8)), longestRest).Milliseconds()
+}

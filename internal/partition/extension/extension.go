@@ -1,0 +1,53 @@
+// Package extension is the contract between the engine and package entity, which runs commands in
+// the turns of a vnode. An app with an extension differs from a plain one in three ways:
+//
+//   - A turn can say that it has changed nothing. Its key is then not written.
+//   - A rejected turn is followed by another, in which the entity keeps the command for later or
+//     sends a refusal back. That also holds if the engine has rejected it, as after a time-out.
+//   - A wake-up that sets a time which is due runs again at once. So each timer has its own turn.
+package extension
+
+import "time"
+
+// Settings are those of the running app. A program sets them after it has built its functions, so
+// these cannot hold them.
+type Settings struct {
+	Version int       // of the app
+	Errors  []error   // keep their identity in a refusal or a failure
+	Started time.Time // when the instance was opened
+	Prompt  bool      // epochs cost no money, so a timer that is due brings one at once
+}
+
+// Turn is what the vnode does for an entity in the current turn.
+type Turn interface {
+	// Settings returns those of the app.
+	Settings() *Settings
+	// Dirty reports whether the next capture holds the key whatever this turn does.
+	Dirty() bool
+	// Unchanged says that the turn leaves the state and the wake-up of its key as they were.
+	Unchanged()
+	// Swamped reports whether the keys have sent so much in this epoch that a command which can
+	// wait for a wake-up should do so.
+	Swamped() bool
+}
+
+// Hooks are the functions of an extension. T is the type of turns, E of events, and S of states.
+type Hooks[T, K, E, S any] struct {
+	Settings
+
+	// Rejected gets a turn after one that was rejected for a cause. The event is nil after a
+	// wake-up. All that it does counts. It returns the event to report as rejected with the reason,
+	// or a nil error. It must not panic, and so must run no code of the program.
+	Rejected func(t *T, k K, state *S, e *E, cause error) (E, error)
+	// Remembered checks the stored answer to a request that is repeated, and returns why it would be
+	// misread as the answer to the event.
+	Remembered func(e E, answer []byte) error
+	// AppendContent appends what tells an event from another request with the same id.
+	AppendContent func(dst []byte, e E) []byte
+}
+
+// Spent is the cause for which the engine rejects a turn that has panicked too often.
+type Spent struct{ Err error }
+
+func (e Spent) Error() string { return e.Err.Error() }
+func (e Spent) Unwrap() error { return e.Err }

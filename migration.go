@@ -1,0 +1,103 @@
+package sheaf
+
+import (
+	"fmt"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/upgrade"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Migration is a step of [App].Migrations. [MigrateFrom] returns one.
+type Migration struct{ step upgrade.Step }
+
+// MigrateFrom returns the step that converts the states of a version of the app to the next one. Old
+// is the type of the states in that version, and New that in the next.
+//
+// A store takes the steps from its own version on, in order, each once. So keep the steps for as long
+// as you keep backups of their versions. The function must depend on its argument alone, and many
+// vnodes call it at once.
+func MigrateFrom[Old, New any](version int, convert func(Old) New) Migration {
+	return Migration{upgrade.NewStep(version, convert)}
+}
+
+// Migrate returns an [App.Migrate] for states in the default codec. It decodes each as an Old, the
+// type of the older version, and converts it. A state with a field that Old lacks is an error, so
+// that no field is lost by mistake. A protobuf message keeps such fields as unknown ones.
+//
+// Deprecated: Use [MigrateFrom]. This function does not know which version it converts, so it is
+// called again at the next. Open then fails if the function that ran last would change a state again.
+func Migrate[Old, S any](convert func(Old) S) func(from int, state []byte) (S, error) {
+	return upgrade.Unversioned(func(old Old) (S, error) { return convert(old), nil }, convert)
+}
+
+func (a *App[K, E, S]) steps() (chain upgrade.Chain) {
+	for _, m := range a.Migrations {
+		chain = chain.With(m.step)
+	}
+	return chain
+}
+
+// checkMigrations adds what is wrong with the steps of an app.
+func (a *App[K, E, S]) checkMigrations(all *appFaults) {
+	if len(a.Migrations) == 0 {
+		return
+	}
+	if err := a.steps().Validate(a.Version); err != nil {
+		all.check(true, "Migrations", "is wrong: "+err.Error())
+	}
+	own := a.StateCodec != nil && a.StateCodec.ID() != vnode.DefaultCodec[S]().ID()
+	all.check(own, "Migrations", "needs the default codec: with your own StateCodec, set Migrate instead")
+	all.check(a.Migrate != nil, "Migrations", "is given, and so is Migrate: make that a step too")
+	all.check(a.escort() != nil, "Migrations", "is given for entities: list entity.MigrateFrom among their parts")
+}
+
+// admitted returns the app as it runs on the store of a record, and what the store is to know of it.
+// It fails if the app could not read all that is stored.
+func (a App[K, E, S]) admitted(
+	rec *backend.Record, id backend.Identity, alone bool,
+) (_ App[K, E, S], p backend.Program, err error) {
+	if a, id.StateShape, err = a.migrating(rec); err != nil {
+		return a, p, err
+	}
+	p = programOf(id, a)
+	return a, p, rec.CheckTypes(p, alone)
+}
+
+// migrating returns the app with a Migrate for the states of a record, and the shape to store for
+// the states that it writes. It fails if a step is missing.
+func (a App[K, E, S]) migrating(rec *backend.Record) (_ App[K, E, S], shape string, err error) {
+	stored := upgrade.Stored{Version: rec.StateVersion, Shape: rec.Identity.StateShape}
+	if rec.Epoch == 0 {
+		stored = upgrade.Stored{Version: a.Version}
+	}
+	var note string
+	a.Migrate, note = upgrade.Guard(a.Migrate, a.StateCodec, a.Version, stored)
+	shape, _ = vnode.Shape(a.StateCodec)
+	if e := a.escort(); e != nil {
+		a.Migrate, err = e.Migrate(inside.Release[S]{Version: a.Version, Migrate: a.Migrate, Stored: stored, Record: rec})
+	} else if len(a.Migrations) > 0 {
+		a.Migrate, err = a.stepwise(stored, shape)
+	}
+	return a, codec.WithNote(shape, note), err
+}
+
+// stepwise returns the Migrate of an app with steps, whose states have a shape.
+func (a *App[K, E, S]) stepwise(stored upgrade.Stored, shape string) (func(int, []byte) (S, error), error) {
+	chain, states := a.steps(), a.StateCodec
+	lost := chain.Since(stored.Version).Losses(stored.Shape, shape, func(shape string) string { return shape })
+	if lost != nil && stored.Version < a.Version {
+		remedy := fmt.Sprintf("the store has states of version %d, and App.Migrations lacks a step for this change: "+
+			"add one with sheaf.MigrateFrom", stored.Version)
+		return nil, &backend.TypeError{Value: "state", Changes: lost, Remedy: remedy}
+	}
+	return func(from int, state []byte) (s S, err error) {
+		if state, err = chain.Since(from).Apply(state); err != nil {
+			return s, err
+		}
+		err = states.Decode(state, &s)
+		return s, err
+	}, nil
+}

@@ -1,0 +1,133 @@
+package vnode
+
+import (
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/partition/extension"
+)
+
+// This file runs the turns of an app of entities; see package extension.
+
+// appHooks is embedded in an [App]. It holds nil in a plain one.
+type appHooks[K Key, E, S any] = hidden.Value[*extension.Hooks[Turn, K, E, S]]
+
+// turnHost is embedded in a [Turn]. It holds nil outside a vnode, and in a plain app.
+type turnHost = hidden.Value[extension.Turn]
+
+// commandTurn is the current turn of an actor, as an entity sees it.
+type commandTurn[K Key, E, S any] struct{ a *Actor[K, E, S] }
+
+// Settings implements [extension.Turn].
+func (c commandTurn[K, E, S]) Settings() *extension.Settings { return &c.a.hooks.Settings }
+
+// Dirty implements [extension.Turn].
+func (c commandTurn[K, E, S]) Dirty() bool { return c.a.doing == "wake" || c.a.slice.before == none }
+
+// Unchanged implements [extension.Turn].
+func (c commandTurn[K, E, S]) Unchanged() { c.a.turn.did |= unchanged }
+
+// Swamped implements [extension.Turn].
+func (c commandTurn[K, E, S]) Swamped() bool {
+	return c.a.bound.exceeds(swampedShare, c.a.turn.view)
+}
+
+// applyCommands is applyAt for entities.
+func (a *Actor[K, E, S]) applyCommands(b *Batch[E], index int, items []Item[E], places []Place[K, S]) {
+	for i := range items {
+		a.index = index + i
+		a.applyCommand(b, &items[i], &places[i])
+		if a.stopped {
+			return
+		}
+	}
+}
+
+// applyCommand applies the current event.
+func (a *Actor[K, E, S]) applyCommand(b *Batch[E], item *Item[E], at *Place[K, S]) {
+	t, hash, key := &a.turn, item.Slot.Hash(), a.app.KeyOf(item.Event)
+	a.slice.before = none
+	state, existed := a.slice.upsertAt(at, hash, key)
+	t.position = b.Base + item.Slot.offset()
+	t.existed = existed
+	t.did = 0
+
+	// An event that has had its tries is not applied again.
+	var err error
+	if len(a.poison.panics) > 0 {
+		err = a.poison.spent(a.poison.panics[eventOf(b, a.index, 0)])
+	}
+	if err == nil {
+		err = a.updateFor(b.Origin)(t, state, item.Event)
+		if a.stops(key) {
+			return
+		}
+		a.reportFanOut()
+	}
+
+	// After a rejection the entity gets another turn, in which it may keep the command.
+	var report E
+	same := t.did&unchanged != 0
+	if err != nil {
+		a.endTurn(hash, key, err)
+		report, err = a.hooks.Rejected(t, key, state, &item.Event, err)
+		same = same && t.did&unchanged != 0
+	}
+
+	// A key that has not changed stays out of the next capture.
+	forget := !existed && t.Deleted()
+	if forget || same {
+		t.did &^= deletes | setsWake
+	}
+	a.endTurn(hash, key, nil)
+	if forget {
+		a.slice.Forget(hash, key)
+	} else if same {
+		a.slice.untouch(at)
+	}
+	if err != nil {
+		a.rejectCommand(b, report, err)
+	}
+}
+
+// rejectCommand is reject with the event that the entity has named.
+func (a *Actor[K, E, S]) rejectCommand(b *Batch[E], report E, err error) {
+	if a.turn.Asked() {
+		a.reject(b, a.index, err)
+		return
+	}
+	r := RejectedOf(b, a.index, err)
+	r.Event = report
+	a.noteRejected(r, &report)
+}
+
+// wakeCommands is wakeUntil for entities: a key has one turn after the other, while it is due.
+func (a *Actor[K, E, S]) wakeCommands(due Millis) (ran int) {
+	t, wake := &a.turn, a.wakeFunction()
+	a.slice.wakeWhile(due, a.mayWake, func(hash uint64, k K, at Millis, state *S) {
+		for n := 0; ; n++ {
+			ran++
+			if ran%WarmLen == 0 {
+				a.queries.amid(a)
+			}
+			var report E
+			err := a.wakeKey(wake, wakeup[K]{k, at, n}, state)
+			if err != nil {
+				a.endTurn(hash, k, err)
+				report, err = a.hooks.Rejected(t, k, state, nil, err)
+			}
+			again := t.did&(deletes|setsWake) == setsWake && t.wake != 0 && t.wake <= due
+			a.endTurn(hash, k, nil)
+			a.woke = true
+			if err != nil {
+				a.noteRejected(Rejected[E]{Vnode: a.id, Origin: timersOrigin, Event: report, Err: err}, &report)
+			}
+			if !again {
+				return
+			}
+			if n >= maxChained || !a.mayWake() {
+				a.paced = true
+				return
+			}
+		}
+	})
+	return ran
+}

@@ -1,0 +1,40 @@
+package vnode
+
+import "github.com/sheaf-go/sheaf/internal/base/layout"
+
+// Wake-ups that are due at once, as after an outage, are an input like a source with a backlog. If
+// all ran in one epoch, what they send would meet the bound that ends loops. So a vnode leaves them
+// for the next epoch once the keys of its instance have sent a share of that bound (I8).
+
+// Shares of the bound on sent events.
+const (
+	// wakeShare is where wake-ups wait. Sources and producers wait at twice as much, so they keep room.
+	wakeShare = 128
+	// swampedShare is where a delayed command from another entity waits for a wake-up of its receiver.
+	swampedShare = 8
+)
+
+// timersOrigin is the origin of a rejected command that an entity had delayed.
+const timersOrigin = layout.Sent
+
+// mayWake reports whether another wake-up may run in this epoch. The first always may, so that no
+// vnode starves.
+func (a *Actor[K, E, S]) mayWake() bool {
+	if a.bound.gauge == nil || !a.woke {
+		return true
+	}
+	a.bound.report(a.outbox.sends.weight, a.turn.view)
+	a.paced = a.paced || a.bound.exceeds(wakeShare, a.turn.view)
+	return !a.paced
+}
+
+func always() bool { return true }
+
+// leavesPaced reports whether wake-ups that are due at a time wait for the next epoch, and notes that.
+func (a *Actor[K, E, S]) leavesPaced(due Millis) bool {
+	a.behind = a.paced && a.wakeIsDue(due)
+	return a.behind
+}
+
+// prompt reports whether the effects of wake-ups are sealed at once.
+func (a *Actor[K, E, S]) prompt() bool { return a.hooks != nil && a.hooks.Prompt }
