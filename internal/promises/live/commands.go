@@ -12,17 +12,21 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf/internal/promises/surface"
+	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
 	"github.com/sheaf-go/sheaf/monitor"
 )
 
 // The stores that the commands work on, from the root of the module.
 const (
 	releasedStores = "internal/promises/stores/testdata/v0.2.0"
+	journalStore   = "internal/promises/stores/testdata/v0.3.0/meters-journal/store"
+	entityStore    = "internal/promises/stores/testdata/v0.3.0/entities-tables/store"
 	storeOfFormat1 = "cmd/sheaf/testdata/format1.zip"
 )
 
 // commandLines returns the command lines whose output is listed, in the order in which they run. They run in a folder with
-// copies of the stores of v0.2.0, and with the store of format 1 in "old". "> FILE" saves the output.
+// copies of the stores of v0.2.0, with two of v0.3.0 in "journal" and "entities", and with the
+// store of format 1 in "old". "> FILE" saves the output.
 func commandLines() []string {
 	return []string{
 		"sheaf version --json",
@@ -59,6 +63,10 @@ func commandLines() []string {
 		"sheaf drop-output --json --state process/store --name notices",
 		"sheaf rollback --json --state static/store --pin early",
 		"sheaf gc --json --state process/store --retain 2",
+		"sheaf inspect --json --state entities",
+		"sheaf inspect --json --state journal",
+		"sheaf verify --json --state journal",
+		"sheaf drop-journal --json --state journal",
 	}
 }
 
@@ -102,7 +110,13 @@ func (s shell) copyStores() error {
 		return err
 	}
 	defer packed.Close()
-	return errors.Join(os.CopyFS(s.dir, os.DirFS(releasedStores)), os.CopyFS(filepath.Join(s.dir, "old"), packed))
+	return errors.Join(
+		os.CopyFS(s.dir, os.DirFS(releasedStores)),
+		os.CopyFS(filepath.Join(s.dir, "old"), packed),
+		os.CopyFS(filepath.Join(s.dir, "entities"), os.DirFS(entityStore)),
+		os.CopyFS(filepath.Join(s.dir, "journal"), os.DirFS(journalStore)),
+		releasetest.UnpackJournal(filepath.Join(s.dir, "journal")),
+	)
 }
 
 // add runs a command line, and adds the fields of its output under the name of the command.

@@ -18,6 +18,10 @@ import (
 // Routes lists how the handlers of packages monitor and connect/web respond to each kind of request.
 func Routes(ctx context.Context) (surface.Facts, error) {
 	facts := surface.Facts{}
+	err := addEntityRoutes(ctx, facts)
+	if err != nil {
+		return nil, err
+	}
 	return facts, withInstance(ctx, func(in *instance) error {
 		var (
 			shown     = site{facts, "monitor", monitor.Handler(in, monitor.Options{States: true}), statusFields()}

@@ -1,11 +1,8 @@
 package stores_test
 
 import (
-	"bytes"
-	"compress/gzip"
 	"context"
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"testing"
@@ -16,6 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/partition/cold"
+	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
 )
 
 // setting says how a program keeps its states.
@@ -90,7 +88,7 @@ func (o origin) copy(t *testing.T, dir string) string {
 		return store
 	}
 	must(t, os.CopyFS(store, os.DirFS(filepath.Join(dir, "store"))))
-	unpackJournal(t, store)
+	must(t, releasetest.UnpackJournal(store))
 	return store
 }
 
@@ -100,40 +98,6 @@ func backUp(t *testing.T, dir string) {
 	backups := backend.Local(filepath.Join(dir, "backups"))
 	_, err := sheaf.Backup(t.Context(), store, backups, sheaf.BackupOptions{})
 	must(t, err)
-}
-
-// packJournal compresses the files of a journal, which are megabytes of zeros after a few notes.
-func packJournal(t *testing.T, store string) {
-	t.Helper()
-	files, err := filepath.Glob(filepath.Join(store, "journal", "*"))
-	must(t, err)
-	for _, file := range files {
-		data, err := os.ReadFile(file)
-		must(t, err)
-		var packed bytes.Buffer
-		w := gzip.NewWriter(&packed)
-		_, err = w.Write(data)
-		must(t, err)
-		must(t, w.Close())
-		must(t, os.WriteFile(file+".gz", packed.Bytes(), 0o666))
-		must(t, os.Remove(file))
-	}
-}
-
-func unpackJournal(t *testing.T, store string) {
-	t.Helper()
-	files, err := filepath.Glob(filepath.Join(store, "journal", "*.gz"))
-	must(t, err)
-	for _, file := range files {
-		packed, err := os.ReadFile(file)
-		must(t, err)
-		r, err := gzip.NewReader(bytes.NewReader(packed))
-		must(t, err)
-		data, err := io.ReadAll(r)
-		must(t, err)
-		must(t, os.WriteFile(file[:len(file)-len(".gz")], data, 0o666))
-		must(t, os.Remove(file))
-	}
 }
 
 // wantUnsealedAnswers checks that a crashed store has answers that no epoch has: a backup refuses it.
