@@ -1,5 +1,5 @@
-// Promises checks that the module still offers everything that its releases offered (see docs/compatibility.md). Run it
-// in the root of the module:
+// Promises checks that the module still offers everything that its releases offered (see
+// docs/internals/releases.md). Run it in the root of the module:
 //
 //	go run ./internal/promises check [PART…]   fail if a fact of a release no longer holds
 //	go run ./internal/promises list PART       print the facts that hold now, to record a new release

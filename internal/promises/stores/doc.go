@@ -16,5 +16,5 @@
 //
 // Release v0.1.0 has only the first row, and v0.2.0 has neither meters nor entities. The files of a journal are
 // compressed with gzip. Each release wrote its stores in a checkout to which only the tests were added.
-// docs/compatibility.md says how to record a new release.
+// docs/internals/releases.md says how to record a new release.
 package stores

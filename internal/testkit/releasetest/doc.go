@@ -4,8 +4,8 @@
 // work. The folder testdata/RELEASE/NAME beside the test holds what Write left when that release ran it. These files never
 // change, so a script may only change in ways that still fit them.
 //
-// With SHEAF_RECORD_RELEASE=RELEASE in the environment, the subtests named "today" write that folder. docs/compatibility.md
-// has all steps of recording a release.
+// With SHEAF_RECORD_RELEASE=RELEASE in the environment, the subtests named "today" write that folder.
+// docs/internals/releases.md has all steps of recording a release.
 //
 // [Connector] is the script that all sources and sinks share. This package imports only the public API, so it can be copied
 // into the checkout of any release.
