@@ -89,6 +89,10 @@ linters:
       # The method of a command must return an error.
       - source: "\\) Apply\\(\\w+ \\*entity\\.Turn"
         linters: [unparam]
+      # Tests keep the deprecated names working.
+      - path: (_test\.go|internal/promises/)
+        linters: [staticcheck]
+        text: "SA1019: (entity\\.App|entity\\.Migrate|sheaf\\.Migrate) "
       # Tests have flags, long tables and wide messages.
       - path: _test\.go
         linters: [funlen, gochecknoglobals, lll, noctx, unparam]

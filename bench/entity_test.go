@@ -83,7 +83,7 @@ func byHand() sheaf.App[string, either, Kinds] {
 // BenchmarkEntities compares an app of two kinds of entities with the same app by hand, which has a union of events, a union of states, and may send
 // too. Both keep 200,000 keys on a disk. Events come from a source; answers go to 1 and to 64 callers. The ratios are medians of interleaved rounds.
 func BenchmarkEntities(b *testing.B) {
-	entities := entity.App[Kinds]("entities", entity.Answers[deposit](), entity.Answers[shelve]())
+	entities := entity.NewApp[Kinds]("entities", entity.Answers[deposit](), entity.Answers[shelve]())
 	var events, ratios, one, many rates
 	inRounds(b, func() {
 		own := measureCommands(b, entities, commandOf, func(s entity.State[Kinds]) Kinds { return s.Of })

@@ -109,7 +109,7 @@ func (c reserve) Apply(t *entity.Turn, s *Stock) error {
 
 func open(ctx context.Context, cfg sheaf.Config, payments string) (*entity.Instance[kinds], http.Handler, error) {
 	limits := entity.CallLimits{Timeout: 3 * time.Second}
-	in, err := sheaf.Open(ctx, cfg, entity.App[kinds]("shop",
+	in, err := sheaf.Open(ctx, cfg, entity.NewApp[kinds]("shop",
 		entity.Answers[place](), entity.Applies[expire](), entity.Applies[reserved](), entity.Applies[restock](), entity.Applies[reserve](),
 		entity.Calls(book[charge](payments), limits), entity.Calls(book[refund](payments), limits)))
 	if err != nil {

@@ -38,7 +38,7 @@ func (c book) Answer(t *entity.Turn, a *Account) (int, error) {
 
 // openBank runs the app in a system, and sends its receipts to the node of the office.
 func openBank(ctx context.Context, system *actor.ActorSystem, dir, office string) *sheaf.Instance[string, entity.Event, entity.State[kinds]] {
-	app := entity.App[kinds]("bank", entity.Answers[book]())
+	app := entity.NewApp[kinds]("bank", entity.Answers[book]())
 	app.Errors = []error{errTooLow}
 	app.Outputs = []sheaf.Outlet{receipts.To(bridge.RemoteResumer[receipt](system, actor.NewPID(office, "receipts")))}
 	in, err := sheaf.Open(ctx, sheaf.Config{State: backend.Local(dir)}, app)
