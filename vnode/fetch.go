@@ -75,7 +75,7 @@ func (a *Actor[K, E, S]) missesOf(b *Batch[E]) [][]byte {
 			a.applying, a.index, a.keyed.number, a.doing, a.turn.did = b.partWith(i), i, 0, "update", 0
 		}
 	}()
-	if len(a.poison.panics) == 0 {
+	if len(a.poison.panics) == 0 || a.hooks != nil { // an entity has a turn after a rejected event too
 		return a.appendMisses(nil, b, &i, nil)
 	}
 	return a.appendMisses(nil, b, &i, func() bool { return a.poison.spent(a.poison.panics[eventOf(new(b.partWith(i)), i, 0)]) != nil })
