@@ -33,8 +33,11 @@ func (p *parts[K, E, S]) tendJournal(s *scribe.Scribe) {
 	}
 }
 
-// sealDoor shows the root package a call of sealNotes for all vnodes.
-type sealDoor = hidden.Value[func(context.Context) error]
+// innerDoor shows the root package what programs do not call.
+type innerDoor = hidden.Value[struct {
+	Seal func(context.Context) error // sealNotes for all vnodes
+	Poll func()                      // looks soon for a record that a tool has written
+}]
 
 // allVnodes stands for every vnode in sealNotes.
 const allVnodes = -1

@@ -85,9 +85,11 @@ func withCarried(bare, carried []byte) []byte {
 func withoutCarried(data []byte) (bare, carried []byte) {
 	const sum = len(Digest{})
 	le := binary.LittleEndian
-	if len(data) < carriedAt+2*sum ||
-		le.Uint32(data[frameMagic:]) < format5 || le.Uint32(data[frameHeader:]) != skippableMagic {
+	if len(data) < carriedAt+2*sum || le.Uint32(data[frameHeader:]) != skippableMagic {
 		return data, nil
+	}
+	if format := le.Uint32(data[frameMagic:]); format < format5 || format > newestFormat {
+		return data, nil // a newer format may lay its body out in another way
 	}
 	size := int64(le.Uint32(data[frameHeader+4:]))
 	if size <= int64(sum) || size > int64(len(data)-carriedAt-sum) {

@@ -8,6 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/partition/extension"
+	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
 // State is what the store keeps for the key of an entity. U is the struct of all kinds, of which
@@ -65,7 +66,7 @@ func newApp[U any](name string, r rules, parts []Part) sheaf.App[string, Event, 
 	outlet.Shape = "" // a notice belongs to the library, and may gain fields in any release
 	app := sheaf.App[string, Event, State[U]]{
 		Name: name, KeyOf: Event.Key, Update: es.update, Wake: es.wake, Sends: true, TurnTimeout: turnTimeout,
-		StateCodec: es.states, EventCodec: list.eventCodec(noVersion), Outputs: []sheaf.Outlet{outlet},
+		StateCodec: es.states, EventCodec: list.eventCodec(pending.NoVersion), Outputs: []sheaf.Outlet{outlet},
 	}
 	inside.Plug(&app, inside.Escort[*Instance[U], string, Event, State[U]]{
 		Outlet: outlet,
@@ -75,7 +76,7 @@ func newApp[U any](name string, r rules, parts []Part) sheaf.App[string, Event, 
 		},
 		Companion: func() inside.Companion[*Instance[U]] { return newCaller[U](list) },
 		Validate:  list.validate,
-		Events:    func(version int) sheaf.Codec[Event] { return list.eventCodec(stampOf(version)) },
+		Events:    func(version int) sheaf.Codec[Event] { return list.eventCodec(pending.StampOf(version)) },
 		Migrate:   es.migration,
 	})
 	return app

@@ -3,33 +3,50 @@ package entity
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 	"unsafe"
 
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/base/varint"
+	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
-// Request is what an entity with a state of type S asks of the outside, with a result of type R.
+// Request is what an entity with a state of type S asks of the outside, with a result of type R. It
+// may also have these methods:
+//
+//	CallID() string    // the id of its call, such as "charge for order 17"; empty for the library's
+//	CallGroup() string // whose share its tries take, such as a host; empty for that of its entity
 type Request[S, R any] interface {
 	// Done is called exactly once for each call, in a turn of the entity that made it: with the
 	// result, or with the final failure. That error has the text of the failure, and is those of
-	// App.Errors that the failure was. If the entity was deleted meanwhile, Done is not called.
+	// App.Errors that the failure was. Done is not called if the call was cancelled, or the entity
+	// deleted. If it panics, the result waits in the entity until that is mended.
 	Done(t *Turn, state *S, result R, err error)
 }
 
-// CallLimits bound the calls of one type. The zero CallLimits work.
+// CallLimits bound the calls of one type, in the whole cluster. The zero CallLimits work.
 type CallLimits struct {
-	// Timeout is the deadline of each try; default 30 s. A function that ignores its context keeps running, but its try has failed.
+	// Timeout is the deadline of each try; default 30 s. A function that ignores its context keeps its
+	// slot, and its call gets no other try meanwhile.
 	Timeout time.Duration
-	// GiveUpAfter is the time from the call after which a failed try is the last; default 0: a call is tried until it succeeds.
+	// GiveUpAfter is the time from the call after which it waits for no further try; default 0: a call
+	// is tried until it succeeds.
 	GiveUpAfter time.Duration
-	// Parallel is the number of tries at once; default 1,024. More calls wait.
+	// Parallel is the number of tries at once; default 1,024. More calls wait. Entities are served in
+	// turn, and each leaves some of these slots to the others.
 	Parallel int
+	// PerGroup is the number of tries at once for one entity, or for one group if the request names
+	// one; default 0: no limit.
+	PerGroup int
+	// Rate is the number of tries that begin in a second; default 0: no limit.
+	Rate float64
 }
 
 // ErrGaveUp is in the error that Done gets after [CallLimits].GiveUpAfter. A try may have had its effect nevertheless.
@@ -47,39 +64,85 @@ type finalError struct{ error }
 
 func (e finalError) Unwrap() error { return e.error }
 
-// Calls lists the function that makes the calls with requests of type Q. The coordinator runs it, once the turn that called is sealed. After an
-// error or a panic it is tried again, with pauses that grow from one second to 32.
+// RetryAfter marks the error of a try with the pause before the next, as the header Retry-After
+// names it. Up to a tenth is added by chance. RetryAfter of nil is nil.
+func RetryAfter(err error, pause time.Duration) error {
+	if err == nil {
+		return nil
+	}
+	return pauseError{err, min(pause, longestNamedPause)}
+}
+
+// longestNamedPause keeps sums of times from overflowing.
+const longestNamedPause = 365 * 24 * time.Hour
+
+type pauseError struct {
+	error
+	pause time.Duration
+}
+
+func (e pauseError) Unwrap() error { return e.error }
+
+// Try returns the number of the try that has a context, from 1. The count begins anew with each
+// coordinator, so the first try need not be the first that the other side sees.
+func Try(ctx context.Context) int {
+	n, _ := ctx.Value(tryKey{}).(int)
+	return n
+}
+
+type tryKey struct{}
+
+// Calls lists the function that makes the calls with requests of type Q. The coordinator runs it,
+// once the turn that called is sealed. After an error or a panic it is tried again, with pauses that
+// grow from one second to 32.
 //
-// A crash may also repeat a try that has succeeded. So pass the call's id to the other side, as the header Idempotency-Key or the like: it is the same for
-// all tries of a call, and differs between calls.
+// A crash may also repeat a try that has succeeded. So pass the call's id to the other side, as the
+// header Idempotency-Key or the like: it is the same for all tries of a call, and differs between calls.
 func Calls[Q Request[S, R], S, R any](try func(ctx context.Context, callID string, request Q) (R, error), limits CallLimits) Part {
 	requests, results := typeOf[Q](), typeOf[R]()
-	o := &outside{limits: CallLimits{cmp.Or(limits.Timeout, 30*time.Second), limits.GiveUpAfter, cmp.Or(limits.Parallel, 1024)}}
-	o.result = &results.valueType
+	o := &outside{limits: limits, result: &results.valueType}
+	o.limits.Timeout = cmp.Or(limits.Timeout, 30*time.Second)
+	o.limits.Parallel = cmp.Or(limits.Parallel, 1024)
 	o.try = func(ctx context.Context, id string, body []byte) (encoded, error) {
 		request, err := requests.decode(body)
 		if err != nil {
-			return encoded{}, err
+			return encoded{}, fmt.Errorf("%w: its request has other fields: %w", ErrUnknownCommand, err)
 		}
 		result, err := try(ctx, id, request)
 		if err != nil {
 			return encoded{}, err
 		}
-		return results.encode(result)
+		return encodeResult(results, result)
 	}
-	o.decode = func(body []byte, result encoded) (_ runnable, err error) {
-		var d done[S, R, Q]
-		if d.request, err = requests.decode(body); err == nil && result.form == formResult {
-			d.result, err = results.decode(result.body)
+	o.decode = func(body []byte, outcome *pending.Head) (_ runnable, err error) {
+		d := done[S, R, Q]{err: failureOf(outcome)}
+		d.request, err = requests.decode(body)
+		if err == nil && d.err == nil {
+			d.result, err = results.decode([]byte(outcome.Result))
 		}
-		d.err = failureOf(result)
 		return d, err
 	}
 	p := Part{kind: reflect.TypeFor[S](), of: &requests.valueType, outside: o, fault: results.fault}
-	if try == nil || limits.Timeout < 0 || limits.GiveUpAfter < 0 || limits.Parallel < 0 {
+	negative := limits.Timeout < 0 || limits.GiveUpAfter < 0 || limits.Parallel < 0 || limits.PerGroup < 0
+	if try == nil || negative || !(limits.Rate >= 0) {
 		p.fault = fmt.Errorf("the function of %v is nil, or one of its limits is negative", requests.goType)
 	}
 	return p
+}
+
+// encodeResult fails for good: the work is done, and another try would have the same result.
+func encodeResult[R any](results *typedValues[R], result R) (e encoded, err error) {
+	defer func() {
+		if err != nil {
+			err = Final(fmt.Errorf("the call has succeeded, but its result cannot be stored: %w", err))
+		}
+	}()
+	defer recoverTurn(&err)
+	e, err = results.encode(result)
+	if err == nil && len(e.body) > maxBody {
+		err = tooLarge(e)
+	}
+	return e, err
 }
 
 // outside makes the calls of one type.
@@ -87,7 +150,7 @@ type outside struct {
 	limits CallLimits
 	result *valueType
 	try    func(ctx context.Context, id string, request []byte) (encoded, error)
-	decode func(request []byte, result encoded) (runnable, error)
+	decode func(request []byte, outcome *pending.Head) (runnable, error)
 }
 
 func (l *listing) call(key, name string) (*listed, error) {
@@ -99,12 +162,12 @@ func (l *listing) call(key, name string) (*listed, error) {
 }
 
 // failureOf returns the error for Done; nil if the call has a result.
-func failureOf(result encoded) error {
-	if result.form == formResult {
+func failureOf(outcome *pending.Head) error {
+	if outcome.Form == pending.Result {
 		return nil
 	}
-	failure := cmp.Or(result.failure, &reason.Error{Text: string(result.body)})
-	if result.form == formGaveUp {
+	failure := cmp.Or(outcome.Failure, &reason.Error{Text: outcome.Result})
+	if outcome.Form == pending.GaveUp {
 		return fmt.Errorf("%w: %w", ErrGaveUp, failure)
 	}
 	return failure
@@ -124,18 +187,83 @@ func (d done[S, R, Q]) run(t *Turn, field unsafe.Pointer) error {
 	return nil
 }
 
-// Call calls the outside once this turn is sealed, with the function that [Calls] lists for the request. The entity takes other commands meanwhile,
-// and then gets a turn with the request's method Done. Call panics if the app does not list the request, or if it is of another kind of entity.
+// Call calls the outside once this turn is sealed, with the function that [Calls] lists for the
+// request. The entity takes other commands meanwhile, and then gets a turn with the request's method
+// Done. Call panics if the app does not list the request, or if it is of another kind of entity.
+//
+// Unless the request has an id, the call gets one that no other call has. If it follows from an event
+// of a source, also by way of commands, timers and other calls, it gets the same one whenever that
+// event is read again, as after a restore.
 func Call[S, R any, Q Request[S, R]](t *Turn, request Q) {
 	x := t.mustList(reflect.TypeFor[Q]())
 	e := mustFit(typeOf[Q]().encode(request))
 	if kind := kindIn(t.key); kind != x.name.kind || x.outside == nil {
 		panic(fmt.Errorf("%w: %v is no call of the kind %s", ErrUnknownCommand, x.name, kind))
 	}
-	now := t.Now().UnixMilli()
-	t.timers++ // tells the calls of one turn apart
-	id := uuid.NewSHA1(uuid.NameSpaceOID, fmt.Appendf(nil, "%q %q %q %d %d %d", t.list.app, t.key, t.turn.Origin(), t.turn.Position(), now, t.timers)).String()
-	call := Pending{At: now + firstPause.Milliseconds(), Name: e.name, Body: e.body, Call: id, Since: now}
-	t.added = append(t.added, staged{Pending: call})
-	t.list.notices.Emit(t.turn, notice{Key: t.key, Call: id, Name: e.name})
+	t.timers++
+	e.Cause = t.causeFor(t.key, e.name)
+	if x.of.names {
+		e.ID, e.Group = namesOf(&request)
+	}
+	call := Pending{At: withoutTime, Name: e.name, Body: e.body, Call: t.newCallID(e.Cause), Since: t.Now().UnixMilli()}
+	t.added = append(t.added, staged{call, e.Head})
+	t.callID = cmp.Or(e.ID, call.Call)
+}
+
+// The methods that a request may have.
+type (
+	identified interface{ CallID() string }
+	grouped    interface{ CallGroup() string }
+)
+
+// maxCallName is the most bytes of the id and of the group that a request names.
+const maxCallName = 1 << 10
+
+func namesOf[Q any](request *Q) (id, group string) {
+	if r, is := any(request).(identified); is {
+		id = r.CallID()
+	}
+	if r, is := any(request).(grouped); is {
+		group = r.CallGroup()
+	}
+	if max(len(id), len(group)) > maxCallName {
+		panic(fmt.Errorf("the CallID or the CallGroup of %T has more than %d bytes", *request, maxCallName))
+	}
+	return id, group
+}
+
+// newCallID returns the library's id for a call with some cause.
+func (t *Turn) newCallID(cause uint64) string {
+	name := varint.AppendText(varint.AppendText(make([]byte, 0, 128), t.list.app), t.key)
+	name = binary.AppendUvarint(name, cause)
+	if cause == 0 {
+		name = varint.AppendText(name, t.turn.Origin())
+		name = binary.AppendUvarint(name, t.turn.Position())
+		name = binary.AppendVarint(name, t.Now().UnixMilli())
+		name = binary.AppendUvarint(name, uint64(t.timers))
+	}
+	return uuid.NewSHA1(uuid.NameSpaceOID, name).String()
+}
+
+// CallID returns the id of the newest call that this turn has made. In a method Done that has made
+// none yet, it returns the id of the call that has ended. Otherwise it is empty.
+func (t *Turn) CallID() string { return t.callID }
+
+// CancelCall ends a call of this entity: it gets no further try, the context of its try ends, and Done
+// is not called. A try may have had its effect already. CancelCall returns false if no call with that
+// id is pending.
+func (t *Turn) CancelCall(id string) bool {
+	has := func(p *Pending, h pending.Head) bool { return p.Call != "" && !h.Ended && cmp.Or(h.ID, p.Call) == id }
+	if i := slices.IndexFunc(t.added, func(x staged) bool { return has(&x.Pending, x.head) }); i >= 0 {
+		t.added = slices.Delete(t.added, i, i+1)
+		return true
+	}
+	for i := range t.schedule {
+		p := &t.schedule[i]
+		if p.Call != "" && i != t.ending && !slices.Contains(t.cancelled, i) && has(p, p.head()) {
+			t.cancelled = append(t.cancelled, i)
+			return true
+		}
+	}
+	return false
 }

@@ -77,8 +77,8 @@ func TestFailingCallIsAProblemUntilItSucceeds(t *testing.T) {
 		b.do(wire("b", "good"))
 		pass(time.Second)
 		wantProblem(t, b, `of entity "Account/a": the service is down`)
-		if _, tries := s.counts(); tries < 20 || tries > 26 {
-			t.Errorf("got %d tries in ten minutes, want about two a minute", tries)
+		if _, tries := s.counts(); tries < 25 || tries > 35 {
+			t.Errorf("got %d tries in ten minutes, want one in 16 to 32 s, and five before", tries)
 		}
 		mended.Store(true)
 		pass(33 * time.Second)
@@ -95,11 +95,11 @@ func TestFinalFailureReachesTheEntityOnce(t *testing.T) {
 			}
 			return "", errDown
 		}}
-		b.open(bank(s, entity.CallLimits{GiveUpAfter: 5 * time.Second}))
+		b.open(bank(s, entity.CallLimits{GiveUpAfter: 1400 * time.Millisecond}))
 		b.do(wire("a", "declined", "down"))
 		pass(2 * time.Minute)
 		want(t, "the results", fmt.Sprint(b.account("a").Results), "[declined: failed, pay: not enough money down: unknown, gave up: the service is down]")
-		want(t, "calls and tries", fmt.Sprint(s.counts()), "2 5")
+		want(t, "calls and tries", fmt.Sprint(s.counts()), "2 3")
 		wantProblem(t, b, "")
 	})
 }
@@ -128,12 +128,12 @@ func TestCloseEndsCallsAndTheNextStartMakesThem(t *testing.T) {
 
 func TestFunctionThatIgnoresItsContextIsGivenUpAndNamed(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		release := make(chan struct{})
+		release, began := make(chan struct{}), time.Now()
 		defer close(release)
-		b.open(bank(&service{behave: func(_ context.Context, memo string, try int) (string, error) {
+		b.open(bank(&service{behave: func(_ context.Context, memo string, _ int) (string, error) {
 			if memo == "deaf" {
 				<-release
-			} else if try < 5 {
+			} else if time.Since(began) < 12*time.Second {
 				return "", errDown
 			}
 			return "ok", nil
@@ -141,7 +141,7 @@ func TestFunctionThatIgnoresItsContextIsGivenUpAndNamed(t *testing.T) {
 		b.do(wire("a", "deaf"), wire("b", "flaky"))
 		pass(12 * time.Second)
 		wantProblem(t, b, "one of about 2")
-		pass(10 * time.Second)
+		pass(17 * time.Second)
 		wantProblem(t, b, `"Account/a": its try has not returned yet`)
 		pass(time.Minute)
 		want(t, "the results", fmt.Sprint(b.account("a").Results), "[deaf: unknown, gave up: its function has not returned within 30s: pass the context on]")

@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
 // Command changes an entity with a state of type S. The state of a new entity is the zero S. An error
@@ -85,7 +86,7 @@ type told[S any, C Command[S]] struct{ command C }
 
 func (told[S, C]) goType() reflect.Type { return reflect.TypeFor[C]() }
 
-func (c told[S, C]) encode() (encoded, error) { return encodeCommand(c.command, formApply) }
+func (c told[S, C]) encode() (encoded, error) { return encodeCommand(c.command, pending.Apply) }
 
 func (c told[S, C]) run(t *Turn, field unsafe.Pointer) (err error) {
 	if !t.part.of.exact {
@@ -101,7 +102,7 @@ type asked[S, R any, Q Question[S, R]] struct{ question Q }
 
 func (asked[S, R, Q]) goType() reflect.Type { return reflect.TypeFor[Q]() }
 
-func (q asked[S, R, Q]) encode() (encoded, error) { return encodeCommand(q.question, formAnswer) }
+func (q asked[S, R, Q]) encode() (encoded, error) { return encodeCommand(q.question, pending.Answer) }
 
 func (q asked[S, R, Q]) run(t *Turn, field unsafe.Pointer) (err error) {
 	if !t.part.of.exact {
@@ -113,11 +114,11 @@ func (q asked[S, R, Q]) run(t *Turn, field unsafe.Pointer) (err error) {
 }
 
 // encodeCommand encodes a command for one of its methods.
-func encodeCommand[C any](c C, method form) (encoded, error) {
+func encodeCommand[C any](c C, method pending.Form) (encoded, error) {
 	of := typeOf[C]()
 	e, err := of.encode(c)
 	if of.twoWays {
-		e.form = method
+		e.Form = method
 	}
 	return e, err
 }

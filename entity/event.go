@@ -8,6 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/base/varint"
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
 // Event is a command on its way to an entity; [Telling] and [Asking] make one. It is the type of the
@@ -21,7 +22,7 @@ type payload interface{ encode() (encoded, error) }
 
 // encoded is a command under the name of its type, or the result of a call under the call's id.
 type encoded struct {
-	head
+	pending.Head
 	name string
 	body []byte
 	from string // key of the entity that has sent it; empty if none has
@@ -36,9 +37,11 @@ func (e Event) Key() string { return e.key }
 func (e Event) String() string {
 	x, _ := e.encode() // the name is there in any case
 	switch {
-	case x.form.endsCall():
+	case x.Form.EndsCall():
 		return fmt.Sprintf("the result of call %s to %q", x.name, e.key)
-	case x.form == formRefusal:
+	case !x.hasFields():
+		return fmt.Sprintf("an operator's order for %s of %q", x.name, e.key)
+	case x.Form == pending.Refusal:
 		return fmt.Sprintf("the refusal of %s to %q", x.name, e.key)
 	}
 	return fmt.Sprintf("%s to %q", x.name, e.key)
@@ -49,14 +52,14 @@ func (e Event) Equal(other Event) bool {
 	a, errA := e.encode()
 	b, errB := other.encode()
 	return errA == nil && errB == nil &&
-		e.key == other.key && a.form == b.form && a.name == b.name && bytes.Equal(a.body, b.body)
+		e.key == other.key && a.Form == b.Form && a.name == b.name && bytes.Equal(a.body, b.body)
 }
 
 // appendContent appends what tells a command from another one with the same request id.
 func appendContent(dst []byte, e Event) []byte {
 	x, _ := e.encode() // the entity refuses one that cannot be encoded
-	dst = append(dst, byte(x.form))
-	return appendText(appendText(dst, x.name), x.body)
+	dst = append(dst, byte(x.Form))
+	return varint.AppendText(varint.AppendText(dst, x.name), x.body)
 }
 
 func (e Event) encode() (encoded, error) {
@@ -82,16 +85,16 @@ func (e Event) MarshalBinary() ([]byte, error) {
 
 // appendTo appends the event for a key.
 func (e *encoded) appendTo(dst []byte, key string) []byte {
-	bare := e.from == "" && e.head == head{form: e.form} && e.form != formRefusal
+	bare := e.from == "" && e.IsBare() && e.Form < pending.Refusal
 	if bare {
-		dst = append(dst, byte(e.form))
+		dst = append(dst, byte(e.Form))
 	} else {
 		dst = append(dst, withHead)
 	}
-	dst = appendText(appendText(dst, key), e.name)
+	dst = varint.AppendText(varint.AppendText(dst, key), e.name)
 	if !bare {
 		var room [32]byte
-		dst = appendText(appendText(dst, e.from), e.append(room[:0]))
+		dst = varint.AppendText(varint.AppendText(dst, e.from), e.Append(room[:0]))
 	}
 	return append(dst, e.body...)
 }
@@ -100,16 +103,16 @@ var errNoEvent = errors.New("the bytes are not those of an entity.Event")
 
 // UnmarshalBinary reads what MarshalBinary returned. The entity decodes the command itself.
 func (e *Event) UnmarshalBinary(data []byte) error {
-	if len(data) == 0 || data[0] != withHead && form(data[0]) >= formRefusal {
+	if len(data) == 0 || data[0] != withHead && pending.Form(data[0]) >= pending.Refusal {
 		return errNoEvent
 	}
 	r := varint.NewReader(data[1:])
 	key := string(r.Text())
-	x := &encoded{head: head{form: form(data[0])}, name: string(r.Text())}
+	x := &encoded{Head: pending.Head{Form: pending.Form(data[0])}, name: string(r.Text())}
 	if data[0] == withHead {
 		var ok bool
 		x.from = string(r.Text())
-		x.head, ok = parseHead(r.Text())
+		x.Head, ok = pending.ParseHead(r.Text())
 		r.Check(ok)
 	}
 	if r.Failed() {
@@ -122,7 +125,7 @@ func (e *Event) UnmarshalBinary(data []byte) error {
 
 // eventCodec returns the codec of the events of a version. It writes that into each command, so that
 // a later version can convert it, and an earlier one knows when it must not run it.
-func (l *listing) eventCodec(version stamp) sheaf.Codec[Event] {
+func (l *listing) eventCodec(version pending.Stamp) sheaf.Codec[Event] {
 	return &codec.Binary[Event]{
 		CBOR: codec.WithCommands[Event](l.shapes),
 		AppendBytes: func(dst []byte, e *Event) ([]byte, error) {
@@ -138,22 +141,25 @@ func (l *listing) eventCodec(version stamp) sheaf.Codec[Event] {
 }
 
 // stamp gives a command for a key the version of this program, unless it has one.
-func (l *listing) stamp(c *encoded, key string, version stamp) {
-	if version == noVersion || c.version != noVersion || c.form.endsCall() || c.name == "" {
+func (l *listing) stamp(c *encoded, key string, version pending.Stamp) {
+	if version == pending.NoVersion || c.Version != pending.NoVersion || !c.hasFields() || c.name == "" {
 		return
 	}
-	c.version = version
-	if version == stampOf(0) {
+	c.Version = version
+	if version == pending.StampOf(0) {
 		return // there is no step
 	}
 	if x := l.byName[partName{kindIn(c.receiver(key)), c.name}]; x != nil {
-		c.changed = stampOf(x.steps.Reaches())
+		c.Changed = pending.StampOf(x.steps.Reaches())
 	}
 }
 
+// hasFields reports whether the body is that of a command.
+func (e *encoded) hasFields() bool { return e.Form.IsCommand() || e.Form == pending.Refusal }
+
 // receiver returns the key of the entity whose method takes the command in an event for a key.
 func (e *encoded) receiver(key string) string {
-	if e.form == formRefusal {
+	if e.Form == pending.Refusal {
 		return e.from
 	}
 	return key

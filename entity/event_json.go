@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
 // eventJSON is an event as people read and write it.
@@ -22,8 +23,8 @@ type eventJSON struct {
 	Bytes   []byte          `json:",omitempty"` // the whole event, if the rest cannot hold it
 }
 
-func (f form) method() string {
-	return map[form]string{formApply: "Apply", formAnswer: "Answer"}[f]
+func methodOf(f pending.Form) string {
+	return map[pending.Form]string{pending.Apply: "Apply", pending.Answer: "Answer"}[f]
 }
 
 // MarshalJSON returns the entity, the command and its fields, under their stored names:
@@ -36,12 +37,12 @@ func (e Event) MarshalJSON() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	j := eventJSON{Entity: e.key, Command: x.name, Method: x.form.method(), Fields: x.body}
-	if x.version != noVersion {
-		j.Version = new(x.version.version())
+	j := eventJSON{Entity: e.key, Command: x.name, Method: methodOf(x.Form), Fields: x.body}
+	if x.Version != pending.NoVersion {
+		j.Version = new(x.Version.Version())
 	}
-	readable := !x.opaque && !x.form.endsCall() && x.form != formRefusal
-	if x.isJSON {
+	readable := !x.Opaque && x.Form.IsCommand()
+	if x.JSON {
 		readable = readable && json.Valid(x.body)
 	} else if readable && e.payload != nil {
 		j.Fields, err = codec.ToJSON(x.body)
@@ -73,16 +74,16 @@ func (e *Event) UnmarshalJSON(data []byte) error {
 	case !strings.Contains(j.Entity, "/") || j.Command == "":
 		return errors.New(`read a command: it needs an Entity, such as "Account/ann", and a Command`)
 	}
-	x := &encoded{head: head{isJSON: true}, name: j.Command, body: j.Fields}
+	x := &encoded{Head: pending.Head{JSON: true}, name: j.Command, body: j.Fields}
 	if j.Fields == nil {
 		x.body = []byte("{}")
 	}
 	switch j.Method {
 	case "":
-	case formApply.method():
-		x.form = formApply
-	case formAnswer.method():
-		x.form = formAnswer
+	case methodOf(pending.Apply):
+		x.Form = pending.Apply
+	case methodOf(pending.Answer):
+		x.Form = pending.Answer
 	default:
 		return fmt.Errorf("read a command: its Method is %.40q: use Apply or Answer, or leave it out", j.Method)
 	}
@@ -90,8 +91,8 @@ func (e *Event) UnmarshalJSON(data []byte) error {
 		if *j.Version < 0 || *j.Version > math.MaxInt32 {
 			return fmt.Errorf("read a command: its Version is %d: use one of the app, or leave it out", *j.Version)
 		}
-		x.version = stampOf(*j.Version)
-		x.changed = x.version // an older program cannot know better
+		x.Version = pending.StampOf(*j.Version)
+		x.Changed = x.Version // an older program cannot know better
 	}
 	*e = Event{j.Entity, x}
 	return nil
@@ -104,7 +105,7 @@ func (e *Event) unmarshalCommand(data []byte) error {
 		return fmt.Errorf("read a command: %w", err)
 	}
 	x, _ := read.encode() // it is encoded already
-	if x.form.endsCall() || x.form == formRefusal {
+	if !x.Form.IsCommand() {
 		return fmt.Errorf("read a command: %v is no command", read)
 	}
 	*e = x.bare(read.key)
@@ -113,6 +114,6 @@ func (e *Event) unmarshalCommand(data []byte) error {
 
 // bare returns a command for a key as a program would give it: without its sender and its way so far.
 func (e *encoded) bare(key string) Event {
-	h := head{form: e.form, opaque: e.opaque, isJSON: e.isJSON, version: e.version, changed: e.changed}
-	return Event{key, &encoded{head: h, name: e.name, body: e.body}}
+	h := pending.Head{Form: e.Form, Opaque: e.Opaque, JSON: e.JSON, Version: e.Version, Changed: e.Changed}
+	return Event{key, &encoded{Head: h, name: e.name, body: e.body}}
 }

@@ -8,19 +8,23 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 )
 
-// forgetAfter is the time after which a call without a new notice has ended elsewhere, or another member coordinates.
+// forgetAfter is the time after which a command without a new notice waits no longer, or another
+// member coordinates.
 const forgetAfter = 2 * longestPause
 
-// failing shows a problem for each type of call while any call of that type fails. So calls that succeed do not hide one that never does.
+// maxFailing is the number of commands that one problem counts at most.
+const maxFailing = 1 << 16
+
+// failing shows a problem while any command waits, and for some time after one was rejected.
 type failing struct {
 	note func(kind api.ProblemKind, doing string, err error)
 
 	mu       sync.Mutex // guards the fields below
-	calls    map[string]*failingCall
+	commands map[string]*failingCommand
 	problems map[subject]*problem
 }
 
-type failingCall struct {
+type failingCommand struct {
 	of     *problem
 	err    error
 	forget *time.Timer
@@ -32,67 +36,58 @@ type subject struct {
 	doing string
 }
 
-// problem holds the failing calls of one type.
+// problem holds the commands of one subject.
 type problem struct {
 	subject
-	calls map[*failingCall]struct{}
-	shown *failingCall
+	commands map[*failingCommand]struct{}
+	shown    *failingCommand
 }
 
 func newFailing(note func(api.ProblemKind, string, error)) *failing {
-	return &failing{note: note, calls: map[string]*failingCall{}, problems: map[subject]*problem{}}
+	return &failing{note: note, commands: map[string]*failingCommand{}, problems: map[subject]*problem{}}
 }
 
 // failed notes a failure, and forgets it after some time unless it is repeated.
 func (f *failing) failed(of subject, id string, err error, shown time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	c := f.calls[id]
+	c := f.commands[id]
 	if c == nil {
-		if f.calls == nil || f.problems[of] != nil && len(f.problems[of].calls) >= maxCalls {
+		if f.commands == nil || f.problems[of] != nil && len(f.problems[of].commands) >= maxFailing {
 			return
 		}
 		if f.problems[of] == nil {
-			f.problems[of] = &problem{subject: of, calls: map[*failingCall]struct{}{}}
+			f.problems[of] = &problem{subject: of, commands: map[*failingCommand]struct{}{}}
 		}
-		c = &failingCall{of: f.problems[of], forget: time.AfterFunc(shown, func() { f.fine(id) })}
-		f.calls[id], c.of.calls[c] = c, struct{}{}
+		c = &failingCommand{of: f.problems[of], forget: time.AfterFunc(shown, func() { f.fine(id) })}
+		f.commands[id], c.of.commands[c] = c, struct{}{}
 	}
 	c.err = err
 	c.forget.Reset(shown)
 	f.show(c)
 }
 
-func (f *failing) show(c *failingCall) {
+func (f *failing) show(c *failingCommand) {
 	err := c.err
-	if c.of.shown = c; len(c.of.calls) > 1 {
-		err = fmt.Errorf("one of about %d: %w", len(c.of.calls), err)
+	if c.of.shown = c; len(c.of.commands) > 1 {
+		err = fmt.Errorf("one of about %d: %w", len(c.of.commands), err)
 	}
 	f.note(c.of.kind, c.of.doing, err)
-}
-
-// lasts notes that a call is still pending.
-func (f *failing) lasts(id string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if c := f.calls[id]; c != nil {
-		c.forget.Reset(forgetAfter)
-	}
 }
 
 func (f *failing) fine(id string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	c := f.calls[id]
+	c := f.commands[id]
 	if c == nil {
 		return
 	}
 	c.forget.Stop()
-	delete(f.calls, id)
-	if delete(c.of.calls, c); c.of.shown != c {
+	delete(f.commands, id)
+	if delete(c.of.commands, c); c.of.shown != c {
 		return
 	}
-	for other := range c.of.calls {
+	for other := range c.of.commands {
 		f.show(other)
 		return
 	}
@@ -103,8 +98,8 @@ func (f *failing) fine(id string) {
 func (f *failing) close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, c := range f.calls {
+	for _, c := range f.commands {
 		c.forget.Stop()
 	}
-	f.calls = nil
+	f.commands = nil
 }

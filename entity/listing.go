@@ -19,6 +19,7 @@ type listing struct {
 	app     string
 	rules   rules
 	kinds   reflect.Type
+	calls   bool // a part is a call
 	byType  map[reflect.Type]*listed
 	byName  map[partName]*listed
 	steps   map[string]upgrade.Chain // of the kinds, by name
@@ -33,6 +34,8 @@ const resultOf = "result of "
 type partName struct{ kind, command string }
 
 func (n partName) String() string { return n.kind + "." + n.command }
+
+func (n partName) compare(m partName) int { return strings.Compare(n.String(), m.String()) }
 
 // listed is a command or a request.
 type listed struct {
@@ -69,9 +72,7 @@ func newListing(app string, r rules, kinds reflect.Type, parts []Part) *listing 
 
 // all returns the commands and requests, by name.
 func (l *listing) all() []*listed {
-	return slices.SortedFunc(maps.Values(l.byName), func(a, b *listed) int {
-		return strings.Compare(a.name.String(), b.name.String())
-	})
+	return slices.SortedFunc(maps.Values(l.byName), func(a, b *listed) int { return a.name.compare(b.name) })
 }
 
 // check notes the fault of a part, if it has one.
@@ -121,6 +122,7 @@ func (l *listing) add(p Part) (err error) {
 	l.byType[p.of.goType] = x
 	l.shapes = append(l.shapes, p.of.lines(x.name.String())...)
 	if p.outside != nil {
+		l.calls = true
 		l.shapes = append(l.shapes, p.outside.result.lines(resultOf+x.name.String())...)
 	}
 	x.refused, err = refusedOf(l.kinds, p.of.goType)

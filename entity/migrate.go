@@ -14,6 +14,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/pending"
 	"github.com/sheaf-go/sheaf/internal/upgrade"
 )
 
@@ -71,14 +72,16 @@ func kindSet(kinds reflect.Value) string {
 type migration[U any] struct {
 	*entities[U]
 	inside.Release[State[U]]
-	fields map[string]string     // the kinds by their stored names
-	stale  map[partName][]string // what the stored commands of a name would lose, for lack of a step
-	raw    *codec.CBOR[State[map[string]cbor.RawMessage]]
+	fields  map[string]string     // the kinds by their stored names
+	stale   map[partName][]string // what the stored commands of a name would lose, for lack of a step
+	results map[string][]string   // the same for the results of requests, which have no steps
+	raw     *codec.CBOR[State[map[string]cbor.RawMessage]]
 }
 
 // migration returns the App.Migrate of a release; nil if the codec reads the stored states.
 func (es *entities[U]) migration(r inside.Release[State[U]]) (func(int, []byte) (State[U], error), error) {
 	m := &migration[U]{entities: es, Release: r, fields: map[string]string{}, stale: map[partName][]string{}}
+	m.results = map[string][]string{}
 	hasSteps := len(es.list.steps) > 0 ||
 		slices.ContainsFunc(es.list.all(), func(x *listed) bool { return len(x.steps) > 0 })
 	own, _ := es.states.Shape()
@@ -114,7 +117,8 @@ func (m *migration[U]) check(own string) error {
 	}
 	for _, stored := range codec.Commands(m.Stored.Shape) {
 		if strings.HasPrefix(stored, resultOf) {
-			continue // no entity holds a result
+			m.results[stored] = losses(nil, codec.CommandPath(stored))
+			continue
 		}
 		kind, command, _ := strings.Cut(stored, ".")
 		name := partName{kind, command}
@@ -191,11 +195,15 @@ func (m *migration[U]) convertKinds(from int, data []byte) (s State[U], err erro
 func (m *migration[U]) convertPending(from int, kind string, p *Pending) (err error) {
 	h := p.head()
 	name := m.nameOf(kind, p, h)
-	if h.version != noVersion { // it came from another version than that of the state
-		from = h.version.version()
+	if h.Version != pending.NoVersion { // it came from another version than that of the state
+		from = h.Version.Version()
 	}
 	if lost := m.stale[name]; from == m.Stored.Version && m.refuses(lost) {
 		remedy := m.addStep(name.command) + ", or keep it as it was until no entity holds one"
+		return &backend.TypeError{Value: "state", Changes: lost, Remedy: remedy}
+	}
+	if lost := m.results[resultOf+name.String()]; h.Form == pending.Result && m.refuses(lost) {
+		remedy := "such a result waits for its Done: keep its type until no entity holds one"
 		return &backend.TypeError{Value: "state", Changes: lost, Remedy: remedy}
 	}
 	x := m.list.byName[name]
@@ -205,8 +213,8 @@ func (m *migration[U]) convertPending(from int, kind string, p *Pending) (err er
 	if p.Body, err = x.steps.Since(from).Apply(p.Body); err != nil {
 		return fmt.Errorf("migrate a pending %v: %w", name, err)
 	}
-	h.version, h.changed = noVersion, noVersion
-	p.Head = h.append(nil)
+	h.Version, h.Changed = pending.NoVersion, pending.NoVersion
+	p.Head = h.Append(nil)
 	return nil
 }
 
@@ -218,11 +226,11 @@ func (m *migration[U]) refuses(lost []string) bool {
 }
 
 // nameOf returns the name of what is pending in an entity of a kind, which is empty if it has no state.
-func (m *migration[U]) nameOf(kind string, p *Pending, h head) partName {
+func (m *migration[U]) nameOf(kind string, p *Pending, h pending.Head) partName {
 	switch {
-	case h.form == formRefusal:
+	case h.Form == pending.Refusal:
 		return partName{kindIn(p.From), p.Name}
-	case p.Call == "":
+	case p.To != "":
 		return partName{kindIn(p.To), p.Name}
 	case kind != "":
 		return partName{kind, p.Name}

@@ -10,13 +10,19 @@ import (
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
-// notice tells the coordinator that a call is due, or of a command's trouble. The call or the command
-// is in the state of its entity, which repeats the notice for as long as it is there. So the
-// coordinator keeps nothing that a crash could lose, and may drop any notice.
+// notice tells the coordinator of a new call, of one that has ended without it, or of a command's
+// trouble. The call or the command is in the state of its entity. A new coordinator finds the calls
+// there, and an entity repeats the notice of a command, so a crash loses nothing.
 type notice struct {
 	Key  string
-	Call string `cbor:",omitempty"`
 	Name string `cbor:",omitempty"` // of the type of the request or command
+
+	Call  string `cbor:",omitempty"`
+	Ended bool   `cbor:",omitempty"`
+	Since int64  `cbor:",omitempty"`
+	Group string `cbor:",omitempty"`
+	ID    string `cbor:",omitempty"` // that the request gives
+	Body  []byte `cbor:",omitempty"` // of a small request, so that its first try need not read the entity
 
 	// Instead of a call. With neither of the two texts, the commands of the sender wait no longer.
 	From     string `cbor:",omitempty"` // the sender of the command
@@ -24,15 +30,28 @@ type notice struct {
 	Rejected string `cbor:",omitempty"` // why it was rejected
 }
 
+// maxNoticeBody is the size of the largest request that its notice holds.
+const maxNoticeBody = 1 << 10
+
+func noticeOf(call *staged) notice {
+	n := notice{Name: call.Name, Call: call.Call, Since: call.Since, Group: call.head.Group}
+	if len(call.Body) <= maxNoticeBody {
+		n.ID, n.Body = call.head.ID, call.Body
+	}
+	return n
+}
+
 // passOn is the sink of the notices. It never waits for a call.
 func passOn(ctx context.Context, m sheaf.Messages[notice]) error {
-	type taker interface {
-		take(context.Context, []sheaf.Message[notice]) error
-	}
-	if c, found := inside.CompanionOf[taker](ctx); found {
+	if c, found := inside.CompanionOf[noticeTaker](ctx); found {
 		return c.take(ctx, m.All)
 	}
 	return nil
+}
+
+// noticeTaker is a caller of any kinds.
+type noticeTaker interface {
+	take(context.Context, []sheaf.Message[notice]) error
 }
 
 // rejectionShown is how long a status names a rejected command.

@@ -67,6 +67,7 @@ type valueType struct {
 	exact    bool  // a value comes back from the codec as it was, and shares no memory
 	opaque   bool  // its bytes are not CBOR
 	twoWays  bool  // it has both Apply and Answer, so an event must say which is meant
+	names    bool  // it has CallID or CallGroup
 	fromJSON func(text []byte) ([]byte, error)
 	toValue  func(body []byte) (reflect.Value, error)
 }
@@ -103,6 +104,8 @@ func typeOf[T any]() *typedValues[T] {
 	_, applies := t.MethodByName("Apply")
 	_, answers := t.MethodByName("Answer")
 	v.twoWays = applies && answers
+	v.names = reflect.PointerTo(t).Implements(reflect.TypeFor[identified]()) ||
+		reflect.PointerTo(t).Implements(reflect.TypeFor[grouped]())
 	v.fromJSON = upgrade.FromJSON(v.codec)
 	v.toValue = func(body []byte) (reflect.Value, error) {
 		value, err := v.decode(body)
@@ -119,7 +122,7 @@ func (v *typedValues[T]) decode(body []byte) (value T, err error) {
 
 func (v *typedValues[T]) encode(value T) (e encoded, err error) {
 	e.name = v.goType.Name()
-	e.opaque = v.opaque
+	e.Opaque = v.opaque
 	if v.fault != nil {
 		return e, v.fault
 	}

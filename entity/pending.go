@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
 // Pending is a part of the [State] of an entity: a delayed command, a command that waits, or a call
@@ -27,7 +28,7 @@ type Pending struct {
 	Timer Timer  `cbor:",omitempty"`
 
 	Call  string `cbor:",omitempty"` // the id of a call
-	Since int64  `cbor:",omitempty"` // when the call was made, or the command failed last
+	Since int64  `cbor:",omitempty"` // when the call was made, or the command began to wait
 
 	// From is set in a command that waits: the key of its sender, or "@" and the name of a producer or
 	// source. Only the first command of each sender is ever due.
@@ -36,14 +37,18 @@ type Pending struct {
 	Head  []byte `cbor:",omitempty"` // the rest of what the library knows of it
 }
 
-// What is pending is due again after 1, 2, 4 and so on seconds, up to longestPause.
+// A command that waits is due again after 1, 2, 4 and so on seconds, up to longestPause.
 const (
 	firstPause   = time.Second
 	longestPause = 32 * time.Second
 )
 
-// Times of commands that wait.
+// Times that say something else.
 const (
+	// withoutTime is that of a call, in the year 9999. The coordinator decides when it is tried, and
+	// finds it by the wake-up of its entity.
+	withoutTime = 253402214400000
+
 	atOnce    = 1             // it is the next of its sender
 	afterThat = math.MaxInt64 // an earlier one of its sender waits
 )
@@ -55,21 +60,24 @@ func tooLarge(e encoded) error {
 	return fmt.Errorf("%w: %s has %d bytes, at most %d are allowed", sheaf.ErrTooLarge, e.name, len(e.body), maxBody)
 }
 
+// isCall reports whether it is a call without an outcome.
+func (p *Pending) isCall() bool { return p.Call != "" && p.To == "" }
+
 // head returns the head. Only this package writes one, and the store notices damage.
-func (p *Pending) head() head {
-	h, _ := parseHead(p.Head)
+func (p *Pending) head() pending.Head {
+	h, _ := pending.ParseHead(p.Head)
 	return h
 }
 
-func (p *Pending) editHead(edit func(*head)) {
+func (p *Pending) editHead(edit func(*pending.Head)) {
 	h := p.head()
 	edit(&h)
-	p.Head = h.append(nil)
+	p.Head = h.Append(nil)
 }
 
 // command returns a pending command of the entity with a key.
 func (p *Pending) command(key string) encoded {
-	return encoded{head: p.head(), name: p.Name, body: p.Body, from: cmp.Or(p.From, key)}
+	return encoded{Head: p.head(), name: p.Name, body: p.Body, from: cmp.Or(p.From, key)}
 }
 
 // postpone makes it due again after the next pause.
@@ -109,9 +117,19 @@ func (q *schedule) take(i int) Pending {
 }
 
 // end removes one for good. If other commands have waited for it, the first of them is now due.
-func (q *schedule) end(i int) {
-	if p := q.take(i); p.From != "" && p.At != afterThat {
-		q.advance(p.From)
+func (q *schedule) end(i int) { q.endAll([]int{i}) }
+
+// endAll is end for several indexes.
+func (q *schedule) endAll(indexes []int) {
+	var senders []string
+	slices.Sort(indexes)
+	for _, i := range slices.Backward(indexes) {
+		if p := q.take(i); p.From != "" && p.At != afterThat {
+			senders = append(senders, p.From)
+		}
+	}
+	for _, from := range senders {
+		q.advance(from)
 	}
 }
 
@@ -138,8 +156,12 @@ func (q *schedule) holds(from string) bool {
 	return false
 }
 
-func (q *schedule) indexOfTimer(timer Timer) int {
-	return slices.IndexFunc(*q, func(p Pending) bool { return p.Timer == timer })
+// number gives a command that waits a number, by which an operator can name it.
+func (s *State[U]) number(p *Pending) {
+	if p.Timer == 0 && p.Call == "" {
+		s.LastTimer++
+		p.editHead(func(h *pending.Head) { h.Number = uint64(s.LastTimer) })
+	}
 }
 
 // senderOf returns the name under which the commands of a turn's producer or source wait.
@@ -160,10 +182,13 @@ func (s *State[U]) upgrade(key string) {
 	for i := range s.Pending {
 		p := &s.Pending[i]
 		switch {
-		case p.Call != "" || p.Repeats == 0 && p.Timer != 0:
+		case p.Call != "":
+			p.At = withoutTime
+		case p.Repeats == 0 && p.Timer != 0:
 		case p.To == key:
 			p.From, p.At = senderOf(layout.Sent), next
 			next = afterThat
+			s.number(p)
 		default:
 			p.At = atOnce // it now waits in its receiver
 		}

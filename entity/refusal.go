@@ -15,6 +15,9 @@ type refusedMethod struct {
 	offset   uintptr // of the sender's field in the struct of kinds
 }
 
+// anyLife is the life of a sender that had no state. The refusal reaches whatever has its id then.
+const anyLife = 1
+
 // refusedOf returns the method of a command; nil if it has none.
 func refusedOf(kinds, command reflect.Type) (*refusedMethod, error) {
 	m, has := reflect.PointerTo(command).MethodByName("Refused")
@@ -46,7 +49,7 @@ func (x *listed) refusal(key string, c encoded) (job, error) {
 	if err != nil {
 		return job{}, fmt.Errorf("it has other fields: %w", err)
 	}
-	return job{refusal{x.refused, command, c.failure}, x, x.refused.offset}, nil
+	return job{runnable: refusal{x.refused, command, c.Failure}, part: x, offset: x.refused.offset}, nil
 }
 
 // refusal is a refused command at its sender.

@@ -18,6 +18,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/partition/extension"
+	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
 // A turn is all or nothing. Its sends, timers and calls are staged in the Turn, and count only when
@@ -47,6 +48,7 @@ func (es *entities[U]) visit(turn *sheaf.Turn, key string, s *State[U]) visit[U]
 type noVnode struct{}
 
 func (noVnode) Settings() *extension.Settings { return &extension.Settings{} }
+func (noVnode) Log() (string, bool)           { return "", false }
 func (noVnode) Dirty() bool                   { return true }
 func (noVnode) Unchanged()                    {}
 func (noVnode) Swamped() bool                 { return false }
@@ -56,6 +58,8 @@ type job struct {
 	runnable
 	part   *listed
 	offset uintptr // of the field of the entity's kind
+	cause  uint64  // see cause.go
+	callID string  // of the call that has ended
 }
 
 // nothing is the index of no pending one.
@@ -66,18 +70,18 @@ var turns = sync.Pool{New: func() any { return new(Turn) }} //nolint:gochecknogl
 // run gives the entity a turn. If that succeeds, the pending one at an index has ended.
 func (v visit[U]) run(j job, ends int) error {
 	t := turns.Get().(*Turn) //nolint:forcetypeassert // see New
-	t.turn, t.list, t.part, t.key = v.turn, v.list, j.part, v.key
-	t.pending, t.timers = v.state.Pending, v.state.LastTimer
-	if ends != nothing {
-		t.ending = t.pending[ends].Timer
-	}
-	err := v.runIn(t, j, ends)
+	t.host, t.turn = v.host, v.turn
+	t.list, t.key = v.list, v.key
+	t.schedule, t.timers = v.state.Pending, v.state.LastTimer
+	t.part, t.ending = j.part, ends
+	t.cause, t.callID = j.cause, j.callID
+	err := v.runIn(t, j)
 	t.reset()
 	turns.Put(t)
 	return err
 }
 
-func (v visit[U]) runIn(t *Turn, j job, ends int) (err error) {
+func (v visit[U]) runIn(t *Turn, j job) (err error) {
 	field := (*unsafe.Pointer)(unsafe.Add(unsafe.Pointer(&v.state.Of), j.offset))
 	existed := *field != nil
 
@@ -117,7 +121,7 @@ func (v visit[U]) runIn(t *Turn, j job, ends int) (err error) {
 		changed = existed
 		*field = nil
 	}
-	changed = v.commit(t, *field != nil, ends) || changed
+	changed = v.commit(t, *field != nil) || changed
 	if changed || !v.turn.Existed() {
 		v.conclude(*field != nil)
 	} else {
@@ -136,29 +140,33 @@ func (v visit[U]) restore(before []byte) {
 
 // commit carries out what a turn has staged, and reports whether that has changed the library's part
 // of the state. The entity has a state afterwards if it stands.
-func (v visit[U]) commit(t *Turn, stands bool, ends int) (changed bool) {
+func (v visit[U]) commit(t *Turn, stands bool) (changed bool) {
 	s, q := v.state, v.state.schedule()
 	life, had := s.Life, len(s.Pending)
-	if ends != nothing {
-		q.end(ends)
+	for _, i := range t.cancelled {
+		v.tellEnd(&s.Pending[i])
 	}
-	for _, timer := range t.cancelled {
-		q.end(q.indexOfTimer(timer))
+	if t.ending != nothing {
+		t.cancelled = append(t.cancelled, t.ending)
 	}
+	q.endAll(t.cancelled)
 	for _, x := range t.added {
-		x.head.life = v.lifeFor(x.head.life, t, stands)
-		x.Head = x.head.append(nil)
+		x.head.Life = v.lifeFor(x.head.Life, t, stands)
+		x.Head = x.head.Append(nil)
 		q.add(x.Pending)
+		if x.Call != "" {
+			v.tell(noticeOf(&x))
+		}
 	}
 	for _, x := range t.sends {
 		x.from = v.key
-		x.life = v.lifeFor(x.life, t, stands)
+		x.Life = v.lifeFor(x.Life, t, stands)
 		sheaf.Send(v.turn, Event{x.to, &x.encoded})
 	}
 	if t.deleted && v.list.rules == safeRules {
 		v.endLife()
 	}
-	changed = ends != nothing || len(t.cancelled) > 0 || t.timers != s.LastTimer || s.Life != life || t.deleted && had > 0
+	changed = len(t.cancelled) > 0 || t.timers != s.LastTimer || s.Life != life || t.deleted && had > 0
 	s.LastTimer = t.timers
 	return changed
 }
@@ -184,14 +192,16 @@ func (v visit[U]) lifeFor(wanted uint64, t *Turn, stands bool) uint64 {
 func (v visit[U]) endLife() {
 	v.state.Life = 0
 	q := v.state.schedule()
-	*q = slices.DeleteFunc(*q, func(p Pending) bool { return p.Timer != 0 && p.To == v.key })
+	*q = slices.DeleteFunc(*q, func(p Pending) bool {
+		return p.To == v.key && (p.Timer != 0 || p.Call != "") // its own timers, and outcomes that wait
+	})
 	q.advance(v.key)
 	for i := range *q {
 		switch p := &(*q)[i]; {
 		case p.Call != "":
-			p.editHead(func(h *head) { h.ended = true })
+			p.editHead(func(h *pending.Head) { h.Ended = true })
 		case p.From == "":
-			p.editHead(func(h *head) { h.life = 0 })
+			p.editHead(func(h *pending.Head) { h.Life = 0 })
 		}
 	}
 }
@@ -225,6 +235,10 @@ func (t *Turn) reset() {
 	clear(t.sends)
 	clear(t.added)
 	kept := Turn{sends: t.sends[:0], added: t.added[:0], cancelled: t.cancelled[:0]}
+	if len(t.caused) <= 16 {
+		clear(t.caused)
+		kept.caused = t.caused
+	}
 	if cap(t.before) <= most {
 		kept.before, kept.after = t.before[:0], t.after[:0]
 	}

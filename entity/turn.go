@@ -7,25 +7,31 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/partition/extension"
+	"github.com/sheaf-go/sheaf/internal/pending"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // Turn is that of one command, one refusal, or one result of a call. It must not be used after the
 // method has returned.
 type Turn struct {
-	turn    *sheaf.Turn
-	list    *listing
-	part    *listed
-	key     string
-	pending schedule // as the turn found it; only a turn that succeeds changes that
-	ending  Timer    // the timer whose command runs
-	timers  Timer    // see [State].LastTimer
-	deleted bool
-	undo    bool // its error undoes it, whatever the rules
+	host     extension.Turn
+	turn     *sheaf.Turn
+	list     *listing
+	part     *listed
+	key      string
+	schedule schedule // as the turn found it; only a turn that succeeds changes that
+	ending   int      // index there of the one whose method runs, or [nothing]
+	cause    uint64   // see cause.go; 0 until one is known
+	callID   string
+	timers   Timer // see [State].LastTimer
+	deleted  bool
+	undo     bool // its error undoes it, whatever the rules
 
 	sends     []outgoing
 	added     []staged
-	cancelled []Timer
+	cancelled []int             // indexes in the schedule
+	caused    map[uint64]uint64 // counts the commands and calls of each type and receiver
 
 	before, after []byte // the encoded kinds
 }
@@ -39,7 +45,7 @@ type outgoing struct {
 // staged is a timer or a call that a turn adds.
 type staged struct {
 	Pending
-	head head
+	head pending.Head
 }
 
 // ID returns the id of the entity.
@@ -63,14 +69,15 @@ func Emit[M any](t *Turn, to *sheaf.Output[M], m M) { to.Emit(t.turn, m) }
 // Send panics if the app does not list the command, or if the id is too long for a key.
 func Send[S any, C Command[S]](t *Turn, id string, c C) {
 	x, to := t.mustList(reflect.TypeFor[C]()), mustReach[S](id)
-	e, err := encodeCommand(c, formApply)
+	e, err := encodeCommand(c, pending.Apply)
 	returns := x.refused.reaches(t.key)
 	if returns || err != nil || len(e.body)+len(to)+len(t.key) > maxSent {
 		mustFit(e, err)
 	}
 	if returns {
-		e.life = anyLife // until the end of the turn tells
+		e.Life = anyLife // until the end of the turn tells
 	}
+	e.Cause = t.causeFor(to, e.name)
 	t.sends = append(t.sends, outgoing{to, e})
 }
 
@@ -86,32 +93,34 @@ type Timer uint64
 // in the order of their times, also after an outage.
 func SendAfter[S any, C Command[S]](t *Turn, d time.Duration, id string, c C) Timer {
 	x, to := t.mustList(reflect.TypeFor[C]()), mustReach[S](id)
-	e := mustFit(encodeCommand(c, formApply))
+	e := mustFit(encodeCommand(c, pending.Apply))
 	if x.refused.reaches(t.key) {
-		e.life = anyLife
+		e.Life = anyLife
 	}
 	at := t.Now().Add(max(d, 0)).UnixMilli()
 	at = max(at, t.turn.AppTime().UnixMilli()+1) // so a chain of timers ends within its epoch
+	e.Cause = t.causeFor(to, e.name)
 	t.timers++
 	timer := Pending{At: at, Name: e.name, Body: e.body, To: to, Timer: t.timers}
-	t.added = append(t.added, staged{timer, e.head})
+	t.added = append(t.added, staged{timer, e.Head})
 	return t.timers
 }
 
 // Cancel stops a timer of this entity. It returns false if the timer was stopped before, has run, or
 // has sent its command to another entity; that may still arrive.
 func (t *Turn) Cancel(timer Timer) bool {
-	if timer == 0 || timer == t.ending || slices.Contains(t.cancelled, timer) {
+	if timer == 0 {
 		return false
 	}
 	if i := slices.IndexFunc(t.added, func(x staged) bool { return x.Timer == timer }); i >= 0 {
 		t.added = slices.Delete(t.added, i, i+1)
 		return true
 	}
-	if t.pending.indexOfTimer(timer) < 0 {
+	i := slices.IndexFunc(t.schedule, func(p Pending) bool { return p.Timer == timer })
+	if i == nothing || i == t.ending || slices.Contains(t.cancelled, i) {
 		return false
 	}
-	t.cancelled = append(t.cancelled, timer)
+	t.cancelled = append(t.cancelled, i)
 	return true
 }
 

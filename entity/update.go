@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
 var errZeroEvent = errors.New("the event is zero: make it with entity.Telling or entity.Asking")
@@ -18,8 +18,12 @@ func (es *entities[U]) update(turn *sheaf.Turn, s *State[U], e Event) error {
 	s.upgrade(e.key)
 	switch c := e.payload.(type) {
 	case *encoded:
-		if c.form.endsCall() {
+		switch {
+		case c.Form.EndsCall():
 			return v.finish(c)
+		case c.Form == pending.Fail || c.Form == pending.Drop:
+			v.obey(c)
+			return nil
 		}
 		return v.take(*c)
 	case typed:
@@ -28,7 +32,7 @@ func (es *entities[U]) update(turn *sheaf.Turn, s *State[U], e Event) error {
 			return v.refuse(unlisted(c.goType()))
 		}
 		if len(s.Pending) == 0 || !s.schedule().holds(senderOf(turn.Origin())) {
-			return v.run(job{c, x, x.offset}, nothing)
+			return v.run(job{runnable: c, part: x, offset: x.offset}, nothing)
 		}
 		later, err := c.encode()
 		if err != nil {
@@ -50,7 +54,7 @@ func (v visit[U]) take(c encoded) error {
 	if c.name == "" {
 		return v.refuse(errZeroEvent)
 	}
-	if c.isJSON {
+	if c.JSON {
 		if err := v.fromJSON(&c); err != nil {
 			return v.refuse(err)
 		}
@@ -68,7 +72,7 @@ func (v visit[U]) take(c encoded) error {
 	}
 
 	// A burst of timers must not fill the epoch with what their commands send; wake-ups are paced.
-	if c.delayed && v.host.Swamped() {
+	if c.Delayed && v.host.Swamped() {
 		v.hold(c, atOnce)
 		return nil
 	}
@@ -99,7 +103,7 @@ func (v visit[U]) fromJSON(c *encoded) error {
 		return err
 	}
 	own := v.host.Settings().Version
-	version := cmp.Or(c.version, stampOf(own)).version()
+	version := cmp.Or(c.Version, pending.StampOf(own)).Version()
 	if version > own {
 		return fmt.Errorf("%w: it is for version %d of the app, and this is version %d", ErrUnknownCommand, version, own)
 	}
@@ -110,24 +114,28 @@ func (v visit[U]) fromJSON(c *encoded) error {
 	if c.body, err = read(c.body); err != nil {
 		return fmt.Errorf("read the fields of %v: %w", x.name, err)
 	}
-	c.isJSON = false
+	c.JSON = false
 	return nil
 }
 
 // jobOf decodes a command or a refusal. If a later program may be able to, the error is an
 // [ErrUnknownCommand].
 func (v visit[U]) jobOf(c encoded) (job, error) {
+	if c.Failure != nil && c.Form != pending.Refusal {
+		return job{}, c.Failure // an operator has failed it
+	}
 	x, err := v.list.named(c.receiver(v.key), c.name)
 	if err != nil {
 		return job{}, err
 	}
-	if c.form == formRefusal && c.life != anyLife && c.life != v.state.Life {
+	if c.Form == pending.Refusal && c.Life != anyLife && c.Life != v.state.Life {
 		return job{}, errSenderDeleted
 	}
 	j, err := x.decode(v.key, c, v.host.Settings().Version)
 	if err != nil {
 		return job{}, fmt.Errorf("%w: %v: %w", ErrUnknownCommand, x.name, err)
 	}
+	j.cause = c.Cause
 	return j, nil
 }
 
@@ -136,15 +144,15 @@ var errSenderDeleted = errors.New("its sender was deleted")
 // decode decodes a command, or its refusal, for the entity with a key in a version of the app.
 func (x *listed) decode(key string, c encoded, version int) (j job, err error) {
 	defer recoverTurn(&err)
-	if c.changed > stampOf(version) {
-		return j, fmt.Errorf("version %d of the app has changed it, and this is version %d", c.changed.version(), version)
+	if c.Changed > pending.StampOf(version) {
+		return j, fmt.Errorf("version %d of the app has changed it, and this is version %d", c.Changed.Version(), version)
 	}
-	if c.version != noVersion {
-		if c.body, err = x.steps.Since(c.version.version()).Apply(c.body); err != nil {
+	if c.Version != pending.NoVersion {
+		if c.body, err = x.steps.Since(c.Version.Version()).Apply(c.body); err != nil {
 			return j, err
 		}
 	}
-	if c.form == formRefusal {
+	if c.Form == pending.Refusal {
 		return x.refusal(key, c)
 	}
 	method, err := x.method(c)
@@ -155,7 +163,7 @@ func (x *listed) decode(key string, c encoded, version int) (j job, err error) {
 	if err != nil {
 		return j, fmt.Errorf("it has other fields: %w", err)
 	}
-	return job{r, x, x.offset}, nil
+	return job{runnable: r, part: x, offset: x.offset}, nil
 }
 
 // method returns the method that the sender of a command has meant.
@@ -163,38 +171,14 @@ func (x *listed) method(c encoded) (decodeFunc, error) {
 	switch {
 	case x.outside != nil:
 		return nil, errors.New("it is listed as a call")
-	case c.form == formAnswer && x.answer == nil:
+	case c.Form == pending.Answer && x.answer == nil:
 		return nil, errors.New("it is not listed with entity.Answers")
-	case c.form == formApply && x.apply == nil:
+	case c.Form == pending.Apply && x.apply == nil:
 		return nil, errors.New("it has no method Apply")
-	case c.form == formApply, x.answer == nil, c.form == formCommand && isEntity(c.from) && x.apply != nil:
+	case c.Form == pending.Apply, x.answer == nil, c.Form == pending.Command && isEntity(c.from) && x.apply != nil:
 		return x.apply, nil
 	}
 	return x.answer, nil
-}
-
-// finish gives an entity the result of a call, unless it has one already.
-func (v visit[U]) finish(result *encoded) error {
-	i := slices.IndexFunc(v.state.Pending, func(p Pending) bool { return p.Call != "" && p.Call == result.name })
-	if i < 0 {
-		v.leave()
-		return nil
-	}
-	call := &v.state.Pending[i]
-	if call.head().ended {
-		v.state.schedule().end(i)
-		v.conclude(v.stands())
-		return nil
-	}
-	x, err := v.list.call(v.key, call.Name)
-	if err != nil {
-		return v.refuse(err)
-	}
-	done, err := x.outside.decode(call.Body, *result)
-	if err != nil {
-		return v.refuse(err)
-	}
-	return v.run(job{done, x, x.offset}, i)
 }
 
 // leave ends a turn that has changed nothing.

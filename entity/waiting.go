@@ -3,10 +3,10 @@ package entity
 import (
 	"cmp"
 	"errors"
-	"math"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/partition/extension"
+	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
 // A command that an entity has sent or delayed never vanishes. If it cannot run, it waits in its
@@ -21,13 +21,17 @@ func (es *entities[U]) rejected(turn *sheaf.Turn, key string, s *State[U], e *Ev
 	}
 	s.upgrade(key)
 	c, isEncoded := e.payload.(*encoded)
+	if isEncoded && c.Form.EndsCall() {
+		v.rejectedOutcome(c, cause)
+		return Event{}, nil
+	}
 	if !isEncoded || turn.Origin() != sheaf.SentSource {
 		return v.rejectedInput(*e, cause)
 	}
 	sent := *c
 	sent.from = v.senderOf(c)
 	switch {
-	case sent.delayed && errors.Is(cause, sheaf.ErrMultiplied):
+	case sent.Delayed && errors.Is(cause, sheaf.ErrMultiplied):
 		v.hold(sent, atOnce)
 		return Event{}, nil
 	case isFault(cause):
@@ -47,7 +51,7 @@ func (v visit[U]) rejectedInput(e Event, cause error) (Event, error) {
 		x, err := encodeSafely(t)
 		c, isEncoded = &x, err == nil
 	}
-	if !isEncoded || c.form.endsCall() {
+	if !isEncoded || !c.Form.IsCommand() {
 		return e, cause
 	}
 	if bug {
@@ -67,7 +71,7 @@ func (v visit[U]) rejectedPending(cause error) (Event, error) {
 		return Event{}, nil // the key is barred, and that needed no code of the program
 	}
 	q := v.state.schedule()
-	if isFault(cause) {
+	if isFault(cause) || (*q)[0].Call != "" {
 		v.park(q.take(0), cause)
 		return Event{}, nil
 	}
@@ -75,8 +79,9 @@ func (v visit[U]) rejectedPending(cause error) (Event, error) {
 	q.end(0)
 	v.conclude(v.stands())
 	c := p.command(v.key)
-	if p.Fault != "" {
-		v.tell(notice{From: c.from})
+	v.tellEnd(&p)
+	if p.Timer != 0 {
+		c.from = v.key
 	}
 	return v.refused(c, cause)
 }
@@ -97,21 +102,22 @@ func isCostly(cause error) bool {
 // refused sends the refusal of a command back to its sender. If nobody takes it there, it returns the
 // command as a rejected event.
 func (v visit[U]) refused(c encoded, why error) (Event, error) {
-	if c.life != 0 && c.form != formRefusal {
+	if c.Life != 0 && c.Form != pending.Refusal {
 		back := c
-		back.head = head{form: formRefusal, opaque: c.opaque, life: c.life, version: c.version, changed: c.changed}
-		back.failure = portable(why, v.host.Settings().Errors)
+		back.Head = pending.Head{Form: pending.Refusal, Opaque: c.Opaque, Life: c.Life, Version: c.Version, Changed: c.Changed}
+		back.Cause = c.Cause
+		back.Failure = portable(why, v.host.Settings().Errors)
 		back.from = v.key
 		sheaf.Send(v.turn, Event{c.from, &back})
 		return Event{}, nil
 	}
-	if c.form == formRefusal {
-		why = errors.Join(c.failure, why)
+	if c.Form == pending.Refusal {
+		why = errors.Join(c.Failure, why)
 		v.key, c.from = c.from, v.key // the command went the other way
-		c.form = formCommand
+		c.Form = pending.Command
 	}
 	if x := v.list.byName[partName{kindIn(v.key), c.name}]; x != nil && x.of.twoWays && isEntity(c.from) {
-		c.form = formApply
+		c.Form = pending.Apply
 	}
 	v.tell(notice{Name: c.name, From: c.from, Rejected: reasonOf(why)})
 	return v.letter(c), why
@@ -119,18 +125,24 @@ func (v visit[U]) refused(c encoded, why error) (Event, error) {
 
 // letter returns a rejected command in a form in which it can be given again, also to a later version.
 func (v visit[U]) letter(c encoded) Event {
-	v.list.stamp(&c, v.key, stampOf(v.host.Settings().Version))
+	v.list.stamp(&c, v.key, pending.StampOf(v.host.Settings().Version))
 	return c.bare(v.key)
 }
 
 // waiting returns a command that has just arrived as a pending one.
 func (v visit[U]) waiting(c encoded) Pending {
-	own := stampOf(v.host.Settings().Version)
-	if c.version >= own && c.changed <= own {
-		c.version, c.changed = noVersion, noVersion // it is converted with the state from now on
+	own := pending.StampOf(v.host.Settings().Version)
+	if c.Version >= own && c.Changed <= own {
+		c.Version, c.Changed = pending.NoVersion, pending.NoVersion // it is converted with the state from now on
 	}
-	c.delayed = false
-	return Pending{Name: c.name, Body: c.body, To: v.key, From: c.from, Head: c.append(nil)}
+	c.Delayed = false
+	if c.Cause == 0 && v.list.calls {
+		c.Cause = causeOfEvent(v.host, v.turn)
+	}
+	p := Pending{Name: c.name, Body: c.body, To: v.key, From: c.from, Head: c.Append(nil)}
+	p.Since = v.turn.Now().UnixMilli()
+	v.state.number(&p)
+	return p
 }
 
 // hold lets a sound command wait until a time.
@@ -145,12 +157,14 @@ func (v visit[U]) hold(c encoded, at int64) {
 func (v visit[U]) park(p Pending, why error) {
 	p.From = cmp.Or(p.From, v.key)
 	p.Fault = reasonOf(why)
-	p.Since = v.turn.Now().UnixMilli()
-	p.editHead(func(h *head) {
-		if !isCostly(why) {
-			h.costly = 0
-		} else if h.costly < math.MaxUint8 {
-			h.costly++
+	now := v.turn.Now().UnixMilli()
+	p.Since = cmp.Or(p.Since, now)
+	p.editHead(func(h *pending.Head) {
+		if isCostly(why) {
+			h.Costly++
+			h.Failed = uint64(now) //nolint:gosec // rests converts it back
+		} else {
+			h.Costly, h.Failed = 0, 0
 		}
 	})
 	v.remind(p)

@@ -16,8 +16,8 @@ func (es *entities[U]) wake(turn *sheaf.Turn, key string, s *State[U]) error {
 	}
 	p := &s.Pending[0]
 	waited := p.Fault != ""
-	c := p.command(key)
-	j, err := v.jobOf(c)
+	from := p.From
+	j, err := v.jobOfPending(p)
 	if errors.Is(err, ErrUnknownCommand) {
 		v.park(s.schedule().take(0), err)
 		return nil
@@ -26,9 +26,17 @@ func (es *entities[U]) wake(turn *sheaf.Turn, key string, s *State[U]) error {
 		err = v.run(j, 0)
 	}
 	if err == nil && waited {
-		v.tell(notice{From: c.from})
+		v.tell(notice{From: from})
 	}
 	return err
+}
+
+// jobOfPending decodes a command, a refusal or an outcome that is pending.
+func (v visit[U]) jobOfPending(p *Pending) (job, error) {
+	if p.Call != "" {
+		return v.doneOf(p, new(p.head()))
+	}
+	return v.jobOf(p.command(v.key))
 }
 
 // nextRunsHere reports whether the first one that is pending is a command for this entity, to be run
@@ -41,19 +49,15 @@ func (v visit[U]) nextRunsHere() bool {
 		return false
 	}
 	switch p := (*q)[0]; {
-	case p.Call != "": // the caller may have failed, or crashed
-		q.take(0)
-		v.tell(notice{Call: p.Call, Name: p.Name})
-		p.postpone(now)
-		q.add(p)
+	case p.isCall(): // the clock is in the year 9999
 	case p.To != v.key:
 		q.take(0)
 		c := p.command(v.key)
-		c.delayed = true
+		c.Delayed = true
 		sheaf.Send(v.turn, Event{p.To, &c})
 	case p.From == "" && q.holds(v.key): // an earlier timer waits
 		q.take(0)
-		p.From, p.At = v.key, afterThat
+		p.From, p.At, p.Since = v.key, afterThat, now
 		q.add(p)
 	case v.rests(&p, now):
 		q.take(0)
@@ -82,9 +86,10 @@ const (
 
 // rests reports whether it is too early for the next try of a command that waits.
 func (v visit[U]) rests(p *Pending, now int64) bool {
-	costly := p.head().costly
-	if costly == 0 || p.Since <= v.host.Settings().Started.UnixMilli() {
+	h := p.head()
+	costly, failed := h.Costly, int64(h.Failed) //nolint:gosec // it was one
+	if costly == 0 || failed <= v.host.Settings().Started.UnixMilli() {
 		return false
 	}
-	return now < p.Since+min(firstRest<<(2*min(costly-1, 8)), longestRest).Milliseconds()
+	return now < failed+min(firstRest<<(2*min(costly-1, 8)), longestRest).Milliseconds()
 }

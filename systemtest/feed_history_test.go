@@ -158,8 +158,9 @@ func TestFeedKeepsOnlyWhatIsWantedAndWithinItsBound(t *testing.T) {
 		valueOf(p.second.Pin(t.Context(), "old"))(t)
 		p.pass(2000)
 		kept := u.kept()
-		if len(kept) == 0 || len(kept) > 3 || kept[0].After != 100 || kept[len(kept)-1].Through != 2000 || u.opened().Newest.Identity.Format != 5 {
-			t.Fatalf("the feed keeps %+v, want positions 101 to 2000 in few parcels, and format 5", kept)
+		if len(kept) == 0 || len(kept) > 3 || kept[0].After != 100 || kept[len(kept)-1].Through != 2000 ||
+			u.opened().Newest.Identity.Format < 5 {
+			t.Fatalf("the feed keeps %+v, want positions 101 to 2000 in few parcels, and format 5 or later", kept)
 		}
 		if o := p.first.Status().Outputs[0]; o.Behind != 0 || o.Bytes != 0 || len(u.keys(layout.Parcel)) > 3 {
 			t.Errorf("what is kept counts as a backlog, or leaves objects: %+v, %v", o, u.keys(layout.Parcel))

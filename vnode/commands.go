@@ -1,7 +1,11 @@
 package vnode
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/partition/extension"
 )
 
@@ -18,6 +22,22 @@ type commandTurn[K Key, E, S any] struct{ a *Actor[K, E, S] }
 
 // Settings implements [extension.Turn].
 func (c commandTurn[K, E, S]) Settings() *extension.Settings { return &c.a.hooks.Settings }
+
+// Log implements [extension.Turn].
+func (c commandTurn[K, E, S]) Log() (string, bool) {
+	t := &c.a.turn
+	if c.a.doing == "wake" || !c.a.applying.IsSource() || t.origin == layout.Sent {
+		return "", false
+	}
+	sources := t.view.Assignment.Sources
+	i, found := slices.BinarySearchFunc(sources, t.origin, func(s SourceOwner, name string) int {
+		return strings.Compare(s.Source, name)
+	})
+	if !found {
+		return "", false
+	}
+	return sources[i].Log, true
+}
 
 // Dirty implements [extension.Turn].
 func (c commandTurn[K, E, S]) Dirty() bool { return c.a.doing == "wake" || c.a.slice.before == none }

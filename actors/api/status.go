@@ -53,6 +53,8 @@ type Status struct {
 	Bounds []BoundStatus
 	Load   LoadStatus
 	Tables TableStatus
+	// Calls describes the calls of entities, by type; only on the coordinator.
+	Calls []CallStatus
 
 	// Rejected describes the events that no dead-letter hook took. It stays after a flush has reported them.
 	Rejected RejectedStatus
@@ -101,6 +103,10 @@ type TimeStatus struct {
 	ByEvents       bool      // it follows the events, and not the machine's clock
 	HeldBy         string    // with ByEvents: the source that is furthest behind, and neither ended nor idle
 	MissingSources int       // with ByEvents: the time stands until so many more sources are attached
+
+	// Overdue is for how long the earliest wake-up or timer of this instance's keys has been due by the
+	// machine's clock; 0 if none is, and with the times of events.
+	Overdue time.Duration
 }
 
 // MemberStatus says how much a member owns.

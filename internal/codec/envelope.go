@@ -51,6 +51,9 @@ func (f *Format) UnmarshalCBOR(data []byte) error {
 	return nil
 }
 
+// HasEnvelope reports whether a shape is that of an envelope.
+func HasEnvelope(shape string) bool { return typesByPath(shape)["."] == kindEnvelope }
+
 func isEnvelope(t reflect.Type) bool {
 	for f := range t.Fields() {
 		if f.Type == reflect.TypeFor[Format]() {

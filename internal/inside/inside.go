@@ -23,6 +23,7 @@ type Parts[S any] struct {
 
 	Seal    func(context.Context) error // returns once an epoch has the answers in the journal
 	Stalled func() error                // says that no epoch can have them now
+	Poll    func()                      // looks soon for a record that a tool has written
 	Errors  []error
 	Codec   vnode.Codec[S]
 	Version int
@@ -44,8 +45,10 @@ func PartsOf[S any](instance interface{ open() Parts[S] }) Parts[S] { return ins
 type Companion[I any] interface {
 	// Start is called once the instance runs. The companion must also end if the instance does.
 	Start(instance I)
-	// Stop is called before the instance closes, perhaps several times.
-	Stop()
+	// Describe adds to a status. It may be called before Start.
+	Describe(*api.Status)
+	// Stop is called before the instance closes, perhaps several times. It leaves time for that.
+	Stop(ctx context.Context)
 	// Wait returns when the companion has ended, or with an error when ctx has.
 	Wait(ctx context.Context) error
 }

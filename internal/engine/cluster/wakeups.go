@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -111,5 +112,14 @@ func (w *Wakeups) ring() {
 	w.mu.Unlock()
 	if w.process.Context().Err() == nil {
 		w.look(vnode.EventMillis(now))
+	}
+}
+
+// Describe adds to a status how late the wake-ups are.
+func (w *Wakeups) Describe(st *api.Status) {
+	for v := range w.next {
+		if at := vnode.Millis(w.next[v].Load()); at != 0 {
+			st.Time.Overdue = max(st.Time.Overdue, time.Since(at.Time()))
+		}
 	}
 }

@@ -22,6 +22,8 @@ type Settings struct {
 type Turn interface {
 	// Settings returns those of the app.
 	Settings() *Settings
+	// Log returns the log of the source whose event the turn has; false for any other turn.
+	Log() (string, bool)
 	// Dirty reports whether the next capture holds the key whatever this turn does.
 	Dirty() bool
 	// Unchanged says that the turn leaves the state and the wake-up of its key as they were.

@@ -1,0 +1,16 @@
+package api
+
+import "time"
+
+// CallStatus describes the calls of one type that entities make. Only the coordinator has these.
+type CallStatus struct {
+	Type    string        // the kind and the request, such as "Order.charge"
+	Waiting int           // gauge: calls that wait for a try
+	Running int           // gauge: tries in progress
+	Failing int           // gauge: calls, waiting or running, whose last try has failed
+	Oldest  time.Duration // gauge: age of the oldest call without an outcome
+	Paused  bool
+
+	Tries    uint64 // counter: tries that have ended
+	Failures uint64 // counter: those that have failed
+}

@@ -1,0 +1,48 @@
+package entity
+
+import (
+	"encoding/binary"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/varint"
+	"github.com/sheaf-go/sheaf/internal/partition/extension"
+)
+
+// After a restore, a source is read again, and its events cause the same calls again. These must have
+// the same ids, or the other side would do the work twice. So each command, timer and call that follows
+// from an event of a source carries a cause: a hash of the way by which it follows.
+
+// causeOfEvent returns the cause of the turn's event, if that is one of a source; otherwise 0.
+func causeOfEvent(host extension.Turn, turn *sheaf.Turn) uint64 {
+	log, ofSource := host.Log()
+	if !ofSource {
+		return 0
+	}
+	var room [128]byte
+	way := varint.AppendText(varint.AppendText(room[:0], turn.Origin()), log)
+	return xxh3.Hash(binary.AppendUvarint(way, turn.Position())) | 1
+}
+
+// causeFor returns the cause of the next command or call of a type that the turn gives to a key. It
+// does not depend on what else the turn does, which may differ when it runs again.
+func (t *Turn) causeFor(key, name string) uint64 {
+	if !t.list.calls {
+		return 0
+	}
+	if t.cause == 0 {
+		t.cause = causeOfEvent(t.host, t.turn)
+	}
+	if t.cause == 0 {
+		return 0
+	}
+	var room [128]byte
+	way := varint.AppendText(varint.AppendText(binary.AppendUvarint(room[:0], t.cause), key), name)
+	first := xxh3.Hash(way)
+	if t.caused == nil {
+		t.caused = map[uint64]uint64{}
+	}
+	t.caused[first]++
+	return xxh3.Hash(binary.AppendUvarint(way, t.caused[first])) | 1
+}

@@ -1,0 +1,134 @@
+package entity
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/pending"
+)
+
+// The coordinator ends a call with an event that has its outcome, and repeats that until it is sealed.
+// The entity always takes it: if Done cannot run, the outcome waits there like a command, so the
+// service is never called again for the program's own fault.
+
+// finish gives an entity the outcome of a call, unless it has one already.
+func (v visit[U]) finish(outcome *encoded) error {
+	i := v.indexOfCall(outcome.name)
+	if i == nothing {
+		v.leave()
+		return nil
+	}
+	call := v.state.Pending[i]
+	h := withOutcome(call.head(), outcome)
+	if h.Ended {
+		v.state.schedule().end(i)
+		v.conclude(v.stands())
+		return nil
+	}
+	j, err := v.doneOf(&call, &h)
+	if err != nil {
+		v.parkOutcome(i, outcome, err)
+		return nil
+	}
+	return v.run(j, i)
+}
+
+// indexOfCall returns the place of a call that has no outcome yet.
+func (v visit[U]) indexOfCall(id string) int {
+	return slices.IndexFunc(v.state.Pending, func(p Pending) bool { return p.Call == id && p.isCall() })
+}
+
+// withOutcome returns the head of a call with its outcome.
+func withOutcome(h pending.Head, outcome *encoded) pending.Head {
+	h.Form, h.Failure, h.Result = outcome.Form, outcome.Failure, string(outcome.body)
+	return h
+}
+
+// doneOf decodes a call whose head has its outcome. The error is an [ErrUnknownCommand].
+func (v visit[U]) doneOf(call *Pending, h *pending.Head) (job, error) {
+	x, err := v.list.call(v.key, call.Name)
+	if err != nil {
+		return job{}, err
+	}
+	done, err := x.decodeDone(call.Body, h)
+	if err != nil {
+		return job{}, fmt.Errorf("%w: %v or its result has other fields: %w", ErrUnknownCommand, x.name, err)
+	}
+	return job{runnable: done, part: x, offset: x.offset, cause: h.Cause, callID: cmp.Or(h.ID, call.Call)}, nil
+}
+
+func (x *listed) decodeDone(request []byte, h *pending.Head) (_ runnable, err error) {
+	defer recoverTurn(&err)
+	return x.outside.decode(request, h)
+}
+
+// parkOutcome lets the outcome of the call at an index wait. Each is a sender of its own, so none
+// waits for another.
+func (v visit[U]) parkOutcome(i int, outcome *encoded, why error) {
+	p := v.state.schedule().take(i)
+	p.editHead(func(h *pending.Head) { *h = withOutcome(*h, outcome) })
+	p.From, p.To = "call "+p.Call, v.key
+	v.park(p, why)
+}
+
+// rejectedOutcome follows a turn of Done that has failed.
+func (v visit[U]) rejectedOutcome(outcome *encoded, cause error) {
+	if i := v.indexOfCall(outcome.name); i != nothing {
+		v.parkOutcome(i, outcome, cause)
+	} else {
+		v.leave()
+	}
+}
+
+// obey carries out an operator's order for what is pending under the id that the event names.
+func (v visit[U]) obey(order *encoded) {
+	q := v.state.schedule()
+	i := slices.IndexFunc(*q, func(p Pending) bool {
+		return pending.IDOf(p.Call, uint64(p.Timer), new(p.head())) == order.name
+	})
+	if i == nothing {
+		v.leave()
+		return
+	}
+	p := (*q)[i]
+	v.tellEnd(&p)
+	if order.Form == pending.Drop || p.head().Ended {
+		q.end(i)
+		v.conclude(v.stands())
+		return
+	}
+
+	// It fails in a turn of its own, like a call whose function has given up, or a refused command.
+	q.take(i)
+	p.editHead(func(h *pending.Head) {
+		h.Costly = 0
+		switch {
+		case p.Call != "":
+			h.Form, h.Failure, h.Result = pending.Failure, order.Failure, ""
+		case h.Form == pending.Refusal:
+			h.Life = math.MaxUint64 // of no entity, so it becomes a rejected event
+		default:
+			h.Failure = order.Failure
+		}
+	})
+	if p.Call != "" {
+		p.From, p.To = "call "+p.Call, v.key
+	}
+	if p.To == v.key && p.From == "" {
+		p.From = "timer " + order.name // it does not wait for an earlier timer that is stuck
+	}
+	p.At = atOnce
+	*q = slices.Insert(*q, 0, p)
+	v.conclude(true)
+}
+
+// tellEnd tells the coordinator that a call needs no further try, or that a command waits no longer.
+func (v visit[U]) tellEnd(p *Pending) {
+	if p.isCall() {
+		v.tell(notice{Call: p.Call, Name: p.Name, Ended: true})
+	} else if p.Fault != "" {
+		v.tell(notice{From: p.From})
+	}
+}

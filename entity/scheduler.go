@@ -1,0 +1,297 @@
+package entity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/calls"
+	"github.com/sheaf-go/sheaf/internal/pending"
+)
+
+// scheduler runs the calls of one type. It is the shell around their queue: whatever changes that ends
+// with pump, which begins the tries that are due. Only a try has a goroutine.
+type scheduler struct {
+	site     *site
+	ctx      context.Context
+	name     partName
+	outside  *outside // nil if the app does not list the type
+	limits   CallLimits
+	began    time.Time // the times of the queue count from here
+	requests requests
+
+	mu          sync.Mutex // guards the fields below
+	queue       *calls.Queue
+	tries       map[*calls.Call]*try
+	alarm       *time.Timer
+	alarmAt     time.Duration // 0 if it is not set
+	paused      string        // by whom; empty if it is not
+	held        bool          // its term is ending
+	undelivered load          // outcomes that are not sealed yet
+	lastFailure *reason.Error
+	ended       uint64 // tries
+	failed      uint64
+
+	shown        bool        // the status has a problem of its calls
+	shownCall    *calls.Call // the failing call that it names
+	shownFailure *reason.Error
+}
+
+// load is a number of outcomes, with their bytes.
+type load struct{ count, bytes int }
+
+// No try begins while so many outcomes wait for their seal. Otherwise an outage of the store would
+// fill the memory with them, and a crash would lose ever more work.
+const (
+	mostUndelivered      = 1 << 15
+	mostUndeliveredBytes = 64 << 20
+)
+
+func newScheduler(ctx context.Context, at *site, name partName) *scheduler {
+	s := &scheduler{site: at, ctx: ctx, name: name, began: time.Now(), tries: map[*calls.Call]*try{}}
+	s.limits = CallLimits{Timeout: 30 * time.Second, Parallel: 1}
+	if x := at.list.byName[name]; x != nil && x.outside != nil {
+		s.outside, s.limits = x.outside, x.outside.limits
+	}
+	l := s.limits
+	s.queue = calls.New(calls.Limits{Parallel: l.Parallel, PerGroup: l.PerGroup, Rate: l.Rate, GiveUpAfter: l.GiveUpAfter})
+	return s
+}
+
+func (s *scheduler) now() time.Duration { return time.Since(s.began) }
+
+// take takes notices of new and of ended calls.
+func (s *scheduler) take(notices []*notice) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var fresh map[uuid.UUID]*notice
+	for _, n := range notices {
+		id, err := uuid.Parse(n.Call)
+		switch {
+		case err != nil: // only a migration of the program could have written it
+			s.site.note(api.ProblemCall, findCalls+" of "+s.name.String(), fmt.Errorf("entity %.200q: %w", n.Key, err))
+		case n.Ended:
+			s.cancel(id)
+		default:
+			age := max(0, time.Since(time.UnixMilli(n.Since))) // the clock of its turn may have been ahead
+			s.queue.Add(id, n.Key, groupOf(n), s.now()-min(age, longestNamedPause))
+			if n.Body != nil {
+				fresh = setIn(fresh, id, n)
+			}
+		}
+	}
+	s.pump(fresh)
+}
+
+func setIn[K comparable, V any](m map[K]V, k K, v V) map[K]V {
+	if m == nil {
+		m = map[K]V{}
+	}
+	m[k] = v
+	return m
+}
+
+// groupOf returns a name that tells the group of a call from the key of any entity.
+func groupOf(n *notice) string {
+	if n.Group == "" {
+		return n.Key
+	}
+	return "/" + n.Group
+}
+
+// cancel forgets a call that its entity has ended. It needs the lock.
+func (s *scheduler) cancel(id uuid.UUID) {
+	c := s.queue.Find(id)
+	if c == nil {
+		return
+	}
+	if x := s.tries[c]; x != nil {
+		x.cancel()
+	}
+	s.remove(c)
+}
+
+// remove needs the lock.
+func (s *scheduler) remove(c *calls.Call) {
+	if s.queue.Remove(c, s.now()) {
+		s.requests.forget() // only a new read can tell whether there was a second call
+	}
+	s.clearProblem()
+}
+
+// steer pauses the scheduler for a reason, or resumes it.
+func (s *scheduler) steer(paused string, held bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if paused != s.paused {
+		var why error
+		if paused != "" {
+			why = fmt.Errorf("they are paused by %s: to make them, run sheaf resume-calls", paused)
+		}
+		s.site.note(api.ProblemCall, s.pauseProblem(), why)
+	}
+	s.paused, s.held = paused, held
+	s.pump(nil)
+}
+
+func (s *scheduler) pauseProblem() string { return "make the calls of " + s.name.String() }
+
+// hold lets no further try begin.
+func (s *scheduler) hold() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.held = true
+	if s.alarm != nil {
+		s.alarm.Stop()
+	}
+}
+
+// pump begins the tries that are due, gives up the calls whose time is over, and sets the alarm for
+// the next of either. Some notices have just brought their requests. It needs the lock.
+func (s *scheduler) pump(fresh map[uuid.UUID]*notice) {
+	now := s.now()
+	for s.hasRoom() && s.paused == "" {
+		c := s.queue.Next(now)
+		if c == nil {
+			break
+		}
+		s.begin(c, fresh[c.ID], now)
+	}
+	for s.hasRoom() {
+		c := s.queue.Expired(now)
+		if c == nil {
+			break
+		}
+		s.giveUp(c)
+	}
+	at, has := s.queue.Deadline(now)
+	if !has || s.held || s.alarmAt != 0 && s.alarmAt <= at {
+		return
+	}
+	if s.alarm != nil {
+		s.alarm.Stop()
+	}
+	s.alarm, s.alarmAt = time.AfterFunc(at-now, s.ring), at
+}
+
+func (s *scheduler) hasRoom() bool {
+	room := s.undelivered.count < max(mostUndelivered, s.limits.Parallel) && s.undelivered.bytes < mostUndeliveredBytes
+	return room && !s.held
+}
+
+func (s *scheduler) ring() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.alarmAt = 0
+	s.pump(nil)
+}
+
+// giveUp ends a call whose time is over. It needs the lock.
+func (s *scheduler) giveUp(c *calls.Call) {
+	why := c.Failure
+	if why == nil {
+		why = &reason.Error{Text: fmt.Sprintf("it has waited for a try for %v", s.limits.GiveUpAfter)}
+	}
+	s.queue.End(c)
+	s.deliver(c, &encoded{Head: pending.Head{Form: pending.GaveUp, Failure: why}})
+}
+
+// deliver hands the outcome of a call to the courier. The call stays in the queue until that is
+// sealed. It needs the lock.
+func (s *scheduler) deliver(c *calls.Call, outcome *encoded) {
+	outcome.name = c.ID.String()
+	s.undelivered.count++
+	s.undelivered.bytes += len(outcome.body)
+	s.site.courier.add(parcel{Event{c.Key, outcome}, s, c, len(outcome.body)})
+	s.clearProblem()
+}
+
+// delivered forgets the calls whose outcomes are sealed.
+func (s *scheduler) delivered(all []parcel) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, p := range all {
+		s.undelivered.count--
+		s.undelivered.bytes -= p.bytes
+		s.remove(p.call)
+	}
+	s.pump(nil)
+}
+
+// finish takes the end of a try.
+func (s *scheduler) finish(x *try, result encoded, err error) {
+	failure, pause, final := s.classify(err) // before the lock: the methods of an error are the program's
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := x.call
+	delete(s.tries, c)
+	if x.reached {
+		s.ended++
+	}
+	if x.reached && err != nil {
+		s.failed++
+	}
+	switch {
+	case err == errNotPending: //nolint:errorlint // the try returns it itself
+		s.queue.Finish(c)
+		s.remove(c)
+	case err == nil || final && s.ctx.Err() == nil: // otherwise the end of its context may be what has failed it
+		result.Head = pending.Head{Form: pending.Result}
+		if err != nil {
+			result = encoded{Head: pending.Head{Form: pending.Failure, Failure: failure}}
+		}
+		if s.queue.Finish(c) {
+			s.deliver(c, &result)
+		}
+	default:
+		s.queue.Fail(c, s.shared(failure), pause, s.now())
+		s.show(c)
+	}
+	s.pump(nil)
+}
+
+// classify reads the error of a try.
+func (s *scheduler) classify(err error) (failure *reason.Error, pause time.Duration, final bool) {
+	if err == nil {
+		return nil, 0, false
+	}
+	defer func() { _ = recover() }() // then it is an ordinary failure
+	failure = portable(err, s.site.errors)
+	named, _ := errors.AsType[pauseError](err)
+	_, final = errors.AsType[finalError](err)
+	return failure, named.pause, final
+}
+
+// shared returns a failure that is equal, or stands in for it once very many calls keep their own.
+func (s *scheduler) shared(failure *reason.Error) *reason.Error {
+	last := s.lastFailure
+	if last == nil || last.Text != failure.Text && s.queue.Counts().Failing < maxFailing {
+		s.lastFailure = failure
+	}
+	return s.lastFailure
+}
+
+func (s *scheduler) describe() api.CallStatus {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n, now := s.queue.Counts(), s.now()
+	st := api.CallStatus{
+		Type: s.name.String(), Waiting: n.Waiting, Running: n.Running, Failing: n.Failing,
+		Paused: s.paused != "", Tries: s.ended, Failures: s.failed,
+	}
+	if c := s.queue.Oldest(); c != nil {
+		st.Oldest = c.Age(now)
+	}
+	for c := range s.tries {
+		if !c.Ended() {
+			st.Oldest = max(st.Oldest, c.Age(now))
+		}
+	}
+	return st
+}

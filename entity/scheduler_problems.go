@@ -1,0 +1,92 @@
+package entity
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/calls"
+)
+
+// The status has one problem for a type while any of its calls fails, is slow, or waits long for a
+// slot. So calls that succeed do not hide one that never does.
+
+// windUp is how long a function may take to return its own error after its context has ended.
+const windUp = 100 * time.Millisecond
+
+// tend notices the tries that take too long, and keeps the problem true. After the term it ends that.
+func (s *scheduler) tend() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.requests.forget()
+	if s.ctx.Err() != nil {
+		s.site.note(api.ProblemCall, s.pauseProblem(), nil)
+		s.report(nil)
+		return
+	}
+	now := s.now()
+	var slow *calls.Call
+	for c, x := range s.tries {
+		switch took := now - x.began; {
+		case c.Ended() || took < s.limits.Timeout/3:
+			continue
+		case took-windUp < s.limits.Timeout:
+			s.queue.Blame(c, &reason.Error{Text: "its try has not returned yet"})
+		default:
+			text := fmt.Sprintf("its function has not returned within %v: pass the context on", s.limits.Timeout)
+			s.queue.Blame(c, &reason.Error{Text: text})
+			if s.queue.IsExpired(c, now) && s.hasRoom() {
+				s.giveUp(c)
+				continue
+			}
+		}
+		if slow == nil || x.began < s.tries[slow].began {
+			slow = c
+		}
+	}
+
+	switch oldest := s.queue.Oldest(); {
+	case slow != nil:
+		s.show(slow)
+	case s.queue.Pausing() != nil:
+		s.show(s.queue.Pausing())
+	case s.queue.Counts().Failing > 0: // they run again, or are about to
+	case oldest != nil && oldest.Age(now) >= s.limits.Timeout/3 && s.queue.Counts().Running >= s.limits.Parallel:
+		why := fmt.Sprintf("it waits for one of the %d tries that run at once: raise Parallel of its limits", s.limits.Parallel)
+		s.report(about(oldest, s.queue.Counts().Waiting, errors.New(why)))
+	default:
+		s.report(nil)
+	}
+}
+
+// show lets the problem name a call that is failing. It needs the lock, as do those below.
+func (s *scheduler) show(c *calls.Call) {
+	if !c.Ended() && s.ctx.Err() == nil && (c != s.shownCall || c.Failure != s.shownFailure) {
+		s.report(about(c, s.queue.Counts().Failing, c.Failure))
+		s.shownCall, s.shownFailure = c, c.Failure
+	}
+}
+
+func about(c *calls.Call, others int, why error) error {
+	err := fmt.Errorf("call %s of entity %.200q: %w", c.ID, c.Key, why)
+	if others > 1 {
+		return fmt.Errorf("one of about %d: %w", others, err)
+	}
+	return err
+}
+
+// clearProblem ends the problem at once when the last failing call has ended.
+func (s *scheduler) clearProblem() {
+	if s.shownCall != nil && s.queue.Counts().Failing == 0 {
+		s.report(nil)
+	}
+}
+
+func (s *scheduler) report(err error) {
+	if err != nil || s.shown {
+		s.site.note(api.ProblemCall, "call "+s.name.String(), err)
+	}
+	s.shown, s.shownCall = err != nil, nil
+}

@@ -1,0 +1,252 @@
+package entity
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
+	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// term holds the schedulers of one term of the coordinator. They learn of the calls up to its first
+// epoch from the sealed states, and of all later ones from notices.
+type term struct {
+	*site
+	number uint64
+	first  vnode.Epoch     // newest sealed epoch when it began
+	ctx    context.Context // of its tries
+	cancel context.CancelFunc
+	orders chan struct{} // holds a value if the record may have new ones
+
+	mu         sync.Mutex // guards the fields below; taken before that of a scheduler
+	schedulers map[partName]*scheduler
+	scanned    vnode.Epoch        // newest epoch of which states were read
+	taken      vnode.MessageIndex // of the newest notice
+	steering   steer.Steering
+	ordered    map[item]bool // those for which there are orders
+	held       bool          // no further try begins
+}
+
+// item names something that is pending.
+type item struct{ key, id string }
+
+func beginTerm(ctx context.Context, s *site, rec *backend.Record) *term {
+	t := &term{
+		site: s, number: rec.Term, first: rec.Epoch, scanned: rec.Epoch,
+		orders: make(chan struct{}, 1), schedulers: map[partName]*scheduler{},
+	}
+	t.ctx, t.cancel = context.WithCancel(ctx)
+	t.steer(rec)
+	t.mu.Lock()
+	for _, x := range s.list.all() {
+		if x.outside != nil {
+			t.schedulerOf(x.name)
+		}
+	}
+	t.mu.Unlock()
+	if s.scans {
+		s.all.Go(func() { t.refill(rec) })
+	}
+	s.all.Go(t.tend)
+	s.all.Go(t.obey)
+	return t
+}
+
+// schedulerOf needs the lock. The calls of a type that the app does not list fail, as a problem.
+func (t *term) schedulerOf(name partName) *scheduler {
+	s := t.schedulers[name]
+	if s == nil {
+		s = newScheduler(t.ctx, t.site, name)
+		s.steer(t.steering.Paused(name.String(), t.list.rules == safeRules), t.held)
+		t.schedulers[name] = s
+	}
+	return s
+}
+
+// steer takes the pauses and the orders of a record.
+func (t *term) steer(rec *backend.Record) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := *steer.Of(rec)
+	if slices.Equal(now.Pauses, t.steering.Pauses) && slices.Equal(now.Orders, t.steering.Orders) {
+		return
+	}
+	t.steering, t.ordered = now, map[item]bool{}
+	for _, o := range now.Orders {
+		t.ordered[item{o.Key, o.Item}] = true
+	}
+	for name, s := range t.schedulers {
+		s.steer(now.Paused(name.String(), t.list.rules == safeRules), t.held)
+	}
+	select {
+	case t.orders <- struct{}{}:
+	default:
+	}
+}
+
+// hold lets no further try begin.
+func (t *term) hold() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.held = true
+	for _, s := range t.schedulers {
+		s.hold()
+	}
+}
+
+// end also ends the contexts of the tries. Those that still succeed have their outcomes delivered.
+func (t *term) end() {
+	t.hold()
+	t.cancel()
+}
+
+// take takes the notices of one epoch.
+func (t *term) take(notices []sheaf.Message[notice]) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	news := map[*scheduler][]*notice{}
+	for i := range notices {
+		n, position := &notices[i].Value, notices[i].Position
+		at := vnode.MessageIndex{Epoch: position.Epoch, N: position.N}
+		if n.Call == "" || at.Epoch <= t.first || t.ordered[item{n.Key, n.Call}] && !n.Ended {
+			continue
+		}
+		if at.Epoch <= t.scanned || at.Compare(t.taken) <= 0 {
+			n.Body = nil // the call may have been made already, so its entity is asked
+		} else {
+			t.taken = at
+		}
+		s := t.schedulerOf(partName{kindIn(n.Key), n.Name})
+		news[s] = append(news[s], n)
+	}
+	for s, all := range news {
+		s.take(all)
+	}
+}
+
+// findCalls names the problem of a term that cannot read the states.
+const findCalls = "find the pending calls"
+
+// refill adds the calls that are pending in the sealed states.
+func (t *term) refill(rec *backend.Record) {
+	defer t.note(api.ProblemCall, findCalls, nil)
+	scanner, pauses := pending.Scanner{Objects: t.objects}, backoff.ForIO()
+	for failures := 0; ; failures++ {
+		err := scanner.Scan(t.ctx, rec, t.found)
+		if err == nil || t.ctx.Err() != nil {
+			return
+		}
+		if failures > 0 { // at first, the segments may just have been collected
+			t.note(api.ProblemCall, findCalls, err)
+		}
+		if pauses.Wait(t.ctx) != nil {
+			return
+		}
+		t.mu.Lock()
+		rec = t.newest()
+		t.scanned = rec.Epoch
+		t.mu.Unlock()
+	}
+}
+
+func (t *term) found(x *pending.Item) error {
+	if x.Sort() != pending.Call {
+		return nil
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.ordered[item{x.Key, x.Call}] {
+		n := &notice{Key: x.Key, Call: x.Call, Since: x.Since, Group: x.Head.Group}
+		t.schedulerOf(partName{kindIn(x.Key), x.Name}).take([]*notice{n})
+	}
+	return nil
+}
+
+// tend looks after the tries once a second, and after an operator's record: an instance that only
+// retries calls seals nothing, and so would not find one.
+func (t *term) tend() {
+	look := time.NewTicker(time.Second)
+	defer look.Stop()
+	for {
+		select {
+		case <-look.C:
+		case <-t.ctx.Done():
+		}
+		for _, s := range t.sorted() {
+			s.tend()
+		}
+		if t.ctx.Err() != nil {
+			return
+		}
+		t.poll()
+	}
+}
+
+// sorted returns the schedulers by type.
+func (t *term) sorted() []*scheduler {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.SortedFunc(maps.Values(t.schedulers), func(a, b *scheduler) int { return a.name.compare(b.name) })
+}
+
+func (t *term) describe() (all []api.CallStatus) {
+	for _, s := range t.sorted() {
+		all = append(all, s.describe())
+	}
+	return all
+}
+
+// obeyOrders names the problem of a term that cannot carry out an order.
+const obeyOrders = "carry out an operator's order"
+
+// obey carries out the orders of the record, and removes them from there.
+func (t *term) obey() {
+	defer t.note(api.ProblemCall, obeyOrders, nil)
+	for {
+		select {
+		case <-t.orders:
+		case <-t.ctx.Done():
+			return
+		}
+		for pauses := backoff.ForIO(); ; {
+			err := t.obeyAll()
+			t.note(api.ProblemCall, obeyOrders, err)
+			if err == nil || pauses.Wait(t.ctx) != nil {
+				break
+			}
+		}
+	}
+}
+
+func (t *term) obeyAll() error {
+	t.mu.Lock()
+	orders := t.steering.Orders
+	t.mu.Unlock()
+	if len(orders) == 0 {
+		return nil
+	}
+	for _, o := range orders {
+		if err := t.courier.order(t.ctx, o); err != nil {
+			return fmt.Errorf("for %.100q of entity %.200q: %w", o.Item, o.Key, err)
+		}
+	}
+	writer := vnode.Member{Instance: "sheaf-orders", Incarnation: uuid.Must(uuid.NewV7())}
+	_, err := t.ledger.Amend(t.ctx, writer, t.newest(), func(n, _ *backend.Record) error {
+		s := steer.Of(n)
+		s.Orders = slices.DeleteFunc(slices.Clone(s.Orders), func(o steer.Order) bool { return slices.Contains(orders, o) })
+		return nil
+	})
+	t.poll()
+	return err
+}

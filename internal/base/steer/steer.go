@@ -1,0 +1,54 @@
+// Package steer holds what an operator has decided about the calls, timers and waiting commands of
+// entities. It is a part of the ledger's record, so it reaches a program that runs, and waits for one
+// that does not.
+package steer
+
+import "slices"
+
+// Steering is the part of one record. Its lists are replaced, never changed in place.
+type Steering struct {
+	Pauses []Pause // by type
+	Orders []Order // oldest first; the coordinator removes those that it has carried out
+}
+
+// AllTypes is the type of a pause for each type that has none of its own.
+const AllTypes = ""
+
+// Pause stops the tries of the calls of a type.
+type Pause struct {
+	Type string // such as "Order.charge", or AllTypes
+	// Why says who has paused it, such as "sheaf restore". Empty for an exception from AllTypes.
+	Why string
+	// SafeOnly limits it to apps of entity.NewApp: programs of release v0.3.0 expect their calls on a fork.
+	SafeOnly bool
+}
+
+// Paused returns why the calls of a type are paused, in an app with the safe rules or not; empty if
+// they are not.
+func (s *Steering) Paused(callType string, safe bool) (why string) {
+	for _, name := range []string{callType, AllTypes} {
+		i := slices.IndexFunc(s.Pauses, func(p Pause) bool { return p.Type == name && (safe || !p.SafeOnly) })
+		if i >= 0 {
+			return s.Pauses[i].Why
+		}
+	}
+	return ""
+}
+
+// Order ends one thing that is pending in an entity.
+type Order struct {
+	ID   string // unique, so that it counts once
+	Key  string // of the entity
+	Item string // see pending.Item.ID
+	// Failure is the text of the error that the call or the command ends with. Empty if it is dropped,
+	// without a turn of its method.
+	Failure string
+}
+
+// Slot is embedded in a record under an unexported alias, so that programs cannot reach it.
+type Slot struct{ steering Steering }
+
+func (s *Slot) slot() *Steering { return &s.steering }
+
+// Of returns the steering of a record.
+func Of(rec interface{ slot() *Steering }) *Steering { return rec.slot() }

@@ -1,0 +1,172 @@
+package calls
+
+// A try that hangs holds its slot until its time-out, and no order of turns can take that back. So
+// some slots stay free for those who come later:
+//
+//   - A group begins a try only while it has fewer than are free. Alone it gets half of the slots,
+//     and a hundred such groups leave a hundredth.
+//   - If its last try had an outcome, it may have eight times as many as are free.
+//   - The groups whose last try has failed leave an eighth of the slots to the others.
+const share = 8
+
+// group holds the calls that share a bound.
+type group struct {
+	name        string
+	first, last *Call  // those that are ready, oldest first
+	next        *group // in its line
+	calls       int32  // in any state
+	running     int32
+	inLine      bool
+	answered    bool // its last try had an outcome
+	failing     bool // its last try has failed, or takes too long
+}
+
+// line is a queue of groups that wait for their turn.
+type line struct{ first, last *group }
+
+// groups holds the groups of a queue. One that has a ready call is in a line, or has a try in progress
+// whose end puts it there.
+type groups struct {
+	byName map[string]*group
+	lines  [2]line
+	turn   int // the line that is served next
+}
+
+// The lines.
+const (
+	sound = iota
+	failing
+)
+
+func newGroups() groups { return groups{byName: map[string]*group{}} }
+
+// shrink frees the room of many groups that are gone.
+func (all *groups) shrink() {
+	if len(all.byName) == 0 {
+		*all = newGroups()
+	}
+}
+
+func (all *groups) join(name string) *group {
+	g := all.byName[name]
+	if g == nil {
+		g = &group{name: name}
+		all.byName[name] = g
+	}
+	g.calls++
+	return g
+}
+
+func (all *groups) leave(g *group) {
+	g.calls--
+	all.forget(g)
+}
+
+// forget drops a group that has nothing left. One with a try that has outlived its call still counts.
+func (all *groups) forget(g *group) {
+	if g.calls == 0 && g.running == 0 {
+		delete(all.byName, g.name)
+	}
+}
+
+// push adds a call that is ready.
+func (all *groups) push(c *Call) {
+	g := c.group
+	c.prev, c.next = g.last, nil
+	if g.last == nil {
+		g.first = c
+	} else {
+		g.last.next = c
+	}
+	g.last = c
+	all.lineUp(g)
+}
+
+// unlink removes a call that is ready.
+func (all *groups) unlink(c *Call) {
+	g := c.group
+	if c.prev == nil {
+		g.first = c.next
+	} else {
+		c.prev.next = c.next
+	}
+	if c.next == nil {
+		g.last = c.prev
+	} else {
+		c.next.prev = c.prev
+	}
+	c.prev, c.next = nil, nil
+}
+
+func (all *groups) lineUp(g *group) {
+	if g.inLine || g.first == nil {
+		return
+	}
+	l := &all.lines[sound]
+	if g.failing {
+		l = &all.lines[failing]
+	}
+	if l.last == nil {
+		l.first = g
+	} else {
+		l.last.next = g
+	}
+	l.last, g.inLine = g, true
+}
+
+// nextInLine removes the group whose turn it is, with so many slots free; nil if there is none.
+func (all *groups) nextInLine(limits Limits, free int) *group {
+	reserved := min(max(limits.Parallel/share, 1), limits.Parallel-1)
+	for range all.lines {
+		which := all.turn
+		all.turn = 1 - which
+		l := &all.lines[which]
+		if l.first == nil || which == failing && free <= reserved {
+			continue
+		}
+		g := l.first
+		l.first = g.next
+		if l.first == nil {
+			l.last = nil
+		}
+		g.next, g.inLine = nil, false
+		return g
+	}
+	return nil
+}
+
+// pop removes the ready call whose turn it is, and counts its try; nil if there is none.
+func (all *groups) pop(limits Limits, free int) *Call {
+	for free > 0 {
+		g := all.nextInLine(limits, free)
+		if g == nil {
+			break
+		}
+		if c := g.first; c != nil && g.mayRun(limits, free) {
+			all.unlink(c)
+			g.running++
+			all.lineUp(g)
+			return c
+		}
+	}
+	return nil
+}
+
+// mayRun reports whether the group may begin another try. It may if it has none.
+func (g *group) mayRun(limits Limits, free int) bool {
+	if limits.PerGroup > 0 && int(g.running) >= limits.PerGroup {
+		return false
+	}
+	if g.answered && !g.failing {
+		return int(g.running)/share < free
+	}
+	return int(g.running) < free
+}
+
+// release notes the end of a try, which had an outcome or not.
+func (all *groups) release(g *group, answered bool) {
+	g.running--
+	g.answered, g.failing = answered, !answered
+	all.lineUp(g)
+	all.forget(g)
+}

@@ -1,0 +1,306 @@
+// Package calls decides when the calls of one type are tried. It has no goroutine and no clock: the
+// caller of package entity passes the time, and runs the tries.
+//
+// A call is a small entry, without its request. It is in one of four states:
+//
+//	Add ──▶ ready ──Next──▶ running ──End──▶ ended ──Remove──▶
+//	          ▲                │
+//	          └── pausing ◀────┘ Fail
+//
+// Calls belong to groups, by default one for each entity. The groups with a call that is ready take
+// turns; see group.go for how many tries each may run.
+package calls
+
+import (
+	"container/heap"
+	"math/rand/v2"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/internal/base/reason"
+)
+
+// Limits are those of entity.CallLimits, with its defaults.
+type Limits struct {
+	Parallel    int
+	PerGroup    int     // 0 for none
+	Rate        float64 // 0 for none
+	GiveUpAfter time.Duration
+}
+
+// Call is the entry of a call.
+type Call struct {
+	ID      uuid.UUID
+	Key     string        // of its entity
+	Failure *reason.Error // of its last try; nil if none has failed
+	Tries   uint32        // that have begun
+
+	state      state
+	named      bool // its function has named the pause, which so is not cut short
+	again      bool // it was added once more
+	group      *group
+	prev, next *Call         // among the ready ones of its group
+	since, due time.Duration // when it was made, and when its pause ends
+	ageAt      int32         // index in the heap of ages, while it waits
+	pauseAt    int32         // index in a heap of pauses
+}
+
+type state uint8
+
+const (
+	ready state = iota
+	pausing
+	running
+	ended
+	removed
+)
+
+// Queue holds the calls of one type. Its times are those of a clock that nobody sets.
+type Queue struct {
+	limits Limits
+	byID   map[uuid.UUID]*Call
+	groups groups
+	ages   byAge // the calls that wait
+	pauses [2]byPause
+	rateAt time.Duration // time of the next try that the rate allows
+	credit int           // pauses that may be cut short, since retries succeed
+
+	running, failing int
+}
+
+// The heaps of pauses.
+const (
+	grown = iota
+	named
+)
+
+// New returns an empty queue.
+func New(l Limits) *Queue {
+	return &Queue{limits: l, byID: map[uuid.UUID]*Call{}, groups: newGroups()}
+}
+
+// Add adds a call that was made at some time. If the queue has one with that id, this may be another,
+// and takes its place when that is removed.
+func (q *Queue) Add(id uuid.UUID, key, group string, since time.Duration) {
+	if c := q.byID[id]; c != nil {
+		c.again = true
+		return
+	}
+	c := &Call{ID: id, Key: key, since: since, group: q.groups.join(group)}
+	q.byID[id] = c
+	heap.Push(&q.ages, c)
+	q.makeReady(c)
+}
+
+// Find returns the call with an id; nil if there is none.
+func (q *Queue) Find(id uuid.UUID) *Call { return q.byID[id] }
+
+func (q *Queue) makeReady(c *Call) {
+	c.state = ready
+	q.groups.push(c)
+}
+
+// Next begins the try of a call; nil if none may begin now.
+func (q *Queue) Next(now time.Duration) *Call {
+	q.endPauses(now)
+	if q.limits.Rate > 0 && now < q.rateAt {
+		return nil
+	}
+	c := q.groups.pop(q.limits, q.limits.Parallel-q.running)
+	if c == nil {
+		return nil
+	}
+	if q.limits.Rate > 0 {
+		const slack = 10 * time.Millisecond // makes up for a timer that rings late
+		q.rateAt = max(q.rateAt, now-slack) + time.Duration(min(float64(time.Second)/q.limits.Rate, 1<<60))
+	}
+	heap.Remove(&q.ages, int(c.ageAt))
+	c.state = running
+	c.Tries++
+	q.running++
+	return c
+}
+
+// endPauses makes the calls ready whose pauses are over. Each retry that succeeds also cuts two pauses
+// short, so a service that is back is busy at once, and one that is down gets no more than before.
+func (q *Queue) endPauses(now time.Duration) {
+	for i := range q.pauses {
+		for all := &q.pauses[i]; all.Len() > 0; {
+			if (*all)[0].due > now {
+				if i == named || q.credit == 0 {
+					break
+				}
+				q.credit--
+			}
+			q.makeReady(all.first())
+		}
+	}
+	q.credit = 0
+}
+
+// The pause after a failed try doubles from the first to the longest. Up to half of it is left out by
+// chance, so that calls which have failed together are not tried together.
+const (
+	firstPause   = time.Second
+	longestPause = 32 * time.Second
+)
+
+// Fail ends the try of a call, which is tried again after a pause: the given one, unless that is 0.
+func (q *Queue) Fail(c *Call, why *reason.Error, pause, now time.Duration) {
+	if !q.release(c, false) {
+		return
+	}
+	q.Blame(c, why)
+	c.named = pause > 0
+	if c.named {
+		pause += rand.N(min(pause/10, longestPause) + 1)
+	} else {
+		pause = min(firstPause<<min(c.Tries-1, 10), longestPause)
+		pause -= rand.N(pause / 2)
+	}
+	c.state, c.due = pausing, now+pause
+	heap.Push(q.pausesOf(c), c)
+	heap.Push(&q.ages, c)
+}
+
+// Blame notes why a call is failing, also while its try has yet to end.
+func (q *Queue) Blame(c *Call, why *reason.Error) {
+	if c.state >= ended {
+		return
+	}
+	if c.Failure == nil {
+		q.failing++
+	}
+	c.Failure = why
+	c.group.failing = true
+}
+
+// Finish ends the try of a call with an outcome. It reports false if the call had ended already.
+func (q *Queue) Finish(c *Call) bool {
+	if !q.release(c, true) {
+		return false
+	}
+	if c.Failure != nil {
+		q.credit += 2
+	}
+	q.End(c)
+	return true
+}
+
+// release frees the slot of a try, and reports whether its call still runs.
+func (q *Queue) release(c *Call, answered bool) bool {
+	q.running--
+	q.groups.release(c.group, answered)
+	return c.state == running
+}
+
+// End ends a call without a try. One that is in progress keeps its slot until it ends too.
+func (q *Queue) End(c *Call) {
+	switch c.state {
+	case ready:
+		q.groups.unlink(c)
+		heap.Remove(&q.ages, int(c.ageAt))
+	case pausing:
+		heap.Remove(q.pausesOf(c), int(c.pauseAt))
+		heap.Remove(&q.ages, int(c.ageAt))
+	case running:
+	case ended, removed:
+		return
+	}
+	if c.Failure != nil {
+		q.failing--
+	}
+	c.state = ended
+}
+
+// Remove forgets a call, once its entity no longer has it. It reports whether another takes its place.
+func (q *Queue) Remove(c *Call, now time.Duration) (again bool) {
+	if c.state == removed {
+		return false
+	}
+	q.End(c)
+	c.state = removed
+	delete(q.byID, c.ID)
+	q.groups.leave(c.group)
+	if c.again {
+		q.Add(c.ID, c.Key, c.group.name, now)
+	}
+	if len(q.byID) == 0 && cap(q.ages) > 1024 { // neither maps nor heaps shrink
+		q.byID, q.ages, q.pauses = map[uuid.UUID]*Call{}, nil, [2]byPause{}
+		q.groups.shrink()
+	}
+	return c.again
+}
+
+func (q *Queue) pausesOf(c *Call) *byPause {
+	if c.named {
+		return &q.pauses[named]
+	}
+	return &q.pauses[grown]
+}
+
+// Expired returns a call that waits and is to be given up; nil if there is none.
+func (q *Queue) Expired(now time.Duration) *Call {
+	if len(q.ages) == 0 || !q.IsExpired(q.ages[0], now) {
+		return nil
+	}
+	return q.ages[0]
+}
+
+// IsExpired reports whether a call has no outcome, although its time is over.
+func (q *Queue) IsExpired(c *Call, now time.Duration) bool {
+	return q.limits.GiveUpAfter > 0 && c.state < ended && now-c.since >= q.limits.GiveUpAfter
+}
+
+// Deadline returns the next time after now at which a call may be tried or given up; false if only
+// the end of a try or a new call can bring that about.
+func (q *Queue) Deadline(now time.Duration) (at time.Duration, has bool) {
+	consider := func(t time.Duration) {
+		if t > now && (!has || t < at) {
+			at, has = t, true
+		}
+	}
+	for _, all := range q.pauses {
+		if len(all) > 0 {
+			consider(all[0].due)
+		}
+	}
+	if len(q.ages) > 0 {
+		consider(q.rateAt)
+		if q.limits.GiveUpAfter > 0 {
+			consider(q.ages[0].since + min(q.limits.GiveUpAfter, 1<<61))
+		}
+	}
+	return at, has
+}
+
+// Counts describes a queue.
+type Counts struct{ Waiting, Running, Failing int }
+
+// Counts returns the numbers of calls. A call that has ended may still run.
+func (q *Queue) Counts() Counts { return Counts{len(q.ages), q.running, q.failing} }
+
+// Oldest returns the call that has waited longest since it was made; nil if none waits.
+func (q *Queue) Oldest() *Call {
+	if len(q.ages) == 0 {
+		return nil
+	}
+	return q.ages[0]
+}
+
+// Pausing returns a call whose try has failed lately; nil if none pauses.
+func (q *Queue) Pausing() *Call {
+	for _, all := range q.pauses {
+		if len(all) > 0 {
+			return all[len(all)-1]
+		}
+	}
+	return nil
+}
+
+// Age returns the time since the call was made.
+func (c *Call) Age(now time.Duration) time.Duration { return now - c.since }
+
+// Ended reports whether the call needs no further try.
+func (c *Call) Ended() bool { return c.state >= ended }

@@ -1,0 +1,84 @@
+// Package pending reads what entities keep for later: calls, timers, and commands that wait. It needs
+// none of the app's types, so the coordinator and the command sheaf find them in the same way.
+package pending
+
+import (
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Sort says what an [Item] is.
+type Sort string
+
+// The sorts of items.
+const (
+	Call    Sort = "call"    // a call without an outcome
+	Timer   Sort = "timer"   // a delayed command that is not due yet
+	Waiting Sort = "waiting" // a command, a refusal or the outcome of a call, whose method has yet to succeed
+)
+
+// Stored has the fields of entity.Pending, which documents them.
+type Stored struct {
+	At      int64
+	Name    string
+	Body    []byte
+	Repeats uint32 `cbor:",omitempty"`
+	To      string `cbor:",omitempty"`
+	Timer   uint64 `cbor:",omitempty"`
+	Call    string `cbor:",omitempty"`
+	Since   int64  `cbor:",omitempty"`
+	From    string `cbor:",omitempty"`
+	Fault   string `cbor:",omitempty"`
+	Head    []byte `cbor:",omitempty"`
+}
+
+// Item is one thing that is pending in an entity.
+type Item struct {
+	Key string // of the entity that holds it
+	Stored
+	Head Head
+}
+
+// Sort says what the item is.
+func (x *Item) Sort() Sort {
+	switch {
+	case x.Call != "" && x.Head.Form == Command:
+		return Call
+	case x.From != "" || x.Timer == 0 || x.Repeats > 0: // the last two in a state of release v0.3.0
+		return Waiting
+	}
+	return Timer
+}
+
+// ID tells the item from the others of its entity.
+func (x *Item) ID() string { return IDOf(x.Call, x.Timer, &x.Head) }
+
+// IDOf returns the id of an item: that of a call, or else its number in its entity.
+func IDOf(call string, timer uint64, h *Head) string {
+	if call != "" {
+		return call
+	}
+	return strconv.FormatUint(max(timer, h.Number), 10)
+}
+
+// Type returns the kind that has the method for the item, and the name of its type: "Order.charge".
+func (x *Item) Type() string {
+	key := x.To
+	switch {
+	case x.Call != "":
+		key = x.Key
+	case x.Head.Form == Refusal:
+		key = x.From
+	}
+	kind, _, _ := strings.Cut(key, "/")
+	return kind + "." + x.Name
+}
+
+// Began returns when the call was made, or the command began to wait; zero for a timer.
+func (x *Item) Began() time.Time {
+	if x.Since == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(x.Since)
+}
