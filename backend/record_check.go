@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -21,6 +22,7 @@ func (r *Record) check() string {
 		r.checkPins(),
 		r.checkHistory(),
 		r.checkCopies(),
+		steer.Of(r).Check(),
 	)
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend/recordpb"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -59,6 +60,7 @@ func packRecord(r *Record) *recordpb.Record {
 			return &recordpb.Step{Seq: s.Seq, Epoch: uint64(s.Epoch), Digest: packDigest(s.Digest), Time: int64(s.Time)}
 		}),
 		Copies: each(r.Copies, packCopy), Journal: packJournal(r.journal()),
+		Steering: packSteering(steer.Of(r)),
 
 		StateVersion: uint32(r.StateVersion),
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend/recordpb"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -77,6 +78,7 @@ func unpackRecord(m *recordpb.Record, format uint32) (*Record, error) {
 		StateVersion: int(m.GetStateVersion()),
 	}
 	*r.journal() = unpackJournal(m.GetJournal())
+	*steer.Of(r) = unpackSteering(m.GetSteering())
 	return r, u.err
 }
 

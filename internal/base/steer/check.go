@@ -1,0 +1,40 @@
+package steer
+
+import "fmt"
+
+// Every record repeats the steering, so it is bounded. A record above a bound is not written.
+const (
+	MaxPauses = 1024
+	MaxOrders = 1024
+	MaxBytes  = 4 << 20 // of all its texts
+)
+
+// IsZero reports whether there is neither a pause nor an order.
+func (s *Steering) IsZero() bool { return len(s.Pauses) == 0 && len(s.Orders) == 0 }
+
+// Check describes what is wrong with the steering of a record; empty if nothing is.
+func (s *Steering) Check() string {
+	if len(s.Pauses) > MaxPauses {
+		return fmt.Sprintf("it has %d pauses, the bound is %d", len(s.Pauses), MaxPauses)
+	}
+	if len(s.Orders) > MaxOrders {
+		return fmt.Sprintf("it has %d orders, the bound is %d", len(s.Orders), MaxOrders)
+	}
+	size := 0
+	for i, p := range s.Pauses {
+		if i > 0 && s.Pauses[i-1].Type >= p.Type {
+			return fmt.Sprintf("its pauses are out of order at %.100q", p.Type)
+		}
+		size += len(p.Type) + len(p.Why)
+	}
+	for i, o := range s.Orders {
+		if o.ID == "" || o.Item == "" {
+			return fmt.Sprintf("order %d has no id, or names no item", i)
+		}
+		size += len(o.ID) + len(o.Key) + len(o.Item) + len(o.Failure)
+	}
+	if size > MaxBytes {
+		return fmt.Sprintf("its pauses and orders have %d bytes, the bound is %d", size, MaxBytes)
+	}
+	return ""
+}
