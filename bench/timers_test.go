@@ -30,8 +30,8 @@ type (
 	}
 	due  plan
 	tick struct{}
-	fill struct{ Notes int }
-	look struct{}
+	pad  struct{ Notes int }
+	peek struct{}
 )
 
 func (c plan) Apply(t *entity.Turn, _ *Job) error {
@@ -59,19 +59,19 @@ func (tick) Apply(_ *entity.Turn, j *Job) error {
 	return nil
 }
 
-func (c fill) Apply(_ *entity.Turn, j *Job) error {
+func (c pad) Apply(_ *entity.Turn, j *Job) error {
 	for i := range c.Notes {
 		j.Notes = append(j.Notes, fmt.Sprintf("%0100d", i))
 	}
 	return nil
 }
 
-func (look) Answer(_ *entity.Turn, j *Job) (int64, error) { return j.Runs, nil }
+func (peek) Answer(_ *entity.Turn, j *Job) (int64, error) { return j.Runs, nil }
 
 func jobParts() []entity.Part {
 	return []entity.Part{
 		entity.Applies[plan](), entity.Applies[due](), entity.Applies[tick](),
-		entity.Applies[fill](), entity.Answers[look](),
+		entity.Applies[pad](), entity.Answers[peek](),
 	}
 }
 
@@ -208,7 +208,7 @@ func (o office) askUntil(done func() bool) (answers []float64) {
 	for len(answers) == 0 || !done() {
 		for range 5 {
 			began := time.Now()
-			if _, err := entity.Ask(ctx, o.desk, "bystander", look{}); err != nil {
+			if _, err := entity.Ask(ctx, o.desk, "bystander", peek{}); err != nil {
 				o.b.Fatal(err)
 			}
 			answers = append(answers, time.Since(began).Seconds()*1e3)
@@ -225,7 +225,7 @@ func BenchmarkUndo(b *testing.B) {
 	measure := func(r *rates, app sheaf.App[string, entity.Event, entity.State[Jobs]]) {
 		o, commands := openOffice(b, backend.Local(b.TempDir()), app), scale(50_000, 200_000)
 		defer o.close()
-		o.sendAll(entities, func(i int) entity.Event { return entity.Telling(strconv.Itoa(i), fill{1000}) })
+		o.sendAll(entities, func(i int) entity.Event { return entity.Telling(strconv.Itoa(i), pad{1000}) })
 		began := time.Now()
 		o.sendAll(commands, func(i int) entity.Event { return entity.Telling(strconv.Itoa(i%entities), tick{}) })
 		r.add(time.Since(began), uint64(commands))

@@ -157,7 +157,7 @@ func TestCallsThatWaitOrFailRewriteNothingAndGoOnAfterAStart(t *testing.T) {
 				before := b.in.Status()
 				pass(3 * time.Minute)
 				want(t, "the epochs while calls fail", b.in.Status().Epoch, before.Epoch)
-				want(t, "there are tables", before.Tables.DiskBytes+before.Tables.UncopiedBytes > 0, memory > 0)
+				want(t, "there are tables", before.Tables.IndexBytes > 0, memory > 0)
 				st := b.hooks()
 				want(t, "waiting, failing, the oldest", fmt.Sprint(st.Waiting, st.Failing, st.Oldest.Round(time.Second)), "450 450 3m5s")
 

@@ -82,6 +82,10 @@ func (c reserved) Apply(t *entity.Turn, o *Order) error {
 	return nil
 }
 
+// An order is charged once, even if it is placed again after a restore.
+func (c charge) CallID() string { return "charge " + c.Order }
+func (c refund) CallID() string { return "refund " + c.Order }
+
 func (c charge) Done(t *entity.Turn, o *Order, _ receipt, declined error) {
 	switch {
 	case o.open() && declined == nil:
