@@ -153,6 +153,9 @@ type table interface {
 }
 
 func (s *stage) tableOf(output string) table {
+	if output == refusals.Name() {
+		return s.r.bank.letters
+	}
 	return map[string]table{rows.Name(): s.rows, letters.Name(): s.letters}[output]
 }
 

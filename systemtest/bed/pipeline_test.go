@@ -20,7 +20,9 @@ func features() []feature {
 
 // operations lists what the operator of a [pipeline] may do. Each has a file operation_*_test.go.
 func operations() []operation {
-	return []operation{pin, backup, restore, rollback, snapshot, rescale, fork, trialRestore, upgrade, changeSettings}
+	return []operation{
+		pin, backup, restore, rollback, snapshot, rescale, fork, trialRestore, upgrade, changeSettings, outage,
+	}
 }
 
 // feature is something that an app uses.
@@ -66,9 +68,10 @@ func TestFeaturesAreRightTogether(t *testing.T) {
 type pipeline struct {
 	*world
 	first, second *stage // the second is nil without a feed
-	shop          *stage // nil without entities, as are the next two
+	shop          *stage // nil without entities, as are the next three
 	orders        []fact
 	payments      *payments
+	bank          *bank
 	logs          []*factLog
 	kinds         []*kind
 
@@ -109,7 +112,9 @@ func runPipeline(w *world) {
 			o.do(s)
 		}
 	}
+	r.mendBug()
 	r.finish()
+	r.tracePending()
 	r.end()
 	for _, s := range r.stages() {
 		s.closeAll()

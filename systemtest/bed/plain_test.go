@@ -107,6 +107,9 @@ func (r *pipeline) compareSinks(until int64) error {
 			return fmt.Errorf("the rows of %s: %w", s.name, err)
 		}
 		var got []string
+		if s == r.shop {
+			got = r.bank.describeLetters()
+		}
 		for _, d := range s.letters.values() {
 			switch {
 			case d.Event != nil:

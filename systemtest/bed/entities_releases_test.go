@@ -1,0 +1,104 @@
+package bed_test
+
+import (
+	"math"
+	"math/bits"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/entity"
+)
+
+// Revised is a part of an [Account] and of each command for one. It counts the steps of migration up
+// to the release for which the value is meant. So a command shows which release runs it, and its
+// account notices if one of the two has missed a step, or has taken one twice.
+type Revised struct{ Revision int }
+
+func (r *Revised) revise() { r.Revision++ }
+
+// releases says how the versions of the entities' program differ.
+type releases struct {
+	safeFrom   int  // first version with entity.NewApp instead of entity.App
+	converting uint // bit v is set if there are steps from version v
+	mendedIn   int  // first revision without the bug; 0 if none has it
+	migrates   bool // later versions have an App.Migrate instead of steps
+}
+
+func drawReleases(d *dice) releases {
+	x := releases{
+		safeFrom:   oneOf(d, 0, 0, 0, 0, 1, math.MaxInt),
+		converting: oneOf[uint](d, 0, 0xff, 0xff, 0xfd, 0xfe),
+	}
+	switch {
+	case x.converting == 0:
+		x.migrates = d.draw(2) == 0
+	case !leftOut(upgrade.name):
+		x.mendedIn = oneOf(d, 0, 0, 1, 2)
+	}
+	return x
+}
+
+// safe reports whether every version has the rules of entity.NewApp.
+func (x releases) safe() bool { return x.safeFrom == 0 }
+
+// revision returns the [Revised] of a version.
+func (x releases) revision(version int) Revised {
+	return Revised{bits.OnesCount(x.converting & (1<<version - 1))}
+}
+
+// app returns a version of the app, with the steps from all earlier ones.
+func (x releases) app(version int, parts []entity.Part) sheaf.App[string, entity.Event, entity.State[shopKinds]] {
+	for from := range version {
+		if x.converting&(1<<from) != 0 {
+			parts = append(parts, stepsFrom(from)...)
+		}
+	}
+	newApp := entity.App[shopKinds] //nolint:staticcheck // programs still use it
+	if version >= x.safeFrom {
+		newApp = entity.NewApp[shopKinds]
+	}
+	app := newApp(shopName, parts...)
+	app.Version = version
+	if x.migrates && version > 0 {
+		app.Migrate = entity.Migrate(func(old shopKinds) shopKinds { return old }) //nolint:staticcheck // as above
+	}
+	return app
+}
+
+func stepsFrom(v int) []entity.Part {
+	return []entity.Part{
+		stepFrom[Account](v),
+		stepFrom[transfer](v), stepFrom[credit](v), stepFrom[donate](v),
+		stepFrom[wind](v), stepFrom[tick](v),
+		stepFrom[subscribe](v), stepFrom[renew](v), stepFrom[bill](v), stepFrom[post](v),
+		stepFrom[moveIn](v), stepFrom[evict](v), stepFrom[moveOut](v), stepFrom[succeed](v), stepFrom[deregister](v),
+	}
+}
+
+// revisable points to a type that has a [Revised].
+type revisable[T any] interface {
+	*T
+	revise()
+}
+
+func stepFrom[T any, P revisable[T]](version int) entity.Part {
+	return entity.MigrateFrom[T](version, func(value T) T {
+		P(&value).revise()
+		return value
+	})
+}
+
+// mendBug rolls out a release of the entities without their bug, unless one runs. It may skip versions.
+func (r *pipeline) mendBug() {
+	if r.shop == nil || r.failed() {
+		return
+	}
+	releases, version := r.bank.releases, r.shopVersion()
+	for releases.revision(version).Revision < releases.mendedIn {
+		version++
+	}
+	if version > r.shopVersion() {
+		r.tracef("OPERATION mend the bug of %s with version %d", r.shop.name, version)
+		r.count("bugs mended", 1)
+		r.shop.rollOut(func(own *settings) { own.version = version })
+	}
+}
