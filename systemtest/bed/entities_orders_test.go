@@ -38,12 +38,12 @@ type (
 	charge     struct{ N, Try uint64 }
 )
 
-func orderParts(service *payments) []entity.Part {
+func orderParts(call chargeFunc) []entity.Part {
 	return []entity.Part{
 		entity.Applies[placeOrder](), entity.Applies[reserve](), entity.Applies[reserved](),
 		entity.Applies[remind](), entity.Applies[nudge](), entity.Applies[expire](),
 		entity.Answers[showStock](), entity.Answers[showOrder](),
-		entity.Calls(service.charge, entity.CallLimits{Timeout: time.Second, Parallel: 4}),
+		entity.Calls(call, entity.CallLimits{Timeout: time.Second, Parallel: 4}),
 	}
 }
 
@@ -114,7 +114,7 @@ func (r *pipeline) compareOrders(all *shopStates) error {
 		if o == nil || [...]int{o.Placed, o.Reserved, o.Done, o.Nudged} != [...]int{1, 1, 1, 1} {
 			return fmt.Errorf("order %d is %+v, with %+v", f.ID, o, s.Pending)
 		}
-		if err := r.payments.check(charge{f.ID, o.Try}, o.Receipt, int(r.shop.returns.Load())); err != nil {
+		if err := r.payments.check(charge{f.ID, o.Try}, o.Receipt); err != nil {
 			return err
 		}
 		stock := want[stockOf(f.ID)]

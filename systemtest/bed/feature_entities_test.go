@@ -58,7 +58,7 @@ func (c *clerk) open(ctx context.Context, cfg sheaf.Config) (_ instance, err err
 	}
 	version, releases := c.settings.version, c.r.bank.releases
 	app := releases.app(version, slices.Concat(
-		orderParts(service),
+		orderParts(service.client(c.returns.Load())),
 		giftParts(version),
 		transferParts(),
 		timerParts(),
