@@ -223,8 +223,8 @@ func (c *caller[U]) Wait(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	if x := c.site.running(); x != nil {
-		err := fmt.Errorf("close: call %s of entity %q has not returned, although its context has ended", x.call.ID, x.call.Key)
-		return fmt.Errorf("%w: %w", err, context.Cause(ctx))
+		return fmt.Errorf("close: call %s of entity %q has not returned, although its context has ended: %w",
+			x.call.ID, x.call.Key, context.Cause(ctx))
 	}
 	return nil
 }

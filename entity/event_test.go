@@ -28,7 +28,8 @@ func TestDeadLetterCanBeReadAndGivenAgain(t *testing.T) {
 		}
 		line, err := json.Marshal(dead.all[0].Event)
 		must(t, err)
-		want(t, "the letter", string(line), `{"Entity":"Account/ann","Command":"Transfer","Version":0,"Fields":{"To":"bob","Cents":200}}`)
+		want(t, "the letter", string(line),
+			`{"Entity":"Account/ann","Command":"Transfer","Version":0,"Fields":{"To":"bob","Cents":200}}`)
 
 		for _, r := range dead.all {
 			b.do(entity.Asking(entity.ID(r.Event.Key()), Deposit{200}))
@@ -68,7 +69,7 @@ func TestMistakeInJSONIsRefusedByName(t *testing.T) {
 func FuzzEvent(f *testing.F) {
 	plain, _ := entity.Telling("a", credit{7}).MarshalBinary()
 	f.Add(plain)
-	f.Add([]byte("\x80\x09Account/a\x06credit\x09Account/b\x0b\x06\x10\x02\x01\x01\x00\x01\x07\x02no\xa0"))
+	f.Add([]byte("\x80\x09Account/a\x06credit\x09Account/b\x0a\x89\x80\x04\x06\x02\x01\x07\x02no\xa0"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var e, again entity.Event
 		if e.UnmarshalBinary(data) != nil {

@@ -145,7 +145,8 @@ func TestPendingRequestIsConvertedOrRefusedByName(t *testing.T) {
 	inEuros := entity.Calls(func(_ context.Context, _ string, r refund) (string, error) {
 		return fmt.Sprint(r.Amount, " euros"), nil
 	}, entity.CallLimits{})
-	step := entity.MigrateFrom[refund](0, func(old struct{ Amount int }) refund { return refund{Amount: float64(old.Amount) / 100} })
+	step := entity.MigrateFrom[refund](0,
+		func(old struct{ Amount int }) refund { return refund{Amount: float64(old.Amount) / 100} })
 	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
 		b.open(c.scripted(nil, entity.Applies[Act](), refundsInCents))
 		b.do(entity.Telling("a", Act{"cents"}))
@@ -200,7 +201,8 @@ func TestCommandIsConvertedWhereverItIs(t *testing.T) {
 
 		mend(t)
 		b.open(atVersion(1, c.scripted(nil, step)))
-		b.do(encodedBy(t, 0, entity.Telling("letter", Step{Cents: 4})), encodedBy(t, 1, entity.Telling("new", Step{Cents: 5})))
+		b.do(encodedBy(t, 0, entity.Telling("letter", Step{Cents: 4})),
+			encodedBy(t, 1, entity.Telling("new", Step{Cents: 5})))
 		wantIn(t, "a newer letter", fmt.Sprint(b.try(encodedBy(t, 2, entity.Telling("new", Step{})))), "version 2")
 		pass(2 * time.Minute)
 		got := []int{}
@@ -229,7 +231,8 @@ func TestRememberedReplyOfAnotherTypeIsRefusedByName(t *testing.T) {
 		b.open(c.scripted(nil, entity.Answers[pay]()))
 		_, err := entity.AskOnce(t.Context(), b.desk, sheaf.Once{ID: "7"}, "a", pay{})
 		_, refused := errors.AsType[*sheaf.RefusedError](err)
-		want(t, "it is of the answer's type, and a refusal", fmt.Sprint(errors.Is(err, sheaf.ErrAnswerType), refused), "true false")
+		want(t, "it is of the answer's type, and a refusal", fmt.Sprint(errors.Is(err, sheaf.ErrAnswerType), refused),
+			"true false")
 		wantIn(t, "the error", fmt.Sprint(err), "has counted", "Cents")
 		want(t, "the payments", b.account("a").Cents, 1)
 	})

@@ -90,7 +90,7 @@ var valueTypes sync.Map //nolint:gochecknoglobals // a cache: to make a codec ta
 func typeOf[T any]() *typedValues[T] {
 	t := reflect.TypeFor[T]()
 	if known, found := valueTypes.Load(t); found {
-		return known.(*typedValues[T]) //nolint:forcetypeassert // stored below
+		return known.(*typedValues[T])
 	}
 	v := &typedValues[T]{codec: vnode.DefaultCodec[T]()}
 	v.goType = t

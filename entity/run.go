@@ -69,7 +69,7 @@ var turns = sync.Pool{New: func() any { return new(Turn) }} //nolint:gochecknogl
 
 // run gives the entity a turn. If that succeeds, the pending one at an index has ended.
 func (v visit[U]) run(j job, ends int) error {
-	t := turns.Get().(*Turn) //nolint:forcetypeassert // see New
+	t := turns.Get().(*Turn)
 	t.host, t.turn = v.host, v.turn
 	t.list, t.key = v.list, v.key
 	t.schedule, t.timers = v.state.Pending, v.state.LastTimer

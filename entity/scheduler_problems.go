@@ -54,7 +54,8 @@ func (s *scheduler) tend() {
 		s.show(s.queue.Pausing())
 	case s.queue.Counts().Failing > 0: // they run again, or are about to
 	case oldest != nil && oldest.Age(now) >= s.limits.Timeout/3 && s.queue.Counts().Running >= s.limits.Parallel:
-		why := fmt.Sprintf("it waits for one of the %d tries that run at once: raise Parallel of its limits", s.limits.Parallel)
+		why := fmt.Sprintf("it waits for one of the %d tries that run at once: raise Parallel of its limits",
+			s.limits.Parallel)
 		s.report(about(oldest, s.queue.Counts().Waiting, errors.New(why)))
 	default:
 		s.report(nil)

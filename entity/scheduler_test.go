@@ -100,7 +100,8 @@ func (s *hosts) all() []tried {
 }
 
 func (s *hosts) app(c constructor, limits entity.CallLimits, more ...entity.Part) bankApp {
-	return c.scripted(nil, append(more, entity.Applies[deliver](), entity.Answers[withdraw](), entity.Calls(s.take, limits))...)
+	return c.scripted(nil,
+		append(more, entity.Applies[deliver](), entity.Answers[withdraw](), entity.Calls(s.take, limits))...)
 }
 
 func (s *hosts) safe(limits entity.CallLimits) bankApp { return s.app(entity.NewApp[Bank], limits) }
@@ -159,7 +160,8 @@ func TestCallsThatWaitOrFailRewriteNothingAndGoOnAfterAStart(t *testing.T) {
 				want(t, "the epochs while calls fail", b.in.Status().Epoch, before.Epoch)
 				want(t, "there are tables", before.Tables.IndexBytes > 0, memory > 0)
 				st := b.hooks()
-				want(t, "waiting, failing, the oldest", fmt.Sprint(st.Waiting, st.Failing, st.Oldest.Round(time.Second)), "450 450 3m5s")
+				want(t, "waiting, failing, the oldest", fmt.Sprint(st.Waiting, st.Failing, st.Oldest.Round(time.Second)),
+					"450 450 3m5s")
 
 				b.crash()
 				s = &hosts{}
@@ -386,7 +388,8 @@ func TestEntityCancelsItsCall(t *testing.T) {
 		}
 		pass(3 * time.Hour)
 		state, _ := b.state("Account/a")
-		want(t, "tries, outcomes, what is pending", fmt.Sprint(len(s.all()), b.outcomes(), len(state.Pending), b.hooks().Running), "2 0 0 0")
+		want(t, "tries, outcomes, what is pending",
+			fmt.Sprint(len(s.all()), b.outcomes(), len(state.Pending), b.hooks().Running), "2 0 0 0")
 	})
 }
 
@@ -408,7 +411,8 @@ func TestEventThatIsReadAgainMakesCallsWithTheSameIDs(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			pass(start)
 			s := &hosts{}
-			in, err := sheaf.Open(t.Context(), sheaf.Config{}, s.app(entity.NewApp[Bank], entity.CallLimits{}, entity.Applies[relayed]()))
+			in, err := sheaf.Open(t.Context(), sheaf.Config{},
+				s.app(entity.NewApp[Bank], entity.CallLimits{}, entity.Applies[relayed]()))
 			must(t, err)
 			log := &backlog{slices.Repeat([]entity.Event{entity.Telling("a", relayed{})}, 3)}
 			_, err = in.Attach(t.Context(), name, log)

@@ -158,7 +158,8 @@ func TestTimersCanWaitUntilTheSourcesHaveCaughtUp(t *testing.T) {
 			pass(time.Minute)
 		}
 		for _, id := range []string{"confirmed", "forgotten"} {
-			log = append(log, entity.Telling(id, Step{Sends: []Later{{To: id, After: 15 * time.Minute, Step: Step{Name: "expired"}}}}))
+			expiry := Later{To: id, After: 15 * time.Minute, Step: Step{Name: "expired"}}
+			log = append(log, entity.Telling(id, Step{Sends: []Later{expiry}}))
 		}
 		b.open(app)
 		read()

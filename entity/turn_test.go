@@ -30,7 +30,10 @@ func noise(size int) string {
 func TestTurnThatFailsLeavesNothing(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		b.open(safeApp(nil))
-		b.step("a", Step{Name: "opened", Cents: 500, Sends: []Later{{To: "a", After: time.Minute, Step: Step{Name: "timer"}}}})
+		b.step("a", Step{
+			Name: "opened", Cents: 500,
+			Sends: []Later{{To: "a", After: time.Minute, Step: Step{Name: "timer"}}},
+		})
 		sends := []Later{{To: "b", Step: Step{Cents: 200}}, {To: "b", After: time.Second, Step: Step{Cents: 1}}}
 		all := Step{Name: "undone", Cents: -200, Sends: sends, Calls: []string{"m"}, Cancel: true, Delete: true}
 		refused, panicking := all, all

@@ -104,8 +104,10 @@ func isCostly(cause error) bool {
 func (v visit[U]) refused(c encoded, why error) (Event, error) {
 	if c.Life != 0 && c.Form != pending.Refusal {
 		back := c
-		back.Head = pending.Head{Form: pending.Refusal, Opaque: c.Opaque, Life: c.Life, Version: c.Version, Changed: c.Changed}
-		back.Cause = c.Cause
+		back.Head = pending.Head{
+			Form: pending.Refusal, Opaque: c.Opaque, Life: c.Life, Cause: c.Cause,
+			Version: c.Version, Changed: c.Changed,
+		}
 		back.Failure = portable(why, v.host.Settings().Errors)
 		back.from = v.key
 		sheaf.Send(v.turn, Event{c.from, &back})
@@ -162,9 +164,10 @@ func (v visit[U]) park(p Pending, why error) {
 	p.editHead(func(h *pending.Head) {
 		if isCostly(why) {
 			h.Costly++
-			h.Failed = uint64(now) //nolint:gosec // rests converts it back
+			h.Failed = uint64(now)
+			h.Runner = v.runner()
 		} else {
-			h.Costly, h.Failed = 0, 0
+			h.Costly, h.Failed, h.Runner = 0, 0, 0
 		}
 	})
 	v.remind(p)

@@ -48,7 +48,8 @@ func TestCommandThatTimesOutWaitsAndDelaysOthersSeldom(t *testing.T) {
 		b.open(c.scripted(nil))
 		hang, began := hangOf(t), time.Now()
 		for i := range senders {
-			_, err := b.desk.Send(t.Context(), entity.Telling(fmt.Sprint(i), Step{Sends: []Later{{To: "b", Step: Step{Cents: 1, Bug: hang}}}}))
+			stuck := Step{Sends: []Later{{To: "b", Step: Step{Cents: 1, Bug: hang}}}}
+			_, err := b.desk.Send(t.Context(), entity.Telling(fmt.Sprint(i), stuck))
 			must(t, err)
 		}
 		var stalled time.Duration
@@ -134,11 +135,15 @@ func TestRefusalGoesBackOrIsReported(t *testing.T) {
 func TestCommandOfAProducerDoesNotOvertakeOneThatWaits(t *testing.T) {
 	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
 		b.open(c.scripted(nil))
-		for _, e := range []entity.Event{asSent(t, entity.Telling("a", remark{"new"})), entity.Telling("a", Step{Name: "old"})} {
+		for _, e := range []entity.Event{
+			asSent(t, entity.Telling("a", remark{"new"})),
+			entity.Telling("a", Step{Name: "old"}),
+		} {
 			_, err := b.desk.Send(t.Context(), e)
 			must(t, err)
 		}
-		wantIn(t, "a command with a caller", fmt.Sprint(b.try(entity.Telling("a", Step{Name: "asked"}))), "an earlier command")
+		wantIn(t, "a command with a caller", fmt.Sprint(b.try(entity.Telling("a", Step{Name: "asked"}))),
+			"an earlier command")
 		b.wantResults("a", "")
 		b.restart(c.scripted(nil, entity.Applies[remark]()), 0)
 		pass(time.Minute)

@@ -77,18 +77,21 @@ func (v visit[U]) due() int64 {
 	return v.turn.Now().UnixMilli()
 }
 
-// A try that times out, or restarts the vnode, delays all other entities. The next one comes with the
-// next start of the program, or after 1, 4, 16 and so on minutes, up to a day.
+// A try that times out, or restarts the vnode, delays all other entities. The next one comes after
+// 1, 4, 16 and so on minutes, up to a day, or once another instance owns the entity: that may have a fix.
 const (
 	firstRest   = time.Minute
 	longestRest = 24 * time.Hour
 )
 
+// runner tells this instance from those that have owned the entity before, or will.
+func (v visit[U]) runner() uint64 { return uint64(v.host.Settings().Started.UnixNano()) }
+
 // rests reports whether it is too early for the next try of a command that waits.
 func (v visit[U]) rests(p *Pending, now int64) bool {
 	h := p.head()
-	costly, failed := h.Costly, int64(h.Failed) //nolint:gosec // it was one
-	if costly == 0 || failed <= v.host.Settings().Started.UnixMilli() {
+	costly, failed := h.Costly, int64(h.Failed)
+	if costly == 0 || h.Runner != v.runner() {
 		return false
 	}
 	return now < failed+min(firstRest<<(2*min(costly-1, 8)), longestRest).Milliseconds()

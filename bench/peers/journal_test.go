@@ -44,7 +44,8 @@ type increment struct{}
 func (increment) Answer(_ *entity.Turn, c *Counter) (int64, error) { c.N++; return c.N, nil }
 
 func openEntities(b *testing.B) func(uint64) (int64, error) {
-	p := openProducer(b, withJournal(b), entity.NewApp[struct{ Counter *Counter }]("counters", entity.Answers[increment]()))
+	p := openProducer(b, withJournal(b),
+		entity.NewApp[struct{ Counter *Counter }]("counters", entity.Answers[increment]()))
 	return func(key uint64) (int64, error) {
 		return entity.Ask(context.Background(), p.Producer, strconv.FormatUint(key, 10), increment{})
 	}

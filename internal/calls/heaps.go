@@ -10,12 +10,12 @@ func (h byAge) Less(i, j int) bool { return h[i].since < h[j].since }
 
 func (h byAge) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
-	h[i].ageAt, h[j].ageAt = int32(i), int32(j) //nolint:gosec // memory ends long before
+	h[i].ageAt, h[j].ageAt = int32(i), int32(j)
 }
 
 func (h *byAge) Push(x any) {
-	c := x.(*Call)           //nolint:forcetypeassert // only calls are pushed
-	c.ageAt = int32(len(*h)) //nolint:gosec // as above
+	c := x.(*Call)
+	c.ageAt = int32(len(*h))
 	*h = append(*h, c)
 }
 
@@ -29,12 +29,12 @@ func (h byPause) Less(i, j int) bool { return h[i].due < h[j].due }
 
 func (h byPause) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
-	h[i].pauseAt, h[j].pauseAt = int32(i), int32(j) //nolint:gosec // memory ends long before
+	h[i].pauseAt, h[j].pauseAt = int32(i), int32(j)
 }
 
 func (h *byPause) Push(x any) {
-	c := x.(*Call)             //nolint:forcetypeassert // only calls are pushed
-	c.pauseAt = int32(len(*h)) //nolint:gosec // as above
+	c := x.(*Call)
+	c.pauseAt = int32(len(*h))
 	*h = append(*h, c)
 }
 

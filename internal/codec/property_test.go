@@ -220,5 +220,6 @@ func alike(x, y reflect.Value) bool {
 }
 
 func isNull(v reflect.Value) bool {
-	return (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.IsNil() || v.Kind() == reflect.Pointer && (v.IsNil() || isNull(v.Elem()))
+	return (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.IsNil() || v.Kind() == reflect.Pointer &&
+		(v.IsNil() || isNull(v.Elem()))
 }

@@ -24,6 +24,7 @@ type Head struct {
 	Number  uint64 // of a command that waits and is no timer; see [Item].ID
 	Costly  uint64 // tries that have cost a restart of the vnode
 	Failed  uint64 // when the last of those ended, in milliseconds since 1970
+	Runner  uint64 // the instance that ran it
 
 	Delayed bool // a timer has sent it
 	Ended   bool // of a call: the entity that made it was deleted
@@ -69,15 +70,15 @@ type Stamp uint64
 const NoVersion Stamp = 0
 
 // StampOf returns the stamp of a version.
-func StampOf(version int) Stamp { return Stamp(version) + 1 } //nolint:gosec // no version is negative
+func StampOf(version int) Stamp { return Stamp(version) + 1 }
 
 // Version undoes [StampOf].
-func (s Stamp) Version() int { return int(s) - 1 } //nolint:gosec // ParseHead has checked it
+func (s Stamp) Version() int { return int(s) - 1 }
 
-func (h *Head) numbers() [8]*uint64 {
+func (h *Head) numbers() [9]*uint64 {
 	return [...]*uint64{
 		(*uint64)(&h.Form), (*uint64)(&h.Version), (*uint64)(&h.Changed),
-		&h.Life, &h.Cause, &h.Number, &h.Costly, &h.Failed,
+		&h.Life, &h.Cause, &h.Number, &h.Costly, &h.Failed, &h.Runner,
 	}
 }
 
@@ -86,7 +87,7 @@ func (h *Head) texts() [3]*string { return [...]*string{&h.ID, &h.Group, &h.Resu
 
 // The first bits of each group of fields.
 const (
-	flagBits   = 8
+	flagBits   = 9
 	textBits   = flagBits + 4
 	failureBit = textBits + 3
 )

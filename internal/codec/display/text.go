@@ -7,7 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// Text returns text of a user as UTF-8, which is all that JSON can hold. A wrong byte becomes U+FFFD and two hex digits. A real
+// Text returns text of a user as UTF-8, which is all that JSON can hold. A wrong byte becomes U+FFFD
+// and two hex digits. A real
 // U+FFFD before such digits counts as three wrong bytes, so different texts give different results.
 func Text(s string) string {
 	if !strings.ContainsRune(s, utf8.RuneError) {
