@@ -344,9 +344,6 @@ func TestViewRefusesWhatItWouldMisread(t *testing.T) {
 		if _, _, err := tryView(s, view.Config[string, string]{}); !strings.Contains(fmt.Sprint(err), "was int64 and is string") {
 			t.Errorf("another type of states: got %v", err)
 		}
-		if _, _, err := tryView(s, tallyViewed{Filter: func(string, int64) bool { panic("oops") }}); !strings.Contains(fmt.Sprint(err), "oops") {
-			t.Errorf("a filter that panics: got %v", err)
-		}
 		if _, err := view.Open(t.Context(), backend.InProcess(), tallyViewed{}); !strings.Contains(fmt.Sprint(err), "view.Of") {
 			t.Errorf("a store in memory: got %v", err)
 		}

@@ -227,7 +227,8 @@ func (v *View[K, S]) advance(ctx context.Context, rec *backend.Record) error {
 		}
 		next, err := v.loader.load(ctx, rec, continues)
 		if err == nil {
-			return v.publish(next)
+			v.publish(next)
+			return nil
 		}
 		missing, is := errors.AsType[*backend.MissingError](err)
 		if !is || !errors.Is(v.origin.ledger.Absent(ctx, missing.Object, rec), backend.ErrCollected) {

@@ -6,18 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"strconv"
 	"sync"
 	"sync/atomic"
 
 	"github.com/google/btree"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // Index keeps some keys of a view in groups, each in the order of a rank of type R. It follows the view: after [View.Sync] it is as new.
 type Index[K sheaf.Key, S any, R cmp.Ordered] struct {
+	name    string // says where the program has made it
 	by      func(K, S) (string, R, bool)
 	keys    vnode.KeyOps[K]
 	cursors sheaf.Codec[cursor[R]]
@@ -28,6 +29,9 @@ type Index[K sheaf.Key, S any, R cmp.Ordered] struct {
 type listing[K sheaf.Key, S any, R cmp.Ordered] struct {
 	of     *Snapshot[K, S]
 	places *btree.BTreeG[place[R]]
+	// faulty has the encoded keys for which the function has panicked. Each takes less than a place.
+	faulty  *btree.BTreeG[string]
+	leftOut error // names the first of them
 }
 
 // place is that of a key in an index. The encoded key orders equal ranks.
@@ -55,40 +59,89 @@ type cursor[R cmp.Ordered] struct {
 
 // NewIndex returns an index that lasts as long as the view. The function says whether a key is in the index, in which group, and with which rank.
 // It must depend on its arguments alone. For one list of all keys, use one group; for the highest first, negate the rank.
+// A rank that is NaN comes before all others.
+//
+// If the function panics for a key, the index lacks that key until its state changes, and
+// [Status].LeftOut says so.
 func NewIndex[K sheaf.Key, S any, R cmp.Ordered](v *View[K, S], by func(k K, state S) (group string, rank R, in bool)) *Index[K, S, R] {
 	const degree = 16
 	x := &Index[K, S, R]{by: by, keys: vnode.NewKeyOps[K](), cursors: sheaf.CBOR[cursor[R]]()}
-	x.now.Store(&listing[K, S, R]{&Snapshot[K, S]{}, btree.NewG(degree, place[R].less)})
+	x.name = "the index of " + placeInProgram()
+	x.now.Store(&listing[K, S, R]{
+		of:     &Snapshot[K, S]{},
+		places: btree.NewG(degree, place[R].less),
+		faulty: btree.NewOrderedG[string](degree),
+	})
 	v.indexes.mu.Lock()
 	defer v.indexes.mu.Unlock()
 	x.prepare(v.Snapshot())()
-	v.indexes.all = append(v.indexes.all, x.prepare)
+	v.indexes.all = append(v.indexes.all, x)
+	v.noteOmissions()
 	return x
 }
 
 // prepare makes the listing of a snapshot, and returns the function that shows it.
 func (x *Index[K, S, R]) prepare(next *Snapshot[K, S]) (show func()) {
 	old := x.now.Load()
-	l := &listing[K, S, R]{next, old.places.Clone()}
+	l := &listing[K, S, R]{of: next, places: old.places.Clone(), faulty: old.faulty.Clone()}
 	for gone := range old.of.table.notIn(next.table) {
-		if p, in := x.placeOf(gone); in {
-			l.places.Delete(p)
-		}
+		x.remove(l, gone)
 	}
 	for come := range next.table.notIn(old.of.table) {
-		if p, in := x.placeOf(come); in {
-			l.places.ReplaceOrInsert(p)
-		}
+		x.add(l, come)
 	}
+	l.leftOut = x.explain(l)
 	return func() { x.now.Store(l) }
 }
 
-func (x *Index[K, S, R]) placeOf(s *slot[K, S]) (p place[R], in bool) {
-	if p.group, p.rank, in = x.by(s.key, s.state); in {
-		p.key = string(x.keys.Append(nil, s.key))
+func (x *Index[K, S, R]) add(l *listing[K, S, R], s *slot[K, S]) {
+	p, in, panicked := x.placeOf(s)
+	if panicked != nil {
+		l.faulty.ReplaceOrInsert(x.encode(s.key))
+	} else if in {
+		l.places.ReplaceOrInsert(p)
 	}
-	return p, in
 }
+
+func (x *Index[K, S, R]) remove(l *listing[K, S, R], s *slot[K, S]) {
+	if l.faulty.Len() > 0 {
+		_, was := l.faulty.Delete(x.encode(s.key))
+		if was {
+			return
+		}
+	}
+	p, in, _ := x.placeOf(s) // it has not panicked for this state
+	if in {
+		l.places.Delete(p)
+	}
+}
+
+// explain returns the error for the faulty keys of a listing; nil if it has none. No reasons are kept,
+// so it calls the function again for the key that it names.
+func (x *Index[K, S, R]) explain(l *listing[K, S, R]) error {
+	first, found := l.faulty.Min()
+	if !found {
+		return nil
+	}
+	key, _ := x.keys.Decode([]byte(first)) // add has encoded it
+	_, _, why := x.placeOf(l.of.find(key))
+	return leftOut(x.name, strconv.Itoa(l.faulty.Len()), key, cmp.Or(why, errNotAgain))
+}
+
+var errNotAgain = errors.New("once, and not again: it must depend on its arguments alone")
+
+func (x *Index[K, S, R]) leftOut() error { return x.now.Load().leftOut }
+
+func (x *Index[K, S, R]) placeOf(s *slot[K, S]) (p place[R], in bool, panicked error) {
+	defer recoverKey(&panicked)
+	p.group, p.rank, in = x.by(s.key, s.state)
+	if in {
+		p.key = x.encode(s.key)
+	}
+	return p, in, nil
+}
+
+func (x *Index[K, S, R]) encode(key K) string { return string(x.keys.Append(nil, key)) }
 
 // Page is a part of a group, at one epoch.
 type Page[K sheaf.Key, S any] struct {
@@ -153,21 +206,22 @@ func (x *Index[K, S, R]) parse(group, text string) (place[R], error) {
 // indexes are those of a view.
 type indexes[K sheaf.Key, S any] struct {
 	mu  sync.Mutex // guards all, and the step from one snapshot to the next
-	all []func(*Snapshot[K, S]) (show func())
+	all []follower[K, S]
 }
 
-// advance brings all indexes to a snapshot, and stores it; or nothing, if the function of one panics.
-func (xs *indexes[K, S]) advance(next *Snapshot[K, S], now *atomic.Pointer[Snapshot[K, S]]) (err error) {
-	xs.mu.Lock()
-	defer xs.mu.Unlock()
-	defer safely.Recover("the function of an index", &err)
+// follower is an [Index] with ranks of any type.
+type follower[K sheaf.Key, S any] interface {
+	prepare(next *Snapshot[K, S]) (show func())
+	leftOut() error
+}
+
+// advance brings all indexes to a snapshot. The caller holds the lock.
+func (xs *indexes[K, S]) advance(next *Snapshot[K, S]) {
 	shows := make([]func(), len(xs.all))
-	for i, prepare := range xs.all {
-		shows[i] = prepare(next)
+	for i, x := range xs.all {
+		shows[i] = x.prepare(next)
 	}
 	for _, show := range shows {
 		show()
 	}
-	now.Store(next)
-	return nil
 }

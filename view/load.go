@@ -26,14 +26,15 @@ type loader[K sheaf.Key, S any] struct {
 
 	record *backend.Record // the newest one of which anything was read
 	table  table[K, S]
-	vnodes []progress
+	vnodes []progress[K]
 }
 
 // progress says which state of a vnode its shard holds.
-type progress struct {
-	known  bool
-	tip    vnode.SliceID
-	loaded backend.Loaded
+type progress[K sheaf.Key] struct {
+	known      bool
+	tip        vnode.SliceID
+	loaded     backend.Loaded
+	unfiltered unfiltered[K]
 }
 
 func newLoader[K sheaf.Key, S any](c Config[K, S], objects backend.Objects) (*loader[K, S], error) {
@@ -53,28 +54,50 @@ func (l *loader[K, S]) load(ctx context.Context, rec *backend.Record, continues 
 		return nil, err
 	}
 	if !continues {
-		l.vnodes = make([]progress, rec.Identity.Capacity)
+		l.vnodes = make([]progress[K], rec.Identity.Capacity)
 	}
 	if l.record = rec; len(l.table) != len(l.vnodes) {
 		l.table = make(table[K, S], len(l.vnodes))
 	}
-	moved := map[vnode.ID]backend.Loaded{}
-	for v, tip := range rec.Tips {
-		if p := &l.vnodes[v]; p.known && p.tip == tip {
-			p.loaded.Epoch = rec.Epoch
-		} else {
-			moved[vnode.ID(v)] = p.loaded
-		}
-	}
-	if len(moved) > 0 {
+	for moved := l.behind(); len(moved) > 0; moved = l.behind() {
 		l.table = slices.Clone(l.table) // a snapshot may have it
 		from := backend.Restorer{Objects: l.objects, Record: rec}
 		hidden.Of(&from).Frugal = l.config.Filter != nil // the states may be far larger than the memory
 		if err := from.Continue(ctx, moved, l.take); err != nil {
 			return nil, err
 		}
+		if !l.forgetUnsure() {
+			break
+		}
 	}
-	return &Snapshot[K, S]{keys: l.keys, table: l.table, epoch: rec.Epoch, sealed: rec.Time}, nil
+	return &Snapshot[K, S]{
+		keys: l.keys, table: l.table, epoch: rec.Epoch, sealed: rec.Time, leftOut: l.leftOut(),
+	}, nil
+}
+
+// behind returns the vnodes that lack something of the record, with what is loaded of each.
+func (l *loader[K, S]) behind() map[vnode.ID]backend.Loaded {
+	moved := map[vnode.ID]backend.Loaded{}
+	for v, tip := range l.record.Tips {
+		if p := &l.vnodes[v]; p.known && p.tip == tip {
+			p.loaded.Epoch = l.record.Epoch
+		} else {
+			moved[vnode.ID(v)] = p.loaded
+		}
+	}
+	return moved
+}
+
+// forgetUnsure makes the next read of some vnodes a whole one, and reports whether there are any; see
+// [unfiltered.unsure].
+func (l *loader[K, S]) forgetUnsure() (found bool) {
+	for v := range l.vnodes {
+		if l.vnodes[v].unfiltered.unsure() {
+			l.vnodes[v] = progress[K]{}
+			found = true
+		}
+	}
+	return found
 }
 
 // check returns an error if the states of a record would be misread.
@@ -107,14 +130,18 @@ func (l *loader[K, S]) migrates(rec *backend.Record) bool {
 
 // take replaces the shard of a vnode. Several goroutines call it at once, for different vnodes.
 func (l *loader[K, S]) take(s backend.RestoredSlice) (err error) {
-	defer safely.Recover("the filter, codec or migration of the view", &err)
+	defer safely.Recover("the codec or migration of the view", &err)
 	old := &l.table[s.Vnode]
 	var slots []slot[K, S]
+	var faults unfiltered[K]
+	if s.Continues {
+		faults = l.vnodes[s.Vnode].unfiltered
+	}
 	err = delta.Newest(s.Deltas, func(e vnode.Entry) error {
 		if e.Receipt {
 			return nil
 		}
-		x, changed, err := l.read(e, old)
+		x, changed, err := l.read(e, old, &faults)
 		if err != nil {
 			return fmt.Errorf("decode the state of key %q in epoch %d: %w", fmt.Sprint(x.key), l.record.Epoch, err)
 		}
@@ -131,18 +158,21 @@ func (l *loader[K, S]) take(s backend.RestoredSlice) (err error) {
 	} else {
 		*old = newShard(slots)
 	}
-	l.vnodes[s.Vnode] = progress{true, s.Slice, backend.Loaded{Epoch: s.Loaded.Epoch}}
+	l.vnodes[s.Vnode] = progress[K]{true, s.Slice, backend.Loaded{Epoch: s.Loaded.Epoch}, faults}
 	return nil
 }
 
 // read returns the slot of an entry, and whether it differs from that in a shard. The slot has no digest if the view does not hold the key.
-func (l *loader[K, S]) read(e vnode.Entry, old *shard[K, S]) (x slot[K, S], changed bool, err error) {
+func (l *loader[K, S]) read(
+	e vnode.Entry, old *shard[K, S], faults *unfiltered[K],
+) (x slot[K, S], changed bool, err error) {
 	if x.key, err = l.keys.Decode(e.Key); err != nil {
 		return x, false, err
 	}
 	x.hash = l.keys.Hash(x.key)
 	was := old.find(x.hash, x.key)
 	if e.Deleted {
+		faults.note(x.key, nil)
 		return x, was != nil, nil
 	}
 	digest := (maphash.Bytes(l.seed, e.Value) + 2*uint64(l.record.StateVersion)) | 1
@@ -150,8 +180,13 @@ func (l *loader[K, S]) read(e vnode.Entry, old *shard[K, S]) (x slot[K, S], chan
 		return *was, false, nil
 	}
 	state, err := l.decode(e.Value)
-	if err != nil || l.config.Filter != nil && !l.config.Filter(x.key, state) {
-		return x, was != nil, err
+	if err != nil {
+		return x, false, err
+	}
+	kept, panicked := l.keeps(x.key, state)
+	faults.note(x.key, panicked)
+	if !kept {
+		return x, was != nil, nil
 	}
 	x.state, x.digest = state, digest
 	return x, true, nil

@@ -14,6 +14,8 @@ type Snapshot[K sheaf.Key, S any] struct {
 	table  table[K, S]
 	epoch  sheaf.Epoch
 	sealed time.Time
+
+	leftOut error // names the keys for which the filter has panicked
 }
 
 // Epoch returns the number of the epoch; 0 if the app has sealed none.

@@ -19,6 +19,7 @@ import (
 // fields. The zero Config works.
 type Config[K sheaf.Key, S any] struct {
 	// Filter says whether the view holds a key; default: all. It must depend on its arguments alone, and is called by several goroutines at once.
+	// If it panics for a key, the view lacks that key until its state changes, and [Status].LeftOut says so.
 	Filter func(K, S) bool
 	// Every is the pause between two looks at the store, which take two requests each. By default it is a quarter of a second while the app seals
 	// epochs, and grows to three seconds while it does not.
@@ -54,6 +55,7 @@ type View[K sheaf.Key, S any] struct {
 
 	watchers watchers[K]
 	indexes  indexes[K, S]
+	omitted  omissions
 }
 
 // Open returns a view of the app that has a store, once it holds the newest sealed epoch. The app need not run, and the process needs no right
@@ -98,7 +100,9 @@ func Of[K sheaf.Key, E, S any](ctx context.Context, in *sheaf.Instance[K, E, S],
 	v.setBehind(false)
 	seen := v.loader.record.Seq
 	v.running.Go(func() { v.listen(p.Await, seen) })
+	endProblem := v.omitted.showIn(p.Note)
 	v.running.Go(func() {
+		defer endProblem()
 		select {
 		case <-in.Done():
 			v.end(in.Err())
@@ -129,14 +133,24 @@ func (v *View[K, S]) Get(k K) (S, bool) { return v.now.Load().Get(k) }
 // Snapshot returns the epoch at which the view is now, for several reads that must agree.
 func (v *View[K, S]) Snapshot() *Snapshot[K, S] { return v.now.Load() }
 
-// publish makes a snapshot that of the view, unless an index fails.
-func (v *View[K, S]) publish(next *Snapshot[K, S]) error {
-	old := v.now.Load()
-	if err := v.indexes.advance(next, &v.now); err != nil {
-		return err
-	}
+// publish makes a snapshot that of the view.
+func (v *View[K, S]) publish(next *Snapshot[K, S]) {
+	v.indexes.mu.Lock()
+	defer v.indexes.mu.Unlock()
+	v.indexes.advance(next)
+	old := v.now.Swap(next)
+	v.noteOmissions()
 	notify(&v.watchers, old.table, next.table)
-	return nil
+}
+
+// noteOmissions gives the status what the filter and the indexes leave out now. The caller holds the
+// lock of the indexes.
+func (v *View[K, S]) noteOmissions() {
+	all := []error{v.Snapshot().leftOut}
+	for _, x := range v.indexes.all {
+		all = append(all, x.leftOut())
+	}
+	v.omitted.set(all)
 }
 
 // Status describes a view at one moment.
@@ -150,12 +164,16 @@ type Status struct {
 	Err      error
 	Keys     int
 	Requests backend.Requests // of the view to the store; in a member they count as those of the instance
+	// LeftOut names the filter and each index that has panicked for the present state of some keys, with
+	// one such key and their number. The view follows the app nevertheless. In a member, this is also a
+	// problem of the instance.
+	LeftOut error
 }
 
 // Status says at which epoch the view is, and how old that is.
 func (v *View[K, S]) Status() Status {
 	now := v.Snapshot()
-	st := Status{Epoch: now.epoch, Sealed: now.sealed, Keys: now.Len()}
+	st := Status{Epoch: now.epoch, Sealed: now.sealed, Keys: now.Len(), LeftOut: v.omitted.get()}
 	if v.store != nil {
 		st.Requests = v.store.Requests()
 	}
