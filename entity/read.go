@@ -1,16 +1,18 @@
 package entity
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"iter"
 	"reflect"
 	"unsafe"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/base/shared"
 	"github.com/sheaf-go/sheaf/view"
-	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // View is a view of the entities of an app; [view.Of] and [view.Open] return one.
@@ -22,18 +24,42 @@ type ViewConfig[U any] = view.Config[string, State[U]]
 // Watch yields the sealed state of the entity of kind S with an id, at once and after each change; nil while there is no such entity. It ends as
 // [view.View.Watch] does. The states are shared: do not change them. Watch panics if U lacks the kind.
 func Watch[S, U any](ctx context.Context, v *View[U], id string) iter.Seq[*S] {
-	kind, codec := fieldOf[S, U](), vnode.CBOR[*S]()
+	kind := fieldOf[S, U]()
 	return func(yield func(*S) bool) {
-		var last []byte
+		holder := digests.Holder()
+		defer holder.Release()
+		var last digest
 		for s := range v.Watch(ctx, Key[S](id)) {
 			state := kind(&s)
-			now, err := codec.Append(nil, &state)
-			if (err != nil || !bytes.Equal(now, last)) && !yield(state) { // otherwise only its timers or calls have changed
-				return
+			now := holder.Hold(state, func() digest { return digestOf(state) })
+			if now.known && now == last {
+				continue // only its timers or calls have changed
 			}
 			last = now
+			if !yield(state) {
+				return
+			}
 		}
 	}
+}
+
+// digest tells the states of one entity apart.
+type digest struct {
+	sum   xxh3.Uint128
+	known bool // the state could be encoded
+}
+
+// digests has those of the states that watchers are at, by the pointer to a state of any kind. So a
+// state is encoded once, however many watch it.
+var digests shared.Values[any, digest] //nolint:gochecknoglobals // watchers know nothing of each other
+
+func digestOf[S any](state *S) digest {
+	if state == nil {
+		return digest{known: true}
+	}
+	encode := func(s *S) ([]byte, error) { return typeOf[S]().codec.Append(nil, s) }
+	data, err := safely.Call("the codec", encode, state)
+	return digest{xxh3.Hash128(data), err == nil}
 }
 
 // NewIndex is [view.NewIndex] for the entities of kind S. It panics if U lacks the kind.

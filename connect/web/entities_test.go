@@ -33,7 +33,7 @@ func (discard) Apply(t *entity.Turn, _ *Note) error { t.Delete(); return nil }
 
 // notes returns the routes of an app of notes, and its view.
 func notes(t *testing.T) (*http.ServeMux, *entity.View[struct{ Note *Note }]) {
-	app := entity.App[struct{ Note *Note }]("notes", entity.Answers[write](), entity.Applies[discard]())
+	app := entity.NewApp[struct{ Note *Note }]("notes", entity.Answers[write](), entity.Applies[discard]())
 	in, err := sheaf.Open(t.Context(), sheaf.Config{State: backend.Config{VnodeCapacity: 2}}, app)
 	if err != nil {
 		t.Fatal(err)

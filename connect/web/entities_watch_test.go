@@ -20,7 +20,7 @@ func TestWatchIsNeverSilentForLong(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { <-time.After(time.Millisecond) }) // the actor system ends a moment after Close
-		app := entity.App[struct{ Note *Note }]("notes", entity.Answers[write]())
+		app := entity.NewApp[struct{ Note *Note }]("notes", entity.Answers[write]())
 		in, err := sheaf.Open(t.Context(), sheaf.Config{State: backend.Config{VnodeCapacity: 2}}, app)
 		if err != nil {
 			t.Fatal(err)

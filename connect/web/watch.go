@@ -1,0 +1,168 @@
+package web
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"iter"
+	"log"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/base/shared"
+	"github.com/sheaf-go/sheaf/internal/codec/quickjson"
+)
+
+const (
+	// keepAlive is the longest silence on a stream of events, since proxies close idle connections. A
+	// client has as long to take each event.
+	keepAlive = 15 * time.Second
+	// logAgain is the least time between two lines that a handler logs.
+	logAgain = 10 * time.Second
+)
+
+// Watch returns a handler from which a browser's EventSource reads the sealed state of an entity of
+// kind S: at once, and after each change. The pattern of its route has the wildcard {id}. Each event is
+// what show returns, as JSON, or null while there is no such entity. A client that is slow, or
+// connects again, skips states and gets the newest.
+//
+// Clients that get a state in the same second share one call of show. If that panics, or its result
+// cannot be encoded, they get an event of the type error in place of that state, and the server's
+// ErrorLog gets the reason.
+func Watch[S, U, M any](v *entity.View[U], show func(*S) M) http.Handler {
+	return &watchHandler[S]{
+		watch:  func(ctx context.Context, id string) iter.Seq[*S] { return entity.Watch[S](ctx, v, id) },
+		encode: func(s *S) ([]byte, error) { return quickjson.Encode(show(s)) },
+	}
+}
+
+type watchHandler[S any] struct {
+	watch  func(ctx context.Context, id string) iter.Seq[*S]
+	encode func(*S) ([]byte, error)
+	events shared.Values[showing[S], sentEvent]
+
+	mu     sync.Mutex // guards logged
+	logged time.Time
+}
+
+// showing is a state at a time. A client that comes later gets a new event, since show may read a
+// clock or a table.
+type showing[S any] struct {
+	state  *S
+	second int64
+}
+
+// sentEvent is a server-sent event. Its clients share the text.
+type sentEvent struct {
+	text   []byte
+	digest xxh3.Uint128
+}
+
+func (h *watchHandler[S]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	id := r.PathValue("id")
+	if id == "" {
+		invalid(http.StatusBadRequest, errNoID.Error()).write(w)
+		return
+	}
+	w.Header().Set("Content-Type", "text/event-stream")
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back
+	if r.Method == http.MethodHead {
+		return // its client reads no body, and sends its next request on this connection
+	}
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	watch, states := h.watch(ctx, id), make(chan *S)
+	go func() {
+		defer close(states)
+		for s := range watch {
+			select {
+			case states <- s:
+			case <-ctx.Done():
+			}
+		}
+	}()
+	h.stream(w, r, states)
+}
+
+// stream writes server-sent events until the states or the client end.
+func (h *watchHandler[S]) stream(w http.ResponseWriter, r *http.Request, states <-chan *S) {
+	silence := time.NewTimer(keepAlive)
+	defer silence.Stop()
+	holder := h.events.Holder()
+	defer holder.Release()
+	var last xxh3.Uint128
+	for {
+		text := []byte(":\n\n")
+		select {
+		case s, open := <-states:
+			if !open {
+				return
+			}
+			e := holder.Hold(showing[S]{s, time.Now().Unix()}, func() sentEvent { return h.render(r, s) })
+			if e.digest == last {
+				continue
+			}
+			text, last = e.text, e.digest
+		case <-silence.C:
+			holder.Release()
+		}
+		err := writeNow(w, text)
+		if err != nil {
+			return
+		}
+		silence.Reset(keepAlive)
+	}
+}
+
+// writeNow sends a text to the client. Its deadline replaces the server's WriteTimeout, if the writer
+// can do that.
+func writeNow(w http.ResponseWriter, text []byte) error {
+	control := http.NewResponseController(w)
+	_ = control.SetWriteDeadline(time.Now().Add(keepAlive))
+	_, err := w.Write(text)
+	if err != nil {
+		return err
+	}
+	err = control.Flush()
+	_ = control.SetWriteDeadline(time.Time{})
+	return err
+}
+
+// render returns the event of a state, which is nil if there is no entity.
+func (h *watchHandler[S]) render(r *http.Request, s *S) sentEvent {
+	if s == nil {
+		return newSentEvent([]byte("data: null\n\n"))
+	}
+	data, err := safely.Call("its function", h.encode, s)
+	if err != nil {
+		h.log(r, err)
+		return newSentEvent([]byte("event: error\ndata: the state cannot be encoded as JSON\n\n"))
+	}
+	data = bytes.ReplaceAll(data, []byte("\n"), []byte("\ndata: "))
+	return newSentEvent(fmt.Appendf(nil, "data: %s\n\n", data))
+}
+
+func newSentEvent(text []byte) sentEvent { return sentEvent{text, xxh3.Hash128(text)} }
+
+// log writes why a state cannot be shown to where the server logs the panic of a handler. Clients do
+// not get the reason.
+func (h *watchHandler[S]) log(r *http.Request, why error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if time.Since(h.logged) < logAgain {
+		return
+	}
+	h.logged = time.Now()
+	to := log.Default()
+	server, _ := r.Context().Value(http.ServerContextKey).(*http.Server)
+	if server != nil && server.ErrorLog != nil {
+		to = server.ErrorLog
+	}
+	to.Printf("web.Watch cannot show %.200q: %.1000q", r.URL.Path, why)
+}
