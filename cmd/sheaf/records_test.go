@@ -67,8 +67,8 @@ func gc(t *testing.T, args ...string) (c collected) {
 	return c
 }
 
-// files returns the sizes and times of all files of a state.
-func files(t *testing.T, state string) map[string]string {
+// filesIn returns the sizes and times of all files of a state.
+func filesIn(t *testing.T, state string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	err := filepath.WalkDir(state, func(path string, d fs.DirEntry, err error) error {
@@ -90,13 +90,13 @@ func files(t *testing.T, state string) map[string]string {
 func TestGCDeletesWhatItsDryRunShows(t *testing.T) {
 	t.Parallel()
 	state := makeState(t, counter[string](), strings.Split("a a a a a b c d", " ")...)
-	before := files(t, state)
+	before := filesIn(t, state)
 	shown := gc(t, "--state", state, "--retain", "2", "--dry-run")
-	if after := files(t, state); !maps.Equal(before, after) {
+	if after := filesIn(t, state); !maps.Equal(before, after) {
 		t.Errorf("a dry run changed the state: before %v, after %v", before, after)
 	}
 	done := gc(t, "--state", state, "--retain", "2")
-	after := files(t, state)
+	after := filesIn(t, state)
 	gone, bytes := 0, int64(0)
 	for path, was := range before {
 		if _, there := after[path]; !there {

@@ -46,9 +46,25 @@ func Parse(f *flag.FlagSet, args []string, help io.Writer, operands ...*string) 
 		*operands[0] = f.Arg(0)
 		err = parseDecimal(f, f.Args()[1:])
 	}
-	switch {
-	case err == nil && len(operands) > 0:
+	if err == nil && len(operands) > 0 {
 		err = fmt.Errorf("an argument is missing: want %s", f.Name())
+	}
+	return conclude(f, err, help)
+}
+
+// ParseAll is [Parse] for a command with any number of operands.
+func ParseAll(f *flag.FlagSet, args []string, help io.Writer) (operands []string, _ error) {
+	err := parseDecimal(f, args)
+	for err == nil && f.NArg() > 0 {
+		operands = append(operands, f.Arg(0))
+		err = parseDecimal(f, f.Args()[1:])
+	}
+	return operands, conclude(f, err, help)
+}
+
+// conclude returns all that is wrong with a command line, given the error of reading it.
+func conclude(f *flag.FlagSet, err error, help io.Writer) error {
+	switch {
 	case errors.Is(err, flag.ErrHelp):
 		f.SetOutput(help)
 		f.Usage()
@@ -98,7 +114,8 @@ func WrongFlags(f *flag.FlagSet, errs ...error) error {
 	if err == nil {
 		return nil
 	}
-	return &UsageError{fmt.Errorf("%w\nsee %s -h", err, strings.TrimRight(f.Name(), " ABCDEFGHIJKLMNOPQRSTUVWXYZ"))}
+	command := strings.TrimRight(f.Name(), " [].ABCDEFGHIJKLMNOPQRSTUVWXYZ")
+	return &UsageError{fmt.Errorf("%w\nsee %s -h", err, command)}
 }
 
 // Given reports whether the command line has a flag.

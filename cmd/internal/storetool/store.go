@@ -136,6 +136,11 @@ func (c *command) run(args []string, do func(context.Context) error) (err error)
 	if c.state, err = where.Backend(); err != nil {
 		return err
 	}
+	return c.interruptibly(do)
+}
+
+// interruptibly calls do with a context that a signal ends.
+func (c *command) interruptibly(do func(context.Context) error) error {
 	ctx, release := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer release()
 	context.AfterFunc(ctx, release) // a second signal ends the process at once

@@ -29,6 +29,7 @@ func Program() cli.Program {
 			{Name: "drop-output", Short: "drop an output, with the messages that wait for its sink", Run: dropOutput},
 			{Name: "skip-output", Short: "skip a message or an epoch of an output", Run: skipOutput},
 			{Name: "resend-output", Short: "send the retained messages of an output again", Run: resendOutput},
+			{Name: "send", Short: "give dead letters or other events to a running program", Run: send},
 			{Name: "skip-event", Short: "send an event of a source to the dead letters", Run: skipEvent},
 			{Name: "forget-source", Short: "remove a source that nobody reads any more", Run: forgetSource},
 			{Name: "reopen-source", Short: "undo the end of a source", Run: reopenSource},
