@@ -1,0 +1,2 @@
+// Package random gets its test from TestCommandArrivesTheSameByEveryWay, through an overlay.
+package random
