@@ -57,7 +57,8 @@ const (
 const maxBody = 512 << 10
 
 func tooLarge(e encoded) error {
-	return fmt.Errorf("%w: %s has %d bytes, at most %d are allowed", sheaf.ErrTooLarge, e.name, len(e.body), maxBody)
+	name := cmp.Or(e.name, "it")
+	return fmt.Errorf("%w: %s has %d bytes, at most %d are allowed", sheaf.ErrTooLarge, name, len(e.body), maxBody)
 }
 
 // isCall reports whether it is a call without an outcome.
