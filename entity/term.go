@@ -2,6 +2,7 @@ package entity
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -229,24 +230,30 @@ func (t *term) obey() {
 	}
 }
 
-func (t *term) obeyAll() error {
+// obeyAll tries each order once. One that fails stays, and holds no other back.
+func (t *term) obeyAll() (failed error) {
 	t.mu.Lock()
 	orders := t.steering.Orders
 	t.mu.Unlock()
-	if len(orders) == 0 {
-		return nil
-	}
+	var done []steer.Order
 	for _, o := range orders {
-		if err := t.courier.order(t.ctx, o); err != nil {
-			return fmt.Errorf("for %.100q of entity %.200q: %w", o.Item, o.Key, err)
+		err := t.courier.order(t.ctx, o)
+		if err != nil {
+			failed = fmt.Errorf("for %.100q of entity %.200q: %w", o.Item, o.Key, err)
+			continue
 		}
+		done = append(done, o)
 	}
+	if len(done) == 0 {
+		return failed
+	}
+	isDone := func(o steer.Order) bool { return slices.Contains(done, o) }
 	writer := vnode.Member{Instance: "sheaf-orders", Incarnation: uuid.Must(uuid.NewV7())}
 	_, err := t.ledger.Amend(t.ctx, writer, t.newest(), func(n, _ *backend.Record) error {
 		s := steer.Of(n)
-		s.Orders = slices.DeleteFunc(slices.Clone(s.Orders), func(o steer.Order) bool { return slices.Contains(orders, o) })
+		s.Orders = slices.DeleteFunc(slices.Clone(s.Orders), isDone)
 		return nil
 	})
 	t.poll()
-	return err
+	return errors.Join(failed, err)
 }

@@ -25,6 +25,10 @@ func (es *entities[U]) rejected(turn *sheaf.Turn, key string, s *State[U], e *Ev
 		v.rejectedOutcome(c, cause)
 		return Event{}, nil
 	}
+	if isEncoded && (c.Form == pending.Fail || c.Form == pending.Drop) {
+		v.obey(c) // the key is barred, and an order needs no code of the program
+		return Event{}, nil
+	}
 	if !isEncoded || turn.Origin() != sheaf.SentSource {
 		return v.rejectedInput(*e, cause)
 	}
