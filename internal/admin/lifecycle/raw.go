@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -32,6 +33,7 @@ type rawHead struct {
 	Over       bool         `json:"over"`
 	Cuts       []rawCut     `json:"cuts"`
 	Sent       OnTheirWay   `json:"sent,omitzero"`
+	Steering   rawSteering  `json:"steering,omitzero"`
 }
 
 type rawCut struct {
@@ -59,6 +61,7 @@ func WriteRaw(ctx context.Context, objects backend.Objects, rec *backend.Record,
 	head := rawHead{
 		Format: rawFormat, App: id.App, AppVersion: rec.StateVersion, KeyCodec: id.KeyCodec, StateCodec: id.StateCodec, StateShape: id.StateShape,
 		Capacity: id.Capacity, Cluster: id.Cluster, Epoch: rec.Epoch, Clock: rec.Clock, Over: rec.Over, Cuts: []rawCut{},
+		Steering: rawSteeringOf(steer.Of(rec)),
 	}
 	for _, c := range rec.Cuts {
 		head.Cuts = append(head.Cuts, rawCut(c))
@@ -97,6 +100,10 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 		return backend.Identity{}, State{}, r.fault("an event in flight is larger than any that a key can send")
 	}
 	state := State{Clock: head.Clock, Over: head.Over, Entries: r.entries, Sent: head.Sent}
+	state.Steering = head.Steering.steering()
+	if why := state.Steering.Check(); why != "" {
+		return backend.Identity{}, State{}, r.fault(why)
+	}
 	for _, c := range head.Cuts {
 		state.Cuts = append(state.Cuts, backend.Cut(c))
 	}

@@ -2,6 +2,9 @@ package steer
 
 import "fmt"
 
+// Format is the format that a store needs for a pause or an order.
+const Format = 6
+
 // Every record repeats the steering, so it is bounded. A record above a bound is not written.
 const (
 	MaxPauses = 1024

@@ -1,0 +1,72 @@
+package lifecycle
+
+import (
+	"context"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
+	"github.com/sheaf-go/sheaf/internal/pending"
+)
+
+// A call that is pending in an old epoch may have been made since. So an operation that goes back
+// counts those, can pause them, and lifts no pause. An order belongs to the state for which it was
+// given, since in another its id may name another item.
+
+// Calls says what becomes of the calls of entities in the store that an operation has made.
+type Calls struct {
+	Pending   map[string]int64 // by type; nil if they were not counted
+	Uncounted error            // why counting has failed
+	Steering  steer.Steering
+	Dropped   []steer.Order // that waited for a state which is undone
+	// Raised says that the pauses have given the store a format which release v0.3.0 refuses.
+	Raised bool
+}
+
+// callsOf describes n, which continues the record before. It is nil unless the app has entities.
+func callsOf(n, before *backend.Record) *Calls {
+	now := *steer.Of(n)
+	if !pending.HasEntities(n) && now.IsZero() {
+		return nil
+	}
+	return &Calls{Steering: now, Raised: !now.IsZero() && before.Identity.Format < steer.Format}
+}
+
+// count counts the calls of a record. A state that it cannot read must not keep an operator from
+// going back, so that is no error of the operation.
+func (c *Calls) count(ctx context.Context, objects backend.Objects, rec *backend.Record, progress Progress) {
+	if c == nil || !pending.HasEntities(rec) {
+		return
+	}
+	progress.tell("count the pending calls", 0, 0)
+	counts := map[string]int64{}
+	scanner := pending.Scanner{Objects: objects}
+	c.Uncounted = scanner.Scan(ctx, rec, func(x *pending.Item) error {
+		if x.Sort() == pending.Call {
+			counts[x.Type()]++
+		}
+		return nil
+	})
+	if c.Uncounted == nil {
+		c.Pending = counts
+	}
+}
+
+// pauseCalls pauses all calls in n, unless its app has no entities and so keeps its format.
+func pauseCalls(n *backend.Record, tool string, safeOnly bool) {
+	if pending.HasEntities(n) {
+		steer.Of(n).Pause(steer.Pause{Type: steer.AllTypes, Why: "sheaf " + tool, SafeOnly: safeOnly})
+	}
+}
+
+// takeOrders gives n, which seals the entries of from, the orders for those. It returns the others
+// of the newest record.
+func takeOrders(n, newest, from *backend.Record) (dropped []steer.Order) {
+	if from.Epoch == newest.Epoch {
+		return nil
+	}
+	kept := steer.Of(from).Orders
+	steer.Of(n).Orders = kept
+	waited := slices.Clone(steer.Of(newest).Orders)
+	return slices.DeleteFunc(waited, func(o steer.Order) bool { return slices.Contains(kept, o) })
+}

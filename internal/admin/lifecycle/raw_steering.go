@@ -1,0 +1,42 @@
+package lifecycle
+
+import "github.com/sheaf-go/sheaf/internal/base/steer"
+
+// rawSteering is the steering in a raw export. An older release refuses an export that has one.
+type rawSteering struct {
+	Pauses []rawPause `json:"pauses,omitempty"`
+	Orders []rawOrder `json:"orders,omitempty"`
+}
+
+type rawPause struct {
+	Type     string `json:"type"`
+	Why      string `json:"why"`
+	SafeOnly bool   `json:"safe_only"`
+}
+
+type rawOrder struct {
+	ID      string `json:"id"`
+	Key     []byte `json:"key"`
+	Item    string `json:"item"`
+	Failure []byte `json:"failure,omitempty"`
+}
+
+func rawSteeringOf(s *steer.Steering) (raw rawSteering) {
+	for _, p := range s.Pauses {
+		raw.Pauses = append(raw.Pauses, rawPause(p))
+	}
+	for _, o := range s.Orders {
+		raw.Orders = append(raw.Orders, rawOrder{o.ID, []byte(o.Key), o.Item, []byte(o.Failure)})
+	}
+	return raw
+}
+
+func (raw rawSteering) steering() (s steer.Steering) {
+	for _, p := range raw.Pauses {
+		s.Pauses = append(s.Pauses, steer.Pause(p))
+	}
+	for _, o := range raw.Orders {
+		s.Orders = append(s.Orders, steer.Order{ID: o.ID, Key: string(o.Key), Item: o.Item, Failure: string(o.Failure)})
+	}
+	return s
+}
