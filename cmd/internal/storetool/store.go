@@ -16,6 +16,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -31,6 +32,8 @@ type command struct {
 	state  backend.Config
 	json   bool
 	dryRun bool
+
+	withoutJournal bool // answers that no epoch has sealed are only worth a warning
 }
 
 // newCommand returns a command with the flags that all have.
@@ -179,6 +182,10 @@ func (c *command) read(ctx context.Context, config backend.Config, m lifecycle.M
 // settle is [lifecycle.Store.Settle] for a command that can also use an older epoch.
 func (c *command) settle(ctx context.Context, s *cli.State, m lifecycle.Moment) error {
 	err := s.Settle(ctx, m, c.meter.Show)
+	if errors.Is(err, backend.ErrJournal) && c.withoutJournal {
+		c.warn(fmt.Errorf("%w; this is epoch %d, which lacks them", err, s.Newest.Epoch))
+		return nil
+	}
 	if errors.Is(err, backend.ErrJournal) {
 		return fmt.Errorf("%w; or name epoch %d, which lacks them", err, s.Newest.Epoch)
 	}
@@ -206,11 +213,21 @@ func (c *command) amend(ctx context.Context, change func(s *cli.State, n, newest
 			return err
 		}
 		if was, is := s.Newest.Identity.Format, rec.Next(rec.Writer, rec.Time).Identity.Format; is != was {
-			fmt.Fprintf(c.Notes, "the store has format %d now: a program of v0.1.0 seals nothing more on it, until it is built with this release\n", is)
+			c.noteFormat(is)
 		}
 		return nil
 	})
 	return rec, err
+}
+
+// noteFormat says that a command has raised the format of the store.
+func (c *command) noteFormat(format uint32) {
+	release := "v0.1.0"
+	if format >= steer.Format {
+		release = "v0.3.0"
+	}
+	fmt.Fprintf(c.Notes, "the store has format %d now: a program of %s seals nothing more on it, "+
+		"until it is built with this release\n", format, release)
 }
 
 func (c *command) warn(err error) { fmt.Fprintln(c.Notes, "warning:", cli.Lines(err.Error())) }

@@ -1,0 +1,134 @@
+package storetool
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/admin/agenda"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
+	"github.com/sheaf-go/sheaf/internal/pending"
+)
+
+const aboutFailPending = `Ends one call, timer or waiting command with an error. The method Done of a call gets the error. A
+command is refused with it: its method Refused gets it, or else it becomes a rejected event. The
+program carries the order out within seconds, or at its next start.`
+
+// longestError bounds the text of an order, which each record repeats while that waits.
+const longestError = 1000
+
+func failPending(args []string, s cli.Streams) error {
+	c := newOrderCommand("fail-pending", aboutFailPending, s)
+	c.StringVar(&c.failure, "error", "an operator has failed it", "`text` of the error")
+	c.check(func() bool { return len(c.failure) > longestError }, "--error: want at most 1,000 bytes")
+	return c.run(args, c.give)
+}
+
+const aboutDropPending = `Removes one call, timer or waiting command. No method runs, so its entity never learns of that:
+prefer sheaf fail-pending. The program carries the order out within seconds, or at its next start.`
+
+func dropPending(args []string, s cli.Streams) error {
+	c := newOrderCommand("drop-pending", aboutDropPending, s)
+	return c.run(args, c.give)
+}
+
+// orderCommand is a command that writes one order into the ledger.
+type orderCommand struct {
+	*command
+	key      string
+	id       *string
+	failure  string // empty to drop the item
+	wait     time.Duration
+	mayRaise func(*backend.Record) error
+}
+
+func newOrderCommand(name, about string, s cli.Streams) *orderCommand {
+	c := &orderCommand{command: newCommand(name, about, s).mayRehearse()}
+	c.withoutJournal = true
+	c.check(func() bool { return c.key == "" }, "--key is missing: say which entity holds it")
+	c.keyFlag(&c.key, "`key` of the entity that holds it, such as Order/17")
+	c.id = c.required("id", "its `id`, as sheaf pending prints it", "which item; sheaf pending lists them")
+	c.DurationVar(&c.wait, "wait", 10*time.Second, "wait for this `time` for a program to carry it out")
+	c.mayRaise = c.raiseFlag()
+	return c
+}
+
+// ordered is the result of fail-pending and drop-pending.
+type ordered struct {
+	Item       item   `json:"item"`
+	Order      order  `json:"order"`
+	Record     uint64 `json:"record,omitempty"` // 0 for a dry run
+	CarriedOut bool   `json:"carried_out"`
+}
+
+func (c *orderCommand) give(ctx context.Context) error {
+	// The search comes first: while it lasts, a busy program would take the number of the record.
+	x, store, err := c.find(ctx)
+	if err != nil {
+		return err
+	}
+	var given steer.Order
+	rec, err := c.amend(ctx, func(_ *cli.State, n, _ *backend.Record) (err error) {
+		if n.Identity.Store != store.Identity.Store {
+			return fmt.Errorf("the store has gone back meanwhile: look at entity %q again", c.key)
+		}
+		if err := c.mayRaise(n); err != nil {
+			return err
+		}
+		given, err = agenda.Order(n, &x, c.failure)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	// The order stands, whatever becomes of the wait.
+	done := ordered{Item: newItem(&x), Order: newOrder(given)}
+	if !c.dryRun {
+		done.Record = rec.Seq
+		done.CarriedOut = c.await(ctx, rec, given)
+	}
+	return report(c.command, done, done.String())
+}
+
+// find returns the item, and the record in whose epoch it is.
+func (c *orderCommand) find(ctx context.Context) (x pending.Item, in *backend.Record, err error) {
+	err = c.read(ctx, c.state, lifecycle.Moment{}, func(s *cli.State, rec *backend.Record) (err error) {
+		in = rec
+		x, err = agenda.Find(ctx, s, c.key, *c.id)
+		return err
+	})
+	return x, in, err
+}
+
+func (c *orderCommand) await(ctx context.Context, rec *backend.Record, given steer.Order) (done bool) {
+	c.meter.Show("wait for the program", 0, 0)
+	err := cli.Read(ctx, c.state, func(s *cli.State) (err error) {
+		done, err = agenda.Await(ctx, s.Ledger, rec, given, c.wait)
+		return err
+	})
+	if err != nil {
+		c.warn(fmt.Errorf("wait for the program: %w", err))
+	}
+	return done
+}
+
+func (r ordered) String() string {
+	text := fmt.Sprintf("%v\n", r.Item)
+	switch {
+	case r.Record == 0:
+		return text + fmt.Sprintf("would %s it", r.Order.Action)
+	case r.CarriedOut:
+		return text + fmt.Sprintf("the program has carried out the order to %s it, unless it had ended just before",
+			r.Order.Action)
+	}
+	text += fmt.Sprintf("the order to %s it waits in record %d: no program has carried it out yet, "+
+		"and one that is stopped does so at its next start", r.Order.Action, r.Record)
+	if r.Item.Sort != pending.Call {
+		text += "\nif it is due at that start, it may run before the order arrives"
+	}
+	return text
+}

@@ -1,0 +1,103 @@
+package storetool
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/admin/agenda"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
+)
+
+const aboutPauseCalls = `Lets entities begin no further try of their calls, of one type or of all, until sheaf resume-calls.
+A program that runs obeys within seconds, and its tries in progress go on. The calls wait in their
+entities, and the pause is a problem in the status. Their GiveUpAfter runs on.`
+
+func pauseCalls(args []string, s cli.Streams) error {
+	c := newCommand("pause-calls", aboutPauseCalls, s).mayRehearse()
+	mayRaise := c.raiseFlag()
+	return c.changePauses(args, func(n *backend.Record, callType string) error {
+		steer.Of(n).Pause(steer.Pause{Type: callType, Why: "sheaf " + c.name})
+		return mayRaise(n)
+	})
+}
+
+const aboutResumeCalls = `Ends the pause of one type of calls, or all pauses. If all types are paused, the others stay so.`
+
+func resumeCalls(args []string, s cli.Streams) error {
+	c := newCommand("resume-calls", aboutResumeCalls, s).mayRehearse()
+	return c.changePauses(args, func(n *backend.Record, callType string) error {
+		steer.Of(n).Resume(callType)
+		return nil
+	})
+}
+
+// raiseFlag adds the flag --raise-format. The result refuses to steer a store that an older release
+// may run on: that would not obey, and would seal nothing more.
+func (c *command) raiseFlag() func(n *backend.Record) error {
+	allowed := c.Bool("raise-format", false, "also on a store of v0.3.0, which that release then refuses")
+	return func(n *backend.Record) error {
+		if n.Identity.Format >= steer.Format || *allowed {
+			return nil
+		}
+		return fmt.Errorf("the store has format %d, and this needs format %d, on which a program of v0.3.0 "+
+			"seals nothing: start a program of this release first, or stop the old one and give --raise-format",
+			n.Identity.Format, steer.Format)
+	}
+}
+
+// pausesChanged is the result of pause-calls and resume-calls.
+type pausesChanged struct {
+	Changed bool    `json:"changed"`
+	Record  uint64  `json:"record,omitempty"` // 0 if none was written
+	Pauses  []pause `json:"pauses"`           // afterwards
+}
+
+var errUnchanged = errors.New("the pauses are as wanted")
+
+// changePauses runs a command that changes the pause of the type which its flag names.
+func (c *command) changePauses(args []string, change func(n *backend.Record, callType string) error) error {
+	callType := c.String("type", "", "only the calls of this `type`, such as Order.charge; default: all")
+	return c.run(args, func(ctx context.Context) error {
+		var done pausesChanged
+		rec, err := c.amend(ctx, func(_ *cli.State, n, newest *backend.Record) error {
+			if err := agenda.MustHaveEntities(newest); err != nil {
+				return err
+			}
+			if err := agenda.CheckCallType(newest, *callType); err != nil {
+				return err
+			}
+			err := change(n, *callType)
+			done.Pauses = append([]pause{}, newSteering(steer.Of(n)).Pauses...)
+			if slices.Equal(steer.Of(n).Pauses, steer.Of(newest).Pauses) {
+				return errUnchanged
+			}
+			return err
+		})
+		if err != nil && !errors.Is(err, errUnchanged) {
+			return err
+		}
+		done.Changed = err == nil
+		if done.Changed && !c.dryRun {
+			done.Record = rec.Seq
+		}
+		return report(c, done, done.String())
+	})
+}
+
+func (r pausesChanged) String() string {
+	text := fmt.Sprintf("done, with record %d: a program obeys within seconds, or from its next start", r.Record)
+	switch {
+	case !r.Changed:
+		text = "nothing to change"
+	case r.Record == 0:
+		text = "would change the pauses to these:"
+	}
+	if len(r.Pauses) == 0 {
+		return text + "\nno calls are paused"
+	}
+	return text + steering{Pauses: r.Pauses}.lines()
+}

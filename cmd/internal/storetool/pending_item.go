@@ -1,0 +1,111 @@
+package storetool
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/admin/agenda"
+	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/codec/display"
+	"github.com/sheaf-go/sheaf/internal/pending"
+)
+
+// item is a call, a timer or a waiting command in the form that commands print.
+type item struct {
+	Sort   pending.Sort    `json:"sort"`
+	Type   string          `json:"type"`
+	Key    string          `json:"key"`
+	ID     string          `json:"id"`                // empty if it has none yet
+	CallID string          `json:"call_id,omitempty"` // that its request gives
+	Holds  string          `json:"holds,omitempty"`   // outcome or refusal, if that waits
+	To     string          `json:"to,omitempty"`
+	From   string          `json:"from,omitempty"`
+	Since  string          `json:"since,omitempty"`
+	Due    string          `json:"due,omitempty"`
+	Fields json.RawMessage `json:"fields"`
+	Result json.RawMessage `json:"result,omitempty"`
+	Error  string          `json:"error,omitempty"` // that its method is to get
+	Fault  string          `json:"fault,omitempty"` // why it waits
+
+	line string
+}
+
+func newItem(x *pending.Item) item {
+	shown := item{
+		Sort: x.Sort(), Type: x.Type(), Key: display.Text(x.Key), CallID: display.Text(x.Head.ID),
+		Fields: bodyJSON(x.Body, &x.Head), Fault: display.Text(x.Fault),
+	}
+	if x.ID() != agenda.NoID {
+		shown.ID = x.ID()
+	}
+	shown.line = fmt.Sprintf("%s %s in %s", shown.Sort, cli.Text(shown.Type), cli.Text(x.Key))
+	shown.say("id", shown.ID)
+	shown.say("call id", x.Head.ID)
+	shown.addRoute(x)
+	shown.line += ": " + cli.Lines(string(shown.Fields))
+	shown.addOutcome(x)
+	shown.say("fault", x.Fault)
+	return shown
+}
+
+// addRoute adds between whom an item travels, and its time.
+func (shown *item) addRoute(x *pending.Item) {
+	if x.Call == "" && x.To != x.Key {
+		shown.To = display.Text(x.To)
+		shown.say("to", x.To)
+	}
+	if x.Call == "" {
+		shown.From = display.Text(x.From)
+		shown.say("from", x.From)
+	}
+	if x.Since == 0 {
+		shown.Due = timeText(agenda.TimeOf(x))
+	} else {
+		shown.Since = timeText(x.Began())
+	}
+	shown.say("due", shown.Due)
+	shown.say("since", shown.Since)
+}
+
+// addOutcome adds what waits for the method Done or Refused.
+func (shown *item) addOutcome(x *pending.Item) {
+	switch {
+	case x.Head.Form.EndsCall():
+		shown.Holds = "outcome"
+	case x.Head.Form == pending.Refusal:
+		shown.Holds = "refusal"
+	}
+	shown.say("holds its", shown.Holds)
+	if x.Head.Form == pending.Result {
+		shown.Result = bodyJSON([]byte(x.Head.Result), &pending.Head{})
+		shown.line += " " + cli.Lines(string(shown.Result))
+	}
+	if x.Head.Failure != nil {
+		shown.Error = display.Text(x.Head.Failure.Text)
+		shown.say("error", x.Head.Failure.Text)
+	}
+}
+
+// say adds a text of the user to the line, unless it is empty.
+func (shown *item) say(what, text string) {
+	if text != "" {
+		shown.line += ", " + what + " " + cli.Text(text)
+	}
+}
+
+func (shown item) String() string { return shown.line }
+
+// bodyJSON returns a command, a request or a result as JSON. What only the program can read stays bytes.
+func bodyJSON(body []byte, h *pending.Head) json.RawMessage {
+	if !h.Opaque && !h.JSON {
+		text, err := codec.ToJSON(body)
+		if err == nil {
+			return text
+		}
+	}
+	return fmt.Appendf(nil, `{"$hex":"%x"}`, body)
+}
+
+func timeText(at time.Time) string { return at.UTC().Format(time.RFC3339) }

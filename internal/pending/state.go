@@ -1,0 +1,21 @@
+package pending
+
+import (
+	"fmt"
+
+	"github.com/sheaf-go/sheaf/internal/codec"
+)
+
+// ItemsOf returns what is pending in the encoded state of one entity.
+func ItemsOf(key string, state []byte) ([]Item, error) {
+	var part libraryPart
+	if err := codec.New[libraryPart]().Decode(state, &part); err != nil {
+		return nil, fmt.Errorf("decode the state of %q: %w", key, err)
+	}
+	items := make([]Item, len(part.Pending))
+	for i, stored := range part.Pending {
+		head, _ := ParseHead(stored.Head) // the digest of the segment has covered it
+		items[i] = Item{key, stored, head}
+	}
+	return items, nil
+}
