@@ -44,6 +44,24 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has a problem of kind {{ $labels.kind }}."
+      - alert: SheafCallsOld
+        expr: sheaf_calls_oldest_seconds > 900 unless sheaf_calls_paused == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A call of {{ $labels.type }} has had no outcome for {{ $value | humanizeDuration }}. sheaf pending lists it."
+      - alert: SheafCallsPaused
+        expr: sheaf_calls_paused == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The calls of {{ $labels.type }} are paused. sheaf resume-calls ends that."
+      - alert: SheafTimersLate
+        expr: sheaf_timers_overdue_seconds > 60
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Timers on {{ $labels.instance }} are {{ $value | humanizeDuration }} late."
       - alert: SheafMemberDown
         expr: up == 0 and on (job, instance) last_over_time(sheaf_members[1h])
         for: 2m

@@ -20,3 +20,23 @@ tests:
           - { labels: '{alertname="SheafProblem",instance="n1"}', value: 1 }
           - { labels: '{alertname="SheafBacklogFilling",instance="n1"}', value: 1 }
           - { labels: '{alertname="SheafEventsRejected",instance="n1"}', value: 1 }
+  - name: an old call, a busy type, a pause, and timers that are late for long or for a moment
+    interval: 1m
+    input_series:
+      - { series: 'sheaf_calls_oldest_seconds{instance="n0",type="Order.charge"}', values: "0+60x20" }
+      - { series: 'sheaf_calls_paused{instance="n0",type="Order.charge"}', values: "0x20" }
+      - { series: 'sheaf_calls_oldest_seconds{instance="n0",type="Order.ship"}', values: "30x20" }
+      - { series: 'sheaf_calls_paused{instance="n0",type="Order.ship"}', values: "0x20" }
+      - { series: 'sheaf_calls_oldest_seconds{instance="n0",type="Order.mail"}', values: "0+60x20" }
+      - { series: 'sheaf_calls_paused{instance="n0",type="Order.mail"}', values: "1x20" }
+      - { series: 'sheaf_timers_overdue_seconds{instance="n0"}', values: "0x17 3600 0 0" }
+      - { series: 'sheaf_timers_overdue_seconds{instance="n1"}', values: "0+60x20" }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+      - expr: count by (alertname, instance, type) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples:
+          - { labels: '{alertname="SheafCallsOld",instance="n0",type="Order.charge"}', value: 1 }
+          - { labels: '{alertname="SheafCallsPaused",instance="n0",type="Order.mail"}', value: 1 }
+          - { labels: '{alertname="SheafTimersLate",instance="n1"}', value: 1 }

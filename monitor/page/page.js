@@ -183,6 +183,24 @@ function showTables() {
   ].map((figure) => cell(figure)));
 }
 
+// showCalls shows the figures of the coordinator, which makes all calls. Each member has its own timers.
+function showCalls() {
+  const calls = answering().find((m) => m.Instance === overview.Coordinator)?.Status.Calls ?? [];
+  const late = answering().filter((m) => m.Status.Time.Overdue >= 1e9);
+  const delays = late.map((m) => `${span(m.Status.Time.Overdue)} on ${m.Instance}`).join(", ");
+  $("call-card").hidden = calls.length === 0 && late.length === 0;
+  $("calls").closest("div").hidden = calls.length === 0;
+  $("call-card").firstElementChild.textContent = calls.length ? "Calls" : "Timers";
+  $("timers").textContent = late.length ? `Timers are late: ${delays}.` : "No timer is late.";
+  fill($("calls"), calls, (c) => c.Type, (c) => {
+    const name = cell(element("bdi", "", c.Type));
+    if (c.Paused) name.append(" ", element("span", "pill mild", "paused"));
+    const gauges = [c.Waiting, c.Running, c.Failing].map((n) => whole(n));
+    const figures = [...gauges, c.Oldest ? span(c.Oldest) : "–", count(c.Tries), count(c.Failures)];
+    return [name, ...figures.map((figure) => cell(figure))];
+  });
+}
+
 function showIncidents(list, shows) {
   const all = (overview.Incidents ?? []).filter(shows), tones = { failover: "grave", problem: "mild" };
   $(list).hidden = all.length === 0;
@@ -241,6 +259,7 @@ function show() {
   showEpochs();
   showMembers();
   showFlows();
+  showCalls();
   showTables();
   showIncidents("incidents", (i) => i.Kind !== "problem");
   showIncidents("past", (i) => i.Kind === "problem");

@@ -36,6 +36,13 @@ func Kinds() []api.ProblemKind {
 	}
 }
 
+const (
+	adviceForCalls = "Fix what the entities call, or end a pause with sheaf resume-calls. The calls wait in their " +
+		"entities. sheaf pending lists them, and sheaf fail-pending ends one."
+	adviceForCommands = "Deploy a program that lists the command, or whose method is fixed: one that waits is tried " +
+		"again. sheaf pending lists those, and sheaf fail-pending ends one. To handle a refusal, add a method Refused."
+)
+
 // Advice says what to do about a kind of problem.
 func Advice(kind api.ProblemKind) string {
 	return map[api.ProblemKind]string{
@@ -43,8 +50,8 @@ func Advice(kind api.ProblemKind) string {
 		api.ProblemDisk:        "Free space on the disk of state.cache_dir, or restart the member with another one. Senders wait meanwhile, and nothing is lost.",
 		api.ProblemSink:        "Fix the sink: its messages wait in the store, and epochs continue. Skip a message that it can never take with sheaf skip-output.",
 		api.ProblemLag:         "Make the sink faster, or let it take many epochs in a call. Its messages wait in the store, up to Config.BacklogBytes.",
-		api.ProblemCall:        "Fix what the entities call, or run a program that lists the command. The calls and commands wait in their entities, and are tried again.",
-		api.ProblemCommand:     "Fix the method of a command that waits. Give one that is refused a method Refused.",
+		api.ProblemCall:        adviceForCalls,
+		api.ProblemCommand:     adviceForCommands,
 		api.ProblemSource:      "Fix the source: it is opened again by itself, and the others continue. Skip an event that it cannot read with sheaf skip-event.",
 		api.ProblemBlocked:     "No epoch is sealed until the call returns. Skip its event with sheaf skip-event, or fix the function and restart the member.",
 		api.ProblemSlow:        "Make the update of the key that is named faster, or split the key. Its sources wait for it, and epochs continue.",
