@@ -142,8 +142,10 @@ func (q decodedQuestion[S, R, Q]) run(t *Turn, field unsafe.Pointer) error {
 	if err != nil {
 		return err
 	}
-	if err := answer(t, reply); err != nil {
-		return err
+	if t.turn.Asked() {
+		if err := answer(t, reply); err != nil {
+			return err
+		}
 	}
 	keep(field, state)
 	return nil

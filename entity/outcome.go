@@ -14,7 +14,7 @@ import (
 // service is never called again for the program's own fault.
 
 // finish gives an entity the outcome of a call, unless it has one already.
-func (v visit[U]) finish(outcome *encoded) error {
+func (v *visit[U]) finish(outcome *encoded) error {
 	i := v.indexOfCall(outcome.name)
 	if i == nothing {
 		v.leave()
@@ -36,7 +36,7 @@ func (v visit[U]) finish(outcome *encoded) error {
 }
 
 // indexOfCall returns the place of a call that has no outcome yet.
-func (v visit[U]) indexOfCall(id string) int {
+func (v *visit[U]) indexOfCall(id string) int {
 	return slices.IndexFunc(v.state.Pending, func(p Pending) bool { return p.Call == id && p.isCall() })
 }
 
@@ -47,7 +47,7 @@ func withOutcome(h pending.Head, outcome *encoded) pending.Head {
 }
 
 // doneOf decodes a call whose head has its outcome. The error is an [ErrUnknownCommand].
-func (v visit[U]) doneOf(call *Pending, h *pending.Head) (job, error) {
+func (v *visit[U]) doneOf(call *Pending, h *pending.Head) (job, error) {
 	x, err := v.list.call(v.key, call.Name)
 	if err != nil {
 		return job{}, err
@@ -66,7 +66,7 @@ func (x *listed) decodeDone(request []byte, h *pending.Head) (_ runnable, err er
 
 // parkOutcome lets the outcome of the call at an index wait. Each is a sender of its own, so none
 // waits for another.
-func (v visit[U]) parkOutcome(i int, outcome *encoded, why error) {
+func (v *visit[U]) parkOutcome(i int, outcome *encoded, why error) {
 	p := v.state.schedule().take(i)
 	p.editHead(func(h *pending.Head) { *h = withOutcome(*h, outcome) })
 	p.From, p.To = "call "+p.Call, v.key
@@ -74,7 +74,7 @@ func (v visit[U]) parkOutcome(i int, outcome *encoded, why error) {
 }
 
 // rejectedOutcome follows a turn of Done that has failed.
-func (v visit[U]) rejectedOutcome(outcome *encoded, cause error) {
+func (v *visit[U]) rejectedOutcome(outcome *encoded, cause error) {
 	if i := v.indexOfCall(outcome.name); i != nothing {
 		v.parkOutcome(i, outcome, cause)
 	} else {
@@ -83,7 +83,7 @@ func (v visit[U]) rejectedOutcome(outcome *encoded, cause error) {
 }
 
 // obey carries out an operator's order for what is pending under the id that the event names.
-func (v visit[U]) obey(order *encoded) {
+func (v *visit[U]) obey(order *encoded) {
 	q := v.state.schedule()
 	i := slices.IndexFunc(*q, func(p Pending) bool {
 		return pending.IDOf(p.Call, uint64(p.Timer), new(p.head())) == order.name
@@ -125,7 +125,7 @@ func (v visit[U]) obey(order *encoded) {
 }
 
 // tellEnd tells the coordinator that a call needs no further try, or that a command waits no longer.
-func (v visit[U]) tellEnd(p *Pending) {
+func (v *visit[U]) tellEnd(p *Pending) {
 	if p.isCall() {
 		v.tell(notice{Call: p.Call, Name: p.Name, Ended: true})
 	} else if p.Fault != "" {

@@ -37,11 +37,14 @@ type visit[U any] struct {
 }
 
 func (es *entities[U]) visit(turn *sheaf.Turn, key string, s *State[U]) visit[U] {
-	host := *hidden.Of(turn)
-	if host == nil {
-		host = noVnode{}
+	return visit[U]{es, turn, hostOf(turn), key, s, len(s.Pending) > 0}
+}
+
+func hostOf(turn *sheaf.Turn) extension.Turn {
+	if host := *hidden.Of(turn); host != nil {
+		return host
 	}
-	return visit[U]{es, turn, host, key, s, len(s.Pending) > 0}
+	return noVnode{}
 }
 
 // noVnode is the host of a turn that a test gives.
@@ -68,7 +71,7 @@ const nothing = -1
 var turns = sync.Pool{New: func() any { return new(Turn) }} //nolint:gochecknoglobals // saves allocations
 
 // run gives the entity a turn. If that succeeds, the pending one at an index has ended.
-func (v visit[U]) run(j job, ends int) error {
+func (v *visit[U]) run(j job, ends int) error {
 	t := turns.Get().(*Turn)
 	t.host, t.turn = v.host, v.turn
 	t.list, t.key = v.list, v.key
@@ -81,7 +84,7 @@ func (v visit[U]) run(j job, ends int) error {
 	return err
 }
 
-func (v visit[U]) runIn(t *Turn, j job) (err error) {
+func (v *visit[U]) runIn(t *Turn, j job) (err error) {
 	field := (*unsafe.Pointer)(unsafe.Add(unsafe.Pointer(&v.state.Of), j.offset))
 	existed := *field != nil
 
@@ -121,7 +124,9 @@ func (v visit[U]) runIn(t *Turn, j job) (err error) {
 		changed = existed
 		*field = nil
 	}
-	changed = v.commit(t, *field != nil) || changed
+	if t.hasStaged() || t.timers != v.state.LastTimer {
+		changed = v.commit(t, *field != nil) || changed
+	}
 	if changed || !v.turn.Existed() {
 		v.conclude(*field != nil)
 	} else {
@@ -131,16 +136,21 @@ func (v visit[U]) runIn(t *Turn, j job) (err error) {
 }
 
 // restore undoes the change of the state. If that fails, the vnode restarts from its sealed slice.
-func (v visit[U]) restore(before []byte) {
+func (v *visit[U]) restore(before []byte) {
 	v.state.Of = *new(U)
 	if err := v.kinds.Decode(before, &v.state.Of); err != nil {
 		panic(fmt.Errorf("decode the state as it was before the turn: %w", err))
 	}
 }
 
+// hasStaged reports whether a turn has asked for more than a change of its state.
+func (t *Turn) hasStaged() bool {
+	return len(t.sends)+len(t.added)+len(t.cancelled) > 0 || t.ending != nothing || t.deleted
+}
+
 // commit carries out what a turn has staged, and reports whether that has changed the library's part
 // of the state. The entity has a state afterwards if it stands.
-func (v visit[U]) commit(t *Turn, stands bool) (changed bool) {
+func (v *visit[U]) commit(t *Turn, stands bool) (changed bool) {
 	s, q := v.state, v.state.schedule()
 	life, had := s.Life, len(s.Pending)
 	for _, i := range t.cancelled {
@@ -173,7 +183,7 @@ func (v visit[U]) commit(t *Turn, stands bool) (changed bool) {
 
 // lifeFor returns the life to which the refusal of a command is to go back, if one is wanted at all.
 // An entity gets the number of its life when it first needs one.
-func (v visit[U]) lifeFor(wanted uint64, t *Turn, stands bool) uint64 {
+func (v *visit[U]) lifeFor(wanted uint64, t *Turn, stands bool) uint64 {
 	switch {
 	case wanted == 0 || v.list.rules == olderRules:
 		return wanted
@@ -189,7 +199,7 @@ func (v visit[U]) lifeFor(wanted uint64, t *Turn, stands bool) uint64 {
 }
 
 // endLife ends what belongs to an entity that was deleted.
-func (v visit[U]) endLife() {
+func (v *visit[U]) endLife() {
 	v.state.Life = 0
 	q := v.state.schedule()
 	*q = slices.DeleteFunc(*q, func(p Pending) bool {
@@ -207,7 +217,7 @@ func (v visit[U]) endLife() {
 }
 
 // conclude ends a turn that has changed something. The entity has a state if it stands.
-func (v visit[U]) conclude(stands bool) {
+func (v *visit[U]) conclude(stands bool) {
 	s := v.state
 	s.Format = 0
 	if len(s.Pending) == 0 {
@@ -227,22 +237,24 @@ func (v visit[U]) conclude(stands bool) {
 }
 
 // stands reports whether the entity has a state.
-func (v visit[U]) stands() bool { return !reflect.ValueOf(&v.state.Of).Elem().IsZero() }
+func (v *visit[U]) stands() bool { return !reflect.ValueOf(&v.state.Of).Elem().IsZero() }
 
-// reset prepares a turn for the next use. It keeps the room of its lists, unless that is large.
+// reset prepares a turn for the next use, in which run sets its other fields. It keeps the room of its
+// lists, unless that is large.
 func (t *Turn) reset() {
 	const most = 1 << 20
-	clear(t.sends)
-	clear(t.added)
-	kept := Turn{sends: t.sends[:0], added: t.added[:0], cancelled: t.cancelled[:0]}
-	if len(t.caused) <= 16 {
-		clear(t.caused)
-		kept.caused = t.caused
+	if t.hasStaged() || len(t.caused) > 0 {
+		clear(t.sends)
+		clear(t.added)
+		t.sends, t.added, t.cancelled = t.sends[:0], t.added[:0], t.cancelled[:0]
+		t.caused = nil
 	}
-	if cap(t.before) <= most {
-		kept.before, kept.after = t.before[:0], t.after[:0]
+	t.before, t.after = t.before[:0], t.after[:0]
+	if cap(t.before) > most {
+		t.before, t.after = nil, nil
 	}
-	*t = kept
+	t.turn, t.schedule = nil, nil // a method that keeps its turn fails at once
+	t.deleted, t.undo = false, false
 }
 
 // panicked is the error of a turn that has failed for a fault of the program, and was undone.

@@ -47,7 +47,7 @@ func (es *entities[U]) rejected(turn *sheaf.Turn, key string, s *State[U], e *Ev
 }
 
 // rejectedInput follows the command of a producer or a source, whose program learns of the rejection.
-func (v visit[U]) rejectedInput(e Event, cause error) (Event, error) {
+func (v *visit[U]) rejectedInput(e Event, cause error) (Event, error) {
 	v.leave()
 	_, bug := errors.AsType[*panicked](cause)
 	c, isEncoded := e.payload.(*encoded)
@@ -61,7 +61,7 @@ func (v visit[U]) rejectedInput(e Event, cause error) (Event, error) {
 	if bug {
 		v.tell(notice{Name: c.name, From: v.senderOf(c), Rejected: reasonOf(cause)})
 	}
-	return v.letter(*c), cause
+	return v.letter(*c, v.key), cause
 }
 
 func encodeSafely(c typed) (_ encoded, err error) {
@@ -70,7 +70,7 @@ func encodeSafely(c typed) (_ encoded, err error) {
 }
 
 // rejectedPending follows the wake-up of the first one that is pending.
-func (v visit[U]) rejectedPending(cause error) (Event, error) {
+func (v *visit[U]) rejectedPending(cause error) (Event, error) {
 	if !v.nextRunsHere() {
 		return Event{}, nil // the key is barred, and that needed no code of the program
 	}
@@ -105,7 +105,7 @@ func isCostly(cause error) bool {
 
 // refused sends the refusal of a command back to its sender. If nobody takes it there, it returns the
 // command as a rejected event.
-func (v visit[U]) refused(c encoded, why error) (Event, error) {
+func (v *visit[U]) refused(c encoded, why error) (Event, error) {
 	if c.Life != 0 && c.Form != pending.Refusal {
 		back := c
 		back.Head = pending.Head{
@@ -117,26 +117,27 @@ func (v visit[U]) refused(c encoded, why error) (Event, error) {
 		sheaf.Send(v.turn, Event{c.from, &back})
 		return Event{}, nil
 	}
+	receiver := v.key
 	if c.Form == pending.Refusal {
 		why = errors.Join(c.Failure, why)
-		v.key, c.from = c.from, v.key // the command went the other way
+		receiver, c.from = c.from, v.key // the command went the other way
 		c.Form = pending.Command
 	}
-	if x := v.list.byName[partName{kindIn(v.key), c.name}]; x != nil && x.of.twoWays && isEntity(c.from) {
+	if x := v.list.byName[partName{kindIn(receiver), c.name}]; x != nil && x.of.twoWays && isEntity(c.from) {
 		c.Form = pending.Apply
 	}
-	v.tell(notice{Name: c.name, From: c.from, Rejected: reasonOf(why)})
-	return v.letter(c), why
+	v.list.notices.Emit(v.turn, notice{Key: receiver, Name: c.name, From: c.from, Rejected: reasonOf(why)})
+	return v.letter(c, receiver), why
 }
 
 // letter returns a rejected command in a form in which it can be given again, also to a later version.
-func (v visit[U]) letter(c encoded) Event {
-	v.list.stamp(&c, v.key, pending.StampOf(v.host.Settings().Version))
-	return c.bare(v.key)
+func (v *visit[U]) letter(c encoded, receiver string) Event {
+	v.list.stamp(&c, receiver, pending.StampOf(v.host.Settings().Version))
+	return c.bare(receiver)
 }
 
 // waiting returns a command that has just arrived as a pending one.
-func (v visit[U]) waiting(c encoded) Pending {
+func (v *visit[U]) waiting(c encoded) Pending {
 	own := pending.StampOf(v.host.Settings().Version)
 	if c.Version >= own && c.Changed <= own {
 		c.Version, c.Changed = pending.NoVersion, pending.NoVersion // it is converted with the state from now on
@@ -152,7 +153,7 @@ func (v visit[U]) waiting(c encoded) Pending {
 }
 
 // hold lets a sound command wait until a time.
-func (v visit[U]) hold(c encoded, at int64) {
+func (v *visit[U]) hold(c encoded, at int64) {
 	p := v.waiting(c)
 	p.At = at
 	v.state.schedule().add(p)
@@ -160,7 +161,7 @@ func (v visit[U]) hold(c encoded, at int64) {
 }
 
 // park lets a command wait that could not run. It is not in the schedule, and is the first of its sender.
-func (v visit[U]) park(p Pending, why error) {
+func (v *visit[U]) park(p Pending, why error) {
 	p.From = cmp.Or(p.From, v.key)
 	p.Fault = reasonOf(why)
 	now := v.turn.Now().UnixMilli()
@@ -179,13 +180,13 @@ func (v visit[U]) park(p Pending, why error) {
 }
 
 // remind tells the coordinator of a command that waits, and puts it back for its next try.
-func (v visit[U]) remind(p Pending) {
+func (v *visit[U]) remind(p Pending) {
 	v.tell(notice{Name: p.Name, From: p.From, Waits: p.Fault})
 	p.postpone(v.turn.Now().UnixMilli())
 	v.state.schedule().add(p)
 }
 
-func (v visit[U]) tell(n notice) {
+func (v *visit[U]) tell(n notice) {
 	n.Key = v.key
 	v.list.notices.Emit(v.turn, n)
 }
