@@ -6,7 +6,7 @@ import (
 )
 
 // steering is what an operator has decided about the calls of entities. It needs format 6.
-type steering = steer.Slot
+type steering = steer.Slot //nolint:unused // steer.Of reaches it
 
 func packSteering(s *steer.Steering) *recordpb.Steering {
 	if s.IsZero() {

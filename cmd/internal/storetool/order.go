@@ -13,9 +13,9 @@ import (
 	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
-const aboutFailPending = `Ends one call, timer or waiting command with an error. The method Done of a call gets the error. A
-command is refused with it: its method Refused gets it, or else it becomes a rejected event. The
-program carries the order out within seconds, or at its next start.`
+const aboutFailPending = `Ends one call, timer or waiting command with an error. The method Done of
+a call gets the error. A command is refused with it: its method Refused gets it, or else it becomes
+a rejected event. The program carries the order out within seconds, or at its next start.`
 
 // longestError bounds the text of an order, which each record repeats while that waits.
 const longestError = 1000
@@ -27,8 +27,9 @@ func failPending(args []string, s cli.Streams) error {
 	return c.run(args, c.give)
 }
 
-const aboutDropPending = `Removes one call, timer or waiting command. No method runs, so its entity never learns of that:
-prefer sheaf fail-pending. The program carries the order out within seconds, or at its next start.`
+const aboutDropPending = `Removes one call, timer or waiting command. No method runs, so its entity
+never learns of that: prefer sheaf fail-pending. The program carries the order out within seconds,
+or at its next start.`
 
 func dropPending(args []string, s cli.Streams) error {
 	c := newOrderCommand("drop-pending", aboutDropPending, s)

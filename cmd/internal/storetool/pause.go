@@ -12,9 +12,10 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/steer"
 )
 
-const aboutPauseCalls = `Lets entities begin no further try of their calls, of one type or of all, until sheaf resume-calls.
-A program that runs obeys within seconds, and its tries in progress go on. The calls wait in their
-entities, and the pause is a problem in the status. Their GiveUpAfter runs on.`
+const aboutPauseCalls = `Lets entities begin no further try of their calls, of one type or of all,
+until sheaf resume-calls. A program that runs obeys within seconds, and its tries in progress go on.
+The calls wait in their entities, and the pause is a problem in the status. Their GiveUpAfter runs
+on.`
 
 func pauseCalls(args []string, s cli.Streams) error {
 	c := newCommand("pause-calls", aboutPauseCalls, s).mayRehearse()
@@ -25,7 +26,8 @@ func pauseCalls(args []string, s cli.Streams) error {
 	})
 }
 
-const aboutResumeCalls = `Ends the pause of one type of calls, or all pauses. If all types are paused, the others stay so.`
+const aboutResumeCalls = `Ends the pause of one type of calls, or all pauses. If all types are
+paused, the others stay so.`
 
 func resumeCalls(args []string, s cli.Streams) error {
 	c := newCommand("resume-calls", aboutResumeCalls, s).mayRehearse()

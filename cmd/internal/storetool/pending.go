@@ -20,9 +20,9 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-const aboutPending = `Counts the calls, timers and waiting commands of entities by type, key and age, as of the newest
-sealed epoch. It also says which calls are paused, and which orders wait for the program. The age of
-a timer counts from when it is due.`
+const aboutPending = `Counts the calls, timers and waiting commands of entities by type, key and
+age, as of the newest sealed epoch. It also says which calls are paused, and which orders wait for
+the program. The age of a timer counts from when it is due.`
 
 // fullestKeys is the number of keys whose counts are shown.
 const fullestKeys = 5

@@ -55,7 +55,7 @@ func Order(n *backend.Record, x *pending.Item, failure string) (steer.Order, err
 		}
 	}
 	if len(s.Orders) >= steer.MaxOrders {
-		return order, fmt.Errorf("%d orders wait already: let the program run, so that it carries them out", len(s.Orders))
+		return order, fmt.Errorf("%d orders wait already: let the program carry them out", len(s.Orders))
 	}
 	s.Orders = append(slices.Clip(s.Orders), order)
 	return order, nil
