@@ -35,6 +35,9 @@ func (es *entities[U]) rejected(turn *sheaf.Turn, key string, s *State[U], e *Ev
 	sent := *c
 	sent.from = v.senderOf(c)
 	switch {
+	case s.schedule().holds(sent.from): // the key is barred, or the command would have waited already
+		v.hold(sent, afterThat)
+		return Event{}, nil
 	case sent.Delayed && errors.Is(cause, sheaf.ErrMultiplied):
 		v.hold(sent, atOnce)
 		return Event{}, nil
