@@ -22,8 +22,7 @@ func (s *scheduler) tend() {
 	defer s.mu.Unlock()
 	s.requests.forget()
 	if s.ctx.Err() != nil {
-		s.site.note(api.ProblemCall, s.pauseProblem(), nil)
-		s.report(nil)
+		s.endProblems()
 		return
 	}
 	now := s.now()
@@ -60,6 +59,17 @@ func (s *scheduler) tend() {
 	default:
 		s.report(nil)
 	}
+}
+
+// endProblems ends the problems of a scheduler whose term is over, but only once: later they may be
+// those of the next term. It needs the lock.
+func (s *scheduler) endProblems() {
+	if s.paused != "" {
+		s.site.note(api.ProblemCall, s.pauseProblem(), nil)
+		s.paused = ""
+		s.held = true
+	}
+	s.report(nil)
 }
 
 // show lets the problem name a call that is failing. It needs the lock, as do those below.

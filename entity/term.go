@@ -110,6 +110,9 @@ func (t *term) hold() {
 func (t *term) end() {
 	t.hold()
 	t.cancel()
+	for _, s := range t.sorted() {
+		s.tend() // its problems end now, since those of the next term have the same names
+	}
 }
 
 // take takes the notices of one epoch.
