@@ -241,6 +241,8 @@ func (s *scheduler) finish(x *try, result encoded, err error) {
 	case err == errNotPending: //nolint:errorlint // the try returns it itself
 		s.queue.Finish(c)
 		s.remove(c)
+	case err == errRetracted: //nolint:errorlint // as above
+		s.queue.Retract(c)
 	case err == nil || final && s.ctx.Err() == nil: // otherwise the end of its context may be what has failed it
 		result.Head = pending.Head{Form: pending.Result}
 		if err != nil {

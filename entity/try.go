@@ -49,6 +49,7 @@ func (s *scheduler) begin(c *calls.Call, n *notice, now time.Duration) {
 var (
 	errExited     = errors.New("its function has ended its goroutine")
 	errNotPending = errors.New("its entity no longer has it")
+	errRetracted  = errors.New("no try may begin now")
 )
 
 func (s *site) track(x *try, runs bool) {
@@ -71,14 +72,44 @@ func (s *scheduler) run(ctx context.Context, x *try, r *request) (_ encoded, err
 	if s.outside == nil {
 		return encoded{}, unknown(s.name.String())
 	}
-	if ctx.Err() != nil {
-		return encoded{}, ctx.Err()
+	err = s.admit(ctx, x)
+	if err != nil {
+		return encoded{}, err
 	}
 	ctx, cancel := context.WithTimeout(context.WithValue(ctx, tryKey{}, x.number), s.limits.Timeout)
 	defer cancel()
 	x.reached = true
 	defer safely.Recover("its function", &err)
 	return s.outside.try(ctx, r.id, r.body)
+}
+
+// admit returns nil when the function of a try may be called. The read of its request may have taken
+// long, so the rate and the pause are checked again.
+func (s *scheduler) admit(ctx context.Context, x *try) error {
+	if s.limits.Rate > 0 {
+		s.awaitRate(ctx, x)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.paused != "" || s.held {
+		return errRetracted
+	}
+	return ctx.Err()
+}
+
+func (s *scheduler) awaitRate(ctx context.Context, x *try) {
+	s.mu.Lock()
+	now := s.now()
+	wait := s.queue.Admit(now)
+	x.began = now + wait // the function is not to blame for this time
+	s.mu.Unlock()
+	if wait == 0 {
+		return
+	}
+	select {
+	case <-time.After(wait):
+	case <-ctx.Done():
+	}
 }
 
 // read returns the request of a call from its entity.

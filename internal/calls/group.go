@@ -165,8 +165,13 @@ func (g *group) mayRun(limits Limits, free int) bool {
 
 // release notes the end of a try, which had an outcome or not.
 func (all *groups) release(g *group, answered bool) {
-	g.running--
 	g.answered, g.failing = answered, !answered
+	all.free(g)
+}
+
+// free gives up the slot of a try.
+func (all *groups) free(g *group) {
+	g.running--
 	all.lineUp(g)
 	all.forget(g)
 }

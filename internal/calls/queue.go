@@ -64,6 +64,7 @@ type Queue struct {
 	ages   byAge // the calls that wait
 	pauses [2]byPause
 	rateAt time.Duration // time of the next try that the rate allows
+	goAt   time.Duration // the same for the next function; see [Queue.Admit]
 	credit int           // pauses that may be cut short, since retries succeed
 
 	running, failing int
@@ -112,14 +113,45 @@ func (q *Queue) Next(now time.Duration) *Call {
 		return nil
 	}
 	if q.limits.Rate > 0 {
-		const slack = 10 * time.Millisecond // makes up for a timer that rings late
-		q.rateAt = max(q.rateAt, now-slack) + time.Duration(min(float64(time.Second)/q.limits.Rate, 1<<60))
+		q.rateAt = max(q.rateAt, now-rateSlack) + q.interval()
 	}
 	heap.Remove(&q.ages, int(c.ageAt))
 	c.state = running
 	c.Tries++
 	q.running++
 	return c
+}
+
+// rateSlack makes up for a timer that rings late.
+const rateSlack = 10 * time.Millisecond
+
+// interval returns the time between two tries under a rate.
+func (q *Queue) interval() time.Duration {
+	return time.Duration(min(float64(time.Second)/q.limits.Rate, 1<<60))
+}
+
+// Admit returns how long a try must wait that is about to call its function. Tries begin at the rate,
+// but those that have waited for their requests may get them at once. No further one begins meanwhile.
+func (q *Queue) Admit(now time.Duration) time.Duration {
+	if q.limits.Rate == 0 {
+		return 0
+	}
+	at := max(q.goAt, now-rateSlack)
+	q.goAt = at + q.interval()
+	q.rateAt = max(q.rateAt, at)
+	return max(at-now, 0)
+}
+
+// Retract takes back a try that has not called its function. Its call is ready again.
+func (q *Queue) Retract(c *Call) {
+	q.running--
+	q.groups.free(c.group)
+	if c.state != running {
+		return
+	}
+	c.Tries--
+	heap.Push(&q.ages, c)
+	q.makeReady(c)
 }
 
 // endPauses makes the calls ready whose pauses are over. Each retry that succeeds also cuts two pauses
