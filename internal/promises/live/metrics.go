@@ -2,11 +2,15 @@ package live
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/promises/surface"
 	"github.com/sheaf-go/sheaf/monitor"
 )
@@ -14,30 +18,73 @@ import (
 // Metrics lists each metric with its type and its labels, and each value of a label, since alerts select by these values.
 func Metrics(ctx context.Context) (surface.Facts, error) {
 	facts := surface.Facts{}
+	if err := addMetricsOfCalls(ctx, facts); err != nil {
+		return nil, err
+	}
 	return facts, withInstance(ctx, func(in *instance) error {
-		collector, registry := monitor.NewCollector(in), prometheus.NewRegistry()
-		if err := registry.Register(collector); err != nil {
+		collector := monitor.NewCollector(in)
+		if err := addMetrics(facts, collector, ""); err != nil {
 			return err
 		}
-		families, err := registry.Gather()
-		if err != nil {
-			return err
-		}
-		if want := countDescribed(collector); len(families) != want {
-			return fmt.Errorf("the instance shows %d of %d metrics: give its app what the others need", len(families), want)
-		}
-		for _, family := range families {
-			for _, metric := range family.GetMetric() {
-				var labels []string
-				for _, label := range metric.GetLabel() {
-					labels = append(labels, label.GetName())
-					facts[fmt.Sprintf("series %s{%s=%q}", family.GetName(), label.GetName(), label.GetValue())] = ""
-				}
-				facts["metric "+family.GetName()] = fmt.Sprintf("%s {%s}", strings.ToLower(family.GetType().String()), strings.Join(labels, ","))
+		shown := 0
+		for subject := range facts {
+			if strings.HasPrefix(subject, "metric ") {
+				shown++
 			}
+		}
+		if want := countDescribed(collector); shown != want {
+			return fmt.Errorf("the instances show %d of %d metrics: give their apps what the others need", shown, want)
 		}
 		return nil
 	})
+}
+
+// addMetrics adds the facts of the metrics whose names have a prefix.
+func addMetrics(facts surface.Facts, collector prometheus.Collector, prefix string) error {
+	registry := prometheus.NewRegistry()
+	if err := registry.Register(collector); err != nil {
+		return err
+	}
+	families, err := registry.Gather()
+	for _, family := range families {
+		name, kind := family.GetName(), strings.ToLower(family.GetType().String())
+		if !strings.HasPrefix(name, prefix) {
+			continue
+		}
+		for _, metric := range family.GetMetric() {
+			var labels []string
+			for _, label := range metric.GetLabel() {
+				labels = append(labels, label.GetName())
+				facts[fmt.Sprintf("series %s{%s=%q}", name, label.GetName(), label.GetValue())] = ""
+			}
+			facts["metric "+name] = fmt.Sprintf("%s {%s}", kind, strings.Join(labels, ","))
+		}
+	}
+	return err
+}
+
+// payOut is a request of a wallet.
+type payOut struct{}
+
+// Done implements [entity.Request].
+func (payOut) Done(*entity.Turn, *Wallet, bool, error) {}
+
+// addMetricsOfCalls adds the metrics that only an app of entities with calls has.
+func addMetricsOfCalls(ctx context.Context, facts surface.Facts) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancel()
+	pay := func(context.Context, string, payOut) (bool, error) { return true, nil }
+	in, err := sheaf.Open(ctx, sheaf.Config{}, entity.NewApp[kinds]("wallets", entity.Calls(pay, entity.CallLimits{})))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, in.Close(ctx)) }()
+
+	// Its term begins a moment after Open.
+	for len(in.Status().Calls) == 0 && ctx.Err() == nil {
+		<-time.After(time.Millisecond)
+	}
+	return addMetrics(facts, monitor.NewCollector(in), "sheaf_call")
 }
 
 // countDescribed returns the number of metrics that a collector may show.
