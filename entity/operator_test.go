@@ -276,6 +276,14 @@ func TestOrderEndsAnOutcomeWhoseDonePanics(t *testing.T) {
 	})
 }
 
+// slowCreates is a store in which it takes a moment to create an object.
+type slowCreates struct{ backend.Objects }
+
+func (s slowCreates) Create(ctx context.Context, key string, data []byte) error {
+	<-time.After(50 * time.Millisecond)
+	return s.Objects.Create(ctx, key, data)
+}
+
 func TestOrderToAStoppedProgramPreventsAnyFurtherTry(t *testing.T) {
 	failingAndDropping(t, func(t *testing.T, o operator, c constructor, failure string) {
 		o.open((&hosts{behave: down}).app(c, entity.CallLimits{}))
@@ -287,7 +295,9 @@ func TestOrderToAStoppedProgramPreventsAnyFurtherTry(t *testing.T) {
 		must(t, err)
 		want(t, "it is carried out", done, false)
 
+		// The order needs a write, and so is slower than a try.
 		s := &hosts{}
+		o.objects = slowCreates{o.objects}
 		o.open(s.app(c, entity.CallLimits{}))
 		pass(time.Minute)
 		want(t, "the tries", fmt.Sprint(len(s.all()), " ", s.all()[0].memo), "1 kept")
