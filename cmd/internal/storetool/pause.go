@@ -13,7 +13,7 @@ import (
 )
 
 const aboutPauseCalls = `Lets entities begin no further try of their calls, of one type or of all,
-until sheaf resume-calls. A program that runs obeys within seconds, and its tries in progress go on.
+until sheaf resume-calls. A program that runs obeys within seconds, and finishes its tries in progress.
 The calls wait in their entities, and the pause is a problem in the status. Their GiveUpAfter runs
 on.`
 
