@@ -92,7 +92,7 @@ linters:
       # Tests keep the deprecated names working.
       - path: (_test\.go|internal/promises/)
         linters: [staticcheck]
-        text: "SA1019: (entity\\.App|entity\\.Migrate|sheaf\\.Migrate) "
+        text: "SA1019: .*(entity\\.App|entity\\.Migrate|sheaf\\.Migrate)\\b"
       # Tests have flags, long tables and wide messages.
       - path: _test\.go
         linters: [funlen, gochecknoglobals, lll, noctx, unparam]

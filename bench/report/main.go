@@ -56,12 +56,15 @@ func run(ctx context.Context, quick bool, only []string, repeat int, out string)
 	docs, err1 := comments("bench/*_test.go")
 	peers, err2 := comments("bench/peers/*_test.go")
 	jvm, err3 := comments("bench/peers/jvm/*_test.go")
-	if err := errors.Join(err1, err2, err3); err != nil {
+	durable, err4 := comments("bench/peers/durable/*_test.go")
+	if err := errors.Join(err1, err2, err3, err4); err != nil {
 		return err
 	}
 	chosen, save := suites(quick, slices.Sorted(maps.Keys(docs)), slices.Sorted(maps.Keys(peers))), write
 	maps.Copy(docs, peers)
 	maps.Copy(docs, jvm)
+	maps.Copy(docs, durable)
+	chosen = append(chosen, durableSuite(quick, len(only) > 0, slices.Sorted(maps.Keys(durable)))...)
 	file := filepath.Join(out, resultsName)
 	if _, err := exec.LookPath("mvn"); len(only) > 0 || err == nil && !quick {
 		chosen = slices.Insert(chosen, 0, jvmSuite(quick, slices.Sorted(maps.Keys(jvm))))

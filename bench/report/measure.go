@@ -31,7 +31,7 @@ func suites(quick bool, own, peers []string) []suite {
 		compared.args, compared.rounds, longer.args = short, 1, short
 	}
 	operated := suite{"bench", []string{"Lifecycle", "Watched"}, full, 1}
-	lean := suite{"bench", []string{"Memory", "Lean", "Nexmark"}, full, 1}
+	lean := suite{"bench", []string{"Memory", "Lean", "Nexmark", "TimerBurst", "CallBacklog"}, full, 1}
 	costs := suite{"bench", []string{"Cost"}, full, 1}
 	named := slices.Concat(longer.benchmarks, operated.benchmarks, lean.benchmarks, costs.benchmarks)
 	others := suite{"bench", slices.DeleteFunc(slices.Clone(own), func(name string) bool { return slices.Contains(named, name) }), once, 1}
@@ -44,6 +44,23 @@ func jvmSuite(quick bool, benchmarks []string) suite {
 		return suite{"bench/peers/jvm", benchmarks, []string{"-test.benchtime=1x", "-test.short"}, 1}
 	}
 	return suite{"bench/peers/jvm", benchmarks, []string{"-test.benchtime=5x"}, 1}
+}
+
+// durableSuite returns the comparison with Restate and DBOS, unless the run is short or their servers
+// cannot be had. If benchmarks are chosen by name, that one says itself what it lacks.
+func durableSuite(quick, byName bool, benchmarks []string) []suite {
+	_, noNPM := exec.LookPath("npm")
+	_, noPostgres := exec.LookPath("psql")
+	switch {
+	case byName:
+	case quick:
+		return nil
+	case noNPM != nil || noPostgres != nil:
+		fmt.Fprintln(os.Stderr, "report: Restate and DBOS are left out: install npm and PostgreSQL 15 to measure them")
+		return nil
+	}
+	args := []string{"-test.benchtime=1x", fmt.Sprint("-test.short=", quick)}
+	return []suite{{"bench/peers/durable", benchmarks, args, 1}}
 }
 
 // narrow leaves only the benchmarks with some names in the suites.

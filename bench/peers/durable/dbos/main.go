@@ -1,0 +1,89 @@
+// Command dbos serves the jobs with DBOS Transact, and has the entities as rows. A counter is one
+// statement without a workflow, and an order shares a transaction with its stock, as most would write them.
+package main
+
+import (
+	"context"
+	"log"
+	"log/slog"
+	"net/http"
+	"os"
+
+	"github.com/dbos-inc/dbos-transact-golang/dbos"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/sheaf-go/sheaf/bench/peers/durable/job"
+)
+
+const (
+	schema = `CREATE TABLE numbers (id text PRIMARY KEY, n bigint);
+		CREATE TABLE orders (id text PRIMARY KEY, serial bigint, receipt bigint)`
+	add     = `INSERT INTO numbers VALUES ($1, $2) ON CONFLICT (id) DO UPDATE SET n = numbers.n + $2 RETURNING n`
+	reserve = `WITH stock AS (` + add + `) INSERT INTO orders SELECT $3, n, 0 FROM stock RETURNING serial`
+	pay     = `UPDATE orders SET receipt = $2 WHERE id = $1 RETURNING receipt`
+)
+
+type order struct{ ID, Item string }
+
+type shop struct {
+	rows   *dbos.DataSource
+	client job.Client
+}
+
+func (s *shop) query(ctx dbos.Context, sql string, arguments ...any) (int64, error) {
+	return dbos.RunAsTransaction(ctx, s.rows, func(ctx context.Context, tx dbos.Tx) (n int64, err error) {
+		err = tx.QueryRow(ctx, sql, arguments...).Scan(&n)
+		return n, err
+	})
+}
+
+func (s *shop) place(ctx dbos.Context, o order) (paid job.Paid, err error) {
+	if paid.Serial, err = s.query(ctx, reserve, "stock/"+o.Item, 1, o.ID); err != nil {
+		return paid, err
+	}
+	charge := func(ctx context.Context) (int64, error) { return s.client.Charge(ctx, o.ID) }
+	if paid.Receipt, err = dbos.RunAsStep(ctx, charge); err != nil {
+		return paid, err
+	}
+	_, err = s.query(ctx, pay, o.ID, paid.Receipt)
+	return paid, err
+}
+
+func main() { log.Fatal(run(context.Background())) }
+
+func run(background context.Context) error {
+	pool, err := pgxpool.New(background, os.Getenv("STATE")+"?pool_max_conns=20")
+	if err != nil {
+		return err
+	}
+	if _, err := pool.Exec(background, schema); err != nil {
+		return err
+	}
+	quiet := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	ctx, err := dbos.NewContext(background, dbos.Config{AppName: "jobs", SystemDBPool: pool, Logger: quiet})
+	if err != nil {
+		return err
+	}
+	s := &shop{client: job.NewClient()}
+	if s.rows, err = dbos.NewDataSource(ctx, pool); err != nil {
+		return err
+	}
+	dbos.RegisterWorkflow(ctx, s.place)
+	if err := dbos.Launch(ctx); err != nil {
+		return err
+	}
+
+	mux := http.NewServeMux()
+	job.Handle(mux, "/Counter/{id}/add", func(request context.Context, id string, a job.Add) (n int64, err error) {
+		err = pool.QueryRow(request, add, "counter/"+id, a.N).Scan(&n)
+		return n, err
+	})
+	job.Handle(mux, "/Order/{id}/place", func(_ context.Context, id string, p job.Place) (job.Paid, error) {
+		handle, err := dbos.RunWorkflow(ctx, s.place, order{id, p.Item})
+		if err != nil {
+			return job.Paid{}, err
+		}
+		return handle.GetResult()
+	})
+	return job.Serve(mux)
+}

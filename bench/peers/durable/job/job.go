@@ -1,0 +1,95 @@
+// Package job has what the programs of all systems share. Each serves two routes, with POST and JSON:
+//
+//	/Counter/{id}/add  Add    the new count, once that is durable
+//	/Order/{id}/place  Place  Paid, once the order has reserved its item, has called the service,
+//	                          and has that result durably
+//
+// The environment gives a program its address in LISTEN, that of the outside service in SERVICE, and
+// its store or database in STATE.
+package job
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"time"
+)
+
+// The bodies of the routes.
+type (
+	// Add is added to a counter.
+	Add struct{ N int64 }
+	// Place orders one of an item.
+	Place struct{ Item string }
+	// Paid ends an order. Serial counts the reservations of its item, and the service gives Receipt.
+	Paid struct{ Serial, Receipt int64 }
+)
+
+// Client keeps a connection for each of many callers.
+type Client struct{ http *http.Client }
+
+// NewClient returns a client without connections.
+func NewClient() Client {
+	return Client{&http.Client{Transport: &http.Transport{MaxIdleConns: 4096, MaxIdleConnsPerHost: 4096}}}
+}
+
+// Close closes the idle connections.
+func (c Client) Close() { c.http.CloseIdleConnections() }
+
+// Post sends a value, and returns that of the response.
+func Post[Out, In any](ctx context.Context, c Client, url string, in In) (out Out, err error) {
+	body, err := json.Marshal(in)
+	if err != nil {
+		return out, err
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
+	if err != nil {
+		return out, err
+	}
+	r.Header.Set("Content-Type", "application/json")
+	response, err := c.http.Do(r)
+	if err != nil {
+		return out, err
+	}
+	defer response.Body.Close()
+	if body, err = io.ReadAll(response.Body); err != nil {
+		return out, err
+	}
+	if response.StatusCode >= http.StatusMultipleChoices {
+		return out, fmt.Errorf("%s: %s: %.300s", url, response.Status, body)
+	}
+	err = json.Unmarshal(body, &out)
+	return out, err
+}
+
+// Charge calls the outside service for an order, and returns its receipt.
+func (c Client) Charge(ctx context.Context, order string) (int64, error) {
+	return Post[int64](ctx, c, os.Getenv("SERVICE"), order)
+}
+
+// Handle adds a route, whose pattern may have the wildcard {id}.
+func Handle[In, Out any](mux *http.ServeMux, pattern string, f func(context.Context, string, In) (Out, error)) {
+	mux.HandleFunc("POST "+pattern, func(w http.ResponseWriter, r *http.Request) {
+		var in In
+		if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		out, err := f(r.Context(), r.PathValue("id"), in)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(out) // the caller may have left
+	})
+}
+
+// Serve serves the routes until the process is killed.
+func Serve(mux *http.ServeMux) error {
+	server := &http.Server{Addr: os.Getenv("LISTEN"), Handler: mux, ReadHeaderTimeout: time.Minute}
+	return server.ListenAndServe()
+}

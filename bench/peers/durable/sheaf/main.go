@@ -1,0 +1,100 @@
+// Command sheaf serves the jobs as entities. With the argument "journal" it has one.
+package main
+
+import (
+	"context"
+	"errors"
+	"log"
+	"net/http"
+	"os"
+	"slices"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/bench/peers/durable/job"
+	"github.com/sheaf-go/sheaf/connect/web"
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/view"
+)
+
+type (
+	kinds struct {
+		Counter *Counter
+		Order   *Order
+		Stock   *Stock
+	}
+	// Counter adds up.
+	Counter struct{ N int64 }
+	// Order is paid once it has its receipt.
+	Order job.Paid
+	// Stock counts the reservations of an item.
+	Stock struct{ Taken int64 }
+
+	add      job.Add
+	place    job.Place
+	reserve  struct{ Order string }
+	reserved struct{ Serial int64 }
+	charge   struct{ Order string }
+)
+
+func (c add) Answer(_ *entity.Turn, s *Counter) (int64, error) {
+	s.N += c.N
+	return s.N, nil
+}
+
+func (c place) Apply(t *entity.Turn, o *Order) error {
+	o.Serial = -1 // it is placed
+	entity.Send(t, c.Item, reserve{t.ID()})
+	return nil
+}
+
+func (c reserve) Apply(t *entity.Turn, s *Stock) error {
+	s.Taken++
+	entity.Send(t, c.Order, reserved{s.Taken})
+	return nil
+}
+
+func (c reserved) Apply(t *entity.Turn, o *Order) error {
+	o.Serial = c.Serial
+	entity.Call(t, charge{t.ID()})
+	return nil
+}
+
+func (charge) Done(_ *entity.Turn, o *Order, receipt int64, _ error) { o.Receipt = receipt }
+
+func main() { log.Fatal(run(context.Background())) }
+
+func run(ctx context.Context) error {
+	state, client := backend.Local(os.Getenv("STATE")), job.NewClient()
+	state.Journal = slices.Contains(os.Args[1:], "journal")
+	pay := func(ctx context.Context, _ string, c charge) (int64, error) { return client.Charge(ctx, c.Order) }
+	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, entity.NewApp[kinds]("jobs",
+		entity.Answers[add](), entity.Applies[place](), entity.Applies[reserve](), entity.Applies[reserved](),
+		entity.Calls(pay, entity.CallLimits{})))
+	if err != nil {
+		return err
+	}
+	orders, err := view.Of(ctx, in, func(_ string, s entity.State[kinds]) bool { return s.Of.Order != nil })
+	if err != nil {
+		return err
+	}
+	desk, err := in.Producer(ctx, "orders")
+	if err != nil {
+		return err
+	}
+
+	mux := http.NewServeMux()
+	mux.Handle("POST /Counter/{id}/add", web.Ask[add](in, web.Config[entity.Event]{}))
+	job.Handle(mux, "/Order/{id}/place", func(ctx context.Context, id string, p place) (*Order, error) {
+		if _, err := sheaf.Ask[sheaf.Ignored](ctx, desk, entity.Telling(id, p)); err != nil {
+			return nil, err
+		}
+		for o := range entity.Watch[Order](ctx, orders, id) {
+			if o != nil && o.Receipt != 0 {
+				return o, nil
+			}
+		}
+		return nil, errors.New("the watch has ended")
+	})
+	return job.Serve(mux)
+}
