@@ -11,7 +11,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -29,11 +31,24 @@ func Main(m *testing.M, program func(c sheaf.Config, args []string) error) {
 	if err == nil {
 		err = program(sheaf.Config{State: state}, os.Args[3:])
 	}
-	log.Fatal("the program has ended: ", err)
+	if err != nil {
+		log.Fatal("the program has ended: ", err)
+	}
+	log.Print("the program has ended")
 }
 
-// start runs the program of [Main] in a process.
-func start(t *testing.T, config backend.Config, args []string) (kill func()) {
+// process runs the program of [Main].
+type process struct {
+	*os.Process
+	wait func() error
+}
+
+func (p process) kill() {
+	_ = p.Kill() // it may have ended
+	_ = p.wait()
+}
+
+func start(t *testing.T, config backend.Config, args []string) process {
 	file := filepath.Join(t.TempDir(), "config.toml")
 	cmd := exec.CommandContext(t.Context(), os.Args[0], append([]string{"member", file}, args...)...)
 	cmd.Stderr = os.Stderr
@@ -41,9 +56,9 @@ func start(t *testing.T, config backend.Config, args []string) (kill func()) {
 	if err := errors.Join(err, os.WriteFile(file, text, 0o600), cmd.Start()); err != nil {
 		t.Fatal(err)
 	}
-	kill = sync.OnceFunc(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
-	t.Cleanup(kill)
-	return kill
+	p := process{cmd.Process, sync.OnceValue(cmd.Wait)}
+	t.Cleanup(p.kill)
+	return p
 }
 
 // Address returns that of a port on this machine.
@@ -75,17 +90,26 @@ func members(t *testing.T) (all []backend.Config) {
 type Elastic struct {
 	configs []backend.Config
 	args    []string
-	kill    []func()
+	running []process
 }
 
 // StartElastic starts the processes, with arguments for the program of [Main].
 func StartElastic(t *testing.T, args ...string) *Elastic {
 	e := &Elastic{configs: members(t), args: args}
-	for _, config := range e.configs {
-		e.kill = append(e.kill, start(t, config, args))
-	}
+	e.Start(t)
 	return e
 }
+
+// Start starts all members, of which none may run.
+func (e *Elastic) Start(t *testing.T) {
+	e.running = nil
+	for _, config := range e.configs {
+		e.running = append(e.running, start(t, config, e.args))
+	}
+}
+
+// Config returns that of a member, for backups and views of its store.
+func (e *Elastic) Config() backend.Config { return e.configs[0] }
 
 // URL returns that of the store.
 func (e *Elastic) URL() string { return e.configs[0].URL }
@@ -96,8 +120,35 @@ func (e *Elastic) Kill(t *testing.T, rec *backend.Record) {
 	if rand.IntN(2) == 0 {
 		i = (i + 1 + rand.IntN(2)) % len(e.configs)
 	}
-	e.kill[i]()
-	e.kill[i] = start(t, e.configs[i], e.args)
+	e.running[i].kill()
+	e.running[i] = start(t, e.configs[i], e.args)
+}
+
+// Restart sends SIGTERM to member 0, 1 or 2, which must end without an error, and starts it again.
+func (e *Elastic) Restart(t *testing.T, i int) {
+	err := e.running[i].Signal(syscall.SIGTERM)
+	if err == nil {
+		err = e.running[i].wait()
+	}
+	if err != nil {
+		t.Fatalf("stopping member %d: %v", i, err)
+	}
+	e.running[i] = start(t, e.configs[i], e.args)
+}
+
+// Lose kills all members, and empties their store.
+func (e *Elastic) Lose(t *testing.T) {
+	for _, p := range e.running {
+		p.kill()
+	}
+	dir := strings.TrimPrefix(e.URL(), "file://")
+	err := os.RemoveAll(dir)
+	if err == nil {
+		err = os.Mkdir(dir, 0o700)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // Store is the store of a cluster, as a test reads it.

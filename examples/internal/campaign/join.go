@@ -51,7 +51,7 @@ func Run(t *testing.T, duration time.Duration, world func(t *testing.T, port int
 func (w World) run(t *testing.T, duration time.Duration, configs ...backend.Config) {
 	var kill []func()
 	for _, config := range configs {
-		kill = append(kill, start(t, config, w.Args))
+		kill = append(kill, start(t, config, w.Args).kill)
 	}
 	var producing sync.WaitGroup
 	defer producing.Wait()
@@ -70,7 +70,7 @@ func (w World) run(t *testing.T, duration time.Duration, configs ...backend.Conf
 		<-tick
 		i := rand.IntN(len(configs))
 		kill[i]()
-		kill[i] = start(t, configs[i], w.Args)
+		kill[i] = start(t, configs[i], w.Args).kill
 	}
 	early := len(w.Read("sales"))
 	producing.Wait()
