@@ -97,7 +97,8 @@ type tryKey struct{}
 // grow from one second to 32.
 //
 // A crash may also repeat a try that has succeeded. So pass the call's id to the other side, as the
-// header Idempotency-Key or the like: it is the same for all tries of a call, and differs between calls.
+// header Idempotency-Key or the like: it is the same for all tries of a call, and differs between calls
+// unless their requests name one id.
 func Calls[Q Request[S, R], S, R any](try func(ctx context.Context, callID string, request Q) (R, error), limits CallLimits) Part {
 	requests, results := typeOf[Q](), typeOf[R]()
 	o := &outside{limits: limits, result: &results.valueType}

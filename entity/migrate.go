@@ -43,8 +43,10 @@ func Migrate[Old, U any](convert func(Old) U) func(from int, state []byte) (Stat
 			return s, nil
 		}
 		if f := reflect.ValueOf(s.Of).FieldByName(kind); f.IsValid() && f.IsZero() {
-			return s, fmt.Errorf("the function of entity.Migrate has left out an entity of the kind %s: "+
-				"copy that field, or use entity.MigrateFrom, which leaves other kinds alone", kind)
+			return s, &backend.TypeError{
+				Value: "state", Changes: []string{"the function of entity.Migrate has left out an entity of the kind " + kind},
+				Remedy: "copy that field, or use entity.MigrateFrom, which leaves other kinds alone",
+			}
 		}
 		return s, nil
 	}, convert)
@@ -142,7 +144,7 @@ func (m *migration[U]) check(own string) error {
 const stamped = 6
 
 func (m *migration[U]) addStep(to string) string {
-	return fmt.Sprintf("the store has version %d of the app: list entity.MigrateFrom[%s] for this change",
+	return fmt.Sprintf("the store has version %d of the app: list entity.MigrateFrom[%s] with the types of this change",
 		m.Stored.Version, to)
 }
 

@@ -16,6 +16,8 @@ type group struct {
 	next        *group // in its line
 	calls       int32  // in any state
 	running     int32
+	need        int32 // free slots for which it is held; 0 if it is not
+	heldAt      int32 // its index among those that are held
 	inLine      bool
 	answered    bool // its last try had an outcome
 	failing     bool // its last try has failed, or takes too long
@@ -24,11 +26,12 @@ type group struct {
 // line is a queue of groups that wait for their turn.
 type line struct{ first, last *group }
 
-// groups holds the groups of a queue. One that has a ready call is in a line, or has a try in progress
-// whose end puts it there.
+// groups holds the groups of a queue. One that has a ready call is in a line, is held until more
+// slots are free, or is at its own bound until one of its tries ends.
 type groups struct {
 	byName map[string]*group
 	lines  [2]line
+	held   ranked[group]
 	turn   int // the line that is served next
 }
 
@@ -38,7 +41,7 @@ const (
 	failing
 )
 
-func newGroups() groups { return groups{byName: map[string]*group{}} }
+func newGroups() groups { return groups{byName: map[string]*group{}, held: groupsByNeed()} }
 
 // shrink frees the room of many groups that are gone.
 func (all *groups) shrink() {
@@ -99,6 +102,10 @@ func (all *groups) unlink(c *Call) {
 }
 
 func (all *groups) lineUp(g *group) {
+	if g.need > 0 {
+		all.held.remove(g)
+		g.need = 0
+	}
 	if g.inLine || g.first == nil {
 		return
 	}
@@ -137,12 +144,20 @@ func (all *groups) nextInLine(limits Limits, free int) *group {
 
 // pop removes the ready call whose turn it is, and counts its try; nil if there is none.
 func (all *groups) pop(limits Limits, free int) *Call {
+	for g := all.held.first(); g != nil && int(g.need) <= free; g = all.held.first() {
+		all.lineUp(g)
+	}
 	for free > 0 {
 		g := all.nextInLine(limits, free)
-		if g == nil {
-			break
-		}
-		if c := g.first; c != nil && g.mayRun(limits, free) {
+		switch {
+		case g == nil:
+			return nil
+		case g.first == nil || limits.PerGroup > 0 && int(g.running) >= limits.PerGroup:
+		case int(g.needs()) > free:
+			g.need = g.needs()
+			all.held.add(g)
+		default:
+			c := g.first
 			all.unlink(c)
 			g.running++
 			all.lineUp(g)
@@ -152,15 +167,12 @@ func (all *groups) pop(limits Limits, free int) *Call {
 	return nil
 }
 
-// mayRun reports whether the group may begin another try. It may if it has none.
-func (g *group) mayRun(limits Limits, free int) bool {
-	if limits.PerGroup > 0 && int(g.running) >= limits.PerGroup {
-		return false
-	}
+// needs returns the number of slots that must be free for the group to begin another try.
+func (g *group) needs() int32 {
 	if g.answered && !g.failing {
-		return int(g.running)/share < free
+		return g.running/share + 1
 	}
-	return int(g.running) < free
+	return g.running + 1
 }
 
 // release notes the end of a try, which had an outcome or not.

@@ -2,55 +2,69 @@ package calls
 
 import "container/heap"
 
-// byAge is a heap of calls, the oldest first.
-type byAge []*Call
-
-func (h byAge) Len() int           { return len(h) }
-func (h byAge) Less(i, j int) bool { return h[i].since < h[j].since }
-
-func (h byAge) Swap(i, j int) {
-	h[i], h[j] = h[j], h[i]
-	h[i].ageAt, h[j].ageAt = int32(i), int32(j)
+// ranked is a heap whose elements know their places, so that any of them can be removed.
+type ranked[T any] struct {
+	all   []*T
+	rank  func(*T) int64  // the lowest is first
+	place func(*T) *int32 // its index, while it is in the heap
 }
 
-func (h *byAge) Push(x any) {
-	c := x.(*Call)
-	c.ageAt = int32(len(*h))
-	*h = append(*h, c)
+func (h *ranked[T]) add(x *T)    { heap.Push(h, x) }
+func (h *ranked[T]) remove(x *T) { heap.Remove(h, int(*h.place(x))) }
+
+// first returns the element with the lowest rank; nil if there is none.
+func (h *ranked[T]) first() *T {
+	if len(h.all) == 0 {
+		return nil
+	}
+	return h.all[0]
 }
 
-func (h *byAge) Pop() any { return popLast((*[]*Call)(h)) }
+// The methods below implement [heap.Interface].
 
-// byPause is a heap of calls, by the end of their pauses.
-type byPause []*Call
+func (h *ranked[T]) Len() int           { return len(h.all) }
+func (h *ranked[T]) Less(i, j int) bool { return h.rank(h.all[i]) < h.rank(h.all[j]) }
 
-func (h byPause) Len() int           { return len(h) }
-func (h byPause) Less(i, j int) bool { return h[i].due < h[j].due }
-
-func (h byPause) Swap(i, j int) {
-	h[i], h[j] = h[j], h[i]
-	h[i].pauseAt, h[j].pauseAt = int32(i), int32(j)
+func (h *ranked[T]) Swap(i, j int) {
+	h.all[i], h.all[j] = h.all[j], h.all[i]
+	*h.place(h.all[i]) = int32(i)
+	*h.place(h.all[j]) = int32(j)
 }
 
-func (h *byPause) Push(x any) {
-	c := x.(*Call)
-	c.pauseAt = int32(len(*h))
-	*h = append(*h, c)
+func (h *ranked[T]) Push(element any) {
+	x := element.(*T)
+	*h.place(x) = int32(len(h.all))
+	h.all = append(h.all, x)
 }
 
-func (h *byPause) Pop() any { return popLast((*[]*Call)(h)) }
-
-// first removes the call whose pause ends first.
-func (h *byPause) first() *Call {
-	c := (*h)[0]
-	heap.Pop(h)
-	return c
+func (h *ranked[T]) Pop() any {
+	last := len(h.all) - 1
+	x := h.all[last]
+	h.all[last] = nil
+	h.all = h.all[:last]
+	if last == 0 && cap(h.all) > 1024 {
+		h.all = nil // frees the room of a backlog
+	}
+	return x
 }
 
-func popLast(all *[]*Call) *Call {
-	last := len(*all) - 1
-	c := (*all)[last]
-	(*all)[last] = nil
-	*all = (*all)[:last]
-	return c
+func callsByAge() ranked[Call] {
+	return ranked[Call]{
+		rank:  func(c *Call) int64 { return int64(c.since) },
+		place: func(c *Call) *int32 { return &c.ageAt },
+	}
+}
+
+func callsByPause() ranked[Call] {
+	return ranked[Call]{
+		rank:  func(c *Call) int64 { return int64(c.due) },
+		place: func(c *Call) *int32 { return &c.pauseAt },
+	}
+}
+
+func groupsByNeed() ranked[group] {
+	return ranked[group]{
+		rank:  func(g *group) int64 { return int64(g.need) },
+		place: func(g *group) *int32 { return &g.heldAt },
+	}
 }

@@ -12,7 +12,6 @@
 package calls
 
 import (
-	"container/heap"
 	"math/rand/v2"
 	"time"
 
@@ -60,9 +59,10 @@ const (
 type Queue struct {
 	limits Limits
 	byID   map[uuid.UUID]*Call
+	most   int // calls that byID has held at once
 	groups groups
-	ages   byAge // the calls that wait
-	pauses [2]byPause
+	ages   ranked[Call] // the calls that wait
+	pauses [2]ranked[Call]
 	rateAt time.Duration // time of the next try that the rate allows
 	goAt   time.Duration // the same for the next function; see [Queue.Admit]
 	credit int           // pauses that may be cut short, since retries succeed
@@ -78,7 +78,10 @@ const (
 
 // New returns an empty queue.
 func New(l Limits) *Queue {
-	return &Queue{limits: l, byID: map[uuid.UUID]*Call{}, groups: newGroups()}
+	return &Queue{
+		limits: l, byID: map[uuid.UUID]*Call{}, groups: newGroups(),
+		ages: callsByAge(), pauses: [2]ranked[Call]{callsByPause(), callsByPause()},
+	}
 }
 
 // Add adds a call that was made at some time. If the queue has one with that id, this may be another,
@@ -90,7 +93,8 @@ func (q *Queue) Add(id uuid.UUID, key, group string, since time.Duration) {
 	}
 	c := &Call{ID: id, Key: key, since: since, group: q.groups.join(group)}
 	q.byID[id] = c
-	heap.Push(&q.ages, c)
+	q.most = max(q.most, len(q.byID))
+	q.ages.add(c)
 	q.makeReady(c)
 }
 
@@ -115,7 +119,7 @@ func (q *Queue) Next(now time.Duration) *Call {
 	if q.limits.Rate > 0 {
 		q.rateAt = max(q.rateAt, now-rateSlack) + q.interval()
 	}
-	heap.Remove(&q.ages, int(c.ageAt))
+	q.ages.remove(c)
 	c.state = running
 	c.Tries++
 	q.running++
@@ -150,7 +154,7 @@ func (q *Queue) Retract(c *Call) {
 		return
 	}
 	c.Tries--
-	heap.Push(&q.ages, c)
+	q.ages.add(c)
 	q.makeReady(c)
 }
 
@@ -159,13 +163,15 @@ func (q *Queue) Retract(c *Call) {
 func (q *Queue) endPauses(now time.Duration) {
 	for i := range q.pauses {
 		for all := &q.pauses[i]; all.Len() > 0; {
-			if (*all)[0].due > now {
+			c := all.first()
+			if c.due > now {
 				if i == named || q.credit == 0 {
 					break
 				}
 				q.credit--
 			}
-			q.makeReady(all.first())
+			all.remove(c)
+			q.makeReady(c)
 		}
 	}
 	q.credit = 0
@@ -192,8 +198,8 @@ func (q *Queue) Fail(c *Call, why *reason.Error, pause, now time.Duration) {
 		pause -= rand.N(pause / 2)
 	}
 	c.state, c.due = pausing, now+pause
-	heap.Push(q.pausesOf(c), c)
-	heap.Push(&q.ages, c)
+	q.pausesOf(c).add(c)
+	q.ages.add(c)
 }
 
 // Blame notes why a call is failing, also while its try has yet to end.
@@ -232,10 +238,10 @@ func (q *Queue) End(c *Call) {
 	switch c.state {
 	case ready:
 		q.groups.unlink(c)
-		heap.Remove(&q.ages, int(c.ageAt))
+		q.ages.remove(c)
 	case pausing:
-		heap.Remove(q.pausesOf(c), int(c.pauseAt))
-		heap.Remove(&q.ages, int(c.ageAt))
+		q.pausesOf(c).remove(c)
+		q.ages.remove(c)
 	case running:
 	case ended, removed:
 		return
@@ -258,14 +264,14 @@ func (q *Queue) Remove(c *Call, now time.Duration) (again bool) {
 	if c.again {
 		q.Add(c.ID, c.Key, c.group.name, now)
 	}
-	if len(q.byID) == 0 && cap(q.ages) > 1024 { // neither maps nor heaps shrink
-		q.byID, q.ages, q.pauses = map[uuid.UUID]*Call{}, nil, [2]byPause{}
+	if len(q.byID) == 0 && q.most > 1024 { // maps do not shrink
+		q.byID, q.most = map[uuid.UUID]*Call{}, 0
 		q.groups.shrink()
 	}
 	return c.again
 }
 
-func (q *Queue) pausesOf(c *Call) *byPause {
+func (q *Queue) pausesOf(c *Call) *ranked[Call] {
 	if c.named {
 		return &q.pauses[named]
 	}
@@ -274,10 +280,10 @@ func (q *Queue) pausesOf(c *Call) *byPause {
 
 // Expired returns a call that waits and is to be given up; nil if there is none.
 func (q *Queue) Expired(now time.Duration) *Call {
-	if len(q.ages) == 0 || !q.IsExpired(q.ages[0], now) {
+	if q.ages.Len() == 0 || !q.IsExpired(q.ages.first(), now) {
 		return nil
 	}
-	return q.ages[0]
+	return q.ages.first()
 }
 
 // IsExpired reports whether a call has no outcome, although its time is over.
@@ -294,14 +300,14 @@ func (q *Queue) Deadline(now time.Duration) (at time.Duration, has bool) {
 		}
 	}
 	for _, all := range q.pauses {
-		if len(all) > 0 {
-			consider(all[0].due)
+		if all.Len() > 0 {
+			consider(all.first().due)
 		}
 	}
-	if len(q.ages) > 0 {
+	if q.ages.Len() > 0 {
 		consider(q.rateAt)
 		if q.limits.GiveUpAfter > 0 {
-			consider(q.ages[0].since + min(q.limits.GiveUpAfter, 1<<61))
+			consider(q.ages.first().since + min(q.limits.GiveUpAfter, 1<<61))
 		}
 	}
 	return at, has
@@ -311,21 +317,16 @@ func (q *Queue) Deadline(now time.Duration) (at time.Duration, has bool) {
 type Counts struct{ Waiting, Running, Failing int }
 
 // Counts returns the numbers of calls. A call that has ended may still run.
-func (q *Queue) Counts() Counts { return Counts{len(q.ages), q.running, q.failing} }
+func (q *Queue) Counts() Counts { return Counts{q.ages.Len(), q.running, q.failing} }
 
 // Oldest returns the call that has waited longest since it was made; nil if none waits.
-func (q *Queue) Oldest() *Call {
-	if len(q.ages) == 0 {
-		return nil
-	}
-	return q.ages[0]
-}
+func (q *Queue) Oldest() *Call { return q.ages.first() }
 
-// Pausing returns a call whose try has failed lately; nil if none pauses.
+// Pausing returns a call whose last try has failed; nil if none pauses.
 func (q *Queue) Pausing() *Call {
 	for _, all := range q.pauses {
-		if len(all) > 0 {
-			return all[len(all)-1]
+		if all.Len() > 0 {
+			return all.first()
 		}
 	}
 	return nil

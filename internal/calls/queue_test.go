@@ -103,3 +103,21 @@ func TestEveryCallEndsWithinItsLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestGroupThatWasPassedOverIsServedWhenSlotsAreFree(t *testing.T) {
+	limits := calls.Limits{Parallel: 4}
+	m := &model{t: t, limits: limits, queue: calls.New(limits), open: map[uuid.UUID]bool{}}
+	for i, key := range []string{"hangs", "a", "b", "hangs"} {
+		m.queue.Add(uuid.UUID{byte(i)}, key, key, 0)
+		m.open[uuid.UUID{byte(i)}] = true
+	}
+	m.pump()
+	if len(m.running) != 3 {
+		t.Fatalf("got %d tries, want that the last slot stays free", len(m.running))
+	}
+	m.endTry(2, true, 0)
+	m.pump()
+	if n := m.queue.Counts(); n.Waiting != 0 || n.Running != 3 {
+		t.Errorf("got %+v, want that the second call of the first group runs", n)
+	}
+}

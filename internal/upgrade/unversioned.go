@@ -9,6 +9,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -77,8 +78,11 @@ func Guard[S any](
 		if from != stored.Version || err == nil && same(states, state, &s) {
 			return s, err
 		}
-		return s, fmt.Errorf("App.Migrate has converted these states already, and would convert them again from "+
-			"version %d: replace it by a step of MigrateFrom, which names the version that it converts", from)
+		again := fmt.Sprint("App.Migrate has converted these states already, and would do so again from version ", from)
+		return s, &backend.TypeError{
+			Value: "state", Changes: []string{again},
+			Remedy: "replace it by a step of MigrateFrom, which names the version that it converts",
+		}
 	}, id
 }
 
