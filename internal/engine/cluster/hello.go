@@ -8,9 +8,9 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/remote"
-	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // handler is the [remote.Handler] of an instance.
@@ -116,7 +116,7 @@ func sameApp(self, peer remote.Hello) error {
 	if here > there {
 		older, newer = peer, self
 	}
-	if changes := vnode.ShapeChanges(older.Events, newer.Events); changes != nil {
+	if changes := codec.ShortShapeChanges(older.Events, newer.Events); changes != nil {
 		return &backend.TypeError{Value: "event", Changes: changes, Remedy: fmt.Sprintf(
 			"members of versions %d and %d of the app exchange events: keep their fields, or close all members before you change them",
 			older.Member.AppVersion, newer.Member.AppVersion)}

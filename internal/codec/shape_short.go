@@ -1,0 +1,53 @@
+package codec
+
+import (
+	"bytes"
+	"compress/flate"
+	"encoding/base64"
+	"io"
+	"strings"
+)
+
+// The commands of an app of entities soon have a shape that is too long for the greeting between two
+// members. Its lines repeat each other, so it goes there compressed, as the note of a digest. Release
+// v0.3.0 takes that note for a new field, and so still accepts an equal digest.
+
+// maxLongShape bounds what the note of a peer may grow to.
+const maxLongShape = 1 << 20
+
+// ShortShape returns a form of a shape with at most so many bytes, for [ShortShapeChanges]. The digest
+// must tell the shape from all others: of a very long one nothing else is left.
+func ShortShape(shape, digest string, most int) string {
+	if len(shape) <= most {
+		return shape
+	}
+	var packed bytes.Buffer
+	w, _ := flate.NewWriter(&packed, flate.BestCompression) // the level exists
+	_, _ = io.WriteString(w, shape)                         // a buffer takes everything
+	_ = w.Close()
+	bare := ".\t" + digest
+	noted := WithNote(bare, base64.RawStdEncoding.EncodeToString(packed.Bytes()))
+	if len(noted) > most || len(shape) > maxLongShape {
+		return bare
+	}
+	return noted
+}
+
+// ShortShapeChanges is [ShapeChanges] for results of [ShortShape]. If only the digest is left of one,
+// the other must have the same.
+func ShortShapeChanges(older, newer string) []string {
+	if ShapeChanges(older, newer) == nil {
+		return nil
+	}
+	return ShapeChanges(longShape(older), longShape(newer))
+}
+
+// longShape undoes [ShortShape] if it can.
+func longShape(short string) string {
+	packed := base64.NewDecoder(base64.RawStdEncoding, strings.NewReader(NoteOf(short)))
+	shape, err := io.ReadAll(io.LimitReader(flate.NewReader(packed), maxLongShape))
+	if err != nil || len(shape) == 0 {
+		return short
+	}
+	return string(shape)
+}
