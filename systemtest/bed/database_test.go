@@ -80,6 +80,15 @@ func (d *database[M]) position() sheaf.MessagePosition {
 	return d.last
 }
 
+// hides reports whether it has messages after an epoch, although its position does not say so. A
+// rollback can set that far back, and then only the advice of the next command tells of them.
+func (d *database[M]) hides(after sheaf.Epoch) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	isLater := func(m sheaf.Message[M]) bool { return m.Position.Epoch > after }
+	return d.last.Epoch <= after && slices.ContainsFunc(d.all, isLater)
+}
+
 // setBack deletes messages and sets the position, as an operator does.
 func (d *database[M]) setBack(to sheaf.MessagePosition, deletes func(sheaf.MessagePosition) bool) {
 	d.mu.Lock()
