@@ -2,8 +2,10 @@ package bed_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
@@ -18,6 +20,9 @@ type bank struct {
 	want     *books
 	letters  *database[entityLetter]
 	registry *registry
+	carrier  *carrier
+	stuck    []Shipment   // those that only an operator ends
+	resumes  atomic.Int32 // counts the beginnings and the ends of the operator's commands to resume calls
 }
 
 // errand is a command of the bank's log, with all that follows from it.
@@ -41,6 +46,7 @@ func newBank(s *stage) *bank {
 		want:     &books{accounts: map[string]*Account{}},
 		letters:  &database[entityLetter]{w: s.world},
 		registry: newRegistry(s.world),
+		carrier:  newCarrier(s.world, drawCarrierLimits(s.plan)),
 	}
 
 	// Draw the errands. Only the safe rules say what ends with an entity.
@@ -54,16 +60,31 @@ func newBank(s *stage) *bank {
 			b.errands = append(b.errands, drawTransfer(s.plan, f.ID, b.releases))
 		}
 	}
+	b.addShipments(s.plan)
 	if s.plan.draw(2) == 0 {
 		s.base.SendBytes = burstBound
 		b.errands = slices.Insert(b.errands, s.plan.draw(len(b.errands)), burst()...)
 	}
 
-	s.tracef("entities: %+v, SendBytes %d", b.releases, s.base.SendBytes)
+	s.tracef("entities: %+v, SendBytes %d, carrier %+v", b.releases, s.base.SendBytes, b.carrier.limits)
 	for _, e := range b.errands {
 		e.plain(b.want)
 	}
 	return b
+}
+
+// addShipments adds some errands that call, in two rows, so that they compete for their limits.
+func (b *bank) addShipments(d *dice) {
+	for range 2 {
+		at := d.draw(len(b.errands))
+		for range 2 + d.draw(4) {
+			x := drawShipment(d, uint64(len(b.errands)+1), b.releases)
+			b.errands = slices.Insert(b.errands, at, errand(x))
+			if x.isStuck() {
+				b.stuck = append(b.stuck, x.Shipment)
+			}
+		}
+	}
 }
 
 // accounts is the number of accounts that all errands share. Their ids count from 1.
@@ -135,6 +156,7 @@ type books struct {
 	rows         []row
 	letters      []string
 	deregistered []uint64
+	shipped      []uint64
 }
 
 // turn returns an account for a turn that counts.
@@ -192,5 +214,5 @@ func (b *bank) compare(all *shopStates, version int) error {
 			return fmt.Errorf("account %s is %+v, want none", entity.ID(key), s.Of.Account)
 		}
 	}
-	return b.registry.check(b.want.deregistered)
+	return errors.Join(b.registry.check(b.want.deregistered), b.carrier.check(b.want.shipped))
 }

@@ -28,11 +28,11 @@ type (
 )
 
 // lifeParts returns the parts of a release with a revision.
-func lifeParts(service *registry, own Revised) []entity.Part {
+func lifeParts(w *warden, service *registry, own Revised) []entity.Part {
 	call := func(ctx context.Context, _ string, c deregister) (bool, error) { return service.take(ctx, own, c) }
 	return []entity.Part{
 		entity.Applies[moveIn](), entity.Applies[evict](), entity.Applies[moveOut](), entity.Applies[succeed](),
-		entity.Calls(call, entity.CallLimits{Timeout: time.Second}),
+		watchedCalls(w, deregisterType, call, entity.CallLimits{Timeout: time.Second}),
 	}
 }
 

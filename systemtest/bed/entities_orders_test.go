@@ -38,12 +38,12 @@ type (
 	charge     struct{ N, Try uint64 }
 )
 
-func orderParts(call chargeFunc) []entity.Part {
+func orderParts(w *warden, call chargeFunc) []entity.Part {
 	return []entity.Part{
 		entity.Applies[placeOrder](), entity.Applies[reserve](), entity.Applies[reserved](),
 		entity.Applies[remind](), entity.Applies[nudge](), entity.Applies[expire](),
 		entity.Answers[showStock](), entity.Answers[showOrder](),
-		entity.Calls(call, entity.CallLimits{Timeout: time.Second, Parallel: 4}),
+		watchedCalls(w, chargeType, call, entity.CallLimits{Timeout: time.Second, Parallel: 4}),
 	}
 }
 

@@ -71,6 +71,7 @@ func stepsFrom(v int) []entity.Part {
 		stepFrom[wind](v), stepFrom[tick](v),
 		stepFrom[subscribe](v), stepFrom[renew](v), stepFrom[bill](v), stepFrom[post](v),
 		stepFrom[moveIn](v), stepFrom[evict](v), stepFrom[moveOut](v), stepFrom[succeed](v), stepFrom[deregister](v),
+		stepFrom[ship](v), stepFrom[dispatch](v), stepFrom[inquire](v), stepFrom[recall](v),
 	}
 }
 

@@ -3,7 +3,6 @@ package bed_test
 import (
 	"context"
 
-	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
@@ -19,10 +18,9 @@ func (r *pipeline) tracePending() {
 	if newest == nil {
 		return
 	}
-	states := sheaf.CBOR[entity.State[shopKinds]]()
 	err := backend.Export(context.Background(), r.shop.place, newest, func(v vnode.ID, e vnode.Entry) error {
 		var s entity.State[shopKinds]
-		err := states.Decode(e.Value, &s)
+		err := shopCodec.Decode(e.Value, &s)
 		for _, p := range s.Pending {
 			r.tracef("PENDING in %s (vnode %d, wakes at %d): %s from %q to %q at %d: %s",
 				e.Key, v, e.Wake, p.Name, p.From, p.To, p.At, p.Fault)

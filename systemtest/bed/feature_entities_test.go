@@ -33,6 +33,8 @@ type shopKinds struct {
 // shopStates holds the entities at one epoch.
 type shopStates = view.Snapshot[string, entity.State[shopKinds]]
 
+var shopCodec = sheaf.CBOR[entity.State[shopKinds]]()
+
 // numbered returns facts with the ids from 1 to n.
 func numbered(n int) (all []fact) {
 	for id := range uint64(n) {
@@ -44,26 +46,31 @@ func numbered(n int) (all []fact) {
 // clerk is the program of a process of the app of entities.
 type clerk struct {
 	*job
-	shop *entity.Instance[shopKinds]
+	shop   *entity.Instance[shopKinds]
+	warden *warden
 }
 
 // open implements [program].
 func (c *clerk) open(ctx context.Context, cfg sheaf.Config) (_ instance, err error) {
 	service, registry, sink, dead := c.r.payments, c.r.bank.registry, c.rows, c.r.bank.letters
+	carrier := c.r.bank.carrier
 	if c.trial || c.p.stray {
+		carrier = newCarrier(c.world, carrier.limits)
 		service = newPayments(c.world)
 		registry = newRegistry(c.world)
 		sink = &database[row]{w: c.world}
 		dead = &database[entityLetter]{w: c.world}
 	}
 	version, releases := c.settings.version, c.r.bank.releases
+	c.warden = newWarden(c)
 	app := releases.app(version, slices.Concat(
-		orderParts(service.client(c.returns.Load())),
+		orderParts(c.warden, service.client(c.returns.Load())),
 		giftParts(version),
 		transferParts(),
 		timerParts(),
 		burstParts(),
-		lifeParts(registry, releases.revision(version)),
+		lifeParts(c.warden, registry, releases.revision(version)),
+		shipmentParts(c.warden, carrier, releases.revision(version)),
 	))
 	app.Outputs = []sheaf.Outlet{rows.To(sink), refusals.To(dead)}
 	app.Errors = []error{errRefused}
@@ -143,5 +150,5 @@ func (r *pipeline) compareShop(all *shopStates) error {
 			return fmt.Errorf("entity %s has something pending, or is stored for nothing: %+v", key, s)
 		}
 	}
-	return nil
+	return r.compareQueues()
 }

@@ -113,10 +113,10 @@ func (s *stage) copyStore(tool string, do func(context.Context, lifecycle.Origin
 }
 
 // restore empties the store of an app that is stopped, and restores a backup into it.
-func (s *stage) restore(from savepoint) (done lifecycle.Outcome) {
+func (s *stage) restore(from savepoint, pauses bool) (done lifecycle.Outcome) {
 	s.replaceStore(s.newObjects())
 	err := s.command(func(ctx context.Context, store backend.Objects) (err error) {
-		options := lifecycle.RestoreOptions{Point: from.number, Cut: from.cut}
+		options := lifecycle.RestoreOptions{Point: from.number, Cut: from.cut, PauseCalls: pauses}
 		if done, err = lifecycle.Restore(ctx, from.archive, store, options); errors.Is(err, lifecycle.ErrOccupied) { // the killed run had finished
 			s.replaceStore(s.newObjects())
 			done, err = lifecycle.Restore(ctx, from.archive, store, options)

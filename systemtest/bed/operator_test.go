@@ -149,6 +149,7 @@ func (r *pipeline) attend(what string, holds func() bool) {
 // table is what an operator can do with a [database].
 type table interface {
 	position() sheaf.MessagePosition
+	hides(after sheaf.Epoch) bool
 	setBack(to sheaf.MessagePosition, deletes func(sheaf.MessagePosition) bool)
 }
 
@@ -185,10 +186,15 @@ func (s *stage) goBack(to savepoint) {
 	s.stop()
 	s.tracef("BACK %s to %+v", s.name, to)
 	var done lifecycle.Outcome
+	pauses := s.drawPause()
 	if to.archive != nil {
-		done = s.restore(to)
+		done = s.restore(to, pauses)
 	} else {
-		done = s.rewrite("rollback", lifecycle.RewriteOptions{From: lifecycle.Moment{Pin: to.pin, Cut: to.cut}})
+		from := lifecycle.Moment{Pin: to.pin, Cut: to.cut}
+		done = s.rewrite("rollback", lifecycle.RewriteOptions{From: from, PauseCalls: pauses})
+	}
+	if pauses {
+		s.checkPaused(s.place, false)
 	}
 	if s.failed() {
 		return
@@ -198,7 +204,7 @@ func (s *stage) goBack(to savepoint) {
 	for _, step := range done.Sinks {
 		if sink := s.tableOf(step.Output); sink == nil {
 			s.failf("the command prints a step for a sink that the program does not have: %+v", step)
-		} else if sink.position().Epoch > done.From && s.plan.draw(2) == 0 {
+		} else if sink.hides(done.From) || sink.position().Epoch > done.From && s.plan.draw(2) == 0 {
 			position, err := sheaf.ParseMessagePosition(step.Position)
 			if err != nil {
 				s.failf("the command prints %+v: %v", step, err)

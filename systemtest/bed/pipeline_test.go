@@ -107,6 +107,7 @@ func runPipeline(w *world) {
 	}
 	for range 3 + r.plan.draw(4) {
 		r.advance()
+		r.steerCalls()
 		if s, o := oneOf(r.plan, r.stages()...), oneOf(r.plan, operations()...); !r.failed() && !leftOut(o.name) {
 			r.tracef("OPERATION %s of %s", o.name, s.name)
 			o.do(s)
@@ -203,6 +204,7 @@ func (r *pipeline) finish() {
 	r.heal()
 	r.change(func() { r.released = 100 })
 	r.mendFeed()
+	r.freeCalls()
 	r.awaitSinks("the sinks have what is due", r.watermark())
 	r.change(func() { r.ending = true })
 	r.awaitSinks("the sinks have everything", forever)
