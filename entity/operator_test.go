@@ -154,6 +154,23 @@ func TestPauseReachesAnIdleProgramAndIsNeverSilent(t *testing.T) {
 	})
 }
 
+// After a restore, all calls may be older than their GiveUpAfter, and may have had their effect.
+func TestNoCallIsGivenUpDuringAPause(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		o := operator{b}
+		sound := &service{behave: func(context.Context, string, int) (string, error) { return "ok", nil }}
+		b.open(bank(sound, entity.CallLimits{GiveUpAfter: time.Minute}))
+		o.pause(steer.AllTypes)
+		pass(obeyTime)
+		b.do(wire("a", "x"))
+		pass(time.Hour)
+		b.wantResults("a", "")
+		o.resume(steer.AllTypes)
+		pass(time.Minute + obeyTime)
+		b.wantResults("a", "x: ok")
+	})
+}
+
 func TestOrderEndsACallThatRunsOrWaits(t *testing.T) {
 	failingAndDropping(t, func(t *testing.T, o operator, c constructor, failure string) {
 		var running atomic.Int32

@@ -155,8 +155,11 @@ func (s *scheduler) hold() {
 // pump begins the tries that are due, gives up the calls whose time is over, and sets the alarm for
 // the next of either. Some notices have just brought their requests. It needs the lock.
 func (s *scheduler) pump(fresh map[uuid.UUID]*notice) {
+	if s.paused != "" {
+		return // no call ends either, so that the operator can look at each
+	}
 	now := s.now()
-	for s.hasRoom() && s.paused == "" {
+	for s.hasRoom() {
 		c := s.queue.Next(now)
 		if c == nil {
 			break

@@ -14,8 +14,8 @@ import (
 
 const aboutPauseCalls = `Lets entities begin no further try of their calls, of one type or of all,
 until sheaf resume-calls. A program that runs obeys within seconds, and finishes its tries in progress.
-The calls wait in their entities, and the pause is a problem in the status. Their GiveUpAfter runs
-on.`
+The calls wait in their entities, and the pause is a problem in the status. No call is given up
+during the pause.`
 
 func pauseCalls(args []string, s cli.Streams) error {
 	c := newCommand("pause-calls", aboutPauseCalls, s).mayRehearse()
