@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/bench/workload"
 	"github.com/sheaf-go/sheaf/entity"
 )
 
@@ -28,6 +30,7 @@ func (charge) Done(_ *entity.Turn, j *Job, _ bool, _ error) { j.Runs++ }
 // outage is a service that refuses all calls until it is back, and then takes 50 ms for each.
 type outage struct {
 	back        atomic.Bool
+	gate        sync.RWMutex // calls wait while it is locked
 	first, last atomic.Int64 // the begin of the first call that has succeeded, and the end of the last
 	served      atomic.Int64
 }
@@ -40,7 +43,10 @@ const (
 var errOutage = errors.New("the service is down")
 
 func (s *outage) serve(context.Context, string, charge) (bool, error) {
-	if !s.back.Load() {
+	s.gate.RLock()
+	back := s.back.Load()
+	s.gate.RUnlock()
+	if !back {
 		return false, errOutage
 	}
 	s.first.CompareAndSwap(0, time.Now().UnixNano())
@@ -50,9 +56,19 @@ func (s *outage) serve(context.Context, string, charge) (bool, error) {
 	return true, nil
 }
 
+// heap returns the live heap while the service holds its calls. A collection counts all that is
+// allocated while it runs as live, and retries at full speed allocate much.
+func (s *outage) heap(b *testing.B) float64 {
+	s.gate.Lock()
+	defer s.gate.Unlock()
+	pause(b, time.Second)
+	return liveHeap()
+}
+
 // BenchmarkCallBacklog lets a million entities (100,000 without -full) each wait for a call to a service
-// that is down, and compares their live heap with that of as many timers. Then the service is back, with
-// 50 ms for a call. The limit is 1,024 calls at once without a gap.
+// that is down, and compares their live heap with that of as many timers. For that moment the service
+// holds its calls, so that the garbage of retries does not count. Then the service is back, with 50 ms
+// for a call. The limit is 1,024 calls at once without a gap; cores says how busy the processors are.
 func BenchmarkCallBacklog(b *testing.B) {
 	n := scale(100_000, 1_000_000)
 	for b.Loop() {
@@ -62,10 +78,12 @@ func BenchmarkCallBacklog(b *testing.B) {
 		o := openOffice(b, backend.Local(b.TempDir()), entity.NewApp[Jobs]("jobs", parts...))
 		o.sendAll(n, func(i int) entity.Event { return entity.Telling(strconv.Itoa(i), order{}) })
 		o.await(func() bool { return o.in.Status().Calls[0].Failing == n })
-		calls := liveHeap() - empty
+		calls := service.heap(b) - empty
 
 		service.back.Store(true)
+		cpu, back := workload.CPUTime(), time.Now()
 		o.await(func() bool { return service.served.Load() >= int64(n) })
+		b.ReportMetric(float64(workload.CPUTime()-cpu)/float64(time.Since(back)), "cores")
 		o.close()
 		if served := service.served.Load(); served != int64(n) {
 			b.Fatalf("the service has taken %d calls, want %d", served, n)

@@ -36,7 +36,7 @@ func (s *scheduler) tend() {
 		default:
 			text := fmt.Sprintf("its function has not returned within %v: pass the context on", s.limits.Timeout)
 			s.queue.Blame(c, &reason.Error{Text: text})
-			if s.queue.IsExpired(c, now) && s.hasRoom() {
+			if s.queue.IsExpired(c, now) && s.hasRoom() && s.paused == "" {
 				s.giveUp(c)
 				continue
 			}
