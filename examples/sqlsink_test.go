@@ -27,12 +27,16 @@ import (
 type faulty struct {
 	driver driver.Driver
 	url    string
+	sound  bool // no commit fails
 }
 
 func (f faulty) Driver() driver.Driver { return f.driver }
 
 func (f faulty) Connect(context.Context) (driver.Conn, error) {
 	c, err := f.driver.Open(f.url)
+	if f.sound {
+		return c, err
+	}
 	return faultyConn{c}, err
 }
 
@@ -58,12 +62,24 @@ func (t faultyTx) Commit() error {
 // onEach runs a test on each database: on SQLite, and on the servers that the environment names.
 func onEach(t *testing.T, test func(t *testing.T, db *sql.DB)) {
 	t.Helper()
+	onEachWith(t, false, test)
+}
+
+// onEachSound is onEach without commits that fail at random.
+func onEachSound(t *testing.T, test func(t *testing.T, db *sql.DB)) {
+	t.Helper()
+	onEachWith(t, true, test)
+}
+
+func onEachWith(t *testing.T, sound bool, test func(t *testing.T, db *sql.DB)) {
+	t.Helper()
+	file := "file:" + filepath.Join(t.TempDir(), "db") + "?_pragma=busy_timeout(60000)&_pragma=foreign_keys(1)"
 	for _, d := range []struct {
 		name, id string // the type of a column that numbers its rows
 		driver   driver.Driver
 		url      string
 	}{
-		{"SQLite", "INTEGER PRIMARY KEY", &sqlite.Driver{}, "file:" + filepath.Join(t.TempDir(), "db") + "?_pragma=busy_timeout(60000)"},
+		{"SQLite", "INTEGER PRIMARY KEY", &sqlite.Driver{}, file},
 		{"PostgreSQL", "SERIAL", stdlib.GetDefaultDriver(), os.Getenv("SHEAF_TEST_POSTGRES")},
 		{"MariaDB", "SERIAL", &mysql.MySQLDriver{}, os.Getenv("SHEAF_TEST_MARIADB")},
 	} {
@@ -71,7 +87,7 @@ func onEach(t *testing.T, test func(t *testing.T, db *sql.DB)) {
 			if d.url == "" {
 				t.Skip("no server: .ci/servers starts one")
 			}
-			db := sql.OpenDB(faulty{d.driver, d.url})
+			db := sql.OpenDB(faulty{d.driver, d.url, sound})
 			t.Cleanup(func() { db.Close() })
 			for _, change := range []string{"DROP TABLE IF EXISTS taken", "DROP TABLE IF EXISTS sheaf_positions", "CREATE TABLE taken (id " + d.id + ", n INT)"} {
 				if _, err := db.ExecContext(t.Context(), change); err != nil {

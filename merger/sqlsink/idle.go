@@ -3,7 +3,6 @@ package sqlsink
 import (
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"fmt"
 	"time"
 )
@@ -48,7 +47,7 @@ func (s *server) restore(ctx context.Context, c *sql.Conn) {
 		return
 	}
 	if _, err := c.ExecContext(ctx, waitTimeout(s.usual)); err != nil {
-		_ = c.Raw(func(any) error { return driver.ErrBadConn })
+		discard(c)
 	}
 }
 
