@@ -24,6 +24,8 @@ const (
 	keepAlive = 15 * time.Second
 	// logAgain is the least time between two lines that a handler logs.
 	logAgain = 10 * time.Second
+	// lookAtView is the time after which a stream notices that its view has stopped, or follows again.
+	lookAtView = time.Second
 )
 
 // Watch returns a handler from which a browser's EventSource reads the sealed state of an entity of
@@ -33,17 +35,20 @@ const (
 //
 // Clients that get a state in the same second share one call of show. If that panics, or its result
 // cannot be encoded, they get an event of the type error in place of that state, and the server's
-// ErrorLog gets the reason.
+// ErrorLog gets the reason. The same holds while the view does not follow its app: the stream stays
+// open, and has the state again once the view has caught up.
 func Watch[S, U, M any](v *entity.View[U], show func(*S) M) http.Handler {
 	return &watchHandler[S]{
 		watch:  func(ctx context.Context, id string) iter.Seq[*S] { return entity.Watch[S](ctx, v, id) },
 		encode: func(s *S) ([]byte, error) { return quickjson.Encode(show(s)) },
+		frozen: func() error { return v.Status().Err },
 	}
 }
 
 type watchHandler[S any] struct {
 	watch  func(ctx context.Context, id string) iter.Seq[*S]
 	encode func(*S) ([]byte, error)
+	frozen func() error // why the states may be outdated
 	events shared.Values[showing[S], sentEvent]
 
 	mu     sync.Mutex // guards logged
@@ -92,31 +97,43 @@ func (h *watchHandler[S]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // stream writes server-sent events until the states or the client end.
 func (h *watchHandler[S]) stream(w http.ResponseWriter, r *http.Request, states <-chan *S) {
-	silence := time.NewTimer(keepAlive)
+	silence, look := time.NewTimer(keepAlive), time.NewTicker(lookAtView)
 	defer silence.Stop()
+	defer look.Stop()
 	holder := h.events.Holder()
 	defer holder.Release()
+	outdated := newSentEvent([]byte("event: error\ndata: the state is not up to date\n\n"))
 	var last xxh3.Uint128
-	for {
-		text := []byte(":\n\n")
-		select {
-		case s, open := <-states:
-			if !open {
+	for state, open := <-states; open; {
+		// The browser's EventSource would give up after any status but 200, so an event tells of a frozen view.
+		e, why := outdated, h.frozen()
+		if why == nil {
+			e = holder.Hold(showing[S]{state, time.Now().Unix()}, func() sentEvent { return h.render(r, state) })
+		} else {
+			h.log(r, why)
+		}
+		if e.digest != last {
+			if writeNow(w, e.text) != nil {
 				return
 			}
-			e := holder.Hold(showing[S]{s, time.Now().Unix()}, func() sentEvent { return h.render(r, s) })
-			if e.digest == last {
-				continue
+			last = e.digest
+			silence.Reset(keepAlive)
+		}
+
+		// Wait until the state changes, or the view stops or follows again.
+		for changed := false; !changed; {
+			select {
+			case state, open = <-states:
+				changed = true
+			case <-look.C:
+				changed = (h.frozen() == nil) != (why == nil)
+			case <-silence.C:
+				holder.Release()
+				open = writeNow(w, []byte(":\n\n")) == nil
+				changed = !open
+				silence.Reset(keepAlive)
 			}
-			text, last = e.text, e.digest
-		case <-silence.C:
-			holder.Release()
 		}
-		err := writeNow(w, text)
-		if err != nil {
-			return
-		}
-		silence.Reset(keepAlive)
 	}
 }
 
