@@ -97,7 +97,8 @@ func SendAfter[S any, C Command[S]](t *Turn, d time.Duration, id string, c C) Ti
 	if x.refused.reaches(t.key) {
 		e.Life = anyLife
 	}
-	at := t.Now().Add(max(d, 0)).UnixMilli()
+	// Times are whole milliseconds. Round up, so that the command is never early.
+	at := t.Now().Add(max(d, 0)).Add(time.Millisecond - 1).UnixMilli()
 	at = max(at, t.turn.AppTime().UnixMilli()+1) // so a chain of timers ends within its epoch
 	e.Cause = t.causeFor(to, e.name)
 	t.timers++
