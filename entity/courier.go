@@ -162,6 +162,17 @@ func (c *courier) order(ctx context.Context, o steer.Order) error {
 	return err
 }
 
+// retry tells an entity to try a command that waits. If a crash loses that, the next term repeats it.
+func (c *courier) retry(ctx context.Context, key, item string) error {
+	p, err := c.producerAfter(nil)
+	if err != nil {
+		return err
+	}
+	_, err = p.Send(ctx, Event{key, &encoded{Head: pending.Head{Form: pending.Retry}, name: item}})
+	c.renewAfter(p, err)
+	return err
+}
+
 // renewAfter opens the producer again if an error says that its name was reclaimed.
 func (c *courier) renewAfter(p *sheaf.Producer[string, Event], err error) {
 	if errors.Is(err, sheaf.ErrFenced) {

@@ -82,7 +82,7 @@ func (v *visit[U]) rejectedOutcome(outcome *encoded, cause error) {
 	}
 }
 
-// obey carries out an operator's order for what is pending under the id that the event names.
+// obey carries out an order for what is pending under the id that the event names.
 func (v *visit[U]) obey(order *encoded) {
 	q := v.state.schedule()
 	i := slices.IndexFunc(*q, func(p Pending) bool {
@@ -93,6 +93,10 @@ func (v *visit[U]) obey(order *encoded) {
 		return
 	}
 	p := (*q)[i]
+	if order.Form == pending.Retry {
+		v.hasten(i)
+		return
+	}
 	v.tellEnd(&p)
 	if order.Form == pending.Drop || p.head().Ended {
 		q.end(i)
@@ -121,6 +125,17 @@ func (v *visit[U]) obey(order *encoded) {
 	}
 	p.At = atOnce
 	*q = slices.Insert(*q, 0, p)
+	v.conclude(true)
+}
+
+// hasten makes a command that waits after a fault due at once.
+func (v *visit[U]) hasten(i int) {
+	q := v.state.schedule()
+	if p := (*q)[i]; p.Fault != "" && p.At != afterThat {
+		q.take(i)
+		p.At = atOnce
+		q.add(p)
+	}
 	v.conclude(true)
 }
 

@@ -165,6 +165,10 @@ func (t *term) refill(rec *backend.Record) {
 }
 
 func (t *term) found(x *pending.Item) error {
+	// Only a clock that was ahead can have put the next try of a command so far off.
+	if x.Fault != "" && x.At != afterThat && x.At > time.Now().Add(longestPause).UnixMilli() {
+		return t.courier.retry(t.ctx, x.Key, x.ID())
+	}
 	if x.Sort() != pending.Call {
 		return nil
 	}

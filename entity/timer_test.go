@@ -3,6 +3,7 @@ package entity_test
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -111,6 +112,18 @@ func TestDueTimerBringsItsEpochAndADistantOneNone(t *testing.T) {
 		before := b.in.Status().Epoch
 		pass(time.Minute)
 		want(t, "the epochs of an idle minute", b.in.Status().Epoch-before, 0)
+	})
+}
+
+// A method may compare the time with its deadline, and do nothing if that is still ahead.
+func TestTimerIsNeverEarly(t *testing.T) {
+	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
+		b.open(c.scripted(nil, entity.Applies[arm](), entity.Applies[ring]()))
+		for _, d := range []time.Duration{time.Second / 3, 1500 * time.Microsecond, time.Second, math.MaxInt64} {
+			b.do(entity.Telling("a", arm{d}))
+			pass(2 * time.Second)
+		}
+		b.wantResults("a", "666.667µs, 500µs, 0s")
 	})
 }
 

@@ -21,7 +21,7 @@ func (es *entities[U]) update(turn *sheaf.Turn, s *State[U], e Event) error {
 		switch {
 		case c.Form.EndsCall():
 			return v.finish(c)
-		case c.Form == pending.Fail || c.Form == pending.Drop:
+		case c.Form.IsOrder():
 			v.obey(c)
 			return nil
 		}

@@ -25,7 +25,7 @@ func (es *entities[U]) rejected(turn *sheaf.Turn, key string, s *State[U], e *Ev
 		v.rejectedOutcome(c, cause)
 		return Event{}, nil
 	}
-	if isEncoded && (c.Form == pending.Fail || c.Form == pending.Drop) {
+	if isEncoded && c.Form.IsOrder() {
 		v.obey(c) // the key is barred, and an order needs no code of the program
 		return Event{}, nil
 	}

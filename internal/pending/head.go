@@ -54,11 +54,15 @@ const (
 	Refusal
 	Fail // an operator's order for the item that the event names
 	Drop
-	lastForm = Drop
+	Retry    // the coordinator's order to try a command that waits now
+	lastForm = Retry
 )
 
 // EndsCall reports whether it is the outcome of a call.
 func (f Form) EndsCall() bool { return f == Result || f == Failure || f == GaveUp }
+
+// IsOrder reports whether it is an order for an item that is pending.
+func (f Form) IsOrder() bool { return f == Fail || f == Drop || f == Retry }
 
 // IsCommand reports whether it is a command on its way to its receiver.
 func (f Form) IsCommand() bool { return f == Command || f == Apply || f == Answer }
