@@ -2,6 +2,7 @@ package sheaftest_test
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -253,14 +254,26 @@ func lazy() sheaf.App[string, sale, cached] {
 // shelf is a state whose empty map becomes nil after a restart.
 type shelf struct {
 	Seen  int64
-	Goods map[string]int64 `cbor:",omitempty"`
+	Goods map[string]int64 `json:",omitempty"`
+}
+
+// shelfCodec turns an empty map into nil, which the default codec does not.
+type shelfCodec struct{}
+
+func (shelfCodec) ID() string                        { return "shelf" }
+func (shelfCodec) Decode(src []byte, s *shelf) error { return json.Unmarshal(src, s) }
+
+func (shelfCodec) Append(dst []byte, s *shelf) ([]byte, error) {
+	data, err := json.Marshal(s)
+	return append(dst, data...), err
 }
 
 // shelves returns an app that writes to a map. The function make must create the map.
 func shelves(make func(*sheaf.Turn, *shelf)) sheaf.App[string, sale, shelf] {
 	return sheaf.App[string, sale, shelf]{
-		Name:  "shelves",
-		KeyOf: func(s sale) string { return s.Shop },
+		Name:       "shelves",
+		StateCodec: shelfCodec{},
+		KeyOf:      func(s sale) string { return s.Shop },
 		Update: func(turn *sheaf.Turn, s *shelf, e sale) error {
 			make(turn, s)
 			if s.Seen++; e.Amount > 20 {
