@@ -114,7 +114,7 @@ func (m *migration[U]) check(own string) error {
 	for _, stored := range slices.Sorted(maps.Keys(m.fields)) {
 		kind := m.fields[stored]
 		if lost := losses(m.list.steps[kind], codec.KindPath(stored)); lost != nil && m.Migrate == nil {
-			return &backend.TypeError{Value: "state", Changes: lost, Remedy: m.addStep(kind)}
+			return &backend.TypeError{Value: "state", Changes: lost, Remedy: m.addStep(kind, m.list.steps[kind])}
 		}
 	}
 	for _, stored := range codec.Commands(m.Stored.Shape) {
@@ -143,9 +143,14 @@ func (m *migration[U]) check(own string) error {
 // stamped is the format of the store since which the commands in flight have their version.
 const stamped = 6
 
-func (m *migration[U]) addStep(to string) string {
-	return fmt.Sprintf("the store has version %d of the app: list entity.MigrateFrom[%s] with the types of this change",
-		m.Stored.Version, to)
+// addStep returns the advice for a type that has some steps, and lacks one.
+func (m *migration[U]) addStep(to string, has upgrade.Chain) string {
+	step := "entity.MigrateFrom[" + to + "]"
+	if from, known := has.Gap(m.Stored.Version, m.Version); known {
+		step += fmt.Sprintf("(%d, …)", from)
+	}
+	return fmt.Sprintf("the store has version %d of the app: list %s with the types of this change", m.Stored.Version,
+		step)
 }
 
 // convert is the App.Migrate.
@@ -200,15 +205,18 @@ func (m *migration[U]) convertPending(from int, kind string, p *Pending) (err er
 	if h.Version != pending.NoVersion { // it came from another version than that of the state
 		from = h.Version.Version()
 	}
+	x := m.list.byName[name]
 	if lost := m.stale[name]; from == m.Stored.Version && m.refuses(lost) {
-		remedy := m.addStep(name.command) + ", or keep it as it was until no entity holds one"
+		remedy := fmt.Sprintf("keep it as it was until sheaf pending --type %v shows none", name)
+		if x != nil {
+			remedy = m.addStep(name.command, x.steps) + ", or " + remedy
+		}
 		return &backend.TypeError{Value: "state", Changes: lost, Remedy: remedy}
 	}
 	if lost := m.results[resultOf+name.String()]; h.Form == pending.Result && m.refuses(lost) {
 		remedy := "such a result waits for its Done: keep its type until no entity holds one"
 		return &backend.TypeError{Value: "state", Changes: lost, Remedy: remedy}
 	}
-	x := m.list.byName[name]
 	if x == nil || from > m.Version {
 		return nil
 	}

@@ -39,7 +39,7 @@ func TestStepsChainRunOnceAndLeaveOtherKindsAlone(t *testing.T) {
 		err := b.tryOpen(atVersion(3, c.scripted(nil, steps[:2]...)))
 		_, typed := errors.AsType[*backend.TypeError](err)
 		want(t, "the error of a missing step is typed", typed, true)
-		wantIn(t, "the error", fmt.Sprint(err), "Of.Account.Cents", "step from version 2", "MigrateFrom[Account]")
+		wantIn(t, "the error", fmt.Sprint(err), "Of.Account.Cents", "step from version 2", "MigrateFrom[Account](1, …)")
 
 		b.open(atVersion(1, c.scripted(nil, steps[1])))
 		b.do(entity.Asking("of version 1", Deposit{7}))

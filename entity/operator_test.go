@@ -254,6 +254,16 @@ func TestOrderEndsACommandThatWaitsAndFreesThoseAfterIt(t *testing.T) {
 }
 
 // So many turns have timed out that the key is barred.
+func TestRefusalThatAnOperatorFailsIsRejectedWithTheReason(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(safeApp(new(letters)))
+		b.step("a", Step{Cents: 1, Sends: []Later{{To: "b", Step: Step{Name: "fragile", Refuse: true}, Returns: true}}})
+		pass(time.Minute)
+		operator{b}.end("a", "fragile", "paid by hand")
+		wantIn(t, "the problems", b.problems(), errFunds.Error(), "paid by hand", "an operator has failed its refusal")
+	})
+}
+
 func TestOrderEndsACommandThatHangs(t *testing.T) {
 	failingAndDropping(t, func(t *testing.T, o operator, c constructor, failure string) {
 		o.open(c.scripted(nil))

@@ -3,9 +3,9 @@ package entity
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 
+	"github.com/sheaf-go/sheaf/internal/base/reason"
 	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
@@ -112,7 +112,8 @@ func (v *visit[U]) obey(order *encoded) {
 		case p.Call != "":
 			h.Form, h.Failure, h.Result = pending.Failure, order.Failure, ""
 		case h.Form == pending.Refusal:
-			h.Life = math.MaxUint64 // of no entity, so it becomes a rejected event
+			h.Life = noLife
+			h.Failure = &reason.Error{Kinds: h.Failure.Kinds, Text: h.Failure.Text + "\n" + order.Failure.Text}
 		default:
 			h.Failure = order.Failure
 		}

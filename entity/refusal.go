@@ -3,6 +3,7 @@ package entity
 import (
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"unsafe"
 )
@@ -17,6 +18,9 @@ type refusedMethod struct {
 
 // anyLife is the life of a sender that had no state. The refusal reaches whatever has its id then.
 const anyLife = 1
+
+// noLife is the life of no entity. A refusal that an operator has failed has it, and so is rejected.
+const noLife = math.MaxUint64
 
 // refusedOf returns the method of a command; nil if it has none.
 func refusedOf(kinds, command reflect.Type) (*refusedMethod, error) {

@@ -103,6 +103,9 @@ func (x Later) send(t *entity.Turn, a *Account) {
 }
 
 func (c returning) Refused(_ *entity.Turn, a *Account, err error) {
+	if c.Name == "fragile" {
+		panic("a bug in Refused")
+	}
 	a.Cents += c.Cents
 	a.Results = append(a.Results, fmt.Sprint("refused ", c.Name, " ", errors.Is(err, errFunds)))
 }

@@ -128,6 +128,9 @@ func (v *visit[U]) jobOf(c encoded) (job, error) {
 	if err != nil {
 		return job{}, err
 	}
+	if c.Form == pending.Refusal && c.Life == noLife {
+		return job{}, errRefusalFailed
+	}
 	if c.Form == pending.Refusal && c.Life != anyLife && c.Life != v.state.Life {
 		return job{}, errSenderDeleted
 	}
@@ -139,7 +142,11 @@ func (v *visit[U]) jobOf(c encoded) (job, error) {
 	return j, nil
 }
 
-var errSenderDeleted = errors.New("its sender was deleted")
+// Why a refusal does not reach its sender.
+var (
+	errSenderDeleted = errors.New("its sender was deleted")
+	errRefusalFailed = errors.New("an operator has failed its refusal")
+)
 
 // decode decodes a command, or its refusal, for the entity with a key in a version of the app.
 func (x *listed) decode(key string, c encoded, version int) (j job, err error) {

@@ -91,6 +91,18 @@ func (c Chain) With(s Step) Chain {
 	return c
 }
 
+// Gap returns the one version from which the chain has no step between two versions; false unless there is just one.
+func (c Chain) Gap(from, to int) (int, bool) {
+	steps := c.Since(from)
+	gap := from
+	for _, s := range steps {
+		if s.from == gap {
+			gap++
+		}
+	}
+	return gap, len(steps) == to-from-1
+}
+
 // Validate reports what is wrong with the chain of an app of some version.
 func (c Chain) Validate(version int) error {
 	for i, s := range c {
