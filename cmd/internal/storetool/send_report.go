@@ -55,7 +55,7 @@ func (x *sending) tell(line sentLine) (err error) {
 // sumUp prints the number of lines that have counted.
 func (x *sending) sumUp() error {
 	if x.nameless > 0 && x.keys.batch == "" {
-		const note = "lines without a position: %s; if equal ones were sent before, these count only with --batch\n"
+		const note = "counted lines without a position: %s; if equal ones were sent before, these need --batch\n"
 		fmt.Fprintf(x.Notes, note, cli.Count(x.nameless))
 	}
 	if x.json {
