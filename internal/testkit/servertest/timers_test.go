@@ -64,7 +64,9 @@ func TestServersGatherTimers(t *testing.T) {
 			if err != nil {
 				t.Fatalf("after %d rings: %v", rung, err)
 			}
-			rung = s.Of.Clock.Rings
+			if s.Of.Clock != nil {
+				rung = s.Of.Clock.Rings
+			}
 		}
 
 		epochs, took := int(in.Status().Epoch-first), time.Since(began)
