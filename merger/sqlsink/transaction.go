@@ -130,7 +130,7 @@ func movePosition(ctx context.Context, tx *sql.Tx, key, output string, from, to 
 func (s *Sink[M]) callWrite(ctx context.Context, tx *sql.Tx, m merger.Messages[M]) (at stage, err error) {
 	defer safely.Recover("the function write", &err)
 	defer waiting.For(ctx, errWriting)()
-	at = inPanic
+	at = inPanic //nolint:wastedassign // a panic returns it
 	err = s.write(ctx, tx, m)
 	return inWrite, err
 }

@@ -59,7 +59,7 @@ func TestServersGatherTimers(t *testing.T) {
 			t.Fatal(err)
 		}
 		first := in.Status().Epoch
-		for rung := 0; rung < rings; time.Sleep(ringGap) {
+		for rung := 0; rung < rings; <-time.After(ringGap) {
 			s, _, _, err := in.GetSealed(ctx, entity.Key[Clock]("a"))
 			if err != nil {
 				t.Fatalf("after %d rings: %v", rung, err)
