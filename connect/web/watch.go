@@ -3,6 +3,7 @@ package web
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"log"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/base/shared"
@@ -104,9 +106,10 @@ func (h *watchHandler[S]) stream(w http.ResponseWriter, r *http.Request, states 
 	defer holder.Release()
 	outdated := newSentEvent([]byte("event: error\ndata: the state is not up to date\n\n"))
 	var last xxh3.Uint128
-	for state, open := <-states; open; {
+	state, open := <-states
+	for why := h.frozen(); open; why = h.stillFrozen(why) {
 		// The browser's EventSource would give up after any status but 200, so an event tells of a frozen view.
-		e, why := outdated, h.frozen()
+		e := outdated
 		if why == nil {
 			e = holder.Hold(showing[S]{state, time.Now().Unix()}, func() sentEvent { return h.render(r, state) })
 		} else {
@@ -126,7 +129,7 @@ func (h *watchHandler[S]) stream(w http.ResponseWriter, r *http.Request, states 
 			case state, open = <-states:
 				changed = true
 			case <-look.C:
-				changed = (h.frozen() == nil) != (why == nil)
+				changed = (h.stillFrozen(why) == nil) != (why == nil)
 			case <-silence.C:
 				holder.Release()
 				open = writeNow(w, []byte(":\n\n")) == nil
@@ -135,6 +138,15 @@ func (h *watchHandler[S]) stream(w http.ResponseWriter, r *http.Request, states 
 			}
 		}
 	}
+}
+
+// stillFrozen is frozen for a stream that had some answer before. A view that is closed only ends the stream.
+func (h *watchHandler[S]) stillFrozen(before error) error {
+	now := h.frozen()
+	if errors.Is(now, sheaf.ErrClosed) {
+		return before
+	}
+	return now
 }
 
 // writeNow sends a text to the client. Its deadline replaces the server's WriteTimeout, if the writer
