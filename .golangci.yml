@@ -87,7 +87,7 @@ linters:
       - source: "^\\s*defer .*\\.Close\\(\\)"
         linters: [errcheck]
       # The method of a command must return an error.
-      - source: "\\) Apply\\(\\w+ \\*entity\\.Turn"
+      - source: "\\) (Apply|Answer)\\(\\w+ \\*entity\\.Turn"
         linters: [unparam]
       # Tests keep the deprecated names working.
       - path: (_test\.go|internal/promises/)
