@@ -12,13 +12,14 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/scribe"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/partition/notes"
+	"github.com/sheaf-go/sheaf/internal/record/journal"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // writeJournal is the goroutine of the scribe.
 func (p *parts[K, E, S]) writeJournal(ctx context.Context) {
 	p.local.Process.Scribe().Run(ctx, p.ingest.Replies.DeliverHere, func(err error) {
-		p.local.Process.Problems().Failed(api.ProblemDisk, "write the journal", err)
+		p.local.Process.Problems().Failed(api.ProblemDisk, journal.Writing, err)
 		p.cluster.Coordinator.Tell(wire.Hurry{})
 	})
 }

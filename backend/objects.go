@@ -25,7 +25,8 @@ type Objects interface {
 	// directory before. Nothing else proves durability: an object that can be read may still be lost in a power
 	// failure. So after [ErrUnknown] only repeating the same create settles the outcome.
 	Create(ctx context.Context, key string, data []byte) error
-	// Put writes an object whether or not the key is taken. Only hints are written in this way.
+	// Put writes an object whether or not the key is taken. Only hints are written in this way, and
+	// the whole copy of a damaged object.
 	Put(ctx context.Context, key string, data []byte) error
 	// Get reads part of an object; the zero Range is the whole object. It returns [ErrNotFound] if the key is absent
 	// and [io.ErrUnexpectedEOF] if the object ends before the range does.

@@ -13,25 +13,8 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/disktest"
 )
-
-// smallDisk mounts a file system of this size.
-func smallDisk(t *testing.T, size string) (dir string) {
-	t.Helper()
-	dir = t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
-		if os.Getenv("CI") == "true" && os.Geteuid() == 0 {
-			t.Fatalf("mount a tmpfs: %v", err)
-		}
-		t.Skipf("NOT TESTED: a full disk. Mounting a tmpfs needs root and CAP_SYS_ADMIN: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, 0); err != nil {
-			t.Errorf("unmount: %v", err)
-		}
-	})
-	return dir
-}
 
 // room returns the free bytes of a file system.
 func room(t *testing.T, dir string) int64 {
@@ -92,7 +75,7 @@ func wantFull(t *testing.T, in *tallyInstance, held []event) {
 // If the disk becomes full in the middle of a segment, Status shows that as a problem, and nothing is lost: once there
 // is space, the epoch is sealed, and the next start finds the flushed events (I1, I2).
 func TestFullDiskIsVisibleAndHeals(t *testing.T) {
-	disk := smallDisk(t, "16m") // also enough for a fold
+	disk := disktest.Small(t, "16m") // also enough for a fold
 	ballast, dir := filepath.Join(disk, "ballast"), filepath.Join(disk, "state")
 	if err := os.WriteFile(ballast, make([]byte, 14<<20), 0o600); err != nil {
 		t.Fatal(err)

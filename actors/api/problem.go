@@ -2,7 +2,6 @@ package api
 
 import (
 	"encoding/json"
-	"errors"
 	"time"
 )
 
@@ -45,17 +44,18 @@ type problemJSON struct {
 	Since      time.Time
 	Times      int
 	Kind       ProblemKind
+	Cause      *causeJSON `json:",omitempty"`
 }
 
-// MarshalJSON encodes the error as its text.
+// MarshalJSON encodes the error as its text, and what it says of the store.
 func (p Problem) MarshalJSON() ([]byte, error) {
-	return json.Marshal(problemJSON{p.Doing, p.Err.Error(), p.Since, p.Times, p.Kind})
+	return json.Marshal(problemJSON{p.Doing, p.Err.Error(), p.Since, p.Times, p.Kind, causeOf(p.Err)})
 }
 
 // UnmarshalJSON reads what MarshalJSON has written.
 func (p *Problem) UnmarshalJSON(data []byte) error {
 	var read problemJSON
 	err := json.Unmarshal(data, &read)
-	*p = Problem{read.Doing, errors.New(read.Err), read.Since, read.Times, read.Kind}
+	*p = Problem{read.Doing, read.Cause.errorWith(read.Err), read.Since, read.Times, read.Kind}
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
@@ -32,6 +33,7 @@ type cluster struct {
 
 	local  *localDisk // nil unless the only member has a local store
 	place  *place
+	full   atomic.Int32 // how many faults keep the members from writing to the store
 	net    *nettest.Network
 	roster *nettest.Roster
 
@@ -134,7 +136,12 @@ func (c *cluster) config(id, address string) sheaf.Config {
 	return cfg
 }
 
-// slow returns a store as the members see it.
+// asMembersSee returns the store for a new process.
+func (c *cluster) asMembersSee() backend.Objects {
+	return c.slow(fillingStore{c.place.objects(), &c.full})
+}
+
+// slow returns a store with the cluster's latency.
 func (c *cluster) slow(objects backend.Objects) backend.Objects {
 	return slowStore{objects, c.chance, c.latency}
 }

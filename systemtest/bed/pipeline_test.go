@@ -22,6 +22,7 @@ func features() []feature {
 func operations() []operation {
 	return []operation{
 		pin, backup, restore, rollback, snapshot, rescale, fork, trialRestore, upgrade, changeSettings, outage,
+		fullStore, damagedObject,
 	}
 }
 

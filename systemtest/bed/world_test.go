@@ -26,6 +26,7 @@ type world struct {
 	mu       sync.Mutex // guards the fields below, and those of the clusters that say so
 	healed   bool       // all faults are healed
 	sinkBad  bool
+	damaged  []string // keys of the objects that the schedule has damaged
 	mends    []func() // end the faults that last
 	clusters []*cluster
 	stores   []*backend.Store

@@ -6,6 +6,7 @@ import "errors"
 type Options struct {
 	ReadOnly bool   // nothing is created, and no lock is taken
 	Owner    *Owner // takes a lock until Close
+	Spends   bool   // writes may use up the reserve of a full disk
 	Steps    *Steps // nil for those of the operating system
 }
 
@@ -18,7 +19,7 @@ type Owner struct {
 // Open opens the store in an absolute directory. For writing, it creates a missing directory. If another owner is in the way, the error is a
 // [LockedError].
 func Open(root string, o Options) (*Driver, error) {
-	d := &Driver{root: root, disk: OS()}
+	d := &Driver{root: root, disk: OS(), spends: o.Spends}
 	if o.Steps != nil {
 		d.disk = *o.Steps
 	}
@@ -35,16 +36,26 @@ func Open(root string, o Options) (*Driver, error) {
 	if err != nil {
 		return nil, err
 	}
-	if d.temp, err = openTempDir(root); err != nil {
+	err = d.WithRoom(func() (err error) {
+		d.temp, err = openTempDir(root)
+		return err
+	})
+	if err != nil {
 		return nil, errors.Join(err, d.Close())
+	}
+	if o.Owner != nil {
+		reserveOf(root).fill()
 	}
 	return d, nil
 }
 
-// Close removes the unfinished files, and then frees the lock.
+// Close removes the unfinished files, replaces what was spent of the reserve, and frees the lock.
 func (d *Driver) Close() (err error) {
 	if d.temp != nil {
 		err = d.temp.close()
+	}
+	if d.spends {
+		reserveOf(d.root).fill() // from the room that was freed
 	}
 	if d.lock != nil {
 		err = errors.Join(err, d.lock.release())

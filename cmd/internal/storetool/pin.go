@@ -46,7 +46,7 @@ func pin(args []string, s cli.Streams) error {
 
 func unpin(args []string, s cli.Streams) error {
 	c := newCommand("unpin", "Drops a pin of a store. The next gc, or the next run, deletes what it alone kept.", s).mayRehearse()
-	name := c.pinName()
+	name := c.worksOnFullDisk().pinName()
 	return c.run(args, func(ctx context.Context) error {
 		var p backend.Pin
 		_, err := c.amend(ctx, func(_ *cli.State, n, _ *backend.Record) error {

@@ -16,6 +16,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -34,6 +35,7 @@ type command struct {
 	dryRun bool
 
 	withoutJournal bool // answers that no epoch has sealed are only worth a warning
+	freesRoom      bool // it may spend the reserve of a full disk
 }
 
 // newCommand returns a command with the flags that all have.
@@ -48,6 +50,12 @@ func newCommand(name, about string, s cli.Streams) *command {
 // mayRehearse adds the flag --dry-run.
 func (c *command) mayRehearse() *command {
 	c.BoolVar(&c.dryRun, "dry-run", false, "say what would happen, and change nothing")
+	return c
+}
+
+// worksOnFullDisk marks a command that lets the store shrink.
+func (c *command) worksOnFullDisk() *command {
+	c.freesRoom = true
 	return c
 }
 
@@ -197,7 +205,14 @@ func (c *command) write(ctx context.Context, do func(*cli.State) error) error {
 	if c.dryRun {
 		return cli.Rehearse(ctx, c.state, do)
 	}
-	return cli.Write(ctx, c.state, do)
+	if c.freesRoom {
+		ctx = layout.FreeingRoom(ctx)
+	}
+	err := cli.Write(ctx, c.state, do)
+	if c.freesRoom && errors.Is(err, backend.ErrFull) {
+		return fmt.Errorf("%w; the store has no reserve left: free 2 MiB on its disk, and run this again", err)
+	}
+	return err
 }
 
 // amend appends a record to the state, and returns it.

@@ -5,7 +5,10 @@ import (
 	"fmt"
 
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/record/damage"
 )
+
+const adviceForDamage = "sheaf mend --from BACKUPS copies these objects from a backup, and loses nothing"
 
 func verify(args []string, s cli.Streams) error {
 	c := newCommand("verify", "Reads everything that a store retains and names each object that is missing, damaged or out of its chain.", s)
@@ -13,6 +16,9 @@ func verify(args []string, s cli.Streams) error {
 		return cli.Read(ctx, c.state, func(state *cli.State) error {
 			c.meter.Show("verify", 0, 0)
 			v, err := state.Verify(ctx)
+			if damage.Is(err) {
+				return fmt.Errorf("%w\n%s", err, adviceForDamage)
+			}
 			if err == nil {
 				_, _, err = state.Notes().Look(ctx, state.Newest)
 			}

@@ -78,7 +78,10 @@ func In(o api.Overview) []Finding {
 			add(Finding{Kind: string(api.ProblemMember), Title: "does not answer", Detail: m.Silent, Advice: Advice(api.ProblemMember), Grave: true})
 		}
 		for _, p := range m.Status.Problems {
-			add(Finding{Kind: string(p.Kind), Title: p.Doing, Detail: p.Err.Error(), Lasts: max(0, m.At.Sub(p.Since)), Advice: Advice(p.Kind), Grave: true})
+			add(Finding{
+				Kind: string(p.Kind), Title: p.Doing, Detail: p.Err.Error(),
+				Lasts: max(0, m.At.Sub(p.Since)), Advice: AdviceFor(p), Grave: true,
+			})
 		}
 		if load := m.Status.Load; load.Hottest > hotShare && load.Rate > hotRate && len(m.HotKeys) > 0 {
 			k := m.HotKeys[0]

@@ -10,6 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/engine/feed"
+	"github.com/sheaf-go/sheaf/internal/record/damage"
 	"github.com/sheaf-go/sheaf/internal/record/note"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -132,7 +133,7 @@ func locationOf(ctx context.Context, archive backend.Objects, points []*Point, r
 	}
 	for _, p := range points {
 		then, err := p.Record(ctx, archive)
-		if errors.Is(err, backend.ErrNotFound) || parcel.Damaged(err) { // nobody can go back there
+		if errors.Is(err, backend.ErrNotFound) || damage.Is(err) { // nobody can go back there
 			continue
 		}
 		if err != nil {

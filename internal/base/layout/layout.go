@@ -84,6 +84,17 @@ func Unnamed(ctx context.Context, key string) context.Context {
 // IsUnnamed reports whether a context says that of a key. The object then need not appear whole.
 func IsUnnamed(ctx context.Context, key string) bool { return ctx.Value(unnamedKey{}) == key }
 
+type freesRoomKey struct{}
+
+// FreeingRoom returns the context for a command that lets a store shrink. A directory that is opened
+// with it spends its reserve if the disk is full.
+func FreeingRoom(ctx context.Context) context.Context {
+	return context.WithValue(ctx, freesRoomKey{}, true)
+}
+
+// FreesRoom reports whether a context is from [FreeingRoom].
+func FreesRoom(ctx context.Context) bool { return ctx.Value(freesRoomKey{}) != nil }
+
 // Journal is what a record says about the journal of its store.
 type Journal struct {
 	ID        uint64            // in each of its frames; 0 if the store has none

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/record/damage"
 	"github.com/sheaf-go/sheaf/internal/record/note"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
 )
@@ -101,7 +102,7 @@ func (f *Feed[E]) checkTerms(ctx context.Context, l *ledger, at uint64) error {
 		}
 		return nil
 	})
-	if parcel.Damaged(err) {
+	if damage.Is(err) {
 		return f.damaged(err)
 	}
 	return err

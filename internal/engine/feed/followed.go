@@ -12,7 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
-	"github.com/sheaf-go/sheaf/internal/record/parcel"
+	"github.com/sheaf-go/sheaf/internal/record/damage"
 )
 
 // Followed holds the feeds that one instance has attached. The zero Followed is empty.
@@ -85,7 +85,7 @@ func (all *Followed[E]) CatchUp(ctx context.Context, await Await, flush func(con
 		final := func(err error) bool {
 			again := err.Error() == missed
 			missed = err.Error()
-			return errors.As(err, new(*api.FeedError)) || errors.Is(err, backend.ErrClosed) || parcel.Damaged(err) && again
+			return errors.As(err, new(*api.FeedError)) || errors.Is(err, backend.ErrClosed) || damage.Is(err) && again
 		}
 		_, err = backoff.Retry(ctx, final, func() (*ledger, error) { return f.checkSealed(ctx, cut.At) })
 		if isUndone(err) || err != nil && ctx.Err() != nil { // it has come that far with other messages, or that is not known

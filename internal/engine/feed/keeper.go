@@ -10,8 +10,8 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/record/damage"
 	"github.com/sheaf-go/sheaf/internal/record/note"
-	"github.com/sheaf-go/sheaf/internal/record/parcel"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -132,7 +132,7 @@ func (k *keeper[E]) firstLacking(ctx context.Context) (uint64, error) {
 			switch {
 			case err == nil:
 				at = k.cutIn(rec)
-			case errors.Is(err, backend.ErrCollected) || parcel.Damaged(err): // nobody can go back there
+			case errors.Is(err, backend.ErrCollected) || damage.Is(err): // nobody can go back there
 				continue
 			default:
 				return 0, err

@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/record/damage"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -90,7 +91,7 @@ func (o *outlet) run(ctx context.Context) {
 		}
 		_, elsewhere := errors.AsType[*api.PositionError](err)
 		err = o.advise(err)
-		f := &failure{since: time.Now(), last: err, stuck: parcel.Damaged(err) || elsewhere || errors.Is(err, errNoSink) || errors.Is(err, errUnlisted)}
+		f := &failure{since: time.Now(), last: err, stuck: damage.Is(err) || elsewhere || errors.Is(err, errNoSink) || errors.Is(err, errUnlisted)}
 		if before := o.failure.Load(); before != nil {
 			f.since = before.since
 		}
@@ -156,7 +157,7 @@ func (o *outlet) pass(ctx context.Context, fine func()) error {
 
 // unlessMoved returns err, or errMoved if err misses an object that may have been collected since the record by.
 func (o *outlet) unlessMoved(by *backend.Record, err error) error {
-	if _, ofSink := errors.AsType[*sinkError](err); ofSink || !parcel.Damaged(err) && !errors.Is(err, backend.ErrCollected) {
+	if _, ofSink := errors.AsType[*sinkError](err); ofSink || !damage.Is(err) && !errors.Is(err, backend.ErrCollected) {
 		return err
 	}
 	newest := o.newest.Load().Rec

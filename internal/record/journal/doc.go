@@ -18,3 +18,6 @@
 //
 // A crash may tear the last frame, whose answers were not given. All frames that the newest whole one needs must be there.
 package journal
+
+// Writing names the problem of a journal that cannot be written.
+const Writing = "write the journal"

@@ -1,8 +1,6 @@
 package parcel
 
 import (
-	"errors"
-
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -50,11 +48,4 @@ func Taken(o, at backend.Output) backend.Output {
 		o.Parked, o.Seq = 0, max(o.Seq, at.Seq)
 	}
 	return o
-}
-
-// Damaged reports whether an error says that an object is lost or corrupt.
-func Damaged(err error) bool {
-	_, lost := errors.AsType[*backend.MissingError](err)
-	_, corrupt := errors.AsType[*backend.CorruptError](err)
-	return lost || corrupt
 }

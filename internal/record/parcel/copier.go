@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/record/damage"
 )
 
 const (
@@ -42,7 +43,7 @@ func (c *Copier) Copy(ctx context.Context, newest *backend.Record) (backend.Copy
 	k, d, err := c.read(ctx, old)
 	if err == nil {
 		k, err = c.write(ctx, newest, old, k, d)
-	} else if errors.Is(err, errTooMuch) || errors.Is(err, backend.ErrCollected) || Damaged(err) {
+	} else if errors.Is(err, errTooMuch) || errors.Is(err, backend.ErrCollected) || damage.Is(err) {
 		k, err = emptyCopy(c.Output, newest), nil
 	}
 	if err == nil {

@@ -1,0 +1,55 @@
+package findings
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/damage"
+	"github.com/sheaf-go/sheaf/internal/record/journal"
+)
+
+const (
+	adviceForFullStore = "The store's disk is full. Keep the members running, and free room on it: " +
+		"sheaf gc --retain 2 deletes the store's history, and works on a full disk. Sealing then continues."
+	adviceForLoss = "Keep the members running: their memory holds the only copy, which the next epoch " +
+		"writes again. Find what deletes the store's objects, such as a rule of the bucket."
+	adviceForReplaced = "Another store is in this one's place. Keep the members running and move it " +
+		"away, or end them to continue with it."
+	adviceForDamage = "Waiting does not help. Keep the members running, and copy the object from a " +
+		"backup, which loses nothing: sheaf mend --state STORE --from BACKUPS --object %s"
+	adviceForJournal = "Free room on the disk of the folder journal, or fix that disk, and start the " +
+		"program again. Answers wait for their epochs until then, and nothing is lost."
+)
+
+// AdviceFor says what to do about a problem: by its cause if that is known, and else by its kind.
+// A damaged object can stop a sink, a source or a read, and the way out is the same.
+func AdviceFor(p api.Problem) string {
+	if _, lost := errors.AsType[*backend.LossError](p.Err); lost {
+		return adviceForLoss
+	}
+	if _, replaced := errors.AsType[*backend.ReplacedError](p.Err); replaced {
+		return adviceForReplaced
+	}
+	for _, key := range damage.Objects(p.Err) {
+		if inBackups(key) {
+			return fmt.Sprintf(adviceForDamage, key)
+		}
+	}
+	switch {
+	case p.Kind == api.ProblemDisk && p.Doing == journal.Writing:
+		return adviceForJournal
+	case p.Kind == api.ProblemStore && errors.Is(p.Err, backend.ErrFull):
+		return adviceForFullStore
+	}
+	return Advice(p.Kind)
+}
+
+// inBackups reports whether backups hold objects of this sort. They hold no journal.
+func inBackups(key string) bool {
+	return strings.HasPrefix(key, layout.Segment) || strings.HasPrefix(key, layout.Parcel) ||
+		strings.HasPrefix(key, layout.Ledger)
+}
