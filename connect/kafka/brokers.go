@@ -204,18 +204,28 @@ func (b *brokers) fetcherOf(p partition) (*fetcher, error) {
 	return b.fetchers[l.broker], nil
 }
 
-// The timestamps that stand for the two ends of a partition.
+// The timestamps that stand for the ends of a partition.
 const (
-	latest   = -1
-	earliest = -2
+	latest        = -1
+	earliest      = -2
+	earliestLocal = -4 // the first offset on the leader's own disk; earlier ones are in tiered storage
 )
+
+// earliestLocalSince is the first version of ListOffsets that knows earliestLocal, in Kafka 3.5.
+const earliestLocalSince = 8
 
 // offset asks the leader of a partition for the first offset at or after a timestamp; -1 if there is none. The request names the leader's
 // epoch, so that a deposed leader refuses it.
 func (b *brokers) offset(ctx context.Context, p partition, timestamp int64, isolation int8) (int64, error) {
+	offset, _, err := b.listOffset(ctx, p, timestamp, isolation)
+	return offset, err
+}
+
+// listOffset is offset, and also returns the version of the answer.
+func (b *brokers) listOffset(ctx context.Context, p partition, timestamp int64, isolation int8) (int64, int16, error) {
 	l, err := b.leaderOf(p)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTime)
 	defer cancel()
@@ -224,11 +234,11 @@ func (b *brokers) offset(ctx context.Context, p partition, timestamp int64, isol
 	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: p.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{part}}}
 	resp, err := req.RequestWith(ctx, b.client.Broker(int(l.broker)))
 	if err != nil {
-		return 0, fmt.Errorf("ask Kafka broker %d: %w", l.broker, err)
+		return 0, 0, fmt.Errorf("ask Kafka broker %d: %w", l.broker, err)
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return 0, errOmitted
+		return 0, 0, errOmitted
 	}
 	said := resp.Topics[0].Partitions[0]
-	return said.Offset, kerr.ErrorForCode(said.ErrorCode)
+	return said.Offset, resp.Version, kerr.ErrorForCode(said.ErrorCode)
 }

@@ -100,6 +100,7 @@ func TestWithheldRecordsAreAProblem(t *testing.T) {
 		b.produce(0, "1")
 		a := b.run("", kafka.Config{})
 		a.awaitSum(1)
+		b.answerOffsets(2) // the record at offset 1 is in tiered storage
 		end := intercept(b, func(req *kmsg.FetchRequest) kmsg.Response { return withoutRecords(req, 2) })
 		a.awaitProblemSoon("write a record to the partition")
 		end()

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,17 +22,21 @@ const longTransaction = 5 * time.Second
 type piece struct {
 	packed   packed
 	next     int64     // offset after the batches
-	end      int64     // the high watermark
+	end      int64     // the high watermark, or next if only an empty gap lies between them
+	unsent   gap       // begins at next; may be zero
 	caughtUp time.Time // at this time the partition ended at or before next; may be zero
 	stall    error     // why next stays below end; may be nil
 	err      error
 }
 
-// cursor is the place of a reader in its partition. The reader uses only partition and pieces; the rest belongs to the fetcher.
+// cursor is the place of a reader in its partition. The reader uses only partition, pieces
+// and empty; the rest belongs to the fetcher.
 type cursor struct {
 	partition partition
-	pieces    chan piece // holds one; while it is full, the partition is not fetched
-	leader    leader     // as named in the newest fetch
+	pieces    chan piece          // holds one; while it is full, the partition is not fetched
+	empty     atomic.Pointer[gap] // the newest gap that the leader has confirmed; may be nil
+	unsent    gap                 // found by the newest fetch that waited for records; zero unless they are withheld
+	leader    leader              // as named in the newest fetch
 	next      int64
 	stable    int64 // offset before which all transactions have ended
 	answered  bool
@@ -50,28 +55,49 @@ type watermark struct {
 }
 
 // expects reports whether the broker has records for the cursor, so that a fetch should give it the time to get them.
-func (c *cursor) expects(now time.Time) bool { return c.next < c.stable && !now.Before(c.rests) }
+func (c *cursor) expects(now time.Time) bool {
+	return c.pastGap(c.next) < c.stable && !now.Before(c.rests)
+}
+
+// pastGap returns the end of the empty gap that begins at an offset, or else that offset.
+func (c *cursor) pastGap(offset int64) int64 {
+	if g := c.empty.Load(); g != nil && g.from == offset {
+		return g.to
+	}
+	return offset
+}
 
 // take passes on the answer to a fetch that was sent at some time. If the partition is crowded, others may have used up the fetch's bytes.
 func (c *cursor) take(said *kmsg.FetchResponseTopicPartition, asked time.Time, crowded bool) {
-	batches, before := newPacked(c.partition, said, c.next), c.stall
+	batches := newPacked(c.partition, said, c.next)
+	passed := c.pastGap(batches.to)
+	waited := c.stall != nil && c.expects(asked)
 	if c.stable = said.LastStableOffset; c.stable < 0 {
 		c.stable = said.HighWatermark
 	}
+	// Find out why the cursor does not move.
 	switch {
-	case batches.left() || c.next >= said.HighWatermark || c.flowed.IsZero() && c.next >= c.stable:
-		c.stall, c.flowed = nil, asked
-	case c.next >= c.stable:
+	case batches.left() || passed >= said.HighWatermark || c.flowed.IsZero() && passed >= c.stable:
+		c.stall, c.flowed, c.unsent = nil, asked, gap{}
+	case passed >= c.stable:
+		c.stall, c.unsent = nil, gap{}
 		if asked.Sub(c.flowed) >= longTransaction {
 			c.stall = errUndecided
 		}
 	case !crowded:
-		if c.stall = errWithheld; before != nil && c.expects(asked) {
+		c.stall = errWithheld
+		if waited {
+			c.unsent = gap{c.next, c.stable}
 			c.rests = time.Now().Add(10 * time.Since(asked)) // a long wait delays the broker's other partitions
 		}
 	}
-	p := piece{packed: batches, next: batches.to, end: said.HighWatermark, stall: c.stall}
-	if p.caughtUp = c.reach(p.next, watermark{p.end, asked}); batches.left() || !p.caughtUp.IsZero() || asked.Sub(c.told) >= lookEvery {
+	// Tell the reader, at least once a second.
+	p := piece{packed: batches, next: batches.to, end: said.HighWatermark, unsent: c.unsent, stall: c.stall}
+	p.caughtUp = c.reach(passed, watermark{said.HighWatermark, asked})
+	if passed >= p.end {
+		p.end = p.next
+	}
+	if batches.left() || !p.caughtUp.IsZero() || asked.Sub(c.told) >= lookEvery {
 		c.next, c.answered, c.told = p.next, true, asked
 		c.pieces <- p
 	}

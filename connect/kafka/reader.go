@@ -33,6 +33,9 @@ func (r *reader[E]) await(ctx context.Context) error {
 	if r.piece.err != nil {
 		return r.piece.err
 	}
+	if g := r.piece.unsent; g != (gap{}) && r.fetcher.brokers.isEmpty(ctx, r.cursor.partition, g) {
+		r.cursor.empty.Store(new(g))
+	}
 	next, err := r.receive(ctx)
 	if err != nil {
 		return err
