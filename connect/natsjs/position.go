@@ -31,16 +31,21 @@ var errSearching = errors.New("the NATS sink searches the messages of other publ
 type mark struct {
 	Sequence uint64 `json:"sequence"`
 	Position string `json:"position"`
+	// Ceiling is above the sequence number of every message of the output, stored or in flight. It is 0
+	// unless the stream has had delete markers. A ceiling does not stay true, so a mark that has one
+	// replaces only the revision that its writer knows.
+	Ceiling uint64 `json:"ceiling,omitempty"`
 }
 
 // bookmark is the position of an output. The headers of its messages decide, and a mark in a bucket outlives these.
 type bookmark struct {
 	mark
-	in     stream
-	info   *jetstream.StreamInfo // as of the bookmark's creation
-	marks  jetstream.KeyValue
-	prefix string // of the output's keys, each of which ends with a time of creation of the stream
-	saved  *mark  // as read; nil if the key has none
+	in       stream
+	info     *jetstream.StreamInfo // as of the bookmark's creation
+	marks    jetstream.KeyValue
+	prefix   string // of the output's keys, each of which ends with a time of creation of the stream
+	saved    *mark  // as last read or written; nil if the key has none
+	revision uint64 // of saved, in the bucket
 }
 
 // bookmarkAtEnd returns a bookmark without a position.
@@ -69,35 +74,40 @@ func (s stream) bookmarkAtEnd(ctx context.Context, output string) (*bookmark, er
 func (b *bookmark) key(created time.Time) string { return fmt.Sprint(b.prefix, created.UnixNano()) }
 
 // load returns the saved mark; nil if there is none. If the stream's time of creation has moved, the mark is under an earlier key.
-func (b *bookmark) load(ctx context.Context) (_ *mark, err error) {
-	if b.saved, _, err = b.read(ctx, b.info.Created); b.saved != nil || err != nil {
-		return b.saved, err
+func (b *bookmark) load(ctx context.Context) (*mark, error) {
+	saved, entry, err := b.read(ctx, b.info.Created)
+	if err != nil {
+		return nil, err
+	}
+	if saved != nil {
+		b.saved, b.revision = saved, entry.Revision()
+		return saved, nil
 	}
 	created, err := b.formerCreation(ctx)
 	if err != nil || created.IsZero() {
 		return nil, err
 	}
-	former, written, err := b.read(ctx, created)
-	if former == nil || !(&identity{created, former.Sequence, written}).matches(b.info) {
+	former, entry, err := b.read(ctx, created)
+	if former == nil || !(&identity{created, former.Sequence, entry.Created()}).matches(b.info) {
 		return nil, err
 	}
 	return former, nil
 }
 
-// read returns the mark for a time of creation, and when it was written; nil if there is none.
-func (b *bookmark) read(ctx context.Context, created time.Time) (saved *mark, written time.Time, _ error) {
+// read returns the mark for a time of creation, and its entry in the bucket; nil if there is none.
+func (b *bookmark) read(ctx context.Context, created time.Time) (saved *mark, _ jetstream.KeyValueEntry, _ error) {
 	key := b.key(created)
 	entry, err := ask(ctx, b.in, "read key "+key+" of bucket "+bucket, func(ctx context.Context) (jetstream.KeyValueEntry, error) { return b.marks.Get(ctx, key) })
 	if errors.Is(err, jetstream.ErrKeyNotFound) {
-		return nil, written, nil
+		return nil, nil, nil
 	}
 	if err != nil {
-		return nil, written, err
+		return nil, nil, err
 	}
 	if err := json.Unmarshal(entry.Value(), &saved); err != nil {
-		return nil, written, fmt.Errorf("read key %s of bucket %s: %w", key, bucket, err)
+		return nil, nil, fmt.Errorf("read key %s of bucket %s: %w", key, bucket, err)
 	}
-	return saved, entry.Created(), nil
+	return saved, entry, nil
 }
 
 // formerCreation returns the latest time of creation for which the output has a key; zero if it has none. The bucket's own method
@@ -123,25 +133,67 @@ func (b *bookmark) save(ctx context.Context) error {
 	ctx, cancel := b.in.patient(ctx)
 	defer cancel()
 	key := b.key(b.info.Created)
-	value, _ := json.Marshal(b.mark) // a number and a text
-	if _, err := b.marks.Put(ctx, key, value); err != nil {
+	revision, err := b.write(ctx, key)
+	if errors.Is(err, jetstream.ErrKeyExists) { // it has another revision
+		err = ErrFenced
+	}
+	if err != nil {
 		return fmt.Errorf("write key %s of bucket %s: %w", key, bucket, err)
 	}
+	b.saved, b.revision = new(b.mark), revision
 	return nil
 }
 
-// positionAt returns the position of an output at a bookmark: the position of its newest message after the saved mark, or else of that mark.
-func (s stream) positionAt(ctx context.Context, b *bookmark, output string) (sheaf.MessagePosition, error) {
+func (b *bookmark) write(ctx context.Context, key string) (revision uint64, err error) {
+	value, _ := json.Marshal(b.mark) // numbers and a text
+	switch {
+	case b.Ceiling == 0:
+		return b.marks.Put(ctx, key, value)
+	case b.saved == nil:
+		return b.marks.Create(ctx, key, value)
+	}
+	return b.marks.Update(ctx, key, value, b.revision)
+}
+
+// resume returns a bookmark at the end of the stream with the position of an output, and saves it.
+func (s stream) resume(ctx context.Context, output string) (b *bookmark, at sheaf.MessagePosition, err error) {
+	if b, err = s.bookmarkAtEnd(ctx, output); err != nil {
+		return nil, at, err
+	}
 	saved, err := b.load(ctx)
 	if err != nil {
-		return sheaf.MessagePosition{}, err
+		return nil, at, err
 	}
+	if at, err = s.positionAt(ctx, b.Sequence, saved, output); err != nil {
+		return nil, at, err
+	}
+	b.Position = at.String()
+	if saved != nil {
+		b.Ceiling = saved.Ceiling // messages of an old coordinator may be in flight
+	}
+	b.beginCeiling()
+	return b, at, b.save(ctx)
+}
+
+// beginCeiling gives the bookmark a ceiling if it has none and its stream needs one.
+func (b *bookmark) beginCeiling() {
+	if b.Ceiling == 0 && b.info.Config.SubjectDeleteMarkerTTL > 0 {
+		b.Ceiling = b.Sequence + 1
+	}
+}
+
+// positionAt returns the position of an output at an end of the stream: the position of its newest message
+// after the saved mark, or else of that mark.
+func (s stream) positionAt(ctx context.Context, end uint64, saved *mark, output string) (sheaf.MessagePosition, error) {
 	defer waiting.For(ctx, errSearching)()
-	known := saved != nil && saved.Sequence <= b.Sequence
+	known := saved != nil && saved.Sequence <= end
 	if !known { // the output is new, or the bucket or the end of the stream is lost: Sheaf refuses a position that is too low
-		saved = &mark{Sequence: max(b.Sequence, 1) - 1}
+		saved = &mark{Sequence: max(end, 1) - 1}
 	}
-	for seq := b.Sequence; seq > saved.Sequence; seq-- {
+	if saved.Ceiling > 0 {
+		end = min(end, saved.Ceiling-1)
+	}
+	for seq := end; seq > saved.Sequence; seq-- {
 		switch m, err := s.find(ctx, query{Sequence: seq}); {
 		case err != nil:
 			return sheaf.MessagePosition{}, err

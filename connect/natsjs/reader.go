@@ -85,7 +85,10 @@ func (r *reader[E]) take(ctx context.Context, first jetstream.Msg) error {
 			}
 			asked = r.at > 0
 		}
-		r.ready, r.at, r.vain = append(r.ready, m), m.sequence, 0
+		r.at, r.vain = m.sequence, 0
+		if !isDeleteMarker(m) {
+			r.ready = append(r.ready, m)
+		}
 	}
 	if missed == nil {
 		return nil

@@ -19,7 +19,7 @@ import (
 )
 
 // Sink publishes the messages of one output to a stream, each exactly once and in order. Nobody else should publish to that stream:
-// each such message makes the sink fail and look for its position.
+// each such message makes the sink fail and look for its position. The server's delete markers do not.
 type Sink[M any] struct {
 	// MaxControlLine is the max_control_line of the servers, in bytes. Default: 4,096, which is their default. The sink refuses a message whose
 	// subject does not fit, since the server would close the connection permanently. Set it before the first call.
@@ -68,15 +68,8 @@ func (s *Sink[M]) with(ctx context.Context, output string, call func() error) er
 func (s *Sink[M]) Resume(ctx context.Context, output string) (at sheaf.MessagePosition, err error) {
 	origin.TellWayBack(ctx, origin.AppendOnly("natsjs", PositionHeader))
 	err = s.with(ctx, output, func() error {
-		b, err := s.stream.bookmarkAtEnd(ctx, output)
-		if err != nil {
-			return err
-		}
-		if at, err = s.stream.positionAt(ctx, b, output); err != nil {
-			return err
-		}
-		b.Position, s.at[output] = at.String(), b
-		return b.save(ctx)
+		s.at[output], at, err = s.stream.resume(ctx, output)
+		return err
 	})
 	return at, err
 }
@@ -90,6 +83,10 @@ func (s *Sink[M]) SetPosition(ctx context.Context, output string, at sheaf.Messa
 			return err
 		}
 		b.Position, s.at[output] = at.String(), b
+		if err := b.save(ctx); err != nil { // without a ceiling, this replaces any revision
+			return err
+		}
+		b.beginCeiling()
 		return b.save(ctx)
 	})
 }
@@ -109,9 +106,13 @@ func (s *Sink[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
 			return err
 		}
 		defer p.close()
+		publish := p.publish
+		if b.Ceiling > 0 {
+			publish = p.publishAmongMarkers
+		}
 		for rest := m.All; len(rest) > 0; {
 			some, unfit := s.encodeSome(ctx, m.Output, rest)
-			if err := cmp.Or(p.publish(ctx, some), unfit); err != nil {
+			if err := cmp.Or(publish(ctx, some), unfit); err != nil {
 				return err
 			}
 			rest = rest[len(some):]
