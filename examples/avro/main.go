@@ -50,7 +50,7 @@ func addUp(ctx context.Context, brokers []string, registryURL string, lines chan
 	if err != nil {
 		return err
 	}
-	payments := &decoder[payment]{registry: registry, reader: avro.MustParse(paymentSchema)}
+	payments := newDecoder[payment](registry, avro.MustParse(paymentSchema))
 	topics, err := kafka.Open(ctx, kafka.Config{Client: []kgo.Opt{kgo.SeedBrokers(brokers...)}, Topics: []string{"payments"}}, payments.decode)
 	if err != nil {
 		return err
