@@ -26,7 +26,8 @@ func (b *bed) withhold(from, end int64) (stop func()) {
 // answerOffsets makes brokers answer each question for an offset with the same one.
 func (b *bed) answerOffsets(offset int64) {
 	intercept(b, func(req *kmsg.ListOffsetsRequest) kmsg.Response {
-		said := kmsg.ListOffsetsResponseTopic{Topic: b.topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Offset: offset}}}
+		said := kmsg.ListOffsetsResponseTopic{Topic: b.topic}
+		said.Partitions = []kmsg.ListOffsetsResponseTopicPartition{{Offset: offset}}
 		return &kmsg.ListOffsetsResponse{Version: req.Version, Topics: []kmsg.ListOffsetsResponseTopic{said}}
 	})
 }

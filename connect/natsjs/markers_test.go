@@ -143,7 +143,8 @@ func TestSinkPublishesWhileDeleteMarkersArriveOnReplicas(t *testing.T) {
 	newCluster(t, config).publishAmongMarkers()
 }
 
-// publishAmongMarkers answers some messages of a sink with a marker, which lands within the same batch or just after it.
+// publishAmongMarkers answers some messages of a sink with a marker, which lands within the same
+// batch or just after it.
 func (b *bed) publishAmongMarkers() {
 	conn := b.js.Conn()
 	_, err := conn.Subscribe("s.n", func(m *nats.Msg) {

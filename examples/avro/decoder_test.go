@@ -143,7 +143,11 @@ func TestRecordCountsInEachFraming(t *testing.T) {
 func TestBytesComeWithoutTheirLength(t *testing.T) {
 	inBed(t, func(b *bed) {
 		blobs := newDecoder[[]byte](b.client, avro.MustParse(`"bytes"`))
-		for schema, body := range map[string]string{`"bytes"`: "\x02x", `{"type": "bytes"}`: "\x02x", `["null", "bytes"]`: "\x02\x04\x02x"} {
+		for schema, body := range map[string]string{
+			`"bytes"`:           "\x02x",
+			`{"type": "bytes"}`: "\x02x",
+			`["null", "bytes"]`: "\x02\x04\x02x",
+		} {
 			got, err := blobs.decode(b.record(prefix(b.register(fmt.Sprint("blobs", len(schema)), schema).ID) + body))
 			if string(got) != "\x02x" || err != nil {
 				b.Errorf("%s: got %q, %v; want %q", schema, got, err, "\x02x")
@@ -219,11 +223,14 @@ func TestRecordOutlastsAnOutageOfTheRegistry(t *testing.T) {
 
 func TestForeignRecordDoesNotStopItsPartition(t *testing.T) {
 	inBed(t, func(b *bed) {
-		proto, _, err := b.registry.RegisterSchema("proto-value", sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax = "proto3"; message M {}`})
+		other := sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax = "proto3"; message M {}`}
+		proto, _, err := b.registry.RegisterSchema("proto-value", other)
 		b.must(err)
 		b.requests = 0
-		b.wantRejected(0, b.record("hello"), b.record(""), &kgo.Record{}, b.record("\x00\xffno Avro"), b.record("\x01 is no GUID, however long"),
-			b.record(annInAvro, kgo.RecordHeader{Key: schemaHeader, Value: []byte("\x01short")}), b.record(prefix(proto)), b.record(prefix(proto)))
+		b.wantRejected(0, b.record("hello"), b.record(""), &kgo.Record{},
+			b.record("\x00\xffno Avro"), b.record("\x01 is no GUID, however long"),
+			b.record(annInAvro, kgo.RecordHeader{Key: schemaHeader, Value: []byte("\x01short")}),
+			b.record(prefix(proto)), b.record(prefix(proto)))
 		if b.requests != 1 {
 			b.Errorf("got %d requests, want one, for the schema of protobuf", b.requests)
 		}

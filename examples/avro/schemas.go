@@ -61,7 +61,9 @@ func (s *schemas) fetch(ctx context.Context, name schemaName) (sr.Schema, error)
 }
 
 // withReferences returns the texts of a schema and of all that it refers to, each after its own references.
-func (s *schemas) withReferences(ctx context.Context, of sr.Schema, seen map[sr.SchemaReference]bool) ([]string, error) {
+func (s *schemas) withReferences(
+	ctx context.Context, of sr.Schema, seen map[sr.SchemaReference]bool,
+) ([]string, error) {
 	var texts []string
 	for _, ref := range of.References {
 		if seen[ref] || of.Type != sr.TypeAvro {
