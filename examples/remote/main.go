@@ -22,6 +22,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/keepalive"
 
 	"github.com/sheaf-go/sheaf/actors/bridge"
 	"github.com/sheaf-go/sheaf/entity"
@@ -108,14 +109,20 @@ func watch(system *actor.ActorSystem, bank *actor.PID) (half, gone, whole <-chan
 }
 
 // node returns an actor system that listens at an address.
-func node(address string) *actor.ActorSystem {
+func node(address string, dial ...grpc.DialOption) *actor.ActorSystem {
 	host, service, err := net.SplitHostPort(address)
 	must(err)
 	port, err := strconv.Atoi(service)
 	must(err)
 	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
-	config := remote.Configure(host, port, remote.WithServerOptions(grpc.MaxRecvMsgSize(64<<20)))
+	config := remote.Configure(host, port, remote.WithServerOptions(
+		grpc.MaxRecvMsgSize(64<<20),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second}),
+	))
+	pings := keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}
+	config.DialOptions = append(config.DialOptions, grpc.WithKeepaliveParams(pings))
 	config.MaxRetryCount = 1
+	config.DialOptions = append(config.DialOptions, dial...)
 	remote.NewRemote(system, config).Start()
 	return system
 }
