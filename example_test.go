@@ -210,6 +210,35 @@ func ExampleAsk() {
 	// only 300 cents are left
 }
 
+// A payment is repeated until its outcome is known. Each try waits longer.
+func ExampleAskOnce() {
+	ctx := context.Background()
+	in, err := sheaf.Open(ctx, sheaf.Config{}, sheaf.App[string, int, int]{
+		Name:  "payments",
+		KeyOf: func(int) string { return "ann" },
+		Update: func(t *sheaf.Turn, spent *int, cents int) error {
+			*spent += cents
+			sheaf.Answer(t, *spent)
+			return nil
+		},
+	})
+	must(err)
+	shop, err := in.Producer(ctx, "shop")
+	must(err)
+	var spent int
+	for _, patience := range []time.Duration{time.Second, 10 * time.Second, time.Minute} {
+		try, cancel := context.WithTimeout(ctx, patience)
+		spent, err = sheaf.AskOnce[int](try, shop, sheaf.Once{ID: "payment 17"}, 700)
+		cancel()
+		if !errors.Is(err, sheaf.ErrMayCount) {
+			break // with an answer, or with an error after which no try counts
+		}
+	}
+	fmt.Println(spent, err)
+	must(in.Close(ctx))
+	// Output: 700 <nil>
+}
+
 func ExampleOutput() {
 	type payment struct {
 		Card  string

@@ -2,6 +2,7 @@ package bridge
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 
@@ -88,6 +89,7 @@ type letter struct {
 func (b *Bridge[K, E, S]) refuse(system *actor.ActorSystem, self *actor.PID, l letter, why error) {
 	if l.sender != nil {
 		b.refused.Add(1)
+		why = afterTries(why, hasID(l.message))
 		if l.refusal != nil {
 			system.Root.Send(l.sender, l.refusal(why))
 		} else {
@@ -116,12 +118,16 @@ func (b *Bridge[K, E, S]) send(ctx context.Context, system *actor.ActorSystem, s
 // errStopped is the reason to refuse the remaining work of a bridge that stops.
 var errStopped = fmt.Errorf("bridge: the actor has stopped: %w", sheaf.ErrClosed)
 
-// stoppedOr returns errStopped if the bridge has stopped, else err.
+// stoppedOr returns errStopped if the stop of the bridge has caused err, else err.
 func stoppedOr(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
-		return errStopped
+	_, refused := errors.AsType[*sheaf.RefusedError](err)
+	switch {
+	case refused || ctx.Err() == nil || !errors.Is(err, context.Canceled):
+		return err
+	case errors.Is(err, sheaf.ErrMayCount):
+		return fmt.Errorf("%w: %w", sheaf.ErrMayCount, errStopped)
 	}
-	return err
+	return errStopped
 }
 
 // get reads the state of a key.

@@ -15,8 +15,9 @@ import (
 // and in those of package entity, with their answers and errors. Many goroutines may use it at once, and it needs no closing.
 //
 // A call waits until the deadline of its context, or for ten seconds if that has none. Without an answer the error is an [*UndeliveredError], and the
-// event may count or not: protoactor may lose a message, or deliver it late. Repeat only a request with an id. A [*Refused] comes from the
-// bridge itself.
+// event may count or not: protoactor may lose a message, or deliver it late. A [*Refused] comes from the bridge itself.
+// After [sheaf.ErrMayCount], repeat only a request with an id. A connection that dies in silence is
+// replaced only if both nodes set gRPC's keep-alive, as docs/actors.md shows.
 type Client[E any] struct{ desk[E] }
 
 type desk[E any] = inside.Desk[E]
@@ -33,18 +34,18 @@ type asker[E any] struct{ bridge receiver }
 func (a *asker[E]) Ask(ctx context.Context, e E, now bool) ([]byte, error) {
 	all, err := a.ask(ctx, asking{Now: now}, []E{e})
 	if err != nil {
-		return nil, err
+		return nil, a.bridge.told(err, false)
 	}
-	return all[0].Answer, all[0].Failure.err()
+	return all[0].Answer, a.bridge.told(all[0].Failure.err(), false)
 }
 
 func (a *asker[E]) AskAll(ctx context.Context, once inside.Once, events []E, outcome func(int, []byte, error)) {
 	all, err := a.ask(ctx, asking{Once: &once}, events)
 	for i := range events {
 		if err != nil {
-			outcome(i, nil, err)
+			outcome(i, nil, a.bridge.told(err, once.ID != ""))
 		} else {
-			outcome(i, all[i].Answer, all[i].Failure.err())
+			outcome(i, all[i].Answer, a.bridge.told(all[i].Failure.err(), once.ID != ""))
 		}
 	}
 }

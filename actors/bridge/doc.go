@@ -24,8 +24,9 @@
 // [Config].Asks others wait. An actor that sends faster than the store can seal should use requests, and wait for the answers.
 //
 // Durability. An accepted update is not sealed yet. It survives a crash once the producer's Flush has returned, or once
-// a result that includes it has arrived. A bridge that stops refuses the updates in its queue and leaves the
-// producer open. Messages that are still in its mailbox are dropped by the actor system without an answer, unless the
+// a result that includes it has arrived. A bridge that stops refuses the updates in its queue, answers
+// the Asks that wait with [sheaf.ErrMayCount], and leaves the producer open.
+// Messages that are still in its mailbox are dropped by the actor system without an answer, unless the
 // bridge is stopped with Poison.
 //
 // Outputs. The messages of an output go to an actor through a [Sink], or through a [Resumer] if the actor stores how far it is.

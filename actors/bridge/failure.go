@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/doubt"
 	"github.com/sheaf-go/sheaf/internal/base/reason"
 )
 
@@ -12,6 +13,8 @@ import (
 type failure struct {
 	Text  string
 	Kinds []uint64 `cbor:",omitempty"` // see [reason.KindsOf]
+	// Void says that the error is not [sheaf.ErrMayCount]. A bridge of v0.3.0 never sets it.
+	Void bool `cbor:",omitempty"`
 
 	Update  *refusal      `cbor:",omitempty"`
 	Bound   *BoundError   `cbor:",omitempty"`
@@ -38,8 +41,9 @@ func failureOf(err error, declared []error) *failure {
 	if err == nil {
 		return nil
 	}
-	own := reason.KindsOf(reason.Portable(err, slices.Concat(reason.Causes(err), declared)))
+	own := reason.KindsOf(reason.Portable(err, slices.Concat(reason.Causes(err), declared, []error{sheaf.ErrMayCount})))
 	f := &failure{Text: textOf(err), Kinds: slices.Concat(own, reason.KindsOf(err))} // the second are those from another member
+	f.Void = !errors.Is(err, sheaf.ErrMayCount)
 	if e, is := errors.AsType[*sheaf.RefusedError](err); is {
 		f.Update = &refusal{e.Producer, e.Position, textOf(e.Err)}
 	}
@@ -58,6 +62,8 @@ func (f *failure) err() error {
 		return f.Bound
 	case f.Message != nil:
 		return f.Message
+	case f.Void:
+		return &reason.Error{Text: f.Text, Kinds: f.Kinds}
 	}
-	return &reason.Error{Text: f.Text, Kinds: f.Kinds}
+	return doubt.Mark(&reason.Error{Text: f.Text, Kinds: f.Kinds})
 }

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/doubt"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/inside"
@@ -68,7 +69,8 @@ type polled struct {
 func (r reply) frame() *anypb.Any {
 	frame, err := pack(replyURL, r)
 	if err != nil {
-		return reply{Failure: failureOf(fmt.Errorf("bridge: the request was carried out, but its reply cannot be sent: %w", err), nil)}.frame()
+		err = fmt.Errorf("bridge: the request was carried out, but its reply cannot be sent: %w", err)
+		return reply{Failure: failureOf(doubt.Mark(err), nil)}.frame()
 	}
 	return frame
 }

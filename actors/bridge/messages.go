@@ -63,7 +63,8 @@ type Interrupted[K sheaf.Key] struct {
 // Resume asks an actor how far it has taken the messages of an output; see [Resumer]. The answer is a [sheaf.MessagePosition].
 type Resume struct{ Output string }
 
-// Refused answers a request that was not carried out. It wraps the reason. A future of protoactor returns it as its value, with a nil error;
+// Refused answers a request that has failed. It wraps the reason; unless that is [sheaf.ErrMayCount],
+// the request never counts. A future of protoactor returns it as its value, with a nil error;
 // [Request] returns it as the error.
 type Refused struct{ Err error }
 
@@ -74,6 +75,7 @@ func (r *Refused) Error() string { return r.Err.Error() }
 func (r *Refused) Unwrap() error { return r.Err }
 
 // BoundError says that a bound of the bridge is reached. Send again after an answer has arrived.
+// For a request with an id it comes with [sheaf.ErrMayCount], since an earlier try may still wait.
 type BoundError struct {
 	Bound string // "pending", "reads", "asks", "subscriptions"
 	Limit int
@@ -103,3 +105,6 @@ type UndeliveredError struct {
 func (e *UndeliveredError) Error() string {
 	return fmt.Sprintf("bridge: actor %s did not confirm %s: %s", e.PID, e.What, e.Reason)
 }
+
+// Is matches [sheaf.ErrMayCount].
+func (e *UndeliveredError) Is(target error) bool { return target == sheaf.ErrMayCount }

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+
+	"github.com/sheaf-go/sheaf/internal/base/doubt"
+	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
 // answerTime is how long an actor may take to answer, unless the caller has a deadline of its own.
@@ -19,16 +22,17 @@ func Request[A any](ctx context.Context, system *actor.ActorSystem, pid *actor.P
 	if !isLocal(system, pid) {
 		return answer, fmt.Errorf("bridge: a %T cannot be sent to %v, which is no actor of this system: use a Client", message, pid)
 	}
-	got, err := (&receiver{system, pid}).await(ctx, message, theRequest, patienceOf(ctx))
+	bridge := &receiver{system, pid}
+	got, err := bridge.await(ctx, message, theRequest, patienceOf(ctx))
 	if err != nil {
-		return answer, err
+		return answer, afterTries(err, hasID(message))
 	}
 	if refused, is := got.(*Refused); is {
-		return answer, refused
+		return answer, &Refused{Err: bridge.told(refused.Err, hasID(message))}
 	}
 	answer, is := got.(A)
 	if !is {
-		return answer, &MessageError{Got: fmt.Sprintf("%T", got), Want: reflect.TypeFor[A]().String()}
+		return answer, doubt.Mark(&MessageError{Got: fmt.Sprintf("%T", got), Want: reflect.TypeFor[A]().String()})
 	}
 	return answer, nil
 }
@@ -72,7 +76,7 @@ func (r *receiver) await(ctx context.Context, message any, what string, patience
 	case r.pid == nil:
 		return nil, r.failed(what, "its PID is nil")
 	case ctx.Err() != nil:
-		return nil, context.Cause(ctx)
+		return nil, inside.Unanswered(ctx, context.Cause(ctx))
 	}
 	answers := make(chan any, 1)
 	ear, err := r.system.Root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
@@ -106,7 +110,7 @@ func (r *receiver) await(ctx context.Context, message any, what string, patience
 	case <-late:
 		return nil, r.failed(what, fmt.Sprintf("no answer in %v", patience))
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%w: %w", r.failed(what, "no answer"), context.Cause(ctx))
+		return nil, fmt.Errorf("%w: %w", r.failed(what, "no answer"), inside.Unanswered(ctx, context.Cause(ctx)))
 	}
 }
 
@@ -130,11 +134,11 @@ func (r *receiver) exchange(ctx context.Context, q request, what string, patienc
 	}
 	data, framed := frameOf(answer, replyURL)
 	if !framed {
-		return reply{}, &MessageError{Got: fmt.Sprintf("%T", answer), Want: "the reply of a bridge or a relay"}
+		return reply{}, doubt.Mark(&MessageError{Got: fmt.Sprintf("%T", answer), Want: "the reply of a bridge or a relay"})
 	}
 	got, err := decode[reply](data)
 	if err == nil && got.Failure != nil {
 		return reply{}, &Refused{Err: got.Failure.err()}
 	}
-	return got, err
+	return got, doubt.Mark(err)
 }

@@ -75,10 +75,7 @@ func (a *serving[K, E, S]) ask(ctx context.Context, q *asking) (_ []outcome, err
 		}
 	}
 	note := func(i int, answer []byte, err error) {
-		if errors.Is(err, context.Canceled) {
-			err = stoppedOr(ctx, err)
-		}
-		outcomes[i] = outcome{answer, failureOf(err, inside.PartsOf[S](a.bridge.in).Errors)}
+		outcomes[i] = outcome{answer, failureOf(stoppedOr(ctx, err), inside.PartsOf[S](a.bridge.in).Errors)}
 	}
 	if producer := inside.AskerOf[E](a.bridge.producer); q.Once != nil {
 		producer.AskAll(ctx, *q.Once, events, note)

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -246,6 +247,24 @@ func TestLostResponseOfAPlainAppIsAskedForAgain(t *testing.T) {
 	if n, _, err := in.Get(t.Context(), "a"); n != 2 || err != nil {
 		t.Errorf("got %d and %v, want the letter once and the event once", n, err)
 	}
+}
+
+// TestSendNoticesATryThatBrokeOff: net/http would repeat the request of the second line by itself, on a new connection.
+func TestSendNoticesATryThatBrokeOff(t *testing.T) {
+	t.Parallel()
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		switch requests.Add(1) {
+		case 1:
+			w.WriteHeader(http.StatusNoContent)
+		case 2:
+			panic(http.ErrAbortHandler)
+		default:
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+	}))
+	defer server.Close()
+	call(t, "send", "--url", server.URL, fileWith(t, "1\n2\n")).want(t, 1, ":2, which may have counted or not")
 }
 
 func TestSendStopsAtALineWithoutAnOutcome(t *testing.T) {

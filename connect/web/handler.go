@@ -79,14 +79,16 @@ func (h *handler[A, K, E]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	results := make([]result, 0, len(req.events))
 	for _, o := range h.ask(ctx, req) {
-		one := resultOf(o, h.config.Status)
-		if h.log(r, &one); one.cause != nil || !req.several {
-			one.write(w)
-			return
-		}
-		results = append(results, one)
+		results = append(results, resultOf(o, h.config.Status))
 	}
-	writeAll(w, results)
+	if fault := worstFault(results); fault != nil {
+		h.log(r, fault)
+		fault.write(w)
+	} else if req.several {
+		writeAll(w, results)
+	} else {
+		results[0].write(w)
+	}
 }
 
 // log records a fault of the server, whose reason the client does not get.

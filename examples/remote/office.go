@@ -18,7 +18,7 @@ func pay(ctx context.Context, bank *bridge.Client[entity.Event], id string, cent
 		try, cancel := context.WithTimeout(ctx, 3*time.Second)
 		balance, err := entity.AskOnce(try, bank, sheaf.Once{ID: id}, "ann", book{cents})
 		cancel()
-		if _, unknown := errors.AsType[*bridge.UndeliveredError](err); !unknown || ctx.Err() != nil {
+		if !errors.Is(err, sheaf.ErrMayCount) || ctx.Err() != nil {
 			return balance, err
 		}
 		<-time.After(time.Second)

@@ -3,6 +3,8 @@ package inside
 import (
 	"context"
 	"time"
+
+	"github.com/sheaf-go/sheaf/internal/engine/ingest"
 )
 
 // Once is sheaf.Once.
@@ -32,3 +34,6 @@ func (d *Desk[E]) asker() Asker[E] { return d.to }
 
 // AskerOf returns what is behind a desk.
 func AskerOf[E any](a Asked[E]) Asker[E] { return a.asker() }
+
+// Unanswered is [ingest.Unanswered] for the client of a bridge.
+func Unanswered(ctx context.Context, err error) error { return ingest.Unanswered(ctx, err) }

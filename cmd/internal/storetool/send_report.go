@@ -44,7 +44,8 @@ func (x *sending) tell(line sentLine) (err error) {
 	}
 	switch line.Outcome {
 	case unsent:
-		return fmt.Errorf("stopped at %s, which was not taken: %s\n%s", place, line.Reason, advice)
+		return fmt.Errorf("stopped at %s, which was not taken: %s\nIt may have counted in an earlier run. %s",
+			place, line.Reason, advice)
 	case unknown:
 		return fmt.Errorf("stopped at %s, which may have counted or not: %s\n%s", place, line.Reason, advice)
 	default:

@@ -86,6 +86,7 @@ func (r *route) post(ctx context.Context, key string, event []byte) reply {
 	if err != nil {
 		return reply{unsent, withoutURL(err), false}
 	}
+	request.GetBody = nil // or net/http repeats a request with a key, and hides that its first try may count
 	request.Header = r.header.Clone()
 	request.Header.Set(keyHeader, key)
 	request.Header.Set("Content-Type", "application/json")
