@@ -35,7 +35,7 @@ var asks = feature{"ask", func(r *pipeline) {
 			if err != nil {
 				return err
 			}
-			return producer.Close(j.p.ctx)
+			return j.sealing(producer.Close(j.p.ctx))
 		})
 	})
 }}
@@ -52,7 +52,7 @@ func (j *job) ask(producer *sheaf.Producer[string, fact], requests []fact, retur
 	if err == nil {
 		j.r.tries.answered(got.Drew, returns)
 	}
-	return err
+	return j.told(last.request(), err)
 }
 
 type answer struct {

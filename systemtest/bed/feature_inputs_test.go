@@ -27,7 +27,7 @@ func (j *job) push(l *factLog) error {
 	for at := producer.Sealed(); ; {
 		next, err := l.await(j.p.ctx, j.r, at)
 		if err == io.EOF {
-			if err = producer.Finish(j.p.ctx); errors.Is(err, sheaf.ErrClosed) {
+			if err = j.sealing(producer.Finish(j.p.ctx)); errors.Is(err, sheaf.ErrClosed) {
 				return nil // it was finished before
 			}
 		}
@@ -36,7 +36,7 @@ func (j *job) push(l *factLog) error {
 		}
 		for _, f := range next {
 			at++
-			if err := producer.Send(j.p.ctx, at, f); err != nil {
+			if err := j.told(f.request(), producer.Send(j.p.ctx, at, f)); err != nil {
 				return err
 			}
 		}

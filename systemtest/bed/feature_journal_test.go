@@ -92,7 +92,8 @@ func peek[E, S any](j *job, in *sheaf.Instance[string, E, S], ask func(context.C
 	returns, last := j.returns.Load(), j.draw(150)
 	for caller := range 2 {
 		j.keepTrying("peek", func() error {
-			producer, err := in.Producer(j.p.ctx, fmt.Sprint("peek", caller))
+			name := fmt.Sprint("peek", caller)
+			producer, err := in.Producer(j.p.ctx, name)
 			for n := 0; err == nil && !j.isHealed(); n++ {
 				j.pause(j.p.ctx, time.Duration(1+n%10*n/4)*3*time.Millisecond)
 				if n == last && !j.local.calm.Load() {
@@ -100,11 +101,14 @@ func peek[E, S any](j *job, in *sheaf.Instance[string, E, S], ask func(context.C
 					time.AfterFunc(time.Duration(j.draw(int(min(j.local.slow.Load(), int64(30*time.Millisecond))))), j.p.crash)
 				}
 				err = j.checkAnswer(returns, func() (string, answer, error) { return ask(j.p.ctx, producer) })
+				if denies(err) {
+					j.checkTaken(in.Status(), name, uint64(n+1), err)
+				}
 			}
 			if err != nil {
 				return err
 			}
-			return producer.Close(j.p.ctx)
+			return j.sealing(producer.Close(j.p.ctx))
 		})
 	}
 }
@@ -203,7 +207,7 @@ func isStranded(err error) bool {
 // awaitSealedJournal waits until the program has sealed its notes. If its status says that it is stranded, the operator follows that advice.
 func (s *stage) awaitSealedJournal() {
 	s.throughAMember("the journal is sealed", func(ctx context.Context, j *job) error {
-		err := j.p.instance().Flush(ctx)
+		err := s.sealing(j.p.instance().Flush(ctx))
 		if slices.ContainsFunc(complaints[error](s), isStranded) {
 			s.count("stranded readers mended for a command", 1)
 			s.r.mendFeed()

@@ -233,6 +233,7 @@ func (r *pipeline) awaitNoError(what string, compare func() error) {
 
 // verify compares the sinks and the stores with a plain program, once all members have closed.
 func (r *pipeline) verify() {
+	r.checkDenials()
 	if err := r.compareSinks(forever); err != nil {
 		r.failf("%v", err)
 	}

@@ -119,7 +119,7 @@ func (p *worker) pushOnce(o *origin) error {
 		p.b.failf("%s: producer %s was opened at %d of %d events", p.name, o.name, r.Sealed(), o.length)
 	}
 	for n := r.Sealed() + 1; n <= o.length; n++ {
-		switch err := r.Send(p.ctx, n, o.event(n)); {
+		switch err := p.b.told(o.event(n).request(), r.Send(p.ctx, n, o.event(n))); {
 		case errors.Is(err, sheaf.ErrClosed) && r.Sealed() == o.length:
 			return nil // it was finished before
 		case err != nil:
@@ -134,13 +134,13 @@ func (p *worker) pushOnce(o *origin) error {
 				continue // no epoch is sealed before everything is sent again that vnodes may have
 			}
 			ctx, cancel := p.user.within(3 * time.Second)
-			err := r.Flush(ctx)
+			err := p.b.sealing(r.Flush(ctx))
 			if cancel(); err == nil && r.Sealed() < n {
 				p.b.failf("%s: flush of %s returned at %d, but only %d is sealed", p.name, o.name, n, r.Sealed())
 			}
 		}
 	}
-	return r.Finish(p.ctx)
+	return p.b.sealing(r.Finish(p.ctx))
 }
 
 // read reads keys of sources and resumable producers, which must hold at least what this process knows to be sealed.

@@ -30,6 +30,7 @@ type world struct {
 	mends    []func() // end the faults that last
 	clusters []*cluster
 	stores   []*backend.Store
+	denied   map[string]error // errors that said that a request never counts, by request
 }
 
 // run runs a schedule.
