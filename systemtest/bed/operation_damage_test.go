@@ -11,7 +11,7 @@ import (
 )
 
 // damagedObject spoils one bit of an object that a backup has too. The members go on with it for a
-// while, or start on it. Then the operator mends it beside them.
+// while, or start on it. Then the operator heals it beside them.
 var damagedObject = operation{"damaged object", func(s *stage) {
 	s.r.backUpAll()
 	if s.failed() || !s.damageAnObject() {
@@ -23,16 +23,16 @@ var damagedObject = operation{"damaged object", func(s *stage) {
 	}
 	s.r.advance()
 	s.r.advance()
-	if s.isAdvised("sheaf mend") {
+	if s.isAdvised("sheaf heal") {
 		s.count("damaged objects with advice", 1)
 	}
 	err := s.inStore(func(ctx context.Context, store *lifecycle.Store) error {
-		mended, err := store.Mend(ctx, s.archive, lifecycle.MendOptions{})
-		s.count("objects mended", len(mended))
+		healed, err := store.Heal(ctx, s.archive, lifecycle.HealOptions{})
+		s.count("objects healed", len(healed))
 		return err
 	})
 	if err != nil {
-		s.failf("mend %s: %v", s.name, err)
+		s.failf("heal %s: %v", s.name, err)
 	}
 	s.r.used("damaged object")
 }}

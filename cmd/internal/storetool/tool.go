@@ -24,7 +24,7 @@ func Program() cli.Program {
 			{Name: "backup", Short: "copy an epoch to a backup directory or URL", Run: backup},
 			{Name: "backups", Short: "list the backups in a directory or URL", Run: backups},
 			{Name: "restore", Short: "make a store from a backup", Run: restore},
-			{Name: "mend", Short: "replace damaged objects of a store by their copies in backups", Run: mend},
+			{Name: "heal", Short: "replace damaged objects of a store by their copies in backups", Run: heal},
 			{Name: "fork", Short: "copy a store, to try other code on it", Run: fork},
 			{Name: "rollback", Short: "go back to a pin, an epoch or a time", Run: rollback},
 			{Name: "rescale", Short: "change the number of vnodes", Run: rescale},

@@ -8,7 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/damage"
 )
 
-const adviceForDamage = "sheaf mend --from BACKUPS copies these objects from a backup, and loses nothing"
+const adviceForDamage = "sheaf heal --from BACKUPS copies these objects from a backup, and loses nothing"
 
 func verify(args []string, s cli.Streams) error {
 	c := newCommand("verify", "Reads everything that a store retains and names each object that is missing, damaged or out of its chain.", s)

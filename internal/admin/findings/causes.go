@@ -20,7 +20,7 @@ const (
 	adviceForReplaced = "Another store is in this one's place. Keep the members running and move it " +
 		"away, or end them to continue with it."
 	adviceForDamage = "Waiting does not help. Keep the members running, and copy the object from a " +
-		"backup, which loses nothing: sheaf mend --state STORE --from BACKUPS --object %s"
+		"backup, which loses nothing: sheaf heal --state STORE --from BACKUPS --object %s"
 	adviceForJournal = "Free room on the disk of the folder journal, or fix that disk, and start the " +
 		"program again. Answers wait for their epochs until then, and nothing is lost."
 )

@@ -41,9 +41,9 @@ func backUp(t *testing.T, state string) backedUp {
 	return b
 }
 
-func (b backedUp) mend(t *testing.T, flags ...string) answer {
+func (b backedUp) heal(t *testing.T, flags ...string) answer {
 	t.Helper()
-	return call(t, append([]string{"mend", "--state", b.state, "--from", b.backups}, flags...)...)
+	return call(t, append([]string{"heal", "--state", b.state, "--from", b.backups}, flags...)...)
 }
 
 // spoil changes a file, and returns what it held.
@@ -73,7 +73,7 @@ func wantBytes(t *testing.T, path string, want []byte) {
 
 // Each object of a backup is damaged at once: segments of their own, records that carry one, and
 // records whose damage hides those before them.
-func TestMendMakesEveryObjectOfABackupWhole(t *testing.T) {
+func TestHealMakesEveryObjectOfABackupWhole(t *testing.T) {
 	t.Parallel()
 	stores := map[string]string{
 		"apart":   makeStateIn(storehook.WithSegmentsApart(t.Context()), t, counter[string](), "a", "b", "c"),
@@ -91,23 +91,23 @@ func TestMendMakesEveryObjectOfABackupWhole(t *testing.T) {
 				path := filepath.Join(state, key)
 				whole[path] = spoil(t, path, change)
 			}
-			call(t, "verify", "--state", state).want(t, 1, "sheaf mend --from")
-			if out := b.mend(t, "--dry-run").want(t, 0).out; !strings.HasPrefix(out, "would mend ") {
+			call(t, "verify", "--state", state).want(t, 1, "sheaf heal --from")
+			if out := b.heal(t, "--dry-run").want(t, 0).out; !strings.HasPrefix(out, "would heal ") {
 				t.Errorf("%s, %s: the dry run prints %q", layout, harm, out)
 			}
 			call(t, "verify", "--state", state).want(t, 1)
-			b.mend(t).want(t, 0)
+			b.heal(t).want(t, 0)
 			for path, want := range whole {
 				wantBytes(t, path, want)
 			}
 		}
-		if out := b.mend(t).want(t, 0).out; out != "nothing is damaged\n" {
+		if out := b.heal(t).want(t, 0).out; out != "nothing is damaged\n" {
 			t.Errorf("%s: a second run prints %q", layout, out)
 		}
 	}
 }
 
-func TestMendWritesNoCopyThatIsDamagedOrAnother(t *testing.T) {
+func TestHealWritesNoCopyThatIsDamagedOrAnother(t *testing.T) {
 	t.Parallel()
 	apart := storehook.WithSegmentsApart(t.Context())
 	b := backUp(t, makeStateIn(apart, t, counter[string](), "a"))
@@ -118,7 +118,7 @@ func TestMendWritesNoCopyThatIsDamagedOrAnother(t *testing.T) {
 		damaged := flipMiddle(bytes.Clone(whole))
 
 		// The other store has records of the same numbers.
-		backedUp{state: b.state, backups: other.backups}.mend(t).want(t, 1, key, "no backup there has it whole")
+		backedUp{state: b.state, backups: other.backups}.heal(t).want(t, 1, key, "no backup there has it whole")
 		wantBytes(t, path, damaged)
 
 		pieces, _ := filepath.Glob(filepath.Join(b.backups, "data", "*", "*", filepath.Base(key)+".0"))
@@ -126,21 +126,21 @@ func TestMendWritesNoCopyThatIsDamagedOrAnother(t *testing.T) {
 			pieces, _ = filepath.Glob(filepath.Join(b.backups, "data", "*", key+".0"))
 		}
 		spoil(t, pieces[0], func(data []byte) []byte { return flipMiddle(data[:len(data)-9])[:len(data)] })
-		b.mend(t).want(t, 1, key, "no backup there has it whole", "restore a backup")
+		b.heal(t).want(t, 1, key, "no backup there has it whole", "restore a backup")
 		wantBytes(t, path, damaged)
 
 		spoil(t, pieces[0], func([]byte) []byte { return whole })
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)
 		}
-		b.mend(t, "--object", key).want(t, 0)
+		b.heal(t, "--object", key).want(t, 0)
 		wantBytes(t, path, whole)
 	}
-	b.mend(t, "--object", "segment/none").want(t, 1, `needs no object "segment/none"`)
-	backedUp{state: b.state, backups: t.TempDir()}.mend(t).want(t, 1, "no such backup")
+	b.heal(t, "--object", "segment/none").want(t, 1, `needs no object "segment/none"`)
+	backedUp{state: b.state, backups: t.TempDir()}.heal(t).want(t, 1, "no such backup")
 }
 
-// A command for a key in a damaged table waits. The status prints the command that mends the table,
+// A command for a key in a damaged table waits. The status prints the command that heals the table,
 // and the program then goes on, with what it had sealed after the backup.
 func TestStatusNamesTheWayOutOfADamagedTable(t *testing.T) {
 	t.Parallel()
@@ -166,12 +166,12 @@ func TestStatusNamesTheWayOutOfADamagedTable(t *testing.T) {
 	var object string
 	for found := false; !found; <-time.After(50 * time.Millisecond) {
 		status := call(t, "status", page.URL+"/").out
-		_, object, found = strings.Cut(status, "sheaf mend --state STORE --from BACKUPS --object ")
+		_, object, found = strings.Cut(status, "sheaf heal --state STORE --from BACKUPS --object ")
 		if strings.Contains(status, "corrupt") && !found || time.Since(in.Timeline()[0].At) > time.Minute {
-			t.Fatalf("got the status\n%s\nwant advice to mend", status)
+			t.Fatalf("got the status\n%s\nwant advice to heal", status)
 		}
 	}
-	b.mend(t, "--object", strings.Fields(object)[0]).want(t, 0)
+	b.heal(t, "--object", strings.Fields(object)[0]).want(t, 0)
 	must(t, in.Flush(t.Context()))
 	for key, want := range map[string]int64{keys[4077]: 2, "after the backup": 1} {
 		if got, _, err := in.Get(t.Context(), key); got != want || err != nil {
