@@ -8,6 +8,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has sealed nothing for {{ $value | humanizeDuration }}, and events wait."
+      - alert: SheafSendersHeld
+        expr: sheaf_held_seconds > 60
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has taken no event for {{ $value | humanizeDuration }}. Its readyz says why."
       - alert: SheafStoreFailing
         expr: sheaf_problems{kind="store"} > 0
         for: 1m

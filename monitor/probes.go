@@ -13,6 +13,7 @@ import (
 )
 
 // stalled is the time without a seal, while something waits for one, after which an instance is not ready.
+// The same goes for a wait of all senders.
 const stalled = 30 * time.Second
 
 // unhealthy returns why the process should be restarted. No problem is such a reason: while the store is away, memory holds what is not sealed.
@@ -51,6 +52,10 @@ func unready(st sheaf.Status, writes bool) (reasons []string) {
 	}
 	if writes && st.Unsealed > stalled && !bystander(st) {
 		reasons = append(reasons, fmt.Sprintf("no epoch was sealed for %v", st.Unsealed.Round(time.Second)))
+	}
+	if writes && st.HeldFor > stalled && !bystander(st) {
+		why := strings.Join(st.Held, "; ")
+		reasons = append(reasons, fmt.Sprintf("all senders have waited for %v: %s", st.HeldFor.Round(time.Second), why))
 	}
 	for i := 0; len(reasons) > 0 && i < len(st.Problems); i++ {
 		p := st.Problems[i]

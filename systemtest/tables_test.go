@@ -315,26 +315,6 @@ func TestDamagedCopyIsFetchedAgain(t *testing.T) {
 	})
 }
 
-func TestFullDiskHoldsTheSenders(t *testing.T) {
-	t.Parallel()
-	bubble(t, func(t *testing.T, s *store) {
-		x := s.filled(tallies())
-		x.disk.SetFull(true)
-		attach(t, x.tallyInstance, "log", &script{events: oneEach(x.want, 0, manyKeys), chunk: 20, every: 30 * time.Millisecond, live: true})
-		if err := problem(t, x.tallyInstance, "keep the copy of a table"); !strings.Contains(err.Error(), "no space left") {
-			t.Errorf("the problem is %v", err)
-		}
-		quiet(time.Minute)
-		if st := x.Status(); cutOf(x.Cuts()) > manyKeys/2 || len(st.Held) != 1 || !strings.Contains(st.Held[0], "disk") || st.Tables.UncopiedBytes == 0 {
-			t.Errorf("after a minute, the source is at %d, held by %q, with %+v", cutOf(x.Cuts()), st.Held, st.Tables)
-		}
-		x.disk.SetFull(false)
-		eventually(t, "the log to be sealed", func() bool { return cutOf(x.Cuts()) == manyKeys })
-		x.wantRight("with room again")
-		healthy(t, x.tallyInstance)
-	})
-}
-
 func TestDamagedTableInTheStoreIsNamed(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {

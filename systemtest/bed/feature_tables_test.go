@@ -10,10 +10,11 @@ import (
 )
 
 // tables gives most processes the setting state.memory, with room for at most four keys in a vnode, and a disk that fails. The others keep all states, so
-// vnodes pass between both kinds. With the least memory, senders wait after a few events.
+// vnodes pass between both kinds. With the least memory, senders wait after a few events. Some disks are too small from the
+// start, and stay so: their members work from the store.
 var tables = feature{"tables", func(r *pipeline) {
 	r.tabled = &tabled{
-		memory: oneOf[backend.Size](r.plan, 4<<10, 1<<30), without: oneOf(r.plan, 0, 0, 1),
+		memory: oneOf[backend.Size](r.plan, 4<<10, 1<<30), without: oneOf(r.plan, 0, 0, 1), room: oneOf[int64](r.plan, 0, 0, 1, 4<<10),
 		tuning: cold.Tuning{Keys: oneOf(r.plan, -1, 1, 4, 4), Due: oneOf(r.plan, 1, 1000), Block: oneOf(r.plan, 1, 400, 0)},
 	}
 	r.tracef("tables: %+v", *r.tabled)
@@ -22,13 +23,19 @@ var tables = feature{"tables", func(r *pipeline) {
 type tabled struct {
 	memory  backend.Size
 	tuning  cold.Tuning
-	without int // of three processes
+	without int   // of three processes
+	room    int64 // bytes of each small disk; 0 if there is none
 }
 
 // equip gives a new process its setting and its disk.
 func (t *tabled) equip(p *process) {
-	if t != nil && p.c.draw(3) >= t.without {
-		p.cfg.State.Memory, p.disk = t.memory, new(disktest.Disk)
+	if t == nil || p.c.draw(3) < t.without {
+		return
+	}
+	p.cfg.State.Memory, p.disk = t.memory, new(disktest.Disk)
+	if t.room > 0 && p.c.draw(2) == 0 {
+		p.c.count("small disks", 1)
+		p.disk.SetRoom(t.room)
 	}
 }
 
@@ -65,6 +72,7 @@ func (p *process) checkDisk() {
 	t := p.instance().Status().Tables
 	p.c.count("misses", int(t.Misses))
 	p.c.count("reads of tables", int(t.Reads))
+	p.c.count("reads of tables from the store", int(t.StoreReads))
 	if files, _ := p.disk.Use(); files > 0 {
 		p.c.failf("%s has left %d files open", p.name, files)
 	}

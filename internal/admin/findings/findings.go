@@ -47,7 +47,7 @@ const (
 func Advice(kind api.ProblemKind) string {
 	return map[api.ProblemKind]string{
 		api.ProblemStore:       "Keep the members running, and check the store's server, credentials and free space. Sealing continues by itself.",
-		api.ProblemDisk:        "Free space on the disk of state.cache_dir, or restart the member with another one. Senders wait meanwhile, and nothing is lost.",
+		api.ProblemDisk:        "Free space on the disk of state.cache_dir, or restart the member with another one. It reads from the store meanwhile, and nothing is lost.",
 		api.ProblemSink:        "Fix the sink: its messages wait in the store, and epochs continue. Skip a message that it can never take with sheaf skip-output.",
 		api.ProblemLag:         "Make the sink faster, or let it take many epochs in a call. Its messages wait in the store, up to Config.BacklogBytes.",
 		api.ProblemCall:        adviceForCalls,

@@ -14,7 +14,6 @@ type States struct {
 	held, fresh, captured atomic.Int64
 	each                  atomic.Int64  // bytes of an entry, as a vnode has last told
 	hurriedAfter          atomic.Uint64 // newest epoch whose seal has asked for the next
-	uncopied              atomic.Bool
 }
 
 // Add adds to the bytes, and reports whether they call for an epoch: if the changes that no capture holds pass a quarter of the memory, or are
@@ -43,14 +42,11 @@ const (
 	windowShare = 2 << 10 // bytes of the memory for an event of the window, at least: a barrier waits behind all of them, and each may wait for the disk
 )
 
-// SetUncopied says whether the disk refuses the copy of a table. Each miss would then be a request to the store.
-func (s *States) SetUncopied(some bool) { s.uncopied.Store(some) }
-
 func (s *States) unsealed() int64 { return s.fresh.Load() + s.captured.Load() }
 
 // Crowded reports whether sources and producers have to wait.
 func (s *States) Crowded() bool {
-	return s.limit > 0 && (s.unsealed() > s.limit/2 || s.uncopied.Load())
+	return s.limit > 0 && s.unsealed() > s.limit/2
 }
 
 // Describe adds the bytes to a status, and why senders wait. It reports whether they do.
@@ -61,13 +57,9 @@ func (s *States) Describe(st *api.Status) (crowded bool) {
 	n := s.unsealed()
 	st.Tables.Memory, st.Tables.StateBytes = s.limit, s.held.Load()
 	st.Bounds = append(st.Bounds, api.BoundStatus{Name: "changes", Bytes: n, Limit: s.limit / 2})
-	switch {
-	case s.uncopied.Load():
-		st.Held = append(st.Held, "the disk does not take the copy of a table: senders wait until it has room")
-	case n > s.limit/2:
-		st.Held = append(st.Held, "unsealed changes take over half of state.memory: senders wait for the next epoch")
-	default:
+	if n <= s.limit/2 {
 		return false
 	}
+	st.Held = append(st.Held, "unsealed changes take over half of state.memory: senders wait for the next epoch")
 	return true
 }

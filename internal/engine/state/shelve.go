@@ -2,8 +2,10 @@ package state
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
@@ -14,13 +16,41 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// chainsOf returns the reader of a record's chains. With tables it leaves these in the store, unless their states are to be migrated.
-func (s *Restorer[K, S]) chainsOf(rec *backend.Record) backend.Restorer {
+// readChains is [backend.Restorer.Continue]. With tables it leaves these in the store, unless their
+// states are to be migrated. A start that lacks room for a scratch table goes through all other
+// vnodes too, so that its error names the room for all.
+func (s *Restorer[K, S]) readChains(
+	ctx context.Context, rec *backend.Record, had map[vnode.ID]backend.Loaded, yield func(backend.RestoredSlice) error,
+) error {
 	from := backend.Restorer{Objects: s.store, Record: rec}
 	if s.pool.On() {
 		*hidden.Of(&from) = table.Restoring{Frugal: true, Shallow: rec.StateVersion == s.states.version}
 	}
-	return from
+	var mu sync.Mutex // guards refused
+	var refused []*tables.RoomError
+	err := from.Continue(ctx, had, func(r backend.RestoredSlice) error {
+		err := yield(r)
+		room, lacks := errors.AsType[*tables.RoomError](err)
+		if !lacks || s.process.Started() {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		refused = append(refused, room)
+		return nil
+	})
+	if err == nil && len(refused) > 0 {
+		return s.pool.TooSmall(refused)
+	}
+	return err
+}
+
+// kindOf returns the kind of the problem that an error of readChains is.
+func kindOf(err error) api.ProblemKind {
+	if _, lacks := errors.AsType[*tables.RoomError](err); lacks {
+		return api.ProblemDisk
+	}
+	return api.ProblemStore
 }
 
 // tablesOf returns the tables of a slice that a shallow restore has left in the store.

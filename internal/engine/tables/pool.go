@@ -21,6 +21,7 @@ import (
 type Config struct {
 	Memory int64  // 0 if all stay; the pool is then not used
 	Disk   Disk   // nil if the store is in memory, so that copies would gain nothing
+	Dir    string // the directory of Disk, for errors
 	Root   string // directory of a store on this machine, whose segments stand for the copies; empty for other stores
 	Tuning cold.Tuning
 }
@@ -39,6 +40,7 @@ type Pool struct {
 	fileReads, requests, copies chan struct{}
 
 	hits, misses, reads, storeReads atomic.Uint64
+	full                            atomic.Bool // the disk refuses the copy of a table that is needed
 
 	mu      sync.Mutex // guards the fields below, and those of the sources that say so
 	sources map[sourceKey]*source
@@ -78,7 +80,8 @@ func (p *Pool) Limits() cold.Limits { return p.LimitsWith(0) }
 // LimitsWith returns the limits of a vnode once so many more have come.
 func (p *Pool) LimitsWith(more int) cold.Limits {
 	n := max(1, len(p.newest.Load().Owned)+more)
-	return cold.Limits{Share: int(p.cfg.Memory / int64(n)), Plain: plainBytes / n, Tuning: p.cfg.Tuning}
+	share := int(p.cfg.Memory / int64(n))
+	return cold.Limits{Share: share, Plain: plainBytes / n, DiskFull: p.full.Load(), Tuning: p.cfg.Tuning}
 }
 
 // Count implements [cold.Host].
@@ -171,37 +174,6 @@ func (p *Pool) Written(ctx context.Context, v vnode.ID, e vnode.Epoch, at table.
 	return s.table
 }
 
-// Scratch returns a table that exists only here, in the place of the one that the vnode had; see [cold.NewShelf].
-func (p *Pool) Scratch(v vnode.ID, head table.Head, base bool, stored []byte) (*table.Table, error) {
-	if p.cfg.Disk == nil {
-		return table.New(head, base, table.Bytes(stored)), nil
-	}
-	f, err := p.write(func(f File) error { return writeAll(f, stored) })
-	if err != nil {
-		return nil, fmt.Errorf("the disk of state.cache_dir needs room for the states of vnode %d: %w", v, err)
-	}
-	s := p.newSource(v, 0, table.Place{Head: head}, base)
-	s.file.Store(&section{File: f})
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if old := p.scratch[v]; old != nil {
-		old.closeFile()
-	}
-	if p.scratch[v] = s; p.closed {
-		s.closeFile()
-	}
-	return s.table, nil
-}
-
-// Discard implements [cold.Host].
-func (p *Pool) Discard(v int, scratch *table.Table) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if s := p.scratch[vnode.ID(v)]; s != nil && s.table == scratch {
-		s.done = true
-	}
-}
-
 // Describe adds the tables to a status.
 func (p *Pool) Describe(st *api.Status) {
 	t := &st.Tables
@@ -209,9 +181,13 @@ func (p *Pool) Describe(st *api.Status) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, s := range p.all() {
-		if t.IndexBytes += s.table.Resident(); s.file.Load() != nil || s.wanted && p.cfg.Root != "" {
+		t.IndexBytes += s.table.Resident()
+		switch {
+		case s.inMemory():
+			t.StateBytes += s.place.Stored()
+		case s.file.Load() != nil || s.wanted && p.cfg.Root != "":
 			t.DiskBytes += s.place.Stored()
-		} else if s.wanted && p.cfg.Disk != nil {
+		case s.wanted && p.cfg.Disk != nil:
 			t.UncopiedBytes += s.place.Stored()
 		}
 	}

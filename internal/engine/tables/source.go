@@ -50,8 +50,13 @@ type sourceKey struct {
 
 // section is a file in which a table begins at an offset.
 type section struct {
-	File
+	reader
 	offset int64
+}
+
+type reader interface {
+	io.ReaderAt
+	io.Closer
 }
 
 func (p *Pool) newSource(v vnode.ID, e vnode.Epoch, at table.Place, base bool) *source {

@@ -88,10 +88,11 @@ func (s *Shelf) keeps(epoch uint64, bytes int, aim Aim) int {
 	if s.scratch != nil {
 		own += s.scratch.Head().Size
 	}
-	keep, size := most, own
+	keep, size, full := most, own, s.Limits().DiskFull
 	for ; keep > 0; keep-- {
 		t := s.stack[keep-1]
-		if n := t.Head().Size; size+n > maxMerged || keep < maxTables && (32*n > size*int64(64+s.spread()) || !t.Near()) {
+		awaitsCopy := !t.Near() && !full
+		if n := t.Head().Size; size+n > maxMerged || keep < maxTables && (32*n > size*int64(64+s.spread()) || awaitsCopy) {
 			break
 		}
 		size += t.Head().Size

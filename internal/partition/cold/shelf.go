@@ -25,17 +25,19 @@ type Host interface {
 
 // Limits are those of one vnode.
 type Limits struct {
-	Share int // bytes of its keys and states in memory
-	Plain int // encoded bytes above the floor, which a start loads
+	Share    int  // bytes of its keys and states in memory
+	Plain    int  // encoded bytes above the floor, which a start loads
+	DiskFull bool // tables without a local copy will not get one soon
 
 	Tuning
 }
 
 // Tuning lets tests reach every rule with a few keys. Programs have none.
 type Tuning struct {
-	Keys  int // that a vnode has room for, whatever its share; negative for none
-	Due   int // wake-ups that an epoch brings
-	Block int // bytes of a block
+	Keys    int // that a vnode has room for, whatever its share; negative for none
+	Due     int // wake-ups that an epoch brings
+	Block   int // bytes of a block
+	Scratch int // bytes of scratch tables that may stay in memory
 }
 
 // Use is a number of bytes in memory.

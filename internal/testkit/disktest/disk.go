@@ -15,6 +15,7 @@ type Disk struct {
 	mu    sync.Mutex // guards the fields below, and those of the files
 	files map[*file]bool
 	full  bool
+	room  int64 // 0 for no limit
 }
 
 type file struct {
@@ -41,6 +42,13 @@ func (d *Disk) SetFull(full bool) {
 	d.full = full
 }
 
+// SetRoom makes writes fail that would bring all files above so many bytes; 0 for no limit.
+func (d *Disk) SetRoom(bytes int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.room = bytes
+}
+
 // Damage changes every so many bytes of all files.
 func (d *Disk) Damage(every int) {
 	d.mu.Lock()
@@ -56,16 +64,20 @@ func (d *Disk) Damage(every int) {
 func (d *Disk) Use() (files int, size int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	return len(d.files), d.size()
+}
+
+func (d *Disk) size() (n int64) {
 	for f := range d.files {
-		size += int64(len(f.data))
+		n += int64(len(f.data))
 	}
-	return len(d.files), size
+	return n
 }
 
 func (f *file) Write(p []byte) (int, error) {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
-	if f.disk.full {
+	if d := f.disk; d.full || d.room > 0 && d.size()+int64(len(p)) > d.room {
 		return 0, syscall.ENOSPC
 	}
 	f.data = append(f.data, p...)
