@@ -54,6 +54,6 @@ func tablesOf(ctx context.Context, store *backend.Store, hooked bool) (_ tables.
 			Remedy: "set it to a directory on a local disk to which this process may write",
 		}
 	}
-	cfg.Disk, cfg.Dir = dir, string(dir)
+	cfg.Disk, cfg.Dir = tables.NewPacks(dir), string(dir)
 	return cfg, nil
 }

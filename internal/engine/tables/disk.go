@@ -9,8 +9,8 @@ import (
 
 // Disk holds the copies.
 type Disk interface {
-	// Create returns an empty file, which is gone once it is closed.
-	Create() (File, error)
+	// Create returns an empty file for so many bytes, which is gone once it is closed.
+	Create(size int64) (File, error)
 }
 
 // File is written once, and then read by many goroutines. It may be closed meanwhile.
@@ -20,7 +20,7 @@ type File interface {
 	io.Closer
 }
 
-// Directory is a [Disk] whose files have no names. So a crash leaves none, and processes may share it.
+// Directory is a place for files without names. So a crash leaves none, and processes may share it.
 type Directory string
 
 // DefaultDirectory returns a place in the user's cache, or else among the temporary files, which are often in memory.
@@ -35,15 +35,14 @@ func DefaultDirectory() Directory {
 
 // Check returns an error if no file can be created.
 func (d Directory) Check() error {
-	f, err := d.Create()
+	f, err := d.create()
 	if err != nil {
 		return err
 	}
 	return f.Close()
 }
 
-// Create implements [Disk].
-func (d Directory) Create() (File, error) {
+func (d Directory) create() (*nameless, error) {
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
 		return nil, err
 	}
@@ -51,19 +50,25 @@ func (d Directory) Create() (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	file := freeLast(f)
-	if os.Remove(f.Name()) != nil { // Windows refuses
-		return namedFile{file, f.Name()}, nil
-	}
+	file := &nameless{File: f, release: freeLast(f)}
+	file.named = os.Remove(f.Name()) != nil
 	return file, nil
 }
 
-type namedFile struct {
-	File
-	name string
+// nameless is a file that is gone once it is closed.
+type nameless struct {
+	*os.File
+	release func() error
+	named   bool // Windows does not remove an open file
 }
 
-func (f namedFile) Close() error { return errors.Join(f.File.Close(), os.Remove(f.name)) }
+func (f *nameless) Close() error {
+	err := errors.Join(f.File.Close(), f.release())
+	if f.named {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return err
+}
 
 // diskError is a failure of the disk, as opposed to one of the store.
 type diskError struct{ error }

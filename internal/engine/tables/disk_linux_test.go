@@ -22,7 +22,7 @@ func TestCopyIsMappedUntilItIsClosed(t *testing.T) {
 			t.Errorf("%s: got %d mappings and the files %v (%v), want %d and none", when, got, names, err, mappings)
 		}
 	}
-	f, err := tables.Directory(dir).Create()
+	f, err := tables.NewPacks(tables.Directory(dir)).Create(1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,11 @@
 
 package tables
 
-import "os"
+import (
+	"errors"
+	"os"
+)
 
-func freeLast(f *os.File) File { return f }
+func freeLast(*os.File) (release func() error) { return func() error { return nil } }
+
+func punchHole(*os.File, int64, int64) error { return errors.ErrUnsupported }

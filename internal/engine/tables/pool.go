@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,13 +29,14 @@ type Config struct {
 
 // Pool has the tables of an instance. It implements [cold.Host].
 type Pool struct {
-	process *local.Process
-	newest  *local.Newest
-	system  *local.System
-	states  *local.States
-	plans   *cluster.Plans
-	objects backend.Objects
-	cfg     Config
+	process  *local.Process
+	newest   *local.Newest
+	system   *local.System
+	states   *local.States
+	plans    *cluster.Plans
+	objects  backend.Objects
+	cfg      Config
+	segments *segments // of a store on this machine
 
 	// These hold a value for each that is in progress.
 	fileReads, requests, copies chan struct{}
@@ -67,7 +69,8 @@ func New(here local.Parts, plans *cluster.Plans, objects backend.Objects, cfg Co
 	return &Pool{
 		process: here.Process, newest: here.Newest, system: here.System, states: here.States, plans: plans, objects: objects, cfg: cfg,
 		fileReads: make(chan struct{}, fileReadsAtOnce), requests: make(chan struct{}, requestsAtOnce), copies: make(chan struct{}, copiesAtOnce),
-		sources: map[sourceKey]*source{}, scratch: map[vnode.ID]*source{}, failing: map[string]int{},
+		segments: newSegments(cfg.Root, cmp.Or(cfg.Tuning.Files, segmentsAtOnce())),
+		sources:  map[sourceKey]*source{}, scratch: map[vnode.ID]*source{}, failing: map[string]int{},
 	}
 }
 

@@ -36,7 +36,7 @@ func (p *Pool) Scratch(v vnode.ID, head table.Head, base bool, stored []byte) (*
 	if p.cfg.Disk == nil {
 		return table.New(head, base, table.Bytes(stored)), nil
 	}
-	f, refusal := p.write(func(f File) error { return writeAll(f, stored) })
+	f, refusal := p.write(head.Stored(), func(f File) error { return writeAll(f, stored) })
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if old := p.scratch[v]; old != nil {

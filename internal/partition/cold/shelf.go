@@ -38,6 +38,7 @@ type Tuning struct {
 	Due     int // wake-ups that an epoch brings
 	Block   int // bytes of a block
 	Scratch int // bytes of scratch tables that may stay in memory
+	Files   int // segments of a local store that may be open
 }
 
 // Use is a number of bytes in memory.

@@ -24,7 +24,7 @@ type file struct {
 }
 
 // Create returns a new file.
-func (d *Disk) Create() (storehook.File, error) {
+func (d *Disk) Create(int64) (storehook.File, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.files == nil {

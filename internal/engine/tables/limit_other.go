@@ -1,0 +1,5 @@
+//go:build !unix
+
+package tables
+
+func segmentsAtOnce() int { return mostSegments }
