@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/upgrade"
@@ -59,10 +61,15 @@ func (a *App[K, E, S]) checkMigrations(all *appFaults) {
 func (a App[K, E, S]) admitted(
 	rec *backend.Record, id backend.Identity, alone bool,
 ) (_ App[K, E, S], p backend.Program, err error) {
+	steps := layout.Steps{Known: a.Migrate == nil, Reach: a.steps().Reaches()}
+	if e := a.escort(); e != nil {
+		steps.Reach = e.Reach()
+	}
 	if a, id.StateShape, err = a.migrating(rec); err != nil {
 		return a, p, err
 	}
 	p = programOf(id, a)
+	*hidden.Of(&p) = steps
 	return a, p, rec.CheckTypes(p, alone)
 }
 

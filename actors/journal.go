@@ -70,7 +70,9 @@ func (p *parts[K, E, S]) sealNotes(ctx context.Context, of int) error {
 }
 
 // MayNote reports whether the journal takes notes now. It takes none while the store lacks states, or has those of an older version.
-func (h *vnodeHost[E]) MayNote() bool { return h.process.Scribe().MayNote() && h.MayRest() }
+func (h *vnodeHost[E]) MayNote() bool {
+	return h.process.Scribe().MayNote() && h.MayRest() && !h.reaches.NewVersion()
+}
 
 // Note passes a note to the journal.
 func (h *vnodeHost[E]) Note(n *notes.Note, replies []vnode.Reply) bool {

@@ -78,6 +78,7 @@ func newApp[U any](name string, r rules, parts []Part) sheaf.App[string, Event, 
 		Validate:  list.validate,
 		Events:    func(version int) sheaf.Codec[Event] { return list.eventCodec(pending.StampOf(version)) },
 		Migrate:   es.migration,
+		Reach:     es.reach,
 	})
 	return app
 }

@@ -104,6 +104,17 @@ func (es *entities[U]) migration(r inside.Release[State[U]]) (func(int, []byte) 
 	return m.convert, nil
 }
 
+// reach returns the version since which no kind, command or request needs a step.
+func (es *entities[U]) reach() (version int) {
+	for _, steps := range es.list.steps {
+		version = max(version, steps.Reaches())
+	}
+	for _, x := range es.list.all() {
+		version = max(version, x.steps.Reaches())
+	}
+	return version
+}
+
 // check compares the stored shape with the program's own. A kind that lacks a step is refused now. A
 // command that lacks one is refused only if an entity holds one, so it may go once none does.
 func (m *migration[U]) check(own string) error {

@@ -67,6 +67,8 @@ type Escort[I, K, E, S any] struct {
 	Events func(version int) vnode.Codec[E]
 	// Migrate returns the App.Migrate for a store; nil if the codec reads its states.
 	Migrate func(Release[S]) (func(from int, state []byte) (S, error), error)
+	// Reach returns the version since which no kind, command or request needs a step.
+	Reach func() int
 }
 
 // Release is a program that opens a store.

@@ -24,7 +24,7 @@ func (s *Restorer[K, S]) readChains(
 ) error {
 	from := backend.Restorer{Objects: s.store, Record: rec}
 	if s.pool.On() {
-		*hidden.Of(&from) = table.Restoring{Frugal: true, Shallow: rec.StateVersion == s.states.version}
+		*hidden.Of(&from) = table.Restoring{Frugal: true, Shallow: s.states.keeps(rec)}
 	}
 	var mu sync.Mutex // guards refused
 	var refused []*tables.RoomError
@@ -66,9 +66,11 @@ func shelfOf[K vnode.Key, S any](s *vnode.Slice[K, S]) *cold.Shelf { return (*hi
 
 // shelve gives an empty slice its shelf, and returns the number of deltas that it has loaded for that. If the deltas above the tables do not fit in the
 // memory, they become a scratch table. That is the case after a program without tables, and in a migration.
-func (s *Restorer[K, S]) shelve(ctx context.Context, slice *vnode.Slice[K, S], r *backend.RestoredSlice, version int) (loaded int, err error) {
+func (s *Restorer[K, S]) shelve(
+	ctx context.Context, slice *vnode.Slice[K, S], r *backend.RestoredSlice, rec *backend.Record,
+) (loaded int, err error) {
 	var stored table.Stack
-	if version == s.states.version {
+	if s.states.keeps(rec) {
 		stored = tablesOf(s.pool, r)
 	}
 	deltas, epochs, door := r.Deltas[:len(stored):len(stored)], r.Epochs[:len(stored):len(stored)], *hidden.Of(slice)
@@ -78,7 +80,7 @@ func (s *Restorer[K, S]) shelve(ctx context.Context, slice *vnode.Slice[K, S], r
 		if err != nil {
 			return 0, &api.DecodeError{Vnode: r.Vnode, Err: err}
 		}
-		if scratch, err = s.scratch(ctx, r, stored, version); err != nil {
+		if scratch, err = s.scratch(ctx, r, stored, rec); err != nil {
 			return 0, err
 		}
 		loaded, deltas, epochs = len(r.Deltas), append(deltas, receipts), append(epochs, r.Epochs[len(r.Epochs)-1])
@@ -102,13 +104,15 @@ func (s *Restorer[K, S]) fits(slice cold.Slice, deltas [][]byte) bool {
 }
 
 // scratch makes one table of the deltas above the stored ones; nil if they leave no entry.
-func (s *Restorer[K, S]) scratch(ctx context.Context, r *backend.RestoredSlice, stored table.Stack, version int) (*table.Table, error) {
+func (s *Restorer[K, S]) scratch(
+	ctx context.Context, r *backend.RestoredSlice, stored table.Stack, rec *backend.Record,
+) (*table.Table, error) {
 	draft := table.Draft{Deltas: r.Deltas[len(stored):], Base: len(stored) == 0, Block: s.pool.Limits().Block}
 	if draft.Keys = table.Count(draft.Deltas...); !draft.Base {
 		draft.Keys = max(draft.Keys, int(stored[len(stored)-1].Head().Keys))
 	}
-	if version != s.states.version {
-		older, err := s.states.of(version)
+	if !s.states.keeps(rec) {
+		older, err := s.states.ofRecord(rec)
 		if err != nil {
 			return nil, &api.DecodeError{Vnode: r.Vnode, Err: err}
 		}

@@ -2,19 +2,31 @@ package state
 
 import (
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // versions reads the states that any version of the app up to this one has encoded.
 type versions[S any] struct {
 	version int
+	program backend.Program
 	codec   vnode.Codec[S]
 	migrate func(from int, state []byte) (S, error) // nil: the codec reads older states
 }
 
-func newVersions[K vnode.Key, S any](p *local.Process, cfg Config[K, S]) versions[S] {
-	return versions[S]{version: p.Self().AppVersion, codec: cfg.Codec, migrate: cfg.Migrate}
+func newVersions[K vnode.Key, S any](cfg Config[K, S]) versions[S] {
+	return versions[S]{version: cfg.Program.AppVersion, program: cfg.Program, codec: cfg.Codec, migrate: cfg.Migrate}
+}
+
+// keeps reports whether the states of a record need no conversion.
+func (s versions[S]) keeps(rec *backend.Record) bool { return protocol.KeepsStates(rec, s.program) }
+
+// ofRecord is of for the states of a record.
+func (s versions[S]) ofRecord(rec *backend.Record) (vnode.Codec[S], error) {
+	if s.keeps(rec) {
+		return s.codec, nil
+	}
+	return s.of(rec.StateVersion)
 }
 
 // of returns the codec that reads the states of a version, and writes those of this one. It fails with a
