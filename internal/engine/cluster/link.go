@@ -44,6 +44,8 @@ type (
 	Connected struct{ Processes map[vnode.Sender]bool }
 	// FloorStored says that the store holds the floor with this number.
 	FloorStored struct{ Number uint64 }
+	// Release is the argument of [protocol.Release].
+	Release struct{ Below uint64 }
 	// StoreChecked is the argument of [protocol.CoordinatorRules.StoreChecked].
 	StoreChecked struct{ Err error }
 )

@@ -14,22 +14,26 @@ import (
 
 // Collector deletes old objects of the store while this instance is the coordinator.
 type Collector struct {
-	process     *local.Process
-	newest      *local.Newest
-	coordinator *cluster.Link
-	meters      *local.Meters
-	ledger      *backend.Ledger // nil for a client
-	store       backend.Objects
-	epochs      *Epochs
-	shown       uint64 // record of the last pass; used only by CollectLoop
-	epoch       time.Duration
-	recordAt    chan struct{} // holds a token after a record
+	process      *local.Process
+	newest       *local.Newest
+	coordinator  *cluster.Link
+	meters       *local.Meters
+	ledger       *backend.Ledger // nil for a client
+	store        backend.Objects
+	epochs       *Epochs
+	shown        uint64 // record of the last pass; used only by CollectLoop
+	epoch        time.Duration
+	releaseEvery time.Duration // 0 for never
+	release      release       // used only by CollectLoop
+	recordAt     chan struct{} // holds a token after a record
 }
 
-func newCollector(here local.Parts, coordinator *cluster.Link, store Store, epochs *Epochs, epoch time.Duration) *Collector {
+func newCollector(
+	here local.Parts, coordinator *cluster.Link, store Store, epochs *Epochs, epoch, releaseEvery time.Duration,
+) *Collector {
 	return &Collector{
 		process: here.Process, newest: here.Newest, meters: here.Meters, coordinator: coordinator, ledger: store.Ledger, store: store.Objects,
-		epochs: epochs, epoch: epoch, recordAt: make(chan struct{}, 1),
+		epochs: epochs, epoch: epoch, releaseEvery: releaseEvery, recordAt: make(chan struct{}, 1),
 	}
 }
 
@@ -43,10 +47,13 @@ func (c *Collector) CollectLoop() {
 	passes, retry := backend.NewCollector(c.ledger, backend.CollectorConfig{Parallel: deletesAtOnce}), backoff.ForIO()
 	var checked, glanced time.Time
 	var again, idle <-chan time.Time
-	for {
+	for looks := time.Tick(c.releaseEvery); ; {
 		select {
 		case <-c.process.Context().Done():
 			return
+		case <-looks:
+			c.lookForRelease()
+			continue
 		case <-c.recordAt:
 		case <-again:
 		case <-idle:
@@ -56,18 +63,12 @@ func (c *Collector) CollectLoop() {
 			glanced = time.Time{}
 		}
 		if !c.coordinator.Leads() {
-			checked = time.Time{}
+			checked, c.release = time.Time{}, release{}
 			c.process.Problems().Forget(doCollect) // the next coordinator does both
 			c.process.Problems().Forget(keepStore)
 			continue
 		}
-		rec := c.newest.Load().Rec
-		c.catchUp(passes, rec)
-		report, err := passes.Run(c.process.Context(), rec)
-		c.meters.AddPass(report)
-		if c.ledger.FloorStored(rec.Floor.K) { // also if the store has lost what is to be read for a collection
-			c.coordinator.TellLocal(cluster.FloorStored{Number: rec.Floor.K})
-		}
+		report, err := c.pass(passes)
 		due := again != nil || time.Since(checked) >= checkEvery
 		switch idle = nil; {
 		case due:
@@ -101,6 +102,33 @@ func (c *Collector) CollectLoop() {
 	}
 }
 
+// pass collects up to the newest record.
+func (c *Collector) pass(passes *backend.Collector) (backend.Report, error) {
+	rec := c.newest.Load().Rec
+	c.release.note(rec)
+	c.catchUp(passes, rec)
+	report, err := passes.Run(c.process.Context(), rec)
+	c.meters.AddPass(report)
+	if c.ledger.FloorStored(rec.Floor.K) { // also if the store has lost what is to be read for a collection
+		c.coordinator.TellLocal(cluster.FloorStored{Number: rec.Floor.K})
+	}
+	return report, err
+}
+
+// lookForRelease lets the coordinator give up the old records of a state that has shrunk.
+func (c *Collector) lookForRelease() {
+	if !c.coordinator.Leads() {
+		return
+	}
+	rec := c.newest.Load().Rec
+	if c.release.mark == 0 {
+		c.release.noteKept(c.process.Context(), c.epochs, rec)
+	}
+	if seq, worth := c.release.look(rec); worth {
+		c.coordinator.TellLocal(cluster.Release{Below: seq})
+	}
+}
+
 const doCollect = "collect"
 
 // deletesAtOnce lets the deletes keep up with the members, which all write at once.
@@ -121,6 +149,7 @@ func (c *Collector) catchUp(passes *backend.Collector, rec *backend.Record) {
 		if err != nil {
 			return
 		}
+		c.release.note(missed)
 		report, err := passes.Run(c.process.Context(), missed)
 		if c.meters.AddPass(report); err != nil {
 			return

@@ -1,0 +1,59 @@
+package state
+
+import (
+	"context"
+
+	"github.com/sheaf-go/sheaf/backend"
+)
+
+// worthFreeing is the least number of bytes for which records are released.
+const worthFreeing = 1 << 20
+
+// release finds out when the kept records hold a state that was over twice as large as the present
+// one. Only new records push old ones out, so an idle store would keep that for ever.
+//
+// It looks once in each period, and releases only records from before the last look.
+type release struct {
+	mark   uint64 // the newest record at the last look; 0 before the first
+	before int64  // the largest state up to that record, in stored bytes, since the last release
+	since  int64  // the same from that record on
+}
+
+func storedBytes(rec *backend.Record) (n int64) {
+	for i := range rec.Segments {
+		n += rec.Segments[i].Size
+	}
+	return n
+}
+
+func (r *release) note(rec *backend.Record) { r.since = max(r.since, storedBytes(rec)) }
+
+// look returns the record below which none need be kept, and false if that would free little.
+func (r *release) look(rec *backend.Record) (seq uint64, worth bool) {
+	now := storedBytes(rec)
+	seq, worth = r.mark, r.before > 2*now+worthFreeing
+	if worth {
+		r.before = 0
+	}
+	r.mark, r.before, r.since = rec.Seq, max(r.before, r.since), now
+	return seq, worth
+}
+
+// noteKept notes the records that earlier coordinators have left. It passes over those that it cannot read.
+func (r *release) noteKept(ctx context.Context, epochs *Epochs, rec *backend.Record) {
+	var kept []uint64
+	for _, step := range rec.History {
+		kept = append(kept, step.Seq)
+	}
+	for seq := max(rec.Floor.Seq, 1); seq < rec.Term && len(kept) < maxCatchUp; seq++ {
+		kept = append(kept, seq)
+	}
+	for _, seq := range kept {
+		if seq >= rec.Term {
+			continue
+		}
+		if old, err := epochs.Record(ctx, seq); err == nil {
+			r.note(old)
+		}
+	}
+}
