@@ -84,9 +84,13 @@ func syncNames(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// Remove leaves the files of others alone.
+// Remove leaves the files of others alone, and a link that stands for the directory.
 func (d directory) Remove() error {
-	return errors.Join(os.Remove(d.path("0")), os.Remove(d.path("1")), os.Remove(d.path("lock")), os.Remove(string(d)))
+	err := errors.Join(os.Remove(d.path("0")), os.Remove(d.path("1")), os.Remove(d.path("lock")))
+	if info, unseen := os.Lstat(string(d)); unseen != nil || info.Mode().Type() != fs.ModeDir {
+		return errors.Join(err, unseen)
+	}
+	return errors.Join(err, os.Remove(string(d)))
 }
 
 // Hold waits for the lock. It is not that of the store, which a look of Held would keep from a program that starts.
