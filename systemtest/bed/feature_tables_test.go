@@ -10,11 +10,12 @@ import (
 )
 
 // tables gives most processes the setting state.memory, with room for at most four keys in a vnode, and a disk that fails. The others keep all states, so
-// vnodes pass between both kinds. With the least memory, senders wait after a few events. Some disks are too small from the
-// start, and stay so: their members work from the store.
+// vnodes pass between both kinds. With the least memory, senders wait after a few events.
+// Some disks are too small from the start, and stay so: their members work from the store.
 var tables = feature{"tables", func(r *pipeline) {
 	r.tabled = &tabled{
-		memory: oneOf[backend.Size](r.plan, 4<<10, 1<<30), without: oneOf(r.plan, 0, 0, 1), room: oneOf[int64](r.plan, 0, 0, 1, 4<<10),
+		memory: oneOf[backend.Size](r.plan, 4<<10, 1<<30), without: oneOf(r.plan, 0, 0, 1),
+		room:   oneOf[int64](r.plan, 0, 0, 1, 4<<10),
 		tuning: cold.Tuning{Keys: oneOf(r.plan, -1, 1, 4, 4), Due: oneOf(r.plan, 1, 1000), Block: oneOf(r.plan, 1, 400, 0)},
 	}
 	r.tracef("tables: %+v", *r.tabled)

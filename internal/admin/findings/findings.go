@@ -37,6 +37,8 @@ func Kinds() []api.ProblemKind {
 }
 
 const (
+	adviceForDisk = "Free space on the disk of state.cache_dir, or restart the member with another one. " +
+		"It reads from the store meanwhile, and nothing is lost."
 	adviceForCalls = "Fix what the entities call, or end a pause with sheaf resume-calls. The calls wait in their " +
 		"entities. sheaf pending lists them, and sheaf fail-pending ends one."
 	adviceForCommands = "Deploy a program that lists the command, or whose method is fixed: one that waits is tried " +
@@ -47,7 +49,7 @@ const (
 func Advice(kind api.ProblemKind) string {
 	return map[api.ProblemKind]string{
 		api.ProblemStore:       "Keep the members running, and check the store's server, credentials and free space. Sealing continues by itself.",
-		api.ProblemDisk:        "Free space on the disk of state.cache_dir, or restart the member with another one. It reads from the store meanwhile, and nothing is lost.",
+		api.ProblemDisk:        adviceForDisk,
 		api.ProblemSink:        "Fix the sink: its messages wait in the store, and epochs continue. Skip a message that it can never take with sheaf skip-output.",
 		api.ProblemLag:         "Make the sink faster, or let it take many epochs in a call. Its messages wait in the store, up to Config.BacklogBytes.",
 		api.ProblemCall:        adviceForCalls,
