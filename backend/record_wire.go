@@ -7,7 +7,11 @@ import (
 
 // RecordWire encodes existing records for other processes: 8 bytes with the sequence number, little-endian, and then
 // the record's object. It is safe for concurrent use.
-type RecordWire struct{ codec *recordCodec }
+type RecordWire struct {
+	plainDoor
+
+	codec *recordCodec
+}
 
 // NewRecordWire returns a RecordWire. It starts no goroutine and needs no Close.
 func NewRecordWire() (*RecordWire, error) {
@@ -15,7 +19,7 @@ func NewRecordWire() (*RecordWire, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &RecordWire{codec}, nil
+	return &RecordWire{codec: codec}, nil
 }
 
 // Append appends the encoded record to b, without the segments that it carries. The receiver reads those from the store.

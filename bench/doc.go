@@ -33,6 +33,7 @@
 //	BenchmarkEntities       an app of entities, beside the same app by hand
 //	BenchmarkView           lookups of a view beside those of a map, and the bytes that it reads
 //	BenchmarkAnswers        time of an answer and of a hop on a store with latency, beside one request to it
+//	BenchmarkBusyCluster    answers and events per second of three processes that read sources with a backlog
 //	BenchmarkAskRemote      answers per second, and requests per thousand answers, on a store with latency; bench/peers has the local ones
 //	BenchmarkWatched        what an open page and a scrape per second cost
 //	BenchmarkLifecycle      time and memory of sheaf backup and sheaf rescale, beside a plain copy; -lifecycle.mb sets the size of the state

@@ -33,12 +33,15 @@ func TestMain(m *testing.M) {
 	pair, isMember := os.LookupEnv(memberEnv)
 	elastic, isElastic := os.LookupEnv(elasticEnv)
 	documents, isMemory := os.LookupEnv(memoryEnv)
+	busy, isBusy := os.LookupEnv(busyEnv)
 	var err error
 	switch {
 	case isIdle:
 		err = idleChild(vnodes, os.Args[1], os.Args[2])
 	case isMember:
 		err = member(pair)
+	case isBusy:
+		err = runBusy(busy)
 	case isElastic:
 		err = runElastic(elastic)
 	case isMemory:

@@ -85,7 +85,7 @@ func TestResendReachesBackTheHistoryAtAnyRate(t *testing.T) {
 		bubble(t, func(t *testing.T, s *store) {
 			cfg, sink, k := small(), &memory{}, &talk{}
 			if c.history != time.Minute {
-				cfg.History = c.history
+				cfg.Retain, cfg.History = 64, c.history // by default all records of these seconds would stay
 			}
 			epochs, pause := c.perSecond*int(c.runsFor/time.Second), time.Second/time.Duration(c.perSecond)
 			in := s.open(cfg, echoes(sink))

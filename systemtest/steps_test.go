@@ -100,7 +100,9 @@ func TestHistoryKeepsTheStateFromBeforeARelease(t *testing.T) {
 		last := s.opened().Newest
 		quiet(2 * time.Minute)
 		s.crash(s.open(small(), tallies())) // a start that seals nothing
-		in = s.open(small(), tallies())
+		exact := small() // by default the floor would not pass the records of the last seconds
+		exact.Retain, exact.History = 64, time.Minute
+		in = s.open(exact, tallies())
 		quiet(2 * time.Minute)
 		sealSerials(t, producer(t, in, "p"), 10, 120)
 		closeAll(t, in)

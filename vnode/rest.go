@@ -1,7 +1,8 @@
 package vnode
 
-// A vnode rests while its sealed slice is its state. An epoch then keeps that slice. Without sources, which send barriers to all, the
-// instance does not even tell a resting vnode of attempts and records that change nothing for it.
+// A vnode rests while its sealed slice is its state. An epoch then keeps that slice. The instance
+// does not even tell a resting vnode of attempts and records that change nothing for it, except with
+// event time, where each barrier may make wake-ups due.
 
 // board is an instance that lets its vnodes rest.
 type board interface {
@@ -38,7 +39,7 @@ func (a *Actor[K, E, S]) settle() {
 	if a.watch.Dismissed() || a.rest.board == nil || a.rest.lasts || a.changed || a.behind || a.fetch != nil {
 		return
 	}
-	if r := a.rules; r != nil && r.settled() && len(r.view.Sources) == 0 {
+	if r := a.rules; r != nil && r.settled() && (len(r.view.Sources) == 0 || a.app.TimeOf == nil) {
 		a.rest.lasts = true
 		a.rest.board.Rests(a.id, r.base, a.soonest(), a.slice.Sizes())
 	}

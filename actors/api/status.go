@@ -180,6 +180,7 @@ type AttemptCounts struct {
 	Opened    uint64
 	Sealed    uint64 // may include an epoch that the previous process opened, which Opened does not count
 	Abandoned uint64 // attempts abandoned without a seal; their changes are part of a later epoch
+	Relayed   uint64 // hops of sent events that needed no record of their own; Opened does not count them
 }
 
 // OutputStatus says how far the sink of an output is. On an instance that does not coordinate, it is what the newest known record

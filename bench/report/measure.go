@@ -31,7 +31,7 @@ func suites(quick bool, own, peers []string) []suite {
 		compared.args, compared.rounds, longer.args = short, 1, short
 	}
 	operated := suite{"bench", []string{"Lifecycle", "Watched"}, full, 1}
-	lean := suite{"bench", []string{"Memory", "Lean", "Nexmark", "TimerBurst", "CallBacklog"}, full, 1}
+	lean := suite{"bench", []string{"Memory", "Lean", "Nexmark", "TimerBurst", "CallBacklog", "BusyCluster"}, full, 1}
 	costs := suite{"bench", []string{"Cost"}, full, 1}
 	named := slices.Concat(longer.benchmarks, operated.benchmarks, lean.benchmarks, costs.benchmarks)
 	others := suite{"bench", slices.DeleteFunc(slices.Clone(own), func(name string) bool { return slices.Contains(named, name) }), once, 1}

@@ -17,23 +17,40 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/examples/internal/campaign"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/view"
 )
 
 var (
 	kills  = flag.Int("kills", 3, "number of kills")
 	memory = flag.Int64("memory", 0, "the setting state.memory of two of the three members, in KiB; default none")
+	delay  = flag.Duration("store.delay", 0, "time that each request to the store takes besides its own")
 )
 
-// The arguments of a member are the URL of the payment service, the addresses of the members n0 to n2, and the flag -memory.
+// withDelay returns the context for a member whose store is slow enough for relays.
+func withDelay(nanoseconds string) context.Context {
+	n, _ := strconv.ParseInt(nanoseconds, 10, 64)
+	if n == 0 {
+		return context.Background()
+	}
+	return storehook.With(context.Background(), func(own backend.Objects) backend.Objects {
+		slow := backendtest.NewFaults(own, 1)
+		slow.Add(backendtest.Rule{Delay: time.Duration(n)})
+		return slow
+	})
+}
+
+// The arguments of a member are the URL of the payment service, the addresses of the members n0 to n2,
+// and the flags -memory and -store.delay.
 func TestMain(m *testing.M) {
 	campaign.Main(m, func(c sheaf.Config, args []string) error {
 		if kib, _ := strconv.ParseInt(args[4], 10, 64); c.State.InstanceID != "n2" {
 			c.State.Memory = backend.Size(kib << 10)
 		}
-		in, routes, err := open(context.Background(), c, args[0])
+		in, routes, err := open(withDelay(args[5]), c, args[0])
 		if err != nil {
 			return err
 		}
@@ -110,7 +127,8 @@ func TestMoneyAndStockAddUpUnderKills(t *testing.T) {
 	payments := httptest.NewServer(unreliable(service))
 	t.Cleanup(payments.Close)
 	shops := members{campaign.Address(campaign.FreePort(t, 0)), campaign.Address(campaign.FreePort(t, 4)), campaign.Address(campaign.FreePort(t, 5))}
-	cluster := campaign.StartElastic(t, payments.URL, shops[0], shops[1], shops[2], fmt.Sprint(*memory))
+	cluster := campaign.StartElastic(t, payments.URL, shops[0], shops[1], shops[2],
+		fmt.Sprint(*memory), fmt.Sprint(delay.Nanoseconds()))
 	shops.insist(t, "POST", "/stock/pen", fmt.Sprintf(`{"N": %d}`, plenty))
 	shops.insist(t, "POST", "/stock/ink", fmt.Sprintf(`{"N": %d}`, scarce))
 	var customers, watchers sync.WaitGroup
@@ -140,6 +158,11 @@ func TestMoneyAndStockAddUpUnderKills(t *testing.T) {
 	customers.Wait()
 
 	all := settled(t, cluster.URL(), &watched)
+	last := store.Await(t, func(*backend.Record) bool { return true })
+	t.Logf("%d attempts in %d records", last.Epoch, last.Seq)
+	if *delay > 0 && uint64(last.Epoch) <= last.Seq { // each relay takes the number of an attempt
+		t.Error("no events were relayed")
+	}
 	service.mu.Lock()
 	defer service.mu.Unlock()
 	outcomes := audit(t, all, service.bookings, placed.Load())

@@ -159,6 +159,15 @@ const (
 	// A vnode is not told of a record by whose time a wake-up is due (I14).
 	dueRests mutation = "rests beyond a wake-up"
 
+	// A lane counts as idle although its buffer has events up to the cuts (I5).
+	bufferedIdle mutation = "idle lanes with events in their buffers"
+	// A lane counts as idle once a barrier has followed its events, sealed or not (I5).
+	unsealedIdle mutation = "idle lanes with unsealed events"
+	// The idle lanes of one dealer stand for those of all (I5).
+	oneDealerIdle mutation = "one dealer's idle lanes for all"
+	// A vnode counts the barrier of an idle lane although events after the cuts have overtaken it (I5).
+	idleUnchecked mutation = "idle lanes without their cuts"
+
 	// A dealer names its cut before it has dealt all events that are on their way, and the coordinator takes it for whole (I18).
 	sentUnawaited mutation = "cuts that wait for no sent events"
 	// A record does not count the events that are on their way (I18).
@@ -177,6 +186,21 @@ const (
 	settledEarly mutation = "feeds that wait for no wake-ups"
 	// A feed ends with the last source (I19).
 	endedEarly mutation = "feeds that end before their last messages"
+
+	// No rule is broken, in the worlds of the mutations of relays and idle lanes.
+	relaying mutation = "relays and idle lanes"
+	// A capture holds the events again that were relayed, and the coordinator does not count them (I18).
+	relayedAgain mutation = "relayed events that the record holds too"
+	// A capture counts although its vnode has restarted since it sent events that were relayed (I20).
+	relayedOrphans mutation = "relayed events without the turns that sent them"
+	// The coordinator gives up an attempt to which it has relayed events, and does not seal the one before (I18).
+	relayDropped mutation = "relays without a fall back"
+	// A vnode keeps relayed events that a new assignment has lost, and no cut can reach them (liveness).
+	relayedKept mutation = "relayed events that outlive their assignment"
+	// A dealer reads on after relayed events that a new assignment has lost (I4).
+	relayedPassed mutation = "a source of sent events that does not begin anew"
+	// A dealer names its cut before it has dealt the relayed events, and the coordinator takes it for whole (I18).
+	relayUnawaited mutation = "cuts that wait for no relayed events"
 
 	// A vnode that applies an event again emits the message of its first try (I20).
 	staleMessages mutation = "messages of a try that is not sealed"
@@ -305,6 +329,10 @@ var mutations = []struct {
 	{unsealedRests, []string{"I4"}, 0},
 	{oldRests, []string{"I14"}, 1583},
 	{dueRests, []string{"I14"}, 7},
+	{bufferedIdle, []string{"I4", "I5"}, 0},
+	{unsealedIdle, []string{"I4", "I5"}, 46},
+	{oneDealerIdle, []string{"I4", "I5"}, 1},
+	{idleUnchecked, []string{"I4", "I5"}, 1},
 	{sentUnawaited, []string{"I4"}, 0},
 	{sentUncounted, []string{"I18"}, 0},
 	{sentAgain, []string{"I18"}, 0},
@@ -314,6 +342,12 @@ var mutations = []struct {
 	{emittedUncounted, []string{"I19"}, 0},
 	{settledEarly, []string{"I19"}, 11},
 	{endedEarly, []string{"I19"}, 0},
+	{relayedAgain, []string{"I18"}, 0},
+	{relayedOrphans, []string{"I20"}, 1199},
+	{relayDropped, []string{"I18"}, 385},
+	{relayedKept, []string{"liveness"}, 1},
+	{relayedPassed, []string{"I4"}, 0},
+	{relayUnawaited, []string{"I18"}, 5},
 	{staleMessages, []string{"I20"}, 0},
 	{staleSent, []string{"I20"}, 3},
 	{staleAnswers, []string{"I20"}, 0},

@@ -106,6 +106,15 @@ func TestBrokenRulesAreCaught(t *testing.T) {
 	}
 }
 
+// Otherwise those mutations would be caught for a fault of their worlds.
+func TestWorldsOfRelaysAndIdleLanesAreSoundWithoutAMutation(t *testing.T) {
+	for seed := range uint64(30) {
+		if _, found := runSeed(seed, relaying, nil); found != "" {
+			t.Errorf("seed %d: %s", seed, found)
+		}
+	}
+}
+
 // inParallel calls run for each seed below n.
 func inParallel(n int, run func(seed uint64)) {
 	var next atomic.Uint64

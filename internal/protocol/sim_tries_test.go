@@ -14,7 +14,8 @@ import (
 
 // drawTry returns the number of a new try; 0 if the world breaks another rule, which has other effects to be found by.
 func (w *world) drawTry() uint64 {
-	if m := w.mutation; w.journal == nil && m != noMutation && m != staleMessages && m != staleSent && m != staleAnswers {
+	ofTries := slices.Contains([]mutation{noMutation, staleMessages, staleSent, staleAnswers}, w.mutation)
+	if w.journal == nil && !ofTries && !isOfRelays(w.mutation) {
 		return 0
 	}
 	if w.oracle.tries++; w.journal != nil && !w.quiet && w.chance(.003) {

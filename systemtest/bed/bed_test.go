@@ -21,6 +21,7 @@ var (
 	bedAll   = flag.Bool("bed.all", false, "go on after a schedule has failed")
 	bedWith  = flag.String("bed.with", "", "features that every schedule has, with commas between them")
 	bedSkip  = flag.String("bed.without", "", "features and operations to leave out, with commas between them")
+	bedStore = flag.Duration("bed.store", 0, "most time for a request to the stores of a pipeline; 0: drawn")
 )
 
 // leastSchedules is the number of schedules that run even if their time is over.

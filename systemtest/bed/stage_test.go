@@ -1,6 +1,7 @@
 package bed_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -108,6 +109,7 @@ func (r *pipeline) newStage(name string, members int) *stage {
 		rows: &database[row]{w: r.world}, letters: &database[sheaf.DeadLetter[fact]]{w: r.world},
 	}
 	s.program, s.latency = s.newJob, oneOf(r.plan, time.Millisecond, 5*time.Millisecond, 20*time.Millisecond)
+	s.latency = cmp.Or(*bedStore, s.latency)
 	if r.journals {
 		s.goLocal()
 	}

@@ -20,6 +20,7 @@ import (
 // instance knows of the ledger comes through it.
 type follower struct {
 	process     *local.Process
+	watch       *local.Stopwatch
 	config      *api.ClusterConfig
 	asleep      *Suspension
 	plans       *Plans
@@ -48,7 +49,7 @@ func NewFollower(here local.Parts, c Parts, in Following, lead func(*backend.Rec
 	c.Asleep.begin()
 	return &follower{
 		process: here.Process, config: c.Config, asleep: c.Asleep, plans: c.Plans, peers: c.Peers, elastic: c.Elastic, coordinator: c.Coordinator,
-		changes: c.Changes, appTime: c.Time, in: in, lead: lead, began: time.Now(), heard: time.Now(),
+		changes: c.Changes, appTime: c.Time, in: in, lead: lead, began: time.Now(), heard: time.Now(), watch: here.Watch,
 	}
 }
 
@@ -176,6 +177,9 @@ func (f *follower) hear(ctx actor.Context, b wire.Heartbeat) {
 	}
 	f.noteBlocked(b.Blocked)
 	f.plans.told(b)
+	if b.Relays {
+		f.watch.Relays(b.Attempt)
+	}
 	f.appTime.heldBy.Store(new(b.HeldBy))
 	f.carry(ctx, f.rules.Opened(b.Attempt, b.Seq, b.AtWork))
 }

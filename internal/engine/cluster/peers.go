@@ -255,6 +255,18 @@ func (p *Peers) TellPeers(message any) {
 	}
 }
 
+// TellMembers sends a message to the other members of the newest record.
+func (p *Peers) TellMembers(message any) {
+	if !p.Clustered() {
+		return
+	}
+	for _, m := range p.newest.Load().Rec.Assignment.Members {
+		if m.Instance != p.process.Self().Instance {
+			p.Tell(m.Instance, message)
+		}
+	}
+}
+
 // Publish sends a new record to every connected instance. The member that reads the events which keys have sent gets them with it.
 func (p *Peers) Publish(rec *backend.Record) {
 	if !p.Clustered() {
@@ -265,7 +277,7 @@ func (p *Peers) Publish(rec *backend.Record) {
 		if id == reader.Instance && rec.Sent.Count > 0 {
 			p.Tell(id, wire.WholeRecord{Rec: rec})
 		} else {
-			p.Tell(id, rec)
+			p.Tell(id, wire.NextRecord{Rec: rec})
 		}
 	}
 }

@@ -59,6 +59,7 @@ func (ss *Sources[K, E]) sealCuts(ctx context.Context, positions map[string]uint
 func (ss *Sources[K, E]) sealCut(ctx context.Context, name string, at uint64) error {
 	var asked *vnode.View
 	for began := time.Now(); ; {
+		ss.callerWaits()
 		view := ss.newest.Load().View
 		switch stalled := ss.process.Scribe().Stalled(began); {
 		case view.Cuts[name] >= at:

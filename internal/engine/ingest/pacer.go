@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -13,12 +14,17 @@ const maxCapturing = 4
 // Pacer passes batches on to the vnodes of this instance. A dealer sends all barriers at once, which costs it one round trip. The pacer lets a
 // few through at a time, so that the other vnodes apply events while these capture. A barrier never waits once a batch follows it.
 type Pacer[E any] struct {
-	system *local.System
+	system  *local.System
+	process *local.Process
 
 	mu      sync.Mutex // guards the fields below, and keeps the batches in order
 	slots   []paced[E] // by vnode
 	queue   []vnode.ID // vnodes whose barriers may wait, oldest first
 	through int        // barriers that vnodes have and have not finished
+
+	idle    protocol.IdleRules
+	attempt vnode.Attempt // newest that was opened
+	rests   Rests         // in that attempt
 }
 
 // paced is the place of one vnode's barrier. It stands in for the owner while the vnode has the barrier.
@@ -29,8 +35,8 @@ type paced[E any] struct {
 	queued  bool
 }
 
-func newPacer[E any](system *local.System, vnodes int) *Pacer[E] {
-	p := &Pacer[E]{system: system, slots: make([]paced[E], vnodes)}
+func newPacer[E any](system *local.System, process *local.Process) *Pacer[E] {
+	p := &Pacer[E]{system: system, process: process, slots: make([]paced[E], process.Capacity())}
 	for v := range p.slots {
 		p.slots[v].pacer = p
 	}
@@ -45,6 +51,13 @@ func (p *Pacer[E]) Deliver(b *vnode.Batch[E]) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if barrier, owed := p.idle.Before(b.Vnode, &b.Header); owed {
+		p.deliverLane(idleBarrier[E](b.Vnode, barrier))
+	}
+	p.deliverLane(b)
+}
+
+func (p *Pacer[E]) deliverLane(b *vnode.Batch[E]) {
 	slot := &p.slots[b.Vnode]
 	if slot.waiting != nil {
 		p.system.TellVnode(b.Vnode, slot.waiting)

@@ -155,6 +155,7 @@ func (p *Producer[K, E]) seal(ctx context.Context) error {
 		if err := p.process.Scribe().Stalled(began); err != nil {
 			return fmt.Errorf("flush producer %s: %w", p.name, err)
 		}
+		p.callerWaits()
 		if time.Since(asked) > resendAfter && p.history.allApplied(to) {
 			asked = time.Now()
 			p.coordinator.Tell(wire.Hurry{})

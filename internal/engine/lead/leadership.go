@@ -53,6 +53,7 @@ type Leading struct {
 	outlets     []merger.Outlet
 	program     backend.Program
 	limits      protocol.CoordinatorLimits
+	grace       time.Duration
 	found       vnode.Epoch                // newest epoch that was sealed before this start
 	last        *leadership                // used only by the follower
 	current     atomic.Pointer[leadership] // nil while another instance coordinates
@@ -64,7 +65,8 @@ type Config struct {
 	Program backend.Program
 	Outlets []merger.Outlet
 	Limits  protocol.CoordinatorLimits
-	Found   vnode.Epoch // newest epoch that was sealed before this start
+	Grace   time.Duration // for which every record is kept
+	Found   vnode.Epoch   // newest epoch that was sealed before this start
 }
 
 // New makes the part. The instance does not coordinate until Lead is called.
@@ -73,6 +75,7 @@ func New(here local.Parts, c cluster.Parts, epochs *state.Epochs, cfg Config) *L
 		process: here.Process, newest: here.Newest, system: here.System, watch: here.Watch,
 		config: c.Config, peers: c.Peers, coordinator: c.Coordinator, requests: c.Requests, oneStore: c.OneStore, changes: c.Changes,
 		epochs: epochs, ledger: cfg.Ledger, program: cfg.Program, outlets: cfg.Outlets, limits: cfg.Limits, found: cfg.Found,
+		grace: cfg.Grace,
 	}
 }
 
@@ -103,7 +106,9 @@ func (l *Leading) Lead(rec *backend.Record, report protocol.MemberReport) {
 		}
 		base := l.startOutlets(r, rec)
 		members := protocol.Cluster{Report: report, Placement: l.config.Placement, Program: l.program, Floor: floor}
-		l.system.Send(r.coordinator, begin{newest: base, self: l.process.Self(), cluster: members, limits: l.limits})
+		l.system.Send(r.coordinator, begin{
+			newest: base, self: l.process.Self(), cluster: members, limits: l.limits, grace: l.grace,
+		})
 	})
 }
 

@@ -21,6 +21,13 @@ type Rest struct {
 	Sizes vnode.Sizes
 }
 
+// Resting tells the checkpointer of vnodes that rest in an attempt without having heard of it.
+type Resting struct {
+	Attempt vnode.Attempt
+	Heard   vnode.Epoch // they have the state of this epoch
+	Vnodes  vnode.Set
+}
+
 func newRests(system *System, vnodes int) *Rests {
 	return &Rests{system: system, vnodes: make([]atomic.Pointer[Rest], vnodes)}
 }

@@ -28,8 +28,9 @@ type control struct {
 	// Unannounced is the epoch at which the coordinator did not find the receiver's announcement.
 	Unannounced *vnode.Epoch `cbor:"12,keyasint,omitempty"`
 	// Rejected are events of the receiver's sources and producers.
-	Rejected *Rejected    `cbor:"13,keyasint,omitempty"`
-	Due      vnode.Millis `cbor:"14,keyasint,omitempty"` // a wake-up is due at this time
+	Rejected *Rejected           `cbor:"13,keyasint,omitempty"`
+	Due      vnode.Millis        `cbor:"14,keyasint,omitempty"` // a wake-up is due at this time
+	Idle     *protocol.IdleLanes `cbor:"15,keyasint,omitempty"`
 
 	Alive  *Alive  `cbor:"20,keyasint,omitempty"`
 	Inputs *Inputs `cbor:"21,keyasint,omitempty"`
@@ -45,6 +46,7 @@ const (
 	wishWant wish = iota + 1
 	wishHurry
 	wishGreet // asks for the newest record
+	wishCaller
 )
 
 // controlOf wraps the messages that have no frame kind of their own.
@@ -58,6 +60,10 @@ func controlOf(message any) (*control, error) {
 		return &control{Due: m.At}, nil
 	case GreetMe:
 		return &control{Wish: wishGreet}, nil
+	case CallerWaits:
+		return &control{Wish: wishCaller}, nil
+	case protocol.IdleLanes:
+		return &control{Idle: &m}, nil
 	case Alive:
 		return &control{Alive: &m}, nil
 	case Inputs:
@@ -106,6 +112,11 @@ func (c *control) message(from remote.Hello) any {
 		return Due{c.Due}
 	case c.Wish == wishGreet:
 		return GreetMe{}
+	case c.Wish == wishCaller:
+		return CallerWaits{}
+	case c.Idle != nil:
+		c.Idle.Dealer = from.Sender
+		return *c.Idle
 	case c.Cuts != nil:
 		c.Cuts.From = from.Member
 		return *c.Cuts

@@ -210,6 +210,8 @@ func TestControlMessagesArriveAsSent(t *testing.T) {
 		wire.Want{},
 		wire.Hurry{},
 		wire.GreetMe{},
+		wire.CallerWaits{},
+		protocol.IdleLanes{Dealer: from.Sender, Attempt: attempt, Cuts: []lane.Mark{{At: 9}}, Vnodes: vnode.Set{5}},
 		wire.Alive{},
 		wire.Slow{Vnode: 3, Each: 20, Sent: true},
 		wire.Halt{},

@@ -61,7 +61,7 @@ func position(s story.Step, word string) (source string, at uint64) {
 func (p *player) table(s story.Step) []string {
 	t := &lane.Table{Version: s.Number(s.Named["version"]), Epoch: s.Number(s.Named["epoch"])}
 	for _, word := range s.Args {
-		f := strings.Split(word, ":")
+		f := strings.SplitN(word, ":", 4)
 		f = append(f, f[0])
 		source := lane.Source{Name: f[0], Reader: dealer(f[1]), Cut: s.Number(f[2]), Log: f[3]}
 		t.Sources, t.Dealers = append(t.Sources, source), append(t.Dealers, source.Reader)

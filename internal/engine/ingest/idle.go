@@ -1,0 +1,64 @@
+package ingest
+
+import (
+	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// The shells of both ends of the idle lanes; see [protocol.IdleLanes].
+
+// tellIdle sends the idle lanes of the open attempt to every member, once they are known.
+func (bs *buffers[E]) tellIdle() {
+	idle := bs.rules.Idle()
+	if idle == nil {
+		return
+	}
+	bs.pacer.TakeIdle(*idle)
+	bs.peers.TellMembers(*idle)
+}
+
+func (bs *buffers[E]) holdsEventsFor(v vnode.ID) bool { return len(bs.all[v].Items) > 0 }
+
+// Rests reports whether a vnode may keep its sealed slice in an attempt, without hearing of it.
+type Rests func(v vnode.ID) bool
+
+// Open takes an attempt that this instance has opened.
+func (p *Pacer[E]) Open(a vnode.Attempt, view *vnode.View, rests Rests) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if a.Compare(p.attempt) <= 0 {
+		return
+	}
+	p.attempt, p.rests = a, rests
+	p.idle.Open(a, view)
+	p.stepIdle()
+}
+
+// TakeIdle takes the idle lanes of a dealer.
+func (p *Pacer[E]) TakeIdle(l protocol.IdleLanes) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.idle.Take(l)
+	p.stepIdle()
+}
+
+func (p *Pacer[E]) stepIdle() {
+	step := p.idle.Step(p.process.Self(), p.rests)
+	for _, b := range step.Barriers {
+		p.deliverLane(idleBarrier[E](b.Vnode, b.Header))
+	}
+	if step.Resting.Len() > 0 {
+		p.system.TellCheckpointer(local.Resting{Attempt: step.Attempt, Heard: step.Heard, Vnodes: step.Resting})
+	}
+}
+
+func idleBarrier[E any](v vnode.ID, h vnode.Header) *vnode.Batch[E] {
+	return &vnode.Batch[E]{Header: h, Vnode: v, Owner: nobody[E]{}}
+}
+
+// nobody owns the batches that take no credit.
+type nobody[E any] struct{}
+
+// Finish implements [vnode.Owner].
+func (nobody[E]) Finish(*vnode.Batch[E]) {}
