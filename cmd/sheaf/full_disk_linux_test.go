@@ -53,6 +53,7 @@ func TestUnpinAndGCWorkOnAFullDisk(t *testing.T) {
 		t.Fatalf("open on a full disk: got %v, want ErrFull and the way out", err)
 	}
 	call(t, "pin", "--state", cfg.State.Path, "--name", "second").want(t, 1, "no space")
+	call(t, "backup", "--state", cfg.State.Path, "--to", filepath.Join(t.TempDir(), "backups")).want(t, 0)
 	call(t, "unpin", "--state", cfg.State.Path, "--name", "first").want(t, 0)
 	fillDisk(t, disk)
 	call(t, "gc", "--state", cfg.State.Path, "--retain", "2").want(t, 0)

@@ -118,7 +118,7 @@ func TestHealWritesNoCopyThatIsDamagedOrAnother(t *testing.T) {
 		damaged := flipMiddle(bytes.Clone(whole))
 
 		// The other store has records of the same numbers.
-		backedUp{state: b.state, backups: other.backups}.heal(t).want(t, 1, key, "no backup there has it whole")
+		backedUp{state: b.state, backups: other.backups}.heal(t).want(t, 1, key, "has it whole")
 		wantBytes(t, path, damaged)
 
 		pieces, _ := filepath.Glob(filepath.Join(b.backups, "data", "*", "*", filepath.Base(key)+".0"))
@@ -126,7 +126,7 @@ func TestHealWritesNoCopyThatIsDamagedOrAnother(t *testing.T) {
 			pieces, _ = filepath.Glob(filepath.Join(b.backups, "data", "*", key+".0"))
 		}
 		spoil(t, pieces[0], func(data []byte) []byte { return flipMiddle(data[:len(data)-9])[:len(data)] })
-		b.heal(t).want(t, 1, key, "no backup there has it whole", "restore a backup")
+		b.heal(t).want(t, 1, key, "has it whole")
 		wantBytes(t, path, damaged)
 
 		spoil(t, pieces[0], func([]byte) []byte { return whole })
@@ -193,4 +193,44 @@ func openCounter(t *testing.T, cfg sheaf.Config, keys ...string) *sheaf.Instance
 		must(t, err)
 	}
 	return in
+}
+
+func TestHealWritesACorruptFloorAgainWithoutABackup(t *testing.T) {
+	t.Parallel()
+	state := makeState(t, counter[string](), "a", "b", "c", "d")
+	call(t, "gc", "--state", state, "--retain", "2").want(t, 0)
+	path := filepath.Join(state, "ledger", "floor", "1")
+	whole := spoil(t, path, flipMiddle)
+	call(t, "verify", "--state", state).want(t, 1, "ledger/floor/1", "sheaf heal")
+	call(t, "heal", "--state", state, "--dry-run").want(t, 0)
+	call(t, "verify", "--state", state).want(t, 1)
+	call(t, "heal", "--state", state).want(t, 0)
+	wantBytes(t, path, whole)
+	call(t, "verify", "--state", state).want(t, 0)
+}
+
+// Following the advice keeps all that can be kept.
+func TestHealWithoutACopySaysWhichEpochsAreWhole(t *testing.T) {
+	t.Parallel()
+	state := makeStateIn(storehook.WithSegmentsApart(t.Context()), t, counter[string](), "a", "b", "c")
+	records, _ := filepath.Glob(filepath.Join(state, "ledger", "0*"))
+	segments, _ := filepath.Glob(filepath.Join(state, "segment", "*", "*"))
+	undo := func(path string, whole []byte) { spoil(t, path, func([]byte) []byte { return whole }) }
+
+	whole := spoil(t, records[1], flipMiddle)
+	call(t, "heal", "--state", state).want(t, 1, "The newest state is whole")
+	undo(records[1], whole)
+
+	newest := records[len(records)-1]
+	whole = spoil(t, newest, flipMiddle)
+	call(t, "heal", "--state", state).want(t, 1, "move ledger/"+filepath.Base(newest)+" out of the store", "sheaf adopt")
+	undo(newest, whole)
+
+	spoil(t, segments[len(segments)-1], flipMiddle)
+	notes := call(t, "heal", "--state", state).want(t, 1, "keep it running", "sheaf rollback --epoch ").notes
+	_, epoch, _ := strings.Cut(notes, "sheaf rollback --epoch ")
+	call(t, "rollback", "--state", state, "--epoch", strings.Split(epoch, ",")[0]).want(t, 0)
+	if out := call(t, "export", "--state", state).want(t, 0).out; strings.Count(out, "\n") != 2 {
+		t.Errorf("after the rollback: got\n%swant the keys a and b", out)
+	}
 }

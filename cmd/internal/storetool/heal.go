@@ -9,60 +9,101 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/record/damage"
 )
 
 const aboutHeal = `Replaces each damaged or missing object of a store by its copy in a backup, once that copy has the digests
-that the store's records name. Nothing is lost, and the program may run meanwhile: it continues by itself.`
+that the store's records name. Nothing is lost, and the program may run meanwhile: it continues by itself.
+If an object has no such copy, the command says which epochs are whole.`
 
-const adviceWithoutCopy = "try other backups. If sheaf verify finds no fault after sheaf gc --retain 2, only " +
-	"the history was damaged. Otherwise roll back to a pin that is whole, or restore a backup: " +
-	"both lose the later epochs"
+// healing is one run of sheaf heal.
+type healing struct {
+	*command
+	object string
+	healed []lifecycle.Healed
+}
 
 func heal(args []string, s cli.Streams) error {
-	c := newCommand("heal", aboutHeal, s).mayRehearse()
-	from := c.place("from", "the backups")
-	object := c.String("object", "", "heal only the object with this `key`, instead of reading all of the store")
-	return c.run(args, func(ctx context.Context) error {
-		place, err := from()
-		if err != nil {
-			return err
+	h := &healing{command: newCommand("heal", aboutHeal, s).mayRehearse()}
+	var from cli.Place
+	from.RegisterAs(h.FlagSet, "from", "the backups")
+	h.StringVar(&h.object, "object", "", "heal only the object with this `key`, instead of reading all of the store")
+	return h.run(args, func(ctx context.Context) error {
+		access := lifecycle.Beside
+		if h.dryRun {
+			access = lifecycle.Reading
 		}
-		options := lifecycle.HealOptions{Object: *object, DryRun: c.dryRun, Progress: c.meter.Show}
-		healed, err := healPlace(ctx, c.state, place, options)
-		if errors.Is(err, lifecycle.ErrNotInBackup) {
-			err = fmt.Errorf("%w\n%s", err, adviceWithoutCopy)
-		}
-		if err != nil && len(healed) == 0 {
-			return err
-		}
-		return errors.Join(c.reportHealed(healed), err)
-	})
-}
-
-func healPlace(ctx context.Context, state, from backend.Config, options lifecycle.HealOptions) (
-	healed []lifecycle.Healed, err error,
-) {
-	access := lifecycle.Beside
-	if options.DryRun {
-		access = lifecycle.Reading
-	}
-	err = lifecycle.InPlace(ctx, from, lifecycle.Reading, func(archive backend.Objects) error {
-		return lifecycle.InStore(ctx, state, access, func(s *cli.State) error {
-			healed, err = s.Heal(ctx, archive, options)
-			return err
+		err := lifecycle.InPlace(ctx, h.state, access, func(objects backend.Objects) error {
+			return h.withBackups(ctx, from, func(archive backend.Objects) error { return h.heal(ctx, objects, archive) })
 		})
+		if err != nil && len(h.healed) == 0 {
+			return err
+		}
+		return errors.Join(h.report(), err)
 	})
-	return healed, err
 }
 
-func (c *command) reportHealed(healed []lifecycle.Healed) error {
-	if len(healed) == 0 {
-		return report(c, []lifecycle.Healed{}, "nothing is damaged")
+// withBackups calls do with the backups; with nil if the command line names none.
+func (h *healing) withBackups(ctx context.Context, from cli.Place, do func(backend.Objects) error) error {
+	if from == (cli.Place{}) {
+		return do(nil)
+	}
+	place, err := from.Beside(h.state)
+	if err != nil {
+		return err
+	}
+	return lifecycle.InPlace(ctx, place, lifecycle.Reading, do)
+}
+
+func (h *healing) heal(ctx context.Context, objects, archive backend.Objects) error {
+	if h.dryRun {
+		objects = backend.DryRun(objects)
+	}
+	s, floors, err := lifecycle.OpenToHeal(ctx, objects)
+	h.healed = floors
+	if err != nil || len(floors) > 0 && h.object != "" {
+		return err
+	}
+	copied, err := s.Heal(ctx, archive, lifecycle.HealOptions{Object: h.object, Progress: h.meter.Show})
+	h.healed = append(h.healed, copied...)
+	if damage.Is(err) {
+		return fmt.Errorf("%w\n%s", err, adviceWithoutCopy(s.HarmOf(ctx, err)))
+	}
+	if err != nil {
+		return err
+	}
+	s.Journal = storehook.Journal(ctx, h.state) // no backup has that
+	_, _, err = s.Notes().Look(ctx, s.Newest)
+	return err
+}
+
+// adviceWithoutCopy says what can be done, beginning with what loses least.
+func adviceWithoutCopy(harm lifecycle.Harm) string {
+	if harm.NewestWhole {
+		return "The newest state is whole. Only older epochs, pins or waiting messages need this: " +
+			"sheaf status names an output that it stops"
+	}
+	back := "restore a backup"
+	if harm.LastWhole != 0 {
+		back = fmt.Sprintf("run sheaf rollback --epoch %d, the newest one that is whole", harm.LastWhole)
+	}
+	return "Try other backups. If the program runs without state.memory, keep it running and move the object " +
+		"out of the store: it then writes its state again from memory. Otherwise " + back +
+		", which loses the later epochs"
+}
+
+func (h *healing) report() error {
+	if len(h.healed) == 0 {
+		return report(h.command, []lifecycle.Healed{}, "nothing is damaged")
 	}
 	var lines []string
-	for _, m := range healed {
-		lines = append(lines, fmt.Sprintf("%s %s from backup %d, %s bytes",
-			c.did("healed", "heal"), cli.Text(m.Object), m.Backup, cli.Count(m.Bytes)))
+	for _, x := range h.healed {
+		from := fmt.Sprintf("backup %d, %s bytes", x.Backup, cli.Count(x.Bytes))
+		if x.Backup == 0 {
+			from = "the newest record"
+		}
+		lines = append(lines, fmt.Sprintf("%s %s from %s", h.did("healed", "heal"), cli.Text(x.Object), from))
 	}
-	return report(c, healed, strings.Join(lines, "\n"))
+	return report(h.command, h.healed, strings.Join(lines, "\n"))
 }

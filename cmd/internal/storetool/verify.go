@@ -8,19 +8,18 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/damage"
 )
 
-const adviceForDamage = "sheaf heal --from BACKUPS copies these objects from a backup, and loses nothing"
+const adviceForDamage = "sheaf heal --from BACKUPS writes these objects again and loses nothing, or says what else to do"
 
 func verify(args []string, s cli.Streams) error {
 	c := newCommand("verify", "Reads everything that a store retains and names each object that is missing, damaged or out of its chain.", s)
 	return c.run(args, func(ctx context.Context) error {
-		return cli.Read(ctx, c.state, func(state *cli.State) error {
+		inJournal := false
+		err := cli.Read(ctx, c.state, func(state *cli.State) error {
 			c.meter.Show("verify", 0, 0)
 			v, err := state.Verify(ctx)
-			if damage.Is(err) {
-				return fmt.Errorf("%w\n%s", err, adviceForDamage)
-			}
 			if err == nil {
 				_, _, err = state.Notes().Look(ctx, state.Newest)
+				inJournal = true
 			}
 			if err != nil {
 				return err
@@ -38,5 +37,9 @@ func verify(args []string, s cli.Streams) error {
 			return report(c, v, fmt.Sprintf("whole: epochs %d to %d%s, %s records, %s segments of %s bytes%s", v.Oldest, v.Newest, pinned,
 				cli.Count(int64(v.Records)), cli.Count(int64(v.Segments)), cli.Count(v.Bytes), collected))
 		})
+		if damage.Is(err) && !inJournal {
+			return fmt.Errorf("%w\n%s", err, adviceForDamage)
+		}
+		return err
 	})
 }

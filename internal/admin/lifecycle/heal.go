@@ -15,35 +15,31 @@ import (
 // object, or it is not written. The records of the store say which of the two it is.
 
 // ErrNotInBackup says that no backup has a whole copy of a damaged object.
-var ErrNotInBackup = errors.New("no backup there has it whole")
+var ErrNotInBackup = errors.New("no backup that --from names has it whole")
 
 // HealOptions are those of [Store.Heal]. The zero value looks for damage in all of the store.
 type HealOptions struct {
 	Object   string // the key of the only object to look at
-	DryRun   bool
 	Progress Progress
 }
 
-// Healed is an object that was copied from a backup.
+// Healed is an object that was written again.
 type Healed struct {
 	Object string `json:"object"`
-	Backup uint64 `json:"backup"`
+	Backup uint64 `json:"backup"` // 0 for a floor, which needs none
 	Bytes  int64  `json:"bytes"`
 }
 
 // Heal replaces the damaged and missing objects of a store by their copies in backups. It returns
-// what it has healed, also beside an error for the rest.
+// what it has healed, also beside an error for the rest. The archive is nil if there are no backups.
 func (s *Store) Heal(ctx context.Context, archive backend.Objects, options HealOptions) ([]Healed, error) {
-	points, unread := Points(ctx, archive) // a damaged point does not keep another from being used
-	if len(points) == 0 {
-		missing := fmt.Errorf("%w: name the directory or URL that sheaf backup wrote to", ErrNoBackup)
-		return nil, errors.Join(missing, unread)
-	}
-	h := &healer{HealOptions: options, store: *s, archive: archive, points: points}
-	if options.DryRun {
-		var err error
-		if h.store, err = rehearsalOf(ctx, s); err != nil {
-			return nil, err
+	h := &healer{HealOptions: options, store: s, archive: archive}
+	if archive != nil {
+		var unread error
+		h.points, unread = Points(ctx, archive) // a damaged point does not keep another from being used
+		if len(h.points) == 0 {
+			missing := fmt.Errorf("%w: name the directory or URL that sheaf backup wrote to", ErrNoBackup)
+			return nil, errors.Join(missing, unread)
 		}
 	}
 
@@ -68,19 +64,10 @@ var errUnclaimed = errors.New("no record that can be read names it")
 // mostOvertaken bounds the rounds that end so.
 const mostOvertaken = 4
 
-// rehearsalOf returns a view of a store that keeps all changes to itself.
-func rehearsalOf(ctx context.Context, s *Store) (Store, error) {
-	view, err := Open(ctx, backend.DryRun(s.Objects))
-	if err != nil {
-		return Store{}, err
-	}
-	return *view, nil
-}
-
 // healer is one run of [Store.Heal].
 type healer struct {
 	HealOptions
-	store   Store
+	store   *Store
 	archive backend.Objects
 	points  []*Point
 	healed  []Healed

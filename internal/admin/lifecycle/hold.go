@@ -56,7 +56,7 @@ func (o Origin) hold(ctx context.Context, tool string, use func(*backend.Record)
 	switch {
 	case errors.Is(err, errHeld):
 		return use(rec)
-	case errors.Is(err, backend.ErrBusy), errors.Is(err, backend.ErrPins):
+	case errors.Is(err, backend.ErrBusy), errors.Is(err, backend.ErrPins), errors.Is(err, backend.ErrFull):
 		o.Warn(fmt.Errorf("copying without a pin: %w", err))
 		if failed := use(rec); failed != nil {
 			return fmt.Errorf("%w\nit had no pin: name one that the program has made, by Instance.Pin or Config.PinEvery", failed)

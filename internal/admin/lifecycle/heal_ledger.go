@@ -1,0 +1,89 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/damage"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// floorPrefix begins the keys of the floors. The records name these too, so none needs a backup.
+const floorPrefix = layout.Ledger + "floor/"
+
+// OpenToHeal is [Open] for a store whose floors may be corrupt. It writes those again, and returns
+// their keys.
+func OpenToHeal(ctx context.Context, objects backend.Objects) (*Store, []Healed, error) {
+	// Find the floors without which the store opens. A ledger does without its last one.
+	var healed []Healed
+	trial := backend.DryRun(objects)
+	_, err := Open(ctx, trial)
+	for key := corruptFloor(err); key != ""; key = corruptFloor(err) {
+		if err := trial.Delete(ctx, key); err != nil {
+			return nil, nil, err
+		}
+		healed = append(healed, Healed{Object: key})
+		_, err = Open(ctx, trial)
+	}
+	if err != nil {
+		return nil, nil, adviseOnLedger(err)
+	}
+
+	// Delete them, and let a collection store the floor of the newest record.
+	for _, h := range healed {
+		if err := objects.Delete(ctx, h.Object); err != nil {
+			return nil, nil, err
+		}
+	}
+	s, err := Open(ctx, objects)
+	if err != nil || len(healed) == 0 {
+		return s, healed, err
+	}
+	newest, err := s.Ledger.NewestDurable(ctx, nil)
+	if err == nil {
+		_, err = backend.NewCollector(s.Ledger, backend.CollectorConfig{}).Run(ctx, newest)
+	}
+	return s, healed, err
+}
+
+func corruptFloor(err error) string {
+	corrupt, is := errors.AsType[*backend.CorruptError](err)
+	if is && strings.HasPrefix(corrupt.Object, floorPrefix) {
+		return corrupt.Object
+	}
+	return ""
+}
+
+// adviseOnLedger adds the remedy to the error of a store that does not open.
+func adviseOnLedger(err error) error {
+	corrupt, is := errors.AsType[*backend.CorruptError](err)
+	if !is {
+		return err
+	}
+	return fmt.Errorf("%w\nno backup has a record that new. If the program runs, it soon writes a newer one. "+
+		"Otherwise move %s out of the store, and start the program, or run sheaf adopt if it asks for that. "+
+		"That loses only what this record has sealed", err, corrupt.Object)
+}
+
+// Harm says what damage has left of a store.
+type Harm struct {
+	NewestWhole bool
+	LastWhole   vnode.Epoch // the newest kept epoch whose state is whole; 0 for none
+}
+
+// HarmOf looks for the newest state that needs none of the objects which some faults name.
+func (s *Store) HarmOf(ctx context.Context, faults error) Harm {
+	damaged := damage.Objects(faults)
+	isDamaged := func(ref backend.SegmentRef) bool { return slices.Contains(damaged, ref.Object()) }
+	for rec, err := range s.Ledger.Retained(ctx, s.Newest) {
+		if err == nil && rec.Epoch > 0 && !slices.ContainsFunc(rec.Segments, isDamaged) {
+			return Harm{NewestWhole: rec.Seq == s.Newest.Seq, LastWhole: rec.Epoch}
+		}
+	}
+	return Harm{}
+}
