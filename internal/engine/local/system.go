@@ -40,10 +40,8 @@ func newSystem(p *Process, timeout time.Duration) *System {
 func (a *System) Start(resolve actor.AddressResolver) {
 	a.actors = actor.NewActorSystem(
 		actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return quiet(a.process.Log()) }),
-		actor.WithDeadLetterRequestLogging(false),
-		// After a dead letter, the library keeps a goroutine for this long: none may outlive the instance.
-		actor.WithDeadLetterThrottleInterval(time.Nanosecond),
 	)
+	answerDeadLetters(a.actors)
 	a.actors.ProcessRegistry.Address = a.process.Self().Instance
 	if resolve != nil {
 		a.actors.ProcessRegistry.RegisterAddressResolver(resolve)
