@@ -79,6 +79,8 @@ func newApp[U any](name string, r rules, parts []Part) sheaf.App[string, Event, 
 		Events:    func(version int) sheaf.Codec[Event] { return list.eventCodec(pending.StampOf(version)) },
 		Migrate:   es.migration,
 		Reach:     es.reach,
+		Strict:    r == safeRules,
+		Rehearse:  es.rehearse,
 	})
 	return app
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/standby"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -45,9 +46,11 @@ type site struct {
 	courier *courier
 	all     *sync.WaitGroup
 
-	newest func() *backend.Record
-	note   func(kind api.ProblemKind, doing string, err error)
-	poll   func()
+	newest  func() *backend.Record
+	note    func(kind api.ProblemKind, doing string, err error)
+	poll    func()
+	standby *standby.Clock
+	begun   chan struct{} // holds a value if a try has begun
 	// pending returns what is pending in an entity: in its live state, or in its sealed one.
 	pending func(ctx context.Context, key string, sealed bool) ([]Pending, error)
 
@@ -70,6 +73,7 @@ func (c *caller[U]) Start(in *Instance[U]) {
 		errors: append([]error{sheaf.ErrTooLarge}, parts.Errors...),
 		scans:  c.list.calls || parts.Migrate != nil,
 		all:    &c.all, note: parts.Note, poll: parts.Poll, tries: map[*try]struct{}{},
+		standby: parts.Standby, begun: make(chan struct{}, 1),
 		newest: func() *backend.Record {
 			rec, _ := parts.Await(c.ctx, func(*backend.Record) bool { return true }) // it does not wait
 			return rec

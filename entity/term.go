@@ -198,6 +198,9 @@ func (t *term) tend() {
 			return
 		}
 		t.poll()
+		if t.running() == nil {
+			t.standby.WaitOr(t.ctx, t.begun)
+		}
 	}
 }
 

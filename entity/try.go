@@ -57,6 +57,10 @@ func (s *site) track(x *try, runs bool) {
 	defer s.mu.Unlock()
 	if runs {
 		s.tries[x] = struct{}{}
+		select {
+		case s.begun <- struct{}{}:
+		default:
+		}
 	} else {
 		delete(s.tries, x)
 	}

@@ -1,6 +1,10 @@
 // Package sheaftest tests the apps of programs that use Sheaf. It checks that an app can be restored, replayed and
 // merged.
 //
+// For entities, [NewEntity] runs single methods, and shows what they have sent, delayed and called.
+// [NewCluster] runs the whole app with its timers and calls, and [Cluster.Skip] lets a year pass there in a
+// moment. A rejected command fails the test, unless [Cluster.Rejected] returns it.
+//
 // [Laws] draws random events, keys and states, and checks what Sheaf relies on: codecs lose nothing and are canonical,
 // updates depend on their arguments alone, a fold does not depend on the order of keys, and a merge does not depend on
 // how keys are grouped in vnodes. If an app breaks a law, Laws reports the smallest counterexample that it found.
@@ -14,9 +18,10 @@
 //
 // Unless the app has a result, all states leave the memory at every seal, so that each passes through its codec again and again.
 //
-// [NewCluster] starts such a cluster for a test that decides by itself what happens to the members. It takes milliseconds, since
-// the time is virtual. The test moves the time when it waits, and wake-ups then run as they do in a program. In an app with event time, the
-// events of [Cluster.Send] move it. [Follow] starts a second cluster on a feed of the first.
+// [NewCluster] starts such a cluster for a test that decides by itself what happens to the members. The time
+// is virtual: the test moves it when it waits or skips, and wake-ups then run as they do in a program. In an
+// app with event time, the events of [Cluster.Send] move it. [Follow] starts a second cluster on a feed of
+// the first.
 //
 //	func TestLaws(t *testing.T) { sheaftest.Laws(t, app, func(r *rand.Rand) Event { … }) }
 //

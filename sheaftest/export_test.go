@@ -3,8 +3,11 @@ package sheaftest
 import (
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/sheaf-go/sheaf"
+
+	"github.com/sheaf-go/sheaf/entity"
 )
 
 // CheckLaws is Laws, but returns the error.
@@ -21,6 +24,29 @@ func CheckSimulation[K sheaf.Key, E, S any](t *testing.T, app sheaf.App[K, E, S]
 // CheckSource is Source, but returns the error.
 func CheckSource[E any](t *testing.T, source sheaf.Source[E], n int) error {
 	return checkSource(t.Context(), source, n)
+}
+
+// CheckSkip is Skip, but returns the error.
+func (c *Cluster[K, E, S]) CheckSkip(d time.Duration) error { return c.room.skip(d) }
+
+// CheckRejected returns the error with which the end of the test would fail it.
+func (c *Cluster[K, E, S]) CheckRejected() error { return c.unexpected() }
+
+// Ticked returns a function that tells how long the members have run from now on, without their standbys.
+func (c *Cluster[K, E, S]) Ticked() func() time.Duration {
+	began := c.room.clock.Now()
+	return func() time.Duration { return c.room.clock.Since(began) }
+}
+
+// CheckRun returns the error with which Run fails the test.
+func (e *Entity[S]) CheckRun(apply func(*entity.Turn, *S) error) error {
+	return e.turn(&e.State, apply).Fault
+}
+
+// CheckEntity returns the error with which NewEntity fails the test.
+func CheckEntity[S, U any](t *testing.T, app sheaf.App[string, entity.Event, entity.State[U]]) error {
+	_, err := newStage[S](t.Context(), app, "")
+	return err
 }
 
 // CheckStates returns the error with which States fails the test.

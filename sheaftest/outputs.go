@@ -145,7 +145,7 @@ func (o *oracle[K, E, S]) results(m *model[K, E, S], at vnode.Epoch, sealed map[
 // messages compares the messages that updates emitted with those of a plain program.
 func (o *oracle[K, E, S]) messages(m *model[K, E, S]) error {
 	for _, out := range o.Outputs {
-		if out.Fold != nil || out.Name == turnsName || out.Feed && o.feeds {
+		if out.Fold != nil || out.Name == turnsName || out.Name == rejectionsName || out.Feed && o.feeds {
 			continue
 		}
 		all, err := o.emits.of(out.Name)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/standby"
 	"github.com/sheaf-go/sheaf/internal/partition/extension"
 	"github.com/sheaf-go/sheaf/internal/upgrade"
 	"github.com/sheaf-go/sheaf/merger"
@@ -18,6 +19,7 @@ import (
 type Parts[S any] struct {
 	Objects backend.Objects
 	Ledger  *backend.Ledger
+	Standby *standby.Clock
 	Await   func(context.Context, func(*backend.Record) bool) (*backend.Record, error) // returns the newest known record, once it meets a condition
 	Note    func(kind api.ProblemKind, doing string, err error)                        // shows a problem in the status; a nil error ends it
 
@@ -69,6 +71,11 @@ type Escort[I, K, E, S any] struct {
 	Migrate func(Release[S]) (func(from int, state []byte) (S, error), error)
 	// Reach returns the version since which no kind, command or request needs a step.
 	Reach func() int
+
+	// Strict says that the app is one of entity.NewApp, whose rejected commands fail a test.
+	Strict bool
+	// Rehearse runs the method of an event in a turn of vnode.NewTurn. The app need not list its type.
+	Rehearse func(t *vnode.Turn, s *S, e E) Rehearsal
 }
 
 // Release is a program that opens a store.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/standby"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/protocol"
@@ -32,6 +33,7 @@ type follower struct {
 	in          Following
 	lead        func(rec *backend.Record, report protocol.MemberReport) // tries to begin a term
 	rules       *protocol.FollowerRules
+	clock       *standby.Clock // of began and heard
 	began       time.Time
 	timer       *time.Timer
 	blocked     string          // problem that the coordinator last reported
@@ -46,10 +48,13 @@ type follower struct {
 
 // NewFollower returns the follower of an instance. It calls lead to try to begin a term on a record. Its first message is [BeginFollowing].
 func NewFollower(here local.Parts, c Parts, in Following, lead func(*backend.Record, protocol.MemberReport)) actor.Actor {
-	c.Asleep.begin()
+	clock := standby.Of(here.Process.Context())
+	clock.Watch(here.Process.Context(), func() time.Time { return c.Wakeups.earliest(c.Time.events) })
+	c.Asleep.begin(clock)
 	return &follower{
 		process: here.Process, config: c.Config, asleep: c.Asleep, plans: c.Plans, peers: c.Peers, elastic: c.Elastic, coordinator: c.Coordinator,
-		changes: c.Changes, appTime: c.Time, in: in, lead: lead, began: time.Now(), heard: time.Now(), watch: here.Watch,
+		watch:   here.Watch,
+		changes: c.Changes, appTime: c.Time, in: in, lead: lead, clock: clock, began: clock.Now(), heard: clock.Now(),
 	}
 }
 
@@ -110,6 +115,7 @@ const lookForRepair = 3 * time.Second
 const followerTick = 100 * time.Millisecond
 
 func (f *follower) Receive(ctx actor.Context) {
+	f.clock.Leave()
 	if f.rules != nil {
 		f.rules.Clock(f.now())
 	}
@@ -171,7 +177,7 @@ func (f *follower) hear(ctx actor.Context, b wire.Heartbeat) {
 		f.carry(ctx, f.rules.Hint(b.Seq))
 		return
 	}
-	f.heard = time.Now()
+	f.heard = f.clock.Now()
 	if f.process.Problems().Fine(hearCoordinator); !f.rules.Behind() {
 		f.process.Problems().Fine(FindRecord) // no other search may follow the one that failed
 	}
@@ -223,9 +229,9 @@ func (f *follower) noteSilence() {
 	switch id := f.coordinator.leaderOr(f.config.Merger); {
 	case !f.peers.Clustered() || id == "":
 	case id == f.process.Self().Instance:
-		f.heard = time.Now()
+		f.heard = f.clock.Now()
 		f.process.Problems().Fine(hearCoordinator)
-	case time.Since(f.heard) > local.TellAfter:
+	case f.clock.Since(f.heard) > local.TellAfter:
 		f.process.Problems().Failed(api.ProblemMember, hearCoordinator, fmt.Errorf("instance %s coordinates and is silent: no epoch is sealed without it", id))
 	}
 }
@@ -257,11 +263,14 @@ func (f *follower) noteBlocked(why string) {
 	f.blocked = why
 }
 
-func (f *follower) now() time.Duration { return time.Since(f.began) }
+func (f *follower) now() time.Duration { return f.clock.Since(f.began) }
 
 func (f *follower) arm(ctx actor.Context) {
 	root, self := ctx.ActorSystem().Root, ctx.Self()
-	f.timer = time.AfterFunc(followerTick, func() { root.Send(self, ticked{}) })
+	f.timer = time.AfterFunc(followerTick, func() {
+		f.clock.Wait(f.process.Context())
+		root.Send(self, ticked{})
+	})
 }
 
 const gatherMembers = "gather what an epoch needs"

@@ -3,11 +3,14 @@ package cluster
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/standby"
 )
 
 // Suspension notices that this process was suspended for so long that other members may have taken its vnodes. It then does not know
 // whether its states are current until it has searched the ledger.
 type Suspension struct {
+	clock  *standby.Clock
 	began  time.Time
 	seen   atomic.Int64 // time of the newest tick, since began
 	unsure atomic.Bool
@@ -17,11 +20,11 @@ type Suspension struct {
 func newSuspension() *Suspension { return &Suspension{} }
 
 // begin starts the clock, before any other goroutine looks at it.
-func (s *Suspension) begin() { s.began = time.Now() }
+func (s *Suspension) begin(clock *standby.Clock) { s.clock, s.began = clock, clock.Now() }
 
 // tick notes that the process runs now. It reports whether a search is needed.
 func (s *Suspension) tick() (unsure bool) {
-	now := time.Since(s.began)
+	now := s.clock.Since(s.began)
 	if now-time.Duration(s.seen.Load()) > silentDoubt {
 		s.unsure.Store(true) // before seen: current reads seen first
 		s.over = time.Now()
@@ -39,7 +42,7 @@ func (s *Suspension) searched(began time.Time) {
 
 // Current reports whether the process was not suspended, or has searched the ledger since.
 func (s *Suspension) Current() bool {
-	if time.Since(s.began)-time.Duration(s.seen.Load()) > silentDoubt {
+	if s.clock.Since(s.began)-time.Duration(s.seen.Load()) > silentDoubt {
 		s.unsure.Store(true) // the next tick begins a search
 	}
 	return !s.unsure.Load()

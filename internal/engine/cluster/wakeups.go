@@ -8,6 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -113,6 +114,19 @@ func (w *Wakeups) ring() {
 	if w.process.Context().Err() == nil {
 		w.look(vnode.EventMillis(now))
 	}
+}
+
+// earliest returns the time of the machine before which no wake-up is due; zero if there is none.
+func (w *Wakeups) earliest(events *protocol.EventTime) (first time.Time) {
+	for v := range w.next {
+		if at := vnode.Millis(w.next[v].Load()); at != 0 && (first.IsZero() || at.Time().Before(first)) {
+			first = at.Time()
+		}
+	}
+	if events != nil && !first.IsZero() {
+		return first.Add(time.Duration(events.Lateness) * time.Millisecond)
+	}
+	return first
 }
 
 // Describe adds to a status how late the wake-ups are.

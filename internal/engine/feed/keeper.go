@@ -10,6 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/base/standby"
 	"github.com/sheaf-go/sheaf/internal/record/damage"
 	"github.com/sheaf-go/sheaf/internal/record/note"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -26,6 +27,7 @@ type Home struct {
 	Await   Await
 	Objects backend.Objects
 	Ledger  *backend.Ledger
+	Standby *standby.Clock
 }
 
 // keeper keeps the bookmark of a feed for one instance.
@@ -46,6 +48,7 @@ func (f *Feed[E]) keep(ctx context.Context, home Home) error {
 			break
 		}
 		if k.ended {
+			home.Standby.Wait(ctx)
 			k.report(k.lookBack(ctx))
 			pause = checkEvery
 			continue

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/standby"
 )
 
 // News wakes the goroutines that wait for a change. The lock that guards the change guards news too.
@@ -37,6 +39,7 @@ func (n *News) Await(ctx context.Context, lock sync.Locker, most time.Duration) 
 	select {
 	case <-next:
 	case <-timer.C:
+		standby.Of(ctx).WaitOr(ctx, next)
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}

@@ -50,6 +50,7 @@ func (p *peer) run() {
 		p.counts.Err = err
 		p.mu.Unlock()
 		_ = pauses.Wait(p.ctx)
+		p.t.net.clock.Wait(p.ctx)
 	}
 }
 

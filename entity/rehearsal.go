@@ -1,0 +1,70 @@
+package entity
+
+import (
+	"cmp"
+	"errors"
+	"reflect"
+	"time"
+	"unsafe"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/inside"
+)
+
+// rehearse gives an entity one turn for package sheaftest, by the rules of any other. That package has
+// checked the kind of the event, which is one of [Telling].
+func (es *entities[U]) rehearse(turn *sheaf.Turn, s *State[U], e Event) inside.Rehearsal {
+	field, _ := es.list.kinds.FieldByName(kindIn(e.key))
+	unlisted := &listed{Part: Part{of: &valueType{exact: true}}} // so the method is not encoded
+	r := &rehearsal{method: e.payload.(typed)}
+	v := es.visit(turn, e.key, s)
+	err := v.run(job{runnable: r, part: unlisted, offset: field.Offset}, nothing)
+	if fault, is := errors.AsType[*panicked](err); is {
+		return inside.Rehearsal{Fault: fault}
+	}
+	r.did.Refusal = err
+	return r.did
+}
+
+// rehearsal runs a method, and notes what that has staged.
+type rehearsal struct {
+	method runnable
+	did    inside.Rehearsal
+}
+
+func (r *rehearsal) run(t *Turn, field unsafe.Pointer) error {
+	if err := r.method.run(t, field); err != nil {
+		return err
+	}
+	for _, x := range t.sends {
+		r.did.Sent = append(r.did.Sent, inside.Sent{To: x.to, Command: t.valueOf(x.to, x.name, x.body)})
+	}
+	for _, x := range t.added {
+		value := t.valueOf(cmp.Or(x.To, t.key), x.Name, x.Body)
+		if x.isCall() {
+			r.did.Called = append(r.did.Called, value)
+		} else {
+			after := time.UnixMilli(x.At).Sub(t.Now())
+			r.did.Sent = append(r.did.Sent, inside.Sent{To: x.To, Command: value, After: after})
+		}
+	}
+	for _, i := range t.cancelled {
+		p := t.schedule[i]
+		r.did.Cancelled = append(r.did.Cancelled, t.valueOf(cmp.Or(p.To, t.key), p.Name, p.Body))
+	}
+	return nil
+}
+
+// valueOf returns a command or a request as the entity with a key would get it. It panics if the codec
+// cannot read what it has written.
+func (t *Turn) valueOf(key, name string, body []byte) any {
+	var value reflect.Value
+	x, err := t.list.named(key, name)
+	if err == nil {
+		value, err = x.of.toValue(body)
+	}
+	if err != nil {
+		panic(err)
+	}
+	return value.Interface()
+}

@@ -1,0 +1,217 @@
+package sheaftest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/merger"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Entity is one entity of kind S without an instance, for tests of its methods. Nothing is delivered,
+// no timer runs and no call is made; timers and calls stay pending, so that a later turn can cancel
+// them. Emitted messages go to the sinks of the app at once.
+type Entity[S any] struct {
+	// State is the state before the next turn, and after the last one. A test may set it.
+	State S
+
+	t    *testing.T
+	turn func(*S, method[S]) inside.Rehearsal
+}
+
+// Effects is what a turn has done besides changing its state. Commands and requests are values of
+// their types, as they come out of their codecs.
+type Effects struct {
+	Sent      []Sent // the commands of entity.Send, and then those of entity.SendAfter
+	Called    []any  // the requests of entity.Call
+	Cancelled []any  // the commands and requests of the earlier timers and calls that it has cancelled
+}
+
+// Sent is a command that a turn has sent or delayed.
+type Sent struct {
+	To      string // key of the receiver, such as "Stock/tea"
+	Command any
+	After   time.Duration // the delay; 0 for entity.Send
+}
+
+// NewEntity returns the entity of kind S with an id, in the zero state. The app is one of [entity.NewApp].
+//
+//	order := sheaftest.NewEntity[Order](t, app, "17")
+func NewEntity[S, U any](t *testing.T, app sheaf.App[string, entity.Event, entity.State[U]], id string) *Entity[S] {
+	t.Helper()
+	s, err := newStage[S](t.Context(), app, id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &Entity[S]{t: t, turn: s.turn}
+}
+
+// Run gives the entity a turn with a method, such as expire{}.Apply, and returns its effects or its
+// refusal. As in a program, a refusal undoes the turn. A panic fails the test, and so does a state that
+// cannot be stored. For a method Done or Refused, pass a function that calls it.
+//
+// The turn has the time of [time.Now], which a bubble of [testing/synctest] makes virtual.
+func (e *Entity[S]) Run(apply func(*entity.Turn, *S) error) (Effects, error) {
+	e.t.Helper()
+	did := e.turn(&e.State, apply)
+	if did.Fault != nil {
+		e.t.Fatal(did.Fault)
+	}
+	effects := Effects{Called: did.Called, Cancelled: did.Cancelled}
+	for _, sent := range did.Sent {
+		effects.Sent = append(effects.Sent, Sent(sent))
+	}
+	return effects, did.Refusal
+}
+
+// Answer is [Entity.Run] for a method with a reply, such as place{}.Answer.
+func Answer[S, R any](e *Entity[S], answer func(*entity.Turn, *S) (R, error)) (R, Effects, error) {
+	e.t.Helper()
+	var reply R
+	effects, err := e.Run(func(t *entity.Turn, s *S) error {
+		r, err := answer(t, s)
+		if err == nil {
+			reply = r
+		}
+		return err
+	})
+	return reply, effects, err
+}
+
+// method makes a command of a function.
+type method[S any] func(*entity.Turn, *S) error
+
+// Apply implements [entity.Command].
+func (m method[S]) Apply(t *entity.Turn, s *S) error { return m(t, s) }
+
+// stage takes the place of the vnode of an entity of kind S.
+type stage[S, U any] struct {
+	ctx      context.Context // of the sinks
+	app      subject[string, entity.Event, entity.State[U]]
+	rehearse func(*sheaf.Turn, *entity.State[U], entity.Event) inside.Rehearsal
+	id       string
+	field    int // index of the kind in U
+
+	stored entity.State[U]
+	turns  uint64
+	taken  map[string]vnode.MessageIndex // the newest message of each output
+}
+
+func newStage[S, U any](
+	ctx context.Context, app sheaf.App[string, entity.Event, entity.State[U]], id string,
+) (*stage[S, U], error) {
+	escort := escortOf(&app)
+	if escort == nil {
+		return nil, errors.New("the app has no entities: make it with entity.NewApp")
+	}
+	if err := escort.Validate(app.Version, app.Migrate != nil); err != nil {
+		return nil, err
+	}
+	kinds, kind := reflect.TypeFor[U](), reflect.TypeFor[S]()
+	var field reflect.StructField
+	if kinds.Kind() == reflect.Struct {
+		field, _ = kinds.FieldByName(kind.Name())
+	}
+	if len(field.Index) != 1 || !field.IsExported() || field.Type != reflect.TypeFor[*S]() {
+		return nil, fmt.Errorf("%v is no kind of the app: name a type to which a field of %v points", kind, kinds)
+	}
+	app.Outputs = escort.Outputs(app.Outputs)
+	return &stage[S, U]{
+		ctx: ctx, app: subjectOf(app), rehearse: escort.Rehearse, id: id, field: field.Index[0],
+		taken: map[string]vnode.MessageIndex{},
+	}, nil
+}
+
+// turn runs a method on a state. That passes through its codec before and after, as it may in a program.
+func (s *stage[S, U]) turn(state *S, m method[S]) inside.Rehearsal {
+	failed := func(err error) inside.Rehearsal {
+		return inside.Rehearsal{Fault: fmt.Errorf("turn of entity %q: %w", entity.Key[S](s.id), err)}
+	}
+	kind := reflect.ValueOf(&s.stored.Of).Elem().Field(s.field).Addr().Interface().(**S)
+	if *kind != nil || !reflect.ValueOf(state).Elem().IsZero() {
+		*kind = state
+	}
+	if err := s.restart(); err != nil {
+		return failed(err)
+	}
+
+	var outbox vnode.Outbox
+	turn := s.newTurn(*kind != nil || len(s.stored.Pending) > 0, &outbox)
+	did := s.rehearse(turn, &s.stored, entity.Telling[S](s.id, m))
+	outbox.EndTurn(did.Refusal == nil && did.Fault == nil)
+	if turn.Deleted() {
+		s.stored = entity.State[U]{}
+	}
+	if err := cmp.Or(did.Fault, s.restart(), s.emit(&outbox)); err != nil {
+		return failed(err)
+	}
+	*state = *cmp.Or(*kind, new(S))
+	return did
+}
+
+func (s *stage[S, U]) newTurn(existed bool, outbox *vnode.Outbox) *sheaf.Turn {
+	s.turns++
+	turn := vnode.NewTurn(0, sentName, s.turns, existed)
+	vnode.SetClock(turn, time.Now())
+	vnode.SetKey(turn, entity.Key[S](s.id))
+	vnode.SetOutbox(turn, outbox, s.app.outputs()...)
+	vnode.SetSends(turn, s.app.events(), nil)
+	return turn
+}
+
+// restart replaces the stored state by what its codec makes of it.
+func (s *stage[S, U]) restart() error {
+	encoded, err := s.app.encode(&s.stored)
+	if err != nil {
+		return err
+	}
+	decoded, err := s.app.decode(encoded)
+	if err != nil {
+		return err
+	}
+	s.stored = *decoded
+	return nil
+}
+
+// emit gives the messages of a turn to their sinks.
+func (s *stage[S, U]) emit(outbox *vnode.Outbox) error {
+	if outbox.Size() == 0 {
+		return nil
+	}
+	slice := vnode.SliceID{Activation: vnode.Activation{N: 1}}
+	all := outbox.Capture(&vnode.CaptureOrder{})
+	return vnode.EachMessage(all, slice, vnode.SliceID{}, func(output string, message []byte) error {
+		for _, o := range s.app.Outputs {
+			if o.Name == output && o.Emit != nil {
+				return s.emitTo(o, message)
+			}
+		}
+		return nil
+	})
+}
+
+// emitTo gives a sink one message as its next epoch. Other entities may share the sink.
+func (s *stage[S, U]) emitTo(o sheaf.Outlet, message []byte) error {
+	after := s.taken[o.Name]
+	if o.Resume != nil {
+		at, err := o.Resume(s.ctx)
+		if err != nil {
+			return fmt.Errorf("resume output %q: %w", o.Name, err)
+		}
+		after = vnode.MessageIndex{Epoch: at.Epoch, N: at.N}
+	}
+	next := merger.EncodedMessage{At: vnode.MessageIndex{Epoch: after.Epoch + 1, N: 1}, Bytes: message}
+	s.taken[o.Name] = next.At
+	if err := o.Emit(s.ctx, merger.Encoded{After: after, Messages: []merger.EncodedMessage{next}}); err != nil {
+		return fmt.Errorf("emit to output %q: %w", o.Name, err)
+	}
+	return nil
+}
