@@ -50,7 +50,6 @@ type trial struct {
 func Check(t *testing.T, seed uint64, all ...Type) {
 	types = all
 	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { <-time.After(time.Second) }) // the actor system ends a moment after its instance
 		x := &trial{T: t}
 		random := rand.New(rand.NewPCG(seed, 2))
 		parts := []entity.Part{entity.Applies[launch]()}
@@ -91,6 +90,10 @@ func (x *trial) inCluster() {
 	<-time.After(5 * time.Second)
 	for _, way := range []string{letter, waited, longTimer} {
 		x.compare(c.Member(0), way, 0)
+	}
+
+	if got := len(c.Rejected()); got != len(x.samples) {
+		x.Errorf("got %d rejected commands, want the %d that become letters", got, len(x.samples))
 	}
 
 	// A mended program takes over the store, and gets the letters.
