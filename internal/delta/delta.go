@@ -57,3 +57,27 @@ func Newest(deltas [][]byte, yield func(vnode.Entry) error) error {
 	}
 	return nil
 }
+
+// WithoutReplaced returns deltas without the states that a later one of them replaces or deletes.
+func WithoutReplaced(deltas [][]byte) ([][]byte, error) {
+	if len(deltas) < 2 {
+		return deltas, nil
+	}
+	kept, replaced := make([][]byte, len(deltas)), map[string]bool{}
+	for i, delta := range slices.Backward(deltas) {
+		err := Each(delta, func(e vnode.Entry) error {
+			key := unsafe.String(unsafe.SliceData(e.Key), len(e.Key))
+			if e.Receipt || e.Deleted || !replaced[key] {
+				kept[i] = vnode.AppendEntry(kept[i], e)
+			}
+			if !e.Receipt && i > 0 {
+				replaced[key] = true
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return kept, nil
+}
