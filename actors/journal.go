@@ -35,9 +35,11 @@ func (p *parts[K, E, S]) tendJournal(s *scribe.Scribe) {
 }
 
 // innerDoor shows the root package what programs do not call.
-type innerDoor = hidden.Value[struct {
+type innerDoor[K, S any] = hidden.Value[struct {
 	Seal func(context.Context) error // sealNotes for all vnodes
 	Poll func()                      // looks soon for a record that a tool has written
+
+	Unchanged func(context.Context, K) (S, bool) // see state.Reads.GetUnchanged
 }]
 
 // allVnodes stands for every vnode in sealNotes.

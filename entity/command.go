@@ -57,7 +57,20 @@ func Asking[S, R any, Q Question[S, R]](id string, q Q) Event {
 	return Event{Key[S](id), asked[S, R, Q]{q}}
 }
 
-// Ask returns the reply of an entity once it is sealed, with the errors of [sheaf.Ask].
+// Tell gives an entity a command, and returns once that is sealed, with the errors of [sheaf.Ask]:
+// a refusal is a [*sheaf.RefusedError]. Pass the [Instance] of any member, a producer, or a client of a bridge.
+func Tell[S any, C Command[S]](ctx context.Context, p sheaf.Asked[Event], id string, c C) error {
+	_, err := sheaf.Ask[sheaf.Ignored](ctx, p, Telling[S](id, c))
+	return err
+}
+
+// TellOnce is [Tell] for a request that may be repeated; see [AskOnce].
+func TellOnce[S any, C Command[S]](ctx context.Context, p sheaf.Asked[Event], once sheaf.Once, id string, c C) error {
+	_, err := sheaf.AskOnce[sheaf.Ignored](ctx, p, once, Telling[S](id, c))
+	return err
+}
+
+// Ask is [Tell] for a question, and returns its reply.
 func Ask[S, R any, Q Question[S, R]](ctx context.Context, p sheaf.Asked[Event], id string, q Q) (R, error) {
 	return sheaf.Ask[R](ctx, p, Asking[S, R](id, q))
 }

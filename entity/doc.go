@@ -6,8 +6,9 @@
 //	func (c Restock) Answer(t *entity.Turn, s *Stock) (int, error) { s.Left += c.N; return s.Left, nil }
 //
 //	in, err := sheaf.Open(ctx, cfg, entity.NewApp[Shop]("shop", entity.Answers[Restock]()))
-//	desk, err := in.Producer(ctx, "desk")
-//	left, err := entity.Ask(ctx, desk, "pen", Restock{N: 5})
+//	left, err := entity.Ask(ctx, in, "pen", Restock{N: 5})
+//
+// The instance of any member is all that a program needs to [Tell], [Ask], [Get] and [Await] any entity.
 //
 // An entity can [Send] commands to others, also after a time, and [Call] the outside. All of that is
 // sealed with its state, so each command and each result counts exactly once, whatever crashes. A

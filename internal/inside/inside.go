@@ -30,6 +30,9 @@ type Parts[S any] struct {
 	Codec   vnode.Codec[S]
 	Version int
 	Migrate func(from int, state []byte) (S, error)
+
+	// Unchanged returns the live state of a key if that is sealed. It is nil unless the keys are strings.
+	Unchanged func(ctx context.Context, key string) (S, bool)
 }
 
 // Door is embedded in an instance.

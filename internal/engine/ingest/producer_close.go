@@ -10,6 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // Close accepts no more events, seals all accepted ones, and ends the producer. Its name then takes none of the places for names, and
@@ -177,4 +178,11 @@ func (p *Producer[K, E]) seal(ctx context.Context) error {
 // TakeRejected returns, once, a [*api.RejectedError] if events of the producer were rejected.
 func (p *Producer[K, E]) TakeRejected() error {
 	return p.deadLetters.takeRejected(p.name, p.generation)
+}
+
+// IsFenced reports whether a producer has lost its name. It is no method, since those are public.
+func IsFenced[K vnode.Key, E any](p *Producer[K, E]) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return errors.Is(p.err, api.ErrFenced)
 }

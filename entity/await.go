@@ -1,0 +1,121 @@
+package entity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// ErrNotFound says that there is no entity with an id: it was never stored, or it was deleted.
+var ErrNotFound = errors.New("there is no such entity")
+
+// Get returns a copy of the sealed state of the entity of kind S with an id, or [ErrNotFound]. It works
+// on any member, and shows every command for which [Tell] or [Ask] has returned on any.
+func Get[S, U any](ctx context.Context, in *Instance[U], id string) (state S, err error) {
+	r, err := readerOf[S](in, id)
+	if err != nil {
+		return state, err
+	}
+	s, found, _, err := in.GetSealed(ctx, r.key)
+	if err == nil && (!found || r.kind(&s) == nil) {
+		err = ErrNotFound
+	}
+	if err != nil {
+		return state, fmt.Errorf("get %.200q: %w", r.key, err)
+	}
+	return *r.kind(&s), nil
+}
+
+// Await is [Get] once a condition holds for the state. While there is no such entity, the condition
+// gets the zero S. It may also get states that are not sealed, and may miss one that soon passes, so it
+// must only look at its argument.
+//
+// Await needs no view: it reads this one entity, after each epoch that has changed its vnode.
+func Await[S, U any](ctx context.Context, in *Instance[U], id string, holds func(state *S) bool) (state S, err error) {
+	r, err := readerOf[S](in, id)
+	if err != nil {
+		return state, err
+	}
+	found, err := r.await(ctx, holds)
+	if err != nil {
+		return state, fmt.Errorf("wait for a state of %.200q: %w", r.key, err)
+	}
+	return *found, nil
+}
+
+// reader reads one entity.
+type reader[S, U any] struct {
+	in    *Instance[U]
+	parts inside.Parts[State[U]]
+	key   string
+	kind  func(*State[U]) *S
+}
+
+func readerOf[S, U any](in *Instance[U], id string) (*reader[S, U], error) {
+	if _, err := offsetOf(reflect.TypeFor[U](), reflect.TypeFor[S]()); err != nil {
+		return nil, fmt.Errorf("read an entity: %w", err)
+	}
+	return &reader[S, U]{in, inside.PartsOf[State[U]](in), Key[S](id), fieldOf[S, U]()}, nil
+}
+
+// await looks at the live state first, since the sealed one may have to be read from the store.
+func (r *reader[S, U]) await(ctx context.Context, holds func(*S) bool) (*S, error) {
+	for {
+		changed := r.changeFromNow(ctx)
+		s, _, err := r.in.Get(ctx, r.key)
+		if err == nil && holds(r.stateIn(&s)) {
+			s, err = r.sealed(ctx)
+			if err == nil && holds(r.stateIn(&s)) {
+				return r.stateIn(&s), nil
+			}
+		}
+		if err == nil {
+			_, err = r.parts.Await(ctx, changed)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// sealPatience is how long a change may wait for its epoch before the store is read instead.
+const sealPatience = time.Second
+
+// sealed returns the sealed state. If the live one is newer, it first gives that the time for an epoch.
+func (r *reader[S, U]) sealed(ctx context.Context) (State[U], error) {
+	changed := r.changeFromNow(ctx)
+	if s, unchanged := r.parts.Unchanged(ctx, r.key); unchanged {
+		return s, nil
+	}
+	soon, cancel := context.WithTimeout(ctx, sealPatience)
+	defer cancel()
+	_ = r.parts.Seal(soon) // GetSealed reports whatever lasts of these two errors
+	_, _ = r.parts.Await(soon, changed)
+	if s, unchanged := r.parts.Unchanged(ctx, r.key); unchanged {
+		return s, nil
+	}
+	s, _, _, err := r.in.GetSealed(ctx, r.key)
+	return s, err
+}
+
+// changeFromNow returns a function that reports whether a record has another slice of the entity's vnode
+// than the newest one now.
+func (r *reader[S, U]) changeFromNow(ctx context.Context) func(*backend.Record) bool {
+	now, _ := r.parts.Await(ctx, func(*backend.Record) bool { return true }) // it does not wait
+	v := vnode.Of(vnode.NewKeyOps[string]().Hash(r.key), now.Identity.Capacity)
+	tip := now.Tips[v]
+	return func(rec *backend.Record) bool { return rec.Tips[v] != tip }
+}
+
+func (r *reader[S, U]) stateIn(s *State[U]) *S {
+	if state := r.kind(s); state != nil {
+		return state
+	}
+	return new(S)
+}
