@@ -22,7 +22,8 @@ type State[U any] struct {
 	Format    codec.Format `cbor:",omitzero"`  // version of the library's fields
 }
 
-// Instance runs the app that [NewApp] returns.
+// Instance runs the app that [NewApp] returns; [sheaf.Open] returns one. Pass it to [Tell], [Ask], [Get]
+// and [Await].
 type Instance[U any] = sheaf.Instance[string, Event, State[U]]
 
 // turnTimeout is the default time that a command may take.
@@ -70,7 +71,7 @@ func newApp[U any](name string, r rules, parts []Part) sheaf.App[string, Event, 
 	}
 	inside.Plug(&app, inside.Escort[*Instance[U], string, Event, State[U]]{
 		Outlet: outlet,
-		Errors: []error{ErrUnknownCommand},
+		Errors: append([]error{ErrUnknownCommand}, list.errors...),
 		Hooks: extension.Hooks[sheaf.Turn, string, Event, State[U]]{
 			Rejected: es.rejected, Remembered: list.remembered, AppendContent: appendContent,
 		},

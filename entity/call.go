@@ -15,6 +15,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/internal/base/reason"
 	"github.com/sheaf-go/sheaf/internal/base/varint"
+	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
@@ -200,6 +201,9 @@ func Call[S, R any, Q Request[S, R]](t *Turn, request Q) {
 	e := mustFit(typeOf[Q]().encode(request))
 	if kind := kindIn(t.key); kind != x.name.kind || x.outside == nil {
 		panic(fmt.Errorf("%w: %v is no call of the kind %s", ErrUnknownCommand, x.name, kind))
+	}
+	if x.bundled {
+		e.name = any(request).(inside.NamedRequest).PartName()
 	}
 	t.timers++
 	e.Cause = t.causeFor(t.key, e.name)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/upgrade"
 )
@@ -23,6 +24,8 @@ type listing struct {
 	byType  map[reflect.Type]*listed
 	byName  map[partName]*listed
 	steps   map[string]upgrade.Chain // of the kinds, by name
+	bundles map[string]*bundle       // by kind
+	errors  []error                  // of the bundles
 	shapes  []string
 	faults  []error
 	notices *sheaf.Output[notice]
@@ -44,13 +47,14 @@ type listed struct {
 	offset  uintptr // of the kind's field
 	steps   upgrade.Chain
 	refused *refusedMethod // nil if the command has none
+	bundled bool           // it is a part of a bundle
 }
 
 func newListing(app string, r rules, kinds reflect.Type, parts []Part) *listing {
 	l := &listing{
 		app: app, rules: r, kinds: kinds,
 		byType: map[reflect.Type]*listed{}, byName: map[partName]*listed{}, steps: map[string]upgrade.Chain{},
-		notices: sheaf.NewOutput[notice](layout.Calls),
+		bundles: map[string]*bundle{}, notices: sheaf.NewOutput[notice](layout.Calls),
 	}
 	for i, p := range parts {
 		if p.step == nil {
@@ -62,6 +66,7 @@ func newListing(app string, r rules, kinds reflect.Type, parts []Part) *listing 
 			l.check(fmt.Sprint("part ", i+1), l.addStep(p))
 		}
 	}
+	l.shareSteps()
 	for _, x := range l.all() {
 		if r == safeRules && x.of.twoWays && x.outside == nil && x.answer == nil {
 			l.check(x.name.String(), errors.New("it has the method Answer too: list it with entity.Answers"))
@@ -94,7 +99,9 @@ func (l *listing) validate(version int, migrates bool) error {
 		faults = append(faults, wrongPart("the migration of "+kind, l.steps[kind].Validate(version)))
 	}
 	for _, x := range l.all() {
-		faults = append(faults, wrongPart("the migration of "+x.name.String(), x.steps.Validate(version)))
+		if !x.bundled { // those have the steps of their kind
+			faults = append(faults, wrongPart("the migration of "+x.name.String(), x.steps.Validate(version)))
+		}
 	}
 	if migrates && len(l.steps) > 0 {
 		reason := "is given, and so is entity.MigrateFrom for a kind: make it a step too"
@@ -103,17 +110,25 @@ func (l *listing) validate(version int, migrates bool) error {
 	return errors.Join(faults...)
 }
 
-func (l *listing) add(p Part) (err error) {
+func (l *listing) add(p Part) error {
+	if b := *hidden.Of(&p); b != nil {
+		return l.addBundle(b)
+	}
 	if p.of == nil {
 		return errors.New("it is zero: use entity.Applies, entity.Answers or entity.Calls")
 	}
-	x := &listed{Part: p, name: partName{p.kind.Name(), p.of.goType.Name()}}
-	if x.offset, err = offsetOf(l.kinds, p.kind); err != nil {
-		return err
-	}
-	if !token.IsIdentifier(x.name.command) {
+	if !token.IsIdentifier(p.of.goType.Name()) {
 		return fmt.Errorf("%v has no plain name, under which it could be stored: "+
 			"use a type that is no pointer and has no type arguments", p.of.goType)
+	}
+	return l.addAs(p.of.name, p)
+}
+
+// addAs lists a command or a call under a name.
+func (l *listing) addAs(name string, p Part) (err error) {
+	x := &listed{Part: p, name: partName{p.kind.Name(), name}}
+	if x.offset, err = offsetOf(l.kinds, p.kind); err != nil {
+		return err
 	}
 	if had := l.byName[x.name]; had != nil {
 		return had.join(p)

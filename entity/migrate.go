@@ -172,6 +172,9 @@ func (m *migration[U]) convert(from int, data []byte) (s State[U], err error) {
 		s, err = m.convertKinds(from, data)
 	}
 	kind := kindSet(reflect.ValueOf(&s.Of).Elem())
+	if err == nil {
+		err = m.adopt(from, kind, &s)
+	}
 	for i := 0; i < len(s.Pending) && err == nil; i++ {
 		err = m.convertPending(from, kind, &s.Pending[i])
 	}

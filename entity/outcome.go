@@ -98,6 +98,9 @@ func (v *visit[U]) obey(order *encoded) {
 		return
 	}
 	v.tellEnd(&p)
+	if order.Form == pending.Drop && v.list.awaited(v.key, &p) { // its saga would wait without end
+		order = &encoded{Head: pending.Head{Form: pending.Fail, Failure: &reason.Error{Text: "an operator has dropped it"}}}
+	}
 	if order.Form == pending.Drop || p.head().Ended {
 		q.end(i)
 		v.conclude(v.stands())

@@ -12,7 +12,7 @@ import (
 )
 
 // Part is a command, a call or a migration of an app. [Applies], [Answers], [Calls] and
-// [MigrateFrom] return one.
+// [MigrateFrom] return one, and so does the function New of package saga.
 type Part struct {
 	kind    reflect.Type // nil for a migration
 	of      *valueType   // the command or request; for a migration perhaps a kind
@@ -22,6 +22,8 @@ type Part struct {
 	reply   func(answer []byte) (misread []string)
 	outside *outside      // nil unless it is a call
 	step    *upgrade.Step // nil unless it is a migration
+
+	bundleDoor // if it holds a bundle, the fields above are zero
 }
 
 // decodeFunc decodes a command for one of its methods.
@@ -62,6 +64,7 @@ func Answers[Q Question[S, R], S, R any]() Part {
 // valueType describes the type of a command, a request or a result.
 type valueType struct {
 	goType   reflect.Type
+	name     string // of the type, without its type arguments
 	shape    string
 	fault    error // the part that its codec would lose
 	exact    bool  // a value comes back from the codec as it was, and shares no memory
@@ -94,6 +97,7 @@ func typeOf[T any]() *typedValues[T] {
 	}
 	v := &typedValues[T]{codec: vnode.DefaultCodec[T]()}
 	v.goType = t
+	v.name, _, _ = strings.Cut(t.Name(), "[")
 	v.shape, v.fault = upgrade.ShapeOf[T]()
 	if _, isCBOR := v.codec.(*codec.CBOR[T]); isCBOR {
 		sparse := codec.NewSparse[T]()
@@ -121,7 +125,7 @@ func (v *typedValues[T]) decode(body []byte) (value T, err error) {
 }
 
 func (v *typedValues[T]) encode(value T) (e encoded, err error) {
-	e.name = v.goType.Name()
+	e.name = v.name
 	e.Opaque = v.opaque
 	if v.fault != nil {
 		return e, v.fault

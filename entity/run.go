@@ -78,6 +78,7 @@ func (v *visit[U]) run(j job, ends int) error {
 	t.schedule, t.timers = v.state.Pending, v.state.LastTimer
 	t.part, t.ending = j.part, ends
 	t.cause, t.callID = j.cause, j.callID
+	*hidden.Of(t) = bundleTurn{t}
 	err := v.runIn(t, j)
 	t.reset()
 	turns.Put(t)

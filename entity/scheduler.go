@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/base/reason"
 	"github.com/sheaf-go/sheaf/internal/calls"
+	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
@@ -270,7 +271,8 @@ func (s *scheduler) classify(err error) (failure *reason.Error, pause time.Durat
 	failure = portable(err, s.site.errors)
 	named, _ := errors.AsType[pauseError](err)
 	_, final = errors.AsType[finalError](err)
-	return failure, named.pause, final
+	_, insisted := errors.AsType[inside.Insisted](err)
+	return failure, named.pause, final && !insisted
 }
 
 // shared returns a failure that is equal, or stands in for it once very many calls keep their own.

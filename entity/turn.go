@@ -34,6 +34,8 @@ type Turn struct {
 	caused    map[uint64]uint64 // counts the commands and calls of each type and receiver
 
 	before, after []byte // the encoded kinds
+
+	turnDoor
 }
 
 // outgoing is a command that a turn sends.

@@ -139,6 +139,9 @@ func (v *visit[U]) jobOf(c encoded) (job, error) {
 		return job{}, fmt.Errorf("%w: %v: %w", ErrUnknownCommand, x.name, err)
 	}
 	j.cause = c.Cause
+	if c.Reply != pending.NoReply {
+		j.runnable = replying{j.runnable, c.from, c.Reply}
+	}
 	return j, nil
 }
 

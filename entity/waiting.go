@@ -109,6 +109,12 @@ func isCostly(cause error) bool {
 // refused sends the refusal of a command back to its sender. If nobody takes it there, it returns the
 // command as a rejected event.
 func (v *visit[U]) refused(c encoded, why error) (Event, error) {
+	if c.Reply != pending.NoReply {
+		reply := outcomeOf(portable(why, v.host.Settings().Errors))
+		reply.from, reply.Cause = v.key, c.Cause
+		sheaf.Send(v.turn, Event{c.from, &reply})
+		return Event{}, nil
+	}
 	if c.Life != 0 && c.Form != pending.Refusal {
 		back := c
 		back.Head = pending.Head{

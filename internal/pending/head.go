@@ -38,7 +38,19 @@ type Head struct {
 	// Failure is why a command was refused, or a call has failed. In a command that has not run yet,
 	// it is why it must not.
 	Failure *reason.Error
+
+	Reply Reply // of a command: which outcomes go back to its sender, a saga
 }
+
+// Reply says which outcomes of a command its sender waits for. The numbers are stored.
+type Reply uint64
+
+// The replies.
+const (
+	NoReply      Reply = iota
+	AnyReply           // its success or its refusal
+	SuccessReply       // after a refusal it waits in its receiver, and is tried again
+)
 
 // Form says what an event, or something that is pending, is. The numbers are stored.
 type Form uint64
@@ -94,6 +106,7 @@ const (
 	flagBits   = 9
 	textBits   = flagBits + 4
 	failureBit = textBits + 3
+	replyBit   = failureBit + 1
 )
 
 // present returns the bits of the fields that are not zero.
@@ -113,6 +126,7 @@ func (h *Head) present() (bits uint64) {
 		set(textBits+i, *text != "")
 	}
 	set(failureBit, h.Failure != nil)
+	set(replyBit, h.Reply != NoReply)
 	return bits
 }
 
@@ -136,14 +150,17 @@ func (h *Head) Append(dst []byte) []byte {
 			dst = varint.AppendText(dst, *text)
 		}
 	}
-	if h.Failure == nil {
-		return dst
+	if h.Failure != nil {
+		dst = binary.AppendUvarint(dst, uint64(len(h.Failure.Kinds)))
+		for _, kind := range h.Failure.Kinds {
+			dst = binary.AppendUvarint(dst, kind)
+		}
+		dst = varint.AppendText(dst, h.Failure.Text)
 	}
-	dst = binary.AppendUvarint(dst, uint64(len(h.Failure.Kinds)))
-	for _, kind := range h.Failure.Kinds {
-		dst = binary.AppendUvarint(dst, kind)
+	if h.Reply != NoReply {
+		dst = binary.AppendUvarint(dst, uint64(h.Reply))
 	}
-	return varint.AppendText(dst, h.Failure.Text)
+	return dst
 }
 
 // ParseHead reads a head; false if the bytes are none.
@@ -173,6 +190,9 @@ func ParseHead(data []byte) (h Head, ok bool) {
 			h.Failure.Kinds[i] = r.Uint()
 		}
 		h.Failure.Text = string(r.Text())
+	}
+	if has(replyBit) {
+		h.Reply = Reply(r.Uint())
 	}
 	r.Check(h.Form <= lastForm && max(h.Version, h.Changed) <= StampOf(math.MaxInt32))
 	r.Check(h.Failure != nil || h.Form != Refusal && h.Form != Fail)

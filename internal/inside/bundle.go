@@ -1,0 +1,60 @@
+package inside
+
+import "reflect"
+
+// This file is the contract between the packages entity and saga. A saga is a kind of entity whose
+// commands and calls come from the library, under names that its steps give them.
+
+// Bundle is a part of an app that stands for several. P is entity.Part.
+type Bundle[P any] struct {
+	Kind   reflect.Type
+	Parts  []NamedPart[P] // a field of the kind's type in any of them takes the kind's migrations
+	Marks  []string       // further names for the kind's shape, so that a release that lacks one is noticed
+	Errors []error        // as in App.Errors
+	Fault  error          // why the bundle cannot be used
+
+	// Rules is what the methods of its parts get from [Turn.Rules].
+	Rules any
+	// Adopt takes an entity of an older version, or returns why this release cannot. The state points to
+	// the kind. The entity has begun if it ever had a timer, a call or an id of [Turn.NewID]. It is
+	// converted if a function of the program has made its state.
+	Adopt func(state any, begun, converted bool) error
+}
+
+// NamedPart is a command or a call of a bundle. Its type may have type arguments.
+type NamedPart[P any] struct {
+	Name string
+	Part P
+}
+
+// NamedRequest is a request whose type is listed under several names.
+type NamedRequest interface{ PartName() string }
+
+// Turn is what the parts of a bundle can do besides that which any command can. E is entity.Event.
+type Turn[E any] interface {
+	// Rules returns those of the bundle of the entity's kind.
+	Rules() any
+	// NewID returns an id as a call would get it.
+	NewID() string
+	// CheckSend returns why a command could never be sent. It panics if the app does not list it.
+	CheckSend(command E) error
+	// Send sends a command, whose [Outcome] comes back as the command [OutcomeName]. If the sender
+	// insists, a refusal lets the command wait in its receiver instead, as a panic does.
+	Send(command E, insists bool)
+}
+
+// OutcomeName is the name of the command that takes an [Outcome].
+const OutcomeName = "outcome"
+
+// Outcome says how a command has ended.
+type Outcome struct {
+	Refused bool
+	Text    string   // of the refusal
+	Kinds   []uint64 // see reason.Error
+}
+
+// Insisted is the error of a try that is repeated, even if it is marked as final.
+type Insisted struct{ Err error }
+
+func (e Insisted) Error() string { return e.Err.Error() }
+func (e Insisted) Unwrap() error { return e.Err }

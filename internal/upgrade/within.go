@@ -1,0 +1,74 @@
+package upgrade
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"github.com/sheaf-go/sheaf/internal/codec"
+)
+
+// Within returns the chain for a struct of some shape, of which one field has the values of this
+// chain. Its other fields are the same in all versions.
+func (c Chain) Within(shape, field string) Chain {
+	inner := strings.Split(codec.PartOf(shape, field), "\n")
+	others := slices.DeleteFunc(strings.Split(shape, "\n"), func(line string) bool { return slices.Contains(inner, line) })
+	around := func(shape string) string { return strings.Join(others, "\n") + "\n" + codec.ShapeAt(field, shape) }
+	var outer Chain
+	for _, s := range c {
+		outer = append(outer, Step{
+			from: s.from, old: around(s.old), new: around(s.new),
+			convert:  inField(field, s.convert),
+			fromJSON: inFieldOfJSON(field, s.fromJSON),
+		})
+	}
+	return outer
+}
+
+// inField returns the function that converts one field of a struct. A field that is zero may be missing.
+func inField(field string, convert func([]byte) ([]byte, error)) func([]byte) ([]byte, error) {
+	structs := codec.New[map[string]cbor.RawMessage]()
+	return func(data []byte) (_ []byte, err error) {
+		const emptyStruct = "\xa0"
+		var fields map[string]cbor.RawMessage
+		if err := structs.Decode(data, &fields); err != nil {
+			return nil, err
+		}
+		if len(fields) == 0 {
+			fields = map[string]cbor.RawMessage{}
+		}
+		if fields[field] == nil {
+			fields[field] = []byte(emptyStruct)
+		}
+		if fields[field], err = convert(fields[field]); err != nil {
+			return nil, err
+		}
+		return structs.Append(nil, &fields)
+	}
+}
+
+// inFieldOfJSON returns the function that encodes a struct from JSON: one field with read, and the
+// others as texts.
+func inFieldOfJSON(field string, read func([]byte) ([]byte, error)) func([]byte) ([]byte, error) {
+	return func(text []byte) ([]byte, error) {
+		var given map[string]json.RawMessage
+		if err := json.Unmarshal(text, &given); err != nil {
+			return nil, err
+		}
+		fields := map[string]cbor.RawMessage{}
+		for name, value := range given {
+			encode := FromJSON(Strict[string]())
+			if name == field {
+				encode = read
+			}
+			data, err := encode(value)
+			if err != nil {
+				return nil, err
+			}
+			fields[name] = data
+		}
+		return cbor.Marshal(fields)
+	}
+}

@@ -1,0 +1,166 @@
+package saga
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/inside"
+)
+
+// Start is the command that begins a saga. While the saga is kept, the same command again does nothing,
+// and one with another input is refused with [sheaf.ErrIDReused], unless a migration has converted the saga.
+type Start[S any] struct {
+	Input S // its State is ignored
+}
+
+// Apply implements [entity.Command].
+func (c Start[S]) Apply(t *entity.Turn, data *S) error {
+	r := runOf(t, data)
+	input, err := r.encode(c.Input)
+	if err != nil {
+		return err
+	}
+	hash := xxh3.Hash(input)
+	if r.Private.Input != 0 && r.Private.Input != hash {
+		return fmt.Errorf("the saga began with another input: %w", sheaf.ErrIDReused)
+	}
+	if r.Status != "" {
+		return nil
+	}
+
+	*data = c.Input
+	*r.State = State{ID: t.ID(), Status: Running, Began: t.Now(), Private: private{Token: r.door.NewID(), Input: hash}}
+	for _, s := range r.steps {
+		r.Steps = append(r.Steps, StepState{Name: s.name, Sort: s.sort, Status: Pending, Permanent: s.permanent})
+	}
+	r.proceed()
+	return nil
+}
+
+// Signal is the command that ends a [Wait]. It may come at any time after the start, and only the first
+// for a step counts. It is refused with [entity.ErrNotFound] before the start, and with [ErrTooLate] if the
+// saga is being undone. A saga that began without the step ignores it.
+type Signal[S any] struct {
+	Step string
+	Set  S // those of its fields that are not zero are copied into the saga at once
+}
+
+// Apply implements [entity.Command].
+func (c Signal[S]) Apply(t *entity.Turn, data *S) error {
+	r := runOf(t, data)
+	x := r.step(c.Step)
+	switch {
+	case r.Status == "":
+		return entity.ErrNotFound
+	case x == nil && slices.ContainsFunc(r.steps, func(s Step[S]) bool { return s.name == c.Step && s.sort == waitSort }):
+		return nil
+	case x == nil || x.Sort != waitSort:
+		return fmt.Errorf("the saga has no step %.100q that waits for a signal", c.Step)
+	case x.Signalled:
+		return nil
+	case r.Status != Running:
+		return fmt.Errorf("%w: %s", ErrTooLate, r.Failure)
+	}
+
+	r.fields.set(data, &c.Set, r.fields.differing(new(S), &c.Set))
+	if _, err := r.encode(*data); err != nil {
+		return err
+	}
+	x.Signalled = true
+	if x.Status == Running {
+		r.succeed(x)
+	}
+	return nil
+}
+
+// Cancel is the command that undoes a saga, with [ErrCancelled]. A step that is under way may end first;
+// a call has its Timeout for that. Cancel does nothing if the saga is being undone already. It is refused
+// with [entity.ErrNotFound] before the start, and with [ErrTooLate] if the saga is done, or has begun a
+// step without an undoing.
+type Cancel[S any] struct {
+	Reason string // optional, for State.Failure
+}
+
+// Apply implements [entity.Command].
+func (c Cancel[S]) Apply(t *entity.Turn, data *S) error {
+	r := runOf(t, data)
+	switch r.Status {
+	case "":
+		return entity.ErrNotFound
+	case Undoing, Undone:
+		return nil
+	case Done:
+		return fmt.Errorf("%w: the saga is done", ErrTooLate)
+	}
+	x := r.current()
+	if x.Permanent {
+		return fmt.Errorf("%w: step %q cannot be undone", ErrTooLate, x.Name)
+	}
+
+	why := ErrCancelled
+	if c.Reason != "" {
+		why = fmt.Errorf("%w: %s", ErrCancelled, c.Reason)
+	}
+	r.turnBack(why)
+	switch x.Sort {
+	case waitSort:
+		r.fail(x, why)
+	case callSort:
+		r.setTimer(r.mustStep(x).timeout())
+	}
+	return nil
+}
+
+// timeUp ends the wait for a signal, or for the call of a saga that was cancelled.
+type timeUp[S any] struct{}
+
+func (timeUp[S]) Apply(t *entity.Turn, data *S) error {
+	r := runOf(t, data)
+	x := r.current()
+	if x.Sort == waitSort {
+		r.fail(x, ErrTimeout)
+		return nil
+	}
+	ended := t.CancelCall(r.callID(x.Name))
+	if ended {
+		r.doubt(x, ErrCancelled)
+	}
+	return nil
+}
+
+// removal removes a saga that has ended.
+type removal[S any] struct{}
+
+func (removal[S]) Apply(t *entity.Turn, _ *S) error {
+	t.Delete()
+	return nil
+}
+
+// outcome ends the command of a step, or of its undoing.
+type outcome[S any] inside.Outcome
+
+func (c outcome[S]) Apply(t *entity.Turn, data *S) error {
+	r := runOf(t, data)
+	x := r.current()
+	var refusal error
+	if c.Refused {
+		refusal = &reason.Error{Text: c.Text, Kinds: c.Kinds}
+	}
+	switch {
+	case x == nil || x.Sort != tellSort:
+		return errors.New("the saga waits for no command: it was deleted meanwhile")
+	case x.Status == Undoing:
+		r.endUndoing(x, refusal)
+	case c.Refused:
+		r.fail(x, refusal)
+	default:
+		r.succeed(x)
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package saga
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+)
+
+// fields knows the fields of a kind. Steps and signals change single fields, so none overwrites what
+// another command has changed meanwhile.
+type fields[S any] struct {
+	saga  int              // index of the State
+	data  map[string][]int // indexes of the others, by name
+	names []string         // of the others, in order
+}
+
+func fieldsOf[S any]() (*fields[S], error) {
+	kind := reflect.TypeFor[S]()
+	f := &fields[S]{data: map[string][]int{}}
+	states := 0
+	for i := 0; kind.Kind() == reflect.Struct && i < kind.NumField(); i++ {
+		if field := kind.Field(i); field.Type == reflect.TypeFor[State]() && field.IsExported() {
+			f.saga = i
+			states++
+		} else {
+			f.add(field, nil)
+		}
+	}
+	if states != 1 {
+		return nil, fmt.Errorf("%v is no saga: it needs one exported field of type saga.State", kind)
+	}
+	return f, nil
+}
+
+// add lists a field of the struct at a path. An embedded struct of an unexported type can only be set
+// field by field.
+func (f *fields[S]) add(field reflect.StructField, path []int) {
+	path = slices.Concat(path, field.Index)
+	switch {
+	case field.IsExported():
+		name := field.Name
+		if len(path) > 1 {
+			name = reflect.TypeFor[S]().FieldByIndex(path[:len(path)-1]).Name + "." + name
+		}
+		f.data[name] = path
+		f.names = append(f.names, name)
+	case field.Anonymous && field.Type.Kind() == reflect.Struct:
+		for inner := range field.Type.Fields() {
+			f.add(inner, path)
+		}
+	}
+}
+
+func (f *fields[S]) state(data *S) *State {
+	return reflect.ValueOf(data).Elem().Field(f.saga).Addr().Interface().(*State)
+}
+
+func (f *fields[S]) of(data *S, name string) reflect.Value {
+	path, known := f.data[name]
+	if !known {
+		panic(fmt.Errorf("a step has set the field %s, which %v lacks", name, reflect.TypeFor[S]()))
+	}
+	return reflect.ValueOf(data).Elem().FieldByIndex(path)
+}
+
+// differing returns the names of the fields in which two values differ.
+func (f *fields[S]) differing(a, b *S) (names []string) {
+	for _, name := range f.names {
+		if !reflect.DeepEqual(f.of(a, name).Interface(), f.of(b, name).Interface()) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// set copies the fields with some names.
+func (f *fields[S]) set(to, from *S, names []string) {
+	for _, name := range names {
+		f.of(to, name).Set(f.of(from, name))
+	}
+}

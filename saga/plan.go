@@ -1,0 +1,171 @@
+package saga
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/inside"
+)
+
+// New returns the sagas of kind S as a part for [entity.NewApp]; [sheaf.Open] reports what is wrong with
+// it. S is a struct with one exported field of type [State]. A saga that has ended is kept for some time,
+// in which a repeated [Start] does nothing, and is then removed.
+//
+// A saga keeps the steps with which it began, so a release may add some, or change their order. A
+// release that lacks a step, or an undoing, needs a higher App.Version, and is refused while a saga may
+// still need that. [entity.MigrateFrom] converts S, also in the calls that are pending.
+func New[S any](keep time.Duration, steps ...Step[S]) entity.Part {
+	p := &plan[S]{kind: reflect.TypeFor[S](), codec: codec.NewSparse[S](), keep: keep, steps: slices.Clone(steps)}
+	b := &inside.Bundle[entity.Part]{
+		Kind:   p.kind,
+		Errors: []error{entity.ErrNotFound, sheaf.ErrIDReused, sheaf.ErrTooLarge, ErrTooLate, errOwn},
+		Rules:  p,
+		Adopt:  func(state any, begun, converted bool) error { return p.adopt(state.(*S), begun, converted) },
+	}
+	p.fields, b.Fault = fieldsOf[S]()
+	if b.Fault == nil {
+		b.Fault = p.validate()
+	}
+	if b.Fault == nil {
+		p.list(b)
+	}
+	var part entity.Part
+	*hidden.Of(&part) = b
+	return part
+}
+
+// plan holds the steps of a kind in this release. It never changes.
+type plan[S any] struct {
+	kind   reflect.Type
+	fields *fields[S]
+	codec  *codec.CBOR[S] // leaves out what is zero, so a new field changes no hash
+	keep   time.Duration
+	steps  []Step[S]
+}
+
+func (p *plan[S]) validate() error {
+	var faults []error
+	if p.keep <= 0 || len(p.steps) == 0 {
+		faults = append(faults, fmt.Errorf("the saga %s needs a step, and a positive time to be kept", p.kind.Name()))
+	}
+	for i, s := range p.steps {
+		if err := faultOf(s, p.steps[:i]); err != nil {
+			faults = append(faults, fmt.Errorf("step %q of the saga %s: %w", s.name, p.kind.Name(), err))
+		}
+	}
+	return errors.Join(faults...)
+}
+
+// faultOf returns what is wrong with a step that follows some others.
+func faultOf[S any](s Step[S], earlier []Step[S]) error {
+	odd := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '-' }
+	permanent := slices.IndexFunc(earlier, func(x Step[S]) bool { return x.permanent })
+	switch {
+	case s.sort == "":
+		return errors.New("it is zero: use saga.Call, saga.Tell or saga.Wait")
+	case s.name == "" || len(s.name) > 100 || strings.ContainsFunc(s.name, odd):
+		return errors.New("its name needs 1 to 100 letters, digits and the signs _ and -")
+	case slices.ContainsFunc(earlier, func(x Step[S]) bool { return x.name == s.name }):
+		return errors.New("an earlier step has that name")
+	case s.permanent && s.limits.GiveUpAfter != 0:
+		return errors.New("it has no undoing, so it must not give up: leave GiveUpAfter out")
+	case permanent >= 0 && !s.permanent:
+		return fmt.Errorf("it may undo the saga, but the earlier step %q has no undoing: "+
+			"give that one an undoing, if only one that does nothing, or move it to the end", earlier[permanent].name)
+	}
+	return s.fault
+}
+
+// list adds the commands, and the calls of each step.
+func (p *plan[S]) list(b *inside.Bundle[entity.Part]) {
+	add := func(name string, part entity.Part) {
+		b.Parts = append(b.Parts, inside.NamedPart[entity.Part]{Name: name, Part: part})
+	}
+	add("Start", entity.Applies[Start[S]]())
+	add("Signal", entity.Applies[Signal[S]]())
+	add("Cancel", entity.Applies[Cancel[S]]())
+	add("timeUp", entity.Applies[timeUp[S]]())
+	add("removal", entity.Applies[removal[S]]())
+	add(inside.OutcomeName, entity.Applies[outcome[S]]())
+	for _, s := range p.steps {
+		if s.sort == callSort {
+			add(s.name, entity.Calls(p.doer(s), s.limits))
+		} else {
+			b.Marks = append(b.Marks, s.sort+" "+s.name)
+		}
+		switch {
+		case s.undoCall != nil:
+			s.limits.GiveUpAfter = 0
+			add(undoing(s.name), entity.Calls(p.undoer(s), s.limits))
+		case s.undoTell != nil:
+			b.Marks = append(b.Marks, s.sort+" "+undoing(s.name))
+		}
+	}
+}
+
+// stepFor returns this release's step for one of a saga.
+func (p *plan[S]) stepFor(x StepState) (*Step[S], error) {
+	i := slices.IndexFunc(p.steps, func(s Step[S]) bool { return s.name == x.Name })
+	switch {
+	case i < 0:
+		return nil, fmt.Errorf("step %q is gone", x.Name)
+	case p.steps[i].sort != x.Sort:
+		return nil, fmt.Errorf("step %q was a %s and is a %s", x.Name, x.Sort, p.steps[i].sort)
+	case p.steps[i].permanent && !x.Permanent:
+		return nil, fmt.Errorf("the undoing of step %q is gone", x.Name)
+	}
+	return &p.steps[i], nil
+}
+
+// adopt takes a saga of an older version, or returns why this release cannot.
+func (p *plan[S]) adopt(data *S, begun, converted bool) error {
+	s := p.fields.state(data)
+	if converted {
+		s.Private.Input = 0 // the same input now has other bytes
+	}
+	if begun && s.Status == "" {
+		change := fmt.Sprintf("the migration of the saga %s has left out its saga.State", p.kind.Name())
+		return &backend.TypeError{Value: "state", Changes: []string{change}, Remedy: "copy that field"}
+	}
+	for _, x := range s.Steps {
+		if _, err := p.stepFor(x); err != nil && s.needs(x) {
+			change := fmt.Sprintf("%v, and the saga %.200q needs it", err, entity.Key[S](s.ID))
+			remedy := "keep it as it was until the sagas that began with it have ended"
+			return &backend.TypeError{Value: "state", Changes: []string{change}, Remedy: remedy}
+		}
+	}
+	return nil
+}
+
+// maxData is the most bytes of the fields of a saga. They must fit into the request of a call.
+const maxData = 256 << 10
+
+// encode returns the bytes of the fields, without the State, unless they are too many.
+func (p *plan[S]) encode(data S) ([]byte, error) {
+	*p.fields.state(&data) = State{}
+	body, err := p.codec.Append(nil, &data)
+	if err == nil && len(body) > maxData {
+		err = fmt.Errorf("%w: the fields of the saga have %d bytes, at most %d are allowed",
+			sheaf.ErrTooLarge, len(body), maxData)
+	}
+	return body, err
+}
+
+// clone returns a copy that shares no memory.
+func (p *plan[S]) clone(data *S) (copied S, err error) {
+	body, err := p.codec.Append(nil, data)
+	if err == nil {
+		err = p.codec.Decode(body, &copied)
+	}
+	return copied, err
+}

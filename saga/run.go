@@ -1,0 +1,180 @@
+package saga
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/inside"
+)
+
+// run is a saga in one of its turns. Between two turns, a saga that has not ended has exactly one step
+// that is running or undoing, and waits for the outcome of that:
+//
+//	pending ──▶ running ──▶ done ──▶ undoing ──▶ undone
+//	               │  └── in doubt ──────┘  └──▶ abandoned
+//	               └──▶ failed
+type run[S any] struct {
+	*plan[S]
+	*State
+	turn *entity.Turn
+	door inside.Turn[entity.Event]
+	data *S
+}
+
+func runOf[S any](t *entity.Turn, data *S) run[S] {
+	door := *hidden.Of(t)
+	p := door.Rules().(*plan[S])
+	return run[S]{p, p.fields.state(data), t, door, data}
+}
+
+// proceed follows the end of a step or an undoing. It begins the next one, or ends the saga.
+func (r run[S]) proceed() {
+	r.turn.Cancel(r.Private.Timer)
+	r.Private.Timer = 0
+	if r.Status == Running {
+		next := r.find(func(x StepState) bool { return x.Status == Pending })
+		if next == nil {
+			r.end(Done)
+		} else {
+			r.begin(next)
+		}
+		return
+	}
+	for i, x := range slices.Backward(r.Steps) {
+		if x.Status == Done {
+			r.undo(&r.Steps[i])
+			return
+		}
+	}
+	r.end(Undone)
+}
+
+func (r run[S]) end(status Status) {
+	r.Status = status
+	entity.SendAfter(r.turn, r.keep, r.ID, removal[S]{})
+}
+
+func (r run[S]) begin(x *StepState) {
+	s := r.mustStep(x)
+	x.Status = Running
+	switch {
+	case x.Sort == callSort:
+		entity.Call(r.turn, doRequest[S]{x.Name, r.callID(x.Name), r.committed(), r.forCall()})
+	case x.Sort == tellSort:
+		r.tell(x, s)
+	case x.Signalled:
+		r.succeed(x)
+	default:
+		r.setTimer(s.patience)
+	}
+}
+
+// tell sends the command of a step, unless that or its undoing could not be sent, as to too long an id.
+func (r run[S]) tell(x *StepState, s *Step[S]) {
+	command := s.tell(*r.data)
+	err := r.door.CheckSend(command)
+	if err == nil && !x.Permanent {
+		err = r.door.CheckSend(s.undoTell(*r.data))
+	}
+	if err != nil && !r.committed() {
+		r.fail(x, err)
+		return
+	}
+	r.door.Send(command, r.committed())
+}
+
+func (r run[S]) undo(x *StepState) {
+	x.Status = Undoing
+	switch x.Sort {
+	case callSort:
+		entity.Call(r.turn, undoRequest[S]{x.Name, r.callID(undoing(x.Name)), r.callID(x.Name), r.forCall()})
+	case tellSort:
+		r.door.Send(r.mustStep(x).undoTell(*r.data), true)
+	default:
+		r.endUndoing(x, nil)
+	}
+}
+
+func (r run[S]) succeed(x *StepState) {
+	x.Status = Done
+	r.proceed()
+}
+
+// fail ends a step that has had no effect. Past the point of no return only an operator can do that.
+func (r run[S]) fail(x *StepState, why error) {
+	x.Failure = textOf(why)
+	if r.committed() {
+		x.Status = Abandoned
+	} else {
+		x.Status = Failed
+		r.turnBack(fmt.Errorf("step %s: %w", x.Name, why))
+	}
+	r.proceed()
+}
+
+// doubt ends a step that has failed, but may have had its effect. So it is undone like one that is done.
+func (r run[S]) doubt(x *StepState, why error) {
+	x.Failure = textOf(why)
+	r.turnBack(fmt.Errorf("step %s: %w", x.Name, why))
+	r.succeed(x)
+}
+
+// endUndoing follows an undoing that has succeeded, or that an operator has ended with an error.
+func (r run[S]) endUndoing(x *StepState, err error) {
+	x.Status = Undone
+	if err != nil {
+		x.Status = Abandoned
+		x.Failure = textOf(err)
+	}
+	r.proceed()
+}
+
+// turnBack decides that the saga is undone. The first reason stays.
+func (r run[S]) turnBack(why error) {
+	if r.Status != Running {
+		return
+	}
+	own := reason.Portable(why, []error{ErrCancelled, ErrTimeout, entity.ErrGaveUp})
+	r.Status = Undoing
+	r.Failure = textOf(why)
+	r.Private.Kinds = slices.Concat(reason.KindsOf(own), reason.KindsOf(why))
+}
+
+func (r run[S]) setTimer(d time.Duration) {
+	r.Private.Timer = entity.SendAfter(r.turn, d, r.ID, timeUp[S]{})
+}
+
+// mustStep returns the step of this release. Open refuses one that lacks it; otherwise the turn waits.
+func (r run[S]) mustStep(x *StepState) *Step[S] {
+	s, err := r.stepFor(*x)
+	if err != nil {
+		panic(err)
+	}
+	return s
+}
+
+// callID returns the id of the call with a name.
+func (r run[S]) callID(name string) string {
+	return uuid.NewSHA1(uuid.NameSpaceOID, []byte(r.Private.Token+name)).String()
+}
+
+// forCall returns the saga as the function of a call gets it.
+func (r run[S]) forCall() S {
+	data := *r.data
+	*r.fields.state(&data) = State{ID: r.ID}
+	return data
+}
+
+// textOf returns the text of an error, fit to be stored.
+func textOf(err error) string {
+	const most = 1200
+	text := err.Error()
+	return strings.ToValidUTF8(text[:min(len(text), most)], "\uFFFD")
+}

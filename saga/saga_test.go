@@ -1,0 +1,294 @@
+package saga_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/codec/display"
+	"github.com/sheaf-go/sheaf/monitor"
+	"github.com/sheaf-go/sheaf/saga"
+)
+
+func wait(name string) saga.Step[Job] { return saga.Wait[Job](name, 2*time.Minute) }
+
+// hold takes the job's money from the account that its note names.
+func hold() saga.Step[Job] {
+	return saga.Tell("hold",
+		func(j Job) entity.Event { return entity.Telling(j.Note, move{-j.Cents}) },
+		func(j Job) entity.Event { return entity.Telling(j.Note, move{j.Cents}) })
+}
+
+func (l *lab) wantCents(id string, cents int) {
+	l.t.Helper()
+	a, err := entity.Get[Account](l.t.Context(), l.in, id)
+	must(l.t, err)
+	want(l.t, "the cents of "+id, a.Cents, cents)
+}
+
+func TestStepsUseEarlierResultsAndOverwriteNoOtherChange(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.set("a", slow)
+		l.open(l.call("a"), wait("go"), l.call("b"))
+		tell(l, start{Input: Job{Cents: 1}})
+		tell(l, annotate{"during the call"})
+		tell(l, signal{Step: "go", Set: Job{Cents: 2}})
+		tell(l, signal{Step: "go", Set: Job{Cents: 3}})
+		j := l.wantEnd(nil, "done done done")
+		want(t, "the results", fmt.Sprint(j.Results, j.Note), "[a1 b2]during the call")
+		tell(l, signal{Step: "go"})
+		wantIs(t, try(l, cancel{}), saga.ErrTooLate)
+		l.wantCalls("a b")
+	})
+}
+
+func TestRefusalUndoesTheEarlierStepsInReverse(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.set("c", failing(entity.Final(errFunds)))
+		l.open(l.call("a"), l.call("b"), l.call("c"), l.call("d"))
+		tell(l, start{})
+		j := l.wantEnd(errFunds, "undone undone failed pending")
+		want(t, "the results", fmt.Sprint(j.Results), "[a0 b0]")
+		l.wantCalls("a b -b -a")
+		want(t, "a call and its undoing have one id", l.ids["a"] == l.ids["-a"], false)
+	})
+}
+
+func TestStepThatGaveUpIsUndone(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.set("b", failing(errDown))
+		l.open(l.call("a"), l.call("b"))
+		tell(l, start{})
+		l.wantEnd(entity.ErrGaveUp, "undone undone")
+		l.wantCalls("a -b -a")
+	})
+}
+
+func TestStepWhoseResultIsTooLargeIsUndone(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		huge := strings.Repeat("x", 600<<10)
+		do := func(_ context.Context, _ string, j *Job) error {
+			j.Note = huge
+			return nil
+		}
+		undo := func(ctx context.Context, id, _ string, _ Job) error { return l.serve(ctx, "-a", id) }
+		l.open(saga.Call("a", do, undo, entity.CallLimits{GiveUpAfter: time.Second}))
+		wantIs(t, try(l, start{Input: Job{Note: huge}}), sheaf.ErrTooLarge)
+		tell(l, start{})
+		l.wantEnd(sheaf.ErrTooLarge, "undone")
+		l.wantCalls("-a")
+	})
+}
+
+func TestCancelLetsTheCallEndAndUndoesIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault        func(context.Context) error
+		steps, calls string
+	}{
+		"it succeeds":    {slow, "undone undone pending", "a b -b -a"},
+		"it never ends":  {failing(errDown), "undone undone pending", "a -b -a"},
+		"it has refused": {func(ctx context.Context) error { return errors.Join(slow(ctx), entity.Final(errFunds)) }, "undone failed pending", "a -a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				l.set("b", c.fault)
+				l.open(l.call("a"), l.call("b"), wait("go"))
+				tell(l, start{})
+				pass(time.Second)
+				tell(l, cancel{Reason: "first"})
+				tell(l, cancel{Reason: "second"})
+				wantIs(t, try(l, signal{Step: "go"}), saga.ErrTooLate)
+				pass(15 * time.Second) // long before it would give up
+				l.wantSteps(c.steps)
+				want(t, "the failure", l.wantEnd(saga.ErrCancelled, c.steps).Saga.Failure, "the saga was cancelled: first")
+				l.wantCalls(c.calls)
+			})
+		})
+	}
+}
+
+func TestCancelDuringACommandUndoesIt(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.open(hold(), l.call("a"))
+		must(t, entity.Tell(t.Context(), l.in, "ann", open{10}))
+		both := []entity.Event{entity.Telling("1", start{Input: Job{Cents: 3, Note: "ann"}}), entity.Telling("1", cancel{})}
+		for _, o := range sheaf.AskAll[sheaf.Ignored](t.Context(), l.in, sheaf.Once{}, both) {
+			must(t, o.Err)
+		}
+		l.wantEnd(saga.ErrCancelled, "undone pending")
+		l.wantCents("ann", 10)
+	})
+}
+
+func TestEachWaitHasItsOwnSignalAndLimit(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.open(l.call("a"), wait("first"), wait("second"), wait("third"))
+		wantIs(t, try(l, signal{Step: "first"}), entity.ErrNotFound)
+		wantIs(t, try(l, cancel{}), entity.ErrNotFound)
+		tell(l, start{})
+		wantText(t, try(l, signal{Step: "a"}), `no step "a" that waits`)
+		tell(l, signal{Step: "second"})
+		pass(90 * time.Second)
+		l.wantSteps("done running pending pending")
+		tell(l, signal{Step: "first"})
+		pass(90 * time.Second)
+		l.wantSteps("done done done running")
+		l.wantEnd(saga.ErrTimeout, "undone undone undone failed")
+	})
+}
+
+func TestRepeatedStartDoesNothingUntilTheSagaIsRemoved(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.open(l.call("a"))
+		tell(l, start{Input: Job{Cents: 1}})
+		l.wantEnd(nil, "done")
+		first := l.ids["a"]
+		pass(9 * time.Minute)
+		tell(l, start{Input: Job{Cents: 1}})
+		wantIs(t, try(l, start{Input: Job{Cents: 2}}), sheaf.ErrIDReused)
+		l.wantCalls("a")
+
+		pass(2 * time.Minute)
+		_, err := saga.Result[Job](t.Context(), l.in, "1")
+		wantIs(t, err, entity.ErrNotFound)
+		_, stored, err := l.in.Get(t.Context(), "Job/1")
+		want(t, "the key is stored, and the error", fmt.Sprint(stored, err), "false <nil>")
+		tell(l, start{Input: Job{Cents: 1}})
+		l.wantEnd(nil, "done")
+		want(t, "the new saga has the id of the old call", l.ids["a"] == first, false)
+	})
+}
+
+func TestUndoingThatFailsIsAProblemUntilItSucceeds(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.set("-a", failing(entity.Final(errDown)))
+		l.open(l.call("a"), hold(), wait("go"))
+		must(t, entity.Tell(t.Context(), l.in, "ann", open{10}))
+		tell(l, start{Input: Job{Cents: 3, Note: "ann"}})
+		pass(time.Second)
+		l.wantCents("ann", 7)
+		must(t, entity.Tell(t.Context(), l.in, "ann", shut{}))
+		tell(l, cancel{})
+		pass(3 * time.Minute)
+		l.wantSteps("done undoing failed")
+		l.wantProblem(`from "Job/1" waits in entity "Account/ann": its saga cannot do without it, and it was refused: there is no`)
+
+		must(t, entity.Tell(t.Context(), l.in, "ann", open{}))
+		pass(3 * time.Minute)
+		l.wantCents("ann", 10)
+		l.wantSteps("undoing undone failed")
+		l.wantProblem("call Job.undo_a")
+
+		l.set("-a", nil)
+		l.wantEnd(saga.ErrCancelled, "undone undone failed")
+		l.wantProblem("")
+	})
+}
+
+func TestOperatorEndsAStepOrAnUndoingAndTheSagaContinues(t *testing.T) {
+	for _, failure := range []string{"", "done by hand"} {
+		t.Run("failure="+failure, func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				l.set("b", failing(errDown))
+				l.set("-b", failing(errDown))
+				l.open(l.call("a"), hold(), l.call("b"))
+				must(t, entity.Tell(t.Context(), l.in, "ann", open{10}))
+				tell(l, start{Input: Job{Cents: 3, Note: "ann"}})
+				pass(time.Second)
+				must(t, entity.Tell(t.Context(), l.in, "ann", shut{}))
+				for _, key := range []string{"Job/1", "Job/1", "Account/ann"} {
+					l.order(key, failure)
+					pass(10 * time.Second)
+				}
+				l.wantEnd(saga.ErrUndone, "undone abandoned abandoned")
+				l.wantCalls("a -a")
+			})
+		})
+	}
+}
+
+func TestStepWithoutAnUndoingIsAPointOfNoReturn(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.set("pay", slow)
+		l.set("mail", failing(entity.Final(errDown)))
+		l.open(l.call("a"), l.permanent("pay"), l.permanent("mail"))
+		tell(l, start{})
+		pass(time.Second)
+		wantIs(t, try(l, cancel{}), saga.ErrTooLate)
+		pass(2 * time.Minute)
+		l.wantProblem("call Job.mail")
+		l.set("mail", nil)
+		l.wantEnd(nil, "done done done")
+		l.wantCalls("a pay mail")
+	})
+}
+
+func TestCommandThatCannotBeSentFailsItsStep(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.open(l.call("a"), hold())
+		tell(l, start{Input: Job{Note: strings.Repeat("x", 5000)}})
+		l.wantEnd(saga.ErrUndone, "undone failed")
+	})
+}
+
+func TestEntityStartsASaga(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.open(l.call("a"))
+		must(t, entity.Tell(t.Context(), l.in, "ann", delegate{"1"}))
+		j, err := entity.Await(t.Context(), l.in, "1", func(j *Job) bool { return j.Saga.Ended() })
+		want(t, "the note and the error", fmt.Sprint(j.Note, err), "from ann<nil>")
+	})
+}
+
+func TestPageAndStoreShowEachStep(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.open(l.call("a"), wait("go"), l.call("b"))
+		tell(l, start{})
+		pass(time.Second)
+		page := httptest.NewRecorder()
+		monitor.Handler(l.in, monitor.Options{States: true}).ServeHTTP(page, httptest.NewRequest("GET", "/state?key=Job/1", nil))
+		reader, err := display.NewReader()
+		must(t, err)
+		_, stored := l.stored("Job/1")
+		value, err := reader.Read(stored)
+		must(t, err)
+		printed, err := json.Marshal(value)
+		must(t, err)
+		const steps = `"Steps":[{"Name":"a","Sort":"call","Status":"done"},{"Name":"go","Sort":"wait","Status":"running"},` +
+			`{"Name":"b","Sort":"call","Status":"pending"}]`
+		for _, got := range []string{page.Body.String(), string(printed)} {
+			if !strings.Contains(strings.Join(strings.Fields(got), ""), steps) {
+				t.Errorf("got %s, want %s", got, steps)
+			}
+		}
+	})
+}
+
+func TestOpenNamesWhatIsWrongWithASaga(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		givesUp := saga.Call("a", l.do("a"), nil, entity.CallLimits{GiveUpAfter: time.Second})
+		for text, a := range map[string]app{
+			"needs a step":                        jobs(),
+			"it is zero":                          jobs(saga.Step[Job]{}),
+			`step "a.b" of the saga Job: its`:     jobs(wait("a.b")),
+			"an earlier step has that name":       jobs(l.call("a"), wait("a")),
+			"Job.Start is listed twice":           jobs(l.call("Start")),
+			"its function is nil":                 jobs(saga.Tell[Job]("a", nil, nil)),
+			"not a positive time":                 jobs(saga.Wait[Job]("a", 0)),
+			"must not give up":                    jobs(givesUp),
+			`the earlier step "a" has no undoing`: jobs(l.permanent("a"), wait("b")),
+			"one exported field of type saga":     newWallet(saga.New(time.Hour, saga.Wait[Account]("a", time.Hour))),
+			"the saga Transfer is listed twice":   newWallet(saga.New(time.Hour, saga.Wait[Transfer]("a", time.Hour))),
+			"needs entity.NewApp":                 entity.App[kinds]("old", jobParts(wait("a"))...),
+		} {
+			wantText(t, l.tryOpen(a), text)
+		}
+	})
+}

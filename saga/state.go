@@ -1,0 +1,129 @@
+package saga
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/base/reason"
+)
+
+// State says how far a saga is. Its kind has one field of this type, which only the library changes.
+// The other fields of the kind hold the input, and the results of the steps.
+type State struct {
+	ID      string
+	Status  Status      // Running, Done, Undoing or Undone; empty before the start
+	Began   time.Time   `json:",omitzero"`
+	Steps   []StepState // those with which it began
+	Failure string      `json:",omitempty"` // why it is undone
+
+	// Private belongs to the library.
+	Private private `json:"-" cbor:"Private"`
+}
+
+// private is what a saga stores for itself.
+type private struct {
+	Token string       // tells it from all others, also from an earlier one with its id
+	Input uint64       // the hash of its input; 0 if that is not known
+	Timer entity.Timer `cbor:",omitempty"` // that ends the wait for the current step
+	Kinds []uint64     `cbor:",omitempty"` // of the failure; see reason.Error
+}
+
+// StepState says how far one step of a saga is.
+type StepState struct {
+	Name      string
+	Sort      string // "call", "tell" or "wait"
+	Status    Status
+	Failure   string `json:",omitempty"` // of the step, or of its undoing
+	Signalled bool   `json:",omitempty"` // the signal for a wait has come
+	Permanent bool   `json:",omitempty"` // it has no undoing
+}
+
+// Status is that of a saga or of a step.
+type Status string
+
+// The statuses. Only a step can be pending, failed or abandoned.
+const (
+	Pending   Status = "pending" // it has not begun
+	Running   Status = "running"
+	Done      Status = "done"
+	Failed    Status = "failed" // without an effect
+	Undoing   Status = "undoing"
+	Undone    Status = "undone"
+	Abandoned Status = "abandoned" // an operator has ended its undoing, or a step that had to succeed
+)
+
+// Ended reports whether all steps are done, or all are undone.
+func (s *State) Ended() bool { return s.Status == Done || s.Status == Undone }
+
+var (
+	// ErrUndone is in the error of [Result] for a saga that was undone, beside the reason.
+	ErrUndone = errors.New("the saga was undone")
+	// ErrCancelled is the reason after a [Cancel].
+	ErrCancelled = errors.New("the saga was cancelled")
+	// ErrTimeout is the reason if the time of a [Wait] has passed.
+	ErrTimeout = errors.New("the signal has not come in time")
+	// ErrTooLate refuses a [Signal] to a saga that is being undone, and a [Cancel] of one that no longer can be.
+	ErrTooLate = errors.New("it is too late for that")
+)
+
+// Result waits for the end of the saga of kind S with an id, on any member, and returns its state.
+//
+// If the saga was undone, the error is [ErrUndone], and also its reason: [ErrCancelled], [ErrTimeout],
+// [entity.ErrGaveUp], or those of App.Errors that the failure of its step was. If it was not started, or
+// is removed already, the error is [entity.ErrNotFound]. Any other error says nothing about the saga.
+func Result[S, U any](ctx context.Context, in *entity.Instance[U], id string) (data S, err error) {
+	fields, err := fieldsOf[S]()
+	if err != nil {
+		return data, fmt.Errorf("wait for a saga: %w", err)
+	}
+	data, err = entity.Await(ctx, in, id, func(data *S) bool {
+		s := fields.state(data)
+		return s.Status == "" || s.Ended()
+	})
+	switch s := fields.state(&data); {
+	case err != nil:
+		return data, err
+	case s.Status == "":
+		return data, fmt.Errorf("wait for %.200q: %w", entity.Key[S](id), entity.ErrNotFound)
+	case s.Status == Undone:
+		return data, fmt.Errorf("%w: %w", ErrUndone, &reason.Error{Text: s.Failure, Kinds: s.Private.Kinds})
+	}
+	return data, nil
+}
+
+// step returns the step with a name; nil if the saga began without it.
+func (s *State) step(name string) *StepState {
+	return s.find(func(x StepState) bool { return x.Name == name })
+}
+
+// current returns the step that is under way, or being undone; nil if there is none.
+func (s *State) current() *StepState {
+	return s.find(func(x StepState) bool { return x.Status == Running || x.Status == Undoing })
+}
+
+func (s *State) find(is func(StepState) bool) *StepState {
+	if i := slices.IndexFunc(s.Steps, is); i >= 0 {
+		return &s.Steps[i]
+	}
+	return nil
+}
+
+// committed reports whether a step is done that cannot be undone. All later ones must then succeed.
+func (s *State) committed() bool {
+	return s.find(func(x StepState) bool { return x.Permanent && x.Status == Done }) != nil
+}
+
+// needs reports whether the saga may yet run a step, or its undoing.
+func (s *State) needs(x StepState) bool {
+	switch x.Status {
+	case Pending:
+		return s.Status == Running
+	case Done:
+		return !s.Ended() && !s.committed() && x.Sort != waitSort
+	}
+	return x.Status == Running || x.Status == Undoing
+}

@@ -1,0 +1,86 @@
+package saga
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/sheaf-go/sheaf/entity"
+)
+
+// Step is a step of the sagas of kind S. [Call], [Tell] and [Wait] return one. Its name is stored, and has
+// letters, digits and the signs _ and -.
+//
+// A call or a command with a nil undoing is a point of no return. Once it has begun, [Cancel] is refused,
+// and once it is done, each later step is tried until it succeeds. So no later step may wait or have an
+// undoing, and none of them may give up. A step without an effect needs an undoing that does nothing.
+type Step[S any] struct {
+	name      string
+	sort      string
+	permanent bool  // it has no undoing
+	fault     error // why it cannot be used
+
+	call     func(ctx context.Context, callID string, data *S) error
+	undoCall func(ctx context.Context, callID, undoneID string, data S) error
+	limits   entity.CallLimits
+
+	tell, undoTell func(data S) entity.Event
+
+	patience time.Duration // of a wait
+}
+
+// The sorts of steps. They are stored.
+const (
+	callSort = "call"
+	tellSort = "tell"
+	waitSort = "wait"
+)
+
+var errNilFunction = errors.New("its function is nil")
+
+// Call returns a step that calls the outside, with the tries and the limits of [entity.Calls]. The
+// function do gets a copy of the saga, and puts its results there. If it succeeds, the fields that it has
+// changed are stored. To refuse the step without an effect, it returns an error of [entity.Final].
+//
+// The function undo gets an id of its own, and the one that do had. It also runs if do was given up or
+// cancelled, and then has no result of it. So it must succeed if do never arrived, and the other side
+// must refuse a try of do that arrives even later. An undoing never gives up, and no error of it is final.
+//
+// The ids are fixed when the saga starts, so they stay the same through a restore.
+func Call[S any](
+	name string,
+	do func(ctx context.Context, callID string, data *S) error,
+	undo func(ctx context.Context, callID, undoneID string, data S) error,
+	limits entity.CallLimits,
+) Step[S] {
+	s := Step[S]{name: name, sort: callSort, permanent: undo == nil, call: do, undoCall: undo, limits: limits}
+	if do == nil {
+		s.fault = errNilFunction
+	}
+	return s
+}
+
+// Tell returns a step that gives an entity a command, exactly once. The functions return the commands,
+// with [entity.Telling], and the app lists those. They run in a turn, and must depend on their argument
+// alone. A refusal of the first command fails the step. If its undoing is refused, that waits in its
+// receiver, and is tried again.
+func Tell[S any](name string, do, undo func(data S) entity.Event) Step[S] {
+	s := Step[S]{name: name, sort: tellSort, permanent: undo == nil, tell: do, undoTell: undo}
+	if do == nil {
+		s.fault = errNilFunction
+	}
+	return s
+}
+
+// Wait returns a step that waits for its [Signal], which may have come already. If the limit passes
+// first, counted from the beginning of the step, the saga is undone with [ErrTimeout].
+func Wait[S any](name string, limit time.Duration) Step[S] {
+	s := Step[S]{name: name, sort: waitSort, patience: limit}
+	if limit <= 0 {
+		s.fault = errors.New("its limit is not a positive time")
+	}
+	return s
+}
+
+// undoing returns the name of the undoing of a step.
+func undoing(step string) string { return "undo_" + step }
