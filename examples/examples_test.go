@@ -31,12 +31,13 @@ func build(t *testing.T, example string) func(dir string) *exec.Cmd {
 // TestOutputIsRight compares the sorted lines, since different keys may come in any order.
 func TestOutputIsRight(t *testing.T) {
 	for example, want := range map[string]string{
-		"avro": "ann has 500 EUR\nann has 750 EUR\nbob has 900 USD\ndead: payments/0 at 2 is \"hello\"\n",
+		"accounts": "ann has 300 and bob 200\nevent 3 of producer instance:local was refused: not enough money\n",
+		"avro":     "ann has 500 EUR\nann has 750 EUR\nbob has 900 USD\ndead: payments/0 at 2 is \"hello\"\n",
 		"bank": "account 1: {Cents:300 Closed:false}\naccount 2: {Cents:200 Closed:false}\naccount 3: {Cents:0 Closed:true}\n" +
 			"{transfer 2 1 900}: the account is closed, or its balance is too low\n",
 		"fraud": "payment 1: 900 cents today, alarm false\npayment 2: 1800 cents today, alarm false\npayment 3: 2700 cents today, alarm true\n" +
 			"payment 4: 3700 cents today, alarm false\n",
-		"orders":       "order 1: paid\norder 2: declined\norder 3: paid\norder 4: sold out\nthe biggest: order 3, of 300 cents\n",
+		"orders":       "order 1: paid\norder 2: declined\norder 3: paid\norder 4: sold out\npens left: 0\nthe biggest: order 3, of 300 cents\n",
 		"join":         "order 1: the payment is missing\norder 2: cup for 900 cents\norder 4: the order is missing\n",
 		"kafka":        "sale 1: item \"tea\", 0 cents\nsale 2: item \"cup\", 900 cents\nsale 4: item \"\", 100 cents\n",
 		"nats":         "sale 1: item \"tea\", 0 cents\nsale 2: item \"cup\", 900 cents\nsale 4: item \"\", 100 cents\n",

@@ -28,7 +28,7 @@ func main() {
 	server := httptest.NewServer(routes)
 	defer server.Close()
 
-	must(request(ctx, "POST", server.URL+"/stock/pen", `{"N": 2}`).Close())
+	must(entity.Tell(ctx, in, "pen", restock{2}))
 	for i, card := range []string{"visa", "stolen", "visa", "visa"} {
 		order := fmt.Sprint(server.URL, "/orders/", i+1)
 		must(request(ctx, "PUT", order, fmt.Sprintf(`{"Customer": "ann", "Item": "pen", "Card": %q, "Cents": %d}`, card, 100*(i+1))).Close())
@@ -40,6 +40,9 @@ func main() {
 	must(page.Close())
 	fmt.Printf("the biggest: order %s, of %d cents\n", biggest.Rows[0].ID, biggest.Rows[0].State.Place.Cents)
 	must(in.Settle(ctx))
+	pens, err := entity.Get[Stock](ctx, in, "pen")
+	must(err)
+	fmt.Println("pens left:", pens.Left)
 	must(in.Close(ctx))
 }
 
