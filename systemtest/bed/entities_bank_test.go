@@ -21,6 +21,7 @@ type bank struct {
 	letters  *database[entityLetter]
 	registry *registry
 	carrier  *carrier
+	travel   *travel
 	stuck    []Shipment   // those that only an operator ends
 	resumes  atomic.Int32 // counts the beginnings and the ends of the operator's commands to resume calls
 }
@@ -65,6 +66,7 @@ func newBank(s *stage) *bank {
 		s.base.SendBytes = burstBound
 		b.errands = slices.Insert(b.errands, s.plan.draw(len(b.errands)), burst()...)
 	}
+	b.travel = drawTravel(s, b.releases)
 
 	s.tracef("entities: %+v, SendBytes %d, carrier %+v", b.releases, s.base.SendBytes, b.carrier.limits)
 	for _, e := range b.errands {

@@ -28,6 +28,8 @@ type shopKinds struct {
 	Order   *Order
 	Stock   *Stock
 	Account *Account
+	Journey *Journey
+	Till    *Till
 }
 
 // shopStates holds the entities at one epoch.
@@ -53,9 +55,10 @@ type clerk struct {
 // open implements [program].
 func (c *clerk) open(ctx context.Context, cfg sheaf.Config) (_ instance, err error) {
 	service, registry, sink, dead := c.r.payments, c.r.bank.registry, c.rows, c.r.bank.letters
-	carrier := c.r.bank.carrier
+	carrier, agency := c.r.bank.carrier, c.r.bank.travel.agency
 	if c.trial || c.p.stray {
 		carrier = newCarrier(c.world, carrier.limits)
+		agency = newAgency(c.world)
 		service = newPayments(c.world)
 		registry = newRegistry(c.world)
 		sink = &database[row]{w: c.world}
@@ -71,6 +74,7 @@ func (c *clerk) open(ctx context.Context, cfg sheaf.Config) (_ instance, err err
 		burstParts(),
 		lifeParts(c.warden, registry, releases.revision(version)),
 		shipmentParts(c.warden, carrier, releases.revision(version)),
+		journeyParts(agency, releases, version),
 	))
 	app.Outputs = []sheaf.Outlet{rows.To(sink), refusals.To(dead)}
 	app.Errors = []error{errRefused}
@@ -97,6 +101,11 @@ func (c *clerk) begin() {
 	c.attach("errands", numbered(len(c.r.bank.errands)), func(f fact) entity.Event {
 		return c.r.bank.errands[f.ID-1].event(c.r.bank.releases.revision(c.settings.version))
 	})
+	if log := c.r.bank.travel.log; len(log) > 0 {
+		c.attach("journeys", numbered(len(log)), func(f fact) entity.Event {
+			return log[f.ID-1](c.r.bank.releases.revision(c.settings.version))
+		})
+	}
 	if c.settings.version > 0 {
 		c.attach("gifts", c.r.orders, giftOf)
 	}
@@ -145,8 +154,11 @@ func (r *pipeline) compareShop(all *shopStates) error {
 	if err := r.compareOrders(all); err != nil {
 		return err
 	}
+	if err := r.bank.travel.compare(all, r.bank.releases.revision(r.shopVersion())); err != nil {
+		return err
+	}
 	for key, s := range all.All() {
-		if len(s.Pending) > 0 || s.Of == (shopKinds{}) {
+		if len(s.Pending) > 0 && s.Of.Journey == nil || s.Of == (shopKinds{}) {
 			return fmt.Errorf("entity %s has something pending, or is stored for nothing: %+v", key, s)
 		}
 	}

@@ -1,0 +1,178 @@
+package bed_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/saga"
+)
+
+// Journey is a saga. It books a seat with the [agency], holds money in a till, waits for an approval,
+// and pays the agency. Releases after the first add a step, which stamps the till. Its log starts and
+// approves it twice, and its end says how it must end.
+type Journey struct {
+	Revised
+	Saga     saga.State
+	N        uint64
+	End      journeyEnd
+	MendedIn int    // before this revision, its till refuses to give the money back
+	Seat     string // the result of the first step
+	Approver uint64 // set by the signal
+}
+
+type journeyEnd string
+
+const (
+	travels   journeyEnd = "travels"   // all steps are done, unless the payment has no luck and gives up
+	noMoney   journeyEnd = "no money"  // its till refuses
+	calledOff journeyEnd = "cancelled" // at some moment before its approval
+	badCard   journeyEnd = "bad card"  // the payment is refused
+	noReply   journeyEnd = "no reply"  // the payment is made, and all responses are lost
+)
+
+// Till adds up what the journeys hold in it.
+type Till struct{ Held, Stamps int }
+
+// withhold is the command of a step, or of its undoing.
+type withhold struct {
+	Revised
+	Held, Stamps int
+	Flaw         Flaw
+}
+
+func (c withhold) Apply(_ *entity.Turn, t *Till) error {
+	t.Held += c.Held
+	t.Stamps += c.Stamps
+	if c.Flaw.Regrets || c.Revision < c.Flaw.MendedIn {
+		return errRefused
+	}
+	return nil
+}
+
+const tills = 2
+
+func (j Journey) id() string   { return fmt.Sprint(j.N) }
+func (j Journey) till() string { return fmt.Sprint(j.N % tills) }
+
+func (j Journey) hold() entity.Event {
+	return entity.Telling(j.till(), withhold{Revised: j.Revised, Held: int(j.N), Flaw: Flaw{Regrets: j.End == noMoney}})
+}
+
+func (j Journey) release() entity.Event {
+	return entity.Telling(j.till(), withhold{Revised: j.Revised, Held: -int(j.N), Flaw: Flaw{MendedIn: j.MendedIn}})
+}
+
+func stamping(stamps int) func(Journey) entity.Event {
+	return func(j Journey) entity.Event {
+		return entity.Telling(j.till(), withhold{Revised: j.Revised, Stamps: stamps})
+	}
+}
+
+// journeyParts returns the saga of a version. It needs the safe rules in all.
+func journeyParts(a *agency, x releases, version int) []entity.Part {
+	if !x.safe() {
+		return nil
+	}
+	const long = 1000 * time.Hour
+	own := x.revision(version)
+	steps := []saga.Step[Journey]{
+		saga.Call("seat", a.seater(own), a.cancel, entity.CallLimits{Timeout: 500 * time.Millisecond, Parallel: 3}),
+		saga.Tell("hold", Journey.hold, Journey.release),
+		saga.Wait[Journey]("approval", long),
+		saga.Call("pay", a.pay, a.cancel, entity.CallLimits{Timeout: 500 * time.Millisecond, GiveUpAfter: 4 * time.Second}),
+	}
+	if version > 0 {
+		steps = slices.Insert(steps, 1, saga.Tell("stamp", stamping(1), stamping(-1)))
+	}
+	parts := []entity.Part{saga.New(long, steps...), entity.Applies[withhold]()}
+	for from := range version {
+		if x.converting&(1<<from) != 0 {
+			parts = append(parts, stepFrom[Journey](from), stepFrom[withhold](from))
+		}
+	}
+	return parts
+}
+
+// travel is the plan of the journeys, with their log.
+type travel struct {
+	journeys []Journey
+	log      []func(Revised) entity.Event
+	agency   *agency
+}
+
+func drawTravel(s *stage, x releases) *travel {
+	t := &travel{agency: newAgency(s.world)}
+	if !x.safe() {
+		return t
+	}
+	var later []func(Revised) entity.Event
+	for _, f := range numbered(4 + s.plan.draw(6)) {
+		j := Journey{N: f.ID, MendedIn: oneOf(s.plan, 0, x.mendedIn)}
+		j.End = oneOf(s.plan, travels, travels, travels, noMoney, calledOff, calledOff, badCard, noReply)
+		t.journeys = append(t.journeys, j)
+		t.log = append(t.log, j.start)
+		later = append(later, j.start, j.decide)
+		if s.plan.draw(2) == 0 {
+			t.log = append(t.log, j.decide)
+		}
+	}
+	t.log = append(t.log, later...)
+	return t
+}
+
+func (j Journey) start(r Revised) entity.Event {
+	j.Revised = r
+	return entity.Telling(j.id(), saga.Start[Journey]{Input: j})
+}
+
+func (j Journey) decide(Revised) entity.Event {
+	if j.End == calledOff || j.End == noMoney {
+		return entity.Telling(j.id(), saga.Cancel[Journey]{})
+	}
+	return entity.Telling(j.id(), saga.Signal[Journey]{Step: "approval", Set: Journey{Approver: j.N}})
+}
+
+// compare returns an error unless all of each journey stands, or none of it.
+func (t *travel) compare(all *shopStates, revision Revised) error {
+	want := map[string]Till{}
+	for _, planned := range t.journeys {
+		s, _ := all.Get(entity.Key[Journey](planned.id()))
+		j := s.Of.Journey
+		if j == nil || !j.Saga.Ended() || j.Revised != revision || len(s.Pending) != 1 {
+			return fmt.Errorf("journey %d is %+v, with %+v", planned.N, j, s.Pending)
+		}
+		if err := errors.Join(j.checkEnd(), t.agency.check(j)); err != nil {
+			return fmt.Errorf("journey %d is %+v: %w", planned.N, j, err)
+		}
+		till := want[j.till()]
+		if j.Saga.Status == saga.Done {
+			till.Held += int(j.N)
+			till.Stamps += len(j.Saga.Steps) - 4
+		}
+		want[j.till()] = till
+	}
+	for id, till := range want {
+		s, _ := all.Get(entity.Key[Till](id))
+		if got := s.Of.Till; got == nil && till != (Till{}) || got != nil && *got != till {
+			return fmt.Errorf("till %s is %+v, with %+v, want %+v", id, got, s.Pending, till)
+		}
+	}
+	return nil
+}
+
+func (j *Journey) checkEnd() error {
+	last := j.Saga.Steps[len(j.Saga.Steps)-1]
+	paid := last.Status != saga.Pending
+	switch {
+	case j.Saga.Status == saga.Done && j.End != travels:
+		return errors.New("it must not be done")
+	case paid != (j.End != calledOff && j.End != noMoney):
+		return errors.New("it has ended at the wrong step")
+	case paid && j.Approver != j.N:
+		return errors.New("it lacks the field of its signal")
+	}
+	return nil
+}
