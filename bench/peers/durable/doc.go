@@ -1,4 +1,4 @@
-// Package durable measures entities beside Restate and DBOS, on the jobs of package job:
+// Package durable measures entities and sagas beside Restate and DBOS, on the jobs of package job:
 //
 //	go -C bench/peers test ./durable -run '^$' -bench . -benchtime 1x -timeout 30m
 //

@@ -16,15 +16,32 @@ import (
 
 // load is a job with a number of callers, each of which has one request at a time.
 type load struct {
-	orders  bool
+	job     string
 	callers int
 }
 
-func (l load) String() string {
-	if l.orders {
-		return fmt.Sprint("orders/callers=", l.callers)
+// The jobs.
+const (
+	commandJob = "commands"
+	orderJob   = "orders"
+	tripJob    = "three_calls"
+)
+
+func (l load) String() string { return fmt.Sprint(l.job, "/callers=", l.callers) }
+
+// contestant is a system with its name in the results.
+type contestant struct {
+	name  string
+	start func(*system)
+}
+
+func contestants() []contestant {
+	return []contestant{
+		{"sheaf", (*system).startSheaf},
+		{"journal", (*system).startJournal},
+		{"restate", (*system).startRestate},
+		{"dbos", (*system).startDBOS},
 	}
-	return fmt.Sprint("commands/callers=", l.callers)
 }
 
 // BenchmarkDurable runs the same two jobs on entities, with and without a journal, on Restate 1.7.12,
@@ -35,8 +52,7 @@ func (l load) String() string {
 // In Sheaf's favour: it runs in the program's process, while the others have a server between, and it
 // keeps no record of each operation. States have a few bytes, and there is one machine. In the others'
 // favour: DBOS counts with one statement and no workflow, and has an order and its stock in one
-// transaction. Restate has 4 partitions instead of 24, and keeps no finished journals. Sheaf's program
-// also keeps a view of the orders, to see them end.
+// transaction. Restate has 4 partitions instead of 24, and keeps no finished journals.
 func BenchmarkDurable(b *testing.B) {
 	mux := http.NewServeMux()
 	job.Handle(mux, "/", func(_ context.Context, _, order string) (int64, error) { return receiptOf(order), nil })
@@ -49,18 +65,16 @@ func BenchmarkDurable(b *testing.B) {
 	}
 
 	// Each round starts each system anew, and gives it all loads.
-	names := []string{"sheaf", "journal", "restate", "dbos"}
-	starts := []func(*system){(*system).startSheaf, (*system).startJournal, (*system).startRestate, (*system).startDBOS}
-	loads := []load{{false, 1}, {false, 64}, {false, 1024}, {true, 1}, {true, 64}, {true, 1024}}
+	loads := []load{{commandJob, 1}, {commandJob, 64}, {commandJob, 1024}, {orderJob, 1}, {orderJob, 64}, {orderJob, 1024}}
 	rates := map[load]map[string][]float64{}
 	for _, x := range loads {
 		rates[x] = map[string][]float64{}
 	}
 	for range rounds {
-		for i, name := range names {
-			s := l.start(starts[i])
+		for _, c := range contestants() {
+			s := l.start(c.start)
 			for _, x := range loads {
-				rates[x][name] = append(rates[x][name], s.measure(x, length))
+				rates[x][c.name] = append(rates[x][c.name], s.measure(x, length))
 			}
 			s.stop()
 		}
@@ -70,7 +84,7 @@ func BenchmarkDurable(b *testing.B) {
 		b.Run(x.String(), func(b *testing.B) {
 			median := func(name string) float64 { return workload.Quantile(rates[x][name], 0.5) }
 			b.ReportMetric(0, "ns/op")
-			for _, name := range names {
+			for name := range rates[x] {
 				b.ReportMetric(median(name), name+"-ops/s")
 			}
 			b.ReportMetric(median("journal")/median("restate"), "journal/restate")
@@ -137,7 +151,10 @@ func (c *callers) run(ctx context.Context, length time.Duration) {
 // request makes the next request of a caller, and checks its reply.
 func (c *callers) request(ctx context.Context, caller int) error {
 	id, n := fmt.Sprint(c.load.callers, "-", caller), c.made[caller]
-	if !c.load.orders {
+	if c.load.job == tripJob {
+		return c.bookTrip(ctx, fmt.Sprint(id, "-", n))
+	}
+	if c.load.job == commandJob {
 		count, err := job.Post[int64](ctx, c.client, c.url+"/Counter/"+id+"/add", job.Add{N: 1})
 		if err == nil && count != n {
 			return fmt.Errorf("counter %s is %d, want %d", id, count, n)

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
+	"slices"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -49,6 +50,25 @@ func (s *shop) place(ctx dbos.Context, o order) (paid job.Paid, err error) {
 	return paid, err
 }
 
+// book is a saga: after a failure it undoes the steps that it has begun, in reverse.
+func (s *shop) book(ctx dbos.Context, trip string) (receipt int64, err error) {
+	steps := job.Steps()
+	for i, step := range steps {
+		book := func(ctx context.Context) (int64, error) { return s.client.Book(ctx, trip, step, receipt) }
+		if receipt, err = dbos.RunAsStep(ctx, book); err == nil {
+			continue
+		}
+		for _, step := range slices.Backward(steps[:i+1]) {
+			cancel := func(ctx context.Context) (int64, error) { return s.client.Cancel(ctx, trip, step) }
+			if _, err := dbos.RunAsStep(ctx, cancel); err != nil {
+				return 0, err
+			}
+		}
+		return 0, err
+	}
+	return receipt, nil
+}
+
 func main() { log.Fatal(run(context.Background())) }
 
 func run(background context.Context) error {
@@ -69,6 +89,7 @@ func run(background context.Context) error {
 		return err
 	}
 	dbos.RegisterWorkflow(ctx, s.place)
+	dbos.RegisterWorkflow(ctx, s.book)
 	if err := dbos.Launch(ctx); err != nil {
 		return err
 	}
@@ -82,6 +103,13 @@ func run(background context.Context) error {
 		handle, err := dbos.RunWorkflow(ctx, s.place, order{id, p.Item})
 		if err != nil {
 			return job.Paid{}, err
+		}
+		return handle.GetResult()
+	})
+	job.Handle(mux, "/Trip/book", func(_ context.Context, _, trip string) (int64, error) {
+		handle, err := dbos.RunWorkflow(ctx, s.book, trip, dbos.WithWorkflowID(trip))
+		if err != nil {
+			return 0, err
 		}
 		return handle.GetResult()
 	})

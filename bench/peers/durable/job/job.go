@@ -1,8 +1,9 @@
-// Package job has what the programs of all systems share. Each serves two routes, with POST and JSON:
+// Package job has what the programs of all systems share. Each serves three routes, with POST and JSON:
 //
 //	/Counter/{id}/add  Add    the new count, once that is durable
 //	/Order/{id}/place  Place  Paid, once the order has reserved its item, has called the service,
 //	                          and has that result durably
+//	/Trip/book         an id  the last receipt, once a saga has made the calls of [Steps] durably
 //
 // The environment gives a program its address in LISTEN, that of the outside service in SERVICE, and
 // its store or database in STATE.
@@ -69,6 +70,22 @@ func Post[Out, In any](ctx context.Context, c Client, url string, in In) (out Ou
 // Charge calls the outside service for an order, and returns its receipt.
 func (c Client) Charge(ctx context.Context, order string) (int64, error) {
 	return Post[int64](ctx, c, os.Getenv("SERVICE"), order)
+}
+
+// Steps returns those of a trip.
+func Steps() []string { return []string{"flight", "hotel", "payment"} }
+
+// Booking returns the request of a step, which has the receipt of the step before.
+func Booking(trip, step string, before int64) string { return fmt.Sprint(trip, " ", step, " ", before) }
+
+// Book calls the outside service for a step of a trip, and returns its receipt.
+func (c Client) Book(ctx context.Context, trip, step string, before int64) (int64, error) {
+	return c.Charge(ctx, Booking(trip, step, before))
+}
+
+// Cancel undoes Book.
+func (c Client) Cancel(ctx context.Context, trip, step string) (int64, error) {
+	return c.Charge(ctx, "cancel "+trip+" "+step)
 }
 
 // Handle adds a route, whose pattern may have the wildcard {id}.

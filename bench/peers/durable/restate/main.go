@@ -7,6 +7,7 @@ import (
 	"log"
 	"log/slog"
 	"os"
+	"slices"
 
 	restate "github.com/restatedev/sdk-go"
 	"github.com/restatedev/sdk-go/server"
@@ -40,12 +41,32 @@ func (o orders) place(ctx restate.ObjectContext, p job.Place) (job.Paid, error) 
 	return paid, nil
 }
 
+// book is a saga: after a failure it undoes the steps that it has begun, in reverse.
+func (o orders) book(ctx restate.Context, trip string) (receipt int64, err error) {
+	steps := job.Steps()
+	for i, step := range steps {
+		book := func(ctx restate.RunContext) (int64, error) { return o.client.Book(ctx, trip, step, receipt) }
+		if receipt, err = restate.Run(ctx, book); err == nil {
+			continue
+		}
+		for _, step := range slices.Backward(steps[:i+1]) {
+			cancel := func(ctx restate.RunContext) (int64, error) { return o.client.Cancel(ctx, trip, step) }
+			if _, err := restate.Run(ctx, cancel); err != nil {
+				return 0, err
+			}
+		}
+		return 0, err
+	}
+	return receipt, nil
+}
+
 func main() {
 	quiet := slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})
-	place := orders{job.NewClient()}.place
+	shop := orders{job.NewClient()}
 	log.Fatal(server.NewRestate().WithLogger(quiet, true).
 		Bind(restate.NewObject("Counter").Handler("add", restate.NewObjectHandler(count))).
 		Bind(restate.NewObject("Stock").Handler("reserve", restate.NewObjectHandler(count))).
-		Bind(restate.NewObject("Order").Handler("place", restate.NewObjectHandler(place))).
+		Bind(restate.NewObject("Order").Handler("place", restate.NewObjectHandler(shop.place))).
+		Bind(restate.NewService("Trip").Handler("book", restate.NewServiceHandler(shop.book))).
 		Start(context.Background(), os.Getenv("LISTEN")))
 }

@@ -3,7 +3,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"log"
 	"net/http"
 	"os"
@@ -14,7 +13,6 @@ import (
 	"github.com/sheaf-go/sheaf/bench/peers/durable/job"
 	"github.com/sheaf-go/sheaf/connect/web"
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/view"
 )
 
 type (
@@ -22,6 +20,7 @@ type (
 		Counter *Counter
 		Order   *Order
 		Stock   *Stock
+		Trip    *Trip
 	}
 	// Counter adds up.
 	Counter struct{ N int64 }
@@ -70,31 +69,19 @@ func run(ctx context.Context) error {
 	pay := func(ctx context.Context, _ string, c charge) (int64, error) { return client.Charge(ctx, c.Order) }
 	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, entity.NewApp[kinds]("jobs",
 		entity.Answers[add](), entity.Applies[place](), entity.Applies[reserve](), entity.Applies[reserved](),
-		entity.Calls(pay, entity.CallLimits{})))
-	if err != nil {
-		return err
-	}
-	orders, err := view.Of(ctx, in, func(_ string, s entity.State[kinds]) bool { return s.Of.Order != nil })
-	if err != nil {
-		return err
-	}
-	desk, err := in.Producer(ctx, "orders")
+		entity.Calls(pay, entity.CallLimits{}), trips(client)))
 	if err != nil {
 		return err
 	}
 
 	mux := http.NewServeMux()
 	mux.Handle("POST /Counter/{id}/add", web.Ask[add](in, web.Config[entity.Event]{}))
-	job.Handle(mux, "/Order/{id}/place", func(ctx context.Context, id string, p place) (*Order, error) {
-		if _, err := sheaf.Ask[sheaf.Ignored](ctx, desk, entity.Telling(id, p)); err != nil {
-			return nil, err
+	job.Handle(mux, "/Order/{id}/place", func(ctx context.Context, id string, p place) (Order, error) {
+		if err := entity.Tell(ctx, in, id, p); err != nil {
+			return Order{}, err
 		}
-		for o := range entity.Watch[Order](ctx, orders, id) {
-			if o != nil && o.Receipt != 0 {
-				return o, nil
-			}
-		}
-		return nil, errors.New("the watch has ended")
+		return entity.Await(ctx, in, id, func(o *Order) bool { return o.Receipt != 0 })
 	})
+	job.Handle(mux, "/Trip/book", func(ctx context.Context, _, id string) (int64, error) { return bookTrip(ctx, in, id) })
 	return job.Serve(mux)
 }
