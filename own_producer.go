@@ -35,7 +35,9 @@ func (o *ownProducer[K, E, S]) Ask(ctx context.Context, e E, now bool) ([]byte, 
 }
 
 // AskAll implements [inside.Asker].
-func (o *ownProducer[K, E, S]) AskAll(ctx context.Context, once inside.Once, all []E, outcome func(int, []byte, error)) {
+func (o *ownProducer[K, E, S]) AskAll(
+	ctx context.Context, once inside.Once, all []E, outcome func(int, []byte, error),
+) {
 	p, err := o.open(ctx)
 	if err == nil {
 		asker[K, E]{p}.AskAll(ctx, once, all, outcome)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -84,21 +85,34 @@ func (r *reader[S, U]) await(ctx context.Context, holds func(*S) bool) (*S, erro
 	}
 }
 
-// sealPatience is how long a change may wait for its epoch before the store is read instead.
-const sealPatience = time.Second
+// A read from the store takes the whole vnode, and many waits at once would slow the epochs for which
+// they wait. So it is the last resort: for an entity that changes in every epoch, or whose owner does not
+// answer. Any other change is sealed by the epoch after the one in progress.
+const (
+	sealEpochs   = 4
+	sealPatience = 10 * time.Second
+)
 
-// sealed returns the sealed state. If the live one is newer, it first gives that the time for an epoch.
+// sealed returns the sealed state. If the live one is newer, it first gives that the time to be sealed.
 func (r *reader[S, U]) sealed(ctx context.Context) (State[U], error) {
-	changed := r.changeFromNow(ctx)
-	if s, unchanged := r.parts.Unchanged(ctx, r.key); unchanged {
-		return s, nil
-	}
 	soon, cancel := context.WithTimeout(ctx, sealPatience)
 	defer cancel()
-	_ = r.parts.Seal(soon) // GetSealed reports whatever lasts of these two errors
-	_, _ = r.parts.Await(soon, changed)
-	if s, unchanged := r.parts.Unchanged(ctx, r.key); unchanged {
-		return s, nil
+
+	// The owner may learn of an epoch a little later than this member, so it is also asked between epochs.
+	pauses := backoff.Backoff{First: 10 * time.Millisecond, Most: time.Second}
+	for epochs := 0; epochs < sealEpochs && soon.Err() == nil && r.in.Err() == nil; {
+		changed := r.changeFromNow(soon)
+		if s, unchanged := r.parts.Unchanged(soon, r.key); unchanged {
+			return s, nil
+		}
+		_ = r.parts.Seal(soon) // GetSealed reports an error that lasts
+		pause, end := context.WithTimeout(soon, pauses.Next())
+		_, err := r.parts.Await(pause, changed)
+		end()
+		if err == nil {
+			epochs++
+			pauses.Reset()
+		}
 	}
 	s, _, _, err := r.in.GetSealed(ctx, r.key)
 	return s, err

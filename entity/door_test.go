@@ -62,7 +62,8 @@ func TestInstanceTellsAsksGetsAndAwaits(t *testing.T) {
 		soon, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
 		_, err = entity.Await(soon, in, "ann", has(99))
-		want(t, "the error names the entity", errors.Is(err, context.DeadlineExceeded) && strings.Contains(err.Error(), "Account/ann"), true)
+		want(t, "the wait has timed out", errors.Is(err, context.DeadlineExceeded), true)
+		want(t, "the error names the entity", strings.Contains(fmt.Sprint(err), "Account/ann"), true)
 		_, err = entity.Get[service](ctx, in, "ann")
 		want(t, "a type that is no kind is refused", err != nil, true)
 		time.AfterFunc(time.Second, func() { _ = in.Close(context.Background()) })
@@ -86,6 +87,45 @@ func TestAwaitReturnsOnlyWhatIsSealed(t *testing.T) {
 		faults.Remove(outage)
 		_, err = entity.Await(t.Context(), b.in, "ann", has(1))
 		must(t, err)
+	})
+}
+
+func TestAwaitReadsTheStoreOnlyForAnEntityThatAlwaysChanges(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		faults := backendtest.NewFaults(b.objects, 1)
+		b.objects = faults
+		b.open(doorApp())
+		send := func() {
+			_, err := b.desk.Send(t.Context(), entity.Telling("ann", credit{1}))
+			must(t, err)
+		}
+		b.do(entity.Telling("ann", credit{1}))
+
+		// The second change has just missed a slow epoch. A read from the store would find the first.
+		slow := faults.Add(backendtest.Rule{Op: backendtest.Create, Delay: 1500 * time.Millisecond})
+		send()
+		pass(200 * time.Millisecond)
+		send()
+		looks := 0
+		_, err := entity.Await(t.Context(), b.in, "ann", func(a *Account) bool {
+			looks++
+			return a.Cents == 3
+		})
+		want(t, "the states that the condition got, and the error", fmt.Sprint(looks, err), "2 <nil>")
+		faults.Remove(slow)
+
+		faults.Add(backendtest.Rule{Op: backendtest.Create, Delay: 200 * time.Millisecond})
+		ended := make(chan error, 1)
+		go func() {
+			_, err := entity.Await(t.Context(), b.in, "ann", func(a *Account) bool { return a.Cents > 5 })
+			ended <- err
+		}()
+		for range 100 {
+			send()
+			pass(50 * time.Millisecond)
+		}
+		want(t, "the wait has ended during the changes", len(ended), 1)
+		must(t, <-ended)
 	})
 }
 

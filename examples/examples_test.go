@@ -37,7 +37,8 @@ func TestOutputIsRight(t *testing.T) {
 			"{transfer 2 1 900}: the account is closed, or its balance is too low\n",
 		"fraud": "payment 1: 900 cents today, alarm false\npayment 2: 1800 cents today, alarm false\npayment 3: 2700 cents today, alarm true\n" +
 			"payment 4: 3700 cents today, alarm false\n",
-		"orders":       "order 1: paid\norder 2: declined\norder 3: paid\norder 4: sold out\npens left: 0\nthe biggest: order 3, of 300 cents\n",
+		"orders": "order 1: paid\norder 2: declined\norder 3: paid\norder 4: sold out\n" +
+			"pens left: 0\nthe biggest: order 3, of 300 cents\n",
 		"join":         "order 1: the payment is missing\norder 2: cup for 900 cents\norder 4: the order is missing\n",
 		"kafka":        "sale 1: item \"tea\", 0 cents\nsale 2: item \"cup\", 900 cents\nsale 4: item \"\", 100 cents\n",
 		"nats":         "sale 1: item \"tea\", 0 cents\nsale 2: item \"cup\", 900 cents\nsale 4: item \"\", 100 cents\n",

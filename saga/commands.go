@@ -35,7 +35,7 @@ func (c Start[S]) Apply(t *entity.Turn, data *S) error {
 	}
 
 	*data = c.Input
-	*r.State = State{ID: t.ID(), Status: Running, Began: t.Now(), Private: private{Token: r.door.NewID(), Input: hash}}
+	*r.State = State{ID: t.ID(), Status: Running, Private: private{Token: r.door.NewID(), Input: hash}}
 	for _, s := range r.steps {
 		r.Steps = append(r.Steps, StepState{Name: s.name, Sort: s.sort, Status: Pending, Permanent: s.permanent})
 	}

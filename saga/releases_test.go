@@ -74,7 +74,8 @@ func TestMigrationConvertsTheSagaAndItsPendingCall(t *testing.T) {
 
 		// A dead letter of the old version is converted too.
 		var letter entity.Event
-		must(t, json.Unmarshal([]byte(`{"Entity":"Job/2","Command":"Start","Version":0,"Fields":{"Input":{"Cents":3}}}`), &letter))
+		const line = `{"Entity":"Job/2","Command":"Start","Version":0,"Fields":{"Input":{"Cents":3}}}`
+		must(t, json.Unmarshal([]byte(line), &letter))
 		_, err := sheaf.Ask[sheaf.Ignored](t.Context(), l.in, letter)
 		must(t, err)
 		j, err := saga.Result[Job](t.Context(), l.in, "2")

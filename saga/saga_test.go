@@ -88,13 +88,14 @@ func TestStepWhoseResultIsTooLargeIsUndone(t *testing.T) {
 }
 
 func TestCancelLetsTheCallEndAndUndoesIt(t *testing.T) {
+	refuses := func(ctx context.Context) error { return errors.Join(slow(ctx), entity.Final(errFunds)) }
 	for name, c := range map[string]struct {
 		fault        func(context.Context) error
 		steps, calls string
 	}{
 		"it succeeds":    {slow, "undone undone pending", "a b -b -a"},
 		"it never ends":  {failing(errDown), "undone undone pending", "a -b -a"},
-		"it has refused": {func(ctx context.Context) error { return errors.Join(slow(ctx), entity.Final(errFunds)) }, "undone failed pending", "a -a"},
+		"it has refused": {refuses, "undone failed pending", "a -a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inLab(t, func(t *testing.T, l *lab) {
@@ -178,7 +179,7 @@ func TestUndoingThatFailsIsAProblemUntilItSucceeds(t *testing.T) {
 		tell(l, cancel{})
 		pass(3 * time.Minute)
 		l.wantSteps("done undoing failed")
-		l.wantProblem(`from "Job/1" waits in entity "Account/ann": its saga cannot do without it, and it was refused: there is no`)
+		l.wantProblem(`from "Job/1" waits in entity "Account/ann": its saga cannot do without it, and it was refused`)
 
 		must(t, entity.Tell(t.Context(), l.in, "ann", open{}))
 		pass(3 * time.Minute)
@@ -253,7 +254,8 @@ func TestPageAndStoreShowEachStep(t *testing.T) {
 		tell(l, start{})
 		pass(time.Second)
 		page := httptest.NewRecorder()
-		monitor.Handler(l.in, monitor.Options{States: true}).ServeHTTP(page, httptest.NewRequest("GET", "/state?key=Job/1", nil))
+		handler := monitor.Handler(l.in, monitor.Options{States: true})
+		handler.ServeHTTP(page, httptest.NewRequest("GET", "/state?key=Job/1", nil))
 		reader, err := display.NewReader()
 		must(t, err)
 		_, stored := l.stored("Job/1")

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/base/reason"
@@ -16,7 +15,6 @@ import (
 type State struct {
 	ID      string
 	Status  Status      // Running, Done, Undoing or Undone; empty before the start
-	Began   time.Time   `json:",omitzero"`
 	Steps   []StepState // those with which it began
 	Failure string      `json:",omitempty"` // why it is undone
 

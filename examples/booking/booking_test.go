@@ -131,7 +131,9 @@ func TestSecondReleaseAddsAStepWhileBookingsAreUnderWay(t *testing.T) {
 		in = openIn(t, store, secondRelease(companies.serve))
 		check(t, entity.Tell(ctx, in, "new", start))
 		check(t, entity.Tell(ctx, in, "cancelled", saga.Cancel[Trip]{}))
-		wants := map[string][]string{"early": whole, "late": whole, "new": {"airline", "cars", "hotel", "bank"}, "cancelled": nil}
+		wants := map[string][]string{
+			"early": whole, "late": whole, "cancelled": nil, "new": {"airline", "cars", "hotel", "bank"},
+		}
 		for id, want := range wants {
 			if want != nil {
 				check(t, entity.Tell(ctx, in, id, approve))
