@@ -80,7 +80,7 @@ func TestAwaitReturnsOnlyWhatIsSealed(t *testing.T) {
 		outage := faults.Add(backendtest.Rule{Op: backendtest.Create, Err: backend.ErrUnknown})
 		_, err := b.desk.Send(t.Context(), entity.Telling("ann", credit{1}))
 		must(t, err)
-		soon, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		soon, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
 		_, err = entity.Await(soon, b.in, "ann", has(1))
 		want(t, "the wait outlasts the outage", errors.Is(err, context.DeadlineExceeded), true)
@@ -107,11 +107,11 @@ func TestAwaitReadsTheStoreOnlyForAnEntityThatAlwaysChanges(t *testing.T) {
 		pass(200 * time.Millisecond)
 		send()
 		looks := 0
-		_, err := entity.Await(t.Context(), b.in, "ann", func(a *Account) bool {
+		ann, err := entity.Await(t.Context(), b.in, "ann", func(a *Account) bool {
 			looks++
 			return a.Cents == 3
 		})
-		want(t, "the states that the condition got, and the error", fmt.Sprint(looks, err), "2 <nil>")
+		want(t, "the looks, the cents and the error", fmt.Sprint(looks, ann.Cents, err), "2 3 <nil>")
 		faults.Remove(slow)
 
 		faults.Add(backendtest.Rule{Op: backendtest.Create, Delay: 200 * time.Millisecond})

@@ -239,7 +239,9 @@ func (l *lab) order(key, failure string) {
 	s, state := l.stored(key)
 	items, err := pending.ItemsOf(key, state)
 	must(l.t, err)
-	want(l.t, "the number of pending items", len(items), 1)
+	if len(items) != 1 {
+		l.t.Fatalf("%s has %d pending items, want 1", key, len(items))
+	}
 	_, err = s.Ledger.Amend(l.t.Context(), lifecycle.NewWriter("test"), s.Newest, func(n, _ *backend.Record) error {
 		_, err := agenda.Order(n, &items[0], failure)
 		return err
