@@ -26,14 +26,6 @@ type changes[S any] struct {
 	Data   S // only those fields are set
 }
 
-// errOwn marks the errors of a step's function. If such an error is final, the step has had no effect;
-// of a failure by an operator that is not known.
-var errOwn = errors.New("the function of a saga's step has failed")
-
-type ownError struct{ error }
-
-func (e ownError) Unwrap() []error { return []error{e.error, errOwn} }
-
 // doer returns the function for the calls of a step.
 func (p *plan[S]) doer(s Step[S]) func(context.Context, string, doRequest[S]) (changes[S], error) {
 	return func(ctx context.Context, callID string, q doRequest[S]) (c changes[S], _ error) {
@@ -46,12 +38,16 @@ func (p *plan[S]) doer(s Step[S]) func(context.Context, string, doRequest[S]) (c
 		case err != nil && q.Insists:
 			return c, inside.Insisted{Err: err}
 		case err != nil:
-			return c, ownError{err}
+			return c, err
 		}
 
-		// Results that cannot be stored fail the try, so the step is undone if it gives up.
-		if _, err := p.encode(q.Data); err != nil {
+		// Results that cannot be stored fail the step. One that cannot be undone waits for a fix.
+		_, err = p.encode(q.Data)
+		switch {
+		case err != nil && s.permanent:
 			return c, err
+		case err != nil:
+			return c, entity.Final(err)
 		}
 		c.Fields = p.fields.differing(&before, &q.Data)
 		p.fields.set(&c.Data, &q.Data, c.Fields)
@@ -69,9 +65,9 @@ func (q doRequest[S]) Done(t *entity.Turn, data *S, result changes[S], err error
 		r.succeed(x)
 	case x.Permanent && gaveUp: // a later release has given it that limit
 		r.begin(x)
-	case x.Permanent || errors.Is(err, errOwn) && !gaveUp:
+	case x.Permanent:
 		r.fail(x, err)
-	default:
+	default: // also a final error may follow a try whose response was lost
 		r.doubt(x, err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/google/uuid"
 	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf"
@@ -17,6 +18,9 @@ import (
 // and one with another input is refused with [sheaf.ErrIDReused], unless a migration has converted the saga.
 type Start[S any] struct {
 	Input S // its State is ignored
+	// Key fixes the ids of the calls, together with the saga's kind and id. Without it they are fixed by
+	// this turn, so a Start that is given again after a restore makes its calls under new ids.
+	Key string `json:",omitempty"`
 }
 
 // Apply implements [entity.Command].
@@ -36,6 +40,9 @@ func (c Start[S]) Apply(t *entity.Turn, data *S) error {
 
 	*data = c.Input
 	*r.State = State{ID: t.ID(), Status: Running, Private: private{Token: r.door.NewID(), Input: hash}}
+	if c.Key != "" {
+		r.Private.Token = uuid.NewSHA1(uuid.NameSpaceOID, fmt.Appendf(nil, "%q%q", entity.Key[S](r.ID), c.Key)).String()
+	}
 	for _, s := range r.steps {
 		r.Steps = append(r.Steps, StepState{Name: s.name, Sort: s.sort, Status: Pending, Permanent: s.permanent})
 	}
@@ -48,7 +55,7 @@ func (c Start[S]) Apply(t *entity.Turn, data *S) error {
 // saga is being undone. A saga that began without the step ignores it.
 type Signal[S any] struct {
 	Step string
-	Set  S // those of its fields that are not zero are copied into the saga at once
+	Set  S // those of its fields that are not zero are copied into the saga at once; its Wait must name them
 }
 
 // Apply implements [entity.Command].
@@ -68,12 +75,31 @@ func (c Signal[S]) Apply(t *entity.Turn, data *S) error {
 		return fmt.Errorf("%w: %s", ErrTooLate, r.Failure)
 	}
 
-	r.fields.set(data, &c.Set, r.fields.differing(new(S), &c.Set))
+	fields := r.fields.differing(new(S), &c.Set)
+	for _, field := range fields {
+		if !slices.Contains(r.mustStep(x).sets, field) {
+			return fmt.Errorf("the signal for step %q may not set the field %s: saga.Wait names those that it may", x.Name, field)
+		}
+	}
+	r.fields.set(data, &c.Set, fields)
 	if _, err := r.encode(*data); err != nil {
 		return err
 	}
 	x.Signalled = true
 	if x.Status == Running {
+		r.turn.Cancel(r.Private.Timer)
+		entity.Send(t, r.ID, signalled[S]{x.Name})
+	}
+	return nil
+}
+
+// signalled ends a wait, in a turn of its own. If the next step panics, that turn waits for a fix, where
+// the turn of the signal would be rejected.
+type signalled[S any] struct{ Step string }
+
+func (c signalled[S]) Apply(t *entity.Turn, data *S) error {
+	r := runOf(t, data)
+	if x := r.step(c.Step); x != nil && x.Status == Running { // else it was cancelled meanwhile
 		r.succeed(x)
 	}
 	return nil

@@ -28,7 +28,7 @@ func New[S any](keep time.Duration, steps ...Step[S]) entity.Part {
 	p := &plan[S]{kind: reflect.TypeFor[S](), codec: codec.NewSparse[S](), keep: keep, steps: slices.Clone(steps)}
 	b := &inside.Bundle[entity.Part]{
 		Kind:   p.kind,
-		Errors: []error{entity.ErrNotFound, sheaf.ErrIDReused, sheaf.ErrTooLarge, ErrTooLate, errOwn},
+		Errors: []error{entity.ErrNotFound, sheaf.ErrIDReused, sheaf.ErrTooLarge, ErrTooLate},
 		Rules:  p,
 		Adopt:  func(state any, begun, converted bool) error { return p.adopt(state.(*S), begun, converted) },
 	}
@@ -59,7 +59,7 @@ func (p *plan[S]) validate() error {
 		faults = append(faults, fmt.Errorf("the saga %s needs a step, and a positive time to be kept", p.kind.Name()))
 	}
 	for i, s := range p.steps {
-		if err := faultOf(s, p.steps[:i]); err != nil {
+		if err := p.faultOf(s, p.steps[:i]); err != nil {
 			faults = append(faults, fmt.Errorf("step %q of the saga %s: %w", s.name, p.kind.Name(), err))
 		}
 	}
@@ -67,9 +67,10 @@ func (p *plan[S]) validate() error {
 }
 
 // faultOf returns what is wrong with a step that follows some others.
-func faultOf[S any](s Step[S], earlier []Step[S]) error {
+func (p *plan[S]) faultOf(s Step[S], earlier []Step[S]) error {
 	odd := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '-' }
 	permanent := slices.IndexFunc(earlier, func(x Step[S]) bool { return x.permanent })
+	unknown := slices.IndexFunc(s.sets, func(field string) bool { return !slices.Contains(p.fields.names, field) })
 	switch {
 	case s.sort == "":
 		return errors.New("it is zero: use saga.Call, saga.Tell or saga.Wait")
@@ -77,6 +78,8 @@ func faultOf[S any](s Step[S], earlier []Step[S]) error {
 		return errors.New("its name needs 1 to 100 letters, digits and the signs _ and -")
 	case slices.ContainsFunc(earlier, func(x Step[S]) bool { return x.name == s.name }):
 		return errors.New("an earlier step has that name")
+	case unknown >= 0:
+		return fmt.Errorf("its signal is to set %q, but the fields are %q", s.sets[unknown], p.fields.names)
 	case s.permanent && s.limits.GiveUpAfter != 0:
 		return errors.New("it has no undoing, so it must not give up: leave GiveUpAfter out")
 	case permanent >= 0 && !s.permanent:
@@ -94,6 +97,7 @@ func (p *plan[S]) list(b *inside.Bundle[entity.Part]) {
 	add("Start", entity.Applies[Start[S]]())
 	add("Signal", entity.Applies[Signal[S]]())
 	add("Cancel", entity.Applies[Cancel[S]]())
+	add("signalled", entity.Applies[signalled[S]]())
 	add("timeUp", entity.Applies[timeUp[S]]())
 	add("removal", entity.Applies[removal[S]]())
 	add(inside.OutcomeName, entity.Applies[outcome[S]]())

@@ -17,7 +17,7 @@ import (
 	"github.com/sheaf-go/sheaf/saga"
 )
 
-func wait(name string) saga.Step[Job] { return saga.Wait[Job](name, 2*time.Minute) }
+func wait(name string) saga.Step[Job] { return saga.Wait[Job](name, 2*time.Minute, "Cents") }
 
 // hold takes the job's money from the account that its note names.
 func hold() saga.Step[Job] {
@@ -39,6 +39,7 @@ func TestStepsUseEarlierResultsAndOverwriteNoOtherChange(t *testing.T) {
 		l.open(l.call("a"), wait("go"), l.call("b"))
 		tell(l, start{Input: Job{Cents: 1}})
 		tell(l, annotate{"during the call"})
+		wantText(t, try(l, signal{Step: "go", Set: Job{Note: "forged"}}), "may not set the field Note")
 		tell(l, signal{Step: "go", Set: Job{Cents: 2}})
 		tell(l, signal{Step: "go", Set: Job{Cents: 3}})
 		j := l.wantEnd(nil, "done done done")
@@ -49,14 +50,15 @@ func TestStepsUseEarlierResultsAndOverwriteNoOtherChange(t *testing.T) {
 	})
 }
 
-func TestRefusalUndoesTheEarlierStepsInReverse(t *testing.T) {
+// The step that is refused is undone too, since the response to an earlier try may have been lost.
+func TestRefusalUndoesTheStepsInReverse(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.set("c", failing(entity.Final(errFunds)))
 		l.open(l.call("a"), l.call("b"), l.call("c"), l.call("d"))
 		tell(l, start{})
-		j := l.wantEnd(errFunds, "undone undone failed pending")
+		j := l.wantEnd(errFunds, "undone undone undone pending")
 		want(t, "the results", fmt.Sprint(j.Results), "[a0 b0]")
-		l.wantCalls("a b -b -a")
+		l.wantCalls("a b -c -b -a")
 		want(t, "a call and its undoing have one id", l.ids["a"] == l.ids["-a"], false)
 	})
 }
@@ -79,7 +81,7 @@ func TestStepWhoseResultIsTooLargeIsUndone(t *testing.T) {
 			return nil
 		}
 		undo := func(ctx context.Context, id, _ string, _ Job) error { return l.serve(ctx, "-a", id) }
-		l.open(saga.Call("a", do, undo, entity.CallLimits{GiveUpAfter: time.Second}))
+		l.open(saga.Call("a", do, undo, entity.CallLimits{}))
 		wantIs(t, try(l, start{Input: Job{Note: huge}}), sheaf.ErrTooLarge)
 		tell(l, start{})
 		l.wantEnd(sheaf.ErrTooLarge, "undone")
@@ -95,7 +97,7 @@ func TestCancelLetsTheCallEndAndUndoesIt(t *testing.T) {
 	}{
 		"it succeeds":    {slow, "undone undone pending", "a b -b -a"},
 		"it never ends":  {failing(errDown), "undone undone pending", "a -b -a"},
-		"it has refused": {refuses, "undone failed pending", "a -a"},
+		"it has refused": {refuses, "undone undone pending", "a -b -a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inLab(t, func(t *testing.T, l *lab) {
@@ -167,6 +169,35 @@ func TestRepeatedStartDoesNothingUntilTheSagaIsRemoved(t *testing.T) {
 	})
 }
 
+// As after a restore, the second start finds no trace of the first.
+func TestKeyOfAStartFixesTheIDsOfItsCalls(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.open(l.call("a"))
+		var ids []string
+		for _, key := range []string{"k", "k", "other"} {
+			tell(l, start{Key: key})
+			l.wantEnd(nil, "done")
+			ids = append(ids, l.ids["a"])
+			pass(11 * time.Minute)
+		}
+		want(t, "the same key and another give the same id", fmt.Sprint(ids[0] == ids[1], ids[0] == ids[2]), "true false")
+	})
+}
+
+func TestSignalCountsAlthoughTheNextStepPanics(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		broken := saga.Tell("hold", func(Job) entity.Event { panic("a bug") }, func(Job) entity.Event { panic("a bug") })
+		l.open(wait("go"), broken)
+		must(t, entity.Tell(t.Context(), l.in, "ann", open{10}))
+		tell(l, start{Input: Job{Cents: 3, Note: "ann"}})
+		tell(l, signal{Step: "go"})
+		pass(3 * time.Minute) // beyond the limit of the wait
+		l.open(wait("go"), hold())
+		l.wantEnd(nil, "done done")
+		l.wantCents("ann", 7)
+	})
+}
+
 func TestUndoingThatFailsIsAProblemUntilItSucceeds(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.set("-a", failing(entity.Final(errDown)))
@@ -209,6 +240,7 @@ func TestOperatorEndsAStepOrAnUndoingAndTheSagaContinues(t *testing.T) {
 					pass(10 * time.Second)
 				}
 				l.wantEnd(saga.ErrUndone, "undone abandoned abandoned")
+				l.wantEnd(saga.ErrAbandoned, "undone abandoned abandoned")
 				l.wantCalls("a -a")
 			})
 		})
@@ -284,6 +316,7 @@ func TestOpenNamesWhatIsWrongWithASaga(t *testing.T) {
 			"Job.Start is listed twice":           jobs(l.call("Start")),
 			"its function is nil":                 jobs(saga.Tell[Job]("a", nil, nil)),
 			"not a positive time":                 jobs(saga.Wait[Job]("a", 0)),
+			`its signal is to set "Cent"`:         jobs(saga.Wait[Job]("a", time.Hour, "Cent")),
 			"must not give up":                    jobs(givesUp),
 			`the earlier step "a" has no undoing`: jobs(l.permanent("a"), wait("b")),
 			"one exported field of type saga":     newWallet(saga.New(time.Hour, saga.Wait[Account]("a", time.Hour))),

@@ -60,6 +60,9 @@ func (s *State) Ended() bool { return s.Status == Done || s.Status == Undone }
 var (
 	// ErrUndone is in the error of [Result] for a saga that was undone, beside the reason.
 	ErrUndone = errors.New("the saga was undone")
+	// ErrAbandoned is in the error of [Result] if an operator has ended an undoing, or a step that had to
+	// succeed. The saga then stands in part, unless the operator has done that work by hand.
+	ErrAbandoned = errors.New("an operator has abandoned a step of the saga")
 	// ErrCancelled is the reason after a [Cancel].
 	ErrCancelled = errors.New("the saga was cancelled")
 	// ErrTimeout is the reason if the time of a [Wait] has passed.
@@ -87,10 +90,21 @@ func Result[S, U any](ctx context.Context, in *entity.Instance[U], id string) (d
 		return data, err
 	case s.Status == "":
 		return data, fmt.Errorf("wait for %.200q: %w", entity.Key[S](id), entity.ErrNotFound)
-	case s.Status == Undone:
-		return data, fmt.Errorf("%w: %w", ErrUndone, &reason.Error{Text: s.Failure, Kinds: s.Private.Kinds})
+	default:
+		return data, s.outcome()
 	}
-	return data, nil
+}
+
+// outcome returns the error of a saga that has ended; nil if all its steps are done.
+func (s *State) outcome() error {
+	var undone, abandoned error
+	if s.Status == Undone {
+		undone = fmt.Errorf("%w: %w", ErrUndone, &reason.Error{Text: s.Failure, Kinds: s.Private.Kinds})
+	}
+	if x := s.find(func(x StepState) bool { return x.Status == Abandoned }); x != nil {
+		abandoned = fmt.Errorf("%w: %s", ErrAbandoned, x.Name)
+	}
+	return errors.Join(undone, abandoned)
 }
 
 // step returns the step with a name; nil if the saga began without it.

@@ -3,6 +3,7 @@ package saga
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf/entity"
@@ -26,7 +27,9 @@ type Step[S any] struct {
 
 	tell, undoTell func(data S) entity.Event
 
-	patience time.Duration // of a wait
+	// Of a wait.
+	patience time.Duration
+	sets     []string // the fields that its signal may set
 }
 
 // The sorts of steps. They are stored.
@@ -40,13 +43,14 @@ var errNilFunction = errors.New("its function is nil")
 
 // Call returns a step that calls the outside, with the tries and the limits of [entity.Calls]. The
 // function do gets a copy of the saga, and puts its results there. If it succeeds, the fields that it has
-// changed are stored. To refuse the step without an effect, it returns an error of [entity.Final].
+// changed are stored. To fail the step at once, it returns an error of [entity.Final].
 //
-// The function undo gets an id of its own, and the one that do had. It also runs if do was given up or
-// cancelled, and then has no result of it. So it must succeed if do never arrived, and the other side
-// must refuse a try of do that arrives even later. An undoing never gives up, and no error of it is final.
+// The function undo gets an id of its own, and the one that do had. It also runs if do has failed or was
+// cancelled, since any try may have had an effect, and then has no result of it. So it must succeed if do
+// never arrived, and the other side must refuse a try of do that arrives even later. An undoing never
+// gives up, and no error of it is final.
 //
-// The ids are fixed when the saga starts, so they stay the same through a restore.
+// The ids are fixed when the saga starts; see [Start].
 func Call[S any](
 	name string,
 	do func(ctx context.Context, callID string, data *S) error,
@@ -74,8 +78,11 @@ func Tell[S any](name string, do, undo func(data S) entity.Event) Step[S] {
 
 // Wait returns a step that waits for its [Signal], which may have come already. If the limit passes
 // first, counted from the beginning of the step, the saga is undone with [ErrTimeout].
-func Wait[S any](name string, limit time.Duration) Step[S] {
-	s := Step[S]{name: name, sort: waitSort, patience: limit}
+//
+// The signal may set only the fields of S that sets names. It comes from outside, and must not change
+// what an undoing goes by, such as the amount to refund.
+func Wait[S any](name string, limit time.Duration, sets ...string) Step[S] {
+	s := Step[S]{name: name, sort: waitSort, patience: limit, sets: slices.Clone(sets)}
 	if limit <= 0 {
 		s.fault = errors.New("its limit is not a positive time")
 	}

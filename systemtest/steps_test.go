@@ -100,7 +100,9 @@ func TestHistoryKeepsTheStateFromBeforeARelease(t *testing.T) {
 		last := s.opened().Newest
 		quiet(2 * time.Minute)
 		s.crash(s.open(small(), tallies())) // a start that seals nothing
-		exact := small() // by default the floor would not pass the records of the last seconds
+
+		// By default the floor would not pass the records of the last seconds.
+		exact := small()
 		exact.Retain, exact.History = 64, time.Minute
 		in = s.open(exact, tallies())
 		quiet(2 * time.Minute)

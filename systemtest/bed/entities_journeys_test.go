@@ -81,7 +81,7 @@ func journeyParts(a *agency, x releases, version int) []entity.Part {
 	steps := []saga.Step[Journey]{
 		saga.Call("seat", a.seater(own), a.cancel, entity.CallLimits{Timeout: 500 * time.Millisecond, Parallel: 3}),
 		saga.Tell("hold", Journey.hold, Journey.release),
-		saga.Wait[Journey]("approval", long),
+		saga.Wait[Journey]("approval", long, "Approver"),
 		saga.Call("pay", a.pay, a.cancel, entity.CallLimits{Timeout: 500 * time.Millisecond, GiveUpAfter: 4 * time.Second}),
 	}
 	if version > 0 {
