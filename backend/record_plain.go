@@ -1,3 +1,4 @@
+//nolint:unused // package wire reaches all this through hidden.Of
 package backend
 
 import (

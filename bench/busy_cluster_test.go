@@ -92,9 +92,19 @@ func (m busyMember) open(ctx context.Context, state backend.Config) (*busyInstan
 	if err != nil {
 		return nil, err
 	}
-	_, err = in.Attach(ctx, state.InstanceID, workload.NewStream("uniform", 20_000).Source(ctx, 1<<50, 0))
+	stream := workload.NewStream("uniform", 20_000).Source(ctx, 1<<50, 0)
+	_, err = in.Attach(ctx, state.InstanceID, ownLog{stream, state.InstanceID})
 	return in, err
 }
+
+// ownLog gives each member's stream a name of its own.
+type ownLog struct {
+	sheaf.Source[workload.Event]
+	name string
+}
+
+// Log implements [sheaf.Source].
+func (l ownLog) Log() string { return l.name }
 
 func (m busyMember) update(t *sheaf.Turn, sum *int64, e workload.Event) error {
 	if e.Value < 0 {

@@ -17,8 +17,8 @@ import (
 // What package saga needs of this one; see [inside.Bundle].
 type (
 	bundle     = inside.Bundle[Part]
-	bundleDoor = hidden.Value[*bundle]
-	turnDoor   = hidden.Value[inside.Turn[Event]]
+	bundleDoor = hidden.Value[*bundle]            //nolint:unused // Part embeds it
+	turnDoor   = hidden.Value[inside.Turn[Event]] //nolint:unused // Turn embeds it
 )
 
 // addBundle lists the parts of a bundle.

@@ -23,7 +23,8 @@ type Part struct {
 	outside *outside      // nil unless it is a call
 	step    *upgrade.Step // nil unless it is a migration
 
-	bundleDoor // if it holds a bundle, the fields above are zero
+	// If it holds a bundle, the fields above are zero.
+	bundleDoor //nolint:unused // hidden.Of reaches it
 }
 
 // decodeFunc decodes a command for one of its methods.

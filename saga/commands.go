@@ -78,7 +78,8 @@ func (c Signal[S]) Apply(t *entity.Turn, data *S) error {
 	fields := r.fields.differing(new(S), &c.Set)
 	for _, field := range fields {
 		if !slices.Contains(r.mustStep(x).sets, field) {
-			return fmt.Errorf("the signal for step %q may not set the field %s: saga.Wait names those that it may", x.Name, field)
+			return fmt.Errorf("the signal for step %q may not set the field %s: saga.Wait names those that it may",
+				x.Name, field)
 		}
 	}
 	r.fields.set(data, &c.Set, fields)

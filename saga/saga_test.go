@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -287,7 +288,7 @@ func TestPageAndStoreShowEachStep(t *testing.T) {
 		pass(time.Second)
 		page := httptest.NewRecorder()
 		handler := monitor.Handler(l.in, monitor.Options{States: true})
-		handler.ServeHTTP(page, httptest.NewRequest("GET", "/state?key=Job/1", nil))
+		handler.ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/state?key=Job/1", nil))
 		reader, err := display.NewReader()
 		must(t, err)
 		_, stored := l.stored("Job/1")

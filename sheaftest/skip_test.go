@@ -89,14 +89,16 @@ func TestYearOfMonthlyFees(t *testing.T) {
 			}
 		}
 		after := c.Member(0).Status()
-		equal(t, "the term and the abandoned epochs", []uint64{after.Term, after.Counts.Abandoned}, []uint64{before.Term, before.Counts.Abandoned})
+		equal(t, "the term and the abandoned epochs", []uint64{after.Term, after.Counts.Abandoned},
+			[]uint64{before.Term, before.Counts.Abandoned})
 	})
 }
 
 func TestSkipEndsAfterWhatIsDueAndBeforeTheRest(t *testing.T) {
 	inSizes(t, func(t *testing.T, members int) {
 		c := sheaftest.NewCluster(t, bank(fakeMail), members)
-		c.Send(entity.Telling("a", later{To: "due", After: day}), entity.Telling("a", later{To: "not", After: day + time.Second}))
+		c.Send(entity.Telling("a", later{To: "due", After: day}),
+			entity.Telling("a", later{To: "not", After: day + time.Second}))
 		c.Skip(day)
 		for id, want := range map[string]bool{"due": true, "not": false} {
 			_, found, err := c.Member(0).Get(t.Context(), entity.Key[Account](id))

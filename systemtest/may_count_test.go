@@ -26,7 +26,8 @@ func briefly(t *testing.T, cause error) context.Context {
 	return ctx
 }
 
-// TestOnlyRequestsThatNeverCountLackErrMayCount calls while the store is away, and looks at what counts once it is back.
+// TestOnlyRequestsThatNeverCountLackErrMayCount calls while the store is away, and looks at what counts
+// once it is back.
 func TestOnlyRequestsThatNeverCountLackErrMayCount(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
@@ -41,7 +42,8 @@ func TestOnlyRequestsThatNeverCountLackErrMayCount(t *testing.T) {
 
 		outage := s.faults.Add(backendtest.Rule{Err: backendtest.ErrThrottled})
 		wantMayCount(t, "an ask", errorOf(sheaf.Ask[receipt](briefly(t, nil), p, event{Key: "ask", Add: 1})), true)
-		wantMayCount(t, "a first try", errorOf(sheaf.AskOnce[receipt](briefly(t, nil), p, once, event{Key: "once", Add: 1})), true)
+		wantMayCount(t, "a first try", errorOf(sheaf.AskOnce[receipt](briefly(t, nil), p, once, event{Key: "once", Add: 1})),
+			true)
 		wantMayCount(t, "a second try", errorOf(sheaf.AskOnce[receipt](ended, p, once, event{Key: "once", Add: 1})), true)
 		wantMayCount(t, "an ask that is not taken", errorOf(sheaf.Ask[receipt](ended, p, event{Key: "never", Add: 1})), false)
 		wantMayCount(t, "a send", errorOf(p.Send(ended, event{Key: "never", Add: 1})), false)
@@ -51,13 +53,17 @@ func TestOnlyRequestsThatNeverCountLackErrMayCount(t *testing.T) {
 		}
 		wantMayCount(t, "a position again", r.Send(ended, 1, event{Key: "position", Add: 1}), true)
 		wantMayCount(t, "positions again", r.SendBatch(ended, 1, []event{{Key: "position", Add: 1}}), true)
-		for i, call := range []func(context.Context) error{p.Flush, r.Flush, in.Flush, in.Settle, p.Close, r.Finish, r.Close} {
+		for i, call := range []func(context.Context) error{
+			p.Flush, r.Flush, in.Flush, in.Settle, p.Close, r.Finish,
+			r.Close,
+		} {
 			err := call(briefly(t, nil))
 			wantMayCount(t, fmt.Sprint("wait ", i), err, true)
 			wantError(t, fmt.Sprint("wait ", i), err, context.DeadlineExceeded)
 		}
 		wantMayCount(t, "closed", errorOf(sheaf.Ask[receipt](t.Context(), p, event{Key: "never", Add: 1})), false)
-		wantMayCount(t, "closed, with an id", errorOf(sheaf.AskOnce[receipt](t.Context(), p, once, event{Key: "once", Add: 1})), true)
+		wantMayCount(t, "closed, with an id",
+			errorOf(sheaf.AskOnce[receipt](t.Context(), p, once, event{Key: "once", Add: 1})), true)
 
 		s.faults.Remove(outage)
 		flush(t, in)
@@ -78,7 +84,8 @@ func TestAnswersOfAnotherMemberSayWhetherTheRequestMayCount(t *testing.T) {
 			for range 2 {
 				wantMayCount(t, "a refusal with an id", errorOf(sheaf.AskOnce[int](ctx, p, sheaf.Once{ID: "x"}, bad)), false)
 			}
-			wantMayCount(t, "a reused id", errorOf(sheaf.AskOnce[int](ctx, p, sheaf.Once{ID: "x", Content: []byte{1}}, good)), false)
+			wantMayCount(t, "a reused id", errorOf(sheaf.AskOnce[int](ctx, p, sheaf.Once{ID: "x", Content: []byte{1}}, good)),
+				false)
 			wantMayCount(t, "no answer", errorOf(sheaf.Ask[int](ctx, p, good)), true)
 			err := errorOf(sheaf.AskNow[int](ctx, p, bad))
 			wantMayCount(t, "a refusal that is not sealed", err, true)
@@ -110,7 +117,8 @@ func TestAnswersOfAnotherMemberSayWhetherTheRequestMayCount(t *testing.T) {
 	})
 }
 
-// TestAnswerToAnotherRequestIsNotTakenForThisOne: an errgroup makes the error of one call the cause with which the others end.
+// TestAnswerToAnotherRequestIsNotTakenForThisOne: an errgroup makes the error of one call the cause
+// with which the others end.
 func TestAnswerToAnotherRequestIsNotTakenForThisOne(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {

@@ -74,7 +74,7 @@ func TestSourceThatWaitsAtItsCutGoesOnAlthoughAnotherOneMayNot(t *testing.T) {
 		})
 
 		hangs := time.Now().Add(2 * time.Second)
-		at := func(millis time.Duration) time.Time { return hangs.Add(millis * time.Millisecond) }
+		at := func(millis int) time.Time { return hangs.Add(time.Duration(millis) * time.Millisecond) }
 		early := []timedKey{{"early", at(-70)}, {"early", at(-30)}, {"hangs", hangs}}
 		for _, l := range []timedLog{
 			{name: "a"},

@@ -86,7 +86,8 @@ func TestFullBridgeDoesNotDenyAnEarlierTry(t *testing.T) {
 		wantMayCount(t, "the second try", err, true)
 		wantType[*bridge.BoundError](t, "the second try", err, "asks = 1")
 		wantType[*bridge.UndeliveredError](t, "the second try", err, "may count")
-		wantMayCount(t, "a try of an actor", r.refused(bridge.AskOnce[int, word]{Once: sheaf.Once{ID: "x"}, Event: word{"a", 1}}), true)
+		wantMayCount(t, "a try of an actor",
+			r.refused(bridge.AskOnce[int, word]{Once: sheaf.Once{ID: "x"}, Event: word{"a", 1}}), true)
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
 		wantMayCount(t, "a try that is not sent", ask(ended, "x", word{"a", 1}), true)

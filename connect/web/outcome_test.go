@@ -34,7 +34,8 @@ func TestTryThatIsNotTakenDoesNotDenyAnEarlierOne(t *testing.T) {
 			}
 		}
 		later := web.Config[int]{Decode: func(*http.Request, []byte) (int, error) { return 0, sheaf.ErrTryAgain }}
-		post(t, web.Events(in, later), "1", `503 {"status":503,"code":"unavailable","detail":"this try was not taken, but an earlier one may count`, key, "a")
+		const detail = `"detail":"this try was not taken, but an earlier one may count`
+		post(t, web.Events(in, later), "1", `503 {"status":503,"code":"unavailable",`+detail, key, "a")
 	})
 }
 
@@ -99,19 +100,25 @@ func TestWebhookReplacesASilentConnection(t *testing.T) {
 		server := &http.Server{Protocols: &protocols, Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
 		go func() { _ = server.Serve(listener) }()
 		defer server.Close()
-		http.DefaultTransport = &http.Transport{Protocols: &protocols, DialContext: func(context.Context, string, string) (net.Conn, error) {
-			near, far := net.Pipe()
-			listener <- far
-			newest.Store(new(atomic.Bool))
-			return muted{near, newest.Load()}, nil
-		}}
+		http.DefaultTransport = &http.Transport{
+			Protocols: &protocols,
+			DialContext: func(context.Context, string, string) (net.Conn, error) {
+				near, far := net.Pipe()
+				listener <- far
+				newest.Store(new(atomic.Bool))
+				return muted{near, newest.Load()}, nil
+			},
+		}
 		hook, err := web.NewWebhook("http://receiver.test", web.WebhookConfig[int]{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		var outcomes []string
 		for range 4 {
-			m := sheaf.Messages[int]{Output: fmt.Sprint(len(outcomes)), All: []sheaf.Message[int]{{Position: sheaf.MessagePosition{Epoch: 1}}}}
+			m := sheaf.Messages[int]{
+				Output: fmt.Sprint(len(outcomes)),
+				All:    []sheaf.Message[int]{{Position: sheaf.MessagePosition{Epoch: 1}}},
+			}
 			outcomes = append(outcomes, fmt.Sprint(hook.Emit(t.Context(), m) == nil))
 			if len(outcomes) == 1 {
 				newest.Load().Store(true)

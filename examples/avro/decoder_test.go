@@ -75,8 +75,9 @@ func (b *bed) answer(path string, d time.Duration, status, code int) {
 		refuses := time.Now().Before(end) && strings.HasPrefix(r.URL.Path, path)
 		if refuses {
 			http.Error(w, fmt.Sprintf(`{"error_code": %d, "message": "no"}`, code), status)
+			return true
 		}
-		return refuses
+		return false
 	})
 }
 

@@ -36,7 +36,8 @@ func (c filtered) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// TestSilentConnectionsAreReplaced cuts the connections of both directions, between nodes with the settings of the manual.
+// TestSilentConnectionsAreReplaced cuts the connections of both directions, between nodes with the
+// settings of the manual.
 func TestSilentConnectionsAreReplaced(t *testing.T) {
 	slowtest.Mark(t, "it waits for the pings of real connections")
 	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)

@@ -13,9 +13,9 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/damage"
 )
 
-const aboutHeal = `Replaces each damaged or missing object of a store by its copy in a backup, once that copy has the digests
-that the store's records name. Nothing is lost, and the program may run meanwhile: it continues by itself.
-If an object has no such copy, the command says which epochs are whole.`
+const aboutHeal = `Replaces each damaged or missing object of a store by its copy in a backup, once that copy
+has the digests that the store's records name. Nothing is lost, and the program may run meanwhile: it continues
+by itself. If an object has no such copy, the command says which epochs are whole.`
 
 // healing is one run of sheaf heal.
 type healing struct {

@@ -8,7 +8,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/damage"
 )
 
-const adviceForDamage = "sheaf heal --from BACKUPS writes these objects again and loses nothing, or says what else to do"
+const adviceForDamage = "sheaf heal --from BACKUPS writes these objects again and loses nothing, " +
+	"or says what else to do"
 
 func verify(args []string, s cli.Streams) error {
 	c := newCommand("verify", "Reads everything that a store retains and names each object that is missing, damaged or out of its chain.", s)

@@ -1,4 +1,5 @@
-// Package lifecycle backs stores up, restores, heals and forks them, and rolls them back, without the types of their apps.
+// Package lifecycle backs stores up, restores, heals and forks them, and rolls them back, without the
+// types of their apps.
 //
 // It has two mechanisms. A copy moves objects unchanged: [Backup], [Restore], [Fork]. A rewrite seals entries as one new epoch of
 // bases: [Rewrite] for rollback and rescale, [Import] for entries from elsewhere. All but a backup give the store a new id and no members.

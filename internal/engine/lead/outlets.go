@@ -91,7 +91,8 @@ func (o *outlet) run(ctx context.Context) {
 		}
 		_, elsewhere := errors.AsType[*api.PositionError](err)
 		err = o.advise(err)
-		f := &failure{since: time.Now(), last: err, stuck: damage.Is(err) || elsewhere || errors.Is(err, errNoSink) || errors.Is(err, errUnlisted)}
+		stuck := damage.Is(err) || elsewhere || errors.Is(err, errNoSink) || errors.Is(err, errUnlisted)
+		f := &failure{since: time.Now(), last: err, stuck: stuck}
 		if before := o.failure.Load(); before != nil {
 			f.since = before.since
 		}
