@@ -39,7 +39,7 @@ type innerDoor[K, S any] = hidden.Value[struct {
 	Seal func(context.Context) error // sealNotes for all vnodes
 	Poll func()                      // looks soon for a record that a tool has written
 
-	Unchanged func(context.Context, K) (S, bool) // see state.Reads.GetUnchanged
+	Unchanged func(context.Context, K) (S, bool) // see state.Reads.AwaitUnchanged
 }]
 
 // allVnodes stands for every vnode in sealNotes.

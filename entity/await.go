@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -85,34 +83,11 @@ func (r *reader[S, U]) await(ctx context.Context, holds func(*S) bool) (*S, erro
 	}
 }
 
-// A read from the store takes the whole vnode, and many waits at once would slow the epochs for which
-// they wait. So it is the last resort: for an entity that changes in every epoch, or whose owner does not
-// answer. Any other change is sealed by the epoch after the one in progress.
-const (
-	sealEpochs   = 4
-	sealPatience = 10 * time.Second
-)
-
-// sealed returns the sealed state. If the live one is newer, it first gives that the time to be sealed.
+// sealed returns the sealed state. The store is the last resort: for an entity that changes in every
+// epoch, or whose owner does not answer.
 func (r *reader[S, U]) sealed(ctx context.Context) (State[U], error) {
-	soon, cancel := context.WithTimeout(ctx, sealPatience)
-	defer cancel()
-
-	// The owner may learn of an epoch a little later than this member, so it is also asked between epochs.
-	pauses := backoff.Backoff{First: 10 * time.Millisecond, Most: time.Second}
-	for epochs := 0; epochs < sealEpochs && soon.Err() == nil && r.in.Err() == nil; {
-		changed := r.changeFromNow(soon)
-		if s, unchanged := r.parts.Unchanged(soon, r.key); unchanged {
-			return s, nil
-		}
-		_ = r.parts.Seal(soon) // GetSealed reports an error that lasts
-		pause, end := context.WithTimeout(soon, pauses.Next())
-		_, err := r.parts.Await(pause, changed)
-		end()
-		if err == nil {
-			epochs++
-			pauses.Reset()
-		}
+	if s, unchanged := r.parts.Unchanged(ctx, r.key); unchanged {
+		return s, nil
 	}
 	s, _, _, err := r.in.GetSealed(ctx, r.key)
 	return s, err

@@ -31,7 +31,7 @@ type Parts[S any] struct {
 	Version int
 	Migrate func(from int, state []byte) (S, error)
 
-	// Unchanged returns the live state of a key if that is sealed. It is nil unless the keys are strings.
+	// Unchanged waits a while until the live state of a key is sealed. It is nil unless the keys are strings.
 	Unchanged func(ctx context.Context, key string) (S, bool)
 }
 
