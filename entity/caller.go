@@ -66,14 +66,34 @@ func newCaller[U any](list *listing) *caller[U] {
 
 // Start implements [inside.Companion].
 func (c *caller[U]) Start(in *Instance[U]) {
-	parts, self := inside.PartsOf[State[U]](in), in.Status().Member
+	parts := inside.PartsOf[State[U]](in)
 	c.failing = newFailing(parts.Note)
-	c.site = &site{
-		list: c.list, self: self, objects: parts.Objects, ledger: parts.Ledger,
-		errors: append([]error{sheaf.ErrTooLarge}, parts.Errors...),
-		scans:  c.list.calls || parts.Migrate != nil,
-		all:    &c.all, note: parts.Note, poll: parts.Poll, tries: map[*try]struct{}{},
-		standby: parts.Standby, begun: make(chan struct{}, 1),
+	c.site = c.siteOf(in)
+	open := func(ctx context.Context) (*sheaf.Producer[string, Event], error) {
+		return in.Producer(ctx, "entity:results:"+c.site.self.Instance)
+	}
+	c.site.courier = newCourier(c.ctx, c.site, open, parts.Seal)
+	c.all.Go(func() { c.watch(parts.Await) })
+	close(c.started)
+	go c.endAfter(in.Done())
+}
+
+// siteOf returns the site of an instance, without its courier.
+func (c *caller[U]) siteOf(in *Instance[U]) *site {
+	parts := inside.PartsOf[State[U]](in)
+	return &site{
+		list:    c.list,
+		self:    in.Status().Member,
+		objects: parts.Objects,
+		ledger:  parts.Ledger,
+		errors:  append([]error{sheaf.ErrTooLarge}, parts.Errors...),
+		scans:   c.list.calls || parts.Migrate != nil,
+		all:     &c.all,
+		note:    parts.Note,
+		poll:    parts.Poll,
+		standby: parts.Standby,
+		begun:   make(chan struct{}, 1),
+		tries:   map[*try]struct{}{},
 		newest: func() *backend.Record {
 			rec, _ := parts.Await(c.ctx, func(*backend.Record) bool { return true }) // it does not wait
 			return rec
@@ -88,23 +108,19 @@ func (c *caller[U]) Start(in *Instance[U]) {
 			return s.Pending, err
 		},
 	}
-	open := func(ctx context.Context) (*sheaf.Producer[string, Event], error) {
-		return in.Producer(ctx, "entity:results:"+self.Instance)
+}
+
+// endAfter ends all goroutines of the caller once it is stopped, or its instance has ended.
+func (c *caller[U]) endAfter(instance <-chan struct{}) {
+	defer close(c.ended)
+	select {
+	case <-instance:
+	case <-c.ctx.Done():
 	}
-	c.site.courier = newCourier(c.ctx, c.site, open, parts.Seal)
-	c.all.Go(func() { c.watch(parts.Await) })
-	close(c.started)
-	go func() {
-		defer close(c.ended)
-		select {
-		case <-in.Done():
-		case <-c.ctx.Done():
-		}
-		c.close()
-		c.stop()
-		c.all.Wait()
-		c.failing.close()
-	}()
+	c.close()
+	c.stop()
+	c.all.Wait()
+	c.failing.close()
 }
 
 // watch follows each record, until the caller or its instance ends.
@@ -123,8 +139,10 @@ func (c *caller[U]) watch(await func(context.Context, func(*backend.Record) bool
 func (c *caller[U]) follow() *term {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	rec, t, self := c.site.newest(), c.term.Load(), c.site.self
-	leads := rec.Coordinator.Instance == self.Instance && rec.Coordinator.Incarnation == self.Incarnation
+	rec := c.site.newest()
+	self, coordinator := c.site.self, rec.Coordinator
+	leads := coordinator.Instance == self.Instance && coordinator.Incarnation == self.Incarnation
+	t := c.term.Load()
 	switch {
 	case c.closing:
 		return nil

@@ -103,7 +103,8 @@ func (c told[S, C]) encode() (encoded, error) { return encodeCommand(c.command, 
 
 func (c told[S, C]) run(t *Turn, field unsafe.Pointer) (err error) {
 	if !t.part.of.exact {
-		if c.command, err = asStored(c.command); err != nil {
+		c.command, err = asStored(c.command)
+		if err != nil {
 			return err
 		}
 	}
@@ -119,7 +120,8 @@ func (q asked[S, R, Q]) encode() (encoded, error) { return encodeCommand(q.quest
 
 func (q asked[S, R, Q]) run(t *Turn, field unsafe.Pointer) (err error) {
 	if !t.part.of.exact {
-		if q.question, err = asStored(q.question); err != nil {
+		q.question, err = asStored(q.question)
+		if err != nil {
 			return err
 		}
 	}

@@ -65,6 +65,8 @@ func (e *Event) UnmarshalJSON(data []byte) error {
 	if err := d.Decode(&j); err != nil {
 		return fmt.Errorf("read a command: %w", err)
 	}
+
+	// It is given as bytes, is zero, or names an entity and a command.
 	switch {
 	case j.Bytes != nil:
 		return e.unmarshalCommand(j.Bytes)
@@ -74,6 +76,8 @@ func (e *Event) UnmarshalJSON(data []byte) error {
 	case !strings.Contains(j.Entity, "/") || j.Command == "":
 		return errors.New(`read a command: it needs an Entity, such as "Account/ann", and a Command`)
 	}
+
+	// The fields stay JSON until the entity, which knows their type, reads them.
 	x := &encoded{Head: pending.Head{JSON: true}, name: j.Command, body: j.Fields}
 	if j.Fields == nil {
 		x.body = []byte("{}")

@@ -69,7 +69,8 @@ func (f *failing) failed(of subject, id string, err error, shown time.Duration) 
 
 func (f *failing) show(c *failingCommand) {
 	err := c.err
-	if c.of.shown = c; len(c.of.commands) > 1 {
+	c.of.shown = c
+	if len(c.of.commands) > 1 {
 		err = fmt.Errorf("one of about %d: %w", len(c.of.commands), err)
 	}
 	f.note(c.of.kind, c.of.doing, err)
@@ -84,7 +85,8 @@ func (f *failing) fine(id string) {
 	}
 	c.forget.Stop()
 	delete(f.commands, id)
-	if delete(c.of.commands, c); c.of.shown != c {
+	delete(c.of.commands, c)
+	if c.of.shown != c {
 		return
 	}
 	for other := range c.of.commands {

@@ -127,7 +127,8 @@ func (l *listing) add(p Part) error {
 // addAs lists a command or a call under a name.
 func (l *listing) addAs(name string, p Part) (err error) {
 	x := &listed{Part: p, name: partName{p.kind.Name(), name}}
-	if x.offset, err = offsetOf(l.kinds, p.kind); err != nil {
+	x.offset, err = offsetOf(l.kinds, p.kind)
+	if err != nil {
 		return err
 	}
 	if had := l.byName[x.name]; had != nil {

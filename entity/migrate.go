@@ -43,10 +43,9 @@ func Migrate[Old, U any](convert func(Old) U) func(from int, state []byte) (Stat
 			return s, nil
 		}
 		if f := reflect.ValueOf(s.Of).FieldByName(kind); f.IsValid() && f.IsZero() {
-			return s, &backend.TypeError{
-				Value: "state", Changes: []string{"the function of entity.Migrate has left out an entity of the kind " + kind},
-				Remedy: "copy that field, or use entity.MigrateFrom, which leaves other kinds alone",
-			}
+			change := "the function of entity.Migrate has left out an entity of the kind " + kind
+			remedy := "copy that field, or use entity.MigrateFrom, which leaves other kinds alone"
+			return s, &backend.TypeError{Value: "state", Changes: []string{change}, Remedy: remedy}
 		}
 		return s, nil
 	}, convert)
@@ -82,8 +81,6 @@ type migration[U any] struct {
 
 // migration returns the App.Migrate of a release; nil if the codec reads the stored states.
 func (es *entities[U]) migration(r inside.Release[State[U]]) (func(int, []byte) (State[U], error), error) {
-	m := &migration[U]{entities: es, Release: r, fields: map[string]string{}, stale: map[partName][]string{}}
-	m.results = map[string][]string{}
 	hasSteps := len(es.list.steps) > 0 ||
 		slices.ContainsFunc(es.list.all(), func(x *listed) bool { return len(x.steps) > 0 })
 	own, _ := es.states.Shape()
@@ -91,11 +88,19 @@ func (es *entities[U]) migration(r inside.Release[State[U]]) (func(int, []byte) 
 	if r.Migrate == nil && !hasSteps && (!changes || es.list.rules == olderRules) {
 		return nil, nil
 	}
+
+	m := &migration[U]{
+		entities: es,
+		Release:  r,
+		fields:   map[string]string{},
+		stale:    map[partName][]string{},
+		results:  map[string][]string{},
+		raw:      codec.New[State[map[string]cbor.RawMessage]](),
+	}
 	for f := range es.list.kinds.Fields() {
 		name, _, _ := strings.Cut(cmp.Or(f.Tag.Get("cbor"), f.Tag.Get("json")), ",")
 		m.fields[cmp.Or(name, f.Name)] = f.Name
 	}
-	m.raw = codec.New[State[map[string]cbor.RawMessage]]()
 	if r.Stored.Version < r.Version {
 		if err := m.check(own); err != nil {
 			return nil, err
@@ -122,12 +127,16 @@ func (m *migration[U]) check(own string) error {
 		place := func(shape string) string { return codec.ShapeAt(path, shape) }
 		return steps.Since(m.Stored.Version).Losses(codec.PartOf(m.Stored.Shape, path), codec.PartOf(own, path), place)
 	}
+
+	// The kinds.
 	for _, stored := range slices.Sorted(maps.Keys(m.fields)) {
 		kind := m.fields[stored]
 		if lost := losses(m.list.steps[kind], codec.KindPath(stored)); lost != nil && m.Migrate == nil {
 			return &backend.TypeError{Value: "state", Changes: lost, Remedy: m.addStep(kind, m.list.steps[kind])}
 		}
 	}
+
+	// The commands, requests and results: note what each would lose, for convertPending.
 	for _, stored := range codec.Commands(m.Stored.Shape) {
 		if strings.HasPrefix(stored, resultOf) {
 			m.results[stored] = losses(nil, codec.CommandPath(stored))
@@ -142,10 +151,9 @@ func (m *migration[U]) check(own string) error {
 		}
 		m.stale[name] = losses(x.steps, codec.CommandPath(stored))
 		if len(x.steps.Since(m.Stored.Version)) > 0 && m.Record.Sent.Count > 0 && m.Record.Identity.Format < stamped {
-			return &backend.TypeError{
-				Value: "event", Changes: []string{name.String() + " has a step, and the commands in flight name no version"},
-				Remedy: "let the old program run until Instance.Settle returns, then start this one",
-			}
+			change := name.String() + " has a step, and the commands in flight name no version"
+			remedy := "let the old program run until Instance.Settle returns, then start this one"
+			return &backend.TypeError{Value: "event", Changes: []string{change}, Remedy: remedy}
 		}
 	}
 	return nil
@@ -200,12 +208,14 @@ func (m *migration[U]) convertKinds(from int, data []byte) (s State[U], err erro
 				Remedy: "keep its field, or delete its entities first",
 			}
 		default:
-			if old.Of[stored], err = m.list.steps[kind].Since(from).Apply(state); err != nil {
+			old.Of[stored], err = m.list.steps[kind].Since(from).Apply(state)
+			if err != nil {
 				return s, fmt.Errorf("migrate the kind %s: %w", kind, err)
 			}
 		}
 	}
-	if data, err = m.raw.Append(nil, &old); err != nil {
+	data, err = m.raw.Append(nil, &old)
+	if err != nil {
 		return s, err
 	}
 	err = m.states.Decode(data, &s)
@@ -219,6 +229,8 @@ func (m *migration[U]) convertPending(from int, kind string, p *Pending) (err er
 	if h.Version != pending.NoVersion { // it came from another version than that of the state
 		from = h.Version.Version()
 	}
+
+	// Refuse the release if it would lose a part of the command, or of a result that waits.
 	x := m.list.byName[name]
 	if lost := m.stale[name]; from == m.Stored.Version && m.refuses(lost) {
 		remedy := fmt.Sprintf("keep it as it was until sheaf pending --type %v shows none", name)
@@ -231,10 +243,13 @@ func (m *migration[U]) convertPending(from int, kind string, p *Pending) (err er
 		remedy := "such a result waits for its Done: keep its type until no entity holds one"
 		return &backend.TypeError{Value: "state", Changes: lost, Remedy: remedy}
 	}
+
+	// An unknown or a newer one waits as it is.
 	if x == nil || from > m.Version {
 		return nil
 	}
-	if p.Body, err = x.steps.Since(from).Apply(p.Body); err != nil {
+	p.Body, err = x.steps.Since(from).Apply(p.Body)
+	if err != nil {
 		return fmt.Errorf("migrate a pending %v: %w", name, err)
 	}
 	h.Version, h.Changed = pending.NoVersion, pending.NoVersion

@@ -42,7 +42,9 @@ func (v *visit[U]) indexOfCall(id string) int {
 
 // withOutcome returns the head of a call with its outcome.
 func withOutcome(h pending.Head, outcome *encoded) pending.Head {
-	h.Form, h.Failure, h.Result = outcome.Form, outcome.Failure, string(outcome.body)
+	h.Form = outcome.Form
+	h.Failure = outcome.Failure
+	h.Result = string(outcome.body)
 	return h
 }
 
@@ -98,34 +100,44 @@ func (v *visit[U]) obey(order *encoded) {
 		return
 	}
 	v.tellEnd(&p)
-	if order.Form == pending.Drop && v.list.awaited(v.key, &p) { // its saga would wait without end
-		order = &encoded{Head: pending.Head{Form: pending.Fail, Failure: &reason.Error{Text: "an operator has dropped it"}}}
-	}
-	if order.Form == pending.Drop || p.head().Ended {
+	switch {
+	case p.head().Ended, order.Form == pending.Drop && !v.list.awaited(v.key, &p):
 		q.end(i)
 		v.conclude(v.stands())
-		return
+	case order.Form == pending.Drop: // its saga would wait without end
+		v.fail(i, order.name, &reason.Error{Text: "an operator has dropped it"})
+	default:
+		v.fail(i, order.name, order.Failure)
 	}
+}
 
-	// It fails in a turn of its own, like a call whose function has given up, or a refused command.
-	q.take(i)
+// fail lets the pending one with an index and an id fail in a turn of its own, like a call whose
+// function has given up, or a refused command.
+func (v *visit[U]) fail(i int, id string, why *reason.Error) {
+	q := v.state.schedule()
+	p := q.take(i)
 	p.editHead(func(h *pending.Head) {
 		h.Costly = 0
 		switch {
 		case p.Call != "":
-			h.Form, h.Failure, h.Result = pending.Failure, order.Failure, ""
+			h.Form = pending.Failure
+			h.Failure = why
+			h.Result = ""
 		case h.Form == pending.Refusal:
 			h.Life = noLife
-			h.Failure = &reason.Error{Kinds: h.Failure.Kinds, Text: h.Failure.Text + "\n" + order.Failure.Text}
+			h.Failure = &reason.Error{Kinds: h.Failure.Kinds, Text: h.Failure.Text + "\n" + why.Text}
 		default:
-			h.Failure = order.Failure
+			h.Failure = why
 		}
 	})
-	if p.Call != "" {
-		p.From, p.To = "call "+p.Call, v.key
-	}
-	if p.To == v.key && p.From == "" {
-		p.From = "timer " + order.name // it does not wait for an earlier timer that is stuck
+
+	// It is a sender of its own, so it does not wait for an earlier one that is stuck.
+	switch {
+	case p.Call != "":
+		p.From = "call " + p.Call
+		p.To = v.key
+	case p.To == v.key && p.From == "":
+		p.From = "timer " + id
 	}
 	p.At = atOnce
 	*q = slices.Insert(*q, 0, p)

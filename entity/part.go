@@ -56,8 +56,8 @@ func Answers[Q Question[S, R], S, R any]() Part {
 	}
 	var replies vnode.Codec[R]
 	replies, p.fault = vnode.AnswerCodec[R]()
-	if ours, isCBOR := replies.(*codec.CBOR[R]); isCBOR {
-		p.reply = ours.Misreads
+	if cbor, isCBOR := replies.(*codec.CBOR[R]); isCBOR {
+		p.reply = cbor.Misreads
 	}
 	return p
 }
@@ -131,7 +131,8 @@ func (v *typedValues[T]) encode(value T) (e encoded, err error) {
 	if v.fault != nil {
 		return e, v.fault
 	}
-	if e.body, err = v.codec.Append(make([]byte, 0, 32), &value); err != nil {
+	e.body, err = v.codec.Append(make([]byte, 0, 32), &value)
+	if err != nil {
 		return e, fmt.Errorf("encode %v: %w", v.goType, err)
 	}
 	return e, nil

@@ -93,7 +93,8 @@ func (v *visit[U]) runIn(t *Turn, j job) (err error) {
 	safe := v.list.rules == safeRules
 	guarded := existed && (safe || v.turn.Asked())
 	if guarded {
-		if t.before, err = v.kinds.Append(t.before, &v.state.Of); err != nil {
+		t.before, err = v.kinds.Append(t.before, &v.state.Of)
+		if err != nil {
 			return &panicked{fmt.Errorf("encode the state: %w", err)}
 		}
 	}
@@ -110,6 +111,8 @@ func (v *visit[U]) runIn(t *Turn, j job) (err error) {
 		t.after, unfit = v.kinds.Append(t.after, &v.state.Of)
 		changed = unfit != nil || !bytes.Equal(t.before, t.after)
 	}
+
+	// Undo a turn that has failed.
 	if err != nil {
 		if changed && guarded && (safe || t.undo) {
 			v.restore(t.before)
@@ -121,6 +124,7 @@ func (v *visit[U]) runIn(t *Turn, j job) (err error) {
 		return err
 	}
 
+	// Carry out one that has succeeded.
 	if t.deleted {
 		changed = existed
 		*field = nil
@@ -154,6 +158,8 @@ func (t *Turn) hasStaged() bool {
 func (v *visit[U]) commit(t *Turn, stands bool) (changed bool) {
 	s, q := v.state, v.state.schedule()
 	life, had := s.Life, len(s.Pending)
+
+	// Remove what the turn has cancelled or ended first, while its indexes hold.
 	for _, i := range t.cancelled {
 		v.tellEnd(&s.Pending[i])
 	}
@@ -161,6 +167,8 @@ func (v *visit[U]) commit(t *Turn, stands bool) (changed bool) {
 		t.cancelled = append(t.cancelled, t.ending)
 	}
 	q.endAll(t.cancelled)
+
+	// Store its timers and calls, and send its commands.
 	for _, x := range t.added {
 		x.head.Life = v.lifeFor(x.head.Life, t, stands)
 		x.Head = x.head.Append(nil)
@@ -174,6 +182,7 @@ func (v *visit[U]) commit(t *Turn, stands bool) (changed bool) {
 		x.Life = v.lifeFor(x.Life, t, stands)
 		sheaf.Send(v.turn, Event{x.to, &x.encoded})
 	}
+
 	if t.deleted && v.list.rules == safeRules {
 		v.endLife()
 	}
@@ -247,7 +256,9 @@ func (t *Turn) reset() {
 	if t.hasStaged() || len(t.caused) > 0 {
 		clear(t.sends)
 		clear(t.added)
-		t.sends, t.added, t.cancelled = t.sends[:0], t.added[:0], t.cancelled[:0]
+		t.sends = t.sends[:0]
+		t.added = t.added[:0]
+		t.cancelled = t.cancelled[:0]
 		t.caused = nil
 	}
 	t.before, t.after = t.before[:0], t.after[:0]

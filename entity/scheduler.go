@@ -160,6 +160,8 @@ func (s *scheduler) pump(fresh map[uuid.UUID]*notice) {
 		return // no call ends either, so that the operator can look at each
 	}
 	now := s.now()
+
+	// Begin tries, and then give up what still waits too long.
 	for s.hasRoom() {
 		c := s.queue.Next(now)
 		if c == nil {
@@ -174,6 +176,8 @@ func (s *scheduler) pump(fresh map[uuid.UUID]*notice) {
 		}
 		s.giveUp(c)
 	}
+
+	// An alarm that rings earlier stays.
 	at, has := s.queue.Deadline(now)
 	if !has || s.held || s.alarmAt != 0 && s.alarmAt <= at {
 		return
@@ -181,7 +185,8 @@ func (s *scheduler) pump(fresh map[uuid.UUID]*notice) {
 	if s.alarm != nil {
 		s.alarm.Stop()
 	}
-	s.alarm, s.alarmAt = time.AfterFunc(at-now, s.ring), at
+	s.alarm = time.AfterFunc(at-now, s.ring)
+	s.alarmAt = at
 }
 
 func (s *scheduler) hasRoom() bool {
@@ -241,6 +246,8 @@ func (s *scheduler) finish(x *try, result encoded, err error) {
 	if x.reached && err != nil {
 		s.failed++
 	}
+
+	// The call is gone, is ready again, has its outcome, or pauses.
 	switch {
 	case err == errNotPending: //nolint:errorlint // the try returns it itself
 		s.queue.Finish(c)

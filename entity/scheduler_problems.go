@@ -26,7 +26,28 @@ func (s *scheduler) tend() {
 		return
 	}
 	now := s.now()
-	var slow *calls.Call
+	slow := s.blameSlow(now)
+
+	// Show the worst: a slow try, a failed one, or a call that waits long for a slot.
+	oldest, counts := s.queue.Oldest(), s.queue.Counts()
+	switch {
+	case slow != nil:
+		s.show(slow)
+	case s.queue.Pausing() != nil:
+		s.show(s.queue.Pausing())
+	case counts.Failing > 0: // they run again, or are about to
+	case oldest != nil && oldest.Age(now) >= s.limits.Timeout/3 && counts.Running >= s.limits.Parallel:
+		why := fmt.Sprintf("it waits for one of the %d tries that run at once: raise Parallel of its limits",
+			s.limits.Parallel)
+		s.report(about(oldest, counts.Waiting, errors.New(why)))
+	default:
+		s.report(nil)
+	}
+}
+
+// blameSlow counts the calls as failing whose tries have used a third of their time, and returns the
+// slowest; nil if there is none. It gives up those that are overdue. It needs the lock.
+func (s *scheduler) blameSlow(now time.Duration) (slow *calls.Call) {
 	for c, x := range s.tries {
 		switch took := now - x.began; {
 		case c.Ended() || took < s.limits.Timeout/3:
@@ -45,20 +66,7 @@ func (s *scheduler) tend() {
 			slow = c
 		}
 	}
-
-	switch oldest := s.queue.Oldest(); {
-	case slow != nil:
-		s.show(slow)
-	case s.queue.Pausing() != nil:
-		s.show(s.queue.Pausing())
-	case s.queue.Counts().Failing > 0: // they run again, or are about to
-	case oldest != nil && oldest.Age(now) >= s.limits.Timeout/3 && s.queue.Counts().Running >= s.limits.Parallel:
-		why := fmt.Sprintf("it waits for one of the %d tries that run at once: raise Parallel of its limits",
-			s.limits.Parallel)
-		s.report(about(oldest, s.queue.Counts().Waiting, errors.New(why)))
-	default:
-		s.report(nil)
-	}
+	return slow
 }
 
 // endProblems ends the problems of a scheduler whose term is over, but only once: later they may be

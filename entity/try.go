@@ -69,7 +69,8 @@ func (s *site) track(x *try, runs bool) {
 // run runs the function of a call until its deadline.
 func (s *scheduler) run(ctx context.Context, x *try, r *request) (_ encoded, err error) {
 	if r == nil {
-		if r, err = s.read(ctx, x.call); err != nil {
+		r, err = s.read(ctx, x.call)
+		if err != nil {
 			return encoded{}, err
 		}
 	}
@@ -158,6 +159,7 @@ const (
 
 // of returns the request of a call; nil if the live state of its entity lacks it.
 func (all *requests) of(ctx context.Context, key, id string, at *site) (*request, error) {
+	// Share the read that another try has begun.
 	all.mu.Lock()
 	shared := all.byKey[key]
 	own := &reading{done: make(chan struct{})}

@@ -111,7 +111,8 @@ func (v *visit[U]) fromJSON(c *encoded) error {
 	if steps := x.steps.Since(version); len(steps) > 0 {
 		read = steps.FromJSON
 	}
-	if c.body, err = read(c.body); err != nil {
+	c.body, err = read(c.body)
+	if err != nil {
 		return fmt.Errorf("read the fields of %v: %w", x.name, err)
 	}
 	c.JSON = false
@@ -158,7 +159,8 @@ func (x *listed) decode(key string, c encoded, version int) (j job, err error) {
 		return j, fmt.Errorf("version %d of the app has changed it, and this is version %d", c.Changed.Version(), version)
 	}
 	if c.Version != pending.NoVersion {
-		if c.body, err = x.steps.Since(c.Version.Version()).Apply(c.body); err != nil {
+		c.body, err = x.steps.Since(c.Version.Version()).Apply(c.body)
+		if err != nil {
 			return j, err
 		}
 	}

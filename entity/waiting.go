@@ -20,6 +20,8 @@ func (es *entities[U]) rejected(turn *sheaf.Turn, key string, s *State[U], e *Ev
 		return v.rejectedPending(cause)
 	}
 	s.upgrade(key)
+
+	// Outcomes and orders come from the coordinator, inputs from a program.
 	c, isEncoded := e.payload.(*encoded)
 	if isEncoded && c.Form.EndsCall() {
 		v.rejectedOutcome(c, cause)
@@ -32,6 +34,8 @@ func (es *entities[U]) rejected(turn *sheaf.Turn, key string, s *State[U], e *Ev
 	if !isEncoded || turn.Origin() != sheaf.SentSource {
 		return v.rejectedInput(*e, cause)
 	}
+
+	// The command of another entity waits, unless its method has refused it.
 	sent := *c
 	sent.from = v.senderOf(c)
 	switch {
@@ -109,12 +113,15 @@ func isCostly(cause error) bool {
 // refused sends the refusal of a command back to its sender. If nobody takes it there, it returns the
 // command as a rejected event.
 func (v *visit[U]) refused(c encoded, why error) (Event, error) {
+	// A saga waits for it.
 	if c.Reply != pending.NoReply {
 		reply := outcomeOf(portable(why, v.host.Settings().Errors))
 		reply.from, reply.Cause = v.key, c.Cause
 		sheaf.Send(v.turn, Event{c.from, &reply})
 		return Event{}, nil
 	}
+
+	// The sender has a method Refused for it.
 	if c.Life != 0 && c.Form != pending.Refusal {
 		back := c
 		back.Head = pending.Head{
@@ -126,6 +133,8 @@ func (v *visit[U]) refused(c encoded, why error) (Event, error) {
 		sheaf.Send(v.turn, Event{c.from, &back})
 		return Event{}, nil
 	}
+
+	// Nobody takes it, or the refusal itself has failed: report the command as it was first sent.
 	receiver := v.key
 	if c.Form == pending.Refusal {
 		why = errors.Join(c.Failure, why)
@@ -181,7 +190,9 @@ func (v *visit[U]) park(p Pending, why error) {
 			h.Failed = uint64(now)
 			h.Runner = v.runner()
 		} else {
-			h.Costly, h.Failed, h.Runner = 0, 0, 0
+			h.Costly = 0
+			h.Failed = 0
+			h.Runner = 0
 		}
 	})
 	v.remind(p)

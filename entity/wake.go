@@ -57,7 +57,9 @@ func (v *visit[U]) nextRunsHere() bool {
 		sheaf.Send(v.turn, Event{p.To, &c})
 	case p.From == "" && q.holds(v.key): // an earlier timer waits
 		q.take(0)
-		p.From, p.At, p.Since = v.key, afterThat, now
+		p.From = v.key
+		p.At = afterThat
+		p.Since = now
 		q.add(p)
 	case v.rests(&p, now):
 		q.take(0)

@@ -39,9 +39,11 @@ func (c Start[S]) Apply(t *entity.Turn, data *S) error {
 	}
 
 	*data = c.Input
-	*r.State = State{ID: t.ID(), Status: Running, Private: private{Token: r.door.NewID(), Input: hash}}
+	*r.State = State{ID: t.ID(), Status: Running, Private: private{Input: hash}}
+	r.Private.Token = r.door.NewID()
 	if c.Key != "" {
-		r.Private.Token = uuid.NewSHA1(uuid.NameSpaceOID, fmt.Appendf(nil, "%q%q", entity.Key[S](r.ID), c.Key)).String()
+		name := fmt.Appendf(nil, "%q%q", entity.Key[S](r.ID), c.Key)
+		r.Private.Token = uuid.NewSHA1(uuid.NameSpaceOID, name).String()
 	}
 	for _, s := range r.steps {
 		r.Steps = append(r.Steps, StepState{Name: s.name, Sort: s.sort, Status: Pending, Permanent: s.permanent})
@@ -75,6 +77,7 @@ func (c Signal[S]) Apply(t *entity.Turn, data *S) error {
 		return fmt.Errorf("%w: %s", ErrTooLate, r.Failure)
 	}
 
+	// Copy its fields.
 	fields := r.fields.differing(new(S), &c.Set)
 	for _, field := range fields {
 		if !slices.Contains(r.mustStep(x).sets, field) {
@@ -86,6 +89,8 @@ func (c Signal[S]) Apply(t *entity.Turn, data *S) error {
 	if _, err := r.encode(*data); err != nil {
 		return err
 	}
+
+	// End the wait now, or when it begins.
 	x.Signalled = true
 	if x.Status == Running {
 		r.turn.Cancel(r.Private.Timer)

@@ -171,6 +171,8 @@ func ParseHead(data []byte) (h Head, ok bool) {
 	r := varint.NewReader(data)
 	bits := r.Uint()
 	has := func(bit int) bool { return bits&(1<<bit) != 0 }
+
+	// Read the fields whose bits are set, and leave those of a later release.
 	for i, n := range h.numbers() {
 		if has(i) {
 			*n = r.Uint()
@@ -194,6 +196,8 @@ func ParseHead(data []byte) (h Head, ok bool) {
 	if has(replyBit) {
 		h.Reply = Reply(r.Uint())
 	}
+
+	// Refuse what no release writes.
 	r.Check(h.Form <= lastForm && max(h.Version, h.Changed) <= StampOf(math.MaxInt32))
 	r.Check(h.Failure != nil || h.Form != Refusal && h.Form != Fail)
 	return h, !r.Failed()
