@@ -54,7 +54,7 @@ func TestTablesHaveTheMedianOfTheRounds(t *testing.T) {
 	}
 }
 
-// compared returns results with all headlines. In their three rounds, Sheaf has 2, 3 and 8, and its peer 1, 3 and 2.
+// compared returns results with all headlines. In their three rounds, the ratios are 2, 1 and 4.
 func compared(t *testing.T) *results {
 	t.Helper()
 	all := &results{}
@@ -62,11 +62,7 @@ func compared(t *testing.T) *results {
 		if all.addHeadlines() {
 			t.Fatalf("headlines were added without %q", h.name)
 		}
-		all.row(h.benchmark, h.ours.part).metrics[h.ours.unit] = []float64{2, 3, 8}
-		all.row(h.benchmark, h.theirs.part).metrics[h.theirs.unit] = []float64{1, 3, 2}
-		if h.ratio != "" {
-			all.row(h.benchmark, h.ours.part).metrics[h.ratio] = []float64{2, 1, 4}
-		}
+		all.row(h.benchmark, h.part).metrics[h.unit] = []float64{2, 1, 4}
 	}
 	if !all.addHeadlines() {
 		t.Fatal("no headlines were added")
@@ -76,7 +72,7 @@ func compared(t *testing.T) *results {
 
 func TestHeadlinesHaveTheMedianOfTheRatios(t *testing.T) {
 	got := table(compared(t).of(headlines))
-	for _, want := range []string{"| counter / Flink | 3000 | 2000 | 2 |", "| counter by Send / map and bbolt | 3000 | 2000 | 2 |", "| answers to 1 caller / SQLite | 0.003 | 0.002 | 2 |"} {
+	for _, want := range []string{"| | ratio |", "| a counter / Flink | 2 |", "| answers to 1 caller / SQLite | 2 |"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got\n%swant the line %s", got, want)
 		}
