@@ -42,7 +42,9 @@ func (l *listing) addBundle(b *bundle) error {
 		if err := l.addAs(p.Name, p.Part); err != nil {
 			return err
 		}
-		l.byName[partName{kind, p.Name}].bundled = true
+		x := l.byName[partName{kind, p.Name}]
+		x.bundled = true
+		x.patch = p.Patch
 	}
 	return nil
 }
@@ -53,9 +55,13 @@ func (l *listing) shareSteps() {
 		if !x.bundled {
 			continue
 		}
+		steps := l.steps[x.name.kind]
+		if x.patch {
+			steps = steps.OfPatches()
+		}
 		for f := range x.of.goType.Fields() {
 			if f.Type == x.kind {
-				x.steps = l.steps[x.name.kind].Within(x.of.shape, f.Name)
+				x.steps = steps.Within(x.of.shape, f.Name)
 			}
 		}
 	}

@@ -48,6 +48,7 @@ type listed struct {
 	steps   upgrade.Chain
 	refused *refusedMethod // nil if the command has none
 	bundled bool           // it is a part of a bundle
+	patch   bool           // see inside.NamedPart
 }
 
 func newListing(app string, r rules, kinds reflect.Type, parts []Part) *listing {

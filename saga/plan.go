@@ -96,6 +96,7 @@ func (p *plan[S]) list(b *inside.Bundle[entity.Part]) {
 	}
 	add("Start", entity.Applies[Start[S]]())
 	add("Signal", entity.Applies[Signal[S]]())
+	b.Parts[len(b.Parts)-1].Patch = true
 	add("Cancel", entity.Applies[Cancel[S]]())
 	add("signalled", entity.Applies[signalled[S]]())
 	add("timeUp", entity.Applies[timeUp[S]]())

@@ -1,6 +1,7 @@
 package saga_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"testing"
@@ -80,5 +81,30 @@ func TestMigrationConvertsTheSagaAndItsPendingCall(t *testing.T) {
 		must(t, err)
 		j, err := saga.Result[Job](t.Context(), l.in, "2")
 		want(t, "the results and the error", fmt.Sprint(j.Results, err), "[a300 b300] <nil>")
+	})
+}
+
+// A migration gives every saga a default. In a signal of the old version that is nothing to set.
+func TestSignalOfAnOlderVersionSetsNoDefault(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.open(wait("go"))
+		tell(l, start{Input: Job{Note: "own"}})
+		l.crash()
+
+		withDefault := func(j Job) Job {
+			j.Cents *= 100
+			j.Note = cmp.Or(j.Note, "default")
+			return j
+		}
+		parts := append(jobParts(wait("go")), entity.MigrateFrom[Job](0, withDefault))
+		must(t, l.tryOpen(version(1, newWallet(parts...))))
+
+		var late entity.Event
+		const line = `{"Entity":"Job/1","Command":"Signal","Version":0,"Fields":{"Step":"go","Set":{"Cents":3}}}`
+		must(t, json.Unmarshal([]byte(line), &late))
+		_, err := sheaf.Ask[sheaf.Ignored](t.Context(), l.in, late)
+		must(t, err)
+		j := l.wantEnd(nil, "done")
+		want(t, "the fields", fmt.Sprint(j.Cents, " ", j.Note), "300 own")
 	})
 }

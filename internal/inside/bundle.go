@@ -23,8 +23,9 @@ type Bundle[P any] struct {
 
 // NamedPart is a command or a call of a bundle. Its type may have type arguments.
 type NamedPart[P any] struct {
-	Name string
-	Part P
+	Name  string
+	Part  P
+	Patch bool // its value of the kind holds only the fields that are to be set
 }
 
 // NamedRequest is a request whose type is listed under several names.

@@ -1,7 +1,9 @@
 package upgrade
 
 import (
+	"bytes"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
@@ -9,6 +11,8 @@ import (
 
 	"github.com/sheaf-go/sheaf/internal/codec"
 )
+
+const emptyStruct = "\xa0" // in CBOR
 
 // Within returns the chain for a struct of some shape, of which one field has the values of this
 // chain. Its other fields are the same in all versions.
@@ -31,7 +35,6 @@ func (c Chain) Within(shape, field string) Chain {
 func inField(field string, convert func([]byte) ([]byte, error)) func([]byte) ([]byte, error) {
 	structs := codec.New[map[string]cbor.RawMessage]()
 	return func(data []byte) (_ []byte, err error) {
-		const emptyStruct = "\xa0"
 		var fields map[string]cbor.RawMessage
 		if err := structs.Decode(data, &fields); err != nil {
 			return nil, err
@@ -70,5 +73,37 @@ func inFieldOfJSON(field string, read func([]byte) ([]byte, error)) func([]byte)
 			fields[name] = data
 		}
 		return cbor.Marshal(fields)
+	}
+}
+
+// OfPatches returns the chain for structs that hold only the fields which are to be set. What a step
+// gives even the zero value, such as the default of a new field, is left out of them.
+func (c Chain) OfPatches() Chain {
+	patches := slices.Clone(c)
+	for i, s := range c {
+		patches[i].convert = withoutDefaults(s.convert)
+	}
+	return patches
+}
+
+func withoutDefaults(convert func([]byte) ([]byte, error)) func([]byte) ([]byte, error) {
+	structs := codec.New[map[string]cbor.RawMessage]()
+	fieldsOf := func(data []byte) (fields map[string]cbor.RawMessage, err error) {
+		data, err = convert(data)
+		if err == nil {
+			err = structs.Decode(data, &fields)
+		}
+		return fields, err
+	}
+	return func(data []byte) ([]byte, error) {
+		fields, err := fieldsOf(data)
+		if err != nil {
+			return nil, err
+		}
+		defaults, _ := fieldsOf([]byte(emptyStruct)) // a step that refuses the zero value has none
+		maps.DeleteFunc(fields, func(name string, value cbor.RawMessage) bool {
+			return bytes.Equal(value, defaults[name])
+		})
+		return structs.Append(nil, &fields)
 	}
 }
