@@ -12,14 +12,15 @@ import (
 	"github.com/sheaf-go/sheaf/cmd/internal/storetool"
 )
 
-var updateCommands = flag.Bool("update", false, "write docs/commands.md from the help of the commands")
+var updateCommands = flag.Bool("update", false, "write docs/commands.md and README.md from the help of the commands")
 
 const (
-	commandsPage = "../../docs/commands.md"
-	regenerate   = "go test ./cmd/demo -run TestPageOfTheCommandsIsTheirHelp -update"
-	commandsHead = "# Commands\n\n<!-- Do not edit. Written by: " + regenerate + " -->\n\n" +
-		"This page is the help of two programs. [`sheaf`](#sheaf) works on the store of any program; [operations](operations.md#the-sheaf-command) says how to\n" +
-		"install it, and lists its exit codes. [`demo`](#demo) counts flights; see [examples](examples.md#the-demo).\n"
+	regenerate = "go test ./cmd/demo -run TestPageOfTheCommandsIsTheirHelp -update"
+	generated  = "<!-- Do not edit. Written by: " + regenerate + " -->\n\n"
+	sheafHead  = "# Commands\n\n" + generated +
+		"This is the help of `sheaf`. [Operations](operations.md#the-sheaf-command) says how to install it.\n"
+	demoHead = "# The demo\n\n" + generated +
+		"This is the help of the [demo](../../docs/examples.md#the-demo), which counts flights.\n"
 )
 
 // TestPageOfTheCommandsIsTheirHelp is in this package because the demo links both programs.
@@ -34,14 +35,19 @@ func TestPageOfTheCommandsIsTheirHelp(t *testing.T) {
 	}
 	demoHelp := func(args ...string) string { return call(args...).want(t, 0).out }
 	seen := map[string]string{}
-	want := commandsHead + sectionOf(t, "sheaf", sheafHelp, seen) + sectionOf(t, "demo", demoHelp, seen)
+	wantPage(t, "../../docs/commands.md", sheafHead+sectionOf(t, "sheaf", sheafHelp, seen))
+	wantPage(t, "README.md", demoHead+sectionOf(t, "demo", demoHelp, seen))
+}
+
+func wantPage(t *testing.T, file, want string) {
+	t.Helper()
 	if *updateCommands {
-		if err := os.WriteFile(commandsPage, []byte(want), 0o644); err != nil {
+		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got, err := os.ReadFile(commandsPage); err != nil || string(got) != want {
-		t.Errorf("docs/commands.md differs from the help (read error: %v); write it again with\n%s", err, regenerate)
+	if got, err := os.ReadFile(file); err != nil || string(got) != want {
+		t.Errorf("%s differs from the help (read error: %v); write it again with\n%s", file, err, regenerate)
 	}
 }
 
@@ -60,7 +66,7 @@ func sectionOf(t *testing.T, program string, help func(args ...string) string, s
 		name, about := program+" "+m[1], help("help", m[1])
 		text += "\n### " + name + "\n\n"
 		if first, forwarded := seen[about]; forwarded {
-			text += fmt.Sprintf("The same as [%#q](#%s).\n", first, strings.ReplaceAll(first, " ", "-"))
+			text += fmt.Sprintf("The same as [%#q](../../docs/commands.md#%s).\n", first, strings.ReplaceAll(first, " ", "-"))
 			continue
 		}
 		seen[about] = name

@@ -10,7 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 )
 
-// TestPortedProgramRuns runs the code of docs/porting.md. It is in this package to share the compiled app type.
+// TestPortedProgramRuns runs the code of docs/older/porting.md. It is in this package to share the compiled app type.
 func TestPortedProgramRuns(t *testing.T) {
 	ctx := t.Context()
 	var total int64
@@ -35,7 +35,7 @@ func TestPortedProgramRuns(t *testing.T) {
 }
 
 func TestPageShowsThePortedProgram(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/porting.md")
+	page, err := os.ReadFile("../../../docs/older/porting.md")
 	must(t, err)
 	source, err := os.ReadFile("ported_test.go")
 	must(t, err)
