@@ -9,7 +9,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/partition/notes"
 )
 
-// journal is an instance that has a journal. An answer then waits for a note, and for no epoch; see package notes.
+// journal is the part of a [host] that writes notes. With a journal, an answer waits for a note,
+// and for no epoch; see package notes.
 type journal interface {
 	// MayNote reports whether the journal takes notes now.
 	MayNote() bool
@@ -34,7 +35,7 @@ func (a *Actor[K, E, S]) resumeNotes(m *Restored[K, S]) {
 	if sum == nil {
 		return
 	}
-	a.journal, _ = a.inst.(journal)
+	a.journal = a.host
 	if a.rules.noting().Resume(a.rules, a.outbox, sum); sum.Notes == 0 {
 		return
 	}

@@ -4,7 +4,7 @@ package vnode
 // does not even tell a resting vnode of attempts and records that change nothing for it, except with
 // event time, where each barrier may make wake-ups due.
 
-// board is an instance that lets its vnodes rest.
+// board is the part of a [host] that lets its vnodes rest.
 type board interface {
 	// MayRest reports whether sealed slices may stay. They may not if the store has lost some, or an older version of the app wrote them.
 	MayRest() bool
