@@ -1,0 +1,92 @@
+package vnode
+
+import (
+	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/partition/cold"
+	"github.com/sheaf-go/sheaf/internal/partition/step"
+)
+
+// Restored begins an activation. It passes the slice to the vnode, with the positions up to which the slice holds events.
+type Restored[K Key, S any] struct {
+	Slice      *Slice[K, S]
+	Tip        SliceID
+	Positions  Positions
+	View       *View
+	Activation Activation
+	Self       Member
+
+	restoredNotes
+}
+
+// begin starts an activation, and applies the newest view and attempt that arrived before it.
+func (a *Actor[K, E, S]) begin(m *Restored[K, S]) {
+	if a.rules != nil {
+		return
+	}
+	a.slice, a.partials, a.marks = m.Slice, newPartials(a.app.Results, a.app.MaxPartials), map[uint64]Mark{}
+	a.accepted, a.rooms = acceptedTimes{}, rooms{}
+	a.turn.steps.marks = windowMarks{first: m.View, unsealed: a.accepted, oneSize: step.IsAggregateWake(a.app.Wake)}
+	if len(a.app.Outputs) > 0 || a.app.Sends != nil {
+		a.outbox = &Outbox{}
+		a.turn.outbox = a.outbox
+	}
+	a.rules = NewRules(m.Self, a.id, m.Activation, m.View, m.Tip, m.Positions)
+	if a.app.Wake != nil {
+		a.rules.HasWakeups()
+	}
+	a.resumeNotes(m)
+	if a.clock.learn(m.View); a.view != nil {
+		a.learn(a.view)
+	}
+	if a.rules == nil {
+		return // the restored slice is no longer the newest
+	}
+	a.tendShelf(0)
+	a.wake()
+	for _, r := range a.rules.Announce() {
+		a.inst.Reply(r)
+	}
+	if a.opened != nil {
+		a.open(a.opened)
+	}
+}
+
+// end ends the activation.
+func (a *Actor[K, E, S]) end() {
+	a.letGo()
+	a.watch.Lags(nil)
+	a.rules, a.slice, a.partials, a.rejected, a.applying = nil, nil, nil, nil, Batch[E]{}
+	a.answers, a.turn.asks, a.turn.answers = answers{}, nil, nil
+	a.outbox, a.turn.outbox, a.gated, a.woken, a.stopped = nil, nil, nil, nil, false
+}
+
+// restart ends the activation and asks for the next. The batches that come before that are dropped.
+func (a *Actor[K, E, S]) restart() {
+	a.end()
+	a.inst.Restore(a.id)
+}
+
+// letGo gives back everything that this activation holds of the instance. It touches nothing that an update uses.
+func (a *Actor[K, E, S]) letGo() {
+	if a.batch != nil {
+		a.batch.finish()
+	}
+	for _, b := range slices.Concat(a.held, a.queue) {
+		b.finish()
+	}
+	if a.dropFetch(); a.slice != nil && a.slice.cold != nil {
+		a.slice.cold.shelf.Report(cold.Use{}, 0)
+	}
+	a.note(false)
+	a.rest.end()
+	a.place.Leave(0)
+	a.bound.withdraw()
+	if a.app.Wake != nil {
+		a.inst.WakesAt(a.id, Never)
+	}
+	if a.holds != 0 {
+		a.inst.Holds(a.id, -a.holds)
+	}
+	a.batch, a.held, a.queue, a.holds = nil, nil, nil, 0
+}

@@ -1,0 +1,55 @@
+package vnode
+
+import (
+	"fmt"
+	"runtime/debug"
+)
+
+// PanicError reports a panic of the user's code.
+type PanicError struct {
+	Vnode    ID
+	Doing    string // "update", "capture", "fold"
+	Origin   string // origin of the event, for an update
+	Position uint64
+	Value    any
+	Stack    []byte
+}
+
+func (e *PanicError) Error() string {
+	if e.Doing == "update" {
+		return fmt.Sprintf("vnode %d: update of event %d of %s panicked: %v", e.Vnode, e.Position, e.Origin, e.Value)
+	}
+	return fmt.Sprintf("vnode %d: %s panicked: %v", e.Vnode, e.Doing, e.Value)
+}
+
+// Unwrap returns the value of the panic if that is an error.
+func (e *PanicError) Unwrap() error {
+	err, _ := e.Value.(error)
+	return err
+}
+
+// crash records the event or action during which the user's code panicked, and passes the panic on to the supervisor.
+func (a *Actor[K, E, S]) crash() {
+	value := recover()
+	if value == nil {
+		return
+	}
+	a.watch.Leave()
+	p := &PanicError{Vnode: a.id, Doing: a.doing, Value: value, Stack: debug.Stack()}
+	inTurn := a.doing == "wake" || a.applying.Items != nil && a.doing == "update"
+	blamed := inTurn && a.blameStep(value)
+	if b := &a.applying; b.Items != nil && a.doing == "update" {
+		if p.Origin, p.Position = b.Origin, b.Position(a.index); !blamed {
+			a.poison.note(eventOf(b, a.index, a.keyed.number), value)
+		}
+	}
+	if a.doing == "wake" && !blamed {
+		a.poison.noteWakeup(a.waking, value)
+	}
+	if a.doing == "capture" || a.doing == "fold" {
+		a.poison.unfit.now++
+	}
+	a.inst.Panicked(a.id, p)
+	a.end()
+	panic(p)
+}
