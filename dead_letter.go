@@ -103,6 +103,8 @@ func (d *DeadLetter[E]) shorten() bool {
 	return true
 }
 
+var _ selfCoded[DeadLetter[int]] = (*DeadLetter[int])(nil)
+
 // ownCodec implements [selfCoded]: CBOR cannot hold an event that is a protobuf message.
 func (DeadLetter[E]) ownCodec() Codec[DeadLetter[E]] {
 	if protovalue.Is[E]() {

@@ -3,6 +3,8 @@ package sheaf
 import (
 	"context"
 	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/base/optional"
 )
 
 // MapSource converts the events of a source, for an app with events of another type. The log and the positions stay those of the source, and so does
@@ -24,24 +26,20 @@ type mappedSource[M, E any] struct {
 	convert func(M) E
 }
 
+var _ optional.Binder[Source[int]] = mappedSource[string, int]{}
+
 func (s mappedSource[M, E]) Log() string { return s.from.Log() }
 
 // Bind lets the source of a connector learn what the store knows of its log.
 func (s mappedSource[M, E]) Bind(ctx context.Context, name string, logs map[string]string) (_ Source[E], seal bool, err error) {
-	type binder interface {
-		Bind(context.Context, string, map[string]string) (Source[M], bool, error)
-	}
 	bound := s.from
-	if b, binds := bound.(binder); binds {
+	if b, binds := bound.(optional.Binder[Source[M]]); binds {
 		if bound, seal, err = b.Bind(ctx, name, logs); err != nil {
 			return nil, false, err
 		}
 	}
 	return MapSource(bound, s.convert), seal, nil
 }
-
-// badRecordPasser is a reader of a connector that continues after a record that it cannot decode.
-type badRecordPasser interface{ PassesBadRecords() }
 
 // Open returns a reader that has the optional methods of the source's own.
 func (s mappedSource[M, E]) Open(ctx context.Context, position uint64) (Reader[E], error) {
@@ -51,13 +49,13 @@ func (s mappedSource[M, E]) Open(ctx context.Context, position uint64) (Reader[E
 	}
 	r := &mappedReader[M, E]{from: from, convert: s.convert}
 	end, knows := from.(Ender)
-	passer, passes := from.(badRecordPasser)
+	passer, passes := from.(optional.BadRecordPasser)
 	switch {
 	case knows && passes:
 		return struct {
 			Reader[E]
 			Ender
-			badRecordPasser
+			optional.BadRecordPasser
 		}{r, end, passer}, nil
 	case knows:
 		return struct {
@@ -67,7 +65,7 @@ func (s mappedSource[M, E]) Open(ctx context.Context, position uint64) (Reader[E
 	case passes:
 		return struct {
 			Reader[E]
-			badRecordPasser
+			optional.BadRecordPasser
 		}{r, passer}, nil
 	}
 	return r, nil

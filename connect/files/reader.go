@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/base/waiting"
 )
 
@@ -288,6 +289,8 @@ func (r *reader[E]) Close() error {
 	}
 	return open.file.Close()
 }
+
+var _ optional.BadRecordPasser = (*reader[int])(nil)
 
 // PassesBadRecords tells Sheaf that no failure of this reader is the fault of one event.
 func (*reader[E]) PassesBadRecords() {}

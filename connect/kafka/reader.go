@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/base/waiting"
 )
@@ -145,6 +146,8 @@ func (r *reader[E]) Close() error {
 	r.fetcher.remove(r.cursor)
 	return nil
 }
+
+var _ optional.BadRecordPasser = (*reader[int])(nil)
 
 // PassesBadRecords tells Sheaf that no failure of this reader is the fault of one event.
 func (*reader[E]) PassesBadRecords() {}

@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/base/waiting"
 )
@@ -194,6 +195,8 @@ func (r *reader[E]) Close() error {
 	r.consumer.close()
 	return nil
 }
+
+var _ optional.BadRecordPasser = (*reader[int])(nil)
 
 // PassesBadRecords tells Sheaf that no failure of this reader is the fault of one event.
 func (*reader[E]) PassesBadRecords() {}

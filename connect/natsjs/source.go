@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/optional"
 )
 
 // Config says what to read.
@@ -87,6 +88,8 @@ func (s *source[E]) asNew(ctx context.Context) *source[E] {
 	start, err := s.config.Start.find(ctx, s.stream, &s.first.State, s.config.Logger)
 	return &source[E]{s.opened, s.decode, s.config.newLog(s.first.Created, start), err}
 }
+
+var _ optional.Binder[sheaf.Source[int]] = (*source[int])(nil)
 
 // Bind is called by Sheaf before it attaches the source under a name. It gets the logs that the store has, by the names of their sources.
 // If another name has this log, Bind returns that log too, and Sheaf refuses to count it twice. A new start must be sealed, or a crash would move it.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -18,6 +19,8 @@ const (
 	// issuerAhead is how far the clock of an issuer may be ahead. Peers accept its new certificates within that time.
 	issuerAhead = time.Minute
 )
+
+var _ optional.Certified = (*Transport)(nil)
 
 // CheckCertificate judges the TLS files of this end, which goes by an instance id, as its peers do. A fault says why they refuse its new
 // connections, a warning why they will. Each is nil or a [*remote.CertificateError].

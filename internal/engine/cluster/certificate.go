@@ -5,12 +5,8 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/base/optional"
 )
-
-// certified is a transport that can judge its own certificate.
-type certified interface {
-	CheckCertificate(instance string) (warning, fault error)
-}
 
 const (
 	keepCertificate  = "keep a valid certificate"
@@ -19,7 +15,7 @@ const (
 
 // checkCertificate reports a problem while peers refuse the certificate of this instance, or soon will. It returns the reason if they do.
 func (p *Peers) checkCertificate() error {
-	t, ok := p.transport.(certified)
+	t, ok := p.transport.(optional.Certified)
 	if !ok {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -61,6 +62,8 @@ func (r *reader[E]) Read(_ context.Context, events []E, positions []uint64) (int
 
 // End implements [api.Ender].
 func (r *reader[E]) End() uint64 { return r.end }
+
+var _ optional.BadRecordPasser = (*reader[int])(nil)
 
 // PassesBadRecords says that no single message makes Read fail.
 func (r *reader[E]) PassesBadRecords() {}

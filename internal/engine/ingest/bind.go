@@ -9,20 +9,13 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 )
 
-// binder is a source of a connector that depends on what the store knows. For example, it recognizes a former name of its log, or keeps
-// its start position in that name.
-type binder[E any] interface {
-	// Bind returns the source to attach under a name. It gets the logs of the store by the names of their sources, and must not change them.
-	// With seal, attaching returns only when the name of the log is sealed: until then, a restart forgets it.
-	Bind(ctx context.Context, name string, logs map[string]string) (_ api.Source[E], seal bool, _ error)
-}
-
-// binding holds some sources, with each [binder] replaced by its result.
+// binding holds some sources, with each [optional.Binder] replaced by its result.
 type binding[E any] struct {
 	sources map[string]api.Source[E]
 	logs    map[string]string // as the binders got them; nil if there was none
@@ -32,7 +25,7 @@ type binding[E any] struct {
 func bind[E any](ctx context.Context, sources map[string]api.Source[E], rec *backend.Record) (binding[E], error) {
 	b := binding[E]{sources: maps.Clone(sources)}
 	for name, s := range sources {
-		unbound, binds := s.(binder[E])
+		unbound, binds := s.(optional.Binder[api.Source[E]])
 		if !binds {
 			continue
 		}
