@@ -27,7 +27,7 @@ func journalOf(ctx context.Context, c backend.Config, l *backend.Ledger, newest 
 	case c.Backend != backend.KindLocal:
 		return j, nil, fmt.Errorf("%w, and only state.backend = \"local\" can read it: start the program once with that, and close it", backend.ErrJournal)
 	}
-	j.disk, j.ledger = storehook.Journal(ctx, c), l
+	j.disk, j.ledger = storehook.Journal(ctx, journal.DiskOf(c)), l
 	if journal.IDOf(newest) == 0 {
 		if newest, err = journal.Begin(ctx, j.disk, l, lifecycle.NewWriter("journal"), newest, p); err != nil {
 			return j, nil, err

@@ -13,6 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/record/journal"
 )
 
 // Config says what a view of a store holds. K is the type of the app's keys. S is that of its states, or a struct with only some of their
@@ -74,7 +75,8 @@ func Open[K sheaf.Key, S any](ctx context.Context, state backend.Config, c Confi
 	if err != nil {
 		return nil, fmt.Errorf("open view: %w", err)
 	}
-	v, err := open(ctx, c, origin{objects: storehook.Apply(ctx, store.Objects()), journal: storehook.Journal(ctx, state)})
+	disk := storehook.Journal(ctx, journal.DiskOf(state))
+	v, err := open(ctx, c, origin{objects: storehook.Apply(ctx, store.Objects()), journal: disk})
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}

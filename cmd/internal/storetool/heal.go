@@ -11,6 +11,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/record/damage"
+	"github.com/sheaf-go/sheaf/internal/record/journal"
 )
 
 const aboutHeal = `Replaces each damaged or missing object of a store by its copy in a backup, once that copy
@@ -73,7 +74,7 @@ func (h *healing) heal(ctx context.Context, objects, archive backend.Objects) er
 	if err != nil {
 		return err
 	}
-	s.Journal = storehook.Journal(ctx, h.state) // no backup has that
+	s.Journal = storehook.Journal(ctx, journal.DiskOf(h.state)) // no backup has that
 	_, _, err = s.Notes().Look(ctx, s.Newest)
 	return err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/record/journal"
 )
 
 // Access says how a place is opened.
@@ -46,7 +47,7 @@ func InStore(ctx context.Context, place backend.Config, access Access, do func(*
 		if err != nil {
 			return err
 		}
-		s.Journal = storehook.Journal(ctx, place)
+		s.Journal = storehook.Journal(ctx, journal.DiskOf(place))
 		return do(s)
 	})
 }

@@ -5,7 +5,6 @@ package storehook
 
 import (
 	"context"
-	"path/filepath"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/tables"
@@ -14,16 +13,37 @@ import (
 	"github.com/sheaf-go/sheaf/remote"
 )
 
+// hooks holds all that a test has changed. Its zero value changes nothing.
+type hooks struct {
+	wrap      func(own backend.Objects) backend.Objects
+	transport OpenTransport
+	apart     bool
+	tables    Tables
+	journal   journal.Disk
+}
+
 type key struct{}
+
+func hooksOf(ctx context.Context) hooks {
+	h, _ := ctx.Value(key{}).(hooks)
+	return h
+}
+
+// with returns a context with the hooks of ctx, and one change.
+func with(ctx context.Context, change func(*hooks)) context.Context {
+	h := hooksOf(ctx)
+	change(&h)
+	return context.WithValue(ctx, key{}, h)
+}
 
 // With returns a context for opening an instance. The instance then uses the objects that wrap returns.
 func With(ctx context.Context, wrap func(own backend.Objects) backend.Objects) context.Context {
-	return context.WithValue(ctx, key{}, wrap)
+	return with(ctx, func(h *hooks) { h.wrap = wrap })
 }
 
 // Apply returns the objects that an instance opened with ctx must use.
 func Apply(ctx context.Context, own backend.Objects) backend.Objects {
-	if wrap, ok := ctx.Value(key{}).(func(backend.Objects) backend.Objects); ok {
+	if wrap := hooksOf(ctx).wrap; wrap != nil {
 		return wrap(own)
 	}
 	return own
@@ -32,30 +52,28 @@ func Apply(ctx context.Context, own backend.Objects) backend.Objects {
 // OpenTransport opens the transport of an instance or a client.
 type OpenTransport = func(remote.TransportConfig) (remote.Transport, error)
 
-type transportKey struct{}
-
-// WithTransport returns a context for opening an instance or a client, which then uses the transport that open returns.
+// WithTransport returns a context for opening an instance or a client, which then uses the transport
+// that open returns.
 func WithTransport(ctx context.Context, open OpenTransport) context.Context {
-	return context.WithValue(ctx, transportKey{}, open)
+	return with(ctx, func(h *hooks) { h.transport = open })
 }
 
 // Transport returns the function that opens the transport of an instance or a client opened with ctx.
 func Transport(ctx context.Context, own OpenTransport) OpenTransport {
-	if open, ok := ctx.Value(transportKey{}).(OpenTransport); ok {
+	if open := hooksOf(ctx).transport; open != nil {
 		return open
 	}
 	return own
 }
 
-type apartKey struct{}
-
-// WithSegmentsApart returns a context for opening an instance that puts every segment into an object of its own, as it does with large ones.
+// WithSegmentsApart returns a context for opening an instance that puts every segment into an object
+// of its own, as it does with large ones.
 func WithSegmentsApart(ctx context.Context) context.Context {
-	return context.WithValue(ctx, apartKey{}, true)
+	return with(ctx, func(h *hooks) { h.apart = true })
 }
 
 // Apart reports whether an instance opened with ctx does so.
-func Apart(ctx context.Context) bool { return ctx.Value(apartKey{}) != nil }
+func Apart(ctx context.Context) bool { return hooksOf(ctx).apart }
 
 // Tables is what a test changes in an instance with the setting state.memory.
 type Tables struct {
@@ -66,34 +84,24 @@ type Tables struct {
 // File is a file of that disk.
 type File = tables.File
 
-type tablesKey struct{}
-
 // WithTables returns a context for opening an instance with these changes.
 func WithTables(ctx context.Context, t Tables) context.Context {
-	return context.WithValue(ctx, tablesKey{}, t)
+	return with(ctx, func(h *hooks) { h.tables = t })
 }
 
 // TablesOf returns the changes for an instance opened with ctx.
-func TablesOf(ctx context.Context) Tables {
-	t, _ := ctx.Value(tablesKey{}).(Tables)
-	return t
-}
+func TablesOf(ctx context.Context) Tables { return hooksOf(ctx).tables }
 
-type journalKey struct{}
-
-// WithJournal returns a context for instances, views and tools that find the journal of their store on a disk of a test.
+// WithJournal returns a context for instances, views and tools that find the journal of their store
+// on a disk of a test.
 func WithJournal(ctx context.Context, d journal.Disk) context.Context {
-	return context.WithValue(ctx, journalKey{}, d)
+	return with(ctx, func(h *hooks) { h.journal = d })
 }
 
-// Journal returns the disk of a store's journal; nil if the store is in no directory.
-func Journal(ctx context.Context, c backend.Config) journal.Disk {
-	if d, ok := ctx.Value(journalKey{}).(journal.Disk); ok {
+// Journal returns the disk on which an instance, a view or a tool opened with ctx finds the journal.
+func Journal(ctx context.Context, own journal.Disk) journal.Disk {
+	if d := hooksOf(ctx).journal; d != nil {
 		return d
 	}
-	dir, onDisk := c.LocalDir()
-	if abs, err := filepath.Abs(dir); onDisk && err == nil {
-		return journal.Beside(abs)
-	}
-	return nil
+	return own
 }

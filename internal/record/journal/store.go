@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
@@ -16,6 +17,19 @@ import (
 
 // Patience is how long a call that needs an epoch waits for a source to be attached.
 const Patience = 3 * time.Second
+
+// DiskOf returns the disk of a store's journal; nil if the store is in no directory.
+func DiskOf(c backend.Config) Disk {
+	dir, onDisk := c.LocalDir()
+	if !onDisk {
+		return nil
+	}
+	abs, err := filepath.Abs(dir)
+	if err != nil {
+		return nil
+	}
+	return Beside(abs)
+}
 
 // IDOf returns the id of a store's journal; 0 if it has none.
 func IDOf(rec *backend.Record) uint64 { return hidden.Of(rec).ID }
