@@ -25,6 +25,7 @@ type Asker[E any] interface {
 type Asked[E any] interface{ asker() Asker[E] }
 
 // Desk is embedded in a producer and in the client of a bridge, so that both can be asked.
+// It is no hidden.Value, since an instance embeds it beside its [Door].
 type Desk[E any] struct{ to Asker[E] }
 
 // NewDesk returns the desk of an asker.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/base/standby"
 	"github.com/sheaf-go/sheaf/internal/partition/extension"
 	"github.com/sheaf-go/sheaf/internal/upgrade"
@@ -35,16 +36,16 @@ type Parts[S any] struct {
 	Unchanged func(ctx context.Context, key string) (S, bool)
 }
 
-// Door is embedded in an instance.
-type Door[S any] struct{ parts *Parts[S] } // a pointer, so that an instance stays comparable
+// Door is embedded in an instance. It holds a pointer, so that an instance stays comparable.
+type Door[S any] = hidden.Value[*Parts[S]]
 
-// NewDoor returns the door to some parts.
-func NewDoor[S any](parts Parts[S]) Door[S] { return Door[S]{&parts} }
-
-func (d *Door[S]) open() Parts[S] { return *d.parts }
+// SetParts gives an instance its parts.
+func SetParts[S any](instance hidden.Carrier[*Parts[S]], parts Parts[S]) {
+	*hidden.Of(instance) = &parts
+}
 
 // PartsOf returns the parts of an instance.
-func PartsOf[S any](instance interface{ open() Parts[S] }) Parts[S] { return instance.open() }
+func PartsOf[S any](instance hidden.Carrier[*Parts[S]]) Parts[S] { return **hidden.Of(instance) }
 
 // Companion works beside one instance of type I, from Open to Close.
 type Companion[I any] interface {
@@ -90,19 +91,20 @@ type Release[S any] struct {
 }
 
 // Socket is embedded in an app.
-type Socket[I, K, E, S any] struct{ escort *Escort[I, K, E, S] }
-
-func (s *Socket[I, K, E, S]) socket() *Socket[I, K, E, S] { return s }
-
-type app[I, K, E, S any] interface{ socket() *Socket[I, K, E, S] }
+type Socket[I, K, E, S any] = hidden.Value[*Escort[I, K, E, S]]
 
 // Plug gives an app an escort.
-func Plug[I, K, E, S any](a app[I, K, E, S], e Escort[I, K, E, S]) { a.socket().escort = &e }
+func Plug[I, K, E, S any](app hidden.Carrier[*Escort[I, K, E, S]], e Escort[I, K, E, S]) {
+	*hidden.Of(app) = &e
+}
 
 // EscortOf returns the escort of an app; nil if it has none.
-func EscortOf[I, K, E, S any](a app[I, K, E, S]) *Escort[I, K, E, S] { return a.socket().escort }
+func EscortOf[I, K, E, S any](app hidden.Carrier[*Escort[I, K, E, S]]) *Escort[I, K, E, S] {
+	return *hidden.Of(app)
+}
 
-// Outputs returns the outputs of an app with that of the escort, which a program may have replaced by its own list.
+// Outputs returns the outputs of an app with that of the escort, which a program may have replaced
+// by its own list.
 func (e *Escort[I, K, E, S]) Outputs(listed []merger.Outlet) []merger.Outlet {
 	if slices.ContainsFunc(listed, e.owns) {
 		return listed
@@ -116,7 +118,8 @@ type companionKey struct{}
 
 // Accompany returns a new companion, and the outputs for its instance.
 func (e *Escort[I, K, E, S]) Accompany(outputs []merger.Outlet) (Companion[I], []merger.Outlet) {
-	c, outputs := e.Companion(), slices.Clone(e.Outputs(outputs))
+	c := e.Companion()
+	outputs = slices.Clone(e.Outputs(outputs))
 	own := &outputs[slices.IndexFunc(outputs, e.owns)]
 	if emit := own.Emit; emit != nil {
 		own.Emit = func(ctx context.Context, m merger.Encoded) error {
