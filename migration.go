@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/inside"
@@ -69,7 +68,7 @@ func (a App[K, E, S]) admitted(
 		return a, p, err
 	}
 	p = programOf(id, a)
-	*hidden.Of(&p) = steps
+	*layout.StepsOf(&p) = steps
 	return a, p, rec.CheckTypes(p, alone)
 }
 

@@ -26,6 +26,8 @@ type (
 
 func (c *Capture) table() *table.Head { return *hidden.Of(&c.tableHead) }
 
+func (s *RestoredSlice) places() *[]table.Place { return hidden.Of(&s.tablePlaces) }
+
 type storedHead struct {
 	Slice uint32
 	table.Head
@@ -135,7 +137,7 @@ func (c *chains) whole(i int) []int {
 func (c *chains) linkTables(ctx context.Context, p part, out []RestoredSlice) error {
 	var reads []func(context.Context) error
 	for i := range out {
-		slice, places := &out[i], hidden.Of(&out[i].tablePlaces)
+		slice, places := &out[i], out[i].places()
 		for n, place := range c.tables(p.begin + i) {
 			s := c.readers[place]
 			info, _ := s.Slice(slice.Vnode)

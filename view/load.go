@@ -8,10 +8,10 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/delta"
+	tables "github.com/sheaf-go/sheaf/internal/partition/table"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -62,7 +62,7 @@ func (l *loader[K, S]) load(ctx context.Context, rec *backend.Record, continues 
 	for moved := l.behind(); len(moved) > 0; moved = l.behind() {
 		l.table = slices.Clone(l.table) // a snapshot may have it
 		from := backend.Restorer{Objects: l.objects, Record: rec}
-		hidden.Of(&from).Frugal = l.config.Filter != nil // the states may be far larger than the memory
+		tables.RestoringOf(&from).Frugal = l.config.Filter != nil // the states may be far larger than the memory
 		if err := from.Continue(ctx, moved, l.take); err != nil {
 			return nil, err
 		}

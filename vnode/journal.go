@@ -31,7 +31,7 @@ var drafts = sync.Pool{New: func() any { return new(draft) }} //nolint:gocheckno
 
 // resumeNotes makes a new activation what the last one was at its newest note.
 func (a *Actor[K, E, S]) resumeNotes(m *Restored[K, S]) {
-	sum := *hidden.Of(&m.restoredNotes)
+	sum := notes.SumOf(m)
 	if sum == nil {
 		return
 	}

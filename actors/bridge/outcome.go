@@ -11,6 +11,8 @@ import (
 // repeatable is an [AskOnce] of any types.
 type repeatable interface{ hasID() bool }
 
+var _ repeatable = AskOnce[int, int]{}
+
 func (m AskOnce[A, E]) hasID() bool { return m.Once.ID != "" }
 
 func hasID(message any) bool {

@@ -27,8 +27,11 @@ type Noted func(rec *backend.Record, source string) bool
 // notedDoor is nil without a journal.
 type notedDoor = hidden.Value[Noted]
 
+// NotedOf returns where some limits keep their [Noted].
+func NotedOf(limits *CoordinatorLimits) *Noted { return hidden.Of(&limits.notedDoor) }
+
 func newUnreadSources(limits *CoordinatorLimits) *unreadSources {
-	u := &unreadSources{wait: limits.Unread, since: map[string]time.Duration{}, noted: *hidden.Of(&limits.notedDoor), held: map[string]bool{}}
+	u := &unreadSources{wait: limits.Unread, since: map[string]time.Duration{}, noted: *NotedOf(limits), held: map[string]bool{}}
 	if u.noted == nil {
 		u.noted = func(*backend.Record, string) bool { return false }
 	}

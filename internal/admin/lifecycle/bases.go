@@ -8,7 +8,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/delta"
 	"github.com/sheaf-go/sheaf/internal/partition/table"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -118,7 +117,8 @@ func makeTables(ctx context.Context, captures []backend.Capture) error {
 			return err
 		}
 		if stored != nil {
-			c.Delta, *hidden.Of(c) = stored, &head
+			c.Delta = stored
+			table.SetHead(c, &head)
 		}
 	}
 	return nil

@@ -9,8 +9,8 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/delta"
+	"github.com/sheaf-go/sheaf/internal/partition/table"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -39,7 +39,8 @@ func basesIn(ctx context.Context, objects backend.Objects, rec *backend.Record, 
 	entries := func(yield func(vnode.Entry) error) error {
 		done := int64(0)
 		return backend.Restorer{Objects: objects, Record: rec, Parallel: 1, Bytes: readAtOnce}.Restore(ctx, vnodes, func(s backend.RestoredSlice) error {
-			done, tabled = done+1, tabled || len(*hidden.Of(&s)) > 0
+			done++
+			tabled = tabled || len(table.PlacesOf(&s)) > 0
 			progress.tell("read vnodes", done, int64(len(vnodes)))
 			return delta.Fold(s.Deltas, yield)
 		})

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
 )
 
 // The prefixes of all objects of a store.
@@ -107,3 +109,6 @@ type SentType struct {
 	Sends bool
 	Shape string
 }
+
+// JournalOf returns what a backend.Record says of the journal.
+func JournalOf(rec hidden.Carrier[Journal]) *Journal { return hidden.Of(rec) }

@@ -74,6 +74,8 @@ func (r *Replies) Unsent(h *vnode.Header, v vnode.ID, position uint64, why error
 	}
 }
 
+var _ asker = (*Producer[string, int])(nil)
+
 // asker is an origin whose program may wait for answers.
 type asker interface {
 	unsent(generation uint64, v vnode.ID, position uint64, why error)

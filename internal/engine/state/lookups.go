@@ -6,7 +6,6 @@ import (
 	"errors"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/partition/cold"
 	"github.com/sheaf-go/sheaf/internal/partition/table"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -27,7 +26,8 @@ func (rs *Reads[K, S]) lookAt(slice *vnode.Slice[K, S], hash uint64, k K) (l loo
 		l.data, err = rs.state.Append(nil, live)
 		l.found = true
 	} else if shelf := shelfOf(slice); shelf != nil {
-		if l.key = rs.keys.Append(nil, k); !(*hidden.Of(slice)).Knows(l.key) {
+		l.key = rs.keys.Append(nil, k)
+		if !coldOf(slice).Knows(l.key) {
 			l.tables = shelf.Tables()
 		}
 	}
@@ -39,7 +39,7 @@ func (rs *Reads[K, S]) lookAtAll(slice *vnode.Slice[K, S]) (l looked, err error)
 	l.found, l.all = true, true
 	if shelf := shelfOf(slice); shelf != nil && len(shelf.Tables()) > 0 {
 		l.tables = shelf.Tables()
-		l.data, err = (*hidden.Of(slice)).AboveFloor()
+		l.data, err = coldOf(slice).AboveFloor()
 		return l, err
 	}
 	var key, value []byte

@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/engine/tables"
 	"github.com/sheaf-go/sheaf/internal/partition/cold"
+	"github.com/sheaf-go/sheaf/internal/partition/notes"
 	"github.com/sheaf-go/sheaf/internal/partition/table"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -24,7 +25,7 @@ func (s *Restorer[K, S]) readChains(
 ) error {
 	from := backend.Restorer{Objects: s.store, Record: rec}
 	if s.pool.On() {
-		*hidden.Of(&from) = table.Restoring{Frugal: true, Shallow: s.states.keeps(rec)}
+		*table.RestoringOf(&from) = table.Restoring{Frugal: true, Shallow: s.states.keeps(rec)}
 	}
 	var mu sync.Mutex // guards refused
 	var refused []*tables.RoomError
@@ -55,14 +56,20 @@ func kindOf(err error) api.ProblemKind {
 
 // tablesOf returns the tables of a slice that a shallow restore has left in the store.
 func tablesOf(pool *tables.Pool, r *backend.RestoredSlice) (all table.Stack) {
-	for i, at := range *hidden.Of(r) {
+	for i, at := range table.PlacesOf(r) {
 		all = append(all, pool.Table(r.Vnode, r.Epochs[i], at, i == 0))
 	}
 	return all
 }
 
 // shelfOf returns nil for a slice that has all its keys in memory.
-func shelfOf[K vnode.Key, S any](s *vnode.Slice[K, S]) *cold.Shelf { return (*hidden.Of(s)).Shelf() }
+func shelfOf[K vnode.Key, S any](s *vnode.Slice[K, S]) *cold.Shelf { return coldOf(s).Shelf() }
+
+// coldOf returns a slice as its tables see it.
+func coldOf[K vnode.Key, S any](s *vnode.Slice[K, S]) cold.Slice { return *hidden.Of(s) }
+
+// notedOf returns a slice as the notes of a journal see it.
+func notedOf[K vnode.Key, S any](s *vnode.Slice[K, S]) notes.States { return *hidden.Of(s) }
 
 // shelve gives an empty slice its shelf, and returns the number of deltas that it has loaded for that. If the deltas above the tables do not fit in the
 // memory, they become a scratch table. That is the case after a program without tables, and in a migration.
@@ -73,7 +80,8 @@ func (s *Restorer[K, S]) shelve(
 	if s.states.keeps(rec) {
 		stored = tablesOf(s.pool, r)
 	}
-	deltas, epochs, door := r.Deltas[:len(stored):len(stored)], r.Epochs[:len(stored):len(stored)], *hidden.Of(slice)
+	deltas, epochs := r.Deltas[:len(stored):len(stored)], r.Epochs[:len(stored):len(stored)]
+	door := coldOf(slice)
 	var scratch *table.Table
 	if loaded = len(stored); !s.fits(door, r.Deltas[loaded:]) {
 		receipts, err := table.Receipts(r.Deltas[loaded:]...)

@@ -3,6 +3,7 @@ package cold
 import (
 	"sync/atomic"
 
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/partition/table"
 )
 
@@ -102,3 +103,9 @@ func (s *Shelf) keeps(epoch uint64, bytes int, aim Aim) int {
 	}
 	return keep
 }
+
+// FlushOf returns nil unless a vnode.Capture is to be stored as a table.
+func FlushOf(capture hidden.Carrier[*Flush]) *Flush { return *hidden.Of(capture) }
+
+// SetFlush sets what [FlushOf] returns.
+func SetFlush(capture hidden.Carrier[*Flush], f *Flush) { *hidden.Of(capture) = f }

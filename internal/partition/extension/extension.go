@@ -7,7 +7,11 @@
 //   - A wake-up that sets a time which is due runs again at once. So each timer has its own turn.
 package extension
 
-import "time"
+import (
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+)
 
 // Settings are those of the running app. A program sets them after it has built its functions, so
 // these cannot hold them.
@@ -53,3 +57,19 @@ type Spent struct{ Err error }
 
 func (e Spent) Error() string { return e.Err.Error() }
 func (e Spent) Unwrap() error { return e.Err }
+
+// HooksOf returns the hooks of a vnode.App; nil for a plain one.
+func HooksOf[T, K, E, S any](app hidden.Carrier[*Hooks[T, K, E, S]]) *Hooks[T, K, E, S] {
+	return *hidden.Of(app)
+}
+
+// SetHooks gives a vnode.App its hooks.
+func SetHooks[T, K, E, S any](app hidden.Carrier[*Hooks[T, K, E, S]], hooks *Hooks[T, K, E, S]) {
+	*hidden.Of(app) = hooks
+}
+
+// TurnOf returns what the vnode does in a vnode.Turn; nil outside a vnode, and in a plain app.
+func TurnOf(t hidden.Carrier[Turn]) Turn { return *hidden.Of(t) }
+
+// SetTurn sets what [TurnOf] returns.
+func SetTurn(t hidden.Carrier[Turn], in Turn) { *hidden.Of(t) = in }

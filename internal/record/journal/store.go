@@ -10,7 +10,6 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -32,10 +31,10 @@ func DiskOf(c backend.Config) Disk {
 }
 
 // IDOf returns the id of a store's journal; 0 if it has none.
-func IDOf(rec *backend.Record) uint64 { return hidden.Of(rec).ID }
+func IDOf(rec *backend.Record) uint64 { return layout.JournalOf(rec).ID }
 
 // Leave makes a new record one of a store without a journal.
-func Leave(n *backend.Record) { *hidden.Of(n) = layout.Journal{} }
+func Leave(n *backend.Record) { *layout.JournalOf(n) = layout.Journal{} }
 
 // CheckLedger returns an error if a place has the files of a journal and no ledger. A new store would take their place. The disk may be nil.
 func CheckLedger(ctx context.Context, d Disk, objects backend.Objects) error {
@@ -62,7 +61,7 @@ func Begin(ctx context.Context, d Disk, l *backend.Ledger, writer vnode.Member, 
 		return nil, fmt.Errorf("make the journal: %w", err)
 	}
 	return l.Amend(ctx, writer, newest, func(n, _ *backend.Record) error {
-		*hidden.Of(n) = layout.Journal{ID: id, Sent: sentTypeOf(p)}
+		*layout.JournalOf(n) = layout.Journal{ID: id, Sent: sentTypeOf(p)}
 		return nil
 	})
 }

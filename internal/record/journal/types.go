@@ -9,7 +9,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -41,10 +40,10 @@ func (u *Unsealed) Admit(ctx context.Context, l *backend.Ledger, writer vnode.Me
 		return nil, fmt.Errorf("%w, with messages that this program may not read (%s): start the old program once, and close it",
 			backend.ErrJournal, strings.Join(lost, "; "))
 	}
-	if hidden.Of(rec).Sent == sentTypeOf(p) {
+	if layout.JournalOf(rec).Sent == sentTypeOf(p) {
 		return rec, nil
 	}
-	return l.Amend(ctx, writer, rec, func(n, _ *backend.Record) error { hidden.Of(n).Sent = sentTypeOf(p); return nil })
+	return l.Amend(ctx, writer, rec, func(n, _ *backend.Record) error { layout.JournalOf(n).Sent = sentTypeOf(p); return nil })
 }
 
 // lostWith describes what a program lacks of the types in a record.
@@ -58,7 +57,7 @@ func lostWith(rec *backend.Record, p backend.Program) (lost []string) {
 			lost = append(lost, what+": "+change)
 		}
 	}
-	if sent := hidden.Of(rec).Sent; sent.Sends {
+	if sent := layout.JournalOf(rec).Sent; sent.Sends {
 		compare("the event that keys send", p.Sends, sent.Shape, p.EventShape)
 	}
 	for _, old := range rec.Outputs {

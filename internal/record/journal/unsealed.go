@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/partition/notes"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -30,7 +30,7 @@ func TipOf(rec *backend.Record, v int) notes.Slice {
 
 // RepairsOf returns the repairs of a record.
 func RepairsOf(rec *backend.Record) notes.Repairs {
-	return notes.Repairs{Newest: rec.Repaired, Forgotten: hidden.Of(rec).Forgotten}
+	return notes.Repairs{Newest: rec.Repaired, Forgotten: layout.JournalOf(rec).Forgotten}
 }
 
 // Unsealed describes the notes that no epoch has replaced.
