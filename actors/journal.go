@@ -4,11 +4,9 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
-	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/scribe"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/partition/notes"
@@ -53,18 +51,13 @@ func (p *parts[K, E, S]) sealNotes(ctx context.Context, of int) error {
 	}
 	pending := s.Pending()
 	maps.DeleteFunc(pending, func(v int, _ notes.Follows) bool { return of != allVnodes && v != of })
-	began, asked := time.Now(), ^vnode.Epoch(0)
+	seal := p.cluster.Coordinator.WaitForSeal()
 	for k := p.local.Newest.Load(); !pending.Prune(k.Rec); k = p.local.Newest.Load() {
-		if err := s.Stalled(began); err != nil {
+		if err := seal.Stalled(); err != nil {
 			return err
 		}
-		if k.Rec.Epoch != asked {
-			asked = k.Rec.Epoch
-			p.cluster.Coordinator.Tell(wire.Hurry{})
-		}
-		soon, cancel := context.WithTimeout(ctx, local.RepeatAfter)
-		err := p.local.Process.Await(soon, func() bool { return p.local.Newest.Load() != k })
-		if cancel(); err != nil && (ctx.Err() != nil || p.local.Process.Err() != nil) {
+		seal.HurryAfter(k.Rec.Epoch)
+		if err := seal.Await(ctx, func() bool { return p.local.Newest.Load() != k }); err != nil {
 			return fmt.Errorf("no epoch has sealed the answers in the journal yet: %w", err)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/optional"
-	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 )
@@ -67,11 +66,10 @@ func (ss *Sources[K, E]) sealNames(ctx context.Context, names []string) {
 		rec := ss.newest.Load().Rec
 		return !slices.ContainsFunc(names, func(name string) bool { _, has := rec.CutOf(name); return !has })
 	}
+	seal := ss.coordinator.WaitForSeal()
 	for !sealed() && ctx.Err() == nil && ss.process.Err() == nil && ss.process.Scribe().Waits() == nil {
-		ss.coordinator.Tell(wire.Hurry{})
+		seal.Hurry()
 		ss.coordinator.Tell(wire.Want{})
-		wait, cancel := context.WithTimeout(ctx, local.RepeatAfter)
-		_ = ss.process.Await(wait, sealed) // the loop's condition tells why it has returned
-		cancel()
+		_ = seal.Await(ctx, sealed) // the loop's condition tells why it has returned
 	}
 }

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
-	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // Flush returns once all events that were read or pushed before are sealed.
@@ -57,26 +55,24 @@ func (ss *Sources[K, E]) sealCuts(ctx context.Context, positions map[string]uint
 // It demands an epoch, and another one whenever an epoch was sealed with a
 // lower cut.
 func (ss *Sources[K, E]) sealCut(ctx context.Context, name string, at uint64) error {
-	var asked *vnode.View
-	for began := time.Now(); ; {
+	seal := ss.coordinator.WaitForSeal()
+	for {
 		ss.callerWaits()
 		view := ss.newest.Load().View
-		switch stalled := ss.process.Scribe().Stalled(began); {
-		case view.Cuts[name] >= at:
+		if view.Cuts[name] >= at {
 			return nil
-		case stalled != nil:
-			return stalled
-		case asked == nil || view.Epoch > asked.Epoch:
-			asked = view
-			ss.coordinator.Tell(wire.Hurry{})
-		default: // if the vnodes rejected all events, no vnode has asked for an epoch
+		}
+		if err := seal.Stalled(); err != nil {
+			return err
+		}
+		asked := seal.HurryAfter(view.Epoch)
+		if !asked { // if the vnodes rejected all events, no vnode has asked for an epoch
 			ss.coordinator.Tell(wire.Want{})
 		}
-		wait, cancel := context.WithTimeout(ctx, local.RepeatAfter)
-		err := ss.process.Await(wait, func() bool { return ss.newest.Load().View.Epoch > view.Epoch })
-		cancel()
-		if err != nil && (ctx.Err() != nil || ss.process.Err() != nil) {
-			return fmt.Errorf("%s is sealed up to %d and not to %d yet: %w", name, view.Cuts[name], at, cmp.Or(context.Cause(ctx), err))
+		err := seal.Await(ctx, func() bool { return ss.newest.Load().View.Epoch > view.Epoch })
+		if err != nil {
+			why := cmp.Or(context.Cause(ctx), err)
+			return fmt.Errorf("%s is sealed up to %d and not to %d yet: %w", name, view.Cuts[name], at, why)
 		}
 	}
 }

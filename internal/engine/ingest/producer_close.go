@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
-	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -151,15 +149,15 @@ func (p *Producer[K, E]) Flush(ctx context.Context) error {
 // seal is Flush for a caller that holds the lock.
 func (p *Producer[K, E]) seal(ctx context.Context) error {
 	p.history.sendBuffers()
-	var asked time.Time // time of the last request for an epoch
-	for to, began := p.history.at(), time.Now(); p.err == nil && !p.history.sealed(to); {
-		if err := p.process.Scribe().Stalled(began); err != nil {
+	to := p.history.at()
+	seal := p.coordinator.WaitForSeal()
+	for p.err == nil && !p.history.sealed(to) {
+		if err := seal.Stalled(); err != nil {
 			return fmt.Errorf("flush producer %s: %w", p.name, err)
 		}
 		p.callerWaits()
-		if time.Since(asked) > resendAfter && p.history.allApplied(to) {
-			asked = time.Now()
-			p.coordinator.Tell(wire.Hurry{})
+		if p.history.allApplied(to) { // an earlier epoch would lack some events
+			seal.HurryEvery(resendAfter)
 		}
 		if err := p.news.Await(ctx, &p.mu, local.RepeatAfter); err != nil {
 			why := "no epoch has sealed its events yet"

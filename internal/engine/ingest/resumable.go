@@ -136,7 +136,8 @@ func (r *Resumable[E]) take(e E, position uint64) {
 
 // admit waits until an event is within the limit, and releases the lock meanwhile.
 func (r *Resumable[E]) admit(ctx context.Context) error {
-	for began := (time.Time{}); ; {
+	var seal cluster.SealWait
+	for first := true; ; first = false {
 		switch {
 		case r.open.Err() != nil:
 			return context.Cause(r.open)
@@ -148,11 +149,11 @@ func (r *Resumable[E]) admit(ctx context.Context) error {
 			return context.Cause(ctx)
 		case wire.BytesOf[E](len(r.events))+r.payload < r.limit:
 			return nil
-		case began.IsZero():
-			began = time.Now()
+		case first: // only now, since most events must not pay for a look at the clock
+			seal = r.coordinator.WaitForSeal()
 		}
-		r.coordinator.Tell(wire.Hurry{})
-		if err := cmp.Or(r.news.Await(ctx, &r.mu, local.RepeatAfter), r.process.Scribe().Stalled(began)); err != nil {
+		seal.Hurry()
+		if err := cmp.Or(r.news.Await(ctx, &r.mu, local.RepeatAfter), seal.Stalled()); err != nil {
 			return err
 		}
 	}
