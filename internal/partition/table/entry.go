@@ -14,32 +14,43 @@ type Entry struct {
 	Receipt    bool
 }
 
-// Flags in the head of an entry.
+// Flags in the head of an entry. No key is as long.
 const (
-	waking    = 1 << 20
-	receipted = 1 << 21
+	Waking    = 1 << 20 // the key has a wake-up
+	Receipted = 1 << 21
 )
 
 // Read reads the first entry of a delta, and returns the rest. The entry points into the delta.
 func (e *Entry) Read(delta []byte) (rest []byte, _ error) {
+	// The head has the flags and the size of the key.
 	head, at := binary.Uvarint(delta)
-	size := head &^ (waking | receipted) >> 1
+	size := head &^ (Waking | Receipted) >> 1
 	if at <= 0 || size > uint64(len(delta)-at) {
 		return nil, errMalformed
 	}
-	e.Key, e.Value, e.Wake, e.Deleted, e.Receipt = delta[at:at+int(size)], nil, 0, head&1 != 0, head&receipted != 0
-	if at += int(size); !e.Deleted {
+	e.Deleted = head&1 != 0
+	e.Receipt = head&Receipted != 0
+	e.Key = delta[at : at+int(size)]
+	at += int(size)
+
+	// A tombstone ends here. Any other entry has its wake-up, if there is one, and its value.
+	e.Value, e.Wake = nil, 0
+	if !e.Deleted {
 		var n int
-		if head&waking != 0 {
-			if e.Wake, n = binary.Varint(delta[at:]); n <= 0 {
+		if head&Waking != 0 {
+			e.Wake, n = binary.Varint(delta[at:])
+			if n <= 0 {
 				return nil, errMalformed
 			}
 			at += n
 		}
-		if size, n = binary.Uvarint(delta[at:]); n <= 0 || size > uint64(len(delta)-at-n) {
+		size, n = binary.Uvarint(delta[at:])
+		if n <= 0 || size > uint64(len(delta)-at-n) {
 			return nil, errMalformed
 		}
-		e.Value, at = delta[at+n:at+n+int(size)], at+n+int(size)
+		at += n
+		e.Value = delta[at : at+int(size)]
+		at += int(size)
 	}
 	e.Bytes = delta[:at]
 	return delta[at:], nil
