@@ -24,9 +24,15 @@ func (a *Actor[K, E, S]) begin(m *Restored[K, S]) {
 	if a.rules != nil {
 		return
 	}
-	a.slice, a.partials, a.marks = m.Slice, newPartials(a.app.Results, a.app.MaxPartials), map[uint64]Mark{}
+
+	// Take the restored slice, and the notes of the journal that follow it.
+	a.slice = m.Slice
+	a.partials = newPartials(a.app.Results, a.app.MaxPartials)
+	a.marks = map[uint64]Mark{}
 	a.accepted, a.rooms = acceptedTimes{}, rooms{}
-	a.turn.steps.marks = windowMarks{first: m.View, unsealed: a.accepted, oneSize: step.IsAggregateWake(a.app.Wake)}
+	a.turn.steps.marks = windowMarks{
+		first: m.View, unsealed: a.accepted, oneSize: step.IsAggregateWake(a.app.Wake),
+	}
 	if len(a.app.Outputs) > 0 || a.app.Sends != nil {
 		a.outbox = &Outbox{}
 		a.turn.outbox = a.outbox
@@ -36,12 +42,17 @@ func (a *Actor[K, E, S]) begin(m *Restored[K, S]) {
 		a.rules.HasWakeups()
 	}
 	a.resumeNotes(m)
-	if a.clock.learn(m.View); a.view != nil {
+
+	// Catch up with the records that came during the restore.
+	a.clock.learn(m.View)
+	if a.view != nil {
 		a.learn(a.view)
 	}
 	if a.rules == nil {
 		return // the restored slice is no longer the newest
 	}
+
+	// Begin to work: run what is due, tell the senders where to go on, and join the open attempt.
 	a.tendShelf(0)
 	a.wake()
 	for _, r := range a.rules.Announce() {
@@ -75,7 +86,8 @@ func (a *Actor[K, E, S]) letGo() {
 	for _, b := range slices.Concat(a.held, a.queue) {
 		b.finish()
 	}
-	if a.dropFetch(); a.slice != nil && a.slice.cold != nil {
+	a.dropFetch()
+	if a.slice != nil && a.slice.cold != nil {
 		a.slice.cold.shelf.Report(cold.Use{}, 0)
 	}
 	a.note(false)

@@ -63,7 +63,9 @@ func (a *Actor[K, E, S]) applyCommands(b *Batch[E], index int, items []Item[E], 
 
 // applyCommand applies the current event.
 func (a *Actor[K, E, S]) applyCommand(b *Batch[E], item *Item[E], at *Place[K, S]) {
-	t, hash, key := &a.turn, item.Slot.Hash(), a.app.KeyOf(item.Event)
+	// Find the state, and begin the turn.
+	t := &a.turn
+	hash, key := item.Slot.Hash(), a.app.KeyOf(item.Event)
 	a.slice.before = none
 	state, existed := a.slice.upsertAt(at, hash, key)
 	t.position = b.Base + item.Slot.offset()
@@ -122,12 +124,14 @@ func (a *Actor[K, E, S]) rejectCommand(b *Batch[E], report E, err error) {
 // wakeCommands is wakeUntil for entities: a key has one turn after the other, while it is due.
 func (a *Actor[K, E, S]) wakeCommands(due Millis) (ran int) {
 	t, wake := &a.turn, a.wakeFunction()
-	a.slice.wakeWhile(due, a.mayWake, func(hash uint64, k K, at Millis, state *S) {
+	a.slice.wakeWhile(due, a.admitWakeup, func(hash uint64, k K, at Millis, state *S) {
 		for n := 0; ; n++ {
 			ran++
 			if ran%WarmLen == 0 {
 				a.queries.amid(a)
 			}
+
+			// After a rejection the entity gets another turn, as in applyCommand.
 			var report E
 			err := a.wakeKey(wake, wakeup[K]{k, at, n}, state)
 			if err != nil {
@@ -138,12 +142,15 @@ func (a *Actor[K, E, S]) wakeCommands(due Millis) (ran int) {
 			a.endTurn(hash, k, nil)
 			a.woke = true
 			if err != nil {
-				a.noteRejected(Rejected[E]{Vnode: a.id, Origin: timersOrigin, Event: report, Err: err}, &report)
+				r := Rejected[E]{Vnode: a.id, Origin: timersOrigin, Event: report, Err: err}
+				a.noteRejected(r, &report)
 			}
+
+			// The key goes on if it has set a time that is due, unless this epoch has had enough.
 			if !again {
 				return
 			}
-			if n >= maxChained || !a.mayWake() {
+			if n >= maxChained || !a.admitWakeup() {
 				a.paced = true
 				return
 			}

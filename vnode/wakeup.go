@@ -171,7 +171,7 @@ func (a *Actor[K, E, S]) wakeAfterSeal(w *table.Sweep, brought int) {
 	var ending bool // the last wake-ups have run, of the keys in memory
 	a.runWakeups(func() (ran int) {
 		ran = a.wakeByClock(v)
-		if a.leavesPaced(v.Clock) || a.app.TimeOf != nil && a.lags(v) {
+		if a.deferPaced(v.Clock) || a.app.TimeOf != nil && a.lags(v) {
 			return ran
 		}
 		if ending = a.wakesLast(v) && (w == nil || w.Until == int64(Never-1)); ending {
@@ -237,7 +237,7 @@ func (a *Actor[K, E, S]) wakeByClock(v *View) int {
 	case a.hooks != nil:
 		return a.wakeCommands(v.Clock)
 	case a.app.TimeOf == nil:
-		return a.wakeUntil(v.Clock, 1, a.mayWake)
+		return a.wakeUntil(v.Clock, 1, a.admitWakeup)
 	}
 	return a.wakeChains(v.Clock)
 }
@@ -274,8 +274,8 @@ func (a *Actor[K, E, S]) wakeIsDue(at Millis) bool { return at != 0 && a.slice.N
 
 // wakeChains runs the wake-ups that are due at a time, and up to about maxChained of those that they set.
 func (a *Actor[K, E, S]) wakeChains(at Millis) (ran int) {
-	for ran < maxChained && a.wakeIsDue(at) && a.mayWake() {
-		ran += a.wakeUntil(at, inARow, a.mayWake)
+	for ran < maxChained && a.wakeIsDue(at) && a.admitWakeup() {
+		ran += a.wakeUntil(at, inARow, a.admitWakeup)
 	}
 	return ran
 }

@@ -17,9 +17,9 @@ const (
 // timersOrigin is the origin of a rejected command that an entity had delayed.
 const timersOrigin = layout.Sent
 
-// mayWake reports whether another wake-up may run in this epoch. The first always may, so that no
-// vnode starves.
-func (a *Actor[K, E, S]) mayWake() bool {
+// admitWakeup reports what the vnode has sent, and decides whether another wake-up may run in this
+// epoch. After a refusal none does. The first always may, so that no vnode starves.
+func (a *Actor[K, E, S]) admitWakeup() bool {
 	if a.bound.gauge == nil || !a.woke {
 		return true
 	}
@@ -30,8 +30,9 @@ func (a *Actor[K, E, S]) mayWake() bool {
 
 func always() bool { return true }
 
-// leavesPaced reports whether wake-ups that are due at a time wait for the next epoch, and notes that.
-func (a *Actor[K, E, S]) leavesPaced(due Millis) bool {
+// deferPaced leaves the wake-ups that are due at a time to the next epoch, if one was refused in this
+// one. It reports whether it has left any.
+func (a *Actor[K, E, S]) deferPaced(due Millis) bool {
 	a.behind = a.paced && a.wakeIsDue(due)
 	return a.behind
 }
