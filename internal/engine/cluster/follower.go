@@ -52,9 +52,9 @@ func NewFollower(here local.Parts, c Parts, in Following, lead func(*backend.Rec
 	clock.Watch(here.Process.Context(), func() time.Time { return c.Wakeups.earliest(c.Time.events) })
 	c.Asleep.begin(clock)
 	return &follower{
-		process: here.Process, config: c.Config, asleep: c.Asleep, plans: c.Plans, peers: c.Peers, elastic: c.Elastic, coordinator: c.Coordinator,
-		watch:   here.Watch,
-		changes: c.Changes, appTime: c.Time, in: in, lead: lead, clock: clock, began: clock.Now(), heard: clock.Now(),
+		process: here.Process, watch: here.Watch, config: c.Config, asleep: c.Asleep, plans: c.Plans,
+		peers: c.Peers, elastic: c.Elastic, coordinator: c.Coordinator, changes: c.Changes,
+		appTime: c.Time, in: in, lead: lead, clock: clock, began: clock.Now(), heard: clock.Now(),
 	}
 }
 

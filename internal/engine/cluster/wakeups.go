@@ -73,7 +73,8 @@ func (w *Wakeups) Set(v vnode.ID, at vnode.Millis) {
 
 // Due tells the coordinator of a wake-up that is due, once between two looks.
 func (w *Wakeups) Due(at vnode.Millis) {
-	if w.told.Swap(true) {
+	told := w.told.Swap(true)
+	if told {
 		return
 	}
 	if w.prompt {
@@ -90,7 +91,7 @@ func (w *Wakeups) setAlarm(at vnode.Millis) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.beforeAlarm(at) {
+	if !w.beforeAlarm(at) { // another vnode has set one meanwhile
 		return
 	}
 	if w.alarm != nil {
@@ -100,6 +101,7 @@ func (w *Wakeups) setAlarm(at vnode.Millis) {
 	w.alarm = time.AfterFunc(max(time.Until(at.Time()), alarmGap-time.Since(w.rang)), w.ring)
 }
 
+// beforeAlarm reports whether no alarm is set for a time or an earlier one.
 func (w *Wakeups) beforeAlarm(at vnode.Millis) bool {
 	set := w.alarmAt.Load()
 	return set == 0 || int64(at) < set
@@ -119,7 +121,8 @@ func (w *Wakeups) ring() {
 // earliest returns the time of the machine before which no wake-up is due; zero if there is none.
 func (w *Wakeups) earliest(events *protocol.EventTime) (first time.Time) {
 	for v := range w.next {
-		if at := vnode.Millis(w.next[v].Load()); at != 0 && (first.IsZero() || at.Time().Before(first)) {
+		at := vnode.Millis(w.next[v].Load())
+		if at != 0 && (first.IsZero() || at.Time().Before(first)) {
 			first = at.Time()
 		}
 	}

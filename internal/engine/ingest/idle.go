@@ -43,13 +43,15 @@ func (p *Pacer[E]) TakeIdle(l protocol.IdleLanes) {
 	p.stepIdle()
 }
 
+// stepIdle gives vnodes the barriers of their idle lanes, and tells the checkpointer which ones rest.
 func (p *Pacer[E]) stepIdle() {
 	step := p.idle.Step(p.process.Self(), p.rests)
 	for _, b := range step.Barriers {
 		p.deliverLane(idleBarrier[E](b.Vnode, b.Header))
 	}
 	if step.Resting.Len() > 0 {
-		p.system.TellCheckpointer(local.Resting{Attempt: step.Attempt, Heard: step.Heard, Vnodes: step.Resting})
+		resting := local.Resting{Attempt: step.Attempt, Heard: step.Heard, Vnodes: step.Resting}
+		p.system.TellCheckpointer(resting)
 	}
 }
 

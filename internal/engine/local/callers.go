@@ -22,7 +22,11 @@ type Callers struct {
 // Wait notes that a caller of this instance waits. It reports whether the members are to be told.
 func (c *Callers) Wait() (tell bool) {
 	now, told := time.Now().UnixNano(), c.told.Load()
-	if now >= told && now-told < int64(tellCallers) || !c.told.CompareAndSwap(told, now) {
+	if now >= told && now-told < int64(tellCallers) {
+		return false
+	}
+	first := c.told.CompareAndSwap(told, now) // of the callers that come at once
+	if !first {
 		return false
 	}
 	c.Heard()

@@ -17,7 +17,8 @@ func answerDeadLetters(system *actor.ActorSystem) {
 		}
 		if watch, is := letter.Message.(*actor.Watch); is { // as of StopFuture
 			watcher, _ := system.ProcessRegistry.Get(watch.Watcher)
-			watcher.SendSystemMessage(watch.Watcher, &actor.Terminated{Who: letter.PID, Why: actor.TerminatedReason_NotFound})
+			ended := &actor.Terminated{Who: letter.PID, Why: actor.TerminatedReason_NotFound}
+			watcher.SendSystemMessage(watch.Watcher, ended)
 		}
 	})
 }
