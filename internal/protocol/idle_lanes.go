@@ -107,7 +107,8 @@ func (r *IdleRules) Open(a vnode.Attempt, view *vnode.View) {
 	if a.Compare(r.attempt) <= 0 {
 		return
 	}
-	r.attempt, r.view, r.resting = a, view, nil
+	r.attempt, r.view = a, view
+	r.resting = nil
 	r.owed = slices.DeleteFunc(r.owed, func(l IdleLanes) bool {
 		return !slices.Contains(view.Lanes.Dealers, uint64(l.Dealer))
 	})
@@ -131,9 +132,9 @@ func (r *IdleRules) find(dealer vnode.Sender) (int, bool) {
 	})
 }
 
-// Before returns the barrier that a vnode must get before a batch of a lane, if there is one: the
-// batch may have events after the cuts (I5).
-func (r *IdleRules) Before(v vnode.ID, h *vnode.Header) (vnode.Header, bool) {
+// TakeBarrier hands out, once, the barrier that a vnode must get before a batch of a lane, if there is
+// one: the batch may have events after the cuts (I5).
+func (r *IdleRules) TakeBarrier(v vnode.ID, h *vnode.Header) (vnode.Header, bool) {
 	i, known := r.find(h.Sender)
 	if !known || r.owed[i].Attempt != h.Barrier || !r.owed[i].Vnodes.Has(v) {
 		return vnode.Header{}, false
@@ -152,6 +153,8 @@ func (r *IdleRules) Step(self vnode.Member, rests func(vnode.ID) bool) IdleStep 
 	if all == nil {
 		return IdleStep{}
 	}
+
+	// Each vnode of this member either rests or gets its barriers.
 	step := IdleStep{Attempt: r.attempt, Heard: r.view.Epoch}
 	for v := range vnode.ID(len(r.view.Tips)) {
 		if !r.view.Owns(self, v) {
@@ -167,6 +170,8 @@ func (r *IdleRules) Step(self vnode.Member, rests func(vnode.ID) bool) IdleStep 
 			step.Barriers = appendBarriers(step.Barriers, v, all)
 		}
 	}
+
+	// No barrier is owed any more.
 	for _, l := range all {
 		l.Vnodes = nil
 	}

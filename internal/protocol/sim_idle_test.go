@@ -70,7 +70,7 @@ func (p *process) payIdleBarrier(b *simBatch) {
 	if b.header.Lane == nil {
 		return
 	}
-	if barrier, owed := p.idle.Before(b.vnode, &b.header); owed {
+	if barrier, owed := p.idle.TakeBarrier(b.vnode, &b.header); owed {
 		p.vnodes[b.vnode].deliver(&simBatch{vnode: b.vnode, header: barrier})
 	}
 }

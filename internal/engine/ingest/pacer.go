@@ -51,7 +51,7 @@ func (p *Pacer[E]) Deliver(b *vnode.Batch[E]) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if barrier, owed := p.idle.Before(b.Vnode, &b.Header); owed {
+	if barrier, owed := p.idle.TakeBarrier(b.Vnode, &b.Header); owed {
 		p.deliverLane(idleBarrier[E](b.Vnode, barrier))
 	}
 	p.deliverLane(b)

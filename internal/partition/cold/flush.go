@@ -89,14 +89,17 @@ func (s *Shelf) keeps(epoch uint64, bytes int, aim Aim) int {
 	if s.scratch != nil {
 		own += s.scratch.Head().Size
 	}
-	keep, size, full := most, own, s.Limits().DiskFull
+	full := s.Limits().DiskFull
+	keep, size := most, own
 	for ; keep > 0; keep-- {
 		t := s.stack[keep-1]
+		n := t.Head().Size
 		awaitsCopy := !t.Near() && !full
-		if n := t.Head().Size; size+n > maxMerged || keep < maxTables && (32*n > size*int64(64+s.spread()) || awaitsCopy) {
+		muchLarger := 32*n > size*int64(64+s.spread())
+		if size+n > maxMerged || keep < maxTables && (muchLarger || awaitsCopy) {
 			break
 		}
-		size += t.Head().Size
+		size += n
 	}
 	if !s.MayMerge(epoch, size-own, int64(bytes)) && most < maxTables {
 		return most
