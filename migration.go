@@ -64,7 +64,8 @@ func (a App[K, E, S]) admitted(
 	if e := a.escort(); e != nil {
 		steps.Reach = e.Reach()
 	}
-	if a, id.StateShape, err = a.migrating(rec); err != nil {
+	a, id.StateShape, err = a.migrating(rec)
+	if err != nil {
 		return a, p, err
 	}
 	p = programOf(id, a)
@@ -83,7 +84,8 @@ func (a App[K, E, S]) migrating(rec *backend.Record) (_ App[K, E, S], shape stri
 	a.Migrate, note = upgrade.Guard(a.Migrate, a.StateCodec, a.Version, stored)
 	shape, _ = vnode.Shape(a.StateCodec)
 	if e := a.escort(); e != nil {
-		a.Migrate, err = e.Migrate(inside.Release[S]{Version: a.Version, Migrate: a.Migrate, Stored: stored, Record: rec})
+		release := inside.Release[S]{Version: a.Version, Migrate: a.Migrate, Stored: stored, Record: rec}
+		a.Migrate, err = e.Migrate(release)
 	} else if len(a.Migrations) > 0 {
 		a.Migrate, err = a.stepwise(stored, shape)
 	}
@@ -100,7 +102,8 @@ func (a *App[K, E, S]) stepwise(stored upgrade.Stored, shape string) (func(int, 
 		return nil, &backend.TypeError{Value: "state", Changes: lost, Remedy: remedy}
 	}
 	return func(from int, state []byte) (s S, err error) {
-		if state, err = chain.Since(from).Apply(state); err != nil {
+		state, err = chain.Since(from).Apply(state)
+		if err != nil {
 			return s, err
 		}
 		err = states.Decode(state, &s)

@@ -49,7 +49,8 @@ type Status struct {
 	Problems []Problem
 	// Held names the limits that are reached now and make senders wait.
 	Held []string
-	// HeldFor is how long all sources and producers of this instance have had to wait without a break; 0 if they may send.
+	// HeldFor is how long all sources and producers of this instance have had to wait without a
+	// break; 0 if they may send.
 	HeldFor time.Duration
 	// Bounds says how much of each limit on bytes is used.
 	Bounds []BoundStatus

@@ -134,7 +134,8 @@ func (r *receiver) exchange(ctx context.Context, q request, what string, patienc
 	}
 	data, framed := frameOf(answer, replyURL)
 	if !framed {
-		return reply{}, doubt.Mark(&MessageError{Got: fmt.Sprintf("%T", answer), Want: "the reply of a bridge or a relay"})
+		unfit := &MessageError{Got: fmt.Sprintf("%T", answer), Want: "the reply of a bridge or a relay"}
+		return reply{}, doubt.Mark(unfit)
 	}
 	got, err := decode[reply](data)
 	if err == nil && got.Failure != nil {
