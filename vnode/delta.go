@@ -53,14 +53,13 @@ func putHead(delta []byte, at int, v uint64) []byte {
 
 // NextEntry reads the first entry of a delta and returns the rest.
 func NextEntry(delta []byte) (e Entry, rest []byte, err error) {
+	// Loops over many entries call Read themselves: the copy costs as much as the parsing.
 	var in table.Entry
 	rest, err = in.Read(delta)
 	if err != nil {
 		return Entry{}, nil, ErrDelta
 	}
-	// An append to the key or the value must not overwrite the delta.
-	e.Key, e.Value = slices.Clip(in.Key), slices.Clip(in.Value)
-	e.Deleted, e.Receipt = in.Deleted, in.Receipt
-	e.Wake = Millis(in.Wake)
-	return e, rest, nil
+	return Entry{
+		Key: in.Key, Value: in.Value, Deleted: in.Deleted, Wake: Millis(in.Wake), Receipt: in.Receipt,
+	}, rest, nil
 }

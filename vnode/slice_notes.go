@@ -34,10 +34,7 @@ func (s *innerSlice[K, S]) Noted() { s.noted, s.live = s.live.mark(), stampOf(s.
 func (s *innerSlice[K, S]) LoadNote(delta []byte) error {
 	had := s.keys
 	for len(delta) > 0 {
-		e, rest, err := NextEntry(delta)
-		if err == nil {
-			err = s.outer().load(e, s.live.mark())
-		}
+		rest, err := s.outer().loadNext(delta, s.live.mark())
 		if err != nil {
 			return fmt.Errorf("load a note of the journal: %w", err)
 		}

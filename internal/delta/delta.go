@@ -5,16 +5,21 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/sheaf-go/sheaf/internal/partition/table"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // Each calls yield for each entry of a delta, until that fails. The bytes of an entry are part of the delta.
 func Each(delta []byte, yield func(vnode.Entry) error) error {
+	var in table.Entry
 	for len(delta) > 0 {
-		e, rest, err := vnode.NextEntry(delta)
-		if err == nil {
-			err = yield(e)
+		rest, err := in.Read(delta)
+		if err != nil {
+			return vnode.ErrDelta
 		}
+		err = yield(vnode.Entry{
+			Key: in.Key, Value: in.Value, Deleted: in.Deleted, Wake: vnode.Millis(in.Wake), Receipt: in.Receipt,
+		})
 		if err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package table
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 )
 
 // Entry is an entry of a delta, as package vnode describes it. That package imports this one, which reads into an entry in place: a merge passes millions.
@@ -20,7 +21,8 @@ const (
 	Receipted = 1 << 21
 )
 
-// Read reads the first entry of a delta, and returns the rest. The entry points into the delta.
+// Read reads the first entry of a delta, and returns the rest. The entry points into the delta,
+// but an append to its key or value does not overwrite that.
 func (e *Entry) Read(delta []byte) (rest []byte, _ error) {
 	// The head has the flags and the size of the key.
 	head, at := binary.Uvarint(delta)
@@ -30,7 +32,7 @@ func (e *Entry) Read(delta []byte) (rest []byte, _ error) {
 	}
 	e.Deleted = head&1 != 0
 	e.Receipt = head&Receipted != 0
-	e.Key = delta[at : at+int(size)]
+	e.Key = slices.Clip(delta[at : at+int(size)])
 	at += int(size)
 
 	// A tombstone ends here. Any other entry has its wake-up, if there is one, and its value.
@@ -49,7 +51,7 @@ func (e *Entry) Read(delta []byte) (rest []byte, _ error) {
 			return nil, errMalformed
 		}
 		at += n
-		e.Value = delta[at : at+int(size)]
+		e.Value = slices.Clip(delta[at : at+int(size)])
 		at += int(size)
 	}
 	e.Bytes = delta[:at]
