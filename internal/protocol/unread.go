@@ -31,7 +31,10 @@ type notedDoor = hidden.Value[Noted]
 func NotedOf(limits *CoordinatorLimits) *Noted { return hidden.Of(&limits.notedDoor) }
 
 func newUnreadSources(limits *CoordinatorLimits) *unreadSources {
-	u := &unreadSources{wait: limits.Unread, since: map[string]time.Duration{}, noted: *NotedOf(limits), held: map[string]bool{}}
+	u := &unreadSources{
+		wait: limits.Unread, noted: *NotedOf(limits),
+		since: map[string]time.Duration{}, held: map[string]bool{},
+	}
 	if u.noted == nil {
 		u.noted = func(*backend.Record, string) bool { return false }
 	}

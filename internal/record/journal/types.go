@@ -43,7 +43,10 @@ func (u *Unsealed) Admit(ctx context.Context, l *backend.Ledger, writer vnode.Me
 	if layout.JournalOf(rec).Sent == sentTypeOf(p) {
 		return rec, nil
 	}
-	return l.Amend(ctx, writer, rec, func(n, _ *backend.Record) error { layout.JournalOf(n).Sent = sentTypeOf(p); return nil })
+	return l.Amend(ctx, writer, rec, func(n, _ *backend.Record) error {
+		layout.JournalOf(n).Sent = sentTypeOf(p)
+		return nil
+	})
 }
 
 // lostWith describes what a program lacks of the types in a record.
