@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/inside"
@@ -65,11 +64,12 @@ func (a App[K, E, S]) admitted(
 	if e := a.escort(); e != nil {
 		steps.Reach = e.Reach()
 	}
-	if a, id.StateShape, err = a.migrating(rec); err != nil {
+	a, id.StateShape, err = a.migrating(rec)
+	if err != nil {
 		return a, p, err
 	}
 	p = programOf(id, a)
-	*hidden.Of(&p) = steps
+	*layout.StepsOf(&p) = steps
 	return a, p, rec.CheckTypes(p, alone)
 }
 
@@ -84,7 +84,8 @@ func (a App[K, E, S]) migrating(rec *backend.Record) (_ App[K, E, S], shape stri
 	a.Migrate, note = upgrade.Guard(a.Migrate, a.StateCodec, a.Version, stored)
 	shape, _ = vnode.Shape(a.StateCodec)
 	if e := a.escort(); e != nil {
-		a.Migrate, err = e.Migrate(inside.Release[S]{Version: a.Version, Migrate: a.Migrate, Stored: stored, Record: rec})
+		release := inside.Release[S]{Version: a.Version, Migrate: a.Migrate, Stored: stored, Record: rec}
+		a.Migrate, err = e.Migrate(release)
 	} else if len(a.Migrations) > 0 {
 		a.Migrate, err = a.stepwise(stored, shape)
 	}
@@ -101,7 +102,8 @@ func (a *App[K, E, S]) stepwise(stored upgrade.Stored, shape string) (func(int, 
 		return nil, &backend.TypeError{Value: "state", Changes: lost, Remedy: remedy}
 	}
 	return func(from int, state []byte) (s S, err error) {
-		if state, err = chain.Since(from).Apply(state); err != nil {
+		state, err = chain.Since(from).Apply(state)
+		if err != nil {
 			return s, err
 		}
 		err = states.Decode(state, &s)

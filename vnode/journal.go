@@ -9,7 +9,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/partition/notes"
 )
 
-// journal is an instance that has a journal. An answer then waits for a note, and for no epoch; see package notes.
+// journal is the part of a [host] that writes notes. With a journal, an answer waits for a note,
+// and for no epoch; see package notes.
 type journal interface {
 	// MayNote reports whether the journal takes notes now.
 	MayNote() bool
@@ -30,11 +31,11 @@ var drafts = sync.Pool{New: func() any { return new(draft) }} //nolint:gocheckno
 
 // resumeNotes makes a new activation what the last one was at its newest note.
 func (a *Actor[K, E, S]) resumeNotes(m *Restored[K, S]) {
-	sum := *hidden.Of(&m.restoredNotes)
+	sum := notes.SumOf(m)
 	if sum == nil {
 		return
 	}
-	a.journal, _ = a.inst.(journal)
+	a.journal = a.host
 	if a.rules.noting().Resume(a.rules, a.outbox, sum); sum.Notes == 0 {
 		return
 	}

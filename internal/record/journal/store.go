@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -17,11 +17,24 @@ import (
 // Patience is how long a call that needs an epoch waits for a source to be attached.
 const Patience = 3 * time.Second
 
+// DiskOf returns the disk of a store's journal; nil if the store is in no directory.
+func DiskOf(c backend.Config) Disk {
+	dir, onDisk := c.LocalDir()
+	if !onDisk {
+		return nil
+	}
+	abs, err := filepath.Abs(dir)
+	if err != nil {
+		return nil
+	}
+	return Beside(abs)
+}
+
 // IDOf returns the id of a store's journal; 0 if it has none.
-func IDOf(rec *backend.Record) uint64 { return hidden.Of(rec).ID }
+func IDOf(rec *backend.Record) uint64 { return layout.JournalOf(rec).ID }
 
 // Leave makes a new record one of a store without a journal.
-func Leave(n *backend.Record) { *hidden.Of(n) = layout.Journal{} }
+func Leave(n *backend.Record) { *layout.JournalOf(n) = layout.Journal{} }
 
 // CheckLedger returns an error if a place has the files of a journal and no ledger. A new store would take their place. The disk may be nil.
 func CheckLedger(ctx context.Context, d Disk, objects backend.Objects) error {
@@ -48,7 +61,7 @@ func Begin(ctx context.Context, d Disk, l *backend.Ledger, writer vnode.Member, 
 		return nil, fmt.Errorf("make the journal: %w", err)
 	}
 	return l.Amend(ctx, writer, newest, func(n, _ *backend.Record) error {
-		*hidden.Of(n) = layout.Journal{ID: id, Sent: sentTypeOf(p)}
+		*layout.JournalOf(n) = layout.Journal{ID: id, Sent: sentTypeOf(p)}
 		return nil
 	})
 }
