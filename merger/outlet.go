@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/internal/base/ours"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -54,7 +55,7 @@ func NewOutlet[M any](name string, codec vnode.Codec[M], s Sink[M]) Outlet {
 		return o
 	}
 	o.Emit = ours.Mark(func(ctx context.Context, in Encoded) error {
-		return guarded("the sink", func() error {
+		return safely.Do("the sink", func() error {
 			m, err := decode(name, codec, in)
 			if err != nil {
 				return err
@@ -64,7 +65,7 @@ func NewOutlet[M any](name string, codec vnode.Codec[M], s Sink[M]) Outlet {
 	})
 	if b, is := asBatchSink(s); is {
 		o.EmitBatch = func(ctx context.Context, in []Encoded) error {
-			return guarded("the sink", func() (err error) {
+			return safely.Do("the sink", func() (err error) {
 				batch := make([]Messages[M], len(in))
 				for i := range in {
 					if batch[i], err = decode(name, codec, in[i]); err != nil {
@@ -77,7 +78,7 @@ func NewOutlet[M any](name string, codec vnode.Codec[M], s Sink[M]) Outlet {
 	}
 	if r, stores := s.(Resumer); stores {
 		o.Resume = func(ctx context.Context) (at MessagePosition, err error) {
-			err = guarded("the sink", func() (err error) { at, err = r.Resume(ctx, name); return err })
+			err = safely.Do("the sink", func() (err error) { at, err = r.Resume(ctx, name); return err })
 			return at, err
 		}
 	}
@@ -109,7 +110,7 @@ func NewResultOutlet[K vnode.Key, S, R any](r *vnode.Result[K, S, R], s Sink[R])
 				return nil, fmt.Errorf("vnode %d: %w", v, err)
 			}
 		}
-		err = guarded("merge", func() error { result, err = r.MergeAll(own); return err })
+		err = safely.Do("merge", func() error { result, err = r.MergeAll(own); return err })
 		return result, err
 	}
 	return o

@@ -2,7 +2,6 @@ package merger
 
 import (
 	"context"
-	"fmt"
 	"reflect"
 )
 
@@ -61,14 +60,4 @@ func (f SinkFunc[M]) Emit(ctx context.Context, m Messages[M]) error { return f(c
 type Resumer interface {
 	// Resume returns the position of the last message that the sink holds of an output; zero if it holds none.
 	Resume(ctx context.Context, output string) (MessagePosition, error)
-}
-
-// guarded turns a panic of the program into an error.
-func guarded(what string, call func() error) (err error) {
-	defer func() {
-		if x := recover(); x != nil {
-			err = fmt.Errorf("%s panicked: %v", what, x)
-		}
-	}()
-	return call()
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
 	steps "github.com/sheaf-go/sheaf/internal/partition/step"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -49,7 +50,7 @@ func (a subject[K, E, S]) sealable(k K, s *S) error {
 	}
 	for _, o := range a.Outputs {
 		if fold, ok := o.Fold.(vnode.FoldOf[K, S]); ok && err == nil {
-			err = guarded("the fold of result "+o.Name, func() error {
+			err = safely.Do("the fold of result "+o.Name, func() error {
 				_, err := fold.FoldAll([]K{k}, map[K]*S{k: s})
 				return err
 			})

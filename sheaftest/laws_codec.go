@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -55,7 +56,7 @@ func checkCodec[T any](what string, c sheaf.Codec[T], v *T) error {
 func checkBytes[T any](what string, c sheaf.Codec[T], v *T, b string) error {
 	const before = "before"
 	var longer []byte
-	err := guarded("the encoder of "+what+"s", func() (err error) {
+	err := safely.Do("the encoder of "+what+"s", func() (err error) {
 		longer, err = c.Append([]byte(before), v)
 		return err
 	})
@@ -63,7 +64,7 @@ func checkBytes[T any](what string, c sheaf.Codec[T], v *T, b string) error {
 		return broken("the encoder of "+what+"s appends", "%+v appended to %q became %x (%v), want it followed by %x", *v, before, longer, err, b)
 	}
 	src, back := []byte(b), new(T)
-	if err := guarded("the decoder of "+what+"s", func() error { return c.Decode(src, back) }); err != nil {
+	if err := safely.Do("the decoder of "+what+"s", func() error { return c.Decode(src, back) }); err != nil {
 		return err
 	}
 	for i := range src {

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -74,7 +75,7 @@ func (l *lawRun[K, E, S]) grouped(m *model[K, E, S], o sheaf.Outlet, keys []K, c
 		parts = append(parts, []byte(part))
 	}
 	var got []byte
-	err := guarded("the merge of result "+o.Name, func() (err error) {
+	err := safely.Do("the merge of result "+o.Name, func() (err error) {
 		got, err = o.Fold.(vnode.FoldOf[K, S]).MergeAll(parts) //nolint:forcetypeassert // fold has checked it
 		return err
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
 	steps "github.com/sheaf-go/sheaf/internal/partition/step"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -256,7 +257,7 @@ func (m *model[K, E, S]) fold(result sheaf.Outlet, keys []K) (string, error) {
 		return "", fmt.Errorf("result %q does not fold the states of this app", result.Name)
 	}
 	var b []byte
-	err := guarded("the fold of result "+result.Name, func() (err error) {
+	err := safely.Do("the fold of result "+result.Name, func() (err error) {
 		b, err = fold.FoldAll(keys, m.states)
 		return err
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
 )
 
 // Source checks a source whose log holds at least n events. It reads the first n several times, with one reader at a time, and fails
@@ -112,7 +113,7 @@ func withReader[E any](ctx context.Context, source sheaf.Source[E], from uint64,
 	defer cancel()
 	done := make(chan error, 1)
 	go func() {
-		done <- guarded("the source", func() (err error) {
+		done <- safely.Do("the source", func() (err error) {
 			r, err := source.Open(ctx, from)
 			if err != nil {
 				return err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/partition/cold"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -37,7 +38,7 @@ func (a subject[K, E, S]) events() sheaf.Codec[E] {
 
 // tooFarAhead reports whether MaxAhead rejects an event.
 func (a subject[K, E, S]) tooFarAhead(e E) bool {
-	return a.MaxAhead > 0 && guarded("TimeOf", func() error {
+	return a.MaxAhead > 0 && safely.Do("TimeOf", func() error {
 		if time.Until(a.TimeOf(e)) > a.MaxAhead {
 			return sheaf.ErrFuture
 		}
@@ -48,10 +49,10 @@ func (a subject[K, E, S]) tooFarAhead(e E) bool {
 // keys returns the different keys of an event.
 func (a subject[K, E, S]) keys(e E) (keys []K, err error) {
 	if a.KeysOf == nil {
-		err = guarded("KeyOf", func() error { keys = []K{a.KeyOf(e)}; return nil })
+		err = safely.Do("KeyOf", func() error { keys = []K{a.KeyOf(e)}; return nil })
 		return keys, err
 	}
-	err = guarded("KeysOf", func() error {
+	err = safely.Do("KeysOf", func() error {
 		for _, k := range a.KeysOf(nil, e) {
 			if !slices.Contains(keys, k) {
 				keys = append(keys, k)
@@ -99,7 +100,7 @@ func (a subject[K, E, S]) show(b string) string {
 
 func encode[T any](what string, c sheaf.Codec[T], v *T) (string, error) {
 	var b []byte
-	err := guarded("the encoder of "+what+"s", func() (err error) {
+	err := safely.Do("the encoder of "+what+"s", func() (err error) {
 		b, err = c.Append(nil, v)
 		return err
 	})
@@ -111,19 +112,9 @@ func encode[T any](what string, c sheaf.Codec[T], v *T) (string, error) {
 
 func decode[T any](what string, c sheaf.Codec[T], b string) (*T, error) {
 	v := new(T)
-	err := guarded("the decoder of "+what+"s", func() error { return c.Decode([]byte(b), v) })
+	err := safely.Do("the decoder of "+what+"s", func() error { return c.Decode([]byte(b), v) })
 	if err != nil {
 		return nil, fmt.Errorf("decode the %s %x: %w", what, b, err)
 	}
 	return v, nil
-}
-
-// guarded runs a function of the app and returns a panic as an error.
-func guarded(what string, f func() error) (err error) {
-	defer func() {
-		if x := recover(); x != nil {
-			err = fmt.Errorf("%s panicked: %v", what, x)
-		}
-	}()
-	return f()
 }

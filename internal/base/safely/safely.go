@@ -9,6 +9,12 @@ func Call[A, R any](name string, f func(A) (R, error), argument A) (result R, er
 	return f(argument)
 }
 
+// Do is Call for a function without an argument and a result.
+func Do(name string, f func() error) (err error) {
+	defer Recover(name, &err)
+	return f()
+}
+
 // Recover is deferred by a function that calls one of the user's, and turns a panic into its error.
 func Recover(name string, err *error) {
 	if x := recover(); x != nil {
