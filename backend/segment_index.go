@@ -1,7 +1,6 @@
 package backend
 
 import (
-	"encoding/binary"
 	"errors"
 	"slices"
 
@@ -13,24 +12,24 @@ import (
 
 // append appends the uncompressed index to b.
 func (x *segmentIndex) append(b []byte) []byte {
-	w := indexWriter{buf: b}
+	w := indexWriter{varint.Writer{Buf: b}}
 	w.meta(x.meta)
 	incarnations, attempts := x.tables()
-	w.uint(uint64(len(incarnations)))
+	w.Uint(uint64(len(incarnations)))
 	for _, id := range incarnations {
-		w.buf = append(w.buf, id[:]...)
+		w.Bytes(id[:])
 	}
-	w.uint(uint64(len(attempts)))
+	w.Uint(uint64(len(attempts)))
 	for _, a := range attempts {
 		w.attempt(a)
 	}
-	w.uint(uint64(len(x.names)))
+	w.Uint(uint64(len(x.names)))
 	for _, name := range x.names {
-		w.text(name)
+		w.Str(name)
 	}
 	w.slices(x, places(incarnations), places(attempts))
 	w.frames(x)
-	return w.buf
+	return w.Buf
 }
 
 // tables lists the distinct incarnations and attempts of all slices and bases, in the order of their first use.
@@ -69,19 +68,12 @@ func places[K comparable](list []K) map[K]uint64 {
 }
 
 // indexWriter appends the parts of an index.
-type indexWriter struct{ buf []byte }
-
-func (w *indexWriter) uint(n uint64) { w.buf = binary.AppendUvarint(w.buf, n) }
-
-func (w *indexWriter) text(s string) {
-	w.uint(uint64(len(s)))
-	w.buf = append(w.buf, s...)
-}
+type indexWriter struct{ varint.Writer }
 
 func (w *indexWriter) attempt(a vnode.Attempt) {
-	w.uint(a.Term)
-	w.uint(a.Number)
-	w.uint(a.Version)
+	w.Uint(a.Term)
+	w.Uint(a.Number)
+	w.Uint(a.Version)
 }
 
 // The first number of an index says how the frames are compressed.
@@ -97,26 +89,26 @@ func (w *indexWriter) meta(m SegmentMeta) {
 		frames = s2Frames
 	}
 	if m.After == 0 {
-		w.uint(frames)
+		w.Uint(frames)
 	} else {
-		w.uint(frames + withAfter)
-		w.uint(uint64(m.After))
+		w.Uint(frames + withAfter)
+		w.Uint(uint64(m.After))
 	}
-	w.uint(uint64(m.Epoch))
-	w.uint(uint64(m.Through))
+	w.Uint(uint64(m.Epoch))
+	w.Uint(uint64(m.Through))
 	w.attempt(m.Attempt)
-	w.text(m.Writer.Instance)
-	w.buf = append(w.buf, m.Writer.Incarnation[:]...)
-	w.buf = append(w.buf, m.ID[:]...)
-	w.uint(uint64(m.Capacity))
-	w.text(m.App)
+	w.Str(m.Writer.Instance)
+	w.Bytes(m.Writer.Incarnation[:])
+	w.Bytes(m.ID[:])
+	w.Uint(uint64(m.Capacity))
+	w.Str(m.App)
 }
 
 func (w *indexWriter) slices(x *segmentIndex, incarnations map[uuid.UUID]uint64, attempts map[vnode.Attempt]uint64) {
-	w.uint(uint64(len(x.slices)))
+	w.Uint(uint64(len(x.slices)))
 	column := func(of func(s *SliceInfo) uint64) {
 		for i := range x.slices {
-			w.uint(of(&x.slices[i]))
+			w.Uint(of(&x.slices[i]))
 		}
 	}
 	next := uint64(0)
@@ -147,24 +139,24 @@ func (w *indexWriter) slices(x *segmentIndex, incarnations map[uuid.UUID]uint64,
 func (w *indexWriter) positions(x *segmentIndex, of func(p indexPosition) uint64) {
 	for i := range x.slices {
 		for _, p := range x.slices[i].positions {
-			w.uint(of(p))
+			w.Uint(of(p))
 		}
 	}
 }
 
 func (w *indexWriter) frames(x *segmentIndex) {
 	for _, frames := range x.frames {
-		w.uint(uint64(len(frames)))
+		w.Uint(uint64(len(frames)))
 	}
 	all := slices.Concat(x.frames[:]...)
 	for _, f := range all {
-		w.uint(uint64(f.slices))
+		w.Uint(uint64(f.slices))
 	}
 	for _, f := range all {
-		w.uint(uint64(f.stored))
+		w.Uint(uint64(f.stored))
 	}
 	for _, f := range all {
-		w.buf = append(w.buf, f.digest[:]...)
+		w.Bytes(f.digest[:])
 	}
 }
 

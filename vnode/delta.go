@@ -3,7 +3,8 @@ package vnode
 import (
 	"encoding/binary"
 	"errors"
-	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/base/varint"
 )
 
 // ErrDelta is returned for bytes that are not a valid delta.
@@ -42,17 +43,7 @@ func AppendEntry(delta []byte, e Entry) []byte {
 	if e.Wake != 0 {
 		delta = binary.AppendVarint(delta, int64(e.Wake))
 	}
-	return append(binary.AppendUvarint(delta, uint64(len(e.Value))), e.Value...)
-}
-
-// putHead puts a number into the byte at a place, and moves the bytes behind it if the number takes more.
-func putHead(delta []byte, at int, v uint64) []byte {
-	if v < 0x80 {
-		delta[at] = byte(v)
-		return delta
-	}
-	var head [binary.MaxVarintLen64]byte
-	return slices.Replace(delta, at, at+1, head[:binary.PutUvarint(head[:], v)]...)
+	return varint.AppendText(delta, e.Value)
 }
 
 // NextEntry reads the first entry of a delta and returns the rest.

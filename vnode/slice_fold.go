@@ -1,10 +1,11 @@
 package vnode
 
 import (
-	"encoding/binary"
 	"fmt"
 	"reflect"
 	"unsafe"
+
+	"github.com/sheaf-go/sheaf/internal/base/varint"
 )
 
 // Result says how one value of type R is made from the states of all keys. Each vnode folds its own keys into a partial, and Merge brings
@@ -112,12 +113,12 @@ func (p *partials[K, S]) of(s *Slice[K, S]) ([]byte, error) {
 func (p *partials[K, S]) appendAll(s *Slice[K, S]) (out []byte, err error) {
 	for i, f := range p.folders {
 		name := p.results[i].name()
-		out = append(binary.AppendUvarint(out, uint64(len(name))), name...)
+		out = varint.AppendText(out, name)
 		at := len(out)
 		if out, err = f.appendPartial(append(out, 0), s); err != nil {
 			return nil, fmt.Errorf("result %q: %w", name, err)
 		}
-		out = setLength(out, at)
+		out = varint.Fill(out, at, uint64(len(out)-at-1))
 	}
 	return out, nil
 }

@@ -1,4 +1,4 @@
-// Package varint reads unsigned varints and byte strings from input that may be damaged.
+// Package varint writes unsigned varints and byte strings, and reads them from input that may be damaged.
 package varint
 
 import "encoding/binary"

@@ -12,46 +12,36 @@ import (
 
 // writer appends to a frame.
 type writer struct {
-	b            []byte
+	varint.Writer
 	incarnations map[uuid.UUID]uint64
 	attempts     map[vnode.Attempt]uint64
 }
 
-func (w *writer) uint(x uint64) { w.b = binary.AppendUvarint(w.b, x) }
+func newWriter(b []byte) writer { return writer{Writer: varint.Writer{Buf: b}} }
 
 func (w *writer) bool(x bool) {
 	if x {
-		w.uint(1)
+		w.Uint(1)
 	} else {
-		w.uint(0)
+		w.Uint(0)
 	}
 }
 
-func (w *writer) text(s []byte) {
-	w.uint(uint64(len(s)))
-	w.b = append(w.b, s...)
-}
-
-func (w *writer) str(s string) {
-	w.uint(uint64(len(s)))
-	w.b = append(w.b, s...)
-}
-
 func (w *writer) attempt(a vnode.Attempt) {
-	w.uint(a.Term)
-	w.uint(a.Number)
-	w.uint(a.Version)
+	w.Uint(a.Term)
+	w.Uint(a.Number)
+	w.Uint(a.Version)
 }
 
 func (w *writer) header(h *vnode.Header) {
-	w.str(h.Origin)
-	w.uint(h.Generation)
-	w.uint(h.Version)
-	w.uint(h.From)
-	w.uint(h.To)
+	w.Str(h.Origin)
+	w.Uint(h.Generation)
+	w.Uint(h.Version)
+	w.Uint(h.From)
+	w.Uint(h.To)
 	w.attempt(h.Barrier)
-	w.uint(uint64(h.Epoch))
-	w.uint(h.Round)
+	w.Uint(uint64(h.Epoch))
+	w.Uint(h.Round)
 }
 
 func (w *writer) slice(s vnode.SliceID) {
@@ -63,16 +53,18 @@ func (w *writer) slice(s vnode.SliceID) {
 		i = uint64(len(w.incarnations))
 		w.incarnations[s.Activation.Incarnation] = i
 	}
-	if w.uint(i); !known {
-		w.b = append(w.b, s.Activation.Incarnation[:]...)
+	w.Uint(i)
+	if !known {
+		w.Bytes(s.Activation.Incarnation[:])
 	}
-	w.uint(s.Activation.N)
+	w.Uint(s.Activation.N)
 	i, known = w.attempts[s.Attempt]
 	if !known {
 		i = uint64(len(w.attempts))
 		w.attempts[s.Attempt] = i
 	}
-	if w.uint(i); !known {
+	w.Uint(i)
+	if !known {
 		w.attempt(s.Attempt)
 	}
 }

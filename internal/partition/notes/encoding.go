@@ -22,11 +22,11 @@ func Append(b []byte, n *Note) []byte {
 	b = appendPositions(appendPositions(appendNumbers(b, n.Version), n.Producers), n.Sources)
 	b = appendNumbers(b, uint64(len(n.Times)))
 	for _, t := range n.Times {
-		b = appendNumbers(appendText(b, t.Name), uint64(t.At))
+		b = appendNumbers(varint.AppendText(b, t.Name), uint64(t.At))
 	}
-	b = appendNumbers(appendText(b, n.Delta), uint64(len(n.Messages)))
+	b = appendNumbers(varint.AppendText(b, n.Delta), uint64(len(n.Messages)))
 	for _, run := range n.Messages {
-		b = appendText(appendNumbers(b, run.Captured.Term, run.Captured.Number, uint64(run.Earliest)), run.Bytes)
+		b = varint.AppendText(appendNumbers(b, run.Captured.Term, run.Captured.Number, uint64(run.Earliest)), run.Bytes)
 	}
 	b = appendNumbers(b, n.Types)
 	binary.LittleEndian.PutUint32(b[at:], uint32(len(b)-at-4))
@@ -40,21 +40,17 @@ func appendNumbers(b []byte, all ...uint64) []byte {
 	return b
 }
 
-func appendText[T string | []byte](b []byte, text T) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
-}
-
 func appendSlice(b []byte, s *Slice) []byte {
 	if *s == (Slice{}) {
 		return append(b, 0)
 	}
-	return appendNumbers(appendText(b, s.Life.Incarnation[:]), s.Life.N, s.Attempt.Term, s.Attempt.Number)
+	return appendNumbers(varint.AppendText(b, s.Life.Incarnation[:]), s.Life.N, s.Attempt.Term, s.Attempt.Number)
 }
 
 func appendPositions(b []byte, all []Position) []byte {
 	b = appendNumbers(b, uint64(len(all)))
 	for _, p := range all {
-		b = appendNumbers(appendText(b, p.Name), p.Generation, p.At)
+		b = appendNumbers(varint.AppendText(b, p.Name), p.Generation, p.At)
 	}
 	return b
 }
