@@ -6,7 +6,6 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
 )
 
@@ -17,8 +16,8 @@ func (o *outlet) copyMessages(ctx context.Context, copied func(backend.Copy)) {
 		return
 	}
 	c := parcel.Copier{Ledger: o.epochs.Ledger(), Objects: o.epochs.Objects(), Records: o.epochs.Record, Output: o.Name}
-	doing, retry := fmt.Sprintf("copy the messages of output %q for the history", o.Name), backoff.ForIO()
-	defer o.process.Problems().Forget(doing)
+	retry := o.process.Problems().Retry(fmt.Sprintf("copy the messages of output %q for the history", o.Name))
+	defer retry.Forget()
 	for o.process.Await(ctx, func() bool { return c.Due(o.newest.Load().Rec) }) == nil {
 		for rec := o.newest.Load().Rec; c.Due(rec); rec = o.newest.Load().Rec {
 			if rec.Term > o.term {
@@ -32,10 +31,10 @@ func (o *outlet) copyMessages(ctx context.Context, copied func(backend.Copy)) {
 				copied(k)
 				break
 			}
-			o.process.Problems().Failed(api.ProblemStore, doing, err)
-			_ = retry.Wait(ctx)
+			if retry.Failed(ctx, api.ProblemStore, err) != nil {
+				return
+			}
 		}
-		o.process.Problems().Fine(doing)
-		retry.Reset()
+		retry.Fine()
 	}
 }

@@ -16,15 +16,18 @@ const (
 	inputShare = 64
 	// loopNamedFor is how long a status names a loop that has met the bound. Most loops have ended a few epochs later.
 	loopNamedFor = 10 * time.Minute
+	// sendEvents names that problem.
+	sendEvents = "send events between keys"
 )
 
 // Sends bounds the events that the keys of this instance send in one epoch (I8).
 type Sends struct {
-	log    *zap.Logger
-	limit  int64        // 0 if the app sends none
-	weight atomic.Int64 // of those that no capture holds yet
-	recent atomic.Pointer[sentSince]
-	loop   atomic.Pointer[api.Problem]
+	log      *zap.Logger
+	problems *Problems
+	limit    int64        // 0 if the app sends none
+	weight   atomic.Int64 // of those that no capture holds yet
+	recent   atomic.Pointer[sentSince]
+	forget   atomic.Pointer[time.Timer] // ends the problem of a loop
 }
 
 // sentSince is the weight of the events that keys have sent since an epoch was sealed.
@@ -60,22 +63,24 @@ func (s *Sends) Exceeds(sealed vnode.Epoch, share int) bool {
 	return r != nil && r.sealed == sealed && r.weight.Load() > s.limit/int64(share)
 }
 
-// Multiplied notes a key whose update was rejected for that.
+// Multiplied notes a key whose update was rejected for that. It is a problem until no update has been
+// rejected for loopNamedFor.
 func (s *Sends) Multiplied(key string) {
-	p := &api.Problem{Kind: api.ProblemLoop, Doing: "send events between keys", Since: time.Now(), Times: 1}
-	p.Err = fmt.Errorf("an epoch has passed %d bytes of sent events, and events were rejected, such as one for key %.300s: %w", s.limit, key, vnode.ErrMultiplied)
-	if old := s.loop.Swap(p); old == nil || p.Since.Sub(old.Since) > TellAfter {
-		s.log.Error("sent events multiply", zap.Error(p.Err))
+	err := fmt.Errorf(
+		"an epoch has passed %d bytes of sent events, and events were rejected, such as one for key %.300s: %w",
+		s.limit, key, vnode.ErrMultiplied)
+	if s.problems.Note(api.ProblemLoop, sendEvents, err) {
+		s.log.Error("sent events multiply", zap.Error(err))
+	}
+	forget := time.AfterFunc(loopNamedFor, func() { s.problems.Forget(sendEvents) })
+	if earlier := s.forget.Swap(forget); earlier != nil {
+		earlier.Stop()
 	}
 }
 
-// Describe adds the bound to a status, and a loop that has met it lately.
+// Describe adds the bound to a status.
 func (s *Sends) Describe(st *api.Status) {
-	if s.limit == 0 {
-		return
-	}
-	st.Bounds = append(st.Bounds, api.BoundStatus{Name: "sends", Bytes: s.weight.Load(), Limit: s.limit})
-	if p := s.loop.Load(); p != nil && time.Since(p.Since) < loopNamedFor {
-		st.Problems = append(st.Problems, *p)
+	if s.limit > 0 {
+		st.Bounds = append(st.Bounds, api.BoundStatus{Name: "sends", Bytes: s.weight.Load(), Limit: s.limit})
 	}
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 )
@@ -44,7 +43,8 @@ func (c *Collector) Poke() { local.Signal(c.recordAt) }
 // collector deletes the objects that no kept record names. A failed pass is repeated, since the floor cannot rise again until
 // the new one is stored.
 func (c *Collector) CollectLoop() {
-	passes, retry := backend.NewCollector(c.ledger, backend.CollectorConfig{Parallel: deletesAtOnce}), backoff.ForIO()
+	passes := backend.NewCollector(c.ledger, backend.CollectorConfig{Parallel: deletesAtOnce})
+	retry := c.process.Problems().Retry(doCollect)
 	var checked, glanced time.Time
 	var again, idle <-chan time.Time
 	for looks := time.Tick(c.releaseEvery); ; {
@@ -64,7 +64,7 @@ func (c *Collector) CollectLoop() {
 		}
 		if !c.coordinator.Leads() {
 			checked, c.release = time.Time{}, release{}
-			c.process.Problems().Forget(doCollect) // the next coordinator does both
+			retry.Forget() // the next coordinator does both
 			c.process.Problems().Forget(keepStore)
 			continue
 		}
@@ -87,14 +87,12 @@ func (c *Collector) CollectLoop() {
 		case errors.Is(err, context.Canceled):
 			return
 		case err != nil:
-			c.process.Problems().Failed(api.ProblemStore, doCollect, err)
-			if retry.Wait(c.process.Context()) != nil {
+			if retry.Failed(c.process.Context(), api.ProblemStore, err) != nil {
 				return
 			}
 			local.Signal(c.recordAt)
 		default:
-			c.process.Problems().Fine(doCollect)
-			retry.Reset()
+			retry.Fine()
 			if report.Left > 0 {
 				local.Signal(c.recordAt)
 			}

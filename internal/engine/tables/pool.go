@@ -10,7 +10,6 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/partition/cold"
@@ -138,15 +137,17 @@ func (p *Pool) Retry(ctx context.Context, v vnode.ID, job func(context.Context) 
 		doing = decodeState
 	}
 	defer p.fails(doing)()
-	for pauses := backoff.ForIO(); err != nil && ctx.Err() == nil && !errors.Is(err, cold.ErrGone); err = job(ctx) {
+	retry := p.process.Problems().Retry(doing)
+	for err != nil && ctx.Err() == nil && !errors.Is(err, cold.ErrGone) {
 		if x, undecodable := errors.AsType[*cold.DecodeError](err); undecodable {
 			err = &api.DecodeError{Vnode: v, Err: x.Err}
 		} else {
 			err = fmt.Errorf("the events of vnode %d wait: %w", v, err)
 		}
-		if p.process.Problems().Failed(api.ProblemStore, doing, err); pauses.Wait(ctx) != nil {
+		if retry.Failed(ctx, api.ProblemStore, err) != nil {
 			break
 		}
+		err = job(ctx)
 	}
 	return err
 }
