@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -93,16 +92,6 @@ func (all *Followed[E]) CatchUp(ctx context.Context, await Await, flush func(con
 		}
 	}
 	return nil
-}
-
-// Describe adds the bookmarks that cannot be written to a status.
-func (all *Followed[E]) Describe(st *api.Status) {
-	feeds := all.list()
-	for _, source := range slices.Sorted(maps.Keys(feeds)) {
-		if p := feeds[source].trouble.Load(); p != nil {
-			st.Problems = append(st.Problems, *p)
-		}
-	}
 }
 
 // Close writes the last bookmarks of an instance that has ended, and closes the stores of the other apps.

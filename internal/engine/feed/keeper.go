@@ -28,6 +28,7 @@ type Home struct {
 	Objects backend.Objects
 	Ledger  *backend.Ledger
 	Standby *standby.Clock
+	Note    func(kind api.ProblemKind, doing string, err error) // logs and shows a problem; a nil error ends it
 }
 
 // keeper keeps the bookmark of a feed for one instance.
@@ -160,14 +161,7 @@ func (k *keeper[E]) firstLacking(ctx context.Context) (uint64, error) {
 	return slices.Min(cuts) + 1, nil
 }
 
+// report shows why the bookmark was not written. A nil error ends the problem.
 func (k *keeper[E]) report(err error) {
-	if err == nil {
-		k.trouble.Store(nil)
-		return
-	}
-	p := &api.Problem{Kind: api.ProblemSource, Doing: "release the messages of source " + k.source, Err: err, Since: time.Now(), Times: 1}
-	if old := k.trouble.Load(); old != nil {
-		p.Since, p.Times = old.Since, old.Times+1
-	}
-	k.trouble.Store(p)
+	k.home.Note(api.ProblemSource, "release the messages of source "+k.source, err)
 }
