@@ -5,9 +5,14 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/connect/files"
 )
 
 func TestInspectShowsTheNewestRecord(t *testing.T) {
@@ -36,6 +41,34 @@ func TestInspectShowsTheNewestRecord(t *testing.T) {
 			t.Errorf("inspect: want %q in\n%s", want, text)
 		}
 	}
+}
+
+func TestInspectDoesNotCallAPositionEvents(t *testing.T) {
+	t.Parallel()
+	state, file := t.TempDir(), filepath.Join(t.TempDir(), "names")
+	if err := os.WriteFile(file, []byte("ann\nbob\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	in, err := sheaf.Open(t.Context(), sheaf.Config{State: backend.Local(state)}, counter[string]())
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := files.Lines(func(line []byte) (string, error) { return string(line), nil })
+	done, err := in.Attach(t.Context(), "names", files.NewSource(file, lines, files.Config{}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	<-done
+	if err := in.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	position := in.Cuts()[0].At
+	if position <= 2 {
+		t.Fatalf("got position %d, want one that is not the number of lines", position)
+	}
+	run := on(t, state)
+	run("inspect").matches(t, fmt.Sprintf("names at position %d, ended", position), "not events")
 }
 
 func TestPinsAreListedUntilTheyAreDropped(t *testing.T) {
