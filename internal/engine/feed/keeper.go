@@ -45,7 +45,11 @@ func (f *Feed[E]) keep(ctx context.Context, home Home) error {
 	k := &keeper[E]{Feed: f, home: home}
 	var pause time.Duration
 	for ; ctx.Err() == nil; _ = backoff.Pause(ctx, pause) {
-		if _, err := home.Await(ctx, func(rec *backend.Record) bool { return k.moved(rec) || k.ended }); err != nil {
+		_, err := home.Await(ctx, func(rec *backend.Record) bool {
+			k.see(rec)
+			return k.moved() || k.ended
+		})
+		if err != nil {
 			break
 		}
 		if k.ended {
@@ -54,34 +58,45 @@ func (f *Feed[E]) keep(ctx context.Context, home Home) error {
 			pause = checkEvery
 			continue
 		}
-		err := k.write(ctx)
-		if pause = bookmarkEvery; errors.As(err, new(*api.FeedError)) { // the source says so
+		err = k.write(ctx)
+		pause = bookmarkEvery
+		if errors.As(err, new(*api.FeedError)) { // the source says so
 			pause, err = checkEvery, nil
 		}
 		k.report(err)
 	}
+
+	// The instance has ended: release what it has sealed since the last bookmark.
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastBookmark)
 	defer cancel()
-	if _, err := home.Await(last, k.moved); err == nil {
+	_, err := home.Await(last, func(rec *backend.Record) bool {
+		k.see(rec)
+		return k.moved()
+	})
+	if err == nil {
 		k.report(k.write(last))
 	}
 	return f.origin.Close()
 }
 
-// moved reports whether the bookmark is to be written, by the newest record.
-func (k *keeper[E]) moved(rec *backend.Record) bool {
+// see takes note of the newest record.
+func (k *keeper[E]) see(rec *backend.Record) {
 	cut, sealed := rec.CutOf(k.source)
 	if reader, read := rec.Assignment.Reader(k.source); (!read || reader == k.home.Self) && (!sealed || cut.Log == k.log) {
 		k.due = rec
 	}
 	k.ended = cut.Ended && k.due == rec
+}
+
+// moved reports whether the bookmark is to be written.
+func (k *keeper[E]) moved() bool {
 	return k.due != nil && (k.written == nil || k.cutIn(k.due) != k.cutIn(k.written) || !slices.Equal(k.due.Pins, k.written.Pins))
 }
 
 // lookBack stands in for the reader of a source that has ended, which is never opened again: it finds out whether the other app has undone what
 // this one has read. It also writes the bookmark if that has changed, or a restore of the other app has lost it.
 func (k *keeper[E]) lookBack(ctx context.Context) error {
-	due := k.moved(k.due)
+	due := k.moved()
 	l, err := k.checkSealed(ctx, k.cutIn(k.due))
 	var mark Bookmark
 	if err == nil {
@@ -124,8 +139,8 @@ func (k *keeper[E]) write(ctx context.Context) (err error) {
 	return err
 }
 
-// firstLacking returns the first position that a pin or a backup lacks; 0 if there is neither. A backup writes its note before it drops its pin,
-// so whatever it does meanwhile, the record or the note that is read after it tells of it.
+// firstLacking returns the first position that a pin or a backup lacks; 0 if there is neither. A backup writes its note before it drops its pin.
+// We read the pins first and the notes second, so a running backup is in at least one.
 func (k *keeper[E]) firstLacking(ctx context.Context) (uint64, error) {
 	pinned := make(map[backend.Digest]uint64, len(k.due.Pins))
 	var cuts []uint64
