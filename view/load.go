@@ -59,7 +59,7 @@ func (l *loader[K, S]) load(ctx context.Context, rec *backend.Record, continues 
 	if l.record = rec; len(l.table) != len(l.vnodes) {
 		l.table = make(table[K, S], len(l.vnodes))
 	}
-	for moved := l.behind(); len(moved) > 0; moved = l.behind() {
+	for moved := l.catchUpUnchanged(); len(moved) > 0; moved = l.catchUpUnchanged() {
 		l.table = slices.Clone(l.table) // a snapshot may have it
 		from := backend.Restorer{Objects: l.objects, Record: rec}
 		hidden.Of(&from).Frugal = l.config.Filter != nil // the states may be far larger than the memory
@@ -75,8 +75,9 @@ func (l *loader[K, S]) load(ctx context.Context, rec *backend.Record, continues 
 	}, nil
 }
 
-// behind returns the vnodes that lack something of the record, with what is loaded of each.
-func (l *loader[K, S]) behind() map[vnode.ID]backend.Loaded {
+// catchUpUnchanged brings the unchanged vnodes to the epoch of the record. It returns the others,
+// with what is loaded of each.
+func (l *loader[K, S]) catchUpUnchanged() map[vnode.ID]backend.Loaded {
 	moved := map[vnode.ID]backend.Loaded{}
 	for v, tip := range l.record.Tips {
 		if p := &l.vnodes[v]; p.known && p.tip == tip {

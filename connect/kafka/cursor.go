@@ -78,7 +78,8 @@ func (c *cursor) take(said *kmsg.FetchResponseTopicPartition, asked time.Time, c
 	// Find out why the cursor does not move.
 	switch {
 	case batches.left() || passed >= said.HighWatermark || c.flowed.IsZero() && passed >= c.stable:
-		c.stall, c.flowed, c.unsent = nil, asked, gap{}
+		c.stall, c.unsent = nil, gap{}
+		c.flowed = asked
 	case passed >= c.stable:
 		c.stall, c.unsent = nil, gap{}
 		if asked.Sub(c.flowed) >= longTransaction {

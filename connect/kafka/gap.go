@@ -26,7 +26,7 @@ func (b *brokers) isEmpty(ctx context.Context, p partition, g gap) bool {
 	if err == nil && version >= earliestLocalSince && local >= 0 {
 		return local <= g.from // a broker does not withhold what is on its own disk
 	}
-	// This broker does not tell what is local, but it can tell that it has no record at all.
+	// This broker does not say what is local, but it can confirm that it has no record at all.
 	first, err := b.offset(ctx, p, 0, readCommitted)
 	return err == nil && first < 0
 }

@@ -157,14 +157,16 @@ func (b *bookmark) write(ctx context.Context, key string) (revision uint64, err 
 
 // resume returns a bookmark at the end of the stream with the position of an output, and saves it.
 func (s stream) resume(ctx context.Context, output string) (b *bookmark, at sheaf.MessagePosition, err error) {
-	if b, err = s.bookmarkAtEnd(ctx, output); err != nil {
+	b, err = s.bookmarkAtEnd(ctx, output)
+	if err != nil {
 		return nil, at, err
 	}
 	saved, err := b.load(ctx)
 	if err != nil {
 		return nil, at, err
 	}
-	if at, err = s.positionAt(ctx, b.Sequence, saved, output); err != nil {
+	at, err = s.positionAt(ctx, b.Sequence, saved, output)
+	if err != nil {
 		return nil, at, err
 	}
 	b.Position = at.String()

@@ -108,10 +108,13 @@ func (h *watchHandler[S]) stream(w http.ResponseWriter, r *http.Request, states 
 	var last xxh3.Uint128
 	state, open := <-states
 	for why := h.frozen(); open; why = h.stillFrozen(why) {
-		// The browser's EventSource would give up after any status but 200, so an event tells of a frozen view.
+		// Send the state, unless the client has it. A frozen view is reported as an event, since the
+		// browser's EventSource would give up after any status but 200.
 		e := outdated
 		if why == nil {
-			e = holder.Hold(showing[S]{state, time.Now().Unix()}, func() sentEvent { return h.render(r, state) })
+			e = holder.Hold(showing[S]{state, time.Now().Unix()}, func() sentEvent {
+				return h.render(r, state)
+			})
 		} else {
 			h.log(r, why)
 		}

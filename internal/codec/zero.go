@@ -59,7 +59,8 @@ func zeroFields(t reflect.Type) test {
 }
 
 func zeroElements(t reflect.Type) test {
-	n, size, isZero := uintptr(t.Len()), t.Elem().Size(), zeroTest(t.Elem())
+	n, size := uintptr(t.Len()), t.Elem().Size()
+	isZero := zeroTest(t.Elem())
 	return func(at unsafe.Pointer) bool {
 		for i := range n {
 			if !isZero(unsafe.Add(at, i*size)) {

@@ -112,7 +112,8 @@ func (c Chain) Validate(version int) error {
 		case s.fault != nil:
 			return fmt.Errorf("the step from version %d: %w", s.from, s.fault)
 		case s.from < 0 || s.from >= version:
-			return fmt.Errorf("the step from version %d is not from an older version: App.Version is %d", s.from, version)
+			return fmt.Errorf("the step from version %d is not from an older version: App.Version is %d",
+				s.from, version)
 		case i > 0 && c[i-1].from == s.from:
 			return fmt.Errorf("there are two steps from version %d: join them", s.from)
 		}
@@ -153,7 +154,8 @@ func (c Chain) Losses(stored, own string, place func(shape string) string) []str
 // Apply takes an encoded value through all steps.
 func (c Chain) Apply(data []byte) (_ []byte, err error) {
 	for _, s := range c {
-		if data, err = s.convert(data); err != nil {
+		data, err = s.convert(data)
+		if err != nil {
 			return nil, fmt.Errorf("the step from version %d: %w", s.from, err)
 		}
 	}

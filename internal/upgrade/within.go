@@ -14,7 +14,9 @@ import (
 // chain. Its other fields are the same in all versions.
 func (c Chain) Within(shape, field string) Chain {
 	inner := strings.Split(codec.PartOf(shape, field), "\n")
-	others := slices.DeleteFunc(strings.Split(shape, "\n"), func(line string) bool { return slices.Contains(inner, line) })
+	others := slices.DeleteFunc(strings.Split(shape, "\n"), func(line string) bool {
+		return slices.Contains(inner, line)
+	})
 	around := func(shape string) string { return strings.Join(others, "\n") + "\n" + codec.ShapeAt(field, shape) }
 	var outer Chain
 	for _, s := range c {
@@ -42,7 +44,8 @@ func inField(field string, convert func([]byte) ([]byte, error)) func([]byte) ([
 		if fields[field] == nil {
 			fields[field] = []byte(emptyStruct)
 		}
-		if fields[field], err = convert(fields[field]); err != nil {
+		fields[field], err = convert(fields[field])
+		if err != nil {
 			return nil, err
 		}
 		return structs.Append(nil, &fields)

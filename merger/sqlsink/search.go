@@ -97,7 +97,8 @@ func (s search[M]) try(ctx context.Context, with lastTry, part []merger.Messages
 	if s.at == atEnd {
 		end = (*sql.Tx).Commit
 	}
-	switch at, err := s.sink.transact(ctx, &with, part, end); {
+	at, err := s.sink.transact(ctx, &with, part, end)
+	switch {
 	case err == nil:
 		return passes
 	case at == s.at && withoutDigits(err.Error()) == withoutDigits(s.last.why):

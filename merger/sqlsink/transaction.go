@@ -38,6 +38,7 @@ var (
 func (s *Sink[M]) transact(
 	ctx context.Context, last *lastTry, batch []merger.Messages[M], end func(*sql.Tx) error,
 ) (stage, error) {
+	// Take one connection for the whole try.
 	connected := waiting.For(ctx, errNoConnection)
 	conn, err := s.db.Conn(ctx)
 	connected()
@@ -47,6 +48,7 @@ func (s *Sink[M]) transact(
 	defer conn.Close()
 	defer waiting.For(ctx, errNoAnswer)()
 
+	// Find out the kind of server, unless an earlier try has, and begin.
 	on := last.server
 	if on == nil {
 		on = serverOf(ctx, conn)

@@ -35,7 +35,9 @@ func heal(args []string, s cli.Streams) error {
 			access = lifecycle.Reading
 		}
 		err := lifecycle.InPlace(ctx, h.state, access, func(objects backend.Objects) error {
-			return h.withBackups(ctx, from, func(archive backend.Objects) error { return h.heal(ctx, objects, archive) })
+			return h.withBackups(ctx, from, func(archive backend.Objects) error {
+				return h.heal(ctx, objects, archive)
+			})
 		})
 		if err != nil && len(h.healed) == 0 {
 			return err

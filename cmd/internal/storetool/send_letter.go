@@ -14,7 +14,7 @@ import (
 // letter is a line with an event.
 type letter struct {
 	event json.RawMessage // without white space
-	// position tells it from all other letters. It is empty for an event that is in no letter, and for
+	// position identifies the letter. It is empty for an event that is in no letter, and for
 	// a timer's letter that a sink has written without the position of its message.
 	position string
 }

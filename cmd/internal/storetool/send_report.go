@@ -30,8 +30,8 @@ type sentLine struct {
 	Event   json.RawMessage `json:"event,omitempty"` // in a dry run
 }
 
-// tell prints the result of a line. It returns an error if the command must stop there.
-func (x *sending) tell(line sentLine) (err error) {
+// printLine prints the result of a line. It returns an error if the command must stop there.
+func (x *sending) printLine(line sentLine) (err error) {
 	const advice = "No later line was sent. Send the same files again: what has counted does not count twice."
 	place := fmt.Sprintf("%s:%d", cli.Text(line.File), line.Line)
 	switch {

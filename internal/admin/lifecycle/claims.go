@@ -34,7 +34,8 @@ func (s *Store) claims(ctx context.Context, keys []string) (map[string]*claim, e
 	}
 	expect := func(by *backend.Record, seq uint64, digest backend.Digest) {
 		if c := all[layout.Record(seq)]; c != nil {
-			c.by, c.seq, c.digest = by, seq, digest
+			c.by = by
+			c.seq, c.digest = seq, digest
 		}
 	}
 

@@ -122,7 +122,8 @@ func (c *Collector) lookForRelease() {
 	if c.release.mark == 0 {
 		c.release.noteKept(c.process.Context(), c.epochs, rec)
 	}
-	if seq, worth := c.release.look(rec); worth {
+	seq, worth := c.release.endPeriod(rec)
+	if worth {
 		c.coordinator.TellLocal(cluster.Release{Below: seq})
 	}
 }

@@ -12,7 +12,7 @@ const worthFreeing = 1 << 20
 // release finds out when the kept records hold a state that was over twice as large as the present
 // one. Only new records push old ones out, so an idle store would keep that for ever.
 //
-// It looks once in each period, and releases only records from before the last look.
+// It looks at the end of each period, and releases only records from before the last look.
 type release struct {
 	mark   uint64 // the newest record at the last look; 0 before the first
 	before int64  // the largest state up to that record, in stored bytes, since the last release
@@ -28,14 +28,19 @@ func storedBytes(rec *backend.Record) (n int64) {
 
 func (r *release) note(rec *backend.Record) { r.since = max(r.since, storedBytes(rec)) }
 
-// look returns the record below which none need be kept, and false if that would free little.
-func (r *release) look(rec *backend.Record) (seq uint64, worth bool) {
+// endPeriod begins the next period. It returns the record below which none need be kept, and false
+// if that would free little.
+func (r *release) endPeriod(rec *backend.Record) (seq uint64, worth bool) {
 	now := storedBytes(rec)
 	seq, worth = r.mark, r.before > 2*now+worthFreeing
 	if worth {
 		r.before = 0
 	}
-	r.mark, r.before, r.since = rec.Seq, max(r.before, r.since), now
+
+	// Begin the next period at this record.
+	r.mark = rec.Seq
+	r.before = max(r.before, r.since)
+	r.since = now
 	return seq, worth
 }
 

@@ -69,22 +69,32 @@ func shelfOf[K vnode.Key, S any](s *vnode.Slice[K, S]) *cold.Shelf { return (*hi
 func (s *Restorer[K, S]) shelve(
 	ctx context.Context, slice *vnode.Slice[K, S], r *backend.RestoredSlice, rec *backend.Record,
 ) (loaded int, err error) {
+	// The stored tables stay in use, unless their states are migrated.
 	var stored table.Stack
 	if s.states.keeps(rec) {
 		stored = tablesOf(s.pool, r)
 	}
-	deltas, epochs, door := r.Deltas[:len(stored):len(stored)], r.Epochs[:len(stored):len(stored)], *hidden.Of(slice)
+	loaded = len(stored)
+	deltas, epochs := r.Deltas[:loaded:loaded], r.Epochs[:loaded:loaded]
+	door := *hidden.Of(slice)
+
+	// Make a scratch table of the later deltas, if they do not fit.
 	var scratch *table.Table
-	if loaded = len(stored); !s.fits(door, r.Deltas[loaded:]) {
+	if !s.fits(door, r.Deltas[loaded:]) {
 		receipts, err := table.Receipts(r.Deltas[loaded:]...)
 		if err != nil {
 			return 0, &api.DecodeError{Vnode: r.Vnode, Err: err}
 		}
-		if scratch, err = s.scratch(ctx, r, stored, rec); err != nil {
+		scratch, err = s.scratch(ctx, r, stored, rec)
+		if err != nil {
 			return 0, err
 		}
-		loaded, deltas, epochs = len(r.Deltas), append(deltas, receipts), append(epochs, r.Epochs[len(r.Epochs)-1])
+		loaded = len(r.Deltas)
+		deltas = append(deltas, receipts)
+		epochs = append(epochs, r.Epochs[len(r.Epochs)-1])
 	}
+
+	// Of a table, only the receipts are loaded into memory.
 	for i, receipts := range deltas {
 		if err := slice.Load(receipts, epochs[i]); err != nil {
 			return 0, &api.DecodeError{Vnode: r.Vnode, Err: err}

@@ -119,7 +119,8 @@ func (p *pack) free(e *extent) error {
 	if end := p.extents[len(p.extents)-1].end(); end <= e.offset {
 		return p.file.Truncate(end)
 	}
-	if err := punchHole(p.file.File, e.offset, inPages(e.size)); !errors.Is(err, errors.ErrUnsupported) {
+	err := punchHole(p.file.File, e.offset, inPages(e.size))
+	if !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
 	return nil

@@ -56,13 +56,19 @@ func (p *patches) frameOf(rec *backend.Record) []byte {
 	if p.rec != nil && p.rec.Seq+1 == rec.Seq {
 		old = p.last()
 	}
-	p.rec, p.plain, p.frame = rec, nil, nil
+	p.remember(rec, nil)
 	if old == nil || p.last() == nil {
 		return nil
 	}
 	head := binary.LittleEndian.AppendUint64([]byte{kindPatch}, xxh3.Hash(p.plain))
 	p.frame = patch.Append(head, old, p.plain)
 	return p.frame
+}
+
+// remember makes a record the last one. Its plain form may be nil.
+func (p *patches) remember(rec *backend.Record, plain []byte) {
+	p.rec, p.plain = rec, plain
+	p.frame = nil
 }
 
 // last returns the plain form of the last record; nil if there is none.
@@ -77,7 +83,7 @@ func (p *patches) last() []byte {
 func (p *patches) saw(rec *backend.Record) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.rec, p.plain, p.frame = rec, nil, nil
+	p.remember(rec, nil)
 }
 
 // decode returns the record to which a frame leads.
@@ -95,6 +101,6 @@ func (p *patches) decode(frame []byte) (*backend.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.rec, p.plain, p.frame = rec, plain, nil
+	p.remember(rec, plain)
 	return rec, nil
 }
