@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/upgrade"
 )
 
@@ -112,7 +112,7 @@ func (l *listing) validate(version int, migrates bool) error {
 }
 
 func (l *listing) add(p Part) error {
-	if b := *hidden.Of(&p); b != nil {
+	if b := inside.BundleOf[Part](&p); b != nil {
 		return l.addBundle(b)
 	}
 	if p.of == nil {

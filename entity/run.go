@@ -15,8 +15,8 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/partition/extension"
 	"github.com/sheaf-go/sheaf/internal/pending"
 )
@@ -41,7 +41,7 @@ func (es *entities[U]) visit(turn *sheaf.Turn, key string, s *State[U]) visit[U]
 }
 
 func hostOf(turn *sheaf.Turn) extension.Turn {
-	if host := *hidden.Of(turn); host != nil {
+	if host := extension.TurnOf(turn); host != nil {
 		return host
 	}
 	return noVnode{}
@@ -78,7 +78,7 @@ func (v *visit[U]) run(j job, ends int) error {
 	t.schedule, t.timers = v.state.Pending, v.state.LastTimer
 	t.part, t.ending = j.part, ends
 	t.cause, t.callID = j.cause, j.callID
-	*hidden.Of(t) = bundleTurn{t}
+	inside.SetTurn[Event](t, bundleTurn{t})
 	err := v.runIn(t, j)
 	t.reset()
 	turns.Put(t)

@@ -12,7 +12,6 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
@@ -40,7 +39,7 @@ func New[S any](keep time.Duration, steps ...Step[S]) entity.Part {
 		p.list(b)
 	}
 	var part entity.Part
-	*hidden.Of(&part) = b
+	inside.SetBundle(&part, b)
 	return part
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/base/reason"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
@@ -29,7 +28,7 @@ type run[S any] struct {
 }
 
 func runOf[S any](t *entity.Turn, data *S) run[S] {
-	door := *hidden.Of(t)
+	door := inside.TurnOf[entity.Event](t)
 	p := door.Rules().(*plan[S])
 	return run[S]{p, p.fields.state(data), t, door, data}
 }

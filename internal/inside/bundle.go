@@ -1,6 +1,10 @@
 package inside
 
-import "reflect"
+import (
+	"reflect"
+
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+)
 
 // This file is the contract between the packages entity and saga. A saga is a kind of entity whose
 // commands and calls come from the library, under names that its steps give them.
@@ -20,6 +24,12 @@ type Bundle[P any] struct {
 	// converted if a function of the program has made its state.
 	Adopt func(state any, begun, converted bool) error
 }
+
+// BundleOf returns the bundle for which a part stands; nil if it is an ordinary one.
+func BundleOf[P any](part hidden.Carrier[*Bundle[P]]) *Bundle[P] { return *hidden.Of(part) }
+
+// SetBundle sets what [BundleOf] returns.
+func SetBundle[P any](part hidden.Carrier[*Bundle[P]], b *Bundle[P]) { *hidden.Of(part) = b }
 
 // NamedPart is a command or a call of a bundle. Its type may have type arguments.
 type NamedPart[P any] struct {
@@ -43,6 +53,12 @@ type Turn[E any] interface {
 	// insists, a refusal lets the command wait in its receiver instead, as a panic does.
 	Send(command E, insists bool)
 }
+
+// TurnOf returns the rest of an entity.Turn.
+func TurnOf[E any](t hidden.Carrier[Turn[E]]) Turn[E] { return *hidden.Of(t) }
+
+// SetTurn sets what [TurnOf] returns.
+func SetTurn[E any](t hidden.Carrier[Turn[E]], rest Turn[E]) { *hidden.Of(t) = rest }
 
 // OutcomeName is the name of the command that takes an [Outcome].
 const OutcomeName = "outcome"

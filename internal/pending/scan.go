@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/delta"
 	"github.com/sheaf-go/sheaf/internal/partition/table"
@@ -54,7 +53,7 @@ func (s *Scanner) Scan(ctx context.Context, rec *backend.Record, yield func(*Ite
 		return s.each(string(key), state.Pending, yield)
 	}
 	from := backend.Restorer{Objects: s.Objects, Record: rec}
-	*hidden.Of(&from) = table.Restoring{Frugal: true, Shallow: true}
+	*table.RestoringOf(&from) = table.Restoring{Frugal: true, Shallow: true}
 	return from.Restore(ctx, left, func(slice backend.RestoredSlice) error {
 		if err := s.waking(ctx, &slice, take); err != nil {
 			return fmt.Errorf("read vnode %d: %w", slice.Vnode, err)
@@ -81,7 +80,7 @@ func (s *Scanner) each(key string, all []Stored, yield func(*Item) error) error 
 // waking calls take for each key of a slice that has a wake-up.
 func (s *Scanner) waking(ctx context.Context, slice *backend.RestoredSlice, take func(key, value []byte) error) error {
 	var tables table.Stack
-	for i, at := range *hidden.Of(slice) {
+	for i, at := range table.PlacesOf(slice) {
 		tables = append(tables, table.New(at.Head, i == 0, storedTable{s.Objects, at}))
 	}
 

@@ -1,4 +1,4 @@
-// Package passing tells the failures of a decoder that pass from those of its input.
+// Package passing reports whether a decoder's error is temporary.
 package passing
 
 import (
