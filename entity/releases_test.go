@@ -2,7 +2,6 @@ package entity_test
 
 import (
 	"bufio"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -10,13 +9,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/testkit/overlay"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
@@ -32,8 +31,8 @@ func TestStateOfANewerReleaseIsRefusedAndLosesNoField(t *testing.T) {
 func TestReleaseWithNewFieldsOfTheLibraryWorksBesideThisOne(t *testing.T) {
 	slowtest.Mark(t, "builds and runs two programs")
 	t.Parallel()
-	overlay := withUnusedField(t, "type State[U any] struct {", "type Pending struct {", "type notice struct {")
-	this, next, store := buildMember(t), buildMember(t, "-overlay", overlay), t.TempDir()
+	edited := withUnusedField(t, "type State[U any] struct {", "type Pending struct {", "type notice struct {")
+	this, next, store := buildMember(t), buildMember(t, "-overlay", edited), t.TempDir()
 	runCluster(t, store, 80, next, this) // the first member coordinates, and so writes the types into the store
 	runCluster(t, store, 160, this, this)
 }
@@ -41,28 +40,15 @@ func TestReleaseWithNewFieldsOfTheLibraryWorksBesideThisOne(t *testing.T) {
 // withUnusedField returns an overlay for the compiler that adds a field to some structs of the package.
 func withUnusedField(t *testing.T, heads ...string) string {
 	t.Helper()
-	files, err := filepath.Glob("*.go")
+	root, err := os.Getwd()
 	must(t, err)
-	dir, replace, added := t.TempDir(), map[string]string{}, 0
-	for _, name := range files {
-		source, err := os.ReadFile(name)
-		must(t, err)
-		text := string(source)
-		for _, head := range heads {
-			added += strings.Count(text, "\n"+head)
-			text = strings.ReplaceAll(text, "\n"+head, "\n"+head+"\nUnused int64 `cbor:\",omitempty\"`")
-		}
-		path, err := filepath.Abs(name)
-		must(t, err)
-		replace[path] = filepath.Join(dir, name)
-		must(t, os.WriteFile(replace[path], []byte(text), 0o600))
+	tree := overlay.New(root)
+	for _, head := range heads {
+		must(t, tree.Edit("*.go", "\n"+head, "\n"+head+"\nUnused int64 `cbor:\",omitempty\"`"))
 	}
-	want(t, "the structs with a new field", added, len(heads))
-	overlay, err := json.Marshal(map[string]map[string]string{"Replace": replace})
+	name, err := tree.Write(t.TempDir(), overlay.File{})
 	must(t, err)
-	path := filepath.Join(dir, "overlay.json")
-	must(t, os.WriteFile(path, overlay, 0o600))
-	return path
+	return name
 }
 
 func buildMember(t *testing.T, flags ...string) string {

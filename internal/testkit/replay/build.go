@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"github.com/sheaf-go/sheaf/internal/testkit/overlay"
 )
 
 const bedPackage = "github.com/sheaf-go/sheaf/systemtest/bed"
@@ -22,11 +24,11 @@ func buildBed(ctx context.Context, folder, userOverlay string) (bed, error) {
 	if err != nil {
 		return bed{}, fmt.Errorf("edit the runtime in %s:\n%w", goroot, err)
 	}
-	other, err := readOverlay(userOverlay)
+	other, err := overlay.Read(userOverlay)
 	if err != nil {
 		return bed{}, fmt.Errorf("read the overlay %s: %w", userOverlay, err)
 	}
-	name, err := edited.writeOverlay(folder, other)
+	name, err := edited.Write(folder, other)
 	if err != nil {
 		return bed{}, fmt.Errorf("write the edited runtime: %w", err)
 	}

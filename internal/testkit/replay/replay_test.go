@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -87,19 +85,4 @@ func TestCommandLineThatWouldMisleadIsRefused(t *testing.T) {
 			t.Errorf("%s was accepted", line)
 		}
 	}
-}
-
-func TestEditNeedsItsTextExactlyOnce(t *testing.T) {
-	s := &sources{root: t.TempDir(), texts: map[string]string{}}
-	err := os.WriteFile(filepath.Join(s.root, "a.go"), []byte("once; twice; twice"), 0o600)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for anchor, applies := range map[string]bool{"never": false, "once": true, "twice": false} {
-		err := s.apply(after("a.go", anchor, "added"))
-		if (err == nil) != applies {
-			t.Errorf("edit after %q: %v", anchor, err)
-		}
-	}
-	wantAll(t, s.texts["a.go"], "once; added; twice; twice")
 }
