@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/bench/workload"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 )
 
 // BenchmarkBusyCluster runs three processes on a store with latency. Each reads a source with a
@@ -160,22 +160,11 @@ func openBusyCluster(b *testing.B, m busyMember) *busyInstance {
 
 func startBusy(b *testing.B, m busyMember, state backend.Config) {
 	b.Helper()
-	file := filepath.Join(b.TempDir(), "config.toml")
-	text, err := state.Encode()
-	if err == nil {
-		err = os.WriteFile(file, text, 0o600)
-	}
-	if err != nil {
-		b.Fatal(err)
-	}
+	file := proctest.ConfigFile(b, state)
 	cmd := exec.CommandContext(b.Context(), os.Args[0])
 	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d %d %s", busyEnv, m.work, m.trip, file))
-	cmd.Stderr = os.Stderr
 	if _, err := cmd.StdinPipe(); err != nil {
 		b.Fatal(err)
 	}
-	if err := cmd.Start(); err != nil {
-		b.Fatal(err)
-	}
-	b.Cleanup(func() { _ = cmd.Wait() })
+	proctest.Start(b, cmd)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/bench/workload"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 )
 
 // eventCodec encodes an event in 16 bytes.
@@ -91,17 +92,14 @@ func openPair(b *testing.B, trip time.Duration) *instance {
 	dir, first, second := b.TempDir(), freeAddress(b), freeAddress(b)
 	cmd := exec.CommandContext(context.Background(), os.Args[0]) // runs on after the benchmark, until the first member is closed
 	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s %s %s %v", memberEnv, dir, first, second, trip))
-	cmd.Stderr = os.Stderr
 	hold, err := cmd.StdinPipe()
 	if err != nil {
 		b.Fatal(err)
 	}
-	if err := cmd.Start(); err != nil {
-		b.Fatal(err)
-	}
+	member := proctest.Start(b, cmd)
 	b.Cleanup(func() {
 		_ = hold.Close()
-		_ = cmd.Wait()
+		<-member.Done
 	})
 	in, err := sheaf.Open(withDelay(b.Context(), trip), pairConfig(dir, first, second, "first"), tallyBetween())
 	if err != nil {

@@ -1,7 +1,6 @@
 package bench_test
 
 import (
-	"bufio"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -21,6 +20,8 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/bench/workload"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/subprocess"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	_ "github.com/sheaf-go/sheaf/remote/gossip"
 )
 
@@ -192,7 +193,7 @@ func (blobEventCodec) Decode(src []byte, e *blobEvent) error {
 type herd struct {
 	b      *testing.B
 	base   elasticMember
-	up     map[string]*exec.Cmd
+	up     map[string]*subprocess.Process
 	hold   map[string]io.Closer
 	log    *backend.Ledger
 	newest *backend.Record // newest record read so far
@@ -211,13 +212,8 @@ func newHerd(b *testing.B, keys uint64) *herd {
 	if url == "" {
 		url = "file://" + b.TempDir()
 	}
-	h := &herd{b: b, up: map[string]*exec.Cmd{}, hold: map[string]io.Closer{}}
+	h := &herd{b: b, up: map[string]*subprocess.Process{}, hold: map[string]io.Closer{}}
 	h.base = elasticMember{URL: url, Seed: freeAddress(b), Keys: keys, Rate: *failoverRate, Began: time.Now(), Memory: *failoverMiB << 20}
-	b.Cleanup(func() {
-		for id := range h.up {
-			h.kill(id)
-		}
-	})
 	return h
 }
 
@@ -233,31 +229,27 @@ func (h *herd) start(id string) {
 	}
 	cmd := exec.CommandContext(context.Background(), os.Args[0])
 	cmd.Env = append(os.Environ(), elasticEnv+"="+string(arguments))
-	cmd.Stderr = os.Stderr
-	in, err1 := cmd.StdinPipe()
-	out, err2 := cmd.StdoutPipe()
-	if err1 != nil || err2 != nil || cmd.Start() != nil {
-		h.b.Fatal("member does not start", err1, err2)
+	cmd.Stdout = proctest.Lines(func(line string) { h.hear(id, line) })
+	h.hold[id], err = cmd.StdinPipe()
+	if err != nil {
+		h.b.Fatal(err)
 	}
-	h.up[id], h.hold[id] = cmd, in
-	go h.follow(id, out)
+	h.up[id] = proctest.Start(h.b, cmd)
 }
 
-func (h *herd) follow(id string, out io.Reader) {
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		var e sheaf.TimelineEntry
-		if json.Unmarshal(lines.Bytes(), &e) == nil {
-			h.mu.Lock()
-			h.events = append(h.events, memberEvent{id, e})
-			h.mu.Unlock()
-		}
+// hear takes a line of a member's output.
+func (h *herd) hear(id, line string) {
+	var e sheaf.TimelineEntry
+	if json.Unmarshal([]byte(line), &e) != nil {
+		return
 	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.events = append(h.events, memberEvent{id, e})
 }
 
 func (h *herd) kill(id string) {
-	_ = h.up[id].Process.Kill()
-	_ = h.up[id].Wait()
-	_ = h.hold[id].Close()
+	h.up[id].Kill()
 	delete(h.up, id)
 }
 
@@ -478,7 +470,7 @@ func (h *herd) moves(p *phases) {
 			h.start("extra")
 		} else {
 			_ = h.hold["extra"].Close()
-			_ = h.up["extra"].Wait()
+			<-h.up["extra"].Done
 			delete(h.up, "extra")
 		}
 		rec := h.await(fmt.Sprintf("%d members", n), func(rec *backend.Record) bool { return even(n, rec) })

@@ -21,6 +21,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/demo/internal/cluster"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/subprocess"
 )
 
 // batch is the form of demo cluster that counts any input. It forwards its flags to several processes of demo run.
@@ -160,7 +161,9 @@ func (b *batch) args() []string {
 }
 
 // startMember starts a process that runs demo run. It writes the config to dir, and passes each line of the log to hear.
-func startMember(dir string, config backend.Config, args []string, hear func(string)) (*cluster.Process, error) {
+func startMember(
+	dir string, config backend.Config, args []string, hear func(string),
+) (*subprocess.Process, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -169,5 +172,6 @@ func startMember(dir string, config backend.Config, args []string, hear func(str
 	if err != nil {
 		return nil, err
 	}
-	return cluster.Start(exec.Command(program, append([]string{"run", "--config", path}, args...)...), hear) //nolint:noctx // Close kills it
+	args = append([]string{"run", "--config", path}, args...)
+	return subprocess.Start(exec.Command(program, args...), hear) //nolint:noctx // Close kills it
 }

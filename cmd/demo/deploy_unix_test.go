@@ -23,6 +23,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/sheaf-go/sheaf/cmd/demo/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/subprocess"
 	"github.com/sheaf-go/sheaf/remote/gossip"
 )
 
@@ -175,7 +176,7 @@ func runContainers(t *testing.T, all []container) {
 	if err := json.Unmarshal([]byte(instructions(t, "CMD")[0]), &command); err != nil {
 		t.Fatal(err)
 	}
-	var members []*cluster.Process
+	var members []*subprocess.Process
 	for i, c := range all {
 		here := strings.NewReplacer(append(slices.Clone(moves), ports[0], addresses[3*i], ports[1], addresses[3*i+1], ports[2], addresses[3*i+2])...)
 		cmd := exec.Command(programOfImage(t, dir), strings.Fields(here.Replace(strings.Join(command, " ")))...)
@@ -184,7 +185,7 @@ func runContainers(t *testing.T, all []container) {
 			env = append(env, name+"="+c.env[name])
 		}
 		cmd.Env = slices.Concat(os.Environ(), strings.Fields(here.Replace(strings.Join(env, " "))), []string{asDemo + "=1", "SHEAF_URL=file://" + dir + "/state"})
-		p, err := cluster.Start(cmd, func(string) {})
+		p, err := subprocess.Start(cmd, func(string) {})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -236,7 +237,7 @@ func request(t *testing.T, method, url string, headers ...string) (code int, bod
 }
 
 // awaitBody waits until a process answers with a body that matches a pattern.
-func awaitBody(t *testing.T, p *cluster.Process, url, pattern string) {
+func awaitBody(t *testing.T, p *subprocess.Process, url, pattern string) {
 	t.Helper()
 	for end := time.Now().Add(4 * time.Minute); ; <-time.After(100 * time.Millisecond) {
 		code, body := request(t, http.MethodGet, url)

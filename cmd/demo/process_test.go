@@ -12,12 +12,12 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/cmd/demo/internal/cluster"
+	"github.com/sheaf-go/sheaf/internal/subprocess"
 )
 
 // process is the demo in a process of its own. The test reads its log.
 type process struct {
-	*cluster.Process
+	*subprocess.Process
 	t         *testing.T
 	out       bytes.Buffer
 	temporary string // directory for its temporary files
@@ -45,7 +45,7 @@ func launch(t *testing.T, args ...string) *process {
 	cmd := exec.Command(os.Args[0], args...)
 	cmd.Env, cmd.Stdout = append(os.Environ(), asDemo+"=1", "TMPDIR="+p.temporary), &p.out
 	var err error
-	if p.Process, err = cluster.Start(cmd, p.hear); err != nil {
+	if p.Process, err = subprocess.Start(cmd, p.hear); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(p.Kill)

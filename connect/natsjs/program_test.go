@@ -8,7 +8,9 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
+
+	"github.com/sheaf-go/sheaf/internal/subprocess"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 )
 
 // programVariable names the environment variable with the path of a nats-server, which the tests then run as a process.
@@ -16,23 +18,25 @@ const programVariable = "SHEAF_TEST_NATS"
 
 // process is a running nats-server.
 type process struct {
-	*os.Process
+	*subprocess.Process
 	address string
-	stop    func()
+}
+
+// stop shuts the server down, if it still runs.
+func (p process) stop() {
+	p.Signal(os.Interrupt)
+	<-p.Done
 }
 
 // run starts a server on a free port, with its files in a folder.
 func (b *bed) run(dir string, flags ...string) process {
 	program, ports := os.Getenv(programVariable), b.TempDir()
 	cmd := exec.Command(program, append([]string{"-js", "-sd", dir, "-a", "127.0.0.1", "-p", "-1", "--ports_file_dir", ports}, flags...)...)
-	b.Must(cmd.Start())
-	p := process{Process: cmd.Process, stop: sync.OnceFunc(func() {
-		_ = cmd.Process.Signal(os.Interrupt)
-		_ = cmd.Wait()
-	})}
+	p := process{Process: proctest.Follow(b, cmd, func(string) {})}
 	b.Cleanup(p.stop)
 	b.retry(func(context.Context) error {
-		text, _ := os.ReadFile(filepath.Join(ports, filepath.Base(program)+"_"+strconv.Itoa(p.Pid)+".ports"))
+		name := filepath.Base(program) + "_" + strconv.Itoa(p.Cmd.Process.Pid) + ".ports"
+		text, _ := os.ReadFile(filepath.Join(ports, name))
 		var listens struct{ Nats []string }
 		err := json.Unmarshal(text, &listens)
 		if err == nil {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -64,8 +63,8 @@ func TestProcessesContinueWithoutAFrozenOne(t *testing.T) {
 	reader.AwaitList(reader.Sealed, 1, 2)
 
 	frozen, began := all[b.js.Conn().ConnectedServerName()], time.Now()
-	b.Must(frozen.Signal(syscall.SIGSTOP))
-	t.Cleanup(func() { _ = frozen.Kill() })
+	b.Must(frozen.Suspend())
+	t.Cleanup(frozen.Kill)
 	b.Send(3, 4)
 	_ = b.AwaitProblem("check that the servers run")
 	_ = reader.AwaitProblem("check that the servers run")

@@ -22,6 +22,7 @@ import (
 	"github.com/sheaf-go/sheaf/connect/web"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/examples/internal/campaign"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/saga"
 )
 
@@ -164,7 +165,7 @@ func TestAllOfABookingStandsOrNoneUnderKills(t *testing.T) {
 	t.Cleanup(server.Close)
 	var members []string
 	for _, ports := range []int{0, 4, 5} {
-		members = append(members, campaign.Address(campaign.FreePort(t, ports)))
+		members = append(members, proctest.Address(proctest.FreePort(t, ports)))
 	}
 	cluster := campaign.StartElastic(t, server.URL, members[0], members[1], members[2])
 

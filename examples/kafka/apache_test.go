@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/sheaf-go/sheaf/examples/internal/campaign"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 )
 
 // node is the script that runs Apache Kafka.
@@ -61,7 +62,7 @@ type apache struct {
 }
 
 func seeds(first int) string {
-	return fmt.Sprint(campaign.Address(first), ",", campaign.Address(first+1), ",", campaign.Address(first+2))
+	return fmt.Sprint(proctest.Address(first), ",", proctest.Address(first+1), ",", proctest.Address(first+2))
 }
 
 func startApache(t *testing.T, port int, settings ...string) *apache {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/examples/internal/campaign"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 )
 
 var duration = flag.Duration("campaign", 0, "kill the join every 5 s for so long")
@@ -40,7 +41,10 @@ func TestJoinSurvivesKills(t *testing.T) {
 		for _, topic := range []string{"orders", "payments", "sales"} {
 			c.must(c.broker.CreateTopic(topic, 32, nil))
 		}
-		return campaign.World{Args: []string{campaign.Address(port)}, Patience: patience, Start: c.startBroker, Stop: stop, Produce: producer(t, campaign.Address(port)), Read: c.read}
+		return campaign.World{
+			Args: []string{proctest.Address(port)}, Patience: patience, Start: c.startBroker, Stop: stop,
+			Produce: producer(t, proctest.Address(port)), Read: c.read,
+		}
 	})
 }
 
@@ -105,7 +109,8 @@ func (c *cluster) read(topic string) (all []campaign.Sale) {
 		ends[p.Partition] = p.LastStableOffset
 	}
 	maps.DeleteFunc(ends, func(_ int32, end int64) bool { return end == 0 })
-	client, err := kgo.NewClient(kgo.SeedBrokers(campaign.Address(c.port)), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
+	client, err := kgo.NewClient(kgo.SeedBrokers(proctest.Address(c.port)), kgo.ConsumeTopics(topic),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
 	c.must(err)
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(c.Context(), time.Minute)

@@ -1,8 +1,6 @@
 package kills_test
 
 import (
-	"bufio"
-	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -16,12 +14,13 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/subprocess"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 )
 
 var (
@@ -67,7 +66,10 @@ func TestMessagesSurviveKills(t *testing.T) {
 }
 
 func messagesSurviveKills(t *testing.T, configs ...backend.Config) {
-	c := &campaign{t: t, dir: t.TempDir(), answers: map[int]bool{}, running: make([]*exec.Cmd, len(configs)), ended: make([]bool, len(configs)), gone: make([]bool, len(configs))}
+	c := &campaign{
+		t: t, dir: t.TempDir(), configs: configs, answers: map[int]bool{},
+		running: make([]*subprocess.Process, len(configs)), ended: make([]bool, len(configs)),
+	}
 	total := 0
 	want := map[string][]string{} // messages by key
 	states, routes := map[string]*airport{}, map[string]*session{}
@@ -103,20 +105,13 @@ func messagesSurviveKills(t *testing.T, configs ...backend.Config) {
 	}
 	each := 700 * time.Millisecond * time.Duration(len(configs))
 	c.rate = total / max(1, int((each*time.Duration(*kills+2)).Seconds()))
-	for i, config := range configs {
-		text, err := config.Encode()
-		if err == nil {
-			err = os.WriteFile(c.config(i), text, 0o600)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+	for i := range configs {
 		c.start(i)
 	}
 	for range *kills {
 		<-time.After(each/2 + rand.N(each))
 		i := rand.IntN(len(configs))
-		c.kill(i)
+		c.running[i].Kill()
 		c.start(i)
 	}
 	c.finish()
@@ -128,40 +123,25 @@ type campaign struct {
 	t       *testing.T
 	dir     string
 	rate    int
+	configs []backend.Config
+	running []*subprocess.Process
+
 	mu      sync.Mutex // guards the fields below
-	running []*exec.Cmd
-	ended   []bool // the process has sealed all rows
-	gone    []bool // the process has ended
+	ended   []bool     // the process has sealed all rows
 	answers map[int]bool
 	highest int
 }
 
-func (c *campaign) config(i int) string { return filepath.Join(c.dir, fmt.Sprint("n", i, ".toml")) }
-
 func (c *campaign) database() string { return filepath.Join(c.dir, "messages.db") }
 
 func (c *campaign) start(i int) {
-	cmd := exec.CommandContext(context.WithoutCancel(c.t.Context()), os.Args[0], "watch", "-config", c.config(i), "-database", c.database(), "-file", *input, "-rate", strconv.Itoa(c.rate))
-	cmd.Stderr = os.Stderr
-	out, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.t.Cleanup(func() { _ = cmd.Process.Kill() })
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.running[i], c.ended[i], c.gone[i] = cmd, false, false
-	go func() {
-		for lines := bufio.NewScanner(out); lines.Scan(); {
-			c.said(i, lines.Text())
-		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.gone[i] = c.running[i] == cmd
-	}()
+	c.ended[i] = false
+	c.mu.Unlock()
+	cmd := exec.Command(os.Args[0], "watch", "-config", proctest.ConfigFile(c.t, c.configs[i]),
+		"-database", c.database(), "-file", *input, "-rate", strconv.Itoa(c.rate))
+	cmd.Stdout = proctest.Lines(func(line string) { c.said(i, line) })
+	c.running[i] = proctest.Start(c.t, cmd)
 }
 
 func (c *campaign) said(i int, line string) {
@@ -178,26 +158,21 @@ func (c *campaign) said(i int, line string) {
 	c.ended[i] = c.ended[i] || line == "ended"
 }
 
-func (c *campaign) kill(i int) {
-	_ = c.running[i].Process.Kill()
-	_ = c.running[i].Wait()
-}
-
 // finish waits until all rows are sealed, and ends the processes one by one.
 func (c *campaign) finish() {
 	for i := range c.running {
 		for over, end := false, time.Now().Add(3*time.Minute); !over; <-time.After(20 * time.Millisecond) {
+			failed := c.running[i].HasEnded() || time.Now().After(end)
 			c.mu.Lock()
 			over = c.ended[i]
-			failed := c.gone[i] || time.Now().After(end)
 			c.mu.Unlock()
 			if !over && failed {
 				c.t.Fatalf("member %d has not sealed all rows", i)
 			}
 		}
 	}
-	for _, cmd := range c.running {
-		if err := errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()); err != nil {
+	for _, p := range c.running {
+		if err := proctest.Terminate(p); err != nil {
 			c.t.Fatal(err)
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/examples/internal/campaign"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/view"
 )
 
@@ -126,7 +127,10 @@ func TestMoneyAndStockAddUpUnderKills(t *testing.T) {
 	service := &processor{receipts: map[string]receipt{}}
 	payments := httptest.NewServer(unreliable(service))
 	t.Cleanup(payments.Close)
-	shops := members{campaign.Address(campaign.FreePort(t, 0)), campaign.Address(campaign.FreePort(t, 4)), campaign.Address(campaign.FreePort(t, 5))}
+	var shops members
+	for _, ports := range []int{0, 4, 5} {
+		shops = append(shops, proctest.Address(proctest.FreePort(t, ports)))
+	}
 	cluster := campaign.StartElastic(t, payments.URL, shops[0], shops[1], shops[2],
 		fmt.Sprint(*memory), fmt.Sprint(delay.Nanoseconds()))
 	shops.insist(t, "POST", "/stock/pen", fmt.Sprintf(`{"N": %d}`, plenty))

@@ -2,23 +2,20 @@
 package campaign
 
 import (
-	"errors"
 	"fmt"
 	"log"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/subprocess"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	_ "github.com/sheaf-go/sheaf/remote/gossip" // for the elastic cluster
 )
 
@@ -37,50 +34,23 @@ func Main(m *testing.M, program func(c sheaf.Config, args []string) error) {
 	log.Print("the program has ended")
 }
 
-// process runs the program of [Main].
-type process struct {
-	*os.Process
-	wait func() error
-}
-
-func (p process) kill() {
-	_ = p.Kill() // it may have ended
-	_ = p.wait()
-}
-
-func start(t *testing.T, config backend.Config, args []string) process {
-	file := filepath.Join(t.TempDir(), "config.toml")
-	cmd := exec.CommandContext(t.Context(), os.Args[0], append([]string{"member", file}, args...)...)
-	cmd.Stderr = os.Stderr
-	text, err := config.Encode()
-	if err := errors.Join(err, os.WriteFile(file, text, 0o600), cmd.Start()); err != nil {
-		t.Fatal(err)
-	}
-	p := process{cmd.Process, sync.OnceValue(cmd.Wait)}
-	t.Cleanup(p.kill)
-	return p
-}
-
-// Address returns that of a port on this machine.
-func Address(port int) string { return fmt.Sprint("127.0.0.1:", port) }
-
-// FreePort returns a port of one of several ranges below those of outgoing connections, so it is still free after a restart.
-func FreePort(t *testing.T, of int) int {
-	for {
-		port := 12_000 + of*1000 + rand.IntN(1000)
-		if l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", Address(port)); err == nil && l.Close() == nil {
-			return port
-		}
-	}
+// Start runs the program of [Main] in a process, until the test ends.
+func Start(t *testing.T, config backend.Config, args ...string) *subprocess.Process {
+	args = append([]string{"member", proctest.ConfigFile(t, config)}, args...)
+	return proctest.Start(t, exec.CommandContext(t.Context(), os.Args[0], args...))
 }
 
 // members returns the configurations of an elastic cluster of three.
 func members(t *testing.T) (all []backend.Config) {
-	dir, gossip := t.TempDir(), []string{Address(FreePort(t, 1)), Address(FreePort(t, 2)), Address(FreePort(t, 3))}
+	dir := t.TempDir()
+	var gossip []string
+	for i := range 3 {
+		gossip = append(gossip, proctest.Address(proctest.FreePort(t, 1+i)))
+	}
 	for i := range gossip {
 		c := backend.ObjectStore("file://"+dir, fmt.Sprint("n", i))
 		c.Discovery, c.SeedPeers = backend.DiscoveryDynamic, gossip
-		c.Cluster.Listen, c.Cluster.Gossip.Listen = Address(0), gossip[i]
+		c.Cluster.Listen, c.Cluster.Gossip.Listen = proctest.Address(0), gossip[i]
 		all = append(all, c)
 	}
 	return all
@@ -90,7 +60,7 @@ func members(t *testing.T) (all []backend.Config) {
 type Elastic struct {
 	configs []backend.Config
 	args    []string
-	running []process
+	running []*subprocess.Process
 }
 
 // StartElastic starts the processes, with arguments for the program of [Main].
@@ -104,7 +74,7 @@ func StartElastic(t *testing.T, args ...string) *Elastic {
 func (e *Elastic) Start(t *testing.T) {
 	e.running = nil
 	for _, config := range e.configs {
-		e.running = append(e.running, start(t, config, e.args))
+		e.running = append(e.running, Start(t, config, e.args...))
 	}
 }
 
@@ -120,26 +90,22 @@ func (e *Elastic) Kill(t *testing.T, rec *backend.Record) {
 	if rand.IntN(2) == 0 {
 		i = (i + 1 + rand.IntN(2)) % len(e.configs)
 	}
-	e.running[i].kill()
-	e.running[i] = start(t, e.configs[i], e.args)
+	e.running[i].Kill()
+	e.running[i] = Start(t, e.configs[i], e.args...)
 }
 
 // Restart sends SIGTERM to member 0, 1 or 2, which must end without an error, and starts it again.
 func (e *Elastic) Restart(t *testing.T, i int) {
-	err := e.running[i].Signal(syscall.SIGTERM)
-	if err == nil {
-		err = e.running[i].wait()
-	}
-	if err != nil {
+	if err := proctest.Terminate(e.running[i]); err != nil {
 		t.Fatalf("stopping member %d: %v", i, err)
 	}
-	e.running[i] = start(t, e.configs[i], e.args)
+	e.running[i] = Start(t, e.configs[i], e.args...)
 }
 
 // Lose kills all members, and empties their store.
 func (e *Elastic) Lose(t *testing.T) {
 	for _, p := range e.running {
-		p.kill()
+		p.Kill()
 	}
 	dir := strings.TrimPrefix(e.URL(), "file://")
 	err := os.RemoveAll(dir)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 )
 
 // The campaign of the examples that join orders with payments kills their processes every 5 s and restarts their broker, and in the end the input
@@ -40,18 +41,18 @@ func Run(t *testing.T, duration time.Duration, world func(t *testing.T, port int
 	}
 	t.Run("one process", func(t *testing.T) {
 		t.Parallel()
-		world(t, FreePort(t, 0)).run(t, duration, backend.Local(filepath.Join(t.TempDir(), "state")))
+		world(t, proctest.FreePort(t, 0)).run(t, duration, backend.Local(filepath.Join(t.TempDir(), "state")))
 	})
 	t.Run("three members", func(t *testing.T) {
 		t.Parallel()
-		world(t, FreePort(t, 4)).run(t, duration, members(t)...)
+		world(t, proctest.FreePort(t, 4)).run(t, duration, members(t)...)
 	})
 }
 
 func (w World) run(t *testing.T, duration time.Duration, configs ...backend.Config) {
 	var kill []func()
 	for _, config := range configs {
-		kill = append(kill, start(t, config, w.Args).kill)
+		kill = append(kill, Start(t, config, w.Args...).Kill)
 	}
 	var producing sync.WaitGroup
 	defer producing.Wait()
@@ -70,7 +71,7 @@ func (w World) run(t *testing.T, duration time.Duration, configs ...backend.Conf
 		<-tick
 		i := rand.IntN(len(configs))
 		kill[i]()
-		kill[i] = start(t, configs[i], w.Args).kill
+		kill[i] = Start(t, configs[i], w.Args...).Kill
 	}
 	early := len(w.Read("sales"))
 	producing.Wait()

@@ -120,7 +120,7 @@ func (f *fault) begin(members *Cluster) error {
 	f.count++
 	if f.kind == stop {
 		f.next = time.Now().Add(stopFactor * f.every)
-		return members.Processes[f.victim].suspend()
+		return members.Processes[f.victim].Suspend()
 	}
 	f.next = time.Now().Add(f.every / 2)
 	members.Kill(f.victim)
@@ -132,7 +132,7 @@ func (f *fault) end(members *Cluster, start func(place int) error) error {
 	f.victim = nobody
 	if f.kind == stop {
 		f.next = time.Now().Add(f.every)
-		return members.Processes[place].resume()
+		return members.Processes[place].Resume()
 	}
 	f.next = time.Now().Add(f.every / 2)
 	return start(place)

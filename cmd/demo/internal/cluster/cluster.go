@@ -10,14 +10,15 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/subprocess"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // Cluster is a cluster of processes that share a store. Each member has a place, with a config and at most one process.
 // One goroutine at a time uses a Cluster.
 type Cluster struct {
-	Configs   []backend.Config // by place
-	Processes []*Process       // by place; nil if none runs there
+	Configs   []backend.Config      // by place
+	Processes []*subprocess.Process // by place; nil if none runs there
 
 	store  *backend.Store // nil until there is a store
 	ledger *backend.Ledger
@@ -26,7 +27,7 @@ type Cluster struct {
 
 // New returns a cluster without processes.
 func New(configs []backend.Config) *Cluster {
-	return &Cluster{Configs: configs, Processes: make([]*Process, len(configs))}
+	return &Cluster{Configs: configs, Processes: make([]*subprocess.Process, len(configs))}
 }
 
 // IDs returns the instance ids by place.

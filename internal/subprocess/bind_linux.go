@@ -1,4 +1,4 @@
-package cluster
+package subprocess
 
 import (
 	"os/exec"

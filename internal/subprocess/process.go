@@ -1,4 +1,6 @@
-package cluster
+// Package subprocess runs a program that may be killed or frozen, and follows its log. The
+// demo's clusters use it, and so do the tests that kill processes.
+package subprocess
 
 import (
 	"bufio"
@@ -10,7 +12,7 @@ import (
 	"strings"
 )
 
-// Process is a program that a cluster runs. Its log is what it writes to stderr.
+// Process is a running program. Its log is what it writes to stderr.
 type Process struct {
 	Cmd  *exec.Cmd
 	Done chan struct{} // closed once the process has ended and its log is read
@@ -46,7 +48,7 @@ func (p *Process) listen(log io.Reader, hear func(string)) {
 		p.last = append(p.last[max(0, len(p.last)+1-keptLines):], lines.Text())
 		hear(lines.Text())
 	}
-	_, _ = io.Copy(io.Discard, log) // behind a line that is too long; a full pipe would block the process
+	_, _ = io.Copy(io.Discard, log) // after a line that is too long; a full pipe would block the process
 	p.err = p.Cmd.Wait()
 	close(p.Done)
 }
