@@ -1,0 +1,277 @@
+package drill_test
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/drill"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
+)
+
+type shape string
+
+const (
+	elastic shape = "elastic" // three members with gossip and tables
+	static  shape = "static"  // three members with a result, of which n1 reads the log
+	single  shape = "single"  // one instance with a journal and tables
+)
+
+const (
+	vnodes   = 24
+	patience = 90 * time.Second // for each step
+)
+
+// cluster is the processes of one drill. Only the load uses it from other goroutines.
+type cluster struct {
+	t         *testing.T
+	shape     shape
+	programs  map[drill.Release]string
+	members   []string
+	folder    string // of the outputs and the caches
+	store     string
+	addresses map[string]string // by purpose
+	began     time.Time
+	launched  int
+	load      *load
+
+	mu      sync.Mutex          // guards running
+	running map[string]*process // by id; they get the load, and must not end
+}
+
+func newCluster(t *testing.T, s shape, programs map[drill.Release]string) *cluster {
+	c := &cluster{
+		t: t, shape: s, programs: programs, members: []string{"n0", "n1", "n2"},
+		folder: t.TempDir(), store: t.TempDir(), began: time.Now(),
+		addresses: map[string]string{}, running: map[string]*process{},
+	}
+	if s == single {
+		c.members = c.members[:1]
+	}
+	return c
+}
+
+// address returns a free address, and the same one for the same purpose.
+func (c *cluster) address(id, purpose string) string {
+	key := id + " " + purpose
+	if c.addresses[key] == "" {
+		c.addresses[key] = proctest.Address(proctest.FreePort(c.t, len(c.addresses)))
+	}
+	return c.addresses[key]
+}
+
+// seeds returns the members' addresses for the transport, with their ids, and those for gossip.
+func (c *cluster) seeds() (peers, gossip []string) {
+	for _, id := range c.members {
+		peers = append(peers, id+"="+c.address(id, "transport"))
+		gossip = append(gossip, c.address(id, "gossip"))
+	}
+	return peers, gossip
+}
+
+func (c *cluster) config(id string) backend.Config {
+	config := backend.ObjectStore("file://"+filepath.ToSlash(c.store), id)
+	peers, gossip := c.seeds()
+	place := slices.Index(c.members, id)
+	switch {
+	case id == drill.View:
+	case id == drill.Client:
+		config.SeedPeers = peers
+	case c.shape == static:
+		const share = vnodes / 3
+		config.SeedPeers = peers
+		config.Vnodes = backend.ListVnodes(backend.VnodeRange{First: share * place, Last: share*(place+1) - 1})
+		config.Cluster.Listen = c.address(id, "transport")
+	case c.shape == elastic:
+		config.Discovery = backend.DiscoveryDynamic
+		config.SeedPeers = gossip
+		config.Cluster.Listen = c.address(id, "transport")
+		config.Cluster.Gossip.Listen = gossip[place]
+	default:
+		config = backend.Local(c.store)
+		config.Journal = true
+	}
+	if place >= 0 && c.shape != static {
+		config.Memory = 256 << 10
+		config.CacheDir = c.folder
+	}
+	config.VnodeCapacity = vnodes
+	config.Epoch = 250 * time.Millisecond
+	return config
+}
+
+// launch starts a process that gets no load, and may end.
+func (c *cluster) launch(id string, release drill.Release, flags ...string) *process {
+	c.launched++
+	p := &process{id: id, release: release, control: c.address(id, "control")}
+	cmd := exec.Command(c.programs[release],
+		"-config", proctest.ConfigFile(c.t, c.config(id)),
+		"-control", p.control,
+		"-folder", c.folder,
+		fmt.Sprint("-began=", c.began.UnixMilli()),
+		fmt.Sprint("-reads=", c.shape != static || id == "n1"),
+		fmt.Sprint("-totals=", c.shape == static))
+	cmd.Args = append(cmd.Args, flags...)
+	p.Process = proctest.Follow(c.t, cmd, func(string) {}) // Err has the end of the log
+	return p
+}
+
+func (c *cluster) start(id string, release drill.Release) {
+	p := c.launch(id, release)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.running[id] = p
+}
+
+// process returns the running process with an id, or nil.
+func (c *cluster) process(id string) *process {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.running[id]
+}
+
+// processes returns the running ones.
+func (c *cluster) processes() []*process {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Collect(maps.Values(c.running))
+}
+
+// withdraw takes a process out of the running ones.
+func (c *cluster) withdraw(id string) *process {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := c.running[id]
+	delete(c.running, id)
+	return p
+}
+
+// stop ends a process with a signal. After SIGTERM it must close without an error.
+func (c *cluster) stop(id string, s os.Signal) {
+	p := c.withdraw(id)
+	p.Signal(s)
+	c.awaitEnd(p)
+	if err := p.Err(); err != nil && s == syscall.SIGTERM {
+		c.t.Fatalf("close %v: %v", p, err)
+	}
+}
+
+func (c *cluster) awaitEnd(p *process) {
+	select {
+	case <-p.Done:
+	case <-time.After(patience):
+		st, err := p.status()
+		c.t.Fatalf("%v does not end: %+v, %v", p, st, err)
+	}
+}
+
+// await repeats a check until it passes. Meanwhile no running process may end.
+func (c *cluster) await(what string, check func() error) {
+	c.t.Helper()
+	for end := time.Now().Add(patience); ; <-time.After(200 * time.Millisecond) {
+		for _, p := range c.processes() {
+			if p.HasEnded() {
+				c.t.Fatalf("%s: %v has ended: %v", what, p, p.Err())
+			}
+		}
+		err := check()
+		if err == nil {
+			return
+		}
+		if time.Now().After(end) {
+			for _, p := range c.processes() {
+				st, err := p.status()
+				c.t.Logf("%v: %+v, %v", p, st, err)
+			}
+			c.t.Fatalf("%s: %v", what, err)
+		}
+	}
+}
+
+// settle waits until the running members share the vnodes, and then for further epochs and answers.
+// It prints a line for the step, and returns the coordinator.
+func (c *cluster) settle(step string) string {
+	c.t.Helper()
+	var agreed drill.Status
+	c.await(step, func() (err error) {
+		agreed, err = c.agreement()
+		return err
+	})
+	answered := c.load.answered()
+	c.await(step, func() error {
+		if c.load.answered() < answered+10 {
+			return errors.New("questions get no answers")
+		}
+		return c.checkEpochs(agreed.Epoch + 3)
+	})
+	c.t.Logf("%3.0f s  %-38s %-14s longest pause %.1f s", time.Since(c.began).Seconds(), step,
+		c.releases(agreed.Coordinator), c.load.takeLongestPause().Seconds())
+	return agreed.Coordinator
+}
+
+// agreement returns the status of the member with the newest epoch. It fails unless exactly the
+// running members serve equal shares, under one coordinator.
+func (c *cluster) agreement() (drill.Status, error) {
+	members := slices.DeleteFunc(c.processes(), func(p *process) bool {
+		return !slices.Contains(c.members, p.id)
+	})
+	var newest drill.Status
+	for i, p := range members {
+		st, err := p.status()
+		if err != nil {
+			return st, err
+		}
+		share := vnodes / len(members)
+		serves := st.Members == len(members) && st.Moving == 0 && st.Owned == share && st.Restored == share
+		if !serves || i > 0 && st.Coordinator != newest.Coordinator {
+			return st, fmt.Errorf("%v has not settled: %+v", p, st)
+		}
+		if st.Epoch >= newest.Epoch {
+			newest = st
+		}
+	}
+	return newest, nil
+}
+
+// checkEpochs fails unless the members and the view have reached an epoch. It ends the test if a
+// process could not read a frame: the cluster may limp on in that case, and even be exact.
+func (c *cluster) checkEpochs(least uint64) error {
+	for _, p := range c.processes() {
+		st, err := p.status()
+		switch {
+		case err != nil:
+			return err
+		case st.Unreadable > 0:
+			c.t.Fatalf("%v has dropped %d connections for frames that it cannot read", p, st.Unreadable)
+		case st.Epoch < least && p.id != drill.Client:
+			return fmt.Errorf("%v stays at epoch %d", p, st.Epoch)
+		}
+	}
+	return nil
+}
+
+// releases lists those of the running members, with the coordinator's in capitals.
+func (c *cluster) releases(coordinator string) string {
+	var all []string
+	for _, id := range c.members {
+		switch p := c.process(id); {
+		case p == nil:
+			all = append(all, "-")
+		case id == coordinator:
+			all = append(all, strings.ToUpper(string(p.release)))
+		default:
+			all = append(all, string(p.release))
+		}
+	}
+	return strings.Join(all, " ")
+}

@@ -1,0 +1,65 @@
+package drill_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/subprocess"
+	"github.com/sheaf-go/sheaf/internal/testkit/drill"
+)
+
+// process runs the program in testdata/member.
+type process struct {
+	*subprocess.Process
+	id      string
+	release drill.Release
+	control string // its address for requests
+}
+
+func (p *process) String() string { return fmt.Sprintf("%s (%s)", p.id, p.release) }
+
+func (p *process) status() (drill.Status, error) {
+	return get[drill.Status](p, "/status", 5*time.Second)
+}
+
+func (p *process) states() (drill.States, error) { return get[drill.States](p, "/states", patience) }
+
+func (p *process) finalize() error {
+	_, err := get[struct{}](p, "/finalize", patience)
+	return err
+}
+
+// take asks a till for its next number. A question that is repeated with its id counts once.
+func (p *process) take(till, id string) (int64, error) {
+	return get[int64](p, "/take?till="+till+"&id="+id, 3*time.Second)
+}
+
+// reason waits for the end, and returns the error that the program has ended with.
+func (p *process) reason() string {
+	_, reason, _ := strings.Cut(fmt.Sprint(p.Err()), drill.Ended)
+	return strings.Join(strings.Fields(reason), " ")
+}
+
+func get[T any](p *process, path string, limit time.Duration) (T, error) {
+	var answer T
+	client := http.Client{Timeout: limit}
+	r, err := client.Get("http://" + p.control + path)
+	if err != nil {
+		return answer, err
+	}
+	defer r.Body.Close()
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		return answer, err
+	}
+	if r.StatusCode != http.StatusOK {
+		return answer, errors.New(strings.TrimSpace(string(body)))
+	}
+	err = json.Unmarshal(body, &answer)
+	return answer, err
+}

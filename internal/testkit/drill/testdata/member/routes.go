@@ -1,0 +1,121 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"net/http"
+	"sync"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/testkit/drill"
+)
+
+// route answers the requests for a path with JSON, or with the text of an error.
+func route[T any](path string, answer func(r *http.Request) (T, error)) {
+	http.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
+		x, err := answer(r)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusConflict)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(x) // the drill may have stopped waiting
+	})
+}
+
+func routeView(v *entity.View[kinds]) {
+	route("/status", func(*http.Request) (drill.Status, error) {
+		st := v.Status()
+		return drill.Status{Epoch: uint64(st.Epoch)}, st.Err
+	})
+	route("/states", func(r *http.Request) (drill.States, error) {
+		err := v.Sync(r.Context())
+		return summarize(v.Snapshot().All()), err
+	})
+}
+
+func routeMember(in *entity.Instance[kinds]) {
+	route("/states", func(r *http.Request) (drill.States, error) {
+		if err := in.Flush(r.Context()); err != nil {
+			return drill.States{}, err
+		}
+		scan := in.Scan(r.Context())
+		states := summarize(scan.All())
+		return states, scan.Err()
+	})
+	route("/finalize", func(r *http.Request) (struct{}, error) {
+		return struct{}{}, finalize(r.Context(), in)
+	})
+}
+
+func routePeer(p peer, id string) {
+	route("/status", func(*http.Request) (drill.Status, error) {
+		st := p.Status()
+		return drill.Status{
+			Epoch:       uint64(st.Epoch),
+			Coordinator: st.Coordinator.Instance,
+			Members:     len(st.Members),
+			Moving:      st.Moving,
+			Owned:       st.Owned,
+			Restored:    st.Restored,
+			Unreadable:  st.Refused["handler"],
+			Problems:    fmt.Sprint(st.Problems),
+		}, nil
+	})
+	a := &asker{peer: p, name: "asks-" + id}
+	route("/take", func(r *http.Request) (int64, error) {
+		return a.take(r.Context(), r.FormValue("till"), r.FormValue("id"))
+	})
+}
+
+// asker asks through one producer, and opens another if that is fenced.
+type asker struct {
+	peer peer
+	name string
+
+	mu       sync.Mutex // guards producer
+	producer *sheaf.Producer[string, entity.Event]
+}
+
+func (a *asker) take(ctx context.Context, till, id string) (int64, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.producer == nil {
+		p, err := a.peer.Producer(ctx, a.name)
+		if err != nil {
+			return 0, err
+		}
+		a.producer = p
+	}
+	n, err := entity.AskOnce(ctx, a.producer, sheaf.Once{ID: id}, till, take{})
+	if errors.Is(err, sheaf.ErrFenced) {
+		a.producer = nil
+	}
+	return n, err
+}
+
+func summarize(states iter.Seq2[string, state]) drill.States {
+	all := drill.States{Accounts: map[string]drill.Balance{}, Tills: map[string]int64{}}
+	for key, s := range states {
+		if a := s.Of.Account; a != nil {
+			all.Accounts[entity.ID(key)] = a.Balance
+			all.OldToNext += a.Crossings.OldToNext
+			all.NextToOld += a.Crossings.NextToOld
+		}
+		if t := s.Of.Till; t != nil {
+			all.Tills[entity.ID(key)] = t.N
+		}
+		for _, p := range s.Pending {
+			if p.Call != "" {
+				all.Calls++
+			}
+			if isMarked(p) {
+				all.Marked++
+			}
+		}
+	}
+	return all
+}
