@@ -106,7 +106,7 @@ func (c *cluster) keepOldOut() {
 	c.start("n0", drill.Next)
 	coordinator := c.settle("the old n0 was kept out")
 	if c.shape != single {
-		c.replace(coordinator, os.Kill, drill.Next) // the level outlasts a term
+		c.replace(coordinator, os.Kill, drill.Next)                      // the level outlasts a term
 		c.wantRefused(c.launch(drill.Client, drill.Old, "-opening=10s")) // it tries for so long
 	}
 }
