@@ -12,7 +12,11 @@ func TestCloseLeavesNoGoroutineInABubble(t *testing.T) {
 	t.Parallel()
 	app := sheaf.App[string, string, int]{
 		Name: "count", KeyOf: func(e string) string { return e },
-		Update: func(t *sheaf.Turn, n *int, _ string) error { *n++; sheaf.Answer(t, *n); return nil },
+		Update: func(t *sheaf.Turn, n *int, _ string) error {
+			*n++
+			sheaf.Answer(t, *n)
+			return nil
+		},
 	}
 	for range 20 {
 		synctest.Test(t, func(t *testing.T) {

@@ -115,6 +115,8 @@ func newStage[S, U any](
 	if err := escort.Validate(app.Version, app.Migrate != nil); err != nil {
 		return nil, err
 	}
+
+	// Find the field of U that points to the kind.
 	kinds, kind := reflect.TypeFor[U](), reflect.TypeFor[S]()
 	var field reflect.StructField
 	if kinds.Kind() == reflect.Struct {
@@ -123,6 +125,7 @@ func newStage[S, U any](
 	if len(field.Index) != 1 || !field.IsExported() || field.Type != reflect.TypeFor[*S]() {
 		return nil, fmt.Errorf("%v is no kind of the app: name a type to which a field of %v points", kind, kinds)
 	}
+
 	app.Outputs = escort.Outputs(app.Outputs)
 	return &stage[S, U]{
 		ctx: ctx, app: subjectOf(app), rehearse: escort.Rehearse, id: id, field: field.Index[0],
@@ -135,6 +138,8 @@ func (s *stage[S, U]) turn(state *S, m method[S]) inside.Rehearsal {
 	failed := func(err error) inside.Rehearsal {
 		return inside.Rehearsal{Fault: fmt.Errorf("turn of entity %q: %w", entity.Key[S](s.id), err)}
 	}
+
+	// Put the state into its field of the stored one. An entity that has none yet keeps a nil there.
 	kind := reflect.ValueOf(&s.stored.Of).Elem().Field(s.field).Addr().Interface().(**S)
 	if *kind != nil || !reflect.ValueOf(state).Elem().IsZero() {
 		*kind = state
@@ -143,6 +148,7 @@ func (s *stage[S, U]) turn(state *S, m method[S]) inside.Rehearsal {
 		return failed(err)
 	}
 
+	// Run the turn. A refusal or a fault takes its messages back.
 	var outbox vnode.Outbox
 	turn := s.newTurn(*kind != nil || len(s.stored.Pending) > 0, &outbox)
 	did := s.rehearse(turn, &s.stored, entity.Telling[S](s.id, m))
@@ -150,7 +156,11 @@ func (s *stage[S, U]) turn(state *S, m method[S]) inside.Rehearsal {
 	if turn.Deleted() {
 		s.stored = entity.State[U]{}
 	}
-	if err := cmp.Or(did.Fault, s.restart(), s.emit(&outbox)); err != nil {
+
+	// Store the state again, and hand the messages to their sinks.
+	notStored := s.restart()
+	notEmitted := s.emit(&outbox)
+	if err := cmp.Or(did.Fault, notStored, notEmitted); err != nil {
 		return failed(err)
 	}
 	*state = *cmp.Or(*kind, new(S))

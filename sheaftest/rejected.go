@@ -36,7 +36,11 @@ func watchRejections[K sheaf.Key, E, S any](app *sheaf.App[K, E, S]) *rejections
 	if own == nil || !own.Strict {
 		return nil
 	}
-	r, out, escort := &rejections[E]{}, sheaf.NewOutput[int](rejectionsName), *own
+	r := &rejections[E]{}
+	out := sheaf.NewOutput[int](rejectionsName)
+
+	// The app gets a copy of its escort, whose hook also emits the number.
+	escort := *own
 	escort.Hooks.Rejected = func(t *sheaf.Turn, k K, s *S, e *E, cause error) (E, error) {
 		event, err := own.Hooks.Rejected(t, k, s, e, cause)
 		if err != nil && !t.Asked() {

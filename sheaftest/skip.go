@@ -70,6 +70,7 @@ func (r *room) skip(d time.Duration) error {
 		}
 	}
 	for time.Now().Before(end) {
+		// Idle clusters stand by. A fault that needs no ticks does not keep them from it.
 		now := r.look()
 		switch {
 		case now.busy == "" && now.fault == "":
@@ -86,6 +87,8 @@ func (r *room) skip(d time.Duration) error {
 		case waited%time.Minute == tellAfter:
 			tell(cmp.Or(now.fault, now.busy))
 		}
+
+		// Busy clusters need the time to pass. Only work without a known end counts against the limit.
 		<-time.After(lookEvery)
 		if !now.ends {
 			waited += lookEvery
@@ -102,7 +105,8 @@ func (r *room) look() activity {
 	for _, look := range r.clusters {
 		now := look()
 		if all.busy == "" {
-			all.busy, all.ends = now.busy, now.ends
+			all.busy = now.busy
+			all.ends = now.ends
 		}
 		all.fault = cmp.Or(all.fault, now.fault)
 	}

@@ -33,10 +33,11 @@ type change struct {
 	at    time.Time
 }
 
-// since returns for how long the value has been the same.
-func (c *change) since(value string) time.Duration {
+// observe notes the present value, and returns for how long it has been the same.
+func (c *change) observe(value string) time.Duration {
 	if value != c.value || c.at.IsZero() {
-		c.value, c.at = value, time.Now()
+		c.value = value
+		c.at = time.Now()
 	}
 	return time.Since(c.at)
 }
@@ -71,8 +72,8 @@ func (c *Cluster[K, E, S]) activity() (now activity) {
 	}
 
 	// Work that has just ended may be followed by more.
-	calm := min(c.progress.since(records+read+now.busy), time.Since(c.room.clock.Stirred()))
-	silent := c.reading.since(read)
+	calm := min(c.progress.observe(records+read+now.busy), time.Since(c.room.clock.Stirred()))
+	silent := c.reading.observe(read)
 	switch soon := time.Now().Add(lookEvery); {
 	case now.busy != "":
 	case calm < c.calmAfter():
@@ -80,7 +81,8 @@ func (c *Cluster[K, E, S]) activity() (now activity) {
 	case c.room.clock.Next(soon).Before(soon):
 		now.busy = "a wake-up is due and has not run; the time is held by " + cmp.Or(all[0].Time.HeldBy, "no source")
 	case c.app.IdleAfter > 0 && silent-silenceMargin < c.app.IdleAfter:
-		now.busy, now.ends = "a source is not idle yet, see App.IdleAfter", true
+		now.busy = "a source is not idle yet, see App.IdleAfter"
+		now.ends = true
 	}
 	return now
 }

@@ -219,7 +219,10 @@ var rings = sheaf.NewOutput[visit]("rings")
 func alarms(out sheaf.Outlet) sheaf.App[string, visit, []time.Time] {
 	return sheaf.App[string, visit, []time.Time]{
 		Name: "alarms", KeyOf: func(v visit) string { return v.Page }, Outputs: []sheaf.Outlet{out},
-		Update: func(t *sheaf.Turn, _ *[]time.Time, _ visit) error { t.WakeAt(t.Now().Add(7 * day)); return nil },
+		Update: func(t *sheaf.Turn, _ *[]time.Time, _ visit) error {
+			t.WakeAt(t.Now().Add(7 * day))
+			return nil
+		},
 		Wake: func(t *sheaf.Turn, k string, woke *[]time.Time) error {
 			*woke = append(*woke, time.Now())
 			rings.Emit(t, visit{Page: k, Who: fmt.Sprint("ring ", len(*woke))})

@@ -30,7 +30,8 @@ func (m *misses) mayBeLag(name schemaName, written time.Time) bool {
 	defer m.mu.Unlock()
 	now := time.Now()
 	if now.Sub(m.ended) > maxLag {
-		m.began, m.first = now, map[schemaName]time.Time{}
+		m.began = now
+		m.first = map[schemaName]time.Time{}
 	}
 	m.ended = now
 	if len(m.first) == mostMisses {

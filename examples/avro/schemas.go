@@ -91,7 +91,8 @@ func parse(kind sr.SchemaType, texts []string) (schema *avro.Schema, err error) 
 	}
 	var types avro.SchemaCache // not shared: another writer may use another version of a type
 	for _, text := range texts {
-		if schema, err = types.Parse(text, avro.WithLaxNames(avro.JavaNaming)); err != nil {
+		schema, err = types.Parse(text, avro.WithLaxNames(avro.JavaNaming))
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -36,7 +36,8 @@ func TestBookingHasAtMost70LinesOfCode(t *testing.T) {
 	check(t, err)
 	lines := 0
 	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "//") {
+		line = strings.TrimSpace(line)
+		if line != "" && !strings.HasPrefix(line, "//") {
 			lines++
 		}
 	}
@@ -115,7 +116,9 @@ func (s services) cancelCar(ctx context.Context, callID, undoneID string, t Trip
 func TestSecondReleaseAddsAStepWhileBookingsAreUnderWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// One booking is before the place of the new step, and two are after it.
-		ctx, store, companies := t.Context(), newStore(t), newCompanies()
+		ctx := t.Context()
+		store := newStore(t)
+		companies := newCompanies()
 		in := openIn(t, store, newApp(func(ctx context.Context, r request) (string, error) {
 			if r.Trip == "early" {
 				return "", errDown
@@ -269,7 +272,9 @@ func TestAllOfABookingStandsOrNoneWhateverFailsAndWheneverItCrashes(t *testing.T
 
 // runWithCrash reports whether the run has reached its crash.
 func runWithCrash(t *testing.T, at backendtest.Rule) (reached bool) {
-	ctx, store, companies := t.Context(), newStore(t), newCompanies()
+	ctx := t.Context()
+	store := newStore(t)
+	companies := newCompanies()
 	trips := newApp(faulty(companies))
 	faults := backendtest.NewFaults(store, 1)
 	in := openIn(t, faults, trips)

@@ -39,11 +39,13 @@ func (s *shop) query(ctx dbos.Context, sql string, arguments ...any) (int64, err
 }
 
 func (s *shop) place(ctx dbos.Context, o order) (paid job.Paid, err error) {
-	if paid.Serial, err = s.query(ctx, reserve, "stock/"+o.Item, 1, o.ID); err != nil {
+	paid.Serial, err = s.query(ctx, reserve, "stock/"+o.Item, 1, o.ID)
+	if err != nil {
 		return paid, err
 	}
 	charge := func(ctx context.Context) (int64, error) { return s.client.Charge(ctx, o.ID) }
-	if paid.Receipt, err = dbos.RunAsStep(ctx, charge); err != nil {
+	paid.Receipt, err = dbos.RunAsStep(ctx, charge)
+	if err != nil {
 		return paid, err
 	}
 	_, err = s.query(ctx, pay, o.ID, paid.Receipt)
@@ -55,7 +57,8 @@ func (s *shop) book(ctx dbos.Context, trip string) (receipt int64, err error) {
 	steps := job.Steps()
 	for i, step := range steps {
 		book := func(ctx context.Context) (int64, error) { return s.client.Book(ctx, trip, step, receipt) }
-		if receipt, err = dbos.RunAsStep(ctx, book); err == nil {
+		receipt, err = dbos.RunAsStep(ctx, book)
+		if err == nil {
 			continue
 		}
 		for _, step := range slices.Backward(steps[:i+1]) {
@@ -85,7 +88,8 @@ func run(background context.Context) error {
 		return err
 	}
 	s := &shop{client: job.NewClient()}
-	if s.rows, err = dbos.NewDataSource(ctx, pool); err != nil {
+	s.rows, err = dbos.NewDataSource(ctx, pool)
+	if err != nil {
 		return err
 	}
 	dbos.RegisterWorkflow(ctx, s.place)

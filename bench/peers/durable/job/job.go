@@ -57,7 +57,8 @@ func Post[Out, In any](ctx context.Context, c Client, url string, in In) (out Ou
 		return out, err
 	}
 	defer response.Body.Close()
-	if body, err = io.ReadAll(response.Body); err != nil {
+	body, err = io.ReadAll(response.Body)
+	if err != nil {
 		return out, err
 	}
 	if response.StatusCode >= http.StatusMultipleChoices {

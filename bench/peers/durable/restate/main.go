@@ -46,7 +46,8 @@ func (o orders) book(ctx restate.Context, trip string) (receipt int64, err error
 	steps := job.Steps()
 	for i, step := range steps {
 		book := func(ctx restate.RunContext) (int64, error) { return o.client.Book(ctx, trip, step, receipt) }
-		if receipt, err = restate.Run(ctx, book); err == nil {
+		receipt, err = restate.Run(ctx, book)
+		if err == nil {
 			continue
 		}
 		for _, step := range slices.Backward(steps[:i+1]) {
