@@ -119,14 +119,21 @@ func (c *cluster) replace(id string, s os.Signal, release drill.Release) {
 	c.settle(fmt.Sprintf("%s is %v, starts as %s", id, s, release))
 }
 
-// wantNoFinalize expects that a member refuses to finalize, because of an old member or client.
+// wantNoFinalize expects that a member refuses to finalize, and blames an old member or client. A
+// coordinator that has just begun may first refuse because it lacks reports.
 func (c *cluster) wantNoFinalize(id, blamed string) {
-	err := c.process(id).finalize()
-	text := fmt.Sprint(err)
-	if !strings.Contains(text, "finalize: "+blamed) || !strings.Contains(text, "older release") {
-		c.t.Fatalf("finalize at %s: got %v, want that an old %s is blamed", id, err, blamed)
-	}
-	c.t.Logf("    %v", err)
+	c.await("a refusal that blames an old "+blamed, func() error {
+		err := c.process(id).finalize()
+		if err == nil {
+			c.t.Fatalf("%s has finalized beside an old %s", id, blamed)
+		}
+		text := err.Error()
+		if !strings.Contains(text, "finalize: "+blamed) || !strings.Contains(text, "older release") {
+			return err
+		}
+		c.t.Logf("    %v", err)
+		return nil
+	})
 }
 
 // wantMarkedCalls waits until each pending call has the new field, and expects that both releases
