@@ -78,7 +78,10 @@ func NewOutlet[M any](name string, codec vnode.Codec[M], s Sink[M]) Outlet {
 	}
 	if r, stores := s.(Resumer); stores {
 		o.Resume = func(ctx context.Context) (at MessagePosition, err error) {
-			err = safely.Do("the sink", func() (err error) { at, err = r.Resume(ctx, name); return err })
+			err = safely.Do("the sink", func() (err error) {
+				at, err = r.Resume(ctx, name)
+				return err
+			})
 			return at, err
 		}
 	}
@@ -110,7 +113,10 @@ func NewResultOutlet[K vnode.Key, S, R any](r *vnode.Result[K, S, R], s Sink[R])
 				return nil, fmt.Errorf("vnode %d: %w", v, err)
 			}
 		}
-		err = safely.Do("merge", func() error { result, err = r.MergeAll(own); return err })
+		err = safely.Do("merge", func() error {
+			result, err = r.MergeAll(own)
+			return err
+		})
 		return result, err
 	}
 	return o

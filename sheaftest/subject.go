@@ -49,7 +49,10 @@ func (a subject[K, E, S]) tooFarAhead(e E) bool {
 // keys returns the different keys of an event.
 func (a subject[K, E, S]) keys(e E) (keys []K, err error) {
 	if a.KeysOf == nil {
-		err = safely.Do("KeyOf", func() error { keys = []K{a.KeyOf(e)}; return nil })
+		err = safely.Do("KeyOf", func() error {
+			keys = []K{a.KeyOf(e)}
+			return nil
+		})
 		return keys, err
 	}
 	err = safely.Do("KeysOf", func() error {

@@ -67,9 +67,25 @@ func (a *Actor[K, E, S]) begin(m *Restored[K, S]) {
 func (a *Actor[K, E, S]) end() {
 	a.letGo()
 	a.watch.Lags(nil)
-	a.rules, a.slice, a.partials, a.rejected, a.applying = nil, nil, nil, nil, Batch[E]{}
-	a.answers, a.turn.asks, a.turn.answers = answers{}, nil, nil
-	a.outbox, a.turn.outbox, a.gated, a.woken, a.stopped = nil, nil, nil, nil, false
+
+	// Its state.
+	a.rules = nil
+	a.slice = nil
+	a.partials = nil
+
+	// What its turns have made, and no epoch has sealed.
+	a.rejected = nil
+	a.answers = answers{}
+	a.turn.asks = nil
+	a.turn.answers = nil
+	a.outbox = nil
+	a.turn.outbox = nil
+
+	// What it was doing.
+	a.applying = Batch[E]{}
+	a.gated = nil
+	a.woken = nil
+	a.stopped = false
 }
 
 // restart ends the activation and asks for the next. The batches that come before that are dropped.
@@ -100,5 +116,8 @@ func (a *Actor[K, E, S]) letGo() {
 	if a.holds != 0 {
 		a.inst.Holds(a.id, -a.holds)
 	}
-	a.batch, a.held, a.queue, a.holds = nil, nil, nil, 0
+	a.batch = nil
+	a.held = nil
+	a.queue = nil
+	a.holds = 0
 }

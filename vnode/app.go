@@ -34,8 +34,8 @@ type App[K Key, E, S any] struct {
 	appHooks[K, E, S]
 }
 
-// Instance is the process that a vnode runs in, as the vnode uses it. Every method may be called in any vnode's turn. All return
-// at once, except Rejected, which calls the user's hook.
+// Instance is the process that a vnode runs in, as the vnode uses it. Every method may be called in any
+// vnode's turn. All return at once, except Rejected, which calls the user's hook.
 type Instance[K Key, E, S any] interface {
 	// Restore reads v's newest sealed slice, which arrives as a *Restored message.
 	Restore(v ID)
@@ -49,8 +49,8 @@ type Instance[K Key, E, S any] interface {
 	Reach(a Attempt, v ID, s Sizes) Epoch
 	// Took reports that v has taken n more events.
 	Took(v ID, n int)
-	// Applied reports that v has changed for the first time since its last capture (true), or that no uncaptured change is left
-	// (false).
+	// Applied reports that v has changed for the first time since its last capture (true), or that no
+	// uncaptured change is left (false).
 	Applied(v ID, changed bool)
 	// WakesAt reports a time before which no wake-up of v is due, or [Never].
 	WakesAt(v ID, at Millis)

@@ -39,7 +39,9 @@ func (a *Actor[K, E, S]) crash() {
 	inTurn := a.doing == "wake" || a.applying.Items != nil && a.doing == "update"
 	blamed := inTurn && a.blameStep(value)
 	if b := &a.applying; b.Items != nil && a.doing == "update" {
-		if p.Origin, p.Position = b.Origin, b.Position(a.index); !blamed {
+		p.Origin = b.Origin
+		p.Position = b.Position(a.index)
+		if !blamed {
 			a.poison.note(eventOf(b, a.index, a.keyed.number), value)
 		}
 	}

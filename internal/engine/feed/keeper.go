@@ -139,7 +139,8 @@ func (k *keeper[E]) write(ctx context.Context) (err error) {
 	return err
 }
 
-// firstLacking returns the first position that a pin or a backup lacks; 0 if there is neither. A backup writes its note before it drops its pin.
+// firstLacking returns the first position that a pin or a backup lacks; 0 if there is neither.
+// A backup writes its note before it drops its pin.
 // We read the pins first and the notes second, so a running backup is in at least one.
 func (k *keeper[E]) firstLacking(ctx context.Context) (uint64, error) {
 	pinned := make(map[backend.Digest]uint64, len(k.due.Pins))
