@@ -75,7 +75,9 @@ type PhaseTimes struct {
 
 // BoundStatus says how much of a limit is used. Of several producers or outputs, it is the one that uses most.
 type BoundStatus struct {
-	Name         string // "in_flight", "history", "outboxes", "captures", "backlog", with App.Sends "sends", with state.memory "changes", or with GOMEMLIMIT "memory"
+	// Name is "in_flight", "history", "outboxes", "captures" or "backlog"; with App.Sends "sends", with
+	// state.memory "changes", with state.journal "journal", and with GOMEMLIMIT "memory".
+	Name         string
 	Bytes, Limit int64
 }
 
@@ -108,7 +110,7 @@ type TimeStatus struct {
 	MissingSources int       // with ByEvents: the time stands until so many more sources are attached
 
 	// Overdue is for how long the earliest wake-up or timer of this instance's keys has been due by the
-	// machine's clock; 0 if none is, and with the times of events.
+	// machine's clock; 0 if none is, and with the times of events unless the app follows its sources.
 	Overdue time.Duration
 }
 

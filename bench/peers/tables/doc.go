@@ -3,5 +3,5 @@
 //
 //	go -C bench/peers test ./tables -run '^$' -bench . -benchtime 3x -timeout 1h
 //
-// With -short, the states are a hundredth. docs/tables.md has the figures.
+// With -short, the states are a hundredth. bench/TABLES.md has the figures.
 package tables

@@ -28,7 +28,8 @@ func failPending(args []string, s cli.Streams) error {
 }
 
 const aboutDropPending = `Removes one call, timer or waiting command. No method runs, so its entity
-never learns of that: prefer sheaf fail-pending. The program carries the order out within seconds,
+never learns of that, unless it is a saga: prefer sheaf fail-pending.
+The program carries the order out within seconds,
 or at its next start.`
 
 func dropPending(args []string, s cli.Streams) error {
