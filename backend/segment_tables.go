@@ -20,7 +20,7 @@ const headsMagic = 0x184D2A51
 // What the engine passes to this package, and gets from it, for chains with tables.
 type (
 	tableHead   = hidden.Value[*table.Head]     // of a Capture whose Delta is a stored table
-	restoring   = hidden.Value[table.Restoring] // of a Restorer
+	restoring   = hidden.Value[table.Restoring] //nolint:unused // of a Restorer, which embeds it
 	tablePlaces = hidden.Value[[]table.Place]   // of a RestoredSlice: one for each of its first deltas that is a table
 )
 

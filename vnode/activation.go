@@ -7,7 +7,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/partition/step"
 )
 
-// Restored begins an activation. It passes the slice to the vnode, with the positions up to which the slice holds events.
+// Restored begins an activation. It passes the slice to the vnode, with the positions up to which
+// the slice holds events.
 type Restored[K Key, S any] struct {
 	Slice      *Slice[K, S]
 	Tip        SliceID
@@ -16,7 +17,7 @@ type Restored[K Key, S any] struct {
 	Activation Activation
 	Self       Member
 
-	restoredNotes
+	restoredNotes //nolint:unused // hidden.Of reaches it
 }
 
 // begin starts an activation, and applies the newest view and attempt that arrived before it.

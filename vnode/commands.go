@@ -12,10 +12,10 @@ import (
 // This file runs the turns of an app of entities; see package extension.
 
 // appHooks is embedded in an [App]. It holds nil in a plain one.
-type appHooks[K Key, E, S any] = hidden.Value[*extension.Hooks[Turn, K, E, S]]
+type appHooks[K Key, E, S any] = hidden.Value[*extension.Hooks[Turn, K, E, S]] //nolint:unused // it is embedded
 
 // turnHost is embedded in a [Turn]. It holds nil outside a vnode, and in a plain app.
-type turnHost = hidden.Value[extension.Turn]
+type turnHost = hidden.Value[extension.Turn] //nolint:unused // it is embedded
 
 // commandTurn is the current turn of an actor, as an entity sees it.
 type commandTurn[K Key, E, S any] struct{ a *Actor[K, E, S] }

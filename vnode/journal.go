@@ -19,7 +19,7 @@ type journal interface {
 }
 
 // restoredNotes is nil in a [Restored] of an instance without a journal. The slice has the states of the notes already.
-type restoredNotes = hidden.Value[*notes.Sum]
+type restoredNotes = hidden.Value[*notes.Sum] //nolint:unused // it is embedded
 
 // draft is the memory in which a note is made.
 type draft struct {

@@ -29,7 +29,7 @@ type Turn struct {
 	stepSlot //nolint:unused // package step calls its promoted method
 	steps    steps
 
-	turnHost
+	turnHost //nolint:unused // hidden.Of reaches it
 }
 
 // NewTurn returns the turn of an event, for code that calls an update outside a vnode.
