@@ -23,7 +23,7 @@ func (in *Instance[K, E, S]) Scan(ctx context.Context, yield func(K, S) bool) er
 }
 
 // GetSealed returns the state of a key at the newest sealed epoch of the store. After Flush it includes all events sent
-// before. Each call searches for the newest record and reads the key's vnode from the store.
+// before. Each call searches for the newest record, and may read the key's vnode from the store.
 func (in *Instance[K, E, S]) GetSealed(ctx context.Context, k K) (s S, found bool, epoch vnode.Epoch, err error) {
 	if err := in.sealNotes(ctx, int(vnode.Of(in.cfg.App.Keys.Hash(k), in.local.Process.Capacity()))); err != nil {
 		return s, false, 0, in.local.Process.GaveUp(ctx, fmt.Errorf("get sealed: %w", err))

@@ -128,7 +128,7 @@ type Gossip struct {
 type Limits struct {
 	InFlight Size `toml:"in_flight"` // bytes that wait for a peer; default 64MiB. Of them, a source or producer uses at most 4 to 16MiB
 	History  Size `toml:"history"`   // unsealed events that a producer keeps, with the memory that they refer to; default 256MiB
-	Message  Size `toml:"message"`   // largest event between instances, at most InFlight; default 16MiB
+	Message  Size `toml:"message"`   // largest event between instances, at most InFlight; default 16MiB, or that
 }
 
 // InProcess returns a config that keeps the state in memory, so that it ends with the process.

@@ -40,7 +40,7 @@ func NewApp[U any](name string, parts ...Part) sheaf.App[string, Event, State[U]
 	return newApp[U](name, safeRules, parts)
 }
 
-// App is [NewApp] with three other rules:
+// App is [NewApp] without sagas, without a pause of its calls on a fork, and with three other rules:
 //
 //   - An error does not undo a change of an existing entity's state.
 //   - A panic restarts the vnode, and the command has App.Tries tries.

@@ -28,7 +28,7 @@ type Request[S, R any] interface {
 	// Done is called exactly once for each call, in a turn of the entity that made it: with the
 	// result, or with the final failure. That error has the text of the failure, and is those of
 	// App.Errors that the failure was. Done is not called if the call was cancelled, or the entity
-	// deleted. If it panics, the result waits in the entity until that is mended.
+	// deleted. If it panics, the result waits in the entity until that is fixed.
 	Done(t *Turn, state *S, result R, err error)
 }
 

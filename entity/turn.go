@@ -65,7 +65,7 @@ func (t *Turn) Delete() { t.deleted = true }
 func Emit[M any](t *Turn, to *sheaf.Output[M], m M) { to.Emit(t.turn, m) }
 
 // Send sends a command to the entity of kind S with an id. It arrives exactly once, and after the
-// earlier commands from this entity. If its method panics, it waits there until that is mended. For a
+// earlier commands from this entity. If its method panics, it waits there until that is fixed. For a
 // refusal, see [Command].
 //
 // Send panics if the app does not list the command, or if the id is too long for a key.

@@ -46,7 +46,7 @@ var errNilFunction = errors.New("its function is nil")
 // changed are stored. To fail the step at once, it returns an error of [entity.Final].
 //
 // The function undo gets an id of its own, and the one that do had. It also runs if do has failed or was
-// cancelled, since any try may have had an effect, and then has no result of it. So it must succeed if do
+// cancelled, since any try may have had an effect, and may have no result of it. So it must succeed if do
 // never arrived, and the other side must refuse a try of do that arrives even later. An undoing never
 // gives up, and no error of it is final.
 //

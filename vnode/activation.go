@@ -31,9 +31,7 @@ func (a *Actor[K, E, S]) begin(m *Restored[K, S]) {
 	a.partials = newPartials(a.app.Results, a.app.MaxPartials)
 	a.marks = map[uint64]Mark{}
 	a.accepted, a.rooms = acceptedTimes{}, rooms{}
-	a.turn.steps.marks = windowMarks{
-		first: m.View, unsealed: a.accepted, oneSize: step.IsAggregateWake(a.app.Wake),
-	}
+	a.turn.steps.marks = windowMarks{first: m.View, unsealed: a.accepted, oneSize: a.hasOneWindowSize()}
 	if len(a.app.Outputs) > 0 || a.app.Sends != nil {
 		a.outbox = &Outbox{}
 		a.turn.outbox = a.outbox
@@ -62,6 +60,15 @@ func (a *Actor[K, E, S]) begin(m *Restored[K, S]) {
 	if a.opened != nil {
 		a.open(a.opened)
 	}
+}
+
+// hasOneWindowSize reports whether the program has given the Wake of one aggregate.
+func (a *Actor[K, E, S]) hasOneWindowSize() bool {
+	given := a.app
+	if a.timed != nil {
+		given = a.timed.app
+	}
+	return step.IsAggregateWake(given.Wake)
 }
 
 // end ends the activation.

@@ -159,6 +159,16 @@ func TestFirstSpanOfASizeDoesNotDependOnRestarts(t *testing.T) {
 // The marks travel with the times of the sources, and must not lose their room to these.
 func TestSingleAggregateNoticesAnotherSizeAmongManySources(t *testing.T) {
 	t.Parallel()
+	changeSizeOfOneAggregate(t, 0)
+}
+
+func TestSingleAggregateWithATimeoutNoticesAnotherSize(t *testing.T) {
+	t.Parallel()
+	changeSizeOfOneAggregate(t, time.Minute)
+}
+
+func changeSizeOfOneAggregate(t *testing.T, timeout time.Duration) {
+	t.Helper()
 	try(t, func(x *trial) {
 		cfg, ctx := sheaf.Config{Epoch: 100 * time.Millisecond, State: backend.Local(x.t.TempDir())}, x.t.Context()
 		cfg.State.VnodeCapacity = 1
@@ -166,7 +176,7 @@ func TestSingleAggregateNoticesAnotherSizeAmongManySources(t *testing.T) {
 			a := x.counting(window.Tumbling([]time.Duration{10 * time.Second, 100 * time.Second}[i]))
 			in, err := sheaf.Open(ctx, cfg, sheaf.App[string, event, window.Open[int]]{
 				Name: "one", KeyOf: func(e event) string { return e.Key }, TimeOf: event.time, MinSources: 140,
-				Update: a.Update, Wake: a.Wake, Outputs: []sheaf.Outlet{x.out.To(&x.lines)},
+				Update: a.Update, Wake: a.Wake, Outputs: []sheaf.Outlet{x.out.To(&x.lines)}, TurnTimeout: timeout,
 			})
 			x.must(err)
 			var all sync.WaitGroup

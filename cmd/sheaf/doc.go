@@ -1,5 +1,5 @@
 // Sheaf shows, backs up and repairs the store of any program that uses Sheaf. It needs none of the program's types. "sheaf help" lists the
-// commands, and docs/operations.md says which of them may run beside the program.
+// commands, and docs/commands.md says which of them may run beside the program.
 //
 // The flag --state names the directory or URL of the store, or --config the configuration file of its program. URLs of cloud
 // stores need a build with -tags cloud. Each command prints its flags with -h. The exit code is 0 for success, 1 for a failure,

@@ -32,7 +32,8 @@ const (
 	atGroup
 )
 
-// StartAtNewest skips the records that are committed when [Open] is first called.
+// StartAtNewest skips the records that are committed when [Open] is first called, or, if that
+// cannot find the ends, when the partitions are attached.
 func StartAtNewest() Start { return Start{kind: atNewest} }
 
 // StartAtTime begins each partition at its first record whose timestamp is t or later, or at its end if it has none. The time must not be in the future.

@@ -19,7 +19,7 @@ import (
 )
 
 // Sink publishes the messages of one output to a stream, each exactly once and in order. Nobody else should publish to that stream:
-// each such message makes the sink fail and look for its position. The server's delete markers do not.
+// such a message can make the sink fail and look for its position. The server's delete markers do not.
 type Sink[M any] struct {
 	// MaxControlLine is the max_control_line of the servers, in bytes. Default: 4,096, which is their default. The sink refuses a message whose
 	// subject does not fit, since the server would close the connection permanently. Set it before the first call.

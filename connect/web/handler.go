@@ -43,7 +43,7 @@ type Instance[K sheaf.Key, E any] interface {
 	Status() sheaf.Status
 }
 
-// Events returns a handler that takes events, and responds with 204 once they are sealed.
+// Events returns a handler that takes events, and responds with 204 once they are durable.
 func Events[K sheaf.Key, E any](in Instance[K, E], c Config[E]) http.Handler {
 	return Questions[sheaf.Ignored](in, c)
 }

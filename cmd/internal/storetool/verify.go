@@ -8,7 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/damage"
 )
 
-const adviceForDamage = "sheaf heal --from BACKUPS writes these objects again and loses nothing, " +
+const adviceForDamage = "sheaf heal --from BACKUPS copies these objects from a backup, losing nothing, " +
 	"or says what else to do"
 
 func verify(args []string, s cli.Streams) error {
