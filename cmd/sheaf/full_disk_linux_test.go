@@ -70,3 +70,24 @@ func TestUnpinAndGCWorkOnAFullDisk(t *testing.T) {
 	fillDisk(t, disk)
 	call(t, "gc", "--state", cfg.State.Path, "--retain", "2").want(t, 1, "no reserve left: free 2 MiB")
 }
+
+// The backup is whole, so nothing that loses epochs may be advised.
+func TestHealOnAFullDiskAsksForRoom(t *testing.T) {
+	t.Parallel()
+	disk := disktest.Small(t, "24m")
+	cfg := sheaf.Config{State: backend.Local(filepath.Join(disk, "state"))}
+	must(t, openCounter(t, cfg, "a", "b").Close(t.Context()))
+	b := backUp(t, cfg.State.Path)
+	must(t, openCounter(t, cfg, "c").Close(t.Context()))
+	path := filepath.Join(b.state, b.objects[0])
+	whole := spoil(t, path, flipMiddle)
+
+	fillDisk(t, disk)
+	if notes := b.heal(t).want(t, 1, "freeing room").notes; strings.Contains(notes, "rollback") {
+		t.Errorf("the advice is %s", notes)
+	}
+	junk, _ := filepath.Glob(filepath.Join(disk, "log*"))
+	must(t, os.Remove(junk[0]))
+	b.heal(t).want(t, 0)
+	wantBytes(t, path, whole)
+}

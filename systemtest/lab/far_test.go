@@ -2,6 +2,7 @@ package lab_test
 
 import (
 	"context"
+	"crypto/rand"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -77,6 +78,38 @@ func TestFarReadersGetThroughAtAnyPaceOfEpochs(t *testing.T) {
 		<-time.After(5 * time.Second)
 		if behind := r.in.Status().Epoch - v.Status().Epoch; behind > 1000 {
 			t.Errorf("the view is %d epochs behind: %+v", behind, v.Status())
+		}
+	})
+}
+
+// Five seconds of these epochs would be 200 MB, for a state of 200 KB.
+func TestQuickAndLargeEpochsAreNotKeptForSeconds(t *testing.T) {
+	slowtest.Bulky(t)
+	synctest.Test(t, func(t *testing.T) {
+		store := newObjects(t)
+		near := farStore{store, 5 * time.Millisecond, new(atomic.Int64)}
+		ctx := storehook.With(t.Context(), func(backend.Objects) backend.Objects { return near })
+		cfg := sheaf.Config{State: backend.Config{VnodeCapacity: 1}}
+		in, err := sheaf.Open(ctx, cfg, sheaf.App[string, string, []byte]{
+			Name: "large", KeyOf: func(key string) string { return key },
+			Update: func(_ *sheaf.Turn, state *[]byte, _ string) error {
+				*state = make([]byte, 200_000)
+				_, err := rand.Read(*state)
+				return err
+			},
+		})
+		must(t, err)
+		for range 800 {
+			_, err := sheaf.Ask[sheaf.Ignored](ctx, in, "key")
+			must(t, err)
+		}
+		must(t, in.Close(ctx))
+		<-time.After(time.Minute)
+
+		stored, err := lifecycle.Open(t.Context(), store)
+		must(t, err)
+		if kept := stored.Newest.Seq - stored.Newest.Floor.Seq; kept < 100 || kept > 250 {
+			t.Errorf("%d records are kept, want those of about 32 MiB", kept)
 		}
 	})
 }

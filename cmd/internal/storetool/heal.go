@@ -70,6 +70,9 @@ func (h *healing) heal(ctx context.Context, objects, archive backend.Objects) er
 	}
 	copied, err := s.Heal(ctx, archive, lifecycle.HealOptions{Object: h.object, Progress: h.meter.Show})
 	h.healed = append(h.healed, copied...)
+	if errors.Is(err, lifecycle.ErrNotCopied) {
+		return fmt.Errorf("%w\nNothing is lost yet: fix that, for a full disk by freeing room, and run this again", err)
+	}
 	if damage.Is(err) {
 		return fmt.Errorf("%w\n%s", err, adviceWithoutCopy(s.HarmOf(ctx, err)))
 	}
@@ -83,6 +86,9 @@ func (h *healing) heal(ctx context.Context, objects, archive backend.Objects) er
 
 // adviceWithoutCopy says what can be done, beginning with what loses least.
 func adviceWithoutCopy(harm lifecycle.Harm) string {
+	if harm.NewestWhole && len(harm.Pins) > 0 {
+		return fmt.Sprintf("The newest state is whole. The pins %q need this: drop them with sheaf unpin", harm.Pins)
+	}
 	if harm.NewestWhole {
 		return "The newest state is whole. Only older epochs, pins or waiting messages need this: " +
 			"sheaf status names an output that it stops"
@@ -91,8 +97,9 @@ func adviceWithoutCopy(harm lifecycle.Harm) string {
 	if harm.LastWhole != 0 {
 		back = fmt.Sprintf("run sheaf rollback --epoch %d, the newest one that is whole", harm.LastWhole)
 	}
-	return "Try other backups. If the program runs without state.memory, keep it running and move the object " +
-		"out of the store: it then writes its state again from memory. Otherwise " + back +
+	return "Try other backups. If the program runs without state.memory, keep it running: move the object " +
+		"out of the store, and give the program events until sheaf verify finds no fault, since it then " +
+		"writes its state again from memory. Otherwise " + back +
 		", which loses the later epochs"
 }
 

@@ -17,6 +17,12 @@ import (
 // ErrNotInBackup says that no backup has a whole copy of a damaged object.
 var ErrNotInBackup = errors.New("no backup that --from names has it whole")
 
+// ErrNotCopied says that a backup may have an object whole, but a request has failed.
+var ErrNotCopied = errors.New("it was not copied")
+
+// errNoBackups is [ErrNotInBackup] if there are none.
+var errNoBackups = errors.New("name the backups that may have it, with --from")
+
 // HealOptions are those of [Store.Heal]. The zero value looks for damage in all of the store.
 type HealOptions struct {
 	Object   string // the key of the only object to look at
@@ -150,10 +156,13 @@ func (h *healer) copy(ctx context.Context, c *claim) error {
 			err = h.store.Objects.Put(ctx, c.key, data)
 		}
 		if err != nil {
-			return err
+			return fmt.Errorf("%w: %w", ErrNotCopied, err)
 		}
 		h.healed = append(h.healed, Healed{Object: c.key, Backup: p.Number, Bytes: int64(len(data))})
 		return nil
+	}
+	if h.archive == nil {
+		return errNoBackups
 	}
 	return ErrNotInBackup
 }

@@ -74,16 +74,26 @@ func adviseOnLedger(err error) error {
 type Harm struct {
 	NewestWhole bool
 	LastWhole   vnode.Epoch // the newest kept epoch whose state is whole; 0 for none
+	Pins        []string    // names of those that need a damaged object
 }
 
 // HarmOf looks for the newest state that needs none of the objects which some faults name.
 func (s *Store) HarmOf(ctx context.Context, faults error) Harm {
 	damaged := damage.Objects(faults)
 	isDamaged := func(ref backend.SegmentRef) bool { return slices.Contains(damaged, ref.Object()) }
-	for rec, err := range s.Ledger.Retained(ctx, s.Newest) {
-		if err == nil && rec.Epoch > 0 && !slices.ContainsFunc(rec.Segments, isDamaged) {
-			return Harm{NewestWhole: rec.Seq == s.Newest.Seq, LastWhole: rec.Epoch}
+	var harm Harm
+	for _, p := range s.Newest.Pins {
+		rec, err := s.Ledger.Pinned(ctx, s.Newest, p)
+		if damage.Is(err) || err == nil && slices.ContainsFunc(rec.Segments, isDamaged) {
+			harm.Pins = append(harm.Pins, p.Name)
 		}
 	}
-	return Harm{}
+	for rec, err := range s.Ledger.Retained(ctx, s.Newest) {
+		if err == nil && rec.Epoch > 0 && !slices.ContainsFunc(rec.Segments, isDamaged) {
+			harm.NewestWhole = rec.Seq == s.Newest.Seq
+			harm.LastWhole = rec.Epoch
+			break
+		}
+	}
+	return harm
 }
