@@ -99,7 +99,8 @@ func TestObjectThatIsCreatedOnceKeepsItsBytes(t *testing.T) {
 func TestReaderTakesNothing(t *testing.T) {
 	c := backend.Local(t.TempDir())
 	owner := backendtest.Open(t, c)
-	if err := owner.Objects().Create(t.Context(), "ledger/1", []byte("x")); err != nil {
+	// No record: after one, the owner itself makes a file for the next, in the background.
+	if err := owner.Objects().Create(t.Context(), "segment/1", []byte("x")); err != nil {
 		t.Fatal(err)
 	}
 	before := tree(t, c.Path)
@@ -107,13 +108,13 @@ func TestReaderTakesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatalf("open reader beside the owner: %v", err)
 	}
-	if got, err := r.Objects().Get(t.Context(), "ledger/1", backend.Range{}); err != nil || string(got) != "x" {
+	if got, err := r.Objects().Get(t.Context(), "segment/1", backend.Range{}); err != nil || string(got) != "x" {
 		t.Errorf("read: got %q, %v, want x", got, err)
 	}
 	for name, err := range map[string]error{
 		"create": r.Objects().Create(t.Context(), "ledger/2", nil),
-		"put":    r.Objects().Put(t.Context(), "ledger/1", nil),
-		"delete": r.Objects().Delete(t.Context(), "ledger/1"),
+		"put":    r.Objects().Put(t.Context(), "segment/1", nil),
+		"delete": r.Objects().Delete(t.Context(), "segment/1"),
 	} {
 		if !errors.Is(err, errors.ErrUnsupported) || errors.Is(err, backend.ErrUnknown) {
 			t.Errorf("%s through a reader: got %v, want a refusal", name, err)
