@@ -160,7 +160,8 @@ type Row[K sheaf.Key, S any] struct {
 var ErrCursor = errors.New("the cursor is not one of this index and group: pass the Next of the page before, or an empty one for the first page")
 
 // Page returns up to n rows of a group, lowest rank first: after a cursor, or with an empty one from the beginning. A cursor is safe in a URL, and
-// works in every process with the same index, however the view has changed. So only a key whose place changes meanwhile can be missed or repeated.
+// works in every process with the same index, however the view has changed.
+// So only a key whose place changes meanwhile can be missed or repeated.
 func (x *Index[K, S, R]) Page(group, after string, n int) (Page[K, S], error) {
 	l := x.now.Load()
 	page := Page[K, S]{Rows: []Row[K, S]{}, Epoch: l.of.epoch}
