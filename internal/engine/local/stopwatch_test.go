@@ -53,7 +53,8 @@ func TestMessagesAskForAnEpochLongBeforeSendersWait(t *testing.T) {
 			hurries = append(hurries, mib)
 		}
 	}
-	if want := []int{9, 17, 25, 33}; !slices.Equal(hurries, want) || watch.Holds(-20<<20) || watch.Late() {
+	want := []int{9, 17, 25, 33, 41, 49, 57, 65}
+	if !slices.Equal(hurries, want) || watch.Holds(-20<<20) || watch.Late() {
 		t.Errorf("epochs are requested at %v MiB, want %v, and none for a seal", hurries, want)
 	}
 }
