@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
@@ -74,7 +75,13 @@ func answerTwice(t *testing.T, in *tallyInstance) *tallyProducer {
 	t.Helper()
 	p := producer(t, in, "p")
 	wantAnswer(t, p, event{Key: "a", Add: 1}, 1)
+
+	// The vnode's request for the first epoch may come when that is open, and then hurries the next.
+	wantAnswer(t, p, event{Key: "a"}, 1)
+	synctest.Wait()
 	flush(t, in)
+	synctest.Wait()
+
 	sealed := in.Status().Epoch
 	if wantAnswer(t, p, event{Key: "a", Add: 1}, 2); in.Status().Epoch != sealed {
 		t.Fatal("the answer has waited for an epoch")
