@@ -105,6 +105,8 @@ func (c *Collector) pass(passes *backend.Collector) (backend.Report, error) {
 	rec := c.newest.Load().Rec
 	c.release.note(rec)
 	c.catchUp(passes, rec)
+	c.epochs.uncollected.Store(rec.Seq + 1)
+
 	report, err := passes.Run(c.process.Context(), rec)
 	c.meters.AddPass(report)
 	if c.ledger.FloorStored(rec.Floor.K) { // also if the store has lost what is to be read for a collection
