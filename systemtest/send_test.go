@@ -60,8 +60,13 @@ func settle(t *testing.T, in *tallyInstance) {
 }
 
 // far gives the instances of a store a round trip, so that a hop takes virtual time.
-func (s *store) far() *store {
-	s.objects = distant{s.objects, 2 * time.Millisecond}
+func (s *store) far() *store { return s.away(2 * time.Millisecond) }
+
+// near is like far, but too quick for relays: each hop is in a record.
+func (s *store) near() *store { return s.away(200 * time.Microsecond) }
+
+func (s *store) away(trip time.Duration) *store {
+	s.objects = distant{s.objects, trip}
 	s.faults = backendtest.NewFaults(s.objects, 1)
 	return s
 }
@@ -70,13 +75,16 @@ func TestSentEventsArriveOnceAndInOrderAcrossCrashes(t *testing.T) {
 	slowtest.Bulky(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
-		s.far()
+		s.near()
 		events, want := relayed(3000)
 		log, met := &script{events: events, chunk: 10, every: 3 * time.Millisecond}, 0
 		for life := range 15 {
 			in := s.open(small(), sending(relay))
 			attach(t, in, "log", log)
 			quiet(time.Duration(30+7*life) * time.Millisecond)
+			for tries := 0; in.Status().OnTheirWay == 0 && tries < 300; tries++ {
+				quiet(100 * time.Microsecond)
+			}
 			if s.crash(in); s.opened().Newest.Sent.Count > 0 {
 				met++
 			}
@@ -175,7 +183,7 @@ func TestLoopThatMultipliesIsBoundedNamedAndEnded(t *testing.T) {
 			wantError(t, "rejected", r.Err, sheaf.ErrMultiplied)
 			rejected.Add(1)
 		}
-		in := s.far().open(cfg, app)
+		in := s.near().open(cfg, app)
 		const chain = "abcdefghijklmnopqrstuvwxyz"
 		send(t, producer(t, in, "p"), event{Key: "loop"}, event{Key: chain})
 		settle(t, in)
@@ -208,6 +216,18 @@ func TestLoopThatMultipliesIsBoundedNamedAndEnded(t *testing.T) {
 // Vnodes that have captured their events must not make room for those of a slow vnode.
 func TestBoundOnSentEventsHoldsForTheWholeEpoch(t *testing.T) {
 	t.Parallel()
+	wantBoundOnSends(t, (*store).near, 1)
+}
+
+// The coordinator seals the attempt before a late one, whose vnodes go on sending with an older view.
+func TestBoundOnSentEventsHoldsThroughAFallback(t *testing.T) {
+	t.Parallel()
+	wantBoundOnSends(t, (*store).far, 2)
+}
+
+// wantBoundOnSends lets slow keys fan out, and checks that no record holds more than so many times the bound.
+func wantBoundOnSends(t *testing.T, placed func(*store) *store, times uint64) {
+	t.Helper()
 	bubble(t, func(t *testing.T, s *store) {
 		const bound, keys, fanOut = 64 << 10, 64, 100
 		cfg, app := small(), sending(func(turn *sheaf.Turn, _ *int64, e event) error {
@@ -226,7 +246,7 @@ func TestBoundOnSentEventsHoldsForTheWholeEpoch(t *testing.T) {
 			return nil
 		})
 		cfg.SendBytes, app.DeadLetter = bound, func(sheaf.Rejected[event]) {}
-		in := s.far().open(cfg, app)
+		in := placed(s).open(cfg, app)
 		send(t, producer(t, in, "p"), event{Key: "start"})
 		settle(t, in)
 		o, most := s.opened(), uint64(0)
@@ -234,7 +254,7 @@ func TestBoundOnSentEventsHoldsForTheWholeEpoch(t *testing.T) {
 			most = max(most, valueOf(rec, err)(t).Sent.Count)
 		}
 		fit := bound / sentWeight(t, "end")
-		if limit := fit + uint64(cfg.State.VnodeCapacity*fanOut); most < fit || most > limit {
+		if limit := times*fit + uint64(cfg.State.VnodeCapacity*fanOut); most < fit || most > limit {
 			t.Errorf("at most %d events were in flight, want %d to %d", most, fit, limit)
 		}
 	})

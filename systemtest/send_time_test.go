@@ -67,7 +67,7 @@ func TestLateEventIsToldAndHoldsNoTime(t *testing.T) {
 			}
 			return count(turn, s, e)
 		}
-		in := s.far().open(small(), app)
+		in := s.near().open(small(), app)
 		events, _ := seconds("from ", 50)
 		attach(t, in, "log", &script{events: events, chunk: 10, every: 2 * time.Millisecond, live: true})
 		eventually(t, "the time to pass while old events are sent", func() bool {

@@ -44,14 +44,16 @@ func (s *Sends) Add(weight int) (first bool) {
 // Crowded reports whether sources and producers have to wait for the next epoch.
 func (s *Sends) Crowded() bool { return s.weight.Load() > s.limit/inputShare }
 
-// AddSince adds to the weight of the events that were sent since an epoch was sealed. Only the newest epoch is counted.
+// AddSince adds to the weight of the events that were sent since an epoch was sealed. Only the newest
+// epoch is counted. A vnode that lags adds to that one, and takes nothing back from it: a fallback may
+// seal an epoch while a vnode is in the middle of relayed events.
 func (s *Sends) AddSince(sealed vnode.Epoch, weight int) {
 	r := s.recent.Load()
 	for r == nil || r.sealed < sealed {
 		s.recent.CompareAndSwap(r, &sentSince{sealed: sealed})
 		r = s.recent.Load()
 	}
-	if r.sealed == sealed {
+	if r.sealed == sealed || weight > 0 {
 		r.weight.Add(int64(weight))
 	}
 }
@@ -60,7 +62,7 @@ func (s *Sends) AddSince(sealed vnode.Epoch, weight int) {
 // bound, divided by a number.
 func (s *Sends) Exceeds(sealed vnode.Epoch, share int) bool {
 	r := s.recent.Load()
-	return r != nil && r.sealed == sealed && r.weight.Load() > s.limit/int64(share)
+	return r != nil && r.sealed >= sealed && r.weight.Load() > s.limit/int64(share)
 }
 
 // Multiplied notes a key whose update was rejected for that. It is a problem until no update has been
