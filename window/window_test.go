@@ -104,7 +104,8 @@ func (x *trial) wantLines(want ...string) {
 		got = append(got, m.Value)
 	}
 	slices.Sort(got)
-	if slices.Sort(want); !slices.Equal(got, want) || len(want) == 0 {
+	want = slices.Sorted(slices.Values(want)) // a copy, since parallel tests share the lines that they want
+	if !slices.Equal(got, want) || len(want) == 0 {
 		x.t.Errorf("got  %q\nwant %q", got, want)
 	}
 }
