@@ -44,3 +44,24 @@ func TestAdoptedStateKeepsItsOutputs(t *testing.T) {
 	call(t, "verify", "--state", dir).want(t, 1, "sheaf adopt")
 	call(t, "adopt", "--state", dir, "--cluster", "sheaf").want(t, 0)
 }
+
+// The record of an epoch cannot know that the sink has that epoch's messages. So the position after a
+// rollback lies before messages that stay, and a second rollback must not go by it.
+func TestSecondRollbackTellsOfMessagesBeyondThePosition(t *testing.T) {
+	t.Parallel()
+	out := sheaf.NewOutput[string]("alerts")
+	app := counter[string]()
+	app.Update = func(t *sheaf.Turn, n *int64, k string) error {
+		*n++
+		out.Emit(t, k)
+		return nil
+	}
+	discard := func(context.Context, sheaf.Messages[string]) error { return nil }
+	app.Outputs = []sheaf.Outlet{out.To(sheaf.SinkFunc[string](discard))}
+	state := makeState(t, app, "a", "b", "c")
+
+	call(t, "rollback", "--state", state, "--epoch", "2").
+		matches(t, "delete its messages of epochs above 2")
+	call(t, "rollback", "--state", state, "--epoch", "1").
+		matches(t, "if its sink has messages of epochs above 1, whatever its position says")
+}
