@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -89,7 +88,7 @@ func member(arguments string) error {
 // openPair opens the first member of a pair, whose vnodes are all in another process.
 func openPair(b *testing.B, trip time.Duration) *instance {
 	b.Helper()
-	dir, first, second := b.TempDir(), freeAddress(b), freeAddress(b)
+	dir, first, second := b.TempDir(), proctest.FreeAddress(b), proctest.FreeAddress(b)
 	cmd := exec.CommandContext(context.Background(), os.Args[0]) // runs on after the benchmark, until the first member is closed
 	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s %s %s %v", memberEnv, dir, first, second, trip))
 	hold, err := cmd.StdinPipe()
@@ -107,14 +106,4 @@ func openPair(b *testing.B, trip time.Duration) *instance {
 	}
 	b.Cleanup(func() { closeInstance(b, in.Close) })
 	return in
-}
-
-func freeAddress(b *testing.B) string {
-	b.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }

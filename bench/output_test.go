@@ -15,6 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/bench/workload"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 )
 
 // counted is a message with the newest tally of a key.
@@ -122,7 +123,7 @@ func openEmitting(b *testing.B, members int, trip time.Duration, sink sheaf.Sink
 	app.Outputs = []sheaf.Outlet{out.To(sink)}
 	var seeds []string
 	for i := range members {
-		seeds = append(seeds, fmt.Sprintf("n%d=%s", i, freeAddress(b)))
+		seeds = append(seeds, fmt.Sprintf("n%d=%s", i, proctest.FreeAddress(b)))
 	}
 	dir, all := b.TempDir(), make([]*instance, members)
 	var opened sync.WaitGroup

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/testkit/overlay"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
@@ -65,7 +65,7 @@ func buildMember(t *testing.T, flags ...string) string {
 // runCluster runs two members until both have counted so many rings, and closes them.
 func runCluster(t *testing.T, store string, rings int, a, b string) {
 	t.Helper()
-	addresses := []string{freeAddress(t), freeAddress(t)}
+	addresses := []string{proctest.FreeAddress(t), proctest.FreeAddress(t)}
 	var members []*exec.Cmd
 	var inputs []io.Closer
 	var outputs []io.Reader
@@ -92,12 +92,4 @@ func runCluster(t *testing.T, store string, rings int, a, b string) {
 	for _, member := range members {
 		must(t, member.Wait())
 	}
-}
-
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	defer l.Close()
-	return l.Addr().String()
 }

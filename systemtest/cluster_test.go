@@ -13,6 +13,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/remote/certs"
 )
 
@@ -23,7 +24,7 @@ func members(t *testing.T, url string, n int) []sheaf.Config {
 	const capacity = 16
 	var addresses, seeds []string
 	for i := range n {
-		addresses = append(addresses, freeAddress(t))
+		addresses = append(addresses, proctest.FreeAddress(t))
 		seeds = append(seeds, fmt.Sprintf("n%d=%s", i, addresses[i]))
 	}
 	var out []sheaf.Config

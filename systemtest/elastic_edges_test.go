@@ -16,6 +16,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/actors"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -151,7 +152,7 @@ func TestLastMemberClosesWhileAClientIsThere(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
 	cfg := elastic("file://"+t.TempDir(), "n0")
-	cfg.Membership, cfg.State.Cluster.Listen = blind{}, freeAddress(t)
+	cfg.Membership, cfg.State.Cluster.Listen = blind{}, proctest.FreeAddress(t)
 	in := openElastic(t, cfg)
 	client := dialed(ctx, t, "n0="+cfg.State.Cluster.Listen)
 	if _, _, err := client.Get(ctx, "k"); err != nil {
@@ -196,7 +197,7 @@ func TestClientMayKnowAnyMember(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
 	var m manager
-	url, at := "file://"+t.TempDir(), freeAddress(t)
+	url, at := "file://"+t.TempDir(), proctest.FreeAddress(t)
 	for i := range 2 {
 		cfg := elastic(url, fmt.Sprint("n", i))
 		if cfg.Membership = (&managedBy{m: &m}); i == 1 {

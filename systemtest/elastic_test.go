@@ -3,17 +3,15 @@ package systemtest_test
 import (
 	"context"
 	"fmt"
-	"net"
-	"os"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/remote"
 	_ "github.com/sheaf-go/sheaf/remote/gossip"
 )
@@ -24,23 +22,6 @@ func elastic(url, id string, seeds ...string) sheaf.Config {
 	c.VnodeCapacity, c.Discovery, c.SeedPeers = 16, backend.DiscoveryDynamic, seeds
 	c.Cluster.Listen, c.Cluster.Gossip.Listen = "127.0.0.1:0", "127.0.0.1:0"
 	return sheaf.Config{State: c, Epoch: 50 * time.Millisecond, SealTimeout: 2 * time.Second}
-}
-
-var portsTried atomic.Int64 //nolint:gochecknoglobals // the tests of a process share its ports
-
-// freeAddress returns a free address that no other test gets. Its port lies below those that the system gives out and those of
-// the demo, so it is still free when a member starts again.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	const first, ports = 16_000, 4000
-	for range ports {
-		address := fmt.Sprint("127.0.0.1:", first+(int64(os.Getpid())*500+portsTried.Add(1))%ports)
-		if l, err := net.Listen("tcp", address); err == nil && l.Close() == nil {
-			return address
-		}
-	}
-	t.Fatalf("all %d ports from %d on are in use", ports, first)
-	return ""
 }
 
 // manager stands for an external system that manages instances. The instances register with it.
@@ -118,7 +99,7 @@ func TestMembersComeAndGo(t *testing.T) {
 	t.Parallel()
 	const sources, length = 8, 30_000
 	var box inbox
-	url, seed := "file://"+t.TempDir(), freeAddress(t)
+	url, seed := "file://"+t.TempDir(), proctest.FreeAddress(t)
 	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
 	all := map[string]*tallyInstance{}

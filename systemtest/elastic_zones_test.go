@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 )
 
 // TestStatusNamesTheZoneWhoseLossTakesMost: with balance = "zone", a zone of two members owns no more vnodes than a
@@ -16,7 +17,7 @@ func TestStatusNamesTheZoneWhoseLossTakesMost(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
-	url, seed := "file://"+t.TempDir(), freeAddress(t)
+	url, seed := "file://"+t.TempDir(), proctest.FreeAddress(t)
 	zones := []string{"west", "west", "east", "north"}
 	var all []*tallyInstance
 	join := func() {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 )
 
 // severed is an elastic cluster of two members that can be cut off from each other. Both reach the store.
@@ -19,7 +20,7 @@ func newSevered(t *testing.T) *severed {
 	s, url := &severed{}, "file://"+t.TempDir()
 	for i := range 2 {
 		cfg := elastic(url, fmt.Sprint("n", i))
-		cfg.Membership, cfg.State.Cluster.Listen = blind{}, freeAddress(t)
+		cfg.Membership, cfg.State.Cluster.Listen = blind{}, proctest.FreeAddress(t)
 		way := newDoor(t, cfg.State.Cluster.Listen)
 		cfg.State.Cluster.Advertise = way.l.Addr().String()
 		s.doors, s.all = append(s.doors, way), append(s.all, openElastic(t, cfg))

@@ -14,6 +14,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -220,7 +221,7 @@ func usurp(ctx context.Context, t *testing.T, s *store, source vnode.SourceOwner
 	if err != nil {
 		t.Fatal(err)
 	}
-	other := vnode.Member{Instance: "n9", Incarnation: uuid.New(), Address: freeAddress(t)}
+	other := vnode.Member{Instance: "n9", Incarnation: uuid.New(), Address: proctest.FreeAddress(t)}
 	_, err = ledger.Amend(ctx, other, newest, func(n, newest *backend.Record) error {
 		n.Term, n.Coordinator = newest.Term+1, other
 		n.Assignment = vnode.Assignment{

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -106,7 +107,7 @@ func sendOne(ctx context.Context, t *testing.T, in *tallyInstance, key string) {
 
 // A new store waits only two seconds for the cluster, so no other test runs beside this one.
 func TestNewcomerWithAnotherURLEnds(t *testing.T) {
-	seed := freeAddress(t)
+	seed := proctest.FreeAddress(t)
 	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
 	in := openElastic(t, gossiping("file://"+t.TempDir(), "n0", seed))
@@ -159,10 +160,10 @@ func TestNewStoreWaitsForTheMembership(t *testing.T) {
 // at once. It must end nevertheless, whether the typo creates a new store or names an older one with sealed epochs.
 func TestBusyNewcomerWithAnotherURLEnds(t *testing.T) {
 	t.Parallel()
-	older, seed := "file://"+t.TempDir(), freeAddress(t)
+	older, seed := "file://"+t.TempDir(), proctest.FreeAddress(t)
 	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
-	before := openElastic(t, gossiping(older, "n1", freeAddress(t)))
+	before := openElastic(t, gossiping(older, "n1", proctest.FreeAddress(t)))
 	sendOne(ctx, t, before, "old")
 	if err := before.Close(ctx); err != nil {
 		t.Fatal(err)
@@ -273,7 +274,7 @@ func TestEstablishedInstancesWithTwoStoresSaySo(t *testing.T) {
 // copy is adopted, it is a store of its own.
 func TestCopyDoesNotJoinTheOriginal(t *testing.T) {
 	t.Parallel()
-	original, copied, seed := t.TempDir(), t.TempDir(), freeAddress(t)
+	original, copied, seed := t.TempDir(), t.TempDir(), proctest.FreeAddress(t)
 	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
 	in := openElastic(t, gossiping("file://"+original, "n0", seed))
@@ -294,7 +295,7 @@ func TestCopyDoesNotJoinTheOriginal(t *testing.T) {
 	wantOtherStore(t, endOf(ctx, t, elastic("file://"+original, "n1", seed)), "n0", true)
 	wantTallies(t, "the copy's cluster", live(t, in), map[string]int64{"a": 1, "c": 1})
 
-	staging := elastic("file://"+original, "n1", freeAddress(t))
+	staging := elastic("file://"+original, "n1", proctest.FreeAddress(t))
 	staging.State.Cluster.Name = "staging"
 	if _, err := sheaf.Open(ctx, staging, tallies()); !errors.As(err, new(*backend.ForeignError)) {
 		t.Errorf("open a store for a cluster of another name: got %v, want a ForeignError", err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/remote/certs"
 	"github.com/sheaf-go/sheaf/remote/gossip"
 )
@@ -20,7 +21,7 @@ import (
 // TestNewcomerWithWrongSecretsKnowsThatTheMembersLive uses real connections: each mistake must arrive as a refusal, or do no harm.
 func TestNewcomerWithWrongSecretsKnowsThatTheMembersLive(t *testing.T) {
 	t.Parallel()
-	ours, theirs, url, seed := t.TempDir(), t.TempDir(), "file://"+t.TempDir(), freeAddress(t)
+	ours, theirs, url, seed := t.TempDir(), t.TempDir(), "file://"+t.TempDir(), proctest.FreeAddress(t)
 	for _, dir := range []string{ours, theirs} {
 		if err := errors.Join(certs.WriteAuthority(dir), certs.WriteMember(dir, "n0"), certs.WriteMember(dir, "n1"),
 			os.WriteFile(filepath.Join(dir, "keys"), []byte(gossip.NewKey()), 0o600)); err != nil {

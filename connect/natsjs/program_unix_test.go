@@ -24,9 +24,8 @@ func newProcesses(t *testing.T) (*bed, map[string]process) {
 	}
 	t.Parallel()
 	b, all := &bed{App: connecttest.NewApp(t)}, map[string]process{}
-	held, _, routes := b.reserveRoutes()
+	_, routes := freeRoutes(t)
 	for i, route := range routes {
-		held[i].Close()
 		name := fmt.Sprint("n", i)
 		all[name] = b.run(t.TempDir(), "-n", name, "--cluster_name", "test", "--cluster", route, "--routes", strings.Join(routes, ","))
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +17,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/connect/natsjs"
 	"github.com/sheaf-go/sheaf/internal/testkit/connecttest"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
@@ -31,10 +31,8 @@ type cluster struct {
 
 func newCluster(t *testing.T, stream jetstream.StreamConfig) *cluster {
 	c := &cluster{bed: &bed{App: connecttest.NewApp(t), dir: t.TempDir()}}
-	var held []net.Listener
-	held, c.ports, c.routes = c.reserveRoutes()
+	c.ports, c.routes = freeRoutes(t)
 	for i := range c.servers {
-		held[i].Close()
 		c.start(i)
 		t.Cleanup(func() { c.stop(i) })
 	}
@@ -43,14 +41,15 @@ func newCluster(t *testing.T, stream jetstream.StreamConfig) *cluster {
 	return c
 }
 
-// reserveRoutes holds a port for each of three servers.
-func (b *bed) reserveRoutes() (held []net.Listener, ports []int, routes []string) {
+// freeRoutes returns a port and its URL for each of three servers.
+func freeRoutes(t *testing.T) (ports []int, routes []string) {
+	t.Helper()
 	for range 3 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		b.Must(err)
-		held, ports, routes = append(held, l), append(ports, l.Addr().(*net.TCPAddr).Port), append(routes, "nats://"+l.Addr().String())
+		port := proctest.FreePorts(t, 1)
+		ports = append(ports, port)
+		routes = append(routes, "nats://"+proctest.Address(port))
 	}
-	return held, ports, routes
+	return ports, routes
 }
 
 func (c *cluster) start(i int) {

@@ -164,8 +164,8 @@ func TestAllOfABookingStandsOrNoneUnderKills(t *testing.T) {
 	server := httptest.NewServer(unreliable(companies))
 	t.Cleanup(server.Close)
 	var members []string
-	for _, ports := range []int{0, 4, 5} {
-		members = append(members, proctest.Address(proctest.FreePort(t, ports)))
+	for range 3 {
+		members = append(members, proctest.FreeAddress(t))
 	}
 	cluster := campaign.StartElastic(t, server.URL, members[0], members[1], members[2])
 

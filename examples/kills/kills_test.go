@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -47,11 +46,8 @@ func TestMessagesSurviveKills(t *testing.T) {
 	})
 	t.Run("three members", func(t *testing.T) {
 		var gossip []string
-		for len(gossip) < 3 { // ports below those of outgoing connections: a member that restarts finds its own free
-			address := fmt.Sprint("127.0.0.1:", 20_000+len(gossip)*4000+rand.IntN(4000))
-			if l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", address); err == nil && l.Close() == nil {
-				gossip = append(gossip, address)
-			}
+		for range 3 {
+			gossip = append(gossip, proctest.FreeAddress(t))
 		}
 		var all []backend.Config
 		dir := t.TempDir()

@@ -128,8 +128,8 @@ func TestMoneyAndStockAddUpUnderKills(t *testing.T) {
 	payments := httptest.NewServer(unreliable(service))
 	t.Cleanup(payments.Close)
 	var shops members
-	for _, ports := range []int{0, 4, 5} {
-		shops = append(shops, proctest.Address(proctest.FreePort(t, ports)))
+	for range 3 {
+		shops = append(shops, proctest.FreeAddress(t))
 	}
 	cluster := campaign.StartElastic(t, payments.URL, shops[0], shops[1], shops[2],
 		fmt.Sprint(*memory), fmt.Sprint(delay.Nanoseconds()))

@@ -66,7 +66,7 @@ func TestTwoAppsReturnFromScheduledBackups(t *testing.T) {
 	server := servertest.Servers()[0]
 	w, db := newWorld(t)
 	run := func(first, second string) (stop func(syscall.Signal)) {
-		stopFirst, stopSecond := w.start(first, 2, 0, "feeding", strconv.Itoa(end)), w.start(second, 2, 2, "books", first)
+		stopFirst, stopSecond := w.start(first, 2, "feeding", strconv.Itoa(end)), w.start(second, 2, "books", first)
 		return func(with syscall.Signal) { stopFirst(with); stopSecond(with) }
 	}
 	first, second, firstBackups, secondBackups := server.URL(t), server.URL(t), server.URL(t), server.URL(t)

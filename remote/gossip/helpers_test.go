@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/remote/gossip"
 )
@@ -80,9 +81,12 @@ func join(t *testing.T, cfg remote.GossipConfig, self remote.Member, seeds ...*p
 // cluster joins instances a, b, c and so on. Their seed is the first one.
 func cluster(t *testing.T, n int) []*peer {
 	t.Helper()
-	all := []*peer{join(t, config(), named(t, "a"))}
-	for i := 1; i < n; i++ {
-		all = append(all, join(t, config(), named(t, string(rune('a'+i))), all[0]))
+	var all []*peer
+	for i := range n {
+		cfg := config()
+		cfg.Listen = proctest.FreeAddress(t) // no other test listens there once this instance has ended
+		seeds := all[:min(i, 1)]
+		all = append(all, join(t, cfg, named(t, string(rune('a'+i))), seeds...))
 	}
 	for _, p := range all {
 		p.sees(t, selves(all...)...)

@@ -44,8 +44,8 @@ func Start(t *testing.T, config backend.Config, args ...string) *subprocess.Proc
 func members(t *testing.T) (all []backend.Config) {
 	dir := t.TempDir()
 	var gossip []string
-	for i := range 3 {
-		gossip = append(gossip, proctest.Address(proctest.FreePort(t, 1+i)))
+	for range 3 {
+		gossip = append(gossip, proctest.FreeAddress(t))
 	}
 	for i := range gossip {
 		c := backend.ObjectStore("file://"+dir, fmt.Sprint("n", i))

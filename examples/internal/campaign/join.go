@@ -34,6 +34,9 @@ type World struct {
 	Read    func(log string) []Sale // "orders", "payments" or "sales"
 }
 
+// worldPorts is how many ports a world may use, from the one that it is given.
+const worldPorts = 30
+
 // Run kills one process, and the members of an elastic cluster of three. Each has its own world, whose broker listens on a port.
 func Run(t *testing.T, duration time.Duration, world func(t *testing.T, port int) World) {
 	if duration == 0 {
@@ -41,11 +44,11 @@ func Run(t *testing.T, duration time.Duration, world func(t *testing.T, port int
 	}
 	t.Run("one process", func(t *testing.T) {
 		t.Parallel()
-		world(t, proctest.FreePort(t, 0)).run(t, duration, backend.Local(filepath.Join(t.TempDir(), "state")))
+		world(t, proctest.FreePorts(t, worldPorts)).run(t, duration, backend.Local(filepath.Join(t.TempDir(), "state")))
 	})
 	t.Run("three members", func(t *testing.T) {
 		t.Parallel()
-		world(t, proctest.FreePort(t, 4)).run(t, duration, members(t)...)
+		world(t, proctest.FreePorts(t, worldPorts)).run(t, duration, members(t)...)
 	})
 }
 

@@ -65,7 +65,7 @@ func newCluster(t *testing.T, s shape, programs map[drill.Release]string) *clust
 func (c *cluster) address(id, purpose string) string {
 	key := id + " " + purpose
 	if c.addresses[key] == "" {
-		c.addresses[key] = proctest.Address(proctest.FreePort(c.t, len(c.addresses)))
+		c.addresses[key] = proctest.FreeAddress(c.t)
 	}
 	return c.addresses[key]
 }

@@ -5,8 +5,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -77,19 +75,4 @@ func ConfigFile(tb testing.TB, config backend.Config) string {
 		tb.Fatal(err)
 	}
 	return file
-}
-
-// Address returns that of a port on the loopback interface.
-func Address(port int) string { return fmt.Sprint("127.0.0.1:", port) }
-
-// FreePort returns a port of one of the ranges 0 to 19. They lie below the ports of outgoing
-// connections, so it is still free after a restart. Ports of different ranges differ.
-func FreePort(tb testing.TB, of int) int {
-	for {
-		port := 12_000 + of*1000 + rand.IntN(1000)
-		l, err := new(net.ListenConfig).Listen(tb.Context(), "tcp", Address(port))
-		if err == nil && l.Close() == nil {
-			return port
-		}
-	}
 }
