@@ -213,7 +213,10 @@ func newHerd(b *testing.B, keys uint64) *herd {
 		url = "file://" + b.TempDir()
 	}
 	h := &herd{b: b, up: map[string]*subprocess.Process{}, hold: map[string]io.Closer{}}
-	h.base = elasticMember{URL: url, Seed: proctest.FreeAddress(b), Keys: keys, Rate: *failoverRate, Began: time.Now(), Memory: *failoverMiB << 20}
+	h.base = elasticMember{
+		URL: url, Seed: proctest.FreeAddress(b), Keys: keys, Rate: *failoverRate,
+		Began: time.Now(), Memory: *failoverMiB << 20,
+	}
 	return h
 }
 

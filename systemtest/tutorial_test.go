@@ -21,7 +21,10 @@ const tutorial = "docs/tutorial.md"
 func TestTutorialWorks(t *testing.T) {
 	t.Parallel()
 	binary, dir := buildProgram(t, codeOf(t, tutorial)), t.TempDir()
-	own := strings.NewReplacer("/tmp/bank", filepath.ToSlash(filepath.Join(dir, "state")), "127.0.0.1:7946", proctest.FreeAddress(t))
+	own := strings.NewReplacer(
+		"/tmp/bank", filepath.ToSlash(filepath.Join(dir, "state")),
+		"127.0.0.1:7946", proctest.FreeAddress(t),
+	)
 	for _, b := range blocks(t, tutorial, "toml") {
 		writeText(t, filepath.Join(dir, strings.TrimPrefix(b.lines[0], "# ")), own.Replace(b.text()))
 	}
