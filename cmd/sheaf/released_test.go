@@ -11,7 +11,7 @@ import (
 // TestReleasedJSONKeepsItsFields compares with what each release printed about a store of its own. Fields may be added.
 func TestReleasedJSONKeepsItsFields(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"v0.1.0", "v0.2.0", "v0.3.0"} {
+	for _, release := range []string{"v0.1.0", "v0.2.0", "v0.3.0", "v0.4.0"} {
 		state := t.TempDir()
 		if err := os.CopyFS(state, os.DirFS("../../internal/promises/stores/testdata/"+release+"/elastic/store")); err != nil {
 			t.Fatal(err)

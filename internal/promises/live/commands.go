@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 
+	"github.com/sheaf-go/sheaf/connect/web"
 	"github.com/sheaf-go/sheaf/internal/promises/surface"
 	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
 	"github.com/sheaf-go/sheaf/monitor"
@@ -21,12 +23,13 @@ const (
 	releasedStores = "internal/promises/stores/testdata/v0.2.0"
 	journalStore   = "internal/promises/stores/testdata/v0.3.0/meters-journal/store"
 	entityStore    = "internal/promises/stores/testdata/v0.3.0/entities-tables/store"
+	sagaStores     = "internal/promises/stores/testdata/v0.4.0/sagas-tables"
 	storeOfFormat1 = "cmd/sheaf/testdata/format1.zip"
 )
 
 // commandLines returns the command lines whose output is listed, in the order in which they run. They run in a folder with
-// copies of the stores of v0.2.0, with two of v0.3.0 in "journal" and "entities", and with the
-// store of format 1 in "old". "> FILE" saves the output.
+// copies of the stores of v0.2.0, with two of v0.3.0 in "journal" and "entities", one of v0.4.0
+// in "sagas", and the store of format 1 in "old". "> FILE" saves the output.
 func commandLines() []string {
 	return []string{
 		"sheaf version --json",
@@ -73,6 +76,15 @@ func commandLines() []string {
 		"sheaf inspect --json --state journal",
 		"sheaf verify --json --state journal",
 		"sheaf drop-journal --json --state journal",
+		"sheaf heal --json --state sagas/store --from sagas/backups",
+		"sheaf inspect --json --state sagas/store",
+		"sheaf pending --json --state sagas/store --oldest 100",
+		"sheaf pending --list --json --state sagas/store",
+		"sheaf restore --json --from sagas/backups --state sagas/restored --pause-calls",
+		"sheaf fork --json --state sagas/store --to sagas/forked",
+		"sheaf pin --json --state entities --name now",
+		"sheaf rollback --json --state entities --pin now --pause-calls",
+		"sheaf send --json --dry-run events",
 	}
 }
 
@@ -100,7 +112,11 @@ func CommandJSON(ctx context.Context) (_ surface.Facts, err error) {
 	return sh.facts, withInstance(ctx, func(in *instance) error {
 		server := httptest.NewServer(monitor.Handler(in, monitor.Options{}))
 		defer server.Close()
-		return sh.add(ctx, "sheaf status --json "+server.URL, statusFields())
+		events := httptest.NewServer(web.Events(in, web.Config[deposit]{}))
+		defer events.Close()
+		return errors.Join(
+			sh.add(ctx, "sheaf status --json "+server.URL, statusFields()),
+			sh.add(ctx, "sheaf send --json --url "+events.URL+" events", nil))
 	})
 }
 
@@ -122,19 +138,34 @@ func (s shell) copyStores() error {
 		os.CopyFS(filepath.Join(s.dir, "entities"), os.DirFS(entityStore)),
 		os.CopyFS(filepath.Join(s.dir, "journal"), os.DirFS(journalStore)),
 		releasetest.UnpackJournal(filepath.Join(s.dir, "journal")),
+		os.CopyFS(filepath.Join(s.dir, "sagas"), os.DirFS(sagaStores)),
+		damageSegments(filepath.Join(s.dir, "sagas", "store")),
+		os.WriteFile(filepath.Join(s.dir, "events"), []byte(`{"account":"bob","cents":-1}`), 0o666),
 	)
+}
+
+// damageSegments gives sheaf heal something to do: it empties the segments of a store that its
+// backup also has.
+func damageSegments(store string) error {
+	copies := os.DirFS(filepath.Join(store, "..", "backups", "data"))
+	names, err := fs.Glob(copies, "segment/*/*.0")
+	for _, name := range names {
+		err = errors.Join(err, os.Truncate(filepath.Join(store, strings.TrimSuffix(name, ".0")), 0))
+	}
+	return err
 }
 
 // add runs a command line, and adds the fields of its output under the name of the command.
 func (s shell) add(ctx context.Context, line string, within []string) error {
-	const troubled = 3 // the exit code of sheaf status if the cluster has a problem, as that of withInstance has
+	// The instance of withInstance has a problem, and refuses the event that it is sent.
+	exitCodes := map[string]int{"status": 3, "send": 1}
 	line, file, saves := strings.Cut(line, " > ")
 	words := strings.Fields(line)
 	var notes strings.Builder
 	cmd := exec.CommandContext(ctx, filepath.Join(s.dir, words[0]), words[1:]...)
 	cmd.Dir, cmd.Stderr = s.dir, &notes
 	out, err := cmd.Output()
-	if err != nil && (words[1] != "status" || cmd.ProcessState.ExitCode() != troubled) {
+	if err != nil && cmd.ProcessState.ExitCode() != exitCodes[words[1]] {
 		return fmt.Errorf("run %s: %w\n%s", line, err, &notes)
 	}
 	if saves {
@@ -143,8 +174,8 @@ func (s shell) add(ctx context.Context, line string, within []string) error {
 		}
 	}
 	command := strings.Join(words[:2], " ")
-	if words[2] == "--raw" {
-		command += " --raw"
+	if words[2] == "--raw" || words[2] == "--list" {
+		command += " " + words[2]
 	}
 	return shape{s.facts, "json " + command, within}.addAll(out)
 }

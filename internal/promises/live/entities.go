@@ -42,7 +42,7 @@ func (empty) Apply(_ *entity.Turn, w *Wallet) error {
 // Apply implements [entity.Command].
 func (unlisted) Apply(*entity.Turn, *Wallet) error { return nil }
 
-// addEntityRoutes adds the facts of web.Ask, web.Tell and web.Watch.
+// addEntityRoutes adds the facts of web.Ask, web.Tell, web.Watch, and web.Events for entities.
 func addEntityRoutes(ctx context.Context, facts surface.Facts) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
@@ -64,6 +64,7 @@ func addEntityRoutes(ctx context.Context, facts surface.Facts) (err error) {
 		"ask":      web.Ask[topUp](in, web.Config[entity.Event]{}),
 		"tell":     web.Tell[empty](in, web.Config[entity.Event]{}),
 		"unlisted": web.Tell[unlisted](in, web.Config[entity.Event]{}),
+		"events":   web.Events(in, web.Config[entity.Event]{}),
 		"watch":    web.Watch(all, func(w *Wallet) int64 { return w.Cents }),
 	} {
 		mux.Handle("/sheaf/"+name, handler)
@@ -93,6 +94,8 @@ func entityRequests() []request {
 		{"web.Tell POST a command", post, "tell/ann", media, "", "{}"},
 		{"web.Tell DELETE without a body", http.MethodDelete, "tell/ann", "", "", ""},
 		{"web.Tell POST an unknown command", post, "unlisted/ann", media, "", "{}"},
+		{"web.Events POST a command", post, "events", media, "", `{"Entity":"Wallet/ann","Command":"empty"}`},
+		{"web.Events POST an unknown command", post, "events", media, "", `{"Entity":"Wallet/ann","Command":"x"}`},
 		{"web.Watch HEAD", http.MethodHead, "watch/ann", "", "", ""},
 		{"web.Watch GET without an id", http.MethodGet, "watch", "", "", ""},
 	}

@@ -13,8 +13,12 @@
 //	meters-journal             the same with state.journal: answers that no epoch has, and unsealed events
 //	entities-memory, -tables,  timers, calls, commands that are in flight or wait, and request ids, with a
 //	-journal                   backup; calls.json has the ids of the calls
+//	sagas-memory, -tables,     sagas and steps in each status, paused calls, waiting commands and an operator's
+//	-journal                   orders, with a backup; companies.json has the calls that the outside has seen
+//	sagas-shapes               how the release describes the types of that app
 //
-// Release v0.1.0 has only the first row, and v0.2.0 has neither meters nor entities. The files of a journal are
-// compressed with gzip. Each release wrote its stores in a checkout to which only the tests were added.
+// Release v0.1.0 has only the first row. Meters and entities begin with v0.3.0, and sagas with v0.4.0.
+// The files of a journal are compressed with gzip.
+// Each release wrote its stores in a checkout to which only the tests were added.
 // docs/internals/releases.md says how to record a new release.
 package stores

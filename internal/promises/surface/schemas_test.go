@@ -47,6 +47,7 @@ func TestReleasedConfigsKeepTheirValues(t *testing.T) {
 		{"v0.1.0", []string{"in_process", "local", "static", "dynamic"}},
 		{"v0.2.0", []string{"local", "dynamic"}},
 		{"v0.3.0", []string{"local"}},
+		{"v0.4.0", nil},
 	} {
 		dir := filepath.Join("..", "released", release.name)
 		for _, name := range release.files {

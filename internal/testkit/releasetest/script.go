@@ -17,7 +17,7 @@ import (
 const Today = "today"
 
 // Releases lists the releases that have run the scripts, oldest first. A missing folder fails the test.
-func Releases() []string { return []string{"v0.2.0", "v0.3.0"} }
+func Releases() []string { return []string{"v0.2.0", "v0.3.0", "v0.4.0"} }
 
 // Script is a run of a program that a crash cuts in two.
 type Script struct {
