@@ -67,6 +67,11 @@ type Config struct {
 	// Journal lets an answer wait for one synced write instead of an epoch. An answered event is then durable at once, and sealed within an epoch.
 	// After a crash, no epoch is sealed until the sources are attached again.
 	Journal bool `toml:"journal" for:"local"`
+
+	// Level is the highest level to which Open raises the store: 6 or 7; default 7. With 6, release
+	// v0.4.0 can still open the store, until sheaf finalize. It matters for a process that runs alone,
+	// and for a new store: a cluster keeps its level anyway. It never lowers a level.
+	Level int `toml:"level"`
 }
 
 // Storage holds the address of an object store and the credentials for it. Empty fields are taken from the provider's

@@ -13,6 +13,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -188,6 +189,9 @@ func (s setting) fault() *configFault {
 	case *int:
 		if s.key == "cluster.weight" {
 			return rangeFault(int64(*p), 1, 1000)
+		}
+		if s.key == "state.level" {
+			return rangeFault(int64(*p), layout.PreviousFormat, layout.NewestFormat)
 		}
 		return rangeFault(int64(*p), 1, vnode.MaxCapacity)
 	default:

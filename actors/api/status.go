@@ -58,6 +58,7 @@ type Status struct {
 	Tables TableStatus
 	// Calls describes the calls of entities, by type; only on the coordinator.
 	Calls []CallStatus
+	Level LevelStatus
 
 	// Rejected describes the events that no dead-letter hook took. It stays after a flush has reported them.
 	Rejected RejectedStatus

@@ -94,7 +94,14 @@ function showHeader() {
   if (problems) showVerdict(`${problems} problem${problems > 1 ? "s" : ""}`, "grave");
   else if (last) showVerdict(`recovered from a ${last.Kind}`, "mild");
   else showVerdict("healthy", "good");
-  $("about").textContent = `epoch ${whole(overview.Epoch)} · ${overview.Owners.length} vnodes · as ${overview.Instance} sees it`;
+  // Behind a load balancer, a member of v0.4.0 may answer, which names no level.
+  const level = overview.Members.find((m) => m.Instance === overview.Instance).Status.Level?.Current;
+  $("about").textContent = [
+    `epoch ${whole(overview.Epoch)}`,
+    `${overview.Owners.length} vnodes`,
+    level && `level ${level}`,
+    `as ${overview.Instance} sees it`,
+  ].filter(Boolean).join(" · ");
 }
 
 function showFindings(findings) {

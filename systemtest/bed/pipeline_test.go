@@ -15,6 +15,7 @@ func features() []feature {
 	return []feature{
 		journals, sources, resumable, earlyEnd, severalKeys, stragglers, deadLetters, asks, sends, feed, entities, laggingSinks, fastEpochs,
 		aggregates, sessions, calendar, running, joins, expiry, timers, inOrder, rollingSums, failingParts, turnTimeout, views, differingTries, tables,
+		heldLevel,
 	}
 }
 
@@ -109,6 +110,7 @@ func runPipeline(w *world) {
 	for range 3 + r.plan.draw(4) {
 		r.advance()
 		r.steerCalls()
+		r.mayFinalize()
 		if s, o := oneOf(r.plan, r.stages()...), oneOf(r.plan, operations()...); !r.failed() && !leftOut(o.name) {
 			r.tracef("OPERATION %s of %s", o.name, s.name)
 			o.do(s)
@@ -241,6 +243,7 @@ func (r *pipeline) verify() {
 		if err := s.compareStates(want); err != nil {
 			r.failf("the states of %s: %v", s.name, err)
 		}
+		s.checkLevel()
 		r.count("rows", len(want.rows))
 		r.count("late events", want.late)
 	}

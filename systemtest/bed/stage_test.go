@@ -98,9 +98,10 @@ type stage struct {
 	settings map[string]settings // of the next process of each member; the lock of the world guards it
 
 	// Only the operator uses these.
-	points   []savepoint
-	archive  *place
-	archives int // before this one; names it in pins, where an address would keep a seed from repeating
+	finalized bool // it has asked for the newest level
+	points    []savepoint
+	archive   *place
+	archives  int // before this one; names it in pins, where an address would keep a seed from repeating
 }
 
 func (r *pipeline) newStage(name string, members int) *stage {

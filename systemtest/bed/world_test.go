@@ -19,6 +19,7 @@ type world struct {
 	chance *dice           // draws everything else, in the order of the goroutines
 	over   context.Context // ends when no process is started any more
 	end    context.CancelFunc
+	level  int     // the setting state.level of all processes
 	tabled *tabled // nil if all processes keep their states in memory
 	trace
 	counts

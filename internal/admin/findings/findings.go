@@ -13,7 +13,7 @@ import (
 // Finding is a problem of a member, or something else that is worth a look.
 type Finding struct {
 	Instance string
-	Kind     string // an [api.ProblemKind], "hot key" or "rejected"
+	Kind     string // an [api.ProblemKind], "hot key", "rejected" or "level"
 	Title    string
 	Detail   string
 	Lasts    time.Duration // 0 if that is not known
@@ -99,6 +99,9 @@ func In(o api.Overview) []Finding {
 				Advice: "Fix the events or the update. Set App.DeadLetter to keep such events.",
 			})
 		}
+	}
+	if f, found := unfinalized(o); found {
+		all = append(all, f)
 	}
 	rank := func(f Finding) uint { return uint(slices.Index(Kinds(), api.ProblemKind(f.Kind))) } // other kinds come last
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(rank(a), rank(b)) })

@@ -17,7 +17,14 @@ import (
 )
 
 // A raw export has a JSON object in each line: a rawHead, a rawLine for each entry, and a rawLine with their number. Bytes are base64.
-const rawFormat = 1
+//
+// Both formats have the same lines. The second says that the states may need level 7, so that an older
+// release refuses to import them.
+const (
+	rawFormat       = 1
+	rawFormatLevel7 = 2
+	level7          = 7
+)
 
 type rawHead struct {
 	Format     int          `json:"sheaf_export"`
@@ -63,6 +70,9 @@ func WriteRaw(ctx context.Context, objects backend.Objects, rec *backend.Record,
 		Capacity: id.Capacity, Cluster: id.Cluster, Epoch: rec.Epoch, Clock: rec.Clock, Over: rec.Over, Cuts: []rawCut{},
 		Steering: rawSteeringOf(steer.Of(rec)),
 	}
+	if id.Format >= level7 {
+		head.Format = rawFormatLevel7
+	}
 	for _, c := range rec.Cuts {
 		head.Cuts = append(head.Cuts, rawCut(c))
 	}
@@ -89,11 +99,12 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 	r := &rawReader{lines: bufio.NewReaderSize(from, 1<<16)}
 	var head rawHead
 	switch err := next(r, &head); {
-	case head.Format > rawFormat:
-		return backend.Identity{}, State{}, &backend.FormatError{Object: "the export", Version: uint32(head.Format), Supported: rawFormat}
+	case head.Format > rawFormatLevel7:
+		newer := &backend.FormatError{Object: "the export", Version: uint32(head.Format), Supported: rawFormatLevel7}
+		return backend.Identity{}, State{}, newer
 	case err != nil:
 		return backend.Identity{}, State{}, err
-	case head.Format != rawFormat || head.App == "" || head.KeyCodec == "" || head.StateCodec == "" || head.Cluster == "":
+	case head.Format < rawFormat || head.App == "" || head.KeyCodec == "" || head.StateCodec == "" || head.Cluster == "":
 		return backend.Identity{}, State{}, r.fault("it does not describe a store")
 	}
 	if slices.ContainsFunc(slices.Concat(head.Sent.Events...), func(event []byte) bool { return len(event) > vnode.MaxMessage }) {
@@ -107,10 +118,14 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 	for _, c := range head.Cuts {
 		state.Cuts = append(state.Cuts, backend.Cut(c))
 	}
-	return backend.Identity{
+	id := backend.Identity{
 		App: head.App, AppVersion: head.AppVersion, KeyCodec: head.KeyCodec, StateCodec: head.StateCodec, StateShape: head.StateShape,
 		Capacity: head.Capacity, Cluster: head.Cluster,
-	}, state, nil
+	}
+	if head.Format == rawFormatLevel7 {
+		id.Format = level7
+	}
+	return id, state, nil
 }
 
 type rawReader struct {

@@ -22,6 +22,12 @@ const (
 // Backups is the key of the note on the backups of a store.
 const Backups = "note/backups"
 
+// The keys of the notes through which sheaf finalize asks the members.
+const (
+	FinalizeRequest = "note/finalize-request"
+	FinalizeReply   = "note/finalize-reply"
+)
+
 // Sent names the events that keys send to keys: as an output in the outboxes, and as the source, and its log, that brings them back.
 const Sent = "sheaf:sent"
 
@@ -31,11 +37,12 @@ const Calls = "sheaf:calls"
 // FeedLog begins the name of the log that an output is for another app.
 const FeedLog = "sheaf:feed/"
 
-// The formats of a store that this release opens. A store gets the newest when a program starts on
-// it. Tools leave the format as it is, unless a record needs a field that this lacks.
+// The formats of a store that this release opens. Package level says when a store gets the newest.
+// Tools leave the format as it is, unless a record needs a field that this lacks.
 const (
-	OldestFormat = 3
-	NewestFormat = 6
+	OldestFormat   = 3
+	PreviousFormat = 6 // the newest of the release before, which may run beside this one
+	NewestFormat   = 7
 )
 
 // The most bytes of one segment that a record carries, and of all.

@@ -8,6 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/level"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -42,6 +43,7 @@ type Parts struct {
 	Time        *AppTime
 	StoreWatch  *StoreWatch
 	Farewell    *Farewell
+	Level       *level.Gate
 }
 
 // New makes the parts. The instance runs alone until [Peers.Open] is called.
@@ -58,6 +60,7 @@ func New(here local.Parts, cfg Config) Parts {
 	c.Time = newAppTime(here, cfg)
 	c.StoreWatch = newStoreWatch(here, c, cfg.Store)
 	c.Farewell = newFarewell(here, c)
+	c.Level = new(level.Gate)
 	return c
 }
 

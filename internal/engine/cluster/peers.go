@@ -155,6 +155,7 @@ func (p *Peers) status() []remote.PeerStatus { return p.transport.Status() }
 func (p *Peers) Describe(st *api.Status) {
 	if p.Clustered() {
 		st.Peers, st.Refused = p.transport.Status(), p.transport.Refused()
+		p.describeReleases(&st.Level)
 	}
 }
 

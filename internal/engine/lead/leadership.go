@@ -19,6 +19,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/level"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
 	"github.com/sheaf-go/sheaf/merger"
@@ -54,6 +55,7 @@ type Leading struct {
 	program     backend.Program
 	limits      protocol.CoordinatorLimits
 	grace       time.Duration
+	level       level.Policy
 	found       vnode.Epoch                // newest epoch that was sealed before this start
 	last        *leadership                // used only by the follower
 	current     atomic.Pointer[leadership] // nil while another instance coordinates
@@ -65,6 +67,7 @@ type Config struct {
 	Program backend.Program
 	Outlets []merger.Outlet
 	Limits  protocol.CoordinatorLimits
+	Level   level.Policy
 	Grace   time.Duration // for which every record is kept
 	Found   vnode.Epoch   // newest epoch that was sealed before this start
 }
@@ -75,7 +78,7 @@ func New(here local.Parts, c cluster.Parts, epochs *state.Epochs, cfg Config) *L
 		process: here.Process, newest: here.Newest, system: here.System, watch: here.Watch,
 		config: c.Config, peers: c.Peers, coordinator: c.Coordinator, requests: c.Requests, oneStore: c.OneStore, changes: c.Changes,
 		epochs: epochs, ledger: cfg.Ledger, program: cfg.Program, outlets: cfg.Outlets, limits: cfg.Limits, found: cfg.Found,
-		grace: cfg.Grace,
+		grace: cfg.Grace, level: cfg.Level,
 	}
 }
 
@@ -108,6 +111,7 @@ func (l *Leading) Lead(rec *backend.Record, report protocol.MemberReport) {
 		members := protocol.Cluster{Report: report, Placement: l.config.Placement, Program: l.program, Floor: floor}
 		l.system.Send(r.coordinator, begin{
 			newest: base, self: l.process.Self(), cluster: members, limits: l.limits, grace: l.grace,
+			level: l.level.OfTerm(rec),
 		})
 	})
 }

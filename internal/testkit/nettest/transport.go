@@ -163,6 +163,9 @@ func (t *transport) check(peer remote.Hello, intended string) error {
 	if intended != self.Member.Instance {
 		return refuse(remote.RefusedInstance, "this is instance "+self.Member.Instance)
 	}
+	if max(peer.Lowest, self.Lowest) > min(peer.Highest, self.Highest) {
+		return refuse(remote.RefusedFormat, "another release")
+	}
 	err := t.cfg.Handler.Check(peer)
 	if known := new(remote.RefusedError); errors.As(err, &known) {
 		return refuse(known.Kind, known.Reason)

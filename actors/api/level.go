@@ -1,0 +1,42 @@
+package api
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// LevelStatus describes an upgrade of Sheaf itself. The level of a store is the format in which its
+// programs write. While Current is below Supported, the previous release can run on the store too.
+type LevelStatus struct {
+	Current   int // level of the newest known record
+	Supported int // highest level of this instance's release
+
+	Waiting    []string // features that this instance has needed, and that are off until the level rises
+	OldMembers []string // members that are connected to this instance, and run the previous release
+	OldClients []string // clients of which the same is true
+}
+
+// ErrLevel says that a feature cannot be used until the upgrade of Sheaf is finalized.
+var ErrLevel = errors.New("the level of the store is too low")
+
+// FinalizeError names the instances that keep an upgrade from being finalized. Nothing has changed.
+type FinalizeError struct {
+	OldMembers []string // members that run an older release
+	OldClients []string // connected clients that run an older release
+	Silent     []string // members that have not answered
+}
+
+func (e *FinalizeError) Error() string {
+	var text strings.Builder
+	for _, id := range e.OldMembers {
+		fmt.Fprintf(&text, "member %q runs an older release; ", id)
+	}
+	for _, id := range e.OldClients {
+		fmt.Fprintf(&text, "client %q runs an older release; ", id)
+	}
+	for _, id := range e.Silent {
+		fmt.Fprintf(&text, "member %q does not answer; ", id)
+	}
+	return text.String() + "run this release of Sheaf on all members and clients, and then finalize"
+}

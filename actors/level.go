@@ -1,0 +1,29 @@
+package actors
+
+import (
+	"context"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/level"
+)
+
+// Finalize gives the store the level of this release, if all members and clients run that.
+func (in *Instance[K, E, S]) Finalize(ctx context.Context) error {
+	if err := in.Err(); err != nil {
+		return err
+	}
+	return in.finalizer().Finalize(ctx)
+}
+
+// serveFinalize answers the command sheaf finalize.
+func (in *Instance[K, E, S]) serveFinalize(ctx context.Context) {
+	in.finalizer().Serve(ctx, in.store.Objects, in.cluster.Peers.AnswersFinalize)
+}
+
+func (in *Instance[K, E, S]) finalizer() level.Finalizer {
+	return level.Finalizer{
+		Newest:  func() *backend.Record { return in.local.Newest.Load().Rec },
+		Survey:  in.Overview,
+		Request: in.cluster.Requests.Do,
+	}
+}

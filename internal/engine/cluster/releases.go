@@ -1,0 +1,37 @@
+package cluster
+
+import (
+	"slices"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/remote"
+)
+
+// isOld reports whether a peer runs the release before this one.
+func isOld(peer remote.Hello) bool { return peer.Highest < wire.Format }
+
+// describeReleases lists the connected peers that run the release before this one.
+func (p *Peers) describeReleases(st *api.LevelStatus) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for id, peer := range p.up {
+		switch {
+		case !isOld(peer):
+		case peer.Client:
+			st.OldClients = append(st.OldClients, id)
+		default:
+			st.OldMembers = append(st.OldMembers, id)
+		}
+	}
+	slices.Sort(st.OldClients)
+	slices.Sort(st.OldMembers)
+}
+
+// AnswersFinalize reports whether this instance answers the command sheaf finalize. The coordinator
+// does. If that is too old or out of reach, the other members answer, in order to name it.
+func (p *Peers) AnswersFinalize() bool {
+	k := p.newest.Load()
+	coordinator, connected := p.upOf(k.Rec.Coordinator.Instance) // never, if this one coordinates
+	return k.Ours && (!connected || isOld(coordinator))
+}

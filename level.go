@@ -1,0 +1,35 @@
+package sheaf
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+)
+
+// FinalizeError names the instances that keep [Instance.Finalize] from raising the level.
+//
+//	struct {
+//		OldMembers []string // members that run an older release
+//		OldClients []string // connected clients that run an older release
+//		Silent     []string // members that have not answered
+//	}
+//	func (e *FinalizeError) Error() string
+type FinalizeError = api.FinalizeError
+
+// ErrLevel says that a feature cannot be used before [Instance.Finalize].
+var ErrLevel = api.ErrLevel
+
+// Finalize ends an upgrade of Sheaf: it raises the store to the level of this release, as the
+// command sheaf finalize does. Until then the previous release can run beside this one, or in its
+// place. Afterwards it is refused, and only a backup leads back to it.
+//
+// Any member may call Finalize, more than once, and whatever the setting state.level says. If a
+// member or a connected client runs the previous release, or a member does not answer, the error is
+// a [*FinalizeError]. If ctx ends first, the level may rise nevertheless: [Status] shows it.
+func (i *Instance[K, E, S]) Finalize(ctx context.Context) error {
+	if err := i.in.Finalize(ctx); err != nil {
+		return fmt.Errorf("finalize: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,199 @@
+package systemtest_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/level"
+	"github.com/sheaf-go/sheaf/remote"
+)
+
+// These tests let instances only greet as v0.4.0 does. The drill runs the real release.
+
+func wantLevel(t *testing.T, want int, all ...*tallyInstance) {
+	t.Helper()
+	quiet(time.Second)
+	for _, in := range all {
+		if st := in.Status(); st.Level.Current != want || st.Level.Supported != 7 {
+			t.Errorf("%s: got %+v, want level %d of 7", st.Member.Instance, st.Level, want)
+		}
+	}
+}
+
+func wantObstacles(t *testing.T, err error, want sheaf.FinalizeError) {
+	t.Helper()
+	if got, is := errors.AsType[*sheaf.FinalizeError](err); !is || !reflect.DeepEqual(*got, want) {
+		t.Errorf("finalize: got %v, want %v", err, &want)
+	}
+}
+
+// atLevel6 lets a cluster begin on a store that has level 6. Its members do not hold the level.
+func atLevel6(c *virtualCluster) {
+	cfg := small()
+	cfg.State.VnodeCapacity = 16
+	cfg.State.Level = 6
+	closeAll(c.t, c.s.open(cfg, tallies()))
+}
+
+// finalizeByCommand does what sheaf finalize does.
+func (s *store) finalizeByCommand(dryRun bool) error {
+	return level.Ask(s.t.Context(), s.objects, s.opened().Ledger, dryRun)
+}
+
+// oldGreeter offers only the frames of the previous release.
+type oldGreeter struct{ remote.Handler }
+
+func (g oldGreeter) Self() remote.Hello {
+	hello := g.Handler.Self()
+	hello.Lowest, hello.Highest = wire.PreviousFormat, wire.PreviousFormat
+	return hello
+}
+
+// asOld returns a context with which an instance greets as the previous release.
+func (c *virtualCluster) asOld(ctx context.Context) context.Context {
+	open := func(cfg remote.TransportConfig) (remote.Transport, error) {
+		cfg.Handler = oldGreeter{cfg.Handler}
+		return c.net.Open(cfg)
+	}
+	return storehook.WithTransport(c.on(ctx, c.s.objects), open)
+}
+
+// goBack replaces a member by one of the previous release.
+func (c *virtualCluster) goBack(i int) {
+	c.crash(i)
+	c.all[i] = valueOf(sheaf.Open(c.asOld(c.t.Context()), c.configs[i], tallies()))(c.t)
+	abortAtEnd(c.t, c.all[i])
+	quiet(10 * time.Second)
+}
+
+func (c *virtualCluster) goForward(i int) {
+	c.crash(i)
+	c.open(i)
+	quiet(10 * time.Second)
+}
+
+func TestLoneProcessRaisesTheLevelUnlessItIsHeld(t *testing.T) {
+	bubble(t, func(t *testing.T, s *store) {
+		for _, run := range []struct{ setting, want int }{{6, 6}, {6, 6}, {0, 7}, {6, 7}} {
+			cfg := small()
+			cfg.State.Level = run.setting
+			in := s.open(cfg, tallies())
+			send(t, producer(t, in, "till"), event{Key: "a", Add: 1})
+			wantLevel(t, run.want, in)
+			closeAll(t, in)
+		}
+		wantTallies(t, "after four runs", live(t, s.open(small(), tallies())), map[string]int64{"a": 4})
+	})
+}
+
+func TestNewClusterBeginsAtTheNewestLevel(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *virtualCluster) { wantLevel(t, 7, c.all...) })
+}
+
+func TestFinalizeNamesEachMemberInItsWay(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *virtualCluster) {
+		c.goBack(0) // the coordinator
+		c.goBack(2)
+		old := sheaf.FinalizeError{OldMembers: []string{"n0", "n2"}}
+		wantObstacles(t, c.all[1].Finalize(t.Context()), old)
+		wantObstacles(t, c.s.finalizeByCommand(false), old)
+
+		c.goForward(0)
+		c.crash(2)
+		quiet(10 * time.Second)
+		wantObstacles(t, c.all[1].Finalize(t.Context()), sheaf.FinalizeError{Silent: []string{"n2"}})
+
+		c.goForward(2)
+		wantError(t, "a dry run", c.s.finalizeByCommand(true), nil)
+		wantLevel(t, 6, c.all...)
+		wantError(t, "the command", c.s.finalizeByCommand(false), nil)
+		wantLevel(t, 7, c.all...)
+		wantError(t, "once more", c.all[2].Finalize(t.Context()), nil)
+		if left := c.s.keys("note/"); len(left) > 0 {
+			t.Errorf("the command has left %q", left)
+		}
+	}, atLevel6)
+}
+
+func TestOldClientDelaysFinalizeAndIsRefusedAfterIt(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *virtualCluster) {
+		client := valueOf(sheaf.Dial(c.asOld(t.Context()), c.configs[0], tallies()))(t)
+		err := c.all[1].Finalize(t.Context())
+		if e, is := errors.AsType[*sheaf.FinalizeError](err); !is || len(e.OldClients) != 1 {
+			t.Errorf("got %v, want a refusal that names one client", err)
+		}
+		wantError(t, "close", client.Close(t.Context()), nil)
+		wantLevel(t, 6, c.all...)
+		wantError(t, "finalize", c.all[1].Finalize(t.Context()), nil)
+		wantLevel(t, 7, c.all...)
+
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		_, err = sheaf.Dial(c.asOld(ctx), c.configs[0], tallies())
+		if e, is := errors.AsType[*remote.RefusedError](err); !is || e.Kind != remote.RefusedFormat {
+			t.Errorf("an old client got %v, want a refusal of its format", err)
+		}
+	}, atLevel6)
+}
+
+func TestKilledCommandDoesNotFinalizeALaterRollout(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *virtualCluster) {
+		c.crash(0)
+		c.crash(1)
+		wantObstacles(t, c.s.finalizeByCommand(false), sheaf.FinalizeError{Silent: []string{"n0", "n1"}})
+
+		killed := backendtest.NewFaults(c.s.objects, 1)
+		killed.Add(backendtest.Rule{Crash: true, After: true})
+		err := level.Ask(t.Context(), killed, c.s.opened().Ledger, false)
+		if left := c.s.keys("note/"); err == nil || len(left) != 1 {
+			t.Fatalf("the killed command returned %v and left %q, want an error and its request", err, left)
+		}
+		c.open(0)
+		c.open(1)
+		quiet(time.Minute)
+		wantLevel(t, 6, c.all...)
+	}, atLevel6)
+}
+
+func TestRawExportKeepsTheNewestLevel(t *testing.T) {
+	bubble(t, func(t *testing.T, s *store) {
+		for _, setting := range []int{6, 7} {
+			cfg := small()
+			cfg.State.Level = setting
+			in := s.open(cfg, tallies())
+			send(t, producer(t, in, "till"), event{Key: "a", Add: 1})
+			closeAll(t, in)
+
+			var raw bytes.Buffer
+			err := lifecycle.WriteRaw(t.Context(), s.objects, s.opened().Newest, json.NewEncoder(&raw), nil)
+			wantError(t, "export", err, nil)
+			id, state, err := lifecycle.ReadRaw(&raw)
+			wantError(t, "read the export", err, nil)
+			copied := newStore(t)
+			valueOf(lifecycle.Import(t.Context(), copied.objects, id, []lifecycle.State{state}, "import", nil))(t)
+			if rec := copied.opened().Newest; level.Final(rec) != (setting == 7) {
+				t.Errorf("an export of level %d was imported at level %d", setting, level.Of(rec))
+			}
+		}
+	})
+}
+
+func TestUnknownLevelIsRefused(t *testing.T) {
+	for _, setting := range []int{-1, 5, 8} {
+		err := backend.Config{Level: setting}.Validate()
+		if e, is := errors.AsType[*backend.ConfigError](err); !is || e.Key != "state.level" {
+			t.Errorf("level %d: got %v, want an error that names state.level", setting, err)
+		}
+	}
+}
