@@ -43,7 +43,7 @@ type reply struct {
 // Serve answers the command sheaf finalize, until the level is final or ctx ends. A member reads the
 // store only while onDuty returns true, so that an upgrade costs the same with any number of them.
 func (f Finalizer) Serve(ctx context.Context, store backend.Objects, onDuty func() bool) {
-	for !Final(f.Newest()) && backoff.Pause(ctx, serveEvery) == nil {
+	for backoff.Pause(ctx, serveEvery) == nil && !Final(f.Newest()) {
 		standby.Of(ctx).Wait(ctx)
 		if onDuty() {
 			_ = f.answer(ctx, store) // the next round tries again, and the command reports silence
