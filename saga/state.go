@@ -10,6 +10,10 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/reason"
 )
 
+// The structs of this file may gain fields, which no shape lists (internal/codec/shape_frozen.go). Such a
+// field is omitted while it is unused, and stays unused until the level allows it: an older release
+// would drop it. Prefer private to State, whose names can collide with those of a kind that embeds it.
+
 // State says how far a saga is. Its kind has one field of this type, which only the library changes.
 // The other fields of the kind hold the input, and the results of the steps.
 type State struct {

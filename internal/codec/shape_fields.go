@@ -81,6 +81,7 @@ type storedField struct {
 	name  string // stored name
 	field string // path in the program's own names
 	typ   reflect.Type
+	later bool // see isLaterField
 }
 
 // structure adds a struct.
@@ -111,7 +112,11 @@ func (w *typeWalk) structure(t reflect.Type, at place) {
 		if at.path != "" {
 			f.name = at.path + "." + f.name
 		}
+		listed := len(w.lines)
 		w.value(f.typ, place{f.field, f.name, at.key})
+		if f.later {
+			w.lines = w.lines[:listed] // its faults still count
+		}
 	}
 }
 
@@ -136,7 +141,7 @@ func (w *typeWalk) fields(t reflect.Type, at place, outer []reflect.Type) []stor
 		case embedded && !f.IsExported() && f.Type != inner:
 			w.fault(in, "is an embedded pointer to a type that is not exported: it would not be read back; embed the struct itself")
 		case !embedded || name != "":
-			all = append(all, storedField{w.storedName(f, name, options, in), in.field, f.Type})
+			all = append(all, storedField{w.storedName(f, name, options, in), in.field, f.Type, isLaterField(t, f.Name)})
 		case kind != "":
 			w.fault(in, "is embedded, and only its exported fields would be stored: give it a name")
 		case inner == t || slices.Contains(outer, inner):
