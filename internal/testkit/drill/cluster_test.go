@@ -27,6 +27,14 @@ const (
 	single  shape = "single"  // one instance with a journal and tables
 )
 
+// app is one of the two that each member runs. Each has its own store and addresses.
+type app string
+
+const (
+	entities app = "entities"
+	stream   app = "stream"
+)
+
 const (
 	vnodes   = 24
 	patience = 90 * time.Second // for each step
@@ -36,10 +44,12 @@ const (
 type cluster struct {
 	t         *testing.T
 	shape     shape
-	programs  map[drill.Release]string
+	programs  programs
 	members   []string
 	folder    string // of the outputs and the caches
-	store     string
+	stores    map[app]string
+	level     int               // that the stores must have
+	holds     bool              // the next release gets the setting that holds the old level
 	addresses map[string]string // by purpose
 	began     time.Time
 	launched  int
@@ -49,10 +59,11 @@ type cluster struct {
 	running map[string]*process // by id; they get the load, and must not end
 }
 
-func newCluster(t *testing.T, s shape, programs map[drill.Release]string) *cluster {
+func newCluster(t *testing.T, s shape, programs programs) *cluster {
 	c := &cluster{
 		t: t, shape: s, programs: programs, members: []string{"n0", "n1", "n2"},
-		folder: t.TempDir(), store: t.TempDir(), began: time.Now(),
+		folder: t.TempDir(), began: time.Now(), level: drill.OldLevel, holds: s == single,
+		stores:    map[app]string{entities: t.TempDir(), stream: t.TempDir()},
 		addresses: map[string]string{}, running: map[string]*process{},
 	}
 	if s == single {
@@ -62,8 +73,8 @@ func newCluster(t *testing.T, s shape, programs map[drill.Release]string) *clust
 }
 
 // address returns a free address, and the same one for the same purpose.
-func (c *cluster) address(id, purpose string) string {
-	key := id + " " + purpose
+func (c *cluster) address(id string, a app, purpose string) string {
+	key := fmt.Sprintln(id, a, purpose)
 	if c.addresses[key] == "" {
 		c.addresses[key] = proctest.FreeAddress(c.t)
 	}
@@ -71,17 +82,17 @@ func (c *cluster) address(id, purpose string) string {
 }
 
 // seeds returns the members' addresses for the transport, with their ids, and those for gossip.
-func (c *cluster) seeds() (peers, gossip []string) {
+func (c *cluster) seeds(a app) (peers, gossip []string) {
 	for _, id := range c.members {
-		peers = append(peers, id+"="+c.address(id, "transport"))
-		gossip = append(gossip, c.address(id, "gossip"))
+		peers = append(peers, id+"="+c.address(id, a, "transport"))
+		gossip = append(gossip, c.address(id, a, "gossip"))
 	}
 	return peers, gossip
 }
 
-func (c *cluster) config(id string) backend.Config {
-	config := backend.ObjectStore("file://"+filepath.ToSlash(c.store), id)
-	peers, gossip := c.seeds()
+func (c *cluster) config(id string, a app, release drill.Release) backend.Config {
+	config := backend.ObjectStore("file://"+filepath.ToSlash(c.stores[a]), id)
+	peers, gossip := c.seeds(a)
 	place := slices.Index(c.members, id)
 	switch {
 	case id == drill.View:
@@ -91,17 +102,20 @@ func (c *cluster) config(id string) backend.Config {
 		const share = vnodes / 3
 		config.SeedPeers = peers
 		config.Vnodes = backend.ListVnodes(backend.VnodeRange{First: share * place, Last: share*(place+1) - 1})
-		config.Cluster.Listen = c.address(id, "transport")
+		config.Cluster.Listen = c.address(id, a, "transport")
 	case c.shape == elastic:
 		config.Discovery = backend.DiscoveryDynamic
 		config.SeedPeers = gossip
-		config.Cluster.Listen = c.address(id, "transport")
+		config.Cluster.Listen = c.address(id, a, "transport")
 		config.Cluster.Gossip.Listen = gossip[place]
 	default:
-		config = backend.Local(c.store)
+		config = backend.Local(c.stores[a])
 		config.Journal = true
 	}
-	if place >= 0 && c.shape != static {
+	if c.holds && release == drill.Next {
+		config.Level = drill.OldLevel
+	}
+	if place >= 0 && c.shape != static && a == entities {
 		config.Memory = 256 << 10
 		config.CacheDir = c.folder
 	}
@@ -113,9 +127,10 @@ func (c *cluster) config(id string) backend.Config {
 // launch starts a process that gets no load, and may end.
 func (c *cluster) launch(id string, release drill.Release, flags ...string) *process {
 	c.launched++
-	p := &process{id: id, release: release, control: c.address(id, "control")}
-	cmd := exec.Command(c.programs[release],
-		"-config", proctest.ConfigFile(c.t, c.config(id)),
+	p := &process{id: id, release: release, control: c.address(id, entities, "control")}
+	cmd := exec.Command(c.programs.path(release, "member"),
+		"-config", proctest.ConfigFile(c.t, c.config(id, entities, release)),
+		"-stream", proctest.ConfigFile(c.t, c.config(id, stream, release)),
 		"-control", p.control,
 		"-folder", c.folder,
 		fmt.Sprint("-began=", c.began.UnixMilli()),
@@ -204,7 +219,10 @@ func (c *cluster) settle(step string) string {
 	c.t.Helper()
 	var agreed drill.Status
 	c.await(step, func() (err error) {
-		agreed, err = c.agreement()
+		if _, err := c.agreement(stream); err != nil {
+			return err
+		}
+		agreed, err = c.agreement(entities)
 		return err
 	})
 	answered := c.load.answered()
@@ -220,21 +238,22 @@ func (c *cluster) settle(step string) string {
 }
 
 // agreement returns the status of the member with the newest epoch. It fails unless exactly the
-// running members serve equal shares, under one coordinator.
-func (c *cluster) agreement() (drill.Status, error) {
+// running members serve equal shares, under one coordinator and at the expected level.
+func (c *cluster) agreement(a app) (drill.Status, error) {
 	members := slices.DeleteFunc(c.processes(), func(p *process) bool {
 		return !slices.Contains(c.members, p.id)
 	})
 	var newest drill.Status
 	for i, p := range members {
-		st, err := p.status()
+		st, err := p.statusOf(a)
 		if err != nil {
 			return st, err
 		}
+		c.wantCompatible(p, st)
 		share := vnodes / len(members)
 		serves := st.Members == len(members) && st.Moving == 0 && st.Owned == share && st.Restored == share
-		if !serves || i > 0 && st.Coordinator != newest.Coordinator {
-			return st, fmt.Errorf("%v has not settled: %+v", p, st)
+		if !serves || st.Level != c.level || i > 0 && st.Coordinator != newest.Coordinator {
+			return st, fmt.Errorf("%v has not settled for the %s: %+v", p, a, st)
 		}
 		if st.Epoch >= newest.Epoch {
 			newest = st
@@ -243,17 +262,26 @@ func (c *cluster) agreement() (drill.Status, error) {
 	return newest, nil
 }
 
-// checkEpochs fails unless the members and the view have reached an epoch. It ends the test if a
-// process could not read a frame: the cluster may limp on in that case, and even be exact.
+// wantCompatible ends the test if the level has risen too early, or a process could not read a
+// frame: the cluster may limp on in that case, and even be exact.
+func (c *cluster) wantCompatible(p *process, st drill.Status) {
+	if st.Level > c.level {
+		c.t.Fatalf("%v has level %d before the finalization", p, st.Level)
+	}
+	if st.Unreadable > 0 {
+		c.t.Fatalf("%v has dropped %d connections for frames that it cannot read", p, st.Unreadable)
+	}
+}
+
+// checkEpochs fails unless the members and the view have reached an epoch.
 func (c *cluster) checkEpochs(least uint64) error {
 	for _, p := range c.processes() {
 		st, err := p.status()
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case st.Unreadable > 0:
-			c.t.Fatalf("%v has dropped %d connections for frames that it cannot read", p, st.Unreadable)
-		case st.Epoch < least && p.id != drill.Client:
+		}
+		c.wantCompatible(p, st)
+		if st.Epoch < least && p.id != drill.Client {
 			return fmt.Errorf("%v stays at epoch %d", p, st.Epoch)
 		}
 	}

@@ -1,25 +1,33 @@
-// Package drill checks that the next release can replace this one in a running cluster:
+// Package drill checks that this tree can replace the last release in a running cluster:
 //
 //	go test ./internal/testkit/drill -v -drill
 //
-// The test builds the program in testdata/member twice: from this tree, and from a throwaway next
-// release. That is this tree with the files of testdata/next and the edits of next_test.go. It has
-// a new format of the store and of frames, a method Finalize that raises the level, and a new field
-// in each pending call.
+// The test builds the program in testdata/member and the command sheaf twice: "old" from the commit
+// of v0.4.0, which the clone must have, and "next" from this tree.
 //
 // Real processes then form an elastic cluster, a static one, and one instance with a journal. A
 // cluster also has a client and a view. Under load, the members are replaced one at a time:
 //
 //	old old old
-//	next next next   by SIGTERM; Finalize is refused while an old member or client runs
+//	next next next   by SIGTERM; finalize is refused, and names each old member and client
 //	old old old      by SIGKILL
 //	next next next   by SIGKILL; an old member of the elastic cluster is frozen instead
-//	Finalize         the old release is now refused by name, as member, client and view
+//	finalize         the old release is now refused by name, and changes no byte of the store
 //
-// The load is a log of 1,000 commands a second, which lead to sends, timers, calls and messages,
-// and questions with ids through every member and the client. In the end, all states, answers and
-// messages must be those of a plain loop. Calls stay pending for seconds, so that each release ends
-// calls of the other. Pauses are printed, and not judged.
+// In a fourth run, a lone process of the next release begins a store at the old level. The old
+// release continues it after a close, after a crash and an operator's orders, and from a backup.
+//
+// Each member runs two apps on a log of 1,000 events a second. One is a stream with windows. The
+// other has entities with sends, timers, calls, messages and sagas, and gets questions with ids
+// through every member and the client. In the end, all must be as in a plain loop. Each release ends
+// calls and sagas of the other, and some sagas stay open throughout. The old view fails the drill if
+// a state has a field that it does not know. Times without an answer are printed, and not judged.
+//
+// To add a feature:
+//
+//  1. Let the program use it. Code that needs new names goes into testdata/member/release_next.go.
+//     Both builds must list the same kinds and commands.
+//  2. Write a file like feature_sagas_test.go, and list its functions in features_test.go.
 //
 // This package holds what the test and the program share.
 package drill

@@ -11,6 +11,12 @@ const (
 	Next Release = "next"
 )
 
+// The highest level of each release.
+const (
+	OldLevel  = 6
+	NextLevel = 7
+)
+
 // The ids of the processes that are no members.
 const (
 	Client = "client"
@@ -22,6 +28,8 @@ const (
 	EndFile  = "end"   // the number of the log's last event; without it, the log grows
 	Messages = "out"   // the output of the accounts
 	Totals   = "total" // the result that counts all deposits
+	Sums     = "sums"  // the output of the stream
+	Tries    = "tries" // of the calls of sagas: the saga, the call and its id
 )
 
 // Ended comes before the error in the last line of a process that has failed.
@@ -33,7 +41,39 @@ const (
 	EmitEvery  = 20  // emits i
 	TimerEvery = 50  // adds i to Ticks, by a timer
 	CallEvery  = 100 // adds twice i to Charged, by a call
+	SagaEvery  = 200 // begins a saga, which adds i to Held, and to Unheld if it is undone
 )
+
+// The stream sums the numbers of the events, by key and window.
+const (
+	StreamKeys = 20
+	WindowSize = 1000 // events
+)
+
+// Fate is what happens to a saga once it waits for its approval.
+type Fate int64
+
+// The fates.
+const (
+	Paid      Fate = iota
+	Open           // it is approved only at the end of the drill
+	Cancelled      // instead of the approval
+	Declined       // its last step fails
+	fates
+)
+
+// FateOf returns the fate of the saga that an event begins.
+func FateOf(event int64) Fate { return Fate(event/SagaEvery) % fates }
+
+// TripOf returns the id of that saga.
+func TripOf(event int64) string { return strconv.FormatInt(event, 10) }
+
+// Trip is what the drill needs to know of a saga.
+type Trip struct {
+	Fate             Fate
+	Statuses         string // its own, and those of its steps
+	BookedBy, PaidBy Release
+}
 
 // AccountOf returns the id of the account that gets an event of the log.
 func AccountOf(event int64) string { return strconv.FormatInt(event*7919%4999, 10) }
@@ -43,25 +83,36 @@ type Balance struct {
 	Count, Sum, Last int64 // of the deposits
 	Disorder         int64 // deposits that came after a later one
 
-	Credits, Ticks, Charged int64
+	Credits, Ticks, Charged, Held, Unheld int64
 }
 
-// Crossings counts the calls that one release has made, and the other has ended.
+// Crossings counts the calls or sagas that one release has begun, and the other has ended.
 type Crossings struct{ OldToNext, NextToOld int64 }
+
+// Add counts one, if its releases differ.
+func (c *Crossings) Add(begun, ended Release) {
+	switch {
+	case begun == Old && ended == Next:
+		c.OldToNext++
+	case begun == Next && ended == Old:
+		c.NextToOld++
+	}
+}
 
 // States is what a scan has found.
 type States struct {
-	Accounts map[string]Balance
-	Tills    map[string]int64 // the last number that each has given out
-	Crossings
+	Accounts  map[string]Balance
+	Tills     map[string]int64 // the last number that each has given out
+	Trips     map[string]Trip
+	Crossings // of calls
 
-	Calls  int // pending ones
-	Marked int // those with the new field, which only the next release sees
+	Calls int // pending ones
 }
 
-// Status is what the drill needs to know of a process. A view has only an epoch.
+// Status is what the drill needs to know of an app in a process. A view has only an epoch.
 type Status struct {
 	Epoch       uint64
+	Level       int
 	Coordinator string
 	Members     int
 	Moving      int // vnodes

@@ -1,18 +1,14 @@
 package drill_test
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
 )
-
-var runDrill = flag.Bool("drill", false, "run the drill, which takes minutes")
 
 func TestNextReleaseRolls(t *testing.T) {
 	if !*runDrill {
@@ -28,8 +24,15 @@ func TestNextReleaseRolls(t *testing.T) {
 			c.rollAgainAndFinalize()
 			c.keepOldOut()
 			c.compare()
+			c.wantOldToChangeNothing()
 		})
 	}
+	t.Run("held", func(t *testing.T) {
+		c := newCluster(t, single, programs)
+		c.holdAlone()
+		c.compare()
+		c.wantOldToChangeNothing()
+	})
 }
 
 // startOld starts all processes and the load.
@@ -51,12 +54,12 @@ func (c *cluster) rollForward() {
 	for i, id := range c.members {
 		c.replace(id, syscall.SIGTERM, drill.Next)
 		if i < len(c.members)-1 {
-			c.wantNoFinalize(id, "member")
+			c.wantNoFinalize(id)
 		}
 	}
-	c.wantMarkedCalls()
+	c.runHeld()
 	if c.shape != single {
-		c.wantNoFinalize("n0", "client")
+		c.wantNoFinalize("n0")
 		c.replace(drill.Client, syscall.SIGTERM, drill.Next)
 	}
 }
@@ -66,6 +69,7 @@ func (c *cluster) rollBack() {
 	for _, id := range slices.Backward(c.members) {
 		c.replace(id, os.Kill, drill.Old)
 	}
+	c.awaitWayBack()
 }
 
 // rollAgainAndFinalize replaces the members once more, and raises the level.
@@ -86,11 +90,13 @@ func (c *cluster) rollAgainAndFinalize() {
 
 	last := c.process(c.members[len(c.members)-1])
 	c.await("finalize", last.finalize)
+	c.level = drill.NextLevel
 	if c.shape != single {
 		c.wantOldViewToFail()
 		c.stop(drill.View, syscall.SIGTERM)
 		c.start(drill.View, drill.Next)
 	}
+	c.runFinalized()
 	c.settle("finalized")
 
 	if frozen != nil {
@@ -106,8 +112,8 @@ func (c *cluster) keepOldOut() {
 	c.start("n0", drill.Next)
 	coordinator := c.settle("the old n0 was kept out")
 	if c.shape != single {
-		c.replace(coordinator, os.Kill, drill.Next)                      // the level outlasts a term
-		c.wantRefused(c.launch(drill.Client, drill.Old, "-opening=10s")) // it tries for so long
+		c.replace(coordinator, os.Kill, drill.Next)                     // the level outlasts a term
+		c.wantRefused(c.launch(drill.Client, drill.Old, "-opening=3s")) // it tries for so long
 	}
 }
 
@@ -119,64 +125,20 @@ func (c *cluster) replace(id string, s os.Signal, release drill.Release) {
 	c.settle(fmt.Sprintf("%s is %v, starts as %s", id, s, release))
 }
 
-// wantNoFinalize expects that a member refuses to finalize, and blames an old member or client. A
-// coordinator that has just begun may first refuse because it lacks reports.
-func (c *cluster) wantNoFinalize(id, blamed string) {
-	c.await("a refusal that blames an old "+blamed, func() error {
-		err := c.process(id).finalize()
-		if err == nil {
-			c.t.Fatalf("%s has finalized beside an old %s", id, blamed)
-		}
-		text := err.Error()
-		if !strings.Contains(text, "finalize: "+blamed) || !strings.Contains(text, "older release") {
-			return err
-		}
-		c.t.Logf("    %v", err)
-		return nil
-	})
-}
-
-// wantMarkedCalls waits until each pending call has the new field, and expects that both releases
-// read those calls from the store. All members must be of the next release.
-func (c *cluster) wantMarkedCalls() {
-	c.awaitMarks("n0")
-	if c.shape == single {
-		return
-	}
-
-	// A view knows only the store. The old one decodes the calls, and a new one sees the field.
-	states, err := c.process(drill.View).states()
-	if err != nil || states.Calls == 0 {
-		c.t.Fatalf("the old view: got %d calls and %v, want some calls", states.Calls, err)
-	}
-	c.stop(drill.View, syscall.SIGTERM)
-	c.start(drill.View, drill.Next)
-	c.awaitMarks(drill.View)
-	c.stop(drill.View, syscall.SIGTERM)
-	c.start(drill.View, drill.Old)
-}
-
-func (c *cluster) awaitMarks(id string) {
-	c.await("the new field at "+id, func() error {
-		states, err := c.process(id).states()
+// awaitWayBack waits until the old release has ended a call and a saga that the next has begun.
+func (c *cluster) awaitWayBack() {
+	c.await("the way back", func() error {
+		states, err := c.process("n0").states()
 		if err != nil {
 			return err
 		}
-		if states.Calls == 0 || states.Marked != states.Calls {
-			return fmt.Errorf("%d of %d pending calls have it", states.Marked, states.Calls)
+		var sagas drill.Crossings
+		for _, trip := range states.Trips {
+			sagas.Add(trip.BookedBy, trip.PaidBy)
 		}
-		c.t.Logf("    %s: all %d pending calls have the new field", id, states.Calls)
-		return nil
-	})
-}
-
-func (c *cluster) wantOldViewToFail() {
-	c.await("the old view", func() error {
-		_, err := c.process(drill.View).status()
-		if err == nil || !strings.Contains(err.Error(), "format") {
-			return fmt.Errorf("it names no format: %w", err)
+		if states.NextToOld == 0 || sagas.NextToOld == 0 {
+			return fmt.Errorf("old has ended %d calls and %d sagas of next", states.NextToOld, sagas.NextToOld)
 		}
-		c.t.Logf("    old view: %v", err)
 		return nil
 	})
 }
@@ -189,14 +151,4 @@ func (c *cluster) wake(p *process) {
 	}
 	c.wantRefused(p)
 	c.settle("the old n0 has woken")
-}
-
-// wantRefused expects that a process of the old release ends, and blames a format.
-func (c *cluster) wantRefused(p *process) {
-	c.awaitEnd(p)
-	reason := p.reason()
-	if !strings.Contains(reason, "format") {
-		c.t.Fatalf("the old %s names no format: %v", p.id, p.Err())
-	}
-	c.t.Logf("    old %s: %.250s", p.id, reason)
 }

@@ -28,6 +28,7 @@ type load struct {
 	count   int
 	last    time.Time     // of the newest answer
 	pause   time.Duration // longest time without an answer in this step
+	longest time.Duration // and in all
 }
 
 func startLoad(c *cluster) *load {
@@ -69,6 +70,7 @@ func (l *load) note(till string, number int64) {
 	defer l.mu.Unlock()
 	if l.count > 0 {
 		l.pause = max(l.pause, time.Since(l.last))
+		l.longest = max(l.longest, l.pause)
 	}
 	l.last = time.Now()
 	l.count++
@@ -90,9 +92,8 @@ func (l *load) takeLongestPause() time.Duration {
 	return pause
 }
 
-// finish waits for the open questions, and returns all answers by till.
-func (l *load) finish() map[string][]int64 {
+// finish waits for the open questions. Afterwards the fields need no lock.
+func (l *load) finish() {
 	l.cancel()
 	l.askers.Wait()
-	return l.numbers
 }

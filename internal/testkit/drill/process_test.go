@@ -23,14 +23,19 @@ type process struct {
 
 func (p *process) String() string { return fmt.Sprintf("%s (%s)", p.id, p.release) }
 
-func (p *process) status() (drill.Status, error) {
-	return get[drill.Status](p, "/status", 5*time.Second)
+func (p *process) status() (drill.Status, error) { return p.statusOf(entities) }
+
+func (p *process) statusOf(a app) (drill.Status, error) {
+	return get[drill.Status](p, "/"+string(a)+"/status", 5*time.Second)
 }
 
 func (p *process) states() (drill.States, error) { return get[drill.States](p, "/states", patience) }
 
-func (p *process) finalize() error {
-	_, err := get[struct{}](p, "/finalize", patience)
+func (p *process) finalize() error { return p.do("/finalize") }
+
+// do makes a request that has no answer.
+func (p *process) do(path string) error {
+	_, err := get[struct{}](p, path, patience)
 	return err
 }
 

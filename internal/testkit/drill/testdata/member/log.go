@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
 )
 
@@ -16,16 +15,19 @@ const logName = "log"
 
 // clockLog is a source that grows by one event in each millisecond, and its reader. It never
 // returns io.EOF, which would run all timers at once.
-type clockLog struct{ at int64 }
-
-func (*clockLog) Log() string  { return logName }
-func (*clockLog) Close() error { return nil }
-
-func (*clockLog) Open(_ context.Context, at uint64) (sheaf.Reader[entity.Event], error) {
-	return &clockLog{int64(at)}, nil
+type clockLog[E any] struct {
+	event func(number int64) E
+	at    int64
 }
 
-func (l *clockLog) Read(ctx context.Context, events []entity.Event, _ []uint64) (int, error) {
+func (*clockLog[E]) Log() string  { return logName }
+func (*clockLog[E]) Close() error { return nil }
+
+func (l *clockLog[E]) Open(_ context.Context, at uint64) (sheaf.Reader[E], error) {
+	return &clockLog[E]{l.event, int64(at)}, nil
+}
+
+func (l *clockLog[E]) Read(ctx context.Context, events []E, _ []uint64) (int, error) {
 	var n int
 	for n <= 0 {
 		select {
@@ -37,7 +39,7 @@ func (l *clockLog) Read(ctx context.Context, events []entity.Event, _ []uint64) 
 	}
 	for i := range n {
 		l.at++
-		events[i] = entity.Telling(drill.AccountOf(l.at), deposit{l.at})
+		events[i] = l.event(l.at)
 	}
 	return n, nil
 }

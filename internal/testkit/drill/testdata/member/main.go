@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 
@@ -18,17 +19,17 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
 	_ "github.com/sheaf-go/sheaf/remote/gossip"
-	"github.com/sheaf-go/sheaf/view"
 )
 
 var (
-	config  = flag.String("config", "", "TOML file, whose instance id also says what the process is")
-	control = flag.String("control", "", "address for the drill's requests")
-	folder  = flag.String("folder", "", "folder of the outputs, and of the end of the log")
-	began   = flag.Int64("began", 0, "when the log began, in milliseconds since 1970")
-	reads   = flag.Bool("reads", true, "attach the log")
-	totals  = flag.Bool("totals", false, "have a result")
-	opening = flag.Duration("opening", patience, "time for the start")
+	config       = flag.String("config", "", "TOML file, whose instance id also says what the process is")
+	streamConfig = flag.String("stream", "", "TOML file of the stream, for a member")
+	control      = flag.String("control", "", "address for the drill's requests")
+	folder       = flag.String("folder", "", "folder of the outputs, and of the end of the log")
+	began        = flag.Int64("began", 0, "when the log began, in milliseconds since 1970")
+	reads        = flag.Bool("reads", true, "attach the log")
+	totals       = flag.Bool("totals", false, "have a result")
+	opening      = flag.Duration("opening", patience, "time for the start")
 )
 
 // patience limits the close.
@@ -59,18 +60,25 @@ func main() {
 
 	switch id := cfg.State.InstanceID; id {
 	case drill.View:
-		routeView(must(view.Open(starting, cfg.State, entity.ViewConfig[kinds]{})))
+		routeView(openView(starting, cfg.State))
 		go listen()
 		<-running.Done()
 	case drill.Client:
-		serve(running, must(sheaf.Dial(starting, cfg, app())), id)
+		client := must(sheaf.Dial(starting, cfg, app()))
+		routePeer(client, id)
+		serve(running, client)
 	default:
 		in := must(sheaf.Open(starting, cfg, app()))
+		cfg.State = must(backend.Load(*streamConfig))
+		stream := must(sheaf.Open(starting, cfg, streamApp()))
 		if *reads {
-			must(in.Attach(starting, logName, &clockLog{}))
+			must(in.Attach(starting, logName, &clockLog[entity.Event]{event: depositOf}))
+			must(stream.Attach(starting, logName, &clockLog[int64]{event: func(i int64) int64 { return i }}))
 		}
+		routePeer(in, id)
 		routeMember(in)
-		serve(running, in, id)
+		routeStatus("/stream/status", stream.Status)
+		serve(running, in, stream)
 	}
 }
 
@@ -80,15 +88,26 @@ func listen() { check(http.ListenAndServe(*control, nil)) }
 type peer interface {
 	Producer(ctx context.Context, name string) (*sheaf.Producer[string, entity.Event], error)
 	Status() sheaf.Status
+}
+
+// closer is an instance or a client of any app.
+type closer interface {
 	Done() <-chan struct{}
 	Err() error
 	Close(ctx context.Context) error
 }
 
-// serve answers requests until the peer fails, or ctx ends.
-func serve(ctx context.Context, p peer, id string) {
-	routePeer(p, id)
+// serve answers requests until an app fails, or ctx ends.
+func serve(ctx context.Context, apps ...closer) {
 	go listen()
+	var all sync.WaitGroup
+	for _, app := range apps {
+		all.Go(func() { closeAtEnd(ctx, app) })
+	}
+	all.Wait()
+}
+
+func closeAtEnd(ctx context.Context, p closer) {
 	select {
 	case <-p.Done():
 		check(p.Err())

@@ -27,7 +27,7 @@ func route[T any](path string, answer func(r *http.Request) (T, error)) {
 }
 
 func routeView(v *entity.View[kinds]) {
-	route("/status", func(*http.Request) (drill.Status, error) {
+	route("/entities/status", func(*http.Request) (drill.Status, error) {
 		st := v.Status()
 		return drill.Status{Epoch: uint64(st.Epoch)}, st.Err
 	})
@@ -46,16 +46,16 @@ func routeMember(in *entity.Instance[kinds]) {
 		states := summarize(scan.All())
 		return states, scan.Err()
 	})
-	route("/finalize", func(r *http.Request) (struct{}, error) {
-		return struct{}{}, finalize(r.Context(), in)
-	})
+	routeTrips(in)
+	routeRelease(in)
 }
 
-func routePeer(p peer, id string) {
-	route("/status", func(*http.Request) (drill.Status, error) {
-		st := p.Status()
+func routeStatus(path string, status func() sheaf.Status) {
+	route(path, func(*http.Request) (drill.Status, error) {
+		st := status()
 		return drill.Status{
 			Epoch:       uint64(st.Epoch),
+			Level:       levelOf(st),
 			Coordinator: st.Coordinator.Instance,
 			Members:     len(st.Members),
 			Moving:      st.Moving,
@@ -65,6 +65,10 @@ func routePeer(p peer, id string) {
 			Problems:    fmt.Sprint(st.Problems),
 		}, nil
 	})
+}
+
+func routePeer(p peer, id string) {
+	routeStatus("/entities/status", p.Status)
 	a := &asker{peer: p, name: "asks-" + id}
 	route("/take", func(r *http.Request) (int64, error) {
 		return a.take(r.Context(), r.FormValue("till"), r.FormValue("id"))
@@ -98,7 +102,11 @@ func (a *asker) take(ctx context.Context, till, id string) (int64, error) {
 }
 
 func summarize(states iter.Seq2[string, state]) drill.States {
-	all := drill.States{Accounts: map[string]drill.Balance{}, Tills: map[string]int64{}}
+	all := drill.States{
+		Accounts: map[string]drill.Balance{},
+		Tills:    map[string]int64{},
+		Trips:    map[string]drill.Trip{},
+	}
 	for key, s := range states {
 		if a := s.Of.Account; a != nil {
 			all.Accounts[entity.ID(key)] = a.Balance
@@ -108,12 +116,12 @@ func summarize(states iter.Seq2[string, state]) drill.States {
 		if t := s.Of.Till; t != nil {
 			all.Tills[entity.ID(key)] = t.N
 		}
+		if x := s.Of.Trip; x != nil {
+			all.Trips[entity.ID(key)] = x.summary()
+		}
 		for _, p := range s.Pending {
 			if p.Call != "" {
 				all.Calls++
-			}
-			if isMarked(p) {
-				all.Marked++
 			}
 		}
 	}

@@ -3,19 +3,14 @@ package drill_test
 import (
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
 )
 
-// compare ends the load, and checks the answers, states, messages and results.
-func (c *cluster) compare() {
-	tills := c.countAnswers(c.load.finish())
-	events := c.endLog()
+// compareEntities checks the answers, states, messages and results.
+func (c *cluster) compareEntities(events int64) {
+	tills := c.countAnswers(c.load.numbers)
 	accounts := plainLoop(events)
 
 	// The states are right once the last timers and calls have ended.
@@ -23,16 +18,19 @@ func (c *cluster) compare() {
 	if c.shape != single {
 		c.awaitStates(drill.View, accounts, tills)
 	}
-	if crossings.OldToNext == 0 || crossings.NextToOld == 0 {
-		c.t.Errorf("calls that the other release has ended: got %+v, want some each way", crossings)
-	}
+	c.wantCrossings("calls", events/drill.CallEvery, crossings)
 
 	c.await("the messages", func() error { return c.checkMessages(events) })
 	results := c.checkResults()
-	c.t.Logf("exact: %d events, %d accounts, %d answers, %d messages, %d results; %d processes",
-		events, len(accounts), c.load.answered(), events/drill.EmitEvery, results, c.launched)
-	c.t.Logf("of %d calls, next has ended %d of old, and old %d of next",
-		events/drill.CallEvery, crossings.OldToNext, crossings.NextToOld)
+	c.t.Logf("exact: %d events, %d accounts, %d answers, %d messages, %d results",
+		events, len(accounts), c.load.answered(), events/drill.EmitEvery, results)
+}
+
+func (c *cluster) wantCrossings(what string, all int64, got drill.Crossings) {
+	if got.OldToNext == 0 || got.NextToOld == 0 {
+		c.t.Errorf("%s that the other release has ended: got %+v, want some each way", what, got)
+	}
+	c.t.Logf("exact: %d %s; next has ended %d of old, and old %d of next", all, what, got.OldToNext, got.NextToOld)
 }
 
 // countAnswers expects that each till has given out the numbers from 1 on, each once. It returns
@@ -59,15 +57,6 @@ func areMultiples(values []int64, step int64) bool {
 	return true
 }
 
-// endLog ends the log at an event that no member has read yet, and returns its number.
-func (c *cluster) endLog() int64 {
-	events := time.Since(c.began).Milliseconds() + 2000
-	file := filepath.Join(c.folder, drill.EndFile)
-	must(c.t, os.WriteFile(file+".new", fmt.Append(nil, events), 0o600))
-	must(c.t, os.Rename(file+".new", file))
-	return events
-}
-
 // plainLoop returns the accounts after some events of the log.
 func plainLoop(events int64) map[string]drill.Balance {
 	all := map[string]drill.Balance{}
@@ -81,6 +70,12 @@ func plainLoop(events int64) map[string]drill.Balance {
 		}
 		if i%drill.CallEvery == 0 {
 			b.Charged += 2 * i
+		}
+		if i%drill.SagaEvery == 0 {
+			b.Held += i
+			if fate := drill.FateOf(i); fate == drill.Cancelled || fate == drill.Declined {
+				b.Unheld += i
+			}
 		}
 		all[drill.AccountOf(i)] = b
 
@@ -120,11 +115,7 @@ func (c *cluster) awaitStates(id string, accounts map[string]drill.Balance, till
 
 // checkMessages fails unless each event that emits has done so at exactly one position.
 func (c *cluster) checkMessages(events int64) error {
-	var got []int64
-	for _, m := range c.readOutput(drill.Messages) {
-		got = append(got, m.value)
-	}
-	slices.Sort(got)
+	got := c.sortedOutput(drill.Messages)
 	if want := events / drill.EmitEvery; int64(len(got)) != want || !areMultiples(got, drill.EmitEvery) {
 		return fmt.Errorf("got %d messages, want the first %d multiples of %d", len(got), want, drill.EmitEvery)
 	}
@@ -147,27 +138,4 @@ func (c *cluster) checkResults() int {
 		}
 	}
 	return len(results)
-}
-
-type message struct{ value, cut int64 }
-
-// readOutput returns messages by position. One may come again, but only with the same value.
-func (c *cluster) readOutput(name string) map[string]message {
-	text, err := os.ReadFile(filepath.Join(c.folder, name))
-	must(c.t, err)
-	all := map[string]message{}
-	for line := range strings.Lines(string(text)) {
-		if !strings.HasSuffix(line, "\n") {
-			break // it is being written
-		}
-		var position string
-		var m message
-		_, err := fmt.Sscan(line, &position, &m.value, &m.cut)
-		must(c.t, err)
-		if first, seen := all[position]; seen && first.value != m.value {
-			c.t.Fatalf("position %s of %s had the values %d and %d", position, name, first.value, m.value)
-		}
-		all[position] = m
-	}
-	return all
 }
