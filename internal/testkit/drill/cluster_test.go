@@ -137,7 +137,7 @@ func (c *cluster) launch(id string, release drill.Release, flags ...string) *pro
 		fmt.Sprint("-reads=", c.shape != static || id == "n1"),
 		fmt.Sprint("-totals=", c.shape == static))
 	cmd.Args = append(cmd.Args, flags...)
-	p.Process = proctest.Follow(c.t, cmd, func(string) {}) // Err has the end of the log
+	p.Process = proctest.Follow(c.t, cmd, p.hear)
 	return p
 }
 
@@ -268,8 +268,13 @@ func (c *cluster) wantCompatible(p *process, st drill.Status) {
 	if st.Level > c.level {
 		c.t.Fatalf("%v has level %d before the finalization", p, st.Level)
 	}
-	if st.Unreadable > 0 {
-		c.t.Fatalf("%v has dropped %d connections for frames that it cannot read", p, st.Unreadable)
+
+	// Both ends count such a connection. An old member that wakes rightly refuses the new records.
+	reasons := p.droppedConnections()
+	other := func(reason string) bool { return !namesLevel(reason) }
+	rightly := c.level == drill.NextLevel && len(reasons) > 0 && !slices.ContainsFunc(reasons, other)
+	if st.Unreadable > 0 && !rightly {
+		c.t.Fatalf("%v has lost %d connections to unreadable frames: %q", p, st.Unreadable, reasons)
 	}
 }
 

@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/subprocess"
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
+	"github.com/sheaf-go/sheaf/remote"
 )
 
 // process runs the program in testdata/member.
@@ -19,6 +22,24 @@ type process struct {
 	id      string
 	release drill.Release
 	control string // its address for requests
+
+	mu      sync.Mutex // guards dropped
+	dropped []string   // its log's lines about connections that have ended at an unreadable frame
+}
+
+// hear takes a line of the log. Err has the end of the log, for all other lines.
+func (p *process) hear(line string) {
+	if strings.Contains(line, "kind="+remote.RefusedByHandler) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.dropped = append(p.dropped, line)
+	}
+}
+
+func (p *process) droppedConnections() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Clone(p.dropped)
 }
 
 func (p *process) String() string { return fmt.Sprintf("%s (%s)", p.id, p.release) }

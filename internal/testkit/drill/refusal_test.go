@@ -46,15 +46,15 @@ func (c *cluster) wantNoFinalize(id string) {
 }
 
 // namesLevel reports whether an error of the old release blames the format of the store.
-func namesLevel(err error) bool {
+func namesLevel(text string) bool {
 	blame := fmt.Sprintf("has format %d, this release reads up to %d", drill.NextLevel, drill.OldLevel)
-	return err != nil && strings.Contains(err.Error(), blame)
+	return strings.Contains(text, blame)
 }
 
 func (c *cluster) wantOldViewToFail() {
 	c.await("the old view", func() error {
 		_, err := c.process(drill.View).status()
-		if !namesLevel(err) {
+		if !namesLevel(fmt.Sprint(err)) {
 			return fmt.Errorf("it names no format: %w", err)
 		}
 		c.t.Logf("    old view: %v", err)
@@ -100,7 +100,7 @@ func (c *cluster) wantOldToChangeNothing() {
 	}
 	for _, command := range commands {
 		_, err := c.trySheaf(drill.Old, append(strings.Fields(command), "--state", c.stores[entities])...)
-		if !namesLevel(err) {
+		if !namesLevel(fmt.Sprint(err)) {
 			c.t.Fatalf("the old sheaf %s names no format: %v", command, err)
 		}
 		wantUnchanged("sheaf " + command)
@@ -109,12 +109,12 @@ func (c *cluster) wantOldToChangeNothing() {
 }
 
 // digests returns those of all files in the store of the entities, its journal included.
-// It leaves out the unfinished files of killed processes, which each opening removes.
+// It leaves out the locks and temporary files of the disk, which are tidied before anything is read.
 func (c *cluster) digests() map[string][sha256.Size]byte {
 	all := map[string][sha256.Size]byte{}
 	store := os.DirFS(c.stores[entities])
 	must(c.t, fs.WalkDir(store, ".", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() || strings.HasPrefix(name, ".sheaf/tmp/") {
+		if err != nil || entry.IsDir() || strings.HasPrefix(name, ".sheaf/") {
 			return err
 		}
 		data, err := fs.ReadFile(store, name)
