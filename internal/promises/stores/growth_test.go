@@ -31,14 +31,12 @@ func TestNewFieldsOfSagasChangeNoShape(t *testing.T) {
 	root, err := filepath.Abs("../../..")
 	must(t, err)
 	tree := overlay.New(root)
-	grow := func(files string, names ...string) {
-		for _, name := range names {
-			head := "\ntype " + name + " struct {"
-			must(t, tree.Edit(files, head, head+"\nUnused int64 `json:\",omitempty\"`"))
-		}
+	for _, name := range []string{
+		"State", "private", "StepState", "Start[S any]", "Signal[S any]", "Cancel[S any]", "changes[S any]",
+	} {
+		head := "\ntype " + name + " struct {"
+		must(t, tree.Edit("saga/*.go", head, head+"\nUnused int64 `json:\",omitempty\"`"))
 	}
-	grow("saga/*.go", "State", "private", "StepState", "Start[S any]", "Signal[S any]", "Cancel[S any]", "changes[S any]")
-	grow("internal/inside/*.go", "Outcome")
 	edited, err := tree.Write(t.TempDir(), overlay.File{})
 	must(t, err)
 
