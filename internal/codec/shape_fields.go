@@ -141,7 +141,8 @@ func (w *typeWalk) fields(t reflect.Type, at place, outer []reflect.Type) []stor
 		case embedded && !f.IsExported() && f.Type != inner:
 			w.fault(in, "is an embedded pointer to a type that is not exported: it would not be read back; embed the struct itself")
 		case !embedded || name != "":
-			all = append(all, storedField{w.storedName(f, name, options, in), in.field, f.Type, isLaterField(t, f.Name)})
+			stored := w.storedName(f, name, options, in)
+			all = append(all, storedField{stored, in.field, f.Type, isLaterField(t, f.Name)})
 		case kind != "":
 			w.fault(in, "is embedded, and only its exported fields would be stored: give it a name")
 		case inner == t || slices.Contains(outer, inner):
