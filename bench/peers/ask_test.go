@@ -2,7 +2,6 @@ package peers_test
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"sync"
 	"testing"
@@ -10,24 +9,25 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/bench/peers/internal/contest"
 	"github.com/sheaf-go/sheaf/bench/workload"
 )
 
-// BenchmarkAsk measures questions whose answer is durable when it comes: each adds one to a key and returns its count. Between 1 and
-// 4,096 callers ask again as soon as they have an answer. Sheaf runs beside SQLite, with a transaction for each question and with one for
-// all that wait. An iteration takes a second for each. x-sqlite-group is Sheaf's answers per second divided by those of the latter.
+// BenchmarkAsk measures questions whose answer is durable when it comes: each adds one to a key and
+// returns its count. Between 1 and 4,096 callers ask again as soon as they have an answer. After a
+// warm-up, a round gives each system 0.4 s, and then 0.4 s more in the reverse order. A rate counts
+// the time until the last answer. x-sqlite is Sheaf's rate divided by that of the fastest SQLite.
+//
+// SQLite has prepared statements, an exclusive lock, and a write-ahead log that is synced at each
+// commit. A lone caller runs its own transactions, and several callers share one for all that wait.
+// The variant go is modernc.org/sqlite with database/sql, and an upsert with RETURNING. The variant
+// c-returning is the system's C library with the same statement, and c-select has a SELECT after the
+// upsert instead. In SQLite's favour, these two make one call from Go to C for a whole transaction.
 func BenchmarkAsk(b *testing.B) {
-	db := openAccounts(b)
-	all := []answerer{
-		{"sheaf", openAnswering(b, backend.Local(b.TempDir()))},
-		{"sqlite", func(key uint64) (int64, error) {
-			counts, err := db.add(key)
-			return append(counts, 0)[0], err
-		}},
-		{"sqlite-group", db.inGroups(b)},
-	}
+	variants := openSQLiteVariants(b)
+	ask := openAnswering(b, backend.Local(b.TempDir()))
 	for _, callers := range []int{1, 64, 4096} {
-		b.Run(fmt.Sprintf("callers=%d", callers), func(b *testing.B) { compareAnswers(b, callers, all...) })
+		b.Run(fmt.Sprint("callers=", callers), func(b *testing.B) { compareAnswers(b, callers, ask, variants) })
 	}
 }
 
@@ -37,26 +37,37 @@ type answerer struct {
 	ask  func(key uint64) (int64, error)
 }
 
-// compareAnswers lets the callers ask one answerer after the other in each iteration.
-func compareAnswers(b *testing.B, callers int, all ...answerer) {
-	took := make([][]float64, len(all))
-	var ratios []float64
+// compareAnswers lets the callers ask Sheaf and each variant of SQLite in turn.
+func compareAnswers(b *testing.B, callers int, ours func(uint64) (int64, error), variants []sqliteVariant) {
+	const warmUp, pass, rate = 100 * time.Millisecond, 400 * time.Millisecond, "-answers/s"
+	systems := []answerer{{"sheaf", ours}}
+	var theirRates []string
+	for _, v := range variants {
+		systems = append(systems, answerer{v.name, v.add.forCallers(b, callers)})
+		theirRates = append(theirRates, v.name+rate)
+	}
+	for _, s := range systems {
+		askFor(b, warmUp, callers, s.ask)
+	}
+	all := contest.Rounds{}
 	for b.Loop() {
-		answers := map[string]float64{}
-		for i, x := range all {
-			times := askFor(b, time.Second, callers, x.ask)
-			took[i], answers[x.name] = append(took[i], times...), float64(len(times))
+		delays, elapsed := map[string][]float64{}, map[string]time.Duration{}
+		for order := range 2 {
+			for _, s := range contest.Order(order, systems) {
+				began := time.Now()
+				took := askFor(b, pass, callers, s.ask)
+				elapsed[s.name] += time.Since(began)
+				delays[s.name] = append(delays[s.name], took...)
+			}
 		}
-		ratios = append(ratios, answers["sheaf"]/answers["sqlite-group"])
+		for name, took := range delays {
+			all.Add(name+rate, float64(len(took))/elapsed[name].Seconds())
+			all.Add(name+"-p50-ms", workload.Quantile(took, .5))
+			all.Add(name+"-p99-ms", workload.Quantile(took, .99))
+		}
 	}
-	seconds := float64(len(ratios))
-	b.ReportMetric(workload.Quantile(ratios, .5), "x-sqlite-group")
-	b.ReportMetric(0, "ns/op")
-	for i, x := range all {
-		b.ReportMetric(workload.Quantile(took[i], .5), x.name+"-p50-ms")
-		b.ReportMetric(workload.Quantile(took[i], .99), x.name+"-p99-ms")
-		b.ReportMetric(float64(len(took[i]))/seconds, x.name+"-answers/s")
-	}
+	all.Compare("x-sqlite", "sheaf"+rate, theirRates...)
+	all.Report(b)
 }
 
 // askFor lets callers ask for some time, and returns how long each answer took, in milliseconds.
@@ -70,7 +81,7 @@ func askFor(b *testing.B, d time.Duration, callers int, ask func(uint64) (int64,
 			for last := int64(0); time.Now().Before(end); {
 				began := time.Now()
 				count, err := ask(uint64(i))
-				if err != nil || count <= last {
+				if err != nil || count < 1 || last > 0 && count != last+1 {
 					b.Errorf("got the count %d after %d: %v", count, last, err)
 					return
 				}
@@ -117,71 +128,4 @@ func openProducer[K sheaf.Key, E, S any](b *testing.B, state backend.Config, app
 		b.Fatal(err)
 	}
 	return producing[K, E, S]{p, in}
-}
-
-type question struct {
-	key    uint64
-	answer chan answer // has room for one
-}
-
-type answer struct {
-	count int64
-	err   error
-}
-
-type accounts struct{ db *sql.DB }
-
-func openAccounts(b *testing.B) accounts {
-	db := openSQLite(b).(sqliteStore).db //nolint:forcetypeassert // that is what it returns
-	db.SetMaxOpenConns(1)                // SQLite has one writer
-	return accounts{db}
-}
-
-// add adds one to each key in one transaction, and returns the counts.
-func (a accounts) add(keys ...uint64) ([]int64, error) {
-	tx, err := a.db.Begin()
-	if err != nil {
-		return nil, err
-	}
-	defer tx.Rollback() //nolint:errcheck // does nothing after the commit
-	counts := make([]int64, len(keys))
-	for i, key := range keys {
-		const add = "INSERT INTO tallies VALUES (?, 0, 1) ON CONFLICT DO UPDATE SET count = count + 1 RETURNING count"
-		if err := tx.QueryRow(add, int64(key)).Scan(&counts[i]); err != nil {
-			return nil, err
-		}
-	}
-	return counts, tx.Commit()
-}
-
-// inGroups returns a question that shares its transaction with all that wait.
-func (a accounts) inGroups(b *testing.B) func(uint64) (int64, error) {
-	group := make(chan question, 4096)
-	go a.serve(group)
-	b.Cleanup(func() { close(group) })
-	return func(key uint64) (int64, error) {
-		q := question{key, make(chan answer, 1)}
-		group <- q
-		a := <-q.answer
-		return a.count, a.err
-	}
-}
-
-// serve answers all questions that wait, after one transaction for them.
-func (a accounts) serve(questions <-chan question) {
-	for q := range questions {
-		all, keys := []question{q}, []uint64{q.key}
-		for range len(questions) {
-			q := <-questions
-			all, keys = append(all, q), append(keys, q.key)
-		}
-		counts, err := a.add(keys...)
-		for i, q := range all {
-			if err != nil {
-				q.answer <- answer{err: err}
-			} else {
-				q.answer <- answer{count: counts[i]}
-			}
-		}
-	}
 }

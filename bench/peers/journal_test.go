@@ -15,17 +15,17 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 )
 
-// BenchmarkJournal is Ask with the setting state.journal, for a plain app and for an entity. SQLite has one transaction for all questions that wait.
-// An iteration takes a second for each.
+// BenchmarkJournal is Ask with the setting state.journal, for a plain app and for an entity.
+// The method and the variants of SQLite are the same.
 func BenchmarkJournal(b *testing.B) {
-	group, plain := openAccounts(b).inGroups(b), openAnswering(b, withJournal(b))
+	variants, plain := openSQLiteVariants(b), openAnswering(b, withJournal(b))
 	for _, x := range []struct {
 		name    string
 		callers int
 		ask     func(uint64) (int64, error)
 	}{{"callers=1", 1, plain}, {"callers=64", 64, plain}, {"callers=4096", 4096, plain}, {"entity, callers=1", 1, openEntities(b)}} {
 		b.Run(x.name, func(b *testing.B) {
-			compareAnswers(b, x.callers, answerer{"sheaf", x.ask}, answerer{"sqlite-group", group})
+			compareAnswers(b, x.callers, x.ask, variants)
 		})
 	}
 }

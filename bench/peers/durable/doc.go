@@ -5,4 +5,6 @@
 // It needs Linux on amd64, npm, with which it fetches Restate's server from its makers, and Debian's
 // package postgresql-15. All processes listen on 127.0.0.1. The folder for temporary files must be on
 // the disk to measure. With -short there is one brief round, which only tests the jobs.
+// The flag -rounds sets the number of rounds. With -variants DBOS also runs over TCP with the default
+// settings of PostgreSQL, and the ratios are to the faster variant.
 package durable

@@ -2,6 +2,7 @@ package durable_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"hash/crc32"
 	"net/http"
@@ -11,7 +12,12 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/bench/peers/durable/job"
-	"github.com/sheaf-go/sheaf/bench/workload"
+	"github.com/sheaf-go/sheaf/bench/peers/internal/contest"
+)
+
+var (
+	roundCount = flag.Int("rounds", 3, "how often each system is measured")
+	variants   = flag.Bool("variants", false, "also run DBOS with the default settings of PostgreSQL")
 )
 
 // load is a job with a number of callers, each of which has one request at a time.
@@ -29,6 +35,18 @@ const (
 
 func (l load) String() string { return fmt.Sprint(l.job, "/callers=", l.callers) }
 
+// length returns for how long callers begin requests. With many callers, each request takes longer.
+func (l load) length() time.Duration {
+	switch {
+	case testing.Short():
+		return 200 * time.Millisecond
+	case l.callers > 64:
+		return 2 * time.Second
+	default:
+		return time.Second
+	}
+}
+
 // contestant is a system with its name in the results.
 type contestant struct {
 	name  string
@@ -36,81 +54,93 @@ type contestant struct {
 }
 
 func contestants() []contestant {
-	return []contestant{
+	all := []contestant{
+		{"map", (*system).startMap},
 		{"sheaf", (*system).startSheaf},
 		{"journal", (*system).startJournal},
 		{"restate", (*system).startRestate},
 		{"dbos", (*system).startDBOS},
 	}
+	if *variants {
+		all = append(all, contestant{"dbos-default", (*system).startDefaultDBOS})
+	}
+	return all
 }
 
 // BenchmarkDurable runs the same two jobs on entities, with and without a journal, on Restate 1.7.12,
 // and on DBOS Transact 1.9.0 with PostgreSQL 15. A command adds to a counter. An order reserves one of
 // 100 items, calls a service, and keeps its receipt. Callers use HTTP, check every reply, and share the
-// cores with the system, which syncs to the same disk. The figures are medians of interleaved rounds.
+// cores with the system, which syncs to the same disk. The column map is a plain map behind the same
+// HTTP. It stores nothing, and is the ceiling for every system.
+//
+// Each round starts each system anew, and the order of the systems alternates. Callers begin requests
+// for 1 s, or for 2 s if there are 1,024, after a warm-up of a quarter of that time. A rate counts the
+// time until the last reply. A ratio is the median of the ratios of the rounds. DBOS has 40 connections
+// over a Unix socket, and PostgreSQL has 1 GB of shared buffers.
 //
 // In Sheaf's favour: it runs in the program's process, while the others have a server between, and it
 // keeps no record of each operation. States have a few bytes, and there is one machine. In the others'
 // favour: DBOS counts with one statement and no workflow, and has an order and its stock in one
 // transaction. Restate has 4 partitions instead of 24, and keeps no finished journals.
 func BenchmarkDurable(b *testing.B) {
+	compare(b, "-ops/s",
+		load{commandJob, 1}, load{commandJob, 64}, load{commandJob, 1024},
+		load{orderJob, 1}, load{orderJob, 64}, load{orderJob, 1024})
+}
+
+// compare measures all systems, and reports a row for each load. The unit ends the name of a rate.
+func compare(b *testing.B, unit string, loads ...load) {
 	mux := http.NewServeMux()
 	job.Handle(mux, "/", func(_ context.Context, _, order string) (int64, error) { return receiptOf(order), nil })
 	service := httptest.NewServer(mux)
 	defer service.Close()
 	l := newLab(b, service.URL)
-	rounds, length := 3, 2*time.Second
+	rounds := *roundCount
 	if testing.Short() {
-		rounds, length = 1, 200*time.Millisecond
+		rounds = 1
 	}
 
-	// Each round starts each system anew, and gives it all loads.
-	loads := []load{{commandJob, 1}, {commandJob, 64}, {commandJob, 1024}, {orderJob, 1}, {orderJob, 64}, {orderJob, 1024}}
-	rates := map[load]map[string][]float64{}
+	rates := map[load]contest.Rounds{}
 	for _, x := range loads {
-		rates[x] = map[string][]float64{}
+		rates[x] = contest.Rounds{}
 	}
-	for range rounds {
-		for _, c := range contestants() {
+	for round := range rounds {
+		for _, c := range contest.Order(round, contestants()) {
 			s := l.start(c.start)
 			for _, x := range loads {
-				rates[x][c.name] = append(rates[x][c.name], s.measure(x, length))
+				rates[x].Add(c.name+unit, s.measure(x))
 			}
 			s.stop()
 		}
 	}
 
+	dbos := []string{"dbos" + unit}
+	if *variants {
+		dbos = append(dbos, "dbos-default"+unit)
+	}
 	for _, x := range loads {
-		b.Run(x.String(), func(b *testing.B) {
-			median := func(name string) float64 { return workload.Quantile(rates[x][name], 0.5) }
-			b.ReportMetric(0, "ns/op")
-			for name := range rates[x] {
-				b.ReportMetric(median(name), name+"-ops/s")
-			}
-			b.ReportMetric(median("journal")/median("restate"), "journal/restate")
-			b.ReportMetric(median("journal")/median("dbos"), "journal/dbos")
-			b.ReportMetric(median("journal")/median("sheaf"), "journal/sheaf")
-		})
+		for _, ours := range []string{"sheaf", "journal"} {
+			rates[x].Compare(ours+"/restate", ours+unit, "restate"+unit)
+			rates[x].Compare(ours+"/dbos", ours+unit, dbos...)
+		}
+		rates[x].Compare("journal/map", "journal"+unit, "map"+unit)
+		b.Run(x.String(), rates[x].Report)
 	}
 }
 
 func receiptOf(order string) int64 { return int64(crc32.ChecksumIEEE([]byte(order))) + 1 }
 
 // measure returns the operations of a second. Callers begin requests for some time, and all of these
-// count, with the time until the last has ended. A request of each caller comes first, and opens its
-// connection.
-func (s *system) measure(l load, length time.Duration) float64 {
+// count, with the time until the last has ended. In the warm-up each caller makes at least one
+// request, which opens its connection.
+func (s *system) measure(l load) float64 {
 	ctx, cancel := context.WithTimeout(s.b.Context(), 3*time.Minute)
 	defer cancel()
 	c := &callers{system: s, load: l, made: make([]int64, l.callers), serials: map[serial]bool{}}
-	c.run(ctx, 0)
-	began := time.Now()
-	c.run(ctx, length)
-	took, operations := time.Since(began), int64(0)
-	for _, n := range c.made {
-		operations += n - 1
-	}
-	return float64(operations) / took.Seconds()
+	c.run(ctx, l.length()/4)
+	before, began := c.requests(), time.Now()
+	c.run(ctx, l.length())
+	return float64(c.requests()-before) / time.Since(began).Seconds()
 }
 
 type callers struct {
@@ -126,6 +156,13 @@ type callers struct {
 type serial struct {
 	item string
 	n    int64
+}
+
+func (c *callers) requests() (sum int64) {
+	for _, n := range c.made {
+		sum += n
+	}
+	return sum
 }
 
 func (c *callers) run(ctx context.Context, length time.Duration) {

@@ -32,7 +32,7 @@ type lab struct {
 
 func newLab(b *testing.B, service string) *lab {
 	l := &lab{b: b, bin: b.TempDir(), service: service, port: 24000}
-	l.run(".", "go", "build", "-o", l.bin, "./sheaf", "./restate", "./dbos")
+	l.run(".", "go", "build", "-o", l.bin, "./sheaf", "./restate", "./dbos", "./map")
 	if _, err := os.Stat(postgresBin); err != nil {
 		b.Fatalf("install Debian's package postgresql-15: %v", err)
 	}
@@ -154,6 +154,7 @@ func (s *system) stop() {
 
 func (s *system) startSheaf()   { s.url = s.serve(filepath.Join(s.dir, "store"), "sheaf") }
 func (s *system) startJournal() { s.url = s.serve(filepath.Join(s.dir, "store"), "sheaf", "journal") }
+func (s *system) startMap()     { s.url = s.serve("", "map") }
 
 // restateConfig keeps no finished journals, as Sheaf does not, and has 4 partitions instead of 24.
 // Both make it faster on a small machine. Its log syncs, which is the default.
@@ -186,11 +187,24 @@ func (s *system) startRestate() {
 	s.url = "http://" + ingress
 }
 
-// startDBOS starts a PostgreSQL with the default settings, so fsync and synchronous_commit are on.
+// startDBOS connects by a Unix socket, and gives PostgreSQL buffers that hold all its data.
 func (s *system) startDBOS() {
+	database := s.startPostgres("-k", s.dir, "-c", "shared_buffers=1GB")
+	s.url = s.serve(database+" pool_max_conns=40 host="+s.dir, "dbos")
+}
+
+func (s *system) startDefaultDBOS() {
+	database := s.startPostgres("-k", "")
+	s.url = s.serve(database+" pool_max_conns=20 host=127.0.0.1", "dbos")
+}
+
+// startPostgres returns a connection string without the host. The settings fsync and
+// synchronous_commit are on, which is the default.
+func (s *system) startPostgres(options ...string) string {
 	_, port, _ := net.SplitHostPort(s.freeAddress()) // it has both
 	create := s.command(nil, postgresBin+"/initdb", "-D", "pg", "-A", "trust", "-U", "postgres", "--no-sync")
-	server := s.command(nil, postgresBin+"/postgres", "-D", "pg", "-h", "127.0.0.1", "-p", port, "-k", "")
+	server := s.command(nil, postgresBin+"/postgres", "-D", "pg", "-h", "127.0.0.1", "-p", port)
+	server.Args = append(server.Args, options...)
 	if os.Geteuid() == 0 { // it refuses to run as root
 		u, err := user.Lookup("postgres")
 		s.must(err)
@@ -203,5 +217,5 @@ func (s *system) startDBOS() {
 	s.must(create.Run())
 	s.spawn(server)
 	s.await(func() error { return s.command(nil, postgresBin+"/pg_isready", "-h", "127.0.0.1", "-p", port).Run() })
-	s.url = s.serve("postgres://postgres@127.0.0.1:"+port+"/postgres", "dbos")
+	return "user=postgres dbname=postgres port=" + port
 }

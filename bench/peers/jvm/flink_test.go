@@ -10,50 +10,75 @@ import (
 	"testing"
 
 	"github.com/sheaf-go/sheaf/bench/internal/nexmark"
+	"github.com/sheaf-go/sheaf/bench/peers/internal/contest"
 	"github.com/sheaf-go/sheaf/bench/workload"
 )
 
-// BenchmarkFlink runs the counter of BenchmarkPeers and the queries of BenchmarkNexmark in Sheaf and in Flink 2.2, with its heap backend and with
-// RocksDB. A query is written by hand, with timers, and with each side's library of windows. Both sides compute their events as they go, and
-// store their state in a folder every second. Each result must equal a plain loop's. The clock starts after a warm-up, which takes some ten
-// seconds in the JVM. MB is the peak resident memory of the process. x-flink is Sheaf's events per second divided by those of the heap backend, and
-// x-hand by those of Sheaf's query by hand. RocksDB runs only in the first round.
+// BenchmarkFlink runs the counter of BenchmarkPeers and the queries of BenchmarkNexmark in Sheaf and
+// in Flink 2.2. The queries are written by hand, with timers. Both sides compute their events as they
+// go, and store their state in a folder every second. Each result must equal a plain loop's.
 //
-// Flink has one local cluster with parallelism 2, aligned checkpoints, object reuse, POJO serializers, timers on the heap, and a heap of 512 MB with
-// the parallel collector. In its favour, a bid is cut down to key and price before keyBy, the sink takes each row at once, and no last
-// checkpoint is awaited; Sheaf stores every row before its sink gets it. In Sheaf's favour, its events are passed in memory, while Flink serializes
-// them at keyBy, as in a cluster. Neither side adds up events before they reach their key.
-func BenchmarkFlink(b *testing.B) {
-	classes, loops := buildJava(b, "flink"), digests{}
-	for _, q := range []query{
-		{Work: "counter", Way: "hand"},
-		{Work: "q5", Way: "hand"},
-		{Work: "q5", Way: "window"},
-		{Work: "q7", Way: "hand"},
-		{Work: "q7", Way: "window"},
-		{Work: "q11", Way: "hand"},
-		{Work: "q11", Way: "window"},
-	} {
-		b.Run(q.Work+"/"+q.Way, func(b *testing.B) {
-			all, inSheaf := rounds{}, func(q query) *exec.Cmd { return sheafCommand(b, job{Query: &q}) }
-			for first := true; b.Loop(); first = false {
-				var byHand float64
-				if q.Way == "window" {
-					byHand = loops.measure(b, query{Work: q.Work, Way: "hand"}.sizedFor("sheaf"), rounds{}, "", inSheaf)
-				}
-				ours := loops.measure(b, q.sizedFor("sheaf"), all, "", inSheaf)
-				if byHand > 0 {
-					all.add("x-hand", ours/byHand)
-				}
-				if *alone {
-					continue
-				}
-				heap := loops.measure(b, q.sizedFor("hashmap"), all, "flink-", func(q query) *exec.Cmd { return flinkCommand(b, classes, "hashmap", q) })
-				if all.add("x-flink", ours/heap); first {
-					loops.measure(b, q.sizedFor("rocksdb"), all, "rocksdb-", func(q query) *exec.Cmd { return flinkCommand(b, classes, "rocksdb", q) })
+// Each round starts a new process for each side, and their order alternates. Flink warms up on 36
+// million events and is timed on the next 20 million; for the counter these are 24 and 16 million.
+// Sheaf has 4 and 24 million, and 10 and 60 million for the counter. MB is the peak resident memory
+// of the process, which for Flink follows from the size of its heap. x-flink is Sheaf's rate divided
+// by Flink's: the median of the rounds, beside the lowest and the top round.
+//
+// Flink has one local cluster with parallelism 2, the heap backend, aligned checkpoints, object reuse,
+// a written serializer for each event and state, and a heap of 2 GB with the parallel collector. In its
+// favour, a bid is cut down to key and price before keyBy, the sink takes each row at once, and no last
+// checkpoint is awaited; Sheaf stores every row before its sink gets it. In Sheaf's favour, its events
+// are passed in memory, while Flink serializes them at keyBy, as in a cluster. Neither side adds up
+// events before they reach their key.
+func BenchmarkFlink(b *testing.B) { compareQueries(b, "hand", "counter", "q5", "q7", "q11") }
+
+// BenchmarkFlinkWindows is BenchmarkFlink with each side's library of windows instead of timers. For
+// q5 and q11, which take it longer, Flink warms up on 10 million events and is timed on 6 million.
+func BenchmarkFlinkWindows(b *testing.B) { compareQueries(b, "window", "q5", "q7", "q11") }
+
+// engine is Sheaf, or a variant of Flink.
+type engine struct {
+	prefix      string // of its metrics
+	backend     string // sheaf, or Flink's hashmap or rocksdb
+	serializers string // written or pojo
+	heap        string
+	classes     string
+}
+
+// engines returns Sheaf, and then the variants of Flink.
+func engines(b *testing.B) []engine {
+	all := []engine{{backend: "sheaf"}}
+	if *alone {
+		return all
+	}
+	classes := buildJava(b, "flink")
+	all = append(all, engine{"flink-", "hashmap", "written", "2g", classes})
+	if wanted(b, "pojo") {
+		all = append(all, engine{"pojo-", "hashmap", "pojo", "512m", classes})
+	}
+	if wanted(b, "rocksdb") {
+		all = append(all, engine{"rocksdb-", "rocksdb", "written", "2g", classes})
+	}
+	return all
+}
+
+func compareQueries(b *testing.B, way string, works ...string) {
+	systems, loops := engines(b), digests{}
+	var theirRates []string
+	for _, e := range systems[1:] {
+		theirRates = append(theirRates, e.prefix+rateUnit)
+	}
+	for _, work := range works {
+		b.Run(work+"/"+way, func(b *testing.B) {
+			all := contest.Rounds{}
+			for round := 0; b.Loop(); round++ {
+				for _, e := range contest.Order(round, systems) {
+					loops.measure(b, e, query{Work: work, Way: way}.sizedFor(e.backend), all)
 				}
 			}
-			all.report(b)
+			all.Compare("x-flink", rateUnit, theirRates...)
+			all.Spread("x-flink")
+			all.Report(b)
 		})
 	}
 }
@@ -69,7 +94,7 @@ func (q query) sizedFor(system string) query {
 	case system == "rocksdb":
 		warm, events = 3e6, 1e6
 	case q.Work == "counter":
-		warm, events = 24e6, 12e6
+		warm, events = 24e6, 16e6
 	case slow:
 		warm, events = 10e6, 6e6
 	}
@@ -80,8 +105,8 @@ func (q query) sizedFor(system string) query {
 // digests holds the results of the plain loops, by work and number of events.
 type digests map[query]nexmark.Digest
 
-// measure runs a job, checks its result, and returns its events per second.
-func (loops digests) measure(b *testing.B, q query, all rounds, prefix string, command func(query) *exec.Cmd) float64 {
+// measure runs a job, checks its result, and adds its metrics to the rounds.
+func (loops digests) measure(b *testing.B, e engine, q query, all contest.Rounds) {
 	b.Helper()
 	plain := query{Work: q.Work, Events: q.Warm + q.Events}
 	if _, known := loops[plain]; !known {
@@ -89,27 +114,30 @@ func (loops digests) measure(b *testing.B, q query, all rounds, prefix string, c
 	}
 	q.Dir = b.TempDir()
 	var got outcome
-	check(json.Unmarshal(must(command(q).Output()), &got))
+	check(json.Unmarshal(must(e.command(b, q).Output()), &got))
 	if want := loops[plain]; got.Digest != want || want.Rows == 0 {
-		b.Fatalf("%sresult: got %+v, but the loop has %+v", prefix, got.Digest, want)
+		b.Fatalf("%sresult: got %+v, but the loop has %+v", e.prefix, got.Digest, want)
 	}
 	if got.Seals == 0 && !testing.Short() {
-		b.Fatalf("%sstate was never stored", prefix)
+		b.Fatalf("%sstate was never stored", e.prefix)
 	}
 	rate := float64(q.Events) / got.Took.Seconds()
-	all.add(prefix+"M-events/s", rate/1e6)
-	all.add(prefix+"cpu-ns", float64(got.CPU)/float64(q.Events))
-	all.add(prefix+"MB", float64(got.Peak)/1e6)
-	return rate
+	all.Add(e.prefix+rateUnit, rate/1e6)
+	all.Add(e.prefix+"cpu-ns", float64(got.CPU)/float64(q.Events))
+	all.Add(e.prefix+"MB", float64(got.Peak)/1e6)
 }
 
-func flinkCommand(b *testing.B, classes, backend string, q query) *exec.Cmd {
+func (e engine) command(b *testing.B, q query) *exec.Cmd {
+	if e.backend == "sheaf" {
+		return sheafCommand(b, job{Query: &q})
+	}
 	if q.Work == "counter" {
 		check(os.WriteFile(filepath.Join(q.Dir, "drawn"), drawnKeys(), 0o600))
 	}
-	return exec.CommandContext(b.Context(), "java", "-XX:+UseParallelGC", "-Xms512m", "-Xmx512m",
-		"--add-opens=java.base/java.util=ALL-UNNAMED", "--add-opens=java.base/java.lang=ALL-UNNAMED", "-cp", classes,
-		"Job", q.Work, q.Way, backend, fmt.Sprint(q.Warm), fmt.Sprint(q.Events), q.Dir)
+	return exec.CommandContext(b.Context(), "java", "-XX:+UseParallelGC", "-Xms"+e.heap, "-Xmx"+e.heap,
+		"--add-opens=java.base/java.util=ALL-UNNAMED", "--add-opens=java.base/java.lang=ALL-UNNAMED",
+		"-Dserializers="+e.serializers, "-cp", e.classes,
+		"Job", q.Work, q.Way, e.backend, fmt.Sprint(q.Warm), fmt.Sprint(q.Events), q.Dir)
 }
 
 // drawnKeys returns the numbers of the counter's drawn keys, since Java has another generator.

@@ -10,16 +10,32 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/pprof"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
-
-	"github.com/sheaf-go/sheaf/bench/workload"
+	"time"
 )
 
 var (
-	alone   = flag.Bool("alone", false, "run only Sheaf's side")
-	profile = flag.String("profile", "", "`file` for a CPU profile of Sheaf's last job")
+	alone    = flag.Bool("alone", false, "run only Sheaf's side")
+	profile  = flag.String("profile", "", "`file` for a CPU profile of Sheaf's last job")
+	variants = flag.String("variants", "", "further `variants` of the peers: any of pojo,rocksdb,1GB")
 )
+
+// rateUnit ends the name of each system's rate.
+const rateUnit = "M-events/s"
+
+// wanted says whether the flag -variants names a variant.
+func wanted(b *testing.B, variant string) bool {
+	names := strings.FieldsFunc(*variants, func(r rune) bool { return r == ',' })
+	for _, name := range names {
+		if !slices.Contains([]string{"pojo", "rocksdb", "1GB"}, name) {
+			b.Fatalf("no variant is called %q: choose from pojo, rocksdb and 1GB", name)
+		}
+	}
+	return slices.Contains(names, variant)
+}
 
 // jobVariable names the variable of the environment that turns the test binary into a job of Sheaf.
 const jobVariable = "SHEAF_BENCH_JOB"
@@ -77,24 +93,21 @@ func peakMemory(pid int) int64 {
 	return 1024 * must(strconv.ParseInt(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]), 10, 64))
 }
 
+// processorTime returns the processor time that a running process has used.
+func processorTime(pid int) time.Duration {
+	const tick = 10 * time.Millisecond // the unit of /proc
+	stat := string(must(os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))))
+	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]) // the name may hold spaces
+	user, system := must(strconv.Atoi(fields[11])), must(strconv.Atoi(fields[12]))
+	return time.Duration(user+system) * tick
+}
+
 // sized returns the length of an input.
 func sized(events uint64) uint64 {
 	if testing.Short() {
 		return events / 10
 	}
 	return events
-}
-
-// rounds holds the values of each metric, one for each round.
-type rounds map[string][]float64
-
-func (r rounds) add(unit string, value float64) { r[unit] = append(r[unit], value) }
-
-func (r rounds) report(b *testing.B) {
-	b.ReportMetric(0, "ns/op")
-	for unit, values := range r {
-		b.ReportMetric(workload.Quantile(values, 0.5), unit)
-	}
 }
 
 func must[T any](v T, err error) T {

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/sheaf-go/sheaf/bench/peers/internal/contest"
 	"github.com/sheaf-go/sheaf/bench/workload"
 	"github.com/sheaf-go/sheaf/connect/kafka"
 )
@@ -19,15 +21,19 @@ import (
 // JSON, adds them up for each of 100,000 cards, and writes the sum for one payment in a hundred, or for each. One broker of Apache Kafka, with 8
 // partitions for each topic, shares the cores with the job.
 //
-// The first two rows read a backlog of 6 million payments, and commit every second. The output must equal a plain loop's. Sheaf is timed from the
-// start of its process, and Kafka Streams warm, over the last two thirds of its output. The last row gets 1,000 payments a second and commits every
-// 10 ms; its delay is from the producer to a consumer of committed records, for 10 s after a warm-up, of 20 s in the JVM. x-streams is Sheaf's events per second, or its
-// median delay, divided by that of Kafka Streams.
+// Both read a backlog of 6 million payments, and commit every second. The output must equal a plain
+// loop's. Each round starts a new process for each side, and their order alternates. Kafka Streams
+// warms up on the first third of its output: its rate and its processor time are those of the rest.
+// Sheaf is measured from the start of its process, since it reads ahead of its output, and a warm-up
+// would hide that work. x-streams is Sheaf's rate divided by that of Kafka Streams: the median of the
+// rounds, beside the lowest and the top round.
 //
-// Kafka Streams has two threads, the Processor API, a cached store in memory, Jackson with Blackbird, and a heap of 1 GB, which sets its memory. In its
-// favour, the input is partitioned by card already. In Sheaf's favour, its state goes to a folder, and not through the broker.
+// Kafka Streams has two threads, the Processor API, a cached store in memory, Jackson with Blackbird,
+// and a fixed heap of 3 GB with 2 GB for young objects, which sets its memory. In its favour, the input
+// is partitioned by card already. In Sheaf's favour, its state goes to a folder, and not through the
+// broker.
 func BenchmarkKafkaStreams(b *testing.B) {
-	classes, k, events := buildJava(b, "streams"), startBroker(b), sized(6e6)
+	systems, k, events := sides(b), startBroker(b), sized(6e6)
 	backlog := k.newTopic(b)
 	for p := range payments(events) {
 		k.produce(backlog, p)
@@ -36,49 +42,84 @@ func BenchmarkKafkaStreams(b *testing.B) {
 	for _, every := range []int64{100, 1} {
 		b.Run(fmt.Sprintf("events_for_a_message=%d", every), func(b *testing.B) {
 			want := expect(events, every)
-			compare(b, classes, func(s side, all rounds) float64 {
-				return s.drain(b, k, totals{From: backlog, To: k.newTopic(b), Every: every, Commit: time.Second, Dir: b.TempDir()}, want, all)
+			all := alternate(b, systems, func(s side, all contest.Rounds) {
+				j := totals{From: backlog, To: k.newTopic(b), Every: every, Commit: time.Second, Dir: b.TempDir()}
+				s.drain(b, k, j, want, all)
 			})
+			var theirRates []string
+			for _, s := range systems[1:] {
+				theirRates = append(theirRates, s.prefix+rateUnit)
+			}
+			all.Compare("x-streams", rateUnit, theirRates...)
+			all.Spread("x-streams")
+			all.Report(b)
 		})
 	}
-	b.Run("delay", func(b *testing.B) {
-		compare(b, classes, func(s side, all rounds) float64 {
-			return s.delay(b, k, totals{From: k.newTopic(b), To: k.newTopic(b), Every: 1, Commit: 10 * time.Millisecond, Dir: b.TempDir()}, all)
-		})
-	})
 }
 
-// side is Sheaf or Kafka Streams.
+// BenchmarkKafkaStreamsDelay gives the job of BenchmarkKafkaStreams 1,000 payments a second, with a
+// message for each and a commit every 10 ms. The delay is from the producer to a consumer of committed
+// records. It is measured for 10 s, after a warm-up of 20 s that serves the broker too.
+func BenchmarkKafkaStreamsDelay(b *testing.B) {
+	systems, k := sides(b), startBroker(b)
+	alternate(b, systems, func(s side, all contest.Rounds) {
+		j := totals{From: k.newTopic(b), To: k.newTopic(b), Every: 1, Commit: 10 * time.Millisecond, Dir: b.TempDir()}
+		s.delay(b, k, j, all)
+	}).Report(b)
+}
+
+// side is Sheaf, or a variant of Kafka Streams.
 type side struct {
-	prefix  string // of its metrics
-	classes string // of Kafka Streams; empty for Sheaf
+	prefix  string   // of its metrics
+	classes string   // of Kafka Streams; empty for Sheaf
+	heap    []string // options of the JVM
 }
 
-func compare(b *testing.B, classes string, measure func(side, rounds) float64) {
-	all := rounds{}
-	for b.Loop() {
-		if ours := measure(side{}, all); !*alone {
-			all.add("x-streams", ours/measure(side{"streams-", classes}, all))
+// sides returns Sheaf, and then the variants of Kafka Streams.
+func sides(b *testing.B) []side {
+	all := []side{{}}
+	if *alone {
+		return all
+	}
+	classes := buildJava(b, "streams")
+	all = append(all, side{"streams-", classes, []string{"-Xms3g", "-Xmx3g", "-Xmn2g"}})
+	if wanted(b, "1GB") {
+		all = append(all, side{"streams-1GB-", classes, []string{"-Xmx1g"}})
+	}
+	return all
+}
+
+// alternate measures each side in each round.
+func alternate(b *testing.B, systems []side, measure func(side, contest.Rounds)) contest.Rounds {
+	all := contest.Rounds{}
+	for round := 0; b.Loop(); round++ {
+		for _, s := range contest.Order(round, systems) {
+			measure(s, all)
 		}
 	}
-	all.report(b)
+	return all
 }
 
-// start runs a job. The function stop ends it, and returns its processor time and its peak memory.
-func (s side) start(b *testing.B, j totals) (stop func() (time.Duration, int64)) {
+// start runs a job.
+func (s side) start(b *testing.B, j totals) *exec.Cmd {
 	cmd := sheafCommand(b, job{Totals: &j})
 	if s.classes != "" {
-		cmd = exec.CommandContext(b.Context(), "java", "-XX:+UseParallelGC", "-Xmx1g", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", s.classes,
-			"Totals", brokerAddress, j.From, j.To, fmt.Sprint(j.Every), fmt.Sprint(j.Commit.Milliseconds()), j.Dir)
+		cmd = exec.CommandContext(b.Context(), "java", slices.Concat(s.heap, []string{
+			"-XX:+UseParallelGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", s.classes,
+			"Totals", brokerAddress, j.From, j.To, fmt.Sprint(j.Every), fmt.Sprint(j.Commit.Milliseconds()), j.Dir,
+		})...)
 		cmd.Stderr = os.Stderr
 	}
 	check(cmd.Start())
-	return func() (time.Duration, int64) {
-		peak := peakMemory(cmd.Process.Pid)
-		check(cmd.Process.Signal(os.Interrupt))
-		_ = cmd.Wait() // Java reports the interrupt
-		return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), peak
-	}
+	return cmd
+}
+
+// stop ends a job, and returns its peak memory.
+func stop(cmd *exec.Cmd) int64 {
+	peak := peakMemory(cmd.Process.Pid)
+	check(cmd.Process.Signal(os.Interrupt))
+	_ = cmd.Wait() // Java reports the interrupt
+	return peak
 }
 
 // expected is what a plain loop makes of some payments.
@@ -99,21 +140,33 @@ func expect(events uint64, every int64) expected {
 	return want
 }
 
-// drain runs a job on the backlog, checks its output, and returns its events per second.
-func (s side) drain(b *testing.B, k broker, j totals, want expected, all rounds) float64 {
+// progress is how far a job was at some time.
+type progress struct {
+	at      time.Time
+	offsets int64 // committed in its output
+	cpu     time.Duration
+}
+
+// drain runs a job on the backlog, checks its output, and adds its metrics to the rounds.
+func (s side) drain(b *testing.B, k broker, j totals, want expected, all contest.Rounds) {
 	ctx, cancel := context.WithTimeout(b.Context(), 10*time.Minute)
 	defer cancel()
-	began, stop := time.Now(), s.start(b, j)
-	var warm, last time.Time
-	var atWarm, atLast int64
-	for ; atLast < want.messages || time.Since(last) < 2*time.Second; <-time.After(50 * time.Millisecond) {
-		if at := k.committed(ctx, j.To); at > atLast {
-			if atLast, last = at, time.Now(); warm.IsZero() && at > want.messages/3 {
-				atWarm, warm = at, last
-			}
+	from := progress{at: time.Now()} // where the measurement begins
+	cmd := s.start(b, j)
+	var last progress
+	for last.offsets < want.messages || time.Since(last.at) < 2*time.Second {
+		<-time.After(50 * time.Millisecond)
+		offsets := k.committed(ctx, j.To)
+		if offsets <= last.offsets {
+			continue
 		}
+		// The warm-up ends at a commit that another follows, so that something is left to measure.
+		if s.classes != "" && from.offsets == 0 && last.offsets > want.messages/3 {
+			from = last
+		}
+		last = progress{time.Now(), offsets, processorTime(cmd.Process.Pid)}
 	}
-	cpu, peak := stop()
+	peak := stop(cmd)
 	reader, got := consumer(j.To), expected{events: want.events}
 	defer reader.Close()
 	for got.messages < want.messages && ctx.Err() == nil {
@@ -124,25 +177,18 @@ func (s side) drain(b *testing.B, k broker, j totals, want expected, all rounds)
 	if got != want {
 		b.Fatalf("%soutput: got %+v, but the loop has %+v", s.prefix, got, want)
 	}
-	rate := float64(want.events) / last.Sub(began).Seconds()
-	if s.classes != "" && atWarm < atLast {
-		rate = float64(want.events) * float64(atLast-atWarm) / float64(atLast) / last.Sub(warm).Seconds()
-	}
-	all.add(s.prefix+"M-events/s", rate/1e6)
-	all.add(s.prefix+"cpu-ns", float64(cpu)/float64(want.events))
-	all.add(s.prefix+"MB", float64(peak)/1e6)
-	return rate
+	events := float64(want.events) * float64(last.offsets-from.offsets) / float64(last.offsets)
+	all.Add(s.prefix+rateUnit, events/last.at.Sub(from.at).Seconds()/1e6)
+	all.Add(s.prefix+"cpu-ns", float64(last.cpu-from.cpu)/events)
+	all.Add(s.prefix+"MB", float64(peak)/1e6)
 }
 
-// delay runs a job on a steady flow of payments, and returns their median delay in milliseconds.
-func (s side) delay(b *testing.B, k broker, j totals, all rounds) float64 {
-	warming, phase := 3*time.Second, time.Duration(sized(uint64(10*time.Second)))
-	if s.classes != "" {
-		warming = 20 * time.Second
-	}
+// delay runs a job on a steady flow of payments, and adds their delays to the rounds.
+func (s side) delay(b *testing.B, k broker, j totals, all contest.Rounds) {
+	warming, phase := 20*time.Second, time.Duration(sized(uint64(10*time.Second)))
 	ctx, cancel := context.WithTimeout(b.Context(), warming+phase)
 	defer cancel()
-	stop, reader, warm := s.start(b, j), consumer(j.To), time.Now().Add(warming)
+	cmd, reader, warm := s.start(b, j), consumer(j.To), time.Now().Add(warming)
 	defer reader.Close()
 	var producing sync.WaitGroup
 	producing.Go(func() {
@@ -166,12 +212,11 @@ func (s side) delay(b *testing.B, k broker, j totals, all rounds) float64 {
 	}
 	producing.Wait()
 	check(k.client.Flush(b.Context()))
-	_, peak := stop()
+	peak := stop(cmd)
 	if len(delays) < int(phase.Milliseconds())/2 {
 		b.Fatalf("%soutput: only %d messages in %v", s.prefix, len(delays), phase)
 	}
-	all.add(s.prefix+"p50-ms", workload.Quantile(delays, 0.5))
-	all.add(s.prefix+"p99-ms", workload.Quantile(delays, 0.99))
-	all.add(s.prefix+"MB", float64(peak)/1e6)
-	return workload.Quantile(delays, 0.5)
+	all.Add(s.prefix+"p50-ms", workload.Quantile(delays, 0.5))
+	all.Add(s.prefix+"p99-ms", workload.Quantile(delays, 0.99))
+	all.Add(s.prefix+"MB", float64(peak)/1e6)
 }

@@ -75,7 +75,7 @@ func (s *shop) book(ctx dbos.Context, trip string) (receipt int64, err error) {
 func main() { log.Fatal(run(context.Background())) }
 
 func run(background context.Context) error {
-	pool, err := pgxpool.New(background, os.Getenv("STATE")+"?pool_max_conns=20")
+	pool, err := pgxpool.New(background, os.Getenv("STATE"))
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ import java.io.IOException;
 import org.apache.flink.api.common.functions.OpenContext;
 import org.apache.flink.api.common.state.ValueState;
 import org.apache.flink.api.common.state.ValueStateDescriptor;
-import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.runtime.state.VoidNamespace;
 import org.apache.flink.runtime.state.VoidNamespaceSerializer;
 import org.apache.flink.streaming.api.functions.KeyedProcessFunction;
@@ -17,7 +16,7 @@ public final class Counter {
 
     public static final class Tally { public long sum, count; }
 
-    static ValueStateDescriptor<Tally> tally() { return new ValueStateDescriptor<>("tally", Types.POJO(Tally.class)); }
+    static ValueStateDescriptor<Tally> tally() { return new ValueStateDescriptor<>("tally", new Written.Tallies().type()); }
 
     static final class Add extends KeyedProcessFunction<Long, Event, Long> {
         transient ValueState<Tally> state;

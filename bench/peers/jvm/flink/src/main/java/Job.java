@@ -19,12 +19,12 @@ public final class Job {
         var env = StreamExecutionEnvironment.createLocalEnvironment(2, configuration(backend, dir));
         if (work.equals("counter")) {
             var events = new Sources.Counts(warm, all, Path.of(dir, "drawn").toString());
-            env.fromSource(events, WatermarkStrategy.noWatermarks(), "events", Types.POJO(Counter.Event.class))
+            env.fromSource(events, WatermarkStrategy.noWatermarks(), "events", new Written.Events().type())
                     .keyBy(e -> e.key, Types.LONG)
                     .transform("tallies", Types.LONG, new Counter.Tallies());
         } else { // one source, since the functions rely on the order of the bids, as those for Sheaf do
             boolean sessions = work.equals("q11");
-            var bids = env.fromSource(new Sources.Bids(warm, all, sessions), WatermarkStrategy.noWatermarks(), "bids", Types.POJO(Nexmark.Bid.class))
+            var bids = env.fromSource(new Sources.Bids(warm, all, sessions), WatermarkStrategy.noWatermarks(), "bids", new Written.Bids().type())
                     .setParallelism(1)
                     .keyBy(b -> b.key, Types.STRING);
             Nexmark.query(work + " " + way, bids).sinkTo(new Nexmark.Results(!sessions));

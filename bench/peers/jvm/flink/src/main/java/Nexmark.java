@@ -7,7 +7,6 @@ import org.apache.flink.api.common.functions.AggregateFunction;
 import org.apache.flink.api.common.functions.OpenContext;
 import org.apache.flink.api.common.state.ValueState;
 import org.apache.flink.api.common.state.ValueStateDescriptor;
-import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.api.connector.sink2.Sink;
 import org.apache.flink.api.connector.sink2.SinkWriter;
 import org.apache.flink.api.connector.sink2.WriterInitContext;
@@ -109,7 +108,7 @@ public final class Nexmark {
     static final class HighestBid extends KeyedProcessFunction<String, Bid, Row> {
         transient ValueState<Span> state;
 
-        @Override public void open(OpenContext c) { state = getRuntimeContext().getState(new ValueStateDescriptor<>("window", Types.POJO(Span.class))); }
+        @Override public void open(OpenContext c) { state = getRuntimeContext().getState(new ValueStateDescriptor<>("window", new Written.Spans().type())); }
 
         @Override public void processElement(Bid b, Context c, Collector<Row> out) throws IOException {
             Span s = state.value();
@@ -141,7 +140,7 @@ public final class Nexmark {
     static final class Sessions extends KeyedProcessFunction<String, Bid, Row> {
         transient ValueState<Span> state;
 
-        @Override public void open(OpenContext c) { state = getRuntimeContext().getState(new ValueStateDescriptor<>("session", Types.POJO(Span.class))); }
+        @Override public void open(OpenContext c) { state = getRuntimeContext().getState(new ValueStateDescriptor<>("session", new Written.Spans().type())); }
 
         @Override public void processElement(Bid b, Context c, Collector<Row> out) throws IOException {
             long at = c.timestamp();

@@ -1,0 +1,55 @@
+// Command map serves the jobs from a map in memory. Nothing is durable, so its rate is the ceiling
+// that HTTP, the callers and the outside service set for every system.
+package main
+
+import (
+	"context"
+	"log"
+	"net/http"
+	"sync"
+
+	"github.com/sheaf-go/sheaf/bench/peers/durable/job"
+)
+
+type shop struct {
+	client job.Client
+
+	mu      sync.Mutex // guards numbers
+	numbers map[string]int64
+}
+
+func (s *shop) add(id string, n int64) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.numbers[id] += n
+	return s.numbers[id]
+}
+
+func (s *shop) count(_ context.Context, id string, a job.Add) (int64, error) {
+	return s.add("counter/"+id, a.N), nil
+}
+
+func (s *shop) place(ctx context.Context, id string, p job.Place) (job.Paid, error) {
+	serial := s.add("stock/"+p.Item, 1)
+	receipt, err := s.client.Charge(ctx, id)
+	return job.Paid{Serial: serial, Receipt: receipt}, err
+}
+
+func (s *shop) book(ctx context.Context, _, trip string) (receipt int64, err error) {
+	for _, step := range job.Steps() {
+		receipt, err = s.client.Book(ctx, trip, step, receipt)
+		if err != nil {
+			return 0, err
+		}
+	}
+	return receipt, nil
+}
+
+func main() {
+	s := &shop{client: job.NewClient(), numbers: map[string]int64{}}
+	mux := http.NewServeMux()
+	job.Handle(mux, "/Counter/{id}/add", s.count)
+	job.Handle(mux, "/Order/{id}/place", s.place)
+	job.Handle(mux, "/Trip/book", s.book)
+	log.Fatal(job.Serve(mux))
+}
