@@ -1,12 +1,19 @@
 package main
 
-import "slices"
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
 
 // headlines is the first section of the results, and the one that the README repeats.
 const headlines = "Beside other systems"
 
-const headlinesText = "Sheaf's rate divided by its peer's, on a local disk, in interleaved rounds. " +
-	"Above 1, Sheaf is ahead.\n"
+const headlinesText = "Sheaf's rate divided by that of a tuned peer, on a local disk, in rounds of " +
+	"alternating order. Above 1, Sheaf is ahead, and below 1 the peer is.\n"
 
 // headline says where the ratio of Sheaf to a peer is.
 type headline struct{ name, benchmark, part, unit string }
@@ -14,38 +21,60 @@ type headline struct{ name, benchmark, part, unit string }
 // allHeadlines lists wins and losses, for entities first.
 func allHeadlines() []headline {
 	return []headline{
-		{"commands of 64 callers, with the journal / Restate", "Durable", "commands, callers=64", "journal/restate"},
-		{"sagas, 1,024 at once / Restate", "Sagas", "three calls, callers=1024", "sheaf/restate"},
-		{"orders of 1 caller, with the journal / DBOS", "Durable", "orders, callers=1", "journal/dbos"},
-		{"answers to 1 caller / SQLite", "Ask", "callers=1", "x-sqlite-group"},
-		{"the same with the journal / SQLite", "Journal", "callers=1", "x-sqlite-group"},
+		{"commands of 64 callers, journal / Restate", "Durable", "commands, callers=64", "journal/restate"},
+		{"orders of 64 callers, journal / Restate", "Durable", "orders, callers=64", "journal/restate"},
+		{"sagas of 1,024 callers, journal / Restate", "Sagas", "three calls, callers=1024", "journal/restate"},
+		{"orders of 64 callers, journal / DBOS", "Durable", "orders, callers=64", "journal/dbos"},
+		{"orders of 1 caller, journal / DBOS", "Durable", "orders, callers=1", "journal/dbos"},
+		{"sagas of 1 caller, journal / DBOS", "Sagas", "three calls, callers=1", "journal/dbos"},
+		{"answers to 1 caller / SQLite", "Ask", "callers=1", "x-sqlite"},
+		{"answers to 1 caller, journal / SQLite", "Journal", "callers=1", "x-sqlite"},
+		{"answers to 64 callers, journal / SQLite", "Journal", "callers=64", "x-sqlite"},
+		{"answers to 4,096 callers, journal / SQLite", "Journal", "callers=4096", "x-sqlite"},
 		{"a counter / Flink", "Flink", "counter, hand", "x-flink"},
-		{"Nexmark q7 with windows / Flink", "Flink", "q7, window", "x-flink"},
+		{"Nexmark q5 with timers / Flink", "Flink", "q5, hand", "x-flink"},
+		{"Nexmark q7 with timers / Flink", "Flink", "q7, hand", "x-flink"},
+		{"Nexmark q11 with timers / Flink", "Flink", "q11, hand", "x-flink"},
+		{"Nexmark q7 with windows / Flink", "FlinkWindows", "q7, window", "x-flink"},
 		{"a message for each event / Kafka Streams", "KafkaStreams", "events for a message=1", "x-streams"},
 	}
 }
 
-// addHeadlines puts the headlines before the other rows. It returns false, and adds none, unless all
-// were measured.
-func (r *results) addHeadlines() bool {
-	var rows []*row
-	for _, h := range allHeadlines() {
-		ratios := r.ratios(h)
-		if len(ratios) == 0 {
-			return false
-		}
-		rows = append(rows, &row{headlines, h.name, map[string][]float64{"ratio": ratios}})
+// writeHeadlines makes the headlines and their chart from the tables of the results in a folder, so
+// that they agree with sections that were measured at different times. If the tables lack a
+// headline, it changes nothing and returns the name of that headline.
+func writeHeadlines(folder string) (missing string, err error) {
+	file := filepath.Join(folder, resultsName)
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
 	}
-	r.rows = append(rows, r.rows...)
-	return true
+	before, _, after := cutSection(string(content), headlines)
+	text := before + after
+	ratios := &results{}
+	var origins []string
+	for _, h := range allHeadlines() {
+		_, section, _ := cutSection(text, h.benchmark)
+		ratio, found := cell(section, h.part, h.unit)
+		if !found {
+			return h.name, nil
+		}
+		ratios.row(headlines, h.name).metrics["ratio"] = []float64{ratio}
+		// A section without a line of origin has that of the whole file.
+		if origin := withoutCommand(originOf(section + text)); !slices.Contains(origins, origin) {
+			origins = append(origins, origin)
+		}
+	}
+	section, err := drawSection(folder, headlines, ratios, map[string]string{headlines: headlinesText})
+	if err != nil {
+		return "", err
+	}
+	first := strings.Index(text, "\n## ")
+	section = fmt.Sprintf("%s%s\n%s\n", heading(headlines), section, strings.Join(origins, "\n"))
+	return "", os.WriteFile(file, []byte(text[:first]+section+text[first:]), 0o644)
 }
 
-// ratios returns a copy of the values of a headline, one for each round.
-func (r *results) ratios(h headline) []float64 {
-	for _, have := range r.of(h.benchmark) {
-		if have.part == h.part {
-			return slices.Clone(have.metrics[h.unit])
-		}
-	}
-	return nil
+// withoutCommand leaves the day, the commit and the machine of a line of origin.
+func withoutCommand(origin string) string {
+	return regexp.MustCompile(" with `.*`, in [^:]*").ReplaceAllString(origin, "")
 }

@@ -3,6 +3,7 @@
 //
 //	go run ./bench/report                  everything, on a machine that does nothing else
 //	go run ./bench/report -repeat 5        the medians of five times as many rounds
+//	go run ./bench/report -rounds 3        three rounds beside each peer, instead of five
 //	go run ./bench/report -quick -o bin    every benchmark once and briefly; the results go to the folder bin
 //	go run ./bench/report -only Lean,Ask   only these benchmarks; their sections and plots are replaced or added
 //	go run ./bench/report -cost            the same as -only Cost, which counts requests and so needs no idle machine
@@ -33,6 +34,7 @@ const usual = "bench" // folder of the results, if the flag -o names no other
 func main() {
 	quick := flag.Bool("quick", false, "run every benchmark once and briefly")
 	repeat := flag.Int("repeat", 1, "how often to measure everything")
+	rounds := flag.Int("rounds", 5, "rounds of each comparison with a peer")
 	out := flag.String("o", usual, "folder for RESULTS.md and the plots; the README changes only with the default")
 	cost := flag.Bool("cost", false, "the same as -only Cost")
 	only := flag.String("only", "", "measure only the benchmarks with these `names`, separated by commas, and replace or add their sections of RESULTS.md")
@@ -42,7 +44,7 @@ func main() {
 		names = append(names, "Cost")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, *quick, names, *repeat, *out)
+	err := run(ctx, *quick, names, *rounds, *repeat, *out)
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "report:", err)
@@ -51,7 +53,10 @@ func main() {
 }
 
 // run measures the benchmarks with some names, or all if there are no names, and writes the results.
-func run(ctx context.Context, quick bool, only []string, repeat int, out string) error {
+func run(ctx context.Context, quick bool, only []string, rounds, repeat int, out string) error {
+	if rounds < 1 {
+		return fmt.Errorf("-rounds is %d: give at least 1", rounds)
+	}
 	commit, began := commitOf(ctx), time.Now()
 	docs, err1 := comments("bench/*_test.go")
 	peers, err2 := comments("bench/peers/*_test.go")
@@ -60,14 +65,14 @@ func run(ctx context.Context, quick bool, only []string, repeat int, out string)
 	if err := errors.Join(err1, err2, err3, err4); err != nil {
 		return err
 	}
-	chosen, save := suites(quick, slices.Sorted(maps.Keys(docs)), slices.Sorted(maps.Keys(peers))), write
+	chosen, save := suites(quick, rounds, slices.Sorted(maps.Keys(docs)), slices.Sorted(maps.Keys(peers))), write
 	maps.Copy(docs, peers)
 	maps.Copy(docs, jvm)
 	maps.Copy(docs, durable)
-	chosen = append(chosen, durableSuite(quick, len(only) > 0, slices.Sorted(maps.Keys(durable)))...)
+	chosen = append(chosen, durableSuite(quick, len(only) > 0, rounds, slices.Sorted(maps.Keys(durable)))...)
 	file := filepath.Join(out, resultsName)
 	if _, err := exec.LookPath("mvn"); len(only) > 0 || err == nil && !quick {
-		chosen = slices.Insert(chosen, 0, jvmSuite(quick, slices.Sorted(maps.Keys(jvm))))
+		chosen = slices.Insert(chosen, 0, jvmSuite(quick, rounds, slices.Sorted(maps.Keys(jvm))))
 	} else if !quick {
 		fmt.Fprintln(os.Stderr, "report: Flink and Kafka Streams are left out: install Java 17 and Maven to measure them")
 	}
@@ -84,18 +89,29 @@ func run(ctx context.Context, quick bool, only []string, repeat int, out string)
 	if err != nil {
 		return err
 	}
-	origin := fmt.Sprintf(originBegins+"on %s at commit %s with %s, in %.0f minutes: %d cores of %s, %s/%s, %s.",
+	origin := fmt.Sprintf(originBegins+"on %s at commit %s with %s, in %.1f minutes: %d cores of %s, %s/%s, %s.",
 		began.UTC().Format(time.DateOnly), commit, commandLine(), time.Since(began).Minutes(),
 		runtime.NumCPU(), all.cpu, runtime.GOOS, runtime.GOARCH, runtime.Version())
 	if quick {
 		origin = quickOriginBegins + origin
 	}
-	compared := len(only) == 0 && all.addHeadlines()
-	docs[headlines] = headlinesText
-	if err := save(out, origin, all, docs); err != nil || filepath.Clean(out) != usual || !compared {
+	if err := save(out, origin, all, docs); err != nil {
 		return err
 	}
-	return replaceExcerpt("README.md", file)
+	return publish(out)
+}
+
+// publish brings the headlines in a folder up to date, and for the usual folder the README.
+func publish(out string) error {
+	missing, err := writeHeadlines(out)
+	if err != nil || filepath.Clean(out) != usual {
+		return err
+	}
+	if missing != "" {
+		fmt.Fprintf(os.Stderr, "report: the README stays as it is, since the results lack %q\n", missing)
+		return nil
+	}
+	return replaceExcerpt("README.md", filepath.Join(out, resultsName))
 }
 
 func commandLine() string {
@@ -103,9 +119,10 @@ func commandLine() string {
 }
 
 // commitOf names the commit in the current folder, and says whether files differ from it.
+// Documents and plots do not count: they change no figure, and an earlier report has written some.
 func commitOf(ctx context.Context) string {
 	commit, err1 := exec.CommandContext(ctx, "git", "rev-parse", "--short=12", "HEAD").Output()
-	changes, err2 := exec.CommandContext(ctx, "git", "status", "--porcelain").Output()
+	changes, err2 := exec.CommandContext(ctx, "git", "status", "--porcelain", ":!*.md", ":!*.svg").Output()
 	name := strings.TrimSpace(string(commit))
 	switch {
 	case err1 != nil || err2 != nil:

@@ -8,6 +8,8 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -86,6 +88,22 @@ func table(rows []*row) string {
 		text.WriteString("\n")
 	}
 	return text.String()
+}
+
+// cell reads a value back from the table of a section, which must have several rows.
+func cell(section, part, unit string) (value float64, found bool) {
+	column := -1
+	for line := range strings.SplitSeq(section, "\n") {
+		cells := strings.Split(line, "|")
+		switch {
+		case strings.HasPrefix(line, "| |"):
+			column = slices.Index(cells, " "+plain(unit)+" ")
+		case strings.HasPrefix(line, "| "+part+" |") && 0 <= column && column < len(cells):
+			value, err := strconv.ParseFloat(strings.TrimSpace(cells[column]), 64)
+			return value, err == nil
+		}
+	}
+	return 0, false
 }
 
 // plain returns a unit with spaces, which units of benchmarks cannot have.

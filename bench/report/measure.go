@@ -22,9 +22,9 @@ type suite struct {
 
 // suites divides the benchmarks of bench and of bench/peers into suites. The peers run in several rounds, so that a slow moment of the
 // machine affects all of them. Only a full run of Cost lasts long enough to count the requests of collection.
-func suites(quick bool, own, peers []string) []suite {
+func suites(quick bool, rounds int, own, peers []string) []suite {
 	once, full := []string{"-test.benchtime=1x"}, []string{"-test.benchtime=1x", fmt.Sprint("-full=", !quick)}
-	compared := suite{"bench/peers", peers, once, 5}
+	compared := suite{"bench/peers", peers, once, rounds}
 	longer := suite{"bench", []string{"Throughput", "Latency"}, []string{"-test.benchtime=3x", "-full"}, 1}
 	if quick {
 		short := []string{"-test.benchtime=1x", "-test.short"}
@@ -39,16 +39,16 @@ func suites(quick bool, own, peers []string) []suite {
 }
 
 // jvmSuite returns the peers on the JVM. They take their rounds in one process, which builds the jobs and fills the broker once.
-func jvmSuite(quick bool, benchmarks []string) suite {
+func jvmSuite(quick bool, rounds int, benchmarks []string) suite {
 	if quick {
 		return suite{"bench/peers/jvm", benchmarks, []string{"-test.benchtime=1x", "-test.short"}, 1}
 	}
-	return suite{"bench/peers/jvm", benchmarks, []string{"-test.benchtime=5x"}, 1}
+	return suite{"bench/peers/jvm", benchmarks, []string{fmt.Sprintf("-test.benchtime=%dx", rounds)}, 1}
 }
 
 // durableSuite returns the comparison with Restate and DBOS, unless the run is short or their servers
 // cannot be had. If benchmarks are chosen by name, that one says itself what it lacks.
-func durableSuite(quick, byName bool, benchmarks []string) []suite {
+func durableSuite(quick, byName bool, rounds int, benchmarks []string) []suite {
 	_, noNPM := exec.LookPath("npm")
 	_, noPostgres := exec.LookPath("psql")
 	switch {
@@ -59,7 +59,7 @@ func durableSuite(quick, byName bool, benchmarks []string) []suite {
 		fmt.Fprintln(os.Stderr, "report: Restate and DBOS are left out: install npm and PostgreSQL 15 to measure them")
 		return nil
 	}
-	args := []string{"-test.benchtime=1x", fmt.Sprint("-test.short=", quick)}
+	args := []string{"-test.benchtime=1x", fmt.Sprint("-test.short=", quick), fmt.Sprint("-rounds=", rounds)}
 	return []suite{{"bench/peers/durable", benchmarks, args, 1}}
 }
 

@@ -12,7 +12,7 @@ type plot struct {
 	file, title, benchmark string
 	units                  []string
 	logarithmic            bool
-	level                  float64 // value at which a line crosses the bars; 0 for none
+	level                  float64 // value at which the bars begin, with a line; 0 for none
 }
 
 func plots() []plot {
@@ -60,9 +60,16 @@ func (p plot) draw(all *results) string {
 		fmt.Fprintf(&bars, "<text x=\"%d\" y=\"%d\" text-anchor=\"end\">%s</text>\n", barsAt-8, middle, html.EscapeString(r.part))
 		for i, unit := range p.units {
 			value, _ := r.value(unit)
-			width := barsWidth * p.share(value, least, most)
-			fmt.Fprintf(&bars, `<rect x="%d" y="%d" width="%.1f" height="%d" fill="%s"/>`, barsAt, y, width, barHeight-2, colors[i])
-			fmt.Fprintf(&bars, "<text x=\"%.1f\" y=\"%d\">%s</text>\n", barsAt+width+5, y+barHeight-4, r.text(unit))
+			left := barsAt + barsWidth*p.share(p.level, least, most)
+			right := barsAt + barsWidth*p.share(value, least, most)
+			color := colors[i]
+			if right < left { // a loss points the other way
+				left, right = right, left
+				color = colors[1]
+			}
+			fmt.Fprintf(&bars, `<rect x="%.1f" y="%d" width="%.1f" height="%d" fill="%s"/>`,
+				left, y, right-left, barHeight-2, color)
+			fmt.Fprintf(&bars, "<text x=\"%.1f\" y=\"%d\">%s</text>\n", right+5, y+barHeight-4, r.text(unit))
 			y += barHeight
 		}
 		y += 8

@@ -54,24 +54,52 @@ func TestTablesHaveTheMedianOfTheRounds(t *testing.T) {
 	}
 }
 
-// compared returns results with all headlines. In their three rounds, the ratios are 2, 1 and 4.
-func compared(t *testing.T) *results {
+// compared returns a folder of results with all headlines. In their three rounds, the ratios are 2, 1 and 4.
+func compared(t *testing.T) string {
 	t.Helper()
-	all := &results{}
-	for _, h := range allHeadlines() {
-		if all.addHeadlines() {
-			t.Fatalf("headlines were added without %q", h.name)
+	all, dir := &results{}, t.TempDir()
+	headlinesLack := func(want string) {
+		if err := write(dir, "Measured first with `all`, in 9 minutes: here.", all, nil); err != nil {
+			t.Fatal(err)
 		}
+		if missing, err := writeHeadlines(dir); missing != want || err != nil {
+			t.Fatalf("the headlines lack %q (%v), want %q", missing, err, want)
+		}
+	}
+	for _, h := range allHeadlines() {
+		headlinesLack(h.name)
+		all.row(h.benchmark, "another").metrics["a-rate"] = []float64{9}
 		all.row(h.benchmark, h.part).metrics[h.unit] = []float64{2, 1, 4}
 	}
-	if !all.addHeadlines() {
-		t.Fatal("no headlines were added")
+	headlinesLack("")
+	return dir
+}
+
+func TestHeadlinesFollowASectionThatIsMeasuredAgain(t *testing.T) {
+	dir, later := compared(t), &results{}
+	later.row("Ask", "callers=16").metrics["x-sqlite"] = []float64{7}
+	later.row("Ask", "callers=1").metrics["x-sqlite"] = []float64{0.25}
+	if err := errors.Join(update(dir, "Measured later.", later, nil), publish(dir)); err != nil {
+		t.Fatal(err)
 	}
-	return all
+	text := read(t, filepath.Join(dir, resultsName))
+	for _, want := range []string{
+		heading(headlines),
+		"| answers to 1 caller / SQLite | 0.25 |",
+		"| a counter / Flink | 2 |",
+		"|\n\nMeasured first: here.\nMeasured later.\n\n",
+	} {
+		if strings.Count(text, want) != 1 {
+			t.Errorf("got\n%swant once %q", text, want)
+		}
+	}
+	if chart := read(t, filepath.Join(dir, "headlines.svg")); !strings.Contains(chart, ">0.25<") {
+		t.Errorf("the chart is not drawn again:\n%s", chart)
+	}
 }
 
 func TestHeadlinesHaveTheMedianOfTheRatios(t *testing.T) {
-	got := table(compared(t).of(headlines))
+	got := excerpt(read(t, filepath.Join(compared(t), resultsName)))
 	for _, want := range []string{"| | ratio |", "| a counter / Flink | 2 |", "| answers to 1 caller / SQLite | 2 |"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got\n%swant the line %s", got, want)
@@ -80,12 +108,9 @@ func TestHeadlinesHaveTheMedianOfTheRatios(t *testing.T) {
 }
 
 func TestReadmeAndResultsAgree(t *testing.T) {
-	all, dir := compared(t), t.TempDir()
+	dir := compared(t)
 	readme := filepath.Join(dir, "README.md")
 	if err := os.WriteFile(readme, []byte("before\n"+excerptBegins+"old\n"+excerptEnds+"after\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := write(dir, "Measured here.", all, map[string]string{"Peers": "A comment."}); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 { // the second time replaces the figures of the first
@@ -135,7 +160,7 @@ func TestUpdatedFiguresHaveTheirOwnOrigin(t *testing.T) {
 }
 
 func TestChosenBenchmarksRunAsInAFullReport(t *testing.T) {
-	all := suites(false, []string{"AskRemote", "Cost", "Idle", "Lean"}, []string{"Ask", "Peers"})
+	all := suites(false, 5, []string{"AskRemote", "Cost", "Idle", "Lean"}, []string{"Ask", "Peers"})
 	got, err := narrow(all, []string{"Lean", "Ask", "Idle"})
 	want := []suite{
 		{"bench/peers", []string{"Ask"}, []string{"-test.benchtime=1x"}, 5},

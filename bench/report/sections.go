@@ -52,7 +52,7 @@ func originOf(text string) string {
 // excerpt returns the headlines for the README, with their origin. But for the path of the chart, all its lines are lines of the results.
 func excerpt(results string) string {
 	_, section, _ := cutSection(results, headlines)
-	return strings.Replace(section, "](", "]("+usual+"/", 1) + "\n" + originOf(results) + "\n"
+	return strings.Replace(section, "](", "]("+usual+"/", 1)
 }
 
 // replaceExcerpt replaces the figures in a document by those of a file of results.
