@@ -24,6 +24,7 @@ func allHeadlines() []headline {
 		{"commands of 64 callers, journal / Restate", "Durable", "commands, callers=64", "journal/restate"},
 		{"orders of 64 callers, journal / Restate", "Durable", "orders, callers=64", "journal/restate"},
 		{"sagas of 1,024 callers, journal / Restate", "Sagas", "three calls, callers=1024", "journal/restate"},
+		{"sagas of 1 caller, journal / Restate", "Sagas", "three calls, callers=1", "journal/restate"},
 		{"orders of 64 callers, journal / DBOS", "Durable", "orders, callers=64", "journal/dbos"},
 		{"orders of 1 caller, journal / DBOS", "Durable", "orders, callers=1", "journal/dbos"},
 		{"sagas of 1 caller, journal / DBOS", "Sagas", "three calls, callers=1", "journal/dbos"},

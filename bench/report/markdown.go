@@ -22,6 +22,7 @@ func write(folder, origin string, all *results, docs map[string]string) error {
 	}
 	var text strings.Builder
 	fmt.Fprintf(&text, "# Results of the benchmarks\n\n%s\n\n", origin)
+	text.WriteString("A section that was measured at another time has its own line with the commit and the command.\n")
 	text.WriteString("Where a benchmark ran in several rounds, the median is shown, and of the longest times (max, worst) the longest.\n")
 	text.WriteString("Except in a short run, Throughput, Latency, Lifecycle, Watched, Memory, Lean, Nexmark and Cost run with -full. The others run without it.\n")
 	for _, benchmark := range all.benchmarks() {

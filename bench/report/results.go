@@ -87,7 +87,7 @@ func (r *row) value(unit string) (float64, bool) {
 	if strings.Contains(unit, "-max-") || strings.Contains(unit, "-worst-") {
 		return values[len(values)-1], true
 	}
-	return values[len(values)/2], true
+	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2, true
 }
 
 // text returns a value with three digits, or more if it is large. It is a dash if there is none.
