@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/level"
@@ -151,7 +154,10 @@ func TestKilledCommandDoesNotFinalizeALaterRollout(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *virtualCluster) {
 		c.crash(0)
 		c.crash(1)
-		wantObstacles(t, c.s.finalizeByCommand(false), sheaf.FinalizeError{Silent: []string{"n0", "n1"}})
+		said := fmt.Sprint(c.s.finalizeByCommand(false))
+		if !strings.Contains(said, `"n1" does not answer`) || !strings.Contains(said, "may still rise") {
+			t.Errorf("without members: got %s, want their names and an unknown outcome", said)
+		}
 
 		killed := backendtest.NewFaults(c.s.objects, 1)
 		killed.Add(backendtest.Rule{Crash: true, After: true})
@@ -163,6 +169,32 @@ func TestKilledCommandDoesNotFinalizeALaterRollout(t *testing.T) {
 		c.open(1)
 		quiet(time.Minute)
 		wantLevel(t, 6, c.all...)
+	}, atLevel6)
+}
+
+func TestRequestThatWasNotWithdrawnExpires(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *virtualCluster) {
+		// The note arrives an hour late, as if the store had been down.
+		elsewhere := newStore(t).objects
+		killed := backendtest.NewFaults(elsewhere, 1)
+		killed.Add(backendtest.Rule{Crash: true, After: true})
+		_ = level.Ask(t.Context(), killed, c.s.opened().Ledger, false)
+		note := valueOf(elsewhere.Get(t.Context(), layout.FinalizeRequest, backend.Range{}))(t)
+		quiet(time.Hour)
+		wantError(t, "put", c.s.objects.Put(t.Context(), layout.FinalizeRequest, note), nil)
+		quiet(time.Minute)
+		wantLevel(t, 6, c.all...)
+	}, atLevel6)
+}
+
+func TestDryRunDoesNotDisturbAnotherFinalize(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *virtualCluster) {
+		first := make(chan error)
+		go func() { first <- c.s.finalizeByCommand(false) }()
+		quiet(time.Millisecond)
+		wantError(t, "the dry run", c.s.finalizeByCommand(true), nil)
+		wantError(t, "the first command", <-first, nil)
+		wantLevel(t, 7, c.all...)
 	}, atLevel6)
 }
 

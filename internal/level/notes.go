@@ -3,7 +3,6 @@ package level
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/google/uuid"
@@ -20,9 +19,10 @@ import (
 // command does not write the record itself: only members know which release their peers run.
 
 const (
-	serveEvery = 2 * time.Second        // between two looks of a member for a request
-	askEvery   = 500 * time.Millisecond // between two looks of the command for a reply
-	replyTime  = 15 * time.Second       // for which the command waits: a failover fits into it
+	serveEvery  = 2 * time.Second        // between two looks of a member for a request
+	askEvery    = 500 * time.Millisecond // between two looks of the command for a reply
+	replyTime   = 15 * time.Second       // for which the command waits: a failover fits into it
+	requestLife = time.Minute            // much longer, since the clocks may differ
 )
 
 // request is the note of the command.
@@ -32,6 +32,13 @@ type request struct {
 	// Assignment is the version of the assignment that the command saw. It rises whenever a member
 	// starts, so the request of a command that was killed does not finalize a later rollout.
 	Assignment uint64 `json:"assignment"`
+	// Expires keeps a request that could not be withdrawn from being carried out after an outage.
+	Expires time.Time `json:"expires"`
+}
+
+// holdsFor reports whether a member that knows a record may carry the request out.
+func (r request) holdsFor(rec *backend.Record) bool {
+	return r.Assignment == rec.Assignment.Version && time.Now().Before(r.Expires)
 }
 
 // reply is the note of a member.
@@ -57,7 +64,7 @@ func (f Finalizer) answer(ctx context.Context, store backend.Objects) error {
 	defer cancel()
 	asked, err := note.Read[request](ctx, store, layout.FinalizeRequest)
 	rec := f.Newest()
-	if err != nil || asked.ID == uuid.Nil || asked.Assignment != rec.Assignment.Version {
+	if err != nil || !asked.holdsFor(rec) {
 		return err
 	}
 	given, err := note.Read[reply](ctx, store, layout.FinalizeReply)
@@ -75,61 +82,4 @@ func (f Finalizer) answer(ctx context.Context, store backend.Objects) error {
 		return err
 	}
 	return note.Write(ctx, store, layout.FinalizeReply, reply{ID: asked.ID, Refusal: refusal})
-}
-
-// Ask lets a running member finalize the upgrade of a store, or in a dry run only check that it
-// could. If a member refuses, or none answers, the error is an [*api.FinalizeError].
-func Ask(ctx context.Context, store backend.Objects, ledger *backend.Ledger, dryRun bool) error {
-	rec, err := ledger.Newest(ctx, nil)
-	if err != nil || Final(rec) {
-		return err
-	}
-	defer withdraw(ctx, store)
-
-	var asked request
-	for began := time.Now(); time.Since(began) < replyTime; {
-		if asked.ID == uuid.Nil || asked.Assignment != rec.Assignment.Version {
-			asked = request{ID: uuid.New(), DryRun: dryRun, Assignment: rec.Assignment.Version}
-			if err := note.Write(ctx, store, layout.FinalizeRequest, asked); err != nil {
-				return fmt.Errorf("write the request to the members: %w", err)
-			}
-		}
-		if err := backoff.Pause(ctx, askEvery); err != nil {
-			return err
-		}
-		given, err := note.Read[reply](ctx, store, layout.FinalizeReply)
-		switch {
-		case err != nil:
-			return fmt.Errorf("read the reply of the members: %w", err)
-		case given.ID == asked.ID && given.Refusal != nil:
-			return given.Refusal
-		case given.ID == asked.ID:
-			return nil
-		}
-		// A member may have crashed between the record and its reply.
-		if rec, err = ledger.Newest(ctx, rec); err != nil || Final(rec) {
-			return err
-		}
-	}
-	return unanswered(rec)
-}
-
-// withdraw removes both notes, also after a signal has ended ctx.
-func withdraw(ctx context.Context, store backend.Objects) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), replyTime)
-	defer cancel()
-	// While the request is there, its reply keeps it from being carried out again.
-	if store.Delete(ctx, layout.FinalizeRequest) == nil {
-		_ = store.Delete(ctx, layout.FinalizeReply) // one that stays matches no later request
-	}
-}
-
-// unanswered returns the error of a request that no member of a record has answered.
-func unanswered(rec *backend.Record) error {
-	refusal := new(api.FinalizeError)
-	for _, m := range rec.Assignment.Members {
-		refusal.Silent = append(refusal.Silent, m.Instance)
-	}
-	return fmt.Errorf("no program has answered within %v, so it is stopped or runs an older release: %w",
-		replyTime, refusal)
 }
