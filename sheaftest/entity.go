@@ -108,11 +108,11 @@ type stage[S, U any] struct {
 func newStage[S, U any](
 	ctx context.Context, app sheaf.App[string, entity.Event, entity.State[U]], id string,
 ) (*stage[S, U], error) {
-	escort := escortOf(&app)
-	if escort == nil {
+	extension := extensionOf(&app)
+	if extension == nil {
 		return nil, errors.New("the app has no entities: make it with entity.NewApp")
 	}
-	if err := escort.Validate(app.Version, app.Migrate != nil); err != nil {
+	if err := extension.Validate(app.Version, app.Migrate != nil); err != nil {
 		return nil, err
 	}
 
@@ -126,9 +126,9 @@ func newStage[S, U any](
 		return nil, fmt.Errorf("%v is no kind of the app: name a type to which a field of %v points", kind, kinds)
 	}
 
-	app.Outputs = escort.Outputs(app.Outputs)
+	app.Outputs = extension.Outputs(app.Outputs)
 	return &stage[S, U]{
-		ctx: ctx, app: subjectOf(app), rehearse: escort.Rehearse, id: id, field: field.Index[0],
+		ctx: ctx, app: subjectOf(app), rehearse: extension.Rehearse, id: id, field: field.Index[0],
 		taken: map[string]vnode.MessageIndex{},
 	}, nil
 }

@@ -26,22 +26,22 @@ type rejections[E any] struct {
 	all []sheaf.Rejected[E] // by number
 }
 
-func escortOf[K sheaf.Key, E, S any](app *sheaf.App[K, E, S]) *inside.Escort[*sheaf.Instance[K, E, S], K, E, S] {
-	return inside.EscortOf[*sheaf.Instance[K, E, S], K, E, S](app)
+func extensionOf[K sheaf.Key, E, S any](app *sheaf.App[K, E, S]) *inside.Extension[*sheaf.Instance[K, E, S], K, E, S] {
+	return inside.ExtensionOf[*sheaf.Instance[K, E, S], K, E, S](app)
 }
 
 // watchRejections makes an app of entity.NewApp seal its rejections. It returns nil for any other app.
 func watchRejections[K sheaf.Key, E, S any](app *sheaf.App[K, E, S]) *rejections[E] {
-	own := escortOf(app)
+	own := extensionOf(app)
 	if own == nil || !own.Strict {
 		return nil
 	}
 	r := &rejections[E]{}
 	out := sheaf.NewOutput[int](rejectionsName)
 
-	// The app gets a copy of its escort, whose hook also emits the number.
-	escort := *own
-	escort.Hooks.Rejected = func(t *sheaf.Turn, k K, s *S, e *E, cause error) (E, error) {
+	// The app gets a copy of its extension, whose hook also emits the number.
+	watched := *own
+	watched.Hooks.Rejected = func(t *sheaf.Turn, k K, s *S, e *E, cause error) (E, error) {
 		event, err := own.Hooks.Rejected(t, k, s, e, cause)
 		if err != nil && !t.Asked() {
 			x := sheaf.Rejected[E]{Vnode: t.Vnode(), Origin: t.Origin(), Position: t.Position(), Event: event, Err: err}
@@ -49,7 +49,7 @@ func watchRejections[K sheaf.Key, E, S any](app *sheaf.App[K, E, S]) *rejections
 		}
 		return event, err
 	}
-	inside.Plug(app, escort)
+	inside.SetExtension(app, watched)
 	app.Outputs = append(slices.Clone(app.Outputs), out.To(nil))
 	return r
 }

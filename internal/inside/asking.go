@@ -21,19 +21,19 @@ type Asker[E any] interface {
 	AskAll(ctx context.Context, once Once, events []E, outcome func(i int, answer []byte, err error))
 }
 
-// Asked is a type that embeds a [Desk].
+// Asked is a type that embeds an [AskerField].
 type Asked[E any] interface{ asker() Asker[E] }
 
-// Desk is embedded in a producer and in the client of a bridge, so that both can be asked.
-// It is no hidden.Value, since an instance embeds it beside its [Door].
-type Desk[E any] struct{ to Asker[E] }
+// AskerField is embedded in a producer and in the client of a bridge, so that both can be asked.
+// It is no hidden.Value, since an instance embeds it beside its [PartsField].
+type AskerField[E any] struct{ to Asker[E] }
 
-// NewDesk returns the desk of an asker.
-func NewDesk[E any](to Asker[E]) Desk[E] { return Desk[E]{to} }
+// NewAskerField returns the field that holds an asker.
+func NewAskerField[E any](to Asker[E]) AskerField[E] { return AskerField[E]{to} }
 
-func (d *Desk[E]) asker() Asker[E] { return d.to }
+func (f *AskerField[E]) asker() Asker[E] { return f.to }
 
-// AskerOf returns what is behind a desk.
+// AskerOf returns the asker that a value embeds.
 func AskerOf[E any](a Asked[E]) Asker[E] { return a.asker() }
 
 // Unanswered is [ingest.Unanswered] for the client of a bridge.

@@ -36,8 +36,8 @@ type Parts[S any] struct {
 	Unchanged func(ctx context.Context, key string) (S, bool)
 }
 
-// Door is embedded in an instance. It holds a pointer, so that an instance stays comparable.
-type Door[S any] = hidden.Value[*Parts[S]]
+// PartsField is embedded in an instance. It holds a pointer, so that an instance stays comparable.
+type PartsField[S any] = hidden.Value[*Parts[S]]
 
 // SetParts gives an instance its parts.
 func SetParts[S any](instance hidden.Carrier[*Parts[S]], parts Parts[S]) {
@@ -59,9 +59,9 @@ type Companion[I any] interface {
 	Wait(ctx context.Context) error
 }
 
-// Escort is what package entity adds to an app, whose instances have the type I. A program sets the
+// Extension is what package entity adds to an app, whose instances have the type I. A program sets the
 // version and the errors of its app afterwards, so the functions get these when it is opened.
-type Escort[I, K, E, S any] struct {
+type Extension[I, K, E, S any] struct {
 	Outlet merger.Outlet // its sink finds the companion with [CompanionOf]
 	Errors []error       // of the app, besides those that the program lists
 	Hooks  extension.Hooks[vnode.Turn, K, E, S]
@@ -90,34 +90,34 @@ type Release[S any] struct {
 	Record  *backend.Record
 }
 
-// Socket is embedded in an app.
-type Socket[I, K, E, S any] = hidden.Value[*Escort[I, K, E, S]]
+// ExtensionField is embedded in an app.
+type ExtensionField[I, K, E, S any] = hidden.Value[*Extension[I, K, E, S]]
 
-// Plug gives an app an escort.
-func Plug[I, K, E, S any](app hidden.Carrier[*Escort[I, K, E, S]], e Escort[I, K, E, S]) {
+// SetExtension gives an app an extension.
+func SetExtension[I, K, E, S any](app hidden.Carrier[*Extension[I, K, E, S]], e Extension[I, K, E, S]) {
 	*hidden.Of(app) = &e
 }
 
-// EscortOf returns the escort of an app; nil if it has none.
-func EscortOf[I, K, E, S any](app hidden.Carrier[*Escort[I, K, E, S]]) *Escort[I, K, E, S] {
+// ExtensionOf returns the extension of an app; nil if it has none.
+func ExtensionOf[I, K, E, S any](app hidden.Carrier[*Extension[I, K, E, S]]) *Extension[I, K, E, S] {
 	return *hidden.Of(app)
 }
 
-// Outputs returns the outputs of an app with that of the escort, which a program may have replaced
+// Outputs returns the outputs of an app with that of the extension, which a program may have replaced
 // by its own list.
-func (e *Escort[I, K, E, S]) Outputs(listed []merger.Outlet) []merger.Outlet {
+func (e *Extension[I, K, E, S]) Outputs(listed []merger.Outlet) []merger.Outlet {
 	if slices.ContainsFunc(listed, e.owns) {
 		return listed
 	}
 	return append(slices.Clip(listed), e.Outlet)
 }
 
-func (e *Escort[I, K, E, S]) owns(o merger.Outlet) bool { return o.Name == e.Outlet.Name }
+func (e *Extension[I, K, E, S]) owns(o merger.Outlet) bool { return o.Name == e.Outlet.Name }
 
 type companionKey struct{}
 
 // Accompany returns a new companion, and the outputs for its instance.
-func (e *Escort[I, K, E, S]) Accompany(outputs []merger.Outlet) (Companion[I], []merger.Outlet) {
+func (e *Extension[I, K, E, S]) Accompany(outputs []merger.Outlet) (Companion[I], []merger.Outlet) {
 	c := e.Companion()
 	outputs = slices.Clone(e.Outputs(outputs))
 	own := &outputs[slices.IndexFunc(outputs, e.owns)]
