@@ -57,7 +57,7 @@ func TestCloseWaitsForItsGoroutines(t *testing.T) {
 		var both sync.WaitGroup
 		both.Go(func() { closeAll(t, in) })
 		closeAll(t, in)
-		if left := goroutinesOf("sheaf.(*Instance", "actors.(*Instance"); left != "" {
+		if left := goroutinesOf("sheaf.(*member", "instance.(*Instance"); left != "" {
 			t.Fatalf("after Close:\n%s", left)
 		}
 		both.Wait()

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/internal/partition/cold"
-	"github.com/sheaf-go/sheaf/internal/partition/step"
+	"github.com/sheaf-go/sheaf/internal/partition/notes"
 )
 
 // Restored begins an activation. It passes the slice to the vnode, with the positions up to which
@@ -16,31 +16,45 @@ type Restored[K Key, S any] struct {
 	View       *View
 	Activation Activation
 	Self       Member
+}
 
-	restoredNotes //nolint:unused // hidden.Of reaches it
+// anyRestored is a [Restored] of any types.
+type anyRestored interface{ start() start }
+
+// start is a [Restored] without its slice.
+type start struct {
+	Tip        SliceID
+	Positions  Positions
+	View       *View
+	Activation Activation
+	Self       Member
+}
+
+func (m *Restored[K, S]) start() start {
+	return start{m.Tip, m.Positions, m.View, m.Activation, m.Self}
 }
 
 // begin starts an activation, and applies the newest view and attempt that arrived before it.
-func (a *Actor[K, E, S]) begin(m *Restored[K, S]) {
+func (a *actorCore) begin(restored anyRestored, noted *notes.Sum) {
 	if a.rules != nil {
 		return
 	}
 
 	// Take the restored slice, and the notes of the journal that follow it.
-	a.slice = m.Slice
-	a.partials = newPartials(a.app.Results, a.app.MaxPartials)
+	m := restored.start()
+	a.slice, a.facts = a.turns.begin(restored)
 	a.marks = map[uint64]Mark{}
 	a.accepted, a.rooms = acceptedTimes{}, rooms{}
-	a.turn.steps.marks = windowMarks{first: m.View, unsealed: a.accepted, oneSize: a.hasOneWindowSize()}
-	if len(a.app.Outputs) > 0 || a.app.Sends != nil {
+	a.turn.steps.marks = windowMarks{first: m.View, unsealed: a.accepted, oneSize: a.app.oneWindowSize}
+	if len(a.turn.outputs) > 0 || a.app.sends {
 		a.outbox = &Outbox{}
 		a.turn.outbox = a.outbox
 	}
 	a.rules = NewRules(m.Self, a.id, m.Activation, m.View, m.Tip, m.Positions)
-	if a.app.Wake != nil {
+	if a.app.wakes {
 		a.rules.HasWakeups()
 	}
-	a.resumeNotes(m)
+	a.resumeNotes(noted, m.View)
 
 	// Catch up with the records that came during the restore.
 	a.clock.learn(m.View)
@@ -62,27 +76,18 @@ func (a *Actor[K, E, S]) begin(m *Restored[K, S]) {
 	}
 }
 
-// hasOneWindowSize reports whether the program has given the Wake of one aggregate.
-func (a *Actor[K, E, S]) hasOneWindowSize() bool {
-	given := a.app
-	if a.timed != nil {
-		given = a.timed.app
-	}
-	return step.IsAggregateWake(given.Wake)
-}
-
 // end ends the activation.
-func (a *Actor[K, E, S]) end() {
+func (a *actorCore) end() {
 	a.letGo()
 	a.watch.Lags(nil)
 
 	// Its state.
 	a.rules = nil
 	a.slice = nil
-	a.partials = nil
+	a.facts = nil
+	a.turns.end()
 
 	// What its turns have made, and no epoch has sealed.
-	a.rejected = nil
 	a.answers = answers{}
 	a.turn.asks = nil
 	a.turn.answers = nil
@@ -90,20 +95,19 @@ func (a *Actor[K, E, S]) end() {
 	a.turn.outbox = nil
 
 	// What it was doing.
-	a.applying = Batch[E]{}
 	a.gated = nil
 	a.woken = nil
 	a.stopped = false
 }
 
 // restart ends the activation and asks for the next. The batches that come before that are dropped.
-func (a *Actor[K, E, S]) restart() {
+func (a *actorCore) restart() {
 	a.end()
 	a.inst.Restore(a.id)
 }
 
 // letGo gives back everything that this activation holds of the instance. It touches nothing that an update uses.
-func (a *Actor[K, E, S]) letGo() {
+func (a *actorCore) letGo() {
 	if a.batch != nil {
 		a.batch.finish()
 	}
@@ -111,14 +115,14 @@ func (a *Actor[K, E, S]) letGo() {
 		b.finish()
 	}
 	a.dropFetch()
-	if a.slice != nil && a.slice.cold != nil {
-		a.slice.cold.shelf.Report(cold.Use{}, 0)
+	if a.slice != nil && a.facts.cold != nil {
+		a.facts.cold.shelf.Report(cold.Use{}, 0)
 	}
 	a.note(false)
 	a.rest.end()
 	a.place.Leave(0)
 	a.bound.withdraw()
-	if a.app.Wake != nil {
+	if a.app.wakes {
 		a.inst.WakesAt(a.id, Never)
 	}
 	if a.holds != 0 {

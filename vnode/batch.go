@@ -16,7 +16,13 @@ type Owner[E any] interface {
 	Finish(b *Batch[E])
 }
 
-func (b *Batch[E]) finish() { b.Owner.Finish(b) }
+func (b *Batch[E]) finish()                 { b.Owner.Finish(b) }
+func (b *Batch[E]) header() *Header         { return &b.Header }
+func (b *Batch[E]) asks() []Ask             { return b.Asks }
+func (b *Batch[E]) len() int                { return len(b.Items) }
+func (b *Batch[E]) hashAt(i int) uint64     { return b.Items[i].Slot.Hash() }
+func (b *Batch[E]) copyFrom(other anyBatch) { *b = *other.(*Batch[E]) }
+func (b *Batch[E]) dropItems()              { b.Items = nil }
 
 // locate returns the origin and the position of event i.
 func (b *Batch[E]) locate(i int) (origin string, position uint64) {

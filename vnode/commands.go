@@ -11,22 +11,19 @@ import (
 
 // This file runs the turns of an app of entities; see package extension.
 
-// appHooks is embedded in an [App]. It holds nil in a plain one.
-type appHooks[K Key, E, S any] = hidden.Value[*extension.Hooks[Turn, K, E, S]] //nolint:unused // it is embedded
-
 // turnHost is embedded in a [Turn]. It holds nil outside a vnode, and in a plain app.
 type turnHost = hidden.Value[extension.Turn] //nolint:unused // it is embedded
 
 // commandTurn is the current turn of an actor, as an entity sees it.
-type commandTurn[K Key, E, S any] struct{ a *Actor[K, E, S] }
+type commandTurn struct{ a *actorCore }
 
 // Settings implements [extension.Turn].
-func (c commandTurn[K, E, S]) Settings() *extension.Settings { return &c.a.hooks.Settings }
+func (c commandTurn) Settings() *extension.Settings { return c.a.app.entities }
 
 // Log implements [extension.Turn].
-func (c commandTurn[K, E, S]) Log() (string, bool) {
+func (c commandTurn) Log() (string, bool) {
 	t := &c.a.turn
-	if c.a.doing == "wake" || !c.a.applying.IsSource() || t.origin == layout.Sent {
+	if c.a.doing == "wake" || !c.a.applying.header().IsSource() || t.origin == layout.Sent {
 		return "", false
 	}
 	sources := t.view.Assignment.Sources
@@ -40,22 +37,22 @@ func (c commandTurn[K, E, S]) Log() (string, bool) {
 }
 
 // Dirty implements [extension.Turn].
-func (c commandTurn[K, E, S]) Dirty() bool { return c.a.doing == "wake" || c.a.slice.before == none }
+func (c commandTurn) Dirty() bool { return c.a.doing == "wake" || c.a.facts.before == none }
 
 // Unchanged implements [extension.Turn].
-func (c commandTurn[K, E, S]) Unchanged() { c.a.turn.did |= unchanged }
+func (c commandTurn) Unchanged() { c.a.turn.did |= unchanged }
 
 // Swamped implements [extension.Turn].
-func (c commandTurn[K, E, S]) Swamped() bool {
+func (c commandTurn) Swamped() bool {
 	return c.a.bound.exceeds(swampedShare, c.a.turn.view)
 }
 
 // applyCommands is applyAt for entities.
 func (a *Actor[K, E, S]) applyCommands(b *Batch[E], index int, items []Item[E], places []Place[K, S]) {
 	for i := range items {
-		a.index = index + i
+		a.core.index = index + i
 		a.applyCommand(b, &items[i], &places[i])
-		if a.stopped {
+		if a.core.stopped {
 			return
 		}
 	}
@@ -63,8 +60,9 @@ func (a *Actor[K, E, S]) applyCommands(b *Batch[E], index int, items []Item[E], 
 
 // applyCommand applies the current event.
 func (a *Actor[K, E, S]) applyCommand(b *Batch[E], item *Item[E], at *Place[K, S]) {
+	c := &a.core
 	// Find the state, and begin the turn.
-	t := &a.turn
+	t := &c.turn
 	hash, key := item.Slot.Hash(), a.app.KeyOf(item.Event)
 	a.slice.before = none
 	state, existed := a.slice.upsertAt(at, hash, key)
@@ -74,15 +72,15 @@ func (a *Actor[K, E, S]) applyCommand(b *Batch[E], item *Item[E], at *Place[K, S
 
 	// An event that has had its tries is not applied again.
 	var err error
-	if len(a.poison.panics) > 0 {
-		err = a.poison.spent(a.poison.panics[eventOf(b, a.index, 0)])
+	if len(c.poison.panics) > 0 {
+		err = c.poison.spent(c.poison.panics[b.event(c.index, 0)])
 	}
 	if err == nil {
 		err = a.updateFor(b.Origin)(t, state, item.Event)
 		if a.stops(key) {
 			return
 		}
-		a.reportFanOut()
+		c.reportFanOut()
 	}
 
 	// After a rejection the entity gets another turn, in which it may keep the command.
@@ -112,23 +110,25 @@ func (a *Actor[K, E, S]) applyCommand(b *Batch[E], item *Item[E], at *Place[K, S
 
 // rejectCommand is reject with the event that the entity has named.
 func (a *Actor[K, E, S]) rejectCommand(b *Batch[E], report E, err error) {
-	if a.turn.Asked() {
-		a.reject(b, a.index, err)
+	c := &a.core
+	if c.turn.Asked() {
+		a.reject(b, c.index, err)
 		return
 	}
-	r := RejectedOf(b, a.index, err)
+	r := RejectedOf(b, c.index, err)
 	r.Event = report
 	a.noteRejected(r, &report)
 }
 
 // wakeCommands is wakeUntil for entities: a key has one turn after the other, while it is due.
 func (a *Actor[K, E, S]) wakeCommands(due Millis) (ran int) {
-	t, wake := &a.turn, a.wakeFunction()
-	a.slice.wakeWhile(due, a.admitWakeup, func(hash uint64, k K, at Millis, state *S) {
+	c := &a.core
+	t, wake := &c.turn, a.wakeFunction()
+	a.slice.wakeWhile(due, c.admitWakeup, func(hash uint64, k K, at Millis, state *S) {
 		for n := 0; ; n++ {
 			ran++
 			if ran%WarmLen == 0 {
-				a.queries.amid(a)
+				c.queries.Amid(c)
 			}
 
 			// After a rejection the entity gets another turn, as in applyCommand.
@@ -140,9 +140,9 @@ func (a *Actor[K, E, S]) wakeCommands(due Millis) (ran int) {
 			}
 			again := t.did&(deletes|setsWake) == setsWake && t.wake != 0 && t.wake <= due
 			a.endTurn(hash, k, nil)
-			a.woke = true
+			c.woke = true
 			if err != nil {
-				r := Rejected[E]{Vnode: a.id, Origin: timersOrigin, Event: report, Err: err}
+				r := Rejected[E]{Vnode: c.id, Origin: timersOrigin, Event: report, Err: err}
 				a.noteRejected(r, &report)
 			}
 
@@ -150,8 +150,8 @@ func (a *Actor[K, E, S]) wakeCommands(due Millis) (ran int) {
 			if !again {
 				return
 			}
-			if n >= maxChained || !a.admitWakeup() {
-				a.paced = true
+			if n >= maxChained || !c.admitWakeup() {
+				c.paced = true
 				return
 			}
 		}

@@ -14,75 +14,110 @@ import (
 // pauses as at the gate, so nothing is evicted and no table is replaced: a key that is not in memory afterwards does not exist (I21).
 
 // fetch is a read for which a vnode pauses.
-type fetch[K Key, E, S any] struct {
+type fetch struct {
 	read  *cold.Read
-	found []fetched[K, S] // belongs to the read until that ends
-	step  *pausedStep[E]  // nil if wake-ups wait
-	sweep *table.Sweep    // nil if a step waits
+	found finds        // belong to the read until that ends
+	step  *pausedStep  // nil if wake-ups wait
+	sweep *table.Sweep // nil if a step waits
+}
+
+// finds are the keys that a read has found, with their states.
+type finds interface {
+	// keep decodes an entry, in the goroutine of the read.
+	keep(e *table.Entry) error
+	// admit enters the keys that the slice lacks, and returns their earliest wake-up and their number.
+	admit() (soonest Millis, brought int)
 }
 
 // maxParked bounds the queries that wait for the events of a paused step (I8). Others are asked again.
 const maxParked = 1024
 
-// keep returns the function that decodes what a read finds.
-func (f *fetch[K, E, S]) keep(app *App[K, E, S]) func(*table.Entry) error {
-	return func(e *table.Entry) (err error) {
-		if e.Deleted {
-			return nil
-		}
-		f.found = append(f.found, fetched[K, S]{wake: Millis(e.Wake), size: len(e.Bytes)})
-		x := &f.found[len(f.found)-1]
-		if x.key, err = app.Keys.Decode(e.Key); err == nil {
-			err = safely(func() error { return app.State.Decode(e.Value, &x.state) })
-		}
-		if err != nil {
-			err = &cold.DecodeError{Err: fmt.Errorf("decode the state of key %v as %v: %w", x.key, reflect.TypeFor[S](), err)}
-			f.found = f.found[:len(f.found)-1]
-		}
-		return err
+// typedFinds implements [finds].
+type typedFinds[K Key, S any] struct {
+	keys  KeyOps[K]
+	codec Codec[S]
+	into  *Slice[K, S]
+	all   []fetched[K, S]
+}
+
+func (a *Actor[K, E, S]) newFinds(expected int) finds {
+	return &typedFinds[K, S]{a.app.Keys, a.app.State, a.slice, make([]fetched[K, S], 0, expected)}
+}
+
+func (f *typedFinds[K, S]) keep(e *table.Entry) (err error) {
+	if e.Deleted {
+		return nil
 	}
+	f.all = append(f.all, fetched[K, S]{wake: Millis(e.Wake), size: len(e.Bytes)})
+	x := &f.all[len(f.all)-1]
+	if x.key, err = f.keys.Decode(e.Key); err == nil {
+		err = safely(func() error { return f.codec.Decode(e.Value, &x.state) })
+	}
+	if err == nil {
+		return nil
+	}
+	f.all = f.all[:len(f.all)-1]
+	return &cold.DecodeError{Err: fmt.Errorf("decode the state of key %v as %v: %w", x.key, reflect.TypeFor[S](), err)}
+}
+
+func (f *typedFinds[K, S]) admit() (soonest Millis, brought int) {
+	soonest = Never
+	for i := range f.all {
+		if x := &f.all[i]; f.into.admit(x) {
+			soonest = min(soonest, cmp.Or(x.wake, Never))
+			brought++
+		}
+	}
+	return soonest, brought
 }
 
 // fetchFor begins to read the keys of a batch that are not in memory, and reports whether there are any.
-func (a *Actor[K, E, S]) fetchFor(s Step, b *Batch[E]) bool {
-	shelf := a.slice.cold.shelf
-	if len(b.Items) == 0 {
+func (a *actorCore) fetchFor(s Step, b anyBatch) bool {
+	shelf := a.facts.cold.shelf
+	if b.len() == 0 {
 		return false
 	}
 	var misses [][]byte
 	if len(shelf.Tables()) > 0 {
-		misses = a.missesOf(b)
+		misses = a.turns.missesOf(b)
 	}
 	if len(misses) == 0 {
-		shelf.Count(len(b.Items), 0)
+		shelf.Count(b.len(), 0)
 		return false
 	}
 	if !shelf.Tables().Near() { // otherwise each small batch would wait for requests of its own, and the barrier behind them all
 		for _, next := range a.queue {
-			_ = safely(func() error { misses = a.appendMisses(misses, next, new(int), nil); return nil }) // it is asked again in its own time
+			_ = safely(func() error { // it is asked again in its own time
+				misses = a.turns.appendMisses(misses, next, new(int), nil)
+				return nil
+			})
 		}
 	}
-	a.fetch = &fetch[K, E, S]{step: &pausedStep[E]{s, b}, found: make([]fetched[K, S], 0, len(misses))}
-	a.fetch.read = shelf.Find(len(b.Items), misses, a.fetch.keep(a.app))
+	a.fetch = &fetch{step: &pausedStep{s, b}, found: a.turns.newFinds(len(misses))}
+	a.fetch.read = shelf.Find(b.len(), misses, a.fetch.found.keep)
 	return true
 }
 
 // missesOf returns the keys of a batch that are not in memory. If the app panics at an event, that counts as it would in the event's turn.
-func (a *Actor[K, E, S]) missesOf(b *Batch[E]) [][]byte {
-	i := 0
+func (a *Actor[K, E, S]) missesOf(batch anyBatch) [][]byte {
+	c := &a.core
+	b, i := batch.(*Batch[E]), 0
 	defer func() {
 		if i < len(b.Items) {
-			a.applying, a.index, a.keyed.number, a.doing, a.turn.did = b.partWith(i), i, 0, "update", 0
+			a.applying, c.index, c.keyNumber, c.doing, c.turn.did = b.partWith(i), i, 0, "update", 0
 		}
 	}()
-	if len(a.poison.panics) == 0 || a.hooks != nil { // an entity has a turn after a rejected event too
+	if len(c.poison.panics) == 0 || a.hooks != nil { // an entity has a turn after a rejected event too
 		return a.appendMisses(nil, b, &i, nil)
 	}
-	return a.appendMisses(nil, b, &i, func() bool { return a.poison.spent(a.poison.panics[eventOf(new(b.partWith(i)), i, 0)]) != nil })
+	return a.appendMisses(nil, b, &i, func() bool {
+		return c.poison.spent(c.poison.panics[new(b.partWith(i)).event(i, 0)]) != nil
+	})
 }
 
 // appendMisses counts through the events of a batch in i. It leaves out those for which a function, if there is one, says that they will be rejected.
-func (a *Actor[K, E, S]) appendMisses(misses [][]byte, b *Batch[E], i *int, spent func() bool) [][]byte {
+func (a *Actor[K, E, S]) appendMisses(misses [][]byte, batch anyBatch, i *int, spent func() bool) [][]byte {
+	b := batch.(*Batch[E])
 	var text []byte
 	want := func(hash uint64, k K) {
 		if !a.slice.knows(hash, k) {
@@ -100,7 +135,7 @@ func (a *Actor[K, E, S]) appendMisses(misses [][]byte, b *Batch[E], i *int, spen
 			want(item.Slot.Hash(), a.app.KeyOf(item.Event))
 		default:
 			for _, k := range a.keyed.list.Of(item.Event) {
-				if hash := a.app.Keys.Hash(k); Of(hash, len(a.rules.view.Assignment.Owners)) == a.id {
+				if hash := a.app.Keys.Hash(k); Of(hash, len(a.core.rules.view.Assignment.Owners)) == a.core.id {
 					want(hash, k)
 				}
 			}
@@ -111,26 +146,26 @@ func (a *Actor[K, E, S]) appendMisses(misses [][]byte, b *Batch[E], i *int, spen
 
 // fetchDue begins to read the keys whose wake-ups are due after a seal, and reports whether the tables may have any. Unless all are wanted, it leaves those
 // that do not fit in the memory for the next epochs.
-func (a *Actor[K, E, S]) fetchDue(all bool) bool {
-	shelf, v := a.slice.cold.shelf, a.rules.view
+func (a *actorCore) fetchDue(all bool) bool {
+	shelf, v := a.facts.cold.shelf, a.rules.view
 	w := &table.Sweep{Until: int64(Never - 1), Most: cmp.Or(shelf.Limits().Due, shelf.Limits().Share/a.slice.broughtBytes()/4, 1)}
 	last := a.wakesLast(v) && a.soonestInTables() != Never
 	switch {
-	case last && (all || a.app.Sends != nil): // what the last wake-ups send must find that all have run
+	case last && (all || a.app.sends): // what the last wake-ups send must find that all have run
 		w.Most = math.MaxInt
 	case a.dueInTables(v.Clock):
 		w.Until = int64(v.Clock)
 	case !last:
 		return false
 	}
-	a.fetch = &fetch[K, E, S]{sweep: w}
-	a.fetch.read = shelf.Search(w, a.fetch.keep(a.app))
+	a.fetch = &fetch{sweep: w, found: a.turns.newFinds(0)}
+	a.fetch.read = shelf.Search(w, a.fetch.found.keep)
 	return true
 }
 
 // leaveDue follows some wake-ups, if the tables have more. These are left for the next epoch, with two exceptions. An epoch must bring at least one, since a restart
 // reads the same blocks again. And once a key has had all its last wake-ups and still has one, no epoch may come between: the store cannot tell it from the others.
-func (a *Actor[K, E, S]) leaveDue(brought int, endless bool) {
+func (a *actorCore) leaveDue(brought int, endless bool) {
 	if endless {
 		a.slice.spareWakeups()
 	}
@@ -143,17 +178,17 @@ func (a *Actor[K, E, S]) leaveDue(brought int, endless bool) {
 }
 
 // dueInTables reports whether a key that is not in memory may have a wake-up that is due at a time.
-func (a *Actor[K, E, S]) dueInTables(at Millis) bool { return at != 0 && a.soonestInTables() <= at }
+func (a *actorCore) dueInTables(at Millis) bool { return at != 0 && a.soonestInTables() <= at }
 
-func (a *Actor[K, E, S]) soonestInTables() Millis {
-	if a.slice.cold == nil {
+func (a *actorCore) soonestInTables() Millis {
+	if a.facts.cold == nil {
 		return Never
 	}
-	return Millis(a.slice.cold.shelf.Soonest())
+	return Millis(a.facts.cold.shelf.Soonest())
 }
 
 // fetched goes on with what has waited for a read, if its activation has not ended, and then with all that came meanwhile.
-func (a *Actor[K, E, S]) fetched(r *cold.Read) {
+func (a *actorCore) fetched(r *cold.Read) {
 	f := a.fetch
 	if f == nil || f.read != r {
 		return
@@ -162,12 +197,7 @@ func (a *Actor[K, E, S]) fetched(r *cold.Read) {
 		a.restart()
 		return
 	}
-	soonest, brought := Never, 0
-	for i := range f.found {
-		if x := &f.found[i]; a.slice.admit(x) {
-			soonest, brought = min(soonest, cmp.Or(x.wake, Never)), brought+1
-		}
-	}
+	soonest, brought := f.found.admit()
 	a.fetch = nil
 	if f.step == nil {
 		a.wakeAfterSeal(f.sweep, brought)
@@ -180,32 +210,32 @@ func (a *Actor[K, E, S]) fetched(r *cold.Read) {
 	parked := a.parked
 	a.parked = nil
 	for _, x := range parked {
-		a.query(x)
+		a.Query(x)
 	}
 	a.resume()
 }
 
 // dropFetch gives up the read of an activation that ends.
-func (a *Actor[K, E, S]) dropFetch() {
+func (a *actorCore) dropFetch() {
 	if a.fetch != nil {
 		a.fetch.read.Cancel()
 	}
 	for _, x := range a.parked {
-		x.Lost()
+		x.Refuse()
 	}
 	a.fetch, a.parked = nil, nil
 }
 
 // reportUse tells the instance what the slice has in memory. After a seal it is given the epoch.
-func (a *Actor[K, E, S]) reportUse(sealed Epoch) {
-	if c := a.slice.cold; c != nil && c.shelf.Report(a.slice.use(), uint64(sealed)) {
+func (a *actorCore) reportUse(sealed Epoch) {
+	if c := a.facts.cold; c != nil && c.shelf.Report(a.slice.use(), uint64(sealed)) {
 		a.inst.Hurry()
 	}
 }
 
 // tendShelf follows a restore and each seal.
-func (a *Actor[K, E, S]) tendShelf(sealed Epoch) {
-	if a.reportUse(sealed); a.slice.cold != nil && a.slice.cold.shelf.OwesFlush() {
+func (a *actorCore) tendShelf(sealed Epoch) {
+	if a.reportUse(sealed); a.facts.cold != nil && a.facts.cold.shelf.OwesFlush() {
 		a.note(true)
 	}
 }

@@ -1,7 +1,8 @@
 package vnode
 
 import (
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/partition/access"
+	"github.com/sheaf-go/sheaf/internal/partition/extension"
 	"github.com/sheaf-go/sheaf/internal/partition/gate"
 	"github.com/sheaf-go/sheaf/internal/partition/heat"
 	"github.com/sheaf-go/sheaf/internal/partition/stall"
@@ -17,31 +18,33 @@ type host interface {
 	Gauge(v ID) *heat.Gauge
 	// Gate returns the gate that vnodes pass before they capture.
 	Gate() *gate.Gate
+	// Queries returns the queue of the reads of v.
+	Queries(v ID) *access.Queue
 
+	instance
 	board
 	sendGauge
 	journal
 }
 
-// hostDoor is embedded in an [Actor], and holds its method connect. The engine passes its host as
-// an argument, so the compiler checks every method.
-type hostDoor = hidden.Value[func(host)]
-
-func (a *Actor[K, E, S]) openHostDoor() { *hidden.Of(&a.hostDoor) = a.connect }
+// hosting is the [Instance] of the engine.
+type hosting[K Key, E, S any] interface {
+	// Host returns a [host], and the hooks of an app of entities, or nil. The engine cannot name that
+	// interface, so NewActor panics if a method is missing, and never goes on without it.
+	Host() (any, *extension.Hooks[Turn, K, E, S])
+}
 
 // connect gives a new actor its host, before its first message.
-func (a *Actor[K, E, S]) connect(h host) {
-	a.host = h
+func (a *actorCore) connect(h host) {
+	a.host, a.inst = h, h
 	a.gauge = h.Gauge(a.id)
 	a.place = h.Gate().PlaceOf(int(a.id))
 	a.watch = h.Watch(a.id)
-	if a.watch.Timeout() > 0 {
-		timeTurns(a)
-	}
-	if a.app.Sends != nil {
+	a.queries = h.Queries(a.id)
+	if a.app.sends {
 		a.bound.gauge = h
 	}
-	if len(a.app.Results) == 0 { // a result needs the partial of every vnode in each epoch
+	if !a.app.folds { // a result needs the partial of every vnode in each epoch
 		a.rest.board = h
 	}
 }

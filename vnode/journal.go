@@ -5,7 +5,6 @@ import (
 	"maps"
 	"sync"
 
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/partition/notes"
 )
 
@@ -18,9 +17,6 @@ type journal interface {
 	Note(n *notes.Note, replies []Reply) bool
 }
 
-// restoredNotes is nil in a [Restored] of an instance without a journal. The slice has the states of the notes already.
-type restoredNotes = hidden.Value[*notes.Sum] //nolint:unused // it is embedded
-
 // draft is the memory in which a note is made.
 type draft struct {
 	notes.Note
@@ -29,9 +25,9 @@ type draft struct {
 
 var drafts = sync.Pool{New: func() any { return new(draft) }} //nolint:gochecknoglobals // a pool, which the collector empties
 
-// resumeNotes makes a new activation what the last one was at its newest note.
-func (a *Actor[K, E, S]) resumeNotes(m *Restored[K, S]) {
-	sum := notes.SumOf(m)
+// resumeNotes makes a new activation what the last one was at its newest note. The sum is nil
+// without a journal.
+func (a *actorCore) resumeNotes(sum *notes.Sum, view *View) {
 	if sum == nil {
 		return
 	}
@@ -40,9 +36,9 @@ func (a *Actor[K, E, S]) resumeNotes(m *Restored[K, S]) {
 		return
 	}
 	if len(sum.Times) > 0 {
-		first := *m.View
+		first := *view
 		first.Newest, a.turn.steps.marks.first = map[string]Millis{}, &first
-		maps.Copy(first.Newest, m.View.Newest)
+		maps.Copy(first.Newest, view.Newest)
 		for name, at := range sum.Times {
 			a.accepted[name], first.Newest[name] = Millis(at), first.Newest[name].Later(Millis(at))
 		}
@@ -54,8 +50,8 @@ func (a *Actor[K, E, S]) resumeNotes(m *Restored[K, S]) {
 }
 
 // writeNote passes the kept answers to the journal, with all that has changed, and reports whether that has taken them.
-func (a *Actor[K, E, S]) writeNote() bool {
-	if a.journal == nil || a.answers.declined || a.slice.live.mark() >= lastNoted || !a.journal.MayNote() {
+func (a *actorCore) writeNote() bool {
+	if a.journal == nil || a.answers.declined || a.facts.live.mark() >= lastNoted || !a.journal.MayNote() {
 		return false
 	}
 	d := drafts.Get().(*draft) //nolint:forcetypeassert // see New
@@ -76,7 +72,7 @@ func (a *Actor[K, E, S]) writeNote() bool {
 	if a.answers.declined = len(d.Delta) > notes.MaxSize || !a.journal.Note(&d.Note, d.replies); a.answers.declined {
 		return false
 	}
-	a.slice.inner().Noted()
+	a.slice.untyped().Noted()
 	a.rules.noting().Noted(a.outbox)
 	clear(a.answers.kept)
 	if a.answers.kept = a.answers.kept[:0]; len(d.Messages) > 0 { // only a seal lets them leave
@@ -86,16 +82,16 @@ func (a *Actor[K, E, S]) writeNote() bool {
 }
 
 // encodeNote tries the changed states as a capture does: one that no epoch can hold must not become durable.
-func (a *Actor[K, E, S]) encodeNote(n *notes.Note) {
+func (a *actorCore) encodeNote(n *notes.Note) {
 	a.doing = "capture"
-	a.watch.Enter(caller[K, E, S]{a})
+	a.watch.Enter(caller{a})
 	var err error
-	if n.Delta, err = a.slice.inner().Changes(n.Delta); err == nil {
-		err = checkReadable(a.app.State, n.Delta)
+	if n.Delta, err = a.slice.untyped().Changes(n.Delta); err == nil {
+		err = a.turns.checkReadable(n.Delta)
 	}
-	if err == nil && len(a.app.Results) > 0 {
+	if err == nil && a.app.folds {
 		a.watch.Step(func() { a.doing = "fold" })
-		_, err = a.partials.of(a.slice)
+		_, err = a.turns.fold()
 	}
 	if err != nil {
 		panic(fmt.Errorf("write a note: %w", err))

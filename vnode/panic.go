@@ -29,24 +29,24 @@ func (e *PanicError) Unwrap() error {
 }
 
 // crash records the event or action during which the user's code panicked, and passes the panic on to the supervisor.
-func (a *Actor[K, E, S]) crash() {
+func (a *actorCore) crash() {
 	value := recover()
 	if value == nil {
 		return
 	}
 	a.watch.Leave()
 	p := &PanicError{Vnode: a.id, Doing: a.doing, Value: value, Stack: debug.Stack()}
-	inTurn := a.doing == "wake" || a.applying.Items != nil && a.doing == "update"
+	inTurn := a.doing == "wake" || a.applying.len() > 0 && a.doing == "update"
 	blamed := inTurn && a.blameStep(value)
-	if b := &a.applying; b.Items != nil && a.doing == "update" {
-		p.Origin = b.Origin
+	if b := a.applying; b.len() > 0 && a.doing == "update" {
+		p.Origin = b.header().Origin
 		p.Position = b.Position(a.index)
 		if !blamed {
-			a.poison.note(eventOf(b, a.index, a.keyed.number), value)
+			a.poison.note(b.event(a.index, a.keyNumber), value)
 		}
 	}
 	if a.doing == "wake" && !blamed {
-		a.poison.noteWakeup(a.waking, value)
+		a.poison.noteWakeup(a.turns.wakeup(), value)
 	}
 	if a.doing == "capture" || a.doing == "fold" {
 		a.poison.unfit.now++

@@ -1,22 +1,22 @@
 package vnode
 
 // release delivers the held batches again, oldest first.
-func (a *Actor[K, E, S]) release() {
+func (a *actorCore) release() {
 	a.held, a.queue = nil, append(a.held, a.queue...)
 	a.drain()
 }
 
 // pausedStep is a step that waits for its keys, or for a place at the gate.
-type pausedStep[E any] struct {
+type pausedStep struct {
 	Step
-	batch *Batch[E]
+	batch anyBatch
 }
 
 // pauses reports whether the vnode waits. Nothing changes the slice meanwhile.
-func (a *Actor[K, E, S]) pauses() bool { return a.gated != nil || a.fetch != nil }
+func (a *actorCore) pauses() bool { return a.gated != nil || a.fetch != nil }
 
 // resume takes all that came during a pause, until the next one.
-func (a *Actor[K, E, S]) resume() {
+func (a *actorCore) resume() {
 	if a.view != nil {
 		a.learn(a.view)
 	}
@@ -27,7 +27,7 @@ func (a *Actor[K, E, S]) resume() {
 	a.drain()
 }
 
-func (a *Actor[K, E, S]) drain() {
+func (a *actorCore) drain() {
 	for len(a.queue) > 0 && !a.pauses() {
 		b := a.queue[0]
 		a.queue[0], a.queue = nil, a.queue[1:]

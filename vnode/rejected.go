@@ -27,8 +27,8 @@ func RejectedOf[E any](b *Batch[E], i int, err error) Rejected[E] {
 
 // reject notes that event i of a batch changed nothing. If its sender waits for an answer, that is the answer, and the event is reported nowhere else.
 func (a *Actor[K, E, S]) reject(b *Batch[E], i int, err error) {
-	if at := b.Position(i); a.turn.asked(at) {
-		a.turn.answer(Answer{Position: at, Refused: err})
+	if at := b.Position(i); a.core.turn.asked(at) {
+		a.core.turn.answer(Answer{Position: at, Refused: err})
 		return
 	}
 	a.noteRejected(RejectedOf(b, i, err), &b.Items[i].Event)
@@ -39,7 +39,10 @@ func (a *Actor[K, E, S]) reject(b *Batch[E], i int, err error) {
 func (a *Actor[K, E, S]) noteRejected(r Rejected[E], e *E) {
 	a.rejected = append(a.rejected, r)
 	if w := a.app.DeadLetters; w != nil {
-		a.emitLetter(w.Encode(deadletter.Letter[E]{Source: r.Origin, Generation: r.Generation, Position: r.Position, Event: e, Err: r.Err}, MaxMessage))
+		l := deadletter.Letter[E]{
+			Source: r.Origin, Generation: r.Generation, Position: r.Position, Event: e, Err: r.Err,
+		}
+		a.core.emitLetter(w.Output, w.Encode(l, MaxMessage))
 	}
 }
 
@@ -48,12 +51,12 @@ func (a *Actor[K, E, S]) takeLetter(b *Batch[E], i int, l *lane.Letter) {
 	if l.Err != nil {
 		a.noteRejected(RejectedOf(b, i, l.Err), nil)
 	} else if a.app.DeadLetters != nil && l.Message != nil { // while a release that adds the output is rolled out, one end may lack it
-		a.emitLetter(l.Message)
+		a.core.emitLetter(a.app.DeadLetters.Output, l.Message)
 	}
 }
 
-func (a *Actor[K, E, S]) emitLetter(message []byte) {
-	if err := add(a.outbox, a.app.DeadLetters.Output, encoded{}, &message); err != nil {
+func (a *actorCore) emitLetter(output string, message []byte) {
+	if err := add(a.outbox, output, encoded{}, &message); err != nil {
 		panic(fmt.Errorf("emit a dead letter: %w", err))
 	}
 	a.outbox.EndTurn(true)
@@ -69,18 +72,20 @@ func (encoded) Decode([]byte, *[]byte) error                 { return errors.Err
 // tellRejected reports the rejected events of a batch, after all of it is applied and before the vnode answers it. If an update
 // panics before that, the next activation rejects the same events again.
 func (a *Actor[K, E, S]) tellRejected() {
+	c := &a.core
 	if len(a.rejected) > 0 {
-		a.doing = "dead letter"
-		a.watch.Enter(caller[K, E, S]{a})
+		c.doing = "dead letter"
+		c.watch.Enter(caller{c})
 		a.inst.Rejected(a.rejected)
-		a.watch.Leave()
+		c.watch.Leave()
 		a.rejected = nil
 	}
 }
 
 // rejectSpent rejects event i of a batch if it has panicked too often, and reports whether it did.
 func (a *Actor[K, E, S]) rejectSpent(b *Batch[E], i int) bool {
-	err := a.poison.spent(a.poison.panics[eventOf(b, i, a.keyed.number)])
+	c := &a.core
+	err := c.poison.spent(c.poison.panics[b.event(i, c.keyNumber)])
 	if err != nil {
 		a.reject(b, i, err)
 	}

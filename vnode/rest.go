@@ -35,18 +35,18 @@ func (r *rest) end() *View {
 }
 
 // settle begins a rest at the end of a turn, if nothing has happened that an epoch must hold.
-func (a *Actor[K, E, S]) settle() {
+func (a *actorCore) settle() {
 	if a.watch.Dismissed() || a.rest.board == nil || a.rest.lasts || a.changed || a.behind || a.fetch != nil {
 		return
 	}
-	if r := a.rules; r != nil && r.settled() && (len(r.view.Sources) == 0 || a.app.TimeOf == nil) {
+	if r := a.rules; r != nil && r.settled() && (len(r.view.Sources) == 0 || !a.app.timed) {
 		a.rest.lasts = true
 		a.rest.board.Rests(a.id, r.base, a.soonest(), a.slice.Sizes())
 	}
 }
 
 // stir ends the rest for a message. The vnode may have missed records that only moved the time.
-func (a *Actor[K, E, S]) stir() {
+func (a *actorCore) stir() {
 	if w := a.rest.end(); w != nil && w.Clock < a.soonest() && !w.Over { // a view that makes wake-ups due comes as a message
 		a.learn(w)
 	}

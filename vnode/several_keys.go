@@ -55,45 +55,45 @@ func SetKey[K Key](t *Turn, k K) { t.key = func() K { return k } }
 
 // keyed names the key to which a vnode applies an event, in an app whose events may have several keys.
 type keyed[K Key, E any] struct {
-	list   KeyList[K, E]
-	key    K
-	number int // number of the key among those of the event, from 1; 0 for the whole event
+	list KeyList[K, E]
+	key  K
 }
 
 // key returns the key of the current turn.
 func (a *Actor[K, E, S]) key() K {
 	switch {
-	case a.doing == "wake":
+	case a.core.doing == "wake":
 		return a.waking.key
 	case a.app.KeysOf != nil:
 		return a.keyed.key
 	case a.timed != nil:
 		return a.app.KeyOf(a.timed.event)
 	}
-	return a.app.KeyOf(a.applying.Items[a.index].Event)
+	return a.app.KeyOf(a.applying.Items[a.core.index].Event)
 }
 
 // applyToKeys is applyAt for an app whose events may have several keys. A batch holds such an event once, and the vnode applies it to each
 // key that it owns. So all positions and cuts are those of events, whatever their keys.
 func (a *Actor[K, E, S]) applyToKeys(b *Batch[E], index int, items []Item[E], places []Place[K, S]) {
-	capacity := len(a.rules.view.Assignment.Owners)
+	c := &a.core
+	capacity := len(c.rules.view.Assignment.Owners)
 	for i := range items {
-		a.index, a.keyed.number = index+i, 0
-		if a.rejectSpent(b, a.index) {
+		c.index, c.keyNumber = index+i, 0
+		if a.rejectSpent(b, c.index) {
 			continue // KeysOf panicked
 		}
 		keys := a.keyed.list.Of(items[i].Event)
 		if !b.IsSource() && Several(keys) {
-			a.reject(b, a.index, ErrSeveralKeys) // from a client that does not follow the rules, or has another KeysOf
+			a.reject(b, c.index, ErrSeveralKeys) // from a client that does not follow the rules, or has another KeysOf
 			continue
 		}
 		if a.app.TimeOf != nil {
-			a.clock.setEvent(a.app.TimeOf(items[i].Event), a.turn.view.Clock)
+			c.clock.setEvent(a.app.TimeOf(items[i].Event), c.turn.view.Clock)
 		}
 		for j, k := range keys {
-			if hash := a.app.Keys.Hash(k); Of(hash, capacity) == a.id && !slices.Contains(keys[:j], k) {
-				a.keyed.key, a.keyed.number = k, j+1
-				if a.applyToKey(b, hash, places[i]); a.stopped {
+			if hash := a.app.Keys.Hash(k); Of(hash, capacity) == c.id && !slices.Contains(keys[:j], k) {
+				a.keyed.key, c.keyNumber = k, j+1
+				if a.applyToKey(b, hash, places[i]); c.stopped {
 					return
 				}
 			}
@@ -103,21 +103,22 @@ func (a *Actor[K, E, S]) applyToKeys(b *Batch[E], index int, items []Item[E], pl
 
 // applyToKey applies the current event to the current key.
 func (a *Actor[K, E, S]) applyToKey(b *Batch[E], hash uint64, place Place[K, S]) {
+	c := &a.core
 	k := a.keyed.key
-	if err := a.poison.spent(a.poison.panics[eventOf(b, a.index, a.keyed.number)]); err != nil {
-		a.reject(b, a.index, &KeyError{k, err})
+	if err := c.poison.spent(c.poison.panics[b.event(c.index, c.keyNumber)]); err != nil {
+		a.reject(b, c.index, &KeyError{k, err})
 		return
 	}
 	state, existed := a.slice.UpsertAt(place, hash, k)
-	a.turn.position, a.turn.existed, a.turn.did = b.Position(a.index), existed, 0
-	a.clock.accept()
-	err := a.updateFor(b.Origin)(&a.turn, state, b.Items[a.index].Event)
+	c.turn.position, c.turn.existed, c.turn.did = b.Position(c.index), existed, 0
+	c.clock.accept()
+	err := a.updateFor(b.Origin)(&c.turn, state, b.Items[c.index].Event)
 	if a.stops(k) {
 		return
 	}
-	a.reportFanOut()
+	c.reportFanOut()
 	if err != nil {
 		err = &KeyError{k, err}
 	}
-	a.conclude(b, a.index, hash, k, err)
+	a.conclude(b, c.index, hash, k, err)
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // coldPart is what a slice has besides if its states may leave the memory; see package cold.
-type coldPart[S any] struct {
+type coldPart struct {
 	shelf    *cold.Shelf
 	floor    link // of the newest table; zero if there is none
 	absent   int  // about the keys that are only in tables
@@ -18,14 +18,14 @@ type coldPart[S any] struct {
 
 	// The sizes of entries are estimates, from the recent captures and from samples.
 	entries, bytes int
-	walker         *deep.Walker[S]
 	heap           int // bytes to which an entry refers
 	sampled        int // number of fresh entries at the last sample
 }
 
 // Shelve implements [cold.Slice].
-func (s *innerSlice[K, S]) Shelve(shelf *cold.Shelf) {
-	c := &coldPart[S]{shelf: shelf, walker: deep.For[S]()}
+func (s *untypedSlice[K, S]) Shelve(shelf *cold.Shelf) {
+	c := &coldPart{shelf: shelf}
+	s.walker = deep.For[S]()
 	for i, t := range shelf.Tables() {
 		h := t.Head()
 		s.chain[i].table, s.chain[i].entries = t, int(h.Entries)
@@ -36,7 +36,7 @@ func (s *innerSlice[K, S]) Shelve(shelf *cold.Shelf) {
 }
 
 // Shelf implements [cold.Slice].
-func (s *innerSlice[K, S]) Shelf() *cold.Shelf {
+func (s *untypedSlice[K, S]) Shelf() *cold.Shelf {
 	if s.cold == nil {
 		return nil
 	}
@@ -44,22 +44,22 @@ func (s *innerSlice[K, S]) Shelf() *cold.Shelf {
 }
 
 // Footprint implements [cold.Slice].
-func (s *innerSlice[K, S]) Footprint(entries, bytes int) int {
-	return entries*s.outer().slotBytes() + bytes
+func (s *untypedSlice[K, S]) Footprint(entries, bytes int) int {
+	return entries*s.typed().slotBytes() + bytes
 }
 
 // Knows implements [cold.Slice].
-func (s *innerSlice[K, S]) Knows(key []byte) bool {
+func (s *untypedSlice[K, S]) Knows(key []byte) bool {
 	k, err := s.ops.Decode(key)
-	return err == nil && s.outer().knows(s.ops.Hash(k), k)
+	return err == nil && s.typed().knows(s.ops.Hash(k), k)
 }
 
 // AboveFloor implements [cold.Slice].
-func (s *innerSlice[K, S]) AboveFloor() (delta []byte, err error) {
+func (s *untypedSlice[K, S]) AboveFloor() (delta []byte, err error) {
 	for _, p := range s.pages.list {
 		for i := range p.slots {
 			if e := &p.slots[i]; e.stamp.mark() > s.cold.floor.mark {
-				if delta, err = s.outer().captureEntry(delta, e, 0); err != nil {
+				if delta, err = s.typed().captureEntry(delta, e, 0); err != nil {
 					return nil, err
 				}
 			}
@@ -85,6 +85,8 @@ func (s *Slice[K, S]) spareWakeups() {
 	}
 }
 
+func (s *Slice[K, S]) spareNone() { s.spared = nil }
+
 // fetched is a key with its state, as a table has it.
 type fetched[K Key, S any] struct {
 	key   K
@@ -108,14 +110,14 @@ func (s *Slice[K, S]) admit(f *fetched[K, S]) bool {
 }
 
 // weigh notes the size of some encoded entries. Older ones count half as much.
-func (c *coldPart[S]) weigh(entries, bytes int) {
+func (c *coldPart) weigh(entries, bytes int) {
 	if entries > 0 {
 		c.entries, c.bytes = c.entries/2+entries, c.bytes/2+bytes
 	}
 }
 
 // encoded returns the usual size of an encoded entry.
-func (c *coldPart[S]) encoded() int { return c.bytes / max(1, c.entries) }
+func (c *coldPart) encoded() int { return c.bytes / max(1, c.entries) }
 
 // sample measures the entry of a hash, whenever the fresh entries have doubled.
 func (s *Slice[K, S]) sample(hash uint64) {
@@ -128,8 +130,8 @@ func (s *Slice[K, S]) sample(hash uint64) {
 		return
 	}
 	size := 0
-	if c.sampled = s.fresh; c.walker != nil {
-		size = int(c.walker.Size(&e.state))
+	if c.sampled = s.fresh; s.walker != nil {
+		size = int(s.walker.Size(&e.state))
 	}
 	if s.ops.kind == keyString {
 		size += len(s.ops.text(&e.key))
@@ -141,7 +143,7 @@ func (s *Slice[K, S]) sample(hash uint64) {
 }
 
 // refers reports whether entries have memory besides their slots.
-func (s *Slice[K, S]) refers() bool { return s.cold.walker != nil || s.ops.kind == keyString }
+func (s *Slice[K, S]) refers() bool { return s.walker != nil || s.ops.kind == keyString }
 
 // slotBytes returns the memory of an entry in the pages, which are about half full.
 func (s *Slice[K, S]) slotBytes() int { return 2 * int(unsafe.Sizeof(entry[K, S]{})) }
@@ -202,18 +204,19 @@ func (s *Slice[K, S]) captureCold(delta []byte, reach, now Epoch, aim cold.Aim) 
 	}
 	c.captured, c.sampled = min(c.captured+fresh, s.used()), 0
 	if c.weigh(t.Entries, len(out)); flushes {
-		f = s.flush(c.shelf.Keeps(uint64(now), len(out), aim), &t)
+		f = flushNewest(&s.sliceFacts, c.shelf.Keeps(uint64(now), len(out), aim), &t)
 	}
 	return out, t, f, nil
 }
 
-// flush makes the newest capture replace all slices above the lowest tables.
-func (s *Slice[K, S]) flush(keep int, t *Taken) *cold.Flush {
+// flushNewest makes the newest capture replace all slices above the lowest tables.
+func flushNewest(s *sliceFacts, keep int, t *Taken) *cold.Flush {
 	shelf, below := s.cold.shelf, link{}
 	if keep > 0 {
 		below = s.chain[keep-1]
 	}
-	f := &cold.Flush{Draft: table.Draft{Older: shelf.Tables()[keep:], Base: keep == 0, Keys: s.Len(), Block: shelf.Limits().Block}}
+	draft := table.Draft{Older: shelf.Tables()[keep:], Base: keep == 0, Keys: lenOf(s), Block: shelf.Limits().Block}
+	f := &cold.Flush{Draft: draft}
 	for key, value := range s.receipts.After(uint64(below.mark)) {
 		f.Receipts = AppendEntry(f.Receipts, Entry{Key: key, Value: value, Receipt: true})
 	}
@@ -223,8 +226,8 @@ func (s *Slice[K, S]) flush(keep int, t *Taken) *cold.Flush {
 	return f
 }
 
-// built completes the link of a flush that is sealed.
-func (s *Slice[K, S]) built(p *pendingLink) {
+// linkTable completes the link of a flush that is sealed.
+func linkTable(s *sliceFacts, p *pendingLink) {
 	keys := p.flush.Keys
 	if p.table, p.entries, p.bytes = p.flush.Table(), 0, 0; p.table != nil {
 		p.entries, p.needed, keys = int(p.table.Head().Entries), true, int(p.table.Head().Keys)
@@ -273,8 +276,7 @@ func (s *Slice[K, S]) evict(n int) {
 	if seen == 0 {
 		return
 	}
-	slices.Sort(ages)
-	youngest := ages[min(n/stride, len(ages)-1)]
+	youngest := nthLowest(ages, n/stride)
 	for _, p := range s.pages.list {
 		for i := range p.slots {
 			for e := &p.slots[i]; leaves(e.stamp) && e.stamp.age() <= youngest; {
@@ -286,4 +288,12 @@ func (s *Slice[K, S]) evict(n int) {
 		}
 	}
 	s.pages.shrink()
+}
+
+// nthLowest returns the number that has index n in ascending order, or else the highest.
+//
+//go:noinline // or each app would compile the sort
+func nthLowest(all []uint64, n int) uint64 {
+	slices.Sort(all)
+	return all[min(n, len(all)-1)]
 }

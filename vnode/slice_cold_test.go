@@ -70,7 +70,7 @@ func (m *coldModel) restore() {
 		mustNot(m.slice.Load(nil, m.chain[len(stack)].epoch))
 		stack = append(stack, m.chain[len(stack)].table)
 	}
-	m.slice.inner().Shelve(cold.NewShelf(m.host, m.IntN(64), stack, nil))
+	m.slice.untyped().Shelve(cold.NewShelf(m.host, m.IntN(64), stack, nil))
 	for _, c := range m.chain[len(stack):] {
 		mustNot(m.slice.Load(c.delta, c.epoch))
 	}
@@ -180,7 +180,7 @@ func (m *coldModel) wake(lax bool) {
 }
 
 func (m *coldModel) scan() {
-	above, err := m.slice.inner().AboveFloor()
+	above, err := m.slice.untyped().AboveFloor()
 	mustNot(err)
 	delta, err := m.slice.cold.shelf.Tables().States(context.Background(), above)
 	mustNot(err)

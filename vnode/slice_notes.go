@@ -10,10 +10,10 @@ import (
 const lastNoted Mark = 1 << 41
 
 // Changes implements [notes.States].
-func (s *innerSlice[K, S]) Changes(delta []byte) (_ []byte, err error) {
+func (s *untypedSlice[K, S]) Changes(delta []byte) (_ []byte, err error) {
 	after := max(s.noted, s.sealed)
 	take := func(e *entry[K, S], wake Millis) bool {
-		delta, err = s.outer().captureEntry(delta, e, wake)
+		delta, err = s.typed().captureEntry(delta, e, wake)
 		return err == nil && len(delta) <= notes.MaxSize
 	}
 	for _, p := range s.pages.list {
@@ -28,13 +28,13 @@ func (s *innerSlice[K, S]) Changes(delta []byte) (_ []byte, err error) {
 }
 
 // Noted implements [notes.States]. With the new mark a key is no longer young, so it leaves a tombstone for the next note.
-func (s *innerSlice[K, S]) Noted() { s.noted, s.live = s.live.mark(), stampOf(s.live.mark()+1) }
+func (s *untypedSlice[K, S]) Noted() { s.noted, s.live = s.live.mark(), stampOf(s.live.mark()+1) }
 
 // LoadNote implements [notes.States].
-func (s *innerSlice[K, S]) LoadNote(delta []byte) error {
+func (s *untypedSlice[K, S]) LoadNote(delta []byte) error {
 	had := s.keys
 	for len(delta) > 0 {
-		rest, err := s.outer().loadNext(delta, s.live.mark())
+		rest, err := s.typed().loadNext(delta, s.live.mark())
 		if err != nil {
 			return fmt.Errorf("load a note of the journal: %w", err)
 		}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/partition/step"
 )
 
@@ -16,7 +15,7 @@ type stepSlot = step.Slot //nolint:unused // package step calls its promoted met
 // steps is the [step.Host] of a turn. Flags in the turn's did say which fields count, so a turn without steps pays nothing for them.
 type steps struct {
 	turn  *Turn
-	vnode stepVnode     // nil outside a vnode
+	vnode *actorCore    // nil outside a vnode
 	check func() error  // of the state after each step; nil unless the turn is careful
 	clock func(step.ID) // begins the time-out anew, for a step or with the zero ID for the turn; nil without time-outs
 	marks windowMarks
@@ -29,12 +28,6 @@ type steps struct {
 	rejected []failedStep // with rejects
 	inner    inner
 	cutShort bool // an error has ended a wake-up amid its steps
-}
-
-// stepVnode is what steps need of their actor.
-type stepVnode interface {
-	spentStep(id step.ID) error
-	pendingWake() Millis
 }
 
 // kept is what remains of a turn after an error.
@@ -240,24 +233,17 @@ func (s *steps) Wake() int64 {
 	if s.vnode == nil {
 		return 0
 	}
-	return int64(s.vnode.pendingWake())
-}
-
-// hostSteps lets the turns of the actor have steps.
-func (a *Actor[K, E, S]) hostSteps() {
-	_, ours := a.app.State.(*codec.CBOR[S])
-	a.turn.steps = steps{turn: &a.turn, vnode: a, timed: a.app.TimeOf != nil, coded: !ours}
-	step.Attach(&a.turn, &a.turn.steps)
+	return int64(s.vnode.turns.pendingWake())
 }
 
 // spentStep returns the reason for leaving out a step of the current key, else nil.
-func (a *Actor[K, E, S]) spentStep(id step.ID) error {
+func (a *actorCore) spentStep(id step.ID) error {
 	if len(a.poison.steps) == 0 {
 		return nil
 	}
-	x := a.poison.steps[keyStep{a.key(), id}]
+	x := a.poison.steps[keyStep{a.turns.currentKey(), id}]
 	if x.timedOut {
-		return a.timed.gaveUp()
+		return a.gaveUp()
 	}
 	if unfit, is := x.last.(unfitStep); is { //nolint:errorlint // blameStep does not wrap it
 		return unfit.error
@@ -267,7 +253,7 @@ func (a *Actor[K, E, S]) spentStep(id step.ID) error {
 
 // pendingWake returns the wake-up of the current key, or the one that runs.
 func (a *Actor[K, E, S]) pendingWake() Millis {
-	if a.doing == "wake" {
+	if a.core.doing == "wake" {
 		return a.waking.at
 	}
 	k := a.key()
@@ -278,12 +264,12 @@ func (a *Actor[K, E, S]) pendingWake() Millis {
 }
 
 // blameStep counts a panic against the step that runs, and returns false if there is none.
-func (a *Actor[K, E, S]) blameStep(value any) bool {
+func (a *actorCore) blameStep(value any) bool {
 	at := keyStep{id: a.turn.steps.running}
 	if a.turn.did&inStep == 0 || a.spentStep(at.id) != nil {
 		return false
 	}
-	at.key = a.key()
+	at.key = a.turns.currentKey()
 	x := a.poison.again(a.poison.steps[at], value)
 	if unfit, is := value.(unfitStep); is {
 		x.last = unfit
@@ -301,18 +287,19 @@ func (p *Poison) noteStep(at keyStep, x panicked) {
 
 // rejectSteps reports the steps that have failed in the turn that has just ended.
 func (a *Actor[K, E, S]) rejectSteps(k K) {
-	for _, f := range a.turn.steps.rejected {
-		r := Rejected[E]{Vnode: a.id, Origin: f.ID.Name, Position: f.ID.N, Err: f.err}
+	c := &a.core
+	for _, f := range c.turn.steps.rejected {
+		r := Rejected[E]{Vnode: c.id, Origin: f.ID.Name, Position: f.ID.N, Err: f.err}
 		e, whole := f.Event.(*E)
 		if whole {
 			r.Event = *e
 		}
 		if f.ID.Kind != step.Event {
-			r = Rejected[E]{Vnode: a.id, Err: &WakeupError{Key: k, At: f.at.Time(), Err: f.err}}
+			r = Rejected[E]{Vnode: c.id, Err: &WakeupError{Key: k, At: f.at.Time(), Err: f.err}}
 		} else if a.app.KeysOf != nil {
 			r.Err = &KeyError{k, f.err}
 		}
 		a.noteRejected(r, e)
 	}
-	a.turn.steps.rejected = nil
+	c.turn.steps.rejected = nil
 }

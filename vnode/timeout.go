@@ -20,7 +20,6 @@ type timedTurns[K Key, E, S any] struct {
 	actor *Actor[K, E, S]
 	app   *App[K, E, S] // as the program gave it
 	event E             // of the current turn, whose batch is used again if the turn is given up
-	step  keyStep       // that runs; zero if none does. It changes only while no time-out can come.
 }
 
 // strikes lists the time-outs of a key that have followed each other closely.
@@ -36,30 +35,29 @@ func timeTurns[K Key, E, S any](a *Actor[K, E, S]) {
 	if own.Update = a.timed.update; own.Wake != nil {
 		own.Wake = a.timed.wake
 	}
-	a.app, a.turn.steps.clock = &own, a.timed.restart
+	a.app, a.core.turn.steps.clock = &own, a.core.restartTimeout
 }
 
 func (x *timedTurns[K, E, S]) update(t *Turn, state *S, e E) error {
-	a := x.actor
+	a, c := x.actor, &x.actor.core
 	x.event = e
-	if len(a.poison.panics) > 0 || len(a.poison.strikes) > 0 {
-		id := eventOf(&a.applying, a.index, a.keyed.number)
-		if err := x.refuse(id, a.poison.panics[id].timedOut); err != nil {
+	if len(c.poison.panics) > 0 || len(c.poison.strikes) > 0 {
+		id := a.applying.event(c.index, c.keyNumber)
+		if err := c.refuse(id, c.poison.panics[id].timedOut); err != nil {
 			return err
 		}
 	}
-	x.step = keyStep{}
-	a.watch.Turn()
-	defer a.watch.Turn()
+	c.timedStep = keyStep{}
+	c.watch.Turn()
+	defer c.watch.Turn()
 	return x.app.Update(t, state, e)
 }
 
 // refuse returns why the current turn is not tried: it has had a time-out, or its key is barred,
 // since it has had as many as an event may have panics. Otherwise a backlog for that key would stop
 // all sealing, one time-out after the other (I15).
-func (x *timedTurns[K, E, S]) refuse(e event, timedOut bool) error {
-	a := x.actor
-	k, timeout := a.key(), a.watch.Timeout()
+func (a *actorCore) refuse(e event, timedOut bool) error {
+	k, timeout := a.turns.currentKey(), a.watch.Timeout()
 	had := a.poison.strikes[k]
 	if time.Now().After(had.until) {
 		had = strikes{}
@@ -79,32 +77,33 @@ func (x *timedTurns[K, E, S]) refuse(e event, timedOut bool) error {
 }
 
 func (x *timedTurns[K, E, S]) wake(t *Turn, k K, state *S) error {
-	a := x.actor
-	timedOut := len(a.poison.wakeups) > 0 && a.poison.wakeups[a.waking].timedOut
+	a, c := x.actor, &x.actor.core
+	timedOut := len(c.poison.wakeups) > 0 && c.poison.wakeups[a.wakeup()].timedOut
 	switch {
-	case a.hooks != nil && (timedOut || len(a.poison.strikes) > 0): // an entity runs commands in its wake-ups
+	case a.hooks != nil && (timedOut || len(c.poison.strikes) > 0): // an entity runs commands in its wake-ups
 		id := event{position: uint64(a.waking.at), key: a.waking.nth}
-		if err := x.refuse(id, timedOut); err != nil {
+		if err := c.refuse(id, timedOut); err != nil {
 			return err
 		}
 	case timedOut:
-		return x.gaveUp()
+		return c.gaveUp()
 	}
-	x.step = keyStep{}
-	a.watch.Turn()
-	defer a.watch.Turn()
+	c.timedStep = keyStep{}
+	c.watch.Turn()
+	defer c.watch.Turn()
 	return x.app.Wake(t, k, state)
 }
 
-func (x *timedTurns[K, E, S]) gaveUp() error {
-	return fmt.Errorf("it was given up after %v: %w", x.actor.watch.Timeout(), stall.ErrTimeout)
+func (a *actorCore) gaveUp() error {
+	return fmt.Errorf("it was given up after %v: %w", a.watch.Timeout(), stall.ErrTimeout)
 }
 
-// restart gives each step of a turn a time-out of its own: one wake-up may run a whole backlog, and a step that blocks costs only itself.
-func (x *timedTurns[K, E, S]) restart(id step.ID) {
-	x.actor.watch.Turn()
-	defer x.actor.watch.Turn()
-	if x.step = (keyStep{id: id}); id != (step.ID{}) {
-		x.step.key = x.actor.key()
+// restartTimeout gives each step of a turn a time-out of its own: one wake-up may run a whole backlog,
+// and a step that blocks costs only itself.
+func (a *actorCore) restartTimeout(id step.ID) {
+	a.watch.Turn()
+	defer a.watch.Turn()
+	if a.timedStep = (keyStep{id: id}); id != (step.ID{}) {
+		a.timedStep.key = a.turns.currentKey()
 	}
 }

@@ -8,10 +8,10 @@ import "github.com/sheaf-go/sheaf/internal/partition/lane"
 // see the keys that live within one epoch. And only the first attempt after a seal goes ahead: if slow wake-ups have ended that, each further one
 // would bring more of them, and none would be sealed (I15). Wake-ups in tables wait for the seal too, since they must be read first. So do
 // those of a vnode with a journal, since it could not go back behind a note.
-func (a *Actor[K, E, S]) wakeAhead(lanes *lane.Receiver, of Attempt) {
+func (a *actorCore) wakeAhead(lanes *lane.Receiver, of Attempt) {
 	t := lane.TimeOf(lanes)
 	at, sealed := Millis(t.AtCuts()), a.rules.view
-	if a.app.Wake == nil || a.app.TimeOf == nil || a.app.Sends != nil || len(a.app.Results) > 0 || a.behind || sealed.Over || a.journal != nil {
+	if !a.app.wakes || !a.app.timed || a.app.sends || a.app.folds || a.behind || sealed.Over || a.journal != nil {
 		return
 	}
 	if Epoch(of.Number) != sealed.Epoch+1 || sealed.Clock.Later(at) == sealed.Clock || !a.wakeIsDue(at) || a.dueInTables(at) {
@@ -30,7 +30,7 @@ func (r *Rules) ahead() Millis {
 }
 
 // turnView returns the view for turns, which has the time by which the wake-ups have run.
-func (a *Actor[K, E, S]) turnView() *View {
+func (a *actorCore) turnView() *View {
 	at, v := a.rules.ahead(), a.rules.view
 	if at == 0 {
 		return v
@@ -44,7 +44,7 @@ func (a *Actor[K, E, S]) turnView() *View {
 }
 
 // withTimeAhead adds that time to those of a capture. So the record reaches it even if the coordinator has another Lateness.
-func (a *Actor[K, E, S]) withTimeAhead(times map[string]Millis) map[string]Millis {
+func (a *actorCore) withTimeAhead(times map[string]Millis) map[string]Millis {
 	if at := a.rules.ahead(); at != 0 {
 		if times == nil {
 			times = map[string]Millis{}

@@ -19,7 +19,7 @@ const timersOrigin = layout.Sent
 
 // admitWakeup reports what the vnode has sent, and decides whether another wake-up may run in this
 // epoch. After a refusal none does. The first always may, so that no vnode starves.
-func (a *Actor[K, E, S]) admitWakeup() bool {
+func (a *actorCore) admitWakeup() bool {
 	if a.bound.gauge == nil || !a.woke {
 		return true
 	}
@@ -32,10 +32,10 @@ func always() bool { return true }
 
 // deferPaced leaves the wake-ups that are due at a time to the next epoch, if one was refused in this
 // one. It reports whether it has left any.
-func (a *Actor[K, E, S]) deferPaced(due Millis) bool {
+func (a *actorCore) deferPaced(due Millis) bool {
 	a.behind = a.paced && a.wakeIsDue(due)
 	return a.behind
 }
 
 // prompt reports whether the effects of wake-ups are sealed at once.
-func (a *Actor[K, E, S]) prompt() bool { return a.hooks != nil && a.hooks.Prompt }
+func (a *actorCore) prompt() bool { return a.app.entities != nil && a.app.entities.Prompt }

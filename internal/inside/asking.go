@@ -2,17 +2,12 @@ package inside
 
 import (
 	"context"
-	"time"
 
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
 )
 
 // Once is sheaf.Once.
-type Once struct {
-	ID      string
-	Content []byte
-	Keep    time.Duration
-}
+type Once = ingest.Once
 
 // Asker takes events of type E, and returns their answers encoded.
 type Asker[E any] interface {

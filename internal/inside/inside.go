@@ -16,8 +16,8 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// Parts are those of a running instance with states of type S.
-type Parts[S any] struct {
+// Services are the parts of a running instance that do not depend on its types.
+type Services struct {
 	Objects backend.Objects
 	Ledger  *backend.Ledger
 	Standby *standby.Clock
@@ -28,8 +28,13 @@ type Parts[S any] struct {
 	Stalled func() error                // says that no epoch can have them now
 	Poll    func()                      // looks soon for a record that a tool has written
 	Errors  []error
-	Codec   vnode.Codec[S]
 	Version int
+}
+
+// Parts are those of a running instance with states of type S.
+type Parts[S any] struct {
+	Services
+	Codec   vnode.Codec[S]
 	Migrate func(from int, state []byte) (S, error)
 
 	// Unchanged waits a while until the live state of a key is sealed. It is nil unless the keys are strings.
@@ -106,27 +111,34 @@ func ExtensionOf[I, K, E, S any](app hidden.Carrier[*Extension[I, K, E, S]]) *Ex
 // Outputs returns the outputs of an app with that of the extension, which a program may have replaced
 // by its own list.
 func (e *Extension[I, K, E, S]) Outputs(listed []merger.Outlet) []merger.Outlet {
-	if slices.ContainsFunc(listed, e.owns) {
-		return listed
-	}
-	return append(slices.Clip(listed), e.Outlet)
+	return withOutlet(listed, &e.Outlet)
 }
 
-func (e *Extension[I, K, E, S]) owns(o merger.Outlet) bool { return o.Name == e.Outlet.Name }
+//go:noinline // or each package that names an app would compile it
+func withOutlet(listed []merger.Outlet, own *merger.Outlet) []merger.Outlet {
+	if indexOf(listed, own.Name) >= 0 {
+		return listed
+	}
+	return append(slices.Clip(listed), *own)
+}
+
+func indexOf(outputs []merger.Outlet, name string) int {
+	return slices.IndexFunc(outputs, func(o merger.Outlet) bool { return o.Name == name })
+}
 
 type companionKey struct{}
 
-// Accompany returns a new companion, and the outputs for its instance.
-func (e *Extension[I, K, E, S]) Accompany(outputs []merger.Outlet) (Companion[I], []merger.Outlet) {
-	c := e.Companion()
-	outputs = slices.Clone(e.Outputs(outputs))
-	own := &outputs[slices.IndexFunc(outputs, e.owns)]
+// Accompany returns the outputs for the instance of a companion: the sink of the one with a name,
+// which must be among them, finds it with [CompanionOf].
+func Accompany(outputs []merger.Outlet, name string, companion any) []merger.Outlet {
+	outputs = slices.Clone(outputs)
+	own := &outputs[indexOf(outputs, name)]
 	if emit := own.Emit; emit != nil {
 		own.Emit = func(ctx context.Context, m merger.Encoded) error {
-			return emit(context.WithValue(ctx, companionKey{}, c), m)
+			return emit(context.WithValue(ctx, companionKey{}, companion), m)
 		}
 	}
-	return c, outputs
+	return outputs
 }
 
 // CompanionOf returns the companion of the instance that calls a sink with ctx.

@@ -115,7 +115,7 @@ func (n *simVnode) resumeNotes(rec *backend.Record) {
 			return
 		}
 		sum.Add(note, journal.TipOf(rec, note.Vnode), journal.RepairsOf(rec))
-		if err := (*hidden.Of(n.slice)).LoadNote(note.Delta); err != nil {
+		if err := n.slice.noted.LoadNote(note.Delta); err != nil {
 			failf("I22 v%d: %v", n.id, err)
 		}
 		n.tried, n.applied, n.dirty = x.tried, maps.Clone(x.applied), true
@@ -138,13 +138,13 @@ func (n *simVnode) writeNote() {
 		return
 	}
 	var err error
-	if note.Delta, err = (*hidden.Of(n.slice)).Changes(nil); err != nil {
+	if note.Delta, err = n.slice.noted.Changes(nil); err != nil {
 		panic(err)
 	}
 	if w.misnote(&note); !p.scribe.claims.Take(&note) {
 		return
 	}
-	(*hidden.Of(n.slice)).Noted()
+	n.slice.noted.Noted()
 	hidden.Of(n.rules).Noted(&n.outbox)
 	slices.SortFunc(note.Producers, func(a, b notes.Position) int { return strings.Compare(a.Name, b.Name) }) // they come from a map
 	w.sayf("NOTE %d of v%d: %v %v on %v", len(j.notes), n.id, note.Producers, note.Sources, note.Follows)

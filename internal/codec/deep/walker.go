@@ -9,7 +9,7 @@ import (
 
 // Walker measures and copies values of type T, for one goroutine at a time.
 type Walker[T any] struct {
-	walk
+	walk    walk // not embedded, since each T would compile a wrapper for each promoted method
 	root    *layout
 	mutable bool
 	texts   []uintptr // offsets of the strings, if a T refers to nothing else
@@ -48,15 +48,15 @@ func (w *Walker[T]) Size(v *T) (n int64) {
 		}
 		return n
 	}
-	n = w.size(w.root, unsafe.Pointer(v))
-	w.forget()
+	n = w.walk.size(w.root, unsafe.Pointer(v))
+	w.walk.forget()
 	return n
 }
 
 // Unshare replaces the mutable memory that a value refers to by a copy.
 func (w *Walker[T]) Unshare(v *T) {
-	w.unshare(w.root, unsafe.Pointer(v))
-	w.forget()
+	w.walk.unshare(w.root, unsafe.Pointer(v))
+	w.walk.forget()
 }
 
 // walk is the part of a walker that is the same for all types.

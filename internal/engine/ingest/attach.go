@@ -11,12 +11,12 @@ import (
 )
 
 // OpenResumable opens a resumable producer at its sealed position.
-func (ss *Sources[K, E]) OpenResumable(ctx context.Context, name string) (*Resumable[E], error) {
+func (ss *Sources) OpenResumable(ctx context.Context, name string) (*Resumable, error) {
 	if err := protocol.CheckName(name); err != nil {
 		return nil, err
 	}
 	r := newResumable(name, ss.target, func(ctx context.Context, to uint64) error { return ss.sealCuts(ctx, map[string]uint64{name: to}) })
-	s := newSource[K](protocol.SourceLog{Source: name}, r, r, ss.process.Problems())
+	s := ss.newSource(protocol.SourceLog{Source: name}, r.events, r)
 	r.source, r.leave = s.done, func(ctx context.Context) error { return ss.leave(ctx, name, r) }
 	if err := ss.reserveOnceLeft(ctx, s); err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func (ss *Sources[K, E]) OpenResumable(ctx context.Context, name string) (*Resum
 }
 
 // attach makes the source of a resumable producer part of the assignment.
-func (ss *Sources[K, E]) attach(s *source[K, E]) error {
+func (ss *Sources) attach(s *source) error {
 	cut, _ := ss.newest.Load().Rec.CutOf(s.Source)
 	if !cut.Ended || cut.Log != "" { // if a log has ended under this name, the coordinator refuses
 		if _, err := ss.requests.Do(ss.process.Context(), protocol.Request{Source: s.Source}); err != nil {
@@ -61,7 +61,7 @@ func (ss *Sources[K, E]) attach(s *source[K, E]) error {
 }
 
 // reserveOnceLeft reserves a source's name. If this instance is giving the source back, it waits until that is done.
-func (ss *Sources[K, E]) reserveOnceLeft(ctx context.Context, s *source[K, E]) error {
+func (ss *Sources) reserveOnceLeft(ctx context.Context, s *source) error {
 	for retry := backoff.ForIO(); ; {
 		if _, err := ss.reserve(s); err != errLeaving {
 			return err
@@ -74,8 +74,8 @@ func (ss *Sources[K, E]) reserveOnceLeft(ctx context.Context, s *source[K, E]) e
 
 // followPushed applies the newest record to the resumable producers. It fences one whose name was opened on another member since. If no member has
 // its source, an earlier record left this member out, and the source is attached again.
-func (ss *Sources[K, E]) followPushed() {
-	var over []*source[K, E]
+func (ss *Sources) followPushed() {
+	var over []*source
 	ss.mu.Lock()
 	k := ss.newest.Load() // read under the lock, since an older record may name another reader
 	newest := func() *backend.Record { return ss.newest.Load().Rec }
@@ -100,7 +100,7 @@ func (ss *Sources[K, E]) followPushed() {
 // attachAgain asks the coordinator to assign the source of a resumable producer to this instance again. If the coordinator
 // refuses, the next record triggers another request. ErrAttached is not reported as a problem: another member has the source,
 // and the record that says so fences the producer.
-func (ss *Sources[K, E]) attachAgain(name string) {
+func (ss *Sources) attachAgain(name string) {
 	_, err := ss.requests.Do(ss.process.Context(), protocol.Request{Source: name})
 	if err != nil && !errors.Is(err, protocol.ErrAttached) && ss.process.Context().Err() == nil {
 		ss.process.Problems().Failed(api.ProblemSource, reopenSource+name, err)
@@ -114,7 +114,7 @@ func (ss *Sources[K, E]) attachAgain(name string) {
 
 // dismiss ends a resumable producer. The name is free before the producer's calls return the reason, so that the program can open it again
 // at once.
-func (ss *Sources[K, E]) dismiss(s *source[K, E], why error) {
+func (ss *Sources) dismiss(s *source, why error) {
 	s.dealer.do(func() { s.dealer.remove(s) })
 	ss.release(s)
 	ss.process.Problems().Fine(reopenSource + s.Source)
@@ -122,8 +122,8 @@ func (ss *Sources[K, E]) dismiss(s *source[K, E], why error) {
 }
 
 // leave stops the source of a resumable producer whose events are sealed, and waits until a record lets any member open the name.
-func (ss *Sources[K, E]) leave(ctx context.Context, name string, from pushed) error {
-	current := func() *source[K, E] {
+func (ss *Sources) leave(ctx context.Context, name string, from pushed) error {
+	current := func() *source {
 		ss.mu.Lock()
 		defer ss.mu.Unlock()
 		return ss.byName[name]

@@ -7,31 +7,29 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 )
 
 // binding holds some sources, with each [optional.Binder] replaced by its result.
-type binding[E any] struct {
-	sources map[string]api.Source[E]
+type binding struct {
+	sources map[string]Log
 	logs    map[string]string // as the binders got them; nil if there was none
 	toSeal  []string
 }
 
-func bind[E any](ctx context.Context, sources map[string]api.Source[E], rec *backend.Record) (binding[E], error) {
-	b := binding[E]{sources: maps.Clone(sources)}
+func (ss *Sources) bind(ctx context.Context, sources map[string]Log, rec *backend.Record) (binding, error) {
+	b := binding{sources: maps.Clone(sources)}
 	for name, s := range sources {
-		unbound, binds := s.(optional.Binder[api.Source[E]])
-		if !binds {
+		bind := ss.events.binder(s)
+		if bind == nil {
 			continue
 		}
 		if b.logs == nil {
 			b.logs = logsOf(rec)
 		}
-		bound, seal, err := unbound.Bind(ctx, name, b.logs)
+		bound, seal, err := bind(ctx, name, b.logs)
 		if err != nil {
 			return b, fmt.Errorf("attach source %q: %w", name, err)
 		}
@@ -54,14 +52,14 @@ func logsOf(rec *backend.Record) map[string]string {
 }
 
 // outdatedBy reports whether a refusal names a log that the binders did not know, since another member has attached it meanwhile.
-func (b binding[E]) outdatedBy(err error) bool {
+func (b binding) outdatedBy(err error) bool {
 	other, refused := errors.AsType[*protocol.LogError](err)
 	return refused && b.logs != nil && other.Log != "" && b.logs[other.Source] != other.Log
 }
 
 // sealNames demands epochs until some sources have cuts, or ctx or the instance ends. The sources stay attached either way. It does not wait for
 // an epoch that needs another source, which the program may attach next.
-func (ss *Sources[K, E]) sealNames(ctx context.Context, names []string) {
+func (ss *Sources) sealNames(ctx context.Context, names []string) {
 	sealed := func() bool {
 		rec := ss.newest.Load().Rec
 		return !slices.ContainsFunc(names, func(name string) bool { _, has := rec.CutOf(name); return !has })

@@ -2,6 +2,7 @@
 //
 //	Replies       passes the replies of vnodes to the source or producer that they are for
 //	DeadLetters   passes rejected events to the hook, or to the program that sent them
+//	Frames        carries batches to and from other instances
 //	Sources       the sources that this instance reads or offers, with the resumable producers
 //	Producers     the plain producers
 //
@@ -9,5 +10,7 @@
 // own buffer. A [Producer] has no goroutine, only a lock over the owners of its concerns: history keeps and sends the events,
 // admission applies the limits, lingerTimer lets batches fill, and askers wait for answers.
 //
-// Package actors exports Producer and Resumable, so their exported methods are public for ever.
+// Only the files typed*.go know the app's types, and are compiled again for each app. They hold the
+// events, and the loops that hash and buffer them. All other code reaches these through [Events], and
+// handles a whole [chunk] or [batch] at a time.
 package ingest

@@ -46,7 +46,7 @@ func TestRecordsSayWhetherAResumableGoesOn(t *testing.T) {
 			if again != c.again {
 				t.Errorf("it is attached again: %t, want %t", again, c.again)
 			}
-			if err := p.Send(t.Context(), sent+1, 0); errors.Is(err, api.ErrFenced) != c.fenced {
+			if err := p.Pusher().(Pusher[int]).Send(t.Context(), sent+1, 0); errors.Is(err, api.ErrFenced) != c.fenced {
 				t.Errorf("send: got %v, want it fenced: %t", err, c.fenced)
 			}
 		})
@@ -59,18 +59,18 @@ func memberAt(id string) vnode.Member {
 
 // pushing is a resumable producer on a member of a cluster.
 type pushing struct {
-	*Resumable[int]
-	sources *Sources[string, int]
+	*Resumable
+	sources *Sources
 }
 
 // newPushing opens a resumable producer and sends it the events 1 to sent.
 func newPushing(t *testing.T, self vnode.Member, name string, sent uint64) pushing {
 	all := partsOf(roomtest.New(t, self, 1)).Sources
 	r := newResumable(name, all.target, nil)
-	if err := r.SendBatch(t.Context(), 1, make([]int, sent)); err != nil {
+	if err := r.Pusher().(Pusher[int]).SendBatch(t.Context(), 1, make([]int, sent)); err != nil {
 		t.Fatal(err)
 	}
-	s := &source[string, int]{SourceLog: protocol.SourceLog{Source: name}, pushed: r, dealer: newDealer(all.target, all, nil)}
+	s := &source{SourceLog: protocol.SourceLog{Source: name}, pushed: r, dealer: newDealer(all.target, all, nil)}
 	s.granted.Store(true)
 	all.byName[name] = s
 	return pushing{r, all}

@@ -10,7 +10,7 @@ import (
 )
 
 // Flush returns once all events that were read or pushed before are sealed.
-func (ss *Sources[K, E]) Flush(ctx context.Context) error {
+func (ss *Sources) Flush(ctx context.Context) error {
 	read := map[string]uint64{}
 	for _, s := range ss.all() {
 		if s.pushed == nil && s.reads.Load() {
@@ -26,7 +26,7 @@ func (ss *Sources[K, E]) Flush(ctx context.Context) error {
 }
 
 // DrainPushed makes the resumable producers take no more events, and returns once theirs are sealed.
-func (ss *Sources[K, E]) DrainPushed(ctx context.Context) error {
+func (ss *Sources) DrainPushed(ctx context.Context) error {
 	for _, p := range ss.allPushed() {
 		p.shut()
 		if err := p.flushed(ctx); err != nil {
@@ -37,7 +37,7 @@ func (ss *Sources[K, E]) DrainPushed(ctx context.Context) error {
 }
 
 // sealCuts returns when sources are sealed up to their positions, and the vnodes have reported which of these events they rejected.
-func (ss *Sources[K, E]) sealCuts(ctx context.Context, positions map[string]uint64) error {
+func (ss *Sources) sealCuts(ctx context.Context, positions map[string]uint64) error {
 	some := false
 	for name, at := range positions {
 		if err := ss.sealCut(ctx, name, at); err != nil {
@@ -54,7 +54,7 @@ func (ss *Sources[K, E]) sealCuts(ctx context.Context, positions map[string]uint
 // sealCut returns when a source is sealed up to a position, which has been read or will be soon.
 // It demands an epoch, and another one whenever an epoch was sealed with a
 // lower cut.
-func (ss *Sources[K, E]) sealCut(ctx context.Context, name string, at uint64) error {
+func (ss *Sources) sealCut(ctx context.Context, name string, at uint64) error {
 	seal := ss.coordinator.WaitForSeal()
 	for {
 		ss.callerWaits()
@@ -95,7 +95,7 @@ func (f *awaitedFlush) over() bool {
 // awaitReplies waits for the replies to the batches that were sent. A vnode of another member reports rejected events before it replies, but the
 // record that seals them takes another way and may arrive first. The wait is short, since a member may be away: a later flush then returns the
 // rejected events.
-func (ss *Sources[K, E]) awaitReplies(ctx context.Context) {
+func (ss *Sources) awaitReplies(ctx context.Context) {
 	ctx, tell := context.WithTimeout(ctx, local.ReplyTime)
 	defer tell()
 	d := ss.dealer.Load()

@@ -9,7 +9,7 @@ import (
 // The shells of both ends of the idle lanes; see [protocol.IdleLanes].
 
 // tellIdle sends the idle lanes of the open attempt to every member, once they are known.
-func (bs *buffers[E]) tellIdle() {
+func (bs *buffers) tellIdle() {
 	idle := bs.rules.Idle()
 	if idle == nil {
 		return
@@ -18,13 +18,13 @@ func (bs *buffers[E]) tellIdle() {
 	bs.peers.TellMembers(*idle)
 }
 
-func (bs *buffers[E]) holdsEventsFor(v vnode.ID) bool { return len(bs.all[v].Items) > 0 }
+func (bs *buffers) holdsEventsFor(v vnode.ID) bool { return bs.held.len(v) > 0 }
 
 // Rests reports whether a vnode may keep its sealed slice in an attempt, without hearing of it.
 type Rests func(v vnode.ID) bool
 
 // Open takes an attempt that this instance has opened.
-func (p *Pacer[E]) Open(a vnode.Attempt, view *vnode.View, rests Rests) {
+func (p *Pacer) Open(a vnode.Attempt, view *vnode.View, rests Rests) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if a.Compare(p.attempt) <= 0 {
@@ -36,7 +36,7 @@ func (p *Pacer[E]) Open(a vnode.Attempt, view *vnode.View, rests Rests) {
 }
 
 // TakeIdle takes the idle lanes of a dealer.
-func (p *Pacer[E]) TakeIdle(l protocol.IdleLanes) {
+func (p *Pacer) TakeIdle(l protocol.IdleLanes) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.idle.Take(l)
@@ -44,10 +44,10 @@ func (p *Pacer[E]) TakeIdle(l protocol.IdleLanes) {
 }
 
 // stepIdle gives vnodes the barriers of their idle lanes, and tells the checkpointer which ones rest.
-func (p *Pacer[E]) stepIdle() {
+func (p *Pacer) stepIdle() {
 	step := p.idle.Step(p.process.Self(), p.rests)
 	for _, b := range step.Barriers {
-		p.deliverLane(idleBarrier[E](b.Vnode, b.Header))
+		p.deliverLane(p.idleBarrier(b.Vnode, b.Header))
 	}
 	if step.Resting.Len() > 0 {
 		resting := local.Resting{Attempt: step.Attempt, Heard: step.Heard, Vnodes: step.Resting}
@@ -55,12 +55,14 @@ func (p *Pacer[E]) stepIdle() {
 	}
 }
 
-func idleBarrier[E any](v vnode.ID, h vnode.Header) *vnode.Batch[E] {
-	return &vnode.Batch[E]{Header: h, Vnode: v, Owner: nobody[E]{}}
+func (p *Pacer) idleBarrier(v vnode.ID, h vnode.Header) *batch {
+	b := p.events.newBatch()
+	*b.Header, b.vnode, b.owner = h, v, nobody{}
+	return b
 }
 
 // nobody owns the batches that take no credit.
-type nobody[E any] struct{}
+type nobody struct{}
 
-// Finish implements [vnode.Owner].
-func (nobody[E]) Finish(*vnode.Batch[E]) {}
+// finish implements [owner].
+func (nobody) finish(*batch) {}

@@ -8,14 +8,13 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/protocol"
-	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // Close accepts no more events, seals all accepted ones, and ends the producer. Its name then takes none of the places for names, and
 // may be opened again. If ctx ends first, the producer keeps the unsealed events: another Close continues to seal them, and so
 // do Flush and Close of the instance. If the producer was fenced before all events were sealed, the error is a
 // [*api.FencedError].
-func (p *Producer[K, E]) Close(ctx context.Context) error {
+func (p *Producer) Close(ctx context.Context) error {
 	p.shut()
 	if err := p.Flush(ctx); err != nil {
 		return err
@@ -27,7 +26,7 @@ func (p *Producer[K, E]) Close(ctx context.Context) error {
 // retire frees the name of a closed producer with no unsealed events, so that other processes can open another name. It waits only
 // for a short time, since the coordinator may be away: the name then stays until it is opened again, or until a new name needs its
 // place. An instance that runs alone frees names when it needs them (see idleProducer).
-func (p *Producer[K, E]) retire(ctx context.Context) {
+func (p *Producer) retire(ctx context.Context) {
 	if !p.coordinator.Connected() || !p.closedIdle() {
 		return
 	}
@@ -37,17 +36,18 @@ func (p *Producer[K, E]) retire(ctx context.Context) {
 }
 
 // shut makes the producer accept no more events. It ends once all accepted events are sealed.
-func (p *Producer[K, E]) shut() {
+func (p *Producer) shut() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closing = true
+	p.history.closeStage()
 	p.endIfSealed()
 	p.news.Tell()
 }
 
 // endIfSealed ends a closing producer that holds no unsealed events. The producer is kept until its name is retired, so it frees its
 // buffers, which are empty.
-func (p *Producer[K, E]) endIfSealed() {
+func (p *Producer) endIfSealed() {
 	if p.closing && !p.history.holds() {
 		p.end(api.ErrClosed)
 		p.history.release()
@@ -55,32 +55,33 @@ func (p *Producer[K, E]) endIfSealed() {
 }
 
 // closedIdle reports whether the producer has ended and holds no unsealed events, so that its name may be retired.
-func (p *Producer[K, E]) closedIdle() bool {
+func (p *Producer) closedIdle() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.err != nil && !p.history.holds()
 }
 
 // fail ends the producer with an error, which all waiting calls return.
-func (p *Producer[K, E]) fail(err error) {
+func (p *Producer) fail(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.end(err)
 	p.news.Tell()
 }
 
-func (p *Producer[K, E]) end(err error) {
+func (p *Producer) end(err error) {
 	if p.history.stop(); p.err == nil {
 		if errors.Is(err, api.ErrFenced) {
 			err = p.fenced()
 		}
 		p.err = err
 	}
+	p.history.closeStage()
 	p.linger.stop()
 }
 
 // fenced returns the error of this producer after its name was opened again. The caller holds the lock.
-func (p *Producer[K, E]) fenced() error {
+func (p *Producer) fenced() error {
 	n, first := p.history.left()
 	if n == 0 {
 		return api.ErrFenced
@@ -91,7 +92,7 @@ func (p *Producer[K, E]) fenced() error {
 }
 
 // flushed is Flush for the instance. It returns no error for a fenced producer, since TakeRejected reports the lost events.
-func (p *Producer[K, E]) flushed(ctx context.Context) error {
+func (p *Producer) flushed(ctx context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.seal(ctx); !errors.Is(err, api.ErrFenced) {
@@ -102,7 +103,7 @@ func (p *Producer[K, E]) flushed(ctx context.Context) error {
 
 // yield makes way for a newer producer of the same name: this one accepts no more events and seals the accepted ones. If that
 // fails, it accepts events again.
-func (p *Producer[K, E]) yield(ctx context.Context) error {
+func (p *Producer) yield(ctx context.Context) error {
 	p.setYielding(true)
 	err := p.flushed(ctx)
 	if err == nil {
@@ -114,15 +115,17 @@ func (p *Producer[K, E]) yield(ctx context.Context) error {
 	return err
 }
 
-func (p *Producer[K, E]) setYielding(yes bool) {
+func (p *Producer) setYielding(yes bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.yielding = yes
+	p.history.closeStage()
 	p.news.Tell()
 }
 
 // refuses returns the reason why the producer accepts no more events; nil if it accepts them.
-func (p *Producer[K, E]) refuses() error {
+// Staged events do not ask, so whatever gives a reason must close the stage.
+func (p *Producer) refuses() error {
 	switch {
 	case p.err != nil:
 		return p.err
@@ -136,7 +139,7 @@ func (p *Producer[K, E]) refuses() error {
 
 // Flush returns once all events sent before it are sealed. If the producer was fenced before that, the error is a
 // [*api.FencedError].
-func (p *Producer[K, E]) Flush(ctx context.Context) error {
+func (p *Producer) Flush(ctx context.Context) error {
 	p.mu.Lock()
 	err := p.seal(ctx)
 	if errors.Is(err, api.ErrFenced) {
@@ -147,7 +150,7 @@ func (p *Producer[K, E]) Flush(ctx context.Context) error {
 }
 
 // seal is Flush for a caller that holds the lock.
-func (p *Producer[K, E]) seal(ctx context.Context) error {
+func (p *Producer) seal(ctx context.Context) error {
 	p.history.sendBuffers()
 	to := p.history.at()
 	seal := p.coordinator.WaitForSeal()
@@ -174,12 +177,12 @@ func (p *Producer[K, E]) seal(ctx context.Context) error {
 }
 
 // TakeRejected returns, once, a [*api.RejectedError] if events of the producer were rejected.
-func (p *Producer[K, E]) TakeRejected() error {
+func (p *Producer) TakeRejected() error {
 	return p.deadLetters.takeRejected(p.name, p.generation)
 }
 
-// IsFenced reports whether a producer has lost its name. It is no method, since those are public.
-func IsFenced[K vnode.Key, E any](p *Producer[K, E]) bool {
+// Fenced reports whether the producer has lost its name.
+func (p *Producer) Fenced() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return errors.Is(p.err, api.ErrFenced)

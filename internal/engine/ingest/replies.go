@@ -74,7 +74,7 @@ func (r *Replies) Unsent(h *vnode.Header, v vnode.ID, position uint64, why error
 	}
 }
 
-var _ asker = (*Producer[string, int])(nil)
+var _ asker = (*Producer)(nil)
 
 // asker is an origin whose program may wait for answers.
 type asker interface {

@@ -59,10 +59,10 @@ func TestWhatIsLostWithABatchIsReadOnce(t *testing.T) {
 func TestEventsThatAreReadAgainAreBufferedOnce(t *testing.T) {
 	d := newDealing(t, 1)
 	d.sendUpTo(10)
-	d.out.add(d.stream, 0, 0, 0, 11)
+	d.buffer(0, 11)
 	d.stream.Advance(11)
 	d.hearAll(vnode.Reply{Kind: vnode.Gap})
-	if n := len(d.out.all[0].Items); n != 0 || d.stream.At() != 0 {
+	if n := d.out.held.len(0); n != 0 || d.stream.At() != 0 {
 		t.Errorf("it reads again behind %d with %d events in the buffer, want 0 and 0", d.stream.At(), n)
 	}
 }
@@ -83,7 +83,7 @@ func TestNewConnectionHasEverythingSentAgain(t *testing.T) {
 	m := roomtest.New(t, memberAt("a"), 1)
 	all := partsOf(m).Producers
 	all.byName["p"] = newProducer(generation{"p", 1}, all.target)
-	if _, err := all.byName["p"].Send(t.Context(), 1); err != nil {
+	if _, err := all.byName["p"].Sender().(Sender[int]).Send(t.Context(), 1); err != nil {
 		t.Fatal(err)
 	}
 	look := func() (sentAgain uint64) {
@@ -126,15 +126,16 @@ func TestRefusedBarrierEndsItsAttempt(t *testing.T) {
 	}
 }
 
-func partsOf(m *roomtest.Member) Parts[string, int] {
-	return New(m.Local, m.Cluster, Config[string, int]{
-		KeyOf: strconv.Itoa, Keys: vnode.NewKeyOps[string](), Limits: api.Limits{InFlight: 1 << 20, History: 1 << 20},
+func partsOf(m *roomtest.Member) Parts {
+	return New(m.Local, m.Cluster, Config{
+		Events: Adapt(App[string, int]{KeyOf: strconv.Itoa, Keys: vnode.NewKeyOps[string]()}),
+		Limits: api.Limits{InFlight: 1 << 20, History: 1 << 20},
 	})
 }
 
 // dealing is a dealer of one source whose goroutine is the test. Another member owns the vnodes, which have told their positions.
 type dealing struct {
-	*dealer[string, int]
+	*dealer
 	stream *protocol.Stream
 	member *roomtest.Member
 	sent   []vnode.ID
@@ -158,10 +159,15 @@ func newDealing(t *testing.T, vnodes int) *dealing {
 	return d
 }
 
+// buffer adds an event at a position to the buffer of a vnode.
+func (d *dealing) buffer(v vnode.ID, at uint64) {
+	d.out.held.(*typedDealt[string, int]).add(d.stream, v, 0, 0, at)
+}
+
 // sendUpTo sends each vnode one event, at a position.
 func (d *dealing) sendUpTo(at uint64) {
-	for v := range d.out.all {
-		d.out.add(d.stream, vnode.ID(v), 0, 0, at)
+	for v := range d.out.vnodes {
+		d.buffer(vnode.ID(v), at)
 	}
 	d.stream.Advance(at)
 	d.out.sendAll()

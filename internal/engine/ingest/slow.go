@@ -33,12 +33,12 @@ type slowVnodes struct {
 	askedAt     time.Time // for the epoch that makes room in the intake
 }
 
-func (t *target[K, E]) slowVnodes() slowVnodes {
+func (t *target) slowVnodes() slowVnodes {
 	return slowVnodes{paces: t.paces, newest: t.newest, halt: t.halt, swamped: map[vnode.ID]time.Time{}, coordinator: t.coordinator}
 }
 
 // halt asks the owner of a vnode to restart it.
-func (t *target[K, E]) halt(v vnode.ID) {
+func (t *target) halt(v vnode.ID) {
 	switch owner, owned := t.newest.Load().View.Assignment.Owner(v); {
 	case owner == t.process.Self():
 		t.system.Halt(v)

@@ -58,16 +58,6 @@ type Spent struct{ Err error }
 func (e Spent) Error() string { return e.Err.Error() }
 func (e Spent) Unwrap() error { return e.Err }
 
-// HooksOf returns the hooks of a vnode.App; nil for a plain one.
-func HooksOf[T, K, E, S any](app hidden.Carrier[*Hooks[T, K, E, S]]) *Hooks[T, K, E, S] {
-	return *hidden.Of(app)
-}
-
-// SetHooks gives a vnode.App its hooks.
-func SetHooks[T, K, E, S any](app hidden.Carrier[*Hooks[T, K, E, S]], hooks *Hooks[T, K, E, S]) {
-	*hidden.Of(app) = hooks
-}
-
 // TurnOf returns what the vnode does in a vnode.Turn; nil outside a vnode, and in a plain app.
 func TurnOf(t hidden.Carrier[Turn]) Turn { return *hidden.Of(t) }
 

@@ -1,7 +1,5 @@
 package notes
 
-import "github.com/sheaf-go/sheaf/internal/base/hidden"
-
 // Sum is what the notes of a restored vnode hold besides states.
 type Sum struct {
 	First     bool // no earlier activation has a capture that may still be sealed
@@ -51,9 +49,3 @@ func (s *Sum) Add(n *Note, tip Slice, r Repairs) {
 func (n *Note) sealed(run Run, tip Slice) bool {
 	return run.Captured != (Attempt{}) && tip.Life == n.Captured.Life && !run.Captured.after(tip.Attempt)
 }
-
-// SumOf returns the sum in a vnode.Restored; nil in an instance without a journal.
-func SumOf(restored hidden.Carrier[*Sum]) *Sum { return *hidden.Of(restored) }
-
-// SetSum sets what [SumOf] returns.
-func SetSum(restored hidden.Carrier[*Sum], sum *Sum) { *hidden.Of(restored) = sum }

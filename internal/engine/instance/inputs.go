@@ -1,10 +1,11 @@
-package actors
+package instance
 
 import (
 	"context"
 	"fmt"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/engine/ingest"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/internal/record/repair"
 )
@@ -13,22 +14,22 @@ import (
 // stands for another log, the error is a [*protocol.LogError].
 //
 // Attach only offers the source to the cluster: the member that the assignment names reads it.
-func (in *Instance[K, E, S]) Attach(ctx context.Context, name string, from Source[E]) (<-chan struct{}, error) {
-	ends, err := in.AttachAll(ctx, map[string]Source[E]{name: from})
+func (in *Instance) Attach(ctx context.Context, name string, from ingest.Log) (<-chan struct{}, error) {
+	ends, err := in.AttachAll(ctx, map[string]ingest.Log{name: from})
 	return ends[name], err
 }
 
 // AttachAll is Attach for several sources, by name, with one record. If it fails, it has attached none.
-func (in *Instance[K, E, S]) AttachAll(ctx context.Context, sources map[string]Source[E]) (map[string]<-chan struct{}, error) {
-	return in.inputs.Sources.Offer(ctx, sources)
+func (in *Instance) AttachAll(ctx context.Context, sources map[string]ingest.Log) (map[string]<-chan struct{}, error) {
+	return in.ingest.Sources.Offer(ctx, sources)
 }
 
 // Producer opens a new generation of a plain producer's name. An older generation is fenced, on any instance. If an older
 // producer runs on this instance, it first seals all events that it took, and takes no others meanwhile. If that fails, or
 // ctx ends before it is done, the older producer takes events again. If ctx ends later, the older producer may be fenced all
 // the same, and has lost nothing.
-func (in *Instance[K, E, S]) Producer(ctx context.Context, name string) (*Producer[K, E], error) {
-	p, err := in.inputs.Producers.Open(ctx, name)
+func (in *Instance) Producer(ctx context.Context, name string) (*ingest.Producer, error) {
+	p, err := in.ingest.Producers.Open(ctx, name)
 	if err != nil {
 		return nil, fmt.Errorf("open producer %q: %w", name, err)
 	}
@@ -36,8 +37,8 @@ func (in *Instance[K, E, S]) Producer(ctx context.Context, name string) (*Produc
 }
 
 // Resumable opens a resumable producer at its sealed position.
-func (in *Instance[K, E, S]) Resumable(ctx context.Context, name string) (*Resumable[E], error) {
-	r, err := in.inputs.Sources.OpenResumable(ctx, name)
+func (in *Instance) Resumable(ctx context.Context, name string) (*ingest.Resumable, error) {
+	r, err := in.ingest.Sources.OpenResumable(ctx, name)
 	if err != nil {
 		return nil, fmt.Errorf("open resumable producer %q: %w", name, err)
 	}
@@ -45,18 +46,14 @@ func (in *Instance[K, E, S]) Resumable(ctx context.Context, name string) (*Resum
 }
 
 // Flush returns when all events that were sent or read before it are sealed, and the wake-ups that follow the end of all sources.
-func (in *Instance[K, E, S]) Flush(ctx context.Context) error {
-	return in.core.Flush(ctx)
-}
-
-func (in *core) Flush(ctx context.Context) error {
+func (in *Instance) Flush(ctx context.Context) error {
 	if err := in.flush(ctx); err != nil {
 		return in.local.Process.GaveUp(ctx, fmt.Errorf("flush: %w", err))
 	}
 	return nil
 }
 
-func (in *core) flush(ctx context.Context) error {
+func (in *Instance) flush(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return context.Cause(ctx)
 	}
@@ -75,21 +72,13 @@ func (in *core) flush(ctx context.Context) error {
 	})
 }
 
-// TakeRejected returns a [*RejectedError] for each source and producer of this instance with rejected events, and a
-// [*FencedError] for each producer that was fenced while it held events not known to be sealed. It returns each error once,
+// TakeRejected returns a [*api.RejectedError] for each source and producer of this instance with rejected events, and a
+// [*api.FencedError] for each producer that was fenced while it held events not known to be sealed. It returns each error once,
 // and nil if there are none.
-func (in *Instance[K, E, S]) TakeRejected() error {
-	return in.core.TakeRejected()
-}
-
-func (in *core) TakeRejected() error { return in.ingest.DeadLetters.TakeAll() }
+func (in *Instance) TakeRejected() error { return in.ingest.DeadLetters.TakeAll() }
 
 // Repair has the coordinator repair a source or the time, and returns once that is durable.
-func (in *Instance[K, E, S]) Repair(ctx context.Context, r repair.Repair) error {
-	return in.core.Repair(ctx, r)
-}
-
-func (in *core) Repair(ctx context.Context, r repair.Repair) error {
+func (in *Instance) Repair(ctx context.Context, r repair.Repair) error {
 	return in.local.Process.GaveUp(ctx, in.cluster.Requests.DoAnew(ctx, func(rec *backend.Record) error {
 		_, err := in.cluster.Requests.Do(ctx, protocol.Request{Repair: &r, Version: rec.Repaired})
 		return err

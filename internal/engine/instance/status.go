@@ -1,4 +1,4 @@
-package actors
+package instance
 
 import (
 	"fmt"
@@ -10,12 +10,8 @@ import (
 )
 
 // Status describes the instance now.
-func (in *Instance[K, E, S]) Status() Status {
-	return in.core.Status()
-}
-
-func (in *core) Status() Status {
-	st := Status{
+func (in *Instance) Status() api.Status {
+	st := api.Status{
 		Member: in.local.Process.Self(), Started: in.local.Process.Began(), Restored: in.state.Restorer.Restored(),
 		Problems: in.local.Process.Problems().List(), Requests: in.cfg.Requests(),
 	}
@@ -32,7 +28,7 @@ func (in *core) Status() Status {
 	st.Members = membersIn(k.View.Assignment)
 	in.cluster.Elastic.Describe(k, &st)
 	if st.Attempt.Epoch <= st.Epoch {
-		st.Attempt = AttemptStatus{} // sealed by now
+		st.Attempt = api.AttemptStatus{} // sealed by now
 	}
 	in.cluster.Plans.Describe(&st)
 	in.cluster.Time.Describe(k.Rec, &st)
@@ -53,7 +49,7 @@ func (in *core) Status() Status {
 }
 
 // describeBacklog sums up what waits, from the other parts of a status.
-func (in *core) describeBacklog(st *Status) {
+func (in *Instance) describeBacklog(st *api.Status) {
 	waits := st.Attempt.Epoch != 0 || st.OnTheirWay > 0 || in.cluster.Changes.Changed() > 0
 	history, backlog := api.BoundStatus{Name: "history", Limit: in.cfg.Limits.History}, api.BoundStatus{Name: "backlog", Limit: in.cfg.BacklogBytes}
 	for _, s := range st.Sources {
@@ -72,7 +68,7 @@ func (in *core) describeBacklog(st *Status) {
 }
 
 // describeMemory adds the captures that wait for the store, the journal, and the heap if it has a limit.
-func (in *core) describeMemory(st *Status) {
+func (in *Instance) describeMemory(st *api.Status) {
 	bytes, limit := in.local.Gate.Use()
 	if st.Bounds = append(st.Bounds, api.BoundStatus{Name: "captures", Bytes: bytes, Limit: limit}); bytes >= limit {
 		st.Held = append(st.Held, fmt.Sprintf("captures take %d MiB: further vnodes capture once the store has taken these", bytes>>20))
@@ -87,8 +83,8 @@ func (in *core) describeMemory(st *Status) {
 	}
 }
 
-func membersIn(a vnode.Assignment) []MemberStatus {
-	out := make([]MemberStatus, len(a.Members))
+func membersIn(a vnode.Assignment) []api.MemberStatus {
+	out := make([]api.MemberStatus, len(a.Members))
 	for i, m := range a.Members {
 		out[i].Member = m
 	}
@@ -106,18 +102,10 @@ func membersIn(a vnode.Assignment) []MemberStatus {
 }
 
 // Timeline returns the steps that the instance took to recover, oldest first: at its start, and after each failure since.
-func (in *Instance[K, E, S]) Timeline() []TimelineEntry {
-	return in.core.Timeline()
-}
-
-func (in *core) Timeline() []TimelineEntry { return in.cfg.Timeline.Events() }
+func (in *Instance) Timeline() []api.TimelineEntry { return in.cfg.Timeline.Events() }
 
 // NoteProblem shows in the status that an operation beside the engine fails and is tried again. A nil error ends the problem.
-func (in *Instance[K, E, S]) NoteProblem(kind api.ProblemKind, doing string, err error) {
-	in.core.NoteProblem(kind, doing, err)
-}
-
-func (in *core) NoteProblem(kind api.ProblemKind, doing string, err error) {
+func (in *Instance) NoteProblem(kind api.ProblemKind, doing string, err error) {
 	if err == nil {
 		in.local.Process.Problems().Fine(doing)
 	} else {

@@ -1,4 +1,4 @@
-package actors
+package instance
 
 import (
 	"context"
@@ -17,11 +17,7 @@ import (
 // Close refuses new events, seals and emits all that were taken, and ends the instance. If ctx ends first, the unsealed
 // events are left to be replayed, and the error says so. The instance then ends all the same, unless a function of the
 // program does not return: the error names it, and the instance ends once it returns.
-func (in *Instance[K, E, S]) Close(ctx context.Context) error {
-	return in.core.Close(ctx)
-}
-
-func (in *core) Close(ctx context.Context) error {
+func (in *Instance) Close(ctx context.Context) error {
 	if in.closed.Swap(true) {
 		select {
 		case <-in.closer:
@@ -36,13 +32,13 @@ func (in *core) Close(ctx context.Context) error {
 	if in.closeErr == nil {
 		in.local.System.AwaitVnodes(ctx) // they answer the events that the last record has sealed
 	}
-	in.local.Process.Stop(ErrClosed)
+	in.local.Process.Stop(api.ErrClosed)
 	return errors.Join(in.closeErr, in.awaitEnd(ctx))
 }
 
 // awaitEnd waits for the last of the instance's goroutines. If ctx ends, it waits a little longer, and then returns an error
 // that names the function that has not returned.
-func (in *core) awaitEnd(ctx context.Context) error {
+func (in *Instance) awaitEnd(ctx context.Context) error {
 	select {
 	case <-in.done:
 	case <-ctx.Done():
@@ -57,12 +53,12 @@ func (in *core) awaitEnd(ctx context.Context) error {
 }
 
 // refuseNew makes the instance open no more sources and producers.
-func (in *core) refuseNew() {
+func (in *Instance) refuseNew() {
 	in.ingest.Sources.RefuseNew()
 	in.ingest.Producers.RefuseNew()
 }
 
-func (in *core) settle(ctx context.Context) error {
+func (in *Instance) settle(ctx context.Context) error {
 	if err := in.local.Process.Err(); err != nil {
 		return fmt.Errorf("close: the instance had ended: %w", err)
 	}
@@ -100,7 +96,7 @@ func (in *core) settle(ctx context.Context) error {
 }
 
 // sealInputs seals what the inputs took. Sources do not wait for a member that has closed, since the next start reads their events again.
-func (in *core) sealInputs(ctx context.Context) error {
+func (in *Instance) sealInputs(ctx context.Context) error {
 	if err := in.ingest.Producers.Flush(ctx); err != nil {
 		return err
 	}
@@ -111,7 +107,7 @@ func (in *core) sealInputs(ctx context.Context) error {
 }
 
 // finishBatch waits for all that follows from the sources, if these have ended and no producer of another instance can add to it.
-func (in *core) finishBatch(ctx context.Context) error {
+func (in *Instance) finishBatch(ctx context.Context) error {
 	wait := in.local.Process.Problems().Slow(api.ProblemWaiting, "close", errKeysSend)
 	defer wait()
 	return in.local.Process.Await(ctx, func() bool {
@@ -125,7 +121,7 @@ var errKeysSend = errors.New("all sources have ended, and it waits until no even
 
 // giveAway seals the events that programs pushed here, and leaves everything else to the other members. It reports whether
 // there are none.
-func (in *core) giveAway(ctx context.Context) (alone bool, err error) {
+func (in *Instance) giveAway(ctx context.Context) (alone bool, err error) {
 	in.ingest.Producers.Shut()
 	if err = in.ingest.Producers.Flush(ctx); err == nil {
 		err = in.ingest.Sources.DrainPushed(ctx)
@@ -141,18 +137,14 @@ func (in *core) giveAway(ctx context.Context) (alone bool, err error) {
 }
 
 // Abort ends the instance at once, as a crash would, but waits for its goroutines. It may be called twice.
-func (in *Instance[K, E, S]) Abort(why error) {
-	in.core.Abort(why)
-}
-
-func (in *core) Abort(why error) {
+func (in *Instance) Abort(why error) {
 	if in.aborts.Swap(true) {
 		<-in.done
 		return
 	}
 	in.refuseNew()
 	in.local.Process.Cancel(why)
-	in.cfg.Timeline.Note(time.Time{}, StepEnd, "%v", why)
+	in.cfg.Timeline.Note(time.Time{}, api.StepEnd, "%v", why)
 	in.ingest.Producers.Fail(why)
 	in.ingest.Sources.Fail(why)
 	if err := in.cluster.Elastic.Part(); err != nil {

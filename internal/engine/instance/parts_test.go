@@ -1,9 +1,11 @@
-package actors
+package instance
 
 import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/sheaf-go/sheaf/actors/api"
 )
 
 // allParts lists the types of an instance's parts, in the order in which they are made.
@@ -16,7 +18,7 @@ func allParts() []reflect.Type {
 			all = append(all, referredBy(room.Type)...)
 		}
 	}
-	return slices.DeleteFunc(all, func(t reflect.Type) bool { return t == reflect.TypeFor[ClusterConfig]() })
+	return slices.DeleteFunc(all, func(t reflect.Type) bool { return t == reflect.TypeFor[api.ClusterConfig]() })
 }
 
 // TestPartsShowNoField: the compiler then keeps other packages from the data and the locks of a part.

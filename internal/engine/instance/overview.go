@@ -1,4 +1,4 @@
-package actors
+package instance
 
 import (
 	"cmp"
@@ -17,11 +17,7 @@ import (
 )
 
 // Overview describes all members. It asks the others, and waits at most two seconds for them.
-func (in *Instance[K, E, S]) Overview(ctx context.Context) api.Overview {
-	return in.core.Overview(ctx)
-}
-
-func (in *core) Overview(ctx context.Context) api.Overview {
+func (in *Instance) Overview(ctx context.Context) api.Overview {
 	own, rec := in.ownOverview(), in.local.Newest.Load().Rec
 	o := api.Overview{
 		App: rec.Identity.App, Instance: own.Instance, Coordinator: rec.Coordinator.Instance, Epoch: rec.Epoch, Owners: slices.Clone(rec.Assignment.Owners),
@@ -75,7 +71,7 @@ func gatherIncidents(members []api.MemberOverview) (all []api.Incident) {
 }
 
 // overviewOf asks another member.
-func (in *core) overviewOf(ctx context.Context, instance string, peers []remote.PeerStatus) (m api.MemberOverview) {
+func (in *Instance) overviewOf(ctx context.Context, instance string, peers []remote.PeerStatus) (m api.MemberOverview) {
 	i := slices.IndexFunc(peers, func(p remote.PeerStatus) bool { return p.Instance == instance })
 	switch {
 	case i >= 0 && peers[i].Err != nil && !peers[i].Up:
@@ -93,7 +89,7 @@ func (in *core) overviewOf(ctx context.Context, instance string, peers []remote.
 	return m
 }
 
-func (in *core) ownOverview() api.MemberOverview {
+func (in *Instance) ownOverview() api.MemberOverview {
 	m := api.MemberOverview{Instance: in.cfg.Instance, At: time.Now(), Status: in.Status(), Seals: in.local.Watch.Seals()}
 	m.Incidents = in.local.Process.Problems().Past().List()
 	for _, v := range in.local.Newest.Load().Owned {
@@ -106,4 +102,4 @@ func (in *core) ownOverview() api.MemberOverview {
 }
 
 // surveyed answers another member.
-func (in *core) surveyed() ([]byte, error) { return json.Marshal(in.ownOverview()) }
+func (in *Instance) surveyed() ([]byte, error) { return json.Marshal(in.ownOverview()) }

@@ -1,4 +1,4 @@
-package actors
+package instance
 
 import (
 	"context"
@@ -6,7 +6,6 @@ import (
 	"maps"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/engine/scribe"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/partition/notes"
@@ -32,13 +31,8 @@ func (p *parts) tendJournal(s *scribe.Scribe) {
 	}
 }
 
-// innerDoor shows the root package what programs do not call.
-type innerDoor[K, S any] = hidden.Value[struct {
-	Seal func(context.Context) error // sealNotes for all vnodes
-	Poll func()                      // looks soon for a record that a tool has written
-
-	Unchanged func(context.Context, K) (S, bool) // see state.Reads.AwaitUnchanged
-}]
+// SealNotes returns when an epoch holds all that the journal has now.
+func (in *Instance) SealNotes(ctx context.Context) error { return in.sealNotes(ctx, allVnodes) }
 
 // allVnodes stands for every vnode in sealNotes.
 const allVnodes = -1
@@ -65,11 +59,11 @@ func (p *parts) sealNotes(ctx context.Context, of int) error {
 }
 
 // MayNote reports whether the journal takes notes now. It takes none while the store lacks states, or has those of an older version.
-func (h *vnodeHost[E]) MayNote() bool {
+func (h *vnodeHost) MayNote() bool {
 	return h.process.Scribe().MayNote() && h.MayRest() && !h.reaches.NewVersion()
 }
 
 // Note passes a note to the journal.
-func (h *vnodeHost[E]) Note(n *notes.Note, replies []vnode.Reply) bool {
+func (h *vnodeHost) Note(n *notes.Note, replies []vnode.Reply) bool {
 	return h.process.Scribe().Note(n, replies)
 }

@@ -1,4 +1,4 @@
-package actors
+package instance
 
 import (
 	"cmp"
@@ -11,11 +11,7 @@ import (
 )
 
 // Pin seals all events sent before the call, and keeps the newest sealed epoch, which holds them, under a name.
-func (in *Instance[K, E, S]) Pin(ctx context.Context, name string) (vnode.Epoch, error) {
-	return in.core.Pin(ctx, name)
-}
-
-func (in *core) Pin(ctx context.Context, name string) (vnode.Epoch, error) {
+func (in *Instance) Pin(ctx context.Context, name string) (vnode.Epoch, error) {
 	if err := backend.CheckPinName(name); err != nil {
 		return 0, err
 	}
@@ -36,11 +32,7 @@ func (in *core) Pin(ctx context.Context, name string) (vnode.Epoch, error) {
 }
 
 // Unpin drops a pin.
-func (in *Instance[K, E, S]) Unpin(ctx context.Context, name string) error {
-	return in.core.Unpin(ctx, name)
-}
-
-func (in *core) Unpin(ctx context.Context, name string) error {
+func (in *Instance) Unpin(ctx context.Context, name string) error {
 	if err := backend.CheckPinName(name); err != nil {
 		return err
 	}
@@ -55,11 +47,7 @@ func (in *core) Unpin(ctx context.Context, name string) error {
 }
 
 // Pins lists the pins of the store, by name. It searches for the newest record, since other writers may have made pins.
-func (in *Instance[K, E, S]) Pins(ctx context.Context) ([]backend.Pin, error) {
-	return in.core.Pins(ctx)
-}
-
-func (in *core) Pins(ctx context.Context) ([]backend.Pin, error) {
+func (in *Instance) Pins(ctx context.Context) ([]backend.Pin, error) {
 	rec, err := in.state.Epochs.Search(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list pins: %w", cmp.Or(in.local.Process.Err(), err))

@@ -1,4 +1,4 @@
-package actors
+package instance
 
 import (
 	"strconv"
@@ -7,12 +7,12 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/partition/access"
 	"github.com/sheaf-go/sheaf/internal/partition/gate"
 	"github.com/sheaf-go/sheaf/internal/partition/heat"
 	"github.com/sheaf-go/sheaf/internal/partition/stall"
@@ -20,7 +20,7 @@ import (
 )
 
 // vnodeHost is the instance as its vnodes use it.
-type vnodeHost[E any] struct {
+type vnodeHost struct {
 	process     *local.Process
 	system      *local.System
 	peers       *cluster.Peers
@@ -29,7 +29,7 @@ type vnodeHost[E any] struct {
 	changes     *cluster.Changes
 	wakeups     *cluster.Wakeups
 	replies     *ingest.Replies
-	deadLetters *ingest.DeadLetters[E]
+	deadLetters *ingest.DeadLetters
 	meters      *local.Meters
 	watch       *local.Stopwatch
 	sends       *local.Sends
@@ -37,114 +37,111 @@ type vnodeHost[E any] struct {
 	crowd       *local.Crowd
 	gate        *gate.Gate
 	reaches     *state.Reaches
+	reads       *state.Reads
 	restore     func(vnode.ID)
 }
 
-var _ vnode.Instance[string, int, int] = (*vnodeHost[int])(nil)
-
-func newVnodeHost[K vnode.Key, E any](all *parts, typed ingest.Parts[K, E]) *vnodeHost[E] {
-	return &vnodeHost[E]{
+func newVnodeHost(all *parts) *vnodeHost {
+	return &vnodeHost{
 		process: all.local.Process, system: all.local.System, meters: all.local.Meters, watch: all.local.Watch,
 		sends: all.local.Sends, rests: all.local.Rests, crowd: all.local.Crowd, gate: all.local.Gate,
 		peers: all.cluster.Peers, coordinator: all.cluster.Coordinator, plans: all.cluster.Plans, changes: all.cluster.Changes, wakeups: all.cluster.Wakeups,
-		replies: typed.Replies, deadLetters: typed.DeadLetters, reaches: all.state.Reaches, restore: all.state.Restorer.Queue,
+		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters,
+		reads: all.state.Reads, reaches: all.state.Reaches, restore: all.state.Restorer.Queue,
 	}
 }
 
-// connectVnode gives a new actor the methods of its host that [vnode.Instance] lacks.
-func connectVnode[K vnode.Key, E, S any](a *vnode.Actor[K, E, S], h *vnodeHost[E]) {
-	connect := *hidden.Of(a)
-	connect(h)
-}
+// Queries returns the queue of the reads of a vnode.
+func (h *vnodeHost) Queries(v vnode.ID) *access.Queue { return h.reads.Queries(v) }
 
 // Watch returns the watch for a new actor of a vnode.
-func (h *vnodeHost[E]) Watch(v vnode.ID) *stall.Watch { return h.system.Watch(v) }
+func (h *vnodeHost) Watch(v vnode.ID) *stall.Watch { return h.system.Watch(v) }
 
 // Gauge returns the gauge of a vnode.
-func (h *vnodeHost[E]) Gauge(v vnode.ID) *heat.Gauge { return h.meters.Heat().Of(int(v)) }
+func (h *vnodeHost) Gauge(v vnode.ID) *heat.Gauge { return h.meters.Heat().Of(int(v)) }
 
 // Gate returns the gate that vnodes pass before they capture.
-func (h *vnodeHost[E]) Gate() *gate.Gate { return h.gate }
+func (h *vnodeHost) Gate() *gate.Gate { return h.gate }
 
 // MayRest reports whether the next epoch may keep sealed slices.
-func (h *vnodeHost[E]) MayRest() bool { return !h.reaches.NeedBases() }
+func (h *vnodeHost) MayRest() bool { return !h.reaches.NeedBases() }
 
 // Rests notes that a vnode has the state of its sealed slice.
-func (h *vnodeHost[E]) Rests(v vnode.ID, tip vnode.SliceID, until vnode.Millis, s vnode.Sizes) {
+func (h *vnodeHost) Rests(v vnode.ID, tip vnode.SliceID, until vnode.Millis, s vnode.Sizes) {
 	h.rests.Begin(v, &local.Rest{Tip: tip, Until: until, Sizes: s})
 }
 
 // Rises takes that back, and returns the newest view.
-func (h *vnodeHost[E]) Rises(v vnode.ID) *vnode.View { return h.rests.End(v) }
+func (h *vnodeHost) Rises(v vnode.ID) *vnode.View { return h.rests.End(v) }
 
 // Awaited counts events whose senders wait for a seal.
-func (h *vnodeHost[E]) Awaited(n int) { h.crowd.Ask(n) }
+func (h *vnodeHost) Awaited(n int) { h.crowd.Ask(n) }
 
 // Sends counts events that a vnode has sent. The first ask for an epoch at once, since only a seal puts them on their way.
-func (h *vnodeHost[E]) Sends(weight int) {
+func (h *vnodeHost) Sends(weight int) {
 	if h.sends.Add(weight) {
 		h.Hurry()
 	}
 }
 
 // SentSince counts events that a vnode has sent since an epoch was sealed.
-func (h *vnodeHost[E]) SentSince(sealed vnode.Epoch, weight int) { h.sends.AddSince(sealed, weight) }
+func (h *vnodeHost) SentSince(sealed vnode.Epoch, weight int) { h.sends.AddSince(sealed, weight) }
 
 // Exceeds reports whether the keys have sent more than a share of the bound since an epoch was sealed.
-func (h *vnodeHost[E]) Exceeds(sealed vnode.Epoch, share int) bool {
+func (h *vnodeHost) Exceeds(sealed vnode.Epoch, share int) bool {
 	return h.sends.Exceeds(sealed, share)
 }
 
 // Multiplied notes a key whose update was rejected for that.
-func (h *vnodeHost[E]) Multiplied(key string) { h.sends.Multiplied(key) }
+func (h *vnodeHost) Multiplied(key string) { h.sends.Multiplied(key) }
 
 // Restore implements [vnode.Instance].
-func (h *vnodeHost[E]) Restore(v vnode.ID) { h.restore(v) }
+func (h *vnodeHost) Restore(v vnode.ID) { h.restore(v) }
 
 // Reply implements [vnode.Instance].
-func (h *vnodeHost[E]) Reply(r vnode.Reply) { h.replies.Deliver(r) }
+func (h *vnodeHost) Reply(r vnode.Reply) { h.replies.Deliver(r) }
 
 // Moves implements [vnode.Instance].
-func (h *vnodeHost[E]) Moves(a vnode.Attempt, v vnode.ID) bool { return h.plans.Moves(a, v) }
+func (h *vnodeHost) Moves(a vnode.Attempt, v vnode.ID) bool { return h.plans.Moves(a, v) }
 
 // Reach implements [vnode.Instance].
-func (h *vnodeHost[E]) Reach(a vnode.Attempt, v vnode.ID, s vnode.Sizes) vnode.Epoch {
+func (h *vnodeHost) Reach(a vnode.Attempt, v vnode.ID, s vnode.Sizes) vnode.Epoch {
 	return h.reaches.Of(a, v, s)
 }
 
 // Applied implements [vnode.Instance].
-func (h *vnodeHost[E]) Applied(_ vnode.ID, changed bool) { h.changes.Note(changed) }
+func (h *vnodeHost) Applied(_ vnode.ID, changed bool) { h.changes.Note(changed) }
 
 // WakesAt implements [vnode.Instance].
-func (h *vnodeHost[E]) WakesAt(v vnode.ID, at vnode.Millis) { h.wakeups.Set(v, at) }
+func (h *vnodeHost) WakesAt(v vnode.ID, at vnode.Millis) { h.wakeups.Set(v, at) }
 
 // Due implements [vnode.Instance].
-func (h *vnodeHost[E]) Due(at vnode.Millis) { h.wakeups.Due(at) }
+func (h *vnodeHost) Due(at vnode.Millis) { h.wakeups.Due(at) }
 
-// Rejected implements [vnode.Instance].
-func (h *vnodeHost[E]) Rejected(all []vnode.Rejected[E]) { h.deadLetters.TakeLettered(all...) }
+// rejected is the method Rejected of a [vnode.Instance].
+func (h *vnodeHost) rejected(all []vnode.Rejected[any]) { h.deadLetters.TakeLettered(all...) }
 
 // Took counts events that a vnode took.
-func (h *vnodeHost[E]) Took(v vnode.ID, n int) { h.meters.AddApplied(v, n) }
+func (h *vnodeHost) Took(v vnode.ID, n int) { h.meters.AddApplied(v, n) }
 
 // Holds implements [vnode.Instance].
-func (h *vnodeHost[E]) Holds(_ vnode.ID, n int) {
+func (h *vnodeHost) Holds(_ vnode.ID, n int) {
 	if h.watch.Holds(n) {
 		h.coordinator.Tell(wire.Hurry{})
 	}
 }
 
 // Hurry implements [vnode.Instance].
-func (h *vnodeHost[E]) Hurry() { h.coordinator.Tell(wire.Hurry{}) }
+func (h *vnodeHost) Hurry() { h.coordinator.Tell(wire.Hurry{}) }
 
 // Capture hands a capture to the checkpointer.
-func (h *vnodeHost[E]) Capture(c vnode.Capture) {
+func (h *vnodeHost) Capture(c vnode.Capture) {
 	h.process.Problems().Fine(runVnode(c.Vnode))
 	h.system.TellCheckpointer(c)
 }
 
 // Panicked notes a panic of the app, after which the vnode restarts.
-func (h *vnodeHost[E]) Panicked(v vnode.ID, p *vnode.PanicError) {
+func (h *vnodeHost) Panicked(v vnode.ID, p *vnode.PanicError) {
 	h.meters.AddPanic()
 	h.process.Problems().Note(api.ProblemPanic, runVnode(v), p)
 	if p.Doing != "update" {
@@ -154,25 +151,27 @@ func (h *vnodeHost[E]) Panicked(v vnode.ID, p *vnode.PanicError) {
 }
 
 // Slow implements [local.Others].
-func (h *vnodeHost[E]) Slow(v vnode.ID, each time.Duration, sent bool) {
+func (h *vnodeHost) Slow(v vnode.ID, each time.Duration, sent bool) {
 	h.peers.TellPeers(wire.Slow{Vnode: v, Each: each, Sent: sent})
 }
 
 // Replaced implements [local.Others].
-func (h *vnodeHost[E]) Replaced() { h.coordinator.Tell(wire.CaptureFailed{}) }
+func (h *vnodeHost) Replaced() { h.coordinator.Tell(wire.CaptureFailed{}) }
 
-// Foreign counts a batch that a vnode dropped because its sender neither reads the source nor opened the producer. It logs
-// only the first, the second, the fourth and so on, so that a sender that goes on does not fill the log.
-func (h *vnodeHost[E]) Foreign(b *vnode.Batch[E]) {
+// foreign counts a batch that a vnode dropped because its sender neither reads the source nor opened
+// the producer. The peer is nil if that is this instance. It logs only the first, the second, the
+// fourth and so on, so that a sender that goes on does not fill the log.
+func (h *vnodeHost) foreign(origin string, peer *vnode.Member) {
 	n := h.meters.AddForeign()
 	if n&(n-1) != 0 {
 		return
 	}
 	from := h.process.Self()
-	if l, remote := b.Owner.(*receivedBatch[E]); remote {
-		from = l.from
+	if peer != nil {
+		from = *peer
 	}
-	h.process.Log().Warn("batch dropped: its sender neither reads the source nor opened the producer", zap.String("origin", b.Origin),
+	h.process.Log().Warn("batch dropped: its sender neither reads the source nor opened the producer",
+		zap.String("origin", origin),
 		zap.String("sender", from.Instance), zap.String("address", from.Address), zap.Uint64("dropped", n))
 }
 

@@ -1,0 +1,177 @@
+package sheaf
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/engine/feed"
+	"github.com/sheaf-go/sheaf/internal/engine/ingest"
+	"github.com/sheaf-go/sheaf/internal/engine/instance"
+	"github.com/sheaf-go/sheaf/internal/partition/extension"
+	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/internal/upgrade"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// description is an [App] of any types that is being opened. Validating and starting it is the same
+// for all apps, and so is compiled once.
+type description struct {
+	typed typedApp
+
+	// As in the App.
+	Name                                       string
+	Version                                    int
+	Migrations                                 []Migration
+	Outputs                                    []Outlet
+	Errors                                     []error
+	Sends, FollowSources                       bool
+	Tries, MinSources                          int
+	MaxAhead, Lateness, IdleAfter, TurnTimeout time.Duration
+
+	has       givenFunctions
+	rejectTo  *string         // name of that output; nil without one
+	extension *extensionOfAny // nil unless the app is one of entities
+
+	keyType, stateType reflect.Type
+	keyCodec           string
+	states, events     codecFacts // set by setDefaults
+}
+
+// givenFunctions says which functions of an [App] are not nil.
+type givenFunctions struct{ KeyOf, KeysOf, Update, Wake, TimeOf, Migrate bool }
+
+// codecFacts are what stores and members compare of a codec.
+type codecFacts struct{ id, shape string }
+
+// extensionOfAny is an [inside.Extension] of any types.
+type extensionOfAny struct {
+	Outlet   string
+	Errors   []error
+	Outputs  func(listed []Outlet) []Outlet
+	Validate func(version int, migrates bool) error
+	Reach    func() int
+}
+
+// typedApp has the steps of opening an app that need its types.
+type typedApp interface {
+	// stateFaults and eventFaults list the parts of a type that its codec would lose.
+	stateFaults() []vnode.TypeFault
+	eventFaults() []vnode.TypeFault
+	hasOwnStateCodec() bool
+	// folds reports whether the Fold of an outlet takes the app's keys and states.
+	folds(fold any) bool
+	// setCodecs sets those that the app leaves out. The app must be valid.
+	setCodecs() (states, events codecFacts)
+
+	// guardMigrate keeps Migrate from converting the stored states twice, and returns the note for
+	// their shape.
+	guardMigrate(stored upgrade.Stored) (note string)
+	// migrateEntities sets the Migrate of the extension, and reports whether there is one.
+	migrateEntities(stored upgrade.Stored, rec *backend.Record) (migrates bool, err error)
+	// migrateBy sets a Migrate that takes steps.
+	migrateBy(chain upgrade.Chain)
+
+	newCompanion() companion
+	// adapt returns the app for the engine, with its final outputs and settings.
+	adapt(outputs []Outlet, settings extension.Settings) instance.App
+	// source returns a [Source] that decodes messages with a func([]byte, *E) error, or if that is
+	// nil, with the codec of the events.
+	source(from feed.Messages, decode any) ingest.Log
+}
+
+// setDefaults sets the fields that a valid app leaves out.
+func (a *description) setDefaults() {
+	a.states, a.events = a.typed.setCodecs()
+	set(&a.Tries, 3)
+	if e := a.extension; e != nil {
+		a.Outputs = e.Outputs(a.Outputs)
+		a.Errors = slices.Concat(e.Errors, a.Errors)
+	}
+}
+
+// adapt returns the app for the engine. The argument says whether the store is on this machine.
+func (a *description) adapt(near bool) instance.App {
+	return a.typed.adapt(a.Outputs, extension.Settings{
+		Version: a.Version, Errors: a.Errors, Started: time.Now(), Prompt: near && !a.FollowSources,
+	})
+}
+
+// validate reports all problems of the app. The event codec matters only in a cluster, or if keys send events: otherwise they are
+// not encoded.
+func (a *description) validate(clustered bool) error {
+	var all appFaults
+	wrong := all.check
+	wrong(a.Name == "", "Name", "is empty: a store belongs to one app, by name")
+	wrong(len(a.Name) > 255, "Name", "is longer than 255 bytes")
+	wrong(a.Version < 0 || a.Version > math.MaxInt32, "Version", "is not a number from 0 to 2147483647")
+	wrong(!a.has.KeyOf && !a.has.KeysOf, "KeyOf", "is nil")
+	wrong(a.has.KeyOf && a.has.KeysOf, "KeysOf", "is given, and so is KeyOf: leave one of them out")
+	wrong(!a.has.Update, "Update", "is nil")
+	wrong(a.Tries < 0, "Tries", "is negative")
+	wrong(a.TurnTimeout != 0 && a.TurnTimeout < leastTurnTimeout, "TurnTimeout", fmt.Sprintf("is %v: use %v or more, or leave it out", a.TurnTimeout, leastTurnTimeout))
+	wrong(a.Lateness < 0 || a.IdleAfter < 0 || a.MinSources < 0, "Lateness, IdleAfter or MinSources", "is negative")
+	wrong(a.eventTime() == nil && (a.Lateness != 0 || a.IdleAfter != 0 || a.MinSources != 0), "TimeOf", "is nil, but Lateness, IdleAfter or MinSources is set")
+	wrong(slices.Contains(a.Errors, nil), "Errors", "has a nil error")
+	wrong(a.MaxAhead < 0, "MaxAhead", "is negative")
+	wrong(!a.has.TimeOf && a.MaxAhead != 0, "TimeOf", "is nil, but MaxAhead is set")
+	if to := a.rejectTo; to != nil {
+		listed := slices.ContainsFunc(a.Outputs, func(o Outlet) bool { return o.Name == *to && o.Fold == nil })
+		wrong(!listed, "RejectTo",
+			fmt.Sprintf("is the output %q, which Outputs does not list: add it there with its sink", *to))
+	}
+	for i, o := range a.Outputs {
+		wrong(o.Name == "" || len(o.Name) > 255, "Outputs", fmt.Sprintf("has an output with a name of %d bytes: use 1 to 255", len(o.Name)))
+		wrong(slices.ContainsFunc(a.Outputs[:i], func(p Outlet) bool { return p.Name == o.Name }), "Outputs", fmt.Sprintf("lists %q twice", o.Name))
+		for _, f := range o.Faults {
+			wrong(true, fmt.Sprintf("Outputs: %q:", o.Name), fmt.Sprintf("%s %s", f.Path, f.Reason))
+		}
+		wrong(a.Sends && o.Name == SentSource, "Outputs", fmt.Sprintf("has an output %q, which is the name of the events that keys send", o.Name))
+		wrong(!clustered && o.Emit == nil && !o.Feed, "Outputs", fmt.Sprintf("has no sink for %q: only a member of a cluster may leave it to another one", o.Name))
+		fits := a.typed.folds(o.Fold)
+		wrong(o.Fold != nil && !fits, "Outputs", fmt.Sprintf("has the result %q, whose Fold does not take keys of type %v and states of type %v",
+			o.Name, a.keyType, a.stateType))
+	}
+	if e := a.extension; e != nil {
+		all = append(all, e.Validate(a.Version, a.has.Migrate))
+		wrong(a.has.TimeOf, "TimeOf", "is set, but the timers of entities go by the machine's clock: leave it out")
+	}
+	a.checkMigrations(&all)
+	all.addLosses("State", a.typed.stateFaults())
+	if clustered || a.Sends {
+		all.addLosses("Event", a.typed.eventFaults())
+	}
+	return errors.Join(all...)
+}
+
+// eventTime returns how the time follows from the events; nil if it does not.
+func (a *description) eventTime() *protocol.EventTime {
+	if !a.has.TimeOf && !a.FollowSources {
+		return nil
+	}
+	return &protocol.EventTime{
+		Lateness: vnode.Millis(a.Lateness.Milliseconds()), Idle: a.IdleAfter, Sources: a.MinSources,
+		Ahead: a.MaxAhead, Follows: a.FollowSources, Untimed: !a.has.TimeOf,
+	}
+}
+
+// appFaults collects what is wrong with an app.
+type appFaults []error
+
+// check notes a fault, if there is one.
+func (all *appFaults) check(bad bool, field, reason string) {
+	if bad {
+		*all = append(*all, &AppError{field, reason})
+	}
+}
+
+// addLosses notes the parts of the type State or Event that its codec would lose.
+func (all *appFaults) addLosses(name string, faults []vnode.TypeFault) {
+	for _, f := range faults {
+		all.check(true, name+f.Path, fmt.Sprintf("%s, or give the app its own %sCodec", f.Reason, name))
+	}
+}

@@ -1,0 +1,51 @@
+package instance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Get is [state.Reads.Get]. As in all reads, the key is a *K and the state a *S.
+func (in *Instance) Get(ctx context.Context, key, into any) (found bool, err error) {
+	return in.state.Reads.Get(ctx, key, into)
+}
+
+// AwaitUnchanged is [state.Reads.AwaitUnchanged].
+func (in *Instance) AwaitUnchanged(ctx context.Context, key, into any) bool {
+	return in.state.Reads.AwaitUnchanged(ctx, key, into)
+}
+
+// Scan is [state.Reads.Scan].
+func (in *Instance) Scan(ctx context.Context, yield any) error {
+	return in.state.Reads.Scan(ctx, yield)
+}
+
+// GetSealed reads the state of a key at the newest sealed epoch of the store. After Flush it includes all events sent
+// before. Each call searches for the newest record, and may read the key's vnode from the store.
+func (in *Instance) GetSealed(ctx context.Context, key, into any) (found bool, epoch vnode.Epoch, err error) {
+	if err := in.sealNotes(ctx, int(in.state.Reads.VnodeOf(key))); err != nil {
+		return false, 0, in.local.Process.GaveUp(ctx, fmt.Errorf("get sealed: %w", err))
+	}
+	for {
+		found, epoch, err = in.state.Reads.GetSealed(ctx, key, into)
+		if !errors.Is(err, backend.ErrCollected) {
+			return found, epoch, err
+		}
+	}
+}
+
+// ScanAt is [state.Reads.ScanAt].
+func (in *Instance) ScanAt(ctx context.Context, e vnode.Epoch, yield any) error {
+	return in.state.Reads.ScanAt(ctx, e, yield)
+}
+
+// Cuts returns the sealed positions of all sources in the newest known record, by name, including the sources that other
+// instances read.
+func (in *Instance) Cuts() []backend.Cut {
+	return slices.Clone(in.local.Newest.Load().Rec.Cuts)
+}

@@ -1,0 +1,28 @@
+// Package access lets the engine restore and read the slice of a vnode without the types of its app.
+package access
+
+import (
+	"github.com/sheaf-go/sheaf/internal/partition/cold"
+	"github.com/sheaf-go/sheaf/internal/partition/notes"
+)
+
+// Slice is a vnode.Slice of any types. A key is a *K, and a state a *S.
+type Slice interface {
+	cold.Slice
+	notes.States
+
+	Len() int
+	Load(delta []byte, epoch uint64) error
+	Get(hash uint64, key any) (state any, found bool)
+	Unchanged(hash uint64, key any) bool
+	// All yields each key as its canonical bytes, which are valid until the next one.
+	All(yield func(key []byte, state any) bool)
+	// Typed returns the *vnode.Slice.
+	Typed() any
+}
+
+// Restored is the message with which the engine begins an activation.
+type Restored struct {
+	Message any        // a *vnode.Restored
+	Notes   *notes.Sum // nil without a journal; the slice has their states already
+}

@@ -1,0 +1,226 @@
+package sheaf
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sheaf-go/sheaf/actors"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/doubt"
+	"github.com/sheaf-go/sheaf/internal/base/standby"
+	"github.com/sheaf-go/sheaf/internal/engine/feed"
+	"github.com/sheaf-go/sheaf/internal/engine/instance"
+	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/record/journal"
+)
+
+// member is an [Instance] of any types: a started engine with its store.
+type member struct {
+	started
+	app      typedApp
+	ledger   *backend.Ledger
+	store    *backend.Store
+	objects  backend.Objects // of the store
+	journal  openJournal
+	own      *ownProducer
+	offered  inside.Services
+	feeds    *feed.Followed // those of other apps that this one reads
+	hooked   bool           // a test has put objects of its own in place of those of the store
+	feeding  bool           // another app reads an output of this one
+	watching sync.WaitGroup // the goroutine that closes the store when the instance has ended
+	freed    error          // error of closing the store
+
+	companion companion // nil unless the app is one of entities
+}
+
+// companion is an [inside.Companion] of any instance.
+type companion interface {
+	Describe(*Status)
+	Stop(ctx context.Context)
+	Wait(ctx context.Context) error
+}
+
+// open is [Open] for any app.
+func open(ctx context.Context, cfg Config, app *description) (memberEngine, error) {
+	if err := errors.Join(app.validate(inCluster(cfg.State)), cfg.Validate(), app.checkMemory(cfg.State)); err != nil {
+		return nil, fmt.Errorf("open: %w", err)
+	}
+	release := cfg.releaseAfter() // before the defaults, which hide whether the program has set Retain
+	cfg = cfg.withDefaults()
+	store, err := cfg.State.Open(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("open: %w", err)
+	}
+	app.setDefaults()
+	m := &member{app: app.typed, store: store, feeds: new(feed.Followed)}
+	if e := app.extension; e != nil {
+		m.companion = app.typed.newCompanion()
+		app.Outputs = inside.Accompany(app.Outputs, e.Outlet, m.companion)
+	}
+	if err := m.start(ctx, cfg, app, release); err != nil {
+		return nil, fmt.Errorf("open: %w", errors.Join(err, store.Close()))
+	}
+	m.own = newOwnProducer(m.Instance, cfg.State.Instance())
+	m.offered = inside.Services{
+		Objects: m.objects, Ledger: m.ledger, Await: m.AwaitRecord, Note: m.NoteProblem,
+		Version: app.Version, Errors: app.Errors, Seal: m.SealNotes, Poll: m.Poll,
+		Stalled: m.journal.scribe.Waits, Standby: standby.Of(ctx),
+	}
+	m.watching.Go(m.watch)
+	return m, nil
+}
+
+// start runs an app on the open store, which the caller closes after an error.
+func (m *member) start(ctx context.Context, cfg Config, app *description, release time.Duration) error {
+	// Find the newest record, and check that the app can read what that names.
+	identity := identityOf(cfg, app)
+	own := m.store.Objects()
+	m.objects = storehook.Apply(ctx, own)
+	m.hooked = m.objects != own
+	line := actors.NewTimeline(cfg.Log)
+	cached, err := tablesOf(ctx, m.store, m.hooked)
+	if err != nil {
+		return err
+	}
+	ledger, newest, err := find(ctx, m.store, m.objects, identity, line)
+	if err != nil {
+		return err
+	}
+	program, err := app.admit(newest, identity, !inCluster(cfg.State))
+	if err != nil {
+		return err
+	}
+	m.ledger = ledger
+	m.feeding = slices.ContainsFunc(program.Outputs, backend.Output.Feeds)
+
+	// Configure the engine.
+	cluster, err := clusterFor(ctx, cfg, app, program)
+	if err != nil {
+		return err
+	}
+	engine := engineOf(cfg, app, m.store)
+	engine.Identity = newest.Identity
+	engine.Program = program
+	engine.Store = m.objects
+	engine.Cluster = cluster
+	engine.Timeline = line
+	engine.Tables = cached
+	engine.Release = release
+	if m.companion != nil {
+		engine.Describe = m.companion.Describe
+	}
+
+	// Open the journal, which may add a record. From here on an error must close it.
+	m.journal, newest, err = journalOf(ctx, cfg.State, ledger, newest, program)
+	if err != nil {
+		return err
+	}
+	return m.run(ctx, engine, newest)
+}
+
+// run starts the engine. After an error it closes the journal.
+func (m *member) run(ctx context.Context, engine instance.Config, newest *backend.Record) (err error) {
+	engine.Scribe = m.journal.scribe
+	engine.Drafts = new(local.Drafts)
+	m.Instance, err = instance.Start(ctx, engine, m.ledger, newest)
+	if err != nil {
+		return errors.Join(err, m.journal.close(ctx, ctx.Err() == nil))
+	}
+
+	// The events that keys send come back through a source.
+	if !engine.Program.Sends {
+		return nil
+	}
+	if err := m.attachSent(ctx, engine.Drafts); err != nil {
+		m.Abort(err)
+		return errors.Join(err, m.journal.close(ctx, false))
+	}
+	return nil
+}
+
+// engineOf returns the settings of the engine that need no look at the store's content.
+func engineOf(cfg Config, app *description, store *backend.Store) instance.Config {
+	return instance.Config{
+		App:    app.adapt(store.Near()),
+		Errors: app.Errors, EventTime: app.eventTime(),
+		Tries: app.Tries, TurnTimeout: min(app.TurnTimeout, longestTime),
+		Outlets: app.Outputs, Backlog: cfg.Backlog, BacklogBytes: cfg.BacklogBytes,
+		Near: store.Near(), Requests: store.Requests,
+		Instance: cfg.State.Instance(), Limits: limitsOf(cfg, app.Sends),
+		Epoch: cfg.Epoch, Timeout: cfg.SealTimeout, Retain: cfg.Retain, History: cfg.History,
+		PinEvery: cfg.PinEvery, PinsKept: cfg.PinsKept, FeedHistory: cfg.FeedHistory,
+		Log: cfg.Log,
+	}
+}
+
+// find opens the ledger of an open store at its newest record, and adds both steps to the timeline.
+func find(ctx context.Context, store *backend.Store, objects backend.Objects, id backend.Identity, line *actors.Timeline) (*backend.Ledger, *backend.Record, error) {
+	o := store.Opening()
+	line.NoteAt(o.Began, o.Opened, actors.StepOpen, "store %s", o.Place)
+	line.NoteAt(o.Opened, o.Probed, actors.StepProbe, "create-if-absent is honoured")
+	began, asked := time.Now(), store.Requests().Total().Asked
+	disk := storehook.Journal(ctx, journal.DiskOf(store.Config()))
+	if err := journal.CheckLedger(ctx, disk, objects); err != nil {
+		return nil, nil, err
+	}
+	ledger, newest, err := backend.OpenLedger(ctx, objects, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := ledger.CheckEnd(ctx, newest); err != nil {
+		return nil, nil, err
+	}
+	line.Note(began, actors.StepFind, "record %d: epoch %d of term %d, in %d segments; %d requests",
+		newest.Seq, newest.Epoch, newest.Term, len(newest.Segments), store.Requests().Total().Asked-asked)
+	return ledger, newest, nil
+}
+
+func (m *member) services() inside.Services { return m.offered }
+
+// close is [Instance.Close].
+func (m *member) close(ctx context.Context) error {
+	if m.companion != nil {
+		m.companion.Stop(ctx)
+	}
+	err := doubt.Mark(m.Close(ctx))
+	select {
+	case <-m.Done():
+		m.watching.Wait()
+		err = errors.Join(cmp.Or(err, doubt.Mark(m.lostSent())), m.TakeRejected(), doubt.Mark(m.freed))
+		if m.companion != nil {
+			err = errors.Join(err, doubt.Mark(m.companion.Wait(ctx)))
+		}
+		return err
+	default:
+		return err // another call is closing the instance, or the instance ends later
+	}
+}
+
+// newest returns the newest record that the instance knows.
+func (m *member) newest() *backend.Record {
+	rec, _ := m.AwaitRecord(context.Background(), func(*backend.Record) bool { return true }) // it does not wait, and so cannot fail
+	return rec
+}
+
+// hintTime is how long a closing instance tries to write the hint that names the newest record.
+const hintTime = 5 * time.Second
+
+// watch closes the store once the instance has ended, after Close or for another reason.
+func (m *member) watch() {
+	<-m.Done()
+	hint, cancel := context.WithTimeout(context.Background(), hintTime)
+	defer cancel()
+	m.freed = m.journal.close(hint, errors.Is(m.Err(), ErrClosed))
+	_ = m.ledger.Close(hint) // a failure loses only the hint
+	m.freed = errors.Join(m.freed, m.feeds.Close())
+	if !m.feeding || !m.inMemory() { // a reader may go on, and the garbage collector frees the memory
+		m.freed = errors.Join(m.freed, m.store.Close())
+	}
+}

@@ -1,0 +1,183 @@
+package sheaf
+
+import (
+	"context"
+	"reflect"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/engine/feed"
+	"github.com/sheaf-go/sheaf/internal/engine/ingest"
+	"github.com/sheaf-go/sheaf/internal/engine/instance"
+	"github.com/sheaf-go/sheaf/internal/engine/state"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/partition/extension"
+	"github.com/sheaf-go/sheaf/internal/partition/step"
+	"github.com/sheaf-go/sheaf/internal/upgrade"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// setup is an app that is being opened, and implements [typedApp]. These are no methods of [App], so
+// that a package which only declares one does not compile them.
+type setup[K Key, E, S any] struct {
+	App[K, E, S]
+	companion inside.Companion[*Instance[K, E, S]] // nil unless the app is one of entities
+}
+
+func (a *setup[K, E, S]) extension() *inside.Extension[*Instance[K, E, S], K, E, S] {
+	return inside.ExtensionOf[*Instance[K, E, S], K, E, S](&a.App)
+}
+
+func (a *setup[K, E, S]) describe() *description {
+	d := &description{
+		typed: a,
+		Name:  a.Name, Version: a.Version, Migrations: a.Migrations, Outputs: a.Outputs, Errors: a.Errors,
+		Sends: a.Sends, FollowSources: a.FollowSources, Tries: a.Tries, MinSources: a.MinSources,
+		MaxAhead: a.MaxAhead, Lateness: a.Lateness, IdleAfter: a.IdleAfter, TurnTimeout: a.TurnTimeout,
+		has: givenFunctions{
+			KeyOf: a.KeyOf != nil, KeysOf: a.KeysOf != nil, Update: a.Update != nil,
+			Wake: a.Wake != nil, TimeOf: a.TimeOf != nil, Migrate: a.Migrate != nil,
+		},
+		keyType: reflect.TypeFor[K](), stateType: reflect.TypeFor[S](), keyCodec: vnode.NewKeyOps[K]().ID(),
+	}
+	if a.RejectTo != nil {
+		d.rejectTo = &a.RejectTo.name
+	}
+	if e := a.extension(); e != nil {
+		d.extension = &extensionOfAny{e.Outlet.Name, e.Errors, e.Outputs, e.Validate, e.Reach}
+	}
+	return d
+}
+
+func (a *setup[K, E, S]) stateFaults() []vnode.TypeFault {
+	_, faults := vnode.Shape(a.StateCodec)
+	return faults
+}
+
+func (a *setup[K, E, S]) eventFaults() []vnode.TypeFault {
+	_, faults := vnode.Shape(a.EventCodec)
+	return faults
+}
+
+func (a *setup[K, E, S]) hasOwnStateCodec() bool {
+	return a.StateCodec != nil && a.StateCodec.ID() != vnode.DefaultCodec[S]().ID()
+}
+
+func (*setup[K, E, S]) folds(fold any) bool {
+	_, fits := fold.(vnode.FoldOf[K, S])
+	return fits
+}
+
+func (a *setup[K, E, S]) setCodecs() (states, events codecFacts) {
+	if a.StateCodec == nil {
+		a.StateCodec = vnode.DefaultCodec[S]()
+	}
+	if a.EventCodec == nil {
+		a.EventCodec = vnode.DefaultCodec[E]()
+	}
+	if e := a.extension(); e != nil && codec.IsBinary(a.EventCodec) { // the program has not replaced it
+		a.EventCodec = e.Events(a.Version)
+	}
+	states.id, events.id = a.StateCodec.ID(), a.EventCodec.ID()
+	states.shape, _ = vnode.Shape(a.StateCodec)
+	events.shape, _ = vnode.Shape(a.EventCodec)
+	return states, events
+}
+
+func (a *setup[K, E, S]) guardMigrate(stored upgrade.Stored) (note string) {
+	a.Migrate, note = upgrade.Guard(a.Migrate, a.StateCodec, a.Version, stored)
+	return note
+}
+
+func (a *setup[K, E, S]) migrateEntities(stored upgrade.Stored, rec *backend.Record) (migrates bool, err error) {
+	release := inside.Release[S]{Version: a.Version, Migrate: a.Migrate, Stored: stored, Record: rec}
+	a.Migrate, err = a.extension().Migrate(release)
+	return a.Migrate != nil, err
+}
+
+func (a *setup[K, E, S]) migrateBy(chain upgrade.Chain) {
+	a.Migrate = func(from int, state []byte) (s S, err error) {
+		state, err = chain.Since(from).Apply(state)
+		if err != nil {
+			return s, err
+		}
+		err = a.StateCodec.Decode(state, &s)
+		return s, err
+	}
+}
+
+func (a *setup[K, E, S]) newCompanion() companion {
+	a.companion = a.extension().Companion()
+	return a.companion
+}
+
+func (a *setup[K, E, S]) adapt(outputs []Outlet, settings extension.Settings) instance.App {
+	app := &instance.TypedApp[K, E, S]{Migrate: a.Migrate, Events: a.EventCodec, DeadLetter: a.DeadLetter}
+	v := &app.Vnodes
+	*v = vnode.App[K, E, S]{
+		Keys: vnode.NewKeyOps[K](), KeyOf: a.KeyOf, KeysOf: a.KeysOf,
+		Update: a.boundedUpdate(), Wake: a.Wake, TimeOf: a.TimeOf,
+		State: a.StateCodec, MaxPartials: backend.MaxPartial, MaxStates: backend.MaxSlice,
+		Errors: settings.Errors, DeadLetters: a.letterWriter(),
+	}
+
+	// Turns tell package window if their clock, the machine's, may be ahead of a backlog.
+	if update, wake := v.Update, v.Wake; a.FollowSources && a.TimeOf == nil && wake != nil {
+		v.Update = func(t *Turn, state *S, e E) error { step.Follow(t); return update(t, state, e) }
+		v.Wake = func(t *Turn, k K, state *S) error { step.Follow(t); return wake(t, k, state) }
+	}
+	for i := range outputs {
+		o := &outputs[i]
+		if fold, folds := o.Fold.(vnode.FoldOf[K, S]); folds {
+			v.Results = append(v.Results, fold)
+		} else {
+			v.Outputs = append(v.Outputs, o.Name)
+		}
+		if o.Feed {
+			v.Feeds = append(v.Feeds, o.Name)
+		}
+	}
+	if a.Sends {
+		v.Sends = a.EventCodec
+	}
+	if e := a.extension(); e != nil {
+		app.Hooks = new(e.Hooks) // a copy, since other instances may run the same app
+		app.Hooks.Settings = settings
+	}
+	return instance.Adapt(app)
+}
+
+// boundedUpdate returns Update, which does not get the events that MaxAhead rejects.
+func (a *setup[K, E, S]) boundedUpdate() func(*Turn, *S, E) error {
+	if a.MaxAhead == 0 {
+		return a.Update
+	}
+	bound := &futureBound{ahead: a.MaxAhead}
+	return func(t *Turn, state *S, e E) error {
+		if err := bound.check(t); err != nil {
+			return err
+		}
+		return a.Update(t, state, e)
+	}
+}
+
+func (a *setup[K, E, S]) source(from feed.Messages, decode any) ingest.Log {
+	s := &feed.Source[E]{From: from, Decode: a.EventCodec.Decode}
+	if decode != nil {
+		s.Decode = decode.(func([]byte, *E) error)
+	}
+	return s
+}
+
+// partsOf returns what the packages view and entity need of the app's instance.
+func (a *setup[K, E, S]) partsOf(in memberEngine) inside.Parts[S] {
+	parts := inside.Parts[S]{Services: in.services(), Codec: a.StateCodec, Migrate: a.Migrate}
+	if _, text := any(new(K)).(*string); text { // as the keys of entities are
+		parts.Unchanged = func(ctx context.Context, key string) (S, bool) {
+			read := &state.Entry[string, S]{Key: key}
+			unchanged := in.AwaitUnchanged(ctx, &read.Key, &read.State)
+			return read.State, unchanged
+		}
+	}
+	return parts
+}
