@@ -101,8 +101,8 @@ func (a *description) adapt(near bool) instance.App {
 	})
 }
 
-// validate reports all problems of the app. The event codec matters only in a cluster, or if keys send events: otherwise they are
-// not encoded.
+// validate reports all problems of the app. The event codec matters only in a cluster, or if keys send
+// events: otherwise they are not encoded.
 func (a *description) validate(clustered bool) error {
 	var all appFaults
 	wrong := all.check
@@ -113,9 +113,11 @@ func (a *description) validate(clustered bool) error {
 	wrong(a.has.KeyOf && a.has.KeysOf, "KeysOf", "is given, and so is KeyOf: leave one of them out")
 	wrong(!a.has.Update, "Update", "is nil")
 	wrong(a.Tries < 0, "Tries", "is negative")
-	wrong(a.TurnTimeout != 0 && a.TurnTimeout < leastTurnTimeout, "TurnTimeout", fmt.Sprintf("is %v: use %v or more, or leave it out", a.TurnTimeout, leastTurnTimeout))
+	wrong(a.TurnTimeout != 0 && a.TurnTimeout < leastTurnTimeout, "TurnTimeout",
+		fmt.Sprintf("is %v: use %v or more, or leave it out", a.TurnTimeout, leastTurnTimeout))
 	wrong(a.Lateness < 0 || a.IdleAfter < 0 || a.MinSources < 0, "Lateness, IdleAfter or MinSources", "is negative")
-	wrong(a.eventTime() == nil && (a.Lateness != 0 || a.IdleAfter != 0 || a.MinSources != 0), "TimeOf", "is nil, but Lateness, IdleAfter or MinSources is set")
+	wrong(a.eventTime() == nil && (a.Lateness != 0 || a.IdleAfter != 0 || a.MinSources != 0), "TimeOf",
+		"is nil, but Lateness, IdleAfter or MinSources is set")
 	wrong(slices.Contains(a.Errors, nil), "Errors", "has a nil error")
 	wrong(a.MaxAhead < 0, "MaxAhead", "is negative")
 	wrong(!a.has.TimeOf && a.MaxAhead != 0, "TimeOf", "is nil, but MaxAhead is set")
@@ -125,16 +127,21 @@ func (a *description) validate(clustered bool) error {
 			fmt.Sprintf("is the output %q, which Outputs does not list: add it there with its sink", *to))
 	}
 	for i, o := range a.Outputs {
-		wrong(o.Name == "" || len(o.Name) > 255, "Outputs", fmt.Sprintf("has an output with a name of %d bytes: use 1 to 255", len(o.Name)))
-		wrong(slices.ContainsFunc(a.Outputs[:i], func(p Outlet) bool { return p.Name == o.Name }), "Outputs", fmt.Sprintf("lists %q twice", o.Name))
+		wrong(o.Name == "" || len(o.Name) > 255, "Outputs",
+			fmt.Sprintf("has an output with a name of %d bytes: use 1 to 255", len(o.Name)))
+		wrong(slices.ContainsFunc(a.Outputs[:i], func(p Outlet) bool { return p.Name == o.Name }), "Outputs",
+			fmt.Sprintf("lists %q twice", o.Name))
 		for _, f := range o.Faults {
 			wrong(true, fmt.Sprintf("Outputs: %q:", o.Name), fmt.Sprintf("%s %s", f.Path, f.Reason))
 		}
-		wrong(a.Sends && o.Name == SentSource, "Outputs", fmt.Sprintf("has an output %q, which is the name of the events that keys send", o.Name))
-		wrong(!clustered && o.Emit == nil && !o.Feed, "Outputs", fmt.Sprintf("has no sink for %q: only a member of a cluster may leave it to another one", o.Name))
+		wrong(a.Sends && o.Name == SentSource, "Outputs",
+			fmt.Sprintf("has an output %q, which is the name of the events that keys send", o.Name))
+		wrong(!clustered && o.Emit == nil && !o.Feed, "Outputs",
+			fmt.Sprintf("has no sink for %q: only a member of a cluster may leave it to another one", o.Name))
 		fits := a.typed.folds(o.Fold)
-		wrong(o.Fold != nil && !fits, "Outputs", fmt.Sprintf("has the result %q, whose Fold does not take keys of type %v and states of type %v",
-			o.Name, a.keyType, a.stateType))
+		wrong(o.Fold != nil && !fits, "Outputs",
+			fmt.Sprintf("has the result %q, whose Fold does not take keys of type %v and states of type %v",
+				o.Name, a.keyType, a.stateType))
 	}
 	if e := a.extension; e != nil {
 		all = append(all, e.Validate(a.Version, a.has.Migrate))

@@ -161,7 +161,9 @@ func engineOf(cfg Config, app *description, store *backend.Store) instance.Confi
 }
 
 // find opens the ledger of an open store at its newest record, and adds both steps to the timeline.
-func find(ctx context.Context, store *backend.Store, objects backend.Objects, id backend.Identity, line *actors.Timeline) (*backend.Ledger, *backend.Record, error) {
+func find(
+	ctx context.Context, store *backend.Store, objects backend.Objects, id backend.Identity, line *actors.Timeline,
+) (*backend.Ledger, *backend.Record, error) {
 	o := store.Opening()
 	line.NoteAt(o.Began, o.Opened, actors.StepOpen, "store %s", o.Place)
 	line.NoteAt(o.Opened, o.Probed, actors.StepProbe, "create-if-absent is honoured")
@@ -205,7 +207,8 @@ func (m *member) close(ctx context.Context) error {
 
 // newest returns the newest record that the instance knows.
 func (m *member) newest() *backend.Record {
-	rec, _ := m.AwaitRecord(context.Background(), func(*backend.Record) bool { return true }) // it does not wait, and so cannot fail
+	// It does not wait, and so cannot fail.
+	rec, _ := m.AwaitRecord(context.Background(), func(*backend.Record) bool { return true })
 	return rec
 }
 

@@ -16,8 +16,8 @@ import (
 // Instance runs an app on a store: it owns the actors and goroutines of one process (see the table in doc.go).
 type Instance[K vnode.Key, E, S any] struct{ running *instance.Instance }
 
-// Attach reads a source from its sealed position on. The channel is closed when the end of the source is sealed. If the name
-// stands for another log, the error is a [*protocol.LogError].
+// Attach reads a source from its sealed position on. The channel is closed when the end of the source
+// is sealed. If the name stands for another log, the error is a [*protocol.LogError].
 //
 // Attach only offers the source to the cluster: the member that the assignment names reads it.
 func (in *Instance[K, E, S]) Attach(ctx context.Context, name string, from Source[E]) (<-chan struct{}, error) {
@@ -31,10 +31,11 @@ func (in *Instance[K, E, S]) AttachAll(
 	return in.running.AttachAll(ctx, instance.Logs(sources))
 }
 
-// Producer opens a new generation of a plain producer's name. An older generation is fenced, on any instance. If an older
-// producer runs on this instance, it first seals all events that it took, and takes no others meanwhile. If that fails, or
-// ctx ends before it is done, the older producer takes events again. If ctx ends later, the older producer may be fenced all
-// the same, and has lost nothing.
+// Producer opens a new generation of a plain producer's name. An older generation is fenced, on any
+// instance. If an older producer runs on this instance, it first seals all events that it took, and
+// takes no others meanwhile. If that fails, or ctx ends before it is done, the older producer takes
+// events again. If ctx ends later, the older producer may be fenced all the same, and has lost
+// nothing.
 func (in *Instance[K, E, S]) Producer(ctx context.Context, name string) (*Producer[K, E], error) {
 	p, err := in.running.Producer(ctx, name)
 	if err != nil {
@@ -52,8 +53,8 @@ func (in *Instance[K, E, S]) Resumable(ctx context.Context, name string) (*Resum
 	return &Resumable[E]{r, r.Pusher().(ingest.Pusher[E])}, nil
 }
 
-// Get returns a copy of the live state of a key; false if it has none. The state includes all events that producers of this process
-// have sent before. It may not be sealed yet: a crash can undo it.
+// Get returns a copy of the live state of a key; false if it has none. The state includes all events
+// that producers of this process have sent before. It may not be sealed yet: a crash can undo it.
 func (in *Instance[K, E, S]) Get(ctx context.Context, k K) (s S, found bool, err error) {
 	read := &state.Entry[K, S]{Key: k}
 	found, err = in.running.Get(ctx, &read.Key, &read.State)
@@ -68,8 +69,9 @@ func (in *Instance[K, E, S]) GetSealed(ctx context.Context, k K) (s S, found boo
 	return read.State, found, epoch, err
 }
 
-// Scan calls yield with a copy of the live state of every key, vnode by vnode, until yield returns false. It reads each vnode
-// at one moment, but different vnodes at different moments; [Instance.ScanAt] reads one epoch.
+// Scan calls yield with a copy of the live state of every key, vnode by vnode, until yield returns
+// false. It reads each vnode at one moment, but different vnodes at different moments;
+// [Instance.ScanAt] reads one epoch.
 func (in *Instance[K, E, S]) Scan(ctx context.Context, yield func(K, S) bool) error {
 	return in.running.Scan(ctx, yield)
 }
@@ -91,14 +93,15 @@ func (in *Instance[K, E, S]) Abort(why error) {
 	in.running.Abort(why)
 }
 
-// Flush returns when all events that were sent or read before it are sealed, and the wake-ups that follow the end of all sources.
+// Flush returns when all events that were sent or read before it are sealed, and the wake-ups that
+// follow the end of all sources.
 func (in *Instance[K, E, S]) Flush(ctx context.Context) error {
 	return in.running.Flush(ctx)
 }
 
-// TakeRejected returns a [*RejectedError] for each source and producer of this instance with rejected events, and a
-// [*FencedError] for each producer that was fenced while it held events not known to be sealed. It returns each error once,
-// and nil if there are none.
+// TakeRejected returns a [*RejectedError] for each source and producer of this instance with rejected
+// events, and a [*FencedError] for each producer that was fenced while it held events not known to be
+// sealed. It returns each error once, and nil if there are none.
 func (in *Instance[K, E, S]) TakeRejected() error {
 	return in.running.TakeRejected()
 }
@@ -138,14 +141,17 @@ func (in *Instance[K, E, S]) Pins(ctx context.Context) ([]backend.Pin, error) {
 	return in.running.Pins(ctx)
 }
 
-// Cuts returns the sealed positions of all sources in the newest known record, by name, including the sources that other
-// instances read.
+// Cuts returns the sealed positions of all sources in the newest known record, by name, including the
+// sources that other instances read.
 func (in *Instance[K, E, S]) Cuts() []backend.Cut {
 	return in.running.Cuts()
 }
 
-// AwaitRecord returns the newest record that this instance knows, once a condition holds for it. If the instance has ended, it looks only once.
-func (in *Instance[K, E, S]) AwaitRecord(ctx context.Context, holds func(*backend.Record) bool) (rec *backend.Record, err error) {
+// AwaitRecord returns the newest record that this instance knows, once a condition holds for it. If
+// the instance has ended, it looks only once.
+func (in *Instance[K, E, S]) AwaitRecord(
+	ctx context.Context, holds func(*backend.Record) bool,
+) (rec *backend.Record, err error) {
 	return in.running.AwaitRecord(ctx, holds)
 }
 
@@ -164,12 +170,14 @@ func (in *Instance[K, E, S]) Status() Status {
 	return in.running.Status()
 }
 
-// Timeline returns the steps that the instance took to recover, oldest first: at its start, and after each failure since.
+// Timeline returns the steps that the instance took to recover, oldest first: at its start, and after
+// each failure since.
 func (in *Instance[K, E, S]) Timeline() []TimelineEntry {
 	return in.running.Timeline()
 }
 
-// NoteProblem shows in the status that an operation beside the engine fails and is tried again. A nil error ends the problem.
+// NoteProblem shows in the status that an operation beside the engine fails and is tried again. A nil
+// error ends the problem.
 func (in *Instance[K, E, S]) NoteProblem(kind api.ProblemKind, doing string, err error) {
 	in.running.NoteProblem(kind, doing, err)
 }

@@ -17,7 +17,7 @@ import (
 type Config[K vnode.Key, E, S any] struct {
 	App      vnode.App[K, E, S]
 	Identity backend.Identity                        // identity of the store
-	Program  backend.Program                         // version and types of this program; they enter the store when this instance begins a term
+	Program  backend.Program                         // its version and types enter the store when it begins a term
 	Migrate  func(from int, state []byte) (S, error) // converts a state of an older version; nil: the codec reads it
 	Store    backend.Objects
 	Near     bool // see [backend.SegmentMeta]
@@ -78,8 +78,8 @@ func Start[K vnode.Key, E, S any](
 	return &Instance[K, E, S]{running}, nil
 }
 
-// Connect starts a client of a cluster: an instance without a store and without vnodes. It returns once a member has sent it
-// the newest record, or with the error of ctx.
+// Connect starts a client of a cluster: an instance without a store and without vnodes. It returns
+// once a member has sent it the newest record, or with the error of ctx.
 func Connect[K vnode.Key, E, S any](ctx context.Context, cfg Config[K, E, S]) (*Instance[K, E, S], error) {
 	running, err := instance.Connect(ctx, cfg.untyped())
 	if err != nil {

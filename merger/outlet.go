@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"reflect"
 
 	"github.com/google/uuid"
 
@@ -54,38 +55,42 @@ func NewOutlet[M any](name string, codec vnode.Codec[M], s Sink[M]) Outlet {
 	if s == nil {
 		return o
 	}
-	o.Emit = ours.Mark(func(ctx context.Context, in Encoded) error {
-		return safely.Do("the sink", func() error {
-			m, err := decode(name, codec, in)
-			if err != nil {
-				return err
-			}
-			return s.Emit(ctx, m)
-		})
-	})
-	if b, is := asBatchSink(s); is {
-		o.EmitBatch = func(ctx context.Context, in []Encoded) error {
-			return safely.Do("the sink", func() (err error) {
-				batch := make([]Messages[M], len(in))
-				for i := range in {
-					if batch[i], err = decode(name, codec, in[i]); err != nil {
-						return err
-					}
-				}
-				return b.EmitBatch(ctx, batch)
-			})
+	o.connect(s, func(ctx context.Context, in Encoded) error {
+		m, err := decode(name, codec, in)
+		if err != nil {
+			return err
 		}
-	}
-	if r, stores := s.(Resumer); stores {
-		o.Resume = func(ctx context.Context) (at MessagePosition, err error) {
-			err = safely.Do("the sink", func() (err error) {
-				at, err = r.Resume(ctx, name)
-				return err
-			})
-			return at, err
+		return s.Emit(ctx, m)
+	})
+	if b, is := s.(BatchSink[M]); is && !embeds(s, reflect.TypeFor[batcher[M]]()) {
+		o.EmitBatch = func(ctx context.Context, in []Encoded) (err error) {
+			defer safely.Recover("the sink", &err)
+			batch := make([]Messages[M], len(in))
+			for i := range in {
+				if batch[i], err = decode(name, codec, in[i]); err != nil {
+					return err
+				}
+			}
+			return b.EmitBatch(ctx, batch)
 		}
 	}
 	return o
+}
+
+// connect sets Emit and Resume for a sink of any type. A panic of either becomes an error.
+//
+//go:noinline // or each type of messages would compile these functions
+func (o *Outlet) connect(sink any, emit func(context.Context, Encoded) error) {
+	o.Emit = ours.Mark(func(ctx context.Context, in Encoded) error {
+		return safely.Do("the sink", func() error { return emit(ctx, in) })
+	})
+	if r, stores := sink.(Resumer); stores {
+		name := o.Name
+		o.Resume = func(ctx context.Context) (_ MessagePosition, err error) {
+			defer safely.Recover("the sink", &err)
+			return r.Resume(ctx, name)
+		}
+	}
 }
 
 func decode[M any](output string, codec vnode.Codec[M], in Encoded) (Messages[M], error) {

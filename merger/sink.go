@@ -32,22 +32,23 @@ type BatchSink[M any] interface {
 	EmitBatch(ctx context.Context, batch []Messages[M]) error
 }
 
-// asBatchSink returns s if EmitBatch is certainly its own method.
-func asBatchSink[M any](s Sink[M]) (BatchSink[M], bool) {
-	type batcher interface {
-		EmitBatch(ctx context.Context, batch []Messages[M]) error
-	}
-	t, method := reflect.TypeOf(s), reflect.TypeFor[batcher]()
+// batcher is what a [BatchSink] adds to a sink.
+type batcher[M any] interface {
+	EmitBatch(ctx context.Context, batch []Messages[M]) error
+}
+
+// embeds reports whether a sink may have the methods of an interface from a type that it embeds.
+func embeds(sink any, method reflect.Type) bool {
+	t := reflect.TypeOf(sink)
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
 	for i := 0; t.Kind() == reflect.Struct && i < t.NumField(); i++ {
 		if f := t.Field(i); f.Anonymous && (f.Type.Implements(method) || reflect.PointerTo(f.Type).Implements(method)) {
-			return nil, false
+			return true
 		}
 	}
-	b, is := s.(BatchSink[M])
-	return b, is
+	return false
 }
 
 // SinkFunc makes a function a [Sink].

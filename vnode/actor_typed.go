@@ -9,8 +9,9 @@ import (
 	"github.com/sheaf-go/sheaf/internal/partition/step"
 )
 
-// Actor is the shell around [Rules]: it owns the slice, applies events, captures, and holds batches back. A panic of the user's
-// code ends the activation; the supervisor starts a new one from the last sealed slice (I11).
+// Actor is the shell around [Rules]: it owns the slice, applies events, captures, and holds batches
+// back. A panic of the user's code ends the activation; the supervisor starts a new one from the last
+// sealed slice (I11).
 type Actor[K Key, E, S any] struct {
 	core actorCore // not embedded, since each app would compile a wrapper for each promoted method
 

@@ -1,7 +1,6 @@
 package vnode
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/sheaf-go/sheaf/internal/partition/deadletter"
@@ -56,18 +55,12 @@ func (a *Actor[K, E, S]) takeLetter(b *Batch[E], i int, l *lane.Letter) {
 }
 
 func (a *actorCore) emitLetter(output string, message []byte) {
-	if err := add(a.outbox, output, encoded{}, &message); err != nil {
+	head := a.outbox.begin(output)
+	if err := a.outbox.end(output, append(head, message...), len(head)); err != nil {
 		panic(fmt.Errorf("emit a dead letter: %w", err))
 	}
 	a.outbox.EndTurn(true)
 }
-
-// encoded is the codec of messages that are bytes already.
-type encoded struct{}
-
-func (encoded) ID() string                                   { return "encoded" }
-func (encoded) Append(dst []byte, m *[]byte) ([]byte, error) { return append(dst, *m...), nil }
-func (encoded) Decode([]byte, *[]byte) error                 { return errors.ErrUnsupported }
 
 // tellRejected reports the rejected events of a batch, after all of it is applied and before the vnode answers it. If an update
 // panics before that, the next activation rejects the same events again.

@@ -78,11 +78,9 @@ func (m *coldModel) restore() {
 
 // bring admits what a read finds.
 func (m *coldModel) bring(read func(found func(*table.Entry) error)) {
-	var f fetch[uint64, uint64, string]
-	read(f.keep(m.app))
-	for i := range f.found {
-		m.slice.admit(&f.found[i])
-	}
+	f := typedFinds[uint64, string]{keys: m.app.Keys, codec: m.app.State, into: m.slice}
+	read(f.keep)
+	f.admit()
 }
 
 func (m *coldModel) update() {

@@ -8,7 +8,9 @@ import (
 )
 
 // TookNoField reports whether v, which was decoded from data, is a struct that has none of the fields in the data. It then is zero, without an error.
-func (c *CBOR[T]) TookNoField(data []byte, v *T) bool {
+func (c *CBOR[T]) TookNoField(data []byte, v *T) bool { return tookNoField(data, v) }
+
+func tookNoField(data []byte, v any) bool {
 	value := reflect.Indirect(reflect.ValueOf(v).Elem())
 	return value.Kind() == reflect.Struct && value.IsZero() && sharesNoField(value.Type(), data)
 }

@@ -33,7 +33,8 @@ func TestWhatIsEncodedComesBack(t *testing.T) {
 }
 
 func TestShapeHasNumbersAndNoNames(t *testing.T) {
-	if got, want := protovalue.NewCodec[durationpb.Duration]().Shape(), "#1\tint64\n#2\tint32\n.\tprotobuf message"; got != want {
+	got := protovalue.NewCodec[durationpb.Duration]().Untyped().Shape()
+	if want := "#1\tint64\n#2\tint32\n.\tprotobuf message"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	type embeds struct {

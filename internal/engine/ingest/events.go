@@ -67,9 +67,9 @@ func (e *Events) batchLen(capacity int) int {
 	return int(min(maxBatch, max(minBatch, min(batchBytes, buffersRoom/int64(capacity))/e.bytesOf(1))))
 }
 
-// weightOf is how many bytes a batch of n events counts for while it is in flight. Batches of a slow source are small, and
-// take more memory than their events. A bare barrier counts for nothing: there is one for each vnode, and it waits for no
-// credit.
+// weightOf is how many bytes a batch of n events counts for while it is in flight. Batches of a slow
+// source are small, and take more memory than their events. A bare barrier counts for nothing: there
+// is one for each vnode, and it waits for no credit.
 func (e *Events) weightOf(n int) int64 {
 	if n == 0 {
 		return 0

@@ -29,8 +29,8 @@ type history struct {
 	trickling map[vnode.ID]*trickle
 	stopped   bool // the producer has ended: events that it reported as lost must not count later
 
-	// free holds empty *keptBatch with room for a full batch. The runtime keeps a pool through one more collection, so neither the pool
-	// nor its batches lead to the instance.
+	// free holds empty *keptBatch with room for a full batch. The runtime keeps a pool through one more
+	// collection, so neither the pool nor its batches lead to the instance.
 	free *sync.Pool
 }
 

@@ -58,7 +58,9 @@ func (h *history) drip(v vnode.ID) {
 		}
 		part.To = rest.position(room - 1)
 		part.narrow(0, room)
-		asks, _ := slices.BinarySearchFunc(rest.asks, part.To+1, func(a vnode.Ask, at uint64) int { return cmp.Compare(a.Position, at) })
+		asks, _ := slices.BinarySearchFunc(rest.asks, part.To+1, func(a vnode.Ask, at uint64) int {
+			return cmp.Compare(a.Position, at)
+		})
 		part.asks, rest.asks = rest.asks[:asks:asks], rest.asks[asks:]
 		rest.From = part.To
 		rest.narrow(room, rest.len())

@@ -25,8 +25,8 @@ func (t *typedEvents[K, E]) hashOf(e E) (hash uint64, err error) {
 	return hash, err
 }
 
-// onlyHashOf is hashOf for an app whose events may have several keys. An event from a plain producer has at most one. Without a key it goes
-// to any vnode, which will find nothing to change.
+// onlyHashOf is hashOf for an app whose events may have several keys. An event from a plain producer
+// has at most one. Without a key it goes to any vnode, which will find nothing to change.
 func (t *typedEvents[K, E]) onlyHashOf(e E) (hash uint64, err error) {
 	switch keys := t.KeysOf(nil, e); {
 	case len(keys) == 0:
@@ -38,7 +38,8 @@ func (t *typedEvents[K, E]) onlyHashOf(e E) (hash uint64, err error) {
 	}
 }
 
-// hashesOf returns the hashes of the events' keys. If a key is invalid, it returns the hashes before that key, and an error.
+// hashesOf returns the hashes of the events' keys. If a key is invalid, it returns the hashes before
+// that key, and an error.
 func (t *typedEvents[K, E]) hashesOf(events []E) (hashes []uint64, err error) {
 	defer keyPanic(&err)
 	if hashes = make([]uint64, 0, len(events)); t.KeysOf == nil {

@@ -24,7 +24,7 @@ import (
 type Config struct {
 	App      App
 	Identity backend.Identity // identity of the store
-	Program  backend.Program  // version and types of this program; they enter the store when this instance begins a term
+	Program  backend.Program  // its version and types enter the store when it begins a term
 	Store    backend.Objects
 	Near     bool // see [backend.SegmentMeta]
 	Instance string

@@ -72,9 +72,9 @@ func (in *Instance) flush(ctx context.Context) error {
 	})
 }
 
-// TakeRejected returns a [*api.RejectedError] for each source and producer of this instance with rejected events, and a
-// [*api.FencedError] for each producer that was fenced while it held events not known to be sealed. It returns each error once,
-// and nil if there are none.
+// TakeRejected returns a [*api.RejectedError] for each source and producer of this instance with
+// rejected events, and a [*api.FencedError] for each producer that was fenced while it held events not
+// known to be sealed. It returns each error once, and nil if there are none.
 func (in *Instance) TakeRejected() error { return in.ingest.DeadLetters.TakeAll() }
 
 // Repair has the coordinator repair a source or the time, and returns once that is durable.

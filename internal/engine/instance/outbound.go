@@ -10,9 +10,10 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 )
 
-// Actors of other instances get messages by their PID, as local actors do: the actor system asks a resolver for the process
-// behind an address that is not its own. An address here is an instance id and never a host, so it has no aliases. The
-// transport carries the messages; package wire describes their format.
+// Actors of other instances get messages by their PID, as local actors do: the actor system asks a
+// resolver for the process behind an address that is not its own. An address here is an instance id
+// and never a host, so it has no aliases. The transport carries the messages; package wire describes
+// their format.
 
 // remoteInstance stands for the actors of another instance.
 type remoteInstance struct {

@@ -44,8 +44,8 @@ func (in *Instance) ScanAt(ctx context.Context, e vnode.Epoch, yield any) error 
 	return in.state.Reads.ScanAt(ctx, e, yield)
 }
 
-// Cuts returns the sealed positions of all sources in the newest known record, by name, including the sources that other
-// instances read.
+// Cuts returns the sealed positions of all sources in the newest known record, by name, including the
+// sources that other instances read.
 func (in *Instance) Cuts() []backend.Cut {
 	return slices.Clone(in.local.Newest.Load().Rec.Cuts)
 }

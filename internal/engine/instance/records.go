@@ -9,7 +9,9 @@ import (
 )
 
 // AwaitRecord returns the newest record that this instance knows, once a condition holds for it. If the instance has ended, it looks only once.
-func (in *Instance) AwaitRecord(ctx context.Context, holds func(*backend.Record) bool) (rec *backend.Record, err error) {
+func (in *Instance) AwaitRecord(
+	ctx context.Context, holds func(*backend.Record) bool,
+) (rec *backend.Record, err error) {
 	look := func() bool { rec = in.local.Newest.Load().Rec; return holds(rec) }
 	if look() {
 		return rec, nil

@@ -72,8 +72,8 @@ func (q *Queue) Enter(actor Vnode) {
 	q.vnode, q.taken, q.comes = actor, true, false
 }
 
-// Leave ends a turn, after the queries that came meanwhile. If even more come during these, the vnode gets a message, so that
-// queries without a pause do not keep it from its events.
+// Leave ends a turn, after the queries that came meanwhile. If even more come during these, the vnode
+// gets a message, so that queries without a pause do not keep it from its events.
 func (q *Queue) Leave() {
 	q.run(q.vnode, func(Query) bool { return true })
 	var next Query
@@ -89,8 +89,8 @@ func (q *Queue) Leave() {
 	}
 }
 
-// Amid runs waiting queries in the middle of a batch. The vnode's positions already include the whole batch, so queries that
-// depend on positions wait for its end.
+// Amid runs waiting queries in the middle of a batch. The vnode's positions already include the whole
+// batch, so queries that depend on positions wait for its end.
 func (q *Queue) Amid(actor Vnode) {
 	q.run(actor, func(x Query) bool { return !x.FollowsEvents() })
 }
