@@ -156,7 +156,7 @@ func engineOf(cfg Config, app *description, store *backend.Store) instance.Confi
 		Instance: cfg.State.Instance(), Limits: limitsOf(cfg, app.Sends),
 		Epoch: cfg.Epoch, Timeout: cfg.SealTimeout, Retain: cfg.Retain, History: cfg.History,
 		PinEvery: cfg.PinEvery, PinsKept: cfg.PinsKept, FeedHistory: cfg.FeedHistory,
-		Log: cfg.Log,
+		Level: cfg.State.Level, Log: cfg.Log,
 	}
 }
 

@@ -165,6 +165,7 @@ func (in *Instance) runMember() {
 	in.local.Process.Spawn(func() { in.local.WatchVnodes(host) })
 	in.local.Process.Spawn(in.state.Restorer.RestoreLoop)
 	in.local.Process.Spawn(in.state.Collector.CollectLoop)
+	in.local.Process.Background(in.serveFinalize)
 }
 
 // Done is closed when the instance has ended.
