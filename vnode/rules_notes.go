@@ -7,8 +7,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/partition/notes"
 )
 
-// noteDoor shows the simulator the [noteRules] of a vnode.
-type noteDoor = hidden.Value[noteRules]
+// hiddenNoteRules shows the simulator the [noteRules] of a vnode.
+type hiddenNoteRules = hidden.Value[noteRules]
 
 // noteRules decides when a vnode may write a note, and what that holds besides states (I22). An outbox is nil if the app has none.
 type noteRules struct {
@@ -17,7 +17,7 @@ type noteRules struct {
 	unnoted map[string]struct{}
 }
 
-func (r *Rules) noting() *noteRules { return hidden.Of(&r.noteDoor) }
+func (r *Rules) noting() *noteRules { return hidden.Of(&r.hiddenNoteRules) }
 
 // Resume begins an activation that has a journal, with what its notes hold.
 func (x *noteRules) Resume(r *Rules, o *Outbox, sum *notes.Sum) {

@@ -7,4 +7,5 @@
 //	Reads       reads live states, here or on other instances, and sealed ones
 //
 // The checkpointer is the actor that packs the captures of an attempt into segments. Package actors has the whole picture.
+// Only typed.go knows the types of the app; the rest reaches them through [Types].
 package state
