@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/upgrade"
 )
@@ -28,7 +27,8 @@ type listing struct {
 	errors  []error                  // of the bundles
 	shapes  []string
 	faults  []error
-	notices *sheaf.Output[notice]
+	notify  func(*sheaf.Turn, notice)
+	outlet  sheaf.Outlet // of the notices
 }
 
 // resultOf begins the name under which a shape lists the result of a request.
@@ -55,8 +55,9 @@ func newListing(app string, r rules, kinds reflect.Type, parts []Part) *listing 
 	l := &listing{
 		app: app, rules: r, kinds: kinds,
 		byType: map[reflect.Type]*listed{}, byName: map[partName]*listed{}, steps: map[string]upgrade.Chain{},
-		bundles: map[string]*bundle{}, notices: sheaf.NewOutput[notice](layout.Calls),
+		bundles: map[string]*bundle{},
 	}
+	l.notify, l.outlet = newNotices()
 	for i, p := range parts {
 		if p.step == nil {
 			l.check(fmt.Sprint("part ", i+1), l.add(p))

@@ -35,7 +35,7 @@ type Turn struct {
 
 	before, after []byte // the encoded kinds
 
-	turnDoor //nolint:unused // hidden.Of reaches it
+	bundleTurnField //nolint:unused // hidden.Of reaches it
 }
 
 // outgoing is a command that a turn sends.

@@ -3,6 +3,7 @@
 package pending
 
 import (
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +17,13 @@ const (
 	Call    Sort = "call"    // a call without an outcome
 	Timer   Sort = "timer"   // a delayed command that is not due yet
 	Waiting Sort = "waiting" // a command, a refusal or the outcome of a call, whose method has yet to succeed
+)
+
+const (
+	// LongestPause is the most time between two tries of a command that waits.
+	LongestPause = 32 * time.Second
+	// AfterEarlier is the time of a command that waits because an earlier one of its sender does.
+	AfterEarlier = math.MaxInt64
 )
 
 // Stored has the fields of entity.Pending, which documents them.

@@ -1,5 +1,5 @@
 // Package calls decides when the calls of one type are tried. It has no goroutine and no clock: the
-// caller of package entity passes the time, and runs the tries.
+// scheduler of package dispatch passes the time, and runs the tries.
 //
 // A call is a small entry, without its request. It is in one of four states:
 //

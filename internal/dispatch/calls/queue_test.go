@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/internal/base/reason"
-	"github.com/sheaf-go/sheaf/internal/calls"
+	"github.com/sheaf-go/sheaf/internal/dispatch/calls"
 )
 
 // model runs a queue, and checks it against plain lists.

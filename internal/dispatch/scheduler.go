@@ -1,4 +1,4 @@
-package entity
+package dispatch
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/base/reason"
-	"github.com/sheaf-go/sheaf/internal/calls"
+	"github.com/sheaf-go/sheaf/internal/dispatch/calls"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/pending"
 )
@@ -19,13 +19,12 @@ import (
 // scheduler runs the calls of one type. It is the shell around their queue: whatever changes that ends
 // with pump, which begins the tries that are due. Only a try has a goroutine.
 type scheduler struct {
-	site     *site
+	env      *environment
 	ctx      context.Context
-	name     partName
-	outside  *outside // nil if the app does not list the type
-	limits   CallLimits
+	name     string
+	typ      Type      // without a function if the app does not list it
 	began    time.Time // the times of the queue count from here
-	requests requests
+	requests requestCache
 
 	mu          sync.Mutex // guards the fields below
 	queue       *calls.Queue
@@ -54,29 +53,28 @@ const (
 	mostUndeliveredBytes = 64 << 20
 )
 
-func newScheduler(ctx context.Context, at *site, name partName) *scheduler {
-	s := &scheduler{site: at, ctx: ctx, name: name, began: time.Now(), tries: map[*calls.Call]*try{}}
-	s.limits = CallLimits{Timeout: 30 * time.Second, Parallel: 1}
-	if x := at.list.byName[name]; x != nil && x.outside != nil {
-		s.outside, s.limits = x.outside, x.outside.limits
+func newScheduler(ctx context.Context, env *environment, name string) *scheduler {
+	s := &scheduler{env: env, ctx: ctx, name: name, began: time.Now(), tries: map[*calls.Call]*try{}}
+	var listed bool
+	if s.typ, listed = env.Types[name]; !listed { // each try fails, which makes it a problem
+		s.typ = Type{Timeout: 30 * time.Second, Limits: calls.Limits{Parallel: 1}}
 	}
-	l := s.limits
-	s.queue = calls.New(calls.Limits{Parallel: l.Parallel, PerGroup: l.PerGroup, Rate: l.Rate, GiveUpAfter: l.GiveUpAfter})
+	s.queue = calls.New(s.typ.Limits)
 	return s
 }
 
 func (s *scheduler) now() time.Duration { return time.Since(s.began) }
 
 // take takes notices of new and of ended calls.
-func (s *scheduler) take(notices []*notice) {
+func (s *scheduler) take(notices []*pending.Notice) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var fresh map[uuid.UUID]*notice
+	var fresh map[uuid.UUID]*pending.Notice
 	for _, n := range notices {
 		id, err := uuid.Parse(n.Call)
 		switch {
 		case err != nil: // only a migration of the program could have written it
-			s.site.note(api.ProblemCall, findCalls+" of "+s.name.String(), fmt.Errorf("entity %.200q: %w", n.Key, err))
+			s.env.Note(api.ProblemCall, findCalls+" of "+s.name, fmt.Errorf("entity %.200q: %w", n.Key, err))
 		case n.Ended:
 			s.cancel(id)
 		default:
@@ -99,7 +97,7 @@ func setIn[K comparable, V any](m map[K]V, k K, v V) map[K]V {
 }
 
 // groupOf returns a name that tells the group of a call from the key of any entity.
-func groupOf(n *notice) string {
+func groupOf(n *pending.Notice) string {
 	if n.Group == "" {
 		return n.Key
 	}
@@ -135,13 +133,13 @@ func (s *scheduler) steer(paused string, held bool) {
 		if paused != "" {
 			why = fmt.Errorf("they are paused by %s: to make them, run sheaf resume-calls", paused)
 		}
-		s.site.note(api.ProblemCall, s.pauseProblem(), why)
+		s.env.Note(api.ProblemCall, s.pauseProblem(), why)
 	}
 	s.paused, s.held = paused, held
 	s.pump(nil)
 }
 
-func (s *scheduler) pauseProblem() string { return "make the calls of " + s.name.String() }
+func (s *scheduler) pauseProblem() string { return "make the calls of " + s.name }
 
 // hold lets no further try begin.
 func (s *scheduler) hold() {
@@ -155,7 +153,7 @@ func (s *scheduler) hold() {
 
 // pump begins the tries that are due, gives up the calls whose time is over, and sets the alarm for
 // the next of either. Some notices have just brought their requests. It needs the lock.
-func (s *scheduler) pump(fresh map[uuid.UUID]*notice) {
+func (s *scheduler) pump(fresh map[uuid.UUID]*pending.Notice) {
 	if s.paused != "" {
 		return // no call ends either, so that the operator can look at each
 	}
@@ -190,7 +188,7 @@ func (s *scheduler) pump(fresh map[uuid.UUID]*notice) {
 }
 
 func (s *scheduler) hasRoom() bool {
-	room := s.undelivered.count < max(mostUndelivered, s.limits.Parallel) && s.undelivered.bytes < mostUndeliveredBytes
+	room := s.undelivered.count < max(mostUndelivered, s.typ.Parallel) && s.undelivered.bytes < mostUndeliveredBytes
 	return room && !s.held
 }
 
@@ -205,36 +203,35 @@ func (s *scheduler) ring() {
 func (s *scheduler) giveUp(c *calls.Call) {
 	why := c.Failure
 	if why == nil {
-		why = &reason.Error{Text: fmt.Sprintf("it has waited for a try for %v", s.limits.GiveUpAfter)}
+		why = &reason.Error{Text: fmt.Sprintf("it has waited for a try for %v", s.typ.GiveUpAfter)}
 	}
 	s.queue.End(c)
-	s.deliver(c, &encoded{Head: pending.Head{Form: pending.GaveUp, Failure: why}})
+	s.deliver(c, pending.Head{Form: pending.GaveUp, Failure: why}, nil)
 }
 
-// deliver hands the outcome of a call to the courier. The call stays in the queue until that is
+// deliver hands the outcome of a call to the outbox. The call stays in the queue until that is
 // sealed. It needs the lock.
-func (s *scheduler) deliver(c *calls.Call, outcome *encoded) {
-	outcome.name = c.ID.String()
+func (s *scheduler) deliver(c *calls.Call, head pending.Head, result []byte) {
 	s.undelivered.count++
-	s.undelivered.bytes += len(outcome.body)
-	s.site.courier.add(parcel{Event{c.Key, outcome}, s, c, len(outcome.body)})
+	s.undelivered.bytes += len(result)
+	s.env.outbox.add(outcome{Message{Key: c.Key, Item: c.ID.String(), Head: head, Body: result}, s, c})
 	s.clearProblem()
 }
 
 // delivered forgets the calls whose outcomes are sealed.
-func (s *scheduler) delivered(all []parcel) {
+func (s *scheduler) delivered(all []outcome) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range all {
 		s.undelivered.count--
-		s.undelivered.bytes -= p.bytes
+		s.undelivered.bytes -= len(p.Body)
 		s.remove(p.call)
 	}
 	s.pump(nil)
 }
 
 // finish takes the end of a try.
-func (s *scheduler) finish(x *try, result encoded, err error) {
+func (s *scheduler) finish(x *try, result []byte, err error) {
 	failure, pause, final := s.classify(err) // before the lock: the methods of an error are the program's
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -255,12 +252,12 @@ func (s *scheduler) finish(x *try, result encoded, err error) {
 	case err == errRetracted: //nolint:errorlint // as above
 		s.queue.Retract(c)
 	case err == nil || final && s.ctx.Err() == nil: // otherwise the end of its context may be what has failed it
-		result.Head = pending.Head{Form: pending.Result}
+		head := pending.Head{Form: pending.Result}
 		if err != nil {
-			result = encoded{Head: pending.Head{Form: pending.Failure, Failure: failure}}
+			head, result = pending.Head{Form: pending.Failure, Failure: failure}, nil
 		}
-		if s.queue.Finish(c) {
-			s.deliver(c, &result)
+		if s.queue.Finish(c) { // or else it was cancelled or given up meanwhile
+			s.deliver(c, head, result)
 		}
 	default:
 		s.queue.Fail(c, s.shared(failure), pause, s.now())
@@ -275,11 +272,11 @@ func (s *scheduler) classify(err error) (failure *reason.Error, pause time.Durat
 		return nil, 0, false
 	}
 	defer func() { _ = recover() }() // then it is an ordinary failure
-	failure = portable(err, s.site.errors)
-	named, _ := errors.AsType[pauseError](err)
-	_, final = errors.AsType[finalError](err)
+	failure = pending.Portable(err, s.env.errors)
+	named, _ := errors.AsType[PauseError](err)
+	_, final = errors.AsType[FinalError](err)
 	_, insisted := errors.AsType[inside.Insisted](err)
-	return failure, named.pause, final && !insisted
+	return failure, min(named.Pause, longestNamedPause), final && !insisted
 }
 
 // shared returns a failure that is equal, or stands in for it once very many calls keep their own.
@@ -296,7 +293,7 @@ func (s *scheduler) describe() api.CallStatus {
 	defer s.mu.Unlock()
 	n, now := s.queue.Counts(), s.now()
 	st := api.CallStatus{
-		Type: s.name.String(), Waiting: n.Waiting, Running: n.Running, Failing: n.Failing,
+		Type: s.name, Waiting: n.Waiting, Running: n.Running, Failing: n.Failing,
 		Paused: s.paused != "", Tries: s.ended, Failures: s.failed,
 	}
 	if c := s.queue.Oldest(); c != nil {

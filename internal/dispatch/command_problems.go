@@ -1,4 +1,4 @@
-package entity
+package dispatch
 
 import (
 	"fmt"
@@ -6,17 +6,18 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
 // forgetAfter is the time after which a command without a new notice waits no longer, or another
 // member coordinates.
-const forgetAfter = 2 * longestPause
+const forgetAfter = 2 * pending.LongestPause
 
 // maxFailing is the number of commands that one problem counts at most.
 const maxFailing = 1 << 16
 
-// failing shows a problem while any command waits, and for some time after one was rejected.
-type failing struct {
+// commandProblems shows a problem while any command waits, and for some time after one was rejected.
+type commandProblems struct {
 	note func(kind api.ProblemKind, doing string, err error)
 
 	mu       sync.Mutex // guards the fields below
@@ -43,12 +44,12 @@ type problem struct {
 	shown    *failingCommand
 }
 
-func newFailing(note func(api.ProblemKind, string, error)) *failing {
-	return &failing{note: note, commands: map[string]*failingCommand{}, problems: map[subject]*problem{}}
+func newCommandProblems(note func(api.ProblemKind, string, error)) *commandProblems {
+	return &commandProblems{note: note, commands: map[string]*failingCommand{}, problems: map[subject]*problem{}}
 }
 
 // failed notes a failure, and forgets it after some time unless it is repeated.
-func (f *failing) failed(of subject, id string, err error, shown time.Duration) {
+func (f *commandProblems) failed(of subject, id string, err error, shown time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	c := f.commands[id]
@@ -67,7 +68,7 @@ func (f *failing) failed(of subject, id string, err error, shown time.Duration) 
 	f.show(c)
 }
 
-func (f *failing) show(c *failingCommand) {
+func (f *commandProblems) show(c *failingCommand) {
 	err := c.err
 	c.of.shown = c
 	if len(c.of.commands) > 1 {
@@ -76,7 +77,7 @@ func (f *failing) show(c *failingCommand) {
 	f.note(c.of.kind, c.of.doing, err)
 }
 
-func (f *failing) fine(id string) {
+func (f *commandProblems) fine(id string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	c := f.commands[id]
@@ -97,11 +98,34 @@ func (f *failing) fine(id string) {
 }
 
 // close stops the timers.
-func (f *failing) close() {
+func (f *commandProblems) close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, c := range f.commands {
 		c.forget.Stop()
 	}
 	f.commands = nil
+}
+
+// rejectionShown is how long a status names a rejected command.
+const rejectionShown = 10 * time.Minute
+
+// take takes the notice about a command.
+func (f *commandProblems) take(n pending.Notice, safeRules bool) {
+	name := n.Type()
+	lane := fmt.Sprintf("%q %q", n.Key, n.From)
+	switch {
+	case n.Rejected != "":
+		err := fmt.Errorf("%.100q from %.200q to %.200q was rejected: %s", name, n.From, n.Key, n.Rejected)
+		f.failed(subject{api.ProblemCommand, fmt.Sprintf("run %.100q", name)}, name, err, rejectionShown)
+	case n.Waits != "":
+		of := subject{api.ProblemCommand, "run a command that waits"}
+		if !safeRules { // programs of release v0.3.0 look for this kind
+			of.kind = api.ProblemCall
+		}
+		err := fmt.Errorf("%.100q from %.200q waits in entity %.200q: %s", name, n.From, n.Key, n.Waits)
+		f.failed(of, lane, err, forgetAfter)
+	default:
+		f.fine(lane)
+	}
 }

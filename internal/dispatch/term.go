@@ -1,6 +1,7 @@
-package entity
+package dispatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,19 +12,19 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // term holds the schedulers of one term of the coordinator. They learn of the calls up to its first
 // epoch from the sealed states, and of all later ones from notices.
 type term struct {
-	*site
+	*environment
 	number uint64
 	first  vnode.Epoch     // newest sealed epoch when it began
 	ctx    context.Context // of its tries
@@ -31,7 +32,7 @@ type term struct {
 	orders chan struct{} // holds a value if the record may have new ones
 
 	mu         sync.Mutex // guards the fields below; taken before that of a scheduler
-	schedulers map[partName]*scheduler
+	schedulers map[string]*scheduler
 	scanned    vnode.Epoch        // newest epoch of which states were read
 	taken      vnode.MessageIndex // of the newest notice
 	steering   steer.Steering
@@ -42,34 +43,32 @@ type term struct {
 // item names something that is pending.
 type item struct{ key, id string }
 
-func beginTerm(ctx context.Context, s *site, rec *backend.Record) *term {
+func beginTerm(ctx context.Context, s *environment, rec *backend.Record) *term {
 	t := &term{
-		site: s, number: rec.Term, first: rec.Epoch, scanned: rec.Epoch,
-		orders: make(chan struct{}, 1), schedulers: map[partName]*scheduler{},
+		environment: s, number: rec.Term, first: rec.Epoch, scanned: rec.Epoch,
+		orders: make(chan struct{}, 1), schedulers: map[string]*scheduler{},
 	}
 	t.ctx, t.cancel = context.WithCancel(ctx)
 	t.steer(rec)
 	t.mu.Lock()
-	for _, x := range s.list.all() {
-		if x.outside != nil {
-			t.schedulerOf(x.name)
-		}
+	for name := range s.Types {
+		t.schedulerOf(name) // so that the status lists each type
 	}
 	t.mu.Unlock()
-	if s.scans {
-		s.all.Go(func() { t.refill(rec) })
+	if len(s.Types) > 0 || s.Migrates { // or else no state can hold a call
+		s.goroutines.Go(func() { t.refill(rec) })
 	}
-	s.all.Go(t.tend)
-	s.all.Go(t.obey)
+	s.goroutines.Go(t.tend)
+	s.goroutines.Go(t.obey)
 	return t
 }
 
 // schedulerOf needs the lock. The calls of a type that the app does not list fail, as a problem.
-func (t *term) schedulerOf(name partName) *scheduler {
+func (t *term) schedulerOf(name string) *scheduler {
 	s := t.schedulers[name]
 	if s == nil {
-		s = newScheduler(t.ctx, t.site, name)
-		s.steer(t.steering.Paused(name.String(), t.list.rules == safeRules), t.held)
+		s = newScheduler(t.ctx, t.environment, name)
+		s.steer(t.steering.Paused(name, t.SafeRules), t.held)
 		t.schedulers[name] = s
 	}
 	return s
@@ -88,7 +87,7 @@ func (t *term) steer(rec *backend.Record) {
 		t.ordered[item{o.Key, o.Item}] = true
 	}
 	for name, s := range t.schedulers {
-		s.steer(now.Paused(name.String(), t.list.rules == safeRules), t.held)
+		s.steer(now.Paused(name, t.SafeRules), t.held)
 	}
 	select {
 	case t.orders <- struct{}{}:
@@ -116,13 +115,14 @@ func (t *term) end() {
 }
 
 // take takes the notices of one epoch.
-func (t *term) take(notices []sheaf.Message[notice]) {
+func (t *term) take(notices []merger.Message[pending.Notice]) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	news := map[*scheduler][]*notice{}
+	news := map[*scheduler][]*pending.Notice{}
 	for i := range notices {
 		n, position := &notices[i].Value, notices[i].Position
 		at := vnode.MessageIndex{Epoch: position.Epoch, N: position.N}
+		// The scan finds the calls up to the first epoch, and an order ends its call without a try.
 		if n.Call == "" || at.Epoch <= t.first || t.ordered[item{n.Key, n.Call}] && !n.Ended {
 			continue
 		}
@@ -131,7 +131,7 @@ func (t *term) take(notices []sheaf.Message[notice]) {
 		} else {
 			t.taken = at
 		}
-		s := t.schedulerOf(partName{kindIn(n.Key), n.Name})
+		s := t.schedulerOf(n.Type())
 		news[s] = append(news[s], n)
 	}
 	for s, all := range news {
@@ -144,15 +144,15 @@ const findCalls = "find the pending calls"
 
 // refill adds the calls that are pending in the sealed states.
 func (t *term) refill(rec *backend.Record) {
-	defer t.note(api.ProblemCall, findCalls, nil)
-	scanner, pauses := pending.Scanner{Objects: t.objects}, backoff.ForIO()
+	defer t.Note(api.ProblemCall, findCalls, nil)
+	scanner, pauses := pending.Scanner{Objects: t.Objects}, backoff.ForIO()
 	for failures := 0; ; failures++ {
 		err := scanner.Scan(t.ctx, rec, t.found)
 		if err == nil || t.ctx.Err() != nil {
 			return
 		}
 		if failures > 0 { // at first, the segments may just have been collected
-			t.note(api.ProblemCall, findCalls, err)
+			t.Note(api.ProblemCall, findCalls, err)
 		}
 		if pauses.Wait(t.ctx) != nil {
 			return
@@ -164,10 +164,11 @@ func (t *term) refill(rec *backend.Record) {
 	}
 }
 
+// found takes an item of the sealed states.
 func (t *term) found(x *pending.Item) error {
 	// Only a clock that was ahead can have put the next try of a command so far off.
-	if x.Fault != "" && x.At != afterThat && x.At > time.Now().Add(longestPause).UnixMilli() {
-		return t.courier.retry(t.ctx, x.Key, x.ID())
+	if x.Fault != "" && x.At != pending.AfterEarlier && x.At > time.Now().Add(pending.LongestPause).UnixMilli() {
+		return t.outbox.retry(t.ctx, x.Key, x.ID())
 	}
 	if x.Sort() != pending.Call {
 		return nil
@@ -175,8 +176,8 @@ func (t *term) found(x *pending.Item) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.ordered[item{x.Key, x.Call}] {
-		n := &notice{Key: x.Key, Call: x.Call, Since: x.Since, Group: x.Head.Group}
-		t.schedulerOf(partName{kindIn(x.Key), x.Name}).take([]*notice{n})
+		n := &pending.Notice{Key: x.Key, Call: x.Call, Since: x.Since, Group: x.Head.Group}
+		t.schedulerOf(x.Type()).take([]*pending.Notice{n})
 	}
 	return nil
 }
@@ -197,9 +198,9 @@ func (t *term) tend() {
 		if t.ctx.Err() != nil {
 			return
 		}
-		t.poll()
+		t.Poll()
 		if t.running() == nil {
-			t.standby.WaitOr(t.ctx, t.begun)
+			t.Standby.WaitOr(t.ctx, t.begun)
 		}
 	}
 }
@@ -208,7 +209,7 @@ func (t *term) tend() {
 func (t *term) sorted() []*scheduler {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.SortedFunc(maps.Values(t.schedulers), func(a, b *scheduler) int { return a.name.compare(b.name) })
+	return slices.SortedFunc(maps.Values(t.schedulers), func(a, b *scheduler) int { return cmp.Compare(a.name, b.name) })
 }
 
 func (t *term) describe() (all []api.CallStatus) {
@@ -223,7 +224,7 @@ const obeyOrders = "carry out an operator's order"
 
 // obey carries out the orders of the record, and removes them from there.
 func (t *term) obey() {
-	defer t.note(api.ProblemCall, obeyOrders, nil)
+	defer t.Note(api.ProblemCall, obeyOrders, nil)
 	for {
 		select {
 		case <-t.orders:
@@ -232,7 +233,7 @@ func (t *term) obey() {
 		}
 		for pauses := backoff.ForIO(); ; {
 			err := t.obeyAll()
-			t.note(api.ProblemCall, obeyOrders, err)
+			t.Note(api.ProblemCall, obeyOrders, err)
 			if err == nil || pauses.Wait(t.ctx) != nil {
 				break
 			}
@@ -247,7 +248,7 @@ func (t *term) obeyAll() (failed error) {
 	t.mu.Unlock()
 	var done []steer.Order
 	for _, o := range orders {
-		err := t.courier.order(t.ctx, o)
+		err := t.outbox.order(t.ctx, o)
 		if err != nil {
 			failed = fmt.Errorf("for %.100q of entity %.200q: %w", o.Item, o.Key, err)
 			continue
@@ -259,11 +260,11 @@ func (t *term) obeyAll() (failed error) {
 	}
 	isDone := func(o steer.Order) bool { return slices.Contains(done, o) }
 	writer := vnode.Member{Instance: "sheaf-orders", Incarnation: uuid.Must(uuid.NewV7())}
-	_, err := t.ledger.Amend(t.ctx, writer, t.newest(), func(n, _ *backend.Record) error {
+	_, err := t.Ledger.Amend(t.ctx, writer, t.newest(), func(n, _ *backend.Record) error {
 		s := steer.Of(n)
 		s.Orders = slices.DeleteFunc(slices.Clone(s.Orders), isDone)
 		return nil
 	})
-	t.poll()
+	t.Poll()
 	return errors.Join(failed, err)
 }

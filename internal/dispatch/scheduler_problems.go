@@ -1,4 +1,4 @@
-package entity
+package dispatch
 
 import (
 	"errors"
@@ -7,7 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/base/reason"
-	"github.com/sheaf-go/sheaf/internal/calls"
+	"github.com/sheaf-go/sheaf/internal/dispatch/calls"
 )
 
 // The status has one problem for a type while any of its calls fails, is slow, or waits long for a
@@ -36,9 +36,9 @@ func (s *scheduler) tend() {
 	case s.queue.Pausing() != nil:
 		s.show(s.queue.Pausing())
 	case counts.Failing > 0: // they run again, or are about to
-	case oldest != nil && oldest.Age(now) >= s.limits.Timeout/3 && counts.Running >= s.limits.Parallel:
+	case oldest != nil && oldest.Age(now) >= s.typ.Timeout/3 && counts.Running >= s.typ.Parallel:
 		why := fmt.Sprintf("it waits for one of the %d tries that run at once: raise Parallel of its limits",
-			s.limits.Parallel)
+			s.typ.Parallel)
 		s.report(about(oldest, counts.Waiting, errors.New(why)))
 	default:
 		s.report(nil)
@@ -50,12 +50,12 @@ func (s *scheduler) tend() {
 func (s *scheduler) blameSlow(now time.Duration) (slow *calls.Call) {
 	for c, x := range s.tries {
 		switch took := now - x.began; {
-		case c.Ended() || took < s.limits.Timeout/3:
+		case c.Ended() || took < s.typ.Timeout/3:
 			continue
-		case took-windUp < s.limits.Timeout:
+		case took-windUp < s.typ.Timeout:
 			s.queue.Blame(c, &reason.Error{Text: "its try has not returned yet"})
 		default:
-			text := fmt.Sprintf("its function has not returned within %v: pass the context on", s.limits.Timeout)
+			text := fmt.Sprintf("its function has not returned within %v: pass the context on", s.typ.Timeout)
 			s.queue.Blame(c, &reason.Error{Text: text})
 			if s.queue.IsExpired(c, now) && s.hasRoom() && s.paused == "" {
 				s.giveUp(c)
@@ -73,7 +73,7 @@ func (s *scheduler) blameSlow(now time.Duration) (slow *calls.Call) {
 // those of the next term. It needs the lock.
 func (s *scheduler) endProblems() {
 	if s.paused != "" {
-		s.site.note(api.ProblemCall, s.pauseProblem(), nil)
+		s.env.Note(api.ProblemCall, s.pauseProblem(), nil)
 		s.paused = ""
 		s.held = true
 	}
@@ -105,7 +105,7 @@ func (s *scheduler) clearProblem() {
 
 func (s *scheduler) report(err error) {
 	if err != nil || s.shown {
-		s.site.note(api.ProblemCall, "call "+s.name.String(), err)
+		s.env.Note(api.ProblemCall, "call "+s.name, err)
 	}
 	s.shown, s.shownCall = err != nil, nil
 }

@@ -1,4 +1,4 @@
-package entity
+package pending
 
 import (
 	"fmt"
@@ -11,15 +11,15 @@ import (
 // maxReason is the most bytes of an error's text that an entity or a notice keeps.
 const maxReason = 1000
 
-// reasonOf returns the text of an error, fit to be stored.
-func reasonOf(err error) string {
+// ReasonOf returns the text of an error, fit to be stored.
+func ReasonOf(err error) string {
 	text := fmt.Sprint(err) // survives an Error method that panics
 	return strings.ToValidUTF8(text[:min(len(text), maxReason)], "\uFFFD")
 }
 
-// portable returns what a later turn learns of an error: its text, and which of the listed errors it is.
-func portable(err error, listed []error) *reason.Error {
+// Portable returns what a later turn learns of an error: its text, and which of the listed errors it is.
+func Portable(err error, listed []error) *reason.Error {
 	kindsOf := func(err error) ([]uint64, error) { return reason.KindsOf(reason.Portable(err, listed)), nil }
 	kinds, _ := safely.Call("a method of the error", kindsOf, err) // after a panic only the text is left
-	return &reason.Error{Text: reasonOf(err), Kinds: kinds}
+	return &reason.Error{Text: ReasonOf(err), Kinds: kinds}
 }

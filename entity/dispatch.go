@@ -1,0 +1,115 @@
+package entity
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/dispatch"
+	"github.com/sheaf-go/sheaf/internal/dispatch/calls"
+	"github.com/sheaf-go/sheaf/internal/inside"
+)
+
+// This file connects an app to package dispatch, which makes its calls and knows none of its types.
+
+// dispatcher is a [dispatch.Dispatcher]. The interface keeps a program's packages from compiling the
+// generic types that it is made of.
+type dispatcher interface {
+	Run(dispatch.Host)
+	Take(context.Context, []sheaf.Message[notice]) error
+	Describe(*api.Status)
+	Stop(context.Context)
+	Wait(context.Context) error
+}
+
+func (l *listing) newDispatcher() dispatcher {
+	app := dispatch.App{Types: map[string]dispatch.Type{}, SafeRules: l.rules == safeRules, Unknown: unknown}
+	for _, x := range l.all() {
+		if x.outside != nil {
+			app.Types[x.name.String()] = x.outside.dispatched()
+		}
+	}
+	return dispatch.New(app)
+}
+
+// dispatched returns the type of the calls, with the defaults of its limits.
+func (o *outside) dispatched() dispatch.Type {
+	l := o.limits
+	return dispatch.Type{
+		Try:     o.try,
+		Timeout: cmp.Or(l.Timeout, 30*time.Second),
+		Limits: calls.Limits{
+			Parallel: cmp.Or(l.Parallel, 1024), PerGroup: l.PerGroup, Rate: l.Rate, GiveUpAfter: l.GiveUpAfter,
+		},
+	}
+}
+
+// companion is the dispatcher of an instance with the kinds U.
+type companion[U any] struct{ dispatcher }
+
+// Start implements [inside.Companion].
+func (c *companion[U]) Start(in *Instance[U]) {
+	parts := inside.PartsOf[State[U]](in)
+	c.Run(dispatch.Host{
+		Services: parts.Services,
+		Self:     in.Status().Member,
+		Done:     in.Done(),
+		Migrates: parts.Migrate != nil,
+		Requests: func(ctx context.Context, key string, sealed bool) (_ dispatch.Requests, err error) {
+			var s State[U]
+			if sealed {
+				s, _, _, err = in.GetSealed(ctx, key)
+			} else {
+				s, _, err = in.Get(ctx, key)
+			}
+			return requestsIn(s.Pending), err
+		},
+		OpenProducer: func(ctx context.Context, name string) (dispatch.Producer, error) {
+			p, err := in.Producer(ctx, name)
+			if err != nil {
+				return nil, err
+			}
+			return dispatchProducer{p}, nil
+		},
+	})
+}
+
+func requestsIn(all []Pending) dispatch.Requests {
+	byID := dispatch.Requests{}
+	for i := range all {
+		if p := &all[i]; p.isCall() {
+			byID[p.Call] = &dispatch.Request{ID: cmp.Or(p.head().ID, p.Call), Body: p.Body}
+		}
+	}
+	return byID
+}
+
+// dispatchProducer implements [dispatch.Producer].
+type dispatchProducer struct {
+	events *sheaf.Producer[string, Event]
+}
+
+func eventFor(m dispatch.Message) Event {
+	return Event{m.Key, &encoded{Head: m.Head, name: m.Item, body: m.Body}}
+}
+
+func (p dispatchProducer) Send(ctx context.Context, m dispatch.Message) error {
+	_, err := p.events.Send(ctx, eventFor(m))
+	return err
+}
+
+func (p dispatchProducer) AskAll(ctx context.Context, once inside.Once, all []dispatch.Message) []error {
+	events, errs := make([]Event, len(all)), make([]error, len(all))
+	for i, m := range all {
+		events[i] = eventFor(m)
+	}
+	for i, o := range sheaf.AskAll[sheaf.Ignored](ctx, p.events, sheaf.Once(once), events) {
+		if o.Err != nil {
+			errs[i] = fmt.Errorf("%v: %w", events[i], o.Err)
+		}
+	}
+	return errs
+}

@@ -1,0 +1,10 @@
+// Package dispatch makes the calls of entities, on the coordinator. It sees requests and results only as
+// bytes: package entity gives it an [App] and a [Host].
+//
+//	notices of new calls ──▶ term ──▶ a scheduler for each type ──▶ tries ──▶ outbox ──▶ entities
+//	the sealed states, once ──┘
+//
+// A [Dispatcher] keeps nothing that a crash could lose: each call is in its entity until its outcome is
+// sealed there. It also carries out an operator's orders, and shows the commands that wait as problems.
+// Package calls has the rules for when a call is tried.
+package dispatch

@@ -1,0 +1,134 @@
+package dispatch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/dispatch/calls"
+	"github.com/sheaf-go/sheaf/internal/pending"
+)
+
+// try is one run of the function of a call.
+type try struct {
+	call    *calls.Call
+	number  int
+	began   time.Duration
+	cancel  context.CancelFunc
+	reached bool // the function was called; only its goroutine uses this
+}
+
+// begin starts the try of a call. Its notice is not nil if that has its request. It needs the lock.
+func (s *scheduler) begin(c *calls.Call, n *pending.Notice, now time.Duration) {
+	ctx, cancel := context.WithCancel(s.ctx)
+	x := &try{call: c, number: int(c.Tries), began: now, cancel: cancel}
+	s.tries[c] = x
+	s.env.track(x, true)
+	var known *Request
+	if n != nil {
+		known = &Request{cmp.Or(n.ID, n.Call), n.Body}
+	}
+	s.env.goroutines.Go(func() {
+		defer s.env.track(x, false)
+		var result []byte
+		err := errExited // stays if the function calls runtime.Goexit
+		defer func() { s.finish(x, result, err) }()
+		defer cancel()
+		result, err = s.run(ctx, x, known)
+	})
+}
+
+var (
+	errExited     = errors.New("its function has ended its goroutine")
+	errNotPending = errors.New("its entity no longer has it")
+	errRetracted  = errors.New("no try may begin now")
+)
+
+func (s *environment) track(x *try, runs bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if runs {
+		s.tries[x] = struct{}{}
+		select {
+		case s.begun <- struct{}{}:
+		default:
+		}
+	} else {
+		delete(s.tries, x)
+	}
+}
+
+// run runs the function of a call until its deadline.
+func (s *scheduler) run(ctx context.Context, x *try, r *Request) (_ []byte, err error) {
+	if r == nil {
+		r, err = s.read(ctx, x.call)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if s.typ.Try == nil {
+		return nil, s.env.Unknown(s.name)
+	}
+	err = s.admit(ctx, x)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, tryKey{}, x.number), s.typ.Timeout)
+	defer cancel()
+	x.reached = true
+	defer safely.Recover("its function", &err)
+	return s.typ.Try(ctx, r.ID, r.Body)
+}
+
+// admit returns nil when the function of a try may be called. The read of its request may have taken
+// long, so the rate and the pause are checked again.
+func (s *scheduler) admit(ctx context.Context, x *try) error {
+	if s.typ.Rate > 0 {
+		s.awaitRate(ctx, x)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.paused != "" || s.held {
+		return errRetracted
+	}
+	return ctx.Err()
+}
+
+func (s *scheduler) awaitRate(ctx context.Context, x *try) {
+	s.mu.Lock()
+	now := s.now()
+	wait := s.queue.Admit(now)
+	x.began = now + wait // the function is not to blame for this time
+	s.mu.Unlock()
+	if wait == 0 {
+		return
+	}
+	select {
+	case <-time.After(wait):
+	case <-ctx.Done():
+	}
+}
+
+// read returns the request of a call from its entity.
+func (s *scheduler) read(ctx context.Context, c *calls.Call) (*Request, error) {
+	ctx, cancel := context.WithTimeout(ctx, max(s.typ.Timeout, 30*time.Second))
+	defer cancel()
+	id := c.ID.String()
+	r, err := s.requests.of(ctx, c.Key, id, s.env)
+	if r != nil || err != nil {
+		return r, err
+	}
+
+	// A crash may undo whatever has ended the call, and nothing would tell of it again.
+	sealed, err := s.env.Requests(ctx, c.Key, true)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("read its entity: %w", err)
+	case sealed[id] != nil:
+		return nil, errors.New("its end is not sealed yet")
+	}
+	return nil, errNotPending
+}

@@ -1,0 +1,31 @@
+package pending
+
+import "strings"
+
+// Notice tells the coordinator of a new call, of one that has ended without it, or of a command's
+// trouble. The call or the command is in the state of its entity. A new coordinator finds the calls
+// there, and an entity repeats the notice of a command, so a crash loses nothing.
+//
+// Notices are stored as the messages of an output, under the names of these fields.
+type Notice struct {
+	Key  string
+	Name string `cbor:",omitempty"` // of the type of the request or command
+
+	Call  string `cbor:",omitempty"`
+	Ended bool   `cbor:",omitempty"`
+	Since int64  `cbor:",omitempty"`
+	Group string `cbor:",omitempty"`
+	ID    string `cbor:",omitempty"` // that the request gives
+	Body  []byte `cbor:",omitempty"` // of a small request, so that its first try need not read the entity
+
+	// Instead of a call. With neither of the two texts, the commands of the sender wait no longer.
+	From     string `cbor:",omitempty"` // the sender of the command
+	Waits    string `cbor:",omitempty"` // why it waits
+	Rejected string `cbor:",omitempty"` // why it was rejected
+}
+
+// Type returns the kind of the entity, and the name of the request or command: "Order.charge".
+func (n *Notice) Type() string {
+	kind, _, _ := strings.Cut(n.Key, "/")
+	return kind + "." + n.Name
+}
