@@ -26,42 +26,53 @@ type changes[S any] struct {
 	Data   S // only those fields are set
 }
 
+// doFunc tries the call of a step on the data of its request. It copies the fields that the call has
+// changed to result, and returns their names.
+type doFunc func(ctx context.Context, callID string, insists bool, data, result any) ([]string, error)
+
+// undoFunc tries the call that undoes a step.
+type undoFunc func(ctx context.Context, callID, undoneID string, data any) error
+
 // doer returns the function for the calls of a step.
-func (p *plan[S]) doer(s Step[S]) func(context.Context, string, doRequest[S]) (changes[S], error) {
-	return func(ctx context.Context, callID string, q doRequest[S]) (c changes[S], _ error) {
-		before, err := p.clone(&q.Data)
+func (p *plan) doer(s step) doFunc {
+	return func(ctx context.Context, callID string, insists bool, data, result any) ([]string, error) {
+		before, err := p.clone(data)
 		if err != nil {
-			return c, err
+			return nil, err
 		}
-		err = s.call(ctx, callID, &q.Data)
+		err = s.call(ctx, callID, data)
 		switch {
-		case err != nil && q.Insists:
-			return c, inside.Insisted{Err: err}
+		case err != nil && insists:
+			return nil, inside.Insisted{Err: err}
 		case err != nil:
-			return c, err
+			return nil, err
 		}
 
 		// Results that cannot be stored fail the step. One that cannot be undone waits for a fix.
-		_, err = p.encode(q.Data)
+		_, err = p.encode(data)
 		switch {
 		case err != nil && s.permanent:
-			return c, err
+			return nil, err
 		case err != nil:
-			return c, entity.Final(err)
+			return nil, entity.Final(err)
 		}
-		c.Fields = p.fields.differing(&before, &q.Data)
-		p.fields.set(&c.Data, &q.Data, c.Fields)
-		return c, nil
+		changed := p.fields.differing(before, data)
+		p.fields.set(result, data, changed)
+		return changed, nil
 	}
 }
 
 func (q doRequest[S]) Done(t *entity.Turn, data *S, result changes[S], err error) {
-	r := runOf(t, data)
-	x := r.step(q.Step)
+	runOf(t, data).endCall(q.Step, &result.Data, result.Fields, err)
+}
+
+// endCall takes the outcome of the call of a step: some fields of a result, or an error.
+func (r run) endCall(name string, result any, changed []string, err error) {
+	x := r.step(name)
 	gaveUp := errors.Is(err, entity.ErrGaveUp)
 	switch {
 	case err == nil:
-		r.fields.set(data, &result.Data, result.Fields)
+		r.fields.set(r.data, result, changed)
 		r.succeed(x)
 	case x.Permanent && gaveUp: // a later release has given it that limit
 		r.begin(x)
@@ -82,16 +93,6 @@ type undoRequest[S any] struct {
 func (q undoRequest[S]) PartName() string { return undoing(q.Step) }
 func (q undoRequest[S]) CallID() string   { return q.ID }
 
-// undoer returns the function for the calls that undo a step.
-func (p *plan[S]) undoer(s Step[S]) func(context.Context, string, undoRequest[S]) (struct{}, error) {
-	return func(ctx context.Context, callID string, q undoRequest[S]) (struct{}, error) {
-		if err := s.undoCall(ctx, callID, q.Undone, q.Data); err != nil {
-			return struct{}{}, inside.Insisted{Err: err}
-		}
-		return struct{}{}, nil
-	}
-}
-
 // Done has an error only from an operator.
 func (q undoRequest[S]) Done(t *entity.Turn, data *S, _ struct{}, err error) {
 	r := runOf(t, data)
@@ -99,4 +100,4 @@ func (q undoRequest[S]) Done(t *entity.Turn, data *S, _ struct{}, err error) {
 }
 
 // timeout returns the deadline of each try of a step, with the default of [entity.CallLimits].
-func (s *Step[S]) timeout() time.Duration { return cmp.Or(s.limits.Timeout, 30*time.Second) }
+func (s *step) timeout() time.Duration { return cmp.Or(s.limits.Timeout, 30*time.Second) }

@@ -25,8 +25,11 @@ type Start[S any] struct {
 
 // Apply implements [entity.Command].
 func (c Start[S]) Apply(t *entity.Turn, data *S) error {
-	r := runOf(t, data)
-	input, err := r.encode(c.Input)
+	return runOf(t, data).start(&c.Input, c.Key)
+}
+
+func (r run) start(from any, key string) error {
+	input, err := r.encode(from)
 	if err != nil {
 		return err
 	}
@@ -38,11 +41,11 @@ func (c Start[S]) Apply(t *entity.Turn, data *S) error {
 		return nil
 	}
 
-	*data = c.Input
-	*r.State = State{ID: t.ID(), Status: Running, Private: private{Input: hash}}
-	r.Private.Token = r.door.NewID()
-	if c.Key != "" {
-		name := fmt.Appendf(nil, "%q%q", entity.Key[S](r.ID), c.Key)
+	assign(r.data, from)
+	*r.State = State{ID: r.turn.ID(), Status: Running, Private: private{Input: hash}}
+	r.Private.Token = r.bundle.NewID()
+	if key != "" {
+		name := fmt.Appendf(nil, "%q%q", r.typed.key(r.ID), key)
 		r.Private.Token = uuid.NewSHA1(uuid.NameSpaceOID, name).String()
 	}
 	for _, s := range r.steps {
@@ -62,15 +65,18 @@ type Signal[S any] struct {
 
 // Apply implements [entity.Command].
 func (c Signal[S]) Apply(t *entity.Turn, data *S) error {
-	r := runOf(t, data)
-	x := r.step(c.Step)
+	return runOf(t, data).signal(c.Step, &c.Set)
+}
+
+func (r run) signal(name string, set any) error {
+	x := r.step(name)
 	switch {
 	case r.Status == "":
 		return entity.ErrNotFound
-	case x == nil && slices.ContainsFunc(r.steps, func(s Step[S]) bool { return s.name == c.Step && s.sort == waitSort }):
+	case x == nil && slices.ContainsFunc(r.steps, func(s step) bool { return s.name == name && s.sort == waitSort }):
 		return nil
 	case x == nil || x.Sort != waitSort:
-		return fmt.Errorf("the saga has no step %.100q that waits for a signal", c.Step)
+		return fmt.Errorf("the saga has no step %.100q that waits for a signal", name)
 	case x.Signalled:
 		return nil
 	case r.Status != Running:
@@ -78,15 +84,15 @@ func (c Signal[S]) Apply(t *entity.Turn, data *S) error {
 	}
 
 	// Copy its fields.
-	fields := r.fields.differing(new(S), &c.Set)
+	fields := r.fields.differing(r.fields.zero(), set)
 	for _, field := range fields {
 		if !slices.Contains(r.mustStep(x).sets, field) {
 			return fmt.Errorf("the signal for step %q may not set the field %s: saga.Wait names those that it may",
 				x.Name, field)
 		}
 	}
-	r.fields.set(data, &c.Set, fields)
-	if _, err := r.encode(*data); err != nil {
+	r.fields.set(r.data, set, fields)
+	if _, err := r.encode(r.data); err != nil {
 		return err
 	}
 
@@ -94,7 +100,7 @@ func (c Signal[S]) Apply(t *entity.Turn, data *S) error {
 	x.Signalled = true
 	if x.Status == Running {
 		r.turn.Cancel(r.Private.Timer)
-		entity.Send(t, r.ID, signalled[S]{x.Name})
+		r.typed.sendSignalled(r.turn, r.ID, x.Name)
 	}
 	return nil
 }
@@ -104,11 +110,14 @@ func (c Signal[S]) Apply(t *entity.Turn, data *S) error {
 type signalled[S any] struct{ Step string }
 
 func (c signalled[S]) Apply(t *entity.Turn, data *S) error {
-	r := runOf(t, data)
-	if x := r.step(c.Step); x != nil && x.Status == Running { // else it was cancelled meanwhile
+	runOf(t, data).endWait(c.Step)
+	return nil
+}
+
+func (r run) endWait(name string) {
+	if x := r.step(name); x != nil && x.Status == Running { // else it was cancelled meanwhile
 		r.succeed(x)
 	}
-	return nil
 }
 
 // Cancel is the command that undoes a saga, with [ErrCancelled]. A step that is under way may end first;
@@ -121,7 +130,10 @@ type Cancel[S any] struct {
 
 // Apply implements [entity.Command].
 func (c Cancel[S]) Apply(t *entity.Turn, data *S) error {
-	r := runOf(t, data)
+	return runOf(t, data).cancel(c.Reason)
+}
+
+func (r run) cancel(text string) error {
 	switch r.Status {
 	case "":
 		return entity.ErrNotFound
@@ -136,8 +148,8 @@ func (c Cancel[S]) Apply(t *entity.Turn, data *S) error {
 	}
 
 	why := ErrCancelled
-	if c.Reason != "" {
-		why = fmt.Errorf("%w: %s", ErrCancelled, c.Reason)
+	if text != "" {
+		why = fmt.Errorf("%w: %s", ErrCancelled, text)
 	}
 	r.turnBack(why)
 	switch x.Sort {
@@ -153,17 +165,20 @@ func (c Cancel[S]) Apply(t *entity.Turn, data *S) error {
 type timeUp[S any] struct{}
 
 func (timeUp[S]) Apply(t *entity.Turn, data *S) error {
-	r := runOf(t, data)
+	runOf(t, data).timeOut()
+	return nil
+}
+
+func (r run) timeOut() {
 	x := r.current()
 	if x.Sort == waitSort {
 		r.fail(x, ErrTimeout)
-		return nil
+		return
 	}
-	ended := t.CancelCall(r.callID(x.Name))
+	ended := r.turn.CancelCall(r.callID(x.Name))
 	if ended {
 		r.doubt(x, ErrCancelled)
 	}
-	return nil
 }
 
 // removal removes a saga that has ended.
@@ -178,7 +193,10 @@ func (removal[S]) Apply(t *entity.Turn, _ *S) error {
 type outcome[S any] inside.Outcome
 
 func (c outcome[S]) Apply(t *entity.Turn, data *S) error {
-	r := runOf(t, data)
+	return runOf(t, data).endCommand(inside.Outcome(c))
+}
+
+func (r run) endCommand(c inside.Outcome) error {
 	x := r.current()
 	var refusal error
 	if c.Refused {

@@ -7,16 +7,16 @@ import (
 )
 
 // fields knows the fields of a kind. Steps and signals change single fields, so none overwrites what
-// another command has changed meanwhile.
-type fields[S any] struct {
+// another command has changed meanwhile. Its methods take pointers to the kind.
+type fields struct {
+	kind  reflect.Type
 	saga  int              // index of the State
 	data  map[string][]int // indexes of the others, by name
 	names []string         // of the others, in order
 }
 
-func fieldsOf[S any]() (*fields[S], error) {
-	kind := reflect.TypeFor[S]()
-	f := &fields[S]{data: map[string][]int{}}
+func fieldsOf(kind reflect.Type) (*fields, error) {
+	f := &fields{kind: kind, data: map[string][]int{}}
 	states := 0
 	for i := 0; kind.Kind() == reflect.Struct && i < kind.NumField(); i++ {
 		if field := kind.Field(i); field.Type == reflect.TypeFor[State]() && field.IsExported() {
@@ -34,13 +34,13 @@ func fieldsOf[S any]() (*fields[S], error) {
 
 // add lists a field of the struct at a path. An embedded struct of an unexported type can only be set
 // field by field.
-func (f *fields[S]) add(field reflect.StructField, path []int) {
+func (f *fields) add(field reflect.StructField, path []int) {
 	path = slices.Concat(path, field.Index)
 	switch {
 	case field.IsExported():
 		name := field.Name
 		if len(path) > 1 {
-			name = reflect.TypeFor[S]().FieldByIndex(path[:len(path)-1]).Name + "." + name
+			name = f.kind.FieldByIndex(path[:len(path)-1]).Name + "." + name
 		}
 		f.data[name] = path
 		f.names = append(f.names, name)
@@ -51,20 +51,20 @@ func (f *fields[S]) add(field reflect.StructField, path []int) {
 	}
 }
 
-func (f *fields[S]) state(data *S) *State {
+func (f *fields) state(data any) *State {
 	return reflect.ValueOf(data).Elem().Field(f.saga).Addr().Interface().(*State)
 }
 
-func (f *fields[S]) of(data *S, name string) reflect.Value {
+func (f *fields) of(data any, name string) reflect.Value {
 	path, known := f.data[name]
 	if !known {
-		panic(fmt.Errorf("a step has set the field %s, which %v lacks", name, reflect.TypeFor[S]()))
+		panic(fmt.Errorf("a step has set the field %s, which %v lacks", name, f.kind))
 	}
 	return reflect.ValueOf(data).Elem().FieldByIndex(path)
 }
 
 // differing returns the names of the fields in which two values differ.
-func (f *fields[S]) differing(a, b *S) (names []string) {
+func (f *fields) differing(a, b any) (names []string) {
 	for _, name := range f.names {
 		if !reflect.DeepEqual(f.of(a, name).Interface(), f.of(b, name).Interface()) {
 			names = append(names, name)
@@ -74,8 +74,14 @@ func (f *fields[S]) differing(a, b *S) (names []string) {
 }
 
 // set copies the fields with some names.
-func (f *fields[S]) set(to, from *S, names []string) {
+func (f *fields) set(to, from any, names []string) {
 	for _, name := range names {
 		f.of(to, name).Set(f.of(from, name))
 	}
 }
+
+// zero returns a pointer to a new value of the kind.
+func (f *fields) zero() any { return reflect.New(f.kind).Interface() }
+
+// assign is *to = *from, for two pointers to a kind.
+func assign(to, from any) { reflect.ValueOf(to).Elem().Set(reflect.ValueOf(from).Elem()) }

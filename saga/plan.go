@@ -24,14 +24,23 @@ import (
 // release that lacks a step, or an undoing, needs a higher App.Version, and is refused while a saga may
 // still need that. [entity.MigrateFrom] converts S, also in the calls that are pending.
 func New[S any](keep time.Duration, steps ...Step[S]) entity.Part {
-	p := &plan[S]{kind: reflect.TypeFor[S](), codec: codec.NewSparse[S](), keep: keep, steps: slices.Clone(steps)}
+	p := &plan{kind: reflect.TypeFor[S](), typed: new(adapter[S]), keep: keep}
+	for _, s := range steps {
+		p.steps = append(p.steps, s.step)
+	}
+	return p.part()
+}
+
+// part completes the plan, and returns the part that stands for its commands and calls.
+func (p *plan) part() entity.Part {
+	p.codec = codec.SparseOf(p.kind)
 	b := &inside.Bundle[entity.Part]{
 		Kind:   p.kind,
 		Errors: []error{entity.ErrNotFound, sheaf.ErrIDReused, sheaf.ErrTooLarge, ErrTooLate},
 		Rules:  p,
-		Adopt:  func(state any, begun, converted bool) error { return p.adopt(state.(*S), begun, converted) },
+		Adopt:  p.adopt,
 	}
-	p.fields, b.Fault = fieldsOf[S]()
+	p.fields, b.Fault = fieldsOf(p.kind)
 	if b.Fault == nil {
 		b.Fault = p.validate()
 	}
@@ -43,16 +52,18 @@ func New[S any](keep time.Duration, steps ...Step[S]) entity.Part {
 	return part
 }
 
-// plan holds the steps of a kind in this release. It never changes.
-type plan[S any] struct {
+// plan holds the steps of a kind in this release. It never changes. Wherever its methods take
+// data, that points to the kind.
+type plan struct {
 	kind   reflect.Type
-	fields *fields[S]
-	codec  *codec.CBOR[S] // leaves out what is zero, so a new field changes no hash
+	typed  typedMessages
+	fields *fields
+	codec  *codec.Sparse // leaves out what is zero, so a new field changes no hash
 	keep   time.Duration
-	steps  []Step[S]
+	steps  []step
 }
 
-func (p *plan[S]) validate() error {
+func (p *plan) validate() error {
 	var faults []error
 	if p.keep <= 0 || len(p.steps) == 0 {
 		faults = append(faults, fmt.Errorf("the saga %s needs a step, and a positive time to be kept", p.kind.Name()))
@@ -66,16 +77,16 @@ func (p *plan[S]) validate() error {
 }
 
 // faultOf returns what is wrong with a step that follows some others.
-func (p *plan[S]) faultOf(s Step[S], earlier []Step[S]) error {
+func (p *plan) faultOf(s step, earlier []step) error {
 	odd := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '-' }
-	permanent := slices.IndexFunc(earlier, func(x Step[S]) bool { return x.permanent })
+	permanent := slices.IndexFunc(earlier, func(x step) bool { return x.permanent })
 	unknown := slices.IndexFunc(s.sets, func(field string) bool { return !slices.Contains(p.fields.names, field) })
 	switch {
 	case s.sort == "":
 		return errors.New("it is zero: use saga.Call, saga.Tell or saga.Wait")
 	case s.name == "" || len(s.name) > 100 || strings.ContainsFunc(s.name, odd):
 		return errors.New("its name needs 1 to 100 letters, digits and the signs _ and -")
-	case slices.ContainsFunc(earlier, func(x Step[S]) bool { return x.name == s.name }):
+	case slices.ContainsFunc(earlier, func(x step) bool { return x.name == s.name }):
 		return errors.New("an earlier step has that name")
 	case unknown >= 0:
 		return fmt.Errorf("its signal is to set %q, but the fields are %q", s.sets[unknown], p.fields.names)
@@ -89,37 +100,31 @@ func (p *plan[S]) faultOf(s Step[S], earlier []Step[S]) error {
 }
 
 // list adds the commands, and the calls of each step.
-func (p *plan[S]) list(b *inside.Bundle[entity.Part]) {
+func (p *plan) list(b *inside.Bundle[entity.Part]) {
 	add := func(name string, part entity.Part) {
 		b.Parts = append(b.Parts, inside.NamedPart[entity.Part]{Name: name, Part: part})
 	}
-	add("Start", entity.Applies[Start[S]]())
-	add("Signal", entity.Applies[Signal[S]]())
-	b.Parts[len(b.Parts)-1].Patch = true
-	add("Cancel", entity.Applies[Cancel[S]]())
-	add("signalled", entity.Applies[signalled[S]]())
-	add("timeUp", entity.Applies[timeUp[S]]())
-	add("removal", entity.Applies[removal[S]]())
-	add(inside.OutcomeName, entity.Applies[outcome[S]]())
+	b.Parts = p.typed.commands()
 	for _, s := range p.steps {
 		if s.sort == callSort {
-			add(s.name, entity.Calls(p.doer(s), s.limits))
+			add(s.name, p.typed.calls(s.limits, p.doer(s)))
 		} else {
 			b.Marks = append(b.Marks, s.sort+" "+s.name)
 		}
 		switch {
-		case s.undoCall != nil:
+		case s.permanent:
+		case s.sort == callSort:
 			s.limits.GiveUpAfter = 0
-			add(undoing(s.name), entity.Calls(p.undoer(s), s.limits))
-		case s.undoTell != nil:
+			add(undoing(s.name), p.typed.undoCalls(s.limits, s.undoCall))
+		case s.sort == tellSort:
 			b.Marks = append(b.Marks, s.sort+" "+undoing(s.name))
 		}
 	}
 }
 
 // stepFor returns this release's step for one of a saga.
-func (p *plan[S]) stepFor(x StepState) (*Step[S], error) {
-	i := slices.IndexFunc(p.steps, func(s Step[S]) bool { return s.name == x.Name })
+func (p *plan) stepFor(x StepState) (*step, error) {
+	i := slices.IndexFunc(p.steps, func(s step) bool { return s.name == x.Name })
 	switch {
 	case i < 0:
 		return nil, fmt.Errorf("step %q is gone", x.Name)
@@ -132,7 +137,7 @@ func (p *plan[S]) stepFor(x StepState) (*Step[S], error) {
 }
 
 // adopt takes a saga of an older version, or returns why this release cannot.
-func (p *plan[S]) adopt(data *S, begun, converted bool) error {
+func (p *plan) adopt(data any, begun, converted bool) error {
 	s := p.fields.state(data)
 	if converted {
 		s.Private.Input = 0 // the same input now has other bytes
@@ -143,7 +148,7 @@ func (p *plan[S]) adopt(data *S, begun, converted bool) error {
 	}
 	for _, x := range s.Steps {
 		if _, err := p.stepFor(x); err != nil && s.needs(x) {
-			change := fmt.Sprintf("%v, and the saga %.200q needs it", err, entity.Key[S](s.ID))
+			change := fmt.Sprintf("%v, and the saga %.200q needs it", err, p.typed.key(s.ID))
 			remedy := "keep it as it was until the sagas that began with it have ended"
 			return &backend.TypeError{Value: "state", Changes: []string{change}, Remedy: remedy}
 		}
@@ -155,9 +160,11 @@ func (p *plan[S]) adopt(data *S, begun, converted bool) error {
 const maxData = 256 << 10
 
 // encode returns the bytes of the fields, without the State, unless they are too many.
-func (p *plan[S]) encode(data S) ([]byte, error) {
-	*p.fields.state(&data) = State{}
-	body, err := p.codec.Append(nil, &data)
+func (p *plan) encode(data any) ([]byte, error) {
+	bare := p.fields.zero()
+	assign(bare, data)
+	*p.fields.state(bare) = State{}
+	body, err := p.codec.Append(nil, bare)
 	if err == nil && len(body) > maxData {
 		err = fmt.Errorf("%w: the fields of the saga have %d bytes, at most %d are allowed",
 			sheaf.ErrTooLarge, len(body), maxData)
@@ -166,10 +173,11 @@ func (p *plan[S]) encode(data S) ([]byte, error) {
 }
 
 // clone returns a copy that shares no memory.
-func (p *plan[S]) clone(data *S) (copied S, err error) {
+func (p *plan) clone(data any) (any, error) {
+	copied := p.fields.zero()
 	body, err := p.codec.Append(nil, data)
 	if err == nil {
-		err = p.codec.Decode(body, &copied)
+		err = p.codec.Decode(body, copied)
 	}
 	return copied, err
 }

@@ -19,22 +19,22 @@ import (
 //	pending ──▶ running ──▶ done ──▶ undoing ──▶ undone
 //	               │  └── in doubt ──────┘  └──▶ abandoned
 //	               └──▶ failed
-type run[S any] struct {
-	*plan[S]
+type run struct {
+	*plan
 	*State
-	turn *entity.Turn
-	door inside.Turn[entity.Event]
-	data *S
+	turn   *entity.Turn
+	bundle inside.Turn[entity.Event]
+	data   any // points to the kind, which holds the State
 }
 
-func runOf[S any](t *entity.Turn, data *S) run[S] {
-	door := inside.TurnOf[entity.Event](t)
-	p := door.Rules().(*plan[S])
-	return run[S]{p, p.fields.state(data), t, door, data}
+func runOf(t *entity.Turn, data any) run {
+	bundle := inside.TurnOf[entity.Event](t)
+	p := bundle.Rules().(*plan)
+	return run{p, p.fields.state(data), t, bundle, data}
 }
 
 // proceed follows the end of a step or an undoing. It begins the next one, or ends the saga.
-func (r run[S]) proceed() {
+func (r run) proceed() {
 	r.turn.Cancel(r.Private.Timer)
 	r.Private.Timer = 0
 	if r.Status == Running {
@@ -55,17 +55,17 @@ func (r run[S]) proceed() {
 	r.end(Undone)
 }
 
-func (r run[S]) end(status Status) {
+func (r run) end(status Status) {
 	r.Status = status
-	entity.SendAfter(r.turn, r.keep, r.ID, removal[S]{})
+	r.typed.sendRemoval(r.turn, r.ID, r.keep)
 }
 
-func (r run[S]) begin(x *StepState) {
+func (r run) begin(x *StepState) {
 	s := r.mustStep(x)
 	x.Status = Running
 	switch {
 	case x.Sort == callSort:
-		entity.Call(r.turn, doRequest[S]{x.Name, r.callID(x.Name), r.committed(), r.forCall()})
+		r.typed.call(r, x.Name)
 	case x.Sort == tellSort:
 		r.tell(x, s)
 	case x.Signalled:
@@ -76,38 +76,38 @@ func (r run[S]) begin(x *StepState) {
 }
 
 // tell sends the command of a step, unless that or its undoing could not be sent, as to too long an id.
-func (r run[S]) tell(x *StepState, s *Step[S]) {
-	command := s.tell(*r.data)
-	err := r.door.CheckSend(command)
+func (r run) tell(x *StepState, s *step) {
+	command := s.tell(r.data)
+	err := r.bundle.CheckSend(command)
 	if err == nil && !x.Permanent {
-		err = r.door.CheckSend(s.undoTell(*r.data))
+		err = r.bundle.CheckSend(s.undoTell(r.data))
 	}
 	if err != nil && !r.committed() {
 		r.fail(x, err)
 		return
 	}
-	r.door.Send(command, r.committed())
+	r.bundle.Send(command, r.committed())
 }
 
-func (r run[S]) undo(x *StepState) {
+func (r run) undo(x *StepState) {
 	x.Status = Undoing
 	switch x.Sort {
 	case callSort:
-		entity.Call(r.turn, undoRequest[S]{x.Name, r.callID(undoing(x.Name)), r.callID(x.Name), r.forCall()})
+		r.typed.callUndoing(r, x.Name)
 	case tellSort:
-		r.door.Send(r.mustStep(x).undoTell(*r.data), true)
+		r.bundle.Send(r.mustStep(x).undoTell(r.data), true)
 	default:
 		r.endUndoing(x, nil)
 	}
 }
 
-func (r run[S]) succeed(x *StepState) {
+func (r run) succeed(x *StepState) {
 	x.Status = Done
 	r.proceed()
 }
 
 // fail ends a step that has had no effect. Past the point of no return only an operator can do that.
-func (r run[S]) fail(x *StepState, why error) {
+func (r run) fail(x *StepState, why error) {
 	x.Failure = textOf(why)
 	if r.committed() {
 		x.Status = Abandoned
@@ -119,14 +119,14 @@ func (r run[S]) fail(x *StepState, why error) {
 }
 
 // doubt ends a step that has failed, but may have had its effect. So it is undone like one that is done.
-func (r run[S]) doubt(x *StepState, why error) {
+func (r run) doubt(x *StepState, why error) {
 	x.Failure = textOf(why)
 	r.turnBack(fmt.Errorf("step %s: %w", x.Name, why))
 	r.succeed(x)
 }
 
 // endUndoing follows an undoing that has succeeded, or that an operator has ended with an error.
-func (r run[S]) endUndoing(x *StepState, err error) {
+func (r run) endUndoing(x *StepState, err error) {
 	x.Status = Undone
 	if err != nil {
 		x.Status = Abandoned
@@ -136,7 +136,7 @@ func (r run[S]) endUndoing(x *StepState, err error) {
 }
 
 // turnBack decides that the saga is undone. The first reason stays.
-func (r run[S]) turnBack(why error) {
+func (r run) turnBack(why error) {
 	if r.Status != Running {
 		return
 	}
@@ -146,12 +146,12 @@ func (r run[S]) turnBack(why error) {
 	r.Private.Kinds = slices.Concat(reason.KindsOf(own), reason.KindsOf(why))
 }
 
-func (r run[S]) setTimer(d time.Duration) {
-	r.Private.Timer = entity.SendAfter(r.turn, d, r.ID, timeUp[S]{})
+func (r run) setTimer(d time.Duration) {
+	r.Private.Timer = r.typed.sendTimeUp(r.turn, r.ID, d)
 }
 
 // mustStep returns the step of this release. Open refuses one that lacks it; otherwise the turn waits.
-func (r run[S]) mustStep(x *StepState) *Step[S] {
+func (r run) mustStep(x *StepState) *step {
 	s, err := r.stepFor(*x)
 	if err != nil {
 		panic(err)
@@ -160,15 +160,14 @@ func (r run[S]) mustStep(x *StepState) *Step[S] {
 }
 
 // callID returns the id of the call with a name.
-func (r run[S]) callID(name string) string {
+func (r run) callID(name string) string {
 	return uuid.NewSHA1(uuid.NameSpaceOID, []byte(r.Private.Token+name)).String()
 }
 
-// forCall returns the saga as the function of a call gets it.
-func (r run[S]) forCall() S {
-	data := *r.data
-	*r.fields.state(&data) = State{ID: r.ID}
-	return data
+// copyForCall copies the saga into a request: of its State, the function of a call gets only the ID.
+func (r run) copyForCall(into any) {
+	assign(into, r.data)
+	*r.fields.state(into) = State{ID: r.ID}
 }
 
 // textOf returns the text of an error, fit to be stored.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/sheaf-go/sheaf/entity"
@@ -77,7 +78,7 @@ var (
 // [entity.ErrGaveUp], or those of App.Errors that the failure of its step was. If it was not started, or
 // is removed already, the error is [entity.ErrNotFound]. Any other error says nothing about the saga.
 func Result[S, U any](ctx context.Context, in *entity.Instance[U], id string) (data S, err error) {
-	fields, err := fieldsOf[S]()
+	fields, err := fieldsOf(reflect.TypeFor[S]())
 	if err != nil {
 		return data, fmt.Errorf("wait for a saga: %w", err)
 	}

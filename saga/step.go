@@ -15,17 +15,20 @@ import (
 // A call or a command with a nil undoing is a point of no return. Once it has begun, [Cancel] is refused,
 // and once it is done, each later step is tried until it succeeds. So no later step may wait or have an
 // undoing, and none of them may give up. A step without an effect needs an undoing that does nothing.
-type Step[S any] struct {
+type Step[S any] struct{ step step }
+
+// step is a [Step] without its type. The data of its functions points to the kind.
+type step struct {
 	name      string
 	sort      string
 	permanent bool  // it has no undoing
 	fault     error // why it cannot be used
 
-	call     func(ctx context.Context, callID string, data *S) error
-	undoCall func(ctx context.Context, callID, undoneID string, data S) error
+	call     func(ctx context.Context, callID string, data any) error
+	undoCall undoFunc
 	limits   entity.CallLimits
 
-	tell, undoTell func(data S) entity.Event
+	tell, undoTell func(data any) entity.Event
 
 	// Of a wait.
 	patience time.Duration
@@ -57,11 +60,15 @@ func Call[S any](
 	undo func(ctx context.Context, callID, undoneID string, data S) error,
 	limits entity.CallLimits,
 ) Step[S] {
-	s := Step[S]{name: name, sort: callSort, permanent: undo == nil, call: do, undoCall: undo, limits: limits}
+	s := step{name: name, sort: callSort, permanent: undo == nil, limits: limits}
+	s.call = func(ctx context.Context, callID string, data any) error { return do(ctx, callID, data.(*S)) }
+	s.undoCall = func(ctx context.Context, callID, undoneID string, data any) error {
+		return undo(ctx, callID, undoneID, *data.(*S))
+	}
 	if do == nil {
 		s.fault = errNilFunction
 	}
-	return s
+	return Step[S]{s}
 }
 
 // Tell returns a step that gives an entity a command, exactly once. The functions return the commands,
@@ -69,11 +76,13 @@ func Call[S any](
 // alone. A refusal of the first command fails the step. If its undoing is refused, that waits in its
 // receiver, and is tried again.
 func Tell[S any](name string, do, undo func(data S) entity.Event) Step[S] {
-	s := Step[S]{name: name, sort: tellSort, permanent: undo == nil, tell: do, undoTell: undo}
+	s := step{name: name, sort: tellSort, permanent: undo == nil}
+	s.tell = func(data any) entity.Event { return do(*data.(*S)) }
+	s.undoTell = func(data any) entity.Event { return undo(*data.(*S)) }
 	if do == nil {
 		s.fault = errNilFunction
 	}
-	return s
+	return Step[S]{s}
 }
 
 // Wait returns a step that waits for its [Signal], which may have come already. If the limit passes
@@ -82,11 +91,11 @@ func Tell[S any](name string, do, undo func(data S) entity.Event) Step[S] {
 // The signal may set only the fields of S that sets names. It comes from outside, and must not change
 // what an undoing goes by, such as the amount to refund.
 func Wait[S any](name string, limit time.Duration, sets ...string) Step[S] {
-	s := Step[S]{name: name, sort: waitSort, patience: limit, sets: slices.Clone(sets)}
+	s := step{name: name, sort: waitSort, patience: limit, sets: slices.Clone(sets)}
 	if limit <= 0 {
 		s.fault = errors.New("its limit is not a positive time")
 	}
-	return s
+	return Step[S]{s}
 }
 
 // undoing returns the name of the undoing of a step.
