@@ -15,6 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/scribe"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
 	"github.com/sheaf-go/sheaf/internal/engine/tables"
+	"github.com/sheaf-go/sheaf/internal/level"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -59,6 +60,7 @@ type Config struct {
 	Tables  tables.Config
 	Scribe  *scribe.Scribe // nil without a journal
 	Release time.Duration  // see [state.Config]
+	Level   int            // the setting state.level
 	Drafts  *local.Drafts  // that the source of the sent events reads
 
 	Describe func(*api.Status) // adds what a companion knows to a status; nil without one
@@ -117,6 +119,7 @@ func assemble(cfg *Config, self vnode.Member, store state.Store, found vnode.Epo
 	all.leading = lead.New(all.local, all.cluster, all.state.Epochs, lead.Config{
 		Ledger: store.Ledger, Program: cfg.Program, Outlets: cfg.Outlets, Found: found, Limits: limits,
 		Grace: graceOf(cfg.Release),
+		Level: level.Policy{Limit: cfg.Level, Alone: cfg.Cluster.Open == nil},
 	})
 	return all
 }
