@@ -22,6 +22,10 @@ import (
 type setup[K Key, E, S any] struct {
 	App[K, E, S]
 	companion inside.Companion[*Instance[K, E, S]] // nil unless the app is one of entities
+
+	// opened keeps the program's instance reachable while its engine runs, which holds this setup.
+	// Otherwise a weak pointer or a cleanup would take a running instance for one that is gone.
+	opened *Instance[K, E, S]
 }
 
 func (a *setup[K, E, S]) extension() *inside.Extension[*Instance[K, E, S], K, E, S] {

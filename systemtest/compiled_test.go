@@ -19,6 +19,8 @@ func TestProgramsCompileLittleOfTheEngine(t *testing.T) {
 		{"app", 520, false},
 		{"open", 1870, true},
 		{"twice", 3300, true},
+		{"entities", 2120, true},
+		{"sagas", 890, false},
 	} {
 		t.Run(c.folder, func(t *testing.T) {
 			byType, all := compiledIn(t, "./testdata/compiled/"+c.folder)
