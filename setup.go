@@ -28,6 +28,10 @@ type setup[K Key, E, S any] struct {
 	opened *Instance[K, E, S]
 }
 
+// This line also compiles the typed loops once in this package. A program can inline a function of a
+// package that it does not import, such as the hash of a key, only if this one has done so.
+var _ typedApp = (*setup[string, int, int])(nil)
+
 func (a *setup[K, E, S]) extension() *inside.Extension[*Instance[K, E, S], K, E, S] {
 	return inside.ExtensionOf[*Instance[K, E, S], K, E, S](&a.App)
 }

@@ -39,8 +39,19 @@ func TestProgramsCompileLittleOfTheEngine(t *testing.T) {
 	}
 }
 
-// compiledIn counts the functions in the object file of a package, and those of each generic type.
-func compiledIn(t *testing.T, pkg string) (byType map[string]int, all int) {
+// TestProgramsInlineTheStepsOfEachEvent: a program that imports only package sheaf must not call
+// the smallest functions of the typed loops; see setup.go.
+func TestProgramsInlineTheStepsOfEachEvent(t *testing.T) {
+	symbols := symbolsOf(t, "./testdata/compiled/open")
+	for name, want := range map[string]bool{"(*actorCore).receive": true, "hashWord": false, "tagOf": false} {
+		if got := strings.Contains(symbols, " U "+module+"/vnode."+name+"\n"); got != want {
+			t.Errorf("it calls vnode.%s: %t, want %t", name, got, want)
+		}
+	}
+}
+
+// symbolsOf lists the symbols in the object file of a package.
+func symbolsOf(t *testing.T, pkg string) string {
 	run := func(args ...string) string {
 		var stderr strings.Builder
 		cmd := exec.CommandContext(t.Context(), "go", args...)
@@ -51,8 +62,13 @@ func compiledIn(t *testing.T, pkg string) (byType map[string]int, all int) {
 		}
 		return strings.TrimSpace(string(out))
 	}
+	return run("tool", "nm", run("list", "-export", "-f", "{{.Export}}", pkg))
+}
+
+// compiledIn counts the functions of a package, and those of each generic type.
+func compiledIn(t *testing.T, pkg string) (byType map[string]int, all int) {
 	byType = map[string]int{}
-	for line := range strings.Lines(run("tool", "nm", run("list", "-export", "-f", "{{.Export}}", pkg))) {
+	for line := range strings.Lines(symbolsOf(t, pkg)) {
 		_, function, isCode := strings.Cut(line, " T ")
 		if !isCode {
 			continue

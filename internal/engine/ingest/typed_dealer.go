@@ -62,7 +62,7 @@ func (d *typedDealt[K, E]) addAll(s *protocol.Stream, c chunk, hashes []uint64) 
 	for i := 0; i < len(hashes); {
 		n := 0
 		if !s.Replaying() {
-			n = d.addSome(s, c.part(i, len(hashes)), events[i:], hashes[i:])
+			n = d.addSome(s, events[i:], hashes[i:], c.positions[i:], c.sizes[min(i, len(c.sizes)):])
 		}
 		if n == 0 {
 			again += d.add(s, vnode.Of(hashes[i], len(d.all)), events[i], hashes[i], c.positions[i])
@@ -76,16 +76,16 @@ func (d *typedDealt[K, E]) addAll(s *protocol.Stream, c chunk, hashes []uint64) 
 // addSome adds the events of a chunk as long as their buffers are ready for them, and returns their
 // number. The ends of the buffers are seldom in the processor's cache. So it first writes one word to
 // each, which lets the misses overlap.
-func (d *typedDealt[K, E]) addSome(s *protocol.Stream, c chunk, events []E, hashes []uint64) (n int) {
+func (d *typedDealt[K, E]) addSome(s *protocol.Stream, events []E, hashes, positions []uint64, sizes []int64) (n int) {
 	var places [64]*E
 	for hashes = hashes[:min(len(hashes), len(places))]; n < len(hashes); n++ {
-		b, at := &d.all[vnode.Of(hashes[n], len(d.all))], c.positions[n]
+		b, at := &d.all[vnode.Of(hashes[n], len(d.all))], positions[n]
 		if b.open != s || len(b.run.Items) >= min(d.batchLen, cap(b.run.Items)) || at-b.run.Base > vnode.MaxOffset {
 			break
 		}
 		places[n] = reserve(&b.run, hashes[n], at)
-		if c.sizes != nil {
-			b.payload += c.sizes[n]
+		if sizes != nil {
+			b.payload += sizes[n]
 		}
 	}
 	for i, to := range places[:n] {
