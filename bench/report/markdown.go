@@ -8,6 +8,8 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -20,6 +22,7 @@ func write(folder, origin string, all *results, docs map[string]string) error {
 	}
 	var text strings.Builder
 	fmt.Fprintf(&text, "# Results of the benchmarks\n\n%s\n\n", origin)
+	text.WriteString("A section that was measured at another time has its own line with the commit and the command.\n")
 	text.WriteString("Where a benchmark ran in several rounds, the median is shown, and of the longest times (max, worst) the longest.\n")
 	text.WriteString("Except in a short run, Throughput, Latency, Lifecycle, Watched, Memory, Lean, Nexmark and Cost run with -full. The others run without it.\n")
 	for _, benchmark := range all.benchmarks() {
@@ -86,6 +89,22 @@ func table(rows []*row) string {
 		text.WriteString("\n")
 	}
 	return text.String()
+}
+
+// cell reads a value back from the table of a section, which must have several rows.
+func cell(section, part, unit string) (value float64, found bool) {
+	column := -1
+	for line := range strings.SplitSeq(section, "\n") {
+		cells := strings.Split(line, "|")
+		switch {
+		case strings.HasPrefix(line, "| |"):
+			column = slices.Index(cells, " "+plain(unit)+" ")
+		case strings.HasPrefix(line, "| "+part+" |") && 0 <= column && column < len(cells):
+			value, err := strconv.ParseFloat(strings.TrimSpace(cells[column]), 64)
+			return value, err == nil
+		}
+	}
+	return 0, false
 }
 
 // plain returns a unit with spaces, which units of benchmarks cannot have.
