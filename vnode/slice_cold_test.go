@@ -70,7 +70,7 @@ func (m *coldModel) restore() {
 		mustNot(m.slice.Load(nil, m.chain[len(stack)].epoch))
 		stack = append(stack, m.chain[len(stack)].table)
 	}
-	m.slice.inner().Shelve(cold.NewShelf(m.host, m.IntN(64), stack, nil))
+	m.slice.untyped().Shelve(cold.NewShelf(m.host, m.IntN(64), stack, nil))
 	for _, c := range m.chain[len(stack):] {
 		mustNot(m.slice.Load(c.delta, c.epoch))
 	}
@@ -78,11 +78,9 @@ func (m *coldModel) restore() {
 
 // bring admits what a read finds.
 func (m *coldModel) bring(read func(found func(*table.Entry) error)) {
-	var f fetch[uint64, uint64, string]
-	read(f.keep(m.app))
-	for i := range f.found {
-		m.slice.admit(&f.found[i])
-	}
+	f := typedFinds[uint64, string]{keys: m.app.Keys, codec: m.app.State, into: m.slice}
+	read(f.keep)
+	f.admit()
 }
 
 func (m *coldModel) update() {
@@ -180,7 +178,7 @@ func (m *coldModel) wake(lax bool) {
 }
 
 func (m *coldModel) scan() {
-	above, err := m.slice.inner().AboveFloor()
+	above, err := m.slice.untyped().AboveFloor()
 	mustNot(err)
 	delta, err := m.slice.cold.shelf.Tables().States(context.Background(), above)
 	mustNot(err)

@@ -1,0 +1,308 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/dispatch/calls"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/pending"
+)
+
+// scheduler runs the calls of one type. It is the shell around their queue: whatever changes that ends
+// with pump, which begins the tries that are due. Only a try has a goroutine.
+type scheduler struct {
+	env      *environment
+	ctx      context.Context
+	name     string
+	typ      Type      // without a function if the app does not list it
+	began    time.Time // the times of the queue count from here
+	requests requestCache
+
+	mu          sync.Mutex // guards the fields below
+	queue       *calls.Queue
+	tries       map[*calls.Call]*try
+	alarm       *time.Timer
+	alarmAt     time.Duration // 0 if it is not set
+	paused      string        // by whom; empty if it is not
+	held        bool          // its term is ending
+	undelivered load          // outcomes that are not sealed yet
+	lastFailure *reason.Error
+	ended       uint64 // tries
+	failed      uint64
+
+	shown        bool        // the status has a problem of its calls
+	shownCall    *calls.Call // the failing call that it names
+	shownFailure *reason.Error
+}
+
+// load is a number of outcomes, with their bytes.
+type load struct{ count, bytes int }
+
+// No try begins while so many outcomes wait for their seal. Otherwise an outage of the store would
+// fill the memory with them, and a crash would lose ever more work.
+const (
+	mostUndelivered      = 1 << 15
+	mostUndeliveredBytes = 64 << 20
+)
+
+func newScheduler(ctx context.Context, env *environment, name string) *scheduler {
+	s := &scheduler{env: env, ctx: ctx, name: name, began: time.Now(), tries: map[*calls.Call]*try{}}
+	var listed bool
+	if s.typ, listed = env.Types[name]; !listed { // each try fails, which makes it a problem
+		s.typ = Type{Timeout: 30 * time.Second, Limits: calls.Limits{Parallel: 1}}
+	}
+	s.queue = calls.New(s.typ.Limits)
+	return s
+}
+
+func (s *scheduler) now() time.Duration { return time.Since(s.began) }
+
+// take takes notices of new and of ended calls.
+func (s *scheduler) take(notices []*pending.Notice) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var fresh map[uuid.UUID]*pending.Notice
+	for _, n := range notices {
+		id, err := uuid.Parse(n.Call)
+		switch {
+		case err != nil: // only a migration of the program could have written it
+			s.env.Note(api.ProblemCall, findCalls+" of "+s.name, fmt.Errorf("entity %.200q: %w", n.Key, err))
+		case n.Ended:
+			s.cancel(id)
+		default:
+			age := max(0, time.Since(time.UnixMilli(n.Since))) // the clock of its turn may have been ahead
+			s.queue.Add(id, n.Key, groupOf(n), s.now()-min(age, longestNamedPause))
+			if n.Body != nil {
+				fresh = setIn(fresh, id, n)
+			}
+		}
+	}
+	s.pump(fresh)
+}
+
+func setIn[K comparable, V any](m map[K]V, k K, v V) map[K]V {
+	if m == nil {
+		m = map[K]V{}
+	}
+	m[k] = v
+	return m
+}
+
+// groupOf returns a name that tells the group of a call from the key of any entity.
+func groupOf(n *pending.Notice) string {
+	if n.Group == "" {
+		return n.Key
+	}
+	return "/" + n.Group
+}
+
+// cancel forgets a call that its entity has ended. It needs the lock.
+func (s *scheduler) cancel(id uuid.UUID) {
+	c := s.queue.Find(id)
+	if c == nil {
+		return
+	}
+	if x := s.tries[c]; x != nil {
+		x.cancel()
+	}
+	s.remove(c)
+}
+
+// remove needs the lock.
+func (s *scheduler) remove(c *calls.Call) {
+	if s.queue.Remove(c, s.now()) {
+		s.requests.forget() // only a new read can tell whether there was a second call
+	}
+	s.clearProblem()
+}
+
+// steer pauses the scheduler for a reason, or resumes it.
+func (s *scheduler) steer(paused string, held bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if paused != s.paused {
+		var why error
+		if paused != "" {
+			why = fmt.Errorf("they are paused by %s: to make them, run sheaf resume-calls", paused)
+		}
+		s.env.Note(api.ProblemCall, s.pauseProblem(), why)
+	}
+	s.paused, s.held = paused, held
+	s.pump(nil)
+}
+
+func (s *scheduler) pauseProblem() string { return "make the calls of " + s.name }
+
+// hold lets no further try begin.
+func (s *scheduler) hold() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.held = true
+	if s.alarm != nil {
+		s.alarm.Stop()
+	}
+}
+
+// pump begins the tries that are due, gives up the calls whose time is over, and sets the alarm for
+// the next of either. Some notices have just brought their requests. It needs the lock.
+func (s *scheduler) pump(fresh map[uuid.UUID]*pending.Notice) {
+	if s.paused != "" {
+		return // no call ends either, so that the operator can look at each
+	}
+	now := s.now()
+
+	// Begin tries, and then give up what still waits too long.
+	for s.hasRoom() {
+		c := s.queue.Next(now)
+		if c == nil {
+			break
+		}
+		s.begin(c, fresh[c.ID], now)
+	}
+	for s.hasRoom() {
+		c := s.queue.Expired(now)
+		if c == nil {
+			break
+		}
+		s.giveUp(c)
+	}
+
+	// An alarm that rings earlier stays.
+	at, has := s.queue.Deadline(now)
+	if !has || s.held || s.alarmAt != 0 && s.alarmAt <= at {
+		return
+	}
+	if s.alarm != nil {
+		s.alarm.Stop()
+	}
+	s.alarm = time.AfterFunc(at-now, s.ring)
+	s.alarmAt = at
+}
+
+func (s *scheduler) hasRoom() bool {
+	room := s.undelivered.count < max(mostUndelivered, s.typ.Parallel) && s.undelivered.bytes < mostUndeliveredBytes
+	return room && !s.held
+}
+
+func (s *scheduler) ring() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.alarmAt = 0
+	s.pump(nil)
+}
+
+// giveUp ends a call whose time is over. It needs the lock.
+func (s *scheduler) giveUp(c *calls.Call) {
+	why := c.Failure
+	if why == nil {
+		why = &reason.Error{Text: fmt.Sprintf("it has waited for a try for %v", s.typ.GiveUpAfter)}
+	}
+	s.queue.End(c)
+	s.deliver(c, pending.Head{Form: pending.GaveUp, Failure: why}, nil)
+}
+
+// deliver hands the outcome of a call to the outbox. The call stays in the queue until that is
+// sealed. It needs the lock.
+func (s *scheduler) deliver(c *calls.Call, head pending.Head, result []byte) {
+	s.undelivered.count++
+	s.undelivered.bytes += len(result)
+	s.env.outbox.add(outcome{Message{Key: c.Key, Item: c.ID.String(), Head: head, Body: result}, s, c})
+	s.clearProblem()
+}
+
+// delivered forgets the calls whose outcomes are sealed.
+func (s *scheduler) delivered(all []outcome) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, p := range all {
+		s.undelivered.count--
+		s.undelivered.bytes -= len(p.Body)
+		s.remove(p.call)
+	}
+	s.pump(nil)
+}
+
+// finish takes the end of a try.
+func (s *scheduler) finish(x *try, result []byte, err error) {
+	failure, pause, final := s.classify(err) // before the lock: the methods of an error are the program's
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := x.call
+	delete(s.tries, c)
+	if x.reached {
+		s.ended++
+	}
+	if x.reached && err != nil {
+		s.failed++
+	}
+
+	// The call is gone, is ready again, has its outcome, or pauses.
+	switch {
+	case err == errNotPending: //nolint:errorlint // the try returns it itself
+		s.queue.Finish(c)
+		s.remove(c)
+	case err == errRetracted: //nolint:errorlint // as above
+		s.queue.Retract(c)
+	case err == nil || final && s.ctx.Err() == nil: // otherwise the end of its context may be what has failed it
+		head := pending.Head{Form: pending.Result}
+		if err != nil {
+			head, result = pending.Head{Form: pending.Failure, Failure: failure}, nil
+		}
+		if s.queue.Finish(c) { // or else it was cancelled or given up meanwhile
+			s.deliver(c, head, result)
+		}
+	default:
+		s.queue.Fail(c, s.shared(failure), pause, s.now())
+		s.show(c)
+	}
+	s.pump(nil)
+}
+
+// classify reads the error of a try.
+func (s *scheduler) classify(err error) (failure *reason.Error, pause time.Duration, final bool) {
+	if err == nil {
+		return nil, 0, false
+	}
+	defer func() { _ = recover() }() // then it is an ordinary failure
+	failure = pending.Portable(err, s.env.errors)
+	named, _ := errors.AsType[PauseError](err)
+	_, final = errors.AsType[FinalError](err)
+	_, insisted := errors.AsType[inside.Insisted](err)
+	return failure, min(named.Pause, longestNamedPause), final && !insisted
+}
+
+// shared returns a failure that is equal, or stands in for it once very many calls keep their own.
+func (s *scheduler) shared(failure *reason.Error) *reason.Error {
+	last := s.lastFailure
+	if last == nil || last.Text != failure.Text && s.queue.Counts().Failing < maxFailing {
+		s.lastFailure = failure
+	}
+	return s.lastFailure
+}
+
+func (s *scheduler) describe() api.CallStatus {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n, now := s.queue.Counts(), s.now()
+	st := api.CallStatus{
+		Type: s.name, Waiting: n.Waiting, Running: n.Running, Failing: n.Failing,
+		Paused: s.paused != "", Tries: s.ended, Failures: s.failed,
+	}
+	if c := s.queue.Oldest(); c != nil {
+		st.Oldest = c.Age(now)
+	}
+	for c := range s.tries {
+		if !c.Ended() {
+			st.Oldest = max(st.Oldest, c.Age(now))
+		}
+	}
+	return st
+}

@@ -1,0 +1,125 @@
+package instance
+
+import (
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/standby"
+	"github.com/sheaf-go/sheaf/internal/engine/cluster"
+	"github.com/sheaf-go/sheaf/internal/engine/ingest"
+	"github.com/sheaf-go/sheaf/internal/engine/lead"
+	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/engine/scribe"
+	"github.com/sheaf-go/sheaf/internal/engine/state"
+	"github.com/sheaf-go/sheaf/internal/engine/tables"
+	"github.com/sheaf-go/sheaf/internal/level"
+	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/merger"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Config configures an instance.
+type Config struct {
+	App      App
+	Identity backend.Identity // identity of the store
+	Program  backend.Program  // its version and types enter the store when it begins a term
+	Store    backend.Objects
+	Near     bool // see [backend.SegmentMeta]
+	Instance string
+	Cluster  *api.ClusterConfig // nil: the instance runs alone
+
+	Outlets []merger.Outlet // one for each output of the app, with its sink
+
+	Errors []error // reasons of rejections that keep their identity on other instances
+	Tries  int     // how often an event that makes the app panic is applied before it is rejected
+
+	TurnTimeout time.Duration // time after which an update or a wake-up is given up; 0 for none
+
+	EventTime *protocol.EventTime // nil: wake-ups run by the machine's clock
+
+	Epoch   time.Duration // time between the barriers of two epochs
+	Timeout time.Duration // time allowed for sealing an epoch
+	Retain  int           // number of records to keep
+	Backlog int           // see [protocol.CoordinatorLimits]
+	Limits  api.Limits
+
+	BacklogBytes int64 // see [protocol.CoordinatorLimits]
+	FeedHistory  int64
+
+	History  time.Duration // see [protocol.CoordinatorLimits]
+	PinEvery time.Duration
+	PinsKept int
+
+	Log      *zap.Logger
+	Timeline *local.Timeline         // holds the steps of opening the store
+	Requests func() backend.Requests // returns the requests made to the store so far
+
+	Tables  tables.Config
+	Scribe  *scribe.Scribe // nil without a journal
+	Release time.Duration  // see [state.Config]
+	Level   int            // the setting state.level
+	Drafts  *local.Drafts  // that the source of the sent events reads
+
+	Describe func(*api.Status) // adds what a companion knows to a status; nil without one
+
+	standby *standby.Clock // Start takes it from its context
+}
+
+// graceOf returns how long every record is kept: time for a far reader to find the newest. A program
+// that has set Retain has no release, and keeps exactly so many.
+func graceOf(release time.Duration) time.Duration { return min(release, 5*time.Second) }
+
+// unreadFor is how long epochs wait for a source that has lost its reader: time for a member that restarts to attach it.
+// It follows the ten seconds in which a member without the store is left out, and both must end within fifteen.
+const unreadFor = 3 * time.Second
+
+// parts are the parts of an instance, by package. Each refers only to parts before it.
+type parts struct {
+	local   local.Parts
+	cluster cluster.Parts
+	ingest  ingest.Parts
+	state   state.Parts
+	leading *lead.Leading
+}
+
+// assemble makes the parts of an incarnation, which found an epoch in its store. Any of them may call abort to end the instance.
+func assemble(cfg *Config, self vnode.Member, store state.Store, found vnode.Epoch, abort func(error)) *parts {
+	all, app := &parts{}, &cfg.App
+	all.local = local.New(local.Config{
+		Self: self, Capacity: cfg.Identity.Capacity, Client: cfg.Cluster.Client, Epoch: cfg.Epoch,
+		Log: cfg.Log, Timeline: cfg.Timeline, Abort: abort,
+		SendBytes: cfg.Limits.Sends, TurnTimeout: cfg.TurnTimeout, Memory: cfg.Tables.Memory,
+		Scribe: cfg.Scribe, Drafts: cfg.Drafts, Standby: cfg.standby,
+	})
+	all.cluster = cluster.New(all.local, cluster.Config{
+		Cluster: cfg.Cluster, Ledger: store.Ledger, Identity: cfg.Identity,
+		Folds: app.folds, Wakes: app.wakes, EventTime: cfg.EventTime,
+		Store: store.Objects, Sources: cfg.Limits.Sources, Prompt: app.prompt,
+	})
+	all.ingest = ingest.New(all.local, all.cluster, ingest.Config{
+		Events: app.events, EventTime: cfg.EventTime, Errors: cfg.Errors, Limits: cfg.Limits,
+	})
+	all.state = state.New(all.local, all.cluster, all.ingest.Replies, state.Config{
+		Types: app.states, Store: store, Epoch: cfg.Epoch, Tables: cfg.Tables,
+		Program: cfg.Program, Release: cfg.Release,
+	})
+	limits := protocol.CoordinatorLimits{
+		Interval: cfg.Epoch, Timeout: cfg.Timeout, Retain: cfg.Retain, Step: max(1, cfg.Retain/2),
+		Producers: cfg.Limits.Producers, Sources: cfg.Limits.Sources, Missed: ingest.AbandonedLooks, Backlog: cfg.Backlog, BacklogBytes: cfg.BacklogBytes,
+		FeedHistory: cfg.FeedHistory, History: cfg.History,
+		Clock: func() vnode.Millis { return vnode.Millis(time.Now().UnixMilli()) }, Event: cfg.EventTime, Unread: unreadFor,
+		PinEvery: cfg.PinEvery, PinsKept: cfg.PinsKept,
+	}
+	if cfg.Scribe != nil {
+		*protocol.NotedOf(&limits) = cfg.Scribe.Holds
+	}
+	all.leading = lead.New(all.local, all.cluster, all.state.Epochs, lead.Config{
+		Ledger: store.Ledger, Program: cfg.Program, Outlets: cfg.Outlets, Found: found, Limits: limits,
+		Grace: graceOf(cfg.Release),
+		Level: level.Policy{Limit: cfg.Level, Alone: cfg.Cluster.Open == nil},
+	})
+	return all
+}

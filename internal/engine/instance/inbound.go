@@ -1,0 +1,124 @@
+package instance
+
+import (
+	"errors"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/engine/cluster"
+	"github.com/sheaf-go/sheaf/internal/engine/ingest"
+	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/engine/state"
+	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/merger"
+	"github.com/sheaf-go/sheaf/remote"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// inbound passes the messages of other instances on to their receivers.
+type inbound struct {
+	process     *local.Process
+	system      *local.System
+	paces       *local.Paces
+	callers     *local.Callers
+	peers       *cluster.Peers
+	coordinator *cluster.Link
+	requests    *cluster.Requests
+	oneStore    *cluster.OneStore
+	storeWatch  *cluster.StoreWatch
+	farewell    *cluster.Farewell
+	replies     *ingest.Replies
+	deadLetters *ingest.DeadLetters
+	pacer       *ingest.Pacer
+	reads       *state.Reads
+	describe    func() ([]byte, error) // answers a survey
+	codec       *wire.Codec
+	frames      *ingest.Frames
+}
+
+func newInbound(all *parts, codec *wire.Codec, describe func() ([]byte, error)) *inbound {
+	return &inbound{
+		process: all.local.Process, system: all.local.System, paces: all.local.Paces,
+		peers: all.cluster.Peers, coordinator: all.cluster.Coordinator, requests: all.cluster.Requests, oneStore: all.cluster.OneStore,
+		storeWatch: all.cluster.StoreWatch, farewell: all.cluster.Farewell,
+		callers: all.local.Callers,
+		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters, pacer: all.ingest.Pacer, frames: all.ingest.Frames,
+		reads: all.state.Reads, describe: describe, codec: codec,
+	}
+}
+
+// received passes a frame of another instance on to its receiver.
+func (i *inbound) received(from remote.Hello, frame []byte, done func()) error {
+	if err := i.oneStore.CheckSender(from, wire.IsRecord(frame)); err != nil {
+		return err
+	}
+	if wire.IsBatch(frame) {
+		return i.frames.Receive(from, frame, done)
+	}
+	if done != nil {
+		defer done()
+	}
+	message, err := i.codec.Decode(from, frame)
+	if errors.Is(err, wire.ErrNoBase) {
+		i.peers.Tell(from.Member.Instance, wire.GreetMe{})
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if reply, is := message.(vnode.Reply); is {
+		i.replies.DeliverHere(reply)
+		return nil
+	}
+	i.peers.Spoke(from.Member)
+	i.deliver(from.Member, message)
+	return nil
+}
+
+// deliver passes a message that is neither a batch nor a reply on to its receiver.
+func (i *inbound) deliver(from vnode.Member, message any) {
+	switch m := message.(type) {
+	case wire.Want, wire.Hurry, wire.Due, wire.Cuts, protocol.Captured, protocol.MemberReport:
+		i.coordinator.TellLocal(m)
+	case wire.CaptureFailed, wire.Working:
+		i.coordinator.TellLocal(cluster.FromPeer{From: from, Message: m})
+	case protocol.Request:
+		i.coordinator.TellLocal(cluster.Request{From: from, Request: m})
+	case merger.Partials:
+		i.coordinator.MergeHere(m)
+	case wire.GreetMe:
+		i.coordinator.Inform(from.Instance)
+	case protocol.Response:
+		i.requests.Responded(m)
+	case *backend.Record:
+		i.system.TellFollower(cluster.HeardRecord{Rec: m, From: from})
+	case wire.Heartbeat:
+		i.coordinator.Correct(from)
+		i.system.TellFollower(m)
+	case wire.Unannounced:
+		i.oneStore.Unannounced(from, m.Epoch)
+	case wire.Alive:
+		i.storeWatch.Heard(from, m.Storeless)
+		i.peers.NoteLimits(from, m.Limits)
+	case wire.Inputs:
+		i.farewell.Heard(from, m)
+	case wire.Slow:
+		if int(m.Vnode) < i.process.Capacity() && m.Each > 0 {
+			i.paces.Note(m.Vnode, m.Each, m.Sent)
+		}
+	case protocol.IdleLanes:
+		i.pacer.TakeIdle(m)
+	case wire.CallerWaits:
+		i.callers.Heard()
+	case wire.Halt:
+		i.system.Halt(m.Vnode)
+	case wire.Query:
+		i.reads.AskedBy(from.Instance, m)
+	case wire.Survey:
+		i.reads.SurveyedBy(from.Instance, m, i.describe)
+	case wire.Answer:
+		i.reads.Found(m)
+	case wire.Rejected:
+		i.deadLetters.Report(m, m.Why())
+	}
+}

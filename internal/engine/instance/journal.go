@@ -1,0 +1,69 @@
+package instance
+
+import (
+	"context"
+	"fmt"
+	"maps"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/engine/scribe"
+	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/partition/notes"
+	"github.com/sheaf-go/sheaf/internal/record/journal"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// writeJournal is the goroutine of the scribe.
+func (p *parts) writeJournal(ctx context.Context) {
+	p.local.Process.Scribe().Run(ctx, p.ingest.Replies.DeliverHere, func(err error) {
+		p.local.Process.Problems().Failed(api.ProblemDisk, journal.Writing, err)
+		p.cluster.Coordinator.Tell(wire.Hurry{})
+	})
+}
+
+// tendJournal does for a journal what only the passing of time asks for.
+func (p *parts) tendJournal(s *scribe.Scribe) {
+	if s.WantsEpoch() {
+		p.cluster.Coordinator.Tell(wire.Hurry{})
+	}
+	if s.Waits() != nil {
+		p.local.Process.Problems().ExpectRepair()
+	}
+}
+
+// SealNotes returns when an epoch holds all that the journal has now.
+func (in *Instance) SealNotes(ctx context.Context) error { return in.sealNotes(ctx, allVnodes) }
+
+// allVnodes stands for every vnode in sealNotes.
+const allVnodes = -1
+
+// sealNotes returns when an epoch holds all that the journal has of a vnode now.
+func (p *parts) sealNotes(ctx context.Context, of int) error {
+	s := p.local.Process.Scribe()
+	if s == nil {
+		return nil
+	}
+	pending := s.Pending()
+	maps.DeleteFunc(pending, func(v int, _ notes.Follows) bool { return of != allVnodes && v != of })
+	seal := p.cluster.Coordinator.WaitForSeal()
+	for k := p.local.Newest.Load(); !pending.Prune(k.Rec); k = p.local.Newest.Load() {
+		if err := seal.Stalled(); err != nil {
+			return err
+		}
+		seal.HurryAfter(k.Rec.Epoch)
+		if err := seal.Await(ctx, func() bool { return p.local.Newest.Load() != k }); err != nil {
+			return fmt.Errorf("no epoch has sealed the answers in the journal yet: %w", err)
+		}
+	}
+	return nil
+}
+
+// MayNote reports whether the journal takes notes now. It takes none while the store lacks states, or has those of an older version.
+func (h *vnodeHost) MayNote() bool {
+	return h.process.Scribe().MayNote() && h.MayRest() && !h.reaches.NewVersion()
+}
+
+// Note passes a note to the journal.
+func (h *vnodeHost) Note(n *notes.Note, replies []vnode.Reply) bool {
+	return h.process.Scribe().Note(n, replies)
+}

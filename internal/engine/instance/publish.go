@@ -1,0 +1,129 @@
+package instance
+
+import (
+	"context"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/engine/state"
+	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// publisher passes each new record, and each open attempt, on to every part of the instance.
+type publisher struct{ *parts }
+
+// Publish makes a durable record the newest known one, and passes it on to every part of the instance.
+func (p publisher) Publish(rec *backend.Record, sealed bool) {
+	old, k := p.local.Newest.Learn(rec)
+	if p.state.Epochs.Keep(rec); p.local.Process.Scribe() != nil {
+		p.local.Process.Scribe().Learn(rec, p.ingest.Replies.DeliverHere)
+	}
+	if old == nil || old.View.Assignment.Version != k.View.Assignment.Version {
+		p.cluster.Peers.DialNewMembers(old, k) // before messages are sent to the new members
+		p.cluster.Routing.Follow(k.View)
+		if old != nil {
+			p.ingest.Producers.Rerouted(old.View.Assignment, k.View.Assignment)
+			p.forgetMoved(old, k)
+		}
+		p.cluster.Peers.ReleaseDeparted(old, k)
+	}
+	if old == nil || old.View.Assignment.Version != k.View.Assignment.Version || old.View.LastGeneration != k.View.LastGeneration {
+		p.cluster.Peers.Know(k.View)
+	}
+	if p.cluster.Peers.Clustered() && (old == nil || old.Rec.Coordinator != rec.Coordinator) {
+		p.cluster.Coordinator.PointTo(rec.Coordinator.Instance)
+	}
+	if self := p.local.Process.Self(); rec.Writer != self {
+		p.cluster.Coordinator.TellLocal(rec) // the local coordinator may have been replaced, or a tool has written
+		if rec.Writer != rec.Coordinator && rec.Coordinator != self && k.Ours {
+			p.cluster.Peers.Tell(rec.Coordinator.Instance, rec) // this member may be the first to find it
+		}
+	}
+	p.cluster.Elastic.NoteVersion(k)
+	p.cluster.Elastic.Remember(old, rec)
+	p.state.Restorer.RestoreGained(old, k)
+	if sealed {
+		p.local.Crowd.Sealed() // before any vnode answers
+	}
+	p.local.Rests.Publish(k)
+	p.ingest.Sources.Learn(old, k)
+	if sealed {
+		p.sealed(rec)
+	}
+	p.state.Collector.Poke()
+	p.ingest.Producers.FenceOld(k.View)
+	p.local.Process.TellNews()
+}
+
+// forgetMoved drops the problems with vnodes that another instance has now.
+func (p publisher) forgetMoved(old, k *local.Known) {
+	for _, v := range old.Owned {
+		if !k.Owns(v) {
+			p.local.Process.Problems().Forget(runVnode(v))
+		}
+	}
+}
+
+// sealed updates the instance after a record that seals an epoch.
+func (p publisher) sealed(rec *backend.Record) {
+	p.leading.Sealed()
+	p.local.Process.Problems().Forget(local.PutSegment) // the epoch has done without it
+	p.local.Watch.Stands(rec.Attempt)
+	p.cluster.Plans.Stir()
+	if p.cluster.Changes.Changed() > 0 && rec.Coordinator != p.local.Process.Self() {
+		p.cluster.Coordinator.Tell(wire.Want{}) // it ignores that while an attempt is open
+	}
+}
+
+// Opened passes an open attempt on to the checkpointer, and to the sources, which send barriers. Without sources the checkpointer
+// lets a few vnodes capture at a time. It may be called again for the same attempt.
+func (p publisher) Opened(a vnode.Attempt) {
+	k := p.local.Newest.Load()
+	if p.local.Newest.Opened(a) {
+		p.local.Watch.Begin(a, len(k.Owned))
+	}
+	if p.local.System.TellCheckpointer(&vnode.OpenAttempt{Attempt: a, View: k.View}); len(k.View.Sources) == 0 {
+		return
+	}
+	if p.cluster.Elastic.Leaves() && p.cluster.Plans.CarriedOutBy(a) {
+		p.ingest.Sources.Shut() // if no other member reads them, vnodes would have to take back what follows the cut
+	}
+	p.ingest.Pacer.Open(a, k.View, p.state.Reaches.Rests(a, k.View))
+	p.ingest.Sources.Open(a)
+}
+
+// Repeat sends messages again that may have been lost.
+func (p publisher) Repeat() {
+	if p.cluster.Changes.Changed() > 0 || p.local.Newest.Orphaned() {
+		p.cluster.Coordinator.Tell(wire.Want{})
+	}
+	if s := p.local.Process.Scribe(); s != nil {
+		p.tendJournal(s)
+	}
+	p.cluster.Repeat()
+	p.local.Paces.Expire()
+	p.ingest.Producers.Repeat()
+	p.local.System.TellCheckpointer(state.Remind{})
+}
+
+// Search looks for the newest record. A client gets it later, as a message.
+func (p publisher) Search(ctx context.Context) (*backend.Record, error) {
+	if p.local.Process.Client() {
+		p.cluster.Peers.AskForRecord()
+		return nil, nil
+	}
+	return p.state.Epochs.Search(ctx)
+}
+
+// Amend brings this instance's report up to date.
+func (p publisher) Amend(report *protocol.MemberReport) {
+	p.cluster.Amend(report)
+	if k := p.local.Newest.Load(); k != nil {
+		report.Repaired = k.Rec.Repaired
+	}
+	report.Offers = p.ingest.Sources.Offered()
+	report.Quiet, report.Passing = p.ingest.Sources.Quiet()
+	report.Misreads = p.leading.Misreads()
+}
