@@ -31,20 +31,24 @@ func TestStateOfANewerReleaseIsRefusedAndLosesNoField(t *testing.T) {
 func TestReleaseWithNewFieldsOfTheLibraryWorksBesideThisOne(t *testing.T) {
 	slowtest.Mark(t, "builds and runs two programs")
 	t.Parallel()
-	edited := withUnusedField(t, "type State[U any] struct {", "type Pending struct {", "type notice struct {")
+	edited := withUnusedField(t, map[string]string{
+		"type State[U any] struct {": "entity",
+		"type Pending struct {":      "entity",
+		"type Notice struct {":       "internal/pending",
+	})
 	this, next, store := buildMember(t), buildMember(t, "-overlay", edited), t.TempDir()
 	runCluster(t, store, 80, next, this) // the first member coordinates, and so writes the types into the store
 	runCluster(t, store, 160, this, this)
 }
 
-// withUnusedField returns an overlay for the compiler that adds a field to some structs of the package.
-func withUnusedField(t *testing.T, heads ...string) string {
+// withUnusedField returns an overlay for the compiler that adds a field to some structs, each in its folder.
+func withUnusedField(t *testing.T, folders map[string]string) string {
 	t.Helper()
 	root, err := os.Getwd()
 	must(t, err)
-	tree := overlay.New(root)
-	for _, head := range heads {
-		must(t, tree.Edit("*.go", "\n"+head, "\n"+head+"\nUnused int64 `cbor:\",omitempty\"`"))
+	tree := overlay.New(filepath.Dir(root))
+	for head, folder := range folders {
+		must(t, tree.Edit(folder+"/*.go", "\n"+head, "\n"+head+"\nUnused int64 `cbor:\",omitempty\"`"))
 	}
 	name, err := tree.Write(t.TempDir(), overlay.File{})
 	must(t, err)
