@@ -48,6 +48,9 @@ func (w *Walker[T]) Size(v *T) (n int64) {
 		}
 		return n
 	}
+	if w.root.message { // reflection would take as long again
+		return sizeOfMessage(w.root, any(*v).(proto.Message))
+	}
 	n = w.walk.size(w.root, unsafe.Pointer(v))
 	w.walk.forget()
 	return n
@@ -55,6 +58,10 @@ func (w *Walker[T]) Size(v *T) (n int64) {
 
 // Unshare replaces the mutable memory that a value refers to by a copy.
 func (w *Walker[T]) Unshare(v *T) {
+	if w.root.message {
+		*v = proto.Clone(any(*v).(proto.Message)).(T) // nil stays nil
+		return
+	}
 	w.walk.unshare(w.root, unsafe.Pointer(v))
 	w.walk.forget()
 }
@@ -119,7 +126,7 @@ func (w *walk) sizeBehind(l *layout, v reflect.Value) (n int64) {
 	case l.kind == reflect.Interface:
 		return w.sizeWith(w.of(v.Elem().Type()), v.Elem())
 	case l.message:
-		return int64(l.typ.Elem().Size()) + int64(proto.Size(v.Interface().(proto.Message)))
+		return sizeOfMessage(l, v.Interface().(proto.Message))
 	case l.elem != nil || l.key != nil:
 		if _, again := w.seen[referenceTo(l, v)]; again {
 			return 0
@@ -137,6 +144,10 @@ func (w *walk) sizeBehind(l *layout, v reflect.Value) (n int64) {
 		count = v.Len()
 	}
 	return int64(count)*int64(l.typ.Elem().Size()) + w.sizeOfElements(l, v.UnsafePointer(), count)
+}
+
+func sizeOfMessage(l *layout, m proto.Message) int64 {
+	return int64(l.typ.Elem().Size()) + int64(proto.Size(m))
 }
 
 // sizeWith returns the size of a value with the memory that it refers to.

@@ -1,7 +1,6 @@
 package ingest
 
 import (
-	"github.com/sheaf-go/sheaf/internal/codec/deep"
 	"github.com/sheaf-go/sheaf/internal/partition/lane"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -12,7 +11,6 @@ type typedDealt[K vnode.Key, E any] struct {
 	app      *typedEvents[K, E]
 	all      []typedBuffer[E] // by vnode
 	to       recipients[K, E]
-	walker   *deep.Walker[E]     // nil if events refer to no memory
 	batchLen int                 // events of a full buffer
 	send     func(vnode.ID) bool // see [buffers.send]
 }
@@ -26,7 +24,7 @@ type typedBuffer[E any] struct {
 func (t *typedEvents[K, E]) newDealt(vnodes, batchLen int, send func(vnode.ID) bool) dealtEvents {
 	return &typedDealt[K, E]{
 		app: t, all: make([]typedBuffer[E], vnodes), to: t.recipients(vnodes),
-		walker: deep.For[E](), batchLen: batchLen, send: send,
+		batchLen: batchLen, send: send,
 	}
 }
 
@@ -65,7 +63,7 @@ func (d *typedDealt[K, E]) addAll(s *protocol.Stream, c chunk, hashes []uint64) 
 			n = d.addSome(s, events[i:], hashes[i:], c.positions[i:], c.sizes[min(i, len(c.sizes)):])
 		}
 		if n == 0 {
-			again += d.add(s, vnode.Of(hashes[i], len(d.all)), events[i], hashes[i], c.positions[i])
+			again += d.add(s, vnode.Of(hashes[i], len(d.all)), events[i], hashes[i], c.positions[i], c.size(i))
 			n = 1
 		}
 		i += n
@@ -102,8 +100,8 @@ func reserve[E any](r *vnode.Run[E], hash, position uint64) *E {
 	return &item.Event
 }
 
-// add is addAll for one event.
-func (d *typedDealt[K, E]) add(s *protocol.Stream, v vnode.ID, e E, hash, at uint64) (again uint64) {
+// add is addAll for one event, which refers to so many bytes.
+func (d *typedDealt[K, E]) add(s *protocol.Stream, v vnode.ID, e E, hash, at uint64, size int64) (again uint64) {
 	if !s.Takes(v, at) {
 		return 0
 	}
@@ -112,9 +110,7 @@ func (d *typedDealt[K, E]) add(s *protocol.Stream, v vnode.ID, e E, hash, at uin
 		d.beginPart(s, v, at)
 	}
 	b.run.Append(e, hash, at)
-	if d.walker != nil {
-		b.payload += d.walker.Size(&b.run.Items[len(b.run.Items)-1].Event)
-	}
+	b.payload += size
 	if at <= s.High() {
 		return 1
 	}
@@ -134,7 +130,7 @@ func (d *typedDealt[K, E]) addToAll(
 			see(c.part(i, i+1), len(to) == 0)
 		}
 		for _, r := range to {
-			again += d.add(s, r.vnode, events[i], r.hash, c.positions[i])
+			again += d.add(s, r.vnode, events[i], r.hash, c.positions[i], c.size(i))
 		}
 	}
 	return len(events), again, nil
