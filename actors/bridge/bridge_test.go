@@ -264,7 +264,7 @@ func TestStoppedBridgeRefusesWhatWaits(t *testing.T) {
 			r.tell(update{word{"a", i}})
 		}
 		<-entered
-		waiting := []*actor.Future{
+		waiting := []interface{ Result() (any, error) }{
 			r.system.Root.RequestFuture(r.pid, update{word{"a", 100}}, patience),
 			r.system.Root.RequestFuture(r.pid, get{Key: "a"}, patience),
 		}

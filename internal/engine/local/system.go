@@ -134,9 +134,12 @@ func (a *System) Shutdown(leaders []*actor.PID) {
 	a.actors.Shutdown()
 }
 
+// future is an actor.Future: a struct in some versions of protoactor, and an interface in others.
+type future interface{ Result() (any, error) }
+
 // AwaitVnodes returns once all vnodes have handled the messages that were sent to them, or ctx ends.
 func (a *System) AwaitVnodes(ctx context.Context) {
-	var all []*actor.Future
+	var all []future
 	for _, pid := range a.vnodes {
 		all = append(all, a.actors.Root.RequestFuture(pid, &actor.Touch{}, ReplyTime))
 	}
