@@ -72,6 +72,8 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 		Objects: m.objects, Ledger: m.ledger, Await: m.AwaitRecord, Note: m.NoteProblem,
 		Version: app.Version, Errors: app.Errors, Seal: m.SealNotes, Poll: m.Poll,
 		Stalled: m.journal.scribe.Waits, Standby: standby.Of(ctx),
+		Newest: m.newest, Err: m.Err, Dropped: m.NoteDrop,
+		Resumable: func(ctx context.Context, name string) (inside.Resumable, error) { return m.Resumable(ctx, name) },
 	}
 	m.watching.Go(m.watch)
 	return m, nil

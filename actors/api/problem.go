@@ -26,6 +26,7 @@ const (
 	ProblemCall        ProblemKind = "call"        // calls of entities to the outside fail, or a command waits for a program that knows it
 	ProblemCommand     ProblemKind = "command"     // a sent command waits in its entity, or was refused
 	ProblemSource      ProblemKind = "source"      // a source fails, or its log has changed
+	ProblemPipeline    ProblemKind = "pipeline"    // a bridge drops messages, or an inlet waits for one
 	ProblemBlocked     ProblemKind = "blocked"     // a call of the app does not return
 	ProblemSlow        ProblemKind = "slow"        // a vnode has a backlog of slow updates, for which its senders wait
 	ProblemPanic       ProblemKind = "panic"       // the app has panicked

@@ -170,6 +170,7 @@ type Counts struct {
 	Rejected uint64 // events that changed nothing; the dead-letter hook got them if there is one
 	Panics   uint64 // restarts of vnodes after a panic of the app
 	Foreign  uint64 // dropped batches: their sender neither reads the source nor opened the producer
+	Dropped  uint64 // messages of actors that a bridge or an inlet has lost, without a sender to tell
 
 	Slices     uint64 // restored slices: at the start, and after each restart of a vnode
 	SliceBytes uint64 // uncompressed bytes of these slices

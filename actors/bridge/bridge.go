@@ -10,11 +10,12 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
 // Config sets the bounds of a bridge. Its zero value works.
 type Config struct {
-	Pending int         // updates that wait for the producer; default 1,024
+	Pending int         // updates that wait for the producer, or numbers that an inlet demands ahead; default 1,024
 	Reads   int         // Gets that run at the same time; default 64
 	Asks    int         // Asks that wait for their answers; default 4,096
 	Log     *zap.Logger // nil means no log
@@ -65,7 +66,7 @@ func New[K sheaf.Key, E, S any](in *sheaf.Instance[K, E, S], producer *sheaf.Pro
 	return &Bridge[K, E, S]{in: in, producer: producer, cfg: cfg.withDefaults()}
 }
 
-// Props spawns the bridge. Every actor spawned from it has its own queue, and keeps the order of updates only within
+// Props spawns the bridge. Every actor spawned from it has its own queue, and keeps the order of events only within
 // that.
 func (b *Bridge[K, E, S]) Props(opts ...actor.PropsOption) *actor.Props {
 	return actor.PropsFromProducer(func() actor.Actor { return &bridging[K, E, S]{bridge: b} }, opts...)
@@ -78,25 +79,14 @@ func (b *Bridge[K, E, S]) Stats() Stats {
 	}
 }
 
-// letter is a message with its sender.
-type letter struct {
-	message any
-	sender  *actor.PID          // nil if no answer is expected
-	refusal func(why error) any // the form of a refusal; nil means a *Refused
-}
-
 // refuse answers a message with the reason. A message without a sender becomes a dead letter.
 func (b *Bridge[K, E, S]) refuse(system *actor.ActorSystem, self *actor.PID, l letter, why error) {
 	if l.sender != nil {
 		b.refused.Add(1)
-		why = afterTries(why, hasID(l.message))
-		if l.refusal != nil {
-			system.Root.Send(l.sender, l.refusal(why))
-		} else {
-			system.Root.Send(l.sender, &Refused{Err: why})
-		}
+		l.refuse(system, afterTries(why, hasID(l.message)))
 		return
 	}
+	inside.PartsOf[S](b.in).Dropped(fmt.Errorf("actor %s: %w", self.Id, why))
 	b.dropped.Add(1)
 	b.cfg.Log.Warn("dropped a message", zap.String("bridge", self.Id), zap.String("type", fmt.Sprintf("%T", l.message)), zap.Error(why))
 	system.EventStream.Publish(&actor.DeadLetterEvent{PID: self, Message: l.message})

@@ -9,14 +9,18 @@
 // A [Bridge] is spawned from its [Bridge.Props] like any actor. It handles [Update], [Get], [Ask] and [AskOnce]. It answers a request
 // with [Accepted], with [State], with what the update of the event answers, or with a [*Refused] that holds the reason. A
 // message of another type is refused with a [*MessageError]. If a message without a sender cannot be carried out, it is counted in [Stats] and becomes a dead
-// letter of the program's system. [Request] sends one of these messages, and returns a refusal as an error.
+// letter of the program's system. The instance then has a problem in its status, and a line in its log.
+// [Request] sends one of these messages, and returns a refusal as an error.
 //
 // Other nodes. Those messages cannot cross protoactor's package remote. A [Client], [Subscribe], [RemoteSink] and [RemoteResumer] can, and also
 // work within one system. For the first two, spawn the bridge from [Serve]. None needs a registration of types, or a code generator.
 //
-// Order. Updates reach the producer in the order in which they reached the bridge, so the order of one sender is kept.
-// A Get reads the live state independently of the updates: the state may or may not include an update that was just
-// accepted. An Ask runs beside the updates and other Asks too, so a sender whose events must keep their order waits for the answer.
+// Pipelines. An [Inlet] takes numbered messages exactly once, also through a pool of actors and through
+// crashes. Their producer calls [Supply], and the last actor before the inlet calls [Put].
+//
+// Order. Updates and Asks reach the producer in the order in which they reached the bridge, so the events of
+// one sender for one key are applied in the order sent. Their answers may come in another order. A Get reads
+// the live state independently: the state may or may not include an update that was just accepted.
 //
 // Back-pressure. The bridge's actor never blocks. While the producer accepts no updates because one of its bounds is
 // reached, up to [Config].Pending updates wait in a queue. They are answered when the producer accepts them. If the
@@ -33,5 +37,6 @@
 // With [BatchSink] and [BatchResumer], the actor gets all epochs that wait in one message.
 //
 // Each running bridge has one goroutine that sends updates to the producer, and one for each running Get and Ask and each subscription. All of them
-// end before the actor has stopped.
+// end before the actor has stopped. An inlet has two, which feed the instance and watch its seals. If the
+// store is down when the inlet stops, the first stays until its events are sealed or the instance ends.
 package bridge

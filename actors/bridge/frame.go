@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/doubt"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/demand"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -31,6 +32,32 @@ type request struct {
 	Poll     *poll                   `cbor:",omitempty"`
 	Messages *sheaf.Messages[[]byte] `cbor:",omitempty"`
 	Resume   *Resume                 `cbor:",omitempty"`
+	Put      *putting                `cbor:",omitempty"`
+	Supply   *supplying              `cbor:",omitempty"`
+	// Probe asks a relay to refuse unless it works on the request of the same sender. One of v0.4.0 always
+	// refuses, since it does not know the field.
+	Probe bool `cbor:",omitempty"`
+}
+
+// putting has the events of a number, or the reason why they could not be sent.
+type putting struct {
+	N       uint64
+	Events  [][]byte `cbor:",omitempty"`
+	Failure *failure `cbor:",omitempty"`
+}
+
+// supplying asks an inlet for its next demands.
+type supplying struct {
+	Producer string // its PID
+	Sealed   uint64 // as the last reply has said
+	Has      uint64 // highest number that the producer is known to have
+	Anew     bool   // the producer has started, or its last poll has failed
+}
+
+// demanding answers a supplying. It has no range if there is no news.
+type demanding struct {
+	Ranges []demand.Range
+	Sealed uint64
 }
 
 type asking struct {
@@ -51,6 +78,7 @@ type reply struct {
 	Outcomes []outcome              `cbor:",omitempty"`
 	State    *polled                `cbor:",omitempty"`
 	Position *sheaf.MessagePosition `cbor:",omitempty"`
+	Demand   *demanding             `cbor:",omitempty"`
 }
 
 type outcome struct {
@@ -88,6 +116,15 @@ func frameOf(message any, url string) (data []byte, is bool) {
 	return frame.GetValue(), frame.GetTypeUrl() == url
 }
 
+// requestIn decodes a message that should be a request. Want describes the requests of its receiver.
+func requestIn(message any, want string) (request, error) {
+	data, framed := frameOf(message, requestURL)
+	if !framed {
+		return request{}, &MessageError{Got: fmt.Sprintf("%T", message), Want: want}
+	}
+	return decode[request](data)
+}
+
 // codecOf returns the default codec, unless it would lose a part of T.
 func codecOf[T any]() (sheaf.Codec[T], error) {
 	if c, err := vnode.AnswerCodec[T](); err == nil { // from a cache
@@ -113,6 +150,16 @@ func encode[T any](v T) (_ []byte, err error) {
 		return nil, err
 	}
 	return c.Append(nil, &v)
+}
+
+func encodeAll[T any](values []T) (all [][]byte, err error) {
+	all = make([][]byte, len(values))
+	for i, v := range values {
+		if all[i], err = encode(v); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
 }
 
 func decode[T any](data []byte) (v T, _ error) {

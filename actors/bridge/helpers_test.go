@@ -67,7 +67,9 @@ func bubble(t *testing.T, test func(t *testing.T)) {
 }
 
 func newSystem() *actor.ActorSystem {
-	return actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
+	// After a dead letter, a goroutine of the library lives for this interval.
+	throttle := actor.WithDeadLetterThrottleInterval(time.Millisecond)
+	return actor.NewActorSystem(throttle, actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.DiscardHandler)
 	}))
 }

@@ -66,7 +66,7 @@ func firstPart[M any](m sheaf.Messages[M]) (sheaf.Messages[[]byte], error) {
 }
 
 func (s *remoteSink[M]) position(ctx context.Context, q request, what string) (at sheaf.MessagePosition, _ error) {
-	got, err := s.relay.exchange(ctx, q, what, answerTime)
+	got, err := s.relay.exchange(ctx, q, what, whileBusy)
 	switch {
 	case err != nil:
 		return at, err
@@ -83,48 +83,4 @@ var _ sheaf.Resumer = (*remoteResumer[int])(nil)
 // Resume asks the actor for its position.
 func (s *remoteResumer[M]) Resume(ctx context.Context, output string) (sheaf.MessagePosition, error) {
 	return s.position(ctx, request{Resume: &Resume{output}}, fmt.Sprintf("the question for its position in output %q", output))
-}
-
-// Relay spawns the other end of a [RemoteSink] or a [RemoteResumer]. It passes [sheaf.Messages] and [Resume] to an actor of its own system, and
-// that actor's answers back, so the actor is the same as for a [Sink] or a [Resumer]. It waits for each answer, also before it stops, for up to ten
-// seconds.
-func Relay[M any](to *actor.PID, opts ...actor.PropsOption) *actor.Props {
-	return actor.PropsFromFunc(func(c actor.Context) {
-		if c.Sender() == nil { // such as Started
-			return
-		}
-		frame, framed := frameOf(c.Message(), requestURL)
-		if !framed {
-			c.Respond(&Refused{Err: &MessageError{Got: fmt.Sprintf("%T", c.Message()), Want: relayed}})
-			return
-		}
-		if at, err := relay[M](&receiver{c.ActorSystem(), to}, frame); err != nil {
-			c.Respond(reply{Failure: failureOf(err, nil)}.frame())
-		} else {
-			c.Respond(reply{Position: &at}.frame())
-		}
-	}, opts...)
-}
-
-const relayed = "the request of a RemoteSink or a RemoteResumer"
-
-func relay[M any](to *receiver, frame []byte) (at sheaf.MessagePosition, _ error) {
-	q, err := decode[request](frame)
-	switch {
-	case err != nil:
-		return at, err
-	case q.Resume != nil:
-		return to.resume(context.Background(), q.Resume.Output)
-	case q.Messages == nil || len(q.Messages.All) == 0:
-		return at, &MessageError{Got: "unknown", Want: relayed}
-	}
-	m := sheaf.Messages[M]{Output: q.Messages.Output, After: q.Messages.After, Cuts: q.Messages.Cuts}
-	for _, x := range q.Messages.All {
-		value, err := decode[M](x.Value)
-		if err != nil {
-			return at, err
-		}
-		m.All = append(m.All, sheaf.Message[M]{Position: x.Position, Value: value})
-	}
-	return to.position(context.Background(), m, fmt.Sprintf("the messages of output %q after %q", m.Output, m.After))
 }

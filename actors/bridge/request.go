@@ -44,8 +44,18 @@ func isLocal(system *actor.ActorSystem, pid *actor.PID) bool {
 	return pid.GetAddress() == system.Address() || pid.GetAddress() == beforeRemote
 }
 
-// unlimited is the patience of a request that only its context ends.
-const unlimited time.Duration = 0
+// Two values of a request's patience are no times.
+const (
+	// unlimited lets only the context end a request.
+	unlimited time.Duration = 0
+	// whileBusy waits for as long as the receiver has not finished with the request. A repeat would only
+	// make a slow actor slower. So the receiver gets a probe, which it answers after the request. Only if
+	// that answer comes first is the request lost.
+	whileBusy time.Duration = -1
+)
+
+// longestProbePause bounds the time between two probes. They are repeated, since one may be lost too.
+const longestProbePause = time.Minute
 
 func patienceOf(ctx context.Context) time.Duration {
 	if _, has := ctx.Deadline(); has {
@@ -62,7 +72,7 @@ type receiver struct {
 
 // request is await for an answer that is no error.
 func (r *receiver) request(ctx context.Context, message any, what string) (any, error) {
-	answer, err := r.await(ctx, message, what, answerTime)
+	answer, err := r.await(ctx, message, what, whileBusy)
 	if failure, is := answer.(error); is {
 		return nil, fmt.Errorf("%w: %w", r.failed(what, "it answered with an error"), failure)
 	}
@@ -94,24 +104,53 @@ func (r *receiver) await(ctx context.Context, message any, what string, patience
 	}
 	defer r.system.Root.Stop(ear)
 	r.system.Root.RequestWithCustomSender(r.pid, message, ear)
-	var late <-chan time.Time
-	if patience != unlimited {
-		late = time.After(patience)
+
+	pause := patience
+	if patience == whileBusy {
+		pause = answerTime
 	}
-	select {
-	case answer := <-answers:
-		if _, dead := answer.(*actor.DeadLetterResponse); !dead {
-			return answer, nil
+	for ; ; pause = min(2*pause, longestProbePause) {
+		var late <-chan time.Time
+		if patience != unlimited {
+			late = time.After(pause)
 		}
+		select {
+		case answer := <-answers:
+			return r.judge(answer, what, patience)
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%w: %w", r.failed(what, "no answer"), inside.Unanswered(ctx, context.Cause(ctx)))
+		case <-late:
+		}
+		if patience != whileBusy {
+			return nil, r.failed(what, fmt.Sprintf("no answer in %v", patience))
+		}
+		r.system.Root.RequestWithCustomSender(r.pid, probeAfter(message), ear)
+	}
+}
+
+// probeAfter returns the probe for the receiver of a message: a relay, or an actor of the program.
+func probeAfter(message any) any {
+	if _, framed := frameOf(message, requestURL); framed {
+		probe, _ := pack(requestURL, request{Probe: true}) // it is small
+		return probe
+	}
+	return &actor.Touch{} // protoactor answers it
+}
+
+// judge returns an error for an answer that protoactor has given in place of the receiver.
+func (r *receiver) judge(answer any, what string, patience time.Duration) (any, error) {
+	switch answer.(type) {
+	case *actor.Touched:
+		if patience == whileBusy {
+			return nil, r.failed(what, fmt.Sprintf("no answer in %v, although it is not busy", answerTime))
+		}
+	case *actor.DeadLetterResponse:
 		if isLocal(r.system, r.pid) {
 			return nil, r.failed(what, "there is no such actor")
 		}
 		return nil, r.failed(what, "there is no such actor, or its node cannot be reached")
-	case <-late:
-		return nil, r.failed(what, fmt.Sprintf("no answer in %v", patience))
-	case <-ctx.Done():
-		return nil, fmt.Errorf("%w: %w", r.failed(what, "no answer"), inside.Unanswered(ctx, context.Cause(ctx)))
 	}
+	return answer, nil
 }
 
 func (r *receiver) failed(what, reason string) error {

@@ -32,8 +32,6 @@ type serving[K sheaf.Key, E, S any] struct {
 	polls    chan struct{} // holds one token for each subscription that waits for a change
 }
 
-func refusalFrame(why error) any { return reply{Failure: failureOf(why, nil)}.frame() }
-
 // Receive answers the frame of a client or a subscription, and passes other messages on.
 func (a *serving[K, E, S]) Receive(ctx actor.Context) {
 	frame, framed := frameOf(ctx.Message(), requestURL)
@@ -41,25 +39,23 @@ func (a *serving[K, E, S]) Receive(ctx actor.Context) {
 		a.bridging.Receive(ctx)
 		return
 	}
-	refuse := func(why error) {
-		a.bridge.refuse(ctx.ActorSystem(), ctx.Self(), letter{ctx.Message(), ctx.Sender(), refusalFrame}, why)
-	}
 	q, err := decode[request](frame)
 	switch {
 	case err != nil:
-		refuse(err)
+		a.refuse(ctx, err)
 	case q.Ask != nil && (q.Ask.Once == nil && len(q.Ask.Events) == 1 || q.Ask.Once != nil && q.Ask.Once.Keep >= 0):
-		a.beside(ctx, refusalFrame, a.asks, "asks", func(ctx context.Context) (any, error) {
+		// A client waits for each answer, so its requests need no place in the queue to keep their order.
+		a.beside(ctx, a.asks, "asks", func(ctx context.Context) (any, error) {
 			outcomes, err := a.ask(ctx, q.Ask)
 			return reply{Outcomes: outcomes}.frame(), err
 		})
 	case q.Poll != nil:
-		a.beside(ctx, refusalFrame, a.polls, "subscriptions", func(ctx context.Context) (any, error) {
+		a.beside(ctx, a.polls, "subscriptions", func(ctx context.Context) (any, error) {
 			state, err := a.poll(ctx, q.Poll)
 			return reply{State: state}.frame(), err
 		})
 	default:
-		refuse(&MessageError{Got: "unknown", Want: "the request of a Client or of Subscribe"})
+		a.refuse(ctx, &MessageError{Got: "unknown", Want: "the request of a Client or of Subscribe"})
 	}
 }
 

@@ -11,8 +11,10 @@ import (
 )
 
 // Sink sends the messages of an output to an actor, for [sheaf.Output.To]. The actor answers [sheaf.Messages] with the position of
-// the last one. If it does not answer within ten seconds, or answers with anything else, they are sent again; the same may happen after a
-// crash. An actor that stores its position takes each message once; see [Resumer].
+// the last one. It may take any time for that within Receive; after ten seconds it also gets an [*actor.Touch],
+// which it can ignore. If it gets there without having answered, or answers with anything else, the messages
+// are sent again. The same may happen after a crash.
+// An actor that stores its position takes each message once; see [Resumer].
 // For an actor on another node, see [RemoteSink].
 func Sink[M any](system *actor.ActorSystem, pid *actor.PID) sheaf.Sink[M] {
 	return &sink[M]{system, pid}

@@ -3,7 +3,6 @@ package bridge
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -23,31 +22,14 @@ import (
 // The subscription is a child of the actor, and ends when that stops or restarts. To end it earlier, stop the PID that Subscribe returns.
 func Subscribe[S any, K sheaf.Key](c actor.Context, pid *actor.PID, key K) *actor.PID {
 	bridge, subscriber := receiver{c.ActorSystem(), pid}, receiver{c.ActorSystem(), c.Self()}
-	return c.Spawn(actor.PropsFromProducer(func() actor.Actor { return &subscription[K, S]{bridge: bridge, subscriber: subscriber, key: key} }))
+	s := &subscription[K, S]{bridge: bridge, subscriber: subscriber, key: key}
+	return spawnLoop(c, s.follow)
 }
 
-// subscription polls a bridge, in a goroutine that ends before its actor has stopped.
+// subscription polls a bridge.
 type subscription[K sheaf.Key, S any] struct {
 	bridge, subscriber receiver
 	key                K
-
-	cancel  context.CancelFunc
-	running sync.WaitGroup
-}
-
-// Receive starts and ends the goroutine.
-func (s *subscription[K, S]) Receive(c actor.Context) {
-	switch c.Message().(type) {
-	case *actor.Started:
-		ctx, cancel := context.WithCancel(context.Background())
-		s.cancel = cancel
-		s.running.Go(func() { s.follow(ctx) })
-	case *actor.Stopping, *actor.Restarting:
-		if s.cancel != nil { // a Stop may overtake Started
-			s.cancel()
-		}
-		s.running.Wait()
-	}
 }
 
 // The pause after a poll that has failed doubles from the first to the longest.
@@ -68,7 +50,7 @@ func (s *subscription[K, S]) follow(ctx context.Context) {
 			return
 		case err != nil:
 			if pause == 0 {
-				s.hand(ctx, Interrupted[K]{Key: s.key, Err: err})
+				s.subscriber.hand(ctx, Interrupted[K]{Key: s.key, Err: err})
 			}
 			seen, pause = 0, min(max(2*pause, firstPause), longestPause)
 			select {
@@ -76,7 +58,7 @@ func (s *subscription[K, S]) follow(ctx context.Context) {
 			case <-ctx.Done():
 			}
 		case digest != seen:
-			s.hand(ctx, state)
+			s.subscriber.hand(ctx, state)
 			seen, pause = digest, 0
 		}
 	}
@@ -97,10 +79,4 @@ func (s *subscription[K, S]) next(ctx context.Context, seen uint64) (state State
 		state.Value, err = decode[S](got.State.Value)
 	}
 	return state, got.State.Digest, err
-}
-
-// hand sends the subscriber a message, and waits until it has handled it.
-func (s *subscription[K, S]) hand(ctx context.Context, message any) {
-	s.subscriber.system.Root.Send(s.subscriber.pid, message)
-	_, _ = s.subscriber.await(ctx, &actor.Touch{}, "a state", unlimited) // fails only if the subscriber ends, and with it this child
 }

@@ -95,7 +95,7 @@ func (d *Dispatcher) watch() {
 func (d *Dispatcher) follow() *term {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	rec := d.env.newest()
+	rec := d.env.Newest()
 	self, coordinator := d.env.Self, rec.Coordinator
 	leads := coordinator.Instance == self.Instance && coordinator.Incarnation == self.Incarnation
 	t := d.term.Load()
@@ -215,10 +215,4 @@ func (s *environment) running() *try {
 		return x
 	}
 	return nil
-}
-
-// newest returns the newest record that the instance knows.
-func (s *environment) newest() *backend.Record {
-	rec, _ := s.Await(context.Background(), func(*backend.Record) bool { return true }) // it does not wait
-	return rec
 }

@@ -158,7 +158,7 @@ func (t *term) refill(rec *backend.Record) {
 			return
 		}
 		t.mu.Lock()
-		rec = t.newest()
+		rec = t.Newest()
 		t.scanned = rec.Epoch
 		t.mu.Unlock()
 	}
@@ -260,7 +260,7 @@ func (t *term) obeyAll() (failed error) {
 	}
 	isDone := func(o steer.Order) bool { return slices.Contains(done, o) }
 	writer := vnode.Member{Instance: "sheaf-orders", Incarnation: uuid.Must(uuid.NewV7())}
-	_, err := t.Ledger.Amend(t.ctx, writer, t.newest(), func(n, _ *backend.Record) error {
+	_, err := t.Ledger.Amend(t.ctx, writer, t.Newest(), func(n, _ *backend.Record) error {
 		s := steer.Of(n)
 		s.Orders = slices.DeleteFunc(slices.Clone(s.Orders), isDone)
 		return nil

@@ -33,3 +33,6 @@ func AskerOf[E any](a Asked[E]) Asker[E] { return a.asker() }
 
 // Unanswered is [ingest.Unanswered] for the client of a bridge.
 func Unanswered(ctx context.Context, err error) error { return ingest.Unanswered(ctx, err) }
+
+// OnTaken is [ingest.OnTaken] for a bridge.
+func OnTaken(ctx context.Context, taken func()) context.Context { return ingest.OnTaken(ctx, taken) }

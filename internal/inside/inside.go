@@ -29,6 +29,11 @@ type Services struct {
 	Poll    func()                      // looks soon for a record that a tool has written
 	Errors  []error
 	Version int
+
+	Newest    func() *backend.Record
+	Err       func() error    // why the instance has ended; nil while it runs
+	Dropped   func(why error) // counts and reports a message of an actor that is lost
+	Resumable func(ctx context.Context, name string) (Resumable, error)
 }
 
 // Parts are those of a running instance with states of type S.

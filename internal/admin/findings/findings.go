@@ -31,7 +31,7 @@ const (
 func Kinds() []api.ProblemKind {
 	return []api.ProblemKind{
 		api.ProblemStore, api.ProblemDisk, api.ProblemBlocked, api.ProblemPanic, api.ProblemSink, api.ProblemCall,
-		api.ProblemCommand, api.ProblemSource, api.ProblemCertificate,
+		api.ProblemCommand, api.ProblemSource, api.ProblemPipeline, api.ProblemCertificate,
 		api.ProblemMember, api.ProblemTime, api.ProblemSlow, api.ProblemLag, api.ProblemLoop, api.ProblemMemory, api.ProblemSeal, api.ProblemWaiting,
 	}
 }
@@ -41,6 +41,8 @@ const (
 		"It reads from the store meanwhile, and nothing is lost."
 	adviceForCalls = "Fix what the entities call, or end a pause with sheaf resume-calls. The calls wait in their " +
 		"entities. sheaf pending lists them, and sheaf fail-pending ends one."
+	adviceForPipeline = "Fix the actors that send the messages. An inlet demands what it misses, and continues " +
+		"by itself. What a bridge has dropped is lost: let its senders wait for replies, or use bridge.Inlet."
 	adviceForCommands = "Deploy a program that lists the command, or whose method is fixed: one that waits is tried " +
 		"again. sheaf pending lists those, and sheaf fail-pending ends one. To handle a refusal, add a method Refused."
 )
@@ -55,6 +57,7 @@ func Advice(kind api.ProblemKind) string {
 		api.ProblemCall:        adviceForCalls,
 		api.ProblemCommand:     adviceForCommands,
 		api.ProblemSource:      "Fix the source: it is opened again by itself, and the others continue. Skip an event that it cannot read with sheaf skip-event.",
+		api.ProblemPipeline:    adviceForPipeline,
 		api.ProblemBlocked:     "No epoch is sealed until the call returns. Skip its event with sheaf skip-event, or fix the function and restart the member.",
 		api.ProblemSlow:        "Make the update of the key that is named faster, or split the key. Its sources wait for it, and epochs continue.",
 		api.ProblemPanic:       "Fix the function; the log has the stack. An event that panics each time is rejected.",

@@ -34,6 +34,9 @@ const Sent = "sheaf:sent"
 // Calls names the output through which entities have their calls made. They repeat its messages as needed, so none has to be kept.
 const Calls = "sheaf:calls"
 
+// Inlet begins the name of the resumable producer that stands for an inlet.
+const Inlet = "sheaf:inlet/"
+
 // FeedLog begins the name of the log that an output is for another app.
 const FeedLog = "sheaf:feed/"
 

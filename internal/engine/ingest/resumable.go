@@ -93,6 +93,21 @@ func (r *Resumable) Sealed() uint64 {
 	return r.sealed
 }
 
+// AwaitSealed returns the sealed position once it is above another, or why the producer or ctx has ended.
+func (r *Resumable) AwaitSealed(ctx context.Context, above uint64) (uint64, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for r.sealed <= above {
+		if r.open.Err() != nil {
+			return 0, context.Cause(r.open)
+		}
+		if err := r.news.Await(ctx, &r.mu, time.Hour); err != nil {
+			return 0, err
+		}
+	}
+	return r.sealed, nil
+}
+
 // Pusher returns the [Pusher] of the app's events, through which the program sends.
 func (r *Resumable) Pusher() any { return r.events }
 

@@ -104,6 +104,7 @@ func (p publisher) Repeat() {
 	}
 	p.cluster.Repeat()
 	p.local.Paces.Expire()
+	p.local.Drops.Expire()
 	p.ingest.Producers.Repeat()
 	p.local.System.TellCheckpointer(state.Remind{})
 }

@@ -17,6 +17,7 @@ func (in *Instance) Status() api.Status {
 	}
 	in.ingest.DeadLetters.Describe(&st)
 	st.Counts = in.local.Meters.Counts()
+	in.local.Drops.Describe(&st)
 	in.local.Watch.Describe(&st)
 	k := in.local.Newest.Load() // loaded last, so that it holds every epoch that the values above name
 	st.Owned, st.Coordinator, st.OnTheirWay = len(k.Owned), k.Rec.Coordinator, k.Rec.Sent.Count
@@ -113,3 +114,6 @@ func (in *Instance) NoteProblem(kind api.ProblemKind, doing string, err error) {
 		in.local.Process.Problems().Failed(kind, doing, err)
 	}
 }
+
+// NoteDrop counts a message of an actor that is lost, and shows that in the status and the log.
+func (in *Instance) NoteDrop(why error) { in.local.Drops.Add(why) }

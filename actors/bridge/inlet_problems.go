@@ -1,0 +1,110 @@
+package bridge
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/demand"
+)
+
+const (
+	// gapTime is how long a number may be missing before that is a problem. A single loss heals sooner.
+	gapTime = 5 * time.Second
+	// mistakeTime is how long the status shows a message that nobody has demanded.
+	mistakeTime = 10 * time.Minute
+)
+
+// inletProblems keeps the problem of an inlet in the status of its instance. It has one sample of each
+// kind of mistake, so that a flood of them takes no memory.
+type inletProblems struct {
+	inlet   *inlet
+	updated time.Time
+	shown   bool
+
+	unusable  unusable  // the lowest missing number whose message could not be used
+	ahead     uint64    // a number that arrived beyond the window
+	aheadAt   time.Time // when it did
+	restarted time.Time // when number 1 last arrived without a demand
+	rival     error     // the refusal of a second producer
+	rivalSeen time.Time
+}
+
+func (p *inletProblems) noteUnusable(w *demand.Window, m unusable) {
+	if !w.Has(m.n) && (w.Has(p.unusable.n) || m.n < p.unusable.n) {
+		p.unusable = m
+	}
+}
+
+func (p *inletProblems) noteAhead(w *demand.Window, n uint64) {
+	if p.ahead <= w.Limit() || time.Since(p.aheadAt) > mistakeTime {
+		p.ahead, p.aheadAt = n, time.Now()
+	}
+}
+
+// update shows what is wrong with an inlet now. A busy inlet calls it for each batch.
+func (p *inletProblems) update(a *inletActor, now time.Time) {
+	if now.Sub(p.updated) < supplyHold/2 {
+		return
+	}
+	p.updated = now
+	if w := a.window; w != nil {
+		p.show(errors.Join(cmp.Or(unsupplied(a.supplier, now), p.gap(w, now)), p.mistakes(w, now)))
+	} else {
+		p.show(a.notOpen)
+	}
+}
+
+func (p *inletProblems) clear() { p.show(nil) }
+
+func (p *inletProblems) show(err error) {
+	if err != nil || p.shown {
+		p.inlet.instance.Note(api.ProblemPipeline, "take the messages of inlet "+p.inlet.name, err)
+	}
+	p.shown = err != nil
+}
+
+func unsupplied(s supplier, now time.Time) error {
+	switch {
+	case now.Sub(s.active) < 2*supplyLease:
+		return nil
+	case s.name == "":
+		return errors.New("it waits for a producer: let one call bridge.Supply")
+	}
+	return fmt.Errorf("it waits for its producer %.200q, which has stopped, is blocked, or is cut off", s.name)
+}
+
+func (p *inletProblems) gap(w *demand.Window, now time.Time) error {
+	if m := p.unusable; !w.Has(m.n) && m.n <= w.Limit() {
+		return fmt.Errorf("number %d cannot be used, and is demanded again: %w; %s", m.n, m.why, p.howToSkip(m.n))
+	}
+	if n, since, found := w.Gap(); found && now.Sub(since) >= gapTime {
+		return fmt.Errorf("number %d is missing: look for an actor that is gone, or panics or blocks on it, "+
+			"and call bridge.Put also for a message without events; %s", n, p.howToSkip(n))
+	}
+	return nil
+}
+
+func (p *inletProblems) howToSkip(n uint64) string {
+	skip := p.inlet.skipOf(n)
+	return fmt.Sprintf("to give it up, run sheaf skip-event --source %q --position %d", skip.Source, skip.Position)
+}
+
+func (p *inletProblems) mistakes(w *demand.Window, now time.Time) error {
+	var all []error
+	// After a crash, messages arrive that the previous inlet has demanded. The window reaches those soon.
+	if age := now.Sub(p.aheadAt); p.ahead > w.Limit() && age >= gapTime && age < mistakeTime {
+		all = append(all, fmt.Errorf("number %d arrived before it was demanded, and was ignored: "+
+			"number the messages from 1 without gaps, and send each when a Demand names it", p.ahead))
+	}
+	if now.Sub(p.restarted) < mistakeTime {
+		all = append(all, errors.New("number 1 arrived again without a demand, and was ignored as a repeat: "+
+			"let the producer begin at Demand.From, and give a new sequence of messages a new inlet"))
+	}
+	if now.Sub(p.rivalSeen) < supplyPatience {
+		all = append(all, p.rival)
+	}
+	return errors.Join(all...)
+}
