@@ -15,7 +15,7 @@ func features() []feature {
 	return []feature{
 		journals, sources, resumable, earlyEnd, severalKeys, stragglers, deadLetters, asks, sends, feed, entities, laggingSinks, fastEpochs,
 		aggregates, sessions, calendar, running, joins, expiry, timers, inOrder, rollingSums, failingParts, turnTimeout, views, differingTries, tables,
-		heldLevel,
+		heldLevel, inlet,
 	}
 }
 

@@ -201,6 +201,8 @@ func (j *job) begin() {
 	}
 	for i, l := range j.r.logs {
 		switch mine := j.members[i%len(j.members)] == j.p.id; {
+		case l.name == inletSource && mine:
+			j.keepTrying("supply "+l.name, func() error { return j.supply(l) })
 		case l.pushed && mine:
 			j.keepTrying("push "+l.name, func() error { return j.push(l) })
 		case !l.pushed && (mine || j.elastic):

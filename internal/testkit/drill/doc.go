@@ -22,6 +22,7 @@
 // through every member and the client. In the end, all must be as in a plain loop. Each release ends
 // calls and sagas of the other, and some sagas stay open throughout. The old view fails the drill if
 // a state has a field that it does not know. Times without an answer are printed, and not judged.
+// In a cluster, one member of the next release also feeds the entities through an inlet.
 //
 // To add a feature:
 //

@@ -44,6 +44,9 @@ const (
 	SagaEvery  = 200 // begins a saga, which adds i to Held, and to Unheld if it is undone
 )
 
+// InletAccount gets a credit of i for each event i of the log, through the inlet of a cluster.
+const InletAccount = "inlet"
+
 // The stream sums the numbers of the events, by key and window.
 const (
 	StreamKeys = 20

@@ -12,6 +12,9 @@ import (
 func (c *cluster) compareEntities(events int64) {
 	tills := c.countAnswers(c.load.numbers)
 	accounts := plainLoop(events)
+	if c.shape != single {
+		accounts[drill.InletAccount] = drill.Balance{Credits: events * (events + 1) / 2}
+	}
 
 	// The states are right once the last timers and calls have ended.
 	crossings := c.awaitStates("n0", accounts, tills)

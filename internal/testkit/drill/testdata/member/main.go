@@ -75,6 +75,10 @@ func main() {
 			must(in.Attach(starting, logName, &clockLog[entity.Event]{event: depositOf}))
 			must(stream.Attach(starting, logName, &clockLog[int64]{event: func(i int64) int64 { return i }}))
 		}
+		// Not beside a journal, whose answers would wait for epochs after the events of an inlet.
+		if cfg.State.Backend == backend.KindObjectStore {
+			go runInlet(in)
+		}
 		routePeer(in, id)
 		routeMember(in)
 		routeStatus("/stream/status", stream.Status)

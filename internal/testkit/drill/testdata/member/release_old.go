@@ -13,3 +13,5 @@ const release = drill.Old
 func routeRelease(*entity.Instance[kinds]) {}
 
 func levelOf(sheaf.Status) int { return drill.OldLevel }
+
+func runInlet(*entity.Instance[kinds]) {}
