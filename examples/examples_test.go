@@ -139,8 +139,24 @@ func wantAlerts(t *testing.T, got map[int][]int) {
 	}
 }
 
-func TestPipelineSurvivesKills(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(killed(t, "pipeline"), "sheaf-pipeline", "alerts.txt"))
+func TestPipelineSurvivesKills(t *testing.T) { wantAlertsOfPipeline(t, killed(t, "pipeline")) }
+
+func TestPipelineRunsAsACluster(t *testing.T) {
+	dir, euros := t.TempDir(), 0
+	for n := range 300_001 {
+		euros += n * n % 97
+	}
+	cmd := build(t, "pipeline")(dir)
+	cmd.Args = append(cmd.Args, "-members", "3")
+	out, err := cmd.CombinedOutput()
+	if want := fmt.Sprintf("1009 cards have spent %d euros", euros); err != nil || !strings.Contains(string(out), want) {
+		t.Fatalf("got %v and\n%swant %s", err, out, want)
+	}
+	wantAlertsOfPipeline(t, dir)
+}
+
+func wantAlertsOfPipeline(t *testing.T, dir string) {
+	text, err := os.ReadFile(filepath.Join(dir, "sheaf-pipeline", "alerts.txt"))
 	if err != nil {
 		t.Fatal(err)
 	}

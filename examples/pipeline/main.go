@@ -1,133 +1,148 @@
-// Command pipeline connects actors through durable state: one actor sends payments, vnodes keep what each card has spent, and another
-// actor writes an alert for each thousand that a card has spent.
+// Command pipeline is a pipeline of actors with Sheaf as its durable stage:
+//
+//	producer ─▶ pool of parsers ─▶ inlet ─▶ vnodes ─┬─▶ merger ─▶ reporter   what all cards have spent
+//	                                                └───────────▶ writer     an alert for each 1,000 euros of a card
 //
 //	go run ./pipeline
+//	go run ./pipeline -members 3
 //
-// Kill it at any moment, also with kill -9, and start it again: the file of alerts lacks none, and has none twice.
+// Kill it at any moment, also with kill -9, and start it again: the file of alerts lacks none, and has
+// none twice. To begin anew, remove the folder of that file.
 package main
 
 import (
-	"bytes"
 	"context"
+	"flag"
 	"fmt"
 	"log"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/router"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/actors/bridge"
-	"github.com/sheaf-go/sheaf/backend"
 )
 
+// line is a message from the producer to a parser.
+type line struct {
+	N    uint64
+	Text string
+}
+
+// lines is the number of lines, and lineAt returns each of them. They stand for a file that can be read again.
+const lines = 300_000
+
+func lineAt(n uint64) line { return line{n, fmt.Sprint(n%1009, " pays ", n*n%97)} }
+
+// producer sends the lines that the inlet demands: after a crash, those after the last sealed one.
+func producer(inlet, parsers *actor.PID, finish func()) actor.ReceiveFunc {
+	return func(c actor.Context) {
+		switch m := c.Message().(type) {
+		case *actor.Started:
+			bridge.Supply(c, inlet)
+		case bridge.Demand:
+			for n := range m.UpTo(lines) {
+				c.Send(parsers, lineAt(n))
+			}
+			if m.Sealed >= lines {
+				finish()
+			}
+		}
+	}
+}
+
+// payment is the event of the app.
 type payment struct {
 	Card  int
 	Euros int
 }
 
-// payments is the number of payments, and paymentAt returns each of them: they stand for a table, or a file, that can be read again.
-const payments = 300_000
+// parser turns lines into payments. A pool of parsers mixes them up, and the inlet restores their order.
+func parser(inlet *actor.PID) actor.ReceiveFunc {
+	return func(c actor.Context) {
+		m, isLine := c.Message().(line)
+		if !isLine {
+			return
+		}
+		var p payment
+		if _, err := fmt.Sscanf(m.Text, "%d pays %d", &p.Card, &p.Euros); err != nil {
+			log.Printf("line %d: %v", m.N, err)
+			bridge.Put[payment](c, inlet, m.N) // the inlet waits for every number
+			return
+		}
+		bridge.Put(c, inlet, m.N, p)
+	}
+}
 
-func paymentAt(n uint64) payment { return payment{Card: int(n % 1009), Euros: int(n * n % 97)} }
+// total is the result of the app. Each vnode adds up its own cards, and the merger merges those partials.
+type total struct{ Cards, Euros int }
 
-func cards(sink sheaf.Sink[string]) sheaf.App[int, payment, int] {
+func (t *total) add(_ int, spent *int) { t.merge(total{1, *spent}) }
+
+func (t *total) merge(partial total) {
+	t.Cards += partial.Cards
+	t.Euros += partial.Euros
+}
+
+// cards is what the vnodes run. The state of a card is what it has spent.
+func cards(toWriter sheaf.Sink[string], toReporter sheaf.Sink[total]) sheaf.App[int, payment, int] {
 	alerts := sheaf.NewOutput[string]("alerts")
+	totals := sheaf.NewResult("totals", (*total).add, (*total).merge)
 	return sheaf.App[int, payment, int]{
 		Name:  "cards",
 		KeyOf: func(p payment) int { return p.Card },
 		Update: func(t *sheaf.Turn, spent *int, p payment) error {
 			before := *spent
-			if *spent += p.Euros; *spent/1000 > before/1000 {
+			*spent += p.Euros
+			if *spent/1000 > before/1000 {
 				alerts.Emit(t, fmt.Sprintf("card %d has spent %d", p.Card, *spent))
 			}
 			return nil
 		},
-		Outputs: []sheaf.Outlet{alerts.To(sink)},
+		Outputs: []sheaf.Outlet{alerts.To(toWriter), totals.To(toReporter)},
 	}
 }
 
-// sender is an actor that sends the payments. After a crash it resumes after the last one that is sealed.
-type sender struct {
-	out *sheaf.Resumable[payment]
-}
-
-func (s sender) Receive(c actor.Context) {
-	if c.Message() != "send" {
-		return
+// reporter prints the result of each epoch.
+func reporter(c actor.Context) {
+	if m, is := c.Message().(sheaf.Messages[total]); is {
+		t := m.All[len(m.All)-1].Value
+		fmt.Printf("%d cards have spent %d euros\n", t.Cards, t.Euros)
+		c.Respond(m.Last())
 	}
-	for n := s.out.Sealed() + 1; n <= payments; n++ {
-		must(s.out.Send(context.Background(), n, paymentAt(n)))
-	}
-	c.Respond("sent")
-}
-
-// writer is an actor that appends the alerts to a file, each after its position. So the file says how far it is.
-type writer struct {
-	name string
-	file *os.File
-	at   sheaf.MessagePosition // position of the last line
-}
-
-func (w *writer) Receive(c actor.Context) {
-	switch m := c.Message().(type) {
-	case *actor.Started: // also after a panic
-		w.open()
-	case sheaf.Messages[string]:
-		if m.After == w.at {
-			w.write(m)
-		}
-		c.Respond(w.at)
-	case bridge.Resume:
-		c.Respond(w.at)
-	}
-}
-
-func (w *writer) open() {
-	var err error
-	w.file, err = os.OpenFile(w.name, os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o600)
-	must(err)
-	text, err := os.ReadFile(w.name)
-	must(err)
-	lines := strings.SplitAfter(string(text), "\n")
-	part := len(lines) - 1 // a crash may leave a part of a line
-	must(w.file.Truncate(int64(len(text) - len(lines[part]))))
-	if part > 0 {
-		position, _, _ := strings.Cut(lines[part-1], " ")
-		w.at, err = sheaf.ParseMessagePosition(position)
-		must(err)
-	}
-}
-
-func (w *writer) write(m sheaf.Messages[string]) {
-	var lines bytes.Buffer
-	for _, alert := range m.All {
-		fmt.Fprintln(&lines, alert.Position, alert.Value)
-	}
-	_, err := w.file.Write(lines.Bytes())
-	must(err)
-	must(w.file.Sync())
-	w.at = m.Last()
 }
 
 func main() {
+	members := flag.Uint("members", 1, "run the vnodes in a cluster of so many members")
+	flag.Parse()
 	ctx, dir := context.Background(), filepath.Join(os.TempDir(), "sheaf-pipeline")
 	must(os.MkdirAll(dir, 0o700))
 	file := filepath.Join(dir, "alerts.txt")
+
+	// Start the stages from the last to the first.
 	system := actor.NewActorSystem()
 	alerts := system.Root.Spawn(actor.PropsFromProducer(func() actor.Actor { return &writer{name: file} }))
+	totals := system.Root.Spawn(actor.PropsFromFunc(reporter))
+	app := cards(bridge.Resumer[string](system, alerts), bridge.Sink[total](system, totals))
 
-	in, err := sheaf.Open(ctx, sheaf.Config{State: backend.Local(filepath.Join(dir, "state")), Epoch: 50 * time.Millisecond},
-		cards(bridge.Resumer[string](system, alerts)))
+	// If the writer falls 20 epochs behind, no further epoch is sealed, and in the end the producer waits.
+	cfg := sheaf.Config{Epoch: 50 * time.Millisecond, Backlog: 20}
+	instances := openAll(ctx, cfg, app, storesOf(filepath.Join(dir, "state"), int(*members)))
+
+	props, err := bridge.Inlet(ctx, instances[len(instances)-1], "lines", bridge.Config{}) // on any member
 	must(err)
-	out, err := in.Resumable(ctx, "payments")
-	must(err)
-	till := system.Root.Spawn(actor.PropsFromProducer(func() actor.Actor { return sender{out} }))
-	_, err = system.Root.RequestFuture(till, "send", time.Hour).Result()
-	must(err)
-	must(in.Close(ctx)) // returns when all alerts are written
+	inlet := system.Root.Spawn(props)
+	parsers := system.Root.Spawn(router.NewRoundRobinPool(4, actor.WithFunc(parser(inlet))))
+	sealed, finish := context.WithCancel(ctx)
+	source := system.Root.Spawn(actor.PropsFromFunc(producer(inlet, parsers, finish)))
+
+	<-sealed.Done()
+	must(system.Root.StopFuture(source).Wait())
+	must(system.Root.StopFuture(inlet).Wait())
+	closeAll(ctx, instances) // returns when all alerts are written
 	fmt.Println("the alerts are in", file)
 }
 
