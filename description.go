@@ -46,7 +46,10 @@ type description struct {
 type givenFunctions struct{ KeyOf, KeysOf, Update, Wake, TimeOf, Migrate bool }
 
 // codecFacts are what stores and members compare of a codec.
-type codecFacts struct{ id, shape string }
+type codecFacts struct {
+	id, shape string
+	legend    string // of states: see [codec.LegendLine]
+}
 
 // extensionOfAny is an [inside.Extension] of any types.
 type extensionOfAny struct {

@@ -84,6 +84,7 @@ func (a *setup[K, E, S]) setCodecs() (states, events codecFacts) {
 	}
 	states.id, events.id = a.StateCodec.ID(), a.EventCodec.ID()
 	states.shape, _ = vnode.Shape(a.StateCodec)
+	states.legend = codec.LegendLine(a.StateCodec)
 	events.shape, _ = vnode.Shape(a.EventCodec)
 	return states, events
 }

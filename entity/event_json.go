@@ -45,7 +45,7 @@ func (e Event) MarshalJSON() ([]byte, error) {
 	if x.JSON {
 		readable = readable && json.Valid(x.body)
 	} else if readable && e.payload != nil {
-		j.Fields, err = codec.ToJSON(x.body)
+		j.Fields, err = codec.ToJSON(x.shownBody(e.key))
 	}
 	if !readable || err != nil {
 		j.Fields = nil

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/upgrade"
 )
@@ -25,7 +26,7 @@ type listing struct {
 	steps   map[string]upgrade.Chain // of the kinds, by name
 	bundles map[string]*bundle       // by kind
 	errors  []error                  // of the bundles
-	shapes  []string
+	shapes  codec.CommandList
 	faults  []error
 	notify  func(*sheaf.Turn, notice)
 	outlet  sheaf.Outlet // of the notices
@@ -55,7 +56,7 @@ func newListing(app string, r rules, kinds reflect.Type, parts []Part) *listing 
 	l := &listing{
 		app: app, rules: r, kinds: kinds,
 		byType: map[reflect.Type]*listed{}, byName: map[partName]*listed{}, steps: map[string]upgrade.Chain{},
-		bundles: map[string]*bundle{},
+		bundles: map[string]*bundle{}, shapes: codec.CommandList{Types: map[string]reflect.Type{}},
 	}
 	l.notify, l.outlet = newNotices()
 	for i, p := range parts {
@@ -70,6 +71,7 @@ func newListing(app string, r rules, kinds reflect.Type, parts []Part) *listing 
 	}
 	l.shareSteps()
 	for _, x := range l.all() {
+		x.noteLegend()
 		if r == safeRules && x.of.twoWays && x.outside == nil && x.answer == nil {
 			l.check(x.name.String(), errors.New("it has the method Answer too: list it with entity.Answers"))
 		}
@@ -126,6 +128,12 @@ func (l *listing) add(p Part) error {
 	return l.addAs(p.of.name, p)
 }
 
+// addShape adds a type to the shapes of states and events, under a name.
+func (l *listing) addShape(name string, v *valueType) {
+	l.shapes.Lines = append(l.shapes.Lines, v.lines(name)...)
+	l.shapes.Types[name] = v.goType
+}
+
 // addAs lists a command or a call under a name.
 func (l *listing) addAs(name string, p Part) (err error) {
 	x := &listed{Part: p, name: partName{p.kind.Name(), name}}
@@ -138,10 +146,10 @@ func (l *listing) addAs(name string, p Part) (err error) {
 	}
 	l.byName[x.name] = x
 	l.byType[p.of.goType] = x
-	l.shapes = append(l.shapes, p.of.lines(x.name.String())...)
+	l.addShape(x.name.String(), p.of)
 	if p.outside != nil {
 		l.calls = true
-		l.shapes = append(l.shapes, p.outside.result.lines(resultOf+x.name.String())...)
+		l.addShape(resultOf+x.name.String(), p.outside.result)
 	}
 	x.refused, err = refusedOf(l.kinds, p.of.goType)
 	if l.rules == olderRules {

@@ -1,9 +1,12 @@
 package saga
 
 import (
+	"bytes"
 	"fmt"
 	"reflect"
 	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/codec"
 )
 
 // fields knows the fields of a kind. Steps and signals change single fields, so none overwrites what
@@ -13,10 +16,12 @@ type fields struct {
 	saga  int              // index of the State
 	data  map[string][]int // indexes of the others, by name
 	names []string         // of the others, in order
+
+	withMessages map[string]*codec.Sparse // for a field that holds protobuf messages, the codec of the kind
 }
 
 func fieldsOf(kind reflect.Type) (*fields, error) {
-	f := &fields{kind: kind, data: map[string][]int{}}
+	f := &fields{kind: kind, data: map[string][]int{}, withMessages: map[string]*codec.Sparse{}}
 	states := 0
 	for i := 0; kind.Kind() == reflect.Struct && i < kind.NumField(); i++ {
 		if field := kind.Field(i); field.Type == reflect.TypeFor[State]() && field.IsExported() {
@@ -44,6 +49,9 @@ func (f *fields) add(field reflect.StructField, path []int) {
 		}
 		f.data[name] = path
 		f.names = append(f.names, name)
+		if codec.HoldsMessage(field.Type) {
+			f.withMessages[name] = codec.SparseOf(f.kind)
+		}
 	case field.Anonymous && field.Type.Kind() == reflect.Struct:
 		for inner := range field.Type.Fields() {
 			f.add(inner, path)
@@ -66,11 +74,28 @@ func (f *fields) of(data any, name string) reflect.Value {
 // differing returns the names of the fields in which two values differ.
 func (f *fields) differing(a, b any) (names []string) {
 	for _, name := range f.names {
-		if !reflect.DeepEqual(f.of(a, name).Interface(), f.of(b, name).Interface()) {
+		if !f.same(a, b, name) {
 			names = append(names, name)
 		}
 	}
 	return names
+}
+
+// same reports whether two values agree in a field. A protobuf message has caches that change when it
+// is only read, so a field with one is compared by its bytes.
+func (f *fields) same(a, b any, name string) bool {
+	c := f.withMessages[name]
+	if c == nil {
+		return reflect.DeepEqual(f.of(a, name).Interface(), f.of(b, name).Interface())
+	}
+	encode := func(data any) ([]byte, error) {
+		alone := f.zero()
+		f.of(alone, name).Set(f.of(data, name))
+		return c.Append(nil, alone)
+	}
+	x, errX := encode(a)
+	y, errY := encode(b)
+	return errX == nil && errY == nil && bytes.Equal(x, y)
 }
 
 // set copies the fields with some names.

@@ -117,7 +117,7 @@ func (l *loader[K, S]) check(rec *backend.Record) error {
 	stored := codec.WithoutCommands(id.StateShape)
 	if changes := vnode.ShapeChanges(stored, l.shape); changes != nil && vnode.ShapeChanges(l.shape, stored) != nil {
 		remedy := fmt.Sprintf("give the view the type of app %q, or one with only some of its fields", id.App)
-		if stored != id.StateShape {
+		if len(codec.Commands(id.StateShape)) > 0 {
 			remedy += ": it has entities, so use entity.ViewConfig"
 		}
 		return &backend.TypeError{Value: "state", Changes: changes, Remedy: remedy}

@@ -69,6 +69,15 @@ func (w *typeWalk) envelope(t reflect.Type, at place) {
 	path := strings.TrimPrefix(at.path+"."+contentField, ".")
 	w.line(at, kindEnvelope)
 	w.value(content.Type, place{at.field + "." + contentField, path, at.key})
+	if content.Type.Kind() != reflect.Struct {
+		return
+	}
+	for kind := range content.Type.Fields() {
+		if isMessage(kind.Type) { // a kind is copied, and compared with zero, as a struct
+			in := place{field: at.field + "." + contentField + "." + kind.Name}
+			w.fault(in, "is a protobuf message, which cannot be a kind: make it a field of a struct")
+		}
+	}
 }
 
 // alignEnvelopes rewrites the structs of one shape that are envelopes in another. Release v0.3.0

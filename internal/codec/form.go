@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 )
 
 // form says what the encoding of a type looks like. It guides the readers of data that the type's
@@ -17,6 +19,8 @@ type form struct {
 	key, elem *form
 	fields    []formField       // in the order of their declaration
 	codec     func() *typeCodec // of the type alone
+	message   *protovalue.Part  // nil unless the type points to a message
+	mixed     bool              // it is a message, or leads to one
 }
 
 // build is the way in which a form is made of others.
@@ -49,7 +53,10 @@ func (m *formMaker) form(t reflect.Type) *form {
 	if made, ok := m.made[t]; ok {
 		return made
 	}
-	f := &form{typ: t, writes: ownClasses(t)}
+	f := &form{typ: t, writes: ownClasses(t), mixed: m.lib.isMixed(t)}
+	if f.mixed && isMessage(t) {
+		f.message, f.writes = protovalue.NewPart(t), someBytes|aNull
+	}
 	f.codec = sync.OnceValue(func() *typeCodec {
 		c := newTypeCodec(t, options{})
 		return &c

@@ -142,6 +142,8 @@ func (w *typeWalk) value(t reflect.Type, at place) {
 	switch {
 	case at.key && (t.Kind() == reflect.Pointer || kind == kindTime):
 		w.fault(at, "is part of a map's key and comes back as another key: use a key without pointers, such as a time's UnixNano")
+	case at.path != "" && isMessage(t):
+		w.message(t, at)
 	case t.Kind() == reflect.Pointer:
 		w.value(t.Elem(), at)
 	case lacks != "":
@@ -149,6 +151,8 @@ func (w *typeWalk) value(t reflect.Type, at place) {
 	case kind != "":
 		w.line(at, kind)
 		w.besideEmbedded(t, at)
+	case at.path != "" && deep.IsMessage(reflect.PointerTo(t)):
+		w.fault(at, "is a protobuf message, but no pointer to a generated one: use such a pointer")
 	case deep.IsMessage(reflect.PointerTo(t)):
 		w.fault(at, "is a protobuf message, which CBOR cannot store: let the whole type be a message, with the default codec")
 	default:

@@ -145,6 +145,8 @@ func (w *typeWalk) fields(t reflect.Type, at place, outer []reflect.Type) []stor
 			all = append(all, storedField{stored, in.field, f.Type, isLaterField(t, f.Name)})
 		case kind != "":
 			w.fault(in, "is embedded, and only its exported fields would be stored: give it a name")
+		case isMessage(reflect.PointerTo(inner)):
+			w.fault(in, "is an embedded protobuf message: give it a name")
 		case inner == t || slices.Contains(outer, inner):
 			w.fault(in, "is embedded in itself: it would not be stored; give it a name")
 		default:

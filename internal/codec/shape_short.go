@@ -2,6 +2,7 @@ package codec
 
 import (
 	"bytes"
+	"cmp"
 	"compress/flate"
 	"encoding/base64"
 	"io"
@@ -21,12 +22,8 @@ func ShortShape(shape, digest string, most int) string {
 	if len(shape) <= most {
 		return shape
 	}
-	var packed bytes.Buffer
-	w, _ := flate.NewWriter(&packed, flate.BestCompression) // the level exists
-	_, _ = io.WriteString(w, shape)                         // a buffer takes everything
-	_ = w.Close()
 	bare := ".\t" + digest
-	noted := WithNote(bare, base64.RawStdEncoding.EncodeToString(packed.Bytes()))
+	noted := WithNote(bare, pack(shape))
 	if len(noted) > most || len(shape) > maxLongShape {
 		return bare
 	}
@@ -43,11 +40,23 @@ func ShortShapeChanges(older, newer string) []string {
 }
 
 // longShape undoes [ShortShape] if it can.
-func longShape(short string) string {
-	packed := base64.NewDecoder(base64.RawStdEncoding, strings.NewReader(NoteOf(short)))
-	shape, err := io.ReadAll(io.LimitReader(flate.NewReader(packed), maxLongShape))
-	if err != nil || len(shape) == 0 {
-		return short
+func longShape(short string) string { return cmp.Or(unpack(NoteOf(short)), short) }
+
+// pack compresses a text into a part of one line.
+func pack(text string) string {
+	var packed bytes.Buffer
+	w, _ := flate.NewWriter(&packed, flate.BestCompression) // the level exists
+	_, _ = io.WriteString(w, text)                          // a buffer takes everything
+	_ = w.Close()
+	return base64.RawStdEncoding.EncodeToString(packed.Bytes())
+}
+
+// unpack undoes pack; the result is empty if it cannot.
+func unpack(line string) string {
+	packed := base64.NewDecoder(base64.RawStdEncoding, strings.NewReader(line))
+	text, err := io.ReadAll(io.LimitReader(flate.NewReader(packed), maxLongShape))
+	if err != nil {
+		return ""
 	}
-	return string(shape)
+	return string(text)
 }

@@ -67,6 +67,7 @@ func (a *agency) seater(release Revised) func(context.Context, string, *Journey)
 			a.w.trace.failf("a release of revision %d books a seat for %+v", release.Revision, j)
 		}
 		j.Seat = id
+		j.Ticket.Fields["seat"] = j.ticket(id).GetFields()["seat"]
 		return a.serve(ctx, id, func() error {
 			a.book(agencyItem{j.N, "seat"}, id)
 			return nil

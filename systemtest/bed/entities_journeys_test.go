@@ -1,10 +1,15 @@
 package bed_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/structpb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/saga"
@@ -21,6 +26,9 @@ type Journey struct {
 	MendedIn int    // before this revision, its till refuses to give the money back
 	Seat     string // the result of the first step
 	Approver uint64 // set by the signal
+
+	Ticket *structpb.Struct        // the first step writes the seat into it
+	Visa   *wrapperspb.UInt64Value // the signal replaces it, perhaps while a step runs
 }
 
 type journeyEnd string
@@ -34,7 +42,10 @@ const (
 )
 
 // Till adds up what the journeys hold in it.
-type Till struct{ Held, Stamps int }
+type Till struct {
+	Held, Stamps int
+	Fees         *wrapperspb.Int64Value // as much as Held
+}
 
 // withhold is the command of a step, or of its undoing.
 type withhold struct {
@@ -46,6 +57,10 @@ type withhold struct {
 func (c withhold) Apply(_ *entity.Turn, t *Till) error {
 	t.Held += c.Held
 	t.Stamps += c.Stamps
+	if t.Fees == nil {
+		t.Fees = wrapperspb.Int64(0)
+	}
+	t.Fees.Value += int64(c.Held) // in place, so that a refusal must undo it inside the message
 	if c.Flaw.Regrets || c.Revision < c.Flaw.MendedIn {
 		return errRefused
 	}
@@ -81,7 +96,7 @@ func journeyParts(a *agency, x releases, version int) []entity.Part {
 	steps := []saga.Step[Journey]{
 		saga.Call("seat", a.seater(own), a.cancel, entity.CallLimits{Timeout: 500 * time.Millisecond, Parallel: 3}),
 		saga.Tell("hold", Journey.hold, Journey.release),
-		saga.Wait[Journey]("approval", long, "Approver"),
+		saga.Wait[Journey]("approval", long, "Approver", "Visa"),
 		saga.Call("pay", a.pay, a.cancel, entity.CallLimits{Timeout: 500 * time.Millisecond, GiveUpAfter: 4 * time.Second}),
 	}
 	if version > 0 {
@@ -125,14 +140,23 @@ func drawTravel(s *stage, x releases) *travel {
 
 func (j Journey) start(r Revised) entity.Event {
 	j.Revised = r
+	j.Ticket = j.ticket("")
+	j.Visa = wrapperspb.UInt64(0)
 	return entity.Telling(j.id(), saga.Start[Journey]{Input: j})
+}
+
+func (j Journey) ticket(seat string) *structpb.Struct {
+	return &structpb.Struct{Fields: map[string]*structpb.Value{
+		"journey": structpb.NewStringValue(j.id()), "seat": structpb.NewStringValue(seat),
+	}}
 }
 
 func (j Journey) decide(Revised) entity.Event {
 	if j.End == calledOff || j.End == noMoney {
 		return entity.Telling(j.id(), saga.Cancel[Journey]{})
 	}
-	return entity.Telling(j.id(), saga.Signal[Journey]{Step: "approval", Set: Journey{Approver: j.N}})
+	set := Journey{Approver: j.N, Visa: wrapperspb.UInt64(j.N)}
+	return entity.Telling(j.id(), saga.Signal[Journey]{Step: "approval", Set: set})
 }
 
 // compare returns an error unless all of each journey stands, or none of it.
@@ -156,7 +180,8 @@ func (t *travel) compare(all *shopStates, revision Revised) error {
 	}
 	for id, till := range want {
 		s, _ := all.Get(entity.Key[Till](id))
-		if got := s.Of.Till; got == nil && till != (Till{}) || got != nil && *got != till {
+		got := cmp.Or(s.Of.Till, &Till{})
+		if got.Held != till.Held || got.Stamps != till.Stamps || got.Fees.GetValue() != int64(till.Held) {
 			return fmt.Errorf("till %s is %+v, with %+v, want %+v", id, got, s.Pending, till)
 		}
 	}
@@ -171,7 +196,9 @@ func (j *Journey) checkEnd() error {
 		return errors.New("it must not be done")
 	case paid != (j.End != calledOff && j.End != noMoney):
 		return errors.New("it has ended at the wrong step")
-	case paid && j.Approver != j.N:
+	case j.Ticket != nil && !proto.Equal(j.Ticket, j.ticket(j.Seat)), paid && j.Ticket == nil:
+		return errors.New("its ticket is wrong")
+	case paid && (j.Approver != j.N || j.Visa.GetValue() != j.N):
 		return errors.New("it lacks the field of its signal")
 	}
 	return nil

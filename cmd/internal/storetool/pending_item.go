@@ -32,10 +32,10 @@ type item struct {
 	line string
 }
 
-func newItem(x *pending.Item) item {
+func newItem(x *pending.Item, legend *codec.Legend) item {
 	shown := item{
 		Sort: x.Sort(), Type: x.Type(), Key: display.Text(x.Key), CallID: display.Text(x.Head.ID),
-		Fields: bodyJSON(x.Body, &x.Head), Fault: display.Text(x.Fault),
+		Fields: bodyJSON(x.Body, &x.Head, legend, x.Type()), Fault: display.Text(x.Fault),
 	}
 	if x.ID() != agenda.NoID {
 		shown.ID = x.ID()
@@ -45,7 +45,7 @@ func newItem(x *pending.Item) item {
 	shown.say("call id", x.Head.ID)
 	shown.addRoute(x)
 	shown.line += ": " + cli.Lines(string(shown.Fields))
-	shown.addOutcome(x)
+	shown.addOutcome(x, legend)
 	shown.say("fault", x.Fault)
 	return shown
 }
@@ -70,7 +70,7 @@ func (shown *item) addRoute(x *pending.Item) {
 }
 
 // addOutcome adds what waits for the method Done or Refused.
-func (shown *item) addOutcome(x *pending.Item) {
+func (shown *item) addOutcome(x *pending.Item, legend *codec.Legend) {
 	switch {
 	case x.Head.Form.EndsCall():
 		shown.Holds = "outcome"
@@ -79,7 +79,7 @@ func (shown *item) addOutcome(x *pending.Item) {
 	}
 	shown.say("holds its", shown.Holds)
 	if x.Head.Form == pending.Result {
-		shown.Result = bodyJSON([]byte(x.Head.Result), &pending.Head{})
+		shown.Result = bodyJSON([]byte(x.Head.Result), &pending.Head{}, legend, agenda.ResultOf+x.Type())
 		shown.line += " " + cli.Lines(string(shown.Result))
 	}
 	if x.Head.Failure != nil {
@@ -98,9 +98,9 @@ func (shown *item) say(what, text string) {
 func (shown item) String() string { return shown.line }
 
 // bodyJSON returns a command, a request or a result as JSON. What only the program can read stays bytes.
-func bodyJSON(body []byte, h *pending.Head) json.RawMessage {
+func bodyJSON(body []byte, h *pending.Head, legend *codec.Legend, typeName string) json.RawMessage {
 	if !h.Opaque && !h.JSON {
-		text, err := codec.ToJSON(body)
+		text, err := codec.ToJSON(legend.Expand(typeName, body))
 		if err == nil {
 			return text
 		}

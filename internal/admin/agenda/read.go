@@ -75,14 +75,14 @@ func MustHaveEntities(rec *backend.Record) error {
 	return fmt.Errorf("app %q has no entities, and so no calls, timers or commands that wait", rec.Identity.App)
 }
 
-// resultOf begins the name under which a shape lists the result of a request.
-const resultOf = "result of "
+// ResultOf begins the name under which a shape lists the result of a request.
+const ResultOf = "result of "
 
 // Types returns the sorted types of the commands and requests that a record knows, and those of the
 // requests alone.
 func Types(rec *backend.Record) (all, calls []string) {
 	for _, name := range codec.Commands(rec.Identity.StateShape) {
-		request, isResult := strings.CutPrefix(name, resultOf)
+		request, isResult := strings.CutPrefix(name, ResultOf)
 		if isResult {
 			calls = append(calls, request)
 		} else {

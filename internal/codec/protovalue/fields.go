@@ -17,6 +17,10 @@ type fields struct {
 	lines     []string
 	around    map[protoreflect.FullName]string // the messages that contain the current place, with their paths
 	unbounded bool                             // a value may have any depth
+
+	// Of two stored fields that have moved into a oneof, only one is read. The shapes of whole messages
+	// were released without that mark.
+	marksOneofs bool
 }
 
 func fieldsOf(m protoreflect.MessageDescriptor) fields {
@@ -49,6 +53,8 @@ func (all *fields) message(m protoreflect.MessageDescriptor, path string) {
 	for i := range m.Fields().Len() {
 		f := m.Fields().Get(i)
 		switch at := strings.TrimPrefix(fmt.Sprint(path, ".#", f.Number()), "."); {
+		case all.marksOneofs && f.ContainingOneof() != nil && !f.ContainingOneof().IsSynthetic():
+			all.value(f, at+"{oneof}")
 		case f.IsMap():
 			all.value(f.MapKey(), at+"{key}")
 			all.value(f.MapValue(), at+"{}")

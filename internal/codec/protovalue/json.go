@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"reflect"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -14,10 +13,10 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 )
 
-// ToJSON encodes a message by protobuf's mapping to JSON, and any other value with package json.
+// ToJSON encodes a message by protobuf's mapping to JSON, also inside another value, and all else with package json.
 func ToJSON[T any](v T) ([]byte, error) {
 	if !Is[T]() {
-		return json.Marshal(&v)
+		return marshal(&v)
 	}
 	text, err := protojson.Marshal(messageIn(&v))
 	if err != nil {
@@ -39,7 +38,7 @@ func FromJSON[T any](text []byte) (v T, err error) {
 		}
 		return v, checkKeysOfMessage(text, m.ProtoReflect())
 	}
-	if err := json.Unmarshal(text, &v); err != nil {
+	if err := (jsonReader{}).unmarshal(text, &v); err != nil {
 		return v, err
 	}
 	return v, checkKeys(text, reflect.ValueOf(&v))
@@ -54,15 +53,8 @@ func FromStrictJSON[T any](text []byte) (v T, err error) {
 		err = protojson.Unmarshal(text, emptyIn(&v))
 		return v, err
 	}
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&v); err != nil {
-		return v, err
-	}
-	if _, err := d.Token(); err != io.EOF {
-		return v, errors.New("more follows the first JSON value")
-	}
-	return v, nil
+	err = jsonReader{strict: true}.unmarshal(text, &v)
+	return v, err
 }
 
 var (

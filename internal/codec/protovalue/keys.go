@@ -13,11 +13,13 @@ import (
 )
 
 // JSONFields returns the fields of a struct by their keys, with those of embedded structs. Unlike package json, it keeps one of two fields
-// whose keys collide.
+// whose keys collide. Each Index begins at t.
 func JSONFields(t reflect.Type) map[string]reflect.StructField {
 	fields := map[string]reflect.StructField{}
+	paths := [][]int{nil} // of the structs
 	for structs, i := []reflect.Type{t}, 0; i < len(structs); i++ {
 		for f := range structs[i].Fields() {
+			f.Index = slices.Concat(paths[i], f.Index)
 			tag, inner := f.Tag.Get("json"), f.Type
 			name, _, _ := strings.Cut(tag, ",")
 			if inner.Kind() == reflect.Pointer {
@@ -29,6 +31,7 @@ func JSONFields(t reflect.Type) map[string]reflect.StructField {
 			case embedded && name == "":
 				if !slices.Contains(structs, inner) {
 					structs = append(structs, inner)
+					paths = append(paths, f.Index)
 				}
 			case fields[key].Type == nil:
 				fields[key] = f

@@ -1,0 +1,134 @@
+package codec
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
+)
+
+// Legend says which bytes of encoded values are protobuf messages, and of which types. A store keeps
+// one for the tools, which lack the app's types. A nil legend knows no messages.
+type Legend struct {
+	stored   storedLegend
+	schema   protovalue.Schema
+	messages []protoreflect.MessageDescriptor
+}
+
+// WholeValue is the name in a legend of the value that needs no other, such as the state.
+const WholeValue = ""
+
+type storedLegend struct {
+	Roots       map[string]int // places of values, by their names
+	Places      []legendPlace  // the first stands for all that has no message
+	Descriptors []byte
+}
+
+// legendPlace describes a type that leads to messages. Its numbers are indexes of other places.
+type legendPlace struct {
+	Message string         // its full name
+	Each    int            // the elements of a list, or the values of a map
+	ByKey   map[string]int // the fields of a struct, by their encoded names
+	ByOrder map[uint64]int // the fields of a struct that is stored as a list
+}
+
+// NewLegend returns the legend of some named types; nil if they hold no message.
+func NewLegend(types map[string]reflect.Type) *Legend {
+	l := &Legend{schema: protovalue.Linked()}
+	l.stored = storedLegend{Roots: map[string]int{}, Places: make([]legendPlace, 1)}
+	placed := map[reflect.Type]int{}
+	for _, name := range slices.Sorted(maps.Keys(types)) {
+		if StoresMessages(types[name]) {
+			l.stored.Roots[name] = l.place(newTypeCodec(types[name], options{}).form(), placed)
+		}
+	}
+	if len(l.messages) == 0 {
+		return nil
+	}
+	return l
+}
+
+// place adds a form, and returns its index.
+func (l *Legend) place(f *form, placed map[reflect.Type]int) int {
+	if f == nil || !f.mixed {
+		return 0
+	}
+	f = f.forClass(aMap)
+	if index, met := placed[f.typ]; met {
+		return index
+	}
+	index := len(l.stored.Places)
+	placed[f.typ] = index
+	l.stored.Places = append(l.stored.Places, legendPlace{})
+
+	p := legendPlace{Each: l.place(f.elem, placed), ByKey: map[string]int{}, ByOrder: map[uint64]int{}}
+	if f.message != nil {
+		descriptor := protovalue.TypeOf(f.typ).Descriptor()
+		p.Message = string(descriptor.FullName())
+		l.messages = append(l.messages, descriptor)
+	}
+	for i, x := range f.fields {
+		switch inner := l.place(x.form, placed); {
+		case inner == 0:
+		case f.build == ofOrder:
+			p.ByOrder[uint64(i)] = inner
+		default:
+			p.ByKey[string(x.key)] = inner
+		}
+	}
+	l.stored.Places[index] = p
+	return index
+}
+
+// legendMark begins the first line of a stored shape, if that has a legend. All releases skip a line
+// with noteMark when they compare shapes, and none takes the first line for the note. So the names in
+// a legend may change freely.
+const legendMark = noteMark + "protobuf "
+
+// maxLegend is the most bytes of that line, which every record of the ledger carries.
+const maxLegend = 64 << 10
+
+// LegendLine returns what precedes the shape of a codec in a store. It is empty unless the codec is a
+// [CBOR] with messages whose legend fits. Tools then show bytes.
+func LegendLine(codec any) string {
+	c, is := codec.(Shaped)
+	if !is {
+		return ""
+	}
+	whole, commands := c.types()
+	types := map[string]reflect.Type{WholeValue: whole}
+	maps.Copy(types, commands)
+	l := NewLegend(types)
+	if l == nil {
+		return ""
+	}
+	var err error
+	if l.stored.Descriptors, err = protovalue.Describe(l.messages); err != nil {
+		return ""
+	}
+	encoded, err := New[storedLegend]().Append(nil, &l.stored)
+	line := legendMark + pack(string(encoded)) + "\n"
+	if err != nil || len(line) > maxLegend {
+		return ""
+	}
+	return line
+}
+
+// LegendOf returns the legend in a stored shape; nil if it has none that this release reads.
+func LegendOf(shape string) *Legend {
+	line, _, _ := strings.Cut(shape, "\n")
+	packed, has := strings.CutPrefix(line, legendMark)
+	l := new(Legend)
+	if !has || New[storedLegend]().Decode([]byte(unpack(packed)), &l.stored) != nil {
+		return nil
+	}
+	var err error
+	if l.schema, err = protovalue.ReadSchema(l.stored.Descriptors); err != nil {
+		return nil
+	}
+	return l
+}

@@ -1,0 +1,113 @@
+package protovalue
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"reflect"
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+)
+
+var errValueTooDeep = errors.New("the value has a cycle, or more than 4,000 levels")
+
+// marshal is json.Marshal, with protobuf's JSON for the messages inside the value at a pointer.
+func marshal(pointer any) ([]byte, error) {
+	if v := reflect.ValueOf(pointer).Elem(); IsMixed(v.Type()) {
+		return writeMixed(v, 0)
+	}
+	return json.Marshal(pointer)
+}
+
+func writeMixed(v reflect.Value, depth int) (json.RawMessage, error) {
+	switch kind := v.Kind(); {
+	case depth > maxDepth:
+		return nil, errValueTooDeep
+	case kind == reflect.Struct:
+		return writeStruct(v, depth+1)
+	case kind != reflect.Array && v.IsNil():
+		return json.RawMessage("null"), nil
+	case IsPointer(v.Type()):
+		return writeMessage(v.Interface().(proto.Message))
+	case kind == reflect.Pointer:
+		return writeMixed(v.Elem(), depth)
+	case kind == reflect.Map:
+		return writeMap(v, depth+1)
+	}
+	return writeList(v, depth+1)
+}
+
+func writeMessage(m proto.Message) ([]byte, error) {
+	if !within(m.ProtoReflect(), maxDepth) {
+		return nil, errTooDeep
+	}
+	if text, err := (protojson.MarshalOptions{AllowPartial: true}).Marshal(m); err == nil {
+		return json.Marshal(json.RawMessage(text)) // without the spaces that protojson adds at random
+	}
+	// An error would stop a sink for good, at a message that is stored already.
+	wire, err := appendWire(nil, m)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(wireJSON{new(hex.EncodeToString(wire))})
+}
+
+func writeList(v reflect.Value, depth int) (_ []byte, err error) {
+	parts := make([]json.RawMessage, v.Len())
+	for i := range parts {
+		if parts[i], err = writeMixed(v.Index(i), depth); err != nil {
+			return nil, err
+		}
+	}
+	return json.Marshal(parts)
+}
+
+func writeMap(v reflect.Value, depth int) ([]byte, error) {
+	parts := reflect.MakeMap(rawMapFor(v.Type()))
+	value := reflect.New(v.Type().Elem()).Elem()
+	for entry := v.MapRange(); entry.Next(); {
+		value.SetIterValue(entry)
+		part, err := writeMixed(value, depth)
+		if err != nil {
+			return nil, err
+		}
+		parts.SetMapIndex(entry.Key(), reflect.ValueOf(part))
+	}
+	return json.Marshal(parts.Interface())
+}
+
+func writeStruct(v reflect.Value, depth int) ([]byte, error) {
+	fields := slices.DeleteFunc(keyedFields(v.Type()), func(f keyedField) bool {
+		_, err := v.FieldByIndexErr(f.Index)
+		return err != nil // an embedded pointer is nil
+	})
+	standIn := standInFor(fields)
+	for i, f := range fields {
+		switch value := exposed(v.FieldByIndex(f.Index)); {
+		case !IsMixed(f.Type):
+			standIn.Field(i).Set(value)
+		case !f.omits(value):
+			part, err := writeMixed(value, depth)
+			if err != nil {
+				return nil, err
+			}
+			standIn.Field(i).SetBytes(part)
+		}
+	}
+	return json.Marshal(standIn.Addr().Interface())
+}
+
+// omits reports whether the options of a mixed field leave a value out.
+func (f keyedField) omits(v reflect.Value) bool {
+	switch {
+	case slices.Contains(f.options, "omitzero") && v.IsZero():
+		return true
+	case !slices.Contains(f.options, "omitempty") || v.Kind() == reflect.Struct:
+		return false
+	case v.Kind() == reflect.Pointer:
+		return v.IsNil()
+	}
+	return v.Len() == 0
+}
