@@ -67,7 +67,8 @@ type sealWait interface {
 
 func (t *target) gaveUp(ctx context.Context, err error) error { return t.process.GaveUp(ctx, err) }
 func (t *target) waitForSeal() sealWait                       { return new(t.coordinator.WaitForSeal()) }
-func (t *target) takeRejected(source string) error            { return t.deadLetters.takeRejected(source, 0) }
+
+func (t *target) takeRejected(source string) error { return t.deadLetters.takeRejected(source, 0) }
 
 func newResumable(name string, to target, seal func(context.Context, uint64) error) *Resumable {
 	r := &Resumable{
