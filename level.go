@@ -22,7 +22,7 @@ var ErrLevel = api.ErrLevel
 
 // Finalize ends an upgrade of Sheaf: it raises the store to the level of this release, as the
 // command sheaf finalize does. Until then the previous release can run beside this one, or in its
-// place. Afterwards it is refused, and only a backup leads back to it.
+// place. Afterwards it is refused, and only a backup or a fork of an older epoch leads back to it.
 //
 // Any member may call Finalize, more than once, and whatever the setting state.level says. If a
 // member or a connected client runs the previous release, or a member does not answer, the error is

@@ -48,10 +48,10 @@ type putting struct {
 
 // supplying asks an inlet for its next demands.
 type supplying struct {
-	Producer string // its PID
-	Sealed   uint64 // as the last reply has said
-	Has      uint64 // highest number that the producer is known to have
-	Anew     bool   // the producer has started, or its last poll has failed
+	Producer string  // its PID
+	Sealed   uint64  // as the last reply has said
+	Has      *uint64 `cbor:",omitempty"` // the newest number of the producer; nil unless it has said
+	Anew     bool    // the producer has started, or its last poll has failed
 }
 
 // demanding answers a supplying. It has no range if there is no news.

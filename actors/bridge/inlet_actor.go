@@ -170,7 +170,11 @@ func (a *inletActor) polled(c actor.Context, poll supplying) {
 		a.refuse(c, err)
 	case a.window != nil:
 		// After a rollback, the producer knows of a higher sealed number than the inlet.
-		a.window.Exists(max(poll.Has, poll.Sealed))
+		a.window.Exists(poll.Sealed)
+		if poll.Has != nil {
+			a.window.Exists(*poll.Has)
+			a.problems.noteLength(*poll.Has, poll.Sealed)
+		}
 		if anew {
 			a.window.Forget()
 		}

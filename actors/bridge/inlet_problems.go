@@ -30,6 +30,10 @@ type inletProblems struct {
 	restarted time.Time // when number 1 last arrived without a demand
 	rival     error     // the refusal of a second producer
 	rivalSeen time.Time
+
+	shortSince time.Time // since when the producer has had fewer numbers than are sealed; else zero
+	short      error     // says so, once that has lasted
+	shortSeen  time.Time
 }
 
 func (p *inletProblems) noteUnusable(w *demand.Window, m unusable) {
@@ -41,6 +45,20 @@ func (p *inletProblems) noteUnusable(w *demand.Window, m unusable) {
 func (p *inletProblems) noteAhead(w *demand.Window, n uint64) {
 	if p.ahead <= w.Limit() || time.Since(p.aheadAt) > mistakeTime {
 		p.ahead, p.aheadAt = n, time.Now()
+	}
+}
+
+// noteLength takes the newest number of the producer, and the sealed one that it knew then.
+func (p *inletProblems) noteLength(has, sealed uint64) {
+	switch now := time.Now(); {
+	case has >= sealed:
+		p.shortSince = time.Time{}
+	case p.shortSince.IsZero():
+		p.shortSince = now // a producer that has just started may still be reading its log
+	case now.Sub(p.shortSince) >= gapTime:
+		p.shortSeen = now
+		p.short = fmt.Errorf("the producer's log ends at number %d, but %d are sealed, so none of its "+
+			"messages is demanded: if it is a new log, continue the numbers or give it a new inlet", has, sealed)
 	}
 }
 
@@ -89,7 +107,9 @@ func (p *inletProblems) gap(w *demand.Window, now time.Time) error {
 
 func (p *inletProblems) howToSkip(n uint64) string {
 	skip := p.inlet.skipOf(n)
-	return fmt.Sprintf("to give it up, run sheaf skip-event --source %q --position %d", skip.Source, skip.Position)
+	const text = "only if this one message is at fault, give it up with " +
+		"sheaf skip-event --state STORE --source %q --position %d"
+	return fmt.Sprintf(text, skip.Source, skip.Position)
 }
 
 func (p *inletProblems) mistakes(w *demand.Window, now time.Time) error {
@@ -102,6 +122,9 @@ func (p *inletProblems) mistakes(w *demand.Window, now time.Time) error {
 	if now.Sub(p.restarted) < mistakeTime {
 		all = append(all, errors.New("number 1 arrived again without a demand, and was ignored as a repeat: "+
 			"let the producer begin at Demand.From, and give a new sequence of messages a new inlet"))
+	}
+	if now.Sub(p.shortSeen) < mistakeTime {
+		all = append(all, p.short)
 	}
 	if now.Sub(p.rivalSeen) < supplyPatience {
 		all = append(all, p.rival)

@@ -218,6 +218,10 @@ func TestInletReportsMessagesThatNobodyHasDemanded(t *testing.T) {
 		r.stop(first.pid)
 		second.awaitSealed(t, 500)
 		r.wantNumbers(500)
+
+		r.stop(second.pid)
+		supply(t, r.system, inlet, 50, nil)
+		r.awaitProblem("log ends at number 50, but 500 are sealed")
 	})
 }
 

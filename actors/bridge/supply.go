@@ -19,15 +19,15 @@ type Demand struct {
 	// them: only after a rollback or a restore of the store are they demanded again.
 	Sealed uint64
 
-	has *atomic.Uint64 // of the supply that has sent it
+	has *atomic.Pointer[uint64] // of the supply that has sent it
 }
 
 // UpTo returns the demanded numbers that exist, for a producer whose newest message has the number last.
 // It also tells the inlet of that number, so that the status can name a missing message even if no later
-// one arrives.
+// one arrives, and a log that has become shorter.
 func (d Demand) UpTo(last uint64) iter.Seq[uint64] {
 	if d.has != nil {
-		d.has.Store(last)
+		d.has.Store(&last)
 	}
 	return func(yield func(uint64) bool) {
 		for n := d.From; n <= min(d.To, last); n++ {
@@ -57,7 +57,7 @@ func Supply(c actor.Context, inlet *actor.PID) *actor.PID {
 // supply polls an inlet for a producer.
 type supply struct {
 	inlet, producer receiver
-	has             atomic.Uint64 // see [Demand.UpTo]
+	has             atomic.Pointer[uint64] // see [Demand.UpTo]
 }
 
 func (s *supply) run(ctx context.Context) {

@@ -43,6 +43,15 @@ func (r *retry) arrived(n uint64, repeated bool) {
 	}
 }
 
+// progressed notes that the first missing number has arrived.
+func (r *retry) progressed(now time.Time) {
+	// An answer right after a long pause is hardly a slow actor's original: an outage has ended.
+	if r.answered == 1 && !r.flowing && now.Sub(r.since) < r.pause/128 {
+		r.pause = max(r.pause/16, shortestPause)
+	}
+	r.since = now
+}
+
 // budget returns how many numbers the next round may demand.
 func (r *retry) budget() int {
 	if r.flowing {

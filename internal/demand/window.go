@@ -100,7 +100,7 @@ func (w *Window) Observe(now time.Time) (progress bool) {
 	progress = w.observed != w.ready
 	if progress {
 		w.observed = w.ready
-		w.retry.since = now
+		w.retry.progressed(now)
 		w.gapSince = time.Time{}
 	}
 	if min(w.highest, w.demanded) > w.ready && w.gapSince.IsZero() {

@@ -108,8 +108,8 @@ func TestSlowParsersAreNotFloodedWithCopies(t *testing.T) {
 
 func TestLostWindowIsBackSoonAfterAnOutage(t *testing.T) {
 	got := pool{3000, 4, func(now time.Duration) (time.Duration, bool) { return 0, now < time.Hour }}.run(t)
-	if got.took > time.Hour+30*time.Second || got.sent > 3000+size+400 {
-		t.Errorf("got %+v, want an end 30 s after the hour, and one demand in 10 s meanwhile", got)
+	if got.took > time.Hour+12*time.Second || got.sent > 3000+size+400 {
+		t.Errorf("got %+v, want an end 12 s after the hour, and one demand in 10 s meanwhile", got)
 	}
 }
 

@@ -42,7 +42,8 @@ const (
 	adviceForCalls = "Fix what the entities call, or end a pause with sheaf resume-calls. The calls wait in their " +
 		"entities. sheaf pending lists them, and sheaf fail-pending ends one."
 	adviceForPipeline = "Fix the actors that send the messages. An inlet demands what it misses, and continues " +
-		"by itself. What a bridge has dropped is lost: let its senders wait for replies, or use bridge.Inlet."
+		"by itself. Dropped messages are lost, and shown for ten minutes. " +
+		"To lose none at a bridge, wait for its replies."
 	adviceForCommands = "Deploy a program that lists the command, or whose method is fixed: one that waits is tried " +
 		"again. sheaf pending lists those, and sheaf fail-pending ends one. To handle a refusal, add a method Refused."
 )

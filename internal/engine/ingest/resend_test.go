@@ -161,7 +161,7 @@ func newDealing(t *testing.T, vnodes int) *dealing {
 
 // buffer adds an event at a position to the buffer of a vnode.
 func (d *dealing) buffer(v vnode.ID, at uint64) {
-	d.out.held.(*typedDealt[string, int]).add(d.stream, v, 0, 0, at)
+	d.out.held.(*typedDealt[string, int]).add(d.stream, v, 0, 0, at, 0)
 }
 
 // sendUpTo sends each vnode one event, at a position.

@@ -3,10 +3,13 @@ package instance
 import (
 	"context"
 
+	"go.uber.org/zap"
+
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/level"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -41,6 +44,7 @@ func (p publisher) Publish(rec *backend.Record, sealed bool) {
 			p.cluster.Peers.Tell(rec.Coordinator.Instance, rec) // this member may be the first to find it
 		}
 	}
+	p.logLevel(old, k)
 	p.cluster.Elastic.NoteVersion(k)
 	p.cluster.Elastic.Remember(old, rec)
 	p.state.Restorer.RestoreGained(old, k)
@@ -55,6 +59,14 @@ func (p publisher) Publish(rec *backend.Record, sealed bool) {
 	p.state.Collector.Poke()
 	p.ingest.Producers.FenceOld(k.View)
 	p.local.Process.TellNews()
+}
+
+// logLevel logs the record from which there is no way back to the previous release.
+func (p publisher) logLevel(old, k *local.Known) {
+	if old != nil && old.Rec.Term > 0 && !level.Final(old.Rec) && level.Final(k.Rec) {
+		p.local.Process.Log().Info("the level of the store has risen: the previous release of Sheaf is refused",
+			zap.Int("to", level.Of(k.Rec)), zap.Uint64("record", k.Rec.Seq))
+	}
 }
 
 // forgetMoved drops the problems with vnodes that another instance has now.
