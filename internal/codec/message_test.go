@@ -212,7 +212,7 @@ func TestLegendShowsMessagesAndLosesNothing(t *testing.T) {
 	if err := c.FromJSON(text, &back); err != nil || !bytes.Equal(bytesOf(t, &back), bytesOf(t, v)) {
 		t.Errorf("%s came back as %+v, %v", text, back, err)
 	}
-	if err := c.FromJSON([]byte(`{"Empty":{"nmae":"a"}}`), &back); !strings.Contains(fmt.Sprint(err), "nmae") {
+	if err := c.FromJSON([]byte(`{"Empty":{"nome":"a"}}`), &back); !strings.Contains(fmt.Sprint(err), "nmae") {
 		t.Errorf("got %v for a misspelt field", err)
 	}
 }
@@ -230,10 +230,10 @@ func TestJSONOfConnectorsHasProtobufsInside(t *testing.T) {
 	if err != nil || !bytes.Equal(bytesOf(t, &back), bytesOf(t, v)) {
 		t.Errorf("%s came back as %+v, %v", text, back, err)
 	}
-	for _, text := range []string{`{"Empty":{"nmae":1}}`, `{"Empty":{},"nmae":1}`} {
+	for _, text := range []string{`{"Empty":{"nome":1}}`, `{"Empty":{},"nmae":1}`} {
 		_, lenient := protovalue.FromJSON[crate]([]byte(text))
 		_, strict := protovalue.FromStrictJSON[crate]([]byte(text))
-		if lenient != nil || !strings.Contains(fmt.Sprint(strict), "nmae") {
+		if lenient != nil || !strings.Contains(fmt.Sprint(strict), "nome") {
 			t.Errorf("%s: got %v and %v", text, lenient, strict)
 		}
 	}

@@ -14,15 +14,21 @@ type retry struct {
 	pause time.Duration // without progress, after which the next round begins
 	since time.Time     // of the last progress or round
 
-	through  uint64 // the last round has demanded the missing numbers up to here
-	demanded uint64 // highest number that was demanded at all, when it began
-	answered int    // numbers of that round that have arrived
-	flowing  bool   // a message of an earlier demand has arrived since, so mailboxes still hold some
+	silent   time.Duration // for which nothing had arrived when the last round began
+	through  uint64        // the last round has demanded the missing numbers up to here
+	demanded uint64        // highest number that was demanded at all, when it began
+	answered int           // numbers of that round that have arrived
+	flowing  bool          // a message of an earlier demand has arrived since, so mailboxes still hold some
 }
 
 // begin notes a round.
 func (r *retry) begin(through, demanded uint64, now time.Time) {
-	*r = retry{pause: min(2*r.pause, longestPause), since: now, through: through, demanded: demanded}
+	silent := now.Sub(r.since)
+	if r.answered == 0 && !r.flowing {
+		silent += r.silent
+	}
+	pause := min(2*r.pause, longestPause)
+	*r = retry{pause: pause, since: now, silent: silent, through: through, demanded: demanded}
 }
 
 // arrived notes a message.
@@ -45,8 +51,8 @@ func (r *retry) arrived(n uint64, repeated bool) {
 
 // progressed notes that the first missing number has arrived.
 func (r *retry) progressed(now time.Time) {
-	// An answer right after a long pause is hardly a slow actor's original: an outage has ended.
-	if r.answered == 1 && !r.flowing && now.Sub(r.since) < r.pause/128 {
+	// A prompt answer after a long silence is hardly a slow actor's original: an outage has ended.
+	if r.answered == 1 && !r.flowing && r.silent >= longestPause && now.Sub(r.since) < r.pause/64 {
 		r.pause = max(r.pause/16, shortestPause)
 	}
 	r.since = now
