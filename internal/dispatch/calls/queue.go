@@ -36,7 +36,8 @@ type Call struct {
 	Tries   uint32        // that have begun
 
 	state      state
-	named      bool // its function has named the pause, which so is not cut short
+	fixed      bool // its pause is not cut short
+	hastened   bool // one of its pauses was cut short
 	again      bool // it was added once more
 	group      *group
 	prev, next *Call         // among the ready ones of its group
@@ -72,8 +73,8 @@ type Queue struct {
 
 // The heaps of pauses.
 const (
-	grown = iota
-	named
+	flexible = iota
+	fixed
 )
 
 // New returns an empty queue.
@@ -160,15 +161,17 @@ func (q *Queue) Retract(c *Call) {
 
 // endPauses makes the calls ready whose pauses are over. Each retry that succeeds also cuts two pauses
 // short, so a service that is back is busy at once, and one that is down gets no more than before.
+// A call gets that chance once: if it fails again, the successes of others say nothing about it.
 func (q *Queue) endPauses(now time.Duration) {
 	for i := range q.pauses {
 		for all := &q.pauses[i]; all.Len() > 0; {
 			c := all.first()
 			if c.due > now {
-				if i == named || q.credit == 0 {
+				if i == fixed || q.credit == 0 {
 					break
 				}
 				q.credit--
+				c.hastened = true
 			}
 			all.remove(c)
 			q.makeReady(c)
@@ -190,8 +193,8 @@ func (q *Queue) Fail(c *Call, why *reason.Error, pause, now time.Duration) {
 		return
 	}
 	q.Blame(c, why)
-	c.named = pause > 0
-	if c.named {
+	c.fixed = pause > 0 || c.hastened
+	if pause > 0 {
 		pause += rand.N(min(pause/10, longestPause) + 1)
 	} else {
 		pause = min(firstPause<<min(c.Tries-1, 10), longestPause)
@@ -272,10 +275,10 @@ func (q *Queue) Remove(c *Call, now time.Duration) (again bool) {
 }
 
 func (q *Queue) pausesOf(c *Call) *ranked[Call] {
-	if c.named {
-		return &q.pauses[named]
+	if c.fixed {
+		return &q.pauses[fixed]
 	}
-	return &q.pauses[grown]
+	return &q.pauses[flexible]
 }
 
 // Expired returns a call that waits and is to be given up; nil if there is none.

@@ -121,3 +121,28 @@ func TestGroupThatWasPassedOverIsServedWhenSlotsAreFree(t *testing.T) {
 		t.Errorf("got %+v, want that the second call of the first group runs", n)
 	}
 }
+
+func TestSuccessesOfOthersCutOnePauseOfACall(t *testing.T) {
+	q, down := calls.New(calls.Limits{Parallel: 8}), &reason.Error{Text: "down"}
+	q.Add(uuid.UUID{}, "dead", "dead", 0)
+	dead := q.Find(uuid.UUID{})
+
+	// In less than the shortest pause, many other calls succeed at their second try.
+	for i := range 100 {
+		now := time.Duration(i) * time.Millisecond
+		q.Add(uuid.UUID{1, byte(i)}, "other", "other", now)
+		for c := q.Next(now); c != nil; c = q.Next(now) {
+			switch {
+			case c == dead:
+				q.Fail(c, down, 0, now)
+			case c.Tries == 1:
+				q.Fail(c, down, time.Microsecond, now)
+			default:
+				q.Finish(c)
+			}
+		}
+	}
+	if dead.Tries != 2 {
+		t.Errorf("got %d tries of the call that always fails, want 2", dead.Tries)
+	}
+}
