@@ -34,7 +34,7 @@ type scheduler struct {
 	paused      string        // by whom; empty if it is not
 	held        bool          // its term is ending
 	undelivered load          // outcomes that are not sealed yet
-	lastFailure *reason.Error
+	failures    failurePool
 	ended       uint64 // tries
 	failed      uint64
 
@@ -260,7 +260,8 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 			s.deliver(c, head, result)
 		}
 	default:
-		s.queue.Fail(c, s.shared(failure), pause, s.now())
+		kept := s.failures.keep(failure, c.Failure, s.queue.Counts().Failing)
+		s.queue.Fail(c, kept, pause, s.now())
 		s.show(c)
 	}
 	s.pump(nil)
@@ -277,15 +278,6 @@ func (s *scheduler) classify(err error) (failure *reason.Error, pause time.Durat
 	_, final = errors.AsType[FinalError](err)
 	_, insisted := errors.AsType[inside.Insisted](err)
 	return failure, min(named.Pause, longestNamedPause), final && !insisted
-}
-
-// shared returns a failure that is equal, or stands in for it once very many calls keep their own.
-func (s *scheduler) shared(failure *reason.Error) *reason.Error {
-	last := s.lastFailure
-	if last == nil || last.Text != failure.Text && s.queue.Counts().Failing < maxFailing {
-		s.lastFailure = failure
-	}
-	return s.lastFailure
 }
 
 func (s *scheduler) describe() api.CallStatus {

@@ -83,7 +83,7 @@ func (s *scheduler) endProblems() {
 // show lets the problem name a call that is failing. It needs the lock, as do those below.
 func (s *scheduler) show(c *calls.Call) {
 	if !c.Ended() && s.ctx.Err() == nil && (c != s.shownCall || c.Failure != s.shownFailure) {
-		s.report(about(c, s.queue.Counts().Failing, c.Failure))
+		s.report(about(c, s.queue.Counts().Failing, s.failures.explain(c.Failure)))
 		s.shownCall, s.shownFailure = c, c.Failure
 	}
 }
