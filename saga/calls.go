@@ -6,6 +6,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
@@ -19,6 +21,24 @@ type doRequest[S any] struct {
 
 func (q doRequest[S]) PartName() string { return q.Step }
 func (q doRequest[S]) CallID() string   { return q.ID }
+
+// CallGroup takes a pointer, so that the saga is not copied to the heap.
+func (q *doRequest[S]) CallGroup() string { return groupOf(&q.Data) }
+
+// groupOf returns the group that a saga names for its calls; empty if it is a group of its own.
+func groupOf(data any) string {
+	kind, names := data.(interface{ CallGroup() string })
+	if !names {
+		return ""
+	}
+	// A call with a longer name is refused, which would stop the saga halfway.
+	const longest = 1 << 10
+	group := kind.CallGroup()
+	if len(group) > longest {
+		return uuid.NewSHA1(uuid.NameSpaceOID, []byte(group)).String()
+	}
+	return group
+}
 
 // changes is the result of such a call.
 type changes[S any] struct {
@@ -92,6 +112,9 @@ type undoRequest[S any] struct {
 
 func (q undoRequest[S]) PartName() string { return undoing(q.Step) }
 func (q undoRequest[S]) CallID() string   { return q.ID }
+
+// CallGroup takes a pointer, so that the saga is not copied to the heap.
+func (q *undoRequest[S]) CallGroup() string { return groupOf(&q.Data) }
 
 // Done has an error only from an operator.
 func (q undoRequest[S]) Done(t *entity.Turn, data *S, _ struct{}, err error) {

@@ -26,7 +26,10 @@ type Job struct {
 	Cents   int
 	Note    string
 	Results []string
+	Tenant  string
 }
+
+func (j Job) CallGroup() string { return j.Tenant }
 
 type (
 	app    = sheaf.App[string, entity.Event, entity.State[kinds]]

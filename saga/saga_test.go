@@ -328,3 +328,27 @@ func TestOpenNamesWhatIsWrongWithASaga(t *testing.T) {
 		}
 	})
 }
+
+func TestSagasOfOneGroupLeaveSlotsToTheOthers(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		hang := func(ctx context.Context, j Job, in string) error {
+			if j.Note == in {
+				<-ctx.Done()
+			}
+			return ctx.Err()
+		}
+		do := func(ctx context.Context, _ string, j *Job) error { return hang(ctx, *j, "do") }
+		undo := func(ctx context.Context, _, _ string, j Job) error { return hang(ctx, j, "undo") }
+		l.open(saga.Call("a", do, undo, entity.CallLimits{Parallel: 4}), saga.Wait[Job]("go", time.Second))
+		for _, in := range []string{"undo", "do"} {
+			for i := range 8 {
+				input := Job{Note: in, Tenant: strings.Repeat(in, 500)}
+				must(t, entity.Tell(t.Context(), l.in, fmt.Sprint(in, i), start{Input: input}))
+			}
+		}
+		pass(5 * time.Second)
+		tell(l, start{Input: Job{Tenant: "sound"}})
+		pass(5 * time.Second)
+		l.wantSteps("undone failed")
+	})
+}

@@ -53,7 +53,8 @@ var errNilFunction = errors.New("its function is nil")
 // never arrived, and the other side must refuse a try of do that arrives even later. An undoing never
 // gives up, and no error of it is final.
 //
-// The ids are fixed when the saga starts; see [Start].
+// The ids are fixed when the saga starts; see [Start]. If S has a method CallGroup() string, that names
+// the group of each call and undoing, as for an [entity.Request].
 func Call[S any](
 	name string,
 	do func(ctx context.Context, callID string, data *S) error,
