@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -83,16 +84,16 @@ func (p *plan) doer(s step) doFunc {
 }
 
 func (q doRequest[S]) Done(t *entity.Turn, data *S, result changes[S], err error) {
-	runOf(t, data).endCall(q.Step, &result.Data, result.Fields, err)
+	runOf(t, data).endCall(q.Step, &q.Data, &result.Data, result.Fields, err)
 }
 
 // endCall takes the outcome of the call of a step: some fields of a result, or an error.
-func (r run) endCall(name string, result any, changed []string, err error) {
+func (r run) endCall(name string, request, result any, changed []string, err error) {
 	x := r.step(name)
 	gaveUp := errors.Is(err, entity.ErrGaveUp)
 	switch {
 	case err == nil:
-		r.fields.set(r.data, result, changed)
+		r.takeResult(request, result, changed)
 		r.succeed(x)
 	case x.Permanent && gaveUp: // a later release has given it that limit
 		r.begin(x)
@@ -101,6 +102,47 @@ func (r run) endCall(name string, result any, changed []string, err error) {
 	default: // also a final error may follow a try whose response was lost
 		r.doubt(x, err)
 	}
+}
+
+// takeResult copies what a call has changed in the data of its request. A signal that has overtaken
+// the result belongs to a later step, so its values stay.
+func (r run) takeResult(request, result any, changed []string) {
+	contested := r.signalledAmong(changed)
+	if len(contested) == 0 {
+		r.fields.merge(r.data, result, request, changed)
+		return
+	}
+
+	// Compare copies, since encoding alone changes some values, such as a time.
+	before, errBefore := r.clone(request)
+	now, errNow := r.clone(r.data)
+	if err := errors.Join(errBefore, errNow); err != nil {
+		panic(err)
+	}
+	contested = slices.DeleteFunc(contested, func(name string) bool {
+		return r.fields.same(before, now, r.fields.named(name))
+	})
+	r.fields.merge(r.data, result, request, changed)
+	r.fields.merge(r.data, now, before, contested)
+}
+
+// signalledAmong returns those of some fields that the signals for later steps may have set.
+func (r run) signalledAmong(names []string) (signalled []string) {
+	for _, x := range r.Steps {
+		if !x.Signalled || x.Status != Pending {
+			continue
+		}
+		s, err := r.stepFor(x)
+		if err != nil {
+			continue // the saga is being undone, so a release was free to remove the step
+		}
+		for _, name := range s.sets {
+			if slices.Contains(names, name) {
+				signalled = append(signalled, name)
+			}
+		}
+	}
+	return signalled
 }
 
 // undoRequest is the request of the call that undoes a step.

@@ -84,14 +84,15 @@ func (r run) signal(name string, set any) error {
 	}
 
 	// Copy its fields.
-	fields := r.fields.differing(r.fields.zero(), set)
+	zero := r.fields.zero()
+	fields := r.fields.differing(zero, set)
 	for _, field := range fields {
 		if !slices.Contains(r.mustStep(x).sets, field) {
 			return fmt.Errorf("the signal for step %q may not set the field %s: saga.Wait names those that it may",
 				x.Name, field)
 		}
 	}
-	r.fields.set(r.data, set, fields)
+	r.fields.merge(r.data, set, zero, fields)
 	if _, err := r.encode(r.data); err != nil {
 		return err
 	}

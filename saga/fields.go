@@ -14,14 +14,21 @@ import (
 type fields struct {
 	kind  reflect.Type
 	saga  int              // index of the State
-	data  map[string][]int // indexes of the others, by name
+	data  map[string]field // the others, by name
 	names []string         // of the others, in order
+}
 
-	withMessages map[string]*codec.Sparse // for a field that holds protobuf messages, the codec of the kind
+// field is a field of a kind, or of a struct that it embeds.
+type field struct {
+	path  []int
+	codec *codec.Sparse // of the kind, if the field holds protobuf messages
+	// leaves are the fields of an embedded struct, which change one by one; nil for a single value.
+	// They have no names, since a result with such a name would stop a member of release v0.4.0.
+	leaves []field
 }
 
 func fieldsOf(kind reflect.Type) (*fields, error) {
-	f := &fields{kind: kind, data: map[string][]int{}, withMessages: map[string]*codec.Sparse{}}
+	f := &fields{kind: kind, data: map[string]field{}}
 	states := 0
 	for i := 0; kind.Kind() == reflect.Struct && i < kind.NumField(); i++ {
 		if field := kind.Field(i); field.Type == reflect.TypeFor[State]() && field.IsExported() {
@@ -47,11 +54,8 @@ func (f *fields) add(field reflect.StructField, path []int) {
 		if len(path) > 1 {
 			name = f.kind.FieldByIndex(path[:len(path)-1]).Name + "." + name
 		}
-		f.data[name] = path
+		f.data[name] = f.fieldAt(path)
 		f.names = append(f.names, name)
-		if codec.HoldsMessage(field.Type) {
-			f.withMessages[name] = codec.SparseOf(f.kind)
-		}
 	case field.Anonymous && field.Type.Kind() == reflect.Struct:
 		for inner := range field.Type.Fields() {
 			f.add(inner, path)
@@ -59,22 +63,61 @@ func (f *fields) add(field reflect.StructField, path []int) {
 	}
 }
 
+// fieldAt describes the field at a path.
+func (f *fields) fieldAt(path []int) field {
+	x, declared := field{path: path}, f.kind.FieldByIndex(path)
+	if codec.HoldsMessage(declared.Type) {
+		x.codec = codec.SparseOf(f.kind)
+	}
+	if !divisible(declared) {
+		return x
+	}
+	x.leaves = []field{}
+	for inner := range declared.Type.Fields() {
+		x.leaves = append(x.leaves, f.fieldAt(slices.Concat(path, inner.Index)).values()...)
+	}
+	return x
+}
+
+// divisible reports whether a field is an embedded struct all of which can be set field by field.
+func divisible(declared reflect.StructField) bool {
+	if !declared.Anonymous || declared.Type.Kind() != reflect.Struct {
+		return false
+	}
+	for inner := range declared.Type.Fields() {
+		if !inner.IsExported() && !divisible(inner) {
+			return false
+		}
+	}
+	return true
+}
+
+// values returns the leaves of the field, or else the field itself.
+func (x field) values() []field {
+	if x.leaves == nil {
+		return []field{x}
+	}
+	return x.leaves
+}
+
+func (x field) in(data any) reflect.Value { return reflect.ValueOf(data).Elem().FieldByIndex(x.path) }
+
 func (f *fields) state(data any) *State {
 	return reflect.ValueOf(data).Elem().Field(f.saga).Addr().Interface().(*State)
 }
 
-func (f *fields) of(data any, name string) reflect.Value {
-	path, known := f.data[name]
+func (f *fields) named(name string) field {
+	x, known := f.data[name]
 	if !known {
 		panic(fmt.Errorf("a step has set the field %s, which %v lacks", name, f.kind))
 	}
-	return reflect.ValueOf(data).Elem().FieldByIndex(path)
+	return x
 }
 
 // differing returns the names of the fields in which two values differ.
 func (f *fields) differing(a, b any) (names []string) {
 	for _, name := range f.names {
-		if !f.same(a, b, name) {
+		if !f.same(a, b, f.data[name]) {
 			names = append(names, name)
 		}
 	}
@@ -83,15 +126,14 @@ func (f *fields) differing(a, b any) (names []string) {
 
 // same reports whether two values agree in a field. A protobuf message has caches that change when it
 // is only read, so a field with one is compared by its bytes.
-func (f *fields) same(a, b any, name string) bool {
-	c := f.withMessages[name]
-	if c == nil {
-		return reflect.DeepEqual(f.of(a, name).Interface(), f.of(b, name).Interface())
+func (f *fields) same(a, b any, at field) bool {
+	if at.codec == nil {
+		return reflect.DeepEqual(at.in(a).Interface(), at.in(b).Interface())
 	}
 	encode := func(data any) ([]byte, error) {
 		alone := f.zero()
-		f.of(alone, name).Set(f.of(data, name))
-		return c.Append(nil, alone)
+		at.in(alone).Set(at.in(data))
+		return at.codec.Append(nil, alone)
 	}
 	x, errX := encode(a)
 	y, errY := encode(b)
@@ -101,7 +143,24 @@ func (f *fields) same(a, b any, name string) bool {
 // set copies the fields with some names.
 func (f *fields) set(to, from any, names []string) {
 	for _, name := range names {
-		f.of(to, name).Set(f.of(from, name))
+		x := f.named(name)
+		x.in(to).Set(x.in(from))
+	}
+}
+
+// merge is set for fields that have changed from a base. Of an embedded struct it copies only the
+// leaves that have changed.
+func (f *fields) merge(to, from, base any, names []string) {
+	for _, name := range names {
+		x := f.named(name)
+		if x.leaves == nil {
+			x.in(to).Set(x.in(from))
+		}
+		for _, leaf := range x.leaves {
+			if !f.same(base, from, leaf) {
+				leaf.in(to).Set(leaf.in(from))
+			}
+		}
 	}
 }
 

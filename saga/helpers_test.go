@@ -27,7 +27,10 @@ type Job struct {
 	Note    string
 	Results []string
 	Tenant  string
+	Booking
 }
+
+type Booking struct{ City, Room, Payment, Approver string }
 
 func (j Job) CallGroup() string { return j.Tenant }
 

@@ -352,3 +352,27 @@ func TestSagasOfOneGroupLeaveSlotsToTheOthers(t *testing.T) {
 		l.wantSteps("undone failed")
 	})
 }
+
+func TestSignalAndResultMergeAlikeInEitherOrder(t *testing.T) {
+	for _, after := range []time.Duration{time.Second, 10 * time.Second} {
+		t.Run(fmt.Sprint("signal after ", after), func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				ask := func(ctx context.Context, _ string, j *Job) error {
+					*j = Job{Cents: 1, Note: "asked", Booking: Booking{City: j.City, Room: "12", Payment: "pending"}}
+					return slow(ctx)
+				}
+				undo := func(context.Context, string, string, Job) error { return nil }
+				webhook := saga.Wait[Job]("go", time.Minute, "Cents", "Note", "Booking")
+				l.open(saga.Call("ask", ask, undo, entity.CallLimits{}), webhook)
+				tell(l, start{Input: Job{Booking: Booking{City: "Oslo"}}})
+				pass(after)
+				tell(l, signal{Step: "go", Set: Job{Cents: 2, Booking: Booking{Payment: "paid", Approver: "bob"}}})
+				l.open(saga.Call("ask", ask, undo, entity.CallLimits{}), webhook)
+				j := l.wantEnd(nil, "done done")
+				want(t, "the booking", j.Booking, Booking{"Oslo", "12", "paid", "bob"})
+				want(t, "the cents", j.Cents, 2)
+				want(t, "the note", j.Note, "asked")
+			})
+		})
+	}
+}
