@@ -24,6 +24,7 @@ type Turn struct {
 	ending   int      // index there of the one whose method runs, or [nothing]
 	cause    uint64   // see cause.go; 0 until one is known
 	callID   string
+	order    error // see [bundleTurn.Order]
 	timers   Timer // see [State].LastTimer
 	deleted  bool
 	undo     bool // its error undoes it, whatever the rules

@@ -64,10 +64,10 @@ func (r run) begin(x *StepState) {
 	s := r.mustStep(x)
 	x.Status = Running
 	switch {
-	case x.Sort == callSort:
-		r.typed.call(r, x.Name)
-	case x.Sort == tellSort:
-		r.tell(x, s)
+	case x.Sort != waitSort:
+		if err := r.send(x, s); err != nil {
+			r.fail(x, err)
+		}
 	case x.Signalled:
 		r.succeed(x)
 	default:
@@ -75,30 +75,48 @@ func (r run) begin(x *StepState) {
 	}
 }
 
+// send makes the call of a step, or sends its command. After an error it has done neither.
+func (r run) send(x *StepState, s *step) (err error) {
+	defer r.failIfOrdered(&err)
+	if x.Sort == tellSort {
+		return r.tell(x, s)
+	}
+	r.typed.call(r, x.Name)
+	return nil
+}
+
 // tell sends the command of a step, unless that or its undoing could not be sent, as to too long an id.
-func (r run) tell(x *StepState, s *step) {
+func (r run) tell(x *StepState, s *step) error {
 	command := s.tell(r.data)
 	err := r.bundle.CheckSend(command)
 	if err == nil && !x.Permanent {
 		err = r.bundle.CheckSend(s.undoTell(r.data))
 	}
 	if err != nil && !r.committed() {
-		r.fail(x, err)
-		return
+		return err
 	}
 	r.bundle.Send(command, r.committed())
+	return nil
 }
 
 func (r run) undo(x *StepState) {
 	x.Status = Undoing
-	switch x.Sort {
-	case callSort:
-		r.typed.callUndoing(r, x.Name)
-	case tellSort:
-		r.bundle.Send(r.mustStep(x).undoTell(r.data), true)
-	default:
+	if x.Sort == waitSort {
 		r.endUndoing(x, nil)
+	} else if err := r.sendUndoing(x); err != nil {
+		r.endUndoing(x, err)
 	}
+}
+
+// sendUndoing is send for the undoing of a step.
+func (r run) sendUndoing(x *StepState) (err error) {
+	defer r.failIfOrdered(&err)
+	if x.Sort == tellSort {
+		r.bundle.Send(r.mustStep(x).undoTell(r.data), true)
+	} else {
+		r.typed.callUndoing(r, x.Name)
+	}
+	return nil
 }
 
 func (r run) succeed(x *StepState) {

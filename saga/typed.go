@@ -34,8 +34,8 @@ func (*adapter[S]) commands() []inside.NamedPart[entity.Part] {
 		{Name: "Start", Part: entity.Applies[Start[S]]()},
 		{Name: "Signal", Part: entity.Applies[Signal[S]](), Patch: true},
 		{Name: "Cancel", Part: entity.Applies[Cancel[S]]()},
-		{Name: "signalled", Part: entity.Applies[signalled[S]]()},
-		{Name: "timeUp", Part: entity.Applies[timeUp[S]]()},
+		{Name: signalledName, Part: entity.Applies[signalled[S]]()},
+		{Name: timeUpName, Part: entity.Applies[timeUp[S]]()},
 		{Name: "removal", Part: entity.Applies[removal[S]]()},
 		{Name: inside.OutcomeName, Part: entity.Applies[outcome[S]]()},
 	}

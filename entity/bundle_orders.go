@@ -1,0 +1,83 @@
+package entity
+
+import (
+	"reflect"
+
+	"github.com/sheaf-go/sheaf/internal/pending"
+)
+
+// Outcomes and timers drive a saga. If one of them waits, the fault is in the step that it would begin.
+// To end the item would strand the saga, or turn a success into a failure. So an operator's order runs
+// the item, and the saga fails that step. All of it happens in the order's turn, and no mark is stored.
+
+// orderRules is what the Rules of a bundle say about its pending items.
+type orderRules interface {
+	// Drives reports whether an entity cannot continue without its command of some name.
+	Drives(command string) bool
+	// Undoes reports whether an entity undoes its call of some name if that fails. The state points to the kind.
+	Undoes(state any, call string) bool
+}
+
+// Order returns the error of the operator's order that has brought this turn about; nil if none has.
+func (b bundleTurn) Order() error { return b.t.order }
+
+// takeOrder carries out an order. If it returns an error, the turn is rejected, which leads to obey.
+func (v *visit) takeOrder(order *encoded) error {
+	i := v.indexOfItem(order.name)
+	if i == nothing || order.Form == pending.Retry || !v.stuckInSaga(&v.state.Pending[i]) {
+		v.obey(order)
+		return nil
+	}
+	p := v.state.Pending[i]
+	j, err := v.jobOfPending(&p)
+	if err != nil {
+		return v.refuse(err)
+	}
+	j.order = failureIn(order)
+	err = v.run(j, i)
+	if err == nil {
+		v.tellEnd(&p)
+	}
+	return err
+}
+
+// stuckInSaga reports whether an item drives a saga, and waits after a fault that is cheap to repeat.
+func (v *visit) stuckInSaga(p *Pending) bool {
+	return p.Fault != "" && p.head().Costly == 0 && v.rulesDrivenBy(p) != nil
+}
+
+// rulesDrivenBy returns the rules of this entity if it is a saga that an item drives; otherwise nil.
+func (v *visit) rulesDrivenBy(p *Pending) orderRules {
+	kind := kindIn(v.key)
+	x := v.list.byName[partName{kind, p.Name}]
+	if x == nil || !x.bundled || p.To != v.key || p.head().Form == pending.Refusal || !v.stands() {
+		return nil
+	}
+	rules := v.list.bundles[kind].Rules.(orderRules)
+	if p.Call == "" && !rules.Drives(p.Name) {
+		return nil
+	}
+	return rules
+}
+
+// indispensable reports whether a saga would end wrong, or never, if an item were failed or dropped.
+func (v *visit) indispensable(p *Pending) bool {
+	rules := v.rulesDrivenBy(p)
+	if rules == nil {
+		return false
+	}
+	state := reflect.NewAt(v.list.kinds, v.state.of).Elem().FieldByName(kindIn(v.key)).Interface()
+	return p.Call == "" || !rules.Undoes(state, p.Name)
+}
+
+// spare follows an order for an indispensable item. A timer is due at once. What waits continues to
+// wait, and stays a problem.
+func (v *visit) spare(i int) {
+	q := v.state.schedule()
+	if (*q)[i].From == "" {
+		timer := q.take(i)
+		timer.At = atOnce
+		q.add(timer)
+	}
+	v.conclude(true)
+}

@@ -1,0 +1,41 @@
+package saga
+
+import (
+	"fmt"
+
+	"github.com/sheaf-go/sheaf/internal/inside"
+)
+
+// This file decides what an operator's order does to a saga; see entity/bundle_orders.go.
+
+// The names of the commands with which a saga ends its own waits. They are stored.
+const (
+	signalledName = "signalled"
+	timeUpName    = "timeUp"
+)
+
+// Drives reports whether a saga cannot continue without its command of some name.
+func (*plan) Drives(command string) bool {
+	return command == signalledName || command == timeUpName || command == inside.OutcomeName
+}
+
+// Undoes reports whether a saga undoes its call of some name if that fails.
+func (p *plan) Undoes(data any, call string) bool {
+	x := p.fields.state(data).step(call)
+	return x != nil && !x.Permanent
+}
+
+// orderedTurn is a turn that knows the error of the operator's order for which it runs, if any.
+type orderedTurn interface{ Order() error }
+
+// failIfOrdered is deferred where a step or an undoing begins. A panic there lets the turn wait for a
+// fix. In the turn of an operator's order it becomes the error of the step instead.
+func (r run) failIfOrdered(err *error) {
+	order := r.bundle.(orderedTurn).Order()
+	if order == nil {
+		return
+	}
+	if fault := recover(); fault != nil {
+		*err = fmt.Errorf("%w: it could not begin: %v", order, fault)
+	}
+}
