@@ -376,3 +376,17 @@ func TestSignalAndResultMergeAlikeInEitherOrder(t *testing.T) {
 		})
 	}
 }
+
+func TestResultWaitsForAStartInFlight(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.open(l.call("a"))
+		for i := range 100 {
+			must(t, entity.Tell(t.Context(), l.in, "ann", delegate{fmt.Sprint(i)}))
+			_, err := saga.Result[Job](t.Context(), l.in, fmt.Sprint(i))
+			must(t, err)
+			pass(2 * time.Second)
+		}
+		_, err := saga.Result[Job](t.Context(), l.in, "nobody")
+		wantIs(t, err, entity.ErrNotFound)
+	})
+}

@@ -7,8 +7,11 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
 // The structs of this file may gain fields, which no shape lists (internal/codec/shape_frozen.go). Such a
@@ -81,15 +84,23 @@ var (
 // If the saga was undone, the error is [ErrUndone], and also its reason: [ErrCancelled], [ErrTimeout],
 // [entity.ErrGaveUp], or those of App.Errors that the failure of its step was. If it was not started, or
 // is removed already, the error is [entity.ErrNotFound]. Any other error says nothing about the saga.
+// A [Start] that an entity has sent is found once the turn of that entity is durable.
 func Result[S, U any](ctx context.Context, in *entity.Instance[U], id string) (data S, err error) {
 	fields, err := fieldsOf(reflect.TypeFor[S]())
 	if err != nil {
 		return data, fmt.Errorf("wait for a saga: %w", err)
 	}
-	data, err = entity.Await(ctx, in, id, func(data *S) bool {
+	absentOrEnded := func(data *S) bool {
 		s := fields.state(data)
 		return s.Status == "" || s.Ended()
-	})
+	}
+	data, err = entity.Await(ctx, in, id, absentOrEnded)
+	if err == nil && fields.state(&data).Status == "" {
+		if err := awaitSent(ctx, inside.PartsOf[entity.State[U]](in).Services); err != nil {
+			return data, fmt.Errorf("wait for commands in flight, which may start %.200q: %w", entity.Key[S](id), err)
+		}
+		data, err = entity.Await(ctx, in, id, absentOrEnded)
+	}
 	switch s := fields.state(&data); {
 	case err != nil:
 		return data, err
@@ -98,6 +109,26 @@ func Result[S, U any](ctx context.Context, in *entity.Instance[U], id string) (d
 	default:
 		return data, s.outcome()
 	}
+}
+
+// awaitSent returns once the commands have arrived that durable turns have sent so far. Unlike
+// Instance.Settle it does not wait for those that follow, so it also ends in a busy app.
+func awaitSent(ctx context.Context, in inside.Services) error {
+	if err := in.Seal(ctx); err != nil { // the sender's turn may be only in the journal
+		return err
+	}
+	// Another member may have told of a seal before this one has its record.
+	ended := func(error) bool { return in.Err() != nil }
+	sealed, err := backoff.Retry(ctx, ended, func() (*backend.Record, error) {
+		return in.Ledger.Newest(ctx, in.Newest())
+	})
+	if err != nil || sealed.Sent.Count == 0 {
+		return err
+	}
+	_, err = in.Await(ctx, func(rec *backend.Record) bool {
+		return rec.Epoch > sealed.Epoch || rec.Epoch == sealed.Epoch && rec.Sent.Count == 0 // or discarded
+	})
+	return err
 }
 
 // outcome returns the error of a saga that has ended; nil if all its steps are done.
