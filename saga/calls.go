@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
+
+	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/inside"
@@ -19,6 +22,24 @@ type doRequest[S any] struct {
 
 func (q doRequest[S]) PartName() string { return q.Step }
 func (q doRequest[S]) CallID() string   { return q.ID }
+
+// CallGroup takes a pointer, so that the saga is not copied to the heap.
+func (q *doRequest[S]) CallGroup() string { return groupOf(&q.Data) }
+
+// groupOf returns the group that a saga names for its calls; empty if it is a group of its own.
+func groupOf(data any) string {
+	kind, names := data.(interface{ CallGroup() string })
+	if !names {
+		return ""
+	}
+	// A call with a longer name is refused, which would stop the saga halfway.
+	const longest = 1 << 10
+	group := kind.CallGroup()
+	if len(group) > longest {
+		return uuid.NewSHA1(uuid.NameSpaceOID, []byte(group)).String()
+	}
+	return group
+}
 
 // changes is the result of such a call.
 type changes[S any] struct {
@@ -63,16 +84,16 @@ func (p *plan) doer(s step) doFunc {
 }
 
 func (q doRequest[S]) Done(t *entity.Turn, data *S, result changes[S], err error) {
-	runOf(t, data).endCall(q.Step, &result.Data, result.Fields, err)
+	runOf(t, data).endCall(q.Step, &q.Data, &result.Data, result.Fields, err)
 }
 
 // endCall takes the outcome of the call of a step: some fields of a result, or an error.
-func (r run) endCall(name string, result any, changed []string, err error) {
+func (r run) endCall(name string, request, result any, changed []string, err error) {
 	x := r.step(name)
 	gaveUp := errors.Is(err, entity.ErrGaveUp)
 	switch {
 	case err == nil:
-		r.fields.set(r.data, result, changed)
+		r.takeResult(request, result, changed)
 		r.succeed(x)
 	case x.Permanent && gaveUp: // a later release has given it that limit
 		r.begin(x)
@@ -81,6 +102,47 @@ func (r run) endCall(name string, result any, changed []string, err error) {
 	default: // also a final error may follow a try whose response was lost
 		r.doubt(x, err)
 	}
+}
+
+// takeResult copies what a call has changed in the data of its request. A signal that has overtaken
+// the result belongs to a later step, so its values stay.
+func (r run) takeResult(request, result any, changed []string) {
+	contested := r.signalledAmong(changed)
+	if len(contested) == 0 {
+		r.fields.merge(r.data, result, request, changed)
+		return
+	}
+
+	// Compare copies, since encoding alone changes some values, such as a time.
+	before, errBefore := r.clone(request)
+	now, errNow := r.clone(r.data)
+	if err := errors.Join(errBefore, errNow); err != nil {
+		panic(err)
+	}
+	contested = slices.DeleteFunc(contested, func(name string) bool {
+		return r.fields.same(before, now, r.fields.named(name))
+	})
+	r.fields.merge(r.data, result, request, changed)
+	r.fields.merge(r.data, now, before, contested)
+}
+
+// signalledAmong returns those of some fields that the signals for later steps may have set.
+func (r run) signalledAmong(names []string) (signalled []string) {
+	for _, x := range r.Steps {
+		if !x.Signalled || x.Status != Pending {
+			continue
+		}
+		s, err := r.stepFor(x)
+		if err != nil {
+			continue // the saga is being undone, so a release was free to remove the step
+		}
+		for _, name := range s.sets {
+			if slices.Contains(names, name) {
+				signalled = append(signalled, name)
+			}
+		}
+	}
+	return signalled
 }
 
 // undoRequest is the request of the call that undoes a step.
@@ -92,6 +154,9 @@ type undoRequest[S any] struct {
 
 func (q undoRequest[S]) PartName() string { return undoing(q.Step) }
 func (q undoRequest[S]) CallID() string   { return q.ID }
+
+// CallGroup takes a pointer, so that the saga is not copied to the heap.
+func (q *undoRequest[S]) CallGroup() string { return groupOf(&q.Data) }
 
 // Done has an error only from an operator.
 func (q undoRequest[S]) Done(t *entity.Turn, data *S, _ struct{}, err error) {

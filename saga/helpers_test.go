@@ -26,7 +26,13 @@ type Job struct {
 	Cents   int
 	Note    string
 	Results []string
+	Tenant  string
+	Booking
 }
+
+type Booking struct{ City, Room, Payment, Approver string }
+
+func (j Job) CallGroup() string { return j.Tenant }
 
 type (
 	app    = sheaf.App[string, entity.Event, entity.State[kinds]]

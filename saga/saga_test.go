@@ -328,3 +328,65 @@ func TestOpenNamesWhatIsWrongWithASaga(t *testing.T) {
 		}
 	})
 }
+
+func TestSagasOfOneGroupLeaveSlotsToTheOthers(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		hang := func(ctx context.Context, j Job, in string) error {
+			if j.Note == in {
+				<-ctx.Done()
+			}
+			return ctx.Err()
+		}
+		do := func(ctx context.Context, _ string, j *Job) error { return hang(ctx, *j, "do") }
+		undo := func(ctx context.Context, _, _ string, j Job) error { return hang(ctx, j, "undo") }
+		l.open(saga.Call("a", do, undo, entity.CallLimits{Parallel: 4}), saga.Wait[Job]("go", time.Second))
+		for _, in := range []string{"undo", "do"} {
+			for i := range 8 {
+				input := Job{Note: in, Tenant: strings.Repeat(in, 500)}
+				must(t, entity.Tell(t.Context(), l.in, fmt.Sprint(in, i), start{Input: input}))
+			}
+		}
+		pass(5 * time.Second)
+		tell(l, start{Input: Job{Tenant: "sound"}})
+		pass(5 * time.Second)
+		l.wantSteps("undone failed")
+	})
+}
+
+func TestSignalAndResultMergeAlikeInEitherOrder(t *testing.T) {
+	for _, after := range []time.Duration{time.Second, 10 * time.Second} {
+		t.Run(fmt.Sprint("signal after ", after), func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				ask := func(ctx context.Context, _ string, j *Job) error {
+					*j = Job{Cents: 1, Note: "asked", Booking: Booking{City: j.City, Room: "12", Payment: "pending"}}
+					return slow(ctx)
+				}
+				undo := func(context.Context, string, string, Job) error { return nil }
+				webhook := saga.Wait[Job]("go", time.Minute, "Cents", "Note", "Booking")
+				l.open(saga.Call("ask", ask, undo, entity.CallLimits{}), webhook)
+				tell(l, start{Input: Job{Booking: Booking{City: "Oslo"}}})
+				pass(after)
+				tell(l, signal{Step: "go", Set: Job{Cents: 2, Booking: Booking{Payment: "paid", Approver: "bob"}}})
+				l.open(saga.Call("ask", ask, undo, entity.CallLimits{}), webhook)
+				j := l.wantEnd(nil, "done done")
+				want(t, "the booking", j.Booking, Booking{"Oslo", "12", "paid", "bob"})
+				want(t, "the cents", j.Cents, 2)
+				want(t, "the note", j.Note, "asked")
+			})
+		})
+	}
+}
+
+func TestResultWaitsForAStartInFlight(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.open(l.call("a"))
+		for i := range 100 {
+			must(t, entity.Tell(t.Context(), l.in, "ann", delegate{fmt.Sprint(i)}))
+			_, err := saga.Result[Job](t.Context(), l.in, fmt.Sprint(i))
+			must(t, err)
+			pass(2 * time.Second)
+		}
+		_, err := saga.Result[Job](t.Context(), l.in, "nobody")
+		wantIs(t, err, entity.ErrNotFound)
+	})
+}
