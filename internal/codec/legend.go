@@ -118,8 +118,8 @@ func LegendLine(codec any) string {
 	return line
 }
 
-// LegendOf returns the legend in a stored shape; nil if it has none that this release reads.
-func LegendOf(shape string) *Legend {
+// ReadLegend returns the legend in a stored shape; nil if it has none that this release reads.
+func ReadLegend(shape string, readSchema func(described []byte) (protovalue.Schema, error)) *Legend {
 	line, _, _ := strings.Cut(shape, "\n")
 	packed, has := strings.CutPrefix(line, legendMark)
 	l := new(Legend)
@@ -127,7 +127,7 @@ func LegendOf(shape string) *Legend {
 		return nil
 	}
 	var err error
-	if l.schema, err = protovalue.ReadSchema(l.stored.Descriptors); err != nil {
+	if l.schema, err = readSchema(l.stored.Descriptors); err != nil {
 		return nil
 	}
 	return l

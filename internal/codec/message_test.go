@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/codec/protoschema"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 )
 
@@ -162,7 +163,7 @@ func TestShapeHasTheFieldsOfMessages(t *testing.T) {
 	if lost := fmt.Sprint(codec.ShapeChanges(stored, older)); lost != "[field M.#2 int32 is gone]" {
 		t.Errorf("got %s", lost)
 	}
-	if codec.NoteOf(stored) != "note" || codec.WithoutCommands(stored) != newer || codec.LegendOf(stored) == nil {
+	if codec.NoteOf(stored) != "note" || codec.WithoutCommands(stored) != newer || protoschema.LegendOf(stored) == nil {
 		t.Errorf("the parts of %q get mixed up", stored)
 	}
 	if shape, _ := codec.New[crate]().Shape(); !strings.Contains(shape, "List[].#6{oneof}.#1[]\tlike List[]\n") {
@@ -188,7 +189,7 @@ func TestShapeHasTheFieldsOfMessages(t *testing.T) {
 
 func TestLegendShowsMessagesAndLosesNothing(t *testing.T) {
 	c := codec.New[crate]()
-	legend := codec.LegendOf(codec.LegendLine(c))
+	legend := protoschema.LegendOf(codec.LegendLine(c))
 	v := fullCrate()
 	unknown := structpb.NewBoolValue(true)
 	unknown.ProtoReflect().SetUnknown([]byte{0x78, 1})
@@ -212,7 +213,7 @@ func TestLegendShowsMessagesAndLosesNothing(t *testing.T) {
 	if err := c.FromJSON(text, &back); err != nil || !bytes.Equal(bytesOf(t, &back), bytesOf(t, v)) {
 		t.Errorf("%s came back as %+v, %v", text, back, err)
 	}
-	if err := c.FromJSON([]byte(`{"Empty":{"nome":"a"}}`), &back); !strings.Contains(fmt.Sprint(err), "nmae") {
+	if err := c.FromJSON([]byte(`{"Empty":{"nome":"a"}}`), &back); !strings.Contains(fmt.Sprint(err), "nome") {
 		t.Errorf("got %v for a misspelt field", err)
 	}
 }
@@ -230,7 +231,7 @@ func TestJSONOfConnectorsHasProtobufsInside(t *testing.T) {
 	if err != nil || !bytes.Equal(bytesOf(t, &back), bytesOf(t, v)) {
 		t.Errorf("%s came back as %+v, %v", text, back, err)
 	}
-	for _, text := range []string{`{"Empty":{"nome":1}}`, `{"Empty":{},"nmae":1}`} {
+	for _, text := range []string{`{"Empty":{"nome":1}}`, `{"Empty":{},"nome":1}`} {
 		_, lenient := protovalue.FromJSON[crate]([]byte(text))
 		_, strict := protovalue.FromStrictJSON[crate]([]byte(text))
 		if lenient != nil || !strings.Contains(fmt.Sprint(strict), "nome") {

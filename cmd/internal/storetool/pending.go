@@ -15,8 +15,8 @@ import (
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/admin/agenda"
 	"github.com/sheaf-go/sheaf/internal/base/steer"
-	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/codec/display"
+	"github.com/sheaf-go/sheaf/internal/codec/protoschema"
 	"github.com/sheaf-go/sheaf/internal/pending"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -101,7 +101,7 @@ func (c *pendingCommand) each(
 }
 
 func (c *pendingCommand) listAll(ctx context.Context, s *cli.State, rec *backend.Record) error {
-	legend := codec.LegendOf(rec.Identity.StateShape)
+	legend := protoschema.LegendOf(rec.Identity.StateShape)
 	if c.json {
 		return inLines(c.Out, func(lines *json.Encoder) error {
 			return c.each(ctx, s, rec, func(x *pending.Item) error { return lines.Encode(newItem(x, legend)) })
@@ -148,7 +148,7 @@ func (c *pendingCommand) count(ctx context.Context, s *cli.State, rec *backend.R
 	for _, k := range census.Keys() {
 		result.Keys = append(result.Keys, agenda.KeyCount{Key: display.Text(k.Key), Count: k.Count})
 	}
-	legend := codec.LegendOf(rec.Identity.StateShape)
+	legend := protoschema.LegendOf(rec.Identity.StateShape)
 	for _, x := range census.Oldest() {
 		result.Oldest = append(result.Oldest, newItem(&x, legend))
 	}

@@ -10,14 +10,14 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/sheaf-go/sheaf/internal/codec/deep"
 )
 
 // IsPointer reports whether a type points to a generated message.
 func IsPointer(t reflect.Type) bool {
-	return t.Kind() == reflect.Pointer && deep.IsMessage(t) && t != reflect.TypeFor[*dynamicpb.Message]()
+	const dynamic = "google.golang.org/protobuf/types/dynamicpb" // by name, so that programs need not link it
+	return t.Kind() == reflect.Pointer && deep.IsMessage(t) && t.Elem().PkgPath() != dynamic
 }
 
 // TypeOf returns the type of messages for which [IsPointer] holds.
