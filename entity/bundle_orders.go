@@ -3,6 +3,7 @@ package entity
 import (
 	"reflect"
 
+	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
@@ -10,15 +11,7 @@ import (
 // To end the item would strand the saga, or turn a success into a failure. So an operator's order runs
 // the item, and the saga fails that step. All of it happens in the order's turn, and no mark is stored.
 
-// orderRules is what the Rules of a bundle say about its pending items.
-type orderRules interface {
-	// Drives reports whether an entity cannot continue without its command of some name.
-	Drives(command string) bool
-	// Undoes reports whether an entity undoes its call of some name if that fails. The state points to the kind.
-	Undoes(state any, call string) bool
-}
-
-// Order returns the error of the operator's order that has brought this turn about; nil if none has.
+// Order implements [inside.Turn].
 func (b bundleTurn) Order() error { return b.t.order }
 
 // takeOrder carries out an order. If it returns an error, the turn is rejected, which leads to obey.
@@ -47,13 +40,13 @@ func (v *visit) stuckInSaga(p *Pending) bool {
 }
 
 // rulesDrivenBy returns the rules of this entity if it is a saga that an item drives; otherwise nil.
-func (v *visit) rulesDrivenBy(p *Pending) orderRules {
+func (v *visit) rulesDrivenBy(p *Pending) inside.Rules {
 	kind := kindIn(v.key)
 	x := v.list.byName[partName{kind, p.Name}]
 	if x == nil || !x.bundled || p.To != v.key || p.head().Form == pending.Refusal || !v.stands() {
 		return nil
 	}
-	rules := v.list.bundles[kind].Rules.(orderRules)
+	rules := v.list.bundles[kind].Rules
 	if p.Call == "" && !rules.Drives(p.Name) {
 		return nil
 	}

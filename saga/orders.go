@@ -14,6 +14,8 @@ const (
 	timeUpName    = "timeUp"
 )
 
+var _ inside.Rules = (*plan)(nil)
+
 // Drives reports whether a saga cannot continue without its command of some name.
 func (*plan) Drives(command string) bool {
 	return command == signalledName || command == timeUpName || command == inside.OutcomeName
@@ -25,13 +27,10 @@ func (p *plan) Undoes(data any, call string) bool {
 	return x != nil && !x.Permanent
 }
 
-// orderedTurn is a turn that knows the error of the operator's order for which it runs, if any.
-type orderedTurn interface{ Order() error }
-
 // failIfOrdered is deferred where a step or an undoing begins. A panic there lets the turn wait for a
 // fix. In the turn of an operator's order it becomes the error of the step instead.
 func (r run) failIfOrdered(err *error) {
-	order := r.bundle.(orderedTurn).Order()
+	order := r.bundle.Order()
 	if order == nil {
 		return
 	}

@@ -18,11 +18,19 @@ type Bundle[P any] struct {
 	Fault  error          // why the bundle cannot be used
 
 	// Rules is what the methods of its parts get from [Turn.Rules].
-	Rules any
+	Rules Rules
 	// Adopt takes an entity of an older version, or returns why this release cannot. The state points to
 	// the kind. The entity has begun if it ever had a timer, a call or an id of [Turn.NewID]. It is
 	// converted if a function of the program has made its state.
 	Adopt func(state any, begun, converted bool) error
+}
+
+// Rules is what a bundle says about its pending items.
+type Rules interface {
+	// Drives reports whether an entity cannot continue without its command of some name.
+	Drives(command string) bool
+	// Undoes reports whether an entity undoes its call of some name if that fails. The state points to the kind.
+	Undoes(state any, call string) bool
 }
 
 // BundleOf returns the bundle for which a part stands; nil if it is an ordinary one.
@@ -45,6 +53,8 @@ type NamedRequest interface{ PartName() string }
 type Turn[E any] interface {
 	// Rules returns those of the bundle of the entity's kind.
 	Rules() any
+	// Order returns the error of the operator's order that has brought this turn about; nil if none has.
+	Order() error
 	// NewID returns an id as a call would get it.
 	NewID() string
 	// CheckSend returns why a command could never be sent. It panics if the app does not list it.
