@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/view"
 )
 
@@ -138,6 +139,13 @@ func (r *pipeline) shopOutcome() outcome {
 
 // awaitShop waits until a view of the entities has the states of a plain program.
 func (r *pipeline) awaitShop() {
+	// An idle program does not store the states that it has migrated, so a question brings an epoch.
+	if rec := r.shop.inspect(lifecycle.Moment{}); rec != nil && rec.StateVersion != r.shopVersion() {
+		r.shop.throughAMember("seal the migrated states", func(ctx context.Context, j *job) error {
+			_, err := entity.Ask(ctx, j.p.program.(*clerk).shop, "0", showStock{})
+			return err
+		})
+	}
 	v, err := openView(r.over, r.shop, r.shop.place, entity.ViewConfig[shopKinds]{})
 	if err != nil {
 		r.failf("%v", err)

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"reflect"
 	"slices"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/eventstream"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/actors/bridge"
@@ -55,7 +55,8 @@ func (j *job) runActors(l *factLog) error {
 	}
 	silent := func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }
 	system := actor.NewActorSystem(actor.WithLoggerFactory(silent))
-	system.EventStream = eventstream.NewEventStream() // the log of dead letters has a goroutine that nobody can end
+	// Without subscribers: the log of dead letters has a goroutine that nobody can end.
+	reflect.ValueOf(system.EventStream).Elem().SetZero()
 	sealed, finish := context.WithCancel(j.p.ctx)
 	defer finish()
 	stage := system.Root.Spawn(props)
