@@ -141,7 +141,11 @@ func (q *Queue) Admit(now time.Duration) time.Duration {
 	if q.limits.Rate == 0 {
 		return 0
 	}
-	at := max(q.goAt, now-rateSlack)
+	at := q.goAt
+	if at < now-rateSlack {
+		// No try was due meanwhile. The slack is for late timers, and would only bring the next try too soon.
+		at = now
+	}
 	q.goAt = at + q.interval()
 	q.rateAt = max(q.rateAt, at)
 	return max(at-now, 0)

@@ -146,3 +146,10 @@ func TestSuccessesOfOthersCutOnePauseOfACall(t *testing.T) {
 		t.Errorf("got %d tries of the call that always fails, want 2", dead.Tries)
 	}
 }
+
+func TestFirstTriesAfterAPauseKeepTheRate(t *testing.T) {
+	q := calls.New(calls.Limits{Parallel: 2, Rate: 10})
+	if first, second := q.Admit(time.Hour), q.Admit(time.Hour); first != 0 || second != 100*time.Millisecond {
+		t.Errorf("got waits of %v and %v, want none and 100ms", first, second)
+	}
+}
