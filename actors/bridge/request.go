@@ -2,12 +2,12 @@ package bridge
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	"reflect"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/internal/base/doubt"
 	"github.com/sheaf-go/sheaf/internal/inside"
@@ -98,7 +98,7 @@ func (r *receiver) await(ctx context.Context, message any, what string, patience
 			default: // only the first answer counts
 			}
 		}
-	}), "sheaf-"+rand.Text())
+	}), "sheaf-"+uuid.NewString())
 	if err != nil {
 		return nil, fmt.Errorf("bridge: spawn an actor for the answer: %w", err)
 	}
