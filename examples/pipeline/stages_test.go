@@ -97,6 +97,8 @@ func (s setup) run(stage int) {
 	system := actor.NewActorSystem(actor.WithLoggerFactory(silent))
 	config := remote.Configure("127.0.0.1", s.port+stage)
 	config.MaxRetryCount = 1
+	// These queues grow as needed. By default they begin with 30 MB, which would hide what the stages use.
+	config.EndpointWriterQueueSize, config.EndpointManagerQueueSize = 1024, 1024
 	remote.NewRemote(system, config).Start()
 	_, err := system.Root.SpawnNamed(s.props(system, stage), "stage")
 	must(err)
