@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -167,6 +168,7 @@ func TestSinkSaysSoonWhatIsGone(t *testing.T) {
 			s := b.sink(0)
 			b.must(s.Emit(b.Context(), messages(1, 2)))
 			remove(b)
+			synctest.Wait() // the fake closes its connections in the background
 			began := time.Now()
 			if err := s.Emit(b.Context(), messages(3, 4)); err == nil || !strings.Contains(err.Error(), want) || time.Since(began) > 10*time.Second {
 				b.Errorf("got %v after %v, want %q within ten seconds", err, time.Since(began), want)
