@@ -72,7 +72,7 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 		Objects: m.objects, Ledger: m.ledger, Await: m.AwaitRecord, Note: m.NoteProblem,
 		Version: app.Version, Errors: app.Errors, Seal: m.SealNotes, Poll: m.Poll,
 		Stalled: m.journal.scribe.Waits, Standby: standby.Of(ctx),
-		Newest: m.newest, Err: m.Err, Dropped: m.NoteDrop,
+		Newest: m.newest, Err: m.Err, Dropped: m.NoteDrop, Require: m.Require,
 		Resumable: func(ctx context.Context, name string) (inside.Resumable, error) { return m.Resumable(ctx, name) },
 	}
 	m.watching.Go(m.watch)

@@ -20,6 +20,9 @@ type commandTurn struct{ a *actorCore }
 // Settings implements [extension.Turn].
 func (c commandTurn) Settings() *extension.Settings { return c.a.app.entities }
 
+// Record implements [extension.Turn].
+func (c commandTurn) Record() extension.Record { return c.a.host }
+
 // Log implements [extension.Turn].
 func (c commandTurn) Log() (string, bool) {
 	t := &c.a.turn

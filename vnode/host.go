@@ -21,6 +21,7 @@ type host interface {
 	// Queries returns the queue of the reads of v.
 	Queries(v ID) *access.Queue
 
+	extension.Record
 	instance
 	board
 	sendGauge

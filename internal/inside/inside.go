@@ -31,8 +31,9 @@ type Services struct {
 	Version int
 
 	Newest    func() *backend.Record
-	Err       func() error    // why the instance has ended; nil while it runs
-	Dropped   func(why error) // counts and reports a message of an actor that is lost
+	Require   func(feature string) error // see level.Gate
+	Err       func() error               // why the instance has ended; nil while it runs
+	Dropped   func(why error)            // counts and reports a message of an actor that is lost
 	Resumable func(ctx context.Context, name string) (Resumable, error)
 }
 

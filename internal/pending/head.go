@@ -40,6 +40,11 @@ type Head struct {
 	Failure *reason.Error
 
 	Reply Reply // of a command: which outcomes go back to its sender, a saga
+
+	// The fields below are set only from level 7 on.
+
+	Progress string // of a call: what is known of its tries, encoded
+	Repeat   string // of a recurring timer, and of the calls of its runs: the schedule's part, encoded
 }
 
 // Reply says which outcomes of a command its sender waits for. The numbers are stored.
@@ -101,12 +106,16 @@ func (h *Head) numbers() [9]*uint64 {
 func (h *Head) flags() [4]*bool   { return [...]*bool{&h.Delayed, &h.Ended, &h.Opaque, &h.JSON} }
 func (h *Head) texts() [3]*string { return [...]*string{&h.ID, &h.Group, &h.Result} }
 
+// laterTexts are those that follow Reply.
+func (h *Head) laterTexts() [2]*string { return [...]*string{&h.Progress, &h.Repeat} }
+
 // The first bits of each group of fields.
 const (
 	flagBits   = 9
 	textBits   = flagBits + 4
 	failureBit = textBits + 3
 	replyBit   = failureBit + 1
+	laterBits  = replyBit + 1
 )
 
 // present returns the bits of the fields that are not zero.
@@ -127,6 +136,9 @@ func (h *Head) present() (bits uint64) {
 	}
 	set(failureBit, h.Failure != nil)
 	set(replyBit, h.Reply != NoReply)
+	for i, text := range h.laterTexts() {
+		set(laterBits+i, *text != "")
+	}
 	return bits
 }
 
@@ -159,6 +171,11 @@ func (h *Head) Append(dst []byte) []byte {
 	}
 	if h.Reply != NoReply {
 		dst = binary.AppendUvarint(dst, uint64(h.Reply))
+	}
+	for _, text := range h.laterTexts() {
+		if *text != "" {
+			dst = varint.AppendText(dst, *text)
+		}
 	}
 	return dst
 }
@@ -195,6 +212,11 @@ func ParseHead(data []byte) (h Head, ok bool) {
 	}
 	if has(replyBit) {
 		h.Reply = Reply(r.Uint())
+	}
+	for i, text := range h.laterTexts() {
+		if has(laterBits + i) {
+			*text = string(r.Text())
+		}
 	}
 
 	// Refuse what no release writes.

@@ -15,6 +15,11 @@ func (in *Instance) Finalize(ctx context.Context) error {
 	return in.finalizer().Finalize(ctx)
 }
 
+// Require returns nil if the store's level allows a feature; see [level.Gate].
+func (in *Instance) Require(feature string) error {
+	return in.cluster.Level.Require(in.local.Newest.Load().Rec, feature)
+}
+
 // serveFinalize answers the command sheaf finalize.
 func (in *Instance) serveFinalize(ctx context.Context) {
 	in.finalizer().Serve(ctx, in.store.Objects, in.cluster.Peers.AnswersFinalize)

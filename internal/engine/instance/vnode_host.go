@@ -7,11 +7,13 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/level"
 	"github.com/sheaf-go/sheaf/internal/partition/access"
 	"github.com/sheaf-go/sheaf/internal/partition/gate"
 	"github.com/sheaf-go/sheaf/internal/partition/heat"
@@ -23,6 +25,8 @@ import (
 type vnodeHost struct {
 	process     *local.Process
 	system      *local.System
+	newest      *local.Newest
+	level       *level.Gate
 	peers       *cluster.Peers
 	coordinator *cluster.Link
 	plans       *cluster.Plans
@@ -45,11 +49,20 @@ func newVnodeHost(all *parts) *vnodeHost {
 	return &vnodeHost{
 		process: all.local.Process, system: all.local.System, meters: all.local.Meters, watch: all.local.Watch,
 		sends: all.local.Sends, rests: all.local.Rests, crowd: all.local.Crowd, gate: all.local.Gate,
+		newest: all.local.Newest, level: all.cluster.Level,
 		peers: all.cluster.Peers, coordinator: all.cluster.Coordinator, plans: all.cluster.Plans, changes: all.cluster.Changes, wakeups: all.cluster.Wakeups,
 		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters,
 		reads: all.state.Reads, reaches: all.state.Reaches, restore: all.state.Restorer.Queue,
 	}
 }
+
+// Require implements extension.Record.
+func (h *vnodeHost) Require(feature string) error {
+	return h.level.Require(h.newest.Load().Rec, feature)
+}
+
+// Steering implements extension.Record.
+func (h *vnodeHost) Steering() *steer.Steering { return steer.Of(h.newest.Load().Rec) }
 
 // Queries returns the queue of the reads of a vnode.
 func (h *vnodeHost) Queries(v vnode.ID) *access.Queue { return h.reads.Queries(v) }

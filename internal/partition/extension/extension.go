@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
 )
 
 // Settings are those of the running app. A program sets them after it has built its functions, so
@@ -22,10 +23,20 @@ type Settings struct {
 	Prompt  bool      // epochs cost no money, so a timer that is due brings one at once
 }
 
+// Record is what a turn learns of the newest durable record that its member knows.
+type Record interface {
+	// Require returns nil if the store's level allows a feature; see level.Gate.
+	Require(feature string) error
+	// Steering returns the operator's pauses and orders. They must not be changed.
+	Steering() *steer.Steering
+}
+
 // Turn is what the vnode does for an entity in the current turn.
 type Turn interface {
 	// Settings returns those of the app.
 	Settings() *Settings
+	// Record returns the newest one.
+	Record() Record
 	// Log returns the log of the source whose event the turn has; false for any other turn.
 	Log() (string, bool)
 	// Dirty reports whether the next capture holds the key whatever this turn does.
