@@ -12,7 +12,11 @@ func packSteering(s *steer.Steering) *recordpb.Steering {
 	if s.IsZero() {
 		return nil
 	}
-	return &recordpb.Steering{Pauses: each(s.Pauses, packPause), Orders: each(s.Orders, packOrder)}
+	return &recordpb.Steering{
+		Pauses:  each(s.Pauses, packPause),
+		Orders:  each(s.Orders, packOrder),
+		Resumes: each(s.Resumes, packResume),
+	}
 }
 
 func packPause(p steer.Pause) *recordpb.Pause {
@@ -24,7 +28,11 @@ func packOrder(o steer.Order) *recordpb.Order {
 }
 
 func unpackSteering(m *recordpb.Steering) steer.Steering {
-	return steer.Steering{Pauses: each(m.GetPauses(), unpackPause), Orders: each(m.GetOrders(), unpackOrder)}
+	return steer.Steering{
+		Pauses:  each(m.GetPauses(), unpackPause),
+		Orders:  each(m.GetOrders(), unpackOrder),
+		Resumes: each(m.GetResumes(), unpackResume),
+	}
 }
 
 func unpackPause(m *recordpb.Pause) steer.Pause {
@@ -33,4 +41,18 @@ func unpackPause(m *recordpb.Pause) steer.Pause {
 
 func unpackOrder(m *recordpb.Order) steer.Order {
 	return steer.Order{ID: m.GetId(), Key: string(m.GetKey()), Item: m.GetItem(), Failure: string(m.GetFailure())}
+}
+
+func packResume(r steer.Resume) *recordpb.Resume { return &recordpb.Resume{Type: r.Type, At: r.At} }
+
+func unpackResume(m *recordpb.Resume) steer.Resume {
+	return steer.Resume{Type: m.GetType(), At: m.GetAt()}
+}
+
+// carryResumes lets a resume move on to the next record while no program coordinates. So after a
+// restore, deadlines count from the start of the program, however late that is.
+func (r *Record) carryResumes(next *Record) {
+	if r.Coordinator.Instance == "" {
+		steer.Of(next).MoveResumes(r.Time.UnixMilli(), next.Time.UnixMilli())
+	}
 }

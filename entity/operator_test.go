@@ -54,7 +54,7 @@ func (o operator) pause(callType string) {
 func (o operator) resume(callType string) {
 	o.t.Helper()
 	o.amend(func(n *backend.Record) error {
-		steer.Of(n).Resume(callType)
+		agenda.Resume(n, callType)
 		return nil
 	})
 }

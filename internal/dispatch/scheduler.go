@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/dispatch/calls"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/pending"
@@ -32,6 +33,7 @@ type scheduler struct {
 	alarm       *time.Timer
 	alarmAt     time.Duration // 0 if it is not set
 	paused      string        // by whom; empty if it is not
+	resumedAt   int64         // as the record has it
 	held        bool          // its term is ending
 	undelivered load          // outcomes that are not sealed yet
 	failures    failurePool
@@ -65,6 +67,12 @@ func newScheduler(ctx context.Context, env *environment, name string) *scheduler
 
 func (s *scheduler) now() time.Duration { return time.Since(s.began) }
 
+// timeOf converts a past time in milliseconds since 1970 to one of the queue.
+func (s *scheduler) timeOf(milli int64) time.Duration {
+	age := max(0, time.Since(time.UnixMilli(milli))) // the other clock may have been ahead
+	return s.now() - min(age, longestNamedPause)
+}
+
 // take takes notices of new and of ended calls.
 func (s *scheduler) take(notices []*pending.Notice) {
 	s.mu.Lock()
@@ -78,8 +86,8 @@ func (s *scheduler) take(notices []*pending.Notice) {
 		case n.Ended:
 			s.cancel(id)
 		default:
-			age := max(0, time.Since(time.UnixMilli(n.Since))) // the clock of its turn may have been ahead
-			s.queue.Add(id, n.Key, groupOf(n), s.now()-min(age, longestNamedPause))
+			c := s.queue.Add(id, n.Key, groupOf(n), s.timeOf(n.Since))
+			s.queue.OweTry(c, s.now())
 			if n.Body != nil {
 				fresh = setIn(fresh, id, n)
 			}
@@ -124,10 +132,18 @@ func (s *scheduler) remove(c *calls.Call) {
 	s.clearProblem()
 }
 
-// steer pauses the scheduler for a reason, or resumes it.
-func (s *scheduler) steer(paused string, held bool) {
+// steer pauses the scheduler, or resumes it.
+func (s *scheduler) steer(by *steer.Steering, held bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	paused := by.Paused(s.name, s.env.SafeRules)
+	if at := by.ResumedAt(s.name); at != s.resumedAt {
+		s.resumedAt = at
+		s.queue.Resume(s.timeOf(at))
+	}
+	if paused == "" && s.paused != "" { // the record may have come late, or its level keeps no time
+		s.queue.Resume(s.now())
+	}
 	if paused != s.paused {
 		var why error
 		if paused != "" {

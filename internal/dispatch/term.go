@@ -68,7 +68,7 @@ func (t *term) schedulerOf(name string) *scheduler {
 	s := t.schedulers[name]
 	if s == nil {
 		s = newScheduler(t.ctx, t.environment, name)
-		s.steer(t.steering.Paused(name, t.SafeRules), t.held)
+		s.steer(&t.steering, t.held)
 		t.schedulers[name] = s
 	}
 	return s
@@ -79,15 +79,16 @@ func (t *term) steer(rec *backend.Record) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := *steer.Of(rec)
-	if slices.Equal(now.Pauses, t.steering.Pauses) && slices.Equal(now.Orders, t.steering.Orders) {
+	samePauses := slices.Equal(now.Pauses, t.steering.Pauses) && slices.Equal(now.Resumes, t.steering.Resumes)
+	if samePauses && slices.Equal(now.Orders, t.steering.Orders) {
 		return
 	}
 	t.steering, t.ordered = now, map[item]bool{}
 	for _, o := range now.Orders {
 		t.ordered[item{o.Key, o.Item}] = true
 	}
-	for name, s := range t.schedulers {
-		s.steer(now.Paused(name, t.SafeRules), t.held)
+	for _, s := range t.schedulers {
+		s.steer(&now, t.held)
 	}
 	select {
 	case t.orders <- struct{}{}:

@@ -93,7 +93,7 @@ func (r *pipeline) resumeCalls(callType string) {
 	r.bank.resumes.Add(1)
 	defer r.bank.resumes.Add(1)
 	r.shop.amend("resume-calls", func(n *backend.Record) error {
-		steer.Of(n).Resume(callType)
+		agenda.Resume(n, callType)
 		return nil
 	})
 }

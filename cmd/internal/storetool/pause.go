@@ -32,7 +32,7 @@ paused, the others stay so.`
 func resumeCalls(args []string, s cli.Streams) error {
 	c := newCommand("resume-calls", aboutResumeCalls, s).mayRehearse()
 	return c.changePauses(args, func(n *backend.Record, callType string) error {
-		steer.Of(n).Resume(callType)
+		agenda.Resume(n, callType)
 		return nil
 	})
 }

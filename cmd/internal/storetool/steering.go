@@ -87,6 +87,8 @@ func (c *command) pauseFlag() *bool {
 type made struct {
 	lifecycle.Outcome
 	PendingCalls map[string]int64 `json:"pending_calls,omitzero"` // by type
+	OpenSagas    map[string]int64 `json:"open_sagas,omitzero"`    // by kind
+	OpenSagaKeys []string         `json:"open_saga_keys,omitempty"`
 	steering
 	DroppedOrders []order `json:"dropped_orders,omitempty"`
 }
@@ -109,6 +111,11 @@ func (c *command) reportMade(done lifecycle.Outcome, text string) error {
 	if calls.Pending != nil {
 		text += pendingCallsText(calls)
 	}
+	result.OpenSagas = calls.Sagas.ByKind
+	for _, key := range calls.Sagas.Keys {
+		result.OpenSagaKeys = append(result.OpenSagaKeys, display.Text(key))
+	}
+	text += openSagasText(calls.Sagas)
 	text += result.lines()
 	if len(result.Pauses) > 0 {
 		text += "\nsheaf pending lists the calls, and sheaf resume-calls lets the program make them"
@@ -137,4 +144,21 @@ func pendingCallsText(calls *lifecycle.Calls) string {
 			"to prevent that, give --pause-calls, or run sheaf pause-calls first"
 	}
 	return text
+}
+
+func openSagasText(open lifecycle.OpenSagas) string {
+	if len(open.Keys) == 0 {
+		return ""
+	}
+	const mostNamed = 10
+	var counts, keys []string
+	for _, kind := range slices.Sorted(maps.Keys(open.ByKind)) {
+		counts = append(counts, cli.Count(open.ByKind[kind])+" of "+cli.Text(kind))
+	}
+	for _, key := range open.Keys[:min(len(open.Keys), mostNamed)] {
+		keys = append(keys, cli.Text(key))
+	}
+	return "\nsagas are open in that epoch, and may have gone further outside: " + strings.Join(counts, ", ") +
+		"\namong them: " + strings.Join(keys, ", ") +
+		"\nwhile calls are paused, give them again the signals and cancels that came later"
 }

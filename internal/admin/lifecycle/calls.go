@@ -16,7 +16,8 @@ import (
 // Calls says what becomes of the calls of entities in the store that an operation has made.
 type Calls struct {
 	Pending   map[string]int64 // by type; nil if they were not counted
-	Uncounted error            // why counting has failed
+	Sagas     OpenSagas
+	Uncounted error // why counting has failed
 	Steering  steer.Steering
 	Dropped   []steer.Order // that waited for a state which is undone
 	// Raised says that the pauses have given the store a format which release v0.3.0 refuses.
@@ -32,8 +33,8 @@ func callsOf(n, before *backend.Record) *Calls {
 	return &Calls{Steering: now, Raised: !now.IsZero() && before.Identity.Format < steer.Format}
 }
 
-// count counts the calls of a record. A state that it cannot read must not keep an operator from
-// going back, so that is no error of the operation.
+// count counts the calls and open sagas of a record. A state that it cannot read must not keep an
+// operator from going back, so that is no error of the operation.
 func (c *Calls) count(ctx context.Context, objects backend.Objects, rec *backend.Record, progress Progress) {
 	if c == nil || !pending.HasEntities(rec) {
 		return
@@ -49,6 +50,7 @@ func (c *Calls) count(ctx context.Context, objects backend.Objects, rec *backend
 	})
 	if c.Uncounted == nil {
 		c.Pending = counts
+		c.Sagas, c.Uncounted = openSagasOf(ctx, objects, rec)
 	}
 }
 
@@ -56,6 +58,14 @@ func (c *Calls) count(ctx context.Context, objects backend.Objects, rec *backend
 func pauseCalls(n *backend.Record, tool string, safeOnly bool) {
 	if pending.HasEntities(n) {
 		steer.Of(n).Pause(steer.Pause{Type: steer.AllTypes, Why: "sheaf " + tool, SafeOnly: safeOnly})
+	}
+}
+
+// renewDeadlines lets going back count as a resume of all calls: nothing could happen in the old state
+// since its epoch.
+func renewDeadlines(n *backend.Record) {
+	if pending.HasEntities(n) && n.Identity.Format >= steer.ResumeFormat {
+		steer.Of(n).Resumes = []steer.Resume{{Type: steer.AllTypes, At: n.Time.UnixMilli()}}
 	}
 }
 

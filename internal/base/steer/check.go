@@ -12,8 +12,8 @@ const (
 	MaxBytes  = 4 << 20 // of all its texts
 )
 
-// IsZero reports whether there is neither a pause nor an order.
-func (s *Steering) IsZero() bool { return len(s.Pauses) == 0 && len(s.Orders) == 0 }
+// IsZero reports whether there is no pause, order or resume.
+func (s *Steering) IsZero() bool { return len(s.Pauses)+len(s.Orders)+len(s.Resumes) == 0 }
 
 // Check describes what is wrong with the steering of a record; empty if nothing is.
 func (s *Steering) Check() string {
@@ -35,6 +35,12 @@ func (s *Steering) Check() string {
 			return fmt.Sprintf("order %d has no id, or names no item", i)
 		}
 		size += len(o.ID) + len(o.Key) + len(o.Item) + len(o.Failure)
+	}
+	for i, r := range s.Resumes {
+		if i > 0 && s.Resumes[i-1].Type >= r.Type {
+			return fmt.Sprintf("its resumes are out of order at %.100q", r.Type)
+		}
+		size += len(r.Type)
 	}
 	if size > MaxBytes {
 		return fmt.Sprintf("its pauses and orders have %d bytes, the bound is %d", size, MaxBytes)

@@ -55,6 +55,13 @@ func callsByAge() ranked[Call] {
 	}
 }
 
+func callsByExpiry() ranked[Call] {
+	return ranked[Call]{
+		rank:  func(c *Call) int64 { return int64(c.from) },
+		place: func(c *Call) *int32 { return &c.expiryAt },
+	}
+}
+
 func callsByPause() ranked[Call] {
 	return ranked[Call]{
 		rank:  func(c *Call) int64 { return int64(c.due) },

@@ -12,6 +12,7 @@
 package calls
 
 import (
+	"math"
 	"math/rand/v2"
 	"time"
 
@@ -42,6 +43,8 @@ type Call struct {
 	group      *group
 	prev, next *Call         // among the ready ones of its group
 	since, due time.Duration // when it was made, and when its pause ends
+	from       time.Duration // when its GiveUpAfter begins to count
+	expiryAt   int32         // index in the heap of expiries, while it waits
 	ageAt      int32         // index in the heap of ages, while it waits
 	pauseAt    int32         // index in a heap of pauses
 }
@@ -68,6 +71,9 @@ type Queue struct {
 	goAt   time.Duration // the same for the next function; see [Queue.Admit]
 	credit int           // pauses that may be cut short, since retries succeed
 
+	expiries ranked[Call]  // the calls that wait, if they can be given up
+	resumed  time.Duration // no GiveUpAfter counts from an earlier time
+
 	running, failing int
 }
 
@@ -82,21 +88,23 @@ func New(l Limits) *Queue {
 	return &Queue{
 		limits: l, byID: map[uuid.UUID]*Call{}, groups: newGroups(),
 		ages: callsByAge(), pauses: [2]ranked[Call]{callsByPause(), callsByPause()},
+		expiries: callsByExpiry(), resumed: math.MinInt64,
 	}
 }
 
 // Add adds a call that was made at some time. If the queue has one with that id, this may be another,
 // and takes its place when that is removed.
-func (q *Queue) Add(id uuid.UUID, key, group string, since time.Duration) {
+func (q *Queue) Add(id uuid.UUID, key, group string, since time.Duration) *Call {
 	if c := q.byID[id]; c != nil {
 		c.again = true
-		return
+		return c
 	}
-	c := &Call{ID: id, Key: key, since: since, group: q.groups.join(group)}
+	c := &Call{ID: id, Key: key, since: since, from: since, group: q.groups.join(group)}
 	q.byID[id] = c
 	q.most = max(q.most, len(q.byID))
-	q.ages.add(c)
+	q.beginWait(c)
 	q.makeReady(c)
+	return c
 }
 
 // Find returns the call with an id; nil if there is none.
@@ -120,7 +128,7 @@ func (q *Queue) Next(now time.Duration) *Call {
 	if q.limits.Rate > 0 {
 		q.rateAt = max(q.rateAt, now-rateSlack) + q.interval()
 	}
-	q.ages.remove(c)
+	q.endWait(c)
 	c.state = running
 	c.Tries++
 	q.running++
@@ -159,7 +167,7 @@ func (q *Queue) Retract(c *Call) {
 		return
 	}
 	c.Tries--
-	q.ages.add(c)
+	q.beginWait(c)
 	q.makeReady(c)
 }
 
@@ -205,8 +213,9 @@ func (q *Queue) Fail(c *Call, why *reason.Error, pause, now time.Duration) {
 		pause -= rand.N(pause / 2)
 	}
 	c.state, c.due = pausing, now+pause
+	c.from = c.since // it has had its chance
 	q.pausesOf(c).add(c)
-	q.ages.add(c)
+	q.beginWait(c)
 }
 
 // Blame notes why a call is failing, also while its try has yet to end.
@@ -245,10 +254,10 @@ func (q *Queue) End(c *Call) {
 	switch c.state {
 	case ready:
 		q.groups.unlink(c)
-		q.ages.remove(c)
+		q.endWait(c)
 	case pausing:
 		q.pausesOf(c).remove(c)
-		q.ages.remove(c)
+		q.endWait(c)
 	case running:
 	case ended, removed:
 		return
@@ -285,19 +294,6 @@ func (q *Queue) pausesOf(c *Call) *ranked[Call] {
 	return &q.pauses[flexible]
 }
 
-// Expired returns a call that waits and is to be given up; nil if there is none.
-func (q *Queue) Expired(now time.Duration) *Call {
-	if q.ages.Len() == 0 || !q.IsExpired(q.ages.first(), now) {
-		return nil
-	}
-	return q.ages.first()
-}
-
-// IsExpired reports whether a call has no outcome, although its time is over.
-func (q *Queue) IsExpired(c *Call, now time.Duration) bool {
-	return q.limits.GiveUpAfter > 0 && c.state < ended && now-c.since >= q.limits.GiveUpAfter
-}
-
 // Deadline returns the next time after now at which a call may be tried or given up; false if only
 // the end of a try or a new call can bring that about.
 func (q *Queue) Deadline(now time.Duration) (at time.Duration, has bool) {
@@ -313,9 +309,9 @@ func (q *Queue) Deadline(now time.Duration) (at time.Duration, has bool) {
 	}
 	if q.ages.Len() > 0 {
 		consider(q.rateAt)
-		if q.limits.GiveUpAfter > 0 {
-			consider(q.ages.first().since + min(q.limits.GiveUpAfter, 1<<61))
-		}
+	}
+	if c := q.expiries.first(); c != nil {
+		consider(q.expiry(c))
 	}
 	return at, has
 }

@@ -1,0 +1,73 @@
+package entity_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
+)
+
+func TestGiveUpAfterCountsAnewFromAResume(t *testing.T) {
+	for _, level := range []int{6, 7} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b *branch) {
+				b.config = func(cfg *sheaf.Config) { cfg.State.Level = level }
+				o, app := operator{b}, (&hosts{behave: down}).safe(entity.CallLimits{GiveUpAfter: time.Minute})
+				b.open(app)
+				b.deliverAll(5, deliver{})
+				o.pause(steer.AllTypes)
+				pass(5 * time.Minute)
+				o.resume(steer.AllTypes)
+				want(t, "the time is stored", steer.Of(o.store().Newest).ResumedAt("Account.hook") > 0, level == 7)
+				pass(20 * time.Second)
+				if level == 7 {
+					b.crash()
+					b.open(app)
+				}
+				pass(30 * time.Second)
+				want(t, "the outcomes before the time", b.outcomes(), 0)
+				pass(20 * time.Second)
+				want(t, "the outcomes", b.outcomes(), 5)
+			})
+		})
+	}
+}
+
+func TestEachCallGetsATryAfterAnOutage(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		limits := entity.CallLimits{Rate: 10, GiveUpAfter: time.Minute}
+		b.open((&hosts{behave: down}).safe(limits))
+		b.deliverAll(100, deliver{})
+		b.crash()
+		pass(time.Hour)
+		s := &hosts{behave: down}
+		b.open(s.safe(limits))
+		pass(15 * time.Second)
+		want(t, "tries and outcomes", fmt.Sprint(len(s.all()), b.outcomes()), "100 100")
+	})
+}
+
+func TestDeadlinesCountFromTheFirstStartAfterGoingBack(t *testing.T) {
+	ways := map[string]func(operator, string, bool) (lifecycle.Outcome, error){
+		"restore": operator.restore, "rollback": operator.rollBack,
+	}
+	for name, goBack := range ways {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b *branch) {
+				operator{b}.stopAtNoon(entity.NewApp[Bank])
+				_, err := goBack(operator{b}, noon, false)
+				must(t, err)
+				pass(time.Hour)
+				b.open((&hosts{behave: down}).safe(entity.CallLimits{GiveUpAfter: time.Minute}))
+				pass(50 * time.Second)
+				want(t, "the outcomes before the time", b.outcomes(), 0)
+				pass(20 * time.Second)
+				want(t, "the outcomes", b.outcomes(), 3)
+			})
+		})
+	}
+}

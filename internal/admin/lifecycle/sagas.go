@@ -1,0 +1,90 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// OpenSagas are the sagas that have not ended in an old epoch. They may have gone further outside.
+type OpenSagas struct {
+	ByKind map[string]int64
+	Keys   []string // the first in their order, up to mostNamedSagas
+}
+
+const mostNamedSagas = 1000
+
+// openSagasOf reads all states of an app with sagas: one whose command is in flight has nothing pending.
+func openSagasOf(ctx context.Context, objects backend.Objects, rec *backend.Record) (OpenSagas, error) {
+	paths := statusPaths(rec.Identity.StateShape)
+	if len(paths) == 0 || rec.Epoch == 0 {
+		return OpenSagas{}, nil
+	}
+	open := OpenSagas{ByKind: map[string]int64{}}
+	structs := codec.New[map[string]cbor.RawMessage]()
+	err := EntriesOf(ctx, objects, rec, nil)(func(e vnode.Entry) error {
+		kind, _, _ := strings.Cut(string(e.Key), "/")
+		if e.Receipt || e.Deleted || paths[kind] == nil {
+			return nil
+		}
+		status, err := textAt(structs, e.Value, paths[kind])
+		if err != nil {
+			return fmt.Errorf("decode the state of %q: %w", e.Key, err)
+		}
+		if status == "running" || status == "undoing" {
+			open.add(kind, string(e.Key))
+		}
+		return nil
+	})
+	if err != nil {
+		return OpenSagas{}, err
+	}
+	return open, nil
+}
+
+func (o *OpenSagas) add(kind, key string) {
+	o.ByKind[kind]++
+	i, _ := slices.BinarySearch(o.Keys, key)
+	o.Keys = slices.Insert(o.Keys, i, key)
+	o.Keys = o.Keys[:min(len(o.Keys), mostNamedSagas)]
+}
+
+// statusPaths returns for each kind of saga the fields that lead to its status. It knows saga.State
+// by a line of the shape that never changes.
+func statusPaths(shape string) map[string][]string {
+	paths, commands := map[string][]string{}, codec.Commands(shape)
+	for line := range strings.SplitSeq(shape, "\n") {
+		state, is := strings.CutSuffix(line, ".Private.Token\tstring")
+		if !is || !strings.HasPrefix(state, "Of.") {
+			continue
+		}
+		path := strings.Split(state+".Status", ".")
+		kind := path[1]
+		// A saga may hold the state of another further down.
+		outermost := paths[kind] == nil || len(path) < len(paths[kind])
+		if outermost && slices.Contains(commands, kind+".Start") {
+			paths[kind] = path
+		}
+	}
+	return paths
+}
+
+// textAt returns the text at a path of fields; empty if one of them is absent.
+func textAt(structs *codec.CBOR[map[string]cbor.RawMessage], value []byte, path []string) (text string, err error) {
+	for _, name := range path {
+		var fields map[string]cbor.RawMessage
+		if err := structs.Decode(value, &fields); err != nil || fields[name] == nil {
+			return "", err
+		}
+		value = fields[name]
+	}
+	err = cbor.Unmarshal(value, &text)
+	return text, err
+}
