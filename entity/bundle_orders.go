@@ -1,8 +1,6 @@
 package entity
 
 import (
-	"reflect"
-
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/pending"
 )
@@ -59,7 +57,7 @@ func (v *visit) indispensable(p *Pending) bool {
 	if rules == nil {
 		return false
 	}
-	state := reflect.NewAt(v.list.kinds, v.state.of).Elem().FieldByName(kindIn(v.key)).Interface()
+	state := v.list.kindOf(v.state, kindIn(v.key))
 	return p.Call == "" || !rules.Undoes(state, p.Name)
 }
 

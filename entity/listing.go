@@ -70,6 +70,9 @@ func newListing(app string, r rules, kinds reflect.Type, parts []Part) *listing 
 		}
 	}
 	l.shareSteps()
+	for _, kind := range slices.Sorted(maps.Keys(l.bundles)) {
+		l.check("the saga "+kind, l.bundles[kind].Rules.Check(l))
+	}
 	for _, x := range l.all() {
 		x.noteLegend()
 		if r == safeRules && x.of.twoWays && x.outside == nil && x.answer == nil {

@@ -29,6 +29,9 @@ type Turn struct {
 	deleted  bool
 	undo     bool // its error undoes it, whatever the rules
 
+	life      uint64 // see [State].Life
+	impatient bool   // see [job]
+
 	sends     []outgoing
 	added     []staged
 	cancelled []int             // indexes in the schedule

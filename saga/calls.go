@@ -93,13 +93,20 @@ func (r run) endCall(name string, request, result any, changed []string, err err
 	gaveUp := errors.Is(err, entity.ErrGaveUp)
 	switch {
 	case err == nil:
+		before := r.fields.copyOf(r.data)
 		r.takeResult(request, result, changed)
+		if !x.Permanent {
+			r.preserve(before)
+			r.fields.set(request, result, changed)
+			r.preserveFor(r.indexOf(name), request)
+		}
 		r.succeed(x)
 	case x.Permanent && gaveUp: // a later release has given it that limit
 		r.begin(x)
 	case x.Permanent:
 		r.fail(x, err)
 	default: // also a final error may follow a try whose response was lost
+		r.preserveFor(r.indexOf(name), request)
 		r.doubt(x, err)
 	}
 }

@@ -21,19 +21,21 @@ type Start[S any] struct {
 	// Key fixes the ids of the calls, together with the saga's kind and id. Without it they are fixed by
 	// this turn, so a Start that is given again after a restore makes its calls under new ids.
 	Key string `json:",omitempty"`
+	// KeyWithInput lets the ids of a Key depend on Input too. Set it if the same id and Key may come again
+	// with another input after the saga is removed: that saga would otherwise repeat the ids of this one.
+	KeyWithInput bool `json:",omitempty"`
 }
 
 // Apply implements [entity.Command].
 func (c Start[S]) Apply(t *entity.Turn, data *S) error {
-	return runOf(t, data).start(&c.Input, c.Key)
+	return runOf(t, data).start(&c.Input, c.Key, c.KeyWithInput)
 }
 
-func (r run) start(from any, key string) error {
-	input, err := r.encode(from)
+func (r run) start(input any, key string, withInput bool) error {
+	hash, err := r.hashOf(input)
 	if err != nil {
 		return err
 	}
-	hash := xxh3.Hash(input)
 	if r.Private.Input != 0 && r.Private.Input != hash {
 		return fmt.Errorf("the saga began with another input: %w", sheaf.ErrIDReused)
 	}
@@ -41,23 +43,55 @@ func (r run) start(from any, key string) error {
 		return nil
 	}
 
-	assign(r.data, from)
-	*r.State = State{ID: r.turn.ID(), Status: Running, Private: private{Input: hash}}
-	r.Private.Token = r.bundle.NewID()
+	token := r.bundle.NewID()
 	if key != "" {
-		name := fmt.Appendf(nil, "%q%q", r.typed.key(r.ID), key)
-		r.Private.Token = uuid.NewSHA1(uuid.NameSpaceOID, name).String()
+		name := fmt.Appendf(nil, "%q%q", r.typed.key(r.turn.ID()), key)
+		if withInput {
+			name = fmt.Append(name, hash)
+		}
+		token = uuid.NewSHA1(uuid.NameSpaceOID, name).String()
 	}
+	return r.open(input, private{Token: token, Input: hash})
+}
+
+func (p *plan) hashOf(input any) (uint64, error) {
+	body, err := p.encode(input)
+	return xxh3.Hash(body), err
+}
+
+// open begins a saga.
+func (r run) open(input any, own private) error {
+	assign(r.data, input)
+	*r.State = State{ID: r.turn.ID(), Status: Running, Private: own}
+	r.Steps = make([]StepState, 0, len(r.steps))
 	for _, s := range r.steps {
-		r.Steps = append(r.Steps, StepState{Name: s.name, Sort: s.sort, Status: Pending, Permanent: s.permanent})
+		if s.sort == childSort {
+			if err := r.bundle.Require(childFeature); err != nil {
+				return err
+			}
+		}
+		permanent := s.isPermanent(r.bundle.App())
+		r.Steps = append(r.Steps, StepState{Name: s.name, Sort: s.sort, Status: Pending, Permanent: permanent})
 	}
+	r.bundle.RunEarly(r.data) // before the first step, which a cancel prevents
 	r.proceed()
 	return nil
 }
 
-// Signal is the command that ends a [Wait]. It may come at any time after the start, and only the first
-// for a step counts. It is refused with [entity.ErrNotFound] before the start, and with [ErrTooLate] if the
-// saga is being undone. A saga that began without the step ignores it.
+// awaitStart takes a signal or a cancel for a saga that has not begun.
+func (r run) awaitStart(command any) error {
+	if r.bundle.AwaitStart(command) {
+		return nil
+	}
+	return entity.ErrNotFound
+}
+
+// Signal is the command that ends a [Wait]. It may come before that step, and only the first for a step
+// counts. It is refused with [ErrTooLate] if the saga is being undone. A saga that began without the step
+// ignores it.
+//
+// Before the start, a caller that waits for the answer gets [entity.ErrNotFound]. From a source, from
+// Producer.Send or from [entity.Send], the signal waits an hour for the start, and is refused only then.
 type Signal[S any] struct {
 	Step string
 	Set  S // those of its fields that are not zero are copied into the saga at once; its Wait must name them
@@ -65,14 +99,16 @@ type Signal[S any] struct {
 
 // Apply implements [entity.Command].
 func (c Signal[S]) Apply(t *entity.Turn, data *S) error {
-	return runOf(t, data).signal(c.Step, &c.Set)
+	r := runOf(t, data)
+	if r.Status == "" {
+		return r.awaitStart(&c)
+	}
+	return r.signal(c.Step, &c.Set)
 }
 
 func (r run) signal(name string, set any) error {
 	x := r.step(name)
 	switch {
-	case r.Status == "":
-		return entity.ErrNotFound
 	case x == nil && slices.ContainsFunc(r.steps, func(s step) bool { return s.name == name && s.sort == waitSort }):
 		return nil
 	case x == nil || x.Sort != waitSort:
@@ -92,10 +128,13 @@ func (r run) signal(name string, set any) error {
 				x.Name, field)
 		}
 	}
+	before := r.fields.copyOf(r.data)
 	r.fields.merge(r.data, set, zero, fields)
 	if _, err := r.encode(r.data); err != nil {
+		assign(r.data, before) // the turn of a start goes on
 		return err
 	}
+	r.preserve(before)
 
 	// End the wait now, or when it begins.
 	x.Signalled = true
@@ -116,7 +155,8 @@ func (c signalled[S]) Apply(t *entity.Turn, data *S) error {
 }
 
 func (r run) endWait(name string) {
-	if x := r.step(name); x != nil && x.Status == Running { // else it was cancelled meanwhile
+	// Meanwhile the saga may have been cancelled, or replaced by another with its id.
+	if x := r.step(name); x != nil && x.Status == Running && x.Signalled {
 		r.succeed(x)
 	}
 }
@@ -131,31 +171,42 @@ type Cancel[S any] struct {
 
 // Apply implements [entity.Command].
 func (c Cancel[S]) Apply(t *entity.Turn, data *S) error {
-	return runOf(t, data).cancel(c.Reason)
+	r := runOf(t, data)
+	if r.Status == "" {
+		return r.awaitStart(&c)
+	}
+	return r.cancel(c.Reason)
 }
 
 func (r run) cancel(text string) error {
+	if text == "" {
+		return r.cancelFor(ErrCancelled)
+	}
+	return r.cancelFor(fmt.Errorf("%w: %s", ErrCancelled, text))
+}
+
+func (r run) cancelFor(why error) error {
 	switch r.Status {
-	case "":
-		return entity.ErrNotFound
 	case Undoing, Undone:
 		return nil
 	case Done:
 		return fmt.Errorf("%w: the saga is done", ErrTooLate)
 	}
 	x := r.current()
+	if x == nil { // the cancel has waited for the start
+		r.turnBack(why)
+		return nil
+	}
 	if x.Permanent {
 		return fmt.Errorf("%w: step %q cannot be undone", ErrTooLate, x.Name)
 	}
 
-	why := ErrCancelled
-	if text != "" {
-		why = fmt.Errorf("%w: %s", ErrCancelled, text)
-	}
 	r.turnBack(why)
 	switch x.Sort {
 	case waitSort:
 		r.fail(x, why)
+	case childSort:
+		r.undoChild(x.Name)
 	case callSort:
 		r.setTimer(r.mustStep(x).timeout())
 	}
@@ -204,7 +255,8 @@ func (r run) endCommand(c inside.Outcome) error {
 		refusal = &reason.Error{Text: c.Text, Kinds: c.Kinds}
 	}
 	switch {
-	case x == nil || x.Sort != tellSort:
+	case c.Life != 0 && c.Life != r.bundle.Life(): // it is for an earlier saga with this id
+	case x == nil || x.Sort != tellSort && x.Sort != childSort:
 		return errors.New("the saga waits for no command: it was deleted meanwhile")
 	case x.Status == Undoing:
 		r.endUndoing(x, refusal)

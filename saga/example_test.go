@@ -12,11 +12,11 @@ import (
 	"github.com/sheaf-go/sheaf/saga"
 )
 
-// The compiler builds the whole engine again for each struct of kinds, so all tests share this one.
 type kinds struct {
 	Account  *Account
 	Transfer *Transfer
 	Job      *Job
+	Project  *Project
 }
 
 type (

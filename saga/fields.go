@@ -12,10 +12,11 @@ import (
 // fields knows the fields of a kind. Steps and signals change single fields, so none overwrites what
 // another command has changed meanwhile. Its methods take pointers to the kind.
 type fields struct {
-	kind  reflect.Type
-	saga  int              // index of the State
-	data  map[string]field // the others, by name
-	names []string         // of the others, in order
+	kind   reflect.Type
+	saga   int              // index of the State
+	data   map[string]field // the others, by name
+	names  []string         // of the others, in order
+	values []field          // the others, with embedded structs replaced by their leaves
 }
 
 // field is a field of a kind, or of a struct that it embeds.
@@ -56,6 +57,7 @@ func (f *fields) add(field reflect.StructField, path []int) {
 		}
 		f.data[name] = f.fieldAt(path)
 		f.names = append(f.names, name)
+		f.values = append(f.values, f.data[name].values()...)
 	case field.Anonymous && field.Type.Kind() == reflect.Struct:
 		for inner := range field.Type.Fields() {
 			f.add(inner, path)
@@ -128,7 +130,7 @@ func (f *fields) differing(a, b any) (names []string) {
 // is only read, so a field with one is compared by its bytes.
 func (f *fields) same(a, b any, at field) bool {
 	if at.codec == nil {
-		return reflect.DeepEqual(at.in(a).Interface(), at.in(b).Interface())
+		return reflect.DeepEqual(at.in(a).Addr().Interface(), at.in(b).Addr().Interface())
 	}
 	encode := func(data any) ([]byte, error) {
 		alone := f.zero()
@@ -162,6 +164,29 @@ func (f *fields) merge(to, from, base any, names []string) {
 			}
 		}
 	}
+}
+
+// overwritten reports whether a value that was not zero has changed.
+func (f *fields) overwritten(before, after any) bool {
+	return slices.ContainsFunc(f.values, func(x field) bool {
+		return !x.in(before).IsZero() && !f.same(before, after, x)
+	})
+}
+
+// overlay copies the values that are not zero.
+func (f *fields) overlay(to, from any) {
+	for _, x := range f.values {
+		if value := x.in(from); !value.IsZero() {
+			x.in(to).Set(value)
+		}
+	}
+}
+
+// copyOf returns a shallow copy. It keeps its values, since the methods above replace them whole.
+func (f *fields) copyOf(data any) any {
+	copied := f.zero()
+	assign(copied, data)
+	return copied
 }
 
 // zero returns a pointer to a new value of the kind.

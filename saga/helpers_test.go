@@ -66,6 +66,7 @@ var errDown = errors.New("the service is down")
 type lab struct {
 	t     *testing.T
 	store backend.Objects
+	level int
 	in    *entity.Instance[kinds]
 
 	mu     sync.Mutex // guards the fields below
@@ -94,13 +95,14 @@ func jobs(steps ...saga.Step[Job]) app { return newWallet(jobParts(steps...)...)
 func jobParts(steps ...saga.Step[Job]) []entity.Part {
 	return []entity.Part{
 		saga.New(10*time.Minute, steps...), entity.Applies[annotate](), entity.Applies[shut](), entity.Applies[delegate](),
+		entity.Applies[purge](),
 	}
 }
 
 func (l *lab) tryOpen(a app) (err error) {
 	l.crash()
 	ctx := storehook.With(l.t.Context(), func(backend.Objects) backend.Objects { return l.store })
-	l.in, err = sheaf.Open(ctx, sheaf.Config{State: backend.Config{VnodeCapacity: 2}}, a)
+	l.in, err = sheaf.Open(ctx, sheaf.Config{State: backend.Config{VnodeCapacity: 2, Level: l.level}}, a)
 	return err
 }
 

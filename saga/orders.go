@@ -2,6 +2,7 @@ package saga
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
@@ -18,7 +19,11 @@ var _ inside.Rules = (*plan)(nil)
 
 // Drives reports whether a saga cannot continue without its command of some name.
 func (*plan) Drives(command string) bool {
-	return command == signalledName || command == timeUpName || command == inside.OutcomeName
+	switch command {
+	case signalledName, timeUpName, inside.OutcomeName, fromParentName:
+		return true
+	}
+	return strings.HasPrefix(command, fromChildPrefix)
 }
 
 // Undoes reports whether a saga undoes its call of some name if that fails.

@@ -36,7 +36,7 @@ func (p *plan) part() entity.Part {
 	p.codec = codec.SparseOf(p.kind)
 	b := &inside.Bundle[entity.Part]{
 		Kind:   p.kind,
-		Errors: []error{entity.ErrNotFound, sheaf.ErrIDReused, sheaf.ErrTooLarge, ErrTooLate},
+		Errors: []error{entity.ErrNotFound, sheaf.ErrIDReused, sheaf.ErrTooLarge, sheaf.ErrLevel, ErrTooLate},
 		Rules:  p,
 		Adopt:  p.adopt,
 	}
@@ -83,7 +83,7 @@ func (p *plan) faultOf(s step, earlier []step) error {
 	unknown := slices.IndexFunc(s.sets, func(field string) bool { return !slices.Contains(p.fields.names, field) })
 	switch {
 	case s.sort == "":
-		return errors.New("it is zero: use saga.Call, saga.Tell or saga.Wait")
+		return errors.New("it is zero: use saga.Call, saga.Tell, saga.Wait or saga.Child")
 	case s.name == "" || len(s.name) > 100 || strings.ContainsFunc(s.name, odd):
 		return errors.New("its name needs 1 to 100 letters, digits and the signs _ and -")
 	case slices.ContainsFunc(earlier, func(x step) bool { return x.name == s.name }):
@@ -106,9 +106,12 @@ func (p *plan) list(b *inside.Bundle[entity.Part]) {
 	}
 	b.Parts = p.typed.commands()
 	for _, s := range p.steps {
-		if s.sort == callSort {
+		switch s.sort {
+		case callSort:
 			add(s.name, p.typed.calls(s.limits, p.doer(s)))
-		} else {
+		case childSort:
+			add(fromChildPrefix+s.name, s.child.reports)
+		default:
 			b.Marks = append(b.Marks, s.sort+" "+s.name)
 		}
 		switch {
@@ -137,10 +140,13 @@ func (p *plan) stepFor(x StepState) (*step, error) {
 }
 
 // adopt takes a saga of an older version, or returns why this release cannot.
-func (p *plan) adopt(data any, begun, converted bool) error {
+func (p *plan) adopt(data any, begun bool, convert func([]byte) (any, error)) error {
 	s := p.fields.state(data)
-	if converted {
+	if convert != nil {
 		s.Private.Input = 0 // the same input now has other bytes
+		if err := p.convertSnapshots(s, convert); err != nil {
+			return err
+		}
 	}
 	if begun && s.Status == "" {
 		change := fmt.Sprintf("the migration of the saga %s has left out its saga.State", p.kind.Name())
@@ -161,8 +167,7 @@ const maxData = 256 << 10
 
 // encode returns the bytes of the fields, without the State, unless they are too many.
 func (p *plan) encode(data any) ([]byte, error) {
-	bare := p.fields.zero()
-	assign(bare, data)
+	bare := p.fields.copyOf(data)
 	*p.fields.state(bare) = State{}
 	body, err := p.codec.Append(nil, bare)
 	if err == nil && len(body) > maxData {

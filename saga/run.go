@@ -33,6 +33,30 @@ func runOf(t *entity.Turn, data any) run {
 	return run{p, p.fields.state(data), t, bundle, data}
 }
 
+// Around implements [inside.Rules]. A command of the program may overwrite fields, or delete the saga.
+func (p *plan) Around(turn, data any, method func() error) (err error) {
+	r := runOf(turn.(*entity.Turn), data)
+	var before any
+	if _, exposed := r.lastWithoutSnapshot(); exposed {
+		if before, err = p.clone(data); err != nil { // the method may change a list in place
+			panic(err)
+		}
+	}
+	if err := method(); err != nil {
+		return err
+	}
+	switch {
+	case r.bundle.Deleted():
+		r.releaseChildren()
+		if parent := r.Private.Parent; parent != nil {
+			r.reportLoss(*parent, "was deleted")
+		}
+	case before != nil:
+		r.preserve(before)
+	}
+	return nil
+}
+
 // proceed follows the end of a step or an undoing. It begins the next one, or ends the saga.
 func (r run) proceed() {
 	r.turn.Cancel(r.Private.Timer)
@@ -57,6 +81,17 @@ func (r run) proceed() {
 
 func (r run) end(status Status) {
 	r.Status = status
+	if parent := r.Private.Parent; parent != nil {
+		r.reportEnd(*parent)
+	} else {
+		r.retire()
+	}
+}
+
+// retire follows the end of a saga that no parent can undo any more.
+func (r run) retire() {
+	r.Private.Snapshots = nil
+	r.releaseChildren()
 	r.typed.sendRemoval(r.turn, r.ID, r.keep)
 }
 
@@ -78,8 +113,11 @@ func (r run) begin(x *StepState) {
 // send makes the call of a step, or sends its command. After an error it has done neither.
 func (r run) send(x *StepState, s *step) (err error) {
 	defer r.failIfOrdered(&err)
-	if x.Sort == tellSort {
+	switch x.Sort {
+	case tellSort:
 		return r.tell(x, s)
+	case childSort:
+		return r.startChild(x, s)
 	}
 	r.typed.call(r, x.Name)
 	return nil
@@ -111,9 +149,12 @@ func (r run) undo(x *StepState) {
 // sendUndoing is send for the undoing of a step.
 func (r run) sendUndoing(x *StepState) (err error) {
 	defer r.failIfOrdered(&err)
-	if x.Sort == tellSort {
-		r.bundle.Send(r.mustStep(x).undoTell(r.data), true)
-	} else {
+	switch x.Sort {
+	case tellSort:
+		r.bundle.Send(r.mustStep(x).undoTell(r.seenBy(x.Name)), true)
+	case childSort:
+		r.undoChild(x.Name)
+	default:
 		r.typed.callUndoing(r, x.Name)
 	}
 	return nil
@@ -145,11 +186,18 @@ func (r run) doubt(x *StepState, why error) {
 
 // endUndoing follows an undoing that has succeeded, or that an operator has ended with an error.
 func (r run) endUndoing(x *StepState, err error) {
-	x.Status = Undone
 	if err != nil {
-		x.Status = Abandoned
-		x.Failure = textOf(err)
+		r.abandon(x, err)
+		return
 	}
+	x.Status = Undone
+	r.proceed()
+}
+
+// abandon ends a step that may stand in part.
+func (r run) abandon(x *StepState, why error) {
+	x.Status = Abandoned
+	x.Failure = textOf(why)
 	r.proceed()
 }
 
@@ -182,9 +230,9 @@ func (r run) callID(name string) string {
 	return uuid.NewSHA1(uuid.NameSpaceOID, []byte(r.Private.Token+name)).String()
 }
 
-// copyForCall copies the saga into a request: of its State, the function of a call gets only the ID.
-func (r run) copyForCall(into any) {
-	assign(into, r.data)
+// copyFields copies the saga into a request: of its State, the function of a call gets only the ID.
+func (r run) copyFields(into, from any) {
+	assign(into, from)
 	*r.fields.state(into) = State{ID: r.ID}
 }
 

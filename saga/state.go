@@ -36,12 +36,17 @@ type private struct {
 	Input uint64       // the hash of its input; 0 if that is not known
 	Timer entity.Timer `cbor:",omitempty"` // that ends the wait for the current step
 	Kinds []uint64     `cbor:",omitempty"` // of the failure; see reason.Error
+
+	// From level 7 on, and only while the saga may be undone.
+	Snapshots []snapshot `cbor:",omitempty"`
+	Children  []link     `cbor:",omitempty"`
+	Parent    *link      `cbor:",omitempty"`
 }
 
 // StepState says how far one step of a saga is.
 type StepState struct {
 	Name      string
-	Sort      string // "call", "tell" or "wait"
+	Sort      string // "call", "tell", "wait" or "child"
 	Status    Status
 	Failure   string `json:",omitempty"` // of the step, or of its undoing
 	Signalled bool   `json:",omitempty"` // the signal for a wait has come
@@ -137,10 +142,17 @@ func (s *State) outcome() error {
 	if s.Status == Undone {
 		undone = fmt.Errorf("%w: %w", ErrUndone, &reason.Error{Text: s.Failure, Kinds: s.Private.Kinds})
 	}
-	if x := s.find(func(x StepState) bool { return x.Status == Abandoned }); x != nil {
+	if x := s.find(isAbandoned); x != nil {
 		abandoned = fmt.Errorf("%w: %s", ErrAbandoned, x.Name)
 	}
 	return errors.Join(undone, abandoned)
+}
+
+func isAbandoned(x StepState) bool { return x.Status == Abandoned }
+
+// indexOf returns the place of one of the saga's steps.
+func (s *State) indexOf(name string) int {
+	return slices.IndexFunc(s.Steps, func(x StepState) bool { return x.Name == name })
 }
 
 // step returns the step with a name; nil if the saga began without it.
@@ -162,8 +174,12 @@ func (s *State) find(is func(StepState) bool) *StepState {
 
 // committed reports whether a step is done that cannot be undone. All later ones must then succeed.
 func (s *State) committed() bool {
-	return s.find(func(x StepState) bool { return x.Permanent && x.Status == Done }) != nil
+	passed := func(x StepState) bool { return x.Permanent && (x.Status == Done || x.Status == Abandoned) }
+	return s.Status != Undoing && s.find(passed) != nil
 }
+
+// mayUndo reports whether the steps that are done may yet be undone.
+func (s *State) mayUndo() bool { return (!s.Ended() || s.Private.Parent != nil) && !s.committed() }
 
 // needs reports whether the saga may yet run a step, or its undoing.
 func (s *State) needs(x StepState) bool {
@@ -171,7 +187,7 @@ func (s *State) needs(x StepState) bool {
 	case Pending:
 		return s.Status == Running
 	case Done:
-		return !s.Ended() && !s.committed() && x.Sort != waitSort
+		return s.mayUndo() && x.Sort != waitSort
 	}
 	return x.Status == Running || x.Status == Undoing
 }

@@ -9,8 +9,10 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 )
 
-// Step is a step of the sagas of kind S. [Call], [Tell] and [Wait] return one. Its name is stored, and has
-// letters, digits and the signs _ and -.
+// Step is a step of the sagas of kind S. [Call], [Tell], [Wait] and [Child] return one. Its name is
+// stored, and has letters, digits and the signs _ and -.
+//
+// An undoing sees the fields as its step left them. Only those that were zero have later values.
 //
 // A call or a command with a nil undoing is a point of no return. Once it has begun, [Cancel] is refused,
 // and once it is done, each later step is tried until it succeeds. So no later step may wait or have an
@@ -30,6 +32,8 @@ type step struct {
 
 	tell, undoTell func(data any) entity.Event
 
+	child *childStep
+
 	// Of a wait.
 	patience time.Duration
 	sets     []string // the fields that its signal may set
@@ -37,9 +41,10 @@ type step struct {
 
 // The sorts of steps. They are stored.
 const (
-	callSort = "call"
-	tellSort = "tell"
-	waitSort = "wait"
+	callSort  = "call"
+	tellSort  = "tell"
+	waitSort  = "wait"
+	childSort = "child"
 )
 
 var errNilFunction = errors.New("its function is nil")
@@ -90,7 +95,7 @@ func Tell[S any](name string, do, undo func(data S) entity.Event) Step[S] {
 // first, counted from the beginning of the step, the saga is undone with [ErrTimeout].
 //
 // The signal may set only the fields of S that sets names. It comes from outside, and must not change
-// what an undoing goes by, such as the amount to refund.
+// what a later step goes by, such as the amount to pay.
 func Wait[S any](name string, limit time.Duration, sets ...string) Step[S] {
 	s := step{name: name, sort: waitSort, patience: limit, sets: slices.Clone(sets)}
 	if limit <= 0 {

@@ -19,6 +19,7 @@ type typedMessages interface {
 
 	call(r run, step string)
 	callUndoing(r run, step string)
+	report(r run, end childEnd) any
 	sendSignalled(t *entity.Turn, id, step string)
 	sendTimeUp(t *entity.Turn, id string, after time.Duration) entity.Timer
 	sendRemoval(t *entity.Turn, id string, after time.Duration)
@@ -38,6 +39,8 @@ func (*adapter[S]) commands() []inside.NamedPart[entity.Part] {
 		{Name: timeUpName, Part: entity.Applies[timeUp[S]]()},
 		{Name: "removal", Part: entity.Applies[removal[S]]()},
 		{Name: inside.OutcomeName, Part: entity.Applies[outcome[S]]()},
+		{Name: startByParentName, Part: entity.Applies[startByParent[S]](), Unlisted: true},
+		{Name: fromParentName, Part: entity.Applies[fromParent[S]](), Unlisted: true},
 	}
 }
 
@@ -59,14 +62,21 @@ func (*adapter[S]) undoCalls(limits entity.CallLimits, undo undoFunc) entity.Par
 
 func (*adapter[S]) call(r run, step string) {
 	q := doRequest[S]{Step: step, ID: r.callID(step), Insists: r.committed()}
-	r.copyForCall(&q.Data)
+	r.copyFields(&q.Data, r.data)
 	entity.Call(r.turn, q)
 }
 
 func (*adapter[S]) callUndoing(r run, step string) {
 	q := undoRequest[S]{Step: step, ID: r.callID(undoing(step)), Undone: r.callID(step)}
-	r.copyForCall(&q.Data)
+	r.copyFields(&q.Data, r.seenBy(step))
 	entity.Call(r.turn, q)
+}
+
+// report returns a command for a parent, whose kind is not stored in it.
+func (*adapter[S]) report(r run, end childEnd) any {
+	c := &fromChild[struct{}, S]{End: end}
+	r.copyFields(&c.Data, r.data)
+	return c
 }
 
 func (*adapter[S]) sendSignalled(t *entity.Turn, id, step string) {

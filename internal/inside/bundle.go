@@ -20,17 +20,27 @@ type Bundle[P any] struct {
 	// Rules is what the methods of its parts get from [Turn.Rules].
 	Rules Rules
 	// Adopt takes an entity of an older version, or returns why this release cannot. The state points to
-	// the kind. The entity has begun if it ever had a timer, a call or an id of [Turn.NewID]. It is
-	// converted if a function of the program has made its state.
-	Adopt func(state any, begun, converted bool) error
+	// the kind. The entity has begun if it ever had a timer, a call or an id of [Turn.NewID]. If a
+	// function of the program has made its state, convert does the same with an encoded value of the kind.
+	Adopt func(state any, begun bool, convert func([]byte) (any, error)) error
 }
 
-// Rules is what a bundle says about its pending items.
+// Rules is what a bundle says about its entities.
 type Rules interface {
 	// Drives reports whether an entity cannot continue without its command of some name.
 	Drives(command string) bool
 	// Undoes reports whether an entity undoes its call of some name if that fails. The state points to the kind.
 	Undoes(state any, call string) bool
+	// Around runs a method of the program in an entity that has a state. The turn is an *entity.Turn.
+	Around(turn, state any, method func() error) error
+	// Check returns what is wrong with the bundle among the others of an app.
+	Check(app Bundles) error
+}
+
+// Bundles are those of one app.
+type Bundles interface {
+	// RulesOf returns the rules of a kind; nil if it has no bundle.
+	RulesOf(kind reflect.Type) Rules
 }
 
 // BundleOf returns the bundle for which a part stands; nil if it is an ordinary one.
@@ -44,6 +54,8 @@ type NamedPart[P any] struct {
 	Name  string
 	Part  P
 	Patch bool // its value of the kind holds only the fields that are to be set
+	// Unlisted keeps it out of the app's shape. A command that v0.4.0 lacked must not change that.
+	Unlisted bool
 }
 
 // NamedRequest is a request whose type is listed under several names.
@@ -55,6 +67,14 @@ type Turn[E any] interface {
 	Rules() any
 	// Order returns the error of the operator's order that has brought this turn about; nil if none has.
 	Order() error
+	// App returns all bundles.
+	App() Bundles
+	// Require returns nil if the store's level allows a feature.
+	Require(feature string) error
+	// Life returns that of the entity when the turn began; see [Outcome].
+	Life() uint64
+	// Deleted reports whether the turn deletes the entity.
+	Deleted() bool
 	// NewID returns an id as a call would get it.
 	NewID() string
 	// CheckSend returns why a command could never be sent. It panics if the app does not list it.
@@ -62,6 +82,15 @@ type Turn[E any] interface {
 	// Send sends a command, whose [Outcome] comes back as the command [OutcomeName]. If the sender
 	// insists, a refusal lets the command wait in its receiver instead, as a panic does.
 	Send(command E, insists bool)
+	// Post sends the fields at a pointer as the command of a bundle with some name. If it is refusable,
+	// its refusal comes back as an [Outcome].
+	Post(key, name string, command any, refusable bool) error
+
+	// AwaitStart keeps the turn's command, to which the argument points, for RunEarly. It reports false
+	// if the command is to be refused instead.
+	AwaitStart(command any) bool
+	// RunEarly runs those commands on a state, in order. One that fails must have changed nothing.
+	RunEarly(state any)
 }
 
 // TurnOf returns the rest of an entity.Turn.
@@ -78,6 +107,7 @@ type Outcome struct {
 	Refused bool
 	Text    string   // of the refusal
 	Kinds   []uint64 // see reason.Error
+	Life    uint64   // of the entity that has sent the command; 0 before level 7
 }
 
 // Insisted is the error of a try that is repeated, even if it is marked as final.

@@ -55,6 +55,7 @@ const (
 	NoReply      Reply = iota
 	AnyReply           // its success or its refusal
 	SuccessReply       // after a refusal it waits in its receiver, and is tried again
+	RefusalReply       // only its refusal; from level 7 on
 )
 
 // Form says what an event, or something that is pending, is. The numbers are stored.

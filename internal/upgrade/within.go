@@ -56,7 +56,7 @@ func inField(field string, convert func([]byte) ([]byte, error)) func([]byte) ([
 }
 
 // inFieldOfJSON returns the function that encodes a struct from JSON: one field with read, and the
-// others as texts.
+// others as texts or booleans.
 func inFieldOfJSON(field string, read func([]byte) ([]byte, error)) func([]byte) ([]byte, error) {
 	return func(text []byte) ([]byte, error) {
 		var given map[string]json.RawMessage
@@ -66,8 +66,11 @@ func inFieldOfJSON(field string, read func([]byte) ([]byte, error)) func([]byte)
 		fields := map[string]cbor.RawMessage{}
 		for name, value := range given {
 			encode := FromJSON(Strict[string]())
-			if name == field {
+			switch {
+			case name == field:
 				encode = read
+			case string(value) == "true" || string(value) == "false":
+				encode = FromJSON(Strict[bool]())
 			}
 			data, err := encode(value)
 			if err != nil {

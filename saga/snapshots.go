@@ -1,0 +1,90 @@
+package saga
+
+import (
+	"fmt"
+	"slices"
+)
+
+// An undoing sees the fields as its step left them, or it would refund what a later step has added.
+// Most sagas only fill empty fields, and store nothing for that. Just before a value is overwritten,
+// the saga takes one snapshot for all steps so far that have none.
+
+// snapshot holds all fields of a saga, so that a migration can convert it like the saga itself.
+type snapshot struct {
+	Step int    // index of the last step that it serves; they ascend
+	Data []byte // the kind; of its State only the ID is set
+}
+
+// snapshotFeature names the snapshots in the status, while they wait for the level.
+const snapshotFeature = "undoings of sagas with the values that their steps saw"
+
+// lastWithoutSnapshot returns the index of the last step whose undoing would read the present
+// fields; false if there is none. A call that runs has its own copy in its request.
+func (s *State) lastWithoutSnapshot() (int, bool) {
+	for i, x := range slices.Backward(s.Steps) {
+		if n := len(s.Private.Snapshots); n > 0 && s.Private.Snapshots[n-1].Step >= i {
+			break
+		}
+		readsFields := x.Sort == tellSort || x.Sort == callSort
+		if readsFields && x.Status == Done || x.Sort == tellSort && x.Status == Running {
+			return i, s.mayUndo()
+		}
+	}
+	return 0, false
+}
+
+// preserve follows a change of the fields from an earlier copy.
+func (r run) preserve(before any) {
+	if step, exposed := r.lastWithoutSnapshot(); exposed {
+		r.preserveFor(step, before)
+	}
+}
+
+// preserveFor keeps the fields that the step with an index has seen, unless the saga still has them.
+func (r run) preserveFor(step int, seen any) {
+	if !r.fields.overwritten(seen, r.data) || r.bundle.Require(snapshotFeature) != nil {
+		return
+	}
+	bare := r.fields.copyOf(seen)
+	*r.fields.state(bare) = State{ID: r.ID}
+	data, err := r.codec.Append(nil, bare)
+	if err != nil {
+		panic(fmt.Errorf("keep the fields for an undoing: %w", err))
+	}
+	r.Private.Snapshots = append(r.Private.Snapshots, snapshot{step, data})
+}
+
+// seenBy returns the saga as the undoing of a step sees it. It must not be changed.
+func (r run) seenBy(name string) any {
+	if len(r.Private.Snapshots) == 0 {
+		return r.data
+	}
+	step := r.indexOf(name)
+	seen := r.fields.copyOf(r.data)
+	for _, s := range slices.Backward(r.Private.Snapshots) {
+		if s.Step < step {
+			break
+		}
+		earlier := r.fields.zero()
+		if err := r.codec.Decode(s.Data, earlier); err != nil {
+			panic(fmt.Errorf("read the fields that step %q saw: %w", name, err))
+		}
+		r.fields.overlay(seen, earlier)
+	}
+	return seen
+}
+
+// convertSnapshots takes the snapshots of a saga through a migration.
+func (p *plan) convertSnapshots(s *State, convert func([]byte) (any, error)) error {
+	for i := range s.Private.Snapshots {
+		old := &s.Private.Snapshots[i]
+		converted, err := convert(old.Data)
+		if err == nil {
+			old.Data, err = p.codec.Append(nil, converted)
+		}
+		if err != nil {
+			return fmt.Errorf("convert what %.200q keeps for its undoings: %w", p.typed.key(s.ID), err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,109 @@
+package saga_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/saga"
+)
+
+// setting returns a step that changes the job. Its undoing logs what it sees.
+func (l *lab) setting(name string, change func(*Job)) saga.Step[Job] {
+	do := func(ctx context.Context, id string, j *Job) error {
+		change(j)
+		return l.serve(ctx, name, id)
+	}
+	undo := func(ctx context.Context, id, _ string, j Job) error {
+		return l.serve(ctx, fmt.Sprintf("-%s(%d,%s,%s)", name, j.Cents, j.Room, j.Note), id)
+	}
+	return saga.Call(name, do, undo, entity.CallLimits{})
+}
+
+func double(j *Job) { j.Cents *= 2 }
+
+func TestUndoingSeesWhatItsStepSaw(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		book := func(j *Job) { j.Room = "7" }
+		steps := []saga.Step[Job]{
+			hold(), l.setting("a", double), l.setting("b", double), l.setting("c", book), wait("go"), wait("end"),
+		}
+		l.open(steps...)
+		must(t, entity.Tell(t.Context(), l.in, "ann", open{10}))
+		tell(l, start{Input: Job{Cents: 3, Note: "ann"}})
+		pass(10 * time.Second)
+		tell(l, annotate{"bob"})
+		tell(l, signal{Step: "go", Set: Job{Cents: 99}})
+		pass(time.Second)
+		l.open(steps...)
+		tell(l, cancel{})
+		j := l.wantEnd(saga.ErrCancelled, "undone undone undone undone undone failed")
+		l.wantCalls("a b c -c(12,7,ann) -b(12,7,ann) -a(6,7,ann)")
+		l.wantCents("ann", 10)
+		want(t, "the saga's own cents", j.Cents, 99)
+		want(t, "the snapshots after the end", len(j.Saga.Private.Snapshots), 0)
+	})
+}
+
+func TestUndoingIgnoresASignalThatCameDuringItsCall(t *testing.T) {
+	refuses := func(ctx context.Context) error {
+		_ = slow(ctx)
+		return entity.Final(errFunds)
+	}
+	for calls, service := range map[string]func(context.Context) error{"a -a(6,,)": slow, "-a(3,,)": refuses} {
+		t.Run(calls, func(t *testing.T) {
+			inLab(t, func(_ *testing.T, l *lab) {
+				l.set("a", service)
+				l.open(l.setting("a", double), wait("go"), wait("end"))
+				tell(l, start{Input: Job{Cents: 3}})
+				tell(l, signal{Step: "go", Set: Job{Cents: 99}})
+				pass(3 * time.Minute)
+				l.wantCalls(calls)
+			})
+		})
+	}
+}
+
+func TestMigrationConvertsWhatAnUndoingSees(t *testing.T) {
+	toCents := func(j Job) Job {
+		j.Cents *= 100
+		return j
+	}
+	for name, release := range map[string]func([]entity.Part) app{
+		"step": func(parts []entity.Part) app { return newWallet(append(parts, entity.MigrateFrom[Job](0, toCents))...) },
+		"function": func(parts []entity.Part) app {
+			a := newWallet(parts...)
+			a.Migrate = entity.Migrate(func(k kinds) kinds { return kinds{Job: new(toCents(*k.Job))} })
+			return a
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				steps := []saga.Step[Job]{l.setting("a", double), l.setting("b", double), wait("go")}
+				l.open(steps...)
+				tell(l, start{Input: Job{Cents: 1}})
+				pass(time.Second)
+				must(t, l.tryOpen(version(1, release(jobParts(steps...)))))
+				l.wantEnd(saga.ErrTimeout, "undone undone failed")
+				l.wantCalls("a b -b(400,,) -a(200,,)")
+			})
+		})
+	}
+}
+
+func TestSnapshotsWaitForTheLevel(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.level = 6
+		l.open(l.setting("a", double), l.setting("b", double), wait("go"))
+		tell(l, start{Input: Job{Cents: 1}})
+		pass(time.Second)
+		j, err := entity.Get[Job](t.Context(), l.in, "1")
+		must(t, err)
+		want(t, "the cents and the snapshots", fmt.Sprint(j.Cents, j.Saga.Private.Snapshots), "4 []")
+		const feature = "undoings of sagas with the values that their steps saw"
+		want(t, "the status names them", slices.Contains(l.in.Status().Level.Waiting, feature), true)
+	})
+}
