@@ -29,17 +29,18 @@ func (l *listing) newDispatcher() dispatcher {
 	app := dispatch.App{Types: map[string]dispatch.Type{}, SafeRules: l.rules == safeRules, Unknown: unknown}
 	for _, x := range l.all() {
 		if x.outside != nil {
-			app.Types[x.name.String()] = x.outside.dispatched()
+			app.Types[x.name.String()] = x.dispatched()
 		}
 	}
 	return dispatch.New(app)
 }
 
 // dispatched returns the type of the calls, with the defaults of its limits.
-func (o *outside) dispatched() dispatch.Type {
-	l := o.limits
+func (x *listed) dispatched() dispatch.Type {
+	l := x.outside.limits
 	return dispatch.Type{
-		Try:     o.try,
+		Try:     x.outside.try,
+		OfSaga:  x.bundled,
 		Timeout: cmp.Or(l.Timeout, 30*time.Second),
 		Limits: calls.Limits{
 			Parallel: cmp.Or(l.Parallel, 1024), PerGroup: l.PerGroup, Rate: l.Rate, GiveUpAfter: l.GiveUpAfter,
@@ -81,7 +82,8 @@ func requestsIn(all []Pending) dispatch.Requests {
 	byID := dispatch.Requests{}
 	for i := range all {
 		if p := &all[i]; p.isCall() {
-			byID[p.Call] = &dispatch.Request{ID: cmp.Or(p.head().ID, p.Call), Body: p.Body}
+			h := p.head()
+			byID[p.Call] = &dispatch.Request{ID: cmp.Or(h.ID, p.Call), Body: p.Body, Progress: h.Progress}
 		}
 	}
 	return byID

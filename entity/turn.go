@@ -35,6 +35,7 @@ type Turn struct {
 	sends     []outgoing
 	added     []staged
 	cancelled []int             // indexes in the schedule
+	stopped   []string          // the library's ids of calls
 	caused    map[uint64]uint64 // counts the commands and calls of each type and receiver
 
 	before, after []byte // the encoded kinds

@@ -22,6 +22,7 @@ type App struct {
 type Type struct {
 	calls.Limits
 	Timeout time.Duration // of one try
+	OfSaga  bool          // an undoing may follow a failure, and must not overtake a try
 	// Try runs the program's function. Its error may wrap a [FinalError] or a [PauseError].
 	Try func(ctx context.Context, id string, request []byte) (result []byte, err error)
 }
@@ -44,8 +45,9 @@ type Requests map[string]*Request
 
 // Request is what the function of a call gets.
 type Request struct {
-	ID   string // the request's own, or else the library's
-	Body []byte
+	ID       string // the request's own, or else the library's
+	Body     []byte
+	Progress string // see [pending.Head]
 }
 
 // Producer gives entities the messages of a dispatcher. It must be comparable.

@@ -148,11 +148,16 @@ func (b *outbox) order(ctx context.Context, o steer.Order) error {
 	if o.Failure != "" {
 		m.Head = pending.Head{Form: pending.Fail, Failure: &reason.Error{Text: o.Failure}}
 	}
+	return b.ask(ctx, inside.Once{ID: o.ID, Keep: 7 * 24 * time.Hour}, m)
+}
+
+// ask tries once to give an entity a message, and returns nil when that is durable.
+func (b *outbox) ask(ctx context.Context, once inside.Once, m Message) error {
 	p, err := b.producerAfter(nil)
 	if err != nil {
 		return err
 	}
-	err = p.AskAll(ctx, inside.Once{ID: o.ID, Keep: 7 * 24 * time.Hour}, []Message{m})[0]
+	err = p.AskAll(ctx, once, []Message{m})[0]
 	b.renewAfter(p, err)
 	return err
 }

@@ -40,6 +40,11 @@ type scheduler struct {
 	ended       uint64 // tries
 	failed      uint64
 
+	earlier     map[uuid.UUID]*try // of earlier terms, which ran when this one began
+	abandoned   []*calls.Call      // they have ended without an answer, and wait for room in the outbox
+	overlapping []*calls.Call      // the same, but another process may still try them
+	overlapEnd  *time.Timer
+
 	shown        bool        // the status has a problem of its calls
 	shownCall    *calls.Call // the failing call that it names
 	shownFailure *reason.Error
@@ -62,6 +67,7 @@ func newScheduler(ctx context.Context, env *environment, name string) *scheduler
 		s.typ = Type{Timeout: 30 * time.Second, Limits: calls.Limits{Parallel: 1}}
 	}
 	s.queue = calls.New(s.typ.Limits)
+	s.earlier = env.triesOf(name)
 	return s
 }
 
@@ -79,21 +85,57 @@ func (s *scheduler) take(notices []*pending.Notice) {
 	defer s.mu.Unlock()
 	var fresh map[uuid.UUID]*pending.Notice
 	for _, n := range notices {
-		id, err := uuid.Parse(n.Call)
+		id, valid := s.idOf(n)
 		switch {
-		case err != nil: // only a migration of the program could have written it
-			s.env.Note(api.ProblemCall, findCalls+" of "+s.name, fmt.Errorf("entity %.200q: %w", n.Key, err))
+		case !valid:
+		case n.Stop:
+			s.takeStop(id, n)
 		case n.Ended:
 			s.cancel(id)
 		default:
-			c := s.queue.Add(id, n.Key, groupOf(n), s.timeOf(n.Since))
-			s.queue.OweTry(c, s.now())
+			s.add(id, n)
 			if n.Body != nil {
 				fresh = setIn(fresh, id, n)
 			}
 		}
 	}
 	s.pump(fresh)
+}
+
+// inherit takes a call of the sealed states.
+func (s *scheduler) inherit(x *pending.Item) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := &pending.Notice{Key: x.Key, Call: x.Call, Since: x.Since, Group: x.Head.Group}
+	id, valid := s.idOf(n)
+	if !valid {
+		return
+	}
+	progress := pending.ParseProgress(x.Head.Progress)
+	c := s.add(id, n)
+	c.Inherited = true
+	c.Stopped = c.Stopped || progress.Stopped
+	s.endIfStopped(c)
+	s.pump(nil)
+}
+
+func (s *scheduler) idOf(n *pending.Notice) (id uuid.UUID, valid bool) {
+	id, err := uuid.Parse(n.Call)
+	if err != nil { // only a migration of the program could have written it
+		s.env.Note(api.ProblemCall, findCalls+" of "+s.name, fmt.Errorf("entity %.200q: %w", n.Key, err))
+	}
+	return id, err == nil
+}
+
+// add needs the lock.
+func (s *scheduler) add(id uuid.UUID, n *pending.Notice) *calls.Call {
+	c := s.queue.Add(id, n.Key, groupOf(n), s.timeOf(n.Since))
+	s.queue.OweTry(c, s.now())
+	if x := s.earlier[id]; x != nil {
+		delete(s.earlier, id)
+		s.adopt(c, x)
+	}
+	return c
 }
 
 func setIn[K comparable, V any](m map[K]V, k K, v V) map[K]V {
@@ -165,13 +207,17 @@ func (s *scheduler) hold() {
 	if s.alarm != nil {
 		s.alarm.Stop()
 	}
+	if s.overlapEnd != nil {
+		s.overlapEnd.Stop()
+	}
 }
 
 // pump begins the tries that are due, gives up the calls whose time is over, and sets the alarm for
 // the next of either. Some notices have just brought their requests. It needs the lock.
 func (s *scheduler) pump(fresh map[uuid.UUID]*pending.Notice) {
+	s.deliverAbandoned()
 	if s.paused != "" {
-		return // no call ends either, so that the operator can look at each
+		return // no call is given up either, so that the operator can look at each
 	}
 	now := s.now()
 
@@ -188,7 +234,8 @@ func (s *scheduler) pump(fresh map[uuid.UUID]*pending.Notice) {
 		if c == nil {
 			break
 		}
-		s.giveUp(c)
+		s.abandon(c)
+		s.deliverAbandoned()
 	}
 
 	// An alarm that rings earlier stays.
@@ -213,16 +260,6 @@ func (s *scheduler) ring() {
 	defer s.mu.Unlock()
 	s.alarmAt = 0
 	s.pump(nil)
-}
-
-// giveUp ends a call whose time is over. It needs the lock.
-func (s *scheduler) giveUp(c *calls.Call) {
-	why := c.Failure
-	if why == nil {
-		why = &reason.Error{Text: fmt.Sprintf("it has waited for a try for %v", s.typ.GiveUpAfter)}
-	}
-	s.queue.End(c)
-	s.deliver(c, pending.Head{Form: pending.GaveUp, Failure: why}, nil)
 }
 
 // deliver hands the outcome of a call to the outbox. The call stays in the queue until that is
@@ -267,6 +304,9 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 		s.remove(c)
 	case err == errRetracted: //nolint:errorlint // as above
 		s.queue.Retract(c)
+	case err == errStopUnsealed: //nolint:errorlint // as above
+		s.queue.Retract(c)
+		s.queue.Postpone(c, s.now()+time.Second)
 	case err == nil || final && s.ctx.Err() == nil: // otherwise the end of its context may be what has failed it
 		head := pending.Head{Form: pending.Result}
 		if err != nil {
@@ -280,6 +320,7 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 		s.queue.Fail(c, kept, pause, s.now())
 		s.show(c)
 	}
+	s.endIfStopped(c)
 	s.pump(nil)
 }
 

@@ -33,7 +33,7 @@ func (s *scheduler) tend() {
 	switch {
 	case slow != nil:
 		s.show(slow)
-	case s.queue.Pausing() != nil:
+	case s.queue.Pausing() != nil && s.queue.Pausing().Failure != nil:
 		s.show(s.queue.Pausing())
 	case counts.Failing > 0: // they run again, or are about to
 	case oldest != nil && oldest.Age(now) >= s.typ.Timeout/3 && counts.Running >= s.typ.Parallel:
@@ -57,8 +57,9 @@ func (s *scheduler) blameSlow(now time.Duration) (slow *calls.Call) {
 		default:
 			text := fmt.Sprintf("its function has not returned within %v: pass the context on", s.typ.Timeout)
 			s.queue.Blame(c, &reason.Error{Text: text})
-			if s.queue.IsExpired(c, now) && s.hasRoom() && s.paused == "" {
-				s.giveUp(c)
+			if s.queue.IsExpired(c, now) && s.hasRoom() && s.paused == "" && !s.awaitsTry(c) {
+				s.abandon(c)
+				s.deliverAbandoned()
 				continue
 			}
 		}

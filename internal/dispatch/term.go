@@ -3,14 +3,10 @@ package dispatch
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
@@ -177,8 +173,7 @@ func (t *term) found(x *pending.Item) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.ordered[item{x.Key, x.Call}] {
-		n := &pending.Notice{Key: x.Key, Call: x.Call, Since: x.Since, Group: x.Head.Group}
-		t.schedulerOf(x.Type()).take([]*pending.Notice{n})
+		t.schedulerOf(x.Type()).inherit(x)
 	}
 	return nil
 }
@@ -218,54 +213,4 @@ func (t *term) describe() (all []api.CallStatus) {
 		all = append(all, s.describe())
 	}
 	return all
-}
-
-// obeyOrders names the problem of a term that cannot carry out an order.
-const obeyOrders = "carry out an operator's order"
-
-// obey carries out the orders of the record, and removes them from there.
-func (t *term) obey() {
-	defer t.Note(api.ProblemCall, obeyOrders, nil)
-	for {
-		select {
-		case <-t.orders:
-		case <-t.ctx.Done():
-			return
-		}
-		for pauses := backoff.ForIO(); ; {
-			err := t.obeyAll()
-			t.Note(api.ProblemCall, obeyOrders, err)
-			if err == nil || pauses.Wait(t.ctx) != nil {
-				break
-			}
-		}
-	}
-}
-
-// obeyAll tries each order once. One that fails stays, and holds no other back.
-func (t *term) obeyAll() (failed error) {
-	t.mu.Lock()
-	orders := t.steering.Orders
-	t.mu.Unlock()
-	var done []steer.Order
-	for _, o := range orders {
-		err := t.outbox.order(t.ctx, o)
-		if err != nil {
-			failed = fmt.Errorf("for %.100q of entity %.200q: %w", o.Item, o.Key, err)
-			continue
-		}
-		done = append(done, o)
-	}
-	if len(done) == 0 {
-		return failed
-	}
-	isDone := func(o steer.Order) bool { return slices.Contains(done, o) }
-	writer := vnode.Member{Instance: "sheaf-orders", Incarnation: uuid.Must(uuid.NewV7())}
-	_, err := t.Ledger.Amend(t.ctx, writer, t.Newest(), func(n, _ *backend.Record) error {
-		s := steer.Of(n)
-		s.Orders = slices.DeleteFunc(slices.Clone(s.Orders), isDone)
-		return nil
-	})
-	t.Poll()
-	return errors.Join(failed, err)
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/dispatch/calls"
 	"github.com/sheaf-go/sheaf/internal/pending"
@@ -19,32 +21,38 @@ type try struct {
 	began   time.Duration
 	cancel  context.CancelFunc
 	reached bool // the function was called; only its goroutine uses this
+
+	typeName string
+	done     chan struct{} // closed once the fields below are set
+	result   []byte
+	err      error
 }
 
 // begin starts the try of a call. Its notice is not nil if that has its request. It needs the lock.
 func (s *scheduler) begin(c *calls.Call, n *pending.Notice, now time.Duration) {
 	ctx, cancel := context.WithCancel(s.ctx)
-	x := &try{call: c, number: int(c.Tries), began: now, cancel: cancel}
+	x := &try{call: c, number: int(c.Tries), began: now, cancel: cancel, typeName: s.name, done: make(chan struct{})}
 	s.tries[c] = x
 	s.env.track(x, true)
 	var known *Request
 	if n != nil {
-		known = &Request{cmp.Or(n.ID, n.Call), n.Body}
+		known = &Request{ID: cmp.Or(n.ID, n.Call), Body: n.Body}
 	}
 	s.env.goroutines.Go(func() {
 		defer s.env.track(x, false)
-		var result []byte
-		err := errExited // stays if the function calls runtime.Goexit
-		defer func() { s.finish(x, result, err) }()
+		x.err = errExited // stays if the function calls runtime.Goexit
+		defer func() { s.finish(x, x.result, x.err) }()
+		defer close(x.done)
 		defer cancel()
-		result, err = s.run(ctx, x, known)
+		x.result, x.err = s.run(ctx, x, known)
 	})
 }
 
 var (
-	errExited     = errors.New("its function has ended its goroutine")
-	errNotPending = errors.New("its entity no longer has it")
-	errRetracted  = errors.New("no try may begin now")
+	errExited       = errors.New("its function has ended its goroutine")
+	errNotPending   = errors.New("its entity no longer has it")
+	errRetracted    = errors.New("no try may begin now")
+	errStopUnsealed = errors.New("its stop is not sealed yet")
 )
 
 func (s *environment) track(x *try, runs bool) {
@@ -59,6 +67,18 @@ func (s *environment) track(x *try, runs bool) {
 	} else {
 		delete(s.tries, x)
 	}
+}
+
+// triesOf returns the tries of a type whose functions have not returned, by the ids of their calls.
+func (s *environment) triesOf(typeName string) (all map[uuid.UUID]*try) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for x := range s.tries {
+		if x.typeName == typeName {
+			all = setIn(all, x.call.ID, x)
+		}
+	}
+	return all
 }
 
 // run runs the function of a call until its deadline.
@@ -91,7 +111,7 @@ func (s *scheduler) admit(ctx context.Context, x *try) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.paused != "" || s.held {
+	if s.paused != "" || s.held || x.call.Stopped {
 		return errRetracted
 	}
 	return ctx.Err()
@@ -118,15 +138,22 @@ func (s *scheduler) read(ctx context.Context, c *calls.Call) (*Request, error) {
 	defer cancel()
 	id := c.ID.String()
 	r, err := s.requests.of(ctx, c.Key, id, s.env)
-	if r != nil || err != nil {
+	if err != nil || r != nil && !pending.ParseProgress(r.Progress).Stopped {
 		return r, err
 	}
 
-	// A crash may undo whatever has ended the call, and nothing would tell of it again.
+	// A crash may undo whatever has ended or stopped the call, and nothing would tell of it again.
 	sealed, err := s.env.Requests(ctx, c.Key, true)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read its entity: %w", err)
+	case sealed[id] != nil && pending.ParseProgress(sealed[id].Progress).Stopped:
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		c.Stopped = true
+		return nil, errRetracted
+	case r != nil:
+		return nil, errStopUnsealed
 	case sealed[id] != nil:
 		return nil, errors.New("its end is not sealed yet")
 	}

@@ -36,6 +36,9 @@ type Call struct {
 	Failure *reason.Error // of its last try; nil if none has failed
 	Tries   uint32        // that have begun
 
+	Stopped   bool // by its entity: it gets no further try
+	Inherited bool // an earlier coordinator may have tried it
+
 	state      state
 	fixed      bool // its pause is not cut short
 	hastened   bool // one of its pauses was cut short
@@ -171,6 +174,37 @@ func (q *Queue) Retract(c *Call) {
 	q.makeReady(c)
 }
 
+// Occupy gives a waiting call a slot, whatever the limits, for a try that runs already.
+func (q *Queue) Occupy(c *Call) {
+	q.unqueue(c)
+	c.state = running
+	c.group.running++
+	q.running++
+}
+
+// Postpone lets a waiting call pause until some time.
+func (q *Queue) Postpone(c *Call, until time.Duration) {
+	if c.state >= running {
+		return
+	}
+	q.unqueue(c)
+	c.state = pausing
+	c.fixed = true
+	c.due = until
+	q.pausesOf(c).add(c)
+	q.beginWait(c)
+}
+
+// unqueue takes a waiting call out of its line or its pause.
+func (q *Queue) unqueue(c *Call) {
+	if c.state == ready {
+		q.groups.unlink(c)
+	} else {
+		q.pausesOf(c).remove(c)
+	}
+	q.endWait(c)
+}
+
 // endPauses makes the calls ready whose pauses are over. Each retry that succeeds also cuts two pauses
 // short, so a service that is back is busy at once, and one that is down gets no more than before.
 // A call gets that chance once: if it fails again, the successes of others say nothing about it.
@@ -252,12 +286,8 @@ func (q *Queue) release(c *Call, answered bool) bool {
 // End ends a call without a try. One that is in progress keeps its slot until it ends too.
 func (q *Queue) End(c *Call) {
 	switch c.state {
-	case ready:
-		q.groups.unlink(c)
-		q.endWait(c)
-	case pausing:
-		q.pausesOf(c).remove(c)
-		q.endWait(c)
+	case ready, pausing:
+		q.unqueue(c)
 	case running:
 	case ended, removed:
 		return

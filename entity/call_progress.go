@@ -1,0 +1,54 @@
+package entity
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/pending"
+)
+
+// stopCall lets no further try of a call begin. Once no try runs, Done gets the result or the final
+// error of the last one, or else inside.ErrStopped. The id is as for [Turn.CancelCall]. It returns false
+// if no such call without an outcome is pending, or if the store's level is too low.
+func (t *Turn) stopCall(id string) bool {
+	call := t.openCall(id)
+	if call == "" || t.host.Record().Require("stopping the calls of cancelled sagas") != nil {
+		return false
+	}
+	t.stopped = append(t.stopped, call)
+	return true
+}
+
+// openCall returns the library's id of a call that has no outcome; empty if there is none.
+func (t *Turn) openCall(id string) string {
+	has := func(p *Pending, h pending.Head) bool { return !h.Ended && cmp.Or(h.ID, p.Call) == id }
+	for i := range t.added {
+		if x := &t.added[i]; x.isCall() && has(&x.Pending, x.head) {
+			return x.Call
+		}
+	}
+	for i := range t.schedule {
+		p := &t.schedule[i]
+		if p.isCall() && i != t.ending && !slices.Contains(t.cancelled, i) && has(p, p.head()) {
+			return p.Call
+		}
+	}
+	return ""
+}
+
+// markStopped stores that calls are stopped, and tells the coordinator.
+func (v *visit) markStopped(calls []string) {
+	for _, id := range calls {
+		i := v.indexOfCall(id)
+		if i == nothing {
+			continue // the turn has also cancelled it
+		}
+		p := &v.state.Pending[i]
+		p.editHead(func(h *pending.Head) {
+			progress := pending.ParseProgress(h.Progress)
+			progress.Stopped = true
+			h.Progress = progress.Encode()
+		})
+		v.tell(notice{Call: p.Call, Name: p.Name, Since: p.Since, Stop: true})
+	}
+}

@@ -1,0 +1,125 @@
+package entity_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
+)
+
+// halt stops the call "x", which it may make first.
+type halt struct{ Fresh bool }
+
+func (c halt) Apply(t *entity.Turn, _ *Account) error {
+	if c.Fresh {
+		entity.Call(t, hook{ID: "x"})
+	}
+	if !entity.StopCall(t, "x") {
+		return errors.New("not stopped")
+	}
+	return nil
+}
+
+const wasStopped = "the call was stopped"
+
+// beginCall lets the account "a" make the call "x".
+func (b *branch) beginCall(s *hosts) bankApp {
+	app := s.app(entity.NewApp[Bank], entity.CallLimits{GiveUpAfter: time.Minute}, entity.Applies[halt]())
+	b.open(app)
+	b.do(entity.Telling("a", deliver{Hook: hook{ID: "x"}}))
+	pass(100 * time.Millisecond)
+	return app
+}
+
+// deafFor returns a function that ignores its context.
+func deafFor(d time.Duration, err error) func(context.Context, hook) (string, error) {
+	return func(context.Context, hook) (string, error) {
+		<-time.After(d)
+		return "ok", err
+	}
+}
+
+func TestStoppedCallEndsWithoutATryAlsoInAPause(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		s := &hosts{behave: down}
+		b.beginCall(s)
+		b.do(entity.Telling("fresh", halt{Fresh: true}))
+		pass(200 * time.Millisecond)
+		b.wantResults("fresh", wasStopped)
+		want(t, "the tries", len(s.all()), 1)
+
+		operator{b}.pause(steer.AllTypes)
+		pass(obeyTime)
+		b.do(entity.Telling("a", halt{}))
+		pass(time.Second)
+		b.wantResults("a", wasStopped)
+		want(t, "a second stop is refused", b.try(entity.Telling("a", halt{})) != nil, true)
+	})
+}
+
+func TestStoppedCallWaitsForItsFunction(t *testing.T) {
+	for name, c := range map[string]struct {
+		err    error
+		terms  int
+		result string
+	}{
+		"result":               {nil, 0, "ok"},
+		"final error":          {entity.Final(errDown), 0, errDown.Error()},
+		"error":                {errDown, 0, wasStopped},
+		"result in a new term": {nil, 2, "ok"},
+		"error in a new term":  {errDown, 2, wasStopped},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b *branch) {
+				s := &hosts{behave: deafFor(3*time.Minute, c.err)}
+				b.beginCall(s)
+				b.do(entity.Telling("a", halt{}))
+				for range c.terms {
+					operator{b}.amend(func(n *backend.Record) error {
+						n.Term = n.Seq
+						return nil
+					})
+					pass(obeyTime)
+				}
+				pass(2 * time.Minute)
+				b.wantResults("a", "")
+				wantIn(t, "the problems", b.problems(), "has not returned")
+				pass(2 * time.Minute)
+				b.wantResults("a", c.result)
+				want(t, "the tries", len(s.all()), 1)
+			})
+		})
+	}
+}
+
+func TestStopOutlivesItsCoordinator(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		s := &hosts{behave: deafFor(20*time.Second, nil)}
+		app := b.beginCall(s)
+		b.do(entity.Telling("a", halt{}))
+		b.crash()
+		b.open(app)
+		pass(25 * time.Second)
+		b.wantResults("a", "")
+		pass(10 * time.Second)
+		b.wantResults("a", wasStopped)
+		want(t, "the tries", len(s.all()), 1)
+	})
+}
+
+func TestHeldLevelStoresNoProgressOfACall(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.config = func(cfg *sheaf.Config) { cfg.State.Level = 6 }
+		app := b.beginCall(&hosts{behave: deafFor(0, entity.RetryAfter(errDown, time.Hour))})
+		want(t, "the stop is refused", b.try(entity.Telling("a", halt{})) != nil, true)
+		must(t, b.in.Close(t.Context()))
+		b.open(app)
+		pass(time.Second)
+		want(t, "the progress", operator{b}.items("a")[0].Head.Progress, "")
+	})
+}
