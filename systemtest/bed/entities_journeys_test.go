@@ -17,13 +17,14 @@ import (
 
 // Journey is a saga. It books a seat with the [agency], holds money in a till, waits for an approval,
 // and pays the agency. Releases after the first add a step, which stamps the till. Its log starts and
-// approves it twice, and its end says how it must end.
+// approves it twice, and its end says how it must end. In some schedules it also takes an [Insurance].
 type Journey struct {
 	Revised
 	Saga     saga.State
 	N        uint64
 	End      journeyEnd
 	MendedIn int    // before this revision, its till refuses to give the money back
+	Fare     int    // what it holds in its till
 	Seat     string // the result of the first step
 	Approver uint64 // set by the signal
 
@@ -73,11 +74,11 @@ func (j Journey) id() string   { return fmt.Sprint(j.N) }
 func (j Journey) till() string { return fmt.Sprint(j.N % tills) }
 
 func (j Journey) hold() entity.Event {
-	return entity.Telling(j.till(), withhold{Revised: j.Revised, Held: int(j.N), Flaw: Flaw{Regrets: j.End == noMoney}})
+	return entity.Telling(j.till(), withhold{Revised: j.Revised, Held: j.Fare, Flaw: Flaw{Regrets: j.End == noMoney}})
 }
 
 func (j Journey) release() entity.Event {
-	return entity.Telling(j.till(), withhold{Revised: j.Revised, Held: -int(j.N), Flaw: Flaw{MendedIn: j.MendedIn}})
+	return entity.Telling(j.till(), withhold{Revised: j.Revised, Held: -j.Fare, Flaw: Flaw{MendedIn: j.MendedIn}})
 }
 
 func stamping(stamps int) func(Journey) entity.Event {
@@ -99,13 +100,20 @@ func journeyParts(a *agency, x releases, version int) []entity.Part {
 		saga.Wait[Journey]("approval", long, "Approver", "Visa"),
 		saga.Call("pay", a.pay, a.cancel, entity.CallLimits{Timeout: 500 * time.Millisecond, GiveUpAfter: 4 * time.Second}),
 	}
+	if a.w.insures() {
+		steps = slices.Insert(steps, 2, saga.Child("insure", Journey.insure, (*Journey).addPremium))
+	}
 	if version > 0 {
 		steps = slices.Insert(steps, 1, saga.Tell("stamp", stamping(1), stamping(-1)))
 	}
-	parts := []entity.Part{saga.New(long, steps...), entity.Applies[withhold]()}
+	parts := []entity.Part{
+		saga.New(long, steps...),
+		saga.New(long, saga.Tell("hold", Insurance.hold, Insurance.release)),
+		entity.Applies[withhold](),
+	}
 	for from := range version {
 		if x.converting&(1<<from) != 0 {
-			parts = append(parts, stepFrom[Journey](from), stepFrom[withhold](from))
+			parts = append(parts, stepFrom[Journey](from), stepFrom[Insurance](from), stepFrom[withhold](from))
 		}
 	}
 	return parts
@@ -125,7 +133,7 @@ func drawTravel(s *stage, x releases) *travel {
 	}
 	var later []func(Revised) entity.Event
 	for _, f := range numbered(4 + s.plan.draw(6)) {
-		j := Journey{N: f.ID, MendedIn: oneOf(s.plan, 0, x.mendedIn)}
+		j := Journey{N: f.ID, Fare: int(f.ID), MendedIn: oneOf(s.plan, 0, x.mendedIn)}
 		j.End = oneOf(s.plan, travels, travels, travels, noMoney, calledOff, calledOff, badCard, noReply)
 		t.journeys = append(t.journeys, j)
 		t.log = append(t.log, j.start)
@@ -168,13 +176,15 @@ func (t *travel) compare(all *shopStates, revision Revised) error {
 		if j == nil || !j.Saga.Ended() || j.Revised != revision || len(s.Pending) != 1 {
 			return fmt.Errorf("journey %d is %+v, with %+v", planned.N, j, s.Pending)
 		}
-		if err := errors.Join(j.checkEnd(), t.agency.check(j)); err != nil {
+		if err := errors.Join(j.checkEnd(), j.checkInsurance(all), t.agency.check(j)); err != nil {
 			return fmt.Errorf("journey %d is %+v: %w", planned.N, j, err)
 		}
 		till := want[j.till()]
 		if j.Saga.Status == saga.Done {
-			till.Held += int(j.N)
-			till.Stamps += len(j.Saga.Steps) - 4
+			till.Held += j.Fare
+			if j.hasStep("stamp") {
+				till.Stamps++
+			}
 		}
 		want[j.till()] = till
 	}
@@ -186,6 +196,10 @@ func (t *travel) compare(all *shopStates, revision Revised) error {
 		}
 	}
 	return nil
+}
+
+func (j *Journey) hasStep(name string) bool {
+	return slices.ContainsFunc(j.Saga.Steps, func(x saga.StepState) bool { return x.Name == name })
 }
 
 func (j *Journey) checkEnd() error {

@@ -204,7 +204,7 @@ func (r *pipeline) order(item *pending.Item, fails bool) {
 
 // compareQueues returns an error while an order waits, or a coordinator still knows of a call.
 func (r *pipeline) compareQueues() error {
-	if rec := newestIn(r.shop.place); rec == nil || !steer.Of(rec).IsZero() {
+	if rec := newestIn(r.shop.place); rec == nil || len(steer.Of(rec).Pauses)+len(steer.Of(rec).Orders) > 0 {
 		return fmt.Errorf("the store of %s has a pause or an order", r.shop.name)
 	}
 	for _, p := range r.shop.opened() {

@@ -24,13 +24,15 @@ var entities = feature{"entities", func(r *pipeline) {
 
 const shopName = "shop"
 
-// shopKinds is the only struct of kinds in the bed: each further one compiles the engine again.
+// shopKinds is the only struct of kinds in a pipeline: each further one compiles the engine again.
 type shopKinds struct {
 	Order   *Order
 	Stock   *Stock
 	Account *Account
 	Journey *Journey
 	Till    *Till
+
+	Insurance *Insurance
 }
 
 // shopStates holds the entities at one epoch.
@@ -166,7 +168,7 @@ func (r *pipeline) compareShop(all *shopStates) error {
 		return err
 	}
 	for key, s := range all.All() {
-		if len(s.Pending) > 0 && s.Of.Journey == nil || s.Of == (shopKinds{}) {
+		if len(s.Pending) > 0 && s.Of.Journey == nil && s.Of.Insurance == nil || s.Of == (shopKinds{}) {
 			return fmt.Errorf("entity %s has something pending, or is stored for nothing: %+v", key, s)
 		}
 	}
