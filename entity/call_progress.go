@@ -52,3 +52,16 @@ func (v *visit) markStopped(calls []string) {
 		v.tell(notice{Call: p.Call, Name: p.Name, Since: p.Since, Stop: true})
 	}
 }
+
+// noteProgress stores the coordinator's note on the call at an index, unless it comes too late.
+func (v *visit) noteProgress(i int, note string) {
+	p := &v.state.Pending[i]
+	stored, noted := pending.ParseProgress(p.head().Progress), pending.ParseProgress(note)
+	if !p.isCall() || noted.Note < stored.Note {
+		v.leave()
+		return
+	}
+	noted.Stopped = stored.Stopped
+	p.editHead(func(h *pending.Head) { h.Progress = noted.Encode() })
+	v.conclude(true)
+}

@@ -38,6 +38,7 @@ type environment struct {
 	outbox     *outbox
 	goroutines sync.WaitGroup // all of the dispatcher, but the one that waits for them
 	begun      chan struct{}  // holds a value if a try has begun
+	suspects   suspects
 
 	mu    sync.Mutex        // guards tries
 	tries map[*try]struct{} // of all terms, until their functions have returned
@@ -107,6 +108,7 @@ func (d *Dispatcher) follow() *term {
 		return t
 	case t != nil:
 		t.end()
+		t.noteAll()
 	}
 	t = nil
 	if leads {
@@ -177,6 +179,9 @@ func (d *Dispatcher) Stop(ctx context.Context) {
 		t.end()
 	}
 	d.await(ctx, min(closeWait, quarter), idle)
+	if t != nil && ctx.Err() == nil {
+		t.noteAll()
+	}
 	d.await(ctx, min(closeWait, quarter), d.env.outbox.idle)
 }
 

@@ -45,11 +45,15 @@ func (t *term) obeyAll() (failed error) {
 	t.mu.Lock()
 	orders := t.steering.Orders
 	t.mu.Unlock()
-	running := t.interrupt(orders)
+	running, succeeded := t.interrupt(orders)
 	patience, cancel := context.WithTimeout(t.ctx, orderWait)
 	defer cancel()
 	var done []steer.Order
 	for _, o := range orders {
+		if slices.Contains(succeeded, o.Item) { // the order could overtake the result
+			done = append(done, o)
+			continue
+		}
 		err := t.carryOut(patience, o, running[o.Item])
 		if err != nil {
 			failed = fmt.Errorf("for %.100q of entity %.200q: %w", o.Item, o.Key, err)
@@ -75,8 +79,8 @@ func (t *term) obeyAll() (failed error) {
 const orderWait = 30 * time.Second
 
 // interrupt withdraws the calls of sagas for which there are orders, and ends the contexts of their
-// tries. It returns those by the ids of their calls.
-func (t *term) interrupt(orders []steer.Order) (running map[string]*try) {
+// tries. It returns those by the ids of their calls, and the ids of the calls that have just succeeded.
+func (t *term) interrupt(orders []steer.Order) (running map[string]*try, succeeded []string) {
 	var ids []uuid.UUID
 	for _, o := range orders {
 		if id, err := uuid.Parse(o.Item); err == nil { // or else it is no call
@@ -87,14 +91,15 @@ func (t *term) interrupt(orders []steer.Order) (running map[string]*try) {
 		if !s.typ.OfSaga || len(ids) == 0 {
 			continue
 		}
-		tries := s.withdraw(ids)
+		tries, results := s.withdraw(ids)
+		succeeded = append(succeeded, results...)
 		for _, id := range ids {
 			if x := tries[id]; x != nil {
 				running = setIn(running, id.String(), x)
 			}
 		}
 	}
-	return running
+	return running, succeeded
 }
 
 // carryOut gives an entity an order, once a try has ended or the patience has. The try may be nil.

@@ -30,11 +30,12 @@ type outbox struct {
 	rounds  int        // goroutines that deliver
 }
 
-// outcome is the end of a call, until its entity has it.
+// outcome is the end of a call, or a note of its progress, until its entity has it.
 type outcome struct {
 	Message
-	of   *scheduler
-	call *calls.Call
+	of      *scheduler
+	call    *calls.Call
+	arrived chan struct{} // closed once it is durable; nil if nobody waits for that
 }
 
 // Each round waits for an epoch. Several are under way, so that an outcome need not wait for the
@@ -62,14 +63,16 @@ func (b *outbox) sealLoop() {
 	}
 }
 
-func (b *outbox) add(p outcome) {
+func (b *outbox) add(all ...outcome) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.waiting = append(b.waiting, p)
-	// A round takes up to roundSize outcomes, so the first of each such group starts one.
-	if b.rounds < mostRounds && (len(b.waiting) == 1 || len(b.waiting)%roundSize == 1) && b.ctx.Err() == nil {
-		b.rounds++
-		b.env.goroutines.Go(b.deliverAll)
+	for _, p := range all {
+		b.waiting = append(b.waiting, p)
+		// A round takes up to roundSize outcomes, so the first of each such group starts one.
+		if b.rounds < mostRounds && (len(b.waiting) == 1 || len(b.waiting)%roundSize == 1) && b.ctx.Err() == nil {
+			b.rounds++
+			b.env.goroutines.Go(b.deliverAll)
+		}
 	}
 }
 

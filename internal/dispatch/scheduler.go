@@ -45,6 +45,11 @@ type scheduler struct {
 	overlapping []*calls.Call      // the same, but another process may still try them
 	overlapEnd  *time.Timer
 
+	toNote       []*calls.Call
+	nextSweep    *time.Timer       // nil if none is planned
+	probationEnd time.Duration     // 0 until an inherited call is tried
+	crowds       map[string]*crowd // by key
+
 	shown        bool        // the status has a problem of its calls
 	shownCall    *calls.Call // the failing call that it names
 	shownFailure *reason.Error
@@ -106,7 +111,7 @@ func (s *scheduler) take(notices []*pending.Notice) {
 func (s *scheduler) inherit(x *pending.Item) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := &pending.Notice{Key: x.Key, Call: x.Call, Since: x.Since, Group: x.Head.Group}
+	n := &pending.Notice{Key: x.Key, Call: x.Call, Since: x.Since, Group: x.Head.Group, Crowded: x.Crowded}
 	id, valid := s.idOf(n)
 	if !valid {
 		return
@@ -114,6 +119,7 @@ func (s *scheduler) inherit(x *pending.Item) {
 	progress := pending.ParseProgress(x.Head.Progress)
 	c := s.add(id, n)
 	c.Inherited = true
+	s.recall(c, progress)
 	c.Stopped = c.Stopped || progress.Stopped
 	s.endIfStopped(c)
 	s.pump(nil)
@@ -131,6 +137,9 @@ func (s *scheduler) idOf(n *pending.Notice) (id uuid.UUID, valid bool) {
 func (s *scheduler) add(id uuid.UUID, n *pending.Notice) *calls.Call {
 	c := s.queue.Add(id, n.Key, groupOf(n), s.timeOf(n.Since))
 	s.queue.OweTry(c, s.now())
+	if n.Crowded {
+		s.joinCrowd(c)
+	}
 	if x := s.earlier[id]; x != nil {
 		delete(s.earlier, id)
 		s.adopt(c, x)
@@ -168,6 +177,7 @@ func (s *scheduler) cancel(id uuid.UUID) {
 
 // remove needs the lock.
 func (s *scheduler) remove(c *calls.Call) {
+	s.leaveCrowd(c)
 	if s.queue.Remove(c, s.now()) {
 		s.requests.forget() // only a new read can tell whether there was a second call
 	}
@@ -182,6 +192,7 @@ func (s *scheduler) steer(by *steer.Steering, held bool) {
 	if at := by.ResumedAt(s.name); at != s.resumedAt {
 		s.resumedAt = at
 		s.queue.Resume(s.timeOf(at))
+		s.endRests()
 	}
 	if paused == "" && s.paused != "" { // the record may have come late, or its level keeps no time
 		s.queue.Resume(s.now())
@@ -204,11 +215,13 @@ func (s *scheduler) hold() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.held = true
-	if s.alarm != nil {
-		s.alarm.Stop()
+	for _, all := range s.crowds {
+		s.flush(all)
 	}
-	if s.overlapEnd != nil {
-		s.overlapEnd.Stop()
+	for _, timer := range []*time.Timer{s.alarm, s.overlapEnd, s.nextSweep} {
+		if timer != nil {
+			timer.Stop()
+		}
 	}
 }
 
@@ -216,6 +229,7 @@ func (s *scheduler) hold() {
 // the next of either. Some notices have just brought their requests. It needs the lock.
 func (s *scheduler) pump(fresh map[uuid.UUID]*pending.Notice) {
 	s.deliverAbandoned()
+	s.sendNotes()
 	if s.paused != "" {
 		return // no call is given up either, so that the operator can look at each
 	}
@@ -255,6 +269,11 @@ func (s *scheduler) hasRoom() bool {
 	return room && !s.held
 }
 
+// hasAmpleRoom reports whether half of the room for outcomes is free.
+func (s *scheduler) hasAmpleRoom() bool {
+	return s.undelivered.count < mostUndelivered/2 && s.undelivered.bytes < mostUndeliveredBytes/2
+}
+
 func (s *scheduler) ring() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -265,9 +284,10 @@ func (s *scheduler) ring() {
 // deliver hands the outcome of a call to the outbox. The call stays in the queue until that is
 // sealed. It needs the lock.
 func (s *scheduler) deliver(c *calls.Call, head pending.Head, result []byte) {
-	s.undelivered.count++
-	s.undelivered.bytes += len(result)
-	s.env.outbox.add(outcome{Message{Key: c.Key, Item: c.ID.String(), Head: head, Body: result}, s, c})
+	c.Succeeded = head.Form == pending.Result
+	m := Message{Key: c.Key, Item: c.ID.String(), Head: head, Body: result}
+	s.post(outcome{Message: m, of: s, call: c})
+	s.leaveCrowd(c)
 	s.clearProblem()
 }
 
@@ -278,7 +298,12 @@ func (s *scheduler) delivered(all []outcome) {
 	for _, p := range all {
 		s.undelivered.count--
 		s.undelivered.bytes -= len(p.Body)
-		s.remove(p.call)
+		if p.arrived != nil {
+			close(p.arrived)
+		}
+		if p.Head.Form.EndsCall() {
+			s.remove(p.call)
+		}
 	}
 	s.pump(nil)
 }
@@ -290,6 +315,7 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 	defer s.mu.Unlock()
 	c := x.call
 	delete(s.tries, c)
+	s.release(x)
 	if x.reached {
 		s.ended++
 	}
@@ -304,6 +330,7 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 		s.remove(c)
 	case err == errRetracted: //nolint:errorlint // as above
 		s.queue.Retract(c)
+		s.recall(c, pending.ParseProgress(x.stored))
 	case err == errStopUnsealed: //nolint:errorlint // as above
 		s.queue.Retract(c)
 		s.queue.Postpone(c, s.now()+time.Second)
@@ -318,10 +345,14 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 	default:
 		kept := s.failures.keep(failure, c.Failure, s.queue.Counts().Failing)
 		s.queue.Fail(c, kept, pause, s.now())
+		s.noteFailure(c, pause)
 		s.show(c)
 	}
 	s.endIfStopped(c)
 	s.pump(nil)
+	if all := s.crowds[c.Key]; all != nil && x.leave != nil {
+		s.flush(all) // the next suspect may end the process
+	}
 }
 
 // classify reads the error of a try.

@@ -98,23 +98,30 @@ func (s *scheduler) adopt(c *calls.Call, earlier *try) {
 		case <-s.ctx.Done():
 			return
 		}
-		if earlier.err == nil {
+		switch {
+		case earlier.err == nil:
 			s.finish(x, earlier.result, nil)
-		} else { // the end of its term may be what has failed it
+		case earlier.reached: // the end of its term may be what has failed it, so no error is final
+			s.finish(x, nil, inside.Insisted{Err: earlier.err})
+		default:
 			s.finish(x, nil, errRetracted)
 		}
 	})
 }
 
 // withdraw forgets calls for which an operator's orders are on their way. It returns all tries of the
-// type that run in this process.
-func (s *scheduler) withdraw(ids []uuid.UUID) map[uuid.UUID]*try {
+// type that run in this process, and the ids of those calls whose results are in the outbox.
+func (s *scheduler) withdraw(ids []uuid.UUID) (tries map[uuid.UUID]*try, succeeded []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, id := range ids {
+		if c := s.queue.Find(id); c != nil && c.Succeeded {
+			succeeded = append(succeeded, id.String())
+			continue
+		}
 		for s.queue.Find(id) != nil { // it may have been added twice
 			s.cancel(id)
 		}
 	}
-	return s.env.triesOf(s.name) // under the lock, so none ends unseen
+	return s.env.triesOf(s.name), succeeded // under the lock, so none ends unseen
 }

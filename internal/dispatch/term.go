@@ -111,6 +111,13 @@ func (t *term) end() {
 	}
 }
 
+// noteAll leaves the progress of the calls to the next term.
+func (t *term) noteAll() {
+	for _, s := range t.sorted() {
+		s.noteAll()
+	}
+}
+
 // take takes the notices of one epoch.
 func (t *term) take(notices []merger.Message[pending.Notice]) {
 	t.mu.Lock()

@@ -22,6 +22,12 @@ type try struct {
 	cancel  context.CancelFunc
 	reached bool // the function was called; only its goroutine uses this
 
+	note      uint32 // the newest of its call when it began
+	stored    string // the progress in its entity, if that is newer
+	announces bool   // its start is to be noted; see suspects.go
+	announced bool   // it counts as unfinished; the scheduler's lock guards this
+	leave     func() // frees its place among the suspects; nil if it needs none
+
 	typeName string
 	done     chan struct{} // closed once the fields below are set
 	result   []byte
@@ -30,8 +36,12 @@ type try struct {
 
 // begin starts the try of a call. Its notice is not nil if that has its request. It needs the lock.
 func (s *scheduler) begin(c *calls.Call, n *pending.Notice, now time.Duration) {
+	x := &try{call: c, number: int(c.Tries), began: now, note: c.Note, typeName: s.name, done: make(chan struct{})}
+	if !s.screen(x, now) {
+		return
+	}
 	ctx, cancel := context.WithCancel(s.ctx)
-	x := &try{call: c, number: int(c.Tries), began: now, cancel: cancel, typeName: s.name, done: make(chan struct{})}
+	x.cancel = cancel
 	s.tries[c] = x
 	s.env.track(x, true)
 	var known *Request
@@ -92,6 +102,11 @@ func (s *scheduler) run(ctx context.Context, x *try, r *Request) (_ []byte, err 
 	if s.typ.Try == nil {
 		return nil, s.env.Unknown(s.name)
 	}
+	// The last notes of the term before may have come after the scan, or be only in the journal.
+	if pending.ParseProgress(r.Progress).Note > x.note {
+		x.stored = r.Progress
+		return nil, errRetracted
+	}
 	err = s.admit(ctx, x)
 	if err != nil {
 		return nil, err
@@ -106,12 +121,17 @@ func (s *scheduler) run(ctx context.Context, x *try, r *Request) (_ []byte, err 
 // admit returns nil when the function of a try may be called. The read of its request may have taken
 // long, so the rate and the pause are checked again.
 func (s *scheduler) admit(ctx context.Context, x *try) error {
+	if x.announces {
+		if err := s.announce(ctx, x); err != nil {
+			return err
+		}
+	}
 	if s.typ.Rate > 0 {
 		s.awaitRate(ctx, x)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.paused != "" || s.held || x.call.Stopped {
+	if s.paused != "" || s.held || x.call.Stopped || x.call.Ended() {
 		return errRetracted
 	}
 	return ctx.Err()

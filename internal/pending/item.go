@@ -45,7 +45,8 @@ type Stored struct {
 type Item struct {
 	Key string // of the entity that holds it
 	Stored
-	Head Head
+	Head    Head
+	Crowded bool // its entity has at least [Crowd] items
 }
 
 // Sort says what the item is.

@@ -19,11 +19,16 @@ type Notice struct {
 	ID    string `cbor:",omitempty"` // that the request gives
 	Body  []byte `cbor:",omitempty"` // of a small request, so that its first try need not read the entity
 
+	Crowded bool `cbor:",omitempty"` // its entity has at least [Crowd] items
+
 	// Instead of a call. With neither of the two texts, the commands of the sender wait no longer.
 	From     string `cbor:",omitempty"` // the sender of the command
 	Waits    string `cbor:",omitempty"` // why it waits
 	Rejected string `cbor:",omitempty"` // why it was rejected
 }
+
+// Crowd is the number of pending items from which an entity gets the outcomes of its calls in batches.
+const Crowd = 64
 
 // Type returns the kind of the entity, and the name of the request or command: "Order.charge".
 func (n *Notice) Type() string {

@@ -70,7 +70,7 @@ func (s *Scanner) each(key string, all []Stored, yield func(*Item) error) error 
 	defer s.mu.Unlock()
 	for _, stored := range all {
 		head, _ := ParseHead(stored.Head) // the digest of the segment has covered it
-		if err := yield(&Item{key, stored, head}); err != nil {
+		if err := yield(&Item{key, stored, head, len(all) >= Crowd}); err != nil {
 			return err
 		}
 	}

@@ -15,7 +15,7 @@ func ItemsOf(key string, state []byte) ([]Item, error) {
 	items := make([]Item, len(part.Pending))
 	for i, stored := range part.Pending {
 		head, _ := ParseHead(stored.Head) // the digest of the segment has covered it
-		items[i] = Item{key, stored, head}
+		items[i] = Item{key, stored, head, len(items) >= Crowd}
 	}
 	return items, nil
 }

@@ -29,6 +29,13 @@ type item struct {
 	Error  string          `json:"error,omitempty"` // that its method is to get
 	Fault  string          `json:"fault,omitempty"` // why it waits
 
+	// Of a call, as last noted.
+	Tries      uint32 `json:"tries,omitempty"`
+	Unfinished uint8  `json:"unfinished_tries,omitempty"`
+	NextTry    string `json:"next_try,omitempty"`
+	LastError  string `json:"last_error,omitempty"`
+	Stopped    bool   `json:"stopped,omitempty"`
+
 	line string
 }
 
@@ -46,6 +53,9 @@ func newItem(x *pending.Item, legend *codec.Legend) item {
 	shown.addRoute(x)
 	shown.line += ": " + cli.Lines(string(shown.Fields))
 	shown.addOutcome(x, legend)
+	if shown.Sort == pending.Call {
+		shown.addProgress(pending.ParseProgress(x.Head.Progress))
+	}
 	shown.say("fault", x.Fault)
 	return shown
 }
@@ -85,6 +95,29 @@ func (shown *item) addOutcome(x *pending.Item, legend *codec.Legend) {
 	if x.Head.Failure != nil {
 		shown.Error = display.Text(x.Head.Failure.Text)
 		shown.say("error", x.Head.Failure.Text)
+	}
+}
+
+// addProgress adds what is stored of the tries of a call.
+func (shown *item) addProgress(p pending.Progress) {
+	shown.Tries = p.Tries
+	shown.Unfinished = p.Unfinished
+	shown.Stopped = p.Stopped
+	if p.Tries > 0 {
+		shown.line += fmt.Sprintf(", tries %d", p.Tries)
+	}
+	if p.Unfinished > 0 {
+		shown.line += fmt.Sprintf(" (%d unfinished)", p.Unfinished)
+	}
+	if p.Stopped {
+		shown.line += ", stopped"
+	} else if p.Pause > 0 {
+		shown.NextTry = timeText(p.Next())
+		shown.say("next try", shown.NextTry)
+	}
+	if p.Failure != nil {
+		shown.LastError = display.Text(p.Failure.Text)
+		shown.say("last error", p.Failure.Text)
 	}
 }
 

@@ -31,6 +31,9 @@ func (q *Queue) OweTry(c *Call, from time.Duration) {
 	}
 }
 
+// OweNoTry undoes [Queue.OweTry].
+func (q *Queue) OweNoTry(c *Call) { q.OweTry(c, c.since) }
+
 func (q *Queue) expiry(c *Call) time.Duration {
 	return max(c.from, q.resumed) + min(q.limits.GiveUpAfter, 1<<61)
 }

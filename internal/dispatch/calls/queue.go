@@ -12,6 +12,8 @@
 package calls
 
 import (
+	"iter"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"time"
@@ -36,8 +38,7 @@ type Call struct {
 	Failure *reason.Error // of its last try; nil if none has failed
 	Tries   uint32        // that have begun
 
-	Stopped   bool // by its entity: it gets no further try
-	Inherited bool // an earlier coordinator may have tried it
+	Marks
 
 	state      state
 	fixed      bool // its pause is not cut short
@@ -50,6 +51,21 @@ type Call struct {
 	expiryAt   int32         // index in the heap of expiries, while it waits
 	ageAt      int32         // index in the heap of ages, while it waits
 	pauseAt    int32         // index in a heap of pauses
+}
+
+// Marks is what the scheduler keeps with a call. The queue does not read it.
+type Marks struct {
+	Note       uint32 // the number of the newest note of its progress
+	Unfinished uint8  // tries in a row that have begun, and are not known to have ended
+	Unnoted    bool   // its entity does not know of its last try
+	Doubled    bool   // its tries have reached a power of two since the last note
+	NoteDue    bool   // a note waits for room in the outbox
+	NamedPause bool   // the error of its last try has named the pause
+	Stopped    bool   // by its entity: it gets no further try
+	Inherited  bool   // an earlier coordinator may have tried it
+	Tried      bool   // its function has returned in this term
+	Succeeded  bool   // its result is on the way to its entity
+	Crowded    bool   // it counts among the many calls of its entity
 }
 
 type state uint8
@@ -370,3 +386,14 @@ func (c *Call) Age(now time.Duration) time.Duration { return now - c.since }
 
 // Ended reports whether the call needs no further try.
 func (c *Call) Ended() bool { return c.state >= ended }
+
+// PauseLeft returns the time until the pause of the call ends; 0 if it has none.
+func (c *Call) PauseLeft(now time.Duration) time.Duration {
+	if c.state != pausing {
+		return 0
+	}
+	return max(c.due-now, 0)
+}
+
+// All returns the calls in no order.
+func (q *Queue) All() iter.Seq[*Call] { return maps.Values(q.byID) }
