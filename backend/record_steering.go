@@ -16,6 +16,9 @@ func packSteering(s *steer.Steering) *recordpb.Steering {
 		Pauses:  each(s.Pauses, packPause),
 		Orders:  each(s.Orders, packOrder),
 		Resumes: each(s.Resumes, packResume),
+
+		Generations:     each(s.Generations.Listed, packGeneration),
+		OtherGeneration: s.Generations.Others,
 	}
 }
 
@@ -32,6 +35,10 @@ func unpackSteering(m *recordpb.Steering) steer.Steering {
 		Pauses:  each(m.GetPauses(), unpackPause),
 		Orders:  each(m.GetOrders(), unpackOrder),
 		Resumes: each(m.GetResumes(), unpackResume),
+		Generations: steer.Generations{
+			Listed: each(m.GetGenerations(), unpackGeneration),
+			Others: m.GetOtherGeneration(),
+		},
 	}
 }
 
@@ -47,6 +54,14 @@ func packResume(r steer.Resume) *recordpb.Resume { return &recordpb.Resume{Type:
 
 func unpackResume(m *recordpb.Resume) steer.Resume {
 	return steer.Resume{Type: m.GetType(), At: m.GetAt()}
+}
+
+func packGeneration(g steer.Generation) *recordpb.SourceGeneration {
+	return &recordpb.SourceGeneration{Log: uint64(g.Log), Number: g.Number}
+}
+
+func unpackGeneration(m *recordpb.SourceGeneration) steer.Generation {
+	return steer.Generation{Log: steer.LogID(m.GetLog()), Number: m.GetNumber()}
 }
 
 // carryResumes lets a resume move on to the next record while no program coordinates. So after a

@@ -35,7 +35,7 @@ func Get[S, U any](ctx context.Context, in *Instance[U], id string) (state S, er
 // gets the zero S. It may also get states that are not sealed, and may miss one that soon passes, so it
 // must only look at its argument.
 //
-// Await needs no view: it reads this one entity, after each epoch that has changed its vnode.
+// Await needs no view: it reads this one entity, and again when its owner reports a change.
 func Await[S, U any](ctx context.Context, in *Instance[U], id string, holds func(state *S) bool) (state S, err error) {
 	r, err := readerOf[S](in, id)
 	if err != nil {
@@ -63,24 +63,38 @@ func readerOf[S, U any](in *Instance[U], id string) (*reader[S, U], error) {
 	return &reader[S, U]{in, inside.PartsOf[State[U]](in), Key[S](id), fieldOf[S, U]()}, nil
 }
 
-// await looks at the live state first, since the sealed one may have to be read from the store.
 func (r *reader[S, U]) await(ctx context.Context, holds func(*S) bool) (*S, error) {
-	for {
-		changed := r.changeFromNow(ctx)
-		s, _, err := r.in.Get(ctx, r.key)
-		if err == nil && holds(r.stateIn(&s)) {
-			s, err = r.sealed(ctx)
-			if err == nil && holds(r.stateIn(&s)) {
-				return r.stateIn(&s), nil
-			}
-		}
-		if err == nil {
-			_, err = r.parts.Await(ctx, changed)
-		}
+	// Many waits end with the first epoch, and so need no watch.
+	found, err := r.look(ctx, holds, func(context.Context) {})
+	for found == nil && err == nil {
+		awaitKey, stop := r.parts.Watch(r.key)
+		found, err = r.look(ctx, holds, awaitKey)
+		stop()
+	}
+	return found, err
+}
+
+// look returns the sealed state if the condition holds. Otherwise it returns nil when the next look
+// is due. It reads the live state first, since the sealed one may have to come from the store.
+func (r *reader[S, U]) look(ctx context.Context, holds func(*S) bool, awaitKey func(context.Context)) (*S, error) {
+	changed := r.changeFromNow(ctx)
+	s, _, err := r.in.Get(ctx, r.key)
+	if err != nil {
+		return nil, err
+	}
+	if holds(r.stateIn(&s)) {
+		s, err = r.sealed(ctx)
 		if err != nil {
 			return nil, err
 		}
+		if holds(r.stateIn(&s)) {
+			return r.stateIn(&s), nil
+		}
+	} else {
+		awaitKey(ctx)
 	}
+	_, err = r.parts.Await(ctx, changed) // so a busy entity is read once in an epoch
+	return nil, err
 }
 
 // sealed returns the sealed state. The store is the last resort: for an entity that changes in every

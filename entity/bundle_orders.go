@@ -1,6 +1,9 @@
 package entity
 
 import (
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/pending"
 )
@@ -11,6 +14,33 @@ import (
 
 // Order implements [inside.Turn].
 func (b bundleTurn) Order() error { return b.t.order }
+
+// Hastened implements [inside.Turn]; see spare.
+func (b bundleTurn) Hastened() bool {
+	t := b.t
+	return t.order != nil || t.ending != nothing && t.schedule[t.ending].At == atOnce
+}
+
+// Pause implements [inside.Turn].
+func (b bundleTurn) Pause() (paused bool, resumed time.Time) {
+	kind := kindIn(b.t.key)
+	var types []string
+	for _, p := range b.t.list.bundles[kind].Parts {
+		if p.Part.outside != nil {
+			types = append(types, partName{kind, p.Name}.String())
+		}
+	}
+	if types == nil {
+		types = []string{steer.AllTypes}
+	}
+
+	steering, last := b.t.host.Record().Steering(), int64(0)
+	for _, name := range types {
+		paused = paused || steering.Paused(name, true) != ""
+		last = max(last, steering.ResumedAt(name))
+	}
+	return paused, time.UnixMilli(last)
+}
 
 // takeOrder carries out an order. If it returns an error, the turn is rejected, which leads to obey.
 func (v *visit) takeOrder(order *encoded) error {

@@ -6,6 +6,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/base/varint"
 	"github.com/sheaf-go/sheaf/internal/partition/extension"
 )
@@ -22,7 +23,19 @@ func causeOfEvent(host extension.Turn, turn *sheaf.Turn) uint64 {
 	}
 	var room [128]byte
 	way := varint.AppendText(varint.AppendText(room[:0], turn.Origin()), log)
-	return xxh3.Hash(binary.AppendUvarint(way, turn.Position())) | 1
+	way = binary.AppendUvarint(way, turn.Position())
+	if generation := generationOf(host.Record(), turn.Origin(), log); generation > 0 {
+		way = binary.AppendUvarint(way, generation)
+	}
+	return xxh3.Hash(way) | 1
+}
+
+// generationOf tells a source from those that had its name before; see [steer.Generations].
+func generationOf(rec extension.Record, source, log string) uint64 {
+	if rec.Require("new ids for the calls of a source that was forgotten") != nil {
+		return 0
+	}
+	return rec.Steering().Generations.Of(steer.LogIDOf(source, log))
 }
 
 // causeFor returns the cause of the next command or call of a type that the turn gives to a key. It

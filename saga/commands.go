@@ -213,26 +213,6 @@ func (r run) cancelFor(why error) error {
 	return nil
 }
 
-// timeUp ends the wait for a signal, or for the call of a saga that was cancelled.
-type timeUp[S any] struct{}
-
-func (timeUp[S]) Apply(t *entity.Turn, data *S) error {
-	runOf(t, data).timeOut()
-	return nil
-}
-
-func (r run) timeOut() {
-	x := r.current()
-	if x.Sort == waitSort {
-		r.fail(x, ErrTimeout)
-		return
-	}
-	ended := r.turn.CancelCall(r.callID(x.Name))
-	if ended {
-		r.doubt(x, ErrCancelled)
-	}
-}
-
 // removal removes a saga that has ended.
 type removal[S any] struct{}
 

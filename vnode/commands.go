@@ -105,6 +105,8 @@ func (a *Actor[K, E, S]) applyCommand(b *Batch[E], item *Item[E], at *Place[K, S
 		a.slice.Forget(hash, key)
 	} else if same {
 		a.slice.untouch(at)
+	} else {
+		c.queries.Watches.Changed(hash)
 	}
 	if err != nil {
 		a.rejectCommand(b, report, err)
@@ -144,6 +146,7 @@ func (a *Actor[K, E, S]) wakeCommands(due Millis) (ran int) {
 			again := t.did&(deletes|setsWake) == setsWake && t.wake != 0 && t.wake <= due
 			a.endTurn(hash, k, nil)
 			c.woke = true
+			c.queries.Watches.Changed(hash)
 			if err != nil {
 				r := Rejected[E]{Vnode: c.id, Origin: timersOrigin, Event: report, Err: err}
 				a.noteRejected(r, &report)

@@ -2,6 +2,7 @@ package inside
 
 import (
 	"reflect"
+	"time"
 
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
 )
@@ -67,6 +68,11 @@ type Turn[E any] interface {
 	Rules() any
 	// Order returns the error of the operator's order that has brought this turn about; nil if none has.
 	Order() error
+	// Hastened reports whether an operator has ended the timer of this turn before its time.
+	Hastened() bool
+	// Pause reports whether any calls of the kind are paused, or else when the last of them were resumed.
+	// A kind without calls goes by the pause of all types.
+	Pause() (paused bool, resumed time.Time)
 	// App returns all bundles.
 	App() Bundles
 	// Require returns nil if the store's level allows a feature.

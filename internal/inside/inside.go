@@ -45,6 +45,8 @@ type Parts[S any] struct {
 
 	// Unchanged waits a while until the live state of a key is sealed. It is nil unless the keys are strings.
 	Unchanged func(ctx context.Context, key string) (S, bool)
+	// Watch watches an entity at its owner; see state.Reads.Watch. It is nil like Unchanged.
+	Watch func(key string) (wait func(context.Context), stop func())
 }
 
 // PartsField is embedded in an instance. It holds a pointer, so that an instance stays comparable.

@@ -6,6 +6,8 @@ import "github.com/sheaf-go/sheaf/internal/base/steer"
 type rawSteering struct {
 	Pauses []rawPause `json:"pauses,omitempty"`
 	Orders []rawOrder `json:"orders,omitempty"`
+
+	Generations steer.Generations `json:"generations,omitzero"`
 }
 
 type rawPause struct {
@@ -28,6 +30,7 @@ func rawSteeringOf(s *steer.Steering) (raw rawSteering) {
 	for _, o := range s.Orders {
 		raw.Orders = append(raw.Orders, rawOrder{o.ID, []byte(o.Key), o.Item, []byte(o.Failure)})
 	}
+	raw.Generations = s.Generations
 	return raw
 }
 
@@ -38,5 +41,6 @@ func (raw rawSteering) steering() (s steer.Steering) {
 	for _, o := range raw.Orders {
 		s.Orders = append(s.Orders, steer.Order{ID: o.ID, Key: string(o.Key), Item: o.Item, Failure: string(o.Failure)})
 	}
+	s.Generations = raw.Generations
 	return s
 }

@@ -12,8 +12,10 @@ const (
 	MaxBytes  = 4 << 20 // of all its texts
 )
 
-// IsZero reports whether there is no pause, order or resume.
-func (s *Steering) IsZero() bool { return len(s.Pauses)+len(s.Orders)+len(s.Resumes) == 0 }
+// IsZero reports whether there is no pause, order, resume or generation.
+func (s *Steering) IsZero() bool {
+	return len(s.Pauses)+len(s.Orders)+len(s.Resumes)+len(s.Generations.Listed) == 0
+}
 
 // Check describes what is wrong with the steering of a record; empty if nothing is.
 func (s *Steering) Check() string {

@@ -10,7 +10,8 @@ type Steering struct {
 	Pauses []Pause // by type
 	Orders []Order // oldest first; the coordinator removes those that it has carried out
 
-	Resumes []Resume // by type; only from ResumeFormat on
+	Resumes     []Resume    // by type; only from ResumeFormat on
+	Generations Generations // of sources; only from GenerationFormat on
 }
 
 // AllTypes is the type of a pause for each type that has none of its own.

@@ -20,6 +20,11 @@ func (in *Instance) AwaitUnchanged(ctx context.Context, key, into any) bool {
 	return in.state.Reads.AwaitUnchanged(ctx, key, into)
 }
 
+// Watch is [state.Reads.Watch].
+func (in *Instance) Watch(key any) (wait func(context.Context), stop func()) {
+	return in.state.Reads.Watch(key)
+}
+
 // Scan is [state.Reads.Scan].
 func (in *Instance) Scan(ctx context.Context, yield any) error {
 	return in.state.Reads.Scan(ctx, yield)

@@ -18,6 +18,8 @@ type Query interface {
 // that asks runs the query. Otherwise the vnode runs it soon, even amid a batch. All activations of
 // the vnode share its queue.
 type Queue struct {
+	Watches Watches // only entities report their changes
+
 	late func(Query) // sends a query to the vnode as a message
 
 	mu      sync.Mutex // guards the fields below

@@ -1,0 +1,55 @@
+package saga
+
+import (
+	"time"
+
+	"github.com/sheaf-go/sheaf/entity"
+)
+
+// timeUp ends the wait for a signal. Before level 7 it also ends that for the call of a saga that was
+// cancelled.
+type timeUp[S any] struct{}
+
+func (timeUp[S]) Apply(t *entity.Turn, data *S) error {
+	runOf(t, data).timeOut()
+	return nil
+}
+
+func (r run) timeOut() {
+	x := r.current()
+	if x.Sort != waitSort {
+		if r.turn.CancelCall(r.callID(x.Name)) {
+			r.doubt(x, ErrCancelled)
+		}
+		return
+	}
+	if more := r.reprieve(x); more > 0 {
+		r.setTimer(more)
+		return
+	}
+	r.fail(x, ErrTimeout)
+}
+
+const (
+	// longestReprieve keeps a short pause in each night from putting off a wait of a week for ever.
+	longestReprieve = time.Hour
+	// shortestHold bounds the writes of sagas that look whether a pause is over.
+	shortestHold = 10 * time.Second
+)
+
+// reprieve returns how much longer a wait lasts whose time is up. While calls are paused, an operator
+// may be giving the signals again that a restore has lost, and the service that signals may be down.
+func (r run) reprieve(x *StepState) time.Duration {
+	if r.bundle.Hastened() {
+		return 0
+	}
+	limit := longestReprieve
+	if s, err := r.stepFor(*x); err == nil {
+		limit = min(s.patience, limit)
+	}
+	paused, resumed := r.bundle.Pause()
+	if paused {
+		return max(limit, shortestHold)
+	}
+	return resumed.Add(limit).Sub(r.turn.Now())
+}
