@@ -90,6 +90,9 @@ func (q doRequest[S]) Done(t *entity.Turn, data *S, result changes[S], err error
 // endCall takes the outcome of the call of a step: some fields of a result, or an error.
 func (r run) endCall(name string, request, result any, changed []string, err error) {
 	x := r.step(name)
+	if errors.Is(err, inside.ErrStopped) {
+		err = ErrCancelled
+	}
 	gaveUp := errors.Is(err, entity.ErrGaveUp)
 	switch {
 	case err == nil:

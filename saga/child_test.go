@@ -22,7 +22,7 @@ func runsJob() saga.Step[Project] {
 		func(p *Project, done Job) { p.Cents = done.Cents })
 }
 
-func review() saga.Step[Project] { return saga.Wait[Project]("review", 20*time.Minute) }
+func review() saga.Step[Project] { return saga.Wait[Project]("review", 11*time.Minute) }
 
 func projects(job []saga.Step[Job], steps ...saga.Step[Project]) app {
 	return newWallet(append(jobParts(job...), saga.New(time.Hour, steps...))...)

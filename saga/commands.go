@@ -161,10 +161,10 @@ func (r run) endWait(name string) {
 	}
 }
 
-// Cancel is the command that undoes a saga, with [ErrCancelled]. A step that is under way may end first;
-// a call has its Timeout for that. Cancel does nothing if the saga is being undone already. It is refused
-// with [entity.ErrNotFound] before the start, and with [ErrTooLate] if the saga is done, or has begun a
-// step without an undoing.
+// Cancel is the command that undoes a saga, with [ErrCancelled]. A call gets no further try, and the
+// undoing waits for one that runs. Cancel does nothing if the saga is being undone already. It is refused
+// with [ErrTooLate] if the saga is done, or has begun a step without an undoing. Before the start it is
+// treated like a [Signal].
 type Cancel[S any] struct {
 	Reason string // optional, for State.Failure
 }
@@ -208,7 +208,9 @@ func (r run) cancelFor(why error) error {
 	case childSort:
 		r.undoChild(x.Name)
 	case callSort:
-		r.setTimer(r.mustStep(x).timeout())
+		if !r.bundle.StopCall(r.callID(x.Name)) {
+			r.setTimer(r.mustStep(x).timeout())
+		}
 	}
 	return nil
 }

@@ -91,7 +91,10 @@ func TestEarlySignalIsRejectedAfterAnHour(t *testing.T) {
 	inLab(t, func(_ *testing.T, l *lab) {
 		l.open(wait("go"))
 		l.send(toJob(signal{Step: "go"}))
-		pass(59 * time.Minute)
+		l.crash() // an instance would tick through the hour
+		pass(57 * time.Minute)
+		l.open(wait("go"))
+		pass(2 * time.Minute)
 		l.wantProblem("")
 		pass(2 * time.Minute)
 		l.wantProblem(entity.ErrNotFound.Error())

@@ -118,6 +118,34 @@ func TestCancelLetsTheCallEndAndUndoesIt(t *testing.T) {
 	}
 }
 
+func TestNoTryBeginsAfterACancel(t *testing.T) {
+	inLab(t, func(_ *testing.T, l *lab) {
+		l.set("a", failing(entity.RetryAfter(errDown, 5*time.Second)))
+		l.open(l.call("a"))
+		tell(l, start{})
+		pass(time.Second)
+		l.set("a", nil)
+		tell(l, cancel{})
+		l.wantEnd(saga.ErrCancelled, "undone")
+		l.wantCalls("-a")
+	})
+}
+
+func TestUndoingWaitsForATryThatIgnoresItsContext(t *testing.T) {
+	inLab(t, func(_ *testing.T, l *lab) {
+		l.set("a", func(context.Context) error {
+			<-time.After(90 * time.Second) // beyond Timeout and GiveUpAfter
+			return nil
+		})
+		l.open(l.call("a"))
+		tell(l, start{})
+		pass(time.Second)
+		tell(l, cancel{})
+		l.wantEnd(saga.ErrCancelled, "undone")
+		l.wantCalls("a -a")
+	})
+}
+
 func TestCancelDuringACommandUndoesIt(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.open(hold(), l.call("a"))

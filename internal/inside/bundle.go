@@ -83,6 +83,9 @@ type Turn[E any] interface {
 	Deleted() bool
 	// NewID returns an id as a call would get it.
 	NewID() string
+	// StopCall lets no further try of a call begin, and ends it once none runs, at worst with
+	// [ErrStopped]. It reports false if the call has its outcome, or the level is too low.
+	StopCall(id string) bool
 	// CheckSend returns why a command could never be sent. It panics if the app does not list it.
 	CheckSend(command E) error
 	// Send sends a command, whose [Outcome] comes back as the command [OutcomeName]. If the sender
