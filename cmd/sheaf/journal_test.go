@@ -12,6 +12,8 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 )
 
 type counting = sheaf.Instance[string, string, int64]
@@ -31,38 +33,50 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// answered opens a state, and asks for some keys. The end of the test, or the function, ends the instance as a crash does.
-func answered(t *testing.T, dir string, keys ...string) (crash func()) {
+// running opens a state. The end of the test, or crash, ends the instance as a crash does.
+func running(ctx context.Context, t *testing.T, dir string) (ask func(keys ...string), crash func()) {
 	t.Helper()
-	in, err := openWithJournal(t.Context(), dir)
+	in, err := openWithJournal(ctx, dir)
 	must(t, err)
 	crash = func() {
-		ctx, cancel := context.WithCancel(context.Background())
+		ended, cancel := context.WithCancel(ctx)
 		cancel()
-		_ = in.Close(ctx)
+		_ = in.Close(ended)
 	}
 	t.Cleanup(crash)
-	p, err := in.Producer(t.Context(), "test")
-	for _, key := range keys {
-		must(t, err)
-		_, err = sheaf.Ask[int64](t.Context(), p, key)
-	}
+	p, err := in.Producer(ctx, "test")
 	must(t, err)
-	return crash
+	return func(keys ...string) {
+		for _, key := range keys {
+			_, err := sheaf.Ask[int64](ctx, p, key)
+			must(t, err)
+		}
+	}, crash
+}
+
+// answered opens a state until the end of the test, and asks for some keys.
+func answered(t *testing.T, dir string, keys ...string) {
+	t.Helper()
+	ask, _ := running(t.Context(), t, dir)
+	ask(keys...)
 }
 
 // crashedState returns a state in which ann has the count 1 in an epoch, and three notes follow.
 func crashedState(t *testing.T) string {
 	t.Helper()
-	for range 20 { // on a busy machine an epoch may come first
-		dir := makeState(t, counter[string](), "ann")
-		answered(t, dir, "ann", "first mark", "ann")()
-		if strings.Contains(says(t, "inspect --state "+dir), "has 3 notes") {
-			return dir
-		}
-	}
-	t.Fatal("no crash has left three notes")
-	return ""
+	dir := makeState(t, counter[string](), "ann")
+	var store *backendtest.Faults
+	ctx := storehook.With(t.Context(), func(own backend.Objects) backend.Objects {
+		store = backendtest.NewFaults(own, 1)
+		return store
+	})
+	ask, crash := running(ctx, t, dir)
+	// No epoch replaces the notes, however slow the disk is.
+	store.Add(backendtest.Rule{Op: backendtest.Create, Err: backend.ErrUnknown})
+	ask("ann", "first mark", "ann")
+	crash()
+	says(t, "inspect --state "+dir, "has 3 notes")
+	return dir
 }
 
 func TestCommandsBesideAJournalSeeEveryAnswer(t *testing.T) {
