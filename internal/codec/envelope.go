@@ -22,8 +22,8 @@ const (
 )
 
 // Format is the version of the library's fields in an envelope. A struct with a field of this type
-// is an envelope. A release raises it only in the values that use a new field, so a value that
-// decodes has lost nothing.
+// is an envelope. A field that is set only from a new level of the store on needs no higher Format,
+// since older releases refuse that store.
 type Format uint8
 
 // NewestFormat is the highest Format that this release reads. Release v0.3.0 wrote 0.

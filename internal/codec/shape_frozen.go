@@ -9,7 +9,7 @@ import (
 // Structs of package saga lie inside the app's kinds and commands, and v0.4.0 listed their fields in
 // the shapes. Members of one App.Version refuse each other unless their shapes are equal. So those
 // lines stay as they were released, and no later field gets one. Like a new field of an envelope, it
-// is guarded by a [Format] instead.
+// is guarded by the store's level instead.
 
 const sagaPackage = "github.com/sheaf-go/sheaf/saga"
 
