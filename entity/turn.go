@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/partition/extension"
 	"github.com/sheaf-go/sheaf/internal/pending"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -24,8 +25,9 @@ type Turn struct {
 	ending   int      // index there of the one whose method runs, or [nothing]
 	cause    uint64   // see cause.go; 0 until one is known
 	callID   string
-	order    error // see [bundleTurn.Order]
-	timers   Timer // see [State].LastTimer
+	order    error       // see [bundleTurn.Order]
+	timers   Timer       // see [State].LastTimer
+	due      *inside.Due // nil unless it is the run of a schedule
 	deleted  bool
 	undo     bool // its error undoes it, whatever the rules
 
@@ -61,9 +63,9 @@ func (t *Turn) ID() string { return ID(t.key) }
 // Now returns the time of the turn, by the clock of the machine.
 func (t *Turn) Now() time.Time { return t.turn.Now() }
 
-// Delete removes the entity after the turn. Its timers to itself end, and no result of its calls and
-// no refusal of its commands reaches a later entity with its id. Its calls, and the commands that it
-// has sent or delayed to others, still go out.
+// Delete removes the entity after the turn. Its schedules and its timers to itself end, and no result of
+// its calls and no refusal of its commands reaches a later entity with its id. Its calls, and the commands
+// that it has sent or delayed to others, still go out.
 func (t *Turn) Delete() { t.deleted = true }
 
 // Emit adds a message to an output of the app; see [sheaf.Output.Emit].
@@ -120,11 +122,11 @@ func (t *Turn) Cancel(timer Timer) bool {
 	if timer == 0 {
 		return false
 	}
-	if i := slices.IndexFunc(t.added, func(x staged) bool { return x.Timer == timer }); i >= 0 {
+	if i := slices.IndexFunc(t.added, func(x staged) bool { return x.Timer == timer && x.From == "" }); i >= 0 {
 		t.added = slices.Delete(t.added, i, i+1)
 		return true
 	}
-	i := slices.IndexFunc(t.schedule, func(p Pending) bool { return p.Timer == timer })
+	i := slices.IndexFunc(t.schedule, func(p Pending) bool { return p.Timer == timer && !p.isSchedule() })
 	if i == nothing || i == t.ending || slices.Contains(t.cancelled, i) {
 		return false
 	}

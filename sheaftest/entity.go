@@ -24,7 +24,7 @@ type Entity[S any] struct {
 	State S
 
 	t    *testing.T
-	turn func(*S, method[S]) inside.Rehearsal
+	turn func(*S, method[S], inside.Due) inside.Rehearsal
 }
 
 // Effects is what a turn has done besides changing its state. Commands and requests are values of
@@ -32,7 +32,16 @@ type Entity[S any] struct {
 type Effects struct {
 	Sent      []Sent // the commands of entity.Send, and then those of entity.SendAfter
 	Called    []any  // the requests of entity.Call
-	Cancelled []any  // the commands and requests of the earlier timers and calls that it has cancelled
+	Cancelled []any  // the commands and requests of the earlier timers, schedules and calls that it has ended
+
+	Repeated []Repeated // the schedules of entity.Repeat, unless the entity had them already
+}
+
+// Repeated is a schedule that a turn has begun or replaced.
+type Repeated struct {
+	Name     string
+	Schedule entity.Schedule
+	Command  any
 }
 
 // Sent is a command that a turn has sent or delayed.
@@ -61,13 +70,25 @@ func NewEntity[S, U any](t *testing.T, app sheaf.App[string, entity.Event, entit
 // The turn has the time of [time.Now], which a bubble of [testing/synctest] makes virtual.
 func (e *Entity[S]) Run(apply func(*entity.Turn, *S) error) (Effects, error) {
 	e.t.Helper()
-	did := e.turn(&e.State, apply)
+	return e.RunDue(time.Time{}, 0, apply)
+}
+
+// RunDue is [Entity.Run] for the command of a schedule: [entity.Turn.Due] returns at and missed.
+func (e *Entity[S]) RunDue(at time.Time, missed int, apply func(*entity.Turn, *S) error) (Effects, error) {
+	e.t.Helper()
+	did := e.turn(&e.State, apply, inside.Due{At: at, Missed: missed})
 	if did.Fault != nil {
 		e.t.Fatal(did.Fault)
 	}
 	effects := Effects{Called: did.Called, Cancelled: did.Cancelled}
 	for _, sent := range did.Sent {
 		effects.Sent = append(effects.Sent, Sent(sent))
+	}
+	for _, r := range did.Repeated {
+		s := entity.Schedule{
+			Cron: r.Cron, Every: r.Every, Zone: r.Zone, CatchUp: int(r.CatchUp), Overlap: entity.Overlap(r.Overlap),
+		}
+		effects.Repeated = append(effects.Repeated, Repeated{r.Name, s, r.Command})
 	}
 	return effects, did.Refusal
 }
@@ -96,7 +117,7 @@ func (m method[S]) Apply(t *entity.Turn, s *S) error { return m(t, s) }
 type stage[S, U any] struct {
 	ctx      context.Context // of the sinks
 	app      subject[string, entity.Event, entity.State[U]]
-	rehearse func(*sheaf.Turn, *entity.State[U], entity.Event) inside.Rehearsal
+	rehearse func(*sheaf.Turn, *entity.State[U], entity.Event, inside.Due) inside.Rehearsal
 	id       string
 	field    int // index of the kind in U
 
@@ -134,7 +155,7 @@ func newStage[S, U any](
 }
 
 // turn runs a method on a state. That passes through its codec before and after, as it may in a program.
-func (s *stage[S, U]) turn(state *S, m method[S]) inside.Rehearsal {
+func (s *stage[S, U]) turn(state *S, m method[S], due inside.Due) inside.Rehearsal {
 	failed := func(err error) inside.Rehearsal {
 		return inside.Rehearsal{Fault: fmt.Errorf("turn of entity %q: %w", entity.Key[S](s.id), err)}
 	}
@@ -151,7 +172,7 @@ func (s *stage[S, U]) turn(state *S, m method[S]) inside.Rehearsal {
 	// Run the turn. A refusal or a fault takes its messages back.
 	var outbox vnode.Outbox
 	turn := s.newTurn(*kind != nil || len(s.stored.Pending) > 0, &outbox)
-	did := s.rehearse(turn, &s.stored, entity.Telling[S](s.id, m))
+	did := s.rehearse(turn, &s.stored, entity.Telling[S](s.id, m), due)
 	outbox.EndTurn(did.Refusal == nil && did.Fault == nil)
 	if turn.Deleted() {
 		s.stored = entity.State[U]{}

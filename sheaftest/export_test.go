@@ -8,6 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
 // CheckLaws is Laws, but returns the error.
@@ -40,7 +41,7 @@ func (c *Cluster[K, E, S]) Ticked() func() time.Duration {
 
 // CheckRun returns the error with which Run fails the test.
 func (e *Entity[S]) CheckRun(apply func(*entity.Turn, *S) error) error {
-	return e.turn(&e.State, apply).Fault
+	return e.turn(&e.State, apply, inside.Due{}).Fault
 }
 
 // CheckEntity returns the error with which NewEntity fails the test.

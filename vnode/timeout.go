@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/partition/extension"
 	"github.com/sheaf-go/sheaf/internal/partition/stall"
 	"github.com/sheaf-go/sheaf/internal/partition/step"
 )
@@ -71,7 +72,8 @@ func (a *actorCore) refuse(e event, timedOut bool) error {
 		return fmt.Errorf("the update of key %#v was given up after %v: %w", k, timeout, stall.ErrTimeout)
 	case n >= a.poison.Tries:
 		until := had.until.UTC().Format(time.RFC3339)
-		return fmt.Errorf("key %#v takes no events until %s, since %d times %w", k, until, n, stall.ErrTimeout)
+		why := fmt.Errorf("key %#v takes no events until %s, since %d times %w", k, until, n, stall.ErrTimeout)
+		return extension.Barred{Err: why}
 	}
 	return nil
 }

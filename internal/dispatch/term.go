@@ -174,6 +174,9 @@ func (t *term) found(x *pending.Item) error {
 	if x.Fault != "" && x.At != pending.AfterEarlier && x.At > time.Now().Add(pending.LongestPause).UnixMilli() {
 		return t.outbox.retry(t.ctx, x.Key, x.ID())
 	}
+	if x.IsAhead(time.Now()) {
+		return t.outbox.retry(t.ctx, x.Key, x.ID())
+	}
 	if x.Sort() != pending.Call {
 		return nil
 	}

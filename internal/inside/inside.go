@@ -92,7 +92,7 @@ type Extension[I, K, E, S any] struct {
 	// Strict says that the app is one of entity.NewApp, whose rejected commands fail a test.
 	Strict bool
 	// Rehearse runs the method of an event in a turn of vnode.NewTurn. The app need not list its type.
-	Rehearse func(t *vnode.Turn, s *S, e E) Rehearsal
+	Rehearse func(t *vnode.Turn, s *S, e E, due Due) Rehearsal
 }
 
 // Release is a program that opens a store.

@@ -1,16 +1,34 @@
 package inside
 
-import "time"
+import (
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/pending"
+)
 
 // Rehearsal is what a method of an entity has done in a turn that a test gave it. If it has failed,
 // only the error is set.
 type Rehearsal struct {
 	Sent      []Sent
 	Called    []any // requests
-	Cancelled []any // commands of timers, and requests
+	Repeated  []Repeated
+	Cancelled []any // commands of timers and schedules, and requests
 
 	Refusal error // what the method has returned
 	Fault   error // the method has panicked, or could not run
+}
+
+// Repeated is a schedule that a turn has begun or replaced.
+type Repeated struct {
+	Name    string
+	Command any
+	pending.Recurrence
+}
+
+// Due is what entity.Turn.Due returns.
+type Due struct {
+	At     time.Time
+	Missed int
 }
 
 // Sent is sheaftest.Sent.

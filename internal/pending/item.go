@@ -14,9 +14,10 @@ type Sort string
 
 // The sorts of items.
 const (
-	Call    Sort = "call"    // a call without an outcome
-	Timer   Sort = "timer"   // a delayed command that is not due yet
-	Waiting Sort = "waiting" // a command, a refusal or the outcome of a call, whose method has yet to succeed
+	Call     Sort = "call"     // a call without an outcome
+	Timer    Sort = "timer"    // a delayed command that is not due yet
+	Schedule Sort = "schedule" // a command that recurs
+	Waiting  Sort = "waiting"  // a command, a refusal or the outcome of a call, whose method has yet to succeed
 )
 
 const (
@@ -54,6 +55,8 @@ func (x *Item) Sort() Sort {
 	switch {
 	case x.Call != "" && x.Head.Form == Command:
 		return Call
+	case IsSchedule(x.From, x.Stored.Head):
+		return Schedule
 	case x.From != "" || x.Timer == 0 || x.Repeats > 0: // the last two in a state of release v0.3.0
 		return Waiting
 	}

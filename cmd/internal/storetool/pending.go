@@ -21,9 +21,9 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-const aboutPending = `Counts the calls, timers and waiting commands of entities by type, key and
-age, as of the newest sealed epoch. It also says which calls are paused, and which orders wait for
-the program. The age of a timer counts from when it is due.`
+const aboutPending = `Counts the calls, timers, schedules and waiting commands of entities by type,
+key and age, as of the newest sealed epoch. It also says which calls are paused, and which orders
+wait for the program. The age of a timer counts from when it is due.`
 
 // fullestKeys is the number of keys whose counts are shown.
 const fullestKeys = 5
@@ -55,14 +55,14 @@ func showPending(args []string, s cli.Streams) error {
 func (c *pendingCommand) addFlags() {
 	f := &c.filter
 	c.StringVar(&f.Type, "type", "", "only this `type` of command or request, such as Order.charge")
-	c.StringVar((*string)(&f.Sort), "only", "", "only this `sort` of item: call, timer or waiting")
+	c.StringVar((*string)(&f.Sort), "only", "", "only this `sort` of item: call, timer, schedule or waiting")
 	c.keyFlag(&f.Key, "only the entity with this `key`, such as Order/17")
 	older := c.String("older", "", "only what is older than this `time`: 90m, or 2026-03-01T12:00:00Z")
 	c.IntVar(&c.oldest, "oldest", 0, "also print the `N` oldest items, with their ids, fields and faults")
 	c.BoolVar(&c.list, "list", false, "print all items instead of the counts: one in a line, in no order")
 
-	sorts := []pending.Sort{"", pending.Call, pending.Timer, pending.Waiting}
-	c.check(func() bool { return !slices.Contains(sorts, f.Sort) }, "--only: want call, timer or waiting")
+	sorts := []pending.Sort{"", pending.Call, pending.Timer, pending.Schedule, pending.Waiting}
+	c.check(func() bool { return !slices.Contains(sorts, f.Sort) }, "--only: want call, timer, schedule or waiting")
 	c.check(func() bool { return c.oldest < 0 }, "--oldest: want 1 or more")
 	c.check(func() bool { return c.oldest > 0 && c.list }, "give only one of --oldest and --list")
 	c.checks = append(c.checks, func() (err error) {

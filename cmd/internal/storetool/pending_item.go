@@ -36,6 +36,10 @@ type item struct {
 	LastError  string `json:"last_error,omitempty"`
 	Stopped    bool   `json:"stopped,omitempty"`
 
+	Schedule string `json:"schedule,omitempty"` // its name, or that of the schedule whose run has made the call
+	Repeats  string `json:"repeats,omitempty"`
+	Skipped  int64  `json:"skipped,omitempty"`
+
 	line string
 }
 
@@ -62,6 +66,13 @@ func newItem(x *pending.Item, legend *codec.Legend) item {
 
 // addRoute adds between whom an item travels, and its time.
 func (shown *item) addRoute(x *pending.Item) {
+	if x.Sort() == pending.Schedule {
+		shown.addSchedule(x)
+		return
+	}
+	if x.Call != "" {
+		shown.nameSchedule("of the schedule", x.Head.Repeat)
+	}
 	if x.Call == "" && x.To != x.Key {
 		shown.To = display.Text(x.To)
 		shown.say("to", x.To)

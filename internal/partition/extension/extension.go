@@ -69,6 +69,12 @@ type Spent struct{ Err error }
 func (e Spent) Error() string { return e.Err.Error() }
 func (e Spent) Unwrap() error { return e.Err }
 
+// Barred is the cause for which the engine rejects a turn without a try, after the time-outs of its key.
+type Barred struct{ Err error }
+
+func (e Barred) Error() string { return e.Err.Error() }
+func (e Barred) Unwrap() error { return e.Err }
+
 // TurnOf returns what the vnode does in a vnode.Turn; nil outside a vnode, and in a plain app.
 func TurnOf(t hidden.Carrier[Turn]) Turn { return *hidden.Of(t) }
 

@@ -1,0 +1,173 @@
+package entity
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/sheaf-go/sheaf/internal/base/varint"
+	"github.com/sheaf-go/sheaf/internal/calendar"
+	"github.com/sheaf-go/sheaf/internal/pending"
+)
+
+// A schedule is stored as a timer of the entity to itself, with a sender of its own and a
+// [pending.Recurrence] in its head. So migrations and an operator's orders treat it like any timer.
+
+const maxScheduleName = 200
+
+// Repeat gives this entity a command at each time of a schedule, until [Turn.StopRepeat] or
+// [Turn.Delete]. An error, a panic or a time-out of the command costs only that run.
+//
+// The name tells the schedule from the entity's others. To repeat the same again changes nothing, so a
+// program may do that at each start. Anything else under that name replaces it, and keeps its next time
+// unless Cron, Every or Zone differ.
+//
+// The error is a [*ScheduleError], or sheaf.ErrLevel while the store has level 6. Repeat panics if the
+// app does not list the command, or if it is for another kind of entity.
+func Repeat[S any, C Command[S]](t *Turn, name string, s Schedule, c C) error {
+	x := t.mustList(reflect.TypeFor[C]())
+	return t.repeat(name, s, x, mustFit(encodeCommand(c, pending.Apply)))
+}
+
+func (t *Turn) repeat(name string, s Schedule, x *listed, c encoded) error {
+	if kind := kindIn(t.key); kind != x.name.kind {
+		panic(fmt.Errorf("%w: %v is no command of the kind %s", ErrUnknownCommand, x.name, kind))
+	}
+	if name == "" || len(name) > maxScheduleName || !utf8.ValidString(name) {
+		return &ScheduleError{name, "name", fmt.Sprintf("must have 1 to %d bytes of UTF-8", maxScheduleName)}
+	}
+	rule, err := s.rule(name)
+	if err != nil {
+		return err
+	}
+	if err := t.host.Record().Require("recurring schedules"); err != nil {
+		return err
+	}
+
+	// Continue the schedule with that name if it has the same times.
+	item, found := t.scheduleNamed(name)
+	if !found || item.head.Recurrence().Spec != s.spec() {
+		item = t.newSchedule(name, s.spec(), rule)
+	}
+	r := item.head.Recurrence()
+	sameCommand := item.Name == c.name && x.of.sameValue(item.Body, c.body)
+	if sameCommand && r.CatchUp == int64(s.CatchUp) && r.Overlap == int64(s.Overlap) {
+		return nil
+	}
+	r.CatchUp = int64(s.CatchUp)
+	r.Overlap = int64(s.Overlap)
+
+	// After a restore, a time may run again with another command. Its calls are then other calls.
+	c.Cause = item.head.Cause
+	if !sameCommand {
+		way := varint.AppendText(binary.AppendUvarint(nil, c.Cause), c.name)
+		c.Cause = xxh3.Hash(append(way, c.body...))
+	}
+	c.Repeat = r.Encode()
+	if x.refused.reaches(t.key) {
+		c.Life = anyLife
+	}
+	item.Name = c.name
+	item.Body = c.body
+	item.head = c.Head
+	t.StopRepeat(name)
+	t.added = append(t.added, item)
+	return nil
+}
+
+// sameValue reports whether a stored command is one that has just been encoded. A migration leaves other
+// bytes, since it also writes the fields that are zero.
+func (v *valueType) sameValue(stored, fresh []byte) bool {
+	if bytes.Equal(stored, fresh) {
+		return true
+	}
+	value, err := v.toValue(stored)
+	if err != nil {
+		return false
+	}
+	again, err := v.encode(value.Addr().Interface())
+	return err == nil && bytes.Equal(again.body, fresh)
+}
+
+// newSchedule returns a schedule without a command.
+func (t *Turn) newSchedule(name string, spec pending.Spec, rule *calendar.Rule) staged {
+	now := latestTime(t.turn)
+	r := pending.Recurrence{Spec: spec, Due: rule.Next(now), Planned: now}
+	t.timers++
+
+	// The cause tells it from all other schedules, also of other stores. It need not be the same if
+	// this turn runs again after a restore, since all its times are then new.
+	return staged{
+		Pending{At: r.Due, To: t.key, Timer: t.timers, From: pending.SchedulePrefix + name},
+		pending.Head{Cause: xxh3.HashString(t.newCallID(0) + name), Repeat: r.Encode()},
+	}
+}
+
+// scheduleNamed returns a schedule as the turn has left it so far.
+func (t *Turn) scheduleNamed(name string) (_ staged, found bool) {
+	switch added, stored := t.indexOfSchedule(name); {
+	case added != nothing:
+		return t.added[added], true
+	case stored != nothing:
+		return staged{t.schedule[stored], t.schedule[stored].head()}, true
+	}
+	return staged{}, false
+}
+
+// indexOfSchedule returns the place of a schedule among what the turn has added, or else among what it
+// has found and not ended.
+func (t *Turn) indexOfSchedule(name string) (added, stored int) {
+	from := pending.SchedulePrefix + name
+	added = slices.IndexFunc(t.added, func(x staged) bool { return x.From == from })
+	stored = t.schedule.indexOfSchedule(from)
+	if stored == t.ending || slices.Contains(t.cancelled, stored) {
+		stored = nothing
+	}
+	return added, stored
+}
+
+func (q *schedule) indexOfSchedule(from string) int {
+	return slices.IndexFunc(*q, func(p Pending) bool { return p.From == from && p.isSchedule() })
+}
+
+func (p *Pending) isSchedule() bool { return p.From != "" && pending.IsSchedule(p.From, p.Head) }
+
+// StopRepeat ends a schedule of this entity, also from within its own run. The calls of its runs
+// continue. StopRepeat returns false if the entity has no schedule with that name.
+func (t *Turn) StopRepeat(name string) bool {
+	switch added, stored := t.indexOfSchedule(name); {
+	case added != nothing:
+		t.added = slices.Delete(t.added, added, added+1)
+	case stored != nothing:
+		t.cancelled = append(t.cancelled, stored)
+	default:
+		return false
+	}
+	return true
+}
+
+// Due returns the time for which this run of a schedule was planned, in the schedule's zone, and how
+// many times were skipped since the previous run. In any other turn it returns the zero time and 0.
+func (t *Turn) Due() (at time.Time, missed int) {
+	if t.due == nil {
+		return time.Time{}, 0
+	}
+	return t.due.At, t.due.Missed
+}
+
+// endSchedules ends those of an entity that was deleted.
+func (v *visit) endSchedules() {
+	v.state.Pending = slices.DeleteFunc(v.state.Pending, func(p Pending) bool {
+		if !p.isSchedule() {
+			return false
+		}
+		v.tellEnd(&p)
+		return true
+	})
+}

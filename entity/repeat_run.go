@@ -1,0 +1,198 @@
+package entity
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"time"
+	"unsafe"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/calendar"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/partition/extension"
+	"github.com/sheaf-go/sheaf/internal/pending"
+)
+
+// The wake-up of a schedule changes nothing before its command has succeeded. If that fails, even with
+// a restart of the vnode, the rejection finds the same state, makes the same plan, and sets the next time.
+
+// grace is how late a time may be without being missed.
+const grace = time.Minute
+
+// plan is a copy of a schedule that has woken.
+type plan struct {
+	pending.Recurrence
+	item staged
+	rule *calendar.Rule
+	now  int64 // up to which times are due
+}
+
+// latestTime returns a time up to which no new wake-up must be set, or it could run in this epoch.
+func latestTime(turn *sheaf.Turn) int64 {
+	return max(turn.Now().UnixMilli(), turn.AppTime().UnixMilli())
+}
+
+// scheduleWakes reports whether the first one that is pending is a schedule whose wake-up has come.
+func (v *visit) scheduleWakes() bool {
+	q := v.state.Pending
+	return len(q) > 0 && q[0].isSchedule() && q[0].At <= v.due()
+}
+
+// wakeSchedule runs the command of that schedule, if its rules allow it.
+func (v *visit) wakeSchedule() error {
+	p, runs := v.planRun()
+	if !runs {
+		return nil
+	}
+	j, err := v.jobOf(p.command(v.key))
+	if err != nil {
+		v.putBack(&p, err) // another version of the program knows the command
+		return nil
+	}
+	due := inside.Due{At: p.rule.Time(p.Due), Missed: int(p.Missed)}
+	p.advance()
+	j.runnable = &scheduled{j.runnable, due, p.next()}
+	if err := v.run(j, 0); err != nil {
+		return err
+	}
+	v.tellEnd(&p.item.Pending)
+	return nil
+}
+
+// scheduled is the command of a run.
+type scheduled struct {
+	runnable
+	due  inside.Due
+	next staged
+}
+
+func (s *scheduled) run(t *Turn, field unsafe.Pointer) error {
+	t.due = &s.due
+	t.added = append(t.added, s.next) // first, so that the command can stop or replace it
+	return s.runnable.run(t, field)
+}
+
+// rejectedRun follows a wake-up of a schedule that has failed.
+func (v *visit) rejectedRun(cause error) (Event, error) {
+	p, runs := v.planRun()
+	if !runs {
+		return Event{}, nil
+	}
+	if _, barred := errors.AsType[extension.Barred](cause); barred {
+		v.putBack(&p, cause) // the command has not run
+		return Event{}, nil
+	}
+	c := p.command(v.key)
+	if isFault(cause) {
+		c.Life = 0 // a bug is for the operator, and not for the method Refused
+	}
+	why := fmt.Errorf("%s, due %s: %w", p.item.From, p.rule.Time(p.Due).Format(time.RFC3339), cause)
+	p.advance()
+	v.putBack(&p, nil)
+	return v.refused(c, why)
+}
+
+// planRun reports whether the schedule that has woken runs now. Otherwise it ends the turn.
+func (v *visit) planRun() (p plan, runs bool) {
+	first := &v.state.Pending[0]
+	p = plan{item: staged{*first, first.head()}, now: v.due()}
+	p.Recurrence = p.item.head.Recurrence()
+	rule, fault := calendar.Compile(p.Spec)
+	if fault != nil { // the member that took it had newer zones
+		v.putBack(&p, &ScheduleError{Field: fault.Field, Reason: fault.Reason})
+		return p, false
+	}
+	p.rule = rule
+	if now := latestTime(v.turn); p.PlannedAfter(now) { // an operator has set the time back
+		p.Due = rule.Next(now)
+		p.Planned = now
+	}
+
+	obstacle := v.overlap(&p)
+	if p.Due <= p.now {
+		p.skipMissed(obstacle != nil)
+	}
+	if obstacle != nil || p.Due > p.now {
+		v.putBack(&p, obstacle)
+		return p, false
+	}
+	return p, true
+}
+
+// skipMissed skips those of the overdue times that are not to run.
+func (p *plan) skipMissed(overlaps bool) {
+	// Times that were overdue when the previous run began are those of CatchUp. They follow it in turn.
+	skipsAll := overlaps && Overlap(p.Overlap) == Skip && p.Due > p.Planned
+	keep := max(int(p.CatchUp), 1)
+	if skipsAll {
+		keep = 1
+	}
+	first, skipped := p.rule.Newest(p.Due, p.now, keep)
+
+	// A blocked schedule wakes often. So it is late for an outage only if its wake-up is late too.
+	late := p.now-max(first, p.item.At) > grace.Milliseconds()
+	if skipsAll || p.CatchUp < 0 && late {
+		first = p.rule.Next(first)
+		skipped++
+	}
+	if skipped > 0 {
+		p.Due = first
+		p.Planned = p.now
+		p.Missed += skipped
+		p.Skipped += skipped
+	}
+}
+
+// command returns the command of the run that is due, in the entity with a key. Its cause, and so the
+// ids of its calls, are the same if that time runs again after a restore.
+func (p *plan) command(key string) encoded {
+	c := encoded{Head: p.item.head, name: p.item.Name, body: p.item.Body, from: key}
+	c.Repeat = ""
+	var room [2 * binary.MaxVarintLen64]byte
+	c.Cause = xxh3.Hash(binary.AppendVarint(binary.AppendUvarint(room[:0], c.Cause), p.Due)) | 1
+	return c
+}
+
+// advance notes that the time which is due has had its run.
+func (p *plan) advance() {
+	p.Due = p.rule.Next(p.Due)
+	p.Planned = p.now
+	p.Missed = 0
+}
+
+// next returns the schedule as it waits for its time.
+func (p *plan) next() staged {
+	x := p.item
+	x.At = p.Due
+	x.Fault = ""
+	x.Since = 0
+	x.head.Repeat = p.Encode()
+	return x
+}
+
+// putBack stores a schedule that has woken, and ends the turn. With an obstacle it is blocked: it
+// wakes again soon, to look at that and to renew its problem.
+func (v *visit) putBack(p *plan, obstacle error) {
+	x := p.next()
+	if obstacle == nil {
+		v.tellEnd(&p.item.Pending)
+	} else {
+		now := latestTime(v.turn)
+		x.Fault = pending.ReasonOf(obstacle)
+		x.Since = cmp.Or(p.item.Since, now)
+		x.At = now + longestPause.Milliseconds()
+		if p.Due > p.now {
+			x.At = min(x.At, p.Due)
+		}
+		v.tell(notice{Name: x.Name, From: x.From, Waits: x.Fault})
+	}
+	x.Head = x.head.Append(nil)
+	q := v.state.schedule()
+	q.take(0)
+	q.add(x.Pending)
+	v.conclude(true)
+}

@@ -1,0 +1,92 @@
+package entity
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/calendar"
+	"github.com/sheaf-go/sheaf/internal/pending"
+)
+
+// Schedule says when the command of [Repeat] runs. Set either Cron or Every.
+type Schedule struct {
+	// Cron has the five fields of a crontab: minute, hour, day of the month, month and day of the week.
+	// A time that the clocks skip is due when the gap ends, and one that they show twice is due the
+	// first time. An expression that covers all 24 hours is due whenever the clocks show a match.
+	Cron string
+	// Every is an interval in whole milliseconds. The first run is due that long after [Repeat]. A late
+	// run does not move the later ones.
+	Every time.Duration
+	// Zone is the IANA name of the time zone of Cron and of [Turn.Due], such as Europe/Berlin; default UTC.
+	Zone string
+	// CatchUp is how many times run if several are overdue, as after an outage: the newest, in their
+	// order. The default is 1, and the most 1,000. With -1, a time that is over a minute late is skipped.
+	CatchUp int
+	// Overlap says what becomes of a time while the previous run lasts; default [QueueOne].
+	Overlap Overlap
+}
+
+// Overlap is the rule for a time of a [Schedule] at which its previous run still lasts. A run lasts
+// while a call is pending that its command has made, or that the method Done of such a call has made.
+type Overlap int
+
+// The rules for runs that overlap.
+const (
+	QueueOne Overlap = iota // when the previous run ends, the newest time runs, or as many as CatchUp says
+	Skip                    // the time is skipped
+	Allow                   // it runs
+)
+
+const maxCatchUp = 1000
+
+// ErrSchedule is in each [ScheduleError]. Unlike that type, it also reaches a caller on another member.
+var ErrSchedule = errors.New("invalid schedule")
+
+// ScheduleError says what is wrong with a [Schedule], or with its name.
+type ScheduleError struct {
+	Name   string // of the schedule; empty for [Schedule.Next]
+	Field  string // such as "Cron" or "Zone"; or "name"
+	Reason string
+}
+
+func (e *ScheduleError) Error() string {
+	if e.Name == "" {
+		return fmt.Sprintf("%v: %s %s", ErrSchedule, e.Field, e.Reason)
+	}
+	return fmt.Sprintf("%v %.100q: %s %s", ErrSchedule, e.Name, e.Field, e.Reason)
+}
+
+// Unwrap returns [ErrSchedule].
+func (e *ScheduleError) Unwrap() error { return ErrSchedule }
+
+// Next returns the first time of the schedule after another, in its zone. An interval counts from that
+// time. The error is a [*ScheduleError], so Next also checks a schedule that a person has entered.
+func (s Schedule) Next(after time.Time) (time.Time, error) {
+	rule, err := s.rule("")
+	if err != nil {
+		return time.Time{}, err
+	}
+	if s.Every != 0 {
+		return after.Add(s.Every).In(rule.Time(0).Location()), nil // keeps a fraction of a millisecond
+	}
+	return rule.Time(rule.Next(after.UnixMilli())), nil
+}
+
+func (s Schedule) spec() pending.Spec {
+	return pending.Spec{Cron: s.Cron, Every: s.Every, Zone: s.Zone}
+}
+
+// rule checks the schedule with a name.
+func (s Schedule) rule(name string) (*calendar.Rule, error) {
+	rule, fault := calendar.Compile(s.spec())
+	switch {
+	case fault != nil:
+		return nil, &ScheduleError{name, fault.Field, fault.Reason}
+	case s.CatchUp < -1 || s.CatchUp > maxCatchUp:
+		return nil, &ScheduleError{name, "CatchUp", fmt.Sprintf("is %d: want -1 to %d", s.CatchUp, maxCatchUp)}
+	case s.Overlap < QueueOne || s.Overlap > Allow:
+		return nil, &ScheduleError{name, "Overlap", fmt.Sprintf("is %d: want QueueOne, Skip or Allow", s.Overlap)}
+	}
+	return rule, nil
+}
