@@ -62,6 +62,7 @@ func newBank(s *stage) *bank {
 		}
 	}
 	b.addShipments(s.plan)
+	b.addPatrols(s.plan)
 	if s.plan.draw(2) == 0 {
 		s.base.SendBytes = burstBound
 		b.errands = slices.Insert(b.errands, s.plan.draw(len(b.errands)), burst()...)
@@ -103,6 +104,7 @@ type Account struct {
 	Ticks    uint64           // shows the order of its timers
 	Fallback entity.Timer
 	Posts    tally
+	Patrol   patrolLog
 }
 
 // enter begins each turn that changes an account.

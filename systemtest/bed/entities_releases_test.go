@@ -69,6 +69,7 @@ func stepsFrom(v int) []entity.Part {
 		stepFrom[Account](v),
 		stepFrom[transfer](v), stepFrom[credit](v), stepFrom[donate](v),
 		stepFrom[wind](v), stepFrom[tick](v),
+		stepFrom[beginPatrol](v), stepFrom[patrolRound](v), stepFrom[radio](v),
 		stepFrom[subscribe](v), stepFrom[renew](v), stepFrom[bill](v), stepFrom[post](v),
 		stepFrom[moveIn](v), stepFrom[evict](v), stepFrom[moveOut](v), stepFrom[succeed](v), stepFrom[deregister](v),
 		stepFrom[ship](v), stepFrom[dispatch](v), stepFrom[inquire](v), stepFrom[recall](v),

@@ -21,7 +21,9 @@ const (
 	inquireType    = "Account.inquire"
 )
 
-func callTypes() []string { return []string{chargeType, deregisterType, dispatchType, inquireType} }
+func callTypes() []string {
+	return []string{chargeType, deregisterType, dispatchType, inquireType, radioType}
+}
 
 // warden watches the tries of one process as they reach their services. They must keep their limits
 // and the operator's pauses.

@@ -74,6 +74,7 @@ func (c *clerk) open(ctx context.Context, cfg sheaf.Config) (_ instance, err err
 		giftParts(version),
 		transferParts(),
 		timerParts(),
+		patrolParts(c.warden, c.world),
 		burstParts(),
 		lifeParts(c.warden, registry, releases.revision(version)),
 		shipmentParts(c.warden, carrier, releases.revision(version)),
