@@ -399,12 +399,19 @@ func TestBadScheduleIsRefusedByName(t *testing.T) {
 		b.open(choreApp(nil))
 		for field, all := range map[string][]entity.Schedule{
 			"Cron": {
-				{}, {Cron: "@daily"}, {Cron: "61 * * * *"}, {Cron: "0 0 30 2 *"}, {Cron: "* * * * * *"},
-				{Cron: "TZ=UTC * * * *"}, {Cron: ", * * * *"}, {Cron: "*/0 * * * *"},
+				{},
+				{Cron: "@daily"},
+				{Cron: "61 * * * *"},
+				{Cron: "0 0 30 2 *"},
+				{Cron: "* * * * * *"},
+				{Cron: "TZ=UTC * * * *"},
+				{Cron: ", * * * *"},
+				{Cron: "*/0 * * * *"},
 			},
 			"Every": {{Every: -time.Second}, {Every: 60}, {Every: time.Second, Cron: eachMinute}},
 			"Zone": {
-				{Cron: eachMinute, Zone: "Europe/Bonn"}, {Cron: eachMinute, Zone: "Local"},
+				{Cron: eachMinute, Zone: "Europe/Bonn"},
+				{Cron: eachMinute, Zone: "Local"},
 				{Cron: eachMinute, Zone: "localtime"},
 			},
 			"CatchUp": {{Cron: eachMinute, CatchUp: -2}, {Cron: eachMinute, CatchUp: 1001}},

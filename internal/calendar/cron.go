@@ -27,7 +27,7 @@ func parseCron(text string) (*cron.SpecSchedule, error) {
 	if len(strings.Fields(text)) != 5 {
 		return nil, errors.New("want five fields: minute, hour, day of the month, month and day of the week")
 	}
-	parsed, err := cron.NewParser(dialect).WithMaxSearchYears(searchYears).Parse(text)
+	parsed, err := cron.MustNewParser(dialect).WithMaxSearchYears(searchYears).Parse(text)
 	if err != nil {
 		return nil, err
 	}
