@@ -16,6 +16,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
 )
@@ -36,10 +37,10 @@ func TestReleasedEntitiesContinue(t *testing.T) {
 				for _, from := range []origin{fromCrash, fromBackup} {
 					requests := s.requestsIn(from)
 					from.resume(t, "same", dir, func(t *testing.T, store string) {
-						continueShop(t, dir, s.config(t, store), writer, requests)
+						continueShop(t, dir, s.config(t, store), writer, requests, from.renews(t, store))
 					})
 					from.resume(t, "newer", dir, func(t *testing.T, store string) {
-						continueShop(t, dir, inMemory.config(t, store), newer, requests)
+						continueShop(t, dir, inMemory.config(t, store), newer, requests, from.renews(t, store))
 					})
 				}
 			},
@@ -234,8 +235,15 @@ func onlyCallOf(t *testing.T, in *shopInstance, a address) string {
 	return state.Pending[i].Call
 }
 
+// renews reports whether deadlines count anew in a store: after a restore, if its format can say so.
+func (o origin) renews(t *testing.T, store string) bool {
+	t.Helper()
+	return o == fromBackup && verifiedStore(t, store).Identity.Format >= steer.ResumeFormat
+}
+
 // continueShop opens a store in which some requests count, and runs it until nothing is pending.
-func continueShop(t *testing.T, dir string, c sheaf.Config, first program, requests []request) {
+func continueShop(t *testing.T, dir string, c sheaf.Config, first program, requests []request, renewed bool) {
+	started := sinceBegin()
 	ctx := t.Context()
 	want := newShopModel()
 	for _, r := range requests {
@@ -275,11 +283,20 @@ func continueShop(t *testing.T, dir string, c sheaf.Config, first program, reque
 	want.serve()
 	passUntil(giveUpAfter - time.Second)
 	compare("once the service is up", in)
-	want.finish(hopeless, "gave up")
+	if !renewed {
+		want.finish(hopeless, "gave up")
+	}
 	passUntil(dueLate - time.Second)
 	compare("before the timers", in)
 	passUntil(dueLate + time.Minute)
 	compare("after the timers", in)
+	if renewed {
+		passUntil(started + giveUpAfter - time.Second)
+		compare("before the new deadline", in)
+		want.finish(hopeless, "gave up")
+		pass(time.Minute)
+		compare("after the new deadline", in)
+	}
 	must(t, in.Close(ctx))
 
 	// The newer program takes the commands that still wait, and nothing happens twice.
