@@ -2,9 +2,13 @@ package entity
 
 import (
 	"bytes"
+	"cmp"
 	"reflect"
+	"slices"
 	"time"
 	"unsafe"
+
+	"github.com/sheaf-go/sheaf/internal/base/steer"
 )
 
 // A signal or a cancel may overtake the start of its saga. It then waits as a timer of that entity,
@@ -27,13 +31,8 @@ func (b bundleTurn) AwaitStart(command any) bool {
 	if t.turn.Asked() || t.impatient || b.Require(earlyFeature) != nil {
 		return false
 	}
-	since, until := t.Now().UnixMilli(), t.Now().Add(earlyWait)
 	if t.ending != nothing && t.schedule[t.ending].Timer != 0 {
-		due := &t.schedule[t.ending]
-		since, until = due.Since, t.host.Settings().Started.Add(earlyGrace)
-		if !due.isEarly() || until.UnixMilli() <= t.Now().UnixMilli() {
-			return false
-		}
+		return t.prolongEarly(t.schedule[t.ending])
 	}
 
 	e, err := t.part.of.encode(command)
@@ -41,8 +40,8 @@ func (b bundleTurn) AwaitStart(command any) bool {
 		return false
 	}
 	waiting := 0
-	for i, p := range t.schedule {
-		if !p.isEarly() || i == t.ending {
+	for _, p := range t.schedule {
+		if !p.isEarly() {
 			continue
 		}
 		if p.Name == e.name && bytes.Equal(p.Body, e.body) {
@@ -53,7 +52,28 @@ func (b bundleTurn) AwaitStart(command any) bool {
 	if waiting >= mostEarly {
 		return false
 	}
-	t.addTimer(Pending{At: until.UnixMilli(), Since: since, Name: e.name, Body: e.body})
+	now := t.Now().UnixMilli()
+	t.addTimer(Pending{At: now + earlyWait.Milliseconds(), Since: now, Name: e.name, Body: e.body})
+	return true
+}
+
+// prolongEarly follows a timer that is due, and reports whether it waits on for a start that has had no
+// chance. The start may follow a call of any type, as in the parent of a child, so each pause counts.
+func (t *Turn) prolongEarly(due Pending) bool {
+	now := t.Now().UnixMilli()
+	until := t.host.Settings().Started.Add(earlyGrace).UnixMilli()
+	steering := t.host.Record().Steering()
+	for _, resume := range steering.Resumes {
+		until = max(until, resume.At+earlyWait.Milliseconds())
+	}
+	if slices.ContainsFunc(steering.Pauses, func(p steer.Pause) bool { return p.Why != "" }) {
+		until = now + earlyWait.Milliseconds()
+	}
+	if !due.isEarly() || until <= now {
+		return false
+	}
+	due.At = until // it keeps its number, and so its place among the others
+	t.added = append(t.added, staged{due, due.head()})
 	return true
 }
 
@@ -68,17 +88,26 @@ func (t *Turn) addTimer(p Pending) {
 // RunEarly implements [inside.Turn].
 func (b bundleTurn) RunEarly(state any) {
 	t := b.t
-	for i := range t.schedule {
+	for _, i := range t.earlyByArrival() {
 		p := &t.schedule[i]
-		if !p.isEarly() {
-			continue
-		}
 		t.cancelled = append(t.cancelled, i)
 		if err := t.runEarly(p, reflect.ValueOf(state).UnsafePointer()); err != nil {
 			// It fails again in a turn of its own, and is reported like any other.
 			t.addTimer(Pending{At: atOnce, Name: p.Name, Body: p.Body})
 		}
 	}
+}
+
+// earlyByArrival returns the indexes of the commands that wait. The schedule has them in another order
+// if some were prolonged.
+func (t *Turn) earlyByArrival() (early []int) {
+	for i := range t.schedule {
+		if t.schedule[i].isEarly() {
+			early = append(early, i)
+		}
+	}
+	slices.SortFunc(early, func(a, b int) int { return cmp.Compare(t.schedule[a].Timer, t.schedule[b].Timer) })
+	return early
 }
 
 func (t *Turn) runEarly(p *Pending, state unsafe.Pointer) error {

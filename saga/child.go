@@ -169,12 +169,25 @@ func (r run) takeChildResults(x *StepState, child any) (err error) {
 		return err
 	}
 	done(after, child)
+	if s := r.Private.Overtaken; s != nil { // a signal belongs to a later step, so its values stay
+		base := r.fieldsIn(*s)
+		r.fields.merge(after, before, base, r.signalledAmong(r.fields.differing(base, before)))
+	}
 	if _, err := r.encode(after); err != nil {
 		return err
 	}
 	r.fields.merge(r.data, after, before, r.fields.differing(before, after))
 	r.preserve(before)
 	return nil
+}
+
+// overtakeChild follows a signal that has changed the fields from an earlier copy. Unlike a call, a child
+// that runs has no request from which its end could tell what signals have changed.
+func (r run) overtakeChild(before any) {
+	if x := r.current(); x != nil && x.Sort == childSort && r.Private.Overtaken == nil {
+		s := r.snapshotOf(r.indexOf(x.Name), before)
+		r.Private.Overtaken = &s
+	}
 }
 
 // The child's side.

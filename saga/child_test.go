@@ -12,8 +12,9 @@ import (
 
 // Project is the parent of a job.
 type Project struct {
-	Saga  saga.State
-	Cents int
+	Saga     saga.State
+	Cents    int
+	Approver string
 }
 
 func runsJob() saga.Step[Project] {

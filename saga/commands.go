@@ -135,6 +135,9 @@ func (r run) signal(name string, set any) error {
 		return err
 	}
 	r.preserve(before)
+	if len(fields) > 0 {
+		r.overtakeChild(before)
+	}
 
 	// End the wait now, or when it begins.
 	x.Signalled = true

@@ -45,13 +45,25 @@ func (r run) preserveFor(step int, seen any) {
 	if !r.fields.overwritten(seen, r.data) || r.bundle.Require(snapshotFeature) != nil {
 		return
 	}
+	r.Private.Snapshots = append(r.Private.Snapshots, r.snapshotOf(step, seen))
+}
+
+func (r run) snapshotOf(step int, seen any) snapshot {
 	bare := r.fields.copyOf(seen)
 	*r.fields.state(bare) = State{ID: r.ID}
 	data, err := r.codec.Append(nil, bare)
 	if err != nil {
-		panic(fmt.Errorf("keep the fields for an undoing: %w", err))
+		panic(fmt.Errorf("keep the fields that step %q saw: %w", r.Steps[step].Name, err))
 	}
-	r.Private.Snapshots = append(r.Private.Snapshots, snapshot{step, data})
+	return snapshot{step, data}
+}
+
+func (r run) fieldsIn(s snapshot) any {
+	data := r.fields.zero()
+	if err := r.codec.Decode(s.Data, data); err != nil {
+		panic(fmt.Errorf("read the fields that step %q saw: %w", r.Steps[s.Step].Name, err))
+	}
+	return data
 }
 
 // seenBy returns the saga as the undoing of a step sees it. It must not be changed.
@@ -65,19 +77,21 @@ func (r run) seenBy(name string) any {
 		if s.Step < step {
 			break
 		}
-		earlier := r.fields.zero()
-		if err := r.codec.Decode(s.Data, earlier); err != nil {
-			panic(fmt.Errorf("read the fields that step %q saw: %w", name, err))
-		}
-		r.fields.overlay(seen, earlier)
+		r.fields.overlay(seen, r.fieldsIn(s))
 	}
 	return seen
 }
 
 // convertSnapshots takes the snapshots of a saga through a migration.
 func (p *plan) convertSnapshots(s *State, convert func([]byte) (any, error)) error {
+	var all []*snapshot
 	for i := range s.Private.Snapshots {
-		old := &s.Private.Snapshots[i]
+		all = append(all, &s.Private.Snapshots[i])
+	}
+	if s.Private.Overtaken != nil {
+		all = append(all, s.Private.Overtaken)
+	}
+	for _, old := range all {
 		converted, err := convert(old.Data)
 		if err == nil {
 			old.Data, err = p.codec.Append(nil, converted)

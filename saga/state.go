@@ -41,6 +41,7 @@ type private struct {
 	Snapshots []snapshot `cbor:",omitempty"`
 	Children  []link     `cbor:",omitempty"`
 	Parent    *link      `cbor:",omitempty"`
+	Overtaken *snapshot  `cbor:",omitempty"` // the fields before a signal overtook the child that runs
 }
 
 // StepState says how far one step of a saga is.
