@@ -50,6 +50,11 @@ func TestClustersKeepTheirPromises(t *testing.T) {
 
 // campaign runs the schedules that the flags ask for, and returns what they have done.
 func campaign(t *testing.T, schedule func(*world)) *counts {
+	return campaignOf(t, leastSchedules, schedule)
+}
+
+// campaignOf is campaign with another number of schedules that run even if their time is over.
+func campaignOf(t *testing.T, least uint64, schedule func(*world)) *counts {
 	total, test := new(counts), t.Name()
 	if *bedSeed != 0 {
 		run(t, test, schedule, *bedSeed, total)
@@ -64,7 +69,8 @@ func campaign(t *testing.T, schedule func(*world)) *counts {
 				t.Parallel()
 				for !all.Failed() || *bedAll {
 					seed := next.Add(1) - 1
-					if *bedSeeds > 0 && seed >= *bedFrom+*bedSeeds || *bedSeeds == 0 && seed >= *bedFrom+leastSchedules && time.Since(began) > *bedTime {
+					late := seed >= *bedFrom+least && time.Since(began) > *bedTime
+					if *bedSeeds > 0 && seed >= *bedFrom+*bedSeeds || *bedSeeds == 0 && late {
 						return
 					}
 					run(t, test, schedule, seed, total)

@@ -139,7 +139,7 @@ func newPipeline(w *world) *pipeline {
 	r.first, r.logs, r.kinds = r.newStage("first", 1+w.plan.draw(3)), []*factLog{{name: "log0"}}, []*kind{&tallies}
 	for _, f := range features() {
 		drawn := r.plan.draw(2) == 0 && (f.name != entities.name && f.name != journals.name || r.plan.draw(2) == 0)
-		if drawn && !leftOut(f.name) || slices.Contains(strings.Split(*bedWith, ","), f.name) {
+		if drawn && !leftOut(f.name) || askedFor(f.name) {
 			f.add(r)
 			r.used(f.name)
 		}
@@ -148,6 +148,8 @@ func newPipeline(w *world) *pipeline {
 	r.writeLogs()
 	return r
 }
+
+func askedFor(name string) bool { return slices.Contains(strings.Split(*bedWith, ","), name) }
 
 func leftOut(name string) bool { return slices.Contains(strings.Split(*bedSkip, ","), name) }
 
