@@ -2,6 +2,7 @@ package saga_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -50,5 +51,26 @@ func TestOrderWaitsABoundedTimeForARunningStep(t *testing.T) {
 		l.wantCalls("-a")
 		l.wantEnd(saga.ErrUndone, "undone")
 		pass(2 * time.Minute)
+	})
+}
+
+func TestCloseKeepsTheTriesOfACallThatIsAboutToBeGivenUp(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		var last atomic.Int64
+		l.set("a", func(ctx context.Context) error {
+			try := int64(entity.Try(ctx))
+			want(t, "the number of the try", try, last.Swap(try)+1)
+			return entity.RetryAfter(errDown, time.Second)
+		})
+		l.open(l.call("a"))
+		tell(l, start{})
+
+		// The second coordinator holds the end back, from the deadline at 60 s until 65 s.
+		for _, runs := range []time.Duration{55 * time.Second, 7 * time.Second} {
+			pass(runs)
+			must(t, l.in.Close(t.Context()))
+			l.open(l.call("a"))
+		}
+		l.wantEnd(entity.ErrGaveUp, "undone")
 	})
 }

@@ -36,10 +36,14 @@ func (s *scheduler) endIfStopped(c *calls.Call) {
 
 // abandon ends a call that is stopped, or whose time is over. The next pump delivers that.
 func (s *scheduler) abandon(c *calls.Call) {
+	left := s.typ.Timeout - s.now() // of a try that began just before this term
+	overlaps := c.Inherited && s.awaitsTry(c) && left > 0
+	if overlaps && c.Unnoted && !c.Stopped && s.mayNote() {
+		s.post(s.noteOf(c)) // if this term ends first, the next one tries the call again
+	}
 	s.queue.End(c)
 	s.clearProblem()
-	left := s.typ.Timeout - s.now() // of a try that began just before this term
-	if !c.Inherited || !s.awaitsTry(c) || left <= 0 {
+	if !overlaps {
 		s.abandoned = append(s.abandoned, c)
 		return
 	}
