@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/admin/deploy"
 	"github.com/sheaf-go/sheaf/internal/engine/feed"
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
 	"github.com/sheaf-go/sheaf/internal/engine/instance"
+	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/partition/extension"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/internal/upgrade"
@@ -29,7 +31,7 @@ type description struct {
 	Migrations                                 []Migration
 	Outputs                                    []Outlet
 	Errors                                     []error
-	Sends, FollowSources                       bool
+	Sends, FollowSources, Reversible           bool
 	Tries, MinSources                          int
 	MaxAhead, Lateness, IdleAfter, TurnTimeout time.Duration
 
@@ -40,6 +42,8 @@ type description struct {
 	keyType, stateType reflect.Type
 	keyCodec           string
 	states, events     codecFacts // set by setDefaults
+
+	changes inside.Changes // of entities against their store; set by admit
 }
 
 // givenFunctions says which functions of an [App] are not nil.
@@ -49,6 +53,7 @@ type givenFunctions struct{ KeyOf, KeysOf, Update, Wake, TimeOf, Migrate bool }
 type codecFacts struct {
 	id, shape string
 	legend    string // of states: see [codec.LegendLine]
+	commands  bool   // of events: see layout.Traits
 }
 
 // extensionOfAny is an [inside.Extension] of any types.
@@ -75,7 +80,9 @@ type typedApp interface {
 	// their shape.
 	guardMigrate(stored upgrade.Stored) (note string)
 	// migrateEntities sets the Migrate of the extension, and reports whether there is one.
-	migrateEntities(stored upgrade.Stored, rec *backend.Record) (migrates bool, err error)
+	migrateEntities(stored upgrade.Stored, rec *backend.Record) (_ inside.Changes, migrates bool, err error)
+	// judge returns the judge of the values of a version, whose states the app keeps or converts.
+	judge(version int, keeps bool) deploy.Judge
 	// migrateBy sets a Migrate that takes steps.
 	migrateBy(chain upgrade.Chain)
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/admin/deploy"
 	"github.com/sheaf-go/sheaf/internal/base/doubt"
 	"github.com/sheaf-go/sheaf/internal/base/standby"
 	"github.com/sheaf-go/sheaf/internal/engine/feed"
@@ -97,6 +98,10 @@ func (m *member) start(ctx context.Context, cfg Config, app *description, releas
 	}
 	program, err := app.admit(newest, identity, !inCluster(cfg.State))
 	if err != nil {
+		return err
+	}
+	notes := journal.Reader{Disk: storehook.Journal(ctx, journal.DiskOf(cfg.State)), Newest: ledger.Newest}
+	if err := app.judgeEntities(ctx, deploy.Store{Objects: m.objects, Record: newest, Notes: notes}, program); err != nil {
 		return err
 	}
 	m.ledger = ledger

@@ -5,6 +5,7 @@ import (
 	"reflect"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/admin/deploy"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/engine/feed"
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
@@ -22,6 +23,7 @@ import (
 type setup[K Key, E, S any] struct {
 	App[K, E, S]
 	companion inside.Companion[*Instance[K, E, S]] // nil unless the app is one of entities
+	entities  deploy.Judge                         // zero unless those are converted
 
 	// opened keeps the program's instance reachable while its engine runs, which holds this setup.
 	// Otherwise a weak pointer or a cleanup would take a running instance for one that is gone.
@@ -40,7 +42,8 @@ func (a *setup[K, E, S]) describe() *description {
 	d := &description{
 		typed: a,
 		Name:  a.Name, Version: a.Version, Migrations: a.Migrations, Outputs: a.Outputs, Errors: a.Errors,
-		Sends: a.Sends, FollowSources: a.FollowSources, Tries: a.Tries, MinSources: a.MinSources,
+		Reversible: a.Reversible,
+		Sends:      a.Sends, FollowSources: a.FollowSources, Tries: a.Tries, MinSources: a.MinSources,
 		MaxAhead: a.MaxAhead, Lateness: a.Lateness, IdleAfter: a.IdleAfter, TurnTimeout: a.TurnTimeout,
 		has: givenFunctions{
 			KeyOf: a.KeyOf != nil, KeysOf: a.KeysOf != nil, Update: a.Update != nil,
@@ -85,6 +88,7 @@ func (a *setup[K, E, S]) setCodecs() (states, events codecFacts) {
 	}
 	if e := a.extension(); e != nil && codec.IsBinary(a.EventCodec) { // the program has not replaced it
 		a.EventCodec = e.Events(a.Version)
+		events.commands = a.Sends
 	}
 	states.id, events.id = a.StateCodec.ID(), a.EventCodec.ID()
 	states.shape, _ = vnode.Shape(a.StateCodec)
@@ -98,10 +102,28 @@ func (a *setup[K, E, S]) guardMigrate(stored upgrade.Stored) (note string) {
 	return note
 }
 
-func (a *setup[K, E, S]) migrateEntities(stored upgrade.Stored, rec *backend.Record) (migrates bool, err error) {
+func (a *setup[K, E, S]) migrateEntities(stored upgrade.Stored, rec *backend.Record) (inside.Changes, bool, error) {
 	release := inside.Release[S]{Version: a.Version, Migrate: a.Migrate, Stored: stored, Record: rec}
-	a.Migrate, err = a.extension().Migrate(release)
-	return a.Migrate != nil, err
+	m, err := a.extension().Migrate(release)
+	a.Migrate = m.Convert
+	a.entities = m.Judge
+	if !codec.IsBinary(a.EventCodec) {
+		a.entities.Sent = nil
+	}
+	return m.Changes, a.Migrate != nil, err
+}
+
+func (a *setup[K, E, S]) judge(version int, keeps bool) deploy.Judge {
+	switch {
+	case keeps || a.Migrate == nil:
+		return deploy.Judge{State: func(_, value []byte) error { return a.StateCodec.Decode(value, new(S)) }}
+	case a.entities.State != nil:
+		return a.entities
+	}
+	return deploy.Judge{State: func(_, value []byte) error {
+		_, err := a.Migrate(version, value)
+		return err
+	}}
 }
 
 func (a *setup[K, E, S]) migrateBy(chain upgrade.Chain) {

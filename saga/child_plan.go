@@ -16,8 +16,8 @@ func (p *plan) Check(app inside.Bundles) error {
 		return err
 	}
 	var faults []error
-	for i, s := range p.steps[:len(p.steps)-1] {
-		if next := p.steps[i+1]; s.sort == childSort && s.isPermanent(app) && !next.permanent {
+	for i, s := range p.active[:len(p.active)-1] {
+		if next := p.active[i+1]; s.sort == childSort && s.isPermanent(app) && !next.permanent {
 			faults = append(faults, fmt.Errorf("step %q may undo the saga, but the child of step %q has a step "+
 				"without an undoing: give that one an undoing, or move the child to the end", next.name, s.name))
 		}
@@ -50,6 +50,6 @@ func (s *step) isPermanent(app inside.Bundles) bool {
 	if s.sort != childSort {
 		return s.permanent
 	}
-	steps := app.RulesOf(s.child.kind).(*plan).steps
+	steps := app.RulesOf(s.child.kind).(*plan).active
 	return steps[len(steps)-1].isPermanent(app) // such steps come last
 }

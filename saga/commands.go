@@ -63,8 +63,8 @@ func (p *plan) hashOf(input any) (uint64, error) {
 func (r run) open(input any, own private) error {
 	assign(r.data, input)
 	*r.State = State{ID: r.turn.ID(), Status: Running, Private: own}
-	r.Steps = make([]StepState, 0, len(r.steps))
-	for _, s := range r.steps {
+	r.Steps = make([]StepState, 0, len(r.active))
+	for _, s := range r.active {
 		if s.sort == childSort {
 			if err := r.bundle.Require(childFeature); err != nil {
 				return err

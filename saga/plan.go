@@ -10,7 +10,6 @@ import (
 	"unicode"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/inside"
@@ -22,7 +21,8 @@ import (
 //
 // A saga keeps the steps with which it began, so a release may add some, or change their order. A
 // release that lacks a step, or an undoing, needs a higher App.Version, and is refused while a saga may
-// still need that. [entity.MigrateFrom] converts S, also in the calls that are pending.
+// still need that; see [Step.Retired].
+// [entity.MigrateFrom] converts S, also in the calls that are pending.
 func New[S any](keep time.Duration, steps ...Step[S]) entity.Part {
 	p := &plan{kind: reflect.TypeFor[S](), typed: new(adapter[S]), keep: keep}
 	for _, s := range steps {
@@ -33,12 +33,16 @@ func New[S any](keep time.Duration, steps ...Step[S]) entity.Part {
 
 // part completes the plan, and returns the part that stands for its commands and calls.
 func (p *plan) part() entity.Part {
+	p.active = slices.DeleteFunc(slices.Clone(p.steps), func(s step) bool { return s.retired })
 	p.codec = codec.SparseOf(p.kind)
 	b := &inside.Bundle[entity.Part]{
 		Kind:   p.kind,
 		Errors: []error{entity.ErrNotFound, sheaf.ErrIDReused, sheaf.ErrTooLarge, sheaf.ErrLevel, ErrTooLate},
 		Rules:  p,
 		Adopt:  p.adopt,
+		Judge:  p.judge,
+
+		ActiveStep: activeStep,
 	}
 	p.fields, b.Fault = fieldsOf(p.kind)
 	if b.Fault == nil {
@@ -61,11 +65,12 @@ type plan struct {
 	codec  *codec.Sparse // leaves out what is zero, so a new field changes no hash
 	keep   time.Duration
 	steps  []step
+	active []step // those that are not retired
 }
 
 func (p *plan) validate() error {
 	var faults []error
-	if p.keep <= 0 || len(p.steps) == 0 {
+	if p.keep <= 0 || len(p.active) == 0 {
 		faults = append(faults, fmt.Errorf("the saga %s needs a step, and a positive time to be kept", p.kind.Name()))
 	}
 	for i, s := range p.steps {
@@ -79,7 +84,7 @@ func (p *plan) validate() error {
 // faultOf returns what is wrong with a step that follows some others.
 func (p *plan) faultOf(s step, earlier []step) error {
 	odd := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '-' }
-	permanent := slices.IndexFunc(earlier, func(x step) bool { return x.permanent })
+	permanent := slices.IndexFunc(earlier, func(x step) bool { return x.permanent && !x.retired })
 	unknown := slices.IndexFunc(s.sets, func(field string) bool { return !slices.Contains(p.fields.names, field) })
 	switch {
 	case s.sort == "":
@@ -92,7 +97,7 @@ func (p *plan) faultOf(s step, earlier []step) error {
 		return fmt.Errorf("its signal is to set %q, but the fields are %q", s.sets[unknown], p.fields.names)
 	case s.permanent && s.limits.GiveUpAfter != 0:
 		return errors.New("it has no undoing, so it must not give up: leave GiveUpAfter out")
-	case permanent >= 0 && !s.permanent:
+	case permanent >= 0 && !s.permanent && !s.retired:
 		return fmt.Errorf("it may undo the saga, but the earlier step %q has no undoing: "+
 			"give that one an undoing, if only one that does nothing, or move it to the end", earlier[permanent].name)
 	}
@@ -106,6 +111,9 @@ func (p *plan) list(b *inside.Bundle[entity.Part]) {
 	}
 	b.Parts = p.typed.commands()
 	for _, s := range p.steps {
+		if s.retired {
+			b.Marks = append(b.Marks, retiredMark+s.name)
+		}
 		switch s.sort {
 		case callSort:
 			add(s.name, p.typed.calls(s.limits, p.doer(s)))
@@ -137,29 +145,6 @@ func (p *plan) stepFor(x StepState) (*step, error) {
 		return nil, fmt.Errorf("the undoing of step %q is gone", x.Name)
 	}
 	return &p.steps[i], nil
-}
-
-// adopt takes a saga of an older version, or returns why this release cannot.
-func (p *plan) adopt(data any, begun bool, convert func([]byte) (any, error)) error {
-	s := p.fields.state(data)
-	if convert != nil {
-		s.Private.Input = 0 // the same input now has other bytes
-		if err := p.convertSnapshots(s, convert); err != nil {
-			return err
-		}
-	}
-	if begun && s.Status == "" {
-		change := fmt.Sprintf("the migration of the saga %s has left out its saga.State", p.kind.Name())
-		return &backend.TypeError{Value: "state", Changes: []string{change}, Remedy: "copy that field"}
-	}
-	for _, x := range s.Steps {
-		if _, err := p.stepFor(x); err != nil && s.needs(x) {
-			change := fmt.Sprintf("%v, and the saga %.200q needs it", err, p.typed.key(s.ID))
-			remedy := "keep it as it was until the sagas that began with it have ended"
-			return &backend.TypeError{Value: "state", Changes: []string{change}, Remedy: remedy}
-		}
-	}
-	return nil
 }
 
 // maxData is the most bytes of the fields of a saga. They must fit into the request of a call.

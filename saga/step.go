@@ -23,7 +23,8 @@ type Step[S any] struct{ step step }
 type step struct {
 	name      string
 	sort      string
-	permanent bool  // it has no undoing
+	permanent bool // it has no undoing
+	retired   bool
 	fault     error // why it cannot be used
 
 	call     func(ctx context.Context, callID string, data any) error

@@ -109,7 +109,7 @@ func (l *loader[K, S]) check(rec *backend.Record) error {
 		return &backend.ForeignError{Key: "key_codec", Store: id.KeyCodec, Want: l.keys.ID()}
 	case id.StateCodec != c.StateCodec.ID():
 		return &backend.ForeignError{Key: "state_codec", Store: id.StateCodec, Want: c.StateCodec.ID()}
-	case c.Migrate != nil && rec.StateVersion > c.Version:
+	case c.Migrate != nil && rec.StateVersion > c.Version && !codec.ListsVersion(id.StateShape, c.Version):
 		return &backend.VersionError{Store: rec.StateVersion, Program: c.Version}
 	case l.migrates(rec):
 		return nil

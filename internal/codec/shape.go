@@ -75,7 +75,7 @@ func typesByPath(shape string) map[string]string {
 	types := map[string]string{}
 	for line := range strings.Lines(shape) {
 		path, kind, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
-		if !strings.HasPrefix(line, noteMark) {
+		if describesType(line) {
 			types[path] = kind
 		}
 	}

@@ -20,10 +20,15 @@ type Bundle[P any] struct {
 
 	// Rules is what the methods of its parts get from [Turn.Rules].
 	Rules Rules
-	// Adopt takes an entity of an older version, or returns why this release cannot. The state points to
-	// the kind. The entity has begun if it ever had a timer, a call or an id of [Turn.NewID]. If a
-	// function of the program has made its state, convert does the same with an encoded value of the kind.
-	Adopt func(state any, begun bool, convert func([]byte) (any, error)) error
+	// Adopt completes an entity whose state a function of the program has converted. The state points
+	// to the kind, and convert does the same with another encoded value of the kind.
+	Adopt func(state any, convert func([]byte) (any, error)) error
+	// Judge returns why this release cannot take an entity of an older version, whose kind was stored as
+	// some bytes.
+	Judge func(state any, stored []byte) error
+	// ActiveStep returns the step to which a part or a mark of an older version belongs, if that still
+	// began entities with it; otherwise nothing. The function had looks a part or its field up there.
+	ActiveStep func(part string, had func(part, field string) bool) string
 }
 
 // Rules is what a bundle says about its entities.

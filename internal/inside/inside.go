@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/admin/deploy"
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/base/standby"
 	"github.com/sheaf-go/sheaf/internal/partition/extension"
@@ -84,8 +85,8 @@ type Extension[I, K, E, S any] struct {
 	Validate func(version int, migrates bool) error
 	// Events returns the codec of the events of a version.
 	Events func(version int) vnode.Codec[E]
-	// Migrate returns the App.Migrate for a store; nil if the codec reads its states.
-	Migrate func(Release[S]) (func(from int, state []byte) (S, error), error)
+	// Migrate returns the migration for a store; zero if the codec reads its states.
+	Migrate func(Release[S]) (Migration[S], error)
 	// Reach returns the version since which no kind, command or request needs a step.
 	Reach func() int
 
@@ -101,6 +102,19 @@ type Release[S any] struct {
 	Migrate func(from int, state []byte) (S, error) // as the program has set it
 	Stored  upgrade.Stored
 	Record  *backend.Record
+}
+
+// Migration takes the entities of older versions to a release.
+type Migration[S any] struct {
+	Convert func(from int, state []byte) (S, error) // its App.Migrate
+	Judge   deploy.Judge
+	Changes
+}
+
+// Changes are what the stored types alone say about a release.
+type Changes struct {
+	Removed   []string // the kinds, commands and steps that no entity may need any more
+	NeedsStop error    // see layout.Traits
 }
 
 // ExtensionField is embedded in an app.

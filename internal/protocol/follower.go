@@ -302,7 +302,7 @@ func (f *FollowerRules) step() []FollowerEffect {
 		inForce := f.inForce()
 		absent := inForce == vnode.Member{}
 		switch {
-		case f.self.AppVersion < f.rec.Identity.AppVersion && (f.role.Elects == nil || f.role.Elects.Alone && !f.role.Elects.Silent):
+		case f.outdated():
 			f.over = true
 			return []FollowerEffect{{Stop: &backend.VersionError{Store: f.rec.Identity.AppVersion, Program: f.self.AppVersion}}}
 		case f.served && f.displaced():

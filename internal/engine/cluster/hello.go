@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/remote"
@@ -43,7 +44,7 @@ func (h handler) Self() remote.Hello { return h.oneStore.hello() }
 // Check implements [remote.Handler].
 func (h handler) Check(peer remote.Hello) error {
 	self := h.Self()
-	otherApp := sameApp(self, peer)
+	otherApp := SameApp(self, peer, h.peers.traits)
 	switch {
 	case !h.peers.hearing():
 		return errStarting
@@ -99,18 +100,27 @@ func whole(h remote.Hello) remote.Hello {
 	return h
 }
 
-// sameApp returns an error if two instances would lose data that they exchange. Instances of one version of the app must have the
+// SameApp returns an error if two instances would lose data that they exchange.
+//
+// Instances of one version of the app must have the
 // same types. Instances of different versions exchange only events and, from the older to the newer one, states: so the newer one must
 // know every field of the older one's events. Members of a static cluster all need one version, since each owns its vnodes for good.
-func sameApp(self, peer remote.Hello) error {
+func SameApp(self, peer remote.Hello, own layout.Traits) error {
 	here, there := self.Member.AppVersion, peer.Member.AppVersion
 	switch {
-	case peer.App != self.App, here == there && peer.Types != self.Types:
+	case peer.App != self.App:
 		return fmt.Errorf("the app is %q here and %q there", self.App+" "+self.Types, peer.App+" "+peer.Types)
+	case here == there && peer.Types != self.Types:
+		return fmt.Errorf("the app is %q here and %q there: with another App.Version they can follow each other",
+			self.App+" "+self.Types, peer.App+" "+peer.Types)
 	case here == there && !self.Client && !peer.Client && peer.Outputs != self.Outputs:
 		return fmt.Errorf("the app has outputs %s here and %s there: with another App.Version they can follow each other", self.Outputs, peer.Outputs)
 	case here != there && self.Static && !self.Client && !peer.Client:
 		return fmt.Errorf("the app has version %d here and %d there: to change the version of a static cluster, close all members first", here, there)
+	case own.Commands && here > there:
+		return own.NeedsStop
+	case own.Commands:
+		return nil // the newer one decides, since its store has all types of this one
 	}
 	older, newer := self, peer
 	if here > there {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/level"
 	"github.com/sheaf-go/sheaf/internal/protocol"
@@ -19,6 +20,7 @@ type Config struct {
 	Ledger    *backend.Ledger // nil for a client
 	Store     backend.Objects // nil for a client
 	Identity  backend.Identity
+	Traits    layout.Traits
 	Sources   int                 // most names of sources
 	Folds     bool                // the app has a result
 	Wakes     bool                // the app has wake-ups
@@ -50,6 +52,7 @@ type Parts struct {
 func New(here local.Parts, cfg Config) Parts {
 	c := Parts{Config: cfg.Cluster, Asleep: newSuspension(), Plans: newPlans(here.Process), book: newAddressBook(here, cfg.Cluster)}
 	c.Peers = newPeers(here, cfg.Cluster, c.book, cfg.Sources)
+	c.Peers.traits = cfg.Traits
 	c.Elastic = newElastic(here, c)
 	c.OneStore = newOneStore(here, c, cfg.Ledger, cfg.Identity)
 	c.Routing = newRouting(here, c.Peers)
@@ -108,4 +111,18 @@ func (c Parts) Repeat() {
 	c.StoreWatch.look()
 	c.Elastic.announceAlive(c.StoreWatch.reason())
 	c.Requests.repeat()
+}
+
+// NoteReversible reports a problem while the level of a record keeps App.Reversible from working.
+func (c Parts) NoteReversible(rec *backend.Record) {
+	const doing = "keep the way back to earlier releases"
+	if !c.Peers.traits.Reversible {
+		return
+	}
+	problems := c.Peers.process.Problems()
+	if err := c.Level.Require(rec, "App.Reversible"); err != nil {
+		problems.Failed(api.ProblemMember, doing, err)
+	} else {
+		problems.Fine(doing)
+	}
 }

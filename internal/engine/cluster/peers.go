@@ -23,6 +23,7 @@ import (
 
 // Peers describes the other instances, as far as this one knows them, and connects to them.
 type Peers struct {
+	traits    layout.Traits
 	process   *local.Process
 	newest    *local.Newest
 	system    *local.System

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/base/standby"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
@@ -95,7 +96,7 @@ func assemble(cfg *Config, self vnode.Member, store state.Store, found vnode.Epo
 		Scribe: cfg.Scribe, Drafts: cfg.Drafts, Standby: cfg.standby,
 	})
 	all.cluster = cluster.New(all.local, cluster.Config{
-		Cluster: cfg.Cluster, Ledger: store.Ledger, Identity: cfg.Identity,
+		Cluster: cfg.Cluster, Ledger: store.Ledger, Identity: cfg.Identity, Traits: *layout.TraitsOf(&cfg.Program),
 		Folds: app.folds, Wakes: app.wakes, EventTime: cfg.EventTime,
 		Store: store.Objects, Sources: cfg.Limits.Sources, Prompt: app.prompt,
 	})

@@ -46,6 +46,7 @@ func (p publisher) Publish(rec *backend.Record, sealed bool) {
 	}
 	p.logLevel(old, k)
 	p.cluster.Elastic.NoteVersion(k)
+	p.cluster.NoteReversible(k.Rec)
 	p.cluster.Elastic.Remember(old, rec)
 	p.state.Restorer.RestoreGained(old, k)
 	if sealed {

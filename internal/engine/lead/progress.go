@@ -2,13 +2,14 @@ package lead
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -84,22 +85,23 @@ func (l *Leading) Describe(rec *backend.Record, st *api.Status) {
 	}
 }
 
-// Misreads lists the outputs of the newest record whose messages this instance could not pass on, if it has a newer version of the app.
+// Misreads lists the outputs of the newest record whose messages this instance could not pass on, if it
+// has another version of the app.
 func (l *Leading) Misreads() (names []string) {
-	k := l.newest.Load()
-	if k == nil || l.program.AppVersion <= k.Rec.Identity.AppVersion {
+	k, own := l.newest.Load(), l.program
+	if k == nil || own.AppVersion == k.Rec.Identity.AppVersion {
 		return nil
 	}
 	for _, o := range k.Rec.Outputs {
-		reads := func(own backend.Output) bool {
-			return own.Name == o.Name && own.Result == o.Result && own.Feeds() == o.Feeds() && vnode.ShapeChanges(o.Shape, own.Shape) == nil
-		}
-		if !slices.ContainsFunc(l.program.Outputs, reads) {
+		if !protocol.PassesOn(own, o) {
 			names = append(names, o.Name)
 		}
 	}
-	if !l.program.Sends {
+	if !own.Sends || !layout.TraitsOf(&own).Commands && vnode.ShapeChanges(k.Rec.Sent.Shape, own.EventShape) != nil {
 		names = append(names, layout.Sent)
+	}
+	if own.AppVersion < k.Rec.StateVersion && !codec.MayReturn(k.Rec.Identity.StateShape, own.AppVersion, own.StateShape) {
+		names = append(names, layout.States)
 	}
 	return names
 }

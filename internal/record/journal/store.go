@@ -82,6 +82,8 @@ type Reader struct {
 	Disk Disk // nil if the store is in no directory
 	// Newest returns the newest record, given an earlier one.
 	Newest func(ctx context.Context, known *backend.Record) (*backend.Record, error)
+
+	KeepValues bool // see [Unsealed].Values
 }
 
 // Look returns the notes that no epoch has replaced, and the record by which that is so. They hold every answer that was given before the record known
@@ -111,6 +113,9 @@ func (r Reader) Look(ctx context.Context, known *backend.Record) (*Unsealed, *ba
 		return nil, nil, unread
 	}
 	found, err := unsealedIn(all, rec, !held && !r.Disk.Held())
+	if err == nil && r.KeepValues {
+		found.Values, err = valuesIn(all, rec)
+	}
 	return found, rec, err
 }
 

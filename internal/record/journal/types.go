@@ -34,11 +34,22 @@ func sentTypeOf(p backend.Program) layout.SentType {
 	return layout.SentType{Sends: true, Shape: p.EventShape}
 }
 
-// Admit returns an error if a program may not be able to read the messages in notes. Otherwise it returns a record that has the program's type of events.
-func (u *Unsealed) Admit(ctx context.Context, l *backend.Ledger, writer vnode.Member, rec *backend.Record, p backend.Program) (*backend.Record, error) {
+// Check returns an error if a program may not be able to read the messages in notes.
+func (u *Unsealed) Check(rec *backend.Record, p backend.Program) error {
 	if lost := lostWith(rec, p); u.Types != 0 && u.Types != TypesOf(p) && lost != nil {
-		return nil, fmt.Errorf("%w, with messages that this program may not read (%s): start the old program once, and close it",
+		return fmt.Errorf("%w, with messages that this program may not read (%s): "+
+			"start the old program once, and close it",
 			backend.ErrJournal, strings.Join(lost, "; "))
+	}
+	return nil
+}
+
+// Admit is Check, and returns a record that has the program's type of events.
+func (u *Unsealed) Admit(
+	ctx context.Context, l *backend.Ledger, writer vnode.Member, rec *backend.Record, p backend.Program,
+) (*backend.Record, error) {
+	if err := u.Check(rec, p); err != nil {
+		return nil, err
 	}
 	if layout.JournalOf(rec).Sent == sentTypeOf(p) {
 		return rec, nil
@@ -60,7 +71,7 @@ func lostWith(rec *backend.Record, p backend.Program) (lost []string) {
 			lost = append(lost, what+": "+change)
 		}
 	}
-	if sent := layout.JournalOf(rec).Sent; sent.Sends {
+	if sent := layout.JournalOf(rec).Sent; sent.Sends && !layout.TraitsOf(&p).Commands {
 		compare("the event that keys send", p.Sends, sent.Shape, p.EventShape)
 	}
 	for _, old := range rec.Outputs {

@@ -39,6 +39,7 @@ type Unsealed struct {
 	Claims  notes.Claims
 	Notes   int
 	Types   uint64 // of their messages; 0 if they have none
+	Values  Values // only for a [Reader] that keeps them
 }
 
 // unsealedIn reads the notes of some frames. If nobody writes the journal, it checks that they fit the record.
