@@ -96,7 +96,7 @@ func (r run) releaseChildren() {
 
 func (r run) tellChild(child link, undo bool) {
 	parent := link{r.typed.key(r.ID), child.Step, child.Token}
-	r.mustPost(child.Key, fromParentName, &fromParent[struct{}]{parent, undo})
+	r.mustPost(child.Key, fromParentName, &fromParent{parent, undo})
 }
 
 func (r run) mustPost(key, name string, command any) {
@@ -215,13 +215,14 @@ func (r run) startAsChild(input any, parent link, callToken string) error {
 }
 
 // fromParent undoes a child, or releases it.
-type fromParent[S any] struct {
+type fromParent struct {
 	Parent link
 	Undo   bool
 }
 
-func (c fromParent[S]) Apply(t *entity.Turn, data *S) error {
-	runOf(t, data).obeyParent(c.Parent, c.Undo)
+// Run implements inside.BundleCommand.
+func (c fromParent) Run(turn, data any) error {
+	runOf(turn.(*entity.Turn), data).obeyParent(c.Parent, c.Undo)
 	return nil
 }
 

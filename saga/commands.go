@@ -227,10 +227,11 @@ func (removal[S]) Apply(t *entity.Turn, _ *S) error {
 }
 
 // outcome ends the command of a step, or of its undoing.
-type outcome[S any] inside.Outcome
+type outcome inside.Outcome
 
-func (c outcome[S]) Apply(t *entity.Turn, data *S) error {
-	return runOf(t, data).endCommand(inside.Outcome(c))
+// Run implements [inside.BundleCommand].
+func (c outcome) Run(turn, data any) error {
+	return runOf(turn.(*entity.Turn), data).endCommand(inside.Outcome(c))
 }
 
 func (r run) endCommand(c inside.Outcome) error {

@@ -109,7 +109,10 @@ func (p *plan) list(b *inside.Bundle[entity.Part]) {
 	add := func(name string, part entity.Part) {
 		b.Parts = append(b.Parts, inside.NamedPart[entity.Part]{Name: name, Part: part})
 	}
-	b.Parts = p.typed.commands()
+	b.Parts = append(p.typed.commands(), []inside.NamedPart[entity.Part]{
+		{Name: inside.OutcomeName, Command: reflect.TypeFor[outcome]()},
+		{Name: fromParentName, Command: reflect.TypeFor[fromParent](), Unlisted: true},
+	}...)
 	for _, s := range p.steps {
 		if s.retired {
 			b.Marks = append(b.Marks, retiredMark+s.name)

@@ -38,9 +38,7 @@ func (*adapter[S]) commands() []inside.NamedPart[entity.Part] {
 		{Name: signalledName, Part: entity.Applies[signalled[S]]()},
 		{Name: timeUpName, Part: entity.Applies[timeUp[S]]()},
 		{Name: "removal", Part: entity.Applies[removal[S]]()},
-		{Name: inside.OutcomeName, Part: entity.Applies[outcome[S]]()},
 		{Name: startByParentName, Part: entity.Applies[startByParent[S]](), Unlisted: true},
-		{Name: fromParentName, Part: entity.Applies[fromParent[S]](), Unlisted: true},
 	}
 }
 

@@ -43,6 +43,7 @@ func (c transfer) Answer(t *entity.Turn, a *Account) (int, error) {
 func main() {
 	ctx := context.Background()
 	bank := entity.NewApp[kinds]("bank", entity.Applies[deposit](), entity.Answers[transfer]())
+	bank.Reversible = true // so a release that only adds can be taken back
 	in, err := sheaf.Open(ctx, sheaf.Config{}, bank)
 	must(err)
 

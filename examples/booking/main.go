@@ -28,12 +28,14 @@ const day = 24 * time.Hour
 
 func newApp(s services) sheaf.App[string, entity.Event, entity.State[kinds]] {
 	limits := entity.CallLimits{Timeout: 2 * time.Second, GiveUpAfter: 20 * time.Second}
-	return entity.NewApp[kinds]("trips", saga.New(30*day,
+	app := entity.NewApp[kinds]("trips", saga.New(30*day,
 		saga.Call("flight", s.bookFlight, s.cancelFlight, limits),
 		saga.Call("hotel", s.bookRoom, s.cancelRoom, limits),
 		saga.Wait[Trip]("approval", day),
 		saga.Call("payment", s.charge, s.refund, limits),
 	))
+	app.Reversible = true
+	return app
 }
 
 func main() {

@@ -113,9 +113,11 @@ func (c reserve) Apply(t *entity.Turn, s *Stock) error {
 
 func open(ctx context.Context, cfg sheaf.Config, payments string) (*entity.Instance[kinds], http.Handler, error) {
 	limits := entity.CallLimits{Timeout: 3 * time.Second}
-	in, err := sheaf.Open(ctx, cfg, entity.NewApp[kinds]("shop",
+	app := entity.NewApp[kinds]("shop",
 		entity.Answers[place](), entity.Applies[expire](), entity.Applies[reserved](), entity.Applies[restock](), entity.Applies[reserve](),
-		entity.Calls(book[charge](payments), limits), entity.Calls(book[refund](payments), limits)))
+		entity.Calls(book[charge](payments), limits), entity.Calls(book[refund](payments), limits))
+	app.Reversible = true
+	in, err := sheaf.Open(ctx, cfg, app)
 	if err != nil {
 		return nil, nil, err
 	}

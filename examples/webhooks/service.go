@@ -76,6 +76,7 @@ func newApp(transport http.RoundTripper) sheaf.App[string, entity.Event, entity.
 		entity.Applies[enqueue](),
 		entity.Calls(newSender(transport).post, entity.CallLimits{Timeout: 10 * time.Second}),
 	)
+	app.Reversible = true
 	app.Errors = []error{errGone, errNoEndpoint}
 	return app
 }

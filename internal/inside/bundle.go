@@ -62,6 +62,14 @@ type NamedPart[P any] struct {
 	Patch bool // its value of the kind holds only the fields that are to be set
 	// Unlisted keeps it out of the app's shape. A command that v0.4.0 lacked must not change that.
 	Unlisted bool
+	// Command replaces Part. It is the type of a [BundleCommand].
+	Command reflect.Type
+}
+
+// BundleCommand is a command that has no value of its kind, and so is compiled once for all kinds. It
+// cannot create an entity. The turn is an *entity.Turn, and the state points to the kind.
+type BundleCommand interface {
+	Run(turn, state any) error
 }
 
 // NamedRequest is a request whose type is listed under several names.

@@ -10,8 +10,9 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// TestTermBringsTheTypesOfItsProgram: the first record of a term holds the shapes of the program's types. A program that lacks a
-// stored field cannot begin a term, even if the store had no such field when it was opened.
+// TestTermBringsTheTypesOfItsProgram: the first record of a term holds the shapes of the program's messages.
+// That of its states waits for its first seal. A program that lacks a stored field
+// cannot begin a term, even if the store had no such field when it was opened.
 func TestTermBringsTheTypesOfItsProgram(t *testing.T) {
 	const small, large, other = ".\tstruct\nA\tint64", ".\tstruct\nA\tint64\nB\tstring", ".\tstruct\nC\tint64"
 	shaped := func(shape string) []backend.Output { return []backend.Output{{Name: "alerts", Epoch: 5, Shape: shape}} }
@@ -23,7 +24,7 @@ func TestTermBringsTheTypesOfItsProgram(t *testing.T) {
 	}{
 		"a new field": {
 			store: backend.Record{Identity: backend.Identity{StateShape: small}}, program: backend.Program{StateShape: large},
-			want: backend.Record{Identity: backend.Identity{StateShape: large}},
+			want: backend.Record{Identity: backend.Identity{StateShape: small}},
 		},
 		"a field less": {
 			store: backend.Record{Identity: backend.Identity{StateShape: large}}, program: backend.Program{StateShape: small}, refused: "state",

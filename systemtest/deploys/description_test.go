@@ -1,0 +1,61 @@
+package deploys_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/entity"
+)
+
+func TestDescriptionGivesTheVerdictWithoutAStore(t *testing.T) {
+	t.Parallel()
+	circle, more := entity.Applies[Circle](), entity.Applies[bonus]()
+	retyped, step := circleInCents()
+	running, err := sheaf.Describe(shop(1, circle))
+	must(t, err)
+	renamed := shop(1, circle)
+	renamed.Name = "other"
+
+	for name, c := range map[string]struct {
+		release app
+		says    []string
+	}{
+		"the same":       {shop(1, circle), []string{"rolls", "can be taken back"}},
+		"an addition":    {reversible(shop(2, circle, more)), []string{"rolls", "can be taken back"}},
+		"no setting":     {shop(2, circle, more), []string{"rolls", "App.Reversible is not set"}},
+		"no new version": {reversible(shop(1, circle, more)), []string{"another App.Version", "can be taken back"}},
+		"a step":         {reversible(shop(2, retyped, step)), []string{"rolls", "it converts", "each stored value"}},
+		"no step":        {shop(2, retyped), []string{"needs a stop", "Euros int64 is gone", "Account.Circle"}},
+		"a removal":      {shop(2), []string{"rolls", "cannot be taken back", "Account.Circle"}},
+		"a silent one":   {shop(1), []string{"is refused"}},
+		"another app":    {renamed, []string{"is refused"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v, err := sheaf.CheckDescription(running, c.release)
+			must(t, err)
+			lines := strings.Split(v.String(), "\n")
+			if len(lines) != len(c.says) {
+				t.Fatalf("got %v, want lines with %q", v, c.says)
+			}
+			for i, line := range lines {
+				wantText(t, line, c.says[i])
+			}
+		})
+	}
+}
+
+func TestDamagedDescriptionIsRefused(t *testing.T) {
+	t.Parallel()
+	whole, err := sheaf.Describe(shop(1))
+	must(t, err)
+	text := string(whole)
+	for _, damaged := range []string{"", "{}", text[:len(text)/2], "<<<<<<< HEAD\n" + text, strings.ReplaceAll(text, `\t`, " ")} {
+		_, err := sheaf.CheckDescription([]byte(damaged), shop(1))
+		want(t, fmt.Sprintf("%.20q is refused", damaged), errors.Is(err, sheaf.ErrDescription), true)
+	}
+	v, err := sheaf.CheckDescription([]byte("\uFEFF"+strings.ReplaceAll(text, "\n", "\r\n")), shop(1))
+	must(t, errors.Join(err, v.Refusal, v.NeedsStop))
+}
