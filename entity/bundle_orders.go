@@ -21,6 +21,12 @@ func (b bundleTurn) Hastened() bool {
 	return t.order != nil || t.ending != nothing && t.schedule[t.ending].At == atOnce
 }
 
+// Overslept implements [inside.Turn].
+func (b bundleTurn) Overslept() bool {
+	t := b.t
+	return t.ending != nothing && t.schedule[t.ending].At < t.host.Settings().Started.UnixMilli()
+}
+
 // Pause implements [inside.Turn].
 func (b bundleTurn) Pause() (paused bool, resumed time.Time) {
 	kind := kindIn(b.t.key)

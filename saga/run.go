@@ -61,6 +61,7 @@ func (p *plan) Around(turn, data any, method func() error) (err error) {
 func (r run) proceed() {
 	r.turn.Cancel(r.Private.Timer)
 	r.Private.Timer = 0
+	r.Private.Graced = false
 	r.Private.Overtaken = nil
 	if r.Status == Running {
 		next := r.find(func(x StepState) bool { return x.Status == Pending })

@@ -38,6 +38,7 @@ type private struct {
 	Kinds []uint64     `cbor:",omitempty"` // of the failure; see reason.Error
 
 	// From level 7 on, and only while the saga may be undone.
+	Graced    bool       `cbor:",omitempty"` // the current wait was prolonged after an outage
 	Snapshots []snapshot `cbor:",omitempty"`
 	Children  []link     `cbor:",omitempty"`
 	Parent    *link      `cbor:",omitempty"`

@@ -35,6 +35,10 @@ const (
 	longestReprieve = time.Hour
 	// shortestHold bounds the writes of sagas that look whether a pause is over.
 	shortestHold = 10 * time.Second
+	// outageGrace lets a webhook retry, and a backlog be read.
+	outageGrace = time.Minute
+
+	graceFeature = "more time for the waits of sagas after an outage"
 )
 
 // reprieve returns how much longer a wait lasts whose time is up. While calls are paused, an operator
@@ -51,5 +55,15 @@ func (r run) reprieve(x *StepState) time.Duration {
 	if paused {
 		return max(limit, shortestHold)
 	}
-	return resumed.Add(limit).Sub(r.turn.Now())
+	if more := resumed.Add(limit).Sub(r.turn.Now()); more > 0 {
+		return more
+	}
+
+	// No signal could arrive during an outage. The grace comes once, or a program that runs only briefly
+	// would never time out.
+	if r.bundle.Overslept() && !r.Private.Graced && r.bundle.Require(graceFeature) == nil {
+		r.Private.Graced = true
+		return min(limit, outageGrace)
+	}
+	return 0
 }

@@ -63,3 +63,17 @@ func TestOperatorEndsAWaitDuringAPause(t *testing.T) {
 		l.wantEnd(saga.ErrTimeout, "failed")
 	})
 }
+
+func TestWaitGetsOneMoreMinuteAfterAnOutage(t *testing.T) {
+	inLab(t, func(_ *testing.T, l *lab) {
+		l.open(wait("go"))
+		tell(l, start{})
+		for _, status := range []string{"running", "failed"} {
+			l.crash()
+			pass(time.Hour)
+			l.open(wait("go"))
+			pass(55 * time.Second)
+			l.wantSteps(status)
+		}
+	})
+}

@@ -83,6 +83,8 @@ type Turn[E any] interface {
 	Order() error
 	// Hastened reports whether an operator has ended the timer of this turn before its time.
 	Hastened() bool
+	// Overslept reports whether the timer of this turn was due before this instance was opened.
+	Overslept() bool
 	// Pause reports whether any calls of the kind are paused, or else when the last of them were resumed.
 	// A kind without calls goes by the pause of all types.
 	Pause() (paused bool, resumed time.Time)
