@@ -40,6 +40,9 @@ type progress[K sheaf.Key] struct {
 func newLoader[K sheaf.Key, S any](c Config[K, S], objects backend.Objects) (*loader[K, S], error) {
 	if c.StateCodec == nil {
 		c.StateCodec = vnode.DefaultCodec[S]()
+		if _, isCBOR := c.StateCodec.(*codec.CBOR[S]); isCBOR {
+			c.StateCodec = codec.NewForgetful[S]() // S may have only some kinds or fields
+		}
 	}
 	shape, faults := vnode.Shape(c.StateCodec)
 	if len(faults) > 0 {

@@ -20,7 +20,10 @@ type form struct {
 	fields    []formField       // in the order of their declaration
 	codec     func() *typeCodec // of the type alone
 	message   *protovalue.Part  // nil unless the type points to a message
-	mixed     bool              // it is a message, or leads to one
+	mixed     bool              // see [library.isMixed]
+
+	hasUnknown bool // it is a struct with an [Unknown], at the offset unknownAt
+	unknownAt  uintptr
 }
 
 // build is the way in which a form is made of others.
@@ -54,7 +57,7 @@ func (m *formMaker) form(t reflect.Type) *form {
 		return made
 	}
 	f := &form{typ: t, writes: ownClasses(t), mixed: m.lib.isMixed(t)}
-	if f.mixed && isMessage(t) {
+	if m.lib.messages && isMessage(t) {
 		f.message, f.writes = protovalue.NewPart(t), someBytes|aNull
 	}
 	f.codec = sync.OnceValue(func() *typeCodec {
@@ -123,6 +126,7 @@ func (m *formMaker) list(f *form) {
 
 func (m *formMaker) structure(f *form) {
 	l := layoutOf(f.typ)
+	f.unknownAt, f.hasUnknown = unknownIn(f.typ)
 	f.build, f.writes = ofNames, aMap
 	if l.asArray {
 		f.build, f.writes = ofOrder, aList

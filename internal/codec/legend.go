@@ -54,7 +54,7 @@ func NewLegend(types map[string]reflect.Type) *Legend {
 
 // place adds a form, and returns its index.
 func (l *Legend) place(f *form, placed map[reflect.Type]int) int {
-	if f == nil || !f.mixed {
+	if f == nil || !f.mixed || !HoldsMessage(f.typ) {
 		return 0
 	}
 	f = f.forClass(aMap)

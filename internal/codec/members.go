@@ -60,7 +60,7 @@ func (l *layout) collect(structs []reflect.Type, via *embedding, offset uintptr)
 		tag := cmp.Or(f.Tag.Get("cbor"), f.Tag.Get("json"))
 		inner := pointee(f.Type)
 		embedded := f.Anonymous && inner.Kind() == reflect.Struct
-		if tag == "-" || !f.IsExported() && !embedded {
+		if tag == "-" || !f.IsExported() && !embedded || isUnknown(f.Type) {
 			continue
 		}
 		if !f.IsExported() && f.Type != inner {

@@ -12,8 +12,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 )
 
-// mixedReader decodes a value with messages inside where its plan gives up, as after a change of its
-// type. Package cbor cannot read messages, so it gets only the parts that have none.
+// mixedReader decodes a value with messages or an [Unknown] inside where its plan gives up, as after a
+// change of its type. Package cbor cannot read those, so it gets only the parts that have none.
 type mixedReader struct {
 	*library
 	rest []byte
@@ -126,17 +126,24 @@ func (r *mixedReader) tuple(f *form, v reflect.Value, n int) error {
 }
 
 func (r *mixedReader) fields(f *form, v reflect.Value, n int) error {
+	var unknown []byte
 	for index := range n {
-		switch i := f.fieldByKey(r.item()); {
+		key := r.item()
+		switch i := f.fieldByKey(key); {
 		case i >= 0:
 			if err := r.field(&f.fields[i], v); err != nil {
 				return err
 			}
+		case f.hasUnknown && r.fillsUnknown():
+			unknown = append(append(unknown, key...), r.item()...)
 		case r.strict:
 			return &cbor.UnknownFieldError{Index: index}
 		default:
 			r.item()
 		}
+	}
+	if unknown != nil {
+		(*Unknown)(unsafe.Add(v.Addr().UnsafePointer(), f.unknownAt)).pairs = string(unknown)
 	}
 	return nil
 }

@@ -17,6 +17,14 @@ func (p *planner) structure(t reflect.Type, s style) plan {
 	if l.asArray {
 		return newTuple(fields)
 	}
+	if offset, has := unknownIn(t); has && !p.lib.forgetful {
+		return &keeping{newNamed(fields), offset, l.members}
+	}
+	return newNamed(fields)
+}
+
+// newNamed returns the plan of a struct that is stored as a map.
+func newNamed(fields optionalFields) plan {
 	slices.SortFunc(fields, func(a, b optionalField) int { return bytes.Compare(a.key, b.key) })
 	mayBeAbsent := func(f optionalField) bool { return f.absent != nil }
 	if len(fields) == 0 || slices.ContainsFunc(fields, mayBeAbsent) {

@@ -97,6 +97,9 @@ func (w *typeWalk) structure(t reflect.Type, at place) {
 	if asArray {
 		kind = "struct of " + strconv.Itoa(len(fields)) + " fields by order"
 	}
+	if _, keeps := unknownIn(t); keeps && !asArray {
+		w.line(at, kindKeeping)
+	}
 	w.line(at, kind)
 	names := map[string]string{}
 	for i, f := range fields {
@@ -133,7 +136,7 @@ func (w *typeWalk) fields(t reflect.Type, at place, outer []reflect.Type) []stor
 		name, options, _ := strings.Cut(tag, ",")
 		kind, _ := ownEncoding(inner)
 		switch {
-		case f.Name == "_" || hidden && f.Type.Size() == 0: // nothing to lose
+		case f.Name == "_" || hidden && f.Type.Size() == 0 || isUnknown(f.Type): // nothing to lose
 		case tag == "-":
 			w.fault(in, `has the tag "-": it would not be stored; drop the tag`)
 		case hidden:
