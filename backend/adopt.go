@@ -19,7 +19,8 @@ import (
 // Adopt reads everything that it keeps. It refuses a copy whose newest state is not whole, and drops older records and pins that are not.
 //
 // Adopt also takes a store that lost newest records of its ledger (see [LostEndError]). It continues from the newest
-// record whose whole state is left, and leaves out the numbers of the epochs that are lost.
+// record whose whole state is left, and leaves out the numbers of the epochs that are lost. Under the same cluster name,
+// that store keeps its backup locations.
 func (c Config) Adopt(ctx context.Context) error {
 	if err := c.adopt(ctx); err != nil {
 		return fmt.Errorf("adopt store %s: %w", c.place(), err)
@@ -50,6 +51,10 @@ func (c Config) adopt(ctx context.Context) (err error) {
 
 // Adopt is [Config.Adopt] on an open ledger with its newest record. It returns the record that it has created.
 func (l *Ledger) Adopt(ctx context.Context, newest *Record, writer vnode.Member, cluster string) (*Record, error) {
+	repairs, err := l.hasLostEnd(ctx, newest)
+	if err != nil {
+		return nil, err
+	}
 	left, high, err := l.takeLeft(ctx, newest)
 	if err != nil {
 		return nil, err
@@ -63,6 +68,9 @@ func (l *Ledger) Adopt(ctx context.Context, newest *Record, writer vnode.Member,
 	next, err := adopted(left, writer, cluster)
 	if err == nil {
 		err = l.dropDamagedPins(ctx, next, left)
+	}
+	if err == nil && repairs {
+		err = l.noteRepair(ctx, next, left)
 	}
 	if err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -77,10 +78,21 @@ type Harm struct {
 	Pins        []string    // names of those that need a damaged object
 }
 
-// HarmOf looks for the newest state that needs none of the objects which some faults name.
+// HarmOf looks for the newest state that is whole in spite of some faults.
 func (s *Store) HarmOf(ctx context.Context, faults error) Harm {
 	damaged := damage.Objects(faults)
-	isDamaged := func(ref backend.SegmentRef) bool { return slices.Contains(damaged, ref.Object()) }
+	verdicts := map[string]bool{}
+	isDamaged := func(ref backend.SegmentRef) bool {
+		if !slices.Contains(damaged, ref.Object()) {
+			return false
+		}
+		// A damaged record may still carry whole segments, which have their own digests.
+		if _, known := verdicts[ref.Key()]; !known {
+			reader := backend.Restorer{Objects: s.Objects, Record: s.Newest}
+			verdicts[ref.Key()] = ref.Host == 0 || reader.CheckSegment(ctx, ref) != nil
+		}
+		return verdicts[ref.Key()]
+	}
 	var harm Harm
 	for _, p := range s.Newest.Pins {
 		rec, err := s.Ledger.Pinned(ctx, s.Newest, p)
@@ -88,7 +100,7 @@ func (s *Store) HarmOf(ctx context.Context, faults error) Harm {
 			harm.Pins = append(harm.Pins, p.Name)
 		}
 	}
-	for rec, err := range s.Ledger.Retained(ctx, s.Newest) {
+	for rec, err := range s.readable(ctx) {
 		if err == nil && rec.Epoch > 0 && !slices.ContainsFunc(rec.Segments, isDamaged) {
 			harm.NewestWhole = rec.Seq == s.Newest.Seq
 			harm.LastWhole = rec.Epoch
@@ -96,4 +108,30 @@ func (s *Store) HarmOf(ctx context.Context, faults error) Harm {
 		}
 	}
 	return harm
+}
+
+// readable yields the kept records, newest first, and an error for each that cannot be read. A
+// damaged record hides no older one: from the floor on, each number has only ever had one record.
+func (s *Store) readable(ctx context.Context) iter.Seq2[*backend.Record, error] {
+	return func(yield func(*backend.Record, error) bool) {
+		last := s.Newest.Seq + 1 // of the records that were looked at
+		for rec, err := range s.kept().All(ctx) {
+			if err == nil && rec.Seq >= last {
+				continue // a pin of one that was read below
+			}
+			if !yield(rec, err) {
+				return
+			}
+			if err == nil {
+				last = rec.Seq
+			}
+			// The record before the last is the damaged one.
+			for seq := last - 1; damage.Is(err) && last > 0 && seq > s.Newest.Floor.Seq; seq-- {
+				last = seq - 1
+				if !yield(s.Ledger.Read(ctx, last)) {
+					return
+				}
+			}
+		}
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/record/damage"
 	"github.com/sheaf-go/sheaf/internal/record/journal"
 	"github.com/sheaf-go/sheaf/internal/record/kept"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -144,7 +145,12 @@ func (s *Store) kept() kept.Records { return kept.Records{Ledger: s.Ledger, Newe
 // atEpoch returns the first kept record of an epoch: later ones may have the types of the next program.
 func (s *Store) atEpoch(ctx context.Context, e vnode.Epoch) (first *backend.Record, _ error) {
 	var epochs []vnode.Epoch
-	for rec, err := range s.kept().All(ctx) {
+	var damaged error
+	for rec, err := range s.readable(ctx) {
+		if damage.Is(err) { // going back is the remedy for that
+			damaged = err
+			continue
+		}
 		if err != nil {
 			return nil, fmt.Errorf("look through the kept epochs: %w", err)
 		}
@@ -154,6 +160,9 @@ func (s *Store) atEpoch(ctx context.Context, e vnode.Epoch) (first *backend.Reco
 			break
 		}
 		epochs = append(epochs, rec.Epoch)
+	}
+	if first == nil && damaged != nil {
+		return nil, fmt.Errorf("look through the kept epochs: %w", damaged)
 	}
 	if first == nil {
 		return nil, fmt.Errorf("epoch %d is neither retained nor pinned; these are: %s; --time finds the newest one that is not after a time",

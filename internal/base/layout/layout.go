@@ -22,6 +22,10 @@ const (
 // Backups is the key of the note on the backups of a store.
 const Backups = "note/backups"
 
+// Repair, with the id of a store, is the key of the note on the store that it was before it lost its
+// newest records and was adopted: a backend.Parent as JSON.
+const Repair = "note/repair-"
+
 // The keys of the notes through which sheaf finalize asks the members.
 const (
 	FinalizeRequest = "note/finalize-request"
