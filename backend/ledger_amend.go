@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/knock"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -21,12 +22,18 @@ const (
 // and the newest record itself to change, which edits the successor. If another writer appends first, Amend calls
 // change again with the new records. change must not alter term, members, epoch and outputs; an error from it ends
 // the call. from is a record that the ledger returned or created, or nil. After [ErrUnknown] the record may or may not
-// be in the ledger. If it loses to other writers for ten seconds, the error is [ErrBusy].
+// be in the ledger. After a loss it asks a busy coordinator to pause. If it still loses for ten seconds,
+// the error is [ErrBusy].
 func (l *Ledger) Amend(ctx context.Context, writer vnode.Member, from *Record, change func(n, newest *Record) error) (*Record, error) {
+	knocker := knock.Knocker{Store: l.objects}
+	defer knocker.Withdraw(ctx)
+	var busy vnode.Member
 	for began, lost := time.Now(), 0; ; lost++ {
 		if lost >= amendLosses && time.Since(began) > amendTime {
-			return nil, fmt.Errorf("amend the ledger: %d tries: %w", lost, ErrBusy)
+			return nil, fmt.Errorf("amend the ledger: %d tries: instance %s, incarnation %s, has not given way, "+
+				"which v0.4.0 and older never do: %w", lost, busy.Instance, busy.Incarnation, ErrBusy)
 		}
+		tried := time.Now()
 		newest, err := l.Newest(ctx, from)
 		if err != nil {
 			return nil, fmt.Errorf("amend the ledger: %w", err)
@@ -47,6 +54,8 @@ func (l *Ledger) Amend(ctx context.Context, writer vnode.Member, from *Record, c
 		case Unknown:
 			return nil, err
 		}
+		busy = newest.Coordinator
+		knocker.Lost(ctx, newest.Term, time.Since(tried))
 	}
 }
 

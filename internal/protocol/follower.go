@@ -202,6 +202,10 @@ func (f *FollowerRules) Searched(rec *backend.Record) []FollowerEffect {
 	f.proven = due && f.now >= at && f.rec != nil && rec.Seq <= f.rec.Seq
 	out := f.Learn(rec)
 	f.search.compare(f.rec.Seq, f.now)
+	if f.races() && !f.leading {
+		_, f.proven = f.leadAt() // no later search would find a record that is fresher
+		return append(out, f.step()...)
+	}
 	if out != nil {
 		return out
 	}
@@ -230,6 +234,9 @@ func (f *FollowerRules) Resigned(why error, successor *backend.Record) []Followe
 	}
 	f.lost, f.deposed = min(f.lost+1, maxLost), why
 	f.moved, f.search.nextAt, f.search.silentAt = f.now, f.now, f.now
+	if f.races() {
+		f.search.nextAt = max(f.now, f.proveAt)
+	}
 	if successor == nil {
 		return f.step()
 	}

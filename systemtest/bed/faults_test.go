@@ -41,10 +41,11 @@ func (c *cluster) fault() {
 		{"lie", func() { c.lie(p) }},
 		{"hide", func() { c.roster.Hide(id, true); c.endLater(func() { c.roster.Hide(id, false) }) }},
 		{"full", func() { c.endLater(c.fillStore()) }},
+		{"knock", c.knock},
 	}
 	f := faults[c.plan.draw(len(faults))]
 	if c.local != nil { // it has no network
-		if f = oneOf(c.plan, faults[0], faults[0], faults[5], faults[9], faults[15]); c.plan.draw(4) == 0 {
+		if f = oneOf(c.plan, faults[0], faults[0], faults[5], faults[9], faults[15], faults[16]); c.plan.draw(4) == 0 {
 			f.name, f.do = "journal", func() { c.spoilJournal(p) }
 		}
 	}

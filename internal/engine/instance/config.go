@@ -66,7 +66,8 @@ type Config struct {
 
 	Describe func(*api.Status) // adds what a companion knows to a status; nil without one
 
-	standby *standby.Clock // Start takes it from its context
+	preloads bool           // no lock says whether another process serves the store
+	standby  *standby.Clock // Start takes it from its context
 }
 
 // graceOf returns how long every record is kept: time for a far reader to find the newest. A program
@@ -117,8 +118,13 @@ func assemble(cfg *Config, self vnode.Member, store state.Store, found vnode.Epo
 	if cfg.Scribe != nil {
 		*protocol.NotedOf(&limits) = cfg.Scribe.Holds
 	}
+	preload := func() error { return nil }
+	if cfg.preloads && cfg.Cluster.Open == nil {
+		preload = all.state.Restorer.Preload
+	}
 	all.leading = lead.New(all.local, all.cluster, all.state.Epochs, lead.Config{
 		Ledger: store.Ledger, Program: cfg.Program, Outlets: cfg.Outlets, Found: found, Limits: limits,
+		Objects: store.Objects, Preload: preload,
 		Grace: graceOf(cfg.Release),
 		Level: level.Policy{Limit: cfg.Level, Alone: cfg.Cluster.Open == nil},
 	})

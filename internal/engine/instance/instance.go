@@ -39,6 +39,7 @@ type Instance struct {
 func Start(ctx context.Context, cfg Config, ledger *backend.Ledger, newest *backend.Record) (*Instance, error) {
 	store := state.Store{Ledger: ledger, Objects: cfg.Store, Identity: cfg.Identity, Near: cfg.Near, Apart: storehook.Apart(ctx), Requests: cfg.Requests}
 	cfg.standby = standby.Of(ctx)
+	cfg.preloads = !cfg.Near || storehook.Preloads(ctx)
 	in, err := newInstance(cfg, store, newest.Epoch)
 	if err != nil {
 		return nil, err

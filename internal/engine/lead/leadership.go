@@ -51,6 +51,8 @@ type Leading struct {
 	watch       *local.Stopwatch
 	epochs      *state.Epochs
 	ledger      *backend.Ledger // nil for a client
+	objects     backend.Objects
+	newcomer    newcomer
 	outlets     []merger.Outlet
 	program     backend.Program
 	limits      protocol.CoordinatorLimits
@@ -64,6 +66,8 @@ type Leading struct {
 // Config says how an instance coordinates.
 type Config struct {
 	Ledger  *backend.Ledger // nil for a client
+	Objects backend.Objects
+	Preload func() error // is called before the first try to take a store over; an error ends the start
 	Program backend.Program
 	Outlets []merger.Outlet
 	Limits  protocol.CoordinatorLimits
@@ -79,6 +83,7 @@ func New(here local.Parts, c cluster.Parts, epochs *state.Epochs, cfg Config) *L
 		config: c.Config, peers: c.Peers, coordinator: c.Coordinator, requests: c.Requests, oneStore: c.OneStore, changes: c.Changes,
 		epochs: epochs, ledger: cfg.Ledger, program: cfg.Program, outlets: cfg.Outlets, limits: cfg.Limits, found: cfg.Found,
 		grace: cfg.Grace, level: cfg.Level,
+		objects: cfg.Objects, newcomer: newcomer{preload: cfg.Preload},
 	}
 }
 
@@ -99,6 +104,12 @@ func (l *Leading) Lead(rec *backend.Record, report protocol.MemberReport) {
 					l.process.Problems().Failed(api.ProblemMember, cluster.FindRecord, err)
 					err = fmt.Errorf("%w: %w", protocol.ErrSuperseded, err)
 				}
+				l.system.TellFollower(cluster.Resigned{Why: err})
+				return
+			}
+		}
+		if !l.process.Started() && l.config.Merger != "" {
+			if err := l.approach(ctx, rec); err != nil {
 				l.system.TellFollower(cluster.Resigned{Why: err})
 				return
 			}

@@ -77,6 +77,9 @@ func (m *Meters) AddPanic() { m.panics.Add(1) }
 // AddForeign counts a batch of a sender that has no say, and returns how many there were.
 func (m *Meters) AddForeign() uint64 { return m.foreign.Add(1) }
 
+// AddLoadedAhead counts bytes of a slice that were read before its restore.
+func (m *Meters) AddLoadedAhead(size uint64) { m.sliceBytes.Add(size) }
+
 // AddSlice counts a restored slice, of a size in bytes.
 func (m *Meters) AddSlice(size uint64) {
 	m.slices.Add(1)

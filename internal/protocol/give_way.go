@@ -1,0 +1,97 @@
+package protocol
+
+import (
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/internal/base/knock"
+)
+
+const (
+	busyGap     = 400 * time.Millisecond // records that are further apart leave room for other writers
+	lookEvery   = time.Second            // between two looks of a busy coordinator for a knock
+	lookInPause = 50 * time.Millisecond  // between two looks for its withdrawal
+	shortestWay = 2 * time.Second        // bounds of the pause for a knock that is not withdrawn
+	longestWay  = 4 * time.Second
+)
+
+// givingWay decides when a coordinator looks for a knock, and how long it then creates no record.
+// A pause is only a delay, so no invariant depends on it.
+type givingWay struct {
+	since   time.Duration // start of the count of records
+	records int
+	due     bool          // a look is to begin
+	looking bool          // one has begun and not ended
+	served  uuid.UUID     // the last knock that has had a pause
+	until   time.Duration // end of the pause; 0 if there is none
+}
+
+// created counts a record. Only records bring a look, so an idle app makes no request.
+func (w *givingWay) created(now time.Duration) {
+	if now < w.since {
+		return
+	}
+	w.records++
+	if passed := now - w.since; passed >= lookEvery {
+		w.due = passed < time.Duration(w.records)*busyGap
+		w.since, w.records = now, 0
+	}
+}
+
+// heard takes the result of a look in a term.
+func (w *givingWay) heard(k knock.Knock, term uint64, now time.Duration) {
+	w.looking = false
+	knocks := k.ID != uuid.Nil && k.Term == term
+	switch {
+	case w.until != 0 && !knocks:
+		w.resume(now)
+	case w.until != 0:
+		w.served = k.ID // it shares the pause, and does not prolong it
+	case knocks && k.ID != w.served && now >= w.since:
+		// The writer's try in progress may have begun too early, so it needs time for two.
+		w.served = k.ID
+		w.until = now + 2*min(max(k.Try, shortestWay/2), longestWay/2)
+	}
+}
+
+// expire ends a pause whose time is over. The app then works for longer than it has paused, so a
+// writer that knocks for ever and never writes cannot stop it.
+func (w *givingWay) expire(now time.Duration) {
+	if w.until != 0 && now >= w.until {
+		w.resume(now + longestWay)
+	}
+}
+
+// resume ends the pause, and counts records anew from a time on.
+func (w *givingWay) resume(since time.Duration) {
+	*w = givingWay{since: since, looking: w.looking, served: w.served}
+}
+
+// givesWay reports whether the next record is left to another writer. An open attempt is sealed
+// first, so that its callers have their answers.
+func (c *CoordinatorRules) givesWay() bool {
+	return c.way.until != 0 && c.attempts.open == nil && !c.closing
+}
+
+// BeginLook reports whether the shell is to read the knock after a delay, and then call [Looked].
+// The shell asks whenever it has carried out effects.
+func BeginLook(c *CoordinatorRules) (delay time.Duration, begins bool) {
+	w := &c.way
+	pauses := c.now < w.until
+	if !c.inTerm || w.looking || !w.due && !pauses {
+		return 0, false
+	}
+	w.due, w.looking = false, true
+	if pauses {
+		return lookInPause, true
+	}
+	return 0, true
+}
+
+// Looked takes the knock in the store; zero if there is none, or if it could not be read.
+func Looked(c *CoordinatorRules, k knock.Knock) []Effect {
+	c.way.expire(c.now)
+	c.way.heard(k, c.rec.Term, c.now)
+	return c.step()
+}

@@ -1,0 +1,67 @@
+package protocol_test
+
+import (
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/internal/base/knock"
+	"github.com/sheaf-go/sheaf/internal/protocol"
+)
+
+// In one of five worlds, writers knock. Few of them write a record, reads fail, and the last knock
+// stays for ever. All invariants must hold all the same, and everything must be sealed in the end.
+
+func (w *world) hasKnocks() bool { return w.seed%5 == 2 }
+
+// knock now and then writes a knock, perhaps for a term that is over, or withdraws it.
+func (w *world) knock() {
+	if !w.hasKnocks() || w.quiet || !w.chance(.02) {
+		return
+	}
+	var k knock.Knock
+	if w.chance(.6) {
+		k = knock.Knock{ID: w.uuid(), Term: w.store.newest().Term, Try: time.Duration(w.r.IntN(500)) * turn}
+	}
+	w.request(nil, func() { w.knocked = k })
+}
+
+// lookForKnock reads the knock if the coordinator wants that. It also checks the rule: a coordinator
+// that gives way opens no attempt and creates no record, and plans to continue within 4 s.
+func (p *process) lookForKnock() {
+	w, c := p.w, p.coord
+	if !w.hasKnocks() {
+		return
+	}
+	p.checkPause()
+	delay, begins := protocol.BeginLook(c)
+	if !begins {
+		return
+	}
+	w.pending.put(pendingCall{p: p, at: w.now + delay, call: func() {
+		k := w.knocked
+		if w.chance(w.putLoss) {
+			k.ID = uuid.Nil
+		}
+		w.request(p, func() {
+			if p.coord == c {
+				p.carry(protocol.Looked(c, k))
+			}
+		})
+	}})
+}
+
+func (p *process) checkPause() {
+	w := p.w
+	until, still := protocol.PauseOf(p.coord)
+	switch {
+	case until > w.now+4*time.Second:
+		failf("liveness: %s gives way for %v", w.who(p.self), until-w.now)
+	case until == 0:
+	case still && p.stillUntil != until:
+		p.stillUntil = until
+		w.count("gave way")
+	case !still && p.stillUntil == until:
+		failf("liveness: %s takes the record that it has left to another writer", w.who(p.self))
+	}
+}

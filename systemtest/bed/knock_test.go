@@ -1,0 +1,21 @@
+package bed_test
+
+import (
+	"context"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/knock"
+)
+
+// knock is a tool that asks the coordinator to give way, and never writes its record. It stays until
+// a busy coordinator has looked, so the next faults meet the pause.
+func (c *cluster) knock() {
+	rec := newestIn(c.place)
+	if rec == nil {
+		return
+	}
+	tool := &knock.Knocker{Store: c.place}
+	tool.Lost(context.Background(), rec.Term, oneOf(c.plan, 0, time.Minute))
+	<-time.After(time.Second)
+	c.endLater(func() { tool.Withdraw(context.Background()) })
+}
