@@ -43,6 +43,7 @@ func (b bundleTurn) Post(key, name string, command any, refusable bool) error {
 	}
 	x := outgoing{key, e}
 	x.name = name
+	x.body = b.Complete(x.body, inside.CopyField)
 	if refusable {
 		x.Reply = pending.RefusalReply
 	}

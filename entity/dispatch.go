@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/dispatch"
 	"github.com/sheaf-go/sheaf/internal/dispatch/calls"
 	"github.com/sheaf-go/sheaf/internal/inside"
@@ -25,8 +26,9 @@ type dispatcher interface {
 	Wait(context.Context) error
 }
 
-func (l *listing) newDispatcher() dispatcher {
+func (l *listing) newDispatcher(states codec.Shaped) dispatcher {
 	app := dispatch.App{Types: map[string]dispatch.Type{}, SafeRules: l.rules == safeRules, Unknown: unknown}
+	app.Shape, _ = states.Shape()
 	for _, x := range l.all() {
 		if x.outside != nil {
 			app.Types[x.name.String()] = x.dispatched()
@@ -40,6 +42,7 @@ func (x *listed) dispatched() dispatch.Type {
 	l := x.outside.limits
 	return dispatch.Type{
 		Try:     x.outside.try,
+		Reads:   func(request []byte) bool { return x.of.checkBody(request) == nil },
 		OfSaga:  x.bundled,
 		Timeout: cmp.Or(l.Timeout, 30*time.Second),
 		Limits: calls.Limits{

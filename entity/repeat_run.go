@@ -188,7 +188,8 @@ func (v *visit) putBack(p *plan, obstacle error) {
 		if p.Due > p.now {
 			x.At = min(x.At, p.Due)
 		}
-		v.tell(notice{Name: x.Name, From: x.From, Waits: x.Fault})
+		unknown := errors.Is(obstacle, ErrUnknownCommand) || v.list.byName[partName{kindIn(v.key), x.Name}] == nil
+		v.tell(notice{Name: x.Name, From: x.From, Waits: x.Fault, Unknown: unknown})
 	}
 	x.Head = x.head.Append(nil)
 	q := v.state.schedule()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/partition/extension"
 	"github.com/sheaf-go/sheaf/internal/pending"
@@ -33,6 +34,9 @@ type Turn struct {
 
 	life      uint64 // see [State].Life
 	impatient bool   // see [job]
+
+	kept  *codec.Kept // see [State]
+	kinds *codec.Untyped
 
 	sends     []outgoing
 	added     []staged

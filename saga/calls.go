@@ -143,6 +143,9 @@ func (r run) signalledAmong(names []string) (signalled []string) {
 			continue
 		}
 		s, err := r.stepFor(x)
+		if err != nil && r.Status == Running {
+			panic(lacking(err))
+		}
 		if err != nil {
 			continue // the saga is being undone, so a release was free to remove the step
 		}

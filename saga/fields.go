@@ -32,10 +32,13 @@ func fieldsOf(kind reflect.Type) (*fields, error) {
 	f := &fields{kind: kind, data: map[string]field{}}
 	states := 0
 	for i := 0; kind.Kind() == reflect.Struct && i < kind.NumField(); i++ {
-		if field := kind.Field(i); field.Type == reflect.TypeFor[State]() && field.IsExported() {
+		switch field := kind.Field(i); {
+		case field.Type == reflect.TypeFor[State]() && field.IsExported():
 			f.saga = i
 			states++
-		} else {
+		case field.Type == reflect.TypeFor[codec.Unknown](): // steps and signals set fields by name
+			return nil, fmt.Errorf("the saga %v keeps unknown fields by itself: remove its sheaf.Unknown", kind)
+		default:
 			f.add(field, nil)
 		}
 	}
@@ -111,7 +114,7 @@ func (f *fields) state(data any) *State {
 func (f *fields) named(name string) field {
 	x, known := f.data[name]
 	if !known {
-		panic(fmt.Errorf("a step has set the field %s, which %v lacks", name, f.kind))
+		panic(lacking(fmt.Errorf("a step has set the field %s, which %v lacks", name, f.kind)))
 	}
 	return x
 }

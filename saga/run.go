@@ -157,7 +157,7 @@ func (r run) sendUndoing(x *StepState) (err error) {
 	case childSort:
 		r.undoChild(x.Name)
 	default:
-		r.typed.callUndoing(r, x.Name)
+		r.typed.callUndoing(r, r.mustStep(x).name)
 	}
 	return nil
 }
@@ -218,11 +218,11 @@ func (r run) setTimer(d time.Duration) {
 	r.Private.Timer = r.typed.sendTimeUp(r.turn, r.ID, d)
 }
 
-// mustStep returns the step of this release. Open refuses one that lacks it; otherwise the turn waits.
+// mustStep returns the step of this release. If only a later one has it, the turn waits.
 func (r run) mustStep(x *StepState) *step {
 	s, err := r.stepFor(*x)
 	if err != nil {
-		panic(err)
+		panic(lacking(err))
 	}
 	return s
 }

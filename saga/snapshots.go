@@ -55,13 +55,13 @@ func (r run) snapshotOf(step int, seen any) snapshot {
 	if err != nil {
 		panic(fmt.Errorf("keep the fields that step %q saw: %w", r.Steps[step].Name, err))
 	}
-	return snapshot{step, data}
+	return snapshot{step, r.bundle.Complete(data)}
 }
 
 func (r run) fieldsIn(s snapshot) any {
 	data := r.fields.zero()
 	if err := r.codec.Decode(s.Data, data); err != nil {
-		panic(fmt.Errorf("read the fields that step %q saw: %w", r.Steps[s.Step].Name, err))
+		panic(lacking(fmt.Errorf("read the fields that step %q saw: %w", r.Steps[s.Step].Name, err)))
 	}
 	return data
 }

@@ -23,6 +23,10 @@ func (r run) timeOut() {
 		}
 		return
 	}
+	if r.signalWaits(x) {
+		r.setTimer(outageGrace)
+		return
+	}
 	if more := r.reprieve(x); more > 0 {
 		r.setTimer(more)
 		return

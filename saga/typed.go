@@ -33,7 +33,7 @@ func (*adapter[S]) key(id string) string { return entity.Key[S](id) }
 func (*adapter[S]) commands() []inside.NamedPart[entity.Part] {
 	return []inside.NamedPart[entity.Part]{
 		{Name: "Start", Part: entity.Applies[Start[S]]()},
-		{Name: "Signal", Part: entity.Applies[Signal[S]](), Patch: true},
+		{Name: signalName, Part: entity.Applies[Signal[S]](), Patch: true},
 		{Name: "Cancel", Part: entity.Applies[Cancel[S]]()},
 		{Name: signalledName, Part: entity.Applies[signalled[S]]()},
 		{Name: timeUpName, Part: entity.Applies[timeUp[S]]()},

@@ -111,13 +111,16 @@ func (f *commandProblems) close() {
 const rejectionShown = 10 * time.Minute
 
 // take takes the notice about a command.
-func (f *commandProblems) take(n pending.Notice, safeRules bool) {
+func (f *commandProblems) take(n pending.Notice, safeRules bool, later laterRelease) {
 	name := n.Type()
 	lane := fmt.Sprintf("%q %q", n.Key, n.From)
 	switch {
 	case n.Rejected != "":
 		err := fmt.Errorf("%.100q from %.200q to %.200q was rejected: %s", name, n.From, n.Key, n.Rejected)
 		f.failed(subject{api.ProblemCommand, fmt.Sprintf("run %.100q", name)}, name, err, rejectionShown)
+	case n.Unknown && later != "":
+		work := fmt.Sprintf("%.100q from %.200q in entity %.200q", name, n.From, n.Key)
+		f.failed(laterWork(), lane, later.neededBy(work), forgetAfter)
 	case n.Waits != "":
 		of := subject{api.ProblemCommand, "run a command that waits"}
 		if !safeRules { // programs of release v0.3.0 look for this kind

@@ -14,6 +14,7 @@ import (
 type App struct {
 	Types     map[string]Type // by names such as "Order.charge"
 	SafeRules bool            // the app is one of entity.NewApp
+	Shape     string          // of its states
 	// Unknown returns the failure of a call whose type is not among Types.
 	Unknown func(name string) error
 }
@@ -25,6 +26,8 @@ type Type struct {
 	OfSaga  bool          // an undoing may follow a failure, and must not overtake a try
 	// Try runs the program's function. Its error may wrap a [FinalError] or a [PauseError].
 	Try func(ctx context.Context, id string, request []byte) (result []byte, err error)
+	// Reads reports whether the program can decode a request.
+	Reads func(request []byte) bool
 }
 
 // Host is the running instance of a dispatcher.

@@ -21,9 +21,8 @@ type Dispatcher struct {
 	stop  context.CancelFunc
 	ended chan struct{} // closed when all its goroutines have ended
 
-	started  chan struct{} // closed once Run has set the next two fields
-	env      *environment
-	commands *commandProblems
+	started chan struct{} // closed once Run has set env
+	env     *environment
 
 	mu      sync.Mutex           // guards closing, and changes of term
 	closing bool                 // no further term or try begins
@@ -36,6 +35,7 @@ type environment struct {
 	Host
 	errors     []error // that keep their identity in the failure of a call
 	outbox     *outbox
+	commands   *commandProblems
 	goroutines sync.WaitGroup // all of the dispatcher, but the one that waits for them
 	begun      chan struct{}  // holds a value if a try has begun
 	suspects   suspects
@@ -53,7 +53,6 @@ func New(app App) *Dispatcher {
 
 // Run starts the dispatcher once its instance runs. It ends with that, or after Stop.
 func (d *Dispatcher) Run(host Host) {
-	d.commands = newCommandProblems(host.Note)
 	d.env = &environment{
 		App:    d.app,
 		Host:   host,
@@ -61,6 +60,7 @@ func (d *Dispatcher) Run(host Host) {
 		begun:  make(chan struct{}, 1),
 		tries:  map[*try]struct{}{},
 	}
+	d.env.commands = newCommandProblems(host.Note)
 	d.env.outbox = newOutbox(d.ctx, d.env)
 	d.env.goroutines.Go(d.watch)
 	close(d.started)
@@ -77,7 +77,7 @@ func (d *Dispatcher) endAfter(instance <-chan struct{}) {
 	d.close()
 	d.stop()
 	d.env.goroutines.Wait()
-	d.commands.close()
+	d.env.commands.close()
 }
 
 // watch follows each record, until the dispatcher or its instance ends.
@@ -131,7 +131,7 @@ func (d *Dispatcher) Take(ctx context.Context, notices []merger.Message[pending.
 	}
 	for i := range notices {
 		if n := notices[i].Value; n.Call == "" {
-			d.commands.take(n, d.app.SafeRules)
+			d.env.commands.take(n, d.app.SafeRules, t.later)
 		}
 	}
 	t.take(notices)

@@ -89,6 +89,7 @@ func (s *scheduler) noteOf(c *calls.Call) outcome {
 	c.Unnoted = false
 	c.Doubled = false
 	p := pending.Progress{Note: c.Note, Tries: c.Tries, Unfinished: c.Unfinished, Failure: c.Failure}
+	p.Shelved = c.IsShelved()
 	p.At = time.Now().UnixMilli()
 	p.Pause = restAfter(c.Unfinished)
 	// An ordinary pause is short, and ends with a restart: that may have brought the fix.
@@ -107,6 +108,9 @@ func (s *scheduler) recall(c *calls.Call, p pending.Progress) {
 	c.Note = p.Note
 	c.Tries = max(c.Tries, p.Tries)
 	c.Unfinished = p.Unfinished
+	if p.Shelved {
+		s.queue.Renew(c, s.now())
+	}
 	if p.Failure != nil {
 		s.queue.Blame(c, s.failures.keep(p.Failure, c.Failure, s.queue.Counts().Failing))
 	}

@@ -26,6 +26,7 @@ type scheduler struct {
 	typ      Type      // without a function if the app does not list it
 	began    time.Time // the times of the queue count from here
 	requests requestCache
+	later    laterRelease
 
 	mu          sync.Mutex // guards the fields below
 	queue       *calls.Queue
@@ -53,6 +54,7 @@ type scheduler struct {
 	shown        bool        // the status has a problem of its calls
 	shownCall    *calls.Call // the failing call that it names
 	shownFailure *reason.Error
+	shelfShown   bool
 }
 
 // load is a number of outcomes, with their bytes.
@@ -97,6 +99,8 @@ func (s *scheduler) take(notices []*pending.Notice) {
 			s.takeStop(id, n)
 		case n.Ended:
 			s.cancel(id)
+		case s.isLater(n.Body):
+			s.shelve(s.add(id, n), false)
 		default:
 			s.add(id, n)
 			if n.Body != nil {
@@ -120,6 +124,9 @@ func (s *scheduler) inherit(x *pending.Item) {
 	c := s.add(id, n)
 	c.Inherited = true
 	s.recall(c, progress)
+	if s.isLater(x.Body) {
+		s.shelve(c, progress.Shelved)
+	}
 	c.Stopped = c.Stopped || progress.Stopped
 	s.endIfStopped(c)
 	s.pump(nil)
@@ -331,6 +338,9 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 	case err == errRetracted: //nolint:errorlint // as above
 		s.queue.Retract(c)
 		s.recall(c, pending.ParseProgress(x.stored))
+	case err == errLater: //nolint:errorlint // as above
+		s.queue.Retract(c)
+		s.shelve(c, false)
 	case err == errStopUnsealed: //nolint:errorlint // as above
 		s.queue.Retract(c)
 		s.queue.Postpone(c, s.now()+time.Second)

@@ -73,6 +73,7 @@ func (s *scheduler) blameSlow(now time.Duration) (slow *calls.Call) {
 // endProblems ends the problems of a scheduler whose term is over, but only once: later they may be
 // those of the next term. It needs the lock.
 func (s *scheduler) endProblems() {
+	s.showShelved()
 	if s.paused != "" {
 		s.env.Note(api.ProblemCall, s.pauseProblem(), nil)
 		s.paused = ""
@@ -99,6 +100,7 @@ func about(c *calls.Call, others int, why error) error {
 
 // clearProblem ends the problem at once when the last failing call has ended.
 func (s *scheduler) clearProblem() {
+	s.showShelved()
 	if s.shownCall != nil && s.queue.Counts().Failing == 0 {
 		s.report(nil)
 	}

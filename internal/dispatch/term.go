@@ -22,6 +22,7 @@ import (
 type term struct {
 	*environment
 	number uint64
+	later  laterRelease
 	first  vnode.Epoch     // newest sealed epoch when it began
 	ctx    context.Context // of its tries
 	cancel context.CancelFunc
@@ -41,7 +42,7 @@ type item struct{ key, id string }
 
 func beginTerm(ctx context.Context, s *environment, rec *backend.Record) *term {
 	t := &term{
-		environment: s, number: rec.Term, first: rec.Epoch, scanned: rec.Epoch,
+		environment: s, number: rec.Term, first: rec.Epoch, scanned: rec.Epoch, later: s.laterThan(rec),
 		orders: make(chan struct{}, 1), schedulers: map[string]*scheduler{},
 	}
 	t.ctx, t.cancel = context.WithCancel(ctx)
@@ -51,7 +52,7 @@ func beginTerm(ctx context.Context, s *environment, rec *backend.Record) *term {
 		t.schedulerOf(name) // so that the status lists each type
 	}
 	t.mu.Unlock()
-	if len(s.Types) > 0 || s.Migrates { // or else no state can hold a call
+	if len(s.Types) > 0 || s.Migrates || t.later != "" { // or else no state can hold a call
 		s.goroutines.Go(func() { t.refill(rec) })
 	}
 	s.goroutines.Go(t.tend)
@@ -59,11 +60,12 @@ func beginTerm(ctx context.Context, s *environment, rec *backend.Record) *term {
 	return t
 }
 
-// schedulerOf needs the lock. The calls of a type that the app does not list fail, as a problem.
+// schedulerOf needs the lock. The calls of a type that the app does not list are a problem.
 func (t *term) schedulerOf(name string) *scheduler {
 	s := t.schedulers[name]
 	if s == nil {
 		s = newScheduler(t.ctx, t.environment, name)
+		s.later = t.later
 		s.steer(&t.steering, t.held)
 		t.schedulers[name] = s
 	}

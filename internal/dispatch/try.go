@@ -99,6 +99,9 @@ func (s *scheduler) run(ctx context.Context, x *try, r *Request) (_ []byte, err 
 			return nil, err
 		}
 	}
+	if s.isLater(r.Body) {
+		return nil, errLater
+	}
 	if s.typ.Try == nil {
 		return nil, s.env.Unknown(s.name)
 	}

@@ -110,12 +110,27 @@ type Turn[E any] interface {
 	// its refusal comes back as an [Outcome].
 	Post(key, name string, command any, refusable bool) error
 
+	// Complete adds the fields that only a later release knows to an encoded copy of the kind, which is at
+	// a path in some value. Requests and posted commands get them in their [CopyField].
+	Complete(value []byte, path ...string) []byte
+	// Holds reports whether a command with some name has arrived, and waits.
+	Holds(command string) bool
+
 	// AwaitStart keeps the turn's command, to which the argument points, for RunEarly. It reports false
 	// if the command is to be refused instead.
 	AwaitStart(command any) bool
 	// RunEarly runs those commands on a state, in order. One that fails must have changed nothing.
 	RunEarly(state any)
 }
+
+// CopyField is the field in which a request or a command of a bundle has a copy of its sender.
+const CopyField = "Data"
+
+// Lacking is the fault of a bundle's turn that needs a later release of the program.
+type Lacking struct{ Err error }
+
+func (e Lacking) Error() string { return e.Err.Error() }
+func (e Lacking) Unwrap() error { return e.Err }
 
 // TurnOf returns the rest of an entity.Turn.
 func TurnOf[E any](t hidden.Carrier[Turn[E]]) Turn[E] { return *hidden.Of(t) }

@@ -25,6 +25,7 @@ type Notice struct {
 	From     string `cbor:",omitempty"` // the sender of the command
 	Waits    string `cbor:",omitempty"` // why it waits
 	Rejected string `cbor:",omitempty"` // why it was rejected
+	Unknown  bool   `cbor:",omitempty"` // it waits for a program that knows it
 }
 
 // Crowd is the number of pending items from which an entity gets the outcomes of its calls in batches.

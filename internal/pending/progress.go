@@ -20,6 +20,8 @@ type Progress struct {
 	Unfinished uint8         `cbor:"5,keyasint,omitempty"`
 	Pause      time.Duration `cbor:"6,keyasint,omitempty"` // from At, in which no try begins
 	Failure    *reason.Error `cbor:"7,keyasint,omitempty"` // of the last try that has failed
+	// Shelved says that the call has waited in a program that does not know it.
+	Shelved bool `cbor:"8,keyasint,omitempty"`
 }
 
 // ParseProgress reads [Head].Progress.

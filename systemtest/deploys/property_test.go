@@ -19,7 +19,9 @@ type drawnCodec struct {
 	values *codec.Untyped
 }
 
-func codecOf(t reflect.Type) drawnCodec { return drawnCodec{codec.New[drawn](), t, codec.NewUntyped(t)} }
+func codecOf(t reflect.Type) drawnCodec {
+	return drawnCodec{codec.New[drawn](), t, codec.NewUntyped(t)}
+}
 
 func (c drawnCodec) Shape() (string, []codec.TypeFault) { return codec.Shape(c.typ) }
 

@@ -74,6 +74,7 @@ const (
 	ready state = iota
 	pausing
 	running
+	shelved
 	ended
 	removed
 )
@@ -93,7 +94,7 @@ type Queue struct {
 	expiries ranked[Call]  // the calls that wait, if they can be given up
 	resumed  time.Duration // no GiveUpAfter counts from an earlier time
 
-	running, failing int
+	running, failing, shelved int
 }
 
 // The heaps of pauses.
@@ -270,7 +271,7 @@ func (q *Queue) Fail(c *Call, why *reason.Error, pause, now time.Duration) {
 
 // Blame notes why a call is failing, also while its try has yet to end.
 func (q *Queue) Blame(c *Call, why *reason.Error) {
-	if c.state >= ended {
+	if c.state > running {
 		return
 	}
 	if c.Failure == nil {
@@ -305,6 +306,8 @@ func (q *Queue) End(c *Call) {
 	case ready, pausing:
 		q.unqueue(c)
 	case running:
+	case shelved:
+		q.shelved--
 	case ended, removed:
 		return
 	}
@@ -366,7 +369,7 @@ func (q *Queue) Deadline(now time.Duration) (at time.Duration, has bool) {
 type Counts struct{ Waiting, Running, Failing int }
 
 // Counts returns the numbers of calls. A call that has ended may still run.
-func (q *Queue) Counts() Counts { return Counts{q.ages.Len(), q.running, q.failing} }
+func (q *Queue) Counts() Counts { return Counts{q.ages.Len() + q.shelved, q.running, q.failing} }
 
 // Oldest returns the call that has waited longest since it was made; nil if none waits.
 func (q *Queue) Oldest() *Call { return q.ages.first() }
@@ -389,7 +392,7 @@ func (c *Call) Ended() bool { return c.state >= ended }
 
 // PauseLeft returns the time until the pause of the call ends; 0 if it has none.
 func (c *Call) PauseLeft(now time.Duration) time.Duration {
-	if c.state != pausing {
+	if c.state != pausing && c.state != shelved {
 		return 0
 	}
 	return max(c.due-now, 0)

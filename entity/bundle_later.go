@@ -1,0 +1,51 @@
+package entity
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/inside"
+)
+
+// A saga that a later release has begun may have steps and fields that this one lacks.
+
+// Complete implements [inside.Turn].
+func (b bundleTurn) Complete(value []byte, path ...string) []byte {
+	return b.t.kinds.Complete(b.t.kept, value, path...)
+}
+
+// Holds implements [inside.Turn].
+func (b bundleTurn) Holds(command string) bool {
+	return slices.ContainsFunc(b.t.schedule, func(p Pending) bool {
+		return p.Name == command && p.To == b.t.key && p.From != "" && !p.isSchedule()
+	})
+}
+
+func needsLaterRelease(cause error) bool {
+	_, needs := errors.AsType[inside.Lacking](cause)
+	return needs
+}
+
+// parkInput lets the command of a producer or a source wait that has met such a step, as an unknown one
+// would. It reports false if the command is to be rejected.
+func (v *visit) parkInput(e Event, cause error) bool {
+	if v.turn.Asked() || !needsLaterRelease(cause) {
+		return false
+	}
+	var c encoded
+	var err error
+	switch given := e.payload.(type) {
+	case *encoded:
+		if c = *given; c.JSON {
+			err = v.fromJSON(&c)
+		}
+	case typed:
+		c, err = encodeSafely(given)
+	}
+	if err != nil {
+		return false
+	}
+	c.from = v.senderOf(&c)
+	v.park(v.waiting(c), cause)
+	return true
+}
