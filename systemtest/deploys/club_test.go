@@ -31,7 +31,7 @@ type (
 		sheaf.Unknown
 		Name, Colour string
 	}
-	Locker struct{}
+	Locker struct{ Rented bool }
 	Tour   struct {
 		Saga        saga.State
 		Log, Coupon string
@@ -62,7 +62,8 @@ func (enrol) Apply(_ *entity.Turn, m *Member) error {
 	return nil
 }
 
-func (rent) Apply(t *entity.Turn, _ *Locker) error {
+func (rent) Apply(t *entity.Turn, l *Locker) error {
+	l.Rented = true
 	entity.SendAfter(t, time.Minute, "nobody", Edit{})
 	return nil
 }

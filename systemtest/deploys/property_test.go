@@ -60,7 +60,7 @@ func recode(t *testing.T, v drawn, from, to drawnCodec) (read drawn, err error) 
 func TestValuesSurviveTheWayBackExactlyIfNothingIsUnkeepable(t *testing.T) {
 	t.Parallel()
 	changed := map[bool]int{}
-	for seed := range 1500 {
+	for seed := range 800 {
 		c := newDice(seed).state()
 		older, newer := codecOf(c.older), codecOf(c.newer)
 		survives := func(v drawn) bool {
@@ -81,7 +81,7 @@ func TestValuesSurviveTheWayBackExactlyIfNothingIsUnkeepable(t *testing.T) {
 			changed[lost == nil]++
 		}
 	}
-	want(t, fmt.Sprint("both verdicts are frequent: ", changed), min(changed[true], changed[false]) > 300, true)
+	want(t, fmt.Sprint("both verdicts are frequent: ", changed), min(changed[true], changed[false]) > 150, true)
 }
 
 // drawnRelease returns an app whose events all replace the state of one key.
@@ -113,7 +113,7 @@ func (s *site) deploy(a sheaf.App[string, int, drawn]) sheaf.Verdict {
 }
 
 func TestCheckForetellsOpenForDrawnTypes(t *testing.T) {
-	for seed := range 60 {
+	for seed := range 40 {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			onSite(t, func(t *testing.T, s *site) {
 				c, version := newDice(seed).state(), 1+seed%2

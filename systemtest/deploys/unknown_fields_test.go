@@ -1,6 +1,7 @@
 package deploys_test
 
 import (
+	"fmt"
 	"reflect"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
 	v1 "github.com/sheaf-go/sheaf/systemtest/deploys"
+	"github.com/sheaf-go/sheaf/view"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -45,10 +47,44 @@ func TestEarlierReleaseKeepsUnknownFieldsAndKinds(t *testing.T) {
 						t.Errorf("%s is %+v, want %+v", id, got, wanted)
 					}
 				}
-				stateOf[Locker](s, in, "7")
+				want(t, "the locker", stateOf[Locker](s, in, "7"), Locker{true})
 			})
 		})
 	}
+}
+
+func TestMemberThatOutlastsALaterReleaseKeepsItsFields(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		const entities = 16
+		stays := start(s, s.member(0), v1.NewClub(), editing("ann", ""))
+		later := []*entity.Instance[club]{start(s, s.member(1), newClub()), start(s, s.member(2), newClub())}
+		pass(5 * time.Second)
+		for id := range entities {
+			must(t, entity.Tell(s.context(), later[0], fmt.Sprint(id), enrol{}))
+		}
+		want(t, "a remote read", stateOf[v1.Member](s, stays, "0").Home.City, "Bonn")
+
+		earlier := []*entity.Instance[v1.Club]{stays}
+		for n, in := range later {
+			must(t, in.Close(s.context()))
+			earlier = append(earlier, start(s, s.member(1+n), v1.NewClub()))
+			pass(5 * time.Second)
+		}
+		for id := range entities {
+			must(t, entity.Tell(s.context(), stays, fmt.Sprint(id), v1.Edit{}))
+		}
+		_, err := view.Of(s.context(), stays, nil)
+		must(t, err)
+		for _, in := range earlier {
+			must(t, in.Close(s.context()))
+		}
+
+		in, wanted := start(s, s.member(0), newClub()), enrolled()
+		wanted.Visits = 1
+		for id := range entities {
+			want(t, "all is kept", reflect.DeepEqual(stateOf[Member](s, in, fmt.Sprint(id)), wanted), true)
+		}
+	})
 }
 
 func plainRelease[S any](version int, update func(*S)) sheaf.App[string, int, S] {
