@@ -19,8 +19,8 @@ import (
 // Adopt reads everything that it keeps. It refuses a copy whose newest state is not whole, and drops older records and pins that are not.
 //
 // Adopt also takes a store that lost newest records of its ledger (see [LostEndError]). It continues from the newest
-// record whose whole state is left, and leaves out the numbers of the epochs that are lost. Under the same cluster name,
-// that store keeps its backup locations.
+// record whose whole state is left, and leaves out the numbers of the epochs that are lost.
+// Under the same cluster name, that store keeps its backup locations.
 func (c Config) Adopt(ctx context.Context) error {
 	if err := c.adopt(ctx); err != nil {
 		return fmt.Errorf("adopt store %s: %w", c.place(), err)
