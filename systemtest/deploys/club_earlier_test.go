@@ -24,11 +24,7 @@ type (
 		Items  []Item
 	}
 	Place struct{ City string }
-	Item  struct {
-		sheaf.Unknown
-		Name string
-	}
-	Tour struct {
+	Tour  struct {
 		Saga saga.State
 		Log  string
 	}
@@ -41,6 +37,11 @@ type (
 	Give struct{ Item Item }
 	Mail struct{}
 )
+
+type Item struct {
+	sheaf.Unknown
+	Name string
+}
 
 func (c Edit) Apply(t *entity.Turn, m *Member) error {
 	m.Visits++

@@ -93,7 +93,7 @@ func (d dice) leaf() change {
 			changeOf[int32, int64](), changeOf[float32, float64](), changeOf[[1]string, [2]string](),
 			changeOf[chain1, chain2](), changeOf[tree1, tree2](), changeOf[keepingTree, tree2](),
 			changeOf[map[struct{ A string }]string, map[struct{ A, B string }]string](),
-			changeOf[struct{ URL string }, struct{ URL, URl string }](),
+			changeOf[struct{ Pin string }, struct{ Pin, PIN string }](),
 		}
 	}
 	return all[d.IntN(len(all))]
