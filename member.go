@@ -20,6 +20,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/record/journal"
+	"github.com/sheaf-go/sheaf/internal/record/recent"
 )
 
 // member is an [Instance] of any types: a started engine with its store.
@@ -30,6 +31,7 @@ type member struct {
 	store    *backend.Store
 	objects  backend.Objects // of the store
 	journal  openJournal
+	recent   *recent.Cache // nil unless the store is a bucket
 	own      *ownProducer
 	offered  inside.Services
 	feeds    *feed.Followed // those of other apps that this one reads
@@ -70,7 +72,8 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 	}
 	m.own = newOwnProducer(m.Instance, cfg.State.Instance())
 	m.offered = inside.Services{
-		Objects: m.objects, Ledger: m.ledger, Await: m.AwaitRecord, Note: m.NoteProblem,
+		Prove:   m.Prove,
+		Objects: m.recent.Written(m.objects), Ledger: m.ledger, Await: m.AwaitRecord, Note: m.NoteProblem,
 		Version: app.Version, Errors: app.Errors, Seal: m.SealNotes, Poll: m.Poll,
 		Stalled: m.journal.scribe.Waits, Standby: standby.Of(ctx),
 		Newest: m.newest, Err: m.Err, Dropped: m.NoteDrop, Require: m.Require,
@@ -92,7 +95,10 @@ func (m *member) start(ctx context.Context, cfg Config, app *description, releas
 	if err != nil {
 		return err
 	}
-	ledger, newest, err := find(ctx, m.store, m.objects, identity, line)
+	if _, onDisk := cfg.State.LocalDir(); !onDisk && cfg.State.Backend == backend.KindObjectStore {
+		m.recent = new(recent.Cache)
+	}
+	ledger, newest, err := find(ctx, m.store, m.recent.Writing(m.objects), identity, line)
 	if err != nil {
 		return err
 	}
@@ -118,6 +124,7 @@ func (m *member) start(ctx context.Context, cfg Config, app *description, releas
 	engine.Store = m.objects
 	engine.Cluster = cluster
 	engine.Timeline = line
+	engine.Recent = m.recent
 	engine.Tables = cached
 	engine.Release = release
 	if m.companion != nil {

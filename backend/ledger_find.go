@@ -67,12 +67,16 @@ func (l *Ledger) Newest(ctx context.Context, from *Record) (*Record, error) {
 // NewestDurable is [Ledger.Newest] for callers that act on the record or let others act on it: the record survives a
 // power loss. A record can be read before its creator has made it durable, and the creator may have died. So
 // NewestDurable creates a record that it does not know again, with the same bytes, and relies only on the store's
-// answer. from must be durable; records returned by this method and by [Ledger.Append] are.
+// answer. A bucket on a server needs no such create.
+// from must be durable; records returned by this method and by [Ledger.Append] are.
 func (l *Ledger) NewestDurable(ctx context.Context, from *Record) (*Record, error) {
 	for {
 		newest, err := l.Newest(ctx, from)
 		if err != nil || newest == from || l.isDurable(newest.Seq) {
 			return newest, err
+		}
+		if layout.ReadsDurable(l.objects) || layout.Trusts(ctx, newest.Seq) {
+			return newest, nil
 		}
 		key := recordKey(newest.Seq)
 		data, err := l.object(ctx, newest.Seq)

@@ -127,7 +127,7 @@ func awaitSent(ctx context.Context, in inside.Services) error {
 	// Another member may have told of a seal before this one has its record.
 	ended := func(error) bool { return in.Err() != nil }
 	sealed, err := backoff.Retry(ctx, ended, func() (*backend.Record, error) {
-		return in.Ledger.Newest(ctx, in.Newest())
+		return in.Prove(ctx)
 	})
 	if err != nil || sealed.Sent.Count == 0 {
 		return err

@@ -27,15 +27,20 @@ type origin struct {
 	opened  time.Time
 	member  bool // the ledger is that of an instance, which ends if its store is replaced
 
-	journal journal.Disk                // nil in a member
-	seal    func(context.Context) error // in a member: see [inside.Parts]
+	journal journal.Disk                                   // nil in a member
+	seal    func(context.Context) error                    // in a member: see [inside.Parts]
+	prove   func(context.Context) (*backend.Record, error) // the same
 }
 
 // newest returns the newest record of the store, given the last one that it returned. A backup or an older copy in place of the store may have no
 // record right after that one either: only with sure is that noticed at once.
 func (o *origin) newest(ctx context.Context, known *backend.Record, sure bool) (*backend.Record, error) {
 	if o.member {
-		return o.ledger.NewestDurable(ctx, known)
+		rec, err := o.prove(ctx)
+		if err == nil && known != nil && known.Seq > rec.Seq {
+			return known, nil
+		}
+		return rec, err
 	}
 	if o.ledger != nil && time.Since(o.opened) < anewEvery {
 		rec, err := o.ledger.Newest(ctx, known)

@@ -95,7 +95,7 @@ func Of[K sheaf.Key, E, S any](ctx context.Context, in *sheaf.Instance[K, E, S],
 			return nil, fmt.Errorf("open view: %w", err)
 		}
 	}
-	v, err := open(ctx, c, origin{objects: p.Objects, ledger: p.Ledger, member: true, seal: p.Seal})
+	v, err := open(ctx, c, origin{objects: p.Objects, ledger: p.Ledger, member: true, seal: p.Seal, prove: p.Prove})
 	if err != nil {
 		return nil, err
 	}

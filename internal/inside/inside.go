@@ -31,6 +31,9 @@ type Services struct {
 	Errors  []error
 	Version int
 
+	// Prove returns a durable record that was the newest at some time during the call.
+	Prove func(context.Context) (*backend.Record, error)
+
 	Newest    func() *backend.Record
 	Require   func(feature string) error // see level.Gate
 	Err       func() error               // why the instance has ended; nil while it runs

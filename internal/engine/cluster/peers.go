@@ -81,6 +81,14 @@ func (p *Peers) wentDown(h remote.Hello) {
 // Connects counts the connections to members so far. When it grows, messages may have been lost.
 func (p *Peers) Connects() uint64 { return p.connects.Load() }
 
+// Reaches reports whether another instance is connected.
+func (p *Peers) Reaches(id string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	_, up := p.up[id]
+	return up
+}
+
 // InstanceOf returns the id of the instance that a process belongs to.
 func (p *Peers) InstanceOf(process vnode.Sender) (id string, known bool) {
 	x, _ := p.processes.Load(process)

@@ -18,6 +18,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/tables"
 	"github.com/sheaf-go/sheaf/internal/level"
 	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/internal/record/recent"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -61,6 +62,7 @@ type Config struct {
 	Tables  tables.Config
 	Scribe  *scribe.Scribe // nil without a journal
 	Release time.Duration  // see [state.Config]
+	Recent  *recent.Cache  // see [state.Store]
 	Level   int            // the setting state.level
 	Drafts  *local.Drafts  // that the source of the sent events reads
 

@@ -38,6 +38,7 @@ type Instance struct {
 // incarnation as a member and every vnode that it owns is restored, or with the error of ctx.
 func Start(ctx context.Context, cfg Config, ledger *backend.Ledger, newest *backend.Record) (*Instance, error) {
 	store := state.Store{Ledger: ledger, Objects: cfg.Store, Identity: cfg.Identity, Near: cfg.Near, Apart: storehook.Apart(ctx), Requests: cfg.Requests}
+	store.Recent = cfg.Recent
 	cfg.standby = standby.Of(ctx)
 	cfg.preloads = !cfg.Near || storehook.Preloads(ctx)
 	in, err := newInstance(cfg, store, newest.Epoch)

@@ -48,7 +48,7 @@ func (in *Instance) Unpin(ctx context.Context, name string) error {
 
 // Pins lists the pins of the store, by name. It searches for the newest record, since other writers may have made pins.
 func (in *Instance) Pins(ctx context.Context) ([]backend.Pin, error) {
-	rec, err := in.state.Epochs.Search(ctx)
+	rec, err := in.Prove(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list pins: %w", cmp.Or(in.local.Process.Err(), err))
 	}

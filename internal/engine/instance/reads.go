@@ -25,13 +25,18 @@ func (in *Instance) Watch(key any) (wait func(context.Context), stop func()) {
 	return in.state.Reads.Watch(key)
 }
 
+// Prove is [state.Reads.Newest].
+func (in *Instance) Prove(ctx context.Context) (*backend.Record, error) {
+	return in.state.Reads.Newest(ctx)
+}
+
 // Scan is [state.Reads.Scan].
 func (in *Instance) Scan(ctx context.Context, yield any) error {
 	return in.state.Reads.Scan(ctx, yield)
 }
 
 // GetSealed reads the state of a key at the newest sealed epoch of the store. After Flush it includes all events sent
-// before. Each call searches for the newest record, and may read the key's vnode from the store.
+// before. It waits for a proof of the newest record, and may read the key's vnode from the store.
 func (in *Instance) GetSealed(ctx context.Context, key, into any) (found bool, epoch vnode.Epoch, err error) {
 	if err := in.sealNotes(ctx, int(in.state.Reads.VnodeOf(key))); err != nil {
 		return false, 0, in.local.Process.GaveUp(ctx, fmt.Errorf("get sealed: %w", err))

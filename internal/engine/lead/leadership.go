@@ -308,3 +308,7 @@ func (r *leadership) unreturned() error {
 	}
 	return errors.New("a source, a sink or a function of the app has not returned, though its context has ended")
 }
+
+func (g leaderHost) appendRecord(ctx context.Context, rec *backend.Record) (backend.Outcome, *backend.Record, error) {
+	return g.epochs.Append(ctx, rec)
+}

@@ -1,0 +1,172 @@
+package buckets_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/testkit/nettest"
+)
+
+type (
+	kinds   struct{ Account *Account }
+	Account struct{ Cents int }
+	credit  struct{}
+)
+
+func (credit) Apply(_ *entity.Turn, a *Account) error {
+	a.Cents++
+	return nil
+}
+
+// world is a bucket with one process, or with an elastic cluster that member 0 coordinates.
+type world struct {
+	t       *testing.T
+	net     *nettest.Network
+	members []*entity.Instance[kinds]
+
+	mu  sync.Mutex // guards log
+	log []request
+}
+
+type request struct {
+	member    int
+	verb, key string
+	failed    bool
+}
+
+func inWorld(t *testing.T, members int, test func(*testing.T, *world)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		store, err := backend.InProcess().Open(t.Context())
+		must(t, err)
+		w, roster := &world{t: t, net: nettest.New(1)}, nettest.NewRoster()
+		w.net.Disturb(time.Millisecond, 0)
+		defer w.end(store)
+		for n := range members {
+			cfg := sheaf.Config{State: backend.ObjectStore("mem://", fmt.Sprint("n", n))}
+			cfg.State.VnodeCapacity = 8
+			if members > 1 {
+				cfg.State.Discovery = backend.DiscoveryDynamic
+				cfg.State.Cluster.Listen = fmt.Sprint("127.0.0.1:", 1+n)
+				cfg.Membership = roster.Membership(time.Millisecond)
+			}
+			ctx := storehook.With(t.Context(), func(backend.Objects) backend.Objects { return bucket{store.Objects(), w, n} })
+			app := entity.NewApp[kinds]("bank", entity.Applies[credit]())
+			in, err := sheaf.Open(storehook.WithTransport(ctx, w.net.Open), cfg, app)
+			must(t, err)
+			w.members = append(w.members, in)
+		}
+		test(t, w)
+	})
+}
+
+func (w *world) end(store *backend.Store) {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	for _, in := range w.members {
+		_ = in.Close(ended)
+	}
+	<-time.After(10 * time.Second)
+	must(w.t, store.Close())
+}
+
+func (w *world) credit(id string) {
+	if err := entity.Tell(w.t.Context(), w.members[0], id, credit{}); err != nil {
+		w.t.Error(err)
+	}
+}
+
+// take returns the requests for some keys since the last call.
+func (w *world) take(prefix string) []request {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	log := w.log
+	w.log = nil
+	return slices.DeleteFunc(log, func(r request) bool { return !strings.HasPrefix(r.key, prefix) })
+}
+
+// arrive calls a function at random moments, and returns the sorted times that the calls took.
+func arrive(perSecond, seconds int, do func(n int)) []time.Duration {
+	dice, took := rand.New(rand.NewPCG(1, uint64(perSecond))), make([]time.Duration, perSecond*seconds)
+	var calls sync.WaitGroup
+	for n := range took {
+		at := time.After(time.Duration(dice.Int64N(int64(seconds) * int64(time.Second))))
+		calls.Go(func() {
+			began := <-at
+			do(n)
+			took[n] = time.Since(began)
+		})
+	}
+	calls.Wait()
+	slices.Sort(took)
+	return took
+}
+
+// bucket takes 20 to 40 ms for a request, which has its effect halfway.
+type bucket struct {
+	objects backend.Objects
+	world   *world
+	member  int
+}
+
+func (bucket) ReadsDurable() bool { return true }
+
+func (b bucket) do(verb, key string, effect func() error) error {
+	half := 10*time.Millisecond + rand.N(10*time.Millisecond)
+	<-time.After(half)
+	err := effect()
+	b.world.mu.Lock()
+	b.world.log = append(b.world.log, request{b.member, verb, key, err != nil})
+	b.world.mu.Unlock()
+	<-time.After(half)
+	return err
+}
+
+func (b bucket) Create(ctx context.Context, key string, data []byte) error {
+	return b.do("PUT", key, func() error { return b.objects.Create(ctx, key, data) })
+}
+
+func (b bucket) Put(ctx context.Context, key string, data []byte) error {
+	return b.do("PUT", key, func() error { return b.objects.Put(ctx, key, data) })
+}
+
+func (b bucket) Get(ctx context.Context, key string, part backend.Range) (data []byte, err error) {
+	err = b.do("GET", key, func() error {
+		data, err = b.objects.Get(ctx, key, part)
+		return err
+	})
+	return data, err
+}
+
+func (b bucket) Delete(ctx context.Context, key string) error {
+	return b.do("DELETE", key, func() error { return b.objects.Delete(ctx, key) })
+}
+
+func (b bucket) List(ctx context.Context, prefix string, yield func(string, int64) bool) error {
+	return b.do("LIST", prefix, func() error { return b.objects.List(ctx, prefix, yield) })
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func atMost[T int | time.Duration](t *testing.T, what string, got, most T) {
+	t.Helper()
+	if t.Log(what, got); got > most {
+		t.Errorf("%s: got %v, want at most %v", what, got, most)
+	}
+}
