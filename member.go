@@ -170,7 +170,7 @@ func engineOf(cfg Config, app *description, store *backend.Store) instance.Confi
 		Instance: cfg.State.Instance(), Limits: limitsOf(cfg, app.Sends),
 		Epoch: cfg.Epoch, Timeout: cfg.SealTimeout, Retain: cfg.Retain, History: cfg.History,
 		PinEvery: cfg.PinEvery, PinsKept: cfg.PinsKept, FeedHistory: cfg.FeedHistory,
-		Level: cfg.State.Level, Log: cfg.Log,
+		Gap: cfg.recordGap(), Level: cfg.State.Level, Log: cfg.Log,
 	}
 }
 
@@ -203,6 +203,7 @@ func (m *member) services() inside.Services { return m.offered }
 // close is [Instance.Close].
 func (m *member) close(ctx context.Context) error {
 	if m.companion != nil {
+		m.Closing()
 		m.companion.Stop(ctx)
 	}
 	err := doubt.Mark(m.Close(ctx))

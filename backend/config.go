@@ -72,6 +72,9 @@ type Config struct {
 	// v0.4.0 can still open the store, until sheaf finalize. It matters for a process that runs alone,
 	// and for a new store: a cluster keeps its level anyway. It never lowers a level.
 	Level int `toml:"level"`
+
+	// RecordsPerSecond bounds the records that the app writes on average, unless the program sets its own bound.
+	RecordsPerSecond float64 `toml:"records_per_second"`
 }
 
 // Storage holds the address of an object store and the credentials for it. Empty fields are taken from the provider's

@@ -39,6 +39,10 @@ func valueFor(field any, text string) any {
 		if n, err := strconv.ParseInt(text, 10, 64); err == nil {
 			return n
 		}
+	case *float64:
+		if n, err := strconv.ParseFloat(text, 64); err == nil {
+			return n
+		}
 	case *[]string, **VnodeList:
 		var item any = new(string)
 		if _, numbers := field.(**VnodeList); numbers {

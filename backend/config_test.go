@@ -110,6 +110,8 @@ func setSample(t *testing.T, name string, f reflect.Value) {
 		f.SetBool(true)
 	case reflect.Slice:
 		f.Set(reflect.ValueOf([]string{"x"}))
+	case reflect.Float64:
+		f.SetFloat(0.5)
 	default:
 		t.Fatalf("no sample for %s of type %s", name, f.Type())
 	}

@@ -104,6 +104,8 @@ func decode(field, value any) error {
 			*p = 0
 			return fmt.Errorf(`= %q is no time of at least 1ms, such as "200ms" or "5s"`, text)
 		}
+	case *float64:
+		return decodeNumber(p, value)
 	case *[]string:
 		return decodeStrings(p, value)
 	case **VnodeList:
@@ -127,6 +129,18 @@ func decode(field, value any) error {
 	}
 	if !ok {
 		return wrongType(value, want)
+	}
+	return nil
+}
+
+func decodeNumber(into *float64, value any) error {
+	switch n := value.(type) {
+	case float64:
+		*into = n
+	case int64:
+		*into = float64(n)
+	default:
+		return wrongType(value, "a number")
 	}
 	return nil
 }

@@ -82,6 +82,9 @@ func (ch *configCheck) run() error {
 	if e := ch.config.Epoch; e != 0 && e < time.Millisecond {
 		ch.add("state.epoch", literal(e.String()), &configFault{"is too short", "use 1ms or more, or leave it out"})
 	}
+	if r := ch.config.RecordsPerSecond; !layout.IsBudget(r) {
+		ch.add("state.records_per_second", literal(r), &configFault{"is out of range", layout.UseBudget})
+	}
 	if c := ch.config; c.CacheDir != "" && c.Memory == 0 {
 		ch.missing("state.memory", "state.cache_dir", "set it, or remove both: without it all states stay in memory")
 	}

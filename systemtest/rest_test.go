@@ -128,10 +128,10 @@ func TestGetSealedAsksTheVnodeFirst(t *testing.T) {
 			quiet(time.Millisecond)
 			get(k, 5, false)
 			held := c.faults[0].Add(backendtest.Rule{Op: backendtest.Create, Key: layout.Ledger + "0*", Hold: true})
-			for _, e := range []event{{Key: k, Add: 1}, {Key: k, Do: del}} {
+			for n, e := range []event{{Key: k, Add: 1}, {Key: k, Do: del}} {
 				send(t, p, e)
 				quiet(100 * time.Millisecond) // it is applied and captured
-				get(k, 5, true)
+				get(k, 5, n == 0)             // and it keeps what it has read
 			}
 			held.Release()
 			c.faults[0].Remove(held)

@@ -66,6 +66,9 @@ type Status struct {
 	Counts Counts
 	// Requests counts the requests to the store since it was opened, by kind. Each retry counts.
 	Requests backend.Requests
+
+	// OverBudget says that the budget of records a second has delayed an epoch in the last three seconds.
+	OverBudget bool
 }
 
 // PhaseTimes sums up the phases of the epochs for which this instance has written a segment since its start.

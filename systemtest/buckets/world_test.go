@@ -45,7 +45,7 @@ type request struct {
 	failed    bool
 }
 
-func inWorld(t *testing.T, members int, test func(*testing.T, *world)) {
+func inWorld(t *testing.T, members int, test func(*testing.T, *world), settings ...func(*sheaf.Config)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		store, err := backend.InProcess().Open(t.Context())
@@ -60,6 +60,9 @@ func inWorld(t *testing.T, members int, test func(*testing.T, *world)) {
 				cfg.State.Discovery = backend.DiscoveryDynamic
 				cfg.State.Cluster.Listen = fmt.Sprint("127.0.0.1:", 1+n)
 				cfg.Membership = roster.Membership(time.Millisecond)
+			}
+			for _, set := range settings {
+				set(&cfg)
 			}
 			ctx := storehook.With(t.Context(), func(backend.Objects) backend.Objects { return bucket{store.Objects(), w, n} })
 			app := entity.NewApp[kinds]("bank", entity.Applies[credit]())

@@ -52,7 +52,8 @@ func TestDamagedDescriptionIsRefused(t *testing.T) {
 	whole, err := sheaf.Describe(shop(1))
 	must(t, err)
 	text := string(whole)
-	for _, damaged := range []string{"", "{}", text[:len(text)/2], "<<<<<<< HEAD\n" + text, strings.ReplaceAll(text, `\t`, " ")} {
+	spaced := strings.ReplaceAll(text, `\t`, " ")
+	for _, damaged := range []string{"", "{}", text[:len(text)/2], "<<<<<<< HEAD\n" + text, spaced} {
 		_, err := sheaf.CheckDescription([]byte(damaged), shop(1))
 		want(t, fmt.Sprintf("%.20q is refused", damaged), errors.Is(err, sheaf.ErrDescription), true)
 	}

@@ -183,6 +183,9 @@ func (f *follower) hear(ctx actor.Context, b wire.Heartbeat) {
 	}
 	f.noteBlocked(b.Blocked)
 	f.plans.told(b)
+	if b.Paced {
+		f.coordinator.notePaced()
+	}
 	if b.Relays {
 		f.watch.Relays(b.Attempt)
 	}

@@ -23,10 +23,17 @@ type Link struct {
 	folds   bool                   // the app has a result, so partials go to the merger
 	leader  atomic.Pointer[string] // instance id of the coordinator; nil while none is known
 	seat    atomic.Pointer[Seat]   // nil while another instance coordinates
+
+	// See budget.go.
+	watch   *local.Stopwatch
+	closing atomic.Bool
+	pacedAt atomic.Pointer[time.Time]
 }
 
 func newLink(here local.Parts, peers *Peers, folds bool) *Link {
-	return &Link{process: here.Process, newest: here.Newest, system: here.System, peers: peers, folds: folds}
+	return &Link{
+		process: here.Process, newest: here.Newest, system: here.System, watch: here.Watch, peers: peers, folds: folds,
+	}
 }
 
 // Messages to the coordinator that never leave its instance.

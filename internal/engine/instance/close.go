@@ -27,6 +27,7 @@ func (in *Instance) Close(ctx context.Context) error {
 		}
 	}
 	defer close(in.closer)
+	in.Closing()
 	in.refuseNew()
 	in.closeErr = in.local.Process.GaveUp(ctx, in.settle(ctx))
 	if in.closeErr == nil {
@@ -157,3 +158,6 @@ func (in *Instance) Abort(why error) {
 	in.local.System.Shutdown(in.cluster.Coordinator.LeadershipPIDs()) // a term may have begun meanwhile
 	close(in.done)
 }
+
+// Closing announces Close, so that what precedes it does not wait for the budget of records either.
+func (in *Instance) Closing() { in.cluster.Coordinator.Closing() }

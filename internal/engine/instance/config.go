@@ -63,6 +63,7 @@ type Config struct {
 	Scribe  *scribe.Scribe // nil without a journal
 	Release time.Duration  // see [state.Config]
 	Recent  *recent.Cache  // see [state.Store]
+	Gap     time.Duration  // see [lead.Config]
 	Level   int            // the setting state.level
 	Drafts  *local.Drafts  // that the source of the sent events reads
 
@@ -127,7 +128,7 @@ func assemble(cfg *Config, self vnode.Member, store state.Store, found vnode.Epo
 	all.leading = lead.New(all.local, all.cluster, all.state.Epochs, lead.Config{
 		Ledger: store.Ledger, Program: cfg.Program, Outlets: cfg.Outlets, Found: found, Limits: limits,
 		Objects: store.Objects, Preload: preload,
-		Grace: graceOf(cfg.Release),
+		Grace: graceOf(cfg.Release), Gap: cfg.Gap,
 		Level: level.Policy{Limit: cfg.Level, Alone: cfg.Cluster.Open == nil},
 	})
 	return all

@@ -78,7 +78,7 @@ func (i *inbound) received(from remote.Hello, frame []byte, done func()) error {
 // deliver passes a message that is neither a batch nor a reply on to its receiver.
 func (i *inbound) deliver(from vnode.Member, message any) {
 	switch m := message.(type) {
-	case wire.Want, wire.Hurry, wire.Due, wire.Cuts, protocol.Captured, protocol.MemberReport:
+	case wire.Want, wire.Hurry, wire.Urge, wire.Due, wire.Cuts, protocol.Captured, protocol.MemberReport:
 		i.coordinator.TellLocal(m)
 	case wire.CaptureFailed, wire.Working:
 		i.coordinator.TellLocal(cluster.FromPeer{From: from, Message: m})

@@ -34,6 +34,7 @@ func (in *Instance) Status() api.Status {
 	in.cluster.Plans.Describe(&st)
 	in.cluster.Time.Describe(k.Rec, &st)
 	in.cluster.Wakeups.Describe(&st)
+	in.cluster.Coordinator.Describe(&st)
 	st.Unread = k.Unread()
 	in.cluster.Peers.Describe(&st)
 	in.cluster.Level.Describe(k.Rec, &st)

@@ -56,7 +56,7 @@ type Leading struct {
 	outlets     []merger.Outlet
 	program     backend.Program
 	limits      protocol.CoordinatorLimits
-	grace       time.Duration
+	grace, gap  time.Duration
 	level       level.Policy
 	found       vnode.Epoch                // newest epoch that was sealed before this start
 	last        *leadership                // used only by the follower
@@ -73,6 +73,7 @@ type Config struct {
 	Limits  protocol.CoordinatorLimits
 	Level   level.Policy
 	Grace   time.Duration // for which every record is kept
+	Gap     time.Duration // least time between two records on average; 0 for no bound
 	Found   vnode.Epoch   // newest epoch that was sealed before this start
 }
 
@@ -82,7 +83,7 @@ func New(here local.Parts, c cluster.Parts, epochs *state.Epochs, cfg Config) *L
 		process: here.Process, newest: here.Newest, system: here.System, watch: here.Watch,
 		config: c.Config, peers: c.Peers, coordinator: c.Coordinator, requests: c.Requests, oneStore: c.OneStore, changes: c.Changes,
 		epochs: epochs, ledger: cfg.Ledger, program: cfg.Program, outlets: cfg.Outlets, limits: cfg.Limits, found: cfg.Found,
-		grace: cfg.Grace, level: cfg.Level,
+		grace: cfg.Grace, gap: cfg.Gap, level: cfg.Level,
 		objects: cfg.Objects, newcomer: newcomer{preload: cfg.Preload},
 	}
 }
@@ -121,7 +122,7 @@ func (l *Leading) Lead(rec *backend.Record, report protocol.MemberReport) {
 		base := l.startOutlets(r, rec)
 		members := protocol.Cluster{Report: report, Placement: l.config.Placement, Program: l.program, Floor: floor}
 		l.system.Send(r.coordinator, begin{
-			newest: base, self: l.process.Self(), cluster: members, limits: l.limits, grace: l.grace,
+			newest: base, self: l.process.Self(), cluster: members, limits: l.limits, grace: l.grace, gap: l.gap,
 			level: l.level.OfTerm(rec),
 		})
 	})

@@ -47,6 +47,7 @@ const (
 	wishHurry
 	wishGreet // asks for the newest record
 	wishCaller
+	wishUrge
 )
 
 // controlOf wraps the messages that have no frame kind of their own.
@@ -56,6 +57,8 @@ func controlOf(message any) (*control, error) {
 		return &control{Wish: wishWant}, nil
 	case Hurry:
 		return &control{Wish: wishHurry}, nil
+	case Urge:
+		return &control{Wish: wishUrge}, nil
 	case Due:
 		return &control{Due: m.At}, nil
 	case GreetMe:
@@ -108,6 +111,8 @@ func (c *control) message(from remote.Hello) any {
 		return Want{}
 	case c.Wish == wishHurry:
 		return Hurry{}
+	case c.Wish == wishUrge:
+		return Urge{}
 	case c.Due != 0:
 		return Due{c.Due}
 	case c.Wish == wishGreet:
