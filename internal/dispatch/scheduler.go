@@ -82,7 +82,9 @@ func (s *scheduler) now() time.Duration { return time.Since(s.began) }
 
 // timeOf converts a past time in milliseconds since 1970 to one of the queue.
 func (s *scheduler) timeOf(milli int64) time.Duration {
-	age := max(0, time.Since(time.UnixMilli(milli))) // the other clock may have been ahead
+	// The other clock may have been far ahead. That of a turn is up to a millisecond ahead anyway, by
+	// rounding, and a deadline must not pass that much early.
+	age := max(-time.Millisecond, time.Since(time.UnixMilli(milli)))
 	return s.now() - min(age, longestNamedPause)
 }
 

@@ -26,7 +26,7 @@ func (q *Queue) Resume(at time.Duration) { q.resumed = max(q.resumed, at) }
 func (q *Queue) OweTry(c *Call, from time.Duration) {
 	if q.limits.GiveUpAfter > 0 && c.state < running {
 		q.expiries.remove(c)
-		c.from = from
+		c.from = max(from, c.since)
 		q.expiries.add(c)
 	}
 }

@@ -385,7 +385,7 @@ func (q *Queue) Pausing() *Call {
 }
 
 // Age returns the time since the call was made.
-func (c *Call) Age(now time.Duration) time.Duration { return now - c.since }
+func (c *Call) Age(now time.Duration) time.Duration { return max(now-c.since, 0) }
 
 // Ended reports whether the call needs no further try.
 func (c *Call) Ended() bool { return c.state >= ended }
