@@ -57,9 +57,9 @@ func (s *simSegment) add(ref *backend.SegmentRef, v vnode.ID, c simCapture) {
 	ref.From = max(ref.From, c.from)
 }
 
-func newSimStore(capacity int) *simStore {
+func newSimStore(capacity int, format uint32) *simStore {
 	genesis := &backend.Record{
-		Identity:   backend.Identity{Format: 3, Capacity: capacity, App: "sim"},
+		Identity:   backend.Identity{Format: format, Capacity: capacity, App: "sim"},
 		Assignment: vnode.Assignment{Owners: make([]int, capacity)},
 		Tips:       make([]vnode.SliceID, capacity),
 	}

@@ -7,11 +7,12 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // In one of seven worlds, if it is elastic, each new process has one of three versions of the app. So versions rise and fall, and
-// several run side by side.
+// several run side by side. In a third of those worlds the releases are reversible, so earlier ones return.
 
 const newestVersion = 2
 
@@ -23,6 +24,36 @@ func upgrades(seed uint64) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, 0x7e5))
 }
 
+func (w *world) reversible() bool { return w.upgrades != nil && w.seed%3 == 1 }
+
+// firstFormat returns that of the world's new store.
+func (w *world) firstFormat() uint32 {
+	if w.reversible() {
+		return layout.ReversibleFormat
+	}
+	return 3
+}
+
+// asRelease returns a program that can be taken back, if those of the world can.
+func (w *world) asRelease(p backend.Program) backend.Program {
+	if w.reversible() {
+		p.Migrates = false
+		p.StateShape = ".\tint64"
+		*layout.TraitsOf(&p) = layout.Traits{KnownSteps: true, Reversible: true}
+	}
+	return p
+}
+
+// converts reports whether the process writes all states again for its version.
+func (p *process) converts() bool {
+	return p.rec.StateVersion != p.rec.Identity.AppVersion && !p.w.reversible()
+}
+
+// reads reports whether a version may get the states of a record.
+func (o *oracle) reads(version int, rec *backend.Record) bool {
+	return version >= rec.StateVersion || o.w.reversible() && o.stored[version]
+}
+
 // upgrade gives a new process its version. The process would refuse to start on states that it cannot read.
 func (w *world) upgrade(p *process) {
 	if w.upgrades == nil || w.static() {
@@ -30,7 +61,10 @@ func (w *world) upgrade(p *process) {
 	}
 	version := newestVersion
 	if !w.quiet {
-		version = max(p.rec.StateVersion, w.upgrades.IntN(newestVersion+1))
+		version = w.upgrades.IntN(newestVersion + 1)
+	}
+	if !w.oracle.reads(version, p.rec) {
+		version = p.rec.StateVersion
 	}
 	w.oracle.programs[p.self.Incarnation] = version
 	if p.self.AppVersion = version; w.mutation == versionsHidden {
@@ -44,7 +78,7 @@ func (w *world) renew() {
 		return
 	}
 	member := func(p *process) bool { return p.up && !p.client() }
-	reads := func(p *process) bool { return member(p) && p.self.AppVersion >= w.store.newest().StateVersion }
+	reads := func(p *process) bool { return member(p) && w.oracle.reads(p.self.AppVersion, w.store.newest()) }
 	if i := slices.IndexFunc(w.processes, member); i >= 0 && !slices.ContainsFunc(w.processes, reads) {
 		w.restart(w.processes[i].self.Instance)
 	}
@@ -64,10 +98,15 @@ func (o *oracle) versions(r, prev *backend.Record) {
 			failf("I10 record %d gives v%d to %s of version %d, and runs version %d", r.Seq, v, o.w.who(owner), o.programs[owner.Incarnation], runs)
 		}
 	}
+	if r.Epoch > 0 {
+		o.stored[r.StateVersion] = true
+	}
 	switch {
 	case r.StateVersion < prev.StateVersion && prev.Epoch > 0:
 		failf("I10 record %d replaces states of version %d by those of version %d", r.Seq, prev.StateVersion, r.StateVersion)
-	case r.StateVersion > prev.StateVersion:
+	case runs < r.StateVersion && r.Epoch > prev.Epoch:
+		o.w.count("taken back")
+	case r.StateVersion > prev.StateVersion && !o.w.reversible():
 		o.w.count("migrated")
 		o.migrated = r.Epoch
 	}
@@ -78,15 +117,23 @@ func (o *oracle) versions(r, prev *backend.Record) {
 		}
 		// A feed also keeps parcels that its reader has taken. They wait for nobody.
 		parked := slices.ContainsFunc(r.Parcels, func(p backend.Parcel) bool { return p.Last > sinkAt(r).Epoch })
-		if parked && o.w.misreads() && slices.ContainsFunc(r.Assignment.Members, func(m vnode.Member) bool { return m.AppVersion > runs }) {
+		follows := func(m vnode.Member) bool {
+			return m.AppVersion > runs || m.AppVersion < min(runs, r.StateVersion) && o.reads(m.AppVersion, r)
+		}
+		if parked && o.w.misreads() && slices.ContainsFunc(r.Assignment.Members, follows) {
 			failf("I15 record %d yields to a version that cannot read what is parked", r.Seq)
 		}
 	}
 }
 
-// wrote checks the sealed chain of a vnode: one version wrote all of it (I10).
+// wrote checks the sealed chain of a vnode: one version wrote all of it, or with reversible releases
+// none that is later than the record says (I10).
 func (o *oracle) wrote(r *backend.Record, v vnode.ID, c *chain) {
-	if by := o.programs[r.Tips[v].Activation.Incarnation]; by != r.StateVersion && !r.Tips[v].IsZero() {
+	by := o.programs[r.Tips[v].Activation.Incarnation]
+	if o.w.reversible() && by < r.StateVersion {
+		return
+	}
+	if by != r.StateVersion && !r.Tips[v].IsZero() {
 		failf("I10 epoch %d v%d was captured by version %d, and names version %d", r.Epoch, v, by, r.StateVersion)
 	}
 	if len(c.epochs) > 0 && slices.Min(c.epochs) < o.migrated {
@@ -96,7 +143,7 @@ func (o *oracle) wrote(r *backend.Record, v vnode.ID, c *chain) {
 
 // restores checks that a program reads no states of a newer version (I10).
 func (o *oracle) restores(p *process, rec *backend.Record) {
-	if have := o.programs[p.self.Incarnation]; rec.Epoch > 0 && have < rec.StateVersion {
+	if have := o.programs[p.self.Incarnation]; rec.Epoch > 0 && !o.reads(have, rec) {
 		failf("I10 %s of version %d gets states of version %d", o.w.who(p.self), have, rec.StateVersion)
 	}
 }
