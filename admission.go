@@ -18,10 +18,7 @@ import (
 // fails if the app's types could not hold all that is stored.
 func (a *description) admit(rec *backend.Record, id backend.Identity, alone bool) (p backend.Program, err error) {
 	// The steps come first, since they describe the Migrate that the program has given.
-	knownSteps, reach := !a.has.Migrate, a.steps().Reaches()
-	if e := a.extension; e != nil {
-		reach = e.Reach()
-	}
+	knownSteps, reach := a.reach()
 	id.StateShape, err = a.setMigrate(rec)
 	if err != nil {
 		return p, err
@@ -35,6 +32,14 @@ func (a *description) admit(rec *backend.Record, id backend.Identity, alone bool
 		return p, withWayBack(err, rec, p)
 	}
 	return p, nil
+}
+
+// reach returns KnownSteps and Reach of the app's [layout.Traits].
+func (a *description) reach() (known bool, version int) {
+	if e := a.extension; e != nil {
+		return !a.has.Migrate, e.Reach()
+	}
+	return !a.has.Migrate, a.steps().Reaches()
 }
 
 // withWayBack adds to the refusal of an earlier program why it may not return.

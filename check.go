@@ -8,6 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/deploy"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 )
 
 // ErrDescription says that a text is not one that [Describe] has returned.
@@ -93,7 +94,10 @@ func (a *description) asText() ([]byte, error) {
 		return nil, fmt.Errorf("describe: %w", err)
 	}
 	id := identityOf(Config{}, a)
-	return deploy.Describe(id, programOf(id, a), a.events.id).Text(), nil
+	p := programOf(id, a)
+	traits := layout.TraitsOf(&p)
+	traits.KnownSteps, traits.Reach = a.reach()
+	return deploy.Describe(id, p, a.events.id).Text(), nil
 }
 
 func (a *description) checkDescription(text []byte) (Verdict, error) {

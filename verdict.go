@@ -84,6 +84,10 @@ func (a *description) verdictOn(ctx context.Context, store deploy.Store, cfg Con
 // verdictBeside judges the app without a store.
 func (a *description) verdictBeside(running deploy.Description) Verdict {
 	rec, id := running.Record(), identityOf(Config{}, a)
+	returns := a.Version < running.Version
+	if returns {
+		rec = running.RecordAfter(a.Version, id.StateShape)
+	}
 	rec.Identity.Capacity = id.Capacity
 	rec.Identity.Cluster = id.Cluster
 	p, refusal := a.admitOwn(rec, id, true)
@@ -91,6 +95,9 @@ func (a *description) verdictBeside(running deploy.Description) Verdict {
 		return Verdict{Refusal: refusal}
 	}
 	v := Verdict{NeedsStop: a.needsStop(running, p, false), Irreversible: irreversible(rec, p, layout.NewestFormat)}
+	if returns {
+		v.Unchecked = append(v.Unchecked, "that the store lists this release among the earlier ones that may return")
+	}
 	if removed := a.changes.Removed; removed != nil {
 		v.Unchecked = append(v.Unchecked, "that no entity needs what is removed or retyped: "+strings.Join(removed, ", "))
 	}
@@ -124,6 +131,10 @@ func (a *description) runningOn(rec *backend.Record, p backend.Program, v *Verdi
 	running.Outputs = slices.Clone(rec.Outputs)
 	if running.AppVersion == rec.StateVersion { // or else an earlier program has returned
 		running.StateShape = rec.Identity.StateShape
+	}
+	if running.AppVersion < rec.StateVersion && codec.ShapeChanges(p.StateShape, rec.Identity.StateShape) != nil {
+		v.Unchecked = append(v.Unchecked, fmt.Sprintf("that version %d, which has returned, can keep the new fields "+
+			"as version %d can", running.AppVersion, rec.StateVersion))
 	}
 	running.EventShape = cmp.Or(rec.Sent.Shape, p.EventShape)
 	if rec.Sent.Shape == "" && !layout.TraitsOf(&p).Commands {
@@ -160,7 +171,7 @@ func irreversible(rec *backend.Record, release backend.Program, level int) error
 	after.Identity.Format = uint32(level) //nolint:gosec // a level is small
 	after.SetStates(release)
 	if after.CheckTypes(last, true) == nil {
-		return nil
+		return shutsOut(after, rec.Identity.AppVersion)
 	}
 
 	traits := layout.TraitsOf(&release)
@@ -172,4 +183,17 @@ func irreversible(rec *backend.Record, release backend.Program, level int) error
 		return errors.New("App.Reversible is not set")
 	}
 	return fmt.Errorf("App.Reversible: %w: run sheaf finalize", ErrLevel)
+}
+
+// shutsOut returns why a record would refuse the running version. That need not be the one which wrote
+// the states: it may have returned to them, or have stored nothing.
+func shutsOut(rec *backend.Record, running int) error {
+	_, earlier := codec.CutEarlier(rec.Identity.StateShape)
+	switch {
+	case running >= rec.StateVersion || codec.ListsVersion(rec.Identity.StateShape, running):
+		return nil
+	case len(earlier.Programs) > 0 && running < earlier.Programs[0].Version:
+		return fmt.Errorf("version %d runs, and %s", running, earlier.Barrier)
+	}
+	return fmt.Errorf("version %d has stored no change yet, so only the releases before it could return", running)
 }

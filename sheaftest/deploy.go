@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/admin/deploy"
 )
 
 // recordDeploy is the variable of the environment with which [Deploy] writes its file.
@@ -15,10 +16,10 @@ const recordDeploy = "SHEAF_DEPLOYED"
 // returns it. It fails the test if the app would be refused. See [sheaf.CheckDescription].
 //
 // After each deploy, run the test with SHEAF_DEPLOYED=1 in its environment, which writes the file, and
-// commit that.
+// commit that. If a release was taken back, its description stays, since the store keeps its types.
 func Deploy[K sheaf.Key, E, S any](t testing.TB, app sheaf.App[K, E, S], file string) sheaf.Verdict {
 	t.Helper()
-	if os.Getenv(recordDeploy) == "1" {
+	if os.Getenv(recordDeploy) == "1" && !describesLater(file, app.Version) {
 		text, err := sheaf.Describe(app)
 		if err == nil {
 			err = writeDescription(file, text)
@@ -40,6 +41,16 @@ func Deploy[K sheaf.Key, E, S any](t testing.TB, app sheaf.App[K, E, S], file st
 	}
 	t.Log(v)
 	return v
+}
+
+// describesLater reports whether a file describes a later version.
+func describesLater(file string, version int) bool {
+	text, err := os.ReadFile(file) //nolint:gosec // the test names it
+	if err != nil {
+		return false
+	}
+	described, err := deploy.Parse(text)
+	return err == nil && described.Version > version
 }
 
 //nolint:gosec // it is a source file, which everybody may read

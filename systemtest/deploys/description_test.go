@@ -47,6 +47,23 @@ func TestDescriptionGivesTheVerdictWithoutAStore(t *testing.T) {
 	}
 }
 
+// The commit that takes a release back has to pass the same test as any other.
+func TestDescriptionSaysWhetherAnEarlierReleaseMayReturn(t *testing.T) {
+	t.Parallel()
+	tenfold := entity.MigrateFrom[Account](1, func(a Account) Account { return Account{10 * a.Cents} })
+	for says, running := range map[string]app{
+		"rolls\nit can be taken back\nnot checked: that the store lists": reversible(shop(2, entity.Applies[bonus]())),
+		"without App.Reversible":                      shop(2),
+		"version 2 cannot be taken back: it converts": reversible(shop(2, tenfold)),
+	} {
+		text, err := sheaf.Describe(running)
+		must(t, err)
+		v, err := sheaf.CheckDescription(text, shop(1))
+		must(t, err)
+		wantText(t, v, says)
+	}
+}
+
 func TestDamagedDescriptionIsRefused(t *testing.T) {
 	t.Parallel()
 	whole, err := sheaf.Describe(shop(1))

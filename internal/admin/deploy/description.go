@@ -23,6 +23,8 @@ type Description struct {
 	Format     int      `json:"sheaf_description"`
 	App        string   `json:"app"`
 	Version    int      `json:"version"`
+	Reversible bool     `json:"reversible,omitempty"`
+	Converts   int      `json:"converts_below,omitempty"` // it converts the values of all versions below this
 	KeyCodec   string   `json:"key_codec"`
 	StateCodec string   `json:"state_codec"`
 	EventCodec string   `json:"event_codec"`
@@ -68,7 +70,13 @@ func Describe(id backend.Identity, p backend.Program, eventCodec string) Descrip
 		KeyCodec: id.KeyCodec, StateCodec: id.StateCodec, EventCodec: eventCodec,
 		States: Shape(codec.TypesOf(p.StateShape)),
 	}
-	if !layout.TraitsOf(&p).Commands {
+	traits := layout.TraitsOf(&p)
+	d.Reversible = traits.Reversible
+	d.Converts = p.AppVersion
+	if traits.KnownSteps {
+		d.Converts = traits.Reach
+	}
+	if !traits.Commands {
 		d.Events = Shape(p.EventShape)
 	}
 	for _, o := range p.Outputs {
@@ -100,6 +108,7 @@ func Parse(text []byte) (d Description, err error) {
 // Program returns what members compare of the program.
 func (d Description) Program() backend.Program {
 	p := backend.Program{AppVersion: d.Version, StateShape: string(d.States), EventShape: string(d.Events), Sends: d.Sends}
+	*layout.TraitsOf(&p) = layout.Traits{KnownSteps: true, Reach: d.Converts, Reversible: d.Reversible}
 	for _, o := range d.Outputs {
 		listed := backend.Output{Name: o.Name, Result: o.Result, Shape: string(o.Messages)}
 		if o.Feed {
@@ -117,4 +126,13 @@ func (d Description) Record() *backend.Record {
 		KeyCodec: d.KeyCodec, StateCodec: d.StateCodec, StateShape: string(d.States),
 	}
 	return &backend.Record{Identity: id, StateVersion: d.Version, Epoch: 1}
+}
+
+// RecordAfter is Record for a store that an earlier version has written before the program.
+func (d Description) RecordAfter(version int, shape string) *backend.Record {
+	rec := d.Record()
+	rec.StateVersion = version
+	rec.Identity.StateShape = shape
+	rec.SetStates(d.Program())
+	return rec
 }
