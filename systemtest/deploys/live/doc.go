@@ -1,0 +1,2 @@
+// Package live tests deploys with programs that it builds, and runs as processes.
+package live
