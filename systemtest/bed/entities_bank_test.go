@@ -43,7 +43,7 @@ const unexpectedRefusal = "unexpected refusal"
 
 func newBank(s *stage) *bank {
 	b := &bank{
-		releases: drawReleases(s.plan),
+		releases: drawReleases(s.plan, s.r.reversible),
 		want:     &books{accounts: map[string]*Account{}},
 		letters:  &database[entityLetter]{w: s.world},
 		registry: newRegistry(s.world),

@@ -1,6 +1,7 @@
 package bed_test
 
 import (
+	"context"
 	"math"
 	"math/bits"
 
@@ -23,10 +24,13 @@ type releases struct {
 	migrates   bool // later versions have an App.Migrate instead of steps
 }
 
-func drawReleases(d *dice) releases {
+func drawReleases(d *dice, reversible bool) releases {
 	x := releases{
 		safeFrom:   oneOf(d, 0, 0, 0, 0, 1, math.MaxInt),
 		converting: oneOf[uint](d, 0, 0xff, 0xff, 0xfd, 0xfe),
+	}
+	if reversible && d.draw(4) > 0 {
+		x.converting &^= 1 // version 1 adds the most
 	}
 	switch {
 	case x.converting == 0:
@@ -45,23 +49,45 @@ func (x releases) revision(version int) Revised {
 	return Revised{bits.OnesCount(x.converting & (1<<version - 1))}
 }
 
-// app returns a version of the app, with the steps from all earlier ones.
-func (x releases) app(version int, parts []entity.Part) sheaf.App[string, entity.Event, entity.State[shopKinds]] {
+// converts reports whether the release after a version converts its values.
+func (x releases) converts(version int) bool { return x.migrates || x.converting&(1<<version) != 0 }
+
+// shopApp is the app of entities with any struct of kinds.
+type shopApp struct {
+	open  func(context.Context, sheaf.Config) (shopInstance, error)
+	check func(context.Context, sheaf.Config) (sheaf.Verdict, error)
+}
+
+// newShopApp returns the version of a clerk, with the steps from all earlier ones.
+func newShopApp[U any](c *clerk, parts []entity.Part, outputs []sheaf.Outlet) shopApp {
+	x, version := c.r.bank.releases, c.settings.version
 	for from := range version {
 		if x.converting&(1<<from) != 0 {
 			parts = append(parts, stepsFrom(from)...)
 		}
 	}
-	newApp := entity.App[shopKinds] //nolint:staticcheck // programs still use it
+	newApp := entity.App[U] //nolint:staticcheck // programs still use it
 	if version >= x.safeFrom {
-		newApp = entity.NewApp[shopKinds]
+		newApp = entity.NewApp[U]
 	}
 	app := newApp(shopName, parts...)
 	app.Version = version
+	app.Reversible = c.r.reversible
+	app.Outputs = outputs
+	app.Errors = []error{errRefused}
+	app.RejectTo = refusals
+	app.DeadLetter = c.checkRejected
 	if x.migrates && version > 0 {
-		app.Migrate = entity.Migrate(func(old shopKinds) shopKinds { return old }) //nolint:staticcheck // as above
+		app.Migrate = entity.Migrate(func(old U) U { return old }) //nolint:staticcheck // as above
 	}
-	return app
+	return shopApp{
+		open: func(ctx context.Context, cfg sheaf.Config) (shopInstance, error) {
+			in, err := sheaf.Open(ctx, cfg, app)
+			c.probeShop = func(ctx context.Context) error { return probe(ctx, in, c.p.id) }
+			return in, err
+		},
+		check: func(ctx context.Context, cfg sheaf.Config) (sheaf.Verdict, error) { return sheaf.Check(ctx, cfg, app) },
+	}
 }
 
 func stepsFrom(v int) []entity.Part {

@@ -24,7 +24,7 @@ var entities = feature{"entities", func(r *pipeline) {
 
 const shopName = "shop"
 
-// shopKinds is the only struct of kinds in a pipeline: each further one compiles the engine again.
+// shopKinds and those of [firstEdition] are all in a pipeline: each such struct compiles the engine again.
 type shopKinds struct {
 	Order   *Order
 	Stock   *Stock
@@ -33,6 +33,8 @@ type shopKinds struct {
 	Till    *Till
 
 	Insurance *Insurance
+	Card      *Card
+	Voucher   *Voucher
 }
 
 // shopStates holds the entities at one epoch.
@@ -51,12 +53,29 @@ func numbered(n int) (all []fact) {
 // clerk is the program of a process of the app of entities.
 type clerk struct {
 	*job
-	shop   *entity.Instance[shopKinds]
-	warden *warden
+	shop      shopInstance
+	probeShop func(context.Context) error
+	warden    *warden
+}
+
+type shopInstance interface {
+	producing[entity.Event]
+	sheaf.Asked[entity.Event]
+	Attach(ctx context.Context, name string, s sheaf.Source[entity.Event]) (<-chan struct{}, error)
 }
 
 // open implements [program].
 func (c *clerk) open(ctx context.Context, cfg sheaf.Config) (_ instance, err error) {
+	c.shop, err = c.app().open(ctx, cfg)
+	return c.shop, err
+}
+
+// check implements [staff].
+func (c *clerk) check(ctx context.Context, cfg sheaf.Config) (sheaf.Verdict, error) {
+	return c.app().check(ctx, cfg)
+}
+
+func (c *clerk) app() shopApp {
 	service, registry, sink, dead := c.r.payments, c.r.bank.registry, c.rows, c.r.bank.letters
 	carrier, agency := c.r.bank.carrier, c.r.bank.travel.agency
 	if c.trial || c.p.stray {
@@ -69,7 +88,9 @@ func (c *clerk) open(ctx context.Context, cfg sheaf.Config) (_ instance, err err
 	}
 	version, releases := c.settings.version, c.r.bank.releases
 	c.warden = newWarden(c)
-	app := releases.app(version, slices.Concat(
+	edition := c.edition()
+	parts := slices.Concat(
+		edition.parts,
 		orderParts(c.warden, service.client(c.returns.Load())),
 		giftParts(version),
 		transferParts(),
@@ -79,13 +100,8 @@ func (c *clerk) open(ctx context.Context, cfg sheaf.Config) (_ instance, err err
 		lifeParts(c.warden, registry, releases.revision(version)),
 		shipmentParts(c.warden, carrier, releases.revision(version)),
 		journeyParts(agency, releases, version),
-	))
-	app.Outputs = []sheaf.Outlet{rows.To(sink), refusals.To(dead)}
-	app.Errors = []error{errRefused}
-	app.RejectTo = refusals
-	app.DeadLetter = c.checkRejected
-	c.shop, err = sheaf.Open(ctx, cfg, app)
-	return c.shop, err
+	)
+	return edition.app(c, parts, []sheaf.Outlet{rows.To(sink), refusals.To(dead)})
 }
 
 // checkRejected fails the schedule at once if a command was rejected that no method has refused.
@@ -110,6 +126,9 @@ func (c *clerk) begin() {
 			return log[f.ID-1](c.r.bank.releases.revision(c.settings.version))
 		})
 	}
+	if c.r.reversible {
+		c.attach("punches", numbered(punches), c.edition().punch)
+	}
 	if c.settings.version > 0 {
 		c.attach("gifts", c.r.orders, giftOf)
 	}
@@ -125,10 +144,10 @@ func (c *clerk) attach(name string, facts []fact, command func(fact) entity.Even
 }
 
 // probe implements [staff].
-func (c *clerk) probe(ctx context.Context) error { return probe(ctx, c.shop, c.p.id) }
+func (c *clerk) probe(ctx context.Context) error { return c.probeShop(ctx) }
 
 // shopVersion returns the version of the entities' newest program. Only the operator may call it.
-func (r *pipeline) shopVersion() int { return r.shop.settings[r.shop.members[0]].version }
+func (r *pipeline) shopVersion() int { return r.shop.version() }
 
 // shopOutcome returns the rows and the dead letters of a plain program.
 func (r *pipeline) shopOutcome() outcome {
@@ -160,6 +179,9 @@ func (r *pipeline) awaitShop() {
 
 func (r *pipeline) compareShop(all *shopStates) error {
 	if err := r.bank.compare(all, r.shopVersion()); err != nil {
+		return err
+	}
+	if err := r.compareCards(all); err != nil {
 		return err
 	}
 	if err := r.compareOrders(all); err != nil {

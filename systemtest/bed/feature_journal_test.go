@@ -84,8 +84,14 @@ func (c *cluster) spoilJournal(p *process) {
 	c.endLater(func() { c.local.slow.Store(min(usual, int64(30*time.Millisecond))) })
 }
 
+// producing is an instance with any type of states.
+type producing[E any] interface {
+	instance
+	Producer(ctx context.Context, name string) (*sheaf.Producer[string, E], error)
+}
+
 // peek starts the callers of a process. Some of them crash it, right after an answer or while they wait for one.
-func peek[E, S any](j *job, in *sheaf.Instance[string, E, S], ask func(context.Context, *sheaf.Producer[string, E]) (string, answer, error)) {
+func peek[E any](j *job, in producing[E], ask func(context.Context, *sheaf.Producer[string, E]) (string, answer, error)) {
 	if j.local == nil || j.trial {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 // entities, which cost a cluster of their own, and journals, which leave none, for a quarter.
 func features() []feature {
 	return []feature{
+		reversible,
 		journals, sources, resumable, earlyEnd, severalKeys, stragglers, deadLetters, asks, sends, feed, entities, laggingSinks, fastEpochs,
 		aggregates, sessions, calendar, running, joins, expiry, timers, inOrder, rollingSums, failingParts, turnTimeout, views, differingTries, tables,
 		heldLevel, inlet,
@@ -87,6 +88,7 @@ type pipeline struct {
 	tries       *tries                  // nil if all tries of a turn are alike
 	turnTimeout time.Duration
 	journals    bool            // each app is one process with a journal
+	reversible  bool            // all apps set App.Reversible
 	endsSoon    bool            // the logs end without waiting for the operator
 	gap         time.Duration   // most time between two reads of a log
 	seen        map[string]bool // features and operations that the schedule had; the operator's goroutine writes it
@@ -111,11 +113,13 @@ func runPipeline(w *world) {
 		r.advance()
 		r.steerCalls()
 		r.mayFinalize()
+		r.mayTakeBack()
 		if s, o := oneOf(r.plan, r.stages()...), oneOf(r.plan, operations()...); !r.failed() && !leftOut(o.name) {
 			r.tracef("OPERATION %s of %s", o.name, s.name)
 			o.do(s)
 		}
 	}
+	r.deployAgain()
 	r.mendBug()
 	r.finish()
 	r.tracePending()

@@ -99,6 +99,7 @@ type stage struct {
 
 	// Only the operator uses these.
 	finalized bool // it has asked for the newest level
+	takenBack int  // the version that it has taken back last
 	points    []savepoint
 	archive   *place
 	archives  int // before this one; names it in pins, where an address would keep a seed from repeating
@@ -125,6 +126,9 @@ func drawGrace(d *dice) time.Duration { return oneOf(d, 0, time.Hour, mostGrace)
 
 func (s *stage) isFirst() bool { return s.name == s.r.first.name }
 func (s *stage) feeds() bool   { return s.isFirst() && s.r.second != nil }
+
+// version returns that of the next processes. Only the operator may call it.
+func (s *stage) version() int { return s.settings[s.members[0]].version }
 
 // ended reports whether the ends of all sources are sealed.
 func (s *stage) ended() bool {
@@ -164,6 +168,8 @@ type staff interface {
 	base() *job
 	// probe shows that the process can read, and that its cluster writes records.
 	probe(ctx context.Context) error
+	// check calls sheaf.Check with the app that the program would open.
+	check(ctx context.Context, cfg sheaf.Config) (sheaf.Verdict, error)
 }
 
 func (j *job) base() *job                      { return j }
@@ -174,6 +180,16 @@ func jobOf(p *process) *job { return p.program.(staff).base() }
 
 // open implements [program].
 func (j *job) open(ctx context.Context, cfg sheaf.Config) (_ instance, err error) {
+	j.in, err = sheaf.Open(ctx, cfg, j.app())
+	return j.in, err
+}
+
+// check implements [staff].
+func (j *job) check(ctx context.Context, cfg sheaf.Config) (sheaf.Verdict, error) {
+	return sheaf.Check(ctx, cfg, j.app())
+}
+
+func (j *job) app() sheaf.App[string, fact, holding] {
 	app := sheaf.App[string, fact, holding]{
 		Name: j.name, Version: j.settings.version, Migrate: j.migrate, Update: j.update, Wake: j.wake, RejectTo: letters,
 		KeysOf: func(keys []string, f fact) []string { return append(keys, f.keys()...) },
@@ -189,8 +205,11 @@ func (j *job) open(ctx context.Context, cfg sheaf.Config) (_ instance, err error
 	if j.feeds() {
 		app.Outputs = append(app.Outputs, passedOn.ToFeed())
 	}
-	j.in, err = sheaf.Open(ctx, cfg, app)
-	return j.in, err
+	if j.r.reversible {
+		app.Reversible = true
+		app.Migrate = nil
+	}
+	return app
 }
 
 // begin implements [program].
@@ -258,9 +277,9 @@ func (j *job) wake(t *sheaf.Turn, key string, s *holding) error {
 	return j.r.kindOf(key).wake(j.newTurn(t, 0), s)
 }
 
-// checkVersion checks that a program gets only states of its own version.
+// checkVersion checks that a program that migrates gets only states of its own version.
 func (j *job) checkVersion(t *sheaf.Turn, s *holding) {
-	if t.Existed() && s.Version != j.settings.version {
+	if !j.r.reversible && t.Existed() && s.Version != j.settings.version {
 		j.trace.failf("%s has version %d, and got key %s of version %d", j.p.name, j.settings.version, sheaf.KeyOf[string](t), s.Version)
 	}
 }

@@ -43,6 +43,9 @@ func InPlace(ctx context.Context, place backend.Config, access Access, do func(b
 // InStore opens a store at its newest record while a function runs.
 func InStore(ctx context.Context, place backend.Config, access Access, do func(*Store) error) error {
 	return InPlace(ctx, place, access, func(objects backend.Objects) error {
+		if access == Reading { // as for a view
+			objects = storehook.Apply(ctx, objects)
+		}
 		s, err := Open(ctx, objects)
 		if err != nil {
 			return err
