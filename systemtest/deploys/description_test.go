@@ -69,8 +69,11 @@ func TestDamagedDescriptionIsRefused(t *testing.T) {
 	whole, err := sheaf.Describe(shop(1))
 	must(t, err)
 	text := string(whole)
-	spaced := strings.ReplaceAll(text, `\t`, " ")
-	for _, damaged := range []string{"", "{}", text[:len(text)/2], "<<<<<<< HEAD\n" + text, spaced} {
+	for _, damaged := range []string{
+		"", "{}", text[:len(text)/2], "<<<<<<< HEAD\n" + text, strings.ReplaceAll(text, `\t`, " "),
+		strings.Replace(text, `"version": 1,`, "", 1),
+		`{"sheaf_description": 1, "app": "a", "version": 1, "outputs": [{}]}`,
+	} {
 		_, err := sheaf.CheckDescription([]byte(damaged), shop(1))
 		want(t, fmt.Sprintf("%.20q is refused", damaged), errors.Is(err, sheaf.ErrDescription), true)
 	}

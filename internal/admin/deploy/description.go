@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/sheaf-go/sheaf/backend"
@@ -94,6 +95,7 @@ func (d Description) Text() []byte {
 // Parse undoes [Description.Text].
 func Parse(text []byte) (d Description, err error) {
 	text = bytes.TrimPrefix(text, []byte("\uFEFF")) // as an editor on Windows may save it
+	d.Version = -1                                  // stays if the text has none
 	switch err := json.Unmarshal(text, &d); {
 	case err != nil:
 		return d, fmt.Errorf("%w: %w", ErrDescription, err)
@@ -101,6 +103,8 @@ func Parse(text []byte) (d Description, err error) {
 		return d, fmt.Errorf("%w: its sheaf_description is %d, and not %d", ErrDescription, d.Format, descriptionFormat)
 	case d.App == "" || d.Version < 0:
 		return d, fmt.Errorf("%w: it lacks the app's name or version", ErrDescription)
+	case slices.ContainsFunc(d.Outputs, func(o Output) bool { return o.Name == "" }):
+		return d, fmt.Errorf("%w: an output lacks its name", ErrDescription)
 	}
 	return d, nil
 }
