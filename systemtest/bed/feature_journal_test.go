@@ -91,7 +91,9 @@ type producing[E any] interface {
 }
 
 // peek starts the callers of a process. Some of them crash it, right after an answer or while they wait for one.
-func peek[E any](j *job, in producing[E], ask func(context.Context, *sheaf.Producer[string, E]) (string, answer, error)) {
+func peek[E any](
+	j *job, in producing[E], ask func(context.Context, *sheaf.Producer[string, E]) (string, answer, error),
+) {
 	if j.local == nil || j.trial {
 		return
 	}

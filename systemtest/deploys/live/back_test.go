@@ -127,7 +127,8 @@ func (l *load) audit() {
 		crossed += c.crossed
 		l.f.await("the entities agree with the answers", c.audit)
 	}
-	l.f.t.Logf("%d answered commands, %d sagas, of which version 1 decided %d with a new field", answered, orders, crossed)
+	l.f.t.Logf("%d answered commands, %d sagas, of which version 1 decided %d with a new field",
+		answered, orders, crossed)
 	if crossed == 0 {
 		l.f.t.Error("version 1 has met no saga of version 2")
 	}
