@@ -101,11 +101,12 @@ func (a *Actor[K, E, S]) applyCommand(b *Batch[E], item *Item[E], at *Place[K, S
 		t.did &^= deletes | setsWake
 	}
 	a.endTurn(hash, key, nil)
-	if forget {
+	switch {
+	case forget:
 		a.slice.Forget(hash, key)
-	} else if same {
+	case same:
 		a.slice.untouch(at)
-	} else {
+	default:
 		c.queries.Watches.Changed(hash)
 	}
 	if err != nil {

@@ -22,7 +22,7 @@ const (
 // Backups is the key of the note on the backups of a store.
 const Backups = "note/backups"
 
-// Repair, with the id of a store, is the key of the note on the store that it was before it lost its
+// Repair and the id of a store make the key of the note on the store that it was before it lost its
 // newest records and was adopted: a backend.Parent as JSON.
 const Repair = "note/repair-"
 

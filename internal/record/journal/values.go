@@ -17,12 +17,6 @@ type Values struct {
 // valuesIn reads frames that [unsealedIn] has accepted.
 func valuesIn(all []frame, rec *backend.Record) (Values, error) {
 	values := Values{Deltas: map[int][][]byte{}}
-	keepSent := func(output string, message []byte) error {
-		if output == layout.Sent {
-			values.Sent = append(values.Sent, message)
-		}
-		return nil
-	}
 	take := func(n *notes.Note, _ []byte) error {
 		tip := TipOf(rec, n.Vnode)
 		if !n.Fits(tip) {
@@ -32,7 +26,7 @@ func valuesIn(all []frame, rec *backend.Record) (Values, error) {
 		var unsealed notes.Sum
 		unsealed.Add(n, tip, RepairsOf(rec))
 		outbox := varint.AppendText([]byte{1, 1}, unsealed.Messages) // as if attempt 1 of term 1 had captured them
-		return vnode.EachMessage(outbox, vnode.SliceID{}, vnode.SliceID{}, keepSent)
+		return vnode.EachMessage(outbox, vnode.SliceID{}, vnode.SliceID{}, values.keepSent)
 	}
 	for i := range all {
 		if err := notes.Each(all[i].notes(), take); err != nil {
@@ -40,4 +34,11 @@ func valuesIn(all []frame, rec *backend.Record) (Values, error) {
 		}
 	}
 	return values, nil
+}
+
+func (v *Values) keepSent(output string, message []byte) error {
+	if output == layout.Sent {
+		v.Sent = append(v.Sent, message)
+	}
+	return nil
 }
