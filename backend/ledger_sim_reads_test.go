@@ -62,13 +62,23 @@ func (p *readingProcess) delay(a *actor) {
 	p.serve("no request")
 }
 
+// mayOversleep perhaps lets others act until a record is deleted, which chance alone seldom does.
+func (p *readingProcess) mayOversleep(a *actor, seq uint64) {
+	key := recordKey(seq)
+	for left := 300 * p.w.rng.IntN(2); left > 0 && len(p.w.store.objects[key]) > len(backend.EmptyFence); left-- {
+		if !a.pause() {
+			panic(errCrashed)
+		}
+	}
+}
+
 // coordinate begins a term, and seals until it meets the next one.
 func (p *readingProcess) coordinate(a *actor) {
 	defer func() { p.leads = false }()
 	a.sprints = true
 	collector := backend.NewCollector(a.ledger, backend.CollectorConfig{})
 	p.known = a.newest(nil)
-	for range 2 {
+	for range 1 + p.w.rng.IntN(2) {
 		p.w.start(p.ask)
 	}
 	for range 4 + p.w.rng.IntN(30) {
@@ -110,6 +120,9 @@ func (p *readingProcess) create(a *actor, rec *backend.Record) *backend.Record {
 	for range 3 {
 		p.rules.Creating(rec)
 		outcome, stands, err := a.ledger.Append(context.Background(), rec)
+		if p.known.Writer != a.self && p.known.Coordinator == a.self { // it has written beyond a tool
+			p.mayOversleep(a, p.known.Seq)
+		}
 		p.delay(a)
 		if outcome == backend.Won {
 			p.rules.Won(rec)
@@ -144,6 +157,7 @@ func (p *readingProcess) ask(a *actor) {
 // misses reports whether a probe is a proof.
 func (p *readingProcess) misses(a *actor, probe proof.Probe) bool {
 	p.delay(a)
+	p.mayOversleep(a, probe.After.Seq+1)
 	_, err := a.Get(context.Background(), recordKey(probe.After.Seq+1), backend.Range{Size: 1})
 	if err == nil && probe.After.Seq+1 < p.w.floor {
 		p.w.done["get below the floor"]++
@@ -155,8 +169,29 @@ func (p *readingProcess) misses(a *actor, probe proof.Probe) bool {
 // tool writes one record within the term of a coordinator.
 func (a *actor) tool() {
 	a.sprints = true
-	if _, outcome := a.append(a.newest(nil).Next(a.self, time.Time{})); outcome == backend.Won {
+	newest := a.newest(nil)
+	n := newest.Next(a.self, time.Time{})
+	a.raise(n, newest)
+	if _, outcome := a.append(n); outcome == backend.Won {
 		a.w.done["record of a tool"]++
+	}
+}
+
+// follower is a collector that is given every record. Only such a one deletes the fence of a tool.
+func (a *actor) follower() {
+	a.sprints = true
+	c := backend.NewCollector(a.ledger, backend.CollectorConfig{})
+	next := a.newest(nil).Seq
+	for left := 300; left > 0 && a.pause(); left-- {
+		if next >= uint64(len(a.w.truth)) {
+			continue
+		}
+		rec, err := a.ledger.Read(context.Background(), next)
+		if !a.allow(err, backend.ErrCollected) {
+			return
+		}
+		a.collect(c, rec)
+		next++
 	}
 }
 
@@ -170,6 +205,8 @@ func (w *world) startBesideReads() {
 		w.start((*actor).tool)
 	case luck < 7:
 		w.start((*actor).collector)
+	case luck < 8:
+		w.start((*actor).follower)
 	}
 }
 
