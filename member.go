@@ -72,7 +72,7 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 	}
 	m.own = newOwnProducer(m.Instance, cfg.State.Instance())
 	m.offered = inside.Services{
-		Prove:   m.Prove,
+		Prove: m.Prove, Exclusive: cfg.State.Backend != backend.KindObjectStore,
 		Objects: m.recent.Written(m.objects), Ledger: m.ledger, Await: m.AwaitRecord, Note: m.NoteProblem,
 		Version: app.Version, Errors: app.Errors, Seal: m.SealNotes, Poll: m.Poll,
 		Stalled: m.journal.scribe.Waits, Standby: standby.Of(ctx),

@@ -1,12 +1,15 @@
 package entity
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"reflect"
+	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -54,16 +57,22 @@ type reader[S, U any] struct {
 	parts inside.Parts[State[U]]
 	key   string
 	kind  func(*State[U]) *S
+	least vnode.Epoch // of what Await may return
 }
 
 func readerOf[S, U any](in *Instance[U], id string) (*reader[S, U], error) {
 	if _, err := offsetOf(reflect.TypeFor[U](), reflect.TypeFor[S]()); err != nil {
 		return nil, fmt.Errorf("read an entity: %w", err)
 	}
-	return &reader[S, U]{in, inside.PartsOf[State[U]](in), Key[S](id), fieldOf[S, U]()}, nil
+	return &reader[S, U]{in: in, parts: inside.PartsOf[State[U]](in), key: Key[S](id), kind: fieldOf[S, U]()}, nil
 }
 
 func (r *reader[S, U]) await(ctx context.Context, holds func(*S) bool) (*S, error) {
+	var err error
+	if r.least, err = provenEpoch(ctx, r.parts.Services); err != nil {
+		return nil, err
+	}
+
 	// Many waits end with the first epoch, and so need no watch.
 	found, err := r.look(ctx, holds, func(context.Context) {})
 	for found == nil && err == nil {
@@ -72,6 +81,24 @@ func (r *reader[S, U]) await(ctx context.Context, holds func(*S) bool) (*S, erro
 		stop()
 	}
 	return found, err
+}
+
+// provenEpoch returns an epoch with all that any member has answered (I23): an owner alone cannot
+// tell whether it has been deposed. Await asks first, so the proof overlaps with its wait. Like that
+// wait, it outlasts an outage of the store.
+func provenEpoch(ctx context.Context, in inside.Services) (vnode.Epoch, error) {
+	if in.Exclusive {
+		return 0, nil
+	}
+	ended := func(error) bool { return in.Err() != nil }
+	rec, err := backoff.Retry(ctx, ended, func() (*backend.Record, error) { return in.Prove(ctx) })
+	if err != nil {
+		if why := cmp.Or(in.Err(), context.Cause(ctx)); !errors.Is(err, why) {
+			err = fmt.Errorf("%w: %w", why, err)
+		}
+		return 0, err
+	}
+	return rec.Epoch, nil
 }
 
 // look returns the sealed state if the condition holds. Otherwise it returns nil when the next look
@@ -98,13 +125,23 @@ func (r *reader[S, U]) look(ctx context.Context, holds func(*S) bool, awaitKey f
 }
 
 // sealed returns the sealed state. The store is the last resort: for an entity that changes in every
-// epoch, or whose owner does not answer.
+// epoch, or whose owner does not answer, and on a member that is behind.
 func (r *reader[S, U]) sealed(ctx context.Context) (State[U], error) {
-	if s, unchanged := r.parts.Unchanged(ctx, r.key); unchanged {
-		return s, nil
+	if r.caughtUp(ctx) {
+		if s, unchanged := r.parts.Unchanged(ctx, r.key); unchanged {
+			return s, nil
+		}
 	}
 	s, _, _, err := r.in.GetSealed(ctx, r.key)
 	return s, err
+}
+
+// caughtUp reports whether this member knows the proven epoch. A proof may come a moment before its record.
+func (r *reader[S, U]) caughtUp(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+	defer cancel()
+	_, err := r.parts.Await(ctx, func(rec *backend.Record) bool { return rec.Epoch >= r.least })
+	return err == nil
 }
 
 // changeFromNow returns a function that reports whether a record has another slice of the entity's vnode

@@ -33,6 +33,8 @@ type Services struct {
 
 	// Prove returns a durable record that was the newest at some time during the call.
 	Prove func(context.Context) (*backend.Record, error)
+	// Exclusive says that no other process can seal: the store is in memory, or locked.
+	Exclusive bool
 
 	Newest    func() *backend.Record
 	Require   func(feature string) error // see level.Gate
