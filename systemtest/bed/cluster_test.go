@@ -63,6 +63,7 @@ func (w *world) newCluster(prefix string, members int) *cluster {
 			SealTimeout: time.Duration(300+w.plan.draw(2000)) * time.Millisecond << (10 * w.plan.draw(2)),
 		},
 	}
+	c.base.RecordsPerSecond = w.drawBudget()
 	for i := range members {
 		c.members = append(c.members, fmt.Sprint(prefix, i))
 	}

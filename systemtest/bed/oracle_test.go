@@ -212,6 +212,16 @@ func (o *oracle) closed(process string, e sheaf.Epoch) {
 	}
 }
 
+// newestSealed returns the newest epoch that a flush, an answer or a read has shown.
+func (o *oracle) newestSealed() (newest sheaf.Epoch) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for e := range o.sealed {
+		newest = max(newest, e)
+	}
+	return newest
+}
+
 func (o *oracle) readSealed(r sealedRead) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

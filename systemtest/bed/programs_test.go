@@ -165,7 +165,7 @@ func (p *worker) read() {
 func (p *worker) getSealed(key string) {
 	ctx, cancel := p.user.within(5 * time.Second)
 	defer cancel()
-	known := p.in.Status().Epoch
+	known := max(p.in.Status().Epoch, p.b.oracle.newestSealed()) // to any process (I23)
 	s, exists, e, err := p.in.GetSealed(ctx, key)
 	if err != nil {
 		return
