@@ -6,6 +6,7 @@ go 1.26.0
 replace github.com/sheaf-go/sheaf => ..
 
 require (
+	github.com/anishathalye/porcupine v1.3.1
 	github.com/asynkron/protoactor-go v0.0.0-20240822202345-3c0e61ca19c9
 	github.com/go-sql-driver/mysql v1.11.0
 	github.com/google/uuid v1.6.0

@@ -65,7 +65,15 @@ type Elastic struct {
 
 // StartElastic starts the processes, with arguments for the program of [Main].
 func StartElastic(t *testing.T, args ...string) *Elastic {
+	return StartElasticWith(t, func(*backend.Config) {}, args...)
+}
+
+// StartElasticWith is [StartElastic] with a change to the configuration of each member.
+func StartElasticWith(t *testing.T, change func(*backend.Config), args ...string) *Elastic {
 	e := &Elastic{configs: members(t), args: args}
+	for i := range e.configs {
+		change(&e.configs[i])
+	}
 	e.Start(t)
 	return e
 }
@@ -75,6 +83,18 @@ func (e *Elastic) Start(t *testing.T) {
 	e.running = nil
 	for _, config := range e.configs {
 		e.running = append(e.running, Start(t, config, e.args...))
+	}
+}
+
+// Process returns the newest one of member 0, 1 or 2.
+func (e *Elastic) Process(i int) *subprocess.Process { return e.running[i] }
+
+// Revive starts the members again that have ended.
+func (e *Elastic) Revive(t *testing.T) {
+	for i, p := range e.running {
+		if p.HasEnded() {
+			e.running[i] = Start(t, e.configs[i], e.args...)
+		}
 	}
 }
 
