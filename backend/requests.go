@@ -28,8 +28,7 @@ type listedObject struct {
 }
 
 // Requests counts the requests made to a store since it was opened. Every try counts, and the counts never shrink. They
-// leave out the further requests that a driver makes for one of ours: the S3 driver
-// asks whether an object exists before it deletes it, and moves large objects in parts.
+// leave out the further requests that a driver makes for one of ours: it writes a large object in parts.
 type Requests struct {
 	Creates, Puts, Gets, Deletes RequestCount
 	Lists                        RequestCount // one request per page; their bytes are not counted

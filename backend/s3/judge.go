@@ -18,10 +18,6 @@ func (c *connection) Judge(err error) driver.Verdict {
 		switch api.ErrorCode() {
 		case "NoSuchKey":
 			return driver.Absent
-		case "NotFound": // the library's code for every answer without a code
-			if isHead(err) {
-				return driver.Absent
-			}
 		case "PreconditionFailed":
 			return driver.Taken
 		case "InvalidRange":
@@ -41,10 +37,4 @@ func (c *connection) Judge(err error) driver.Verdict {
 		return verdict
 	}
 	return driver.OfConnection(err)
-}
-
-// isHead reports whether err is from a HEAD request, whose answers have no body that could say what is missing.
-func isHead(err error) bool {
-	var operation *smithy.OperationError
-	return errors.As(err, &operation) && operation.Operation() == "HeadObject"
 }

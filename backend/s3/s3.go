@@ -129,7 +129,9 @@ func httpClient(usual aws.HTTPClient) (*http.Client, *http.Transport) {
 
 // Bucket implements [driver.Connection].
 func (c *connection) Bucket() (*blob.Bucket, error) {
-	client := s3.NewFromConfig(c.config, c.client, func(o *s3.Options) { o.APIOptions = append(o.APIOptions, askOnce, alwaysAbort) })
+	client := s3.NewFromConfig(c.config, c.client, func(o *s3.Options) {
+		o.APIOptions = append(o.APIOptions, askOnce, alwaysAbort, skipHead)
+	})
 	return s3blob.OpenBucket(context.Background(), client, c.bucket, &c.options)
 }
 
@@ -142,6 +144,19 @@ func askOnce(stack *middleware.Stack) error {
 	once := retry.NewAttemptMiddleware(aws.NopRetryer{}, smithyhttp.RequestCloner)
 	_, err := stack.Finalize.Swap(once.ID(), once)
 	return err
+}
+
+// skipHead answers the HEAD by which the library checks an object before it deletes it: S3 bills that,
+// and not the DELETE. Sheaf makes no other HEAD, and to delete an absent object is no error.
+func skipHead(stack *middleware.Stack) error {
+	if stack.ID() != "HeadObject" {
+		return nil
+	}
+	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("SkipHead", func(
+		context.Context, middleware.InitializeInput, middleware.InitializeHandler,
+	) (middleware.InitializeOutput, middleware.Metadata, error) {
+		return middleware.InitializeOutput{Result: &s3.HeadObjectOutput{}}, middleware.Metadata{}, nil
+	}), middleware.Before)
 }
 
 // abortTime is how long a write that has failed waits for the server to drop its parts.
