@@ -58,6 +58,8 @@ function take(next) {
     m.misses = seconds > 0 ? since("Misses") / seconds : before?.misses;
     const { Creates, Took } = m.Status.Requests, created = Creates.Asked - (before?.Status.Requests.Creates.Asked ?? 0);
     m.latency = created > 0 ? (Took.Creates - (before?.Status.Requests.Took.Creates ?? 0)) / created : before?.latency;
+    const lately = (before?.samples ?? []).filter((sample) => between(sample.At, m.At) <= 60e9);
+    m.samples = [...lately, { At: m.At, Requests: m.Status.Requests }];
   }
   overview = next;
   const vnodes = answering().flatMap((m) => m.Vnodes), sources = answering().flatMap((m) => m.Status.Sources ?? []);
@@ -181,6 +183,19 @@ function showMembers() {
   });
 }
 
+// showRequests shows means of up to a minute, since polls are rare and deletes come in bursts.
+function showRequests() {
+  const kinds = ["Creates", "Puts", "Lists", "Gets", "Deletes"];
+  fill($("requests"), answering(), (m) => m.Instance, (m) => {
+    const first = m.samples[0];
+    const seconds = between(first.At, m.At) / 1e9;
+    const asked = (kind) => m.Status.Requests[kind].Asked;
+    const rate = (kind) => (seconds > 0 ? ((asked(kind) - first.Requests[kind].Asked) / seconds).toFixed(2) : "–");
+    return [m.Instance, ...kinds.map(rate), count(sum(kinds, asked))].map((figure) => cell(figure));
+  });
+  $("budget").hidden = !answering().some((m) => m.Status.OverBudget);
+}
+
 function showTables() {
   const members = answering().filter((m) => m.Status.Tables.Memory > 0);
   $("table-card").hidden = members.length === 0;
@@ -267,6 +282,7 @@ function show() {
   showMembers();
   showFlows();
   showCalls();
+  showRequests();
   showTables();
   showIncidents("incidents", (i) => i.Kind !== "problem");
   showIncidents("past", (i) => i.Kind === "problem");
