@@ -44,6 +44,8 @@ type follower struct {
 	outside bool      // this instance is no member and cannot reach the coordinator
 	heard   time.Time // time of the last heartbeat of another instance that coordinates
 	asked   time.Time // time of the last search for a repair
+	polls   int       // number of those searches
+	glances bool      // a search that begins now need prove nothing
 }
 
 // NewFollower returns the follower of an instance. It calls lead to try to begin a term on a record. Its first message is [BeginFollowing].
@@ -70,6 +72,9 @@ type Following interface {
 	Repeat()
 	// Search looks for the newest record of the ledger.
 	Search(ctx context.Context) (*backend.Record, error)
+	// Glance is Search, but returns the known record if the next one is absent. That takes one request,
+	// and proves nothing: the next one may be collected already.
+	Glance(ctx context.Context) (*backend.Record, error)
 }
 
 // Messages to the follower, besides [wire.Heartbeat].
@@ -99,8 +104,9 @@ type (
 
 	ticked   struct{}
 	searched struct {
-		rec   *backend.Record
-		began time.Time
+		rec     *backend.Record
+		began   time.Time
+		glanced bool
 	}
 	called struct {
 		who      vnode.Member
@@ -130,8 +136,7 @@ func (f *follower) Receive(ctx actor.Context) {
 			f.carry(ctx, f.rules.Doubt())
 		}
 		if time.Since(f.asked) >= lookForRepair && f.process.Problems().RepairExpected() {
-			f.asked = time.Now()
-			f.carry(ctx, f.rules.Doubt())
+			f.poll(ctx)
 		}
 		if f.withheld {
 			f.noteBlocked(f.blocked)
@@ -155,7 +160,7 @@ func (f *follower) Receive(ctx actor.Context) {
 		f.hear(ctx, m)
 	case searched:
 		f.carry(ctx, f.rules.Searched(m.rec))
-		if m.rec != nil {
+		if m.rec != nil && !m.glanced {
 			f.asleep.searched(m.began)
 			f.process.TellNews()
 		}
@@ -167,6 +172,16 @@ func (f *follower) Receive(ctx actor.Context) {
 			f.timer.Stop()
 		}
 	}
+}
+
+// poll looks for the record of an operator. An idle app of entities pays for nothing else, so of three
+// polls of a coordinator two only glance.
+func (f *follower) poll(ctx actor.Context) {
+	f.asked = time.Now()
+	f.polls++
+	f.glances = f.polls%3 != 0 && f.coordinator.Leads() && f.asleep.Current() && !f.rules.Behind()
+	f.carry(ctx, f.rules.Doubt())
+	f.glances = false
 }
 
 // hear takes a heartbeat. A new coordinator may send one before the record that begins its term is known here: its newest
@@ -305,9 +320,13 @@ func (f *follower) carry(ctx actor.Context, effects []protocol.FollowerEffect) {
 				root.Send(self, called{who, answered})
 			})
 		case e.Search:
+			search, glances := f.in.Search, f.glances
+			if glances {
+				search = f.in.Glance
+			}
 			f.process.Background(func(bg context.Context) {
 				began, end := time.Now(), f.process.Problems().Slow(api.ProblemStore, FindRecord, local.ErrStoreSilent)
-				rec, err := f.in.Search(bg)
+				rec, err := search(bg)
 				end()
 				f.process.StopIfOutdated(FindRecord, err)
 				if err != nil {
@@ -315,7 +334,7 @@ func (f *follower) carry(ctx actor.Context, effects []protocol.FollowerEffect) {
 				} else {
 					f.process.Problems().Fine(FindRecord)
 				}
-				root.Send(self, searched{rec, began})
+				root.Send(self, searched{rec, began, glances})
 			})
 		case e.Stop != nil:
 			f.process.Stop(e.Stop)

@@ -131,6 +131,11 @@ func (p publisher) Search(ctx context.Context) (*backend.Record, error) {
 	return p.state.Epochs.Search(ctx)
 }
 
+// Glance looks whether a record follows the known one.
+func (p publisher) Glance(ctx context.Context) (*backend.Record, error) {
+	return p.state.Epochs.Glance(ctx)
+}
+
 // Amend brings this instance's report up to date.
 func (p publisher) Amend(report *protocol.MemberReport) {
 	p.cluster.Amend(report)

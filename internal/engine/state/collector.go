@@ -145,16 +145,19 @@ func (c *Collector) catchUp(passes *backend.Collector, rec *backend.Record) {
 	if c.shown = rec.Seq; from < rec.Term || rec.Seq-from > maxCatchUp {
 		return
 	}
-	for seq := from + 1; seq < rec.Seq; seq++ {
-		missed, err := c.epochs.Record(c.process.Context(), seq)
+	for seq := from + 1; seq < rec.Seq; {
+		some, err := c.epochs.recordsFrom(c.process.Context(), seq, rec.Seq)
 		if err != nil {
 			return
 		}
-		c.release.note(missed)
-		report, err := passes.Run(c.process.Context(), missed)
-		if c.meters.AddPass(report); err != nil {
-			return
+		for _, missed := range some {
+			c.release.note(missed)
+			report, err := passes.Run(c.process.Context(), missed)
+			if c.meters.AddPass(report); err != nil {
+				return
+			}
 		}
+		seq += uint64(len(some))
 	}
 }
 
