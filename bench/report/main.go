@@ -1,12 +1,12 @@
 // Command report runs all benchmarks of Sheaf and of its peers, and writes the folder's RESULTS.md with plots. It also
-// replaces the figures of the README:
+// replaces the figures of the README and of docs/costs.md:
 //
 //	go run ./bench/report                  everything, on a machine that does nothing else
 //	go run ./bench/report -repeat 5        the medians of five times as many rounds
 //	go run ./bench/report -rounds 3        three rounds beside each peer, instead of five
 //	go run ./bench/report -quick -o bin    every benchmark once and briefly; the results go to the folder bin
 //	go run ./bench/report -only Lean,Ask   only these benchmarks; their sections and plots are replaced or added
-//	go run ./bench/report -cost            the same as -only Cost, which counts requests and so needs no idle machine
+//	go run ./bench/report -cost            the same as -only Cost,Bill, which count requests: no idle machine is needed
 //
 // It must run in the root folder of the module. Flink and KafkaStreams need Java 17 and Maven: without these they are left out, and the
 // README stays as it is. A benchmark that is added to bench or to its peers gets a section of the results by itself: its comment, and a table of its metrics.
@@ -36,12 +36,12 @@ func main() {
 	repeat := flag.Int("repeat", 1, "how often to measure everything")
 	rounds := flag.Int("rounds", 5, "rounds of each comparison with a peer")
 	out := flag.String("o", usual, "folder for RESULTS.md and the plots; the README changes only with the default")
-	cost := flag.Bool("cost", false, "the same as -only Cost")
+	cost := flag.Bool("cost", false, "the same as -only Cost,Bill")
 	only := flag.String("only", "", "measure only the benchmarks with these `names`, separated by commas, and replace or add their sections of RESULTS.md")
 	flag.Parse()
 	names := strings.FieldsFunc(*only, func(r rune) bool { return r == ',' || r == ' ' })
 	if *cost {
-		names = append(names, "Cost")
+		names = append(names, "Cost", bill)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, *quick, names, *rounds, *repeat, *out)
@@ -58,17 +58,19 @@ func run(ctx context.Context, quick bool, only []string, rounds, repeat int, out
 		return fmt.Errorf("-rounds is %d: give at least 1", rounds)
 	}
 	commit, began := commitOf(ctx), time.Now()
-	docs, err1 := comments("bench/*_test.go")
-	peers, err2 := comments("bench/peers/*_test.go")
-	jvm, err3 := comments("bench/peers/jvm/*_test.go")
-	durable, err4 := comments("bench/peers/durable/*_test.go")
-	if err := errors.Join(err1, err2, err3, err4); err != nil {
+	docs, err1 := comments("bench/*_test.go", "Benchmark")
+	peers, err2 := comments("bench/peers/*_test.go", "Benchmark")
+	jvm, err3 := comments("bench/peers/jvm/*_test.go", "Benchmark")
+	durable, err4 := comments("bench/peers/durable/*_test.go", "Benchmark")
+	bills, err5 := comments(billFolder+"/bill_test.go", "Test")
+	if err := errors.Join(err1, err2, err3, err4, err5); err != nil {
 		return err
 	}
 	chosen, save := suites(quick, rounds, slices.Sorted(maps.Keys(docs)), slices.Sorted(maps.Keys(peers))), write
 	maps.Copy(docs, peers)
 	maps.Copy(docs, jvm)
 	maps.Copy(docs, durable)
+	maps.Copy(docs, bills)
 	chosen = append(chosen, durableSuite(quick, len(only) > 0, rounds, slices.Sorted(maps.Keys(durable)))...)
 	file := filepath.Join(out, resultsName)
 	if _, err := exec.LookPath("mvn"); len(only) > 0 || err == nil && !quick {
@@ -101,17 +103,20 @@ func run(ctx context.Context, quick bool, only []string, rounds, repeat int, out
 	return publish(out)
 }
 
-// publish brings the headlines in a folder up to date, and for the usual folder the README.
+// publish brings the headlines in a folder up to date, and for the usual folder the figures of the documents.
 func publish(out string) error {
 	missing, err := writeHeadlines(out)
 	if err != nil || filepath.Clean(out) != usual {
+		return err
+	}
+	if err := replaceExcerpt("docs/costs.md", filepath.Join(out, resultsName), billTable); err != nil {
 		return err
 	}
 	if missing != "" {
 		fmt.Fprintf(os.Stderr, "report: the README stays as it is, since the results lack %q\n", missing)
 		return nil
 	}
-	return replaceExcerpt("README.md", filepath.Join(out, resultsName))
+	return replaceExcerpt("README.md", filepath.Join(out, resultsName), excerpt)
 }
 
 func commandLine() string {

@@ -110,8 +110,8 @@ func cell(section, part, unit string) (value float64, found bool) {
 // plain returns a unit with spaces, which units of benchmarks cannot have.
 func plain(unit string) string { return strings.ReplaceAll(unit, "-", " ") }
 
-// comments returns the comments of all benchmarks in the files that match a pattern, as Markdown.
-func comments(pattern string) (map[string]string, error) {
+// comments returns the comments of the functions with a prefix in the files that match a pattern, as Markdown.
+func comments(pattern, prefix string) (map[string]string, error) {
 	files, err := filepath.Glob(pattern)
 	if err != nil {
 		return nil, err
@@ -123,9 +123,9 @@ func comments(pattern string) (map[string]string, error) {
 			return nil, err
 		}
 		for _, d := range parsed.Decls {
-			if f, ok := d.(*ast.FuncDecl); ok && strings.HasPrefix(f.Name.Name, "Benchmark") {
+			if f, ok := d.(*ast.FuncDecl); ok && strings.HasPrefix(f.Name.Name, prefix) {
 				text := new(comment.Parser).Parse(f.Doc.Text())
-				docs[strings.TrimPrefix(f.Name.Name, "Benchmark")] = string(new(comment.Printer).Markdown(text))
+				docs[strings.TrimPrefix(f.Name.Name, prefix)] = string(new(comment.Printer).Markdown(text))
 			}
 		}
 	}

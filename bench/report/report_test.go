@@ -114,7 +114,7 @@ func TestReadmeAndResultsAgree(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 { // the second time replaces the figures of the first
-		if err := replaceExcerpt(readme, filepath.Join(dir, resultsName)); err != nil {
+		if err := replaceExcerpt(readme, filepath.Join(dir, resultsName), excerpt); err != nil {
 			t.Fatal(err)
 		}
 	}

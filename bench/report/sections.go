@@ -12,7 +12,7 @@ const (
 	quickOriginBegins = "**A short run, which shows the form of the results. Its figures are not reliable.** "
 )
 
-// The README has the figures between these two lines.
+// A document has the figures between these two lines.
 const (
 	excerptBegins = "<!-- figures of bench/RESULTS.md, written by go run ./bench/report -->\n"
 	excerptEnds   = "<!-- end of the figures -->\n"
@@ -56,7 +56,7 @@ func excerpt(results string) string {
 }
 
 // replaceExcerpt replaces the figures in a document by those of a file of results.
-func replaceExcerpt(file, resultsFile string) error {
+func replaceExcerpt(file, resultsFile string, choose func(results string) string) error {
 	results, err := os.ReadFile(resultsFile)
 	if err != nil {
 		return err
@@ -70,5 +70,5 @@ func replaceExcerpt(file, resultsFile string) error {
 	if !begins || !ends {
 		return fmt.Errorf("%s has no place for figures: want the lines\n%s%s", file, excerptBegins, excerptEnds)
 	}
-	return os.WriteFile(file, []byte(before+excerptBegins+"\n"+excerpt(string(results))+"\n"+excerptEnds+after), 0o644)
+	return os.WriteFile(file, []byte(before+excerptBegins+"\n"+choose(string(results))+"\n"+excerptEnds+after), 0o644)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,6 +36,14 @@ type world struct {
 	net     *nettest.Network
 	members []*entity.Instance[kinds]
 
+	objects  backend.Objects // without delay and log
+	roster   *nettest.Roster
+	elastic  bool
+	settings []func(*sheaf.Config)
+	closers  []func(context.Context) error
+
+	stall atomic.Int64 // nanoseconds for which the next delete in the ledger hangs
+
 	mu  sync.Mutex // guards log
 	log []request
 }
@@ -47,38 +56,52 @@ type request struct {
 
 func inWorld(t *testing.T, members int, test func(*testing.T, *world), settings ...func(*sheaf.Config)) {
 	t.Parallel()
+	inSerialWorld(t, members, test, settings...)
+}
+
+func inSerialWorld(t *testing.T, members int, test func(*testing.T, *world), settings ...func(*sheaf.Config)) {
 	synctest.Test(t, func(t *testing.T) {
 		store, err := backend.InProcess().Open(t.Context())
 		must(t, err)
-		w, roster := &world{t: t, net: nettest.New(1)}, nettest.NewRoster()
+		w := &world{t: t, net: nettest.New(1), roster: nettest.NewRoster(), objects: store.Objects()}
+		w.elastic, w.settings = members > 1, settings
 		w.net.Disturb(time.Millisecond, 0)
 		defer w.end(store)
 		for n := range members {
-			cfg := sheaf.Config{State: backend.ObjectStore("mem://", fmt.Sprint("n", n))}
-			cfg.State.VnodeCapacity = 8
-			if members > 1 {
-				cfg.State.Discovery = backend.DiscoveryDynamic
-				cfg.State.Cluster.Listen = fmt.Sprint("127.0.0.1:", 1+n)
-				cfg.Membership = roster.Membership(time.Millisecond)
-			}
-			for _, set := range settings {
-				set(&cfg)
-			}
-			ctx := storehook.With(t.Context(), func(backend.Objects) backend.Objects { return bucket{store.Objects(), w, n} })
-			app := entity.NewApp[kinds]("bank", entity.Applies[credit]())
-			in, err := sheaf.Open(storehook.WithTransport(ctx, w.net.Open), cfg, app)
-			must(t, err)
-			w.members = append(w.members, in)
+			w.members = append(w.members, open(w, n, bank()))
 		}
 		test(t, w)
 	})
 }
 
+func bank() sheaf.App[string, entity.Event, entity.State[kinds]] {
+	return entity.NewApp[kinds]("bank", entity.Applies[credit]())
+}
+
+// open starts the process with some number, which ends with the world.
+func open[E, S any](w *world, n int, app sheaf.App[string, E, S]) *sheaf.Instance[string, E, S] {
+	cfg := sheaf.Config{State: backend.ObjectStore("mem://", fmt.Sprint("n", n))}
+	cfg.State.VnodeCapacity = 8
+	if w.elastic {
+		cfg.State.Discovery = backend.DiscoveryDynamic
+		cfg.State.Cluster.Listen = fmt.Sprint("127.0.0.1:", 1+n)
+		cfg.Membership = w.roster.Membership(time.Millisecond)
+	}
+	for _, set := range w.settings {
+		set(&cfg)
+	}
+	ctx := storehook.With(w.t.Context(), func(backend.Objects) backend.Objects { return bucket{w.objects, w, n} })
+	in, err := sheaf.Open(storehook.WithTransport(ctx, w.net.Open), cfg, app)
+	must(w.t, err)
+	w.closers = append(w.closers, in.Close)
+	return in
+}
+
 func (w *world) end(store *backend.Store) {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	for _, in := range w.members {
-		_ = in.Close(ended)
+	for _, end := range w.closers {
+		_ = end(ended)
 	}
 	<-time.After(10 * time.Second)
 	must(w.t, store.Close())
@@ -103,13 +126,14 @@ func (w *world) take(prefix string) []request {
 func arrive(perSecond, seconds int, do func(n int)) []time.Duration {
 	dice, took := rand.New(rand.NewPCG(1, uint64(perSecond))), make([]time.Duration, perSecond*seconds)
 	var calls sync.WaitGroup
-	for n := range took {
-		at := time.After(time.Duration(dice.Int64N(int64(seconds) * int64(time.Second))))
-		calls.Go(func() {
-			began := <-at
-			do(n)
-			took[n] = time.Since(began)
-		})
+	moments, start := make([]time.Duration, len(took)), time.Now()
+	for n := range moments {
+		moments[n] = time.Duration(dice.Int64N(int64(seconds) * int64(time.Second)))
+	}
+	slices.Sort(moments)
+	for n, at := range moments {
+		<-time.After(at - time.Since(start))
+		calls.Go(func() { took[n] = timed(func() { do(n) }) })
 	}
 	calls.Wait()
 	slices.Sort(took)
@@ -153,6 +177,9 @@ func (b bucket) Get(ctx context.Context, key string, part backend.Range) (data [
 }
 
 func (b bucket) Delete(ctx context.Context, key string) error {
+	if strings.HasPrefix(key, "ledger/") {
+		<-time.After(time.Duration(b.world.stall.Swap(0)))
+	}
 	return b.do("DELETE", key, func() error { return b.objects.Delete(ctx, key) })
 }
 
@@ -167,7 +194,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func atMost[T int | time.Duration](t *testing.T, what string, got, most T) {
+func atMost[T int | float64 | time.Duration](t *testing.T, what string, got, most T) {
 	t.Helper()
 	if t.Log(what, got); got > most {
 		t.Errorf("%s: got %v, want at most %v", what, got, most)
