@@ -91,9 +91,13 @@ func run(ctx context.Context, quick bool, only []string, rounds, repeat int, out
 	if err != nil {
 		return err
 	}
-	origin := fmt.Sprintf(originBegins+"on %s at commit %s with %s, in %.1f minutes: %d cores of %s, %s/%s, %s.",
+	cores := fmt.Sprint(runtime.NumCPU(), " cores")
+	if all.cpu != "" { // only benchmarks name it
+		cores += " of " + all.cpu
+	}
+	origin := fmt.Sprintf(originBegins+"on %s at commit %s with %s, in %.1f minutes: %s, %s/%s, %s.",
 		began.UTC().Format(time.DateOnly), commit, commandLine(), time.Since(began).Minutes(),
-		runtime.NumCPU(), all.cpu, runtime.GOOS, runtime.GOARCH, runtime.Version())
+		cores, runtime.GOOS, runtime.GOARCH, runtime.Version())
 	if quick {
 		origin = quickOriginBegins + origin
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
-var full = flag.Bool("full", false, "measure every row of the bill, with 256 vnodes") //nolint:gochecknoglobals // a flag
+var full = flag.Bool("full", false, "measure every row of the bill, with 256 vnodes")
 
 // use is a row of the bill.
 type use struct {
@@ -56,8 +56,8 @@ func uses() []use {
 // TestBill counts the requests of an app to a bucket in virtual time, and prices 30 days of them. A request
 // takes 20 to 40 ms, and the processor no time. Work arrives at random moments, for 100 keys with small states
 // in 256 vnodes. A row is counted after collection has begun to delete, over at least a minute and
-// hundreds of puts, if it writes. The prices are those of S3 Standard in us-east-1 in 2025: $0.005 per 1,000 puts or lists,
-// and $0.0004 per 1,000 gets.
+// hundreds of puts, if it writes. The prices are those of S3 Standard in us-east-1 in 2025:
+// $0.005 per 1,000 puts or lists, and $0.0004 per 1,000 gets.
 //
 // The times are those of the reads in a row that has some, and else of the commands. For a stream they last
 // from Send until a sink has the event's message.
