@@ -233,6 +233,9 @@ func (f *FollowerRules) Resigned(why error, successor *backend.Record) []Followe
 		return []FollowerEffect{{Stop: why}}
 	}
 	f.lost, f.deposed = min(f.lost+1, maxLost), why
+	if errors.As(why, new(*backend.TypeError)) || errors.As(why, new(*backend.VersionError)) {
+		f.retryAt = f.now + f.role.Elects.Outside // nobody has won, so the next try would be due at once
+	}
 	f.moved, f.search.nextAt, f.search.silentAt = f.now, f.now, f.now
 	if f.races() {
 		f.search.nextAt = max(f.now, f.proveAt)

@@ -102,7 +102,7 @@ func (l *Leading) Lead(rec *backend.Record, report protocol.MemberReport) {
 		if l.process.Started() {
 			if err := rec.CheckTypes(l.program, true); err != nil { // an older program may still pass on what waits
 				if l.config.Merger == "" { // another member may succeed where this one cannot
-					l.process.Problems().Failed(api.ProblemMember, cluster.FindRecord, err)
+					l.process.Problems().Failed(api.ProblemMember, cluster.OwnVnodes, err)
 					err = fmt.Errorf("%w: %w", protocol.ErrSuperseded, err)
 				}
 				l.system.TellFollower(cluster.Resigned{Why: err})
