@@ -36,9 +36,12 @@ func (b *budget) spend(now time.Duration) {
 // refilled returns the time from which the bucket has a token.
 func (b *budget) refilled() time.Duration { return b.paid - (budgetBurst-1)*b.gap }
 
+// spent reports whether the bucket has no token.
+func (b *budget) spent(now time.Duration) bool { return b.gap > 0 && now < b.refilled() }
+
 // overBudget reports whether the next record should wait. A move does not, nor does the epoch that
 // replaces what the store has lost.
 func (c *CoordinatorRules) overBudget() bool {
 	exempt := func() bool { return c.budget.urgent || c.closing || c.store.loss != nil || c.planner.due(c.rec, c.now) }
-	return c.budget.gap > 0 && c.now < c.budget.refilled() && !exempt()
+	return c.budget.spent(c.now) && !exempt()
 }

@@ -10,6 +10,7 @@ import (
 
 const (
 	busyGap     = 400 * time.Millisecond // records that are further apart leave room for other writers
+	tryRequests = 8                      // on a slow store they need the time of so many requests
 	lookEvery   = time.Second            // between two looks of a busy coordinator for a knock
 	lookInPause = 50 * time.Millisecond  // between two looks for its withdrawal
 	shortestWay = 2 * time.Second        // bounds of the pause for a knock that is not withdrawn
@@ -20,7 +21,7 @@ const (
 // A pause is only a delay, so no invariant depends on it.
 type givingWay struct {
 	since   time.Duration // start of the count of records
-	records int
+	crowded time.Duration // time in which those records have left no room
 	due     bool          // a look is to begin
 	looking bool          // one has begun and not ended
 	served  uuid.UUID     // the last knock that has had a pause
@@ -28,14 +29,15 @@ type givingWay struct {
 }
 
 // created counts a record. Only records bring a look, so an idle app makes no request.
-func (w *givingWay) created(now time.Duration) {
+// An app that has spent its budget is busy at any pace: no longer gap will come for a distant writer.
+func (w *givingWay) created(now, took time.Duration, budgetSpent bool) {
 	if now < w.since {
 		return
 	}
-	w.records++
+	w.crowded += max(busyGap, tryRequests*took)
 	if passed := now - w.since; passed >= lookEvery {
-		w.due = passed < time.Duration(w.records)*busyGap
-		w.since, w.records = now, 0
+		w.due = passed < w.crowded || budgetSpent
+		w.since, w.crowded = now, 0
 	}
 }
 

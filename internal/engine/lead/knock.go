@@ -62,7 +62,8 @@ func (l *Leading) approach(ctx context.Context, rec *backend.Record) error {
 
 	l.process.Problems().Failed(api.ProblemMember, takeOver, fmt.Errorf(
 		"instance %s, incarnation %s, keeps writing records and has not given way yet: "+
-			"if it runs v0.4.0 or older, stop it first", rec.Coordinator.Instance, rec.Coordinator.Incarnation))
+			"if it runs v0.4.0 or older, stop it first; do so too if the store is very slow",
+		rec.Coordinator.Instance, rec.Coordinator.Incarnation))
 	if n.knocker == nil {
 		n.knocker = &knock.Knocker{Store: l.objects}
 		l.process.Background(l.withdrawKnock)
