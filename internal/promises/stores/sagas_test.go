@@ -36,11 +36,11 @@ func TestReleasedSagasContinue(t *testing.T) {
 			Write: func(t *testing.T, dir string) {
 				synctest.Test(t, func(t *testing.T) { writeTrips(t, dir, s) })
 			},
-			Continue: func(t *testing.T, dir, _ string) {
+			Continue: func(t *testing.T, dir, release string) {
 				for _, from := range []origin{fromCrash, fromBackup} {
 					for _, now := range slices.Compact([]setting{s, inMemory}) {
 						from.resume(t, string(now), dir, func(t *testing.T, store string) {
-							reopenTrips(t, dir, now.config(t, store), s, from).finish()
+							reopenTrips(t, dir, now.config(t, store), s, from).finish(storiesOf(release))
 						})
 					}
 				}
@@ -83,6 +83,8 @@ type office struct {
 	config  sheaf.Config
 	outside *companies
 	in      *entity.Instance[agency]
+
+	restored time.Duration // the age of the script at a restore, from which waits count anew
 }
 
 func (o *office) open(ctx context.Context) {
@@ -203,6 +205,9 @@ func reopenTrips(t *testing.T, dir string, c sheaf.Config, written setting, from
 	text, err := os.ReadFile(filepath.Join(dir, "companies.json"))
 	must(t, err)
 	must(t, json.Unmarshal(text, o.outside))
+	if from == fromBackup {
+		o.restored = sinceBegin()
+	}
 	early := from == fromBackup && written == withJournal // that backup is older than the crash
 	if early {
 		o.leaveOrders()
@@ -215,10 +220,10 @@ func reopenTrips(t *testing.T, dir string, c sheaf.Config, written setting, from
 }
 
 // finish runs all trips to their ends, and until they are removed.
-func (o *office) finish() {
+func (o *office) finish(stories map[string]story) {
 	t, ctx := o.t, o.t.Context()
 	pass(10 * time.Second)
-	o.compare("after the start", func(s story) progress { return cmp.Or(s.restarted, s.ended) })
+	o.compare("after the start", stories, func(s story) progress { return cmp.Or(s.restarted, s.ended) })
 
 	// Each saga knows its input. Then all that has held one back is repaired.
 	for id := range stories {
@@ -232,8 +237,9 @@ func (o *office) finish() {
 	o.approve(waitingTrip)
 	o.amend(func(_ *lifecycle.Store, n *backend.Record) { steer.Of(n).Resume(pausedType) })
 	pass(time.Minute)
-	o.restartAt(dueLate + time.Minute)
-	o.compare("in the end", func(s story) progress { return s.ended })
+	o.restartAt(o.restored + dueLate + time.Minute)
+	pass(time.Minute) // a wait that ended during an outage gives its signal that long
+	o.compare("in the end", stories, func(s story) progress { return s.ended })
 	o.wantResults()
 
 	o.restartAt(sinceBegin() + keepTrips)
@@ -253,7 +259,7 @@ func (o *office) restartAt(age time.Duration) {
 	pass(10 * time.Second)
 }
 
-func (o *office) compare(when string, wanted func(story) progress) {
+func (o *office) compare(when string, stories map[string]story, wanted func(story) progress) {
 	o.t.Helper()
 	got, want := map[string]progress{}, map[string]progress{}
 	for id, story := range stories {

@@ -1,6 +1,10 @@
 package stores_test
 
-import "github.com/sheaf-go/sheaf/saga"
+import (
+	"maps"
+
+	"github.com/sheaf-go/sheaf/saga"
+)
 
 // story is what happens to one trip, and what must come of it.
 type story struct {
@@ -77,8 +81,7 @@ var stories = map[string]story{
 	},
 	"cancelled": {
 		cancelled: true, down: "flight", reason: saga.ErrCancelled,
-		restarted: progress{"undoing: running pending pending pending pending", "", 0, 0},
-		ended:     progress{"undone: undone pending pending pending pending", "flight undo_flight", 0, 0},
+		ended: progress{"undone: undone pending pending pending pending", "undo_flight", 0, 0},
 	},
 	abandonedTrip: {cancelled: true, down: "undo_flight", ended: flightGivenUp, reason: saga.ErrAbandoned},
 	droppedTrip:   {cancelled: true, down: "undo_flight", ended: flightGivenUp, reason: saga.ErrAbandoned},
@@ -86,4 +89,18 @@ var stories = map[string]story{
 		down: "flight", reason: saga.ErrUndone,
 		ended: progress{"undone: undone pending pending pending pending", "undo_flight", 0, 0},
 	},
+}
+
+// storiesOf returns the stories of a store that a release has written.
+func storiesOf(release string) map[string]story {
+	if release != "v0.4.0" {
+		return stories
+	}
+	// A cancel of that release left the call pending, so it is tried until the repair.
+	cancelled := stories["cancelled"]
+	cancelled.restarted = progress{"undoing: running pending pending pending pending", "", 0, 0}
+	cancelled.ended.Served = "flight undo_flight"
+	all := maps.Clone(stories)
+	all["cancelled"] = cancelled
+	return all
 }
