@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"unsafe"
 
 	"github.com/fxamacker/cbor/v2"
 )
@@ -49,6 +50,26 @@ func (f *Format) UnmarshalCBOR(data []byte) error {
 		return &NewerFormatError{*f}
 	}
 	return nil
+}
+
+// formatPlan spares each entity with a timer or a call the way through package cbor.
+type formatPlan struct{}
+
+func (formatPlan) append(dst []byte, at unsafe.Pointer) ([]byte, error) {
+	f := *(*Format)(at)
+	if f > NewestFormat { // it could not be decoded again
+		return nil, &NewerFormatError{f}
+	}
+	return appendHead(dst, cborUint, uint64(f)), nil
+}
+
+func (formatPlan) decode(src []byte, at unsafe.Pointer) ([]byte, bool) {
+	major, n, rest, ok := cutHead(src)
+	if !ok || major != cborUint || n > uint64(NewestFormat) {
+		return nil, false
+	}
+	*(*Format)(at) = Format(n)
+	return rest, true
 }
 
 // HasEnvelope reports whether a shape is that of an envelope.
