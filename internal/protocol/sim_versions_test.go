@@ -118,7 +118,7 @@ func (o *oracle) versions(r, prev *backend.Record) {
 		// A feed also keeps parcels that its reader has taken. They wait for nobody.
 		parked := slices.ContainsFunc(r.Parcels, func(p backend.Parcel) bool { return p.Last > sinkAt(r).Epoch })
 		follows := func(m vnode.Member) bool {
-			return m.AppVersion > runs || m.AppVersion < min(runs, r.StateVersion) && o.reads(m.AppVersion, r)
+			return m.AppVersion > runs || m.AppVersion < runs && o.reads(m.AppVersion, r)
 		}
 		if parked && o.w.misreads() && slices.ContainsFunc(r.Assignment.Members, follows) {
 			failf("I15 record %d yields to a version that cannot read what is parked", r.Seq)
