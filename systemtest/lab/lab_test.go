@@ -41,7 +41,11 @@ func row(t *testing.T, members int) string {
 	synctest.Test(t, func(t *testing.T) { h = measureHops(t, members) })
 	if members <= mostBusy {
 		synctest.Test(t, func(t *testing.T) {
-			b := measureBusy(t, members)
+			b := measureBusy(t, members, 6*time.Second)
+			// If eight dealers take each other's queues for a slow network, it rises to 700 ms.
+			if members <= 8 && (b.median > 250*time.Millisecond || b.pace < 0.9) {
+				t.Errorf("got %v at %.2f of the pace, want at most 250ms at 0.9", b.median, b.pace)
+			}
 			beside = fmt.Sprintf("%d ms, at %.0f %% of their pace", b.median.Milliseconds(), 100*b.pace)
 		})
 	}
@@ -89,7 +93,7 @@ func TestSinkGetsTheMessagesOfAChainInItsOrder(t *testing.T) {
 func TestAnswersAreQuickBesideSourcesThatKeepTheirPace(t *testing.T) {
 	slowtest.Bulky(t)
 	synctest.Test(t, func(t *testing.T) {
-		if got := measureBusy(t, 3); got.median > 250*time.Millisecond || got.pace < 0.9 {
+		if got := measureBusy(t, 3, 2*time.Second); got.median > 250*time.Millisecond || got.pace < 0.9 {
 			t.Errorf("got %v at %.2f of the pace, want at most 250ms at 0.9", got.median, got.pace)
 		}
 	})

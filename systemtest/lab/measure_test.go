@@ -42,7 +42,7 @@ type busy struct {
 	pace   float64 // share of the cores that the events of the sources use
 }
 
-func measureBusy(t *testing.T, members int) busy {
+func measureBusy(t *testing.T, members int, lasts time.Duration) busy {
 	t.Helper()
 	var read atomic.Int64
 	c := start(t, members, func(int) sheaf.App[string, event, int] {
@@ -58,7 +58,7 @@ func measureBusy(t *testing.T, members int) busy {
 	load{rate: 10, lasts: 100 * time.Millisecond, event: asking}.run(t, c) // the first caller meets a longer queue
 
 	began, before := time.Now(), read.Load()
-	answers := load{rate: 100, lasts: 2 * time.Second, event: asking}.run(t, c)
+	answers := load{rate: 100, lasts: lasts, event: asking}.run(t, c)
 	used := time.Duration(read.Load()-before) * eventTakes
 	return busy{answers.quantile(0.5), float64(used) / float64(time.Since(began)) / float64(2*members)}
 }
