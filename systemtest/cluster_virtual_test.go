@@ -356,3 +356,33 @@ func TestSourceSaysThatItWaitsForCredit(t *testing.T) {
 		eventually(t, "nothing is held", func() bool { return len(in.Status().Held) == 0 })
 	})
 }
+
+// With the default limits, the number of events in flight reaches its bound long before their bytes.
+func TestSourceSaysThatItWaitsForEventsInFlight(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T, s *store) {
+		app := tallies()
+		blocked, release := context.WithCancel(t.Context())
+		defer release()
+		app.Update = func(turn *sheaf.Turn, s *int64, e event) error {
+			<-blocked.Done()
+			return tally(turn, s, e)
+		}
+		in := s.open(small(), app)
+		events := slices.Repeat([]event{{Key: "k", Add: 1}}, 50_000)
+		if _, err := in.Attach(t.Context(), "s", scripted(events)); err != nil {
+			t.Fatal(err)
+		}
+
+		_ = problem(t, in, "send events of source s")
+		want := []string{"the events in flight hold back source s"}
+		if got := in.Status().Held; !slices.Equal(got, want) {
+			t.Errorf("held by %q, want %q", got, want)
+		}
+
+		release()
+		eventually(t, "nothing is held", func() bool { return len(in.Status().Held) == 0 })
+		flush(t, in)
+		healthy(t, in)
+	})
+}

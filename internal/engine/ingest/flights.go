@@ -80,11 +80,16 @@ func (c *credit) end(v vnode.ID, dest uint16, size int64) {
 
 // fullest returns the bytes in flight to the instance that has most.
 func (c *credit) fullest() api.BoundStatus {
-	b := api.BoundStatus{Name: "in_flight", Limit: c.limit}
+	return api.BoundStatus{Name: "in_flight", Limit: c.limit, Bytes: c.bytes[c.fullestDest()].Load()}
+}
+
+func (c *credit) fullestDest() (dest int) {
 	for i := range c.bytes {
-		b.Bytes = max(b.Bytes, c.bytes[i].Load())
+		if c.bytes[i].Load() > c.bytes[dest].Load() {
+			dest = i
+		}
 	}
-	return b
+	return dest
 }
 
 // underWay reports whether a batch to a vnode is in flight.
