@@ -25,17 +25,17 @@ func TestSilenceCounts(t *testing.T) {
 	}
 	forgotten := func(now time.Duration) observation { return observation{member: a, quiet: now, listed: now < 700*ms} }
 	for name, c := range map[string]struct {
-		coordinates bool
-		every       time.Duration // time between two checks
-		sights      []func(time.Duration) observation
-		missed      []vnode.Member  // expected members, in this order
-		after       []time.Duration // expected time of each
+		isMember bool
+		every    time.Duration // time between two checks
+		sights   []func(time.Duration) observation
+		missed   []vnode.Member  // expected members, in this order
+		after    []time.Duration // expected time of each
 	}{
-		"one of two":     {false, 100 * ms, []func(time.Duration) observation{silent(observation{member: a}), talks(b)}, []vnode.Member{a}, []time.Duration{2600 * ms}},
-		"forgotten":      {false, 100 * ms, []func(time.Duration) observation{forgotten, talks(b)}, []vnode.Member{a}, []time.Duration{1600 * ms}},
+		"one of two":     {true, 100 * ms, []func(time.Duration) observation{silent(observation{member: a}), talks(b)}, []vnode.Member{a}, []time.Duration{2600 * ms}},
+		"forgotten":      {true, 100 * ms, []func(time.Duration) observation{forgotten, talks(b)}, []vnode.Member{a}, []time.Duration{1600 * ms}},
 		"refuses":        {true, 100 * ms, []func(time.Duration) observation{silent(observation{member: a, ended: true}), talks(b)}, []vnode.Member{a}, []time.Duration{100 * ms}},
-		"seldom awake":   {false, time.Second, []func(time.Duration) observation{silent(observation{member: a}), talks(b)}, []vnode.Member{a}, []time.Duration{13 * time.Second}},
-		"member, all":    {false, 100 * ms, []func(time.Duration) observation{silent(observation{member: a}), silent(observation{member: b})}, []vnode.Member{a, b}, []time.Duration{2600 * ms, 2600 * ms}},
+		"seldom awake":   {true, time.Second, []func(time.Duration) observation{silent(observation{member: a}), talks(b)}, []vnode.Member{a}, []time.Duration{13 * time.Second}},
+		"newcomer, all":  {false, 100 * ms, []func(time.Duration) observation{silent(observation{member: a}), silent(observation{member: b})}, []vnode.Member{a, b}, []time.Duration{2600 * ms, 2600 * ms}},
 		"outnumbered":    {true, 100 * ms, []func(time.Duration) observation{silent(observation{member: a}), silent(observation{member: b})}, []vnode.Member{a, b}, []time.Duration{4100 * ms, 4100 * ms}},
 		"one by one":     {true, 100 * ms, []func(time.Duration) observation{silent(observation{member: a}), later(b)}, []vnode.Member{a, b}, []time.Duration{4100 * ms, 4500 * ms}},
 		"half":           {true, 100 * ms, []func(time.Duration) observation{silent(observation{member: a})}, []vnode.Member{a}, []time.Duration{2600 * ms}},
@@ -51,7 +51,7 @@ func TestSilenceCounts(t *testing.T) {
 				for _, s := range c.sights {
 					sights = append(sights, s(now))
 				}
-				for _, m := range h.unreachable(now, c.coordinates, sights) {
+				for _, m := range h.unreachable(now, c.isMember, sights) {
 					if !slices.Contains(missed, m) {
 						missed, after = append(missed, m), append(after, now)
 					}
