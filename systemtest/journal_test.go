@@ -143,6 +143,44 @@ func TestEpochsWaitForTheSourceOfANote(t *testing.T) {
 	})
 }
 
+// This follows the last paragraph of docs/deploys.md.
+func TestReleaseThatIsTakenBackRunsOnceMoreForItsSource(t *testing.T) {
+	t.Parallel()
+	onMachine(t, 1, func(t *testing.T, m *machine) {
+		earlier, later := answering(), answering()
+		earlier.Version, earlier.Reversible = 1, true
+		later.Version, later.Reversible = 2, true
+
+		in := m.start(earlier)
+		answerTwice(t, in)
+		closeAll(t, in)
+
+		// Only the later release reads the source, and it crashes with such events in its journal.
+		in = m.start(later)
+		p := producer(t, in, "p")
+		wantAnswer(t, p, event{Key: "a", Add: 1}, 3)
+		flush(t, in)
+		attach(t, in, "log", &script{events: serials(0, 100), every: 100 * time.Millisecond, live: true})
+		m.crashAfterAnswer(in, p, 52)
+
+		in = m.start(earlier)
+		wantUnread(t, "Flush of the earlier release", in.Flush(t.Context()), false)
+		wantUnread(t, "its Close", in.Close(t.Context()), false)
+
+		in = m.start(later)
+		attach(t, in, "log", &script{events: serials(0, 100), live: true})
+		closeAll(t, in)
+
+		in = m.start(earlier)
+		wantAnswer(t, producer(t, in, "p"), event{Key: "a", Add: 1}, 4)
+		flush(t, in)
+		healthy(t, in)
+		want := talliesUpTo(100)
+		want["a"] = 4
+		wantTallies(t, "after the return", live(t, in), want)
+	})
+}
+
 func TestSourceOfANoteCanBeGivenUp(t *testing.T) {
 	t.Parallel()
 	onMachine(t, 1, func(t *testing.T, m *machine) {
