@@ -21,8 +21,11 @@ func (c *command) pinName() *string {
 	return name
 }
 
+const aboutPin = `Keeps an epoch of a store, by default the newest, as a savepoint with a name.
+You can read it, and roll back to it, however many epochs follow.`
+
 func pin(args []string, s cli.Streams) error {
-	c := newCommand("pin", "Keeps an epoch of a store under a name, by default the newest. You can read it, and roll back to it, however many epochs follow.", s)
+	c := newCommand("pin", aboutPin, s)
 	name, m := c.pinName(), c.moment("")
 	return c.run(args, func(ctx context.Context) error {
 		find := lifecycle.Finder{Moment: *m}

@@ -117,8 +117,8 @@ func parseTime(name, value string) (time.Time, error) {
 
 // cut adds the flag that names a moment by the position of a source.
 func (c *command) cut(to *lifecycle.Cut, what string) {
-	text := c.String("cut", "", "the newest "+what+" that has not read a source past a position, "+
-		"given as `source=position`; a FeedError names both")
+	text := c.String("cut", "", "choose the newest "+what+" in which a source is not past a position; "+
+		"give both as `source=position`, such as sales=200; after a FeedError, use those that it names")
 	c.checks = append(c.checks, func() (err error) {
 		if *text == "" {
 			return nil

@@ -11,8 +11,11 @@ import (
 const adviceForDamage = "sheaf heal --from BACKUPS copies these objects from a backup, losing nothing, " +
 	"or says what else to do"
 
+const aboutVerify = `Reads everything that a store retains, and names each object that is missing or damaged.
+It also checks that each vnode's snapshots follow from those in the previous commit record.`
+
 func verify(args []string, s cli.Streams) error {
-	c := newCommand("verify", "Reads everything that a store retains and names each object that is missing, damaged or out of its chain.", s)
+	c := newCommand("verify", aboutVerify, s)
 	return c.run(args, func(ctx context.Context) error {
 		inJournal := false
 		err := cli.Read(ctx, c.state, func(state *cli.State) error {

@@ -15,7 +15,7 @@ import (
 
 const aboutWhy = `Lists what is stuck in a running app of entities. With a key such as Order/17, or a bare id,
 it says what that entity waits for, and shows its steps, pending items, history and state.
-URL is that of the monitor of any member, which needs monitor.Options.States.`
+URL is the address of the dashboard of any member. That member must set monitor.Options.States.`
 
 func why(args []string, s cli.Streams) error {
 	c := newCommand("why URL [KEY]", aboutWhy, s)
