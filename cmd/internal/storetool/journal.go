@@ -55,7 +55,8 @@ func (j *journalState) asLost() string {
 	return fmt.Sprintf("the journal with %s notes that no epoch has sealed", cli.Count(int64(j.Notes)))
 }
 
-const aboutDropJournal = `Gives up the journal of a store, if that is damaged or no program can commit it.
+const aboutDropJournal = `Discards the journal (the write-ahead log) of a store.
+Use this command if the journal is damaged, or if no program can commit the writes in it.
 The store returns to its newest epoch. Writes that were acknowledged since then are lost, and sources are
 read again from the offsets of that epoch. Stop the program first.`
 

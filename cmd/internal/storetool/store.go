@@ -117,8 +117,8 @@ func parseTime(name, value string) (time.Time, error) {
 
 // cut adds the flag that names a moment by the position of a source.
 func (c *command) cut(to *lifecycle.Cut, what string) {
-	text := c.String("cut", "", "choose the newest "+what+" in which a source is not past a position; "+
-		"give both as `source=position`, such as sales=200; after a FeedError, use those that it names")
+	text := c.String("cut", "", "choose by `source=position`: sales=200 chooses the newest "+what+
+		" in which the source sales is at position 200 or earlier; after a FeedError, copy the value from its message")
 	c.checks = append(c.checks, func() (err error) {
 		if *text == "" {
 			return nil
