@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"slices"
+	"maps"
 	"testing"
 	"time"
 
@@ -10,41 +10,44 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
+// sight says what an instance knows of one member at any time.
+type sight func(now time.Duration) observation
+
 // I7: the time until a silent member counts as unreachable.
 func TestSilenceCounts(t *testing.T) {
 	const ms = time.Millisecond
-	a, b := vnode.Member{Instance: "a", Incarnation: uuid.UUID{1}}, vnode.Member{Instance: "b", Incarnation: uuid.UUID{2}}
-	silent := func(s observation) func(time.Duration) observation {
-		return func(now time.Duration) observation { s.quiet = now; return s }
+	a := vnode.Member{Instance: "a", Incarnation: uuid.UUID{1}}
+	b := vnode.Member{Instance: "b", Incarnation: uuid.UUID{2}}
+	silent := func(m vnode.Member) sight {
+		return func(now time.Duration) observation { return observation{member: m, quiet: now} }
 	}
-	later := func(m vnode.Member) func(time.Duration) observation {
-		return func(now time.Duration) observation { return observation{member: m, quiet: max(0, now-400*ms)} }
+	later := func(now time.Duration) observation { return observation{member: b, quiet: max(0, now-400*ms)} }
+	talks := func(time.Duration) observation { return observation{member: b, listed: true} }
+	refuses := func(now time.Duration) observation { return observation{member: a, quiet: now, ended: true} }
+	forgotten := func(now time.Duration) observation {
+		return observation{member: a, quiet: now, listed: now < 700*ms}
 	}
-	talks := func(m vnode.Member) func(time.Duration) observation {
-		return func(time.Duration) observation { return observation{member: m, listed: true} }
-	}
-	forgotten := func(now time.Duration) observation { return observation{member: a, quiet: now, listed: now < 700*ms} }
+
+	type missedAt map[string]time.Duration // by the member's id
 	for name, c := range map[string]struct {
 		isMember bool
 		every    time.Duration // time between two checks
-		sights   []func(time.Duration) observation
-		missed   []vnode.Member  // expected members, in this order
-		after    []time.Duration // expected time of each
+		sights   []sight
+		want     missedAt
 	}{
-		"one of two":     {true, 100 * ms, []func(time.Duration) observation{silent(observation{member: a}), talks(b)}, []vnode.Member{a}, []time.Duration{2600 * ms}},
-		"forgotten":      {true, 100 * ms, []func(time.Duration) observation{forgotten, talks(b)}, []vnode.Member{a}, []time.Duration{1600 * ms}},
-		"refuses":        {true, 100 * ms, []func(time.Duration) observation{silent(observation{member: a, ended: true}), talks(b)}, []vnode.Member{a}, []time.Duration{100 * ms}},
-		"seldom awake":   {true, time.Second, []func(time.Duration) observation{silent(observation{member: a}), talks(b)}, []vnode.Member{a}, []time.Duration{13 * time.Second}},
-		"newcomer, all":  {false, 100 * ms, []func(time.Duration) observation{silent(observation{member: a}), silent(observation{member: b})}, []vnode.Member{a, b}, []time.Duration{2600 * ms, 2600 * ms}},
-		"outnumbered":    {true, 100 * ms, []func(time.Duration) observation{silent(observation{member: a}), silent(observation{member: b})}, []vnode.Member{a, b}, []time.Duration{4100 * ms, 4100 * ms}},
-		"one by one":     {true, 100 * ms, []func(time.Duration) observation{silent(observation{member: a}), later(b)}, []vnode.Member{a, b}, []time.Duration{4100 * ms, 4500 * ms}},
-		"half":           {true, 100 * ms, []func(time.Duration) observation{silent(observation{member: a})}, []vnode.Member{a}, []time.Duration{2600 * ms}},
-		"one left, dead": {true, 100 * ms, []func(time.Duration) observation{silent(observation{member: a, ended: true}), silent(observation{member: b})}, []vnode.Member{a, b}, []time.Duration{100 * ms, 2600 * ms}},
+		"one of two":     {true, 100 * ms, []sight{silent(a), talks}, missedAt{"a": 2600 * ms}},
+		"forgotten":      {true, 100 * ms, []sight{forgotten, talks}, missedAt{"a": 1600 * ms}},
+		"refuses":        {true, 100 * ms, []sight{refuses, talks}, missedAt{"a": 100 * ms}},
+		"seldom awake":   {true, time.Second, []sight{silent(a), talks}, missedAt{"a": 13 * time.Second}},
+		"newcomer, all":  {false, 100 * ms, []sight{silent(a), silent(b)}, missedAt{"a": 2600 * ms, "b": 2600 * ms}},
+		"outnumbered":    {true, 100 * ms, []sight{silent(a), silent(b)}, missedAt{"a": 4100 * ms, "b": 4100 * ms}},
+		"one by one":     {true, 100 * ms, []sight{silent(a), later}, missedAt{"a": 4100 * ms, "b": 4500 * ms}},
+		"half":           {true, 100 * ms, []sight{silent(a)}, missedAt{"a": 2600 * ms}},
+		"one left, dead": {true, 100 * ms, []sight{refuses, silent(b)}, missedAt{"a": 100 * ms, "b": 2600 * ms}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var h failureDetector
-			var missed []vnode.Member
-			var after []time.Duration
+			got := missedAt{}
 			for n := range 60 {
 				now := time.Duration(n+1) * c.every
 				var sights []observation
@@ -52,13 +55,13 @@ func TestSilenceCounts(t *testing.T) {
 					sights = append(sights, s(now))
 				}
 				for _, m := range h.unreachable(now, c.isMember, sights) {
-					if !slices.Contains(missed, m) {
-						missed, after = append(missed, m), append(after, now)
+					if _, known := got[m.Instance]; !known {
+						got[m.Instance] = now
 					}
 				}
 			}
-			if !slices.Equal(missed, c.missed) || !slices.Equal(after, c.after) {
-				t.Errorf("missed %v after %v, want %v after %v", missed, after, c.missed, c.after)
+			if !maps.Equal(got, c.want) {
+				t.Errorf("missed %v, want %v", got, c.want)
 			}
 		})
 	}
