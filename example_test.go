@@ -231,7 +231,7 @@ func ExampleAskOnce() {
 		spent, err = sheaf.AskOnce[int](try, shop, sheaf.Once{ID: "payment 17"}, 700)
 		cancel()
 		if !errors.Is(err, sheaf.ErrMayCount) {
-			break // with an answer, or with an error after which no try counts
+			break // a reply, or an error that says that no attempt was applied
 		}
 	}
 	fmt.Println(spent, err)
@@ -280,16 +280,16 @@ func ExampleOutput() {
 func ExampleResult() {
 	type payment struct {
 		Account string
-		Cents   int
+		Cents   int64
 	}
 	total := sheaf.NewResult("total",
-		func(sum *int, _ string, balance *int) { *sum += *balance }, // over the keys of a vnode
-		func(sum *int, part int) { *sum += part })                   // over all vnodes
-	accounts := sheaf.App[string, payment, int]{
+		func(sum *int64, _ string, balance *int64) { *sum += *balance }, // over the keys of a vnode
+		func(sum *int64, part int64) { *sum += part })                   // over all vnodes
+	accounts := sheaf.App[string, payment, int64]{
 		Name:   "accounts",
 		KeyOf:  func(p payment) string { return p.Account },
-		Update: func(_ *sheaf.Turn, balance *int, p payment) error { *balance += p.Cents; return nil },
-		Outputs: []sheaf.Outlet{total.To(sheaf.SinkFunc[int](func(_ context.Context, m sheaf.Messages[int]) error {
+		Update: func(_ *sheaf.Turn, balance *int64, p payment) error { *balance += p.Cents; return nil },
+		Outputs: []sheaf.Outlet{total.To(sheaf.SinkFunc[int64](func(_ context.Context, m sheaf.Messages[int64]) error {
 			fmt.Println("epoch", m.Last().Epoch, "has", m.All[0].Value, "cents")
 			return nil
 		}))},

@@ -166,7 +166,7 @@ func (r run) endWait(name string) {
 
 // Cancel is the command that undoes a saga, with [ErrCancelled]. A call gets no further try, and the
 // undoing waits for one that runs. Cancel does nothing if the saga is being undone already. It is refused
-// with [ErrTooLate] if the saga is done, or has begun a step without a compensation. Before the start it is
+// with [ErrTooLate] if the saga is done, or has begun a step with a nil compensation. Before the start it is
 // treated like a [Signal].
 type Cancel[S any] struct {
 	Reason string // optional, for State.Failure

@@ -40,7 +40,7 @@ func StartAtNewest() Start { return Start{kind: atNewest} }
 func StartAtTime(t time.Time) Start { return Start{kind: atTime, time: t} }
 
 // StartAtGroup continues where a consumer group has committed its offsets. Stop its consumers first. A partition for which the group has no
-// offset is read from its oldest record. If the group has no offset for any of the topics, they cannot be attached.
+// offset is read from its oldest record. If the group has no offsets at all in the topics, they cannot be attached.
 func StartAtGroup(group string) Start { return Start{kind: atGroup, group: group} }
 
 func (s Start) validate() error {

@@ -17,8 +17,9 @@ import (
 const aboutErase = `Removes deleted, overwritten, delivered and expired data from all files of a store.
 It also drops older epochs and scheduled savepoints (pins), so you cannot roll back to them.
 Other pins and undelivered messages are kept, and erasing waits until they are gone.
-The program does the work while it runs, or at its next start. An idle program without state.erase_after
-begins at its next event. The command succeeds only once everything is erased.`
+The program does the work while it runs, or at its next start. An idle app that has no entities
+and does not set state.erase_after may begin only at its next event.
+The command succeeds only once everything is erased.`
 
 // erased is the result of sheaf erase.
 type erased struct {
