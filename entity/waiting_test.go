@@ -55,9 +55,7 @@ func TestCommandThatTimesOutWaitsAndDelaysOthersSeldom(t *testing.T) {
 		var stalled time.Duration
 		for time.Since(began) < 30*time.Minute {
 			asked := time.Now()
-			if err := b.try(entity.Asking("other", Balance{})); !errors.Is(err, sheaf.ErrAnswerLost) {
-				must(t, err)
-			}
+			must(t, b.try(entity.Asking("other", Balance{})))
 			stalled += time.Since(asked)
 			pass(5 * time.Second)
 		}

@@ -57,6 +57,7 @@ func (a *actorCore) begin(restored anyRestored, noted *notes.Sum) {
 	a.resumeNotes(noted, m.View)
 
 	// Catch up with the records that came during the restore.
+	a.giveOwedAnswers(m.View)
 	a.clock.learn(m.View)
 	if a.view != nil {
 		a.learn(a.view)
@@ -109,6 +110,7 @@ func (a *actorCore) restart() {
 
 // letGo gives back everything that this activation holds of the instance. It touches nothing that an update uses.
 func (a *actorCore) letGo() {
+	a.leaveAnswers()
 	if a.batch != nil {
 		a.batch.finish()
 	}

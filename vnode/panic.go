@@ -53,5 +53,6 @@ func (a *actorCore) crash() {
 	}
 	a.inst.Panicked(a.id, p)
 	a.end()
+	a.passOwedAnswers()
 	panic(p)
 }

@@ -128,7 +128,7 @@ func (j *job) checkAnswer(returns int32, ask func() (string, answer, error)) err
 	before := maps.Clone(d.shown)
 	d.mu.Unlock()
 	key, got, err := ask()
-	if errors.Is(err, sheaf.ErrAnswerLost) && j.p.instance().Status().Counts.Slices <= uint64(j.vnodes) { // only a vnode that restarts may lose one
+	if errors.Is(err, sheaf.ErrAnswerLost) { // one process loses none, even if a vnode restarts
 		j.failf("%s: %v", j.p.name, err)
 	}
 	if err != nil {
