@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -79,6 +80,21 @@ func unreliable(service http.Handler) http.HandlerFunc {
 	}
 }
 
+// overdue lets the charges of some watched orders fail until their watchers have seen them time out.
+// Those orders are then refunded. Chance alone refunds fewer than one order in a hundred, which may
+// be none in a short campaign.
+func overdue(service http.Handler, watched *sync.Map, orders ...string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		order, isCharge := strings.CutPrefix(r.Header.Get("Idempotency-Key"), "charge ")
+		status, _ := watched.Load(order)
+		if isCharge && slices.Contains(orders, order) && status != "timed out" {
+			http.Error(w, "not yet", http.StatusServiceUnavailable)
+			return
+		}
+		service.ServeHTTP(w, r)
+	}
+}
+
 // members are the addresses of a cluster.
 type members []string
 
@@ -125,7 +141,8 @@ const plenty, scarce = 1_000_000, 20 // the stocks of the items "pen" and "ink"
 
 func TestMoneyAndStockAddUpUnderKills(t *testing.T) {
 	service := &processor{receipts: map[string]receipt{}}
-	payments := httptest.NewServer(unreliable(service))
+	var watched sync.Map
+	payments := httptest.NewServer(overdue(unreliable(service), &watched, "25", "100"))
 	t.Cleanup(payments.Close)
 	var shops members
 	for range 3 {
@@ -137,7 +154,6 @@ func TestMoneyAndStockAddUpUnderKills(t *testing.T) {
 	shops.insist(t, "POST", "/stock/ink", fmt.Sprintf(`{"N": %d}`, scarce))
 	var customers, watchers sync.WaitGroup
 	var placed atomic.Int64
-	var watched sync.Map
 	t.Cleanup(func() { customers.Wait(); watchers.Wait() })
 	ordering, stop := context.WithCancel(t.Context())
 	for range 4 {
