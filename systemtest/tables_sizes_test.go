@@ -1,6 +1,7 @@
 package systemtest_test
 
 import (
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,6 +15,19 @@ import (
 // Small events may each bring a large state, and a vnode cannot refuse them.
 func TestBurstForLargeStatesWaitsForMemory(t *testing.T) {
 	t.Parallel()
+	checkBurstsForLargeStates(t)
+}
+
+// With one processor, a burst right after Open begins before any vnode has had its first turn.
+func TestBurstBeforeTheFirstTurnWaitsForMemory(t *testing.T) {
+	before := runtime.GOMAXPROCS(1)
+	defer runtime.GOMAXPROCS(before)
+	checkBurstsForLargeStates(t)
+}
+
+// checkBurstsForLargeStates stores large states, and then changes them all after each of two starts.
+func checkBurstsForLargeStates(t *testing.T) {
+	t.Helper()
 	const keys, size, memory = 600, 20 << 10, 1 << 20
 	bubble(t, func(t *testing.T, s *store) {
 		var turns atomic.Int64
