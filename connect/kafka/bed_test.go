@@ -114,7 +114,23 @@ func (b *bed) createTopic() {
 	resp, err := req.RequestWith(b.Context(), b.admin)
 	b.must(err)
 	b.must(kerr.ErrorForCode(resp.Topics[0].ErrorCode))
-	<-time.After(time.Second) // until all brokers know it
+	<-time.After(time.Second) // until its leaders have opened their logs
+	b.await("all brokers to know the topic", b.allKnowTopic)
+}
+
+// allKnowTopic asks each broker: the controller confirms a new topic before they have heard of it.
+func (b *bed) allKnowTopic() bool {
+	cluster, err := kmsg.NewPtrMetadataRequest().RequestWith(b.Context(), b.admin)
+	b.must(err)
+	for _, broker := range cluster.Brokers {
+		req := kmsg.NewPtrMetadataRequest()
+		req.Topics = []kmsg.MetadataRequestTopic{{Topic: &b.topic}}
+		resp, err := req.RequestWith(b.Context(), b.admin.Broker(int(broker.NodeID)))
+		if err != nil || resp.Topics[0].ErrorCode != 0 {
+			return false
+		}
+	}
+	return true
 }
 
 func (b *bed) deleteTopic() {

@@ -131,10 +131,31 @@ func (a *apache) create(ctx context.Context, topic kmsg.CreateTopicsRequestTopic
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = []kmsg.CreateTopicsRequestTopic{topic}
 	resp, err := req.RequestWith(ctx, a.admin)
-	if err != nil || resp.Topics[0].ErrorCode == kerr.TopicAlreadyExists.Code {
+	if err != nil {
 		return err
 	}
-	return kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+	err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+		return err
+	}
+	return a.checkAllKnow(ctx, topic.Topic)
+}
+
+// checkAllKnow fails unless each broker knows a topic. The controller confirms a new topic before
+// the brokers have heard of it, and a producer soon gives up on a topic that is unknown.
+func (a *apache) checkAllKnow(ctx context.Context, topic string) error {
+	for _, broker := range a.admin.SeedBrokers() {
+		req := kmsg.NewPtrMetadataRequest()
+		req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+		resp, err := req.RequestWith(ctx, broker)
+		if err != nil {
+			return err
+		}
+		if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (a *apache) allow(operation kmsg.ACLOperation, kind kmsg.ACLResourceType, names ...string) {
