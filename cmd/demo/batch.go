@@ -38,7 +38,8 @@ func (b *batch) register(f *flag.FlagSet) {
 	b.work.register(f)
 	f.StringVar(&b.state, "state", "", "`directory` or URL of the store; default: a temporary directory")
 	f.BoolVar(&b.dynamic, "dynamic", false, "form an elastic cluster; --sources then defaults to the store's sources, or one for each process")
-	f.Var(&b.chaos, "chaos", "`faults` of random members, as in 'kill 5s, stop 20s': one is killed every 5s; after 20s one is stopped for three times as long")
+	f.Var(&b.chaos, "chaos", "`faults` of random members: 'kill 5s' kills one about every 5s; "+
+		"'stop 20s' waits 20s, freezes one for 60s, and repeats; separate several with commas")
 }
 
 // isBatch reports whether the flags of demo cluster ask for a batch, and not for the tour.

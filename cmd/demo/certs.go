@@ -11,7 +11,8 @@ import (
 )
 
 const aboutCerts = `Makes an authority, unless the directory has one, and a certificate for each id: for trials, not for production. A
-member's config names its certificate, its key and ca.pem under [cluster.tls]; the client's is for programs that dial.`
+member's config names its certificate, its key and ca.pem under [cluster.tls].
+The certificate named client is for programs that call sheaf.Dial.`
 
 func certsCommand(args []string, s cli.Streams) error {
 	f := cli.NewFlags("demo certs", aboutCerts)

@@ -27,8 +27,9 @@ import (
 const aboutCluster = `Counts the sample with an elastic cluster of processes on this machine, each of them a demo run. One after the other is
 killed and comes back, and the vnodes move. In the end the result is compared with a plain loop's.
 
-With any flag besides --instances and --kills, the processes count as demo run does: as a static cluster unless --dynamic
-is given, and undisturbed unless --chaos is.`
+If you give any flag besides --instances and --kills, the processes count as demo run does, in a
+static cluster, and none is killed. Add --dynamic for an elastic cluster. For faults, add both
+--dynamic and --chaos.`
 
 const (
 	mostInstances = 64

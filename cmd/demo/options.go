@@ -34,10 +34,12 @@ func (w *work) register(f *flag.FlagSet) {
 	f.StringVar(&w.input, "input", "", "`F.csv or F.csv.zst` to count, or F.csv.gz; default: the built-in sample, January 2001")
 	f.IntVar(&w.sources, "sources", 1, "`number` of sources that the rows are dealt to")
 	f.DurationVar(&w.epoch, "epoch", time.Second, "`time` from one epoch to the next")
-	f.IntVar(&w.rate, "rate", 0, "`rows` that arrive in a second; 0: all are there")
+	f.IntVar(&w.rate, "rate", 0, "`rows` to read in a second; 0: as fast as possible")
 	f.StringVar(&w.out, "out", "", "`directory` or URL to which the result of each epoch is written")
 	f.DurationVar(&w.slow, "slow", 0, "`time` for which the sink holds back the result of each epoch")
-	f.StringVar(&w.job, "job", jobBoard, "`name` of the last result: board lists the airports, routedays counts the keys")
+	f.StringVar(&w.job, "job", jobBoard,
+		"`name` of the result to print at the end: 'board' lists the airports, "+
+			"and 'routedays' counts the keys")
 	f.BoolVar(&w.json, "json", false, "print the last result as JSON")
 	f.BoolVar(&w.verbose, "verbose", false, "log at level info: what was opened, restored and replayed, and how long it took")
 }
@@ -68,7 +70,9 @@ type options struct {
 func (o *options) register(f *flag.FlagSet) {
 	o.Place.Register(f)
 	o.work.register(f)
-	f.TextVar(&o.since, "since", o.since, "`time` at which the first row arrived, as in 2026-01-31T12:00:00Z; default: rows arrive once a reader is there")
+	f.TextVar(&o.since, "since", o.since,
+		"with --rate, act as if the rows had been arriving since this `time`, "+
+			"as in 2026-01-31T12:00:00Z; default: since the source was opened")
 	f.Lookup("since").DefValue = "" // the zero time says nothing
 	f.TextVar(&o.log, "log", zapcore.WarnLevel, "lowest `level` that is logged: debug, info, warn, error")
 	f.DurationVar(&o.status, "status", 0, "`time` from one line with the status to the next, at level info; 0: none")

@@ -27,8 +27,8 @@ const aboutRun = `Counts the flights of an input by route and day, and prints th
 a signal: it continues where the last committed epoch ended.
 
 If --config names other members, this process is one member of a cluster: it serves until a signal ends it, and all
-members get the same flags. The members of a fixed list share the sources; in an elastic cluster each member offers to
-read all of them.`
+members get the same flags. Each source is read by one member. In a dynamic cluster, another member
+takes the source over if that one fails.`
 
 func runCommand(args []string, s cli.Streams) error {
 	var o options

@@ -12,7 +12,7 @@ const adviceForDamage = "sheaf heal --from BACKUPS copies these objects from a b
 	"or says what else to do"
 
 const aboutVerify = `Reads everything that a store retains, and names each object that is missing or damaged.
-It also checks that each vnode's snapshots follow from those in the previous commit record.`
+It also checks that no change of a vnode is missing between one commit record and the next.`
 
 func verify(args []string, s cli.Streams) error {
 	c := newCommand("verify", aboutVerify, s)
