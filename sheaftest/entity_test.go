@@ -1,6 +1,7 @@
 package sheaftest_test
 
 import (
+	"context"
 	"errors"
 	"reflect"
 	"strings"
@@ -111,6 +112,25 @@ func TestRejectedCommandFailsTheTestUnlessItIsTaken(t *testing.T) {
 			t.Errorf("got %v, want the fee of bob once", got)
 		}
 		equal(t, "the next call", len(c.Rejected()), 0)
+	})
+}
+
+// An idle app writes no record just to say that the notices of its calls have arrived.
+func TestStatesWaitsForNoRecordOfTheNotices(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		// The call stays open, since its outcome would bring another record.
+		app := bank(func(ctx context.Context, _ string, _ mail) (bool, error) {
+			<-ctx.Done()
+			return false, ctx.Err()
+		})
+		sheaftest.DelayNotices(&app, time.Second)
+		c := sheaftest.NewCluster(t, app, 1)
+		c.Send(entity.Telling("ann", open{1000}), entity.Telling("ann", fee{}))
+		began := time.Now()
+		equal(t, "the cents", c.States()["Account/ann"].Of.Account.Cents, 700)
+		if waited := time.Since(began); waited > 2*time.Second {
+			t.Errorf("States waited for %v, want at most 2s", waited)
+		}
 	})
 }
 

@@ -1,6 +1,7 @@
 package sheaftest
 
 import (
+	"context"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/merger"
 )
 
 // CheckLaws is Laws, but returns the error.
@@ -48,6 +50,21 @@ func (e *Entity[S]) CheckRun(apply func(*entity.Turn, *S) error) error {
 func CheckEntity[S, U any](t *testing.T, app sheaf.App[string, entity.Event, entity.State[U]]) error {
 	_, err := newStage[S](t.Context(), app, "")
 	return err
+}
+
+// DelayNotices lets the notices of calls reach their sink later than all other messages of an epoch.
+func DelayNotices[K sheaf.Key, E, S any](app *sheaf.App[K, E, S], delay time.Duration) {
+	delayed := *extensionOf(app)
+	emit := delayed.Outlet.Emit
+	delayed.Outlet.Emit = func(ctx context.Context, notices merger.Encoded) error {
+		select {
+		case <-time.After(delay):
+			return emit(ctx, notices)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	inside.SetExtension(app, delayed)
 }
 
 // CheckStates returns the error with which States fails the test.
