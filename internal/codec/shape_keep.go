@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 const kindMessage = "protobuf message"
@@ -37,10 +38,18 @@ func Unkeepable(older, newer string) (lost []string) {
 type keeper struct {
 	types   map[string]string
 	keeping map[string]bool // the paths of the structs with an [Unknown]
+	folded  map[string]bool // all paths and those that they lead through, after [foldCase]
 }
 
 func newKeeper(shape string) keeper {
-	k := keeper{typesByPath(shape), map[string]bool{}}
+	k := keeper{types: typesByPath(shape), keeping: map[string]bool{}, folded: map[string]bool{}}
+	for path := range k.types {
+		outer := ""
+		for _, step := range stepsOf(path) {
+			outer += foldCase(step)
+			k.folded[outer] = true
+		}
+	}
 	for line := range strings.SplitSeq(shape, "\n") {
 		if path, keeps := strings.CutSuffix(line, "\t"+kindKeeping); keeps {
 			k.keeping[path] = true
@@ -92,13 +101,17 @@ func (k keeper) loses(parent, field, path string) string {
 }
 
 // hasNamesake reports whether package cbor, which ignores case, would take a new field for a known one.
-func (k keeper) hasNamesake(field string) bool {
-	for path := range k.types {
-		if known := path[:min(len(path), len(field))]; strings.EqualFold(known, field) && isWithin(path, known) {
-			return true
+func (k keeper) hasNamesake(field string) bool { return k.folded[foldCase(field)] }
+
+// foldCase returns the same text for all texts that [strings.EqualFold] takes for equal.
+func foldCase(text string) string {
+	return strings.Map(func(r rune) rune {
+		least := r
+		for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {
+			least = min(least, other)
 		}
-	}
-	return false
+		return least
+	}, text)
 }
 
 func (k keeper) hasOneof(message string) bool {

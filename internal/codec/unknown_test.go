@@ -43,6 +43,9 @@ func TestUnkeepableNamesTheFieldAndTheRemedy(t *testing.T) {
 		{linesOf[map[keepingA]int](), linesOf[map[bothAB]int](), "{key}.B is new in the key of a map"},
 		{linesOf[[]*wrapperspb.Int64Value](), linesOf[[]*durationpb.Duration](), ""},
 		{command, command + "(K.c).Items[]\tbool\n(K.d)\tstruct", ""},
+		{command + "(K.c).Url\tbool", command + "(K.c).Url\tbool\n(K.c).URL\tbool", "only in case"},
+		{command + "(K.c).Öl[]\tbool", command + "(K.c).Öl[]\tbool\n(K.c).öL\tbool", "only in case"},
+		{command + "(K.c).Urls\tbool", command + "(K.c).Urls\tbool\n(K.c).URL\tbool", ""},
 		{message, message + "(K.c).#1\tbool", "add a new command instead"},
 		{oneof, oneof + "M.#2{oneof}\tbool", "M.#2 is new in a oneof"},
 	} {

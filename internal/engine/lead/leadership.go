@@ -60,6 +60,7 @@ type Leading struct {
 	level       level.Policy
 	found       vnode.Epoch                // newest epoch that was sealed before this start
 	last        *leadership                // used only by the follower
+	returning   *returnVerdict             // used only by the follower
 	current     atomic.Pointer[leadership] // nil while another instance coordinates
 }
 

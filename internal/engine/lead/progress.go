@@ -6,13 +6,9 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
-	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
 	"github.com/sheaf-go/sheaf/merger"
-	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // ProgressRecorded reports whether the newest record says that the sinks have everything up to its epoch, except those that fail since began.
@@ -83,25 +79,4 @@ func (l *Leading) Describe(rec *backend.Record, st *api.Status) {
 			Name: o.Name, Epoch: min(at.Epoch, rec.Epoch), Behind: int(b.Epochs + b.Records), Bytes: b.Bytes, Messages: o.messages.Load(),
 		})
 	}
-}
-
-// Misreads lists the outputs of the newest record whose messages this instance could not pass on, if it
-// has another version of the app.
-func (l *Leading) Misreads() (names []string) {
-	k, own := l.newest.Load(), l.program
-	if k == nil || own.AppVersion == k.Rec.Identity.AppVersion {
-		return nil
-	}
-	for _, o := range k.Rec.Outputs {
-		if !protocol.PassesOn(own, o) {
-			names = append(names, o.Name)
-		}
-	}
-	if !own.Sends || !layout.TraitsOf(&own).Commands && vnode.ShapeChanges(k.Rec.Sent.Shape, own.EventShape) != nil {
-		names = append(names, layout.Sent)
-	}
-	if own.AppVersion < k.Rec.StateVersion && !codec.MayReturn(k.Rec.Identity.StateShape, own.AppVersion, own.StateShape) {
-		names = append(names, layout.States)
-	}
-	return names
 }
