@@ -5,6 +5,7 @@ import (
 	"flag"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -61,14 +62,19 @@ func (r *orderReader) Read(_ context.Context, into []order, _ []uint64) (int, er
 
 func (*orderReader) Close() error { return nil }
 
+// The arguments of a member are the number of transfers, and the delay of its store.
 func TestMain(m *testing.M) {
 	campaign.Main(m, func(c sheaf.Config, args []string) error {
 		n, err := strconv.ParseUint(args[0], 10, 64)
 		if err != nil {
 			return err
 		}
+		delay, err := time.ParseDuration(args[1])
+		if err != nil {
+			return err
+		}
 		c.Retain = 1 << 20 // for the audit
-		in, err := sheaf.Open(context.Background(), c, bank(func(sheaf.Rejected[order]) {}))
+		in, err := sheaf.Open(campaign.WithDelay(delay), c, bank(func(sheaf.Rejected[order]) {}))
 		if err == nil {
 			_, err = in.Attach(context.Background(), "orders", orders(n))
 		}
@@ -90,9 +96,14 @@ func TestBankKeepsTheLaws(t *testing.T) {
 	sheaftest.Simulate(t, bank(func(sheaf.Rejected[order]) {}), some, sheaftest.Runs(3))
 }
 
-// Members of an elastic cluster of three are killed. Then every epoch that was ever sealed is audited.
 func TestMoneyAddsUpUnderKills(t *testing.T) {
-	cluster := campaign.StartElastic(t, strconv.FormatUint(*transfers, 10))
+	t.Run("disk", func(t *testing.T) { killAndAudit(t, 0) })
+	t.Run("slow store", func(t *testing.T) { killAndAudit(t, 50*time.Millisecond) })
+}
+
+// killAndAudit kills members of an elastic cluster of three. Then it audits every sealed epoch.
+func killAndAudit(t *testing.T, delay time.Duration) {
+	cluster := campaign.StartElastic(t, strconv.FormatUint(*transfers, 10), delay.String())
 	store := cluster.Store(t)
 	for kill := range uint64(*kills) {
 		store.Await(t, func(rec *backend.Record) bool {
@@ -113,12 +124,21 @@ func TestMoneyAddsUpUnderKills(t *testing.T) {
 		}
 		b := booksOf(t, store.Objects, rec)
 		b.audit(t, later)
-		later, epochs, credits, refunds = b, epochs+1, credits+b.credits, refunds+b.sent-b.credits
+		later = b
+		epochs++
+		credits += b.credits
+		refunds += b.sent - b.credits
 	}
-	if uint64(credits) < *transfers/2 || refunds == 0 {
+	if last.SentThrough() < *transfers/2 || credits == 0 || refunds == 0 {
 		t.Error("want credits and refunds")
 	}
-	t.Logf("%d transfers, %d kills: %d credits and %d refunds in %d epochs, each audited", *transfers, *kills, credits, refunds, epochs)
+	// No record holds an event that was sent and applied within one epoch.
+	relayed := int(last.SentThrough()) - credits - refunds
+	if delay > 0 && relayed == 0 {
+		t.Error("want relays")
+	}
+	t.Logf("%d transfers, %d kills: %d credits and %d refunds in %d audited epochs, %d relayed events",
+		*transfers, *kills, credits, refunds, epochs, relayed)
 }
 
 // books holds the accounts and the orders on their way at an epoch.
@@ -128,13 +148,20 @@ type books struct {
 	accounts      map[int]account
 	sent, credits int
 	onTheWay      int
-	refunded      map[int]int
+	refunded      map[int]int     // cents on their way back, by the account that gets them
+	credited      map[int][]order // credits on their way, by the account that has paid them
 }
 
 func booksOf(t *testing.T, objects backend.Objects, rec *backend.Record) *books {
 	t.Helper()
 	cut, _ := rec.CutOf("orders")
-	b := &books{epoch: rec.Epoch, deposited: int(min(cut.At, accounts)) * deposit, accounts: map[int]account{}, refunded: map[int]int{}}
+	b := &books{
+		epoch:     rec.Epoch,
+		deposited: int(min(cut.At, accounts)) * deposit,
+		accounts:  map[int]account{},
+		refunded:  map[int]int{},
+		credited:  map[int][]order{},
+	}
 	states, events := sheaf.CBOR[account](), sheaf.CBOR[order]()
 	err := backend.Export(t.Context(), objects, rec, func(_ vnode.ID, e vnode.Entry) error {
 		var a account
@@ -151,6 +178,7 @@ func booksOf(t *testing.T, objects backend.Objects, rec *backend.Record) *books 
 			err := events.Decode(event, &o)
 			if b.sent, b.onTheWay = b.sent+1, b.onTheWay+o.Cents; o.Do == "credit" {
 				b.credits++
+				b.credited[o.Other] = append(b.credited[o.Other], o)
 			} else {
 				b.refunded[o.Account] += o.Cents
 			}
@@ -171,11 +199,47 @@ func (b *books) audit(t *testing.T, next *books) {
 		if sum += a.Cents; a.Cents < 0 {
 			t.Fatalf("epoch %d: account %d has %d cents", b.epoch, number, a.Cents)
 		}
-		if a.Closed && next != nil && next.accounts[number].Cents != a.Cents+b.refunded[number] {
-			t.Fatalf("epoch %d: the closed account %d goes from %d to %d cents, with refunds of %d", b.epoch, number, a.Cents, next.accounts[number].Cents, b.refunded[number])
+		if a.Closed && next != nil {
+			b.auditClosed(t, number, next)
 		}
 	}
 	if sum != b.deposited {
 		t.Fatalf("epoch %d: the bank has %d cents, %d of them on their way; %d were deposited", b.epoch, sum, b.onTheWay, b.deposited)
 	}
+}
+
+// auditClosed checks that a closed account gets its refunds in the next epoch, and nothing else.
+func (b *books) auditClosed(t *testing.T, number int, next *books) {
+	t.Helper()
+	before, after := b.accounts[number].Cents, next.accounts[number].Cents
+	// A credit can bounce, and its refund arrive, within one epoch. That needs a relay, and each
+	// relay takes the number of an attempt.
+	early := after - before - b.refunded[number]
+	if early < 0 || early > 0 && next.epoch == b.epoch+1 {
+		t.Fatalf("epoch %d: the closed account %d goes from %d to %d cents, with refunds of %d",
+			b.epoch, number, before, after, b.refunded[number])
+	}
+	got, want := early+next.refunded[number], b.bouncingSums(number, next)
+	if !slices.Contains(want, got) {
+		t.Fatalf("epoch %d: %d cents bounce to the closed account %d, want one of %v",
+			b.epoch, got, number, want)
+	}
+}
+
+// bouncingSums returns how many cents of an account's credits can bounce in the next epoch.
+func (b *books) bouncingSums(number int, next *books) []int {
+	sums := []int{0}
+	for _, credit := range b.credited[number] {
+		var bounced []int
+		for _, sum := range sums {
+			bounced = append(bounced, sum+credit.Cents)
+		}
+		switch {
+		case b.accounts[credit.Account].Closed:
+			sums = bounced
+		case next.accounts[credit.Account].Closed: // before or after the credit has arrived
+			sums = append(sums, bounced...)
+		}
+	}
+	return sums
 }

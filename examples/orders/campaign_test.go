@@ -18,10 +18,8 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/examples/internal/campaign"
-	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/view"
 )
@@ -32,19 +30,6 @@ var (
 	delay  = flag.Duration("store.delay", 0, "time that each request to the store takes besides its own")
 )
 
-// withDelay returns the context for a member whose store is slow enough for relays.
-func withDelay(nanoseconds string) context.Context {
-	n, _ := strconv.ParseInt(nanoseconds, 10, 64)
-	if n == 0 {
-		return context.Background()
-	}
-	return storehook.With(context.Background(), func(own backend.Objects) backend.Objects {
-		slow := backendtest.NewFaults(own, 1)
-		slow.Add(backendtest.Rule{Delay: time.Duration(n)})
-		return slow
-	})
-}
-
 // The arguments of a member are the URL of the payment service, the addresses of the members n0 to n2,
 // and the flags -memory and -store.delay.
 func TestMain(m *testing.M) {
@@ -52,7 +37,11 @@ func TestMain(m *testing.M) {
 		if kib, _ := strconv.ParseInt(args[4], 10, 64); c.State.InstanceID != "n2" {
 			c.State.Memory = backend.Size(kib << 10)
 		}
-		in, routes, err := open(withDelay(args[5]), c, args[0])
+		delay, err := time.ParseDuration(args[5])
+		if err != nil {
+			return err
+		}
+		in, routes, err := open(campaign.WithDelay(delay), c, args[0])
 		if err != nil {
 			return err
 		}
@@ -149,7 +138,7 @@ func TestMoneyAndStockAddUpUnderKills(t *testing.T) {
 		shops = append(shops, proctest.FreeAddress(t))
 	}
 	cluster := campaign.StartElastic(t, payments.URL, shops[0], shops[1], shops[2],
-		fmt.Sprint(*memory), fmt.Sprint(delay.Nanoseconds()))
+		fmt.Sprint(*memory), delay.String())
 	shops.insist(t, "POST", "/stock/pen", fmt.Sprintf(`{"N": %d}`, plenty))
 	shops.insist(t, "POST", "/stock/ink", fmt.Sprintf(`{"N": %d}`, scarce))
 	var customers, watchers sync.WaitGroup
