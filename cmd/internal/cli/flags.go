@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 )
 
@@ -33,9 +34,17 @@ func NewFlags(command, about string) *flag.FlagSet {
 func writeFlag(w io.Writer, f *flag.Flag) {
 	value, about := flag.UnquoteUsage(f)
 	if f.DefValue != "" && f.DefValue != "0" && f.DefValue != "false" {
-		about += " (default " + f.DefValue + ")"
+		about += " (default " + quotedIfWords(f.DefValue) + ")"
 	}
 	fmt.Fprintf(w, "  --%s\n        %s\n", strings.TrimSpace(f.Name+" "+value), about)
+}
+
+// quotedIfWords quotes a value of several words, which would otherwise read as part of the help.
+func quotedIfWords(value string) string {
+	if strings.Contains(value, " ") {
+		return strconv.Quote(value)
+	}
+	return value
 }
 
 // Parse reads the flags of a command line, and as many operands as it is given places for. These may stand among the flags. If the user asks

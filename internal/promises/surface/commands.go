@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 )
 
 // Commands builds programs of the folder cmd, and lists the commands and flags that their help shows. The programs print
@@ -58,6 +59,9 @@ func (f Facts) addCommand(command, help string) {
 		f["flag "+flag] = "switch"
 		if argument != "" {
 			f["flag "+flag] = "takes a value"
+		}
+		if plain, err := strconv.Unquote(value); err == nil { // the help quotes several words
+			value = plain
 		}
 		f["default "+flag] = cmp.Or(value, "zero")
 	}
