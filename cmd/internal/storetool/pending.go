@@ -57,7 +57,7 @@ func (c *pendingCommand) addFlags() {
 	c.StringVar((*string)(&f.Sort), "only", "", "only this `sort` of item: call, timer, schedule or waiting")
 	c.keyFlag(&f.Key, "only the entity with this `key`, such as Order/17")
 	older := c.String("older", "", "only what is older than this `time`: 90m, or 2026-03-01T12:00:00Z")
-	c.IntVar(&c.oldest, "oldest", 0, "also print the `N` oldest items, with their ids, fields and faults")
+	c.IntVar(&c.oldest, "oldest", 0, "also print the `N` oldest items, with their ids, fields and last errors")
 	c.BoolVar(&c.list, "list", false, "print all items instead of the counts, one per line and unsorted")
 
 	sorts := []pending.Sort{"", pending.Call, pending.Timer, pending.Schedule, pending.Waiting}
