@@ -31,7 +31,8 @@ type erased struct {
 
 func eraseNow(args []string, s cli.Streams) error {
 	c := newCommand("erase", aboutErase, s).mayRehearse()
-	wait := c.Duration("wait", time.Minute, "give up waiting after this `time` without progress; the request stays")
+	wait := c.Duration("wait", time.Minute,
+		"stop waiting if erasing makes no progress for this `time`; that does not cancel the erasing")
 	return c.run(args, func(ctx context.Context) error {
 		rec, err := c.amend(ctx, func(_ *cli.State, n, newest *backend.Record) error {
 			erase.Ask(n)

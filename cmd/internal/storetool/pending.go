@@ -21,8 +21,8 @@ import (
 )
 
 const aboutPending = `Counts the calls, timers, schedules and waiting commands of entities by type,
-key and age, as of the newest committed epoch. It also says which calls are paused, and which admin requests
-wait for the program. The age of a timer counts from when it is due.`
+key and age, as of the newest committed epoch. It also says which calls are paused, and which orders of
+fail-pending or drop-pending the program has not yet carried out. The age of a timer counts from when it is due.`
 
 // fullestKeys is the number of keys whose counts are shown.
 const fullestKeys = 5
@@ -57,7 +57,7 @@ func (c *pendingCommand) addFlags() {
 	c.StringVar((*string)(&f.Sort), "only", "", "only this `sort` of item: call, timer, schedule or waiting")
 	c.keyFlag(&f.Key, "only the entity with this `key`, such as Order/17")
 	older := c.String("older", "", "only what is older than this `time`: 90m, or 2026-03-01T12:00:00Z")
-	c.IntVar(&c.oldest, "oldest", 0, "also print the `N` oldest items, with their ids, fields and last errors")
+	c.IntVar(&c.oldest, "oldest", 0, "also print the `N` oldest items, with their ids, fields and errors")
 	c.BoolVar(&c.list, "list", false, "print all items instead of the counts, one per line and unsorted")
 
 	sorts := []pending.Sort{"", pending.Call, pending.Timer, pending.Schedule, pending.Waiting}

@@ -117,7 +117,8 @@ func parseTime(name, value string) (time.Time, error) {
 
 // cut adds the flag that names a moment by the position of a source.
 func (c *command) cut(to *lifecycle.Cut, what string) {
-	text := c.String("cut", "", "choose the "+what+" by a `source=position`. "+
+	text := c.String("cut", "", "choose the "+what+" by the position of a source, "+
+		"written as `source=position`. "+
 		"For example, sales=200 chooses the newest "+what+
 		` in which the source "sales" is at position 200 or earlier. `+
 		"If a FeedError asks for --cut, copy the value from its message")
