@@ -9,6 +9,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/record/proof"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -212,6 +213,7 @@ func (w *world) startBesideReads() {
 
 // The seeds run in order, so the one that fails says how many were needed.
 func TestReadsAreLinearizableInAnyOrder(t *testing.T) {
+	slowtest.Bulky(t)
 	t.Parallel()
 	seeds := *simSeeds / 5
 	u, done := newUniverse(t), map[string]int{}

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -88,6 +89,7 @@ func (l *loadedVnodes) check(t rapid.TB, objects backend.Objects, rec *backend.R
 // A slice that was loaded before and is continued equals a whole restore, whatever was sealed meanwhile and however
 // many records were skipped. This also holds if an owner went back to an older epoch (I2).
 func TestContinuedSlicesAreThoseOfAWholeRestore(t *testing.T) {
+	slowtest.Bulky(t)
 	t.Parallel()
 	continued, anew := 0, 0
 	rapid.Check(t, func(t *rapid.T) {

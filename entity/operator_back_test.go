@@ -11,6 +11,7 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/base/steer"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // noon is the pin of an epoch with three pending calls.
@@ -142,6 +143,7 @@ func TestNoOperationLiftsAPauseOrLosesAnOrderOfItsState(t *testing.T) {
 }
 
 func TestOrderHitsNoOtherItemAfterARollback(t *testing.T) {
+	slowtest.Bulky(t)
 	inBubble(t, func(t *testing.T, b *branch) {
 		o := operator{b}
 		later := func(name string) Step {

@@ -19,6 +19,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // obeyTime is the time within which an idle program obeys an operator.
@@ -156,6 +157,7 @@ func TestPauseReachesAnIdleProgramAndIsNeverSilent(t *testing.T) {
 
 // After a restore, all calls may be older than their GiveUpAfter, and may have had their effect.
 func TestNoCallIsGivenUpDuringAPause(t *testing.T) {
+	slowtest.Bulky(t)
 	inBubble(t, func(t *testing.T, b *branch) {
 		o := operator{b}
 		sound := &service{behave: func(context.Context, string, int) (string, error) { return "ok", nil }}
@@ -335,6 +337,7 @@ func TestOrderToAStoppedProgramPreventsAnyFurtherTry(t *testing.T) {
 
 // The coordinator crashes before it has removed an order, and another timer has got the number.
 func TestOrderCountsOnceAcrossACrash(t *testing.T) {
+	slowtest.Bulky(t)
 	inBubble(t, func(t *testing.T, b *branch) {
 		o := operator{b}
 		later := func(name string) Step {

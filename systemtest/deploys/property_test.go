@@ -9,6 +9,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // drawn is a state that points to a value of a drawn type.
@@ -60,6 +61,7 @@ func recode(t *testing.T, v drawn, from, to drawnCodec) (read drawn, err error) 
 }
 
 func TestValuesSurviveTheWayBackExactlyIfNothingIsUnkeepable(t *testing.T) {
+	slowtest.Bulky(t)
 	t.Parallel()
 	changed := map[bool]int{}
 	for seed := range 800 {

@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/partition/notes"
 	"github.com/sheaf-go/sheaf/internal/record/journal"
 	"github.com/sheaf-go/sheaf/internal/testkit/disktest"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -89,6 +90,7 @@ func failing(disk *disktest.Journal, chance *rand.Rand) (mount *disktest.Mount) 
 
 // Frames of any size are written through many turns. Syncs fail, and the power fails during some, also during that of an Open.
 func TestSyncedFramesOutliveEveryCrash(t *testing.T) {
+	slowtest.Bulky(t)
 	turns, lost := 0, 0
 	for seed := range uint64(3) {
 		chance, disk := rand.New(rand.NewPCG(seed, 1)), disktest.NewJournal(seed)
