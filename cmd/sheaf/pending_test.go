@@ -4,29 +4,18 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
 )
 
 // entityStore returns a copy of a store of entities that release v0.3.0 has written.
 func entityStore(t *testing.T, kind string) string {
 	t.Helper()
-	dir := filepath.Join(t.TempDir(), "state")
-	err := os.CopyFS(dir, os.DirFS("../../internal/promises/stores/testdata/v0.3.0/entities-"+kind+"/store"))
-	if err == nil && kind == "journal" {
-		err = releasetest.UnpackJournal(dir)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return dir
+	return releasedStore(t, "v0.3.0", "entities-"+kind)
 }
 
 // on returns a function that runs a command line, whose words have no spaces, on a store.

@@ -4,18 +4,25 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
 )
+
+// releasedStore returns a copy of the store that a release has left of a script.
+func releasedStore(t *testing.T, release, script string) string {
+	t.Helper()
+	archive := filepath.Join("../../internal/promises/stores", releasetest.Archive(release, script))
+	return filepath.Join(releasetest.Copy(t, archive), "store")
+}
 
 // TestReleasedJSONKeepsItsFields compares with what each release printed about a store of its own. Fields may be added.
 func TestReleasedJSONKeepsItsFields(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"v0.1.0", "v0.2.0", "v0.3.0", "v0.4.0"} {
-		state := t.TempDir()
-		if err := os.CopyFS(state, os.DirFS("../../internal/promises/stores/testdata/"+release+"/elastic/store")); err != nil {
-			t.Fatal(err)
-		}
+	for _, release := range append([]string{"v0.1.0"}, releasetest.Releases()...) {
+		state := releasedStore(t, release, "elastic")
 		for _, args := range [][]string{{"inspect", "--json"}, {"export"}, {"gc", "--dry-run", "--json"}} {
 			released, err := os.ReadFile("testdata/" + release + "/" + args[0] + ".json")
 			if err != nil {

@@ -89,9 +89,8 @@ func writeFrames(t *testing.T, dir string) {
 
 // releasedRecord returns the newest record of a cluster, with pins, cuts and outputs.
 func releasedRecord(t *testing.T) *backend.Record {
-	dir := t.TempDir()
-	releasetest.Must(t, os.CopyFS(dir, os.DirFS("../../promises/stores/testdata/v0.3.0/elastic/store")))
-	store, err := backend.Local(dir).OpenReader(t.Context())
+	dir := releasetest.Copy(t, "../../promises/stores/testdata/v0.3.0/elastic.zip")
+	store, err := backend.Local(filepath.Join(dir, "store")).OpenReader(t.Context())
 	releasetest.Must(t, err)
 	defer store.Close()
 	_, newest, err := backend.OpenReader(t.Context(), store.Objects())

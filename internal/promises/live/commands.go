@@ -1,7 +1,6 @@
 package live
 
 import (
-	"archive/zip"
 	"context"
 	"errors"
 	"fmt"
@@ -18,18 +17,29 @@ import (
 	"github.com/sheaf-go/sheaf/monitor"
 )
 
-// The stores that the commands work on, from the root of the module.
+// Where the stores are that the commands work on, from the root of the module.
 const (
-	releasedStores = "internal/promises/stores/testdata/v0.2.0"
-	journalStore   = "internal/promises/stores/testdata/v0.3.0/meters-journal/store"
-	entityStore    = "internal/promises/stores/testdata/v0.3.0/entities-tables/store"
-	sagaStores     = "internal/promises/stores/testdata/v0.4.0/sagas-tables"
+	releasedStores = "internal/promises/stores/testdata"
 	storeOfFormat1 = "cmd/sheaf/testdata/format1.zip"
 )
 
-// commandLines returns the command lines whose output is listed, in the order in which they run. They run in a folder with
-// copies of the stores of v0.2.0, with two of v0.3.0 in "journal" and "entities", one of v0.4.0
-// in "sagas", and the store of format 1 in "old". "> FILE" saves the output.
+// archives returns the recorded stores, by the folder into which each is unpacked.
+func archives() map[string]string {
+	return map[string]string{
+		"bank":     "v0.2.0/bank.zip",
+		"elastic":  "v0.2.0/elastic.zip",
+		"feed":     "v0.2.0/feed.zip",
+		"process":  "v0.2.0/process.zip",
+		"static":   "v0.2.0/static.zip",
+		"entities": "v0.3.0/entities-tables.zip",
+		"journal":  "v0.3.0/meters-journal.zip",
+		"sagas":    "v0.4.0/sagas-tables.zip",
+		"club":     "v0.5.0/club-memory.zip",
+	}
+}
+
+// commandLines returns the command lines whose output is listed, in the order in which they run. They
+// run in a folder with the [archives], and the store of format 1 in "old". "> FILE" saves the output.
 func commandLines() []string {
 	return []string{
 		"sheaf version --json",
@@ -66,25 +76,30 @@ func commandLines() []string {
 		"sheaf drop-output --json --state process/store --name notices",
 		"sheaf rollback --json --state static/store --pin early",
 		"sheaf gc --json --state process/store --retain 2",
-		"sheaf inspect --json --state entities",
-		"sheaf pause-calls --json --state entities --raise-format",
-		"sheaf resume-calls --json --state entities --type Cart.charge",
-		"sheaf fail-pending --json --state entities --key Cart/timers --id 3 --wait 0s",
-		"sheaf drop-pending --json --state entities --key Cart/timers --id 2 --wait 0s",
-		"sheaf pending --json --state entities --oldest 20",
-		"sheaf fork --json --state entities --to entities-forked",
-		"sheaf inspect --json --state journal",
-		"sheaf verify --json --state journal",
-		"sheaf drop-journal --json --state journal",
+		"sheaf inspect --json --state entities/store",
+		"sheaf pause-calls --json --state entities/store --raise-format",
+		"sheaf resume-calls --json --state entities/store --type Cart.charge",
+		"sheaf fail-pending --json --state entities/store --key Cart/timers --id 3 --wait 0s",
+		"sheaf drop-pending --json --state entities/store --key Cart/timers --id 2 --wait 0s",
+		"sheaf pending --json --state entities/store --oldest 20",
+		"sheaf fork --json --state entities/store --to entities-forked",
+		"sheaf inspect --json --state journal/store",
+		"sheaf verify --json --state journal/store",
+		"sheaf drop-journal --json --state journal/store",
 		"sheaf heal --json --state sagas/store --from sagas/backups",
 		"sheaf inspect --json --state sagas/store",
 		"sheaf pending --json --state sagas/store --oldest 100",
 		"sheaf pending --list --json --state sagas/store",
 		"sheaf restore --json --from sagas/backups --state sagas/restored --pause-calls",
 		"sheaf fork --json --state sagas/store --to sagas/forked",
-		"sheaf pin --json --state entities --name now",
-		"sheaf rollback --json --state entities --pin now --pause-calls",
+		"sheaf pin --json --state entities/store --name now",
+		"sheaf rollback --json --state entities/store --pin now --pause-calls",
 		"sheaf send --json --dry-run events",
+		"sheaf inspect --json --state club/store",
+		"sheaf pending --json --state club/store --oldest 100",
+		"sheaf pending --list --json --state club/store",
+		"sheaf erase --json --state club/store --dry-run",
+		"sheaf restore --json --from club/backups --state club/restored",
 	}
 }
 
@@ -109,6 +124,10 @@ func CommandJSON(ctx context.Context) (_ surface.Facts, err error) {
 			return nil, err
 		}
 	}
+	err = withStuckSaga(ctx, func(app stuckSaga) error { return sh.addLinesOfOperators(ctx, app) })
+	if err != nil {
+		return nil, err
+	}
 	return sh.facts, withInstance(ctx, func(in *instance) error {
 		server := httptest.NewServer(monitor.Handler(in, monitor.Options{}))
 		defer server.Close()
@@ -127,18 +146,14 @@ type shell struct {
 }
 
 func (s shell) copyStores() error {
-	packed, err := zip.OpenReader(storeOfFormat1)
-	if err != nil {
-		return err
+	for folder, archive := range archives() {
+		err := releasetest.Unpack(filepath.Join(releasedStores, archive), filepath.Join(s.dir, folder))
+		if err != nil {
+			return err
+		}
 	}
-	defer packed.Close()
 	return errors.Join(
-		os.CopyFS(s.dir, os.DirFS(releasedStores)),
-		os.CopyFS(filepath.Join(s.dir, "old"), packed),
-		os.CopyFS(filepath.Join(s.dir, "entities"), os.DirFS(entityStore)),
-		os.CopyFS(filepath.Join(s.dir, "journal"), os.DirFS(journalStore)),
-		releasetest.UnpackJournal(filepath.Join(s.dir, "journal")),
-		os.CopyFS(filepath.Join(s.dir, "sagas"), os.DirFS(sagaStores)),
+		releasetest.Unpack(storeOfFormat1, filepath.Join(s.dir, "old")),
 		damageSegments(filepath.Join(s.dir, "sagas", "store")),
 		os.WriteFile(filepath.Join(s.dir, "events"), []byte(`{"account":"bob","cents":-1}`), 0o666),
 	)
@@ -174,7 +189,7 @@ func (s shell) add(ctx context.Context, line string, within []string) error {
 		}
 	}
 	command := strings.Join(words[:2], " ")
-	if words[2] == "--raw" || words[2] == "--list" {
+	if words[2] == "--raw" || words[2] == "--list" || words[2] == "--kind" {
 		command += " " + words[2]
 	}
 	return shape{s.facts, "json " + command, within}.addAll(out)

@@ -13,11 +13,14 @@ import (
 	"github.com/sheaf-go/sheaf/view"
 )
 
-// Wallet is the one kind of the app of entities.
+// Wallet is a kind of the apps of entities.
 type Wallet struct{ Cents int64 }
 
 type (
-	kinds struct{ Wallet *Wallet }
+	kinds struct {
+		Wallet *Wallet
+		Payout *Payout
+	}
 
 	topUp    struct{ Cents int64 } // is refused if negative, and answered with the balance
 	empty    struct{}

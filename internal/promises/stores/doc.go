@@ -1,6 +1,6 @@
 // Package stores tests that the stores of every release open whole. It has only tests.
 //
-// The folder testdata/RELEASE/NAME holds what that release left of a script at a crash: the store, and what the sinks had
+// The archive testdata/RELEASE/NAME.zip holds what that release left of a script at a crash: the store, and what the sinks had
 // taken. These files never change, so a script may only change in ways that still fit them.
 //
 //	process, static, elastic   one script, run by one process or by a cluster: pins, deleted keys, wake-ups, waiting messages
@@ -16,9 +16,12 @@
 //	sagas-memory, -tables,     sagas and steps in each status, paused calls, waiting commands and an operator's
 //	-journal                   orders, with a backup; companies.json has the calls that the outside has seen
 //	sagas-shapes               how the release describes the types of that app
+//	club-memory, -tables,      protobuf fields, schedules, child sagas, histories, an inlet with half a message, and
+//	-journal                   a round of erasing that a pin holds back; the journal has patches of a large state
+//	returned                   fields, a kind and a timer that the running version of the app does not know
 //
-// Release v0.1.0 has only the first row. Meters and entities begin with v0.3.0, and sagas with v0.4.0.
-// The files of a journal are compressed with gzip.
+// Release v0.1.0 has only the first row. Meters and entities begin with v0.3.0, sagas with v0.4.0, and
+// the last two rows with v0.5.0. A plain "go test" continues only the stores of the newest release.
 // Each release wrote its stores in a checkout to which only the tests were added.
 // docs/internals/releases.md says how to record a new release.
 package stores

@@ -194,7 +194,6 @@ func writeShop(t *testing.T, dir string, s setting) {
 	ids := outside.tried()
 	ids[onlyCallOf(t, in, lastPlan.to)] = lastPlan.Calls[0] // it may have had no try
 	releasetest.Crash(in)
-	must(t, releasetest.PackJournal(store))
 	text, err := json.MarshalIndent(ids, "", "\t")
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "calls.json"), append(text, '\n'), 0o666))

@@ -216,7 +216,6 @@ func writeMeters(t *testing.T, dir string, s setting) {
 		ask(lateRequests)
 	}
 	releasetest.Crash(in)
-	must(t, releasetest.PackJournal(store))
 	save(t, filepath.Join(dir, "sink.json"), &to)
 
 	// The store must have what the script is about.

@@ -181,7 +181,6 @@ func writeTrips(t *testing.T, dir string, s setting) {
 	pass(100 * time.Millisecond)
 	releasetest.Crash(o.in)
 	o.leaveOrders()
-	must(t, releasetest.PackJournal(store))
 	text, err := json.MarshalIndent(o.outside, "", "\t")
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "companies.json"), append(text, '\n'), 0o666))

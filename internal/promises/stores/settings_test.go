@@ -13,7 +13,6 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/partition/cold"
-	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
 )
 
 // setting says how a program keeps its states.
@@ -88,7 +87,6 @@ func (o origin) copy(t *testing.T, dir string) string {
 		return store
 	}
 	must(t, os.CopyFS(store, os.DirFS(filepath.Join(dir, "store"))))
-	must(t, releasetest.UnpackJournal(store))
 	return store
 }
 

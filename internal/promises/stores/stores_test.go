@@ -3,7 +3,6 @@ package stores_test
 import (
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -18,8 +17,6 @@ import (
 	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
 )
 
-var keep = flag.String("stores.keep", "", "new `directory` in which TestNewStoresOpenWhole keeps the stores that it writes")
-
 // releases lists the folders of testdata, so that a missing one fails.
 var releases = append([]string{"v0.1.0"}, releasetest.Releases()...)
 
@@ -28,8 +25,8 @@ func TestReleasedStoresOpenWhole(t *testing.T) {
 	for _, release := range releases {
 		for _, s := range shapes {
 			t.Run(release+"/"+string(s), func(t *testing.T) {
-				dir := t.TempDir()
-				must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", release, string(s)))))
+				releasetest.MarkOlder(t, release)
+				dir := releasetest.Copy(t, releasetest.Archive(release, string(s)))
 				synctest.Test(t, func(t *testing.T) { opensWhole(t, s, dir) })
 			})
 		}
@@ -40,8 +37,8 @@ func TestReleasedStoresOpenWhole(t *testing.T) {
 func TestWaitingMessagesOfAReleaseAreParked(t *testing.T) {
 	t.Parallel()
 	for _, release := range releases {
-		s, dir := shapes[0], t.TempDir()
-		must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", release, string(s)))))
+		s := shapes[0]
+		dir := releasetest.Copy(t, releasetest.Archive(release, string(s)))
 		synctest.Test(t, func(t *testing.T) {
 			pass(time.Until(due)) // the wake-ups add new messages to the old ones
 			var to sinks
@@ -72,9 +69,7 @@ func TestNewStoresOpenWhole(t *testing.T) {
 		t.Run(string(s), func(t *testing.T) {
 			dir := t.TempDir()
 			synctest.Test(t, func(t *testing.T) { write(t, s, dir) })
-			if *keep != "" {
-				must(t, os.CopyFS(filepath.Join(*keep, string(s)), os.DirFS(dir)))
-			}
+			releasetest.Record(t, string(s), dir)
 			synctest.Test(t, func(t *testing.T) { opensWhole(t, s, dir) })
 		})
 	}

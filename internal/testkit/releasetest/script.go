@@ -3,21 +3,28 @@ package releasetest
 import (
 	"cmp"
 	"context"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // Today stands for the release when today's code has written the files.
 const Today = "today"
 
-// Releases lists the releases that have run the scripts, oldest first. A missing folder fails the test.
-func Releases() []string { return []string{"v0.2.0", "v0.3.0", "v0.4.0"} }
+// Releases lists the releases that have run the scripts, oldest first. A missing archive fails the test.
+func Releases() []string { return []string{"v0.2.0", "v0.3.0", "v0.4.0", "v0.5.0"} }
+
+// MarkOlder leaves a test out of a plain "go test ./..." unless it is about the newest release.
+func MarkOlder(t *testing.T, release string) {
+	t.Helper()
+	if all := Releases(); release != all[len(all)-1] {
+		slowtest.Mark(t, "continues the files of an older release")
+	}
+}
 
 // Script is a run of a program that a crash cuts in two.
 type Script struct {
@@ -37,19 +44,15 @@ func (s Script) Run(t *testing.T) {
 	}
 	for _, release := range Releases()[first:] {
 		t.Run(release+"/"+s.Name, func(t *testing.T) {
-			dir := t.TempDir()
-			Must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", release, s.Name))))
+			MarkOlder(t, release)
+			dir := Copy(t, Archive(release, s.Name))
 			s.half(t, time.Hour, func(t *testing.T) { s.Continue(t, dir, release) })
 		})
 	}
 	t.Run(Today+"/"+s.Name, func(t *testing.T) {
 		dir := t.TempDir()
 		s.half(t, 0, func(t *testing.T) { s.Write(t, dir) })
-		if release := os.Getenv("SHEAF_RECORD_RELEASE"); release != "" {
-			folder := filepath.Join("testdata", release)
-			Must(t, os.CopyFS(filepath.Join(folder, s.Name), os.DirFS(dir))) // it overwrites no file
-			Must(t, os.WriteFile(filepath.Join(folder, ".gitattributes"), []byte("* -text\n"), 0o666))
-		}
+		Record(t, s.Name, dir)
 		s.half(t, time.Hour, func(t *testing.T) { s.Continue(t, dir, Today) })
 	})
 }
