@@ -217,7 +217,7 @@ func TestReadsAreLinearizableInAnyOrder(t *testing.T) {
 	t.Parallel()
 	seeds := *simSeeds / 5
 	u, done := newUniverse(t), map[string]int{}
-	for seed := range seeds {
+	for seed := *simFrom; seed < *simFrom+seeds; seed++ {
 		w := u.world(seed, none, done)
 		w.silent, w.carries, w.reads = true, true, true
 		if found := w.run(2000); found != "" {

@@ -13,6 +13,7 @@ import (
 
 var (
 	simSeeds = flag.Int("sim.seeds", 250, "schedules that the simulator runs")
+	simFrom  = flag.Uint64("sim.from", 0, "seed of the first schedule")
 	simSteps = flag.Int("sim.steps", 950, "steps of a schedule before its quiet end")
 	simSeed  = flag.Int64("sim.seed", -1, "run this one schedule and print its trace")
 )
@@ -122,7 +123,7 @@ func inParallel(n int, run func(seed uint64)) {
 	for range runtime.GOMAXPROCS(0) {
 		wg.Go(func() {
 			for seed := next.Add(1) - 1; seed < uint64(n); seed = next.Add(1) - 1 {
-				run(seed)
+				run(*simFrom + seed)
 			}
 		})
 	}
