@@ -21,11 +21,11 @@ type FinalizeError = api.FinalizeError
 var ErrLevel = api.ErrLevel
 
 // Finalize ends an upgrade of Sheaf: it raises the store to the level of this release, as the
-// command sheaf finalize does. Until then the previous release can run beside this one, or in its
+// command sheaf finalize does. Until then an older release can run beside this one, or in its
 // place. Afterwards it is refused, and only a backup or a fork of an older epoch leads back to it.
 //
 // Any member may call Finalize, more than once, and whatever the setting state.level says. If a
-// member or a connected client runs the previous release, or a member does not answer, the error is
+// member or a connected client runs an older release, or a member does not answer, the error is
 // a [*FinalizeError]. If ctx ends first, the level may rise nevertheless: [Status] shows it.
 func (i *Instance[K, E, S]) Finalize(ctx context.Context) error {
 	if err := i.in.Finalize(ctx); err != nil {

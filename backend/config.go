@@ -68,9 +68,10 @@ type Config struct {
 	// After a crash, no epoch is sealed until the sources are attached again.
 	Journal bool `toml:"journal" for:"local"`
 
-	// Level is the highest level to which Open raises the store: 6 or 7; default 7. With 6, release
-	// v0.4.0 can still open the store, until sheaf finalize. It matters for a process that runs alone,
-	// and for a new store: a cluster keeps its level anyway. It never lowers a level.
+	// Level is the highest level to which Open raises the store: 6, 7 or 8; default 8. Until sheaf
+	// finalize, release v0.5.0 can still open a store of level 7, and v0.4.0 one of level 6. The setting
+	// matters for a process that runs alone, and for a new store: a cluster keeps its level anyway. It
+	// never lowers a level.
 	Level int `toml:"level"`
 
 	// RecordsPerSecond bounds the records that the app writes on average, unless the program sets its own bound.

@@ -197,7 +197,7 @@ func (s setting) fault() *configFault {
 			return rangeFault(int64(*p), 1, 1000)
 		}
 		if s.key == "state.level" {
-			return rangeFault(int64(*p), layout.PreviousFormat, layout.NewestFormat)
+			return rangeFault(int64(*p), layout.Level6, layout.NewestFormat)
 		}
 		return rangeFault(int64(*p), 1, vnode.MaxCapacity)
 	default:

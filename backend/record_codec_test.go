@@ -470,7 +470,7 @@ func TestInconsistentRecordIsRefused(t *testing.T) {
 		"members":             func(r *backend.Record) { r.Assignment.Members[1] = r.Assignment.Members[0] },
 		"cuts":                func(r *backend.Record) { slices.Reverse(r.Cuts) },
 		"pin":                 func(r *backend.Record) { r.Pins[0].Seq = 77 },
-		"format 8":            func(r *backend.Record) { r.Identity.Format = 8 },
+		"format 9":            func(r *backend.Record) { r.Identity.Format = 9 },
 		"which store":         func(r *backend.Record) { r.Identity.Store = uuid.Nil },
 	}
 	for want, spoil := range cases {

@@ -8,6 +8,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/base/steer"
 )
 
@@ -28,7 +29,7 @@ func (p *Pending) isEarly() bool { return p.Timer != 0 && p.Since != 0 && p.From
 // AwaitStart implements [inside.Turn].
 func (b bundleTurn) AwaitStart(command any) bool {
 	t := b.t
-	if t.turn.Asked() || t.impatient || b.Require(earlyFeature) != nil {
+	if t.turn.Asked() || t.impatient || b.Require(layout.Level7, earlyFeature) != nil {
 		return false
 	}
 	if t.ending != nothing && t.schedule[t.ending].Timer != 0 {

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"unsafe"
 
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/base/reason"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/pending"
@@ -55,7 +56,7 @@ func (b bundleTurn) Post(key, name string, command any, refusable bool) error {
 }
 
 func (b bundleTurn) stage(x outgoing) {
-	if x.Reply != pending.NoReply && b.Require(livesFeature) == nil {
+	if x.Reply != pending.NoReply && b.Require(layout.Level7, livesFeature) == nil {
 		x.Life = anyLife // until the end of the turn tells
 	}
 	x.Cause = b.t.causeFor(x.to, x.name)

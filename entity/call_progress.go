@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/pending"
 )
 
@@ -12,7 +13,7 @@ import (
 // if no such call without an outcome is pending, or if the store's level is too low.
 func (t *Turn) stopCall(id string) bool {
 	call := t.openCall(id)
-	if call == "" || t.host.Record().Require("stopping the calls of cancelled sagas") != nil {
+	if call == "" || t.host.Record().Require(layout.Level7, "stopping the calls of cancelled sagas") != nil {
 		return false
 	}
 	t.stopped = append(t.stopped, call)

@@ -6,6 +6,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/base/varint"
 	"github.com/sheaf-go/sheaf/internal/partition/extension"
@@ -32,7 +33,7 @@ func causeOfEvent(host extension.Turn, turn *sheaf.Turn) uint64 {
 
 // generationOf tells a source from those that had its name before; see [steer.Generations].
 func generationOf(rec extension.Record, source, log string) uint64 {
-	if rec.Require("new ids for the calls of a source that was forgotten") != nil {
+	if rec.Require(layout.Level7, "new ids for the calls of a source that was forgotten") != nil {
 		return 0
 	}
 	return rec.Steering().Generations.Of(steer.LogIDOf(source, log))

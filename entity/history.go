@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/base/reason"
 	"github.com/sheaf-go/sheaf/internal/pending"
 	"github.com/sheaf-go/sheaf/internal/pending/history"
@@ -88,7 +89,7 @@ func occasionOf(c *encoded) occasion {
 
 // remembers reports whether turns get lines.
 func (v *visit) remembers() bool {
-	return v.list.history.Lines > 0 && v.host.Record().Require("the history of entities") == nil
+	return v.list.history.Lines > 0 && v.host.Record().Require(layout.Level7, "the history of entities") == nil
 }
 
 // step returns the step at which a saga is; nothing for another entity.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/base/varint"
 	"github.com/sheaf-go/sheaf/internal/calendar"
 	"github.com/sheaf-go/sheaf/internal/pending"
@@ -46,7 +47,7 @@ func (t *Turn) repeat(name string, s Schedule, x *listed, c encoded) error {
 	if err != nil {
 		return err
 	}
-	if err := t.host.Record().Require("recurring schedules"); err != nil {
+	if err := t.host.Record().Require(layout.Level7, "recurring schedules"); err != nil {
 		return err
 	}
 

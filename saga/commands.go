@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/base/reason"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
@@ -66,7 +67,7 @@ func (r run) open(input any, own private) error {
 	r.Steps = make([]StepState, 0, len(r.active))
 	for _, s := range r.active {
 		if s.sort == childSort {
-			if err := r.bundle.Require(childFeature); err != nil {
+			if err := r.bundle.Require(layout.Level7, childFeature); err != nil {
 				return err
 			}
 		}

@@ -3,6 +3,8 @@ package saga
 import (
 	"fmt"
 	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 )
 
 // An undoing sees the fields as its step left them, or it would refund what a later step has added.
@@ -42,7 +44,7 @@ func (r run) preserve(before any) {
 
 // preserveFor keeps the fields that the step with an index has seen, unless the saga still has them.
 func (r run) preserveFor(step int, seen any) {
-	if !r.fields.overwritten(seen, r.data) || r.bundle.Require(snapshotFeature) != nil {
+	if !r.fields.overwritten(seen, r.data) || r.bundle.Require(layout.Level7, snapshotFeature) != nil {
 		return
 	}
 	r.Private.Snapshots = append(r.Private.Snapshots, r.snapshotOf(step, seen))

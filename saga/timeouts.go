@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 )
 
 // timeUp ends the wait for a signal. Before level 7 it also ends that for the call of a saga that was
@@ -65,7 +66,7 @@ func (r run) reprieve(x *StepState) time.Duration {
 
 	// No signal could arrive during an outage. The grace comes once, or a program that runs only briefly
 	// would never time out.
-	if r.bundle.Overslept() && !r.Private.Graced && r.bundle.Require(graceFeature) == nil {
+	if r.bundle.Overslept() && !r.Private.Graced && r.bundle.Require(layout.Level7, graceFeature) == nil {
 		r.Private.Graced = true
 		return min(limit, outageGrace)
 	}

@@ -11,25 +11,27 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
-	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/level"
+	"github.com/sheaf-go/sheaf/internal/record/note"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
-// These tests let instances only greet as v0.4.0 does. The drill runs the real release.
+// These tests let instances only greet as older releases do. The drill runs the real releases.
 
 func wantLevel(t *testing.T, want int, all ...*tallyInstance) {
 	t.Helper()
 	quiet(time.Second)
 	for _, in := range all {
-		if st := in.Status(); st.Level.Current != want || st.Level.Supported != 7 {
-			t.Errorf("%s: got %+v, want level %d of 7", st.Member.Instance, st.Level, want)
+		if st := in.Status(); st.Level.Current != want || st.Level.Supported != 8 {
+			t.Errorf("%s: got %+v, want level %d of 8", st.Member.Instance, st.Level, want)
 		}
 	}
 }
@@ -41,12 +43,14 @@ func wantObstacles(t *testing.T, err error, want sheaf.FinalizeError) {
 	}
 }
 
-// atLevel6 lets a cluster begin on a store that has level 6. Its members do not hold the level.
-func atLevel6(c *virtualCluster) {
-	cfg := small()
-	cfg.State.VnodeCapacity = 16
-	cfg.State.Level = 6
-	closeAll(c.t, c.s.open(cfg, tallies()))
+// atLevel lets a cluster begin on a store that has a level. Its members do not hold the level.
+func atLevel(level int) func(*virtualCluster) {
+	return func(c *virtualCluster) {
+		cfg := small()
+		cfg.State.VnodeCapacity = 16
+		cfg.State.Level = level
+		closeAll(c.t, c.s.open(cfg, tallies()))
+	}
 }
 
 // finalizeByCommand does what sheaf finalize does.
@@ -54,28 +58,38 @@ func (s *store) finalizeByCommand(dryRun bool) error {
 	return level.Ask(s.t.Context(), s.objects, s.opened().Ledger, dryRun)
 }
 
-// oldGreeter offers only the frames of the previous release.
-type oldGreeter struct{ remote.Handler }
+// oldGreeter offers only the formats of frames up to that of an older release.
+type oldGreeter struct {
+	remote.Handler
+	highest uint32
+}
+
+// The highest formats of frames of two releases.
+const (
+	framesOfV4 = 7
+	framesOfV5 = 8
+)
 
 func (g oldGreeter) Self() remote.Hello {
 	hello := g.Handler.Self()
-	hello.Lowest, hello.Highest = wire.PreviousFormat, wire.PreviousFormat
+	hello.Lowest = min(hello.Lowest, g.highest)
+	hello.Highest = g.highest
 	return hello
 }
 
-// asOld returns a context with which an instance greets as the previous release.
-func (c *virtualCluster) asOld(ctx context.Context) context.Context {
+// asOld returns a context with which an instance greets as an older release.
+func (c *virtualCluster) asOld(ctx context.Context, highest uint32) context.Context {
 	open := func(cfg remote.TransportConfig) (remote.Transport, error) {
-		cfg.Handler = oldGreeter{cfg.Handler}
+		cfg.Handler = oldGreeter{cfg.Handler, highest}
 		return c.net.Open(cfg)
 	}
 	return storehook.WithTransport(c.on(ctx, c.s.objects), open)
 }
 
-// goBack replaces a member by one of the previous release.
-func (c *virtualCluster) goBack(i int) {
+// goBack replaces a member by one of an older release.
+func (c *virtualCluster) goBack(i int, highest uint32) {
 	c.crash(i)
-	c.all[i] = valueOf(sheaf.Open(c.asOld(c.t.Context()), c.configs[i], tallies()))(c.t)
+	c.all[i] = valueOf(sheaf.Open(c.asOld(c.t.Context(), highest), c.configs[i], tallies()))(c.t)
 	abortAtEnd(c.t, c.all[i])
 	quiet(10 * time.Second)
 }
@@ -88,7 +102,7 @@ func (c *virtualCluster) goForward(i int) {
 
 func TestLoneProcessRaisesTheLevelUnlessItIsHeld(t *testing.T) {
 	bubble(t, func(t *testing.T, s *store) {
-		for _, run := range []struct{ setting, want int }{{6, 6}, {6, 6}, {0, 7}, {6, 7}} {
+		for _, run := range []struct{ setting, want int }{{6, 6}, {6, 6}, {7, 7}, {6, 7}, {0, 8}, {7, 8}} {
 			cfg := small()
 			cfg.State.Level = run.setting
 			in := s.open(cfg, tallies())
@@ -96,18 +110,18 @@ func TestLoneProcessRaisesTheLevelUnlessItIsHeld(t *testing.T) {
 			wantLevel(t, run.want, in)
 			closeAll(t, in)
 		}
-		wantTallies(t, "after four runs", live(t, s.open(small(), tallies())), map[string]int64{"a": 4})
+		wantTallies(t, "after six runs", live(t, s.open(small(), tallies())), map[string]int64{"a": 6})
 	})
 }
 
 func TestNewClusterBeginsAtTheNewestLevel(t *testing.T) {
-	inCluster(t, 2, func(t *testing.T, c *virtualCluster) { wantLevel(t, 7, c.all...) })
+	inCluster(t, 2, func(t *testing.T, c *virtualCluster) { wantLevel(t, 8, c.all...) })
 }
 
 func TestFinalizeNamesEachMemberInItsWay(t *testing.T) {
 	inCluster(t, 3, func(t *testing.T, c *virtualCluster) {
-		c.goBack(0) // the coordinator
-		c.goBack(2)
+		c.goBack(0, framesOfV5) // the coordinator
+		c.goBack(2, framesOfV4)
 		old := sheaf.FinalizeError{OldMembers: []string{"n0", "n2"}}
 		wantObstacles(t, c.all[1].Finalize(t.Context()), old)
 		wantObstacles(t, c.s.finalizeByCommand(false), old)
@@ -121,33 +135,72 @@ func TestFinalizeNamesEachMemberInItsWay(t *testing.T) {
 		wantError(t, "a dry run", c.s.finalizeByCommand(true), nil)
 		wantLevel(t, 6, c.all...)
 		wantError(t, "the command", c.s.finalizeByCommand(false), nil)
-		wantLevel(t, 7, c.all...)
+		wantLevel(t, 8, c.all...)
 		wantError(t, "once more", c.all[2].Finalize(t.Context()), nil)
 		if left := c.s.keys("note/"); len(left) > 0 {
 			t.Errorf("the command has left %q", left)
 		}
-	}, atLevel6)
+	}, atLevel(6))
 }
 
 func TestOldClientDelaysFinalizeAndIsRefusedAfterIt(t *testing.T) {
-	inCluster(t, 2, func(t *testing.T, c *virtualCluster) {
-		client := valueOf(sheaf.Dial(c.asOld(t.Context()), c.configs[0], tallies()))(t)
-		err := c.all[1].Finalize(t.Context())
-		if e, is := errors.AsType[*sheaf.FinalizeError](err); !is || len(e.OldClients) != 1 {
-			t.Errorf("got %v, want a refusal that names one client", err)
-		}
-		wantError(t, "close", client.Close(t.Context()), nil)
-		wantLevel(t, 6, c.all...)
-		wantError(t, "finalize", c.all[1].Finalize(t.Context()), nil)
-		wantLevel(t, 7, c.all...)
+	for held, frames := range map[int]uint32{6: framesOfV4, 7: framesOfV5} {
+		inCluster(t, 2, func(t *testing.T, c *virtualCluster) {
+			wantClientRefused(c, frames-1)
+			client := valueOf(sheaf.Dial(c.asOld(t.Context(), frames), c.configs[0], tallies()))(t)
+			err := c.all[1].Finalize(t.Context())
+			if e, is := errors.AsType[*sheaf.FinalizeError](err); !is || len(e.OldClients) != 1 {
+				t.Errorf("got %v, want a refusal that names one client", err)
+			}
+			wantError(t, "close", client.Close(t.Context()), nil)
+			wantLevel(t, held, c.all...)
+			wantError(t, "finalize", c.all[1].Finalize(t.Context()), nil)
+			wantLevel(t, 8, c.all...)
+			wantClientRefused(c, frames)
+		}, atLevel(held))
+	}
+}
 
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		defer cancel()
-		_, err = sheaf.Dial(c.asOld(ctx), c.configs[0], tallies())
-		if e, is := errors.AsType[*remote.RefusedError](err); !is || e.Kind != remote.RefusedFormat {
-			t.Errorf("an old client got %v, want a refusal of its format", err)
+func wantClientRefused(c *virtualCluster, highest uint32) {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), 10*time.Second)
+	defer cancel()
+	_, err := sheaf.Dial(c.asOld(ctx, highest), c.configs[0], tallies())
+	if e, is := errors.AsType[*remote.RefusedError](err); !is || e.Kind != remote.RefusedFormat {
+		c.t.Errorf("a client with frames up to format %d got %v, want a refusal of its format", highest, err)
+	}
+}
+
+// requestOfV5 is the note of sheaf finalize, as v0.5.0 writes and reads it.
+type requestOfV5 struct {
+	ID         uuid.UUID `json:"id"`
+	Assignment uint64    `json:"assignment"`
+	Expires    time.Time `json:"expires"`
+}
+
+// Whoever runs that command may still have views of v0.5.0, which level 8 would shut out.
+func TestCommandOfV5RaisesTheLevelOnlyTo7(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *virtualCluster) {
+		quiet(10 * time.Second)
+		asked := requestOfV5{uuid.New(), c.s.opened().Newest.Assignment.Version, time.Now().Add(time.Minute)}
+		wantError(t, "write", note.Write(t.Context(), c.s.objects, layout.FinalizeRequest, asked), nil)
+		quiet(time.Minute)
+		wantLevel(t, 7, c.all...)
+	}, atLevel(6))
+}
+
+// Such a member would raise the level to 7, and the command would report level 8.
+func TestRequestHasExpiredForAMemberOfV5(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *virtualCluster) {
+		elsewhere := newStore(t).objects
+		killed := backendtest.NewFaults(elsewhere, 1)
+		killed.Add(backendtest.Rule{Crash: true, After: true})
+		_ = level.Ask(t.Context(), killed, c.s.opened().Ledger, false) // it leaves its request
+		seen := valueOf(note.Read[requestOfV5](t.Context(), elsewhere, layout.FinalizeRequest))(t)
+		if seen.ID == uuid.Nil || time.Now().Before(seen.Expires) {
+			t.Errorf("v0.5.0 reads %+v, want a request that has expired", seen)
 		}
-	}, atLevel6)
+	}, atLevel(6))
 }
 
 func TestKilledCommandDoesNotFinalizeALaterRollout(t *testing.T) {
@@ -169,7 +222,7 @@ func TestKilledCommandDoesNotFinalizeALaterRollout(t *testing.T) {
 		c.open(1)
 		quiet(time.Minute)
 		wantLevel(t, 6, c.all...)
-	}, atLevel6)
+	}, atLevel(6))
 }
 
 func TestRequestThatWasNotWithdrawnExpires(t *testing.T) {
@@ -179,12 +232,12 @@ func TestRequestThatWasNotWithdrawnExpires(t *testing.T) {
 		killed := backendtest.NewFaults(elsewhere, 1)
 		killed.Add(backendtest.Rule{Crash: true, After: true})
 		_ = level.Ask(t.Context(), killed, c.s.opened().Ledger, false)
-		note := valueOf(elsewhere.Get(t.Context(), layout.FinalizeRequest, backend.Range{}))(t)
+		late := valueOf(elsewhere.Get(t.Context(), layout.FinalizeRequest, backend.Range{}))(t)
 		quiet(time.Hour)
-		wantError(t, "put", c.s.objects.Put(t.Context(), layout.FinalizeRequest, note), nil)
+		wantError(t, "put", c.s.objects.Put(t.Context(), layout.FinalizeRequest, late), nil)
 		quiet(time.Minute)
 		wantLevel(t, 6, c.all...)
-	}, atLevel6)
+	}, atLevel(6))
 }
 
 func TestDryRunDoesNotDisturbAnotherFinalize(t *testing.T) {
@@ -194,13 +247,13 @@ func TestDryRunDoesNotDisturbAnotherFinalize(t *testing.T) {
 		quiet(time.Millisecond)
 		wantError(t, "the dry run", c.s.finalizeByCommand(true), nil)
 		wantError(t, "the first command", <-first, nil)
-		wantLevel(t, 7, c.all...)
-	}, atLevel6)
+		wantLevel(t, 8, c.all...)
+	}, atLevel(6))
 }
 
-func TestRawExportKeepsTheNewestLevel(t *testing.T) {
+func TestRawExportKeepsTheLevelThatItsStatesMayNeed(t *testing.T) {
 	bubble(t, func(t *testing.T, s *store) {
-		for _, setting := range []int{6, 7} {
+		for _, setting := range []int{6, 7, 8} {
 			cfg := small()
 			cfg.State.Level = setting
 			in := s.open(cfg, tallies())
@@ -214,7 +267,7 @@ func TestRawExportKeepsTheNewestLevel(t *testing.T) {
 			wantError(t, "read the export", err, nil)
 			copied := newStore(t)
 			valueOf(lifecycle.Import(t.Context(), copied.objects, id, []lifecycle.State{state}, "import", nil))(t)
-			if rec := copied.opened().Newest; level.Final(rec) != (setting == 7) {
+			if rec := copied.opened().Newest; max(level.Of(rec), 6) != setting {
 				t.Errorf("an export of level %d was imported at level %d", setting, level.Of(rec))
 			}
 		}
@@ -222,7 +275,7 @@ func TestRawExportKeepsTheNewestLevel(t *testing.T) {
 }
 
 func TestUnknownLevelIsRefused(t *testing.T) {
-	for _, setting := range []int{-1, 5, 8} {
+	for _, setting := range []int{-1, 5, 9} {
 		err := backend.Config{Level: setting}.Validate()
 		if e, is := errors.AsType[*backend.ConfigError](err); !is || e.Key != "state.level" {
 			t.Errorf("level %d: got %v, want an error that names state.level", setting, err)

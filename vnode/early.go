@@ -79,7 +79,7 @@ func (c commandTurn) Stamp(to string) early.Stamp {
 	stamp := x.streams.Next(int(Of(NewKeyOps[string]().Hash(to), len(a.rules.view.Tips))), hop)
 
 	// Without a time-out only an operator ends a turn that blocks, and needs its real position for that.
-	if a.watch.Timeout() == 0 || a.host.Require("commands that continue from the journal") != nil {
+	if a.watch.Timeout() == 0 || a.host.Require(layout.Level7, "commands that continue from the journal") != nil {
 		return early.Stamp{}
 	}
 	return stamp

@@ -7,13 +7,13 @@ import (
 )
 
 // LevelStatus describes an upgrade of Sheaf itself. The level of a store is the format in which its
-// programs write. While Current is below Supported, the previous release can run on the store too.
+// programs write. While Current is below Supported, an older release can run on the store too.
 type LevelStatus struct {
 	Current   int // level of the newest known record
 	Supported int // highest level of this instance's release
 
 	Waiting    []string // features that this instance has needed, and that are off until the level rises
-	OldMembers []string // members that are connected to this instance, and run the previous release
+	OldMembers []string // members that are connected to this instance, and run an older release
 	OldClients []string // clients of which the same is true
 }
 

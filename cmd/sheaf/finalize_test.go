@@ -22,9 +22,9 @@ func TestFinalizeRaisesTheLevelOfARunningProgram(t *testing.T) {
 		flag, says string
 		level      int
 	}{
-		{"--dry-run", "would raise the store from level 6 to level 7", 6},
-		{"--json", `{"level_before":6,"level":7}`, 7},
-		{"--dry-run=false", "the store has level 7 already", 7},
+		{"--dry-run", "would raise the store from level 6 to level 8", 6},
+		{"--json", `{"level_before":6,"level":8}`, 8},
+		{"--dry-run=false", "the store has level 8 already", 8},
 	} {
 		said := call(t, "finalize", "--state", state.Path, step.flag).want(t, 0).out
 		if err := in.Flush(t.Context()); err != nil {

@@ -4,6 +4,7 @@ import (
 	"math/bits"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/dispatch/calls"
 	"github.com/sheaf-go/sheaf/internal/pending"
 )
@@ -16,7 +17,9 @@ import (
 // outage of a service writes nothing.
 const sweepAfter = 5 * time.Minute
 
-func (s *scheduler) mayNote() bool { return s.env.Require("remembering the tries of calls") == nil }
+func (s *scheduler) mayNote() bool {
+	return s.env.Require(layout.Level7, "remembering the tries of calls") == nil
+}
 
 // noteFailure follows a try that has failed, and may have named a pause.
 func (s *scheduler) noteFailure(c *calls.Call, pause time.Duration) {

@@ -38,9 +38,9 @@ type Services struct {
 	Exclusive bool
 
 	Newest    func() *backend.Record
-	Require   func(feature string) error // see level.Gate
-	Err       func() error               // why the instance has ended; nil while it runs
-	Dropped   func(why error)            // counts and reports a message of an actor that is lost
+	Require   func(needed int, feature string) error // see level.Gate
+	Err       func() error                           // why the instance has ended; nil while it runs
+	Dropped   func(why error)                        // counts and reports a message of an actor that is lost
 	Resumable func(ctx context.Context, name string) (Resumable, error)
 
 	Opened Opening

@@ -23,7 +23,8 @@ func Ask(ctx context.Context, store backend.Objects, ledger *backend.Ledger, dry
 	if err != nil || Final(rec) {
 		return err
 	}
-	c := &command{store: store, ledger: ledger, newest: rec, asked: request{DryRun: dryRun}}
+	asked := request{DryRun: dryRun, Level: layout.NewestFormat}
+	c := &command{store: store, ledger: ledger, newest: rec, asked: asked}
 	defer c.withdraw(ctx)
 	err = c.await(ctx)
 	if _, refused := errors.AsType[*api.FinalizeError](err); err == nil || refused || dryRun {
@@ -82,7 +83,7 @@ func (c *command) post(ctx context.Context) error {
 	}
 	c.asked.ID = uuid.New()
 	c.asked.Assignment = c.newest.Assignment.Version
-	c.asked.Expires = time.Now().Add(requestLife)
+	c.asked.Until = time.Now().Add(requestLife)
 	return note.Write(ctx, c.store, layout.FinalizeRequest, c.asked)
 }
 

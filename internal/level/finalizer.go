@@ -13,7 +13,7 @@ import (
 )
 
 // Finalizer raises the level for an operator. It works on any member, also while the coordinator
-// runs the release before.
+// runs an older release.
 type Finalizer struct {
 	// Newest returns the newest record that the member knows.
 	Newest func() *backend.Record
@@ -26,7 +26,7 @@ type Finalizer struct {
 // Finalize gives the store the level of this release, or returns an [*api.FinalizeError].
 func (f Finalizer) Finalize(ctx context.Context) error {
 	for retry := backoff.ForIO(); ; {
-		err := f.try(ctx, f.Newest())
+		err := f.try(ctx, f.Newest(), layout.NewestFormat)
 		if !errors.Is(err, protocol.ErrChanged) {
 			return err
 		}
@@ -38,17 +38,17 @@ func (f Finalizer) Finalize(ctx context.Context) error {
 
 // try surveys the members of a record, and raises the level if they are still the members then. So
 // no record of the new level has a member that was not asked.
-func (f Finalizer) try(ctx context.Context, rec *backend.Record) error {
-	if Final(rec) {
+func (f Finalizer) try(ctx context.Context, rec *backend.Record, wanted int) error {
+	if Of(rec) >= wanted {
 		return nil
 	}
 	surveyed := rec.Assignment.Version
 	err := f.check(ctx, rec)
 	if err == nil {
-		_, err = f.Request(ctx, protocol.Request{Level: layout.NewestFormat, Version: surveyed})
+		_, err = f.Request(ctx, protocol.Request{Level: wanted, Version: surveyed})
 	}
-	// The refusal may be about a member that has left. Or the release before has begun a term
-	// meanwhile, and has taken the request for one that attaches a source without a name.
+	// The refusal may be about a member that has left. Or an older release has begun a term
+	// meanwhile, and has not understood the request.
 	if err != nil && f.Newest().Assignment.Version != surveyed {
 		return protocol.ErrChanged
 	}

@@ -11,25 +11,31 @@ import (
 	"github.com/sheaf-go/sheaf/internal/level"
 )
 
-func TestFeatureThatWaitsIsNamedUntilTheLevelRises(t *testing.T) {
+func TestFeatureWaitsOnlyForItsOwnLevel(t *testing.T) {
 	var gate level.Gate
-	rec := &backend.Record{Identity: backend.Identity{Format: 6}}
-	shown := func() []findings.Finding {
+	needs := map[string]int{"teleports": 7, "time travel": 8}
+	for _, step := range []struct {
+		level   uint32
+		waiting string
+	}{{6, "teleports, time travel"}, {7, "time travel"}, {8, ""}} {
+		rec := &backend.Record{Identity: backend.Identity{Format: step.level}}
+		for feature, needed := range needs {
+			err := gate.Require(rec, needed, feature)
+			refused := errors.Is(err, api.ErrLevel) && strings.Contains(err.Error(), feature)
+			if waits := strings.Contains(step.waiting, feature); refused != waits || !waits && err != nil {
+				t.Errorf("%s at level %d: got %v, want a refusal by name: %t", feature, step.level, err, waits)
+			}
+		}
+
 		var st api.Status
 		gate.Describe(rec, &st)
-		return findings.In(api.Overview{Members: []api.MemberOverview{{Status: st}}})
-	}
-
-	err := gate.Require(rec, "teleports")
-	if !errors.Is(err, api.ErrLevel) || !strings.Contains(err.Error(), "teleports") {
-		t.Errorf("at level 6: got %v, want ErrLevel with the feature", err)
-	}
-	if got := shown(); len(got) != 1 || !strings.Contains(got[0].Detail, "off until level 7: teleports") {
-		t.Errorf("at level 6: got the findings %+v, want one that names the feature", got)
-	}
-
-	rec.Identity.Format = 7
-	if err := gate.Require(rec, "teleports"); err != nil || len(shown()) > 0 {
-		t.Errorf("at level 7: got %v and the findings %+v, want neither", err, shown())
+		got := findings.In(api.Overview{Members: []api.MemberOverview{{Status: st}}})
+		if step.waiting == "" {
+			if len(got) > 0 || len(st.Level.Waiting) > 0 {
+				t.Errorf("at level %d: got %+v and the findings %+v, want none", step.level, st.Level, got)
+			}
+		} else if len(got) != 1 || !strings.HasSuffix(got[0].Detail, "rises: "+step.waiting) {
+			t.Errorf("at level %d: got the findings %+v, want one that names %s", step.level, got, step.waiting)
+		}
 	}
 }

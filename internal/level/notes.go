@@ -1,6 +1,7 @@
 package level
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -15,7 +16,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/note"
 )
 
-// The command and the members exchange two notes in the store, which older releases ignore. The
+// The command and the members exchange two notes in the store, which v0.4.0 ignores. The
 // command does not write the record itself: only members know which release their peers run.
 
 const (
@@ -32,13 +33,22 @@ type request struct {
 	// Assignment is the version of the assignment that the command saw. It rises whenever a member
 	// starts, so the request of a command that was killed does not finalize a later rollout.
 	Assignment uint64 `json:"assignment"`
-	// Expires keeps a request that could not be withdrawn from being carried out after an outage.
-	Expires time.Time `json:"expires"`
+	// Level is that of the command's release. The operator has upgraded the readers of the store to
+	// that release, and perhaps no further, so a member of a later one must not go beyond it.
+	Level int `json:"level,omitempty"`
+	// Until keeps a request that could not be withdrawn from being carried out after an outage.
+	Until time.Time `json:"until,omitzero"`
+	// Expires is set instead of those two by the command of v0.5.0. A member of that release ignores a
+	// request without it. Otherwise it would raise the level to 7, and report success to this command.
+	Expires time.Time `json:"expires,omitzero"`
 }
+
+// wanted returns the level that the command asks for.
+func (r request) wanted() int { return cmp.Or(r.Level, layout.Level7) }
 
 // holdsFor reports whether a member that knows a record may carry the request out.
 func (r request) holdsFor(rec *backend.Record) bool {
-	return r.Assignment == rec.Assignment.Version && time.Now().Before(r.Expires)
+	return r.Assignment == rec.Assignment.Version && time.Now().Before(cmp.Or(r.Until, r.Expires))
 }
 
 // reply is the note of a member.
@@ -67,6 +77,9 @@ func (f Finalizer) answer(ctx context.Context, store backend.Objects) error {
 	if err != nil || !asked.holdsFor(rec) {
 		return err
 	}
+	if asked.wanted() > layout.NewestFormat {
+		return nil // the members of that later release answer, and name this one
+	}
 	given, err := note.Read[reply](ctx, store, layout.FinalizeReply)
 	if err != nil || given.ID == asked.ID {
 		return err
@@ -75,7 +88,7 @@ func (f Finalizer) answer(ctx context.Context, store backend.Objects) error {
 	if asked.DryRun {
 		err = f.check(ctx, rec)
 	} else {
-		err = f.try(ctx, rec)
+		err = f.try(ctx, rec, asked.wanted())
 	}
 	refusal, refused := errors.AsType[*api.FinalizeError](err)
 	if err != nil && !refused {

@@ -10,7 +10,7 @@ import (
 // Of returns the level of a record.
 func Of(rec *backend.Record) int { return int(rec.Identity.Format) }
 
-// Final reports whether a record has the level of this release.
+// Final reports whether a record has the level of this release, so that nothing is left to finalize.
 func Final(rec *backend.Record) bool { return Of(rec) >= layout.NewestFormat }
 
 // Policy says how far an instance raises the level without an operator.
@@ -24,5 +24,5 @@ func (p Policy) OfTerm(newest *backend.Record) int {
 	if isNew := newest.Term == 0; isNew || p.Alone {
 		return cmp.Or(p.Limit, layout.NewestFormat)
 	}
-	return layout.PreviousFormat
+	return layout.Level6 // a cluster keeps its level, and no term has a lower one
 }

@@ -50,8 +50,8 @@ func (c *CoordinatorRules) advanceErasing(n *backend.Record) {
 
 // askToErase grants a request for a round.
 func askToErase(n *backend.Record) error {
-	if n.Identity.Format < layout.NewestFormat {
-		return fmt.Errorf("erasing needs level %d: run sheaf finalize", layout.NewestFormat)
+	if n.Identity.Format < layout.Level7 {
+		return fmt.Errorf("erasing needs level %d: run sheaf finalize", layout.Level7)
 	}
 	erase.Ask(n)
 	return nil

@@ -34,7 +34,7 @@ func (s *stage) askToErase(unpin bool) (asked *backend.Record) {
 				n.Pins = nil
 			}
 			erase.Ask(n)
-			return new(level.Gate).Require(newest, "erasing")
+			return new(level.Gate).Require(newest, layout.Level7, "erasing")
 		}
 		asked, err = store.Ledger.Amend(ctx, lifecycle.NewWriter("erase"), store.Newest, change)
 		return err
@@ -49,7 +49,7 @@ func (r *pipeline) eraseAll() {
 		if !r.erases || s == nil || r.failed() {
 			continue
 		}
-		if rec := s.inspect(lifecycle.Moment{}); rec != nil && level.Final(rec) {
+		if rec := s.inspect(lifecycle.Moment{}); rec != nil && level.Of(rec) >= layout.Level7 {
 			s.eraseAndSearch()
 		}
 	}

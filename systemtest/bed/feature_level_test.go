@@ -8,9 +8,14 @@ import (
 	"github.com/sheaf-go/sheaf/internal/level"
 )
 
-// heldLevel begins all stores at the level of the previous release. The operator finalizes them one
+// heldLevel begins all stores at the level of an older release. The operator finalizes them one
 // by one in mid-run, and a restore or a snapshot may bring the old level back.
-var heldLevel = feature{"level", func(r *pipeline) { r.level = layout.PreviousFormat }}
+var heldLevel = feature{"level", func(r *pipeline) {
+	r.level = layout.Level6
+	if r.seed%3 == 0 {
+		r.level = layout.Level7
+	}
+}}
 
 // mayFinalize perhaps raises the level of one app, by the command or through a member.
 func (r *pipeline) mayFinalize() {

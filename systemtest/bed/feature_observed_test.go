@@ -10,6 +10,7 @@ import (
 	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/pending/history"
 )
@@ -70,7 +71,7 @@ func (r *pipeline) compareHistory(log *[]byte) error {
 	if r.historyKeep == lastingHistory {
 		want = []string{"placeOrder", "reserved", "charge"}
 	}
-	if r.level != 0 { // the first turns may have come before the level rose
+	if r.level == layout.Level6 { // the first turns may have come before the level rose
 		want = want[max(len(want)-len(got), 0):]
 	}
 	if !slices.Equal(got, want) {

@@ -10,6 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/level"
 	"github.com/sheaf-go/sheaf/internal/record/erase"
 )
@@ -36,7 +37,7 @@ func eraseNow(args []string, s cli.Streams) error {
 	return c.run(args, func(ctx context.Context) error {
 		rec, err := c.amend(ctx, func(_ *cli.State, n, newest *backend.Record) error {
 			erase.Ask(n)
-			return new(level.Gate).Require(newest, "erasing")
+			return new(level.Gate).Require(newest, layout.Level7, "erasing")
 		})
 		if err != nil {
 			return err

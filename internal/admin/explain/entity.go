@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/level"
 	"github.com/sheaf-go/sheaf/internal/pending"
 )
@@ -63,7 +64,7 @@ func NoHistory(rec *backend.Record, kept bool) string {
 	if !kept {
 		text = "To see recent turns here, and the times of a saga's steps, pass entity.History to entity.NewApp."
 	}
-	if !level.Final(rec) {
+	if level.Of(rec) < layout.Level7 {
 		text += " A history needs level 7: run sheaf finalize."
 	}
 	return text

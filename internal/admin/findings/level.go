@@ -9,7 +9,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/level"
 )
 
-const adviceForLevel = "The previous release of Sheaf can still run on this store. " +
+const adviceForLevel = "An older release of Sheaf can still run on this store. " +
 	"Once you no longer need to go back to it, run sheaf finalize."
 
 // LevelOf returns the level as the member sees it that made an overview; zero if that runs v0.4.0.
@@ -41,7 +41,7 @@ func unfinalized(o api.Overview) (Finding, bool) {
 	}
 	if len(waiting) > 0 {
 		slices.Sort(waiting)
-		detail += fmt.Sprintf("\noff until level %d: %s", supported, strings.Join(slices.Compact(waiting), ", "))
+		detail += "\noff until the level rises: " + strings.Join(slices.Compact(waiting), ", ")
 	}
 	return Finding{
 		Instance: o.Instance,

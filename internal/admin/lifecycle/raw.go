@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -18,12 +19,12 @@ import (
 
 // A raw export has a JSON object in each line: a rawHead, a rawLine for each entry, and a rawLine with their number. Bytes are base64.
 //
-// Both formats have the same lines. The second says that the states may need level 7, so that an older
+// All formats have the same lines. The later ones say which level the states may need, so that an older
 // release refuses to import them.
 const (
 	rawFormat       = 1
 	rawFormatLevel7 = 2
-	level7          = 7
+	rawFormatLevel8 = 3
 )
 
 type rawHead struct {
@@ -70,8 +71,11 @@ func WriteRaw(ctx context.Context, objects backend.Objects, rec *backend.Record,
 		Capacity: id.Capacity, Cluster: id.Cluster, Epoch: rec.Epoch, Clock: rec.Clock, Over: rec.Over, Cuts: []rawCut{},
 		Steering: rawSteeringOf(steer.Of(rec)),
 	}
-	if id.Format >= level7 {
+	switch id.Format {
+	case layout.Level7:
 		head.Format = rawFormatLevel7
+	case layout.Level8:
+		head.Format = rawFormatLevel8
 	}
 	for _, c := range rec.Cuts {
 		head.Cuts = append(head.Cuts, rawCut(c))
@@ -99,8 +103,8 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 	r := &rawReader{lines: bufio.NewReaderSize(from, 1<<16)}
 	var head rawHead
 	switch err := next(r, &head); {
-	case head.Format > rawFormatLevel7:
-		newer := &backend.FormatError{Object: "the export", Version: uint32(head.Format), Supported: rawFormatLevel7}
+	case head.Format > rawFormatLevel8:
+		newer := &backend.FormatError{Object: "the export", Version: uint32(head.Format), Supported: rawFormatLevel8}
 		return backend.Identity{}, State{}, newer
 	case err != nil:
 		return backend.Identity{}, State{}, err
@@ -122,8 +126,11 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 		App: head.App, AppVersion: head.AppVersion, KeyCodec: head.KeyCodec, StateCodec: head.StateCodec, StateShape: head.StateShape,
 		Capacity: head.Capacity, Cluster: head.Cluster,
 	}
-	if head.Format == rawFormatLevel7 {
-		id.Format = level7
+	switch head.Format {
+	case rawFormatLevel7:
+		id.Format = layout.Level7
+	case rawFormatLevel8:
+		id.Format = layout.Level8
 	}
 	return id, state, nil
 }

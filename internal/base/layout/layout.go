@@ -52,9 +52,17 @@ const FeedLog = "sheaf:feed/"
 // The formats of a store that this release opens. Package level says when a store gets the newest.
 // Tools leave the format as it is, unless a record needs a field that this lacks.
 const (
-	OldestFormat   = 3
-	PreviousFormat = 6 // the newest of the release before, which may run beside this one
-	NewestFormat   = 7
+	OldestFormat = 3
+	NewestFormat = Level8
+)
+
+// The levels: the formats in which this release can run a store. At each, it writes only what the
+// release that brought the level reads. A feature names the level that it came with, never
+// [NewestFormat]: the next release would otherwise turn it off in stores that already use it.
+const (
+	Level6 = 6 // v0.4.0
+	Level7 = 7 // v0.5.0
+	Level8 = 8
 )
 
 // The most bytes of one segment that a record carries, and of all.

@@ -23,7 +23,7 @@ func (t *Traits) Converts(version int) bool { return !t.KnownSteps || version < 
 func TraitsOf(program hidden.Carrier[Traits]) *Traits { return hidden.Of(program) }
 
 // ReversibleFormat is the format that a store needs to list the programs that may return.
-const ReversibleFormat = 7
+const ReversibleFormat = Level7
 
 // States stands for the states among the names of the outputs that a member cannot read.
 const States = "sheaf:states"

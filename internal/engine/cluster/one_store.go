@@ -53,7 +53,7 @@ func newOneStore(here local.Parts, c Parts, ledger *backend.Ledger, identity bac
 func (s *OneStore) hello() remote.Hello {
 	c := s.config
 	hello := remote.Hello{
-		Cluster: c.Name, Lowest: wire.PreviousFormat, Highest: wire.Format, Member: s.self,
+		Cluster: c.Name, Lowest: wire.OldestFormat, Highest: wire.Format, Member: s.self,
 		Capacity: s.identity.Capacity, App: c.App, Types: c.Types, Events: c.Events, Outputs: c.Outputs,
 		Client: c.Client, Static: c.Static != nil, Store: s.identity.Store, Rank: s.rank(),
 	}
@@ -62,9 +62,7 @@ func (s *OneStore) hello() remote.Hello {
 	}
 	if k := s.newest.Load(); k != nil {
 		hello.Version, hello.Term = k.View.Assignment.Version, k.Rec.Term
-		if level.Final(k.Rec) {
-			hello.Lowest = wire.Format // the release before could not read the records
-		}
+		hello.Lowest = wire.LowestFormat(level.Of(k.Rec))
 	}
 	return hello
 }

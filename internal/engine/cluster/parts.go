@@ -120,7 +120,7 @@ func (c Parts) NoteReversible(rec *backend.Record) {
 		return
 	}
 	problems := c.Peers.process.Problems()
-	if err := c.Level.Require(rec, "App.Reversible"); err != nil {
+	if err := c.Level.Require(rec, layout.Level7, "App.Reversible"); err != nil {
 		problems.Failed(api.ProblemMember, doing, err)
 	} else {
 		problems.Fine(doing)

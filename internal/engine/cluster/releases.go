@@ -8,10 +8,10 @@ import (
 	"github.com/sheaf-go/sheaf/remote"
 )
 
-// isOld reports whether a peer runs the release before this one.
+// isOld reports whether a peer runs an older release.
 func isOld(peer remote.Hello) bool { return peer.Highest < wire.Format }
 
-// describeReleases lists the connected peers that run the release before this one.
+// describeReleases lists the connected peers that run an older release.
 func (p *Peers) describeReleases(st *api.LevelStatus) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

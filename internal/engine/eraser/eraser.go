@@ -11,6 +11,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
@@ -101,7 +102,7 @@ func (e *Eraser) rest() {
 
 // tend does what is due after a record, and returns for how long nothing else will be.
 func (e *Eraser) tend(ctx context.Context, rec *backend.Record) time.Duration {
-	if err := e.level.Require(rec, Feature); err != nil {
+	if err := e.level.Require(rec, layout.Level7, Feature); err != nil {
 		e.report(err)
 		return never
 	}
@@ -164,7 +165,8 @@ func (e *Eraser) Finish(ctx context.Context) {
 	_ = e.process.Await(ctx, func() bool { // the next start does the rest
 		rec := e.newest.Load().Rec
 		alone := e.coordinator.Leads() && len(rec.Assignment.Members) == 1
-		return !alone || !level.Final(rec) || e.cfg.untilWork(rec) > 0 || erase.Held(rec) != nil
+		off := level.Of(rec) < layout.Level7
+		return !alone || off || e.cfg.untilWork(rec) > 0 || erase.Held(rec) != nil
 	})
 }
 

@@ -3,6 +3,7 @@ package ingest
 import (
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/level"
@@ -46,7 +47,7 @@ func (d *dealer) repeatBarriers() {
 	// In v0.4.0, a barrier that a moving vnode holds keeps others from the pacer. A question still
 	// finds a restart.
 	repeat := d.rules.Question
-	if level.Final(d.known.Rec) {
+	if level.Of(d.known.Rec) >= layout.Level7 {
 		repeat = d.rules.Repeat
 	}
 	dests := d.routing.Route().Dest

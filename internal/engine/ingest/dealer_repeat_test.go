@@ -18,7 +18,7 @@ type sentCounts struct{ barriers, repeated, questions, idle, wants int }
 // dealtOneEvent returns a dealer whose only vnode has taken an event.
 func dealtOneEvent(t *testing.T) (*dealing, *sentCounts) {
 	d, sent := newDealing(t, 1), new(sentCounts)
-	d.known.Rec.Identity.Format = layout.NewestFormat
+	d.known.Rec.Identity.Format = layout.Level7
 	d.sendUpTo(1)
 	d.hearAll(vnode.Reply{Kind: vnode.Took, Applied: 1})
 	d.out.pacer = newPacer(d.system, d.process, d.events)
@@ -80,7 +80,7 @@ func TestBarrierIsRepeatedWhileItsAttemptLasts(t *testing.T) {
 func TestPreviousReleaseGetsAQuestionInPlaceOfTheBarrier(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, sent := dealtOneEvent(t)
-		d.known.Rec.Identity.Format = layout.PreviousFormat
+		d.known.Rec.Identity.Format = layout.Level6
 		d.heartbeat()
 		<-time.After(hearAgain)
 		d.heartbeat()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/engine/eraser"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/internal/record/erase"
@@ -15,7 +16,7 @@ func (in *Instance) Erase(ctx context.Context) error {
 	if err := in.Err(); err != nil {
 		return err
 	}
-	if err := in.Require(eraser.Feature); err != nil {
+	if err := in.Require(layout.Level7, eraser.Feature); err != nil {
 		return err
 	}
 	if err := in.Flush(ctx); err != nil {

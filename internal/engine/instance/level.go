@@ -15,9 +15,9 @@ func (in *Instance) Finalize(ctx context.Context) error {
 	return in.finalizer().Finalize(ctx)
 }
 
-// Require returns nil if the store's level allows a feature; see [level.Gate].
-func (in *Instance) Require(feature string) error {
-	return in.cluster.Level.Require(in.local.Newest.Load().Rec, feature)
+// Require returns nil if the store has the level that a feature needs; see [level.Gate].
+func (in *Instance) Require(needed int, feature string) error {
+	return in.cluster.Level.Require(in.local.Newest.Load().Rec, needed, feature)
 }
 
 // serveFinalize answers the command sheaf finalize.

@@ -6,6 +6,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
@@ -63,10 +64,10 @@ func (p publisher) Publish(rec *backend.Record, sealed bool) {
 	p.local.Process.TellNews()
 }
 
-// logLevel logs the record from which there is no way back to the previous release.
+// logLevel logs the record from which there is no way back to an older release.
 func (p publisher) logLevel(old, k *local.Known) {
-	if old != nil && old.Rec.Term > 0 && !level.Final(old.Rec) && level.Final(k.Rec) {
-		p.local.Process.Log().Info("the level of the store has risen: the previous release of Sheaf is refused",
+	if old != nil && old.Rec.Term > 0 && level.Of(k.Rec) > max(level.Of(old.Rec), layout.Level6) {
+		p.local.Process.Log().Info("the level of the store has risen: older releases of Sheaf are refused",
 			zap.Int("to", level.Of(k.Rec)), zap.Uint64("record", k.Rec.Seq))
 	}
 }

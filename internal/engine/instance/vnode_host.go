@@ -57,8 +57,8 @@ func newVnodeHost(all *parts) *vnodeHost {
 }
 
 // Require implements extension.Record.
-func (h *vnodeHost) Require(feature string) error {
-	return h.level.Require(h.newest.Load().Rec, feature)
+func (h *vnodeHost) Require(needed int, feature string) error {
+	return h.level.Require(h.newest.Load().Rec, needed, feature)
 }
 
 // Steering implements extension.Record.

@@ -28,8 +28,8 @@ type Settings struct {
 
 // Record is what a turn learns of the newest durable record that its member knows.
 type Record interface {
-	// Require returns nil if the store's level allows a feature; see level.Gate.
-	Require(feature string) error
+	// Require returns nil if the store has the level that a feature needs; see level.Gate.
+	Require(needed int, feature string) error
 	// Steering returns the operator's pauses and orders. They must not be changed.
 	Steering() *steer.Steering
 }

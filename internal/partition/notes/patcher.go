@@ -5,6 +5,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/base/patch"
 	"github.com/sheaf-go/sheaf/internal/base/varint"
 	"github.com/sheaf-go/sheaf/internal/partition/table"
@@ -15,7 +16,9 @@ import (
 const LeastPatched = 2 << 10
 
 // Level says whether the store may hold a feature; see level.Gate.
-type Level interface{ Require(feature string) error }
+type Level interface {
+	Require(needed int, feature string) error
+}
 
 // Patcher replaces the large entries in the notes of one activation by patches. The zero value is ready.
 //
@@ -80,7 +83,8 @@ func (p *Patcher) take(n *Note, e *table.Entry, level Level) (patched bool) {
 		delete(p.noted, string(e.Key))
 	}
 	room := size + size/8
-	if size < LeastPatched || p.size+room > MaxSize || level.Require("short notes for large states") != nil {
+	const feature = "short notes for large states"
+	if size < LeastPatched || p.size+room > MaxSize || level.Require(layout.Level7, feature) != nil {
 		return false
 	}
 	if p.noted == nil {

@@ -16,7 +16,7 @@ import (
 
 type finalLevel struct{}
 
-func (finalLevel) Require(string) error { return nil }
+func (finalLevel) Require(int, string) error { return nil }
 
 // entryOf returns a tombstone for a nil value.
 func entryOf(key string, value []byte) []byte {
