@@ -48,8 +48,10 @@ type cluster struct {
 	members   []string
 	folder    string // of the outputs and the caches
 	stores    map[app]string
+	oldLevel  int               // the highest of the old release
 	level     int               // that the stores must have
 	holds     bool              // the next release gets the setting that holds the old level
+	erases    bool              // a round of erasing was begun
 	addresses map[string]string // by purpose
 	began     time.Time
 	launched  int
@@ -59,10 +61,10 @@ type cluster struct {
 	running map[string]*process // by id; they get the load, and must not end
 }
 
-func newCluster(t *testing.T, s shape, programs programs) *cluster {
+func newCluster(t *testing.T, s shape, programs programs, oldLevel int) *cluster {
 	c := &cluster{
 		t: t, shape: s, programs: programs, members: []string{"n0", "n1", "n2"},
-		folder: t.TempDir(), began: time.Now(), level: drill.OldLevel, holds: s == single,
+		folder: t.TempDir(), began: time.Now(), oldLevel: oldLevel, level: oldLevel, holds: s == single,
 		stores:    map[app]string{entities: t.TempDir(), stream: t.TempDir()},
 		addresses: map[string]string{}, running: map[string]*process{},
 	}
@@ -113,7 +115,7 @@ func (c *cluster) config(id string, a app, release drill.Release) backend.Config
 		config.Journal = true
 	}
 	if c.holds && release == drill.Next {
-		config.Level = drill.OldLevel
+		config.Level = c.oldLevel
 	}
 	if place >= 0 && c.shape != static && a == entities {
 		config.Memory = 256 << 10
@@ -262,16 +264,19 @@ func (c *cluster) agreement(a app) (drill.Status, error) {
 	return newest, nil
 }
 
-// wantCompatible ends the test if the level has risen too early, or a process could not read a
-// frame: the cluster may limp on in that case, and even be exact.
+// wantCompatible ends the test if the level has risen too early, a feature has stopped, or a process
+// could not read a frame: the cluster may limp on in that case, and even be exact.
 func (c *cluster) wantCompatible(p *process, st drill.Status) {
 	if st.Level > c.level {
 		c.t.Fatalf("%v has level %d before the finalization", p, st.Level)
 	}
+	if len(st.Waiting) > 0 && c.level > 6 {
+		c.t.Fatalf("%v has turned off %q, which the old release has at level %d", p, st.Waiting, c.level)
+	}
 
 	// Both ends count such a connection. An old member that wakes rightly refuses the new records.
 	reasons := p.droppedConnections()
-	other := func(reason string) bool { return !namesLevel(reason) }
+	other := func(reason string) bool { return !c.namesLevel(reason) }
 	rightly := c.level == drill.NextLevel && len(reasons) > 0 && !slices.ContainsFunc(reasons, other)
 	if st.Unreadable > 0 && !rightly {
 		c.t.Fatalf("%v has lost %d connections to unreadable frames: %q", p, st.Unreadable, reasons)

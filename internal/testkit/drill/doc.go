@@ -3,7 +3,8 @@
 //	go test ./internal/testkit/drill -v -drill
 //
 // The test builds the program in testdata/member and the command sheaf twice: "old" from the commit
-// of v0.4.0, which the clone must have, and "next" from this tree.
+// of v0.5.0, which the clone must have, and "next" from this tree. With -drill.from v0.4.0, that is the
+// old release, and the stores have level 6.
 //
 // Real processes then form an elastic cluster, a static one, and one instance with a journal. A
 // cluster also has a client and a view. Under load, the members are replaced one at a time:
@@ -22,12 +23,13 @@
 // through every member and the client. In the end, all must be as in a plain loop. Each release ends
 // calls and sagas of the other, and some sagas stay open throughout. The old view fails the drill if
 // a state has a field that it does not know. Times without an answer are printed, and not judged.
-// In a cluster, one member of the next release also feeds the entities through an inlet.
+// In a cluster, one member also feeds the entities through an inlet. If the old release has level 7,
+// both use a schedule, protobuf fields, histories, child sagas and a round of erasing.
 //
 // To add a feature:
 //
-//  1. Let the program use it. Code that needs new names goes into testdata/member/release_next.go.
-//     Both builds must list the same kinds and commands.
+//  1. Let the program use it. Code that needs new names goes into a file with the build
+//     constraint "!old". Both builds must list the same kinds and commands.
 //  2. Write a file like feature_sagas_test.go, and list its functions in features_test.go.
 //
 // This package holds what the test and the program share.

@@ -1,6 +1,9 @@
 package drill
 
-import "strconv"
+import (
+	"strconv"
+	"time"
+)
 
 // Release names one of the two builds.
 type Release string
@@ -11,11 +14,8 @@ const (
 	Next Release = "next"
 )
 
-// The highest level of each release.
-const (
-	OldLevel  = 6
-	NextLevel = 7
-)
+// NextLevel is the level of this tree.
+const NextLevel = 8
 
 // The ids of the processes that are no members.
 const (
@@ -102,12 +102,30 @@ func (c *Crossings) Add(begun, ended Release) {
 	}
 }
 
+// ClockEvery is the interval of the clock's schedule.
+const ClockEvery = 500 * time.Millisecond
+
+// Clock is what the drill needs to know of the entity with a schedule.
+type Clock struct {
+	First, Last time.Time // the planned times of its first and its newest run
+	Counted     int64     // the runs, and the planned times that they have missed since the first
+	Crossings             // from one run to the next
+	Lines       int       // of its history
+}
+
+// HistoryLines is the length of a full history.
+const HistoryLines = 3
+
 // States is what a scan has found.
 type States struct {
 	Accounts  map[string]Balance
 	Tills     map[string]int64 // the last number that each has given out
 	Trips     map[string]Trip
 	Crossings // of calls
+
+	// From level 7 on.
+	Clock Clock
+	Tours map[string]string // the status of each
 
 	Calls int // pending ones
 }
@@ -123,4 +141,5 @@ type Status struct {
 	Restored    int
 	Unreadable  uint64 // connections that it has dropped for a frame that it cannot read
 	Problems    string
+	Waiting     []string // features that are off at this level
 }

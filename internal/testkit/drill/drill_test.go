@@ -14,10 +14,11 @@ func TestNextReleaseRolls(t *testing.T) {
 	if !*runDrill {
 		t.Skip("needs the flag -drill")
 	}
-	programs := buildPrograms(t)
+	old := chosenRelease(t)
+	programs := buildPrograms(t, old)
 	for _, s := range []shape{elastic, static, single} {
 		t.Run(string(s), func(t *testing.T) {
-			c := newCluster(t, s, programs)
+			c := newCluster(t, s, programs, old.level)
 			c.startOld()
 			c.rollForward()
 			c.rollBack()
@@ -28,7 +29,7 @@ func TestNextReleaseRolls(t *testing.T) {
 		})
 	}
 	t.Run("held", func(t *testing.T) {
-		c := newCluster(t, single, programs)
+		c := newCluster(t, single, programs, old.level)
 		c.holdAlone()
 		c.compare()
 		c.wantOldToChangeNothing()

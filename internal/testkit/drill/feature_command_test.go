@@ -49,6 +49,8 @@ func (c *cluster) useNextCommand() {
 type inspection struct {
 	Journal        struct{ Notes int }
 	Pauses, Orders []struct{}
+	Erasing        string // what a running round waits for
+	Erased         string `json:"erased_through"`
 }
 
 func (c *cluster) inspect(release drill.Release) (found inspection) {

@@ -16,6 +16,7 @@ func features() []feature {
 		{held: (*cluster).useNextCommand},
 		{finalized: (*cluster).finalizeStream, compare: (*cluster).compareStream},
 		{held: (*cluster).awaitSagaOfNext, compare: (*cluster).compareSagas},
+		{held: (*cluster).eraseAtLevel7, compare: (*cluster).compareLevel7},
 		{compare: (*cluster).compareEntities}, // last, since it waits until no call is pending
 	}
 }

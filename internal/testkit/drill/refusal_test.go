@@ -46,15 +46,15 @@ func (c *cluster) wantNoFinalize(id string) {
 }
 
 // namesLevel reports whether an error of the old release blames the format of the store.
-func namesLevel(text string) bool {
-	blame := fmt.Sprintf("has format %d, this release reads up to %d", drill.NextLevel, drill.OldLevel)
+func (c *cluster) namesLevel(text string) bool {
+	blame := fmt.Sprintf("has format %d, this release reads up to %d", drill.NextLevel, c.oldLevel)
 	return strings.Contains(text, blame)
 }
 
 func (c *cluster) wantOldViewToFail() {
 	c.await("the old view", func() error {
 		_, err := c.process(drill.View).status()
-		if !namesLevel(fmt.Sprint(err)) {
+		if !c.namesLevel(fmt.Sprint(err)) {
 			return fmt.Errorf("it names no format: %w", err)
 		}
 		c.t.Logf("    old view: %v", err)
@@ -100,7 +100,7 @@ func (c *cluster) wantOldToChangeNothing() {
 	}
 	for _, command := range commands {
 		_, err := c.trySheaf(drill.Old, append(strings.Fields(command), "--state", c.stores[entities])...)
-		if !namesLevel(fmt.Sprint(err)) {
+		if !c.namesLevel(fmt.Sprint(err)) {
 			c.t.Fatalf("the old sheaf %s names no format: %v", command, err)
 		}
 		wantUnchanged("sheaf " + command)

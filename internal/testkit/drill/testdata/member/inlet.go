@@ -1,4 +1,4 @@
-//go:build !old
+//go:build !(old && level6)
 
 package main
 
@@ -14,7 +14,7 @@ import (
 )
 
 // runInlet passes the log through an inlet too, once no other member has that open. So the inlet
-// moves between the members, sends to old ones, and pauses while all are old.
+// moves between the members, and sends to those of either release. It pauses while all run v0.4.0.
 func runInlet(in *entity.Instance[kinds]) {
 	for range time.Tick(time.Second) {
 		if props, err := bridge.Inlet(context.Background(), in, "credits", bridge.Config{}); err == nil {

@@ -2,16 +2,6 @@
 
 package main
 
-import (
-	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/testkit/drill"
-)
+import "github.com/sheaf-go/sheaf/internal/testkit/drill"
 
 const release = drill.Old
-
-func routeRelease(*entity.Instance[kinds]) {}
-
-func levelOf(sheaf.Status) int { return drill.OldLevel }
-
-func runInlet(*entity.Instance[kinds]) {}

@@ -47,15 +47,17 @@ func routeMember(in *entity.Instance[kinds]) {
 		return states, scan.Err()
 	})
 	routeTrips(in)
-	routeRelease(in)
+	routeFinalize(in)
 }
 
 func routeStatus(path string, status func() sheaf.Status) {
 	route(path, func(*http.Request) (drill.Status, error) {
 		st := status()
+		level, waiting := levelOf(st)
 		return drill.Status{
 			Epoch:       uint64(st.Epoch),
-			Level:       levelOf(st),
+			Level:       level,
+			Waiting:     waiting,
 			Coordinator: st.Coordinator.Instance,
 			Members:     len(st.Members),
 			Moving:      st.Moving,
@@ -106,6 +108,7 @@ func summarize(states iter.Seq2[string, state]) drill.States {
 		Accounts: map[string]drill.Balance{},
 		Tills:    map[string]int64{},
 		Trips:    map[string]drill.Trip{},
+		Tours:    map[string]string{},
 	}
 	for key, s := range states {
 		if a := s.Of.Account; a != nil {
@@ -119,6 +122,7 @@ func summarize(states iter.Seq2[string, state]) drill.States {
 		if x := s.Of.Trip; x != nil {
 			all.Trips[entity.ID(key)] = x.summary()
 		}
+		summarizeLevel7(&all, key, s)
 		for _, p := range s.Pending {
 			if p.Call != "" {
 				all.Calls++

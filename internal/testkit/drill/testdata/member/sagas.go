@@ -72,11 +72,15 @@ func undoer(step string) func(context.Context, string, string, Trip) error {
 	}
 }
 
-// callCompany takes so long that each kill meets some tries.
 func callCompany(ctx context.Context, trip, call, id string) error {
 	if err := noteTry(trip, call, id); err != nil {
 		return err
 	}
+	return takeTime(ctx)
+}
+
+// takeTime takes so long that each kill meets some tries.
+func takeTime(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
