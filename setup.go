@@ -86,6 +86,8 @@ func (a *setup[K, E, S]) setCodecs() (states, events codecFacts) {
 	if a.EventCodec == nil {
 		a.EventCodec = vnode.DefaultCodec[E]()
 	}
+	a.StateCodec = codec.Steady(a.StateCodec)
+	a.EventCodec = codec.Steady(a.EventCodec)
 	if e := a.extension(); e != nil && codec.IsBinary(a.EventCodec) { // the program has not replaced it
 		a.EventCodec = e.Events(a.Version)
 		events.commands = a.Sends

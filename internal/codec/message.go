@@ -52,6 +52,15 @@ type message struct {
 	strict bool
 }
 
+// message returns the plan of the message to which a type points.
+func (p *planner) message(t reflect.Type) plan {
+	m := &message{t.Elem(), protovalue.NewPart(t), p.lib.strict}
+	if p.lib.adapting {
+		return newAdaptingMessage(m)
+	}
+	return m
+}
+
 func (p *message) at(at unsafe.Pointer) proto.Message {
 	return reflect.NewAt(p.typ, at).Interface().(proto.Message)
 }

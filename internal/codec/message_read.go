@@ -55,8 +55,8 @@ func (r *mixedReader) value(f *form, v reflect.Value) error {
 	switch class := classOf(r.rest[0]); {
 	case !f.mixed || class == aNull:
 		return r.whole.Unmarshal(r.item(), v.Addr().Interface())
-	case f.message != nil && class == aMap: // by an earlier release, inside a codec of the app's own
-		return r.whole.Unmarshal(r.item(), v.Addr().Interface())
+	case f.message != nil && class == aMap:
+		return r.legacyMessage(f, v)
 	case f.build == ofPointee:
 		v.Set(reflect.New(f.typ.Elem()))
 		return r.value(f.elem, v.Elem())

@@ -74,7 +74,7 @@ func (p *keeping) append(dst []byte, at unsafe.Pointer) ([]byte, error) {
 // Forget drops the unknown fields of the value at a pointer, if its codec is a [CBOR]. It follows a
 // migration, for which such a field is one that the release has removed.
 func Forget(codec, v any) error {
-	ours, is := codec.(interface{ untyped() *typeCodec })
+	ours, is := codec.(anyCBOR)
 	if !is {
 		return nil
 	}
@@ -92,6 +92,9 @@ func Forget(codec, v any) error {
 	value.Elem().SetZero()
 	return c.decode(known, value.UnsafePointer())
 }
+
+// anyCBOR is a [CBOR] of any type.
+type anyCBOR interface{ untyped() *typeCodec }
 
 func (c *CBOR[T]) untyped() *typeCodec { return &c.of }
 

@@ -34,7 +34,7 @@ func NewStep[Old, New any](from int, convert func(Old) New) Step {
 	if convert == nil {
 		s.fault = errors.New("its function is nil")
 	}
-	olds, news := Strict[Old](), vnode.DefaultCodec[New]()
+	olds, news := Strict[Old](), codec.Steady(vnode.DefaultCodec[New]())
 	s.fromJSON = FromJSON(olds)
 	s.convert = func(data []byte) (_ []byte, err error) {
 		defer safely.Recover("its function", &err)

@@ -15,7 +15,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/codec/fixedzone"
 )
 
-// ToJSON encodes a message by protobuf's mapping to JSON, also inside another value, and all else with package json.
+// ToJSON encodes a message by protobuf's mapping to JSON, and all else with package json. A message inside
+// another value gets that mapping too, unless [Legacy] holds.
 func ToJSON[T any](v T) ([]byte, error) {
 	if !Is[T]() {
 		return marshal(&v)

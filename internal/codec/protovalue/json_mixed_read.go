@@ -25,11 +25,30 @@ type jsonReader struct {
 }
 
 // unmarshal sets the zero value at a pointer.
+//
+// Release v0.4.0 left a mixed value to package json, and its senders must keep working. So a text
+// is refused only if both readings refuse it. If both take it, [Legacy] says which one counts.
 func (r jsonReader) unmarshal(text []byte, pointer any) error {
-	if v := reflect.ValueOf(pointer).Elem(); IsMixed(v.Type()) {
-		return r.mixed(text, v)
+	v := reflect.ValueOf(pointer).Elem()
+	if !IsMixed(v.Type()) {
+		return r.plain(text, pointer)
 	}
-	return r.plain(text, pointer)
+	readsAsLegacy := func() bool {
+		v.SetZero()
+		if r.plain(text, pointer) == nil {
+			return true
+		}
+		v.SetZero() // package json has set what it could
+		return false
+	}
+	if Legacy() && readsAsLegacy() {
+		return nil
+	}
+	err := r.mixed(text, v)
+	if err != nil && readsAsLegacy() {
+		return nil
+	}
+	return err
 }
 
 func (r jsonReader) plain(text []byte, pointer any) error {
@@ -91,6 +110,12 @@ func (r jsonReader) message(text []byte, m proto.Message) error {
 	}
 	options.DiscardUnknown = !r.strict
 	if err := options.Unmarshal(text, m); err != nil {
+		// The legacy form may have further keys. An error here would hide one elsewhere in the value
+		// that the caller can put right, as package files does with the spelling of a time.
+		proto.Reset(m)
+		if r.plain(text, m) == nil {
+			return nil
+		}
 		return err
 	}
 

@@ -13,9 +13,12 @@ import (
 
 var errValueTooDeep = errors.New("the value has a cycle, or more than 4,000 levels")
 
+// WritesMixed reports whether [ToJSON] writes protobuf's JSON for messages inside a type.
+func WritesMixed(t reflect.Type) bool { return !Legacy() && IsMixed(t) }
+
 // marshal is json.Marshal, with protobuf's JSON for the messages inside the value at a pointer.
 func marshal(pointer any) ([]byte, error) {
-	if v := reflect.ValueOf(pointer).Elem(); IsMixed(v.Type()) {
+	if v := reflect.ValueOf(pointer).Elem(); WritesMixed(v.Type()) {
 		return writeMixed(v, 0)
 	}
 	return json.Marshal(pointer)

@@ -70,6 +70,16 @@ func appendWire(dst []byte, m proto.Message) ([]byte, error) {
 	return proto.MarshalOptions{Deterministic: true, AllowPartial: true}.MarshalAppend(dst, m)
 }
 
+// WithoutUnknown returns a copy of a message that has no unknown field at any depth.
+func WithoutUnknown(m proto.Message) (proto.Message, error) {
+	wire, err := appendWire(nil, m)
+	if err != nil {
+		return nil, err
+	}
+	known := m.ProtoReflect().New().Interface()
+	return known, proto.UnmarshalOptions{AllowPartial: true, DiscardUnknown: true}.Unmarshal(wire, known)
+}
+
 // DecodePart decodes what [Part.Append] wrote. If it is strict, it refuses a field that the writer
 // knew and m lacks. Otherwise m keeps that as an unknown field.
 func DecodePart(src []byte, m proto.Message, strict bool) error {

@@ -9,6 +9,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/base/standby"
+	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
 	"github.com/sheaf-go/sheaf/internal/engine/eraser"
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
@@ -93,6 +94,8 @@ type parts struct {
 	state   state.Parts
 	leading *lead.Leading
 	eraser  *eraser.Eraser
+
+	oldReaders protovalue.OldReaders // see publisher.noteOldReaders
 }
 
 // assemble makes the parts of an incarnation, which found an epoch in its store.

@@ -20,6 +20,7 @@ type publisher struct{ *parts }
 
 // Publish makes a durable record the newest known one, and passes it on to every part of the instance.
 func (p publisher) Publish(rec *backend.Record, sealed bool) {
+	p.noteOldReaders(rec) // first, since other parts encode as soon as they know a record
 	old, k := p.local.Newest.Learn(rec)
 	if p.state.Epochs.Keep(rec); p.local.Process.Scribe() != nil {
 		p.local.Process.Scribe().Learn(rec, p.ingest.Replies.DeliverHere)
@@ -62,6 +63,17 @@ func (p publisher) Publish(rec *backend.Record, sealed bool) {
 	p.eraser.Learn(rec)
 	p.ingest.Producers.FenceOld(k.View)
 	p.local.Process.TellNews()
+}
+
+// noteOldReaders lets the program's own codecs write what release v0.4.0 reads, for as long as the
+// level lets that release run.
+func (p publisher) noteOldReaders(rec *backend.Record) {
+	switch {
+	case level.Of(rec) >= layout.MessageBytesFormat:
+		p.oldReaders.Gone()
+	case rec.Term > 0: // a new store gets its level with its first term
+		p.oldReaders.Expect()
+	}
 }
 
 // logLevel logs the record from which there is no way back to an older release.
