@@ -26,6 +26,7 @@ func releasesOf(part string) ([]release, error) {
 		parts []string
 	}{
 		{"9f817fb", []string{"commands"}},
+		{"exported-fields", []string{"api"}}, // of v0.4.0 and v0.5.0, whose own lists lack such facts
 		{"v0.1.0", []string{"api", "commands", "config", "record"}},
 		{"v0.2.0", allParts()},
 		{"v0.3.0", allParts()},

@@ -69,6 +69,9 @@ func (l lister) definition(o *types.TypeName) {
 		if isComparable(u) {
 			l.facts["comparable "+name] = ""
 		}
+		if showsAllFields(u) {
+			l.facts["only exported fields "+name] = ""
+		}
 	case *types.Interface:
 		kind = "interface"
 		if !isSealed(u) { // a new method would break the implementations of users
@@ -142,6 +145,26 @@ func isComparable(t types.Type) bool {
 		return isComparable(u.Elem())
 	case *types.Slice, *types.Map, *types.Signature:
 		return false
+	}
+	return true
+}
+
+// showsAllFields reports whether package cmp can compare the zero value of t without options. It
+// panics at a field that is not exported, unless a type on the way there has the method Equal.
+func showsAllFields(t types.Type) bool {
+	if named, is := types.Unalias(t).(*types.Named); is {
+		for m := range named.Methods() {
+			if m.Name() == "Equal" {
+				return true
+			}
+		}
+	}
+	switch u := t.Underlying().(type) {
+	case *types.Struct:
+		hides := func(f *types.Var) bool { return !f.Exported() || !showsAllFields(f.Type()) }
+		return !slices.ContainsFunc(slices.Collect(u.Fields()), hides)
+	case *types.Array:
+		return showsAllFields(u.Elem())
 	}
 	return true
 }

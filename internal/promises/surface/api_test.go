@@ -24,6 +24,7 @@ type Sealed interface { Name() string; sealed() }
 type Key interface { ~int | ~string }
 type Step string
 type Phase string
+type Cut struct { Offset int }
 `
 
 // aliases replace the declarations in p when these move to another package.
@@ -35,6 +36,7 @@ type Sealed = room.Sealed
 type Key = room.Key
 type Step = room.Step
 type Phase = room.Phase
+type Cut = room.Cut
 `
 
 // uses stay in p.
@@ -99,6 +101,7 @@ func TestCompatibleChangesPass(t *testing.T) {
 	for _, c := range []struct{ name, from, to string }{
 		{"nothing", "", ""},
 		{"new field", "Epoch uint64;", "Epoch uint64; More int;"},
+		{"new field with Equal", "Offset int }", "Offset int; T t }; type t struct{ n int }; func (t) Equal(t)"},
 		{"new method", "func (Status)", "func (Status) More(); func (Status)"},
 		{"new method of a sealed interface", "sealed()", "sealed(); More()"},
 		{"renamed parameters", "[K, E]) Send(e E, more ...E)", "[A, B]) Send(b B, rest ...B)"},
@@ -127,6 +130,8 @@ func TestBreakingChangesFail(t *testing.T) {
 		{"Epoch uint64; base }\ntype base struct {", "base }\ntype base struct { Epoch uint64;", "removed: field p.Status.Epoch"},
 		{"Term int", "", "removed: promoted field p.Status.Term"},
 		{"Term int", "Term int; list []int", "removed: comparable p.Status"},
+		{"Offset int", "Offset int; kept *int", "removed: only exported fields p.Cut"},
+		{"Offset int", "Offset int; More [1]struct{ n int }", "removed: only exported fields p.Cut"},
 		{"[]E) int", "[]E) int; More()", "changed: requirements p.Reader"},
 		{"[]E) int", "[]E) int; more()", "removed: requirements p.Reader"},
 		{"Name() string;", "", "removed: method p.Sealed.Name"},
