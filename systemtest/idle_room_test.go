@@ -19,7 +19,7 @@ type documents struct {
 }
 
 func (s *store) openDocuments(cfg sheaf.Config) documents {
-	app := sheaf.App[string, event, []byte]{
+	app := bytesApp{
 		Name: "documents", KeyOf: func(e event) string { return e.Key },
 		Update: func(turn *sheaf.Turn, state *[]byte, e event) error {
 			var seed [32]byte

@@ -25,7 +25,7 @@ type timedKey struct {
 
 func (l timedLog) Log() string { return l.name }
 
-func (l timedLog) Open(_ context.Context, at uint64) (sheaf.Reader[string], error) {
+func (l timedLog) Open(_ context.Context, at uint64) (sheaf.Reader[event], error) {
 	<-time.After(l.opens)
 	l.at = at
 	return &l, nil
@@ -33,7 +33,7 @@ func (l timedLog) Open(_ context.Context, at uint64) (sheaf.Reader[string], erro
 
 func (l *timedLog) Close() error { return nil }
 
-func (l *timedLog) Read(ctx context.Context, keys []string, _ []uint64) (int, error) {
+func (l *timedLog) Read(ctx context.Context, into []event, _ []uint64) (int, error) {
 	var comes <-chan time.Time
 	if l.at < uint64(len(l.events)) {
 		comes = time.After(time.Until(l.events[l.at].comes))
@@ -43,7 +43,7 @@ func (l *timedLog) Read(ctx context.Context, keys []string, _ []uint64) (int, er
 		return 0, ctx.Err()
 	case <-comes:
 	}
-	keys[0] = l.events[l.at].key
+	into[0] = event{Key: l.events[l.at].key}
 	l.at++
 	return 1, nil
 }
@@ -52,11 +52,11 @@ func (l *timedLog) Read(ctx context.Context, keys []string, _ []uint64) (int, er
 // Sources a and c wait at their cuts meanwhile. The next attempt moves only the cut of c.
 func TestSourceThatWaitsAtItsCutGoesOnAlthoughAnotherOneMayNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		app := sheaf.App[string, string, int]{
-			Name: "paused", TurnTimeout: time.Second, KeyOf: func(key string) string { return key },
-			Update: func(_ *sheaf.Turn, n *int, key string) error {
+		app := tallyApp{
+			Name: "paused", TurnTimeout: time.Second, KeyOf: func(e event) string { return e.Key },
+			Update: func(_ *sheaf.Turn, n *int64, e event) error {
 				*n++
-				if key == "hangs" {
+				if e.Key == "hangs" {
 					<-t.Context().Done()
 				}
 				return nil

@@ -3,6 +3,7 @@ package systemtest_test
 import (
 	"crypto/rand"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -221,17 +222,18 @@ func TestRetainThatIsSetKeepsNothingElse(t *testing.T) {
 	})
 }
 
-// write fills a key with random bytes, or deletes it if they are none.
-type write struct{ Key, Bytes int }
+// write is the event that fills a key with random bytes, or deletes it if they are none.
+func write(key int, bytes int64) event { return event{Key: strconv.Itoa(key), Add: bytes} }
 
-func openDocuments(t *testing.T) *sheaf.Instance[int, write, []byte] {
-	return valueOf(sheaf.Open(t.Context(), sheaf.Config{State: backend.Config{VnodeCapacity: 8}, Retain: 2}, sheaf.App[int, write, []byte]{
-		Name: "documents", KeyOf: func(w write) int { return w.Key },
-		Update: func(turn *sheaf.Turn, state *[]byte, w write) error {
-			if w.Bytes == 0 {
+func openDocuments(t *testing.T) *bytesInstance {
+	cfg := sheaf.Config{State: backend.Config{VnodeCapacity: 8}, Retain: 2}
+	return valueOf(sheaf.Open(t.Context(), cfg, bytesApp{
+		Name: "documents", KeyOf: func(e event) string { return e.Key },
+		Update: func(turn *sheaf.Turn, state *[]byte, e event) error {
+			if e.Add == 0 {
 				turn.Delete()
 			}
-			*state = make([]byte, w.Bytes)
+			*state = make([]byte, e.Add)
 			_, err := rand.Read(*state)
 			return err
 		},
@@ -244,7 +246,7 @@ func TestLargeKeyThatIsDeletedLeavesTheStore(t *testing.T) {
 		const large, keys = 2 << 20, 4000
 		in := openDocuments(t)
 		p := valueOf(in.Producer(t.Context(), "p"))(t)
-		seal := func(w write, times int) (written int64) {
+		seal := func(w event, times int) (written int64) {
 			before := in.Status().Requests.Creates.Bytes
 			for range times {
 				valueOf(p.Send(t.Context(), w))(t)
@@ -253,14 +255,14 @@ func TestLargeKeyThatIsDeletedLeavesTheStore(t *testing.T) {
 			return in.Status().Requests.Creates.Bytes - before
 		}
 		for key := range keys {
-			valueOf(p.Send(t.Context(), write{key + 1, 50}))(t)
+			valueOf(p.Send(t.Context(), write(key + 1, 50)))(t)
 		}
-		seal(write{0, large}, 2)
-		seal(write{0, 0}, 1)
-		if seal(write{1, 50}, 20); in.Status().Bytes > large/4 {
+		seal(write(0, large), 2)
+		seal(write(0, 0), 1)
+		if seal(write(1, 50), 20); in.Status().Bytes > large/4 {
 			t.Errorf("the store still has %d bytes", in.Status().Bytes)
 		}
-		if written := seal(write{1, 50}, 20); written > keys*50/2 {
+		if written := seal(write(1, 50), 20); written > keys*50/2 {
 			t.Errorf("compaction does not end: 20 further changes have written %d bytes", written)
 		}
 		valueOf(0, in.Close(t.Context()))(t)
@@ -273,21 +275,21 @@ func TestLargeKeyThatIsIdleIsNotWrittenAgain(t *testing.T) {
 		const large, epochs = 2 << 20, 40
 		in := openDocuments(t)
 		p := valueOf(in.Producer(t.Context(), "p"))(t)
-		run := func(first write) (written int64) {
+		run := func(first event) (written int64) {
 			before := in.Status().Requests.Creates.Bytes
 			valueOf(p.Send(t.Context(), first))(t)
 			for range epochs {
 				for key := range 200 {
-					valueOf(p.Send(t.Context(), write{key + 1, 50}))(t)
+					valueOf(p.Send(t.Context(), write(key + 1, 50)))(t)
 				}
 				valueOf(0, p.Flush(t.Context()))(t)
 			}
 			return in.Status().Requests.Creates.Bytes - before
 		}
-		if written := run(write{0, large}); written > 3*large {
+		if written := run(write(0, large)); written > 3*large {
 			t.Errorf("%d epochs of 10 kB beside a key of %d bytes have written %d", epochs, large, written)
 		}
-		if run(write{0, 50}); in.Status().Bytes > large/4 {
+		if run(write(0, 50)); in.Status().Bytes > large/4 {
 			t.Errorf("the key has become small, and the store still has %d bytes", in.Status().Bytes)
 		}
 		valueOf(0, in.Close(t.Context()))(t)

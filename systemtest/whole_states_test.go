@@ -12,14 +12,14 @@ import (
 // A state that takes several parts of an answer arrives in full from another member.
 func TestGetFromAnotherMemberReturnsWholeStates(t *testing.T) {
 	t.Parallel()
-	app := heavyApp{
+	app := bytesApp{
 		Name: "texts", KeyOf: func(e event) string { return e.Key },
-		Update: func(_ *sheaf.Turn, s *heavy, e event) error {
-			s.Noise = []byte(strings.Repeat(e.Key, int(e.Add)))
+		Update: func(_ *sheaf.Turn, s *[]byte, e event) error {
+			*s = []byte(strings.Repeat(e.Key, int(e.Add)))
 			return nil
 		},
 	}
-	all := make([]*sheaf.Instance[string, event, heavy], 2)
+	all := make([]*bytesInstance, 2)
 	var wg sync.WaitGroup
 	for i, cfg := range members(t, "file://"+t.TempDir(), len(all)) {
 		wg.Go(func() {
@@ -45,8 +45,8 @@ func TestGetFromAnotherMemberReturnsWholeStates(t *testing.T) {
 		if _, err := p.Send(t.Context(), event{Key: key, Add: size}); err != nil {
 			t.Fatal(err)
 		}
-		if got, _, err := all[0].Get(t.Context(), key); string(got.Noise) != strings.Repeat(key, size) || err != nil {
-			t.Errorf("get %s: %d bytes and %v, want %d bytes", key, len(got.Noise), err, size)
+		if got, _, err := all[0].Get(t.Context(), key); string(got) != strings.Repeat(key, size) || err != nil {
+			t.Errorf("get %s: %d bytes and %v, want %d bytes", key, len(got), err, size)
 		}
 	}
 }
