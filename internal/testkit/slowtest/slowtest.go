@@ -1,4 +1,5 @@
-// Package slowtest keeps the tests that take seconds out of a plain "go test ./...". The scripts of .ci run them all.
+// Package slowtest keeps the tests that take seconds out of a plain "go test ./...". The scripts
+// of .ci run them all. A test that takes seconds to compile needs the build tag slow instead.
 package slowtest
 
 import (
@@ -7,11 +8,27 @@ import (
 	"testing"
 )
 
-// Mark skips a test unless SHEAF_TEST_SLOW is set or -run selects tests. With -short it always skips. The reason says what takes the time.
+// Wanted reports whether slow tests are asked for: SHEAF_TEST_SLOW is set, or -run selects tests.
+// Otherwise a simulation plays fewer schedules.
+func Wanted() bool {
+	return os.Getenv("SHEAF_TEST_SLOW") != "" || flag.Lookup("test.run").Value.String() != ""
+}
+
+// Mark skips a test unless it is [Wanted]. With -short it always skips. The reason says what takes
+// the time.
 func Mark(t *testing.T, reason string) {
 	t.Helper()
-	if testing.Short() || os.Getenv("SHEAF_TEST_SLOW") == "" && flag.Lookup("test.run").Value.String() == "" {
+	if testing.Short() || !Wanted() {
 		t.Skipf("%s: name it with -run, or set SHEAF_TEST_SLOW=1, without -short", reason)
+	}
+}
+
+// Costly skips a test unless it is [Wanted], whatever -short says. It is for tests that compute for
+// a second or so, which is little enough for the race detector.
+func Costly(t *testing.T) {
+	t.Helper()
+	if !Wanted() {
+		t.Skip("it computes for long: name it with -run, or set SHEAF_TEST_SLOW=1")
 	}
 }
 
