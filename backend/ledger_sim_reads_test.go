@@ -213,6 +213,7 @@ func (w *world) startBesideReads() {
 
 // The seeds run in order, so the one that fails says how many were needed.
 func TestReadsAreLinearizableInAnyOrder(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	seeds := *simSeeds / 5

@@ -18,6 +18,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // Some tests need other processes. They start this test program again, with the task of the process in childEnv.
@@ -95,6 +96,7 @@ func TestChild(t *testing.T) {
 // TestOneProcessWinsEachCreate lets 4 processes create the same keys, each with 8 goroutines, while 2 more goroutines
 // read them. Exactly one creator must win, and every read must return the same whole object (I1).
 func TestOneProcessWinsEachCreate(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	dir := t.TempDir()
 	children := make([]*child, 4)

@@ -89,6 +89,7 @@ func (l *loadedVnodes) check(t rapid.TB, objects backend.Objects, rec *backend.R
 // A slice that was loaded before and is continued equals a whole restore, whatever was sealed meanwhile and however
 // many records were skipped. This also holds if an owner went back to an older epoch (I2).
 func TestContinuedSlicesAreThoseOfAWholeRestore(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	continued, anew := 0, 0

@@ -9,10 +9,12 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/sheaftest"
 )
 
 func TestAwaitReadsAgainOnlyWhenItsEntityHasChanged(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const callers = 30

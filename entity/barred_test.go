@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // bar lets the turns of an account time out until its key is barred, for 200 s.
@@ -22,6 +23,7 @@ func (b *branch) bar(id string) {
 }
 
 func TestCommandToABarredKeyOvertakesNoneThatWaits(t *testing.T) {
+	slowtest.Costly(t)
 	inBubble(t, func(t *testing.T, b *branch) {
 		b.open(safeApp(nil))
 		b.step("sender", Step{Sends: []Later{{To: "a", Step: Step{Name: "first", Bug: bugOf(t)}}}})

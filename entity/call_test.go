@@ -15,6 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/sheaftest"
 )
@@ -177,6 +178,7 @@ func TestRewriteAsksNothingOfTheOperatorAndKeepsCalls(t *testing.T) {
 
 // Members crash and are cut off, while the service refuses tries, hangs and loses its responses.
 func TestEachCallHasOneIDAndOneResultInACluster(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	seeds := uint64(4)
 	if testing.Short() {

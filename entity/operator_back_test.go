@@ -85,6 +85,7 @@ func (o operator) exportAndImport() (lifecycle.Outcome, error) {
 }
 
 func TestGoingBackCountsCallsAndPausesThemOnRequest(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	safe, older := entity.NewApp[Bank], entity.App[Bank]
 	for name, x := range map[string]struct {
@@ -143,6 +144,7 @@ func TestNoOperationLiftsAPauseOrLosesAnOrderOfItsState(t *testing.T) {
 }
 
 func TestOrderHitsNoOtherItemAfterARollback(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	inBubble(t, func(t *testing.T, b *branch) {
 		o := operator{b}

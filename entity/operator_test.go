@@ -122,6 +122,7 @@ func ifFailed(failure, text string) string {
 }
 
 func TestPauseReachesAnIdleProgramAndIsNeverSilent(t *testing.T) {
+	slowtest.Costly(t)
 	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
 		core, logged := observer.New(zap.WarnLevel)
 		b.config = func(cfg *sheaf.Config) { cfg.Log = zap.New(core) }
@@ -157,6 +158,7 @@ func TestPauseReachesAnIdleProgramAndIsNeverSilent(t *testing.T) {
 
 // After a restore, all calls may be older than their GiveUpAfter, and may have had their effect.
 func TestNoCallIsGivenUpDuringAPause(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	inBubble(t, func(t *testing.T, b *branch) {
 		o := operator{b}
@@ -203,15 +205,16 @@ func TestOrderEndsACallThatRunsOrWaits(t *testing.T) {
 }
 
 func TestOrderEndsATimer(t *testing.T) {
+	const after = 5 * time.Minute // longer than the four orders take
 	failingAndDropping(t, func(t *testing.T, o operator, c constructor, failure string) {
 		dead := new(letters)
 		o.open(c.scripted(dead))
 		o.step("a", Step{Cents: 1, Sends: []Later{
-			{To: "a", After: time.Hour, Step: Step{Name: "own, plain"}},
-			{To: "a", After: time.Hour, Step: Step{Name: "own, back"}, Returns: true},
-			{To: "b", After: time.Hour, Step: Step{Name: "other, plain"}},
-			{To: "b", After: time.Hour, Step: Step{Name: "other, back"}, Returns: true},
-			{To: "b", After: time.Hour, Step: Step{Name: "kept"}},
+			{To: "a", After: after, Step: Step{Name: "own, plain"}},
+			{To: "a", After: after, Step: Step{Name: "own, back"}, Returns: true},
+			{To: "b", After: after, Step: Step{Name: "other, plain"}},
+			{To: "b", After: after, Step: Step{Name: "other, back"}, Returns: true},
+			{To: "b", After: after, Step: Step{Name: "kept"}},
 		}})
 		for _, name := range []string{"own, plain", "own, back", "other, plain", "other, back"} {
 			o.end("a", name, failure)
@@ -220,7 +223,7 @@ func TestOrderEndsATimer(t *testing.T) {
 		o.wantResults("a", refusals)
 		want(t, "the letters", dead.String(), ifFailed(failure, `Step to "Account/a", Step to "Account/b"`))
 
-		pass(2 * time.Hour)
+		pass(2 * after)
 		o.wantResults("a", refusals)
 		o.wantResults("b", "kept")
 	})
@@ -267,6 +270,7 @@ func TestRefusalThatAnOperatorFailsIsRejectedWithTheReason(t *testing.T) {
 }
 
 func TestOrderEndsACommandThatHangs(t *testing.T) {
+	slowtest.Costly(t)
 	failingAndDropping(t, func(t *testing.T, o operator, c constructor, failure string) {
 		o.open(c.scripted(nil))
 		hang := hangOf(t)
@@ -337,6 +341,7 @@ func TestOrderToAStoppedProgramPreventsAnyFurtherTry(t *testing.T) {
 
 // The coordinator crashes before it has removed an order, and another timer has got the number.
 func TestOrderCountsOnceAcrossACrash(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	inBubble(t, func(t *testing.T, b *branch) {
 		o := operator{b}

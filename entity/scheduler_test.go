@@ -145,6 +145,7 @@ func (b *branch) hooks() api.CallStatus {
 }
 
 func TestCallsThatWaitOrFailRewriteNothingAndGoOnAfterAStart(t *testing.T) {
+	slowtest.Costly(t)
 	for name, memory := range map[string]backend.Size{"in memory": 0, "in tables": 64 << 10} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *branch) {
@@ -175,6 +176,7 @@ func TestCallsThatWaitOrFailRewriteNothingAndGoOnAfterAStart(t *testing.T) {
 }
 
 func TestManyCallsKeepASoundServiceBusy(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	inBubble(t, func(t *testing.T, b *branch) {
 		const n = 70_000
@@ -333,6 +335,7 @@ func TestCloseKeepsTheResultsOfTriesThatSucceed(t *testing.T) {
 }
 
 func TestFaultOfDoneRepeatsNoCall(t *testing.T) {
+	slowtest.Costly(t)
 	for name, bug := range map[string]func(*testing.T) string{"a panic": bugOf, "a hang": hangOf} {
 		t.Run(name, func(t *testing.T) {
 			underBothRules(t, func(t *testing.T, b *branch, c constructor) {
@@ -373,8 +376,8 @@ func TestResultThatIsTooLargeIsAFinalFailure(t *testing.T) {
 
 func TestEntityCancelsItsCall(t *testing.T) {
 	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
-		s := &hosts{behave: takes(time.Hour)}
-		b.open(s.app(c, entity.CallLimits{Timeout: 2 * time.Hour}))
+		s := &hosts{behave: takes(2 * time.Minute)}
+		b.open(s.app(c, entity.CallLimits{Timeout: 4 * time.Minute}))
 		b.do(entity.Telling("a", deliver{NoteID: true}), entity.Telling("a", deliver{Hook: hook{ID: "own"}, NoteID: true}))
 		pass(time.Second)
 		ids := b.account("a").Results
@@ -388,7 +391,7 @@ func TestEntityCancelsItsCall(t *testing.T) {
 				want(t, "the call was pending", ended, wanted)
 			}
 		}
-		pass(3 * time.Hour)
+		pass(6 * time.Minute)
 		state, _ := b.state("Account/a")
 		want(t, "tries, outcomes, what is pending",
 			fmt.Sprint(len(s.all()), b.outcomes(), len(state.Pending), b.hooks().Running), "2 0 0 0")

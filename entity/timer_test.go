@@ -14,6 +14,7 @@ import (
 )
 
 func TestTimersThatAreDueAtOnceAreNotTakenForALoop(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	const timers = 1000
 	underBothRules(t, func(t *testing.T, b *branch, c constructor) {

@@ -8,9 +8,11 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 func TestCommandThatPanicsWaitsUntilTheProgramIsMended(t *testing.T) {
+	slowtest.Costly(t)
 	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
 		dead := new(letters)
 		b.open(c.scripted(dead))
@@ -43,6 +45,7 @@ func TestCommandThatPanicsWaitsUntilTheProgramIsMended(t *testing.T) {
 }
 
 func TestCommandThatTimesOutWaitsAndDelaysOthersSeldom(t *testing.T) {
+	slowtest.Costly(t)
 	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
 		const senders = 20
 		b.open(c.scripted(nil))

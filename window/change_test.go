@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/window"
 )
 
@@ -62,6 +63,7 @@ func TestWindowsOpenAgainWhenTheTimeIsSetBack(t *testing.T) {
 
 // Whatever the sizes before and after, each value has the events of its span, and no span comes twice. With tumbling windows each event counts once.
 func TestChangedWindowsHoldWhatTheirSpansSay(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	for seed := range uint64(12) {
 		try(t, func(x *trial) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 var (
@@ -23,6 +24,7 @@ var (
 // I4, I5, I6 with real processes and kill -9: every emitted file holds the board of exactly the rows that its own cut
 // names. Epochs grow, cuts never go back, and no sealed row is read again. In the end every row counts once.
 func TestSurvivesKills(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	survivesKills(t, filepath.Join(t.TempDir(), "state"))
 }

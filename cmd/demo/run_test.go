@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	demo "github.com/sheaf-go/sheaf/cmd/demo"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // Without flags a run prints the board of the sample.
@@ -47,6 +48,7 @@ func TestEveryWayToNameAStateLeadsThere(t *testing.T) {
 
 // SIGINT seals the rows that were read, and the next run continues behind them.
 func TestSignalSealsWhatWasRead(t *testing.T) {
+	slowtest.Costly(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("no process can be sent SIGINT there")
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // made is a state with some sealed epochs.
@@ -28,6 +29,7 @@ func makeState(t *testing.T) made {
 
 // The export of any retained epoch holds the states of a plain program for the rows that the epoch holds.
 func TestExportIsTheStateOfAnEpoch(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	m := makeState(t)
 	expected := newPlain(t, m.input, 2).endless()
@@ -65,6 +67,7 @@ func cutsOf(rec *backend.Record) map[string]uint64 {
 
 // I10: an error names every damaged object, and a run on such a state does not start anew.
 func TestDamageIsNamed(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	m := makeState(t)
 	call("verify", "--state", m.state).want(t, 0)
@@ -125,6 +128,7 @@ func damages() map[string]func(path string) error {
 // TestRemovedStateIsWrittenAgain: somebody removes the directory of the state during a run. A run that ends well leaves the
 // whole state.
 func TestRemovedStateIsWrittenAgain(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	input, state := newEndless(t, inputOf(t, 20_000)), filepath.Join(t.TempDir(), "state")
 	p := start(t, input.flags("--state", state, "--sources", "2", "--epoch", "50ms", "--rate", "10000")...)

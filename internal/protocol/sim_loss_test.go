@@ -6,6 +6,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // losing is no broken rule: with it, coordinators are told that the store has lost objects, or that another store is in its place.
@@ -14,6 +15,7 @@ const losing mutation = "a store that loses objects"
 // TestLossesAreMadeGoodInEverySchedule: whatever happens meanwhile, a coordinator that was told of a loss next seals an epoch that
 // needs no older segment, and everything is sealed and emitted in the end.
 func TestLossesAreMadeGoodInEverySchedule(t *testing.T) {
+	slowtest.Costly(t)
 	if testing.Short() {
 		t.Skip("a hundred schedules, in one goroutine each")
 	}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 var (
@@ -53,7 +55,7 @@ func TestInvariantsHoldInEverySchedule(t *testing.T) {
 		return
 	}
 	seeds := *simSeeds
-	if raceEnabled || testing.Short() {
+	if raceEnabled || testing.Short() || !slowtest.Wanted() {
 		seeds /= 5
 	}
 	var total tally
@@ -109,6 +111,7 @@ func TestBrokenRulesAreCaught(t *testing.T) {
 
 // Otherwise those mutations would be caught for a fault of their worlds.
 func TestWorldsOfRelaysAndIdleLanesAreSoundWithoutAMutation(t *testing.T) {
+	slowtest.Costly(t)
 	for seed := range uint64(30) {
 		if _, found := runSeed(seed, relaying, nil); found != "" {
 			t.Errorf("seed %d: %s", seed, found)
@@ -132,6 +135,7 @@ func inParallel(n int, run func(seed uint64)) {
 
 // TestSchedulesAreRepeatable checks that a seed determines a schedule: two runs leave the same trace.
 func TestSchedulesAreRepeatable(t *testing.T) {
+	slowtest.Costly(t)
 	if testing.Short() {
 		t.Skip("a hundred schedules, in one goroutine each")
 	}

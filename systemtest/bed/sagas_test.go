@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // TestSagasEndRight runs sagas with drawn steps against a model of the outside world. Customers
@@ -14,7 +15,7 @@ import (
 // effects of a saga stand or none, unless it names an abandoned step, and no cent is lost.
 func TestSagasEndRight(t *testing.T) {
 	least := uint64(24)
-	if testing.Short() {
+	if testing.Short() || !slowtest.Wanted() {
 		least = leastSchedules
 	}
 	campaignOf(t, least, runMarket)

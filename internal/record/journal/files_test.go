@@ -90,6 +90,7 @@ func failing(disk *disktest.Journal, chance *rand.Rand) (mount *disktest.Mount) 
 
 // Frames of any size are written through many turns. Syncs fail, and the power fails during some, also during that of an Open.
 func TestSyncedFramesOutliveEveryCrash(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	turns, lost := 0, 0
 	for seed := range uint64(3) {
