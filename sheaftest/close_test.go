@@ -10,9 +10,9 @@ import (
 // A bubble panics if a goroutine is left when its function returns, and no time passes after that.
 func TestCloseLeavesNoGoroutineInABubble(t *testing.T) {
 	t.Parallel()
-	app := sheaf.App[string, string, int]{
-		Name: "count", KeyOf: func(e string) string { return e },
-		Update: func(t *sheaf.Turn, n *int, _ string) error {
+	app := sheaf.App[string, visit, int]{
+		Name: "count", KeyOf: func(v visit) string { return v.Page },
+		Update: func(t *sheaf.Turn, n *int, _ visit) error {
 			*n++
 			sheaf.Answer(t, *n)
 			return nil
@@ -28,7 +28,7 @@ func TestCloseLeavesNoGoroutineInABubble(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if n, err := sheaf.Ask[int](t.Context(), p, "a"); n != 1 || err != nil {
+			if n, err := sheaf.Ask[int](t.Context(), p, visit{Page: "a"}); n != 1 || err != nil {
 				t.Errorf("got %d and %v, want 1", n, err)
 			}
 			if err := in.Close(t.Context()); err != nil {

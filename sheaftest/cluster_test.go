@@ -9,16 +9,6 @@ import (
 	"github.com/sheaf-go/sheaf/sheaftest"
 )
 
-func TestGoodAppSurvivesInACluster(t *testing.T) {
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("more than ten simulations")
-	}
-	sheaftest.Simulate(t, good(), sales(1000), sheaftest.Members(3))
-	sheaftest.Simulate(t, good(), nil, sheaftest.Members(2), sheaftest.Runs(2))
-	sheaftest.Simulate(t, raw(rawCodec{copies: true, appends: true}), sales(300), sheaftest.Members(2), sheaftest.Runs(3))
-}
-
 // TestClusterCountsOnce crashes, starts, adds, closes and cuts off members. Events come also from a producer of the test.
 func TestClusterCountsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

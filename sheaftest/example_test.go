@@ -92,51 +92,12 @@ func TestVisitsAreForgottenAfterAnHour(t *testing.T) {
 		c := sheaftest.NewCluster(t, app, 3)
 		c.Send(visit{"home", "ann"}, visit{"news", "ann"})
 		c.Check()
-		<-time.After(50 * time.Minute)
+		c.Skip(50 * time.Minute)
 		c.Crash(1)
 		c.Send(visit{"home", "bob"})
-		<-time.After(20 * time.Minute)
+		c.Skip(20 * time.Minute)
 		if got := c.States(); len(got) != 1 || got["home"] != 2 {
 			t.Errorf("got %v, want only the two visits of home", got)
-		}
-	})
-}
-
-// reading is an event with a time.
-type reading struct {
-	Sensor string
-	Minute int
-}
-
-// In an app with event time, only events move the time.
-func TestSilentSensorsAreForgotten(t *testing.T) {
-	t.Parallel()
-	app := sheaf.App[string, reading, int]{
-		Name:   "sensors",
-		KeyOf:  func(r reading) string { return r.Sensor },
-		TimeOf: func(r reading) time.Time { return time.Date(2001, 1, 1, 0, r.Minute, 0, 0, time.UTC) },
-		Update: func(t *sheaf.Turn, n *int, _ reading) error {
-			t.WakeAt(t.Now().Add(time.Hour))
-			*n++
-			return nil
-		},
-		Wake: func(t *sheaf.Turn, _ string, _ *int) error {
-			t.Delete()
-			return nil
-		},
-	}
-	synctest.Test(t, func(t *testing.T) {
-		c := sheaftest.NewCluster(t, app, 2)
-		c.Send(reading{"cellar", 0}, reading{"roof", 30})
-		<-time.After(61 * time.Minute)
-		if got := c.States(); len(got) != 2 {
-			t.Errorf("got %v before the hour is over, want two sensors", got)
-		}
-		c.Crash(0)
-		c.Send(reading{"roof", 60})
-		<-time.After(time.Minute)
-		if got := c.States(); len(got) != 1 || got["roof"] != 2 {
-			t.Errorf("got %v, want only the two readings of the roof", got)
 		}
 	})
 }

@@ -88,32 +88,6 @@ func TestBrokenShopsAreCaught(t *testing.T) {
 	}
 }
 
-// An update that writes to a nil map is found, whether the map is nil from the beginning or only after a restart. The
-// error names the remedy.
-func TestWritesToNilMapsAreCaught(t *testing.T) {
-	for name, make := range map[string]func(*sheaf.Turn, *shelf){"of a new key": neverMade, "after a restart": madeOnce} {
-		t.Run(name, func(t *testing.T) {
-			wantLaw(t, shelves(make), sell, "an update does not panic")
-			if err := sheaftest.CheckLaws(t, shelves(make), sell); err == nil || !strings.Contains(err.Error(), "make the map first if it is nil") {
-				t.Errorf("got %v, want the remedy", err)
-			}
-		})
-	}
-}
-
-func TestBrokenCodecsAreCaught(t *testing.T) {
-	t.Run("a hidden field", func(t *testing.T) { wantLaw(t, hiding(), sell, "a state that was encoded and decoded is the same") })
-	t.Run("an interface", func(t *testing.T) { wantLaw(t, unfilled(), sell, "a state that was encoded and decoded is the same") })
-	t.Run("map order", func(t *testing.T) { wantLaw(t, unordered(), sell, "equal states have equal bytes") })
-	t.Run("lazy", func(t *testing.T) { wantLaw(t, lazy(), sell, "a state continues as before once encoded and decoded") })
-	t.Run("bytes kept", func(t *testing.T) {
-		wantLaw(t, raw(rawCodec{appends: true}), sell, "a decoded state shares nothing with the bytes")
-	})
-	t.Run("bytes replaced", func(t *testing.T) {
-		wantLaw(t, raw(rawCodec{copies: true}), sell, "the encoder of states appends")
-	})
-}
-
 func TestGeneratorThatIgnoresItsChanceIsCaught(t *testing.T) {
 	err := sheaftest.CheckLaws(t, good(), func(*rand.Rand) sale { return sale{Shop: "a", Amount: rand.Int64()} })
 	if broken, ok := errors.AsType[*sheaftest.LawError](err); !ok || broken.Law != "the generator depends on its Rand alone" {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/sheaftest"
 )
 
@@ -25,6 +26,7 @@ func stocked(update func(*sheaf.Turn, *shop, sale) error) shops {
 }
 
 func TestAppWithSeveralKeysIsSimulated(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("more than ten simulations")

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"testing"
 
 	"go.uber.org/goleak"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/sheaftest"
 )
 
@@ -30,12 +30,9 @@ func TestSimulationOfNothing(t *testing.T) {
 	sheaftest.Simulate(t, good(), sales(1), sheaftest.Runs(3))
 }
 
-func TestSimulationWithoutResult(t *testing.T) {
-	sheaftest.Simulate(t, raw(rawCodec{copies: true, appends: true}), sales(300), sheaftest.Runs(3))
-}
-
 // A simulation proves something only if crashes, panics and faults occur.
 func TestSimulationDoesRealWork(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	runs, crashes, panics, faults, results, err := sheaftest.CheckSimulation(t, good(), sales(1000), sheaftest.Seed(7))
 	if err != nil {
@@ -47,6 +44,7 @@ func TestSimulationDoesRealWork(t *testing.T) {
 }
 
 func TestSimulationCatchesBrokenApps(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("more than ten simulations")
@@ -77,19 +75,6 @@ func TestSimulationCatchesBrokenApps(t *testing.T) {
 		app := changed(func(a *shops) { a.EventCodec = lossyEvents{sheaf.CBOR[sale]()} })
 		wantCaught(t, app, []string{results, end}, sheaftest.Members(2))
 	})
-}
-
-// An update that panics by itself is a fault of the app, unless the app has a DeadLetter hook. An update may return
-// errors.
-func TestSimulationCatchesUpdatesThatPanic(t *testing.T) {
-	if testing.Short() {
-		t.Skip("more than ten simulations")
-	}
-	wantCaught(t, shelves(neverMade), []string{"an update does not panic"})
-	wantCaught(t, changed(func(a *shops) { a.DeadLetter = nil }), []string{"an update does not panic"})
-	returned := changed(func(a *shops) { a.DeadLetter = nil })
-	events := slices.DeleteFunc(sales(500), func(s sale) bool { return s.Goods == "bomb" })
-	sheaftest.Simulate(t, returned, events, sheaftest.Runs(3))
 }
 
 func wantCaught[K sheaf.Key, S any](t *testing.T, app sheaf.App[K, sale, S], laws []string, opts ...sheaftest.Option) {

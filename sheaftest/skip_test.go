@@ -235,6 +235,7 @@ func alarms(out sheaf.Outlet) sheaf.App[string, visit, []time.Time] {
 }
 
 func TestSkipRunsWakeUpsOfAllClustersOfTheTest(t *testing.T) {
+	slowtest.Costly(t)
 	inSizes(t, func(t *testing.T, members int) {
 		echoes := alarms(rings.To(&sheaftest.Sink[visit]{}))
 		echoes.KeyOf = func(v visit) string { return v.Who }

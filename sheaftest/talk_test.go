@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/sheaftest"
 )
 
@@ -53,6 +54,7 @@ func drawTokens(n int) (all []visit) {
 }
 
 func TestSentEventsSurviveCrashes(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	sheaftest.Laws(t, tokens(), drawToken)
 	sheaftest.Simulate(t, tokens(), drawTokens(400), sheaftest.Runs(4))
@@ -75,6 +77,7 @@ func TestSendThatDependsOnMoreThanItsArgumentsIsFound(t *testing.T) {
 }
 
 func TestEndlessSendingIsFound(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	app := tokens()
 	app.Update = func(t *sheaf.Turn, _ *int, v visit) error { sheaf.Send(t, v); return nil }

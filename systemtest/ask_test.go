@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // answering is an app whose updates answer with the new tally of the key.
@@ -176,6 +177,7 @@ func TestQuestionsAreSentAtOnce(t *testing.T) {
 // TestLargeAnswersCrossTheCluster: the answers of one vnode for one epoch do not fit into a message together, and an answer that is too
 // large for any is refused.
 func TestLargeAnswersCrossTheCluster(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
@@ -216,6 +218,7 @@ func TestLargeAnswersCrossTheCluster(t *testing.T) {
 // TestAnswersCrossTheCluster: members and clients ask while vnodes move. Each answer is that of one of the events, and no event counts
 // twice.
 func TestAnswersCrossTheCluster(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()

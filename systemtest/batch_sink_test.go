@@ -92,6 +92,7 @@ func wantWords(t *testing.T, j *journal[string], want []string) {
 }
 
 func TestBatchSinkKeepsUpWithAnswers(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
@@ -165,6 +166,7 @@ func TestCallsGrowOnlyWhileTheyAreQuick(t *testing.T) {
 
 // TestBacklogIsReadSideBySide: after a restart no record is in memory.
 func TestBacklogIsReadSideBySide(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink, cfg, words := &journal[string]{t: t}, small(), numerals(500)

@@ -24,6 +24,7 @@ func sealSerials(t *testing.T, p *tallyProducer, from, to int) {
 }
 
 func TestSmallEpochIsOneRequestHoweverManyMembersHaveChanges(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	inElastic(t, 3, func(t *testing.T, c *virtualCluster) {
 		const epochs = 200
@@ -101,6 +102,7 @@ func TestCommandsLeaveNoFenceWhileTheCoordinatorGoesOn(t *testing.T) {
 }
 
 func TestHostsGoWhereTheirSegmentsAreNeeded(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {

@@ -17,6 +17,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -288,6 +289,7 @@ func TestLeavingMemberTakesItsPushedSourceAlong(t *testing.T) {
 // TestWhoDoesNotGetItsSinkBackSaysSo: a term ends only when its sinks have returned. The next term of the same instance
 // waits for that, and Status shows a problem that names the sink.
 func TestWhoDoesNotGetItsSinkBackSaysSo(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	virtually(t, func(t *testing.T, c *virtualCluster) {
 		var calls atomic.Int32

@@ -170,6 +170,7 @@ func (m *march) check(ctx context.Context, t *testing.T, got map[string]int64) {
 // lost, doubled or out of order for its key (I4), no call takes long, and the producers' history stays within its limit
 // (I8).
 func TestProducersOutliveThoseWhoComeAndGo(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	virtually(t, func(t *testing.T, c *virtualCluster) {

@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/remote"
 	_ "github.com/sheaf-go/sheaf/remote/gossip"
 )
@@ -96,6 +97,7 @@ func openElastic(t *testing.T, cfg sheaf.Config, sinks ...sheaf.Sink[total]) *ta
 // TestMembersComeAndGo reads eight sources in a cluster that grows to four members, loses the coordinator, and shrinks.
 // Every result holds exactly the events up to its cuts (I4, I5, I6), and the members share the vnodes evenly.
 func TestMembersComeAndGo(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	const sources, length = 8, 30_000
 	var box inbox

@@ -1,9 +1,10 @@
+//go:build slow
+
 package systemtest_test
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -139,5 +140,3 @@ func TestSleepingInstanceIsVoid(t *testing.T) {
 		wantTallies(t, "sealed", exported[int64](t, s.objects, verify(t, s.objects)), map[string]int64{"a": 2101})
 	})
 }
-
-func recordKey(seq uint64) string { return fmt.Sprintf("ledger/%020d", seq) }

@@ -87,6 +87,7 @@ func (u upstream) kept() []backend.Parcel {
 }
 
 func TestTwoAppsReturnFromTheirOwnBackups(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
@@ -119,6 +120,7 @@ func TestTwoAppsReturnFromTheirOwnBackups(t *testing.T) {
 }
 
 func TestTwoAppsRollBackToPinsOfDifferentTimes(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
@@ -146,6 +148,7 @@ func TestTwoAppsRollBackToPinsOfDifferentTimes(t *testing.T) {
 }
 
 func TestFeedKeepsOnlyWhatIsWantedAndWithinItsBound(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
@@ -201,6 +204,7 @@ func TestKeptMessagesDoNotBarANewType(t *testing.T) {
 }
 
 func TestTrialRestoreOfAReaderTakesNothingFromTheRealOne(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
@@ -221,6 +225,7 @@ func TestTrialRestoreOfAReaderTakesNothingFromTheRealOne(t *testing.T) {
 }
 
 func TestSnapshotOfAFeedIsNoticedAfterItHasOvertakenItsReader(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {

@@ -16,6 +16,7 @@ import (
 	"github.com/sheaf-go/sheaf/connect/files"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	stored "github.com/sheaf-go/sheaf/internal/record/journal"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/view"
 )
 
@@ -107,6 +108,7 @@ func wantUnread(t *testing.T, what string, err error, attached bool) {
 }
 
 func TestEpochsWaitForTheSourceOfANote(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	onMachine(t, 1, func(t *testing.T, m *machine) {
 		in, ctx := crashBesideSource(t, m), t.Context()
@@ -276,6 +278,7 @@ func TestLogThatChangesUnderANoteIsRefused(t *testing.T) {
 }
 
 func TestFeedThatGoesBackUnderANoteIsRefused(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	for want, back := range map[string]func(u, copied upstream, to sheaf.Epoch) upstream{
 		"older copy": func(_, copied upstream, _ sheaf.Epoch) upstream { return copied },

@@ -14,6 +14,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/base/knock"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // deaf makes a process act like v0.4.0, which reads no knock.
@@ -177,6 +178,7 @@ func TestNoGivingWayToAProcessThatCannotLoad(t *testing.T) {
 }
 
 func TestGivingWayInVainCostsLittle(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		knocks, laterTerm uint64

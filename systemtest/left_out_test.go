@@ -63,6 +63,7 @@ var errNoAccess = errors.New("access \xff denied")
 
 // TestMemberWithoutTheStoreIsLeftOut proves I15 for a member that loses its access, and gets it back much later.
 func TestMemberWithoutTheStoreIsLeftOut(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	segmentsApart(t)
@@ -120,6 +121,7 @@ func TestMemberWithoutTheStoreIsLeftOut(t *testing.T) {
 }
 
 func TestStoreThatIsDownForAllLeavesNobodyOut(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	segmentsApart(t)
 	for _, rule := range []backendtest.Rule{{Err: errNoAccess}, {Op: backendtest.Create, Hold: true}, {Key: "segment/*"}} {
@@ -152,6 +154,7 @@ func TestStoreThatIsDownForAllLeavesNobodyOut(t *testing.T) {
 
 // TestRefusedNewcomersBeginNoTerm proves I15 for newcomers that outnumber the members. They serve once the refusal or the members have ended.
 func TestRefusedNewcomersBeginNoTerm(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	for i, kind := range []string{remote.RefusedTLS, remote.RefusedCertificate, remote.RefusedCluster, remote.RefusedFormat, remote.RefusedByCheck} {
 		virtually(t, func(t *testing.T, c *virtualCluster) {

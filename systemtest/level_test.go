@@ -21,6 +21,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/level"
 	"github.com/sheaf-go/sheaf/internal/record/note"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -226,6 +227,7 @@ func TestKilledCommandDoesNotFinalizeALaterRollout(t *testing.T) {
 }
 
 func TestRequestThatWasNotWithdrawnExpires(t *testing.T) {
+	slowtest.Costly(t)
 	inCluster(t, 1, func(t *testing.T, c *virtualCluster) {
 		// The note arrives an hour late, as if the store had been down.
 		elsewhere := newStore(t).objects

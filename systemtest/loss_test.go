@@ -41,6 +41,7 @@ func sendFor(t *testing.T, p *tallyProducer, d time.Duration) {
 // TestLostObjectsAreWrittenAgain: somebody deletes objects under a running instance. It has the state in memory, so it
 // writes everything again, and another process finds it.
 func TestLostObjectsAreWrittenAgain(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	segmentsApart(t)

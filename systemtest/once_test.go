@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 func TestRepeatedRequestGetsItsFirstOutcome(t *testing.T) {
@@ -74,6 +75,7 @@ func TestAnotherBatchUnderAnOldIDCountsForNoneOfItsKeys(t *testing.T) {
 
 // Requests are given up at any step of their epoch, the process crashes, and chains are compacted.
 func TestRequestsCountOnceThroughCrashes(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		random, answers := rand.New(rand.NewPCG(1, 2)), map[int]receipt{}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // taker is a sink of an output that can be down.
@@ -36,6 +37,7 @@ func (s *taker) set(down bool) { s.mu.Lock(); defer s.mu.Unlock(); s.down = down
 // A store loses objects. A sink that has all messages goes on. Parked messages outlive segments and records. If they are lost,
 // a problem says so; the app goes on.
 func TestOutputOutlivesALostStore(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	segmentsApart(t)
 	for _, lost := range []string{"", "segment/", "ledger/"} {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // alertsApp sums payments, and emits an alert for each that is above 100.
@@ -288,6 +289,7 @@ func TestOutputLeavesOnceAndInOrder(t *testing.T) {
 
 // Without a limit, messages would fill the memory until the next epoch. The test takes a gigabyte, so it runs alone.
 func TestUnsealedMessagesAreBounded(t *testing.T) {
+	slowtest.Costly(t)
 	var got atomic.Int64
 	out := sheaf.NewOutput[[]byte]("copies")
 	app := alertsApp(nil, nil)

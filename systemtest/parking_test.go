@@ -12,10 +12,12 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // TestOnlyMessagesWaitForASink (I15): for ten minutes the sink is down, and every second changes the whole state.
 func TestOnlyMessagesWaitForASink(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink, random, cfg := &memory{}, rand.New(rand.NewPCG(1, 2)), small()
@@ -124,6 +126,7 @@ func TestParkingKeepsUpWithFlushes(t *testing.T) {
 
 // TestLargeBacklogFillsSeveralParcels (I8): a parcel is read into memory as a whole.
 func TestLargeBacklogFillsSeveralParcels(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		sink, out, padding := &memory{fail: errSinkDown}, sheaf.NewOutput[string]("words"), strings.Repeat(" ", 1_000_000)

@@ -77,6 +77,7 @@ func (k *talk) from(e sheaf.Epoch) spoken {
 }
 
 func TestResendReachesBackTheHistoryAtAnyRate(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	for _, c := range []struct {
 		perSecond        int
@@ -111,6 +112,7 @@ func TestResendReachesBackTheHistoryAtAnyRate(t *testing.T) {
 
 // TestCopiesCostFewRequests: and they are resent beside the program, whose sink is down and has parked messages meanwhile.
 func TestCopiesCostFewRequests(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
@@ -142,6 +144,7 @@ func TestCopiesCostFewRequests(t *testing.T) {
 }
 
 func TestResendStopsAtALostCopyAndAtARollback(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {

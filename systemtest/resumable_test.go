@@ -11,6 +11,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 func resumable(t *testing.T, in *tallyInstance, name string) *sheaf.Resumable[event] {
@@ -216,6 +217,7 @@ func TestContextEndsFlushOfAResumable(t *testing.T) {
 // A call that waits for a resumable producer returns when the instance ends, in every order of the end and the steps of
 // the producer's goroutine.
 func TestResumableHearsOfTheEnd(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	for range 40 {
 		bubble(t, func(t *testing.T, s *store) {

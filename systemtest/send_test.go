@@ -72,6 +72,7 @@ func (s *store) away(trip time.Duration) *store {
 }
 
 func TestSentEventsArriveOnceAndInOrderAcrossCrashes(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
@@ -137,6 +138,7 @@ func TestMistakesOfSendAreNamed(t *testing.T) {
 }
 
 func TestHopsWaitForNoInterval(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
@@ -165,6 +167,7 @@ func sentWeight(t *testing.T, key string) uint64 {
 }
 
 func TestLoopThatMultipliesIsBoundedNamedAndEnded(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {

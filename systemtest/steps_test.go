@@ -1,3 +1,5 @@
+//go:build slow
+
 package systemtest_test
 
 import (
@@ -15,19 +17,6 @@ import (
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
-
-// unneeded returns the objects of records and segments that no kept record reaches.
-func (s *store) unneeded() []string {
-	s.t.Helper()
-	o, needed := s.opened(), map[string]bool{}
-	for rec, err := range o.Ledger.Retained(s.t.Context(), o.Newest) {
-		needed[recordKey(valueOf(rec, err)(s.t).Seq)] = true
-		for _, segment := range rec.Segments {
-			needed[segment.Object()] = true
-		}
-	}
-	return slices.DeleteFunc(append(s.keys("ledger/0"), s.keys("segment/")...), func(key string) bool { return needed[key] })
-}
 
 func TestHistoryReachesBackAMinuteAtAnyRate(t *testing.T) {
 	slowtest.Bulky(t)
@@ -255,7 +244,7 @@ func TestLargeKeyThatIsDeletedLeavesTheStore(t *testing.T) {
 			return in.Status().Requests.Creates.Bytes - before
 		}
 		for key := range keys {
-			valueOf(p.Send(t.Context(), write(key + 1, 50)))(t)
+			valueOf(p.Send(t.Context(), write(key+1, 50)))(t)
 		}
 		seal(write(0, large), 2)
 		seal(write(0, 0), 1)
@@ -280,7 +269,7 @@ func TestLargeKeyThatIsIdleIsNotWrittenAgain(t *testing.T) {
 			valueOf(p.Send(t.Context(), first))(t)
 			for range epochs {
 				for key := range 200 {
-					valueOf(p.Send(t.Context(), write(key + 1, 50)))(t)
+					valueOf(p.Send(t.Context(), write(key+1, 50)))(t)
 				}
 				valueOf(0, p.Flush(t.Context()))(t)
 			}

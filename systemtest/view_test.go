@@ -17,6 +17,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/view"
 )
 
@@ -276,6 +277,7 @@ func TestViewKeepsItsEpochWhileTheStoreIsDown(t *testing.T) {
 
 // The first load is slower than the app compacts and collects its segments.
 func TestViewCatchesUpWithAFastApp(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	segmentsApart(t)
 	bubble(t, func(t *testing.T, s *store) {

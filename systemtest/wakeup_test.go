@@ -77,6 +77,7 @@ func TestWakeupsThatAreOverdueRunAfterARestart(t *testing.T) {
 
 // A wake-up that fails changes nothing and is not repeated; the others run.
 func TestWakeupsThatFailGoToDeadLetter(t *testing.T) {
+	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {

@@ -143,7 +143,8 @@ func build(ctx context.Context, chosen []suite, dir string) (map[string]string, 
 			continue
 		}
 		binary := filepath.Join(dir, fmt.Sprint(len(binaries), ".test"))
-		err := command(ctx, s.folder, os.Stdout, "go", "test", "-c", "-o", binary, ".").Run()
+		args := []string{"test", "-c", "-tags", "slow", "-o", binary, "."}
+		err := command(ctx, s.folder, os.Stdout, "go", args...).Run()
 		if err != nil {
 			return nil, fmt.Errorf("build the benchmarks in %s: %w", s.folder, err)
 		}

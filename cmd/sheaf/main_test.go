@@ -145,3 +145,9 @@ func TestCommandsOnNoStateSaySo(t *testing.T) {
 		t.Errorf("reading left %v, %v in the directory, want nothing", left, err)
 	}
 }
+
+// exportOf returns the output of sheaf export.
+func exportOf(t *testing.T, state string, notes ...string) string {
+	t.Helper()
+	return call(t, "export", "--state", state).want(t, 0, notes...).out
+}

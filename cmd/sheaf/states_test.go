@@ -1,3 +1,5 @@
+//go:build slow
+
 package main_test
 
 import (
@@ -9,12 +11,6 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 )
-
-// exportOf returns the output of sheaf export.
-func exportOf(t *testing.T, state string, notes ...string) string {
-	t.Helper()
-	return call(t, "export", "--state", state).want(t, 0, notes...).out
-}
 
 func TestExportReadsKeysOfEveryCodec(t *testing.T) {
 	t.Parallel()

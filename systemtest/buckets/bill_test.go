@@ -1,3 +1,5 @@
+//go:build slow
+
 package buckets_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build slow
+
 package deploys_test
 
 import (

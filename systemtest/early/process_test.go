@@ -1,3 +1,5 @@
+//go:build slow
+
 package early_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build slow
+
 package observing_test
 
 import (

@@ -1,4 +1,4 @@
-package operating_test
+package systemtest_test
 
 import (
 	"io/fs"
@@ -10,23 +10,25 @@ import (
 
 // Readers search the page for the text of their error, so a reworded error must change the page.
 func TestTroubleshootingQuotesTheSource(t *testing.T) {
-	root := os.DirFS("../../..")
+	files := os.DirFS(root)
 	var code strings.Builder
-	must(fs.WalkDir(root, ".", func(name string, _ fs.DirEntry, err error) error {
+	err := fs.WalkDir(files, ".", func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
 			return err
 		}
-		text, err := fs.ReadFile(root, name)
+		text, err := fs.ReadFile(files, name)
 		for line := range strings.Lines(string(text)) {
 			if !strings.HasPrefix(strings.TrimSpace(line), "//") {
 				code.WriteString(line)
 			}
 		}
 		return err
-	}))
-	page, err := fs.ReadFile(root, "docs/troubleshooting.md")
-	must(err)
-	quotes := regexp.MustCompile(`(?m)^> (.+)$`).FindAllStringSubmatch(string(page), -1)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	page := textOf(t, "docs/troubleshooting.md")
+	quotes := regexp.MustCompile(`(?m)^> (.+)$`).FindAllStringSubmatch(page, -1)
 	if len(quotes) == 0 {
 		t.Fatal("the page quotes no error")
 	}
