@@ -50,8 +50,7 @@ func (c *cluster) killWithNotes() {
 
 // handOverOrders steers a crashed store with the next command. The old release must obey.
 func (c *cluster) handOverOrders() {
-	// The order drops the limit of a wait, which the drill never reaches.
-	key := "Trip/" + drill.TripOf(drill.SagaEvery*int64(drill.Open))
+	key := "Account/" + drill.AccountOf(drill.FarTimerEvent)
 	timers := func(release drill.Release) []byte {
 		return c.sheaf(release, "pending", "--list", "--json", "--key", key)
 	}

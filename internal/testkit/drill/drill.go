@@ -44,6 +44,10 @@ const (
 	SagaEvery  = 200 // begins a saga, which adds i to Held, and to Unheld if it is undone
 )
 
+// FarTimerEvent sets a timer that the drill never reaches. Its account has nothing else pending for
+// the first four minutes.
+const FarTimerEvent = 49
+
 // InletAccount gets a credit of i for each event i of the log, through the inlet of a cluster.
 const InletAccount = "inlet"
 
