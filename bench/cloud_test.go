@@ -1,4 +1,4 @@
-//go:build cloud && slow
+//go:build cloud
 
 package bench_test
 

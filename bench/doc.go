@@ -5,10 +5,10 @@
 //
 // With -only and some names, such as -only Memory,Ask, it measures only these and keeps the other results.
 //
-// Single benchmarks run with go test and the build tag slow, and -full lets them take longer:
+// Single benchmarks run with go test, and -full lets them take longer:
 //
-//	go test -tags slow ./bench -run '^$' -bench Throughput/vnodes -benchtime 5x
-//	go test -tags slow ./bench -run '^$' -bench Failover -benchtime 1x -full
+//	go test ./bench -run '^$' -bench Throughput/vnodes -benchtime 5x
+//	go test ./bench -run '^$' -bench Failover -benchtime 1x -full
 //
 // The benchmarks are:
 //
@@ -65,7 +65,7 @@
 //
 // For BenchmarkFailover, -failover.mb, -failover.rate and -failover.kills set the size of the
 // state, the load and the number of kills. The flag -failover.memory gives the members on-disk
-// state (see also bench/peers/tables), and with -tags cloud,slow, -failover.url sets the store.
+// state (see also bench/peers/tables), and with -tags cloud, -failover.url sets the store.
 //
 // A benchmark measures its baseline in the same run, so that a slow machine affects both sides of a
 // ratio. If it has several rounds, it reports their median.

@@ -143,8 +143,7 @@ func build(ctx context.Context, chosen []suite, dir string) (map[string]string, 
 			continue
 		}
 		binary := filepath.Join(dir, fmt.Sprint(len(binaries), ".test"))
-		args := []string{"test", "-c", "-tags", "slow", "-o", binary, "."}
-		err := command(ctx, s.folder, os.Stdout, "go", args...).Run()
+		err := command(ctx, s.folder, os.Stdout, "go", "test", "-c", "-o", binary, ".").Run()
 		if err != nil {
 			return nil, fmt.Errorf("build the benchmarks in %s: %w", s.folder, err)
 		}
