@@ -15,6 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // releases lists the folders of testdata, so that a missing one fails.
@@ -36,6 +37,7 @@ func TestReleasedStoresOpenWhole(t *testing.T) {
 // TestWaitingMessagesOfAReleaseAreParked: the sinks are still down when this release first opens the store.
 func TestWaitingMessagesOfAReleaseAreParked(t *testing.T) {
 	t.Parallel()
+	slowtest.Costly(t)
 	for _, release := range releases {
 		s := shapes[0]
 		dir := releasetest.Copy(t, releasetest.Archive(release, string(s)))
@@ -64,6 +66,7 @@ func TestWaitingMessagesOfAReleaseAreParked(t *testing.T) {
 
 // TestNewStoresOpenWhole keeps the writer ready for the next release.
 func TestNewStoresOpenWhole(t *testing.T) {
+	slowtest.Costly(t)
 	t.Parallel()
 	for _, s := range shapes {
 		t.Run(string(s), func(t *testing.T) {

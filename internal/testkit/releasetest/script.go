@@ -50,6 +50,7 @@ func (s Script) Run(t *testing.T) {
 		})
 	}
 	t.Run(Today+"/"+s.Name, func(t *testing.T) {
+		slowtest.Costly(t)
 		dir := t.TempDir()
 		s.half(t, 0, func(t *testing.T) { s.Write(t, dir) })
 		Record(t, s.Name, dir)
