@@ -14,7 +14,8 @@ import (
 // releasedStore returns a copy of the store that a release has left of a script.
 func releasedStore(t *testing.T, release, script string) string {
 	t.Helper()
-	archive := filepath.Join("../../internal/promises/stores", releasetest.Archive(release, script))
+	const scripts = "../../internal/promises/stores"
+	archive := filepath.Join(scripts, releasetest.Archive(release, script))
 	return filepath.Join(releasetest.Copy(t, archive), "store")
 }
 

@@ -94,7 +94,7 @@ func (p *adaptingMessage) appendLegacy(dst []byte, at unsafe.Pointer) (_ []byte,
 func (r *mixedReader) legacyMessage(f *form, v reflect.Value) error {
 	fields := r.item()
 	all, _ := entriesOf(fields)
-	if wire := all[wireKey]; wire != nil && classOf(wire[0]) == someBytes {
+	if wire := all[wireKey]; len(wire) > 0 && classOf(wire[0]) == someBytes {
 		whole := mixedReader{library: r.library, rest: wire}
 		return whole.value(f, v)
 	}

@@ -1,7 +1,8 @@
 // Package stores tests that the stores of every release open whole. It has only tests.
 //
-// The archive testdata/RELEASE/NAME.zip holds what that release left of a script at a crash: the store, and what the sinks had
-// taken. These files never change, so a script may only change in ways that still fit them.
+// The archive testdata/RELEASE/NAME.zip holds what that release left of a script at a crash: the store,
+// and what the sinks had taken. These files never change, so a script may only change in ways that
+// still fit them.
 //
 //	process, static, elastic   one script, run by one process or by a cluster: pins, deleted keys, wake-ups, waiting messages
 //	                           and results, and the segments of an epoch without its record
