@@ -155,7 +155,7 @@ func TestLinesOfJSONAndOfOtherFormats(t *testing.T) {
 	for text, want := range map[string]string{
 		"\ufeff{\"SHOP\":\"\\\"1.0\",\"cents\":33.0,\"x\":1}\r\n \n{\"cents\":2}": `{"1.0 33}{ 2}`,
 		"\n{\"cents\":x}\n{\"cents\":0}":                                          "<f: line 2, column 10: invalid…>{ 0}",
-		`{"cents":1.05}`:                                                          "<f: line 1, column 13 (Cents): …>",
+		`{"Cents":1.05}`:                                                          "<f: line 1, column 13 (Cents): …>",
 		"null":                                                                    "<f: line 1: null is no event>",
 	} {
 		wantText(t, text, decoded(strings.NewReader(text), files.JSON[sale]()), want)
