@@ -36,7 +36,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-          fetch-depth: 0 # the linter tells new lines from old ones, and the drill builds the last release
+          fetch-depth: 0 # the linter tells new lines from old ones, and the drill builds earlier releases
       - name: Trust the checkout, which another user owns
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/cache@v4

@@ -23,13 +23,10 @@ func Mark(t *testing.T, reason string) {
 	}
 }
 
-// Costly skips a test unless it is [Wanted], whatever -short says. It is for tests that compute for
-// a second or so, which is little enough for the race detector.
+// Costly is [Mark] for the usual reason.
 func Costly(t *testing.T) {
 	t.Helper()
-	if !Wanted() {
-		t.Skip("it computes for long: name it with -run, or set SHEAF_TEST_SLOW=1")
-	}
+	Mark(t, "it computes for long")
 }
 
 // Bulky skips a test with -short. It is for tests with so many events or epochs that they are quick only without the race detector.
