@@ -440,10 +440,10 @@ func wantCorrupt(t *testing.T, codec *backend.RecordCodec, seq uint64, data []by
 
 func TestRecordOfAnotherFormatIsRefused(t *testing.T) {
 	codec := newCodec(t)
-	for _, version := range []uint32{2, 8} {
+	for _, version := range []uint32{2, 9} {
 		_, err := codec.Decode(7, codec.Wrap([]byte("whatever the format may be"), version))
 		var other *backend.FormatError
-		if !errors.As(err, &other) || other.Version != version || other.Supported != 7 {
+		if !errors.As(err, &other) || other.Version != version || other.Supported != 8 {
 			t.Errorf("record of format %d: got %v, want a FormatError", version, err)
 		}
 	}
