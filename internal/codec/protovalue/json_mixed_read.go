@@ -27,7 +27,8 @@ type jsonReader struct {
 // unmarshal sets the zero value at a pointer.
 //
 // Release v0.4.0 left a mixed value to package json, and its senders must keep working. So a text
-// is refused only if both readings refuse it. If both take it, [Legacy] says which one counts.
+// is refused only if both readings refuse it, or with a [lossyError]. If both take it, [Legacy] says
+// which one counts.
 func (r jsonReader) unmarshal(text []byte, pointer any) error {
 	v := reflect.ValueOf(pointer).Elem()
 	if !IsMixed(v.Type()) {
@@ -45,7 +46,7 @@ func (r jsonReader) unmarshal(text []byte, pointer any) error {
 		return nil
 	}
 	err := r.mixed(text, v)
-	if err != nil && readsAsLegacy() {
+	if _, lossy := errors.AsType[lossyError](err); err != nil && !lossy && readsAsLegacy() {
 		return nil
 	}
 	return err
@@ -93,10 +94,13 @@ func (r jsonReader) message(text []byte, m proto.Message) error {
 	var wire wireJSON
 	if bytes.Contains(text, []byte("$hex")) && exactly.plain(text, &wire) == nil && wire.Hex != nil {
 		encoded, err := hex.DecodeString(*wire.Hex)
-		if err != nil {
-			return err
+		if err == nil {
+			err = DecodePart(encoded, m, false)
 		}
-		return DecodePart(encoded, m, false)
+		if err != nil {
+			return lossyError{err}
+		}
+		return nil
 	}
 	options := protojson.UnmarshalOptions{AllowPartial: true}
 	if options.Unmarshal(text, m) == nil {
@@ -110,6 +114,10 @@ func (r jsonReader) message(text []byte, m proto.Message) error {
 	}
 	options.DiscardUnknown = !r.strict
 	if err := options.Unmarshal(text, m); err != nil {
+		if hasProtobufKeys(text, m.ProtoReflect().Descriptor()) {
+			return lossyError{err}
+		}
+
 		// The legacy form may have further keys. An error here would hide one elsewhere in the value
 		// that the caller can put right, as package files does with the spelling of a time.
 		proto.Reset(m)

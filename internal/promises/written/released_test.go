@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -39,6 +40,12 @@ func wantFacts(t *testing.T, release string, want, now surface.Facts) {
 	}
 }
 
+// dropsAField reports whether v0.4.0 read the text of a fact without a field that the text sets. Release
+// v0.5.0 refused those texts, so only the setting brings that reading back.
+func dropsAField(subject string) bool {
+	return strings.HasSuffix(subject, " skipped key") || strings.HasSuffix(subject, " skipped hex")
+}
+
 func TestReleasedBytesStay(t *testing.T) {
 	now := observe(t)
 	names, err := filepath.Glob("testdata/*.txt")
@@ -48,7 +55,7 @@ func TestReleasedBytesStay(t *testing.T) {
 		want := factsOf(t, release)
 		if release == legacyRelease { // where v0.5.0 differs, only the setting can serve both
 			newer := factsOf(t, "v0.5.0")
-			maps.DeleteFunc(want, func(subject, _ string) bool { return newer[subject] != "" })
+			maps.DeleteFunc(want, func(subject, _ string) bool { return newer[subject] != "" || dropsAField(subject) })
 		}
 		wantFacts(t, release, want, now)
 	}
@@ -108,6 +115,38 @@ func TestLegacyFormLastsAsLongAsAMemberOrClientAtLevelSix(t *testing.T) {
 		must(t, client.Close(ctx))
 		wantLegacy(t, "after the last Close", app.EventCodec, false)
 	})
+}
+
+// Neither has an instance that has published a record when it encodes its first state.
+func TestImportAndPreloadAtLevelSixWriteTheLegacyForm(t *testing.T) {
+	config := sheaf.Config{State: backend.Local(t.TempDir())}
+	config.State.Level = 6
+	app := lastEvent()
+	keys := func(yield func(sheaf.Imported[string, mixed], error) bool) {
+		wantLegacy(t, "during an import", app.StateCodec, true)
+		yield(sheaf.Imported[string, mixed]{Key: "key", State: mixeds()["times"]}, nil)
+	}
+	must(t, sheaf.Import(t.Context(), config, app, keys, nil))
+	wantLegacy(t, "after the import", app.StateCodec, false)
+	first, err := sheaf.Open(t.Context(), config, app)
+	must(t, err)
+	must(t, first.Close(t.Context()))
+
+	var migrated atomic.Bool
+	app.Version++
+	app.Migrate = func(_ int, old []byte) (mixed, error) {
+		migrated.Store(true)
+		wantLegacy(t, "during a migration", app.StateCodec, true)
+		var state mixed
+		err := app.StateCodec.Decode(old, &state)
+		return state, err
+	}
+	second, err := sheaf.Open(storehook.WithPreload(t.Context()), config, app)
+	must(t, err)
+	must(t, second.Close(t.Context()))
+	if !migrated.Load() {
+		t.Error("no state was migrated")
+	}
 }
 
 // The shape in the store lets a program rename a field of a message, which the legacy form would lose.
