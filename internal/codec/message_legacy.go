@@ -15,7 +15,7 @@ import (
 // matters only for the codecs that a program wraps in one of its own. Every release reads it.
 
 // wireKey is the encoded key "$wire". In the map of a message with unknown fields, it holds the
-// whole message in its wire form. Earlier releases skip it, as they do any key that they lack.
+// whole message in its wire form. Earlier releases skip it, unless their codec is strict.
 const wireKey = "\x65$wire"
 
 // NewAdapting is [New] or [NewStrict] for a codec that a program gets. It writes messages as
@@ -82,6 +82,9 @@ func (p *adaptingMessage) appendLegacy(dst []byte, at unsafe.Pointer) (_ []byte,
 	known, err := protovalue.WithoutUnknown(p.at(at))
 	if err != nil || !proto.Equal(p.at(readBack), known) {
 		return nil, false
+	}
+	if p.strict {
+		return out, true // the same codec in an earlier release would refuse the key
 	}
 	all, _ := entriesOf(fields)
 	if all[wireKey], err = p.message.append(nil, at); err != nil {

@@ -24,8 +24,10 @@ func TestLegacyFormLosesNothing(t *testing.T) {
 	expectOldReaders(t)
 	want := fullCrate() // one of its messages has a oneof
 	want.Next = fullCrate()
-	want.Map[1].ProtoReflect().SetUnknown([]byte{0x78, 1})
-	for _, strict := range []bool{false, true} {
+	for _, strict := range []bool{true, false} {
+		if !strict { // see TestStrictOldReaderGetsNoKeyThatItLacks
+			want.Map[1].ProtoReflect().SetUnknown([]byte{0x78, 1})
+		}
 		c := codec.NewAdapting[crate](strict)
 		data, err := c.Append([]byte("front"), want)
 		if err != nil {
@@ -54,6 +56,24 @@ func TestOldReaderGetsTheKnownFieldsOfAMessage(t *testing.T) {
 	var got holding[*typepb.Field]
 	if err := cbor.Unmarshal(data, &got); err != nil || !proto.Equal(got.M, want) {
 		t.Errorf("got %v, %v, want %v", got.M, err, want)
+	}
+}
+
+func TestStrictOldReaderGetsNoKeyThatItLacks(t *testing.T) {
+	expectOldReaders(t)
+	sent := holding[*typepb.Field]{&typepb.Field{Name: "a"}}
+	sent.M.ProtoReflect().SetUnknown([]byte{0x78, 1})
+	data, err := codec.NewAdapting[holding[*typepb.Field]](true).Append(nil, &sent)
+	if err != nil {
+		t.Fatal(err)
+	}
+	strict, err := cbor.DecOptions{ExtraReturnErrors: cbor.ExtraDecErrorUnknownField}.DecMode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got holding[*typepb.Field]
+	if err := strict.Unmarshal(data, &got); err != nil || got.M.GetName() != "a" {
+		t.Errorf("got %v, %v, want the name a", got.M, err)
 	}
 }
 
