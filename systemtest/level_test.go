@@ -115,6 +115,19 @@ func TestLoneProcessRaisesTheLevelUnlessItIsHeld(t *testing.T) {
 	})
 }
 
+func TestCheckSaysThatOpenWouldRaiseTheLevel(t *testing.T) {
+	cfg := sheaf.Config{State: backend.Local(t.TempDir())}
+	cfg.State.Level = 7
+	closeAll(t, valueOf(sheaf.Open(t.Context(), cfg, tallies()))(t))
+	for setting, warns := range map[int]bool{0: true, 7: false} {
+		cfg.State.Level = setting
+		verdict := valueOf(sheaf.Check(t.Context(), cfg, tallies()))(t)
+		if strings.Contains(verdict.String(), "set state.level to 7") != warns {
+			t.Errorf("with the setting %d: got %q, want a warning: %t", setting, verdict, warns)
+		}
+	}
+}
+
 func TestNewClusterBeginsAtTheNewestLevel(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *virtualCluster) { wantLevel(t, 8, c.all...) })
 }
