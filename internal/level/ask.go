@@ -68,8 +68,8 @@ func (c *command) await(ctx context.Context) error {
 	for _, m := range c.newest.Assignment.Members {
 		silent.Silent = append(silent.Silent, m.Instance)
 	}
-	return fmt.Errorf("no program has answered within %v, so it is stopped, runs an older release, "+
-		"cannot use the store, or has a clock that is a minute ahead: %s", replyTime, silent.Error())
+	return fmt.Errorf("no member has answered within %v, so all are stopped, run an older release, "+
+		"cannot use the store, or have clocks that are a minute ahead: %s", replyTime, silent.Error())
 }
 
 // post writes a request at first, and again if the members have changed. If a later command has

@@ -10,7 +10,7 @@ import (
 )
 
 const aboutFinalize = `Ends an upgrade of Sheaf: raises the store's level (the version of its format)
-to the level of this release. Afterwards the previous release is refused, so first upgrade the programs
+to the level of this release. Afterwards older releases are refused, so first upgrade the programs
 that read the store through a view or a feed.
 The program must be running. If members or clients are too old, each is named, and nothing changes.`
 
