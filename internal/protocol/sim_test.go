@@ -79,6 +79,13 @@ func TestTermEndsThatWasOvertakenBeforeItsOutcome(t *testing.T) {
 	}
 }
 
+// In this rare schedule, the only member of a new version takes the term while it is leaving.
+func TestLeavingMemberOfANewVersionReadsTheSentEvents(t *testing.T) {
+	if _, found := runSeed(20820962402631, noMutation, nil); found != "" {
+		t.Error(found)
+	}
+}
+
 // TestBrokenRulesAreCaught shows that the oracle works: it finds each mutation by the invariant that it breaks.
 func TestBrokenRulesAreCaught(t *testing.T) {
 	t.Parallel()
