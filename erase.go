@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/engine/eraser"
-	"github.com/sheaf-go/sheaf/internal/record/erase"
-	"github.com/sheaf-go/sheaf/internal/record/journal"
+	"github.com/sheaf-go/sheaf/internal/erase"
+	"github.com/sheaf-go/sheaf/internal/erase/eraser"
+	"github.com/sheaf-go/sheaf/internal/journal"
 )
 
 // ErrEraseHeld says that a pin, a sink or a feed keeps [Instance.Erase] from finishing. The error

@@ -7,16 +7,15 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
-	"github.com/sheaf-go/sheaf/internal/engine/scribe"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
-	"github.com/sheaf-go/sheaf/internal/record/journal"
+	"github.com/sheaf-go/sheaf/internal/journal"
 )
 
 // openJournal is the journal of an instance.
 type openJournal struct {
 	disk   journal.Disk
 	ledger *backend.Ledger
-	scribe *scribe.Scribe // nil if the store has no journal
+	scribe *journal.Writer // nil if the store has no journal
 }
 
 // journalOf opens the journal that the store has, or that the config asks for. It returns the newest record, which may be a new one.
@@ -40,7 +39,7 @@ func journalOf(ctx context.Context, c backend.Config, l *backend.Ledger, newest 
 	if newest, err = found.Admit(ctx, l, lifecycle.NewWriter("journal"), newest, p); err != nil {
 		return j, nil, errors.Join(err, files.Close())
 	}
-	j.scribe = scribe.New(files, found, newest, journal.TypesOf(p), c.Journal)
+	j.scribe = journal.NewWriter(files, found, newest, journal.TypesOf(p), c.Journal)
 	return j, newest, nil
 }
 

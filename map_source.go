@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/sheaf-go/sheaf/internal/base/optional"
+	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
 // MapSource converts the events of a source, for an app with events of another type. The log and the positions stay those of the source, and so does
@@ -26,14 +26,14 @@ type mappedSource[M, E any] struct {
 	convert func(M) E
 }
 
-var _ optional.Binder[Source[int]] = mappedSource[string, int]{}
+var _ connector.Binder[Source[int]] = mappedSource[string, int]{}
 
 func (s mappedSource[M, E]) Log() string { return s.from.Log() }
 
 // Bind lets the source of a connector learn what the store knows of its log.
 func (s mappedSource[M, E]) Bind(ctx context.Context, name string, logs map[string]string) (_ Source[E], seal bool, err error) {
 	bound := s.from
-	if b, binds := bound.(optional.Binder[Source[M]]); binds {
+	if b, binds := bound.(connector.Binder[Source[M]]); binds {
 		if bound, seal, err = b.Bind(ctx, name, logs); err != nil {
 			return nil, false, err
 		}
@@ -49,13 +49,13 @@ func (s mappedSource[M, E]) Open(ctx context.Context, position uint64) (Reader[E
 	}
 	r := &mappedReader[M, E]{from: from, convert: s.convert}
 	end, knows := from.(Ender)
-	passer, passes := from.(optional.BadRecordPasser)
+	passer, passes := from.(connector.BadRecordPasser)
 	switch {
 	case knows && passes:
 		return struct {
 			Reader[E]
 			Ender
-			optional.BadRecordPasser
+			connector.BadRecordPasser
 		}{r, end, passer}, nil
 	case knows:
 		return struct {
@@ -65,7 +65,7 @@ func (s mappedSource[M, E]) Open(ctx context.Context, position uint64) (Reader[E
 	case passes:
 		return struct {
 			Reader[E]
-			optional.BadRecordPasser
+			connector.BadRecordPasser
 		}{r, passer}, nil
 	}
 	return r, nil

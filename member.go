@@ -12,14 +12,14 @@ import (
 	"github.com/sheaf-go/sheaf/actors"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/deploy"
-	"github.com/sheaf-go/sheaf/internal/base/doubt"
-	"github.com/sheaf-go/sheaf/internal/base/standby"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 	"github.com/sheaf-go/sheaf/internal/engine/feed"
 	"github.com/sheaf-go/sheaf/internal/engine/instance"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/inside"
-	"github.com/sheaf-go/sheaf/internal/record/journal"
+	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/internal/record/recent"
 )
 
@@ -85,7 +85,7 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 		Prove: m.Prove, Exclusive: cfg.State.Backend != backend.KindObjectStore,
 		Objects: m.recent.Written(m.objects), Ledger: m.ledger, Await: m.AwaitRecord, Note: m.NoteProblem,
 		Version: app.Version, Errors: app.Errors, Seal: m.SealNotes, Poll: m.Poll,
-		Stalled: m.journal.scribe.Waits, Standby: standby.Of(ctx),
+		Stalled: m.journal.scribe.Waits, Standby: idleclock.Of(ctx),
 		Newest: m.newest, Err: m.Err, Dropped: m.NoteDrop, Require: m.Require,
 		Post: m.journal.scribe.Post(), Synced: m.journal.scribe.Synced, Opened: m.opened,
 		WatchHere: m.WatchHere, GetNoted: m.GetNoted,
@@ -224,13 +224,13 @@ func (m *member) close(ctx context.Context) error {
 		m.Closing()
 		m.companion.Stop(ctx)
 	}
-	err := doubt.Mark(m.Close(ctx))
+	err := errkind.MarkMayCount(m.Close(ctx))
 	select {
 	case <-m.Done():
 		m.watching.Wait()
-		err = errors.Join(cmp.Or(err, doubt.Mark(m.lostSent())), m.TakeRejected(), doubt.Mark(m.freed))
+		err = errors.Join(cmp.Or(err, errkind.MarkMayCount(m.lostSent())), m.TakeRejected(), errkind.MarkMayCount(m.freed))
 		if m.companion != nil {
-			err = errors.Join(err, doubt.Mark(m.companion.Wait(ctx)))
+			err = errors.Join(err, errkind.MarkMayCount(m.companion.Wait(ctx)))
 		}
 		return err
 	default:

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/sheaf-go/sheaf/internal/base/doubt"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
 	"github.com/sheaf-go/sheaf/internal/engine/instance"
 	"github.com/sheaf-go/sheaf/internal/inside"
@@ -85,7 +85,7 @@ func (o *ownAsker[E]) AskAll(ctx context.Context, once inside.Once, all []E, out
 		return
 	}
 	if once.ID != "" {
-		err = doubt.Mark(err) // an earlier try may count
+		err = errkind.MarkMayCount(err) // an earlier try may count
 	}
 	for i := range all {
 		outcome(i, nil, err)

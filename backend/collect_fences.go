@@ -5,7 +5,7 @@ import (
 	"errors"
 	"maps"
 
-	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // A coordinator reads no floor after a record that follows its own host. If it sleeps and another writer takes that number, it must find the number

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // hintEvery is the number of records between two hints. If the hint is lost or old, a search takes a few more gets.

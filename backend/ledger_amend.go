@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/base/knock"
+	"github.com/sheaf-go/sheaf/internal/record/yieldhint"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -25,7 +25,7 @@ const (
 // be in the ledger. After a loss it asks a busy coordinator to pause. If it still loses for ten seconds,
 // the error is [ErrBusy].
 func (l *Ledger) Amend(ctx context.Context, writer vnode.Member, from *Record, change func(n, newest *Record) error) (*Record, error) {
-	knocker := knock.Knocker{Store: l.objects}
+	knocker := yieldhint.Knocker{Store: l.objects}
 	defer knocker.Withdraw(ctx)
 	var busy vnode.Member
 	for began, lost := time.Now(), 0; ; lost++ {

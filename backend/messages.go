@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/base/varint"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 

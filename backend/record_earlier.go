@@ -3,8 +3,8 @@ package backend
 import (
 	"fmt"
 
-	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // mostEarlier is the number of changes of version or types that can be taken back.

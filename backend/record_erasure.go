@@ -2,7 +2,7 @@ package backend
 
 import (
 	"github.com/sheaf-go/sheaf/backend/recordpb"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 func packErasure(e *steer.Erasure) *recordpb.Erasure {

@@ -6,10 +6,10 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend/recordpb"
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
-// journalState is what a record says about the journal; see package internal/record/journal. It needs format 5.
+// journalState is what a record says about the journal; see package internal/journal. It needs format 5.
 type journalState = hidden.Value[layout.Journal]
 
 func (r *Record) journal() *layout.Journal { return hidden.Of(&r.journalState) }

@@ -2,7 +2,7 @@ package backend
 
 import (
 	"github.com/sheaf-go/sheaf/backend/recordpb"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 // steering is what an operator has decided about the calls of entities. It needs format 6.

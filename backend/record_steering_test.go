@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 

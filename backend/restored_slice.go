@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/sheaf-go/sheaf/internal/base/fanout"
-	"github.com/sheaf-go/sheaf/internal/partition/table"
+	"github.com/sheaf-go/sheaf/internal/tables/table"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 

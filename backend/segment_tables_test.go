@@ -8,7 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
-	"github.com/sheaf-go/sheaf/internal/partition/table"
+	"github.com/sheaf-go/sheaf/internal/tables/table"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 

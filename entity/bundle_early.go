@@ -8,8 +8,8 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 // A signal or a cancel may overtake the start of its saga. It then waits as a timer of that entity,

@@ -3,10 +3,10 @@ package entity
 import (
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/base/steer"
+	"github.com/sheaf-go/sheaf/internal/entities/history"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/inside"
-	"github.com/sheaf-go/sheaf/internal/pending"
-	"github.com/sheaf-go/sheaf/internal/pending/history"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 // Outcomes and timers drive a saga. If one of them waits, the fault is in the step that it would begin.

@@ -5,10 +5,10 @@ import (
 	"reflect"
 	"unsafe"
 
-	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/inside"
-	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -110,7 +110,7 @@ func (r replying) run(t *Turn, field unsafe.Pointer) error {
 }
 
 // outcomeOf returns the reply to a command that was refused, or with nil to one that has counted.
-func outcomeOf(refusal *reason.Error, life uint64) encoded {
+func outcomeOf(refusal *errkind.Error, life uint64) encoded {
 	o := inside.Outcome{Life: life}
 	if refusal != nil {
 		o = inside.Outcome{Life: life, Refused: true, Text: refusal.Text, Kinds: refusal.Kinds}

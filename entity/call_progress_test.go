@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
-	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 func TestLongPauseAndTheCountOfTriesSurviveCrashes(t *testing.T) {

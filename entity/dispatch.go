@@ -9,8 +9,8 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/codec"
-	"github.com/sheaf-go/sheaf/internal/dispatch"
-	"github.com/sheaf-go/sheaf/internal/dispatch/calls"
+	"github.com/sheaf-go/sheaf/internal/entities/calls"
+	"github.com/sheaf-go/sheaf/internal/entities/dispatch"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
 

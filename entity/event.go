@@ -8,8 +8,8 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/base/varint"
 	"github.com/sheaf-go/sheaf/internal/codec"
-	"github.com/sheaf-go/sheaf/internal/partition/early"
-	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/journal/early"
 )
 
 // Event is a command on its way to an entity; [Telling] and [Asking] make one. It is the type of the

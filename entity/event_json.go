@@ -11,7 +11,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
-	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
 // eventJSON is an event as people read and write it.

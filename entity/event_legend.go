@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/sheaf-go/sheaf/internal/codec"
-	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
 // commandLegends has a *commandLegend for each partName that an app of this process lists.

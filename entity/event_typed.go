@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/codec"
 )
 
@@ -45,7 +45,7 @@ func (l *listing) settleTyped(c *encoded, key string, version int) bool {
 	body, isStored, err := x.fromTypedJSON(c.body, version)
 	switch {
 	case err != nil && isStored:
-		c.Failure = &reason.Error{Text: err.Error()} // or release v0.4.0 would run the stored reading
+		c.Failure = &errkind.Error{Text: err.Error()} // or release v0.4.0 would run the stored reading
 	case err == nil && !isStored:
 		c.body = body
 		c.JSON = false

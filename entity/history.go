@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/base/reason"
-	"github.com/sheaf-go/sheaf/internal/pending"
-	"github.com/sheaf-go/sheaf/internal/pending/history"
-	"github.com/sheaf-go/sheaf/internal/pending/tracing"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/entities/history"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/tracing"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // History makes each entity remember its newest turns: at most so many, up to 1,000, and each for the
@@ -71,8 +71,8 @@ func linesOf(l *history.Log) (all []HistoryLine) {
 // occasion is what has brought a turn about. It is zero for a typed command without a trace.
 type occasion struct {
 	kind    history.Kind
-	from    string        // as in [Pending]
-	failure *reason.Error // of the call, or of the command that has come back
+	from    string         // as in [Pending]
+	failure *errkind.Error // of the call, or of the command that has come back
 	trace   tracing.Parent
 }
 
@@ -125,7 +125,7 @@ func (v *visit) remember(name, step string, trace tracing.Parent) {
 func (v *visit) rememberFailure(name string, o occasion, why error) {
 	if v.remembers() && v.stands() {
 		v.occasion = o
-		v.occasion.failure = &reason.Error{Text: pending.ReasonOf(why)}
+		v.occasion.failure = &errkind.Error{Text: pending.ReasonOf(why)}
 		v.remember(name, v.step(), o.trace)
 	}
 }

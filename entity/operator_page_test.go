@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/internal/testkit/browsertest"
 	"github.com/sheaf-go/sheaf/monitor"
 	"github.com/sheaf-go/sheaf/sheaftest"

@@ -34,7 +34,7 @@ func TestReleaseWithNewFieldsOfTheLibraryWorksBesideThisOne(t *testing.T) {
 	edited := withUnusedField(t, map[string]string{
 		"type State[U any] struct {": "entity",
 		"type Pending struct {":      "entity",
-		"type Notice struct {":       "internal/pending",
+		"type Notice struct {":       "internal/entities/pending",
 	})
 	this, next, store := buildMember(t), buildMember(t, "-overlay", edited), t.TempDir()
 	runCluster(t, store, 80, next, this) // the first member coordinates, and so writes the types into the store

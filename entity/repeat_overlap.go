@@ -3,7 +3,7 @@ package entity
 import (
 	"fmt"
 
-	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
 // The calls of a run have the sender of their schedule in their heads. The run lasts while one is pending.

@@ -11,11 +11,11 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/calendar"
+	"github.com/sheaf-go/sheaf/internal/entities/calendar"
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
+	"github.com/sheaf-go/sheaf/internal/entities/history"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/inside"
-	"github.com/sheaf-go/sheaf/internal/partition/extension"
-	"github.com/sheaf-go/sheaf/internal/pending"
-	"github.com/sheaf-go/sheaf/internal/pending/history"
 )
 
 // The wake-up of a schedule changes nothing before its command has succeeded. If that fails, even with

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/calendar"
-	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/calendar"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
 // Schedule says when the command of [Repeat] runs. Set either Cron or Every.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 func TestPauseStaysAProblemInTheNextTermOfTheSameProcess(t *testing.T) {

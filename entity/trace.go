@@ -6,9 +6,9 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/sheaf-go/sheaf/internal/pending"
-	"github.com/sheaf-go/sheaf/internal/pending/history"
-	"github.com/sheaf-go/sheaf/internal/pending/tracing"
+	"github.com/sheaf-go/sheaf/internal/entities/history"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/tracing"
 )
 
 // Traces makes the app continue OpenTelemetry traces. If the context of [Tell], [Ask] or a producer's

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 // stallReads lets 100 calls begin at a rate of ten a second. After the first second, a turn keeps

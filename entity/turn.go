@@ -8,10 +8,10 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/tracing"
 	"github.com/sheaf-go/sheaf/internal/inside"
-	"github.com/sheaf-go/sheaf/internal/partition/extension"
-	"github.com/sheaf-go/sheaf/internal/pending"
-	"github.com/sheaf-go/sheaf/internal/pending/tracing"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 

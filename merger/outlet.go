@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/sheaf-go/sheaf/internal/base/ours"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -81,7 +81,7 @@ func NewOutlet[M any](name string, codec vnode.Codec[M], s Sink[M]) Outlet {
 //
 //go:noinline // or each type of messages would compile these functions
 func (o *Outlet) connect(sink any, emit func(context.Context, Encoded) error) {
-	o.Emit = ours.Mark(func(ctx context.Context, in Encoded) error {
+	o.Emit = hidden.MarkFunc(func(ctx context.Context, in Encoded) error {
 		return safely.Do("the sink", func() error { return emit(ctx, in) })
 	})
 	if r, stores := sink.(Resumer); stores {

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/admin/explain"
-	"github.com/sheaf-go/sheaf/internal/delta"
+	"github.com/sheaf-go/sheaf/internal/entities/explain"
+	"github.com/sheaf-go/sheaf/internal/partition/delta"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/admin/explain"
+	"github.com/sheaf-go/sheaf/internal/entities/explain"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/admin/explain"
+	"github.com/sheaf-go/sheaf/internal/entities/explain"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/monitor"
 	"github.com/sheaf-go/sheaf/saga"

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/admin/explain"
+	"github.com/sheaf-go/sheaf/internal/entities/explain"
 )
 
 // Operator decides who may act on entities; see [Options].

@@ -8,7 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 )
 
 // Child returns a step that runs a saga of kind C, which the app lists too, and waits for its end.
@@ -111,7 +111,7 @@ type childEnd struct {
 	Done      bool     // or else it is undone, as far as it can be
 	Abandoned bool     // it stands in part
 	Failure   string   // why it is undone or abandoned
-	Kinds     []uint64 // see reason.Error
+	Kinds     []uint64 // see errkind.Error
 }
 
 // fromChild reports the end of a child of kind C to its parent of kind S.
@@ -131,7 +131,7 @@ func (r run) endChild(end childEnd, child any) {
 	if x == nil || !slices.ContainsFunc(r.Private.Children, awaited) {
 		return // it is for an earlier step, or an earlier saga with this id
 	}
-	var why error = &reason.Error{Text: end.Failure, Kinds: end.Kinds}
+	var why error = &errkind.Error{Text: end.Failure, Kinds: end.Kinds}
 	if end.Done {
 		if err := r.takeChildResults(x, child); err != nil && !x.Permanent {
 			r.doubt(x, err)

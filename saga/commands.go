@@ -10,9 +10,9 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // Start is the command that begins a saga. While the saga is kept, the same command again does nothing,
@@ -239,7 +239,7 @@ func (r run) endCommand(c inside.Outcome) error {
 	x := r.current()
 	var refusal error
 	if c.Refused {
-		refusal = &reason.Error{Text: c.Text, Kinds: c.Kinds}
+		refusal = &errkind.Error{Text: c.Text, Kinds: c.Kinds}
 	}
 	switch {
 	case c.Life != 0 && c.Life != r.bundle.Life(): // it is for an earlier saga with this id

@@ -6,7 +6,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/admin/agenda"
+	"github.com/sheaf-go/sheaf/internal/entities/agenda"
 	"github.com/sheaf-go/sheaf/saga"
 )
 

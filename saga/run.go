@@ -10,7 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
@@ -222,10 +222,10 @@ func (r run) turnBack(why error) {
 	if r.Status != Running {
 		return
 	}
-	own := reason.Portable(why, []error{ErrCancelled, ErrTimeout, entity.ErrGaveUp})
+	own := errkind.Portable(why, []error{ErrCancelled, ErrTimeout, entity.ErrGaveUp})
 	r.Status = Undoing
 	r.Failure = textOf(why)
-	r.Private.Kinds = slices.Concat(reason.KindsOf(own), reason.KindsOf(why))
+	r.Private.Kinds = slices.Concat(errkind.KindsOf(own), errkind.KindsOf(why))
 }
 
 func (r run) setTimer(d time.Duration) {

@@ -10,7 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
-	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
@@ -35,7 +35,7 @@ type private struct {
 	Token string       // tells it from all others, also from an earlier one with its id
 	Input uint64       // the hash of its input; 0 if that is not known
 	Timer entity.Timer `cbor:",omitempty"` // that ends the wait for the current step
-	Kinds []uint64     `cbor:",omitempty"` // of the failure; see reason.Error
+	Kinds []uint64     `cbor:",omitempty"` // of the failure; see errkind.Error
 
 	// From level 7 on, and only while the saga may be undone.
 	Graced    bool       `cbor:",omitempty"` // the current wait was prolonged after an outage
@@ -143,7 +143,7 @@ func awaitSent(ctx context.Context, in inside.Services) error {
 func (s *State) outcome() error {
 	var undone, abandoned error
 	if s.Status == Undone {
-		undone = fmt.Errorf("%w: %w", ErrUndone, &reason.Error{Text: s.Failure, Kinds: s.Private.Kinds})
+		undone = fmt.Errorf("%w: %w", ErrUndone, &errkind.Error{Text: s.Failure, Kinds: s.Private.Kinds})
 	}
 	if x := s.find(isAbandoned); x != nil {
 		abandoned = fmt.Errorf("%w: %s", ErrAbandoned, x.Name)

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // timeUp ends the wait for a signal. Before level 7 it also ends that for the call of a saga that was

@@ -10,7 +10,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/ours"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -48,8 +48,8 @@ func (m *emissions) recorded(outputs []sheaf.Outlet, life int, toSinks bool) []s
 			m.add(emission{o.Name, e, life})
 			return o.Emit(ctx, e)
 		}
-		if out[i].EmitBatch != nil && ours.Is(o.Emit) {
-			out[i].Emit = ours.Mark(out[i].Emit)
+		if out[i].EmitBatch != nil && hidden.IsMarkedFunc(o.Emit) {
+			out[i].Emit = hidden.MarkFunc(out[i].Emit)
 			out[i].EmitBatch = func(ctx context.Context, batch []merger.Encoded) error {
 				for _, e := range batch {
 					m.add(emission{o.Name, e, life})

@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/sheaf-go/sheaf/internal/base/standby"
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 )
 
 // Skip lets time pass, as a wait of the test does, but idle time costs no processor time. Timers,
@@ -43,7 +43,7 @@ const (
 // room holds the clusters of one test. They share the time of its bubble, so they can only skip
 // together. Only the goroutine of the test uses it.
 type room struct {
-	clock    standby.Clock
+	clock    idleclock.Clock
 	log      *zap.Logger
 	clusters []func() activity
 }

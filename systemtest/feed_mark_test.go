@@ -8,7 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // The other app's time moves without a message, after the reader has named its cut and before it has sealed that epoch.

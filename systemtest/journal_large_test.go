@@ -12,8 +12,8 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/delta"
-	stored "github.com/sheaf-go/sheaf/internal/record/journal"
+	stored "github.com/sheaf-go/sheaf/internal/journal"
+	"github.com/sheaf-go/sheaf/internal/partition/delta"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 

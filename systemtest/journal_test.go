@@ -15,7 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/connect/files"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
-	stored "github.com/sheaf-go/sheaf/internal/record/journal"
+	stored "github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/view"
 )

@@ -12,13 +12,13 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
-	"github.com/sheaf-go/sheaf/internal/base/knock"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/record/yieldhint"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // deaf makes a process act like v0.4.0, which reads no knock.
-var deaf = backendtest.Rule{Op: backendtest.Get, Key: knock.Key, Err: backend.ErrNotFound}
+var deaf = backendtest.Rule{Op: backendtest.Get, Key: yieldhint.Key, Err: backend.ErrNotFound}
 
 // onBucket opens a process whose requests take some time.
 func onBucket(t *testing.T, objects backend.Objects, app tallyApp) (*tallyInstance, error) {
@@ -100,7 +100,7 @@ func TestBusyAppGivesWayToTools(t *testing.T) {
 		}
 		tools.Wait()
 		b.wantLongestWait(t, 1500*time.Millisecond)
-		if pins, left := s.opened().Newest.Pins, s.keys(knock.Key); len(pins) != 3 || len(left) > 0 || b.Err() != nil {
+		if pins, left := s.opened().Newest.Pins, s.keys(yieldhint.Key); len(pins) != 3 || len(left) > 0 || b.Err() != nil {
 			t.Errorf("got the pins %v, the knocks %q and the error %v", pins, left, b.Err())
 		}
 	})
@@ -142,7 +142,7 @@ func TestNewProcessNamesOneThatDoesNotGiveWay(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), old.Status().Member.Incarnation.String()) {
 			t.Errorf("got %v, want the incarnation of the old process", err)
 		}
-		if left := s.keys(knock.Key); len(left) > 0 {
+		if left := s.keys(yieldhint.Key); len(left) > 0 {
 			t.Error("the knock stays")
 		}
 	})
@@ -191,7 +191,7 @@ func TestGivingWayInVainCostsLittle(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T, s *store) {
 				newBusyApp(t, s)
-				writer, last := knock.Knocker{Store: s.objects}, s.opened().Newest
+				writer, last := yieldhint.Knocker{Store: s.objects}, s.opened().Newest
 				var still time.Duration
 				for i := range uint64(100) {
 					if i < c.knocks {

@@ -17,10 +17,10 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
-	"github.com/sheaf-go/sheaf/internal/level"
-	"github.com/sheaf-go/sheaf/internal/record/note"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/level"
+	"github.com/sheaf-go/sheaf/internal/record/sidecar"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/remote"
 )
@@ -197,7 +197,7 @@ func TestCommandOfV5RaisesTheLevelOnlyTo7(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *virtualCluster) {
 		quiet(10 * time.Second)
 		asked := requestOfV5{uuid.New(), c.s.opened().Newest.Assignment.Version, time.Now().Add(time.Minute)}
-		wantError(t, "write", note.Write(t.Context(), c.s.objects, layout.FinalizeRequest, asked), nil)
+		wantError(t, "write", sidecar.Write(t.Context(), c.s.objects, layout.FinalizeRequest, asked), nil)
 		quiet(time.Minute)
 		wantLevel(t, 7, c.all...)
 	}, atLevel(6))
@@ -210,7 +210,7 @@ func TestRequestHasExpiredForAMemberOfV5(t *testing.T) {
 		killed := backendtest.NewFaults(elsewhere, 1)
 		killed.Add(backendtest.Rule{Crash: true, After: true})
 		_ = level.Ask(t.Context(), killed, c.s.opened().Ledger, false) // it leaves its request
-		seen := valueOf(note.Read[requestOfV5](t.Context(), elsewhere, layout.FinalizeRequest))(t)
+		seen := valueOf(sidecar.Read[requestOfV5](t.Context(), elsewhere, layout.FinalizeRequest))(t)
 		if seen.ID == uuid.Nil || time.Now().Before(seen.Expires) {
 			t.Errorf("v0.5.0 reads %+v, want a request that has expired", seen)
 		}

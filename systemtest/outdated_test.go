@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // appendNewerRecord continues the ledger after a record, as a later release would.

@@ -10,8 +10,8 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/codec"
-	"github.com/sheaf-go/sheaf/internal/delta"
-	tables "github.com/sheaf-go/sheaf/internal/partition/table"
+	"github.com/sheaf-go/sheaf/internal/partition/delta"
+	tables "github.com/sheaf-go/sheaf/internal/tables/table"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 

@@ -3,8 +3,8 @@ package vnode
 import (
 	"slices"
 
-	"github.com/sheaf-go/sheaf/internal/partition/cold"
-	"github.com/sheaf-go/sheaf/internal/partition/notes"
+	"github.com/sheaf-go/sheaf/internal/journal/notes"
+	"github.com/sheaf-go/sheaf/internal/tables/cold"
 )
 
 // Restored begins an activation. It passes the slice to the vnode, with the positions up to which

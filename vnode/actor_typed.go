@@ -5,7 +5,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/codec/deep"
-	"github.com/sheaf-go/sheaf/internal/partition/extension"
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
 	"github.com/sheaf-go/sheaf/internal/partition/step"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/partition/extension"
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // This file runs the turns of an app of entities; see package extension.

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/sheaf-go/sheaf/internal/base/varint"
-	"github.com/sheaf-go/sheaf/internal/partition/table"
+	"github.com/sheaf-go/sheaf/internal/tables/table"
 )
 
 // ErrDelta is returned for bytes that are not a valid delta.

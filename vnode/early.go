@@ -3,10 +3,10 @@ package vnode
 import (
 	"encoding/binary"
 
-	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/partition/early"
-	"github.com/sheaf-go/sheaf/internal/partition/notes"
+	"github.com/sheaf-go/sheaf/internal/journal/early"
+	"github.com/sheaf-go/sheaf/internal/journal/notes"
 	"github.com/sheaf-go/sheaf/internal/partition/receipt"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // This file sends and takes the early copies of commands and calls; see package early.

@@ -6,8 +6,8 @@ import (
 	"math"
 	"reflect"
 
-	"github.com/sheaf-go/sheaf/internal/partition/cold"
-	"github.com/sheaf-go/sheaf/internal/partition/table"
+	"github.com/sheaf-go/sheaf/internal/tables/cold"
+	"github.com/sheaf-go/sheaf/internal/tables/table"
 )
 
 // No turn reads a table. Before a batch is applied, and before wake-ups run, another goroutine fetches the keys that are not in memory. Meanwhile the vnode

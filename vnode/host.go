@@ -1,9 +1,9 @@
 package vnode
 
 import (
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
+	"github.com/sheaf-go/sheaf/internal/journal/early"
 	"github.com/sheaf-go/sheaf/internal/partition/access"
-	"github.com/sheaf-go/sheaf/internal/partition/early"
-	"github.com/sheaf-go/sheaf/internal/partition/extension"
 	"github.com/sheaf-go/sheaf/internal/partition/gate"
 	"github.com/sheaf-go/sheaf/internal/partition/heat"
 	"github.com/sheaf-go/sheaf/internal/partition/stall"

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"sync"
 
-	"github.com/sheaf-go/sheaf/internal/partition/notes"
+	"github.com/sheaf-go/sheaf/internal/journal/notes"
 )
 
 // journal is the part of a [host] that writes notes. With a journal, an answer waits for a note,

@@ -3,8 +3,8 @@ package vnode
 import (
 	"slices"
 
-	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/partition/lane"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // deliverLane decides about a batch of a dealer; see package lane.

@@ -2,9 +2,9 @@ package vnode
 
 import (
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/journal/notes"
 	"github.com/sheaf-go/sheaf/internal/partition/lane"
-	"github.com/sheaf-go/sheaf/internal/partition/notes"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // hiddenNoteRules shows the simulator the [noteRules] of a vnode.

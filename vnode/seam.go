@@ -1,11 +1,11 @@
 package vnode
 
 import (
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
 	"github.com/sheaf-go/sheaf/internal/partition/access"
-	"github.com/sheaf-go/sheaf/internal/partition/cold"
-	"github.com/sheaf-go/sheaf/internal/partition/extension"
 	"github.com/sheaf-go/sheaf/internal/partition/lane"
 	"github.com/sheaf-go/sheaf/internal/partition/stall"
+	"github.com/sheaf-go/sheaf/internal/tables/cold"
 )
 
 // Go compiles generic code again for each app. So an actor has an ordinary core, which reaches all

@@ -5,8 +5,8 @@ import (
 	"unsafe"
 
 	"github.com/sheaf-go/sheaf/internal/codec/deep"
-	"github.com/sheaf-go/sheaf/internal/partition/cold"
-	"github.com/sheaf-go/sheaf/internal/partition/table"
+	"github.com/sheaf-go/sheaf/internal/tables/cold"
+	"github.com/sheaf-go/sheaf/internal/tables/table"
 )
 
 // coldPart is what a slice has besides if its states may leave the memory; see package cold.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheaf-go/sheaf/internal/partition/cold"
-	"github.com/sheaf-go/sheaf/internal/partition/table"
+	"github.com/sheaf-go/sheaf/internal/tables/cold"
+	"github.com/sheaf-go/sheaf/internal/tables/table"
 )
 
 // atOnce is a host whose reads have ended when Start returns.

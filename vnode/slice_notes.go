@@ -3,7 +3,7 @@ package vnode
 import (
 	"fmt"
 
-	"github.com/sheaf-go/sheaf/internal/partition/notes"
+	"github.com/sheaf-go/sheaf/internal/journal/notes"
 )
 
 // lastNoted is the mark from which a slice takes no more notes, each of which takes a mark. The rest of a stamp's bits are left to captures.

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/partition/step"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // stepSlot keeps the field of a [Turn] unexported.

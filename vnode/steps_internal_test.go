@@ -3,7 +3,7 @@ package vnode
 import (
 	"testing"
 
-	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // A restored store has the cuts of its sources but no assignment of them, and its time may not have begun.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/partition/extension"
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
 	"github.com/sheaf-go/sheaf/internal/partition/stall"
 	"github.com/sheaf-go/sheaf/internal/partition/step"
 )

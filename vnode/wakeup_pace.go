@@ -1,6 +1,6 @@
 package vnode
 
-import "github.com/sheaf-go/sheaf/internal/base/layout"
+import "github.com/sheaf-go/sheaf/internal/record/layout"
 
 // Wake-ups that are due at once, as after an outage, are an input like a source with a backlog. If
 // all ran in one epoch, what they send would meet the bound that ends loops. So a vnode leaves them

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/base/passing"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 )
 
 // Source is a log whose events have positions, and that can be read again from any of them: a file, a table, a topic. Positions
@@ -68,7 +68,7 @@ type Header struct {
 }
 
 // ErrTryAgain is wrapped by a decoder whose failure is not the fault of its record, such as that of a schema registry that is down.
-var ErrTryAgain = passing.ErrTryAgain
+var ErrTryAgain = errkind.ErrTryAgain
 
 func (e *UndecodableError) Error() string {
 	return fmt.Sprintf("the record at position %d cannot be decoded: %v", e.Position, e.Err)

@@ -5,14 +5,13 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/doubt"
-	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 )
 
 // failure is what another node learns of an error: its text, which errors it is, and the details of the types that callers look for.
 type failure struct {
 	Text  string
-	Kinds []uint64 `cbor:",omitempty"` // see [reason.KindsOf]
+	Kinds []uint64 `cbor:",omitempty"` // see [errkind.KindsOf]
 	// Void says that the error is not [sheaf.ErrMayCount]. A bridge of v0.3.0 never sets it.
 	Void bool `cbor:",omitempty"`
 
@@ -41,8 +40,8 @@ func failureOf(err error, declared []error) *failure {
 	if err == nil {
 		return nil
 	}
-	own := reason.KindsOf(reason.Portable(err, slices.Concat(reason.Causes(err), declared, []error{sheaf.ErrMayCount})))
-	f := &failure{Text: textOf(err), Kinds: slices.Concat(own, reason.KindsOf(err))} // the second are those from another member
+	own := errkind.KindsOf(errkind.Portable(err, slices.Concat(errkind.Causes(err), declared, []error{sheaf.ErrMayCount})))
+	f := &failure{Text: textOf(err), Kinds: slices.Concat(own, errkind.KindsOf(err))} // the second are those from another member
 	f.Void = !errors.Is(err, sheaf.ErrMayCount)
 	if e, is := errors.AsType[*sheaf.RefusedError](err); is {
 		f.Update = &refusal{e.Producer, e.Position, textOf(e.Err)}
@@ -57,13 +56,13 @@ func (f *failure) err() error {
 	case f == nil:
 		return nil
 	case f.Update != nil:
-		return &sheaf.RefusedError{Producer: f.Update.Producer, Position: f.Update.Position, Err: &reason.Error{Text: f.Update.Text, Kinds: f.Kinds}}
+		return &sheaf.RefusedError{Producer: f.Update.Producer, Position: f.Update.Position, Err: &errkind.Error{Text: f.Update.Text, Kinds: f.Kinds}}
 	case f.Bound != nil:
 		return f.Bound
 	case f.Message != nil:
 		return f.Message
 	case f.Void:
-		return &reason.Error{Text: f.Text, Kinds: f.Kinds}
+		return &errkind.Error{Text: f.Text, Kinds: f.Kinds}
 	}
-	return doubt.Mark(&reason.Error{Text: f.Text, Kinds: f.Kinds})
+	return errkind.MarkMayCount(&errkind.Error{Text: f.Text, Kinds: f.Kinds})
 }

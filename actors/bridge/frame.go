@@ -9,10 +9,10 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/doubt"
+	"github.com/sheaf-go/sheaf/actors/bridge/internal/demand"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/codec"
-	"github.com/sheaf-go/sheaf/internal/demand"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -98,7 +98,7 @@ func (r reply) frame() *anypb.Any {
 	frame, err := pack(replyURL, r)
 	if err != nil {
 		err = fmt.Errorf("bridge: the request was carried out, but its reply cannot be sent: %w", err)
-		return reply{Failure: failureOf(doubt.Mark(err), nil)}.frame()
+		return reply{Failure: failureOf(errkind.MarkMayCount(err), nil)}.frame()
 	}
 	return frame
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"github.com/sheaf-go/sheaf/internal/demand"
+	"github.com/sheaf-go/sheaf/actors/bridge/internal/demand"
 )
 
 // inletActor is a running inlet. It puts messages in order, and tells the producer which to send.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/demand"
+	"github.com/sheaf-go/sheaf/actors/bridge/internal/demand"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/demand"
+	"github.com/sheaf-go/sheaf/actors/bridge/internal/demand"
 )
 
 // A producer polls its inlet for demands, so that the inlet need not know where it is, and never

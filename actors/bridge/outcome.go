@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/doubt"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 )
 
 // repeatable is an [AskOnce] of any types.
@@ -26,7 +26,7 @@ func afterTries(err error, hasID bool) error {
 	if _, refused := errors.AsType[*sheaf.RefusedError](err); refused || !hasID {
 		return err
 	}
-	return doubt.Mark(err)
+	return errkind.MarkMayCount(err)
 }
 
 // told returns the error that the caller of a request gets. If the bridge is full or has stopped,

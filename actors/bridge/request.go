@@ -9,7 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/google/uuid"
 
-	"github.com/sheaf-go/sheaf/internal/base/doubt"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
@@ -32,7 +32,7 @@ func Request[A any](ctx context.Context, system *actor.ActorSystem, pid *actor.P
 	}
 	answer, is := got.(A)
 	if !is {
-		return answer, doubt.Mark(&MessageError{Got: fmt.Sprintf("%T", got), Want: reflect.TypeFor[A]().String()})
+		return answer, errkind.MarkMayCount(&MessageError{Got: fmt.Sprintf("%T", got), Want: reflect.TypeFor[A]().String()})
 	}
 	return answer, nil
 }
@@ -174,11 +174,11 @@ func (r *receiver) exchange(ctx context.Context, q request, what string, patienc
 	data, framed := frameOf(answer, replyURL)
 	if !framed {
 		unfit := &MessageError{Got: fmt.Sprintf("%T", answer), Want: "the reply of a bridge or a relay"}
-		return reply{}, doubt.Mark(unfit)
+		return reply{}, errkind.MarkMayCount(unfit)
 	}
 	got, err := decode[reply](data)
 	if err == nil && got.Failure != nil {
 		return reply{}, &Refused{Err: got.Failure.err()}
 	}
-	return got, doubt.Mark(err)
+	return got, errkind.MarkMayCount(err)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/batches"
+	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
 // Sink sends the messages of an output to an actor, for [sheaf.Output.To]. The actor answers [sheaf.Messages] with the position of
@@ -71,7 +71,7 @@ func (s *batchSink[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
 
 // EmitBatch sends a batch and waits for the answer.
 func (s *batchSink[M]) EmitBatch(ctx context.Context, batch []sheaf.Messages[M]) error {
-	m, err := batches.Join(batch)
+	m, err := connector.JoinBatch(batch)
 	if err != nil {
 		return err
 	}

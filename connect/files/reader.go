@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/base/waiting"
+	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
 const (
@@ -290,7 +290,7 @@ func (r *reader[E]) Close() error {
 	return open.file.Close()
 }
 
-var _ optional.BadRecordPasser = (*reader[int])(nil)
+var _ connector.BadRecordPasser = (*reader[int])(nil)
 
 // PassesBadRecords tells Sheaf that no failure of this reader is the fault of one event.
 func (*reader[E]) PassesBadRecords() {}

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/base/waiting"
+	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
 var errSlowDecoder = errors.New("the decoder of kafka.Open is slow or hangs: check what it calls, such as a schema registry")
@@ -147,7 +147,7 @@ func (r *reader[E]) Close() error {
 	return nil
 }
 
-var _ optional.BadRecordPasser = (*reader[int])(nil)
+var _ connector.BadRecordPasser = (*reader[int])(nil)
 
 // PassesBadRecords tells Sheaf that no failure of this reader is the fault of one event.
 func (*reader[E]) PassesBadRecords() {}

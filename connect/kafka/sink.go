@@ -10,8 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/origin"
-	"github.com/sheaf-go/sheaf/internal/batches"
+	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
 // Sink writes messages to a topic. A consumer that reads only committed records gets each exactly once.
@@ -44,7 +43,7 @@ func NewSink[M any](id, topic string, encode func(M) (*kgo.Record, error), clien
 
 // Resume fences all earlier writers of an output, and then returns its position.
 func (s *Sink[M]) Resume(ctx context.Context, output string) (at sheaf.MessagePosition, err error) {
-	origin.TellWayBack(ctx, origin.AppendOnly("kafka", PositionHeader))
+	connector.TellWayBack(ctx, connector.AppendOnly("kafka", PositionHeader))
 	err = s.with(ctx, output, func(ctx context.Context, w *writer) error {
 		err := w.resume(ctx)
 		at = w.at
@@ -72,7 +71,7 @@ func (s *Sink[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
 
 // EmitBatch is Emit for several epochs, which share the transaction.
 func (s *Sink[M]) EmitBatch(ctx context.Context, batch []sheaf.Messages[M]) error {
-	return batches.Emit(ctx, s, batch)
+	return connector.EmitBatch(ctx, s, batch)
 }
 
 // SetPosition overwrites the position of an output. It is the remedy for a [*sheaf.PositionError]: pass its Output and Known. It may be

@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/base/waiting"
+	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
 // source is a partition. It is no [sheaf.Ender]: Sheaf would take its End to mean that it is caught up, also while the broker is away.
@@ -34,7 +34,7 @@ func newSource[E any](t *Topics[E], l logName) *source[E] {
 
 func (s *source[E]) Log() string { return s.log.String() }
 
-var _ optional.Binder[sheaf.Source[int]] = (*source[int])(nil)
+var _ connector.Binder[sheaf.Source[int]] = (*source[int])(nil)
 
 // Bind is called by Sheaf before it attaches the source under a name. It gets the logs that the store has, by the names of their sources.
 // A name with a start offset must be sealed at once, or a restart would choose another offset.

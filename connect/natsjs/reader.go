@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/base/waiting"
+	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
 const (
@@ -196,7 +196,7 @@ func (r *reader[E]) Close() error {
 	return nil
 }
 
-var _ optional.BadRecordPasser = (*reader[int])(nil)
+var _ connector.BadRecordPasser = (*reader[int])(nil)
 
 // PassesBadRecords tells Sheaf that no failure of this reader is the fault of one event.
 func (*reader[E]) PassesBadRecords() {}

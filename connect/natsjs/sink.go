@@ -12,10 +12,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/origin"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/base/waiting"
-	"github.com/sheaf-go/sheaf/internal/batches"
+	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
 // Sink publishes the messages of one output to a stream, each exactly once and in order. Nobody else should publish to that stream:
@@ -66,7 +65,7 @@ func (s *Sink[M]) with(ctx context.Context, output string, call func() error) er
 
 // Resume returns the position of the last message of an output in the stream, also if that message has expired.
 func (s *Sink[M]) Resume(ctx context.Context, output string) (at sheaf.MessagePosition, err error) {
-	origin.TellWayBack(ctx, origin.AppendOnly("natsjs", PositionHeader))
+	connector.TellWayBack(ctx, connector.AppendOnly("natsjs", PositionHeader))
 	err = s.with(ctx, output, func() error {
 		s.at[output], at, err = s.stream.resume(ctx, output)
 		return err
@@ -123,7 +122,7 @@ func (s *Sink[M]) Emit(ctx context.Context, m sheaf.Messages[M]) error {
 
 // EmitBatch is Emit for several epochs, whose messages are published together.
 func (s *Sink[M]) EmitBatch(ctx context.Context, batch []sheaf.Messages[M]) error {
-	return batches.Emit(ctx, s, batch)
+	return connector.EmitBatch(ctx, s, batch)
 }
 
 // encodeSome encodes the first messages, as many as are published together. With an error it returns the messages before the faulty one.

@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/optional"
+	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
 // Config says what to read.
@@ -89,7 +89,7 @@ func (s *source[E]) asNew(ctx context.Context) *source[E] {
 	return &source[E]{s.opened, s.decode, s.config.newLog(s.first.Created, start), err}
 }
 
-var _ optional.Binder[sheaf.Source[int]] = (*source[int])(nil)
+var _ connector.Binder[sheaf.Source[int]] = (*source[int])(nil)
 
 // Bind is called by Sheaf before it attaches the source under a name. It gets the logs that the store has, by the names of their sources.
 // If another name has this log, Bind returns that log too, and Sheaf refuses to count it twice. A new start must be sealed, or a crash would move it.

@@ -147,7 +147,7 @@ const OutcomeName = "outcome"
 type Outcome struct {
 	Refused bool
 	Text    string   // of the refusal
-	Kinds   []uint64 // see reason.Error
+	Kinds   []uint64 // see errkind.Error
 	Life    uint64   // of the entity that has sent the command; 0 before level 7
 }
 

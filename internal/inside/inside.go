@@ -10,9 +10,9 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/deploy"
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
-	"github.com/sheaf-go/sheaf/internal/base/standby"
-	"github.com/sheaf-go/sheaf/internal/partition/early"
-	"github.com/sheaf-go/sheaf/internal/partition/extension"
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
+	"github.com/sheaf-go/sheaf/internal/journal/early"
 	"github.com/sheaf-go/sheaf/internal/upgrade"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -22,7 +22,7 @@ import (
 type Services struct {
 	Objects backend.Objects
 	Ledger  *backend.Ledger
-	Standby *standby.Clock
+	Standby *idleclock.Clock
 	Await   func(context.Context, func(*backend.Record) bool) (*backend.Record, error) // returns the newest known record, once it meets a condition
 	Note    func(kind api.ProblemKind, doing string, err error)                        // shows a problem in the status; a nil error ends it
 
@@ -50,7 +50,7 @@ type Services struct {
 
 	// Post is nil if nothing continues from the notes of a journal. The fields after it are then not used.
 	Post   *early.Post
-	Synced func(context.Context) bool // see scribe.Scribe
+	Synced func(context.Context) bool // see journal.Writer
 	// See state.Reads for these two.
 	GetNoted  func(ctx context.Context, key, state any) (noted bool, _ error)
 	WatchHere func(key any, wants func(state any) bool) (wait func(context.Context), stop func())

@@ -3,7 +3,7 @@ package inside
 import (
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
 // Rehearsal is what a method of an entity has done in a turn that a test gave it. If it has failed,

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/record/erase"
+	"github.com/sheaf-go/sheaf/internal/erase"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // Each record takes a round of erasing as far as it can go. So a busy coordinator writes no record

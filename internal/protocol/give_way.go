@@ -5,7 +5,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/sheaf-go/sheaf/internal/base/knock"
+	"github.com/sheaf-go/sheaf/internal/record/yieldhint"
 )
 
 const (
@@ -46,7 +46,7 @@ func (w *givingWay) created(now, took time.Duration, budgetSpent bool) {
 }
 
 // heard takes the result of a look in a term.
-func (w *givingWay) heard(k knock.Knock, term uint64, now time.Duration) {
+func (w *givingWay) heard(k yieldhint.Knock, term uint64, now time.Duration) {
 	w.looking = false
 	knocks := k.ID != uuid.Nil && k.Term == term
 	switch {
@@ -101,7 +101,7 @@ func BeginLook(c *CoordinatorRules) (delay time.Duration, begins bool) {
 }
 
 // Looked takes the knock in the store; zero if there is none, or if it could not be read.
-func Looked(c *CoordinatorRules, k knock.Knock) []Effect {
+func Looked(c *CoordinatorRules, k yieldhint.Knock) []Effect {
 	c.way.expire(c.now)
 	c.way.heard(k, c.rec.Term, c.now)
 	return c.step()

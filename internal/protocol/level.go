@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // BeginAtLevel gives the first record of a term at least a level. The shell calls it before it

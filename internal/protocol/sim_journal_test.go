@@ -8,9 +8,9 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
-	"github.com/sheaf-go/sheaf/internal/partition/notes"
+	"github.com/sheaf-go/sheaf/internal/journal"
+	"github.com/sheaf-go/sheaf/internal/journal/notes"
 	"github.com/sheaf-go/sheaf/internal/protocol"
-	"github.com/sheaf-go/sheaf/internal/record/journal"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
 	"github.com/sheaf-go/sheaf/vnode"
 )

@@ -5,8 +5,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/sheaf-go/sheaf/internal/base/knock"
 	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/internal/record/yieldhint"
 )
 
 // In one of five worlds, writers knock. Few of them write a record, reads fail, and the last knock
@@ -19,9 +19,9 @@ func (w *world) knock() {
 	if !w.hasKnocks() || w.quiet || !w.chance(.02) {
 		return
 	}
-	var k knock.Knock
+	var k yieldhint.Knock
 	if w.chance(.6) {
-		k = knock.Knock{ID: w.uuid(), Term: w.store.newest().Term, Try: time.Duration(w.r.IntN(500)) * turn}
+		k = yieldhint.Knock{ID: w.uuid(), Term: w.store.newest().Term, Try: time.Duration(w.r.IntN(500)) * turn}
 	}
 	w.request(nil, func() { w.knocked = k })
 }

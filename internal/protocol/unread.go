@@ -8,7 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
-	"github.com/sheaf-go/sheaf/internal/record/journal"
+	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 

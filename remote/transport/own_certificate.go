@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/base/optional"
+	"github.com/sheaf-go/sheaf/internal/connector"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -20,7 +20,7 @@ const (
 	issuerAhead = time.Minute
 )
 
-var _ optional.Certified = (*Transport)(nil)
+var _ connector.Certified = (*Transport)(nil)
 
 // CheckCertificate judges the TLS files of this end, which goes by an instance id, as its peers do. A fault says why they refuse its new
 // connections, a warning why they will. Each is nil or a [*remote.CertificateError].

@@ -10,10 +10,10 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/admin/agenda"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
-	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/agenda"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 // Between its operations the operator pauses and resumes the calls of the entities, and ends what is

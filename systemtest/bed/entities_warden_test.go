@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 // The types of calls, as an operator names them.

@@ -8,11 +8,11 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
-	"github.com/sheaf-go/sheaf/internal/level"
-	"github.com/sheaf-go/sheaf/internal/record/erase"
-	notes "github.com/sheaf-go/sheaf/internal/record/note"
+	"github.com/sheaf-go/sheaf/internal/erase"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/level"
+	notes "github.com/sheaf-go/sheaf/internal/record/sidecar"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 // erasing gives all processes the shortest state.erase_after, and the operator asks for more rounds in

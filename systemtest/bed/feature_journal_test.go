@@ -15,7 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
-	"github.com/sheaf-go/sheaf/internal/record/journal"
+	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/internal/testkit/disktest"
 )
 

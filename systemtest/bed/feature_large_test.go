@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/partition/notes"
+	"github.com/sheaf-go/sheaf/internal/journal/notes"
 )
 
 // largeStates gives each tally beside a journal a long text, of which a fact changes little. So its

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/level"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/level"
 )
 
 // heldLevel begins all stores at the level of an older release. The operator finalizes them one

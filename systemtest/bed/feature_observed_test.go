@@ -10,9 +10,9 @@ import (
 	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/entities/history"
 	"github.com/sheaf-go/sheaf/internal/inside"
-	"github.com/sheaf-go/sheaf/internal/pending/history"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // observed gives the entities a history, which may expire in mid-run, and each order a trace of its own.

@@ -9,9 +9,9 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
-	"github.com/sheaf-go/sheaf/internal/level"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/level"
 )
 
 // reversible sets App.Reversible in all apps. Between its operations, the operator deploys a release

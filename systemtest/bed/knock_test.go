@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/base/knock"
+	"github.com/sheaf-go/sheaf/internal/record/yieldhint"
 )
 
 // knock is a tool that asks the coordinator to give way, and never writes its record. It stays until
@@ -14,7 +14,7 @@ func (c *cluster) knock() {
 	if rec == nil {
 		return
 	}
-	tool := &knock.Knocker{Store: c.place}
+	tool := &yieldhint.Knocker{Store: c.place}
 	tool.Lost(context.Background(), rec.Term, oneOf(c.plan, 0, time.Minute))
 	<-time.After(time.Second)
 	c.endLater(func() { tool.Withdraw(context.Background()) })

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/admin/agenda"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
-	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/agenda"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 // operate does one thing that an operator or a fault may do to a market.

@@ -11,7 +11,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/admin/explain"
+	"github.com/sheaf-go/sheaf/internal/entities/explain"
 	"github.com/sheaf-go/sheaf/monitor"
 )
 

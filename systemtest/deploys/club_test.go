@@ -8,7 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
-	"github.com/sheaf-go/sheaf/internal/partition/cold"
+	"github.com/sheaf-go/sheaf/internal/tables/cold"
 	"github.com/sheaf-go/sheaf/saga"
 )
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/record/erase"
+	"github.com/sheaf-go/sheaf/internal/erase"
 	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )

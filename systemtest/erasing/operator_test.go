@@ -11,7 +11,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // withAudit deletes the customer in a bucket, after the pin "audit".

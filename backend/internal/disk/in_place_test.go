@@ -11,7 +11,7 @@ import (
 	"gocloud.dev/gcerrors"
 
 	"github.com/sheaf-go/sheaf/backend/internal/disk"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // A segment that is written in its place is acknowledged only after its bytes and every name above it are synced, and so is the record in the

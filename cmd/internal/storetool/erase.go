@@ -10,9 +10,9 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/level"
-	"github.com/sheaf-go/sheaf/internal/record/erase"
+	"github.com/sheaf-go/sheaf/internal/erase"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/level"
 )
 
 const aboutErase = `Removes deleted, overwritten, delivered and expired data from all files of a store.

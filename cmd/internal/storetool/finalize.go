@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/level"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/level"
 )
 
 const aboutFinalize = `Ends an upgrade of Sheaf: raises the store's level (the version of its format)

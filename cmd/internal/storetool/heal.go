@@ -10,8 +10,8 @@ import (
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/internal/record/damage"
-	"github.com/sheaf-go/sheaf/internal/record/journal"
 )
 
 const aboutHeal = `Replaces each damaged or missing object of a store with its copy from a backup.

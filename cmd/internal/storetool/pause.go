@@ -8,8 +8,8 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
-	"github.com/sheaf-go/sheaf/internal/admin/agenda"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
+	"github.com/sheaf-go/sheaf/internal/entities/agenda"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 const aboutPauseCalls = `Pauses the calls of entities, of one type or of all types, until sheaf resume-calls.

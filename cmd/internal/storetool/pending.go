@@ -13,10 +13,10 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
-	"github.com/sheaf-go/sheaf/internal/admin/agenda"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/codec/display"
-	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/agenda"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
-	"github.com/sheaf-go/sheaf/internal/admin/agenda"
 	"github.com/sheaf-go/sheaf/internal/codec/display"
-	"github.com/sheaf-go/sheaf/internal/pending"
-	"github.com/sheaf-go/sheaf/internal/pending/render"
+	"github.com/sheaf-go/sheaf/internal/entities/agenda"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/render"
 )
 
 // item is a call, a timer or a waiting command in the form that commands print.

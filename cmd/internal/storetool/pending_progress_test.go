@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/base/reason"
-	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
 func TestPendingCallShowsItsTries(t *testing.T) {
-	p := pending.Progress{Tries: 2, Pause: time.Hour, Failure: &reason.Error{Text: "declined"}}
+	p := pending.Progress{Tries: 2, Pause: time.Hour, Failure: &errkind.Error{Text: "declined"}}
 	x := pending.Item{Stored: pending.Stored{Call: "1"}, Head: pending.Head{Opaque: true, Progress: p.Encode()}}
 	const want = "tries 2, next try 1970-01-01T01:00:00Z, last error declined"
 	if got := newItem(&x, rendererOf("")).String(); !strings.HasSuffix(got, want) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/codec/display"
-	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
 // addSchedule adds the name and the times of a schedule.

@@ -3,7 +3,7 @@ package storetool
 import (
 	"testing"
 
-	"github.com/sheaf-go/sheaf/internal/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
 func TestBlockedScheduleIsPrintedWithItsPlannedTime(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/codec/display"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 // steering holds the pauses and orders of a record in the form that commands print.

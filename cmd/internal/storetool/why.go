@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
-	"github.com/sheaf-go/sheaf/internal/admin/explain"
+	"github.com/sheaf-go/sheaf/internal/entities/explain"
 )
 
 const aboutWhy = `Lists what is stuck in a running app of entities. With a key such as Order/17, or a bare id,

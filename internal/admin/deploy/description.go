@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // descriptionFormat is that of a description. Teams commit them, so all later releases read it.

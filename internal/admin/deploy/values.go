@@ -10,9 +10,9 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
-	"github.com/sheaf-go/sheaf/internal/delta"
-	"github.com/sheaf-go/sheaf/internal/partition/table"
-	"github.com/sheaf-go/sheaf/internal/record/journal"
+	"github.com/sheaf-go/sheaf/internal/journal"
+	"github.com/sheaf-go/sheaf/internal/partition/delta"
+	"github.com/sheaf-go/sheaf/internal/tables/table"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 

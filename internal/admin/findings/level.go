@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/level"
+	"github.com/sheaf-go/sheaf/internal/record/level"
 )
 
 const adviceForLevel = "An older release of Sheaf can still run on this store. " +

@@ -8,7 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // repairedSince reports whether the store comes from that of a backup by way of adoptions that

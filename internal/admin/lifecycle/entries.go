@@ -9,8 +9,8 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/delta"
-	"github.com/sheaf-go/sheaf/internal/partition/table"
+	"github.com/sheaf-go/sheaf/internal/partition/delta"
+	"github.com/sheaf-go/sheaf/internal/tables/table"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 

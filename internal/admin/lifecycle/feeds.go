@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/engine/feed"
 	"github.com/sheaf-go/sheaf/internal/record/damage"
-	"github.com/sheaf-go/sheaf/internal/record/note"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
+	"github.com/sheaf-go/sheaf/internal/record/sidecar"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -80,7 +80,7 @@ func (s *Store) keptSince(ctx context.Context, c Cut) (uint64, error) {
 	if !Follows(newest) {
 		return 0, nil
 	}
-	locations, err := note.Backups(ctx, s.Objects)
+	locations, err := sidecar.Backups(ctx, s.Objects)
 	for _, l := range locations {
 		newest.At = min(newest.At, l.Lowest[newest.Log])
 	}
@@ -119,7 +119,7 @@ func pointAtCut(ctx context.Context, archive backend.Objects, c Cut) (*Point, er
 func Follows(c backend.Cut) bool { return strings.HasPrefix(c.Log, layout.FeedLog) }
 
 // locationOf describes some backups of a store, the newest last, for its note. The record rec is one of that store, and counts as a backup too.
-func locationOf(ctx context.Context, archive backend.Objects, points []*Point, rec *backend.Record) (l note.Location, _ error) {
+func locationOf(ctx context.Context, archive backend.Objects, points []*Point, rec *backend.Record) (l sidecar.Location, _ error) {
 	if n := len(points); n > 0 {
 		l.Number, l.Epoch, l.Time = points[n-1].Number, points[n-1].Epoch, points[n-1].Time
 	}

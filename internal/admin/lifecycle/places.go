@@ -8,7 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
-	"github.com/sheaf-go/sheaf/internal/record/journal"
+	"github.com/sheaf-go/sheaf/internal/journal"
 )
 
 // Access says how a place is opened.

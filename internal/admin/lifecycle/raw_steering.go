@@ -1,6 +1,6 @@
 package lifecycle
 
-import "github.com/sheaf-go/sheaf/internal/base/steer"
+import "github.com/sheaf-go/sheaf/internal/record/steer"
 
 // rawSteering is the steering in a raw export. An older release refuses an export that has one.
 type rawSteering struct {

@@ -12,8 +12,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/internal/record/damage"
-	"github.com/sheaf-go/sheaf/internal/record/journal"
 	"github.com/sheaf-go/sheaf/internal/record/kept"
 	"github.com/sheaf-go/sheaf/vnode"
 )

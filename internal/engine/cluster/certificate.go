@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/base/optional"
+	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
 const (
@@ -15,7 +15,7 @@ const (
 
 // checkCertificate reports a problem while peers refuse the certificate of this instance, or soon will. It returns the reason if they do.
 func (p *Peers) checkCertificate() error {
-	t, ok := p.transport.(optional.Certified)
+	t, ok := p.transport.(connector.Certified)
 	if !ok {
 		return nil
 	}

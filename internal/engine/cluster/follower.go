@@ -10,7 +10,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/standby"
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/protocol"
@@ -33,7 +33,7 @@ type follower struct {
 	in          Following
 	lead        func(rec *backend.Record, report protocol.MemberReport) // tries to begin a term
 	rules       *protocol.FollowerRules
-	clock       *standby.Clock // of began and heard
+	clock       *idleclock.Clock // of began and heard
 	began       time.Time
 	timer       *time.Timer
 	blocked     string          // problem that the coordinator last reported
@@ -50,7 +50,7 @@ type follower struct {
 
 // NewFollower returns the follower of an instance. It calls lead to try to begin a term on a record. Its first message is [BeginFollowing].
 func NewFollower(here local.Parts, c Parts, in Following, lead func(*backend.Record, protocol.MemberReport)) actor.Actor {
-	clock := standby.Of(here.Process.Context())
+	clock := idleclock.Of(here.Process.Context())
 	clock.Watch(here.Process.Context(), func() time.Time { return c.Wakeups.earliest(c.Time.events) })
 	c.Asleep.begin(clock)
 	return &follower{

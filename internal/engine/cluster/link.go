@@ -6,7 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"github.com/sheaf-go/sheaf/internal/base/standby"
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/protocol"
@@ -216,7 +216,7 @@ func (c *Link) HeartbeatLoop() {
 		case <-c.process.Context().Done():
 			return
 		case <-every.C:
-			standby.Of(c.process.Context()).Wait(c.process.Context())
+			idleclock.Of(c.process.Context()).Wait(c.process.Context())
 			if b := c.currentHeartbeat(); b != nil {
 				c.peers.TellPeers(*b)
 			}

@@ -14,8 +14,8 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
-	"github.com/sheaf-go/sheaf/internal/level"
 	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/internal/record/level"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/vnode"
 )

@@ -4,13 +4,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/base/standby"
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 )
 
 // Suspension notices that this process was suspended for so long that other members may have taken its vnodes. It then does not know
 // whether its states are current until it has searched the ledger.
 type Suspension struct {
-	clock  *standby.Clock
+	clock  *idleclock.Clock
 	began  time.Time
 	seen   atomic.Int64 // time of the newest tick, since began
 	unsure atomic.Bool
@@ -20,7 +20,7 @@ type Suspension struct {
 func newSuspension() *Suspension { return &Suspension{} }
 
 // begin starts the clock, before any other goroutine looks at it.
-func (s *Suspension) begin(clock *standby.Clock) { s.clock, s.began = clock, clock.Now() }
+func (s *Suspension) begin(clock *idleclock.Clock) { s.clock, s.began = clock, clock.Now() }
 
 // tick notes that the process runs now. It reports whether a search is needed.
 func (s *Suspension) tick() (unsure bool) {

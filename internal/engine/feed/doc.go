@@ -6,7 +6,7 @@
 //
 // The reader leaves these objects in the other store:
 //
-//	feed/<id of the log>                  the bookmark, a note (see package note); an old, lost or damaged one only delays the release
+//	feed/<id of the log>                  the bookmark, a sidecar object; an old, lost or damaged one only delays the release
 //	feed/<id of the log>.term-<20 digits> empty: the reader has entered this term of the other app, and may have its messages
 //	feed/<id of the log>.overrun          a note: the reader was found beyond the end of the feed
 //

@@ -7,7 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
-	"github.com/sheaf-go/sheaf/internal/base/standby"
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 )
 
 // Origin is the store of the app that has a feed.
@@ -63,7 +63,7 @@ func (l *ledger) awaitNext(ctx context.Context) error {
 		}
 	}
 	for pauses, checked := (backoff.Backoff{First: 10 * time.Millisecond, Most: 500 * time.Millisecond}), time.Now(); ; {
-		standby.Of(ctx).Wait(ctx)
+		idleclock.Of(ctx).Wait(ctx)
 		if err := l.search(ctx); err != nil || l.newest.Seq > known.Seq {
 			return err
 		}

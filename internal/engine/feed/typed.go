@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/base/optional"
+	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
 // This file has all the generic code of the package, which is compiled again for each app.
@@ -50,7 +50,7 @@ func (t *typedReader[E]) Read(_ context.Context, events []E, positions []uint64)
 // End implements [api.Ender].
 func (t *typedReader[E]) End() uint64 { return t.r.end }
 
-var _ optional.BadRecordPasser = (*typedReader[int])(nil)
+var _ connector.BadRecordPasser = (*typedReader[int])(nil)
 
 // PassesBadRecords says that no single message makes Read fail.
 func (*typedReader[E]) PassesBadRecords() {}

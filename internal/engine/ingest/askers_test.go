@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/engine/enginetest"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
-	"github.com/sheaf-go/sheaf/internal/engine/roomtest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -20,7 +20,7 @@ type questioned struct {
 }
 
 func newQuestioned(t *testing.T) questioned {
-	m := roomtest.New(t, memberAt("a"), 1)
+	m := enginetest.New(t, memberAt("a"), 1)
 	m.Assign(vnode.Assignment{Members: []vnode.Member{m.Local.Process.Self(), memberAt("b")}, Owners: []int{1}})
 	m.Cluster.Routing.Route().Dest[0] = 0 // as if the vnode were of this instance
 	q := questioned{newProducer(generation{"p", 1}, partsOf(m).Producers.target), make(chan *vnode.Batch[int], 9)}

@@ -12,7 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/protocol"
 )
 
-// binding holds some sources, with each [optional.Binder] replaced by its result.
+// binding holds some sources, with each [connector.Binder] replaced by its result.
 type binding struct {
 	sources map[string]Log
 	logs    map[string]string // as the binders got them; nil if there was none

@@ -25,7 +25,7 @@ type Events struct {
 // adapter has the operations that need the types of keys and events. Where one takes a single event,
 // that is a *E, which points into a ring or a batch.
 type adapter interface {
-	// binder returns the Bind of a source that is an [optional.Binder]; nil for any other.
+	// binder returns the Bind of a source that is an [connector.Binder]; nil for any other.
 	binder(from Log) bindFunc
 	// open calls the Open of a source, and returns its [api.Reader].
 	open(ctx context.Context, from Log, at uint64) (io.Closer, error)
@@ -56,7 +56,7 @@ type adapter interface {
 // Log is an [api.Source] of the app's events.
 type Log interface{ Log() string }
 
-// bindFunc is the method of an [optional.Binder].
+// bindFunc is the method of an [connector.Binder].
 type bindFunc func(ctx context.Context, name string, logs map[string]string) (_ Log, seal bool, _ error)
 
 // bytesOf is [wire.BytesOf].

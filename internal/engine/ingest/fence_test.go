@@ -8,7 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/engine/roomtest"
+	"github.com/sheaf-go/sheaf/internal/engine/enginetest"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -65,7 +65,7 @@ type pushing struct {
 
 // newPushing opens a resumable producer and sends it the events 1 to sent.
 func newPushing(t *testing.T, self vnode.Member, name string, sent uint64) pushing {
-	all := partsOf(roomtest.New(t, self, 1)).Sources
+	all := partsOf(enginetest.New(t, self, 1)).Sources
 	r := newResumable(name, all.target, nil)
 	if err := r.Pusher().(Pusher[int]).SendBatch(t.Context(), 1, make([]int, sent)); err != nil {
 		t.Fatal(err)

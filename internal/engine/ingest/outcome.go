@@ -6,14 +6,13 @@ import (
 	"fmt"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/base/doubt"
-	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/partition/receipt"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // ErrAnswerType is sheaf.ErrAnswerType.
-var ErrAnswerType = doubt.Mark(errors.New("the event counts, but the update answered with another type"))
+var ErrAnswerType = errkind.MarkMayCount(errors.New("the event counts, but the update answered with another type"))
 
 // Unanswered returns the error of a call that has no answer from its vnode. The cause of ctx, or a
 // problem of the instance, may hold the answer to another request, as in an errgroup. Then only its
@@ -23,7 +22,7 @@ func Unanswered(ctx context.Context, err error) error {
 	if !refused && !errors.Is(err, api.ErrNoAnswer) && !errors.Is(err, ErrAnswerType) {
 		return err
 	}
-	err = reason.Portable(err, []error{api.ErrClosed, api.ErrFenced})
+	err = errkind.Portable(err, []error{api.ErrClosed, api.ErrFenced})
 	return errors.Join(err, ctx.Err())
 }
 
@@ -32,7 +31,7 @@ func Unanswered(ctx context.Context, err error) error {
 func (a *asking) untaken(ctx context.Context, err error) error {
 	err = Unanswered(ctx, err)
 	if a.ticket != "" {
-		return doubt.Mark(err)
+		return errkind.MarkMayCount(err)
 	}
 	return err
 }
@@ -40,13 +39,13 @@ func (a *asking) untaken(ctx context.Context, err error) error {
 // abandoned returns the error of an event that a producer has taken, and that has no answer.
 func (a *asking) abandoned(ctx context.Context, producer string, err error) error {
 	err = Unanswered(ctx, err)
-	return doubt.Mark(fmt.Errorf("ask producer %s: the outcome of event %d is unknown: %w", producer, a.position, err))
+	return errkind.MarkMayCount(fmt.Errorf("ask producer %s: the outcome of event %d is unknown: %w", producer, a.position, err))
 }
 
 // valueOf returns the value of the answer to an event of a producer.
 func (a *asking) valueOf(x vnode.Answer, producer string) ([]byte, error) {
 	if a.now {
-		x.Refused = doubt.Mark(x.Refused) // it is not sealed, and a replay may accept the event
+		x.Refused = errkind.MarkMayCount(x.Refused) // it is not sealed, and a replay may accept the event
 	}
 	switch {
 	case errors.Is(x.Refused, receipt.ErrLate): // an earlier try may count

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/sheaf-go/sheaf/internal/base/reason"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
@@ -47,7 +47,7 @@ func (r *Replies) Deliver(x vnode.Reply) {
 		r.DeliverHere(x)
 	} else if id, known := r.peers.InstanceOf(x.To); known {
 		for i := range x.Answers {
-			x.Answers[i].Refused = reason.Portable(x.Answers[i].Refused, r.declared)
+			x.Answers[i].Refused = errkind.Portable(x.Answers[i].Refused, r.declared)
 		}
 		part, most := x, min(r.peers.MaxFrame(id), wire.CommonFrame)
 		for n := wire.Fitting(x.Answers, most); n < len(x.Answers); n = wire.Fitting(x.Answers, most) {

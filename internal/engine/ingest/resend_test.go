@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/engine/roomtest"
+	"github.com/sheaf-go/sheaf/internal/engine/enginetest"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -80,7 +80,7 @@ func TestNewConnectionHasEverythingSentAgain(t *testing.T) {
 		t.Errorf("after the connection, the dealer asks %v, want the vnode", asked)
 	}
 
-	m := roomtest.New(t, memberAt("a"), 1)
+	m := enginetest.New(t, memberAt("a"), 1)
 	all := partsOf(m).Producers
 	all.byName["p"] = newProducer(generation{"p", 1}, all.target)
 	if _, err := all.byName["p"].Sender().(Sender[int]).Send(t.Context(), 1); err != nil {
@@ -126,7 +126,7 @@ func TestRefusedBarrierEndsItsAttempt(t *testing.T) {
 	}
 }
 
-func partsOf(m *roomtest.Member) Parts {
+func partsOf(m *enginetest.Member) Parts {
 	return New(m.Local, m.Cluster, Config{
 		Events: Adapt(App[string, int]{KeyOf: strconv.Itoa, Keys: vnode.NewKeyOps[string]()}),
 		Limits: api.Limits{InFlight: 1 << 20, History: 1 << 20},
@@ -137,12 +137,12 @@ func partsOf(m *roomtest.Member) Parts {
 type dealing struct {
 	*dealer
 	stream *protocol.Stream
-	member *roomtest.Member
+	member *enginetest.Member
 	sent   []vnode.ID
 }
 
 func newDealing(t *testing.T, vnodes int) *dealing {
-	m := roomtest.New(t, memberAt("a"), vnodes)
+	m := enginetest.New(t, memberAt("a"), vnodes)
 	m.Assign(vnode.Assignment{
 		Members: []vnode.Member{m.Local.Process.Self(), memberAt("b")}, Owners: slices.Repeat([]int{1}, vnodes), Sources: []vnode.SourceOwner{{Source: "s"}},
 	})

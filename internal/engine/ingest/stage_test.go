@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/engine/roomtest"
+	"github.com/sheaf-go/sheaf/internal/engine/enginetest"
 )
 
 // TestRefusingProducerStagesNothing: a staged event passes no check, so each reason to refuse
@@ -21,7 +21,7 @@ func TestRefusingProducerStagesNothing(t *testing.T) {
 		"it has ended": {func(p *Producer) { p.fail(io.ErrClosedPipe) }, io.ErrClosedPipe},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := newProducer(generation{"p", 1}, partsOf(roomtest.New(t, memberAt("a"), 1)).Producers.target)
+			p := newProducer(generation{"p", 1}, partsOf(enginetest.New(t, memberAt("a"), 1)).Producers.target)
 			sender := p.Sender().(Sender[int])
 			p.history.openStage(maxStaged)
 			if at, err := sender.Send(t.Context(), 1); at != 1 || err != nil || p.history.staged != 1 {

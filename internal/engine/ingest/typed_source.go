@@ -5,13 +5,13 @@ import (
 	"io"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/codec/deep"
+	"github.com/sheaf-go/sheaf/internal/connector"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 func (*typedEvents[K, E]) binder(from Log) bindFunc {
-	unbound, binds := from.(optional.Binder[api.Source[E]])
+	unbound, binds := from.(connector.Binder[api.Source[E]])
 	if !binds {
 		return nil
 	}

@@ -7,20 +7,20 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/base/standby"
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
-	"github.com/sheaf-go/sheaf/internal/engine/eraser"
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
 	"github.com/sheaf-go/sheaf/internal/engine/lead"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
-	"github.com/sheaf-go/sheaf/internal/engine/scribe"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
-	"github.com/sheaf-go/sheaf/internal/engine/tables"
-	"github.com/sheaf-go/sheaf/internal/level"
+	"github.com/sheaf-go/sheaf/internal/erase/eraser"
+	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/level"
 	"github.com/sheaf-go/sheaf/internal/record/recent"
+	"github.com/sheaf-go/sheaf/internal/tables"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -63,18 +63,18 @@ type Config struct {
 
 	Tables  tables.Config
 	Erasing eraser.Config
-	Scribe  *scribe.Scribe // nil without a journal
-	Release time.Duration  // see [state.Config]
-	Recent  *recent.Cache  // see [state.Store]
-	Gap     time.Duration  // see [lead.Config]
-	Level   int            // the setting state.level
-	Drafts  *local.Drafts  // that the source of the sent events reads
+	Scribe  *journal.Writer // nil without a journal
+	Release time.Duration   // see [state.Config]
+	Recent  *recent.Cache   // see [state.Store]
+	Gap     time.Duration   // see [lead.Config]
+	Level   int             // the setting state.level
+	Drafts  *local.Drafts   // that the source of the sent events reads
 
 	Answer   func(question string) ([]byte, error) // asks a companion; nil without one
 	Describe func(*api.Status)                     // adds what a companion knows to a status; nil without one
 
-	preloads bool           // no lock says whether another process serves the store
-	standby  *standby.Clock // Start takes it from its context
+	preloads bool             // no lock says whether another process serves the store
+	standby  *idleclock.Clock // Start takes it from its context
 }
 
 // graceOf returns how long every record is kept: time for a far reader to find the newest. A program

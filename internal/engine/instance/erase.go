@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/base/layout"
-	"github.com/sheaf-go/sheaf/internal/engine/eraser"
+	"github.com/sheaf-go/sheaf/internal/erase"
+	"github.com/sheaf-go/sheaf/internal/erase/eraser"
 	"github.com/sheaf-go/sheaf/internal/protocol"
-	"github.com/sheaf-go/sheaf/internal/record/erase"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // Erase seals all events sent before the call, asks for a round of erasing, and waits for its end.

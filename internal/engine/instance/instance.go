@@ -11,7 +11,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/standby"
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
@@ -39,7 +39,7 @@ type Instance struct {
 func Start(ctx context.Context, cfg Config, ledger *backend.Ledger, newest *backend.Record) (*Instance, error) {
 	store := state.Store{Ledger: ledger, Objects: cfg.Store, Identity: cfg.Identity, Near: cfg.Near, Apart: storehook.Apart(ctx), Requests: cfg.Requests}
 	store.Recent = cfg.Recent
-	cfg.standby = standby.Of(ctx)
+	cfg.standby = idleclock.Of(ctx)
 	cfg.preloads = !cfg.Near || storehook.Preloads(ctx)
 	in, err := newInstance(cfg, store, newest.Epoch)
 	if err != nil {

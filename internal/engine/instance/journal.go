@@ -6,11 +6,10 @@ import (
 	"maps"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/engine/scribe"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
-	"github.com/sheaf-go/sheaf/internal/partition/early"
-	"github.com/sheaf-go/sheaf/internal/partition/notes"
-	"github.com/sheaf-go/sheaf/internal/record/journal"
+	"github.com/sheaf-go/sheaf/internal/journal"
+	"github.com/sheaf-go/sheaf/internal/journal/early"
+	"github.com/sheaf-go/sheaf/internal/journal/notes"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -23,7 +22,7 @@ func (p *parts) writeJournal(ctx context.Context) {
 }
 
 // tendJournal does for a journal what only the passing of time asks for.
-func (p *parts) tendJournal(s *scribe.Scribe) {
+func (p *parts) tendJournal(s *journal.Writer) {
 	if s.WantsEpoch() {
 		p.cluster.Coordinator.Tell(wire.Hurry{})
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/level"
+	"github.com/sheaf-go/sheaf/internal/record/level"
 )
 
 // Finalize gives the store the level of this release, if all members and clients run that.

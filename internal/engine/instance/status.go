@@ -5,7 +5,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
-	"github.com/sheaf-go/sheaf/internal/engine/scribe"
+	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -78,7 +78,7 @@ func (in *Instance) describeMemory(st *api.Status) {
 		st.Held = append(st.Held, fmt.Sprintf("captures take %d MiB: further vnodes capture once the store has taken these", bytes>>20))
 	}
 	if s := in.local.Process.Scribe(); s != nil {
-		if st.Bounds = append(st.Bounds, api.BoundStatus{Name: "journal", Bytes: s.Size(), Limit: scribe.MaxBytes}); s.Size() >= scribe.MaxBytes {
+		if st.Bounds = append(st.Bounds, api.BoundStatus{Name: "journal", Bytes: s.Size(), Limit: journal.MaxBytes}); s.Size() >= journal.MaxBytes {
 			st.Held = append(st.Held, "the journal is full: replies wait for epochs")
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
-	"github.com/sheaf-go/sheaf/internal/partition/early"
-	"github.com/sheaf-go/sheaf/internal/partition/extension"
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
+	"github.com/sheaf-go/sheaf/internal/journal/early"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 

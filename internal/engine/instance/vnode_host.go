@@ -7,17 +7,17 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
-	"github.com/sheaf-go/sheaf/internal/level"
 	"github.com/sheaf-go/sheaf/internal/partition/access"
 	"github.com/sheaf-go/sheaf/internal/partition/gate"
 	"github.com/sheaf-go/sheaf/internal/partition/heat"
 	"github.com/sheaf-go/sheaf/internal/partition/stall"
+	"github.com/sheaf-go/sheaf/internal/record/level"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 

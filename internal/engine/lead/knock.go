@@ -10,8 +10,8 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
-	"github.com/sheaf-go/sheaf/internal/base/knock"
 	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/internal/record/yieldhint"
 )
 
 // lookForKnock reads the knock beside the coordinator's work, if the rules want that.
@@ -29,21 +29,21 @@ func (c *coordinator) lookForKnock(ctx actor.Context) {
 }
 
 // readKnock returns the knock in the store; zero if there is none, or if it cannot be read.
-func (g leaderHost) readKnock(ctx context.Context) knock.Knock {
-	ctx, cancel := context.WithTimeout(ctx, knock.RequestTime)
+func (g leaderHost) readKnock(ctx context.Context) yieldhint.Knock {
+	ctx, cancel := context.WithTimeout(ctx, yieldhint.RequestTime)
 	defer cancel()
-	object, err := g.objects.Get(ctx, knock.Key, backend.Range{})
+	object, err := g.objects.Get(ctx, yieldhint.Key, backend.Range{})
 	if err != nil {
-		return knock.Knock{}
+		return yieldhint.Knock{}
 	}
-	return knock.Decode(object)
+	return yieldhint.Decode(object)
 }
 
 // newcomer is what a process keeps between its tries to take a store over. These never overlap.
 type newcomer struct {
-	preload func() error   // see [Config]
-	tried   time.Time      // start of the last try; zero before the first
-	knocker *knock.Knocker // nil until a try has lost
+	preload func() error       // see [Config]
+	tried   time.Time          // start of the last try; zero before the first
+	knocker *yieldhint.Knocker // nil until a try has lost
 }
 
 const takeOver = "take the store over"
@@ -65,7 +65,7 @@ func (l *Leading) approach(ctx context.Context, rec *backend.Record) error {
 			"if it runs v0.4.0 or older, stop it first; do so too if the store is very slow",
 		rec.Coordinator.Instance, rec.Coordinator.Incarnation))
 	if n.knocker == nil {
-		n.knocker = &knock.Knocker{Store: l.objects}
+		n.knocker = &yieldhint.Knocker{Store: l.objects}
 		l.process.Background(l.withdrawKnock)
 	}
 	n.knocker.Lost(ctx, rec.Term, time.Since(n.tried))

@@ -13,14 +13,14 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/origin"
-	"github.com/sheaf-go/sheaf/internal/base/ours"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/connector"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
-	"github.com/sheaf-go/sheaf/internal/level"
 	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/internal/record/level"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -144,7 +144,7 @@ func (l *Leading) startOutlets(r *leadership, rec *backend.Record) (base *backen
 		if x.Emit == nil {
 			x.Emit = func(context.Context, merger.Encoded) error { return errNoSink }
 		}
-		if !ours.Is(x.Emit) {
+		if !hidden.IsMarkedFunc(x.Emit) {
 			x.EmitBatch = nil
 		}
 		o := &outlet{process: l.process, found: l.found, term: rec.Seq + 1, offered: rec.Epoch}
@@ -158,7 +158,7 @@ func (l *Leading) startOutlets(r *leadership, rec *backend.Record) (base *backen
 		r.run(l.process, func(ctx context.Context) { o.copyMessages(ctx, copied) })
 		all = append(all, o)
 		r.run(l.process, func(ctx context.Context) {
-			ctx = origin.With(ctx, origin.App{Name: rec.Identity.App, Store: rec.Identity.Store})
+			ctx = connector.WithApp(ctx, connector.App{Name: rec.Identity.App, Store: rec.Identity.Store})
 			if asks {
 				reached <- o.reached(ctx, rec.Identity.Store)
 			}

@@ -7,7 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/engine/roomtest"
+	"github.com/sheaf-go/sheaf/internal/engine/enginetest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -34,7 +34,7 @@ func TestFailoverDoesNotWaitForCollection(t *testing.T) {
 		}
 	}
 	for started, floor := range map[bool]uint64{true: 0, false: 1} {
-		m := roomtest.New(t, vnode.Member{}, 1)
+		m := enginetest.New(t, vnode.Member{}, 1)
 		if started {
 			m.Local.Process.MarkStarted()
 		}
@@ -59,7 +59,7 @@ func TestCloseBetweenLeadershipsMindsTheSinks(t *testing.T) {
 	} {
 		rec := &backend.Record{Seq: 3, Epoch: 2, Coordinator: self, Outputs: []backend.Output{{Name: "total", Epoch: c.taken}}}
 		rec.Assignment.Members = c.members
-		m := roomtest.New(t, self, 1)
+		m := enginetest.New(t, self, 1)
 		m.Local.Newest.Learn(rec)
 		if err := New(m.Local, m.Cluster, nil, Config{}).Left(); (err != nil) != c.left {
 			t.Errorf("%s: got %v, want an error: %v", name, err, c.left)

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
 	"github.com/sheaf-go/sheaf/internal/codec"
-	"github.com/sheaf-go/sheaf/internal/engine/roomtest"
+	"github.com/sheaf-go/sheaf/internal/engine/enginetest"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -15,7 +15,7 @@ func TestEarlierVersionComparesEachStoredShapeOnce(t *testing.T) {
 	const own = "(K.c)\tstruct\n(K.c).A\tint64"
 	program := backend.Program{AppVersion: 1, StateShape: own, Sends: true}
 	earlier := codec.Earlier{Programs: []codec.ProgramID{codec.ProgramIDOf(1, own)}}
-	m := roomtest.New(t, vnode.Member{AppVersion: 1}, 1)
+	m := enginetest.New(t, vnode.Member{AppVersion: 1}, 1)
 	leading := New(m.Local, m.Cluster, nil, Config{Program: program})
 
 	for n, later := range []struct {

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/base/standby"
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 )
 
 // News wakes the goroutines that wait for a change. The lock that guards the change guards news too.
@@ -39,7 +39,7 @@ func (n *News) Await(ctx context.Context, lock sync.Locker, most time.Duration) 
 	select {
 	case <-next:
 	case <-timer.C:
-		standby.Of(ctx).WaitOr(ctx, next)
+		idleclock.Of(ctx).WaitOr(ctx, next)
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/partition/cold"
+	"github.com/sheaf-go/sheaf/internal/tables/cold"
 )
 
 // States bounds the memory of an instance whose states may leave it (I8). Only a seal lets changed ones go.

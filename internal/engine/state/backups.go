@@ -7,7 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/record/note"
+	"github.com/sheaf-go/sheaf/internal/record/sidecar"
 )
 
 // backupsFor is how long the note on the backups is not read again. A page asks every second.
@@ -33,7 +33,7 @@ func (b *Backups) Newest(ctx context.Context) api.BackupOverview {
 	if fresh {
 		return newest
 	}
-	locations, err := note.Backups(ctx, b.objects)
+	locations, err := sidecar.Backups(ctx, b.objects)
 	if newest.Unread = ""; err != nil {
 		newest.Unread = err.Error()
 	}

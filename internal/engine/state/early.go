@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/delta"
+	"github.com/sheaf-go/sheaf/internal/journal/early"
 	"github.com/sheaf-go/sheaf/internal/partition/access"
-	"github.com/sheaf-go/sheaf/internal/partition/early"
+	"github.com/sheaf-go/sheaf/internal/partition/delta"
 	"github.com/sheaf-go/sheaf/internal/partition/receipt"
 	"github.com/sheaf-go/sheaf/vnode"
 )

@@ -7,9 +7,9 @@ import (
 	"context"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/engine/tables"
-	"github.com/sheaf-go/sheaf/internal/partition/cold"
-	"github.com/sheaf-go/sheaf/internal/record/journal"
+	"github.com/sheaf-go/sheaf/internal/journal"
+	"github.com/sheaf-go/sheaf/internal/tables"
+	"github.com/sheaf-go/sheaf/internal/tables/cold"
 	"github.com/sheaf-go/sheaf/remote"
 )
 

@@ -2,8 +2,8 @@
 package access
 
 import (
-	"github.com/sheaf-go/sheaf/internal/partition/cold"
-	"github.com/sheaf-go/sheaf/internal/partition/notes"
+	"github.com/sheaf-go/sheaf/internal/journal/notes"
+	"github.com/sheaf-go/sheaf/internal/tables/cold"
 )
 
 // Slice is a vnode.Slice of any types. A key is a *K, and a state a *S.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/sheaf-go/sheaf/internal/partition/early"
+	"github.com/sheaf-go/sheaf/internal/journal/early"
 )
 
 // noExpiry marks the receipt of an early copy. No clock ends it, since an outage of any length may lie

@@ -22,8 +22,8 @@ import (
 	"github.com/sheaf-go/sheaf/actors/bridge"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
 	"github.com/sheaf-go/sheaf/saga"
 )

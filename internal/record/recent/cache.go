@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/layout"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // The cache holds about mostBytes, and then drops the entries that were not used for longest.

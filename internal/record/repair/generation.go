@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/steer"
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 // raiseGeneration precedes the removal of a source, so that the next one with its name does not

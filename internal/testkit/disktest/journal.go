@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/record/journal"
+	"github.com/sheaf-go/sheaf/internal/journal"
 )
 
 // ErrDisk is the error of a disk that fails, or whose process has crashed.

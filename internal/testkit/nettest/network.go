@@ -14,7 +14,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/sheaf-go/sheaf/internal/base/standby"
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -41,7 +41,7 @@ func linkOf(a, b string) link { return link{min(a, b), max(a, b)} }
 
 // Network connects the transports that it opened. A new network has no faults.
 type Network struct {
-	clock *standby.Clock // see StandBy
+	clock *idleclock.Clock // see StandBy
 
 	mu      sync.Mutex // guards the fields below
 	chance  *rand.Rand
@@ -63,7 +63,7 @@ func New(seed uint64) *Network {
 }
 
 // StandBy makes dials that have failed wait while a clock is in standby. Call it before Open.
-func (n *Network) StandBy(clock *standby.Clock) { n.clock = clock }
+func (n *Network) StandBy(clock *idleclock.Clock) { n.clock = clock }
 
 // Disturb delays each message by up to a time, and loses this part of the frames that are not tracked.
 func (n *Network) Disturb(delay time.Duration, loss float64) {

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/pending/history"
+	"github.com/sheaf-go/sheaf/internal/entities/history"
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
 	"github.com/sheaf-go/sheaf/saga"
 )

@@ -1,0 +1,6 @@
+// Package errkind classifies errors for the layers that must act on them:
+//
+//   - [ErrMayCount] marks an error after which the request may still take effect (I16).
+//   - [IsTemporary] tells a decoder's temporary failure from a bad record.
+//   - [Portable] keeps the text and the kinds of an app's error when it leaves its process.
+package errkind

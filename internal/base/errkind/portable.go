@@ -1,0 +1,57 @@
+package errkind
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+)
+
+// Error stands for an error of another process. An error that it wraps is known by the hash of its text, so processes need not declare the same ones.
+type Error struct {
+	Text  string
+	Kinds []uint64
+}
+
+func (e *Error) Error() string { return e.Text }
+
+// Is reports whether the original was one of the declared errors.
+func (e *Error) Is(target error) bool {
+	return slices.Contains(e.Kinds, xxh3.HashString(target.Error()))
+}
+
+// Portable returns what another process learns of an error: its text, and which of the declared errors it is.
+func Portable(err error, declared []error) error {
+	if err == nil {
+		return nil
+	}
+	e := &Error{Text: err.Error()}
+	for _, kind := range declared {
+		if errors.Is(err, kind) {
+			e.Kinds = append(e.Kinds, xxh3.HashString(kind.Error()))
+		}
+	}
+	return e
+}
+
+// KindsOf identifies the declared errors of one that [Portable] returned.
+func KindsOf(err error) []uint64 {
+	if e, is := errors.AsType[*Error](err); is {
+		return e.Kinds
+	}
+	return nil
+}
+
+// Causes returns an error and the first of those that it wraps.
+func Causes(err error) []error {
+	const most = 16
+	all := []error{err}
+	for i := 0; i < len(all) && len(all) < most; i++ {
+		if joined, is := all[i].(interface{ Unwrap() []error }); is {
+			all = append(all, joined.Unwrap()...)
+		} else if cause := errors.Unwrap(all[i]); cause != nil {
+			all = append(all, cause)
+		}
+	}
+	return all[:min(len(all), most)]
+}

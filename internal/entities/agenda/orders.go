@@ -1,0 +1,86 @@
+package agenda
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
+)
+
+// NoID is the id of a command that began to wait under release v0.3.0, until its next try.
+const NoID = "0"
+
+// Find returns the item of an entity that has an id, or else the one call whose request gives that id.
+func Find(ctx context.Context, s *lifecycle.Store, key, id string) (pending.Item, error) {
+	var exact, given []pending.Item
+	err := Read(ctx, s.Objects, s.Newest, Filter{Key: key}, func(x *pending.Item) error {
+		if x.ID() == id && id != NoID {
+			exact = append(exact, *x)
+		} else if x.Head.ID == id {
+			given = append(given, *x)
+		}
+		return nil
+	})
+	switch {
+	case err != nil:
+		return pending.Item{}, err
+	case len(exact) > 0:
+		return exact[0], nil
+	case len(given) == 1:
+		return given[0], nil
+	}
+	why := fmt.Sprintf("nothing with the id %q is pending", id)
+	if len(given) > 1 {
+		why = fmt.Sprintf("%d calls have the id %q", len(given), id)
+	}
+	const advice = "sheaf pending --list --key KEY shows the ids"
+	return pending.Item{}, fmt.Errorf("entity %q at epoch %d: %s: %s", key, s.Newest.Epoch, why, advice)
+}
+
+// Order adds to a new record the order to fail an item with a text, or without one to drop it. If
+// the same order waits already, it returns that.
+func Order(n *backend.Record, x *pending.Item, failure string) (steer.Order, error) {
+	s := steer.Of(n)
+	order := steer.Order{ID: uuid.NewString(), Key: x.Key, Item: x.ID(), Failure: failure}
+	for _, o := range s.Orders {
+		if o.Key == order.Key && o.Item == order.Item && o.Failure == failure {
+			return o, nil
+		}
+	}
+	if len(s.Orders) >= steer.MaxOrders {
+		return order, fmt.Errorf("%d orders wait already: let the program carry them out", len(s.Orders))
+	}
+	s.Orders = append(slices.Clip(s.Orders), order)
+	return order, nil
+}
+
+// lookEvery is the time between two looks at the ledger.
+const lookEvery = 100 * time.Millisecond
+
+// Await reports whether a program carries out an order of a record within some time.
+func Await(
+	ctx context.Context, ledger *backend.Ledger, rec *backend.Record, order steer.Order, most time.Duration,
+) (done bool, err error) {
+	for end := time.Now().Add(most); time.Now().Before(end); {
+		select {
+		case <-time.After(lookEvery):
+		case <-ctx.Done():
+			return false, context.Cause(ctx)
+		}
+		rec, err = ledger.Newest(ctx, rec)
+		if err != nil {
+			return false, err
+		}
+		if !slices.Contains(steer.Of(rec).Orders, order) {
+			return true, nil
+		}
+	}
+	return false, nil
+}

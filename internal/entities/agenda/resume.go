@@ -1,0 +1,16 @@
+package agenda
+
+import (
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
+)
+
+// Resume ends the pause of one type in a new record, or all pauses with [steer.AllTypes]. It notes the
+// time if the level of the store allows that.
+func Resume(n *backend.Record, callType string) {
+	if n.Identity.Format < steer.ResumeFormat {
+		steer.Of(n).Resume(callType)
+		return
+	}
+	steer.Of(n).ResumeAt(callType, n.Time.UnixMilli())
+}

@@ -1,0 +1,98 @@
+package dispatch
+
+import (
+	"context"
+	"time"
+
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/sheaf-go/sheaf/internal/entities/calls"
+	"github.com/sheaf-go/sheaf/internal/entities/tracing"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// App describes the calls of an app of entities. It never changes.
+type App struct {
+	Types     map[string]Type // by names such as "Order.charge"
+	SafeRules bool            // the app is one of entity.NewApp
+	History   bool            // its entities keep one
+	Shape     string          // of its states
+	Tracer    trace.Tracer    // nil without traces
+	// Unknown returns the failure of a call whose type is not among Types.
+	Unknown func(name string) error
+}
+
+// Type is a type of calls.
+type Type struct {
+	calls.Limits
+	Timeout time.Duration // of one try
+	OfSaga  bool          // an undoing may follow a failure, and must not overtake a try
+	// Try runs the program's function. Its error may wrap a [FinalError] or a [PauseError].
+	Try func(ctx context.Context, id string, request []byte) (result []byte, err error)
+	// Reads reports whether the program can decode a request.
+	Reads func(request []byte) bool
+}
+
+// Host is the running instance of a dispatcher.
+type Host struct {
+	inside.Services
+	Self     vnode.Member
+	Done     <-chan struct{} // closed when it has ended
+	Migrates bool            // its states may be of an older version, with calls that the app no longer lists
+
+	// Requests returns the calls that are pending in the live state of an entity, or in its sealed one.
+	Requests func(ctx context.Context, key string, sealed bool) (Requests, error)
+	// Give is that of [inside.Desk].
+	Give func(ctx context.Context, once inside.Once, m Message) error
+	// OpenProducer opens a plain producer. After an error, the result is nil.
+	OpenProducer func(ctx context.Context, name string) (Producer, error)
+}
+
+// Requests holds the calls of one entity, by the ids that the library has given them.
+type Requests map[string]*Request
+
+// Request is what the function of a call gets.
+type Request struct {
+	ID       string // the request's own, or else the library's
+	Body     []byte
+	Progress string // see [pending.Head]
+	Trace    tracing.Parent
+}
+
+// Producer gives entities the messages of a dispatcher. It must be comparable.
+type Producer interface {
+	// Send does not wait, so a crash may lose the message.
+	Send(ctx context.Context, m Message) error
+	// AskAll returns one error for each message, which is nil once its turn is durable.
+	AskAll(ctx context.Context, once inside.Once, all []Message) []error
+}
+
+// Message is what a dispatcher gives an entity.
+type Message = inside.Message
+
+// FinalError is the error of a try after which there is no other.
+type FinalError struct{ Err error }
+
+func (e FinalError) Error() string { return e.Err.Error() }
+func (e FinalError) Unwrap() error { return e.Err }
+
+// PauseError is the error of a try that names the time until the next one.
+type PauseError struct {
+	Err   error
+	Pause time.Duration
+}
+
+func (e PauseError) Error() string { return e.Err.Error() }
+func (e PauseError) Unwrap() error { return e.Err }
+
+// longestNamedPause keeps sums of times from overflowing.
+const longestNamedPause = 365 * 24 * time.Hour
+
+type tryKey struct{}
+
+// TryOf returns the number of the try that has a context, from 1; 0 for any other context.
+func TryOf(ctx context.Context) int {
+	n, _ := ctx.Value(tryKey{}).(int)
+	return n
+}

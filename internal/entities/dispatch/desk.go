@@ -1,0 +1,209 @@
+package dispatch
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/internal/entities/calls"
+	"github.com/sheaf-go/sheaf/internal/entities/explain"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/inside"
+)
+
+// This file answers an operator from the memory of the coordinator, so it reads no state.
+
+// Desk implements [inside.Companion].
+func (d *Dispatcher) Desk() inside.Desk { return d }
+
+// KeepsHistory implements [inside.Desk].
+func (d *Dispatcher) KeepsHistory() bool { return d.app.History }
+
+// Give implements [inside.Desk].
+func (d *Dispatcher) Give(ctx context.Context, once inside.Once, m Message) error {
+	return d.env.Give(ctx, once, m)
+}
+
+// Answer implements [inside.Desk].
+func (d *Dispatcher) Answer(question string) ([]byte, error) {
+	var q explain.Question
+	if err := json.Unmarshal([]byte(question), &q); err != nil {
+		return nil, fmt.Errorf("read the question: %w", err)
+	}
+	t := d.term.Load()
+	if t == nil {
+		return nil, errors.New("it is starting, or coordinates no longer")
+	}
+	a := explain.Answer{Understood: true, Calls: map[string]explain.Attempts{}}
+	if q.Stuck {
+		if a.Groups = d.stuck.of(t); len(a.Groups) == 0 && t.refilling.Load() {
+			return nil, errors.New("it is still searching the states for pending calls")
+		}
+	}
+	for _, s := range t.sorted() {
+		s.answer(&q, a.Calls)
+	}
+	a.Sent = t.commands.sentBy(q.Senders)
+	return json.Marshal(a)
+}
+
+// stuckList keeps the list of what is stuck. To make it locks each queue for a walk through all its
+// calls. So it is kept for 50 times as long as that took, however many people watch an outage.
+type stuckList struct {
+	mu     sync.Mutex // guards the fields below
+	groups []explain.Group
+	until  time.Time
+}
+
+func (l *stuckList) of(t *term) []explain.Group {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	began := time.Now()
+	if began.Before(l.until) {
+		return l.groups
+	}
+	groups := t.commands.waiting()
+	for _, s := range t.sorted() {
+		if g := s.stuck(); g.Count > 0 {
+			groups = append(groups, g)
+		}
+	}
+	l.groups = oldestFirst(groups)
+	l.until = time.Now().Add(min(50*time.Since(began), 10*time.Second))
+	return l.groups
+}
+
+// mostGroups bounds an answer: commands that the app does not know may have any number of names.
+const mostGroups = 100
+
+func oldestFirst(all []explain.Group) []explain.Group {
+	slices.SortFunc(all, func(a, b explain.Group) int {
+		return cmp.Or(cmp.Compare(b.Oldest[0].Age, a.Oldest[0].Age), cmp.Compare(a.Type, b.Type))
+	})
+	return all[:min(len(all), mostGroups)]
+}
+
+// stuck returns the calls that need a look.
+func (s *scheduler) stuck() explain.Group {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	g, now := explain.Group{Sort: pending.Call, Type: explain.Visible(s.name)}, s.now()
+	for c := range s.queue.All() {
+		if a := s.attemptsOf(c, now); !c.Ended() && a.IsStuck(c.Age(now)) {
+			g.Add(c.Age(now), func() (string, string, explain.Attempts) { return c.Key, "", visible(a) })
+		}
+	}
+	return g
+}
+
+// attemptsOf needs the lock. The texts of its result are not yet safe to print.
+func (s *scheduler) attemptsOf(c *calls.Call, now time.Duration) explain.Attempts {
+	a := explain.Attempts{
+		Count: c.Tries, Next: c.PauseLeft(now), Running: s.tries[c] != nil, Shelved: c.IsShelved(), Paused: s.paused,
+	}
+	a.Queued = a.Next == 0 && !a.Running && !c.Ended()
+	if c.Ended() && !c.Succeeded && c.Inherited && len(s.overlapping) > 0 { // see abandon
+		a.Overlap = max(s.typ.Timeout-now, 0)
+	}
+	if c.Failure != nil && !c.Ended() {
+		a.Error = cmp.Or(c.Failure.Text, "an error without a text")
+	}
+	return a
+}
+
+func visible(a explain.Attempts) explain.Attempts {
+	a.Error = explain.Visible(a.Error)
+	a.Paused = explain.Visible(a.Paused)
+	return a
+}
+
+// answer describes those calls of a question that are of this type, and retries them if it says so.
+func (s *scheduler) answer(q *explain.Question, into map[string]explain.Attempts) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, text := range q.Calls {
+		id, _ := uuid.Parse(text) // no call has the zero id
+		c := s.queue.Find(id)
+		if c == nil {
+			continue
+		}
+		a := s.attemptsOf(c, s.now())
+		into[text] = visible(a)
+		if q.Retry && a.BacksOff() {
+			s.endBackoff(c)
+		}
+	}
+}
+
+// endBackoff makes a call due. The limits of its type still hold. It needs the lock.
+func (s *scheduler) endBackoff(c *calls.Call) {
+	s.queue.Postpone(c, s.now())
+	if c.NamedPause { // its entity may have stored the pause, and the next coordinator would go by that
+		c.NamedPause = false
+		s.noteSoon(c)
+	}
+	s.pump(nil)
+}
+
+// waiting returns the commands that wait, by type. It knows the first of each sender in an entity.
+func (f *commandProblems) waiting() (all []explain.Group) {
+	byType := map[string]*explain.Group{}
+	f.gather(func(n *pending.Notice) *explain.Group {
+		name := n.Type()
+		if byType[name] == nil {
+			byType[name] = &explain.Group{Sort: pending.Waiting, Type: explain.Visible(name)}
+		}
+		return byType[name]
+	})
+	for _, g := range byType {
+		all = append(all, *g)
+	}
+	return all
+}
+
+// sentBy returns the commands of some entities that wait in others.
+func (f *commandProblems) sentBy(senders []string) (all map[string][]explain.Waiter) {
+	if len(senders) == 0 {
+		return nil
+	}
+	bySender := map[string]*explain.Group{}
+	for _, text := range senders {
+		key, _ := explain.ParseKey(text) // no entity has the empty key
+		bySender[key] = new(explain.Group)
+	}
+	f.gather(func(n *pending.Notice) *explain.Group {
+		if n.From == n.Key {
+			return nil
+		}
+		return bySender[n.From]
+	})
+	for key, g := range bySender {
+		all = setIn(all, explain.KeyText(key), g.Oldest)
+	}
+	return all
+}
+
+// gather adds each command that waits to its group, unless that is nil.
+func (f *commandProblems) gather(groupOf func(*pending.Notice) *explain.Group) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	now := time.Now()
+	for _, c := range f.commands {
+		n := &c.notice
+		if n.Waits == "" {
+			continue
+		}
+		if g := groupOf(n); g != nil {
+			g.Add(max(now.Sub(time.UnixMilli(n.Since)), 0), func() (string, string, explain.Attempts) {
+				return n.Key, n.From, visible(explain.Attempts{Error: n.Waits})
+			})
+		}
+	}
+}

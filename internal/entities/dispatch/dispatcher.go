@@ -1,0 +1,231 @@
+package dispatch
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/merger"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Dispatcher makes the calls of the entities of one instance, while that coordinates.
+type Dispatcher struct {
+	app   App
+	ctx   context.Context // ends when the dispatcher has stopped
+	stop  context.CancelFunc
+	ended chan struct{} // closed when all its goroutines have ended
+
+	started chan struct{} // closed once Run has set env
+	env     *environment
+	stuck   stuckList
+
+	mu      sync.Mutex           // guards closing, and changes of term
+	closing bool                 // no further term or try begins
+	term    atomic.Pointer[term] // nil while another member coordinates
+}
+
+// environment is what all terms of a dispatcher share, with their schedulers.
+type environment struct {
+	App
+	Host
+	errors     []error // that keep their identity in the failure of a call
+	outbox     *outbox
+	commands   *commandProblems
+	goroutines sync.WaitGroup // all of the dispatcher, but the one that waits for them
+	begun      chan struct{}  // holds a value if a try has begun
+	suspects   suspects
+	early      earlyCalls
+
+	mu    sync.Mutex        // guards tries
+	tries map[*try]struct{} // of all terms, until their functions have returned
+}
+
+// New returns the dispatcher of an instance that is about to start.
+func New(app App) *Dispatcher {
+	d := &Dispatcher{app: app, started: make(chan struct{}), ended: make(chan struct{})}
+	d.ctx, d.stop = context.WithCancel(context.Background())
+	return d
+}
+
+// Run starts the dispatcher once its instance runs. It ends with that, or after Stop.
+func (d *Dispatcher) Run(host Host) {
+	d.env = &environment{
+		App:    d.app,
+		Host:   host,
+		errors: append([]error{vnode.ErrTooLarge}, host.Errors...),
+		begun:  make(chan struct{}, 1),
+		tries:  map[*try]struct{}{},
+	}
+	d.env.commands = newCommandProblems(host.Note)
+	d.env.outbox = newOutbox(d.ctx, d.env)
+	d.env.goroutines.Go(d.watch)
+	if host.Post != nil {
+		d.env.early.codec = vnode.DefaultCodec[pending.Notice]()
+		d.env.early.news = make(chan struct{}, 1)
+		d.env.goroutines.Go(d.beginEarlyCalls)
+		host.Post.TakeCalls(d.env.early.offer)
+	}
+	close(d.started)
+	go d.endAfter(host.Done)
+}
+
+// endAfter ends all goroutines of the dispatcher once it is stopped, or its instance has ended.
+func (d *Dispatcher) endAfter(instance <-chan struct{}) {
+	defer close(d.ended)
+	select {
+	case <-instance:
+	case <-d.ctx.Done():
+	}
+	d.close()
+	d.stop()
+	d.env.goroutines.Wait()
+	d.env.commands.close()
+}
+
+// watch follows each record, until the dispatcher or its instance ends.
+func (d *Dispatcher) watch() {
+	for seq := uint64(0); d.ctx.Err() == nil; {
+		rec, err := d.env.Await(d.ctx, func(rec *backend.Record) bool { return rec.Seq > seq })
+		if err != nil {
+			return
+		}
+		seq = rec.Seq
+		d.follow()
+	}
+}
+
+// follow begins, steers or ends a term by the newest record, and returns it; nil if there is none.
+func (d *Dispatcher) follow() *term {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	rec := d.env.Newest()
+	self, coordinator := d.env.Self, rec.Coordinator
+	leads := coordinator.Instance == self.Instance && coordinator.Incarnation == self.Incarnation
+	t := d.term.Load()
+	switch {
+	case d.closing:
+		return nil
+	case t != nil && leads && t.number == rec.Term:
+		t.steer(rec)
+		return t
+	case t != nil:
+		t.end()
+		t.noteAll()
+	}
+	t = nil
+	if leads {
+		t = beginTerm(d.ctx, d.env, rec)
+	}
+	d.term.Store(t)
+	return t
+}
+
+// Take takes the notices of one epoch. It never waits for a call.
+func (d *Dispatcher) Take(ctx context.Context, notices []merger.Message[pending.Notice]) error {
+	select {
+	case <-d.started:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	t := d.follow()
+	if t == nil {
+		return nil // the next coordinator finds the calls in the sealed states
+	}
+	for i := range notices {
+		if n := notices[i].Value; n.Call == "" {
+			d.env.commands.take(n, d.app.SafeRules, t.later)
+		}
+	}
+	t.take(notices)
+	return nil
+}
+
+// Describe adds the calls to a status. It may be called before Run.
+func (d *Dispatcher) Describe(st *api.Status) {
+	if t := d.term.Load(); t != nil {
+		st.Calls = t.describe()
+	}
+}
+
+// close lets no further try begin, and returns the term that was in progress; nil if none was.
+func (d *Dispatcher) close() *term {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.closing = true
+	t := d.term.Load()
+	if t != nil {
+		t.hold()
+	}
+	return t
+}
+
+// When an instance closes, the tries in progress get some time to succeed, and then some time to
+// return. Each time is also at most a quarter of what Close has, which needs the rest.
+const (
+	closeGrace = 2 * time.Second
+	closeWait  = 10 * time.Second
+)
+
+// Stop precedes the close of the instance. It keeps the outcomes of the tries that still succeed. The
+// other calls stay pending in their entities.
+func (d *Dispatcher) Stop(ctx context.Context) {
+	defer d.stop()
+	quarter := closeWait
+	if deadline, has := ctx.Deadline(); has {
+		quarter = time.Until(deadline) / 4
+	}
+	idle := func() bool { return d.env.running() == nil }
+	t := d.close()
+	d.await(ctx, min(closeGrace, quarter), idle)
+	if t != nil {
+		t.end()
+	}
+	d.await(ctx, min(closeWait, quarter), idle)
+	if t != nil && ctx.Err() == nil {
+		t.noteAll()
+	}
+	d.await(ctx, min(closeWait, quarter), d.env.outbox.idle)
+}
+
+// await waits for a condition, for some time at most.
+func (d *Dispatcher) await(ctx context.Context, most time.Duration, holds func() bool) {
+	ctx, cancel := context.WithTimeout(ctx, most)
+	defer cancel()
+	look := time.NewTicker(time.Millisecond)
+	defer look.Stop()
+	for !holds() && ctx.Err() == nil && d.ctx.Err() == nil {
+		select {
+		case <-look.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// Wait returns when the dispatcher has ended. If ctx ends first, the error names a try that hangs.
+func (d *Dispatcher) Wait(ctx context.Context) error {
+	select {
+	case <-d.ended:
+	case <-ctx.Done():
+	}
+	if x := d.env.running(); x != nil {
+		return fmt.Errorf("close: call %s of entity %q has not returned, although its context has ended: %w",
+			x.call.ID, x.call.Key, context.Cause(ctx))
+	}
+	return nil
+}
+
+// running returns any try whose function has not returned; nil if there is none.
+func (s *environment) running() *try {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for x := range s.tries {
+		return x
+	}
+	return nil
+}

@@ -1,0 +1,59 @@
+package dispatch
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+)
+
+// failurePool bounds the memory for the errors of the calls of one type. Calls share an error only if
+// theirs are equal, since it may name a customer, and Done may store it.
+type failurePool struct {
+	newest *errkind.Error
+	byText map[string][]*errkind.Error // those kept since maxFailing calls fail; they differ in their kinds
+}
+
+// Once the pool has mostPooledTexts, a call with yet another text gets textNotKept.
+const (
+	mostPooledTexts = 1024
+	textNotKept     = "its error was not kept, since very many calls fail with different errors"
+)
+
+// keep returns what a call keeps of the failure of its try, while some number of calls are failing.
+// Its earlier failure may be nil.
+func (p *failurePool) keep(failure, earlier *errkind.Error, failing int) *errkind.Error {
+	if p.newest == nil || p.newest.Text != failure.Text || !slices.Equal(p.newest.Kinds, failure.Kinds) {
+		p.newest = failure
+	}
+	switch {
+	case failing < maxFailing:
+		p.byText = nil
+		return p.newest
+	case len(p.byText) < mostPooledTexts || p.byText[failure.Text] != nil:
+		return p.share(failure)
+	case earlier != nil && slices.Equal(earlier.Kinds, failure.Kinds):
+		return earlier
+	}
+	return p.share(&errkind.Error{Text: textNotKept, Kinds: failure.Kinds})
+}
+
+// share returns the pool's copy of a failure.
+func (p *failurePool) share(failure *errkind.Error) *errkind.Error {
+	alike := p.byText[failure.Text]
+	for _, kept := range alike {
+		if slices.Equal(kept.Kinds, failure.Kinds) {
+			return kept
+		}
+	}
+	p.byText = setIn(p.byText, failure.Text, append(alike, failure))
+	return failure
+}
+
+// explain returns the failure of a call for the status, where an operator needs a real error.
+func (p *failurePool) explain(kept *errkind.Error) error {
+	if kept.Text != textNotKept {
+		return kept
+	}
+	return fmt.Errorf("%w, such as: %w", kept, p.newest)
+}

@@ -1,0 +1,129 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// obeyOrders names the problem of a term that cannot carry out an order.
+const obeyOrders = "carry out an operator's order"
+
+// obey carries out the orders of the record, and removes them from there.
+func (t *term) obey() {
+	defer t.Note(api.ProblemCall, obeyOrders, nil)
+	for {
+		select {
+		case <-t.orders:
+		case <-t.ctx.Done():
+			return
+		}
+		for pauses := backoff.ForIO(); ; {
+			err := t.obeyAll()
+			t.Note(api.ProblemCall, obeyOrders, err)
+			if err == nil || pauses.Wait(t.ctx) != nil {
+				break
+			}
+		}
+	}
+}
+
+// obeyAll tries each order once. One that fails stays, and holds no other back.
+func (t *term) obeyAll() (failed error) {
+	t.mu.Lock()
+	orders := t.steering.Orders
+	t.mu.Unlock()
+	running, succeeded := t.interrupt(orders)
+	patience, cancel := context.WithTimeout(t.ctx, orderWait)
+	defer cancel()
+	var done []steer.Order
+	for _, o := range orders {
+		if slices.Contains(succeeded, o.Item) { // the order could overtake the result
+			done = append(done, o)
+			continue
+		}
+		err := t.carryOut(patience, o, running[o.Item])
+		if err != nil {
+			failed = fmt.Errorf("for %.100q of entity %.200q: %w", o.Item, o.Key, err)
+			continue
+		}
+		done = append(done, o)
+	}
+	if len(done) == 0 {
+		return failed
+	}
+	isDone := func(o steer.Order) bool { return slices.Contains(done, o) }
+	writer := vnode.Member{Instance: "sheaf-orders", Incarnation: uuid.Must(uuid.NewV7())}
+	_, err := t.Ledger.Amend(t.ctx, writer, t.Newest(), func(n, _ *backend.Record) error {
+		s := steer.Of(n)
+		s.Orders = slices.DeleteFunc(slices.Clone(s.Orders), isDone)
+		return nil
+	})
+	t.Poll()
+	return errors.Join(failed, err)
+}
+
+// orderWait is how long an order waits for the function of a saga's call, whose context it has ended.
+const orderWait = 30 * time.Second
+
+// interrupt withdraws the calls of sagas for which there are orders, and ends the contexts of their
+// tries. It returns those by the ids of their calls, and the ids of the calls that have just succeeded.
+func (t *term) interrupt(orders []steer.Order) (running map[string]*try, succeeded []string) {
+	var ids []uuid.UUID
+	for _, o := range orders {
+		if id, err := uuid.Parse(o.Item); err == nil { // or else it is no call
+			ids = append(ids, id)
+		}
+	}
+	for _, s := range t.sorted() {
+		if !s.typ.OfSaga || len(ids) == 0 {
+			continue
+		}
+		tries, results := s.withdraw(ids)
+		succeeded = append(succeeded, results...)
+		for _, id := range ids {
+			if x := tries[id]; x != nil {
+				running = setIn(running, id.String(), x)
+			}
+		}
+	}
+	return running, succeeded
+}
+
+// carryOut gives an entity an order, once a try has ended or the patience has. The try may be nil.
+func (t *term) carryOut(patience context.Context, o steer.Order, x *try) error {
+	if x != nil && x.succeeds(patience) { // no order turns a success into a failure
+		result := Message{Key: o.Key, Item: o.Item, Head: pending.Head{Form: pending.Result}, Body: x.result}
+		return t.outbox.ask(t.ctx, inside.Once{}, result)
+	}
+	if err := t.ctx.Err(); err != nil {
+		return err // the next term waits anew
+	}
+	return t.outbox.order(t.ctx, o)
+}
+
+// succeeds waits for the end of a try, at most until that of a context.
+func (x *try) succeeds(patience context.Context) bool {
+	select {
+	case <-x.done:
+	case <-patience.Done():
+	}
+	select {
+	case <-x.done:
+		return x.err == nil
+	default:
+		return false
+	}
+}

@@ -1,0 +1,205 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/entities/calls"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
+)
+
+// outbox gives entities the outcomes of their calls, again and again until each is durable. An
+// entity takes only the first. It outlives a term: work that was done is not done again without need.
+type outbox struct {
+	ctx context.Context
+	env *environment
+
+	opening  chan struct{} // holds a value while a goroutine uses the field producer
+	producer Producer
+	unsealed chan struct{} // holds a value if an outcome may be only in the journal
+
+	mu      sync.Mutex // guards the fields below
+	waiting []outcome  // their schedulers bound them
+	rounds  int        // goroutines that deliver
+}
+
+// outcome is the end of a call, or a note of its progress, until its entity has it.
+type outcome struct {
+	Message
+	of      *scheduler
+	call    *calls.Call
+	arrived chan struct{} // closed once it is durable; nil if nobody waits for that
+}
+
+// Each round waits for an epoch. Several are under way, so that an outcome need not wait for the
+// round before.
+const (
+	mostRounds = 16
+	roundSize  = 4096
+)
+
+func newOutbox(ctx context.Context, env *environment) *outbox {
+	b := &outbox{ctx: ctx, env: env, opening: make(chan struct{}, 1), unsealed: make(chan struct{}, 1)}
+	env.goroutines.Go(b.sealLoop)
+	return b
+}
+
+// sealLoop asks for an epoch after outcomes. A journal only notes them, and views would wait.
+func (b *outbox) sealLoop() {
+	for {
+		select {
+		case <-b.unsealed:
+			_ = b.env.Seal(b.ctx) // the status says why no epoch comes
+		case <-b.ctx.Done():
+			return
+		}
+	}
+}
+
+// askForEpoch has the notes of the journal sealed soon.
+func (b *outbox) askForEpoch() {
+	select {
+	case b.unsealed <- struct{}{}:
+	default:
+	}
+}
+
+func (b *outbox) add(all ...outcome) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, p := range all {
+		b.waiting = append(b.waiting, p)
+		// A round takes up to roundSize outcomes, so the first of each such group starts one.
+		if b.rounds < mostRounds && (len(b.waiting) == 1 || len(b.waiting)%roundSize == 1) && b.ctx.Err() == nil {
+			b.rounds++
+			b.env.goroutines.Go(b.deliverAll)
+		}
+	}
+}
+
+// idle reports whether all outcomes are durable.
+func (b *outbox) idle() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.rounds == 0
+}
+
+// next returns the outcomes of a round. If there are none, the round's goroutine must end.
+func (b *outbox) next() (all []outcome) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	n := min(len(b.waiting), roundSize)
+	all, b.waiting = b.waiting[:n:n], b.waiting[n:]
+	if len(b.waiting) == 0 {
+		b.waiting = nil
+	}
+	if n == 0 {
+		b.rounds--
+	}
+	return all
+}
+
+// giveOutcomes names the problem of an outbox.
+const giveOutcomes = "give entities the outcomes of their calls"
+
+func (b *outbox) deliverAll() {
+	for left := b.next(); len(left) > 0; left = b.next() {
+		for pauses, failures := backoff.ForIO(), 0; ; failures++ {
+			var err error
+			left, err = b.deliver(left)
+			if failures > 0 && b.ctx.Err() == nil { // a lost answer is no problem yet
+				b.env.Note(api.ProblemCall, giveOutcomes, err)
+			}
+			if err == nil || pauses.Wait(b.ctx) != nil {
+				break
+			}
+		}
+	}
+}
+
+// deliver tries once, and returns the outcomes that may not have arrived, with the reason for one of them.
+func (b *outbox) deliver(all []outcome) (left []outcome, err error) {
+	p, err := b.producerAfter(nil)
+	if err != nil {
+		return all, err
+	}
+	messages := make([]Message, len(all))
+	for i := range all {
+		messages[i] = all[i].Message
+	}
+	arrived := map[*scheduler][]outcome{}
+	for i, failure := range p.AskAll(b.ctx, inside.Once{}, messages) {
+		if failure == nil {
+			arrived[all[i].of] = append(arrived[all[i].of], all[i])
+		} else {
+			left, err = append(left, all[i]), failure
+		}
+	}
+	b.renewAfter(p, err)
+	if post := b.env.Post; post == nil || post.HasView() {
+		b.askForEpoch()
+	}
+	for s, outcomes := range arrived {
+		s.delivered(outcomes)
+	}
+	return left, err
+}
+
+// order gives an entity an operator's order, once.
+func (b *outbox) order(ctx context.Context, o steer.Order) error {
+	m := Message{Key: o.Key, Item: o.Item, Head: pending.Head{Form: pending.Drop}}
+	if o.Failure != "" {
+		m.Head = pending.Head{Form: pending.Fail, Failure: &errkind.Error{Text: o.Failure}}
+	}
+	return b.ask(ctx, inside.Once{ID: o.ID, Keep: 7 * 24 * time.Hour}, m)
+}
+
+// ask tries once to give an entity a message, and returns nil when that is durable.
+func (b *outbox) ask(ctx context.Context, once inside.Once, m Message) error {
+	p, err := b.producerAfter(nil)
+	if err != nil {
+		return err
+	}
+	err = p.AskAll(ctx, once, []Message{m})[0]
+	b.renewAfter(p, err)
+	return err
+}
+
+// retry tells an entity to try a command that waits. If a crash loses that, the next term repeats it.
+func (b *outbox) retry(ctx context.Context, key, item string) error {
+	p, err := b.producerAfter(nil)
+	if err != nil {
+		return err
+	}
+	err = p.Send(ctx, Message{Key: key, Item: item, Head: pending.Head{Form: pending.Retry}})
+	b.renewAfter(p, err)
+	return err
+}
+
+// renewAfter opens the producer again if an error says that its name was reclaimed.
+func (b *outbox) renewAfter(p Producer, err error) {
+	if errors.Is(err, api.ErrFenced) {
+		_, _ = b.producerAfter(p) // the next try reports a failure
+	}
+}
+
+// producerAfter returns the producer, which it opens if there is none, or if that is the given one.
+func (b *outbox) producerAfter(stale Producer) (_ Producer, err error) {
+	select {
+	case b.opening <- struct{}{}:
+		defer func() { <-b.opening }()
+	case <-b.ctx.Done():
+		return nil, b.ctx.Err()
+	}
+	if b.producer == nil || b.producer == stale {
+		b.producer, err = b.env.OpenProducer(b.ctx, "entity:results:"+b.env.Self.Instance)
+	}
+	return b.producer, err
+}

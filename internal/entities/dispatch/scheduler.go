@@ -1,0 +1,401 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/entities/calls"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
+)
+
+// scheduler runs the calls of one type. It is the shell around their queue: whatever changes that ends
+// with pump, which begins the tries that are due. Only a try has a goroutine.
+type scheduler struct {
+	env      *environment
+	ctx      context.Context
+	name     string
+	typ      Type      // without a function if the app does not list it
+	began    time.Time // the times of the queue count from here
+	requests requestCache
+	later    laterRelease
+
+	mu          sync.Mutex // guards the fields below
+	queue       *calls.Queue
+	tries       map[*calls.Call]*try
+	alarm       *time.Timer
+	alarmAt     time.Duration // 0 if it is not set
+	paused      string        // by whom; empty if it is not
+	resumedAt   int64         // as the record has it
+	held        bool          // its term is ending
+	undelivered load          // outcomes that are not sealed yet
+	failures    failurePool
+	ended       uint64 // tries
+	failed      uint64
+
+	earlier     map[uuid.UUID]*try // of earlier terms, which ran when this one began
+	abandoned   []*calls.Call      // they have ended without an answer, and wait for room in the outbox
+	overlapping []*calls.Call      // the same, but another process may still try them
+	overlapEnd  *time.Timer
+
+	toNote       []*calls.Call
+	nextSweep    *time.Timer       // nil if none is planned
+	probationEnd time.Duration     // 0 until an inherited call is tried
+	crowds       map[string]*crowd // by key
+
+	shown        bool        // the status has a problem of its calls
+	shownCall    *calls.Call // the failing call that it names
+	shownFailure *errkind.Error
+	shelfShown   bool
+}
+
+// load is a number of outcomes, with their bytes.
+type load struct{ count, bytes int }
+
+// No try begins while so many outcomes wait for their seal. Otherwise an outage of the store would
+// fill the memory with them, and a crash would lose ever more work.
+const (
+	mostUndelivered      = 1 << 15
+	mostUndeliveredBytes = 64 << 20
+)
+
+func newScheduler(ctx context.Context, env *environment, name string) *scheduler {
+	s := &scheduler{env: env, ctx: ctx, name: name, began: time.Now(), tries: map[*calls.Call]*try{}}
+	var listed bool
+	if s.typ, listed = env.Types[name]; !listed { // each try fails, which makes it a problem
+		s.typ = Type{Timeout: 30 * time.Second, Limits: calls.Limits{Parallel: 1}}
+	}
+	s.queue = calls.New(s.typ.Limits)
+	s.earlier = env.triesOf(name)
+	return s
+}
+
+func (s *scheduler) now() time.Duration { return time.Since(s.began) }
+
+// timeOf converts a past time in milliseconds since 1970 to one of the queue.
+func (s *scheduler) timeOf(milli int64) time.Duration {
+	// The other clock may have been far ahead. That of a turn is up to a millisecond ahead anyway, by
+	// rounding, and a deadline must not pass that much early.
+	age := max(-time.Millisecond, time.Since(time.UnixMilli(milli)))
+	return s.now() - min(age, longestNamedPause)
+}
+
+// take takes notices of new and of ended calls. An earlier term may have tried inherited ones.
+func (s *scheduler) take(notices []*pending.Notice, inherited bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var fresh map[uuid.UUID]*pending.Notice
+	for _, n := range notices {
+		id, valid := s.idOf(n)
+		switch {
+		case !valid:
+		case n.Stop:
+			s.takeStop(id, n)
+		case n.Ended:
+			s.cancel(id)
+		case s.isLater(n.Body):
+			s.shelve(s.add(id, n), false)
+		default:
+			c := s.add(id, n)
+			c.Inherited = c.Inherited || inherited
+			if n.Body != nil {
+				fresh = setIn(fresh, id, n)
+			}
+		}
+	}
+	s.pump(fresh)
+}
+
+// inherit takes a call of the sealed states.
+func (s *scheduler) inherit(x *pending.Item) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := &pending.Notice{Key: x.Key, Call: x.Call, Since: x.Since, Group: x.Head.Group, Crowded: x.Crowded}
+	id, valid := s.idOf(n)
+	if !valid {
+		return
+	}
+	progress := pending.ParseProgress(x.Head.Progress)
+	c := s.add(id, n)
+	c.Inherited = true
+	s.recall(c, progress)
+	if s.isLater(x.Body) {
+		s.shelve(c, progress.Shelved)
+	}
+	c.Stopped = c.Stopped || progress.Stopped
+	s.endIfStopped(c)
+	s.pump(nil)
+}
+
+func (s *scheduler) idOf(n *pending.Notice) (id uuid.UUID, valid bool) {
+	id, err := uuid.Parse(n.Call)
+	if err != nil { // only a migration of the program could have written it
+		s.env.Note(api.ProblemCall, findCalls+" of "+s.name, fmt.Errorf("entity %.200q: %w", n.Key, err))
+	}
+	return id, err == nil
+}
+
+// add needs the lock.
+func (s *scheduler) add(id uuid.UUID, n *pending.Notice) *calls.Call {
+	c := s.queue.Add(id, n.Key, groupOf(n), s.timeOf(n.Since))
+	s.queue.OweTry(c, s.now())
+	if n.Crowded {
+		s.joinCrowd(c)
+	}
+	if x := s.earlier[id]; x != nil {
+		delete(s.earlier, id)
+		s.adopt(c, x)
+	}
+	return c
+}
+
+func setIn[K comparable, V any](m map[K]V, k K, v V) map[K]V {
+	if m == nil {
+		m = map[K]V{}
+	}
+	m[k] = v
+	return m
+}
+
+// groupOf returns a name that tells the group of a call from the key of any entity.
+func groupOf(n *pending.Notice) string {
+	if n.Group == "" {
+		return n.Key
+	}
+	return "/" + n.Group
+}
+
+// cancel forgets a call that its entity has ended. It needs the lock.
+func (s *scheduler) cancel(id uuid.UUID) {
+	c := s.queue.Find(id)
+	if c == nil {
+		return
+	}
+	if x := s.tries[c]; x != nil {
+		x.cancel()
+	}
+	s.remove(c)
+}
+
+// remove needs the lock.
+func (s *scheduler) remove(c *calls.Call) {
+	s.leaveCrowd(c)
+	if s.queue.Remove(c, s.now()) {
+		s.requests.forget() // only a new read can tell whether there was a second call
+	}
+	s.clearProblem()
+}
+
+// steer pauses the scheduler, or resumes it.
+func (s *scheduler) steer(by *steer.Steering, held bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	paused := by.Paused(s.name, s.env.SafeRules)
+	if at := by.ResumedAt(s.name); at != s.resumedAt {
+		s.resumedAt = at
+		s.queue.Resume(s.timeOf(at))
+		s.endRests()
+	}
+	if paused == "" && s.paused != "" { // the record may have come late, or its level keeps no time
+		s.queue.Resume(s.now())
+	}
+	if paused != s.paused {
+		var why error
+		if paused != "" {
+			why = fmt.Errorf("they are paused by %s: to make them, run sheaf resume-calls", paused)
+		}
+		s.env.Note(api.ProblemCall, s.pauseProblem(), why)
+	}
+	s.paused, s.held = paused, held
+	s.pump(nil)
+}
+
+func (s *scheduler) pauseProblem() string { return "make the calls of " + s.name }
+
+// hold lets no further try begin.
+func (s *scheduler) hold() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.held = true
+	for _, all := range s.crowds {
+		s.flush(all)
+	}
+	for _, timer := range []*time.Timer{s.alarm, s.overlapEnd, s.nextSweep} {
+		if timer != nil {
+			timer.Stop()
+		}
+	}
+}
+
+// pump begins the tries that are due, gives up the calls whose time is over, and sets the alarm for
+// the next of either. Some notices have just brought their requests. It needs the lock.
+func (s *scheduler) pump(fresh map[uuid.UUID]*pending.Notice) {
+	s.deliverAbandoned()
+	s.sendNotes()
+	if s.paused != "" {
+		return // no call is given up either, so that the operator can look at each
+	}
+	now := s.now()
+
+	// Begin tries, and then give up what still waits too long.
+	for s.hasRoom() {
+		c := s.queue.Next(now)
+		if c == nil {
+			break
+		}
+		s.begin(c, fresh[c.ID], now)
+	}
+	for s.hasRoom() {
+		c := s.queue.Expired(now)
+		if c == nil {
+			break
+		}
+		s.abandon(c)
+		s.deliverAbandoned()
+	}
+
+	// An alarm that rings earlier stays.
+	at, has := s.queue.Deadline(now)
+	if !has || s.held || s.alarmAt != 0 && s.alarmAt <= at {
+		return
+	}
+	if s.alarm != nil {
+		s.alarm.Stop()
+	}
+	s.alarm = time.AfterFunc(at-now, s.ring)
+	s.alarmAt = at
+}
+
+func (s *scheduler) hasRoom() bool {
+	room := s.undelivered.count < max(mostUndelivered, s.typ.Parallel) && s.undelivered.bytes < mostUndeliveredBytes
+	return room && !s.held
+}
+
+// hasAmpleRoom reports whether half of the room for outcomes is free.
+func (s *scheduler) hasAmpleRoom() bool {
+	return s.undelivered.count < mostUndelivered/2 && s.undelivered.bytes < mostUndeliveredBytes/2
+}
+
+func (s *scheduler) ring() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.alarmAt = 0
+	s.pump(nil)
+}
+
+// deliver hands the outcome of a call to the outbox. The call stays in the queue until that is
+// sealed. It needs the lock.
+func (s *scheduler) deliver(c *calls.Call, head pending.Head, result []byte) {
+	c.Succeeded = head.Form == pending.Result
+	m := Message{Key: c.Key, Item: c.ID.String(), Head: head, Body: result}
+	s.post(outcome{Message: m, of: s, call: c})
+	s.leaveCrowd(c)
+	s.clearProblem()
+}
+
+// delivered forgets the calls whose outcomes are sealed.
+func (s *scheduler) delivered(all []outcome) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, p := range all {
+		s.undelivered.count--
+		s.undelivered.bytes -= len(p.Body)
+		if p.arrived != nil {
+			close(p.arrived)
+		}
+		if p.Head.Form.EndsCall() {
+			s.remove(p.call)
+		}
+	}
+	s.pump(nil)
+}
+
+// finish takes the end of a try.
+func (s *scheduler) finish(x *try, result []byte, err error) {
+	failure, pause, final := s.classify(err) // before the lock: the methods of an error are the program's
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := x.call
+	delete(s.tries, c)
+	s.release(x)
+	if x.reached {
+		s.ended++
+	}
+	if x.reached && err != nil {
+		s.failed++
+	}
+
+	// The call is gone, is ready again, has its outcome, or pauses.
+	switch {
+	case err == errNotPending: //nolint:errorlint // the try returns it itself
+		s.queue.Finish(c)
+		s.remove(c)
+	case err == errRetracted: //nolint:errorlint // as above
+		s.queue.Retract(c)
+		s.recall(c, pending.ParseProgress(x.stored))
+	case err == errLater: //nolint:errorlint // as above
+		s.queue.Retract(c)
+		s.shelve(c, false)
+	case err == errStopUnsealed: //nolint:errorlint // as above
+		s.queue.Retract(c)
+		s.queue.Postpone(c, s.now()+time.Second)
+	case err == nil || final && s.ctx.Err() == nil: // otherwise the end of its context may be what has failed it
+		head := pending.Head{Form: pending.Result}
+		if err != nil {
+			head, result = pending.Head{Form: pending.Failure, Failure: failure}, nil
+		}
+		if s.queue.Finish(c) { // or else it was cancelled or given up meanwhile
+			s.deliver(c, head, result)
+		}
+	default:
+		kept := s.failures.keep(failure, c.Failure, s.queue.Counts().Failing)
+		s.queue.Fail(c, kept, pause, s.now())
+		s.noteFailure(c, pause)
+		s.show(c)
+	}
+	s.endIfStopped(c)
+	s.pump(nil)
+	if all := s.crowds[c.Key]; all != nil && x.leave != nil {
+		s.flush(all) // the next suspect may end the process
+	}
+}
+
+// classify reads the error of a try.
+func (s *scheduler) classify(err error) (failure *errkind.Error, pause time.Duration, final bool) {
+	if err == nil {
+		return nil, 0, false
+	}
+	defer func() { _ = recover() }() // then it is an ordinary failure
+	failure = pending.Portable(err, s.env.errors)
+	named, _ := errors.AsType[PauseError](err)
+	_, final = errors.AsType[FinalError](err)
+	_, insisted := errors.AsType[inside.Insisted](err)
+	return failure, min(named.Pause, longestNamedPause), final && !insisted
+}
+
+func (s *scheduler) describe() api.CallStatus {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n, now := s.queue.Counts(), s.now()
+	st := api.CallStatus{
+		Type: s.name, Waiting: n.Waiting, Running: n.Running, Failing: n.Failing,
+		Paused: s.paused != "", Tries: s.ended, Failures: s.failed,
+	}
+	if c := s.queue.Oldest(); c != nil {
+		st.Oldest = c.Age(now)
+	}
+	for c := range s.tries {
+		if !c.Ended() {
+			st.Oldest = max(st.Oldest, c.Age(now))
+		}
+	}
+	return st
+}

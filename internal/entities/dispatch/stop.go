@@ -1,0 +1,131 @@
+package dispatch
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/internal/entities/calls"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/inside"
+)
+
+// A saga undoes a call that has ended without an answer. So such an end waits for each try that may
+// still run: in this process until its function returns, and in another for the type's Timeout.
+// The methods of this file need the scheduler's lock, unless they take it.
+
+// takeStop takes the notice that an entity has stopped a call.
+func (s *scheduler) takeStop(id uuid.UUID, n *pending.Notice) {
+	c := s.queue.Find(id)
+	if c == nil { // the scan has yet to find it, or it has just ended
+		c = s.add(id, n)
+		c.Inherited = true
+	}
+	c.Stopped = true
+	s.endIfStopped(c)
+}
+
+// endIfStopped ends a stopped call, unless its try runs.
+func (s *scheduler) endIfStopped(c *calls.Call) {
+	// After the term, the next one ends it.
+	if c.Stopped && !c.Ended() && s.tries[c] == nil && s.ctx.Err() == nil {
+		s.abandon(c)
+	}
+}
+
+// abandon ends a call that is stopped, or whose time is over. The next pump delivers that.
+func (s *scheduler) abandon(c *calls.Call) {
+	left := s.typ.Timeout - s.now() // of a try that began just before this term
+	overlaps := c.Inherited && s.awaitsTry(c) && left > 0
+	if overlaps && c.Unnoted && !c.Stopped && s.mayNote() {
+		s.post(s.noteOf(c)) // if this term ends first, the next one tries the call again
+	}
+	s.queue.End(c)
+	s.clearProblem()
+	if !overlaps {
+		s.abandoned = append(s.abandoned, c)
+		return
+	}
+	s.overlapping = append(s.overlapping, c)
+	if s.overlapEnd == nil {
+		s.overlapEnd = time.AfterFunc(left, s.endOverlap)
+	}
+}
+
+// awaitsTry reports whether a call must not end while a try of it runs.
+func (s *scheduler) awaitsTry(c *calls.Call) bool { return s.typ.OfSaga || c.Stopped }
+
+func (s *scheduler) endOverlap() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.abandoned = append(s.abandoned, s.overlapping...)
+	s.overlapping = nil
+	s.pump(nil)
+}
+
+// deliverAbandoned delivers as many of those ends as the outbox has room for.
+func (s *scheduler) deliverAbandoned() {
+	for len(s.abandoned) > 0 && s.hasRoom() {
+		c := s.abandoned[0]
+		s.abandoned = s.abandoned[1:]
+		if s.queue.Find(c.ID) == c { // or else its entity has ended it meanwhile
+			s.deliver(c, s.whyAbandoned(c), nil)
+		}
+	}
+	if len(s.abandoned) == 0 {
+		s.abandoned = nil
+	}
+}
+
+func (s *scheduler) whyAbandoned(c *calls.Call) pending.Head {
+	switch {
+	case c.Stopped:
+		stopped := pending.Portable(inside.ErrStopped, []error{inside.ErrStopped})
+		return pending.Head{Form: pending.Failure, Failure: stopped}
+	case c.Failure != nil:
+		return pending.Head{Form: pending.GaveUp, Failure: c.Failure}
+	}
+	untried := fmt.Errorf("it has waited for a try for %v", s.typ.GiveUpAfter)
+	return pending.Head{Form: pending.GaveUp, Failure: pending.Portable(untried, nil)}
+}
+
+// adopt lets the try of an earlier term of this process count as that of a waiting call.
+func (s *scheduler) adopt(c *calls.Call, earlier *try) {
+	x := &try{call: c, began: s.now(), cancel: earlier.cancel}
+	s.queue.Occupy(c)
+	c.Tries = uint32(earlier.number)
+	s.tries[c] = x
+	s.env.goroutines.Go(func() {
+		select {
+		case <-earlier.done:
+		case <-s.ctx.Done():
+			return
+		}
+		switch {
+		case earlier.err == nil:
+			s.finish(x, earlier.result, nil)
+		case earlier.reached: // the end of its term may be what has failed it, so no error is final
+			s.finish(x, nil, inside.Insisted{Err: earlier.err})
+		default:
+			s.finish(x, nil, errRetracted)
+		}
+	})
+}
+
+// withdraw forgets calls for which an operator's orders are on their way. It returns all tries of the
+// type that run in this process, and the ids of those calls whose results are in the outbox.
+func (s *scheduler) withdraw(ids []uuid.UUID) (tries map[uuid.UUID]*try, succeeded []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, id := range ids {
+		if c := s.queue.Find(id); c != nil && c.Succeeded {
+			succeeded = append(succeeded, id.String())
+			continue
+		}
+		for s.queue.Find(id) != nil { // it may have been added twice
+			s.cancel(id)
+		}
+	}
+	return s.env.triesOf(s.name), succeeded // under the lock, so none ends unseen
+}

@@ -1,0 +1,193 @@
+package dispatch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/google/uuid"
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/entities/calls"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/tracing"
+)
+
+// try is one run of the function of a call.
+type try struct {
+	call    *calls.Call
+	number  int
+	began   time.Duration
+	cancel  context.CancelFunc
+	reached bool // the function was called; only its goroutine uses this
+
+	note      uint32 // the newest of its call when it began
+	stored    string // the progress in its entity, if that is newer
+	announces bool   // its start is to be noted; see suspects.go
+	announced bool   // it counts as unfinished; the scheduler's lock guards this
+	leave     func() // frees its place among the suspects; nil if it needs none
+
+	typeName string
+	done     chan struct{} // closed once the fields below are set
+	result   []byte
+	err      error
+}
+
+// begin starts the try of a call. Its notice is not nil if that has its request. It needs the lock.
+func (s *scheduler) begin(c *calls.Call, n *pending.Notice, now time.Duration) {
+	x := &try{call: c, number: int(c.Tries), began: now, note: c.Note, typeName: s.name, done: make(chan struct{})}
+	if !s.screen(x, now) {
+		return
+	}
+	ctx, cancel := context.WithCancel(s.ctx)
+	x.cancel = cancel
+	s.tries[c] = x
+	s.env.track(x, true)
+	var known *Request
+	if n != nil {
+		known = &Request{ID: cmp.Or(n.ID, n.Call), Body: n.Body, Trace: tracing.Parent(n.Trace)}
+	}
+	s.env.goroutines.Go(func() {
+		defer s.env.track(x, false)
+		x.err = errExited // stays if the function calls runtime.Goexit
+		defer func() { s.finish(x, x.result, x.err) }()
+		defer close(x.done)
+		defer cancel()
+		x.result, x.err = s.run(ctx, x, known)
+	})
+}
+
+var (
+	errExited       = errors.New("its function has ended its goroutine")
+	errNotPending   = errors.New("its entity no longer has it")
+	errRetracted    = errors.New("no try may begin now")
+	errStopUnsealed = errors.New("its stop is not sealed yet")
+)
+
+func (s *environment) track(x *try, runs bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if runs {
+		s.tries[x] = struct{}{}
+		select {
+		case s.begun <- struct{}{}:
+		default:
+		}
+	} else {
+		delete(s.tries, x)
+	}
+}
+
+// triesOf returns the tries of a type whose functions have not returned, by the ids of their calls.
+func (s *environment) triesOf(typeName string) (all map[uuid.UUID]*try) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for x := range s.tries {
+		if x.typeName == typeName {
+			all = setIn(all, x.call.ID, x)
+		}
+	}
+	return all
+}
+
+// run runs the function of a call until its deadline.
+func (s *scheduler) run(ctx context.Context, x *try, r *Request) (_ []byte, err error) {
+	if r == nil {
+		r, err = s.read(ctx, x.call)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if s.isLater(r.Body) {
+		return nil, errLater
+	}
+	if s.typ.Try == nil {
+		return nil, s.env.Unknown(s.name)
+	}
+	// The last notes of the term before may have come after the scan, or be only in the journal.
+	if pending.ParseProgress(r.Progress).Note > x.note {
+		x.stored = r.Progress
+		return nil, errRetracted
+	}
+	err = s.admit(ctx, x)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, tryKey{}, x.number), s.typ.Timeout)
+	defer cancel()
+	x.reached = true
+	if s.env.Tracer != nil && r.Trace.Exists() {
+		var span trace.Span
+		ctx, span = r.Trace.Start(ctx, s.env.Tracer, s.name, x.call.Key,
+			tracing.Text("sheaf.call.id", r.ID), attribute.Int("sheaf.call.attempt", x.number))
+		defer func() { tracing.End(span, pending.TextOf(err)) }()
+	}
+	defer safely.Recover("its function", &err)
+	return s.typ.Try(ctx, r.ID, r.Body)
+}
+
+// admit returns nil when the function of a try may be called. The read of its request may have taken
+// long, so the rate and the pause are checked again.
+func (s *scheduler) admit(ctx context.Context, x *try) error {
+	if x.announces {
+		if err := s.announce(ctx, x); err != nil {
+			return err
+		}
+	}
+	if s.typ.Rate > 0 {
+		s.awaitRate(ctx, x)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.paused != "" || s.held || x.call.Stopped || x.call.Ended() {
+		return errRetracted
+	}
+	return ctx.Err()
+}
+
+func (s *scheduler) awaitRate(ctx context.Context, x *try) {
+	s.mu.Lock()
+	now := s.now()
+	wait := s.queue.Admit(now)
+	x.began = now + wait // the function is not to blame for this time
+	s.mu.Unlock()
+	if wait == 0 {
+		return
+	}
+	select {
+	case <-time.After(wait):
+	case <-ctx.Done():
+	}
+}
+
+// read returns the request of a call from its entity.
+func (s *scheduler) read(ctx context.Context, c *calls.Call) (*Request, error) {
+	ctx, cancel := context.WithTimeout(ctx, max(s.typ.Timeout, 30*time.Second))
+	defer cancel()
+	id := c.ID.String()
+	r, err := s.requests.of(ctx, c.Key, id, s.env)
+	if err != nil || r != nil && !pending.ParseProgress(r.Progress).Stopped {
+		return r, err
+	}
+
+	// A crash may undo whatever has ended or stopped the call, and nothing would tell of it again.
+	sealed, err := s.env.Requests(ctx, c.Key, true)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("read its entity: %w", err)
+	case sealed[id] != nil && pending.ParseProgress(sealed[id].Progress).Stopped:
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		c.Stopped = true
+		return nil, errRetracted
+	case r != nil:
+		return nil, errStopUnsealed
+	case sealed[id] != nil:
+		return nil, errors.New("its end is not sealed yet")
+	}
+	return nil, errNotPending
+}

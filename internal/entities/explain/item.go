@@ -1,0 +1,133 @@
+package explain
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
+)
+
+// Item is a call, a timer, a schedule or a waiting command.
+type Item struct {
+	Sort      pending.Sort
+	Type, ID  string
+	CallID    string    `json:",omitempty"` // as the other service gets it
+	From, To  string    `json:",omitempty"` // unless it is the entity itself
+	Since     time.Time `json:",omitzero"`
+	Stuck     bool      `json:",omitempty"`
+	Why, Next string    `json:",omitempty"`
+	Fields    json.RawMessage
+	Offers    []Offer `json:",omitempty"`
+
+	stored   *pending.Item
+	attempts Attempts
+}
+
+// LongWait is the time from which a call counts as stuck that only waits for the limits of its type.
+const LongWait = time.Minute
+
+// IsStuck reports whether something of some age needs a look.
+func (a *Attempts) IsStuck(age time.Duration) bool {
+	return a.Error != "" || a.Shelved || a.Paused != "" && !a.Running || a.Queued && age >= LongWait
+}
+
+const mostItems = 100
+
+// items returns the first items: those that are stuck, then other work, then timers, each the oldest first.
+func (s *State) items(now time.Time, live *Answer) []Item {
+	all := make([]Item, len(s.Items))
+	for i := range s.Items {
+		x := &s.Items[i]
+		a := s.attemptsOf(x, now, live)
+		all[i] = Item{stored: x, attempts: a, Since: timeOf(x.Since), Stuck: a.IsStuck(now.Sub(x.Began()))}
+	}
+	slices.SortStableFunc(all, func(a, b Item) int {
+		return cmp.Or(cmp.Compare(a.rank(), b.rank()), a.Since.Compare(b.Since))
+	})
+	all = all[:min(len(all), mostItems)]
+	for i := range all {
+		s.describe(&all[i], now)
+	}
+	return all
+}
+
+func (x *Item) rank() int {
+	switch {
+	case x.Stuck:
+		return 0
+	case !x.Since.IsZero():
+		return 1
+	}
+	return 2
+}
+
+// attemptsOf prefers what the coordinator knows to what it has last stored.
+func (s *State) attemptsOf(x *pending.Item, now time.Time, live *Answer) Attempts {
+	if x.Sort() != pending.Call {
+		return Attempts{Error: Visible(x.Fault), Next: timeOf(x.At).Sub(now)}
+	}
+	if a, known := live.Calls[x.Call]; known {
+		return a
+	}
+	p := pending.ParseProgress(x.Head.Progress)
+	a := Attempts{Count: p.Tries, Next: max(p.Next().Sub(now), 0), Shelved: p.Shelved}
+	a.Paused = Visible(s.app.steering.Paused(x.Type(), true))
+	if p.Failure != nil {
+		a.Error = Visible(p.Failure.Text)
+	}
+	return a
+}
+
+func (s *State) describe(shown *Item, now time.Time) {
+	x := shown.stored
+	shown.Sort = x.Sort()
+	shown.Type = Visible(x.Type())
+	shown.ID = Visible(x.ID())
+	shown.CallID = Visible(cmp.Or(x.Head.ID, x.Call))
+	shown.Fields = s.app.values.Fields(x)
+	if x.Call == "" && x.From != s.key {
+		shown.From = senderText(x.From)
+	}
+	if x.Call == "" && x.To != s.key {
+		shown.To = senderText(x.To)
+	}
+	shown.Why = shown.attempts.Past()
+
+	ordered := func(o steer.Order) bool { return o.Key == s.key && o.Item == x.ID() }
+	if slices.ContainsFunc(s.app.steering.Orders, ordered) {
+		shown.Next = "An operator has asked to end it."
+		return
+	}
+	shown.Next = shown.future(now)
+	shown.Offers = s.offersFor(shown)
+}
+
+func (x *Item) future(now time.Time) string {
+	switch stored := x.stored; {
+	case x.Sort == pending.Call:
+		return x.attempts.Future()
+	case stored.Head.Costly > 0:
+		return "Each attempt restarts its vnode, so attempts are rare. A restart of the program brings the next."
+	case x.Sort == pending.Schedule && stored.Fault == "":
+		r := stored.Head.Recurrence()
+		if stored.Since != 0 {
+			return "Its next run waits for the previous one."
+		}
+		return sentence("It repeats: "+Visible(r.String())) + " " + dueText(timeOf(r.Due).Sub(now))
+	case stored.At == pending.AfterEarlier:
+		return "It waits for an earlier command of its sender."
+	case stored.Fault != "":
+		return x.attempts.Future()
+	}
+	return dueText(x.attempts.Next)
+}
+
+func dueText(left time.Duration) string {
+	if left < time.Second {
+		return "It is due."
+	}
+	return "It is due in " + Roughly(left) + "."
+}

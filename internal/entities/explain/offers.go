@@ -1,0 +1,100 @@
+package explain
+
+import (
+	"github.com/sheaf-go/sheaf/internal/entities/agenda"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// Verb says what an [Action] does.
+type Verb string
+
+// The verbs.
+const (
+	Retry  Verb = "retry"
+	Fail   Verb = "fail"
+	Pause  Verb = "pause"
+	Resume Verb = "resume"
+	Signal Verb = "signal"
+	Cancel Verb = "cancel"
+)
+
+// Action is what an operator does on the page of an entity.
+type Action struct {
+	Verb   Verb
+	Key    string
+	Target string `json:",omitempty"` // the id of an item, a type of calls, or the step of a signal
+	Since  int64  `json:",omitempty"` // of the item; a later entity with the key may use its id again
+}
+
+// Offer is an action that is possible now, with the words that ask for its confirmation.
+type Offer struct {
+	Action Action
+	Label  string
+	Effect string
+	Input  string `json:",omitempty"` // the label of a text that the operator may add
+}
+
+func (s *State) offersFor(x *Item) (all []Offer) {
+	stored, a, isCall := x.stored, &x.attempts, x.Sort == pending.Call
+	if x.ID == agenda.NoID {
+		return nil
+	}
+	onItem := func(v Verb) Action { return Action{Verb: v, Key: KeyText(s.key), Target: x.ID, Since: stored.Since} }
+	onType := func(v Verb) Action { return Action{Verb: v, Key: KeyText(s.key), Target: x.Type} }
+	if a.Error != "" && a.Paused == "" && !a.Shelved && stored.Head.Costly == 0 {
+		effect := "Ends the backoff of " + x.Type + ", so that its next attempt begins at once."
+		all = append(all, Offer{Action: onItem(Retry), Label: "Retry now", Effect: effect})
+	}
+	if isCall && a.Paused == "" {
+		effect := "No entity begins an attempt of " + x.Type + " until you resume these calls."
+		all = append(all, Offer{Action: onType(Pause), Label: "Pause calls", Effect: effect})
+	} else if isCall {
+		effect := "All entities make their calls of " + x.Type + " again."
+		all = append(all, Offer{Action: onType(Resume), Label: "Resume calls", Effect: effect})
+	}
+	if isCall || x.Sort == pending.Waiting {
+		effect := "Ends " + x.Type + " with an error. " + s.afterFailure(stored) + " You cannot take this back."
+		all = append(all, Offer{Action: onItem(Fail), Label: "Fail", Effect: effect, Input: "Reason"})
+	}
+	return all
+}
+
+// afterFailure says what follows if an operator fails an item.
+func (s *State) afterFailure(x *pending.Item) string {
+	i := s.saga.current()
+	switch {
+	case i < 0 && x.Call != "":
+		return "Its method Done gets the error."
+	case i < 0:
+		return "The command is refused."
+	case x.Sort() != pending.Call:
+		return "If the saga needs it to continue, the step that cannot begin fails."
+	case s.saga.Steps[i].Status == undoing:
+		return "The saga abandons this compensation, so you must do it by hand."
+	case s.saga.Steps[i].Permanent:
+		return "The step has no compensation: first ask the other service whether the call has had an effect."
+	}
+	return "The saga undoes this step and those before it."
+}
+
+func (s *State) sagaOffers() (all []Offer) {
+	i := s.saga.current()
+	if i < 0 || s.saga.Status != running {
+		return nil
+	}
+	step := &s.saga.Steps[i]
+	if step.Sort == waitSort && !step.Signalled {
+		all = append(all, Offer{
+			Action: Action{Verb: Signal, Key: KeyText(s.key), Target: step.Name},
+			Label:  "Signal " + Visible(step.Name), Input: "Fields to set, as a JSON object",
+			Effect: "Ends the wait, and the saga continues. You cannot take this back.",
+		})
+	}
+	if !step.Permanent {
+		all = append(all, Offer{
+			Action: Action{Verb: Cancel, Key: KeyText(s.key)}, Label: "Cancel saga", Input: "Reason",
+			Effect: "The saga stops, and undoes its steps in reverse order. You cannot take this back.",
+		})
+	}
+	return all
+}

@@ -1,0 +1,123 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/codec/protoschema"
+	"github.com/sheaf-go/sheaf/internal/entities/history"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/render"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
+)
+
+// App reads the states of the app of one record.
+type App struct {
+	steering *steer.Steering
+	values   render.Renderer
+	commands []string
+	statuses map[string][]string // see [lifecycle.StatusPaths]
+	structs  *codec.CBOR[map[string]cbor.RawMessage]
+	sagas    *codec.CBOR[sagaState]
+	logs     *codec.CBOR[history.Log]
+}
+
+// NewApp returns the app of a record.
+func NewApp(rec *backend.Record) *App {
+	shape := rec.Identity.StateShape
+	return &App{
+		steering: steer.Of(rec), values: render.New(shape, protoschema.LegendOf(shape)),
+		commands: codec.Commands(shape), statuses: lifecycle.StatusPaths(shape),
+		structs: codec.New[map[string]cbor.RawMessage](), sagas: codec.New[sagaState](), logs: codec.New[history.Log](),
+	}
+}
+
+// IsSaga reports whether a key is that of a saga.
+func (a *App) IsSaga(key string) bool {
+	kind, _, _ := strings.Cut(key, "/")
+	return slices.Contains(a.commands, kind+".Signal") && slices.Contains(a.commands, kind+".signalled")
+}
+
+// State is what the library keeps for one entity.
+type State struct {
+	Items []pending.Item
+	// SagaField names the field of its kind that holds the steps; empty if none does.
+	SagaField string
+
+	app     *App
+	key     string
+	stands  bool      // or else it is deleted, or not created yet
+	saga    sagaState // zero for another entity
+	history history.Log
+}
+
+// Read decodes the state of a key.
+func (a *App) Read(key string, encoded []byte) (*State, error) {
+	items, err := pending.ItemsOf(key, encoded)
+	if err != nil {
+		return nil, err
+	}
+	kind := a.storedKind(encoded)
+	s := &State{Items: items, app: a, key: key, stands: kind != ""}
+	if log := a.valueAt(encoded, "History"); log != nil {
+		err = a.logs.Decode(log, &s.history)
+	}
+	if path := a.statuses[kind]; path != nil && a.IsSaga(key) && err == nil {
+		path = path[:len(path)-1]
+		s.SagaField = strings.Join(path[2:], ".")
+		if saga := a.valueAt(encoded, path...); saga != nil {
+			err = a.sagas.Decode(saga, &s.saga)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("decode the state of %q: %w", key, err)
+	}
+	return s, nil
+}
+
+const null = "\xf6"
+
+// storedKind returns the name under which a state holds its kind, which a tag may have changed; nothing
+// if it holds none.
+func (a *App) storedKind(encoded []byte) string {
+	var kinds map[string]cbor.RawMessage
+	_ = a.structs.Decode(a.valueAt(encoded, "Of"), &kinds) // or else it has no such field
+	for name, value := range kinds {
+		if len(value) > 0 && string(value) != null {
+			return name
+		}
+	}
+	return ""
+}
+
+// valueAt returns the value at a path of fields; nil if there is none.
+func (a *App) valueAt(value []byte, path ...string) []byte {
+	for _, name := range path {
+		var fields map[string]cbor.RawMessage
+		if a.structs.Decode(value, &fields) != nil || len(fields[name]) == 0 || string(fields[name]) == null {
+			return nil
+		}
+		value = fields[name]
+	}
+	return value
+}
+
+// mostAsked bounds the calls of one question.
+const mostAsked = 2000
+
+// Question returns what the coordinator can add to the state.
+func (s *State) Question() Question {
+	q := Question{Senders: []string{KeyText(s.key)}}
+	for i := range s.Items {
+		if x := &s.Items[i]; x.Sort() == pending.Call && len(q.Calls) < mostAsked {
+			q.Calls = append(q.Calls, x.Call)
+		}
+	}
+	return q
+}

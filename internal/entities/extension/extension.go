@@ -1,0 +1,91 @@
+// Package extension is the contract between the engine and package entity, which runs commands in
+// the turns of a vnode. An app with an extension differs from a plain one in three ways:
+//
+//   - A turn can say that it has changed nothing. Its key is then not written.
+//   - A rejected turn is followed by another, in which the entity keeps the command for later or
+//     sends a refusal back. That also holds if the engine has rejected it, as after a time-out.
+//   - A wake-up that sets a time which is due runs again at once. So each timer has its own turn.
+package extension
+
+import (
+	"context"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/journal/early"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
+)
+
+// Settings are those of the running app. A program sets them after it has built its functions, so
+// these cannot hold them.
+type Settings struct {
+	Version int       // of the app
+	Errors  []error   // keep their identity in a refusal or a failure
+	Started time.Time // when the instance was opened
+	Prompt  bool      // epochs cost no money, so a timer that is due brings one at once
+	Log     any       // a *zap.Logger or nil; package backend would otherwise link zap
+}
+
+// Record is what a turn learns of the newest durable record that its member knows.
+type Record interface {
+	// Require returns nil if the store has the level that a feature needs; see level.Gate.
+	Require(needed int, feature string) error
+	// Steering returns the operator's pauses and orders. They must not be changed.
+	Steering() *steer.Steering
+}
+
+// Turn is what the vnode does for an entity in the current turn.
+type Turn interface {
+	// Settings returns those of the app.
+	Settings() *Settings
+	// Record returns the newest one.
+	Record() Record
+	// Log returns the log of the source whose event the turn has; false for any other turn.
+	Log() (string, bool)
+	// Dirty reports whether the next capture holds the key whatever this turn does.
+	Dirty() bool
+	// Unchanged says that the turn leaves the state and the wake-up of its key as they were.
+	Unchanged()
+	// Swamped reports whether the keys have sent so much in this epoch that a command which can
+	// wait for a wake-up should do so.
+	Swamped() bool
+	// Stamp returns that of the next command to a key; zero if it can have no early copy.
+	Stamp(to string) early.Stamp
+}
+
+// Hooks are the functions of an extension. T is the type of turns, E of events, and S of states.
+type Hooks[T, K, E, S any] struct {
+	Settings
+
+	// Rejected gets a turn after one that was rejected for a cause. The event is nil after a
+	// wake-up. All that it does counts. It returns the event to report as rejected with the reason,
+	// or a nil error. It must not panic, and so must run no code of the program.
+	Rejected func(t *T, k K, state *S, e *E, cause error) (E, error)
+	// Remembered checks the stored answer to a request that is repeated, and returns why it would be
+	// misread as the answer to the event.
+	Remembered func(e E, answer []byte) error
+	// AppendContent appends what tells an event from another request with the same id.
+	AppendContent func(dst []byte, e E) []byte
+	// Trace gives an event the trace of its sender's context; false if that has none. It may be nil.
+	Trace func(ctx context.Context, e E) (E, bool)
+	// StampOf returns the stamp of a sent event.
+	StampOf func(e E) early.Stamp
+}
+
+// Spent is the cause for which the engine rejects a turn that has panicked too often.
+type Spent struct{ Err error }
+
+func (e Spent) Error() string { return e.Err.Error() }
+func (e Spent) Unwrap() error { return e.Err }
+
+// Barred is the cause for which the engine rejects a turn without a try, after the time-outs of its key.
+type Barred struct{ Err error }
+
+func (e Barred) Error() string { return e.Err.Error() }
+func (e Barred) Unwrap() error { return e.Err }
+
+// TurnOf returns what the vnode does in a vnode.Turn; nil outside a vnode, and in a plain app.
+func TurnOf(t hidden.Carrier[Turn]) Turn { return *hidden.Of(t) }
+
+// SetTurn sets what [TurnOf] returns.
+func SetTurn(t hidden.Carrier[Turn], in Turn) { *hidden.Of(t) = in }

@@ -1,0 +1,34 @@
+package pending
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
+)
+
+// maxReason is the most bytes of an error's text that an entity or a notice keeps.
+const maxReason = 1000
+
+// ReasonOf returns the text of an error, fit to be stored.
+func ReasonOf(err error) string {
+	text := fmt.Sprint(err) // survives an Error method that panics
+	return strings.ToValidUTF8(text[:min(len(text), maxReason)], "\uFFFD")
+}
+
+// TextOf is [ReasonOf] for an error that may be nil. Only then is the text empty.
+func TextOf(err error) string {
+	if err == nil {
+		return ""
+	}
+	return cmp.Or(ReasonOf(err), "it has failed")
+}
+
+// Portable returns what a later turn learns of an error: its text, and which of the listed errors it is.
+func Portable(err error, listed []error) *errkind.Error {
+	kindsOf := func(err error) ([]uint64, error) { return errkind.KindsOf(errkind.Portable(err, listed)), nil }
+	kinds, _ := safely.Call("a method of the error", kindsOf, err) // after a panic only the text is left
+	return &errkind.Error{Text: ReasonOf(err), Kinds: kinds}
+}

@@ -1,0 +1,252 @@
+package pending
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/base/varint"
+	"github.com/sheaf-go/sheaf/internal/entities/tracing"
+	"github.com/sheaf-go/sheaf/internal/journal/early"
+)
+
+// Head is what the library knows of a command or a call besides its name and its fields. It travels
+// in the event, and is stored with what is pending.
+//
+// The zero Head has no bytes. Any other begins with a varint that has a bit for each field, in the
+// order below, from the lowest. Then follow the fields whose bits are set, except the booleans: a
+// number as a varint, a text after its length, and a failure as the number of its kinds, these, and
+// its text. A later release may add fields at the end, which this one ignores.
+type Head struct {
+	Form    Form
+	Version Stamp  // of the app that encoded it
+	Changed Stamp  // the oldest version that reads the body as it is meant
+	Life    uint64 // of the sender, to which a refusal goes back; 0 if none does
+	Cause   uint64 // the same whenever it follows from one event of a source; 0 if it follows from none
+	Number  uint64 // of a command that waits and is no timer; see [Item].ID
+	Costly  uint64 // tries that have cost a restart of the vnode
+	Failed  uint64 // when the last of those ended, in milliseconds since 1970
+	Runner  uint64 // the instance that ran it
+
+	Delayed bool // a timer has sent it
+	Ended   bool // of a call: the entity that made it was deleted
+	Opaque  bool // the body is not CBOR
+	JSON    bool // the body is JSON, as a person gave it
+
+	ID     string // of a call: the id that its request gives; empty for the library's
+	Group  string // of a call: the group that its request names; empty for its entity
+	Result string // of a call whose result waits for Done: that result, encoded
+
+	// Failure is why a command was refused, or a call has failed. In a command that has not run yet,
+	// it is why it must not.
+	Failure *errkind.Error
+
+	Reply Reply // of a command: which outcomes go back to its sender, a saga
+
+	// The next three fields are set only from level 7 on.
+
+	Progress string // of a call: what is known of its tries, encoded
+	Repeat   string // of a recurring timer, and of the calls of its runs: the schedule's part, encoded
+
+	Sent early.Stamp // of a command in flight that may have an early copy; three numbers
+
+	Trace tracing.Parent // at any level, since it does no harm that an older release drops it
+}
+
+// Reply says which outcomes of a command its sender waits for. The numbers are stored.
+type Reply uint64
+
+// The replies.
+const (
+	NoReply      Reply = iota
+	AnyReply           // its success or its refusal
+	SuccessReply       // after a refusal it waits in its receiver, and is tried again
+	RefusalReply       // only its refusal; from level 7 on
+)
+
+// Form says what an event, or something that is pending, is. The numbers are stored.
+type Form uint64
+
+// The forms.
+const (
+	Command Form = iota // for the one method that its type has; or a call without a result
+	Result
+	Failure
+	GaveUp
+	Apply // a command for that method of a type with both
+	Answer
+	Refusal
+	Fail // an operator's order for the item that the event names
+	Drop
+	Retry    // the coordinator's order to try a command that waits now; with Progress, its note on a call
+	lastForm = Retry
+)
+
+// EndsCall reports whether it is the outcome of a call.
+func (f Form) EndsCall() bool { return f == Result || f == Failure || f == GaveUp }
+
+// IsOrder reports whether it is an order for an item that is pending.
+func (f Form) IsOrder() bool { return f == Fail || f == Drop || f == Retry }
+
+// IsCommand reports whether it is a command on its way to its receiver.
+func (f Form) IsCommand() bool { return f == Command || f == Apply || f == Answer }
+
+// Stamp is a version of the app plus one.
+type Stamp uint64
+
+// NoVersion stands for the version of the reader.
+const NoVersion Stamp = 0
+
+// StampOf returns the stamp of a version.
+func StampOf(version int) Stamp { return Stamp(version) + 1 }
+
+// Version undoes [StampOf].
+func (s Stamp) Version() int { return int(s) - 1 }
+
+func (h *Head) numbers() [9]*uint64 {
+	return [...]*uint64{
+		(*uint64)(&h.Form), (*uint64)(&h.Version), (*uint64)(&h.Changed),
+		&h.Life, &h.Cause, &h.Number, &h.Costly, &h.Failed, &h.Runner,
+	}
+}
+
+func (h *Head) flags() [4]*bool   { return [...]*bool{&h.Delayed, &h.Ended, &h.Opaque, &h.JSON} }
+func (h *Head) texts() [3]*string { return [...]*string{&h.ID, &h.Group, &h.Result} }
+
+// laterTexts are those that follow Reply.
+func (h *Head) laterTexts() [2]*string { return [...]*string{&h.Progress, &h.Repeat} }
+
+// The first bits of each group of fields.
+const (
+	flagBits   = 9
+	textBits   = flagBits + 4
+	failureBit = textBits + 3
+	replyBit   = failureBit + 1
+	laterBits  = replyBit + 1
+	sentBit    = laterBits + 2
+	traceBit   = sentBit + 1
+)
+
+// present returns the bits of the fields that are not zero.
+func (h *Head) present() (bits uint64) {
+	set := func(bit int, is bool) {
+		if is {
+			bits |= 1 << bit
+		}
+	}
+	for i, n := range h.numbers() {
+		set(i, *n != 0)
+	}
+	for i, flag := range h.flags() {
+		set(flagBits+i, *flag)
+	}
+	for i, text := range h.texts() {
+		set(textBits+i, *text != "")
+	}
+	set(failureBit, h.Failure != nil)
+	set(replyBit, h.Reply != NoReply)
+	for i, text := range h.laterTexts() {
+		set(laterBits+i, *text != "")
+	}
+	set(sentBit, h.Sent.Stream != 0)
+	set(traceBit, h.Trace != "")
+	return bits
+}
+
+// IsBare reports whether the head says nothing but its form.
+func (h *Head) IsBare() bool { return h.present() <= 1 }
+
+// Append appends the bytes of the head.
+func (h *Head) Append(dst []byte) []byte {
+	bits := h.present()
+	if bits == 0 {
+		return dst
+	}
+	dst = binary.AppendUvarint(dst, bits)
+	for _, n := range h.numbers() {
+		if *n != 0 {
+			dst = binary.AppendUvarint(dst, *n)
+		}
+	}
+	for _, text := range h.texts() {
+		if *text != "" {
+			dst = varint.AppendText(dst, *text)
+		}
+	}
+	if h.Failure != nil {
+		dst = binary.AppendUvarint(dst, uint64(len(h.Failure.Kinds)))
+		for _, kind := range h.Failure.Kinds {
+			dst = binary.AppendUvarint(dst, kind)
+		}
+		dst = varint.AppendText(dst, h.Failure.Text)
+	}
+	if h.Reply != NoReply {
+		dst = binary.AppendUvarint(dst, uint64(h.Reply))
+	}
+	for _, text := range h.laterTexts() {
+		if *text != "" {
+			dst = varint.AppendText(dst, *text)
+		}
+	}
+	if h.Sent.Stream != 0 {
+		for _, n := range [...]uint64{h.Sent.Stream, h.Sent.Serial, h.Sent.Hop} {
+			dst = binary.AppendUvarint(dst, n)
+		}
+	}
+	if h.Trace != "" {
+		dst = varint.AppendText(dst, string(h.Trace))
+	}
+	return dst
+}
+
+// ParseHead reads a head; false if the bytes are none.
+func ParseHead(data []byte) (h Head, ok bool) {
+	if len(data) == 0 {
+		return h, true
+	}
+	r := varint.NewReader(data)
+	bits := r.Uint()
+	has := func(bit int) bool { return bits&(1<<bit) != 0 }
+
+	// Read the fields whose bits are set, and leave those of a later release.
+	for i, n := range h.numbers() {
+		if has(i) {
+			*n = r.Uint()
+		}
+	}
+	for i, flag := range h.flags() {
+		*flag = has(flagBits + i)
+	}
+	for i, text := range h.texts() {
+		if has(textBits + i) {
+			*text = string(r.Text())
+		}
+	}
+	if has(failureBit) {
+		h.Failure = &errkind.Error{Kinds: make([]uint64, r.Count(1))}
+		for i := range h.Failure.Kinds {
+			h.Failure.Kinds[i] = r.Uint()
+		}
+		h.Failure.Text = string(r.Text())
+	}
+	if has(replyBit) {
+		h.Reply = Reply(r.Uint())
+	}
+	for i, text := range h.laterTexts() {
+		if has(laterBits + i) {
+			*text = string(r.Text())
+		}
+	}
+	if has(sentBit) {
+		h.Sent = early.Stamp{Stream: r.Uint(), Serial: r.Uint(), Hop: r.Uint()}
+		r.Check(h.Sent.Stream != 0)
+	}
+	if has(traceBit) {
+		h.Trace = tracing.Parent(r.Text())
+	}
+
+	// Refuse what no release writes.
+	r.Check(h.Form <= lastForm && max(h.Version, h.Changed) <= StampOf(math.MaxInt32))
+	r.Check(h.Failure != nil || h.Form != Refusal && h.Form != Fail)
+	return h, !r.Failed()
+}

@@ -1,0 +1,145 @@
+package pending
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math"
+	"sync"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/partition/delta"
+	"github.com/sheaf-go/sheaf/internal/tables/table"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// An entity in which anything is pending has a wake-up, if only one in the far future. So a scan
+// decodes only such states, and of tables it reads only the blocks that hold one.
+
+// HasEntities reports whether a record is that of an app of entities.
+func HasEntities(rec *backend.Record) bool {
+	return codec.HasEnvelope(rec.Identity.StateShape) || len(codec.Commands(rec.Identity.StateShape)) > 0
+}
+
+// Scanner reads what is pending in sealed states. After an error it can go on with a newer record,
+// and then reads only the vnodes that it has not finished.
+type Scanner struct {
+	Objects backend.Objects
+
+	mu   sync.Mutex // guards done, and lets one call of yield run at a time
+	done vnode.Set
+}
+
+// libraryPart is the state of an entity without its kinds.
+type libraryPart struct {
+	Pending []Stored     `cbor:",omitempty"`
+	Format  codec.Format `cbor:",omitzero"`
+}
+
+// Scan calls yield for each item at the epoch of a record, one at a time and in no order.
+func (s *Scanner) Scan(ctx context.Context, rec *backend.Record, yield func(*Item) error) error {
+	var left []vnode.ID
+	for v := range rec.Identity.Capacity {
+		if rec.Epoch > 0 && !s.done.Has(vnode.ID(v)) {
+			left = append(left, vnode.ID(v))
+		}
+	}
+	states := codec.New[libraryPart]()
+	take := func(key, value []byte) error {
+		if !bytes.Contains(value, []byte("Pending")) {
+			return nil // it wakes only for its history
+		}
+		var state libraryPart
+		if err := states.Decode(value, &state); err != nil {
+			return fmt.Errorf("decode the state of %q: %w", key, err)
+		}
+		return s.each(string(key), state.Pending, yield)
+	}
+	from := backend.Restorer{Objects: s.Objects, Record: rec}
+	*table.RestoringOf(&from) = table.Restoring{Frugal: true, Shallow: true}
+	return from.Restore(ctx, left, func(slice backend.RestoredSlice) error {
+		if err := s.waking(ctx, &slice, take); err != nil {
+			return fmt.Errorf("read vnode %d: %w", slice.Vnode, err)
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.done.Add(slice.Vnode)
+		return nil
+	})
+}
+
+func (s *Scanner) each(key string, all []Stored, yield func(*Item) error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, stored := range all {
+		head, _ := ParseHead(stored.Head) // the digest of the segment has covered it
+		if err := yield(&Item{key, stored, head, len(all) >= Crowd}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// waking calls take for each key of a slice that has a wake-up.
+func (s *Scanner) waking(ctx context.Context, slice *backend.RestoredSlice, take func(key, value []byte) error) error {
+	var tables table.Stack
+	for i, at := range table.PlacesOf(slice) {
+		tables = append(tables, table.New(at.Head, i == 0, storedTable{s.Objects, at}))
+	}
+
+	// The deltas above the tables replace their entries.
+	replaced := map[string]bool{}
+	err := delta.Newest(slice.Deltas[len(tables):], func(e vnode.Entry) error {
+		if len(tables) > 0 && !e.Receipt {
+			replaced[string(e.Key)] = true
+		}
+		if e.Wake == 0 || e.Receipt || e.Deleted {
+			return nil
+		}
+		return take(e.Key, e.Value)
+	})
+	var alarms table.Alarms
+	if err != nil || alarms.Soonest(tables) == table.Never {
+		return err
+	}
+	all := &table.Sweep{Until: table.Never - 1, Most: math.MaxInt}
+	return alarms.Search(ctx, tables, all, func(e *table.Entry) error {
+		if replaced[string(e.Key)] {
+			return nil
+		}
+		return take(e.Key, e.Value)
+	})
+}
+
+// storedTable reads a table from the store.
+type storedTable struct {
+	objects backend.Objects
+	place   table.Place
+}
+
+// Near implements [table.Source].
+func (storedTable) Near() bool { return false }
+
+// Read implements [table.Source]. Ranges that follow each other take one request.
+func (t storedTable) Read(ctx context.Context, ranges []table.Range, use func(int, []byte) error) error {
+	for first, next := 0, 0; first < len(ranges); first = next {
+		begin, end := ranges[first].Offset, ranges[first].Offset
+		for ; next < len(ranges) && ranges[next].Offset == end; next++ {
+			end += ranges[next].Size
+		}
+		data, err := t.objects.Get(ctx, t.place.Object, backend.Range{Offset: t.place.Offset + begin, Size: end - begin})
+		if err != nil {
+			return err
+		}
+		if int64(len(data)) != end-begin {
+			return fmt.Errorf("object %s is too short: %w", t.place.Object, table.ErrDamaged)
+		}
+		for i := first; i < next; i++ {
+			if err := use(i, data[ranges[i].Offset-begin:][:ranges[i].Size]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

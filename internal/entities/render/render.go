@@ -1,0 +1,145 @@
+// Package render shows stored states and commands as people write them, without the types of their app.
+package render
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/codec/display"
+	"github.com/sheaf-go/sheaf/internal/entities/history"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// Renderer shows the values of one store. The zero Renderer knows no types.
+type Renderer struct {
+	legend   *codec.Legend
+	speller  codec.Speller
+	entities bool
+}
+
+// New returns the renderer for the shape of a store's states. The legend may be nil.
+func New(shape string, legend *codec.Legend) Renderer {
+	return Renderer{legend, codec.NewSpeller(shape), codec.HasEnvelope(shape)}
+}
+
+// Stored returns a renderer that leaves UUIDs and addresses as bytes, as the JSON for programs has them.
+func (r Renderer) Stored() Renderer {
+	r.speller = codec.Speller{}
+	return r
+}
+
+func (r Renderer) prepare(name string, encoded []byte) []byte {
+	return r.legend.Expand(name, r.speller.Spell(name, encoded))
+}
+
+// Fields returns the command or the request of an item.
+func (r Renderer) Fields(x *pending.Item) json.RawMessage {
+	if x.Head.Opaque || x.Head.JSON {
+		return asBytes(x.Body) // only the program can read it
+	}
+	return r.body(x.Type(), x.Body)
+}
+
+// Result returns the result that a call holds.
+func (r Renderer) Result(x *pending.Item) json.RawMessage {
+	return r.body(pending.ResultOf+x.Type(), []byte(x.Head.Result))
+}
+
+func (r Renderer) body(name string, encoded []byte) json.RawMessage {
+	text, err := codec.ToJSON(r.prepare(name, encoded))
+	if err != nil {
+		return asBytes(encoded)
+	}
+	return text
+}
+
+func asBytes(body []byte) json.RawMessage { return fmt.Appendf(nil, `{"$hex":"%x"}`, body) }
+
+// State decodes the state of a key for package json, with an entity's pending items and history.
+func (r Renderer) State(key string, encoded []byte) (any, error) {
+	reader, err := display.NewReader()
+	if err != nil {
+		return nil, err
+	}
+	state, err := reader.Read(r.prepare(codec.WholeValue, encoded))
+	if err != nil || !r.entities {
+		return state, err
+	}
+	r.ExpandHistory(state)
+	items, err := pending.ItemsOf(key, encoded)
+	if err != nil {
+		return state, nil //nolint:nilerr // the items of a later release are shown as they are stored
+	}
+	envelope, _ := state.(map[string]any)
+	stored, _ := envelope["Pending"].([]any)
+	for i := range min(len(items), len(stored)) {
+		if fields, is := stored[i].(map[string]any); is {
+			r.expandItem(fields, &items[i])
+		}
+	}
+	return state, nil
+}
+
+// expandItem replaces the bytes and the milliseconds among the stored fields of an item.
+func (r Renderer) expandItem(fields map[string]any, x *pending.Item) {
+	delete(fields, "Head")
+	delete(fields, "At")
+	fields["Sort"] = x.Sort()
+	fields["Body"] = r.Fields(x)
+	if x.At > 0 && x.At != pending.AfterEarlier && x.Sort() != pending.Call {
+		fields["At"] = timeText(x.At)
+	}
+	if x.Since != 0 {
+		fields["Since"] = timeText(x.Since)
+	}
+	if x.Sort() == pending.Schedule {
+		setText(fields, "Schedule", x.Head.Recurrence().String())
+	}
+	if x.Head.Form == pending.Result {
+		fields["Result"] = r.Result(x)
+	}
+	if x.Head.Failure != nil {
+		setText(fields, "Error", x.Head.Failure.Text)
+	}
+	progress := pending.ParseProgress(x.Head.Progress)
+	if progress.Tries > 0 {
+		fields["Tries"] = progress.Tries
+	}
+	if progress.Failure != nil {
+		setText(fields, "LastError", progress.Failure.Text)
+	}
+	setText(fields, "CallID", x.Head.ID)
+	setText(fields, "Trace", hex.EncodeToString([]byte(x.Head.Trace.TraceID())))
+}
+
+// ExpandHistory replaces the bytes of an entity's history by its lines, in a state that a
+// [display.Reader] has decoded.
+func (r Renderer) ExpandHistory(state any) {
+	envelope, _ := state.(map[string]any)
+	log, has := envelope["History"].([]byte)
+	if !has || !r.entities {
+		return
+	}
+	lines := []any{}
+	for _, x := range new(history.Log(log)).Lines() {
+		line := map[string]any{"At": timeText(x.At), "Kind": x.Kind.String()}
+		setText(line, "Name", x.Name)
+		setText(line, "Sender", x.Sender)
+		setText(line, "Step", x.Step)
+		setText(line, "Trace", x.TraceID())
+		setText(line, "Error", x.Failure)
+		lines = append(lines, line)
+	}
+	envelope["History"] = lines
+}
+
+func setText(fields map[string]any, name, text string) {
+	if text != "" {
+		fields[name] = display.Text(text)
+	}
+}
+
+func timeText(milli int64) string { return time.UnixMilli(milli).UTC().Format(time.RFC3339Nano) }

@@ -1,0 +1,100 @@
+package erase
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/record/parcel"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
+)
+
+// ErrHeld is the error of a round that a pin, a sink or a feed holds back.
+var ErrHeld = errors.New("deleted data is still in the store")
+
+// Patience is how long a round may be held before anybody is told: a sink or a backup may be at work.
+const Patience = 30 * time.Second
+
+// Held returns an error that names all that holds the running round back, with what to do about each.
+// It is nil until the state is rewritten.
+func Held(rec *backend.Record) error {
+	e := steer.ErasureOf(rec)
+	if !e.Running() || e.Round.Clean == 0 {
+		return nil
+	}
+	var all []string
+	for _, p := range rec.Pins {
+		if p.Seq < firstFree(&e.Round) && !Scheduled(p) {
+			const text = "pin %q keeps epoch %d: drop it with sheaf unpin --name %[1]s"
+			all = append(all, fmt.Sprintf(text, p.Name, p.Epoch))
+		}
+	}
+	for _, o := range undelivered(rec) {
+		all = append(all, heldBy(rec, &o))
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: %s", ErrHeld, strings.Join(all, "; "))
+}
+
+func heldBy(rec *backend.Record, o *backend.Output) string {
+	const discard = ", or discard them with sheaf drop-output --name %[1]q"
+	switch kept, _ := parcel.Split(rec, o); {
+	case !o.Feeds():
+		return fmt.Sprintf("messages wait for the sink of output %q: fix the sink"+discard, o.Name)
+	case slices.ContainsFunc(kept, OldOf(rec).Parcel):
+		return fmt.Sprintf("feed %q keeps messages for a pin or a backup of its reader: "+
+			"drop that while the reader runs, or set a negative Config.FeedHistory", o.Name)
+	}
+	return fmt.Sprintf("messages wait for the reader of feed %q: start that app"+discard, o.Name)
+}
+
+// Awaits says what a request or the running round waits for.
+func Awaits(rec *backend.Record) error {
+	e := steer.ErasureOf(rec)
+	switch stale, _ := Stale(rec); {
+	case Held(rec) != nil:
+		return Held(rec)
+	case !e.Running():
+		return errors.New("no program has begun to erase yet")
+	case stale.Len() > 0:
+		return fmt.Errorf("%d vnodes have yet to rewrite their state: see to any other problem first; "+
+			"if a vnode has over 768 MiB of tables, take more vnodes with sheaf rescale", stale.Len())
+	case e.Round.Clean == 0:
+		return errors.New("no epoch was sealed yet: the program's other problems say why")
+	}
+	return errors.New("the state is rewritten, and the old files have yet to be deleted")
+}
+
+// Through returns the time before which all that was deleted has left the files; zero if there is none.
+func Through(rec *backend.Record) time.Time {
+	if at := steer.ErasureOf(rec).Through; at != 0 {
+		return time.UnixMilli(at).UTC()
+	}
+	return time.Time{}
+}
+
+// Wait follows a request through the records.
+type Wait struct {
+	Asked uint64    // the record with the request
+	held  time.Time // since when its round is held
+}
+
+// Over reports whether the wait ends with a record. The error says that the round was held for too long.
+func (w *Wait) Over(rec *backend.Record) (bool, error) {
+	e, err := steer.ErasureOf(rec), Held(rec)
+	switch {
+	case e.Done >= w.Asked:
+		return true, nil
+	case err == nil || e.Round.Seq < w.Asked:
+	case w.held.IsZero():
+		w.held = time.Now()
+	case time.Since(w.held) >= Patience:
+		return true, err
+	}
+	return false, nil
+}

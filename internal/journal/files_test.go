@@ -1,0 +1,183 @@
+package journal_test
+
+import (
+	"bytes"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/journal"
+	"github.com/sheaf-go/sheaf/internal/journal/notes"
+	"github.com/sheaf-go/sheaf/internal/testkit/disktest"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// writer appends numbered notes of one vnode.
+type writer struct {
+	t     *testing.T
+	disk  journal.Disk
+	rec   *backend.Record
+	files *journal.Files
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newWriter(t *testing.T, d journal.Disk) *writer {
+	t.Helper()
+	w := &writer{t: t, disk: d, rec: &backend.Record{Seq: 5, Epoch: 2, Tips: make([]vnode.SliceID, 1)}}
+	must(t, journal.Create(d, w.rec))
+	return w
+}
+
+// open returns the numbers of the notes.
+func (w *writer) open() (numbers []uint64, err error) {
+	if w.files, _, err = journal.Open(w.disk, w.rec); err != nil {
+		return nil, err
+	}
+	err = w.files.Each(func(n *notes.Note, _ []byte) error { numbers = append(numbers, n.Version); return nil })
+	return numbers, err
+}
+
+func (w *writer) mustOpen() []uint64 {
+	w.t.Helper()
+	numbers, err := w.open()
+	must(w.t, err)
+	return numbers
+}
+
+func (w *writer) write(number uint64, delta []byte, replaced bool) (turned bool, err error) {
+	return w.files.Append(notes.Append(make([]byte, journal.HeadSize), &notes.Note{Version: number, Delta: delta}), w.rec, replaced)
+}
+
+func (w *writer) file(name string) journal.File {
+	w.t.Helper()
+	f, err := w.disk.Open(name, true)
+	must(w.t, err)
+	w.t.Cleanup(func() { _ = f.Close() })
+	return f
+}
+
+func (w *writer) size() (sum int64) {
+	for _, name := range []string{"0", "1"} {
+		size, err := w.file(name).Size()
+		must(w.t, err)
+		sum += size
+	}
+	return sum
+}
+
+// failing mounts a disk that fails in one of its next syncs.
+func failing(disk *disktest.Journal, chance *rand.Rand) (mount *disktest.Mount) {
+	left := chance.IntN(12)
+	mount = disk.Mount(func() {
+		if left--; left < 0 && chance.IntN(4) == 0 {
+			mount.FailSync()
+		} else if left < 0 {
+			mount.Crash(chance.IntN(3) > 0)
+		}
+	})
+	return mount
+}
+
+// Frames of any size are written through many turns. Syncs fail, and the power fails during some, also during that of an Open.
+func TestSyncedFramesOutliveEveryCrash(t *testing.T) {
+	slowtest.Costly(t)
+	slowtest.Bulky(t)
+	turns, lost := 0, 0
+	for seed := range uint64(3) {
+		chance, disk := rand.New(rand.NewPCG(seed, 1)), disktest.NewJournal(seed)
+		w := newWriter(t, disk.Mount(nil))
+		var sealed, synced uint64 // the notes between these must be found
+		for range 60 {
+			mount := failing(disk, chance)
+			w.disk = mount
+			found, err := w.open()
+			for n := sealed + 1; err == nil && n <= synced; n++ {
+				if !slices.Contains(found, n) {
+					t.Fatalf("seed %d: got the notes %v, want those from %d to %d", seed, found, sealed+1, synced)
+				}
+			}
+			if len(found) > 0 {
+				synced = max(synced, found[len(found)-1])
+			}
+			for older := synced; err == nil; {
+				if chance.IntN(4) == 0 {
+					sealed = synced
+				}
+				var turned bool
+				if turned, err = w.write(synced+1, make([]byte, chance.IntN(1<<(8+chance.IntN(13)))), sealed >= older); err == nil {
+					synced++
+				}
+				if turned {
+					turns, older = turns+1, synced
+				}
+			}
+			if mount.Crash(chance.IntN(2) == 0); !errors.Is(err, disktest.ErrDisk) {
+				t.Fatalf("seed %d: %v", seed, err)
+			}
+		}
+		lost += disk.Lost()
+	}
+	if turns < 20 || lost < 50 {
+		t.Errorf("only %d turns, and %d writes met by a loss of power", turns, lost)
+	}
+}
+
+func TestEveryChangedByteBeforeTheLastFrameIsDamage(t *testing.T) {
+	w := newWriter(t, disktest.NewJournal(1).Mount(nil))
+	w.mustOpen()
+	var ends []int64
+	for n := range uint64(2) {
+		_, err := w.write(n+1, []byte("state"), false)
+		must(t, err)
+		ends = append(ends, w.files.Size())
+	}
+	f, b := w.file("0"), []byte{0}
+	flip := func(at int64) {
+		_, err := f.ReadAt(b, at)
+		b[0] ^= 1 << (at % 8)
+		_, err2 := f.WriteAt(b, at)
+		must(t, errors.Join(err, err2))
+	}
+	for at := int64(4096); at < ends[1]; at++ {
+		flip(at)
+		found, err := w.open()
+		if _, corrupt := errors.AsType[*backend.CorruptError](err); at < ends[0] && !corrupt || at >= ends[0] && !slices.Equal(found, []uint64{1}) {
+			t.Fatalf("byte %d of the frames that end at %v: got %v, %v", at, ends, found, err)
+		}
+		flip(at)
+	}
+}
+
+func TestJournalThatIsNewerThanTheLedgerIsDamage(t *testing.T) {
+	w := newWriter(t, journal.Beside(t.TempDir()))
+	w.rec.Seq--
+	if _, err := w.open(); err == nil || !strings.Contains(err.Error(), "put back the ledger's records") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestFilesShrinkAfterABurst(t *testing.T) {
+	w := newWriter(t, journal.Beside(t.TempDir()))
+	w.mustOpen()
+	defer w.files.Close()
+	if !w.disk.Held() {
+		t.Error("an open journal is not held")
+	}
+	for n := range uint64(24) {
+		_, err := w.write(n, bytes.Repeat([]byte{1}, 12<<20>>min(n*6, 6)), true)
+		must(t, err)
+	}
+	if size := w.size(); size > 6<<20 {
+		t.Errorf("the files have %d bytes", size)
+	}
+}

@@ -1,0 +1,60 @@
+package journal_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/journal"
+	"github.com/sheaf-go/sheaf/internal/journal/notes"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+func newScribe(t *testing.T) (*journal.Writer, *backend.Record) {
+	t.Helper()
+	store, err := backend.InProcess().Open(t.Context())
+	must(t, err)
+	defer store.Close()
+	ledger, rec, err := backend.OpenLedger(t.Context(), store.Objects(), backend.Identity{App: "test", Capacity: 1, KeyCodec: "k", StateCodec: "s"})
+	must(t, err)
+	disk := journal.Beside(t.TempDir())
+	rec, err = journal.Begin(t.Context(), disk, ledger, vnode.Member{Instance: "test"}, rec, backend.Program{})
+	must(t, err)
+	files, found, err := journal.Open(disk, rec)
+	must(t, err)
+	s := journal.NewWriter(files, found, rec, 1, true)
+	t.Cleanup(func() { must(t, s.Close()) })
+	return s, rec
+}
+
+func TestFullJournalTakesNotesAgainAfterAnEpoch(t *testing.T) {
+	slowtest.Mark(t, "it writes a full journal")
+	synctest.Test(t, func(t *testing.T) {
+		s, rec := newScribe(t)
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer stop()
+		answers, large := make(chan vnode.Reply, 1), &notes.Note{Delta: make([]byte, notes.MaxSize)}
+		answer := func(r vnode.Reply) { answers <- r }
+		running.Go(func() { s.Run(ctx, answer, func(err error) { t.Error(err) }) })
+		for s.MayNote() {
+			if !s.Note(large, []vnode.Reply{{}}) || s.Size() > journal.MaxBytes+2*notes.MaxSize {
+				t.Fatalf("a note is refused, or the journal has %d bytes", s.Size())
+			}
+			<-answers
+		}
+		if synctest.Wait(); s.MayNote() || len(s.Pending()) != 1 {
+			t.Fatalf("before an epoch, the journal has %d bytes for the vnodes %v", s.Size(), s.Pending())
+		}
+		sealed := *rec
+		sealed.Epoch, sealed.Tips = 1, []vnode.SliceID{{Attempt: vnode.Attempt{Term: 1, Number: 1}}}
+		s.Learn(&sealed, answer)
+		if synctest.Wait(); !s.MayNote() || len(s.Pending()) > 0 {
+			t.Errorf("after an epoch, the journal has %d bytes for the vnodes %v", s.Size(), s.Pending())
+		}
+	})
+}
