@@ -78,9 +78,9 @@ type typedApp interface {
 	// setCodecs sets those that the app leaves out. The app must be valid.
 	setCodecs() (states, events codecFacts)
 
-	// guardMigrate keeps Migrate from converting the stored states twice, and returns the note for
+	// guardMigrate keeps Migrate from converting the stored states twice, and returns the remark for
 	// their shape.
-	guardMigrate(stored upgrade.Stored) (note string)
+	guardMigrate(stored upgrade.Stored) (remark string)
 	// migrateEntities sets the Migrate of the extension, and reports whether there is one.
 	migrateEntities(stored upgrade.Stored, rec *backend.Record) (_ inside.Changes, migrates bool, err error)
 	// judge returns the judge of the values of a version, whose states the app keeps or converts.
@@ -88,7 +88,7 @@ type typedApp interface {
 	// migrateBy sets a Migrate that takes steps.
 	migrateBy(chain upgrade.Chain)
 
-	newCompanion() companion
+	newCallRunner() callRunner
 	// adapt returns the app for the engine, with its final outputs and settings.
 	adapt(outputs []Outlet, settings extension.Settings) instance.App
 	// source returns a [Source] that decodes messages with a func([]byte, *E) error, or if that is
@@ -181,14 +181,14 @@ func (a *description) eventTime() *protocol.EventTime {
 // appFaults collects what is wrong with an app.
 type appFaults []error
 
-// check notes a fault, if there is one.
+// check records a fault, if there is one.
 func (all *appFaults) check(bad bool, field, reason string) {
 	if bad {
 		*all = append(*all, &AppError{field, reason})
 	}
 }
 
-// addLosses notes the parts of the type State or Event that its codec would lose.
+// addLosses records the parts of the type State or Event that its codec would lose.
 func (all *appFaults) addLosses(name string, faults []vnode.TypeFault) {
 	for _, f := range faults {
 		all.check(true, name+f.Path, fmt.Sprintf("%s, or give the app its own %sCodec", f.Reason, name))

@@ -38,12 +38,12 @@ func ExampleBatchSink() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	door, err := in.Producer(ctx, "door")
+	entrance, err := in.Producer(ctx, "door")
 	if err != nil {
 		log.Fatal(err)
 	}
 	for _, name := range []string{"Ann", "Bob", "Cy"} {
-		if _, err := sheaf.Ask[sheaf.Ignored](ctx, door, name); err != nil { // each is an epoch
+		if _, err := sheaf.Ask[sheaf.Ignored](ctx, entrance, name); err != nil { // each is an epoch
 			log.Fatal(err)
 		}
 	}

@@ -19,11 +19,11 @@ func ExampleInstance_EpochAt() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	door, err := in.Producer(ctx, "door")
+	entrance, err := in.Producer(ctx, "door")
 	if err != nil {
 		log.Fatal(err)
 	}
-	if _, err := sheaf.Ask[sheaf.Ignored](ctx, door, "Ann"); err != nil {
+	if _, err := sheaf.Ask[sheaf.Ignored](ctx, entrance, "Ann"); err != nil {
 		log.Fatal(err)
 	}
 	printAsOf := func(ago time.Duration) error {

@@ -49,12 +49,12 @@ func ExampleResumer() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	door, err := in.Producer(ctx, "door")
+	entrance, err := in.Producer(ctx, "door")
 	if err != nil {
 		log.Fatal(err)
 	}
 	for _, name := range []string{"Ann", "Bob"} {
-		if _, err := sheaf.Ask[sheaf.Ignored](ctx, door, name); err != nil {
+		if _, err := sheaf.Ask[sheaf.Ignored](ctx, entrance, name); err != nil {
 			log.Fatal(err)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 type openJournal struct {
 	disk   journal.Disk
 	ledger *backend.Ledger
-	scribe *journal.Writer // nil if the store has no journal
+	writer *journal.Writer // nil if the store has no journal
 }
 
 // journalOf opens the journal that the store has, or that the config asks for. It returns the newest record, which may be a new one.
@@ -39,16 +39,16 @@ func journalOf(ctx context.Context, c backend.Config, l *backend.Ledger, newest 
 	if newest, err = found.Admit(ctx, l, lifecycle.NewWriter("journal"), newest, p); err != nil {
 		return j, nil, errors.Join(err, files.Close())
 	}
-	j.scribe = journal.NewWriter(files, found, newest, journal.TypesOf(p), c.Journal)
+	j.writer = journal.NewWriter(files, found, newest, journal.TypesOf(p), c.Journal)
 	return j, newest, nil
 }
 
 // close closes the files. If it is to end the journal and epochs have replaced all notes, the store then has none.
 func (j openJournal) close(ctx context.Context, end bool) error {
-	if j.scribe == nil {
+	if j.writer == nil {
 		return nil
 	}
-	if err := j.scribe.Close(); err != nil || !end || len(j.scribe.Pending()) > 0 {
+	if err := j.writer.Close(); err != nil || !end || len(j.writer.Pending()) > 0 {
 		return err
 	}
 	return journal.End(ctx, j.disk, j.ledger, lifecycle.NewWriter("journal"), nil)

@@ -41,12 +41,12 @@ type member struct {
 	watching sync.WaitGroup // the goroutine that closes the store when the instance has ended
 	freed    error          // error of closing the store
 
-	companion companion // nil unless the app is one of entities
+	callRunner callRunner // nil unless the app is one of entities
 }
 
-// companion is an [inside.Companion] of any instance.
-type companion interface {
-	Desk() inside.Desk
+// callRunner is an [inside.CallRunner] of any instance.
+type callRunner interface {
+	OperatorAPI() inside.OperatorAPI
 	Describe(*Status)
 	Stop(ctx context.Context)
 	Wait(ctx context.Context) error
@@ -54,10 +54,12 @@ type companion interface {
 
 // operating returns the value of [inside.Services].Operating.
 func (m *member) operating(cfg Config) any {
-	if m.companion == nil {
+	if m.callRunner == nil {
 		return nil
 	}
-	return &inside.Operating{Desk: m.companion.Desk(), Log: cfg.Log, Consult: m.Consult, CopyVnode: m.CopyVnode}
+	return &inside.Operating{
+		OperatorAPI: m.callRunner.OperatorAPI(), Log: cfg.Log, Consult: m.Consult, CopyVnode: m.CopyVnode,
+	}
 }
 
 // open is [Open] for any app.
@@ -74,8 +76,8 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 	app.setDefaults()
 	m := &member{app: app.typed, store: store, feeds: new(feed.Followed)}
 	if e := app.extension; e != nil {
-		m.companion = app.typed.newCompanion()
-		app.Outputs = inside.Accompany(app.Outputs, e.Outlet, m.companion)
+		m.callRunner = app.typed.newCallRunner()
+		app.Outputs = inside.WithCallRunner(app.Outputs, e.Outlet, m.callRunner)
 	}
 	if err := m.start(ctx, cfg, app, release); err != nil {
 		return nil, fmt.Errorf("open: %w", errors.Join(err, store.Close()))
@@ -83,11 +85,11 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 	m.own = newOwnProducer(m.Instance, cfg.State.Instance())
 	m.offered = inside.Services{
 		Prove: m.Prove, Exclusive: cfg.State.Backend != backend.KindObjectStore,
-		Objects: m.recent.Written(m.objects), Ledger: m.ledger, Await: m.AwaitRecord, Note: m.NoteProblem,
+		Objects: m.recent.Written(m.objects), Ledger: m.ledger, Await: m.AwaitRecord, Report: m.NoteProblem,
 		Version: app.Version, Errors: app.Errors, Seal: m.SealNotes, Poll: m.Poll,
-		Stalled: m.journal.scribe.Waits, Standby: idleclock.Of(ctx),
-		Newest: m.newest, Err: m.Err, Dropped: m.NoteDrop, Require: m.Require,
-		Post: m.journal.scribe.Post(), Synced: m.journal.scribe.Synced, Opened: m.opened,
+		Stalled: m.journal.writer.Waits, Standby: idleclock.Of(ctx),
+		Newest: m.newest, Err: m.Err, Dropped: m.RecordDrop, Require: m.Require,
+		Post: m.journal.writer.Post(), Synced: m.journal.writer.Synced, Opened: m.opened,
 		WatchHere: m.WatchHere, GetNoted: m.GetNoted,
 		Operating: m.operating(cfg),
 		Resumable: func(ctx context.Context, name string) (inside.Resumable, error) { return m.Resumable(ctx, name) },
@@ -140,9 +142,9 @@ func (m *member) start(ctx context.Context, cfg Config, app *description, releas
 	engine.Recent = m.recent
 	engine.Tables = cached
 	engine.Release = release
-	if m.companion != nil {
-		engine.Describe = m.companion.Describe
-		engine.Answer = m.companion.Desk().Answer
+	if m.callRunner != nil {
+		engine.Describe = m.callRunner.Describe
+		engine.Answer = m.callRunner.OperatorAPI().Answer
 	}
 
 	// Open the journal, which may add a record. From here on an error must close it.
@@ -150,16 +152,17 @@ func (m *member) start(ctx context.Context, cfg Config, app *description, releas
 	if err != nil {
 		return err
 	}
-	if m.companion != nil && cfg.State.Journal {
-		m.journal.scribe.OpenPost()
+	if m.callRunner != nil && cfg.State.Journal {
+		m.journal.writer.OpenPost()
 	}
 	return m.run(ctx, engine, newest)
 }
 
 // run starts the engine. After an error it closes the journal.
 func (m *member) run(ctx context.Context, engine instance.Config, newest *backend.Record) (err error) {
-	engine.Scribe = m.journal.scribe
-	m.opened = inside.Opening{Epoch: newest.Epoch, Notes: engine.Scribe != nil && len(engine.Scribe.Pending()) > 0}
+	engine.JournalWriter = m.journal.writer
+	hasNotes := engine.JournalWriter != nil && len(engine.JournalWriter.Pending()) > 0
+	m.opened = inside.Opening{Epoch: newest.Epoch, Notes: hasNotes}
 	engine.Drafts = new(local.Drafts)
 	m.Instance, err = instance.Start(ctx, engine, m.ledger, newest)
 	if err != nil {
@@ -220,17 +223,17 @@ func (m *member) services() inside.Services { return m.offered }
 
 // close is [Instance.Close].
 func (m *member) close(ctx context.Context) error {
-	if m.companion != nil {
+	if m.callRunner != nil {
 		m.Closing()
-		m.companion.Stop(ctx)
+		m.callRunner.Stop(ctx)
 	}
 	err := errkind.MarkMayCount(m.Close(ctx))
 	select {
 	case <-m.Done():
 		m.watching.Wait()
 		err = errors.Join(cmp.Or(err, errkind.MarkMayCount(m.lostSent())), m.TakeRejected(), errkind.MarkMayCount(m.freed))
-		if m.companion != nil {
-			err = errors.Join(err, errkind.MarkMayCount(m.companion.Wait(ctx)))
+		if m.callRunner != nil {
+			err = errors.Join(err, errkind.MarkMayCount(m.callRunner.Wait(ctx)))
 		}
 		return err
 	default:

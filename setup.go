@@ -22,8 +22,8 @@ import (
 // that a package which only declares one does not compile them.
 type setup[K Key, E, S any] struct {
 	App[K, E, S]
-	companion inside.Companion[*Instance[K, E, S]] // nil unless the app is one of entities
-	entities  deploy.Judge                         // zero unless those are converted
+	callRunner inside.CallRunner[*Instance[K, E, S]] // nil unless the app is one of entities
+	entities   deploy.Judge                          // zero unless those are converted
 
 	// opened keeps the program's instance reachable while its engine runs, which holds this setup.
 	// Otherwise a weak pointer or a cleanup would take a running instance for one that is gone.
@@ -99,9 +99,9 @@ func (a *setup[K, E, S]) setCodecs() (states, events codecFacts) {
 	return states, events
 }
 
-func (a *setup[K, E, S]) guardMigrate(stored upgrade.Stored) (note string) {
-	a.Migrate, note = upgrade.Guard(a.Migrate, a.StateCodec, a.Version, stored)
-	return note
+func (a *setup[K, E, S]) guardMigrate(stored upgrade.Stored) (remark string) {
+	a.Migrate, remark = upgrade.Guard(a.Migrate, a.StateCodec, a.Version, stored)
+	return remark
 }
 
 func (a *setup[K, E, S]) migrateEntities(stored upgrade.Stored, rec *backend.Record) (inside.Changes, bool, error) {
@@ -139,9 +139,9 @@ func (a *setup[K, E, S]) migrateBy(chain upgrade.Chain) {
 	}
 }
 
-func (a *setup[K, E, S]) newCompanion() companion {
-	a.companion = a.extension().Companion()
-	return a.companion
+func (a *setup[K, E, S]) newCallRunner() callRunner {
+	a.callRunner = a.extension().CallRunner()
+	return a.callRunner
 }
 
 func (a *setup[K, E, S]) adapt(outputs []Outlet, settings extension.Settings) instance.App {

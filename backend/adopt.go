@@ -71,7 +71,7 @@ func (l *Ledger) Adopt(ctx context.Context, newest *Record, writer vnode.Member,
 		err = l.dropDamagedPins(ctx, next, left)
 	}
 	if err == nil && repairs {
-		err = l.noteRepair(ctx, next, left)
+		err = l.recordRepair(ctx, next, left)
 	}
 	if err != nil {
 		return nil, err

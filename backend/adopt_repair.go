@@ -8,10 +8,10 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
-// noteRepair lets the store of next continue the backups of the store of left, if the adoption only
+// recordRepair lets the store of next continue the backups of the store of left, if the adoption only
 // accepts the loss of the newest records. The record cannot name that parent, since sinks and feeds
-// must take it for another store. The note comes first: without the record nobody reads it.
-func (l *Ledger) noteRepair(ctx context.Context, next, left *Record) error {
+// must take it for another store. The sidecar object comes first: without the record nobody reads it.
+func (l *Ledger) recordRepair(ctx context.Context, next, left *Record) error {
 	was := left.Identity
 	if next.Identity.Cluster != was.Cluster {
 		return nil

@@ -76,7 +76,7 @@ func (s *floors) highest() Floor {
 	return s.top
 }
 
-// saw notes a floor that was read. All floors before it are durable, since [floors.finish] ensures this
+// saw records a floor that was read. All floors before it are durable, since [floors.finish] ensures this
 // before a record names the next one.
 func (s *floors) saw(f Floor) {
 	s.mu.Lock()
@@ -87,7 +87,7 @@ func (s *floors) saw(f Floor) {
 	}
 }
 
-// proved notes that the store answered a create of a floor, which proves that the floor is durable.
+// proved records that the store answered a create of a floor, which proves that the floor is durable.
 func (s *floors) proved(f Floor) {
 	s.saw(f)
 	s.mu.Lock()

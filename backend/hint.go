@@ -42,8 +42,8 @@ func (s *hints) read(ctx context.Context) head {
 	return h
 }
 
-// note notes a record that this process created.
-func (s *hints) note(rec *Record) {
+// remember keeps a record that this process created.
+func (s *hints) remember(rec *Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.at.IsZero() {

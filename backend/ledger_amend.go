@@ -25,8 +25,8 @@ const (
 // be in the ledger. After a loss it asks a busy coordinator to pause. If it still loses for ten seconds,
 // the error is [ErrBusy].
 func (l *Ledger) Amend(ctx context.Context, writer vnode.Member, from *Record, change func(n, newest *Record) error) (*Record, error) {
-	knocker := yieldhint.Knocker{Store: l.objects}
-	defer knocker.Withdraw(ctx)
+	asker := yieldhint.Asker{Store: l.objects}
+	defer asker.Withdraw(ctx)
 	var busy vnode.Member
 	for began, lost := time.Now(), 0; ; lost++ {
 		if lost >= amendLosses && time.Since(began) > amendTime {
@@ -55,7 +55,7 @@ func (l *Ledger) Amend(ctx context.Context, writer vnode.Member, from *Record, c
 			return nil, err
 		}
 		busy = newest.Coordinator
-		knocker.Lost(ctx, newest.Term, time.Since(tried))
+		asker.Lost(ctx, newest.Term, time.Since(tried))
 	}
 }
 

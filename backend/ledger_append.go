@@ -89,11 +89,11 @@ func (l *Ledger) judge(ctx context.Context, rec, stands *Record, createErr error
 	case stands == nil:
 		return Unknown, nil, inDoubt(rec, createErr, nil)
 	}
-	l.noteDurable(rec.Seq)
+	l.recordDurable(rec.Seq)
 	if stands != rec {
 		return Lost, stands, nil
 	}
-	l.hints.note(rec)
+	l.hints.remember(rec)
 	l.floors.thinning.created(rec)
 	return Won, rec, nil
 }
@@ -102,9 +102,9 @@ func inDoubt(rec *Record, createErr, err error) error {
 	return fmt.Errorf("append record %d: %w", rec.Seq, errors.Join(createErr, ErrUnknown, err))
 }
 
-// noteDurable notes that the store answered a create of the record at seq. This proves that the record is durable, and
-// so is every record before it, since they are in the same directory.
-func (l *Ledger) noteDurable(seq uint64) {
+// recordDurable records that the store answered a create of the record at seq. This proves that the
+// record is durable, and so is every record before it, since they are in the same directory.
+func (l *Ledger) recordDurable(seq uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.durable = max(l.durable, seq+1)

@@ -85,10 +85,10 @@ func (l *Ledger) NewestDurable(ctx context.Context, from *Record) (*Record, erro
 		}
 		switch {
 		case errors.Is(err, ErrExists):
-			l.noteDurable(newest.Seq)
+			l.recordDurable(newest.Seq)
 			return newest, nil
 		case err == nil:
-			l.noteDurable(newest.Seq)
+			l.recordDurable(newest.Seq)
 		case !errors.Is(err, ErrNotFound):
 			return nil, fmt.Errorf("make sure that record %d is durable: %w", newest.Seq, err)
 		}

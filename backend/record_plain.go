@@ -10,8 +10,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
 )
 
-// plainDoor lets the engine reach the [plainForm] of a [RecordWire].
-type plainDoor = hidden.Value[plainForm]
+// plainField lets the engine reach the [plainForm] of a [RecordWire].
+type plainField = hidden.Value[plainForm]
 
 // plainForm encodes records without compression, so that one differs from the next in few bytes: the
 // record's digest, then its number, the size of its object and its format in 8 bytes each, and its body.

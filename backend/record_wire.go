@@ -8,7 +8,7 @@ import (
 // RecordWire encodes existing records for other processes: 8 bytes with the sequence number, little-endian, and then
 // the record's object. It is safe for concurrent use.
 type RecordWire struct {
-	plainDoor //nolint:unused // package wire reaches it
+	plainField //nolint:unused // package wire reaches it
 
 	codec *recordCodec
 }

@@ -35,7 +35,7 @@ func (x *segmentIndex) append(b []byte) []byte {
 // tables lists the distinct incarnations and attempts of all slices and bases, in the order of their first use.
 func (x *segmentIndex) tables() ([]uuid.UUID, []vnode.Attempt) {
 	incarnations, attempts := map[uuid.UUID]int{}, map[vnode.Attempt]int{}
-	note := func(s vnode.SliceID) {
+	remember := func(s vnode.SliceID) {
 		if _, ok := incarnations[s.Activation.Incarnation]; !ok {
 			incarnations[s.Activation.Incarnation] = len(incarnations)
 		}
@@ -44,8 +44,8 @@ func (x *segmentIndex) tables() ([]uuid.UUID, []vnode.Attempt) {
 		}
 	}
 	for i := range x.slices {
-		note(x.slices[i].Slice)
-		note(x.slices[i].Base)
+		remember(x.slices[i].Slice)
+		remember(x.slices[i].Base)
 	}
 	return listed(incarnations), listed(attempts)
 }

@@ -12,8 +12,9 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// A delta may be stored as a table (package internal/tables/table), which is then a frame of its own. The footer of such a segment begins with a frame
-// that zstd skips: 0x184D2A51, the number of bytes that follow, and for each table the place of its slice in the index (4 bytes) and its head. So to a
+// A delta may be stored as a table (package internal/tables/table), which is then a frame of its own.
+// The footer of such a segment begins with a frame that zstd skips: 0x184D2A51, the number of bytes
+// that follow, and for each table the place of its slice in the index (4 bytes) and its head. So to a
 // reader that knows nothing of tables, the segment is like any other with zstd frames.
 const headsMagic = 0x184D2A51
 

@@ -14,23 +14,23 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 )
 
-// The same app twice: accounts take deposits, and shelves take items.
+// The same app twice: accounts take deposits, and stocks take items.
 type (
 	Account struct{ Cents int64 }
-	Shelf   struct{ Items int64 }
+	Stock   struct{ Items int64 }
 	Kinds   struct {
 		Account *Account
-		Shelf   *Shelf
+		Stock   *Stock
 	}
 
 	deposit struct{ Cents int64 }
-	shelve  struct{ Items int64 }
+	restock struct{ Items int64 }
 
 	// either is the event of the app by hand.
 	either struct {
 		Key     string
 		Deposit *deposit `cbor:",omitempty"`
-		Shelve  *shelve  `cbor:",omitempty"`
+		Restock *restock `cbor:",omitempty"`
 	}
 )
 
@@ -39,7 +39,7 @@ func (c deposit) Answer(_ *entity.Turn, a *Account) (int64, error) {
 	return a.Cents, nil
 }
 
-func (c shelve) Answer(_ *entity.Turn, s *Shelf) (int64, error) {
+func (c restock) Answer(_ *entity.Turn, s *Stock) (int64, error) {
 	s.Items += c.Items
 	return s.Items, nil
 }
@@ -48,14 +48,14 @@ func commandOf(id string, n uint64) entity.Event {
 	if n%2 == 0 {
 		return entity.Asking(id, deposit{1})
 	}
-	return entity.Asking(id, shelve{1})
+	return entity.Asking(id, restock{1})
 }
 
 func eitherOf(id string, n uint64) either {
 	if n%2 == 0 {
 		return either{Key: "Account/" + id, Deposit: &deposit{1}}
 	}
-	return either{Key: "Shelf/" + id, Shelve: &shelve{1}}
+	return either{Key: "Stock/" + id, Restock: &restock{1}}
 }
 
 func byHand() sheaf.App[string, either, Kinds] {
@@ -70,11 +70,11 @@ func byHand() sheaf.App[string, either, Kinds] {
 				sheaf.Answer(t, s.Account.Cents)
 				return nil
 			}
-			if s.Shelf == nil {
-				s.Shelf = new(Shelf)
+			if s.Stock == nil {
+				s.Stock = new(Stock)
 			}
-			s.Shelf.Items += e.Shelve.Items
-			sheaf.Answer(t, s.Shelf.Items)
+			s.Stock.Items += e.Restock.Items
+			sheaf.Answer(t, s.Stock.Items)
 			return nil
 		},
 	}
@@ -95,7 +95,7 @@ func byHand() sheaf.App[string, either, Kinds] {
 //   - answers 1/by hand, answers 64/by hand: the entities' replies per second to 1 caller and to 64
 //     callers, divided by the baseline's.
 func BenchmarkEntities(b *testing.B) {
-	entities := entity.NewApp[Kinds]("entities", entity.Answers[deposit](), entity.Answers[shelve]())
+	entities := entity.NewApp[Kinds]("entities", entity.Answers[deposit](), entity.Answers[restock]())
 	var events, ratios, one, many rates
 	inRounds(b, func() {
 		own := measureCommands(b, entities, commandOf, func(s entity.State[Kinds]) Kinds { return s.Of })
@@ -148,7 +148,7 @@ func measureCommands[E, S any](b *testing.B, app sheaf.App[string, E, S], event 
 		if k := kinds(s); k.Account != nil {
 			uncounted -= k.Account.Cents
 		} else {
-			uncounted -= k.Shelf.Items
+			uncounted -= k.Stock.Items
 		}
 	}
 	if uncounted != 0 {

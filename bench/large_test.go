@@ -131,13 +131,13 @@ func editDossiers(b *testing.B, shape string, callers int, wall, cpu *rates) {
 	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, app)
 	check(err)
 	defer func() { check(in.Close(ctx)) }()
-	desk, err := in.Producer(ctx, "desk")
+	sender, err := in.Producer(ctx, "desk")
 	check(err)
 	for i := range callers {
-		_, err = desk.Send(ctx, entity.Telling(strconv.Itoa(i), fillDossier{shape}))
+		_, err = sender.Send(ctx, entity.Telling(strconv.Itoa(i), fillDossier{shape}))
 		check(err)
 	}
-	check(desk.Flush(ctx))
+	check(sender.Flush(ctx))
 
 	var asking sync.WaitGroup
 	counts := make([]int64, callers)
@@ -146,7 +146,7 @@ func editDossiers(b *testing.B, shape string, callers int, wall, cpu *rates) {
 		asking.Go(func() {
 			for time.Since(began) < scale(200*time.Millisecond, time.Second) {
 				counts[i]++
-				got, err := entity.Ask(ctx, desk, strconv.Itoa(i), editDossier{})
+				got, err := entity.Ask(ctx, sender, strconv.Itoa(i), editDossier{})
 				if err != nil || got != counts[i] {
 					b.Errorf("edit %d was answered with %d, %v", counts[i], got, err)
 					return

@@ -66,7 +66,7 @@ func BenchmarkObserving(b *testing.B) {
 type observed struct {
 	b       *testing.B
 	in      *entity.Instance[Kinds]
-	desk    *sheaf.Producer[string, entity.Event]
+	sender  *sheaf.Producer[string, entity.Event]
 	sampled context.Context
 }
 
@@ -81,25 +81,25 @@ func openObserved(sampled context.Context, b *testing.B, parts ...entity.Part) *
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { _ = in.Close(context.WithoutCancel(b.Context())) })
-	desk, err := in.Producer(b.Context(), "desk")
+	sender, err := in.Producer(b.Context(), "desk")
 	if err != nil {
 		b.Fatal(err)
 	}
-	o := &observed{b, in, desk, sampled}
+	o := &observed{b, in, sender, sampled}
 	o.send()
 	return o
 }
 
 func (o *observed) send() float64 {
 	return o.rate(1, 50*observedEntities, func(ctx context.Context, e entity.Event) error {
-		_, err := o.desk.Send(ctx, e)
+		_, err := o.sender.Send(ctx, e)
 		return err
 	})
 }
 
 func (o *observed) ask() float64 {
 	return o.rate(64, 400, func(ctx context.Context, e entity.Event) error {
-		_, err := sheaf.Ask[int64](ctx, o.desk, e)
+		_, err := sheaf.Ask[int64](ctx, o.sender, e)
 		return err
 	})
 }

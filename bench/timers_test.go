@@ -39,8 +39,8 @@ func (c plan) Apply(t *entity.Turn, _ *Job) error {
 	return nil
 }
 
-// desks is the number of entities that take the commands of all timers.
-const desks = 1000
+// workers is the number of entities that take the commands of all timers.
+const workers = 1000
 
 func (c due) Apply(t *entity.Turn, j *Job) error {
 	j.Runs++
@@ -49,7 +49,7 @@ func (c due) Apply(t *entity.Turn, j *Job) error {
 	}
 	id, _ := strconv.Atoi(t.ID())
 	for i := range c.Sends {
-		entity.Send(t, "desk "+strconv.Itoa((id+i)%desks), tick{})
+		entity.Send(t, "desk "+strconv.Itoa((id+i)%workers), tick{})
 	}
 	return nil
 }
@@ -77,9 +77,9 @@ func jobParts() []entity.Part {
 
 // office is an instance of jobs on a disk.
 type office struct {
-	b    *testing.B
-	in   *entity.Instance[Jobs]
-	desk *sheaf.Producer[string, entity.Event]
+	b      *testing.B
+	in     *entity.Instance[Jobs]
+	sender *sheaf.Producer[string, entity.Event]
 }
 
 func openOffice(b *testing.B, state backend.Config, app sheaf.App[string, entity.Event, entity.State[Jobs]]) office {
@@ -88,11 +88,11 @@ func openOffice(b *testing.B, state backend.Config, app sheaf.App[string, entity
 	if err != nil {
 		b.Fatal(err)
 	}
-	desk, err := in.Producer(b.Context(), "desk")
+	sender, err := in.Producer(b.Context(), "desk")
 	if err != nil {
 		b.Fatal(err)
 	}
-	return office{b, in, desk}
+	return office{b, in, sender}
 }
 
 func (o office) close() { closeInstance(o.b, o.in.Close) }
@@ -101,11 +101,11 @@ func (o office) close() { closeInstance(o.b, o.in.Close) }
 func (o office) sendAll(n int, event func(i int) entity.Event) {
 	o.b.Helper()
 	for i := range n {
-		if _, err := o.desk.Send(o.b.Context(), event(i)); err != nil {
+		if _, err := o.sender.Send(o.b.Context(), event(i)); err != nil {
 			o.b.Fatal(err)
 		}
 	}
-	if err := o.desk.Flush(o.b.Context()); err != nil {
+	if err := o.sender.Flush(o.b.Context()); err != nil {
 		o.b.Fatal(err)
 	}
 }
@@ -138,7 +138,7 @@ func BenchmarkTimer(b *testing.B) {
 		for range scale(20, 60) {
 			id, began := strconv.Itoa(len(late)), time.Now()
 			timer := entity.Telling(id, plan{At: began.UnixMilli() + 100})
-			if _, err := sheaf.Ask[sheaf.Ignored](b.Context(), o.desk, timer); err != nil {
+			if _, err := sheaf.Ask[sheaf.Ignored](b.Context(), o.sender, timer); err != nil {
 				b.Fatal(err)
 			}
 			answers = append(answers, time.Since(began).Seconds()*1e3)
@@ -207,9 +207,9 @@ func measureBurst(b *testing.B, state backend.Config, timers int) {
 	b.ReportMetric(workload.Quantile(answers, 1), "answer-worst-ms")
 }
 
-// ticks counts the commands that the desks have taken.
+// ticks counts the commands that the workers have taken.
 func (o office) ticks() (n int64) {
-	for i := range desks {
+	for i := range workers {
 		n += o.job("desk " + strconv.Itoa(i)).Runs
 	}
 	return n
@@ -222,7 +222,7 @@ func (o office) askUntil(done func() bool) (answers []float64) {
 	for len(answers) == 0 || !done() {
 		for range 5 {
 			began := time.Now()
-			if _, err := entity.Ask(ctx, o.desk, "bystander", peek{}); err != nil {
+			if _, err := entity.Ask(ctx, o.sender, "bystander", peek{}); err != nil {
 				o.b.Fatal(err)
 			}
 			answers = append(answers, time.Since(began).Seconds()*1e3)

@@ -24,13 +24,13 @@ func TestAwaitOnADeposedProcessShowsWhatItsSuccessorHasAnswered(t *testing.T) {
 		defer cancel()
 		config := sheaf.Config{State: backend.ObjectStore("mem://", "n0")}
 
-		deposed, err := sheaf.Open(ctx, config, doorApp())
+		deposed, err := sheaf.Open(ctx, config, directApp())
 		must(t, err)
 		defer func() { _ = deposed.Close(ctx) }()
 		must(t, entity.Tell(ctx, deposed, "ann", credit{1}))
 		pass(3300 * time.Millisecond)
 
-		successor, err := sheaf.Open(ctx, config, doorApp())
+		successor, err := sheaf.Open(ctx, config, directApp())
 		must(t, err)
 		defer func() { must(t, successor.Close(ctx)) }()
 		must(t, entity.Tell(ctx, successor, "ann", credit{1}))

@@ -18,7 +18,7 @@ func TestAwaitReadsAgainOnlyWhenItsEntityHasChanged(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const callers = 30
-		ctx, in := t.Context(), sheaftest.NewCluster(t, doorApp(), 3).Member(1)
+		ctx, in := t.Context(), sheaftest.NewCluster(t, directApp(), 3).Member(1)
 		var reads, returned atomic.Int64
 		for n := range callers {
 			go func() {

@@ -54,15 +54,15 @@ func (v *visit) markStopped(calls []string) {
 	}
 }
 
-// noteProgress stores the coordinator's note on the call at an index, unless it comes too late.
-func (v *visit) noteProgress(i int, note string) {
+// storeProgress stores the coordinator's report on the call at an index, unless it comes too late.
+func (v *visit) storeProgress(i int, report string) {
 	p := &v.state.Pending[i]
-	stored, noted := pending.ParseProgress(p.head().Progress), pending.ParseProgress(note)
-	if !p.isCall() || noted.Note < stored.Note {
+	stored, reported := pending.ParseProgress(p.head().Progress), pending.ParseProgress(report)
+	if !p.isCall() || reported.Report < stored.Report {
 		v.leave()
 		return
 	}
-	noted.Stopped = stored.Stopped
-	p.editHead(func(h *pending.Head) { h.Progress = noted.Encode() })
+	reported.Stopped = stored.Stopped
+	p.editHead(func(h *pending.Head) { h.Progress = reported.Encode() })
 	v.conclude(true)
 }

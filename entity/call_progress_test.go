@@ -31,7 +31,7 @@ func TestLongPauseAndTheCountOfTriesSurviveCrashes(t *testing.T) {
 	})
 }
 
-func TestTriesAreNotedRarelyAndAtClose(t *testing.T) {
+func TestTriesAreReportedRarelyAndAtClose(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		s := &hosts{behave: deafFor(0, entity.RetryAfter(errDown, time.Second))}
 		b.open(s.safe(entity.CallLimits{}))
@@ -40,7 +40,7 @@ func TestTriesAreNotedRarelyAndAtClose(t *testing.T) {
 		must(t, b.in.Close(t.Context()))
 		p := pending.ParseProgress(operator{b}.items("0")[0].Head.Progress)
 		want(t, "the tries", int(p.Tries), len(s.all()))
-		want(t, "the notes: after the tries 256, 512 and 1024, and at the end", p.Note, 4)
+		want(t, "the notes: after the tries 256, 512 and 1024, and at the end", p.Report, 4)
 	})
 }
 

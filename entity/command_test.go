@@ -20,7 +20,7 @@ func TestKindsKeepTheirOwnStates(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		b.open(bank(&service{}, entity.CallLimits{}))
 		for range 2 {
-			cents, err := entity.AskOnce(t.Context(), b.desk, sheaf.Once{ID: "first"}, "main", Deposit{10})
+			cents, err := entity.AskOnce(t.Context(), b.sender, sheaf.Once{ID: "first"}, "main", Deposit{10})
 			must(t, err)
 			want(t, "the reply", cents, 10)
 		}
@@ -43,7 +43,7 @@ func TestDelayedCommandArrivesOnceUnlessItIsCancelled(t *testing.T) {
 		app := bank(&service{}, entity.CallLimits{})
 		b.open(app)
 		revoke := func(id string) bool {
-			stopped, err := entity.Ask(t.Context(), b.desk, id, Revoke{})
+			stopped, err := entity.Ask(t.Context(), b.sender, id, Revoke{})
 			must(t, err)
 			return stopped
 		}
@@ -106,7 +106,7 @@ func TestCommandOfANewerVersionIsRefusedByNameOrWaits(t *testing.T) {
 				t.Errorf("got %v, want that the command is named", err)
 			}
 		}
-		_, err := b.desk.Send(t.Context(), asSent(t, entity.Telling("a", credit{7})))
+		_, err := b.sender.Send(t.Context(), asSent(t, entity.Telling("a", credit{7})))
 		must(t, err)
 		pass(time.Minute)
 		wantProblem(t, b, "Account.credit")

@@ -19,7 +19,7 @@ import (
 // dispatcher is a [dispatch.Dispatcher]. The interface keeps a program's packages from compiling the
 // generic types that it is made of.
 type dispatcher interface {
-	Desk() inside.Desk
+	OperatorAPI() inside.OperatorAPI
 	Run(dispatch.Host)
 	Take(context.Context, []sheaf.Message[notice]) error
 	Describe(*api.Status)
@@ -54,11 +54,11 @@ func (x *listed) dispatched() dispatch.Type {
 	}
 }
 
-// companion is the dispatcher of an instance with the kinds U.
-type companion[U any] struct{ dispatcher }
+// callRunner is the dispatcher of an instance with the kinds U.
+type callRunner[U any] struct{ dispatcher }
 
-// Start implements [inside.Companion].
-func (c *companion[U]) Start(in *Instance[U]) {
+// Start implements [inside.CallRunner].
+func (c *callRunner[U]) Start(in *Instance[U]) {
 	parts := inside.PartsOf[State[U]](in)
 	c.Run(dispatch.Host{
 		Services: parts.Services,

@@ -19,12 +19,12 @@ type commandLegend struct {
 	legend *codec.Legend
 }
 
-// noteLegend lets the JSON of events show the messages in a command.
-func (x *listed) noteLegend() {
+// recordLegend lets the JSON of events show the messages in a command.
+func (x *listed) recordLegend() {
 	own := &commandLegend{goType: x.of.goType, since: x.steps.Reaches()}
 	own.legend = codec.NewLegend(map[string]reflect.Type{codec.WholeValue: own.goType})
-	noted, _ := commandLegends.LoadOrStore(x.name, own)
-	if other := noted.(*commandLegend); other.goType != own.goType || other.since != own.since {
+	recorded, _ := commandLegends.LoadOrStore(x.name, own)
+	if other := recorded.(*commandLegend); other.goType != own.goType || other.since != own.since {
 		commandLegends.Store(x.name, &commandLegend{}) // two apps share the name, so the messages stay bytes
 	}
 }
@@ -32,8 +32,8 @@ func (x *listed) noteLegend() {
 // shownBody returns the body of a command for a key, with its messages expanded if their types are known.
 func (e *encoded) shownBody(key string) []byte {
 	kind, _, _ := strings.Cut(key, "/")
-	noted, _ := commandLegends.Load(partName{kind, e.name})
-	c, known := noted.(*commandLegend)
+	recorded, _ := commandLegends.Load(partName{kind, e.name})
+	c, known := recorded.(*commandLegend)
 	if !known || e.Version != pending.NoVersion && e.Version.Version() < c.since {
 		return e.body
 	}

@@ -22,9 +22,9 @@ func TestDeadLetterCanBeReadAndGivenAgain(t *testing.T) {
 		dead := new(letters)
 		b.open(c.scripted(dead, entity.Applies[credit]()))
 		for _, id := range []string{"ann", "\xff"} {
-			_, err := b.desk.Send(t.Context(), entity.Telling(id, Transfer{To: "bob", Cents: 200}))
+			_, err := b.sender.Send(t.Context(), entity.Telling(id, Transfer{To: "bob", Cents: 200}))
 			must(t, err)
-			must(t, b.desk.Flush(t.Context()))
+			must(t, b.sender.Flush(t.Context()))
 		}
 		line, err := json.Marshal(dead.all[0].Event)
 		must(t, err)

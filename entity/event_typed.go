@@ -58,8 +58,8 @@ func (e Event) isAmbiguous(name string, fields []byte) bool {
 	var goType reflect.Type
 	if c, is := e.payload.(typed); is {
 		goType = c.goType()
-	} else if noted, has := commandLegends.Load(partName{kindIn(e.key), name}); has {
-		goType = noted.(*commandLegend).goType
+	} else if recorded, has := commandLegends.Load(partName{kindIn(e.key), name}); has {
+		goType = recorded.(*commandLegend).goType
 	}
 	if goType == nil {
 		return false

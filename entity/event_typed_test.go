@@ -42,9 +42,9 @@ func TestTypedLineMeansTheSameOnEveryWay(t *testing.T) {
 			wantIn(t, rest, fmt.Sprint(b.try(e)), outcome)
 
 			// A letter has passed through the codec, as a command for another member has.
-			_, err := b.desk.Send(t.Context(), e)
+			_, err := b.sender.Send(t.Context(), e)
 			must(t, err)
-			must(t, b.desk.Flush(t.Context()))
+			must(t, b.sender.Flush(t.Context()))
 			letter := dead.all[len(dead.all)-1].Event
 			wantIn(t, "the letter of "+rest, fmt.Sprint(b.try(asJSON(t, letter))), outcome)
 		}

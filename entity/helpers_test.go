@@ -145,7 +145,7 @@ type branch struct {
 	vnodes  int
 	config  func(*sheaf.Config) // changes the config of the next instance; may be nil
 	in      *bankInstance
-	desk    *sheaf.Producer[string, entity.Event]
+	sender  *sheaf.Producer[string, entity.Event]
 }
 
 func inBubble(t *testing.T, test func(*testing.T, *branch)) {
@@ -169,7 +169,7 @@ func (b *branch) tryOpen(app bankApp) error {
 	in, err := sheaf.Open(b.context(), b.settings(), app)
 	if err == nil {
 		b.in = in
-		b.desk, err = in.Producer(b.t.Context(), "desk")
+		b.sender, err = in.Producer(b.t.Context(), "desk")
 	}
 	return err
 }
@@ -196,7 +196,7 @@ func (b *branch) crash() {
 }
 
 func (b *branch) try(e entity.Event) error {
-	_, err := sheaf.Ask[sheaf.Ignored](b.t.Context(), b.desk, e)
+	_, err := sheaf.Ask[sheaf.Ignored](b.t.Context(), b.sender, e)
 	return err
 }
 

@@ -81,7 +81,7 @@ func newListing(app string, r rules, kinds reflect.Type, parts []Part) *listing 
 		l.check("the saga "+kind, l.bundles[kind].Rules.Check(l))
 	}
 	for _, x := range l.all() {
-		x.noteLegend()
+		x.recordLegend()
 		if r == safeRules && x.of.twoWays && x.outside == nil && x.answer == nil {
 			l.check(x.name.String(), errors.New("it has the method Answer too: list it with entity.Answers"))
 		}
@@ -94,7 +94,7 @@ func (l *listing) all() []*listed {
 	return slices.SortedFunc(maps.Values(l.byName), func(a, b *listed) int { return a.name.compare(b.name) })
 }
 
-// check notes the fault of a part, if it has one.
+// check records the fault of a part, if it has one.
 func (l *listing) check(part string, fault error) {
 	l.faults = append(l.faults, wrongPart(part, fault))
 }

@@ -194,7 +194,7 @@ func TestCommandIsConvertedWhereverItIs(t *testing.T) {
 		for range 100 {
 			chain = Step{Cents: 1, Sends: []Later{{To: "in flight", Step: chain}}}
 		}
-		_, err := b.desk.Send(t.Context(), entity.Telling("in flight", chain))
+		_, err := b.sender.Send(t.Context(), entity.Telling("in flight", chain))
 		must(t, err)
 		must(t, b.in.Close(t.Context()))
 		inFlight := b.in.Status().OnTheirWay
@@ -218,7 +218,7 @@ func payInCents(ctx context.Context, b *branch, c constructor) error {
 		Paying[struct{ Number, Cents int }]
 	}
 	b.open(c.scripted(nil, entity.Answers[pay]()))
-	_, err := entity.AskOnce(ctx, b.desk, sheaf.Once{ID: "7"}, "a", pay{})
+	_, err := entity.AskOnce(ctx, b.sender, sheaf.Once{ID: "7"}, "a", pay{})
 	return errors.Join(err, b.in.Close(ctx))
 }
 
@@ -229,7 +229,7 @@ func TestRememberedReplyOfAnotherTypeIsRefusedByName(t *testing.T) {
 	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
 		must(t, payInCents(t.Context(), b, c))
 		b.open(c.scripted(nil, entity.Answers[pay]()))
-		_, err := entity.AskOnce(t.Context(), b.desk, sheaf.Once{ID: "7"}, "a", pay{})
+		_, err := entity.AskOnce(t.Context(), b.sender, sheaf.Once{ID: "7"}, "a", pay{})
 		_, refused := errors.AsType[*sheaf.RefusedError](err)
 		want(t, "it is of the answer's type, and a refusal", fmt.Sprint(errors.Is(err, sheaf.ErrAnswerType), refused),
 			"true false")

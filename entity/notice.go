@@ -36,7 +36,7 @@ func noticeOf(call *staged, items int) notice {
 
 // passOn is the sink of the notices. It never waits for a call.
 func passOn(ctx context.Context, m sheaf.Messages[notice]) error {
-	if c, found := inside.CompanionOf[dispatcher](ctx); found {
+	if c, found := inside.CallRunnerOf[dispatcher](ctx); found {
 		return c.Take(ctx, m.All)
 	}
 	return nil

@@ -86,7 +86,7 @@ func TestCommandsThatWaitKeepTheirOrder(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		b.open(bankWith(&service{}, entity.CallLimits{}))
 		for i, pause := range []time.Duration{31 * time.Second, 7 * time.Second, time.Second} {
-			_, err := b.desk.Send(t.Context(), asSent(t, entity.Telling("a", remark{fmt.Sprint(i)})))
+			_, err := b.sender.Send(t.Context(), asSent(t, entity.Telling("a", remark{fmt.Sprint(i)})))
 			must(t, err)
 			pass(pause)
 		}

@@ -19,7 +19,7 @@ func TestSchedulesThatAreDueAtMidnightAllRunOnce(t *testing.T) {
 		c := declare{Name: "fee", Schedule: entity.Schedule{Cron: "0 0 * * *", Zone: "Europe/Berlin"}}
 		c.Chore.Step.Sends = []Later{{To: "bank", Step: Step{Cents: 1}}}
 		for i := range *schedules {
-			_, err := b.desk.Send(t.Context(), entity.Telling(strconv.Itoa(i), c))
+			_, err := b.sender.Send(t.Context(), entity.Telling(strconv.Itoa(i), c))
 			must(t, err)
 		}
 		until(22*60+59, 59)

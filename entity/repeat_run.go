@@ -160,7 +160,7 @@ func (p *plan) command(key string) encoded {
 	return c
 }
 
-// advance notes that the time which is due has had its run.
+// advance records that the time which is due has had its run.
 func (p *plan) advance() {
 	p.Due = p.rule.Next(p.Due)
 	p.Planned = p.now

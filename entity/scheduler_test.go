@@ -38,7 +38,7 @@ func (c hook) Done(t *entity.Turn, a *Account, result string, err error) {
 	_ = Step{Name: result, Bug: c.Bug}.Apply(t, a) // it does not refuse
 }
 
-// deliver makes calls, and notes the id of the last one if it is asked to.
+// deliver makes calls, and records the id of the last one if it is asked to.
 type deliver struct {
 	Hook   hook
 	Times  int
@@ -123,10 +123,10 @@ func down(context.Context, hook) (string, error) { return "", errDown }
 func (b *branch) deliverAll(n int, c deliver) {
 	b.t.Helper()
 	for i := range n {
-		_, err := b.desk.Send(b.t.Context(), entity.Telling(fmt.Sprint(i), c))
+		_, err := b.sender.Send(b.t.Context(), entity.Telling(fmt.Sprint(i), c))
 		must(b.t, err)
 	}
-	must(b.t, b.desk.Flush(b.t.Context()))
+	must(b.t, b.sender.Flush(b.t.Context()))
 }
 
 // outcomes counts the calls whose Done has run.
@@ -386,7 +386,7 @@ func TestEntityCancelsItsCall(t *testing.T) {
 		want(t, "the id of the other call", max(first, second), "own")
 		for _, id := range ids {
 			for _, wanted := range []bool{true, false} {
-				ended, err := entity.Ask(t.Context(), b.desk, "a", withdraw{id})
+				ended, err := entity.Ask(t.Context(), b.sender, "a", withdraw{id})
 				must(t, err)
 				want(t, "the call was pending", ended, wanted)
 			}

@@ -18,7 +18,7 @@ func (b *branch) openWithTables(app bankApp) {
 	in, err := sheaf.Open(ctx, cfg, app)
 	must(b.t, err)
 	b.in = in
-	b.desk, err = in.Producer(b.t.Context(), "desk")
+	b.sender, err = in.Producer(b.t.Context(), "desk")
 	must(b.t, err)
 }
 

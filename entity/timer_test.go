@@ -29,7 +29,7 @@ func TestTimersThatAreDueAtOnceAreNotTakenForALoop(t *testing.T) {
 			if i%2 == 0 {
 				to = fmt.Sprint(i)
 			}
-			_, err := b.desk.Send(t.Context(), entity.Telling(fmt.Sprint(i), delayFanOut{to}))
+			_, err := b.sender.Send(t.Context(), entity.Telling(fmt.Sprint(i), delayFanOut{to}))
 			must(t, err)
 		}
 		b.restart(app, 2*time.Hour)
@@ -81,7 +81,7 @@ func TestOutageKeepsTheOrderOfTimers(t *testing.T) {
 	})
 }
 
-// ring notes how late it is.
+// ring records how late it is.
 type (
 	arm  struct{ After time.Duration }
 	ring struct{ Due time.Time }

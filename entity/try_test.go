@@ -16,7 +16,7 @@ func (b *branch) stallReads(s *hosts) {
 	b.open(s.safe(entity.CallLimits{Rate: 10}))
 	b.deliverAll(100, deliver{})
 	pass(time.Second)
-	_, err := b.desk.Send(b.t.Context(), entity.Telling("slow", Step{Bug: hangOf(b.t)}))
+	_, err := b.sender.Send(b.t.Context(), entity.Telling("slow", Step{Bug: hangOf(b.t)}))
 	must(b.t, err)
 	pass(3 * time.Second)
 }

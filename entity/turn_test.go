@@ -85,7 +85,7 @@ func TestTurnThatChangesNothingWritesNothing(t *testing.T) {
 
 		// A change between two such turns of one epoch is written.
 		for _, s := range []Step{{}, {Cents: 1}, {}} {
-			_, err := b.desk.Send(t.Context(), entity.Telling("a", s))
+			_, err := b.sender.Send(t.Context(), entity.Telling("a", s))
 			must(t, err)
 		}
 		b.restart(app, 0)
@@ -97,7 +97,7 @@ func TestReplyThatIsTooLargeCostsOnlyItsCaller(t *testing.T) {
 	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
 		b.open(c.scripted(nil, entity.Answers[Statement]()))
 		b.step("a", Step{Name: strings.Repeat("x", 100_000), Cents: 5})
-		_, err := entity.Ask(t.Context(), b.desk, "a", Statement{})
+		_, err := entity.Ask(t.Context(), b.sender, "a", Statement{})
 		want(t, "the error", errors.Is(err, sheaf.ErrTooLarge), true)
 		want(t, "the money, and the restarts", fmt.Sprint(b.account("a").Cents, b.in.Status().Counts.Panics), "5 0")
 	})
@@ -139,7 +139,7 @@ func TestRefusalInFlightReachesNoSuccessor(t *testing.T) {
 			entity.Telling("a", Step{Delete: true}),
 			entity.Telling("a", Step{Name: "second life", Sends: again}),
 		}
-		for _, o := range sheaf.AskAll[sheaf.Ignored](t.Context(), b.desk, sheaf.Once{}, steps) {
+		for _, o := range sheaf.AskAll[sheaf.Ignored](t.Context(), b.sender, sheaf.Once{}, steps) {
 			must(t, o.Err)
 		}
 		pass(time.Second)
@@ -197,17 +197,17 @@ func TestRequestIDBelongsToOneCommand(t *testing.T) {
 		b.open(c.scripted(nil))
 		once := sheaf.Once{ID: "order 17"}
 		for range 2 {
-			cents, err := entity.AskOnce(t.Context(), b.desk, once, "a", Deposit{200})
+			cents, err := entity.AskOnce(t.Context(), b.sender, once, "a", Deposit{200})
 			must(t, err)
 			want(t, "the reply", cents, 200)
 		}
-		_, otherType := entity.AskOnce(t.Context(), b.desk, once, "a", Balance{})
-		_, otherFields := entity.AskOnce(t.Context(), b.desk, once, "a", Deposit{300})
-		_, asEvent := sheaf.AskOnce[sheaf.Ignored](t.Context(), b.desk, once, entity.Telling("a", Shut{}))
+		_, otherType := entity.AskOnce(t.Context(), b.sender, once, "a", Balance{})
+		_, otherFields := entity.AskOnce(t.Context(), b.sender, once, "a", Deposit{300})
+		_, asEvent := sheaf.AskOnce[sheaf.Ignored](t.Context(), b.sender, once, entity.Telling("a", Shut{}))
 		for _, err := range []error{otherType, otherFields, asEvent} {
 			want(t, fmt.Sprint(err), errors.Is(err, sheaf.ErrIDReused), true)
 		}
-		_, err := entity.AskOnce(t.Context(), b.desk, once, "other account", Balance{})
+		_, err := entity.AskOnce(t.Context(), b.sender, once, "other account", Balance{})
 		must(t, err)
 	})
 }

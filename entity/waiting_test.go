@@ -52,7 +52,7 @@ func TestCommandThatTimesOutWaitsAndDelaysOthersSeldom(t *testing.T) {
 		hang, began := hangOf(t), time.Now()
 		for i := range senders {
 			stuck := Step{Sends: []Later{{To: "b", Step: Step{Cents: 1, Bug: hang}}}}
-			_, err := b.desk.Send(t.Context(), entity.Telling(fmt.Sprint(i), stuck))
+			_, err := b.sender.Send(t.Context(), entity.Telling(fmt.Sprint(i), stuck))
 			must(t, err)
 		}
 		var stalled time.Duration
@@ -140,7 +140,7 @@ func TestCommandOfAProducerDoesNotOvertakeOneThatWaits(t *testing.T) {
 			asSent(t, entity.Telling("a", remark{"new"})),
 			entity.Telling("a", Step{Name: "old"}),
 		} {
-			_, err := b.desk.Send(t.Context(), e)
+			_, err := b.sender.Send(t.Context(), e)
 			must(t, err)
 		}
 		wantIn(t, "a command with a caller", fmt.Sprint(b.try(entity.Telling("a", Step{Name: "asked"}))),

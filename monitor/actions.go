@@ -64,7 +64,7 @@ func (es *entities) carryOut(ctx context.Context, x *request) (string, error) {
 	// An order for no item changes nothing. Each claim has another content, so all but the first are refused.
 	claim := x.once()
 	claim.Content = []byte(rand.Text())
-	err := es.operating.Desk.Give(ctx, claim, retryOf(x.key, ""))
+	err := es.operating.OperatorAPI.Give(ctx, claim, retryOf(x.key, ""))
 	if errors.Is(err, sheaf.ErrIDReused) {
 		return "This request has arrived before, and is not repeated. Check whether it has had its effect.", nil
 	}
@@ -102,7 +102,7 @@ func (es *entities) command(ctx context.Context, x *request, name string, c saga
 		return refuse(http.StatusBadRequest, "%v", err)
 	}
 	m := inside.Message{Key: x.key, Item: name, Head: pending.Head{JSON: true}, Body: body}
-	err := es.operating.Desk.Give(ctx, x.once(), m)
+	err := es.operating.OperatorAPI.Give(ctx, x.once(), m)
 	if err != nil && !errors.Is(err, sheaf.ErrMayCount) && ctx.Err() == nil && es.Err() == nil {
 		return refuse(http.StatusConflict, "%v", err)
 	}
@@ -132,7 +132,7 @@ func (es *entities) retry(ctx context.Context, x *request) (string, error) {
 		if item.Fault == "" || item.Head.Costly > 0 {
 			return "", refuse(http.StatusConflict, "nothing was done: item %q has no backoff that can be ended", x.Target)
 		}
-		return done, es.operating.Desk.Give(ctx, inside.Once{ID: rand.Text()}, retryOf(x.key, x.Target))
+		return done, es.operating.OperatorAPI.Give(ctx, inside.Once{ID: rand.Text()}, retryOf(x.key, x.Target))
 	}
 
 	answer, err := es.consult(ctx, explain.Question{Calls: []string{item.Call}, Retry: true})

@@ -176,7 +176,7 @@ func (es *entities) entity(r *http.Request) (*explain.Entity, error) {
 	}
 	e.State = ownFields(shown, state.SagaField)
 	if len(e.History) == 0 {
-		e.NoHistory = explain.NoHistory(es.Newest(), es.operating.Desk.KeepsHistory())
+		e.NoHistory = explain.NoHistory(es.Newest(), es.operating.OperatorAPI.KeepsHistory())
 	}
 	if e.Operator, err = es.identify(r); err != nil {
 		e.ReadOnly = err.Error()

@@ -251,30 +251,30 @@ func lazy() sheaf.App[string, sale, cached] {
 	}
 }
 
-// shelf is a state whose empty map becomes nil after a restart.
-type shelf struct {
+// inventory is a state whose empty map becomes nil after a restart.
+type inventory struct {
 	Seen  int64
 	Goods map[string]int64 `json:",omitempty"`
 }
 
-// shelfCodec turns an empty map into nil, which the default codec does not.
-type shelfCodec struct{}
+// inventoryCodec turns an empty map into nil, which the default codec does not.
+type inventoryCodec struct{}
 
-func (shelfCodec) ID() string                        { return "shelf" }
-func (shelfCodec) Decode(src []byte, s *shelf) error { return json.Unmarshal(src, s) }
+func (inventoryCodec) ID() string                            { return "shelf" }
+func (inventoryCodec) Decode(src []byte, s *inventory) error { return json.Unmarshal(src, s) }
 
-func (shelfCodec) Append(dst []byte, s *shelf) ([]byte, error) {
+func (inventoryCodec) Append(dst []byte, s *inventory) ([]byte, error) {
 	data, err := json.Marshal(s)
 	return append(dst, data...), err
 }
 
-// shelves returns an app that writes to a map. The function make must create the map.
-func shelves(make func(*sheaf.Turn, *shelf)) sheaf.App[string, sale, shelf] {
-	return sheaf.App[string, sale, shelf]{
+// inventories returns an app that writes to a map. The function make must create the map.
+func inventories(make func(*sheaf.Turn, *inventory)) sheaf.App[string, sale, inventory] {
+	return sheaf.App[string, sale, inventory]{
 		Name:       "shelves",
-		StateCodec: shelfCodec{},
+		StateCodec: inventoryCodec{},
 		KeyOf:      func(s sale) string { return s.Shop },
-		Update: func(turn *sheaf.Turn, s *shelf, e sale) error {
+		Update: func(turn *sheaf.Turn, s *inventory, e sale) error {
 			make(turn, s)
 			if s.Seen++; e.Amount > 20 {
 				s.Goods[e.Goods] += e.Amount
@@ -284,9 +284,9 @@ func shelves(make func(*sheaf.Turn, *shelf)) sheaf.App[string, sale, shelf] {
 	}
 }
 
-func neverMade(*sheaf.Turn, *shelf) {}
+func neverMade(*sheaf.Turn, *inventory) {}
 
-func madeOnce(turn *sheaf.Turn, s *shelf) {
+func madeOnce(turn *sheaf.Turn, s *inventory) {
 	if !turn.Existed() {
 		s.Goods = map[string]int64{}
 	}

@@ -18,11 +18,11 @@ import (
 // An update that writes to a nil map is found, whether the map is nil from the beginning or only after a restart. The
 // error names the remedy.
 func TestWritesToNilMapsAreCaught(t *testing.T) {
-	makers := map[string]func(*sheaf.Turn, *shelf){"of a new key": neverMade, "after a restart": madeOnce}
+	makers := map[string]func(*sheaf.Turn, *inventory){"of a new key": neverMade, "after a restart": madeOnce}
 	for name, make := range makers {
 		t.Run(name, func(t *testing.T) {
-			wantLaw(t, shelves(make), sell, "an update does not panic")
-			err := sheaftest.CheckLaws(t, shelves(make), sell)
+			wantLaw(t, inventories(make), sell, "an update does not panic")
+			err := sheaftest.CheckLaws(t, inventories(make), sell)
 			if err == nil || !strings.Contains(err.Error(), "make the map first if it is nil") {
 				t.Errorf("got %v, want the remedy", err)
 			}
@@ -57,7 +57,7 @@ func TestSimulationCatchesUpdatesThatPanic(t *testing.T) {
 	if testing.Short() {
 		t.Skip("more than ten simulations")
 	}
-	wantCaught(t, shelves(neverMade), []string{"an update does not panic"})
+	wantCaught(t, inventories(neverMade), []string{"an update does not panic"})
 	wantCaught(t, changed(func(a *shops) { a.DeadLetter = nil }), []string{"an update does not panic"})
 	returned := changed(func(a *shops) { a.DeadLetter = nil })
 	events := slices.DeleteFunc(sales(500), func(s sale) bool { return s.Goods == "bomb" })

@@ -27,13 +27,13 @@ const (
 	silenceMargin = 4 * time.Second
 )
 
-// change notes when a value was last seen to change.
+// change records when a value was last seen to change.
 type change struct {
 	value string
 	at    time.Time
 }
 
-// observe notes the present value, and returns for how long it has been the same.
+// observe records the present value, and returns for how long it has been the same.
 func (c *change) observe(value string) time.Duration {
 	if value != c.value || c.at.IsZero() {
 		c.value = value

@@ -132,7 +132,7 @@ func (o *oracle[K, E, S]) compareTurns(m *model[K, E, S]) error {
 	return nil
 }
 
-// expect notes that an event is to come to its keys, unless it is rejected before any update.
+// expect records that an event is to come to its keys, unless it is rejected before any update.
 func (r *replay[K, E, S]) expect(t turn, e E) {
 	keys, _ := r.keys(e)
 	for _, k := range keys {

@@ -13,8 +13,8 @@ import (
 
 // severed is an elastic cluster of two members that can be cut off from each other. Both reach the store.
 type severed struct {
-	all   []*tallyInstance
-	doors []*door
+	all     []*tallyInstance
+	proxies []*proxy
 }
 
 func newSevered(t *testing.T) *severed {
@@ -23,9 +23,9 @@ func newSevered(t *testing.T) *severed {
 	for i := range 2 {
 		cfg := elastic(url, fmt.Sprint("n", i))
 		cfg.Membership, cfg.State.Cluster.Listen = blind{}, proctest.FreeAddress(t)
-		way := newDoor(t, cfg.State.Cluster.Listen)
+		way := newProxy(t, cfg.State.Cluster.Listen)
 		cfg.State.Cluster.Advertise = way.l.Addr().String()
-		s.doors, s.all = append(s.doors, way), append(s.all, openElastic(t, cfg))
+		s.proxies, s.all = append(s.proxies, way), append(s.all, openElastic(t, cfg))
 	}
 	return s
 }
@@ -34,7 +34,7 @@ func newSevered(t *testing.T) *severed {
 // first.
 func (s *severed) cut(ctx context.Context, t *testing.T) {
 	t.Helper()
-	for _, d := range s.doors {
+	for _, d := range s.proxies {
 		d.shut()
 	}
 	await(ctx, t, "the second alone", func() bool {
@@ -45,7 +45,7 @@ func (s *severed) cut(ctx context.Context, t *testing.T) {
 
 func (s *severed) heal(t *testing.T) {
 	t.Helper()
-	for _, d := range s.doors {
+	for _, d := range s.proxies {
 		d.reopen(t)
 	}
 }

@@ -22,8 +22,8 @@ type keyFault[K sheaf.Key] struct {
 	why error
 }
 
-// note takes the outcome of the filter for the newest state of a key; nil if it has not panicked.
-func (u *unfiltered[K]) note(key K, why error) {
+// remember takes the outcome of the filter for the newest state of a key; nil if it has not panicked.
+func (u *unfiltered[K]) remember(key K, why error) {
 	same := func(f keyFault[K]) bool { return f.key == key }
 	if slices.ContainsFunc(u.known, same) {
 		u.known = slices.DeleteFunc(slices.Clone(u.known), same)

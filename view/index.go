@@ -76,7 +76,7 @@ func NewIndex[K sheaf.Key, S any, R cmp.Ordered](v *View[K, S], by func(k K, sta
 	defer v.indexes.mu.Unlock()
 	x.prepare(v.Snapshot())()
 	v.indexes.all = append(v.indexes.all, x)
-	v.noteOmissions()
+	v.reportOmissions()
 	return x
 }
 

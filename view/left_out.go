@@ -19,26 +19,26 @@ import (
 
 // omissions holds what the status says about such keys.
 type omissions struct {
-	mu   sync.Mutex // guards the fields below
-	err  error
-	note func(error) // shows a problem in an instance, or ends it; nil if there is no instance
+	mu     sync.Mutex // guards the fields below
+	err    error
+	report func(error) // shows a problem in an instance, or ends it; nil if there is no instance
 }
 
 // views numbers the views of instances, so that one does not end the problem of another.
 var views atomic.Int64 //nolint:gochecknoglobals // views know nothing of each other
 
 // showIn makes the omissions a problem of an instance, until the result is called.
-func (o *omissions) showIn(note func(api.ProblemKind, string, error)) (end func()) {
+func (o *omissions) showIn(report func(api.ProblemKind, string, error)) (end func()) {
 	doing := fmt.Sprintf("keep all keys in view %d", views.Add(1))
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.note = func(err error) { note(api.ProblemPanic, doing, err) }
-	o.note(o.err)
+	o.report = func(err error) { report(api.ProblemPanic, doing, err) }
+	o.report(o.err)
 	return func() {
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		o.note(nil)
-		o.note = nil
+		o.report(nil)
+		o.report = nil
 	}
 }
 
@@ -46,8 +46,8 @@ func (o *omissions) set(all []error) {
 	err := errors.Join(all...)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.note != nil && fmt.Sprint(err) != fmt.Sprint(o.err) {
-		o.note(err)
+	if o.report != nil && fmt.Sprint(err) != fmt.Sprint(o.err) {
+		o.report(err)
 	}
 	o.err = err
 }

@@ -176,7 +176,7 @@ func (l *loader[K, S]) read(
 	x.hash = l.keys.Hash(x.key)
 	was := old.find(x.hash, x.key)
 	if e.Deleted {
-		faults.note(x.key, nil)
+		faults.remember(x.key, nil)
 		return x, was != nil, nil
 	}
 	digest := (maphash.Bytes(l.seed, e.Value) + 2*uint64(l.record.StateVersion)) | 1
@@ -188,7 +188,7 @@ func (l *loader[K, S]) read(
 		return x, false, err
 	}
 	kept, panicked := l.keeps(x.key, state)
-	faults.note(x.key, panicked)
+	faults.remember(x.key, panicked)
 	if !kept {
 		return x, was != nil, nil
 	}

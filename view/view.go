@@ -102,7 +102,7 @@ func Of[K sheaf.Key, E, S any](ctx context.Context, in *sheaf.Instance[K, E, S],
 	v.setBehind(false)
 	seen := v.loader.record.Seq
 	v.running.Go(func() { v.listen(p.Await, seen) })
-	endProblem := v.omitted.showIn(p.Note)
+	endProblem := v.omitted.showIn(p.Report)
 	removeView := p.Post.AddView()
 	v.running.Go(func() {
 		defer removeView()
@@ -143,13 +143,13 @@ func (v *View[K, S]) publish(next *Snapshot[K, S]) {
 	defer v.indexes.mu.Unlock()
 	v.indexes.advance(next)
 	old := v.now.Swap(next)
-	v.noteOmissions()
+	v.reportOmissions()
 	notify(&v.watchers, old.table, next.table)
 }
 
-// noteOmissions gives the status what the filter and the indexes leave out now. The caller holds the
+// reportOmissions gives the status what the filter and the indexes leave out now. The caller holds the
 // lock of the indexes.
-func (v *View[K, S]) noteOmissions() {
+func (v *View[K, S]) reportOmissions() {
 	all := []error{v.Snapshot().leftOut}
 	for _, x := range v.indexes.all {
 		all = append(all, x.leftOut())
@@ -198,7 +198,7 @@ func (v *View[K, S]) setChecked(at time.Time) {
 	v.checked = at
 }
 
-// setBehind notes whether the member knows a record that the view lacks.
+// setBehind records whether the member knows a record that the view lacks.
 func (v *View[K, S]) setBehind(behind bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -67,7 +67,7 @@ func (a *actorCore) begin(restored anyRestored, noted *notes.Sum) {
 	}
 
 	// Begin to work: run what is due, tell the senders where to go on, and join the open attempt.
-	a.tendShelf(0)
+	a.tendTables(0)
 	a.wake()
 	for _, r := range a.rules.Announce() {
 		a.inst.Reply(r)
@@ -119,9 +119,9 @@ func (a *actorCore) letGo() {
 	}
 	a.dropFetch()
 	if a.slice != nil && a.facts.cold != nil {
-		a.facts.cold.shelf.Report(cold.Use{}, 0)
+		a.facts.cold.tableSet.Report(cold.Use{}, 0)
 	}
-	a.note(false)
+	a.setChanged(false)
 	a.rest.end()
 	a.place.Leave(0)
 	a.bound.withdraw()

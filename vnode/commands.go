@@ -136,7 +136,7 @@ func (a *Actor[K, E, S]) rejectCommand(b *Batch[E], report E, err error) {
 	}
 	r := RejectedOf(b, c.index, err)
 	r.Event = report
-	a.noteRejected(r, &report)
+	a.recordRejected(r, &report)
 }
 
 // wakeCommands is wakeUntil for entities: a key has one turn after the other, while it is due.
@@ -163,7 +163,7 @@ func (a *Actor[K, E, S]) wakeCommands(due Millis) (ran int) {
 			c.woke = true
 			if err != nil {
 				r := Rejected[E]{Vnode: c.id, Origin: timersOrigin, Event: report, Err: err}
-				a.noteRejected(r, &report)
+				a.recordRejected(r, &report)
 			}
 
 			// The key goes on if it has set a time that is due, unless this epoch has had enough.

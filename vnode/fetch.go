@@ -73,19 +73,20 @@ func (f *typedFinds[K, S]) admit() (soonest Millis, brought int) {
 
 // fetchFor begins to read the keys of a batch that are not in memory, and reports whether there are any.
 func (a *actorCore) fetchFor(s Step, b anyBatch) bool {
-	shelf := a.facts.cold.shelf
+	tableSet := a.facts.cold.tableSet
 	if b.len() == 0 {
 		return false
 	}
 	var misses [][]byte
-	if len(shelf.Tables()) > 0 {
+	if len(tableSet.Tables()) > 0 {
 		misses = a.turns.missesOf(b)
 	}
 	if len(misses) == 0 {
-		shelf.Count(b.len(), 0)
+		tableSet.Count(b.len(), 0)
 		return false
 	}
-	if !shelf.Tables().Near() { // otherwise each small batch would wait for requests of its own, and the barrier behind them all
+	if !tableSet.Tables().Near() {
+		// Otherwise each small batch would wait for requests of its own, and the barrier behind them all.
 		for _, next := range a.queue {
 			_ = safely(func() error { // it is asked again in its own time
 				misses = a.turns.appendMisses(misses, next, new(int), nil)
@@ -94,7 +95,7 @@ func (a *actorCore) fetchFor(s Step, b anyBatch) bool {
 		}
 	}
 	a.fetch = &fetch{step: &pausedStep{s, b}, found: a.turns.newFinds(len(misses))}
-	a.fetch.read = shelf.Find(b.len(), misses, a.fetch.found.keep)
+	a.fetch.read = tableSet.Find(b.len(), misses, a.fetch.found.keep)
 	return true
 }
 
@@ -147,8 +148,9 @@ func (a *Actor[K, E, S]) appendMisses(misses [][]byte, batch anyBatch, i *int, s
 // fetchDue begins to read the keys whose wake-ups are due after a seal, and reports whether the tables may have any. Unless all are wanted, it leaves those
 // that do not fit in the memory for the next epochs.
 func (a *actorCore) fetchDue(all bool) bool {
-	shelf, v := a.facts.cold.shelf, a.rules.view
-	w := &table.Sweep{Until: int64(Never - 1), Most: cmp.Or(shelf.Limits().Due, shelf.Limits().Share/a.slice.broughtBytes()/4, 1)}
+	tableSet, v := a.facts.cold.tableSet, a.rules.view
+	most := cmp.Or(tableSet.Limits().Due, tableSet.Limits().Share/a.slice.broughtBytes()/4, 1)
+	w := &table.Sweep{Until: int64(Never - 1), Most: most}
 	last := a.wakesLast(v) && a.soonestInTables() != Never
 	switch {
 	case last && (all || a.app.sends): // what the last wake-ups send must find that all have run
@@ -159,7 +161,7 @@ func (a *actorCore) fetchDue(all bool) bool {
 		return false
 	}
 	a.fetch = &fetch{sweep: w, found: a.turns.newFinds(0)}
-	a.fetch.read = shelf.Search(w, a.fetch.found.keep)
+	a.fetch.read = tableSet.Search(w, a.fetch.found.keep)
 	return true
 }
 
@@ -184,7 +186,7 @@ func (a *actorCore) soonestInTables() Millis {
 	if a.facts.cold == nil {
 		return Never
 	}
-	return Millis(a.facts.cold.shelf.Soonest())
+	return Millis(a.facts.cold.tableSet.Soonest())
 }
 
 // fetched goes on with what has waited for a read, if its activation has not ended, and then with all that came meanwhile.
@@ -228,14 +230,14 @@ func (a *actorCore) dropFetch() {
 
 // reportUse tells the instance what the slice has in memory. After a seal it is given the epoch.
 func (a *actorCore) reportUse(sealed Epoch) {
-	if c := a.facts.cold; c != nil && c.shelf.Report(a.slice.use(), uint64(sealed)) {
+	if c := a.facts.cold; c != nil && c.tableSet.Report(a.slice.use(), uint64(sealed)) {
 		a.inst.Hurry()
 	}
 }
 
-// tendShelf follows a restore and each seal.
-func (a *actorCore) tendShelf(sealed Epoch) {
-	if a.reportUse(sealed); a.facts.cold != nil && a.facts.cold.shelf.OwesFlush() {
-		a.note(true)
+// tendTables follows a restore and each seal.
+func (a *actorCore) tendTables(sealed Epoch) {
+	if a.reportUse(sealed); a.facts.cold != nil && a.facts.cold.tableSet.OwesFlush() {
+		a.setChanged(true)
 	}
 }

@@ -45,7 +45,7 @@ func (a *actorCore) resumeNotes(sum *notes.Sum, view *View) {
 			a.accepted[name], first.Newest[name] = Millis(at), first.Newest[name].Later(Millis(at))
 		}
 	}
-	a.note(true)
+	a.setChanged(true)
 	if a.reportOutbox(); len(sum.Messages) > 0 {
 		a.hurry()
 	}

@@ -42,11 +42,11 @@ func (a *actorCore) crash() {
 		p.Origin = b.header().Origin
 		p.Position = b.Position(a.index)
 		if !blamed {
-			a.poison.note(b.event(a.index, a.keyNumber), value)
+			a.poison.remember(b.event(a.index, a.keyNumber), value)
 		}
 	}
 	if a.doing == "wake" && !blamed {
-		a.poison.noteWakeup(a.turns.wakeup(), value)
+		a.poison.recordWakeup(a.turns.wakeup(), value)
 	}
 	if a.doing == "capture" || a.doing == "fold" {
 		a.poison.unfit.now++

@@ -24,18 +24,19 @@ func RejectedOf[E any](b *Batch[E], i int, err error) Rejected[E] {
 	return Rejected[E]{Vnode: b.Vnode, Origin: origin, Generation: b.Generation, Position: position, Event: b.Items[i].Event, Err: err}
 }
 
-// reject notes that event i of a batch changed nothing. If its sender waits for an answer, that is the answer, and the event is reported nowhere else.
+// reject records that event i of a batch changed nothing. If its sender waits for an answer, that is
+// the answer, and the event is reported nowhere else.
 func (a *Actor[K, E, S]) reject(b *Batch[E], i int, err error) {
 	if at := b.Position(i); a.core.turn.asked(at) {
 		a.core.turn.answer(Answer{Position: at, Refused: err})
 		return
 	}
-	a.noteRejected(RejectedOf(b, i, err), &b.Items[i].Event)
+	a.recordRejected(RejectedOf(b, i, err), &b.Items[i].Event)
 }
 
-// noteRejected keeps a rejection for the instance, and adds its dead letter to the outbox. It is called between turns. The event is nil if
-// there is none.
-func (a *Actor[K, E, S]) noteRejected(r Rejected[E], e *E) {
+// recordRejected keeps a rejection for the instance, and adds its dead letter to the outbox. It is
+// called between turns. The event is nil if there is none.
+func (a *Actor[K, E, S]) recordRejected(r Rejected[E], e *E) {
 	a.rejected = append(a.rejected, r)
 	if w := a.app.DeadLetters; w != nil {
 		l := deadletter.Letter[E]{
@@ -48,7 +49,7 @@ func (a *Actor[K, E, S]) noteRejected(r Rejected[E], e *E) {
 // takeLetter takes item i of a batch, which stands for a record that was rejected on its way here.
 func (a *Actor[K, E, S]) takeLetter(b *Batch[E], i int, l *lane.Letter) {
 	if l.Err != nil {
-		a.noteRejected(RejectedOf(b, i, l.Err), nil)
+		a.recordRejected(RejectedOf(b, i, l.Err), nil)
 	} else if a.app.DeadLetters != nil && l.Message != nil { // while a release that adds the output is rolled out, one end may lack it
 		a.core.emitBetweenTurns(a.app.DeadLetters.Output, l.Message)
 	}

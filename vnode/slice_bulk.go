@@ -39,7 +39,7 @@ func (b *bulk) add(base bool, size int, hash uint64) {
 	b.entries, b.bytes = b.entries+1, b.bytes+size
 }
 
-// change notes the new size of an entry, if that is large in the base.
+// change records the new size of an entry, if that is large in the base.
 func (b *bulk) change(size int, hash uint64) {
 	old, large := b.changed[hash]
 	if idle := b.idle[hash]; idle > 0 {

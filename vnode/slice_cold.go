@@ -11,7 +11,7 @@ import (
 
 // coldPart is what a slice has besides if its states may leave the memory; see package cold.
 type coldPart struct {
-	shelf    *cold.Shelf
+	tableSet *cold.TableSet
 	floor    link // of the newest table; zero if there is none
 	absent   int  // about the keys that are only in tables
 	captured int  // changed entries in the captures that are not sealed
@@ -22,11 +22,11 @@ type coldPart struct {
 	sampled        int // number of fresh entries at the last sample
 }
 
-// Shelve implements [cold.Slice].
-func (s *untypedSlice[K, S]) Shelve(shelf *cold.Shelf) {
-	c := &coldPart{shelf: shelf}
+// UseTables implements [cold.Slice].
+func (s *untypedSlice[K, S]) UseTables(tableSet *cold.TableSet) {
+	c := &coldPart{tableSet: tableSet}
 	s.walker = deep.For[S]()
-	for i, t := range shelf.Tables() {
+	for i, t := range tableSet.Tables() {
 		h := t.Head()
 		s.chain[i].table, s.chain[i].entries = t, int(h.Entries)
 		c.floor, c.absent = s.chain[i], int(h.Keys)
@@ -35,12 +35,12 @@ func (s *untypedSlice[K, S]) Shelve(shelf *cold.Shelf) {
 	s.cold = c
 }
 
-// Shelf implements [cold.Slice].
-func (s *untypedSlice[K, S]) Shelf() *cold.Shelf {
+// TableSet implements [cold.Slice].
+func (s *untypedSlice[K, S]) TableSet() *cold.TableSet {
 	if s.cold == nil {
 		return nil
 	}
-	return s.cold.shelf
+	return s.cold.tableSet
 }
 
 // Footprint implements [cold.Slice].
@@ -105,11 +105,11 @@ func (s *Slice[K, S]) admit(f *fetched[K, S]) bool {
 	p.slots[i] = entry[K, S]{tagOf(hash) | stampOf(loaded), f.key, f.state}
 	s.setWake(p, i, f.wake)
 	s.keys, s.cold.absent = s.keys+1, s.cold.absent-1
-	s.cold.shelf.Brought(f.size)
+	s.cold.tableSet.Brought(f.size)
 	return true
 }
 
-// weigh notes the size of some encoded entries. Older ones count half as much.
+// weigh records the size of some encoded entries. Older ones count half as much.
 func (c *coldPart) weigh(entries, bytes int) {
 	if entries > 0 {
 		c.entries, c.bytes = c.entries/2+entries, c.bytes/2+bytes
@@ -161,12 +161,12 @@ func (s *Slice[K, S]) broughtBytes() int {
 	if !s.refers() {
 		return s.slotBytes()
 	}
-	return max(s.entryBytes(), s.slotBytes()+s.cold.shelf.EntryBytes())
+	return max(s.entryBytes(), s.slotBytes()+s.cold.tableSet.EntryBytes())
 }
 
 // room returns the number of entries that fit in the vnode's share of the memory.
 func (s *Slice[K, S]) room() int {
-	l := s.cold.shelf.Limits()
+	l := s.cold.tableSet.Limits()
 	if l.Keys != 0 {
 		return max(0, l.Keys)
 	}
@@ -187,15 +187,16 @@ func (s *Slice[K, S]) use() cold.Use {
 	return cold.Use{Held: each * int64(s.keys), Fresh: each * int64(s.fresh), Captured: each * int64(s.cold.captured), Each: int64(s.broughtBytes())}
 }
 
-// captureCold is Capture for a slice with a shelf. If it returns a flush, the delta is only a part of what is stored.
+// captureCold is Capture for a slice with a table set. If it returns a flush, the delta is only a part
+// of what is stored.
 func (s *Slice[K, S]) captureCold(delta []byte, reach, now Epoch, aim cold.Aim) (out []byte, t Taken, f *cold.Flush, err error) {
 	c, z, fresh := s.cold, s.Sizes(), s.fresh
 	above := cold.Above{Entries: z.Changed, Bytes: z.Changed * max(c.heap, c.encoded()), Room: s.room()}
-	for _, l := range s.chain[len(c.shelf.Tables()):] {
+	for _, l := range s.chain[len(c.tableSet.Tables()):] {
 		above.Entries, above.Bytes = above.Entries+l.entries, above.Bytes+l.bytes
 	}
 	above.Entries = max(above.Entries, c.captured+fresh)
-	flushes := c.shelf.Flushes(uint64(now), above, aim)
+	flushes := c.tableSet.Flushes(uint64(now), above, aim)
 	if flushes || reach < c.floor.epoch {
 		reach = c.floor.epoch
 	}
@@ -204,18 +205,18 @@ func (s *Slice[K, S]) captureCold(delta []byte, reach, now Epoch, aim cold.Aim) 
 	}
 	c.captured, c.sampled = min(c.captured+fresh, s.used()), 0
 	if c.weigh(t.Entries, len(out)); flushes {
-		f = flushNewest(&s.sliceFacts, c.shelf.Keeps(uint64(now), len(out), aim), &t)
+		f = flushNewest(&s.sliceFacts, c.tableSet.Keeps(uint64(now), len(out), aim), &t)
 	}
 	return out, t, f, nil
 }
 
 // flushNewest makes the newest capture replace all slices above the lowest tables.
 func flushNewest(s *sliceFacts, keep int, t *Taken) *cold.Flush {
-	shelf, below := s.cold.shelf, link{}
+	tableSet, below := s.cold.tableSet, link{}
 	if keep > 0 {
 		below = s.chain[keep-1]
 	}
-	draft := table.Draft{Older: shelf.Tables()[keep:], Base: keep == 0, Keys: lenOf(s), Block: shelf.Limits().Block}
+	draft := table.Draft{Older: tableSet.Tables()[keep:], Base: keep == 0, Keys: lenOf(s), Block: tableSet.Limits().Block}
 	f := &cold.Flush{Draft: draft}
 	for key, value := range s.receipts.After(uint64(below.mark)) {
 		f.Receipts = AppendEntry(f.Receipts, Entry{Key: key, Value: value, Receipt: true})
@@ -243,7 +244,7 @@ func (s *Slice[K, S]) sealedCold() {
 		c.floor = s.chain[len(tables)]
 		tables = append(tables, c.floor.table)
 	}
-	if c.shelf.Stand(tables); len(tables) == 0 {
+	if c.tableSet.Stand(tables); len(tables) == 0 {
 		c.absent = 0
 	}
 	if len(s.pending) > 0 { // that capture may replace the newest table by a delta, which needs all entries above the older floor

@@ -70,7 +70,7 @@ func (m *coldModel) restore() {
 		mustNot(m.slice.Load(nil, m.chain[len(stack)].epoch))
 		stack = append(stack, m.chain[len(stack)].table)
 	}
-	m.slice.untyped().Shelve(cold.NewShelf(m.host, m.IntN(64), stack, nil))
+	m.slice.untyped().UseTables(cold.NewTableSet(m.host, m.IntN(64), stack, nil))
 	for _, c := range m.chain[len(stack):] {
 		mustNot(m.slice.Load(c.delta, c.epoch))
 	}
@@ -89,7 +89,7 @@ func (m *coldModel) update() {
 		keys[i] = m.Uint64N(300)
 		encoded = append(encoded, m.app.Keys.Append(nil, keys[i]))
 	}
-	m.bring(func(found func(*table.Entry) error) { m.slice.cold.shelf.Find(len(keys), encoded, found) })
+	m.bring(func(found func(*table.Entry) error) { m.slice.cold.tableSet.Find(len(keys), encoded, found) })
 	for _, k := range keys {
 		hash := m.app.Keys.Hash(k)
 		state, existed := m.slice.Upsert(hash, k)
@@ -157,10 +157,10 @@ func (m *coldModel) seal(early bool) {
 // wake runs the wake-ups that are due, a few at a time. If it is lax, keys may leave between a sweep and their wake-ups.
 func (m *coldModel) wake(lax bool) {
 	m.now += Millis(m.IntN(20))
-	for shelf, more := m.slice.cold.shelf, true; more; more = shelf.Soonest() <= int64(m.now) {
+	for tableSet, more := m.slice.cold.tableSet, true; more; more = tableSet.Soonest() <= int64(m.now) {
 		w := &table.Sweep{Until: int64(m.now), Most: 3}
-		m.bring(func(found func(*table.Entry) error) { shelf.Search(w, found) })
-		if shelf.Pass(w); lax && len(m.open) == 0 {
+		m.bring(func(found func(*table.Entry) error) { tableSet.Search(w, found) })
+		if tableSet.Pass(w); lax && len(m.open) == 0 {
 			m.slice.evict(m.slice.used())
 		}
 		m.slice.Wake(m.now, func(_, k uint64, at Millis, _ *string) {
@@ -180,7 +180,7 @@ func (m *coldModel) wake(lax bool) {
 func (m *coldModel) scan() {
 	above, err := m.slice.untyped().AboveFloor()
 	mustNot(err)
-	delta, err := m.slice.cold.shelf.Tables().States(context.Background(), above)
+	delta, err := m.slice.cold.tableSet.Tables().States(context.Background(), above)
 	mustNot(err)
 	all := NewSlice(m.app.Keys, m.app.State)
 	mustNot(all.Load(delta, 1))

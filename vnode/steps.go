@@ -107,7 +107,7 @@ func (s *steps) spent(id step.ID) error {
 	return s.vnode.spentStep(id)
 }
 
-// reject notes a step that is reported at the end of the turn, unless that is taken back.
+// reject records a step that is reported at the end of the turn, unless that is taken back.
 func (s *steps) reject(in step.Inner, why error) {
 	if s.turn.did&rejects == 0 {
 		s.rejected = nil
@@ -274,11 +274,11 @@ func (a *actorCore) blameStep(value any) bool {
 	if unfit, is := value.(unfitStep); is {
 		x.last = unfit
 	}
-	a.poison.noteStep(at, x)
+	a.poison.recordStep(at, x)
 	return true
 }
 
-func (p *Poison) noteStep(at keyStep, x panicked) {
+func (p *Poison) recordStep(at keyStep, x panicked) {
 	if p.steps == nil {
 		p.steps = map[keyStep]panicked{}
 	}
@@ -299,7 +299,7 @@ func (a *Actor[K, E, S]) rejectSteps(k K) {
 		} else if a.app.KeysOf != nil {
 			r.Err = &KeyError{k, f.err}
 		}
-		a.noteRejected(r, e)
+		a.recordRejected(r, e)
 	}
 	c.turn.steps.rejected = nil
 }

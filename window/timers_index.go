@@ -51,7 +51,7 @@ func indexFor(ts Timers) *index {
 	return x
 }
 
-// follow notes where the list is now. A short one loses its index, which would miss its next changes.
+// follow records where the list is now. A short one loses its index, which would miss its next changes.
 func (x *index) follow(ts Timers) {
 	var home weak.Pointer[Timer]
 	if x.len, x.cap = len(ts), cap(ts); len(ts) >= indexFrom {

@@ -41,7 +41,8 @@ func failureOf(err error, declared []error) *failure {
 		return nil
 	}
 	own := errkind.KindsOf(errkind.Portable(err, slices.Concat(errkind.Causes(err), declared, []error{sheaf.ErrMayCount})))
-	f := &failure{Text: textOf(err), Kinds: slices.Concat(own, errkind.KindsOf(err))} // the second are those from another member
+	remote := errkind.KindsOf(err) // of an error from another member
+	f := &failure{Text: textOf(err), Kinds: slices.Concat(own, remote)}
 	f.Void = !errors.Is(err, sheaf.ErrMayCount)
 	if e, is := errors.AsType[*sheaf.RefusedError](err); is {
 		f.Update = &refusal{e.Producer, e.Position, textOf(e.Err)}
@@ -56,7 +57,8 @@ func (f *failure) err() error {
 	case f == nil:
 		return nil
 	case f.Update != nil:
-		return &sheaf.RefusedError{Producer: f.Update.Producer, Position: f.Update.Position, Err: &errkind.Error{Text: f.Update.Text, Kinds: f.Kinds}}
+		cause := &errkind.Error{Text: f.Update.Text, Kinds: f.Kinds}
+		return &sheaf.RefusedError{Producer: f.Update.Producer, Position: f.Update.Position, Err: cause}
 	case f.Bound != nil:
 		return f.Bound
 	case f.Message != nil:

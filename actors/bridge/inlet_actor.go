@@ -113,7 +113,7 @@ func (a *inletActor) take(m numbered) {
 		return // it is demanded once the name is open
 	}
 	if err := a.events.check(m); err != nil {
-		a.problems.noteUnusable(a.window, unusable{n, err})
+		a.problems.recordUnusable(a.window, unusable{n, err})
 		return
 	}
 	switch a.window.Arrive(n) {
@@ -121,7 +121,7 @@ func (a *inletActor) take(m numbered) {
 		a.held[n%uint64(a.size)] = m
 		a.feed()
 	case demand.Ahead:
-		a.problems.noteAhead(a.window, n)
+		a.problems.recordAhead(a.window, n)
 	case demand.Restarted:
 		a.problems.restarted = time.Now()
 	case demand.Repeat:
@@ -173,7 +173,7 @@ func (a *inletActor) polled(c actor.Context, poll supplying) {
 		a.window.Exists(poll.Sealed)
 		if poll.Has != nil {
 			a.window.Exists(*poll.Has)
-			a.problems.noteLength(*poll.Has, poll.Sealed)
+			a.problems.recordLength(*poll.Has, poll.Sealed)
 		}
 		if anew {
 			a.window.Forget()

@@ -36,20 +36,20 @@ type inletProblems struct {
 	shortSeen  time.Time
 }
 
-func (p *inletProblems) noteUnusable(w *demand.Window, m unusable) {
+func (p *inletProblems) recordUnusable(w *demand.Window, m unusable) {
 	if !w.Has(m.n) && (w.Has(p.unusable.n) || m.n < p.unusable.n) {
 		p.unusable = m
 	}
 }
 
-func (p *inletProblems) noteAhead(w *demand.Window, n uint64) {
+func (p *inletProblems) recordAhead(w *demand.Window, n uint64) {
 	if p.ahead <= w.Limit() || time.Since(p.aheadAt) > mistakeTime {
 		p.ahead, p.aheadAt = n, time.Now()
 	}
 }
 
-// noteLength takes the newest number of the producer, and the sealed one that it knew then.
-func (p *inletProblems) noteLength(has, sealed uint64) {
+// recordLength takes the newest number of the producer, and the sealed one that it knew then.
+func (p *inletProblems) recordLength(has, sealed uint64) {
 	switch now := time.Now(); {
 	case has >= sealed:
 		p.shortSince = time.Time{}
@@ -79,7 +79,7 @@ func (p *inletProblems) clear() { p.show(nil) }
 
 func (p *inletProblems) show(err error) {
 	if err != nil || p.shown {
-		p.inlet.instance.Note(api.ProblemPipeline, "take the messages of inlet "+p.inlet.name, err)
+		p.inlet.instance.Report(api.ProblemPipeline, "take the messages of inlet "+p.inlet.name, err)
 	}
 	p.shown = err != nil
 }

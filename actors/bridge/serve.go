@@ -70,14 +70,14 @@ func (a *serving[K, E, S]) ask(ctx context.Context, q *asking) (_ []outcome, err
 			return nil, err
 		}
 	}
-	note := func(i int, answer []byte, err error) {
+	remember := func(i int, answer []byte, err error) {
 		outcomes[i] = outcome{answer, failureOf(stoppedOr(ctx, err), inside.PartsOf[S](a.bridge.in).Errors)}
 	}
 	if producer := inside.AskerOf[E](a.bridge.producer); q.Once != nil {
-		producer.AskAll(ctx, *q.Once, events, note)
+		producer.AskAll(ctx, *q.Once, events, remember)
 	} else {
 		answer, err := producer.Ask(ctx, events[0], q.Now)
-		note(0, answer, err)
+		remember(0, answer, err)
 	}
 	return outcomes, nil
 }

@@ -236,7 +236,7 @@ func (f *Faults) do(ctx context.Context, op Op, key string, request func(*Fault)
 	return e.Err
 }
 
-// meet applies a fault to a request and notes its error in the journal's entry.
+// meet applies a fault to a request and records its error in the journal's entry.
 func (f *Faults) meet(ctx context.Context, fault *Fault, e *Entry) {
 	f.mark(fault)
 	if fault.rule.Crash {

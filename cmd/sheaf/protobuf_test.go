@@ -83,14 +83,14 @@ func TestLetterWithAMessageIsReadableAndReplayed(t *testing.T) {
 	in, err := sheaf.Open(t.Context(), sheaf.Config{Epoch: 10 * time.Millisecond}, app)
 	noError(t, err)
 	t.Cleanup(func() { noError(t, errors.Join(in.Close(context.Background()), folder.Close())) })
-	desk, err := in.Producer(t.Context(), "desk")
+	sender, err := in.Producer(t.Context(), "desk")
 	noError(t, err)
 	mux := http.NewServeMux()
 	mux.Handle("POST /events", web.Events(in, web.Config[entity.Event]{}))
 	mux.Handle("PUT /{id}", web.Ask[stick](in, web.Config[entity.Event]{}))
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
-	b := &servedBank{t: t, desk: desk, dir: dir, command: []string{"send", "--url", server.URL + "/events"}}
+	b := &servedBank{t: t, sender: sender, dir: dir, command: []string{"send", "--url", server.URL + "/events"}}
 
 	at := &timestamppb.Timestamp{Seconds: 60}
 	b.tell(entity.Telling("1", scan{at}))
@@ -139,9 +139,9 @@ func TestMessageThatLosesAFieldNeedsAStep(t *testing.T) {
 	}))
 	in, err := sheaf.Open(t.Context(), config, app)
 	noError(t, err)
-	desk, err := in.Producer(t.Context(), "desk")
+	sender, err := in.Producer(t.Context(), "desk")
 	noError(t, err)
-	_, err = desk.Send(t.Context(), "b") // so that the new version seals an epoch
+	_, err = sender.Send(t.Context(), "b") // so that the new version seals an epoch
 	noError(t, errors.Join(err, in.Close(t.Context())))
 	on(t, state)("get a").prints(t, `"Took":"1500"`)
 }

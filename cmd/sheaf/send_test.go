@@ -96,7 +96,7 @@ func (a answer) prints(t *testing.T, texts ...string) {
 type servedBank struct {
 	t       *testing.T
 	in      *entity.Instance[accounts]
-	desk    *sheaf.Producer[string, entity.Event]
+	sender  *sheaf.Producer[string, entity.Event]
 	mux     *http.ServeMux
 	dir     string
 	command []string // sends to it
@@ -112,24 +112,25 @@ func serveBank(t *testing.T) *servedBank {
 	in, err := sheaf.Open(t.Context(), sheaf.Config{Epoch: 10 * time.Millisecond}, app)
 	noError(t, err)
 	t.Cleanup(func() { noError(t, errors.Join(in.Close(context.Background()), folder.Close())) })
-	desk, err := in.Producer(t.Context(), "desk")
+	sender, err := in.Producer(t.Context(), "desk")
 	noError(t, err)
 	mux := http.NewServeMux()
 	mux.Handle("POST /events", operatorsOnly(web.Events(in, web.Config[entity.Event]{Keep: 30 * 24 * time.Hour})))
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	headers := fileWith(t, "Authorization: "+token+"\r\n")
-	return &servedBank{t, in, desk, mux, dir, []string{"send", "--url", server.URL + "/events", "--header-file", headers}}
+	command := []string{"send", "--url", server.URL + "/events", "--header-file", headers}
+	return &servedBank{t, in, sender, mux, dir, command}
 }
 
 func (b *servedBank) send(args ...string) answer { return call(b.t, append(b.command, args...)...) }
 
 func (b *servedBank) tell(events ...entity.Event) {
 	for _, e := range events {
-		_, err := b.desk.Send(b.t.Context(), e)
+		_, err := b.sender.Send(b.t.Context(), e)
 		noError(b.t, err)
 	}
-	noError(b.t, b.desk.Flush(b.t.Context()))
+	noError(b.t, b.sender.Flush(b.t.Context()))
 }
 
 // letters waits for a number of dead letters, and returns their lines.

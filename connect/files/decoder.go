@@ -96,7 +96,7 @@ func (d *Decoder[E]) row(ctx context.Context) ([]byte, error) {
 			d.at, d.line, d.header = d.at.next(row), line, false
 			if d.table != nil && len(row) <= maxRow {
 				d.header = d.table.takeHeader(row, line)
-				d.table.noteDecimalComma(row)
+				d.table.recordDecimalComma(row)
 			}
 			return row, nil
 		}

@@ -66,8 +66,8 @@ func list(ctx context.Context, path, pattern string, withExtras bool) (l listing
 		return l, fmt.Errorf("%s cannot be read again after a crash: want a file or a folder; read a pipe with files.NewDecoder", path)
 	}
 	all, errList := os.ReadDir(path)
-	gone, errNote := readTrimmed(path)
-	if err := errors.Join(errList, errNote); err != nil {
+	gone, errTrimmed := readTrimmed(path)
+	if err := errors.Join(errList, errTrimmed); err != nil {
 		return l, err
 	}
 	all = slices.DeleteFunc(all, func(each fs.DirEntry) bool {

@@ -80,7 +80,8 @@ type edit struct {
 	text     string
 }
 
-// respeller walks through a line of valid JSON once, and notes how to write it so that package json reads it as [CSV] would.
+// respeller walks through a line of valid JSON once, and records how to write it so that package json
+// reads it as [CSV] would.
 type respeller struct {
 	times times
 	line  []byte

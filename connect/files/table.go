@@ -69,9 +69,9 @@ func (t *table[E]) isFiller(row []byte, line int) bool {
 	return t.cells.split(row) == nil && strings.Join(t.cells.all, "") == ""
 }
 
-// noteDecimalComma looks for a number such as 12,5 between tabs or bars, after which 1.250 is ambiguous. It also sees the rows that are
-// skipped, so a restart changes no result.
-func (t *table[E]) noteDecimalComma(row []byte) {
+// recordDecimalComma looks for a number such as 12,5 between tabs or bars, after which 1.250 is
+// ambiguous. It also sees the rows that are skipped, so a restart changes no result.
+func (t *table[E]) recordDecimalComma(row []byte) {
 	v := &t.values
 	if v.sawComma || v.decimal != 0 || v.separator == ',' || v.separator == ';' || bytes.IndexByte(row, ',') < 0 || t.cells.split(row) != nil {
 		return

@@ -12,7 +12,7 @@ import (
 	"slices"
 )
 
-// trimmedName is the file in which a folder notes where its log begins.
+// trimmedName is the file in which a folder records where its log begins.
 const trimmedName = ".sheaf-trimmed"
 
 type trimmed struct {

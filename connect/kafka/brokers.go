@@ -153,7 +153,7 @@ func (b *brokers) learn(answers []*kmsg.MetadataResponse) (all error) {
 	return all
 }
 
-// expect notes the id that the store has for a topic, in case the brokers have told none yet.
+// expect records the id that the store has for a topic, in case the brokers have told none yet.
 func (b *brokers) expect(name string, id topicID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -56,25 +56,25 @@ func (d *dialer) dial(ctx context.Context, network, address string) (_ net.Conn,
 	conn, err := d.connect(limited, network, address)
 	if err != nil {
 		if limited.Err() != nil && ctx.Err() == nil {
-			d.note(address, greeting{limit, time.Now()})
+			d.remember(address, greeting{limit, time.Now()})
 			err = mute
 		}
 		return nil, err
 	}
 	timer := time.AfterFunc(limit-time.Since(began), func() {
-		d.note(address, greeting{limit, time.Now()})
+		d.remember(address, greeting{limit, time.Now()})
 		_ = conn.Close()
 	})
 	return &greeted{Conn: conn, heard: sync.OnceValue(func() error {
 		if !timer.Stop() {
 			return mute
 		}
-		d.note(address, greeting{waited: time.Since(began)})
+		d.remember(address, greeting{waited: time.Since(began)})
 		return nil
 	})}, nil
 }
 
-func (d *dialer) note(address string, m greeting) {
+func (d *dialer) remember(address string, m greeting) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.last[address] = m

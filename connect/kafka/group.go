@@ -85,21 +85,21 @@ func (b *brokers) committed(ctx context.Context, group string, some []partition)
 
 func offsetsIn(resp *kmsg.OffsetFetchResponse) (map[partition]int64, error) {
 	offsets, err := map[partition]int64{}, kerr.ErrorForCode(resp.ErrorCode)
-	note := func(p partition, offset int64, code int16) {
+	remember := func(p partition, offset int64, code int16) {
 		if err = cmp.Or(err, kerr.ErrorForCode(code)); offset >= 0 {
 			offsets[p] = offset
 		}
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			note(partition{t.Topic, p.Partition}, p.Offset, p.ErrorCode)
+			remember(partition{t.Topic, p.Partition}, p.Offset, p.ErrorCode)
 		}
 	}
 	for _, g := range resp.Groups {
 		err = cmp.Or(err, kerr.ErrorForCode(g.ErrorCode))
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
-				note(partition{t.Topic, p.Partition}, p.Offset, p.ErrorCode)
+				remember(partition{t.Topic, p.Partition}, p.Offset, p.ErrorCode)
 			}
 		}
 	}

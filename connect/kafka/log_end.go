@@ -66,7 +66,7 @@ func (f *fetcher) renewEnds() {
 			end = logEnd{unknown: true}
 		}
 		for _, c := range waiting {
-			f.noteEnd(c, end)
+			f.recordEnd(c, end)
 		}
 		return
 	}
@@ -77,7 +77,7 @@ func (f *fetcher) renewEnds() {
 		}
 	}
 	for _, c := range waiting {
-		f.noteEnd(c, cmp.Or(answers[c.partition], logEnd{at: asked, err: errOmitted}))
+		f.recordEnd(c, cmp.Or(answers[c.partition], logEnd{at: asked, err: errOmitted}))
 	}
 }
 
@@ -98,7 +98,7 @@ func (f *fetcher) endsRequest() (req *kmsg.OffsetForLeaderEpochRequest, waiting 
 		switch {
 		case err != nil: // the next fetch ends this cursor
 		case l.epoch < 0:
-			f.noteEnd(c, logEnd{unknown: true})
+			f.recordEnd(c, logEnd{unknown: true})
 		default:
 			part := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 			part.Partition = c.partition.number
@@ -144,9 +144,9 @@ func (f *fetcher) lacks(ctx context.Context, req kmsg.Request) bool {
 	})
 }
 
-// noteEnd gives a cursor an answer. It keeps a failure that repeats as it is, so that the reader
+// recordEnd gives a cursor an answer. It keeps a failure that repeats as it is, so that the reader
 // reports one lasting wait.
-func (f *fetcher) noteEnd(c *cursor, end logEnd) {
+func (f *fetcher) recordEnd(c *cursor, end logEnd) {
 	if end.err != nil {
 		old := c.logEnd.Load()
 		if old != nil && old.err != nil {

@@ -24,7 +24,7 @@ type misses struct {
 	first        map[schemaName]time.Time
 }
 
-// mayBeLag notes a miss for a record with a timestamp, and reports whether the record should wait.
+// mayBeLag records a miss for a record with a timestamp, and reports whether the record should wait.
 func (m *misses) mayBeLag(name schemaName, written time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

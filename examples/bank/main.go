@@ -51,9 +51,15 @@ func main() {
 	ctx := context.Background()
 	in, err := sheaf.Open(ctx, sheaf.Config{}, bank(func(r sheaf.Rejected[order]) { fmt.Printf("%v: %v\n", r.Event, r.Err) }))
 	must(err)
-	desk, err := in.Producer(ctx, "desk")
+	sender, err := in.Producer(ctx, "desk")
 	must(err)
-	_, err = desk.SendBatch(ctx, []order{{"deposit", 1, 0, 500}, {"close", 3, 0, 0}, {"transfer", 1, 2, 200}, {"transfer", 1, 3, 100}, {"transfer", 2, 1, 900}})
+	_, err = sender.SendBatch(ctx, []order{
+		{"deposit", 1, 0, 500},
+		{"close", 3, 0, 0},
+		{"transfer", 1, 2, 200},
+		{"transfer", 1, 3, 100},
+		{"transfer", 2, 1, 900},
+	})
 	must(err)
 	must(in.Settle(ctx)) // no money is on its way any more
 	accounts := in.Scan(ctx)

@@ -47,12 +47,12 @@ func main() {
 		Wake:   func(t *sheaf.Turn, _ string, _ *time.Time) error { t.Delete(); return nil },
 	})
 	must(err)
-	door, err := in.Producer(ctx, "door")
+	entrance, err := in.Producer(ctx, "door")
 	must(err)
 	begin := time.Now()
 	for _, second := range []int{0, 0, 0, 0, 1, 1, 9} {
 		// AskNow does not wait until the answer is durable: a crash may forget the last requests.
-		allowed, err := sheaf.AskNow[bool](ctx, door, request{"ann", begin.Add(time.Duration(second) * time.Second)})
+		allowed, err := sheaf.AskNow[bool](ctx, entrance, request{"ann", begin.Add(time.Duration(second) * time.Second)})
 		must(err)
 		fmt.Printf("second %d: %v\n", second, allowed)
 	}

@@ -22,7 +22,7 @@ func (c *typeCodec) content() *formField {
 	return &fields[slices.IndexFunc(fields, func(f formField) bool { return f.name == contentField })]
 }
 
-// keep notes the unknown fields of an envelope that was decoded from src.
+// keep records the unknown fields of an envelope that was decoded from src.
 func (c *typeCodec) keep(src []byte, at unsafe.Pointer) {
 	content := c.content()
 	if _, _, definite := cutItem(src); !definite {

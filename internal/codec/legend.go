@@ -85,9 +85,9 @@ func (l *Legend) place(f *form, placed map[reflect.Type]int) int {
 }
 
 // legendMark begins the first line of a stored shape, if that has a legend. All releases skip a line
-// with noteMark when they compare shapes, and none takes the first line for the note. So the names in
+// with remarkPrefix when they compare shapes, and none takes the first line for the remark. So the names in
 // a legend may change freely.
-const legendMark = noteMark + "protobuf "
+const legendMark = remarkPrefix + "protobuf "
 
 // maxLegend is the most bytes of that line, which every record of the ledger carries.
 const maxLegend = 64 << 10

@@ -159,11 +159,11 @@ func TestShapeHasTheFieldsOfMessages(t *testing.T) {
 	if lost := codec.ShapeChanges(older, newer); lost != nil {
 		t.Errorf("a new field loses %q", lost)
 	}
-	stored := codec.WithNote(codec.LegendLine(codec.New[Lid]())+newer, "note")
+	stored := codec.WithRemark(codec.LegendLine(codec.New[Lid]())+newer, "note")
 	if lost := fmt.Sprint(codec.ShapeChanges(stored, older)); lost != "[field M.#2 int32 is gone]" {
 		t.Errorf("got %s", lost)
 	}
-	if codec.NoteOf(stored) != "note" || codec.WithoutCommands(stored) != newer || protoschema.LegendOf(stored) == nil {
+	if codec.RemarkOf(stored) != "note" || codec.WithoutCommands(stored) != newer || protoschema.LegendOf(stored) == nil {
 		t.Errorf("the parts of %q get mixed up", stored)
 	}
 	if shape, _ := codec.New[crate]().Shape(); !strings.Contains(shape, "List[].#6{oneof}.#1[]\tlike List[]\n") {

@@ -34,7 +34,7 @@ func ProgramIDOf(version int, shape string) ProgramID {
 func TypesOf(shape string) string { return filter(shape, describesType) }
 
 func describesType(line string) bool {
-	return !strings.HasPrefix(line, noteMark) && !strings.HasPrefix(line, earlierMark)
+	return !strings.HasPrefix(line, remarkPrefix) && !strings.HasPrefix(line, earlierMark)
 }
 
 // CutEarlier returns a stored shape as its program had it, and the earlier programs.

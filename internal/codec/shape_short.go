@@ -10,10 +10,10 @@ import (
 )
 
 // The commands of an app of entities soon have a shape that is too long for the greeting between two
-// members. Its lines repeat each other, so it goes there compressed, as the note of a digest. Release
-// v0.3.0 takes that note for a new field, and so still accepts an equal digest.
+// members. Its lines repeat each other, so it goes there compressed, as the remark of a digest. Release
+// v0.3.0 takes that remark for a new field, and so still accepts an equal digest.
 
-// maxLongShape bounds what the note of a peer may grow to.
+// maxLongShape bounds what the remark of a peer may grow to.
 const maxLongShape = 1 << 20
 
 // ShortShape returns a form of a shape with at most so many bytes, for [ShortShapeChanges]. The digest
@@ -23,11 +23,11 @@ func ShortShape(shape, digest string, most int) string {
 		return shape
 	}
 	bare := ".\t" + digest
-	noted := WithNote(bare, pack(shape))
-	if len(noted) > most || len(shape) > maxLongShape {
+	remarked := WithRemark(bare, pack(shape))
+	if len(remarked) > most || len(shape) > maxLongShape {
 		return bare
 	}
-	return noted
+	return remarked
 }
 
 // ShortShapeChanges is [ShapeChanges] for results of [ShortShape]. If only the digest is left of one,
@@ -40,7 +40,7 @@ func ShortShapeChanges(older, newer string) []string {
 }
 
 // longShape undoes [ShortShape] if it can.
-func longShape(short string) string { return cmp.Or(unpack(NoteOf(short)), short) }
+func longShape(short string) string { return cmp.Or(unpack(RemarkOf(short)), short) }
 
 // pack compresses a text into a part of one line.
 func pack(text string) string {

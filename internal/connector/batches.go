@@ -8,7 +8,8 @@ import (
 	"github.com/sheaf-go/sheaf/merger"
 )
 
-// JoinBatch returns the messages of a batch as one sequence, without cuts. It refuses a batch with a gap, since a sink checks only where that begins.
+// JoinBatch returns the messages of a batch as one sequence, without cuts. It refuses a batch with a
+// gap, since a sink checks only where that begins.
 func JoinBatch[M any](batch []merger.Messages[M]) (joined merger.Messages[M], _ error) {
 	if len(batch) == 0 {
 		return joined, errors.New("the batch is empty: pass at least one epoch to EmitBatch")

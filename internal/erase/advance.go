@@ -51,7 +51,7 @@ func (l *Look) Advance(n *backend.Record) {
 		n.High = max(n.High, l.Rollback)
 		r.Clean, r.Delivered, r.Released = 0, 0, 0
 	}
-	l.noteRewritten(n, r)
+	l.recordRewritten(n, r)
 	if r.Clean == 0 {
 		return
 	}
@@ -74,8 +74,8 @@ func (l *Look) Advance(n *backend.Record) {
 	}
 }
 
-// noteRewritten notes the end of the first two steps of a round.
-func (l *Look) noteRewritten(n *backend.Record, r *steer.Round) {
+// recordRewritten records the end of the first two steps of a round.
+func (l *Look) recordRewritten(n *backend.Record, r *steer.Round) {
 	// A collection takes the segments of failed attempts only up to the epoch at the floor. So the
 	// numbers of the epochs skip those that an earlier coordinator has tried.
 	if r.Clean == 0 && l.Highest > uint64(n.Epoch) {

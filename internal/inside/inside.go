@@ -24,7 +24,8 @@ type Services struct {
 	Ledger  *backend.Ledger
 	Standby *idleclock.Clock
 	Await   func(context.Context, func(*backend.Record) bool) (*backend.Record, error) // returns the newest known record, once it meets a condition
-	Note    func(kind api.ProblemKind, doing string, err error)                        // shows a problem in the status; a nil error ends it
+	// Report shows a problem in the status. A nil error ends it.
+	Report func(kind api.ProblemKind, doing string, err error)
 
 	Seal    func(context.Context) error // returns once an epoch has the answers in the journal
 	Stalled func() error                // says that no epoch can have them now
@@ -85,27 +86,27 @@ func SetParts[S any](instance hidden.Carrier[*Parts[S]], parts Parts[S]) {
 // PartsOf returns the parts of an instance.
 func PartsOf[S any](instance hidden.Carrier[*Parts[S]]) Parts[S] { return **hidden.Of(instance) }
 
-// Companion works beside one instance of type I, from Open to Close.
-type Companion[I any] interface {
-	Desk() Desk
-	// Start is called once the instance runs. The companion must also end if the instance does.
+// CallRunner works beside one instance of type I, from Open to Close.
+type CallRunner[I any] interface {
+	OperatorAPI() OperatorAPI
+	// Start is called once the instance runs. The call runner must also end if the instance does.
 	Start(instance I)
 	// Describe adds to a status. It may be called before Start.
 	Describe(*api.Status)
 	// Stop is called before the instance closes, perhaps several times. It leaves time for that.
 	Stop(ctx context.Context)
-	// Wait returns when the companion has ended, or with an error when ctx has.
+	// Wait returns when the call runner has ended, or with an error when ctx has.
 	Wait(ctx context.Context) error
 }
 
 // Extension is what package entity adds to an app, whose instances have the type I. A program sets the
 // version and the errors of its app afterwards, so the functions get these when it is opened.
 type Extension[I, K, E, S any] struct {
-	Outlet merger.Outlet // its sink finds the companion with [CompanionOf]
+	Outlet merger.Outlet // its sink finds the call runner with [CallRunnerOf]
 	Errors []error       // of the app, besides those that the program lists
 	Hooks  extension.Hooks[vnode.Turn, K, E, S]
 
-	Companion func() Companion[I]
+	CallRunner func() CallRunner[I]
 	// Validate returns what is wrong with an app of some version, which has a Migrate or not.
 	Validate func(version int, migrates bool) error
 	// Events returns the codec of the events of a version.
@@ -173,24 +174,24 @@ func indexOf(outputs []merger.Outlet, name string) int {
 	return slices.IndexFunc(outputs, func(o merger.Outlet) bool { return o.Name == name })
 }
 
-type companionKey struct{}
+type callRunnerKey struct{}
 
-// Accompany returns the outputs for the instance of a companion: the sink of the one with a name,
-// which must be among them, finds it with [CompanionOf].
-func Accompany(outputs []merger.Outlet, name string, companion any) []merger.Outlet {
+// WithCallRunner returns the outputs for the instance of a call runner: the sink of the one with a name,
+// which must be among them, finds it with [CallRunnerOf].
+func WithCallRunner(outputs []merger.Outlet, name string, callRunner any) []merger.Outlet {
 	outputs = slices.Clone(outputs)
 	own := &outputs[indexOf(outputs, name)]
 	if emit := own.Emit; emit != nil {
 		own.Emit = func(ctx context.Context, m merger.Encoded) error {
-			return emit(context.WithValue(ctx, companionKey{}, companion), m)
+			return emit(context.WithValue(ctx, callRunnerKey{}, callRunner), m)
 		}
 	}
 	return outputs
 }
 
-// CompanionOf returns the companion of the instance that calls a sink with ctx.
-func CompanionOf[C any](ctx context.Context) (c C, found bool) {
-	c, found = ctx.Value(companionKey{}).(C)
+// CallRunnerOf returns the call runner of the instance that calls a sink with ctx.
+func CallRunnerOf[C any](ctx context.Context) (c C, found bool) {
+	c, found = ctx.Value(callRunnerKey{}).(C)
 	return c, found
 }
 

@@ -55,88 +55,89 @@ type answer struct {
 	reply vnode.Reply
 }
 
-// NewWriter returns the scribe of an open journal, with its notes at the newest record. Unless takes is set, it writes none.
+// NewWriter returns the writer of an open journal, with its notes at the newest record. Unless takes is
+// set, it writes none.
 func NewWriter(files *Files, found *Unsealed, newest *backend.Record, types uint64, takes bool) *Writer {
-	s := &Writer{
+	w := &Writer{
 		types: types, takes: takes, wake: make(chan struct{}, 1), io: make(chan struct{}, 1), files: files, rec: newest,
 		next: make([]byte, HeadSize), short: map[string]error{},
 		pending: found.Pending, older: maps.Clone(found.Pending), since: time.Now(), claims: found.Claims,
 	}
-	s.size.Store(files.Size())
-	return s
+	w.size.Store(files.Size())
+	return w
 }
 
 // MayNote reports whether the journal takes notes now.
-func (s *Writer) MayNote() bool { return s.takes && !s.dead.Load() && s.size.Load() < MaxBytes }
+func (w *Writer) MayNote() bool { return w.takes && !w.dead.Load() && w.size.Load() < MaxBytes }
 
 // Note copies a note, and sends the replies once that is durable. It reports whether it has taken them.
-func (s *Writer) Note(n *notes.Note, replies []vnode.Reply) bool {
+func (w *Writer) Note(n *notes.Note, replies []vnode.Reply) bool {
 	if len(n.Messages) > 0 {
-		n.Types = s.types
+		n.Types = w.types
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.shut && len(replies) == 0 || !s.claims.Take(n) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.shut && len(replies) == 0 || !w.claims.Take(n) {
 		return false
 	}
-	if len(s.pending) == 0 {
-		s.since = time.Now()
+	if len(w.pending) == 0 {
+		w.since = time.Now()
 	}
-	had := len(s.next)
-	s.next, s.pending[n.Vnode] = notes.Append(s.next, n), n.Follows
-	s.size.Add(int64(len(s.next) - had))
+	had := len(w.next)
+	w.next, w.pending[n.Vnode] = notes.Append(w.next, n), n.Follows
+	w.size.Add(int64(len(w.next) - had))
 	for i := range replies {
-		s.waiting = append(s.waiting, answer{s.frames, n.Follows, replies[i]})
+		w.waiting = append(w.waiting, answer{w.frames, n.Follows, replies[i]})
 	}
-	if had == HeadSize || s.dead.Load() {
-		s.poke()
+	if had == HeadSize || w.dead.Load() {
+		w.poke()
 	}
 	return true
 }
 
 // Learn takes a durable record before any vnode does, and sends the replies whose notes it has replaced.
-func (s *Writer) Learn(rec *backend.Record, reply func(vnode.Reply)) {
+func (w *Writer) Learn(rec *backend.Record, reply func(vnode.Reply)) {
 	var sealed []vnode.Reply
-	s.mu.Lock()
-	if rec.Epoch > s.rec.Epoch {
-		s.since = time.Now()
+	w.mu.Lock()
+	if rec.Epoch > w.rec.Epoch {
+		w.since = time.Now()
 	}
-	s.rec = rec
-	s.pending.Prune(rec)
-	s.older.Prune(rec)
-	s.claims.Learn(parcel.CutsOf(rec), RepairsOf(rec))
-	s.waiting = slices.DeleteFunc(s.waiting, func(x answer) bool {
+	w.rec = rec
+	w.pending.Prune(rec)
+	w.older.Prune(rec)
+	w.claims.Learn(parcel.CutsOf(rec), RepairsOf(rec))
+	w.waiting = slices.DeleteFunc(w.waiting, func(x answer) bool {
 		replaced := !x.note.Fits(TipOf(rec, x.note.Vnode))
 		if replaced {
 			sealed = append(sealed, x.reply)
 		}
 		return replaced
 	})
-	s.mu.Unlock()
+	w.mu.Unlock()
 	for i := range sealed {
 		reply(sealed[i])
 	}
-	if s.size.Load() >= MaxBytes {
-		s.poke()
+	if w.size.Load() >= MaxBytes {
+		w.poke()
 	}
 }
 
 // Size returns the bytes of the journal that are in use.
-func (s *Writer) Size() int64 { return s.size.Load() }
+func (w *Writer) Size() int64 { return w.size.Load() }
 
 // Pending describes the notes that no epoch has replaced yet. The caller may change the result.
-func (s *Writer) Pending() Pending {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return maps.Clone(s.pending)
+func (w *Writer) Pending() Pending {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return maps.Clone(w.pending)
 }
 
 // WantsEpoch reports whether notes have waited long for one, or answers can get nothing else.
-func (s *Writer) WantsEpoch() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.pending) > 0 && time.Since(s.since) >= maxAge || len(s.waiting) > 0 && s.dead.Load()
+func (w *Writer) WantsEpoch() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.pending) > 0 && time.Since(w.since) >= maxAge || len(w.waiting) > 0 && w.dead.Load()
 }
 
 // Close closes the files, once Run has returned.
-func (s *Writer) Close() error { return s.files.Close() }
+func (w *Writer) Close() error { return w.files.Close() }

@@ -9,35 +9,35 @@ import (
 
 // OpenPost lets the commands and calls of entities continue from notes. It is called before the
 // instance starts.
-func (s *Writer) OpenPost() { s.post = new(early.Post) }
+func (w *Writer) OpenPost() { w.post = new(early.Post) }
 
-// Post returns nil if nothing continues from notes. The scribe may be nil.
-func (s *Writer) Post() *early.Post {
-	if s == nil {
+// Post returns nil if nothing continues from notes. The writer may be nil.
+func (w *Writer) Post() *early.Post {
+	if w == nil {
 		return nil
 	}
-	return s.post
+	return w.post
 }
 
 // Shut refuses all further notes for which no caller waits, so that one epoch can replace the journal.
-func (s *Writer) Shut() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.shut = true
+func (w *Writer) Shut() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.shut = true
 }
 
 // Synced waits until all notes so far are durable. It returns false if an epoch is the better hope.
-func (s *Writer) Synced(ctx context.Context) bool {
-	s.mu.Lock()
-	frames := s.frames
-	if len(s.next) > HeadSize {
+func (w *Writer) Synced(ctx context.Context) bool {
+	w.mu.Lock()
+	frames := w.frames
+	if len(w.next) > HeadSize {
 		frames++
 	}
-	s.mu.Unlock()
+	w.mu.Unlock()
 
 	var late <-chan time.Time
-	for !s.dead.Load() {
-		written := s.whenWritten(frames)
+	for !w.dead.Load() {
+		written := w.whenWritten(frames)
 		if written == nil {
 			return true
 		}
@@ -56,25 +56,25 @@ func (s *Writer) Synced(ctx context.Context) bool {
 }
 
 // whenWritten returns a channel that the end of the next write closes; nil if so many frames are durable.
-func (s *Writer) whenWritten(frames uint64) <-chan struct{} {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.synced >= frames {
+func (w *Writer) whenWritten(frames uint64) <-chan struct{} {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.synced >= frames {
 		return nil
 	}
-	if s.written == nil {
-		s.written = make(chan struct{})
+	if w.written == nil {
+		w.written = make(chan struct{})
 	}
-	return s.written
+	return w.written
 }
 
 // tellWritten follows the write of the newest frame. It needs the lock.
-func (s *Writer) tellWritten(err error) {
+func (w *Writer) tellWritten(err error) {
 	if err == nil {
-		s.synced = s.frames
+		w.synced = w.frames
 	}
-	if s.written != nil {
-		close(s.written)
-		s.written = nil
+	if w.written != nil {
+		close(w.written)
+		w.written = nil
 	}
 }

@@ -17,18 +17,18 @@ var (
 )
 
 // Erase returns once the files hold none of the notes so far. It waits for the epochs that replace them.
-func (s *Writer) Erase(ctx context.Context) error {
-	if !s.Synced(ctx) {
+func (w *Writer) Erase(ctx context.Context) error {
+	if !w.Synced(ctx) {
 		return errUnwritten
 	}
 	ctx, cancel := context.WithTimeout(ctx, erase.Patience)
 	defer cancel()
-	s.io <- struct{}{}
-	last := s.files.Newest()
-	<-s.io
+	w.io <- struct{}{}
+	last := w.files.Newest()
+	<-w.io
 
 	for pauses := (backoff.Backoff{First: 10 * time.Millisecond, Most: maxAge}); ; {
-		done, err := s.eraseThrough(last)
+		done, err := w.eraseThrough(last)
 		switch {
 		case err != nil: // the next frame fails too, and Run then says so
 			return fmt.Errorf("%w: %w", err, errUnwritten)
@@ -41,26 +41,26 @@ func (s *Writer) Erase(ctx context.Context) error {
 }
 
 // eraseThrough clears the frames up to a number, and reports false if some are still needed.
-func (s *Writer) eraseThrough(last uint64) (bool, error) {
-	s.io <- struct{}{}
-	defer func() { <-s.io }()
-	for s.files.Needs(last) {
-		s.mu.Lock()
-		rec, replaced := s.rec, len(s.older) == 0
-		s.mu.Unlock()
+func (w *Writer) eraseThrough(last uint64) (bool, error) {
+	w.io <- struct{}{}
+	defer func() { <-w.io }()
+	for w.files.Needs(last) {
+		w.mu.Lock()
+		rec, replaced := w.rec, len(w.older) == 0
+		w.mu.Unlock()
 		if !replaced {
 			return false, nil
 		}
-		turned, err := s.files.Pass(rec)
+		turned, err := w.files.Pass(rec)
 		if err != nil {
 			return false, err
 		}
-		s.mu.Lock()
+		w.mu.Lock()
 		if turned {
-			s.older = maps.Clone(s.pending)
+			w.older = maps.Clone(w.pending)
 		}
-		s.size.Store(s.files.Size() + int64(len(s.next)))
-		s.mu.Unlock()
+		w.size.Store(w.files.Size() + int64(len(w.next)))
+		w.mu.Unlock()
 	}
-	return true, s.files.Clear()
+	return true, w.files.Clear()
 }

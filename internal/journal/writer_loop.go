@@ -13,27 +13,27 @@ import (
 // maxSpare is the size of the largest frame whose memory is used again.
 const maxSpare = 4 << 20
 
-func (s *Writer) poke() {
+func (w *Writer) poke() {
 	select {
-	case s.wake <- struct{}{}:
+	case w.wake <- struct{}{}:
 	default:
 	}
 }
 
-// Run writes all notes that wait with one sync, and sends their replies, until ctx ends. After the first error it writes nothing more, and calls failed
-// whenever answers wait.
-func (s *Writer) Run(ctx context.Context, reply func(vnode.Reply), failed func(error)) {
-	defer context.AfterFunc(ctx, s.poke)()
+// Run writes all notes that wait with one sync, and sends their replies, until ctx ends. After the
+// first error it writes nothing more, and calls failed whenever answers wait.
+func (w *Writer) Run(ctx context.Context, reply func(vnode.Reply), failed func(error)) {
+	defer context.AfterFunc(ctx, w.poke)()
 	var given []answer
 	var err error
 	for spare := make([]byte, HeadSize); ; {
-		if <-s.wake; ctx.Err() != nil {
+		if <-w.wake; ctx.Err() != nil {
 			return
 		}
 		if err == nil {
-			s.gather(len(given))
+			w.gather(len(given))
 			clear(given)
-			spare, given, err = s.write(spare, given[:0])
+			spare, given, err = w.write(spare, given[:0])
 		}
 		if err != nil {
 			failed(fmt.Errorf("%w: answers wait for epochs, until the program is started again", err))
@@ -44,12 +44,13 @@ func (s *Writer) Run(ctx context.Context, reply func(vnode.Reply), failed func(e
 	}
 }
 
-// gather lets the callers run that the last frame has answered. Most of them ask again at once, and can share the next sync.
-func (s *Writer) gather(answered int) {
+// gather lets the callers run that the last frame has answered. Most of them ask again at once, and can
+// share the next sync.
+func (w *Writer) gather(answered int) {
 	for before, still := -1, 0; answered > 1 && still < 2; runtime.Gosched() {
-		s.mu.Lock()
-		n := len(s.waiting)
-		s.mu.Unlock()
+		w.mu.Lock()
+		n := len(w.waiting)
+		w.mu.Unlock()
 		if n >= answered {
 			return
 		}
@@ -59,40 +60,42 @@ func (s *Writer) gather(answered int) {
 	}
 }
 
-// write writes the next frame, and appends the answers that are due then. It returns memory for the frame after the next.
-func (s *Writer) write(spare []byte, due []answer) ([]byte, []answer, error) {
-	s.io <- struct{}{}
-	defer func() { <-s.io }()
-	s.mu.Lock()
-	frame, rec, replaced := s.next, s.rec, len(s.older) == 0
-	if full := s.size.Load() >= MaxBytes; len(frame) == HeadSize && (!full || !replaced) { // an empty frame may free a file
-		s.mu.Unlock()
+// write writes the next frame, and appends the answers that are due then. It returns memory for the
+// frame after the next.
+func (w *Writer) write(spare []byte, due []answer) ([]byte, []answer, error) {
+	w.io <- struct{}{}
+	defer func() { <-w.io }()
+	w.mu.Lock()
+	frame, rec, replaced := w.next, w.rec, len(w.older) == 0
+	full := w.size.Load() >= MaxBytes
+	if len(frame) == HeadSize && (!full || !replaced) { // an empty frame may free a file
+		w.mu.Unlock()
 		return spare, due, nil
 	}
-	s.next, s.frames = spare[:HeadSize], s.frames+1
-	s.mu.Unlock()
+	w.next, w.frames = spare[:HeadSize], w.frames+1
+	w.mu.Unlock()
 
-	turned, err := s.files.Append(frame, rec, replaced)
+	turned, err := w.files.Append(frame, rec, replaced)
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	defer s.tellWritten(err)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	defer w.tellWritten(err)
 	if err != nil {
-		s.dead.Store(true)
-		s.next = append(frame, s.next[HeadSize:]...) // a vnode that restarts needs them
+		w.dead.Store(true)
+		w.next = append(frame, w.next[HeadSize:]...) // a vnode that restarts needs them
 		return nil, due, err
 	}
 	if turned {
-		s.older = maps.Clone(s.pending)
+		w.older = maps.Clone(w.pending)
 	}
-	if s.size.Store(s.files.Size() + int64(len(s.next))); s.size.Load() >= MaxBytes && len(s.older) == 0 {
-		s.poke()
+	if w.size.Store(w.files.Size() + int64(len(w.next))); w.size.Load() >= MaxBytes && len(w.older) == 0 {
+		w.poke()
 	}
 	n := 0
-	for n < len(s.waiting) && s.waiting[n].frame < s.frames {
+	for n < len(w.waiting) && w.waiting[n].frame < w.frames {
 		n++
 	}
-	due, s.waiting = append(due, s.waiting[:n]...), slices.Delete(s.waiting, 0, n)
+	due, w.waiting = append(due, w.waiting[:n]...), slices.Delete(w.waiting, 0, n)
 	if cap(frame) > maxSpare {
 		frame = make([]byte, HeadSize)
 	}

@@ -15,11 +15,11 @@ type Found struct {
 	Deltas [][]byte
 }
 
-// Find returns the notes that fit the sealed slices of some vnodes, also those that are not durable yet. If the record is not the newest, some may
-// be missing; but no epoch seals what is built on it.
-// If a patch needs one of them, that is an error, which a newer record ends.
-func (s *Writer) Find(rec *backend.Record, vnodes []vnode.ID) (map[vnode.ID]*Found, error) {
-	all, pending, some := map[vnode.ID]*Found{}, s.Pending(), false
+// Find returns the notes that fit the sealed slices of some vnodes, also those that are not durable
+// yet. If the record is not the newest, some may be missing; but no epoch seals what is built on it. If
+// a patch needs one of them, that is an error, which a newer record ends.
+func (w *Writer) Find(rec *backend.Record, vnodes []vnode.ID) (map[vnode.ID]*Found, error) {
+	all, pending, some := map[vnode.ID]*Found{}, w.Pending(), false
 	for _, v := range vnodes {
 		_, has := pending[int(v)]
 		all[v], some = &Found{}, some || has
@@ -36,14 +36,14 @@ func (s *Writer) Find(rec *backend.Record, vnodes []vnode.ID) (map[vnode.ID]*Fou
 		}
 		return nil
 	}
-	s.io <- struct{}{}
-	defer func() { <-s.io }()
-	if err := s.files.Each(take); err != nil {
+	w.io <- struct{}{}
+	defer func() { <-w.io }()
+	if err := w.files.Each(take); err != nil {
 		return nil, fmt.Errorf("read the journal: %w", err)
 	}
-	s.mu.Lock()
-	unwritten := slices.Clone(s.next[HeadSize:])
-	s.mu.Unlock()
+	w.mu.Lock()
+	unwritten := slices.Clone(w.next[HeadSize:])
+	w.mu.Unlock()
 	if err := notes.Each(unwritten, take); err != nil {
 		return nil, fmt.Errorf("read the journal: %w", err)
 	}
@@ -54,10 +54,10 @@ func (s *Writer) Find(rec *backend.Record, vnodes []vnode.ID) (map[vnode.ID]*Fou
 }
 
 // Activates notes that a vnode begins an activation, and reports whether that is its first in this process.
-func (s *Writer) Activates(v vnode.ID) (first bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	first = !s.restored.Has(v)
-	s.restored.Add(v)
+func (w *Writer) Activates(v vnode.ID) (first bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	first = !w.restored.Has(v)
+	w.restored.Add(v)
 	return first
 }

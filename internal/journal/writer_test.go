@@ -13,7 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-func newScribe(t *testing.T) (*journal.Writer, *backend.Record) {
+func newJournalWriter(t *testing.T) (*journal.Writer, *backend.Record) {
 	t.Helper()
 	store, err := backend.InProcess().Open(t.Context())
 	must(t, err)
@@ -33,7 +33,7 @@ func newScribe(t *testing.T) (*journal.Writer, *backend.Record) {
 func TestFullJournalTakesNotesAgainAfterAnEpoch(t *testing.T) {
 	slowtest.Mark(t, "it writes a full journal")
 	synctest.Test(t, func(t *testing.T) {
-		s, rec := newScribe(t)
+		s, rec := newJournalWriter(t)
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		defer running.Wait()

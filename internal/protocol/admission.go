@@ -47,7 +47,7 @@ func (c *CoordinatorRules) admit() []Effect {
 		a.Version = n.Seq
 		n.Assignment = a
 		c.planner.current = nil
-		c.excluded.note(c.rec.Assignment.Members, a.Members, c.now)
+		c.excluded.remember(c.rec.Assignment.Members, a.Members, c.now)
 		return c.create(n)
 	}
 	if to, known := s.planned(c.planner.late); known {

@@ -24,8 +24,8 @@ const (
 // exclusions are those of this term.
 type exclusions map[vnode.Member]exclusion
 
-// note begins an exclusion of each member that the next record leaves out.
-func (x exclusions) note(old, next []vnode.Member, now time.Duration) {
+// remember begins an exclusion of each member that the next record leaves out.
+func (x exclusions) remember(old, next []vnode.Member, now time.Duration) {
 	for _, m := range old {
 		if slices.Contains(next, m) {
 			continue

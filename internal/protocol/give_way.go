@@ -11,15 +11,15 @@ import (
 const (
 	busyGap     = 400 * time.Millisecond // records that are further apart leave room for other writers
 	tryRequests = 8                      // on a slow store they need the time of so many requests
-	lookEvery   = time.Second            // between two looks of a busy coordinator for a knock
+	lookEvery   = time.Second            // between two looks of a busy coordinator for a yield hint
 	lookInPause = 50 * time.Millisecond  // between two looks for its withdrawal
-	shortestWay = 2 * time.Second        // bounds of the pause for a knock that is not withdrawn
+	shortestWay = 2 * time.Second        // bounds of the pause for a yield hint that is not withdrawn
 	longestWay  = 4 * time.Second
 	wayRequests = 24               // on a slow store it may take the time of so many requests,
 	slowestWay  = 30 * time.Second // up to this
 )
 
-// givingWay decides when a coordinator looks for a knock, and how long it then creates no record.
+// givingWay decides when a coordinator looks for a yield hint, and how long it then creates no record.
 // A pause is only a delay, so no invariant depends on it.
 type givingWay struct {
 	since   time.Duration // start of the count of records
@@ -27,7 +27,7 @@ type givingWay struct {
 	took    time.Duration // to create the last record
 	due     bool          // a look is to begin
 	looking bool          // one has begun and not ended
-	served  uuid.UUID     // the last knock that has had a pause
+	served  uuid.UUID     // the last yield hint that has had a pause
 	until   time.Duration // end of the pause; 0 if there is none
 }
 
@@ -46,15 +46,15 @@ func (w *givingWay) created(now, took time.Duration, budgetSpent bool) {
 }
 
 // heard takes the result of a look in a term.
-func (w *givingWay) heard(k yieldhint.Knock, term uint64, now time.Duration) {
+func (w *givingWay) heard(k yieldhint.Hint, term uint64, now time.Duration) {
 	w.looking = false
-	knocks := k.ID != uuid.Nil && k.Term == term
+	asks := k.ID != uuid.Nil && k.Term == term
 	switch {
-	case w.until != 0 && !knocks:
+	case w.until != 0 && !asks:
 		w.resume(now)
 	case w.until != 0:
 		w.served = k.ID // it shares the pause, and does not prolong it
-	case knocks && k.ID != w.served && now >= w.since:
+	case asks && k.ID != w.served && now >= w.since:
 		// The writer's try in progress may have begun too early, so it needs time for two.
 		w.served = k.ID
 		w.until = now + 2*min(max(k.Try, shortestWay/2), w.longest()/2)
@@ -67,7 +67,7 @@ func (w *givingWay) longest() time.Duration {
 }
 
 // expire ends a pause whose time is over. The app then works for longer than it has paused, so a
-// writer that knocks for ever and never writes cannot stop it.
+// writer that asks for ever and never writes cannot stop it.
 func (w *givingWay) expire(now time.Duration) {
 	if w.until != 0 && now >= w.until {
 		w.resume(now + w.longest())
@@ -85,7 +85,7 @@ func (c *CoordinatorRules) givesWay() bool {
 	return c.way.until != 0 && c.attempts.open == nil && !c.closing
 }
 
-// BeginLook reports whether the shell is to read the knock after a delay, and then call [Looked].
+// BeginLook reports whether the shell is to read the yield hint after a delay, and then call [Looked].
 // The shell asks whenever it has carried out effects.
 func BeginLook(c *CoordinatorRules) (delay time.Duration, begins bool) {
 	w := &c.way
@@ -100,8 +100,8 @@ func BeginLook(c *CoordinatorRules) (delay time.Duration, begins bool) {
 	return 0, true
 }
 
-// Looked takes the knock in the store; zero if there is none, or if it could not be read.
-func Looked(c *CoordinatorRules, k yieldhint.Knock) []Effect {
+// Looked takes the yield hint in the store; zero if there is none, or if it could not be read.
+func Looked(c *CoordinatorRules, k yieldhint.Hint) []Effect {
 	c.way.expire(c.now)
 	c.way.heard(k, c.rec.Term, c.now)
 	return c.step()

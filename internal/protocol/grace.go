@@ -12,13 +12,13 @@ import (
 type grace struct {
 	time    time.Duration // 0 for none
 	aged    uint64        // this record is older than that
-	young   []noted       // some of the later ones, oldest first
+	young   []recorded    // some of the later ones, oldest first
 	newest  *backend.Record
 	written int64 // estimated bytes of all records up to that one, with their segments
 }
 
-// noted says that a record was the newest at some time.
-type noted struct {
+// recorded says that a record was the newest at some time.
+type recorded struct {
 	seq     uint64
 	at      time.Duration
 	written int64
@@ -48,19 +48,19 @@ func (g *grace) age(now time.Duration) {
 }
 
 // hasPassed reports whether one of so many equal parts of the grace has passed since a record.
-func (g *grace) hasPassed(since noted, now time.Duration, parts int64) bool {
+func (g *grace) hasPassed(since recorded, now time.Duration, parts int64) bool {
 	return now-since.at >= g.time/time.Duration(parts) || g.written-since.written >= graceBytes/parts
 }
 
-// note takes the newest record.
-func (g *grace) note(rec *backend.Record, now time.Duration) {
+// remember takes the newest record.
+func (g *grace) remember(rec *backend.Record, now time.Duration) {
 	if g.time == 0 {
 		return
 	}
 	g.count(rec)
 	g.age(now)
 	if n := len(g.young); n == 0 || g.hasPassed(g.young[n-1], now, graceSteps) {
-		g.young = append(g.young, noted{rec.Seq, now, g.written})
+		g.young = append(g.young, recorded{rec.Seq, now, g.written})
 	}
 }
 

@@ -18,8 +18,8 @@ type ledgerSearch struct {
 	missing  uint64        // see [FollowerRules.MissingRecord]
 }
 
-// named notes that another instance named a record. If it would be new, a search begins at once, unless the last search did not
-// find that record.
+// named records that another instance named a record. If it would be new, a search begins at once,
+// unless the last search did not find that record.
 func (s *ledgerSearch) named(seq, known uint64, now time.Duration) {
 	if seq > s.behind && seq > known {
 		s.behind = seq

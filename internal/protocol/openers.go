@@ -5,14 +5,15 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// openers notes which of the processes that opened plain producers are out of reach.
+// openers records which of the processes that opened plain producers are out of reach.
 type openers struct {
 	most   int                  // looks in a row that may miss a process before the names of its producers may make place for others
 	missed map[vnode.Sender]int // looks in a row that missed each process
 }
 
-// LookForOpeners notes which of the processes that opened producers are connected to the coordinator's instance. The shell calls it
-// at regular times, so that only time counts in which this process was awake. A new coordinator begins to count anew.
+// LookForOpeners records which of the processes that opened producers are connected to the
+// coordinator's instance. The shell calls it at regular times, so that only time counts in which this
+// process was awake. A new coordinator begins to count anew.
 func (c *CoordinatorRules) LookForOpeners(connected func(vnode.Sender) bool) {
 	c.requests.openers.look(c.rec, connected)
 }

@@ -51,8 +51,9 @@ func (p *planner) due(rec *backend.Record, now time.Duration) bool {
 // waiterFor is the least time that a member with its vnodes loaded waits for newcomers.
 const waiterFor = 5 * time.Second
 
-// loaded notes that an instance has loaded the vnodes that the plan moves to it. It waits for newcomers that have not, for as long again:
-// one that is unable to load must not keep the others from joining or leaving.
+// loaded records that an instance has loaded the vnodes that the plan moves to it. It waits for
+// newcomers that have not, for as long again: one that is unable to load must not keep the others from
+// joining or leaving.
 func (p *planner) loaded(m MemberReport, now time.Duration) {
 	plan := p.current
 	if plan != nil && plan.alone == 0 && m.Prepared == plan.ID && slices.ContainsFunc(plan.Moves, func(x Move) bool { return x.To == m.From.Instance }) {

@@ -27,7 +27,7 @@ func (r *reports) of(m vnode.Member) (MemberReport, bool) {
 	return report, heard && report.From == m
 }
 
-// take notes a report, if it counts. The result changed is true if it says something new.
+// take records a report, if it counts. The result changed is true if it says something new.
 func (r *reports) take(m MemberReport, a vnode.Assignment, now time.Duration) (counts, changed bool) {
 	id := m.From.Instance
 	if void(m, a) || (id == r.self.Instance && m.From != r.self) {

@@ -85,7 +85,7 @@ func (p *process) followOperator() {
 	}
 }
 
-// forgets notes the sources that a record has forgotten: their events count again from the beginning.
+// forgets records the sources that a record has forgotten: their events count again from the beginning.
 func (o *oracle) forgets(r, prev *backend.Record) {
 	for _, cut := range prev.Cuts {
 		if _, kept := r.CutOf(cut.Source); kept || r.Repaired != r.Seq {

@@ -36,8 +36,8 @@ type simNote struct {
 	taken   map[string]uint64
 }
 
-// simScribe is the part of a journal that ends with its process.
-type simScribe struct {
+// simJournalWriter is the part of a journal that ends with its process.
+type simJournalWriter struct {
 	claims   notes.Claims
 	waiting  []int // notes whose answers are not given yet
 	restored vnode.Set
@@ -66,7 +66,7 @@ func (p *process) openJournal() {
 	j.notes = j.notes[:j.synced]
 	j.each(p.rec, func(n *notes.Note, _ *simNote) {
 		for _, at := range n.Sources {
-			p.scribe.claims.Add(at, n.Version)
+			p.journalWriter.claims.Add(at, n.Version)
 		}
 	})
 }
@@ -93,7 +93,7 @@ func (p *process) holdSources(limits *protocol.CoordinatorLimits) {
 	}
 	*protocol.NotedOf(limits) = func(rec *backend.Record, source string) bool {
 		cut, _ := rec.CutOf(source)
-		held := p.scribe.claims.Hold(source, cut.At, rec.Assignment.Version)
+		held := p.journalWriter.claims.Hold(source, cut.At, rec.Assignment.Version)
 		if held {
 			p.w.count("source held")
 		}
@@ -103,12 +103,12 @@ func (p *process) holdSources(limits *protocol.CoordinatorLimits) {
 
 // resumeNotes applies the notes that fit the restored slice.
 func (n *simVnode) resumeNotes(rec *backend.Record) {
-	w, scribe := n.p.w, &n.p.scribe
+	w, journalWriter := n.p.w, &n.p.journalWriter
 	if w.journal == nil {
 		return
 	}
-	sum := notes.Sum{First: !scribe.restored.Has(n.id) || w.mutation == notesAfterPanic}
-	scribe.restored.Add(n.id)
+	sum := notes.Sum{First: !journalWriter.restored.Has(n.id) || w.mutation == notesAfterPanic}
+	journalWriter.restored.Add(n.id)
 	n.tried = nil
 	w.journal.each(rec, func(note *notes.Note, x *simNote) {
 		if note.Vnode != int(n.id) {
@@ -141,14 +141,14 @@ func (n *simVnode) writeNote() {
 	if note.Delta, err = n.slice.noted.Changes(nil); err != nil {
 		panic(err)
 	}
-	if w.misnote(&note); !p.scribe.claims.Take(&note) {
+	if w.misnote(&note); !p.journalWriter.claims.Take(&note) {
 		return
 	}
 	n.slice.noted.Noted()
 	hidden.Of(n.rules).Noted(&n.outbox)
 	slices.SortFunc(note.Producers, func(a, b notes.Position) int { return strings.Compare(a.Name, b.Name) }) // they come from a map
 	w.sayf("NOTE %d of v%d: %v %v on %v", len(j.notes), n.id, note.Producers, note.Sources, note.Follows)
-	n.answers, p.scribe.waiting = nil, append(p.scribe.waiting, len(j.notes))
+	n.answers, p.journalWriter.waiting = nil, append(p.journalWriter.waiting, len(j.notes))
 	j.notes = append(j.notes, simNote{note.Follows, notes.Append(nil, &note), slices.Clip(n.tried), maps.Clone(n.applied), maps.Clone(n.taken)})
 	written := len(j.notes)
 	w.request(p, func() {
@@ -174,14 +174,14 @@ func (w *world) misnote(note *notes.Note) {
 // learnNotes gives the answers whose notes a record has replaced.
 func (p *process) learnNotes() {
 	if j := p.w.journal; j != nil {
-		p.scribe.claims.Learn(parcel.CutsOf(p.rec), journal.RepairsOf(p.rec))
+		p.journalWriter.claims.Learn(parcel.CutsOf(p.rec), journal.RepairsOf(p.rec))
 		p.answerNotes(func(i int) bool { return p.w.mutation != sealEndsNotes && !j.notes[i].fits(p.rec) })
 	}
 }
 
 func (p *process) answerNotes(due func(note int) bool) {
 	w := p.w
-	p.scribe.waiting = slices.DeleteFunc(p.scribe.waiting, func(i int) bool {
+	p.journalWriter.waiting = slices.DeleteFunc(p.journalWriter.waiting, func(i int) bool {
 		if !due(i) {
 			return false
 		}

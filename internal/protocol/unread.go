@@ -12,8 +12,9 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// unreadSources notes since when each source that has not ended lacks a reader. Epochs wait a while for a new one, since vnodes may hold
-// unsealed events of the source. Then it leaves the assignment, those vnodes go back to the newest seal, and epochs go on (I15).
+// unreadSources records since when each source that has not ended lacks a reader. Epochs wait a while
+// for a new one, since vnodes may hold unsealed events of the source. Then it leaves the assignment,
+// those vnodes go back to the newest seal, and epochs go on (I15).
 type unreadSources struct {
 	wait  time.Duration // 0: for ever
 	since map[string]time.Duration
@@ -24,11 +25,11 @@ type unreadSources struct {
 // Noted reports whether a journal holds unsealed events of a source, which must then stay in the assignment of a record; see notes.Claims.
 type Noted func(rec *backend.Record, source string) bool
 
-// notedDoor is nil without a journal.
-type notedDoor = hidden.Value[Noted]
+// notedField is nil without a journal.
+type notedField = hidden.Value[Noted]
 
 // NotedOf returns where some limits keep their [Noted].
-func NotedOf(limits *CoordinatorLimits) *Noted { return hidden.Of(&limits.notedDoor) }
+func NotedOf(limits *CoordinatorLimits) *Noted { return hidden.Of(&limits.notedField) }
 
 func newUnreadSources(limits *CoordinatorLimits) *unreadSources {
 	u := &unreadSources{
@@ -41,8 +42,8 @@ func newUnreadSources(limits *CoordinatorLimits) *unreadSources {
 	return u
 }
 
-// note takes a record with a new assignment.
-func (u *unreadSources) note(rec *backend.Record, now time.Duration) {
+// remember takes a record with a new assignment.
+func (u *unreadSources) remember(rec *backend.Record, now time.Duration) {
 	unread := map[string]bool{}
 	for _, c := range rec.Cuts {
 		unread[c.Source] = !c.Ended

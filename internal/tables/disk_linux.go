@@ -5,8 +5,9 @@ import (
 	"syscall"
 )
 
-// freeLast makes a killed process free a file only after it has closed its sockets, by which the other members notice its end. Freeing can take half a second
-// for each GB. Linux releases descriptors before mappings, so this maps a page that nobody reads. If that fails, the end is only noticed later.
+// freeLast makes a killed process free a file only after it has closed its sockets, by which the other
+// members notice its end. Freeing can take half a second for each GB. Linux releases descriptors before
+// mappings, so this maps a page that nobody reads. If that fails, the end is only noticed later.
 func freeLast(f *os.File) (release func() error) {
 	none := func() error { return nil }
 	again, err := os.Open(f.Name()) // a mapping of f itself would be released with f

@@ -30,7 +30,7 @@ func (e *RoomError) Error() string {
 func (e *RoomError) Unwrap() error { return e.Err }
 
 // Scratch returns a table that exists only here, in the place of the one that the vnode had; see
-// [cold.NewShelf]. If the disk refuses it, it stays in memory, up to plainBytes for all vnodes: that
+// [cold.NewTableSet]. If the disk refuses it, it stays in memory, up to plainBytes for all vnodes: that
 // covers what members with tables leave above their floors. Beyond that the error is a [*RoomError].
 func (p *Pool) Scratch(v vnode.ID, head table.Head, base bool, stored []byte) (*table.Table, error) {
 	if p.cfg.Disk == nil {

@@ -16,7 +16,7 @@ import (
 )
 
 // The functions sheaf.Migrate and entity.Migrate are not told from which version they convert, and
-// would convert the states again at every later one. So the store notes which function ran last,
+// would convert the states again at every later one. So the store records which function ran last,
 // and [Guard] refuses to let that one change a state again.
 
 // undecoded is the error of an unversioned migration for bytes that are no state. It also says
@@ -59,11 +59,11 @@ type Stored struct {
 }
 
 // Guard prepares an App.Migrate, which may be nil, for the states of a store. It returns the function
-// to use instead, and the note for the shape of the states that the program writes.
+// to use instead, and the remark for the shape of the states that the program writes.
 func Guard[S any](
 	migrate func(int, []byte) (S, error), states vnode.Codec[S], version int, stored Stored,
-) (guarded func(int, []byte) (S, error), note string) {
-	last := codec.NoteOf(stored.Shape)
+) (guarded func(int, []byte) (S, error), remark string) {
+	last := codec.RemarkOf(stored.Shape)
 	if migrate == nil || version <= stored.Version || stored.Shape == "" {
 		return migrate, last
 	}

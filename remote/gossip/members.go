@@ -16,8 +16,8 @@ import (
 	"github.com/sheaf-go/sheaf/remote"
 )
 
-// maxNoted bounds the refusals that are remembered as logged. Later ones are only counted.
-const maxNoted = 1024
+// maxLogged bounds the refusals that are remembered as logged. Later ones are only counted.
+const maxLogged = 1024
 
 // members holds the nodes that memberlist reported. Memberlist calls these methods while it holds its own lock, so they
 // only copy: they never wait, and never call memberlist.
@@ -31,7 +31,7 @@ type members struct {
 	nodes   map[string]node
 	former  map[string]former // members that disappeared without leaving by plan, by instance
 	refused map[string]uint64 // refusals, by kind
-	noted   map[string]bool   // logged refusals, by name and kind
+	logged  map[string]bool   // logged refusals, by name and kind
 }
 
 // node is a process that memberlist considers alive.
@@ -63,7 +63,7 @@ var (
 func newMembers(own identity, log *zap.Logger) *members {
 	return &members{
 		own: own, log: log, news: make(chan struct{}, 1),
-		nodes: map[string]node{}, former: map[string]former{}, refused: map[string]uint64{}, noted: map[string]bool{},
+		nodes: map[string]node{}, former: map[string]former{}, refused: map[string]uint64{}, logged: map[string]bool{},
 	}
 }
 
@@ -127,9 +127,9 @@ func (m *members) judge(n *memberlist.Node) error {
 	m.mu.Lock()
 	m.refused[refused.Kind]++
 	key := refused.Peer + " " + refused.Kind
-	first := !m.noted[key] && len(m.noted) < maxNoted
+	first := !m.logged[key] && len(m.logged) < maxLogged
 	if first {
-		m.noted[key] = true
+		m.logged[key] = true
 	}
 	m.mu.Unlock()
 	if first {
@@ -208,7 +208,7 @@ func (m *members) knows(instance string) bool {
 	return false
 }
 
-// remember records the last address of a node. Beyond maxFormer, the oldest one is dropped (I8).
+// remember keeps the last address of a node. Beyond maxFormer, the oldest one is dropped (I8).
 func (m *members) remember(gone node) {
 	m.former[gone.Instance] = former{gone.at, time.Now()}
 	if len(m.former) > maxFormer {

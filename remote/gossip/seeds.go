@@ -40,7 +40,7 @@ func (g *Gossip) seek(ctx context.Context, list *memberlist.Memberlist, self net
 		if g.members.alone() || time.Since(called) > seedsInterval {
 			var calls sync.WaitGroup
 			for _, s := range seeds {
-				calls.Go(func() { g.noted(s, g.call(ctx, list, self, s.address)) })
+				calls.Go(func() { g.recordSeed(s, g.call(ctx, list, self, s.address)) })
 			}
 			for _, address := range g.members.formers() {
 				calls.Go(func() { _ = g.call(ctx, list, self, address) }) // the member may be gone for good
@@ -95,8 +95,8 @@ func joinError(list error) error {
 	return errors.New(text)
 }
 
-// noted records whether a seed answered. It logs only the first failure in a row.
-func (g *Gossip) noted(s *seed, err error) {
+// recordSeed records whether a seed answered. It logs only the first failure in a row.
+func (g *Gossip) recordSeed(s *seed, err error) {
 	if err != nil && !s.silent {
 		g.log.Warn("a seed is not reached", zap.String("seed", s.address), zap.Error(err))
 	}

@@ -10,22 +10,22 @@ import (
 	"github.com/sheaf-go/sheaf/remote"
 )
 
-// maxNoted bounds the warnings that are remembered as logged. Strangers can choose their names, so refusals beyond the
+// maxLogged bounds the warnings that are remembered as logged. Strangers can choose their names, so refusals beyond the
 // bound are only counted.
-const maxNoted = 1024
+const maxLogged = 1024
 
 // refusals counts refusals, and logs each kind of refusal once for a peer until that peer is connected.
 type refusals struct {
 	log *zap.Logger
 
-	mu    sync.Mutex // guards the fields below
-	count map[string]uint64
-	noted map[string]map[string]bool // logged warnings, by peer and kind
-	size  int
+	mu     sync.Mutex // guards the fields below
+	count  map[string]uint64
+	logged map[string]map[string]bool // logged warnings, by peer and kind
+	size   int
 }
 
 func newRefusals(log *zap.Logger) *refusals {
-	return &refusals{log: log, count: map[string]uint64{}, noted: map[string]map[string]bool{}}
+	return &refusals{log: log, count: map[string]uint64{}, logged: map[string]map[string]bool{}}
 }
 
 // counted counts an error if it is a refusal.
@@ -74,13 +74,13 @@ func (r *refusals) warn(peer, what string, err error) {
 func (r *refusals) first(peer, kind string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.noted[peer][kind] || r.size >= maxNoted {
+	if r.logged[peer][kind] || r.size >= maxLogged {
 		return false
 	}
-	if r.noted[peer] == nil {
-		r.noted[peer] = map[string]bool{}
+	if r.logged[peer] == nil {
+		r.logged[peer] = map[string]bool{}
 	}
-	r.noted[peer][kind] = true
+	r.logged[peer][kind] = true
 	r.size++
 	return true
 }
@@ -90,16 +90,16 @@ func (r *refusals) first(peer, kind string) bool {
 func (r *refusals) connected(peer string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for kind := range r.noted[peer] {
+	for kind := range r.logged[peer] {
 		switch kind {
 		case remote.RefusedFrame, remote.RefusedSize, remote.RefusedByHandler, remote.RefusedPanic, unencodable:
 		default:
-			delete(r.noted[peer], kind)
+			delete(r.logged[peer], kind)
 			r.size--
 		}
 	}
-	if len(r.noted[peer]) == 0 {
-		delete(r.noted, peer)
+	if len(r.logged[peer]) == 0 {
+		delete(r.logged, peer)
 	}
 }
 

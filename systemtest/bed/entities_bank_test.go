@@ -181,7 +181,7 @@ func (b *books) note(id, what string) {
 	b.rows = append(b.rows, row{Key: entity.Key[Account](id), What: what})
 }
 
-// reject notes the dead letter of a command of the errand n.
+// reject records the dead letter of a command of the errand n.
 func (b *books) reject(id, command string, n uint64) {
 	b.letters = append(b.letters, describeLetter(entity.Key[Account](id), command, n))
 }

@@ -108,7 +108,7 @@ func (r *pipeline) awaitPause() {
 		r.attend("a status shows the pause", func() bool {
 			for _, p := range r.shop.opened() {
 				if st := p.instance().Status(); st.Record >= rec.Seq && showsPause(&st, callType) {
-					p.program.(*clerk).warden.notePause(callType)
+					p.program.(*clerk).warden.recordPause(callType)
 					return true
 				}
 			}

@@ -71,8 +71,8 @@ func newWarden(c *clerk) *warden {
 	return w
 }
 
-// notePause notes that the status of the process shows a pause.
-func (w *warden) notePause(callType string) {
+// recordPause records that the status of the process shows a pause.
+func (w *warden) recordPause(callType string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.pauses[callType] = knownPause{time.Now(), w.bank.resumes.Load()}

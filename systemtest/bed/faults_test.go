@@ -41,7 +41,7 @@ func (c *cluster) fault() {
 		{"lie", func() { c.lie(p) }},
 		{"hide", func() { c.roster.Hide(id, true); c.endLater(func() { c.roster.Hide(id, false) }) }},
 		{"full", func() { c.endLater(c.fillStore()) }},
-		{"knock", c.knock},
+		{"knock", c.askToYield},
 	}
 	f := faults[c.plan.draw(len(faults))]
 	if c.local != nil { // it has no network

@@ -52,7 +52,7 @@ func (r *pipeline) backUpAll() {
 	r.used("backup")
 }
 
-// backUp makes a backup, and notes what a dry run of its restore prints.
+// backUp makes a backup, and records what a dry run of its restore prints.
 func (s *stage) backUp() {
 	var made lifecycle.BackedUp
 	s.copyStore("backup", func(ctx context.Context, from lifecycle.Origin) (err error) {

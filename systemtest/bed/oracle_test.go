@@ -160,14 +160,14 @@ func (o *oracle) live(x *origin, key string, low uint64, s state, exists bool) e
 	return nil
 }
 
-// sends notes that the first n events of a plain producer may be applied.
+// sends records that the first n events of a plain producer may be applied.
 func (o *oracle) sends(x *origin, n uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	x.length = n
 }
 
-// sent notes that Send has taken the first n events.
+// sent records that Send has taken the first n events.
 func (o *oracle) sent(x *origin, n uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -181,7 +181,7 @@ func (o *oracle) newest(x *origin, n uint64) bool {
 	return n >= x.taken
 }
 
-// flushed notes that the first n events were sealed when an epoch was the newest.
+// flushed records that the first n events were sealed when an epoch was the newest.
 func (o *oracle) flushed(x *origin, n uint64, e sheaf.Epoch) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -189,7 +189,7 @@ func (o *oracle) flushed(x *origin, n uint64, e sheaf.Epoch) {
 	o.sealed[e] = true
 }
 
-// answered checks the answer to an event, and notes that the event was sealed when an epoch was the newest.
+// answered checks the answer to an event, and records that the event was sealed when an epoch was the newest.
 func (o *oracle) answered(x *origin, e event, answer state, epoch sheaf.Epoch) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -201,7 +201,8 @@ func (o *oracle) answered(x *origin, e event, answer state, epoch sheaf.Epoch) e
 	return nil
 }
 
-// closed notes that everything that the plain producers of a process had taken was sealed when an epoch was the newest.
+// closed records that everything that the plain producers of a process had taken was sealed when an
+// epoch was the newest.
 func (o *oracle) closed(process string, e sheaf.Epoch) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

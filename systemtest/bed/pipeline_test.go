@@ -161,7 +161,7 @@ func askedFor(name string) bool { return slices.Contains(strings.Split(*bedWith,
 
 func leftOut(name string) bool { return slices.Contains(strings.Split(*bedSkip, ","), name) }
 
-// used notes that the schedule had a feature or an operation.
+// used records that the schedule had a feature or an operation.
 func (r *pipeline) used(name string) {
 	if !r.failed() {
 		r.seen[name] = true

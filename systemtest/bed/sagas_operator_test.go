@@ -37,7 +37,7 @@ func (m *market) crashOne() {
 	m.tracef("CRASH %s", id)
 	if len(m.members) == 1 {
 		m.stopAll((*process).crash)
-		m.outside.noteLapse()
+		m.outside.recordLapse()
 		m.startAll()
 	} else if p := m.processOf(id); p != nil {
 		p.crash()
@@ -182,7 +182,7 @@ func (m *market) saveOrGoBack() {
 // returnTo goes back as the manual says: with a pause, which lasts until the lost commands are given again.
 func (m *market) returnTo(point savepoint) {
 	m.stop()
-	m.outside.noteLapse()
+	m.outside.recordLapse()
 	<-time.After(oneOf(m.plan, 0, 2*dealDeadline))
 	m.tracef("BACK to epoch %d", point.epoch)
 	var done lifecycle.Outcome
@@ -198,7 +198,7 @@ func (m *market) returnTo(point savepoint) {
 	if m.failed() {
 		return
 	}
-	m.outside.noteReturn(&m.sealed)
+	m.outside.recordReturn(&m.sealed)
 	m.restartDeadlines()
 	m.pauses = []*callPause{{callType: steer.AllTypes, from: time.Now()}}
 

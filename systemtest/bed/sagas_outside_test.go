@@ -197,7 +197,7 @@ func (o *outside) bookingOf(at effect) booking {
 	return booking{}
 }
 
-func (o *outside) noteTurnedBack(d *deal) {
+func (o *outside) recordTurnedBack(d *deal) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if _, known := o.turnedBack[d.n]; !known {
@@ -205,15 +205,15 @@ func (o *outside) noteTurnedBack(d *deal) {
 	}
 }
 
-// noteLapse follows a crash, before the next process starts.
-func (o *outside) noteLapse() {
+// recordLapse follows a crash, before the next process starts.
+func (o *outside) recordLapse() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.lapses++
 }
 
-// noteReturn marks what a store no longer knows after it has gone back.
-func (o *outside) noteReturn(sealed *sealedMarket) {
+// recordReturn marks what a store no longer knows after it has gone back.
+func (o *outside) recordReturn(sealed *sealedMarket) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.lapses++

@@ -115,7 +115,7 @@ func (m *market) look() {
 			continue
 		}
 		if state.Status == saga.Undoing || state.Status == saga.Undone {
-			m.outside.noteTurnedBack(d)
+			m.outside.recordTurnedBack(d)
 		}
 		if !state.Ended() && m.sealed.record.Sent.Count == 0 && !m.sealed.isDriven(d) {
 			m.failf("a saga is stranded: nothing is pending for deal %d", d.n)

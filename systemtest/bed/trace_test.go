@@ -31,7 +31,7 @@ func (t *trace) tracef(format string, args ...any) {
 	t.traceAt(time.Now(), fmt.Sprintf(format, args...))
 }
 
-// failf notes a violation.
+// failf records a violation.
 func (t *trace) failf(format string, args ...any) {
 	err := fmt.Errorf(format, args...)
 	t.tracef("WRONG: %v", err)
@@ -83,7 +83,7 @@ func (c *counts) count(what string, n int) {
 	c.all[what] += n
 }
 
-// most notes the highest value of something whose name begins with "slowest".
+// most records the highest value of something whose name begins with "slowest".
 func (c *counts) most(what string, n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -117,7 +117,8 @@ func (w *world) await(what string, holds func() bool) {
 	w.most("slowest wait until "+what+", ms", int(time.Since(began)/time.Millisecond))
 }
 
-// failf notes a violation, and with the first one how the members stand. The schedule goes on, so that all processes end.
+// failf records a violation, and with the first one how the members stand. The schedule goes on, so
+// that all processes end.
 func (w *world) failf(format string, args ...any) {
 	if !w.failed() {
 		for _, c := range w.allClusters() {

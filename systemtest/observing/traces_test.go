@@ -83,10 +83,10 @@ func TestRefusalContinuesATraceAndATimerBeginsOne(t *testing.T) {
 		r := newRecorder()
 		in := open(t, sheaf.Config{}, r.part())
 		ctx, _ := r.request(t)
-		desk := must(in.Producer(ctx, "desk"))
-		must(desk.Send(ctx, entity.Telling("17", place{"gold"})))
+		sender := must(in.Producer(ctx, "desk"))
+		must(sender.Send(ctx, entity.Telling("17", place{"gold"})))
 		awaitEnd(t, in, "17")
-		must(desk.SendBatch(ctx, []entity.Event{entity.Telling("17", remind{After: time.Second})}))
+		must(sender.SendBatch(ctx, []entity.Event{entity.Telling("17", remind{After: time.Second})}))
 		<-time.After(time.Minute)
 		r.want(t, "request > Order.place", "Order.place > Stock.reserve sold out", "Order.place > Stock.reserve refused",
 			"request > Order.remind", "linked to Order.remind > Order.remind")

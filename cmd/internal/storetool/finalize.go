@@ -23,7 +23,7 @@ type finalized struct {
 func finalize(args []string, s cli.Streams) error {
 	c := newCommand("finalize", aboutFinalize, s).mayRehearse()
 	return c.run(args, func(ctx context.Context) error {
-		// A dry run writes too: its question reaches the members as a note.
+		// A dry run writes too: its question reaches the members as a sidecar object.
 		return cli.Write(ctx, c.state, func(s *cli.State) error {
 			result := finalized{Before: level.Of(s.Newest), Level: layout.NewestFormat}
 			if level.Final(s.Newest) {

@@ -29,7 +29,7 @@ type item struct {
 	Error  string          `json:"error,omitempty"` // that its method is to get
 	Fault  string          `json:"fault,omitempty"` // why it waits
 
-	// Of a call, as last noted.
+	// Of a call, as last reported.
 	Tries      uint32 `json:"tries,omitempty"`
 	Unfinished uint8  `json:"unfinished_tries,omitempty"`
 	NextTry    string `json:"next_try,omitempty"`

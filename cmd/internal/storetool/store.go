@@ -233,15 +233,15 @@ func (c *command) amend(ctx context.Context, change func(s *cli.State, n, newest
 			return err
 		}
 		if was, is := s.Newest.Identity.Format, rec.Next(rec.Writer, rec.Time).Identity.Format; is != was {
-			c.noteFormat(is)
+			c.reportFormat(is)
 		}
 		return nil
 	})
 	return rec, err
 }
 
-// noteFormat says that a command has raised the format of the store.
-func (c *command) noteFormat(format uint32) {
+// reportFormat says that a command has raised the format of the store.
+func (c *command) reportFormat(format uint32) {
 	release := "v0.1.0"
 	if format >= steer.Format {
 		release = "v0.3.0"

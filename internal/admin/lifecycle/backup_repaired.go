@@ -27,14 +27,14 @@ func (s *Store) repairedSince(ctx context.Context, last *Point) (bool, error) {
 		if parent.URL == last.Store.URN() {
 			return repaired && parent.Seq >= last.Last, nil
 		}
-		id, _ = uuid.Parse(parent.URL) // a damaged id has no note
+		id, _ = uuid.Parse(parent.URL) // a damaged id has no sidecar object
 		parent = parent.Parent
 	}
 	return false, nil
 }
 
 // parentBeforeRepair returns the store whose repair has made the one with an id; nil if there is
-// none, or if the note is damaged.
+// none, or if the sidecar object is damaged.
 func (s *Store) parentBeforeRepair(ctx context.Context, id uuid.UUID) (*backend.Parent, error) {
 	text, err := s.Objects.Get(ctx, layout.Repair+id.String(), backend.Range{})
 	if err != nil && !errors.Is(err, backend.ErrNotFound) {

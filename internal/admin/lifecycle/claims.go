@@ -70,7 +70,7 @@ func (s *Store) claims(ctx context.Context, keys []string) (map[string]*claim, e
 	return all, nil
 }
 
-// addSegment notes a segment that the object holds. A nil claim takes none.
+// addSegment records a segment that the object holds. A nil claim takes none.
 func (c *claim) addSegment(by *backend.Record, ref backend.SegmentRef) {
 	if c == nil {
 		return

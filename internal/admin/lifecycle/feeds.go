@@ -118,8 +118,11 @@ func pointAtCut(ctx context.Context, archive backend.Objects, c Cut) (*Point, er
 // Follows reports whether a cut is that of a feed.
 func Follows(c backend.Cut) bool { return strings.HasPrefix(c.Log, layout.FeedLog) }
 
-// locationOf describes some backups of a store, the newest last, for its note. The record rec is one of that store, and counts as a backup too.
-func locationOf(ctx context.Context, archive backend.Objects, points []*Point, rec *backend.Record) (l sidecar.Location, _ error) {
+// locationOf describes some backups of a store, the newest last, for its sidecar object. The record rec
+// is one of that store, and counts as a backup too.
+func locationOf(
+	ctx context.Context, archive backend.Objects, points []*Point, rec *backend.Record,
+) (l sidecar.Location, _ error) {
 	if n := len(points); n > 0 {
 		l.Number, l.Epoch, l.Time = points[n-1].Number, points[n-1].Epoch, points[n-1].Time
 	}

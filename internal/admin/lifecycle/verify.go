@@ -39,7 +39,7 @@ func (s *Store) Verify(ctx context.Context) (Verified, error) {
 	return v, errors.Join(append(faults, err, s.Ledger.CheckEnd(ctx, s.Newest))...)
 }
 
-// seen passes records on, and notes the oldest epoch and the numbers of older records.
+// seen passes records on, and records the oldest epoch and the numbers of older records.
 func (v *Verified) seen(records iter.Seq2[*backend.Record, error], newest *backend.Record) iter.Seq2[*backend.Record, error] {
 	return func(yield func(*backend.Record, error) bool) {
 		for rec, err := range records {

@@ -35,8 +35,8 @@ func Watch(ctx context.Context, after time.Duration, report func(why error)) con
 	return context.WithValue(ctx, watcherKey{}, &watcher{after: after, report: report})
 }
 
-// For notes that the caller waits, until it calls end. The error says for what, and what an operator can do. Waits may nest and overlap.
-// Without [Watch] it does nothing.
+// For records that the caller waits, until it calls end. The error says for what, and what an operator
+// can do. Waits may nest and overlap. Without [Watch] it does nothing.
 func For(ctx context.Context, why error) (end func()) {
 	w, watched := ctx.Value(watcherKey{}).(*watcher)
 	if !watched {

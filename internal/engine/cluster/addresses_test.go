@@ -26,7 +26,7 @@ func TestRestartedMemberIsDialedWhereItIsNow(t *testing.T) {
 	} {
 		book := newAddressBook(local.New(local.Config{}), &api.ClusterConfig{})
 		book.list([]remote.Member{{Instance: "b", Incarnation: x.listed, Address: "listed"}})
-		book.note(vnode.Member{Instance: "b", Incarnation: x.heard, Address: "heard"})
+		book.remember(vnode.Member{Instance: "b", Incarnation: x.heard, Address: "heard"})
 		if got := book.others()[0].Address; got != x.want {
 			t.Errorf("%s: dialed at the address that was %s, want the one that was %s", x.what, got, x.want)
 		}

@@ -27,8 +27,8 @@ func (c *Link) urgeIfPressed() {
 	}
 }
 
-// notePaced follows a heartbeat which says that an epoch waits for the budget.
-func (c *Link) notePaced() {
+// recordPaced follows a heartbeat which says that an epoch waits for the budget.
+func (c *Link) recordPaced() {
 	c.pacedAt.Store(new(time.Now()))
 	c.urgeIfPressed()
 }

@@ -10,8 +10,8 @@
 //	Routing       the way to each vnode
 //	Link          the way to the coordinator, here or elsewhere
 //	Requests      requests that the coordinator has not answered
-//	Changes       the wish for an epoch because of changes
-//	Wakeups       the wish for an epoch because of a wake-up
+//	Changes       the request for an epoch because of changes
+//	Wakeups       the request for an epoch because of a wake-up
 //
 // The follower is the actor through which every record reaches the instance. Package actors has the whole picture.
 package cluster

@@ -139,7 +139,7 @@ func (f *follower) Receive(ctx actor.Context) {
 			f.poll(ctx)
 		}
 		if f.withheld {
-			f.noteBlocked(f.blocked)
+			f.reportBlocked(f.blocked)
 		}
 		f.look(ctx)
 		f.in.Repeat()
@@ -164,7 +164,7 @@ func (f *follower) Receive(ctx actor.Context) {
 			f.asleep.searched(m.began)
 			f.process.TellNews()
 		}
-		f.noteAstray()
+		f.reportAstray()
 	case called:
 		f.carry(ctx, f.rules.Called(m.who, m.answered))
 	case *actor.Stopping:
@@ -196,11 +196,11 @@ func (f *follower) hear(ctx actor.Context, b wire.Heartbeat) {
 	if f.process.Problems().Fine(hearCoordinator); !f.rules.Behind() {
 		f.process.Problems().Fine(FindRecord) // no other search may follow the one that failed
 	}
-	f.noteBlocked(b.Blocked)
+	f.reportBlocked(b.Blocked)
 	f.plans.told(b)
 	f.coordinator.repeatFailure(b.Attempt)
 	if b.Paced {
-		f.coordinator.notePaced()
+		f.coordinator.recordPaced()
 	}
 	if b.Relays {
 		f.watch.Relays(b.Attempt)
@@ -217,8 +217,8 @@ func (f *follower) hearEarly(ctx actor.Context) {
 	}
 }
 
-// noteAstray reports a problem while another instance names a record that is not in this store.
-func (f *follower) noteAstray() {
+// reportAstray reports a problem while another instance names a record that is not in this store.
+func (f *follower) reportAstray() {
 	if seq := f.rules.MissingRecord(); seq > 0 {
 		f.process.Problems().Failed(api.ProblemStore, shareStore, fmt.Errorf(
 			"instance %s speaks of record %d, which is not in this store: it uses a copy of the store, or this instance does", f.hints, seq))
@@ -233,18 +233,18 @@ const shareStore = "share one store with the other members"
 func (f *follower) look(ctx actor.Context) {
 	f.rules.Wants(f.changes.Changed() > 0)
 	missed, ended := f.elastic.unreachableMembers()
-	protocol.NoteEnded(f.rules, ended)
+	protocol.RecordEnded(f.rules, ended)
 	f.carry(ctx, f.rules.Say(func(report *protocol.MemberReport) {
 		report.Unreachable = missed
 		f.in.Amend(report)
 	}))
 	f.carry(ctx, f.rules.Tick(f.now()))
-	f.noteOutside(f.rules.Outside())
-	f.noteSilence()
+	f.reportOutside(f.rules.Outside())
+	f.reportSilence()
 }
 
-// noteSilence reports a problem while another instance coordinates and is silent.
-func (f *follower) noteSilence() {
+// reportSilence reports a problem while another instance coordinates and is silent.
+func (f *follower) reportSilence() {
 	switch id := f.coordinator.leaderOr(f.config.Merger); {
 	case !f.peers.Clustered() || id == "":
 	case id == f.process.Self().Instance:
@@ -257,8 +257,9 @@ func (f *follower) noteSilence() {
 
 const hearCoordinator = "hear the coordinator"
 
-// noteOutside reports a problem while this instance is no member and cannot reach the coordinator that could admit it.
-func (f *follower) noteOutside(err error) {
+// reportOutside reports a problem while this instance is no member and cannot reach the coordinator
+// that could admit it.
+func (f *follower) reportOutside(err error) {
 	switch {
 	case err != nil:
 		f.process.Problems().Failed(api.ProblemMember, beAdmitted, err)
@@ -270,9 +271,10 @@ func (f *follower) noteOutside(err error) {
 
 const beAdmitted = "be admitted by who coordinates"
 
-// noteBlocked reports a problem of the coordinator as one of this instance too.
-func (f *follower) noteBlocked(why string) {
-	f.withheld = why != "" && f.process.Scribe() != nil && f.now() < local.TellAfter // the program is about to attach the sources of its notes
+// reportBlocked reports a problem of the coordinator as one of this instance too.
+func (f *follower) reportBlocked(why string) {
+	// The program is about to attach the sources of its notes.
+	f.withheld = why != "" && f.process.JournalWriter() != nil && f.now() < local.TellAfter
 	switch {
 	case why == "" && f.blocked != "":
 		f.process.Problems().Fine(gatherMembers)

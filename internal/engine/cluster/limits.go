@@ -7,8 +7,8 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// NoteLimits takes the limits of a connected member.
-func (p *Peers) NoteLimits(from vnode.Member, l wire.Limits) {
+// RecordLimits takes the limits of a connected member.
+func (p *Peers) RecordLimits(from vnode.Member, l wire.Limits) {
 	if old, _ := p.limits.Swap(from.Instance, l); old != l {
 		p.process.TellNews()
 	}

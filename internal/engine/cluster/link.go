@@ -16,13 +16,13 @@ import (
 
 // Link is the way to the coordinator, which runs on this instance or on another one.
 type Link struct {
-	process *local.Process
-	newest  *local.Newest
-	system  *local.System
-	peers   *Peers
-	folds   bool                   // the app has a result, so partials go to the merger
-	leader  atomic.Pointer[string] // instance id of the coordinator; nil while none is known
-	seat    atomic.Pointer[Seat]   // nil while another instance coordinates
+	process      *local.Process
+	newest       *local.Newest
+	system       *local.System
+	peers        *Peers
+	folds        bool                         // the app has a result, so partials go to the merger
+	leader       atomic.Pointer[string]       // instance id of the coordinator; nil while none is known
+	leaderActors atomic.Pointer[LeaderActors] // nil while another instance coordinates
 
 	failed atomic.Pointer[vnode.Attempt] // newest that this instance cannot complete
 
@@ -60,34 +60,34 @@ type (
 	StoreChecked struct{ Err error }
 )
 
-// Seat holds the actors that an instance runs while it coordinates, or tries to.
-type Seat struct {
+// LeaderActors holds the actors that an instance runs while it coordinates, or tries to.
+type LeaderActors struct {
 	coordinator *actor.PID
 	merger      *actor.PID // nil if the app has no results
 	says        atomic.Pointer[wire.Heartbeat]
 }
 
-// NewSeat returns the seat of a coordinator and its merger, which is nil if the app has no results.
-func NewSeat(coordinator, merger *actor.PID) *Seat {
-	return &Seat{coordinator: coordinator, merger: merger}
+// NewLeaderActors holds a coordinator and its merger, which is nil if the app has no results.
+func NewLeaderActors(coordinator, merger *actor.PID) *LeaderActors {
+	return &LeaderActors{coordinator: coordinator, merger: merger}
 }
 
 // Say sets the heartbeat that is repeated.
-func (s *Seat) Say(b wire.Heartbeat) { s.says.Store(&b) }
+func (s *LeaderActors) Say(b wire.Heartbeat) { s.says.Store(&b) }
 
 // Actors returns the actors, the merger first.
-func (s *Seat) Actors() []*actor.PID {
+func (s *LeaderActors) Actors() []*actor.PID {
 	if s.merger == nil {
 		return []*actor.PID{s.coordinator}
 	}
 	return []*actor.PID{s.merger, s.coordinator}
 }
 
-// Occupy makes the actors of a seat the local coordinator and merger.
-func (c *Link) Occupy(s *Seat) { c.seat.Store(s) }
+// Occupy makes these actors the local coordinator and merger.
+func (c *Link) Occupy(s *LeaderActors) { c.leaderActors.Store(s) }
 
-// Vacate undoes Occupy, and reports whether the seat was still the current one.
-func (c *Link) Vacate(s *Seat) bool { return c.seat.CompareAndSwap(s, nil) }
+// Vacate undoes Occupy, and reports whether the actors were still the current ones.
+func (c *Link) Vacate(s *LeaderActors) bool { return c.leaderActors.CompareAndSwap(s, nil) }
 
 // Folds reports whether the app has a result, and so needs a merger.
 func (c *Link) Folds() bool { return c.folds }
@@ -135,7 +135,7 @@ func (c *Link) repeatFailure(open vnode.Attempt) {
 
 // TellLocal sends a message to the coordinator if that runs on this instance.
 func (c *Link) TellLocal(message any) {
-	if s := c.seat.Load(); s != nil {
+	if s := c.leaderActors.Load(); s != nil {
 		c.system.Send(s.coordinator, message)
 	}
 }
@@ -153,7 +153,7 @@ func (c *Link) Merge(p merger.Partials) {
 
 // MergeHere sends partials to the merger if that runs on this instance.
 func (c *Link) MergeHere(p merger.Partials) {
-	if s := c.seat.Load(); s != nil && s.merger != nil {
+	if s := c.leaderActors.Load(); s != nil && s.merger != nil {
 		c.system.Send(s.merger, p)
 	}
 }
@@ -161,7 +161,7 @@ func (c *Link) MergeHere(p merger.Partials) {
 // Leads reports whether this instance coordinates: the newest record names it, and its coordinator runs.
 func (c *Link) Leads() bool {
 	k := c.newest.Load()
-	return k != nil && k.Rec.Coordinator == c.process.Self() && c.seat.Load() != nil
+	return k != nil && k.Rec.Coordinator == c.process.Self() && c.leaderActors.Load() != nil
 }
 
 // Connected reports whether this instance is one of a cluster and can reach the coordinator.
@@ -226,7 +226,7 @@ func (c *Link) HeartbeatLoop() {
 
 // currentHeartbeat returns the heartbeat to repeat; nil if this instance does not coordinate.
 func (c *Link) currentHeartbeat() *wire.Heartbeat {
-	s := c.seat.Load()
+	s := c.leaderActors.Load()
 	if s == nil {
 		return nil
 	}
@@ -235,7 +235,7 @@ func (c *Link) currentHeartbeat() *wire.Heartbeat {
 
 // LeadershipPIDs are the actors that run while this instance coordinates, the merger first.
 func (c *Link) LeadershipPIDs() []*actor.PID {
-	if s := c.seat.Load(); s != nil {
+	if s := c.leaderActors.Load(); s != nil {
 		return s.Actors()
 	}
 	return nil

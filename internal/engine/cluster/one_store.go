@@ -144,10 +144,10 @@ func older(a, b remote.Hello) bool {
 	return bytes.Compare(a.Member.Incarnation[:], b.Member.Incarnation[:]) < 0
 }
 
-// otherStore refuses a peer that uses another store, and notes whether the peer outranks this instance.
+// otherStore refuses a peer that uses another store, and records whether the peer outranks this instance.
 func (s *OneStore) otherStore(self, peer remote.Hello) error {
 	s.strangerAt.Store(int64(time.Since(s.process.Began())))
-	s.process.Problems().Note(api.ProblemStore, haveOneStore, otherStoreOf(peer))
+	s.process.Problems().Report(api.ProblemStore, haveOneStore, otherStoreOf(peer))
 	s.weigh(self, peer)
 	kind := remote.RefusedByCheck
 	if !self.Client && outranks(self, peer) {
@@ -179,7 +179,7 @@ type outranking struct {
 // instance has the wrong store.
 const fellowTime = time.Second
 
-// weigh notes whether a peer with another store outranks this instance. It cannot if another member of this store is
+// weigh records whether a peer with another store outranks this instance. It cannot if another member of this store is
 // connected.
 func (s *OneStore) weigh(self, peer remote.Hello) {
 	if self.Rank&rankFellow == 0 && outranks(peer, self) {

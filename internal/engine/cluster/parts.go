@@ -30,22 +30,22 @@ type Config struct {
 
 // Parts are the parts of this package, for the constructors of later ones. Its methods are the steps that take several of them.
 type Parts struct {
-	Config      *api.ClusterConfig // immutable
-	Asleep      *Suspension
-	Plans       *Plans
-	book        *addressBook
-	Peers       *Peers
-	Elastic     *Elastic
-	OneStore    *OneStore
-	Routing     *Routing
-	Coordinator *Link
-	Requests    *Requests
-	Changes     *Changes
-	Wakeups     *Wakeups
-	Time        *AppTime
-	StoreWatch  *StoreWatch
-	Farewell    *Farewell
-	Level       *level.Gate
+	Config         *api.ClusterConfig // immutable
+	Asleep         *Suspension
+	Plans          *Plans
+	book           *addressBook
+	Peers          *Peers
+	Elastic        *Elastic
+	OneStore       *OneStore
+	Routing        *Routing
+	Coordinator    *Link
+	Requests       *Requests
+	Changes        *Changes
+	Wakeups        *Wakeups
+	Time           *AppTime
+	StoreWatch     *StoreWatch
+	StaticShutdown *StaticShutdown
+	Level          *level.Gate
 }
 
 // New makes the parts. The instance runs alone until [Peers.Open] is called.
@@ -62,7 +62,7 @@ func New(here local.Parts, cfg Config) Parts {
 	c.Wakeups = newWakeups(here.Process, here.System, c.Coordinator, cfg)
 	c.Time = newAppTime(here, cfg)
 	c.StoreWatch = newStoreWatch(here, c, cfg.Store)
-	c.Farewell = newFarewell(here, c)
+	c.StaticShutdown = newStaticShutdown(here, c)
 	c.Level = new(level.Gate)
 	return c
 }
@@ -113,8 +113,8 @@ func (c Parts) Repeat() {
 	c.Requests.repeat()
 }
 
-// NoteReversible reports a problem while the level of a record keeps App.Reversible from working.
-func (c Parts) NoteReversible(rec *backend.Record) {
+// ReportReversible reports a problem while the level of a record keeps App.Reversible from working.
+func (c Parts) ReportReversible(rec *backend.Record) {
 	const doing = "keep the way back to earlier releases"
 	if !c.Peers.traits.Reversible {
 		return

@@ -48,7 +48,7 @@ func newPeers(here local.Parts, config *api.ClusterConfig, book *addressBook, so
 	return &Peers{process: here.Process, newest: here.Newest, system: here.System, config: config, book: book, own: own, up: map[string]remote.Hello{}}
 }
 
-// cameUp notes a new connection.
+// cameUp records a new connection.
 func (p *Peers) cameUp(h remote.Hello) {
 	p.mu.Lock()
 	p.up[h.Member.Instance] = h
@@ -60,7 +60,7 @@ func (p *Peers) cameUp(h remote.Hello) {
 	}
 }
 
-// wentDown notes the end of a connection.
+// wentDown records the end of a connection.
 func (p *Peers) wentDown(h remote.Hello) {
 	p.mu.Lock()
 	if p.up[h.Member.Instance].Member == h.Member {
@@ -211,21 +211,21 @@ func (p *Peers) dialOthers() {
 	p.transport.Dial(p.book.others())
 }
 
-// livesAt notes the current address of a member, and connects to it if the address is new.
+// livesAt records the current address of a member, and connects to it if the address is new.
 func (p *Peers) livesAt(m vnode.Member) {
-	if m.Address != "" && m.Instance != p.process.Self().Instance && p.isMember(m.Instance) && p.book.note(m) {
+	if m.Address != "" && m.Instance != p.process.Self().Instance && p.isMember(m.Instance) && p.book.remember(m) {
 		p.dialOthers()
 	}
 }
 
-// judged notes whether a member uses this store.
+// judged records whether a member uses this store.
 func (p *Peers) judged(h remote.Hello, ours bool) {
 	if !h.Client && p.book.judge(h.Member.Instance, verdict{h.Member.Incarnation, ours}) {
 		p.dialOthers()
 	}
 }
 
-// Spoke notes the address from which a message came, if the newest record names its sender.
+// Spoke records the address from which a message came, if the newest record names its sender.
 func (p *Peers) Spoke(m vnode.Member) {
 	if k := p.newest.Load(); k != nil && memberOf(k.Rec, m.Instance) == m {
 		p.livesAt(m)
@@ -320,8 +320,8 @@ func memberOf(rec *backend.Record, id string) vnode.Member {
 	return m
 }
 
-// Know notes the processes of the members of a view. It forgets each process that is no member, opened no producer and is not
-// connected (I8).
+// Know records the processes of the members of a view. It forgets each process that is no member,
+// opened no producer and is not connected (I8).
 func (p *Peers) Know(w *vnode.View) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -92,7 +92,7 @@ func (p *Plans) Stir() { local.Signal(p.news) }
 // Stirred holds a token after Stir.
 func (p *Plans) Stirred() <-chan struct{} { return p.news }
 
-// Prepared notes that this instance has loaded what a plan moves here.
+// Prepared records that this instance has loaded what a plan moves here.
 func (p *Plans) Prepared(id protocol.PlanID) { p.prepared.Store(&id) }
 
 // NeedBases reports whether the coordinator needs a new base of every vnode.

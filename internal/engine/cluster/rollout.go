@@ -10,9 +10,9 @@ import (
 
 const makeRoom = "make room for the rollout"
 
-// noteRoom warns an owner of vnodes from the first member of a newer version on, if the rollout will leave all state to one member, or more than
-// fits below GOMEMLIMIT to each.
-func (e *Elastic) noteRoom(k *local.Known) {
+// reportRoom warns an owner of vnodes from the first member of a newer version on, if the rollout will
+// leave all state to one member, or more than fits below GOMEMLIMIT to each.
+func (e *Elastic) reportRoom(k *local.Known) {
 	const remedy = "add members of the new version before you close another old one"
 	owners, all, problems := protocol.FewestOwners(k.Rec), e.process.Capacity(), e.process.Problems()
 	if owners == 0 || len(k.Owned) == 0 {

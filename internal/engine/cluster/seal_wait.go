@@ -29,7 +29,7 @@ type SealWait struct {
 func (c *Link) WaitForSeal() SealWait { return SealWait{link: c, began: time.Now()} }
 
 // Stalled returns an error if the call has waited long, and epochs wait for a source that nobody reads.
-func (w *SealWait) Stalled() error { return w.link.process.Scribe().Stalled(w.began) }
+func (w *SealWait) Stalled() error { return w.link.process.JournalWriter().Stalled(w.began) }
 
 // Hurry asks for an epoch now.
 func (w *SealWait) Hurry() {
@@ -37,7 +37,7 @@ func (w *SealWait) Hurry() {
 	w.link.Tell(wire.Hurry{})
 }
 
-// AlreadyAsked notes that another has asked for an epoch when the wait began.
+// AlreadyAsked records that another has asked for an epoch when the wait began.
 func (w *SealWait) AlreadyAsked() { w.askedAt = w.began }
 
 // HurryEvery asks for an epoch, unless the last request is younger than a pause.

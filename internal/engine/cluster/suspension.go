@@ -22,7 +22,7 @@ func newSuspension() *Suspension { return &Suspension{} }
 // begin starts the clock, before any other goroutine looks at it.
 func (s *Suspension) begin(clock *idleclock.Clock) { s.clock, s.began = clock, clock.Now() }
 
-// tick notes that the process runs now. It reports whether a search is needed.
+// tick records that the process runs now. It reports whether a search is needed.
 func (s *Suspension) tick() (unsure bool) {
 	now := s.clock.Since(s.began)
 	if now-time.Duration(s.seen.Load()) > silentDoubt {
@@ -33,7 +33,7 @@ func (s *Suspension) tick() (unsure bool) {
 	return s.unsure.Load()
 }
 
-// searched notes that a search has found the newest record. It counts if it began after the suspension.
+// searched records that a search has found the newest record. It counts if it began after the suspension.
 func (s *Suspension) searched(began time.Time) {
 	if s.tick(); !began.Before(s.over) {
 		s.unsure.Store(false)

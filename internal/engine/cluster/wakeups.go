@@ -61,7 +61,7 @@ func (w *Wakeups) look(now vnode.Millis) {
 	}
 }
 
-// Set notes the time before which no wake-up of a vnode is due.
+// Set records the time before which no wake-up of a vnode is due.
 func (w *Wakeups) Set(v vnode.ID, at vnode.Millis) {
 	if at == vnode.Never || w.byEvents {
 		at = 0

@@ -65,7 +65,7 @@ func (ss *Sources) sealNames(ctx context.Context, names []string) {
 		return !slices.ContainsFunc(names, func(name string) bool { _, has := rec.CutOf(name); return !has })
 	}
 	seal := ss.coordinator.WaitForSeal()
-	for !sealed() && ctx.Err() == nil && ss.process.Err() == nil && ss.process.Scribe().Waits() == nil {
+	for !sealed() && ctx.Err() == nil && ss.process.Err() == nil && ss.process.JournalWriter().Waits() == nil {
 		seal.Hurry()
 		ss.coordinator.Tell(wire.Want{})
 		_ = seal.Await(ctx, sealed) // the loop's condition tells why it has returned

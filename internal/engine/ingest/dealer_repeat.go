@@ -10,7 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// repeats notes when the dealer has last sent what an attempt needs from it. Any of that may be lost.
+// repeats records when the dealer has last sent what an attempt needs from it. Any of that may be lost.
 type repeats struct {
 	attempt  vnode.Attempt // newest whose cuts were sent
 	cuts     time.Time     // and the idle lanes

@@ -48,7 +48,7 @@ func (f *flights) underWay(v vnode.ID) bool { return f.batches[v] > 0 }
 // look lets hearAgain pass.
 func (f *flights) look() { f.looks++ }
 
-// hear notes a batch to v, or a reply of it.
+// hear records a batch to v, or a reply of it.
 func (f *flights) hear(v vnode.ID) { f.heard[v] = f.looks }
 
 // silent reports whether there was neither for more than resendAfter.

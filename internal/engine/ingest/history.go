@@ -239,7 +239,7 @@ func (h *history) sendTo(v vnode.ID) uint64 {
 	return h.rules.Sent(v)
 }
 
-// finished notes that a vnode no longer uses a batch.
+// finished records that a vnode no longer uses a batch.
 func (h *history) finished(k *keptBatch, b *batch) {
 	h.flights.end(b.vnode, b.dest, b.len(), h.events.bytesOf(b.len())+k.payload)
 	k.flights--

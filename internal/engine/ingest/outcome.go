@@ -39,7 +39,8 @@ func (a *asking) untaken(ctx context.Context, err error) error {
 // abandoned returns the error of an event that a producer has taken, and that has no answer.
 func (a *asking) abandoned(ctx context.Context, producer string, err error) error {
 	err = Unanswered(ctx, err)
-	return errkind.MarkMayCount(fmt.Errorf("ask producer %s: the outcome of event %d is unknown: %w", producer, a.position, err))
+	err = fmt.Errorf("ask producer %s: the outcome of event %d is unknown: %w", producer, a.position, err)
+	return errkind.MarkMayCount(err)
 }
 
 // valueOf returns the value of the answer to an event of a producer.

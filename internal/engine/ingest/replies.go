@@ -67,7 +67,8 @@ func (r *Replies) DeliverHere(x vnode.Reply) {
 	}
 }
 
-// Unsent notes why an event whose sender waits was left out of a batch. Its vnode refuses it, but does not know the reason.
+// Unsent records why an event whose sender waits was left out of a batch. Its vnode refuses it, but
+// does not know the reason.
 func (r *Replies) Unsent(h *vnode.Header, v vnode.ID, position uint64, why error) {
 	if p, asks := (*r.origins.Load())[h.Origin].(asker); asks {
 		p.unsent(h.Generation, v, position, why)

@@ -30,8 +30,8 @@ func (p *patience) at(now time.Time) time.Duration {
 	return 0
 }
 
-// noteLate takes the time of a round that was late with the least window.
-func (p *patience) noteLate(took time.Duration, now time.Time) {
+// recordLate takes the time of a round that was late with the least window.
+func (p *patience) recordLate(took time.Duration, now time.Time) {
 	if p.lateSince.IsZero() {
 		p.lateSince = now
 		p.quickest = took

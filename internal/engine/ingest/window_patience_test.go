@@ -11,7 +11,7 @@ func runDelayed(w *window, delay, lasts time.Duration) {
 	for began := time.Now(); time.Since(began) < lasts; {
 		w.adjust(true, time.Now())
 		events := w.events
-		w.noteIfFull(events)
+		w.recordIfFull(events)
 		sent := w.send(events)
 		<-time.After(delay)
 		w.finish(sent, events)

@@ -12,7 +12,7 @@ func runRounds(w *window, callersWait bool, each time.Duration) (took time.Durat
 	for range 20 {
 		w.adjust(callersWait, time.Now())
 		events := w.events
-		w.noteIfFull(events)
+		w.recordIfFull(events)
 		sent := w.send(events)
 		took = time.Duration(events) * each
 		<-time.After(took)

@@ -57,7 +57,7 @@ func (in *Instance) awaitEnd(ctx context.Context) error {
 func (in *Instance) refuseNew() {
 	in.ingest.Sources.RefuseNew()
 	in.ingest.Producers.RefuseNew()
-	if s := in.local.Process.Scribe(); s != nil {
+	if s := in.local.Process.JournalWriter(); s != nil {
 		s.Shut()
 	}
 }
@@ -84,12 +84,12 @@ func (in *Instance) settle(ctx context.Context) error {
 		return fmt.Errorf("close: not everything is committed: %w", err)
 	}
 	in.ingest.Producers.Retire(ctx)
-	if err := in.cluster.Farewell.WhileWhole(ctx, in.finishBatch); err != nil {
+	if err := in.cluster.StaticShutdown.WhileWhole(ctx, in.finishBatch); err != nil {
 		return fmt.Errorf("close: all sources have ended, but keys still send events: %w", err)
 	}
 	in.eraser.Finish(ctx)
 	own := in.local.Newest.SealedEpoch()
-	othersGoOn := in.cfg.Cluster.Static != nil && !in.local.Process.Client() && in.cluster.Farewell.Linger(ctx)
+	othersGoOn := in.cfg.Cluster.Static != nil && !in.local.Process.Client() && in.cluster.StaticShutdown.Linger(ctx)
 	began := time.Now()
 	err := in.local.Process.Await(ctx, func() bool { return in.leading.ProgressRecorded(began) })
 	if othersGoOn && !slices.ContainsFunc(in.local.Newest.Load().Rec.Outputs, func(o backend.Output) bool { return o.Epoch < own && !o.Feeds() }) {
@@ -122,7 +122,7 @@ func (in *Instance) sealInputs(ctx context.Context) error {
 	if err := in.ingest.Sources.DrainPushed(ctx); err != nil {
 		return err
 	}
-	return in.cluster.Farewell.WhileWhole(ctx, in.flush)
+	return in.cluster.StaticShutdown.WhileWhole(ctx, in.flush)
 }
 
 // finishBatch waits for all that follows from the sources, if these have ended and no producer of another instance can add to it.

@@ -61,17 +61,17 @@ type Config struct {
 	Timeline *local.Timeline         // holds the steps of opening the store
 	Requests func() backend.Requests // returns the requests made to the store so far
 
-	Tables  tables.Config
-	Erasing eraser.Config
-	Scribe  *journal.Writer // nil without a journal
-	Release time.Duration   // see [state.Config]
-	Recent  *recent.Cache   // see [state.Store]
-	Gap     time.Duration   // see [lead.Config]
-	Level   int             // the setting state.level
-	Drafts  *local.Drafts   // that the source of the sent events reads
+	Tables        tables.Config
+	Erasing       eraser.Config
+	JournalWriter *journal.Writer // nil without a journal
+	Release       time.Duration   // see [state.Config]
+	Recent        *recent.Cache   // see [state.Store]
+	Gap           time.Duration   // see [lead.Config]
+	Level         int             // the setting state.level
+	Drafts        *local.Drafts   // that the source of the sent events reads
 
-	Answer   func(question string) ([]byte, error) // asks a companion; nil without one
-	Describe func(*api.Status)                     // adds what a companion knows to a status; nil without one
+	Answer   func(question string) ([]byte, error) // asks a call runner; nil without one
+	Describe func(*api.Status)                     // adds what a call runner knows to a status; nil without one
 
 	preloads bool             // no lock says whether another process serves the store
 	standby  *idleclock.Clock // Start takes it from its context
@@ -95,7 +95,7 @@ type parts struct {
 	leading *lead.Leading
 	eraser  *eraser.Eraser
 
-	oldReaders protovalue.OldReaders // see publisher.noteOldReaders
+	oldReaders protovalue.OldReaders // see publisher.reportOldReaders
 }
 
 // assemble makes the parts of an incarnation, which found an epoch in its store.
@@ -106,7 +106,7 @@ func assemble(cfg *Config, self vnode.Member, store state.Store, found vnode.Epo
 		Self: self, Capacity: cfg.Identity.Capacity, Client: cfg.Cluster.Client, Epoch: cfg.Epoch,
 		Log: cfg.Log, Timeline: cfg.Timeline, Abort: abort,
 		SendBytes: cfg.Limits.Sends, TurnTimeout: cfg.TurnTimeout, Memory: cfg.Tables.Memory,
-		Scribe: cfg.Scribe, Drafts: cfg.Drafts, Standby: cfg.standby,
+		JournalWriter: cfg.JournalWriter, Drafts: cfg.Drafts, Standby: cfg.standby,
 	})
 	all.cluster = cluster.New(all.local, cluster.Config{
 		Cluster: cfg.Cluster, Ledger: store.Ledger, Identity: cfg.Identity, Traits: *layout.TraitsOf(&cfg.Program),
@@ -128,8 +128,8 @@ func assemble(cfg *Config, self vnode.Member, store state.Store, found vnode.Epo
 		Clock: func() vnode.Millis { return vnode.Millis(time.Now().UnixMilli()) }, Event: cfg.EventTime, Unread: unreadFor,
 		PinEvery: cfg.PinEvery, PinsKept: cfg.PinsKept,
 	}
-	if cfg.Scribe != nil {
-		*protocol.NotedOf(&limits) = cfg.Scribe.Holds
+	if cfg.JournalWriter != nil {
+		*protocol.NotedOf(&limits) = cfg.JournalWriter.Holds
 	}
 	preload := func() error { return nil }
 	if cfg.preloads && cfg.Cluster.Open == nil {

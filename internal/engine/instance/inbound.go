@@ -17,23 +17,23 @@ import (
 
 // inbound passes the messages of other instances on to their receivers.
 type inbound struct {
-	process     *local.Process
-	system      *local.System
-	paces       *local.Paces
-	callers     *local.Callers
-	peers       *cluster.Peers
-	coordinator *cluster.Link
-	requests    *cluster.Requests
-	oneStore    *cluster.OneStore
-	storeWatch  *cluster.StoreWatch
-	farewell    *cluster.Farewell
-	replies     *ingest.Replies
-	deadLetters *ingest.DeadLetters
-	pacer       *ingest.Pacer
-	reads       *state.Reads
-	describe    func(question string) ([]byte, error) // answers a survey
-	codec       *wire.Codec
-	frames      *ingest.Frames
+	process        *local.Process
+	system         *local.System
+	paces          *local.Paces
+	callers        *local.Callers
+	peers          *cluster.Peers
+	coordinator    *cluster.Link
+	requests       *cluster.Requests
+	oneStore       *cluster.OneStore
+	storeWatch     *cluster.StoreWatch
+	staticShutdown *cluster.StaticShutdown
+	replies        *ingest.Replies
+	deadLetters    *ingest.DeadLetters
+	pacer          *ingest.Pacer
+	reads          *state.Reads
+	describe       func(question string) ([]byte, error) // answers a survey
+	codec          *wire.Codec
+	frames         *ingest.Frames
 }
 
 func newInbound(all *parts, codec *wire.Codec, describe func(question string) ([]byte, error)) *inbound {
@@ -41,7 +41,7 @@ func newInbound(all *parts, codec *wire.Codec, describe func(question string) ([
 		process: all.local.Process, system: all.local.System, paces: all.local.Paces,
 		peers: all.cluster.Peers, coordinator: all.cluster.Coordinator, requests: all.cluster.Requests,
 		oneStore:   all.cluster.OneStore,
-		storeWatch: all.cluster.StoreWatch, farewell: all.cluster.Farewell,
+		storeWatch: all.cluster.StoreWatch, staticShutdown: all.cluster.StaticShutdown,
 		callers: all.local.Callers,
 		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters, pacer: all.ingest.Pacer, frames: all.ingest.Frames,
 		reads: all.state.Reads, describe: describe, codec: codec,
@@ -100,12 +100,12 @@ func (i *inbound) deliver(from vnode.Member, message any) {
 		i.oneStore.Unannounced(from, m.Epoch)
 	case wire.Alive:
 		i.storeWatch.Heard(from, m.Storeless)
-		i.peers.NoteLimits(from, m.Limits)
+		i.peers.RecordLimits(from, m.Limits)
 	case wire.Inputs:
-		i.farewell.Heard(from, m)
+		i.staticShutdown.Heard(from, m)
 	case wire.Slow:
 		if int(m.Vnode) < i.process.Capacity() && m.Each > 0 {
-			i.paces.Note(m.Vnode, m.Each, m.Sent)
+			i.paces.Report(m.Vnode, m.Each, m.Sent)
 		}
 	case protocol.IdleLanes:
 		i.pacer.TakeIdle(m)

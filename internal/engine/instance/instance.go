@@ -60,7 +60,7 @@ func (in *Instance) start(ctx context.Context, newest *backend.Record) error {
 		return errors.Join(err, in.cluster.Peers.CloseTransport())
 	}
 	// A preload encodes states before any record is published.
-	publisher{in.parts}.noteOldReaders(newest)
+	publisher{in.parts}.reportOldReaders(newest)
 	leftovers := state.FindLeftovers(ctx, in.store.Objects, newest.Epoch) // before any record can name this incarnation
 	report := protocol.MemberReport{From: self, Claim: in.cfg.Cluster.Claim}
 	in.cluster.Amend(&report)
@@ -163,7 +163,7 @@ func (in *Instance) runMember() {
 		in.local.Process.Spawn(in.state.Tables.CopyLoop)
 		in.local.Process.Spawn(in.state.Tables.SweepLoop)
 	}
-	if in.local.Process.Scribe() != nil {
+	if in.local.Process.JournalWriter() != nil {
 		in.local.Process.Background(in.writeJournal)
 	}
 	in.local.Process.Spawn(func() { in.local.WatchVnodes(host) })

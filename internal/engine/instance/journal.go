@@ -13,9 +13,9 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// writeJournal is the goroutine of the scribe.
+// writeJournal is the goroutine of the journal writer.
 func (p *parts) writeJournal(ctx context.Context) {
-	p.local.Process.Scribe().Run(ctx, p.ingest.Replies.DeliverHere, func(err error) {
+	p.local.Process.JournalWriter().Run(ctx, p.ingest.Replies.DeliverHere, func(err error) {
 		p.local.Process.Problems().Failed(api.ProblemDisk, journal.Writing, err)
 		p.cluster.Coordinator.Tell(wire.Hurry{})
 	})
@@ -39,7 +39,7 @@ const allVnodes = -1
 
 // sealNotes returns when an epoch holds all that the journal has of a vnode now.
 func (p *parts) sealNotes(ctx context.Context, of int) error {
-	s := p.local.Process.Scribe()
+	s := p.local.Process.JournalWriter()
 	if s == nil {
 		return nil
 	}
@@ -58,18 +58,19 @@ func (p *parts) sealNotes(ctx context.Context, of int) error {
 	return nil
 }
 
-// MayNote reports whether the journal takes notes now. It takes none while the store lacks states, or has those of an older version.
+// MayNote reports whether the journal takes notes now. It takes none while the store lacks states, or
+// has those of an older version.
 func (h *vnodeHost) MayNote() bool {
-	return h.process.Scribe().MayNote() && h.MayRest() && !h.reaches.NewVersion()
+	return h.process.JournalWriter().MayNote() && h.MayRest() && !h.reaches.NewVersion()
 }
 
 // Note passes a note to the journal.
 func (h *vnodeHost) Note(n *notes.Note, replies []vnode.Reply) bool {
-	return h.process.Scribe().Note(n, replies)
+	return h.process.JournalWriter().Note(n, replies)
 }
 
 // Post returns nil if nothing continues from notes.
-func (h *vnodeHost) Post() *early.Post { return h.process.Scribe().Post() }
+func (h *vnodeHost) Post() *early.Post { return h.process.JournalWriter().Post() }
 
 // TellVnode sends a message to a vnode of this instance.
 func (h *vnodeHost) TellVnode(v vnode.ID, message any) { h.system.TellVnode(v, message) }

@@ -109,7 +109,7 @@ func (in *Instance) surveyed(question string) ([]byte, error) {
 	return json.Marshal(in.ownOverview())
 }
 
-// Consult asks the companion of a member, which may be this one.
+// Consult asks the call runner of a member, which may be this one.
 func (in *Instance) Consult(ctx context.Context, instance, question string) ([]byte, error) {
 	if instance == in.cfg.Instance {
 		return in.surveyed(question)

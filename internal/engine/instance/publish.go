@@ -20,10 +20,10 @@ type publisher struct{ *parts }
 
 // Publish makes a durable record the newest known one, and passes it on to every part of the instance.
 func (p publisher) Publish(rec *backend.Record, sealed bool) {
-	p.noteOldReaders(rec) // first, since other parts encode as soon as they know a record
+	p.reportOldReaders(rec) // first, since other parts encode as soon as they know a record
 	old, k := p.local.Newest.Learn(rec)
-	if p.state.Epochs.Keep(rec); p.local.Process.Scribe() != nil {
-		p.local.Process.Scribe().Learn(rec, p.ingest.Replies.DeliverHere)
+	if p.state.Epochs.Keep(rec); p.local.Process.JournalWriter() != nil {
+		p.local.Process.JournalWriter().Learn(rec, p.ingest.Replies.DeliverHere)
 	}
 	if old == nil || old.View.Assignment.Version != k.View.Assignment.Version {
 		p.cluster.Peers.DialNewMembers(old, k) // before messages are sent to the new members
@@ -47,12 +47,12 @@ func (p publisher) Publish(rec *backend.Record, sealed bool) {
 		}
 	}
 	p.logLevel(old, k)
-	p.cluster.Elastic.NoteVersion(k)
-	p.cluster.NoteReversible(k.Rec)
+	p.cluster.Elastic.ReportVersion(k)
+	p.cluster.ReportReversible(k.Rec)
 	p.cluster.Elastic.Remember(old, rec)
 	p.state.Restorer.RestoreGained(old, k)
 	if sealed {
-		p.local.Crowd.Sealed() // before any vnode answers
+		p.local.SealWaiters.Sealed() // before any vnode answers
 	}
 	p.local.Rests.Publish(k)
 	p.ingest.Sources.Learn(old, k)
@@ -65,9 +65,9 @@ func (p publisher) Publish(rec *backend.Record, sealed bool) {
 	p.local.Process.TellNews()
 }
 
-// noteOldReaders lets the program's own codecs write what release v0.4.0 reads, for as long as the
+// reportOldReaders lets the program's own codecs write what release v0.4.0 reads, for as long as the
 // level lets that release run.
-func (p publisher) noteOldReaders(rec *backend.Record) {
+func (p publisher) reportOldReaders(rec *backend.Record) {
 	switch {
 	case level.Of(rec) >= layout.MessageBytesFormat:
 		p.oldReaders.Gone()
@@ -126,7 +126,7 @@ func (p publisher) Repeat() {
 	if p.cluster.Changes.Changed() > 0 || p.local.Newest.Orphaned() {
 		p.cluster.Coordinator.Tell(wire.Want{})
 	}
-	if s := p.local.Process.Scribe(); s != nil {
+	if s := p.local.Process.JournalWriter(); s != nil {
 		p.tendJournal(s)
 	}
 	p.cluster.Repeat()

@@ -77,8 +77,9 @@ func (in *Instance) describeMemory(st *api.Status) {
 	if st.Bounds = append(st.Bounds, api.BoundStatus{Name: "captures", Bytes: bytes, Limit: limit}); bytes >= limit {
 		st.Held = append(st.Held, fmt.Sprintf("captures take %d MiB: further vnodes capture once the store has taken these", bytes>>20))
 	}
-	if s := in.local.Process.Scribe(); s != nil {
-		if st.Bounds = append(st.Bounds, api.BoundStatus{Name: "journal", Bytes: s.Size(), Limit: journal.MaxBytes}); s.Size() >= journal.MaxBytes {
+	if s := in.local.Process.JournalWriter(); s != nil {
+		st.Bounds = append(st.Bounds, api.BoundStatus{Name: "journal", Bytes: s.Size(), Limit: journal.MaxBytes})
+		if s.Size() >= journal.MaxBytes {
 			st.Held = append(st.Held, "the journal is full: replies wait for epochs")
 		}
 	}
@@ -117,5 +118,5 @@ func (in *Instance) NoteProblem(kind api.ProblemKind, doing string, err error) {
 	}
 }
 
-// NoteDrop counts a message of an actor that is lost, and shows that in the status and the log.
-func (in *Instance) NoteDrop(why error) { in.local.Drops.Add(why) }
+// RecordDrop counts a message of an actor that is lost, and shows that in the status and the log.
+func (in *Instance) RecordDrop(why error) { in.local.Drops.Add(why) }

@@ -38,7 +38,7 @@ type vnodeHost struct {
 	watch       *local.Stopwatch
 	sends       *local.Sends
 	rests       *local.Rests
-	crowd       *local.Crowd
+	sealWaiters *local.SealWaiters
 	gate        *gate.Gate
 	reaches     *state.Reaches
 	reads       *state.Reads
@@ -48,9 +48,10 @@ type vnodeHost struct {
 func newVnodeHost(all *parts) *vnodeHost {
 	return &vnodeHost{
 		process: all.local.Process, system: all.local.System, meters: all.local.Meters, watch: all.local.Watch,
-		sends: all.local.Sends, rests: all.local.Rests, crowd: all.local.Crowd, gate: all.local.Gate,
+		sends: all.local.Sends, rests: all.local.Rests, sealWaiters: all.local.SealWaiters, gate: all.local.Gate,
 		newest: all.local.Newest, level: all.cluster.Level,
-		peers: all.cluster.Peers, coordinator: all.cluster.Coordinator, plans: all.cluster.Plans, changes: all.cluster.Changes, wakeups: all.cluster.Wakeups,
+		peers: all.cluster.Peers, coordinator: all.cluster.Coordinator, plans: all.cluster.Plans,
+		changes: all.cluster.Changes, wakeups: all.cluster.Wakeups,
 		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters,
 		reads: all.state.Reads, reaches: all.state.Reaches, restore: all.state.Restorer.Queue,
 	}
@@ -82,7 +83,7 @@ func (h *vnodeHost) MayRest() bool { return !h.reaches.NeedBases() }
 // Erases reports whether a vnode is to capture for a round of erasing.
 func (h *vnodeHost) Erases(v vnode.ID) bool { return h.reaches.Erases(v) }
 
-// Rests notes that a vnode has the state of its sealed slice.
+// Rests records that a vnode has the state of its sealed slice.
 func (h *vnodeHost) Rests(v vnode.ID, tip vnode.SliceID, until vnode.Millis, s vnode.Sizes) {
 	h.rests.Begin(v, &local.Rest{Tip: tip, Until: until, Sizes: s})
 }
@@ -91,9 +92,10 @@ func (h *vnodeHost) Rests(v vnode.ID, tip vnode.SliceID, until vnode.Millis, s v
 func (h *vnodeHost) Rises(v vnode.ID) *vnode.View { return h.rests.End(v) }
 
 // Awaited counts events whose senders wait for a seal.
-func (h *vnodeHost) Awaited(n int) { h.crowd.Ask(n) }
+func (h *vnodeHost) Awaited(n int) { h.sealWaiters.Ask(n) }
 
-// Sends counts events that a vnode has sent. The first ask for an epoch at once, since only a seal puts them on their way.
+// Sends counts events that a vnode has sent. The first ask for an epoch at once, since only a seal puts
+// them on their way.
 func (h *vnodeHost) Sends(weight int) {
 	if h.sends.Add(weight) && h.Post() == nil { // with early copies the vnode decides
 		h.Hurry()
@@ -108,7 +110,7 @@ func (h *vnodeHost) Exceeds(sealed vnode.Epoch, share int) bool {
 	return h.sends.Exceeds(sealed, share)
 }
 
-// Multiplied notes a key whose update was rejected for that.
+// Multiplied records a key whose update was rejected for that.
 func (h *vnodeHost) Multiplied(key string) { h.sends.Multiplied(key) }
 
 // Restore implements [vnode.Instance].
@@ -126,7 +128,7 @@ func (h *vnodeHost) Reach(a vnode.Attempt, v vnode.ID, s vnode.Sizes) vnode.Epoc
 }
 
 // Applied implements [vnode.Instance].
-func (h *vnodeHost) Applied(_ vnode.ID, changed bool) { h.changes.Note(changed) }
+func (h *vnodeHost) Applied(_ vnode.ID, changed bool) { h.changes.Report(changed) }
 
 // WakesAt implements [vnode.Instance].
 func (h *vnodeHost) WakesAt(v vnode.ID, at vnode.Millis) { h.wakeups.Set(v, at) }
@@ -156,10 +158,10 @@ func (h *vnodeHost) Capture(c vnode.Capture) {
 	h.system.TellCheckpointer(c)
 }
 
-// Panicked notes a panic of the app, after which the vnode restarts.
+// Panicked records a panic of the app, after which the vnode restarts.
 func (h *vnodeHost) Panicked(v vnode.ID, p *vnode.PanicError) {
 	h.meters.AddPanic()
-	h.process.Problems().Note(api.ProblemPanic, runVnode(v), p)
+	h.process.Problems().Report(api.ProblemPanic, runVnode(v), p)
 	if p.Doing != "update" {
 		h.coordinator.Tell(wire.CaptureFailed{}) // the open attempt cannot be sealed: the capture of this activation is lost
 	}

@@ -30,7 +30,7 @@ func (a *announcements) begin(incarnation uuid.UUID) (known, read bool) {
 	return done, !begun
 }
 
-// end notes whether an announcement was found. If it was not, the next report of the instance starts another search.
+// end records whether an announcement was found. If it was not, the next report of the instance starts another search.
 func (a *announcements) end(incarnation uuid.UUID, found bool) {
 	if found {
 		a.read[incarnation] = true

@@ -28,13 +28,13 @@ import (
 
 // leadership holds the actors that an instance runs while it coordinates, or tries to: the coordinator and the merger.
 type leadership struct {
-	coordinator *actor.PID
-	merger      *actor.PID // nil if the app has no results
-	seat        *cluster.Seat
-	ctx         context.Context // ends with the leadership
-	cancel      context.CancelFunc
-	outlets     atomic.Pointer[[]*outlet]
-	wg          sync.WaitGroup // outlets; the next leadership waits for them
+	coordinator  *actor.PID
+	merger       *actor.PID // nil if the app has no results
+	leaderActors *cluster.LeaderActors
+	ctx          context.Context // ends with the leadership
+	cancel       context.CancelFunc
+	outlets      atomic.Pointer[[]*outlet]
+	wg           sync.WaitGroup // outlets; the next leadership waits for them
 }
 
 // Leading begins and ends the leaderships of this instance.
@@ -220,13 +220,13 @@ func (l *Leading) startCoordinator(r *leadership) bool {
 			r.merger = l.system.Spawn(&merger.Actor{})
 		}
 		r.coordinator = l.system.Spawn(newCoordinator(leaderHost{l, r}, l.process, l.changes, l.ledger))
-		r.seat = cluster.NewSeat(r.coordinator, r.merger)
+		r.leaderActors = cluster.NewLeaderActors(r.coordinator, r.merger)
 		l.current.Store(r)
-		l.coordinator.Occupy(r.seat)
+		l.coordinator.Occupy(r.leaderActors)
 	})
 }
 
-// Sealed notes that a record seals an epoch, whichever instance created it.
+// Sealed records that a record seals an epoch, whichever instance created it.
 func (l *Leading) Sealed() { l.process.Problems().Fine(sealEpoch) }
 
 // Unreturned returns an error that names the function of the program that keeps an instance from ending.
@@ -249,7 +249,7 @@ func (g leaderHost) publishRecord(rec *backend.Record) {
 // sayHeartbeat sets the heartbeat to repeat, and sends it at once if it holds news.
 func (g leaderHost) sayHeartbeat(b wire.Heartbeat, news bool) {
 	b.From = g.process.Self()
-	g.r.seat.Say(b)
+	g.r.leaderActors.Say(b)
 	if news {
 		g.system.TellFollower(b)
 		g.peers.TellPeers(b)
@@ -272,13 +272,13 @@ func (g leaderHost) unannounced(to vnode.Member, e vnode.Epoch) {
 
 // stepDown ends this leadership.
 func (g leaderHost) stepDown(why error, successor *backend.Record) {
-	if !g.coordinator.Vacate(g.r.seat) {
+	if !g.coordinator.Vacate(g.r.leaderActors) {
 		return
 	}
 	g.current.CompareAndSwap(g.r, nil)
 	g.r.cancel()
 	g.process.Problems().Fine(createRecord) // the next coordinator does that
-	g.system.Dismiss(g.r.seat.Actors())
+	g.system.Dismiss(g.r.leaderActors.Actors())
 	g.system.TellFollower(cluster.Resigned{Why: why, Successor: successor})
 }
 

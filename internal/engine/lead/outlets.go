@@ -96,7 +96,7 @@ func (o *outlet) run(ctx context.Context) {
 		if before := o.failure.Load(); before != nil {
 			f.since = before.since
 		}
-		o.lag.note(time.Now(), o.at.Epoch, o.newest.Load().Rec.Epoch)
+		o.lag.remember(time.Now(), o.at.Epoch, o.newest.Load().Rec.Epoch)
 		o.lag.outage = o.lag.outage || time.Since(f.since) > tooLate/2
 		if o.failure.Store(f); f.stuck {
 			o.search()
@@ -142,7 +142,7 @@ func (o *outlet) pass(ctx context.Context, fine func()) error {
 		case out.Feeds():
 			err = o.release(ctx, newest)
 		default:
-			o.lag.note(time.Now(), had, newest.Epoch)
+			o.lag.remember(time.Now(), had, newest.Epoch)
 			if err = o.passBatch(ctx, newest); err == nil {
 				o.watchLag()
 			}
@@ -171,7 +171,7 @@ func (o *outlet) unlessMoved(by *backend.Record, err error) error {
 	return err
 }
 
-// passed notes that the sink has everything up to an epoch.
+// passed records that the sink has everything up to an epoch.
 func (o *outlet) passed(e vnode.Epoch) {
 	had := o.at.Epoch
 	if o.at.Epoch, o.whole = e, o.at.Last; o.at.Last.Epoch > e {

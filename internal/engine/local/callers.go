@@ -19,7 +19,7 @@ type Callers struct {
 	told  atomic.Int64
 }
 
-// Wait notes that a caller of this instance waits. It reports whether the members are to be told.
+// Wait records that a caller of this instance waits. It reports whether the members are to be told.
 func (c *Callers) Wait() (tell bool) {
 	now, told := time.Now().UnixNano(), c.told.Load()
 	if now >= told && now-told < int64(tellCallers) {
@@ -33,7 +33,7 @@ func (c *Callers) Wait() (tell bool) {
 	return true
 }
 
-// Heard notes that a caller of another instance waits.
+// Heard records that a caller of another instance waits.
 func (c *Callers) Heard() { c.until.Store(time.Now().Add(callersLast).UnixNano()) }
 
 // Waiting reports whether callers have waited shortly before a time.

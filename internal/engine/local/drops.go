@@ -32,7 +32,7 @@ func (d *Drops) Add(why error) {
 	d.count++
 	d.newest = time.Now()
 	err := fmt.Errorf("messages were dropped, %d since the start; the last one by %w", d.count, why)
-	if d.problems.Note(api.ProblemPipeline, takeMessages, err) {
+	if d.problems.Report(api.ProblemPipeline, takeMessages, err) {
 		d.log.Error("dropped messages of actors", zap.Error(err))
 	}
 }

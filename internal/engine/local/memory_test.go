@@ -32,7 +32,7 @@ func TestHeapNearItsLimitIsAProblem(t *testing.T) {
 
 func TestEpochWaitsBrieflyForTheCallersOfTheLastOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := New(Config{}).Crowd
+		c := New(Config{}).SealWaiters
 		c.Cut(100)
 		<-time.After(time.Second)
 		c.Sealed()

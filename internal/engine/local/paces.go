@@ -35,8 +35,9 @@ func (p *Paces) All() map[vnode.ID]Pace {
 	return nil
 }
 
-// Note takes a report: v has no pause, and needs some time for each event. With sent, it was at an event that a key has sent.
-func (p *Paces) Note(v vnode.ID, each time.Duration, sent bool) {
+// Report says that v has no pause, and needs some time for each event. With sent, it was at an event
+// that a key has sent.
+func (p *Paces) Report(v vnode.ID, each time.Duration, sent bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all, now := map[vnode.ID]Pace{}, time.Now()

@@ -32,10 +32,10 @@ func newRests(system *System, vnodes int) *Rests {
 	return &Rests{system: system, vnodes: make([]atomic.Pointer[Rest], vnodes)}
 }
 
-// Begin notes that a vnode rests.
+// Begin records that a vnode rests.
 func (r *Rests) Begin(v vnode.ID, rest *Rest) { r.vnodes[v].Store(rest) }
 
-// End notes that it no longer does, and returns the newest view.
+// End records that it no longer does, and returns the newest view.
 func (r *Rests) End(v vnode.ID) *vnode.View {
 	r.vnodes[v].Store(nil)
 	return r.view.Load()

@@ -21,7 +21,7 @@ func (t *Problems) Retry(doing string) *Retry {
 	return &Retry{problems: t, doing: doing, pauses: *backoff.ForIO()}
 }
 
-// Failed notes the error of a try, and pauses until the next one is due. If ctx ends first, it
+// Failed records the error of a try, and pauses until the next one is due. If ctx ends first, it
 // returns the context's error. A try that fails after the end of ctx is not a problem.
 func (r *Retry) Failed(ctx context.Context, kind api.ProblemKind, err error) error {
 	if ctx.Err() != nil {
@@ -31,7 +31,7 @@ func (r *Retry) Failed(ctx context.Context, kind api.ProblemKind, err error) err
 	return r.pauses.Wait(ctx)
 }
 
-// Fine notes that a try succeeded. The pause after the next failure is the shortest again.
+// Fine records that a try succeeded. The pause after the next failure is the shortest again.
 func (r *Retry) Fine() {
 	r.problems.Fine(r.doing)
 	r.pauses.Reset()

@@ -65,13 +65,13 @@ func (s *Sends) Exceeds(sealed vnode.Epoch, share int) bool {
 	return r != nil && r.sealed >= sealed && r.weight.Load() > s.limit/int64(share)
 }
 
-// Multiplied notes a key whose update was rejected for that. It is a problem until no update has been
+// Multiplied records a key whose update was rejected for that. It is a problem until no update has been
 // rejected for loopNamedFor.
 func (s *Sends) Multiplied(key string) {
 	err := fmt.Errorf(
 		"an epoch has passed %d bytes of sent events, and events were rejected, such as one for key %.300s: %w",
 		s.limit, key, vnode.ErrMultiplied)
-	if s.problems.Note(api.ProblemLoop, sendEvents, err) {
+	if s.problems.Report(api.ProblemLoop, sendEvents, err) {
 		s.log.Error("sent events multiply", zap.Error(err))
 	}
 	forget := time.AfterFunc(loopNamedFor, func() { s.problems.Forget(sendEvents) })

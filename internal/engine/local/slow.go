@@ -17,17 +17,17 @@ const (
 
 // Halt asks a vnode of this instance to drop the batches that wait for it, by a restart. Only one that is slow does so.
 func (a *System) Halt(v vnode.ID) {
-	if int(v) < len(a.seats) {
-		a.seats[v].halt.Store(true)
+	if int(v) < len(a.slots) {
+		a.slots[v].halt.Store(true)
 	}
 }
 
 // lookAtPace tells all senders of a vnode that is slow, and names its key (I15).
-func (w *watcher) lookAtPace(s *seat) {
+func (w *watcher) lookAtPace(s *actorSlot) {
 	pace, measured := s.watch.Pace(lookForBlocked)
 	halt, slow := s.halt.Swap(false), measured && pace.Each >= slowFrom
 	if slow {
-		w.Paces.Note(s.vnode, pace.Each, pace.Origin == layout.Sent)
+		w.Paces.Report(s.vnode, pace.Each, pace.Origin == layout.Sent)
 		w.others.Slow(s.vnode, pace.Each, pace.Origin == layout.Sent)
 	}
 	if slow && halt {

@@ -20,7 +20,7 @@ func (t *Problems) Lasting(d time.Duration, operations ...string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, doing := range operations {
-		for _, p := range []*noted{t.now[doing], t.now[waitTo+doing]} {
+		for _, p := range []*recorded{t.now[doing], t.now[waitTo+doing]} {
 			if p != nil && time.Since(p.Since) >= d {
 				return fmt.Errorf("%s: %w", doing, p.Err)
 			}

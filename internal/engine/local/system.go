@@ -26,7 +26,7 @@ type System struct {
 	fatal        actor.PropsOption // makes a panic end the instance
 	runners      *runners          // run the turns of vnodes
 	vnodes       []*actor.PID      // one for each vnode, also of other instances; none for a client
-	seats        []*seat           // of vnodes
+	slots        []*actorSlot      // of vnodes
 	supervisor   *actor.PID
 	follower     *actor.PID
 	checkpointer *actor.PID // nil for a client
@@ -64,16 +64,16 @@ func (a *System) SpawnCheckpointer(x actor.Actor) { a.checkpointer = a.Spawn(x) 
 func (a *System) SpawnVnodes(producerOf func(vnode.ID) actor.Producer) {
 	a.vnodes = make([]*actor.PID, a.process.Capacity())
 	for v := range a.vnodes {
-		s := &seat{vnode: vnode.ID(v), timeout: a.timeout, runners: a.runners, producerOf: producerOf}
+		s := &actorSlot{vnode: vnode.ID(v), timeout: a.timeout, runners: a.runners, producerOf: producerOf}
 		s.vacate(false)
-		a.seats = append(a.seats, s)
+		a.slots = append(a.slots, s)
 	}
 	ready := make(chan struct{})
 	a.supervisor = a.actors.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
 		if _, ok := ctx.Message().(*actor.Started); !ok {
 			return
 		}
-		for v, s := range a.seats {
+		for v, s := range a.slots {
 			a.vnodes[v] = ctx.Spawn(actor.PropsFromProducer(s.occupy, actor.WithDispatcher(s)))
 		}
 		close(ready)
@@ -82,7 +82,7 @@ func (a *System) SpawnVnodes(producerOf func(vnode.ID) actor.Producer) {
 }
 
 // Watch returns the watch for the actor of a vnode that is being made.
-func (a *System) Watch(v vnode.ID) *stall.Watch { return a.seats[v].watch }
+func (a *System) Watch(v vnode.ID) *stall.Watch { return a.slots[v].watch }
 
 // Send sends a message to an actor of any instance.
 func (a *System) Send(to *actor.PID, message any) { a.actors.Root.Send(to, message) }

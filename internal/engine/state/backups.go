@@ -10,7 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/sidecar"
 )
 
-// backupsFor is how long the note on the backups is not read again. A page asks every second.
+// backupsFor is how long the sidecar object on the backups is not read again. A page asks every second.
 const backupsFor = 10 * time.Second
 
 // Backups knows the newest backup of the store.

@@ -16,7 +16,7 @@ func TestNobodyWaitsForASegmentThatIsNotMade(t *testing.T) {
 		here, attempt := local.New(local.Config{Epoch: time.Second}), vnode.Attempt{Number: 1}
 		here.Watch.Begin(attempt, 1)
 		here.Newest.Learn(&backend.Record{Assignment: vnode.Assignment{Version: 1}})
-		c := &checkpointer{newest: here.Newest, watch: here.Watch, gate: here.Gate, crowd: here.Crowd}
+		c := &checkpointer{newest: here.Newest, watch: here.Watch, gate: here.Gate, sealWaiters: here.SealWaiters}
 		c.take(&vnode.Capture{CaptureOrder: vnode.CaptureOrder{Attempt: attempt}})
 		<-time.After(time.Minute)
 		if here.Watch.Late() {

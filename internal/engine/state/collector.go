@@ -103,7 +103,7 @@ func (c *Collector) CollectLoop() {
 // pass collects up to the newest record.
 func (c *Collector) pass(passes *backend.Collector) (backend.Report, error) {
 	rec := c.newest.Load().Rec
-	c.release.note(rec)
+	c.release.remember(rec)
 	c.catchUp(passes, rec)
 	c.epochs.uncollected.Store(rec.Seq + 1)
 
@@ -122,7 +122,7 @@ func (c *Collector) lookForRelease() {
 	}
 	rec := c.newest.Load().Rec
 	if c.release.mark == 0 {
-		c.release.noteKept(c.process.Context(), c.epochs, rec)
+		c.release.recordKept(c.process.Context(), c.epochs, rec)
 	}
 	seq, worth := c.release.endPeriod(rec)
 	if worth {
@@ -151,7 +151,7 @@ func (c *Collector) catchUp(passes *backend.Collector, rec *backend.Record) {
 			return
 		}
 		for _, missed := range some {
-			c.release.note(missed)
+			c.release.remember(missed)
 			report, err := passes.Run(c.process.Context(), missed)
 			if c.meters.AddPass(report); err != nil {
 				return

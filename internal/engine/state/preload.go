@@ -31,7 +31,7 @@ func (s *Restorer) Preload() error {
 	return nil
 }
 
-// meterPreloaded notes the sizes of the loaded slices, since their restore sees only the later
+// meterPreloaded records the sizes of the loaded slices, since their restore sees only the later
 // changes. It returns their sum.
 func (s *Restorer) meterPreloaded() (bytes uint64) {
 	s.loads.mu.Lock()

@@ -26,7 +26,7 @@ func storedBytes(rec *backend.Record) (n int64) {
 	return n
 }
 
-func (r *release) note(rec *backend.Record) { r.since = max(r.since, storedBytes(rec)) }
+func (r *release) remember(rec *backend.Record) { r.since = max(r.since, storedBytes(rec)) }
 
 // endPeriod begins the next period. It returns the record below which none need be kept, and false
 // if that would free little.
@@ -44,8 +44,8 @@ func (r *release) endPeriod(rec *backend.Record) (seq uint64, worth bool) {
 	return seq, worth
 }
 
-// noteKept notes the records that earlier coordinators have left. It passes over those that it cannot read.
-func (r *release) noteKept(ctx context.Context, epochs *Epochs, rec *backend.Record) {
+// recordKept records the records that earlier coordinators have left. It passes over those that it cannot read.
+func (r *release) recordKept(ctx context.Context, epochs *Epochs, rec *backend.Record) {
 	var kept []uint64
 	for _, step := range rec.History {
 		kept = append(kept, step.Seq)
@@ -58,7 +58,7 @@ func (r *release) noteKept(ctx context.Context, epochs *Epochs, rec *backend.Rec
 			continue
 		}
 		if old, err := epochs.Record(ctx, seq); err == nil {
-			r.note(old)
+			r.remember(old)
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // control is every message between instances that has no frame kind of its own. One of its fields is set.
 type control struct {
-	Wish     wish                   `cbor:"1,keyasint,omitempty"` // kind of a message without data
+	Signal   signalKind             `cbor:"1,keyasint,omitempty"` // kind of a message without data
 	Cuts     *Cuts                  `cbor:"2,keyasint,omitempty"`
 	Failed   *vnode.Attempt         `cbor:"3,keyasint,omitempty"`
 	Request  *protocol.Request      `cbor:"5,keyasint,omitempty"`
@@ -39,32 +39,32 @@ type control struct {
 	Halt   *Halt   `cbor:"31,keyasint,omitempty"`
 }
 
-// wish is the kind of a message without data.
-type wish uint8
+// signalKind is the kind of a message without data.
+type signalKind uint8
 
 const (
-	wishWant wish = iota + 1
-	wishHurry
-	wishGreet // asks for the newest record
-	wishCaller
-	wishUrge
+	signalWant signalKind = iota + 1
+	signalHurry
+	signalGreet // asks for the newest record
+	signalCaller
+	signalUrge
 )
 
 // controlOf wraps the messages that have no frame kind of their own.
 func controlOf(message any) (*control, error) {
 	switch m := message.(type) {
 	case Want:
-		return &control{Wish: wishWant}, nil
+		return &control{Signal: signalWant}, nil
 	case Hurry:
-		return &control{Wish: wishHurry}, nil
+		return &control{Signal: signalHurry}, nil
 	case Urge:
-		return &control{Wish: wishUrge}, nil
+		return &control{Signal: signalUrge}, nil
 	case Due:
 		return &control{Due: m.At}, nil
 	case GreetMe:
-		return &control{Wish: wishGreet}, nil
+		return &control{Signal: signalGreet}, nil
 	case CallerWaits:
-		return &control{Wish: wishCaller}, nil
+		return &control{Signal: signalCaller}, nil
 	case protocol.IdleLanes:
 		return &control{Idle: &m}, nil
 	case Alive:
@@ -107,17 +107,17 @@ func controlOf(message any) (*control, error) {
 // message claims.
 func (c *control) message(from remote.Hello) any {
 	switch {
-	case c.Wish == wishWant:
+	case c.Signal == signalWant:
 		return Want{}
-	case c.Wish == wishHurry:
+	case c.Signal == signalHurry:
 		return Hurry{}
-	case c.Wish == wishUrge:
+	case c.Signal == signalUrge:
 		return Urge{}
 	case c.Due != 0:
 		return Due{c.Due}
-	case c.Wish == wishGreet:
+	case c.Signal == signalGreet:
 		return GreetMe{}
-	case c.Wish == wishCaller:
+	case c.Signal == signalCaller:
 		return CallerWaits{}
 	case c.Idle != nil:
 		c.Idle.Dealer = from.Sender
@@ -165,7 +165,7 @@ func (c *control) message(from remote.Hello) any {
 // refuse returns an error for a message that the peer may not send. A client may only open and close producers, read keys, halt a slow vnode, and
 // request epochs and records.
 func (c *control) refuse(from remote.Hello) error {
-	if from.Client && (*c != control{Wish: c.Wish, Request: c.Request, Query: c.Query, Halt: c.Halt} || c.Request != nil && c.Request.Producer+c.Request.Retire == "") {
+	if from.Client && !c.isForClients() {
 		return fmt.Errorf("%w: a client has no say in this", ErrMalformed)
 	}
 	return nil
@@ -269,4 +269,12 @@ func (m cborModes) decodeControl(from remote.Hello, body []byte) (any, error) {
 		return nil, err
 	}
 	return c.message(from), nil
+}
+
+// isForClients reports whether a client may send the message. Its requests must be about producers.
+func (c *control) isForClients() bool {
+	if *c != (control{Signal: c.Signal, Request: c.Request, Query: c.Query, Halt: c.Halt}) {
+		return false
+	}
+	return c.Request == nil || c.Request.Producer+c.Request.Retire != ""
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
-// Resume ends the pause of one type in a new record, or all pauses with [steer.AllTypes]. It notes the
+// Resume ends the pause of one type in a new record, or all pauses with [steer.AllTypes]. It records the
 // time if the level of the store allows that.
 func Resume(n *backend.Record, callType string) {
 	if n.Identity.Format < steer.ResumeFormat {

@@ -175,7 +175,7 @@ func (g *group) needs() int32 {
 	return g.running + 1
 }
 
-// release notes the end of a try, which had an outcome or not.
+// release records the end of a try, which had an outcome or not.
 func (all *groups) release(g *group, answered bool) {
 	g.answered, g.failing = answered, !answered
 	all.free(g)

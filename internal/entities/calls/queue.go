@@ -55,11 +55,11 @@ type Call struct {
 
 // Marks is what the scheduler keeps with a call. The queue does not read it.
 type Marks struct {
-	Note       uint32 // the number of the newest note of its progress
+	Report     uint32 // the number of the newest report of its progress
 	Unfinished uint8  // tries in a row that have begun, and are not known to have ended
-	Unnoted    bool   // its entity does not know of its last try
-	Doubled    bool   // its tries have reached a power of two since the last note
-	NoteDue    bool   // a note waits for room in the outbox
+	Unreported bool   // its entity does not know of its last try
+	Doubled    bool   // its tries have reached a power of two since the last report
+	ReportDue  bool   // a report waits for room in the outbox
 	NamedPause bool   // the error of its last try has named the pause
 	Stopped    bool   // by its entity: it gets no further try
 	Inherited  bool   // an earlier coordinator may have tried it
@@ -74,7 +74,7 @@ const (
 	ready state = iota
 	pausing
 	running
-	shelved
+	aside
 	ended
 	removed
 )
@@ -94,7 +94,7 @@ type Queue struct {
 	expiries ranked[Call]  // the calls that wait, if they can be given up
 	resumed  time.Duration // no GiveUpAfter counts from an earlier time
 
-	running, failing, shelved int
+	running, failing, aside int
 }
 
 // The heaps of pauses.
@@ -269,7 +269,7 @@ func (q *Queue) Fail(c *Call, why *errkind.Error, pause, now time.Duration) {
 	q.beginWait(c)
 }
 
-// Blame notes why a call is failing, also while its try has yet to end.
+// Blame records why a call is failing, also while its try has yet to end.
 func (q *Queue) Blame(c *Call, why *errkind.Error) {
 	if c.state > running {
 		return
@@ -306,8 +306,8 @@ func (q *Queue) End(c *Call) {
 	case ready, pausing:
 		q.unqueue(c)
 	case running:
-	case shelved:
-		q.shelved--
+	case aside:
+		q.aside--
 	case ended, removed:
 		return
 	}
@@ -369,7 +369,7 @@ func (q *Queue) Deadline(now time.Duration) (at time.Duration, has bool) {
 type Counts struct{ Waiting, Running, Failing int }
 
 // Counts returns the numbers of calls. A call that has ended may still run.
-func (q *Queue) Counts() Counts { return Counts{q.ages.Len() + q.shelved, q.running, q.failing} }
+func (q *Queue) Counts() Counts { return Counts{q.ages.Len() + q.aside, q.running, q.failing} }
 
 // Oldest returns the call that has waited longest since it was made; nil if none waits.
 func (q *Queue) Oldest() *Call { return q.ages.first() }
@@ -392,7 +392,7 @@ func (c *Call) Ended() bool { return c.state >= ended }
 
 // PauseLeft returns the time until the pause of the call ends; 0 if it has none.
 func (c *Call) PauseLeft(now time.Duration) time.Duration {
-	if c.state != pausing && c.state != shelved {
+	if c.state != pausing && c.state != aside {
 		return 0
 	}
 	return max(c.due-now, 0)

@@ -19,7 +19,7 @@ const maxFailing = 1 << 16
 
 // commandProblems shows a problem while any command waits, and for some time after one was rejected.
 type commandProblems struct {
-	note func(kind api.ProblemKind, doing string, err error)
+	report func(kind api.ProblemKind, doing string, err error)
 
 	mu       sync.Mutex // guards the fields below
 	commands map[string]*failingCommand
@@ -46,11 +46,11 @@ type problem struct {
 	shown    *failingCommand
 }
 
-func newCommandProblems(note func(api.ProblemKind, string, error)) *commandProblems {
-	return &commandProblems{note: note, commands: map[string]*failingCommand{}, problems: map[subject]*problem{}}
+func newCommandProblems(report func(api.ProblemKind, string, error)) *commandProblems {
+	return &commandProblems{report: report, commands: map[string]*failingCommand{}, problems: map[subject]*problem{}}
 }
 
-// failed notes a failure, and forgets it after some time unless it is repeated.
+// failed records a failure, and forgets it after some time unless it is repeated.
 func (f *commandProblems) failed(of subject, id string, n pending.Notice, err error, shown time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -78,7 +78,7 @@ func (f *commandProblems) show(c *failingCommand) {
 	if len(c.of.commands) > 1 {
 		err = fmt.Errorf("one of about %d: %w", len(c.of.commands), err)
 	}
-	f.note(c.of.kind, c.of.doing, err)
+	f.report(c.of.kind, c.of.doing, err)
 }
 
 func (f *commandProblems) fine(id string) {
@@ -98,7 +98,7 @@ func (f *commandProblems) fine(id string) {
 		f.show(other)
 		return
 	}
-	f.note(c.of.kind, c.of.doing, nil)
+	f.report(c.of.kind, c.of.doing, nil)
 }
 
 // close stops the timers.

@@ -43,7 +43,7 @@ type Host struct {
 
 	// Requests returns the calls that are pending in the live state of an entity, or in its sealed one.
 	Requests func(ctx context.Context, key string, sealed bool) (Requests, error)
-	// Give is that of [inside.Desk].
+	// Give is that of [inside.OperatorAPI].
 	Give func(ctx context.Context, once inside.Once, m Message) error
 	// OpenProducer opens a plain producer. After an error, the result is nil.
 	OpenProducer func(ctx context.Context, name string) (Producer, error)

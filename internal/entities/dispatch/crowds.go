@@ -6,7 +6,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/calls"
 )
 
-// Each epoch in which an entity takes an outcome or a note writes all its calls. So if it has many,
+// Each epoch in which an entity takes an outcome or a report writes all its calls. So if it has many,
 // those wait until they are a share of its calls: n calls then write about crowdShare times their
 // size, and not n/2 times. The methods of this file need the scheduler's lock.
 
@@ -52,7 +52,7 @@ func (s *scheduler) leaveCrowd(c *calls.Call) {
 	}
 }
 
-// post hands an outcome or a note to the outbox, at once or with others of its entity.
+// post hands an outcome or a report to the outbox, at once or with others of its entity.
 func (s *scheduler) post(p outcome) {
 	s.undelivered.count++
 	s.undelivered.bytes += len(p.Body)

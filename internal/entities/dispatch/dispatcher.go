@@ -62,7 +62,7 @@ func (d *Dispatcher) Run(host Host) {
 		begun:  make(chan struct{}, 1),
 		tries:  map[*try]struct{}{},
 	}
-	d.env.commands = newCommandProblems(host.Note)
+	d.env.commands = newCommandProblems(host.Report)
 	d.env.outbox = newOutbox(d.ctx, d.env)
 	d.env.goroutines.Go(d.watch)
 	if host.Post != nil {
@@ -116,7 +116,7 @@ func (d *Dispatcher) follow() *term {
 		return t
 	case t != nil:
 		t.end()
-		t.noteAll()
+		t.reportAll()
 	}
 	t = nil
 	if leads {
@@ -188,7 +188,7 @@ func (d *Dispatcher) Stop(ctx context.Context) {
 	}
 	d.await(ctx, min(closeWait, quarter), idle)
 	if t != nil && ctx.Err() == nil {
-		t.noteAll()
+		t.reportAll()
 	}
 	d.await(ctx, min(closeWait, quarter), d.env.outbox.idle)
 }

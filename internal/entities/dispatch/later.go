@@ -12,7 +12,7 @@ import (
 )
 
 // A program that has returned after a later release finds work that only that release knows. Its
-// commands wait in their entities, and its calls are shelved. The status shows all of it as one problem.
+// commands wait in their entities, and its calls are set aside. The status shows all of it as one problem.
 
 // laterRelease names the release that has written the states, if this program has returned after it.
 // Otherwise it is empty.
@@ -41,28 +41,28 @@ func (s *scheduler) isLater(request []byte) bool {
 	return s.later != "" && (s.typ.Try == nil || request != nil && !s.typ.Reads(request))
 }
 
-// lateNotes is more than the notes of the term before that may arrive after the scan.
-const lateNotes = 64
+// lateReports is more than the reports of the term before that may arrive after the scan.
+const lateReports = 64
 
-// shelve leaves a call to the later release, and tells that of the wait unless it is noted. It needs the lock.
-func (s *scheduler) shelve(c *calls.Call, noted bool) {
-	if !s.queue.Shelve(c) {
+// setAside leaves a call to the later release, and tells that of the wait unless it is reported. It needs the lock.
+func (s *scheduler) setAside(c *calls.Call, reported bool) {
+	if !s.queue.SetAside(c) {
 		return
 	}
-	if !noted {
-		c.Note += lateNotes // an entity takes only a note with a higher number
-		s.noteSoon(c)
+	if !reported {
+		c.Report += lateReports // an entity takes only a report with a higher number
+		s.reportSoon(c)
 	}
-	s.showShelved()
+	s.showAside()
 }
 
-// showShelved keeps the type's share of the problem true. It needs the lock.
-func (s *scheduler) showShelved() {
-	has := s.queue.Shelved() > 0 && s.ctx.Err() == nil
-	if has == s.shelfShown {
+// showAside keeps the type's share of the problem true. It needs the lock.
+func (s *scheduler) showAside() {
+	has := s.queue.Aside() > 0 && s.ctx.Err() == nil
+	if has == s.asideShown {
 		return
 	}
-	s.shelfShown = has
+	s.asideShown = has
 	if work := "calls of " + s.name; has {
 		s.env.commands.failed(laterWork(), work, pending.Notice{}, s.later.neededBy(work), longestNamedPause)
 	} else {

@@ -23,7 +23,7 @@ const obeyOrders = "carry out an operator's order"
 
 // obey carries out the orders of the record, and removes them from there.
 func (t *term) obey() {
-	defer t.Note(api.ProblemCall, obeyOrders, nil)
+	defer t.Report(api.ProblemCall, obeyOrders, nil)
 	for {
 		select {
 		case <-t.orders:
@@ -32,7 +32,7 @@ func (t *term) obey() {
 		}
 		for pauses := backoff.ForIO(); ; {
 			err := t.obeyAll()
-			t.Note(api.ProblemCall, obeyOrders, err)
+			t.Report(api.ProblemCall, obeyOrders, err)
 			if err == nil || pauses.Wait(t.ctx) != nil {
 				break
 			}

@@ -30,7 +30,7 @@ type outbox struct {
 	rounds  int        // goroutines that deliver
 }
 
-// outcome is the end of a call, or a note of its progress, until its entity has it.
+// outcome is the end of a call, or a report of its progress, until its entity has it.
 type outcome struct {
 	Message
 	of      *scheduler
@@ -115,7 +115,7 @@ func (b *outbox) deliverAll() {
 			var err error
 			left, err = b.deliver(left)
 			if failures > 0 && b.ctx.Err() == nil { // a lost answer is no problem yet
-				b.env.Note(api.ProblemCall, giveOutcomes, err)
+				b.env.Report(api.ProblemCall, giveOutcomes, err)
 			}
 			if err == nil || pauses.Wait(b.ctx) != nil {
 				break

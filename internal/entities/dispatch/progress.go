@@ -9,90 +9,90 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
-// The scheduler notes the progress of a call in its entity, where the next coordinator finds it. Each
-// note writes the entity, so there is one only before a long pause, after the tries have doubled,
+// The scheduler reports the progress of a call in its entity, where the next coordinator finds it. Each
+// report writes the entity, so there is one only before a long pause, after the tries have doubled,
 // and at the end of a term. The methods of this file need the scheduler's lock, unless they take it.
 
-// sweepAfter is how long the notes on doubled tries gather. So they share their epochs, and a short
+// sweepAfter is how long the reports on doubled tries gather. So they share their epochs, and a short
 // outage of a service writes nothing.
 const sweepAfter = 5 * time.Minute
 
-func (s *scheduler) mayNote() bool {
+func (s *scheduler) mayReport() bool {
 	return s.env.Require(layout.Level7, "remembering the tries of calls") == nil
 }
 
-// noteFailure follows a try that has failed, and may have named a pause.
-func (s *scheduler) noteFailure(c *calls.Call, pause time.Duration) {
-	c.Unnoted = true
+// reportFailure follows a try that has failed, and may have named a pause.
+func (s *scheduler) reportFailure(c *calls.Call, pause time.Duration) {
+	c.Unreported = true
 	c.NamedPause = pause > 0
 	c.Doubled = c.Doubled || bits.OnesCount32(c.Tries) == 1
 	switch {
 	case pause > pending.LongestPause || s.held:
-		s.noteSoon(c)
+		s.reportSoon(c)
 	case c.Doubled && s.nextSweep == nil:
 		s.nextSweep = time.AfterFunc(sweepAfter, s.sweep)
 	}
 }
 
-// sweep notes the calls whose tries have doubled.
+// sweep reports the calls whose tries have doubled.
 func (s *scheduler) sweep() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.nextSweep = nil
 	for c := range s.queue.All() {
 		if c.Doubled {
-			s.noteSoon(c)
+			s.reportSoon(c)
 		}
 	}
-	s.sendNotes()
+	s.sendReports()
 }
 
-// noteSoon lets a pump note the progress that the call has by then.
-func (s *scheduler) noteSoon(c *calls.Call) {
-	if !c.Ended() && !c.NoteDue && s.mayNote() {
-		c.NoteDue = true
-		s.toNote = append(s.toNote, c)
+// reportSoon lets a pump report the progress that the call has by then.
+func (s *scheduler) reportSoon(c *calls.Call) {
+	if !c.Ended() && !c.ReportDue && s.mayReport() {
+		c.ReportDue = true
+		s.toReport = append(s.toReport, c)
 	}
 }
 
-// noteAll notes what the entities do not know yet, when a term has ended.
-func (s *scheduler) noteAll() {
+// reportAll reports what the entities do not know yet, when a term has ended.
+func (s *scheduler) reportAll() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, x := range s.tries {
 		s.acquit(x) // it still runs, but is not why the process ends
 	}
 	for c := range s.queue.All() {
-		if c.Unnoted {
-			s.noteSoon(c)
+		if c.Unreported {
+			s.reportSoon(c)
 		}
 	}
-	s.sendNotes()
+	s.sendReports()
 }
 
-// sendNotes leaves half of the outbox's room to outcomes.
-func (s *scheduler) sendNotes() {
-	for len(s.toNote) > 0 {
+// sendReports leaves half of the outbox's room to outcomes.
+func (s *scheduler) sendReports() {
+	for len(s.toReport) > 0 {
 		if !s.hasAmpleRoom() {
 			return
 		}
-		c := s.toNote[0]
-		s.toNote = s.toNote[1:]
-		c.NoteDue = false
+		c := s.toReport[0]
+		s.toReport = s.toReport[1:]
+		c.ReportDue = false
 		if !c.Ended() {
-			s.post(s.noteOf(c))
+			s.post(s.reportOf(c))
 		}
 	}
-	s.toNote = nil
+	s.toReport = nil
 }
 
-// noteOf returns the next note of a call.
-func (s *scheduler) noteOf(c *calls.Call) outcome {
-	c.Note++
-	c.Unnoted = false
+// reportOf returns the next report of a call.
+func (s *scheduler) reportOf(c *calls.Call) outcome {
+	c.Report++
+	c.Unreported = false
 	c.Doubled = false
-	p := pending.Progress{Note: c.Note, Tries: c.Tries, Unfinished: c.Unfinished, Failure: c.Failure}
-	p.Shelved = c.IsShelved()
+	p := pending.Progress{Report: c.Report, Tries: c.Tries, Unfinished: c.Unfinished, Failure: c.Failure}
+	p.Aside = c.IsAside()
 	p.At = time.Now().UnixMilli()
 	p.Pause = restAfter(c.Unfinished)
 	// An ordinary pause is short, and ends with a restart: that may have brought the fix.
@@ -103,15 +103,15 @@ func (s *scheduler) noteOf(c *calls.Call) outcome {
 	return outcome{Message: Message{Key: c.Key, Item: c.ID.String(), Head: head}, of: s, call: c}
 }
 
-// recall takes the progress that another term has noted, unless the scheduler knows it.
+// recall takes the progress that another term has reported, unless the scheduler knows it.
 func (s *scheduler) recall(c *calls.Call, p pending.Progress) {
-	if p.Note <= c.Note {
+	if p.Report <= c.Report {
 		return
 	}
-	c.Note = p.Note
+	c.Report = p.Report
 	c.Tries = max(c.Tries, p.Tries)
 	c.Unfinished = p.Unfinished
-	if p.Shelved {
+	if p.Aside {
 		s.queue.Renew(c, s.now())
 	}
 	if p.Failure != nil {

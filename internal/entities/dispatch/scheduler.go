@@ -46,7 +46,7 @@ type scheduler struct {
 	overlapping []*calls.Call      // the same, but another process may still try them
 	overlapEnd  *time.Timer
 
-	toNote       []*calls.Call
+	toReport     []*calls.Call
 	nextSweep    *time.Timer       // nil if none is planned
 	probationEnd time.Duration     // 0 until an inherited call is tried
 	crowds       map[string]*crowd // by key
@@ -54,7 +54,7 @@ type scheduler struct {
 	shown        bool        // the status has a problem of its calls
 	shownCall    *calls.Call // the failing call that it names
 	shownFailure *errkind.Error
-	shelfShown   bool
+	asideShown   bool
 }
 
 // load is a number of outcomes, with their bytes.
@@ -102,7 +102,7 @@ func (s *scheduler) take(notices []*pending.Notice, inherited bool) {
 		case n.Ended:
 			s.cancel(id)
 		case s.isLater(n.Body):
-			s.shelve(s.add(id, n), false)
+			s.setAside(s.add(id, n), false)
 		default:
 			c := s.add(id, n)
 			c.Inherited = c.Inherited || inherited
@@ -128,7 +128,7 @@ func (s *scheduler) inherit(x *pending.Item) {
 	c.Inherited = true
 	s.recall(c, progress)
 	if s.isLater(x.Body) {
-		s.shelve(c, progress.Shelved)
+		s.setAside(c, progress.Aside)
 	}
 	c.Stopped = c.Stopped || progress.Stopped
 	s.endIfStopped(c)
@@ -138,7 +138,7 @@ func (s *scheduler) inherit(x *pending.Item) {
 func (s *scheduler) idOf(n *pending.Notice) (id uuid.UUID, valid bool) {
 	id, err := uuid.Parse(n.Call)
 	if err != nil { // only a migration of the program could have written it
-		s.env.Note(api.ProblemCall, findCalls+" of "+s.name, fmt.Errorf("entity %.200q: %w", n.Key, err))
+		s.env.Report(api.ProblemCall, findCalls+" of "+s.name, fmt.Errorf("entity %.200q: %w", n.Key, err))
 	}
 	return id, err == nil
 }
@@ -212,7 +212,7 @@ func (s *scheduler) steer(by *steer.Steering, held bool) {
 		if paused != "" {
 			why = fmt.Errorf("they are paused by %s: to make them, run sheaf resume-calls", paused)
 		}
-		s.env.Note(api.ProblemCall, s.pauseProblem(), why)
+		s.env.Report(api.ProblemCall, s.pauseProblem(), why)
 	}
 	s.paused, s.held = paused, held
 	s.pump(nil)
@@ -239,7 +239,7 @@ func (s *scheduler) hold() {
 // the next of either. Some notices have just brought their requests. It needs the lock.
 func (s *scheduler) pump(fresh map[uuid.UUID]*pending.Notice) {
 	s.deliverAbandoned()
-	s.sendNotes()
+	s.sendReports()
 	if s.paused != "" {
 		return // no call is given up either, so that the operator can look at each
 	}
@@ -343,7 +343,7 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 		s.recall(c, pending.ParseProgress(x.stored))
 	case err == errLater: //nolint:errorlint // as above
 		s.queue.Retract(c)
-		s.shelve(c, false)
+		s.setAside(c, false)
 	case err == errStopUnsealed: //nolint:errorlint // as above
 		s.queue.Retract(c)
 		s.queue.Postpone(c, s.now()+time.Second)
@@ -358,7 +358,7 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 	default:
 		kept := s.failures.keep(failure, c.Failure, s.queue.Counts().Failing)
 		s.queue.Fail(c, kept, pause, s.now())
-		s.noteFailure(c, pause)
+		s.reportFailure(c, pause)
 		s.show(c)
 	}
 	s.endIfStopped(c)

@@ -73,9 +73,9 @@ func (s *scheduler) blameSlow(now time.Duration) (slow *calls.Call) {
 // endProblems ends the problems of a scheduler whose term is over, but only once: later they may be
 // those of the next term. It needs the lock.
 func (s *scheduler) endProblems() {
-	s.showShelved()
+	s.showAside()
 	if s.paused != "" {
-		s.env.Note(api.ProblemCall, s.pauseProblem(), nil)
+		s.env.Report(api.ProblemCall, s.pauseProblem(), nil)
 		s.paused = ""
 		s.held = true
 	}
@@ -100,7 +100,7 @@ func about(c *calls.Call, others int, why error) error {
 
 // clearProblem ends the problem at once when the last failing call has ended.
 func (s *scheduler) clearProblem() {
-	s.showShelved()
+	s.showAside()
 	if s.shownCall != nil && s.queue.Counts().Failing == 0 {
 		s.report(nil)
 	}
@@ -108,7 +108,7 @@ func (s *scheduler) clearProblem() {
 
 func (s *scheduler) report(err error) {
 	if err != nil || s.shown {
-		s.env.Note(api.ProblemCall, "call "+s.name, err)
+		s.env.Report(api.ProblemCall, "call "+s.name, err)
 	}
 	s.shown, s.shownCall = err != nil, nil
 }

@@ -38,8 +38,8 @@ func (s *scheduler) endIfStopped(c *calls.Call) {
 func (s *scheduler) abandon(c *calls.Call) {
 	left := s.typ.Timeout - s.now() // of a try that began just before this term
 	overlaps := c.Inherited && s.awaitsTry(c) && left > 0
-	if overlaps && c.Unnoted && !c.Stopped && s.mayNote() {
-		s.post(s.noteOf(c)) // if this term ends first, the next one tries the call again
+	if overlaps && c.Unreported && !c.Stopped && s.mayReport() {
+		s.post(s.reportOf(c)) // if this term ends first, the next one tries the call again
 	}
 	s.queue.End(c)
 	s.clearProblem()

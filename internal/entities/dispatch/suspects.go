@@ -12,8 +12,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/calls"
 )
 
-// A function may end its process, as by taking all memory. Nothing can be noted then. So a new term
-// announces the first tries of the calls that it has inherited: it notes each start beforehand. A call
+// A function may end its process, as by taking all memory. Nothing can be reported then. So a new term
+// announces the first tries of the calls that it has inherited: it reports each start beforehand. A call
 // with several starts and no end is a suspect. So are those that ran beside it, and to tell them apart
 // ever fewer suspects run at once. Other calls never wait for them.
 //
@@ -90,7 +90,7 @@ func (s *scheduler) screen(x *try, now time.Duration) bool {
 	if first && s.probationEnd == 0 {
 		s.probationEnd = now + probation
 	}
-	x.announces = c.Unfinished > 0 || first && now < s.probationEnd && s.mayNote()
+	x.announces = c.Unfinished > 0 || first && now < s.probationEnd && s.mayReport()
 	return true
 }
 
@@ -99,13 +99,13 @@ func (s *scheduler) announce(ctx context.Context, x *try) error {
 	s.mu.Lock()
 	x.call.Unfinished = min(x.call.Unfinished, math.MaxUint8-1) + 1
 	x.announced = true
-	note := s.noteOf(x.call)
-	note.arrived = make(chan struct{})
-	s.post(note)
+	report := s.reportOf(x.call)
+	report.arrived = make(chan struct{})
+	s.post(report)
 	s.mu.Unlock()
 
 	select {
-	case <-note.arrived:
+	case <-report.arrived:
 	case <-ctx.Done():
 		return errRetracted
 	}
@@ -120,7 +120,7 @@ func (s *scheduler) acquit(x *try) {
 	if x.announced {
 		x.announced = false
 		x.call.Unfinished--
-		s.noteSoon(x.call)
+		s.reportSoon(x.call)
 	}
 }
 

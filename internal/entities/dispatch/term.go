@@ -121,10 +121,10 @@ func (t *term) end() {
 	}
 }
 
-// noteAll leaves the progress of the calls to the next term.
-func (t *term) noteAll() {
+// reportAll leaves the progress of the calls to the next term.
+func (t *term) reportAll() {
 	for _, s := range t.sorted() {
-		s.noteAll()
+		s.reportAll()
 	}
 }
 
@@ -178,7 +178,7 @@ const findCalls = "find the pending calls"
 // refill adds the calls that are pending in the sealed states.
 func (t *term) refill(rec *backend.Record) {
 	defer t.refilling.Store(false)
-	defer t.Note(api.ProblemCall, findCalls, nil)
+	defer t.Report(api.ProblemCall, findCalls, nil)
 	scanner, pauses := pending.Scanner{Objects: t.Objects}, backoff.ForIO()
 	for failures := 0; ; failures++ {
 		err := scanner.Scan(t.ctx, rec, t.found)
@@ -186,7 +186,7 @@ func (t *term) refill(rec *backend.Record) {
 			return
 		}
 		if failures > 0 { // at first, the segments may just have been collected
-			t.Note(api.ProblemCall, findCalls, err)
+			t.Report(api.ProblemCall, findCalls, err)
 		}
 		if pauses.Wait(t.ctx) != nil {
 			return

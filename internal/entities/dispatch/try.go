@@ -25,9 +25,9 @@ type try struct {
 	cancel  context.CancelFunc
 	reached bool // the function was called; only its goroutine uses this
 
-	note      uint32 // the newest of its call when it began
+	report    uint32 // the newest of its call when it began
 	stored    string // the progress in its entity, if that is newer
-	announces bool   // its start is to be noted; see suspects.go
+	announces bool   // its start is to be reported; see suspects.go
 	announced bool   // it counts as unfinished; the scheduler's lock guards this
 	leave     func() // frees its place among the suspects; nil if it needs none
 
@@ -39,7 +39,7 @@ type try struct {
 
 // begin starts the try of a call. Its notice is not nil if that has its request. It needs the lock.
 func (s *scheduler) begin(c *calls.Call, n *pending.Notice, now time.Duration) {
-	x := &try{call: c, number: int(c.Tries), began: now, note: c.Note, typeName: s.name, done: make(chan struct{})}
+	x := &try{call: c, number: int(c.Tries), began: now, report: c.Report, typeName: s.name, done: make(chan struct{})}
 	if !s.screen(x, now) {
 		return
 	}
@@ -108,8 +108,8 @@ func (s *scheduler) run(ctx context.Context, x *try, r *Request) (_ []byte, err 
 	if s.typ.Try == nil {
 		return nil, s.env.Unknown(s.name)
 	}
-	// The last notes of the term before may have come after the scan, or be only in the journal.
-	if pending.ParseProgress(r.Progress).Note > x.note {
+	// The last reports of the term before may have come after the scan, or be only in the journal.
+	if pending.ParseProgress(r.Progress).Report > x.report {
 		x.stored = r.Progress
 		return nil, errRetracted
 	}

@@ -34,14 +34,14 @@ type Attempts struct {
 	Error   string        `json:",omitempty"` // of the last that has failed
 	Next    time.Duration `json:",omitempty"` // until the backoff ends
 	Running bool          `json:",omitempty"`
-	Queued  bool          `json:",omitempty"` // it is due, and waits for the limits of its type
-	Shelved bool          `json:",omitempty"` // it needs a later release of the program
-	Paused  string        `json:",omitempty"` // by whom
-	Overlap time.Duration `json:",omitempty"` // until an attempt of the previous coordinator has timed out
+	Queued  bool          `json:",omitempty"`        // it is due, and waits for the limits of its type
+	Aside   bool          `json:"Shelved,omitempty"` // it needs a later release of the program
+	Paused  string        `json:",omitempty"`        // by whom
+	Overlap time.Duration `json:",omitempty"`        // until an attempt of the previous coordinator has timed out
 }
 
 // BacksOff reports whether only its backoff keeps a call from being due.
-func (a *Attempts) BacksOff() bool { return a.Next > 0 && a.Paused == "" && !a.Shelved }
+func (a *Attempts) BacksOff() bool { return a.Next > 0 && a.Paused == "" && !a.Aside }
 
 // Past says how the last attempt has failed; nothing if none has.
 func (a *Attempts) Past() string {
@@ -61,7 +61,7 @@ func (a *Attempts) Future() string {
 		return fmt.Sprintf("Attempt %d is running.", a.Count)
 	case a.Overlap > 0:
 		return "The call ends in " + Roughly(a.Overlap) + ", when an attempt of the previous process has timed out."
-	case a.Shelved:
+	case a.Aside:
 		return "It needs a later release of the program."
 	case a.Paused != "":
 		return sentence("Calls of this type are paused by " + a.Paused)

@@ -31,7 +31,7 @@ const LongWait = time.Minute
 
 // IsStuck reports whether something of some age needs a look.
 func (a *Attempts) IsStuck(age time.Duration) bool {
-	return a.Error != "" || a.Shelved || a.Paused != "" && !a.Running || a.Queued && age >= LongWait
+	return a.Error != "" || a.Aside || a.Paused != "" && !a.Running || a.Queued && age >= LongWait
 }
 
 const mostItems = 100
@@ -73,7 +73,7 @@ func (s *State) attemptsOf(x *pending.Item, now time.Time, live *Answer) Attempt
 		return a
 	}
 	p := pending.ParseProgress(x.Head.Progress)
-	a := Attempts{Count: p.Tries, Next: max(p.Next().Sub(now), 0), Shelved: p.Shelved}
+	a := Attempts{Count: p.Tries, Next: max(p.Next().Sub(now), 0), Aside: p.Aside}
 	a.Paused = Visible(s.app.steering.Paused(x.Type(), true))
 	if p.Failure != nil {
 		a.Error = Visible(p.Failure.Text)

@@ -41,7 +41,7 @@ func (s *State) offersFor(x *Item) (all []Offer) {
 	}
 	onItem := func(v Verb) Action { return Action{Verb: v, Key: KeyText(s.key), Target: x.ID, Since: stored.Since} }
 	onType := func(v Verb) Action { return Action{Verb: v, Key: KeyText(s.key), Target: x.Type} }
-	if a.Error != "" && a.Paused == "" && !a.Shelved && stored.Head.Costly == 0 {
+	if a.Error != "" && a.Paused == "" && !a.Aside && stored.Head.Costly == 0 {
 		effect := "Ends the backoff of " + x.Type + ", so that its next attempt begins at once."
 		all = append(all, Offer{Action: onItem(Retry), Label: "Retry now", Effect: effect})
 	}

@@ -78,7 +78,7 @@ const (
 	Refusal
 	Fail // an operator's order for the item that the event names
 	Drop
-	Retry    // the coordinator's order to try a command that waits now; with Progress, its note on a call
+	Retry    // the coordinator's order to try a command that waits now; with Progress, its report on a call
 	lastForm = Retry
 )
 

@@ -9,19 +9,19 @@ import (
 )
 
 // Progress is what an entity stores of the tries of a call, from level 7 on. The entity sets Stopped,
-// and the coordinator's notes set the rest.
+// and the coordinator's reports set the rest.
 type Progress struct {
 	Stopped bool `cbor:"1,keyasint,omitempty"` // no further try begins
 
-	Note  uint32 `cbor:"2,keyasint,omitempty"` // counts the notes, so that a late one is ignored
-	At    int64  `cbor:"3,keyasint,omitempty"` // of the note, in milliseconds since 1970
-	Tries uint32 `cbor:"4,keyasint,omitempty"` // that have begun
-	// Unfinished is the number of tries in a row whose start was noted, but not their end.
+	Report uint32 `cbor:"2,keyasint,omitempty"` // counts the reports, so that a late one is ignored
+	At     int64  `cbor:"3,keyasint,omitempty"` // of the report, in milliseconds since 1970
+	Tries  uint32 `cbor:"4,keyasint,omitempty"` // that have begun
+	// Unfinished is the number of tries in a row whose start was reported, but not their end.
 	Unfinished uint8          `cbor:"5,keyasint,omitempty"`
 	Pause      time.Duration  `cbor:"6,keyasint,omitempty"` // from At, in which no try begins
 	Failure    *errkind.Error `cbor:"7,keyasint,omitempty"` // of the last try that has failed
-	// Shelved says that the call has waited in a program that does not know it.
-	Shelved bool `cbor:"8,keyasint,omitempty"`
+	// Aside says that the call has waited in a program that does not know it.
+	Aside bool `cbor:"8,keyasint,omitempty"`
 }
 
 // ParseProgress reads [Head].Progress.

@@ -117,7 +117,7 @@ func (e *Eraser) readFeeds(ctx context.Context, rec *backend.Record) error {
 	return nil
 }
 
-// sweep clears all files of what a record no longer keeps, or notes what has to happen first.
+// sweep clears all files of what a record no longer keeps, or records what has to happen first.
 func (e *Eraser) sweep(ctx context.Context, rec *backend.Record, look *erase.Look) error {
 	round := steer.ErasureOf(rec).Round
 	orphans, err := erase.Sweep(ctx, e.ledger, e.store, rec)
@@ -126,7 +126,7 @@ func (e *Eraser) sweep(ctx context.Context, rec *backend.Record, look *erase.Loo
 		look.Rollback = orphans.Rollback
 		return err
 	}
-	if s := e.process.Scribe(); s != nil {
+	if s := e.process.JournalWriter(); s != nil {
 		if err := s.Erase(ctx); err != nil {
 			return fmt.Errorf("clear the journal: %w", err)
 		}

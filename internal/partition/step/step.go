@@ -123,7 +123,7 @@ func Attach(t Turn, h Host) { t.slot().host = h }
 // Of returns the host of a turn.
 func Of(t Turn) Host { return t.slot().host }
 
-// Follow notes that the app's time follows the sources while the turns have the machine's clock.
+// Follow records that the app's time follows the sources while the turns have the machine's clock.
 func Follow(t Turn) { t.slot().follows = true }
 
 // Follows reports whether [Follow] was called. The time of an event is then that of its arrival, which says nothing about what is due.

@@ -160,11 +160,11 @@ func writeShop(t *testing.T, dir string, s setting) {
 	})
 	outside := newService()
 	in := writer.open(ctx, t, s.config(t, store), outside)
-	desk, err := in.Producer(ctx, "desk")
+	sender, err := in.Producer(ctx, "desk")
 	must(t, err)
 	ask := func(requests ...request) {
 		for _, r := range requests {
-			_, err := r.ask(ctx, desk)
+			_, err := r.ask(ctx, sender)
 			if !r.Refuse {
 				must(t, err)
 			}
@@ -174,7 +174,7 @@ func writeShop(t *testing.T, dir string, s setting) {
 	// The calls fail a few times, and the remarks are due in vain.
 	ask(sealedPlans...)
 	for _, l := range remarks {
-		_, err = desk.Send(ctx, fromNewerMember(t, l))
+		_, err = sender.Send(ctx, fromNewerMember(t, l))
 		must(t, err)
 		pass(3 * time.Second)
 	}
@@ -266,15 +266,15 @@ func continueShop(t *testing.T, dir string, c sheaf.Config, first program, reque
 	compare("after the start", in)
 
 	// Old requests get their old replies, and new ones stop timers.
-	desk, err := in.Producer(ctx, "desk")
+	sender, err := in.Producer(ctx, "desk")
 	must(t, err)
 	for _, r := range requests {
 		again := request{r.to, plan{Text: r.Text, Refuse: !r.Refuse}} // it would end differently
-		want.wantReply(t, desk, again, r.Refuse)
+		want.wantReply(t, sender, again, r.Refuse)
 	}
 	for _, r := range laterPlans {
 		want.ask(r, sinceBegin())
-		want.wantReply(t, desk, r, false)
+		want.wantReply(t, sender, r, false)
 	}
 
 	// Each call gets one result. The time to give up counts from the call, not from the restart.

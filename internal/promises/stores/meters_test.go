@@ -184,18 +184,18 @@ func writeMeters(t *testing.T, dir string, s setting) {
 		return crashing{o, &crashed}
 	})
 	in := openMeters(ctx, t, s.config(t, store), &to)
-	desk, err := in.Producer(ctx, "desk")
+	sender, err := in.Producer(ctx, "desk")
 	must(t, err)
 	ask := func(requests []reading) {
 		for _, r := range requests {
-			_, err := sheaf.AskOnce[int64](ctx, desk, once(r.ID), r)
+			_, err := sheaf.AskOnce[int64](ctx, sender, once(r.ID), r)
 			must(t, err)
 		}
 	}
 
 	// Each round has its own epoch.
 	for round := range sealedRound {
-		_, err = desk.SendBatch(ctx, readings(round))
+		_, err = sender.SendBatch(ctx, readings(round))
 		must(t, err)
 		must(t, in.Flush(ctx))
 	}
@@ -243,17 +243,17 @@ func continueMeters(t *testing.T, dir string, c sheaf.Config, requests []reading
 	want.compare(t, "after the start", in)
 
 	// Only a remembered answer fits these tries, which have other units.
-	desk, err := in.Producer(ctx, "desk")
+	sender, err := in.Producer(ctx, "desk")
 	must(t, err)
 	for _, r := range requests {
-		got, err := sheaf.AskOnce[int64](ctx, desk, once(r.ID), reading{Meter: r.Meter, Units: -1})
+		got, err := sheaf.AskOnce[int64](ctx, sender, once(r.ID), reading{Meter: r.Meter, Units: -1})
 		if err != nil || got != want.answers[r.ID] {
 			t.Errorf("request %q: got %d, %v; want %d", r.ID, got, err, want.answers[r.ID])
 		}
 	}
 
 	// New events and the old wake-ups change the states.
-	_, err = desk.SendBatch(ctx, readings(lastRound))
+	_, err = sender.SendBatch(ctx, readings(lastRound))
 	must(t, err)
 	want.apply(readings(lastRound))
 	passUntil(dueLate - time.Second)

@@ -84,8 +84,8 @@ func (r recorder) note(subject string, result []byte, err error) {
 	}
 }
 
-// noteValue adds what a reader has made of a text. Package json shows that alike in every release.
-func (r recorder) noteValue(subject string, v mixed, err error) {
+// recordValue adds what a reader has made of a text. Package json shows that alike in every release.
+func (r recorder) recordValue(subject string, v mixed, err error) {
 	shown, failed := json.Marshal(v)
 	must(r.t, failed)
 	r.note(subject, shown, err)
@@ -157,11 +157,11 @@ func (m natsMessage) Data() []byte { return m.data }
 func (r recorder) read() {
 	for name, text := range texts() {
 		v, err := files.NewDecoder("rows", strings.NewReader(text+"\n"), files.JSON[mixed]()).Next()
-		r.noteValue("files reads "+name, v, err)
+		r.recordValue("files reads "+name, v, err)
 		v, err = kafka.FromJSON[mixed](&kgo.Record{Value: []byte(text)})
-		r.noteValue("kafka reads "+name, v, err)
+		r.recordValue("kafka reads "+name, v, err)
 		v, err = natsjs.FromJSON[mixed](natsMessage{data: []byte(text)})
-		r.noteValue("natsjs reads "+name, v, err)
+		r.recordValue("natsjs reads "+name, v, err)
 	}
 }
 
@@ -214,7 +214,7 @@ func (r recorder) serveApp() {
 	events := web.Events(in, web.Config[mixed]{})
 	for name, text := range texts() {
 		_, refused := r.request(events, http.MethodPost, "/", text)
-		r.noteValue("web reads "+name, applied, refused)
+		r.recordValue("web reads "+name, applied, refused)
 	}
 
 	questions := web.Questions[plain](in, web.Config[mixed]{})

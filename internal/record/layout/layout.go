@@ -19,14 +19,14 @@ const (
 	Feed    = "feed/"
 )
 
-// Backups is the key of the note on the backups of a store.
+// Backups is the key of the sidecar object on the backups of a store.
 const Backups = "note/backups"
 
-// Repair and the id of a store make the key of the note on the store that it was before it lost its
+// Repair and the id of a store make the key of the sidecar object on the store that it was before it lost its
 // newest records and was adopted: a backend.Parent as JSON.
 const Repair = "note/repair-"
 
-// The keys of the notes through which sheaf finalize asks the members.
+// The keys of the sidecar objects through which sheaf finalize asks the members.
 const (
 	FinalizeRequest = "note/finalize-request"
 	FinalizeReply   = "note/finalize-reply"

@@ -87,7 +87,7 @@ func (c *command) post(ctx context.Context) error {
 	return sidecar.Write(ctx, c.store, layout.FinalizeRequest, c.asked)
 }
 
-// withdraw removes its own notes, also after a signal has ended ctx. If that fails, the request expires.
+// withdraw removes its own sidecar objects, also after a signal has ended ctx. If that fails, the request expires.
 func (c *command) withdraw(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), replyTime)
 	defer cancel()

@@ -88,7 +88,7 @@ func (c *Cursor) each(ctx context.Context, before, rec *backend.Record, yield fu
 	return &UnreadError{First: rec.Epoch, Last: rec.Epoch, Err: err}
 }
 
-// measured returns a function like each, which notes the size of its epoch for the next window.
+// measured returns a function like each, which records the size of its epoch for the next window.
 func (w *window) measured(each func(func([]byte) error) error) func(func([]byte) error) error {
 	return func(yield func([]byte) error) error {
 		var size int64

@@ -24,7 +24,7 @@ type Location struct {
 	Lowest map[string]uint64 `json:"lowest_cuts,omitempty"`
 }
 
-// maxLocations bounds the note. The locations that were used longest ago go first.
+// maxLocations bounds the sidecar object. The locations that were used longest ago go first.
 const maxLocations = 8
 
 // Backups returns where a store has backups, the location that was used last at the end.
@@ -36,7 +36,7 @@ func Backups(ctx context.Context, store backend.Objects) ([]Location, error) {
 	return all, nil
 }
 
-// BackedUp notes a location. Once it has a backup, the one that the store was restored from is forgotten.
+// BackedUp records a location. Once it has a backup, the one that the store was restored from is forgotten.
 func BackedUp(ctx context.Context, store backend.Objects, l Location) error {
 	all, err := Backups(ctx, store)
 	if err != nil {

@@ -1,7 +1,7 @@
-// Package sidecar reads and writes the small objects that stand beside the ledger. No record names a note, so any release can open a store that has
-// one, and no state depends on it.
+// Package sidecar reads and writes the small objects that stand beside the ledger. No record names a
+// sidecar object, so any release can open a store that has one, and no state depends on it.
 //
-// A note is a line of JSON, and one with the CRC-32 of that in hexadecimal. It is overwritten.
+// A sidecar object is a line of JSON, and one with the CRC-32 of that in hexadecimal. It is overwritten.
 package sidecar
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 )
 
-// Read returns a note. It is zero if the object is absent or damaged: its owner writes it again.
+// Read returns a sidecar object. It is zero if the object is absent or damaged: its owner writes it again.
 func Read[T any](ctx context.Context, objects backend.Objects, key string) (T, error) {
 	var none, read T
 	data, err := objects.Get(ctx, key, backend.Range{})
@@ -28,7 +28,7 @@ func Read[T any](ctx context.Context, objects backend.Objects, key string) (T, e
 	return read, nil
 }
 
-// Write writes a note.
+// Write writes a sidecar object.
 func Write[T any](ctx context.Context, objects backend.Objects, key string, v T) error {
 	text, err := json.Marshal(v)
 	if err != nil {

@@ -16,7 +16,7 @@ func (s *Steering) Pause(p Pause) {
 	s.set(p)
 }
 
-// Resume ends the pause of one type, or all pauses with AllTypes. It notes no time: an operator's
+// Resume ends the pause of one type, or all pauses with AllTypes. It records no time: an operator's
 // resume is agenda.Resume.
 func (s *Steering) Resume(callType string) {
 	switch {

@@ -25,7 +25,7 @@ func (s *Steering) ResumedAt(callType string) (at int64) {
 	return at
 }
 
-// ResumeAt is [Steering.Resume], and notes a time for exactly those types whose pauses end.
+// ResumeAt is [Steering.Resume], and records a time for exactly those types whose pauses end.
 func (s *Steering) ResumeAt(callType string, now int64) {
 	before := *s
 	s.Resume(callType)

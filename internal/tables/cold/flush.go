@@ -54,10 +54,10 @@ type Above struct {
 }
 
 // spread returns a number below 64 for the vnode, so that not all flush and merge in the same epoch.
-func (s *Shelf) spread() int { return s.vnode * 37 % 64 }
+func (s *TableSet) spread() int { return s.vnode * 37 % 64 }
 
 // Flushes reports whether a capture is to be a table: if the entries above the floor fill a quarter to a half of the room.
-func (s *Shelf) Flushes(epoch uint64, a Above, aim Aim) bool {
+func (s *TableSet) Flushes(epoch uint64, a Above, aim Aim) bool {
 	switch {
 	case len(s.stack) > 0 && (aim != Changes || s.shrinks()):
 		return true
@@ -68,10 +68,10 @@ func (s *Shelf) Flushes(epoch uint64, a Above, aim Aim) bool {
 }
 
 // shrinks reports whether a third of the tables may be large entries that are deleted or have shrunk. Their tombstones are too small to cause a merge.
-func (s *Shelf) shrinks() bool { return s.stale > max(slight, s.size()/3) && s.size() <= maxMerged }
+func (s *TableSet) shrinks() bool { return s.stale > max(slight, s.size()/3) && s.size() <= maxMerged }
 
 // Keeps returns the number of tables that stay below a flush of so many bytes. It takes in those of up to two to four times its size.
-func (s *Shelf) Keeps(epoch uint64, bytes int, aim Aim) int {
+func (s *TableSet) Keeps(epoch uint64, bytes int, aim Aim) int {
 	keep := s.keeps(epoch, bytes, aim)
 	if keep == 0 {
 		s.stale = 0
@@ -79,7 +79,7 @@ func (s *Shelf) Keeps(epoch uint64, bytes int, aim Aim) int {
 	return keep
 }
 
-func (s *Shelf) keeps(epoch uint64, bytes int, aim Aim) int {
+func (s *TableSet) keeps(epoch uint64, bytes int, aim Aim) int {
 	most := len(s.Stored())
 	s.stale = max(0, s.stale-int64(bytes))
 	if aim == NeedBase || aim == WantBase && s.size()+int64(bytes) <= maxMerged || s.shrinks() && s.MayMerge(epoch, s.size(), 0) {

@@ -153,7 +153,8 @@ func (s Stack) unless(ctx context.Context, entries []Entry, found func(*Entry) e
 	return err
 }
 
-// Pass notes that the wake-ups which a sweep has found are run. Their keys must not leave the memory before that, since no later sweep finds them.
+// Pass records that the wake-ups which a sweep has found are run. Their keys must not leave the memory
+// before that, since no later sweep finds them.
 func (a *Alarms) Pass(w *Sweep) {
 	if a.passed == nil {
 		a.passed = map[*Table]*times{}

@@ -49,13 +49,13 @@ func TestServersGatherTimers(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer in.Close(ctx)
-		desk, err := in.Producer(ctx, "desk")
+		sender, err := in.Producer(ctx, "desk")
 		if err != nil {
 			t.Fatal(err)
 		}
 
 		began := time.Now()
-		if _, err := sheaf.Ask[sheaf.Ignored](ctx, desk, entity.Telling("a", wind{})); err != nil {
+		if _, err := sheaf.Ask[sheaf.Ignored](ctx, sender, entity.Telling("a", wind{})); err != nil {
 			t.Fatal(err)
 		}
 		first := in.Status().Epoch

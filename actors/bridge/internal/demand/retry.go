@@ -21,7 +21,7 @@ type retry struct {
 	flowing  bool          // a message of an earlier demand has arrived since, so mailboxes still hold some
 }
 
-// begin notes a round.
+// begin records a round.
 func (r *retry) begin(through, demanded uint64, now time.Time) {
 	silent := now.Sub(r.since)
 	if r.answered == 0 && !r.flowing {
@@ -31,7 +31,7 @@ func (r *retry) begin(through, demanded uint64, now time.Time) {
 	*r = retry{pause: pause, since: now, silent: silent, through: through, demanded: demanded}
 }
 
-// arrived notes a message.
+// arrived records a message.
 func (r *retry) arrived(n uint64, repeated bool) {
 	// It takes many messages to undo the doubling of one round. So the pause stays above the usual
 	// time between two messages, and a slow actor gets few copies.
@@ -49,7 +49,7 @@ func (r *retry) arrived(n uint64, repeated bool) {
 	}
 }
 
-// progressed notes that the first missing number has arrived.
+// progressed records that the first missing number has arrived.
 func (r *retry) progressed(now time.Time) {
 	// A prompt answer after a long silence is hardly a slow actor's original: an outage has ended.
 	if r.answered == 1 && !r.flowing && r.silent >= longestPause && now.Sub(r.since) < r.pause/64 {

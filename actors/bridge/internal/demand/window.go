@@ -75,14 +75,14 @@ func (w *Window) Arrive(n uint64) Verdict {
 	return New
 }
 
-// Exists notes that the producer has a number, and so all before it.
+// Exists records that the producer has a number, and so all before it.
 func (w *Window) Exists(n uint64) { w.highest = max(w.highest, n) }
 
 // Ready returns the numbers that are in order, and that the instance has not taken; false if there
 // are none.
 func (w *Window) Ready() (Range, bool) { return Range{w.fed + 1, w.ready}, w.ready > w.fed }
 
-// Fed notes that the instance has taken all numbers up to one that was ready.
+// Fed records that the instance has taken all numbers up to one that was ready.
 func (w *Window) Fed(through uint64) { w.fed = through }
 
 // Demanded returns the highest number that was demanded.
@@ -94,7 +94,7 @@ func (w *Window) Forget() {
 	w.retry = retry{pause: shortestPause}
 }
 
-// Observe notes the progress since its last call, so that Arrive needs no clock. Call it before
+// Observe records the progress since its last call, so that Arrive needs no clock. Call it before
 // Demand, Due and Gap. It reports whether there was any.
 func (w *Window) Observe(now time.Time) (progress bool) {
 	progress = w.observed != w.ready

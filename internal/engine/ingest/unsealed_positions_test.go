@@ -6,14 +6,14 @@ import (
 	"testing"
 )
 
-// TestTrailMissesExactlyWhatIsLeftOut reads random logs in random pieces, and then again without one event.
-func TestTrailMissesExactlyWhatIsLeftOut(t *testing.T) {
+// TestUnsealedPositionsMissExactlyWhatIsLeftOut reads random logs in random pieces, and then again without one event.
+func TestUnsealedPositionsMissExactlyWhatIsLeftOut(t *testing.T) {
 	for seed := range uint64(500) {
 		r, log := rand.New(rand.NewPCG(seed, 0)), []uint64{1}
 		for range 50 {
 			log = append(log, log[len(log)-1]+1+r.Uint64N(1+seed%3))
 		}
-		var read trail
+		var read unsealedPositions
 		for piece := range slices.Chunk(log, 1+r.IntN(9)) {
 			read.add(piece)
 		}
@@ -31,8 +31,8 @@ func TestTrailMissesExactlyWhatIsLeftOut(t *testing.T) {
 	}
 }
 
-func TestFullTrailKeepsTheNewestPosition(t *testing.T) {
-	var read trail
+func TestFullUnsealedPositionsKeepTheNewest(t *testing.T) {
+	var read unsealedPositions
 	const last = 8 * maxSpans
 	for at := uint64(4); at <= last; at += 4 {
 		read.add([]uint64{at - 2, at})

@@ -8,7 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/tables/table"
 )
 
-// Host is the instance, as its shelves use it. All methods return at once.
+// Host is the instance, as its table sets use it. All methods return at once.
 type Host interface {
 	Limits() Limits
 	// Start runs a job in another goroutine until it succeeds, and then sends the read to the vnode.
@@ -69,10 +69,10 @@ func (e *DecodeError) Error() string { return e.Err.Error() }
 
 // Slice is the slice of a vnode, as the engine reaches it with package hidden.
 type Slice interface {
-	// Shelve follows the loading of one delta for each table of the shelf, which has only its receipts.
-	Shelve(*Shelf)
-	// Shelf returns nil unless Shelve was called.
-	Shelf() *Shelf
+	// UseTables follows the loading of one delta for each table of the table set, which has only its receipts.
+	UseTables(*TableSet)
+	// TableSet returns nil unless UseTables was called.
+	TableSet() *TableSet
 	// Footprint estimates the memory that some entries of so many encoded bytes would take.
 	Footprint(entries, bytes int) int
 	// Knows reports whether the memory has the state of a key, or its tombstone.
@@ -81,8 +81,8 @@ type Slice interface {
 	AboveFloor() ([]byte, error)
 }
 
-// Shelf holds the tables of one slice. Only one goroutine may use it.
-type Shelf struct {
+// TableSet holds the tables of one slice. Only one goroutine may use it.
+type TableSet struct {
 	Host
 	vnode   int
 	stack   table.Stack
@@ -92,20 +92,21 @@ type Shelf struct {
 	stale   int64 // about the bytes by which the tables would shrink in a new base
 }
 
-// NewShelf returns the shelf of a vnode with some tables of the store. A scratch table may stand on them: it exists only here, for the rest of
-// a chain that is too large for the memory. The next flush takes it in.
-func NewShelf(h Host, vnode int, stored table.Stack, scratch *table.Table) *Shelf {
+// NewTableSet returns the table set of a vnode with some tables of the store. A scratch table may stand
+// on them: it exists only here, for the rest of a chain that is too large for the memory. The next
+// flush takes it in.
+func NewTableSet(h Host, vnode int, stored table.Stack, scratch *table.Table) *TableSet {
 	if scratch != nil {
 		stored = append(slices.Clip(stored), scratch)
 	}
-	return &Shelf{Host: h, vnode: vnode, stack: stored, scratch: scratch}
+	return &TableSet{Host: h, vnode: vnode, stack: stored, scratch: scratch}
 }
 
 // Tables returns the tables, which any goroutine may read.
-func (s *Shelf) Tables() table.Stack { return s.stack }
+func (s *TableSet) Tables() table.Stack { return s.stack }
 
 // Stored returns those of the tables that the store has.
-func (s *Shelf) Stored() table.Stack {
+func (s *TableSet) Stored() table.Stack {
 	if s.scratch != nil {
 		return s.stack[:len(s.stack)-1]
 	}
@@ -113,10 +114,10 @@ func (s *Shelf) Stored() table.Stack {
 }
 
 // OwesFlush reports whether there is a scratch table.
-func (s *Shelf) OwesFlush() bool { return s.scratch != nil }
+func (s *TableSet) OwesFlush() bool { return s.scratch != nil }
 
 // Stand replaces the tables, after a seal.
-func (s *Shelf) Stand(tables table.Stack) {
+func (s *TableSet) Stand(tables table.Stack) {
 	if s.stack = tables; s.scratch != nil && !slices.Contains(tables, s.scratch) {
 		s.Discard(s.vnode, s.scratch)
 		s.scratch = nil
@@ -125,10 +126,10 @@ func (s *Shelf) Stand(tables table.Stack) {
 }
 
 // Soonest returns a time before which the tables have no wake-up that is still to run.
-func (s *Shelf) Soonest() int64 { return s.alarms.Soonest(s.stack) }
+func (s *TableSet) Soonest() int64 { return s.alarms.Soonest(s.stack) }
 
 // Find starts [table.Stack.Find], for the keys of some events that are not in memory. After a failure it begins again, so found may get a key twice.
-func (s *Shelf) Find(events int, keys [][]byte, found func(*table.Entry) error) *Read {
+func (s *TableSet) Find(events int, keys [][]byte, found func(*table.Entry) error) *Read {
 	stack, keys := s.stack, table.Distinct(keys)
 	s.Count(max(0, events-len(keys)), len(keys))
 	return s.Start(s.vnode, func(ctx context.Context) error {
@@ -137,16 +138,16 @@ func (s *Shelf) Find(events int, keys [][]byte, found func(*table.Entry) error) 
 }
 
 // Search starts [table.Alarms.Search], as Find does. Until it has ended, the caller calls neither Stand nor Pass.
-func (s *Shelf) Search(w *table.Sweep, found func(*table.Entry) error) *Read {
+func (s *TableSet) Search(w *table.Sweep, found func(*table.Entry) error) *Read {
 	stack := s.stack
 	return s.Start(s.vnode, func(ctx context.Context) error { return s.alarms.Search(ctx, stack, w, found) })
 }
 
-// Brought notes that entries of so many bytes have come from the tables, to be changed or deleted.
-func (s *Shelf) Brought(bytes int) { s.stale += int64(bytes) }
+// Brought records that entries of so many bytes have come from the tables, to be changed or deleted.
+func (s *TableSet) Brought(bytes int) { s.stale += int64(bytes) }
 
 // EntryBytes returns the average size of an entry in the tables.
-func (s *Shelf) EntryBytes() int {
+func (s *TableSet) EntryBytes() int {
 	var entries int64
 	for _, t := range s.stack {
 		entries += t.Head().Entries
@@ -154,7 +155,7 @@ func (s *Shelf) EntryBytes() int {
 	return int(s.size() / max(1, entries))
 }
 
-func (s *Shelf) size() (n int64) {
+func (s *TableSet) size() (n int64) {
 	for _, t := range s.stack {
 		n += t.Head().Size
 	}
@@ -162,10 +163,10 @@ func (s *Shelf) size() (n int64) {
 }
 
 // Pass is [table.Alarms.Pass].
-func (s *Shelf) Pass(w *table.Sweep) { s.alarms.Pass(w) }
+func (s *TableSet) Pass(w *table.Sweep) { s.alarms.Pass(w) }
 
 // Report tells the host what the slice has in memory; see [Host.Weigh].
-func (s *Shelf) Report(now Use, sealed uint64) (hurry bool) {
+func (s *TableSet) Report(now Use, sealed uint64) (hurry bool) {
 	was := s.use
 	s.use = now
 	return s.Weigh(Use{now.Held - was.Held, now.Fresh - was.Fresh, now.Captured - was.Captured, now.Each}, sealed)

@@ -20,18 +20,18 @@ import (
 
 // This file answers an operator from the memory of the coordinator, so it reads no state.
 
-// Desk implements [inside.Companion].
-func (d *Dispatcher) Desk() inside.Desk { return d }
+// OperatorAPI implements [inside.CallRunner].
+func (d *Dispatcher) OperatorAPI() inside.OperatorAPI { return d }
 
-// KeepsHistory implements [inside.Desk].
+// KeepsHistory implements [inside.OperatorAPI].
 func (d *Dispatcher) KeepsHistory() bool { return d.app.History }
 
-// Give implements [inside.Desk].
+// Give implements [inside.OperatorAPI].
 func (d *Dispatcher) Give(ctx context.Context, once inside.Once, m Message) error {
 	return d.env.Give(ctx, once, m)
 }
 
-// Answer implements [inside.Desk].
+// Answer implements [inside.OperatorAPI].
 func (d *Dispatcher) Answer(question string) ([]byte, error) {
 	var q explain.Question
 	if err := json.Unmarshal([]byte(question), &q); err != nil {
@@ -106,7 +106,7 @@ func (s *scheduler) stuck() explain.Group {
 // attemptsOf needs the lock. The texts of its result are not yet safe to print.
 func (s *scheduler) attemptsOf(c *calls.Call, now time.Duration) explain.Attempts {
 	a := explain.Attempts{
-		Count: c.Tries, Next: c.PauseLeft(now), Running: s.tries[c] != nil, Shelved: c.IsShelved(), Paused: s.paused,
+		Count: c.Tries, Next: c.PauseLeft(now), Running: s.tries[c] != nil, Aside: c.IsAside(), Paused: s.paused,
 	}
 	a.Queued = a.Next == 0 && !a.Running && !c.Ended()
 	if c.Ended() && !c.Succeeded && c.Inherited && len(s.overlapping) > 0 { // see abandon
@@ -147,7 +147,7 @@ func (s *scheduler) endBackoff(c *calls.Call) {
 	s.queue.Postpone(c, s.now())
 	if c.NamedPause { // its entity may have stored the pause, and the next coordinator would go by that
 		c.NamedPause = false
-		s.noteSoon(c)
+		s.reportSoon(c)
 	}
 	s.pump(nil)
 }

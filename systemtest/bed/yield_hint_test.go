@@ -7,14 +7,14 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/yieldhint"
 )
 
-// knock is a tool that asks the coordinator to give way, and never writes its record. It stays until
+// askToYield is a tool that asks the coordinator to give way, and never writes its record. It stays until
 // a busy coordinator has looked, so the next faults meet the pause.
-func (c *cluster) knock() {
+func (c *cluster) askToYield() {
 	rec := newestIn(c.place)
 	if rec == nil {
 		return
 	}
-	tool := &yieldhint.Knocker{Store: c.place}
+	tool := &yieldhint.Asker{Store: c.place}
 	tool.Lost(context.Background(), rec.Term, oneOf(c.plan, 0, time.Minute))
 	<-time.After(time.Second)
 	c.endLater(func() { tool.Withdraw(context.Background()) })

@@ -14,8 +14,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/yieldhint"
 )
 
-// lookForKnock reads the knock beside the coordinator's work, if the rules want that.
-func (c *coordinator) lookForKnock(ctx actor.Context) {
+// lookForYieldHint reads the yield hint beside the coordinator's work, if the rules want that.
+func (c *coordinator) lookForYieldHint(ctx actor.Context) {
 	delay, begins := protocol.BeginLook(c.rules)
 	if !begins {
 		return
@@ -23,27 +23,27 @@ func (c *coordinator) lookForKnock(ctx actor.Context) {
 	root, self := ctx.ActorSystem().Root, ctx.Self()
 	c.process.Background(func(bg context.Context) {
 		if backoff.Pause(bg, delay) == nil {
-			root.Send(self, c.in.readKnock(bg))
+			root.Send(self, c.in.readYieldHint(bg))
 		}
 	})
 }
 
-// readKnock returns the knock in the store; zero if there is none, or if it cannot be read.
-func (g leaderHost) readKnock(ctx context.Context) yieldhint.Knock {
+// readYieldHint returns the yield hint in the store; zero if there is none, or if it cannot be read.
+func (g leaderHost) readYieldHint(ctx context.Context) yieldhint.Hint {
 	ctx, cancel := context.WithTimeout(ctx, yieldhint.RequestTime)
 	defer cancel()
 	object, err := g.objects.Get(ctx, yieldhint.Key, backend.Range{})
 	if err != nil {
-		return yieldhint.Knock{}
+		return yieldhint.Hint{}
 	}
 	return yieldhint.Decode(object)
 }
 
 // newcomer is what a process keeps between its tries to take a store over. These never overlap.
 type newcomer struct {
-	preload func() error       // see [Config]
-	tried   time.Time          // start of the last try; zero before the first
-	knocker *yieldhint.Knocker // nil until a try has lost
+	preload func() error     // see [Config]
+	tried   time.Time        // start of the last try; zero before the first
+	asker   *yieldhint.Asker // nil until a try has lost
 }
 
 const takeOver = "take the store over"
@@ -64,18 +64,18 @@ func (l *Leading) approach(ctx context.Context, rec *backend.Record) error {
 		"instance %s, incarnation %s, keeps writing records and has not given way yet: "+
 			"if it runs v0.4.0 or older, stop it first; do so too if the store is very slow",
 		rec.Coordinator.Instance, rec.Coordinator.Incarnation))
-	if n.knocker == nil {
-		n.knocker = &yieldhint.Knocker{Store: l.objects}
-		l.process.Background(l.withdrawKnock)
+	if n.asker == nil {
+		n.asker = &yieldhint.Asker{Store: l.objects}
+		l.process.Background(l.withdrawYieldHint)
 	}
-	n.knocker.Lost(ctx, rec.Term, time.Since(n.tried))
+	n.asker.Lost(ctx, rec.Term, time.Since(n.tried))
 	return nil
 }
 
-// withdrawKnock ends the other process's pause once this one has its term, or has given up.
-func (l *Leading) withdrawKnock(ctx context.Context) {
+// withdrawYieldHint ends the other process's pause once this one has its term, or has given up.
+func (l *Leading) withdrawYieldHint(ctx context.Context) {
 	if l.process.Await(ctx, func() bool { return l.newest.Load().Ours }) == nil {
 		l.process.Problems().Fine(takeOver)
 	}
-	l.newcomer.knocker.Withdraw(ctx)
+	l.newcomer.asker.Withdraw(ctx)
 }

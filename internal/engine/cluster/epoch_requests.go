@@ -17,8 +17,8 @@ func newChanges(coordinator *Link) *Changes { return &Changes{coordinator: coord
 // Changed is the number of these vnodes.
 func (c *Changes) Changed() int64 { return c.dirty.Load() }
 
-// Note notes that one more vnode has changes, or one less. The first one requests an epoch.
-func (c *Changes) Note(changed bool) {
+// Report records that one more vnode has changes, or one less. The first one requests an epoch.
+func (c *Changes) Report(changed bool) {
 	if !changed {
 		c.dirty.Add(-1)
 	} else if c.dirty.Add(1) == 1 {

@@ -14,9 +14,10 @@ const (
 // Gathered tells the checkpointer that the callers are back.
 type Gathered struct{}
 
-// Crowd counts the events whose senders wait for a seal. Callers who get their answers mostly ask again at once. If the next epoch began without
-// them, they would split into two groups that take turns, and each answer would take two epochs.
-type Crowd struct {
+// SealWaiters counts the events whose senders wait for a seal. Callers who get their answers mostly ask
+// again at once. If the next epoch began without them, they would split into two groups that take
+// turns, and each answer would take two epochs.
+type SealWaiters struct {
 	system *System
 
 	mu       sync.Mutex // guards the fields below
@@ -28,7 +29,7 @@ type Crowd struct {
 }
 
 // Ask counts events that a vnode has applied.
-func (c *Crowd) Ask(n int) {
+func (c *SealWaiters) Ask(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.missing -= n; c.awaited && c.missing <= 0 {
@@ -37,15 +38,15 @@ func (c *Crowd) Ask(n int) {
 	}
 }
 
-// Cut notes that all vnodes have captured, with so many of these events.
-func (c *Crowd) Cut(n int) {
+// Cut records that all vnodes have captured, with so many of these events.
+func (c *SealWaiters) Cut(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.captured, c.cutAt = n, time.Now()
 }
 
-// Sealed notes that their callers are about to get answers.
-func (c *Crowd) Sealed() {
+// Sealed records that their callers are about to get answers.
+func (c *SealWaiters) Sealed() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
@@ -54,7 +55,7 @@ func (c *Crowd) Sealed() {
 }
 
 // Await returns how long the captures of an attempt should wait. If the callers are back sooner, the checkpointer gets [Gathered].
-func (c *Crowd) Await() time.Duration {
+func (c *SealWaiters) Await() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	left := time.Until(c.until)

@@ -9,28 +9,29 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/yieldhint"
 )
 
-// In one of five worlds, writers knock. Few of them write a record, reads fail, and the last knock
-// stays for ever. All invariants must hold all the same, and everything must be sealed in the end.
+// In one of five worlds, writers ask the coordinator to yield. Few of them write a record, reads fail,
+// and the last yield hint stays for ever. All invariants must hold all the same, and everything must be
+// sealed in the end.
 
-func (w *world) hasKnocks() bool { return w.seed%5 == 2 }
+func (w *world) hasYieldHints() bool { return w.seed%5 == 2 }
 
-// knock now and then writes a knock, perhaps for a term that is over, or withdraws it.
-func (w *world) knock() {
-	if !w.hasKnocks() || w.quiet || !w.chance(.02) {
+// askToYield now and then writes a yield hint, perhaps for a term that is over, or withdraws it.
+func (w *world) askToYield() {
+	if !w.hasYieldHints() || w.quiet || !w.chance(.02) {
 		return
 	}
-	var k yieldhint.Knock
+	var k yieldhint.Hint
 	if w.chance(.6) {
-		k = yieldhint.Knock{ID: w.uuid(), Term: w.store.newest().Term, Try: time.Duration(w.r.IntN(500)) * turn}
+		k = yieldhint.Hint{ID: w.uuid(), Term: w.store.newest().Term, Try: time.Duration(w.r.IntN(500)) * turn}
 	}
-	w.request(nil, func() { w.knocked = k })
+	w.request(nil, func() { w.yieldHint = k })
 }
 
-// lookForKnock reads the knock if the coordinator wants that. It also checks the rule: a coordinator
+// lookForYieldHint reads the yield hint if the coordinator wants that. It also checks the rule: a coordinator
 // that gives way opens no attempt and creates no record, and plans to continue within 4 s.
-func (p *process) lookForKnock() {
+func (p *process) lookForYieldHint() {
 	w, c := p.w, p.coord
-	if !w.hasKnocks() {
+	if !w.hasYieldHints() {
 		return
 	}
 	p.checkPause()
@@ -39,7 +40,7 @@ func (p *process) lookForKnock() {
 		return
 	}
 	w.pending.put(pendingCall{p: p, at: w.now + delay, call: func() {
-		k := w.knocked
+		k := w.yieldHint
 		if w.chance(w.putLoss) {
 			k.ID = uuid.Nil
 		}

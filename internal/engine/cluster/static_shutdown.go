@@ -20,9 +20,9 @@ import (
 // after they asked it to stop.
 const lingerFor = 8 * time.Second
 
-// Farewell lets the members of a static cluster close at different times. No epoch is sealed once one of them has ended, so each stays until
-// the others have sealed their inputs too.
-type Farewell struct {
+// StaticShutdown lets the members of a static cluster close at different times. No epoch is sealed once
+// one of them has ended, so each stays until the others have sealed their inputs too.
+type StaticShutdown struct {
 	process *local.Process
 	newest  *local.Newest
 	peers   *Peers
@@ -38,12 +38,15 @@ type lastInputs struct {
 	wire.Inputs
 }
 
-func newFarewell(here local.Parts, c Parts) *Farewell {
-	return &Farewell{process: here.Process, newest: here.Newest, peers: c.Peers, elastic: c.Elastic, said: map[string]lastInputs{}}
+func newStaticShutdown(here local.Parts, c Parts) *StaticShutdown {
+	return &StaticShutdown{
+		process: here.Process, newest: here.Newest, peers: c.Peers, elastic: c.Elastic,
+		said: map[string]lastInputs{},
+	}
 }
 
 // Heard takes what another member says of its inputs.
-func (f *Farewell) Heard(from vnode.Member, m wire.Inputs) {
+func (f *StaticShutdown) Heard(from vnode.Member, m wire.Inputs) {
 	k := f.newest.Load()
 	if f.process.Client() || memberOf(k.Rec, from.Instance) != from {
 		return
@@ -58,7 +61,7 @@ func (f *Farewell) Heard(from vnode.Member, m wire.Inputs) {
 }
 
 // hasInputs reports whether this process reads a source or has a producer.
-func (f *Farewell) hasInputs(w *vnode.View) bool {
+func (f *StaticShutdown) hasInputs(w *vnode.View) bool {
 	self := slices.Index(w.Assignment.Members, f.process.Self())
 	return slices.Contains(slices.Collect(maps.Values(w.Openers)), f.process.Sender()) ||
 		self >= 0 && slices.ContainsFunc(w.Assignment.Sources, func(s vnode.SourceOwner) bool { return s.Owner == self && s.Log != layout.Sent })
@@ -66,7 +69,7 @@ func (f *Farewell) hasInputs(w *vnode.View) bool {
 
 // Linger serves the other members until none has an open input, or one is gone. It leaves a quarter of the time of ctx for the rest of
 // the close. The inputs of this instance must be shut. It reports whether those of others are still open.
-func (f *Farewell) Linger(ctx context.Context) (othersGoOn bool) {
+func (f *StaticShutdown) Linger(ctx context.Context) (othersGoOn bool) {
 	if !f.peers.Clustered() {
 		return false
 	}
@@ -90,7 +93,7 @@ func (f *Farewell) Linger(ctx context.Context) (othersGoOn bool) {
 }
 
 // awaited lists the other members that may have open inputs.
-func (f *Farewell) awaited() (ids []string) {
+func (f *StaticShutdown) awaited() (ids []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, m := range f.newest.Load().Rec.Assignment.Members {
@@ -102,7 +105,7 @@ func (f *Farewell) awaited() (ids []string) {
 }
 
 // broken reports whether a member has closed and has not come back.
-func (f *Farewell) broken() bool {
+func (f *StaticShutdown) broken() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for id, last := range f.said {
@@ -114,7 +117,7 @@ func (f *Farewell) broken() bool {
 }
 
 // WhileWhole runs a step that waits for an epoch. If a member has closed, or does so meanwhile, it gives the step up without an error.
-func (f *Farewell) WhileWhole(ctx context.Context, step func(context.Context) error) error {
+func (f *StaticShutdown) WhileWhole(ctx context.Context, step func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	broke := make(chan bool)
 	go func() {

@@ -17,7 +17,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
-// deaf makes a process act like v0.4.0, which reads no knock.
+// deaf makes a process act like v0.4.0, which reads no yield hint.
 var deaf = backendtest.Rule{Op: backendtest.Get, Key: yieldhint.Key, Err: backend.ErrNotFound}
 
 // onBucket opens a process whose requests take some time.
@@ -181,20 +181,20 @@ func TestGivingWayInVainCostsLittle(t *testing.T) {
 	slowtest.Costly(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
-		knocks, laterTerm uint64
-		most              time.Duration // of ten seconds without a record
+		hints, laterTerm uint64
+		most             time.Duration // of ten seconds without a record
 	}{
-		"killed writer": {knocks: 1, most: 2 * time.Second},
-		"other term":    {knocks: 1, laterTerm: 1},
-		"endless":       {knocks: 100, most: 4 * time.Second},
+		"killed writer": {hints: 1, most: 2 * time.Second},
+		"other term":    {hints: 1, laterTerm: 1},
+		"endless":       {hints: 100, most: 4 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T, s *store) {
 				newBusyApp(t, s)
-				writer, last := yieldhint.Knocker{Store: s.objects}, s.opened().Newest
+				writer, last := yieldhint.Asker{Store: s.objects}, s.opened().Newest
 				var still time.Duration
 				for i := range uint64(100) {
-					if i < c.knocks {
+					if i < c.hints {
 						writer.Lost(t.Context(), last.Term+c.laterTerm, 0)
 					}
 					quiet(100 * time.Millisecond)

@@ -62,9 +62,10 @@ func tablesOf(pool *tables.Pool, r *backend.RestoredSlice) (all table.Stack) {
 	return all
 }
 
-// shelve gives an empty slice its shelf, and returns the number of deltas that it has loaded for that. If the deltas above the tables do not fit in the
-// memory, they become a scratch table. That is the case after a program without tables, and in a migration.
-func (s *Restorer) shelve(
+// loadTables gives an empty slice its table set, and returns the number of deltas that it has loaded
+// for that. If the deltas above the tables do not fit in the memory, they become a scratch table. That
+// is the case after a program without tables, and in a migration.
+func (s *Restorer) loadTables(
 	ctx context.Context, slice access.Slice, r *backend.RestoredSlice, rec *backend.Record,
 ) (loaded int, err error) {
 	// The stored tables stay in use, unless their states are migrated.
@@ -97,7 +98,7 @@ func (s *Restorer) shelve(
 			return 0, &api.DecodeError{Vnode: r.Vnode, Err: err}
 		}
 	}
-	slice.Shelve(cold.NewShelf(s.pool, int(r.Vnode), stored, scratch))
+	slice.UseTables(cold.NewTableSet(s.pool, int(r.Vnode), stored, scratch))
 	return loaded, nil
 }
 
@@ -159,7 +160,10 @@ func (s *Restorer) converter(older stateCodec) func(*table.Entry) ([]byte, error
 // continues reports whether a record still has the stored tables of a slice that was loaded before.
 func (x *prefetchedSlice) continues(rec *backend.Record, v vnode.ID) bool {
 	chain := rec.Chain(v)
-	return len(chain) >= len(x.tables) && slices.EqualFunc(x.tables, chain[:len(x.tables)], func(e vnode.Epoch, place int) bool {
+	if len(chain) < len(x.tables) {
+		return false
+	}
+	return slices.EqualFunc(x.tables, chain[:len(x.tables)], func(e vnode.Epoch, place int) bool {
 		return rec.Segments[place].Through == e
 	})
 }

@@ -15,9 +15,10 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// seat is the place of a vnode in the actor system: its mailbox, and the actor that serves it. Go cannot stop a goroutine. So an actor that is
-// stuck in the app is left behind, and a new one goes on with the mailbox.
-type seat struct {
+// actorSlot is the place of a vnode in the actor system: its mailbox, and the actor that serves it. Go
+// cannot stop a goroutine. So an actor that is stuck in the app is left behind, and a new one goes on
+// with the mailbox.
+type actorSlot struct {
 	vnode      vnode.ID
 	timeout    time.Duration // of a turn; 0 for none
 	halt       atomic.Bool   // a sender has asked for that since the last look
@@ -34,8 +35,9 @@ type seat struct {
 	actor actor.Actor
 }
 
-// vacate leaves the watch to the actor. So it does with the producer, unless the actor runs none of the engine's code again.
-func (s *seat) vacate(timedOut bool) {
+// vacate leaves the watch to the actor. So it does with the producer, unless the actor runs none of the
+// engine's code again.
+func (s *actorSlot) vacate(timedOut bool) {
 	if s.watch = stall.NewWatch(s.timeout); !timedOut {
 		s.producer = s.producerOf(s.vnode)
 	}
@@ -43,39 +45,39 @@ func (s *seat) vacate(timedOut bool) {
 }
 
 // label differs from that of every other actor of the process.
-func (s *seat) label() string { return fmt.Sprintf("%d@%p", s.vnode, s.watch) }
+func (s *actorSlot) label() string { return fmt.Sprintf("%d@%p", s.vnode, s.watch) }
 
-// occupy is the [actor.Producer] of the seat.
-func (s *seat) occupy() actor.Actor {
+// occupy is the [actor.Producer] of the slot.
+func (s *actorSlot) occupy() actor.Actor {
 	s.actor = s.producer()
 	return s
 }
 
 // replace follows the dismissal of the actor, whose goroutine never returns to the mailbox.
-func (s *seat) replace(timedOut bool) {
+func (s *actorSlot) replace(timedOut bool) {
 	s.vacate(timedOut)
 	s.occupy()
 	s.runners.replace(s.serve)
 }
 
 // Receive implements [actor.Actor].
-func (s *seat) Receive(ctx actor.Context) {
+func (s *actorSlot) Receive(ctx actor.Context) {
 	pprof.SetGoroutineLabels(s.labels)
 	s.actor.Receive(ctx)
 }
 
 // Throughput implements [actor.Dispatcher].
-func (*seat) Throughput() int { return throughput }
+func (*actorSlot) Throughput() int { return throughput }
 
 // Schedule implements [actor.Dispatcher].
-func (s *seat) Schedule(serve func()) {
+func (s *actorSlot) Schedule(serve func()) {
 	s.serve = serve
 	s.runners.schedule(serve)
 }
 
 // stackIn finds the functions that the actor has called in the text of a goroutine profile, the
 // innermost first.
-func (s *seat) stackIn(profile string) (stack []string) {
+func (s *actorSlot) stackIn(profile string) (stack []string) {
 	for goroutine := range strings.SplitSeq(profile, "\n\n") {
 		// Goroutines that the app starts have the label too, but no frame of the actor.
 		calls, _, ours := strings.Cut(goroutine, "/vnode.(*Actor[")

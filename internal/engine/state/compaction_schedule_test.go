@@ -7,10 +7,10 @@ import (
 )
 
 // Whatever the gaps between beats, a capture reaches back exactly to an earlier one, over the power of radix that divides its number.
-func TestRhythmCountsBeatsAndNotAttempts(t *testing.T) {
+func TestCompactionScheduleCountsBeatsAndNotAttempts(t *testing.T) {
 	for _, gap := range []uint64{1, 13} {
 		const first = 1000
-		var r rhythm
+		var r compactionSchedule
 		attemptOf := func(n uint64) uint64 { return min(n, first) + (max(n, first)-first)*gap }
 		for n := uint64(first); n < 3000; n++ {
 			r.beat(vnode.Epoch(attemptOf(n)))

@@ -26,7 +26,7 @@ func (c payOut) Apply(t *entity.Turn, a *Account) error {
 	return nil
 }
 
-func doorApp() bankApp {
+func directApp() bankApp {
 	more := []entity.Part{entity.Applies[credit](), entity.Applies[payOut]()}
 	app := entity.NewApp[Bank]("bank", append(parts(&service{}, entity.CallLimits{}), more...)...)
 	app.Errors = []error{errFunds}
@@ -37,7 +37,7 @@ func has(cents int) func(*Account) bool { return func(a *Account) bool { return 
 
 func TestInstanceTellsAsksGetsAndAwaits(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(doorApp())
+		b.open(directApp())
 		ctx, in := t.Context(), b.in
 		_, err := entity.Get[Account](ctx, in, "ann")
 		want(t, "no account is found", errors.Is(err, entity.ErrNotFound), true)
@@ -76,9 +76,9 @@ func TestAwaitReturnsOnlyWhatIsSealed(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		faults := backendtest.NewFaults(b.objects, 1)
 		b.objects = faults
-		b.open(doorApp())
+		b.open(directApp())
 		outage := faults.Add(backendtest.Rule{Op: backendtest.Create, Err: backend.ErrUnknown})
-		_, err := b.desk.Send(t.Context(), entity.Telling("ann", credit{1}))
+		_, err := b.sender.Send(t.Context(), entity.Telling("ann", credit{1}))
 		must(t, err)
 		soon, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
@@ -94,9 +94,9 @@ func TestAwaitReadsTheStoreOnlyForAnEntityThatAlwaysChanges(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		faults := backendtest.NewFaults(b.objects, 1)
 		b.objects = faults
-		b.open(doorApp())
+		b.open(directApp())
 		send := func() {
-			_, err := b.desk.Send(t.Context(), entity.Telling("ann", credit{1}))
+			_, err := b.sender.Send(t.Context(), entity.Telling("ann", credit{1}))
 			must(t, err)
 		}
 		b.do(entity.Telling("ann", credit{1}))
@@ -131,13 +131,13 @@ func TestAwaitReadsTheStoreOnlyForAnEntityThatAlwaysChanges(t *testing.T) {
 
 func TestInstanceKeepsOneNameThroughRestartsAndRegainsIt(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.config = func(c *sheaf.Config) { c.Names = 2 } // the desk has the other
+		b.config = func(c *sheaf.Config) { c.Names = 2 } // the sender has the other
 		for range 4 {
-			b.open(doorApp())
+			b.open(directApp())
 			must(t, entity.Tell(t.Context(), b.in, "ann", credit{1}))
 			b.crash()
 		}
-		b.open(doorApp())
+		b.open(directApp())
 		must(t, entity.Tell(t.Context(), b.in, "ann", credit{1}))
 		_, err := b.in.Producer(t.Context(), "instance:local")
 		must(t, err)
@@ -146,10 +146,10 @@ func TestInstanceKeepsOneNameThroughRestartsAndRegainsIt(t *testing.T) {
 	})
 }
 
-func TestEveryMemberIsADoor(t *testing.T) {
+func TestEveryMemberReachesEveryEntity(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		ctx, c := t.Context(), sheaftest.NewCluster(t, doorApp(), 3)
+		ctx, c := t.Context(), sheaftest.NewCluster(t, directApp(), 3)
 		for n := range 9 {
 			must(t, entity.Tell(ctx, c.Member(n%3), "ann", credit{1}))
 			ann, err := entity.Get[Account](ctx, c.Member((n+1)%3), "ann")
@@ -174,7 +174,7 @@ func TestEveryMemberIsADoor(t *testing.T) {
 
 func TestHistoryOfTheManual(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(doorApp())
+		b.open(directApp())
 		b.do(entity.Telling("ann", credit{9}), entity.Telling("ann", payOut{2}), entity.Telling("ann", payOut{3}))
 		month, err := entity.Await(t.Context(), b.in, "ann/2000-01", func(l *Ledger) bool { return len(l.Lines) == 2 })
 		want(t, "the month", fmt.Sprint(month.Lines, err), "[paid 2, left 7 paid 3, left 4] <nil>")

@@ -16,7 +16,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/sidecar"
 )
 
-// The command and the members exchange two notes in the store, which v0.4.0 ignores. The
+// The command and the members exchange two sidecar objects in the store, which v0.4.0 ignores. The
 // command does not write the record itself: only members know which release their peers run.
 
 const (
@@ -26,7 +26,7 @@ const (
 	requestLife = time.Minute            // much longer, since the clocks may differ
 )
 
-// request is the note of the command.
+// request is the sidecar object of the command.
 type request struct {
 	ID     uuid.UUID `json:"id"`
 	DryRun bool      `json:"dry_run,omitempty"`
@@ -51,7 +51,7 @@ func (r request) holdsFor(rec *backend.Record) bool {
 	return r.Assignment == rec.Assignment.Version && time.Now().Before(cmp.Or(r.Until, r.Expires))
 }
 
-// reply is the note of a member.
+// reply is the sidecar object of a member.
 type reply struct {
 	ID      uuid.UUID          `json:"id"`                // of the request
 	Refusal *api.FinalizeError `json:"refusal,omitempty"` // nil if nothing was in the way

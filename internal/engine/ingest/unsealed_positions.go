@@ -5,18 +5,19 @@ import (
 	"slices"
 )
 
-// maxSpans bounds the memory of a trail (I8): 16 bytes each.
+// maxSpans bounds the memory of [unsealedPositions] (I8): 16 bytes each.
 const maxSpans = 1 << 16
 
-// trail holds the positions of the unsealed events that a source has read. When it reads them again, all must be there (I4). A log
-// without gaps needs one span. A full trail holds the oldest positions and the newest one.
-type trail []span
+// unsealedPositions holds the positions of the unsealed events that a source has read. When it reads
+// them again, all must be there (I4). A log without gaps needs one span. When it is full, it holds the
+// oldest positions and the newest one.
+type unsealedPositions []span
 
 // span holds consecutive positions.
 type span struct{ first, last uint64 }
 
 // add adds ascending positions, as far as they are new.
-func (t *trail) add(positions []uint64) {
+func (t *unsealedPositions) add(positions []uint64) {
 	first, last := positions[0], positions[len(positions)-1]
 	switch {
 	case last-first == uint64(len(positions)-1):
@@ -30,7 +31,7 @@ func (t *trail) add(positions []uint64) {
 	}
 }
 
-func (t *trail) extend(s span) {
+func (t *unsealedPositions) extend(s span) {
 	if n := len(*t); n > 0 && s.first-1 <= (*t)[n-1].last {
 		(*t)[n-1].last = max((*t)[n-1].last, s.last)
 		return
@@ -39,7 +40,7 @@ func (t *trail) extend(s span) {
 }
 
 // behind returns the spans that reach beyond a position.
-func (t trail) behind(at uint64) trail {
+func (t unsealedPositions) behind(at uint64) unsealedPositions {
 	i, found := slices.BinarySearchFunc(t, at, func(s span, at uint64) int { return cmp.Compare(s.last, at) })
 	if found {
 		i++
@@ -48,14 +49,15 @@ func (t trail) behind(at uint64) trail {
 }
 
 // forget drops the positions up to one.
-func (t *trail) forget(to uint64) {
+func (t *unsealedPositions) forget(to uint64) {
 	if *t = t.behind(to); len(*t) > 0 {
 		(*t)[0].first = max((*t)[0].first, to+1)
 	}
 }
 
-// skipped returns the first position of the trail that a reader has jumped over, on its way from at through positions; 0 if there is none.
-func (t trail) skipped(at uint64, positions []uint64) uint64 {
+// skipped returns the first of these positions that a reader has jumped over, on its way from at
+// through positions; 0 if there is none.
+func (t unsealedPositions) skipped(at uint64, positions []uint64) uint64 {
 	t = t.behind(at)
 	for _, next := range positions {
 		if len(t) == 0 {
@@ -72,7 +74,7 @@ func (t trail) skipped(at uint64, positions []uint64) uint64 {
 }
 
 // last returns the newest position; 0 if there is none.
-func (t trail) last() uint64 {
+func (t unsealedPositions) last() uint64 {
 	if len(t) == 0 {
 		return 0
 	}

@@ -31,18 +31,18 @@ const (
 
 // rejections holds the events that were rejected without a dead-letter hook.
 type rejections struct {
-	mu     sync.Mutex // guards the fields below
-	untold map[generation]*untold
-	status api.RejectedStatus
+	mu         sync.Mutex // guards the fields below
+	unreported map[generation]*unreported
+	status     api.RejectedStatus
 }
 
-// untold is the error that the next flush of an origin returns.
-type untold struct {
+// unreported is the error that the next flush of an origin returns.
+type unreported struct {
 	api.RejectedError
 	positions map[uint64]struct{} // positions already counted: a vnode that restarts rejects the same events again
 }
 
-// add notes events of a source or producer of this instance.
+// add records events of a source or producer of this instance.
 func (r *rejections) add(x *rejection) {
 	if len(x.Positions) == 0 {
 		return
@@ -52,8 +52,8 @@ func (r *rejections) add(x *rejection) {
 	r.show(x, r.of(x).add(x))
 }
 
-// note notes events that are reported to another instance.
-func (r *rejections) note(x *rejection) {
+// remember keeps events that are reported to another instance.
+func (r *rejections) remember(x *rejection) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.show(x, len(x.Positions))
@@ -67,24 +67,24 @@ func (r *rejections) show(x *rejection, count int) {
 }
 
 // of returns the unreported events of an origin. The caller holds the lock.
-func (r *rejections) of(x *rejection) *untold {
+func (r *rejections) of(x *rejection) *unreported {
 	key := generation{x.Origin, x.Generation}
-	u := r.untold[key]
+	u := r.unreported[key]
 	if u != nil {
 		return u
 	}
-	u = &untold{RejectedError: api.RejectedError{Origin: x.Origin}, positions: map[uint64]struct{}{}}
-	if r.untold == nil {
-		r.untold = map[generation]*untold{}
+	u = &unreported{RejectedError: api.RejectedError{Origin: x.Origin}, positions: map[uint64]struct{}{}}
+	if r.unreported == nil {
+		r.unreported = map[generation]*unreported{}
 	}
-	if len(r.untold) < maxRejectedOrigins {
-		r.untold[key] = u
+	if len(r.unreported) < maxRejectedOrigins {
+		r.unreported[key] = u
 	}
 	return u
 }
 
 // add counts events, and returns how many of them were not counted before.
-func (u *untold) add(x *rejection) int {
+func (u *unreported) add(x *rejection) int {
 	before := u.Count
 	if first := x.Positions[0]; before == 0 || first < u.Position {
 		u.Position, u.Err = first, x.err
@@ -111,10 +111,10 @@ func (r *rejections) take(asked func(generation) bool) []*api.RejectedError {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var out []*api.RejectedError
-	for key, u := range r.untold {
+	for key, u := range r.unreported {
 		if asked(key) {
 			out = append(out, &u.RejectedError)
-			delete(r.untold, key)
+			delete(r.unreported, key)
 		}
 	}
 	slices.SortStableFunc(out, func(a, b *api.RejectedError) int { return cmp.Compare(a.Origin, b.Origin) })
@@ -127,25 +127,25 @@ const maxLosses = 1024
 
 // losses are the events that fenced producers of this instance lost. They are kept until a flush has returned them.
 type losses struct {
-	mu     sync.Mutex // guards the field below
-	untold map[generation]*api.FencedError
+	mu         sync.Mutex // guards the field below
+	unreported map[generation]*api.FencedError
 }
 
 func (l *losses) add(key generation, e *api.FencedError) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.untold == nil {
-		l.untold = map[generation]*api.FencedError{}
+	if l.unreported == nil {
+		l.unreported = map[generation]*api.FencedError{}
 	}
-	if len(l.untold) < maxLosses {
-		l.untold[key] = e
+	if len(l.unreported) < maxLosses {
+		l.unreported[key] = e
 	}
 }
 
 func (l *losses) drop(key generation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	delete(l.untold, key)
+	delete(l.unreported, key)
 }
 
 // take returns all losses, and forgets them.
@@ -153,10 +153,10 @@ func (l *losses) take() []*api.FencedError {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var out []*api.FencedError
-	for _, e := range l.untold {
+	for _, e := range l.unreported {
 		out = append(out, e)
 	}
-	clear(l.untold)
+	clear(l.unreported)
 	slices.SortStableFunc(out, func(a, b *api.FencedError) int { return cmp.Compare(a.Producer, b.Producer) })
 	return out
 }

@@ -8,9 +8,11 @@ const (
 	groups = 8  // of vnodes; each reaches far back in other beats, so that no epoch is much larger than others
 )
 
-// rhythm says how far captures reach back. A beat is an attempt in which the instance writes. In beat n, a vnode reaches back over the largest
-// power of radix that divides n, with n shifted by group. All vnodes of a group do so together, so that whole segments of changes become obsolete.
-type rhythm struct {
+// compactionSchedule says how far captures reach back. A beat is an attempt in which the instance
+// writes. In beat n, a vnode reaches back over the largest power of radix that divides n, with n
+// shifted by group. All vnodes of a group do so together, so that whole segments of changes become
+// obsolete.
+type compactionSchedule struct {
 	n    uint64                      // of the newest beat
 	last [groups][levels]vnode.Epoch // attempt of the newest beat that reached back over at least radix^level
 	to   [groups]vnode.Epoch         // how far the newest beat reaches
@@ -19,7 +21,7 @@ type rhythm struct {
 func shifted(n uint64, group int) uint64 { return n + (radix+1)*uint64(group) }
 
 // beat counts an attempt. The first one takes all attempts before it for beats, so that a process that starts often still reaches far back.
-func (r *rhythm) beat(attempt vnode.Epoch) {
+func (r *compactionSchedule) beat(attempt vnode.Epoch) {
 	if r.n == 0 {
 		r.begin(uint64(attempt) - 1)
 	}
@@ -34,10 +36,10 @@ func (r *rhythm) beat(attempt vnode.Epoch) {
 }
 
 // newest returns the attempt of the newest beat.
-func (r *rhythm) newest() vnode.Epoch { return r.last[0][0] }
+func (r *compactionSchedule) newest() vnode.Epoch { return r.last[0][0] }
 
 // again lets an attempt take the place of the newest beat, which was not sealed.
-func (r *rhythm) again(attempt vnode.Epoch) {
+func (r *compactionSchedule) again(attempt vnode.Epoch) {
 	for g, old := 0, r.newest(); g < groups; g++ {
 		for level := 0; level < levels && r.last[g][level] == old; level++ {
 			r.last[g][level] = attempt
@@ -45,7 +47,7 @@ func (r *rhythm) again(attempt vnode.Epoch) {
 	}
 }
 
-func (r *rhythm) begin(n uint64) {
+func (r *compactionSchedule) begin(n uint64) {
 	r.n = n
 	for g := range r.last {
 		for level, length := 0, uint64(1); level < levels; level, length = level+1, length*radix {
@@ -55,4 +57,4 @@ func (r *rhythm) begin(n uint64) {
 }
 
 // reach returns the epoch back to which a vnode reaches in the newest beat.
-func (r *rhythm) reach(v vnode.ID) vnode.Epoch { return r.to[v%groups] }
+func (r *compactionSchedule) reach(v vnode.ID) vnode.Epoch { return r.to[v%groups] }

@@ -9,8 +9,8 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// Desk is the side of a [Companion] that serves an operator.
-type Desk interface {
+// OperatorAPI is the side of a [CallRunner] that serves an operator.
+type OperatorAPI interface {
 	// Answer answers an explain.Question, if this member coordinates. It may be called before Start.
 	Answer(question string) ([]byte, error)
 	// KeepsHistory reports whether the app has the part entity.History.
@@ -29,9 +29,9 @@ type Message struct {
 
 // Operating is what the dashboard needs to show entities, and to act on them.
 type Operating struct {
-	Desk Desk
-	Log  *zap.Logger
-	// Consult takes a question to the desk of a member.
+	OperatorAPI OperatorAPI
+	Log         *zap.Logger
+	// Consult takes a question to the operator API of a member.
 	Consult func(ctx context.Context, instance, question string) ([]byte, error)
 	// CopyVnode returns the live states of a vnode as a delta, encoded by its owner.
 	CopyVnode func(context.Context, vnode.ID) ([]byte, error)
