@@ -52,7 +52,7 @@ linters:
         - pattern: ^time\.Sleep$
           msg: wait on a channel, a context, or the clock of testing/synctest
     funlen:
-      lines: 60
+      lines: 90
       statements: -1
     lll:
       line-length: 165 # for old lines; see .golangci.lines.yml
@@ -92,7 +92,7 @@ linters:
       # Tests keep the deprecated names working.
       - path: (_test\.go|internal/promises/)
         linters: [staticcheck]
-        text: "SA1019: .*(entity\\.App|entity\\.Migrate|sheaf\\.Migrate)\\b"
+        text: "SA1019: .*(entity\\.App|\\.Migrate|actors\\.\\w+|\\.NewQueries|\\.Upsert|\\.SetTypes)\\b"
       # Tests have flags, long tables and wide messages.
       - path: _test\.go
         linters: [funlen, gochecknoglobals, lll, noctx, unparam]

@@ -1,16 +1,208 @@
 package sheaf
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/deploy"
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/engine/cluster"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/level"
+	"github.com/sheaf-go/sheaf/remote"
 )
+
+// Verdict says how a release can follow the one that runs. If the first three fields are nil, members
+// can be replaced one at a time, forward and back.
+type Verdict struct {
+	// Refusal is the error that [Open] would return. If it is set, the other fields are not.
+	Refusal error
+	// NeedsStop is why all members of a cluster must be closed before the first new one starts. It does
+	// not concern a single process.
+	NeedsStop error
+	// Irreversible is why the running release is refused once this one has stored something.
+	Irreversible error
+	// Unchecked lists what the verdict assumes, since the check could not see it.
+	Unchecked []string
+}
+
+// String returns the verdict as sentences, one in each line.
+func (v Verdict) String() string {
+	if v.Refusal != nil {
+		return fmt.Sprint("the release is refused: ", v.Refusal)
+	}
+	lines := []string{"the release rolls", "it can be taken back"}
+	if v.NeedsStop != nil {
+		lines[0] = fmt.Sprint("the release needs a stop of the cluster: ", v.NeedsStop)
+	}
+	if v.Irreversible != nil {
+		lines[1] = fmt.Sprint("it cannot be taken back: ", v.Irreversible)
+	}
+	for _, assumed := range v.Unchecked {
+		lines = append(lines, "not checked: "+assumed)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// verdictOn judges the app on a store, by the steps of [member.start].
+func (a *description) verdictOn(ctx context.Context, store deploy.Store, cfg Config) (Verdict, error) {
+	unsealed, rec, err := store.Unsealed(ctx)
+	if err != nil {
+		return Verdict{}, err
+	}
+	store.Record = rec
+	alone := !inCluster(cfg.State)
+	p, refusal := a.admitOwn(rec, identityOf(cfg, a), alone)
+	if refusal == nil {
+		refusal = unsealed.Check(rec, p)
+	}
+	if refusal != nil {
+		return Verdict{Refusal: refusal}, nil //nolint:nilerr // that is the verdict
+	}
+	err = a.judgeValues(ctx, store, p)
+	if refused, is := errors.AsType[*deploy.RefusedError](err); is {
+		return Verdict{Refusal: refused.Err}, nil
+	}
+	if err != nil {
+		return Verdict{}, err
+	}
+
+	var v Verdict
+	running := a.runningOn(rec, p, &v)
+	v.NeedsStop = a.needsStop(running, p, !alone && cfg.State.Discovery != backend.DiscoveryDynamic)
+	reached := level.Policy{Limit: cfg.State.Level, Alone: alone}.OfTerm(rec)
+	v.Irreversible = irreversible(rec, p, max(level.Of(rec), reached))
+	// The store does not say whether the running program holds its level, or has an older Sheaf.
+	if rec.Term > 0 && reached > max(level.Of(rec), layout.Level6) {
+		v.Unchecked = append(v.Unchecked, fmt.Sprintf("that the running release can open a store of level %d, "+
+			"to which Open raises this one; with an older Sheaf it cannot, so set state.level to %d",
+			reached, max(level.Of(rec), layout.Level6)))
+	}
+	return v, nil
+}
+
+// verdictBeside judges the app without a store.
+func (a *description) verdictBeside(running deploy.Description) Verdict {
+	rec, id := running.Record(), identityOf(Config{}, a)
+	returns := a.Version < running.Version
+	if returns {
+		rec = running.RecordAfter(a.Version, id.StateShape)
+	}
+	rec.Identity.Capacity = id.Capacity
+	rec.Identity.Cluster = id.Cluster
+	p, refusal := a.admitOwn(rec, id, true)
+	if refusal != nil {
+		return Verdict{Refusal: refusal}
+	}
+	v := Verdict{NeedsStop: a.needsStop(running, p, false), Irreversible: irreversible(rec, p, layout.NewestFormat)}
+	if returns {
+		v.Unchecked = append(v.Unchecked, "that the store lists this release among the earlier ones that may return")
+	}
+	if removed := a.changes.Removed; removed != nil {
+		v.Unchecked = append(v.Unchecked, "that no entity needs what is removed or retyped: "+strings.Join(removed, ", "))
+	}
+	if a.Version > running.Version && layout.TraitsOf(&p).Converts(running.Version) {
+		v.Unchecked = append(v.Unchecked, "that the migration succeeds for each stored value")
+	}
+	if running.Sends && (!a.Sends || codec.ShapeChanges(string(running.Events), p.EventShape) != nil) {
+		v.Unchecked = append(v.Unchecked, "that no event is in flight between keys")
+	}
+	for _, old := range running.Program().Outputs {
+		if !protocol.PassesOn(p, old) {
+			v.Unchecked = append(v.Unchecked, fmt.Sprintf("that the sink of output %q has all its messages", old.Name))
+		}
+	}
+	return v
+}
+
+// admitOwn is admit for a store that may belong to another app.
+func (a *description) admitOwn(rec *backend.Record, id backend.Identity, alone bool) (backend.Program, error) {
+	if err := rec.Identity.Admit(id); err != nil {
+		return backend.Program{}, err
+	}
+	return a.admit(rec, id, alone)
+}
+
+// runningOn describes the program that runs on a store. What the store does not record is taken from
+// the release, and noted in the verdict.
+func (a *description) runningOn(rec *backend.Record, p backend.Program, v *Verdict) deploy.Description {
+	running := p
+	running.AppVersion = min(rec.Identity.AppVersion, rec.StateVersion)
+	running.Outputs = slices.Clone(rec.Outputs)
+	if running.AppVersion == rec.StateVersion { // or else an earlier program has returned
+		running.StateShape = rec.Identity.StateShape
+	}
+	if running.AppVersion < rec.StateVersion && codec.ShapeChanges(p.StateShape, rec.Identity.StateShape) != nil {
+		v.Unchecked = append(v.Unchecked, fmt.Sprintf("that version %d, which has returned, can keep the new fields "+
+			"as version %d can", running.AppVersion, rec.StateVersion))
+	}
+	running.EventShape = cmp.Or(rec.Sent.Shape, p.EventShape)
+	if rec.Sent.Shape == "" && !layout.TraitsOf(&p).Commands {
+		v.Unchecked = append(v.Unchecked, "that the events keep their fields, which a store does not record")
+	}
+	return deploy.Describe(rec.Identity, running, a.events.id)
+}
+
+// needsStop returns why members of a release would refuse those that run, by the hellos of both.
+func (a *description) needsStop(running deploy.Description, p backend.Program, static bool) error {
+	helloOf := func(d deploy.Description) remote.Hello {
+		app := &description{
+			Name: d.App, Version: d.Version, keyCodec: d.KeyCodec,
+			states: codecFacts{id: d.StateCodec, shape: string(d.States)},
+			events: codecFacts{id: d.EventCodec, shape: string(d.Events)},
+		}
+		h := remote.Hello{App: appID(app), Outputs: outputsID(d.Program()), Static: static}
+		h.Member.AppVersion = d.Version
+		h.Types, h.Events = typesOf(app)
+		return h
+	}
+	own := deploy.Describe(identityOf(Config{}, a), p, a.events.id)
+	return cluster.SameApp(helloOf(own), helloOf(running), *layout.TraitsOf(&p))
+}
+
+// irreversible returns why the program that wrote a record would be refused after a release has sealed
+// an epoch at some level.
+func irreversible(rec *backend.Record, release backend.Program, level int) error {
+	if rec.Epoch == 0 {
+		return nil
+	}
+	last := backend.Program{AppVersion: rec.StateVersion, StateShape: codec.TypesOf(rec.Identity.StateShape)}
+	after := &backend.Record{Identity: rec.Identity, StateVersion: rec.StateVersion, Epoch: rec.Epoch}
+	after.Identity.Format = uint32(level) //nolint:gosec // a level is small
+	after.SetStates(release)
+	if after.CheckTypes(last, true) == nil {
+		return shutsOut(after, rec.Identity.AppVersion)
+	}
+
+	traits := layout.TraitsOf(&release)
+	converts := release.AppVersion > last.AppVersion && traits.Converts(last.AppVersion)
+	switch why := codec.Irreversible(last.StateShape, release.StateShape, converts); {
+	case why != nil:
+		return errors.New(strings.Join(why, "; "))
+	case !traits.Reversible:
+		return errors.New("App.Reversible is not set")
+	}
+	return fmt.Errorf("App.Reversible: %w: run sheaf finalize", ErrLevel)
+}
+
+// shutsOut returns why a record would refuse the running version. That need not be the one which wrote
+// the states: it may have returned to them, or have stored nothing.
+func shutsOut(rec *backend.Record, running int) error {
+	_, earlier := codec.CutEarlier(rec.Identity.StateShape)
+	switch {
+	case running >= rec.StateVersion || codec.ListsVersion(rec.Identity.StateShape, running):
+		return nil
+	case len(earlier.Programs) > 0 && running < earlier.Programs[0].Version:
+		return fmt.Errorf("version %d runs, and %s", running, earlier.Barrier)
+	}
+	return fmt.Errorf("version %d has stored no change yet, so only the releases before it could return", running)
+}
 
 // This file decides whether a program may run on a store. [Open] and [Check] both ask it.
 

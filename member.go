@@ -9,9 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sheaf-go/sheaf/actors"
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/deploy"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 	"github.com/sheaf-go/sheaf/internal/engine/feed"
@@ -105,7 +106,7 @@ func (m *member) start(ctx context.Context, cfg Config, app *description, releas
 	own := m.store.Objects()
 	m.objects = storehook.Apply(ctx, own)
 	m.hooked = m.objects != own
-	line := actors.NewTimeline(cfg.Log)
+	line := local.NewTimeline(cfg.Log)
 	cached, err := tablesOf(ctx, m.store, m.hooked)
 	if err != nil {
 		return err
@@ -197,11 +198,11 @@ func engineOf(cfg Config, app *description, store *backend.Store) instance.Confi
 
 // find opens the ledger of an open store at its newest record, and adds both steps to the timeline.
 func find(
-	ctx context.Context, store *backend.Store, objects backend.Objects, id backend.Identity, line *actors.Timeline,
+	ctx context.Context, store *backend.Store, objects backend.Objects, id backend.Identity, line *local.Timeline,
 ) (*backend.Ledger, *backend.Record, error) {
 	o := store.Opening()
-	line.NoteAt(o.Began, o.Opened, actors.StepOpen, "store %s", o.Place)
-	line.NoteAt(o.Opened, o.Probed, actors.StepProbe, "create-if-absent is honoured")
+	line.NoteAt(o.Began, o.Opened, api.StepOpen, "store %s", o.Place)
+	line.NoteAt(o.Opened, o.Probed, api.StepProbe, "create-if-absent is honoured")
 	began, asked := time.Now(), store.Requests().Total().Asked
 	disk := storehook.Journal(ctx, journal.DiskOf(store.Config()))
 	if err := journal.CheckLedger(ctx, disk, objects); err != nil {
@@ -214,7 +215,7 @@ func find(
 	if err := ledger.CheckEnd(ctx, newest); err != nil {
 		return nil, nil, err
 	}
-	line.Note(began, actors.StepFind, "record %d: epoch %d of term %d, in %d segments; %d requests",
+	line.Note(began, api.StepFind, "record %d: epoch %d of term %d, in %d segments; %d requests",
 		newest.Seq, newest.Epoch, newest.Term, len(newest.Segments), store.Requests().Total().Asked-asked)
 	return ledger, newest, nil
 }
@@ -262,4 +263,51 @@ func (m *member) watch() {
 	if !m.feeding || !m.inMemory() { // a reader may go on, and the garbage collector frees the memory
 		m.freed = errors.Join(m.freed, m.store.Close())
 	}
+}
+
+// openJournal is the journal of an instance.
+type openJournal struct {
+	disk   journal.Disk
+	ledger *backend.Ledger
+	writer *journal.Writer // nil if the store has no journal
+}
+
+// journalOf opens the journal that the store has, or that the config asks for. It returns the newest
+// record, which may be a new one.
+func journalOf(
+	ctx context.Context, c backend.Config, l *backend.Ledger, newest *backend.Record, p backend.Program,
+) (j openJournal, _ *backend.Record, err error) {
+	switch has := journal.IDOf(newest) != 0; {
+	case !has && !c.Journal:
+		return j, newest, nil
+	case c.Backend != backend.KindLocal:
+		return j, nil, fmt.Errorf("%w, and only state.backend = \"local\" can read it: "+
+			"start the program once with that, and close it", backend.ErrJournal)
+	}
+	j.disk, j.ledger = storehook.Journal(ctx, journal.DiskOf(c)), l
+	if journal.IDOf(newest) == 0 {
+		if newest, err = journal.Begin(ctx, j.disk, l, lifecycle.NewWriter("journal"), newest, p); err != nil {
+			return j, nil, err
+		}
+	}
+	files, found, err := journal.Open(j.disk, newest)
+	if err != nil {
+		return j, nil, err
+	}
+	if newest, err = found.Admit(ctx, l, lifecycle.NewWriter("journal"), newest, p); err != nil {
+		return j, nil, errors.Join(err, files.Close())
+	}
+	j.writer = journal.NewWriter(files, found, newest, journal.TypesOf(p), c.Journal)
+	return j, newest, nil
+}
+
+// close closes the files. If it is to end the journal and epochs have replaced all notes, the store then has none.
+func (j openJournal) close(ctx context.Context, end bool) error {
+	if j.writer == nil {
+		return nil
+	}
+	if err := j.writer.Close(); err != nil || !end || len(j.writer.Pending()) > 0 {
+		return err
+	}
+	return journal.End(ctx, j.disk, j.ledger, lifecycle.NewWriter("journal"), nil)
 }

@@ -1,6 +1,9 @@
-// Package merger is part of the engine: programs do not need this package, and use its types through package sheaf.
+// Package merger holds the merger: the actor that fans in the vnodes' partial results, such as
+// subtotals, and merges them into one result for each epoch. It also defines the sinks that receive
+// results and messages.
 //
-// It turns the partials of vnodes into results, and passes results and messages to sinks.
+// The example runs one by hand. A program declares a result with sheaf.NewResult, and sheaf.Open spawns
+// the merger.
 //
 //	checkpointers ── partials ──▶ merger ── one result per sealed epoch ──┐
 //	segments ─────── messages that updates emitted ───────────────────────┴──▶ outlet ──▶ sink

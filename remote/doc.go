@@ -1,4 +1,5 @@
-// Package remote finds the members of a cluster and connects them.
+// Package remote finds the members of a cluster and connects them. Membership comes from a static list
+// or from gossip.
 //
 // A [Membership] reports which members exist now. A program may provide its own, or import package gossip below. A
 // static cluster needs none: its members are listed in [Static]. A [Transport] carries frames between members. Package

@@ -28,7 +28,7 @@ func TestAliasesListTheirMembers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range append(files, "../actors/handles.go") {
+	for _, file := range append(files, "../actors/deprecated.go") {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

@@ -34,7 +34,8 @@ type Actor[K Key, E, S any] struct {
 
 var _ actor.Actor = (*Actor[string, int, int])(nil)
 
-// NewActor returns the actor of v. All activations of v share poison and queries.
+// NewActor returns the actor of v. All activations of v share poison and queries. The latter may be
+// nil if nobody reads the vnode.
 func NewActor[K Key, E, S any](
 	id ID, app *App[K, E, S], inst Instance[K, E, S], poison *Poison, queries *Queries[K, S],
 ) *Actor[K, E, S] {
@@ -43,14 +44,13 @@ func NewActor[K Key, E, S any](
 	c := &a.core
 	c.id, c.inst, c.poison = id, inst, poison
 	c.turns, c.applying = a, &a.applying
-	if queries != nil { // a host has its own
-		c.queries = queries.queue
-	}
 
 	var h host
 	if engine, is := inst.(hosting[K, E, S]); is {
 		untyped, hooks := engine.Host()
 		h, a.hooks = untyped.(host), hooks
+	} else { // a host has a queue of its own
+		c.queries = queries.orIdle()
 	}
 	c.app = a.traits()
 	c.setUp(app.Outputs, h)

@@ -43,9 +43,6 @@ type SliceID struct {
 	Attempt    Attempt
 }
 
-// IsZero reports whether s is the empty slice.
-func (s SliceID) IsZero() bool { return s == SliceID{} }
-
 // Position is the position of the last event of a producer or source that has been applied, in a generation. A source has
 // generation 0. The zero Position lies before the first event.
 type Position struct {
@@ -55,9 +52,6 @@ type Position struct {
 
 // Positions maps the names of producers and sources to their positions.
 type Positions map[string]Position
-
-// Equal reports whether p and q are equal.
-func (p Positions) Equal(q Positions) bool { return maps.Equal(p, q) }
 
 // Clone returns a copy.
 func (p Positions) Clone() Positions {

@@ -133,7 +133,7 @@ func (o *oracle) wrote(r *backend.Record, v vnode.ID, c *chain) {
 	if o.w.reversible() && by < r.StateVersion {
 		return
 	}
-	if by != r.StateVersion && !r.Tips[v].IsZero() {
+	if by != r.StateVersion && r.Tips[v] != (vnode.SliceID{}) {
 		failf("I10 epoch %d v%d was captured by version %d, and names version %d", r.Epoch, v, by, r.StateVersion)
 	}
 	if len(c.epochs) > 0 && slices.Min(c.epochs) < o.migrated {
