@@ -21,47 +21,55 @@ type publisher struct{ *parts }
 // Publish makes a durable record the newest known one, and passes it on to every part of the instance.
 func (p publisher) Publish(rec *backend.Record, sealed bool) {
 	p.reportOldReaders(rec) // first, since other parts encode as soon as they know a record
-	old, k := p.local.Newest.Learn(rec)
-	if p.state.Epochs.Keep(rec); p.local.Process.JournalWriter() != nil {
+	old, known := p.local.Newest.Learn(rec)
+	p.state.Epochs.Keep(rec)
+	if p.local.Process.JournalWriter() != nil {
 		p.local.Process.JournalWriter().Learn(rec, p.ingest.Replies.DeliverHere)
 	}
-	if old == nil || old.View.Assignment.Version != k.View.Assignment.Version {
-		p.cluster.Peers.DialNewMembers(old, k) // before messages are sent to the new members
-		p.cluster.Routing.Follow(k.View)
+
+	reassigned := old == nil || old.View.Assignment.Version != known.View.Assignment.Version
+	if reassigned {
+		p.cluster.Peers.DialNewMembers(old, known) // before messages are sent to the new members
+		p.cluster.Routing.Follow(known.View)
 		if old != nil {
-			p.ingest.Producers.Rerouted(old.View.Assignment, k.View.Assignment)
-			p.forgetMoved(old, k)
+			p.ingest.Producers.Rerouted(old.View.Assignment, known.View.Assignment)
+			p.forgetMoved(old, known)
 		}
-		p.cluster.Peers.ReleaseDeparted(old, k)
+		p.cluster.Peers.ReleaseDeparted(old, known)
 	}
-	if old == nil || old.View.Assignment.Version != k.View.Assignment.Version || old.View.LastGeneration != k.View.LastGeneration {
-		p.cluster.Peers.Know(k.View)
+	if reassigned || old.View.LastGeneration != known.View.LastGeneration {
+		p.cluster.Peers.Know(known.View)
 	}
-	if p.cluster.Peers.Clustered() && (old == nil || old.Rec.Coordinator != rec.Coordinator) {
+
+	newCoordinator := old == nil || old.Rec.Coordinator != rec.Coordinator
+	if p.cluster.Peers.Clustered() && newCoordinator {
 		p.cluster.Coordinator.PointTo(rec.Coordinator.Instance)
 	}
 	if self := p.local.Process.Self(); rec.Writer != self {
 		p.cluster.Coordinator.TellLocal(rec) // the local coordinator may have been replaced, or a tool has written
-		if rec.Writer != rec.Coordinator && rec.Coordinator != self && k.Ours {
+		if rec.Writer != rec.Coordinator && rec.Coordinator != self && known.Ours {
 			p.cluster.Peers.Tell(rec.Coordinator.Instance, rec) // this member may be the first to find it
 		}
 	}
-	p.logLevel(old, k)
-	p.cluster.Elastic.ReportVersion(k)
-	p.cluster.ReportReversible(k.Rec)
+
+	p.logLevel(old, known)
+	p.cluster.Elastic.ReportVersion(known)
+	p.cluster.ReportReversible(known.Rec)
 	p.cluster.Elastic.Remember(old, rec)
-	p.state.Restorer.RestoreGained(old, k)
+
+	p.state.Restorer.RestoreGained(old, known)
 	if sealed {
 		p.local.SealWaiters.Sealed() // before any vnode answers
 	}
-	p.local.Rests.Publish(k)
-	p.ingest.Sources.Learn(old, k)
+	p.local.Rests.Publish(known)
+	p.ingest.Sources.Learn(old, known)
 	if sealed {
 		p.sealed(rec)
 	}
+
 	p.state.Collector.Poke()
 	p.eraser.Learn(rec)
-	p.ingest.Producers.FenceOld(k.View)
+	p.ingest.Producers.FenceOld(known.View)
 	p.local.Process.TellNews()
 }
 
@@ -77,17 +85,17 @@ func (p publisher) reportOldReaders(rec *backend.Record) {
 }
 
 // logLevel logs the record from which there is no way back to an older release.
-func (p publisher) logLevel(old, k *local.Known) {
-	if old != nil && old.Rec.Term > 0 && level.Of(k.Rec) > max(level.Of(old.Rec), layout.Level6) {
+func (p publisher) logLevel(old, known *local.Known) {
+	if old != nil && old.Rec.Term > 0 && level.Of(known.Rec) > max(level.Of(old.Rec), layout.Level6) {
 		p.local.Process.Log().Info("the level of the store has risen: older releases of Sheaf are refused",
-			zap.Int("to", level.Of(k.Rec)), zap.Uint64("record", k.Rec.Seq))
+			zap.Int("to", level.Of(known.Rec)), zap.Uint64("record", known.Rec.Seq))
 	}
 }
 
 // forgetMoved drops the problems with vnodes that another instance has now.
-func (p publisher) forgetMoved(old, k *local.Known) {
+func (p publisher) forgetMoved(old, known *local.Known) {
 	for _, v := range old.Owned {
-		if !k.Owns(v) {
+		if !known.Owns(v) {
 			p.local.Process.Problems().Forget(runVnode(v))
 		}
 	}
@@ -104,20 +112,23 @@ func (p publisher) sealed(rec *backend.Record) {
 	}
 }
 
-// Opened passes an open attempt on to the checkpointer, and to the sources, which send barriers. Without sources the checkpointer
-// lets a few vnodes capture at a time. It may be called again for the same attempt.
+// Opened passes an open attempt on to the checkpointer, and to the sources, which send barriers.
+// Without sources the checkpointer lets a few vnodes capture at a time. It may be called again for the same attempt.
 func (p publisher) Opened(a vnode.Attempt) {
-	k := p.local.Newest.Load()
+	known := p.local.Newest.Load()
 	if p.local.Newest.Opened(a) {
-		p.local.Watch.Begin(a, len(k.Owned))
+		p.local.Watch.Begin(a, len(known.Owned))
 	}
-	if p.local.System.TellCheckpointer(&vnode.OpenAttempt{Attempt: a, View: k.View}); len(k.View.Sources) == 0 {
+
+	p.local.System.TellCheckpointer(&vnode.OpenAttempt{Attempt: a, View: known.View})
+	if len(known.View.Sources) == 0 {
 		return
 	}
+
 	if p.cluster.Elastic.Leaves() && p.cluster.Plans.CarriedOutBy(a) {
 		p.ingest.Sources.Shut() // if no other member reads them, vnodes would have to take back what follows the cut
 	}
-	p.ingest.Pacer.Open(a, k.View, p.state.Reaches.Rests(a, k.View))
+	p.ingest.Pacer.Open(a, known.View, p.state.Reaches.Rests(a, known.View))
 	p.ingest.Sources.Open(a)
 }
 
@@ -126,8 +137,8 @@ func (p publisher) Repeat() {
 	if p.cluster.Changes.Changed() > 0 || p.local.Newest.Orphaned() {
 		p.cluster.Coordinator.Tell(wire.Want{})
 	}
-	if s := p.local.Process.JournalWriter(); s != nil {
-		p.tendJournal(s)
+	if writer := p.local.Process.JournalWriter(); writer != nil {
+		p.tendJournal(writer)
 	}
 	p.cluster.Repeat()
 	p.eraser.Poll()
@@ -154,8 +165,8 @@ func (p publisher) Glance(ctx context.Context) (*backend.Record, error) {
 // Amend brings this instance's report up to date.
 func (p publisher) Amend(report *protocol.MemberReport) {
 	p.cluster.Amend(report)
-	if k := p.local.Newest.Load(); k != nil {
-		report.Repaired = k.Rec.Repaired
+	if known := p.local.Newest.Load(); known != nil {
+		report.Repaired = known.Rec.Repaired
 	}
 	report.Offers = p.ingest.Sources.Offered()
 	report.Quiet, report.Passing = p.ingest.Sources.Quiet()
