@@ -63,15 +63,22 @@ type unsentEvents interface {
 }
 
 func newHistory(p *Producer) *history {
-	n := p.process.Capacity()
+	vnodes := p.process.Capacity()
 	h := &history{
-		system: p.system, routing: p.routing, meters: p.meters, owner: p, events: p.events, free: &sync.Pool{},
-		rules: protocol.NewProducerRules[*keptBatch](p.name, p.generation, p.process.Sender(), n),
-		asks:  make([][]vnode.Ask, n), flights: newFlights(n, p.routing.DestinationCount()),
-		slow: p.slowVnodes(), trickling: map[vnode.ID]*trickle{},
+		system:    p.system,
+		routing:   p.routing,
+		meters:    p.meters,
+		owner:     p,
+		events:    p.events,
+		free:      &sync.Pool{},
+		rules:     protocol.NewProducerRules[*keptBatch](p.name, p.generation, p.process.Sender(), vnodes),
+		asks:      make([][]vnode.Ask, vnodes),
+		flights:   newFlights(vnodes, p.routing.DestinationCount()),
+		slow:      p.slowVnodes(),
+		trickling: map[vnode.ID]*trickle{},
 	}
-	h.batchLen = p.events.batchLen(n)
-	h.unsent = p.events.newSender(p.name, n, p, &p.mu, &h.eventCounts)
+	h.batchLen = p.events.batchLen(vnodes)
+	h.unsent = p.events.newSender(p.name, vnodes, p, &p.mu, &h.eventCounts)
 	return h
 }
 
@@ -139,7 +146,8 @@ func (h *history) unstage() {
 }
 
 func (h *history) sendBuffers() {
-	if h.unstage(); h.buffered == 0 {
+	h.unstage()
+	if h.buffered == 0 {
 		return
 	}
 	for v := range h.vnodes() {
@@ -151,47 +159,52 @@ func (h *history) sendBuffers() {
 
 // sendBuffer sends v's buffer and keeps the batch.
 func (h *history) sendBuffer(v vnode.ID) {
-	k := h.takeBuffer(v)
-	h.buffered -= k.batch.len()
+	kept := h.takeBuffer(v)
+	h.buffered -= kept.batch.len()
+
 	for h.rules.At() < h.placed { // a batch reaches up to the newest event, whatever its vnode
 		h.rules.Count()
 	}
-	s := h.rules.Flush(v, k)
-	*k.batch.Header, k.batch.vnode, k.batch.owner = s.Header, v, k
-	h.sendBatch(k, k.batch)
+	sending := h.rules.Flush(v, kept)
+	*kept.batch.Header = sending.Header
+	kept.batch.vnode = v
+	kept.batch.owner = kept
+	h.sendBatch(kept, kept.batch)
 }
 
-func (h *history) sendBatch(k *keptBatch, b *batch) {
+func (h *history) sendBatch(kept *keptBatch, b *batch) {
 	if !h.trickles(b) {
-		h.post(k, b)
+		h.post(kept, b)
 	}
 }
 
-func (h *history) post(k *keptBatch, b *batch) {
+func (h *history) post(kept *keptBatch, b *batch) {
 	if h.stopped {
 		return
 	}
 	v := b.vnode
 	h.flights.hear(v)
-	to := h.routing.Route()
-	if to.PIDs[v] == nil {
+	routes := h.routing.Route()
+	if routes.PIDs[v] == nil {
 		return // v has no owner; the next one answers with its position
 	}
-	b.dest = to.Dest[v]
-	k.flights++
-	h.flights.begin(v, b.dest, b.len(), h.events.bytesOf(b.len())+k.payload)
+
+	b.dest = routes.Dest[v]
+	kept.flights++
+	h.flights.begin(v, b.dest, b.len(), h.events.bytesOf(b.len())+kept.payload)
+
 	if b.dest == 0 && h.events.mutable {
-		b = h.lend(k, b)
+		b = h.lend(kept, b)
 	}
-	h.system.Send(to.PIDs[v], b.message())
+	h.system.Send(routes.PIDs[v], b.message())
 }
 
 // lend returns a batch for a vnode of this process, whose updates may change the events or keep parts of them in a state. So the history
 // shares no memory with it (I4). The first time, the vnode gets the program's own values.
-func (h *history) lend(k *keptBatch, b *batch) *batch {
+func (h *history) lend(kept *keptBatch, b *batch) *batch {
 	lent := b.clone()
-	if first := b == k.batch; first {
-		h.unsent.unshare(k.batch)
+	if first := b == kept.batch; first {
+		h.unsent.unshare(kept.batch)
 	} else {
 		h.unsent.unshare(lent)
 	}
@@ -199,17 +212,22 @@ func (h *history) lend(k *keptBatch, b *batch) *batch {
 }
 
 // sendAgain sends a kept batch under a new header, or a question without events.
-func (h *history) sendAgain(s protocol.Sending[*keptBatch]) {
-	k := s.Events
-	if k == nil {
-		k = h.events.newKept()
-		k.owner, k.sealed = h.owner, true
+func (h *history) sendAgain(sending protocol.Sending[*keptBatch]) {
+	kept := sending.Events
+	if kept == nil {
+		kept = h.events.newKept()
+		kept.owner = h.owner
+		kept.sealed = true
 	}
-	b := k.batch.clone()
-	*b.Header, b.vnode, b.owner = s.Header, s.Vnode, k
-	b.narrow(b.behind(s.Header.From), b.len())
+
+	b := kept.batch.clone()
+	*b.Header = sending.Header
+	b.vnode = sending.Vnode
+	b.owner = kept
+	b.narrow(b.behind(sending.Header.From), b.len())
+
 	h.meters.AddReplayed(uint64(b.len()))
-	h.sendBatch(k, b)
+	h.sendBatch(kept, b)
 }
 
 // sendKept sends the unanswered batches again, except to the vnodes that without excludes. It skips vnodes with batches on
@@ -218,8 +236,9 @@ func (h *history) sendKept(without func(vnode.ID) bool) {
 	if h.stopped {
 		return
 	}
-	for _, s := range h.rules.Resend(func(v vnode.ID) bool { return h.flights.underWay(v) || without(v) }) {
-		h.sendAgain(s)
+	skip := func(v vnode.ID) bool { return h.flights.underWay(v) || without(v) }
+	for _, sending := range h.rules.Resend(skip) {
+		h.sendAgain(sending)
 	}
 }
 
@@ -233,22 +252,25 @@ func (h *history) sendSilent(all bool) {
 
 // sendTo sends what waits for v, and returns the position of v's newest event; 0 if there is none.
 func (h *history) sendTo(v vnode.ID) uint64 {
-	if h.unstage(); h.waitingFor(v) {
+	h.unstage()
+	if h.waitingFor(v) {
 		h.sendBuffer(v)
 	}
 	return h.rules.Sent(v)
 }
 
 // finished records that a vnode no longer uses a batch.
-func (h *history) finished(k *keptBatch, b *batch) {
-	h.flights.end(b.vnode, b.dest, b.len(), h.events.bytesOf(b.len())+k.payload)
-	k.flights--
+func (h *history) finished(kept *keptBatch, b *batch) {
+	h.flights.end(b.vnode, b.dest, b.len(), h.events.bytesOf(b.len())+kept.payload)
+	kept.flights--
 	h.drip(b.vnode)
+
 	if h.routing.Route().Dest[b.vnode] != b.dest { // v has moved, and its old owner does not answer
 		h.sendKept(func(v vnode.ID) bool { return v != b.vnode })
 	}
+
 	v := b.vnode
-	h.recycle(k)
+	h.recycle(kept)
 	if len(h.asks[v]) > 0 && !h.flights.underWay(v) && !h.stopped { // see busyHere
 		h.sendTo(v)
 	}
@@ -257,14 +279,15 @@ func (h *history) finished(k *keptBatch, b *batch) {
 // replied frees what a vnode has sealed and sends what it lacks. It reports whether the vnode knows a newer generation of the name.
 func (h *history) replied(r vnode.Reply) (superseded bool) {
 	h.flights.hear(r.Vnode)
-	again, superseded := h.rules.Reply(r, func(k *keptBatch) {
-		size := h.events.weightOf(k.batch.len()) + k.payload
-		h.unsealed, h.freed = h.unsealed-size, h.freed+size
-		k.sealed = true
-		h.recycle(k)
+	again, superseded := h.rules.Reply(r, func(kept *keptBatch) {
+		size := h.events.weightOf(kept.batch.len()) + kept.payload
+		h.unsealed -= size
+		h.freed += size
+		kept.sealed = true
+		h.recycle(kept)
 	})
-	for _, s := range again {
-		h.sendAgain(s)
+	for _, sending := range again {
+		h.sendAgain(sending)
 	}
 	return superseded
 }
@@ -278,14 +301,15 @@ func (h *history) left() (n int, first uint64) {
 		}
 		n += events
 	}
+
 	for i := range h.vnodes() {
 		if v := vnode.ID(i); h.waitingFor(v) {
 			count(h.unsent.len(v), h.unsent.first(v))
 		}
 	}
-	h.rules.Kept(func(k *keptBatch) {
-		if k.batch.len() > 0 {
-			count(k.batch.len(), k.batch.position(0))
+	h.rules.Kept(func(kept *keptBatch) {
+		if kept.batch.len() > 0 {
+			count(kept.batch.len(), kept.batch.position(0))
 		}
 	})
 	return n, first
@@ -321,32 +345,36 @@ func (k *keptBatch) finish(b *batch) { k.owner.finished(k, b) }
 
 // takeBuffer returns a copy of v's events, and empties its buffer. That stays in the processor's cache, unlike memory that was kept for an epoch.
 func (h *history) takeBuffer(v vnode.ID) *keptBatch {
-	var k *keptBatch
+	var kept *keptBatch
 	if h.unsent.len(v) >= h.batchLen {
-		k, _ = h.free.Get().(*keptBatch)
+		kept, _ = h.free.Get().(*keptBatch)
 	}
-	if k == nil {
-		k = h.events.newKept()
+	if kept == nil {
+		kept = h.events.newKept()
 	}
-	k.owner = h.owner
-	k.payload = h.unsent.moveTo(v, k.batch)
+	kept.owner = h.owner
+	kept.payload = h.unsent.moveTo(v, kept.batch)
+
 	switch asks := h.asks[v]; {
 	case len(asks) > minBatch: // too much memory to keep for each vnode
-		k.batch.asks, h.asks[v] = asks, nil
+		kept.batch.asks = asks
+		h.asks[v] = nil
 	case len(asks) > 0:
-		k.batch.asks = append(k.oneAsk[:0], asks...)
+		kept.batch.asks = append(kept.oneAsk[:0], asks...)
 		clear(asks)
 		h.asks[v] = asks[:0]
 	}
-	return k
+	return kept
 }
 
 // recycle keeps a large batch for another use once it is sealed and not on its way.
-func (h *history) recycle(k *keptBatch) {
-	if !k.sealed || k.flights > 0 || k.batch.cap() < h.batchLen {
+func (h *history) recycle(kept *keptBatch) {
+	if !kept.sealed || kept.flights > 0 || kept.batch.cap() < h.batchLen {
 		return
 	}
-	k.batch.reset()
-	k.owner, k.sealed, k.payload = nil, false, 0
-	h.free.Put(k)
+	kept.batch.reset()
+	kept.owner = nil
+	kept.sealed = false
+	kept.payload = 0
+	h.free.Put(kept)
 }
