@@ -40,34 +40,37 @@ func (l *Ledger) Append(ctx context.Context, rec *Record) (Outcome, *Record, err
 	if err := l.floors.finish(ctx, rec); err != nil {
 		return Unknown, nil, fmt.Errorf("append record %d: %w", rec.Seq, err)
 	}
+
 	createErr := l.objects.Create(ctx, recordKey(rec.Seq), data)
 	stands := rec
 	switch {
 	case createErr == nil:
 		rec.digest, rec.size = sum, int64(len(data))
 	case errors.Is(createErr, ErrExists):
-		if stands, err = l.readBack(ctx, rec); err != nil {
+		stands, err = l.readBack(ctx, rec)
+		if err != nil {
 			return Unknown, nil, inDoubt(rec, createErr, err)
 		}
 	default:
 		return Unknown, nil, fmt.Errorf("append record %d: %w", rec.Seq, createErr)
 	}
+
 	return l.judge(ctx, rec, stands, createErr)
 }
 
 // readBack returns the record at rec's sequence number: rec itself if its create succeeded, nil if there is none.
 func (l *Ledger) readBack(ctx context.Context, rec *Record) (*Record, error) {
-	r, err := l.get(ctx, rec.Seq)
+	found, err := l.get(ctx, rec.Seq)
 	switch {
 	case errors.Is(err, ErrNotFound):
 		return nil, nil
 	case err != nil:
 		return nil, err
-	case r.Nonce == rec.Nonce:
-		rec.digest, rec.size = r.digest, r.size
+	case found.Nonce == rec.Nonce:
+		rec.digest, rec.size = found.digest, found.size
 		return rec, nil
 	}
-	return r, rec.samePlace(r)
+	return found, rec.samePlace(found)
 }
 
 // judge checks the floors before it reports any outcome of a create (I9). It follows them from the floor of the record
@@ -89,10 +92,12 @@ func (l *Ledger) judge(ctx context.Context, rec, stands *Record, createErr error
 	case stands == nil:
 		return Unknown, nil, inDoubt(rec, createErr, nil)
 	}
+
 	l.recordDurable(rec.Seq)
 	if stands != rec {
 		return Lost, stands, nil
 	}
+
 	l.hints.remember(rec)
 	l.floors.thinning.created(rec)
 	return Won, rec, nil
