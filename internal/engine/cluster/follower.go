@@ -49,14 +49,29 @@ type follower struct {
 }
 
 // NewFollower returns the follower of an instance. It calls lead to try to begin a term on a record. Its first message is [BeginFollowing].
-func NewFollower(here local.Parts, c Parts, in Following, lead func(*backend.Record, protocol.MemberReport)) actor.Actor {
+func NewFollower(
+	here local.Parts, c Parts, in Following, lead func(*backend.Record, protocol.MemberReport),
+) actor.Actor {
 	clock := idleclock.Of(here.Process.Context())
 	clock.Watch(here.Process.Context(), func() time.Time { return c.Wakeups.earliest(c.Time.events) })
 	c.Asleep.begin(clock)
+
 	return &follower{
-		process: here.Process, watch: here.Watch, config: c.Config, asleep: c.Asleep, plans: c.Plans,
-		peers: c.Peers, elastic: c.Elastic, coordinator: c.Coordinator, changes: c.Changes,
-		appTime: c.Time, in: in, lead: lead, clock: clock, began: clock.Now(), heard: clock.Now(),
+		process:     here.Process,
+		watch:       here.Watch,
+		config:      c.Config,
+		asleep:      c.Asleep,
+		plans:       c.Plans,
+		peers:       c.Peers,
+		elastic:     c.Elastic,
+		coordinator: c.Coordinator,
+		changes:     c.Changes,
+		appTime:     c.Time,
+		in:          in,
+		lead:        lead,
+		clock:       clock,
+		began:       clock.Now(),
+		heard:       clock.Now(),
 	}
 }
 
@@ -125,6 +140,7 @@ func (f *follower) Receive(ctx actor.Context) {
 	if f.rules != nil {
 		f.rules.Clock(f.now())
 	}
+
 	switch m := ctx.Message().(type) {
 	case BeginFollowing:
 		var effects []protocol.FollowerEffect
@@ -186,34 +202,39 @@ func (f *follower) poll(ctx actor.Context) {
 
 // hear takes a heartbeat. A new coordinator may send one before the record that begins its term is known here: its newest
 // heartbeat is kept until then.
-func (f *follower) hear(ctx actor.Context, b wire.Heartbeat) {
-	if !f.rules.IsCoordinator(b.From, b.Term) {
-		f.early, f.hints = &b, b.From.Instance
-		f.carry(ctx, f.rules.Hint(b.Seq))
+func (f *follower) hear(ctx actor.Context, beat wire.Heartbeat) {
+	if !f.rules.IsCoordinator(beat.From, beat.Term) {
+		f.early = &beat
+		f.hints = beat.From.Instance
+		f.carry(ctx, f.rules.Hint(beat.Seq))
 		return
 	}
+
 	f.heard = f.clock.Now()
-	if f.process.Problems().Fine(hearCoordinator); !f.rules.Behind() {
+	f.process.Problems().Fine(hearCoordinator)
+	if !f.rules.Behind() {
 		f.process.Problems().Fine(FindRecord) // no other search may follow the one that failed
 	}
-	f.reportBlocked(b.Blocked)
-	f.plans.told(b)
-	f.coordinator.repeatFailure(b.Attempt)
-	if b.Paced {
+
+	f.reportBlocked(beat.Blocked)
+	f.plans.told(beat)
+	f.coordinator.repeatFailure(beat.Attempt)
+	if beat.Paced {
 		f.coordinator.recordPaced()
 	}
-	if b.Relays {
-		f.watch.Relays(b.Attempt)
+	if beat.Relays {
+		f.watch.Relays(beat.Attempt)
 	}
-	f.appTime.heldBy.Store(new(b.HeldBy))
-	f.carry(ctx, f.rules.Opened(b.Attempt, b.Seq, b.AtWork))
+	f.appTime.heldBy.Store(new(beat.HeldBy))
+
+	f.carry(ctx, f.rules.Opened(beat.Attempt, beat.Seq, beat.AtWork))
 }
 
 // hearEarly takes the heartbeat that was kept, if its sender has become the coordinator.
 func (f *follower) hearEarly(ctx actor.Context) {
-	if b := f.early; b != nil && f.rules.IsCoordinator(b.From, b.Term) {
+	if beat := f.early; beat != nil && f.rules.IsCoordinator(beat.From, beat.Term) {
 		f.early = nil
-		f.hear(ctx, *b)
+		f.hear(ctx, *beat)
 	}
 }
 
@@ -221,7 +242,8 @@ func (f *follower) hearEarly(ctx actor.Context) {
 func (f *follower) reportAstray() {
 	if seq := f.rules.MissingRecord(); seq > 0 {
 		f.process.Problems().Failed(api.ProblemStore, shareStore, fmt.Errorf(
-			"instance %s speaks of record %d, which is not in this store: it uses a copy of the store, or this instance does", f.hints, seq))
+			"instance %s speaks of record %d, which is not in this store: "+
+				"it uses a copy of the store, or this instance does", f.hints, seq))
 	} else {
 		f.process.Problems().Fine(shareStore)
 	}
@@ -239,19 +261,21 @@ func (f *follower) look(ctx actor.Context) {
 		f.in.Amend(report)
 	}))
 	f.carry(ctx, f.rules.Tick(f.now()))
+
 	f.reportOutside(f.rules.Outside())
 	f.reportSilence()
 }
 
 // reportSilence reports a problem while another instance coordinates and is silent.
 func (f *follower) reportSilence() {
-	switch id := f.coordinator.leaderOr(f.config.Merger); {
-	case !f.peers.Clustered() || id == "":
-	case id == f.process.Self().Instance:
+	switch leader := f.coordinator.leaderOr(f.config.Merger); {
+	case !f.peers.Clustered() || leader == "":
+	case leader == f.process.Self().Instance:
 		f.heard = f.clock.Now()
 		f.process.Problems().Fine(hearCoordinator)
 	case f.clock.Since(f.heard) > local.TellAfter:
-		f.process.Problems().Failed(api.ProblemMember, hearCoordinator, fmt.Errorf("instance %s coordinates and is silent: no epoch is sealed without it", id))
+		f.process.Problems().Failed(api.ProblemMember, hearCoordinator,
+			fmt.Errorf("instance %s coordinates and is silent: no epoch is sealed without it", leader))
 	}
 }
 
@@ -323,14 +347,17 @@ func (f *follower) carry(ctx actor.Context, effects []protocol.FollowerEffect) {
 				root.Send(self, called{who, answered})
 			})
 		case e.Search:
-			search, glances := f.in.Search, f.glances
+			search := f.in.Search
+			glances := f.glances
 			if glances {
 				search = f.in.Glance
 			}
 			f.process.Background(func(bg context.Context) {
-				began, end := time.Now(), f.process.Problems().Slow(api.ProblemStore, FindRecord, local.ErrStoreSilent)
+				began := time.Now()
+				end := f.process.Problems().Slow(api.ProblemStore, FindRecord, local.ErrStoreSilent)
 				rec, err := search(bg)
 				end()
+
 				f.process.StopIfOutdated(FindRecord, err)
 				if err != nil {
 					f.process.Problems().Failed(api.ProblemStore, FindRecord, err)
