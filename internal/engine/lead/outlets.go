@@ -69,6 +69,7 @@ func (o *outlet) run(ctx context.Context) {
 	if o.awaitTerm(ctx) != nil {
 		return
 	}
+
 	doing := passingTo(o.Name)
 	retry := backoff.ForIO()
 	fine := func() {
@@ -78,9 +79,14 @@ func (o *outlet) run(ctx context.Context) {
 	}
 	defer o.process.Problems().Forget(doing)
 	defer o.process.Problems().Forget(keepingUp(o.Name))
-	if o.cursor, o.most, o.room = o.newCursor(), 1, maxMessages; o.EmitBatch != nil {
+
+	o.cursor = o.newCursor()
+	o.most = 1
+	o.room = maxMessages
+	if o.EmitBatch != nil {
 		o.most = firstBatch
 	}
+
 	for {
 		err := o.pass(ctx, fine)
 		if ctx.Err() != nil {
@@ -89,16 +95,20 @@ func (o *outlet) run(ctx context.Context) {
 		if errors.Is(err, errMoved) {
 			continue
 		}
+
 		_, elsewhere := errors.AsType[*api.PositionError](err)
 		err = o.advise(err)
 		stuck := damage.Is(err) || elsewhere || errors.Is(err, errNoSink) || errors.Is(err, errUnlisted)
-		f := &failure{since: time.Now(), last: err, stuck: stuck}
+		failed := &failure{since: time.Now(), last: err, stuck: stuck}
 		if before := o.failure.Load(); before != nil {
-			f.since = before.since
+			failed.since = before.since
 		}
+
 		o.lag.remember(time.Now(), o.at.Epoch, o.newest.Load().Rec.Epoch)
-		o.lag.outage = o.lag.outage || time.Since(f.since) > tooLate/2
-		if o.failure.Store(f); f.stuck {
+		o.lag.outage = o.lag.outage || time.Since(failed.since) > tooLate/2
+
+		o.failure.Store(failed)
+		if failed.stuck {
 			o.search()
 		}
 		o.process.Problems().Failed(api.ProblemSink, doing, err)
@@ -114,7 +124,8 @@ func passingTo(output string) string {
 // Problems of an output without a sink, once there are messages. The store keeps these.
 var (
 	errNoSink   = errors.New("this instance coordinates, and the app has no sink for the output here")
-	errUnlisted = errors.New("the app no longer lists this output: list it again until its sink has everything, or drop it with sheaf drop-output")
+	errUnlisted = errors.New("the app no longer lists this output: " +
+		"list it again until its sink has everything, or drop it with sheaf drop-output")
 )
 
 // errMoved says that a newer record names other messages as the next ones, or another place for them. It is no failure.
@@ -125,8 +136,12 @@ func (o *outlet) pass(ctx context.Context, fine func()) error {
 	if err := o.resume(ctx); err != nil {
 		return err
 	}
-	for o.cursor.Resume(o.at); ; {
-		newest, had := o.newest.Load().Rec, o.at.Epoch
+	o.cursor.Resume(o.at)
+
+	for {
+		newest := o.newest.Load().Rec
+		had := o.at.Epoch
+
 		var err error
 		switch out := parcel.OutputOf(newest, o.Name); {
 		case newest.Term > o.term || ctx.Err() != nil:
@@ -143,10 +158,12 @@ func (o *outlet) pass(ctx context.Context, fine func()) error {
 			err = o.release(ctx, newest)
 		default:
 			o.lag.remember(time.Now(), had, newest.Epoch)
-			if err = o.passBatch(ctx, newest); err == nil {
+			err = o.passBatch(ctx, newest)
+			if err == nil {
 				o.watchLag()
 			}
 		}
+
 		if err != nil {
 			return o.unlessMoved(newest, err)
 		}
@@ -158,9 +175,13 @@ func (o *outlet) pass(ctx context.Context, fine func()) error {
 
 // unlessMoved returns err, or errMoved if err misses an object that may have been collected since the record by.
 func (o *outlet) unlessMoved(by *backend.Record, err error) error {
-	if _, ofSink := errors.AsType[*sinkError](err); ofSink || !damage.Is(err) && !errors.Is(err, backend.ErrCollected) {
+	if _, ofSink := errors.AsType[*sinkError](err); ofSink {
 		return err
 	}
+	if !damage.Is(err) && !errors.Is(err, backend.ErrCollected) {
+		return err
+	}
+
 	newest := o.newest.Load().Rec
 	if now := parcel.OutputOf(newest, o.Name); now == nil || *now != *parcel.OutputOf(by, o.Name) {
 		unread, known := errors.AsType[*parcel.UnreadError](err)
@@ -172,14 +193,19 @@ func (o *outlet) unlessMoved(by *backend.Record, err error) error {
 }
 
 // passed records that the sink has everything up to an epoch.
-func (o *outlet) passed(e vnode.Epoch) {
+func (o *outlet) passed(epoch vnode.Epoch) {
 	had := o.at.Epoch
-	if o.at.Epoch, o.whole = e, o.at.Last; o.at.Last.Epoch > e {
+	o.at.Epoch = epoch
+	o.whole = o.at.Last
+	if o.at.Last.Epoch > epoch {
 		return // the sink has taken later epochs before this leadership, and no record may say so yet
 	}
+
 	if had < o.found {
-		o.process.Timeline().Note(o.process.Began(), api.StepEmit, "output %s: epoch %d, which was sealed before this start", o.Name, min(e, o.found))
+		o.process.Timeline().Note(o.process.Began(), api.StepEmit,
+			"output %s: epoch %d, which was sealed before this start", o.Name, min(epoch, o.found))
 	}
+
 	at := o.at
 	o.told.Store(&at)
 	o.took(at)
@@ -193,7 +219,9 @@ func (o *outlet) progress(rec *backend.Record) (at backend.Output, lags bool) {
 	if out == nil {
 		return at, false
 	}
-	if at = *out; o.told.Load() != nil {
+
+	at = *out
+	if o.told.Load() != nil {
 		at = parcel.Taken(at, *o.told.Load())
 	}
 	return at, at.Epoch < rec.Epoch
