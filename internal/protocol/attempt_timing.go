@@ -33,23 +33,39 @@ type attemptTiming struct {
 func (t *attemptTiming) begin(rec *backend.Record, plan *Plan, bases bool, now time.Duration) {
 	t.number = max(t.number, rec.High) + 1
 	t.open = &attempt{
-		id:      vnode.Attempt{Term: rec.Term, Number: t.number, Version: rec.Assignment.Version},
-		hurried: t.hurry, opened: now, deadline: now + t.timeout<<t.backoff, latest: now + max(t.timeout<<maxBackoff, ampleTime),
-		cuts: make(map[string]CutNamed, len(rec.Assignment.Sources)), captures: map[vnode.ID]*captured{}, accepted: map[string]vnode.Millis{},
-		plan: plan, bases: bases, wakes: t.wakes,
+		id:       vnode.Attempt{Term: rec.Term, Number: t.number, Version: rec.Assignment.Version},
+		hurried:  t.hurry,
+		opened:   now,
+		deadline: now + t.timeout<<t.backoff,
+		latest:   now + max(t.timeout<<maxBackoff, ampleTime),
+		cuts:     make(map[string]CutNamed, len(rec.Assignment.Sources)),
+		captures: map[vnode.ID]*captured{},
+		accepted: map[string]vnode.Millis{},
+		plan:     plan,
+		bases:    bases,
+		wakes:    t.wakes,
 	}
-	t.wanted, t.hurry = false, false
-	t.due, t.waits = now+t.interval, cmp.Or(t.waits, now, 1)
+
+	t.wanted = false
+	t.hurry = false
+	t.due = now + t.interval
+	t.waits = cmp.Or(t.waits, now, 1)
 }
 
 // sealed ends the open attempt with its seal.
-func (t *attemptTiming) sealed() { t.open, t.backoff, t.waits, t.stalled = nil, 0, 0, false }
+func (t *attemptTiming) sealed() {
+	t.open = nil
+	t.backoff = 0
+	t.waits = 0
+	t.stalled = false
+}
 
 // end gives up the open attempt. Another epoch is then wanted, since the captured changes are not sealed.
 func (t *attemptTiming) end() {
 	if t.open != nil {
 		t.hurry = t.hurry || t.open.hurried
-		t.open, t.wanted = nil, true
+		t.open = nil
+		t.wanted = true
 	}
 }
 
@@ -73,14 +89,20 @@ func (t *attemptTiming) work(a vnode.Attempt, now time.Duration) {
 // advance gives the open attempt its whole time again, since a segment with further vnodes has arrived. A large state needs many.
 func (t *attemptTiming) advance(now time.Duration) {
 	if a := t.open; !a.failed {
-		a.deadline, a.latest = max(a.deadline, now+t.timeout<<t.backoff), now+max(t.timeout<<maxBackoff, ampleTime)
+		a.deadline = max(a.deadline, now+t.timeout<<t.backoff)
+		a.latest = now + max(t.timeout<<maxBackoff, ampleTime)
 	}
 }
 
 // fail lets the open attempt end soon instead of at its deadline, if it is a; a zero attempt means the open one.
 func (t *attemptTiming) fail(a vnode.Attempt, now time.Duration) {
-	if t.open != nil && (a.IsZero() || t.open.id == a) {
+	if t.open == nil {
+		return
+	}
+
+	if a.IsZero() || t.open.id == a {
 		t.open.deadline = min(t.open.deadline, now+t.interval<<min(t.backoff, maxBackoff))
-		t.open.latest, t.open.failed = t.open.deadline, true // members that still work on it no longer extend the deadline
+		t.open.latest = t.open.deadline // members that still work on it no longer extend the deadline
+		t.open.failed = true
 	}
 }
