@@ -17,42 +17,66 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// follower is the actor that runs [protocol.FollowerRules]. Every instance has one, also the coordinator's: all that an
-// instance knows of the ledger comes through it.
-type follower struct {
-	process     *local.Process
-	watch       *local.Stopwatch
-	config      *api.ClusterConfig
-	asleep      *Suspension
-	plans       *Plans
-	peers       *Peers
-	elastic     *Elastic
-	coordinator *Link
-	changes     *Changes
-	appTime     *AppTime
-	in          Following
-	lead        func(rec *backend.Record, report protocol.MemberReport) // tries to begin a term
-	rules       *protocol.FollowerRules
-	clock       *idleclock.Clock // of began and heard
-	began       time.Time
-	timer       *time.Timer
-	blocked     string          // problem that the coordinator last reported
-	withheld    bool            // blocked is not reported yet
-	early       *wire.Heartbeat // newest heartbeat of an instance that is not the coordinator by the newest known record
-	hints       string          // instance that last named a record unknown here
+// This file is where records and attempts enter an instance. The follower is an actor that handles
+// one message at a time, so its fields need no lock. Goroutines do what may block, and send their
+// results as messages.
+//
+//	coordinator, here or on a peer ─ records, heartbeats ─▶ follower ─▶ instance/publish.go
+//	the ledger in the store ──────── searches ────────────▶    │
+//	                                                           ├─▶ reports to the coordinator
+//	                                                           └─▶ a try to become it
+//
+// A heartbeat names the coordinator's term (its tenure), its newest record and the open attempt to
+// seal an epoch. Any message may be lost, late or repeated. So heartbeats and reports are repeated,
+// and an instance that hears of a record that it lacks searches the ledger.
+//
+// The decisions are made by [protocol.FollowerRules]. They publish records only in rising order,
+// though perhaps not each one. A member does not take a peer's word for a record of a new term: it
+// first finds that record in the store.
 
-	outside bool      // this instance is no member and cannot reach the coordinator
-	heard   time.Time // time of the last heartbeat of another instance that coordinates
-	asked   time.Time // time of the last search for a repair
-	polls   int       // number of those searches
-	glances bool      // a search that begins now need prove nothing
+// follower is the actor that runs [protocol.FollowerRules]. Every instance has one, also the
+// coordinator's: all that an instance knows of the ledger comes through it.
+type follower struct {
+	process     *local.Process     // goroutines, problems and identity of this process
+	watch       *local.Stopwatch   // times the attempts
+	config      *api.ClusterConfig // its Merger names the coordinator of a static cluster
+	asleep      *Suspension        // notices that this process was suspended
+	plans       *Plans             // the moves of vnodes that heartbeats announce
+	peers       *Peers             // the connections to other instances
+	elastic     *Elastic           // knows which members cannot be reached
+	coordinator *Link              // the way to the coordinator, wherever that runs
+	changes     *Changes           // counts the vnodes of this instance that have changes
+	appTime     *AppTime           // shows the app's time in a status
+	in          Following          // the rest of the instance
+
+	// lead tries to begin a term on a record, in the background. Resigned says when that is over.
+	lead func(rec *backend.Record, report protocol.MemberReport)
+
+	// rules is nil until BeginFollowing has arrived.
+	rules    *protocol.FollowerRules
+	clock    *idleclock.Clock // lets tests skip idle time; nil outside tests
+	began    time.Time        // time 0 of the rules, by clock
+	timer    *time.Timer      // sends ticked; nil until BeginFollowing
+	blocked  string           // problem in the coordinator's last heartbeat; empty if none
+	withheld bool             // blocked is not shown yet; see reportBlocked
+	early    *wire.Heartbeat  // newest heartbeat of a coordinator not known as one; or nil
+	hints    string           // instance that last sent a record or such a heartbeat
+
+	outside bool      // a problem says that this instance cannot reach the coordinator
+	heard   time.Time // by clock, when the coordinator was last heard; at first the start
+	asked   time.Time // time of the last poll; zero before the first
+	polls   int       // number of polls so far
+	glances bool      // a search that begins now may be a Glance; true only within poll
 }
 
-// NewFollower returns the follower of an instance. It calls lead to try to begin a term on a record. Its first message is [BeginFollowing].
+// NewFollower returns the follower of an instance. It calls lead to try to begin a term on a record.
+// Its first message is [BeginFollowing].
 func NewFollower(
 	here local.Parts, c Parts, in Following, lead func(*backend.Record, protocol.MemberReport),
 ) actor.Actor {
 	clock := idleclock.Of(here.Process.Context())
+
+	// A test that skips idle time must not skip past the next wake-up.
 	clock.Watch(here.Process.Context(), func() time.Time { return c.Wakeups.earliest(c.Time.events) })
 	c.Asleep.begin(clock)
 
@@ -96,14 +120,14 @@ type Following interface {
 type (
 	// BeginFollowing is the first message.
 	BeginFollowing struct {
-		Newest *backend.Record // nil for a client
-		Role   protocol.Role
-		Report protocol.MemberReport
+		Newest *backend.Record       // nil for a client
+		Role   protocol.Role         // whether this is a client, and whether it may coordinate
+		Report protocol.MemberReport // its first report to the coordinator
 	}
 	// Resigned says that this instance coordinates no more.
 	Resigned struct {
-		Why       error
-		Successor *backend.Record
+		Why       error           // unless it is protocol.ErrSuperseded, the instance ends
+		Successor *backend.Record // the record that ended the term; nil if it is not known
 	}
 	// Look makes the follower do at once what is due.
 	Look struct{}
@@ -117,15 +141,21 @@ type (
 		From vnode.Member
 	}
 
-	ticked   struct{}
+	// ticked comes from the timer.
+	ticked struct{}
+
+	// searched is the result of a search of the ledger.
 	searched struct {
-		rec     *backend.Record
-		began   time.Time
-		glanced bool
+		rec     *backend.Record // the newest record; nil after a failure, and for a client
+		began   time.Time       // when the search began
+		glanced bool            // it was a Glance, and so proves nothing
 	}
+
+	// called is the result of a call to the process that the record names under this instance's id.
+	// If that still answers, this one must not replace it.
 	called struct {
-		who      vnode.Member
-		answered bool
+		who      vnode.Member // the process that answered
+		answered bool         // false if none did
 	}
 )
 
@@ -135,6 +165,7 @@ const lookForRepair = 3 * time.Second
 // followerTick is the time between two checks of what is due.
 const followerTick = 100 * time.Millisecond
 
+// Receive passes a message to the rules, and carries out their effects.
 func (f *follower) Receive(ctx actor.Context) {
 	f.clock.Leave()
 	if f.rules != nil {
@@ -148,12 +179,19 @@ func (f *follower) Receive(ctx actor.Context) {
 		f.carry(ctx, effects)
 		f.arm(ctx)
 	case ticked:
+		// After a long gap between two ticks, the other members may have taken this one's vnodes.
+		// Reads of live state wait until a search has shown whether they have.
 		if f.asleep.tick() && f.peers.Clustered() && !f.process.Client() {
 			f.carry(ctx, f.rules.Doubt())
 		}
+
+		// RepairExpected resets its flag, so it is asked only when a poll may follow.
 		if time.Since(f.asked) >= lookForRepair && f.process.Problems().RepairExpected() {
 			f.poll(ctx)
 		}
+
+		// No further heartbeat may come to show the problem: the coordinator's own instance gets
+		// only those with news.
 		if f.withheld {
 			f.reportBlocked(f.blocked)
 		}
@@ -165,6 +203,8 @@ func (f *follower) Receive(ctx actor.Context) {
 	case Doubt:
 		f.carry(ctx, f.rules.Doubt())
 	case PublishedRecord:
+		// This instance has just created the newest record, so a search that failed earlier no
+		// longer matters.
 		f.process.Problems().Fine(FindRecord)
 		f.carry(ctx, f.rules.Learn(m.Rec))
 	case Resigned:
@@ -176,6 +216,9 @@ func (f *follower) Receive(ctx actor.Context) {
 		f.hear(ctx, m)
 	case searched:
 		f.carry(ctx, f.rules.Searched(m.rec))
+
+		// This ends the doubt after a suspension, and wakes the reads that wait. The record was
+		// published first, or they would read vnodes that this instance has lost.
 		if m.rec != nil && !m.glanced {
 			f.asleep.searched(m.began)
 			f.process.TellNews()
@@ -190,19 +233,24 @@ func (f *follower) Receive(ctx actor.Context) {
 	}
 }
 
-// poll looks for the record of an operator. An idle app of entities pays for nothing else, so of three
-// polls of a coordinator two only glance.
+// poll looks for a record that an operator's tool has written, of which no message tells. These may
+// be the only requests that an idle app pays for, so of three polls of a coordinator two only
+// glance. The third is a full search, since a glance misses a record that is collected already. All
+// are full searches if there is a reason to think that this instance is behind.
 func (f *follower) poll(ctx actor.Context) {
 	f.asked = time.Now()
 	f.polls++
 	f.glances = f.polls%3 != 0 && f.coordinator.Leads() && f.asleep.Current() && !f.rules.Behind()
 	f.carry(ctx, f.rules.Doubt())
-	f.glances = false
+	f.glances = false // carry has read it, and other searches must be full ones
 }
 
-// hear takes a heartbeat. A new coordinator may send one before the record that begins its term is known here: its newest
-// heartbeat is kept until then.
+// hear takes a heartbeat.
 func (f *follower) hear(ctx actor.Context, beat wire.Heartbeat) {
+	// The sender may have been replaced without knowing it, and must not revoke the plan of its
+	// successor. Or it is a new coordinator, whose first record is not known here yet. A search of
+	// the ledger decides, and the heartbeat is kept so that its attempt need not wait for a
+	// repetition.
 	if !f.rules.IsCoordinator(beat.From, beat.Term) {
 		f.early = &beat
 		f.hints = beat.From.Instance
@@ -213,11 +261,20 @@ func (f *follower) hear(ctx actor.Context, beat wire.Heartbeat) {
 	f.heard = f.clock.Now()
 	f.process.Problems().Fine(hearCoordinator)
 	if !f.rules.Behind() {
-		f.process.Problems().Fine(FindRecord) // no other search may follow the one that failed
+		// No record is known to be missing. So no other search may follow one that has failed, and
+		// its problem would stay.
+		f.process.Problems().Fine(FindRecord)
 	}
 
 	f.reportBlocked(beat.Blocked)
+
+	// The attempt is passed on last. By then the instance must know what the heartbeat says about
+	// it: whether vnodes move with its seal or must write bases, and whether it continues an attempt
+	// whose sent events were relayed to it.
 	f.plans.told(beat)
+
+	// If the attempt has failed here and is still open, the coordinator may not have got that
+	// message.
 	f.coordinator.repeatFailure(beat.Attempt)
 	if beat.Paced {
 		f.coordinator.recordPaced()
@@ -227,6 +284,8 @@ func (f *follower) hear(ctx actor.Context, beat wire.Heartbeat) {
 	}
 	f.appTime.heldBy.Store(new(beat.HeldBy))
 
+	// The rules pass the attempt on only if the heartbeat's record is known here. Otherwise they
+	// search for that, and a later heartbeat brings the attempt again.
 	f.carry(ctx, f.rules.Opened(beat.Attempt, beat.Seq, beat.AtWork))
 }
 
@@ -238,7 +297,8 @@ func (f *follower) hearEarly(ctx actor.Context) {
 	}
 }
 
-// reportAstray reports a problem while another instance names a record that is not in this store.
+// reportAstray reports a problem while another instance names a record that the last search did not
+// find in this store.
 func (f *follower) reportAstray() {
 	if seq := f.rules.MissingRecord(); seq > 0 {
 		f.process.Problems().Failed(api.ProblemStore, shareStore, fmt.Errorf(
@@ -251,7 +311,8 @@ func (f *follower) reportAstray() {
 
 const shareStore = "share one store with the other members"
 
-// look does what is due.
+// look gives the rules what the instance knows by now, and lets them do what is due. The facts come
+// first, since Say and Tick decide by them whether to replace the coordinator.
 func (f *follower) look(ctx actor.Context) {
 	f.rules.Wants(f.changes.Changed() > 0)
 	missed, ended := f.elastic.unreachableMembers()
@@ -271,6 +332,7 @@ func (f *follower) reportSilence() {
 	switch leader := f.coordinator.leaderOr(f.config.Merger); {
 	case !f.peers.Clustered() || leader == "":
 	case leader == f.process.Self().Instance:
+		// This keeps heard fresh, so that a successor is not taken for silent at once.
 		f.heard = f.clock.Now()
 		f.process.Problems().Fine(hearCoordinator)
 	case f.clock.Since(f.heard) > local.TellAfter:
@@ -281,8 +343,8 @@ func (f *follower) reportSilence() {
 
 const hearCoordinator = "hear the coordinator"
 
-// reportOutside reports a problem while this instance is no member and cannot reach the coordinator
-// that could admit it.
+// reportOutside reports a problem while this instance cannot reach the coordinator, and either is no
+// member or may not replace it.
 func (f *follower) reportOutside(err error) {
 	switch {
 	case err != nil:
@@ -295,9 +357,11 @@ func (f *follower) reportOutside(err error) {
 
 const beAdmitted = "be admitted by who coordinates"
 
-// reportBlocked reports a problem of the coordinator as one of this instance too.
+// reportBlocked reports a problem of the coordinator as one of this instance too. An empty reason
+// ends it.
 func (f *follower) reportBlocked(why string) {
-	// The program is about to attach the sources of its notes.
+	// With a journal, epochs wait for every source that its notes name. Just after the start that is
+	// no problem, since the program is about to attach them.
 	f.withheld = why != "" && f.process.JournalWriter() != nil && f.now() < local.TellAfter
 	switch {
 	case why == "" && f.blocked != "":
@@ -310,10 +374,12 @@ func (f *follower) reportBlocked(why string) {
 
 func (f *follower) now() time.Duration { return f.clock.Since(f.began) }
 
+// arm sets the timer for one tick. Only the handling of that tick sets it again, so ticks do not
+// pile up.
 func (f *follower) arm(ctx actor.Context) {
 	root, self := ctx.ActorSystem().Root, ctx.Self()
 	f.timer = time.AfterFunc(followerTick, func() {
-		f.clock.Wait(f.process.Context())
+		f.clock.Wait(f.process.Context()) // waits only while a test skips idle time
 		root.Send(self, ticked{})
 	})
 }
@@ -323,17 +389,26 @@ const gatherMembers = "gather what an epoch needs"
 // FindRecord names the problem of an instance that cannot read or use the newest record.
 const FindRecord = local.FindRecord
 
+// carry carries out the effects of the rules, in their order.
 func (f *follower) carry(ctx actor.Context, effects []protocol.FollowerEffect) {
 	root, self := ctx.ActorSystem().Root, ctx.Self()
 	for _, e := range effects {
 		switch {
 		case e.Publish != nil:
 			f.in.Publish(e.Publish, e.Sealed)
+
+			// The coordinator ignores wishes for an epoch while an attempt is open, so changes
+			// behind the barriers ask again. If this message is lost, the next tick repeats it.
 			if e.Sealed && f.changes.Changed() > 0 {
 				f.coordinator.Tell(wire.Want{})
 			}
+
+			// The record may have made the sender of the kept heartbeat the coordinator. It is
+			// published first, since the attempt in that heartbeat needs the assignment of the new
+			// record.
 			f.hearEarly(ctx)
 		case e.Lead != nil:
+			// This effect has a Report too, so its case must come before that of a plain report.
 			f.lead(e.Lead, *e.Report)
 		case e.Left:
 			f.elastic.leftCluster()
@@ -348,7 +423,7 @@ func (f *follower) carry(ctx actor.Context, effects []protocol.FollowerEffect) {
 			})
 		case e.Search:
 			search := f.in.Search
-			glances := f.glances
+			glances := f.glances // read now: poll resets it before the search has ended
 			if glances {
 				search = f.in.Glance
 			}
@@ -364,6 +439,8 @@ func (f *follower) carry(ctx actor.Context, effects []protocol.FollowerEffect) {
 				} else {
 					f.process.Problems().Fine(FindRecord)
 				}
+
+				// A failure is sent too, since the rules begin no other search while one is open.
 				root.Send(self, searched{rec, began, glances})
 			})
 		case e.Stop != nil:
