@@ -47,8 +47,8 @@ type history struct {
 	// reported as lost must not count later.
 	stopped bool
 
-	// free holds empty *keptBatch with room for a full batch. The runtime keeps a pool through one more
-	// collection, so neither the pool nor its batches lead to the instance.
+	// free holds empty *keptBatch with room for a full batch. The runtime keeps a pool through one
+	// more collection, so neither the pool nor its batches may lead to the instance.
 	free *sync.Pool
 }
 
