@@ -43,9 +43,10 @@ func (o Outcome) String() string { return [...]string{"unknown", "won", "lost", 
 
 // Append tries once to create rec, made with [Record.Next] from a record that the ledger returned or
 // created. It returns the record at that sequence number: rec itself if Won, the winner if Lost. The
-// error is nil unless the outcome is Unknown. If it is not [ErrUnknown], this call wrote nothing,
-// and if it is [ErrInvalid], the record can never be written. Append takes one create, and usually
-// one get unless the same writer has created the record before and that carries segments.
+// error is nil unless the outcome is Unknown. If it is not [ErrUnknown], this call has not written
+// the record, and if it is [ErrInvalid], the record can never be written. Append takes one create,
+// and usually one get unless the same writer has created the record before and that carries
+// segments.
 //
 // After a create with unknown outcome it does not read the record back: a record that can be read
 // need not be durable.
@@ -115,8 +116,8 @@ func (l *Ledger) judge(ctx context.Context, rec, stands *Record, createErr error
 	// not free its name while that writer may still try it (I9). So if the writer of the host
 	// succeeds in creating the next record, no other record has had that number.
 	if createErr != nil || !rec.afterHost || rec.fence {
-		// The search begins at the floor of the record before rec. That is rec's own floor, or the
-		// one before if rec raises the floor; the lower number is right in both cases.
+		// The search begins at the floor before rec's own. If rec raises the floor, the object of its
+		// own is stored only after rec has won.
 		floor, err = l.floors.last(ctx, max(rec.Floor.K, 1)-1)
 	}
 	switch {

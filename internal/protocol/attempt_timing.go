@@ -20,8 +20,8 @@ import (
 // Giving an attempt up loses nothing: the vnodes keep their changes, and capture them again.
 
 // The time-out of an attempt doubles up to maxBackoff times, and further while it is below
-// ampleTime. So even a setting that is far too short for the store lets an epoch be sealed in the
-// end.
+// ampleTime. So even with a setting that is far too short, an attempt gets at least that time in
+// the end.
 const (
 	maxBackoff = 4
 	ampleTime  = 15 * time.Second
@@ -46,7 +46,7 @@ type attemptTiming struct {
 // plan, if that is not nil. With bases, only captures of every key count.
 func (t *attemptTiming) begin(rec *backend.Record, plan *Plan, bases bool, now time.Duration) {
 	// An attempt's number becomes that of its epoch. The record may name a higher one than this
-	// coordinator has used, since other writers can raise High.
+	// coordinator has used, since a round of erasing can raise High.
 	t.number = max(t.number, rec.High) + 1
 	t.open = &attempt{
 		id:       vnode.Attempt{Term: rec.Term, Number: t.number, Version: rec.Assignment.Version},

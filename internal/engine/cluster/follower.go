@@ -35,7 +35,8 @@ import (
 // first finds that record in the store.
 
 // follower is the actor that runs [protocol.FollowerRules]. Every instance has one, also the
-// coordinator's: all that an instance knows of the ledger comes through it.
+// coordinator's. After the start, only the follower changes the newest record that the instance
+// goes by.
 type follower struct {
 	process     *local.Process     // goroutines, problems and identity of this process
 	watch       *local.Stopwatch   // times the attempts
@@ -261,8 +262,8 @@ func (f *follower) hear(ctx actor.Context, beat wire.Heartbeat) {
 	f.heard = f.clock.Now()
 	f.process.Problems().Fine(hearCoordinator)
 	if !f.rules.Behind() {
-		// No record is known to be missing. So no other search may follow one that has failed, and
-		// its problem would stay.
+		// No record is known to be missing. So perhaps no other search follows one that has failed,
+		// and its problem would stay.
 		f.process.Problems().Fine(FindRecord)
 	}
 

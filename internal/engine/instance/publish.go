@@ -49,8 +49,8 @@ func (p publisher) Publish(rec *backend.Record, sealed bool) {
 	// it from its queue.
 	old, known := p.local.Newest.Learn(rec)
 
-	// The collector and the outlets, which are woken below, then need not read the record from the
-	// store.
+	// The collector and the outlets go through the records in order. If they come to this one soon,
+	// they need not read it from the store.
 	p.state.Epochs.Keep(rec)
 
 	// The journal hears of the record before the vnodes are told. Each of its frames names the
@@ -201,7 +201,7 @@ func (p publisher) sealed(rec *backend.Record) {
 	// ignores that while an attempt is open. So ask again. A coordinator of this process checks for
 	// itself.
 	if p.cluster.Changes.Changed() > 0 && rec.Coordinator != p.local.Process.Self() {
-		p.cluster.Coordinator.Tell(wire.Want{}) // it ignores that while an attempt is open
+		p.cluster.Coordinator.Tell(wire.Want{})
 	}
 }
 
@@ -242,7 +242,7 @@ func (p publisher) Opened(a vnode.Attempt) {
 }
 
 // Repeat sends messages again that may have been lost, and does what else the passing of time asks
-// for. The follower calls it at each of its ticks. So the order of the steps does not matter.
+// for. The follower calls it at each of its ticks.
 func (p publisher) Repeat() {
 	// An attempt is orphaned if its term has ended without a seal. The vnodes that have captured
 	// for it no longer count as changed, so nobody else would ask the new coordinator for their

@@ -41,7 +41,7 @@ type outlet struct {
 	took           func(backend.Output) // tells the coordinator how far the sink is
 	keeps          func(parcel.Keeping) // tells it what the reader of a feed may want again
 	history        bool                 // a feed keeps messages for a reader that goes back
-	search         func()               // has the follower look for a record that a tool has written
+	search         func()               // has the follower search the ledger for a newer record
 	found          vnode.Epoch          // newest epoch that was sealed before this start
 	term           uint64               // the term that this leadership begins
 
@@ -133,15 +133,15 @@ func (o *outlet) run(ctx context.Context) {
 			failed.since = before.since
 		}
 
-		// After a long outage the sink lags although it may be quick enough. The mark keeps that lag
+		// After a long outage the sink lags although it may be quick enough. The flag keeps that lag
 		// from being reported as a sink that falls behind.
 		o.lag.remember(time.Now(), o.at.Epoch, o.newest.Load().Rec.Epoch)
 		o.lag.outage = o.lag.outage || time.Since(failed.since) > tooLate/2
 
 		o.failure.Store(failed)
 
-		// The operator's remedy may be a record that a tool writes. An idle coordinator does not
-		// read the ledger, and would not find it.
+		// The operator's remedy may be a record that a tool writes. An idle coordinator reads the
+		// ledger seldom or never, and would find it late or not at all.
 		if failed.stuck {
 			o.search()
 		}
@@ -256,7 +256,7 @@ func (o *outlet) passed(epoch vnode.Epoch) {
 	// with it. Progress is told again when it has: until then at would pair this epoch with a
 	// message of a later one, which no record may say.
 	if o.at.Last.Epoch > epoch {
-		return // the sink has taken later epochs before this leadership, and no record may say so yet
+		return
 	}
 
 	if had < o.found {
