@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/entities/history"
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
 	"github.com/sheaf-go/sheaf/saga"
 )
@@ -84,7 +83,7 @@ func summarizeLevel7(all *drill.States, key string, s state) {
 	if c := s.Of.Clock; c != nil {
 		all.Clock = drill.Clock{
 			First: c.First.AsTime(), Last: c.Last.AsTime(), Counted: c.Counted, Crossings: c.Crossings,
-			Lines: len((*history.Log)(s.History).Lines()),
+			Lines: len((*historyLog)(s.History).Lines()),
 		}
 	}
 	if x := s.Of.Tour; x != nil {
