@@ -8,10 +8,10 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// This file keeps the times of attempts, which are the tries to seal an epoch. sealing.go and
-// coordinator.go call it, on the goroutine of the coordinator's actor. All times are those that the
-// shell has given to the rules. They decide only when something is tried, never whether it is right
-// (I7).
+// This file keeps the times of attempts, which are the tries to seal an epoch. The methods of
+// [CoordinatorRules] call it, on the goroutine of the coordinator's actor. All times are those that
+// the shell has given to the rules. They decide only when something is tried, never whether it is
+// right (I7).
 //
 //	begin ─▶ open ─┬─▶ sealed   its record was created
 //	               ├─▶ abort    its deadline has come; work and advance put that off, fail brings it near
