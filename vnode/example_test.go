@@ -2,7 +2,6 @@ package vnode_test
 
 import (
 	"fmt"
-	"log"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/google/uuid"
@@ -64,11 +63,11 @@ func Example() {
 	for delta := capture.Delta; len(delta) > 0; {
 		entry, rest, err := vnode.NextEntry(delta)
 		if err != nil {
-			log.Fatal(err)
+			panic(err)
 		}
 		var votes int
 		if err := app.State.Decode(entry.Value, &votes); err != nil {
-			log.Fatal(err)
+			panic(err)
 		}
 		fmt.Printf("%s: %d\n", entry.Key, votes)
 		delta = rest
