@@ -93,7 +93,9 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 		Post: m.journal.writer.Post(), Synced: m.journal.writer.Synced, Opened: m.opened,
 		WatchHere: m.WatchHere, GetNoted: m.GetNoted,
 		Operating: m.operating(cfg),
-		Resumable: func(ctx context.Context, name string) (inside.Resumable, error) { return m.Resumable(ctx, name) },
+		OpenInlet: func(ctx context.Context, name string, log inside.InletLog) (inside.Inlet, error) {
+			return m.Inlet(ctx, name, log)
+		},
 	}
 	m.watching.Go(m.watch)
 	return m, nil

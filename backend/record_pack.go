@@ -32,7 +32,10 @@ func packRecord(r *Record) *recordpb.Record {
 		Tips:     packTips(r.Tips),
 		Segments: each(r.Segments, packSegment),
 		Cuts: each(r.Cuts, func(c Cut) *recordpb.Cut {
-			return &recordpb.Cut{Source: c.Source, At: c.At, Ended: c.Ended, Log: c.Log, Newest: int64(c.Newest)}
+			return &recordpb.Cut{
+				Source: c.Source, At: c.At, Ended: c.Ended, Log: c.Log, Newest: int64(c.Newest),
+				Fingerprint: c.Fingerprint,
+			}
 		}),
 		Clock:  int64(r.Clock),
 		Over:   r.Over,

@@ -46,7 +46,10 @@ func unpackRecord(m *recordpb.Record, format uint32) (*Record, error) {
 		Tips:     u.tips(m.GetTips()),
 		Segments: each(m.GetSegments(), u.segment),
 		Cuts: each(m.GetCuts(), func(c *recordpb.Cut) Cut {
-			return Cut{Source: c.GetSource(), At: c.GetAt(), Ended: c.GetEnded(), Log: c.GetLog(), Newest: vnode.Millis(c.GetNewest())}
+			return Cut{
+				Source: c.GetSource(), At: c.GetAt(), Ended: c.GetEnded(), Log: c.GetLog(),
+				Newest: vnode.Millis(c.GetNewest()), Fingerprint: c.GetFingerprint(),
+			}
 		}),
 		Clock:  vnode.Millis(m.GetClock()),
 		Over:   m.GetOver(),

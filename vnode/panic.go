@@ -3,6 +3,8 @@ package vnode
 import (
 	"fmt"
 	"runtime/debug"
+
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // PanicError reports a panic of the user's code.
@@ -16,6 +18,9 @@ type PanicError struct {
 }
 
 func (e *PanicError) Error() string {
+	if message, isInlet := layout.NameMessage(e.Origin, e.Position); e.Doing == "update" && isInlet {
+		return fmt.Sprintf("vnode %d: update of an event in %s panicked: %v", e.Vnode, message, e.Value)
+	}
 	if e.Doing == "update" {
 		return fmt.Sprintf("vnode %d: update of event %d of %s panicked: %v", e.Vnode, e.Position, e.Origin, e.Value)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/internal/partition/deadletter"
 	"github.com/sheaf-go/sheaf/internal/partition/lane"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // Rejected is an event that the app refused, or that panicked too often. Err is a [*WakeupError] if it was a wake-up: then the origin is
@@ -17,6 +18,9 @@ type Rejected[E any] struct {
 	Event      E
 	Err        error
 }
+
+// Message returns the number of the message that the event is part of; 0 unless its origin is an inlet.
+func (r Rejected[E]) Message() uint64 { return layout.MessageOf(r.Origin, r.Position) }
 
 // RejectedOf returns event i of a batch as a rejected one.
 func RejectedOf[E any](b *Batch[E], i int, err error) Rejected[E] {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -30,10 +31,13 @@ func (e *BlockedError) Error() string {
 	if e.Key != nil {
 		what += fmt.Sprintf(" of key %#v", e.Key)
 	}
-	switch {
+	switch message, isInlet := layout.NameMessage(e.Origin, e.Position); {
 	case e.Generation != 0:
 		what += fmt.Sprintf(" for event %d of producer %q", e.Position, e.Origin)
 		advice = "end the process of that producer, which discards its unsealed events, and restart this one"
+	case isInlet:
+		what += " for " + message
+		advice = "pass that name and number to sheaf skip-event, or to Instance.SkipEvent"
 	case e.Origin != "":
 		what += fmt.Sprintf(" for event %d of source %q", e.Position, e.Origin)
 		advice = "pass that source and position to sheaf skip-event, or to Instance.SkipEvent"

@@ -202,7 +202,7 @@ type OutputStatus struct {
 	Messages uint64      // counter: messages that the sink took from this instance since that began to coordinate
 }
 
-// SourceStatus describes a source, or a resumable producer.
+// SourceStatus describes a source, a resumable producer or an inlet.
 type SourceStatus struct {
 	Name     string
 	Read     uint64 // position of the newest event read
@@ -210,6 +210,16 @@ type SourceStatus struct {
 	End      uint64 // position of the newest event in the log, if the source or its reader is an [Ender]; else 0
 	InFlight int64  // gauge: bytes sent and not yet applied; the sources of an instance share them evenly
 	Ended    bool
+
+	Inlet *InletStatus `json:",omitempty"` // nil unless the source is an inlet
+}
+
+// InletStatus says how far an inlet is, in the numbers of its messages.
+type InletStatus struct {
+	Name   string // as the program gave it
+	Read   uint64 // newest message that was read
+	Sealed uint64 // newest message that is sealed
+	End    uint64 // newest message that is known to exist
 }
 
 // ProducerStatus describes a plain producer.

@@ -38,6 +38,6 @@
 // With [BatchSink] and [BatchResumer], the actor gets all epochs that wait in one message.
 //
 // Each running bridge has one goroutine that sends updates to the producer, and one for each running Get and Ask and each subscription. All of them
-// end before the actor has stopped. An inlet has two, which feed the instance and watch its commits. If the
-// store is down when the inlet stops, the first stays until its events are committed or the instance ends.
+// end before the actor has stopped. An inlet has one, which watches the instance's commits. If the
+// store is down when the inlet stops, it stays until its events are committed or the instance ends.
 package bridge

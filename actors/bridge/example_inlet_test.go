@@ -43,17 +43,16 @@ func ExampleInlet() {
 
 	// The producer sends the lines that the inlet demands.
 	file := []string{"to be or not", "", "to be"}
-	last := uint64(len(file))
 	durable, finish := context.WithCancel(ctx)
 	producer := system.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
 		switch m := c.Message().(type) {
 		case *actor.Started:
 			bridge.Supply(c, stage)
 		case bridge.Demand:
-			for n := range m.UpTo(last) {
+			for n := range m.UpToEnd(uint64(len(file))) {
 				c.Send(parser, line{n, file[n-1]})
 			}
-			if m.Sealed >= last {
+			if m.Ended {
 				finish()
 			}
 		}

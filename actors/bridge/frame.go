@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"time"
 
 	"google.golang.org/protobuf/types/known/anypb"
 
@@ -34,6 +35,7 @@ type request struct {
 	Resume   *Resume                 `cbor:",omitempty"`
 	Put      *putting                `cbor:",omitempty"`
 	Supply   *supplying              `cbor:",omitempty"`
+	Grown    *growing                `cbor:",omitempty"`
 	// Probe asks a relay to refuse unless it works on the request of the same sender. One of v0.4.0 always
 	// refuses, since it does not know the field.
 	Probe bool `cbor:",omitempty"`
@@ -44,20 +46,47 @@ type putting struct {
 	N       uint64
 	Events  [][]byte `cbor:",omitempty"`
 	Failure *failure `cbor:",omitempty"`
+
+	// Undecodable says that the failure is the fault of the message, which has this Data. An inlet of
+	// v0.5.0 ignores both, and so demands the number again.
+	Undecodable bool   `cbor:",omitempty"`
+	Data        []byte `cbor:",omitempty"`
 }
 
-// supplying asks an inlet for its next demands.
+// supplying asks an inlet for its next demands. Release v0.5.0 knows only the first four fields.
 type supplying struct {
 	Producer string  // its PID
 	Sealed   uint64  // as the last reply has said
-	Has      *uint64 `cbor:",omitempty"` // the newest number of the producer; nil unless it has said
+	Has      *uint64 `cbor:",omitempty"` // the newest number of the producer; nil unless it has said since the last poll
 	Anew     bool    // the producer has started, or its last poll has failed
+
+	System       string        `cbor:",omitempty"` // id of the producer's actor system
+	Started      bool          `cbor:",omitempty"` // the producer has had no reply since it started
+	Ends         bool          `cbor:",omitempty"` // with Has: no number will follow
+	Fingerprints bool          `cbor:",omitempty"` // the producer gives them
+	Checked      *checked      `cbor:",omitempty"` // with Has: the answer to a Check
+	Late         bool          `cbor:",omitempty"` // Has answers an earlier demand than the last
+	Timeout      time.Duration `cbor:",omitempty"` // with Has: the producer's ReceiveTimeout
 }
 
-// demanding answers a supplying. It has no range if there is no news.
+// growing tells an inlet at once of a higher number than it knows. The next poll may come late or never,
+// since the producer may be slow with its demand, or panic.
+type growing struct {
+	Producer string
+	Has      uint64
+}
+
+// demanding answers a supplying. It has no range if there is no news. Release v0.5.0 knows only the
+// first two fields.
 type demanding struct {
 	Ranges []demand.Range
 	Sealed uint64
+
+	Ended     bool      `cbor:",omitempty"`
+	Highest   uint64    `cbor:",omitempty"` // number that the inlet knows to exist
+	Check     *checking `cbor:",omitempty"` // nil unless the producer gives fingerprints
+	Changed   *failure  `cbor:",omitempty"` // why the log is not the inlet's
+	KnowsLogs bool      `cbor:",omitempty"` // the inlet takes Grown, Ends and Fingerprints
 }
 
 type asking struct {

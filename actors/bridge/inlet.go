@@ -13,10 +13,10 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
-// Inlet opens a named input of an instance, and returns the props of the actor that takes its messages.
+// Inlet opens a named source of an instance, and returns the props of the actor that takes its messages.
 // The messages have the numbers 1, 2, 3 and so on. The inlet applies the events of each number exactly
 // once and in the order of the numbers, however often they arrive, in whatever order, and whatever
-// crashes.
+// crashes. A message is sealed whole or not at all.
 //
 // The producer of the messages calls [Supply], and gets a [Demand] for the numbers that the inlet has
 // room for, at most [Config].Pending. It may send them through any actors, on any nodes. The last of
@@ -24,7 +24,13 @@ import (
 //
 // Spawn the props once. The name is taken until that actor stops or the instance ends; meanwhile Inlet
 // returns [sheaf.ErrAttached] on every member. It returns [sheaf.ErrKind] if a source or a resumable
-// producer has the name. The store knows the inlet as the resumable producer "sheaf:inlet/" + name.
+// producer has the name, and [sheaf.ErrClosed] if the inlet has ended.
+//
+// Repairs and rollbacks take the name and the number of a message. The store itself knows the inlet as
+// the source "sheaf:inlet/" + name, in which each event has a position: the last event of message n has
+// n × 65,536, and the others lie right before it. [sheaf.Instance.Cuts] shows these positions, and so do
+// the fields Position of dead letters. Under that longer name, repairs and rollbacks take them too; the
+// lowest position of a message then stands for all of it.
 func Inlet[K sheaf.Key, E, S any](
 	ctx context.Context, in *sheaf.Instance[K, E, S], name string, cfg Config, opts ...actor.PropsOption,
 ) (*actor.Props, error) {
@@ -39,7 +45,18 @@ type inlet struct {
 	size     int // of the window
 	events   eventAdapter
 	instance inside.Services
-	opened   chan inside.Resumable // has the producer that Inlet has opened, until an actor takes it
+	first    chan *opening // has what Inlet has opened, until an actor takes it
+}
+
+// opening is the source of an inlet, from when its name is opened until it is closed or fenced. Or it
+// says why there is none: after a failure, or else because the inlet has ended.
+type opening struct {
+	source      inside.Inlet
+	log         messageLog
+	fingerprint uint64 // of the last message that was sealed before; 0 for none
+
+	failure error
+	last    uint64 // number of the last message of an inlet that has ended
 }
 
 // largestWindow bounds [Config].Pending for an inlet, which reserves memory for each number.
@@ -54,44 +71,44 @@ func inletProps(
 	}
 	in := &inlet{
 		name: name, size: min(cfg.withDefaults().Pending, largestWindow), events: events,
-		instance: instance, opened: make(chan inside.Resumable, 1),
+		instance: instance, first: make(chan *opening, 1),
 	}
-	producer, err := in.open(ctx)
+	opened, err := in.open(ctx)
 	if err != nil {
 		return nil, err
 	}
-	in.opened <- producer
+	in.first <- opened
+	opts = append([]actor.PropsOption{actor.WithMailbox(newInletMailbox)}, opts...)
 	return actor.PropsFromProducer(func() actor.Actor { return &inletActor{inlet: in} }, opts...), nil
 }
 
-// open returns the producer of the inlet's name.
-func (in *inlet) open(ctx context.Context) (inside.Resumable, error) {
+// open takes the inlet's name.
+func (in *inlet) open(ctx context.Context) (*opening, error) {
 	select {
-	case producer := <-in.opened:
-		return producer, nil
+	case opened := <-in.first:
+		return opened, nil
 	default:
 	}
-	if cut, _ := in.instance.Newest().CutOf(layout.Inlet + in.name); cut.Ended {
-		const text = "bridge: open inlet %q: %w: its source %s was finished; Instance.ReopenSource takes that back"
+	if cut, _ := in.cut(); cut.Ended {
+		const text = "bridge: open inlet %q: %w: its source %s was finished; " +
+			"Instance.ReopenSource or sheaf reopen-source takes that back"
 		return nil, fmt.Errorf(text, in.name, sheaf.ErrClosed, cut.Source)
 	}
-	producer, err := in.instance.Resumable(ctx, layout.Inlet+in.name)
-	if err != nil {
+
+	opened := &opening{log: in.events.newLog()}
+	var err error
+	if opened.source, err = in.instance.OpenInlet(ctx, in.name, opened.log); err != nil {
 		return nil, fmt.Errorf("bridge: open inlet %q: %w", in.name, err)
 	}
-	return producer, nil
+
+	// The cut is read again, since another member may have moved it until the name was free.
+	cut, _ := in.cut()
+	opened.fingerprint = cut.Fingerprint
+	return opened, nil
 }
 
-// The last event of number n has the position n × eventsPerNumber, and the others lie right before it.
-// An epoch may end between them. So a sealed position, divided and rounded down, is the highest number
-// that is sealed as a whole. Stores keep these positions: the constant must never change.
-const eventsPerNumber = 1 << 16
-
-// skipOf returns the skip that gives up a missing number. It has the lowest position of the number, so that
-// the skip of one of its events is not taken for it.
-func (in *inlet) skipOf(n uint64) backend.Skip {
-	return backend.Skip{Source: layout.Inlet + in.name, Position: (n-1)*eventsPerNumber + 1}
-}
+// cut returns the sealed position of the inlet; false if the store does not know it.
+func (in *inlet) cut() (backend.Cut, bool) { return in.instance.Newest().CutOf(layout.Inlet + in.name) }
 
 // eventAdapter is the part of an inlet that knows the type of the app's events.
 type eventAdapter interface {
@@ -99,8 +116,7 @@ type eventAdapter interface {
 	check(m numbered) error
 	// decode returns the message of a number from another node.
 	decode(n uint64, events [][]byte) numbered
-	// push gives the events of consecutive numbers to a producer. It may be repeated.
-	push(ctx context.Context, to inside.Resumable, messages []numbered) error
+	newLog() messageLog
 }
 
 // typedEvents implements [eventAdapter].
@@ -111,7 +127,7 @@ type typedEvents[E any] struct {
 
 func (*typedEvents[E]) check(m numbered) error {
 	switch m := m.(type) {
-	case *withEvents[E], withoutEvents:
+	case *withEvents[E], withoutEvents, *undecodable:
 		return nil
 	case unusable:
 		return m.why
@@ -133,21 +149,4 @@ func (t *typedEvents[E]) decode(n uint64, encoded [][]byte) numbered {
 	return newNumbered(n, events)
 }
 
-func (*typedEvents[E]) push(ctx context.Context, to inside.Resumable, messages []numbered) error {
-	events := func(yield func(position uint64, e E) bool) {
-		for _, message := range messages {
-			m, has := message.(*withEvents[E])
-			if !has {
-				continue
-			}
-			first := m.n*eventsPerNumber - uint64(len(m.events)) + 1
-			for i, e := range m.events {
-				if !yield(first+uint64(i), e) {
-					return
-				}
-			}
-		}
-	}
-	through := messages[len(messages)-1].number() * eventsPerNumber
-	return to.Pusher().(inside.Pusher[E]).SendThrough(ctx, through, events)
-}
+func (*typedEvents[E]) newLog() messageLog { return newTypedLog[E]() }

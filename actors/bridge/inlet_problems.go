@@ -31,13 +31,16 @@ type inletProblems struct {
 	rival     error     // the refusal of a second producer
 	rivalSeen time.Time
 
+	uncheckedNumber uint64 // has arrived, and waits for its fingerprint; else 0
+	uncheckedSince  time.Time
+
 	shortSince time.Time // since when the producer has had fewer numbers than are sealed; else zero
 	short      error     // says so, once that has lasted
 	shortSeen  time.Time
 }
 
 func (p *inletProblems) recordUnusable(w *demand.Window, m unusable) {
-	if !w.Has(m.n) && (w.Has(p.unusable.n) || m.n < p.unusable.n) {
+	if !w.Holds(m.n) && (w.Holds(p.unusable.n) || m.n < p.unusable.n) {
 		p.unusable = m
 	}
 }
@@ -68,11 +71,59 @@ func (p *inletProblems) update(a *inletActor, now time.Time) {
 		return
 	}
 	p.updated = now
-	if w := a.window; w != nil {
-		p.show(errors.Join(cmp.Or(unsupplied(a.supplier, now), p.gap(w, now)), p.mistakes(w, now)))
-	} else {
-		p.show(a.notOpen)
+	switch w := a.window; {
+	case a.opened == nil:
+	case a.opened.failure != nil:
+		p.show(a.opened.failure)
+	case w == nil:
+		p.show(grownAfterEnd(a))
+	case a.ending:
+		p.clear()
+	case a.fingerprints.changed != nil:
+		p.show(a.fingerprints.changed)
+	default:
+		wait := cmp.Or(p.failing(a, now), unsupplied(a.supplier, now), p.gap(w, now), p.unchecked(a, now))
+		p.show(errors.Join(wait, p.mistakes(w, now)))
 	}
+}
+
+func grownAfterEnd(a *inletActor) error {
+	if a.supplier.has <= a.opened.last {
+		return nil
+	}
+	return fmt.Errorf("it has ended at number %d, but its producer has more: run sheaf reopen-source, "+
+		"and call UpTo instead of UpToEnd while the log can grow", a.opened.last)
+}
+
+// failing reports a producer that is there, but does not deliver.
+func (p *inletProblems) failing(a *inletActor, now time.Time) error {
+	switch {
+	case a.window.RestartsOften(now):
+		const text = "its producer %.200q restarts again and again, so each demand waits: find out why it panics"
+		return errors.Join(fmt.Errorf(text, a.supplier.name), p.gap(a.window, now))
+	case a.mute(now):
+		return fmt.Errorf("its producer %.200q no longer calls Demand.UpTo, so the end of its log is unknown: "+
+			"find out whether it can read the log", a.supplier.name)
+	}
+	return nil
+}
+
+// unchecked reports messages that have long waited for their fingerprints.
+func (p *inletProblems) unchecked(a *inletActor, now time.Time) error {
+	ready, some := a.window.Ready()
+	if !some || a.fingerprints.allow(ready.To) >= ready.From {
+		p.uncheckedNumber = 0
+		return nil
+	}
+	if p.uncheckedNumber != ready.From {
+		p.uncheckedNumber = ready.From
+		p.uncheckedSince = now
+	}
+	if now.Sub(p.uncheckedSince) < gapTime {
+		return nil
+	}
+	return fmt.Errorf("number %d waits for its fingerprint: let the producer call Demand.UpTo for every demand",
+		ready.From)
 }
 
 func (p *inletProblems) clear() { p.show(nil) }
@@ -95,7 +146,7 @@ func unsupplied(s supplier, now time.Time) error {
 }
 
 func (p *inletProblems) gap(w *demand.Window, now time.Time) error {
-	if m := p.unusable; !w.Has(m.n) && m.n <= w.Limit() {
+	if m := p.unusable; !w.Holds(m.n) && m.n <= w.Limit() {
 		return fmt.Errorf("number %d cannot be used, and is demanded again: %w; %s", m.n, m.why, p.howToSkip(m.n))
 	}
 	if n, since, found := w.Gap(); found && now.Sub(since) >= gapTime {
@@ -106,10 +157,9 @@ func (p *inletProblems) gap(w *demand.Window, now time.Time) error {
 }
 
 func (p *inletProblems) howToSkip(n uint64) string {
-	skip := p.inlet.skipOf(n)
 	const text = "only if this one message is at fault, give it up with " +
 		"sheaf skip-event --state STORE --source %q --position %d"
-	return fmt.Sprintf(text, skip.Source, skip.Position)
+	return fmt.Sprintf(text, p.inlet.name, n)
 }
 
 func (p *inletProblems) mistakes(w *demand.Window, now time.Time) error {

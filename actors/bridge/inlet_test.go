@@ -251,17 +251,20 @@ func TestProducerLearnsThatTheInstanceHasEnded(t *testing.T) {
 	})
 }
 
+// The message has two names: its number, and the position that release v0.5.0 has printed.
 func TestOperatorGivesUpANumberThatNeverComes(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, newSystem(), lists(), bridge.Config{})
-		s := supply(t, r.system, r.inlet(), 17, func(_ actor.Context, n uint64) bool { return n == 17 })
-		r.awaitProblem("number 17 is missing") // although no later one has arrived
-		r.awaitProblem(`--source "sheaf:inlet/lines" --position 1048577`)
-		wantError(t, "skip", r.in.SkipEvent(t.Context(), "sheaf:inlet/lines", 1048577), nil)
-		s.awaitSealed(t, 17)
-		r.awaitProblem("an operator has skipped number 17")
-		r.wantNumbers(16)
-	})
+	for source, position := range map[string]uint64{"lines": 17, "sheaf:inlet/lines": 1048577} {
+		bubble(t, func(t *testing.T) {
+			r := newRig(t, newSystem(), lists(), bridge.Config{})
+			s := supply(t, r.system, r.inlet(), 17, func(_ actor.Context, n uint64) bool { return n == 17 })
+			r.awaitProblem("number 17 is missing") // although no later one has arrived
+			r.awaitProblem(`--source "lines" --position 17`)
+			wantError(t, "skip", r.in.SkipEvent(t.Context(), source, position), nil)
+			s.awaitSealed(t, 17)
+			r.awaitProblem("an operator has skipped number 17")
+			r.wantNumbers(16)
+		})
+	}
 }
 
 func TestBusyProducerKeepsItsInlet(t *testing.T) {

@@ -44,7 +44,7 @@ func isLocal(system *actor.ActorSystem, pid *actor.PID) bool {
 	return pid.GetAddress() == system.Address() || pid.GetAddress() == beforeRemote
 }
 
-// Two values of a request's patience are no times.
+// Three values of a request's patience are no times.
 const (
 	// unlimited lets only the context end a request.
 	unlimited time.Duration = 0
@@ -52,6 +52,9 @@ const (
 	// make a slow actor slower. So the receiver gets a probe, which it answers after the request. Only if
 	// that answer comes first is the request lost.
 	whileBusy time.Duration = -1
+	// repeated is for a Touch, which is its own probe. It is sent until one is answered, since a full
+	// mailbox may drop it.
+	repeated time.Duration = -2
 )
 
 // longestProbePause bounds the time between two probes. They are repeated, since one may be lost too.
@@ -106,8 +109,11 @@ func (r *receiver) await(ctx context.Context, message any, what string, patience
 	r.system.Root.RequestWithCustomSender(r.pid, message, ear)
 
 	pause := patience
-	if patience == whileBusy {
+	switch patience {
+	case whileBusy:
 		pause = answerTime
+	case repeated:
+		pause = time.Second
 	}
 	for ; ; pause = min(2*pause, longestProbePause) {
 		var late <-chan time.Time
@@ -121,7 +127,7 @@ func (r *receiver) await(ctx context.Context, message any, what string, patience
 			return nil, fmt.Errorf("%w: %w", r.failed(what, "no answer"), inside.Unanswered(ctx, context.Cause(ctx)))
 		case <-late:
 		}
-		if patience != whileBusy {
+		if patience > 0 {
 			return nil, r.failed(what, fmt.Sprintf("no answer in %v", patience))
 		}
 		r.system.Root.RequestWithCustomSender(r.pid, probeAfter(message), ear)

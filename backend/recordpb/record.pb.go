@@ -1495,7 +1495,8 @@ type Cut struct {
 	At            uint64                 `protobuf:"varint,2,opt,name=at,proto3" json:"at,omitempty"`
 	Ended         bool                   `protobuf:"varint,3,opt,name=ended,proto3" json:"ended,omitempty"`
 	Log           string                 `protobuf:"bytes,4,opt,name=log,proto3" json:"log,omitempty"`
-	Newest        int64                  `protobuf:"zigzag64,5,opt,name=newest,proto3" json:"newest,omitempty"` // time of the newest event up to the cut, in milliseconds since 1970; 0 for none
+	Newest        int64                  `protobuf:"zigzag64,5,opt,name=newest,proto3" json:"newest,omitempty"`          // time of the newest event up to the cut, in milliseconds since 1970; 0 for none
+	Fingerprint   uint64                 `protobuf:"fixed64,6,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"` // format 8: of the message of an inlet that ends at the cut; 0 for none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1561,6 +1562,13 @@ func (x *Cut) GetLog() string {
 func (x *Cut) GetNewest() int64 {
 	if x != nil {
 		return x.Newest
+	}
+	return 0
+}
+
+func (x *Cut) GetFingerprint() uint64 {
+	if x != nil {
+		return x.Fingerprint
 	}
 	return 0
 }
@@ -2795,13 +2803,14 @@ const file_record_proto_rawDesc = "" +
 	" \x01(\x04R\x04live\x12\x18\n" +
 	"\aentries\x18\v \x01(\x04R\aentries\x12\x12\n" +
 	"\x04host\x18\f \x01(\x04R\x04host\x12\x16\n" +
-	"\x06offset\x18\r \x01(\x04R\x06offset\"m\n" +
+	"\x06offset\x18\r \x01(\x04R\x06offset\"\x8f\x01\n" +
 	"\x03Cut\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x04R\x02at\x12\x14\n" +
 	"\x05ended\x18\x03 \x01(\bR\x05ended\x12\x10\n" +
 	"\x03log\x18\x04 \x01(\tR\x03log\x12\x16\n" +
-	"\x06newest\x18\x05 \x01(\x12R\x06newest\":\n" +
+	"\x06newest\x18\x05 \x01(\x12R\x06newest\x12 \n" +
+	"\vfingerprint\x18\x06 \x01(\x06R\vfingerprint\":\n" +
 	"\x04Skip\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\"V\n" +

@@ -2,6 +2,7 @@ package main_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -78,4 +79,33 @@ func TestEventsOnTheirWayAreShownAndGivenUp(t *testing.T) {
 	call(t, "forget-source", "--state", dir, "--source", sheaf.SentSource).want(t, 1, "no event is in flight")
 	call(t, "rescale", "--state", dir, "--vnodes", "3").want(t, 1, "follows this feed")
 	call(t, "verify", "--state", dir).want(t, 0)
+}
+
+func TestCommandsTakeTheNameOfAnInletAndTheNumbersOfItsMessages(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	in, err := sheaf.Open(t.Context(), sheaf.Config{State: backend.Local(dir)}, counter[string]())
+	noError(t, err)
+	inlet, err := in.Resumable(t.Context(), "sheaf:inlet/lines") // it stores what an inlet does
+	noError(t, err)
+	for n := range uint64(3) {
+		noError(t, inlet.Send(t.Context(), (n+1)*65536, "ann"))
+		noError(t, inlet.Flush(t.Context()))
+		_, err := in.Pin(t.Context(), fmt.Sprint("after", n+1))
+		noError(t, err)
+	}
+	noError(t, errors.Join(inlet.Close(t.Context()), in.Close(t.Context())))
+
+	run := on(t, dir)
+	run("inspect").matches(t, " lines at message 3")
+	run("inspect --json").matches(t, `"inlets":{"lines":3}`, `"sheaf:inlet/lines":196608`)
+	run("skip-event --source lines --position 3").want(t, 1, "sealed up to message 3")
+	run("skip-event --source lines --position 5").matches(t, `skip message 5 of inlet "lines"`)
+	run("inspect").matches(t, "skip +lines at message 5")
+	run("skip-event --source sheaf:inlet/lines --position 262145 --cancel").matches(t, "skip of message 5")
+	run("rollback --cut sheaf:inlet/lines=131072 --dry-run").matches(t, "read again after message 2")
+	run("rollback --cut lines=1").matches(t, "read again after message 1")
+	if got, want := exportOf(t, dir), `{"key":"ann","state":1}`+"\n"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
 }

@@ -77,6 +77,17 @@ func parser(inlet *actor.PID) actor.ReceiveFunc {
 	}
 }
 
+// spawnParsers starts four parsers behind a router. They are restarted however often they panic. The
+// workers of a router's own pool would be stopped for good after ten panics in ten seconds.
+func spawnParsers(system *actor.ActorSystem, inlet *actor.PID) *actor.PID {
+	props := actor.PropsFromFunc(parser(inlet), actor.WithGuardian(actor.NewRestartingStrategy()))
+	var workers []*actor.PID
+	for range 4 {
+		workers = append(workers, system.Root.Spawn(props))
+	}
+	return system.Root.Spawn(router.NewRoundRobinGroup(workers...))
+}
+
 // total is the result of the app. Each vnode adds up its own cards, and the merger merges those partials.
 type total struct{ Cards, Euros int }
 
@@ -135,7 +146,7 @@ func main() {
 	props, err := bridge.Inlet(ctx, instances[len(instances)-1], "lines", bridge.Config{}) // on any member
 	must(err)
 	inlet := system.Root.Spawn(props)
-	parsers := system.Root.Spawn(router.NewRoundRobinPool(4, actor.WithFunc(parser(inlet))))
+	parsers := spawnParsers(system, inlet)
 	sealed, finish := context.WithCancel(ctx)
 	source := system.Root.Spawn(actor.PropsFromFunc(producer(inlet, parsers, finish)))
 

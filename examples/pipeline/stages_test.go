@@ -47,8 +47,8 @@ func (c *chain) add(event uint64) (line string, due bool) {
 	return fmt.Sprint(keyOf(event), c.Count, c.Hash), true
 }
 
-// eventsOf returns none, one or two events.
-func eventsOf(n uint64) []uint64 { return []uint64{2 * n, 2*n + 1}[:n%3] }
+// eventsOf returns up to three events, each for another key.
+func eventsOf(n uint64) []uint64 { return []uint64{3 * n, 3*n + 1, 3*n + 2}[:n%4] }
 
 func chains(to sheaf.Sink[string]) sheaf.App[uint64, uint64, chain] {
 	out := sheaf.NewOutput[string]("lines")
@@ -130,7 +130,7 @@ func (s setup) props(system *actor.ActorSystem, stage int) *actor.Props {
 func (s setup) produce(c actor.Context) {
 	switch m := c.Message().(type) {
 	case *actor.Started:
-		bridge.Supply(c, s.pid(sheafStage))
+		bridge.SupplyWithFingerprints(c, s.pid(sheafStage), func(n uint64) []byte { return fmt.Append(nil, n) })
 	case bridge.Demand:
 		fmt.Fprintln(os.Stderr, "sealed", m.Sealed)
 		parsers := s.pid(parserStage)
@@ -140,7 +140,8 @@ func (s setup) produce(c actor.Context) {
 	}
 }
 
-// parse panics about ten times in a run, and stalls as often.
+// parse gives the events of a message in another order each time. It panics about ten times in a run,
+// and stalls as often.
 func (s setup) parse(c actor.Context) {
 	m, is := c.Message().(*wrapperspb.UInt64Value)
 	if !is {
@@ -152,5 +153,7 @@ func (s setup) parse(c actor.Context) {
 	case 1:
 		<-time.After(300 * time.Millisecond)
 	}
-	bridge.Put(c, s.pid(sheafStage), m.Value, eventsOf(m.Value)...)
+	events := eventsOf(m.Value)
+	rand.Shuffle(len(events), func(i, j int) { events[i], events[j] = events[j], events[i] })
+	bridge.Put(c, s.pid(sheafStage), m.Value, events...)
 }

@@ -10,15 +10,24 @@ import (
 // the shapes. Members of one App.Version refuse each other unless their shapes are equal. So those
 // lines stay as they were released, and no later field gets one. Like a new field of an envelope, it
 // is guarded by the store's level instead.
+//
+// The same holds for the dead letter, which is the message of an output. An older release that decodes
+// one only loses the number of an inlet's message, which its position also tells.
 
-const sagaPackage = "github.com/sheaf-go/sheaf/saga"
+const (
+	rootPackage = "github.com/sheaf-go/sheaf"
+	sagaPackage = rootPackage + "/saga"
+)
 
 // isLaterField reports whether a struct of the library has gained a field after its lines were frozen.
 func isLaterField(t reflect.Type, field string) bool {
+	name, _, _ := strings.Cut(t.Name(), "[") // without its type arguments
+	if t.PkgPath() == rootPackage && name == "DeadLetter" {
+		return field == "Message"
+	}
 	if t.PkgPath() != sagaPackage {
 		return false
 	}
-	name, _, _ := strings.Cut(t.Name(), "[") // without its type arguments
 	released, frozen := releasedSagaFields()[name]
 	return frozen && !slices.Contains(released, field)
 }

@@ -42,7 +42,7 @@ type Services struct {
 	Require   func(needed int, feature string) error // see level.Gate
 	Err       func() error                           // why the instance has ended; nil while it runs
 	Dropped   func(why error)                        // counts and reports a message of an actor that is lost
-	Resumable func(ctx context.Context, name string) (Resumable, error)
+	OpenInlet func(ctx context.Context, name string, log InletLog) (Inlet, error)
 
 	Opened Opening
 	// Operating is an *[Operating] in an app of entities. With that type, each package that names an

@@ -7,6 +7,8 @@ import { keyLink, withLinks } from "./entity.js";
 
 const sum = (items, of) => items.reduce((total, item) => total + of(item), 0);
 const between = (from, to) => (new Date(to) - new Date(from)) * 1e6; // nanoseconds, like the durations of an overview
+// An inlet is shown with its own name, and with the numbers of its messages.
+const sourcesOf = (member) => (member.Status.Sources ?? []).map((s) => ({ ...s, ...s.Inlet }));
 const lagOf = (source) => Number((source.End > source.Read ? source.End : source.Read) - source.Sealed);
 
 // fill shows items in a list. It keeps the nodes whose content has not changed, and with them the focus and a selection.
@@ -57,7 +59,7 @@ function take(next) {
     m.samples = [...lately, { At: m.At, Requests: m.Status.Requests }];
   }
   overview = next;
-  const vnodes = answering().flatMap((m) => m.Vnodes), sources = answering().flatMap((m) => m.Status.Sources ?? []);
+  const vnodes = answering().flatMap((m) => m.Vnodes), sources = answering().flatMap(sourcesOf);
   const now = {
     rate: sum(answering(), (m) => m.rate),
     seal: totalOf(slowestSeals().at(-1) ?? {}),
@@ -243,7 +245,7 @@ function showFlows() {
   const coordinator = answering().find((m) => m.Instance === overview.Coordinator) ?? answering()[0];
   const { Outputs, Unread, Time } = coordinator.Status;
   const flows = [
-    ...answering().flatMap((m) => (m.Status.Sources ?? []).map((s) => [s.Name, "source", m.Instance, whole(s.Sealed), s.Ended ? "ended" : count(lagOf(s))])),
+    ...answering().flatMap((m) => sourcesOf(m).map((s) => [s.Name, s.Inlet ? "inlet" : "source", m.Instance, whole(s.Sealed), s.Ended ? "ended" : count(lagOf(s))])),
     ...(Unread ?? []).map((name) => [name, "source", "nobody", "–", "–"]),
   ].sort((a, b) => a[0].localeCompare(b[0], "en", { numeric: true }));
   for (const o of Outputs ?? []) flows.push([o.Name, "output", overview.Coordinator, `epoch ${whole(o.Epoch)}`, `${count(o.Behind)} epoch${o.Behind === 1 ? "" : "s"}${o.Bytes ? `, ${size(o.Bytes)}` : ""}`]);

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // letter is a line with an event.
@@ -99,6 +100,9 @@ func asDeadLetter(text []byte) (dead sheaf.DeadLetter[json.RawMessage], is bool)
 // subjectOf says what a letter without an event is about.
 func subjectOf(dead sheaf.DeadLetter[json.RawMessage]) string {
 	place := fmt.Sprintf("position %d of %.200q", dead.Position, dead.Source)
+	if message, isInlet := layout.NameMessage(dead.Source, dead.Position); isInlet {
+		place = message
+	}
 	switch {
 	case dead.Source == "":
 		return "about a wake-up"

@@ -121,6 +121,7 @@ func (c *command) cut(to *lifecycle.Cut, what string) {
 		"written as `source=position`. "+
 		"For example, sales=200 chooses the newest "+what+
 		` in which the source "sales" is at position 200 or earlier. `+
+		"For an inlet, give its name and the number of a message. "+
 		"If a FeedError asks for --cut, copy the value from its message")
 	c.checks = append(c.checks, func() (err error) {
 		if *text == "" {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // Finding is a problem of a member, or something else that is worth a look.
@@ -42,8 +43,8 @@ const (
 		"It reads from the store meanwhile, and nothing is lost."
 	adviceForCalls = "Fix what the entities call, or end a pause with sheaf resume-calls. The calls wait in their " +
 		"entities. sheaf pending lists them, and sheaf fail-pending ends one."
-	adviceForPipeline = "Fix the actors that send the messages. An inlet demands what it misses, and continues " +
-		"by itself. Dropped messages are lost, and shown for ten minutes. " +
+	adviceForPipeline = "Fix the actors that send the messages, or their log. An inlet demands what it misses, " +
+		"and continues by itself. Dropped messages are lost, and shown for ten minutes. " +
 		"To lose none at a bridge, wait for its replies."
 	adviceForCommands = "Deploy a program that lists the command, or whose method is fixed: one that waits is tried " +
 		"again. sheaf pending lists those, and sheaf fail-pending ends one. To handle a refusal, add a method Refused."
@@ -99,9 +100,13 @@ func In(o api.Overview) []Finding {
 			})
 		}
 		if r := m.Status.Rejected; r.Count > 0 {
+			newest, isInlet := layout.NameMessage(r.Origin, r.Position)
+			if !isInlet {
+				newest = fmt.Sprintf("position %d of %s", r.Position, r.Origin)
+			}
 			add(Finding{
 				Kind: "rejected", Title: fmt.Sprintf("%d events changed nothing", r.Count),
-				Detail: fmt.Sprintf("the newest is position %d of %s: %s", r.Position, r.Origin, r.Reason),
+				Detail: fmt.Sprintf("the newest is %s: %s", newest, r.Reason),
 				Advice: "Fix the events or the update. Set App.DeadLetter to keep such events.",
 			})
 		}

@@ -25,16 +25,21 @@ type Cut struct {
 	At     uint64
 }
 
-// check returns an error if the newest record does not know the source, since every record would then fit.
-func (c Cut) check(newest *backend.Record) error {
+// inStore returns the cut in the store's own terms: people name an inlet as their program does, and a
+// message by its number. It fails if the newest record does not know the source, since every record
+// would then fit.
+func (c Cut) inStore(newest *backend.Record) (Cut, error) {
 	if _, known := newest.CutOf(c.Source); known {
-		return nil
+		return c, nil
+	}
+	if _, isInlet := newest.CutOf(layout.Inlet + c.Source); isInlet {
+		return Cut{layout.Inlet + c.Source, layout.MessageEnd(min(c.At, layout.MaxMessage))}, nil
 	}
 	var names []string
 	for _, cut := range newest.Cuts {
-		names = append(names, cut.Source)
+		names = append(names, layout.ShortName(cut.Source))
 	}
-	return fmt.Errorf("there is no source %q, only %q", c.Source, names)
+	return c, fmt.Errorf("there is no source %q, only %q", c.Source, names)
 }
 
 func (c Cut) fits(rec *backend.Record) bool {
@@ -44,7 +49,8 @@ func (c Cut) fits(rec *backend.Record) bool {
 
 // atCut returns the newest retained or pinned record that fits a cut, and that no rollback has undone.
 func (s *Store) atCut(ctx context.Context, c Cut) (*backend.Record, error) {
-	if err := c.check(s.Newest); err != nil {
+	c, err := c.inStore(s.Newest)
+	if err != nil {
 		return nil, err
 	}
 	kept, err := s.keptSince(ctx, c)
@@ -70,8 +76,9 @@ func (s *Store) atCut(ctx context.Context, c Cut) (*backend.Record, error) {
 		}
 	}
 	cut, _ := lowest.CutOf(c.Source)
-	return nil, fmt.Errorf("the oldest epoch that the store keeps, %d, has source %q at position %d: restore a backup with sheaf restore --cut, "+
-		"and set Config.PinEvery to keep more", lowest.Epoch, c.Source, cut.At)
+	return nil, fmt.Errorf("the oldest epoch that the store keeps, %d, has source %q at %s: "+
+		"restore a backup with sheaf restore --cut, and set Config.PinEvery to keep more",
+		lowest.Epoch, layout.ShortName(c.Source), layout.NameCut(c.Source, cut.At))
 }
 
 // keptSince returns the position after which a source can be read again: for a feed, the lowest cut among the pins and backups.
@@ -103,7 +110,8 @@ func pointAtCut(ctx context.Context, archive backend.Objects, c Cut) (*Point, er
 	for _, p := range slices.Backward(points) {
 		rec, err := p.Record(ctx, archive)
 		if err == nil && newest == nil {
-			newest, err = rec, c.check(rec)
+			newest = rec
+			c, err = c.inStore(rec)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("backup %d: %w", p.Number, err)
@@ -112,7 +120,8 @@ func pointAtCut(ctx context.Context, archive backend.Objects, c Cut) (*Point, er
 			return p, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: none has source %q at position %d or before: sheaf backups lists their positions", ErrNoBackup, c.Source, c.At)
+	return nil, fmt.Errorf("%w: none has source %q at %s or before: sheaf backups lists their positions",
+		ErrNoBackup, layout.ShortName(c.Source), layout.NameCut(c.Source, c.At))
 }
 
 // Follows reports whether a cut is that of a feed.

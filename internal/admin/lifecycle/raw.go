@@ -50,6 +50,8 @@ type rawCut struct {
 	Ended  bool         `json:"ended"`
 	Log    string       `json:"log"`
 	Newest vnode.Millis `json:"newest"`
+
+	Fingerprint uint64 `json:"fingerprint,omitempty,string"`
 }
 
 type rawLine struct {

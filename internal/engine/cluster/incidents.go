@@ -9,7 +9,9 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
+	"github.com/sheaf-go/sheaf/internal/record/repair"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -99,13 +101,14 @@ func repairs(old, rec *backend.Record) (all []string) {
 func sourceRepairs(old, rec *backend.Record) (all []string) {
 	for _, s := range rec.Skips {
 		if !slices.Contains(old.Skips, s) {
-			all = append(all, fmt.Sprintf("event %d of source %q is skipped", s.Position, s.Source))
+			all = append(all, repair.NameSkipped(s.Source, s.Position)+" is skipped")
 		}
 	}
 	for _, c := range old.Cuts {
 		switch now, known := rec.CutOf(c.Source); {
 		case !known:
-			all = append(all, fmt.Sprintf("source %q is forgotten at position %d", c.Source, c.At))
+			all = append(all, fmt.Sprintf("source %q is forgotten at %s",
+				layout.ShortName(c.Source), layout.NameCut(c.Source, c.At)))
 		case c.Ended && !now.Ended:
 			all = append(all, fmt.Sprintf("source %q is reopened", c.Source))
 		}

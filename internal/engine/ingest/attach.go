@@ -10,16 +10,13 @@ import (
 	"github.com/sheaf-go/sheaf/internal/protocol"
 )
 
-// OpenResumable opens a resumable producer at its sealed position.
-func (ss *Sources) OpenResumable(ctx context.Context, name string) (*Resumable, error) {
-	if err := protocol.CheckName(name); err != nil {
-		return nil, err
+// openPushed takes the name of a source whose events the program pushes.
+func (ss *Sources) openPushed(ctx context.Context, s *source) error {
+	if err := protocol.CheckName(s.Source); err != nil {
+		return err
 	}
-	r := newResumable(name, ss.target, func(ctx context.Context, to uint64) error { return ss.sealCuts(ctx, map[string]uint64{name: to}) })
-	s := ss.newSource(protocol.SourceLog{Source: name}, r.events, r)
-	r.source, r.leave = s.done, func(ctx context.Context) error { return ss.leave(ctx, name, r) }
 	if err := ss.reserveOnceLeft(ctx, s); err != nil {
-		return nil, err
+		return err
 	}
 	result := make(chan error)
 	asked := ss.process.Spawn(func() {
@@ -30,13 +27,13 @@ func (ss *Sources) OpenResumable(ctx context.Context, name string) (*Resumable, 
 		}
 	})
 	if !asked {
-		return nil, ss.process.Err()
+		return ss.process.Err()
 	}
 	select {
 	case err := <-result:
-		return r, err
+		return err
 	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+		return context.Cause(ctx)
 	}
 }
 
@@ -53,7 +50,7 @@ func (ss *Sources) attach(s *source) error {
 	s.pushed.begin(cut.At, cut.Ended)
 	s.ended.Store(cut.Ended)
 	ss.replies.setOrigin(s.Source, s)
-	ss.replies.setWriter(s, true)
+	ss.replies.setWriter(s, s.inlet == nil) // reads wait for the events of a writer
 	err := ss.handOver(s)
 	s.granted.Store(true)
 	ss.followPushed() // a record that came before was not applied to it

@@ -9,7 +9,6 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/enginetest"
-	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -66,11 +65,11 @@ type pushing struct {
 // newPushing opens a resumable producer and sends it the events 1 to sent.
 func newPushing(t *testing.T, self vnode.Member, name string, sent uint64) pushing {
 	all := partsOf(enginetest.New(t, self, 1)).Sources
-	r := newResumable(name, all.target, nil)
+	r, s := all.newResumable(name)
 	if err := r.Pusher().(Pusher[int]).SendBatch(t.Context(), 1, make([]int, sent)); err != nil {
 		t.Fatal(err)
 	}
-	s := &source{SourceLog: protocol.SourceLog{Source: name}, pushed: r, dealer: newDealer(all.target, all, nil)}
+	s.dealer = newDealer(all.target, all, nil)
 	s.granted.Store(true)
 	all.byName[name] = s
 	return pushing{r, all}

@@ -3,15 +3,12 @@ package ingest
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -19,27 +16,15 @@ import (
 // Resumable is a producer with events to which the program gives positions. The instance treats it as a source: it keeps the unsealed
 // events, and they are read from it again if needed.
 type Resumable struct {
-	name     string
-	host     resumableHost
+	pushedInput
 	itemSize int64 // see [Events]
-	limit    int64 // largest number of bytes of unsealed events
-	source   <-chan struct{}
-	seal     func(ctx context.Context, to uint64) error // returns when a record holds all events up to that position
-	leave    func(ctx context.Context) error            // ends the producer, and frees its name
-	open     context.Context                            // ends with the producer; then every call returns its cause
-	end      context.CancelCauseFunc
 
-	mu        sync.Mutex   // guards the fields below
+	// The mutex of pushedInput guards the fields below.
 	events    pushedEvents // unsealed events, which lie behind sealed
 	positions []uint64     // their positions
 	payloads  []int64      // bytes that each event refers to; empty if events refer to no memory
 	payload   int64        // their sum
-	sealed    uint64
-	last      uint64
-	newestOf  []uint64 // position of the newest event, by vnode
-	finished  bool
-	closing   bool // accepts no more events
-	news      local.News
+	newestOf  []uint64     // position of the newest event, by vnode
 }
 
 var _ pushed = (*Resumable)(nil)
@@ -51,62 +36,19 @@ type pushedEvents interface {
 	drop(n int)
 }
 
-// resumableHost is the [target] of a resumable producer. Typed code refers to a Resumable, which so
-// must not name the parts of the instance.
-type resumableHost interface {
-	gaveUp(ctx context.Context, err error) error
-	waitForSeal() sealWait
-	takeRejected(source string) error
-}
-
-// sealWait is a [cluster.SealWait].
-type sealWait interface {
-	Hurry()
-	Stalled() error
-}
-
-func (t *target) gaveUp(ctx context.Context, err error) error { return t.process.GaveUp(ctx, err) }
-func (t *target) waitForSeal() sealWait                       { return new(t.coordinator.WaitForSeal()) }
-
-func (t *target) takeRejected(source string) error { return t.deadLetters.takeRejected(source, 0) }
-
-func newResumable(name string, to target, seal func(context.Context, uint64) error) *Resumable {
-	r := &Resumable{
-		name: name, host: &to, itemSize: to.events.itemSize, limit: to.limits.History, seal: seal,
-		newestOf: make([]uint64, to.process.Capacity()),
+// OpenResumable opens a resumable producer at its sealed position.
+func (ss *Sources) OpenResumable(ctx context.Context, name string) (*Resumable, error) {
+	r, s := ss.newResumable(name)
+	if err := ss.openPushed(ctx, s); err != nil {
+		return nil, err
 	}
-	r.events = to.events.newPusher(r)
-	r.open, r.end = context.WithCancelCause(context.Background())
-	return r
+	return r, nil
 }
 
-// begin sets the sealed position. It is called once, before any event is sent.
-func (r *Resumable) begin(at uint64, ended bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.sealed, r.last, r.finished = at, at, ended
-}
-
-// Sealed is the position of the newest sealed event.
-func (r *Resumable) Sealed() uint64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.sealed
-}
-
-// AwaitSealed returns the sealed position once it is above another, or why the producer or ctx has ended.
-func (r *Resumable) AwaitSealed(ctx context.Context, above uint64) (uint64, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for r.sealed <= above {
-		if r.open.Err() != nil {
-			return 0, context.Cause(r.open)
-		}
-		if err := r.news.Await(ctx, &r.mu, time.Hour); err != nil {
-			return 0, err
-		}
-	}
-	return r.sealed, nil
+func (ss *Sources) newResumable(name string) (*Resumable, *source) {
+	r := &Resumable{itemSize: ss.events.itemSize, newestOf: make([]uint64, ss.process.Capacity())}
+	r.events = ss.events.newPusher(r)
+	return r, ss.newPushed(name, &r.pushedInput, r.events, r)
 }
 
 // Pusher returns the [Pusher] of the app's events, through which the program sends.
@@ -152,23 +94,11 @@ func (r *Resumable) admit(ctx context.Context) error {
 	}
 }
 
-// passed reports whether a sealed cut cannot be this producer's own: it lies above the newest event sent here, or the source
-// ended before that event. Then the name was opened elsewhere. Or the cut has fallen, since the store has forgotten the name.
-//
-// It gets the record under the lock: an older one may have a cut below the events that were freed since.
-func (r *Resumable) passed(newest func() *backend.Record) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	cut, _ := newest().CutOf(r.name)
-	return cut.At > r.last || cut.Ended && cut.At < r.last || cut.At < r.sealed
-}
-
-// free drops the sealed events. A position above the newest event sent here was sealed for another producer of the name; the
-// record that holds it is about to fence this one.
+// free drops the sealed events.
 func (r *Resumable) free(sealed uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if sealed <= r.sealed || sealed > r.last {
+	if !r.takeSeal(sealed) {
 		return
 	}
 	n := r.behind(sealed)
@@ -180,8 +110,6 @@ func (r *Resumable) free(sealed uint64) {
 		}
 		r.payloads = r.payloads[n:]
 	}
-	r.sealed = sealed
-	r.news.Tell()
 }
 
 // behind returns the index of the first kept event behind a position.
@@ -193,21 +121,6 @@ func (r *Resumable) behind(position uint64) int {
 	return i
 }
 
-// taken is the position of the newest event that was sent.
-func (r *Resumable) taken() uint64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.last
-}
-
-// shut makes the producer accept no more events. The accepted ones can still be sealed.
-func (r *Resumable) shut() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.closing = true
-	r.news.Tell()
-}
-
 // size returns the bytes of the unsealed events.
 func (r *Resumable) size() int64 { return int64(len(r.positions))*r.itemSize + r.payload }
 
@@ -215,60 +128,6 @@ func (r *Resumable) full() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.size() >= r.limit
-}
-
-// fail ends the producer with an error.
-func (r *Resumable) fail(err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.end(err)
-	r.news.Tell()
-}
-
-// Flush returns once all events sent before it are sealed.
-func (r *Resumable) Flush(ctx context.Context) error { return r.host.gaveUp(ctx, r.flush(ctx)) }
-
-func (r *Resumable) flush(ctx context.Context) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(r.open, func() { cancel(context.Cause(r.open)) })()
-	to := r.taken()
-	err := r.seal(ctx, to)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for err == nil && r.open.Err() == nil && r.sealed < to {
-		err = r.news.Await(ctx, &r.mu, local.RepeatAfter)
-	}
-	if err = cmp.Or(context.Cause(r.open), err); err != nil {
-		return fmt.Errorf("flush resumable producer %s: %w", r.name, err)
-	}
-	return nil
-}
-
-// flushed is Flush for the instance. It returns no error for a fenced or closed producer.
-func (r *Resumable) flushed(ctx context.Context) error {
-	if err := r.flush(ctx); !errors.Is(err, api.ErrFenced) && !r.closed(err) {
-		return err
-	}
-	return nil
-}
-
-// closed reports whether the error of a flush only says that the producer has ended with everything sealed.
-func (r *Resumable) closed(err error) bool {
-	return errors.Is(err, api.ErrClosed) && r.Sealed() == r.taken()
-}
-
-// Close accepts no more events, seals the others, and leaves the name at that position.
-func (r *Resumable) Close(ctx context.Context) error {
-	r.shut()
-	err := r.flush(ctx)
-	if err == nil || r.closed(err) {
-		err = r.leave(ctx)
-	}
-	if err != nil && !r.closed(err) {
-		return r.host.gaveUp(ctx, fmt.Errorf("close resumable producer %s: %w", r.name, err))
-	}
-	return nil
 }
 
 // Finish says that no event follows, and returns once that is sealed.

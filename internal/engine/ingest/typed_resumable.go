@@ -4,21 +4,16 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"iter"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/codec/deep"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// Pusher takes the events of a [Resumable]. The first two methods are those of sheaf.Resumable.
+// Pusher takes the events of a [Resumable]. Its methods are those of sheaf.Resumable.
 type Pusher[E any] interface {
 	Send(ctx context.Context, position uint64, e E) error
 	SendBatch(ctx context.Context, first uint64, events []E) error
-	// SendThrough takes events by ascending positions, and declares that no others exist up to a
-	// position. An epoch then seals that position, also without an event. It ignores the events that
-	// were sent before, and takes none if it returns an error.
-	SendThrough(ctx context.Context, through uint64, events iter.Seq2[uint64, E]) error
 }
 
 // pusher implements [Pusher] and [pushedEvents]. The lock of its producer guards it.
@@ -71,24 +66,6 @@ func (p *pusher[K, E]) SendBatch(ctx context.Context, first uint64, events []E) 
 	return nil
 }
 
-// SendThrough implements [Pusher].
-func (p *pusher[K, E]) SendThrough(ctx context.Context, through uint64, events iter.Seq2[uint64, E]) error {
-	r := p.producer
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if err := r.admit(ctx); err != nil {
-		return err
-	}
-	for at, e := range events {
-		if at > r.last {
-			p.take(e, at)
-		}
-	}
-	r.last = max(r.last, through)
-	r.news.Tell()
-	return nil
-}
-
 // take keeps the next event.
 func (p *pusher[K, E]) take(e E, position uint64) {
 	r := p.producer
@@ -131,10 +108,6 @@ func (pr *pushedReader[K, E]) Read(ctx context.Context, events []E, positions []
 	first, err := r.awaitEvents(ctx, pr.at)
 	if err != nil {
 		return 0, err
-	}
-	if first == len(p.events) { // SendThrough has passed positions without events
-		pr.at = r.last
-		return 0, &api.Progress{Position: r.last}
 	}
 	n := copy(events, p.events[first:])
 	copy(positions, r.positions[first:first+n])

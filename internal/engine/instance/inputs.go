@@ -45,6 +45,11 @@ func (in *Instance) Resumable(ctx context.Context, name string) (*ingest.Resumab
 	return r, nil
 }
 
+// Inlet opens an inlet after its sealed messages.
+func (in *Instance) Inlet(ctx context.Context, name string, log ingest.InletLog) (*ingest.Inlet, error) {
+	return in.ingest.Sources.OpenInlet(ctx, name, log)
+}
+
 // Flush returns when all events that were sent or read before it are sealed, and the wake-ups that follow the end of all sources.
 func (in *Instance) Flush(ctx context.Context) error {
 	if err := in.flush(ctx); err != nil {

@@ -43,9 +43,6 @@ const Calls = "sheaf:calls"
 // UTF-8, so no record can list it.
 const Rank = "\xff"
 
-// Inlet begins the name of the resumable producer that stands for an inlet.
-const Inlet = "sheaf:inlet/"
-
 // FeedLog begins the name of the log that an output is for another app.
 const FeedLog = "sheaf:feed/"
 

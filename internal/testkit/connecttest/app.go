@@ -30,6 +30,8 @@ func runCases[T any](t *testing.T, bed Bed[T], cases map[string]func(*App, T)) {
 // Output is the name of the output of an [App].
 const Output = "numbers"
 
+const sourceName = "numbers"
+
 // App keeps a list of its events, and passes each to a sink.
 type App struct {
 	*testing.T
@@ -80,7 +82,7 @@ func (a *App) Start(source sheaf.Source[int], sink sheaf.Sink[Number]) {
 	a.in = in
 	a.Cleanup(a.Crash)
 	if source != nil {
-		_, err := in.Attach(a.Context(), "numbers", source)
+		_, err := in.Attach(a.Context(), sourceName, source)
 		a.Must(err)
 	}
 }

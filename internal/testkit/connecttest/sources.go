@@ -17,6 +17,20 @@ type Log struct {
 	Away    func() (back func()) // stops its server
 	Delete  func()               // deletes all records so far
 	Refusal string               // part of the problem that names a deleted position
+
+	// Connect, if set, lets an instance read the log in another way than by attaching its Source. It
+	// gets the name for that.
+	Connect func(in *sheaf.Instance[int, int, []int], name string)
+}
+
+// start starts an app that reads the log.
+func (l Log) start(a *App) {
+	if l.Connect == nil {
+		a.Start(l.Source(), nil)
+		return
+	}
+	a.Start(nil, nil)
+	l.Connect(a.in, sourceName)
 }
 
 // Sources runs the cases for a source.
@@ -28,12 +42,12 @@ func Sources(t *testing.T, bed Bed[Log]) {
 
 func resumeSource(a *App, l Log) {
 	l.Append("1", "2")
-	a.Start(l.Source(), nil)
+	l.start(a)
 	a.AwaitList(a.Sealed, 1, 2)
 	l.Append("3")
 	a.Crash()
 	l.Append("4")
-	a.Start(l.Source(), nil)
+	l.start(a)
 	a.AwaitList(a.Sealed, 1, 2, 3, 4)
 	a.Stop()
 }
@@ -45,20 +59,20 @@ func readOverGaps(a *App, l Log) {
 		l.Gap()
 	}
 	sheaftest.Source(a.T, l.Source(), 3)
-	a.Start(l.Source(), nil)
+	l.start(a)
 	a.AwaitList(a.Sealed, 1, 2, 3)
 	a.Stop()
 	l.Append("4")
-	a.Start(l.Source(), nil)
+	l.start(a)
 	a.AwaitList(a.Sealed, 1, 2, 3, 4)
 }
 
 func readThroughOutage(a *App, l Log) {
 	l.Append("1")
-	a.Start(l.Source(), nil)
+	l.start(a)
 	a.AwaitList(a.Sealed, 1)
 	back := l.Away()
-	if err := a.AwaitProblem("numbers"); strings.Contains(err.Error(), "skip-event") {
+	if err := a.AwaitProblem(sourceName); strings.Contains(err.Error(), "skip-event") {
 		a.Errorf("the advice would lose an event: %v", err)
 	}
 	a.Send(2) // epochs go on
@@ -70,7 +84,7 @@ func readThroughOutage(a *App, l Log) {
 
 func readPoison(a *App, l Log) {
 	l.Append("1", "poison", "null", "2")
-	a.Start(l.Source(), nil)
+	l.start(a)
 	a.AwaitList(a.Sealed, 1, 2)
 	a.Stop()
 	if bad, is := errors.AsType[*sheaf.UndecodableError](errors.Join(a.dead...)); !is || len(a.dead) != 2 || string(bad.Data) != "poison" {
@@ -80,13 +94,13 @@ func readPoison(a *App, l Log) {
 
 func readDeleted(a *App, l Log) {
 	l.Append("1")
-	a.Start(l.Source(), nil)
+	l.start(a)
 	a.AwaitList(a.Sealed, 1)
 	a.Stop()
 	l.Append("2")
 	l.Delete()
 	l.Append("3", "4")
-	a.Start(l.Source(), nil)
+	l.start(a)
 	_ = a.AwaitProblem(l.Refusal)
 	a.Send(5)
 	a.AwaitList(a.Sealed, 1, 5)

@@ -17,16 +17,25 @@ const (
 )
 
 // Window knows which numbers have arrived, and which to demand.
-// Always fed ≤ ready ≤ fed + size, and demanded ≤ fed + size.
+// Always fed ≤ ready ≤ fed + size, and asked ≤ demanded ≤ fed + size.
 type Window struct {
-	early    []bool // by number modulo the size: it is above ready, and has arrived
-	fed      uint64 // the instance has taken all numbers up to here
-	ready    uint64 // all numbers up to here have arrived
-	highest  uint64 // highest number that is known to exist
-	demanded uint64 // the producer was asked for all numbers up to here
-	ones     int    // demands for number 1 that no message has answered
+	early   []bool // by number modulo the size: it is above ready, and has arrived
+	fed     uint64 // the instance has taken all numbers up to here
+	ready   uint64 // all numbers up to here have arrived
+	arrived uint64 // highest number that has arrived
 
-	retry    retry
+	demanded  uint64 // the producer may send all numbers up to here
+	asked     uint64 // the numbers up to here were demanded, and as far as is known existed then
+	confirmed uint64 // asked, before the last demand
+	retried   uint64 // the numbers above this one were not demanded again as missing
+	ones      int    // demands for number 1 that no message has answered
+
+	tail      tail
+	retry     retry
+	stubborn  stubborn
+	restarts  restarts
+	heldUntil time.Time // before which the producer gets no demand, since it last connected
+
 	observed uint64    // ready, at the last call of Observe
 	gapSince time.Time // since when ready+1 is missing although it exists; else zero
 }
@@ -35,7 +44,8 @@ type Window struct {
 func NewWindow(size int, sealed uint64) *Window {
 	return &Window{
 		early: make([]bool, size),
-		fed:   sealed, ready: sealed, highest: sealed, demanded: sealed, observed: sealed,
+		fed:   sealed, ready: sealed, arrived: sealed, observed: sealed,
+		demanded: sealed, asked: sealed, confirmed: sealed,
 		retry: retry{pause: shortestPause},
 	}
 }
@@ -45,8 +55,8 @@ func (w *Window) Limit() uint64 { return w.fed + uint64(len(w.early)) }
 
 func (w *Window) slot(n uint64) *bool { return &w.early[n%uint64(len(w.early))] }
 
-// Has reports whether a number has arrived.
-func (w *Window) Has(n uint64) bool { return n <= w.ready || n <= w.Limit() && *w.slot(n) }
+// Holds reports whether a number has arrived.
+func (w *Window) Holds(n uint64) bool { return n <= w.ready || n <= w.Limit() && *w.slot(n) }
 
 // Arrive takes the number of a message, which is above 0.
 func (w *Window) Arrive(n uint64) Verdict {
@@ -57,8 +67,17 @@ func (w *Window) Arrive(n uint64) Verdict {
 	if n == 1 && !unasked {
 		w.ones--
 	}
-	repeated := w.Has(n)
+	repeated := w.Holds(n)
 	w.retry.arrived(n, repeated)
+
+	// A message that nobody has asked for is pushed. So is the second copy of one that was asked for
+	// once, unless some actor has doubled it.
+	if w.tail.known && n > w.retried && (repeated || n > w.asked) {
+		w.tail.pushing = max(w.tail.pushing, 1)
+		if n > w.asked {
+			w.tail.pushing = surePush
+		}
+	}
 	switch {
 	case repeated && unasked:
 		return Restarted
@@ -67,7 +86,7 @@ func (w *Window) Arrive(n uint64) Verdict {
 	}
 
 	*w.slot(n) = true
-	w.Exists(n)
+	w.arrived = max(w.arrived, n)
 	for *w.slot(w.ready + 1) {
 		w.ready++
 		*w.slot(w.ready) = false
@@ -75,24 +94,12 @@ func (w *Window) Arrive(n uint64) Verdict {
 	return New
 }
 
-// Exists records that the producer has a number, and so all before it.
-func (w *Window) Exists(n uint64) { w.highest = max(w.highest, n) }
-
 // Ready returns the numbers that are in order, and that the instance has not taken; false if there
 // are none.
 func (w *Window) Ready() (Range, bool) { return Range{w.fed + 1, w.ready}, w.ready > w.fed }
 
 // Fed records that the instance has taken all numbers up to one that was ready.
 func (w *Window) Fed(through uint64) { w.fed = through }
-
-// Demanded returns the highest number that was demanded.
-func (w *Window) Demanded() uint64 { return w.demanded }
-
-// Forget lets the next demand cover all missing numbers, for a producer that has just connected.
-func (w *Window) Forget() {
-	w.demanded = w.ready
-	w.retry = retry{pause: shortestPause}
-}
 
 // Observe records the progress since its last call, so that Arrive needs no clock. Call it before
 // Demand, Due and Gap. It reports whether there was any.
@@ -103,7 +110,12 @@ func (w *Window) Observe(now time.Time) (progress bool) {
 		w.retry.progressed(now)
 		w.gapSince = time.Time{}
 	}
-	if min(w.highest, w.demanded) > w.ready && w.gapSince.IsZero() {
+	w.observeTail(now)
+
+	switch {
+	case w.Highest() <= w.ready: // also if the log has become shorter
+		w.gapSince = time.Time{}
+	case w.awaited() > w.ready && w.gapSince.IsZero():
 		w.gapSince = now
 	}
 	return progress
@@ -115,35 +127,94 @@ func (w *Window) Gap() (n uint64, since time.Time, found bool) {
 	return w.ready + 1, w.gapSince, !w.gapSince.IsZero()
 }
 
-// Due returns when missing numbers are to be demanded again; false if none is missing.
-func (w *Window) Due() (time.Time, bool) {
-	return w.retry.since.Add(w.retry.pause), w.demanded > w.ready
+// roundDue returns when missing numbers are to be demanded again; false if none is missing.
+func (w *Window) roundDue() (time.Time, bool) {
+	due := latest(w.retry.since.Add(w.retry.pause), w.stubborn.due(w.ready+1))
+	return due, w.awaited() > w.ready
+}
+
+// Due returns when Demand or Look may next return something after now, unless more happens until then;
+// false if never.
+func (w *Window) Due(now time.Time) (next time.Time, found bool) {
+	consider := func(at time.Time, applies bool) {
+		if applies && at.After(now) && (!found || at.Before(next)) {
+			next, found = at, true
+		}
+	}
+	consider(w.heldUntil, true)
+	consider(w.roundDue())
+	consider(w.lookDue())
+	return next, found
 }
 
 // Demand returns the numbers to demand now, in ascending order. The caller must pass them on.
-func (w *Window) Demand(now time.Time) (ranges []Range) {
-	switch due, missing := w.Due(); {
-	case !missing:
-		w.retry.since = now // the time in which nothing was demanded is no sign of a loss
-	case !now.Before(due):
-		ranges = w.appendMissing(ranges, Range{w.ready + 1, w.demanded}, w.retry.budget())
-		w.retry.begin(ranges[len(ranges)-1].To, w.demanded, now)
+func (w *Window) Demand(now time.Time) []Range {
+	if w.Held(now) {
+		return nil
 	}
-	// A demand costs a round trip, so it waits until a quarter of the window is free.
-	if free := w.Limit() - w.demanded; 4*free >= uint64(len(w.early)) {
-		ranges = w.appendMissing(ranges, Range{max(w.demanded, w.ready) + 1, w.Limit()}, len(w.early))
-		w.demanded = w.Limit()
+	ranges := w.demandMissing(now)
+	w.confirmed = w.asked
+	ranges = w.appendFresh(ranges, now)
+	if len(ranges) == 0 {
+		return nil
 	}
-	if len(ranges) > 0 && ranges[0].From == 1 {
+	if ranges[0].From == 1 {
 		w.ones++
 	}
+	w.looked(now)
 	return ranges
+}
+
+// demandMissing begins a round of [retry], if that is due.
+func (w *Window) demandMissing(now time.Time) []Range {
+	due, missing := w.roundDue()
+	if !missing {
+		w.retry.since = now // the time in which nothing was demanded is no sign of a loss
+	}
+	if !missing || now.Before(due) {
+		return nil
+	}
+
+	// The numbers may be missing because the producer does not push after all.
+	w.asked = w.awaited()
+	w.tail.pushing = max(w.tail.pushing-1, 0)
+
+	first, budget := w.ready+1, w.retry.budget()
+	if w.stubborn.failsAlone(first) {
+		budget = 1
+	}
+	ranges := w.appendMissing(nil, Range{first, w.asked}, budget)
+	through := ranges[len(ranges)-1].To
+	w.retried = max(w.retried, through)
+	w.retry.begin(through, w.asked, now)
+	w.stubborn.repeat(first, now)
+	return ranges
+}
+
+// appendFresh appends the numbers that the window has room for, and that the producer has not been
+// asked for.
+func (w *Window) appendFresh(ranges []Range, now time.Time) []Range {
+	after := w.asked
+	if w.tail.pushing > 0 {
+		after = w.demanded
+	} else if due, _ := w.lookDue(); w.drained() && now.Before(due) {
+		return ranges
+	}
+
+	// A demand costs a round trip, so it waits until a quarter of the window is free.
+	if free := w.Limit() - after; 4*free < uint64(len(w.early)) {
+		return ranges
+	}
+	w.confirmed = w.awaited()
+	w.demanded = w.Limit()
+	w.asked = w.Limit()
+	return w.appendMissing(ranges, Range{max(after, w.ready) + 1, w.Limit()}, len(w.early))
 }
 
 // appendMissing appends the first missing numbers of a range, up to a budget.
 func (w *Window) appendMissing(ranges []Range, within Range, budget int) []Range {
 	for n := within.From; n <= within.To && budget > 0; n++ {
-		if w.Has(n) {
+		if w.Holds(n) {
 			continue
 		}
 		budget--
