@@ -1,12 +1,11 @@
 package bed_test
 
 import (
-	"context"
 	"errors"
+	"fmt"
 	"io"
-	"log/slog"
-	"reflect"
 	"slices"
+	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -19,24 +18,68 @@ const (
 	inletSource = "sheaf:inlet/" + inletName
 )
 
-// inlet adds a log that the actors of one member pass to an inlet. They lose, repeat and reorder its messages.
+// inlet adds a log that the actors of one member pass to an inlet; see [inletActors]. Their parser
+// gives the facts of a message in another order each time.
 var inlet = feature{"inlet", func(r *pipeline) { r.logs = append(r.logs, &factLog{name: inletSource, pushed: true}) }}
 
-// message returns the range of the facts in a message. An odd number has three, and an even one none.
-func (l *factLog) message(n uint64) (from, to int) {
-	return min(int(n/2*3), len(l.facts)), min(int((n+1)/2*3), len(l.facts))
+// factMessage is the range of the facts in a message.
+type factMessage struct{ from, to int }
+
+// messages divides a log. A message has up to three facts, or a garbled one, and an empty one follows it.
+func (l *factLog) messages() (all []factMessage) {
+	for from := 0; from < len(l.facts); {
+		to := from + 1
+		for to < min(from+3, len(l.facts)) && !l.facts[from].Garbled && !l.facts[to].Garbled {
+			to++
+		}
+		all = append(all, factMessage{from, to}, factMessage{to, to})
+		from = to
+	}
+	return all
 }
 
-func (l *factLog) lastMessage() uint64 { return uint64((len(l.facts) + 2) / 3 * 2) }
-
-// supply passes a log through an inlet, and then ends its source.
+// supply passes a log through an inlet, until its end is sealed.
 func (j *job) supply(l *factLog) error {
 	if slices.ContainsFunc(j.in.Cuts(), func(c sheaf.Cut) bool { return c.Source == l.name && c.Ended }) {
 		return nil
 	}
-	if err := j.runActors(l); err != nil {
+	props, err := bridge.Inlet(j.p.ctx, j.in, inletName, bridge.Config{Pending: 1 + j.draw(16)})
+	if err != nil {
 		return err
 	}
+
+	// The log appears bit by bit, so after a restart it is at first shorter than what is sealed.
+	var exist atomic.Int64
+	var ends atomic.Bool
+	messages := l.messages()
+	actors := &inletActors{
+		job:    j,
+		silent: j.draw(4) == 0,
+		newest: func() (uint64, bool) {
+			ends, exist := ends.Load(), int(exist.Load())
+			n, _ := slices.BinarySearchFunc(messages, exist+1, func(m factMessage, to int) int { return m.to - to })
+			return uint64(n), ends
+		},
+		parse: func(c actor.Context, to *actor.PID, n uint64) { j.parse(c, to, n, l.facts, messages[n-1]) },
+	}
+	actors.start(props)
+	defer actors.stop()
+	for err == nil {
+		var more []fact
+		more, err = l.await(j.p.ctx, j.r, uint64(exist.Load()))
+		exist.Add(int64(len(more)))
+		ends.Store(err == io.EOF)
+		actors.logHasGrown()
+	}
+	if err != io.EOF {
+		return err
+	}
+	if err := actors.awaitEnd(); err != nil || !actors.silent {
+		return err
+	}
+
+	// A program of v0.5.0 ends its inlet as a resumable producer.
+	actors.stop()
 	producer, err := j.in.Resumable(j.p.ctx, l.name)
 	if err != nil {
 		return err
@@ -47,75 +90,15 @@ func (j *job) supply(l *factLog) error {
 	return nil
 }
 
-// runActors runs an inlet with its producer, until the log has ended and is sealed.
-func (j *job) runActors(l *factLog) error {
-	props, err := bridge.Inlet(j.p.ctx, j.in, inletName, bridge.Config{Pending: 1 + j.draw(16)})
-	if err != nil {
-		return err
+// parse puts the facts of a message in a drawn order.
+func (j *job) parse(c actor.Context, inlet *actor.PID, n uint64, facts []fact, m factMessage) {
+	if m.to > m.from && facts[m.from].Garbled {
+		bridge.PutUndecodable(c, inlet, n, fmt.Append(nil, facts[m.from].ID), errRefused)
+		return
 	}
-	silent := func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }
-	system := actor.NewActorSystem(actor.WithLoggerFactory(silent))
-	// Without subscribers: the log of dead letters has a goroutine that nobody can end.
-	reflect.ValueOf(system.EventStream).Elem().SetZero()
-	sealed, finish := context.WithCancel(j.p.ctx)
-	defer finish()
-	stage := system.Root.Spawn(props)
-	producer := system.Root.Spawn(actor.PropsFromProducer(func() actor.Actor {
-		return &lineProducer{j: j, log: l, stage: stage, finish: finish}
-	}))
-	defer func() {
-		_ = system.Root.StopFuture(producer).Wait()
-		_ = system.Root.StopFuture(stage).Wait()
-	}()
-
-	for exist := 0; err == nil; {
-		var more []fact
-		more, err = l.await(j.p.ctx, j.r, uint64(exist))
-		exist += len(more)
-		system.Root.Send(producer, logHas(exist))
+	var events []fact
+	for _, f := range facts[m.from:m.to] {
+		events = slices.Insert(events, j.draw(1+len(events)), f)
 	}
-	if err != io.EOF {
-		return err
-	}
-	<-sealed.Done()
-	return j.p.ctx.Err()
-}
-
-// logHas tells a producer how many facts exist.
-type logHas int
-
-// lineProducer is the producer of a log that grows, together with unreliable parsers.
-type lineProducer struct {
-	j        *job
-	log      *factLog
-	stage    *actor.PID
-	finish   func()
-	exist    int
-	demanded []uint64 // and not sent yet
-}
-
-func (p *lineProducer) Receive(c actor.Context) {
-	switch m := c.Message().(type) {
-	case *actor.Started:
-		bridge.Supply(c, p.stage)
-	case logHas:
-		p.exist = int(m)
-	case bridge.Demand:
-		for n := m.From; n <= min(m.To, p.log.lastMessage()); n++ {
-			p.demanded = slices.Insert(p.demanded, p.j.draw(1+len(p.demanded)), n)
-		}
-		if m.Sealed >= p.log.lastMessage() {
-			p.finish()
-		}
-	}
-	p.demanded = slices.DeleteFunc(p.demanded, func(n uint64) bool {
-		from, to := p.log.message(n)
-		if to > p.exist {
-			return false
-		}
-		for range (29 + p.j.draw(34)) / 30 { // mostly once, but also never or twice
-			bridge.Put(c, p.stage, n, p.log.facts[from:to]...)
-		}
-		return true
-	})
+	bridge.Put(c, inlet, n, events...)
 }

@@ -5,7 +5,8 @@ import "time"
 // deadLetters lets the update refuse some facts, and the reader some records.
 var deadLetters = feature{"dead letters", func(r *pipeline) {
 	r.shapes = append(r.shapes, func(l *factLog, f *fact) {
-		f.Refused, f.Garbled = r.plan.draw(12) == 0, r.plan.draw(20) == 0 && !l.pushed
+		mayBeGarbled := !l.pushed || l.name == inletSource
+		f.Refused, f.Garbled = r.plan.draw(12) == 0, r.plan.draw(20) == 0 && mayBeGarbled
 	})
 }}
 
