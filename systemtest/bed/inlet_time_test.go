@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -18,7 +19,8 @@ import (
 // TestInletsKeepTime runs an app of entities whose time follows an inlet. A sale is cancelled by a timer
 // unless it is paid, and its payment is in the log from the start. So no paid sale may be cancelled,
 // however long parsers stall or members are away. But under steady traffic the unpaid ones must be
-// cancelled, and a schedule must run.
+// cancelled, and a schedule must run. Deliveries are messages that take several epochs to apply, and whose
+// parser makes the events in another order each time. Each of their crates must count once.
 //
 // The apps of [TestFeaturesAreRightTogether] have an inlet too, but their time is that of their events.
 func TestInletsKeepTime(t *testing.T) { campaign(t, runKiosk) }
@@ -27,15 +29,18 @@ const (
 	payWithin  = 2 * time.Second
 	visitEvery = 300 * time.Millisecond
 	leastRuns  = 3
+
+	shelves        = 6
+	cratesPerShelf = 20 // of one delivery
 )
 
 type (
 	kioskKinds struct{ Sale *Sale }
 
-	// Sale is one with a number, or else the counter of the kiosk.
+	// Sale is one with a number, or else the counter of the kiosk, or a shelf.
 	Sale struct {
-		Status       string
-		Visits, Runs int
+		Status               string
+		Visits, Runs, Crates int
 	}
 
 	openSale   struct{}
@@ -43,6 +48,7 @@ type (
 	cancelSale struct{}
 	visitKiosk struct{}
 	sweepKiosk struct{}
+	stackCrate struct{ Goods []byte }
 )
 
 const counterID = "counter"
@@ -56,6 +62,14 @@ func (openSale) Apply(t *entity.Turn, s *Sale) error {
 func (paySale) Apply(_ *entity.Turn, s *Sale) error    { return s.end("paid") }
 func (cancelSale) Apply(_ *entity.Turn, s *Sale) error { return s.end("cancelled") }
 func (sweepKiosk) Apply(_ *entity.Turn, s *Sale) error { s.Runs++; return nil }
+
+func (stackCrate) Apply(_ *entity.Turn, s *Sale) error {
+	<-time.After(30 * time.Millisecond) // so the dealer waits for room in the middle of a message
+	s.Crates++
+	return nil
+}
+
+func shelfID(i int) string { return fmt.Sprint("shelf ", i) }
 
 func (s *Sale) end(status string) error {
 	if s.Status == "open" {
@@ -77,17 +91,18 @@ type kiosk struct {
 	calm bool     // only the actors fail, and the app sets IdleAfter
 	want []string // the last status of each sale
 
-	mu     sync.Mutex // guards the fields below
-	log    []kioskLine
-	visits int
-	closed bool // the log has ended
+	mu         sync.Mutex // guards the fields below
+	log        []kioskLine
+	visits     int
+	deliveries int
+	closed     bool // the log has ended
 }
 
 // kioskLine is a message.
 type kioskLine struct {
-	event entity.Event
-	stall time.Duration // for which no parser can finish it
-	free  time.Time     // when that is over; zero before a parser has begun
+	events []entity.Event
+	stall  time.Duration // for which no parser can finish it
+	free   time.Time     // when that is over; zero before a parser has begun
 }
 
 func runKiosk(w *world) {
@@ -104,6 +119,7 @@ func runKiosk(w *world) {
 	k.visitors.Go(k.bringVisitors)
 
 	for range 2 + k.plan.draw(3) {
+		k.addDelivery()
 		k.addSale(true)
 		k.addSale(false)
 		k.plan.pause(k.over, time.Second)
@@ -131,13 +147,27 @@ func (k *kiosk) addSale(paid bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	id, status := fmt.Sprint(len(k.want)), "cancelled"
-	k.log = append(k.log, kioskLine{event: entity.Telling(id, openSale{})})
+	k.log = append(k.log, kioskLine{events: eventsOf(entity.Telling(id, openSale{}))})
 	if paid {
 		status = "paid"
-		k.log = append(k.log, kioskLine{event: entity.Telling(id, paySale{}), stall: oneOf(k.plan, 0, 4*payWithin)})
+		payment := eventsOf(entity.Telling(id, paySale{}))
+		k.log = append(k.log, kioskLine{events: payment, stall: oneOf(k.plan, 0, 4*payWithin)})
 	}
 	k.want = append(k.want, status)
 }
+
+func (k *kiosk) addDelivery() {
+	var crates []entity.Event
+	for i := range shelves * cratesPerShelf {
+		crates = append(crates, entity.Telling(shelfID(i%shelves), stackCrate{make([]byte, 4<<10)}))
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.log = append(k.log, kioskLine{events: crates})
+	k.deliveries++
+}
+
+func eventsOf(all ...entity.Event) []entity.Event { return all }
 
 // bringVisitors keeps the inlet from ever being idle.
 func (k *kiosk) bringVisitors() {
@@ -145,7 +175,7 @@ func (k *kiosk) bringVisitors() {
 		k.mu.Lock()
 		if !k.closed {
 			k.visits++
-			k.log = append(k.log, kioskLine{event: entity.Telling(counterID, visitKiosk{})})
+			k.log = append(k.log, kioskLine{events: eventsOf(entity.Telling(counterID, visitKiosk{}))})
 		}
 		k.mu.Unlock()
 		select {
@@ -174,6 +204,12 @@ func (k *kiosk) compare(visits bool) error {
 			return fmt.Errorf("sale %d is %q, want %q: %w", i, s.Status, want, err)
 		}
 	}
+	for i := range shelves {
+		shelf, err := entity.Get[Sale](ctx, in, shelfID(i))
+		if want := k.deliveries * cratesPerShelf; err != nil || shelf.Crates != want {
+			return fmt.Errorf("shelf %d has %d crates, want %d: %w", i, shelf.Crates, want, err)
+		}
+	}
 	counter, err := entity.Get[Sale](ctx, in, counterID)
 	if err != nil || counter.Runs < leastRuns || visits && counter.Visits != k.visits {
 		return fmt.Errorf("the counter has %+v: %w", counter, err)
@@ -192,7 +228,7 @@ type cashier struct {
 func (c *cashier) open(ctx context.Context, cfg sheaf.Config) (_ instance, err error) {
 	app := entity.NewApp[kioskKinds](c.name,
 		entity.Applies[openSale](), entity.Applies[paySale](), entity.Applies[cancelSale](),
-		entity.Applies[visitKiosk](), entity.Applies[sweepKiosk](),
+		entity.Applies[visitKiosk](), entity.Applies[sweepKiosk](), entity.Applies[stackCrate](),
 	)
 	app.FollowSources = true
 	if c.k.calm { // otherwise a member that is away would let the time pass, as the setting says
@@ -236,7 +272,7 @@ func (c *cashier) parse(ctx actor.Context, inlet *actor.PID, n uint64) {
 	if line.free.IsZero() {
 		line.free = time.Now().Add(line.stall)
 	}
-	event, wait := line.event, time.Until(line.free)
+	events, wait := slices.Clone(line.events), time.Until(line.free)
 	k.mu.Unlock()
 
 	if wait > 0 {
@@ -245,5 +281,9 @@ func (c *cashier) parse(ctx actor.Context, inlet *actor.PID, n uint64) {
 		case <-c.p.ctx.Done():
 		}
 	}
-	bridge.Put(ctx, inlet, n, event)
+	for i := range events {
+		other := c.draw(i + 1)
+		events[i], events[other] = events[other], events[i]
+	}
+	bridge.Put(ctx, inlet, n, events...)
 }
