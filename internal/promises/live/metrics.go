@@ -4,12 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/actors/bridge"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/promises/surface"
 	"github.com/sheaf-go/sheaf/monitor"
@@ -18,7 +23,7 @@ import (
 // Metrics lists each metric with its type and its labels, and each value of a label, since alerts select by these values.
 func Metrics(ctx context.Context) (surface.Facts, error) {
 	facts := surface.Facts{}
-	if err := addMetricsOfCalls(ctx, facts); err != nil {
+	if err := errors.Join(addMetricsOfCalls(ctx, facts), addMetricsOfInlets(ctx, facts)); err != nil {
 		return nil, err
 	}
 	return facts, withInstance(ctx, func(in *instance) error {
@@ -85,6 +90,32 @@ func addMetricsOfCalls(ctx context.Context, facts surface.Facts) (err error) {
 		<-time.After(time.Millisecond)
 	}
 	return addMetrics(facts, monitor.NewCollector(in), "sheaf_call")
+}
+
+// addMetricsOfInlets adds the metrics that only an app with an inlet has.
+func addMetricsOfInlets(ctx context.Context, facts surface.Facts) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancel()
+	in, err := sheaf.Open(ctx, sheaf.Config{}, entity.NewApp[kinds]("wallets", entity.Applies[empty]()))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, in.Close(ctx)) }()
+	props, err := bridge.Inlet(ctx, in, "lines", bridge.Config{})
+	if err != nil {
+		return err
+	}
+	silent := func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }
+	root := actor.NewActorSystem(actor.WithLoggerFactory(silent)).Root
+	inlet := root.Spawn(props)
+	defer func() { err = errors.Join(err, root.StopFuture(inlet).Wait()) }()
+
+	// The actor opens its source a moment after its start.
+	isInlet := func(s api.SourceStatus) bool { return s.Inlet != nil }
+	for !slices.ContainsFunc(in.Status().Sources, isInlet) && ctx.Err() == nil {
+		<-time.After(time.Millisecond)
+	}
+	return addMetrics(facts, monitor.NewCollector(in), "sheaf_inlet")
 }
 
 // countDescribed returns the number of metrics that a collector may show.
