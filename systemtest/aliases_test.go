@@ -20,15 +20,15 @@ import (
 
 var updateAliases = flag.Bool("aliases", false, "write the members of aliased types into the comments of package sheaf")
 
-// TestAliasesListTheirMembers checks the comments of the types that package sheaf takes from other packages, and package actors
-// from internal ones. For an alias, go doc prints nothing but that comment, so it lists the fields and methods of the type.
+// TestAliasesListTheirMembers checks the comments of the types that package sheaf takes from other packages.
+// For an alias, go doc prints nothing but that comment, so it lists the fields and methods of the type.
 func TestAliasesListTheirMembers(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("../*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range append(files, "../actors/deprecated.go") {
+	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

@@ -98,7 +98,7 @@ func TestCommandsTakeTheNameOfAnInletAndTheNumbersOfItsMessages(t *testing.T) {
 
 	run := on(t, dir)
 	run("inspect").matches(t, " lines at message 3")
-	run("inspect --json").matches(t, `"inlets":{"lines":3}`, `"sheaf:inlet/lines":196608`)
+	run("inspect --json").matches(t, `"inlets": {\s*"lines": 3\s*}`, `"sheaf:inlet/lines": 196608`)
 	run("skip-event --source lines --position 3").want(t, 1, "sealed up to message 3")
 	run("skip-event --source lines --position 5").matches(t, `skip message 5 of inlet "lines"`)
 	run("inspect").matches(t, "skip +lines at message 5")
