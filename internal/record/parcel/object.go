@@ -97,7 +97,9 @@ func (d *Draft) Absorb(ctx context.Context, from backend.Restorer, p backend.Par
 	if d.parcel.Epochs == 0 {
 		d.parcel.Last, d.parcel.Through = p.Last, p.Through
 	}
-	d.parcel.First, d.parcel.After, d.parcel.Epochs, d.body = p.First, p.After, p.Epochs+d.parcel.Epochs, append(body, d.body...)
+	d.parcel.First, d.parcel.After = p.First, p.After
+	d.parcel.Epochs += p.Epochs
+	d.body = slices.Concat(body, d.body) // append would take a quarter more, of the largest buffer of an outage
 	return nil
 }
 
