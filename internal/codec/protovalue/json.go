@@ -3,14 +3,11 @@ package protovalue
 import (
 	"bytes"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
 	"unicode/utf16"
 	"unicode/utf8"
-
-	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/sheaf-go/sheaf/internal/codec/fixedzone"
 )
@@ -21,11 +18,7 @@ func ToJSON[T any](v T) ([]byte, error) {
 	if !Is[T]() {
 		return marshal(&v)
 	}
-	text, err := protojson.Marshal(messageIn(&v))
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(json.RawMessage(text)) // without the spaces that protojson adds at random
+	return writeMessage(messageIn(&v))
 }
 
 // FromJSON decodes what [ToJSON] wrote. It ignores fields that T lacks. It refuses null, an object without any field of T, and what
@@ -36,10 +29,7 @@ func FromJSON[T any](text []byte) (v T, err error) {
 	}
 	if Is[T]() {
 		m := emptyIn(&v)
-		if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(text, m); err != nil {
-			return v, err
-		}
-		return v, checkKeysOfMessage(text, m.ProtoReflect())
+		return v, jsonReader{}.wholeMessage(text, m)
 	}
 	if err := (jsonReader{}).unmarshal(text, &v); err != nil {
 		return v, err
@@ -53,7 +43,7 @@ func FromStrictJSON[T any](text []byte) (v T, err error) {
 	if !Is[T]() {
 		err = ReadStrictJSON(text, &v)
 	} else if err = check(text); err == nil {
-		err = protojson.Unmarshal(text, emptyIn(&v))
+		err = jsonReader{strict: true}.wholeMessage(text, emptyIn(&v))
 	}
 	return v, err
 }

@@ -13,38 +13,53 @@ import (
 // Package json cannot be told how to treat a foreign type. So a value with messages inside is taken
 // apart level by level: package json gets a stand-in, in which the parts with messages are raw JSON.
 
-var mixedTypes sync.Map //nolint:gochecknoglobals // whether each reflect.Type is mixed, which never changes
+var mixedTypes sync.Map //nolint:gochecknoglobals // the mixture of each reflect.Type, which never changes
 
-// IsMixed reports whether package json would meet a pointer to a message in the values of a type,
-// other than through a method of the program.
-func IsMixed(t reflect.Type) bool {
+// mixture says which messages package json would meet in the values of a type, other than through a
+// method of the program.
+type mixture int
+
+const (
+	noMessages mixture = iota
+	// Package json gets the first try at the messages of package structpb, which write protobuf's JSON by
+	// themselves, and at dead letters. Both fail for a value such as NaN.
+	plainMessages
+	anyMessages
+)
+
+// IsMixed reports whether package json would meet a pointer to a message in the values of a type.
+func IsMixed(t reflect.Type) bool { return mixtureOf(t) != noMessages }
+
+func mixtureOf(t reflect.Type) mixture {
 	known, is := mixedTypes.Load(t)
 	if !is {
-		known = leadsToMessage(t, map[reflect.Type]bool{})
+		known = findMessages(t, map[reflect.Type]bool{})
 		mixedTypes.Store(t, known)
 	}
-	return known == true
+	return known.(mixture)
 }
 
-func leadsToMessage(t reflect.Type, seen map[reflect.Type]bool) bool {
+func findMessages(t reflect.Type, seen map[reflect.Type]bool) (found mixture) {
 	switch {
-	case IsPointer(t):
-		return !hasOwnJSON(t.Elem())
-	case seen[t] || hasOwnJSON(t) || IsType(t) || isLetterOfMessage(t):
-		return false
+	case IsPointer(t) && t.Elem().PkgPath() == "google.golang.org/protobuf/types/known/structpb", isLetterOfMessage(t):
+		return plainMessages
+	case IsPointer(t) && !hasOwnJSON(t.Elem()):
+		return anyMessages
+	case seen[t] || hasOwnJSON(t) || IsType(t):
+		return noMessages
 	}
 	seen[t] = true
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-		return leadsToMessage(t.Elem(), seen)
+		return findMessages(t.Elem(), seen)
 	case reflect.Struct:
 		for _, f := range JSONFields(t) {
-			if f.IsExported() && leadsToMessage(f.Type, seen) {
-				return true
+			if f.IsExported() {
+				found = max(found, findMessages(f.Type, seen))
 			}
 		}
 	}
-	return false
+	return found
 }
 
 func hasOwnJSON(t reflect.Type) bool {
@@ -55,7 +70,7 @@ func hasOwnJSON(t reflect.Type) bool {
 }
 
 // isLetterOfMessage reports whether a type is a dead letter whose whole event is a message. Earlier
-// releases wrote those with package json, and their readers must keep working.
+// releases wrote those with package json, and their readers must keep working; see [WritesPlain].
 func isLetterOfMessage(t reflect.Type) bool {
 	if t.PkgPath() != "github.com/sheaf-go/sheaf" || !strings.HasPrefix(t.Name(), "DeadLetter[") {
 		return false

@@ -2,14 +2,12 @@ package protovalue
 
 import (
 	"bytes"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"reflect"
 
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -42,7 +40,9 @@ func (r jsonReader) unmarshal(text []byte, pointer any) error {
 		v.SetZero() // package json has set what it could
 		return false
 	}
-	if Legacy() && readsAsLegacy() {
+
+	// A letter may have another form despite that setting, and package json would skip its fields.
+	if Legacy() && !isLetterOfMessage(v.Type()) && readsAsLegacy() {
 		return nil
 	}
 	err := r.mixed(text, v)
@@ -87,53 +87,6 @@ func (r jsonReader) mixed(text []byte, v reflect.Value) error {
 		return r.pairs(text, v)
 	}
 	return r.list(text, v)
-}
-
-func (r jsonReader) message(text []byte, m proto.Message) error {
-	exactly := jsonReader{strict: true}
-	var wire wireJSON
-	if bytes.Contains(text, []byte("$hex")) && exactly.plain(text, &wire) == nil && wire.Hex != nil {
-		encoded, err := hex.DecodeString(*wire.Hex)
-		if err == nil {
-			err = DecodePart(encoded, m, false)
-		}
-		if err != nil {
-			return lossyError{err}
-		}
-		return nil
-	}
-	options := protojson.UnmarshalOptions{AllowPartial: true}
-	if options.Unmarshal(text, m) == nil {
-		return nil
-	}
-
-	// Earlier releases read the message in an event with package json, and its senders must keep working.
-	proto.Reset(m)
-	if exactly.plain(text, m) == nil {
-		return nil
-	}
-	options.DiscardUnknown = !r.strict
-	if err := options.Unmarshal(text, m); err != nil {
-		if hasProtobufKeys(text, m.ProtoReflect().Descriptor()) {
-			return lossyError{err}
-		}
-
-		// The legacy form may have further keys. An error here would hide one elsewhere in the value
-		// that the caller can put right, as package files does with the spelling of a time.
-		proto.Reset(m)
-		if r.plain(text, m) == nil {
-			return nil
-		}
-		return err
-	}
-
-	// Both packages skip some keys of this text. The one that reads more has the sender's spelling.
-	older := m.ProtoReflect().New().Interface()
-	if json.Unmarshal(text, older) == nil && proto.Size(older) > proto.Size(m) {
-		proto.Reset(m)
-		proto.Merge(m, older)
-	}
-	return nil
 }
 
 func (r jsonReader) list(text []byte, v reflect.Value) error {

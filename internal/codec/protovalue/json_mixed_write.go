@@ -1,33 +1,47 @@
 package protovalue
 
 import (
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"reflect"
 	"slices"
 
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 )
 
 var errValueTooDeep = errors.New("the value has a cycle, or more than 4,000 levels")
 
-// WritesMixed reports whether [ToJSON] writes protobuf's JSON for messages inside a type.
-func WritesMixed(t reflect.Type) bool { return !Legacy() && IsMixed(t) }
+// WritesPlain reports whether [ToJSON] leaves the value at a pointer to package json, as long as that
+// can write it.
+func WritesPlain(pointer any) bool {
+	v := reflect.ValueOf(pointer).Elem()
+	if !isLetterOfMessage(v.Type()) {
+		return !IsType(v.Type()) && (Legacy() || mixtureOf(v.Type()) != anyMessages)
+	}
+
+	// A letter may be the only copy of its event. So it has the released form only if that loses nothing.
+	event := v.FieldByName("Event")
+	return event.IsNil() || !IsMixed(event.Type()) || survivesLegacyForm(messageIn(event.Interface()))
+}
 
 // marshal is json.Marshal, with protobuf's JSON for the messages inside the value at a pointer.
 func marshal(pointer any) ([]byte, error) {
-	if v := reflect.ValueOf(pointer).Elem(); WritesMixed(v.Type()) {
-		return writeMixed(v, 0)
+	v := reflect.ValueOf(pointer).Elem()
+	if WritesPlain(pointer) {
+		// The legacy form has no NaN, and an error would stop a sink for good.
+		if text, err := json.Marshal(pointer); err == nil || !IsMixed(v.Type()) {
+			return text, err
+		}
 	}
-	return json.Marshal(pointer)
+	return writeMixed(v, 0)
 }
 
 func writeMixed(v reflect.Value, depth int) (json.RawMessage, error) {
 	switch kind := v.Kind(); {
 	case depth > maxDepth:
 		return nil, errValueTooDeep
+	case kind == reflect.Struct && isLetterOfMessage(v.Type()) && WritesPlain(v.Addr().Interface()):
+		return json.Marshal(v.Addr().Interface())
 	case kind == reflect.Struct:
 		return writeStruct(v, depth+1)
 	case kind != reflect.Array && v.IsNil():
@@ -40,21 +54,6 @@ func writeMixed(v reflect.Value, depth int) (json.RawMessage, error) {
 		return writeMap(v, depth+1)
 	}
 	return writeList(v, depth+1)
-}
-
-func writeMessage(m proto.Message) ([]byte, error) {
-	if !within(m.ProtoReflect(), maxDepth) {
-		return nil, errTooDeep
-	}
-	if text, err := (protojson.MarshalOptions{AllowPartial: true}).Marshal(m); err == nil {
-		return json.Marshal(json.RawMessage(text)) // without the spaces that protojson adds at random
-	}
-	// An error would stop a sink for good, at a message that is stored already.
-	wire, err := appendWire(nil, m)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(wireJSON{new(hex.EncodeToString(wire))})
 }
 
 func writeList(v reflect.Value, depth int) (_ []byte, err error) {

@@ -41,10 +41,7 @@ func isProtobufKey(key string, value any, message protoreflect.MessageDescriptor
 	if key == "@type" {
 		return message.FullName() == "google.protobuf.Any"
 	}
-	field := message.Fields().ByJSONName(key)
-	if field == nil {
-		field = message.Fields().ByName(protoreflect.Name(key))
-	}
+	field := fieldByKey(message, key)
 	if field == nil {
 		return false // a key of the sender's own, which both readings skip
 	}

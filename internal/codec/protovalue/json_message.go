@@ -1,0 +1,160 @@
+package protovalue
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+)
+
+// Every message goes to JSON and back through this file, whether it is a whole value or lies inside one.
+// It has one of three forms: protobuf's JSON, the legacy form of package json, or [wireJSON].
+
+// writeMessage fails only for a message that could not be stored either.
+func writeMessage(m proto.Message) ([]byte, error) {
+	if !within(m.ProtoReflect(), maxDepth) {
+		return nil, errTooDeep
+	}
+	if text, err := (protojson.MarshalOptions{AllowPartial: true}).Marshal(m); err == nil {
+		return json.Marshal(json.RawMessage(text)) // without the spaces that protojson adds at random
+	}
+
+	// An error would stop a sink for good, at a message that is stored already.
+	wire, err := appendWire(nil, m)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(wireJSON{new(hex.EncodeToString(wire))})
+}
+
+// readWire reads the form [wireJSON], and reports whether the text has it.
+func readWire(text []byte, m proto.Message) (is bool, _ error) {
+	var wire wireJSON
+	if !bytes.Contains(text, []byte("$hex")) || (jsonReader{strict: true}).plain(text, &wire) != nil || wire.Hex == nil {
+		return false, nil
+	}
+	encoded, err := hex.DecodeString(*wire.Hex)
+	if err == nil {
+		err = DecodePart(encoded, m, false)
+	}
+
+	// A structpb.Struct may have this very key. It gets the wire form only if it has no other.
+	if literal := m.ProtoReflect().New().Interface(); readProtobufJSON(text, literal) == nil {
+		if _, unwritable := protojson.Marshal(m); err != nil || unwritable == nil {
+			return false, nil
+		}
+	}
+	if err != nil {
+		return true, lossyError{err}
+	}
+	return true, nil
+}
+
+// readProtobufJSON reads protobuf's JSON, all of which must be known.
+func readProtobufJSON(text []byte, m proto.Message) error {
+	return protojson.UnmarshalOptions{AllowPartial: true}.Unmarshal(text, m)
+}
+
+// readSkipping reads protobuf's JSON, and skips the keys that the message lacks.
+func readSkipping(text []byte, m proto.Message) error {
+	if err := (protojson.UnmarshalOptions{AllowPartial: true, DiscardUnknown: true}).Unmarshal(text, m); err != nil {
+		return err
+	}
+	// That option also skips the unknown names of enums, which would then count as the first value.
+	if err := checkEnums(text, m.ProtoReflect().Descriptor()); err != nil {
+		return lossyError{err}
+	}
+	return nil
+}
+
+// readsAsLegacy reads the legacy form, and reports whether all of the text is known.
+func readsAsLegacy(text []byte, m proto.Message) bool {
+	proto.Reset(m)
+	return jsonReader{strict: true}.plain(text, m) == nil
+}
+
+// wholeMessage reads a value that is a message. Those have always had protobuf's JSON, except in dead
+// letters. So the legacy form comes last here.
+func (r jsonReader) wholeMessage(text []byte, m proto.Message) error {
+	if is, err := readWire(text, m); is {
+		return err
+	}
+	err := readProtobufJSON(text, m)
+	if err != nil && !r.strict {
+		if err = readSkipping(text, m); err == nil {
+			err = checkKeysOfMessage(text, m.ProtoReflect())
+		}
+	}
+	if err != nil && !r.readsAsLetter(text, m) {
+		return err
+	}
+	return proto.CheckInitialized(m)
+}
+
+// readsAsLetter reads the legacy form only as a dead letter has it, so that no faulty text passes for it.
+func (r jsonReader) readsAsLetter(text []byte, m proto.Message) bool {
+	if !readsAsLegacy(text, m) || !r.strict && proto.Size(m) == 0 { // a source refuses an object without keys
+		return false
+	}
+	given, errGiven := json.Marshal(json.RawMessage(text)) // without spaces, and with the same escapes
+	again, errAgain := json.Marshal(m)
+	return errGiven == nil && errAgain == nil && bytes.Equal(given, again)
+}
+
+// message reads a message inside another value. Earlier releases read those with package json, and their
+// senders must keep working.
+func (r jsonReader) message(text []byte, m proto.Message) error {
+	if is, err := readWire(text, m); is {
+		return err
+	}
+	err := readProtobufJSON(text, m)
+	if err == nil || readsAsLegacy(text, m) {
+		return nil
+	}
+	if !r.strict {
+		err = readSkipping(text, m)
+	}
+	if err != nil {
+		return r.lastResort(text, m, err)
+	}
+
+	// Both packages skip some keys of this text. The one that reads more has the sender's spelling.
+	older := m.ProtoReflect().New().Interface()
+	if json.Unmarshal(text, older) == nil && proto.Size(older) > proto.Size(m) {
+		proto.Reset(m)
+		proto.Merge(m, older)
+	}
+	return nil
+}
+
+// lastResort follows a text that is not protobuf's JSON, for some reason. It may be the legacy form with
+// further keys. An error here would hide one elsewhere in the value that the caller can put right, as
+// package files does with the spelling of a time.
+func (r jsonReader) lastResort(text []byte, m proto.Message, why error) error {
+	if _, lossy := errors.AsType[lossyError](why); lossy || hasProtobufKeys(text, m.ProtoReflect().Descriptor()) {
+		return lossyError{why}
+	}
+	proto.Reset(m)
+	if r.plain(text, m) == nil {
+		return nil
+	}
+	return why
+}
+
+// survivesLegacyForm reports whether package json writes all known fields of a message, in a text that
+// wholeMessage reads back.
+func survivesLegacyForm(m proto.Message) bool {
+	text, err := json.Marshal(m)
+	if err != nil {
+		return false
+	}
+	read := m.ProtoReflect().New().Interface()
+	if (jsonReader{strict: true}).wholeMessage(text, read) != nil {
+		return false
+	}
+	known, err := WithoutUnknown(m)
+	return err == nil && proto.Equal(known, read)
+}

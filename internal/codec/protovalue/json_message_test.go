@@ -1,0 +1,106 @@
+package protovalue_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
+	"google.golang.org/protobuf/types/known/structpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
+	"google.golang.org/protobuf/types/known/typepb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
+)
+
+// wantKept writes a message alone and in a dead letter, and reads both back. The event of the letter
+// must have some form, and must also be read as a route reads what sheaf send posts.
+func wantKept[M proto.Message](t *testing.T, m M, inLetter string) {
+	t.Helper()
+	check := func(what string, got M, err error) {
+		t.Helper()
+		if err != nil || !proto.Equal(got, m) {
+			t.Errorf("%v %s: got %v and %v", m, what, got, err)
+		}
+	}
+	text, _ := protovalue.ToJSON(m)
+	got, err := protovalue.FromJSON[M](text)
+	check("alone", got, err)
+
+	text, err = protovalue.ToJSON(sheaf.DeadLetter[M]{Source: "s", Event: &m})
+	var raw sheaf.DeadLetter[json.RawMessage]
+	if err != nil || json.Unmarshal(text, &raw) != nil || string(*raw.Event) != inLetter {
+		t.Fatalf("%v: got the letter %s and %v, want one with %s", m, text, err, inLetter)
+	}
+	got, err = protovalue.FromStrictJSON[M](*raw.Event)
+	check("sent again", got, err)
+	letter, err := protovalue.FromJSON[sheaf.DeadLetter[M]](text)
+	check("in a letter", *letter.Event, err)
+}
+
+func TestEveryMessageHasJSONThatIsReadBack(t *testing.T) {
+	foreign := &typepb.Option{Value: &anypb.Any{TypeUrl: "x/y", Value: []byte{8, 1}}}
+	defer protovalue.SetLegacy(false)
+	for _, legacy := range []bool{false, true} {
+		protovalue.SetLegacy(legacy)
+		wantKept(t, &typepb.Field{Kind: typepb.Field_TYPE_STRING, TypeUrl: "u"}, `{"kind":9,"type_url":"u"}`)
+		wantKept(t, &timestamppb.Timestamp{Seconds: 60}, `{"seconds":60}`)
+		wantKept(t, &timestamppb.Timestamp{Nanos: -1}, `{"nanos":-1}`)
+		wantKept(t, foreign, `{"value":{"type_url":"x/y","value":"CAE="}}`)
+		wantKept(t, wrapperspb.Double(math.NaN()), `"NaN"`)
+		wantKept(t, structpb.NewStringValue("a"), `"a"`)
+		wantKept(t, structpb.NewNumberValue(math.Inf(1)), `{"$hex":"11000000000000f07f"}`)
+		for _, text := range []string{"", "xyz"} {
+			literal, _ := structpb.NewStruct(map[string]any{"$hex": text})
+			wantKept(t, literal, `{"$hex":"`+text+`"}`)
+		}
+
+		// With the legacy setting, a field is read as release v0.4.0 did, which knew no $hex.
+		type sample struct{ V *structpb.Value }
+		text, _ := protovalue.ToJSON(sample{structpb.NewNumberValue(math.Inf(1))})
+		if got, err := protovalue.FromJSON[sample](text); !legacy && !math.IsInf(got.V.GetNumberValue(), 1) {
+			t.Errorf("a field with JSON of its own: got %s, %v and %v", text, got, err)
+		}
+		text, err := protovalue.ToJSON(struct{ N *wrapperspb.DoubleValue }{wrapperspb.Double(math.NaN())})
+		if string(text) != `{"N":"NaN"}` {
+			t.Errorf("a field: got %s and %v", text, err)
+		}
+	}
+}
+
+func TestLetterInsideAValueHasJSON(t *testing.T) {
+	letter := &sheaf.DeadLetter[*wrapperspb.DoubleValue]{Event: new(wrapperspb.Double(math.NaN()))}
+	if text, err := protovalue.ToJSON(letter); !strings.Contains(string(text), `"Event":"NaN"`) {
+		t.Errorf("got %s and %v", text, err)
+	}
+}
+
+func TestFaultyTextDoesNotPassForTheLegacyForm(t *testing.T) {
+	if errOf[*typepb.Type](`{"name":"a","name":"b"}`) == nil || errOf[*timestamppb.Timestamp](`{}`) == nil {
+		t.Error("one of them was read")
+	}
+}
+
+func TestUnknownNameOfAnEnumIsRefused(t *testing.T) {
+	const inAny = `{"options":[{"value":{"@type":"type.googleapis.com/google.protobuf.%s",%s}}],"added":1}`
+	for text, refused := range map[string]bool{
+		`{"name":"a","syntax":"SYNTAX_PROTO4"}`:                  true,
+		`{"name":"a","fields":[{},{"kind":"TYPE_TEXT"}]}`:        true,
+		fmt.Sprintf(inAny, "Field", `"kind":"TYPE_TEXT"`):        true,
+		fmt.Sprintf(inAny, "Field", `"kind":"TYPE_BOOL"`):        false,
+		fmt.Sprintf(inAny, "Value", `"value":{"nullValue":"x"}`): false,
+		`{"name":"a","syntax":7,"added":"SYNTAX_PROTO4"}`:        false,
+	} {
+		inField := errOf[struct{ Type *typepb.Type }](`{"Type":` + text + `}`)
+		for _, err := range []error{errOf[*typepb.Type](text), inField} {
+			if (err != nil) != refused || refused && !strings.Contains(err.Error(), "has no value") {
+				t.Errorf("%s: got %v, want a refusal: %v", text, err, refused)
+			}
+		}
+	}
+}
