@@ -1,7 +1,6 @@
 package backend
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -36,7 +35,7 @@ func Load(path string) (Config, error) {
 func Parse(data []byte) (Config, error) {
 	var doc map[string]any // a struct would make the decoder stop at the first wrong type
 	if err := toml.Unmarshal(data, &doc); err != nil {
-		return Config{}, syntaxError(err)
+		return Config{}, syntaxError(data, err)
 	}
 	var c Config
 	ch := newConfigCheck(&c)
@@ -48,16 +47,6 @@ func Parse(data []byte) (Config, error) {
 		return Config{}, &ConfigError{"state.backend", "", "is missing, and the file sets no other key", `restore the file, or set it to "in_process" for state in memory`}
 	}
 	return c, nil
-}
-
-// syntaxError returns the position of the error. It omits the parser's own message, which may contain a secret.
-func syntaxError(err error) error {
-	const want = "not valid TOML, or a key given twice: want key = value, strings in quotes"
-	var parse toml.ParseError
-	if !errors.As(err, &parse) {
-		return errors.New(want)
-	}
-	return fmt.Errorf("line %d, near key %q: %s", parse.Position.Line, parse.LastKey, want)
 }
 
 // read stores the values of a table in the config. It reports an unknown key without its value, since a misspelt key may
@@ -102,7 +91,7 @@ func decode(field, value any) error {
 		var err error
 		if *p, err = time.ParseDuration(text); ok && (err != nil || *p < time.Millisecond) {
 			*p = 0
-			return fmt.Errorf(`= %q is no time of at least 1ms, such as "200ms" or "5s"`, text)
+			return fmt.Errorf(`= %q is no time of at least 1ms, such as "200ms" or "5s"; the largest unit is h`, text)
 		}
 	case *float64:
 		return decodeNumber(p, value)

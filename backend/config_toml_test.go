@@ -74,6 +74,13 @@ func TestFileMistakesAreNamed(t *testing.T) {
 	}{
 		{"syntax", "[state]\nsecret = " + password, []string{`line 2, near key "state.secret": not valid TOML`}},
 		{"key given twice", "[state]\npath = 'a'\npath = 'b'", []string{"key given twice"}},
+		{"no-break space", "[state]\npath\u00a0= 'ä\u200b'", []string{"no-break space or the like, U+00A0"}},
+		{"typographic quote", "[state]\npath = “data”", []string{"typographic quote U+201C"}},
+		{"invisible character", "[state]\npath = \u200b'a'", []string{"invisible character U+200B"}},
+		{"backslash", "[state]\npath = \"C:\\data\"", []string{"put the value in single quotes"}},
+		{"backslash before U", "[state]\npath = \"C:\\Users\"", []string{"put the value in single quotes"}},
+		{"UTF-16", "\xff\xfe[\x00s\x00", []string{"save it as UTF-8"}},
+		{"tilde", "[state]\nbackend = 'local'\npath = '~/shop'", []string{"begins with ~"}},
 		{"unknown table", "[sate]\nbackend = 'local'", []string{"sate is not a key of this configuration"}},
 		{"unknown key, near", "[state]\nbackend = 'local'\npth = 'x'", []string{"state.pth is not a key of this configuration: remove it, or did you mean state.path?", "state.path is missing"}},
 		{"unknown key, other table", "[state]\nlisten = ':1'", []string{"did you mean cluster.listen?"}},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -224,6 +225,9 @@ func textFault(key, text string) *configFault {
 		if strings.Contains(text, "://") {
 			return &configFault{"is a URL", `set state.backend = "object_store" and state.url, or give a directory`}
 		}
+		if strings.HasPrefix(text, "~") && !exists(text) { // earlier releases made a store under that very name
+			return &configFault{"begins with ~, which only a shell knows", "write the whole path"}
+		}
 	case "state.cache_dir":
 		if strings.Contains(text, "://") {
 			return &configFault{"is a URL", "give a directory on a local disk"}
@@ -251,6 +255,11 @@ func textFault(key, text string) *configFault {
 		return addressFault(text)
 	}
 	return nil
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // nameFault checks an id that becomes part of object names and log lines.

@@ -2,6 +2,7 @@ package backend_test
 
 import (
 	"errors"
+	"os"
 	"strings"
 	"testing"
 
@@ -185,5 +186,16 @@ func TestMembersMayShareOneSeedList(t *testing.T) {
 	})
 	if err := c.Validate(); err != nil {
 		t.Errorf("%v: %v", c, err)
+	}
+}
+
+// Earlier releases took such a path as it is, and their stores must still open.
+func TestPathWithATildeIsValidIfItExists(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.MkdirAll("~/shop", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := backend.Local("~/shop").Validate(); err != nil {
+		t.Error(err)
 	}
 }
