@@ -1,6 +1,7 @@
 package sheaf
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/deploy"
+	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/engine/feed"
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
 	"github.com/sheaf-go/sheaf/internal/engine/instance"
@@ -65,6 +67,7 @@ type extensionOfAny struct {
 	Outputs  func(listed []Outlet) []Outlet
 	Validate func(version int, migrates bool) error
 	Reach    func() int
+	Unused   error
 }
 
 // typedApp has the steps of opening an app that need its types.
@@ -89,6 +92,8 @@ type typedApp interface {
 	migrateBy(chain upgrade.Chain)
 
 	newCallRunner() callRunner
+	// eachCopy gives found the entities that hold copies, with a description. It does not scan another app.
+	eachCopy(ctx context.Context, scan func(context.Context, any) error, found func(key any, what string)) error
 	// adapt returns the app for the engine, with its final outputs and settings.
 	adapt(outputs []Outlet, settings extension.Settings) instance.App
 	// source returns a [Source] that decodes messages with a func([]byte, *E) error, or if that is
@@ -165,6 +170,22 @@ func (a *description) validate(clustered bool) error {
 		all.addLosses("Event", a.typed.eventFaults())
 	}
 	return errors.Join(all...)
+}
+
+// warnOfUnusedMethods names the optional methods of the app's commands, requests and sinks that are
+// declared wrongly. Sources are checked when they are read.
+func (a *description) warnOfUnusedMethods(warn func(doing string, err error)) {
+	check := func(owner string, err error) {
+		if err != nil {
+			warn(optional.Doing(owner), err)
+		}
+	}
+	if e := a.extension; e != nil {
+		check("the entities", e.Unused)
+	}
+	for _, o := range a.Outputs {
+		check("the sink of "+o.Name, o.Unused)
+	}
 }
 
 // eventTime returns how the time follows from the events; nil if it does not.

@@ -6,14 +6,15 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/erase"
 	"github.com/sheaf-go/sheaf/internal/erase/eraser"
 	"github.com/sheaf-go/sheaf/internal/journal"
 )
 
-// ErrEraseHeld says that a pin, a sink or a feed keeps [Instance.Erase] from finishing. The error
-// that wraps it names each, and what to do.
+// ErrEraseHeld says that a pin, a sink, a feed, a full disk or an operator keeps [Instance.Erase] from
+// finishing. The error that wraps it names each, and what to do.
 var ErrEraseHeld = erase.ErrHeld
 
 // Erase returns once no file of the store holds what was deleted, overwritten or delivered before
@@ -21,14 +22,40 @@ var ErrEraseHeld = erase.ErrHeld
 // deletions. The setting State.EraseAfter does the same by the clock.
 //
 // Erase drops the older epochs that Retain, History and PinEvery keep, so no rollback can reach them.
-// It drops no other pin, and no message that waits. If those hold it back for half a minute, the
-// error wraps [ErrEraseHeld]. Erasing then continues in the background, as it does if ctx ends or
-// the program restarts: Status.Erasure says how far it is. Any member may call Erase.
+// It drops no other pin, and no message that waits. If those or a lack of room hold it back for half a
+// minute, the error wraps [ErrEraseHeld]. Erasing then continues in the background, as it does if ctx
+// ends or the program restarts: Status.Erasure says how far it is. Any member may call Erase.
+//
+// Erase cannot remove the old versions that a bucket keeps, nor the copies that entity.Turn.DropCopies
+// describes. If it finds either, it returns nil, but logs a warning, and Status.Problems has one of the
+// kind "advice" for ten minutes. To look for those copies, it reads all entities.
 func (i *Instance[K, E, S]) Erase(ctx context.Context) error {
 	if err := i.in.Erase(ctx); err != nil {
 		return fmt.Errorf("erase: %w", err)
 	}
+	i.in.warnOfCopies(ctx)
 	return nil
+}
+
+// warnOfCopies tells the caller of Erase about the entities that keep values which it may take for gone.
+func (m *member) warnOfCopies(ctx context.Context) {
+	const doing = "erase the copies in entities"
+	count, first := 0, ""
+	err := m.app.eachCopy(ctx, m.Instance.Scan, func(key any, what string) {
+		if count++; count == 1 {
+			first = fmt.Sprintf("%.200q keeps %s", key, what)
+		}
+	})
+	switch {
+	case err != nil:
+		m.Warn(doing, fmt.Errorf("it is not known whether any remain: %w", err))
+	case count > 0:
+		const text = "entities with copies that their commands cannot see: %d; %s: " +
+			"if these must go, let a command call Turn.DropCopies, and erase again"
+		m.Warn(doing, fmt.Errorf(text, count, first))
+	default:
+		m.NoteProblem(api.ProblemAdvice, doing, nil)
+	}
 }
 
 // readerTime is how long a reader in another process may need the epoch that it has found.

@@ -78,7 +78,7 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 	m := &member{app: app.typed, store: store, feeds: new(feed.Followed)}
 	if e := app.extension; e != nil {
 		m.callRunner = app.typed.newCallRunner()
-		app.Outputs = inside.WithCallRunner(app.Outputs, e.Outlet, m.callRunner)
+		app.Outputs = inside.WithCallRunner(app.Outputs, e.Outlet, m.callRunner.OperatorAPI())
 	}
 	if err := m.start(ctx, cfg, app, release); err != nil {
 		return nil, fmt.Errorf("open: %w", errors.Join(err, store.Close()))
@@ -97,6 +97,7 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 			return m.Inlet(ctx, name, log)
 		},
 	}
+	app.warnOfUnusedMethods(m.Warn)
 	m.watching.Go(m.watch)
 	return m, nil
 }

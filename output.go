@@ -78,6 +78,7 @@ type (
 	//		Merge     func(partials [][]byte) ([]byte, error)
 	//		Feed      bool
 	//		EmitBatch func(ctx context.Context, batch []Encoded) error
+	//		Unused    error
 	//	}
 	Outlet = merger.Outlet
 	// Sink takes the messages of an output, in order, each only after its epoch is sealed. After an error, or a crash, it gets the

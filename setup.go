@@ -55,9 +55,24 @@ func (a *setup[K, E, S]) describe() *description {
 		d.rejectTo = &a.RejectTo.name
 	}
 	if e := a.extension(); e != nil {
-		d.extension = &extensionOfAny{e.Outlet.Name, e.Errors, e.Outputs, e.Validate, e.Reach}
+		d.extension = &extensionOfAny{e.Outlet.Name, e.Errors, e.Outputs, e.Validate, e.Reach, e.Unused}
 	}
 	return d
+}
+
+func (a *setup[K, E, S]) eachCopy(
+	ctx context.Context, scan func(context.Context, any) error, found func(key any, what string),
+) error {
+	e := a.extension()
+	if e == nil {
+		return nil
+	}
+	return scan(ctx, func(key K, state S) bool {
+		if what := e.Copies(key, &state); what != "" {
+			found(key, what)
+		}
+		return true
+	})
 }
 
 func (a *setup[K, E, S]) stateFaults() []vnode.TypeFault {

@@ -49,7 +49,7 @@ func (g *gate) enter(ctx context.Context, deadline time.Duration, size int64) (*
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
+	ctx, cancel := context.WithCancelCause(untraced(ctx))
 	timer := time.AfterFunc(budget(deadline, size), func() { cancel(context.DeadlineExceeded) })
 	stop := context.AfterFunc(g.closing, func() { cancel(ErrClosed) })
 	g.inside.Add(1)

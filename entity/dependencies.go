@@ -45,7 +45,7 @@ func (t *Turn) Log() *slog.Logger {
 		return slog.New(slog.DiscardHandler)
 	}
 	attrs := []slog.Attr{slog.String("entity", t.key), slog.String("command", t.part.name.command)}
-	if t.trace.Exists() {
+	if t.trace.Sampled() {
 		span := t.trace.Span()
 		attrs = append(attrs, slog.String("trace_id", span.TraceID().String()))
 		attrs = append(attrs, slog.String("span_id", span.SpanID().String()))

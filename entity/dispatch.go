@@ -19,9 +19,14 @@ import (
 // dispatcher is a [dispatch.Dispatcher]. The interface keeps a program's packages from compiling the
 // generic types that it is made of.
 type dispatcher interface {
-	OperatorAPI() inside.OperatorAPI
+	untypedRunner
 	Run(dispatch.Host)
 	Take(context.Context, []sheaf.Message[notice]) error
+}
+
+// untypedRunner has the methods that a [callRunner] takes over. Each is compiled again for each app.
+type untypedRunner interface {
+	OperatorAPI() inside.OperatorAPI
 	Describe(*api.Status)
 	Stop(context.Context)
 	Wait(context.Context) error
@@ -55,12 +60,12 @@ func (x *listed) dispatched() dispatch.Type {
 }
 
 // callRunner is the dispatcher of an instance with the kinds U.
-type callRunner[U any] struct{ dispatcher }
+type callRunner[U any] struct{ untypedRunner }
 
 // Start implements [inside.CallRunner].
 func (c *callRunner[U]) Start(in *Instance[U]) {
 	parts := inside.PartsOf[State[U]](in)
-	c.Run(dispatch.Host{
+	c.untypedRunner.(dispatcher).Run(dispatch.Host{
 		Services: parts.Services,
 		Self:     in.Status().Member,
 		Done:     in.Done(),

@@ -31,6 +31,7 @@ type listing struct {
 	errors  []error                  // of the bundles
 	shapes  codec.CommandList
 	faults  []error
+	unused  []error // name methods that are never called; see optional.go
 	notify  func(*sheaf.Turn, notice)
 	outlet  sheaf.Outlet // of the notices
 
@@ -166,6 +167,7 @@ func (l *listing) addAs(name string, p Part) (err error) {
 	}
 	x.refused, err = refusedOf(l.kinds, p.of.goType)
 	if l.rules == olderRules {
+		l.unused = append(l.unused, err)
 		err = nil // such a program may have a method of that name for something else
 	}
 	return errors.Join(p.of.fault, p.fault, err)

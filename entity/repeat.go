@@ -26,11 +26,14 @@ const maxScheduleName = 200
 // [Turn.Delete]. An error, a panic or a time-out of the command costs only that run.
 //
 // The name tells the schedule from the entity's others. To repeat the same again changes nothing, so a
-// program may do that at each start. Anything else under that name replaces it, and keeps its next time
-// unless Cron, Every or Zone differ.
+// program may do that at each start. Anything else under that name replaces it. If Cron, Every or Zone
+// differ, the times that are overdue still count. If the old and the new cron both have one time of day,
+// no date runs twice or is left out: a new time that has passed today is due at once. To begin anew
+// instead, call [Turn.StopRepeat] first.
 //
-// The error is a [*ScheduleError], or sheaf.ErrLevel while the store has level 6. Repeat panics if the
-// app does not list the command, or if it is for another kind of entity.
+// The error is a [*ScheduleError], or sheaf.ErrLevel while the store has level 6, or level 7 for
+// a cron that needs 8. Repeat panics if the app does not list the command, or if it is for another
+// kind of entity.
 func Repeat[S any, C Command[S]](t *Turn, name string, s Schedule, c C) error {
 	x := t.mustList(reflect.TypeFor[C]())
 	return t.repeat(name, s, x, mustFit(encodeCommand(c, pending.Apply)))
@@ -51,14 +54,23 @@ func (t *Turn) repeat(name string, s Schedule, x *listed, c encoded) error {
 		return err
 	}
 
-	// Continue the schedule with that name if it has the same times.
+	if rule.Lenient {
+		if err := t.host.Record().Require(layout.Level8, "nicknames and large steps in crons"); err != nil {
+			return err
+		}
+	}
+
+	// Continue the schedule with that name, if there is one.
 	item, found := t.scheduleNamed(name)
-	if !found || item.head.Recurrence().Spec != s.spec() {
+	sameTimes := found && item.head.Recurrence().Spec == s.spec()
+	if !found {
 		item = t.newSchedule(name, s.spec(), rule)
+	} else if !sameTimes {
+		t.changeTimes(&item, s.spec(), rule)
 	}
 	r := item.head.Recurrence()
 	sameCommand := item.Name == c.name && x.of.sameValue(item.Body, c.body)
-	if sameCommand && r.CatchUp == int64(s.CatchUp) && r.Overlap == int64(s.Overlap) {
+	if sameTimes && sameCommand && r.CatchUp == int64(s.CatchUp) && r.Overlap == int64(s.Overlap) {
 		return nil
 	}
 	r.CatchUp = int64(s.CatchUp)

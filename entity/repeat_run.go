@@ -104,22 +104,29 @@ func (v *visit) planRun() (p plan, runs bool) {
 	first := &v.state.Pending[0]
 	p = plan{item: staged{*first, first.head()}, now: v.due()}
 	p.Recurrence = p.item.head.Recurrence()
-	rule, fault := calendar.Compile(p.Spec)
+	now := latestTime(v.turn)
+	setBack := p.PlannedAfter(now) // an operator has set the time back
+	if setBack {
+		p.Handover = pending.Handover{}
+	}
+	rule, fault := calendar.Compile(p.DueSpec())
 	if fault != nil { // the member that took it had newer zones
 		v.putBack(&p, &ScheduleError{Field: fault.Field, Reason: fault.Reason})
 		return p, false
 	}
 	p.rule = rule
-	if now := latestTime(v.turn); p.PlannedAfter(now) { // an operator has set the time back
+	if setBack {
 		p.Due = rule.Next(now)
 		p.Planned = now
 	}
 
 	obstacle := v.overlap(&p)
+	spec := p.DueSpec()
 	if p.Due <= p.now {
 		p.skipMissed(obstacle != nil)
 	}
-	if obstacle != nil || p.Due > p.now {
+	// If a handover has ended, the rule is not that of Due. The schedule then wakes again.
+	if obstacle != nil || p.Due > p.now || p.DueSpec() != spec {
 		v.putBack(&p, obstacle)
 		return p, false
 	}
@@ -134,7 +141,7 @@ func (p *plan) skipMissed(overlaps bool) {
 	if skipsAll {
 		keep = 1
 	}
-	first, skipped := p.rule.Newest(p.Due, p.now, keep)
+	first, skipped := p.rule.Newest(p.Due, min(p.now, cmp.Or(p.Handover.Until, p.now)), keep)
 
 	// A blocked schedule wakes often. So it is late for an outage only if its wake-up is late too.
 	late := p.now-max(first, p.item.At) > grace.Milliseconds()
@@ -143,7 +150,7 @@ func (p *plan) skipMissed(overlaps bool) {
 		skipped++
 	}
 	if skipped > 0 {
-		p.Due = first
+		p.SetDue(first)
 		p.Planned = p.now
 		p.Missed += skipped
 		p.Skipped += skipped
@@ -162,7 +169,7 @@ func (p *plan) command(key string) encoded {
 
 // advance records that the time which is due has had its run.
 func (p *plan) advance() {
-	p.Due = p.rule.Next(p.Due)
+	p.SetDue(p.rule.Next(p.Due))
 	p.Planned = p.now
 	p.Missed = 0
 }

@@ -400,13 +400,14 @@ func TestBadScheduleIsRefusedByName(t *testing.T) {
 		for field, all := range map[string][]entity.Schedule{
 			"Cron": {
 				{},
-				{Cron: "@daily"},
+				{Cron: "@every 1h"},
 				{Cron: "61 * * * *"},
 				{Cron: "0 0 30 2 *"},
 				{Cron: "* * * * * *"},
 				{Cron: "TZ=UTC * * * *"},
 				{Cron: ", * * * *"},
 				{Cron: "*/0 * * * *"},
+				{Cron: "*/90 * * * *"},
 			},
 			"Every": {{Every: -time.Second}, {Every: 60}, {Every: time.Second, Cron: eachMinute}},
 			"Zone": {

@@ -14,6 +14,7 @@ import (
 // Traces makes the app continue OpenTelemetry traces. If the context of [Tell], [Ask] or a producer's
 // Send has a sampled span, each turn and each try of a call that follows from the command becomes a span
 // of that trace: on any member, and after any restart. The context of a call has the span of its try.
+// If the span is not sampled, that decision travels in the same way.
 //
 // A timer begins a new trace, with a link to the turn that has set it.
 func Traces(provider trace.TracerProvider) Part {
@@ -49,7 +50,7 @@ func (l *listing) traceHook() func(context.Context, Event) (Event, bool) {
 	return withTrace
 }
 
-// withTrace gives a command the span of a context; false if that has no sampled one.
+// withTrace gives a command the span of a context; false if that has none.
 func withTrace(ctx context.Context, e Event) (Event, bool) {
 	parent := tracing.ParentIn(ctx)
 	if !parent.Exists() {

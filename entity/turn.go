@@ -40,6 +40,9 @@ type Turn struct {
 	kept  *codec.Kept // see [State]
 	kinds *codec.Untyped
 
+	dropped  []string // the fields that were passed to DropCopies
+	dropsAll bool     // it was called without any
+
 	sends     []outgoing
 	added     []staged
 	cancelled []int             // indexes in the schedule

@@ -3,12 +3,14 @@ package merger
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -30,6 +32,8 @@ type Outlet struct {
 	// EmitBatch is called instead of Emit, with the messages of several epochs; nil unless the sink is a [BatchSink].
 	// It is not called if the program has replaced Emit, since it would bypass that function.
 	EmitBatch func(ctx context.Context, batch []Encoded) error
+	// Unused names the optional methods that the sink declares wrongly. Open warns of them.
+	Unused error
 }
 
 // Encoded holds consecutive messages of one output and one epoch, in the encoding of its codec.
@@ -62,6 +66,7 @@ func NewOutlet[M any](name string, codec vnode.Codec[M], s Sink[M]) Outlet {
 		}
 		return s.Emit(ctx, m)
 	})
+	o.findUnused(reflect.TypeOf(s), reflect.TypeFor[batcher[M]]())
 	if b, is := s.(BatchSink[M]); is && !embeds(s, reflect.TypeFor[batcher[M]]()) {
 		o.EmitBatch = func(ctx context.Context, in []Encoded) (err error) {
 			defer safely.Recover("the sink", &err)
@@ -75,6 +80,16 @@ func NewOutlet[M any](name string, codec vnode.Codec[M], s Sink[M]) Outlet {
 		}
 	}
 	return o
+}
+
+// findUnused records the optional methods that a type of sinks declares wrongly.
+//
+//go:noinline // as for connect
+func (o *Outlet) findUnused(sink, batcher reflect.Type) {
+	o.Unused = errors.Join(
+		optional.Resume.Unused(sink, reflect.TypeFor[Resumer]()),
+		optional.EmitBatch.Unused(sink, batcher),
+	)
 }
 
 // connect sets Emit and Resume for a sink of any type. A panic of either becomes an error.

@@ -21,6 +21,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/explain"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/level"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -55,10 +57,15 @@ func (es *entities) carryOut(ctx context.Context, x *request) (string, error) {
 		do = es.retry
 	case explain.Fail:
 		do = es.fail
+	case explain.RetryAll:
+		do = es.retryAll
+	case explain.FailAll:
+		do = es.failAll
 	case explain.Pause, explain.Resume:
 		do = es.steerCalls
 	default:
-		return "", refuse(http.StatusBadRequest, "%q is no action: use retry, fail, pause, resume, signal or cancel", x.Verb)
+		const verbs = "retry, fail, pause, resume, signal or cancel; or for many calls retry-all or fail-all"
+		return "", refuse(http.StatusBadRequest, "%q is no action: use %s", x.Verb, verbs)
 	}
 
 	// An order for no item changes nothing. Each claim has another content, so all but the first are refused.
@@ -83,10 +90,13 @@ type sagaCommand struct {
 	Step   string                     `json:",omitempty"`
 	Set    map[string]json.RawMessage `json:",omitempty"`
 	Reason string                     `json:",omitempty"`
+	Strict bool                       `json:",omitempty"`
 }
 
 func (es *entities) signal(ctx context.Context, x *request) error {
-	c := sagaCommand{Step: x.Target}
+	// An operator whose page is stale must learn that the signal has had no effect. A member of v0.5.0
+	// would refuse that field.
+	c := sagaCommand{Step: x.Target, Strict: level.Of(es.Newest()) >= layout.Level8}
 	if json.Unmarshal([]byte(cmp.Or(strings.TrimSpace(x.Input), "{}")), &c.Set) != nil {
 		return refuse(http.StatusBadRequest, `the fields must be a JSON object, such as {"Approver": "ann"}`)
 	}

@@ -69,13 +69,20 @@ func parseCursor(text string) (cursor, error) {
 	return cursor{int(v), after}, nil
 }
 
+// placeOf returns the kind and the cursor that a request names.
+func (es *entities) placeOf(r *http.Request) (kind string, at cursor, err error) {
+	kind = r.URL.Query().Get("kind")
+	if !slices.Contains(es.kinds(), kind) {
+		return kind, at, refuse(http.StatusNotFound, "there is no kind %.100q: the kinds are %q", kind, es.kinds())
+	}
+	at, err = parseCursor(r.URL.Query().Get("after"))
+	return kind, at, err
+}
+
 // browse returns a page of the entities of one kind.
 func (es *entities) browse(r *http.Request) (explain.List, error) {
-	ctx, kind := r.Context(), r.URL.Query().Get("kind")
-	if !slices.Contains(es.kinds(), kind) {
-		return explain.List{}, refuse(http.StatusNotFound, "there is no kind %.100q: the kinds are %q", kind, es.kinds())
-	}
-	at, err := parseCursor(r.URL.Query().Get("after"))
+	ctx := r.Context()
+	kind, at, err := es.placeOf(r)
 	if err != nil {
 		return explain.List{}, err
 	}

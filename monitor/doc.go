@@ -18,7 +18,11 @@
 //	entity?key=K       what an entity waits for, with its steps, pending items, history and state
 //	entities?id=I      the entities with an id
 //	entities?kind=K    a page of the entities of a kind; add &after= and its Next for the following one
-//	POST action        an action on an entity; only with [Options.Operator]
+//	census?kind=K      counts by status, and the first by key; add &status=, and &after= as above
+//	POST action        an action on an entity, or on many calls; only with [Options.Operator]
+//
+// The body of an action is an Action from the Offers of the routes stuck or entity. Add a unique ID, and
+// put a reason or the fields of a signal into Input.
 //
 // It checks no credentials of readers, and status warnings and hot keys name keys.
 // So mount it on an internal port, or guard it with the program's own checks.

@@ -20,13 +20,14 @@ type entities struct {
 	operating *inside.Operating
 	state     reflect.Type // an entity.State
 	operator  Operator     // nil if nobody may act
+	origin    string       // see [Options].TrustedOrigin
 	// get returns the live state of a key, encoded and as JSON; nil if it has none.
 	get      func(ctx context.Context, key string) ([]byte, json.RawMessage, error)
 	browsing chan struct{} // holds a value while a request copies vnodes; others wait
 }
 
 // entitiesOf returns nil for another kind of app.
-func entitiesOf[K sheaf.Key, E, S any](in *sheaf.Instance[K, E, S], operator Operator) *entities {
+func entitiesOf[K sheaf.Key, E, S any](in *sheaf.Instance[K, E, S], options Options) *entities {
 	parts := inside.PartsOf[S](in)
 	byText, is := any(in.Get).(func(context.Context, string) (S, bool, error))
 	operating, hasEntities := parts.Operating.(*inside.Operating)
@@ -46,7 +47,8 @@ func entitiesOf[K sheaf.Key, E, S any](in *sheaf.Instance[K, E, S], operator Ope
 		return encoded, shown, err
 	}
 	return &entities{
-		Services: parts.Services, operating: operating, state: reflect.TypeFor[S](), operator: operator, get: get,
+		Services: parts.Services, operating: operating, state: reflect.TypeFor[S](), get: get,
+		operator: options.Operator, origin: options.TrustedOrigin,
 		browsing: make(chan struct{}, 1),
 	}
 }
@@ -101,6 +103,8 @@ func (h *handler) serveEntities(w http.ResponseWriter, r *http.Request, route st
 		serve(w, r, readTime, es.stuck)
 	case route == "entity":
 		serve(w, r, readTime, es.entity)
+	case route == "census":
+		serve(w, r, readTime, es.census)
 	case route == "action":
 		serve(w, r, actionTime, es.act)
 	case r.URL.Query().Has("id"):
@@ -136,7 +140,8 @@ func (es *entities) consult(ctx context.Context, q explain.Question) (*explain.A
 
 func (es *entities) stuck(r *http.Request) (explain.Stuck, error) {
 	answer, err := es.consult(r.Context(), explain.Question{Stuck: true})
-	return explain.Stuck{Groups: answer.Groups}, err
+	operator, _ := es.identify(r) // whoever may not act sees no buttons
+	return explain.Stuck{Groups: answer.Groups, Operator: operator}, err
 }
 
 func parseKey(text string) (string, error) {

@@ -129,7 +129,7 @@ func TestEachMemberSaysWhyASagaIsStuck(t *testing.T) {
 	inOffice(t, func(o *office) {
 		o.tell(start("23", "bob", "Savoy"), approve("23"), start("24", "17", ""), approve("24"), start("25", "bob", ""))
 		for range 4 { // two requests each, so every member gets both
-			o.want(read[explain.Stuck](o, "stuck"), `^{\[{call Trip.hotel 2 \[{Trip/17 .*Ritz.*{Trip/23 .*Savoy[^{]*$`)
+			o.want(read[explain.Stuck](o, "stuck").Groups, `^\[{call Trip.hotel 2 \[{Trip/17 .*Ritz.*{Trip/23 .*Savoy[^{]*$`)
 			o.want(o.entity("Trip/17"),
 				`^Running hotel for 4\d s. Attempt 1 failed: Ritz answers 503 Service Unavailable. The next attempt is in 2 h.$`)
 		}
@@ -193,7 +193,7 @@ func TestRetryHappensOnceOnAnyMemberAndAfterACrash(t *testing.T) {
 		o.act(o.offer("Trip/17", explain.Retry, ""))
 		o.want(o.post("/action", stale), "^409.*no longer pending")
 		o.want(o.entity("Trip/17"), `^All steps are done`)
-		o.want(read[explain.Stuck](o, "stuck"), `^{\[\]}$`)
+		o.want(read[explain.Stuck](o, "stuck").Groups, `^\[\]$`)
 	})
 }
 
@@ -222,7 +222,9 @@ func TestOperatorFailsSignalsAndCancels(t *testing.T) {
 		o.want(o.post("/action", o.offer(key, explain.Signal, `{"Cents": 1}`)), "^409.*may not set")
 		o.want(o.post("/action", o.offer(key, explain.Signal, `yes`)), "^400.*JSON object")
 		signal := o.offer(key, explain.Signal, `{"Approver": "lee"}`)
+		stale := o.offer(key, explain.Signal, `{"Approver": "max"}`)
 		o.act(signal)
+		o.want(o.post("/action", stale), "^409.*has no effect")
 		turns := len(o.entity(key).History)
 		o.act(signal)
 		o.want(len(o.entity(key).History)-turns, `^0$`)
@@ -273,7 +275,11 @@ func TestActionNeedsTheOperatorAndTheOwnOrigin(t *testing.T) {
 		o.want(o.attempts.Load(), `^1$`)
 
 		o.options = forAnn()
-		o.act(retry) // no refusal has used its id up
+		o.options.TrustedOrigin = "ops.test"
+		o.want(o.post("/action", retry), "^500.*TrustedOrigin")
+		o.options.TrustedOrigin = "http://ops.test"
+		o.want(o.post("/action", retry, "Origin", "http://other.test"), "^403")
+		o.want(o.post("/action", retry, "Origin", "http://ops.test"), "^200") // no refusal has used its id up
 		o.want(o.attempts.Load(), `^2$`)
 	})
 }

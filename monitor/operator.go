@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"mime"
 	"net/http"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -87,10 +88,26 @@ func (es *entities) act(r *http.Request) (outcome, error) {
 	return outcome{done}, nil
 }
 
+// checkOrigin refuses a request that a page of another site has made.
+func (es *entities) checkOrigin(r *http.Request) error {
+	protection := http.NewCrossOriginProtection()
+	if es.origin != "" {
+		if err := protection.AddTrustedOrigin(strings.ToLower(strings.TrimSuffix(es.origin, "/"))); err != nil {
+			return refuse(http.StatusInternalServerError, "correct monitor.Options.TrustedOrigin: %v", err)
+		}
+	}
+	if err := protection.Check(r); err != nil {
+		const text = "an action must come from the dashboard's own origin: %v; " +
+			"it names the origin %.200q, and monitor.Options.TrustedOrigin, which a proxy may need, is %q"
+		return refuse(http.StatusForbidden, text, err, r.Header.Get("Origin"), es.origin)
+	}
+	return nil
+}
+
 // admit checks where a request comes from, and reads it.
 func (es *entities) admit(r *http.Request) (*request, error) {
-	if err := http.NewCrossOriginProtection().Check(r); err != nil {
-		return nil, refuse(http.StatusForbidden, "an action must come from the dashboard's own origin: %v", err)
+	if err := es.checkOrigin(r); err != nil {
+		return nil, err
 	}
 	name, err := es.identify(r)
 	if err != nil {
@@ -107,7 +124,7 @@ func (es *entities) admit(r *http.Request) (*request, error) {
 	switch err := body.Decode(x); {
 	case err != nil:
 		return nil, refuse(http.StatusBadRequest, "read the action: %.200v", err)
-	case x.ID == "" || max(len(x.ID), len(x.Verb), len(x.Target)) > longestName:
+	case x.ID == "" || max(len(x.ID), len(x.Verb), len(x.Target), len(x.Error)) > longestName:
 		return nil, refuse(http.StatusBadRequest, "an action needs an ID; it, Verb and Target have at most %d bytes",
 			longestName)
 	case x.Verb != explain.Signal && len(x.Input) > longestReason:

@@ -57,7 +57,12 @@ func (a *agency) book(_ context.Context, _ string, t *Trip) error {
 
 func (a *agency) app(more ...entity.Part) sheaf.App[string, entity.Event, entity.State[travel]] {
 	do := func(context.Context, string, *Trip) error { return nil }
-	undo := func(context.Context, string, string, Trip) error { return nil }
+	undo := func(_ context.Context, _, _ string, t Trip) error {
+		if t.Customer == "stubborn" {
+			return entity.RetryAfter(errors.New("no refunds"), 2*time.Hour)
+		}
+		return nil
+	}
 	pay := func(t Trip) entity.Event { return entity.Telling(t.Customer, charge{t.Cents}) }
 	trips := saga.New(7*24*time.Hour,
 		saga.Wait[Trip]("approval", 24*time.Hour, "Approver"),

@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"reflect"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
@@ -28,17 +31,31 @@ func (q *doRequest[S]) CallGroup() string { return groupOf(&q.Data) }
 
 // groupOf returns the group that a saga names for its calls; empty if it is a group of its own.
 func groupOf(data any) string {
-	kind, names := data.(interface{ CallGroup() string })
-	if !names {
-		return ""
-	}
 	// A call with a longer name is refused, which would stop the saga halfway.
 	const longest = 1 << 10
-	group := kind.CallGroup()
+	group := groupFuncOf(reflect.TypeOf(data).Elem()).Of(data)
 	if len(group) > longest {
 		return uuid.NewSHA1(uuid.NameSpaceOID, []byte(group)).String()
 	}
 	return group
+}
+
+var groupFuncs sync.Map //nolint:gochecknoglobals // a cache: a request knows its kind, but not its plan
+
+// groupFuncOf returns the function that calls the method CallGroup of a kind; nil if it has none.
+func groupFuncOf(kind reflect.Type) optional.TextFunc {
+	known, found := groupFuncs.Load(kind)
+	if !found {
+		known, _ = optional.CallGroup.Text(kind) // unusedMethods names a misdeclared one
+		groupFuncs.Store(kind, known)
+	}
+	return known.(optional.TextFunc)
+}
+
+// unusedMethods returns an error that names the methods of a kind that are never called.
+func unusedMethods(kind reflect.Type) error {
+	_, misdeclared := optional.CallGroup.Text(kind)
+	return errors.Join(misdeclared, optional.CallID.Misplaced(kind, "the request of a call (for a saga, set Start.Key)"))
 }
 
 // changes is the result of such a call.
@@ -98,10 +115,11 @@ func (r run) endCall(name string, request, result any, changed []string, err err
 	case err == nil:
 		before := r.fields.copyOf(r.data)
 		r.takeResult(request, result, changed)
+		r.keepConfirmed(r.data, before)
 		if !x.Permanent {
 			r.preserve(before)
 			r.fields.set(request, result, changed)
-			r.preserveFor(r.indexOf(name), request)
+			r.preserveRequest(name, request)
 		}
 		r.succeed(x)
 	case x.Permanent && gaveUp: // a later release has given it that limit
@@ -109,7 +127,7 @@ func (r run) endCall(name string, request, result any, changed []string, err err
 	case x.Permanent:
 		r.fail(x, err)
 	default: // also a final error may follow a try whose response was lost
-		r.preserveFor(r.indexOf(name), request)
+		r.preserveRequest(name, request)
 		r.doubt(x, err)
 	}
 }

@@ -173,6 +173,7 @@ func (r run) takeChildResults(x *StepState, child any) (err error) {
 		base := r.fieldsIn(*s)
 		r.fields.merge(after, before, base, r.signalledAmong(r.fields.differing(base, before)))
 	}
+	r.keepConfirmed(after, before)
 	if _, err := r.encode(after); err != nil {
 		return err
 	}

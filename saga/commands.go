@@ -1,9 +1,9 @@
 package saga
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/google/uuid"
 	"github.com/zeebo/xxh3"
@@ -20,16 +20,24 @@ import (
 type Start[S any] struct {
 	Input S // its State is ignored
 	// Key fixes the ids of the calls, together with the saga's kind and id. Without it they are fixed by
-	// this turn, so a Start that is given again after a restore makes its calls under new ids.
+	// this turn, so a Start that is given again after a restore makes its calls under new ids. A [Signal]
+	// or a [Cancel] with the same Key reaches no other saga with this id.
 	Key string `json:",omitempty"`
 	// KeyWithInput lets the ids of a Key depend on Input too. Set it if the same id and Key may come again
 	// with another input after the saga is removed: that saga would otherwise repeat the ids of this one.
 	KeyWithInput bool `json:",omitempty"`
+	// Strict refuses the command with [sheaf.ErrIDReused] if a saga with another Key has the id. Otherwise
+	// a start with the same input counts as a repeat, whatever its Key.
+	Strict bool `json:",omitempty"`
 }
 
 // Apply implements [entity.Command].
 func (c Start[S]) Apply(t *entity.Turn, data *S) error {
-	return runOf(t, data).start(&c.Input, c.Key, c.KeyWithInput)
+	r := runOf(t, data)
+	if c.Strict && r.Status != "" && r.checkKey(c.Key) != nil {
+		return fmt.Errorf("the saga began with another key: %w", sheaf.ErrIDReused)
+	}
+	return r.start(&c.Input, c.Key, c.KeyWithInput)
 }
 
 func (r run) start(input any, key string, withInput bool) error {
@@ -41,18 +49,36 @@ func (r run) start(input any, key string, withInput bool) error {
 		return fmt.Errorf("the saga began with another input: %w", sheaf.ErrIDReused)
 	}
 	if r.Status != "" {
+		if r.checkKey(key) != nil {
+			r.turn.Log().Warn("a start has no effect, since a saga with another key has the id", "key", key)
+		}
 		return nil
 	}
 
 	token := r.bundle.NewID()
-	if key != "" {
-		name := fmt.Appendf(nil, "%q%q", r.typed.key(r.turn.ID()), key)
-		if withInput {
-			name = fmt.Append(name, hash)
-		}
-		token = uuid.NewSHA1(uuid.NameSpaceOID, name).String()
+	switch {
+	case key != "" && withInput:
+		token = r.tokenOf(key, fmt.Sprint(hash))
+	case key != "":
+		token = r.tokenOf(key, "")
 	}
 	return r.open(input, private{Token: token, Input: hash})
+}
+
+// tokenOf returns the token of a saga that begins with a key, and perhaps with the hash of its input.
+func (r run) tokenOf(key, input string) string {
+	name := fmt.Appendf(nil, "%q%q%s", r.typed.key(r.turn.ID()), key, input)
+	return uuid.NewSHA1(uuid.NameSpaceOID, name).String()
+}
+
+// checkKey refuses a signal or a cancel that names another saga with this id.
+func (r run) checkKey(key string) error {
+	own := &r.Private
+	input := fmt.Sprint(cmp.Or(own.Input, own.FirstInput))
+	if key == "" || own.Token == r.tokenOf(key, "") || own.Token == r.tokenOf(key, input) {
+		return nil
+	}
+	return fmt.Errorf("%w: the saga that now has this id did not start with the key %.100q", entity.ErrNotFound, key)
 }
 
 func (p *plan) hashOf(input any) (uint64, error) {
@@ -87,90 +113,13 @@ func (r run) awaitStart(command any) error {
 	return entity.ErrNotFound
 }
 
-// Signal is the command that ends a [Wait]. It may come before that step, and only the first for a step
-// counts. It is refused with [ErrTooLate] if the saga is being undone. A saga that began without the step
-// ignores it.
-//
-// Before the start, a caller that waits for the answer gets [entity.ErrNotFound]. From a source, from
-// Producer.Send or from [entity.Send], the signal waits an hour for the start, and is refused only then.
-type Signal[S any] struct {
-	Step string
-	Set  S // those of its fields that are not zero are copied into the saga at once; its Wait must name them
-}
-
-// Apply implements [entity.Command].
-func (c Signal[S]) Apply(t *entity.Turn, data *S) error {
-	r := runOf(t, data)
-	if r.Status == "" {
-		return r.awaitStart(&c)
-	}
-	return r.signal(c.Step, &c.Set)
-}
-
-func (r run) signal(name string, set any) error {
-	x := r.step(name)
-	switch {
-	case x == nil && slices.ContainsFunc(r.steps, func(s step) bool { return s.name == name && s.sort == waitSort }):
-		return nil
-	case x == nil || x.Sort != waitSort:
-		return fmt.Errorf("the saga has no step %.100q that waits for a signal", name)
-	case x.Signalled:
-		return nil
-	case r.Status != Running:
-		return fmt.Errorf("%w: %s", ErrTooLate, r.Failure)
-	}
-
-	// Copy its fields.
-	zero := r.fields.zero()
-	fields := r.fields.differing(zero, set)
-	for _, field := range fields {
-		if !slices.Contains(r.mustStep(x).sets, field) {
-			return fmt.Errorf("the signal for step %q may not set the field %s: saga.Wait names those that it may",
-				x.Name, field)
-		}
-	}
-	before := r.fields.copyOf(r.data)
-	r.fields.merge(r.data, set, zero, fields)
-	if _, err := r.encode(r.data); err != nil {
-		assign(r.data, before) // the turn of a start goes on
-		return err
-	}
-	r.preserve(before)
-	if len(fields) > 0 {
-		r.overtakeChild(before)
-	}
-
-	// End the wait now, or when it begins.
-	x.Signalled = true
-	if x.Status == Running {
-		r.turn.Cancel(r.Private.Timer)
-		r.typed.sendSignalled(r.turn, r.ID, x.Name)
-	}
-	return nil
-}
-
-// signalled ends a wait, in a turn of its own. If the next step panics, that turn waits for a fix, where
-// the turn of the signal would be rejected.
-type signalled[S any] struct{ Step string }
-
-func (c signalled[S]) Apply(t *entity.Turn, data *S) error {
-	runOf(t, data).endWait(c.Step)
-	return nil
-}
-
-func (r run) endWait(name string) {
-	// Meanwhile the saga may have been cancelled, or replaced by another with its id.
-	if x := r.step(name); x != nil && x.Status == Running && x.Signalled {
-		r.succeed(x)
-	}
-}
-
 // Cancel is the command that undoes a saga, with [ErrCancelled]. A call gets no further try, and the
 // undoing waits for one that runs. Cancel does nothing if the saga is being undone already. It is refused
 // with [ErrTooLate] if the saga is done, or has begun a step with a nil compensation. Before the start it is
 // treated like a [Signal].
 type Cancel[S any] struct {
 	Reason string // optional, for State.Failure
+	Key    string `json:",omitempty"` // as in [Signal]
 }
 
 // Apply implements [entity.Command].
@@ -178,6 +127,9 @@ func (c Cancel[S]) Apply(t *entity.Turn, data *S) error {
 	r := runOf(t, data)
 	if r.Status == "" {
 		return r.awaitStart(&c)
+	}
+	if err := r.checkKey(c.Key); err != nil {
+		return err
 	}
 	return r.cancel(c.Reason)
 }

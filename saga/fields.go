@@ -22,6 +22,7 @@ type fields struct {
 // field is a field of a kind, or of a struct that it embeds.
 type field struct {
 	path  []int
+	name  string        // those along the path, each after a dot
 	codec *codec.Sparse // of the kind, if the field holds protobuf messages
 	// leaves are the fields of an embedded struct, which change one by one; nil for a single value.
 	// They have no names, since a result with such a name would stop a member of release v0.4.0.
@@ -71,6 +72,9 @@ func (f *fields) add(field reflect.StructField, path []int) {
 // fieldAt describes the field at a path.
 func (f *fields) fieldAt(path []int) field {
 	x, declared := field{path: path}, f.kind.FieldByIndex(path)
+	for i := range path {
+		x.name += "." + f.kind.FieldByIndex(path[:i+1]).Name
+	}
 	if codec.HoldsMessage(declared.Type) {
 		x.codec = codec.SparseOf(f.kind)
 	}

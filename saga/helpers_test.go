@@ -95,7 +95,7 @@ func jobs(steps ...saga.Step[Job]) app { return newWallet(jobParts(steps...)...)
 func jobParts(steps ...saga.Step[Job]) []entity.Part {
 	return []entity.Part{
 		saga.New(10*time.Minute, steps...), entity.Applies[annotate](), entity.Applies[shut](), entity.Applies[delegate](),
-		entity.Applies[purge](),
+		entity.Applies[purge](), entity.Applies[forget](), entity.Applies[forgetNote](),
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 func TestSignalThatOvertakesAChildKeepsItsValues(t *testing.T) {
-	for name, c := range map[string]struct{ set, cents int }{"set": {9, 9}, "left out": {0, 5}} {
+	for name, c := range map[string]struct{ set, cents int }{"set": {9, 9}, "present": {3, 3}, "left out": {0, 5}} {
 		t.Run(name, func(t *testing.T) {
 			inLab(t, func(t *testing.T, l *lab) {
 				a := projects([]saga.Step[Job]{wait("go")}, runsJob(), saga.Wait[Project]("review", time.Hour, "Cents"))

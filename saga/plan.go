@@ -38,6 +38,7 @@ func (p *plan) part() entity.Part {
 	b := &inside.Bundle[entity.Part]{
 		Kind:   p.kind,
 		Errors: []error{entity.ErrNotFound, sheaf.ErrIDReused, sheaf.ErrTooLarge, sheaf.ErrLevel, ErrTooLate},
+		Unused: unusedMethods(p.kind),
 		Rules:  p,
 		Adopt:  p.adopt,
 		Judge:  p.judge,

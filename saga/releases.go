@@ -1,6 +1,7 @@
 package saga
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -41,6 +42,7 @@ func activeStep(part string, had func(part, field string) bool) string {
 // adopt completes a saga that a function of the program has converted.
 func (p *plan) adopt(data any, convert func([]byte) (any, error)) error {
 	s := p.fields.state(data)
+	s.Private.FirstInput = cmp.Or(s.Private.FirstInput, s.Private.Input)
 	s.Private.Input = 0 // the same input now has other bytes
 	return p.convertSnapshots(s, convert)
 }

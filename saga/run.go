@@ -55,6 +55,7 @@ func (p *plan) Around(turn, data any, method func() error) (err error) {
 	case before != nil:
 		r.preserve(before)
 	}
+	r.dropCopies(r.bundle.DroppedCopies())
 	return nil
 }
 
@@ -77,6 +78,8 @@ func (r run) proceed() {
 	r.Private.Timer = 0
 	r.Private.Graced = false
 	r.Private.Overtaken = nil
+	r.Private.Confirmed = nil
+	r.Private.Dropped = nil
 	if r.Status == Running {
 		next := r.find(func(x StepState) bool { return x.Status == Pending })
 		if next == nil {

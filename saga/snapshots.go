@@ -84,16 +84,69 @@ func (r run) seenBy(name string) any {
 	return seen
 }
 
+// allSnapshots returns the snapshots of a saga, with that of a child that a signal has overtaken.
+func (own *private) allSnapshots() (all []*snapshot) {
+	for i := range own.Snapshots {
+		all = append(all, &own.Snapshots[i])
+	}
+	if own.Overtaken != nil {
+		all = append(all, own.Overtaken)
+	}
+	return all
+}
+
+// HasCopies implements [inside.Rules]. A snapshot counts while it has a value that the saga has no more.
+func (p *plan) HasCopies(data any) bool {
+	return slices.ContainsFunc(p.fields.state(data).Private.allSnapshots(), func(s *snapshot) bool {
+		seen := p.fields.zero()
+		return p.codec.Decode(s.Data, seen) != nil || p.fields.overwritten(seen, data)
+	})
+}
+
+// dropCopies clears some fields of the snapshots, or all. Undoings then see the present values.
+func (r run) dropCopies(names []string, all bool) {
+	if all {
+		names = r.fields.names
+	}
+	for _, name := range names {
+		if !slices.Contains(r.fields.names, name) {
+			panic(fmt.Errorf("drop the copies of the field %q: the fields of the saga are %q", name, r.fields.names))
+		}
+	}
+	if len(names) == 0 {
+		return
+	}
+	for _, s := range r.Private.allSnapshots() {
+		seen := r.fields.zero()
+		if !all { // or else it need not decode, as it would not with the fields of a later release
+			seen = r.fieldsIn(*s)
+		}
+		replacement := r.fields.zero()
+		if s == r.Private.Overtaken {
+			replacement = r.data // a field that differs from this base is taken for one that a signal has set
+		}
+		r.fields.set(seen, replacement, names)
+		*s = r.snapshotOf(s.Step, seen)
+	}
+
+	// The request of a call has the fields too, and would become a snapshot when the call ends.
+	if x := r.current(); x != nil && x.Sort == callSort {
+		dropped := slices.Concat(r.Private.Dropped, names)
+		slices.Sort(dropped)
+		r.Private.Dropped = slices.Compact(dropped)
+	}
+}
+
+// preserveRequest keeps the fields of a call that has ended, except those whose copies were dropped.
+func (r run) preserveRequest(step string, request any) {
+	gone := func(name string) bool { return !slices.Contains(r.fields.names, name) } // by a migration
+	r.fields.set(request, r.fields.zero(), slices.DeleteFunc(slices.Clone(r.Private.Dropped), gone))
+	r.preserveFor(r.indexOf(step), request)
+}
+
 // convertSnapshots takes the snapshots of a saga through a migration.
 func (p *plan) convertSnapshots(s *State, convert func([]byte) (any, error)) error {
-	var all []*snapshot
-	for i := range s.Private.Snapshots {
-		all = append(all, &s.Private.Snapshots[i])
-	}
-	if s.Private.Overtaken != nil {
-		all = append(all, s.Private.Overtaken)
-	}
-	for _, old := range all {
+	for _, old := range s.Private.allSnapshots() {
 		converted, err := convert(old.Data)
 		if err == nil {
 			old.Data, err = p.codec.Append(nil, converted)

@@ -1,6 +1,7 @@
 package saga_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -106,4 +107,90 @@ func TestSnapshotsWaitForTheLevel(t *testing.T) {
 		const feature = "undoings of sagas with the values that their steps saw"
 		want(t, "the status names them", slices.Contains(l.in.Status().Level.Waiting, feature), true)
 	})
+}
+
+// forget drops the copies of some fields.
+type forget struct{ Fields []string }
+
+func (c forget) Apply(t *entity.Turn, _ *Job) error {
+	t.DropCopies(c.Fields...)
+	return nil
+}
+
+type forgetNote struct{}
+
+func (forgetNote) Apply(t *entity.Turn, j *Job) error {
+	j.Note = ""
+	t.DropCopies("Note")
+	return nil
+}
+
+func TestOneTurnClearsAFieldAndDropsItsCopies(t *testing.T) {
+	for name, after := range map[string]time.Duration{"during the call": time.Second, "after it": 10 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				l.set("a", slow)
+				l.open(l.setting("a", double), wait("go"))
+				tell(l, start{Input: Job{Cents: 3, Note: "4111-1111"}})
+				pass(after)
+				tell(l, forgetNote{})
+				pass(10 * time.Second)
+				must(t, l.in.Erase(t.Context()))
+				l.wantProblem("")
+				tell(l, cancel{})
+				l.wantEnd(saga.ErrCancelled, "undone failed")
+				l.wantCalls("a -a(6,,)")
+			})
+		})
+	}
+}
+
+type forgetProject struct{}
+
+func (forgetProject) Apply(t *entity.Turn, _ *Project) error {
+	t.DropCopies()
+	return nil
+}
+
+func TestDroppedCopiesDoNotCostAChildItsResult(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		projects := saga.New(time.Hour, runsJob(), saga.Wait[Project]("review", time.Hour, "Cents", "Approver"))
+		must(t, l.tryOpen(newWallet(append(jobParts(wait("go")), projects, entity.Applies[forgetProject]())...)))
+		tellProject(l, saga.Start[Project]{Input: Project{Cents: 3}})
+		pass(time.Second)
+		tellProject(l, saga.Signal[Project]{Step: "review", Set: Project{Approver: "ann"}})
+		tellProject(l, forgetProject{})
+		tell(l, signal{Step: "go", Set: Job{Cents: 5}})
+		p := l.wantProject(nil, "done done")
+		want(t, "the fields", fmt.Sprint(p.Cents, p.Approver), "5ann")
+	})
+}
+
+func TestEraseNamesTheCopiesUntilTheyAreDropped(t *testing.T) {
+	for calls, dropped := range map[string][]string{"a b -b(12,,) -a(6,,)": {"Note"}, "a b -b(12,,) -a(12,,)": nil} {
+		t.Run(fmt.Sprint(dropped), func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				const card = "4111-1111"
+				wipe := func(j *Job) { j.Cents, j.Note = 12, "" }
+				l.open(l.setting("a", double), l.setting("b", wipe), wait("go"))
+				tell(l, start{Input: Job{Cents: 3, Note: card}})
+				pass(time.Second)
+				must(t, l.in.Erase(t.Context()))
+				l.wantProblem(`"Job/1" keeps earlier values`)
+
+				tell(l, forget{dropped})
+				if _, state := l.stored("Job/1"); bytes.Contains(state, []byte(card)) {
+					t.Error("the saga still has the card")
+				}
+				must(t, l.in.Erase(t.Context()))
+				if dropped == nil {
+					l.wantProblem("")
+				}
+				wantText(t, try(l, forget{[]string{"Card"}}), `the fields of the saga are ["Cents"`)
+				tell(l, cancel{})
+				l.wantEnd(saga.ErrCancelled, "undone undone failed")
+				l.wantCalls(calls)
+			})
+		})
+	}
 }

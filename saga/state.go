@@ -43,6 +43,13 @@ type private struct {
 	Children  []link     `cbor:",omitempty"`
 	Parent    *link      `cbor:",omitempty"`
 	Overtaken *snapshot  `cbor:",omitempty"` // the fields before a signal overtook the child that runs
+
+	// From level 8 on: the fields that signals have set while this step runs.
+	Confirmed []string `cbor:",omitempty"`
+
+	// At any level, since an older release has neither of the features that read them.
+	FirstInput uint64   `cbor:",omitempty"` // the former Input, once a migration has cleared that
+	Dropped    []string `cbor:",omitempty"` // the fields whose copies were dropped while this call runs
 }
 
 // StepState says how far one step of a saga is.
@@ -82,7 +89,8 @@ var (
 	ErrCancelled = errors.New("the saga was cancelled")
 	// ErrTimeout is the reason if the time of a [Wait] has passed.
 	ErrTimeout = errors.New("the signal has not come in time")
-	// ErrTooLate refuses a [Signal] to a saga that is being undone, and a [Cancel] of one that no longer can be.
+	// ErrTooLate refuses a [Signal] to a saga that is being undone, a strict one that would have no effect,
+	// and a [Cancel] of a saga that can no longer be undone.
 	ErrTooLate = errors.New("it is too late for that")
 )
 

@@ -103,7 +103,7 @@ func (c *Cluster[K, E, S]) calmAfter() time.Duration {
 func problemsOf(st *sheaf.Status) (busy, other string) {
 	for _, p := range st.Problems {
 		text := fmt.Sprintf("%s has a problem: %s: %v", st.Member.Instance, p.Doing, p.Err)
-		if p.Kind == api.ProblemCall || p.Kind == api.ProblemCommand {
+		if p.Kind == api.ProblemCall || p.Kind == api.ProblemCommand || p.Kind == api.ProblemAdvice {
 			other = cmp.Or(other, text)
 		} else {
 			busy = cmp.Or(busy, text)

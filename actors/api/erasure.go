@@ -9,4 +9,5 @@ type ErasureStatus struct {
 	Through time.Time
 	After   time.Duration // the setting state.erase_after of this instance
 	Running bool          // erasing was asked for or has begun, and has not finished
+	Step    string        `json:",omitempty"` // what it then waits for
 }

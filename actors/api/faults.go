@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/sheaf-go/sheaf/internal/partition/stall"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -44,6 +45,9 @@ func (e *BlockedError) Error() string {
 	}
 	if e.Doing == "update" || e.Doing == "wake" {
 		advice += ", unless App.TurnTimeout ends the turn"
+	}
+	if stall.Asks(e.Stack) {
+		what += ", which " + stall.WhyAskingBlocks + ","
 	}
 	return fmt.Sprintf("vnode %d: %s has not returned, and no epoch is committed until it does; "+
 		"if it never will, %s; it is in %s",

@@ -23,6 +23,8 @@ func init() { driver.Register(azureblob.Scheme, connect) } //nolint:gochecknoini
 
 // connection holds the container, the transport and the credentials of a bucket.
 type connection struct {
+	driver.Versions
+
 	container string // URL of the container, without a token
 	transport *http.Transport
 	options   policy.ClientOptions
@@ -39,7 +41,7 @@ func connect(ctx context.Context, t driver.Target) (driver.Connection, error) {
 	if c.container, err = url.JoinPath(a.service, t.Bucket); err != nil {
 		return nil, errors.New("the URL of the service is none")
 	}
-	sender := &sender{client: &http.Client{Transport: c.transport}}
+	sender := &sender{client: &http.Client{Transport: c.Watch(c.transport)}}
 	c.options.Transport = sender
 	switch {
 	case a.key != "":

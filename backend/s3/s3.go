@@ -29,6 +29,8 @@ func init() { driver.Register(s3blob.Scheme, connect) } //nolint:gochecknoinits 
 
 // connection holds the configuration and the transport of a bucket.
 type connection struct {
+	driver.Versions
+
 	bucket      string
 	config      aws.Config
 	environment environment
@@ -62,7 +64,10 @@ func connect(ctx context.Context, t driver.Target) (driver.Connection, error) {
 		return nil, fmt.Errorf("no credentials: set state.storage.access_key and secret_key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: %w", err)
 	}
 	c.config.Logger = logging.Nop{} // errors are returned, so the log is not needed
-	c.config.HTTPClient, c.transport = httpClient(c.config.HTTPClient)
+	client, transport := httpClient(c.config.HTTPClient)
+	client.Transport = c.Watch(transport)
+	c.config.HTTPClient = client
+	c.transport = transport
 	return c, nil
 }
 

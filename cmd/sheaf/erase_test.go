@@ -36,6 +36,9 @@ func TestEraseWaitsForAStoppedProgramAndAsksARunningOne(t *testing.T) {
 	whileOpen(func() { says(0, "would rewrite the state", "erase", "--dry-run") })
 	says(1, "at its next start", "erase", "--wait", "0s")
 	says(0, "no program has begun to erase", "inspect")
+	says(0, "would cancel", "erase", "--cancel", "--dry-run")
+	says(0, "cancelled erasing", "erase", "--cancel")
+	says(1, "nothing was cancelled", "erase", "--cancel")
 	whileOpen(func() { says(0, "erased all that was deleted before", "erase") })
 	says(0, "erased_through", "inspect", "--json")
 }

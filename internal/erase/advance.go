@@ -31,13 +31,27 @@ type Look struct {
 // Ask makes the next record ask for a round.
 func Ask(n *backend.Record) { steer.ErasureOf(n).Asked = n.Seq }
 
+// Cancel makes the next record end the running round without a result, and drop a request for one. The
+// schedule counts from that record. Cancel reports false if there is neither.
+func Cancel(n *backend.Record) bool {
+	e := steer.ErasureOf(n)
+	if !e.Running() && !e.Requested() {
+		return false
+	}
+	e.Asked = 0
+	if e.Running() {
+		e.Round = steer.Round{Seq: e.Done, Time: n.Time.UnixMilli()}
+	}
+	return true
+}
+
 // Advance takes the next record as far as it can go. It follows all other changes of that record.
 func (l *Look) Advance(n *backend.Record) {
 	if l.At == nil || l.At.Term != n.Term {
 		return // nobody knows yet which attempts earlier terms have left in the store
 	}
 	e, seen := steer.ErasureOf(n), steer.ErasureOf(l.At).Round
-	if l.Begin && seen.Seq == e.Round.Seq {
+	if l.Begin && seen.Seq == e.Round.Seq && seen.Time == e.Round.Time { // a cancel brings an earlier Seq back
 		e.Round = steer.Round{Seq: n.Seq, Time: l.Now, Asked: e.Requested(), High: n.High}
 	}
 	if !e.Running() {

@@ -12,7 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
-// ErrHeld is the error of a round that a pin, a sink or a feed holds back.
+// ErrHeld is the error of a round that is held back, as by a pin, a sink or a feed.
 var ErrHeld = errors.New("deleted data is still in the store")
 
 // Patience is how long a round may be held before anybody is told: a sink or a backup may be at work.
@@ -53,6 +53,21 @@ func heldBy(rec *backend.Record, o *backend.Output) string {
 	return fmt.Sprintf("messages wait for the reader of feed %q: start that app"+discard, o.Name)
 }
 
+// Rewriting names the problem of a member that cannot rewrite its states for a round.
+const Rewriting = "rewrite the state to erase deleted data"
+
+// Yielded returns the error of the running round, whose writes give way to those of callers.
+func Yielded(rec *backend.Record, why error) error {
+	began := time.UnixMilli(steer.ErasureOf(rec).Round.Time).UTC().Format(time.RFC3339)
+	const text = "%w: the round of %s waits for the store, and commits go on without it: %v: " +
+		"mend the store, or make room for a second copy of the state, or run sheaf erase --cancel"
+	return fmt.Errorf(text, ErrHeld, began, why) //nolint:errorlint // advice for a full store would not fit
+}
+
+// ErrVersions says why a round does not erase all, although it has ended.
+var ErrVersions = errors.New("the bucket keeps old versions of objects, or keeps deleted ones for a time, " +
+	"and erasing cannot reach those: turn that off, or add the time for which they are kept to what you promise")
+
 // Awaits says what a request or the running round waits for.
 func Awaits(rec *backend.Record) error {
 	e := steer.ErasureOf(rec)
@@ -84,12 +99,15 @@ type Wait struct {
 	held  time.Time // since when its round is held
 }
 
-// Over reports whether the wait ends with a record. The error says that the round was held for too long.
+// Over reports whether the wait ends with a record. The error says that the round was cancelled, or
+// held for too long.
 func (w *Wait) Over(rec *backend.Record) (bool, error) {
 	e, err := steer.ErasureOf(rec), Held(rec)
 	switch {
 	case e.Done >= w.Asked:
 		return true, nil
+	case rec.Seq >= w.Asked && !e.Running() && !e.Requested():
+		return true, fmt.Errorf("%w: an operator has cancelled erasing", ErrHeld)
 	case err == nil || e.Round.Seq < w.Asked:
 	case w.held.IsZero():
 		w.held = time.Now()

@@ -17,6 +17,7 @@ type Bundle[P any] struct {
 	Marks  []string       // further names for the kind's shape, so that a release that lacks one is noticed
 	Errors []error        // as in App.Errors
 	Fault  error          // why the bundle cannot be used
+	Unused error          // names methods of the kind that are never called
 
 	// Rules is what the methods of its parts get from [Turn.Rules].
 	Rules Rules
@@ -41,6 +42,8 @@ type Rules interface {
 	Step(state any) string
 	// Around runs a method of the program in an entity that has a state. The turn is an *entity.Turn.
 	Around(turn, state any, method func() error) error
+	// HasCopies reports whether an entity keeps earlier values of its fields.
+	HasCopies(state any) bool
 	// Check returns what is wrong with the bundle among the others of an app.
 	Check(app Bundles) error
 }
@@ -98,6 +101,8 @@ type Turn[E any] interface {
 	Life() uint64
 	// Deleted reports whether the turn deletes the entity.
 	Deleted() bool
+	// DroppedCopies returns what the turn has passed to entity.Turn.DropCopies.
+	DroppedCopies() (fields []string, all bool)
 	// NewID returns an id as a call would get it.
 	NewID() string
 	// StopCall lets no further try of a call begin, and ends it once none runs, at worst with

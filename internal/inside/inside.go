@@ -109,6 +109,10 @@ type Extension[I, K, E, S any] struct {
 	CallRunner func() CallRunner[I]
 	// Validate returns what is wrong with an app of some version, which has a Migrate or not.
 	Validate func(version int, migrates bool) error
+	// Unused names the optional methods that are never called; nil if there are none.
+	Unused error
+	// Copies says what a state holds that its commands cannot see; nothing if it holds no such copy.
+	Copies func(key K, state *S) string
 	// Events returns the codec of the events of a version.
 	Events func(version int) vnode.Codec[E]
 	// Migrate returns the migration for a store; zero if the codec reads its states.
@@ -177,7 +181,7 @@ func indexOf(outputs []merger.Outlet, name string) int {
 type callRunnerKey struct{}
 
 // WithCallRunner returns the outputs for the instance of a call runner: the sink of the one with a name,
-// which must be among them, finds it with [CallRunnerOf].
+// which must be among them, finds it with [CallRunnerOf]. Its [OperatorAPI] may stand for it.
 func WithCallRunner(outputs []merger.Outlet, name string, callRunner any) []merger.Outlet {
 	outputs = slices.Clone(outputs)
 	own := &outputs[indexOf(outputs, name)]

@@ -2,7 +2,10 @@
 
 import { $, asSentence, ask, element, keyed } from "./dom.js";
 
-const tones = { retry: "primary", resume: "primary", signal: "primary", fail: "danger", cancel: "danger" };
+const tones = {
+  retry: "primary", "retry-all": "primary", resume: "primary", signal: "primary",
+  fail: "danger", "fail-all": "danger", cancel: "danger",
+};
 const toneOf = (offer) => tones[offer.Action.Verb] ?? "";
 
 // crypto.randomUUID needs HTTPS.
@@ -18,7 +21,8 @@ export function buttons(offers, operator) {
 }
 
 function askFirst(offer, operator) {
-  $("question-title").replaceChildren(`${offer.Label}: `, element("bdi", "", offer.Action.Key));
+  const subject = offer.Action.Error ? offer.Action.Target : offer.Action.Key;
+  $("question-title").replaceChildren(`${offer.Label}: `, element("bdi", "", subject));
   $("effect").textContent = offer.Effect;
   $("input").parentNode.hidden = !offer.Input;
   $("input-label").textContent = `${offer.Input} (optional)`;

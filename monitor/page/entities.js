@@ -4,7 +4,10 @@
 //   #Trip/17      one entity
 //   #?id=17       the entities with an id
 //   #?kind=Trip   those of a kind, from the cursor &after= on
+//   #?kind=Trip&status=done   the same with counts, by key, after the key &from=; an empty status lists all
 
+import { buttons } from "./actions.js";
+import { census, query } from "./census.js";
 import { whole } from "./charts.js";
 import { $, asSentence, asWritten, ask, element, keyed, patch } from "./dom.js";
 import { entityPage, keyLink, link, statusPill, waiterRow } from "./entity.js";
@@ -12,7 +15,6 @@ import { entityPage, keyLink, link, statusPill, waiterRow } from "./entity.js";
 let kinds = [];
 let visits = 0; // counts the changes of the view, so that a late answer is not shown in another
 
-const query = (values) => `?${new URLSearchParams(values)}`;
 
 export function showKinds(names) {
   if (!names || String(names) === String(kinds)) return;
@@ -22,12 +24,17 @@ export function showKinds(names) {
   visit();
 }
 
-function stuckGroup(g) {
+const sharedError = (x, operator) => keyed(x.Error, element("div", "shared",
+  element("p", "brief", element("b", "", `${whole(x.Count)} calls: `), element("span", "why", x.Error)),
+  buttons(x.Offers, operator)));
+
+function stuckGroup(g, operator) {
   const few = 5, rows = g.Oldest.map((w) => waiterRow(w, kinds)), rest = rows.splice(few);
   const noun = `${g.Sort === "call" ? "call" : "command"}${g.Count > 1 ? "s" : ""}`;
   const more = g.Count > g.Oldest.length ? `The next ${rest.length}; sheaf pending lists all` : `${rest.length} more`;
   return keyed(g.Sort + g.Type, element("div", "",
     element("h3", "title", element("bdi", "", g.Type), element("span", "pill grave", `${whole(g.Count)} ${noun}`)),
+    element("div", "", ...(g.Errors ?? []).map((x) => sharedError(x, operator))),
     element("ol", "rows", ...rows),
     rest.length > 0 && element("details", "", element("summary", "quiet", more), element("ol", "rows", ...rest))));
 }
@@ -35,19 +42,22 @@ function stuckGroup(g) {
 async function stuckList() {
   const title = element("h2", "", "What is stuck");
   try {
-    const groups = (await ask("stuck")).Groups?.map(stuckGroup);
+    const { Groups, Operator } = await ask("stuck");
+    const groups = Groups?.map((g) => stuckGroup(g, Operator));
     return [title, ...(groups ?? [element("p", "", "Nothing. No call is failing or held up, and no command waits.")])];
   } catch (error) {
     return [title, element("p", "", `This is not known now. ${asSentence(error.message)}`)];
   }
 }
 
-function list(title, entities, footer) {
+function list(title, entities, footer, header) {
   const rows = entities.map((e) => keyed(e.Key, element("li", "",
     element("p", "", keyLink(e.Key)),
     element("p", "", statusPill(e.Status)),
     element("p", "brief", e.Doing, " ", e.Why, " ", element("span", "quiet", e.Next)))));
-  const parts = [element("h2", "", title), element("ol", "rows", ...rows), footer && element("p", "quiet", footer)];
+  const parts = [
+    element("h2", "", title), header, element("ol", "rows", ...rows), footer && element("p", "quiet", footer),
+  ];
   return [element("section", "card full", ...parts)];
 }
 
@@ -68,7 +78,8 @@ async function browse(kind, after, isCurrent) {
     after = page.Next;
     let footer = found.length === 0 && "There is none.";
     if (after) footer = found.length < pageSize ? `Searching, ${page.Percent}%` : link(query({ kind, after }), "Next page");
-    patch($("view"), list(kind, found, footer));
+    const header = element("p", "", link(query({ kind, status: "" }), "Count by status, and sort"));
+    patch($("view"), list(kind, found, footer, header));
   } while (after && found.length < pageSize);
 }
 
@@ -113,8 +124,10 @@ function visit() {
   showTrouble(null);
 
   const entity = async () => entityPage(await ask(`entity${query({ key: decodeURIComponent(hash) })}`, asWritten), kinds);
+  const counted = (filters, entities, footer) => patch($("view"), list(kind, entities, footer, filters));
   if (hash === "") watch($("stuck"), stuckList, isCurrent);
   else if (wish.has("id")) search(wish.get("id"), isCurrent).catch(fail);
+  else if (wish.has("status")) census(kind, wish.get("status"), wish.get("from") ?? "", isCurrent, counted).catch(fail);
   else if (wish.has("kind")) browse(wish.get("kind"), wish.get("after") ?? "", isCurrent).catch(fail);
   else watch($("view"), entity, isCurrent);
 }

@@ -13,7 +13,8 @@ import (
 
 // Patrol is an errand in which an account of its own has a recurring schedule, until some runs have
 // counted. Which times run depends on the outages, so each run checks its time against the one before.
-// Each makes a call, and the second is refused until the account has heard of that.
+// Each makes a call, and the second is refused until the account has heard of that. The rounds and
+// their calls keep changing the schedule's zone, which must not change what it owes.
 type Patrol struct {
 	Revised
 	N        uint64
@@ -99,7 +100,20 @@ func (c patrolRound) Apply(t *entity.Turn, a *Account) error {
 		log.LastDue = 0
 		t.StopRepeat("patrol")
 	}
+	c.respell(t, log)
 	return nil
+}
+
+// respell changes the zone between two names of UTC, unless the patrol is over.
+func (x Patrol) respell(t *entity.Turn, log *patrolLog) {
+	if log.Rounds == patrolRounds {
+		return
+	}
+	s := x.Schedule
+	s.Zone = []string{"", "UTC"}[(log.Rounds+log.Calls)%2]
+	if err := entity.Repeat(t, "patrol", s, patrolRound{x}); err != nil {
+		note(t, fmt.Sprintf("the change of %+v: %v", s, err))
+	}
 }
 
 // mayRun reports whether a run keeps the rule for overlaps, and accounts for each time since the last.
@@ -120,6 +134,7 @@ func (patrolRound) Refused(_ *entity.Turn, a *Account, _ error) { a.Patrol.Refus
 func (c radio) Done(t *entity.Turn, a *Account, _ bool, _ error) {
 	a.enter(t, c.Revised)
 	a.Patrol.Calls--
+	c.respell(t, &a.Patrol)
 }
 
 func (c beginPatrol) plain(b *books) { finishPatrol(b.turn(c.id())) }

@@ -3,6 +3,7 @@ package bed_test
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -19,11 +20,29 @@ import (
 // mid-run. None may cost a state, a message or a pin. After a last one, no earlier object may be left.
 var erasing = feature{"erasing", func(r *pipeline) { r.erases = true }}
 
-// mayErase perhaps runs sheaf erase on one app, and does not wait.
+// mayErase perhaps runs sheaf erase on one app, and does not wait. Or it cancels what runs.
 func (r *pipeline) mayErase() {
-	if r.erases && !r.failed() && r.plan.draw(2) == 0 {
-		oneOf(r.plan, r.stages()...).askToErase(false)
+	if !r.erases || r.failed() || r.plan.draw(2) != 0 {
+		return
 	}
+	if s := oneOf(r.plan, r.stages()...); r.plan.draw(3) == 0 {
+		s.cancelErasing()
+	} else {
+		s.askToErase(false)
+	}
+}
+
+func (s *stage) cancelErasing() {
+	err := s.inStore(func(ctx context.Context, store *lifecycle.Store) error {
+		_, err := store.Ledger.Amend(ctx, lifecycle.NewWriter("erase"), store.Newest, func(n, _ *backend.Record) error {
+			if !erase.Cancel(n) {
+				return errors.New("no round runs")
+			}
+			return nil
+		})
+		return err
+	})
+	s.tracef("CANCEL ERASING %s: %v", s.name, err)
 }
 
 // askToErase returns the record with the request; nil if there is none.

@@ -136,7 +136,7 @@ func (m *market) drawDeal(kind, id string, steps []dealStep) *deal {
 
 // drawWishes draws the commands for a deal and its child.
 func (m *market) drawWishes(d *deal, direct bool) []wish {
-	command := saga.Start[Deal]{Input: d.input()}
+	command := saga.Start[Deal]{Input: d.input(), Strict: true}
 	if direct || m.plan.draw(2) == 0 {
 		command.Key = "the same for all"
 		command.KeyWithInput = true
@@ -144,13 +144,13 @@ func (m *market) drawWishes(d *deal, direct bool) []wish {
 	start := wishOf(d.id, command)
 	start.starts = d
 
-	early, late := drawSignals[Deal](m, d, !direct)
+	early, late := drawSignals[Deal](m, d, command.Key, !direct)
 	if m.plan.draw(4) == 0 {
 		late = append(late, wishOf(d.id, command))
 	}
 	d.cancelled = m.plan.draw(3) == 0
 	d.cancelledEarly = d.cancelled && !direct && m.plan.draw(4) == 0
-	if cancel := wishOf(d.id, saga.Cancel[Deal]{}); d.cancelledEarly {
+	if cancel := wishOf(d.id, saga.Cancel[Deal]{Key: command.Key}); d.cancelledEarly {
 		early = slices.Insert(early, 0, cancel)
 	} else if d.cancelled {
 		late = slices.Insert(late, m.plan.draw(len(late)+1), cancel)
@@ -162,17 +162,17 @@ func (m *market) drawWishes(d *deal, direct bool) []wish {
 	if d.child == nil {
 		return all
 	}
-	early, late = drawSignals[Subdeal](m, d.child, !direct)
+	early, late = drawSignals[Subdeal](m, d.child, "", !direct)
 	return slices.Concat(early, all, late)
 }
 
 // drawSignals draws the signals before and after the start. Some waits get none.
-func drawSignals[S Deal | Subdeal](m *market, d *deal, mayBeEarly bool) (early, late []wish) {
+func drawSignals[S Deal | Subdeal](m *market, d *deal, key string, mayBeEarly bool) (early, late []wish) {
 	for _, s := range d.steps {
 		if s.sort != waitStep || m.plan.draw(6) == 0 {
 			continue
 		}
-		signal := wishOf(d.id, saga.Signal[S]{Step: s.name(), Set: S(Deal{Price: Price{Tip: 2 + s.index}})})
+		signal := wishOf(d.id, saga.Signal[S]{Step: s.name(), Key: key, Set: S(Deal{Price: Price{Tip: 2 + s.index}})})
 		if mayBeEarly && m.plan.draw(3) == 0 {
 			d.signalledEarly[s.index] = true
 			early = append(early, signal)

@@ -187,7 +187,7 @@ func (s *shop) wantProblem(text string) {
 	s.t.Helper()
 	var got string
 	for _, p := range s.in.Status().Problems {
-		if p.Kind == api.ProblemErase {
+		if p.Kind == api.ProblemErase || p.Kind == api.ProblemAdvice {
 			got = p.Err.Error()
 		}
 	}

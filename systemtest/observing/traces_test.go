@@ -11,9 +11,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.opentelemetry.io/otel"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 	"go.opentelemetry.io/otel/trace"
+	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
@@ -102,4 +104,39 @@ func TestRequestCountsOnceWhateverItsTraces(t *testing.T) {
 		must(0, entity.TellOnce(ctx, in, sheaf.Once{ID: "1"}, "17", remind{}))
 	}
 	r.want(t, "request > Order.remind")
+}
+
+func TestDecisionNotToSampleReachesCallsAndTimers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, cfg := newRecorder(), onDisk(t)
+		in := open(t, cfg, r.part(), entity.History(9, time.Hour))
+		unsampled := trace.NewSpanContext(trace.SpanContextConfig{TraceID: trace.TraceID{1}, SpanID: trace.SpanID{1}})
+		ctx := trace.ContextWithSpanContext(t.Context(), unsampled)
+		must(0, entity.Tell(ctx, in, "17", place{"tea"}))
+		must(0, entity.Tell(ctx, in, "17", remind{After: time.Second}))
+		must(0, in.Close(ctx))
+
+		in = open(t, cfg, r.part())
+		ofCall := awaitEnd(t, in, "17").CallTrace
+		ofLine := must(entity.HistoryOf[Order](ctx, in, "17"))[0].TraceID
+		if ofCall != unsampled.TraceID().String() || ofLine != "" {
+			t.Errorf("the call has trace %s, and the history %q", ofCall, ofLine)
+		}
+		r.want(t)
+	})
+}
+
+func TestRequestsToTheStoreBeginNoTrace(t *testing.T) {
+	defer otel.SetTracerProvider(noop.NewTracerProvider())
+	usual := sdktrace.ParentBased(sdktrace.AlwaysSample())
+	for _, sampler := range []sdktrace.Sampler{usual, sdktrace.TraceIDRatioBased(0.99)} {
+		spans := tracetest.NewSpanRecorder()
+		otel.SetTracerProvider(sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(spans), sdktrace.WithSampler(sampler)))
+		in := open(t, onDisk(t))
+		must(0, entity.Tell(t.Context(), in, "17", remind{}))
+		must(0, in.Close(t.Context()))
+		if n := len(spans.Ended()); n > 0 {
+			t.Errorf("%s: %d spans, the first is %s", sampler.Description(), n, spans.Ended()[0].Name())
+		}
+	}
 }

@@ -2,6 +2,7 @@ package disk
 
 import (
 	"errors"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -42,7 +43,10 @@ func (r reserve) fill() {
 		if info, err := os.Stat(r.file(i)); err == nil && info.Size() == reserveFileSize {
 			continue
 		}
-		if os.MkdirAll(string(r), 0o777) != nil || freeRoom(string(r)) < ampleRoom {
+		if os.MkdirAll(string(r), 0o777) != nil {
+			return
+		}
+		if free, known := freeRoom(string(r)); known && free < ampleRoom {
 			return
 		}
 		if content == nil {
@@ -67,6 +71,12 @@ func (r reserve) spend() bool {
 		}
 	}
 	return false
+}
+
+// FreeRoom returns how many bytes the disk can still take, without the reserve.
+func (d *Driver) FreeRoom() (bytes int64, known bool) {
+	free, known := freeRoom(d.root)
+	return int64(min(free, math.MaxInt64)), known
 }
 
 // WithRoom calls write. If the driver may spend the reserve, it does so while the disk is full,

@@ -2,5 +2,5 @@
 
 package disk
 
-// freeRoom does not know this system, so it takes the room to be ample.
-func freeRoom(string) uint64 { return ampleRoom }
+// freeRoom does not know this system.
+func freeRoom(string) (bytes uint64, known bool) { return 0, false }

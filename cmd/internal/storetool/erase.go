@@ -2,6 +2,7 @@ package storetool
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/entities/explain"
 	"github.com/sheaf-go/sheaf/internal/erase"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/record/level"
@@ -20,11 +22,14 @@ It also drops older epochs and scheduled savepoints (pins), so you cannot roll b
 Other pins and undelivered messages are kept, and erasing waits until they are gone.
 The program does the work while it runs, or at its next start. An idle app that has no entities
 and does not set state.erase_after may begin only at its next event.
-The command succeeds only once everything is erased.`
+The command succeeds only once everything is erased.
+With --cancel, it stops erasing instead. With state.erase_after, the next round begins after half that time.`
 
 // erased is the result of sheaf erase.
 type erased struct {
-	Through time.Time `json:"erased_through,omitzero"`
+	Through   time.Time `json:"erased_through,omitzero"`
+	Versions  bool      `json:"bucket_keeps_versions,omitempty"`
+	Cancelled bool      `json:"cancelled,omitempty"`
 	// Only for a dry run.
 	Dropped []string `json:"dropped_pins,omitempty"`
 	Holding []string `json:"holding_pins,omitempty"`
@@ -34,7 +39,11 @@ func eraseNow(args []string, s cli.Streams) error {
 	c := newCommand("erase", aboutErase, s).mayRehearse()
 	wait := c.Duration("wait", time.Minute,
 		"stop waiting if erasing makes no progress for this `time`; that does not cancel the erasing")
+	cancel := c.Bool("cancel", false, "stop the erasing that runs or was asked for")
 	return c.run(args, func(ctx context.Context) error {
+		if *cancel {
+			return c.cancelErase(ctx)
+		}
 		rec, err := c.amend(ctx, func(_ *cli.State, n, newest *backend.Record) error {
 			erase.Ask(n)
 			return new(level.Gate).Require(newest, layout.Level7, "erasing")
@@ -50,9 +59,32 @@ func eraseNow(args []string, s cli.Streams) error {
 			if err != nil {
 				return fmt.Errorf("%w\nthe request stays in the store, and sheaf inspect shows when it is done", err)
 			}
-			return report(c, erased{Through: erase.Through(done)}, erasedText(erase.Through(done)))
+			result := erased{Through: erase.Through(done), Versions: layout.KeepsDeleted(s.Objects)}
+			text := erasedText(result.Through)
+			if result.Versions {
+				text += "\nbut " + erase.ErrVersions.Error()
+			}
+			return report(c, result, text)
 		})
 	})
+}
+
+func (c *command) cancelErase(ctx context.Context) error {
+	c.freesRoom = true // the round may have filled the disk
+	rec, err := c.amend(ctx, func(_ *cli.State, n, _ *backend.Record) error {
+		if !erase.Cancel(n) {
+			return errors.New("nothing was cancelled: no erasing runs or was asked for")
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	text := "cancelled erasing: deleted data may still be in the store"
+	if c.dryRun {
+		text = "would cancel erasing"
+	}
+	return report(c, erased{Through: erase.Through(rec), Cancelled: !c.dryRun}, text)
 }
 
 func erasedText(through time.Time) string {
@@ -119,12 +151,16 @@ func (i *inspection) writeErasure(line func(name, format string, args ...any)) {
 	}
 }
 
-// erasedIn returns the line of sheaf status on erasing; empty if the store has never erased.
-func erasedIn(o api.Overview) string {
-	for _, m := range o.Members {
-		if through := m.Status.Erasure.Through; !through.IsZero() {
-			return erasedText(through) + "\n"
+// erasedIn returns the lines of sheaf status on erasing; empty if the store has never erased.
+func erasedIn(o api.Overview) (lines string) {
+	for i := 0; i < len(o.Members) && lines == ""; i++ {
+		e := o.Members[i].Status.Erasure
+		if !e.Through.IsZero() {
+			lines += erasedText(e.Through) + "\n"
+		}
+		if e.Step != "" {
+			lines += "erasing: " + explain.Visible(e.Step) + "\n"
 		}
 	}
-	return ""
+	return lines
 }

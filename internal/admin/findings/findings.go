@@ -34,7 +34,7 @@ func Kinds() []api.ProblemKind {
 		api.ProblemStore, api.ProblemDisk, api.ProblemBlocked, api.ProblemPanic, api.ProblemSink, api.ProblemCall,
 		api.ProblemCommand, api.ProblemSource, api.ProblemPipeline, api.ProblemCertificate,
 		api.ProblemMember, api.ProblemTime, api.ProblemSlow, api.ProblemLag, api.ProblemLoop, api.ProblemMemory, api.ProblemSeal, api.ProblemWaiting,
-		api.ProblemErase,
+		api.ProblemErase, api.ProblemAdvice,
 	}
 }
 
@@ -70,6 +70,7 @@ func Advice(kind api.ProblemKind) string {
 		api.ProblemCertificate: "Replace the certificate's files. They are read again without a restart.",
 		api.ProblemMemory:      "Raise GOMEMLIMIT and the memory of the machine, add members, or bound the states in memory with state.memory.",
 		api.ProblemErase:       "Remove the obstacle that is named. Erasing then continues by itself.",
+		api.ProblemAdvice:      "Nothing waits for this. Do what the warning says; it ends by itself after ten minutes.",
 		api.ProblemSeal:        "Look for the cause among the other problems. If there is none, epochs are too slow: add members, or raise Config.SealTimeout.",
 		api.ProblemWaiting:     "Look for the cause among the other problems. If there is none, events come faster than they are sealed.",
 	}[kind]
@@ -89,7 +90,7 @@ func In(o api.Overview) []Finding {
 		for _, p := range m.Status.Problems {
 			add(Finding{
 				Kind: string(p.Kind), Title: p.Doing, Detail: p.Err.Error(),
-				Lasts: max(0, m.At.Sub(p.Since)), Advice: AdviceFor(p), Grave: true,
+				Lasts: max(0, m.At.Sub(p.Since)), Advice: AdviceFor(p), Grave: p.Kind != api.ProblemAdvice,
 			})
 		}
 		if load := m.Status.Load; load.Hottest > hotShare && load.Rate > hotRate && len(m.HotKeys) > 0 {

@@ -119,11 +119,16 @@ func (c *Link) Tell(message any) {
 }
 
 // Fail tells the coordinator that this instance cannot complete an attempt.
-func (c *Link) Fail(a vnode.Attempt) {
-	if old := c.failed.Load(); old == nil || a.Compare(*old) > 0 {
-		c.failed.Store(&a)
+func (c *Link) Fail(a vnode.Attempt) { c.fail(wire.CaptureFailed{Attempt: a}) }
+
+// Yield is Fail for an instance that will write less in the next attempt.
+func (c *Link) Yield(a vnode.Attempt) { c.fail(wire.CaptureFailed{Attempt: a, Yields: true}) }
+
+func (c *Link) fail(m wire.CaptureFailed) {
+	if old := c.failed.Load(); old == nil || m.Attempt.Compare(*old) > 0 {
+		c.failed.Store(&m.Attempt)
 	}
-	c.Tell(wire.CaptureFailed{Attempt: a})
+	c.Tell(m)
 }
 
 // repeatFailure follows a heartbeat. If that names an attempt which has failed, the news may be lost.

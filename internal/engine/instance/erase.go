@@ -26,10 +26,18 @@ func (in *Instance) Erase(ctx context.Context) error {
 	if err != nil {
 		return in.local.Process.GaveUp(ctx, err)
 	}
+	began := time.Now()
 	for wait := (erase.Wait{Asked: granted.Seq}); ; {
 		news, rec := in.local.Process.NextNews(), in.local.Newest.Load().Rec
-		if over, err := wait.Over(rec); over {
+		over, err := wait.Over(rec)
+		if over && err == nil {
+			in.eraser.WarnOfVersions()
+		}
+		if over {
 			return err
+		}
+		if p := in.eraser.Yields(); p != nil && min(time.Since(p.Since), time.Since(began)) >= erase.Patience {
+			return p.Err
 		}
 		select {
 		case <-news:

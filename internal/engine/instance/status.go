@@ -118,5 +118,10 @@ func (in *Instance) NoteProblem(kind api.ProblemKind, doing string, err error) {
 	}
 }
 
+// Warn shows advice for ten minutes, and logs it.
+func (in *Instance) Warn(doing string, err error) {
+	in.local.Process.Problems().Warn(doing, err)
+}
+
 // RecordDrop counts a message of an actor that is lost, and shows that in the status and the log.
 func (in *Instance) RecordDrop(why error) { in.local.Drops.Add(why) }

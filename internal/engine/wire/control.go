@@ -37,6 +37,8 @@ type control struct {
 	Survey *Survey `cbor:"22,keyasint,omitempty"`
 	Slow   *Slow   `cbor:"30,keyasint,omitempty"`
 	Halt   *Halt   `cbor:"31,keyasint,omitempty"`
+
+	Yields bool `cbor:"32,keyasint,omitempty"` // with Failed; release v0.5.0 skips it, and only waits longer
 }
 
 // signalKind is the kind of a message without data.
@@ -80,7 +82,7 @@ func controlOf(message any) (*control, error) {
 	case Cuts:
 		return &control{Cuts: &m}, nil
 	case CaptureFailed:
-		return &control{Failed: &m.Attempt}, nil
+		return &control{Failed: &m.Attempt, Yields: m.Yields}, nil
 	case Working:
 		return &control{Works: &m.Attempt}, nil
 	case protocol.Request:
@@ -126,7 +128,7 @@ func (c *control) message(from remote.Hello) any {
 		c.Cuts.From = from.Member
 		return *c.Cuts
 	case c.Failed != nil:
-		return CaptureFailed{*c.Failed}
+		return CaptureFailed{*c.Failed, c.Yields}
 	case c.Works != nil:
 		return Working{*c.Works}
 	case c.Request != nil:

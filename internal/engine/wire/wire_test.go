@@ -219,6 +219,7 @@ func TestControlMessagesArriveAsSent(t *testing.T) {
 		wire.Halt{},
 		wire.Due{At: 5},
 		wire.CaptureFailed{},
+		wire.CaptureFailed{Attempt: attempt, Yields: true},
 		wire.Working{Attempt: attempt},
 		wire.Unannounced{Epoch: 7},
 		wire.Heartbeat{From: from.Member, Term: 3},

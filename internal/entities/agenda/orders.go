@@ -47,8 +47,13 @@ func Find(ctx context.Context, s *lifecycle.Store, key, id string) (pending.Item
 // Order adds to a new record the order to fail an item with a text, or without one to drop it. If
 // the same order waits already, it returns that.
 func Order(n *backend.Record, x *pending.Item, failure string) (steer.Order, error) {
+	return OrderByID(n, x.Key, x.ID(), failure)
+}
+
+// OrderByID is [Order] for the item with an id in the entity with a key.
+func OrderByID(n *backend.Record, key, item, failure string) (steer.Order, error) {
 	s := steer.Of(n)
-	order := steer.Order{ID: uuid.NewString(), Key: x.Key, Item: x.ID(), Failure: failure}
+	order := steer.Order{ID: uuid.NewString(), Key: key, Item: item, Failure: failure}
 	for _, o := range s.Orders {
 		if o.Key == order.Key && o.Item == order.Item && o.Failure == failure {
 			return o, nil

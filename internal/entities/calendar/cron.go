@@ -1,8 +1,11 @@
 package calendar
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"time"
 
@@ -20,14 +23,51 @@ const dialect = cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow |
 // searchYears exceeds the 40 years that may lie between two Sundays on 29 February.
 const searchYears = 50
 
-func parseCron(text string) (*cron.SpecSchedule, error) {
+// plainForm returns the five fields for which a nickname stands. Any other text stays.
+func plainForm(text string) string {
+	return cmp.Or(map[string]string{
+		"@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *", "@monthly": "0 0 1 * *", "@weekly": "0 0 * * 0",
+		"@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@hourly": "0 * * * *",
+	}[strings.TrimSpace(text)], text)
+}
+
+// parseLine also takes nicknames, and steps that are as large as their range, such as */60. It reports
+// whether the line has one of these, which release v0.5.0 refuses.
+func parseLine(text string) (_ *cron.SpecSchedule, lenient bool, _ error) {
+	if fields, err := parseCron(text, dialect); err == nil {
+		return fields, false, nil
+	}
+	fields, err := parseCron(plainForm(text), dialect|cron.LenientSteps)
+	if err == nil {
+		err = checkSteps(text)
+	}
+	return fields, true, err
+}
+
+// checkSteps refuses a step that is larger than its field, such as */90. Other crons take that, but run it
+// every hour, which its author did not mean.
+func checkSteps(text string) error {
+	sizes := []int{60, 24, 31, 12, 7}
+	for i, field := range strings.Fields(text) {
+		for item := range strings.SplitSeq(field, ",") {
+			_, digits, _ := strings.Cut(item, "/")
+			if step, _ := strconv.Atoi(digits); step > sizes[i] {
+				return fmt.Errorf("its step %d is more than the %d values of its field: use Every", step, sizes[i])
+			}
+		}
+	}
+	return nil
+}
+
+func parseCron(text string, options cron.ParseOption) (*cron.SpecSchedule, error) {
 	if strings.Contains(text, "=") {
 		return nil, errors.New("name its zone in the field Zone")
 	}
 	if len(strings.Fields(text)) != 5 {
-		return nil, errors.New("want five fields: minute, hour, day of the month, month and day of the week")
+		return nil, errors.New("want five fields: minute, hour, day of the month, month and day of the week; " +
+			"or a nickname such as @daily")
 	}
-	parsed, err := cron.MustNewParser(dialect).WithMaxSearchYears(searchYears).Parse(text)
+	parsed, err := cron.MustNewParser(options).WithMaxSearchYears(searchYears).Parse(text)
 	if err != nil {
 		return nil, err
 	}

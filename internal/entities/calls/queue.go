@@ -384,6 +384,9 @@ func (q *Queue) Pausing() *Call {
 	return nil
 }
 
+// Since returns when the call was made.
+func (c *Call) Since() time.Duration { return c.since }
+
 // Age returns the time since the call was made.
 func (c *Call) Age(now time.Duration) time.Duration { return max(now-c.since, 0) }
 

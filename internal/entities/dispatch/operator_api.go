@@ -16,6 +16,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/explain"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 // This file answers an operator from the memory of the coordinator, so it reads no state.
@@ -49,6 +50,9 @@ func (d *Dispatcher) Answer(question string) ([]byte, error) {
 	}
 	for _, s := range t.sorted() {
 		s.answer(&q, a.Calls)
+		if q.Shared != nil && q.Shared.Type == explain.Visible(s.name) {
+			s.answerShared(q.Shared, q.Retry, &a)
+		}
 	}
 	a.Sent = t.commands.sentBy(q.Senders)
 	return json.Marshal(a)
@@ -95,12 +99,50 @@ func (s *scheduler) stuck() explain.Group {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	g, now := explain.Group{Sort: pending.Call, Type: explain.Visible(s.name)}, s.now()
+	failures := explain.ErrorTally{}
 	for c := range s.queue.All() {
-		if a := s.attemptsOf(c, now); !c.Ended() && a.IsStuck(c.Age(now)) {
+		a := s.attemptsOf(c, now)
+		if !c.Ended() && a.IsStuck(c.Age(now)) {
 			g.Add(c.Age(now), func() (string, string, explain.Attempts) { return c.Key, "", visible(a) })
 		}
+		if a.Error != "" {
+			failures.Add(a.Error, c.Key, s.madeAt(c))
+		}
 	}
+	g.Errors = failures.Commonest(g.Type)
 	return g
+}
+
+// madeAt returns when a call was made, in milliseconds since 1970. It is the same each time.
+func (s *scheduler) madeAt(c *calls.Call) int64 {
+	return s.began.Add(c.Since()).Round(time.Millisecond).UnixMilli()
+}
+
+// answerShared counts the calls that share an error, and lists as many as a record has room to fail.
+// To retry, it ends their backoffs instead, and counts those.
+func (s *scheduler) answerShared(which *explain.Shared, retry bool, into *explain.Answer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var found []*calls.Call
+	now := s.now()
+	for c := range s.queue.All() {
+		a := s.attemptsOf(c, now)
+		seen := a.Error != "" && s.madeAt(c) <= which.Until && explain.DigestOf(a.Error) == which.Digest
+		if seen && (!retry || a.BacksOff()) {
+			found = append(found, c)
+			into.Error = a.Error
+		}
+	}
+
+	// The walk has ended, since a retry moves calls within the queue.
+	for _, c := range found {
+		if retry {
+			s.endBackoff(c)
+		} else if len(into.Shared) < steer.MaxOrders {
+			into.Shared = append(into.Shared, explain.SharedCall{Key: explain.KeyText(c.Key), ID: c.ID.String()})
+		}
+	}
+	into.Found = len(found)
 }
 
 // attemptsOf needs the lock. The texts of its result are not yet safe to print.

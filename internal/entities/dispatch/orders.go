@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -48,14 +49,27 @@ func (t *term) obeyAll() (failed error) {
 	running, succeeded := t.interrupt(orders)
 	patience, cancel := context.WithTimeout(t.ctx, orderWait)
 	defer cancel()
-	var done []steer.Order
-	for _, o := range orders {
-		if slices.Contains(succeeded, o.Item) { // the order could overtake the result
-			done = append(done, o)
-			continue
+	// The orders share their epochs, but those for one entity keep their sequence.
+	byKey := map[string][]int{}
+	for i, o := range orders {
+		if !slices.Contains(succeeded, o.Item) { // the order could overtake the result
+			byKey[o.Key] = append(byKey[o.Key], i)
 		}
-		err := t.carryOut(patience, o, running[o.Item])
-		if err != nil {
+	}
+	errs := make([]error, len(orders))
+	var entities sync.WaitGroup
+	for _, indexes := range byKey {
+		entities.Go(func() {
+			for _, i := range indexes {
+				errs[i] = t.carryOut(patience, orders[i], running[orders[i].Item])
+			}
+		})
+	}
+	entities.Wait()
+
+	var done []steer.Order
+	for i, o := range orders {
+		if err := errs[i]; err != nil {
 			failed = fmt.Errorf("for %.100q of entity %.200q: %w", o.Item, o.Key, err)
 			continue
 		}

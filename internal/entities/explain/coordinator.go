@@ -17,6 +17,7 @@ type Question struct {
 	Calls   []string `json:",omitempty"` // describe the calls with these ids
 	Retry   bool     `json:",omitempty"` // and then end their backoff
 	Senders []string `json:",omitempty"` // list the commands of these keys that wait in other entities
+	Shared  *Shared  `json:",omitempty"` // find these calls; with Retry, end their backoff instead of listing them
 }
 
 // Answer answers a [Question].
@@ -26,6 +27,10 @@ type Answer struct {
 	Groups     []Group
 	Calls      map[string]Attempts // by id
 	Sent       map[string][]Waiter // by sender, the oldest first
+
+	Found  int          `json:",omitempty"` // the calls that Question.Shared selects, or that it has made due
+	Shared []SharedCall `json:",omitempty"` // the first of them
+	Error  string       `json:",omitempty"` // which they share
 }
 
 // Attempts says how the attempts of a call or a command go.
@@ -75,7 +80,8 @@ func (a *Attempts) Future() string {
 
 // Stuck lists what is stuck in an app.
 type Stuck struct {
-	Groups []Group
+	Groups   []Group
+	Operator string `json:",omitempty"` // the viewer's name, if the viewer may act
 }
 
 // Group holds the stuck calls or commands of one type.
@@ -84,6 +90,8 @@ type Group struct {
 	Type   string
 	Count  int
 	Oldest []Waiter // the oldest first, at most [MostWaiters]
+
+	Errors []SharedError `json:",omitempty"` // of calls; the commonest first
 }
 
 // MostWaiters bounds each group apart, so that the outage of one service hides no other.

@@ -33,7 +33,7 @@ type Entity struct {
 // Summary says in up to three sentences what an entity waits for.
 type Summary struct {
 	Key    string
-	Status string // "stuck", that of a saga, "waiting", "idle" or "absent"
+	Status string // "stuck", that of a saga, "abandoned", "waiting", "idle" or "absent"
 	Doing  string
 	Why    string `json:",omitempty"`
 	Next   string `json:",omitempty"`
@@ -49,6 +49,33 @@ type List struct {
 	Entities []Summary
 	Next     string `json:",omitempty"` // the cursor of the next page; empty after the last
 	Percent  int    // of the vnodes, that this page and those before it have searched
+}
+
+// Census describes the entities of a kind in some vnodes. Those of all vnodes add up.
+type Census struct {
+	List                  // the first by key of those that were asked for
+	Order  []string       // for each of them, a text by which lists are merged
+	Counts map[string]int // of all, by [State.Status]
+	More   int            // entities that were asked for, and follow those of the list
+}
+
+// Statuses returns all that [State.Status] can return.
+func Statuses() []string {
+	return []string{running, undoing, "done", undone, abandoned, "waiting", "idle", "absent"}
+}
+
+// Status returns that of the entity's [Summary], except that it is never "stuck": only the coordinator
+// knows that for certain.
+func (s *State) Status() string {
+	switch {
+	case !s.stands:
+		return "absent"
+	case s.saga.Status != "":
+		return Visible(s.saga.status())
+	case len(s.Items) > 0:
+		return "waiting"
+	}
+	return "idle"
 }
 
 // Turn is a line of the history.

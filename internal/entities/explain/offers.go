@@ -16,14 +16,20 @@ const (
 	Resume Verb = "resume"
 	Signal Verb = "signal"
 	Cancel Verb = "cancel"
+
+	RetryAll Verb = "retry-all"
+	FailAll  Verb = "fail-all"
 )
 
-// Action is what an operator does on the page of an entity.
+// Action is what an operator does on the dashboard.
 type Action struct {
 	Verb   Verb
 	Key    string
 	Target string `json:",omitempty"` // the id of an item, a type of calls, or the step of a signal
 	Since  int64  `json:",omitempty"` // of the item; a later entity with the key may use its id again
+
+	// Error is the digest of a [Shared] selection. Target is then its type, and Since its time.
+	Error string `json:",omitempty"`
 }
 
 // Offer is an action that is possible now, with the words that ask for its confirmation.

@@ -40,6 +40,14 @@ func (s *sagaState) current() int {
 	return slices.IndexFunc(s.Steps, func(x stepState) bool { return x.Status == running || x.Status == undoing })
 }
 
+// status tells a saga that stands in part from those that are wholly done or undone.
+func (s *sagaState) status() string {
+	if s.current() < 0 && slices.ContainsFunc(s.Steps, func(x stepState) bool { return x.Status == abandoned }) {
+		return abandoned
+	}
+	return s.Status
+}
+
 // Step is a step of a saga.
 type Step struct {
 	Name, Sort, Status string
@@ -56,7 +64,7 @@ type Span struct {
 
 func (s *State) explainSaga(e *Entity) {
 	saga := &s.saga
-	e.Status = Visible(saga.Status)
+	e.Status = Visible(saga.status())
 	e.Steps = s.steps()
 	e.Offers = s.sagaOffers()
 	if parent := saga.Private.Parent; parent != nil {

@@ -29,7 +29,7 @@ func (s Spec) String() string {
 // run has made it.
 //
 // Its bytes are Cron and Zone, each after its length, and then Every and the fields below as varints.
-// A later release may add fields at the end.
+// A Handover follows in the same way, if there is one. A later release may add fields at the end.
 type Recurrence struct {
 	Spec
 	CatchUp int64
@@ -39,10 +39,38 @@ type Recurrence struct {
 	Planned int64 // when Due was set
 	Missed  int64 // times that were skipped since the last run
 	Skipped int64 // times that were skipped in all
+
+	Handover Handover // from level 8 on; zero unless Due is a time of an earlier Spec
+}
+
+// Handover has the overdue times that a schedule has taken over from its former [Spec].
+type Handover struct {
+	Spec
+	Until int64 // the times of that spec count up to this one
+	Then  int64 // the first time of the present spec
 }
 
 func (r *Recurrence) numbers() [7]*int64 {
 	return [...]*int64{(*int64)(&r.Every), &r.CatchUp, &r.Overlap, &r.Due, &r.Planned, &r.Missed, &r.Skipped}
+}
+
+func (h *Handover) numbers() [3]*int64 { return [...]*int64{(*int64)(&h.Every), &h.Until, &h.Then} }
+
+// DueSpec returns the spec of which Due is a time.
+func (r *Recurrence) DueSpec() Spec {
+	if r.Handover.Until != 0 {
+		return r.Handover.Spec
+	}
+	return r.Spec
+}
+
+// SetDue moves Due to a later time of that spec. If that ends a handover, Due is the first time after it.
+func (r *Recurrence) SetDue(at int64) {
+	r.Due = at
+	if h := r.Handover; h.Until != 0 && at > h.Until {
+		r.Due = h.Then
+		r.Handover = Handover{}
+	}
 }
 
 // Encode returns the bytes.
@@ -51,6 +79,12 @@ func (r *Recurrence) Encode() string {
 	data = varint.AppendText(data, r.Zone)
 	for _, n := range r.numbers() {
 		data = binary.AppendUvarint(data, uint64(*n))
+	}
+	if h := &r.Handover; h.Until != 0 {
+		data = varint.AppendText(varint.AppendText(data, h.Cron), h.Zone)
+		for _, n := range h.numbers() {
+			data = binary.AppendUvarint(data, uint64(*n))
+		}
 	}
 	return string(data)
 }
@@ -61,6 +95,13 @@ func (h *Head) Recurrence() (r Recurrence) {
 	r.Cron = string(data.Text())
 	r.Zone = string(data.Text())
 	for _, n := range r.numbers() {
+		*n = int64(data.Uint())
+	}
+
+	// After the end of the bytes, the reader returns zero values.
+	r.Handover.Cron = string(data.Text())
+	r.Handover.Zone = string(data.Text())
+	for _, n := range r.Handover.numbers() {
 		*n = int64(data.Uint())
 	}
 	return r

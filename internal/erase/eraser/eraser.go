@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
@@ -40,6 +41,7 @@ type Eraser struct {
 	ledger      *backend.Ledger
 	store       backend.Objects
 	recordAt    chan struct{} // holds a token after a record
+	running     atomic.Bool   // the last record had a running round
 
 	work work // used only by Run
 }
@@ -54,8 +56,23 @@ func New(here local.Parts, c cluster.Parts, ledger *backend.Ledger, store backen
 
 // Learn tells the eraser of a new record.
 func (e *Eraser) Learn(rec *backend.Record) {
-	if e.concerns(rec) {
+	state := steer.ErasureOf(rec)
+	if !state.Running() {
+		e.process.Problems().Fine(erase.Rewriting)
+	}
+	wasRunning := e.running.Swap(state.Running())
+	if wasRunning && state.Done == state.Round.Seq && state.Round.Clean != 0 && e.coordinator.Leads() {
+		e.WarnOfVersions()
+	}
+	if e.concerns(rec) || wasRunning { // after a cancel, Run ends the round's problem
 		local.Signal(e.recordAt)
+	}
+}
+
+// WarnOfVersions follows the end of a round.
+func (e *Eraser) WarnOfVersions() {
+	if layout.KeepsDeleted(e.store) {
+		e.process.Problems().Warn("erase the versions of objects", erase.ErrVersions)
 	}
 }
 
@@ -141,6 +158,8 @@ func (e *Eraser) judge(rec *backend.Record) {
 	switch {
 	case held != nil && outOfPatience(state):
 		e.report(held)
+	case e.Yields() != nil: // that problem says more
+		e.process.Problems().Fine(Feature)
 	case working && e.cfg.overdue(state) && time.Since(e.work.began) >= erase.Patience:
 		e.report(fmt.Errorf("it takes longer than state.erase_after allows: %w", erase.Awaits(rec)))
 	case held == nil && state.Round.Clean != 0: // until then, the obstacle of the round before may still stand
@@ -166,8 +185,18 @@ func (e *Eraser) Finish(ctx context.Context) {
 		rec := e.newest.Load().Rec
 		alone := e.coordinator.Leads() && len(rec.Assignment.Members) == 1
 		off := level.Of(rec) < layout.Level7
-		return !alone || off || e.cfg.untilWork(rec) > 0 || erase.Held(rec) != nil
+		return !alone || off || e.cfg.untilWork(rec) > 0 || erase.Held(rec) != nil || e.Yields() != nil
 	})
+}
+
+// Yields returns the problem of this member while it cannot rewrite its states; otherwise nil.
+func (e *Eraser) Yields() *api.Problem {
+	for _, p := range e.process.Problems().List() {
+		if p.Doing == erase.Rewriting {
+			return &p
+		}
+	}
+	return nil
 }
 
 // Describe adds to a status how far a record has erased.
@@ -175,5 +204,8 @@ func (e *Eraser) Describe(rec *backend.Record, st *api.Status) {
 	state := steer.ErasureOf(rec)
 	st.Erasure = api.ErasureStatus{
 		Through: erase.Through(rec), After: e.cfg.Period, Running: state.Running() || state.Requested(),
+	}
+	if st.Erasure.Running {
+		st.Erasure.Step = erase.Awaits(rec).Error()
 	}
 }

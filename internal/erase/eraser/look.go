@@ -37,8 +37,9 @@ type work struct {
 
 	epoch    vnode.Epoch // newest
 	sealedAt time.Time
-	stale    int // vnodes at that epoch
-	vain     int // epochs since that number has changed
+	stale    int    // vnodes at that epoch
+	vain     int    // epochs since that number has changed
+	asked    uint64 // the newest request
 
 	feedsAt time.Time
 	feeds   []parcel.Keeping
@@ -51,6 +52,10 @@ func (w *work) follow(rec *backend.Record) {
 	if round := steer.ErasureOf(rec).Round.Seq; w.term != rec.Term || w.round != round {
 		*w = work{term: rec.Term, round: round, began: time.Now()}
 		w.retry = backoff.Backoff{First: 20 * time.Millisecond, Most: 10 * time.Second}
+	}
+	if asked := steer.ErasureOf(rec).Asked; asked != w.asked { // whoever asks again may have made room
+		w.asked = asked
+		w.vain = 0
 	}
 	if rec.Epoch != w.epoch {
 		stale, _ := erase.Stale(rec)

@@ -17,6 +17,15 @@ func (s *Steering) IsZero() bool {
 	return len(s.Pauses)+len(s.Orders)+len(s.Resumes)+len(s.Generations.Listed) == 0
 }
 
+// HasRoom reports whether another order fits, however long its key is.
+func (s *Steering) HasRoom() bool {
+	size := 0
+	for _, o := range s.Orders {
+		size += len(o.Key) + len(o.Failure)
+	}
+	return len(s.Orders) < MaxOrders && size < MaxBytes/2
+}
+
 // Check describes what is wrong with the steering of a record; empty if nothing is.
 func (s *Steering) Check() string {
 	if len(s.Pauses) > MaxPauses {

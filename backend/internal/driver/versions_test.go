@@ -1,0 +1,35 @@
+package driver_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/sheaf-go/sheaf/backend/internal/driver"
+)
+
+func TestAnswersShowThatDeletedObjectsStay(t *testing.T) {
+	for header, want := range map[[2]string]bool{
+		{"x-amz-version-id", "3sL4kqtJ"}:        true,
+		{"x-amz-version-id", "null"}:            false,
+		{"x-ms-version-id", "2026-01-01"}:       true,
+		{"x-ms-delete-type-permanent", "false"}: true,
+		{"x-ms-delete-type-permanent", "true"}:  false,
+		{"x-ms-version", "2025-01-05"}:          false,
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set(header[0], header[1])
+		}))
+		var versions driver.Versions
+		client := &http.Client{Transport: versions.Watch(server.Client().Transport)}
+		answer, err := client.Get(server.URL)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = answer.Body.Close()
+		server.Close()
+		if got := versions.KeepsDeleted(); got != want {
+			t.Errorf("%q: got %v, want %v", header, got, want)
+		}
+	}
+}

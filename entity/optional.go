@@ -1,0 +1,40 @@
+package entity
+
+import (
+	"errors"
+
+	"github.com/sheaf-go/sheaf/internal/base/optional"
+)
+
+// A method that is declared wrongly is never called. Released programs run with such methods, and may
+// have them for a purpose of their own. So Open does not refuse them, but warns.
+
+// findNames looks the methods CallID and CallGroup up.
+func (v *valueType) findNames() {
+	var unusedID, unusedGroup error
+	v.callID, unusedID = optional.CallID.Text(v.goType)
+	v.callGroup, unusedGroup = optional.CallGroup.Text(v.goType)
+	v.unusedNames = errors.Join(unusedID, unusedGroup)
+}
+
+// unusedMethods returns an error that names the methods of a command or a request that are never called.
+func (x *listed) unusedMethods() error {
+	t := x.of.goType
+	if x.outside != nil {
+		return errors.Join(x.of.unusedNames, optional.Refused.Misplaced(t, "a command"))
+	}
+	return errors.Join(
+		x.unused,
+		optional.CallID.Misplaced(t, "the request of a call"),
+		optional.CallGroup.Misplaced(t, "the request of a call, or a saga"),
+	)
+}
+
+// unusedMethods does the same for all parts.
+func (l *listing) unusedMethods() error {
+	var all []error
+	for _, x := range l.all() {
+		all = append(all, x.unusedMethods())
+	}
+	return errors.Join(append(all, l.unused...)...)
+}

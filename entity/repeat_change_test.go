@@ -1,0 +1,92 @@
+package entity_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/entity"
+)
+
+func TestChangedScheduleHandsOverWhatItOwes(t *testing.T) {
+	thirds, fifths := "*/3 * * * *", entity.Schedule{Cron: "*/5 * * * *", CatchUp: 9}
+	for name, c := range map[string]struct {
+		level   int
+		changes []entity.Schedule
+		want    string
+	}{
+		"zone":      {8, []entity.Schedule{{Cron: thirds, Zone: "UTC", CatchUp: 9}}, "00:03, 00:06, 00:09, 00:12, 00:15"},
+		"times":     {8, []entity.Schedule{fifths}, "00:03, 00:06, 00:09, 00:12, 00:15"},
+		"twice":     {8, []entity.Schedule{{Cron: eachMinute}, fifths}, "00:03, 00:06, 00:09, 00:12, 00:15"},
+		"newest":    {8, []entity.Schedule{{Cron: fifths.Cron}}, "00:12+3, 00:15"},
+		"none":      {8, []entity.Schedule{{Cron: fifths.Cron, CatchUp: -1}}, "00:15+4"},
+		"old level": {7, []entity.Schedule{fifths}, "00:15+4"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b *branch) {
+				b.config = func(cfg *sheaf.Config) { cfg.State.Level = c.level }
+				app := safeApp(nil, append(choreParts(nil), entity.Applies[redeclare]())...)
+				b.open(app)
+
+				// The timer precedes the schedule's times, so it finds them all overdue.
+				b.repeat(entity.Schedule{Cron: thirds, CatchUp: 9}, chore{})
+				b.do(entity.Telling("a", redeclare{After: time.Minute, Schedules: c.changes}))
+				b.restart(app, 14*time.Minute)
+				until(15, 5)
+				b.wantResults("a", c.want)
+			})
+		})
+	}
+}
+
+// redeclare changes the schedule job after a time, several times in one turn.
+type redeclare struct {
+	After     time.Duration
+	Schedules []entity.Schedule
+}
+
+func (c redeclare) Apply(t *entity.Turn, _ *Account) (err error) {
+	if c.After > 0 {
+		entity.SendAfter(t, c.After, t.ID(), redeclare{Schedules: c.Schedules})
+		return nil
+	}
+	for _, s := range c.Schedules {
+		err = errors.Join(err, entity.Repeat(t, "job", s, chore{}))
+	}
+	return err
+}
+
+func TestChangedTimeOfDayNeitherDoublesNorSkipsToday(t *testing.T) {
+	for _, c := range []struct{ from, to, want string }{
+		{"2 0 * * *", "4 0 * * *", "00:02"},
+		{"4 0 * * *", "2 0 * * *", "00:02"},
+		{"4 0 * * *", "5 0 * * *", "00:05"},
+	} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			inBubble(t, func(_ *testing.T, b *branch) {
+				b.open(choreApp(nil))
+				b.repeat(entity.Schedule{Cron: c.from}, chore{})
+				until(3, 30)
+				b.repeat(entity.Schedule{Cron: c.to}, chore{})
+				until(6, 0)
+				b.wantResults("a", c.want)
+			})
+		})
+	}
+}
+
+func TestCommonCronLinesWaitForTheLevel(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.config = func(cfg *sheaf.Config) { cfg.State.Level = 7 }
+		b.open(choreApp(nil))
+		hourly := entity.Telling("a", declare{Name: "job", Schedule: entity.Schedule{Cron: "@hourly"}})
+		want(t, "ErrLevel", errors.Is(b.try(hourly), sheaf.ErrLevel), true)
+		must(t, b.in.Finalize(t.Context()))
+		b.do(hourly)
+		b.restart(choreApp(nil), time.Hour)
+		pass(time.Second)
+		b.wantResults("a", "01:00")
+	})
+}

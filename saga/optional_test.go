@@ -1,0 +1,30 @@
+package saga
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+)
+
+type (
+	tenant       string
+	groupText    struct{}
+	groupPointer struct{}
+	groupResult  struct{}
+	idOfSaga     struct{}
+)
+
+func (groupText) CallGroup() tenant     { return "own" }
+func (*groupPointer) CallGroup() string { return "own" }
+func (groupResult) CallGroup() int      { return 1 }
+func (idOfSaga) CallID() string         { return "own" }
+
+func TestOptionalMethodOfASagaIsUsedOrNamed(t *testing.T) {
+	for _, data := range []any{new(groupText), new(groupPointer), new(groupResult), new(idOfSaga)} {
+		err := unusedMethods(reflect.TypeOf(data).Elem())
+		named := err != nil && strings.Contains(err.Error(), "is never called")
+		if used := groupOf(data) == "own"; used == named {
+			t.Errorf("%T: used: %v, and the warning %v", data, used, err)
+		}
+	}
+}

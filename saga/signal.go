@@ -1,0 +1,130 @@
+package saga
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+)
+
+// Signal is the command that ends a [Wait]. It may come before that step, and only the first for a step
+// counts. It is refused with [ErrTooLate] if the saga is being undone. A saga that began without the step
+// ignores it.
+//
+// Before the start, a caller that waits for the answer gets [entity.ErrNotFound]. From a source, from
+// Producer.Send or from [entity.Send], the signal waits an hour for the start, and is refused only then.
+type Signal[S any] struct {
+	Step string
+	Set  S // those of its fields that are not zero are copied into the saga at once; its Wait must name them
+	// Key is optional. It names the one saga that the signal is meant for, by the Key of its [Start]. Any
+	// other saga with the id refuses the signal with [entity.ErrNotFound]. Set it if ids are used again.
+	Key string `json:",omitempty"`
+	// Strict refuses the signal with [ErrTooLate] if it would have no effect, for example after another.
+	Strict bool `json:",omitempty"`
+}
+
+// Apply implements [entity.Command].
+func (c Signal[S]) Apply(t *entity.Turn, data *S) error {
+	r := runOf(t, data)
+	if r.Status == "" {
+		return r.awaitStart(&c)
+	}
+	if err := r.checkKey(c.Key); err != nil {
+		return err
+	}
+	return r.signal(c.Step, &c.Set, c.Strict)
+}
+
+func (r run) signal(name string, set any, strict bool) error {
+	x := r.step(name)
+	switch {
+	case x == nil && slices.ContainsFunc(r.steps, func(s step) bool { return s.name == name && s.sort == waitSort }):
+		return r.ignoreSignal(name, "the saga began without that step", strict)
+	case x == nil || x.Sort != waitSort:
+		return fmt.Errorf("the saga has no step %.100q that waits for a signal", name)
+	case x.Signalled:
+		return r.ignoreSignal(name, "an earlier one has counted", strict)
+	case r.Status != Running:
+		return fmt.Errorf("%w: %s", ErrTooLate, r.Failure)
+	}
+
+	// Copy its fields.
+	zero := r.fields.zero()
+	fields := r.fields.differing(zero, set)
+	for _, field := range fields {
+		if !slices.Contains(r.mustStep(x).sets, field) {
+			return fmt.Errorf("the signal for step %q may not set the field %s: saga.Wait names those that it may",
+				x.Name, field)
+		}
+	}
+	before := r.fields.copyOf(r.data)
+	r.fields.merge(r.data, set, zero, fields)
+	if _, err := r.encode(r.data); err != nil {
+		assign(r.data, before) // the turn of a start goes on
+		return err
+	}
+	r.preserve(before)
+	if len(fields) > 0 {
+		r.overtakeChild(before)
+		r.confirm(set)
+	}
+
+	// End the wait now, or when it begins.
+	x.Signalled = true
+	if x.Status == Running {
+		r.turn.Cancel(r.Private.Timer)
+		r.typed.sendSignalled(r.turn, r.ID, x.Name)
+	}
+	return nil
+}
+
+// ignoreSignal ends the turn of a signal that has no effect. Released programs repeat their signals, and
+// would take an error for a failure. So only a sender that asks for it gets one.
+func (r run) ignoreSignal(step, because string, strict bool) error {
+	if strict {
+		return fmt.Errorf("%w: the signal for step %q has no effect, since %s", ErrTooLate, step, because)
+	}
+	r.turn.Log().Warn("a signal has no effect", "step", step, "because", because)
+	return nil
+}
+
+// confirm records the fields that a signal has set, so that the result of the step that runs leaves them.
+// Below level 8 only a comparison finds them, which misses a field that had the value before.
+func (r run) confirm(set any) {
+	const feature = "signals that confirm the value of a field"
+	x := r.current()
+	if x == nil || x.Sort != callSort && x.Sort != childSort || r.bundle.Require(layout.Level8, feature) != nil {
+		return
+	}
+	for _, x := range r.fields.values {
+		if !x.in(set).IsZero() && !slices.Contains(r.Private.Confirmed, x.name) {
+			r.Private.Confirmed = append(r.Private.Confirmed, x.name)
+		}
+	}
+}
+
+// keepConfirmed takes the result of a step back from those fields.
+func (r run) keepConfirmed(after, before any) {
+	for _, x := range r.fields.values {
+		if slices.Contains(r.Private.Confirmed, x.name) {
+			x.in(after).Set(x.in(before))
+		}
+	}
+}
+
+// signalled ends a wait, in a turn of its own. If the next step panics, that turn waits for a fix, where
+// the turn of the signal would be rejected.
+type signalled[S any] struct{ Step string }
+
+func (c signalled[S]) Apply(t *entity.Turn, data *S) error {
+	runOf(t, data).endWait(c.Step)
+	return nil
+}
+
+func (r run) endWait(name string) {
+	// Meanwhile the saga may have been cancelled, or replaced by another with its id.
+	if x := r.step(name); x != nil && x.Status == Running && x.Signalled {
+		r.succeed(x)
+	}
+}
