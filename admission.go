@@ -66,6 +66,9 @@ func (a *description) verdictOn(ctx context.Context, store deploy.Store, cfg Con
 		return Verdict{Refusal: refusal}, nil //nolint:nilerr // that is the verdict
 	}
 	err = a.judgeValues(ctx, store, p)
+	if err == nil {
+		err = a.judgeHolders(ctx, store, p, false)
+	}
 	if refused, is := errors.AsType[*deploy.RefusedError](err); is {
 		return Verdict{Refusal: refused.Err}, nil
 	}

@@ -88,6 +88,8 @@ type typedApp interface {
 	migrateEntities(stored upgrade.Stored, rec *backend.Record) (_ inside.Changes, migrates bool, err error)
 	// judge returns the judge of the values of a version, whose states the app keeps or converts.
 	judge(version int, keeps bool) deploy.Judge
+	// tryHolder is description.judgeHolders for one encoded state.
+	tryHolder(x *inside.Trial, state []byte) error
 	// migrateBy sets a Migrate that takes steps.
 	migrateBy(chain upgrade.Chain)
 
@@ -115,6 +117,7 @@ func (a *description) setDefaults() {
 func (a *description) adapt(near bool, log *zap.Logger) instance.App {
 	return a.typed.adapt(a.Outputs, extension.Settings{
 		Version: a.Version, Errors: a.Errors, Started: time.Now(), Prompt: near && !a.FollowSources, Log: log,
+		Follows: a.FollowSources,
 	})
 }
 

@@ -87,7 +87,7 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 	m.offered = inside.Services{
 		Prove: m.Prove, Exclusive: cfg.State.Backend != backend.KindObjectStore,
 		Objects: m.recent.Written(m.objects), Ledger: m.ledger, Await: m.AwaitRecord, Report: m.NoteProblem,
-		Version: app.Version, Errors: app.Errors, Seal: m.SealNotes, Poll: m.Poll,
+		Version: app.Version, Follows: app.FollowSources, Errors: app.Errors, Seal: m.SealNotes, Poll: m.Poll,
 		Stalled: m.journal.writer.Waits, Standby: idleclock.Of(ctx),
 		Newest: m.newest, Err: m.Err, Dropped: m.RecordDrop, Require: m.Require,
 		Post: m.journal.writer.Post(), Synced: m.journal.writer.Synced, Opened: m.opened,
@@ -126,7 +126,11 @@ func (m *member) start(ctx context.Context, cfg Config, app *description, releas
 		return err
 	}
 	notes := journal.Reader{Disk: storehook.Journal(ctx, journal.DiskOf(cfg.State)), Newest: ledger.Newest}
-	if err := app.judgeEntities(ctx, deploy.Store{Objects: m.objects, Record: newest, Notes: notes}, program); err != nil {
+	stored := deploy.Store{Objects: m.objects, Record: newest, Notes: notes}
+	if err := app.judgeEntities(ctx, stored, program); err != nil {
+		return err
+	}
+	if err := app.judgeHolders(ctx, stored, program, true); err != nil {
 		return err
 	}
 	m.ledger = ledger

@@ -143,6 +143,19 @@ func (a *setup[K, E, S]) judge(version int, keeps bool) deploy.Judge {
 	}}
 }
 
+func (a *setup[K, E, S]) tryHolder(x *inside.Trial, state []byte) (err error) {
+	var s S
+	if x.Keeps || a.Migrate == nil {
+		err = a.StateCodec.Decode(state, &s)
+	} else {
+		s, err = a.Migrate(x.From, state)
+	}
+	if err != nil {
+		return err
+	}
+	return a.extension().Rehearse(nil, &s, *new(E), &inside.Cue{Trial: x}).Fault
+}
+
 func (a *setup[K, E, S]) migrateBy(chain upgrade.Chain) {
 	a.Migrate = func(from int, state []byte) (s S, err error) {
 		state, err = chain.Since(from).Apply(state)

@@ -19,6 +19,7 @@ func packSteering(s *steer.Steering) *recordpb.Steering {
 
 		Generations:     each(s.Generations.Listed, packGeneration),
 		OtherGeneration: s.Generations.Others,
+		Holds:           s.Holds,
 	}
 }
 
@@ -39,6 +40,7 @@ func unpackSteering(m *recordpb.Steering) steer.Steering {
 			Listed: each(m.GetGenerations(), unpackGeneration),
 			Others: m.GetOtherGeneration(),
 		},
+		Holds: m.GetHolds(),
 	}
 }
 

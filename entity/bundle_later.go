@@ -32,20 +32,10 @@ func (v *visit) parkInput(e Event, cause error) bool {
 	if v.turn.Asked() || !needsLaterRelease(cause) {
 		return false
 	}
-	var c encoded
-	var err error
-	switch given := e.payload.(type) {
-	case *encoded:
-		if c = *given; c.JSON {
-			err = v.fromJSON(&c)
-		}
-	case typed:
-		c, err = encodeSafely(given)
-	}
+	c, err := v.storable(e)
 	if err != nil {
 		return false
 	}
-	c.from = v.senderOf(&c)
 	v.park(v.waiting(c), cause)
 	return true
 }

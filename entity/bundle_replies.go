@@ -104,10 +104,15 @@ func (r replying) run(t *Turn, field unsafe.Pointer) error {
 		reply.Cause = t.causeFor(r.to, reply.name)
 		t.sends = append(t.sends, outgoing{r.to, reply})
 	case err != nil && r.wants == pending.SuccessReply:
-		return &panicked{fmt.Errorf("its saga cannot do without it, and it was refused: %w", err)}
+		return &panicked{insisted{fmt.Errorf("its saga cannot do without it, and it was refused: %w", err)}}
 	}
 	return err
 }
+
+// insisted is the refusal of a command that is tried again all the same.
+type insisted struct{ error }
+
+func (e insisted) Unwrap() error { return e.error }
 
 // outcomeOf returns the reply to a command that was refused, or with nil to one that has counted.
 func outcomeOf(refusal *errkind.Error, life uint64) encoded {

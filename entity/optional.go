@@ -2,12 +2,16 @@ package entity
 
 import (
 	"errors"
+	"reflect"
 
 	"github.com/sheaf-go/sheaf/internal/base/optional"
 )
 
 // A method that is declared wrongly is never called. Released programs run with such methods, and may
 // have them for a purpose of their own. So Open does not refuse them, but warns.
+
+// passer is a command that does not queue behind a holder; see [Turn.Interrupt].
+type passer interface{ Passes() }
 
 // findNames looks the methods CallID and CallGroup up.
 func (v *valueType) findNames() {
@@ -21,10 +25,12 @@ func (v *valueType) findNames() {
 func (x *listed) unusedMethods() error {
 	t := x.of.goType
 	if x.outside != nil {
-		return errors.Join(x.of.unusedNames, optional.Refused.Misplaced(t, "a command"))
+		return errors.Join(x.of.unusedNames, optional.Refused.Misplaced(t, "a command"),
+			optional.Passes.Misplaced(t, "a command"))
 	}
 	return errors.Join(
 		x.unused,
+		optional.Passes.Unused(reflect.PointerTo(t), reflect.TypeFor[passer]()),
 		optional.CallID.Misplaced(t, "the request of a call"),
 		optional.CallGroup.Misplaced(t, "the request of a call, or a saga"),
 	)

@@ -13,7 +13,7 @@ func (p *Pending) run() string {
 	switch {
 	case !pending.Repeats(p.Head):
 		return ""
-	case p.Call == "":
+	case p.Call == "" && p.From != pending.Holder:
 		return p.From
 	}
 	if h := p.head(); !h.Ended {

@@ -84,6 +84,10 @@ func (v *visit) rejectedRun(cause error) (Event, error) {
 	if !runs {
 		return Event{}, nil
 	}
+	if s := suspensionIn(cause); s != nil {
+		v.suspendRun(&p, s)
+		return Event{}, nil
+	}
 	if _, barred := errors.AsType[extension.Barred](cause); barred {
 		v.putBack(&p, cause) // the command has not run
 		return Event{}, nil
@@ -187,6 +191,12 @@ func (p *plan) next() staged {
 // putBack stores a schedule that has woken, and ends the turn. With an obstacle it is blocked: it
 // wakes again soon, to look at that and to renew its problem.
 func (v *visit) putBack(p *plan, obstacle error) {
+	v.storePlan(p, obstacle)
+	v.conclude(true)
+}
+
+// storePlan is putBack without the end of the turn.
+func (v *visit) storePlan(p *plan, obstacle error) {
 	x := p.next()
 	if obstacle == nil {
 		v.tellEnd(&p.item.Pending)
@@ -205,5 +215,4 @@ func (v *visit) putBack(p *plan, obstacle error) {
 	q := v.state.schedule()
 	q.take(0)
 	q.add(x.Pending)
-	v.conclude(true)
 }

@@ -82,7 +82,11 @@ func (v *visit) runTraced(t *Turn, j job) error {
 	ctx, span := v.occasion.trace.Start(context.Background(), v.list.tracer, name, v.key)
 	t.trace = tracing.ParentIn(ctx)
 	err := v.runIn(t, j)
-	tracing.End(span, pending.TextOf(err))
+	failure := pending.TextOf(err)
+	if suspensionIn(err) != nil {
+		failure = "" // the next run of the command has another span
+	}
+	tracing.End(span, failure)
 	return err
 }
 

@@ -34,6 +34,11 @@ type Turn struct {
 	deleted  bool
 	undo     bool // its error undoes it, whatever the rules
 
+	role         role    // see step_run.go
+	steps        *steps  // nil until the method has one
+	waiter       *waiter // see hold_reply.go; nil if the reply is for the sender of the event
+	interruption error   // see [Turn.Interrupt]
+
 	life      uint64 // see [State].Life
 	impatient bool   // see [job]
 
@@ -69,8 +74,14 @@ type staged struct {
 // ID returns the id of the entity.
 func (t *Turn) ID() string { return ID(t.key) }
 
-// Now returns the time of the turn, by the clock of the machine.
-func (t *Turn) Now() time.Time { return t.turn.Now() }
+// Now returns the time of the turn, by the clock of the machine. In a command with steps it is the same
+// in each run: the time of the first run, and after a [Step.Wait] that of the step's end.
+func (t *Turn) Now() time.Time {
+	if t.role == laterRun {
+		return time.UnixMilli(t.steps.now).UTC()
+	}
+	return t.turn.Now()
+}
 
 // Delete removes the entity after the turn. Its schedules and its timers to itself end, and no result of
 // its calls and no refusal of its commands reaches a later entity with its id. Its calls, and the commands
@@ -119,10 +130,14 @@ func SendAfter[S any, C Command[S]](t *Turn, d time.Duration, id string, c C) Ti
 	at := t.Now().Add(max(d, 0)).Add(time.Millisecond - 1).UnixMilli()
 	at = max(at, t.turn.AppTime().UnixMilli()+1) // so a chain of timers ends within its epoch
 	e.Cause = t.causeFor(to, e.name)
-	t.timers++
-	timer := Pending{At: at, Name: e.name, Body: e.body, To: to, Timer: t.timers}
+	number := t.reclaim(to, &e).timer
+	if number == 0 {
+		t.timers++
+		number = t.timers
+	}
+	timer := Pending{At: at, Name: e.name, Body: e.body, To: to, Timer: number}
 	t.added = append(t.added, staged{timer, e.Head})
-	return t.timers
+	return number
 }
 
 // Cancel stops a timer of this entity. It returns false if the timer was stopped before, has run, or

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -22,9 +23,12 @@ import (
 type Entity[S any] struct {
 	// State is the state before the next turn, and after the last one. A test may set it.
 	State S
+	// OnStep returns the outcome of each step of a method, which is a value of the step's result type or
+	// an error. It is called once for each, also for a sleep. If it is nil, each step has the zero result.
+	OnStep func(step Sent) (result any, err error)
 
 	t    *testing.T
-	turn func(*S, method[S], inside.Due) inside.Rehearsal
+	turn func(*S, method[S], inside.Cue) inside.Rehearsal
 }
 
 // Effects is what a turn has done besides changing its state. Commands and requests are values of
@@ -33,6 +37,10 @@ type Effects struct {
 	Sent      []Sent // the commands of entity.Send, and then those of entity.SendAfter
 	Called    []any  // the requests of entity.Call
 	Cancelled []any  // the commands and requests of the earlier timers, schedules and calls that it has ended
+
+	// Steps are those of entity.AskStep, TellStep, CallStep and Turn.Sleep. A call has no receiver, and a
+	// sleep has only its time. A refusal does not undo them.
+	Steps []Sent
 
 	Repeated []Repeated // the schedules of entity.Repeat, unless the entity had them already
 }
@@ -67,6 +75,9 @@ func NewEntity[S, U any](t *testing.T, app sheaf.App[string, entity.Event, entit
 // refusal. As in a program, a refusal undoes the turn. A panic fails the test, and so does a state that
 // cannot be stored. For a method Done or Refused, pass a function that calls it.
 //
+// A method with steps runs until it ends; see [Entity.OnStep]. Each run that waits is repeated many
+// times, and the test fails if these start different steps.
+//
 // The turn has the time of [time.Now], which a bubble of [testing/synctest] makes virtual.
 func (e *Entity[S]) Run(apply func(*entity.Turn, *S) error) (Effects, error) {
 	e.t.Helper()
@@ -76,13 +87,16 @@ func (e *Entity[S]) Run(apply func(*entity.Turn, *S) error) (Effects, error) {
 // RunDue is [Entity.Run] for the command of a schedule: [entity.Turn.Due] returns at and missed.
 func (e *Entity[S]) RunDue(at time.Time, missed int, apply func(*entity.Turn, *S) error) (Effects, error) {
 	e.t.Helper()
-	did := e.turn(&e.State, apply, inside.Due{At: at, Missed: missed})
+	did := e.turn(&e.State, apply, inside.Cue{Due: inside.Due{At: at, Missed: missed}, Step: e.outcomeOf})
 	if did.Fault != nil {
 		e.t.Fatal(did.Fault)
 	}
 	effects := Effects{Called: did.Called, Cancelled: did.Cancelled}
 	for _, sent := range did.Sent {
 		effects.Sent = append(effects.Sent, Sent(sent))
+	}
+	for _, step := range did.Steps {
+		effects.Steps = append(effects.Steps, Sent(step))
 	}
 	for _, r := range did.Repeated {
 		s := entity.Schedule{
@@ -91,6 +105,13 @@ func (e *Entity[S]) RunDue(at time.Time, missed int, apply func(*entity.Turn, *S
 		effects.Repeated = append(effects.Repeated, Repeated{r.Name, s, r.Command})
 	}
 	return effects, did.Refusal
+}
+
+func (e *Entity[S]) outcomeOf(step inside.Sent) (any, error) {
+	if e.OnStep == nil {
+		return nil, nil
+	}
+	return e.OnStep(Sent(step))
 }
 
 // Answer is [Entity.Run] for a method with a reply, such as place{}.Answer.
@@ -117,9 +138,10 @@ func (m method[S]) Apply(t *entity.Turn, s *S) error { return m(t, s) }
 type stage[S, U any] struct {
 	ctx      context.Context // of the sinks
 	app      subject[string, entity.Event, entity.State[U]]
-	rehearse func(*sheaf.Turn, *entity.State[U], entity.Event, inside.Due) inside.Rehearsal
+	rehearse func(*sheaf.Turn, *entity.State[U], entity.Event, *inside.Cue) inside.Rehearsal
 	id       string
-	field    int // index of the kind in U
+	errors   []error // that keep their identity in the failure of a step
+	field    int     // index of the kind in U
 
 	stored entity.State[U]
 	turns  uint64
@@ -150,12 +172,12 @@ func newStage[S, U any](
 	app.Outputs = extension.Outputs(app.Outputs)
 	return &stage[S, U]{
 		ctx: ctx, app: subjectOf(app), rehearse: extension.Rehearse, id: id, field: field.Index[0],
-		taken: map[string]vnode.MessageIndex{},
+		errors: slices.Concat(extension.Errors, app.Errors), taken: map[string]vnode.MessageIndex{},
 	}, nil
 }
 
 // turn runs a method on a state. That passes through its codec before and after, as it may in a program.
-func (s *stage[S, U]) turn(state *S, m method[S], due inside.Due) inside.Rehearsal {
+func (s *stage[S, U]) turn(state *S, m method[S], cue inside.Cue) inside.Rehearsal {
 	failed := func(err error) inside.Rehearsal {
 		return inside.Rehearsal{Fault: fmt.Errorf("turn of entity %q: %w", entity.Key[S](s.id), err)}
 	}
@@ -172,7 +194,9 @@ func (s *stage[S, U]) turn(state *S, m method[S], due inside.Due) inside.Rehears
 	// Run the turn. A refusal or a fault takes its messages back.
 	var outbox vnode.Outbox
 	turn := s.newTurn(*kind != nil || len(s.stored.Pending) > 0, &outbox)
-	did := s.rehearse(turn, &s.stored, entity.Telling[S](s.id, m), due)
+	cue.Errors = s.errors
+	cue.Undo = func() { outbox.EndTurn(false) }
+	did := s.rehearse(turn, &s.stored, entity.Telling[S](s.id, m), &cue)
 	outbox.EndTurn(did.Refusal == nil && did.Fault == nil)
 	if turn.Deleted() {
 		s.stored = entity.State[U]{}

@@ -43,7 +43,7 @@ func (c *Cluster[K, E, S]) Ticked() func() time.Duration {
 
 // CheckRun returns the error with which Run fails the test.
 func (e *Entity[S]) CheckRun(apply func(*entity.Turn, *S) error) error {
-	return e.turn(&e.State, apply, inside.Due{}).Fault
+	return e.turn(&e.State, apply, inside.Cue{Step: e.outcomeOf}).Fault
 }
 
 // CheckEntity returns the error with which NewEntity fails the test.

@@ -90,6 +90,8 @@ func (a *actorCore) end() {
 
 	// What its turns have made, and no epoch has sealed.
 	a.answers = answers{}
+	a.late = lateAnswers{}
+	a.waits = waitingCommands{}
 	a.early = earlyCopies{}
 	a.turn.asks = nil
 	a.turn.answers = nil
@@ -125,6 +127,9 @@ func (a *actorCore) letGo() {
 	a.rest.end()
 	a.place.Leave(0)
 	a.bound.withdraw()
+	if a.host != nil && a.app.entities != nil {
+		a.host.SetFullQueues(a.id, nil)
+	}
 	if a.app.wakes {
 		a.inst.WakesAt(a.id, Never)
 	}

@@ -77,9 +77,12 @@ func (a *Actor[K, E, S]) applyCommand(b *Batch[E], item *Item[E], at *Place[K, S
 	t.existed = existed
 	t.did = 0
 
-	// An event that has had its tries is not applied again.
+	// An event is not applied again if it only collects an answer, or has had its tries.
 	var err error
-	if len(c.poison.panics) > 0 {
+	if c.late.collects {
+		t.did = unchanged
+		err = extension.ErrCollects
+	} else if len(c.poison.panics) > 0 {
 		err = c.poison.spent(c.poison.panics[b.event(c.index, 0)])
 	}
 	if err == nil {
@@ -139,11 +142,12 @@ func (a *Actor[K, E, S]) rejectCommand(b *Batch[E], report E, err error) {
 	a.recordRejected(r, &report)
 }
 
-// wakeCommands is wakeUntil for entities: a key has one turn after the other, while it is due.
-func (a *Actor[K, E, S]) wakeCommands(due Millis) (ran int) {
+// wakeCommands is wakeUntil for entities: a key has one turn after the other, while it is due. If
+// some keys are named, which must be in memory, it looks only at those.
+func (a *Actor[K, E, S]) wakeCommands(due Millis, only []string) (ran int) {
 	c := &a.core
 	t, wake := &c.turn, a.wakeFunction()
-	a.slice.wakeWhile(due, c.admitWakeup, func(hash uint64, k K, at Millis, state *S) {
+	run := func(hash uint64, k K, at Millis, state *S) {
 		for n := 0; ; n++ {
 			ran++
 			if ran%WarmLen == 0 {
@@ -175,6 +179,22 @@ func (a *Actor[K, E, S]) wakeCommands(due Millis) (ran int) {
 				return
 			}
 		}
-	})
+	}
+	if only == nil {
+		a.slice.wakeWhile(due, c.admitWakeup, run)
+	}
+	for _, key := range only {
+		k := any(key).(K) //nolint:forcetypeassert // the keys of entities are strings
+		hash := a.app.Keys.Hash(k)
+		p, i, found := a.slice.pages.find(hash, k)
+		if !found {
+			continue
+		}
+		if at := p.wake(i); at != 0 && at <= due && c.admitWakeup() {
+			p.wakes[i] = 0
+			a.slice.touch(p, i)
+			run(hash, k, at, &p.slots[i].state)
+		}
+	}
 	return ran
 }

@@ -226,17 +226,18 @@ func (a *actorCore) rankMessages() {
 // turns so far need no epoch at once.
 func (a *actorCore) noteUnasked() bool { return a.writeNote() && !a.early.post.HasView() }
 
-// noteWakeups is noteUnasked after timers, if they may have begun a chain.
+// noteWakeups is noteUnasked after timers, if they may have begun a chain or ended one.
 func (a *actorCore) noteWakeups() bool {
-	return a.early.post != nil && len(a.outbox.open) > a.outbox.noted && a.noteUnasked()
+	return a.early.post != nil && (len(a.outbox.open) > a.outbox.noted || a.waits.urgent) && a.noteUnasked()
 }
 
 // hurrySlow follows each message to the vnode, and asks for an epoch if a command depends on one.
 func (a *actorCore) hurrySlow() {
 	x := &a.early
-	if !x.slow && !x.unposted {
+	if !x.slow && !x.unposted && !a.waits.urgent {
 		return
 	}
+	a.waits.urgent = false
 	x.slow = false
 	x.unposted = false
 	if a.changed { // or else the open attempt has captured it

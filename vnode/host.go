@@ -25,6 +25,8 @@ type host interface {
 	Post() *early.Post
 	// TellVnode sends a message to a vnode of this instance.
 	TellVnode(v ID, message any)
+	// SetFullQueues replaces the entities of v whose queues hold back inputs.
+	SetFullQueues(v ID, queues []extension.FullQueue)
 
 	extension.Record
 	instance

@@ -71,11 +71,14 @@ func (a *actorCore) writeNote() bool {
 	}
 	a.encodeNote(&d.Note)
 	d.replies = a.answers.asReplies(d.replies, a.id)
+	d.replies, _ = a.lateReplies(d.replies, lastNoted)
 	if a.answers.declined = !a.offerNote(d); a.answers.declined {
 		return false
 	}
 	a.slice.untyped().Noted()
 	a.rules.noting().Noted(a.outbox)
+	a.late.ready = nil
+	a.waits.urgent = false
 	clear(a.answers.kept)
 	if a.answers.kept = a.answers.kept[:0]; !a.postEarly(d.Messages) { // only a seal lets the others leave
 		a.hurry()

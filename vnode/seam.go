@@ -22,7 +22,7 @@ type turns interface {
 	// applyParts is applyRun for the new events of each part of a lane's batch.
 	applyParts(load lane.Load, lanes *lane.Receiver) int
 	wakeUntil(due Millis, most int, may func() bool) (ran int)
-	wakeCommands(due Millis) (ran int)
+	wakeCommands(due Millis, only []string) (ran int)
 	sendEarly(commands [][]byte) (all bool)
 	tellRejected()
 	tellForeign(b anyBatch)

@@ -57,7 +57,8 @@ const (
 	keeps
 	rejects
 	stepped
-	unchanged // see [commandTurn]
+	unchanged   // see [commandTurn]
+	answersLate // see [lateAnswers]
 )
 
 // Deleted reports whether the update deleted the key.

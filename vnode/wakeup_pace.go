@@ -30,9 +30,13 @@ func (a *actorCore) admitWakeup() bool {
 
 func always() bool { return true }
 
-// deferPaced leaves the wake-ups that are due at a time to the next epoch, if one was refused in this
+// deferPaced leaves the wake-ups that are due in a view to the next epoch, if one was refused in this
 // one. It reports whether it has left any.
-func (a *actorCore) deferPaced(due Millis) bool {
+func (a *actorCore) deferPaced(v *View) bool {
+	due := v.Clock
+	if a.app.entities != nil {
+		due = commandsDue(v)
+	}
 	a.behind = a.paced && a.wakeIsDue(due)
 	return a.behind
 }

@@ -380,6 +380,7 @@ type Steering struct {
 	Resumes         []*Resume              `protobuf:"bytes,3,rep,name=resumes,proto3" json:"resumes,omitempty"`                                         // format 7; by type
 	Generations     []*SourceGeneration    `protobuf:"bytes,4,rep,name=generations,proto3" json:"generations,omitempty"`                                 // format 7; oldest first
 	OtherGeneration uint64                 `protobuf:"varint,5,opt,name=other_generation,json=otherGeneration,proto3" json:"other_generation,omitempty"` // format 7; of the sources that are not listed
+	Holds           bool                   `protobuf:"varint,6,opt,name=holds,proto3" json:"holds,omitempty"`                                            // format 8; a command has waited for steps
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -447,6 +448,13 @@ func (x *Steering) GetOtherGeneration() uint64 {
 		return x.OtherGeneration
 	}
 	return 0
+}
+
+func (x *Steering) GetHolds() bool {
+	if x != nil {
+		return x.Holds
+	}
+	return false
 }
 
 type Pause struct {
@@ -2710,13 +2718,14 @@ const file_record_proto_rawDesc = "" +
 	"\x05marks\x18( \x03(\v2\x16.sheaf.backend.v1.MarkR\x05marks\x123\n" +
 	"\ajournal\x18- \x01(\v2\x19.sheaf.backend.v1.JournalR\ajournal\x126\n" +
 	"\bsteering\x18. \x01(\v2\x1a.sheaf.backend.v1.SteeringR\bsteering\x123\n" +
-	"\aerasure\x18/ \x01(\v2\x19.sheaf.backend.v1.ErasureR\aerasure\"\x91\x02\n" +
+	"\aerasure\x18/ \x01(\v2\x19.sheaf.backend.v1.ErasureR\aerasure\"\xa7\x02\n" +
 	"\bSteering\x12/\n" +
 	"\x06pauses\x18\x01 \x03(\v2\x17.sheaf.backend.v1.PauseR\x06pauses\x12/\n" +
 	"\x06orders\x18\x02 \x03(\v2\x17.sheaf.backend.v1.OrderR\x06orders\x122\n" +
 	"\aresumes\x18\x03 \x03(\v2\x18.sheaf.backend.v1.ResumeR\aresumes\x12D\n" +
 	"\vgenerations\x18\x04 \x03(\v2\".sheaf.backend.v1.SourceGenerationR\vgenerations\x12)\n" +
-	"\x10other_generation\x18\x05 \x01(\x04R\x0fotherGeneration\"J\n" +
+	"\x10other_generation\x18\x05 \x01(\x04R\x0fotherGeneration\x12\x14\n" +
+	"\x05holds\x18\x06 \x01(\bR\x05holds\"J\n" +
 	"\x05Pause\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x10\n" +
 	"\x03why\x18\x02 \x01(\tR\x03why\x12\x1b\n" +

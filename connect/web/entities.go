@@ -13,7 +13,9 @@ import (
 
 // Ask returns a handler that asks an entity a question of type Q, and responds as that of [Questions] does. The pattern of its route has the
 // wildcard {id}, and the body is the question as JSON; an empty one is the zero Q. Unless Config.Decode is set, a POST needs the header
-// Content-Type: application/json, even without a body, so that no form on another site can send it. A command that the app does not list gets status 501.
+// Content-Type: application/json, even without a body, so that no form on another site can send it.
+//
+// A command that the app does not list gets status 501, and one that meets [entity.ErrBusy] gets 503.
 func Ask[Q entity.Question[S, R], S, R any](in Instance[string, entity.Event], c Config[entity.Event]) http.Handler {
 	return Questions[R](in, withCommands(c, entity.Asking[S, R, Q]))
 }
@@ -34,6 +36,8 @@ func withCommands[C any](c Config[entity.Event], to func(id string, command C) e
 		switch {
 		case errors.Is(refusal, entity.ErrUnknownCommand):
 			return http.StatusNotImplemented
+		case errors.Is(refusal, entity.ErrBusy):
+			return http.StatusServiceUnavailable
 		case status != nil:
 			return status(refusal)
 		}

@@ -32,6 +32,7 @@ type Services struct {
 	Poll    func()                      // looks soon for a record that a tool has written
 	Errors  []error
 	Version int
+	Follows bool // the app's time waits for its sources
 
 	// Prove returns a durable record that was the newest at some time during the call.
 	Prove func(context.Context) (*backend.Record, error)
@@ -123,7 +124,7 @@ type Extension[I, K, E, S any] struct {
 	// Strict says that the app is one of entity.NewApp, whose rejected commands fail a test.
 	Strict bool
 	// Rehearse runs the method of an event in a turn of vnode.NewTurn. The app need not list its type.
-	Rehearse func(t *vnode.Turn, s *S, e E, due Due) Rehearsal
+	Rehearse func(t *vnode.Turn, s *S, e E, cue *Cue) Rehearsal
 }
 
 // Release is a program that opens a store.

@@ -7,9 +7,10 @@ import (
 )
 
 // Rehearsal is what a method of an entity has done in a turn that a test gave it. If it has failed,
-// only the error is set.
+// only the steps and the error are set.
 type Rehearsal struct {
 	Sent      []Sent
+	Steps     []Sent
 	Called    []any // requests
 	Repeated  []Repeated
 	Cancelled []any // commands of timers and schedules, and requests
@@ -23,6 +24,30 @@ type Repeated struct {
 	Name    string
 	Command any
 	pending.Recurrence
+}
+
+// Cue is what a rehearsal gets besides its method.
+type Cue struct {
+	Due    Due
+	Errors []error                                // keep their identity in the failure of a step
+	Step   func(Sent) (result any, failure error) // returns the outcome of a step
+	Undo   func()                                 // takes back the messages of a run that waits
+
+	// Trial replaces all of that, and the turn and the event too. The rehearsal then has only a fault.
+	Trial *Trial
+}
+
+// Trial asks whether a release can follow the command that holds an entity.
+type Trial struct {
+	Key     string
+	Version int
+	Errors  []error
+	Outputs []string // their names
+
+	From     int  // the version of the stored states
+	Keeps    bool // the release takes those as they are
+	Opens    bool // the program is about to run, and is not only checked
+	Admitted bool // its version has run on the store
 }
 
 // Due is what entity.Turn.Due returns.

@@ -20,6 +20,9 @@ const MaxBytes = 256 << 20
 // maxAge is how long notes wait for an epoch at most, whatever the time between epochs is. Views and commands in other processes cannot ask for one.
 const maxAge = time.Second
 
+// maxUnasked is the size from which a frame is written although nobody waits for its notes.
+const maxUnasked = 64 << 10
+
 // Writer keeps the journal of one instance. It is safe for concurrent use.
 type Writer struct {
 	types uint64 // of the program's messages
@@ -89,7 +92,9 @@ func (w *Writer) Note(n *notes.Note, replies []vnode.Reply) bool {
 	for i := range replies {
 		w.waiting = append(w.waiting, answer{w.frames, n.Follows, replies[i]})
 	}
-	if had == HeadSize || w.dead.Load() {
+
+	// A note for which nobody waits shares the sync of a later one, so a chain of commands costs one.
+	if len(replies) > 0 || len(w.next) > maxUnasked || w.dead.Load() {
 		w.poke()
 	}
 	return true

@@ -32,6 +32,7 @@ func (w *Writer) Synced(ctx context.Context) bool {
 	frames := w.frames
 	if len(w.next) > HeadSize {
 		frames++
+		w.poke()
 	}
 	w.mu.Unlock()
 

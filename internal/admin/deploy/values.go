@@ -6,10 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/internal/partition/delta"
 	"github.com/sheaf-go/sheaf/internal/tables/table"
@@ -20,6 +23,8 @@ import (
 type Judge struct {
 	State func(key, value []byte) error
 	Sent  func(event []byte) error // nil if their type says all
+
+	OnlyWaking bool // the judge needs only the states with a wake-up, which may spare most of a table
 }
 
 // RefusedError is that of a [Judge], as opposed to a failure of the store.
@@ -86,6 +91,7 @@ type hearing struct {
 func (h *hearing) hear(ctx context.Context, rec *backend.Record) error {
 	from := backend.Restorer{Objects: h.objects, Record: rec}
 	table.RestoringOf(&from).Frugal = true // the states may be far larger than the memory
+	table.RestoringOf(&from).Shallow = h.judge.OnlyWaking
 	if h.judge.Sent != nil {
 		if err := from.Sent(ctx, func(_ vnode.ID, event []byte) error { return h.sent(event) }); err != nil {
 			return err
@@ -104,13 +110,23 @@ func (h *hearing) hear(ctx context.Context, rec *backend.Record) error {
 		}
 	}
 	return from.Restore(ctx, left, func(s backend.RestoredSlice) error {
-		if err := delta.Fold(append(s.Deltas, h.noted.Deltas[int(s.Vnode)]...), h.state); err != nil {
+		s.Deltas = append(s.Deltas, h.noted.Deltas[int(s.Vnode)]...)
+		if err := h.slice(ctx, &s); err != nil {
 			return err
 		}
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.done.Add(s.Vnode)
 		return nil
+	})
+}
+
+func (h *hearing) slice(ctx context.Context, s *backend.RestoredSlice) error {
+	if !h.judge.OnlyWaking {
+		return delta.Fold(s.Deltas, h.state)
+	}
+	return pending.Waking(ctx, h.objects, s, func(key, value []byte) error {
+		return h.state(vnode.Entry{Key: key, Value: value})
 	})
 }
 
@@ -134,4 +150,19 @@ func (h *hearing) state(e vnode.Entry) error {
 func safe(judge func() error) (err error) {
 	defer safely.Recover("a migration or a codec of the app", &err)
 	return judge()
+}
+
+// Within runs a judge that calls a method of the program, on its own copy of a value. If that does not
+// return in time, it is left behind, and the error names what it ran.
+func Within(most time.Duration, what string, value []byte, judge func(value []byte) error) error {
+	own, verdict := slices.Clone(value), make(chan error, 1)
+	go func() { verdict <- safe(func() error { return judge(own) }) }()
+	late := time.NewTimer(most)
+	defer late.Stop()
+	select {
+	case err := <-verdict:
+		return err
+	case <-late.C:
+		return fmt.Errorf("%s has not returned within %v in this release", what, most)
+	}
 }

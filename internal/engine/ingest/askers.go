@@ -32,6 +32,7 @@ type asking struct {
 
 	// The producer's lock guards these.
 	ticks  int
+	later  putOff    // see ask_late.go
 	due    time.Time // when the event was known to be sealed, or applied, without an answer
 	unsent error     // why the event could not be sent to another instance
 }
@@ -88,10 +89,11 @@ func (all *askers) setTimer() {
 	all.ticking = all.count > 0
 }
 
-// tick wakes the calls whose next look is due.
-func (all *askers) tick() {
+// tick wakes the calls whose next look is due. It reports whether any waits for an epoch.
+func (all *askers) tick() (needEpoch bool) {
 	for _, waiting := range all.byVnode {
 		for _, a := range waiting {
+			needEpoch = needEpoch || a.later.claim == ""
 			a.ticks++
 			if a.ticks%ticksPerLook == 0 && len(a.woken) == 0 {
 				a.woken <- false
@@ -100,6 +102,7 @@ func (all *askers) tick() {
 	}
 	all.ticking = false
 	all.setTimer()
+	return needEpoch
 }
 
 // find returns the call that waits for an event; nil if none does.
@@ -116,7 +119,10 @@ func (all *askers) find(v vnode.ID, position uint64) *asking {
 // of these, for wakeAll.
 func (all *askers) answered(r *vnode.Reply) (list *asking) {
 	waiting := all.byVnode[r.Vnode]
-	if len(waiting) == 0 || len(r.Answers) == 0 && r.Sealed < waiting[0].position && !waiting[0].now {
+	if len(waiting) == 0 {
+		return nil
+	}
+	if len(r.Answers) == 0 && r.Sealed < waiting[0].position && !waiting[0].now && !isAnnouncement(r) {
 		return nil // many may wait, and most replies say nothing to them
 	}
 	all.drop(r.Vnode, func(a *asking) bool {
@@ -141,7 +147,10 @@ func wakeAll(list *asking) {
 
 // hear takes the answer from a reply, and reports whether that has it.
 func (a *asking) hear(r *vnode.Reply) (answered bool) {
-	if x, given := vnode.AnswerAt(r.Answers, a.position); given {
+	if isAnnouncement(r) {
+		a.later.stale = true
+	}
+	if x, given := vnode.AnswerAt(r.Answers, a.position); given && !a.hearLater(&x) {
 		if x.Refused != nil && a.unsent != nil {
 			x.Refused = a.unsent
 		}

@@ -48,7 +48,10 @@ func (a *asking) valueOf(x vnode.Answer, producer string) ([]byte, error) {
 	if a.now {
 		x.Refused = errkind.MarkMayCount(x.Refused) // it is not sealed, and a replay may accept the event
 	}
+	_, lost := receipt.ClaimIn(x.Value)
 	switch {
+	case lost && a.ticket != "": // its command has ended, and the receipt is gone
+		return nil, a.abandoned(context.Background(), producer, api.ErrAnswerLost)
 	case errors.Is(x.Refused, receipt.ErrLate): // an earlier try may count
 		return nil, fmt.Errorf("ask producer %s: event %d: %w", producer, x.Position, x.Refused)
 	case x.Refused != nil:

@@ -148,13 +148,16 @@ func (s *sender[K, E]) Ask(ctx context.Context, e E, now bool) ([]byte, error) {
 	if err != nil {
 		return nil, a.untaken(ctx, notSent(s.name, err))
 	}
-	s.mu.Lock()
-	if _, err := s.admitAndUnlock(ctx, e, hash, a); err != nil {
-		return nil, a.untaken(ctx, err)
+	for {
+		s.mu.Lock()
+		if _, err := s.admitAndUnlock(ctx, e, hash, a); err != nil {
+			return nil, a.untaken(ctx, err)
+		}
+		if answer, err := s.producer.answerTo(ctx, a); !a.collects(err) {
+			s.calls.put(a)
+			return answer, err
+		}
 	}
-	answer, err := s.producer.answerTo(ctx, a)
-	s.calls.put(a)
-	return answer, err
 }
 
 // AskAll implements [Sender]. It takes all events before it waits for any, so that they share an epoch.
@@ -185,7 +188,19 @@ func (s *sender[K, E]) AskAll(ctx context.Context, once Once, events []E, outcom
 		}
 		waiting = append(waiting, a)
 	}
-	s.producer.answerAll(ctx, waiting, outcome)
+	for again := s.producer.answerAll(ctx, waiting, outcome); len(again) > 0; {
+		taken := again[:0]
+		for _, a := range again {
+			hash, _ := s.app.hashOf(events[a.index]) // it has had one above
+			s.mu.Lock()
+			if _, err := s.admitAndUnlock(ctx, events[a.index], hash, a); err != nil {
+				outcome(a.index, nil, a.untaken(ctx, err))
+				continue
+			}
+			taken = append(taken, a)
+		}
+		again = s.producer.answerAll(ctx, taken, outcome)
+	}
 	for _, a := range waiting {
 		s.calls.put(a)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/remote"
@@ -20,6 +21,7 @@ type inbound struct {
 	process        *local.Process
 	system         *local.System
 	paces          *local.Paces
+	fullQueues     *local.FullQueues
 	callers        *local.Callers
 	peers          *cluster.Peers
 	coordinator    *cluster.Link
@@ -42,7 +44,7 @@ func newInbound(all *parts, codec *wire.Codec, describe func(question string) ([
 		peers: all.cluster.Peers, coordinator: all.cluster.Coordinator, requests: all.cluster.Requests,
 		oneStore:   all.cluster.OneStore,
 		storeWatch: all.cluster.StoreWatch, staticShutdown: all.cluster.StaticShutdown,
-		callers: all.local.Callers,
+		callers: all.local.Callers, fullQueues: all.local.FullQueues,
 		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters, pacer: all.ingest.Pacer, frames: all.ingest.Frames,
 		reads: all.state.Reads, describe: describe, codec: codec,
 	}
@@ -107,6 +109,12 @@ func (i *inbound) deliver(from vnode.Member, message any) {
 		if int(m.Vnode) < i.process.Capacity() && m.Each > 0 {
 			i.paces.Report(m.Vnode, m.Each, m.Sent)
 		}
+	case wire.FullQueues:
+		var queues []extension.FullQueue
+		for _, q := range m.Queues {
+			queues = append(queues, extension.FullQueue{Key: string(q.Key), Origin: q.Origin})
+		}
+		i.fullQueues.Heard(from.Instance, queues)
 	case protocol.IdleLanes:
 		i.pacer.TakeIdle(m)
 	case wire.CallerWaits:

@@ -71,7 +71,8 @@ func (in *Instance) describeBacklog(st *api.Status) {
 	st.Bounds, st.Unsealed = append(st.Bounds, history, backlog), in.local.Watch.Unsealed(waits || history.Bytes > 0)
 }
 
-// describeMemory adds the captures that wait for the store, the journal, and the heap if it has a limit.
+// describeMemory adds the captures that wait for the store, the journal, the full queues of
+// entities, and the heap if it has a limit.
 func (in *Instance) describeMemory(st *api.Status) {
 	bytes, limit := in.local.Gate.Use()
 	if st.Bounds = append(st.Bounds, api.BoundStatus{Name: "captures", Bytes: bytes, Limit: limit}); bytes >= limit {
@@ -83,6 +84,7 @@ func (in *Instance) describeMemory(st *api.Status) {
 			st.Held = append(st.Held, "the journal is full: replies wait for epochs")
 		}
 	}
+	in.local.FullQueues.Describe(st)
 	if heap, limited := local.Memory(); limited {
 		st.Bounds = append(st.Bounds, heap)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
 	"github.com/sheaf-go/sheaf/internal/partition/access"
 	"github.com/sheaf-go/sheaf/internal/partition/gate"
 	"github.com/sheaf-go/sheaf/internal/partition/heat"
@@ -38,6 +39,7 @@ type vnodeHost struct {
 	watch       *local.Stopwatch
 	sends       *local.Sends
 	rests       *local.Rests
+	fullQueues  *local.FullQueues
 	sealWaiters *local.SealWaiters
 	gate        *gate.Gate
 	reaches     *state.Reaches
@@ -49,7 +51,7 @@ func newVnodeHost(all *parts) *vnodeHost {
 	return &vnodeHost{
 		process: all.local.Process, system: all.local.System, meters: all.local.Meters, watch: all.local.Watch,
 		sends: all.local.Sends, rests: all.local.Rests, sealWaiters: all.local.SealWaiters, gate: all.local.Gate,
-		newest: all.local.Newest, level: all.cluster.Level,
+		newest: all.local.Newest, level: all.cluster.Level, fullQueues: all.local.FullQueues,
 		peers: all.cluster.Peers, coordinator: all.cluster.Coordinator, plans: all.cluster.Plans,
 		changes: all.cluster.Changes, wakeups: all.cluster.Wakeups,
 		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters,
@@ -171,6 +173,22 @@ func (h *vnodeHost) Panicked(v vnode.ID, p *vnode.PanicError) {
 // Slow implements [local.Others].
 func (h *vnodeHost) Slow(v vnode.ID, each time.Duration, sent bool) {
 	h.peers.TellPeers(wire.Slow{Vnode: v, Each: each, Sent: sent})
+}
+
+// SetFullQueues replaces the entities of a vnode whose queues hold back inputs.
+func (h *vnodeHost) SetFullQueues(v vnode.ID, queues []extension.FullQueue) {
+	if h.fullQueues.SetOwn(v, queues) {
+		h.TellFullQueues(h.fullQueues.Own())
+	}
+}
+
+// TellFullQueues implements [local.Others].
+func (h *vnodeHost) TellFullQueues(queues []extension.FullQueue) {
+	var m wire.FullQueues
+	for _, q := range queues {
+		m.Queues = append(m.Queues, wire.FullQueue{Key: []byte(q.Key), Origin: q.Origin})
+	}
+	h.peers.TellPeers(m)
 }
 
 // Replaced implements [local.Others].

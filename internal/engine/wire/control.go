@@ -39,6 +39,8 @@ type control struct {
 	Halt   *Halt   `cbor:"31,keyasint,omitempty"`
 
 	Yields bool `cbor:"32,keyasint,omitempty"` // with Failed; release v0.5.0 skips it, and only waits longer
+
+	Full *FullQueues `cbor:"33,keyasint,omitempty"`
 }
 
 // signalKind is the kind of a message without data.
@@ -75,6 +77,8 @@ func controlOf(message any) (*control, error) {
 		return &control{Inputs: &m}, nil
 	case Survey:
 		return &control{Survey: &m}, nil
+	case FullQueues:
+		return &control{Full: &m}, nil
 	case Slow:
 		return &control{Slow: &m}, nil
 	case Halt:
@@ -156,6 +160,8 @@ func (c *control) message(from remote.Hello) any {
 		return *c.Inputs
 	case c.Survey != nil:
 		return *c.Survey
+	case c.Full != nil:
+		return *c.Full
 	case c.Slow != nil:
 		return *c.Slow
 	case c.Halt != nil:

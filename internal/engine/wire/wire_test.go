@@ -216,6 +216,8 @@ func TestControlMessagesArriveAsSent(t *testing.T) {
 		protocol.IdleLanes{Dealer: from.Sender, Attempt: attempt, Cuts: []lane.Mark{{At: 9}}, Vnodes: vnode.Set{5}},
 		wire.Alive{},
 		wire.Slow{Vnode: 3, Each: 20, Sent: true},
+		wire.FullQueues{Queues: []wire.FullQueue{{Key: []byte("Cart/\xff"), Origin: "orders"}}},
+		wire.FullQueues{},
 		wire.Halt{},
 		wire.Due{At: 5},
 		wire.CaptureFailed{},

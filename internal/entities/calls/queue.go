@@ -65,6 +65,7 @@ type Marks struct {
 	Inherited  bool   // an earlier coordinator may have tried it
 	Tried      bool   // its function has returned in this term
 	Succeeded  bool   // its result is on the way to its entity
+	Step       bool   // a command waits for it, and may compensate after a failure
 	Crowded    bool   // it counts among the many calls of its entity
 }
 

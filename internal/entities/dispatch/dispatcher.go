@@ -138,8 +138,12 @@ func (d *Dispatcher) Take(ctx context.Context, notices []merger.Message[pending.
 		return nil // the next coordinator finds the calls in the sealed states
 	}
 	for i := range notices {
-		if n := notices[i].Value; n.Call == "" {
-			d.env.commands.take(n, d.app.SafeRules, t.later)
+		n := &notices[i].Value
+		if n.Holds {
+			t.takeHold(n)
+		}
+		if n.Call == "" {
+			d.env.commands.take(*n, d.app.SafeRules, t.later)
 		}
 	}
 	t.take(notices)

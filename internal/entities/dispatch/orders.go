@@ -89,11 +89,12 @@ func (t *term) obeyAll() (failed error) {
 	return errors.Join(failed, err)
 }
 
-// orderWait is how long an order waits for the function of a saga's call, whose context it has ended.
+// orderWait is how long an order waits for the function of such a call, whose context it has ended.
 const orderWait = 30 * time.Second
 
-// interrupt withdraws the calls of sagas for which there are orders, and ends the contexts of their
-// tries. It returns those by the ids of their calls, and the ids of the calls that have just succeeded.
+// interrupt withdraws the calls of sagas and steps for which there are orders, and ends the contexts of
+// their tries. It returns those by the ids of their calls, and the ids of the calls that have just
+// succeeded.
 func (t *term) interrupt(orders []steer.Order) (running map[string]*try, succeeded []string) {
 	var ids []uuid.UUID
 	for _, o := range orders {
@@ -102,8 +103,8 @@ func (t *term) interrupt(orders []steer.Order) (running map[string]*try, succeed
 		}
 	}
 	for _, s := range t.sorted() {
-		if !s.typ.OfSaga || len(ids) == 0 {
-			continue
+		if len(ids) == 0 {
+			break
 		}
 		tries, results := s.withdraw(ids)
 		succeeded = append(succeeded, results...)

@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/calls"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
@@ -199,7 +200,7 @@ func (b *outbox) producerAfter(stale Producer) (_ Producer, err error) {
 		return nil, b.ctx.Err()
 	}
 	if b.producer == nil || b.producer == stale {
-		b.producer, err = b.env.OpenProducer(b.ctx, "entity:results:"+b.env.Self.Instance)
+		b.producer, err = b.env.OpenProducer(b.ctx, layout.ResultsOf+b.env.Self.Instance)
 	}
 	return b.producer, err
 }

@@ -119,6 +119,7 @@ func (s *scheduler) inherit(x *pending.Item) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := &pending.Notice{Key: x.Key, Call: x.Call, Since: x.Since, Group: x.Head.Group, Crowded: x.Crowded}
+	n.Step = pending.IsStep(x.From)
 	id, valid := s.idOf(n)
 	if !valid {
 		return
@@ -146,6 +147,7 @@ func (s *scheduler) idOf(n *pending.Notice) (id uuid.UUID, valid bool) {
 // add needs the lock.
 func (s *scheduler) add(id uuid.UUID, n *pending.Notice) *calls.Call {
 	c := s.queue.Add(id, n.Key, groupOf(n), s.timeOf(n.Since))
+	c.Step = c.Step || n.Step
 	s.queue.OweTry(c, s.now())
 	if n.Crowded {
 		s.joinCrowd(c)

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/google/uuid"
@@ -11,8 +12,9 @@ import (
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
-// A saga undoes a call that has ended without an answer. So such an end waits for each try that may
-// still run: in this process until its function returns, and in another for the type's Timeout.
+// A saga undoes a call that has ended without an answer, and so may a command with steps. So such an
+// end waits for each try that may still run: in this process until its function returns, and in
+// another for the type's Timeout.
 // The methods of this file need the scheduler's lock, unless they take it.
 
 // takeStop takes the notice that an entity has stopped a call.
@@ -54,7 +56,7 @@ func (s *scheduler) abandon(c *calls.Call) {
 }
 
 // awaitsTry reports whether a call must not end while a try of it runs.
-func (s *scheduler) awaitsTry(c *calls.Call) bool { return s.typ.OfSaga || c.Stopped }
+func (s *scheduler) awaitsTry(c *calls.Call) bool { return s.typ.OfSaga || c.Step || c.Stopped }
 
 func (s *scheduler) endOverlap() {
 	s.mu.Lock()
@@ -113,13 +115,18 @@ func (s *scheduler) adopt(c *calls.Call, earlier *try) {
 	})
 }
 
-// withdraw forgets calls for which an operator's orders are on their way. It returns all tries of the
-// type that run in this process, and the ids of those calls whose results are in the outbox.
+// withdraw forgets the calls of sagas and steps for which an operator's orders are on their way. It
+// returns the tries of all such calls of the type that run in this process, and the ids of those
+// calls whose results are in the outbox.
 func (s *scheduler) withdraw(ids []uuid.UUID) (tries map[uuid.UUID]*try, succeeded []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, id := range ids {
-		if c := s.queue.Find(id); c != nil && c.Succeeded {
+		c := s.queue.Find(id)
+		if c == nil || !s.typ.OfSaga && !c.Step {
+			continue
+		}
+		if c.Succeeded {
 			succeeded = append(succeeded, id.String())
 			continue
 		}
@@ -127,5 +134,7 @@ func (s *scheduler) withdraw(ids []uuid.UUID) (tries map[uuid.UUID]*try, succeed
 			s.cancel(id)
 		}
 	}
-	return s.env.triesOf(s.name), succeeded // under the lock, so none ends unseen
+	tries = s.env.triesOf(s.name) // under the lock, so none ends unseen
+	maps.DeleteFunc(tries, func(_ uuid.UUID, x *try) bool { return !s.typ.OfSaga && !x.call.Step })
+	return tries, succeeded
 }

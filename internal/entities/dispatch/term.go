@@ -29,6 +29,7 @@ type term struct {
 	cancel context.CancelFunc
 	orders chan struct{} // holds a value if the record may have new ones
 
+	holds     holds
 	refilling atomic.Bool // it does not know all calls of the sealed states yet
 
 	mu         sync.Mutex // guards the fields below; taken before that of a scheduler
@@ -56,7 +57,8 @@ func beginTerm(ctx context.Context, s *environment, rec *backend.Record) *term {
 		t.schedulerOf(name) // so that the status lists each type
 	}
 	t.mu.Unlock()
-	if len(s.Types) > 0 || s.Migrates || t.later != "" { // or else no state can hold a call
+	mayHaveCalls := len(s.Types) > 0 || s.Migrates || t.later != ""
+	if mayHaveCalls || s.Follows && steer.Of(rec).Holds {
 		t.refilling.Store(true)
 		s.goroutines.Go(func() { t.refill(rec) })
 	}
@@ -207,6 +209,9 @@ func (t *term) found(x *pending.Item) error {
 	if x.IsAhead(time.Now()) {
 		return t.outbox.retry(t.ctx, x.Key, x.ID())
 	}
+	if x.Sort() == pending.Holding && t.Follows {
+		t.setAlarm(x.Key, x.ID(), time.Now()) // its entity then names the time
+	}
 	if x.Sort() != pending.Call {
 		return nil
 	}
@@ -232,6 +237,7 @@ func (t *term) tend() {
 			s.tend()
 		}
 		if t.ctx.Err() != nil {
+			t.holds.stopAlarms()
 			return
 		}
 		t.Poll()

@@ -9,6 +9,7 @@ package extension
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
@@ -23,6 +24,7 @@ type Settings struct {
 	Errors  []error   // keep their identity in a refusal or a failure
 	Started time.Time // when the instance was opened
 	Prompt  bool      // epochs cost no money, so a timer that is due brings one at once
+	Follows bool      // the app's time waits for its sources
 	Log     any       // a *zap.Logger or nil; package backend would otherwise link zap
 }
 
@@ -51,7 +53,37 @@ type Turn interface {
 	Swamped() bool
 	// Stamp returns that of the next command to a key; zero if it can have no early copy.
 	Stamp(to string) early.Stamp
+
+	Waits
 }
+
+// Waits is the part of a [Turn] for commands that end in a later turn than that of their event.
+type Waits interface {
+	// Claim returns the claim of the turn's event, whose sender waits; see package receipt.
+	Claim(key string) string
+	// Defer tells that sender that its answer comes under a claim, or with none that it is lost.
+	Defer(claim string)
+	// Conclude gives the answer under a claim, or a refusal.
+	Conclude(claim string, answer []byte, refusal error)
+
+	// Continue runs the wake-up of the turn's key right after the batch, if it is due.
+	Continue(key string)
+	// Urge asks for a note or an epoch at once, since a command waits for what the turn has sent.
+	Urge()
+
+	// QueueIsFull holds back the input from which the turn's event comes, until QueueHasRoom.
+	QueueIsFull(key string)
+	QueueHasRoom(key string)
+}
+
+// FullQueue is an entity that has too many queued commands, with the origin of one of them.
+type FullQueue struct{ Key, Origin string }
+
+// ErrBusy is entity.ErrBusy. Other processes know it by its text, so that must not change.
+var ErrBusy = errors.New("the entity is busy with a command that waits")
+
+// ErrCollects is the cause for which the engine rejects an event that only collects a late answer.
+var ErrCollects = errors.New("the event collects an answer")
 
 // Hooks are the functions of an extension. T is the type of turns, E of events, and S of states.
 type Hooks[T, K, E, S any] struct {

@@ -2,11 +2,13 @@ package pending
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"strings"
 
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/base/varint"
 )
 
 // maxReason is the most bytes of an error's text that an entity or a notice keeps.
@@ -31,4 +33,21 @@ func Portable(err error, listed []error) *errkind.Error {
 	kindsOf := func(err error) ([]uint64, error) { return errkind.KindsOf(errkind.Portable(err, listed)), nil }
 	kinds, _ := safely.Call("a method of the error", kindsOf, err) // after a panic only the text is left
 	return &errkind.Error{Text: ReasonOf(err), Kinds: kinds}
+}
+
+func appendFailure(dst []byte, e *errkind.Error) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(e.Kinds)))
+	for _, kind := range e.Kinds {
+		dst = binary.AppendUvarint(dst, kind)
+	}
+	return varint.AppendText(dst, e.Text)
+}
+
+func readFailure(r *varint.Reader) *errkind.Error {
+	e := &errkind.Error{Kinds: make([]uint64, r.Count(1))}
+	for i := range e.Kinds {
+		e.Kinds[i] = r.Uint()
+	}
+	e.Text = string(r.Text())
+	return e
 }

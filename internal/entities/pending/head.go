@@ -51,6 +51,11 @@ type Head struct {
 	Sent early.Stamp // of a command in flight that may have an early copy; three numbers
 
 	Trace tracing.Parent // at any level, since it does no harm that an older release drops it
+
+	// The next two fields are set only from level 8 on.
+
+	Step uint64 // names a command for which its sender waits, in the command and in all about it
+	Wait string // of an item of a hold: a [Wait], encoded
 }
 
 // Reply says which outcomes of a command its sender waits for. The numbers are stored.
@@ -79,7 +84,10 @@ const (
 	Fail // an operator's order for the item that the event names
 	Drop
 	Retry    // the coordinator's order to try a command that waits now; with Progress, its report on a call
-	lastForm = Retry
+	StepEnd  // the reply to a command that is a step, or its refusal; this and the next from level 8 on
+	Probe    // follows a step to its receiver, in search of a cycle
+	Withdraw // the sender of a step was interrupted
+	lastForm = Withdraw
 )
 
 // EndsCall reports whether it is the outcome of a call.
@@ -87,6 +95,9 @@ func (f Form) EndsCall() bool { return f == Result || f == Failure || f == GaveU
 
 // IsOrder reports whether it is an order for an item that is pending.
 func (f Form) IsOrder() bool { return f == Fail || f == Drop || f == Retry }
+
+// IsAboutStep reports whether it is a message about a step between two entities.
+func (f Form) IsAboutStep() bool { return f >= StepEnd }
 
 // IsCommand reports whether it is a command on its way to its receiver.
 func (f Form) IsCommand() bool { return f == Command || f == Apply || f == Answer }
@@ -125,6 +136,8 @@ const (
 	laterBits  = replyBit + 1
 	sentBit    = laterBits + 2
 	traceBit   = sentBit + 1
+	stepBit    = traceBit + 1
+	waitBit    = stepBit + 1
 )
 
 // present returns the bits of the fields that are not zero.
@@ -150,6 +163,8 @@ func (h *Head) present() (bits uint64) {
 	}
 	set(sentBit, h.Sent.Stream != 0)
 	set(traceBit, h.Trace != "")
+	set(stepBit, h.Step != 0)
+	set(waitBit, h.Wait != "")
 	return bits
 }
 
@@ -174,11 +189,7 @@ func (h *Head) Append(dst []byte) []byte {
 		}
 	}
 	if h.Failure != nil {
-		dst = binary.AppendUvarint(dst, uint64(len(h.Failure.Kinds)))
-		for _, kind := range h.Failure.Kinds {
-			dst = binary.AppendUvarint(dst, kind)
-		}
-		dst = varint.AppendText(dst, h.Failure.Text)
+		dst = appendFailure(dst, h.Failure)
 	}
 	if h.Reply != NoReply {
 		dst = binary.AppendUvarint(dst, uint64(h.Reply))
@@ -195,6 +206,12 @@ func (h *Head) Append(dst []byte) []byte {
 	}
 	if h.Trace != "" {
 		dst = varint.AppendText(dst, string(h.Trace))
+	}
+	if h.Step != 0 {
+		dst = binary.AppendUvarint(dst, h.Step)
+	}
+	if h.Wait != "" {
+		dst = varint.AppendText(dst, h.Wait)
 	}
 	return dst
 }
@@ -223,11 +240,7 @@ func ParseHead(data []byte) (h Head, ok bool) {
 		}
 	}
 	if has(failureBit) {
-		h.Failure = &errkind.Error{Kinds: make([]uint64, r.Count(1))}
-		for i := range h.Failure.Kinds {
-			h.Failure.Kinds[i] = r.Uint()
-		}
-		h.Failure.Text = string(r.Text())
+		h.Failure = readFailure(&r)
 	}
 	if has(replyBit) {
 		h.Reply = Reply(r.Uint())
@@ -244,9 +257,15 @@ func ParseHead(data []byte) (h Head, ok bool) {
 	if has(traceBit) {
 		h.Trace = tracing.Parent(r.Text())
 	}
+	if has(stepBit) {
+		h.Step = r.Uint()
+	}
+	if has(waitBit) {
+		h.Wait = string(r.Text())
+	}
 
 	// Refuse what no release writes.
 	r.Check(h.Form <= lastForm && max(h.Version, h.Changed) <= StampOf(math.MaxInt32))
-	r.Check(h.Failure != nil || h.Form != Refusal && h.Form != Fail)
+	r.Check(h.Failure != nil || h.Form != Refusal && h.Form != Fail && h.Form != Withdraw)
 	return h, !r.Failed()
 }

@@ -18,6 +18,9 @@ const (
 	Timer    Sort = "timer"    // a delayed command that is not due yet
 	Schedule Sort = "schedule" // a command that recurs
 	Waiting  Sort = "waiting"  // a command, a refusal or the outcome of a call, whose method has yet to succeed
+	Holding  Sort = "holding"  // a command that waits for its steps, and holds its entity meanwhile
+	Step     Sort = "step"     // of such a command, running or ended; a call that runs is a Call
+	Queued   Sort = "queued"   // a command or a refusal that waits for the end of a hold
 )
 
 const (
@@ -58,6 +61,12 @@ func (x *Item) Sort() Sort {
 	switch {
 	case x.Call != "" && x.Head.Form == Command:
 		return Call
+	case x.From == Holder:
+		return Holding
+	case x.From == InQueue:
+		return Queued
+	case IsStep(x.From):
+		return Step
 	case IsSchedule(x.From, x.Stored.Head):
 		return Schedule
 	case x.From != "" || x.Timer == 0 || x.Repeats > 0: // the last two in a state of release v0.3.0
@@ -65,6 +74,9 @@ func (x *Item) Sort() Sort {
 	}
 	return Timer
 }
+
+// Sender returns the field From, or the real sender of a command that holds its entity or is queued.
+func (x *Item) Sender() string { return SenderOf(x.From, &x.Head) }
 
 // ID tells the item from the others of its entity.
 func (x *Item) ID() string { return IDOf(x.Call, x.Timer, &x.Head) }
@@ -84,7 +96,7 @@ func (x *Item) Type() string {
 	case x.Call != "":
 		key = x.Key
 	case x.Head.Form == Refusal:
-		key = x.From
+		key = x.Sender()
 	}
 	kind, _, _ := strings.Cut(key, "/")
 	return kind + "." + x.Name

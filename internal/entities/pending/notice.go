@@ -21,12 +21,18 @@ type Notice struct {
 	Trace []byte `cbor:",omitempty"` // see [Head]
 
 	Crowded bool `cbor:",omitempty"` // its entity has at least [Crowd] items
+	Step    bool `cbor:",omitempty"` // a command waits for the call
 
 	// Instead of a call. With neither of the two texts, the commands of the sender wait no longer.
 	From     string `cbor:",omitempty"` // the sender of the command
 	Waits    string `cbor:",omitempty"` // why it waits
 	Rejected string `cbor:",omitempty"` // why it was rejected
 	Unknown  bool   `cbor:",omitempty"` // it waits for a program that knows it
+
+	// These are set if the notice is about a command that holds its entity.
+	Holds bool   `cbor:",omitempty"`
+	Item  string `cbor:",omitempty"` // the holder's id, if Due is set
+	Due   int64  `cbor:",omitempty"` // when its entity is to look at it, in milliseconds since 1970
 }
 
 // Crowd is the number of pending items from which an entity gets the outcomes of its calls in batches.

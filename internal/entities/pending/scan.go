@@ -59,7 +59,7 @@ func (s *Scanner) Scan(ctx context.Context, rec *backend.Record, yield func(*Ite
 	from := backend.Restorer{Objects: s.Objects, Record: rec}
 	*table.RestoringOf(&from) = table.Restoring{Frugal: true, Shallow: true}
 	return from.Restore(ctx, left, func(slice backend.RestoredSlice) error {
-		if err := s.waking(ctx, &slice, take); err != nil {
+		if err := Waking(ctx, s.Objects, &slice, take); err != nil {
 			return fmt.Errorf("read vnode %d: %w", slice.Vnode, err)
 		}
 		s.mu.Lock()
@@ -81,11 +81,13 @@ func (s *Scanner) each(key string, all []Stored, yield func(*Item) error) error 
 	return nil
 }
 
-// waking calls take for each key of a slice that has a wake-up.
-func (s *Scanner) waking(ctx context.Context, slice *backend.RestoredSlice, take func(key, value []byte) error) error {
+// Waking calls take for each key that has a wake-up, in a slice whose tables were restored shallowly.
+func Waking(
+	ctx context.Context, objects backend.Objects, slice *backend.RestoredSlice, take func(key, value []byte) error,
+) error {
 	var tables table.Stack
 	for i, at := range table.PlacesOf(slice) {
-		tables = append(tables, table.New(at.Head, i == 0, storedTable{s.Objects, at}))
+		tables = append(tables, table.New(at.Head, i == 0, storedTable{objects, at}))
 	}
 
 	// The deltas above the tables replace their entries.

@@ -67,13 +67,13 @@ func (r Request) Ticket(index int, hash uint64) Ticket {
 	t = le.AppendUint64(t, uint64(r.sent.UnixMilli()))
 	t = le.AppendUint64(t, uint64(r.keep.Milliseconds()))
 	if r.derived {
-		return Ticket(append(t, 1))
+		return Ticket(append(t, derived))
 	}
 	return Ticket(append(t, 0))
 }
 
 // Ticket travels with an event: the key of its receipt, the digest of the content, when it was
-// sent, how long to keep the receipt, and whether the content is derived.
+// sent, how long to keep the receipt, and some flags.
 type Ticket string
 
 // TicketLen is the length of every ticket.
@@ -89,7 +89,7 @@ func (t Ticket) keep() int64      { return number(string(t[keyLen+16:])) }
 
 // matches reports whether a receipt has the ticket's content. Release v0.3.0 derived none.
 func (t Ticket) matches(e entry) bool {
-	return e.content() == t.content() || t[keyLen+24] == 1 && e.content() == noContent
+	return e.content() == t.content() || t.has(derived) && e.content() == noContent
 }
 
 func number(s string) int64 { return int64(binary.LittleEndian.Uint64([]byte(s[:8]))) }

@@ -38,6 +38,10 @@ const Sent = "sheaf:sent"
 // Calls names the output through which entities have their calls made. They repeat its messages as needed, so none has to be kept.
 const Calls = "sheaf:calls"
 
+// ResultsOf begins the name of the producer through which a coordinator gives entities the outcomes of
+// their calls, and an operator's orders.
+const ResultsOf = "entity:results:"
+
 // Rank names no output, but marks a place in an outbox, from format 7 on. Its message is a varint: the
 // vnode's further messages leave after those of the epoch with a lower rank or none. The name is no
 // UTF-8, so no record can list it.

@@ -12,9 +12,9 @@ const (
 	MaxBytes  = 4 << 20 // of all its texts
 )
 
-// IsZero reports whether there is no pause, order, resume or generation.
+// IsZero reports whether there is no pause, order, resume, generation or mark.
 func (s *Steering) IsZero() bool {
-	return len(s.Pauses)+len(s.Orders)+len(s.Resumes)+len(s.Generations.Listed) == 0
+	return len(s.Pauses)+len(s.Orders)+len(s.Resumes)+len(s.Generations.Listed) == 0 && !s.Holds
 }
 
 // HasRoom reports whether another order fits, however long its key is.

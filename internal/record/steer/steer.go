@@ -12,6 +12,10 @@ type Steering struct {
 
 	Resumes     []Resume    // by type; only from ResumeFormat on
 	Generations Generations // of sources; only from GenerationFormat on
+
+	// Holds says that a command has waited for steps, so the states may have such commands. It is
+	// set only from level 8 on, by the coordinator, and stays.
+	Holds bool
 }
 
 // AllTypes is the type of a pause for each type that has none of its own.

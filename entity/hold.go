@@ -1,0 +1,358 @@
+package entity
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/base/varint"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/inside"
+)
+
+// This file follows a command from its first step to its end. Meanwhile it is the holder of its
+// entity, whose state nothing else changes (I25). All of it runs on the goroutine of the vnode.
+//
+//	first run ── Wait ─▶ undone ─▶ suspend ─▶ startSteps ◀─────────────────── Wait
+//	                                              │                            │
+//	           each step's end: endStep ◀─────────┘                            │
+//	                 after the last one: planHolder ─▶ wake-up ─▶ resume ─▶ later run
+//	                                                                           │
+//	                          commit, or rejectedHolder ◀── the method returns ┘
+//
+// A run that waits ends with an error, so that the vnode takes back what it has emitted. The steps
+// then start in the turn that follows each rejection; see waiting.go. A later run is always a wake-up,
+// which the vnode gives the entity right after the batch with the last step's end.
+//
+// hold_queue.go has the commands behind the holder, hold_plan.go its times and warnings, hold_cycle.go
+// and hold_interrupt.go its early end, hold_reply.go its answer, and hold_judge.go a deploy.
+
+func (p *Pending) isStep() bool { return pending.IsStep(p.From) }
+
+// wait returns what the library knows of an item of a hold.
+func (p *Pending) wait() pending.Wait { return pending.ParseWait(p.head().Wait) }
+
+func (p *Pending) editWait(edit func(*pending.Wait)) {
+	p.editHead(func(h *pending.Head) {
+		w := pending.ParseWait(h.Wait)
+		edit(&w)
+		h.Wait = w.Encode()
+	})
+}
+
+// holder returns the index of the command that holds the entity, or [nothing].
+func (q schedule) holder() int {
+	for i := range q {
+		if q[i].From == pending.Holder {
+			return i
+		}
+	}
+	return nothing
+}
+
+// isHeld spares an entity without steps the search.
+func (v *visit) isHeld() bool { return v.state.Busy && v.state.schedule().holder() != nothing }
+
+// suspendEvent follows the first run of a command that has just arrived.
+func (v *visit) suspendEvent(e Event, s *suspension) (Event, error) {
+	c, err := v.storable(e)
+	if err != nil {
+		return v.rejectedInput(e, err) // no step has started, and a sent command is encoded already
+	}
+
+	// The vnode bounds what keys send by taking turns back, which it cannot do with this one. The
+	// command runs again in a wake-up instead, and the vnode spreads those over several epochs.
+	if len(s.fresh) > 1 && isEntity(c.from) && v.host.Swamped() {
+		v.enqueue(c)
+		return Event{}, nil
+	}
+	v.suspend(v.keepFor(c, pending.Holder), s)
+	return Event{}, nil
+}
+
+// suspendPending follows the first run of the first item, which is a command or a timer.
+func (v *visit) suspendPending(s *suspension) {
+	q := v.state.schedule()
+	p := (*q)[0]
+	q.end(0)
+	v.tellEnd(&p)
+	c := p.command(v.key)
+	c.Costly, c.Failed, c.Runner = 0, 0, 0
+	holder := v.keepAs(c, pending.Holder, p.wait().Claim)
+	if p.Timer != 0 {
+		holder.editHead(func(h *pending.Head) { h.Delayed = true }) // for the history
+	}
+	v.suspend(holder, s)
+}
+
+// suspend stores a new holder, and starts its first steps.
+func (v *visit) suspend(holder Pending, s *suspension) {
+	v.state.LastTimer = max(v.state.LastTimer, s.timers)
+	v.state.number(&holder) // anew, since the run may have drawn the one that it has
+	holder.editWait(func(w *pending.Wait) { w.Until = holder.Since + warnAfter.Milliseconds() })
+	v.state.schedule().add(holder)
+	v.startSteps(s)
+}
+
+// startSteps stores the new steps of the holder, sets them off, and ends the turn.
+func (v *visit) startSteps(s *suspension) {
+	q := v.state.schedule()
+	holder := &(*q)[q.holder()]
+	v.forgiveHolder(holder)
+	head := holder.head()
+	w := pending.ParseWait(head.Wait)
+
+	// An interruption that has failed no step yet fails these, unless they may compensate.
+	var interruption *errkind.Error
+	if w.Interruption != nil && !s.returned && !q.hasFailedStep() {
+		interruption = w.Interruption
+	}
+
+	w.Flags &^= pending.Returned
+	if s.returned {
+		w.Flags |= pending.Returned
+	}
+	w.Reserved = encodeReservations(s.reserved)
+	w.Probes = "" // they have followed other steps
+	w.Version = pending.StampOf(v.host.Settings().Version)
+	w.Release = v.list.releaseOf(v.key, holder.Name, w.Version)
+	head.Wait = w.Encode()
+	holder.Head = head.Append(nil)
+
+	// The numbers that the run has drawn stay its own. From here on the list grows, and holder is stale.
+	v.state.LastTimer = max(v.state.LastTimer, s.timers)
+	causes := q.stepCauses(head.Cause)
+	for i := range s.fresh {
+		x := &s.fresh[i]
+		x.head.Cause = causes.next(x.To, x.Name)
+		v.startStep(x, interruption, len(*q)+len(s.fresh))
+	}
+	v.host.Urge()
+	v.planHolder()
+}
+
+// startStep stores one step in an entity with about so many items, and sets it off unless it fails at once.
+func (v *visit) startStep(x *newStep, failure *errkind.Error, items int) {
+	now := v.turn.Now().UnixMilli()
+	v.state.LastTimer++
+	number := v.state.LastTimer
+	x.At, x.Since = withoutTime, now
+	if x.calls {
+		x.Call = v.list.callID(v.turn, v.key, x.head.Cause, number)
+	}
+
+	switch {
+	case x.Name == pending.ValueName:
+	case failure != nil:
+		x.From, x.To = pending.EndedStep, cmp.Or(x.To, v.key)
+		x.head.Form, x.head.Failure = pending.Failure, failure
+		x.until = now
+	case x.calls:
+		n := noticeOf(&staged{x.Pending, x.head}, items)
+		n.Step = true
+		v.tell(n)
+	case x.From == pending.RunningStep:
+		x.head.Step = v.newStepID(now, number)
+		v.send(x.To, &encoded{Head: x.head, name: x.Name, body: x.Body, from: v.key})
+	}
+
+	x.head.Number = uint64(number)
+	x.head.Wait = pending.Wait{Until: x.until, Shape: x.shape}.Encode()
+	x.Head = x.head.Append(nil)
+	v.state.schedule().add(x.Pending)
+}
+
+// newStepID returns a number that tells a step from all others. The counter alone would not do: it is
+// deleted with the key, and the end of a step that an operator has dropped may still come.
+func (v *visit) newStepID(now int64, number Timer) uint64 {
+	var room [128]byte
+	way := varint.AppendText(varint.AppendText(room[:0], v.key), v.turn.Origin())
+	for _, n := range [...]uint64{v.turn.Position(), uint64(now), uint64(number)} {
+		way = binary.AppendUvarint(way, n)
+	}
+	return xxh3.Hash(way) | 1
+}
+
+// stepCauses gives each step of a holder its cause; see cause.go.
+type stepCauses struct {
+	holder uint64            // 0 if the holder follows from no event of a source
+	counts map[uint64]uint64 // of the steps so far, by receiver and type
+}
+
+func (q schedule) stepCauses(holder uint64) stepCauses {
+	if holder == 0 {
+		return stepCauses{}
+	}
+	c := stepCauses{holder, map[uint64]uint64{}}
+	for i := range q {
+		if p := &q[i]; p.isStep() && p.Call != "" {
+			c.counts[sortOf("", p.Name)]++
+		} else if p.isStep() {
+			c.counts[sortOf(p.To, p.Name)]++
+		}
+	}
+	return c
+}
+
+func (c stepCauses) next(to, name string) uint64 {
+	if c.holder == 0 {
+		return 0
+	}
+	sort := sortOf(to, name)
+	c.counts[sort]++
+	var room [3 * binary.MaxVarintLen64]byte
+	way := binary.AppendUvarint(binary.AppendUvarint(room[:0], c.holder), sort)
+	return xxh3.Hash(binary.AppendUvarint(way, c.counts[sort])) | 1
+}
+
+// takeStepEnd takes the reply to a step from its receiver.
+func (v *visit) takeStepEnd(end *encoded) {
+	i := slices.IndexFunc(v.state.Pending, func(p Pending) bool {
+		return p.From == pending.RunningStep && p.To == end.from && p.head().Step == end.Step
+	})
+	if i == nothing {
+		v.leave() // an operator has dropped the holder
+		return
+	}
+	outcome := *end
+	outcome.Form = pending.Result
+	if end.Failure != nil {
+		outcome.Form = pending.Failure
+	}
+	v.endStep(i, &outcome)
+}
+
+// endStep stores the outcome of the running step at an index, and ends the turn.
+func (v *visit) endStep(i int, outcome *encoded) {
+	q := *v.state.schedule()
+	p := &q[i]
+	h := withOutcome(p.head(), outcome)
+	switch {
+	case h.Failure != nil && errors.Is(h.Failure, inside.ErrStopped):
+		h.Failure = cmp.Or(q[q.holder()].wait().Interruption, h.Failure)
+
+	// A state that no capture can hold would stop the whole vnode.
+	case len(h.Result) > 0 && len(h.Result)+q.resultBytes() > maxResultBytes:
+		const text = "%w: the step has succeeded, but the results of the command's steps would take over %d bytes"
+		h.Form, h.Result = pending.Failure, ""
+		h.Failure = pending.Portable(fmt.Errorf(text, sheaf.ErrTooLarge, maxResultBytes), []error{sheaf.ErrTooLarge})
+	}
+	w := pending.ParseWait(h.Wait)
+	w.Until = v.turn.Now().UnixMilli()
+	h.Wait = w.Encode()
+	p.Head = h.Append(nil)
+	p.From = pending.EndedStep
+	p.To = cmp.Or(p.To, v.key) // with a receiver it no longer counts as a call that is to be made
+	v.planHolder()
+}
+
+// resultBytes returns about how much the results of the steps take.
+func (q schedule) resultBytes() (n int) {
+	for i := range q {
+		if q[i].From == pending.EndedStep {
+			n += len(q[i].Head)
+		}
+	}
+	return n
+}
+
+// resume runs the holder again, whose steps have all ended.
+func (v *visit) resume() error {
+	q := v.state.schedule()
+	i := q.holder()
+	p := (*q)[i]
+	j, err := v.jobOf(p.command(v.key))
+	if errors.Is(err, ErrUnknownCommand) {
+		v.park(q.take(i), err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	j.role = laterRun
+	if err := v.run(j, i); err != nil {
+		return err
+	}
+	v.tellEnd(&p)
+	return nil
+}
+
+// rejectedHolder follows a later run that has not succeeded.
+func (v *visit) rejectedHolder(cause error) (Event, error) {
+	q := v.state.schedule()
+	i := q.holder()
+	dropped := (*q)[i].head().Failure
+	if s := suspensionIn(cause); s != nil {
+		v.startSteps(s)
+		return Event{}, nil
+	}
+	if dropped != nil {
+		cause = dropped // also if the key is barred
+	}
+	v.rememberStuck(&(*q)[i], cause)
+
+	// A fault never ends the command, since nothing would then account for its steps.
+	_, needed := errors.AsType[insisted](cause)
+	if isFault(cause) && !needed {
+		v.park(q.take(i), cause)
+		return Event{}, nil
+	}
+
+	p := q.take(i)
+	v.release(&p)
+	v.tellEnd(&p)
+	if needed {
+		v.beginAnew(p.command(v.key), cause)
+		return Event{}, nil
+	}
+	if last, is := errors.AsType[*lastRefusal](cause); is {
+		v.warnOf(&p, last.oversights)
+		cause = last.error
+	}
+	v.conclude(v.stands())
+	return v.refused(p.command(v.key), cause)
+}
+
+// release removes the steps of a holder that has ended. A call that still runs is left to its Done.
+func (v *visit) release(holder *Pending) {
+	q := v.state.schedule()
+	for i := range *q {
+		if p := &(*q)[i]; p.isStep() && p.isCall() {
+			p.From = ""
+		}
+	}
+	*q = slices.DeleteFunc(*q, func(p Pending) bool { return p.isStep() })
+	v.makeQueueDue()
+	v.skipOverlapped(holder)
+	v.host.Urge()
+}
+
+// beginAnew lets a command wait that a saga cannot do without, and that was refused after its steps.
+// With the same results it would be refused for ever. So its next try is a first run, whose calls are
+// other calls. Meanwhile the entity is free for the commands that may remove the obstacle.
+func (v *visit) beginAnew(c encoded, why error) {
+	if c.Cause != 0 {
+		c.Cause = xxh3.Hash(binary.AppendUvarint(nil, c.Cause)) | 1
+	}
+	c.Wait = ""
+	v.state.schedule().holdBack(c.from)
+	p := v.waiting(c)
+	p.Repeats = anewRepeats
+	v.park(p, why)
+}
+
+// anewRepeats makes the pause before such a try the longest, since each repeats the steps.
+const anewRepeats = 5
+
+// warnOf reports the oversights of a command that has ended.
+func (v *visit) warnOf(holder *Pending, oversights []string) {
+	for _, text := range oversights {
+		v.tell(notice{Name: holder.Name, From: pending.Holder, Holds: true, Rejected: pending.ReasonOf(errors.New(text))})
+	}
+}

@@ -1,0 +1,127 @@
+package entity
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// Holders that wait for each other would do so for ever. Such a cycle closes when one of its steps has
+// to queue, so each step that does begins a probe. A probe follows the running steps from holder to
+// holder, and names the highest queued step that it has passed. If it comes to that step again, the
+// step is in a cycle, and is refused. All probes of one cycle agree on the step, so it loses only one.
+// There is no time-out, so mere contention refuses nothing.
+//
+// A probe is sent like a command, and so arrives after the step that it follows.
+
+// mostProbes is how many probes a holder passes on for the same steps, before its next warning. It
+// passes on none twice, so they neither circle nor multiply where paths meet again.
+const mostProbes = 256
+
+// probe is the body of an event of that form: two numbers of 8 bytes, little endian.
+type probe struct {
+	origin  uint64 // tells it from earlier probes, which may have come before the cycle closed
+	highest uint64 // the id of a step; 0 until it has passed a queued one
+}
+
+func (x probe) encode() []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, x.origin), x.highest)
+}
+
+func parseProbe(body []byte) (x probe, ok bool) {
+	if len(body) < 16 {
+		return x, false
+	}
+	return probe{binary.LittleEndian.Uint64(body), binary.LittleEndian.Uint64(body[8:])}, true
+}
+
+// beginProbe follows a step that has queued behind the holder.
+func (v *visit) beginProbe(step uint64) { v.passProbe(probe{origin: step, highest: step}) }
+
+// passProbe sends a probe along the running steps of the holder, and reports whether it has.
+func (v *visit) passProbe(x probe) bool {
+	q := *v.state.schedule()
+	asksOthers := slices.ContainsFunc(q, func(p Pending) bool { return p.From == pending.RunningStep && p.Call == "" })
+	if !asksOthers {
+		return false
+	}
+	holder := &q[q.holder()]
+	seen := holder.wait().Probes
+	digest := string(binary.LittleEndian.AppendUint64(nil, xxh3.Hash(x.encode())))
+	if len(seen) >= mostProbes*len(digest) {
+		return false
+	}
+	for i := 0; i < len(seen); i += len(digest) {
+		if seen[i:i+len(digest)] == digest {
+			return false
+		}
+	}
+	holder.editWait(func(w *pending.Wait) { w.Probes += digest })
+	v.sendProbe(x)
+	return true
+}
+
+func (v *visit) sendProbe(x probe) { v.tellReceivers(pending.Head{Form: pending.Probe}, x.encode()) }
+
+// tellReceivers sends a message to the receiver of each running request.
+func (v *visit) tellReceivers(h pending.Head, body []byte) {
+	for i := range v.state.Pending {
+		if p := &v.state.Pending[i]; p.From == pending.RunningStep && p.Call == "" {
+			v.tellReceiver(p, h, body)
+		}
+	}
+}
+
+func (v *visit) tellReceiver(step *Pending, h pending.Head, body []byte) {
+	h.Step = step.head().Step
+	v.send(step.To, &encoded{Head: h, name: step.Name, body: body, from: v.key})
+	v.host.Urge()
+}
+
+// takeAboutStep takes a message about a step from the entity at its other end. It runs no code of the
+// program, so it also works in a key that is barred.
+func (v *visit) takeAboutStep(c *encoded) {
+	if c.Form == pending.StepEnd {
+		v.takeStepEnd(c)
+		return
+	}
+	i := slices.IndexFunc(v.state.Pending, func(p Pending) bool {
+		return p.Name == c.name && p.From != "" && !p.isStep() && p.head().Step == c.Step
+	})
+	switch {
+	case i == nothing:
+		v.leave() // the command has ended, and its sender is about to hear so
+	case c.Form == pending.Withdraw:
+		v.withdraw(i, c.Failure)
+	default:
+		v.takeProbe(i, c)
+	}
+}
+
+// takeProbe takes a probe that has followed a step to the command at an index.
+func (v *visit) takeProbe(i int, c *encoded) {
+	q := *v.state.schedule()
+	x, valid := parseProbe(c.body)
+	holder := q.holder()
+	if !valid || holder == nothing {
+		v.leave()
+		return
+	}
+	if i != holder && x.highest == c.Step {
+		const text = "%w: %s holds %.200q and waits, in a cycle, for %.200q, whose step %s was not run"
+		v.turnAway(i, fmt.Errorf(text, ErrBusy, q[holder].Name, v.key, c.from, c.name))
+		return
+	}
+	if i != holder {
+		x.highest = max(x.highest, c.Step)
+	}
+	if v.passProbe(x) {
+		v.conclude(true)
+	} else {
+		v.leave()
+	}
+}

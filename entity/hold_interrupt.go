@@ -1,0 +1,101 @@
+package entity
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// This file ends a hold early, after [Turn.Interrupt] or by an operator's order. An interruption
+// abandons no step: its receiver or the coordinator still says whether it has had its effect. So the
+// method can compensate for exactly what has happened.
+
+func (q schedule) hasFailedStep() bool {
+	return slices.ContainsFunc(q, func(p Pending) bool { return p.From == pending.EndedStep && p.head().Failure != nil })
+}
+
+// canBeInterrupted reports whether there is a holder whose steps are no compensations.
+func (q schedule) canBeInterrupted() bool {
+	i := q.holder()
+	return i != nothing && q[i].wait().Flags&pending.Returned == 0 && !q.hasFailedStep()
+}
+
+// interrupt lets the steps of the holder fail, and ends the turn. If it comes twice, the first error stays.
+func (v *visit) interrupt(why *errkind.Error) {
+	q, now := *v.state.schedule(), v.turn.Now().UnixMilli()
+	q[q.holder()].editWait(func(w *pending.Wait) {
+		why = cmp.Or(w.Interruption, why)
+		w.Interruption = why
+	})
+	var calls []string
+	for i := range q {
+		switch p := &q[i]; {
+		case p.From == pending.RunningStep && p.Call != "":
+			calls = append(calls, p.Call)
+		case p.From == pending.EndedStep && p.Name == pending.SleepName && p.wait().Until > now:
+			p.editHead(func(h *pending.Head) { h.Form, h.Failure = pending.Failure, why })
+			p.editWait(func(w *pending.Wait) { w.Until = now })
+		}
+	}
+	v.markStopped(calls)
+	v.tellReceivers(pending.Head{Form: pending.Withdraw, Failure: why}, nil)
+	v.host.Urge()
+	v.planHolder()
+}
+
+// withdraw follows the interruption of the sender of the command at an index.
+func (v *visit) withdraw(i int, why *errkind.Error) {
+	q := *v.state.schedule()
+	switch {
+	case q[i].From != pending.Holder:
+		v.turnAway(i, why)
+	case q.canBeInterrupted():
+		v.interrupt(why)
+	default:
+		v.leave() // it ends by itself
+	}
+}
+
+// turnAway refuses the command at an index, which has not run and whose sender waits, and ends the turn.
+func (v *visit) turnAway(i int, why error) {
+	q := v.state.schedule()
+	p := (*q)[i]
+	q.end(i)
+	v.tellEnd(&p)
+	v.conclude(v.stands())
+	_, _ = v.refused(p.command(v.key), why) // the sender gets it, so nothing is left to report
+}
+
+// obeyInHold carries out an order to fail or drop the item at an index. It returns false if nothing
+// waits for that item, and it is no part of a hold.
+func (v *visit) obeyInHold(i int, order *encoded) bool {
+	p := &v.state.Pending[i]
+	head, why := p.head(), failureIn(order)
+	switch {
+	// An operator may also interrupt a compensation. A holder with a fault would never see an
+	// interruption, and so is ended like one that is dropped.
+	case p.From == pending.Holder && order.Form == pending.Fail && p.Fault == "":
+		v.interrupt(why)
+	case p.From == pending.Holder:
+		p.editHead(func(h *pending.Head) { h.Failure, h.Costly = why, 0 })
+		v.planHolder()
+
+	// The coordinator has waited for the call's try, and would have sent its result instead.
+	case p.From == pending.RunningStep && p.Call != "":
+		v.tellEnd(p)
+		v.endStep(i, &encoded{Head: pending.Head{Form: pending.Failure, Failure: why}})
+	case p.From == pending.RunningStep:
+		v.tellReceiver(p, pending.Head{Form: pending.Withdraw, Failure: why}, nil)
+		v.leave()
+	case p.From == pending.EndedStep:
+		v.leave() // what has happened stays true, and a sleep ends with its holder's interruption
+
+	case head.Step != 0, p.From == pending.InQueue && (head.Reply != pending.NoReply || p.wait().Claim != ""):
+		v.turnAway(i, why)
+	default:
+		return false
+	}
+	return true
+}

@@ -1,0 +1,224 @@
+package entity
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/partition/receipt"
+)
+
+// This file has the commands that arrive while an entity is busy: it is held, or commands are still
+// queued. A queued command is due from its arrival by the app's time, like a timer. So when the hold
+// ends, wake.go runs the queue, the timers and the outcomes of calls in the order of their times.
+
+// A queue is full from this many commands, or bytes (I8). It then refuses a command whose sender
+// waits. Any other is still taken, and its input is held back until half of the queue has run.
+const (
+	maxQueue      = 1000
+	maxQueueBytes = 4 << 20
+)
+
+// queue describes the queued commands.
+type queue struct {
+	count, bytes int
+	lastAt       int64
+}
+
+func (q schedule) queue() (all queue) {
+	for i := range q {
+		if p := &q[i]; p.From == pending.InQueue {
+			all = queue{all.count + 1, all.bytes + len(p.Body), p.At}
+		}
+	}
+	return all
+}
+
+// exceeds reports whether the queue has reached its bound, divided by a number.
+func (x queue) exceeds(share int) bool {
+	return x.count >= maxQueue/share || x.bytes >= maxQueueBytes/share
+}
+
+func (q schedule) isBusy() bool { return q.holder() != nothing || q.queue().count > 0 }
+
+// takeWhileBusy is take for a busy entity.
+func (v *visit) takeWhileBusy(c encoded) error {
+	if joined, err := v.join(); joined {
+		return err
+	}
+	j, err := v.jobOf(c)
+	switch {
+	case err == nil && j.part.of.passes && c.Form.IsCommand():
+		j.role = passing
+		return v.run(j, nothing)
+	case err != nil && (v.turn.Asked() || !errors.Is(err, ErrUnknownCommand)):
+		return v.refuse(err)
+	case v.turn.Asked() && v.state.schedule().holds(c.from):
+		return v.refuse(errOvertakes(c.from))
+	}
+	if err := v.checkRoom(&c); err != nil {
+		return v.refuse(err)
+	}
+	v.enqueue(c)
+	return nil
+}
+
+// rejectedWhileBusy follows the turn of a sent command that a busy entity has rejected.
+func (v *visit) rejectedWhileBusy(c encoded, cause error) (Event, error) {
+	// The key is barred, the engine has taken the turn back, or the command passes and has panicked.
+	if isFault(cause) || errors.Is(cause, sheaf.ErrMultiplied) {
+		if cause = v.checkRoom(&c); cause == nil {
+			v.enqueue(c)
+			return Event{}, nil
+		}
+	}
+	v.leave()
+	return v.refused(c, cause)
+}
+
+// checkRoom returns the refusal of a command for which the queue has no room.
+func (v *visit) checkRoom(c *encoded) error {
+	if !v.turn.Asked() && c.Step == 0 {
+		return nil
+	}
+	if all := v.state.schedule().queue(); all.exceeds(1) {
+		return fmt.Errorf("%w: %d commands of %d bytes are queued in %.200q", ErrBusy, all.count, all.bytes, v.key)
+	}
+	return nil
+}
+
+// enqueue stores a command that has just arrived behind the others, and ends the turn.
+func (v *visit) enqueue(c encoded) {
+	q := v.state.schedule()
+	before := q.queue()
+	p := v.keepFor(c, pending.InQueue)
+	p.At = max(v.appTime(), before.lastAt)
+	q.add(p)
+	if before.exceeds(1) {
+		v.host.QueueIsFull(v.key)
+	}
+
+	switch {
+	case q.holder() == nothing:
+		v.conclude(true)
+		return
+	case c.Step != 0:
+		v.beginProbe(c.Step)
+	}
+	v.planHolder() // one that only sleeps now has a warning ahead
+}
+
+// appTime returns the time at which something is due that is to run as soon as the entity is free.
+func (v *visit) appTime() int64 {
+	if at := v.turn.AppTime(); !at.IsZero() {
+		return at.UnixMilli()
+	}
+	return atOnce
+}
+
+// keepFor returns a command that has just arrived as the holder or as a queued one. If its caller
+// waits, that gets the answer later.
+func (v *visit) keepFor(c encoded, place string) Pending {
+	claim := ""
+	if v.turn.Asked() {
+		claim = v.host.Claim(v.key)
+		v.host.Defer(claim)
+	}
+	return v.keepAs(c, place, claim)
+}
+
+// keepAs returns a command as the holder or as a queued one, with the claim of its caller.
+func (v *visit) keepAs(c encoded, place, claim string) Pending {
+	p := v.waiting(c)
+	p.From = place
+	p.editWait(func(w *pending.Wait) { *w = pending.Wait{Sender: c.from, Claim: claim} })
+	v.state.Busy = true
+	return p
+}
+
+// join reports whether the turn's event repeats a request whose command is still here, and then ends
+// the turn. Its caller gets the answer of that command.
+func (v *visit) join() (joined bool, err error) {
+	if !v.turn.Asked() {
+		return false, nil
+	}
+	ticket := receipt.Ticket(v.host.Claim(v.key))
+	name := []byte(ticket.Name())
+	for i := range v.state.Pending {
+		p := &v.state.Pending[i]
+		if p.From != pending.Holder && p.From != pending.InQueue || !bytes.Contains(p.Head, name) {
+			continue
+		}
+		claim := receipt.Ticket(p.wait().Claim)
+		if claim == "" || claim.Name() != ticket.Name() {
+			continue
+		}
+		if ticket.Reuses(claim) {
+			return true, v.refuse(receipt.ErrReused)
+		}
+		v.host.Defer(string(claim))
+		v.leave()
+		return true, nil
+	}
+	return false, nil
+}
+
+// makeQueueDue follows the end of a hold. If an operator has set the time back, the queue would wait
+// until that had caught up.
+func (v *visit) makeQueueDue() {
+	q, now := *v.state.schedule(), v.appTime()
+	if q.queue().lastAt <= now {
+		return
+	}
+	for i := range q {
+		if q[i].From == pending.InQueue {
+			q[i].At = min(q[i].At, now)
+		}
+	}
+	q.sort()
+}
+
+// holdBack makes all commands of a sender wait that are not in the queue, since an earlier one is about
+// to be put before them.
+func (q *schedule) holdBack(from string) {
+	i := slices.IndexFunc(*q, func(p Pending) bool { return p.From == from && p.At != afterThat })
+	if i == nothing {
+		return
+	}
+	p := q.take(i)
+	p.At = afterThat
+	first := slices.IndexFunc(*q, func(p Pending) bool { return p.At == afterThat })
+	if first == nothing {
+		first = len(*q)
+	}
+	*q = slices.Insert(*q, first, p)
+}
+
+// tendBusy is the part of conclude for a busy entity, which it may find free. It returns the index of
+// the first item that can be due.
+func (v *visit) tendBusy() (next int) {
+	q := *v.state.schedule()
+	all, held := q.queue(), q.holder() != nothing
+	v.state.Busy = held || all.count > 0
+	if !all.exceeds(2) {
+		v.host.QueueHasRoom(v.key)
+	}
+	if held {
+		next = q.nextWhileHeld(v.key)
+	}
+	if len(q) > 0 && q[next].At <= v.appTime() {
+		v.host.Continue(v.key)
+	}
+	return next
+}
+
+// nextWhileHeld returns the index of the first item that can be due in the held entity with a key: the
+// holder, or a timer for another entity.
+func (q schedule) nextWhileHeld(key string) int {
+	return slices.IndexFunc(q, func(p Pending) bool {
+		return p.From == pending.Holder || p.From == "" && p.Call == "" && p.To != key
+	})
+}

@@ -1,0 +1,82 @@
+package entity
+
+import (
+	"fmt"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// The reply of a command usually goes to the sender of the turn's event. This file has the two other
+// ways: to a caller whose command was queued or has held the entity, and to the entity whose step the
+// command is. Either is staged in the command's last turn, so no epoch has the one without the other.
+
+// maxReply is the most bytes of an encoded reply, as for [sheaf.Answer].
+const maxReply = 64 << 10
+
+// waiter is who waits for the reply of a command in one of these ways.
+type waiter struct {
+	claim  string // of a caller
+	sender string // or else the key of an entity, with the id of its step
+	step   uint64
+
+	reply []byte // encoded; nil unless the method has one
+}
+
+// waiterFor returns nil if nobody waits in that way.
+func waiterFor(c *encoded) *waiter {
+	if c.Step != 0 {
+		return &waiter{sender: c.from, step: c.Step}
+	}
+	if claim := pending.ParseWait(c.Wait).Claim; claim != "" {
+		return &waiter{claim: claim}
+	}
+	return nil
+}
+
+// keepReply takes the result of encoding the reply of a command with a waiter.
+func (t *Turn) keepReply(data []byte, err error) error {
+	if err != nil {
+		panic(fmt.Errorf("encode the reply: %w", err))
+	}
+	if len(data) <= maxReply {
+		t.waiter.reply = data
+		return nil
+	}
+	err = fmt.Errorf("%w: the reply has %d bytes, at most %d are allowed: keep it in the state, and read it with Get",
+		sheaf.ErrTooLarge, len(data), maxReply)
+	if t.role == laterRun {
+		panic(err) // the method has not refused, and so has not compensated for its steps
+	}
+	t.undo = true
+	return err
+}
+
+// stageReply follows a method that has succeeded.
+func (v *visit) stageReply(t *Turn) {
+	w := t.waiter
+	if w.claim != "" {
+		v.host.Conclude(w.claim, w.reply, nil)
+		return
+	}
+	t.sends = append(t.sends, outgoing{w.sender, w.stepEnd(nil)})
+	v.host.Urge()
+}
+
+// refuseTo gives a waiter the refusal of its command.
+func (v *visit) refuseTo(w *waiter, why error) {
+	if w.claim != "" {
+		v.host.Conclude(w.claim, nil, why)
+		return
+	}
+	end := w.stepEnd(pending.Portable(why, v.host.Settings().Errors))
+	end.from = v.key
+	v.send(w.sender, &end)
+	v.host.Urge()
+}
+
+func (w *waiter) stepEnd(refusal *errkind.Error) encoded {
+	head := pending.Head{Form: pending.StepEnd, Step: w.step, Failure: refusal}
+	return encoded{Head: head, name: pending.RunningStep, body: w.reply}
+}

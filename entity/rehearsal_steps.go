@@ -1,0 +1,142 @@
+package entity
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/inside"
+)
+
+// In a rehearsal the test gives each step its outcome, and a sleep takes no time. The holder and its
+// steps are stored as in hold.go, but nothing is set off.
+
+// repeatsOfRun is how often a run that waits is repeated, to see whether it always starts the same
+// steps. Two walks through a small map may have the same order seven times in eight.
+const repeatsOfRun = 64
+
+// rehearsedSteps runs a method until it ends, and records its steps.
+type rehearsedSteps struct {
+	*visit
+	job job
+	cue *inside.Cue
+
+	clock int64 // when the last of the steps so far has ended
+	all   []inside.Sent
+}
+
+// runToEnd returns the error of the last run.
+func (r *rehearsedSteps) runToEnd() error {
+	err := r.run(r.job, nothing)
+	s := suspensionIn(err)
+	if s == nil {
+		return err
+	}
+
+	q := r.state.schedule()
+	r.clock = r.turn.Now().UnixMilli()
+	q.add(Pending{At: withoutTime, From: pending.Holder, To: r.key, Since: r.clock})
+	r.job.role = laterRun
+	for ; s != nil; s = suspensionIn(err) {
+		r.cue.Undo()
+		if err = r.endSteps(s); err == nil {
+			err = r.run(r.job, q.holder())
+		}
+	}
+	if err != nil { // a success has removed them
+		holder := q.take(q.holder())
+		r.release(&holder)
+	}
+	if last, is := err.(*lastRefusal); is { //nolint:errorlint // the test gets the method's own error
+		return last.error
+	}
+	return err
+}
+
+// endSteps stores the new steps of a run, repeats that, and then gives the steps their outcomes.
+func (r *rehearsedSteps) endSteps(s *suspension) error {
+	q := r.state.schedule()
+	r.state.LastTimer = s.timers
+	(*q)[q.holder()].editWait(func(w *pending.Wait) { w.Reserved = encodeReservations(s.reserved) })
+	for i := range s.fresh {
+		x := &s.fresh[i]
+		x.At, x.Head = withoutTime, x.head.Append(nil)
+		x.editWait(func(w *pending.Wait) { w.Shape = x.shape })
+		if x.calls {
+			x.Call = "a call"
+		}
+		if x.Name != pending.ValueName {
+			x.From = pending.RunningStep // a sleep too, or a repeat would go on beyond it
+		}
+		q.add(x.Pending)
+	}
+	if err := r.repeat(); err != nil {
+		return &panicked{fmt.Errorf("the runs of the method differ: %w", err)}
+	}
+
+	began := r.clock
+	for i := range s.fresh {
+		if p := &(*q)[len(*q)-len(s.fresh)+i]; p.From == pending.RunningStep {
+			if err := r.endStep(p, &s.fresh[i], began); err != nil {
+				return &panicked{err}
+			}
+		}
+	}
+	return nil
+}
+
+// repeat returns an error unless further runs start just the steps that are stored.
+func (r *rehearsedSteps) repeat() error {
+	for range repeatsOfRun {
+		err := r.run(r.job, r.state.schedule().holder())
+		r.cue.Undo()
+		s := suspensionIn(err)
+		if s == nil {
+			return err
+		}
+		if len(s.fresh) > 0 {
+			return fmt.Errorf("one run has started %s, and another has not", s.fresh[0].stepText())
+		}
+	}
+	return nil
+}
+
+// endStep asks the test for the outcome of a step that has begun at some time, and stores it.
+func (r *rehearsedSteps) endStep(p *Pending, x *newStep, began int64) (fault error) {
+	step := inside.Sent{To: p.To}
+	if p.Name == pending.SleepName {
+		step = inside.Sent{After: time.UnixMilli(x.until).Sub(r.turn.Now())}
+	} else {
+		step.Command = r.list.valueOf(cmp.Or(p.To, r.key), p.Name, p.Body)
+	}
+	r.all = append(r.all, step)
+
+	result, err := r.cue.Step(step)
+	outcome := pending.Head{Form: pending.Result}
+	until := began
+	switch {
+	case err != nil:
+		outcome = pending.Head{Form: pending.Failure, Failure: pending.Portable(err, r.cue.Errors)}
+	case x.encode != nil:
+		var data []byte
+		data, fault = x.encode(result)
+		outcome.Result = string(data)
+	default:
+		until += step.After.Milliseconds()
+	}
+	r.clock = max(r.clock, until)
+	outcome.Wait = pending.Wait{Until: until, Shape: x.shape}.Encode()
+	p.From, p.To, p.Head = pending.EndedStep, cmp.Or(p.To, r.key), outcome.Append(nil)
+	return fault
+}
+
+// givenAs returns the result that a test has given for a step; the zero value for nil.
+func givenAs[R any](given any) (*R, error) {
+	result, fits := given.(R)
+	if !fits && given != nil {
+		return nil, fmt.Errorf("the result of a step must be a %v, and is a %T", reflect.TypeFor[R](), given)
+	}
+	return &result, nil
+}

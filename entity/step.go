@@ -1,0 +1,160 @@
+package entity
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// ErrBusy says that a command has had no effect, since an entity was held by another one: too many
+// commands were queued there, or the two waited for each other in a cycle. Try it again. Such a
+// refusal is not remembered, so [AskOnce] with the same id runs the command anew.
+//
+// A method may return the error of its step. That stays ErrBusy only if no other step can have had
+// an effect; otherwise the caller gets its text alone.
+var ErrBusy = extension.ErrBusy
+
+// Step is work that a command has started, with a result of type R. From its first step until its
+// end the command holds its entity: later commands wait, and readers see the state from before.
+//
+// Only the methods Apply and Answer have steps, in an app of [NewApp], and not in a saga. A command
+// has at most 1,000 steps, whose requests take 4 MiB and whose results take 16 MiB. Steps need level 8.
+//
+// A Step must not be used after the method has returned.
+type Step[R any] struct {
+	started
+	decode func(data []byte, into *R) error // nil if there is no result
+}
+
+// Wait returns the result of the step. If there is none yet, Wait does not return: the turn is
+// undone, and once all steps that it has started have ended, the method runs again from its
+// beginning, on the same state. A step that is started again is not repeated, but has its result.
+// Only the last run counts, with all that it changes, sends and answers.
+//
+// So each run must start the steps of the run before, with the same fields, in any order. See
+// [Remember] for values that could differ. A command that breaks this rule, or panics after a step,
+// keeps its hold, is tried again after growing pauses, and is a problem in the status.
+//
+// An error of the method undoes its turn, but none of its steps. To compensate, start another step
+// and return the error without a Wait: the command still ends only after that step, and no
+// interruption reaches it.
+func (s Step[R]) Wait() (result R, err error) {
+	data, err := s.wait()
+	if err == nil && s.decode != nil {
+		mustDecode(s.decode(data, &result), reflect.TypeFor[R]())
+	}
+	return result, err
+}
+
+// AskStep asks the entity of kind S with an id a question, as a step. It is applied exactly once, and
+// commits in its receiver at once. The error of a refusal has its text, and is those of App.Errors
+// that the refusal was.
+//
+// AskStep panics as [Send] does, and if this run has already sent a command to that entity, which the
+// step would overtake.
+func AskStep[S, R any, Q Question[S, R]](t *Turn, id string, q Q) Step[R] {
+	x := t.mustList(reflect.TypeFor[Q]())
+	replies, _ := vnode.AnswerCodec[R]() // Open has checked it
+	decode := func(data []byte, reply *R) error {
+		if err := x.checkReply(data); err != nil {
+			return err
+		}
+		return replies.Decode(data, reply)
+	}
+	encode := func(given any) ([]byte, error) {
+		reply, err := givenAs[R](given)
+		if err != nil {
+			return nil, err
+		}
+		return replies.Append(nil, reply)
+	}
+	return Step[R]{t.askStep(mustReach[S](id), x, mustFit(encodeCommand(q, pending.Answer)), encode), decode}
+}
+
+// TellStep is [AskStep] for a command without a reply. Its method Refused is not called.
+func TellStep[S any, C Command[S]](t *Turn, id string, c C) Step[struct{}] {
+	x := t.mustList(reflect.TypeFor[C]())
+	return Step[struct{}]{started: t.askStep(mustReach[S](id), x, mustFit(encodeCommand(c, pending.Apply)), nil)}
+}
+
+// CallStep is [Call] as a step: [Step.Wait] returns what the request's method Done would get. That
+// method runs only if an operator drops the command while the call is pending.
+func CallStep[S, R any, Q Request[S, R]](t *Turn, request Q) Step[R] {
+	decode := func(data []byte, result *R) error { return typeOf[R]().codec.Decode(data, result) }
+	encode := func(given any) ([]byte, error) {
+		result, err := givenAs[R](given)
+		if err != nil {
+			return nil, err
+		}
+		return typeOf[R]().codec.Append(nil, result)
+	}
+	return Step[R]{t.callStep(typeOf[Q](), &request, encode), decode}
+}
+
+// Sleep is a step that takes a time by the machine's clock, with its [Step.Wait]. It returns an error
+// only after [Turn.Interrupt]. The entity is held meanwhile, so for a long time use [SendAfter].
+func (t *Turn) Sleep(d time.Duration) error {
+	// Times are whole milliseconds. Round up, so that the sleep is never too short.
+	until := t.turn.Now().Add(max(d, 0)).Add(time.Millisecond - 1).UnixMilli()
+	sleep := newStep{Pending: Pending{From: pending.EndedStep, To: t.key, Name: pending.SleepName}, until: until}
+	sleep.head.Form = pending.Result
+	_, err := t.start(&sleep, nil).wait()
+	return err
+}
+
+// Remember returns the value that it got in the first run of the method that came this far. Use it in
+// a command with steps for all that may differ between its runs, such as a random id or a price from a
+// view. Values of one type are told apart by their order.
+//
+// Remember panics if the value cannot be stored.
+func Remember[T any](t *Turn, value T) (remembered T) {
+	of := typeOf[T]()
+	mustDecode(of.codec.Decode(t.remember(of, &value), &remembered), of.goType)
+	return remembered
+}
+
+// Interrupt lets the steps of the command that holds this entity fail with an error. It ends a sleep,
+// stops a call once its running try has returned, and withdraws a request. A step that has had its
+// effect still reports that. If no step fails, the next ones do.
+//
+// Interrupt is for a command that has this method, and so does not queue behind a holder. There it
+// may read and send, but fails if it changes the state. It can have no steps.
+//
+//	Passes()
+//
+// Interrupt returns false in any other turn, if no command holds the entity, and if that may be
+// compensating: one of its steps has failed, or its method has returned. It panics if why is nil.
+func (t *Turn) Interrupt(why error) bool {
+	if why == nil {
+		panic("entity: Interrupt needs the error that the steps are to return")
+	}
+	if t.role != passing || !t.schedule.canBeInterrupted() {
+		return false
+	}
+	t.interruption = why
+	return true
+}
+
+// mustDecode panics unless a stored result was decoded. Its command then waits for another release.
+func mustDecode(err error, into reflect.Type) {
+	if err != nil {
+		panic(fmt.Errorf("the stored result of a step is no %v: %w", into, err))
+	}
+}
+
+// checkReply returns an error if the reply of a question, perhaps from another release, would be
+// misread.
+func (x *listed) checkReply(data []byte) error {
+	if x.reply == nil {
+		return nil
+	}
+	if changes := x.reply(data); changes != nil {
+		return fmt.Errorf("the reply of %v has changed: %s", x.name, strings.Join(changes, "; "))
+	}
+	return nil
+}

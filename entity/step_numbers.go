@@ -1,0 +1,73 @@
+package entity
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/sheaf-go/sheaf/internal/base/varint"
+)
+
+// A method may put a [Timer] or the id of a call into a step. Both come from a counter that also
+// numbers the steps and the queue, and so has moved on by the next run. The holder therefore keeps
+// what its last run has drawn, and the next run gets the same for the same timer or call.
+
+// reservation is what a run has drawn for one timer or call.
+type reservation struct {
+	sort  uint64 // digest of the receiver and the type; a call has no receiver
+	body  uint64 // digest of the fields
+	timer Timer
+	call  string
+}
+
+func sortOf(to, name string) uint64 { return xxh3.HashString(to + " " + name) }
+
+// reservations returns those of the timers and calls that the run has staged.
+func (t *Turn) reservations() (all []reservation) {
+	for i := range t.added {
+		if x := &t.added[i]; x.From == "" { // or else it is a schedule
+			all = append(all, reservation{sortOf(x.To, x.Name), xxh3.Hash(x.Body), x.Timer, x.Call})
+		}
+	}
+	return all
+}
+
+// reclaim returns what the run before has drawn for a timer or a call; zero if nothing. After a
+// migration the fields have other bytes, so failing those, the first of the sort will do.
+func (t *Turn) reclaim(to string, e *encoded) reservation {
+	if t.steps == nil || len(t.steps.reserved) == 0 {
+		return reservation{}
+	}
+	left, sort, body := t.steps.reserved, sortOf(to, e.name), xxh3.Hash(e.body)
+	i := slices.IndexFunc(left, func(r reservation) bool { return r.sort == sort && r.body == body })
+	if i < 0 {
+		i = slices.IndexFunc(left, func(r reservation) bool { return r.sort == sort })
+	}
+	if i < 0 {
+		return reservation{}
+	}
+	found := left[i]
+	t.steps.reserved = slices.Delete(left, i, i+1)
+	return found
+}
+
+// encodeReservations writes the fields of each in their order: numbers as varints, and the text after
+// its length.
+func encodeReservations(all []reservation) string {
+	var data []byte
+	for _, r := range all {
+		for _, n := range [...]uint64{r.sort, r.body, uint64(r.timer)} {
+			data = binary.AppendUvarint(data, n)
+		}
+		data = varint.AppendText(data, r.call)
+	}
+	return string(data)
+}
+
+func parseReservations(encoded string) (all []reservation) {
+	for r := varint.NewReader([]byte(encoded)); r.Len() > 0 && !r.Failed(); {
+		all = append(all, reservation{r.Uint(), r.Uint(), Timer(r.Uint()), string(r.Text())})
+	}
+	return all
+}

@@ -1,0 +1,143 @@
+package local
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// An entity cannot refuse the command of a source, of Send or of another entity, however many queue
+// behind the one that holds it. Nor can its vnode stop taking them, since the holder needs epochs
+// to end. So the inputs wait at their beginning (I8): the source or producer that has filled the
+// queue, or all of them if entities have, since nobody knows which input causes those commands.
+
+// fullQueueLooks is the number of looks after which the report of another instance has lapsed. It is
+// repeated at each look of its own watcher.
+const fullQueueLooks = 4
+
+// FullQueues lists the entities of the whole cluster whose queues hold back inputs. Nearly always
+// there are none.
+type FullQueues struct {
+	mu     sync.Mutex // guards the maps, and is held while all is replaced
+	own    map[vnode.ID][]extension.FullQueue
+	others map[string]*fullQueueReport // by instance
+
+	all atomic.Pointer[map[string]string] // the key of one entity for each origin; nil if none is full
+}
+
+type fullQueueReport struct {
+	queues []extension.FullQueue
+	looks  int // since it came
+}
+
+// SetOwn replaces the full queues of a vnode of this instance. It reports whether that has changed
+// the result of [FullQueues.Own].
+func (f *FullQueues) SetOwn(v vnode.ID, queues []extension.FullQueue) (changed bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	before := f.ownByOrigin()
+	if f.own == nil {
+		f.own = map[vnode.ID][]extension.FullQueue{}
+	}
+	f.own[v] = queues
+	if len(queues) == 0 {
+		delete(f.own, v)
+	}
+	f.publish()
+	return !maps.Equal(before, f.ownByOrigin())
+}
+
+// Own returns what the other instances must know: one entity for each origin.
+func (f *FullQueues) Own() (queues []extension.FullQueue) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for origin, key := range f.ownByOrigin() {
+		queues = append(queues, extension.FullQueue{Key: key, Origin: origin})
+	}
+	return queues
+}
+
+func (f *FullQueues) ownByOrigin() map[string]string {
+	keys := map[string]string{}
+	for _, queues := range f.own {
+		addFullQueues(keys, queues)
+	}
+	return keys
+}
+
+// addFullQueues keeps the least key of each origin, so that the result depends on no order.
+func addFullQueues(keys map[string]string, queues []extension.FullQueue) {
+	for _, q := range queues {
+		keys[q.Origin] = min(cmp.Or(keys[q.Origin], q.Key), q.Key)
+	}
+}
+
+// Heard replaces the full queues of another instance.
+func (f *FullQueues) Heard(instance string, queues []extension.FullQueue) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.others == nil {
+		f.others = map[string]*fullQueueReport{}
+	}
+	f.others[instance] = &fullQueueReport{queues: queues}
+	f.publish()
+}
+
+// look forgets the reports of instances that have ended, or whose last word was lost.
+func (f *FullQueues) look() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.others) == 0 {
+		return
+	}
+	maps.DeleteFunc(f.others, func(_ string, r *fullQueueReport) bool {
+		r.looks++
+		return r.looks >= fullQueueLooks
+	})
+	f.publish()
+}
+
+func (f *FullQueues) publish() {
+	keys := f.ownByOrigin()
+	for _, r := range f.others {
+		addFullQueues(keys, r.queues)
+	}
+	if len(keys) == 0 {
+		f.all.Store(nil)
+		return
+	}
+	f.all.Store(&keys)
+}
+
+// Holding returns the key of an entity for whose queue a source or producer has to wait; empty if
+// there is none.
+func (f *FullQueues) Holding(origin string) string {
+	keys := f.all.Load()
+	if keys == nil {
+		return ""
+	}
+	return cmp.Or((*keys)[origin], (*keys)[layout.Sent])
+}
+
+// Describe adds them to a status.
+func (f *FullQueues) Describe(st *api.Status) {
+	keys := f.all.Load()
+	if keys == nil {
+		return
+	}
+	for _, origin := range slices.Sorted(maps.Keys(*keys)) {
+		who := "events of " + origin
+		if origin == layout.Sent {
+			who = "all sources and producers, since entities have filled it"
+		}
+		st.Held = append(st.Held, fmt.Sprintf("the full queue of entity %.200q holds back %s", (*keys)[origin], who))
+	}
+}

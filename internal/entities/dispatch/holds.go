@@ -1,0 +1,108 @@
+package dispatch
+
+import (
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// A term does two things for the commands that hold their entities.
+//
+// It marks the store at the first of them. Only a marked store is searched for holders, by a new
+// term and by a release that is opened, so a program without steps pays for no search.
+//
+// And it is their alarm clock. With FollowSources the app's time waits for the sources, which may
+// in turn wait for the queue behind a holder that sleeps. A held entity takes no data in, so its
+// holder goes by the machine's clock.
+
+// holds is that part of a term. Its lock is taken after that of the term.
+type holds struct {
+	marking sync.Once
+
+	mu     sync.Mutex             // guards alarms
+	alarms map[string]*time.Timer // by the key of the entity
+}
+
+// takeHold takes a notice about a holder.
+func (t *term) takeHold(n *pending.Notice) {
+	if !steer.Of(t.Newest()).Holds {
+		t.holds.marking.Do(func() { t.goroutines.Go(t.markStore) })
+	}
+	if n.Due != 0 {
+		t.setAlarm(n.Key, n.Item, time.UnixMilli(n.Due))
+	}
+}
+
+// markHolds names the problem of a term that cannot mark the store.
+const markHolds = "record that commands wait for steps"
+
+func (t *term) markStore() {
+	defer t.Report(api.ProblemCall, markHolds, nil)
+	writer := vnode.Member{Instance: "sheaf-steps", Incarnation: uuid.Must(uuid.NewV7())}
+	for pauses, failures := backoff.ForIO(), 0; ; failures++ {
+		_, err := t.Ledger.Amend(t.ctx, writer, t.Newest(), func(n, _ *backend.Record) error {
+			steer.Of(n).Holds = true
+			return nil
+		})
+		t.Poll()
+		if failures > 0 && t.ctx.Err() == nil {
+			t.Report(api.ProblemCall, markHolds, err)
+		}
+		if err == nil || pauses.Wait(t.ctx) != nil {
+			return
+		}
+	}
+}
+
+// setAlarm tells an entity at some time to look at its holder, in place of an earlier alarm. An
+// alarm for a holder that has ended does no harm.
+func (t *term) setAlarm(key, item string, at time.Time) {
+	h := &t.holds
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if t.ctx.Err() != nil {
+		return
+	}
+	if earlier := h.alarms[key]; earlier != nil {
+		earlier.Stop()
+	}
+	var alarm *time.Timer
+	alarm = time.AfterFunc(time.Until(at), func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if h.alarms[key] == alarm { // or else it was replaced, or the term has ended
+			delete(h.alarms, key)
+			t.goroutines.Go(func() { t.ring(key, item) })
+		}
+	})
+	h.alarms = setIn(h.alarms, key, alarm)
+}
+
+// ring gives the entity the order to retry, until that is durable or the term has ended.
+func (t *term) ring(key, item string) {
+	retry := Message{Key: key, Item: item, Head: pending.Head{Form: pending.Retry}}
+	for pauses := backoff.ForIO(); ; {
+		if t.outbox.ask(t.ctx, inside.Once{}, retry) == nil || pauses.Wait(t.ctx) != nil {
+			return
+		}
+	}
+}
+
+// stopAlarms follows the end of the term's context.
+func (h *holds) stopAlarms() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, alarm := range h.alarms {
+		alarm.Stop()
+	}
+	h.alarms = nil
+}

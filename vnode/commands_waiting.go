@@ -1,0 +1,82 @@
+package vnode
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
+)
+
+// This file keeps the commands of entities moving that wait for steps; see entity/hold.go. A step's
+// end only makes its command due, which then runs in a wake-up. Wake-ups otherwise run after a
+// seal, so each step would cost one more epoch.
+
+// waitingCommands is what one activation knows of them.
+type waitingCommands struct {
+	continued []string // the keys whose wake-ups run right after the current batch
+	urgent    bool     // a command waits for turns that no note has
+
+	// full has the entities whose queues hold back some input. A new activation learns of each
+	// again with the next command for it.
+	full map[extension.FullQueue]struct{}
+}
+
+// Continue implements [extension.Turn].
+func (c commandTurn) Continue(key string) {
+	x := &c.a.waits
+	if c.a.doing != "wake" && (len(x.continued) == 0 || x.continued[len(x.continued)-1] != key) {
+		x.continued = append(x.continued, key)
+	}
+}
+
+// Urge implements [extension.Turn].
+func (c commandTurn) Urge() { c.a.waits.urgent = true }
+
+// commandsDue returns the time up to which the wake-ups of entities are due in a view. Before the
+// app's time has begun, that still covers what is to run at once.
+func commandsDue(v *View) Millis { return max(v.Clock, 1) }
+
+// runContinued follows a batch, and runs the wake-ups of the keys that its turns have named.
+func (a *actorCore) runContinued() {
+	keys := a.waits.continued
+	if len(keys) == 0 || a.stopped {
+		return
+	}
+	a.waits.continued = nil
+	a.runWakeups(func() int { return a.turns.wakeCommands(commandsDue(a.rules.view), keys) })
+
+	// The keys have sent so much that some wake-ups are left for the next epoch.
+	if a.paced {
+		a.hurry()
+	}
+}
+
+// QueueIsFull implements [extension.Turn].
+func (c commandTurn) QueueIsFull(key string) {
+	a, x := c.a, &c.a.waits
+	queue := extension.FullQueue{Key: key, Origin: a.turn.origin}
+	if _, known := x.full[queue]; known {
+		return
+	}
+	if x.full == nil {
+		x.full = map[extension.FullQueue]struct{}{}
+	}
+	x.full[queue] = struct{}{}
+	a.reportFullQueues()
+}
+
+// QueueHasRoom implements [extension.Turn].
+func (c commandTurn) QueueHasRoom(key string) {
+	full := c.a.waits.full
+	had := len(full)
+	maps.DeleteFunc(full, func(q extension.FullQueue, _ struct{}) bool { return q.Key == key })
+	if len(full) != had {
+		c.a.reportFullQueues()
+	}
+}
+
+func (a *actorCore) reportFullQueues() {
+	if a.host != nil && !a.watch.Dismissed() {
+		a.host.SetFullQueues(a.id, slices.Collect(maps.Keys(a.waits.full)))
+	}
+}
