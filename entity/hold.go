@@ -17,7 +17,7 @@ import (
 )
 
 // This file follows a command from its first step to its end. Meanwhile it is the holder of its
-// entity, whose state nothing else changes (I25). All of it runs on the goroutine of the vnode.
+// entity, whose state nothing else changes (I26). All of it runs on the goroutine of the vnode.
 //
 //	first run ── Wait ─▶ undone ─▶ suspend ─▶ startSteps ◀─────────────────── Wait
 //	                                              │                            │

@@ -44,7 +44,10 @@ func (es *entities) judgeHolder(s anyState, x *inside.Trial) error {
 		j.role = laterRun
 		v.occasion.trace = "" // the run is no part of the caller's trace
 		err = v.run(j, i)
-		if _, needed := errors.AsType[insisted](err); needed || !isFault(err) {
+
+		// A panic beyond the stored steps may be that of the running release too, which has not got
+		// so far. It only makes the command wait.
+		if _, is := errors.AsType[unfollowed](err); !is {
 			return nil
 		}
 	}

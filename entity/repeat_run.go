@@ -88,7 +88,9 @@ func (v *visit) rejectedRun(cause error) (Event, error) {
 		v.suspendRun(&p, s)
 		return Event{}, nil
 	}
-	if _, barred := errors.AsType[extension.Barred](cause); barred {
+	_, barred := errors.AsType[extension.Barred](cause)
+	awaitsLevel := errors.Is(cause, sheaf.ErrLevel) && needsLaterRelease(cause)
+	if barred || awaitsLevel {
 		v.putBack(&p, cause) // the command has not run
 		return Event{}, nil
 	}

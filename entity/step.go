@@ -143,7 +143,7 @@ func (t *Turn) Interrupt(why error) bool {
 // mustDecode panics unless a stored result was decoded. Its command then waits for another release.
 func mustDecode(err error, into reflect.Type) {
 	if err != nil {
-		panic(fmt.Errorf("the stored result of a step is no %v: %w", into, err))
+		panic(unfollowed{fmt.Errorf("the stored result of a step is no %v: %w", into, err)})
 	}
 }
 

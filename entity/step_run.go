@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
@@ -139,7 +140,7 @@ func (t *Turn) start(x *newStep, of *valueType) started {
 	}
 	if x.Name != pending.ValueName {
 		if err := t.host.Record().Require(layout.Level8, stepsFeature); err != nil {
-			panic(err)
+			panic(inside.Lacking{Err: err}) // so the command waits for the level, unless its caller does
 		}
 	}
 	x.head.Trace = t.trace
@@ -215,12 +216,14 @@ func (t *Turn) verdict(err error) error {
 	s := t.steps
 	_, refused := errors.AsType[insisted](err)
 	switch {
+	case isFault(err) && !refused && !s.suspended && len(s.left) > 0:
+		return &panicked{unfollowed{err}}
 	case isFault(err) && !refused && !s.suspended:
 		return err
 
 	// It starts nothing and does not end, so a random number in a request cannot charge twice.
 	case len(s.left) > 0:
-		return &panicked{omitted(&t.schedule[s.left[0]])}
+		return &panicked{unfollowed{omitted(&t.schedule[s.left[0]])}}
 	case s.suspended || s.running || slices.ContainsFunc(s.fresh, takesTime):
 		return &suspension{fresh: s.fresh, returned: !s.suspended, timers: t.timers, reserved: t.reservations()}
 	case t.role != laterRun || err == nil || refused:
@@ -230,6 +233,11 @@ func (t *Turn) verdict(err error) error {
 	}
 	return &lastRefusal{err, t.oversights(true)}
 }
+
+// unfollowed is the fault of a run that has not started all stored steps, or cannot read a result.
+type unfollowed struct{ error }
+
+func (e unfollowed) Unwrap() error { return e.error }
 
 func takesTime(x newStep) bool { return x.Name != pending.ValueName }
 

@@ -24,15 +24,21 @@ import (
 type (
 	kinds    struct{ Register *Register }
 	Register struct{ Value int64 }
-	// swap stores a value, and answers with the one before.
+	// swap stores a value, and answers with the one before. Every fourth does so by way of a step.
 	swap struct{ Value int64 }
+	echo struct{ Value int64 }
 )
 
-func (s swap) Answer(_ *entity.Turn, r *Register) (int64, error) {
-	old := r.Value
+func (s swap) Answer(t *entity.Turn, r *Register) (old int64, err error) {
+	old = r.Value
 	r.Value = s.Value
+	if s.Value%4 == 0 {
+		return entity.AskStep(t, "echo", echo{old}).Wait()
+	}
 	return old, nil
 }
+
+func (e echo) Answer(*entity.Turn, *Register) (int64, error) { return e.Value, nil }
 
 func TestMain(m *testing.M) { campaign.Main(m, runMember) }
 
@@ -53,7 +59,7 @@ func runMember(c sheaf.Config, args []string) error {
 		return linkedTransport{own, at, self}, err
 	})
 	c.Retain = 4 // so a member that wakes finds its records collected
-	in, err := sheaf.Open(ctx, c, entity.NewApp[kinds]("registers", entity.Answers[swap]()))
+	in, err := sheaf.Open(ctx, c, entity.NewApp[kinds]("registers", entity.Answers[swap](), entity.Answers[echo]()))
 	if err != nil {
 		return err
 	}

@@ -133,7 +133,7 @@ type Turn[E any] interface {
 // CopyField is the field in which a request or a command of a bundle has a copy of its sender.
 const CopyField = "Data"
 
-// Lacking is the fault of a bundle's turn that needs a later release of the program.
+// Lacking is the fault of a turn that needs a later release of the program, or a higher level.
 type Lacking struct{ Err error }
 
 func (e Lacking) Error() string { return e.Err.Error() }
