@@ -16,10 +16,12 @@ func (p *plan) Check(app inside.Bundles) error {
 		return err
 	}
 	var faults []error
-	for i, s := range p.active[:len(p.active)-1] {
-		if next := p.active[i+1]; s.sort == childSort && s.isPermanent(app) && !next.permanent {
+	for i, s := range p.active {
+		later := p.active[i+1:]
+		next := slices.IndexFunc(later, func(x step) bool { return x.mayTurnBack() })
+		if s.sort == childSort && next >= 0 && s.isPermanent(app) {
 			faults = append(faults, fmt.Errorf("step %q may undo the saga, but the child of step %q has a step "+
-				"without a compensation: give that step one, or move the child to the end", next.name, s.name))
+				"without a compensation: give that step one, or move the child to the end", later[next].name, s.name))
 		}
 	}
 	return errors.Join(faults...)
@@ -51,5 +53,5 @@ func (s *step) isPermanent(app inside.Bundles) bool {
 		return s.permanent
 	}
 	steps := app.RulesOf(s.child.kind).(*plan).active
-	return steps[len(steps)-1].isPermanent(app) // such steps come last
+	return slices.ContainsFunc(steps, func(x step) bool { return x.isPermanent(app) })
 }

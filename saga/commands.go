@@ -12,7 +12,6 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/inside"
-	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // Start is the command that begins a saga. While the saga is kept, the same command again does nothing,
@@ -88,14 +87,15 @@ func (p *plan) hashOf(input any) (uint64, error) {
 
 // open begins a saga.
 func (r run) open(input any, own private) error {
+	if err := r.requireLevel(r.plan); err != nil {
+		return err
+	}
 	assign(r.data, input)
 	*r.State = State{ID: r.turn.ID(), Status: Running, Private: own}
 	r.Steps = make([]StepState, 0, len(r.active))
 	for _, s := range r.active {
-		if s.sort == childSort {
-			if err := r.bundle.Require(layout.Level7, childFeature); err != nil {
-				return err
-			}
+		if s.condition != nil {
+			r.Private.Conditional = append(r.Private.Conditional, s.name)
 		}
 		permanent := s.isPermanent(r.bundle.App())
 		r.Steps = append(r.Steps, StepState{Name: s.name, Sort: s.sort, Status: Pending, Permanent: permanent})
@@ -156,10 +156,13 @@ func (r run) cancelFor(why error) error {
 	if x.Permanent {
 		return fmt.Errorf("%w: step %q cannot be undone", ErrTooLate, x.Name)
 	}
+	if r.committed() {
+		return fmt.Errorf("%w: step %q follows one that cannot be undone", ErrTooLate, x.Name)
+	}
 
 	r.turnBack(why)
 	switch x.Sort {
-	case waitSort:
+	case waitSort, sleepSort:
 		r.fail(x, why)
 	case childSort:
 		r.undoChild(x.Name)

@@ -18,7 +18,9 @@
 // [Start], [Signal] and [Cancel] are commands like any other, so they can also come from a source,
 // over HTTP, or from another entity.
 //
-// A saga either completes every step, or runs the compensation (in the API, the undoing) of each step
+// A step may also let time pass, with [Sleep], and [If] skips a step unless a condition holds.
+//
+// A saga either completes its steps, or runs the compensation (in the API, the undoing) of each step
 // that may have had an effect, even if the process crashes in between. It runs one step or compensation
 // at a time. A compensation that fails is a status warning, and is retried until it succeeds. If an
 // operator ends it instead, its step is [Abandoned], and may still stand.

@@ -101,9 +101,17 @@ func jobParts(steps ...saga.Step[Job]) []entity.Part {
 
 func (l *lab) tryOpen(a app) (err error) {
 	l.crash()
-	ctx := storehook.With(l.t.Context(), func(backend.Objects) backend.Objects { return l.store })
-	l.in, err = sheaf.Open(ctx, sheaf.Config{State: backend.Config{VnodeCapacity: 2, Level: l.level}}, a)
+	l.in, err = sheaf.Open(l.hooked(), l.config(), a)
 	return err
+}
+
+// hooked returns a context that leads to the lab's store.
+func (l *lab) hooked() context.Context {
+	return storehook.With(l.t.Context(), func(backend.Objects) backend.Objects { return l.store })
+}
+
+func (l *lab) config() sheaf.Config {
+	return sheaf.Config{State: backend.Config{VnodeCapacity: 2, Level: l.level}}
 }
 
 func (l *lab) open(steps ...saga.Step[Job]) {

@@ -20,8 +20,8 @@ import (
 // in which a repeated [Start] does nothing, and is then removed.
 //
 // A saga keeps the steps with which it began, so a release may add some, or change their order. A
-// release that lacks a step, or an undoing, needs a higher App.Version, and is refused while a saga may
-// still need that; see [Step.Retired].
+// release that lacks a step, an undoing or a condition needs a higher App.Version, and is refused while a
+// saga may still need that; see [Step.Retired].
 // [entity.MigrateFrom] converts S, also in the calls that are pending.
 func New[S any](keep time.Duration, steps ...Step[S]) entity.Part {
 	p := &plan{kind: reflect.TypeFor[S](), typed: new(adapter[S]), keep: keep}
@@ -89,7 +89,7 @@ func (p *plan) faultOf(s step, earlier []step) error {
 	unknown := slices.IndexFunc(s.sets, func(field string) bool { return !slices.Contains(p.fields.names, field) })
 	switch {
 	case s.sort == "":
-		return errors.New("it is zero: use saga.Call, saga.Tell, saga.Wait or saga.Child")
+		return errors.New("it is zero: use saga.Call, saga.Tell, saga.Wait, saga.Sleep or saga.Child")
 	case s.name == "" || len(s.name) > 100 || strings.ContainsFunc(s.name, odd):
 		return errors.New("its name needs 1 to 100 letters, digits and the signs _ and -")
 	case slices.ContainsFunc(earlier, func(x step) bool { return x.name == s.name }):
@@ -98,12 +98,15 @@ func (p *plan) faultOf(s step, earlier []step) error {
 		return fmt.Errorf("its signal is to set %q, but the fields are %q", s.sets[unknown], p.fields.names)
 	case s.permanent && s.limits.GiveUpAfter != 0:
 		return errors.New("it has no compensation, so it must not give up: leave GiveUpAfter out")
-	case permanent >= 0 && !s.permanent && !s.retired:
+	case permanent >= 0 && s.mayTurnBack() && !s.retired:
 		return fmt.Errorf("it may undo the saga, but the earlier step %q has no compensation: "+
 			"give that step one, even one that does nothing, or move it to the end", earlier[permanent].name)
 	}
 	return s.fault
 }
+
+// mayTurnBack reports whether a step may undo the saga, and so must not follow a point of no return.
+func (s *step) mayTurnBack() bool { return !s.permanent && s.sort != sleepSort }
 
 // list adds the commands, and the calls of each step.
 func (p *plan) list(b *inside.Bundle[entity.Part]) {
@@ -117,6 +120,9 @@ func (p *plan) list(b *inside.Bundle[entity.Part]) {
 	for _, s := range p.steps {
 		if s.retired {
 			b.Marks = append(b.Marks, retiredMark+s.name)
+		}
+		if s.condition != nil {
+			b.Marks = append(b.Marks, conditionMark+" "+s.name)
 		}
 		switch s.sort {
 		case callSort:

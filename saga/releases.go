@@ -10,7 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 )
 
-// Retired returns the step for a release in which new sagas skip it, while those that began with it
+// Retired returns the step for a release in which new sagas leave it out, while those that began with it
 // still run it and undo it. Once all of those have ended, a later release can leave the step out
 // without a stop of the cluster. Like any change of the steps, both need a higher App.Version there.
 func (s Step[S]) Retired() Step[S] {
@@ -27,7 +27,7 @@ func activeStep(part string, had func(part, field string) bool) string {
 	switch mark, step, _ := strings.Cut(part, " "); {
 	case strings.HasPrefix(part, fromChildPrefix):
 		name = strings.TrimPrefix(part, fromChildPrefix)
-	case mark == tellSort || mark == waitSort:
+	case mark == tellSort || mark == waitSort || mark == sleepSort || mark == conditionMark:
 		name = step
 	case had(part, ".Insists") || had(part, ".Undone"): // a doRequest or an undoRequest
 		name = part
@@ -55,9 +55,17 @@ func (p *plan) judge(data any, stored []byte) error {
 		return &backend.TypeError{Value: "state", Changes: []string{change}, Remedy: "copy that field"}
 	}
 	for _, x := range s.Steps {
-		if _, err := p.stepFor(x); err != nil && s.needs(x) {
+		if !s.needs(x) {
+			continue
+		}
+		deployed, err := p.stepFor(x)
+		remedy := "keep it, with Step.Retired, until the sagas that began with it have ended"
+		if err == nil && deployed.condition == nil && s.isUndecided(x) {
+			err = conditionGone(x.Name)
+			remedy = "keep saga.If, even with a condition that always holds, until no saga has that step ahead"
+		}
+		if err != nil {
 			change := fmt.Sprintf("%v, and the saga %.200q needs it", err, p.typed.key(s.ID))
-			remedy := "keep it, with Step.Retired, until the sagas that began with it have ended"
 			return &backend.TypeError{Value: "state", Changes: []string{change}, Remedy: remedy}
 		}
 	}

@@ -18,8 +18,9 @@ import (
 // that is running or undoing, and waits for the outcome of that:
 //
 //	pending ──▶ running ──▶ done ──▶ undoing ──▶ undone
-//	               │  └── in doubt ──────┘  └──▶ abandoned
-//	               └──▶ failed
+//	   │           │  └── in doubt ──────┘  └──▶ abandoned
+//	   │           └──▶ failed
+//	   └──▶ skipped
 type run struct {
 	*plan
 	*State
@@ -85,7 +86,7 @@ func (r run) proceed() {
 		if next == nil {
 			r.end(Done)
 		} else {
-			r.begin(next)
+			r.reach(next)
 		}
 		return
 	}
@@ -118,6 +119,8 @@ func (r run) begin(x *StepState) {
 	s := r.mustStep(x)
 	x.Status = Running
 	switch {
+	case x.Sort == sleepSort:
+		r.sleep(x, s)
 	case x.Sort != waitSort:
 		if err := r.send(x, s); err != nil {
 			r.fail(x, err)
@@ -158,7 +161,7 @@ func (r run) tell(x *StepState, s *step) error {
 
 func (r run) undo(x *StepState) {
 	x.Status = Undoing
-	if x.Sort == waitSort {
+	if !hasEffect(x.Sort) {
 		r.endUndoing(x, nil)
 	} else if err := r.sendUndoing(x); err != nil {
 		r.endUndoing(x, err)

@@ -9,8 +9,8 @@ import (
 )
 
 // Signal is the command that ends a [Wait]. It may come before that step, and only the first for a step
-// counts. It is refused with [ErrTooLate] if the saga is being undone. A saga that began without the step
-// ignores it.
+// counts. It is refused with [ErrTooLate] if the saga is being undone. A saga that began without the step,
+// or has skipped it, ignores it.
 //
 // Before the start, a caller that waits for the answer gets [entity.ErrNotFound]. From a source, from
 // Producer.Send or from [entity.Send], the signal waits an hour for the start, and is refused only then.
@@ -45,6 +45,8 @@ func (r run) signal(name string, set any, strict bool) error {
 		return fmt.Errorf("the saga has no step %.100q that waits for a signal", name)
 	case x.Signalled:
 		return r.ignoreSignal(name, "an earlier one has counted", strict)
+	case x.Status == Skipped:
+		return r.ignoreSignal(name, "the saga has skipped that step", strict)
 	case r.Status != Running:
 		return fmt.Errorf("%w: %s", ErrTooLate, r.Failure)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
@@ -44,8 +45,9 @@ type private struct {
 	Parent    *link      `cbor:",omitempty"`
 	Overtaken *snapshot  `cbor:",omitempty"` // the fields before a signal overtook the child that runs
 
-	// From level 8 on: the fields that signals have set while this step runs.
-	Confirmed []string `cbor:",omitempty"`
+	// From level 8 on.
+	Confirmed   []string `cbor:",omitempty"` // the fields that signals have set while this step runs
+	Conditional []string `cbor:",omitempty"` // the steps that had a condition when the saga began
 
 	// At any level, since an older release has neither of the features that read them.
 	FirstInput uint64   `cbor:",omitempty"` // the former Input, once a migration has cleared that
@@ -55,19 +57,23 @@ type private struct {
 // StepState says how far one step of a saga is.
 type StepState struct {
 	Name      string
-	Sort      string // "call", "tell", "wait" or "child"
+	Sort      string // "call", "tell", "wait", "sleep" or "child"
 	Status    Status
 	Failure   string `json:",omitempty"` // of the step, or of its undoing
 	Signalled bool   `json:",omitempty"` // the signal for a wait has come
 	Permanent bool   `json:",omitempty"` // it has no undoing
+
+	// Until is the time for which the end of a sleep was set. It is zero unless the step has slept.
+	Until time.Time `json:",omitzero"`
 }
 
 // Status is that of a saga or of a step.
 type Status string
 
-// The statuses. Only a step can be pending, failed or abandoned.
+// The statuses. Only a step can be pending, skipped, failed or abandoned.
 const (
 	Pending   Status = "pending" // it has not begun
+	Skipped   Status = "skipped" // its condition did not hold; see [If]
 	Running   Status = "running"
 	Done      Status = "done"
 	Failed    Status = "failed" // without an effect
@@ -76,7 +82,7 @@ const (
 	Abandoned Status = "abandoned" // an operator has ended its undoing, or a step that had to succeed
 )
 
-// Ended reports whether all steps are done, or all are undone.
+// Ended reports whether all steps that were not skipped are done, or all are undone.
 func (s *State) Ended() bool { return s.Status == Done || s.Status == Undone }
 
 var (
@@ -198,7 +204,7 @@ func (s *State) needs(x StepState) bool {
 	case Pending:
 		return s.Status == Running
 	case Done:
-		return s.mayUndo() && x.Sort != waitSort
+		return s.mayUndo() && hasEffect(x.Sort)
 	}
 	return x.Status == Running || x.Status == Undoing
 }

@@ -9,14 +9,14 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 )
 
-// Step is a step of the sagas of kind S. [Call], [Tell], [Wait] and [Child] return one. Its name is
-// stored, and has letters, digits and the signs _ and -.
+// Step is a step of the sagas of kind S. [Call], [Tell], [Wait], [Sleep] and [Child] return one, and [If]
+// gives it a condition. Its name is stored, and has letters, digits and the signs _ and -.
 //
 // An undoing sees the fields as its step left them. Only those that were zero have later values.
 //
 // A call or a command with a nil undoing is a point of no return. Once it has begun, [Cancel] is refused,
-// and once it is done, each later step is tried until it succeeds. So no later step may wait or have an
-// undoing, and none of them may give up. A step without an effect needs an undoing that does nothing.
+// and once it is done, each later step is tried until it succeeds. So no later step may be a [Wait] or have
+// an undoing, and none of them may give up. A step without an effect needs an undoing that does nothing.
 type Step[S any] struct{ step step }
 
 // step is a [Step] without its type. The data of its functions points to the kind.
@@ -27,6 +27,8 @@ type step struct {
 	retired   bool
 	fault     error // why it cannot be used
 
+	condition func(data any) bool // nil if it always runs
+
 	call     func(ctx context.Context, callID string, data any) error
 	undoCall undoFunc
 	limits   entity.CallLimits
@@ -34,6 +36,8 @@ type step struct {
 	tell, undoTell func(data any) entity.Event
 
 	child *childStep
+
+	length func(data any, now time.Time) time.Duration // of a sleep
 
 	// Of a wait.
 	patience time.Duration
@@ -45,8 +49,12 @@ const (
 	callSort  = "call"
 	tellSort  = "tell"
 	waitSort  = "wait"
+	sleepSort = "sleep"
 	childSort = "child"
 )
+
+// hasEffect reports whether the steps of a sort act outside of their saga.
+func hasEffect(sort string) bool { return sort != waitSort && sort != sleepSort }
 
 var errNilFunction = errors.New("its function is nil")
 

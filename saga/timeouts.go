@@ -7,8 +7,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
-// timeUp ends the wait for a signal. Before level 7 it also ends that for the call of a saga that was
-// cancelled.
+// timeUp ends a sleep, or the wait for a signal. Before level 7 it also ends the wait for the call of a
+// saga that was cancelled.
 type timeUp[S any] struct{}
 
 func (timeUp[S]) Apply(t *entity.Turn, data *S) error {
@@ -18,6 +18,10 @@ func (timeUp[S]) Apply(t *entity.Turn, data *S) error {
 
 func (r run) timeOut() {
 	x := r.current()
+	if x.Sort == sleepSort {
+		r.succeed(x)
+		return
+	}
 	if x.Sort != waitSort {
 		if r.turn.CancelCall(r.callID(x.Name)) {
 			r.doubt(x, ErrCancelled)

@@ -22,6 +22,7 @@ type sagaState struct {
 type stepState struct {
 	Name, Sort, Status, Failure string
 	Signalled, Permanent        bool
+	Until                       time.Time
 }
 
 type sagaLink struct{ Key, Step string }
@@ -29,10 +30,13 @@ type sagaLink struct{ Key, Step string }
 // Stored words of package saga.
 const (
 	running   = "running"
+	done      = "done"
+	skipped   = "skipped"
 	undoing   = "undoing"
 	undone    = "undone"
 	abandoned = "abandoned"
 	waitSort  = "wait"
+	sleepSort = "sleep"
 )
 
 // current returns the index of the step that runs or is being undone; -1 if there is none.
@@ -46,6 +50,12 @@ func (s *sagaState) status() string {
 		return abandoned
 	}
 	return s.Status
+}
+
+// committed reports whether the saga has passed a point of no return.
+func (s *sagaState) committed() bool {
+	passed := func(x stepState) bool { return x.Permanent && (x.Status == done || x.Status == abandoned) }
+	return slices.ContainsFunc(s.Steps, passed)
 }
 
 // Step is a step of a saga.
@@ -66,7 +76,9 @@ func (s *State) explainSaga(e *Entity) {
 	saga := &s.saga
 	e.Status = Visible(saga.status())
 	e.Steps = s.steps()
-	e.Offers = s.sagaOffers()
+	if !saga.committed() { // or else it refuses a cancel, also in a sleep
+		e.Offers = s.sagaOffers()
+	}
 	if parent := saga.Private.Parent; parent != nil {
 		e.Parent = KeyText(parent.Key)
 	}
@@ -88,10 +100,16 @@ func (s *State) explainSaga(e *Entity) {
 		e.Doing = "Undoing " + step.Name + e.since(began)
 	case step.Sort == waitSort && !saga.Steps[i].Signalled:
 		e.Doing = "Waiting for the signal " + step.Name + e.since(began)
+	case step.Sort == sleepSort:
+		e.Doing = "Sleeping at " + step.Name + " until " + saga.Steps[i].Until.UTC().Format(time.RFC3339) + "."
 	default:
 		e.Doing = "Running " + step.Name + e.since(began)
 	}
-	if left, has := e.onlyTimer(); has {
+	switch left, has := e.onlyTimer(); {
+	case !has:
+	case step.Sort == sleepSort:
+		e.Next = "It continues in " + Roughly(left) + "."
+	default:
 		e.Next = "It times out in " + Roughly(left) + "."
 	}
 	if step.Child != "" && e.Next == "" {
@@ -104,6 +122,9 @@ func (s *State) explainSaga(e *Entity) {
 
 func (s *State) explainEnd(e *Entity) {
 	e.Doing = "All steps are done."
+	if slices.ContainsFunc(e.Steps, func(x Step) bool { return x.Status == skipped }) {
+		e.Doing = "All steps are done or skipped."
+	}
 	if s.saga.Status == undone {
 		e.Doing = sentence("The saga was undone: " + Visible(s.saga.Failure))
 	}
