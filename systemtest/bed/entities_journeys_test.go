@@ -16,8 +16,9 @@ import (
 )
 
 // Journey is a saga. It books a seat with the [agency], holds money in a till, waits for an approval,
-// and pays the agency. Releases after the first add a step, which stamps the till. Its log starts and
-// approves it twice, and its end says how it must end. In some schedules it also takes an [Insurance].
+// and pays the agency. Releases after the first add a step, which stamps the till. At the newest level
+// some journeys skip that, and a sleep follows it. Its log starts and approves it twice, and its end says
+// how it must end. In some schedules it also takes an [Insurance].
 type Journey struct {
 	Revised
 	Saga     saga.State
@@ -81,6 +82,9 @@ func (j Journey) release() entity.Event {
 	return entity.Telling(j.till(), withhold{Revised: j.Revised, Held: -j.Fare, Flaw: Flaw{MendedIn: j.MendedIn}})
 }
 
+func (j Journey) needsStamp() bool    { return j.N%3 > 0 }
+func (j Journey) rest() time.Duration { return time.Duration(j.N%4) * 300 * time.Millisecond }
+
 func stamping(stamps int) func(Journey) entity.Event {
 	return func(j Journey) entity.Event {
 		return entity.Telling(j.till(), withhold{Revised: j.Revised, Stamps: stamps})
@@ -105,6 +109,10 @@ func journeyParts(a *agency, x releases, version int) []entity.Part {
 	}
 	if version > 0 {
 		steps = slices.Insert(steps, 1, saga.Tell("stamp", stamping(1), stamping(-1)))
+	}
+	if version > 0 && a.w.level == 0 { // no older level is held
+		steps[1] = saga.If(Journey.needsStamp, steps[1])
+		steps = slices.Insert(steps, 2, saga.Sleep("rest", Journey.rest))
 	}
 	parts := []entity.Part{
 		saga.New(long, steps...),
@@ -182,7 +190,8 @@ func (t *travel) compare(all *shopStates, revision Revised) error {
 		till := want[j.till()]
 		if j.Saga.Status == saga.Done {
 			till.Held += j.Fare
-			if j.hasStep("stamp") {
+			// The release that has added the sleep has also given the stamp a condition.
+			if j.hasStep("stamp") && (j.needsStamp() || !j.hasStep("rest")) {
 				till.Stamps++
 			}
 		}

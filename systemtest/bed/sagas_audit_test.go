@@ -14,6 +14,9 @@ func (m *market) audit() {
 	for _, d := range m.deals {
 		for _, s := range d.steps {
 			m.checkMoney(effect{d.n, s.index})
+			if s.skipped {
+				m.checkUntouched(d, s)
+			}
 		}
 		// A deleted deal has left its effects as they were. The parent answers for a removed child.
 		if state := m.sealed.sagaOf(d); state != nil {
@@ -60,6 +63,24 @@ func (m *market) checkMoney(at effect) {
 	}
 }
 
+// checkUntouched checks that a step whose condition does not hold was neither tried nor undone.
+func (m *market) checkUntouched(d *deal, s dealStep) {
+	at := effect{d.n, s.index}
+	paid, repaid := m.paymentsOf(at)
+	if m.outside.bookingOf(at).of != nil || len(paid)+len(repaid) > 0 {
+		m.failf("a skipped step has acted: %v", at)
+	}
+	if s.sort != childStep {
+		return
+	}
+	if m.sealed.sagaOf(d.child) != nil {
+		m.failf("a skipped step has acted: %v has started its child", at)
+	}
+	for _, sub := range d.child.steps {
+		m.checkUntouched(d.child, sub)
+	}
+}
+
 // checkReason checks that a saga has ended as its commands allow.
 func (m *market) checkReason(d *deal, state *saga.State) {
 	hasFailed := func(x saga.StepState) bool { return x.Failure != "" }
@@ -85,6 +106,11 @@ func (m *market) checkSteps(d *deal, state *saga.State) {
 		switch {
 		case isAbandoned(x) && m.ordered[customerOf(d.key())]:
 			m.count("abandoned steps", 1)
+		case x.Status == saga.Skipped && d.steps[i].skipped:
+			m.count("skipped steps", 1)
+		case d.steps[i].skipped && (done || x.Status != saga.Pending && d.hitches[i] != cannotDecide),
+			x.Status == saga.Skipped:
+			m.failf("%v is %s, against its condition", at, x.Status)
 		case isAbandoned(x), done != (x.Status == saga.Done):
 			m.failf("%v is %s in a saga that is %s", at, x.Status, state.Status)
 		case done && d.steps[i].sort == waitStep && (!x.Signalled || m.sealed.dataOf(d).Tip == d.input().Tip):
@@ -106,9 +132,9 @@ func (m *market) checkEffect(d *deal, s dealStep, want bool) {
 			m.failf("%v does not say that its child has an abandoned step", at)
 		}
 		for _, sub := range d.child.steps {
-			m.checkEffect(d.child, sub, want)
+			m.checkEffect(d.child, sub, want && !sub.skipped)
 		}
-	case s.sort == waitStep, stands == want:
+	case s.sort == waitStep, s.sort == sleepStep, stands == want:
 	case stands && b.forgotten, !stands && b.undoingForgotten:
 		// After going back the saga has taken the other branch, for a reason that was checked.
 		m.count("effects that going back leaves to the operator", 1)

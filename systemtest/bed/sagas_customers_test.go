@@ -27,8 +27,9 @@ type deal struct {
 	signalledEarly     map[int]bool // by step
 
 	// Only the operator uses these.
+	started time.Time    // when its start was first given
 	since   time.Time    // none of its deadlines counts from an earlier time
-	expired map[int]bool // the steps whose deadlines were seen to have passed
+	expired map[int]bool // the steps whose deadlines or sleeps were seen to have passed
 }
 
 // hitch is what goes wrong with a step, in each try.
@@ -38,7 +39,8 @@ const (
 	noHitch      hitch = "-"
 	refuses      hitch = "refuses"
 	neverUndoes  hitch = "never undoes"
-	panics       hitch = "panics"        // the function that begins a command or a child
+	panics       hitch = "panics"        // the function that begins a command, a sleep or a child
+	cannotDecide hitch = "cannot decide" // its condition panics
 	neverAnswers hitch = "never answers" // a service, which books all the same if that can be undone
 	dawdles      hitch = "dawdles"       // the function of a call ignores its context
 )
@@ -59,6 +61,9 @@ func (d *deal) root() *deal {
 // several only past a point of no return, where a saga continues without the result of an abandoned step.
 func (d *deal) centsBefore(step int) (possible []int) {
 	for _, s := range slices.Backward(d.steps[:step]) {
+		if s.skipped {
+			continue
+		}
 		switch s.sort {
 		case childStep:
 			return append(possible, d.child.centsBefore(len(d.child.steps))...)
@@ -67,7 +72,7 @@ func (d *deal) centsBefore(step int) (possible []int) {
 			if !s.insists {
 				return possible
 			}
-		case tellStep, waitStep:
+		case tellStep, waitStep, sleepStep:
 		}
 	}
 	return append(possible, d.input().Cents)
@@ -113,25 +118,42 @@ func (m *market) drawCustomer() {
 }
 
 func (m *market) drawDeal(kind, id string, steps []dealStep) *deal {
-	d := &deal{n: len(m.deals), kind: kind, id: id, steps: steps, signalledEarly: map[int]bool{}, expired: map[int]bool{}}
+	d := &deal{n: len(m.deals), kind: kind, id: id, signalledEarly: map[int]bool{}, expired: map[int]bool{}}
+	d.steps = m.drawSkips(steps)
 	possible := map[stepSort][]hitch{
 		callStep:  {refuses, neverUndoes, neverAnswers, neverAnswers, dawdles},
 		tellStep:  {refuses, refuses, neverUndoes, panics},
 		childStep: {noHitch, panics},
+		sleepStep: {noHitch, panics},
 		waitStep:  {noHitch},
 	}
 	inStart := true // the step may begin in the turn of the start, which a panic would reject
-	for _, s := range steps {
+	for _, s := range d.steps {
 		h := oneOf(m.plan, possible[s.sort]...)
-		if m.plan.draw(3) > 0 || h == panics && inStart {
+		if s.conditional && m.plan.draw(4) == 0 {
+			h = cannotDecide
+		}
+		if m.plan.draw(3) > 0 || (h == panics || h == cannotDecide) && inStart {
 			h = noHitch
 		}
 		d.hitches = append(d.hitches, h)
-		inStart = inStart && s.sort == waitStep
+		inStart = inStart && s.mayPassAtOnce()
 	}
 	m.deals = append(m.deals, d)
-	m.tracef("deal %d is %s, with the hitches %q", d.n, d.key(), d.hitches)
+	m.tracef("deal %d is %s, with the hitches %q and the steps %+v", d.n, d.key(), d.hitches, d.steps)
 	return d
+}
+
+// drawSkips returns the steps of a plan for one deal. A step that it skips is no point of no return.
+func (m *market) drawSkips(plan []dealStep) (steps []dealStep) {
+	committed := false
+	for _, s := range plan {
+		s.skipped = s.conditional && m.plan.draw(2) == 0
+		s.insists = committed
+		committed = committed || s.permanent && !s.skipped
+		steps = append(steps, s)
+	}
+	return steps
 }
 
 // drawWishes draws the commands for a deal and its child.
@@ -199,6 +221,7 @@ func (m *market) serveCustomers() (left bool) {
 func (m *market) give(x wish) {
 	m.tracef("WISH %v, direct: %v", x.event, x.direct)
 	if x.starts != nil {
+		x.starts.started = time.Now().Truncate(time.Millisecond) // as the time of a turn
 		x.starts.since = time.Now()
 	}
 	if x.direct {

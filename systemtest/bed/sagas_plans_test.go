@@ -41,6 +41,7 @@ const (
 	callStep  stepSort = "call"
 	tellStep  stepSort = "tell"
 	waitStep  stepSort = "wait"
+	sleepStep stepSort = "sleep"
 	childStep stepSort = "child"
 )
 
@@ -51,6 +52,16 @@ type dealStep struct {
 	permanent bool // it has no undoing
 	insists   bool // it follows such a step
 	givesUp   bool
+
+	conditional bool
+	skipped     bool          // only in the steps of a [deal]: its condition does not hold
+	length      time.Duration // of a sleep
+	until       time.Time     // or else its end
+}
+
+// mayPassAtOnce reports whether the next step may begin in the same turn as this one.
+func (s dealStep) mayPassAtOnce() bool {
+	return s.skipped || s.sort == waitStep || s.sort == sleepStep && s.length == 0
 }
 
 func (s dealStep) name() string { return fmt.Sprint(s.sort, s.index) }
@@ -63,10 +74,10 @@ const (
 // drawPlans draws the steps of both kinds.
 func (m *market) drawPlans() {
 	m.childKeep = oneOf(m.plan, time.Millisecond, 1000*time.Hour)
-	m.steps = m.drawSteps(2+m.plan.draw(3), oneOf(m.plan, 0, 0, 1, 2))
+	m.steps = m.drawSteps(2+m.plan.draw(4), oneOf(m.plan, 0, 0, 1, 2, 3))
 	noReturn := 0
 	if s := &m.steps[m.plan.draw(len(m.steps))]; !s.insists && m.plan.draw(3) > 0 {
-		*s = dealStep{index: s.index, sort: childStep, permanent: s.permanent}
+		*s = dealStep{index: s.index, sort: childStep, permanent: s.permanent, conditional: s.conditional}
 		if s.permanent {
 			noReturn = 1 + m.plan.draw(2)
 		}
@@ -81,6 +92,15 @@ func (m *market) drawSteps(undoable, permanent int) (steps []dealStep) {
 		if !s.permanent && m.plan.draw(4) == 0 {
 			s.sort = waitStep
 		}
+		if i != undoable && m.plan.draw(5) == 0 { // also after the point of no return
+			s.sort = sleepStep
+			s.permanent = false
+			s.length = oneOf(m.plan, 0, 0, 300*time.Millisecond, 3*time.Second)
+			if s.length == 0 && m.plan.draw(3) > 0 {
+				s.until = time.Now().Add(oneOf(m.plan, 2*time.Second, 8*time.Second))
+			}
+		}
+		s.conditional = m.plan.draw(3) == 0
 		s.givesUp = s.sort == callStep && !s.permanent && m.plan.draw(2) == 0
 		steps = append(steps, s)
 	}
@@ -95,18 +115,47 @@ func hasStep(steps []dealStep, sort stepSort) bool {
 func dealPart[S Deal | Subdeal](b *broker, keep time.Duration, plan []dealStep) entity.Part {
 	var steps []saga.Step[S]
 	for _, s := range plan {
+		var step saga.Step[S]
 		switch s.sort {
 		case callStep:
-			steps = append(steps, dealCall[S](b, s))
+			step = dealCall[S](b, s)
 		case tellStep:
-			steps = append(steps, dealTell[S](b.m, s))
+			step = dealTell[S](b.m, s)
 		case waitStep:
-			steps = append(steps, saga.Wait[S](s.name(), dealDeadline, "Price"))
+			step = saga.Wait[S](s.name(), dealDeadline, "Price")
+		case sleepStep:
+			step = dealSleep[S](b.m, s)
 		case childStep:
-			steps = append(steps, dealChild[S](b.m, s))
+			step = dealChild[S](b.m, s)
 		}
+		if s.conditional {
+			step = saga.If(func(data S) bool { return b.m.decide(Deal(data), s) }, step)
+		}
+		steps = append(steps, step)
 	}
 	return saga.New(keep, steps...)
+}
+
+// decide is the condition of a step. If it ran again after a later step, it would find another price.
+func (m *market) decide(d Deal, s dealStep) bool {
+	at := effect{d.N, s.index}
+	if m.hitchOf(at) == cannotDecide {
+		panic(errRefused)
+	}
+	m.checkPrice(at, d.Price)
+	return !m.deals[d.N].steps[s.index].skipped
+}
+
+func dealSleep[S Deal | Subdeal](m *market, s dealStep) saga.Step[S] {
+	if !s.until.IsZero() {
+		return saga.SleepUntil(s.name(), func(S) time.Time { return s.until })
+	}
+	return saga.Sleep(s.name(), func(data S) time.Duration {
+		if m.hitchOf(effect{Deal(data).N, s.index}) == panics {
+			panic(errRefused)
+		}
+		return s.length
+	})
 }
 
 func dealCall[S Deal | Subdeal](b *broker, s dealStep) saga.Step[S] {

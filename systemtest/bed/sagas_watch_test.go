@@ -125,7 +125,28 @@ func (m *market) look() {
 				d.expired[i] = true
 				m.checkDeadline(d, d.steps[i])
 			}
+			if hasSlept(d.steps[i], x) && !d.expired[i] {
+				d.expired[i] = true
+				m.checkSleep(d, d.steps[i], x)
+			}
 		}
+	}
+}
+
+func hasSlept(s dealStep, x saga.StepState) bool {
+	return s.sort == sleepStep && (x.Status == saga.Done || x.Status == saga.Undone)
+}
+
+// checkSleep checks that a sleep that is over had its time, unless an operator has ended it.
+func (m *market) checkSleep(d *deal, s dealStep, x saga.StepState) {
+	m.count("sleeps", 1)
+	at := effect{d.n, s.index}
+	if s.length > 0 && x.Until.Sub(d.root().started) < s.length {
+		m.failf("a sleep is too short: %v was set to end at %v", at, x.Until)
+	}
+	now := time.Now()
+	if (now.Before(x.Until) || now.Before(s.until)) && !m.hurried[customerOf(d.key())] {
+		m.failf("a sleep is too short: %v is over before %v", at, cmp.Or(x.Until, s.until))
 	}
 }
 
