@@ -218,6 +218,22 @@ func (m *market) serveCustomers() (left bool) {
 	return left
 }
 
+// cancelSleepers cancels some deals that were seen asleep. A drawn cancel seldom comes as late as a sleep
+// after a point of no return.
+func (m *market) cancelSleepers() {
+	sleeps := func(x saga.StepState) bool { return x.Sort == string(sleepStep) && x.Status == saga.Running }
+	for _, d := range m.deals {
+		if d.n%3 > 0 || d.parent != nil || d.cancelled || d.deleted { // or it might reach the next deal
+			continue
+		}
+		if state := m.sealed.sagaOf(d); state != nil && slices.ContainsFunc(state.Steps, sleeps) {
+			m.count("cancels in a sleep", 1)
+			d.cancelled = true
+			m.give(wishOf(d.id, saga.Cancel[Deal]{}))
+		}
+	}
+}
+
 func (m *market) give(x wish) {
 	m.tracef("WISH %v, direct: %v", x.event, x.direct)
 	if x.starts != nil {

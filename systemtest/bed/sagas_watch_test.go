@@ -101,6 +101,7 @@ func (m *market) watchFor(span time.Duration) {
 	for ; span > 0 && !m.failed(); span -= lookEvery {
 		<-time.After(min(span, lookEvery))
 		m.look()
+		m.cancelSleepers()
 	}
 }
 
