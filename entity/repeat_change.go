@@ -52,12 +52,13 @@ func (t *Turn) handOver(r *pending.Recurrence, old, rule *calendar.Rule, now int
 	switch {
 	case earlier:
 		r.Handover.Then = first
+		r.Handover.Missed += overdue
 	case overdue > 0 && t.host.Record().Require(layout.Level8, handoverFeature) == nil:
 		r.Handover = pending.Handover{Spec: r.Spec, Until: now, Then: first}
 		return
 	default:
 		r.Due = first
+		r.Missed += overdue
 	}
-	r.Missed += overdue
 	r.Skipped += overdue
 }

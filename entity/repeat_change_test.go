@@ -41,6 +41,23 @@ func TestChangedScheduleHandsOverWhatItOwes(t *testing.T) {
 	}
 }
 
+// Each run lasts 100 s, so the schedule falls behind. The time 00:04 belongs to the second zone, which
+// is replaced before the first has had its runs.
+func TestTimeMissedDuringAHandoverCountsForTheRunAfterIt(t *testing.T) {
+	inBubble(t, func(_ *testing.T, b *branch) {
+		b.open(choreApp(nil))
+		for _, change := range []struct {
+			second int
+			zone   string
+		}{{0, ""}, {210, "UTC"}, {250, "Etc/UTC"}} {
+			until(0, change.second)
+			b.repeat(entity.Schedule{Cron: eachMinute, Zone: change.zone, CatchUp: 9}, chore{Legs: 1})
+		}
+		until(6, 30)
+		b.wantResults("a", "00:01, 00:02, 00:03, 00:05+1")
+	})
+}
+
 // redeclare changes the schedule job after a time, several times in one turn.
 type redeclare struct {
 	After     time.Duration

@@ -175,9 +175,9 @@ func (p *plan) command(key string) encoded {
 
 // advance records that the time which is due has had its run.
 func (p *plan) advance() {
+	p.Missed = 0 // first, since the end of a handover may add to it
 	p.SetDue(p.rule.Next(p.Due))
 	p.Planned = p.now
-	p.Missed = 0
 }
 
 // next returns the schedule as it waits for its time.

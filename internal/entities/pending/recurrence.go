@@ -48,13 +48,19 @@ type Handover struct {
 	Spec
 	Until int64 // the times of that spec count up to this one
 	Then  int64 // the first time of the present spec
+
+	// Missed counts the times of specs that have come and gone during the handover. They lie after
+	// Until, so only the run at Then has missed them.
+	Missed int64
 }
 
 func (r *Recurrence) numbers() [7]*int64 {
 	return [...]*int64{(*int64)(&r.Every), &r.CatchUp, &r.Overlap, &r.Due, &r.Planned, &r.Missed, &r.Skipped}
 }
 
-func (h *Handover) numbers() [3]*int64 { return [...]*int64{(*int64)(&h.Every), &h.Until, &h.Then} }
+func (h *Handover) numbers() [4]*int64 {
+	return [...]*int64{(*int64)(&h.Every), &h.Until, &h.Then, &h.Missed}
+}
 
 // DueSpec returns the spec of which Due is a time.
 func (r *Recurrence) DueSpec() Spec {
@@ -69,6 +75,7 @@ func (r *Recurrence) SetDue(at int64) {
 	r.Due = at
 	if h := r.Handover; h.Until != 0 && at > h.Until {
 		r.Due = h.Then
+		r.Missed += h.Missed
 		r.Handover = Handover{}
 	}
 }
