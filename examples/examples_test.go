@@ -35,6 +35,7 @@ func TestOutputIsRight(t *testing.T) {
 		"avro":     "ann has 500 EUR\nann has 750 EUR\nbob has 900 USD\ndead: payments/0 at 2 is \"hello\"\n",
 		"bank": "account 1: {Cents:300 Closed:false}\naccount 2: {Cents:200 Closed:false}\naccount 3: {Cents:0 Closed:true}\n" +
 			"{transfer 2 1 900}: the account is closed, or its balance is too low\n",
+		"cart": "ann's total: 300\nbob: request rejected: sold out; cups left: 1\nreceipt: 300 cents from visa\n",
 		"fraud": "payment 1: 900 cents today, alarm false\npayment 2: 1800 cents today, alarm false\npayment 3: 2700 cents today, alarm true\n" +
 			"payment 4: 3700 cents today, alarm false\n",
 		"orders": "order 1: paid\norder 2: declined\norder 3: paid\norder 4: sold out\n" +

@@ -1,0 +1,181 @@
+// Command cart has commands that wait: a cart asks a product for stock, charges a card, and then
+// answers its caller.
+//
+//	go run ./cart
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/entity"
+)
+
+type (
+	kinds struct {
+		Cart    *Cart
+		Product *Product
+	}
+	// Cart holds the pieces that a customer has claimed.
+	Cart struct {
+		Items []string
+		Cents int
+	}
+	// Product has some pieces left, each at a price in cents.
+	Product struct{ Left, Price int }
+)
+
+var (
+	errSoldOut  = errors.New("sold out")
+	errDeclined = errors.New("the card was declined")
+	errGaveUp   = errors.New("the customer has given up")
+)
+
+type restock struct{ Pieces, Price int }
+
+func (c restock) Apply(_ *entity.Turn, p *Product) error {
+	p.Left += c.Pieces
+	if c.Price > 0 {
+		p.Price = c.Price
+	}
+	return nil
+}
+
+// claim takes one piece, and replies with its price.
+type claim struct{}
+
+func (claim) Answer(_ *entity.Turn, p *Product) (int, error) {
+	if p.Left == 0 {
+		return 0, errSoldOut
+	}
+	p.Left--
+	return p.Price, nil
+}
+
+// put adds an item, and replies with the cart's total.
+type put struct{ Item string }
+
+func (c put) Answer(t *entity.Turn, cart *Cart) (int, error) {
+	price, err := entity.AskStep(t, c.Item, claim{}).Wait()
+	if err != nil {
+		return 0, err
+	}
+	cart.Items = append(cart.Items, c.Item)
+	cart.Cents += price
+	return cart.Cents, nil
+}
+
+// putAll adds all of some items, or none.
+type putAll struct{ Items []string }
+
+func (c putAll) Answer(t *entity.Turn, cart *Cart) (int, error) {
+	var claims []entity.Step[int]
+	for _, item := range c.Items {
+		claims = append(claims, entity.AskStep(t, item, claim{}))
+	}
+	var claimed []string
+	var failure error
+	for i, step := range claims {
+		price, err := step.Wait()
+		if err != nil {
+			failure = err
+			continue
+		}
+		claimed = append(claimed, c.Items[i])
+		cart.Cents += price
+	}
+
+	if failure != nil {
+		for _, item := range claimed {
+			entity.TellStep(t, item, restock{Pieces: 1})
+		}
+		return 0, failure
+	}
+	cart.Items = append(cart.Items, claimed...)
+	return cart.Cents, nil
+}
+
+// checkOut pays, and replies with the receipt.
+type checkOut struct{ Card string }
+
+func (c checkOut) Answer(t *entity.Turn, cart *Cart) (string, error) {
+	receipt, err := entity.CallStep(t, charge{c.Card, cart.Cents}).Wait()
+	if err != nil {
+		return "", err
+	}
+	t.Delete()
+	return receipt, nil
+}
+
+// charge is the request to the payment service.
+type charge struct {
+	Card  string
+	Cents int
+}
+
+func (charge) Done(*entity.Turn, *Cart, string, error) {}
+
+// pay stands for the payment service, which would get the call's id as its idempotency key.
+func pay(_ context.Context, _ string, c charge) (string, error) {
+	if c.Card == "expired" {
+		return "", entity.Final(errDeclined)
+	}
+	return fmt.Sprintf("%d cents from %s", c.Cents, c.Card), nil
+}
+
+// giveUp interrupts the command that holds the cart, and replies whether there was one.
+type giveUp struct{}
+
+func (giveUp) Passes() {}
+
+func (giveUp) Answer(t *entity.Turn, _ *Cart) (bool, error) { return t.Interrupt(errGaveUp), nil }
+
+type payer = func(context.Context, string, charge) (string, error)
+
+func newApp(pay payer) sheaf.App[string, entity.Event, entity.State[kinds]] {
+	app := entity.NewApp[kinds]("shop",
+		entity.Applies[restock](), entity.Answers[claim](),
+		entity.Answers[put](), entity.Answers[putAll](), entity.Answers[checkOut](), entity.Answers[giveUp](),
+		entity.Calls(pay, entity.CallLimits{}),
+	)
+	app.Errors = []error{errSoldOut, errDeclined, errGaveUp}
+	return app
+}
+
+func main() {
+	dir, err := os.MkdirTemp("", "cart") // a real service keeps its folder
+	must(err)
+	defer func() { _ = os.RemoveAll(dir) }()
+	state := backend.Local(dir)
+	state.Journal = true // so no step waits for an epoch
+
+	ctx := context.Background()
+	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, newApp(pay))
+	must(err)
+	must(entity.Tell(ctx, in, "tea", restock{Pieces: 1, Price: 300}))
+	must(entity.Tell(ctx, in, "cup", restock{Pieces: 1, Price: 900}))
+
+	total, err := entity.Ask(ctx, in, "ann", put{"tea"})
+	must(err)
+	fmt.Println("ann's total:", total)
+
+	_, err = entity.Ask(ctx, in, "bob", putAll{[]string{"cup", "tea"}})
+	cup, _ := entity.Get[Product](ctx, in, "cup")
+	fmt.Printf("bob: %v; cups left: %d\n", err, cup.Left)
+
+	receipt, err := entity.AskOnce(ctx, in, sheaf.Once{ID: "order 17"}, "ann", checkOut{"visa"})
+	must(err)
+	fmt.Println("receipt:", receipt)
+	must(in.Close(ctx))
+}
+
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
