@@ -14,5 +14,7 @@
 // these together with the state, so each sent command and each result is applied exactly once, whatever
 // crashes. A command that returns an error or panics has no effect.
 //
+// A command can also wait for another entity or a service, and then answer: see [Step].
+//
 // A caller that retries its own command needs an idempotency key: see [AskOnce].
 package entity

@@ -47,9 +47,11 @@ func (es *entities) judgeHolder(s anyState, x *inside.Trial) error {
 
 		// A panic beyond the stored steps may be that of the running release too, which has not got
 		// so far. It only makes the command wait.
-		if _, is := errors.AsType[unfollowed](err); !is {
+		why, is := errors.AsType[unfollowed](err)
+		if !is {
 			return nil
 		}
+		err = why
 	}
 	change := fmt.Sprintf("the command %s waits for its steps, and this release cannot follow it: %v", holder.Name, err)
 	remedy := "keep its method until sheaf pending --sort holding shows none, and give the new one another name; " +

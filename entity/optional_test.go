@@ -43,6 +43,9 @@ type (
 	refusedPointer struct{}
 	refusedKind    struct{}
 	refusedRequest struct{ aRequest }
+	passesResult   struct{ aCommand }
+	passesPointer  struct{ aCommand }
+	passesKind     struct{ aRequest }
 	idResult       struct{ aRequest }
 	idText         struct{ aRequest }
 	idPointer      struct{ aRequest }
@@ -72,6 +75,10 @@ func (*refusedPointer) Refused(_ *entity.Turn, a *Account, _ error) { a.Results 
 func (refusedKind) Apply(*entity.Turn, *Account) error              { return errFunds }
 func (refusedKind) Refused(*entity.Turn, *Ledger, error)            {}
 func (refusedRequest) Refused(*entity.Turn, *Account, error)        {}
+
+func (passesResult) Passes() bool { return true }
+func (*passesPointer) Passes()    {}
+func (passesKind) Passes()        {}
 
 func (idResult) CallID() int      { return 1 }
 func (idText) CallID() ownText    { return "own" }
@@ -152,6 +159,15 @@ func calling[Q entity.Request[Account, bool]]() misuse {
 	}
 }
 
+// passing reports whether a command returns while its entity is held.
+func passing[C entity.Command[Account]](b *branch) string {
+	b.open(stepsApp(nil, nil, entity.Applies[C]()))
+	nap, began := b.begin("a", act{"nap", "5s"}), time.Now()
+	b.do(entity.Telling("a", *new(C)))
+	defer nap()
+	return map[bool]string{true: "[passed]", false: "[queued]"}[time.Since(began) < time.Second]
+}
+
 func emitting(sink sheaf.Sink[string]) misuse {
 	return func(b *branch) string {
 		app := entity.NewApp[Bank]("bank", entity.Applies[provoke]())
@@ -192,6 +208,9 @@ func TestEachOptionalMethodIsUsedOrNamed(t *testing.T) {
 		{optional.Refused, sending[refusedPointer](), "[refused]"},
 		{optional.Refused, sending[refusedKind](), "Refused has not run, since that takes a sender of the kind Ledger"},
 		{optional.Refused, calling[refusedRequest](), place},
+		{optional.Passes, sending[passesResult](), signature},
+		{optional.Passes, passing[passesPointer], "[passed]"},
+		{optional.Passes, calling[passesKind](), place},
 		{optional.CallID, calling[idResult](), signature},
 		{optional.CallID, calling[idText](), `[] id "own"`},
 		{optional.CallID, calling[idPointer](), `[] id "own"`},

@@ -223,7 +223,8 @@ func (t *Turn) verdict(err error) error {
 
 	// It starts nothing and does not end, so a random number in a request cannot charge twice.
 	case len(s.left) > 0:
-		return &panicked{unfollowed{omitted(&t.schedule[s.left[0]])}}
+		const remedy = "%w: go back to the code that began the command, or pass what differs through entity.Remember"
+		return &panicked{fmt.Errorf(remedy, unfollowed{omitted(&t.schedule[s.left[0]])})}
 	case s.suspended || s.running || slices.ContainsFunc(s.fresh, takesTime):
 		return &suspension{fresh: s.fresh, returned: !s.suspended, timers: t.timers, reserved: t.reservations()}
 	case t.role != laterRun || err == nil || refused:
@@ -242,8 +243,7 @@ func (e unfollowed) Unwrap() error { return e.error }
 func takesTime(x newStep) bool { return x.Name != pending.ValueName }
 
 func omitted(p *Pending) error {
-	return fmt.Errorf("an earlier run has started %s, and this run has not, or with other fields: "+
-		"go back to the code that began the command, or pass what differs through entity.Remember", p.stepText())
+	return fmt.Errorf("an earlier run has started %s, and this run has not, or with other fields", p.stepText())
 }
 
 // stepText names a step.
@@ -252,7 +252,7 @@ func (p *Pending) stepText() string {
 	case p.Name == pending.SleepName:
 		return p.Name
 	case p.Name == pending.ValueName:
-		return fmt.Sprintf("entity.Remember with a %s", p.Body)
+		return fmt.Sprintf("entity.Remember for the type %s", p.Body)
 	case p.Call != "" || p.To == "":
 		return "the call " + p.Name
 	}

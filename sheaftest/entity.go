@@ -24,7 +24,8 @@ type Entity[S any] struct {
 	// State is the state before the next turn, and after the last one. A test may set it.
 	State S
 	// OnStep returns the outcome of each step of a method, which is a value of the step's result type or
-	// an error. It is called once for each, also for a sleep. If it is nil, each step has the zero result.
+	// an error. It is called once for each, also for a sleep. A result of nil is the zero value, as are
+	// all results while OnStep is nil.
 	OnStep func(step Sent) (result any, err error)
 
 	t    *testing.T

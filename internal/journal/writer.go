@@ -17,7 +17,8 @@ import (
 // MaxBytes bounds the journal (I8). Beyond it, answers wait for epochs.
 const MaxBytes = 256 << 20
 
-// maxAge is how long notes wait for an epoch at most, whatever the time between epochs is. Views and commands in other processes cannot ask for one.
+// maxAge is how long notes wait for an epoch at most, whatever the time between epochs is.
+// Views and commands in other processes cannot ask for one.
 const maxAge = time.Second
 
 // maxUnasked is the size from which a frame is written although nobody waits for its notes.

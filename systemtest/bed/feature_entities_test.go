@@ -95,6 +95,7 @@ func (c *clerk) app() shopApp {
 		c.r.observingParts(),
 		giftParts(version),
 		transferParts(),
+		fetchParts(),
 		timerParts(),
 		patrolParts(c.warden, c.world),
 		burstParts(),

@@ -62,7 +62,8 @@ func (f *fair) isOfSource(coin string) bool {
 
 func (f *fair) drawQuests() {
 	for n := range 5 + f.plan.draw(6) {
-		q := &quest{name: fmt.Sprint("q", n), wallet: f.drawWallet(), delay: time.Duration(f.plan.draw(4000)) * time.Millisecond}
+		q := &quest{name: fmt.Sprint("q", n), wallet: f.drawWallet()}
+		q.delay = time.Duration(f.plan.draw(4000)) * time.Millisecond
 		q.way = oneOf(f.plan, askedOnce, askedOnce, askedPlainly, ofSource)
 		q.root = f.drawHop(q.name, 2)
 		q.root.Keeps = true

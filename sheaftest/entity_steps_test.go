@@ -1,0 +1,66 @@
+package sheaftest_test
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/sheaftest"
+)
+
+func TestMethodWithStepsRunsToItsEnd(t *testing.T) {
+	app, sink := bank(fakeMail), &sheaftest.Sink[int]{}
+	app.Outputs = []sheaf.Outlet{receipts.To(sink)}
+	ann := sheaftest.NewEntity[Account](t, app, "ann")
+	var slept time.Duration
+	did, err := ann.Run(func(t *entity.Turn, a *Account) error {
+		a.Cents++
+		entity.Emit(t, receipts, 1)
+		began := t.Now()
+		entity.Remember(t, uuid.New())
+		entity.TellStep(t, "bob", credit{3})
+		err := errors.Join(t.Sleep(time.Hour), t.Sleep(time.Minute))
+		slept = t.Now().Sub(began)
+		entity.Send(t, "cid", credit{4})
+		return err
+	})
+	succeeds(t, err)
+	equal(t, "the steps", did.Steps, []sheaftest.Sent{
+		{To: "Account/bob", Command: credit{3}}, {After: time.Hour}, {After: time.Minute},
+	})
+	equal(t, "the sent commands", did.Sent, []sheaftest.Sent{{To: "Account/cid", Command: credit{4}}})
+	equal(t, "the time", slept, 61*time.Minute)
+	equal(t, "the cents", ann.State.Cents, 1)
+	equal(t, "the messages", len(sink.All()), 1)
+}
+
+func TestMethodWhoseRunsDifferFailsTheTest(t *testing.T) {
+	for name, method := range map[string]func(*entity.Turn, *Account) error{
+		"a random field": func(t *entity.Turn, _ *Account) error {
+			_, err := entity.TellStep(t, "bob", credit{rand.Int()}).Wait()
+			return err
+		},
+		"a wait in a loop over a map": func(t *entity.Turn, _ *Account) error {
+			for id := range map[int]bool{1: true, 2: true, 3: true, 4: true} {
+				_, _ = entity.TellStep(t, fmt.Sprint(id), credit{1}).Wait()
+			}
+			return nil
+		},
+		"a step by chance": func(t *entity.Turn, _ *Account) error {
+			if rand.IntN(2) == 0 {
+				entity.TellStep(t, "bob", credit{1})
+			}
+			return t.Sleep(time.Second)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			says(t, sheaftest.NewEntity[Account](t, bank(fakeMail), "ann").CheckRun(method), "the runs of the method differ")
+		})
+	}
+}

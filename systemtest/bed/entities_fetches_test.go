@@ -1,0 +1,96 @@
+package bed_test
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sheaf-go/sheaf/entity"
+)
+
+// fetch is the errand with steps: an account of its own sleeps, and takes money from two shared
+// accounts at once. Either may refuse or have the bug, and so may the errand after its steps.
+// [TestCommandsThatWaitEndRight] has the cases whose outcome depends on how commands interleave.
+type fetch struct {
+	Revised
+	N      uint64
+	Nap    time.Duration
+	From   [2]int
+	Givers [2]Flaw
+	Own    Flaw
+}
+
+// handOut replies with the money that its account has given.
+type handOut struct {
+	Revised
+	N    uint64
+	Flaw Flaw
+}
+
+func fetchParts() []entity.Part {
+	return []entity.Part{entity.Applies[fetch](), entity.Answers[handOut]()}
+}
+
+// addFetches adds two such errands. Only the safe rules have steps.
+func (b *bank) addFetches(d *dice) {
+	if !b.releases.safe() {
+		return
+	}
+	for range 2 {
+		c := fetch{N: uint64(len(b.errands) + 1), Nap: oneOf(d, 0, 300*time.Millisecond, 3*time.Second)}
+		for i := range c.From {
+			c.From[i], c.Givers[i] = drawAccount(d), drawFlaw(d, b.releases)
+		}
+		c.Own.MendedIn = oneOf(d, 0, 0, b.releases.mendedIn)
+		b.errands = slices.Insert(b.errands, d.draw(len(b.errands)), errand(c))
+	}
+}
+
+func (c fetch) id() string { return fmt.Sprint("fetch ", c.N) }
+
+func (c fetch) event(r Revised) entity.Event {
+	c.Revised = r
+	return entity.Telling[Account](c.id(), c)
+}
+
+func (c fetch) Apply(t *entity.Turn, a *Account) error {
+	return c.Own.spoil(c.Revised, func() {
+		a.enter(t, c.Revised)
+		note(t, "fetches")
+		var steps []entity.Step[int]
+		for i, from := range c.From {
+			steps = append(steps, entity.AskStep(t, fmt.Sprint(from), handOut{c.Revised, c.N, c.Givers[i]}))
+		}
+		_ = t.Sleep(c.Nap) // nobody interrupts it
+		for _, step := range steps {
+			cents, _ := step.Wait()
+			a.Cents += cents
+		}
+	})
+}
+
+func (c handOut) Answer(t *entity.Turn, a *Account) (int, error) {
+	return int(c.N), c.Flaw.spoil(c.Revised, func() {
+		a.enter(t, c.Revised)
+		a.Cents -= int(c.N)
+	})
+}
+
+func (c fetch) plain(b *books) {
+	own := b.turn(c.id())
+	b.note(c.id(), "fetches")
+	for i, from := range c.From {
+		if !c.Givers[i].refused() {
+			b.turn(fmt.Sprint(from)).Cents -= int(c.N)
+			own.Cents += int(c.N)
+		}
+	}
+}
+
+// finalizeForSteps raises the level of the entities, for which their fetches wait.
+func (r *pipeline) finalizeForSteps() {
+	if r.shop != nil && r.level != 0 && r.bank.releases.safe() && !r.failed() {
+		r.shop.finalized = true
+		r.attend("sheaf finalize succeeds", r.shop.finalizeByCommand)
+	}
+}
