@@ -30,6 +30,7 @@ type load struct {
 const (
 	commandJob = "commands"
 	orderJob   = "orders"
+	cartJob    = "carts"
 	tripJob    = "three_calls"
 )
 
@@ -147,16 +148,22 @@ func (s *system) measure(l load) float64 {
 	ctx, cancel := context.WithTimeout(s.b.Context(), 3*time.Minute)
 	defer cancel()
 	c := &callers{system: s, load: l, made: make([]int64, l.callers), serials: map[serial]bool{}}
+	c.carts = make([]job.Cart, l.callers)
 	c.run(ctx, l.length()/4)
 	before, began := c.requests(), time.Now()
 	c.run(ctx, l.length())
-	return float64(c.requests()-before) / time.Since(began).Seconds()
+	rate := float64(c.requests()-before) / time.Since(began).Seconds()
+	if l.job == cartJob {
+		s.must(c.checkStocks(ctx))
+	}
+	return rate
 }
 
 type callers struct {
 	*system
-	load load
-	made []int64 // requests, by caller
+	load  load
+	made  []int64    // requests, by caller
+	carts []job.Cart // the last reply of the job carts, by caller
 
 	mu      sync.Mutex // guards serials
 	serials map[serial]bool
@@ -200,6 +207,9 @@ func (c *callers) request(ctx context.Context, caller int) error {
 	id, n := fmt.Sprint(c.load.callers, "-", caller), c.made[caller]
 	if c.load.job == tripJob {
 		return c.bookTrip(ctx, fmt.Sprint(id, "-", n))
+	}
+	if c.load.job == cartJob {
+		return c.fillCart(ctx, caller, id)
 	}
 	if c.load.job == commandJob {
 		count, err := job.Post[int64](ctx, c.client, c.url+"/Counter/"+id+"/add", job.Add{N: 1})

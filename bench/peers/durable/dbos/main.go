@@ -1,5 +1,6 @@
-// Command dbos serves the jobs with DBOS Transact, and has the entities as rows. A counter is one
-// statement without a workflow, and an order shares a transaction with its stock, as most would write them.
+// Command dbos serves the jobs with DBOS Transact, and has the entities as rows. As most would
+// write them, a counter is one statement without a workflow, and so is a cart with its stock. An
+// order shares a transaction with its stock.
 package main
 
 import (
@@ -18,10 +19,15 @@ import (
 
 const (
 	schema = `CREATE TABLE numbers (id text PRIMARY KEY, n bigint);
-		CREATE TABLE orders (id text PRIMARY KEY, serial bigint, receipt bigint)`
+		CREATE TABLE orders (id text PRIMARY KEY, serial bigint, receipt bigint);
+		CREATE TABLE carts (id text PRIMARY KEY, pieces bigint, last bigint, sum bigint)`
 	add     = `INSERT INTO numbers VALUES ($1, $2) ON CONFLICT (id) DO UPDATE SET n = numbers.n + $2 RETURNING n`
 	reserve = `WITH stock AS (` + add + `) INSERT INTO orders SELECT $3, n, 0 FROM stock RETURNING serial`
 	pay     = `UPDATE orders SET receipt = $2 WHERE id = $1 RETURNING receipt`
+	put     = `WITH stock AS (` + add + `) INSERT INTO carts SELECT $3, 1, n, n FROM stock
+		ON CONFLICT (id) DO UPDATE
+		SET pieces = carts.pieces + 1, last = excluded.last, sum = carts.sum + excluded.last
+		RETURNING pieces, last, sum`
 )
 
 type order struct{ ID, Item string }
@@ -109,6 +115,10 @@ func run(background context.Context) error {
 			return job.Paid{}, err
 		}
 		return handle.GetResult()
+	})
+	job.Handle(mux, "/Cart/{id}/put", func(request context.Context, id string, p job.Put) (c job.Cart, err error) {
+		err = pool.QueryRow(request, put, "stock/"+p.Item, 1, id).Scan(&c.Pieces, &c.Last, &c.Sum)
+		return c, err
 	})
 	job.Handle(mux, "/Trip/book", func(_ context.Context, _, trip string) (int64, error) {
 		handle, err := dbos.RunWorkflow(ctx, s.book, trip, dbos.WithWorkflowID(trip))

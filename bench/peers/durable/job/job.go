@@ -1,8 +1,10 @@
-// Package job has what the programs of all systems share. Each serves three routes, with POST and JSON:
+// Package job has what the programs of all systems share. Each serves four routes, with POST and JSON:
 //
 //	/Counter/{id}/add  Add    the new count, once that is durable
 //	/Order/{id}/place  Place  Paid, once the order has reserved its item, has called the service,
 //	                          and has that result durably
+//	/Cart/{id}/put     Put    Cart, once the cart has claimed a piece from the item's stock, and both
+//	                          have changed durably
 //	/Trip/book         an id  the last receipt, once a saga has made the calls of [Steps] durably
 //
 // The environment gives a program its address in LISTEN, that of the outside service in SERVICE, and
@@ -28,7 +30,17 @@ type (
 	Place struct{ Item string }
 	// Paid ends an order. Serial counts the reservations of its item, and the service gives Receipt.
 	Paid struct{ Serial, Receipt int64 }
+	// Put puts one piece of an item into a cart.
+	Put struct{ Item string }
+	// Cart is the state of a cart. A stock numbers the pieces that it gives out: Last is the serial
+	// number of the cart's newest piece, and Sum adds up those of all its pieces.
+	Cart struct{ Pieces, Last, Sum int64 }
 )
+
+// With returns the cart with one more piece.
+func (c Cart) With(serial int64) Cart {
+	return Cart{Pieces: c.Pieces + 1, Last: serial, Sum: c.Sum + serial}
+}
 
 // Client keeps a connection for each of many callers.
 type Client struct{ http *http.Client }

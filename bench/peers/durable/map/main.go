@@ -14,8 +14,9 @@ import (
 type shop struct {
 	client job.Client
 
-	mu      sync.Mutex // guards numbers
+	mu      sync.Mutex // guards the maps
 	numbers map[string]int64
+	carts   map[string]job.Cart
 }
 
 func (s *shop) add(id string, n int64) int64 {
@@ -35,6 +36,14 @@ func (s *shop) place(ctx context.Context, id string, p job.Place) (job.Paid, err
 	return job.Paid{Serial: serial, Receipt: receipt}, err
 }
 
+func (s *shop) put(_ context.Context, id string, p job.Put) (job.Cart, error) {
+	serial := s.add("stock/"+p.Item, 1)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.carts[id] = s.carts[id].With(serial)
+	return s.carts[id], nil
+}
+
 func (s *shop) book(ctx context.Context, _, trip string) (receipt int64, err error) {
 	for _, step := range job.Steps() {
 		receipt, err = s.client.Book(ctx, trip, step, receipt)
@@ -46,10 +55,11 @@ func (s *shop) book(ctx context.Context, _, trip string) (receipt int64, err err
 }
 
 func main() {
-	s := &shop{client: job.NewClient(), numbers: map[string]int64{}}
+	s := &shop{client: job.NewClient(), numbers: map[string]int64{}, carts: map[string]job.Cart{}}
 	mux := http.NewServeMux()
 	job.Handle(mux, "/Counter/{id}/add", s.count)
 	job.Handle(mux, "/Order/{id}/place", s.place)
+	job.Handle(mux, "/Cart/{id}/put", s.put)
 	job.Handle(mux, "/Trip/book", s.book)
 	log.Fatal(job.Serve(mux))
 }

@@ -24,6 +24,21 @@ func count(ctx restate.ObjectContext, a job.Add) (int64, error) {
 	return n + a.N, nil
 }
 
+// put has its cart under one key, which arrives with the invocation and takes one write.
+func put(ctx restate.ObjectContext, p job.Put) (job.Cart, error) {
+	cart, err := restate.Get[job.Cart](ctx, "cart")
+	if err != nil {
+		return job.Cart{}, err
+	}
+	serial, err := restate.Object[int64](ctx, "Stock", p.Item, "reserve").Request(job.Add{N: 1})
+	if err != nil {
+		return job.Cart{}, err
+	}
+	cart = cart.With(serial)
+	restate.Set(ctx, "cart", cart)
+	return cart, nil
+}
+
 type orders struct{ client job.Client }
 
 func (o orders) place(ctx restate.ObjectContext, p job.Place) (job.Paid, error) {
@@ -68,6 +83,7 @@ func main() {
 		Bind(restate.NewObject("Counter").Handler("add", restate.NewObjectHandler(count))).
 		Bind(restate.NewObject("Stock").Handler("reserve", restate.NewObjectHandler(count))).
 		Bind(restate.NewObject("Order").Handler("place", restate.NewObjectHandler(shop.place))).
+		Bind(restate.NewObject("Cart").Handler("put", restate.NewObjectHandler(put))).
 		Bind(restate.NewService("Trip").Handler("book", restate.NewServiceHandler(shop.book))).
 		Start(context.Background(), os.Getenv("LISTEN")))
 }

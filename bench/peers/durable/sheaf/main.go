@@ -21,6 +21,7 @@ type (
 		Order   *Order
 		Stock   *Stock
 		Trip    *Trip
+		Cart    *Cart
 	}
 	// Counter adds up.
 	Counter struct{ N int64 }
@@ -69,13 +70,14 @@ func run(ctx context.Context) error {
 	pay := func(ctx context.Context, _ string, c charge) (int64, error) { return client.Charge(ctx, c.Order) }
 	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, entity.NewApp[kinds]("jobs",
 		entity.Answers[add](), entity.Applies[place](), entity.Applies[reserve](), entity.Applies[reserved](),
-		entity.Calls(pay, entity.CallLimits{}), trips(client)))
+		entity.Calls(pay, entity.CallLimits{}), trips(client), entity.Answers[put](), entity.Answers[claim]()))
 	if err != nil {
 		return err
 	}
 
 	mux := http.NewServeMux()
 	mux.Handle("POST /Counter/{id}/add", web.Ask[add](in, web.Config[entity.Event]{}))
+	mux.Handle("POST /Cart/{id}/put", web.Ask[put](in, web.Config[entity.Event]{}))
 	job.Handle(mux, "/Order/{id}/place", func(ctx context.Context, id string, p place) (Order, error) {
 		if err := entity.Tell(ctx, in, id, p); err != nil {
 			return Order{}, err
