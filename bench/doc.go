@@ -52,6 +52,8 @@
 //     length of the run.
 //   - BenchmarkSources: the overhead of many sources: with a backlog, when idle, and on a slow
 //     network.
+//   - BenchmarkStep: commands that ask another entity and wait for its reply, compared with
+//     commands that answer at once.
 //   - BenchmarkTalk: events between keys, and a stream from one app to another.
 //   - BenchmarkThroughput: events per second and time between commits, by keys, vnodes, type of
 //     state and kind of input.
