@@ -1,0 +1,100 @@
+//go:build slow
+
+package early_test
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/testkit/disktest"
+)
+
+type (
+	// buy lets an order claim a piece from a stock, and answers with the piece's number.
+	buy   struct{ Item string }
+	claim struct{ N int }
+)
+
+func (c buy) Answer(t *entity.Turn, o *Order) (int, error) {
+	piece, err := entity.AskStep(t, c.Item, claim{1}).Wait()
+	if err != nil {
+		return 0, err
+	}
+	o.Replies++
+	return piece, nil
+}
+
+func (c claim) Answer(_ *entity.Turn, s *Stock) (int, error) {
+	// Time passes only once all else waits. So a sync that the order's first turn has started is
+	// under way by then, and cannot take the later notes along by luck.
+	<-time.After(syncTime / 10)
+	s.Taken += c.N
+	return s.Taken, nil
+}
+
+// A request has three turns: the order's first, the stock's, and the order's last. Somebody waits
+// only for the note of the last, whose sync takes the others along.
+func TestLoneRequestThroughTwoEntitiesCostsOneSync(t *testing.T) {
+	const requests, items = 200, 8
+	pauses := map[string]time.Duration{"back to back": 0, "across epochs": 37 * time.Millisecond}
+	for name, pause := range pauses {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var syncs atomic.Int64
+				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+				defer cancel()
+				in := openCounting(ctx, t, &syncs)
+				defer func() { must(0, in.Close(ctx)) }()
+
+				syncs.Store(0)
+				epochBefore := in.Status().Epoch
+				for n := range requests {
+					piece := must(entity.Ask(ctx, in, "cart", buy{fmt.Sprint(n % items)}))
+					if want := n/items + 1; piece != want {
+						t.Fatalf("request %d got piece %d, want %d", n, piece, want)
+					}
+					<-time.After(pause)
+				}
+				got, epochs := syncs.Load(), in.Status().Epoch-epochBefore
+				t.Logf("%d syncs and %d epochs", got, epochs)
+				if got != requests {
+					t.Errorf("%d requests took %d syncs beside %d epochs, want one each", requests, got, epochs)
+				}
+				if o := must(entity.Get[Order](ctx, in, "cart")); o.Replies != requests {
+					t.Errorf("the order has %d replies, want %d", o.Replies, requests)
+				}
+			})
+		})
+	}
+}
+
+// openCounting opens a shop whose journal counts its syncs, and seals a first request. Epochs are
+// slow, so that none answers a request before the journal does.
+func openCounting(ctx context.Context, t *testing.T, syncs *atomic.Int64) *entity.Instance[kinds] {
+	ctx = storehook.WithJournal(ctx, disktest.NewJournal(1).Mount(func() {
+		syncs.Add(1)
+		<-time.After(syncTime)
+	}))
+	ctx = storehook.With(ctx, func(own backend.Objects) backend.Objects {
+		slow := backendtest.NewFaults(own, 1)
+		slow.Add(backendtest.Rule{Op: backendtest.Create, Delay: writeTime})
+		return slow
+	})
+	state := backend.Local(t.TempDir())
+	state.VnodeCapacity = 16
+	state.Journal = true
+	app := entity.NewApp[kinds]("shop", entity.Answers[buy](), entity.Answers[claim]())
+	in := must(sheaf.Open(ctx, sheaf.Config{State: state}, app))
+	must(entity.Ask(ctx, in, "first", buy{"first"}))
+	must(0, in.Settle(ctx))
+	return in
+}
