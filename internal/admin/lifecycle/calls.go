@@ -35,7 +35,10 @@ func callsOf(n, before *backend.Record) *Calls {
 
 // count counts the calls and open sagas of a record. A state that it cannot read must not keep an
 // operator from going back, so that is no error of the operation.
-func (c *Calls) count(ctx context.Context, objects backend.Objects, rec *backend.Record, progress Progress) {
+//
+// If it meets a command that holds its entity, it marks n, which goes on from that record. The
+// coordinator marks a store only after the epoch of its first holder, so rec may lack the mark.
+func (c *Calls) count(ctx context.Context, objects backend.Objects, rec, n *backend.Record, progress Progress) {
 	if c == nil || !pending.HasEntities(rec) {
 		return
 	}
@@ -45,6 +48,9 @@ func (c *Calls) count(ctx context.Context, objects backend.Objects, rec *backend
 	c.Uncounted = scanner.Scan(ctx, rec, func(x *pending.Item) error {
 		if x.Sort() == pending.Call {
 			counts[x.Type()]++
+		}
+		if x.Sort() == pending.Holding {
+			steer.Of(n).Holds = true
 		}
 		return nil
 	})

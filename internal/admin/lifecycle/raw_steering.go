@@ -8,6 +8,7 @@ type rawSteering struct {
 	Orders []rawOrder `json:"orders,omitempty"`
 
 	Generations steer.Generations `json:"generations,omitzero"`
+	Holds       bool              `json:"holds,omitempty"`
 }
 
 type rawPause struct {
@@ -31,6 +32,7 @@ func rawSteeringOf(s *steer.Steering) (raw rawSteering) {
 		raw.Orders = append(raw.Orders, rawOrder{o.ID, []byte(o.Key), o.Item, []byte(o.Failure)})
 	}
 	raw.Generations = s.Generations
+	raw.Holds = s.Holds
 	return raw
 }
 
@@ -42,5 +44,6 @@ func (raw rawSteering) steering() (s steer.Steering) {
 		s.Orders = append(s.Orders, steer.Order{ID: o.ID, Key: string(o.Key), Item: o.Item, Failure: string(o.Failure)})
 	}
 	s.Generations = raw.Generations
+	s.Holds = raw.Holds
 	return s
 }
