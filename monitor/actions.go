@@ -120,6 +120,7 @@ func (es *entities) command(ctx context.Context, x *request, name string, c saga
 }
 
 // target returns the item that the operator has seen. The claim has made it durable, and with it its id.
+// It refuses a step that has ended since.
 func (es *entities) target(ctx context.Context, x *request) (*pending.Item, error) {
 	state, _, err := es.read(ctx, x.key)
 	if err != nil {
@@ -128,6 +129,11 @@ func (es *entities) target(ctx context.Context, x *request) (*pending.Item, erro
 	i := slices.IndexFunc(state.Items, func(p pending.Item) bool { return p.ID() == x.Target && p.Since == x.Since })
 	if i < 0 || x.Target == agenda.NoID {
 		return nil, refuse(http.StatusConflict, "nothing was done: item %q is no longer pending in %s", x.Target, x.Key)
+	}
+	if holder := state.Holder(); holder != nil {
+		if err := agenda.CheckOrder(&state.Items[i], holder); err != nil {
+			return nil, refuse(http.StatusConflict, "nothing was done: %v", err)
+		}
 	}
 	return &state.Items[i], nil
 }
@@ -161,7 +167,11 @@ func (es *entities) fail(ctx context.Context, x *request) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return "The request to fail it is stored.", es.amend(ctx, func(n, _ *backend.Record) error {
+	done := "The request to fail it is stored."
+	if item.Sort() == pending.Holding && item.Fault == "" {
+		done = "The request to interrupt it is stored."
+	}
+	return done, es.amend(ctx, func(n, _ *backend.Record) error {
 		_, err := agenda.Order(n, item, x.signed("failed by "+x.operator))
 		return err
 	})

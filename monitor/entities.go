@@ -165,6 +165,23 @@ func (es *entities) read(ctx context.Context, key string) (*explain.State, json.
 	return state, shown, err
 }
 
+// followTime bounds the reads of the entities that one waits for. Their members may be down, which may
+// be just why it waits.
+const followTime = 2 * time.Second
+
+// follow reads the entities that the holder of a state waits for.
+func (es *entities) follow(ctx context.Context, state *explain.State) {
+	ctx, cancel := context.WithTimeout(ctx, followTime)
+	defer cancel()
+	state.Follow(func(key string) (*explain.State, error) {
+		encoded, _, err := es.get(ctx, key)
+		if err != nil || encoded == nil {
+			return nil, err
+		}
+		return explain.NewApp(es.Newest()).Read(key, encoded)
+	})
+}
+
 func (es *entities) entity(r *http.Request) (*explain.Entity, error) {
 	key, err := parseKey(r.URL.Query().Get("key"))
 	if err != nil {
@@ -174,6 +191,7 @@ func (es *entities) entity(r *http.Request) (*explain.Entity, error) {
 	if err != nil {
 		return nil, err
 	}
+	es.follow(r.Context(), state)
 	answer, err := es.consult(r.Context(), state.Question())
 	e := state.Explain(time.Now(), answer)
 	if err != nil {

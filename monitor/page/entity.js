@@ -1,7 +1,7 @@
 // The page of one entity. The server words its sentences, so that sheaf why says the same.
 
 import { buttons } from "./actions.js";
-import { span } from "./charts.js";
+import { span, whole } from "./charts.js";
 import { asSentence, element, keyed, visible } from "./dom.js";
 
 const tones = {
@@ -44,11 +44,26 @@ export const waiterRow = (w, kinds = []) => keyed(w.Key, element("li", "",
   element("p", "quiet", `for ${span(Number(w.Age.rawJSON ?? w.Age))}`),
   element("p", "brief", w.Why, " ", element("span", "quiet", w.Next))));
 
+// alongTrail returns the parts of a text that names some keys in their order, with a link for each.
+function alongTrail(text, keys = []) {
+  const parts = [];
+  for (const key of keys) {
+    const start = text.indexOf(` in ${key}`) + " in ".length;
+    parts.push(text.slice(0, start), keyLink(key));
+    text = text.slice(start + key.length);
+  }
+  return [...parts, text];
+}
+
+// leading returns the item whose buttons the headline has.
+const leading = (e) => e.Hold?.Holder ?? (e.Pending?.[0].Stuck ? e.Pending[0] : null);
+
 function headline(e) {
-  const first = e.Pending?.[0], offers = [...((first?.Stuck && first.Offers) || []), ...(e.Offers ?? [])];
+  const offers = [...(leading(e)?.Offers ?? []), ...(e.Offers ?? [])];
   const section = element("section", `card full ${tones[e.Status] ?? ""}`,
     element("div", "title", element("h2", "", e.Key), statusPill(e.Status)),
-    element("p", "answer", element("b", "", e.Doing), " ", element("span", "why", e.Why), " ", e.Next),
+    element("p", "answer", element("b", "", ...alongTrail(e.Doing, e.Hold?.Trail)), " ",
+      element("span", "why", e.Why), " ", e.Next),
     quiet(e.Parent && "It is a step of ", e.Parent && keyLink(e.Parent)),
     element("div", "notes", ...(e.Notes ?? []).map((note) => quiet(note))),
     buttons(offers, e.Operator) ?? quiet(offers.length > 0 && asSentence(e.ReadOnly)));
@@ -78,16 +93,29 @@ function timeline(e) {
   return card("steps", "Steps", "full", element("ol", "", ...rows));
 }
 
-function pending(e, kinds) {
-  const rows = (e.Pending ?? []).map((x, i) => keyed(x.ID, element("li", "",
+// items returns the card for the first of a number of pending items; false if there is none.
+function items(e, kinds, id, title, first = [], count = first.length) {
+  const rows = first.map((x) => keyed(x.ID, element("li", "",
     element("p", "title", element("span", `pill ${x.Stuck ? "grave" : ""}`, x.Sort), element("b", "", x.Type),
       x.From && element("span", "", "from ", sender(x.From, kinds)),
       x.To && element("span", "", "to ", sender(x.To, kinds)),
-      x.Since && element("span", "quiet", "since ", clock(x.Since, e.At))),
-    element("p", "", element("span", "why", x.Why), " ", x.Next),
+      x.Since && element("span", "quiet", "since ", clock(x.Since, e.At)),
+      x.Until && element("span", "quiet", "until ", clock(x.Until, e.At))),
+    (x.Why || x.Next) ? element("p", "", element("span", "why", x.Why), " ", x.Next) : null,
+    "Result" in x && json(x.Result),
     element("details", "", element("summary", "quiet", "Id and fields"), quiet(`Id ${x.CallID ?? x.ID}`), json(x.Fields)),
-    (i > 0 || !x.Stuck) && buttons(x.Offers, e.Operator)))); // the headline has those of the first
-  return rows.length > 0 && card("pending", "Pending", "full", element("ol", "", ...rows));
+    x !== leading(e) && buttons(x.Offers, e.Operator))));
+  const more = count > rows.length && quiet(`And ${whole(count - rows.length)} more.`);
+  return rows.length > 0 && card(id, title, "full items", element("ol", "", ...rows), more);
+}
+
+function hold(e, kinds) {
+  const h = e.Hold, [steps, running, queued] = [h.StepCount, h.Running, h.Queued].map((n) => Number(n.rawJSON ?? n));
+  return [
+    items(e, kinds, "holder", "Held by", h.Holder && [h.Holder]),
+    items(e, kinds, "hold-steps", `Its steps: ${whole(steps)}, of which ${whole(running)} running`, h.Steps, steps),
+    items(e, kinds, "queue", `Queued: ${whole(queued)}`, h.Queue, queued),
+  ];
 }
 
 function history(e, kinds) {
@@ -102,9 +130,10 @@ function history(e, kinds) {
 export const entityPage = (e, kinds) => [
   headline(e),
   e.Steps && timeline(e),
+  ...(e.Hold ? hold(e, kinds) : []),
   e.Sent && card("sent", "Its commands that wait in other entities", "full",
     element("ol", "rows", ...e.Sent.map((w) => waiterRow(w)))),
-  pending(e, kinds),
+  items(e, kinds, "pending", "Pending", e.Pending),
   history(e, kinds),
   card("fields", "State", "half", e.State ? json(e.State) : quiet("It has none.")),
 ];

@@ -106,7 +106,7 @@ func (s *scheduler) stuck() explain.Group {
 			g.Add(c.Age(now), func() (string, string, explain.Attempts) { return c.Key, "", visible(a) })
 		}
 		if a.Error != "" {
-			failures.Add(a.Error, c.Key, s.madeAt(c))
+			failures.Add(a.Error, c.Key, s.madeAt(c), c.Step)
 		}
 	}
 	g.Errors = failures.Commonest(g.Type)
@@ -194,15 +194,23 @@ func (s *scheduler) endBackoff(c *calls.Call) {
 	s.pump(nil)
 }
 
-// waiting returns the commands that wait, by type. It knows the first of each sender in an entity.
+// waiting returns the commands that wait, by type. It knows the first of each sender in an entity, and
+// the holders that have a fault or take long.
 func (f *commandProblems) waiting() (all []explain.Group) {
-	byType := map[string]*explain.Group{}
+	type groupName struct {
+		sort pending.Sort
+		name string
+	}
+	byType := map[groupName]*explain.Group{}
 	f.gather(func(n *pending.Notice) *explain.Group {
-		name := n.Type()
-		if byType[name] == nil {
-			byType[name] = &explain.Group{Sort: pending.Waiting, Type: explain.Visible(name)}
+		of := groupName{pending.Waiting, n.Type()}
+		if n.Holds {
+			of.sort = pending.Holding
 		}
-		return byType[name]
+		if byType[of] == nil {
+			byType[of] = &explain.Group{Sort: of.sort, Type: explain.Visible(of.name)}
+		}
+		return byType[of]
 	})
 	for _, g := range byType {
 		all = append(all, *g)
@@ -221,7 +229,7 @@ func (f *commandProblems) sentBy(senders []string) (all map[string][]explain.Wai
 		bySender[key] = new(explain.Group)
 	}
 	f.gather(func(n *pending.Notice) *explain.Group {
-		if n.From == n.Key {
+		if n.From == n.Key || n.Holds {
 			return nil
 		}
 		return bySender[n.From]

@@ -114,7 +114,9 @@ func (g *Group) Add(age time.Duration, describe func() (key, from string, a Atte
 	}
 	key, from, a := describe()
 	w := Waiter{Key: KeyText(key), Age: age, Why: a.Past(), Next: a.Future()}
-	if from != key {
+	if g.Sort == pending.Holding { // its notice has a fault or a warning, and no sender
+		w.Why = sentence("It holds its entity: " + a.Error)
+	} else if from != key {
 		w.From = senderText(from)
 	}
 	i, _ := slices.BinarySearchFunc(g.Oldest, w, func(a, b Waiter) int {

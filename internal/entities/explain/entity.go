@@ -20,7 +20,8 @@ type Entity struct {
 	Notes     []string        `json:",omitempty"` // what is missing here, and why
 	Parent    string          `json:",omitempty"` // the key of the saga of which this one is a step
 	Steps     []Step          `json:",omitempty"`
-	Pending   []Item          `json:",omitempty"` // the most troubled first
+	Hold      *Hold           `json:",omitempty"`
+	Pending   []Item          `json:",omitempty"` // what is no part of the hold; the most troubled first
 	Sent      []Waiter        `json:",omitempty"` // its commands that wait in other entities
 	History   []Turn          `json:",omitempty"` // the newest first
 	NoHistory string          `json:",omitempty"` // or else how to get one
@@ -30,7 +31,7 @@ type Entity struct {
 	ReadOnly  string          `json:",omitempty"` // or else why not
 }
 
-// Summary says in up to three sentences what an entity waits for.
+// Summary says in a few sentences what an entity waits for.
 type Summary struct {
 	Key    string
 	Status string // "stuck", that of a saga, "abandoned", "waiting", "idle" or "absent"
@@ -68,6 +69,8 @@ func Statuses() []string {
 // knows that for certain.
 func (s *State) Status() string {
 	switch {
+	case s.hold.holder != nil || len(s.hold.queue) > 0:
+		return "waiting"
 	case !s.stands:
 		return "absent"
 	case s.saga.Status != "":
@@ -101,7 +104,8 @@ func NoHistory(rec *backend.Record, kept bool) string {
 func (s *State) Explain(now time.Time, live *Answer) *Entity {
 	e := &Entity{At: now.UTC(), Pending: s.items(now, live), Sent: live.Sent[KeyText(s.key)]}
 	e.Summary = Summary{Key: KeyText(s.key), Status: "idle", Doing: "Nothing is pending."}
-	if more := len(s.Items) - len(e.Pending); more > 0 {
+	e.Hold = s.explainHold(now, live)
+	if more := len(s.Items) - e.itemCount(); more > 0 {
 		e.Notes = append(e.Notes, fmt.Sprintf("%d more items are pending: sheaf pending --list --key lists all.", more))
 	}
 	for _, x := range slices.Backward(s.history.Lines()) {
@@ -110,18 +114,36 @@ func (s *State) Explain(now time.Time, live *Answer) *Entity {
 			Step: Visible(x.Step), Failure: Visible(x.Failure), Trace: x.TraceID(),
 		})
 	}
-	e.summarize()
+	if e.Hold != nil {
+		s.summarizeHold(e, live)
+	} else {
+		e.summarize()
+	}
 	if s.saga.Status != "" {
 		s.explainSaga(e)
 	}
 	if !s.stands {
-		e.Status = "absent"
+		if e.Hold == nil { // a first command creates its entity only when it ends
+			e.Status = "absent"
+		}
 		e.Notes = append(e.Notes, "The entity is deleted, or not created yet. Only its pending items are stored.")
 	}
 	if len(e.Sent) > 0 || len(e.Pending) > 0 && e.Pending[0].Stuck {
 		e.Status = "stuck"
 	}
 	return e
+}
+
+// itemCount returns the number of pending items that are shown.
+func (e *Entity) itemCount() int {
+	n := len(e.Pending)
+	if h := e.Hold; h != nil {
+		n += len(h.Steps) + len(h.Queue)
+		if h.Holder != nil {
+			n++
+		}
+	}
+	return n
 }
 
 // summarize lets the worst of what is pending speak for the entity.

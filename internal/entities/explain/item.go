@@ -10,7 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
-// Item is a call, a timer, a schedule or a waiting command.
+// Item is a call, a timer, a schedule, a waiting command, or a part of a [Hold].
 type Item struct {
 	Sort      pending.Sort
 	Type, ID  string
@@ -21,6 +21,11 @@ type Item struct {
 	Why, Next string    `json:",omitempty"`
 	Fields    json.RawMessage
 	Offers    []Offer `json:",omitempty"`
+
+	Result       json.RawMessage `json:",omitempty"` // of a step, or the value that is remembered
+	Until        time.Time       `json:",omitzero"`  // when a step has ended, or a sleep will
+	Interruption string          `json:",omitempty"` // why a holder was interrupted
+	Returned     bool            `json:",omitempty"` // the method of a holder has, and only steps are left
 
 	stored   *pending.Item
 	attempts Attempts
@@ -36,13 +41,14 @@ func (a *Attempts) IsStuck(age time.Duration) bool {
 
 const mostItems = 100
 
-// items returns the first items: those that are stuck, then other work, then timers, each the oldest first.
+// items returns the first items outside a hold: those that are stuck, then other work, then timers, each
+// the oldest first.
 func (s *State) items(now time.Time, live *Answer) []Item {
-	all := make([]Item, len(s.Items))
+	var all []Item
 	for i := range s.Items {
-		x := &s.Items[i]
-		a := s.attemptsOf(x, now, live)
-		all[i] = Item{stored: x, attempts: a, Since: timeOf(x.Since), Stuck: a.IsStuck(now.Sub(x.Began()))}
+		if x := &s.Items[i]; !x.InHold() {
+			all = append(all, s.item(x, now, live))
+		}
 	}
 	slices.SortStableFunc(all, func(a, b Item) int {
 		return cmp.Or(cmp.Compare(a.rank(), b.rank()), a.Since.Compare(b.Since))
@@ -52,6 +58,12 @@ func (s *State) items(now time.Time, live *Answer) []Item {
 		s.describe(&all[i], now)
 	}
 	return all
+}
+
+// item returns enough of an item to rank it. [State.describe] adds the rest.
+func (s *State) item(x *pending.Item, now time.Time, live *Answer) Item {
+	a := s.attemptsOf(x, now, live)
+	return Item{stored: x, attempts: a, Since: timeOf(x.Since), Stuck: a.IsStuck(now.Sub(x.Began()))}
 }
 
 func (x *Item) rank() int {
@@ -88,20 +100,25 @@ func (s *State) describe(shown *Item, now time.Time) {
 	shown.ID = Visible(x.ID())
 	shown.CallID = Visible(cmp.Or(x.Head.ID, x.Call))
 	shown.Fields = s.app.values.Fields(x)
-	if x.Call == "" && x.From != s.key {
-		shown.From = senderText(x.From)
+	if x.Call == "" && x.Sender() != s.key {
+		shown.From = senderText(x.Sender())
 	}
 	if x.Call == "" && x.To != s.key {
 		shown.To = senderText(x.To)
 	}
 	shown.Why = shown.attempts.Past()
+	shown.Next = shown.future(now)
+	if x.InHold() {
+		s.describeInHold(shown, now)
+	} else if s.hold.delays(x) && (shown.Sort == pending.Waiting || shown.attempts.Next < time.Second) {
+		shown.Next = "It waits for the end of " + Visible(s.hold.holder.Type()) + "."
+	}
 
 	ordered := func(o steer.Order) bool { return o.Key == s.key && o.Item == x.ID() }
 	if slices.ContainsFunc(s.app.steering.Orders, ordered) {
 		shown.Next = "An operator has asked to end it."
 		return
 	}
-	shown.Next = shown.future(now)
 	shown.Offers = s.offersFor(shown)
 }
 

@@ -47,7 +47,7 @@ func (s *State) offersFor(x *Item) (all []Offer) {
 	}
 	onItem := func(v Verb) Action { return Action{Verb: v, Key: KeyText(s.key), Target: x.ID, Since: stored.Since} }
 	onType := func(v Verb) Action { return Action{Verb: v, Key: KeyText(s.key), Target: x.Type} }
-	if a.Error != "" && a.Paused == "" && !a.Aside && stored.Head.Costly == 0 {
+	if a.Error != "" && a.Paused == "" && !a.Aside && stored.Head.Costly == 0 && !s.hold.delays(stored) {
 		effect := "Ends the backoff of " + x.Type + ", so that its next attempt begins at once."
 		all = append(all, Offer{Action: onItem(Retry), Label: "Retry now", Effect: effect})
 	}
@@ -58,11 +58,34 @@ func (s *State) offersFor(x *Item) (all []Offer) {
 		effect := "All entities make their calls of " + x.Type + " again."
 		all = append(all, Offer{Action: onType(Resume), Label: "Resume calls", Effect: effect})
 	}
-	if isCall || x.Sort == pending.Waiting {
+	if label, effect := s.failureInHold(x); label != "" {
+		effect += " You cannot take this back."
+		all = append(all, Offer{Action: onItem(Fail), Label: label, Effect: effect, Input: "Reason"})
+	} else if isCall || x.Sort == pending.Waiting {
 		effect := "Ends " + x.Type + " with an error. " + s.afterFailure(stored) + " You cannot take this back."
 		all = append(all, Offer{Action: onItem(Fail), Label: "Fail", Effect: effect, Input: "Reason"})
 	}
 	return all
+}
+
+// failureInHold words the offer to fail an item of a hold, or a command for which a step waits. It
+// returns nothing for any other item, and if the order would have no effect.
+func (s *State) failureInHold(x *Item) (label, effect string) {
+	stored := x.stored
+	effect = agenda.EffectInHold(stored, false)
+	hasFailed := stored.Head.Failure != nil && stored.Head.Form != pending.Refusal
+	switch {
+	case effect == "" || hasFailed:
+		return "", ""
+	case x.Sort == pending.Holding && stored.Fault == "":
+		if s.hold.mayCompensate() {
+			effect += " It may be compensating already: you must then finish that by hand."
+		}
+		return "Interrupt", "Interrupts " + x.Type + ". " + effect
+	case x.Sort == pending.Step:
+		return "Withdraw", "Takes " + x.Type + " back. " + effect
+	}
+	return "Fail", "Ends " + x.Type + " with an error. " + effect
 }
 
 // afterFailure says what follows if an operator fails an item.

@@ -42,12 +42,13 @@ type errorCount struct {
 	calls  int
 	key    string // the least of their entities, which remembers the id of an action
 	newest int64  // when the last of them was made
+	steps  bool   // a command waits for one of them
 }
 
-// Add counts the call of an entity that was made at a time.
-func (t ErrorTally) Add(failure, key string, made int64) {
+// Add counts the call of an entity that was made at a time, and may be a step of a command.
+func (t ErrorTally) Add(failure, key string, made int64, isStep bool) {
 	c := t[failure]
-	t[failure] = errorCount{c.calls + 1, min(cmp.Or(c.key, key), key), max(c.newest, made)}
+	t[failure] = errorCount{c.calls + 1, min(cmp.Or(c.key, key), key), max(c.newest, made), c.steps || isStep}
 }
 
 // Commonest returns the errors that most calls of a type share.
@@ -68,7 +69,11 @@ func (c errorCount) offers(callType, failure string) []Offer {
 	}
 	calls := fmt.Sprintf("the calls of %s whose last error is %.200q", callType, failure)
 	retry := "Ends the backoff of " + calls + ". The limits of their type still hold."
-	fail := "Ends " + calls + " with an error. Each Done gets it. A saga undoes its steps, or abandons a " +
+	takers := "Each Done gets it."
+	if c.steps {
+		takers = "The command that waits for a call gets it, or else its Done."
+	}
+	fail := "Ends " + calls + " with an error. " + takers + " A saga undoes its steps, or abandons a " +
 		"compensation, which you must then do by hand. An attempt may have had an effect. You cannot take this back."
 	return []Offer{
 		{Action: on(RetryAll), Label: "Retry all", Effect: retry},

@@ -55,6 +55,9 @@ type State struct {
 	stands  bool      // or else it is deleted, or not created yet
 	saga    sagaState // zero for another entity
 	history history.Log
+
+	hold      hold
+	receivers map[string]receiver // by key, with its own; nil without [State.Follow]
 }
 
 // Read decodes the state of a key.
@@ -64,7 +67,7 @@ func (a *App) Read(key string, encoded []byte) (*State, error) {
 		return nil, err
 	}
 	kind := a.storedKind(encoded)
-	s := &State{Items: items, app: a, key: key, stands: kind != ""}
+	s := &State{Items: items, app: a, key: key, stands: kind != "", hold: holdIn(items)}
 	if log := a.valueAt(encoded, "History"); log != nil {
 		err = a.logs.Decode(log, &s.history)
 	}
@@ -108,7 +111,7 @@ func (a *App) valueAt(value []byte, path ...string) []byte {
 	return value
 }
 
-// mostAsked bounds the calls of one question.
+// mostAsked bounds the calls of the entity itself in one question.
 const mostAsked = 2000
 
 // Question returns what the coordinator can add to the state.
@@ -117,6 +120,16 @@ func (s *State) Question() Question {
 	for i := range s.Items {
 		if x := &s.Items[i]; x.Sort() == pending.Call && len(q.Calls) < mostAsked {
 			q.Calls = append(q.Calls, x.Call)
+		}
+	}
+	for _, to := range s.receivers {
+		if to.state == nil || to.state == s {
+			continue
+		}
+		for _, x := range to.state.hold.running() { // a command has at most 1,000
+			if x.Call != "" {
+				q.Calls = append(q.Calls, x.Call)
+			}
 		}
 	}
 	return q

@@ -76,7 +76,13 @@ func (x *Item) Sort() Sort {
 }
 
 // Sender returns the field From, or the real sender of a command that holds its entity or is queued.
-func (x *Item) Sender() string { return SenderOf(x.From, &x.Head) }
+// A step has none.
+func (x *Item) Sender() string {
+	if IsStep(x.From) {
+		return ""
+	}
+	return SenderOf(x.From, &x.Head)
+}
 
 // ID tells the item from the others of its entity.
 func (x *Item) ID() string { return IDOf(x.Call, x.Timer, &x.Head) }
@@ -90,9 +96,12 @@ func IDOf(call string, timer uint64, h *Head) string {
 }
 
 // Type returns the kind that has the method for the item, and the name of its type: "Order.charge".
+// A sleep and a remembered value have only their names.
 func (x *Item) Type() string {
 	key := x.To
 	switch {
+	case x.IsSleep(), x.IsValue():
+		return x.Name
 	case x.Call != "":
 		key = x.Key
 	case x.Head.Form == Refusal:

@@ -37,14 +37,23 @@ func (r Renderer) prepare(name string, encoded []byte) []byte {
 
 // Fields returns the command or the request of an item.
 func (r Renderer) Fields(x *pending.Item) json.RawMessage {
-	if x.Head.Opaque || x.Head.JSON {
+	switch {
+	case x.IsSleep():
+		return json.RawMessage("{}")
+	case x.IsValue():
+		named, _ := json.Marshal(struct{ Type string }{string(x.Body)}) // a text cannot fail
+		return named
+	case x.Head.Opaque || x.Head.JSON:
 		return asBytes(x.Body) // only the program can read it
 	}
 	return r.body(x.Type(), x.Body)
 }
 
-// Result returns the result that a call holds.
+// Result returns the result that a call or a step holds; nil for a step without one.
 func (r Renderer) Result(x *pending.Item) json.RawMessage {
+	if pending.IsStep(x.From) && x.Head.Result == "" {
+		return nil
+	}
 	return r.body(pending.ResultOf+x.Type(), []byte(x.Head.Result))
 }
 
@@ -98,8 +107,13 @@ func (r Renderer) expandItem(fields map[string]any, x *pending.Item) {
 	if x.Sort() == pending.Schedule {
 		setText(fields, "Schedule", x.Head.Recurrence().String())
 	}
+	if x.InHold() {
+		expandHold(fields, x)
+	}
 	if x.Head.Form == pending.Result {
-		fields["Result"] = r.Result(x)
+		if result := r.Result(x); result != nil {
+			fields["Result"] = result
+		}
 	}
 	if x.Head.Failure != nil {
 		setText(fields, "Error", x.Head.Failure.Text)
@@ -113,6 +127,28 @@ func (r Renderer) expandItem(fields map[string]any, x *pending.Item) {
 	}
 	setText(fields, "CallID", x.Head.ID)
 	setText(fields, "Trace", hex.EncodeToString([]byte(x.Head.Trace.TraceID())))
+}
+
+// expandHold replaces the fields that have another meaning in an item of a hold.
+func expandHold(fields map[string]any, x *pending.Item) {
+	delete(fields, "From")
+	setText(fields, "From", x.Sender())
+	if x.Fault == "" {
+		delete(fields, "At") // it only orders the items, or times a warning
+	}
+	w := x.Wait()
+	if pending.IsStep(x.From) {
+		fields["Running"] = x.From == pending.RunningStep
+		if w.Until != 0 {
+			fields["Until"] = timeText(w.Until)
+		}
+	}
+	if w.Flags&pending.Returned != 0 {
+		fields["Returned"] = true
+	}
+	if w.Interruption != nil {
+		setText(fields, "Interruption", w.Interruption.Text)
+	}
 }
 
 // ExpandHistory replaces the bytes of an entity's history by its lines, in a state that a

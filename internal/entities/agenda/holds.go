@@ -1,0 +1,60 @@
+package agenda
+
+import (
+	"fmt"
+
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// This file tells an operator what an order does to a hold. It follows obeyInHold of package entity.
+
+// CheckOrder refuses an item on which no order has an effect. The holder is that of its entity.
+func CheckOrder(x, holder *pending.Item) error {
+	if x.From != pending.EndedStep {
+		return nil
+	}
+	what := "a step that has ended"
+	switch {
+	case x.IsSleep():
+		what = pending.SleepName
+	case x.IsValue():
+		what = "a remembered value"
+	}
+	return fmt.Errorf("item %s of entity %q is %s, which no order changes: "+
+		"fail or drop its command %q instead, which has the id %s", x.ID(), x.Key, what, holder.Type(), holder.ID())
+}
+
+// EffectInHold says in sentences what follows if an operator fails or drops an item. It is empty for
+// one that is no part of a hold, and for which no step waits.
+func EffectInHold(x *pending.Item, drop bool) string {
+	switch {
+	case x.From == pending.Holder && !drop && x.Fault == "":
+		return "Its running steps fail, unless they have had their effect, and a sleep ends. " +
+			"If none fails, the next ones do. Its method gets the error, and may compensate."
+	case x.From == pending.Holder:
+		return "The command is refused, and becomes a rejected event if no sender takes that. " +
+			"Its method does not run again, so no step is undone. " +
+			"Its running requests go on, and so does a pending call, whose method Done gets the outcome."
+	case x.From == pending.RunningStep && x.Call != "":
+		return "The command that waits for the call gets an error, unless a running attempt succeeds. " +
+			"An attempt may have had an effect."
+	case x.From == pending.RunningStep:
+		return "The request is withdrawn: its receiver refuses it if it has not run, and interrupts it " +
+			"if it waits for steps and is not compensating. The step reports what has happened."
+	case isAwaited(x):
+		return "The command is refused without running, and its sender gets an error at once."
+	case x.From != pending.InQueue:
+		return ""
+	case drop:
+		return "It leaves the queue, and no method runs."
+	}
+	return "It does not run, and is rejected once the entity is free."
+}
+
+// isAwaited reports whether a step, a caller or a saga waits for a command that is no holder.
+func isAwaited(x *pending.Item) bool {
+	if x.From == pending.InQueue && (x.Head.Reply != pending.NoReply || x.Wait().Claim != "") {
+		return true
+	}
+	return x.Head.Step != 0 && !pending.IsStep(x.From)
+}

@@ -1,0 +1,211 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// A holder waits for a request, which waits in its receiver, perhaps behind a holder that waits in
+// turn. This file follows that trail. Of several requests it takes the oldest: the holder needs all.
+// The states are read one after another, so a trail is only as true as it stands still.
+
+// mostFollowed bounds the receivers that are read for one entity.
+const mostFollowed = 8
+
+// receiver is the entity to which the oldest request of a holder has gone.
+type receiver struct {
+	state *State // nil if it has none, or after an error
+	err   error
+}
+
+// Follow reads the entities that this one waits for, so that [State.Question] and [State.Explain] tell
+// of them too. The function returns nil for a key without a state.
+func (s *State) Follow(read func(key string) (*State, error)) {
+	s.receivers = map[string]receiver{s.key: {state: s}}
+	for at := s; len(s.receivers) <= mostFollowed; {
+		request := at.hold.oldestRequest()
+		if request == nil {
+			return
+		}
+		if _, seen := s.receivers[request.To]; seen {
+			return
+		}
+		next, err := read(request.To)
+		s.receivers[request.To] = receiver{next, err}
+		if next == nil || next.arrivalOf(request) == nil {
+			return
+		}
+		at = next
+	}
+}
+
+// oldestRequest returns nil if no step runs in another entity.
+func (h *hold) oldestRequest() *pending.Item {
+	for _, x := range h.running() {
+		if x.Call == "" {
+			return x
+		}
+	}
+	return nil
+}
+
+// arrivalOf returns the command that is the running step of another entity; nil if it is not here.
+func (s *State) arrivalOf(step *pending.Item) *pending.Item {
+	for i := range s.Items {
+		if x := &s.Items[i]; x.Head.Step == step.Head.Step && x.Sender() == step.Key {
+			return x
+		}
+	}
+	return nil
+}
+
+// trail puts into words what the holder of an entity waits for.
+type trail struct {
+	now       time.Time
+	live      *Answer
+	receivers map[string]receiver
+
+	sentences []string
+	keys      []string // that those name, in their order
+	why, next string   // of what is at its end
+	stuck     bool
+}
+
+// summarizeHold lets the holder speak for the entity, since all else waits for it.
+func (s *State) summarizeHold(e *Entity, live *Answer) {
+	holder := e.Hold.Holder
+	if holder == nil {
+		e.Status = "waiting"
+		e.Doing = "Running its queue of " + counted(e.Hold.Queued, "command") + "."
+		return
+	}
+	first := holder.Type + " has held it for " + Roughly(e.At.Sub(holder.Since))
+	if e.Hold.Queued > 0 {
+		first += ", with " + counted(e.Hold.Queued, "command") + " queued"
+	}
+	t := trail{now: e.At, live: live, receivers: s.receivers, sentences: []string{first + "."}}
+	passed := []*State{s}
+	for at := t.passHolder(s, "It"); at != nil; at = t.passHolder(at, "That") {
+		if slices.Contains(passed, at) {
+			t.next = "These commands wait for each other, so one request is about to be refused with ErrBusy."
+			break
+		}
+		passed = append(passed, at)
+	}
+
+	e.Summary = Summary{Key: e.Key, Status: "waiting", Doing: strings.Join(t.sentences, " "), Why: t.why, Next: t.next}
+	e.Hold.Trail = t.keys
+	if t.stuck || holder.Stuck {
+		e.Status = "stuck"
+	}
+}
+
+// passHolder says what the holder of a state waits for. It returns the state whose holder is next on
+// the trail; nil at the end.
+func (t *trail) passHolder(s *State, subject string) *State {
+	h := &s.hold
+	if w := h.holder.Wait(); w.Interruption != nil {
+		subject += " was interrupted, and"
+	} else if w.Flags&pending.Returned != 0 {
+		subject += " has returned, and"
+	}
+	running := h.running()
+	others := ""
+	if len(running) > 1 {
+		others = counted(len(running)-1, "other step") + " and "
+	}
+
+	// A call that fails here says more than a request that may only be slow.
+	stuckCall := slices.IndexFunc(running, func(x *pending.Item) bool { return s.item(x, t.now, t.live).Stuck })
+	switch request, left := h.oldestRequest(), h.sleepLeft(t.now); {
+	case h.holder.Fault != "":
+		t.say("%s cannot go on.", subject)
+		t.endAt(s, h.holder)
+	case request != nil && stuckCall < 0:
+		waits := fmt.Sprintf("%s waits for %s%s in %s", subject, others, Visible(request.Type()), KeyText(request.To))
+		return t.passRequest(request, waits)
+	case len(running) > 0:
+		call := running[max(stuckCall, 0)]
+		t.say("%s waits for %sthe call %s.", subject, others, Visible(call.Type()))
+		t.endAt(s, call)
+	case left > 0:
+		t.say("%s sleeps.", subject)
+		t.next = fmt.Sprintf("The sleep ends in %s.", Roughly(max(left, time.Second)))
+	default:
+		t.say("%s is about to run again.", subject)
+	}
+	return nil
+}
+
+// passRequest ends a sentence with what has become of a request. It returns the receiver if the
+// request depends on the holder of that.
+func (t *trail) passRequest(request *pending.Item, waits string) *State {
+	t.keys = append(t.keys, KeyText(request.To))
+	to, isRead := t.receivers[request.To]
+	var x *pending.Item
+	if to.state != nil {
+		x = to.state.arrivalOf(request)
+	}
+	switch s := to.state; {
+	case !isRead:
+		t.say("%s.", waits)
+		t.next = "The page of that entity says more."
+	case to.err != nil:
+		t.say("%s.", waits)
+		t.why = sentence("That entity cannot be read: " + Visible(to.err.Error()))
+	case x == nil:
+		t.say("%s.", waits)
+		t.next = "The request or its reply is on its way."
+	case x == s.hold.holder:
+		t.say("%s, which holds that entity.", waits)
+		return s
+	case s.hold.holder != nil:
+		t.say("%s, which is queued%s behind %s.", waits, s.hold.placeOf(x), Visible(s.hold.holder.Type()))
+		return s
+	case x.From == pending.InQueue:
+		t.say("%s, which is queued%s and about to run.", waits, s.hold.placeOf(x))
+	case x.Fault != "":
+		t.say("%s, which cannot run.", waits)
+		t.endAt(s, x)
+	default:
+		t.say("%s, which waits for an earlier command of its sender.", waits)
+		isObstacle := func(p pending.Item) bool { return p.From == x.From && p.Fault != "" }
+		if i := slices.IndexFunc(s.Items, isObstacle); i >= 0 {
+			t.endAt(s, &s.Items[i])
+		}
+	}
+	return nil
+}
+
+// placeOf names the place of a command in the queue; nothing if it is alone, or waits outside it.
+func (h *hold) placeOf(x *pending.Item) string {
+	i := slices.Index(h.queue, x)
+	if i < 0 || len(h.queue) == 1 {
+		return ""
+	}
+	return fmt.Sprintf(" as number %d of %d", i+1, len(h.queue))
+}
+
+func (t *trail) say(format string, args ...any) {
+	t.sentences = append(t.sentences, fmt.Sprintf(format, args...))
+}
+
+// endAt takes the last error and the next attempt of an item.
+func (t *trail) endAt(s *State, x *pending.Item) {
+	end := s.item(x, t.now, t.live)
+	s.describe(&end, t.now)
+	t.why, t.next = end.Why, end.Next
+	t.stuck = end.Stuck
+}
+
+// counted returns a number with its noun.
+func counted(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
