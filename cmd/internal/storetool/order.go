@@ -17,7 +17,9 @@ const aboutFailPending = `Ends one call, timer or waiting command with an error.
 For a call, the error goes to its method Done. For a command, the error goes to its method Refused.
 A command without that method becomes a rejected event.
 The program carries the request out within seconds, or at its next start.
-Failing a schedule also ends all its later runs. To unblock a schedule, fail the call that it waits for instead.`
+Failing a schedule also ends all its later runs. To unblock a schedule, fail the call that it waits for instead.
+A command that holds its entity is interrupted, and may compensate; one with a fault ends as if it were dropped.
+A running step fails if it is a call, and is withdrawn if it is a request to an entity.`
 
 // longestError bounds the text of an order, which each record repeats while that waits.
 const longestError = 1000
@@ -31,6 +33,8 @@ func failPending(args []string, s cli.Streams) error {
 
 const aboutDropPending = `Removes one call, timer, schedule or waiting command.
 No method runs, so the entity is not told, unless it is a saga. Prefer sheaf fail-pending.
+A command that holds its entity is refused, and none of its steps is undone. For a running step, and for a
+queued command whose sender waits, this is the same as sheaf fail-pending.
 The program carries the request out within seconds, or at its next start.`
 
 func dropPending(args []string, s cli.Streams) error {
@@ -65,6 +69,7 @@ type ordered struct {
 	Order      order  `json:"order"`
 	Record     uint64 `json:"record,omitempty"` // 0 for a dry run
 	CarriedOut bool   `json:"carried_out"`
+	Effect     string `json:"effect,omitempty"` // only for an item of a hold
 }
 
 func (c *orderCommand) give(ctx context.Context) error {
@@ -90,6 +95,7 @@ func (c *orderCommand) give(ctx context.Context) error {
 
 	// The order stands, whatever becomes of the wait.
 	done := ordered{Item: newItem(&x, rendererOf(store.Identity.StateShape)), Order: newOrder(given)}
+	done.Effect = agenda.EffectInHold(&x, c.failure == "")
 	if !c.dryRun {
 		done.Record = rec.Seq
 		done.CarriedOut = c.await(ctx, rec, given)
@@ -97,12 +103,18 @@ func (c *orderCommand) give(ctx context.Context) error {
 	return report(c.command, done, done.String())
 }
 
-// find returns the item, and the record in whose epoch it is.
+// find returns the item, and the record in whose epoch it is. It refuses an item that no order changes.
 func (c *orderCommand) find(ctx context.Context) (x pending.Item, in *backend.Record, err error) {
 	err = c.read(ctx, c.state, lifecycle.Moment{}, func(s *cli.State, rec *backend.Record) (err error) {
 		in = rec
 		x, err = agenda.Find(ctx, s, c.key, *c.id)
-		return err
+		if err != nil || x.Sort() != pending.Step {
+			return err
+		}
+		holders := agenda.Filter{Key: c.key, Sort: pending.Holding}
+		return agenda.Read(ctx, s.Objects, s.Newest, holders, func(holder *pending.Item) error {
+			return agenda.CheckOrder(&x, holder)
+		})
 	})
 	return x, in, err
 }
@@ -121,6 +133,9 @@ func (c *orderCommand) await(ctx context.Context, rec *backend.Record, given ste
 
 func (r ordered) String() string {
 	text := fmt.Sprintf("%v\n", r.Item)
+	if r.Effect != "" {
+		text += r.Effect + "\n"
+	}
 	switch {
 	case r.Record == 0:
 		return text + fmt.Sprintf("would %s it", r.Order.Action)

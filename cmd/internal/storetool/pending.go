@@ -22,10 +22,14 @@ import (
 
 const aboutPending = `Counts the calls, timers, schedules and waiting commands of entities by type,
 key and age, as of the newest committed epoch. It also says which calls are paused, and which orders of
-fail-pending or drop-pending the program has not yet carried out. The age of a timer counts from when it is due.`
+fail-pending or drop-pending the program has not yet carried out. The age of a timer counts from when it is due.
+A command that waits for steps has the sort holding, and those behind it are queued. Its steps have the
+sort step, except for a call that still runs.`
 
 // fullestKeys is the number of keys whose counts are shown.
 const fullestKeys = 5
+
+const sortNames = "call, timer, schedule, waiting, holding, step or queued"
 
 // pendingCommand is one run of sheaf pending.
 type pendingCommand struct {
@@ -54,14 +58,16 @@ func showPending(args []string, s cli.Streams) error {
 func (c *pendingCommand) addFlags() {
 	f := &c.filter
 	c.StringVar(&f.Type, "type", "", "only this `type` of command or request, such as Order.charge")
-	c.StringVar((*string)(&f.Sort), "only", "", "only this `sort` of item: call, timer, schedule or waiting")
+	c.StringVar((*string)(&f.Sort), "only", "", "only this `sort` of item: "+sortNames)
 	c.keyFlag(&f.Key, "only the entity with this `key`, such as Order/17")
 	older := c.String("older", "", "only what is older than this `time`: 90m, or 2026-03-01T12:00:00Z")
 	c.IntVar(&c.oldest, "oldest", 0, "also print the `N` oldest items, with their ids, fields and errors")
 	c.BoolVar(&c.list, "list", false, "print all items instead of the counts, one per line and unsorted")
 
-	sorts := []pending.Sort{"", pending.Call, pending.Timer, pending.Schedule, pending.Waiting}
-	c.check(func() bool { return !slices.Contains(sorts, f.Sort) }, "--only: want call, timer, schedule or waiting")
+	sorts := []pending.Sort{
+		"", pending.Call, pending.Timer, pending.Schedule, pending.Waiting, pending.Holding, pending.Step, pending.Queued,
+	}
+	c.check(func() bool { return !slices.Contains(sorts, f.Sort) }, "--only: want "+sortNames)
 	c.check(func() bool { return c.oldest < 0 }, "--oldest: want 1 or more")
 	c.check(func() bool { return c.oldest > 0 && c.list }, "give only one of --oldest and --list")
 	c.checks = append(c.checks, func() (err error) {
@@ -93,7 +99,8 @@ func (c *pendingCommand) each(
 		return yield(x)
 	})
 	known, _ := agenda.Types(rec)
-	if err == nil && !found && c.filter.Type != "" && !slices.Contains(known, c.filter.Type) {
+	isUntyped := c.filter.Type == "" || c.filter.Type == pending.SleepName || c.filter.Type == pending.ValueName
+	if err == nil && !found && !isUntyped && !slices.Contains(known, c.filter.Type) {
 		return fmt.Errorf("the app has no type %q; its types are %q", c.filter.Type, known)
 	}
 	return err

@@ -12,7 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/render"
 )
 
-// item is a call, a timer or a waiting command in the form that commands print.
+// item is a call, a timer, a waiting command or a step in the form that commands print.
 type item struct {
 	Sort   pending.Sort    `json:"sort"`
 	Type   string          `json:"type"`
@@ -40,6 +40,12 @@ type item struct {
 	Repeats  string `json:"repeats,omitempty"`
 	Skipped  int64  `json:"skipped,omitempty"`
 
+	// Of a command that holds its entity, and of its steps.
+	Interruption string `json:"interruption,omitempty"`
+	Returned     bool   `json:"returned,omitempty"` // its method has, and only steps are left
+	Step         string `json:"step,omitempty"`     // running, ended, sleep or value
+	Until        string `json:"until,omitempty"`    // when a step has ended, or a sleep will
+
 	line string
 }
 
@@ -55,6 +61,7 @@ func newItem(x *pending.Item, values render.Renderer) item {
 	shown.say("id", shown.ID)
 	shown.say("call id", x.Head.ID)
 	shown.addRoute(x)
+	shown.addHold(x)
 	shown.line += ": " + cli.Lines(string(values.Fields(x)))
 	shown.addOutcome(x, values)
 	if shown.Sort == pending.Call {
@@ -78,8 +85,8 @@ func (shown *item) addRoute(x *pending.Item) {
 		shown.say("to", x.To)
 	}
 	if x.Call == "" {
-		shown.From = display.Text(x.From)
-		shown.say("from", x.From)
+		shown.From = display.Text(x.Sender())
+		shown.say("from", x.Sender())
 	}
 	if x.Since == 0 {
 		shown.Due = timeText(agenda.TimeOf(x))
@@ -90,9 +97,10 @@ func (shown *item) addRoute(x *pending.Item) {
 	shown.say("since", shown.Since)
 }
 
-// addOutcome adds what waits for the method Done or Refused.
+// addOutcome adds what waits for the method Done or Refused, or the outcome of a step.
 func (shown *item) addOutcome(x *pending.Item, values render.Renderer) {
 	switch {
+	case x.IsSleep(), x.IsValue():
 	case x.Head.Form.EndsCall():
 		shown.Holds = "outcome"
 	case x.Head.Form == pending.Refusal:
@@ -101,6 +109,8 @@ func (shown *item) addOutcome(x *pending.Item, values render.Renderer) {
 	shown.say("holds its", shown.Holds)
 	if x.Head.Form == pending.Result {
 		shown.Result = values.Stored().Result(x)
+	}
+	if shown.Result != nil {
 		shown.line += " " + cli.Lines(string(values.Result(x)))
 	}
 	if x.Head.Failure != nil {

@@ -15,6 +15,7 @@ import (
 
 const aboutWhy = `Lists what is stuck in a running app of entities. With a key such as Order/17, or a bare id,
 it says what that entity waits for, and shows its steps, pending items, history and state.
+For an entity that a command holds, it follows the command's steps through the entities that they wait for.
 URL is the address of the dashboard of any member. That member must set monitor.Options.States.`
 
 func why(args []string, s cli.Streams) error {
@@ -118,6 +119,44 @@ func (r *rows) addWaiters(all []explain.Waiter) {
 	}
 }
 
+// addItem adds the first row of an item, with further parts before its fields.
+func (r *rows) addItem(x *explain.Item, more string) {
+	r.add("  %s %s, id %s: %s", x.Sort, x.Type, x.ID+labelled("from", x.From)+labelled("to", x.To)+more, x.Fields)
+}
+
+func (r *rows) addHold(h *explain.Hold) {
+	if h.Holder != nil {
+		r.section("held by", 1)
+		r.addHoldItems([]explain.Item{*h.Holder}, 1)
+	}
+	r.section(fmt.Sprintf("its steps: %d, of which %d running", h.StepCount, h.Running), h.StepCount)
+	r.addHoldItems(h.Steps, h.StepCount)
+	r.section(fmt.Sprintf("queued: %d", h.Queued), h.Queued)
+	r.addHoldItems(h.Queue, h.Queued)
+}
+
+// addHoldItems adds the first of a number of items.
+func (r *rows) addHoldItems(first []explain.Item, count int) {
+	for i := range first {
+		x := &first[i]
+		times := labelled("since", timeText(x.Since))
+		if !x.Until.IsZero() {
+			times += labelled("until", timeText(x.Until))
+		}
+		r.addItem(x, times)
+		status := strings.TrimSpace(x.Why + " " + x.Next)
+		if x.Result != nil {
+			status += " Result: " + string(x.Result)
+		}
+		if status != "" {
+			r.add("    %s", status)
+		}
+	}
+	if more := count - len(first); more > 0 {
+		r.add("  and %d more", more)
+	}
+}
+
 func stuckText(stuck explain.Stuck) string {
 	var text rows
 	for _, g := range stuck.Groups {
@@ -144,10 +183,13 @@ func entityText(e *explain.Entity) string {
 		}
 		text.add("  %-9s %s%s", x.Status, x.Name, times+labelled("saga", x.Child)+labelled("error", x.Failure))
 	}
+	if e.Hold != nil {
+		text.addHold(e.Hold)
+	}
 	text.section("pending", len(e.Pending))
-	for _, x := range e.Pending {
-		text.add("  %s %s, id %s: %s", x.Sort, x.Type, x.ID+labelled("from", x.From)+labelled("to", x.To), x.Fields)
-		text.add("    %s", strings.TrimSpace(x.Why+" "+x.Next))
+	for i := range e.Pending {
+		text.addItem(&e.Pending[i], "")
+		text.add("    %s", strings.TrimSpace(e.Pending[i].Why+" "+e.Pending[i].Next))
 	}
 	text.section("its commands that wait in other entities", len(e.Sent))
 	text.addWaiters(e.Sent)
