@@ -54,7 +54,7 @@ func (es *entities) judgeHolder(s anyState, x *inside.Trial) error {
 		err = why
 	}
 	change := fmt.Sprintf("the command %s waits for its steps, and this release cannot follow it: %v", holder.Name, err)
-	remedy := "keep its method until sheaf pending --sort holding shows none, and give the new one another name; " +
+	remedy := "keep its method until sheaf pending --only holding shows none, and give the new one another name; " +
 		"or end it with sheaf fail-pending"
 	return &backend.TypeError{Value: "state", Changes: []string{change}, Remedy: remedy}
 }

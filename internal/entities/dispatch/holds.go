@@ -42,6 +42,15 @@ func (t *term) takeHold(n *pending.Notice) {
 	}
 }
 
+// foundHolder takes a holder of the sealed states, whose notice an earlier term may have left undone.
+func (t *term) foundHolder(x *pending.Item) {
+	n := pending.Notice{Key: x.Key, Item: x.ID()}
+	if t.Follows {
+		n.Due = time.Now().UnixMilli() // its entity then names the time
+	}
+	t.takeHold(&n)
+}
+
 // markHolds names the problem of a term that cannot mark the store.
 const markHolds = "record that commands wait for steps"
 

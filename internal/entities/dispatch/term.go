@@ -209,8 +209,8 @@ func (t *term) found(x *pending.Item) error {
 	if x.IsAhead(time.Now()) {
 		return t.outbox.retry(t.ctx, x.Key, x.ID())
 	}
-	if x.Sort() == pending.Holding && t.Follows {
-		t.setAlarm(x.Key, x.ID(), time.Now()) // its entity then names the time
+	if x.Sort() == pending.Holding {
+		t.foundHolder(x)
 	}
 	if x.Sort() != pending.Call {
 		return nil
