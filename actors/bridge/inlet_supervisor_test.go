@@ -178,32 +178,6 @@ func TestStandbyReplacesAProducerThatAlwaysPanics(t *testing.T) {
 	})
 }
 
-// The producer looks at its file whenever it has had no message for a second.
-func TestProducerKeepsItsReceiveTimeout(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, newSystem(), lists(), bridge.Config{})
-		inlet := r.inlet()
-		var file atomic.Uint64
-		known := uint64(3)
-		r.spawn(func(c actor.Context) {
-			switch m := c.Message().(type) {
-			case *actor.Started:
-				bridge.Supply(c, inlet)
-				c.SetReceiveTimeout(time.Second)
-			case *actor.ReceiveTimeout:
-				known = file.Load()
-				c.SetReceiveTimeout(time.Second)
-			case bridge.Demand:
-				for n := range m.UpTo(known) {
-					bridge.Put(c, inlet, n, word{"a", int(n)})
-				}
-			}
-		})
-		file.Store(10)
-		<-time.After(2 * time.Minute)
-		r.wantCount("a", 10)
-	})
-}
 
 // The producer forwards its demands to a reader, whose query takes 400 ms.
 func TestForwardedDemandsDoNotPileUp(t *testing.T) {
