@@ -36,6 +36,11 @@ func (a *description) judgeHolders(ctx context.Context, store deploy.Store, p ba
 		}
 		trial := common
 		trial.Key = string(key)
+		for _, o := range steer.Of(rec).Orders {
+			if o.Key == trial.Key {
+				trial.Ordered = append(trial.Ordered, o.Item)
+			}
+		}
 		try := func(state []byte) error { return a.typed.tryHolder(&trial, state) }
 		return deploy.Within(longestTrial, "the command that holds it", value, try)
 	}})

@@ -13,7 +13,6 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/base/varint"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
-	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
 // This file follows a command from its first step to its end. Meanwhile it is the holder of its
@@ -95,7 +94,10 @@ func (v *visit) suspendPending(s *suspension) {
 func (v *visit) suspend(holder Pending, s *suspension) {
 	v.state.LastTimer = max(v.state.LastTimer, s.timers)
 	v.state.number(&holder) // anew, since the run may have drawn the one that it has
-	holder.editWait(func(w *pending.Wait) { w.Until = holder.Since + warnAfter.Milliseconds() })
+
+	// Many short holds delay a queue as much as a long one does.
+	since := min(holder.Since, cmp.Or(v.state.schedule().queue().since, holder.Since))
+	holder.editWait(func(w *pending.Wait) { w.Until = since + warnAfter.Milliseconds() })
 	v.state.schedule().add(holder)
 	v.startSteps(s)
 }
@@ -110,8 +112,9 @@ func (v *visit) startSteps(s *suspension) {
 
 	// An interruption that has failed no step yet fails these, unless they may compensate.
 	var interruption *errkind.Error
-	if w.Interruption != nil && !s.returned && !q.hasFailedStep() {
+	if w.Flags&pending.Owed != 0 && !s.returned && slices.ContainsFunc(s.fresh, takesTime) {
 		interruption = w.Interruption
+		w.Flags &^= pending.Owed
 	}
 
 	w.Flags &^= pending.Returned
@@ -119,7 +122,7 @@ func (v *visit) startSteps(s *suspension) {
 		w.Flags |= pending.Returned
 	}
 	w.Reserved = encodeReservations(s.reserved)
-	w.Probes = "" // they have followed other steps
+	w.Probes, w.ProbeAt = "", 0 // they have followed other steps
 	w.Version = pending.StampOf(v.host.Settings().Version)
 	w.Release = v.list.releaseOf(v.key, holder.Name, w.Version)
 	head.Wait = w.Encode()
@@ -127,15 +130,30 @@ func (v *visit) startSteps(s *suspension) {
 
 	// The numbers that the run has drawn stay its own. From here on the list grows, and holder is stale.
 	v.state.LastTimer = max(v.state.LastTimer, s.timers)
+	q.detain(s.cancelled)
 	causes := q.stepCauses(head.Cause)
 	for i := range s.fresh {
 		x := &s.fresh[i]
 		x.head.Cause = causes.next(x.To, x.Name)
+		x.rank = s.rankOf(x)
 		v.startStep(x, interruption, len(*q)+len(s.fresh))
 	}
 	v.host.Urge()
 	v.planHolder()
 }
+
+// detain keeps timers from leaving for other entities until the hold ends. A run has cancelled them,
+// so the next one must find them too.
+func (q schedule) detain(timers []Timer) {
+	for _, timer := range timers {
+		i := slices.IndexFunc(q, func(p Pending) bool { return p.Timer == timer && p.From == "" })
+		if i != nothing {
+			q[i].editWait(func(w *pending.Wait) { w.Flags = pending.Detained })
+		}
+	}
+}
+
+func (p *Pending) isDetained() bool { return p.From == "" && p.wait().Flags&pending.Detained != 0 }
 
 // startStep stores one step in an entity with about so many items, and sets it off unless it fails at once.
 func (v *visit) startStep(x *newStep, failure *errkind.Error, items int) {
@@ -158,12 +176,12 @@ func (v *visit) startStep(x *newStep, failure *errkind.Error, items int) {
 		n.Step = true
 		v.tell(n)
 	case x.From == pending.RunningStep:
-		x.head.Step = v.newStepID(now, number)
+		x.head.Step = x.rank.in(v.newStepID(now, number))
 		v.send(x.To, &encoded{Head: x.head, name: x.Name, body: x.Body, from: v.key})
 	}
 
 	x.head.Number = uint64(number)
-	x.head.Wait = pending.Wait{Until: x.until, Shape: x.shape}.Encode()
+	x.head.Wait = pending.Wait{Until: x.until, Fields: x.fields}.Encode()
 	x.Head = x.head.Append(nil)
 	v.state.schedule().add(x.Pending)
 }
@@ -234,8 +252,8 @@ func (v *visit) endStep(i int, outcome *encoded) {
 	p := &q[i]
 	h := withOutcome(p.head(), outcome)
 	switch {
-	case h.Failure != nil && errors.Is(h.Failure, inside.ErrStopped):
-		h.Failure = cmp.Or(q[q.holder()].wait().Interruption, h.Failure)
+	case h.Failure != nil:
+		h.Failure = q[q.holder()].failureOfStep(h.Failure)
 
 	// A state that no capture can hold would stop the whole vnode.
 	case len(h.Result) > 0 && len(h.Result)+q.resultBytes() > maxResultBytes:
@@ -325,6 +343,8 @@ func (v *visit) release(holder *Pending) {
 	for i := range *q {
 		if p := &(*q)[i]; p.isStep() && p.isCall() {
 			p.From = ""
+		} else if p.isDetained() {
+			p.editHead(func(h *pending.Head) { h.Wait = "" })
 		}
 	}
 	*q = slices.DeleteFunc(*q, func(p Pending) bool { return p.isStep() })
@@ -344,7 +364,7 @@ func (v *visit) beginAnew(c encoded, why error) {
 	v.state.schedule().holdBack(c.from)
 	p := v.waiting(c)
 	p.Repeats = anewRepeats
-	v.park(p, why)
+	v.park(p, fmt.Errorf("%w (each try repeats its steps)", why))
 }
 
 // anewRepeats makes the pause before such a try the longest, since each repeats the steps.

@@ -1,9 +1,11 @@
 package entity
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/zeebo/xxh3"
 
@@ -18,9 +20,41 @@ import (
 //
 // A probe is sent like a command, and so arrives after the step that it follows.
 
-// mostProbes is how many probes a holder passes on for the same steps, before its next warning. It
-// passes on none twice, so they neither circle nor multiply where paths meet again.
-const mostProbes = 256
+// A holder passes on no probe twice, so they neither circle nor multiply where paths meet again. It
+// remembers so many, and drops further ones. After a pause it then sends a probe of its own, which finds
+// a cycle that those have missed.
+const (
+	mostProbes = 256
+	probePause = time.Second
+)
+
+// rank is the top two bits of a step's id. So a cycle loses the step whose loss does the least harm.
+type rank uint64
+
+const (
+	telling   rank = iota // it is there for its effect, and other steps may have had theirs
+	asking                // it may only read
+	alone                 // its command has no other step, so the caller can simply try again
+	unawaited             // its method has returned, so it can run later; it may be a compensation
+)
+
+const rankShift = 62
+
+func (r rank) in(id uint64) uint64 { return uint64(r)<<rankShift | id&(1<<rankShift-1) }
+
+func isUnawaited(step uint64) bool { return rank(step>>rankShift) == unawaited }
+
+func (s *suspension) rankOf(x *newStep) rank {
+	switch {
+	case s.returned:
+		return unawaited
+	case s.outside == 1:
+		return alone
+	case x.encode != nil:
+		return asking
+	}
+	return telling
+}
 
 // probe is the body of an event of that form: two numbers of 8 bytes, little endian.
 type probe struct {
@@ -42,7 +76,7 @@ func parseProbe(body []byte) (x probe, ok bool) {
 // beginProbe follows a step that has queued behind the holder.
 func (v *visit) beginProbe(step uint64) { v.passProbe(probe{origin: step, highest: step}) }
 
-// passProbe sends a probe along the running steps of the holder, and reports whether it has.
+// passProbe sends a probe along the running steps of the holder, and reports whether that has changed.
 func (v *visit) passProbe(x probe) bool {
 	q := *v.state.schedule()
 	asksOthers := slices.ContainsFunc(q, func(p Pending) bool { return p.From == pending.RunningStep && p.Call == "" })
@@ -52,13 +86,13 @@ func (v *visit) passProbe(x probe) bool {
 	holder := &q[q.holder()]
 	seen := holder.wait().Probes
 	digest := string(binary.LittleEndian.AppendUint64(nil, xxh3.Hash(x.encode())))
-	if len(seen) >= mostProbes*len(digest) {
+	if hasDigest(seen, digest) {
 		return false
 	}
-	for i := 0; i < len(seen); i += len(digest) {
-		if seen[i:i+len(digest)] == digest {
-			return false
-		}
+	if len(seen) >= mostProbes*len(digest) {
+		soon := v.turn.Now().Add(probePause).UnixMilli()
+		holder.editWait(func(w *pending.Wait) { w.ProbeAt = cmp.Or(w.ProbeAt, soon) })
+		return true
 	}
 	holder.editWait(func(w *pending.Wait) { w.Probes += digest })
 	v.sendProbe(x)
@@ -111,6 +145,10 @@ func (v *visit) takeProbe(i int, c *encoded) {
 		v.leave()
 		return
 	}
+	if i != holder && x.highest == c.Step && isUnawaited(c.Step) {
+		v.detach(&q[i])
+		return
+	}
 	if i != holder && x.highest == c.Step {
 		const text = "%w: %s holds %.200q and waits, in a cycle, for %.200q, whose step %s was not run"
 		v.turnAway(i, fmt.Errorf(text, ErrBusy, q[holder].Name, v.key, c.from, c.name))
@@ -120,8 +158,15 @@ func (v *visit) takeProbe(i int, c *encoded) {
 		x.highest = max(x.highest, c.Step)
 	}
 	if v.passProbe(x) {
-		v.conclude(true)
+		v.planHolder()
 	} else {
 		v.leave()
 	}
+}
+
+// detach ends a step in its sender, and keeps its command here as if that were sent. It ends the turn.
+func (v *visit) detach(p *Pending) {
+	v.endStepOf(waiterFor(new(p.command(v.key))), nil)
+	p.editHead(func(h *pending.Head) { h.Step = 0 })
+	v.conclude(true)
 }

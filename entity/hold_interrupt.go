@@ -2,10 +2,13 @@ package entity
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
 // This file ends a hold early, after [Turn.Interrupt] or by an operator's order. An interruption
@@ -16,33 +19,56 @@ func (q schedule) hasFailedStep() bool {
 	return slices.ContainsFunc(q, func(p Pending) bool { return p.From == pending.EndedStep && p.head().Failure != nil })
 }
 
-// canBeInterrupted reports whether there is a holder whose steps are no compensations.
+// canBeInterrupted reports whether there is a holder that can run, and whose steps are no compensations.
 func (q schedule) canBeInterrupted() bool {
 	i := q.holder()
-	return i != nothing && q[i].wait().Flags&pending.Returned == 0 && !q.hasFailedStep()
+	if i == nothing || q[i].Fault != "" {
+		return false
+	}
+	return q[i].wait().Flags&pending.Returned == 0 && !q.hasFailedStep()
 }
 
 // interrupt lets the steps of the holder fail, and ends the turn. If it comes twice, the first error stays.
 func (v *visit) interrupt(why *errkind.Error) {
 	q, now := *v.state.schedule(), v.turn.Now().UnixMilli()
-	q[q.holder()].editWait(func(w *pending.Wait) {
+	holder := &q[q.holder()]
+	holder.editWait(func(w *pending.Wait) {
 		why = cmp.Or(w.Interruption, why)
 		w.Interruption = why
+		w.Flags |= pending.Owed
 	})
+	if x := q.progress(); x.sleepEnd > now {
+		q[x.sleep].editHead(func(h *pending.Head) { h.Form, h.Failure = pending.Failure, holder.failureOfStep(why) })
+		q[x.sleep].editWait(func(w *pending.Wait) { w.Until = now })
+	}
 	var calls []string
 	for i := range q {
-		switch p := &q[i]; {
-		case p.From == pending.RunningStep && p.Call != "":
+		if p := &q[i]; p.From == pending.RunningStep && p.Call != "" {
 			calls = append(calls, p.Call)
-		case p.From == pending.EndedStep && p.Name == pending.SleepName && p.wait().Until > now:
-			p.editHead(func(h *pending.Head) { h.Form, h.Failure = pending.Failure, why })
-			p.editWait(func(w *pending.Wait) { w.Until = now })
 		}
 	}
 	v.markStopped(calls)
 	v.tellReceivers(pending.Head{Form: pending.Withdraw, Failure: why}, nil)
 	v.host.Urge()
 	v.planHolder()
+}
+
+// failureOfStep returns the error that the holder p gets for a step that has failed. The first after an
+// interruption is that, whatever the step's own reason: the method might try another way after that one.
+func (p *Pending) failureOfStep(own *errkind.Error) *errkind.Error {
+	w := p.wait()
+	if w.Interruption == nil {
+		return own
+	}
+	p.editWait(func(w *pending.Wait) { w.Flags &^= pending.Owed })
+	switch {
+	case errors.Is(own, inside.ErrStopped):
+		return w.Interruption
+	case w.Flags&pending.Owed == 0 || own.Text == w.Interruption.Text:
+		return own
+	}
+	text := fmt.Sprintf("%v (the step has failed: %v)", w.Interruption, own)
+	return &errkind.Error{Text: text, Kinds: w.Interruption.Kinds}
 }
 
 // withdraw follows the interruption of the sender of the command at an index.

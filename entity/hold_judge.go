@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -55,13 +56,21 @@ func (es *entities) judgeHolder(s anyState, x *inside.Trial) error {
 	}
 	change := fmt.Sprintf("the command %s waits for its steps, and this release cannot follow it: %v", holder.Name, err)
 	remedy := "keep its method until sheaf pending --only holding shows none, and give the new one another name; " +
-		"or end it with sheaf fail-pending"
+		"or end it with sheaf drop-pending"
 	return &backend.TypeError{Value: "state", Changes: []string{change}, Remedy: remedy}
+}
+
+// resultOnTrial returns nil unless a release is judged, and the step has succeeded.
+func (x started) resultOnTrial() []byte {
+	if _, isTrial := x.turn.host.(noVnode); !isTrial || x.index == nothing {
+		return nil
+	}
+	return []byte(x.turn.schedule[x.index].head().Result)
 }
 
 // isExcused reports whether a holder must not keep the release from starting.
 func (es *entities) isExcused(holder *Pending, x *inside.Trial) bool {
-	if holder.Fault != "" || holder.head().Failure != nil {
+	if holder.Fault != "" || holder.head().Failure != nil || slices.Contains(x.Ordered, holder.id()) {
 		return true // the running release cannot follow it either, or it is about to end
 	}
 

@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -12,25 +13,34 @@ import (
 // be tried again after a fault, or to warn that it takes long. These times are those of the machine's
 // clock. Where the app's time may lag behind that, the coordinator wakes the entity (dispatch/holds.go).
 
-// warnAfter is the age from which a holder is a problem, unless it only sleeps and nothing is queued.
+// warnAfter is the age from which a holder is a problem, unless it only sleeps and delays nothing.
 const warnAfter = time.Minute
+
+// longestLag is how far the app's time may be behind before the coordinator has to wake a holder.
+const longestLag = 10 * time.Second
 
 // progress describes the steps of a holder.
 type progress struct {
 	running  int   // requests and calls
 	oldest   int   // index of the first of these
-	sleepEnd int64 // 0 without a sleep
+	sleep    int   // index of the sleep that no run has passed
+	sleepEnd int64 // 0 without one
 }
 
 func (q schedule) progress() (x progress) {
+	isLast := true
 	for i := len(q) - 1; i >= 0; i-- {
-		switch p := &q[i]; {
+		p := &q[i]
+		switch {
 		case p.From == pending.RunningStep:
 			x.running++
 			x.oldest = i
-		case p.From == pending.EndedStep && p.Name == pending.SleepName:
-			x.sleepEnd = max(x.sleepEnd, p.wait().Until)
+
+		// A sleep ends its run, so one before another step is over, even if the clock was set back.
+		case p.From == pending.EndedStep && p.Name == pending.SleepName && isLast:
+			x.sleep, x.sleepEnd = i, p.wait().Until
 		}
+		isLast = isLast && !p.isStep()
 	}
 	return x
 }
@@ -41,7 +51,7 @@ func (x progress) hasEnded(now int64) bool { return x.running == 0 && x.sleepEnd
 func (v *visit) planHolder() {
 	q, now := v.state.schedule(), v.turn.Now().UnixMilli()
 	p := q.take(q.holder())
-	x, head := q.progress(), p.head()
+	x, head, delayed := q.progress(), p.head(), q.firstDelayed(v.key)
 	switch {
 	case head.Failure != nil: // an operator has dropped it
 		p.At = atOnce
@@ -50,17 +60,19 @@ func (v *visit) planHolder() {
 		p.At = atOnce
 	case x.running > 0:
 		p.At = v.watchHolder(&p, x)
-	case q.queue().count > 0:
+	case delayed <= now || q.queue().count > 0:
 		p.At = min(x.sleepEnd, v.watchHolder(&p, x))
 	default:
-		p.At = x.sleepEnd
+		p.At = min(x.sleepEnd, delayed)
 	}
 
 	// The coordinator marks the store at the first notice of a holder.
 	n := notice{Holds: true}
-	sleeps := x.running == 0 && x.sleepEnd > now
-	if v.host.Settings().Follows && sleeps {
-		n.Item, n.Due = p.id(), p.At
+	if v.host.Settings().Follows && p.At > now {
+		lags := v.due() < now-longestLag.Milliseconds() || q.queue().exceeds(1)
+		if x.running == 0 || lags {
+			n.Item, n.Due = p.id(), p.At
+		}
 	}
 	if n.Due != 0 || !v.host.Record().Steering().Holds {
 		v.tell(n)
@@ -69,15 +81,27 @@ func (v *visit) planHolder() {
 	v.conclude(true)
 }
 
-// watchHolder warns of a holder if that is due, and returns the time of the next warning. The holder
-// is not in the schedule.
+// watchHolder sends the warning and the probe of a holder if they are due, and returns the time of the
+// next. The holder is not in the schedule.
 func (v *visit) watchHolder(p *Pending, x progress) (next int64) {
-	now := v.turn.Now().UnixMilli()
-	if next = p.wait().Until; now < next {
-		return next
+	w, now := p.wait(), v.turn.Now().UnixMilli()
+	w.Until = min(w.Until, now+warnAfter.Milliseconds()) // the clock may have been set back
+	if w.Until <= now {
+		v.warnOfHold(p, x)
+		w.Flags |= pending.Warned
+		w.Until = now + longestPause.Milliseconds()
+		w.ProbeAt = now
 	}
+	if w.ProbeAt != 0 && w.ProbeAt <= now {
+		w.Probes, w.ProbeAt = "", 0
+		v.sendProbe(probe{origin: v.newStepID(now, 0)})
+	}
+	p.editHead(func(h *pending.Head) { h.Wait = w.Encode() })
+	return min(w.Until, cmp.Or(w.ProbeAt, w.Until))
+}
 
-	q := *v.state.schedule()
+func (v *visit) warnOfHold(p *Pending, x progress) {
+	q, now := *v.state.schedule(), v.turn.Now().UnixMilli()
 	what := "a sleep"
 	if x.running > 0 {
 		what = q[x.oldest].stepText()
@@ -85,21 +109,17 @@ func (v *visit) watchHolder(p *Pending, x progress) (next int64) {
 	if x.running > 1 {
 		what += fmt.Sprintf(" and %d other steps", x.running-1)
 	}
-	age := (time.Duration(now-p.Since) * time.Millisecond).Round(time.Second)
-	why := fmt.Errorf("it has waited for %v, now for %s, and %d commands are queued: see sheaf why",
-		age, what, q.queue().count)
+	age := func(since int64) time.Duration {
+		return (time.Duration(max(now-since, 0)) * time.Millisecond).Round(time.Second)
+	}
+	behind := ""
+	if all := q.queue(); all.count > 0 {
+		behind = fmt.Sprintf(", and %d commands are queued, the first for %v", all.count, age(all.since))
+	} else if q.firstDelayed(v.key) <= now {
+		behind = ", and a timer or the result of a call is due"
+	}
+	why := fmt.Errorf("it has waited for %v, now for %s%s: see sheaf why", age(p.Since), what, behind)
 	v.tell(notice{Name: p.Name, From: p.From, Since: p.Since, Holds: true, Waits: pending.ReasonOf(why)})
-
-	next = now + longestPause.Milliseconds()
-	p.editWait(func(w *pending.Wait) {
-		w.Until = next
-		w.Flags |= pending.Warned
-		w.Probes = ""
-	})
-
-	// A holder drops probes once it has passed many on. This one finds a cycle that those have missed.
-	v.sendProbe(probe{origin: v.newStepID(now, 0)})
-	return next
 }
 
 // forgiveHolder ends the problem of a holder whose run has succeeded after a fault.
@@ -136,4 +156,5 @@ func (v *visit) holderRuns() bool {
 }
 
 // errPassingChange is the fault of a command that passes a holder, and changes the state.
-var errPassingChange = errors.New("it has the method Passes, and so must not change or delete a held entity")
+var errPassingChange = errors.New("it has the method Passes, and so must not change or delete a held entity, " +
+	"or cancel its timers and calls")

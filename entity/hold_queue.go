@@ -2,6 +2,7 @@ package entity
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -26,12 +27,13 @@ const (
 type queue struct {
 	count, bytes int
 	lastAt       int64
+	since        int64 // when the first has arrived; 0 if there is none
 }
 
 func (q schedule) queue() (all queue) {
 	for i := range q {
 		if p := &q[i]; p.From == pending.InQueue {
-			all = queue{all.count + 1, all.bytes + len(p.Body), p.At}
+			all = queue{all.count + 1, all.bytes + len(p.Body), p.At, cmp.Or(all.since, p.Since)}
 		}
 	}
 	return all
@@ -81,7 +83,7 @@ func (v *visit) rejectedWhileBusy(c encoded, cause error) (Event, error) {
 
 // checkRoom returns the refusal of a command for which the queue has no room.
 func (v *visit) checkRoom(c *encoded) error {
-	if !v.turn.Asked() && c.Step == 0 {
+	if !v.turn.Asked() && (c.Step == 0 || isUnawaited(c.Step)) {
 		return nil
 	}
 	if all := v.state.schedule().queue(); all.exceeds(1) {
@@ -218,7 +220,21 @@ func (v *visit) tendBusy() (next int) {
 // nextWhileHeld returns the index of the first item that can be due in the held entity with a key: the
 // holder, or a timer for another entity.
 func (q schedule) nextWhileHeld(key string) int {
-	return slices.IndexFunc(q, func(p Pending) bool {
-		return p.From == pending.Holder || p.From == "" && p.Call == "" && p.To != key
-	})
+	return slices.IndexFunc(q, func(p Pending) bool { return p.From == pending.Holder || p.leavesOnTime(key) })
+}
+
+// leavesOnTime reports whether p is a timer that the held entity with a key still sends.
+func (p *Pending) leavesOnTime(key string) bool {
+	return p.From == "" && p.Call == "" && p.To != key && !p.isDetained()
+}
+
+// firstDelayed returns the time from which something waits for the end of the hold. The holder is not in
+// the schedule.
+func (q schedule) firstDelayed(key string) int64 {
+	for i := range q {
+		if !q[i].leavesOnTime(key) {
+			return q[i].At // that of a step or a call lies beyond all others
+		}
+	}
+	return withoutTime
 }

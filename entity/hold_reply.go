@@ -70,7 +70,12 @@ func (v *visit) refuseTo(w *waiter, why error) {
 		v.host.Conclude(w.claim, nil, why)
 		return
 	}
-	end := w.stepEnd(pending.Portable(why, v.host.Settings().Errors))
+	v.endStepOf(w, pending.Portable(why, v.host.Settings().Errors))
+}
+
+// endStepOf tells an entity that its step has ended, outside a turn of the step's method.
+func (v *visit) endStepOf(w *waiter, refusal *errkind.Error) {
+	end := w.stepEnd(refusal)
 	end.from = v.key
 	v.send(w.sender, &end)
 	v.host.Urge()

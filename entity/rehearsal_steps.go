@@ -63,7 +63,7 @@ func (r *rehearsedSteps) endSteps(s *suspension) error {
 	for i := range s.fresh {
 		x := &s.fresh[i]
 		x.At, x.Head = withoutTime, x.head.Append(nil)
-		x.editWait(func(w *pending.Wait) { w.Shape = x.shape })
+		x.editWait(func(w *pending.Wait) { w.Fields = x.fields })
 		if x.calls {
 			x.Call = "a call"
 		}
@@ -127,7 +127,7 @@ func (r *rehearsedSteps) endStep(p *Pending, x *newStep, began int64) (fault err
 		until += step.After.Milliseconds()
 	}
 	r.clock = max(r.clock, until)
-	outcome.Wait = pending.Wait{Until: until, Shape: x.shape}.Encode()
+	outcome.Wait = pending.Wait{Until: until, Fields: x.fields}.Encode()
 	p.From, p.To, p.Head = pending.EndedStep, cmp.Or(p.To, r.key), outcome.Append(nil)
 	return fault
 }

@@ -15,6 +15,9 @@ import (
 // commands were queued there, or the two waited for each other in a cycle. Try it again. Such a
 // refusal is not remembered, so [AskOnce] with the same id runs the command anew.
 //
+// With an id the error is also [sheaf.ErrMayCount], since another try with that id may be on its way.
+// A step to the command's own entity is a cycle, and so always fails.
+//
 // A method may return the error of its step. That stays ErrBusy only if no other step can have had
 // an effect; otherwise the caller gets its text alone.
 var ErrBusy = extension.ErrBusy
@@ -22,8 +25,9 @@ var ErrBusy = extension.ErrBusy
 // Step is work that a command has started, with a result of type R. From its first step until its
 // end the command holds its entity: later commands wait, and readers see the state from before.
 //
-// Only the methods Apply and Answer have steps, in an app of [NewApp], and not in a saga. A command
-// has at most 1,000 steps, whose requests take 4 MiB and whose results take 16 MiB. Steps need level 8.
+// Only the methods Apply and Answer have steps, in an app of [NewApp], and neither in a saga nor in a
+// command with the method Passes. A command has at most 1,000 steps and values of [Remember], whose
+// requests take 4 MiB and whose results take 16 MiB. Steps need level 8.
 //
 // A Step must not be used after the method has returned.
 type Step[R any] struct {
@@ -42,13 +46,25 @@ type Step[R any] struct {
 //
 // An error of the method undoes its turn, but none of its steps. To compensate, start another step
 // and return the error without a Wait: the command still ends only after that step, and no
-// interruption reaches it.
+// interruption reaches it. Such a step is never refused with [ErrBusy]: in a cycle its sender ends, and
+// it stays queued. If its method refuses it, it is a rejected event.
+//
+// Wait ends a run with a panic. Deferred functions run each time, and recover changes nothing.
 func (s Step[R]) Wait() (result R, err error) {
 	data, err := s.wait()
 	if err == nil && s.decode != nil {
 		mustDecode(s.decode(data, &result), reflect.TypeFor[R]())
 	}
 	return result, err
+}
+
+// tried returns the step. If a release is judged, it first decodes the result: that run ends at the first
+// Wait for a running step, and so may not get to this one.
+func (s Step[R]) tried() Step[R] {
+	if data := s.resultOnTrial(); len(data) > 0 {
+		mustDecode(s.decode(data, new(R)), reflect.TypeFor[R]())
+	}
+	return s
 }
 
 // AskStep asks the entity of kind S with an id a question, as a step. It is applied exactly once, and
@@ -73,7 +89,7 @@ func AskStep[S, R any, Q Question[S, R]](t *Turn, id string, q Q) Step[R] {
 		}
 		return replies.Append(nil, reply)
 	}
-	return Step[R]{t.askStep(mustReach[S](id), x, mustFit(encodeCommand(q, pending.Answer)), encode), decode}
+	return Step[R]{t.askStep(mustReach[S](id), x, mustFit(encodeCommand(q, pending.Answer)), encode), decode}.tried()
 }
 
 // TellStep is [AskStep] for a command without a reply. Its method Refused is not called.
@@ -93,7 +109,7 @@ func CallStep[S, R any, Q Request[S, R]](t *Turn, request Q) Step[R] {
 		}
 		return typeOf[R]().codec.Append(nil, result)
 	}
-	return Step[R]{t.callStep(typeOf[Q](), &request, encode), decode}
+	return Step[R]{t.callStep(typeOf[Q](), &request, encode), decode}.tried()
 }
 
 // Sleep is a step that takes a time by the machine's clock, with its [Step.Wait]. It returns an error
@@ -109,7 +125,8 @@ func (t *Turn) Sleep(d time.Duration) error {
 
 // Remember returns the value that it got in the first run of the method that came this far. Use it in
 // a command with steps for all that may differ between its runs, such as a random id or a price from a
-// view. Values of one type are told apart by their order.
+// view, or a setting. Values of one type are told apart by their order, so do not call it in a loop over
+// a map: remember one map instead.
 //
 // Remember panics if the value cannot be stored.
 func Remember[T any](t *Turn, value T) (remembered T) {
@@ -120,15 +137,16 @@ func Remember[T any](t *Turn, value T) (remembered T) {
 
 // Interrupt lets the steps of the command that holds this entity fail with an error. It ends a sleep,
 // stops a call once its running try has returned, and withdraws a request. A step that has had its
-// effect still reports that. If no step fails, the next ones do.
+// effect still reports that. If no step fails, the next ones do. The first step that fails has this
+// error, even if it has a reason of its own.
 //
 // Interrupt is for a command that has this method, and so does not queue behind a holder. There it
-// may read and send, but fails if it changes the state. It can have no steps.
+// may read and send, but fails if it changes the state or cancels a timer or a call. It can have no steps.
 //
 //	Passes()
 //
-// Interrupt returns false in any other turn, if no command holds the entity, and if that may be
-// compensating: one of its steps has failed, or its method has returned. It panics if why is nil.
+// Interrupt returns false in any other turn, if no command holds the entity, if that is stuck, and if it
+// may be compensating: one of its steps has failed, or its method has returned. It panics if why is nil.
 func (t *Turn) Interrupt(why error) bool {
 	if why == nil {
 		panic("entity: Interrupt needs the error that the steps are to return")

@@ -2,8 +2,13 @@ package entity
 
 import (
 	"bytes"
+	"encoding/binary"
+	"math"
 	"reflect"
 	"slices"
+	"strings"
+
+	"github.com/zeebo/xxh3"
 )
 
 // A step is known by its receiver, its type and its fields, and not by its place in the method. So a
@@ -36,10 +41,9 @@ func (x *newStep) isLike(p *Pending) bool {
 
 // closestStored returns the place among the steps that are left of one that has other bytes than x
 // for the same request; -1 if there is none. A migration writes other bytes, and a release may have
-// added a field, which it now sets. If the type has changed, only the fields that the stored step has
-// set are compared, and the one that has set the most wins.
+// added a field, which it now sets. If several fit, the one with the most such fields loses.
 func (t *Turn) closestStored(x *newStep, of *valueType) (at int) {
-	at, most := -1, -1
+	at, fewest := -1, math.MaxInt
 	var fresh reflect.Value
 	for n, i := range t.steps.left {
 		p := &t.schedule[i]
@@ -53,60 +57,125 @@ func (t *Turn) closestStored(x *newStep, of *valueType) (at int) {
 		if !fresh.IsValid() {
 			fresh, _ = of.toValue(x.Body) // this codec has just written it
 		}
-		set, covered := covers(stored, fresh)
-		if covered && p.wait().Shape == of.digest {
-			_, covered = covers(fresh, stored)
-		}
-		if covered && set > most {
-			at, most = n, set
+		c := comparison{had: p.wait().Fields, field: "its body"}
+		if !c.equal(stored, fresh, "") {
+			t.steps.noteDifference(i, c.field)
+		} else if c.added < fewest {
+			at, fewest = n, c.added
 		}
 	}
 	return at
 }
 
-// covers reports whether b equals a in all that is not zero in a, and counts those values.
-func covers(a, b reflect.Value) (set int, ok bool) {
-	both := func(a, b reflect.Value) bool {
-		n, ok := covers(a, b)
-		set += n
-		return ok
+func (s *steps) noteDifference(index int, field string) {
+	if s.otherField == nil {
+		s.otherField = map[int]string{}
 	}
+	s.otherField[index] = field
+}
+
+// comparison compares a stored step with a new one.
+type comparison struct {
+	had   string // the fields of the stored one's type; see [fieldDigest]
+	known bool   // all fields from here on count as such
+
+	added int    // values that only the new one can have
+	field string // where they differ, if they do
+}
+
+// equal compares two values of the field with a name.
+func (c *comparison) equal(a, b reflect.Value, name string) bool {
 	switch kind := a.Kind(); {
-	case a.IsZero():
-		return 0, true
-	case kind == reflect.Pointer || kind == reflect.Interface:
-		ok = !b.IsNil() && a.Elem().Type() == b.Elem().Type() && both(a.Elem(), b.Elem())
-		return set + 1, ok
+	case kind == reflect.Pointer && !a.IsNil() && !b.IsNil():
+		return c.equal(a.Elem(), b.Elem(), name)
+
+	// The list of fields ends at an interface, as at the oneof of a protobuf message.
+	case kind == reflect.Interface && !a.IsNil() && !b.IsNil() && a.Elem().Type() == b.Elem().Type():
+		return (&comparison{known: true}).equal(a.Elem(), b.Elem(), name)
 	case kind == reflect.Struct && hasExportedField(a.Type()):
-		for i := range a.NumField() {
-			if a.Field(i).CanInterface() && !both(a.Field(i), b.Field(i)) {
-				return 0, false
-			}
+		return c.equalStructs(a, b, name)
+	case kind == reflect.Slice && a.Type().Elem().Kind() == reflect.Uint8:
+		return bytes.Equal(a.Bytes(), b.Bytes())
+	case kind == reflect.Slice || kind == reflect.Array:
+		same := a.Len() == b.Len()
+		for i := 0; same && i < a.Len(); i++ {
+			same = c.equal(a.Index(i), b.Index(i), name)
 		}
-		return set, true
-	case kind == reflect.Slice && a.Type().Elem().Kind() != reflect.Uint8:
-		ok = a.Len() == b.Len()
-		for i := 0; ok && i < a.Len(); i++ {
-			ok = both(a.Index(i), b.Index(i))
-		}
-		return set + 1, ok
+		return same
 	case kind == reflect.Map:
-		ok = a.Len() == b.Len()
+		same := a.Len() == b.Len()
 		for key, value := range a.Seq2() {
 			other := b.MapIndex(key)
-			ok = ok && other.IsValid() && both(value, other)
+			same = same && other.IsValid() && c.equal(value, other, name)
 		}
-		return set + 1, ok
+		return same
 	}
-	return 1, reflect.DeepEqual(a.Interface(), b.Interface())
+	return reflect.DeepEqual(a.Interface(), b.Interface())
+}
+
+func (c *comparison) equalStructs(a, b reflect.Value, parent string) bool {
+	for i := range a.NumField() {
+		f := a.Type().Field(i)
+		switch {
+		case !isCompared(f), a.Field(i).IsZero() && b.Field(i).IsZero():
+		case !c.known && !hasDigest(c.had, fieldDigest(parent, f.Name)) && a.Field(i).IsZero():
+			c.added++
+		default:
+			outer := c.field
+			c.field = "the field " + f.Name
+			if !c.equal(a.Field(i), b.Field(i), f.Name) {
+				return false
+			}
+			c.field = outer
+		}
+	}
+	return true
+}
+
+// fieldDigest names a field in 4 bytes. A recursive type has paths of any length, so only the
+// enclosing field counts.
+func fieldDigest(parent, name string) string {
+	return string(binary.LittleEndian.AppendUint32(nil, uint32(xxh3.HashString(parent+"."+name))))
+}
+
+// hasDigest searches a row of digests of one length.
+func hasDigest(row, digest string) bool {
+	for ; len(row) >= len(digest); row = row[len(digest):] {
+		if strings.HasPrefix(row, digest) {
+			return true
+		}
+	}
+	return false
+}
+
+// appendFields appends the digests of the fields in a type, which is that of the field with a name.
+func appendFields(row string, t reflect.Type, name string) string {
+	containers := []reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map}
+	for outer := []reflect.Type{}; slices.Contains(containers, t.Kind()) && !slices.Contains(outer, t); t = t.Elem() {
+		outer = append(outer, t) // a map may contain itself
+	}
+	if t.Kind() != reflect.Struct {
+		return row
+	}
+	for f := range t.Fields() {
+		if digest := fieldDigest(name, f.Name); isCompared(f) && !hasDigest(row, digest) {
+			row = appendFields(row+digest, f.Type, f.Name)
+		}
+	}
+	return row
 }
 
 // hasExportedField tells a struct of the program from one such as [time.Time].
 func hasExportedField(t reflect.Type) bool {
 	for f := range t.Fields() {
-		if f.IsExported() {
+		if isCompared(f) {
 			return true
 		}
 	}
 	return false
+}
+
+// isCompared reports whether a codec may write a field. That of an embedded struct need not be exported.
+func isCompared(f reflect.StructField) bool {
+	return f.IsExported() || f.Anonymous && f.Type.Kind() == reflect.Struct && hasExportedField(f.Type)
 }

@@ -23,10 +23,25 @@ type reservation struct {
 
 func sortOf(to, name string) uint64 { return xxh3.HashString(to + " " + name) }
 
-// reservations returns those of the timers and calls that the run has staged.
+// unstaged is a timer or a call that a turn has added and then cancelled. A step may still have its number.
+type unstaged struct {
+	staged
+	index int // among the added ones, when it was cancelled
+}
+
+func (t *Turn) unstage(i int) {
+	t.unstaged = append(t.unstaged, unstaged{t.added[i], i})
+	t.added = slices.Delete(t.added, i, i+1)
+}
+
+// reservations returns those of the timers and calls that the run has staged, in that order.
 func (t *Turn) reservations() (all []reservation) {
-	for i := range t.added {
-		if x := &t.added[i]; x.From == "" { // or else it is a schedule
+	added := slices.Clone(t.added)
+	for _, x := range slices.Backward(t.unstaged) {
+		added = slices.Insert(added, min(x.index, len(added)), x.staged)
+	}
+	for i := range added {
+		if x := &added[i]; x.From == "" { // or else it is a schedule
 			all = append(all, reservation{sortOf(x.To, x.Name), xxh3.Hash(x.Body), x.Timer, x.Call})
 		}
 	}

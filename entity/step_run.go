@@ -41,7 +41,9 @@ type steps struct {
 	reserved []reservation // see step_numbers.go
 	fresh    []newStep
 
-	count, bytes int // of the steps that this run has started
+	count, bytes int            // of the steps that this run has started
+	outside      int            // the requests and calls among them
+	otherField   map[int]string // by index in the schedule: in which a new step differs from a stored one
 
 	suspended bool  // a Wait has ended the run, whatever the method has done with the panic
 	unheeded  []int // indexes in the schedule of the failed steps that the method has not waited for
@@ -53,10 +55,11 @@ type steps struct {
 // newStep is a step that no earlier run has started.
 type newStep struct {
 	Pending
-	head  pending.Head
-	until int64  // of a sleep
-	shape uint64 // see [pending.Wait]
-	calls bool
+	head   pending.Head
+	until  int64  // of a sleep
+	fields string // see [pending.Wait]
+	rank   rank
+	calls  bool
 
 	encode encodeFunc // nil if it has no result
 }
@@ -72,10 +75,12 @@ type started struct {
 
 // suspension is the value of the panic that ends a run, and then the error that undoes its turn.
 type suspension struct {
-	fresh    []newStep
-	returned bool          // the method has returned, and has not waited for these steps
-	timers   Timer         // the counter after the run
-	reserved []reservation // what it has drawn from that counter
+	fresh     []newStep
+	returned  bool          // the method has returned, and has not waited for these steps
+	timers    Timer         // the counter after the run
+	reserved  []reservation // what it has drawn from that counter
+	cancelled []Timer       // the stored timers that it has cancelled
+	outside   int           // see [steps]
 }
 
 func (*suspension) Error() string { return "the command waits for its steps" }
@@ -128,6 +133,9 @@ func (t *Turn) start(x *newStep, of *valueType) started {
 		panic(&suspension{}) // a deferred function starts nothing while its run is unwound
 	}
 	s.count++
+	if x.From == pending.RunningStep {
+		s.outside++
+	}
 	s.bytes += len(x.Body) + len(x.head.Result)
 	if s.count > maxSteps || s.bytes > maxStepBytes {
 		const text = "%w: a command has at most %d steps, of %d bytes in all"
@@ -155,8 +163,9 @@ func (s *steps) heed(p *Pending, index int) {
 	if failure != nil {
 		s.unheeded = append(s.unheeded, index)
 	}
-	worksOutside := p.Name != pending.SleepName && p.Name != pending.ValueName
-	if worksOutside && (failure == nil || !errors.Is(failure, ErrBusy)) {
+	// A service may have had its effect, and then pass on the ErrBusy of some other request.
+	wasBusy := p.Call == "" && failure != nil && errors.Is(failure, ErrBusy)
+	if !wasBusy && p.Name != pending.SleepName && p.Name != pending.ValueName {
 		s.busyOnly = false
 	}
 }
@@ -168,7 +177,7 @@ func (t *Turn) askStep(to string, x *listed, e encoded, encode encodeFunc) start
 		panic(fmt.Errorf(text, e.name, t.sends[i].name, to))
 	}
 	item := Pending{From: pending.RunningStep, To: to, Name: e.name, Body: e.body}
-	return t.start(&newStep{Pending: item, head: e.Head, shape: x.of.digest, encode: encode}, x.of)
+	return t.start(&newStep{Pending: item, head: e.Head, fields: x.of.fields(), encode: encode}, x.of)
 }
 
 // callStep takes a pointer to the request.
@@ -176,7 +185,7 @@ func (t *Turn) callStep(of *valueType, request any, encode encodeFunc) started {
 	x, e := t.mustCall(of, request)
 	e.ID, e.Group = x.of.namesOf(request)
 	item := Pending{From: pending.RunningStep, Name: e.name, Body: e.body}
-	return t.start(&newStep{Pending: item, head: e.Head, shape: of.digest, calls: true, encode: encode}, of)
+	return t.start(&newStep{Pending: item, head: e.Head, fields: of.fields(), calls: true, encode: encode}, of)
 }
 
 // remember takes a pointer to a value, and returns the encoded one that counts.
@@ -224,15 +233,32 @@ func (t *Turn) verdict(err error) error {
 	// It starts nothing and does not end, so a random number in a request cannot charge twice.
 	case len(s.left) > 0:
 		const remedy = "%w: go back to the code that began the command, or pass what differs through entity.Remember"
-		return &panicked{fmt.Errorf(remedy, unfollowed{omitted(&t.schedule[s.left[0]])})}
+		return &panicked{fmt.Errorf(remedy, unfollowed{t.omitted(s.left[0])})}
 	case s.suspended || s.running || slices.ContainsFunc(s.fresh, takesTime):
-		return &suspension{fresh: s.fresh, returned: !s.suspended, timers: t.timers, reserved: t.reservations()}
+		return t.suspension()
 	case t.role != laterRun || err == nil || refused:
 		return err
 	case !s.busyOnly && errors.Is(err, ErrBusy):
-		err = pastBusy{err}
+		const text = "a cycle or a full queue has ended it after some of its steps: %v"
+		return &lastRefusal{pastBusy{err}, append(t.oversights(true), fmt.Sprintf(text, err))}
 	}
 	return &lastRefusal{err, t.oversights(true)}
+}
+
+func (t *Turn) suspension() *suspension {
+	s := &suspension{
+		fresh:    t.steps.fresh,
+		returned: !t.steps.suspended,
+		timers:   t.timers,
+		reserved: t.reservations(),
+		outside:  t.steps.outside,
+	}
+	for _, i := range t.cancelled {
+		if p := &t.schedule[i]; p.leavesOnTime(t.key) {
+			s.cancelled = append(s.cancelled, p.Timer)
+		}
+	}
+	return s
 }
 
 // unfollowed is the fault of a run that has not started all stored steps, or cannot read a result.
@@ -242,8 +268,13 @@ func (e unfollowed) Unwrap() error { return e.error }
 
 func takesTime(x newStep) bool { return x.Name != pending.ValueName }
 
-func omitted(p *Pending) error {
-	return fmt.Errorf("an earlier run has started %s, and this run has not, or with other fields", p.stepText())
+// omitted returns the fault of a run that has not started the stored step at an index.
+func (t *Turn) omitted(i int) error {
+	step := t.schedule[i].stepText()
+	if field, is := t.steps.otherField[i]; is {
+		return fmt.Errorf("an earlier run has started %s, and this run has not, or with another value in %s", step, field)
+	}
+	return fmt.Errorf("an earlier run has started %s, and this run has not", step)
 }
 
 // stepText names a step.

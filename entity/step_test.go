@@ -191,7 +191,8 @@ func TestRunThatOmitsAStepStartsNothingAndWaitsForTheOldCode(t *testing.T) {
 		answer := b.begin("a", act{Name: "pay"})
 		memo.Store(1)
 		pass(time.Minute)
-		wantIn(t, "the problems", b.problems(), `"Account.act" holds entity "Account/a"`, `the step act to "Account/shop"`, "entity.Remember")
+		wantIn(t, "the problems", b.problems(), `"Account.act" holds entity "Account/a"`,
+			`the step act to "Account/shop"`, "entity.Remember")
 		memo.Store(0)
 		want(t, "the answer", answer(), "0")
 		b.wantResults("shop", "0")

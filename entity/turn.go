@@ -50,6 +50,7 @@ type Turn struct {
 
 	sends     []outgoing
 	added     []staged
+	unstaged  []unstaged
 	cancelled []int             // indexes in the schedule
 	stopped   []string          // the library's ids of calls
 	caused    map[uint64]uint64 // counts the commands and calls of each type and receiver
@@ -147,7 +148,7 @@ func (t *Turn) Cancel(timer Timer) bool {
 		return false
 	}
 	if i := slices.IndexFunc(t.added, func(x staged) bool { return x.Timer == timer && x.From == "" }); i >= 0 {
-		t.added = slices.Delete(t.added, i, i+1)
+		t.unstage(i)
 		return true
 	}
 	i := slices.IndexFunc(t.schedule, func(p Pending) bool { return p.Timer == timer && !p.isSchedule() })

@@ -187,7 +187,7 @@ func TestPageFollowsAHolderAndInterruptsIt(t *testing.T) {
 	sendTo(t, s.members[0], append(events, slices.Repeat([]entity.Event{entity.Telling("a", charge{1})}, 999)...)...)
 
 	s.Open(s.pages[1] + "#Account/d")
-	s.Await("#hold-steps", `(?i)3, of which 0 running.*a sleep.*until.*It ends in 60 min.*"a dream".*It has succeeded`)
+	s.Await("#hold-steps", `(?i)3, of which 1 running.*a sleep.*until.*It ends in 60 min.*"a dream".*It has succeeded`)
 	s.look("sleep")
 	s.Open(s.pages[2] + "#Account/a")
 	s.Await("#headline", `999 commands queued.*Account/c, which holds.*the bank of c is closed`)

@@ -28,7 +28,10 @@ type rest struct {
 func (r *rest) allowed() bool { return r.board != nil && r.board.MayRest() }
 
 // mayKeep reports whether the open attempt may keep the sealed slice of this vnode.
-func (r *rest) mayKeep() bool { return r.allowed() && !r.board.Erases(r.vnode) }
+func (r *rest) mayKeep() bool { return r.allowed() && !r.erases() }
+
+// erases reports whether the vnode writes all again in the open attempt, to erase deleted data.
+func (r *rest) erases() bool { return r.board != nil && r.board.Erases(r.vnode) }
 
 // end ends the rest, and returns the newest view; nil if the vnode did not rest.
 func (r *rest) end() *View {

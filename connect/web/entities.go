@@ -36,8 +36,6 @@ func withCommands[C any](c Config[entity.Event], to func(id string, command C) e
 		switch {
 		case errors.Is(refusal, entity.ErrUnknownCommand):
 			return http.StatusNotImplemented
-		case errors.Is(refusal, entity.ErrBusy):
-			return http.StatusServiceUnavailable
 		case status != nil:
 			return status(refusal)
 		}

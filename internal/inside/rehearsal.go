@@ -43,6 +43,7 @@ type Trial struct {
 	Version int
 	Errors  []error
 	Outputs []string // their names
+	Ordered []string // the ids of the items that an operator has asked to fail or drop
 
 	From     int  // the version of the stored states
 	Keeps    bool // the release takes those as they are

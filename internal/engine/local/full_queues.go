@@ -30,7 +30,7 @@ type FullQueues struct {
 	own    map[vnode.ID][]extension.FullQueue
 	others map[string]*fullQueueReport // by instance
 
-	all atomic.Pointer[map[string]string] // the key of one entity for each origin; nil if none is full
+	all atomic.Value // a map[string]string with the key of one entity for each origin
 }
 
 type fullQueueReport struct {
@@ -110,34 +110,24 @@ func (f *FullQueues) publish() {
 	for _, r := range f.others {
 		addFullQueues(keys, r.queues)
 	}
-	if len(keys) == 0 {
-		f.all.Store(nil)
-		return
-	}
-	f.all.Store(&keys)
+	f.all.Store(keys)
 }
 
 // Holding returns the key of an entity for whose queue a source or producer has to wait; empty if
 // there is none.
 func (f *FullQueues) Holding(origin string) string {
-	keys := f.all.Load()
-	if keys == nil {
-		return ""
-	}
-	return cmp.Or((*keys)[origin], (*keys)[layout.Sent])
+	keys, _ := f.all.Load().(map[string]string)
+	return cmp.Or(keys[origin], keys[layout.Sent])
 }
 
 // Describe adds them to a status.
 func (f *FullQueues) Describe(st *api.Status) {
-	keys := f.all.Load()
-	if keys == nil {
-		return
-	}
-	for _, origin := range slices.Sorted(maps.Keys(*keys)) {
+	keys, _ := f.all.Load().(map[string]string)
+	for _, origin := range slices.Sorted(maps.Keys(keys)) {
 		who := "events of " + origin
 		if origin == layout.Sent {
 			who = "all sources and producers, since entities have filled it"
 		}
-		st.Held = append(st.Held, fmt.Sprintf("the full queue of entity %.200q holds back %s", (*keys)[origin], who))
+		st.Held = append(st.Held, fmt.Sprintf("the full queue of entity %.200q holds back %s", keys[origin], who))
 	}
 }

@@ -123,10 +123,12 @@ func (s *State) Explain(now time.Time, live *Answer) *Entity {
 		s.explainSaga(e)
 	}
 	if !s.stands {
-		if e.Hold == nil { // a first command creates its entity only when it ends
+		note := "The entity has no state yet. A command that holds it creates one only when it ends."
+		if e.Hold == nil {
 			e.Status = "absent"
+			note = "The entity is deleted, or not created yet. Only its pending items are stored."
 		}
-		e.Notes = append(e.Notes, "The entity is deleted, or not created yet. Only its pending items are stored.")
+		e.Notes = append(e.Notes, note)
 	}
 	if len(e.Sent) > 0 || len(e.Pending) > 0 && e.Pending[0].Stuck {
 		e.Status = "stuck"

@@ -18,7 +18,7 @@ type Hold struct {
 	Trail []string `json:",omitempty"`
 
 	StepCount int
-	Running   int    // requests and calls among the steps
+	Running   int    // steps that have not ended
 	Steps     []Item `json:",omitempty"` // those that are stuck, then those that last, each in their order
 
 	Queued int
@@ -98,6 +98,9 @@ func (s *State) explainHold(now time.Time, live *Answer) *Hold {
 		return nil
 	}
 	shown := &Hold{StepCount: len(h.steps), Running: len(h.running()), Queued: len(h.queue)}
+	if h.sleepLeft(now) > 0 {
+		shown.Running++
+	}
 	if h.holder != nil {
 		shown.Holder = new(s.item(h.holder, now, live))
 		shown.Holder.Stuck = shown.Holder.Stuck || h.takesLong(now)

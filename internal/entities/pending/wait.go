@@ -33,8 +33,10 @@ type Wait struct {
 	// Until is a time in milliseconds since 1970. Of a step: when it has ended, or will if it is a
 	// sleep. Of a holder: when its next warning is due.
 	Until int64
-	// Shape is the digest of the type of a step, as the release that started it had that.
-	Shape uint64
+	// Fields has a digest of 4 bytes for each field in the type of a step, as the release that started
+	// it had that.
+	Fields string
+	Flags  Flags
 
 	// These are set in a holder and in a queued command.
 
@@ -43,11 +45,11 @@ type Wait struct {
 
 	// These are set only in a holder.
 
-	Flags    Flags
 	Release  uint64 // digest of the program that has run it last
 	Version  Stamp  // of that program
 	Reserved string // the timers and call ids that its runs have drawn, encoded
 	Probes   string // digests of the probes that it has passed on, 8 bytes each
+	ProbeAt  int64  // when it sends a probe of its own, since it has dropped others; 0 if it has not
 
 	// Interruption is why it was interrupted; nil if it was not.
 	Interruption *errkind.Error
@@ -59,13 +61,15 @@ type Wait struct {
 	Zone   string
 }
 
-// Flags are those of a holder. The numbers are stored.
+// Flags are those of a holder, except for the last. The numbers are stored.
 type Flags uint64
 
 // The flags.
 const (
 	Returned Flags = 1 << iota // its method has returned, and only its last steps are left
 	Warned                     // the coordinator was told that it takes long
+	Owed                       // it was interrupted, and no step has failed for that yet
+	Detained                   // of a timer that a run of the holder has cancelled: it must not leave
 )
 
 // ParseWait reads [Head].Wait. Only Encode writes it, and the store notices damage.
@@ -74,7 +78,7 @@ func ParseWait(encoded string) (w Wait) {
 		return w
 	}
 	r := varint.NewReader([]byte(encoded))
-	w.Until, w.Shape = int64(r.Uint()), r.Uint()
+	w.Until, w.ProbeAt = int64(r.Uint()), int64(r.Uint())
 	w.Flags, w.Release, w.Version = Flags(r.Uint()), r.Uint(), Stamp(r.Uint())
 	w.Due, w.Missed = int64(r.Uint()), int64(r.Uint())
 	for _, text := range w.texts() {
@@ -88,12 +92,13 @@ func ParseWait(encoded string) (w Wait) {
 
 func (w *Wait) numbers() [7]uint64 {
 	return [...]uint64{
-		uint64(w.Until), w.Shape, uint64(w.Flags), w.Release, uint64(w.Version), uint64(w.Due), uint64(w.Missed),
+		uint64(w.Until), uint64(w.ProbeAt), uint64(w.Flags), w.Release, uint64(w.Version),
+		uint64(w.Due), uint64(w.Missed),
 	}
 }
 
-func (w *Wait) texts() [5]*string {
-	return [...]*string{&w.Sender, &w.Claim, &w.Reserved, &w.Probes, &w.Zone}
+func (w *Wait) texts() [6]*string {
+	return [...]*string{&w.Sender, &w.Claim, &w.Reserved, &w.Probes, &w.Zone, &w.Fields}
 }
 
 // Encode returns the value for [Head].Wait.

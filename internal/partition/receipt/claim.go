@@ -3,6 +3,7 @@ package receipt
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/base/varint"
@@ -27,12 +28,15 @@ const (
 // later begins no value of CBOR or protobuf.
 const later = "\xfe"
 
+// madeUpContent stands in a receipt for the flag madeUp.
+const madeUpContent = "no id\x00\x00\x00"
+
 // MakeUpClaim returns the claim of a producer's event that has no ticket, for a key with a hash. It
 // names the same request if the event is applied again.
 func MakeUpClaim(origin string, generation, position, hash uint64) Ticket {
 	id := varint.AppendText([]byte("\x00claim"), origin)
 	id = binary.AppendUvarint(binary.AppendUvarint(id, generation), position)
-	return Request{id: string(id), sent: time.Now()}.Ticket(0, hash).with(madeUp)
+	return Request{id: string(id), content: [8]byte([]byte(madeUpContent)), sent: time.Now()}.Ticket(0, hash).with(madeUp)
 }
 
 func (t Ticket) has(bit byte) bool { return t[TicketLen-1]&bit != 0 }
@@ -84,4 +88,19 @@ func (b *Book) AddLate(claim Ticket, o Outcome, declared []error, mark uint64) {
 	if !claim.IsMadeUp() || b.bytes < maxBytes/2 {
 		b.Add(claim, o, declared, mark)
 	}
+}
+
+// ForgetMadeUp drops the outcomes under made-up claims up to a mark, since an answer may have data that
+// is being erased. A caller whose reply was lost then learns that the outcome is unknown.
+func (b *Book) ForgetMadeUp(mark uint64) {
+	b.list = slices.DeleteFunc(b.list, func(r marked) bool {
+		if r.mark > mark || r.content() != madeUpContent {
+			return false
+		}
+		b.bytes -= len(r.entry) + overhead
+		if b.byKey[r.key()] == r.entry {
+			delete(b.byKey, r.key())
+		}
+		return true
+	})
 }
