@@ -53,6 +53,9 @@ func (m *migration) judgeSent(data []byte) error {
 		return err
 	}
 	c, _ := e.encode() // it is encoded already
+	if c.Form.IsAboutStep() {
+		return nil // it names a command, but does not have its fields
+	}
 	return m.judgeCommand(partName{kindIn(c.receiver(e.key)), c.name}, c.Head, c.body)
 }
 

@@ -254,7 +254,7 @@ func (f *fair) askOnce(ctx context.Context, q *quest) (first *questAnswer) {
 		switch answer := answerOf(got, err); {
 		case errors.Is(err, entity.ErrBusy):
 			f.count("retries after ErrBusy", 1)
-			if q.way != ofCrowd && !f.isExcused(q.name) && f.draw(3) == 0 {
+			if q.way != ofCrowd && f.draw(3) == 0 {
 				return &questAnswer{unknown: true} // its steps may form the cycle by themselves
 			}
 		case answer == nil:
