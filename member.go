@@ -91,7 +91,7 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 		Stalled: m.journal.writer.Waits, Standby: idleclock.Of(ctx),
 		Newest: m.newest, Err: m.Err, Dropped: m.RecordDrop, Require: m.Require,
 		Post: m.journal.writer.Post(), Synced: m.journal.writer.Synced, Opened: m.opened,
-		WatchHere: m.WatchHere, GetNoted: m.GetNoted,
+		WatchHere: m.WatchHere, GetNoted: m.GetNoted, GetDurable: m.GetDurable,
 		Operating: m.operating(cfg),
 		OpenInlet: func(ctx context.Context, name string, log inside.InletLog) (inside.Inlet, error) {
 			return m.Inlet(ctx, name, log)
@@ -126,6 +126,7 @@ func (m *member) start(ctx context.Context, cfg Config, app *description, releas
 		return err
 	}
 	notes := journal.Reader{Disk: storehook.Journal(ctx, journal.DiskOf(cfg.State)), Newest: ledger.Newest}
+	notes.Objects = m.objects
 	stored := deploy.Store{Objects: m.objects, Record: newest, Notes: notes}
 	if err := app.judgeEntities(ctx, stored, program); err != nil {
 		return err
@@ -156,11 +157,11 @@ func (m *member) start(ctx context.Context, cfg Config, app *description, releas
 	}
 
 	// Open the journal, which may add a record. From here on an error must close it.
-	m.journal, newest, err = journalOf(ctx, cfg.State, ledger, newest, program)
+	m.journal, newest, err = journalOf(ctx, cfg.State, notes, ledger, newest, program)
 	if err != nil {
 		return err
 	}
-	if m.callRunner != nil && cfg.State.Journal {
+	if m.callRunner != nil && journal.ModeOf(cfg.State).Takes() {
 		m.journal.writer.OpenPost()
 	}
 	return m.run(ctx, engine, newest)
@@ -282,16 +283,17 @@ type openJournal struct {
 // journalOf opens the journal that the store has, or that the config asks for. It returns the newest
 // record, which may be a new one.
 func journalOf(
-	ctx context.Context, c backend.Config, l *backend.Ledger, newest *backend.Record, p backend.Program,
+	ctx context.Context, c backend.Config, notes journal.Reader, l *backend.Ledger, newest *backend.Record,
+	p backend.Program,
 ) (j openJournal, _ *backend.Record, err error) {
 	switch has := journal.IDOf(newest) != 0; {
-	case !has && !c.Journal:
+	case !has && !journal.ModeOf(c).Takes():
 		return j, newest, nil
 	case c.Backend != backend.KindLocal:
-		return j, nil, fmt.Errorf("%w, and only state.backend = \"local\" can read it: "+
-			"start the program once with that, and close it", backend.ErrJournal)
+		newest, err = notes.EndReplaced(ctx, l, lifecycle.NewWriter("journal"), newest)
+		return j, newest, err
 	}
-	j.disk, j.ledger = storehook.Journal(ctx, journal.DiskOf(c)), l
+	j.disk, j.ledger = notes.Disk, l
 	if journal.IDOf(newest) == 0 {
 		if newest, err = journal.Begin(ctx, j.disk, l, lifecycle.NewWriter("journal"), newest, p); err != nil {
 			return j, nil, err
@@ -304,7 +306,7 @@ func journalOf(
 	if newest, err = found.Admit(ctx, l, lifecycle.NewWriter("journal"), newest, p); err != nil {
 		return j, nil, errors.Join(err, files.Close())
 	}
-	j.writer = journal.NewWriter(files, found, newest, journal.TypesOf(p), c.Journal)
+	j.writer = journal.NewWriter(files, found, newest, journal.TypesOf(p), journal.ModeOf(c))
 	return j, newest, nil
 }
 

@@ -64,8 +64,12 @@ type Config struct {
 	// CacheDir is the directory for the local copies of these tables; default "sheaf" in the user's cache directory. Instances may share it.
 	CacheDir string `toml:"cache_dir"`
 
-	// Journal lets an answer wait for one synced write instead of an epoch. An answered event is then durable at once, and sealed within an epoch.
-	// After a crash, no epoch is sealed until the sources are attached again.
+	// FastReplies lets a reply wait for one synced write to the journal, instead of an epoch; see [Disk].
+	FastReplies bool `toml:"fast_replies" for:"local"`
+
+	// Journal lets a reply wait for one synced write too, even if it depends on events of a source that no
+	// epoch has sealed. After a crash, no epoch is then sealed until the sources are attached again. Without
+	// FastReplies, the epoch that seals a reply may begin a second later.
 	Journal bool `toml:"journal" for:"local"`
 
 	// Level is the highest level to which Open raises the store: 6, 7 or 8; default 8. Until sheaf
@@ -148,7 +152,15 @@ type Limits struct {
 // InProcess returns a config that keeps the state in memory, so that it ends with the process.
 func InProcess() Config { return Config{} }
 
-// Local returns a config that keeps the state in a directory, for one process. It is short for an object store at
+// Disk returns a config that keeps the state in a directory, for one process. A reply waits for one synced
+// write to the journal, and an epoch seals it about 50 ms later. Only a reply from a vnode with unsealed
+// events of a source waits for that epoch.
+//
+// After a crash, start the program once before a backup or a view reads the store. Disk and [Local] open
+// each other's stores.
+func Disk(path string) Config { return Config{Backend: KindLocal, Path: path, FastReplies: true} }
+
+// Local is [Disk] without a journal, so each reply waits for an epoch. It is short for an object store at
 // file://path with instance id "local": each of the two opens what the other wrote.
 func Local(path string) Config { return Config{Backend: KindLocal, Path: path} }
 

@@ -62,6 +62,10 @@ func (l *Ledger) Append(ctx context.Context, rec *Record) (Outcome, *Record, err
 		return Unknown, nil, fmt.Errorf("append record %d: %w", rec.Seq, err)
 	}
 
+	if err := l.storeShape(ctx, rec); err != nil {
+		return Unknown, nil, fmt.Errorf("append record %d: %w", rec.Seq, err)
+	}
+
 	createErr := l.objects.Create(ctx, recordKey(rec.Seq), data)
 	stands := rec // the record that has the number; nil if none is found there
 	switch {

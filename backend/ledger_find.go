@@ -118,7 +118,7 @@ func (l *Ledger) climb(ctx context.Context, from *Record) (*Record, error) {
 	if data == nil {
 		return from, nil
 	}
-	return l.codec.decode(seq, data)
+	return l.decode(ctx, seq, data)
 }
 
 // present distinguishes an absent object from a failed read.

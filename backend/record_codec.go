@@ -24,8 +24,9 @@ const (
 
 // recordCodec turns records into objects and back. It is safe for concurrent use.
 type recordCodec struct {
-	zip   *zstd.Encoder
-	unzip *zstd.Decoder
+	zip    *zstd.Encoder
+	unzip  *zstd.Decoder
+	shapes shapes
 }
 
 // newRecordCodec makes a codec that starts no goroutine and needs no Close.
@@ -56,10 +57,17 @@ func (c *recordCodec) encodeBare(r *Record) ([]byte, Digest, error) {
 	if r.Identity.Format < ledgerFormat || r.Identity.Format > newestFormat {
 		return nil, Digest{}, fmt.Errorf("encode record %d: format %d, this release writes %d to %d", r.Seq, r.Identity.Format, ledgerFormat, newestFormat)
 	}
+	if r.lacks != (Digest{}) {
+		return nil, Digest{}, fmt.Errorf("encode record %d: it was read without %s", r.Seq, shapeKey(r.lacks))
+	}
 	if reason := r.check(); reason != "" {
 		return nil, Digest{}, fmt.Errorf("encode record %d: %s", r.Seq, reason)
 	}
-	body, err := proto.MarshalOptions{Deterministic: true}.Marshal(packRecord(r))
+	m := packRecord(r)
+	if x := c.shapeOf(r); x != nil {
+		m.Identity.StateShape, m.Identity.StateShapeDigest = "", x.digest[:]
+	}
+	body, err := proto.MarshalOptions{Deterministic: true}.Marshal(m)
 	if err != nil {
 		return nil, Digest{}, fmt.Errorf("encode record %d: %w", r.Seq, err)
 	}
@@ -75,6 +83,7 @@ func (c *recordCodec) encodeBare(r *Record) ([]byte, Digest, error) {
 }
 
 // decode reads the object of the record with sequence number seq. It fails with a [CorruptError] or a [FormatError].
+// The record may lack its shape; see record_shape.go.
 func (c *recordCodec) decode(seq uint64, data []byte) (*Record, error) {
 	key := recordKey(seq)
 	bare, carried := withoutCarried(data)

@@ -1,7 +1,8 @@
-//nolint:unused // package wire reaches all this through hidden.Of
+//nolint:unused // the packages wire and lifecycle reach all this through hidden.Of
 package backend
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 
@@ -15,7 +16,7 @@ type plainField = hidden.Value[plainForm]
 
 // plainForm encodes records without compression, so that one differs from the next in few bytes: the
 // record's digest, then its number, the size of its object and its format in 8 bytes each, and its body.
-type plainForm struct{}
+type plainForm struct{ storedForm }
 
 const plainHead = len(Digest{}) + 3*8
 
@@ -42,6 +43,9 @@ func (plainForm) Decode(data []byte) (*Record, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.lacks != (Digest{}) {
+		return nil, corrupt(recordKey(seq), "its plain form lacks its shape")
+	}
 	r.digest = Digest(data)
 	r.size = int64(binary.LittleEndian.Uint64(numbers[8:]))
 	return r, nil
@@ -49,3 +53,30 @@ func (plainForm) Decode(data []byte) (*Record, error) {
 
 // MaxSize returns the most bytes of a plain form.
 func (plainForm) MaxSize() int { return plainHead + maxRecord }
+
+// storedForm gives the tools that copy a store the objects of a record.
+type storedForm struct{ codec *recordCodec }
+
+// Object returns the object of a record, without the segments that it carries.
+func (f storedForm) Object(r *Record) ([]byte, error) {
+	data, _, err := f.codec.encodeBare(r)
+	return data, err
+}
+
+// Shape returns the further object that a record needs; nil if there is none.
+func (f storedForm) Shape(r *Record) (key string, object []byte) {
+	if x := f.codec.shapeOf(r); x != nil {
+		return shapeKey(x.digest), x.object
+	}
+	return "", nil
+}
+
+// Read decodes the object of a record. That may lack its shape, until Complete.
+func (f storedForm) Read(seq uint64, object []byte) (*Record, error) {
+	return f.codec.decode(seq, object)
+}
+
+// Complete reads the shape of a record.
+func (f storedForm) Complete(ctx context.Context, objects Objects, r *Record) error {
+	return f.codec.complete(ctx, objects, r)
+}

@@ -57,6 +57,7 @@ func unpackRecord(m *recordpb.Record, format uint32) (*Record, error) {
 
 		Sent: unpackSent(m.GetSent()), Settled: vnode.Millis(m.GetSettled()), Marks: unpackMarks(m.GetMarks()),
 
+		lacks: u.digest(m.GetIdentity().GetStateShapeDigest()),
 		fence: m.GetFence(),
 		History: each(m.GetHistory(), func(s *recordpb.Step) Step {
 			return Step{Pin{Seq: s.GetSeq(), Epoch: vnode.Epoch(s.GetEpoch()), Digest: u.digest(s.GetDigest())}, vnode.Millis(s.GetTime())}

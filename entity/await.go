@@ -17,8 +17,10 @@ import (
 // ErrNotFound says that there is no entity with an id: it was never stored, or it was deleted.
 var ErrNotFound = errors.New("there is no such entity")
 
-// Get returns a copy of the sealed state of the entity of kind S with an id, or [ErrNotFound]. It works
+// Get returns a copy of the durable state of the entity of kind S with an id, or [ErrNotFound]. It works
 // on any member, and shows every command for which [Tell] or [Ask] has returned on any.
+//
+// With a journal, that state need not be sealed yet. A later View.Sync or backup shows it.
 func Get[S, U any](ctx context.Context, in *Instance[U], id string) (state S, err error) {
 	r, err := readerOf[S](in, id)
 	if err != nil {
@@ -65,10 +67,12 @@ func readerOf[S, U any](in *Instance[U], id string) (*reader[S, U], error) {
 	return &reader[S, U]{in: in, parts: inside.PartsOf[State[U]](in), key: Key[S](id), kind: fieldOf[S, U]()}, nil
 }
 
-// get returns the sealed state of an entity that exists.
-func (r *reader[S, U]) get(ctx context.Context) (State[U], error) {
-	s, found, _, err := r.in.GetSealed(ctx, r.key)
-	if err == nil && (!found || r.kind(&s) == nil) {
+// get returns the durable state of an entity that exists.
+func (r *reader[S, U]) get(ctx context.Context) (s State[U], err error) {
+	if r.parts.Post == nil || !r.parts.GetDurable(ctx, &r.key, &s) {
+		s, _, _, err = r.in.GetSealed(ctx, r.key)
+	}
+	if err == nil && r.kind(&s) == nil {
 		err = ErrNotFound
 	}
 	if err != nil {

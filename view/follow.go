@@ -27,6 +27,7 @@ type origin struct {
 	opened  time.Time
 	member  bool // the ledger is that of an instance, which ends if its store is replaced
 
+	whole   bool                                           // the view does not open without the replies in the journal
 	journal journal.Disk                                   // nil in a member
 	seal    func(context.Context) error                    // in a member: see [inside.Parts]
 	prove   func(context.Context) (*backend.Record, error) // the same
@@ -143,10 +144,13 @@ func (v *View[K, S]) Sync(ctx context.Context) (err error) {
 	return nil
 }
 
-// begin is the first Sync. It does without the answers of a journal if no epoch can seal them now.
+// begin is the first Sync. It may do without the answers of a journal if no epoch can seal them now.
 func (v *View[K, S]) begin(ctx context.Context) error {
 	if err := v.look(ctx, true); err != nil {
 		return err
+	}
+	if v.origin.whole {
+		return v.settle(ctx, journal.Patience)
 	}
 	err := v.settle(ctx, 0)
 	if _, unread := errors.AsType[*journal.UnreadError](err); unread || errors.Is(err, backend.ErrJournal) {
@@ -170,7 +174,7 @@ func (v *View[K, S]) settle(ctx context.Context, patience time.Duration) error {
 		})
 		return rec, err
 	}
-	_, err := journal.Reader{Disk: v.origin.journal, Newest: newest}.Settle(ctx, rec, patience)
+	_, err := journal.Reader{Disk: v.origin.journal, Objects: v.origin.objects, Newest: newest}.Settle(ctx, rec, patience)
 	return err
 }
 

@@ -62,6 +62,9 @@ type View[K sheaf.Key, S any] struct {
 // Open returns a view of the app that has a store, once it holds the newest sealed epoch. The app need not run, and the process needs no right
 // to write. The view polls the store until it is closed, and follows a rollback, a rescale and a migration.
 //
+// After a crash of the app, its journal may hold replies that no epoch has. With [backend.Disk] the error is
+// then [backend.ErrJournal], until the app has started again. With [backend.Local] the view lacks them.
+//
 // If the store has other keys or another codec, the error is a [*backend.ForeignError]. It is a [*backend.TypeError] if S lacks fields of
 // the states and also has fields that they lack, as after a renaming. Only [Of] can read a store in memory.
 func Open[K sheaf.Key, S any](ctx context.Context, state backend.Config, c Config[K, S]) (*View[K, S], error) {
@@ -76,7 +79,7 @@ func Open[K sheaf.Key, S any](ctx context.Context, state backend.Config, c Confi
 		return nil, fmt.Errorf("open view: %w", err)
 	}
 	disk := storehook.Journal(ctx, journal.DiskOf(state))
-	v, err := open(ctx, c, origin{objects: storehook.Apply(ctx, store.Objects()), journal: disk})
+	v, err := open(ctx, c, origin{objects: storehook.Apply(ctx, store.Objects()), journal: disk, whole: state.FastReplies})
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}

@@ -13,6 +13,8 @@ import (
 type journal interface {
 	// MayNote reports whether the journal takes notes now.
 	MayNote() bool
+	// Admits reports whether a note may have unsealed events of these sources.
+	Admits(sources []notes.Position) bool
 	// Note copies a note, and sends the replies once that is durable. It returns at once, and reports whether it has taken them.
 	Note(n *notes.Note, replies []Reply) bool
 }
@@ -63,7 +65,7 @@ func (a *actorCore) writeNote() bool {
 		d.replies = d.replies[:0]
 		drafts.Put(d)
 	}()
-	if !a.rules.noting().Describe(&d.Note, a.outbox) {
+	if !a.rules.noting().Describe(&d.Note, a.outbox) || !a.journal.Admits(d.Sources) {
 		return false
 	}
 	for name, at := range a.accepted {

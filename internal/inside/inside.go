@@ -53,9 +53,10 @@ type Services struct {
 	// Post is nil if nothing continues from the notes of a journal. The fields after it are then not used.
 	Post   *early.Post
 	Synced func(context.Context) bool // see journal.Writer
-	// See state.Reads for these two.
-	GetNoted  func(ctx context.Context, key, state any) (noted bool, _ error)
-	WatchHere func(key any, wants func(state any) bool) (wait func(context.Context), stop func())
+	// See state.Reads for these three.
+	GetDurable func(ctx context.Context, key, state any) bool
+	GetNoted   func(ctx context.Context, key, state any) (noted bool, _ error)
+	WatchHere  func(key any, wants func(state any) bool) (wait func(context.Context), stop func())
 }
 
 // Opening is what an instance has found in its store.

@@ -79,11 +79,50 @@ func End(ctx context.Context, d Disk, l *backend.Ledger, writer vnode.Member, ne
 
 // Reader reads the journal of a store that a program may run meanwhile.
 type Reader struct {
-	Disk Disk // nil if the store is in no directory
+	Disk    Disk            // nil if the store is in no directory
+	Objects backend.Objects // of the store, in which a copy of that directory has the files
 	// Newest returns the newest record, given an earlier one.
 	Newest func(ctx context.Context, known *backend.Record) (*backend.Record, error)
 
 	KeepValues bool // see [Unsealed].Values
+}
+
+func (r Reader) disk(ctx context.Context) Disk {
+	if r.Disk == nil {
+		return copied{ctx, r.Objects}
+	}
+	return r.Disk
+}
+
+var errOnlyLocal = fmt.Errorf(`%w, and only state.backend = "local" can read it: `+
+	"start the program once with that, and close it", backend.ErrJournal)
+
+// EndReplaced takes the journal from a store if epochs have replaced all its notes, so that another
+// backend can open it. It returns the newest record. Several members may call it at once.
+func (r Reader) EndReplaced(
+	ctx context.Context, l *backend.Ledger, writer vnode.Member, newest *backend.Record,
+) (*backend.Record, error) {
+	found, looked, err := r.Look(ctx, newest)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%w (%w)", errOnlyLocal, err)
+	case IDOf(looked) == 0:
+		return l.NewestDurable(ctx, newest)
+	case len(found.Pending) > 0 || r.disk(ctx).Held():
+		return nil, errOnlyLocal
+	}
+	newest, err = l.Amend(ctx, writer, newest, func(n, _ *backend.Record) error {
+		if IDOf(n) != 0 && n.Term != looked.Term {
+			return errOnlyLocal // a program has started since the look, and may have written notes
+		}
+		Leave(n)
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("end the journal: %w", err)
+	}
+	_ = r.disk(ctx).Remove() // without the id, the files mean nothing
+	return newest, nil
 }
 
 // Look returns the notes that no epoch has replaced, and the record by which that is so. They hold every answer that was given before the record known
@@ -93,9 +132,7 @@ func (r Reader) Look(ctx context.Context, known *backend.Record) (*Unsealed, *ba
 	if id == 0 {
 		return &Unsealed{}, known, nil
 	}
-	if r.Disk == nil {
-		return nil, nil, damage(&backend.MissingError{Object: objectOf(0), NamedBy: layout.Record(known.Seq)})
-	}
+	r.Disk = r.disk(ctx)
 	held := r.Disk.Held()
 	files, unread := open(r.Disk, known, false)
 	var all []frame
@@ -146,7 +183,7 @@ func (r Reader) Settle(ctx context.Context, known *backend.Record, patience time
 		switch unread, waited := Unattached(rec, &found.Claims), time.Since(began); {
 		case refusal != nil:
 			return rec, refusal
-		case !r.Disk.Held():
+		case !r.disk(ctx).Held():
 			refusal = ErrStopped
 		case unread != nil && waited >= patience:
 			return rec, unread

@@ -27,11 +27,12 @@ const maxUnasked = 64 << 10
 // Writer keeps the journal of one instance. It is safe for concurrent use.
 type Writer struct {
 	types uint64 // of the program's messages
-	takes bool   // otherwise it only replays the notes of an earlier program
+	mode  Mode
 	post  *early.Post
 	wake  chan struct{}
-	size  atomic.Int64 // of the files, and of the notes that wait for them
-	dead  atomic.Bool  // a write has failed
+	noted chan struct{} // holds a token after a note; see Follow
+	size  atomic.Int64  // of the files, and of the notes that wait for them
+	dead  atomic.Bool   // a write has failed
 
 	io    chan struct{} // holds a value while files is used, and so while notes are neither there nor in next
 	files *Files
@@ -47,6 +48,7 @@ type Writer struct {
 	claims   notes.Claims
 	short    map[string]error // of attached sources that do not reach their claims
 	restored vnode.Set
+	framesOf []uint64      // by vnode: so many frames hold all its notes
 	synced   uint64        // frames that are durable
 	written  chan struct{} // see whenWritten; nil if nobody waits
 	shut     bool
@@ -59,12 +61,12 @@ type answer struct {
 	reply vnode.Reply
 }
 
-// NewWriter returns the writer of an open journal, with its notes at the newest record. Unless takes is
-// set, it writes none.
-func NewWriter(files *Files, found *Unsealed, newest *backend.Record, types uint64, takes bool) *Writer {
+// NewWriter returns the writer of an open journal, with its notes at the newest record.
+func NewWriter(files *Files, found *Unsealed, newest *backend.Record, types uint64, mode Mode) *Writer {
 	w := &Writer{
-		types: types, takes: takes, wake: make(chan struct{}, 1), io: make(chan struct{}, 1), files: files, rec: newest,
-		next: make([]byte, HeadSize), short: map[string]error{},
+		types: types, mode: mode, files: files, rec: newest,
+		wake: make(chan struct{}, 1), noted: make(chan struct{}, 1), io: make(chan struct{}, 1),
+		next: make([]byte, HeadSize), framesOf: make([]uint64, len(newest.Tips)), short: map[string]error{},
 		pending: found.Pending, older: maps.Clone(found.Pending), since: time.Now(), claims: found.Claims,
 	}
 	w.size.Store(files.Size())
@@ -72,7 +74,7 @@ func NewWriter(files *Files, found *Unsealed, newest *backend.Record, types uint
 }
 
 // MayNote reports whether the journal takes notes now.
-func (w *Writer) MayNote() bool { return w.takes && !w.dead.Load() && w.size.Load() < MaxBytes }
+func (w *Writer) MayNote() bool { return w.mode.Takes() && !w.dead.Load() && w.size.Load() < MaxBytes }
 
 // Note copies a note, and sends the replies once that is durable. It reports whether it has taken them.
 func (w *Writer) Note(n *notes.Note, replies []vnode.Reply) bool {
@@ -90,8 +92,13 @@ func (w *Writer) Note(n *notes.Note, replies []vnode.Reply) bool {
 	had := len(w.next)
 	w.next, w.pending[n.Vnode] = notes.Append(w.next, n), n.Follows
 	w.size.Add(int64(len(w.next) - had))
+	w.framesOf[n.Vnode] = w.frames + 1
 	for i := range replies {
 		w.waiting = append(w.waiting, answer{w.frames, n.Follows, replies[i]})
+	}
+	select {
+	case w.noted <- struct{}{}:
+	default:
 	}
 
 	// A note for which nobody waits shares the sync of a later one, so a chain of commands costs one.

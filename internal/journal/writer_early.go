@@ -5,11 +5,12 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/journal/early"
+	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // OpenPost lets the commands and calls of entities continue from notes. It is called before the
 // instance starts.
-func (w *Writer) OpenPost() { w.post = new(early.Post) }
+func (w *Writer) OpenPost() { w.post = &early.Post{EpochsFollow: w.mode.Follows} }
 
 // Post returns nil if nothing continues from notes. The writer may be nil.
 func (w *Writer) Post() *early.Post {
@@ -35,7 +36,21 @@ func (w *Writer) Synced(ctx context.Context) bool {
 		w.poke()
 	}
 	w.mu.Unlock()
+	return w.awaitFrames(ctx, frames)
+}
 
+// SyncedOf is Synced for the notes of one vnode. Those of their causes are in the same frames, or in earlier ones.
+func (w *Writer) SyncedOf(ctx context.Context, v vnode.ID) bool {
+	w.mu.Lock()
+	frames := w.framesOf[v]
+	if frames > w.frames {
+		w.poke()
+	}
+	w.mu.Unlock()
+	return w.awaitFrames(ctx, frames)
+}
+
+func (w *Writer) awaitFrames(ctx context.Context, frames uint64) bool {
 	var late <-chan time.Time
 	for !w.dead.Load() {
 		written := w.whenWritten(frames)

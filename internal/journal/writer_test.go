@@ -25,7 +25,7 @@ func newJournalWriter(t *testing.T) (*journal.Writer, *backend.Record) {
 	must(t, err)
 	files, found, err := journal.Open(disk, rec)
 	must(t, err)
-	s := journal.NewWriter(files, found, rec, 1, true)
+	s := journal.NewWriter(files, found, rec, 1, journal.Mode{Sources: true})
 	t.Cleanup(func() { must(t, s.Close()) })
 	return s, rec
 }

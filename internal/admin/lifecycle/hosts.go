@@ -49,7 +49,7 @@ func (b *backup) mustMatch(ctx context.Context, rec *backend.Record) error {
 	}
 	archived := pointView{b.archive, &Point{Store: b.point.Store, Objects: there}}
 	return fanout.Do(ctx, hostsAtOnce, len(numbers), func(ctx context.Context, i int) error {
-		r, err := archived.record(ctx, numbers[i])
+		r, err := archived.bareRecord(ctx, numbers[i])
 		if _, damaged := errors.AsType[*backend.CorruptError](err); !damaged && (err != nil || is[numbers[i]](r)) {
 			return err
 		}

@@ -151,12 +151,22 @@ func (s *site) discardDamaged(ctx context.Context, fault error) error {
 
 // putRecord writes a record, and returns it as the ledger will read it.
 func (s *site) putRecord(ctx context.Context, rec *backend.Record) (*backend.Record, error) {
-	object, err := encodeRecord(rec)
+	form, err := newRecordObjects()
+	if err != nil {
+		return nil, err
+	}
+	object, err := form.Object(rec)
+	if key, shape := form.Shape(rec); err == nil && shape != nil {
+		err = backend.CreateOnce(ctx, s, key, shape)
+	}
 	if err == nil {
 		err = backend.CreateOnce(ctx, s, layout.Record(rec.Seq), object)
+	}
+	if err == nil {
+		rec, err = form.Read(rec.Seq, object)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return decodeRecord(rec.Seq, object)
+	return rec, form.Complete(ctx, s, rec)
 }

@@ -37,7 +37,7 @@ func Open(ctx context.Context, objects backend.Objects) (*Store, error) {
 
 // Notes returns the reader of the store's journal.
 func (s *Store) Notes() journal.Reader {
-	return journal.Reader{Disk: s.Journal, Newest: s.Ledger.Newest}
+	return journal.Reader{Disk: s.Journal, Objects: s.Objects, Newest: s.Ledger.Newest}
 }
 
 // Settle comes before a use of a moment. The newest epoch must hold every answer that was given: so with a journal, Settle waits for a program that

@@ -21,6 +21,11 @@ func (p *parts) writeJournal(ctx context.Context) {
 	})
 }
 
+// followJournal is the goroutine that lets epochs follow notes.
+func (p *parts) followJournal(ctx context.Context) {
+	p.local.Process.JournalWriter().Follow(ctx, func() { p.cluster.Coordinator.Tell(wire.Hurry{}) })
+}
+
 // tendJournal does for a journal what only the passing of time asks for.
 func (p *parts) tendJournal(s *journal.Writer) {
 	if s.WantsEpoch() {
@@ -64,6 +69,11 @@ func (h *vnodeHost) MayNote() bool {
 	return h.process.JournalWriter().MayNote() && h.MayRest() && !h.reaches.NewVersion()
 }
 
+// Admits reports whether a note may have unsealed events of these sources.
+func (h *vnodeHost) Admits(sources []notes.Position) bool {
+	return h.process.JournalWriter().Admits(sources)
+}
+
 // Note passes a note to the journal.
 func (h *vnodeHost) Note(n *notes.Note, replies []vnode.Reply) bool {
 	return h.process.JournalWriter().Note(n, replies)
@@ -74,3 +84,8 @@ func (h *vnodeHost) Post() *early.Post { return h.process.JournalWriter().Post()
 
 // TellVnode sends a message to a vnode of this instance.
 func (h *vnodeHost) TellVnode(v vnode.ID, message any) { h.system.TellVnode(v, message) }
+
+// GetDurable is [state.Reads.GetDurable].
+func (in *Instance) GetDurable(ctx context.Context, key, into any) bool {
+	return in.state.Reads.GetDurable(ctx, key, into)
+}

@@ -9,6 +9,8 @@ import (
 
 // Post carries the early copies of one instance. The zero value is ready, and safe for concurrent use.
 type Post struct {
+	EpochsFollow bool // soon after each note, so a view needs no further ones
+
 	calls atomic.Value // an Offer; each package of a program would compile an atomic.Pointer
 	views atomic.Int64
 	rank  atomic.Uint64
@@ -71,4 +73,4 @@ func (p *Post) AddView() (remove func()) {
 }
 
 // HasView reports whether epochs are still needed at once, since a view sees nothing else.
-func (p *Post) HasView() bool { return p.views.Load() > 0 }
+func (p *Post) HasView() bool { return !p.EpochsFollow && p.views.Load() > 0 }

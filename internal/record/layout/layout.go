@@ -19,6 +19,9 @@ const (
 	Feed    = "feed/"
 )
 
+// Shape and a digest make the key of a long shape of the states, from format 8 on.
+const Shape = Ledger + "shape/"
+
 // Backups is the key of the sidecar object on the backups of a store.
 const Backups = "note/backups"
 

@@ -1,0 +1,33 @@
+package lifecycle
+
+import (
+	"context"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+)
+
+// recordObjects turns a record into its objects, and back. Package backend describes the methods.
+type recordObjects interface {
+	Object(r *backend.Record) ([]byte, error)
+	Shape(r *backend.Record) (key string, object []byte)
+	Read(seq uint64, object []byte) (*backend.Record, error)
+	Complete(ctx context.Context, objects backend.Objects, r *backend.Record) error
+}
+
+func newRecordObjects() (recordObjects, error) {
+	wire, err := backend.NewRecordWire()
+	if err != nil {
+		return nil, err
+	}
+	return hidden.Of(wire), nil
+}
+
+// decodeRecord reads the object of a record. The record may lack its shape.
+func decodeRecord(seq uint64, object []byte) (*backend.Record, error) {
+	form, err := newRecordObjects()
+	if err != nil {
+		return nil, err
+	}
+	return form.Read(seq, object)
+}
