@@ -21,7 +21,7 @@ func Example_embedded() {
 		Update: func(_ *sheaf.Turn, balance *int64, p payment) error { *balance += p.Cents; return nil },
 	}
 
-	// The zero Config keeps state in memory. With State: backend.Local("/var/lib/accounts") it survives kill -9.
+	// The zero Config keeps state in memory. With State: backend.Disk("/var/lib/accounts") it survives kill -9.
 	in, err := sheaf.Open(ctx, sheaf.Config{}, accounts)
 	must(err)
 

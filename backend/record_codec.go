@@ -63,11 +63,14 @@ func (c *recordCodec) encodeBare(r *Record) ([]byte, Digest, error) {
 	if reason := r.check(); reason != "" {
 		return nil, Digest{}, fmt.Errorf("encode record %d: %s", r.Seq, reason)
 	}
-	m := packRecord(r)
+	room := packRooms.Get().(*packRoom) //nolint:forcetypeassert // see New
+	defer packRooms.Put(room)
+	m := packRecord(r, room)
 	if x := c.shapeOf(r); x != nil {
 		m.Identity.StateShape, m.Identity.StateShapeDigest = "", x.digest[:]
 	}
-	body, err := proto.MarshalOptions{Deterministic: true}.Marshal(m)
+	body, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(room.body[:0], m)
+	room.body = body
 	if err != nil {
 		return nil, Digest{}, fmt.Errorf("encode record %d: %w", r.Seq, err)
 	}
@@ -78,7 +81,8 @@ func (c *recordCodec) encodeBare(r *Record) ([]byte, Digest, error) {
 	if err := checkMemory(body); err != nil {
 		return nil, Digest{}, fmt.Errorf("encode record %d: %w", r.Seq, err)
 	}
-	data, sum := closeFrame(c.zip.EncodeAll(body, openFrame(recordMagic, r.format(), len(body)/2)))
+	room.object = c.zip.EncodeAll(body, room.object[:0])
+	data, sum := closeFrame(append(openFrame(recordMagic, r.format(), len(room.object)), room.object...))
 	return data, sum, nil
 }
 

@@ -2,6 +2,7 @@ package backend
 
 import (
 	"encoding/binary"
+	"sync"
 
 	"github.com/google/uuid"
 
@@ -10,8 +11,17 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// packRecord converts a record into its message.
-func packRecord(r *Record) *recordpb.Record {
+// packRoom is the memory of those parts of a message that grow with the vnodes, and of its bytes.
+type packRoom struct {
+	owners, incarnation, attempt []uint32
+	restore                      []int64
+	body, object                 []byte
+}
+
+var packRooms = sync.Pool{New: func() any { return new(packRoom) }} //nolint:gochecknoglobals // saves allocations
+
+// packRecord converts a record into its message, which is valid until the next use of the room.
+func packRecord(r *Record, room *packRoom) *recordpb.Record {
 	return &recordpb.Record{
 		Identity: packIdentity(r.Identity),
 
@@ -24,12 +34,12 @@ func packRecord(r *Record) *recordpb.Record {
 
 		Term:        r.Term,
 		Coordinator: packMember(r.Coordinator),
-		Assignment:  packAssignment(r.Assignment),
+		Assignment:  packAssignment(r.Assignment, room),
 
 		Epoch:    uint64(r.Epoch),
 		Attempt:  packAttempt(r.Attempt),
 		High:     r.High,
-		Tips:     packTips(r.Tips),
+		Tips:     packTips(r.Tips, room),
 		Segments: each(r.Segments, packSegment),
 		Cuts: each(r.Cuts, func(c Cut) *recordpb.Cut {
 			return &recordpb.Cut{
@@ -96,12 +106,16 @@ func packParent(p *Parent) *recordpb.Parent {
 	return &recordpb.Parent{Url: p.URL, Seq: p.Seq, Epoch: uint64(p.Epoch), Parent: packParent(p.Parent)}
 }
 
-func packAssignment(a vnode.Assignment) *recordpb.Assignment {
+func packAssignment(a vnode.Assignment, room *packRoom) *recordpb.Assignment {
+	room.owners = room.owners[:0]
+	for _, owner := range a.Owners {
+		room.owners = append(room.owners, packOwner(owner))
+	}
 	return &recordpb.Assignment{
 		Version: a.Version,
 		Members: each(a.Members, packMember),
 		Since:   a.Since,
-		Owners:  each(a.Owners, packOwner),
+		Owners:  room.owners,
 		Sources: each(a.Sources, func(s vnode.SourceOwner) *recordpb.SourceOwner {
 			return &recordpb.SourceOwner{Source: s.Source, Owner: packOwner(s.Owner), Log: s.Log, Fresh: s.Fresh}
 		}),
@@ -118,15 +132,21 @@ func packAttempt(a vnode.Attempt) *recordpb.Attempt {
 	return &recordpb.Attempt{Term: a.Term, Number: a.Number, Version: a.Version}
 }
 
-func packTips(tips []vnode.SliceID) *recordpb.Tips {
-	m := &recordpb.Tips{
-		Incarnation: make([]uint32, len(tips)),
-		Restore:     make([]int64, len(tips)),
-		Attempt:     make([]uint32, len(tips)),
+func packTips(tips []vnode.SliceID, room *packRoom) *recordpb.Tips {
+	if n := len(tips); len(room.restore) != n {
+		room.incarnation, room.restore, room.attempt = make([]uint32, n), make([]int64, n), make([]uint32, n)
 	}
+	m := &recordpb.Tips{Incarnation: room.incarnation, Restore: room.restore, Attempt: room.attempt}
 	incarnations, attempts := map[uuid.UUID]uint32{}, map[vnode.Attempt]uint32{}
 	var last []uint64 // number of the previous activation of each incarnation
 	for i, t := range tips {
+		// Idle vnodes lie in long runs, which need no lookup.
+		if i > 0 && t.Attempt == tips[i-1].Attempt && t.Activation.Incarnation == tips[i-1].Activation.Incarnation {
+			of := m.Incarnation[i-1]
+			m.Incarnation[i], m.Restore[i], m.Attempt[i] = of, int64(t.Activation.N-last[of]), m.Attempt[i-1]
+			last[of] = t.Activation.N
+			continue
+		}
 		of, known := incarnations[t.Activation.Incarnation]
 		if !known {
 			of = uint32(len(last))

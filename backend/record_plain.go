@@ -26,7 +26,9 @@ func (plainForm) Encode(r *Record) ([]byte, error) {
 	data = binary.LittleEndian.AppendUint64(data, r.Seq)
 	data = binary.LittleEndian.AppendUint64(data, uint64(r.size))
 	data = binary.LittleEndian.AppendUint64(data, uint64(r.format()))
-	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(data, packRecord(r))
+	room := packRooms.Get().(*packRoom) //nolint:forcetypeassert // see New
+	defer packRooms.Put(room)
+	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(data, packRecord(r, room))
 }
 
 // Decode reads a plain form.

@@ -43,6 +43,7 @@
 //   - BenchmarkOneKey: windows, a join, timers and ordered events on one hot key, compared with 40
 //     keys.
 //   - BenchmarkOutput: messages per second that reach a sink, with one member and with three.
+//   - BenchmarkReadAfterWrite: a command and a read of its entity, compared with the command alone.
 //   - BenchmarkRestore: time to restore a checkpoint, compared with a plain read of its files.
 //   - BenchmarkRestoreRemote: time to read a checkpoint back from a slow store, without decoding
 //     its states.

@@ -27,7 +27,7 @@ func (c supply) Answer(t *entity.Turn, a *Account) (int64, error) {
 // others, waits for the reply, changes its state, and replies to its caller. The baseline is a
 // command that changes the same state and replies at once. The rows give the number of concurrent
 // callers, each of which has its own entity. Callers are in the same process, use no HTTP, and
-// check every reply. The store is on a local disk, with the write-ahead log on. BenchmarkCarts has
+// check every reply. The store is that of backend.Disk. BenchmarkCarts has
 // the same work over HTTP, beside other systems.
 //
 // The two commands take turns, and each figure is the median of the rounds.
@@ -53,9 +53,34 @@ func BenchmarkStep(b *testing.B) {
 	}
 }
 
+// BenchmarkReadAfterWrite measures a common pair: a command to an entity (durable actor), and then
+// entity.Get of its state. The baseline is the command alone. The rows give the number of concurrent
+// callers, each of which has its own entity, and checks what it reads. The store is that of
+// backend.Disk. The two take turns, and each figure is the median of the rounds.
+//
+//   - pairs/s: the pairs of a command and a read per second.
+//   - commands/s: the commands per second without the read.
+//   - pair/command: the first rate divided by the second. Higher is better, and 1 means that a read
+//     costs nothing.
+func BenchmarkReadAfterWrite(b *testing.B) {
+	for _, callers := range []int{1, 64} {
+		b.Run(fmt.Sprint("callers=", callers), func(b *testing.B) {
+			s := openSuppliers(b, callers)
+			var pairs, commands rates
+			inRounds(b, func() {
+				pairs = append(pairs, s.measure(s.askAndRead))
+				commands = append(commands, s.measure(s.askPlain))
+			})
+			b.ReportMetric(pairs.median(), "pairs/s")
+			b.ReportMetric(commands.median(), "commands/s")
+			b.ReportMetric(pairs.over(commands), "pair/command")
+		})
+	}
+}
+
 const suppliedStocks = 100
 
-// suppliers are the callers of BenchmarkStep, with their app.
+// suppliers are the callers of these benchmarks, with their app.
 type suppliers struct {
 	b     *testing.B
 	in    *entity.Instance[Kinds]
@@ -64,11 +89,9 @@ type suppliers struct {
 }
 
 func openSuppliers(b *testing.B, callers int) *suppliers {
-	state := backend.Local(b.TempDir())
-	state.Journal = true
 	app := entity.NewApp[Kinds]("steps",
 		entity.Answers[supply](), entity.Answers[restock](), entity.Answers[deposit]())
-	in, err := sheaf.Open(b.Context(), sheaf.Config{State: state}, app)
+	in, err := sheaf.Open(b.Context(), sheaf.Config{State: backend.Disk(b.TempDir())}, app)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -82,6 +105,14 @@ func (s *suppliers) askWithStep(account string, n int) (int64, error) {
 
 func (s *suppliers) askPlain(account string, _ int) (int64, error) {
 	return entity.Ask(s.b.Context(), s.in, account, deposit{1})
+}
+
+func (s *suppliers) askAndRead(account string, n int) (int64, error) {
+	if _, err := s.askPlain(account, n); err != nil {
+		return 0, err
+	}
+	read, err := entity.Get[Account](s.b.Context(), s.in, account)
+	return read.Cents, err
 }
 
 // measure returns the replies per second to a command that adds a cent.

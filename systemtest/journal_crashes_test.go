@@ -74,30 +74,48 @@ type childOrder struct {
 	Dir    string
 	Length int
 	After  map[string]int64
+	Disk   bool // it uses backend.Disk
+	NoLog  bool // it attaches no source
 }
 
 func (o childOrder) open(t *testing.T) *tallyInstance {
 	t.Helper()
 	folder := valueOf(backend.OpenURL(t.Context(), "file://"+filepath.ToSlash(filepath.Join(o.Dir, "messages"))))(t)
 	t.Cleanup(func() { _ = folder.Close() })
-	return valueOf(sheaf.Open(t.Context(), withJournal(filepath.Join(o.Dir, "state")), announcing(files.NewSink[string](folder.Objects()))))(t)
+	cfg := withJournal(filepath.Join(o.Dir, "state"))
+	if o.Disk {
+		cfg = withDisk(cfg.State.Path)
+	}
+	return valueOf(sheaf.Open(t.Context(), cfg, announcing(files.NewSink[string](folder.Objects()))))(t)
 }
 
 // The same with real processes and files. A kill comes at any time after the start, or soon after the first answer.
-func TestAnswersHoldUnderKills(t *testing.T) {
+func TestAnswersHoldUnderKills(t *testing.T) { answersHoldUnderKills(t, false) }
+
+// The source is attached after some replies and a Flush, or never.
+func TestAnswersOfDiskHoldUnderKills(t *testing.T) { answersHoldUnderKills(t, true) }
+
+func answersHoldUnderKills(t *testing.T, disk bool) {
 	if *journalChild != "" {
 		var o childOrder
 		valueOf(0, json.Unmarshal([]byte(*journalChild), &o))(t)
 		log := &script{events: serials(0, o.Length), log: "log", chunk: 4, every: time.Millisecond, live: true}
-		t.Fatal(askAll(t.Context(), o.open(t), log, o.After, func(r receipt) { _, _ = fmt.Fprintln(os.Stdout, r.Key, r.Tally) }))
+		in := o.open(t)
+		if o.Disk {
+			flush(t, in)
+		}
+		if o.NoLog {
+			log = nil
+		}
+		t.Fatal(askAll(t.Context(), in, log, o.After, func(r receipt) { _, _ = fmt.Fprintln(os.Stdout, r.Key, r.Tally) }))
 	}
 	t.Parallel()
 	slowtest.Mark(t, "it starts processes")
-	o, book := childOrder{Dir: t.TempDir(), Length: 400 * *journalKills}, &answerBook{t: t, newest: map[string]int64{}}
+	o, book := childOrder{Dir: t.TempDir(), Length: 400 * *journalKills, Disk: disk}, &answerBook{t: t, newest: map[string]int64{}}
 	valueOf(0, os.Mkdir(filepath.Join(o.Dir, "messages"), 0o700))(t)
 	withNotes, withSource := 0, 0
 	for i := 0; i < *journalKills && !t.Failed(); i++ {
-		o.After = book.all()
+		o.After, o.NoLog = book.all(), disk && i%3 == 1
 		o.runAndKill(t, book, i%5 == 4)
 		_ = lifecycle.InStore(t.Context(), withJournal(filepath.Join(o.Dir, "state")).State, lifecycle.Reading, func(s *lifecycle.Store) error {
 			found, _, err := s.Notes().Look(t.Context(), s.Newest)
@@ -106,6 +124,9 @@ func TestAnswersHoldUnderKills(t *testing.T) {
 			}
 			return err
 		})
+	}
+	if disk && withSource > 0 {
+		t.Errorf("%d kills have left notes with events of the source", withSource)
 	}
 	want := book.finish(o.open(t), o.Length)
 	wantEachOnce(t, o.messages(t), want)

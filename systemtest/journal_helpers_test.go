@@ -131,7 +131,7 @@ func (b *answerBook) all() map[string]int64 {
 	return maps.Clone(b.newest)
 }
 
-// askAll asks what the keys of the log hold, attaches it, and lets the callers go on after their last answers, with the same request ids. Each of
+// askAll asks what the keys of the log hold, attaches it if there is one, and lets the callers go on after their last answers, with the same request ids. Each of
 // them asks at least once, and then until ctx or the instance ends.
 func askAll(ctx context.Context, in *tallyInstance, log *script, after map[string]int64, enter func(receipt)) error {
 	calls := context.WithoutCancel(ctx)
@@ -151,7 +151,7 @@ func askAll(ctx context.Context, in *tallyInstance, log *script, after map[strin
 	for i := 0; i < 50 && err == nil; i += 7 {
 		err = ask("", event{Key: fmt.Sprint("k", i)})
 	}
-	if err == nil {
+	if err == nil && log != nil {
 		_, err = in.Attach(calls, "log", log)
 	}
 	if err != nil {

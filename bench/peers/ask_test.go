@@ -15,7 +15,7 @@ import (
 
 // BenchmarkAsk compares Sheaf with SQLite on requests whose reply (answer) comes only when the
 // change is durable on a local disk. A request adds one to the caller's own key and returns the
-// count. Sheaf runs without its write-ahead log, so each reply waits for a checkpoint. The rows
+// count. Sheaf runs with backend.Local, so each reply waits for a checkpoint. The rows
 // give the number of concurrent callers, each of which sends its next request as soon as it has a
 // reply. After a warm-up, a round runs each system for 0.4 s, and then for 0.4 s more in the
 // reverse order. A rate includes the time until the last reply.

@@ -15,8 +15,8 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 )
 
-// BenchmarkJournal repeats BenchmarkAsk with Sheaf's write-ahead log (the setting state.journal)
-// turned on. A reply (answer) then waits only for a sync of that log, and not for a checkpoint. The
+// BenchmarkJournal repeats BenchmarkAsk with backend.Disk, which has a write-ahead log (journal).
+// A reply (answer) then waits only for a sync of that log, and not for a checkpoint. The
 // rows give the number of concurrent callers. The row entity uses an entity (a durable actor), and
 // the other rows use a stream app.
 //
@@ -24,7 +24,7 @@ import (
 // BenchmarkAsk. The column x sqlite is Sheaf's rate divided by that of the fastest variant. Higher
 // is better.
 func BenchmarkJournal(b *testing.B) {
-	variants, plain := openSQLiteVariants(b), openAnswering(b, withJournal(b))
+	variants, plain := openSQLiteVariants(b), openAnswering(b, backend.Disk(b.TempDir()))
 	for _, x := range []struct {
 		name    string
 		callers int
@@ -36,12 +36,6 @@ func BenchmarkJournal(b *testing.B) {
 	}
 }
 
-func withJournal(b *testing.B) backend.Config {
-	state := backend.Local(b.TempDir())
-	state.Journal = true
-	return state
-}
-
 // Counter is an entity.
 type Counter struct{ N int64 }
 
@@ -50,7 +44,7 @@ type increment struct{}
 func (increment) Answer(_ *entity.Turn, c *Counter) (int64, error) { c.N++; return c.N, nil }
 
 func openEntities(b *testing.B) func(uint64) (int64, error) {
-	p := openProducer(b, withJournal(b),
+	p := openProducer(b, backend.Disk(b.TempDir()),
 		entity.NewApp[struct{ Counter *Counter }]("counters", entity.Answers[increment]()))
 	return func(key uint64) (int64, error) {
 		return entity.Ask(context.Background(), p.Producer, strconv.FormatUint(key, 10), increment{})

@@ -14,7 +14,7 @@ const headlines = "Beside other systems"
 
 const headlinesText = "The ratio is Sheaf's rate divided by that of a tuned peer, on a local disk. " +
 	"Above 1, Sheaf is faster, and below 1 the peer is. " +
-	"In the rows that say journal, Sheaf's write-ahead log is on; by default it is off.\n"
+	"The rows with callers use `backend.Disk`, and no other setting.\n"
 
 // headline says where the ratio of Sheaf to a peer is.
 type headline struct{ name, benchmark, part, unit string }
@@ -22,18 +22,18 @@ type headline struct{ name, benchmark, part, unit string }
 // allHeadlines lists wins and losses, for entities first.
 func allHeadlines() []headline {
 	return []headline{
-		{"commands of 64 callers, journal / Restate", "Durable", "commands, callers=64", "journal/restate"},
-		{"orders of 64 callers, journal / Restate", "Durable", "orders, callers=64", "journal/restate"},
-		{"sagas of 1,024 callers, journal / Restate", "Sagas", "three calls, callers=1024", "journal/restate"},
-		{"sagas of 1 caller, journal / Restate", "Sagas", "three calls, callers=1", "journal/restate"},
-		{"orders of 64 callers, journal / DBOS", "Durable", "orders, callers=64", "journal/dbos"},
-		{"orders of 1 caller, journal / DBOS", "Durable", "orders, callers=1", "journal/dbos"},
-		{"sagas of 1 caller, journal / DBOS", "Sagas", "three calls, callers=1", "journal/dbos"},
+		{"commands of 64 callers / Restate", "Durable", "commands, callers=64", "sheaf/restate"},
+		{"orders of 64 callers / Restate", "Durable", "orders, callers=64", "sheaf/restate"},
+		{"carts of 64 callers / Restate", "Carts", "carts, callers=64", "sheaf/restate"},
+		{"sagas of 1,024 callers / Restate", "Sagas", "three calls, callers=1024", "sheaf/restate"},
+		{"sagas of 1 caller / Restate", "Sagas", "three calls, callers=1", "sheaf/restate"},
+		{"commands of 1 caller / DBOS", "Durable", "commands, callers=1", "sheaf/dbos"},
+		{"orders of 1 caller / DBOS", "Durable", "orders, callers=1", "sheaf/dbos"},
+		{"carts of 64 callers / DBOS", "Carts", "carts, callers=64", "sheaf/dbos"},
 		{"sagas of 1 caller / DBOS", "Sagas", "three calls, callers=1", "sheaf/dbos"},
-		{"replies to 1 caller / SQLite", "Ask", "callers=1", "x-sqlite"},
-		{"replies to 1 caller, journal / SQLite", "Journal", "callers=1", "x-sqlite"},
-		{"replies to 64 callers, journal / SQLite", "Journal", "callers=64", "x-sqlite"},
-		{"replies to 4,096 callers, journal / SQLite", "Journal", "callers=4096", "x-sqlite"},
+		{"replies to 1 caller / SQLite", "Journal", "callers=1", "x-sqlite"},
+		{"replies to 64 callers / SQLite", "Journal", "callers=64", "x-sqlite"},
+		{"replies to 4,096 callers / SQLite", "Journal", "callers=4096", "x-sqlite"},
 		{"a counter / Flink", "Flink", "counter, hand", "x-flink"},
 		{"Nexmark q5 with timers / Flink", "Flink", "q5, hand", "x-flink"},
 		{"Nexmark q7 with timers / Flink", "Flink", "q7, hand", "x-flink"},
@@ -46,8 +46,7 @@ func allHeadlines() []headline {
 // rate returns Sheaf's own figure in the section of its benchmark, with the unit.
 func (h headline) rate(section string) string {
 	job, _, _ := strings.Cut(h.name, " ")
-	variant, _, _ := strings.Cut(h.unit, "/") // of entities and sagas: "sheaf" or "journal"
-	for _, column := range []string{variant + "-ops/s", variant + "-sagas/s", "sheaf-answers/s"} {
+	for _, column := range []string{"sheaf-ops/s", "sheaf-sagas/s", "sheaf-answers/s"} {
 		if rate, found := cell(section, h.part, column); found {
 			return fmt.Sprintf("%.0f %s/s", rate, job)
 		}

@@ -77,9 +77,9 @@ func compared(t *testing.T) string {
 
 func TestHeadlinesFollowASectionThatIsMeasuredAgain(t *testing.T) {
 	dir, later := compared(t), &results{}
-	later.row("Ask", "callers=16").metrics["x-sqlite"] = []float64{7}
-	later.row("Ask", "callers=1").metrics["x-sqlite"] = []float64{0.25}
-	later.row("Ask", "callers=1").metrics["sheaf-answers/s"] = []float64{1500}
+	later.row("Journal", "callers=16").metrics["x-sqlite"] = []float64{7}
+	later.row("Journal", "callers=1").metrics["x-sqlite"] = []float64{0.25}
+	later.row("Journal", "callers=1").metrics["sheaf-answers/s"] = []float64{1500}
 	if err := errors.Join(update(dir, "Measured later.", later, nil), publish(dir)); err != nil {
 		t.Fatal(err)
 	}
@@ -99,19 +99,19 @@ func TestHeadlinesFollowASectionThatIsMeasuredAgain(t *testing.T) {
 	}
 }
 
-func TestHeadlinesGiveTheRateOfTheirOwnVariant(t *testing.T) {
+func TestHeadlinesGiveTheRateOfSheaf(t *testing.T) {
 	dir, later := compared(t), &results{}
-	later.row("Sagas", "three calls, callers=1024").metrics["journal/restate"] = []float64{4}
+	later.row("Sagas", "three calls, callers=1024").metrics["sheaf/restate"] = []float64{4}
 	later.row("Sagas", "three calls, callers=1").metrics = map[string][]float64{
-		"journal/restate": {3}, "journal/dbos": {2}, "sheaf/dbos": {0.5},
-		"journal-sagas/s": {400}, "sheaf-sagas/s": {100},
+		"sheaf/restate": {3}, "sheaf/dbos": {0.5},
+		"local-sagas/s": {40}, "sheaf-sagas/s": {100},
 	}
 	if err := errors.Join(update(dir, "Measured later.", later, nil), publish(dir)); err != nil {
 		t.Fatal(err)
 	}
 	got := excerpt(read(t, filepath.Join(dir, resultsName)))
 	for _, want := range []string{
-		"| sagas of 1 caller, journal / DBOS | 2 | 400 sagas/s |",
+		"| sagas of 1 caller / Restate | 3 | 100 sagas/s |",
 		"| sagas of 1 caller / DBOS | 0.5 | 100 sagas/s |",
 	} {
 		if !strings.Contains(got, want) {

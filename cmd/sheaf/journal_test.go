@@ -110,6 +110,24 @@ func TestCommandsOnACrashedStoreKeepItsAnswers(t *testing.T) {
 	says(t, "get ann --state "+state, `"state":3`)
 }
 
+func TestNoCommandRefusesACrashedStoreWhoseNotesAreReplaced(t *testing.T) {
+	t.Parallel()
+	state, dir := crashedState(t), t.TempDir()
+	in, err := openWithJournal(t.Context(), state)
+	must(t, err)
+	must(t, in.Flush(t.Context()))
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	_ = in.Close(ended) // as a crash does, this leaves the journal
+	says(t, "inspect --state "+state, "has 0 notes")
+
+	lines := []string{"backup --to " + dir + "/b", "fork --to " + dir + "/f", "export", "pin --name p", "rescale --vnodes 7"}
+	for _, line := range lines {
+		says(t, line+" --state "+state)
+	}
+	says(t, "get ann --state "+state, `"state":3`)
+}
+
 func TestJournalWithoutALedgerIsNoEmptyStore(t *testing.T) {
 	t.Parallel()
 	state, away := crashedState(t), filepath.Join(t.TempDir(), "ledger")

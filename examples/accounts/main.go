@@ -46,8 +46,7 @@ func main() {
 	dir, err := os.MkdirTemp("", "accounts") // a real service keeps its folder
 	must(err)
 	defer func() { _ = os.RemoveAll(dir) }()
-	state := backend.Local(dir)
-	state.Journal = true // so no step waits for an epoch
+	state := backend.Disk(dir)
 
 	ctx := context.Background()
 	bank := entity.NewApp[kinds]("bank", entity.Applies[deposit](), entity.Answers[transfer]())

@@ -47,8 +47,7 @@ func main() {
 	dir, err := os.MkdirTemp("", "booking") // a real service keeps its folder
 	must(err)
 	defer func() { _ = os.RemoveAll(dir) }()
-	state := backend.Local(dir)
-	state.Journal = true // so no step waits for an epoch
+	state := backend.Disk(dir)
 
 	ctx := context.Background()
 	companies := newCompanies()

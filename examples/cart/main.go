@@ -151,8 +151,7 @@ func main() {
 	dir, err := os.MkdirTemp("", "cart") // a real service keeps its folder
 	must(err)
 	defer func() { _ = os.RemoveAll(dir) }()
-	state := backend.Local(dir)
-	state.Journal = true // so no step waits for an epoch
+	state := backend.Disk(dir)
 
 	ctx := context.Background()
 	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, newApp(pay))

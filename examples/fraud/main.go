@@ -32,11 +32,11 @@ func main() {
 	ctx := context.Background()
 	dir, err := os.MkdirTemp("", "tables")
 	must(err)
-	keeper, err := sheaf.Open(ctx, sheaf.Config{State: backend.Local(dir)}, tables())
+	keeper, err := sheaf.Open(ctx, sheaf.Config{State: backend.Disk(dir)}, tables())
 	must(err)
 	analyst, err := keeper.Producer(ctx, "analyst")
 	must(err)
-	table, err := view.Open(ctx, backend.Local(dir), view.Config[string, int64]{}) // any process could do that
+	table, err := view.Open(ctx, backend.Disk(dir), view.Config[string, int64]{}) // any process could do that
 	must(err)
 
 	check, err := sheaf.Open(ctx, sheaf.Config{}, fraud(table, sheaf.SinkFunc[score](func(_ context.Context, m sheaf.Messages[score]) error {

@@ -19,9 +19,8 @@ func TestHistoriesWithAJournalAreLinearizable(t *testing.T) {
 	if *faults == 0 {
 		t.Skip("needs the flag -faults")
 	}
-	state := backend.Local(t.TempDir())
+	state := backend.Disk(t.TempDir())
 	state.InstanceID = "n0"
-	state.Journal = true
 	h := &history{at: ports(proctest.FreePorts(t, 1)), began: time.Now(), byID: map[string][]porcupine.Operation{}}
 	defer h.check(t)
 
@@ -33,7 +32,8 @@ func TestHistoriesWithAJournalAreLinearizable(t *testing.T) {
 		clients.Go(func() { h.client(ctx, id, 0, []verb{ask, get, await}[id%3]) })
 	}
 
-	for range 3 * *faults {
+	for round := range 3 * *faults {
+		state.Journal = round%3 == 2
 		process := campaign.Start(t, state, fmt.Sprint(h.at))
 		for enough := h.swapped[0].Load() + 8*registers; h.swapped[0].Load() < enough; <-time.After(time.Millisecond) {
 			if process.HasEnded() {

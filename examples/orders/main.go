@@ -25,8 +25,7 @@ func main() {
 	dir, err := os.MkdirTemp("", "orders") // a real service keeps its folder
 	must(err)
 	defer func() { _ = os.RemoveAll(dir) }()
-	state := backend.Local(dir)
-	state.Journal = true // so no step waits for an epoch
+	state := backend.Disk(dir)
 
 	ctx := context.Background()
 	payments := httptest.NewServer(&processor{receipts: map[string]receipt{}})

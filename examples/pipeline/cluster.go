@@ -17,7 +17,7 @@ const firstPort = 7470
 // share a process and a folder. In production each has its own machine, and they share a bucket.
 func storesOf(dir string, members int) []backend.Config {
 	if members <= 1 {
-		return []backend.Config{backend.Local(dir)}
+		return []backend.Config{backend.Disk(dir)}
 	}
 	all := make([]backend.Config, members)
 	peers := make([]string, members)

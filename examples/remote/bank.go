@@ -41,9 +41,7 @@ func openBank(ctx context.Context, system *actor.ActorSystem, dir, office string
 	app := entity.NewApp[kinds]("bank", entity.Answers[book]())
 	app.Errors = []error{errTooLow}
 	app.Outputs = []sheaf.Outlet{receipts.To(bridge.RemoteResumer[receipt](system, actor.NewPID(office, "receipts")))}
-	state := backend.Local(dir)
-	state.Journal = true
-	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, app)
+	in, err := sheaf.Open(ctx, sheaf.Config{State: backend.Disk(dir)}, app)
 	must(err)
 	producer, err := in.Producer(ctx, "actors")
 	must(err)

@@ -31,7 +31,7 @@ func main() {
 	defer server.Close()
 	commands := createLog(filepath.Join(dir, "commands.jsonl"))
 	defer commands.Close()
-	state := backend.Local(filepath.Join(dir, "state"))
+	state := backend.Disk(filepath.Join(dir, "state"))
 	in, err := start(ctx, state, commands.Name(), newTransport())
 	must(err)
 	all, err := view.Of(ctx, in, nil)

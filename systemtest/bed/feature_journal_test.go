@@ -19,7 +19,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/testkit/disktest"
 )
 
-// journals makes each app one process on a local disk, mostly with the setting state.journal. Its power fails again and again, and a sync may fail or hang.
+// journals makes each app one process on a local disk, mostly with a journal of either mode. Its power fails again and again, and a sync may fail or hang.
 // Meanwhile callers ask what the keys hold, and no later answer may have less (I22).
 var journals = feature{"journal", func(r *pipeline) {
 	r.journals = true
@@ -54,7 +54,12 @@ func (d *localDisk) equip(p *process) {
 		return
 	}
 	state := backend.Local(d.dir)
-	state.InstanceID, state.VnodeCapacity, state.Cluster.Limits, state.Journal = p.id, p.c.vnodes, p.c.limits, p.c.draw(8) > 0
+	state.InstanceID, state.VnodeCapacity, state.Cluster.Limits = p.id, p.c.vnodes, p.c.limits
+	mode := p.c.draw(8)
+	state.Journal, state.FastReplies = mode >= 4, mode >= 1 && mode <= 4
+	if state.FastReplies && !state.Journal {
+		p.c.count("starts with backend.Disk", 1)
+	}
 	p.cfg.State = state
 	p.journal = d.Mount(func() { p.c.pause(p.ctx, time.Duration(d.slow.Load())) })
 }

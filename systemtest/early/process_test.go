@@ -48,7 +48,8 @@ func reportUnless(holds bool, fault string) {
 func runShop(ctx context.Context, dir string, round int) {
 	state := backend.Local(dir)
 	state.VnodeCapacity = 32
-	state.Journal = round%7 != 6
+	state.Journal = round%7 < 3
+	state.FastReplies = round%7 >= 2 && round%7 != 6
 	app := newShop(report)
 	if round%10 == 9 {
 		app.TurnTimeout = 500 * time.Millisecond

@@ -16,15 +16,14 @@ import (
 // system. At the end, the stocks must have given out exactly the pieces that are in the carts. All
 // systems sync to the same disk. The rounds and the settings are those of BenchmarkDurable.
 //
-//   - sheaf ops/s: the requests per second of Sheaf by default, where the step and the reply wait
-//     for checkpoints.
-//   - journal ops/s: the same for Sheaf with its write-ahead log (journal) turned on.
+//   - sheaf ops/s: the requests per second of Sheaf with backend.Disk, and no other setting.
+//   - local ops/s: the same with backend.Local, where the step and the reply wait for checkpoints.
 //   - restate ops/s: the same for Restate.
 //   - dbos ops/s: the same for the program of DBOS Transact 1.9.0, which needs no workflow here. It
 //     changes both rows with one statement of PostgreSQL 15.
 //   - map ops/s: the same for a plain Go map behind the same HTTP API. It stores nothing, and is
 //     the ceiling for every system.
-//   - journal/restate, sheaf/dbos and so on: the first system's rate divided by the second's, as
+//   - sheaf/restate, sheaf/dbos and so on: the first system's rate divided by the second's, as
 //     the median of the rounds. Higher is better for Sheaf.
 //
 // In Sheaf's favour, it runs inside the program's process, while the others need a separate server.

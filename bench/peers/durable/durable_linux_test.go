@@ -58,7 +58,7 @@ func contestants() []contestant {
 	all := []contestant{
 		{"map", (*system).startMap},
 		{"sheaf", (*system).startSheaf},
-		{"journal", (*system).startJournal},
+		{"local", (*system).startLocal},
 		{"restate", (*system).startRestate},
 		{"dbos", (*system).startDBOS},
 	}
@@ -74,13 +74,12 @@ func contestants() []contestant {
 // request reserves one of 100 items, calls an external service, and stores the receipt. Callers use
 // HTTP, check every reply, and share the cores with the system. All systems sync to the same disk.
 //
-//   - sheaf ops/s: the requests per second of Sheaf by default, where a reply waits for a
-//     checkpoint.
-//   - journal ops/s: the same for Sheaf with its write-ahead log (journal) turned on.
+//   - sheaf ops/s: the requests per second of Sheaf with backend.Disk, and no other setting.
+//   - local ops/s: the same with backend.Local, where a reply waits for a checkpoint.
 //   - restate ops/s, dbos ops/s: the same for Restate and for DBOS.
 //   - map ops/s: the same for a plain Go map behind the same HTTP API. It stores nothing, and is
 //     the ceiling for every system.
-//   - journal/dbos, sheaf/restate and so on: the first system's rate divided by the second's, as
+//   - sheaf/dbos, sheaf/restate and so on: the first system's rate divided by the second's, as
 //     the median of the rounds. Higher is better for Sheaf.
 //
 // Each round restarts every system with empty state, and the order of the systems alternates.
@@ -130,11 +129,10 @@ func compare(b *testing.B, unit string, loads ...load) {
 		dbos = append(dbos, "dbos-default"+unit)
 	}
 	for _, x := range loads {
-		for _, ours := range []string{"sheaf", "journal"} {
-			rates[x].Compare(ours+"/restate", ours+unit, "restate"+unit)
-			rates[x].Compare(ours+"/dbos", ours+unit, dbos...)
+		for _, other := range []string{"local", "restate", "map"} {
+			rates[x].Compare("sheaf/"+other, "sheaf"+unit, other+unit)
 		}
-		rates[x].Compare("journal/map", "journal"+unit, "map"+unit)
+		rates[x].Compare("sheaf/dbos", "sheaf"+unit, dbos...)
 		b.Run(x.String(), rates[x].Report)
 	}
 }

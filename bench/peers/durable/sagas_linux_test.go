@@ -16,13 +16,12 @@ import (
 // service, and all systems sync to the same disk. The rounds and the settings are those of
 // BenchmarkDurable.
 //
-//   - sheaf sagas/s: the sagas per second of Sheaf by default, where each step waits for a
-//     checkpoint.
-//   - journal sagas/s: the same for Sheaf with its write-ahead log (journal) turned on.
+//   - sheaf sagas/s: the sagas per second of Sheaf with backend.Disk, and no other setting.
+//   - local sagas/s: the same with backend.Local, where each step waits for a checkpoint.
 //   - restate sagas/s, dbos sagas/s: the same for Restate and for DBOS.
 //   - map sagas/s: the same for a plain program that makes the three calls and stores nothing. It
 //     is the ceiling for every system.
-//   - journal/dbos, sheaf/restate and so on: the first system's rate divided by the second's, as
+//   - sheaf/dbos, sheaf/restate and so on: the first system's rate divided by the second's, as
 //     the median of the rounds. Higher is better for Sheaf.
 //
 // In Sheaf's favour, it runs inside the program's process, while the others need a separate server,

@@ -152,9 +152,9 @@ func (s *system) stop() {
 	_ = os.RemoveAll(s.dir) // the last children of PostgreSQL may still write there
 }
 
-func (s *system) startSheaf()   { s.url = s.serve(filepath.Join(s.dir, "store"), "sheaf") }
-func (s *system) startJournal() { s.url = s.serve(filepath.Join(s.dir, "store"), "sheaf", "journal") }
-func (s *system) startMap()     { s.url = s.serve("", "map") }
+func (s *system) startSheaf() { s.url = s.serve(filepath.Join(s.dir, "store"), "sheaf") }
+func (s *system) startLocal() { s.url = s.serve(filepath.Join(s.dir, "store"), "sheaf", "local") }
+func (s *system) startMap()   { s.url = s.serve("", "map") }
 
 // restateConfig keeps no finished journals, as Sheaf does not, and has 4 partitions instead of 24.
 // Both make it faster on a small machine. Its log syncs, which is the default.

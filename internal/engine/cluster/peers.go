@@ -33,6 +33,7 @@ type Peers struct {
 	hears     atomic.Bool               // the actors run, so peers may connect
 	joinedAt  atomic.Pointer[time.Time] // nil until the membership's Join has returned
 
+	bundles   bundles
 	own       wire.Limits
 	limits    sync.Map // instance id to its wire.Limits
 	connects  atomic.Uint64
@@ -237,6 +238,7 @@ func (p *Peers) CloseTransport() error {
 	if !p.Clustered() {
 		return nil
 	}
+	p.endBundles()
 	return p.transport.Close()
 }
 
@@ -302,16 +304,6 @@ func remotePID(instance string) *actor.PID { return actor.NewPID(instance, "shea
 func (p *Peers) AskForRecord() {
 	for _, m := range p.book.others() {
 		p.Tell(m.Instance, wire.GreetMe{})
-	}
-}
-
-// Send puts a frame into the transport's queue. If it does not fit, it is lost and its sender repeats it, as after a broken connection.
-func (p *Peers) Send(id string, frame remote.Frame) {
-	if p.transport.Send(id, frame) {
-		return
-	}
-	if tracked, ok := frame.(remote.Tracked); ok {
-		p.process.Spawn(tracked.Done) // a new goroutine, since the caller may hold the lock that Done takes
 	}
 }
 

@@ -2,6 +2,7 @@ package instance
 
 import (
 	"errors"
+	"sync/atomic"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
@@ -55,6 +56,9 @@ func (i *inbound) received(from remote.Hello, frame []byte, done func()) error {
 	if err := i.oneStore.CheckSender(from, wire.IsRecord(frame)); err != nil {
 		return err
 	}
+	if wire.IsBundle(frame) {
+		return i.receivedBundle(from, frame, done)
+	}
 	if wire.IsBatch(frame) {
 		return i.frames.Receive(from, frame, done)
 	}
@@ -75,6 +79,28 @@ func (i *inbound) received(from remote.Hello, frame []byte, done func()) error {
 	}
 	i.peers.Spoke(from.Member)
 	i.deliver(from.Member, message)
+	return nil
+}
+
+// receivedBundle calls done once each part is finished.
+func (i *inbound) receivedBundle(from remote.Hello, frame []byte, done func()) error {
+	parts, err := wire.Unbundle(frame)
+	if err != nil {
+		return err
+	}
+	var left atomic.Int64
+	left.Store(int64(len(parts)) + 1)
+	finish := func() {
+		if left.Add(-1) == 0 && done != nil {
+			done()
+		}
+	}
+	for _, part := range parts {
+		if err := i.received(from, part, finish); err != nil {
+			return err
+		}
+	}
+	finish()
 	return nil
 }
 

@@ -8,6 +8,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/remote"
+	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // Actors of other instances get messages by their PID, as local actors do: the actor system asks a
@@ -50,13 +52,24 @@ func (f *remoteInstance) Stop(*actor.PID) {}
 func (f *remoteInstance) SendUserMessage(_ *actor.PID, message any) { f.out.send(f.peer, message) }
 
 func (o *outbound) send(peer string, message any) {
-	if batch := o.frames.Of(message, peer); batch != nil {
-		o.peers.Send(peer, batch)
-		return
+	mayWait := false
+	switch m := message.(type) {
+	case ingest.SmallBatch:
+		message, mayWait = m.Message, true
+	case vnode.Reply:
+		mayWait = m.Origin == "" && len(m.Seen) == 0 // for a dealer, and no caller waits for it
 	}
-	frame, err := o.codec.Frame(message)
-	if err != nil {
-		o.process.Log().Error("a message cannot be sent", zap.String("to", peer), zap.Error(err))
+
+	frame := o.frames.Of(message, peer)
+	if frame == nil {
+		var err error
+		if frame, err = o.codec.Frame(message); err != nil {
+			o.process.Log().Error("a message cannot be sent", zap.String("to", peer), zap.Error(err))
+			return
+		}
+	}
+	if tracked, is := frame.(remote.Tracked); is && mayWait {
+		o.peers.SendSoon(peer, tracked)
 		return
 	}
 	o.peers.Send(peer, frame)

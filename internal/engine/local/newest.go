@@ -23,7 +23,7 @@ func (n *Newest) Load() *Known { return n.current.Load() }
 
 // Learn makes a durable record the newest known one. It also returns the one before.
 func (n *Newest) Learn(rec *backend.Record) (old, now *Known) {
-	now = knownOf(rec, n.process.Self())
+	now = knownOf(rec, n.process.Self(), n.Load())
 	return n.current.Swap(now), now
 }
 
@@ -74,11 +74,15 @@ type Known struct {
 	Owned []vnode.ID // vnodes of this incarnation, ascending
 }
 
-// knownOf derives what a record says of the incarnation self.
-func knownOf(rec *backend.Record, self vnode.Member) *Known {
+// knownOf derives what a record says of the incarnation self. What was known before may be nil.
+func knownOf(rec *backend.Record, self vnode.Member, before *Known) *Known {
 	k := &Known{Rec: rec, View: protocol.LaneViewOf(rec)}
 	i := slices.Index(rec.Assignment.Members, self)
 	if k.Ours = i >= 0; !k.Ours {
+		return k
+	}
+	if before != nil && before.Ours && before.Rec.Assignment.Version == rec.Assignment.Version {
+		k.Owned = before.Owned
 		return k
 	}
 	for v, owner := range rec.Assignment.Owners {

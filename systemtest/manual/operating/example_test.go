@@ -36,9 +36,7 @@ func Example_journal() {
 	must(err)
 	defer func() { must(os.RemoveAll(dir)) }()
 
-	state := backend.Local(dir)
-	state.Journal = true
-	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, votes)
+	in, err := sheaf.Open(ctx, sheaf.Config{State: backend.Disk(dir)}, votes)
 	must(err)
 	for range 2 {
 		count, err := sheaf.Ask[int](ctx, in, "ann") // returns once the vote is on the disk
@@ -57,7 +55,7 @@ func Example_tables() {
 	must(err)
 	defer func() { must(os.RemoveAll(dir)) }()
 
-	state := backend.Local(dir + "/state")
+	state := backend.Disk(dir + "/state")
 	state.Memory = 64 << 20
 	state.CacheDir = dir + "/cache"
 	for range 2 { // the second start finds ann on the disk
@@ -78,7 +76,7 @@ func Example_backup() {
 	dir, err := os.MkdirTemp("", "votes")
 	must(err)
 	defer func() { must(os.RemoveAll(dir)) }()
-	state, backups := backend.Local(dir+"/state"), backend.Local(dir+"/backups")
+	state, backups := backend.Disk(dir+"/state"), backend.Local(dir+"/backups")
 
 	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, votes)
 	must(err)
@@ -90,7 +88,7 @@ func Example_backup() {
 	must(err)
 	must(in.Close(ctx))
 
-	restored := backend.Local(dir + "/restored")
+	restored := backend.Disk(dir + "/restored")
 	_, err = sheaf.Restore(ctx, backups, restored, backup.Number)
 	must(err)
 	in, err = sheaf.Open(ctx, sheaf.Config{State: restored}, votes)

@@ -99,9 +99,7 @@ func newApp(send mailer) sheaf.App[string, entity.Event, entity.State[kinds]] {
 }
 
 func open(ctx context.Context, dir string, send mailer) (*entity.Instance[kinds], error) {
-	state := backend.Local(dir)
-	state.Journal = true // a write-ahead log, so that replies need not wait for a checkpoint
-	return sheaf.Open(ctx, sheaf.Config{State: state}, newApp(send))
+	return sheaf.Open(ctx, sheaf.Config{State: backend.Disk(dir)}, newApp(send))
 }
 
 func withBank(use func(context.Context, *entity.Instance[kinds])) {

@@ -22,7 +22,7 @@ func Example_migration() {
 	dir, err := os.MkdirTemp("", "wallets")
 	must(err)
 	defer func() { must(os.RemoveAll(dir)) }()
-	cfg := sheaf.Config{State: backend.Local(dir)}
+	cfg := sheaf.Config{State: backend.Disk(dir)}
 	keyOf := func(name string) string { return name }
 
 	before, err := sheaf.Open(ctx, cfg, sheaf.App[string, string, walletV0]{

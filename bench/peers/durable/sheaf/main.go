@@ -1,4 +1,4 @@
-// Command sheaf serves the jobs as entities. With the argument "journal" it has one.
+// Command sheaf serves the jobs as entities. With the argument "local" it has no journal.
 package main
 
 import (
@@ -65,8 +65,10 @@ func (charge) Done(_ *entity.Turn, o *Order, receipt int64, _ error) { o.Receipt
 func main() { log.Fatal(run(context.Background())) }
 
 func run(ctx context.Context) error {
-	state, client := backend.Local(os.Getenv("STATE")), job.NewClient()
-	state.Journal = slices.Contains(os.Args[1:], "journal")
+	state, client := backend.Disk(os.Getenv("STATE")), job.NewClient()
+	if slices.Contains(os.Args[1:], "local") {
+		state = backend.Local(state.Path)
+	}
 	pay := func(ctx context.Context, _ string, c charge) (int64, error) { return client.Charge(ctx, c.Order) }
 	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, entity.NewApp[kinds]("jobs",
 		entity.Answers[add](), entity.Applies[place](), entity.Applies[reserve](), entity.Applies[reserved](),

@@ -1,0 +1,134 @@
+package backend_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// shaped is a store of some level whose states have a long shape.
+type shaped struct {
+	t        *testing.T
+	objects  backend.Objects
+	identity backend.Identity
+	ledger   *backend.Ledger
+	newest   *backend.Record
+}
+
+func (s *shaped) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func newShaped(t *testing.T, level uint32) *shaped {
+	s := &shaped{t: t, identity: backend.Identity{Capacity: 4, App: "shop"}}
+	for n := range 500 {
+		s.identity.StateShape += fmt.Sprintf(".Field%d int\n", n*n*7919)
+	}
+	store, err := backend.InProcess().Open(t.Context())
+	s.must(err)
+	t.Cleanup(func() { s.must(store.Close()) })
+	s.objects = store.Objects()
+	s.ledger, s.newest, err = backend.OpenLedger(t.Context(), s.objects, s.identity)
+	s.must(err)
+	s.add(level)
+	return s
+}
+
+func (s *shaped) add(level uint32) {
+	next := s.newest.Next(vnode.Member{Instance: "test"}, time.Now())
+	next.Identity.Format = level
+	outcome, _, err := s.ledger.Append(s.t.Context(), next)
+	if outcome != backend.Won {
+		s.t.Fatal(outcome, err)
+	}
+	s.newest = next
+}
+
+func (s *shaped) shapeKeys() (keys []string) {
+	s.must(s.objects.List(s.t.Context(), layout.Shape, func(key string, _ int64) bool {
+		keys = append(keys, key)
+		return true
+	}))
+	return keys
+}
+
+// read returns the error of a process that does not know the shape.
+func (s *shaped) read() error {
+	_, rec, err := backend.OpenReader(s.t.Context(), s.objects)
+	if err == nil && rec.Identity.StateShape != s.identity.StateShape {
+		s.t.Errorf("the shape is %.50q", rec.Identity.StateShape)
+	}
+	return err
+}
+
+func TestLongShapeIsStoredOnceFromLevel8(t *testing.T) {
+	for level, objects := range map[uint32]int{layout.Level7: 0, layout.Level8: 1} {
+		s := newShaped(t, level)
+		s.add(level)
+		record, err := s.objects.Get(t.Context(), layout.Record(s.newest.Seq), backend.Range{})
+		s.must(err)
+		if isSmall := len(record) < 500; isSmall != (objects == 1) || len(s.shapeKeys()) != objects {
+			t.Errorf("level %d: a record of %d bytes, and the shapes %q", level, len(record), s.shapeKeys())
+		}
+		s.must(s.read())
+	}
+}
+
+func TestLongShapeTravelsWithItsRecord(t *testing.T) {
+	s := newShaped(t, layout.Level8)
+	sender, err := backend.NewRecordWire()
+	s.must(err)
+	receiver, err := backend.NewRecordWire()
+	s.must(err)
+	data, err := sender.Append(nil, s.newest)
+	s.must(err)
+	got, err := receiver.Decode(data)
+	s.must(err)
+	digestOf := func(r *backend.Record) backend.Digest { return r.Next(vnode.Member{}, time.Time{}).Prev }
+	if got.Identity != s.newest.Identity || digestOf(got) != digestOf(s.newest) {
+		t.Error("the record has changed on its way")
+	}
+	for size := range len(data) {
+		if _, err := receiver.Decode(data[:size]); err == nil {
+			t.Fatalf("%d of %d bytes are a record", size, len(data))
+		}
+	}
+}
+
+func TestProgramWritesItsShapeAgain(t *testing.T) {
+	harms := map[string]func(s *shaped, key string) error{
+		"lost":    func(s *shaped, key string) error { return s.objects.Delete(s.t.Context(), key) },
+		"damaged": func(s *shaped, key string) error { return s.objects.Put(s.t.Context(), key, []byte("x")) },
+	}
+	for name, harm := range harms {
+		for _, runs := range []bool{true, false} {
+			s := newShaped(t, layout.Level8)
+			key := s.shapeKeys()[0]
+			s.must(harm(s, key))
+			err := s.read()
+			_, missing := errors.AsType[*backend.MissingError](err)
+			_, corrupt := errors.AsType[*backend.CorruptError](err)
+			if missing != (name == "lost") || corrupt == missing || !strings.Contains(err.Error(), key) {
+				t.Fatalf("%s: got %v", name, err)
+			}
+
+			if runs {
+				s.must(s.ledger.CheckWhole(t.Context(), s.newest))
+			} else {
+				s.ledger, s.newest, err = backend.OpenLedger(t.Context(), s.objects, s.identity)
+				s.must(err)
+				s.add(layout.Level8)
+			}
+			s.must(s.read())
+		}
+	}
+}

@@ -1,0 +1,75 @@
+package systemtest_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
+)
+
+// Each member has callers, so that epochs follow each other without a pause. One then also reads 2,000
+// events a second, which reach nearly every vnode in each epoch.
+func TestSlowSourceAddsFewFrames(t *testing.T) {
+	t.Parallel()
+	slowtest.Costly(t)
+	for _, members := range []int{4, 16} {
+		inCluster(t, members, func(t *testing.T, c *virtualCluster) {
+			ctx, cancel := context.WithCancel(t.Context())
+			var callers sync.WaitGroup
+			defer callers.Wait()
+			defer cancel()
+			for i, in := range c.all {
+				c.faults[i].Add(backendtest.Rule{Op: backendtest.Create, Delay: 20 * time.Millisecond})
+				for caller := range 2 {
+					callers.Go(func() {
+						for n := 0; ctx.Err() == nil; n++ {
+							_, _ = sheaf.Ask[sheaf.Ignored](ctx, in, event{Key: fmt.Sprint(i, " ", caller, " ", n), Add: 1})
+						}
+					})
+				}
+			}
+
+			reader := c.all[1]
+			without := framesInASecond(reader)
+			log := &script{chunk: 2, every: time.Millisecond}
+			for n := range 10_000 {
+				log.events = append(log.events, event{Key: fmt.Sprint("line ", n), Add: 1})
+			}
+			valueOf(reader.Attach(ctx, "log", log))(t)
+			with := framesInASecond(reader)
+			t.Logf("%d members: %d frames a second with the source, and %d without", members, with, without)
+			if with > 5*without || hasRead(reader) < 1000 {
+				t.Errorf("%d members: %d frames with %d events of a source, and %d without", members, with, hasRead(reader), without)
+			}
+		}, withDefaultCapacity)
+	}
+}
+
+func withDefaultCapacity(c *virtualCluster) {
+	c.change = func(app *tallyApp) { app.Outputs = nil }
+	each := 256 / len(c.configs)
+	for i := range c.configs {
+		c.configs[i].State.VnodeCapacity = 256
+		c.configs[i].State.Vnodes = backend.ListVnodes(backend.VnodeRange{First: i * each, Last: (i+1)*each - 1})
+	}
+}
+
+// framesInASecond counts the frames that a member sends, after a warm-up.
+func framesInASecond(in *tallyInstance) uint64 {
+	sent := func() (frames uint64) {
+		for _, peer := range in.Status().Peers {
+			frames += peer.Sent
+		}
+		return frames
+	}
+	quiet(500 * time.Millisecond)
+	before := sent()
+	quiet(time.Second)
+	return sent() - before
+}
