@@ -117,9 +117,9 @@ func TestProbesDoNotMultiplyWherePathsMeet(t *testing.T) {
 
 func TestInterruptAbandonsNoStep(t *testing.T) {
 	for name, c := range map[string]struct {
-		first    act
-		failure  error // of each try
-		want     string
+		first   act
+		failure error // of each try
+		want    string
 	}{
 		"sleep":              {first: act{"nap", "1h"}, want: "halted"},
 		"held receiver":      {first: act{"relay", "b:c:1h"}, want: "halted"},

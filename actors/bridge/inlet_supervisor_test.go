@@ -178,7 +178,6 @@ func TestStandbyReplacesAProducerThatAlwaysPanics(t *testing.T) {
 	})
 }
 
-
 // The producer forwards its demands to a reader, whose query takes 400 ms.
 func TestForwardedDemandsDoNotPileUp(t *testing.T) {
 	bubble(t, func(t *testing.T) {

@@ -23,8 +23,14 @@ func KindOf(key string) Kind {
 	for _, k := range []struct {
 		prefix string
 		kind   Kind
-	}{{"ledger/floor/", Floor}, {"ledger/head", Head}, {"ledger/shape/", Other},
-		{"ledger/", Record}, {"segment/", Segment}, {"probe/", Probe}} {
+	}{
+		{"ledger/floor/", Floor},
+		{"ledger/head", Head},
+		{"ledger/shape/", Other},
+		{"ledger/", Record},
+		{"segment/", Segment},
+		{"probe/", Probe},
+	} {
 		if strings.HasPrefix(key, k.prefix) {
 			return k.kind
 		}

@@ -77,7 +77,8 @@ func compared(t *testing.T) string {
 
 func TestHeadlinesFollowASectionThatIsMeasuredAgain(t *testing.T) {
 	dir, later := compared(t), &results{}
-	later.row("Journal", "callers=16").metrics["x-sqlite"] = []float64{7}
+	later.row("Journal", "callers=64").metrics["x-sqlite"] = []float64{7}
+	later.row("Journal", "callers=4096").metrics["x-sqlite"] = []float64{7}
 	later.row("Journal", "callers=1").metrics["x-sqlite"] = []float64{0.25}
 	later.row("Journal", "callers=1").metrics["sheaf-answers/s"] = []float64{1500}
 	if err := errors.Join(update(dir, "Measured later.", later, nil), publish(dir)); err != nil {

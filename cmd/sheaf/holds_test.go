@@ -211,11 +211,13 @@ func TestEachOrderHasTheEffectThatItNames(t *testing.T) {
 		"interrupted": {[]string{fail}, "Stock/tea", `"holding"`, "may compensate", "get Stock/tea", failed},
 		"woken":       {[]string{fail}, "Basket/bob", `"holding"`, "a sleep ends", "get Basket/bob", `"browse: an op`},
 		"dropped": {
-			[]string{drop}, "Stock/tea", `"holding"`, "requests go on",
+			[]string{drop},
+			"Stock/tea", `"holding"`, "requests go on",
 			"pending --list", `^(?:.*(?:Basket/bob|in Depot/north).*\n){5}$`,
 		},
 		"orphaned": {
-			[]string{drop}, "Depot/north", `"holding"`, "Done gets",
+			[]string{drop},
+			"Depot/north", `"holding"`, "Done gets",
 			"pending --list --key Depot/north", `^call Depot.truck in Depot/north, id \S+, since [^ ,]+: .*\n$`,
 		},
 		"call":    {[]string{fail, drop}, "Depot/north", `"call"`, "waits for the call", "get Stock/tea", failed},
@@ -225,7 +227,8 @@ func TestEachOrderHasTheEffectThatItNames(t *testing.T) {
 		},
 		"awaited": {[]string{fail, drop}, "Stock/tea", `"Basket/ann"`, "at once", "get Basket/ann", `"buy: .*operator`},
 		"rejected": {
-			[]string{fail}, "Stock/tea", `"N":9`, "once the entity is free",
+			[]string{fail},
+			"Stock/tea", `"N":9`, "once the entity is free",
 			"why Stock/tea", `"N":9\}\n    An operator has failed it`,
 		},
 		"removed": {[]string{drop}, "Stock/tea", `"N":9`, "leaves the queue", "why Stock/tea", `queued: 1\n`},

@@ -62,22 +62,22 @@ type fair struct {
 	calm    bool // processes crash and restart, and nothing else fails
 	follows bool // the app sets FollowSources
 
-	quests   []*quest
-	rings    [][]*quest
-	chores   []string // the lines that the chores must leave
-	flooded  int      // the drops that the log has
-	serial   int      // of the newest hop
-	glitch   atomic.Pointer[glitch]
-	paused bool // the calls are
-	restarted time.Time // last, for a command that rests
-	interfered bool // some vnode may have restarted
+	quests     []*quest
+	rings      [][]*quest
+	chores     []string // the lines that the chores must leave
+	flooded    int      // the drops that the log has
+	serial     int      // of the newest hop
+	glitch     atomic.Pointer[glitch]
+	paused     bool      // the calls are
+	restarted  time.Time // last, for a command that rests
+	interfered bool      // some vnode may have restarted
 
 	callers sync.WaitGroup
 	hangUp  context.CancelFunc // ends the callers, before the app goes back
 
-	books    sync.Mutex // guards the fields below, and the answers of the quests
+	books    sync.Mutex      // guards the fields below, and the answers of the quests
 	excused  map[string]bool // by quest: an operator or the engine has ended a part of it
-	tampered bool // so it was with a chore
+	tampered bool            // so it was with a chore
 }
 
 type fairKinds struct {

@@ -24,7 +24,7 @@ func (r *Rule) Newest(due, now int64, keep int) (first, older int64) {
 	if now-due < int64(keep)*minute {
 		return due, 0 // a cron has at most one time in a minute
 	}
-	if b := r.last.Load(); b != nil && b.due == due && b.minute == now/minute && b.keep == keep {
+	if b, ok := r.last.Load().(*backlog); ok && b.due == due && b.minute == now/minute && b.keep == keep {
 		return b.first, b.older
 	}
 	first = r.firstKept(due, now, keep)

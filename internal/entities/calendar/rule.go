@@ -24,7 +24,10 @@ type Rule struct {
 	every  int64
 	fields *cron.SpecSchedule // nil for an interval
 	zone   *time.Location
-	last   atomic.Pointer[backlog] // after an outage, many schedules ask the same
+
+	// last holds the newest *backlog: after an outage, many schedules ask the same. Each program
+	// that imports a Rule would compile an atomic.Pointer again.
+	last atomic.Value
 }
 
 // maxCached is the number of rules, and of zones, at which their cache begins anew.
