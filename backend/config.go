@@ -107,6 +107,12 @@ type Cluster struct {
 	Zone      string  `toml:"zone"`                 // failure domain
 	Weight    int     `toml:"weight" for:"dynamic"` // share of the vnodes relative to the others, 1 to 1,000; default 1
 	Balance   Balance `toml:"balance" for:"dynamic"`
+	// Standby keeps a copy of the vnodes that this member would inherit from a lost one, about a second
+	// old. That doubles the memory for states, and the disk for tables, and adds reads of the store.
+	Standby bool `toml:"standby" for:"dynamic"`
+	// QuickSuspicion lets members that both have it take each other for lost after 0.5 s of silence
+	// instead of 2.5 s. A shorter silence that ends raises that time for some minutes.
+	QuickSuspicion bool `toml:"quick_suspicion" for:"dynamic"`
 	// Insecure allows connections off loopback without TLS and gossip without a key (I12). Without TLS, on loopback
 	// too, a peer does not prove its identity: a process that presents the instance id and the incarnation of a live
 	// member is taken for that member.

@@ -70,6 +70,17 @@ type Status struct {
 
 	// OverBudget says that the budget of records a second has delayed an epoch in the last three seconds.
 	OverBudget bool
+
+	Standby StandbyStatus
+}
+
+// StandbyStatus describes the copies of the vnodes that this member would inherit. It is zero without the
+// setting cluster.standby, except while another member seems lost.
+type StandbyStatus struct {
+	Vnodes int           // gauge: vnodes that it should have a copy of
+	Loaded int           // gauge: those of which it has one
+	Epochs uint64        // gauge: sealed epochs that the oldest copy lacks
+	Behind time.Duration // gauge: since when that copy has not been brought up to date; 0 if it lacks nothing
 }
 
 // PhaseTimes sums up the phases of the epochs for which this instance has written a segment since its start.

@@ -159,6 +159,12 @@ func (f *FollowerRules) Doubt() []FollowerEffect {
 	return f.step()
 }
 
+// SearchNow is [FollowerRules.Doubt] without the pause after the last search.
+func SearchNow(f *FollowerRules) []FollowerEffect {
+	f.search.nextAt = f.now
+	return f.Doubt()
+}
+
 // IsCoordinator reports whether an instance that claims to be the coordinator of a term is the current one. A replaced
 // coordinator that does not know it yet would otherwise revoke the plans of its successor.
 func (f *FollowerRules) IsCoordinator(from vnode.Member, term uint64) bool {

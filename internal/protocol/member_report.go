@@ -69,6 +69,8 @@ type MemberReport struct {
 	Refused bool `cbor:",omitempty"`
 	// Edition counts the changes of the report, so that a late one does not replace a newer one.
 	Edition uint64 `cbor:",omitempty"`
+	// Slow says that this instance holds up the others, and is to own nothing if they can do without it.
+	Slow bool `cbor:",omitempty"`
 }
 
 // storeless reports whether the sender cannot use the store.
@@ -94,7 +96,7 @@ func (m *MemberReport) same(o *MemberReport) bool {
 		slices.Equal(m.Offers, o.Offers) && slices.Equal(m.FinishedSources, o.FinishedSources) && slices.Equal(m.Unreachable, o.Unreachable) &&
 		maps.Equal(m.Quiet, o.Quiet) && slices.Equal(m.Passing, o.Passing) && m.Repaired == o.Repaired && slices.Equal(m.Misreads, o.Misreads) &&
 		slices.Equal(m.Storeless, o.Storeless) && m.Refused == o.Refused && m.Edition == o.Edition &&
-		(m.Claim == o.Claim || reflect.DeepEqual(m.Claim, o.Claim))
+		m.Slow == o.Slow && (m.Claim == o.Claim || reflect.DeepEqual(m.Claim, o.Claim))
 }
 
 // AbsentError lists members without a report yet. The first assignment waits for them.

@@ -180,7 +180,7 @@ func (p *Pool) sweep() {
 	k := p.newest.Load()
 	var here vnode.Set
 	_, coming := p.plans.Coming()
-	for _, v := range slices.Concat(k.Owned, coming) {
+	for _, v := range slices.Concat(k.Owned, coming, p.heir.Inheritance().Vnodes) {
 		here.Add(v)
 	}
 	refused := false

@@ -33,6 +33,7 @@ type Pool struct {
 	system   *local.System
 	states   *local.States
 	plans    *cluster.Plans
+	heir     *cluster.Heir
 	objects  backend.Objects
 	cfg      Config
 	segments *segments // of a store on this machine
@@ -64,9 +65,10 @@ const (
 )
 
 // New returns a pool without tables.
-func New(here local.Parts, plans *cluster.Plans, objects backend.Objects, cfg Config) *Pool {
+func New(here local.Parts, c cluster.Parts, objects backend.Objects, cfg Config) *Pool {
 	return &Pool{
-		process: here.Process, newest: here.Newest, system: here.System, states: here.States, plans: plans, objects: objects, cfg: cfg,
+		process: here.Process, newest: here.Newest, system: here.System, states: here.States,
+		plans: c.Plans, heir: c.Heir, objects: objects, cfg: cfg,
 		fileReads: make(chan struct{}, fileReadsAtOnce), requests: make(chan struct{}, requestsAtOnce), copies: make(chan struct{}, copiesAtOnce),
 		segments: newSegments(cfg.Root, cmp.Or(cfg.Tuning.Files, segmentsAtOnce())),
 		sources:  map[sourceKey]*source{}, scratch: map[vnode.ID]*source{}, failing: map[string]int{},

@@ -6,6 +6,10 @@
 //	addressBook   where other instances are, and when they were heard
 //	Peers         the connections
 //	Elastic       joining, watching the other members, and leaving
+//	Signs         what the others say of themselves in their signs of life
+//	StoreWatch    the members that cannot use the store, or only slowly
+//	Slowness      whether this member holds up the others
+//	Heir          the vnodes that this member would inherit
 //	OneStore      the check that all members share one store
 //	Routing       the way to each vnode
 //	Link          the way to the coordinator, here or elsewhere

@@ -47,6 +47,7 @@ type follower struct {
 	elastic     *Elastic           // knows which members cannot be reached
 	coordinator *Link              // the way to the coordinator, wherever that runs
 	changes     *Changes           // counts the vnodes of this instance that have changes
+	slowness    *Slowness          // takes the coordinator's verdict on slow members
 	appTime     *AppTime           // shows the app's time in a status
 	in          Following          // the rest of the instance
 
@@ -64,6 +65,7 @@ type follower struct {
 	hints    string           // instance that last sent a record or such a heartbeat
 
 	outside bool      // a problem says that this instance cannot reach the coordinator
+	doubts  bool      // the coordinator seemed lost at the last look
 	heard   time.Time // by clock, when the coordinator was last heard; at first the start
 	asked   time.Time // time of the last poll; zero before the first
 	polls   int       // number of polls so far
@@ -91,6 +93,7 @@ func NewFollower(
 		elastic:     c.Elastic,
 		coordinator: c.Coordinator,
 		changes:     c.Changes,
+		slowness:    c.slowness,
 		appTime:     c.Time,
 		in:          in,
 		lead:        lead,
@@ -273,6 +276,7 @@ func (f *follower) hear(ctx actor.Context, beat wire.Heartbeat) {
 	// it: whether vnodes move with its seal or must write bases, and whether it continues an attempt
 	// whose sent events were relayed to it.
 	f.plans.told(beat)
+	f.slowness.told(beat)
 
 	// If the attempt has failed here and is still open, the coordinator may not have got that
 	// message.
@@ -323,6 +327,14 @@ func (f *follower) look(ctx actor.Context) {
 		f.in.Amend(report)
 	}))
 	f.carry(ctx, f.rules.Tick(f.now()))
+
+	// A coordinator that falls silent may leave a record that it could not announce. If that were found
+	// only after the suspicion, it would pass for a sign of life, and put the election off.
+	doubted := f.doubts
+	f.doubts = f.elastic.doubtsCoordinator()
+	if f.doubts && !doubted {
+		f.carry(ctx, protocol.SearchNow(f.rules))
+	}
 
 	f.reportOutside(f.rules.Outside())
 	f.reportSilence()

@@ -8,6 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/record/level"
@@ -34,6 +35,7 @@ type Parts struct {
 	Asleep         *Suspension
 	Plans          *Plans
 	book           *addressBook
+	Signs          *Signs
 	Peers          *Peers
 	Elastic        *Elastic
 	OneStore       *OneStore
@@ -44,6 +46,8 @@ type Parts struct {
 	Wakeups        *Wakeups
 	Time           *AppTime
 	StoreWatch     *StoreWatch
+	slowness       *Slowness
+	Heir           *Heir
 	StaticShutdown *StaticShutdown
 	Level          *level.Gate
 }
@@ -51,8 +55,9 @@ type Parts struct {
 // New makes the parts. The instance runs alone until [Peers.Open] is called.
 func New(here local.Parts, cfg Config) Parts {
 	c := Parts{Config: cfg.Cluster, Asleep: newSuspension(), Plans: newPlans(here.Process), book: newAddressBook(here, cfg.Cluster)}
+	c.Signs = newSigns()
 	c.Peers = newPeers(here, cfg.Cluster, c.book, cfg.Sources)
-	c.Peers.traits = cfg.Traits
+	c.Peers.traits, c.Peers.signs = cfg.Traits, c.Signs
 	c.Elastic = newElastic(here, c)
 	c.OneStore = newOneStore(here, c, cfg.Ledger, cfg.Identity)
 	c.Routing = newRouting(here, c.Peers)
@@ -62,6 +67,8 @@ func New(here local.Parts, cfg Config) Parts {
 	c.Wakeups = newWakeups(here.Process, here.System, c.Coordinator, cfg)
 	c.Time = newAppTime(here, cfg)
 	c.StoreWatch = newStoreWatch(here, c, cfg.Store)
+	c.slowness = newSlowness(here, c)
+	c.Heir = newHeir(here, c)
 	c.StaticShutdown = newStaticShutdown(here, c)
 	c.Level = new(level.Gate)
 	return c
@@ -102,6 +109,7 @@ func (c Parts) Amend(report *protocol.MemberReport) {
 	c.Elastic.amend(report)
 	c.Plans.amend(report)
 	c.StoreWatch.amend(report)
+	report.Slow = c.slowness.aside
 }
 
 // Repeat sends messages again that may have been lost. Only the follower calls it.
@@ -109,8 +117,17 @@ func (c Parts) Repeat() {
 	c.Wakeups.look(c.Time.look())
 	c.OneStore.leaveOtherStore()
 	c.StoreWatch.look()
-	c.Elastic.announceAlive(c.StoreWatch.reason())
+	c.slowness.look()
+
+	var alive wire.Alive
+	c.slowness.describe(&alive)
+	urgent := c.StoreWatch.describe(&alive)
+	c.Elastic.announceAlive(alive, urgent)
 	c.Requests.repeat()
+
+	if c.Heir.look(append(c.StoreWatch.stalling(), c.Elastic.hearing.doubted...)) {
+		c.Plans.Stir() // drops the copies that are not needed any more
+	}
 }
 
 // ReportReversible reports a problem while the level of a record keeps App.Reversible from working.

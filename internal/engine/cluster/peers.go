@@ -29,6 +29,7 @@ type Peers struct {
 	system    *local.System
 	config    *api.ClusterConfig
 	book      *addressBook
+	signs     *Signs
 	transport remote.Transport          // nil if the instance runs alone
 	hears     atomic.Bool               // the actors run, so peers may connect
 	joinedAt  atomic.Pointer[time.Time] // nil until the membership's Join has returned
@@ -378,8 +379,26 @@ func (p *Peers) ReleaseDeparted(old, k *local.Known) {
 	}
 	for _, m := range old.Rec.Assignment.Members {
 		if m.Instance != p.process.Self().Instance && k.Rec.Assignment.Index(m.Instance) < 0 {
+			p.hangUpIfSilent(m)
 			p.transport.GiveUp(m.Instance)
 			p.limits.Delete(m.Instance)
 		}
 	}
+}
+
+// hangUpIfSilent begins a new connection to a member that has fallen silent. The transport would keep the old
+// one for seconds, and with it the batches on their way, which keep their vnodes from getting any copy.
+func (p *Peers) hangUpIfSilent(m vnode.Member) {
+	doubt := silentDoubt
+	if p.signs.of(m).Quick {
+		doubt = quickDoubt
+	}
+	if up, connected := p.upOf(m.Instance); !connected || up.Member != m || p.book.quiet(m) <= doubt {
+		return
+	}
+	p.dialing.Lock()
+	defer p.dialing.Unlock()
+	all := p.book.others()
+	p.transport.Dial(slices.DeleteFunc(slices.Clone(all), func(x remote.Member) bool { return x.Instance == m.Instance }))
+	p.transport.Dial(all)
 }

@@ -15,6 +15,7 @@ type Suspension struct {
 	seen   atomic.Int64 // time of the newest tick, since began
 	unsure atomic.Bool
 	over   time.Time // end of the newest suspension; used only by the follower
+	pauses pauses    // used only by the follower
 }
 
 func newSuspension() *Suspension { return &Suspension{} }
@@ -25,7 +26,9 @@ func (s *Suspension) begin(clock *idleclock.Clock) { s.clock, s.began = clock, c
 // tick records that the process runs now. It reports whether a search is needed.
 func (s *Suspension) tick() (unsure bool) {
 	now := s.clock.Since(s.began)
-	if now-time.Duration(s.seen.Load()) > silentDoubt {
+	gap := now - time.Duration(s.seen.Load())
+	s.pauses.ticked(gap)
+	if gap > silentDoubt {
 		s.unsure.Store(true) // before seen: current reads seen first
 		s.over = time.Now()
 	}

@@ -31,10 +31,12 @@ type asking struct {
 	next   *asking // of the calls that one reply has answered
 
 	// The producer's lock guards these.
-	ticks  int
-	later  putOff    // see ask_late.go
-	due    time.Time // when the event was known to be sealed, or applied, without an answer
-	unsent error     // why the event could not be sent to another instance
+	ticks int
+	later putOff    // see ask_late.go
+	due   time.Time // when the event was known to be sealed, or applied, without an answer
+	// orphaned says that the owner to which the event went was lost, and that no other has applied it since.
+	orphaned bool
+	unsent   error // why the event could not be sent to another instance
 }
 
 // spareCalls keeps the memory of calls that have ended. It is safe for concurrent use.
@@ -160,8 +162,21 @@ func (a *asking) hear(r *vnode.Reply) (answered bool) {
 	done := r.Sealed >= a.position || a.now && r.Kind == vnode.Took && r.Applied >= a.position
 	if done && a.due.IsZero() {
 		a.due = time.Now()
+		a.lookIfLost()
+	}
+
+	// The new owner lacks the event, so it will answer it, and may hand the vnode over by a plan.
+	if a.due.IsZero() && r.Kind == vnode.Took && r.Applied >= a.position {
+		a.orphaned = false
 	}
 	return false
+}
+
+// lookIfLost wakes a call that would otherwise wait until its next look for an answer that cannot come.
+func (a *asking) lookIfLost() {
+	if a.orphaned && !a.due.IsZero() && len(a.woken) == 0 {
+		a.woken <- false
+	}
 }
 
 // drop removes the calls that no longer wait for an answer of v.

@@ -31,6 +31,7 @@
 //
 //	goroutine           owner         data that only it uses                  what ends it
 //	RestoreLoop         Restorer      the queue of vnodes without a slice     the instance's context
+//	StandbyLoop         Restorer      slices that would be inherited          the instance's context
 //	PrepareLoop         Restorer      slices that are to move here, until     the instance's context
 //	                                  a record assigns them
 //	CollectLoop         Collector     the Collector; it works only while      the instance's context

@@ -28,6 +28,7 @@ type inbound struct {
 	coordinator    *cluster.Link
 	requests       *cluster.Requests
 	oneStore       *cluster.OneStore
+	signs          *cluster.Signs
 	storeWatch     *cluster.StoreWatch
 	staticShutdown *cluster.StaticShutdown
 	replies        *ingest.Replies
@@ -43,7 +44,7 @@ func newInbound(all *parts, codec *wire.Codec, describe func(question string) ([
 	return &inbound{
 		process: all.local.Process, system: all.local.System, paces: all.local.Paces,
 		peers: all.cluster.Peers, coordinator: all.cluster.Coordinator, requests: all.cluster.Requests,
-		oneStore:   all.cluster.OneStore,
+		oneStore: all.cluster.OneStore, signs: all.cluster.Signs,
 		storeWatch: all.cluster.StoreWatch, staticShutdown: all.cluster.StaticShutdown,
 		callers: all.local.Callers, fullQueues: all.local.FullQueues,
 		replies: all.ingest.Replies, deadLetters: all.ingest.DeadLetters, pacer: all.ingest.Pacer, frames: all.ingest.Frames,
@@ -127,7 +128,8 @@ func (i *inbound) deliver(from vnode.Member, message any) {
 	case wire.Unannounced:
 		i.oneStore.Unannounced(from, m.Epoch)
 	case wire.Alive:
-		i.storeWatch.Heard(from, m.Storeless)
+		i.signs.Heard(from, m)
+		i.storeWatch.Heard(from, m)
 		i.peers.RecordLimits(from, m.Limits)
 	case wire.Inputs:
 		i.staticShutdown.Heard(from, m)

@@ -158,6 +158,7 @@ func (in *Instance) runMember() {
 	if in.cluster.Peers.Clustered() {
 		in.local.Process.Spawn(in.cluster.Coordinator.HeartbeatLoop)
 		in.local.Process.Spawn(in.state.Restorer.PrepareLoop)
+		in.local.Process.Spawn(in.state.Restorer.StandbyLoop)
 	}
 	if in.state.Tables.On() {
 		in.local.Process.Spawn(in.state.Tables.CopyLoop)

@@ -73,7 +73,7 @@ func (p publisher) Publish(rec *backend.Record, sealed bool) {
 			// instance knew the record. So the producers send their unanswered batches again
 			// unasked. That needs the new routes, or the batches would go to the old owners once
 			// more.
-			p.ingest.Producers.Rerouted(old.View.Assignment, known.View.Assignment)
+			p.ingest.Producers.Rerouted(old.View.Assignment, known.View.Assignment, mayBePlanned(old, known))
 			p.forgetMoved(old, known)
 		}
 
@@ -154,6 +154,11 @@ func (p publisher) Publish(rec *backend.Record, sealed bool) {
 	// may wait for more than the record, as Connect waits for the routes. If it were woken too
 	// early, it would sleep on until some other news.
 	p.local.Process.TellNews()
+}
+
+// mayBePlanned reports whether vnodes may have moved by a plan between two records. Only a seal carries one out.
+func mayBePlanned(old, known *local.Known) bool {
+	return known.Rec.Epoch > old.Rec.Epoch && known.Rec.Term == old.Rec.Term
 }
 
 // reportOldReaders lets the program's own codecs write what release v0.4.0 reads, for as long as

@@ -32,6 +32,7 @@ func (in *Instance) Status() api.Status {
 		st.Attempt = api.AttemptStatus{} // sealed by now
 	}
 	in.cluster.Plans.Describe(&st)
+	in.state.Restorer.DescribeStandby(&st)
 	in.cluster.Time.Describe(k.Rec, &st)
 	in.cluster.Wakeups.Describe(&st)
 	in.cluster.Coordinator.Describe(&st)

@@ -2,6 +2,7 @@ package local
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -27,4 +28,38 @@ func (t *Problems) Lasting(d time.Duration, operations ...string) error {
 		}
 	}
 	return nil
+}
+
+// epochsWaitFor reports whether an operation holds up all members, if this instance is one.
+func epochsWaitFor(doing string) bool {
+	return doing == CreateRecord || doing == PutSegment || doing == RestoreVnodes
+}
+
+func (t *Problems) opened() *time.Time {
+	began := new(time.Now())
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.open = append(t.open, began)
+	return began
+}
+
+func (t *Problems) closed(began *time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if i := slices.Index(t.open, began); i >= 0 {
+		t.open = slices.Delete(t.open, i, i+1)
+	}
+}
+
+// Overdue reports whether an operation that holds up all members has failed, or has lasted for a time that
+// may be too short for a problem.
+func (t *Problems) Overdue(d time.Duration) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for doing := range t.now {
+		if epochsWaitFor(doing) {
+			return true
+		}
+	}
+	return len(t.open) > 0 && time.Since(*t.open[0]) >= d
 }

@@ -38,8 +38,8 @@ func (s *Restorer) meterPreloaded() (bytes uint64) {
 	defer s.loads.mu.Unlock()
 	for v, x := range s.loads.slices {
 		keys := x.slice.Len()
-		s.meters.Heat().Of(int(v)).SetSize(keys, x.read/max(keys, 1))
-		bytes += uint64(x.read)
+		s.meters.Heat().Of(int(v)).SetSize(keys, x.whole/max(keys, 1))
+		bytes += uint64(x.whole + x.since)
 	}
 	s.meters.AddLoadedAhead(bytes)
 	return bytes

@@ -13,6 +13,9 @@ type Slice interface {
 
 	Len() int
 	Load(delta []byte, epoch uint64) error
+	// KeepLinks makes the chain forget the loaded deltas that later ones have replaced. It takes the epochs of the
+	// deltas that the record still has.
+	KeepLinks(epochs []uint64)
 	Get(hash uint64, key any) (state any, found bool)
 	Unchanged(hash uint64, key any) bool
 	// IsNoted reports whether a note or a sealed slice has the present state of a key.

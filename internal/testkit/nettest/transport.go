@@ -32,7 +32,8 @@ type transport struct {
 	mu       sync.Mutex // guards the fields below
 	closed   bool       // no more goroutines are started
 	peers    map[string]*peer
-	incoming map[string]*session // sessions that others dialed, by instance
+	lastRuns map[string]chan struct{} // by peer; closed when its newest run has ended
+	incoming map[string]*session      // sessions that others dialed, by instance
 	refused  map[string]uint64
 }
 
@@ -89,7 +90,18 @@ func (t *transport) keep(p *peer) {
 	defer t.mu.Unlock()
 	if t.peers[p.instance] == nil && !t.closed && t.ctx.Err() == nil {
 		t.peers[p.instance] = p
-		t.running.Go(p.run)
+		if t.lastRuns == nil {
+			t.lastRuns = map[string]chan struct{}{}
+		}
+		earlier, over := t.lastRuns[p.instance], make(chan struct{})
+		t.lastRuns[p.instance] = over
+		t.running.Go(func() {
+			defer close(over)
+			if earlier != nil && !p.client {
+				<-earlier // as in the real transport, or its Down could follow this one's Up
+			}
+			p.run()
+		})
 	}
 }
 

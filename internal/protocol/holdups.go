@@ -1,0 +1,115 @@
+package protocol
+
+import (
+	"time"
+
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// This file finds the member for which most epochs wait. It judges only by comparison, so it names
+// nobody if all members are slow, or the store is. The heartbeat carries the result, and the member
+// that is named decides what to do (cluster/slowness.go).
+
+const (
+	heldAtLeast = 400 * time.Millisecond // an attempt that is complete sooner was not held up
+	heldFactor  = 4                      // the last member must take so many times as long as the others
+	heldCounts  = 2 * time.Second        // most that one attempt counts, so that a large one names nobody
+	heldVerdict = 6 * time.Second        // balance of held over other time from which a member is named
+	heldRecent  = 10 * time.Second       // time after its last hold-up until it is named no more
+	heldByKeys  = time.Hour              // time without further moves once one has not helped
+)
+
+// Holdup names a member that holds up most epochs. The zero value names none.
+type Holdup struct {
+	Instance string
+	// Keys says that the delay has come to this member with the vnodes of another one, which was slow
+	// before. So a further move would not help.
+	Keys bool
+}
+
+// arrivals records whose captures came last in an attempt.
+type arrivals struct {
+	last     vnode.Member
+	lastAt   time.Duration // when its last new capture or rest came
+	othersAt time.Duration // the same for all other members; 0 if none has reported
+}
+
+func (a *arrivals) arrived(from vnode.Member, now time.Duration) {
+	if from != a.last {
+		a.last = from
+		a.othersAt = a.lastAt
+	}
+	a.lastAt = now
+}
+
+// holdups keeps a balance for one member: the time for which it alone held up attempts, less all other
+// time in which attempts were open. Only a member that accounts for most of that time stays ahead.
+type holdups struct {
+	member    vnode.Member
+	balance   time.Duration
+	heldAt    time.Duration // end of its last hold-up
+	keysUntil time.Duration // see [Holdup].Keys
+}
+
+// sealed counts an attempt whose record has taken some time. A segment costs about as much as a record,
+// so that time shows whether the store is slow for all.
+func (h *holdups) sealed(a *attempt, record, now time.Duration) {
+	last, others := a.lastAt-a.opened, a.othersAt-a.opened
+	held := a.othersAt > 0 && last >= max(heldAtLeast, heldFactor*max(others, record))
+	if now-h.heldAt > heldRecent {
+		h.balance = 0
+	}
+	switch {
+	case held && (a.last == h.member || h.balance == 0):
+		h.member = a.last
+		h.heldAt = now
+		h.balance = min(h.balance+min(last-others, heldCounts), heldVerdict+heldCounts)
+	default:
+		h.balance = max(0, h.balance-(now-a.opened))
+	}
+}
+
+// HoldupOf returns the member that holds up most epochs. It is no method, since those of
+// [CoordinatorRules] are public.
+func HoldupOf(c *CoordinatorRules) Holdup {
+	h := &c.holdups
+	if h.balance < heldVerdict || c.now-h.heldAt > heldRecent {
+		return Holdup{}
+	}
+	for _, report := range c.reports.newest {
+		if report.Slow && report.From != h.member && c.rec.Assignment.Index(report.From.Instance) < 0 {
+			h.keysUntil = c.now + heldByKeys
+		}
+	}
+	return Holdup{Instance: h.member.Instance, Keys: c.now < h.keysUntil}
+}
+
+// spares reports whether the cluster does without an instance that calls itself slow. Another member
+// must be able to take its vnodes, and each of its sources: a slow input is better than none.
+func (s *assigner) spares(slow MemberReport) bool {
+	if !slow.Slow {
+		return false
+	}
+	standsIn := func(can func(MemberReport) bool) bool {
+		for _, m := range s.rec.Assignment.Members {
+			other, heard := s.reports.of(m)
+			if heard && !other.Slow && !other.Leaving && !other.storeless() && s.serves(m) && can(other) {
+				return true
+			}
+		}
+		return false
+	}
+	for _, source := range s.rec.Assignment.Sources {
+		reader, _ := s.rec.Assignment.Reader(source.Source)
+		if reader == slow.From && !standsIn(func(other MemberReport) bool { return other.reads(source) }) {
+			return false
+		}
+	}
+	for _, offer := range slow.Offers {
+		source := vnode.SourceOwner{Source: offer.Source, Log: offer.Log}
+		if !standsIn(func(other MemberReport) bool { return other.reads(source) }) {
+			return false
+		}
+	}
+	return standsIn(func(MemberReport) bool { return true })
+}

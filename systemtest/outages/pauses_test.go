@@ -1,0 +1,142 @@
+//go:build slow
+
+package outages_test
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+var (
+	full     = flag.Bool("full", false, "TestPauses measures all sizes, with ten trials for each cell")
+	trials   = flag.Int("pauses.trials", 0, "trials for each cell; default 1, with -full 10")
+	only     = flag.String("pauses.only", "", "measure only the rows whose names have this")
+	timeline = flag.Bool("pauses.timeline", false, "print what the members did in each trial that misses its bound")
+)
+
+// row is a kind of trouble, and the longest that a caller may wait for it.
+type row struct {
+	name            string
+	fault           fault
+	coordinator     bool
+	byDefault, both time.Duration
+	lasting         bool // the bounds are those of the time until answers are quick again
+}
+
+func rows() []row {
+	const s = time.Second
+	return []row{
+		{"a member is killed", killed, false, s, s / 2, false},
+		{"the coordinator is killed", killed, true, s, s / 2, false},
+		{"a member is frozen", frozen, false, 3 * s, s, false},
+		{"the coordinator is frozen", frozen, true, 3 * s, s, false},
+		{"a member has lost the store", withLargeChanges(withoutStore), false, 3 * s, 3 * s / 2, false},
+		{"the coordinator has lost the store", withoutStore, true, 3 * s, 3 * s / 2, false},
+		{"a member stutters", stuttering, false, 20 * s, 20 * s, true},
+		{"the coordinator stutters", stuttering, true, 20 * s, 20 * s, true},
+		{"the coordinator's store is slow", slowStore, true, 20 * s, 20 * s, true},
+	}
+}
+
+// withLargeChanges makes every member store a segment once the fault has begun. Small changes travel in
+// the record, so a member without the store would otherwise do no harm.
+func withLargeChanges(begin fault) fault {
+	return func(c *cluster, m *member) func() {
+		heal := begin(c, m)
+		c.load(c.without(m)[0], 25*c.members)
+		return heal
+	}
+}
+
+// TestPauses measures the longest wait of any caller, at 100 commands a second through the members that are well.
+func TestPauses(t *testing.T) {
+	sizes, n := []shape{{members: 3, megabytes: 10}}, 1
+	if *full {
+		sizes = append(sizes, shape{members: 8, megabytes: 10}, shape{members: 3, megabytes: 300}, shape{members: 8, megabytes: 300})
+		n = 10
+	}
+	if *trials > 0 {
+		n = *trials
+	}
+	for _, size := range sizes {
+		for _, size.both = range []bool{false, true} {
+			t.Run(fmt.Sprintf("%d,%dMB,%t", size.members, size.megabytes, size.both), func(t *testing.T) {
+				run(t, size, func(c *cluster) { c.measureRows(n) })
+			})
+		}
+	}
+}
+
+func (c *cluster) measureRows(trials int) {
+	for _, r := range rows() {
+		if !strings.Contains(r.name, *only) {
+			continue
+		}
+		bound, settings := r.byDefault, "default"
+		if c.both {
+			bound, settings = r.both, "both"
+		}
+		var waits []time.Duration
+		for range trials {
+			waits = append(waits, c.trial(r, bound))
+		}
+		slices.Sort(waits)
+		name := fmt.Sprintf("%s, %d members, %d MB", r.name, c.members, c.megabytes)
+		fmt.Printf("BenchmarkPauses/%s %d %.2f %s-median-s %.2f %s-worst-s\n", strings.ReplaceAll(name, " ", "_"), trials,
+			waits[trials/2].Seconds(), settings, waits[trials-1].Seconds(), settings)
+		if waits[trials-1] > bound {
+			c.t.Errorf("%s: got %v, want at most %v", name, waits, bound)
+		}
+	}
+}
+
+func (c *cluster) trial(r row, bound time.Duration) (wait time.Duration) {
+	victim := c.pick(r.coordinator)
+	well := c.without(victim)
+	stop := c.callers(100, well)
+	sleep(time.Second + time.Duration(c.random.IntN(1000))*time.Millisecond)
+
+	began := time.Now()
+	heal := r.fault(c, victim)
+
+	for calm := 0; calm < calmLooks && time.Since(began) < 2*bound; sleep(100 * time.Millisecond) {
+		if calm++; slices.ContainsFunc(well, func(m *member) bool { return m.counts(victim) }) {
+			calm = 0
+		}
+	}
+	all := stop()
+	sleep(3*time.Second - time.Since(began)) // a shorter silence would count as a false suspicion
+	if wait = all.longest(); r.lasting {
+		wait = all.slowUntil(began)
+	}
+	if wait > bound && *timeline {
+		c.printTimelines(well, began, wait)
+	}
+	heal()
+
+	// A member that was slow would return later each time.
+	if r.lasting {
+		restart := killed(c, victim)
+		restart()
+	}
+	c.awaitBalance()
+	return wait
+}
+
+// calmLooks is for how many tenths of a second callers go on once the victim is left out.
+const calmLooks = 8
+
+func (c *cluster) printTimelines(of []*member, began time.Time, wait time.Duration) {
+	fmt.Println("a wait of", wait)
+	for _, m := range of[:2] {
+		for _, e := range m.Timeline() {
+			if at := e.At.Sub(began); at >= 0 && at < wait+time.Second {
+				fmt.Printf("  %s %5.2f %v\n", m.id, at.Seconds(), e)
+			}
+		}
+	}
+}

@@ -1,0 +1,107 @@
+//go:build slow
+
+package outages_test
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+)
+
+const (
+	requestTakes = 20 * time.Millisecond
+	requestRate  = 100e6 // bytes a second
+	memberRate   = 400e6
+)
+
+// way is one member's way to the store.
+type way struct {
+	backend.Objects
+	extra atomic.Int64                  // added to the time of each request
+	shut  atomic.Pointer[chan struct{}] // requests wait until this is closed
+	link  chan struct{}                 // holds a token while a large request has the member's link
+
+	gets, others atomic.Int64 // requests
+}
+
+func newWay(objects backend.Objects) *way { return &way{Objects: objects, link: make(chan struct{}, 1)} }
+
+// close lets requests hang.
+func (w *way) close() (open func()) {
+	opened := make(chan struct{})
+	w.shut.Store(&opened)
+	return func() { close(opened) }
+}
+
+// travel takes half the time of a request, and that of some bytes.
+func (w *way) travel(ctx context.Context, bytes int) error {
+	if opened := w.shut.Load(); opened != nil {
+		select {
+		case <-*opened:
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(time.Minute):
+			return errors.New("the store does not answer")
+		}
+	}
+	if bytes > 64<<10 {
+		w.link <- struct{}{}
+		<-time.After(time.Duration(bytes) * time.Second / memberRate)
+		<-w.link
+	}
+	select {
+	case <-time.After((requestTakes+time.Duration(w.extra.Load()))/2 + time.Duration(bytes)*time.Second/requestRate):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// do makes a request that brings nothing back.
+func (w *way) do(ctx context.Context, bytes int, request func() error) error {
+	w.others.Add(1)
+	if err := w.travel(ctx, bytes); err != nil {
+		return err
+	}
+	err := request()
+	if lost := w.travel(ctx, 0); lost != nil {
+		return errors.Join(backend.ErrUnknown, lost)
+	}
+	return err
+}
+
+// Create implements [backend.Objects].
+func (w *way) Create(ctx context.Context, key string, data []byte) error {
+	return w.do(ctx, len(data), func() error { return w.Objects.Create(ctx, key, data) })
+}
+
+// Put implements [backend.Objects].
+func (w *way) Put(ctx context.Context, key string, data []byte) error {
+	return w.do(ctx, len(data), func() error { return w.Objects.Put(ctx, key, data) })
+}
+
+// Delete implements [backend.Objects].
+func (w *way) Delete(ctx context.Context, key string) error {
+	return w.do(ctx, 0, func() error { return w.Objects.Delete(ctx, key) })
+}
+
+// List implements [backend.Objects].
+func (w *way) List(ctx context.Context, prefix string, yield func(string, int64) bool) error {
+	return w.do(ctx, 0, func() error { return w.Objects.List(ctx, prefix, yield) })
+}
+
+// Get implements [backend.Objects].
+func (w *way) Get(ctx context.Context, key string, part backend.Range) ([]byte, error) {
+	w.gets.Add(1)
+	if err := w.travel(ctx, 0); err != nil {
+		return nil, err
+	}
+	data, err := w.Objects.Get(ctx, key, part)
+	if lost := w.travel(ctx, len(data)); lost != nil {
+		return nil, lost
+	}
+	return data, err
+}
