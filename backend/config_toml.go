@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -111,6 +112,9 @@ func decode(field, value any) error {
 		}
 	case interface{ names() []string }: // Kind, Discovery, Balance
 		i := slices.Index(p.names(), text)
+		if _, isKind := field.(*Kind); isKind && text == "disk" {
+			return errors.New(`= "disk" is no backend, since backend.Disk is "local" with fast_replies = true`)
+		}
 		if ok && i < 0 {
 			return fmt.Errorf("= %q is none of %s", text, strings.Join(p.names(), ", "))
 		}
@@ -158,8 +162,8 @@ func wrongType(value any, want string) error {
 	return fmt.Errorf("is %s, want %s", is[reflect.TypeOf(value).Kind()], want)
 }
 
-// proposal names the known key that is at most two edits from an unknown one, or else has the same last part. It is empty
-// if there is none.
+// proposal names the known key that is at most two edits from an unknown one, or else has the same last part, or all
+// but its last three letters in common with it. It is empty if there is none.
 func (ch *configCheck) proposal(unknown string) string {
 	last := unknown[max(0, strings.LastIndexByte(unknown, '.')):]
 	for edits := range 4 {
@@ -167,6 +171,12 @@ func (ch *configCheck) proposal(unknown string) string {
 			if isNear(unknown, s.key, min(edits, 2)) || edits == 3 && strings.HasSuffix(s.key, last) {
 				return ", or did you mean " + s.key + "?"
 			}
+		}
+	}
+	plain := func(key string) string { return strings.ReplaceAll(strings.ToLower(key), "_", "") }
+	for _, s := range ch.settings {
+		if stem := plain(s.key); len(stem) > 14 && strings.HasPrefix(plain(unknown), stem[:len(stem)-3]) {
+			return ", or did you mean " + s.key + "?"
 		}
 	}
 	return ""

@@ -97,7 +97,7 @@ func TestLongShapeTravelsWithItsRecord(t *testing.T) {
 	if got.Identity != s.newest.Identity || digestOf(got) != digestOf(s.newest) {
 		t.Error("the record has changed on its way")
 	}
-	for size := range len(data) {
+	for size := range data {
 		if _, err := receiver.Decode(data[:size]); err == nil {
 			t.Fatalf("%d of %d bytes are a record", size, len(data))
 		}

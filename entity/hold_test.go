@@ -249,7 +249,7 @@ func TestFullQueueRefusesCallersAndAnswersTheRest(t *testing.T) {
 		var busy, answered atomic.Int32
 		var callers sync.WaitGroup
 		for id := range entities {
-			defer b.begin(fmt.Sprint(id), act{"nap", "50s"})()
+			defer b.begin(fmt.Sprint(id), act{"nap", "50s"})() //nolint:gocritic // all naps end with the test
 			for range each {
 				callers.Go(func() {
 					switch _, err := entity.Ask(t.Context(), b.in, fmt.Sprint(id), Deposit{1}); {

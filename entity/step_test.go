@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -243,9 +242,9 @@ func TestStepsWaitForLevel8(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		b.config = func(cfg *sheaf.Config) { cfg.State.Level = 7 }
 		b.open(stepsApp(nil, repertoire{"draw": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-			return fmt.Sprint(entity.Remember(t, rand.IntN(1))), nil
+			return fmt.Sprint(entity.Remember(t, 7)), nil
 		}}))
-		want(t, "a value without a step", b.begin("a", act{Name: "draw"})(), "0")
+		want(t, "a value without a step", b.begin("a", act{Name: "draw"})(), "7")
 		_, err := b.ask("a", act{"nap", "1s"})
 		want(t, "the caller gets ErrLevel", errors.Is(err, sheaf.ErrLevel), true)
 

@@ -361,9 +361,9 @@ const beAdmitted = "be admitted by who coordinates"
 // reportBlocked reports a problem of the coordinator as one of this instance too. An empty reason
 // ends it.
 func (f *follower) reportBlocked(why string) {
-	// With a journal, epochs wait for every source that its notes name. Just after the start that is
-	// no problem, since the program is about to attach them.
-	f.withheld = why != "" && f.process.JournalWriter() != nil && f.now() < local.TellAfter
+	// Epochs of a single process wait for every source that its journal names, and for that of the events
+	// in flight. Just after the start that is no problem, since these are about to be attached.
+	f.withheld = why != "" && !f.peers.Clustered() && f.now() < local.TellAfter
 	switch {
 	case why == "" && f.blocked != "":
 		f.process.Problems().Fine(gatherMembers)
