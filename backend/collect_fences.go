@@ -40,11 +40,7 @@ func (f *fences) forget(key string) {
 func (c *Collector) remove(ctx context.Context, key string) error {
 	_, fence := c.fences.seen[key]
 	if seq, _ := recordSeq(key); c.fences.unread[key] && !fence {
-		var r *Record
-		data, err := c.ledger.object(ctx, seq)
-		if err == nil {
-			r, err = c.ledger.codec.decode(seq, data) // a restored store may lack the shape of an old host
-		}
+		r, err := c.ledger.getBare(ctx, seq) // a restored store may lack the shape of an old host
 		switch {
 		case errors.Is(err, ErrNotFound): // deleted or emptied by another collector
 			return nil

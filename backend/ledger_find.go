@@ -56,7 +56,7 @@ func (l *Ledger) Newest(ctx context.Context, from *Record) (*Record, error) {
 			return nil, err
 		}
 		if floor.Seq <= newest.Seq {
-			return newest, nil
+			return l.completedNewest(ctx, newest)
 		}
 		if from, err = l.atFloor(ctx, floor); err != nil {
 			return nil, err
@@ -102,7 +102,7 @@ func (l *Ledger) isDurable(seq uint64) bool {
 	return seq < l.durable
 }
 
-// climb returns the last record of the unbroken run that begins at from.
+// climb returns the last record of the unbroken run that begins at from. It may lack its shape.
 func (l *Ledger) climb(ctx context.Context, from *Record) (*Record, error) {
 	var data []byte // content of the last record found
 	seq, err := lastPresent(from.Seq, func(seq uint64) (bool, error) {
@@ -118,7 +118,7 @@ func (l *Ledger) climb(ctx context.Context, from *Record) (*Record, error) {
 	if data == nil {
 		return from, nil
 	}
-	return l.decode(ctx, seq, data)
+	return l.codec.decode(seq, data)
 }
 
 // present distinguishes an absent object from a failed read.
@@ -163,7 +163,7 @@ func lastPresent(from uint64, probe func(uint64) (bool, error)) (uint64, error) 
 func (l *Ledger) start(ctx context.Context) (*Record, error) {
 	hint := l.hints.read(ctx)
 	if hint.seq > 0 {
-		r, err := l.get(ctx, hint.seq)
+		r, err := l.getBare(ctx, hint.seq)
 		var damaged *CorruptError
 		if !errors.Is(err, ErrNotFound) && !errors.As(err, &damaged) {
 			return r, err
@@ -179,7 +179,7 @@ func (l *Ledger) start(ctx context.Context) (*Record, error) {
 // atFloor returns the record at the floor, or at a higher floor that was stored meanwhile.
 func (l *Ledger) atFloor(ctx context.Context, floor Floor) (*Record, error) {
 	for {
-		r, err := l.get(ctx, floor.Seq)
+		r, err := l.getBare(ctx, floor.Seq)
 		if !errors.Is(err, ErrNotFound) {
 			return r, err
 		}
@@ -216,7 +216,7 @@ func (l *Ledger) first(ctx context.Context) (*Record, error) {
 	if witness == "" {
 		return nil, ErrEmpty
 	}
-	r, err := l.get(ctx, 0)
+	r, err := l.getBare(ctx, 0)
 	if !errors.Is(err, ErrNotFound) {
 		return r, err
 	}
@@ -246,7 +246,7 @@ func (l *Ledger) aboveLostFloor(ctx context.Context, floor Floor, missing *Missi
 	if err != nil {
 		return nil, fmt.Errorf("look for a lost floor: %w", err)
 	}
-	newest, err := l.get(ctx, last)
+	newest, err := l.getBare(ctx, last)
 	if errors.Is(err, ErrNotFound) || err == nil && newest.Floor.K <= floor.K {
 		return nil, missing
 	}
@@ -258,7 +258,7 @@ func (l *Ledger) aboveLostFloor(ctx context.Context, floor Floor, missing *Missi
 		return nil, lost
 	}
 	for r := newest; r.Seq > newest.Floor.Seq; {
-		before, err := l.get(ctx, r.Seq-1)
+		before, err := l.getBare(ctx, r.Seq-1)
 		if err != nil || before.digest != r.Prev {
 			return nil, errors.Join(lost, err)
 		}

@@ -73,6 +73,12 @@ func (f storedForm) Shape(r *Record) (key string, object []byte) {
 	return "", nil
 }
 
+// CheckShape returns a [CorruptError] unless an object is the shape with a key.
+func (f storedForm) CheckShape(key string, object []byte) error {
+	_, err := f.codec.readShape(key, object)
+	return err
+}
+
 // Read decodes the object of a record. That may lack its shape, until Complete.
 func (f storedForm) Read(seq uint64, object []byte) (*Record, error) {
 	return f.codec.decode(seq, object)

@@ -7,18 +7,22 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
+	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // The shape of the states lists every field of every kind and command, and changes only with a
 // release. From format 8 on, a long one is an object of its own, which records name by the SHA-256 of
 // its text. The object has the frame of a record, with the magic "SHEAFSHP" and that text in a zstd
-// frame as its body.
+// frame as its body. The last lines of a stored shape, on its migration and the earlier programs, stay
+// in the record: a program does not know them before it has read that.
 //
-// It is durable before a record names it. It is never deleted, so no writer can race with collection.
-// If it is lost or damaged, the program that has this shape writes it again.
+// The object is durable before a record names it. It is never deleted, so no writer can race with
+// collection. If it is lost or damaged, the program that has this shape writes it again. Neither the
+// search for the newest record nor the collection needs an older shape, so these use bare records.
 
 const (
 	shapeMagic = "SHEAFSHP"
@@ -64,8 +68,20 @@ func (c *recordCodec) shapeOf(r *Record) *shape {
 	return c.learn(r.Identity.StateShape)
 }
 
+// withoutRemarks cuts off the last lines of a stored shape that describe no type.
+func withoutRemarks(text string) string {
+	for {
+		last := strings.LastIndexByte(text, '\n')
+		if last < 0 || codec.TypesOf(text[last+1:]) != "" {
+			return text
+		}
+		text = text[:last]
+	}
+}
+
 // learn returns nil for a short shape.
-func (c *recordCodec) learn(text string) *shape {
+func (c *recordCodec) learn(stored string) *shape {
+	text := withoutRemarks(stored)
 	if len(text) < longShape {
 		return nil
 	}
@@ -78,21 +94,35 @@ func (c *recordCodec) learn(text string) *shape {
 	return x
 }
 
+// readShape decodes the object with a key.
+func (c *recordCodec) readShape(key string, object []byte) (*shape, error) {
+	packed, _, _, err := readFrame(key, shapeMagic, object)
+	if err != nil {
+		return nil, err
+	}
+	text, err := c.unzip.DecodeAll(packed, nil)
+	digest := sha256.Sum256(text)
+	if err != nil || shapeKey(digest) != key {
+		return nil, corrupt(key, "it does not have the text that its name stands for")
+	}
+	return &shape{text: string(text), digest: digest, object: slices.Clone(object)}, nil
+}
+
 // takeShape gives a decoded record the shape that it lacks, from the object of that.
 func (c *recordCodec) takeShape(r *Record, object []byte) error {
-	key := shapeKey(r.lacks)
-	packed, _, _, err := readFrame(key, shapeMagic, object)
+	x, err := c.readShape(shapeKey(r.lacks), object)
 	if err != nil {
 		return err
 	}
-	text, err := c.unzip.DecodeAll(packed, nil)
-	if err != nil || sha256.Sum256(text) != r.lacks {
-		return corrupt(key, "it does not have the text that its name stands for")
-	}
-	x := &shape{text: string(text), digest: r.lacks, object: slices.Clone(object)}
 	c.shapes.add(x)
-	r.Identity.StateShape, r.lacks = x.text, Digest{}
+	x.putInto(r)
 	return nil
+}
+
+// putInto completes a record that has only the remarks of this shape.
+func (x *shape) putInto(r *Record) {
+	r.Identity.StateShape = x.text + r.Identity.StateShape
+	r.lacks = Digest{}
 }
 
 // complete gives a decoded record its shape, if it lacks that.
@@ -101,13 +131,12 @@ func (c *recordCodec) complete(ctx context.Context, objects Objects, r *Record) 
 		return nil
 	}
 	if x := c.shapes.find(func(x *shape) bool { return x.digest == r.lacks }); x != nil {
-		r.Identity.StateShape, r.lacks = x.text, Digest{}
+		x.putInto(r)
 		return nil
 	}
 	object, err := objects.Get(ctx, shapeKey(r.lacks), Range{})
 	if errors.Is(err, ErrNotFound) {
-		return fmt.Errorf("%w: start the program that has written the store, which writes it again",
-			&MissingError{Object: shapeKey(r.lacks), NamedBy: recordKey(r.Seq)})
+		return &MissingError{Object: shapeKey(r.lacks), NamedBy: recordKey(r.Seq)}
 	}
 	if err != nil {
 		return fmt.Errorf("read the types of record %d: %w", r.Seq, err)
@@ -115,16 +144,22 @@ func (c *recordCodec) complete(ctx context.Context, objects Objects, r *Record) 
 	return c.takeShape(r, object)
 }
 
-// decode reads the object of a record, and that of its shape.
-func (l *Ledger) decode(ctx context.Context, seq uint64, data []byte) (*Record, error) {
-	r, err := l.codec.decode(seq, data)
-	if err == nil {
-		err = l.codec.complete(ctx, l.objects, r)
-	}
-	if err != nil {
+// completed returns a bare record once it has its shape.
+func (l *Ledger) completed(ctx context.Context, r *Record) (*Record, error) {
+	if err := l.codec.complete(ctx, l.objects, r); err != nil {
 		return nil, err
 	}
 	return r, nil
+}
+
+// completedNewest is completed for the record without which the store does not open.
+func (l *Ledger) completedNewest(ctx context.Context, r *Record) (*Record, error) {
+	r, err := l.completed(ctx, r)
+	if isDamage(err) {
+		return nil, fmt.Errorf("%w: it describes the types of the states; start the newest release of the "+
+			"program that has run on this store, which writes it again, or run sheaf heal --from BACKUPS", err)
+	}
+	return r, err
 }
 
 // storeShape makes the shape of a record durable, unless this ledger has done so.
@@ -167,7 +202,7 @@ func (l *Ledger) repairShape(ctx context.Context, r *Record) error {
 	if _, err := present(err); err != nil {
 		return fmt.Errorf("look for the types of the app: %w", err)
 	}
-	if _, _, _, err := readFrame("", shapeMagic, object); err == nil {
+	if _, err := l.codec.readShape(shapeKey(x.digest), object); err == nil {
 		return nil
 	}
 	return x.store(ctx, l.objects)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -44,8 +45,12 @@ func newShaped(t *testing.T, level uint32) *shaped {
 }
 
 func (s *shaped) add(level uint32) {
+	s.amend(func(next *backend.Record) { next.Identity.Format = level })
+}
+
+func (s *shaped) amend(change func(next *backend.Record)) {
 	next := s.newest.Next(vnode.Member{Instance: "test"}, time.Now())
-	next.Identity.Format = level
+	change(next)
 	outcome, _, err := s.ledger.Append(s.t.Context(), next)
 	if outcome != backend.Won {
 		s.t.Fatal(outcome, err)
@@ -129,6 +134,60 @@ func TestProgramWritesItsShapeAgain(t *testing.T) {
 				s.add(layout.Level8)
 			}
 			s.must(s.read())
+		}
+	}
+}
+
+// deployAndLoseShapes stores the states of a release with one more field and some remarks. It then opens
+// the ledger as that release does, after the store has lost all shapes.
+func (s *shaped) deployAndLoseShapes() (stored string) {
+	s.must(s.ledger.Close(s.t.Context())) // its hint makes a search begin at a record with the older shape
+	s.identity.StateShape += ".Added int"
+	stored = codec.WithRemark(s.identity.StateShape, "a migration")
+	stored = codec.WithEarlier(stored, codec.Earlier{Barrier: "it converts"})
+	s.amend(func(next *backend.Record) { next.Identity.StateShape = stored })
+
+	for _, key := range s.shapeKeys() {
+		s.must(s.objects.Delete(s.t.Context(), key))
+	}
+	var err error
+	s.ledger, s.newest, err = backend.OpenLedger(s.t.Context(), s.objects, s.identity)
+	s.must(err)
+	return stored
+}
+
+func TestProgramWritesItsShapeAgainAfterADeploy(t *testing.T) {
+	s := newShaped(t, layout.Level8)
+	stored := s.deployAndLoseShapes()
+	s.must(s.ledger.CheckWhole(t.Context(), s.newest))
+	s.identity.StateShape = stored
+	s.must(s.read())
+}
+
+// A lost shape can be healed, so it must neither stop the collection nor cost the records that have it.
+func TestCollectionNeedsNoShape(t *testing.T) {
+	keepers := map[string]func(next *backend.Record, p backend.Pin){
+		"a pin":       func(next *backend.Record, p backend.Pin) { p.Name = "p"; next.Pins = []backend.Pin{p} },
+		"the history": func(next *backend.Record, p backend.Pin) { next.History = []backend.Step{{Pin: p}} },
+	}
+	for name, keep := range keepers {
+		s := newShaped(t, layout.Level8)
+		kept := s.newest.Seq
+		s.amend(func(next *backend.Record) { keep(next, backend.Pin{Seq: kept, Digest: next.Prev}) })
+		s.add(layout.Level8)
+		floor := s.newest.Seq
+		s.deployAndLoseShapes()
+
+		s.amend(func(next *backend.Record) { backend.RaiseFloor(next, floor) })
+		report, err := backend.NewCollector(s.ledger, backend.CollectorConfig{}).Run(t.Context(), s.newest)
+		if err != nil || report.Records != int(floor)-1 {
+			t.Errorf("%s: %d of %d records are collected, want all but one; %v", name, report.Records, floor, err)
+		}
+		s.must(s.ledger.CheckWhole(t.Context(), s.newest))
+
+		// A restored store has such records too: hosts, whose shapes it never had.
+		if _, err := s.ledger.Read(t.Context(), kept); !errors.Is(err, backend.ErrCollected) {
+			t.Errorf("%s: a record below the floor gives %v", name, err)
 		}
 	}
 }

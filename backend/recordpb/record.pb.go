@@ -842,7 +842,7 @@ type Identity struct {
 	Cluster          string                 `protobuf:"bytes,7,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	StateShape       string                 `protobuf:"bytes,8,opt,name=state_shape,json=stateShape,proto3" json:"state_shape,omitempty"`                      // see vnode.Shape
 	AppVersion       uint32                 `protobuf:"varint,9,opt,name=app_version,json=appVersion,proto3" json:"app_version,omitempty"`                     // only members of this version own vnodes
-	StateShapeDigest []byte                 `protobuf:"bytes,10,opt,name=state_shape_digest,json=stateShapeDigest,proto3" json:"state_shape_digest,omitempty"` // format 8; in place of a long state_shape, which is an object of its own
+	StateShapeDigest []byte                 `protobuf:"bytes,10,opt,name=state_shape_digest,json=stateShapeDigest,proto3" json:"state_shape_digest,omitempty"` // format 8; of a long shape, which is an object of its own; state_shape then has only its remarks
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
