@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/sheaf-go/sheaf/backend"
@@ -64,9 +65,10 @@ func (h *healing) heal(ctx context.Context, objects, archive backend.Objects) er
 	if h.dryRun {
 		objects = backend.DryRun(objects)
 	}
-	s, floors, err := lifecycle.OpenToHeal(ctx, objects)
-	h.healed = floors
-	if err != nil || len(floors) > 0 && h.object != "" {
+	s, first, err := lifecycle.OpenToHeal(ctx, objects, archive)
+	h.healed = first
+	hasFloors := slices.ContainsFunc(first, func(x lifecycle.Healed) bool { return x.Backup == 0 })
+	if err != nil || hasFloors && h.object != "" {
 		return err
 	}
 	copied, err := s.Heal(ctx, archive, lifecycle.HealOptions{Object: h.object, Progress: h.meter.Show})

@@ -24,7 +24,8 @@ type claim struct {
 	digest backend.Digest
 }
 
-func (c *claim) named() bool { return c.by != nil }
+// named reports whether the bytes of the object can be checked. For a shape, its key is enough.
+func (c *claim) named() bool { return c.by != nil || isShape(c.key) }
 
 // claims returns what the records that can be read say of some objects, by their keys.
 func (s *Store) claims(ctx context.Context, keys []string) (map[string]*claim, error) {
@@ -83,6 +84,9 @@ func (c *claim) addSegment(by *backend.Record, ref backend.SegmentRef) {
 
 // check reads the object from a store, and compares it with the claim.
 func (c *claim) check(ctx context.Context, objects backend.Objects) error {
+	if isShape(c.key) {
+		return c.checkShape(ctx, objects)
+	}
 	reader := backend.Restorer{Objects: objects, Record: c.by}
 	if c.parcel != nil {
 		_, err := reader.Parcel(ctx, *c.parcel)
@@ -97,6 +101,21 @@ func (c *claim) check(ctx context.Context, objects backend.Objects) error {
 		return nil
 	}
 	return c.checkRecord(ctx, objects)
+}
+
+func (c *claim) checkShape(ctx context.Context, objects backend.Objects) error {
+	form, err := newRecordObjects()
+	if err != nil {
+		return err
+	}
+	data, err := objects.Get(ctx, c.key, backend.Range{})
+	if errors.Is(err, backend.ErrNotFound) {
+		return &backend.MissingError{Object: c.key, NamedBy: "a record"}
+	}
+	if err != nil {
+		return err
+	}
+	return form.CheckShape(c.key, data)
 }
 
 func (c *claim) checkRecord(ctx context.Context, objects backend.Objects) error {

@@ -40,13 +40,8 @@ type Healed struct {
 // what it has healed, also beside an error for the rest. The archive is nil if there are no backups.
 func (s *Store) Heal(ctx context.Context, archive backend.Objects, options HealOptions) ([]Healed, error) {
 	h := &healer{HealOptions: options, store: s, archive: archive}
-	if archive != nil {
-		var unread error
-		h.points, unread = Points(ctx, archive) // a damaged point does not keep another from being used
-		if len(h.points) == 0 {
-			missing := fmt.Errorf("%w: name the directory or URL that sheaf backup wrote to", ErrNoBackup)
-			return nil, errors.Join(missing, unread)
-		}
+	if err := h.findPoints(ctx); err != nil {
+		return nil, err
 	}
 
 	// A damaged record hides the records before it, so each round may find more.
@@ -77,6 +72,19 @@ type healer struct {
 	archive backend.Objects
 	points  []*Point
 	healed  []Healed
+}
+
+func (h *healer) findPoints(ctx context.Context) error {
+	if h.archive == nil {
+		return nil
+	}
+	var unread error
+	h.points, unread = Points(ctx, h.archive) // a damaged point does not keep another from being used
+	if len(h.points) == 0 {
+		missing := fmt.Errorf("%w: name the directory or URL that sheaf backup wrote to", ErrNoBackup)
+		return errors.Join(missing, unread)
+	}
+	return nil
 }
 
 // round heals the damage that can be seen, and returns the faults that stay.

@@ -17,9 +17,9 @@ import (
 // floorPrefix begins the keys of the floors. The records name these too, so none needs a backup.
 const floorPrefix = layout.Ledger + "floor/"
 
-// OpenToHeal is [Open] for a store whose floors may be corrupt. It writes those again, and returns
-// their keys.
-func OpenToHeal(ctx context.Context, objects backend.Objects) (*Store, []Healed, error) {
+// OpenToHeal is [Open] for a store whose floors or newest shape may be damaged. It writes those again,
+// and returns them. The archive is nil if there are no backups.
+func OpenToHeal(ctx context.Context, objects, archive backend.Objects) (*Store, []Healed, error) {
 	// Find the floors without which the store opens. A ledger does without its last one.
 	var healed []Healed
 	trial := backend.DryRun(objects)
@@ -31,7 +31,15 @@ func OpenToHeal(ctx context.Context, objects backend.Objects) (*Store, []Healed,
 		healed = append(healed, Healed{Object: key})
 		_, err = Open(ctx, trial)
 	}
-	if err != nil {
+
+	// The newest record cannot be read without its shape.
+	var shapes []Healed
+	if damaged := damage.Objects(err); len(damaged) == 1 && isShape(damaged[0]) {
+		var unhealed error
+		if shapes, unhealed = healShape(ctx, objects, archive, damaged[0]); unhealed != nil {
+			return nil, nil, errors.Join(err, unhealed)
+		}
+	} else if err != nil {
 		return nil, nil, adviseOnLedger(err)
 	}
 
@@ -43,13 +51,26 @@ func OpenToHeal(ctx context.Context, objects backend.Objects) (*Store, []Healed,
 	}
 	s, err := Open(ctx, objects)
 	if err != nil || len(healed) == 0 {
-		return s, healed, err
+		return s, append(healed, shapes...), err
 	}
 	newest, err := s.Ledger.NewestDurable(ctx, nil)
 	if err == nil {
 		_, err = backend.NewCollector(s.Ledger, backend.CollectorConfig{}).Run(ctx, newest)
 	}
-	return s, healed, err
+	return s, append(healed, shapes...), err
+}
+
+// healShape copies a shape from a backup into a store that does not open without it.
+func healShape(ctx context.Context, objects, archive backend.Objects, key string) ([]Healed, error) {
+	h := &healer{store: &Store{Objects: objects}, archive: archive}
+	err := h.findPoints(ctx)
+	if err == nil {
+		err = h.copy(ctx, &claim{key: key})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("heal object %s: %w", key, err)
+	}
+	return h.healed, nil
 }
 
 func corruptFloor(err error) string {

@@ -157,7 +157,7 @@ func (s *site) putRecord(ctx context.Context, rec *backend.Record) (*backend.Rec
 	}
 	object, err := form.Object(rec)
 	if key, shape := form.Shape(rec); err == nil && shape != nil {
-		err = backend.CreateOnce(ctx, s, key, shape)
+		err = s.Put(ctx, key, shape) // a backup may have brought it, as another release has compressed it
 	}
 	if err == nil {
 		err = backend.CreateOnce(ctx, s, layout.Record(rec.Seq), object)
