@@ -84,20 +84,22 @@ func (c Config) erasing() eraser.Config {
 	return eraser.Config{
 		Schedule:    eraser.Schedule{Period: c.State.EraseAfter, History: max(c.History, c.pinnedFor(), readerTime)},
 		FeedHistory: c.FeedHistory > 0,
-		Tidy:        func(ctx context.Context, newest *backend.Record) error { return tidyDisk(ctx, c.State, newest) },
+		Tidy: func(ctx context.Context, objects backend.Objects, newest *backend.Record) error {
+			return tidyStore(ctx, c.State, objects, newest)
+		},
 	}
 }
 
-// tidyDisk removes what crashed processes have left in the directory of a store.
-func tidyDisk(ctx context.Context, c backend.Config, newest *backend.Record) error {
+// tidyStore removes what crashed processes have left in the directory of a store, or in a copy of that.
+func tidyStore(ctx context.Context, c backend.Config, objects backend.Objects, newest *backend.Record) error {
 	disk := journal.DiskOf(c)
-	if disk == nil {
-		return nil
-	}
 	if journal.IDOf(newest) == 0 {
-		if err := journal.RemoveEnded(disk); err != nil {
+		if err := journal.RemoveEnded(ctx, disk, objects); err != nil {
 			return err
 		}
+	}
+	if disk == nil {
+		return nil
 	}
 	store, err := c.OpenBeside(ctx) // each opening removes the unfinished files of dead writers
 	if err != nil {

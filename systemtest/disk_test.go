@@ -2,6 +2,7 @@ package systemtest_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"testing"
@@ -101,6 +102,53 @@ func TestCrashedStoreMovesToABucketOnceItsNotesAreReplaced(t *testing.T) {
 		closeAll(t, in)
 		_, err = m.objects.Get(t.Context(), "journal/0", backend.Range{})
 		wantError(t, "the file of the journal", err, backend.ErrNotFound)
+	})
+}
+
+func TestOutageOfTheBucketIsNoReasonToMoveBack(t *testing.T) {
+	onDisk(t, func(t *testing.T, m *machine) {
+		in := m.start(answering())
+		answerTwice(t, in)
+		flush(t, in)
+		m.losePower(in)
+		m.copyJournal()
+		outage := errors.New("the bucket is down")
+		m.faults.Add(backendtest.Rule{Op: backendtest.Get, Key: "journal/*", Err: outage})
+		_, err := m.tryOpen(small(), answering())
+		if !errors.Is(err, outage) || errors.Is(err, backend.ErrJournal) {
+			t.Errorf("got %v, want only the outage", err)
+		}
+	})
+}
+
+// A rollback and sheaf drop-journal leave the files of the journal in a bucket, and so does a failed delete.
+func TestErasingRemovesAJournalThatWasCopiedToABucket(t *testing.T) {
+	onDisk(t, func(t *testing.T, m *machine) {
+		in := m.start(answering())
+		answerTwice(t, in)
+		m.copyJournal()
+		closeAll(t, in)
+
+		cfg := small()
+		cfg.State.EraseAfter = 720 * time.Hour
+		in = m.open(cfg, answering())
+		valueOf(0, in.Erase(t.Context()))(t)
+		_, err := m.objects.Get(t.Context(), "journal/0", backend.Range{})
+		wantError(t, "the file of the journal", err, backend.ErrNotFound)
+	})
+}
+
+func TestEpochFollowsTheRepliesBeforeACrashSoon(t *testing.T) {
+	onDisk(t, func(t *testing.T, m *machine) {
+		in := m.start(answering())
+		answerTwice(t, in)
+		m.losePower(in)
+
+		v := valueOf(view.Of(t.Context(), m.start(answering()), nil))(t)
+		quiet(50 * time.Millisecond)
+		if seen, _ := v.Get("a"); seen != 2 {
+			t.Errorf("the view has %d, 50 ms after the start; the last reply was 2", seen)
+		}
 	})
 }
 

@@ -34,6 +34,21 @@ func (c copied) Remove() (err error) {
 	return err
 }
 
+// removeEnded is [RemoveEnded]. It leaves the objects of others alone.
+func (c copied) removeEnded() error {
+	for _, name := range []string{"0", "1"} {
+		start, err := c.objects.Get(c.ctx, folder+"/"+name, backend.Range{Size: int64(len(magic))})
+		switch {
+		case errors.Is(err, backend.ErrNotFound), errors.Is(err, io.ErrUnexpectedEOF):
+		case err != nil:
+			return err
+		case string(start) == magic:
+			return c.Remove()
+		}
+	}
+	return nil
+}
+
 func (copied) Create(string) (File, error) { return nil, errors.ErrUnsupported }
 func (copied) Hold() (io.Closer, error)    { return nil, errors.ErrUnsupported }
 func (copied) Held() bool                  { return false }

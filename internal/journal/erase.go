@@ -2,6 +2,7 @@ package journal
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io/fs"
 
@@ -49,7 +50,11 @@ func clearFrom(file File, at int64) error {
 }
 
 // RemoveEnded removes the files of a journal that no record names any more, if a crash has left them.
-func RemoveEnded(d Disk) error {
+// If the store is in no directory, the disk is nil, and the files may have been copied with its objects.
+func RemoveEnded(ctx context.Context, d Disk, objects backend.Objects) error {
+	if d == nil {
+		return copied{ctx, objects}.removeEnded()
+	}
 	if !hasFiles(d) {
 		return nil
 	}

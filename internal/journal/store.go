@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	harm "github.com/sheaf-go/sheaf/internal/record/damage"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -104,8 +105,10 @@ func (r Reader) EndReplaced(
 ) (*backend.Record, error) {
 	found, looked, err := r.Look(ctx, newest)
 	switch {
-	case err != nil:
+	case harm.Is(err):
 		return nil, fmt.Errorf("%w (%w)", errOnlyLocal, err)
+	case err != nil: // the next try may find that the notes are replaced
+		return nil, fmt.Errorf("read the journal: %w", err)
 	case IDOf(looked) == 0:
 		return l.NewestDurable(ctx, newest)
 	case len(found.Pending) > 0 || r.disk(ctx).Held():

@@ -28,7 +28,7 @@ type Config struct {
 	Schedule
 	FeedHistory bool // feeds keep messages for the pins and backups of their readers
 	// Tidy removes the files that crashed processes have left beside the objects; it may be nil.
-	Tidy func(ctx context.Context, newest *backend.Record) error
+	Tidy func(ctx context.Context, store backend.Objects, newest *backend.Record) error
 }
 
 // Eraser is the part of one instance.

@@ -137,7 +137,7 @@ func (e *Eraser) sweep(ctx context.Context, rec *backend.Record, look *erase.Loo
 		}
 	}
 	if e.cfg.Tidy != nil {
-		if err := e.cfg.Tidy(ctx, rec); err != nil {
+		if err := e.cfg.Tidy(ctx, e.store, rec); err != nil {
 			return fmt.Errorf("remove the files of crashed processes: %w", err)
 		}
 	}
