@@ -113,7 +113,11 @@ func TestCommandsOnACrashedStoreKeepItsAnswers(t *testing.T) {
 func TestNoCommandRefusesACrashedStoreWhoseNotesAreReplaced(t *testing.T) {
 	t.Parallel()
 	state, dir := crashedState(t), t.TempDir()
-	in, err := openWithJournal(t.Context(), state)
+	var store *backendtest.Faults
+	in, err := openWithJournal(storehook.With(t.Context(), func(own backend.Objects) backend.Objects {
+		store = backendtest.NewFaults(own, 1)
+		return store
+	}), state)
 	must(t, err)
 	p, err := in.Producer(t.Context(), "test")
 	must(t, err)
@@ -122,10 +126,13 @@ func TestNoCommandRefusesACrashedStoreWhoseNotesAreReplaced(t *testing.T) {
 	must(t, in.Flush(t.Context()))
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	_ = in.Close(ended) // as a crash does, this leaves the journal
+	store.Crash() // or Close would end a journal that has no notes
+	_ = in.Close(ended)
 	says(t, "inspect --state "+state, "has 0 notes")
 
-	lines := []string{"backup --to " + dir + "/b", "fork --to " + dir + "/f", "export", "pin --name p", "rescale --vnodes 7"}
+	lines := []string{
+		"backup --to " + dir + "/b", "fork --to " + dir + "/f", "export", "pin --name p", "rescale --vnodes 7",
+	}
 	for _, line := range lines {
 		says(t, line+" --state "+state)
 	}
@@ -183,4 +190,12 @@ func TestDamageOfAJournalIsNamed(t *testing.T) {
 			says(t, "get ann --state "+dir, `"state":2`)
 		})
 	}
+}
+
+func TestURLOverridesTheConfigOfADisk(t *testing.T) {
+	t.Parallel()
+	state, config := makeState(t, counter[string](), "ann"), filepath.Join(t.TempDir(), "app.toml")
+	text := "[state]\nbackend = \"local\"\npath = \"elsewhere\"\nfast_replies = true\njournal = true\n"
+	must(t, os.WriteFile(config, []byte(text), 0o600))
+	says(t, "get ann --config "+config+" --state file://"+filepath.ToSlash(state), `"state":1`)
 }

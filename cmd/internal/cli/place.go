@@ -61,6 +61,7 @@ func (p *Place) Backend() (backend.Config, error) {
 	case p.State == "":
 	case isURL(p.State):
 		c.Backend, c.Path, c.URL, c.InstanceID = backend.KindObjectStore, "", p.State, c.Instance()
+		c.FastReplies, c.Journal = false, false // these belong to the directory that the URL replaces
 	default:
 		c.Backend, c.Path, c.URL = backend.KindLocal, p.State, ""
 	}
