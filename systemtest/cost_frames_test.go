@@ -3,6 +3,7 @@ package systemtest_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -49,6 +50,53 @@ func TestSlowSourceAddsFewFrames(t *testing.T) {
 			}
 		}, withDefaultCapacity)
 	}
+}
+
+// The key of one source needs twice the time that it has. Its batches must not keep those of another
+// source in flight, where they would fill the window long before the key is known to be slow.
+func TestSlowKeyHoldsBackNoBundleOfOtherVnodes(t *testing.T) {
+	t.Parallel()
+	slowtest.Costly(t)
+	var slow string
+	inCluster(t, 2, func(t *testing.T, c *virtualCluster) {
+		fast := &script{log: "fast", chunk: 20, every: time.Millisecond}
+		for n := range 40_000 {
+			fast.events = append(fast.events, event{Key: fmt.Sprint("line ", n), Add: 1})
+		}
+		hot := &script{log: "hot", chunk: 1, every: 10 * time.Millisecond}
+		hot.events = slices.Repeat([]event{{Key: slow, Add: 1}}, 300)
+		valueOf(c.all[0].Attach(t.Context(), "fast", fast))(t)
+		valueOf(c.all[0].Attach(t.Context(), "hot", hot))(t)
+		go func() { // a caller who waits makes the window narrow
+			for t.Context().Err() == nil {
+				if _, err := sheaf.Ask[sheaf.Ignored](t.Context(), c.all[0], event{Key: "x"}); err != nil {
+					return
+				}
+				select {
+				case <-time.After(100 * time.Millisecond):
+				case <-t.Context().Done():
+				}
+			}
+		}()
+		quiet(2 * time.Second)
+		if read := hasRead(c.all[0]); read < 30_000 {
+			t.Errorf("%d of 40,000 events are read", read)
+		}
+	}, withDefaultCapacity, func(c *virtualCluster) {
+		slow = c.keyOf(1)
+		c.change = func(app *tallyApp) {
+			app.Outputs = nil
+			app.Update = func(_ *sheaf.Turn, sum *int64, e event) error {
+				if *sum += e.Add; e.Key == slow {
+					quiet(20*time.Millisecond + time.Microsecond)
+				}
+				return nil
+			}
+		}
+		for i := range c.configs {
+			c.configs[i].Epoch, c.configs[i].SealTimeout = time.Second, 20*time.Second
+		}
+	})
 }
 
 func withDefaultCapacity(c *virtualCluster) {

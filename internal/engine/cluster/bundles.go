@@ -14,7 +14,8 @@ import (
 // of a connection stays as it is.
 //
 // The batches of a bundle come back together, once the slowest vnode has finished with its own. That is
-// why large ones, which use up the dealer's credit, travel alone.
+// why large ones, which use up the dealer's credit, travel alone. So do those for a vnode that has not
+// finished with an earlier one.
 
 const (
 	bundleTime  = 2 * time.Millisecond // longest wait of a frame for others
