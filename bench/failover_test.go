@@ -47,6 +47,7 @@ type elasticMember struct {
 	Began                 time.Time
 	Trip                  time.Duration
 	Far                   bool
+	Standby               bool
 	Memory                int64
 }
 
@@ -127,6 +128,7 @@ func runElastic(arguments string) error {
 	c.Discovery, c.SeedPeers = backend.DiscoveryDynamic, []string{m.Seed}
 	c.Cluster.Listen, c.Cluster.Gossip.Listen = "127.0.0.1:0", m.Gossip
 	c.Memory = backend.Size(m.Memory)
+	c.Cluster.Standby = m.Standby
 	app := blobs()
 	app.EventCodec = blobEventCodec{}
 	opening := withDelay(ctx, m.Trip)
@@ -142,9 +144,12 @@ func runElastic(arguments string) error {
 			return err
 		}
 	}
-	tell := tellEvents(in)
+	tell, warm := tellEvents(in), false
 	for every := time.NewTicker(20 * time.Millisecond); ctx.Err() == nil; {
 		tell()
+		if m.Standby {
+			warm = tellWarmth(in.Status(), warm)
+		}
 		select {
 		case <-every.C:
 		case <-ctx.Done():

@@ -64,7 +64,8 @@ func run(ctx context.Context, quick bool, only []string, rounds, repeat int, out
 	jvm, err3 := comments("bench/peers/jvm/*_test.go", "Benchmark")
 	durable, err4 := comments("bench/peers/durable/*_test.go", "Benchmark")
 	bills, err5 := comments(billFolder+"/bill_test.go", "Test")
-	if err := errors.Join(err1, err2, err3, err4, err5); err != nil {
+	pauses, err6 := comments(pausesFolder+"/pauses_test.go", "Test")
+	if err := errors.Join(err1, err2, err3, err4, err5, err6); err != nil {
 		return err
 	}
 	chosen := suites(quick, rounds, slices.Sorted(maps.Keys(docs)), slices.Sorted(maps.Keys(peers)))
@@ -72,6 +73,7 @@ func run(ctx context.Context, quick bool, only []string, rounds, repeat int, out
 	maps.Copy(docs, jvm)
 	maps.Copy(docs, durable)
 	maps.Copy(docs, bills)
+	maps.Copy(docs, pauses)
 	chosen = append(chosen, durableSuite(quick, len(only) > 0, rounds, slices.Sorted(maps.Keys(durable)))...)
 	if _, err := exec.LookPath("mvn"); len(only) > 0 || err == nil && !quick {
 		chosen = slices.Insert(chosen, 0, jvmSuite(quick, rounds, slices.Sorted(maps.Keys(jvm))))

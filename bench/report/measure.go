@@ -35,7 +35,7 @@ func suites(quick bool, rounds int, own, peers []string) []suite {
 	costs := suite{"bench", []string{"Cost"}, full, 1}
 	named := slices.Concat(longer.benchmarks, operated.benchmarks, lean.benchmarks, costs.benchmarks)
 	others := suite{"bench", slices.DeleteFunc(slices.Clone(own), func(name string) bool { return slices.Contains(named, name) }), once, 1}
-	return []suite{compared, longer, others, operated, lean, costs, billSuite(quick)}
+	return []suite{compared, longer, others, operated, lean, costs, billSuite(quick), pausesSuite(quick)}
 }
 
 // withFull returns the names of the benchmarks that a whole report runs with the flag -full.

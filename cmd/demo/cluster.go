@@ -116,6 +116,9 @@ func (t *tour) count(ctx context.Context, instances, kills int) (Board, error) {
 	if err != nil {
 		return nil, err
 	}
+	for i := range configs {
+		configs[i].Cluster.Standby, configs[i].Cluster.QuickSuspicion = true, true
+	}
 	t.members = cluster.New(configs)
 	defer t.members.Close()
 	defer t.show("", "")
@@ -157,6 +160,7 @@ func (t *tour) kill(ctx context.Context, instances int) error {
 	}
 	victim, before := rand.IntN(instances), cluster.Owners(rec)
 	id := t.members.Configs[victim].InstanceID
+	killed := time.Now()
 	t.members.Kill(victim)
 	t.say("killed: %s, with kill -9", id)
 	if rec, err = t.until(ctx, "the others to have its vnodes", cluster.Shared(instances-1)); err != nil {
@@ -168,7 +172,11 @@ func (t *tour) kill(ctx context.Context, instances int) error {
 			moved = append(moved, owner)
 		}
 	}
-	t.say("its %d vnodes moved to %s", len(moved), shares(moved))
+	sealed, err := t.firstEpochWithout(ctx, id)
+	if err != nil {
+		return err
+	}
+	t.say("its %d vnodes moved to %s, and answers paused for %.1f s", len(moved), shares(moved), sealed.Sub(killed).Seconds())
 	if _, err = t.pause(ctx); err != nil {
 		return err
 	}
@@ -180,6 +188,19 @@ func (t *tour) kill(ctx context.Context, instances int) error {
 	}
 	t.say("back: %s owns %d vnodes again", id, countOf(cluster.Owners(rec), id))
 	return nil
+}
+
+// firstEpochWithout waits until the others have committed an epoch without a member, and returns its time.
+// No answer is given in between.
+func (t *tour) firstEpochWithout(ctx context.Context, id string) (time.Time, error) {
+	without := func(rec *backend.Record) bool {
+		return rec.Assignment.Index(id) < 0 && rec.Attempt.Version >= rec.Assignment.Version
+	}
+	rec, err := t.until(ctx, "an epoch without "+id, without)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return t.members.Earliest(ctx, rec, without).Time, nil
 }
 
 // until draws the cluster until its newest record satisfies a condition.

@@ -33,7 +33,7 @@ type cluster struct {
 	copiers sync.WaitGroup
 }
 
-func startCluster(t *testing.T, budget float64) *cluster {
+func startCluster(t *testing.T, change func(*backend.Config)) *cluster {
 	c := &cluster{at: ports(proctest.FreePorts(t, (2+members)*members))}
 	t.Cleanup(c.copiers.Wait)
 	for from := range members {
@@ -44,7 +44,7 @@ func startCluster(t *testing.T, budget float64) *cluster {
 	c.Elastic = campaign.StartElasticWith(t, func(config *backend.Config) {
 		config.Cluster.Listen = c.at.transport(numberOf(config.InstanceID))
 		config.VnodeCapacity = 12
-		config.RecordsPerSecond = budget
+		change(config)
 	}, fmt.Sprint(c.at))
 	return c
 }

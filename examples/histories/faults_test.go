@@ -19,10 +19,14 @@ func TestHistoriesAreLinearizable(t *testing.T) {
 	if *faults == 0 {
 		t.Skip("needs the flag -faults")
 	}
-	for name, budget := range map[string]float64{"unbounded": 0, "budget": 4} {
+	for name, change := range map[string]func(*backend.Config){
+		"unbounded": func(*backend.Config) {},
+		"budget":    func(c *backend.Config) { c.RecordsPerSecond = 4 },
+		"standby":   func(c *backend.Config) { c.Cluster.Standby, c.Cluster.QuickSuspicion = true, true },
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := startCluster(t, budget)
+			c := startCluster(t, change)
 			h := &history{at: c.at, began: time.Now(), byID: map[string][]porcupine.Operation{}}
 			defer h.check(t)
 			var clients sync.WaitGroup

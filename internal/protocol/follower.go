@@ -84,7 +84,7 @@ func (f *FollowerRules) Say(change func(*MemberReport)) []FollowerEffect {
 	if says.same(&f.says) {
 		return nil
 	}
-	if f.says.barred() {
+	if f.says.barred() || f.says.Slow && !says.Slow {
 		f.moved, f.proven = f.now, false // the coordinator needs time to admit an instance whose fault has just ended
 	}
 	says.Edition = f.says.Edition + 1

@@ -15,7 +15,7 @@ func TestEveryFieldOfAReportIsNews(t *testing.T) {
 		From: vnode.Member{Instance: "a"}, Supersedes: uuid.UUID{1}, Announced: 1, Since: 1, Claim: backend.Claim{Instance: "a"}, Zone: "z", Weight: 1,
 		Leaving: true, Offers: []SourceLog{{}}, FinishedSources: []string{"s"}, Unreachable: []vnode.Member{{}}, Prepared: PlanID{Term: 1},
 		Quiet: map[string]uint64{"s": 1}, Repaired: 1, Passing: []string{"s"}, Misreads: []string{"o"},
-		Storeless: []vnode.Member{{}}, Refused: true, Edition: 1,
+		Storeless: []vnode.Member{{}}, Refused: true, Edition: 1, Slow: true,
 	})
 	for i := range full.NumField() {
 		var one MemberReport
@@ -30,7 +30,7 @@ func TestEveryFieldOfAReportIsNews(t *testing.T) {
 func TestLateReportIsIgnored(t *testing.T) {
 	r, from := newReports(vnode.Member{Instance: "a"}, MemberReport{}), vnode.Member{Instance: "b"}
 	r.take(MemberReport{From: from, Edition: 2}, vnode.Assignment{}, 0)
-	r.take(MemberReport{From: from, Edition: 1, Offers: []SourceLog{{}}}, vnode.Assignment{}, 0)
+	r.take(MemberReport{From: from, Edition: 1, Slow: true, Offers: []SourceLog{{}}}, vnode.Assignment{}, 0)
 	if got, heard := r.of(from); !heard || len(got.Offers) > 0 {
 		t.Errorf("got %+v, want the second edition", got)
 	}

@@ -126,6 +126,10 @@ func (c *cluster) config(id, address string) sheaf.Config {
 	state.VnodeCapacity, state.Cluster.Listen, state.Cluster.Limits = c.vnodes, address, c.limits
 	if c.elastic {
 		state.Discovery = backend.DiscoveryDynamic
+
+		// The members of a cluster need not agree, as in the middle of a rollout.
+		state.Cluster.Standby = c.seed%2 == 0 && c.draw(8) > 0
+		state.Cluster.QuickSuspicion = c.seed%4 < 2 && c.draw(8) > 0
 		cfg.Membership = c.roster.Membership(time.Duration(c.draw(500)) * time.Millisecond)
 	} else {
 		state.SeedPeers = c.seeds()

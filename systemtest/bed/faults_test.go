@@ -49,6 +49,9 @@ func (c *cluster) fault() {
 			f.name, f.do = "journal", func() { c.spoilJournal(p) }
 		}
 	}
+	if c.elastic && c.local == nil && c.draw(8) == 0 {
+		f.name, f.do = "stutter", func() { c.stutter(p) }
+	}
 	if c.tabled != nil && c.plan.draw(4) == 0 {
 		f.name, f.do = "disk", func() { c.spoilDisk(p) }
 	}
@@ -78,6 +81,29 @@ func (c *cluster) isolate(id string) {
 		for _, other := range c.members {
 			c.net.Heal(id, other)
 		}
+	})
+}
+
+// stutter lets a process stand still again and again, for times around those of a suspicion. It may so be
+// suspected falsely, or step aside, and its standby falls behind.
+func (c *cluster) stutter(p *process) {
+	ctx, cancel := context.WithCancel(context.Background())
+	over := make(chan struct{})
+	pause := time.Duration(300+c.draw(1200)) * time.Millisecond
+	go func() {
+		defer close(over)
+		for ; ctx.Err() == nil; c.pause(ctx, 200*time.Millisecond) {
+			resume := c.net.Suspend(p.address)
+			select {
+			case <-time.After(pause):
+			case <-ctx.Done():
+			}
+			resume()
+		}
+	}()
+	c.endLater(func() {
+		cancel()
+		<-over
 	})
 }
 

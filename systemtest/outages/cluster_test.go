@@ -18,6 +18,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/testkit/disktest"
 	"github.com/sheaf-go/sheaf/internal/testkit/nettest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -40,6 +41,7 @@ type (
 	account struct {
 		Paid    int
 		Ballast []byte
+		Slow    bool // it takes a second to encode, on any member
 	}
 	instance = sheaf.Instance[string, command, account]
 )
@@ -50,16 +52,16 @@ type shape struct {
 	megabytes int
 	both      bool // it has cluster.standby and cluster.quick_suspicion
 	static    bool
-	change    func(*backend.Config)
+	change    func(*sheaf.Config)
 }
 
 // member is one process.
 type member struct {
 	*instance
-	id, address string
-	self vnode.Member
-	way         *way
-	turnTakes   atomic.Int64 // time of each payment here
+	id, address  string
+	self         vnode.Member
+	way          *way
+	captureTakes atomic.Int64 // time to encode an account here
 }
 
 // cluster is a bank with accounts, and ballast to the size of its shape.
@@ -71,7 +73,6 @@ type cluster struct {
 	roster  *nettest.Roster
 	objects backend.Objects
 	all     []*member
-	slowKey atomic.Value // an account whose payments take a second wherever it is
 
 	requests, answered atomic.Int64
 }
@@ -122,7 +123,7 @@ func (c *cluster) load(through *member, accounts int) {
 	must(c.t, err)
 	for i := range accounts {
 		_, err := p.Send(c.t.Context(), command{Account: fmt.Sprint("ballast", i), Ballast: each})
-must(c.t, err)
+		must(c.t, err)
 	}
 	must(c.t, p.Close(c.t.Context()))
 }
@@ -145,9 +146,12 @@ func (c *cluster) open(i int) {
 		cfg.State.Cluster.Standby, cfg.State.Cluster.QuickSuspicion = c.both, c.both
 	}
 	if c.change != nil {
-		c.change(&cfg.State)
+		c.change(&cfg)
 	}
 	ctx := storehook.With(c.t.Context(), func(backend.Objects) backend.Objects { return m.way })
+	if cfg.State.Memory > 0 {
+		ctx = storehook.WithTables(ctx, storehook.Tables{Disk: new(disktest.Disk)})
+	}
 	var err error
 	m.instance, err = sheaf.Open(storehook.WithTransport(ctx, c.network.Open), cfg, c.app(m))
 	if err != nil {
@@ -160,7 +164,7 @@ func (c *cluster) open(i int) {
 
 func (c *cluster) app(m *member) sheaf.App[string, command, account] {
 	return sheaf.App[string, command, account]{
-		Name:  "bank",
+		Name: "bank", StateCodec: slowCodec{sheaf.CBOR[account](), m},
 		KeyOf: func(x command) string { return x.Account },
 		Update: func(t *sheaf.Turn, a *account, x command) error {
 			if x.Ballast > 0 {
@@ -170,17 +174,31 @@ func (c *cluster) app(m *member) sheaf.App[string, command, account] {
 				_, err := rand.NewChaCha8(seed).Read(a.Ballast)
 				return err
 			}
-			if d := m.turnTakes.Load(); d > 0 {
-				sleep(time.Duration(d))
-			}
-			if c.slowKey.Load() == x.Account {
-				sleep(time.Second)
-			}
+			a.Slow = x.Account == slowAccount
 			a.Paid++
 			sheaf.Answer(t, a.Paid)
 			return nil
 		},
 	}
+}
+
+const slowAccount = "1000"
+
+// slowCodec takes the time that its member and the account ask for.
+type slowCodec struct {
+	sheaf.Codec[account]
+	at *member
+}
+
+// Append implements [sheaf.Codec].
+func (c slowCodec) Append(dst []byte, a *account) ([]byte, error) {
+	if d := c.at.captureTakes.Load(); d > 0 {
+		sleep(time.Duration(d))
+	}
+	if a.Slow {
+		sleep(time.Second)
+	}
+	return c.Codec.Append(dst, a)
 }
 
 func (c *cluster) kill(m *member) {
@@ -197,7 +215,7 @@ func (c *cluster) awaitBalance() {
 	lacks := func(m *member) bool {
 		st := m.Status()
 		all := len(st.Members) == c.members && !slices.ContainsFunc(c.all, func(other *member) bool { return !m.counts(other) })
-		return !all || st.Moving > 0 || st.Restored < 256/c.members || st.Standby.Loaded < st.Standby.Vnodes || c.both && st.Standby.Vnodes == 0
+		return !all || st.Moving > 0 || st.Restored < st.Owned || st.Owned == 0 || st.Standby.Loaded < st.Standby.Vnodes || c.both && st.Standby.Vnodes == 0
 	}
 	for began := time.Now(); !c.static && slices.ContainsFunc(c.all, lacks); sleep(time.Second) {
 		if time.Since(began) > 2*time.Hour {
@@ -249,7 +267,7 @@ func (c *cluster) moves(witness *member, since time.Time) (n int) {
 
 func (c *cluster) audit() {
 	counted := 0
-	for i := range accounts {
+	for i := range accounts + 1 {
 		a, _, err := c.all[0].Get(c.t.Context(), fmt.Sprint(i))
 		must(c.t, err)
 		counted += a.Paid

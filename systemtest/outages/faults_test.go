@@ -49,8 +49,8 @@ func stuttering(c *cluster, m *member) (heal func()) {
 	}
 }
 
-// slowTurns leaves a member awake, but makes each of its payments take 0.6 s.
-func slowTurns(_ *cluster, m *member) (heal func()) {
-	m.turnTakes.Store(int64(600 * time.Millisecond))
-	return func() { m.turnTakes.Store(0) }
+// slowCaptures leaves a member awake, but lets it take 0.6 s to capture an account.
+func slowCaptures(_ *cluster, m *member) (heal func()) {
+	m.captureTakes.Store(int64(600 * time.Millisecond))
+	return func() { m.captureTakes.Store(0) }
 }

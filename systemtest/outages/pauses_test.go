@@ -52,7 +52,18 @@ func withLargeChanges(begin fault) fault {
 	}
 }
 
-// TestPauses measures the longest wait of any caller, at 100 commands a second through the members that are well.
+// TestPauses measures the longest wait of any caller while one member of a cluster is in trouble.
+// Callers send 100 commands a second with idempotency keys through the other members, to keys on all
+// members, and repeat a command whose answer is lost. Each answered command must count once. The cluster
+// runs in virtual time, where a request to the store takes 20 ms and computing takes no time.
+//
+// A frozen member neither sends nor receives, and its connections stay open. A member that has lost the
+// store gets no response to its requests. A member that stutters is frozen for 0.9 s of each second. A slow
+// store takes 1.5 s for each request of the coordinator alone. For these last two faults, the figure is the
+// time until all answers take less than 0.2 s again.
+//
+//   - default: the median and the worst of ten trials, in seconds, with no setting.
+//   - both: the same with cluster.standby and cluster.quick_suspicion.
 func TestPauses(t *testing.T) {
 	sizes, n := []shape{{members: 3, megabytes: 10}}, 1
 	if *full {

@@ -22,12 +22,15 @@ type way struct {
 	backend.Objects
 	extra atomic.Int64                  // added to the time of each request
 	shut  atomic.Pointer[chan struct{}] // requests wait until this is closed
+	blind atomic.Bool                   // reads fail
 	link  chan struct{}                 // holds a token while a large request has the member's link
 
-	gets, others atomic.Int64 // requests
+	gets, read atomic.Int64 // requests, and their bytes
 }
 
-func newWay(objects backend.Objects) *way { return &way{Objects: objects, link: make(chan struct{}, 1)} }
+func newWay(objects backend.Objects) *way {
+	return &way{Objects: objects, link: make(chan struct{}, 1)}
+}
 
 // close lets requests hang.
 func (w *way) close() (open func()) {
@@ -62,7 +65,6 @@ func (w *way) travel(ctx context.Context, bytes int) error {
 
 // do makes a request that brings nothing back.
 func (w *way) do(ctx context.Context, bytes int, request func() error) error {
-	w.others.Add(1)
 	if err := w.travel(ctx, bytes); err != nil {
 		return err
 	}
@@ -99,7 +101,11 @@ func (w *way) Get(ctx context.Context, key string, part backend.Range) ([]byte, 
 	if err := w.travel(ctx, 0); err != nil {
 		return nil, err
 	}
+	if w.blind.Load() {
+		return nil, errors.New("access denied")
+	}
 	data, err := w.Objects.Get(ctx, key, part)
+	w.read.Add(int64(len(data)))
 	if lost := w.travel(ctx, len(data)); lost != nil {
 		return nil, lost
 	}

@@ -379,6 +379,7 @@ func (p *Peers) ReleaseDeparted(old, k *local.Known) {
 	}
 	for _, m := range old.Rec.Assignment.Members {
 		if m.Instance != p.process.Self().Instance && k.Rec.Assignment.Index(m.Instance) < 0 {
+			p.SendBundles() // or their batches would come to the transport too late
 			p.hangUpIfSilent(m)
 			p.transport.GiveUp(m.Instance)
 			p.limits.Delete(m.Instance)

@@ -77,18 +77,35 @@ func (h *Heir) inheritance(a vnode.Assignment) *Inheritance {
 		listed := h.book.listed()[m.Instance]
 		reports[i] = protocol.MemberReport{Weight: listed.Weight, Leaving: listed.Leaving}
 	}
+	coordinator := slices.Index(a.Members, h.newest.Load().Rec.Coordinator)
 	for lost, m := range a.Members {
 		urgent := slices.Contains(h.doubted, m)
 		if lost == self || !urgent && !h.config.Standby {
 			continue
 		}
-		vnodes := protocol.Inherits(a, reports, lost, self)
+		known := reports
+		if lost == coordinator {
+			known = knownToSuccessor(reports, lost)
+		}
+		vnodes := protocol.Inherits(a, known, lost, self)
 		next.Vnodes = append(next.Vnodes, vnodes...)
 		if urgent {
 			next.Urgent = append(next.Urgent, vnodes...)
 		}
 	}
 	return next
+}
+
+// knownToSuccessor returns the reports by which the vnodes of a lost coordinator are shared out. The first of
+// the other members succeeds it, and has only its own report when it begins its term.
+func knownToSuccessor(reports []protocol.MemberReport, lost int) []protocol.MemberReport {
+	successor := 0
+	if lost == 0 {
+		successor = 1
+	}
+	known := make([]protocol.MemberReport, len(reports))
+	known[successor] = reports[successor]
+	return known
 }
 
 func (h *Heir) replace(next *Inheritance) {

@@ -25,6 +25,7 @@ func (d *dealer) tellCuts() {
 		return
 	case cuts[0].Attempt != d.told.attempt:
 		d.told = repeats{attempt: cuts[0].Attempt, barriers: d.now}
+		d.flushed = d.now // the barriers take the buffered events along
 	case d.now.Sub(d.told.cuts) < local.RepeatAfter:
 		return
 	default:

@@ -68,7 +68,7 @@ type Leading struct {
 type Config struct {
 	Ledger  *backend.Ledger // nil for a client
 	Objects backend.Objects
-	Preload func() error // is called before the first try to take a store over; an error ends the start
+	Preload func() error // is called before each try to take a store over; an error ends the start
 	Program backend.Program
 	Outlets []merger.Outlet
 	Limits  protocol.CoordinatorLimits
@@ -110,13 +110,15 @@ func (l *Leading) Lead(rec *backend.Record, report protocol.MemberReport) {
 				return
 			}
 		}
+		searched := rec // only this one is known to be in force, as a collection needs
 		if !l.process.Started() && l.config.Merger != "" {
-			if err := l.approach(ctx, rec); err != nil {
+			var err error
+			if rec, err = l.approach(ctx, rec); err != nil {
 				l.system.TellFollower(cluster.Resigned{Why: err})
 				return
 			}
 		}
-		floor := l.collectAfterFailure(ctx, rec)
+		floor := l.collectAfterFailure(ctx, searched)
 		if !l.startCoordinator(r) {
 			return
 		}

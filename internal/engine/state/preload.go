@@ -22,6 +22,7 @@ func (s *Restorer) Preload() error {
 	epoch, err := s.prepare(all)
 	s.process.Problems().Fine(doPrepare) // the restore reads what is left, and reports its own problems
 	switch {
+	case err == nil && s.preloaded.Swap(true): // only the first load is whole
 	case err == nil:
 		s.process.Timeline().Note(began, api.StepRestore, "%d slices of epoch %d, %d bytes, %d requests, in advance",
 			len(all), epoch, s.meterPreloaded(), s.asked().Total().Asked-asked)

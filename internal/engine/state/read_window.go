@@ -11,16 +11,16 @@ import (
 
 // The first try of a read is given up after two seconds, and two more for each MiB. A weak store that gets too
 // many reads at once would do the work of each, and answer none in time. So restores have a window of reads
-// in progress, which follows the time that they take for each MiB begun. Growth at most multiplies the window
-// by four or by two in one round trip, and so keeps that time below the limit.
+// in progress, which follows the time that they take for each MiB begun. It grows only after a round, which
+// has as many reads as fit into it: the first reads of a round are quick even if the store cannot take more.
 const (
 	firstReads = 16
 	leastReads = 2
 	mostReads  = 512
 
-	readIsQuick = 150 * time.Millisecond  // it makes room for three more
-	readIsFine  = 700 * time.Millisecond  // it makes room for one more
-	readIsLate  = 1500 * time.Millisecond // it halves the window
+	readIsQuick = 300 * time.Millisecond  // a round of such reads quadruples the window
+	readIsFine  = 700 * time.Millisecond  // a round of these doubles it
+	readIsLate  = 1500 * time.Millisecond // one of these halves it
 )
 
 // readWindow bounds the reads of all restores of an instance. It is safe for concurrent use.
@@ -29,7 +29,11 @@ type readWindow struct {
 	size    int
 	running int
 	waiting []chan struct{} // oldest first; closed to admit
-	halved  time.Time       // reads that began before say nothing about the present size
+
+	round   time.Time     // reads that began before say nothing about the present size
+	ended   int           // reads of this round
+	slowest time.Duration // of those
+	wasFull bool          // a read has had to wait in this round
 }
 
 func newReadWindow() *readWindow { return &readWindow{size: firstReads} }
@@ -58,24 +62,37 @@ func (w *readWindow) enter(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// leave ends a read. Only one that has brought its bytes can widen the window.
-func (w *readWindow) leave(began time.Time, bytes int, passed bool) {
+// leave ends a read.
+func (w *readWindow) leave(began time.Time, bytes int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	each := time.Since(began) / time.Duration(1+bytes>>20)
+	if !began.Before(w.round) {
+		w.ended++
+		w.slowest = max(w.slowest, each)
+	}
 	switch {
-	case began.Before(w.halved):
-	case each > readIsLate:
-		w.size = max(leastReads, w.size/2)
-		w.halved = time.Now()
-	case !passed || len(w.waiting) == 0: // a window that is not used up shows nothing about a larger one
-	case each < readIsQuick:
-		w.size = min(mostReads, w.size+3)
-	case each < readIsFine:
-		w.size = min(mostReads, w.size+1)
+	case w.slowest > readIsLate:
+		w.resize(w.size / 2)
+	case w.ended < w.size:
+	case !w.wasFull: // the round shows nothing about a larger window
+		w.resize(w.size)
+	case w.slowest < readIsQuick:
+		w.resize(4 * w.size)
+	case w.slowest < readIsFine:
+		w.resize(2 * w.size)
+	default:
+		w.resize(w.size)
 	}
 	w.running--
 	w.admit()
+}
+
+// resize begins a round. The caller holds the lock.
+func (w *readWindow) resize(size int) {
+	w.size = min(max(size, leastReads), mostReads)
+	w.round = time.Now()
+	w.ended, w.slowest, w.wasFull = 0, 0, false
 }
 
 // admit lets waiting reads begin while there is room. The caller holds the lock.
@@ -85,6 +102,7 @@ func (w *readWindow) admit() {
 		w.waiting = w.waiting[1:]
 		w.running++
 	}
+	w.wasFull = w.wasFull || len(w.waiting) > 0
 }
 
 // windowed is a store whose reads pass a window.
@@ -100,6 +118,6 @@ func (o windowed) Get(ctx context.Context, key string, part backend.Range) ([]by
 	}
 	began := time.Now()
 	data, err := o.Objects.Get(ctx, key, part)
-	o.window.leave(began, len(data), err == nil)
+	o.window.leave(began, len(data))
 	return data, err
 }

@@ -23,10 +23,7 @@ import (
 func (s *Restorer) readChains(
 	ctx context.Context, rec *backend.Record, had map[vnode.ID]backend.Loaded, yield func(backend.RestoredSlice) error,
 ) error {
-	from := backend.Restorer{Objects: s.store, Record: rec}
-	if s.window != nil {
-		from.Objects = windowed{s.store, s.window}
-	}
+	from := backend.Restorer{Objects: windowed{s.store, s.window}, Record: rec}
 	if s.pool.On() {
 		*table.RestoringOf(&from) = table.Restoring{Frugal: true, Shallow: s.states.keeps(rec)}
 	}

@@ -94,6 +94,18 @@ func (c *Cluster) Until(ctx context.Context, what string, such func(*backend.Rec
 	}
 }
 
+// Earliest goes back from a record while a condition holds, and returns the last one for which it does. Until
+// may have skipped some.
+func (c *Cluster) Earliest(ctx context.Context, rec *backend.Record, such func(*backend.Record) bool) *backend.Record {
+	for earlier, err := range c.ledger.Records(ctx, rec) {
+		if err != nil || !such(earlier) {
+			break
+		}
+		rec = earlier
+	}
+	return rec
+}
+
 // Kill ends the process of a place as a crash would.
 func (c *Cluster) Kill(place int) {
 	if p := c.Processes[place]; p != nil {

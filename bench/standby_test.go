@@ -1,0 +1,81 @@
+package bench_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/servertest"
+)
+
+// stepWarm is the step of an entry by which a member says that it has its standby in a cluster of three.
+const stepWarm = "warm"
+
+// tellWarmth writes that entry if it is news, and reports whether it holds.
+func tellWarmth(st sheaf.Status, before bool) bool {
+	warm := len(st.Members) == 3 && st.Standby.Vnodes > 0 && st.Standby.Loaded == st.Standby.Vnodes
+	if warm && !before {
+		_ = json.NewEncoder(os.Stdout).Encode(sheaf.TimelineEntry{At: time.Now(), Step: stepWarm}) // the reader may have ended
+	}
+	return warm
+}
+
+// BenchmarkStandby measures what the setting cluster.standby saves after a kill -9. It runs the cluster
+// of BenchmarkFailover twice, with and without the setting, at 2,000 events a second. The state has
+// 20 MB, and 300 MB with -full. It is in a directory, or in an S3 server if .ci/servers has started one
+// and the build has the tag cloud. Of four kills, two are of the coordinator.
+//
+//   - cold ms, warm ms: the median time from the kill until the next checkpoint is committed with every
+//     vnode running, without and with the setting.
+//   - warm/cold: their ratio.
+func BenchmarkStandby(b *testing.B) {
+	var cold, warm float64
+	for b.Loop() {
+		cold, warm = killsCost(b, false), killsCost(b, true)
+	}
+	hideTime(b)
+	b.ReportMetric(cold, "cold-ms")
+	b.ReportMetric(warm, "warm-ms")
+	b.ReportMetric(warm/cold, "warm/cold")
+}
+
+func killsCost(b *testing.B, standby bool) float64 {
+	h := newHerd(b, scale[uint64](20, 300)*1_000_000/failoverRow)
+	h.base.Rate, h.base.Standby = 2000, standby
+	if server := servertest.Servers()[0]; os.Getenv(server.Variable) != "" {
+		h.base.URL = server.URL(b)
+	}
+	for i := range 3 {
+		h.start(fmt.Sprint("n", i))
+	}
+	var failovers phases
+	for i, since := 0, h.base.Began; i < 4; i++ {
+		h.await("three members that have caught up", func(rec *backend.Record) bool {
+			return even(3, rec) && h.grown(rec) && (!standby || h.warmSince(since))
+		})
+		since = time.Now()
+		h.failover(&failovers, i)
+	}
+	for id := range h.up {
+		h.kill(id)
+	}
+	return failovers.median("sealed")
+}
+
+// warmSince reports whether each member has loaded its standby after a time.
+func (h *herd) warmSince(since time.Time) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for id := range h.up {
+		says := func(e memberEvent) bool { return e.member == id && e.Step == stepWarm && e.At.After(since) }
+		if !slices.ContainsFunc(h.events, says) {
+			return false
+		}
+	}
+	return true
+}
