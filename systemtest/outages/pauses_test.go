@@ -115,7 +115,8 @@ func (c *cluster) trial(r row, bound time.Duration) (wait time.Duration) {
 	heal := r.fault(c, victim)
 
 	for calm := 0; calm < calmLooks && time.Since(began) < 2*bound; sleep(100 * time.Millisecond) {
-		if calm++; slices.ContainsFunc(well, func(m *member) bool { return m.counts(victim) }) {
+		calm++
+		if slices.ContainsFunc(well, func(m *member) bool { return m.counts(victim) }) || r.lasting && !c.names(victim) {
 			calm = 0
 		}
 	}
@@ -136,6 +137,12 @@ func (c *cluster) trial(r row, bound time.Duration) (wait time.Duration) {
 	}
 	c.awaitBalance()
 	return wait
+}
+
+// names reports whether a member has found its own fault. One that is only suspected soon returns.
+func (c *cluster) names(m *member) bool {
+	return strings.Contains(c.warnings(c.without(m)[0]), "instance "+m.id+" is slower") ||
+		strings.Contains(c.warnings(c.without(m)[0]), "instance "+m.id+" cannot use the store")
 }
 
 // calmLooks is for how many tenths of a second callers go on once the victim is left out.

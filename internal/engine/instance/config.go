@@ -83,7 +83,6 @@ func graceOf(release time.Duration) time.Duration { return min(release, 5*time.S
 
 // unreadFor is how long epochs wait for a source that has lost its reader:
 // time for a member that restarts to attach it.
-// It follows the ten seconds in which a member without the store is left out, and both must end within fifteen.
 const unreadFor = 3 * time.Second
 
 // parts are the parts of an instance, by package. Each refers only to parts before it.
