@@ -20,7 +20,8 @@ const stepWarm = "warm"
 func tellWarmth(st sheaf.Status, before bool) bool {
 	warm := len(st.Members) == 3 && st.Standby.Vnodes > 0 && st.Standby.Loaded == st.Standby.Vnodes
 	if warm && !before {
-		_ = json.NewEncoder(os.Stdout).Encode(sheaf.TimelineEntry{At: time.Now(), Step: stepWarm}) // the reader may have ended
+		entry := sheaf.TimelineEntry{At: time.Now(), Step: stepWarm}
+		_ = json.NewEncoder(os.Stdout).Encode(entry) // the reader may have ended
 	}
 	return warm
 }

@@ -46,7 +46,8 @@ func TestSlowSourceAddsFewFrames(t *testing.T) {
 			with := framesInASecond(reader)
 			t.Logf("%d members: %d frames a second with the source, and %d without", members, with, without)
 			if with > 5*without || hasRead(reader) < 1000 {
-				t.Errorf("%d members: %d frames with %d events of a source, and %d without", members, with, hasRead(reader), without)
+				t.Errorf("%d members: %d frames with %d events of a source, and %d without",
+					members, with, hasRead(reader), without)
 			}
 		}, withDefaultCapacity)
 	}

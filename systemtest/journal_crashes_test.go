@@ -111,7 +111,8 @@ func answersHoldUnderKills(t *testing.T, disk bool) {
 	}
 	t.Parallel()
 	slowtest.Mark(t, "it starts processes")
-	o, book := childOrder{Dir: t.TempDir(), Length: 400 * *journalKills, Disk: disk}, &answerBook{t: t, newest: map[string]int64{}}
+	o := childOrder{Dir: t.TempDir(), Length: 400 * *journalKills, Disk: disk}
+	book := &answerBook{t: t, newest: map[string]int64{}}
 	valueOf(0, os.Mkdir(filepath.Join(o.Dir, "messages"), 0o700))(t)
 	withNotes, withSource := 0, 0
 	for i := 0; i < *journalKills && !t.Failed(); i++ {

@@ -131,7 +131,8 @@ func (b *answerBook) all() map[string]int64 {
 	return maps.Clone(b.newest)
 }
 
-// askAll asks what the keys of the log hold, attaches it if there is one, and lets the callers go on after their last answers, with the same request ids. Each of
+// askAll asks what the keys of the log hold, attaches it if there is one, and lets the callers go on
+// after their last answers, with the same request ids. Each of
 // them asks at least once, and then until ctx or the instance ends.
 func askAll(ctx context.Context, in *tallyInstance, log *script, after map[string]int64, enter func(receipt)) error {
 	calls := context.WithoutCancel(ctx)

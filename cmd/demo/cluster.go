@@ -176,7 +176,8 @@ func (t *tour) kill(ctx context.Context, instances int) error {
 	if err != nil {
 		return err
 	}
-	t.say("its %d vnodes moved to %s, and answers paused for %.1f s", len(moved), shares(moved), sealed.Sub(killed).Seconds())
+	t.say("its %d vnodes moved to %s, and answers paused for %.1f s",
+		len(moved), shares(moved), sealed.Sub(killed).Seconds())
 	if _, err = t.pause(ctx); err != nil {
 		return err
 	}

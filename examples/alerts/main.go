@@ -71,7 +71,8 @@ func main() {
 	_, err = db.ExecContext(ctx, "CREATE TABLE IF NOT EXISTS alerts (card INT, spent INT)")
 	must(err)
 
-	in, err := sheaf.Open(ctx, sheaf.Config{State: backend.Disk(filepath.Join(dir, "state")), Epoch: 50 * time.Millisecond}, cards(db))
+	cfg := sheaf.Config{State: backend.Disk(filepath.Join(dir, "state")), Epoch: 50 * time.Millisecond}
+	in, err := sheaf.Open(ctx, cfg, cards(db))
 	must(err)
 	till, err := in.Resumable(ctx, "payments")
 	must(err)

@@ -19,7 +19,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/testkit/disktest"
 )
 
-// journals makes each app one process on a local disk, mostly with a journal of either mode. Its power fails again and again, and a sync may fail or hang.
+// journals makes each app one process on a local disk, mostly with a journal of either mode. Its power
+// fails again and again, and a sync may fail or hang.
 // Meanwhile callers ask what the keys hold, and no later answer may have less (I22).
 var journals = feature{"journal", func(r *pipeline) {
 	r.journals = true

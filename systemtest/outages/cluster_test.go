@@ -214,8 +214,10 @@ func (c *cluster) awaitBalance() {
 	c.t.Helper()
 	lacks := func(m *member) bool {
 		st := m.Status()
-		all := len(st.Members) == c.members && !slices.ContainsFunc(c.all, func(other *member) bool { return !m.counts(other) })
-		return !all || st.Moving > 0 || st.Restored < st.Owned || st.Owned == 0 || st.Standby.Loaded < st.Standby.Vnodes || c.both && st.Standby.Vnodes == 0
+		misses := slices.ContainsFunc(c.all, func(other *member) bool { return !m.counts(other) })
+		moves := st.Moving > 0 || st.Restored < st.Owned || st.Owned == 0
+		cold := st.Standby.Loaded < st.Standby.Vnodes || c.both && st.Standby.Vnodes == 0
+		return misses || moves || cold
 	}
 	for began := time.Now(); !c.static && slices.ContainsFunc(c.all, lacks); sleep(time.Second) {
 		if time.Since(began) > 2*time.Hour {

@@ -67,7 +67,8 @@ func withLargeChanges(begin fault) fault {
 func TestPauses(t *testing.T) {
 	sizes, n := []shape{{members: 3, megabytes: 10}}, 1
 	if *full {
-		sizes = append(sizes, shape{members: 8, megabytes: 10}, shape{members: 3, megabytes: 300}, shape{members: 8, megabytes: 300})
+		sizes = append(sizes, shape{members: 8, megabytes: 10})
+		sizes = append(sizes, shape{members: 3, megabytes: 300}, shape{members: 8, megabytes: 300})
 		n = 10
 	}
 	if *trials > 0 {
