@@ -3,6 +3,7 @@
 package outages_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -48,6 +49,11 @@ func TestSlowMemberIsNamedAndReturnsOnceItIsWell(t *testing.T) {
 				c.wantWarning(name, well...)
 				if until := stop().slowUntil(began); until > 20*time.Second || well[0].counts(victim) {
 					t.Errorf("%s: answers are slow for %v, want the member left out within 20 s", name, until)
+				}
+
+				all := well[0].Overview(c.t.Context()).Incidents
+				if c.moves(well[0], began) != 1 || !strings.Contains(fmt.Sprint(all), "stepped aside") {
+					t.Errorf("%s: got the incidents %v, want that it has stepped aside", name, all)
 				}
 
 				// An idle ledger is no reason for it to take over.

@@ -41,7 +41,9 @@ func routine(tool string) bool {
 
 func (e *Elastic) memberChanges(old, rec *backend.Record, add func(kind, instance, text string)) {
 	for i, m := range old.Assignment.Members {
-		if slices.Contains(rec.Assignment.Members, m) {
+		// The others have recorded this instance's own absence, at the record that began it. One that wakes up
+		// may have missed that record, so an overview would list the incident twice.
+		if slices.Contains(rec.Assignment.Members, m) || m == e.process.Self() {
 			continue
 		}
 		owned, role := ownedBy(old.Assignment, i), ""
@@ -53,6 +55,8 @@ func (e *Elastic) memberChanges(old, rec *backend.Record, add func(kind, instanc
 			add(local.IncidentMember, m.Instance, "has restarted")
 		case rec.Assignment.Index(m.Instance) >= 0: // one that closes leaves first
 			add(local.IncidentFailover, m.Instance, "was lost, and has started again"+role)
+		case e.signs.of(m).Aside && e.signs.of(m).fresh():
+			add(local.IncidentMember, m.Instance, "has stepped aside, since it is slow"+role)
 		case owned == 0 || listed.Leaving && listed.Incarnation == m.Incarnation:
 			add(local.IncidentMember, m.Instance, "has left"+role)
 		case e.config.Static != nil:
