@@ -87,7 +87,7 @@ func HoldupOf(c *CoordinatorRules) Holdup {
 // spares reports whether the cluster does without an instance that calls itself slow. Another member
 // must be able to take its vnodes, and each of its sources: a slow input is better than none.
 func (s *assigner) spares(slow MemberReport) bool {
-	if !slow.Slow {
+	if !slow.Slow || s.decidesVersion(slow.From) {
 		return false
 	}
 	standsIn := func(can func(MemberReport) bool) bool {
@@ -112,4 +112,20 @@ func (s *assigner) spares(slow MemberReport) bool {
 		}
 	}
 	return standsIn(func(MemberReport) bool { return true })
+}
+
+// decidesVersion reports whether other versions of the app would have the majority without the slow
+// instances, of which one is given. A delay is no reason to migrate the states.
+func (s *assigner) decidesVersion(slow vnode.Member) bool {
+	lead := 0
+	for _, report := range s.reports.newest {
+		switch {
+		case report.Leaving || report.storeless():
+		case !s.serves(report.From):
+			lead--
+		case !report.Slow:
+			lead++
+		}
+	}
+	return s.serves(slow) && lead < 0
 }

@@ -33,10 +33,11 @@ func must(t *testing.T, err error) {
 func sleep(d time.Duration) { <-time.After(d) }
 
 type (
-	// command pays into an account, or gives it so many bytes of ballast.
+	// command pays into an account, gives it so many bytes of ballast, or deletes it.
 	command struct {
 		Account string
 		Ballast int
+		Delete  bool
 	}
 	account struct {
 		Paid    int
@@ -53,6 +54,7 @@ type shape struct {
 	both      bool // it has cluster.standby and cluster.quick_suspicion
 	static    bool
 	change    func(*sheaf.Config)
+	version   int // of the app, for the members that start next
 }
 
 // member is one process.
@@ -61,6 +63,7 @@ type member struct {
 	id, address  string
 	self         vnode.Member
 	way          *way
+	disk         disktest.Disk
 	captureTakes atomic.Int64 // time to encode an account here
 }
 
@@ -150,7 +153,7 @@ func (c *cluster) open(i int) {
 	}
 	ctx := storehook.With(c.t.Context(), func(backend.Objects) backend.Objects { return m.way })
 	if cfg.State.Memory > 0 {
-		ctx = storehook.WithTables(ctx, storehook.Tables{Disk: new(disktest.Disk)})
+		ctx = storehook.WithTables(ctx, storehook.Tables{Disk: &m.disk})
 	}
 	var err error
 	m.instance, err = sheaf.Open(storehook.WithTransport(ctx, c.network.Open), cfg, c.app(m))
@@ -165,8 +168,13 @@ func (c *cluster) open(i int) {
 func (c *cluster) app(m *member) sheaf.App[string, command, account] {
 	return sheaf.App[string, command, account]{
 		Name: "bank", StateCodec: slowCodec{sheaf.CBOR[account](), m},
+		Version: c.version, Migrate: shortenBallast,
 		KeyOf: func(x command) string { return x.Account },
 		Update: func(t *sheaf.Turn, a *account, x command) error {
+			if x.Delete {
+				t.Delete()
+				return nil
+			}
 			if x.Ballast > 0 {
 				var seed [32]byte
 				copy(seed[:], x.Account)
@@ -180,6 +188,13 @@ func (c *cluster) app(m *member) sheaf.App[string, command, account] {
 			return nil
 		},
 	}
+}
+
+// shortenBallast is a migration that shows how often it has run.
+func shortenBallast(_ int, state []byte) (a account, err error) {
+	err = sheaf.CBOR[account]().Decode(state, &a)
+	a.Ballast = a.Ballast[:max(0, len(a.Ballast)-1)]
+	return a, err
 }
 
 const slowAccount = "1000"

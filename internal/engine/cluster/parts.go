@@ -54,7 +54,8 @@ type Parts struct {
 
 // New makes the parts. The instance runs alone until [Peers.Open] is called.
 func New(here local.Parts, cfg Config) Parts {
-	c := Parts{Config: cfg.Cluster, Asleep: newSuspension(), Plans: newPlans(here.Process), book: newAddressBook(here, cfg.Cluster)}
+	c := Parts{Config: cfg.Cluster, Plans: newPlans(here.Process), book: newAddressBook(here, cfg.Cluster)}
+	c.Asleep = newSuspension(cfg.Cluster.QuickSuspicion)
 	c.Signs = newSigns()
 	c.Peers = newPeers(here, cfg.Cluster, c.book, cfg.Sources)
 	c.Peers.traits, c.Peers.signs = cfg.Traits, c.Signs

@@ -353,7 +353,20 @@ func (p *Peers) forget(client vnode.Sender, w *vnode.View) {
 // isAlone reports whether no other instance is a member or connected to become one.
 func (p *Peers) isAlone() bool {
 	k := p.newest.Load()
-	return len(k.Rec.Assignment.Members) == 1 && k.Ours && !p.anyMember()
+	return len(k.Rec.Assignment.Members) == 1 && k.Ours && !p.anySuccessor()
+}
+
+// anySuccessor reports whether an instance is connected that may take over. One that has lost the store
+// may not. One that is only slower to reach it comes back once it hears that all members leave.
+func (p *Peers) anySuccessor() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, h := range p.up {
+		if last := p.signs.of(h.Member); !h.Client && (last.Storeless == "" || last.Compared) {
+			return true
+		}
+	}
+	return false
 }
 
 // DialNewMembers connects to the members that a record adds, at the addresses that it names.

@@ -29,7 +29,8 @@ type storeLag struct {
 
 	verdict  error         // why the others should do without this member; nil if they should not
 	bar      time.Duration // a check that is quicker speaks against the verdict
-	wellFrom time.Time     // begin of the first such check in a row; zero if the last was none
+	fairFrom time.Time     // begin of the first such check in a row; zero if the last was none
+	wellFrom time.Time     // the same, for checks that take at most half of bar
 	relapses uint          // verdicts that have ended lately
 	endedAt  time.Time     // when the last one ended
 
@@ -63,8 +64,8 @@ func (l *storeLag) compare(id string, took time.Duration, began time.Time) {
 	}
 	silent := fmt.Errorf("the store has not answered for %v", l.lag.Round(followerTick))
 	l.verdict = fmt.Errorf("%w, while a check at %s takes %v", cmp.Or(l.err, silent), id, took.Round(time.Millisecond))
-	l.bar = bar / 2
-	l.wellFrom = time.Time{}
+	l.bar = bar
+	l.fairFrom, l.wellFrom = time.Time{}, time.Time{}
 	if began.Sub(l.endedAt) > forgetRelapse {
 		l.relapses = 0
 	}
@@ -79,15 +80,29 @@ func (l *storeLag) checked(began, ended time.Time, err error) {
 	if err == nil {
 		l.since, l.lag = time.Time{}, 0
 	}
-	switch {
-	case l.verdict == nil:
-	case err != nil || l.took > l.bar:
-		l.wellFrom = time.Time{}
-	case l.wellFrom.IsZero():
-		l.wellFrom = began
-	case ended.Sub(l.wellFrom) >= verdictAfter<<min(l.relapses, maxRelapses):
+	if l.verdict == nil {
+		return
+	}
+
+	// A member whose checks are usually near the bar must return too, but after the longest wait.
+	fair := inARow(&l.fairFrom, err == nil && l.took <= l.bar, began, ended)
+	well := inARow(&l.wellFrom, err == nil && l.took <= l.bar/2, began, ended)
+	if well >= verdictAfter<<min(l.relapses, maxRelapses) || fair >= verdictAfter<<maxRelapses {
 		l.acquit(ended)
 	}
+}
+
+// inARow continues or ends a row of checks that has begun at from, and returns how long it is.
+func inARow(from *time.Time, continues bool, began, ended time.Time) time.Duration {
+	switch {
+	case !continues:
+		*from = time.Time{}
+	case from.IsZero():
+		*from = began
+	default:
+		return ended.Sub(*from)
+	}
+	return 0
 }
 
 // acquit ends the verdict.

@@ -12,13 +12,20 @@ import (
 type Suspension struct {
 	clock  *idleclock.Clock
 	began  time.Time
-	seen   atomic.Int64 // time of the newest tick, since began
+	limit  time.Duration // longest time between two ticks that is no suspension
+	seen   atomic.Int64  // time of the newest tick, since began
 	unsure atomic.Bool
 	over   time.Time // end of the newest suspension; used only by the follower
 	pauses pauses    // used only by the follower
 }
 
-func newSuspension() *Suspension { return &Suspension{} }
+// newSuspension takes the setting cluster.quick_suspicion, with which the others wait less for this process.
+func newSuspension(quick bool) *Suspension {
+	if quick {
+		return &Suspension{limit: quickSilence - followerTick}
+	}
+	return &Suspension{limit: silentDoubt}
+}
 
 // begin starts the clock, before any other goroutine looks at it.
 func (s *Suspension) begin(clock *idleclock.Clock) { s.clock, s.began = clock, clock.Now() }
@@ -28,7 +35,7 @@ func (s *Suspension) tick() (unsure bool) {
 	now := s.clock.Since(s.began)
 	gap := now - time.Duration(s.seen.Load())
 	s.pauses.ticked(gap)
-	if gap > silentDoubt {
+	if gap > s.limit {
 		s.unsure.Store(true) // before seen: current reads seen first
 		s.over = time.Now()
 	}
@@ -45,7 +52,7 @@ func (s *Suspension) searched(began time.Time) {
 
 // Current reports whether the process was not suspended, or has searched the ledger since.
 func (s *Suspension) Current() bool {
-	if s.clock.Since(s.began)-time.Duration(s.seen.Load()) > silentDoubt {
+	if s.clock.Since(s.began)-time.Duration(s.seen.Load()) > s.limit {
 		s.unsure.Store(true) // the next tick begins a search
 	}
 	return !s.unsure.Load()
