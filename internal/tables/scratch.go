@@ -92,6 +92,15 @@ func (p *Pool) Discard(v int, scratch *table.Table) {
 	}
 }
 
+// DiscardScratch frees the scratch table of a vnode whose slice is loaded anew, if it has one.
+func (p *Pool) DiscardScratch(v vnode.ID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if s := p.scratch[v]; s != nil {
+		s.done = true
+	}
+}
+
 // TooSmall returns the error of a start for which some scratch tables have found no room. It names
 // the room for these and all others.
 func (p *Pool) TooSmall(refused []*RoomError) error {

@@ -40,7 +40,7 @@ type source struct {
 	since  time.Time // when the pool got it
 	wanted bool      // at the last sweep
 	spare  bool      // the last sweep has found no use for it
-	done   bool      // a scratch table that a flush has replaced
+	done   bool      // a scratch table that a flush or a new slice has replaced
 }
 
 type sourceKey struct {

@@ -113,10 +113,14 @@ func (r *Reaches) Erases(v vnode.ID) bool {
 }
 
 // chainBytes estimates the stored bytes of a vnode.
-func chainBytes(rec *backend.Record, v vnode.ID) (n int64) {
+func chainBytes(rec *backend.Record, v vnode.ID) int64 { return bytesAbove(rec, v, 0) }
+
+// bytesAbove is chainBytes for the slices after an epoch.
+func bytesAbove(rec *backend.Record, v vnode.ID, e vnode.Epoch) (n int64) {
 	for _, i := range rec.Chain(v) {
-		s := &rec.Segments[i]
-		n += s.Live / int64(s.Vnodes.Len())
+		if s := &rec.Segments[i]; s.Through > e {
+			n += s.Live / int64(s.Vnodes.Len())
+		}
 	}
 	return n
 }

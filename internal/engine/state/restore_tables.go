@@ -76,7 +76,8 @@ func (s *Restorer) loadTables(
 	loaded = len(stored)
 	deltas, epochs := r.Deltas[:loaded:loaded], r.Epochs[:loaded:loaded]
 
-	// Make a scratch table of the later deltas, if they do not fit.
+	// Make a scratch table of the later deltas, if they do not fit. That of an earlier slice goes in any case.
+	s.pool.DiscardScratch(r.Vnode)
 	var scratch *table.Table
 	if !s.fits(slice, r.Deltas[loaded:]) {
 		receipts, err := table.Receipts(r.Deltas[loaded:]...)
@@ -157,10 +158,11 @@ func (s *Restorer) converter(older stateCodec) func(*table.Entry) ([]byte, error
 	}
 }
 
-// continues reports whether a record still has the stored tables of a slice that was loaded before.
+// continues reports whether a record still has the stored tables of a slice that was loaded before, and
+// whether its newer changes fit. They would all go into the memory, even those that are tables.
 func (x *prefetchedSlice) continues(rec *backend.Record, v vnode.ID) bool {
 	chain := rec.Chain(v)
-	if len(chain) < len(x.tables) {
+	if len(chain) < len(x.tables) || x.room > 0 && bytesAbove(rec, v, x.had.Epoch) > x.room {
 		return false
 	}
 	return slices.EqualFunc(x.tables, chain[:len(x.tables)], func(e vnode.Epoch, place int) bool {
