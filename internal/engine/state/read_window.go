@@ -13,13 +13,14 @@ import (
 // many reads at once would do the work of each, and answer none in time. So restores have a window of reads
 // in progress, which follows the time that they take for each MiB begun. It grows only after a round, which
 // has as many reads as fit into it: the first reads of a round are quick even if the store cannot take more.
+// If even a lone read is late, the store is slow whatever it gets, and only the time beyond that read's counts.
 const (
 	firstReads = 16
-	leastReads = 2
+	leastReads = 1
 	mostReads  = 512
 
 	readIsQuick = 300 * time.Millisecond  // a round of such reads quadruples the window
-	readIsFine  = 700 * time.Millisecond  // a round of these doubles it
+	readIsFine  = 700 * time.Millisecond  // a round of these doubles it, and a slower one adds a quarter
 	readIsLate  = 1500 * time.Millisecond // one of these halves it
 )
 
@@ -29,6 +30,7 @@ type readWindow struct {
 	size    int
 	running int
 	waiting []chan struct{} // oldest first; closed to admit
+	least   time.Duration   // time of a lone read that was late, or of a quicker one since
 
 	round   time.Time     // reads that began before say nothing about the present size
 	ended   int           // reads of this round
@@ -62,16 +64,33 @@ func (w *readWindow) enter(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// leave ends a read.
-func (w *readWindow) leave(began time.Time, bytes int) {
+// leave ends a read. One that has failed or was given up says nothing, unless it was late.
+func (w *readWindow) leave(began time.Time, bytes int, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	each := time.Since(began) / time.Duration(1+bytes>>20)
+	switch {
+	case err == nil:
+		w.judge(began, bytes)
+	case !began.Before(w.round) && time.Since(began)-w.least > readIsLate:
+		w.resize(w.size / 2)
+	}
+	w.running--
+	w.admit()
+}
+
+// judge takes a read that has succeeded. The caller holds the lock.
+func (w *readWindow) judge(began time.Time, bytes int) {
+	took := time.Since(began)
+	w.least = min(w.least, took)
+	each := (took - w.least) / time.Duration(1+bytes>>20)
 	if !began.Before(w.round) {
 		w.ended++
 		w.slowest = max(w.slowest, each)
 	}
 	switch {
+	case w.slowest > readIsLate && w.size == leastReads:
+		w.least = took
+		w.resize(2 * w.size)
 	case w.slowest > readIsLate:
 		w.resize(w.size / 2)
 	case w.ended < w.size:
@@ -82,10 +101,8 @@ func (w *readWindow) leave(began time.Time, bytes int) {
 	case w.slowest < readIsFine:
 		w.resize(2 * w.size)
 	default:
-		w.resize(w.size)
+		w.resize(w.size + max(1, w.size/4))
 	}
-	w.running--
-	w.admit()
 }
 
 // resize begins a round. The caller holds the lock.
@@ -118,6 +135,6 @@ func (o windowed) Get(ctx context.Context, key string, part backend.Range) ([]by
 	}
 	began := time.Now()
 	data, err := o.Objects.Get(ctx, key, part)
-	o.window.leave(began, len(data))
+	o.window.leave(began, len(data), err)
 	return data, err
 }
