@@ -59,6 +59,7 @@ func (s *spareCalls) put(a *asking) {
 // fires. The producer's lock guards them.
 type askers struct {
 	byVnode [][]*asking // each in the order of their positions
+	orphans vnode.Set   // vnodes that may have an orphaned call
 	count   int
 	timer   *time.Timer
 	ticking bool
@@ -124,7 +125,8 @@ func (all *askers) answered(r *vnode.Reply) (list *asking) {
 	if len(waiting) == 0 {
 		return nil
 	}
-	if len(r.Answers) == 0 && r.Sealed < waiting[0].position && !waiting[0].now && !isAnnouncement(r) {
+	news := len(r.Answers) > 0 || r.Sealed >= waiting[0].position || waiting[0].now || isAnnouncement(r)
+	if !news && !all.orphans.Has(r.Vnode) {
 		return nil // many may wait, and most replies say nothing to them
 	}
 	all.drop(r.Vnode, func(a *asking) bool {
@@ -134,7 +136,25 @@ func (all *askers) answered(r *vnode.Reply) (list *asking) {
 		a.next, list = list, a
 		return true
 	})
+	orphaned := func(a *asking) bool { return a.orphaned }
+	if all.orphans.Has(r.Vnode) && !slices.ContainsFunc(all.byVnode[r.Vnode], orphaned) {
+		all.orphans.Remove(r.Vnode)
+	}
 	return list
+}
+
+// orphan ends the grace of the calls whose vnodes have lost their owner without a plan.
+func (all *askers) orphan(stayed func(vnode.ID) bool) {
+	for v, waiting := range all.byVnode {
+		if len(waiting) == 0 || stayed(vnode.ID(v)) {
+			continue
+		}
+		all.orphans.Add(vnode.ID(v))
+		for _, a := range waiting {
+			a.orphaned = true
+			a.lookIfLost()
+		}
+	}
 }
 
 // wakeAll ends a list of answered calls. The producer's lock should be free, since most callers ask

@@ -99,3 +99,22 @@ func TestACallHearsThatItsProducerHasEnded(t *testing.T) {
 		}
 	})
 }
+
+// The new owner may hand the vnode over by a plan, and then the next one may report the seal first.
+func TestCallHasItsGraceAgainOnceANewOwnerHasAppliedItsEvent(t *testing.T) {
+	all := newAskers(1, func() {})
+	defer all.timer.Stop()
+	calls := []*asking{{position: 1, woken: make(chan bool, 2)}, {position: 2, woken: make(chan bool, 2)}}
+	for _, a := range calls {
+		all.add(a)
+	}
+	all.orphan(func(vnode.ID) bool { return false })
+	for i, a := range calls {
+		if !a.orphaned {
+			t.Errorf("call %d has its grace before its event is applied", i)
+		}
+		if all.answered(&vnode.Reply{Kind: vnode.Took, Applied: a.position}); a.orphaned {
+			t.Errorf("call %d has no grace after its event is applied", i)
+		}
+	}
+}
