@@ -149,6 +149,9 @@ func newDealing(t *testing.T, vnodes int) *dealing {
 	d := &dealing{dealer: newDealer(partsOf(m).Sources.target, nil, nil), member: m}
 	d.stream = d.rules.Begin("s", "")
 	m.Sent = func(message any) {
+		if small, is := message.(SmallBatch); is {
+			message = small.Message
+		}
 		b := message.(*vnode.Batch[int])
 		d.sent = append(d.sent, b.Vnode)
 		b.Owner.Finish(b)
