@@ -85,6 +85,9 @@ func (i *inbound) received(from remote.Hello, frame []byte, done func()) error {
 
 // receivedBundle calls done once each part is finished.
 func (i *inbound) receivedBundle(from remote.Hello, frame []byte, done func()) error {
+	if from.Client { // it deals no source and owns no vnode
+		return wire.ErrMalformed
+	}
 	parts, err := wire.Unbundle(frame)
 	if err != nil {
 		return err
