@@ -55,3 +55,12 @@ func ExampleResolveClaims() {
 	// static ownership: vnodes 90-99: claimed by two members: take them out of one list (node-0, node-1)
 	// static ownership: vnodes 255: claimed by no member: add them to a list, or omit vnodes in one config (node-0, node-1)
 }
+
+// Each key of a configuration file is a field of the result.
+func ExampleDisk() {
+	dir := "/var/lib/orders"
+	state := backend.Disk(dir)
+	state.MustExist = true
+	fmt.Println(state.Backend, state.FastReplies, state.Validate())
+	// Output: local true <nil>
+}

@@ -24,6 +24,9 @@ func dealtOneEvent(t *testing.T) (*dealing, *sentCounts) {
 	d.out.pacer = newPacer(d.system, d.process, d.events)
 	d.member.Cluster.Coordinator.PointTo("b")
 	d.member.Sent = func(message any) {
+		if small, is := message.(SmallBatch); is {
+			message = small.Message
+		}
 		switch m := message.(type) {
 		case protocol.IdleLanes:
 			sent.idle++

@@ -175,6 +175,9 @@ func (n *Network) Isolate(instance string) (heal func()) {
 // still call its instance.
 func (n *Network) Suspend(address string) (resume func()) {
 	t, over := n.at(address), make(chan struct{})
+	if t == nil { // the process has ended
+		return func() {}
+	}
 	t.suspended.Store(&over)
 	heal := n.Isolate(t.self().Member.Instance)
 	return func() {
