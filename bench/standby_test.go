@@ -35,6 +35,14 @@ func tellWarmth(st sheaf.Status, before bool) bool {
 //     vnode running, without and with the setting.
 //   - warm/cold: their ratio.
 func BenchmarkStandby(b *testing.B) {
+	store := "directory"
+	if server := servertest.Servers()[0]; os.Getenv(server.Variable) != "" {
+		store = server.Name
+	}
+	b.Run(store, benchStandby)
+}
+
+func benchStandby(b *testing.B) {
 	var cold, warm float64
 	for b.Loop() {
 		cold, warm = killsCost(b, false), killsCost(b, true)

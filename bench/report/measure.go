@@ -30,7 +30,7 @@ func suites(quick bool, rounds int, own, peers []string) []suite {
 		short := []string{"-test.benchtime=1x", "-test.short"}
 		compared.args, compared.rounds, longer.args = short, 1, short
 	}
-	operated := suite{"bench", []string{"Lifecycle", "Watched"}, full, 1}
+	operated := suite{"bench", []string{"Lifecycle", "Watched", "Standby"}, full, 1}
 	lean := suite{"bench", []string{"Memory", "Lean", "Nexmark", "TimerBurst", "CallBacklog", "BusyCluster"}, full, 1}
 	costs := suite{"bench", []string{"Cost"}, full, 1}
 	named := slices.Concat(longer.benchmarks, operated.benchmarks, lean.benchmarks, costs.benchmarks)
@@ -143,7 +143,11 @@ func build(ctx context.Context, chosen []suite, dir string) (map[string]string, 
 			continue
 		}
 		binary := filepath.Join(dir, fmt.Sprint(len(binaries), ".test"))
-		err := command(ctx, s.folder, os.Stdout, "go", "test", "-c", "-o", binary, ".").Run()
+		args := []string{"test", "-c", "-o", binary}
+		if strings.HasPrefix(s.folder, "systemtest/") {
+			args = append(args, "-tags", "slow")
+		}
+		err := command(ctx, s.folder, os.Stdout, "go", append(args, ".")...).Run()
 		if err != nil {
 			return nil, fmt.Errorf("build the benchmarks in %s: %w", s.folder, err)
 		}
