@@ -29,17 +29,18 @@ const (
 
 // attemptTiming decides when an attempt is opened, and how long it may take.
 type attemptTiming struct {
-	interval time.Duration // between the openings of two attempts
-	timeout  time.Duration // of an attempt, before any doubling
-	wakes    bool          // the app has wake-ups
-	open     *attempt      // nil if there is none
-	number   uint64        // highest attempt number ever opened
-	due      time.Duration // from when the next attempt may be opened without a hurry
-	backoff  uint          // how often the time-out is doubled; 0 after a seal
-	waits    time.Duration // when the first attempt since the last seal was opened; 0 before that
-	stalled  bool          // no seal is in sight, see abort; false again after a seal
-	wanted   bool          // an epoch is needed that no open attempt provides
-	hurry    bool          // the next wanted epoch is opened without waiting for interval
+	interval time.Duration       // between the openings of two attempts
+	timeout  time.Duration       // of an attempt, before any doubling
+	wakes    bool                // the app has wake-ups
+	open     *attempt            // nil if there is none
+	spare    map[string]CutNamed // the emptied cuts of the last sealed attempt, which grow with the sources
+	number   uint64              // highest attempt number ever opened
+	due      time.Duration       // from when the next attempt may be opened without a hurry
+	backoff  uint                // how often the time-out is doubled; 0 after a seal
+	waits    time.Duration       // when the first attempt since the last seal was opened; 0 before that
+	stalled  bool                // no seal is in sight, see abort; false again after a seal
+	wanted   bool                // an epoch is needed that no open attempt provides
+	hurry    bool                // the next wanted epoch is opened without waiting for interval
 }
 
 // begin opens an attempt with the next number, based on the newest record. Its seal carries out the
@@ -48,13 +49,18 @@ func (t *attemptTiming) begin(rec *backend.Record, plan *Plan, bases bool, now t
 	// An attempt's number becomes that of its epoch. The record may name a higher one than this
 	// coordinator has used, since a round of erasing can raise High.
 	t.number = max(t.number, rec.High) + 1
+	cuts := t.spare
+	t.spare = nil
+	if cuts == nil {
+		cuts = make(map[string]CutNamed, len(rec.Assignment.Sources))
+	}
 	t.open = &attempt{
 		id:       vnode.Attempt{Term: rec.Term, Number: t.number, Version: rec.Assignment.Version},
 		hurried:  t.hurry,
 		opened:   now,
 		deadline: now + t.timeout<<t.backoff,
 		latest:   now + max(t.timeout<<maxBackoff, ampleTime),
-		cuts:     make(map[string]CutNamed, len(rec.Assignment.Sources)),
+		cuts:     cuts,
 		captures: map[vnode.ID]*captured{},
 		accepted: map[string]vnode.Millis{},
 		plan:     plan,
@@ -71,6 +77,8 @@ func (t *attemptTiming) begin(rec *backend.Record, plan *Plan, bases bool, now t
 
 // sealed ends the open attempt with its seal.
 func (t *attemptTiming) sealed() {
+	t.spare = t.open.cuts
+	clear(t.spare)
 	t.open = nil
 	t.backoff = 0
 	t.waits = 0
