@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/sheaf-go/sheaf/backend/recordpb"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
@@ -19,6 +20,8 @@ import (
 // its text. The object has the frame of a record, with the magic "SHEAFSHP" and that text in a zstd
 // frame as its body. The last lines of a stored shape, on its migration and the earlier programs, stay
 // in the record: a program does not know them before it has read that.
+//
+// The shape of the events that entities send lists the same commands. A record has one line in their place.
 //
 // The object is durable before a record names it. It is never deleted, so no writer can race with
 // collection. If it is lost or damaged, the program that has this shape writes it again. Neither the
@@ -35,6 +38,38 @@ type shape struct {
 	text   string
 	digest Digest
 	object []byte
+
+	commands string // the lines of text that describe them; empty if there are none
+}
+
+// sameCommands stands in a record for the commands of its shape.
+const sameCommands = "<the commands of the states>"
+
+func newShape(text string, digest Digest, object []byte) *shape {
+	_, commands, _ := codec.CutCommands(text)
+	return &shape{text: text, digest: digest, object: object, commands: commands}
+}
+
+// takeFrom leaves in a packed record only what this shape lacks.
+func (x *shape) takeFrom(m *recordpb.Record) {
+	m.Identity.StateShape = m.GetIdentity().GetStateShape()[len(x.text):]
+	m.Identity.StateShapeDigest = x.digest[:]
+	if m.GetSent() != nil {
+		m.Sent.Shape = x.withoutCommands(m.GetSent().GetShape())
+	}
+	if m.GetJournal() != nil {
+		m.Journal.EventShape = x.withoutCommands(m.GetJournal().GetEventShape())
+	}
+}
+
+// withoutCommands runs for each record, so it compares the commands and does not search for them.
+func (x *shape) withoutCommands(events string) string {
+	firstLine, _, _ := strings.Cut(x.commands, "\n")
+	begin := strings.Index(events, firstLine)
+	if x.commands == "" || begin < 0 || !strings.HasPrefix(events[begin:], x.commands) {
+		return events
+	}
+	return events[:begin] + sameCommands + events[begin+len(x.commands):]
 }
 
 func shapeKey(d Digest) string { return layout.Shape + hex.EncodeToString(d[:]) }
@@ -88,8 +123,8 @@ func (c *recordCodec) learn(stored string) *shape {
 	if x := c.shapes.find(func(x *shape) bool { return x.text == text }); x != nil {
 		return x
 	}
-	x := &shape{text: text, digest: sha256.Sum256([]byte(text))}
-	x.object, _ = closeFrame(c.zip.EncodeAll([]byte(text), openFrame(shapeMagic, layout.Level8, 0)))
+	object, _ := closeFrame(c.zip.EncodeAll([]byte(text), openFrame(shapeMagic, layout.Level8, 0)))
+	x := newShape(text, sha256.Sum256([]byte(text)), object)
 	c.shapes.add(x)
 	return x
 }
@@ -105,7 +140,7 @@ func (c *recordCodec) readShape(key string, object []byte) (*shape, error) {
 	if err != nil || shapeKey(digest) != key {
 		return nil, corrupt(key, "it does not have the text that its name stands for")
 	}
-	return &shape{text: string(text), digest: digest, object: slices.Clone(object)}, nil
+	return newShape(string(text), digest, slices.Clone(object)), nil
 }
 
 // takeShape gives a decoded record the shape that it lacks, from the object of that.
@@ -122,6 +157,9 @@ func (c *recordCodec) takeShape(r *Record, object []byte) error {
 // putInto completes a record that has only the remarks of this shape.
 func (x *shape) putInto(r *Record) {
 	r.Identity.StateShape = x.text + r.Identity.StateShape
+	for _, events := range []*string{&r.Sent.Shape, &layout.JournalOf(r).Sent.Shape} {
+		*events = strings.Replace(*events, sameCommands, x.commands, 1)
+	}
 	r.lacks = Digest{}
 }
 

@@ -191,3 +191,26 @@ func TestCollectionNeedsNoShape(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordDoesNotRepeatTheCommandsForItsEvents(t *testing.T) {
+	t.Parallel()
+	var commands []string
+	for n := range 300 {
+		commands = append(commands, fmt.Sprintf("(command%d.Field%d\tint", n, n*n*7919))
+	}
+	same := strings.Join(commands, "\n")
+	for lines, most := range map[string]int{same: 600, strings.Join(commands[1:], "\n"): 1 << 20} {
+		s, events := newShaped(t, layout.Level8), ".Key\tstring\n"+lines+"\nz\tint"
+		s.amend(func(next *backend.Record) {
+			next.Identity.StateShape = ".Count\tint\n" + same
+			*layout.JournalOf(next) = layout.Journal{ID: 1, Sent: layout.SentType{Sends: true, Shape: events}}
+		})
+		object, err := s.objects.Get(t.Context(), layout.Record(s.newest.Seq), backend.Range{})
+		s.must(err)
+		_, read, err := backend.OpenReader(t.Context(), s.objects)
+		s.must(err)
+		if got := layout.JournalOf(read).Sent.Shape; got != events || len(object) > most {
+			t.Errorf("got a record of %d bytes with the events %.80q, want at most %d", len(object), got, most)
+		}
+	}
+}

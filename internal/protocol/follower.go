@@ -159,8 +159,10 @@ func (f *FollowerRules) Doubt() []FollowerEffect {
 	return f.step()
 }
 
-// SearchNow is [FollowerRules.Doubt] without the pause after the last search.
+// SearchNow is [FollowerRules.Doubt] without the pause after the last search, for a coordinator that is
+// unusually silent. What it finds is older than a suspicion that may follow, and so does not put that off.
 func SearchNow(f *FollowerRules) []FollowerEffect {
+	f.early = true
 	f.search.nextAt = f.now
 	return f.Doubt()
 }
@@ -197,9 +199,10 @@ func (f *FollowerRules) Searched(rec *backend.Record) []FollowerEffect {
 	if !f.leading {
 		f.search.silentAt = f.search.nextAt
 	}
-	if f.role.Elects != nil {
+	if f.role.Elects != nil && !f.early {
 		f.proveAt = f.now + f.role.Elects.Turn
 	}
+	defer func() { f.early = false }()
 	if rec == nil {
 		f.proveAt, f.search.silentAt = f.search.nextAt, f.search.nextAt
 		return nil

@@ -54,7 +54,7 @@ func (c *cluster) callers(perSecond float64, through []*member) (stop func() cal
 func (c *cluster) pay(through *member, to string) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), 2*time.Minute)
 	defer cancel()
-	once := sheaf.Once{ID: fmt.Sprint(c.requests.Add(1)), Keep: 10 * time.Minute}
+	once := sheaf.Once{ID: fmt.Sprint(c.requests.Add(1)), Keep: time.Minute}
 	var err error
 	for range 10 {
 		if _, err = sheaf.AskOnce[int](ctx, through.instance, once, command{Account: to}); err == nil {
