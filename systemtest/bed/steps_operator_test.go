@@ -320,7 +320,8 @@ func (f *fair) mendAll() {
 // next process tries it at once.
 func (f *fair) restartIfResting(sealed *sealedFair) {
 	rests := func(x pending.Item) bool { return x.Head.Costly > 0 }
-	if slices.ContainsFunc(sealed.items, rests) && time.Since(f.restarted) > 45*time.Second {
+	whole := len(f.opened()) == len(f.members) // a static cluster closes only with all its members
+	if whole && slices.ContainsFunc(sealed.items, rests) && time.Since(f.restarted) > 45*time.Second {
 		f.tracef("ADVICE restart")
 		f.stopAll((*process).terminate)
 		f.startAll()
