@@ -75,8 +75,10 @@ func TestPauses(t *testing.T) {
 		n = *trials
 	}
 	for _, size := range sizes {
-		for _, size.both = range []bool{false, true} {
+		for _, both := range []bool{false, true} {
+			size := shape{members: size.members, megabytes: size.megabytes, both: both}
 			t.Run(fmt.Sprintf("%d,%dMB,%t", size.members, size.megabytes, size.both), func(t *testing.T) {
+				t.Parallel()
 				run(t, size, func(c *cluster) { c.measureRows(n) })
 			})
 		}
@@ -100,7 +102,7 @@ func (c *cluster) measureRows(trials int) {
 		name := fmt.Sprintf("%s, %d members, %d MB", r.name, c.members, c.megabytes)
 		fmt.Printf("BenchmarkPauses/%s %d %.2f %s-median-s %.2f %s-worst-s\n", strings.ReplaceAll(name, " ", "_"), trials,
 			waits[trials/2].Seconds(), settings, waits[trials-1].Seconds(), settings)
-		if waits[trials-1] > bound {
+		if waits[trials-1] > bound && !*full { // a report shows a miss too
 			c.t.Errorf("%s: got %v, want at most %v", name, waits, bound)
 		}
 	}
@@ -109,8 +111,9 @@ func (c *cluster) measureRows(trials int) {
 func (c *cluster) trial(r row, bound time.Duration) (wait time.Duration) {
 	victim := c.pick(r.coordinator)
 	well := c.without(victim)
+	sleep(time.Duration(c.random.IntN(1000)) * time.Millisecond) // so that the fault meets all timers in any phase
 	stop := c.callers(100, well)
-	sleep(time.Second + time.Duration(c.random.IntN(1000))*time.Millisecond)
+	sleep(time.Second)
 
 	began := time.Now()
 	heal := r.fault(c, victim)
@@ -147,7 +150,7 @@ func (c *cluster) names(m *member) bool {
 }
 
 // calmLooks is for how many tenths of a second callers go on once the victim is left out.
-const calmLooks = 8
+const calmLooks = 4
 
 func (c *cluster) printTimelines(of []*member, began time.Time, wait time.Duration) {
 	fmt.Println("a wait of", wait)

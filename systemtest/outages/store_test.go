@@ -32,6 +32,9 @@ func newWay(objects backend.Objects) *way {
 	return &way{Objects: objects, link: make(chan struct{}, 1)}
 }
 
+// ReadsDurable says what the store of a bucket says; see layout.ReadsDurable.
+func (*way) ReadsDurable() bool { return true }
+
 // close lets requests hang.
 func (w *way) close() (open func()) {
 	opened := make(chan struct{})
