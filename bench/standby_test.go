@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"gocloud.dev/blob"
+
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/testkit/servertest"
@@ -28,8 +30,8 @@ func tellWarmth(st sheaf.Status, before bool) bool {
 
 // BenchmarkStandby measures what the setting cluster.standby saves after a kill -9. It runs the cluster
 // of BenchmarkFailover twice, with and without the setting, at 2,000 events a second. The state has
-// 20 MB, and 300 MB with -full. It is in a directory, or in an S3 server if .ci/servers has started one
-// and the build has the tag cloud. Of four kills, two are of the coordinator.
+// 20 MB, and 300 MB with -full. It is in a directory, or in an S3 server if .ci/servers has started one,
+// which needs the build tag cloud. Of four kills, two are of the coordinator.
 //
 //   - cold ms, warm ms: the median time from the kill until the next checkpoint is committed with every
 //     vnode running, without and with the setting.
@@ -38,6 +40,9 @@ func BenchmarkStandby(b *testing.B) {
 	store := "directory"
 	if server := servertest.Servers()[0]; os.Getenv(server.Variable) != "" {
 		store = server.Name
+		if !blob.DefaultURLMux().ValidBucketScheme("s3") {
+			b.Fatalf("%s is set, so build with -tags cloud", server.Variable)
+		}
 	}
 	b.Run(store, benchStandby)
 }
