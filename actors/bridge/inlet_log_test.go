@@ -52,7 +52,10 @@ func TestMessageIsSealedWholeWhateverItsParserMakesOfIt(t *testing.T) {
 			inlet := r.inlet()
 			producer := f.start(t, r.system, inlet)
 			<-time.After(3 * time.Second)
-			cut := r.in.Cuts()[0].At
+			var cut uint64 // the first epoch may wait for more of the slow key's events than fit into a life
+			for _, c := range r.in.Cuts() {
+				cut = c.At
+			}
 			if cut%65536 != 0 {
 				t.Errorf("life %d: the cut %d lies inside a message", life, cut)
 			}

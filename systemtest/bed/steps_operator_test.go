@@ -126,7 +126,7 @@ func (f *fair) deploy() {
 }
 
 // tryBadRelease stops the members, and checks a release that gives first steps other fields. It must
-// be refused just if a sound holder has such a step.
+// be refused just if a sound holder has such a step, and no operator has ordered its end.
 func (f *fair) tryBadRelease() {
 	if f.local != nil {
 		return // its journal may have other holders than its record
@@ -148,7 +148,10 @@ func (f *fair) tryBadRelease() {
 	cfg.State.URL = (&url.URL{Scheme: "file", Path: f.folder}).String() // no reader takes a store in memory
 	ctx := storehook.With(f.over, func(backend.Objects) backend.Objects { return f.place })
 	verdict, err := sheaf.Check(ctx, cfg, f.app(bad, nil))
-	want := slices.ContainsFunc(sealed.items, hasFirstTaking)
+	want := slices.ContainsFunc(sealed.items, func(x pending.Item) bool {
+		ends := func(o steer.Order) bool { return o.Key == x.Key && o.Item == x.ID() }
+		return hasFirstTaking(x) && !slices.ContainsFunc(steer.Of(sealed.record).Orders, ends)
+	})
 	refused := verdict.Refusal != nil && strings.Contains(verdict.Refusal.Error(), "cannot follow")
 	f.tracef("OPERATION check a bad release: %v, %v", verdict.Refusal, err)
 	if err != nil || refused != want {
