@@ -67,7 +67,7 @@ func (c *recordCodec) encodeBare(r *Record) ([]byte, Digest, error) {
 	defer packRooms.Put(room)
 	m := packRecord(r, room)
 	if x := c.shapeOf(r); x != nil {
-		x.takeFrom(m)
+		leaveOutShape(m, x)
 	}
 	body, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(room.body[:0], m)
 	room.body = body

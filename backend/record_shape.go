@@ -50,8 +50,9 @@ func newShape(text string, digest Digest, object []byte) *shape {
 	return &shape{text: text, digest: digest, object: object, commands: commands}
 }
 
-// takeFrom leaves in a packed record only what this shape lacks.
-func (x *shape) takeFrom(m *recordpb.Record) {
+// leaveOutShape leaves in a packed record only what its shape lacks. As a method, it would make each program
+// compile parts of package recordpb.
+func leaveOutShape(m *recordpb.Record, x *shape) {
 	m.Identity.StateShape = m.GetIdentity().GetStateShape()[len(x.text):]
 	m.Identity.StateShapeDigest = x.digest[:]
 	if m.GetSent() != nil {

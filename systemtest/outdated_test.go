@@ -41,7 +41,7 @@ func TestMemberThatMeetsANewerFormatEnds(t *testing.T) {
 		virtually(t, func(t *testing.T, c *virtualCluster) {
 			in := c.newcomers("n0")[0]
 			p := producer(t, in, "desk")
-			quiet(time.Minute)
+			quiet(65 * time.Second) // between two searches, of which one would find the record before the event
 			appendNewerRecord(t, c.s.objects, in.Status().Record)
 			send(t, p, event{Key: "a", Add: 1})
 			wantOutdated(t, in)
