@@ -28,7 +28,8 @@ func TestStarvedClusterDoesNotFlap(t *testing.T) {
 	m.startAll()
 	last := m.must("three members", func(rec *backend.Record) bool { return len(rec.Assignment.Members) == 3 })
 	for range 4 {
-		defer proctest.Start(t, exec.CommandContext(t.Context(), "sh", "-c", "while :; do :; done")).Kill()
+		loop := proctest.Start(t, exec.CommandContext(t.Context(), "sh", "-c", "while :; do :; done"))
+		t.Cleanup(func() { loop.Kill() })
 	}
 
 	first, moves, until := last, 0, time.Now().Add(*starveFlag)

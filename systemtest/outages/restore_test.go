@@ -39,7 +39,7 @@ func newObjects(t *testing.T) backend.Objects {
 func TestOverlappingDeployPausesForAboutTenRequests(t *testing.T) {
 	t.Parallel()
 	for _, takes := range []time.Duration{100 * time.Millisecond, 500 * time.Millisecond} {
-		for _, age := range []time.Duration{20, 47, 60, 333} {
+		for _, age := range []int{20, 47, 60, 333} {
 			synctest.Test(t, func(t *testing.T) {
 				bucket := newWay(newObjects(t))
 				bucket.extra.Store(int64(takes - requestTakes))
@@ -54,7 +54,7 @@ func TestOverlappingDeployPausesForAboutTenRequests(t *testing.T) {
 						at = time.Now()
 					}
 				}()
-				sleep(age * takes)
+				sleep(time.Duration(age) * takes)
 				_, err := sheaf.Ask[int](t.Context(), single(t, bucket), command{Account: "0"})
 				must(t, err)
 				first := time.Now()

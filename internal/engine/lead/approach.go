@@ -59,7 +59,7 @@ func (l *Leading) approach(ctx context.Context, rec *backend.Record) (*backend.R
 const (
 	recordsAtOnce = 16 // that a process reads to catch up with a busy ledger
 	catchUpRounds = 8
-	recordsAhead  = 3  // the same, to keep up
+	recordsAhead  = 3 // the same, to keep up
 
 	// A busy coordinator looks for a yield hint once a second, and then still seals its open attempt.
 	pauseWithin   = 1500 * time.Millisecond
