@@ -32,6 +32,7 @@ func releasesOf(part string) ([]release, error) {
 		{"v0.3.0", allParts()},
 		{"v0.4.0", allParts()},
 		{"v0.5.0", allParts()},
+		{"v0.6.0", allParts()},
 	} {
 		if !slices.Contains(r.parts, part) {
 			continue

@@ -52,6 +52,13 @@ func TestReleasedFramesChangeOnlyWithTheFormat(t *testing.T) {
 }
 
 func recode(w coder, frame []byte) ([]byte, error) {
+	if wire.IsBundle(frame) {
+		parts, err := wire.Unbundle(frame)
+		if err != nil {
+			return nil, err
+		}
+		return bundleOf(parts...).Append(nil)
+	}
 	message, err := w.decode(frame)
 	if err != nil {
 		return nil, err
@@ -59,14 +66,25 @@ func recode(w coder, frame []byte) ([]byte, error) {
 	return w.encode(message)
 }
 
-// writeFrames saves the frames of the golden file, a record, and each control message with all its
-// fields set.
+func bundleOf(parts ...[]byte) wire.Bundle {
+	bundle := wire.Bundle{Limit: 1 << 20}
+	for _, part := range parts {
+		bundle.Parts = append(bundle.Parts, textPart{text: string(part)})
+	}
+	return bundle
+}
+
+// writeFrames saves the frames of the golden file, a bundle, a record, and each control message with
+// all its fields set.
 func writeFrames(t *testing.T, dir string) {
 	w := newWire(t)
 	frames := map[string][]byte{}
 	for i, frame := range wireFrames(t, w) {
 		frames[fmt.Sprintf("golden frame %02d", i+1)] = frame
 	}
+	bundle, err := bundleOf(wireFrames(t, w)[:2]...).Append(nil)
+	releasetest.Must(t, err)
+	frames["bundle"] = bundle
 	for _, message := range append(filledMessages(), releasedRecord(t)) {
 		frame, err := w.encode(message)
 		releasetest.Must(t, err)
@@ -106,6 +124,7 @@ func filledMessages() []any {
 		filled[wire.Answer](),
 		filled[wire.CaptureFailed](),
 		filled[wire.Cuts](),
+		filled[wire.FullQueues](),
 		filled[wire.Halt](),
 		filled[wire.Heartbeat](),
 		filled[wire.Inputs](),

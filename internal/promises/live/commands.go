@@ -35,6 +35,7 @@ func archives() map[string]string {
 		"journal":  "v0.3.0/meters-journal.zip",
 		"sagas":    "v0.4.0/sagas-tables.zip",
 		"club":     "v0.5.0/club-memory.zip",
+		"workshop": "v0.6.0/workshop-memory.zip",
 	}
 }
 
@@ -100,6 +101,11 @@ func commandLines() []string {
 		"sheaf pending --list --json --state club/store",
 		"sheaf erase --json --state club/store --dry-run",
 		"sheaf restore --json --from club/backups --state club/restored",
+		"sheaf erase --json --state club/store --cancel",
+		"sheaf inspect --json --state workshop/store",
+		"sheaf pending --json --state workshop/store --oldest 100",
+		"sheaf pending --list --json --state workshop/store",
+		"sheaf export --raw --state workshop/store",
 	}
 }
 

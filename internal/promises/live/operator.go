@@ -47,9 +47,10 @@ func withStuckSaga(ctx context.Context, use func(stuckSaga) error) (err error) {
 	transfer := func(context.Context, string, *Payout) error {
 		return entity.RetryAfter(errSinkDown, time.Hour)
 	}
-	app := entity.NewApp[kinds]("payouts", entity.History(10, time.Hour), saga.New(time.Hour,
+	parts := append(partsOfHolds(), entity.History(10, time.Hour), saga.New(time.Hour,
 		saga.Wait[Payout]("approval", time.Hour, "Approver"),
 		saga.Call("transfer", transfer, nil, entity.CallLimits{})))
+	app := entity.NewApp[kinds]("payouts", parts...)
 	unseen, _ := observer.New(zap.WarnLevel) // without a log, actions would be printed
 	in, err := sheaf.Open(ctx, sheaf.Config{State: backend.Local(store), Log: zap.New(unseen)}, app)
 	if err != nil {
@@ -65,7 +66,7 @@ func withStuckSaga(ctx context.Context, use func(stuckSaga) error) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := s.awaitFailure(ctx); err != nil {
+	if err := s.awaitStuck(ctx, "Payout/stuck"); err != nil {
 		return err
 	}
 	return use(s)
@@ -75,26 +76,30 @@ func (s stuckSaga) monitor(operator monitor.Operator) http.Handler {
 	return monitor.Handler(s.in, monitor.Options{States: true, Operator: operator})
 }
 
-// awaitFailure waits until the monitor lists the call as stuck.
-func (s stuckSaga) awaitFailure(ctx context.Context) error {
-	shown := site{handler: s.monitor(nil)}
-	for !strings.Contains(shown.serve(ctx, gets("stuck")[0]).Body.String(), "Payout/stuck") {
+// asAnn lets each request act as an operator.
+func asAnn(*http.Request) (string, bool) { return "ann", true }
+
+// awaitStuck waits until the route stuck shows a text to an operator.
+func (s stuckSaga) awaitStuck(ctx context.Context, text string) error {
+	shown := site{handler: s.monitor(monitor.OperatorFunc(asAnn))}
+	for !strings.Contains(shown.serve(ctx, gets("stuck")[0]).Body.String(), text) {
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("wait for the saga to be stuck: %w", ctx.Err())
+			return fmt.Errorf("wait for the route stuck to show %s: %w", text, ctx.Err())
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
 	return nil
 }
 
+func action(name, media, body string) request {
+	return request{name: "POST /action " + name, method: http.MethodPost, path: "action", media: media, body: body}
+}
+
 // addOperatorRoutes adds the facts of the monitor's routes for entities.
 func addOperatorRoutes(ctx context.Context, facts surface.Facts) error {
 	reads := gets("stuck", "entity?key=Payout/stuck", "entity?key=Payout/waits", "entity?key=Payout/none",
 		"entity", "entities?id=stuck", "entities?kind=Payout")
-	action := func(name, media, body string) request {
-		return request{name: "POST /action " + name, method: http.MethodPost, path: "action", media: media, body: body}
-	}
 	const media = "application/json"
 	actions := []request{
 		action("signal", media, `{"ID":"1","Verb":"signal","Key":"Payout/waits","Target":"approval"}`),
@@ -108,8 +113,7 @@ func addOperatorRoutes(ctx context.Context, facts surface.Facts) error {
 		action("as text/plain", "text/plain", "{}"),
 	}
 	return withStuckSaga(ctx, func(s stuckSaga) error {
-		ann := monitor.OperatorFunc(func(*http.Request) (string, bool) { return "ann", true })
-		operated := site{facts, "monitor of entities", s.monitor(ann), nil}
+		operated := site{facts, "monitor of entities", s.monitor(monitor.OperatorFunc(asAnn)), nil}
 		readOnly := site{facts, "monitor without Operator", s.monitor(nil), nil}
 		return errors.Join(
 			operated.add(ctx, reads),
@@ -121,12 +125,16 @@ func addOperatorRoutes(ctx context.Context, facts surface.Facts) error {
 
 // addLinesOfOperators adds the output of the commands that need a running app of entities.
 func (s shell) addLinesOfOperators(ctx context.Context, app stuckSaga) error {
+	if err := app.hold(ctx); err != nil {
+		return err
+	}
 	server := httptest.NewServer(app.monitor(nil))
 	defer server.Close()
 	var errs []error
 	for _, line := range []string{
 		"sheaf why --json " + server.URL,
 		"sheaf why --json " + server.URL + " Payout/stuck",
+		"sheaf why --json " + server.URL + " Wallet/held",
 		"sheaf why --kind Payout --json " + server.URL,
 		"sheaf finalize --json --state " + app.store,
 	} {

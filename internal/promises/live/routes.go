@@ -18,7 +18,7 @@ import (
 // Routes lists how the handlers of packages monitor and connect/web respond to each kind of request.
 func Routes(ctx context.Context) (surface.Facts, error) {
 	facts := surface.Facts{}
-	err := errors.Join(addEntityRoutes(ctx, facts), addOperatorRoutes(ctx, facts))
+	err := errors.Join(addEntityRoutes(ctx, facts), addOperatorRoutes(ctx, facts), addHoldRoutes(ctx, facts))
 	if err != nil {
 		return nil, err
 	}

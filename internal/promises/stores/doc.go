@@ -20,9 +20,13 @@
 //	club-memory, -tables,      protobuf fields, schedules, child sagas, histories, an inlet with half a message, and
 //	-journal                   a round of erasing that a pin holds back; the journal has patches of a large state
 //	returned                   fields, a kind and a timer that the running version of the app does not know
+//	workshop-memory, -tables,  commands in mid-step, a queue, sagas that sleep or skip, a changed schedule,
+//	-disk                      and an inlet's fingerprint; supplier.json has the ids of the calls
 //
-// Release v0.1.0 has only the first row. Meters and entities begin with v0.3.0, sagas with v0.4.0, and
-// the last two rows with v0.5.0. A plain "go test" continues only the stores of the newest release.
+// Release v0.1.0 has only the first row. Meters and entities begin with v0.3.0, sagas with v0.4.0, club
+// and returned with v0.5.0, and workshop with v0.6.0. A plain "go test" continues only the stores of
+// the newest release.
+//
 // Each release wrote its stores in a checkout to which only the tests were added.
 // docs/internals/releases.md says how to record a new release.
 package stores

@@ -22,12 +22,14 @@ const (
 	inMemory    setting = "memory"
 	withTables  setting = "tables"  // state.memory
 	withJournal setting = "journal" // state.journal
+	onDisk      setting = "disk"    // backend.Disk
 )
 
 func (s setting) config(t *testing.T, store string) sheaf.Config {
 	c := smallStore(store)
 	c.Retain = 2
 	c.State.Journal = s == withJournal
+	c.State.FastReplies = s == onDisk
 	if s == withTables {
 		c.State.Memory = 16 << 20
 		c.State.CacheDir = t.TempDir()

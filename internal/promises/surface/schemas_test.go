@@ -49,6 +49,7 @@ func TestReleasedConfigsKeepTheirValues(t *testing.T) {
 		{"v0.3.0", []string{"local"}},
 		{"v0.4.0", nil},
 		{"v0.5.0", []string{"local"}},
+		{"v0.6.0", []string{"local", "dynamic"}},
 	} {
 		dir := filepath.Join("..", "released", release.name)
 		for _, name := range release.files {
