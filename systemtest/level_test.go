@@ -31,8 +31,8 @@ func wantLevel(t *testing.T, want int, all ...*tallyInstance) {
 	t.Helper()
 	quiet(time.Second)
 	for _, in := range all {
-		if st := in.Status(); st.Level.Current != want || st.Level.Supported != 8 {
-			t.Errorf("%s: got %+v, want level %d of 8", st.Member.Instance, st.Level, want)
+		if st := in.Status(); st.Level.Current != want || st.Level.Supported != 9 {
+			t.Errorf("%s: got %+v, want level %d of 9", st.Member.Instance, st.Level, want)
 		}
 	}
 }
@@ -65,10 +65,11 @@ type oldGreeter struct {
 	highest uint32
 }
 
-// The highest formats of frames of two releases.
+// The highest formats of frames of the older releases.
 const (
 	framesOfV4 = 7
 	framesOfV5 = 8
+	framesOfV6 = 9
 )
 
 func (g oldGreeter) Self() remote.Hello {
@@ -103,7 +104,8 @@ func (c *virtualCluster) goForward(i int) {
 
 func TestLoneProcessRaisesTheLevelUnlessItIsHeld(t *testing.T) {
 	bubble(t, func(t *testing.T, s *store) {
-		for _, run := range []struct{ setting, want int }{{6, 6}, {6, 6}, {7, 7}, {6, 7}, {0, 8}, {7, 8}} {
+		runs := []struct{ setting, want int }{{6, 6}, {6, 6}, {7, 7}, {6, 7}, {8, 8}, {7, 8}, {0, 9}, {8, 9}}
+		for _, run := range runs {
 			cfg := small()
 			cfg.State.Level = run.setting
 			in := s.open(cfg, tallies())
@@ -111,7 +113,7 @@ func TestLoneProcessRaisesTheLevelUnlessItIsHeld(t *testing.T) {
 			wantLevel(t, run.want, in)
 			closeAll(t, in)
 		}
-		wantTallies(t, "after six runs", live(t, s.open(small(), tallies())), map[string]int64{"a": 6})
+		wantTallies(t, "after eight runs", live(t, s.open(small(), tallies())), map[string]int64{"a": 8})
 	})
 }
 
@@ -129,7 +131,7 @@ func TestCheckSaysThatOpenWouldRaiseTheLevel(t *testing.T) {
 }
 
 func TestNewClusterBeginsAtTheNewestLevel(t *testing.T) {
-	inCluster(t, 2, func(t *testing.T, c *virtualCluster) { wantLevel(t, 8, c.all...) })
+	inCluster(t, 2, func(t *testing.T, c *virtualCluster) { wantLevel(t, 9, c.all...) })
 }
 
 func TestFinalizeNamesEachMemberInItsWay(t *testing.T) {
@@ -149,7 +151,7 @@ func TestFinalizeNamesEachMemberInItsWay(t *testing.T) {
 		wantError(t, "a dry run", c.s.finalizeByCommand(true), nil)
 		wantLevel(t, 6, c.all...)
 		wantError(t, "the command", c.s.finalizeByCommand(false), nil)
-		wantLevel(t, 8, c.all...)
+		wantLevel(t, 9, c.all...)
 		wantError(t, "once more", c.all[2].Finalize(t.Context()), nil)
 		if left := c.s.keys("note/"); len(left) > 0 {
 			t.Errorf("the command has left %q", left)
@@ -158,7 +160,7 @@ func TestFinalizeNamesEachMemberInItsWay(t *testing.T) {
 }
 
 func TestOldClientDelaysFinalizeAndIsRefusedAfterIt(t *testing.T) {
-	for held, frames := range map[int]uint32{6: framesOfV4, 7: framesOfV5} {
+	for held, frames := range map[int]uint32{6: framesOfV4, 7: framesOfV5, 8: framesOfV6} {
 		inCluster(t, 2, func(t *testing.T, c *virtualCluster) {
 			wantClientRefused(c, frames-1)
 			client := valueOf(sheaf.Dial(c.asOld(t.Context(), frames), c.configs[0], tallies()))(t)
@@ -169,7 +171,7 @@ func TestOldClientDelaysFinalizeAndIsRefusedAfterIt(t *testing.T) {
 			wantError(t, "close", client.Close(t.Context()), nil)
 			wantLevel(t, held, c.all...)
 			wantError(t, "finalize", c.all[1].Finalize(t.Context()), nil)
-			wantLevel(t, 8, c.all...)
+			wantLevel(t, 9, c.all...)
 			wantClientRefused(c, frames)
 		}, atLevel(held))
 	}
@@ -203,7 +205,25 @@ func TestCommandOfV5RaisesTheLevelOnlyTo7(t *testing.T) {
 	}, atLevel(6))
 }
 
-// Such a member would raise the level to 7, and the command would report level 8.
+// The same holds for views of v0.6.0 and level 9. A later command still finishes the upgrade.
+func TestCommandOfV6RaisesTheLevelOnlyTo8(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *virtualCluster) {
+		quiet(10 * time.Second)
+		asked := map[string]any{
+			"id":         uuid.New(),
+			"assignment": c.s.opened().Newest.Assignment.Version,
+			"level":      8,
+			"until":      time.Now().Add(time.Minute),
+		}
+		wantError(t, "write", sidecar.Write(t.Context(), c.s.objects, layout.FinalizeRequest, asked), nil)
+		quiet(time.Minute)
+		wantLevel(t, 8, c.all...)
+		wantError(t, "this release's command", c.s.finalizeByCommand(false), nil)
+		wantLevel(t, 9, c.all...)
+	}, atLevel(7))
+}
+
+// A member of v0.5.0 would raise the level to 7, and the command would report level 9.
 func TestRequestHasExpiredForAMemberOfV5(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *virtualCluster) {
 		elsewhere := newStore(t).objects
@@ -262,13 +282,13 @@ func TestDryRunDoesNotDisturbAnotherFinalize(t *testing.T) {
 		quiet(time.Millisecond)
 		wantError(t, "the dry run", c.s.finalizeByCommand(true), nil)
 		wantError(t, "the first command", <-first, nil)
-		wantLevel(t, 8, c.all...)
+		wantLevel(t, 9, c.all...)
 	}, atLevel(6))
 }
 
 func TestRawExportKeepsTheLevelThatItsStatesMayNeed(t *testing.T) {
 	bubble(t, func(t *testing.T, s *store) {
-		for _, setting := range []int{6, 7, 8} {
+		for _, setting := range []int{6, 7, 8, 9} {
 			cfg := small()
 			cfg.State.Level = setting
 			in := s.open(cfg, tallies())
@@ -290,7 +310,7 @@ func TestRawExportKeepsTheLevelThatItsStatesMayNeed(t *testing.T) {
 }
 
 func TestUnknownLevelIsRefused(t *testing.T) {
-	for _, setting := range []int{-1, 5, 9} {
+	for _, setting := range []int{-1, 5, 10} {
 		err := backend.Config{Level: setting}.Validate()
 		if e, is := errors.AsType[*backend.ConfigError](err); !is || e.Key != "state.level" {
 			t.Errorf("level %d: got %v, want an error that names state.level", setting, err)

@@ -162,14 +162,15 @@ func TestNewerFormatIsRefused(t *testing.T) {
 	dir := filledStore(t)
 	object := victim(t, dir, "record")
 	rewrite(t, filepath.Join(dir, filepath.FromSlash(object)), func(b []byte) []byte {
-		binary.LittleEndian.PutUint32(b[8:], 9) // the version follows the magic; in every format a record ends with a digest
+		// The version follows the magic, and in every format a record ends with a digest.
+		binary.LittleEndian.PutUint32(b[8:], 10)
 		body := b[:len(b)-sha256.Size]
 		sum := sha256.Sum256(body)
 		return append(body, sum[:]...)
 	})
 	err := refusedOpen(t, local(dir), tallies())
-	if e, ok := errors.AsType[*backend.FormatError](err); !ok || e.Object != object || e.Version != 9 {
-		t.Errorf("got %v, want a FormatError that names %s and format 9", err, object)
+	if e, ok := errors.AsType[*backend.FormatError](err); !ok || e.Object != object || e.Version != 10 {
+		t.Errorf("got %v, want a FormatError that names %s and format 10", err, object)
 	}
 }
 

@@ -11,10 +11,7 @@ import (
 // heldLevel begins all stores at the level of an older release. The operator finalizes them one
 // by one in mid-run, and a restore or a snapshot may bring the old level back.
 var heldLevel = feature{"level", func(r *pipeline) {
-	r.level = layout.Level6
-	if r.seed%3 == 0 {
-		r.level = layout.Level7
-	}
+	r.level = []int{layout.Level7, layout.Level6, layout.Level8}[r.seed%3]
 }}
 
 // mayFinalize perhaps raises the level of one app, by the command or through a member.

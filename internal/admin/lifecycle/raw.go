@@ -28,6 +28,7 @@ const (
 	rawFormat       = 1
 	rawFormatLevel7 = 2
 	rawFormatLevel8 = 3
+	rawFormatLevel9 = 4
 )
 
 type rawHead struct {
@@ -81,6 +82,8 @@ func WriteRaw(ctx context.Context, objects backend.Objects, rec *backend.Record,
 		head.Format = rawFormatLevel7
 	case layout.Level8:
 		head.Format = rawFormatLevel8
+	case layout.Level9:
+		head.Format = rawFormatLevel9
 	}
 	for _, c := range rec.Cuts {
 		head.Cuts = append(head.Cuts, rawCut(c))
@@ -108,8 +111,8 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 	r := &rawReader{lines: bufio.NewReaderSize(from, 1<<16)}
 	var head rawHead
 	switch err := next(r, &head); {
-	case head.Format > rawFormatLevel8:
-		newer := &backend.FormatError{Object: "the export", Version: uint32(head.Format), Supported: rawFormatLevel8}
+	case head.Format > rawFormatLevel9:
+		newer := &backend.FormatError{Object: "the export", Version: uint32(head.Format), Supported: rawFormatLevel9}
 		return backend.Identity{}, State{}, newer
 	case err != nil:
 		return backend.Identity{}, State{}, err
@@ -136,6 +139,8 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 		id.Format = layout.Level7
 	case rawFormatLevel8:
 		id.Format = layout.Level8
+	case rawFormatLevel9:
+		id.Format = layout.Level9
 	}
 	return id, state, nil
 }

@@ -57,7 +57,7 @@ const FeedLog = "sheaf:feed/"
 // Tools leave the format as it is, unless a record needs a field that this lacks.
 const (
 	OldestFormat = 3
-	NewestFormat = Level8
+	NewestFormat = Level9
 )
 
 // The levels: the formats in which this release can run a store. At each, it writes only what the
@@ -66,7 +66,8 @@ const (
 const (
 	Level6 = 6 // v0.4.0
 	Level7 = 7 // v0.5.0
-	Level8 = 8
+	Level8 = 8 // v0.6.0
+	Level9 = 9
 )
 
 // The most bytes of one segment that a record carries, and of all.
