@@ -54,9 +54,9 @@ import (
 //
 // # Waiting
 //
-// With App.FollowSources, timers wait until the inlet has all messages that its producer has named.
-// They also wait while the producer is away. With App.IdleAfter they do so only for that long,
-// unless a number is known to be missing.
+// With App.FollowSources, timers wait until the inlet has all messages up to the end of the log;
+// see [Demand.UpTo]. They also wait while the producer is away. With App.IdleAfter they do so only
+// for that long, unless a number is known to be missing.
 //
 // A slow sink slows the producer down in two steps. Commits stop once the waiting messages reach
 // sheaf.Config.BacklogBytes or Backlog. The inlet stops demanding once its uncommitted events reach

@@ -35,8 +35,11 @@ type supplier struct {
 
 	has             uint64    // its newest number, as it has last said
 	demanded        bool      // the last reply had a demand
-	unansweredSince time.Time // of the first demand for messages since it has last called UpTo; else zero
+	unansweredSince time.Time // of the first demand that needs an answer since it last called UpTo; else zero
 	toldEnd         time.Time // when it was last told that the inlet has ended
+
+	// The first ranges of the last two replies that had any.
+	lastDemand, demandBefore demand.Range
 }
 
 // refusal returns an error if another producer than that of a poll holds the lease.
@@ -58,6 +61,18 @@ func (s *supplier) connection(poll supplying) (demand.Connection, bool) {
 		return demand.Restart, true
 	}
 	return demand.LostReply, poll.Anew
+}
+
+// answeredBy returns the demand that the newest number of a poll answers. Producers up to v0.6.0 do
+// not name it. Of several ranges the first is assumed, since its answer proves the least.
+func (s *supplier) answeredBy(poll supplying) demand.Range {
+	switch {
+	case poll.Answers != nil:
+		return *poll.Answers
+	case poll.Late, poll.System == "" && s.has == s.demandBefore.To: // v0.5.0 does not say that it is late
+		return s.demandBefore
+	}
+	return s.lastDemand
 }
 
 // answer ends the waiting poll, if there is one.
@@ -141,7 +156,15 @@ func (a *inletActor) learnEnd(poll supplying, pollBefore time.Time, connects boo
 	if poll.Ends {
 		a.last = &newest
 	}
-	if !connects {
+	if connects {
+		return
+	}
+
+	// A wrong guess would make all events of a backlog late. And events with times need no guess,
+	// since they move the time themselves.
+	evidence := w.Answered(a.supplier.answeredBy(poll), newest)
+	guessed := evidence == demand.Likely && !a.opened.source.Timed()
+	if poll.Ends || evidence == demand.Certain || guessed {
 		a.opened.source.CaughtUp(w.Highest(), pollBefore)
 	}
 }
@@ -153,8 +176,8 @@ func (a *inletActor) grown(m growing) {
 	}
 }
 
-// mute reports whether a producer that used to call UpTo has long taken demands without that, as it may
-// while it cannot read its log.
+// mute reports whether a producer that used to call UpTo has long ignored demands that it would
+// answer if it could read its log.
 func (a *inletActor) mute(now time.Time) bool {
 	s := &a.supplier
 	polls := now.Sub(s.heard) < supplyLease
@@ -198,7 +221,9 @@ func (a *inletActor) serve(c actor.Context, now time.Time) time.Duration {
 		ranges = w.Look(now, sealed != s.knows)
 	} else {
 		a.fingerprints.demanded(ranges[0].From, w.Holds)
-		s.unansweredSince = cmp.Or(s.unansweredSince, now)
+		if !w.MayIgnore(ranges[0].From) {
+			s.unansweredSince = cmp.Or(s.unansweredSince, now)
+		}
 	}
 
 	wait := s.heard.Add(supplyHold).Sub(now)
@@ -209,6 +234,10 @@ func (a *inletActor) serve(c actor.Context, now time.Time) time.Duration {
 		return wait
 	}
 	s.demanded = len(ranges) > 0
+	if s.demanded {
+		s.demandBefore = s.lastDemand
+		s.lastDemand = ranges[0]
+	}
 	s.answer(c, reply{Demand: &demanding{
 		Ranges:    ranges[:min(len(ranges), mostRanges)],
 		Sealed:    sealed,

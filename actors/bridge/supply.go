@@ -10,6 +10,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/sheaf-go/sheaf/actors/bridge/internal/demand"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
 )
 
@@ -31,9 +32,20 @@ type Demand struct {
 
 // UpTo returns the demanded numbers that exist, for a producer whose newest message has the number last.
 //
-// It also tells the inlet of that number. So the inlet knows whether it is behind or has caught up,
-// which timers and windows follow. It asks some times a second whether a quiet log has grown. And the
-// status can name a missing message even if no later one arrives, and a log that has become shorter.
+// It also tells the inlet of that number. If last is below To, the inlet takes it for the end of the
+// log, which timers and windows follow. So a producer may read its log only as far as To, but must
+// not stop before To while the log has more. The inlet asks some times a second whether a quiet log
+// has grown. And the status can name a missing message even if no later one arrives, and a log that
+// has become shorter.
+//
+// If last rises beyond To even while To stays the same, the producer seems to follow the end of its
+// log. An app without TimeOf then takes each last for the end, so that its timers fire although the
+// inlet never catches up.
+//
+// A producer that cannot read its log does not call UpTo. After ten seconds the status says so, and
+// timers wait in spite of App.IdleAfter. But a producer that has never called UpTo with a last below
+// From is taken to skip the call whenever it has nothing new. It is asked less often, down to every
+// ten seconds, and timers need IdleAfter to fire while its log is quiet.
 //
 // If another program is still writing the file, count only the lines that end in a newline. To send
 // a new message without waiting for a demand, remember the highest To: the numbers up to it are
@@ -46,7 +58,7 @@ func (d Demand) UpTo(last uint64) iter.Seq[uint64] { return d.numbers(last, fals
 func (d Demand) UpToEnd(last uint64) iter.Seq[uint64] { return d.numbers(last, true) }
 
 func (d Demand) numbers(last uint64, ends bool) iter.Seq[uint64] {
-	if d.question != nil && !d.question.answer(last, ends) {
+	if d.question != nil && !d.question.answer(demand.Range{From: d.From, To: d.To}, last, ends) {
 		last = 0 // no message of another log may reach the inlet
 	}
 	return func(yield func(uint64) bool) {
@@ -121,6 +133,7 @@ type supply struct {
 // statement is what a producer has said about its log.
 type statement struct {
 	answers *logQuestion
+	demand  demand.Range
 	newest  uint64
 	ends    bool
 	timeout time.Duration
@@ -138,7 +151,7 @@ type logQuestion struct {
 }
 
 // answer leaves a statement for the next poll. It returns false if the log is not the inlet's.
-func (q *logQuestion) answer(newest uint64, ends bool) (same bool) {
+func (q *logQuestion) answer(to demand.Range, newest uint64, ends bool) (same bool) {
 	s := q.supply
 	if s.fingerprint != nil && q.life.Err() != nil {
 		return false // the function belongs to an earlier life of the producer, so nothing can be checked
@@ -154,7 +167,7 @@ func (q *logQuestion) answer(newest uint64, ends bool) (same bool) {
 			q.changed = !same
 		}
 	})
-	s.said.Store(&statement{answers: q, newest: newest, ends: ends, timeout: s.timeout()})
+	s.said.Store(&statement{answers: q, demand: to, newest: newest, ends: ends, timeout: s.timeout()})
 	return !q.changed
 }
 
@@ -170,9 +183,12 @@ func (s *supply) run(ctx context.Context) {
 		Anew:         true,
 	}
 	for {
-		poll.Has, poll.Checked = nil, nil
+		poll.Has = nil
+		poll.Answers = nil
+		poll.Checked = nil
 		if said := s.said.Swap(nil); said != nil {
 			poll.Has = &said.newest
+			poll.Answers = &said.demand
 			poll.Ends = said.ends
 			poll.Checked = said.answers.checked
 			poll.Late = said.answers != s.asked

@@ -14,6 +14,7 @@ type Inlet interface {
 	Ending() bool
 	Exists(n uint64)
 	SetFailing(failing bool)
+	Timed() bool
 	CaughtUp(n uint64, at time.Time)
 	Watch(ctx context.Context, changed func()) error
 	Close(ctx context.Context) error

@@ -27,6 +27,8 @@ type inletActors struct {
 	parse  func(c actor.Context, inlet *actor.PID, n uint64)
 
 	pushes, fingerprints bool // what the producer does
+	lazy                 bool // it reads the log only as far as each demand goes
+	returnsEarly         bool // it does not call UpTo if it has no demanded message
 	producerOutage       actorOutage
 	parserOutage         actorOutage
 	badLine              atomic.Uint64 // 0 until it is drawn
@@ -54,6 +56,12 @@ func (o *actorOutage) meet() {
 func (a *inletActors) start(inlet *actor.Props) {
 	a.pushes = a.draw(2) == 0 || a.silent
 	a.fingerprints = a.draw(2) == 0 && !a.silent
+	if !a.pushes {
+		kind := a.draw(3)
+		a.lazy = kind == 1
+		a.returnsEarly = kind == 2
+	}
+	a.fingerprints = a.fingerprints && !a.returnsEarly // they need an answer to every demand
 	a.producerOutage.lasts = []time.Duration{0, 0, 200 * time.Millisecond}[a.draw(3)]
 	a.parserOutage.lasts = []time.Duration{0, 0, 200 * time.Millisecond, 3 * time.Second}[a.draw(4)]
 	a.sealed, a.finish = context.WithCancel(a.p.ctx)
@@ -147,6 +155,13 @@ func (p *lineProducer) answer(c actor.Context, m bridge.Demand) {
 	}
 	p.demanded = max(p.demanded, m.To)
 	p.sent = max(p.sent, m.Sealed)
+	if p.lazy && newest >= p.demanded {
+		newest = p.demanded
+		ends = false
+	}
+	if p.returnsEarly && m.From > newest && !ends {
+		return
+	}
 	if p.silent {
 		m = bridge.Demand{From: m.From, To: m.To} // this one tells the inlet nothing
 	}

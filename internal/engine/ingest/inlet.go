@@ -29,6 +29,7 @@ type Inlet struct {
 	pushedInput
 	log     InletLog
 	reading *userLog // where the dealer finds the end of the log
+	timed   bool     // the events have times of their own
 	refused bool     // the last call of Admit found the log full; guarded by mu
 }
 
@@ -36,7 +37,7 @@ var _ pushed = (*Inlet)(nil)
 
 // OpenInlet opens an inlet after its sealed messages. Its log must be empty.
 func (ss *Sources) OpenInlet(ctx context.Context, name string, log InletLog) (*Inlet, error) {
-	in := &Inlet{log: log}
+	in := &Inlet{log: log, timed: ss.times.events.timed}
 	s := ss.newPushed(layout.Inlet+name, &in.pushedInput, log, in)
 	s.inlet = in
 	in.reading = s.from
@@ -90,6 +91,9 @@ func (in *Inlet) Exists(n uint64) { in.reading.end.Store(layout.MessageEnd(n)) }
 
 // SetFailing says whether the producer is there, but cannot deliver. The source is then not idle.
 func (in *Inlet) SetFailing(failing bool) { in.reading.waits.Store(failing) }
+
+// Timed reports whether the events have times of their own.
+func (in *Inlet) Timed() bool { return in.timed }
 
 // CaughtUp says that the producer had no message after n at a time. Once that message is read, an app
 // that follows its sources has at least this time.

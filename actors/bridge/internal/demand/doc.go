@@ -13,5 +13,5 @@
 // repeats are so rare that they never exhaust the actor's supervisor (backoff.go).
 //
 // A number that the producer does not have yet is not missing. The rules keep asking whether the log
-// has grown (tail.go).
+// has grown (tail.go), and judge whether an answer names its end (answer.go).
 package demand

@@ -21,6 +21,8 @@ type tail struct {
 	known bool   // the producer tells where its log ends
 	end   uint64 // its newest number, as it has last said
 
+	habits habits
+
 	// pushing is above 0 while the producer is taken to push. Each round of [retry] counts it down.
 	pushing int
 

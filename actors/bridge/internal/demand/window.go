@@ -183,6 +183,9 @@ func (w *Window) demandMissing(now time.Time) []Range {
 	if w.stubborn.failsAlone(first) {
 		budget = 1
 	}
+	if w.MayIgnore(first) {
+		budget = max(budget, growth) // one new message must not fill the demand, or no end is ever seen
+	}
 	ranges := w.appendMissing(nil, Range{first, w.asked}, budget)
 	through := ranges[len(ranges)-1].To
 	w.retried = max(w.retried, through)
