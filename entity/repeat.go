@@ -28,8 +28,8 @@ const maxScheduleName = 200
 // The name tells the schedule from the entity's others. To repeat the same again changes nothing, so a
 // program may do that at each start. Anything else under that name replaces it. If Cron, Every or Zone
 // differ, the times that are overdue still count. If the old and the new cron both have one time of day,
-// no date runs twice or is left out: a new time that has passed today is due at once. To begin anew
-// instead, call [Turn.StopRepeat] first.
+// no date runs twice or is left out: a new time that has passed today is due at once, unless the
+// schedule began after it. To begin anew instead, call [Turn.StopRepeat] first.
 //
 // The error is a [*ScheduleError], or sheaf.ErrLevel while the store has level 6, or level 7 for
 // a cron that needs 8. Repeat panics if the app does not list the command, or if it is for another
@@ -37,7 +37,10 @@ const maxScheduleName = 200
 //
 // A name has up to 200 bytes. If only the command, CatchUp or Overlap differ, the next run keeps
 // its time. A daily fee that is moved from 09:00 to 10:00 at 09:30 gets no second run that day. One
-// that is moved from 10:00 to 09:00 runs at once, whatever CatchUp says.
+// that is moved from 10:00 to 09:00 runs at once, whatever CatchUp says. But a schedule that
+// began at noon has neither made nor owed a run that morning: moved from 09:00 to 18:00 it runs that
+// day, and moved from 23:00 to 03:00 it waits for the next. A date whose time was skipped gets no
+// other, since [Turn.Due] reports it as missed.
 //
 // A failed run is a rejected event, and a status warning names the schedule for ten minutes. To
 // handle a returned error instead, give the command a method Refused for this entity's kind.
@@ -139,7 +142,7 @@ func (v *valueType) sameValue(stored, fresh []byte) bool {
 // newSchedule returns a schedule without a command.
 func (t *Turn) newSchedule(name string, spec pending.Spec, rule *calendar.Rule) staged {
 	now := latestTime(t.turn)
-	r := pending.Recurrence{Spec: spec, Due: rule.Next(now), Planned: now}
+	r := pending.Recurrence{Spec: spec, Due: rule.Next(now), Planned: now, Since: rule.Begin(now)}
 	t.timers++
 
 	// The cause tells it from all other schedules, also of other stores. It need not be the same if

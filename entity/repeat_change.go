@@ -20,6 +20,7 @@ func (t *Turn) changeTimes(item *staged, spec pending.Spec, rule *calendar.Rule)
 	if fault != nil || r.PlannedAfter(now) { // its times cannot be computed, or come from a wrong clock
 		r.Handover = pending.Handover{}
 		r.Had = 0
+		r.Since = rule.Begin(now)
 		r.Due = rule.Next(now)
 	} else {
 		t.handOver(&r, old, rule, now)
@@ -44,16 +45,17 @@ func (t *Turn) handOver(r *pending.Recurrence, old, rule *calendar.Rule, now int
 	if earlier {
 		due = r.Handover.Then
 	}
-	next := due
+	former := calendar.Former{Rule: old, Since: r.Since, Next: due}
 	if due <= now {
 		newest, older := old.Newest(due, now, 1)
 		overdue = older + 1
-		next = old.Next(newest)
+		former.Next = old.Next(newest)
 	}
-	first := rule.After(r.Had, rule.Succeed(old, next, now))
+	first := rule.After(r.Had, rule.Succeed(former, now))
+	r.Since = rule.Inherit(former, first, now)
 
 	// A third rule may follow today, and must not run this date again.
-	had := rule.Forgets(old, first, next, now)
+	had := rule.Forgets(former, first, now)
 	if had != 0 && t.host.Record().Require(layout.Level8, hadFeature) == nil {
 		r.Had = had
 	}

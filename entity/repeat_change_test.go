@@ -94,6 +94,38 @@ func TestChangedTimeOfDayNeitherDoublesNorSkipsToday(t *testing.T) {
 	}
 }
 
+// Each schedule begins at 00:03:10, and changes every 20 s. The numbers are minutes after midnight.
+func TestNewScheduleHandsOverNoRunFromBeforeItBegan(t *testing.T) {
+	for _, c := range []struct {
+		minutes []int
+		want    string
+	}{
+		{[]int{7, 2}, ""},
+		{[]int{2, 7}, "00:07"},
+		{[]int{7, 6, 2}, ""},
+		{[]int{1, 2, 7}, "00:07"},
+		{[]int{7, 2, 6}, "00:06"},
+		{[]int{7, 6, 5, 4}, "00:04"},
+		{[]int{4, 4, 4, 2, 7}, "00:04"},
+		{[]int{2, 2, 2, 4, 7}, "00:07"},
+	} {
+		for _, level := range []int{7, 8} {
+			t.Run(fmt.Sprint(c.minutes, level), func(t *testing.T) {
+				inBubble(t, func(_ *testing.T, b *branch) {
+					b.config = func(cfg *sheaf.Config) { cfg.State.Level = level }
+					b.open(choreApp(nil))
+					for i, minute := range c.minutes {
+						until(3, 10+20*i)
+						b.repeat(entity.Schedule{Cron: fmt.Sprint(minute, " 0 * * *")}, chore{})
+					}
+					until(8, 0)
+					b.wantResults("a", c.want)
+				})
+			})
+		}
+	}
+}
+
 func TestDateIsNotDoubledByWayOfAnotherRule(t *testing.T) {
 	for name, between := range map[string]entity.Schedule{
 		"weekly":   {Cron: "0 9 * * WED"}, // the test begins on a Saturday

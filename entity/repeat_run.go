@@ -125,6 +125,7 @@ func (v *visit) planRun() (p plan, runs bool) {
 	if setBack {
 		p.Due = rule.Next(now)
 		p.Planned = now
+		p.Since = rule.Begin(now)
 	}
 
 	obstacle := v.overlap(&p)
@@ -176,6 +177,9 @@ func (p *plan) command(key string) encoded {
 
 // advance records that the time which is due has had its run.
 func (p *plan) advance() {
+	if p.Handover.Until == 0 { // otherwise the run is one of the former spec
+		p.Since = 0
+	}
 	p.Missed = 0 // first, since the end of a handover may add to it
 	p.SetDue(p.rule.Next(p.Due))
 	p.Planned = p.now

@@ -30,9 +30,38 @@ func TestDailyRuleSucceedsAnotherOnItsNextDate(t *testing.T) {
 		old, rule := draw(), draw()
 		now := time.Date(2026, 1, 1, 0, dice.IntN(365*24*60), 30, 0, time.UTC).UnixMilli()
 		next := old.Next(now)
-		owed, first := old.Time(next), rule.Time(rule.Succeed(old, next, now))
+		owed, first := old.Time(next), rule.Time(rule.Succeed(calendar.Former{Rule: old, Next: next}, now))
 		if owed.Format(time.DateOnly) != first.Format(time.DateOnly) {
 			t.Fatalf("at %v, the old rule is due at %v, and the new one at %v", time.UnixMilli(now).UTC(), owed, first)
+		}
+	}
+}
+
+// The model remembers each run. Whatever the changes, no date runs twice, no run is for a time before
+// the schedule began, and no date is left out while its time is still to come.
+func TestChangedRulesHandOverOnlyRealRuns(t *testing.T) {
+	dice := rand.New(rand.NewPCG(2, 0))
+	draw := func() *calendar.Rule { return mustCompile(t, fmt.Sprint("0 ", dice.IntN(24), " * * *"), "") }
+	const hour, day = 3_600_000, 24 * 3_600_000
+	for trial := range 2000 {
+		began := time.Date(2026, 1, 1, dice.IntN(24), 30, 0, 0, time.UTC).UnixMilli()
+		now, rule := began, draw()
+		old := calendar.Former{Rule: rule, Since: rule.Begin(now), Next: rule.Next(now)}
+		ran := map[int64]bool{}
+		for range 8 {
+			now += dice.Int64N(6) * hour
+			for ; old.Next <= now; old.Next = rule.Next(old.Next) {
+				ran[old.Next/day] = true
+			}
+			rule = draw()
+			first := rule.Succeed(old, now)
+			leftOut := first > rule.Next(now) && !ran[rule.Next(now)/day]
+			gap := first/day-1 > began/day && !ran[first/day-1]
+			if ran[first/day] || first < began || leftOut || gap {
+				t.Fatalf("trial %d, begun at %v: at %v the next run is at %v, after runs on the days %v",
+					trial, rule.Time(began), rule.Time(now), rule.Time(first), ran)
+			}
+			old = calendar.Former{Rule: rule, Since: rule.Inherit(old, first, now), Next: first}
 		}
 	}
 }

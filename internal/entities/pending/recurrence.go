@@ -29,7 +29,7 @@ func (s Spec) String() string {
 // run has made it.
 //
 // Its bytes are Cron and Zone, each after its length, and then Every and the fields below as varints.
-// A Handover follows in the same way, and then Had, up to the last of the two that is not zero. A later
+// A Handover follows in the same way, and then Had and Since, up to the last that is not zero. A later
 // release may add fields at the end.
 type Recurrence struct {
 	Spec
@@ -43,6 +43,10 @@ type Recurrence struct {
 
 	Handover Handover // from level 8 on; zero unless Due is a time of an earlier Spec
 	Had      int64    // from level 8 on; a date on which an earlier Spec has run, if the next would not know that
+
+	// Since is the time up to which a daily Spec has neither made nor owed a run; 0 once it has run.
+	// It needs no level: releases up to v0.6.0 ignore or drop it, and the Spec then counts as having run.
+	Since int64
 }
 
 // Handover has the overdue times that a schedule has taken over from its former [Spec].
@@ -89,14 +93,17 @@ func (r *Recurrence) Encode() string {
 	for _, n := range r.numbers() {
 		data = binary.AppendUvarint(data, uint64(*n))
 	}
-	if h := &r.Handover; h.Until != 0 || r.Had != 0 {
+	if h := &r.Handover; h.Until != 0 || r.Had != 0 || r.Since != 0 {
 		data = varint.AppendText(varint.AppendText(data, h.Cron), h.Zone)
 		for _, n := range h.numbers() {
 			data = binary.AppendUvarint(data, uint64(*n))
 		}
 	}
-	if r.Had != 0 {
+	if r.Had != 0 || r.Since != 0 {
 		data = binary.AppendUvarint(data, uint64(r.Had))
+	}
+	if r.Since != 0 {
+		data = binary.AppendUvarint(data, uint64(r.Since))
 	}
 	return string(data)
 }
@@ -117,6 +124,7 @@ func (h *Head) Recurrence() (r Recurrence) {
 		*n = int64(data.Uint())
 	}
 	r.Had = int64(data.Uint())
+	r.Since = int64(data.Uint())
 	return r
 }
 
