@@ -105,6 +105,13 @@ func (h *handler) counts() (ups, downs, got int) {
 	return len(h.ups), len(h.downs), len(h.got)
 }
 
+// firstWhy returns the reason for which the first connection has ended.
+func (h *handler) firstWhy() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.whys[0]
+}
+
 // await waits until a condition on the handler holds.
 func (h *handler) await(t testing.TB, what string, holds func() bool) {
 	t.Helper()

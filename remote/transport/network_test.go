@@ -77,6 +77,9 @@ func (p *proxy) copy(from, to net.Conn) {
 				break
 			}
 		}
+		if err != nil && hole {
+			return // the other end must not learn of it; cut closes both
+		}
 		if err != nil {
 			break
 		}

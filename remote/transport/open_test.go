@@ -162,9 +162,11 @@ func goesOnUp(t *testing.T, n *node, peers int) {
 	n.await(t, "peers are up", func() bool { return len(n.ups)-len(n.downs) == peers })
 }
 
-// TestCloseIsQuick: Close is quick even if peers do not read or answer.
+// TestCloseIsQuick: Close is quick even if peers do not read or answer. It ends the connection
+// itself, and does not wait until silence or the peer does.
 func TestCloseIsQuick(t *testing.T) {
 	block := make(chan struct{})
+	defer close(block)
 	a := open(t, "", "a")
 	b := open(t, "", "b", func(_ *remote.TransportConfig, h *handler) {
 		h.receive = func(remote.Hello, []byte, func()) error { <-block; return nil }
@@ -178,19 +180,25 @@ func TestCloseIsQuick(t *testing.T) {
 			t.Fatal("a tracked frame was dropped")
 		}
 	}
-	began := time.Now()
-	a.Close()
-	if took := time.Since(began); took > 4*time.Second { // usually one second; the silence that ends a connection takes 5
-		t.Errorf("close took %v", took)
+	if wait := a.LongestClose(); wait > time.Second {
+		t.Errorf("Close allows a connection %v, want at most a second", wait)
 	}
+	var closed atomic.Bool
+	go func() {
+		a.Close()
+		closed.Store(true)
+	}()
+	eventually(t, "Close has returned", closed.Load)
 	if done.Load() != sent {
 		t.Errorf("%d of %d frames are done with", done.Load(), sent)
 	}
 	_, downs, _ := a.counts()
 	if downs != 1 {
-		t.Errorf("%d peers went down, want 1", downs)
+		t.Fatalf("%d peers went down, want 1", downs)
 	}
-	close(block)
+	if why := a.firstWhy(); !transport.EndedByClose(why) {
+		t.Errorf("the connection ended with %q, want that Close has ended it", why)
+	}
 }
 
 func TestCloseSendsWhatWaits(t *testing.T) {
