@@ -1,9 +1,10 @@
 // Package bench measures Sheaf through its public API. This command runs all of it, beside other ways to do the same
 // (bench/peers), and writes RESULTS.md:
 //
-//	go run ./bench/report
+//	go run ./bench/report -all
 //
-// With -only and some names, such as -only Memory,Ask, it measures only these and keeps the other results.
+// Without a flag it measures only the rows of the README, and with -only Memory,Ask only these
+// benchmarks. It keeps the other results.
 //
 // Single benchmarks run with go test, and -full lets them take longer:
 //

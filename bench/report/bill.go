@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 )
@@ -21,5 +20,5 @@ func billSuite(quick bool) suite {
 func billTable(results string) string {
 	_, section, _ := cutSection(results, bill)
 	rows := section[strings.Index(section, "\n|")+1:]
-	return rows + "\n" + cmp.Or(originOf(section), originOf(results)) + "\n"
+	return rows + "\n" + originOf(section) + "\n"
 }

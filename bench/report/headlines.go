@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -63,6 +63,7 @@ func writeHeadlines(folder string) (missing string, err error) {
 	rows := "| | ratio | Sheaf |\n|---|---|---|\n"
 	for _, h := range allHeadlines() {
 		_, section, _ := cutSection(text, h.benchmark)
+		section = latestRows(section)
 		ratio, found := cell(section, h.part, h.unit)
 		if !found {
 			return h.name, nil
@@ -70,10 +71,7 @@ func writeHeadlines(folder string) (missing string, err error) {
 		row := ratios.row(headlines, h.name)
 		row.metrics["ratio"] = []float64{ratio}
 		rows += fmt.Sprintf("| %s | %s | %s |\n", h.name, row.text("ratio"), h.rate(section))
-		// A section without a line of origin has that of the whole file.
-		if origin := withoutCommand(originOf(section + text)); !slices.Contains(origins, origin) {
-			origins = append(origins, origin)
-		}
+		origins = append(origins, withoutCommand(originOf(section)))
 	}
 	section, err := drawSection(folder, headlines, ratios, map[string]string{headlines: headlinesText})
 	if err != nil {
@@ -81,8 +79,33 @@ func writeHeadlines(folder string) (missing string, err error) {
 	}
 	section = strings.TrimSuffix(section, table(ratios.of(headlines))) + rows
 	first := strings.Index(text, "\n## ")
-	section = fmt.Sprintf("%s%s\n%s\n", heading(headlines), section, strings.Join(origins, "\n"))
+	section = fmt.Sprintf("%s%s\n%s\n", heading(headlines), section, byOrigin(origins))
 	return "", os.WriteFile(file, []byte(text[:first]+section+text[first:]), 0o644)
+}
+
+// byOrigin takes the origin of each row, and names each origin once. If they differ, it says which
+// rows each has.
+func byOrigin(origins []string) string {
+	var distinct []string
+	rows := map[string][]string{}
+	for i, origin := range origins {
+		if rows[origin] == nil {
+			distinct = append(distinct, origin)
+		}
+		rows[origin] = append(rows[origin], strconv.Itoa(i+1))
+	}
+	if len(distinct) == 1 {
+		return distinct[0]
+	}
+	var lines []string
+	for _, origin := range distinct {
+		label := "Row "
+		if len(rows[origin]) > 1 {
+			label = "Rows "
+		}
+		lines = append(lines, label+strings.Join(rows[origin], ", ")+": "+origin)
+	}
+	return strings.Join(lines, "\n")
 }
 
 // withoutCommand leaves the day, the commit and the machine of a line of origin.

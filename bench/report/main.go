@@ -1,20 +1,28 @@
-// Command report runs all benchmarks of Sheaf and of its peers, and writes the folder's RESULTS.md with plots. It also
-// replaces the figures of the README and of docs/operate/storage.md:
+// Command report runs the benchmarks of Sheaf and of its peers, and writes the folder's RESULTS.md
+// with plots. It also replaces the figures of the README and of docs/operate/storage.md:
 //
-//	go run ./bench/report                  everything, on a machine that does nothing else
+//	go run ./bench/report                  the rows of the README, in three rounds
+//	go run ./bench/report -all             everything, with five rounds beside each peer
+//	go run ./bench/report -only Lean,Ask   only these benchmarks, as -all runs them
+//	go run ./bench/report -cost            the same as -only Cost,Bill, which count requests
+//	go run ./bench/report -rounds 7        seven rounds beside each peer
 //	go run ./bench/report -repeat 5        the medians of five times as many rounds
-//	go run ./bench/report -rounds 3        three rounds beside each peer, instead of five
-//	go run ./bench/report -quick -o bin    every benchmark once and briefly; the results go to the folder bin
-//	go run ./bench/report -only Lean,Ask   only these benchmarks; their sections and plots are replaced or added
-//	go run ./bench/report -cost            the same as -only Cost,Bill, which count requests: no idle machine is needed
+//	go run ./bench/report -quick -o bin    every benchmark once and briefly, into the folder bin
 //
-// It must run in the root folder of the module. Flink and KafkaStreams need Java 17 and Maven: without these they are left out, and the
-// README stays as it is. A benchmark that is added to bench or to its peers gets a section of the results by itself: its comment, and a table of its metrics.
-// If a benchmark fails, the command writes the results of the others, and then fails too.
+// With -readme, the flags -only and -quick measure only rows of the README too.
 //
-// A whole run takes over two hours on two cores. Restate and DBOS need npm and PostgreSQL 15, and SQLite
-// needs a C compiler and its shared library. Commit what the command has written. Two examples have
-// benchmarks of their own, which it does not run:
+// Run it in the root folder of the module, and commit what it has written. Except for -cost, the
+// machine must do nothing else. On two cores, allow 20 minutes for the rows of the README, and over
+// two hours for -all, which runs once for each release.
+//
+// When a benchmark ends, the command prints its minutes and saves its section, which names the
+// commit. So an interruption loses only unfinished benchmarks. If a benchmark fails, it keeps its
+// old section, the others run, and then the command fails. A benchmark that is added to bench or to
+// its peers gets a section by itself: its comment, and a table of its metrics.
+//
+// Flink and Kafka Streams need Java 17 and Maven, and Restate and DBOS need npm and PostgreSQL 15.
+// Without these they are left out, and keep their old figures. SQLite needs a C compiler and its
+// shared library. Two examples have benchmarks of their own, which the command does not run:
 //
 //	go -C examples test ./orders -run '^$' -bench Paid      how soon orders are paid while one payment hangs
 //	go -C examples test ./webhooks -run '^$' -bench Delay   how soon deliveries begin while some customers are down
@@ -23,15 +31,12 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -40,19 +45,8 @@ import (
 const usual = "bench" // folder of the results, if the flag -o names no other
 
 func main() {
-	quick := flag.Bool("quick", false, "run every benchmark once and briefly")
-	repeat := flag.Int("repeat", 1, "how often to measure everything")
-	rounds := flag.Int("rounds", 5, "rounds of each comparison with a peer")
-	out := flag.String("o", usual, "folder for RESULTS.md and the plots; the README changes only with the default")
-	cost := flag.Bool("cost", false, "the same as -only Cost,Bill")
-	only := flag.String("only", "", "measure only the benchmarks with these `names`, separated by commas, and replace or add their sections of RESULTS.md")
-	flag.Parse()
-	names := strings.FieldsFunc(*only, func(r rune) bool { return r == ',' || r == ' ' })
-	if *cost {
-		names = append(names, "Cost", bill)
-	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, *quick, names, *rounds, *repeat, *out)
+	err := run(ctx, os.Args[1:])
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "report:", err)
@@ -60,71 +54,64 @@ func main() {
 	}
 }
 
-// run measures the benchmarks with some names, or all if there are no names, and writes the results.
-func run(ctx context.Context, quick bool, only []string, rounds, repeat int, out string) error {
-	if rounds < 1 {
-		return fmt.Errorf("-rounds is %d: give at least 1", rounds)
-	}
-	commit, began := commitOf(ctx), time.Now()
-	docs, err1 := comments("bench/*_test.go", "Benchmark")
-	peers, err2 := comments("bench/peers/*_test.go", "Benchmark")
-	jvm, err3 := comments("bench/peers/jvm/*_test.go", "Benchmark")
-	durable, err4 := comments("bench/peers/durable/*_test.go", "Benchmark")
-	bills, err5 := comments(billFolder+"/bill_test.go", "Test")
-	pauses, err6 := comments(pausesFolder+"/pauses_test.go", "Test")
-	if err := errors.Join(err1, err2, err3, err4, err5, err6); err != nil {
-		return err
-	}
-	chosen := suites(quick, rounds, slices.Sorted(maps.Keys(docs)), slices.Sorted(maps.Keys(peers)))
-	maps.Copy(docs, peers)
-	maps.Copy(docs, jvm)
-	maps.Copy(docs, durable)
-	maps.Copy(docs, bills)
-	maps.Copy(docs, pauses)
-	chosen = append(chosen, durableSuite(quick, len(only) > 0, rounds, slices.Sorted(maps.Keys(durable)))...)
-	if _, err := exec.LookPath("mvn"); len(only) > 0 || err == nil && !quick {
-		chosen = slices.Insert(chosen, 0, jvmSuite(quick, rounds, slices.Sorted(maps.Keys(jvm))))
-	} else if !quick {
-		fmt.Fprintln(os.Stderr, "report: Flink and Kafka Streams are left out: install Java 17 and Maven to measure them")
-	}
-	if len(only) > 0 {
-		var err error
-		if chosen, err = narrow(chosen, only); err != nil {
-			return err
-		}
-	}
-	all, failed, err := measure(ctx, chosen, repeat)
+// run measures what a command line asks for, and writes the results.
+func run(ctx context.Context, args []string) error {
+	p, err := parsePlan(args)
 	if err != nil {
 		return err
 	}
-	cores := fmt.Sprint(runtime.NumCPU(), " cores")
-	if all.cpu != "" { // only benchmarks name it
-		cores += " of " + all.cpu
-	}
-	origin := fmt.Sprintf(originBegins+"on %s at commit %s with %s, in %.1f minutes: %s, %s/%s, %s.",
-		began.UTC().Format(time.DateOnly), commit, commandLine(), time.Since(began).Minutes(),
-		cores, runtime.GOOS, runtime.GOARCH, runtime.Version())
-	if quick {
-		origin = quickOriginBegins + origin
-	}
-	save := write
-	_, err = os.Stat(filepath.Join(out, resultsName))
-	if len(only)+len(failed) > 0 && !errors.Is(err, os.ErrNotExist) {
-		save = update // what was not measured keeps its section
-	}
-	if err := save(out, origin, all, docs); err != nil {
+	chosen, docs, err := p.choose()
+	if err != nil {
 		return err
 	}
-	return errors.Join(publish(out), failure(failed))
+	commit, began := commitOf(ctx), time.Now()
+	if err := prepare(p.out, docs); err != nil {
+		return err
+	}
+	save := func(name string, measured *results, took time.Duration) (err error) {
+		origin := p.origin(began, commit, measured.cpu, took)
+		if p.readme {
+			err = updateReadmeRows(p.out, origin, name, measured, docs[name])
+		} else {
+			err = update(p.out, origin, measured, docs)
+		}
+		if err != nil {
+			return err
+		}
+		// The documents follow at once, so that they agree with the results after an interruption.
+		return publish(p.out)
+	}
+	failed, err := measure(ctx, chosen, p.repeat, save)
+	fmt.Printf("report: %.1f minutes in all\n", time.Since(began).Minutes())
+	return errors.Join(err, p.failure(failed))
+}
+
+// origin returns the line of origin for a section.
+func (p plan) origin(day time.Time, commit, cpu string, took time.Duration) string {
+	cores := fmt.Sprint(runtime.NumCPU(), " cores")
+	if cpu != "" { // only benchmarks name it
+		cores += " of " + cpu
+	}
+	line := fmt.Sprintf(originBegins+"on %s at commit %s with %s, in %.1f minutes: %s, %s/%s, %s.",
+		day.UTC().Format(time.DateOnly), commit, commandLine(), took.Minutes(),
+		cores, runtime.GOOS, runtime.GOARCH, runtime.Version())
+	if p.quick {
+		return quickOriginBegins + line
+	}
+	return line
 }
 
 // failure returns the error for some benchmarks that have failed; nil if there are none.
-func failure(failed []string) error {
+func (p plan) failure(failed []string) error {
 	if len(failed) == 0 {
 		return nil
 	}
+	flags := "-only " + strings.Join(failed, ",")
+	if p.readme {
+		flags = "-readme " + flags
+	}
 	return fmt.Errorf("some benchmarks have failed, and only the results of the others are written: "+
-		"fix the failures above, then run the report with -only %s", strings.Join(failed, ","))
+		"fix the failures above, then run the report with %s", flags)
 }
 
 // publish brings the headlines in a folder up to date, and for the usual folder the figures of the documents.

@@ -13,47 +13,6 @@ import (
 	"strings"
 )
 
-const resultsName = "RESULTS.md"
-
-const introduction = `A section that was measured at another time has its own line with the commit and the command.
-If a benchmark has several rounds, its table shows their median. A column named max or worst shows the largest value.
-In the names of columns, M stands for a million, k for a thousand, p50 for the median, and p99 for the 99th percentile.
-`
-
-// write writes the results and their plots to a folder.
-func write(folder, origin string, all *results, docs map[string]string) error {
-	if err := os.MkdirAll(folder, 0o755); err != nil {
-		return err
-	}
-	var text strings.Builder
-	fmt.Fprintf(&text, "# Results of the benchmarks\n\n%s\n\n", origin)
-	text.WriteString(introduction)
-	text.WriteString("Except in a short run, these benchmarks have the flag -full: " +
-		strings.Join(withFull(), ", ") + ".\n")
-	for _, benchmark := range all.benchmarks() {
-		section, err := drawSection(folder, benchmark, all, docs)
-		if err != nil {
-			return err
-		}
-		text.WriteString(heading(benchmark) + section)
-	}
-	return os.WriteFile(filepath.Join(folder, resultsName), []byte(text.String()), 0o644)
-}
-
-// update replaces or adds the sections and plots of the measured benchmarks in a folder. Each section begins with its origin.
-func update(folder, origin string, all *results, docs map[string]string) error {
-	for _, benchmark := range all.benchmarks() {
-		section, err := drawSection(folder, benchmark, all, docs)
-		if err != nil {
-			return err
-		}
-		if err := replaceSection(filepath.Join(folder, resultsName), benchmark, origin+"\n\n"+section); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // drawSection writes the plots of a benchmark to a folder, and returns the text of its section.
 func drawSection(folder, benchmark string, all *results, docs map[string]string) (string, error) {
 	var text strings.Builder
@@ -72,15 +31,21 @@ func drawSection(folder, benchmark string, all *results, docs map[string]string)
 
 // table returns a table with a line for each row. A single row becomes a table with a line for each metric.
 func table(rows []*row) string {
+	if len(rows) != 1 {
+		return wideTable(rows)
+	}
+	var text strings.Builder
+	fmt.Fprintf(&text, "| %s |\n|---|---|\n", strings.TrimSpace(rows[0].part+" |"))
+	for _, unit := range units(rows) {
+		fmt.Fprintf(&text, "| %s | %s |\n", plain(unit), rows[0].text(unit))
+	}
+	return text.String()
+}
+
+// wideTable returns a table with a line for each row, and a column for each metric.
+func wideTable(rows []*row) string {
 	var text strings.Builder
 	names := units(rows)
-	if len(rows) == 1 {
-		fmt.Fprintf(&text, "| %s |\n|---|---|\n", strings.TrimSpace(rows[0].part+" |"))
-		for _, unit := range names {
-			fmt.Fprintf(&text, "| %s | %s |\n", plain(unit), rows[0].text(unit))
-		}
-		return text.String()
-	}
 	text.WriteString("| |")
 	for _, unit := range names {
 		fmt.Fprintf(&text, " %s |", plain(unit))
@@ -96,7 +61,7 @@ func table(rows []*row) string {
 	return text.String()
 }
 
-// cell reads a value back from the table of a section, which must have several rows.
+// cell reads a value back from the wide table of a section.
 func cell(section, part, unit string) (value float64, found bool) {
 	column := -1
 	for line := range strings.SplitSeq(section, "\n") {

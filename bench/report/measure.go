@@ -10,7 +10,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 )
+
+const durableFolder = "bench/peers/durable"
 
 // suite is a part of the benchmarks, which are in one folder and take the same flags.
 type suite struct {
@@ -71,7 +74,7 @@ func durableSuite(quick, byName bool, rounds int, benchmarks []string) []suite {
 		return nil
 	}
 	args := []string{"-test.benchtime=1x", fmt.Sprint("-test.short=", quick), fmt.Sprint("-rounds=", rounds)}
-	return []suite{{"bench/peers/durable", benchmarks, args, 1}}
+	return []suite{{durableFolder, benchmarks, args, 1}}
 }
 
 // narrow leaves only the benchmarks with some names in the suites.
@@ -92,47 +95,54 @@ func narrow(all []suite, names []string) (chosen []suite, err error) {
 	return chosen, nil
 }
 
-// measure runs the benchmarks round after round, each in a process of its own. With repeat, each
-// suite has that many times its rounds.
+// saver stores the results of one benchmark, whose rounds together took some time.
+type saver func(benchmark string, measured *results, took time.Duration) error
+
+// measure runs the benchmarks round after round, each in a process of its own, and saves each after
+// its last round. With repeat, each suite has that many times its rounds.
 //
-// A report takes over an hour, so a benchmark that fails does not end it. That benchmark has no
-// rows in the results, not even those of earlier rounds, and its name is in failed.
-func measure(
-	ctx context.Context, chosen []suite, repeat int,
-) (all *results, failed []string, err error) {
+// A report takes long, so a benchmark that fails does not end it. No round of that benchmark is
+// saved, and its name is in failed.
+func measure(ctx context.Context, chosen []suite, repeat int, save saver) (failed []string, err error) {
 	dir, err := os.MkdirTemp("", "sheaf-bench-")
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // a folder for temporary files
 	binaries, err := build(ctx, chosen, dir)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	rounds := 0
 	for _, s := range chosen {
 		rounds = max(rounds, s.rounds*repeat)
 	}
-	all = &results{}
-	for round := range rounds {
+	all := &results{}
+	took := map[string]time.Duration{}
+	for round := 1; round <= rounds; round++ {
 		for _, s := range chosen {
 			for _, name := range s.benchmarks {
-				if round >= s.rounds*repeat || slices.Contains(failed, name) {
+				if round > s.rounds*repeat || slices.Contains(failed, name) {
 					continue
 				}
+				began := time.Now()
 				err := s.runOne(ctx, binaries[s.folder], name, all)
+				took[name] += time.Since(began)
 				if ctx.Err() != nil {
-					return nil, nil, context.Cause(ctx)
+					return failed, context.Cause(ctx)
+				}
+				if err == nil && round == s.rounds*repeat {
+					fmt.Printf("report: %s took %.1f minutes\n", name, took[name].Minutes())
+					err = save(name, &results{all.cpu, all.of(name)}, took[name])
 				}
 				if err != nil {
 					fmt.Fprintf(os.Stderr, "report: %s has failed: %v\n", name, err)
 					failed = append(failed, name)
-					all.remove(name)
 				}
 			}
 		}
 	}
-	return all, failed, nil
+	return failed, nil
 }
 
 // build compiles the suites into a directory, and returns the test binary of each folder.

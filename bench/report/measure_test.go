@@ -1,15 +1,18 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // unreliable has a sound benchmark, one that fails in its second round, and one that crashes after
-// its first row.
+// its first row. A fourth has rows of the README among others.
 const unreliable = `package unreliable
 
 import (
@@ -18,6 +21,13 @@ import (
 )
 
 func BenchmarkSound(b *testing.B) { b.ReportMetric(7, "things") }
+
+func BenchmarkDurable(b *testing.B) {
+	for _, callers := range []string{"1", "64", "1024"} {
+		b.Run("commands/callers="+callers, BenchmarkSound)
+		b.Run("orders/callers="+callers, BenchmarkSound)
+	}
+}
 
 func BenchmarkLate(b *testing.B) {
 	if err := os.Mkdir("has run", 0o700); err != nil {
@@ -31,7 +41,8 @@ func BenchmarkCrashing(b *testing.B) {
 }
 `
 
-func TestFailedBenchmarksLoseOnlyTheirOwnFigures(t *testing.T) {
+func unreliableSuite(t *testing.T, rounds int, benchmarks ...string) suite {
+	t.Helper()
 	folder := t.TempDir()
 	files := map[string]string{"go.mod": "module unreliable\n", "unreliable_test.go": unreliable}
 	for name, text := range files {
@@ -39,12 +50,36 @@ func TestFailedBenchmarksLoseOnlyTheirOwnFigures(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	chosen := suite{folder, []string{"Crashing", "Late", "Sound"}, []string{"-test.benchtime=1x"}, 3}
+	return suite{folder, benchmarks, []string{"-test.benchtime=1x"}, rounds}
+}
 
-	var all *results
+func TestBenchmarkIsSavedBeforeTheNextBegins(t *testing.T) {
+	chosen := unreliableSuite(t, 1, "Sound", "Late")
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var saved []string
+	save := func(name string, _ *results, _ time.Duration) error {
+		saved = append(saved, name)
+		interrupt()
+		return nil
+	}
+	var err error
+	withoutOutput(t, func() { _, err = measure(ctx, []suite{chosen}, 1, save) })
+	if !errors.Is(err, context.Canceled) || !slices.Equal(saved, []string{"Sound"}) {
+		t.Errorf("saved %q and got %v, want Sound and the interruption", saved, err)
+	}
+}
+
+func TestFailedBenchmarksLoseOnlyTheirOwnFigures(t *testing.T) {
+	chosen := unreliableSuite(t, 3, "Crashing", "Late", "Sound")
+	all := &results{}
+	save := func(_ string, measured *results, _ time.Duration) error {
+		all.rows = append(all.rows, measured.rows...)
+		return nil
+	}
 	var failed []string
 	var err error
-	withoutOutput(t, func() { all, failed, err = measure(t.Context(), []suite{chosen}, 1) })
+	withoutOutput(t, func() { failed, err = measure(t.Context(), []suite{chosen}, 1, save) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +90,7 @@ func TestFailedBenchmarksLoseOnlyTheirOwnFigures(t *testing.T) {
 	if got := all.row("Sound", "").metrics["things"]; !slices.Equal(got, []float64{7, 7, 7}) {
 		t.Errorf("Sound has the figures %v, want those of three rounds", got)
 	}
-	if err := failure(failed); err == nil || !strings.HasSuffix(err.Error(), "-only Crashing,Late") {
+	if err := (plan{}).failure(failed); err == nil || !strings.HasSuffix(err.Error(), "-only Crashing,Late") {
 		t.Errorf("got the error %v, want the flag that repeats both failed benchmarks", err)
 	}
 }

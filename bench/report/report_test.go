@@ -59,7 +59,7 @@ func compared(t *testing.T) string {
 	t.Helper()
 	all, dir := &results{}, t.TempDir()
 	headlinesLack := func(want string) {
-		if err := write(dir, "Measured first with `all`, in 9 minutes: here.", all, nil); err != nil {
+		if err := write(dir, "Measured first with `all`, in 9 minutes: here.", all); err != nil {
 			t.Fatal(err)
 		}
 		if missing, err := writeHeadlines(dir); missing != want || err != nil {
@@ -88,7 +88,7 @@ func TestHeadlinesFollowASectionThatIsMeasuredAgain(t *testing.T) {
 		heading(headlines),
 		"| replies to 64 callers / SQLite | 0.25 | 1500 replies/s |",
 		"| a counter / Flink | 2 |",
-		"|\n\nMeasured first: here.\nMeasured later.\n\n",
+		"|\n\nRows 1, 2, 3, 4, 6, 7, 8: Measured first: here.\nRow 5: Measured later.\n\n",
 	} {
 		if strings.Count(text, want) != 1 {
 			t.Errorf("got\n%swant once %q", text, want)
@@ -165,9 +165,8 @@ func TestUpdatedFiguresHaveTheirOwnOrigin(t *testing.T) {
 	dir, later := t.TempDir(), &results{}
 	later.row("Peers", "map, not durable").metrics["M-events/s"] = []float64{7}
 	later.row("Peers", "another").metrics["M-events/s"] = []float64{8}
-	if err := errors.Join(write(dir, "Measured first.", rounds(t), nil), update(dir, "Measured later.", later, nil)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, write(dir, "Measured first.", rounds(t)))
+	must(t, update(dir, "Measured later.", later, nil))
 	if _, got, _ := cutSection(read(t, filepath.Join(dir, resultsName)), "Peers"); originOf(got) != "Measured later." || !strings.Contains(got, "| map, not durable | 7 |") {
 		t.Errorf("the section became\n%s", got)
 	}
@@ -206,6 +205,11 @@ func TestPlotsAreWellFormed(t *testing.T) {
 			}
 		}
 	}
+}
+
+// write makes new results in a folder.
+func write(folder, origin string, all *results) error {
+	return errors.Join(prepare(folder, nil), update(folder, origin, all, nil))
 }
 
 func read(t *testing.T, file string) string {

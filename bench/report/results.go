@@ -58,11 +58,6 @@ func (r *results) row(benchmark, part string) *row {
 	return added
 }
 
-// remove drops the rows of a benchmark.
-func (r *results) remove(benchmark string) {
-	r.rows = slices.DeleteFunc(r.rows, func(have *row) bool { return have.benchmark == benchmark })
-}
-
 // benchmarks returns the names of the benchmarks that have rows.
 func (r *results) benchmarks() (names []string) {
 	for _, have := range r.rows {

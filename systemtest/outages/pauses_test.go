@@ -12,8 +12,8 @@ import (
 )
 
 var (
-	full     = flag.Bool("full", false, "TestPauses measures all sizes, with ten trials for each cell")
-	trials   = flag.Int("pauses.trials", 0, "trials for each cell; default 1, with -full 10")
+	full     = flag.Bool("full", false, "TestPauses measures all sizes, with several trials for each cell")
+	trials   = flag.Int("pauses.trials", 0, "trials for each cell; default 1, with -full 10, or 3 at 300 MB")
 	only     = flag.String("pauses.only", "", "measure only the rows whose names have this")
 	timeline = flag.Bool("pauses.timeline", false, "print what the members did in each trial that misses its bound")
 )
@@ -62,17 +62,13 @@ func withLargeChanges(begin fault) fault {
 // store takes 1.5 s for each request of the coordinator alone. For these last two faults, the figure is the
 // time until all answers take less than 0.2 s again.
 //
-//   - default: the median and the worst of ten trials, in seconds, with no setting.
+//   - default: the median and the worst of ten trials (three at 300 MB), in seconds, with no setting.
 //   - both: the same with cluster.standby and cluster.quick_suspicion.
 func TestPauses(t *testing.T) {
-	sizes, n := []shape{{members: 3, megabytes: 10}}, 1
+	sizes := []shape{{members: 3, megabytes: 10}}
 	if *full {
 		sizes = append(sizes, shape{members: 8, megabytes: 10})
 		sizes = append(sizes, shape{members: 3, megabytes: 300}, shape{members: 8, megabytes: 300})
-		n = 10
-	}
-	if *trials > 0 {
-		n = *trials
 	}
 	var clusters []figures
 	t.Cleanup(func() { printByRow(clusters) })
@@ -83,9 +79,22 @@ func TestPauses(t *testing.T) {
 			clusters = append(clusters, measured)
 			t.Run(fmt.Sprintf("%d,%dMB,%t", size.members, size.megabytes, size.both), func(t *testing.T) {
 				t.Parallel()
-				run(t, size, func(c *cluster) { c.measureRows(n, measured) })
+				run(t, size, func(c *cluster) { c.measureRows(trialsAt(size), measured) })
 			})
 		}
+	}
+}
+
+func trialsAt(size shape) int {
+	switch {
+	case *trials > 0:
+		return *trials
+	case !*full:
+		return 1
+	case size.megabytes >= 300:
+		return 3 // each takes long, since it moves so much state
+	default:
+		return 10
 	}
 }
 

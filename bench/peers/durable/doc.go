@@ -10,4 +10,7 @@
 // the disk to measure. With -short there is one brief round, which only tests the jobs.
 // The flag -rounds sets the number of rounds. With -variants DBOS also runs over TCP with the default
 // settings of PostgreSQL, and the ratios are to the faster variant.
+//
+// One start of a system serves all rows, so a pattern of sub-benchmarks saves no time. To measure
+// only some rows, name them: -loads commands/callers=1,carts/callers=64.
 package durable

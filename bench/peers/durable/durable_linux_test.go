@@ -7,6 +7,8 @@ import (
 	"hash/crc32"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -18,6 +20,7 @@ import (
 var (
 	roundCount = flag.Int("rounds", 3, "how often each system is measured")
 	variants   = flag.Bool("variants", false, "also run DBOS with the default settings of PostgreSQL")
+	onlyLoads  = flag.String("loads", "", "measure only these `rows`, separated by commas")
 )
 
 // load is a job with a number of callers, each of which has one request at a time.
@@ -100,6 +103,13 @@ func BenchmarkDurable(b *testing.B) {
 
 // compare measures all systems, and reports a row for each load. The unit ends the name of a rate.
 func compare(b *testing.B, unit string, loads ...load) {
+	if *onlyLoads != "" {
+		wanted := strings.Split(*onlyLoads, ",")
+		loads = slices.DeleteFunc(loads, func(l load) bool { return !slices.Contains(wanted, l.String()) })
+	}
+	if len(loads) == 0 {
+		b.Skip("-loads names none of its rows")
+	}
 	mux := http.NewServeMux()
 	job.Handle(mux, "/", func(_ context.Context, _, order string) (int64, error) { return receiptOf(order), nil })
 	service := httptest.NewServer(mux)
