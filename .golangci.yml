@@ -25,7 +25,6 @@ linters:
     - gochecknoglobals
     - gochecknoinits
     - gocritic
-    - govet
     - ineffassign
     - intrange
     - lll

@@ -1,7 +1,7 @@
 # The steps stand in the scripts of .ci, so that a machine without make can run them too.
-STEPS := format tidy vet lint test bench
+STEPS := format tidy test bench
 
-.PHONY: check gate long $(STEPS) vuln fmt
+.PHONY: check gate changed long $(STEPS) vet lint vuln fmt
 
 check:
 	@.ci/check
@@ -13,15 +13,22 @@ gate:
 long:
 	@.ci/long
 
+# The checks of what you have changed.
+changed:
+	@.ci/run changed
+
 $(STEPS):
 	@.ci/check $@
+
+vet:
+	@.ci/check vet vet_plain
+
+lint:
+	@.ci/check lines lint
 
 # Known holes in what the module links. It asks vuln.go.dev, so it is no part of the gate.
 vuln:
 	@.ci/check vuln
 
-fmt: bin/golangci-lint
-	bin/golangci-lint fmt
-
-bin/golangci-lint: tools/go.mod tools/go.sum
-	@.ci/check tools
+fmt:
+	@.ci/check fmt

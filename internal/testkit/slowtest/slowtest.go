@@ -1,5 +1,6 @@
 // Package slowtest keeps the tests that take seconds out of a plain "go test ./...". The scripts
-// of .ci run them all. A test that takes seconds to compile needs the build tag slow instead.
+// of .ci run them all, those of .ci/costly only at night. A test that takes seconds to compile needs
+// the build tag slow instead.
 //
 //	If a test                                  give it           It then runs
 //	takes a second or more                     Costly or Mark    if -run selects it, or with SHEAF_TEST_SLOW=1
