@@ -23,6 +23,7 @@ func (c *cluster) holdAlone() {
 	c.handOverOrders()
 	c.replace("n0", syscall.SIGTERM, drill.Next)
 	c.awaitSagaOfNext()
+	c.awaitLastingPollOfNext()
 	c.handOverBackup()
 	c.awaitWayBack()
 

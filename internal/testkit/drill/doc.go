@@ -3,8 +3,8 @@
 //	go test ./internal/testkit/drill -v -drill
 //
 // The test builds the program in testdata/member and the command sheaf twice: "old" from the commit
-// of v0.5.0, which the clone must have, and "next" from this tree. With -drill.from v0.4.0, that is the
-// old release, and the stores have level 6.
+// of v0.6.0, which the clone must have, and "next" from this tree. The stores begin at level 8. With
+// -drill.from v0.5.0 or v0.4.0, that is the old release, and they begin at level 7 or 6.
 //
 // Real processes then form an elastic cluster, a static one, and one instance with a journal. A
 // cluster also has a client and a view. Under load, the members are replaced one at a time:
@@ -24,7 +24,9 @@
 // calls and sagas of the other, and some sagas stay open throughout. The old view fails the drill if
 // a state has a field that it does not know. Times without an answer are printed, and not judged.
 // In a cluster, one member also feeds the entities through an inlet. If the old release has level 7,
-// both use a schedule, protobuf fields, histories, child sagas and a round of erasing.
+// both use a schedule, protobuf fields, histories, child sagas and a round of erasing. If it has level
+// 8, they also use sagas that sleep, and commands that call, sleep and ask while another one queues.
+// Each call of such a command must keep its id, and one of them stays pending throughout.
 //
 // To add a feature:
 //

@@ -30,6 +30,7 @@ const (
 	Totals   = "total" // the result that counts all deposits
 	Sums     = "sums"  // the output of the stream
 	Tries    = "tries" // of the calls of sagas: the saga, the call and its id
+	Polls    = "polls" // the tries of the calls of steps: the call, the release and the id
 )
 
 // Ended comes before the error in the last line of a process that has failed.
@@ -130,6 +131,11 @@ type States struct {
 	// From level 7 on.
 	Clock Clock
 	Tours map[string]string // the status of each
+
+	// From level 8 on.
+	Jobs   map[string]Job
+	Naps   map[string]Nap
+	Claims int // the questions that the steps of all jobs have asked
 
 	Calls int // pending ones
 }

@@ -48,6 +48,7 @@ func (c *cluster) startOld() {
 		c.start(drill.View, drill.Old)
 		c.settle("an old client and an old view")
 	}
+	c.awaitLastingPoll(drill.Old)
 }
 
 // rollForward closes each member and the client, and starts the next release in its place.
@@ -142,6 +143,7 @@ func (c *cluster) awaitWayBack() {
 		}
 		return nil
 	})
+	c.awaitLevel8Back()
 }
 
 // wake lets an old member go on after the finalization. It must answer no question, and end.

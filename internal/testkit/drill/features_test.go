@@ -17,6 +17,11 @@ func features() []feature {
 		{finalized: (*cluster).finalizeStream, compare: (*cluster).compareStream},
 		{held: (*cluster).awaitSagaOfNext, compare: (*cluster).compareSagas},
 		{held: (*cluster).eraseAtLevel7, compare: (*cluster).compareLevel7},
+		{
+			held:      (*cluster).awaitLastingPollOfNext,
+			finalized: (*cluster).awaitLastingPollOfNext,
+			compare:   (*cluster).compareLevel8,
+		},
 		{compare: (*cluster).compareEntities}, // last, since it waits until no call is pending
 	}
 }

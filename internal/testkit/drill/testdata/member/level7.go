@@ -14,15 +14,6 @@ import (
 )
 
 type (
-	kinds struct {
-		Account *Account
-		Till    *Till
-		Trip    *Trip
-		Clock   *Clock
-		Tour    *Tour
-		Leg     *Leg
-	}
-
 	// Clock has a schedule, and protobuf messages as fields.
 	Clock struct {
 		First, Last *timestamppb.Timestamp

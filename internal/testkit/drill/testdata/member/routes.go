@@ -109,6 +109,8 @@ func summarize(states iter.Seq2[string, state]) drill.States {
 		Tills:    map[string]int64{},
 		Trips:    map[string]drill.Trip{},
 		Tours:    map[string]string{},
+		Jobs:     map[string]drill.Job{},
+		Naps:     map[string]drill.Nap{},
 	}
 	for key, s := range states {
 		if a := s.Of.Account; a != nil {
@@ -123,6 +125,7 @@ func summarize(states iter.Seq2[string, state]) drill.States {
 			all.Trips[entity.ID(key)] = x.summary()
 		}
 		summarizeLevel7(&all, key, s)
+		summarizeLevel8(&all, key, s)
 		for _, p := range s.Pending {
 			if p.Call != "" {
 				all.Calls++

@@ -100,9 +100,13 @@ func routeTrips(in *entity.Instance[kinds]) {
 }
 
 func (x *Trip) summary() drill.Trip {
-	statuses := string(x.Saga.Status) + ":"
-	for _, step := range x.Saga.Steps {
+	return drill.Trip{Fate: drill.FateOf(x.I), Statuses: statusesOf(x.Saga), BookedBy: x.BookedBy, PaidBy: x.PaidBy}
+}
+
+func statusesOf(s saga.State) string {
+	statuses := string(s.Status) + ":"
+	for _, step := range s.Steps {
 		statuses += " " + string(step.Status)
 	}
-	return drill.Trip{Fate: drill.FateOf(x.I), Statuses: statuses, BookedBy: x.BookedBy, PaidBy: x.PaidBy}
+	return statuses
 }

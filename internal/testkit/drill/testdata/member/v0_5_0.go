@@ -1,4 +1,4 @@
-//go:build old && !level6
+//go:build old && level7
 
 package main
 

@@ -1,4 +1,4 @@
-//go:build !old && !level6
+//go:build !level6 && !(old && level7)
 
 package main
 
