@@ -1,0 +1,15 @@
+// Behaviour runs the examples, tutorials and tests of released commits, unchanged, against today's
+// library (see docs/internals/releases.md). Run it in the root of a clone that has these commits:
+//
+//	go run ./internal/promises/behaviour [-release NAME] [-run PATTERN] [-list] [PACKAGE…]
+//
+// A package is a folder of the release, such as entity or examples/... with those below it.
+//
+// For each release it fills a temporary folder with today's files, in which the tests, examples and
+// documents are those of the release. With -trimpath, the library there has the same entries in the
+// build cache as in the clone.
+//
+//	corrected.txt      tests that must fail, each with the corrected result that explains it
+//	left_out.txt       packages and tests that do not run, each with its reason
+//	testdata/RELEASE/  files that give the release's tests the internal names that have moved since
+package main
