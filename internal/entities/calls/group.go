@@ -7,6 +7,8 @@ package calls
 //     and a hundred such groups leave a hundredth.
 //   - If its last try had an outcome, it may have eight times as many as are free.
 //   - The groups whose last try has failed leave an eighth of the slots to the others.
+//   - Those groups may always have an eighth themselves. With a backlog no slot stays free, so they
+//     would otherwise get no retry.
 const share = 8
 
 // group holds the calls that share a bound.
@@ -18,6 +20,7 @@ type group struct {
 	running     int32
 	need        int32 // free slots for which it is held; 0 if it is not
 	heldAt      int32 // its index among those that are held
+	line        uint8 // in which it waits, or has waited last
 	inLine      bool
 	answered    bool // its last try had an outcome
 	failing     bool // its last try has failed, or takes too long
@@ -33,6 +36,10 @@ type groups struct {
 	lines  [2]line
 	held   ranked[group]
 	turn   int // the line that is served next
+
+	// retries counts the running tries that have come from the line of the failing groups. A first
+	// try that becomes slow is none, or a backlog of long jobs would use up the share of that line.
+	retries int
 }
 
 // The lines.
@@ -109,10 +116,11 @@ func (all *groups) lineUp(g *group) {
 	if g.inLine || g.first == nil {
 		return
 	}
-	l := &all.lines[sound]
+	g.line = sound
 	if g.failing {
-		l = &all.lines[failing]
+		g.line = failing
 	}
+	l := &all.lines[g.line]
 	if l.last == nil {
 		l.first = g
 	} else {
@@ -124,11 +132,12 @@ func (all *groups) lineUp(g *group) {
 // nextInLine removes the group whose turn it is, with so many slots free; nil if there is none.
 func (all *groups) nextInLine(limits Limits, free int) *group {
 	reserved := min(max(limits.Parallel/share, 1), limits.Parallel-1)
+	mayRetry := free > reserved || all.retries < reserved
 	for range all.lines {
 		which := all.turn
 		all.turn = 1 - which
 		l := &all.lines[which]
-		if l.first == nil || which == failing && free <= reserved {
+		if l.first == nil || which == failing && !mayRetry {
 			continue
 		}
 		g := l.first
@@ -160,6 +169,10 @@ func (all *groups) pop(limits Limits, free int) *Call {
 			c := g.first
 			all.unlink(c)
 			g.running++
+			c.isRetry = g.line == failing
+			if c.isRetry {
+				all.retries++
+			}
 			all.lineUp(g)
 			return c
 		}
@@ -176,13 +189,19 @@ func (g *group) needs() int32 {
 }
 
 // release records the end of a try, which had an outcome or not.
-func (all *groups) release(g *group, answered bool) {
-	g.answered, g.failing = answered, !answered
-	all.free(g)
+func (all *groups) release(c *Call, answered bool) {
+	c.group.answered = answered
+	c.group.failing = !answered
+	all.free(c)
 }
 
 // free gives up the slot of a try.
-func (all *groups) free(g *group) {
+func (all *groups) free(c *Call) {
+	if c.isRetry {
+		c.isRetry = false
+		all.retries--
+	}
+	g := c.group
 	g.running--
 	all.lineUp(g)
 	all.forget(g)

@@ -44,6 +44,7 @@ type Call struct {
 	fixed      bool // its pause is not cut short
 	hastened   bool // one of its pauses was cut short
 	again      bool // it was added once more
+	isRetry    bool // its running try counts in [groups].retries
 	group      *group
 	prev, next *Call         // among the ready ones of its group
 	since, due time.Duration // when it was made, and when its pause ends
@@ -183,7 +184,7 @@ func (q *Queue) Admit(now time.Duration) time.Duration {
 // Retract takes back a try that has not called its function. Its call is ready again.
 func (q *Queue) Retract(c *Call) {
 	q.running--
-	q.groups.free(c.group)
+	q.groups.free(c)
 	if c.state != running {
 		return
 	}
@@ -297,7 +298,7 @@ func (q *Queue) Finish(c *Call) bool {
 // release frees the slot of a try, and reports whether its call still runs.
 func (q *Queue) release(c *Call, answered bool) bool {
 	q.running--
-	q.groups.release(c.group, answered)
+	q.groups.release(c, answered)
 	return c.state == running
 }
 

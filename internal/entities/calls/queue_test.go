@@ -153,3 +153,40 @@ func TestFirstTriesAfterAPauseKeepTheRate(t *testing.T) {
 		t.Errorf("got waits of %v and %v, want none and 100ms", first, second)
 	}
 }
+
+func TestRetryGetsItsTurnBehindABacklog(t *testing.T) {
+	for name, c := range map[string]struct {
+		parallel, groups int
+		slow             bool
+	}{
+		"few slots":       {parallel: 4, groups: 1000},
+		"many slots":      {parallel: 64, groups: 1000},
+		"one large group": {parallel: 64, groups: 1},
+		"long jobs":       {parallel: 4, groups: 1000, slow: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			limits := calls.Limits{Parallel: c.parallel}
+			m := &model{t: t, limits: limits, queue: calls.New(limits), open: map[uuid.UUID]bool{{}: true}}
+			failed := m.queue.Add(uuid.UUID{}, "failed", "failed", 0)
+			for i := range 1000 {
+				id, key := uuid.UUID{1, byte(i), byte(i >> 8)}, fmt.Sprint(i%c.groups)
+				m.queue.Add(id, key, key, 0)
+				m.open[id] = true
+			}
+			m.pump()
+			m.endTry(0, false, 0)
+
+			// The pause takes at most a second. One try ends in each quarter of that.
+			for ; m.now < 2*time.Second; m.now += 250 * time.Millisecond {
+				m.pump()
+				if c.slow {
+					m.queue.Blame(m.running[1], &errkind.Error{Text: "it takes long"})
+				}
+				m.endTry(0, true, 0)
+			}
+			if failed.Tries != 2 {
+				t.Errorf("got %d tries of the call that has failed, want 2", failed.Tries)
+			}
+		})
+	}
+}
