@@ -24,7 +24,7 @@ const (
 	earlyFeature = "signals and cancels that wait for the start of their saga"
 )
 
-func (p *Pending) isEarly() bool { return p.Timer != 0 && p.Since != 0 && p.From == "" }
+func (p *Pending) isEarly() bool { return p.Timer != 0 && p.Since != 0 && p.isTimer() }
 
 // AwaitStart implements [inside.Turn].
 func (b bundleTurn) AwaitStart(command any) bool {

@@ -38,15 +38,15 @@ func dueIn(w *pending.Wait) *inside.Due {
 // skipOverlapped follows the end of a holder. If that was the run of a schedule with the rule [Skip],
 // the times that have come meanwhile are skipped.
 func (v *visit) skipOverlapped(holder *Pending) {
-	q := v.state.schedule()
+	q := &v.items
 	if holder.run() == "" {
 		return
 	}
-	i := q.indexOfSchedule(holder.run())
+	i := indexOfSchedule(q.all(), holder.run())
 	if i == nothing {
 		return
 	}
-	p := plan{item: staged{(*q)[i], (*q)[i].head()}, now: v.due()}
+	p := plan{item: staged{*q.at(i), q.at(i).head()}, now: v.due()}
 	p.Recurrence = p.item.head.Recurrence()
 	rule, fault := calendar.Compile(p.DueSpec())
 	if fault != nil || Overlap(p.Overlap) != Skip || p.Due > p.now {

@@ -169,18 +169,16 @@ func (t *Turn) scheduleNamed(name string) (_ staged, found bool) {
 func (t *Turn) indexOfSchedule(name string) (added, stored int) {
 	from := pending.SchedulePrefix + name
 	added = slices.IndexFunc(t.added, func(x staged) bool { return x.From == from })
-	stored = t.schedule.indexOfSchedule(from)
+	stored = indexOfSchedule(t.schedule, from)
 	if stored == t.ending || slices.Contains(t.cancelled, stored) {
 		stored = nothing
 	}
 	return added, stored
 }
 
-func (q *schedule) indexOfSchedule(from string) int {
-	return slices.IndexFunc(*q, func(p Pending) bool { return p.From == from && p.isSchedule() })
+func indexOfSchedule(items []Pending, from string) int {
+	return slices.IndexFunc(items, func(p Pending) bool { return p.From == from && p.isSchedule() })
 }
-
-func (p *Pending) isSchedule() bool { return p.From != "" && pending.IsSchedule(p.From, p.Head) }
 
 // StopRepeat ends a schedule of this entity, also from within its own run. The calls of its runs
 // continue. StopRepeat returns false if the entity has no schedule with that name.
@@ -210,7 +208,7 @@ func (t *Turn) Due() (at time.Time, missed int) {
 
 // endSchedules ends those of an entity that was deleted.
 func (v *visit) endSchedules() {
-	v.state.Pending = slices.DeleteFunc(v.state.Pending, func(p Pending) bool {
+	v.items.remove(func(p Pending) bool {
 		if !p.isSchedule() {
 			return false
 		}

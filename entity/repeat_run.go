@@ -219,7 +219,7 @@ func (v *visit) storePlan(p *plan, obstacle error) {
 		v.tell(notice{Name: x.Name, From: x.From, Since: x.Since, Waits: x.Fault, Unknown: unknown})
 	}
 	x.Head = x.head.Append(nil)
-	q := v.state.schedule()
+	q := &v.items
 	q.take(0)
 	q.add(x.Pending)
 }

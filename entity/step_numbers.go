@@ -41,7 +41,7 @@ func (t *Turn) reservations() (all []reservation) {
 		added = slices.Insert(added, min(x.index, len(added)), x.staged)
 	}
 	for i := range added {
-		if x := &added[i]; x.From == "" { // or else it is a schedule
+		if x := &added[i]; x.isTimer() || x.isCall() {
 			all = append(all, reservation{sortOf(x.To, x.Name), xxh3.Hash(x.Body), x.Timer, x.Call})
 		}
 	}
