@@ -26,9 +26,6 @@ func (a *description) judgeHolders(ctx context.Context, store deploy.Store, p ba
 		Version: a.Version, Errors: a.Errors, Opens: opens, Admitted: rec.StateVersion >= a.Version,
 		From: rec.StateVersion, Keeps: protocol.KeepsStates(rec, p),
 	}
-	for _, o := range a.Outputs {
-		common.Outputs = append(common.Outputs, o.Name)
-	}
 
 	return store.Show(ctx, deploy.Judge{OnlyWaking: true, State: func(key, value []byte) error {
 		if !bytes.Contains(value, []byte("Busy")) {

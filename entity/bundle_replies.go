@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"unsafe"
@@ -104,7 +105,7 @@ func (r replying) run(t *Turn, field unsafe.Pointer) error {
 		reply.Cause = t.causeFor(r.to, reply.name)
 		t.sends = append(t.sends, outgoing{r.to, reply})
 	case err != nil && r.wants == pending.SuccessReply:
-		return &panicked{insisted{fmt.Errorf("its saga cannot do without it, and it was refused: %w", err)}}
+		return insist(err)
 	}
 	return err
 }
@@ -113,6 +114,15 @@ func (r replying) run(t *Turn, field unsafe.Pointer) error {
 type insisted struct{ error }
 
 func (e insisted) Unwrap() error { return e.error }
+
+func insist(refusal error) error {
+	return &panicked{insisted{fmt.Errorf("its saga cannot do without it, and it was refused: %w", refusal)}}
+}
+
+func isInsisted(cause error) bool {
+	_, is := errors.AsType[insisted](cause)
+	return is
+}
 
 // outcomeOf returns the reply to a command that was refused, or with nil to one that has counted.
 func outcomeOf(refusal *errkind.Error, life uint64) encoded {

@@ -12,7 +12,7 @@ import (
 // run becomes a holder like any other command. No further run begins during a hold.
 
 // suspendRun follows the first run of the command of a schedule.
-func (v *visit) suspendRun(p *plan, s *suspension) {
+func (v holding) suspendRun(p *plan, s *suspension) {
 	c := p.command(v.key)
 	c.Repeat = p.item.From // so the calls of its last turn belong to the run
 	holder := v.keepAs(c, pending.Holder, "")
@@ -37,7 +37,7 @@ func dueIn(w *pending.Wait) *inside.Due {
 
 // skipOverlapped follows the end of a holder. If that was the run of a schedule with the rule [Skip],
 // the times that have come meanwhile are skipped.
-func (v *visit) skipOverlapped(holder *Pending) {
+func (v holding) skipOverlapped(holder *Pending) {
 	q := &v.items
 	if holder.run() == "" {
 		return

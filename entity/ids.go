@@ -10,7 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/varint"
 )
 
-// This file makes the ids of calls, schedules, sagas and steps. The counter of an entity is not enough
+// This file makes the ids of calls, schedules and sagas. The counter of an entity is not enough
 // for these. It is deleted with the key, which an entity without a value loses after each command.
 
 // newID returns the id of what has a number in the entity with a key. With a cause it follows from
@@ -44,7 +44,3 @@ func saltOf(turn *sheaf.Turn) uint64 {
 	}
 	return rand.Uint64()
 }
-
-// newStepID returns a number that tells a step from all others, also from one of a dropped command
-// whose end may still come.
-func newStepID() uint64 { return rand.Uint64() | 1 }

@@ -10,8 +10,11 @@ import (
 // A method that is declared wrongly is never called. Released programs run with such methods, and may
 // have them for a purpose of their own. So Open does not refuse them, but warns.
 
-// passer is a command that does not queue behind a holder; see [Turn.Interrupt].
+// passer is a command that does not queue behind a holder; see [Turn.Abort].
 type passer interface{ Passes() }
+
+// abortable is a command that is aborted together with the one whose step it is.
+type abortable interface{ Abortable() }
 
 // findNames looks the methods CallID and CallGroup up.
 func (v *valueType) findNames() {
@@ -31,6 +34,7 @@ func (x *listed) unusedMethods() error {
 	return errors.Join(
 		x.unused,
 		optional.Passes.Unused(reflect.PointerTo(t), reflect.TypeFor[passer]()),
+		optional.Abortable.Unused(reflect.PointerTo(t), reflect.TypeFor[abortable]()),
 		optional.CallID.Misplaced(t, "the request of a call"),
 		optional.CallGroup.Misplaced(t, "the request of a call, or a saga"),
 	)

@@ -49,7 +49,7 @@ func (x *listed) refusal(key string, c encoded) (job, error) {
 	if !x.refused.reaches(key) {
 		return job{}, errors.New("it has no method Refused for its sender")
 	}
-	command, err := x.of.toValue(c.body)
+	command, err := x.of.Decode(c.body)
 	if err != nil {
 		return job{}, fmt.Errorf("it has other fields: %w", err)
 	}

@@ -131,7 +131,7 @@ func (v *valueType) sameValue(stored, fresh []byte) bool {
 	if bytes.Equal(stored, fresh) {
 		return true
 	}
-	value, err := v.toValue(stored)
+	value, err := v.Decode(stored)
 	if err != nil {
 		return false
 	}

@@ -85,7 +85,7 @@ func (v *visit) rejectedRun(cause error) (Event, error) {
 		return Event{}, nil
 	}
 	if s := suspensionIn(cause); s != nil {
-		v.suspendRun(&p, s)
+		v.holding().suspendRun(&p, s)
 		return Event{}, nil
 	}
 	_, barred := errors.AsType[extension.Barred](cause)

@@ -7,6 +7,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf/internal/base/varint"
+	"github.com/sheaf-go/sheaf/internal/entities/steps"
 )
 
 // A method may put a [Timer] or the id of a call into a step. Both come from a counter that also
@@ -20,8 +21,6 @@ type reservation struct {
 	timer Timer
 	call  string
 }
-
-func sortOf(to, name string) uint64 { return xxh3.HashString(to + " " + name) }
 
 // unstaged is a timer or a call that a turn has added and then cancelled. A step may still have its number.
 type unstaged struct {
@@ -42,7 +41,7 @@ func (t *Turn) reservations() (all []reservation) {
 	}
 	for i := range added {
 		if x := &added[i]; x.isTimer() || x.isCall() {
-			all = append(all, reservation{sortOf(x.To, x.Name), xxh3.Hash(x.Body), x.Timer, x.Call})
+			all = append(all, reservation{steps.Target(x.To, x.Name), xxh3.Hash(x.Body), x.Timer, x.Call})
 		}
 	}
 	return all
@@ -51,10 +50,10 @@ func (t *Turn) reservations() (all []reservation) {
 // reclaim returns what the run before has drawn for a timer or a call; zero if nothing. After a
 // migration the fields have other bytes, so failing those, the first of the sort will do.
 func (t *Turn) reclaim(to string, e *encoded) reservation {
-	if t.steps == nil || len(t.steps.reserved) == 0 {
+	if len(t.reserved) == 0 {
 		return reservation{}
 	}
-	left, sort, body := t.steps.reserved, sortOf(to, e.name), xxh3.Hash(e.body)
+	left, sort, body := t.reserved, steps.Target(to, e.name), xxh3.Hash(e.body)
 	i := slices.IndexFunc(left, func(r reservation) bool { return r.sort == sort && r.body == body })
 	if i < 0 {
 		i = slices.IndexFunc(left, func(r reservation) bool { return r.sort == sort })
@@ -63,7 +62,7 @@ func (t *Turn) reclaim(to string, e *encoded) reservation {
 		return reservation{}
 	}
 	found := left[i]
-	t.steps.reserved = slices.Delete(left, i, i+1)
+	t.reserved = slices.Delete(left, i, i+1)
 	return found
 }
 

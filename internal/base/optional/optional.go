@@ -16,6 +16,7 @@ const (
 	Apply     Method = "Apply(*entity.Turn, *Kind) error"                               // of a question
 	Refused   Method = "Refused(*entity.Turn, *Sender, error)"                          // of a command
 	Passes    Method = "Passes()"                                                       // of a command
+	Abortable Method = "Abortable()"                                                    // of a command
 	CallID    Method = "CallID() string"                                                // of a request
 	CallGroup Method = "CallGroup() string"                                             // of a request or a saga
 	End       Method = "End() uint64"                                                   // of a source or a reader
@@ -39,6 +40,8 @@ func (m Method) in(t reflect.Type) (_ reflect.Method, found bool) {
 		return t.MethodByName("Refused")
 	case Passes:
 		return t.MethodByName("Passes")
+	case Abortable:
+		return t.MethodByName("Abortable")
 	case CallID:
 		return t.MethodByName("CallID")
 	case CallGroup:

@@ -87,17 +87,21 @@ const (
 	StepEnd  // the reply to a command that is a step, or its refusal; this and the next from level 8 on
 	Probe    // follows a step to its receiver, in search of a cycle
 	Withdraw // the sender of a step was interrupted
-	lastForm = Withdraw
+	Abort    // an operator's order for a holder; this and the next from level 9 on
+	Accept   // the same, for a stuck one; Result repeats its [Extension].Offer
+	lastForm = Accept
 )
 
 // EndsCall reports whether it is the outcome of a call.
 func (f Form) EndsCall() bool { return f == Result || f == Failure || f == GaveUp }
 
 // IsOrder reports whether it is an order for an item that is pending.
-func (f Form) IsOrder() bool { return f == Fail || f == Drop || f == Retry }
+func (f Form) IsOrder() bool {
+	return f == Fail || f == Drop || f == Retry || f == Abort || f == Accept
+}
 
 // IsAboutStep reports whether it is a message about a step between two entities.
-func (f Form) IsAboutStep() bool { return f >= StepEnd }
+func (f Form) IsAboutStep() bool { return f >= StepEnd && f <= Withdraw }
 
 // IsCommand reports whether it is a command on its way to its receiver.
 func (f Form) IsCommand() bool { return f == Command || f == Apply || f == Answer }
@@ -266,6 +270,6 @@ func ParseHead(data []byte) (h Head, ok bool) {
 
 	// Refuse what no release writes.
 	r.Check(h.Form <= lastForm && max(h.Version, h.Changed) <= StampOf(math.MaxInt32))
-	r.Check(h.Failure != nil || h.Form != Refusal && h.Form != Fail && h.Form != Withdraw)
+	r.Check(h.Failure != nil || h.Form != Refusal && h.Form != Fail && h.Form != Withdraw && h.Form != Abort)
 	return h, !r.Failed()
 }

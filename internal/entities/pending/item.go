@@ -100,7 +100,7 @@ func IDOf(call string, timer uint64, h *Head) string {
 func (x *Item) Type() string {
 	key := x.To
 	switch {
-	case x.IsSleep(), x.IsValue():
+	case x.IsSleep(), x.IsValue(), x.IsSkipped():
 		return x.Name
 	case x.Call != "":
 		key = x.Key

@@ -13,3 +13,6 @@ func (x *Item) IsSleep() bool { return x.From == EndedStep && x.Name == SleepNam
 
 // IsValue reports whether the item is a value of entity.Remember.
 func (x *Item) IsValue() bool { return x.From == EndedStep && x.Name == ValueName }
+
+// IsSkipped reports whether the item stands for steps that have failed without a start.
+func (x *Item) IsSkipped() bool { return x.From == EndedStep && x.Name == SkippedName }

@@ -1,9 +1,8 @@
-package entity
+package steps
 
 import (
 	"bytes"
 	"encoding/binary"
-	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -11,76 +10,15 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// A step is known by its receiver, its type and its fields, and not by its place in the method. So a
-// fan-out may range over a map. Equal steps are taken in their order.
-
-// takeStored returns the index in the schedule of the step that an earlier run has started for x, or
-// [nothing]. It returns each only once.
-func (t *Turn) takeStored(x *newStep, of *valueType) int {
-	s := t.steps
-	at := slices.IndexFunc(s.left, func(i int) bool {
-		p := &t.schedule[i]
-		return x.isLike(p) && bytes.Equal(p.Body, x.Body)
-	})
-	if at < 0 && of != nil {
-		at = t.closestStored(x, of)
-	}
-	if at < 0 {
-		return nothing
-	}
-	index := s.left[at]
-	copy(s.left[1:], s.left[:at]) // usually it is the first
-	s.left = s.left[1:]
-	return index
-}
-
-// isLike reports whether a stored step has the same receiver and type.
-func (x *newStep) isLike(p *Pending) bool {
-	return p.Name == x.Name && x.calls == (p.Call != "") && (x.calls || p.To == x.To)
-}
-
-// closestStored returns the place among the steps that are left of one that has other bytes than x
-// for the same request; -1 if there is none. A migration writes other bytes, and a release may have
-// added a field, which it now sets. If several fit, the one with the most such fields loses.
-func (t *Turn) closestStored(x *newStep, of *valueType) (at int) {
-	at, fewest := -1, math.MaxInt
-	var fresh reflect.Value
-	for n, i := range t.steps.left {
-		p := &t.schedule[i]
-		if !x.isLike(p) {
-			continue
-		}
-		stored, err := of.toValue(p.Body)
-		if err != nil {
-			continue // it has a field that this release lacks
-		}
-		if !fresh.IsValid() {
-			fresh, _ = of.toValue(x.Body) // this codec has just written it
-		}
-		c := comparison{had: p.wait().Fields, field: "its body"}
-		if !c.equal(stored, fresh, "") {
-			t.steps.noteDifference(i, c.field)
-		} else if c.added < fewest {
-			at, fewest = n, c.added
-		}
-	}
-	return at
-}
-
-func (s *steps) noteDifference(index int, field string) {
-	if s.otherField == nil {
-		s.otherField = map[int]string{}
-	}
-	s.otherField[index] = field
-}
-
 // comparison compares a stored step with a new one.
 type comparison struct {
-	had   string // the fields of the stored one's type; see [fieldDigest]
-	known bool   // all fields from here on count as such
+	had     string   // the fields of the stored one's type; see [fieldDigest]
+	known   bool     // all fields from here on count as such
+	ignored []string // names of fields that may differ
 
-	added int    // values that only the new one can have
-	field string // where they differ, if they do
+	added     int           // values that only the new one can have
+	field     string        // the innermost in which they differ; empty if there is none
+	then, now reflect.Value // its values
 }
 
 // equal compares two values of the field with a name.
@@ -117,16 +55,15 @@ func (c *comparison) equalStructs(a, b reflect.Value, parent string) bool {
 	for i := range a.NumField() {
 		f := a.Type().Field(i)
 		switch {
-		case !isCompared(f), a.Field(i).IsZero() && b.Field(i).IsZero():
-		case !c.known && !hasDigest(c.had, fieldDigest(parent, f.Name)) && a.Field(i).IsZero():
+		case !isCompared(f), slices.Contains(c.ignored, f.Name), a.Field(i).IsZero() && b.Field(i).IsZero():
+		case !c.known && !HasDigest(c.had, fieldDigest(parent, f.Name)) && a.Field(i).IsZero():
 			c.added++
-		default:
-			outer := c.field
-			c.field = "the field " + f.Name
-			if !c.equal(a.Field(i), b.Field(i), f.Name) {
-				return false
+		case !c.equal(a.Field(i), b.Field(i), f.Name):
+			if c.field == "" {
+				c.field = f.Name
+				c.then, c.now = a.Field(i), b.Field(i)
 			}
-			c.field = outer
+			return false
 		}
 	}
 	return true
@@ -138,8 +75,8 @@ func fieldDigest(parent, name string) string {
 	return string(binary.LittleEndian.AppendUint32(nil, uint32(xxh3.HashString(parent+"."+name))))
 }
 
-// hasDigest searches a row of digests of one length.
-func hasDigest(row, digest string) bool {
+// HasDigest searches a row of digests of one length.
+func HasDigest(row, digest string) bool {
 	for ; len(row) >= len(digest); row = row[len(digest):] {
 		if strings.HasPrefix(row, digest) {
 			return true
@@ -147,6 +84,9 @@ func hasDigest(row, digest string) bool {
 	}
 	return false
 }
+
+// FieldsOf returns the value of [Step].Fields for a type.
+func FieldsOf(t reflect.Type) string { return appendFields("", t, "") }
 
 // appendFields appends the digests of the fields in a type, which is that of the field with a name.
 func appendFields(row string, t reflect.Type, name string) string {
@@ -158,7 +98,7 @@ func appendFields(row string, t reflect.Type, name string) string {
 		return row
 	}
 	for f := range t.Fields() {
-		if digest := fieldDigest(name, f.Name); isCompared(f) && !hasDigest(row, digest) {
+		if digest := fieldDigest(name, f.Name); isCompared(f) && !HasDigest(row, digest) {
 			row = appendFields(row+digest, f.Type, f.Name)
 		}
 	}

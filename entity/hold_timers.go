@@ -1,0 +1,86 @@
+package entity
+
+import (
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/steps"
+)
+
+// A hold delays the timers of its entity, with two exceptions: a timer for another entity leaves on
+// time, and one whose command has the method Passes runs on time.
+
+// isPunctual reports whether p is such a timer of the entity with a key.
+func (l *listing) isPunctual(p *Pending, key string) bool {
+	if !p.isTimer() || p.isDetained() {
+		return false
+	}
+	if p.To != key {
+		return true
+	}
+	x := l.byName[partName{kindIn(key), p.Name}]
+	return x != nil && x.of.passes
+}
+
+// detain lets such a timer wait until the hold ends.
+func (p *Pending) detain() { p.setWait(&pending.Wait{Flags: pending.Detained}) }
+
+func (p *Pending) isDetained() bool { return p.isTimer() && p.wait().Flags.Has(pending.Detained) }
+
+// next returns the index of the first item that can be due: the holder, or a punctual timer.
+func (v holding) next() int {
+	return v.items.find(func(p *Pending) bool { return p.isHolder() || v.list.isPunctual(p, v.key) })
+}
+
+// firstDelayed returns the time from which something waits for the end of the hold. The holder is not in
+// the list.
+func (v holding) firstDelayed() int64 {
+	i := v.items.find(func(p *Pending) bool { return !v.list.isPunctual(p, v.key) })
+	if i == nothing {
+		return withoutTime
+	}
+	return v.items.at(i).At // that of a step or a call lies beyond all others
+}
+
+// passingTimer returns the index of the timer that is to pass the holder now, or [nothing].
+func (v holding) passingTimer() int {
+	i := v.next()
+	if p := v.items.at(i); p.isTimer() && p.To == v.key && p.At <= v.due() {
+		return i
+	}
+	return nothing
+}
+
+// runPassing runs the command of that timer.
+func (v holding) runPassing(i int) error {
+	j, err := v.jobOfPending(v.items.at(i))
+	if err != nil {
+		return err
+	}
+	j.role = passing
+	return v.run(j, i)
+}
+
+// rejectedPassing follows if it has failed. The hold may be the reason, so it runs again after that.
+func (v holding) rejectedPassing(i int, cause error) {
+	timer := v.items.at(i)
+	timer.detain()
+	v.warnOfLevel(timer.Name, v.key, cause)
+	v.planHolder() // one that only sleeps now has a warning ahead
+}
+
+// warnOfLevel follows a command without a caller that could not pass the holder.
+func (v holding) warnOfLevel(name, sender string, cause error) {
+	if needsLaterRelease(cause) {
+		why := "it has stopped nothing, and runs again after the hold: " + pending.ReasonOf(cause)
+		v.tell(notice{Name: name, From: sender, Rejected: why})
+	}
+}
+
+// letTimerLeave sends the timer at an index to its entity. The holder learns of that, since it may
+// still mean to cancel it.
+func (v holding) letTimerLeave(i int) {
+	if v.hasLevel9("warnings of a late Turn.Cancel") {
+		timer := v.items.at(i).Timer
+		v.holder().editWait(func(w *pending.Wait) { steps.NoteLeft(w, uint64(timer)) })
+	}
+	v.sendTimer(i)
+}

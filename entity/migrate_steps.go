@@ -1,0 +1,103 @@
+package entity
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/steps"
+	"github.com/sheaf-go/sheaf/internal/record/steer"
+)
+
+// A migration converts the requests of steps, but no result: only the program knows what a number in
+// one means. So a release is refused while a command has or awaits a result that it may misread.
+
+// judgeResults returns why the release cannot take the steps among the items of the entity with a key.
+func (m *migration) judgeResults(key string, items []Pending) error {
+	for i := range items {
+		p := &items[i]
+		own := p.keptItems()
+		if p.isHolder() {
+			own = items
+		}
+		isEnded := func(o steer.Order) bool { return o.Key == key && o.Item == p.id() }
+		if own == nil || p.head().Failure != nil || slices.ContainsFunc(steer.Of(m.Record).Orders, isEnded) {
+			continue
+		}
+		for _, x := range holdIn(own).Steps {
+			migrated := m.migratedIn(&x, key)
+			if migrated == "" {
+				continue
+			}
+			const text = "the command %s waits with the result of %v, which the migration of %s would not convert"
+			return &backend.TypeError{
+				Value:   "state",
+				Changes: []string{fmt.Sprintf(text, p.Name, &x, migrated)},
+				Remedy:  "deploy when that command has ended, or end it with sheaf drop-pending",
+			}
+		}
+	}
+	return nil
+}
+
+// migratedIn names a migrated type that may give the result of a step another meaning; empty if none does.
+func (m *migration) migratedIn(x *steps.Step, key string) string {
+	part := m.list.byName[partName{kindIn(cmp.Or(x.To, key)), x.Name}]
+	hasResult := x.Head.Result != "" || x.Running && x.Head.Form != pending.Apply
+	switch {
+	case part == nil || !hasResult:
+		return ""
+	case part.outside != nil && x.Head.Result != "": // or else this release's function makes the result
+		return m.migratedWithin(part.outside.result.goType, map[reflect.Type]bool{})
+	case part.replyType == nil:
+		return ""
+	case m.isMigrated(part.kind):
+		return part.name.kind
+	}
+	return m.migratedWithin(part.replyType, map[reflect.Type]bool{})
+}
+
+func (m *migration) isMigrated(t reflect.Type) bool {
+	if x := m.list.byType[t]; x != nil && len(x.steps.Since(m.Stored.Version)) > 0 {
+		return true
+	}
+	_, err := offsetOf(m.list.kinds, t)
+	return err == nil && len(m.list.steps[t.Name()].Since(m.Stored.Version)) > 0
+}
+
+// migratedWithin names a migrated type that a type is or contains, apart from those that were seen.
+func (m *migration) migratedWithin(t reflect.Type, seen map[reflect.Type]bool) (name string) {
+	if seen[t] {
+		return ""
+	}
+	seen[t] = true
+	if m.isMigrated(t) {
+		return t.Name()
+	}
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		name = m.migratedWithin(t.Elem(), seen)
+	case reflect.Struct:
+		for f := range t.Fields() {
+			name = cmp.Or(name, m.migratedWithin(f.Type, seen))
+		}
+	}
+	return name
+}
+
+// convertKept is convertPending for the steps that a command keeps for its next try.
+func (m *migration) convertKept(from int, p *Pending) error {
+	kept := p.keptItems()
+	for i := range kept {
+		if err := m.convertPending(from, kindIn(p.To), &kept[i]); err != nil {
+			return err
+		}
+	}
+	if kept != nil {
+		p.setKept(kept)
+	}
+	return nil
+}

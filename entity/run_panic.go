@@ -1,0 +1,58 @@
+package entity
+
+import (
+	"fmt"
+	"path"
+	"reflect"
+	"runtime"
+	"strings"
+	"unsafe"
+
+	"github.com/sheaf-go/sheaf/internal/entities/steps"
+)
+
+// panicked is the error of a turn that has failed for a fault of the program, and was undone.
+// Unlike an error that the method returns, it is no refusal: a command from another entity then
+// waits for a release that mends the fault.
+type panicked struct{ error }
+
+func (e *panicked) Unwrap() error { return e.error }
+
+// runSafely runs a method under the safe rules. A panic then costs only this turn, and no restart
+// of the vnode.
+func runSafely(r runnable, t *Turn, field unsafe.Pointer) (err error) {
+	defer recoverTurn(&err)
+	return r.run(t, field)
+}
+
+// recoverTurn is deferred around code of the program, and turns a panic into a [panicked].
+func recoverTurn(err *error) {
+	switch value := recover().(type) {
+	case nil:
+	case error:
+		if value == steps.ErrRunEnded {
+			*err = value
+			return
+		}
+		*err = &panicked{fmt.Errorf("it panicked at %s: %w", panicPlace(), value)}
+	default:
+		*err = &panicked{fmt.Errorf("it panicked at %s: %v", panicPlace(), value)}
+	}
+}
+
+// panicPlace returns the innermost place outside Go's runtime and this library of a panic that is
+// being recovered.
+func panicPlace() string {
+	var callers [32]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(3, callers[:])])
+	own := reflect.TypeFor[Turn]().PkgPath() + "."
+	ofSteps := reflect.TypeFor[steps.Run]().PkgPath() + "."
+	for {
+		f, more := frames.Next()
+		internal := strings.HasPrefix(f.Function, "runtime.") || strings.HasPrefix(f.Function, "internal/")
+		ofProgram := !internal && !strings.HasPrefix(f.Function, own) && !strings.HasPrefix(f.Function, ofSteps)
+		if !more || ofProgram {
+			return fmt.Sprintf("%s:%d", path.Base(f.File), f.Line)
+		}
+	}
+}

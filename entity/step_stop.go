@@ -1,0 +1,97 @@
+package entity
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+)
+
+// Abort ends the command that holds this entity early: its running steps fail with an error, and so
+// do all its later ones. It spares the steps within [Turn.Compensate], and those that the method leaves
+// without a Wait when it returns. Mark all other compensations of a kind before you use Abort.
+//
+// Abort reports whether a command holds the entity. It panics if why is nil, and in a command without
+// this method, since that would only run after the holder:
+//
+//	Passes()
+//
+// Such a command does not queue, and can have no steps. During a hold it may read and send, but fails
+// if it changes the state or cancels a timer or a call. A timer that fails so runs again after the hold.
+//
+// # What becomes of the steps
+//
+//   - A step that succeeds all the same keeps its result, and the method may commit.
+//   - The context of a running call ends. Its error is also [ErrGaveUp], since it may have had its
+//     effect. That error comes once the function has returned; after a crash, up to one Timeout later.
+//   - A request is withdrawn. If its command has begun to wait, that is interrupted as by
+//     [Turn.Interrupt], and if it goes on, this command waits for it. To abort the receiver too, give
+//     its command the empty method Abortable().
+//
+// After a second Abort, the first error stays. The abort of a stuck command counts once its method can
+// run. A method that ignores the error for 1,000 more rounds is unwound like one that panics, and its
+// command is refused with a warning. A deferred Compensate still runs.
+//
+// Abort needs level 9. Below that it stops nothing: its caller gets sheaf.ErrLevel, and a command
+// without a caller causes a status warning.
+func (t *Turn) Abort(why error) bool {
+	switch {
+	case why == nil:
+		panic("entity: Abort needs the error that the steps are to return")
+	case !t.part.of.passes && !t.isRehearsed():
+		panic(fmt.Sprintf("entity: Abort would come after the holder has ended: give %v the method Passes()", t.part.name))
+	case t.passedHolder() == nil:
+		return false
+	}
+	if err := (stepRuntime{t}).Require(layout.Level9, "Turn.Abort"); err != nil {
+		panic(err)
+	}
+	if t.abortion == nil {
+		t.abortion = why
+	}
+	return true
+}
+
+// Compensate runs a function whose steps take back earlier ones. Neither [Turn.Abort] nor
+// [Turn.Interrupt] reaches these steps, and they have a reserve beyond the limits of a command. The
+// function may wait for them, and Compensate may be deferred.
+//
+// A cancelled request may reach its service after the compensation. So give it an id, which the
+// service can void in advance.
+func (t *Turn) Compensate(undo func()) {
+	t.compensating.Add(1)
+	defer t.compensating.Add(-1)
+	undo()
+}
+
+// Interrupt is a gentler [Turn.Abort], for methods that do not mark their compensations. It fails only
+// the running steps of the holder, or if none of these fails, the next ones. It ends a sleep, stops a
+// call once its running try has returned, and withdraws a request. A step that has had its effect still
+// reports that. The first step that fails has this error, even if it has a reason of its own. Steps
+// within [Turn.Compensate] are spared.
+//
+// Interrupt returns false in a command without the method Passes, if no command holds the entity, if
+// that is stuck or aborted, and if it may be compensating: one of its steps has failed, or its method
+// has returned. It panics if why is nil.
+//
+// A call that fails after an interruption may still have had an effect in an earlier attempt. To
+// give a call a deadline instead, set [CallLimits].GiveUpAfter.
+func (t *Turn) Interrupt(why error) bool {
+	if why == nil {
+		panic("entity: Interrupt needs the error that the steps are to return")
+	}
+	if holder := t.passedHolder(); holder == nil || !canBeInterrupted(holder, t.schedule) {
+		return false
+	}
+	t.interruption = why
+	return true
+}
+
+// passedHolder returns the command that this turn passes; nil if there is none.
+func (t *Turn) passedHolder() *Pending {
+	i := slices.IndexFunc(t.schedule, func(p Pending) bool { return p.isHolder() })
+	if t.role != passing || i == nothing {
+		return nil
+	}
+	return &t.schedule[i]
+}

@@ -1,0 +1,210 @@
+package steps
+
+import (
+	"cmp"
+	"sync"
+
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+)
+
+// Runtime is what a run needs to know of its surroundings.
+type Runtime interface {
+	// Require returns nil if the store has the level that a feature needs.
+	Require(level int, feature string) error
+	// Stack reports whether the calling goroutine is that of the method, and whether it is panicking.
+	Stack() (own, panicking bool)
+	// Staged returns the number of commands, timers and calls that the method has asked for so far.
+	Staged() int
+}
+
+// Run is one run of a method. It only reads the stored steps, and collects new ones.
+type Run struct {
+	// ShowsTexts lets a fault quote the texts in which two steps differ. They may be secrets.
+	ShowsTexts bool
+
+	mu      sync.Mutex // guards all below, since a method may start and await steps in goroutines
+	runtime Runtime
+	hold    Hold // zero in a first run
+	later   bool
+
+	now     int64   // see [Run.Now]
+	left    []int   // indexes of the stored steps that the run has not started
+	visits  []visit // by the index of a stored step
+	fresh   []Step  // those that no earlier run has started
+	started size    // of all that the method has started, also in vain
+	fault   error   // keeps the command from going on, whatever the method returns
+
+	replays  bool // an earlier run has come this far
+	frontier int  // index of the step for which the run before has waited
+
+	unwinding
+	skipping
+	differences
+	oversights
+}
+
+// visit is what a run has done with a stored step. Its clock counts the steps that it has started.
+type visit struct {
+	startedAt   int
+	seenAt      int // when a Wait has first returned its outcome; 0 if none has
+	compensates bool
+}
+
+// none stands for no step, in place of an index.
+const none = -1
+
+// FirstRun begins the run of a command that has no stored steps.
+func FirstRun(in Runtime) *Run { return &Run{runtime: in, frontier: none} }
+
+// LaterRun begins a run of the command that holds its entity.
+func LaterRun(in Runtime, h *Hold) *Run {
+	r := &Run{runtime: in, hold: *h, later: true, now: cmp.Or(h.Began, h.Since), frontier: none}
+	r.left = make([]int, len(h.Steps))
+	r.visits = make([]visit, len(h.Steps))
+	returned := h.Flags.Has(pending.Returned)
+	for i := range h.Steps {
+		r.left[i] = i
+		if h.Steps[i].Flags.Has(pending.Awaited) && !returned {
+			r.frontier = i
+		}
+	}
+
+	// Release v0.6.0 has marked no step, so it is unknown how far its runs have come.
+	r.replays = r.frontier != none || returned || !has(h.Steps, (*Step).takesTime)
+	return r
+}
+
+// Now returns the time that a later run sees: that of the first run, or else the latest end of the
+// steps for which it has waited.
+func (r *Run) Now() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.now
+}
+
+// Handle is a step within one run.
+type Handle struct {
+	run     *Run
+	stored  int            // its index; none if it is not stored
+	ordinal int            // of a new step, among all that the run has started
+	doomed  bool           // it is new, and a Wait fails it since the command was aborted
+	refusal *errkind.Error // why it can never begin
+}
+
+// Start finds a step among those of the earlier runs, or else adds it to the next round. The type
+// is that of its body; nil if it has none.
+func (r *Run) Start(x *Step, of Type) Handle {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h := Handle{run: r, stored: none}
+	switch {
+	case r.ended:
+		return h
+
+	// Nothing new starts after a Wait has ended the run. But other goroutines of the method may be
+	// behind that one, and must still find their stored steps.
+	case r.suspended:
+		r.unwind()
+		h.stored = r.takeStored(x, of)
+		return h
+	case r.cut && x.isForward():
+		r.unwind()
+		h.refusal = r.hold.Interruption
+		return h
+	}
+
+	r.count(x)
+	h.stored = r.takeSkipped(x)
+	if h.stored == none {
+		h.stored = r.takeStored(x, of)
+	}
+	if h.stored != none {
+		r.visits[h.stored].startedAt = r.started.steps
+		r.visits[h.stored].compensates = x.Flags.Has(pending.Compensates)
+		r.noteStart(x, &r.hold.Steps[h.stored])
+		return h
+	}
+
+	if x.takesTime() {
+		r.require(layout.Level8, "commands that wait for steps")
+	}
+	r.checkNew(x)
+	h.ordinal = r.started.steps
+	h.doomed = r.isAborted() && x.isForward() && len(r.left) == 0
+	x.ordinal = h.ordinal
+	r.fresh = append(r.fresh, *x)
+	return h
+}
+
+// Result returns that of a stored step without waiting; false if it has none.
+func (h Handle) Result() (_ string, has bool) {
+	if h.stored == none {
+		return "", false
+	}
+	head := &h.run.hold.Steps[h.stored].Head
+	return head.Result, head.Form == pending.Result
+}
+
+// Wait returns the outcome of a step that has ended. For any other it ends the run, mostly by a
+// panic with [ErrRunEnded]; see unwind.go. Where it cannot panic, it returns nil.
+func (h Handle) Wait() *pending.Head {
+	r := h.run
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case r.ended:
+		return nil
+	case r.suspended && r.unwound: // the method has recovered, or this is a deferred function
+	case h.refusal != nil:
+		return r.tell(&pending.Head{Form: pending.Failure, Failure: h.refusal})
+	case h.doomed && !r.suspended:
+		r.skipDoomed(h.ordinal)
+		return r.tell(&pending.Head{Form: pending.Failure, Failure: r.hold.Interruption})
+	case h.stored != none && !r.hold.Steps[h.stored].Running:
+		return r.tell(r.see(h.stored))
+	}
+
+	if x := first(r.fresh, func(x *Step) bool { return x.ordinal == h.ordinal }); x != nil && !r.suspended {
+		x.Flags |= pending.Awaited
+	}
+	r.suspended = true
+	r.unwind()
+	return nil
+}
+
+// see returns the outcome of the stored step at an index.
+func (r *Run) see(i int) *pending.Head {
+	x := &r.hold.Steps[i]
+	r.now = max(r.now, x.Until)
+	r.visits[i].seenAt = cmp.Or(r.visits[i].seenAt, r.started.steps)
+	r.replays = r.replays && i != r.frontier
+	if x.hasFailed() && x.Flags.Has(pending.Aborted) {
+		r.seeAbort()
+	}
+	return &x.Head
+}
+
+// Fail ends the run with a fault of the program. It panics, except in another goroutine than that
+// of the method.
+func (r *Run) Fail(fault error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.fail(fault)
+}
+
+func (r *Run) fail(fault error) {
+	if own, _ := r.runtime.Stack(); own {
+		panic(fault)
+	}
+	r.fault = cmp.Or(r.fault, fault)
+	r.suspended = true
+}
+
+// require lets the command wait for a level, unless its caller does.
+func (r *Run) require(level int, feature string) {
+	if err := r.runtime.Require(level, feature); err != nil {
+		r.fail(err)
+	}
+}

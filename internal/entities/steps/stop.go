@@ -1,0 +1,147 @@
+package steps
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// This file ends steps between two runs. Neither an interruption nor an abort abandons a step: its
+// receiver or the coordinator still says whether it has had its effect. So the method can compensate
+// for exactly what has happened.
+
+// CanBeInterrupted reports whether the steps of the command are known to be no compensations, apart
+// from those that are marked.
+func (h *Hold) CanBeInterrupted() bool {
+	return !h.Flags.Has(pending.Returned|pending.Aborted) && !has(h.Steps, (*Step).hasFailed)
+}
+
+// Interrupt lets the running steps of a holder fail, or else the next ones. [Hold.Stop] must follow.
+// If it comes twice, the first error stays.
+func (h *Hold) Interrupt(why *errkind.Error) {
+	h.Interruption = cmp.Or(h.Interruption, why)
+	h.Flags |= pending.Owed
+}
+
+// Abort lets the running steps of a holder fail, and all later ones. It has the flag Stopping until
+// [Hold.Stop] has followed. If it comes twice, the first error stays.
+func Abort(holder *pending.Wait, why *errkind.Error) {
+	if holder.Flags.Has(pending.Aborted | pending.Returned) {
+		return
+	}
+	holder.Interruption = why
+	holder.Flags |= pending.Aborted | pending.Stopping
+	holder.Flags &^= pending.Owed
+}
+
+// Stop ends a sleep, and returns the indexes of the requests and calls that are to be stopped.
+func (h *Hold) Stop(now int64) (stopped []int) {
+	h.Flags &^= pending.Stopping
+	for i := range h.Steps {
+		x := &h.Steps[i]
+
+		// A sleep ends its run, so one before another step is over, even if the clock was set back.
+		sleeps := x.Sort == Sleep && x.Until > now && i == len(h.Steps)-1
+		if !x.isForward() || !x.Running && !sleeps {
+			continue
+		}
+		x.Flags |= h.Flags & pending.Aborted
+		if sleeps {
+			x.fail(h.Interruption, now)
+			h.Flags &^= pending.Owed
+		} else {
+			stopped = append(stopped, i)
+		}
+	}
+	return stopped
+}
+
+// Outcome is the end of a request or a call.
+type Outcome struct {
+	Form    pending.Form
+	Result  string
+	Failure *errkind.Error
+	Flags   pending.Flags // what a receiver says of its effect
+	Stopped bool          // the failure only says that the call was stopped
+	At      int64
+}
+
+// Succeed ends a running step of a holder whose other results take so many bytes.
+func (x *Step) Succeed(o *Outcome, resultBytes int) {
+	x.end(o)
+	x.Head.Result = o.Result
+
+	// A state that no capture can hold would stop the whole vnode.
+	if o.Result != "" && len(o.Result)+resultBytes > maxResultBytes {
+		x.fail(TooLarge(errResults), o.At)
+		x.Flags |= pending.Counted
+	}
+}
+
+// Fail ends a running step of a holder.
+func (x *Step) Fail(o *Outcome, holder *pending.Wait) {
+	succeededBefore := x.Flags.Has(pending.Counted) // see [Run.Kept]
+	x.end(o)
+	switch {
+	case succeededBefore:
+		x.Head.Form = pending.Result
+	case x.Flags.Has(pending.Aborted):
+		x.Head.Failure = o.afterAbort(holder.Interruption)
+		if x.Sort == Call {
+			x.Head.Form = pending.GaveUp // even after a final error, which the end of its context may have caused
+		}
+	case holder.Interruption != nil && x.isForward():
+		x.Head.Failure = o.afterInterruption(holder)
+		holder.Flags &^= pending.Owed
+	default:
+		x.Head.Failure = o.Failure
+	}
+}
+
+func (x *Step) end(o *Outcome) {
+	x.Running = false
+	x.Until = o.At
+	x.Flags |= o.Flags & (pending.OnlyRead | pending.Counted)
+	x.Head.Form = o.Form
+	x.Head.Progress = "" // what was known of its tries is of no more use
+}
+
+// afterInterruption returns the error of a failed step. The first after an interruption is that,
+// whatever the step's own reason: the method might try another way after that one.
+func (o *Outcome) afterInterruption(holder *pending.Wait) *errkind.Error {
+	why := holder.Interruption
+	switch {
+	case o.Stopped:
+		return why
+	case !holder.Flags.Has(pending.Owed) || o.Failure.Text == why.Text:
+		return o.Failure
+	}
+	return o.joined(why, why.Kinds)
+}
+
+// afterAbort returns the error of a step that was running at an abort. No other way is open to the
+// method, so it may also learn the step's own reason, unless that would invite its caller to retry.
+func (o *Outcome) afterAbort(why *errkind.Error) *errkind.Error {
+	if o.Stopped || o.Failure.Text == why.Text || errors.Is(o.Failure, extension.ErrBusy) {
+		return why
+	}
+	return o.joined(why, slices.Concat(why.Kinds, o.Failure.Kinds))
+}
+
+func (o *Outcome) joined(why *errkind.Error, kinds []uint64) *errkind.Error {
+	return &errkind.Error{Text: fmt.Sprintf("%v (the step has failed: %v)", why, o.Failure), Kinds: kinds}
+}
+
+// MarkCompensations gives that flag to the steps of a hold that a run has started within Turn.Compensate.
+func (r *Run) MarkCompensations(h *Hold) {
+	for i, v := range r.visits {
+		if v.compensates {
+			h.Steps[i].Flags |= pending.Compensates
+		}
+	}
+}
