@@ -11,7 +11,9 @@ import "time"
 //
 // The store must have level 8, or [Start] is refused with sheaf.ErrLevel.
 //
-// A signal does not end a sleep, and a deploy does not move the end of one that has begun.
+// A signal does not end a sleep, and a deploy does not move the end of one that has begun. After a
+// restore or a rollback with --pause-calls, a sleep lasts until the calls are resumed, and up to ten
+// seconds more.
 func Sleep[S any](name string, length func(data S) time.Duration) Step[S] {
 	s := step{name: name, sort: sleepSort}
 	s.length = func(data any, _ time.Time) time.Duration { return length(*data.(*S)) }
@@ -34,7 +36,7 @@ func SleepUntil[S any](name string, end func(data S) time.Time) Step[S] {
 // sleepFeature names sleeps in the status, while they wait for the level.
 const sleepFeature = "saga.Sleep"
 
-// sleep begins such a step. It ends in timeOut.
+// sleep begins such a step. It ends in wake.
 func (r run) sleep(x *StepState, s *step) {
 	length, err := r.lengthOf(s)
 	switch {
@@ -46,6 +48,16 @@ func (r run) sleep(x *StepState, s *step) {
 		x.Until = r.turn.Now().Add(length).UTC()
 		r.setTimer(length)
 	}
+}
+
+// wake follows the timer of a sleep. If the store has gone back, an operator may be repeating the
+// cancels that were lost, and these must still find the saga before its next step.
+func (r run) wake(x *StepState) {
+	if r.bundle.WentBack() && !r.bundle.Hastened() {
+		r.setTimer(shortestHold)
+		return
+	}
+	r.succeed(x)
 }
 
 func (r run) lengthOf(s *step) (_ time.Duration, err error) {

@@ -160,6 +160,18 @@ func TestPauseHoldsNoSleep(t *testing.T) {
 	})
 }
 
+func TestSleepOutlastsThePauseOfARollback(t *testing.T) {
+	inLab(t, func(_ *testing.T, l *lab) {
+		l.open(nap(), l.call("a"))
+		tell(l, start{})
+		l.amend(func(n *backend.Record) { steer.Of(n).Pause(steer.Pause{Why: "sheaf rollback"}) })
+		pass(2 * time.Minute)
+		l.wantSteps("running pending")
+		l.amend(func(n *backend.Record) { steer.Of(n).Resume(steer.AllTypes) })
+		l.wantEnd(nil, "done done")
+	})
+}
+
 func TestOrdersInASleep(t *testing.T) {
 	failingAndDropping(t, "its timer", func(_ *testing.T, l *lab, end func()) {
 		l.startPaying(sleep("nap", time.Hour), hold())

@@ -42,6 +42,12 @@ func (s *Steering) Paused(callType string, safe bool) (why string) {
 	return ""
 }
 
+// WentBack reports whether the pause lasts with which a restore or a rollback has begun.
+func (s *Steering) WentBack() bool {
+	why := s.Paused(AllTypes, true)
+	return why == "sheaf restore" || why == "sheaf rollback"
+}
+
 // Order ends one thing that is pending in an entity.
 type Order struct {
 	ID   string // unique, so that it counts once
