@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -63,4 +64,32 @@ func TestMethodWhoseRunsDifferFailsTheTest(t *testing.T) {
 			says(t, sheaftest.NewEntity[Account](t, bank(fakeMail), "ann").CheckRun(method), "the runs of the method differ")
 		})
 	}
+}
+
+type stamp struct{ byMachine bool }
+
+func (c stamp) Apply(t *entity.Turn, _ *Account) error {
+	now := t.Now()
+	if c.byMachine {
+		now = time.Now()
+	}
+	_, err := entity.TellStep(t, "bob", credit{int(now.Unix())}).Wait()
+	return err
+}
+
+func TestStepWithTheMachinesTimeFailsTheTestAtItsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ann := sheaftest.NewEntity[Account](t, bank(fakeMail), "ann")
+		says(t, ann.CheckClock(stamp{byMachine: true}.Apply), "use Turn.Now")
+
+		began := time.Now()
+		t.Cleanup(func() {
+			if took := time.Since(began); took != time.Second {
+				t.Errorf("the check of a right method has taken %v, want 1s", took)
+			}
+		})
+		if _, err := ann.Run(stamp{}.Apply); err != nil || time.Since(began) != 0 {
+			t.Errorf("got %v after %v, want no error, and a clock that has not moved", err, time.Since(began))
+		}
+	})
 }

@@ -72,3 +72,8 @@ func (c *Cluster[K, E, S]) CheckStates() error {
 	_, err := c.states()
 	return err
 }
+
+// CheckClock returns the error with which a method of one step fails the test at its end.
+func (e *Entity[S]) CheckClock(apply func(*entity.Turn, *S) error) error {
+	return e.fork(&e.State).checkClock(apply, inside.Due{}, make([]toldStep, 1))
+}
