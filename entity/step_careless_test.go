@@ -3,16 +3,20 @@ package entity_test
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 // addMany starts so many steps, and returns the last.
@@ -185,5 +189,38 @@ func TestCancelOfATimerThatHasLeftDuringTheHoldIsWarnedOf(t *testing.T) {
 		want(t, "the timer is cancelled", b.begin("a", act{Name: "pay"})(), "false")
 		pass(time.Second)
 		wantIn(t, "the problems", b.problems(), "Account/a", "call Cancel before the first Wait")
+	})
+}
+
+// The test measures the heap, and so runs alone.
+func TestIdleVnodeFreesTheRepliesOfCommandsWithSteps(t *testing.T) {
+	slowtest.Costly(t)
+	heap := func() int {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int(m.HeapAlloc >> 20)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		state := backend.Disk(t.TempDir())
+		state.VnodeCapacity = 4
+		show := func(t *entity.Turn, _ *Account, _ string) (string, error) {
+			return strings.Repeat("x", 60<<10), awaitStep(t, "views", credit{1})
+		}
+		in, err := sheaf.Open(t.Context(), sheaf.Config{State: state},
+			stepsApp(nil, repertoire{"show": show}, entity.Applies[credit]()))
+		must(t, err)
+		for i := range 300 {
+			_, err := entity.Ask(t.Context(), in, fmt.Sprint(i), act{Name: "show"})
+			must(t, err)
+		}
+		pass(4 * time.Minute)
+		kept := heap()
+		pass(time.Hour)
+		if freed := kept - heap(); freed < 15 {
+			t.Errorf("an idle hour has freed %d MiB, want the 17 of the replies", freed)
+		}
+		must(t, in.Close(t.Context()))
+		pass(time.Second)
 	})
 }

@@ -84,7 +84,7 @@ func ClaimIn(answer []byte) (claim Ticket, is bool) {
 // AddLate is [Book.Add] for the outcome under a claim. Made-up claims only cover the loss of a
 // reply, so they leave half of the book to the requests that must count once.
 func (b *Book) AddLate(claim Ticket, o Outcome, declared []error, mark uint64) {
-	b.sweep()
+	b.Sweep()
 	if !claim.IsMadeUp() || b.bytes < maxBytes/2 {
 		b.Add(claim, o, declared, mark)
 	}
