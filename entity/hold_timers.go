@@ -1,6 +1,8 @@
 package entity
 
 import (
+	"time"
+
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/steps"
 )
@@ -83,4 +85,33 @@ func (v holding) letTimerLeave(i int) {
 		v.holder().editWait(func(w *pending.Wait) { steps.NoteLeft(w, uint64(timer)) })
 	}
 	v.sendTimer(i)
+}
+
+// longestWatermark is how long the timers of all entities wait for a queued command.
+const longestWatermark = time.Minute
+
+// setWatermark lets them wait for one that has just come from a source, perhaps by way of an entity.
+// The app's own time would not do: it stands still meanwhile, so steady traffic would stop it for good.
+func (v holding) setWatermark(p *Pending, sender string) {
+	if !v.host.Settings().Follows || !v.hasLevel9("timers that wait for queued events") {
+		return
+	}
+	if _, ofSource := v.host.Log(); ofSource {
+		p.editWait(func(w *pending.Wait) { w.Watermark = v.host.SourceTime() })
+	} else if isEntity(sender) {
+		p.editWait(func(w *pending.Wait) { w.Watermark = p.Since })
+	}
+}
+
+// holdWatermark tells the vnode of the first such command. Once that has waited too long, none counts.
+func (v holding) holdWatermark() {
+	i := v.items.find(func(p *Pending) bool { return p.isQueued() && p.wait().Watermark != 0 })
+	if i != nothing {
+		first := v.items.at(i)
+		if until := first.Since + longestWatermark.Milliseconds(); until > v.turn.Now().UnixMilli() {
+			v.host.HoldTime(v.key, first.wait().Watermark, until)
+			return
+		}
+	}
+	v.host.HoldTime(v.key, 0, 0)
 }

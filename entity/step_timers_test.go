@@ -151,3 +151,31 @@ func TestStepDoesNotWaitForTheStartOfASaga(t *testing.T) {
 			want(t, "ErrNotFound", errors.Is(err, entity.ErrNotFound), true)
 		})
 }
+
+// The payment is in the log before the order's time is up, and queues in its account.
+func TestTimersWaitUpToAMinuteForAQueuedEvent(t *testing.T) {
+	for hold, results := range map[string]string{"40s": "paid, expired", "80s": "expired, paid"} {
+		t.Run(hold, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b *branch) {
+				app := stepsApp(nil, repertoire{"place": func(t *entity.Turn, _ *Account, _ string) (string, error) {
+					entity.SendAfter(t, 10*time.Second, t.ID(), write("expired"))
+					return "", nil
+				}, "pay": func(t *entity.Turn, _ *Account, _ string) (string, error) {
+					entity.Send(t, "order", write("paid"))
+					return "", nil
+				}})
+				app.FollowSources = true
+				b.config = func(cfg *sheaf.Config) { cfg.Epoch = time.Second }
+				b.open(app)
+				_, err := b.in.Attach(t.Context(), "log", &backlog{[]entity.Event{
+					entity.Telling("order", act{Name: "place"}),
+					entity.Telling("a", act{"nap", hold}),
+					entity.Telling("a", act{Name: "pay"}),
+				}})
+				must(t, err)
+				pass(90 * time.Second)
+				b.wantResults("order", results)
+			})
+		})
+	}
+}

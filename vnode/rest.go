@@ -47,6 +47,9 @@ func (a *actorCore) settle() {
 	if a.watch.Dismissed() || a.rest.board == nil || a.rest.lasts || a.changed || a.behind || a.fetch != nil {
 		return
 	}
+	if a.waits.time.exist() {
+		return
+	}
 	if r := a.rules; r != nil && r.settled() && (len(r.view.Sources) == 0 || !a.app.timed) {
 		a.rest.lasts = true
 		a.rest.board.Rests(a.id, r.base, a.soonest(), a.slice.Sizes())
