@@ -11,6 +11,8 @@ import (
 	"log"
 	"os"
 
+	"github.com/google/uuid"
+
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
@@ -104,7 +106,11 @@ func (c putAll) Answer(t *entity.Turn, cart *Cart) (int, error) {
 type checkOut struct{ Card string }
 
 func (c checkOut) Answer(t *entity.Turn, cart *Cart) (string, error) {
-	receipt, err := entity.CallStep(t, charge{c.Card, cart.Cents}).Wait()
+	payment := entity.Remember(t, uuid.New())
+	receipt, err := entity.CallStep(t, charge{payment, c.Card, cart.Cents}).Wait()
+	if errors.Is(err, entity.ErrGaveUp) { // the card may have been charged
+		t.Compensate(func() { _, _ = entity.CallStep(t, void{payment}).Wait() })
+	}
 	if err != nil {
 		return "", err
 	}
@@ -114,8 +120,9 @@ func (c checkOut) Answer(t *entity.Turn, cart *Cart) (string, error) {
 
 // charge is the request to the payment service.
 type charge struct {
-	Card  string
-	Cents int
+	Payment uuid.UUID
+	Card    string
+	Cents   int
 }
 
 func (charge) Done(*entity.Turn, *Cart, string, error) {}
@@ -128,12 +135,19 @@ func pay(_ context.Context, _ string, c charge) (string, error) {
 	return fmt.Sprintf("%d cents from %s", c.Cents, c.Card), nil
 }
 
-// giveUp interrupts the command that holds the cart, and replies whether there was one.
+// void takes a payment back, or prevents it if its charge has yet to arrive.
+type void struct{ Payment uuid.UUID }
+
+func (void) Done(*entity.Turn, *Cart, bool, error) {}
+
+func voidPayment(context.Context, string, void) (bool, error) { return true, nil }
+
+// giveUp aborts the command that holds the cart, and replies whether there was one.
 type giveUp struct{}
 
 func (giveUp) Passes() {}
 
-func (giveUp) Answer(t *entity.Turn, _ *Cart) (bool, error) { return t.Interrupt(errGaveUp), nil }
+func (giveUp) Answer(t *entity.Turn, _ *Cart) (bool, error) { return t.Abort(errGaveUp), nil }
 
 type payer = func(context.Context, string, charge) (string, error)
 
@@ -141,7 +155,7 @@ func newApp(pay payer) sheaf.App[string, entity.Event, entity.State[kinds]] {
 	app := entity.NewApp[kinds]("shop",
 		entity.Applies[restock](), entity.Answers[claim](),
 		entity.Answers[put](), entity.Answers[putAll](), entity.Answers[checkOut](), entity.Answers[giveUp](),
-		entity.Calls(pay, entity.CallLimits{}),
+		entity.Calls(pay, entity.CallLimits{}), entity.Calls(voidPayment, entity.CallLimits{}),
 	)
 	app.Errors = []error{errSoldOut, errDeclined, errGaveUp}
 	return app
