@@ -38,6 +38,11 @@
 // An operation simulates an operator, who may act only on what commands, errors and the manual say. If
 // the outcome then differs from the plain program's, fix Sheaf or its advice.
 //
+// # Careless programs
+//
+// TestCarelessCommandsEndAsIfRunOnce generates the methods of commands that wait, and compares them with
+// a model that runs each once. Give each new thing that a method can do a habit in careless_programs_test.go.
+//
 // # Inlets and timers
 //
 // TestInletsKeepTime runs entities whose timers and schedules follow an inlet, while parsers stall and

@@ -1,0 +1,151 @@
+package bed_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// sealedBazaar is one epoch.
+type sealedBazaar struct {
+	runners map[string]Runner
+	shelves map[string]Shelf
+	open    []string // names all that has not ended
+}
+
+var bazaarCodec = sheaf.CBOR[entity.State[bazaarKinds]]()
+
+func (z *bazaar) readSealed() *sealedBazaar {
+	s := &sealedBazaar{runners: map[string]Runner{}, shelves: map[string]Shelf{}}
+	rec := newestIn(z.place)
+	isRead := func(c backend.Cut) bool { return c.Source == "missions" && c.At == z.log.End() }
+	if rec == nil || !slices.ContainsFunc(rec.Cuts, isRead) || rec.Sent.Count > 0 {
+		s.open = []string{"events are on their way"}
+		return s
+	}
+	err := backend.Export(context.Background(), z.place, rec, func(_ vnode.ID, e vnode.Entry) error {
+		var stored entity.State[bazaarKinds]
+		err := bazaarCodec.Decode(e.Value, &stored)
+		id := entity.ID(string(e.Key))
+		if stored.Of.Runner != nil {
+			s.runners[id] = *stored.Of.Runner
+		} else if stored.Of.Shelf != nil {
+			s.shelves[id] = *stored.Of.Shelf
+		}
+		for _, p := range stored.Pending {
+			if stored.Of.Recall == nil && !pending.IsStep(p.From) { // a saga has a timer for its removal
+				s.open = append(s.open, fmt.Sprintf("%s in %s: %s", p.Name, e.Key, p.Fault))
+			}
+		}
+		return err
+	})
+	if err != nil {
+		s.open = append(s.open, err.Error())
+	}
+	return s
+}
+
+// audit waits until all work has ended, and compares it with the model.
+func (z *bazaar) audit() {
+	var sealed *sealedBazaar
+	flushed := false
+	z.await("each mission has ended", func() bool {
+		// With a journal, no epoch may have the turns that the callers have seen.
+		if all := z.opened(); !flushed && len(all) > 0 && z.allAnswered() {
+			flushed = all[0].instance().Flush(z.over) == nil
+		}
+		sealed = z.readSealed()
+		return flushed && sealed.open == nil
+	})
+	if z.failed() {
+		for _, text := range z.readSealed().open {
+			z.tracef("OPEN %s", text)
+		}
+		return
+	}
+
+	for _, x := range z.missions {
+		got := z.outcomeOf(x, sealed)
+		z.auditMission(x, got)
+		z.auditSender(x, got)
+	}
+	made, gifts := 0, 0
+	for id, r := range sealed.runners {
+		made += len(r.Swaps)
+		gifts += r.Gifts
+		if !slices.IsSorted(r.Swaps) {
+			z.failf("the swaps of %s are out of order: %v", id, r.Swaps)
+		}
+	}
+	if made != z.swaps || gifts != z.swaps {
+		z.failf("of %d swaps, %d were made, with %d gifts", z.swaps, made, gifts)
+	}
+}
+
+func (z *bazaar) allAnswered() bool {
+	for _, x := range z.missions {
+		if x.way == "caller" && x.answer.Load() == nil {
+			return false
+		}
+	}
+	return true
+}
+
+func (z *bazaar) outcomeOf(x *posting, sealed *sealedBazaar) outcomeOfMission {
+	got := outcomeOfMission{sealed.runners[x.Name].Commits, map[string]int{}}
+	for _, name := range sealed.shelves[x.Name].Pieces {
+		got.effects[name]++
+	}
+	for _, call := range z.remitted.Range {
+		if name := call.(string); strings.HasPrefix(name, x.Name+".") {
+			got.effects[name]++
+		}
+	}
+	return got
+}
+
+// auditMission accepts an abort in any round, since that depends on the order of goroutines.
+func (z *bazaar) auditMission(x *posting, got outcomeOfMission) {
+	const lastRound = 100 // only a loop of retries gets so far
+	want := plainOutcome(&x.mission, lastRound, nil)
+	if got.equals(want) {
+		return
+	}
+	for round := 0; round < lastRound && x.aborter != ""; round++ {
+		if got.equals(plainOutcome(&x.mission, round, got.effects)) {
+			z.count("missions that an abort has changed", 1)
+			return
+		}
+	}
+	z.failf("mission %s of a %s differs from the model: got %.600s, want %.600s",
+		x.Name, x.way, fmt.Sprint(got), fmt.Sprint(want))
+}
+
+// auditSender checks what the sender of a mission has learned.
+func (z *bazaar) auditSender(x *posting, got outcomeOfMission) {
+	committed := len(got.commits) > 0
+	if origin, _ := z.origins.Load(x.Name); x.way == "log" && !committed && z.level == 0 && origin != "missions" {
+		z.failf("the rejection of %s has the origin %v", x.Name, origin)
+	}
+	answer := x.answer.Load()
+	if answer == nil {
+		return
+	}
+	_, isRight := errors.AsType[*sheaf.RefusedError](answer.Err)
+	if committed && x.Wordy {
+		isRight = !isRight && errors.Is(answer.Err, sheaf.ErrTooLarge)
+	} else if committed {
+		isRight = answer.Err == nil && answer.Answer == got.commits[0]
+	}
+	if !isRight {
+		z.failf("the caller of %s has got %v, and it has committed %q", x.Name, *answer, got.commits)
+	}
+}
