@@ -34,7 +34,7 @@ func (a *description) judgeHolders(ctx context.Context, store deploy.Store, p ba
 		trial := common
 		trial.Key = string(key)
 		for _, o := range steer.Of(rec).Orders {
-			if o.Key == trial.Key {
+			if o.Key == trial.Key && o.Verb == "" {
 				trial.Ordered = append(trial.Ordered, o.Item)
 			}
 		}

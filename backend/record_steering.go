@@ -28,7 +28,7 @@ func packPause(p steer.Pause) *recordpb.Pause {
 }
 
 func packOrder(o steer.Order) *recordpb.Order {
-	return &recordpb.Order{Id: o.ID, Key: []byte(o.Key), Item: o.Item, Failure: []byte(o.Failure)}
+	return &recordpb.Order{Id: o.ID, Key: []byte(o.Key), Item: o.Item, Failure: []byte(o.Failure), Verb: o.Verb}
 }
 
 func unpackSteering(m *recordpb.Steering) steer.Steering {
@@ -49,7 +49,9 @@ func unpackPause(m *recordpb.Pause) steer.Pause {
 }
 
 func unpackOrder(m *recordpb.Order) steer.Order {
-	return steer.Order{ID: m.GetId(), Key: string(m.GetKey()), Item: m.GetItem(), Failure: string(m.GetFailure())}
+	return steer.Order{
+		ID: m.GetId(), Key: string(m.GetKey()), Item: m.GetItem(), Failure: string(m.GetFailure()), Verb: m.GetVerb(),
+	}
 }
 
 func packResume(r steer.Resume) *recordpb.Resume { return &recordpb.Resume{Type: r.Type, At: r.At} }

@@ -23,7 +23,7 @@ func (m *migration) judgeResults(key string, items []Pending) error {
 		if p.isHolder() {
 			own = items
 		}
-		isEnded := func(o steer.Order) bool { return o.Key == key && o.Item == p.id() }
+		isEnded := func(o steer.Order) bool { return o.Key == key && o.Item == p.id() && o.Failure == "" }
 		if own == nil || p.head().Failure != nil || slices.ContainsFunc(steer.Of(m.Record).Orders, isEnded) {
 			continue
 		}

@@ -57,6 +57,8 @@ func (es *entities) carryOut(ctx context.Context, x *request) (string, error) {
 		do = es.retry
 	case explain.Fail:
 		do = es.fail
+	case explain.Abort:
+		do = es.abort
 	case explain.RetryAll:
 		do = es.retryAll
 	case explain.FailAll:
@@ -64,7 +66,8 @@ func (es *entities) carryOut(ctx context.Context, x *request) (string, error) {
 	case explain.Pause, explain.Resume:
 		do = es.steerCalls
 	default:
-		const verbs = "retry, fail, pause, resume, signal or cancel; or for many calls retry-all or fail-all"
+		const verbs = "retry, fail, pause, resume, signal or cancel; or for many calls retry-all or fail-all; " +
+			"or for a command that waits abort"
 		return "", refuse(http.StatusBadRequest, "%q is no action: use %s", x.Verb, verbs)
 	}
 
@@ -174,6 +177,19 @@ func (es *entities) fail(ctx context.Context, x *request) (string, error) {
 	return done, es.amend(ctx, func(n, _ *backend.Record) error {
 		_, err := agenda.Order(n, item, x.signed("failed by "+x.operator))
 		return err
+	})
+}
+
+func (es *entities) abort(ctx context.Context, x *request) (string, error) {
+	item, err := es.target(ctx, x)
+	if err != nil {
+		return "", err
+	}
+	return "The request to abort it is stored.", es.amend(ctx, func(n, _ *backend.Record) error {
+		if _, err := agenda.OrderHolder(n, item, steer.Abort, x.signed("aborted by "+x.operator)); err != nil {
+			return refuse(http.StatusConflict, "nothing was done: %v", err)
+		}
+		return nil
 	})
 }
 

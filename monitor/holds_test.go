@@ -180,6 +180,35 @@ func TestHolderShowsItsStepsAndIsRetriedOrFailedAfterAFault(t *testing.T) {
 	})
 }
 
+func TestHolderThatOnlyWaitsNeedsNoDeployAndCanBeAborted(t *testing.T) {
+	inBank(t, func(o *office) {
+		<-time.After(70 * time.Second)
+		o.wantNot(o.get("overview").Body, `(?i)deploy`)
+		o.want(o.get("overview").Body, `sheaf abort-pending`)
+		o.act(o.press(o.entity("Account/c").Hold.Holder, "Abort"))
+		o.want(o.entity("Account/c").History, `gave up: aborted by ann`)
+	})
+}
+
+func TestPageListsAWaitingCommandOnceAndAbortsIt(t *testing.T) {
+	s := openSite(t, lending()...)
+	sendTo(t, s.members[0], entity.Telling("c", borrow{}),
+		entity.Telling("d", doze{time.Hour}), entity.Telling("d", charge{1}))
+	<-time.After(explain.LongWait)
+	s.Open(s.pages[1])
+	s.Await("#stuck", `Account.doze`)
+	s.Await("#stuck", `^(?:[^/]|/d)*/c(?:[^/]|/d)*$`) // Account/c has one row
+	s.look("waiting")
+
+	s.Open(s.pages[1] + "#Account/c")
+	s.Await("#headline", `^Account/c`)
+	s.Click("#headline button.abort")
+	s.Await("#effect", `^Aborts Account.borrow`)
+	s.Click("#confirm")
+	s.Await("#notice", `The request to abort it is stored`)
+	s.WantNoErrors()
+}
+
 func TestPageFollowsAHolderAndInterruptsIt(t *testing.T) {
 	s := openSite(t, lending()...)
 	s.tell(entity.Telling("a", charge{1}))

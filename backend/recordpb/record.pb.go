@@ -524,6 +524,7 @@ type Order struct {
 	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	Item          string                 `protobuf:"bytes,3,opt,name=item,proto3" json:"item,omitempty"`
 	Failure       []byte                 `protobuf:"bytes,4,opt,name=failure,proto3" json:"failure,omitempty"` // text of the error; absent if the item is dropped
+	Verb          string                 `protobuf:"bytes,5,opt,name=verb,proto3" json:"verb,omitempty"`       // from format 9 on: "abort", or "accept" for the fields that failure names
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -584,6 +585,13 @@ func (x *Order) GetFailure() []byte {
 		return x.Failure
 	}
 	return nil
+}
+
+func (x *Order) GetVerb() string {
+	if x != nil {
+		return x.Verb
+	}
+	return ""
 }
 
 // The journal of a store on a local disk, which may hold answers that no epoch has sealed.
@@ -2737,12 +2745,13 @@ const file_record_proto_rawDesc = "" +
 	"\x05Pause\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x10\n" +
 	"\x03why\x18\x02 \x01(\tR\x03why\x12\x1b\n" +
-	"\tsafe_only\x18\x03 \x01(\bR\bsafeOnly\"W\n" +
+	"\tsafe_only\x18\x03 \x01(\bR\bsafeOnly\"k\n" +
 	"\x05Order\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x12\n" +
 	"\x04item\x18\x03 \x01(\tR\x04item\x12\x18\n" +
-	"\afailure\x18\x04 \x01(\fR\afailure\"\x8b\x01\n" +
+	"\afailure\x18\x04 \x01(\fR\afailure\x12\x12\n" +
+	"\x04verb\x18\x05 \x01(\tR\x04verb\"\x8b\x01\n" +
 	"\aJournal\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x129\n" +
 	"\tforgotten\x18\x02 \x03(\v2\x1b.sheaf.backend.v1.ForgottenR\tforgotten\x12\x14\n" +

@@ -6,11 +6,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -175,6 +177,7 @@ func TestCommandsShowAChainOfHolders(t *testing.T) {
 	g.await("why Basket/bob").matches(t, `is waiting.* It sleeps.`, `a sleep, .* until `, `Result: 41`)
 
 	g.run("pending").matches(t, `holding +Basket.buy +1 `, `queued +Stock.reserve +2 `, `step +a sleep +1 `)
+	g.run("pending").matches(t, `not a value`, `not Stock.count`) // these steps have ended
 	g.run("pending --only holding --list").matches(t, `^(holding .*\n){4}$`, `Depot/north, id \d+, from Stock/tea`)
 	g.run("pending --only queued --list").matches(t, `^(queued .*\n){2}$`)
 	g.run("pending --only step --list").matches(t, `^(step .*\n){5}$`, `to Stock/jam, .* ended .* 41\n`,
@@ -210,6 +213,7 @@ func TestEachOrderHasTheEffectThatItNames(t *testing.T) {
 	}{
 		"interrupted": {[]string{fail}, "Stock/tea", `"holding"`, "may compensate", "get Stock/tea", failed},
 		"woken":       {[]string{fail}, "Basket/bob", `"holding"`, "a sleep ends", "get Basket/bob", `"browse: an op`},
+		"aborted":     {[]string{"abort-pending"}, "Stock/tea", `"holding"`, "all later ones", "get Stock/tea", failed},
 		"dropped": {
 			[]string{drop},
 			"Stock/tea", `"holding"`, "requests go on",
@@ -285,4 +289,48 @@ func (g *grocery) withoutMark(dir string) string {
 	must(g.t, os.WriteFile(dir+".raw", []byte(raw), 0o600))
 	on(g.t, dir)("import --from", dir+".raw").want(g.t, 0)
 	return dir
+}
+
+type (
+	deliver struct{}
+	freight struct{ Cents int }
+)
+
+func (freight) Done(*entity.Turn, *Depot, int, error) {}
+
+func (deliver) Apply(t *entity.Turn, d *Depot) error {
+	fee := int(entity.Use[*atomic.Int64](t).Load())
+	paid, err := entity.CallStep(t, freight{fee}).Wait()
+	entity.TellStep(t, "tea", reserve{fee})
+	return noted(&d.Notes, fmt.Sprint("paid ", paid, " of ", fee), err)
+}
+
+func TestAcceptPendingShowsWhatWouldHappenAndNeedsItsCode(t *testing.T) {
+	t.Parallel()
+	var fee atomic.Int64
+	fee.Store(490)
+	pay := func(_ context.Context, _ string, f freight) (int, error) {
+		fee.Store(590)
+		return f.Cents, nil
+	}
+	state := filepath.Join(t.TempDir(), "state")
+	config := sheaf.Config{State: backend.Local(state), Epoch: 20 * time.Millisecond}
+	config.State.VnodeCapacity = 4
+	in, err := sheaf.Open(t.Context(), config, entity.NewApp[grocers]("grocery", entity.Provide(&fee),
+		entity.Applies[deliver](), entity.Applies[reserve](), entity.Calls(pay, entity.CallLimits{})))
+	must(t, err)
+	defer in.Close(t.Context())
+	go func() { _ = entity.Tell(t.Context(), in, "north", deliver{}) }()
+
+	g := &grocery{t: t, run: on(t, state)}
+	const accept = "accept-pending --command Depot.deliver --field freight."
+	shown := g.await(accept+"Cents", `Depot/north: .*Cents \(then 490, now 590\)`,
+		`would start the step reserve \{N: 590\} to "Stock/tea"`, "nothing was done")
+	g.run(accept+"Euros").want(t, 1, "needs --field freight.Cents")
+	g.run(accept+"Cents --confirm yes").want(t, 1, "look again")
+	g.run("pending").matches(t, "holding", "not order")
+
+	words := strings.Fields(shown.out)
+	g.run(accept+"Cents --confirm", words[len(words)-1]).want(t, 0)
+	g.await("get Depot/north", "paid 490 of 590")
 }

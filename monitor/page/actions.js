@@ -4,7 +4,7 @@ import { $, asSentence, ask, element, keyed } from "./dom.js";
 
 const tones = {
   retry: "primary", "retry-all": "primary", resume: "primary", signal: "primary",
-  fail: "danger", "fail-all": "danger", cancel: "danger",
+  fail: "danger", "fail-all": "danger", abort: "danger", cancel: "danger",
 };
 const toneOf = (offer) => tones[offer.Action.Verb] ?? "";
 

@@ -39,11 +39,20 @@ function stuckGroup(g, operator) {
     rest.length > 0 && element("details", "", element("summary", "quiet", more), element("ol", "rows", ...rest))));
 }
 
+// A command that waits for a stuck call is listed only by that call, which has the reason.
+function eachOnce(groups) {
+  const listed = new Set(groups.flatMap((g) => g.Oldest).filter((w) => w.Step).map((w) => w.Key));
+  return groups.map((g) => {
+    const Oldest = g.Oldest.filter((w) => g.Sort !== "holding" || !listed.has(w.Key));
+    return { ...g, Oldest, Count: g.Count - g.Oldest.length + Oldest.length };
+  }).filter((g) => g.Oldest.length > 0);
+}
+
 async function stuckList() {
   const title = element("h2", "", "What is stuck");
   try {
     const { Groups, Operator } = await ask("stuck");
-    const groups = Groups?.map((g) => stuckGroup(g, Operator));
+    const groups = Groups && eachOnce(Groups).map((g) => stuckGroup(g, Operator));
     return [title, ...(groups ?? [element("p", "", "Nothing. No call is failing or held up, and no command waits.")])];
   } catch (error) {
     return [title, element("p", "", `This is not known now. ${asSentence(error.message)}`)];

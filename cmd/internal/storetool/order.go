@@ -26,8 +26,7 @@ const longestError = 1000
 
 func failPending(args []string, s cli.Streams) error {
 	c := newOrderCommand("fail-pending", aboutFailPending, s)
-	c.StringVar(&c.failure, "error", "an operator has failed it", "`text` of the error")
-	c.check(func() bool { return len(c.failure) > longestError }, "--error: want at most 1,000 bytes")
+	c.errorFlag("an operator has failed it")
 	return c.run(args, c.give)
 }
 
@@ -42,12 +41,30 @@ func dropPending(args []string, s cli.Streams) error {
 	return c.run(args, c.give)
 }
 
+const aboutAbortPending = `Aborts one command that holds its entity, as Turn.Abort does.
+Its running steps fail, and so do all later ones, so this also ends a method that retries in a loop.
+Only steps within Turn.Compensate, and the last ones without a Wait, are spared.
+A stuck command is aborted once its method can run. The store must have level 9.`
+
+func abortPending(args []string, s cli.Streams) error {
+	c := newOrderCommand("abort-pending", aboutAbortPending, s)
+	c.aborts = true
+	c.errorFlag("an operator has aborted it")
+	return c.run(args, c.give)
+}
+
+func (c *orderCommand) errorFlag(text string) {
+	c.StringVar(&c.failure, "error", text, "`text` of the error")
+	c.check(func() bool { return len(c.failure) > longestError }, "--error: want at most 1,000 bytes")
+}
+
 // orderCommand is a command that writes one order into the ledger.
 type orderCommand struct {
 	*command
 	key      string
 	id       *string
 	failure  string // empty to drop the item
+	aborts   bool
 	wait     time.Duration
 	mayRaise func(*backend.Record) error
 }
@@ -63,7 +80,7 @@ func newOrderCommand(name, about string, s cli.Streams) *orderCommand {
 	return c
 }
 
-// ordered is the result of fail-pending and drop-pending.
+// ordered is the result of such a command.
 type ordered struct {
 	Item       item   `json:"item"`
 	Order      order  `json:"order"`
@@ -86,7 +103,11 @@ func (c *orderCommand) give(ctx context.Context) error {
 		if err := c.mayRaise(n); err != nil {
 			return err
 		}
-		given, err = agenda.Order(n, &x, c.failure)
+		if c.aborts {
+			given, err = agenda.OrderHolder(n, &x, steer.Abort, c.failure)
+		} else {
+			given, err = agenda.Order(n, &x, c.failure)
+		}
 		return err
 	})
 	if err != nil {
@@ -96,6 +117,9 @@ func (c *orderCommand) give(ctx context.Context) error {
 	// The order stands, whatever becomes of the wait.
 	done := ordered{Item: newItem(&x, rendererOf(store.Identity.StateShape)), Order: newOrder(given)}
 	done.Effect = agenda.EffectInHold(&x, c.failure == "")
+	if c.aborts {
+		done.Effect = agenda.EffectOfAbort
+	}
 	if !c.dryRun {
 		done.Record = rec.Seq
 		done.CarriedOut = c.await(ctx, rec, given)

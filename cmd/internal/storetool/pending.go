@@ -24,7 +24,7 @@ const aboutPending = `Counts the calls, timers, schedules and waiting commands o
 key and age, as of the newest committed epoch. It also says which calls are paused, and which orders of
 fail-pending or drop-pending the program has not yet carried out. The age of a timer counts from when it is due.
 A command that waits for steps has the sort holding, and those behind it are queued. Its steps have the
-sort step, except for a call that still runs.`
+sort step, except for a call that still runs. Steps that have ended are listed, but not counted.`
 
 // fullestKeys is the number of keys whose counts are shown.
 const fullestKeys = 5

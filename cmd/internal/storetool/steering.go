@@ -1,6 +1,7 @@
 package storetool
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -26,7 +27,7 @@ type pause struct {
 }
 
 type order struct {
-	Action string `json:"action"` // fail or drop
+	Action string `json:"action"` // fail, drop, abort or accept
 	Key    string `json:"key"`
 	ID     string `json:"id"` // of the item
 	Error  string `json:"error,omitempty"`
@@ -45,7 +46,7 @@ func newSteering(s *steer.Steering) (shown steering) {
 }
 
 func newOrder(o steer.Order) order {
-	shown := order{Action: "fail", Key: display.Text(o.Key), ID: o.Item, Error: display.Text(o.Failure)}
+	shown := order{Action: cmp.Or(o.Verb, "fail"), Key: display.Text(o.Key), ID: o.Item, Error: display.Text(o.Failure)}
 	if o.Failure == "" {
 		shown.Action = "drop"
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/internal/record/damage"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
@@ -23,6 +24,15 @@ const (
 		"backup, which loses nothing: sheaf heal --state STORE --from BACKUPS --object %s"
 	adviceForJournal = "Free room on the disk of the folder journal, or fix that disk, and start the " +
 		"program again. Answers wait for their epochs until then, and nothing is lost."
+)
+
+const (
+	adviceForLongHold = "The command continues by itself once its steps have ended. " +
+		"sheaf why says what they wait for, and sheaf abort-pending fails them."
+	adviceForStuckHold = "Deploy a fix, or restore the code or setting that began the command: it is tried again. " +
+		"sheaf why has the details. The last resorts are sheaf accept-pending and sheaf drop-pending."
+	adviceForEndedHold = "Nothing waits for this. Check by hand what the command's steps have left behind, " +
+		"and change its method as the warning says."
 )
 
 // AdviceFor says what to do about a problem: by its cause if that is known, and else by its kind.
@@ -44,6 +54,12 @@ func AdviceFor(p api.Problem) string {
 		return adviceForJournal
 	case p.Kind == api.ProblemStore && errors.Is(p.Err, backend.ErrFull):
 		return adviceForFullStore
+	case p.Doing == pending.EndingHold && strings.HasSuffix(p.Err.Error(), pending.OnlyWaits):
+		return adviceForLongHold
+	case p.Doing == pending.EndingHold:
+		return adviceForStuckHold
+	case strings.HasPrefix(p.Doing, pending.Accounting):
+		return adviceForEndedHold
 	}
 	return Advice(p.Kind)
 }

@@ -22,6 +22,7 @@ type rawOrder struct {
 	Key     []byte `json:"key"`
 	Item    string `json:"item"`
 	Failure []byte `json:"failure,omitempty"`
+	Verb    string `json:"verb,omitempty"`
 }
 
 func rawSteeringOf(s *steer.Steering) (raw rawSteering) {
@@ -29,7 +30,7 @@ func rawSteeringOf(s *steer.Steering) (raw rawSteering) {
 		raw.Pauses = append(raw.Pauses, rawPause(p))
 	}
 	for _, o := range s.Orders {
-		raw.Orders = append(raw.Orders, rawOrder{o.ID, []byte(o.Key), o.Item, []byte(o.Failure)})
+		raw.Orders = append(raw.Orders, rawOrder{o.ID, []byte(o.Key), o.Item, []byte(o.Failure), o.Verb})
 	}
 	raw.Generations = s.Generations
 	raw.Holds = s.Holds
@@ -41,7 +42,9 @@ func (raw rawSteering) steering() (s steer.Steering) {
 		s.Pauses = append(s.Pauses, steer.Pause(p))
 	}
 	for _, o := range raw.Orders {
-		s.Orders = append(s.Orders, steer.Order{ID: o.ID, Key: string(o.Key), Item: o.Item, Failure: string(o.Failure)})
+		s.Orders = append(s.Orders, steer.Order{
+			ID: o.ID, Key: string(o.Key), Item: o.Item, Failure: string(o.Failure), Verb: o.Verb,
+		})
 	}
 	s.Generations = raw.Generations
 	s.Holds = raw.Holds

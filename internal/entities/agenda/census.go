@@ -58,8 +58,12 @@ func olderFirst(a, b pending.Item) int {
 	return cmp.Or(TimeOf(&a).Compare(TimeOf(&b)), strings.Compare(a.Key, b.Key))
 }
 
-// Add counts an item. Those of one key must follow each other.
+// Add counts an item, unless it is a step that has ended. Those of one key must follow each other.
 func (c *Census) Add(x *pending.Item) {
+	sleeps := x.IsSleep() && x.Wait().Until > c.now.UnixMilli()
+	if x.Kind() == pending.ResultItem && !sleeps {
+		return
+	}
 	name, at := groupName{x.Sort(), x.Type()}, TimeOf(x)
 	g := c.groups[name]
 	if g == nil {

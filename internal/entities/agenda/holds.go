@@ -24,13 +24,19 @@ func CheckOrder(x, holder *pending.Item) error {
 		"fail or drop its command %q instead, which has the id %s", x.ID(), x.Key, what, holder.Type(), holder.ID())
 }
 
+// EffectOfAbort says in sentences what follows if an operator aborts a holder.
+const EffectOfAbort = "Its running steps fail, unless they have had their effect, and so do all later ones. " +
+	"Only steps within Turn.Compensate, and the last ones without a Wait, are spared: " +
+	"you must do any other compensation by hand."
+
 // EffectInHold says in sentences what follows if an operator fails or drops an item. It is empty for
 // one that is no part of a hold, and for which no step waits.
 func EffectInHold(x *pending.Item, drop bool) string {
 	switch {
 	case x.From == pending.Holder && !drop && x.Fault == "":
 		return "Its running steps fail, unless they have had their effect, and a sleep ends. " +
-			"If none fails, the next ones do. Its method gets the error, and may compensate."
+			"If none fails, the next ones do. Steps within Turn.Compensate are spared. " +
+			"Its method gets the error, and may compensate."
 	case x.From == pending.Holder:
 		return "The command is refused, and becomes a rejected event if no sender takes that. " +
 			"Its method does not run again, so no step is undone. " +

@@ -11,6 +11,8 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/level"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
@@ -52,10 +54,31 @@ func Order(n *backend.Record, x *pending.Item, failure string) (steer.Order, err
 
 // OrderByID is [Order] for the item with an id in the entity with a key.
 func OrderByID(n *backend.Record, key, item, failure string) (steer.Order, error) {
+	return addOrder(n, steer.Order{Key: key, Item: item, Failure: failure})
+}
+
+// OrderHolder is [Order] with a verb of package steer.
+func OrderHolder(n *backend.Record, x *pending.Item, verb, text string) (steer.Order, error) {
+	if x.Sort() != pending.Holding {
+		const advice = "sheaf pending --list --only holding shows those that do"
+		return steer.Order{}, fmt.Errorf("item %s of entity %q is no command that holds it: %s", x.ID(), x.Key, advice)
+	}
+	if err := CheckLevel(n, verb); err != nil {
+		return steer.Order{}, err
+	}
+	return addOrder(n, steer.Order{Key: x.Key, Item: x.ID(), Failure: text, Verb: verb})
+}
+
+// CheckLevel refuses a store whose members may not know the orders with a verb.
+func CheckLevel(rec *backend.Record, verb string) error {
+	return new(level.Gate).Require(rec, layout.Level9, "the order to "+verb)
+}
+
+func addOrder(n *backend.Record, order steer.Order) (steer.Order, error) {
 	s := steer.Of(n)
-	order := steer.Order{ID: uuid.NewString(), Key: key, Item: item, Failure: failure}
+	order.ID = uuid.NewString()
 	for _, o := range s.Orders {
-		if o.Key == order.Key && o.Item == order.Item && o.Failure == failure {
+		if o.Key == order.Key && o.Item == order.Item && o.Failure == order.Failure && o.Verb == order.Verb {
 			return o, nil
 		}
 	}

@@ -121,14 +121,14 @@ func (f *commandProblems) take(n pending.Notice, safeRules bool, later laterRele
 	switch {
 	case n.Holds && n.Rejected != "":
 		err := fmt.Errorf("%.100q has ended in entity %.200q, but %s", name, n.Key, n.Rejected)
-		of := subject{api.ProblemCommand, fmt.Sprintf("account for the steps of %.100q", name)}
+		of := subject{api.ProblemCommand, fmt.Sprintf("%s%.100q", pending.Accounting, name)}
 		f.failed(of, "steps of "+name, n, err, rejectionShown)
 	case n.Rejected != "":
 		err := fmt.Errorf("%.100q from %.200q to %.200q was rejected: %s", name, n.From, n.Key, n.Rejected)
 		f.failed(subject{api.ProblemCommand, fmt.Sprintf("run %.100q", name)}, name, n, err, rejectionShown)
 	case n.Holds && n.Waits != "":
 		err := fmt.Errorf("%.100q holds entity %.200q: %s", name, n.Key, n.Waits)
-		f.failed(subject{api.ProblemCommand, "end a command that waits for its steps"}, lane, n, err, forgetAfter)
+		f.failed(subject{api.ProblemCommand, pending.EndingHold}, lane, n, err, forgetAfter)
 	case n.Unknown && later != "":
 		work := fmt.Sprintf("%.100q from %.200q in entity %.200q", name, n.From, n.Key)
 		f.failed(laterWork(), lane, n, later.neededBy(work), forgetAfter)

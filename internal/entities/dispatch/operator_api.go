@@ -102,6 +102,7 @@ func (s *scheduler) stuck() explain.Group {
 	failures := explain.ErrorTally{}
 	for c := range s.queue.All() {
 		a := s.attemptsOf(c, now)
+		a.Step = c.Step
 		if !c.Ended() && a.IsStuck(c.Age(now)) {
 			g.Add(c.Age(now), func() (string, string, explain.Attempts) { return c.Key, "", visible(a) })
 		}

@@ -43,6 +43,7 @@ type Attempts struct {
 	Aside   bool          `json:"Shelved,omitempty"` // it needs a later release of the program
 	Paused  string        `json:",omitempty"`        // by whom
 	Overlap time.Duration `json:",omitempty"`        // until an attempt of the previous coordinator has timed out
+	Step    bool          `json:"-"`                 // see [Waiter]
 }
 
 // BacksOff reports whether only its backoff keeps a call from being due.
@@ -104,6 +105,7 @@ type Waiter struct {
 	Age  time.Duration
 	Why  string // see [Attempts.Past]
 	Next string // see [Attempts.Future]
+	Step bool   `json:",omitempty"` // it is a call for which the holder of its entity waits
 }
 
 // Add counts a waiter of some age. It calls describe only if that is among the oldest so far.
@@ -113,7 +115,7 @@ func (g *Group) Add(age time.Duration, describe func() (key, from string, a Atte
 		return
 	}
 	key, from, a := describe()
-	w := Waiter{Key: KeyText(key), Age: age, Why: a.Past(), Next: a.Future()}
+	w := Waiter{Key: KeyText(key), Age: age, Why: a.Past(), Next: a.Future(), Step: a.Step}
 	if g.Sort == pending.Holding { // its notice has a fault or a warning, and no sender
 		w.Why = sentence("It holds its entity: " + a.Error)
 	} else if from != key {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
@@ -172,7 +173,13 @@ func (s *State) describeHolder(shown *Item) {
 	default:
 		shown.Next = "It runs again once its steps have ended."
 	}
-	if w.Interruption != nil {
+	if w.Offer != "" {
+		fields := Visible(strings.ReplaceAll(w.Offer, " ", ","))
+		shown.Next += " If the old value cannot come back, see sheaf accept-pending --field " + fields + "."
+	}
+	if w.Flags.Has(pending.Aborted) {
+		shown.Next = sentence("It was aborted: "+shown.Interruption) + " " + shown.Next
+	} else if w.Interruption != nil {
 		shown.Next = sentence("It was interrupted: "+shown.Interruption) + " " + shown.Next
 	}
 }

@@ -114,7 +114,7 @@ func (s *State) describe(shown *Item, now time.Time) {
 		shown.Next = "It waits for the end of " + Visible(s.hold.holder.Type()) + "."
 	}
 
-	ordered := func(o steer.Order) bool { return o.Key == s.key && o.Item == x.ID() }
+	ordered := func(o steer.Order) bool { return o.Key == s.key && o.Item == x.ID() && o.Verb != steer.Accept }
 	if slices.ContainsFunc(s.app.steering.Orders, ordered) {
 		shown.Next = "An operator has asked to end it."
 		return

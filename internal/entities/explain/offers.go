@@ -3,6 +3,7 @@ package explain
 import (
 	"github.com/sheaf-go/sheaf/internal/entities/agenda"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // Verb says what an [Action] does.
@@ -12,6 +13,7 @@ type Verb string
 const (
 	Retry  Verb = "retry"
 	Fail   Verb = "fail"
+	Abort  Verb = "abort"
 	Pause  Verb = "pause"
 	Resume Verb = "resume"
 	Signal Verb = "signal"
@@ -65,7 +67,17 @@ func (s *State) offersFor(x *Item) (all []Offer) {
 		effect := "Ends " + x.Type + " with an error. " + s.afterFailure(stored) + " You cannot take this back."
 		all = append(all, Offer{Action: onItem(Fail), Label: "Fail", Effect: effect, Input: "Reason"})
 	}
+	if s.canBeAborted(stored) {
+		effect := "Aborts " + x.Type + ". " + agenda.EffectOfAbort + " You cannot take this back."
+		all = append(all, Offer{Action: onItem(Abort), Label: "Abort", Effect: effect, Input: "Reason"})
+	}
 	return all
+}
+
+// canBeAborted reports whether an abort would change something at once.
+func (s *State) canBeAborted(x *pending.Item) bool {
+	runs := x.Kind() == pending.HolderItem && x.Fault == "" && x.Head.Failure == nil
+	return runs && s.app.level >= layout.Level9 && !x.Wait().Flags.Has(pending.Aborted|pending.Returned)
 }
 
 // failureInHold words the offer to fail an item of a hold, or a command for which a step waits. It
@@ -78,6 +90,9 @@ func (s *State) failureInHold(x *Item) (label, effect string) {
 	case effect == "" || hasFailed:
 		return "", ""
 	case x.Sort == pending.Holding && stored.Fault == "":
+		if stored.Wait().Flags.Has(pending.Aborted) {
+			return "", ""
+		}
 		if s.hold.mayCompensate() {
 			effect += " It may be compensating already: you must then finish that by hand."
 		}

@@ -40,6 +40,8 @@ func (r Renderer) Fields(x *pending.Item) json.RawMessage {
 	switch {
 	case x.IsSleep():
 		return json.RawMessage("{}")
+	case x.IsSkipped():
+		return json.RawMessage(`{"Count":` + string(x.Body) + "}")
 	case x.IsValue():
 		named, _ := json.Marshal(struct{ Type string }{string(x.Body)}) // a text cannot fail
 		return named

@@ -45,6 +45,9 @@ func (s *Steering) Check() string {
 		if o.ID == "" || o.Item == "" {
 			return fmt.Sprintf("order %d has no id, or names no item", i)
 		}
+		if o.Verb != "" && o.Verb != Abort && o.Verb != Accept {
+			return fmt.Sprintf("order %d has the unknown verb %.100q", i, o.Verb)
+		}
 		size += len(o.ID) + len(o.Key) + len(o.Item) + len(o.Failure)
 	}
 	for i, r := range s.Resumes {

@@ -56,7 +56,15 @@ type Order struct {
 	// Failure is the text of the error that the call or the command ends with. Empty if it is dropped,
 	// without a turn of its method.
 	Failure string
+	// Verb is empty, unless the order is one of those below. It is set only from level 9 on.
+	Verb string
 }
+
+// The verbs of the orders for a command that holds its entity. Its method runs again after both.
+const (
+	Abort  = "abort"
+	Accept = "accept" // Failure names the fields in which its steps need not match
+)
 
 // Slot is embedded in a record under an unexported alias, so that programs cannot reach it.
 type Slot struct {
