@@ -150,7 +150,9 @@ func (f *fair) tryBadRelease() {
 	verdict, err := sheaf.Check(ctx, cfg, f.app(bad, nil))
 	want := slices.ContainsFunc(sealed.items, func(x pending.Item) bool {
 		ends := func(o steer.Order) bool { return o.Key == x.Key && o.Item == x.ID() }
-		return hasFirstTaking(x) && !slices.ContainsFunc(steer.Of(sealed.record).Orders, ends)
+		isTaking := func(y pending.Item) bool { return y.Key == x.Key && y.Sort() == pending.Step && y.Name == "take" }
+		return hasFirstTaking(x) && slices.ContainsFunc(sealed.items, isTaking) &&
+			!slices.ContainsFunc(steer.Of(sealed.record).Orders, ends)
 	})
 	refused := verdict.Refusal != nil && strings.Contains(verdict.Refusal.Error(), "cannot follow")
 	f.tracef("OPERATION check a bad release: %v, %v", verdict.Refusal, err)

@@ -98,6 +98,7 @@ type Taking struct {
 }
 
 func (c Taking) Answer(t *entity.Turn, w *Wallet) (string, error) {
+	entity.Use[release](t).f.nonces.Store(c.Nonce, true)
 	w.write(Line{Name: "gave " + c.Coin})
 	if entity.Use[release](t).f.glitches(panicGlitch, c.Coin) {
 		panic("the bug of the receiver")
@@ -261,7 +262,8 @@ func (r *hopRun) startLeg(x leg, isFirst bool) func() ([]string, error) {
 	case takeLeg, refusedLeg:
 		c := r.taking
 		c.Coin, c.Refuses, c.Salt = x.Coin, x.Sort == refusedLeg, 1
-		if isFirst && (r.alters || r.isLater && r.f.glitches(otherStepGlitch, r.Name)) {
+		_, hasBegun := r.f.nonces.Load(c.Nonce) // even a later run may be the one that starts the step
+		if isFirst && (r.alters || hasBegun && r.f.glitches(otherStepGlitch, r.Name)) {
 			c.Salt = 2
 		}
 		return coinOf(entity.Use[asker](t)(t, x.At, c))
@@ -298,7 +300,7 @@ func (r *hopRun) startLeg(x leg, isFirst bool) func() ([]string, error) {
 func (r *hopRun) compensate() {
 	slices.Sort(r.struck)
 	for _, coin := range r.struck {
-		entity.CallStep(r.t, meltDown{Coin: coin})
+		r.t.Compensate(func() { entity.CallStep(r.t, meltDown{Coin: coin}) })
 	}
 	rest := slices.DeleteFunc(r.coins, func(coin string) bool { return slices.Contains(r.struck, coin) })
 	for len(rest) > 0 {

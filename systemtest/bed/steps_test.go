@@ -68,6 +68,7 @@ type fair struct {
 	flooded    int      // the drops that the log has
 	serial     int      // of the newest hop
 	glitch     atomic.Pointer[glitch]
+	nonces     sync.Map  // of the hops of which a taking has arrived
 	paused     bool      // the calls are
 	restarted  time.Time // last, for a command that rests
 	interfered bool      // some vnode may have restarted
