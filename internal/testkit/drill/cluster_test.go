@@ -270,7 +270,7 @@ func (c *cluster) wantCompatible(p *process, st drill.Status) {
 	if st.Level > c.level {
 		c.t.Fatalf("%v has level %d before the finalization", p, st.Level)
 	}
-	if len(st.Waiting) > 0 && c.level > 6 {
+	if slices.ContainsFunc(st.Waiting, isReleased) && c.level > 6 {
 		c.t.Fatalf("%v has turned off %q, which the old release has at level %d", p, st.Waiting, c.level)
 	}
 
@@ -281,6 +281,12 @@ func (c *cluster) wantCompatible(p *process, st drill.Status) {
 	if st.Unreadable > 0 && !rightly {
 		c.t.Fatalf("%v has lost %d connections to unreadable frames: %q", p, st.Unreadable, reasons)
 	}
+}
+
+// isReleased is false for the features of the next level that the old program meets without a change.
+func isReleased(feature string) bool {
+	return feature != "retries of waiting commands that have no caller" &&
+		feature != "the origins of rejected commands that have waited"
 }
 
 // checkEpochs fails unless the members and the view have reached an epoch.
