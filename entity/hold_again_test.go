@@ -168,3 +168,24 @@ func TestReleaseThatMigratesTheKindOfAReplyWaitsForItsCommand(t *testing.T) {
 		b.restart(next, 0)
 	})
 }
+
+// Of a and b, one gives way after ten seconds. Each has a timer at five, and a step after that in its queue.
+func TestGivingWayLetsNoStepOvertakeATimer(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(stepsApp(nil, repertoire{"arm": func(t *entity.Turn, _ *Account, _ string) (string, error) {
+			entity.SendAfter(t, 5*time.Second, t.ID(), write("closed"))
+			return "", nil
+		}, "bid": func(t *entity.Turn, _ *Account, to string) (string, error) {
+			_ = t.Sleep(10 * time.Second)
+			return "", awaitStep(t, to, write("bid"))
+		}}))
+		for id, other := range map[string]string{"a": "b", "b": "a"} {
+			b.do(entity.Telling(id, act{Name: "arm"}))
+			_, err := b.sender.Send(t.Context(), entity.Telling(id, act{"bid", other}))
+			must(t, err)
+		}
+		pass(30 * time.Second)
+		b.wantResults("a", "closed, bid")
+		b.wantResults("b", "closed, bid")
+	})
+}

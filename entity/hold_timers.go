@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"errors"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
@@ -8,7 +9,11 @@ import (
 )
 
 // A hold delays the timers of its entity, with two exceptions: a timer for another entity leaves on
-// time, and one whose command has the method Passes runs on time.
+// time, and one whose command has the method Passes may stop the holder on time.
+
+// errStopsNothing undoes such a turn that has done anything else. It has seen the state from before the
+// holder, which may be about to cancel the timer: "if unpaid, free the seat" must wait for the payment.
+var errStopsNothing = errors.New("the timer has not stopped the holder")
 
 // isPunctual reports whether p is such a timer of the entity with a key.
 func (l *listing) isPunctual(p *Pending, key string) bool {
@@ -61,7 +66,7 @@ func (v holding) runPassing(i int) error {
 	return v.run(j, i)
 }
 
-// rejectedPassing follows if it has failed. The hold may be the reason, so it runs again after that.
+// rejectedPassing follows if it has failed or was undone. It runs again after the hold.
 func (v holding) rejectedPassing(i int, cause error) {
 	timer := v.items.at(i)
 	timer.detain()

@@ -36,7 +36,7 @@ func (m *migration) judgeResults(key string, items []Pending) error {
 			return &backend.TypeError{
 				Value:   "state",
 				Changes: []string{fmt.Sprintf(text, p.Name, &x, migrated)},
-				Remedy:  "deploy when that command has ended, or end it with sheaf drop-pending",
+				Remedy:  "let that command end first: if it is stuck, deploy its fix without the migration",
 			}
 		}
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 // Abort ends the command that holds this entity early: its running steps fail with an error, and so
-// do all its later ones. It spares the steps within [Turn.Compensate], and those that the method leaves
-// without a Wait when it returns. Mark all other compensations of a kind before you use Abort.
+// do all its later ones. It spares the steps within [Turn.Compensate], and the last ones, which no Wait
+// follows, not even a deferred one. Mark all other compensations of a kind before you use Abort.
 //
 // Abort reports whether a command holds the entity. It panics if why is nil, and in a command without
 // this method, since that would only run after the holder:
@@ -17,7 +17,8 @@ import (
 //	Passes()
 //
 // Such a command does not queue, and can have no steps. During a hold it may read and send, but fails
-// if it changes the state or cancels a timer or a call. A timer that fails so runs again after the hold.
+// if it changes the state or cancels a timer or a call. A timer of the entity to itself counts during a
+// hold only if it aborts or interrupts. Otherwise it is rolled back, and runs again after the hold.
 //
 // # What becomes of the steps
 //

@@ -59,6 +59,8 @@ func (t *Turn) verdict(err error) error {
 	switch v := t.steps.End(escaped); {
 	case v.Round != nil:
 		return t.suspension(v.Round)
+	case v.Fault != nil && err == nil && t.steps.IsSettled():
+		return nil
 	case v.Fault != nil:
 		return &panicked{v.Fault}
 	case v.Refusal != nil:

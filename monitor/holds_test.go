@@ -187,6 +187,7 @@ func TestHolderThatOnlyWaitsNeedsNoDeployAndCanBeAborted(t *testing.T) {
 		o.want(o.get("overview").Body, `sheaf abort-pending`)
 		o.act(o.press(o.entity("Account/c").Hold.Holder, "Abort"))
 		o.want(o.entity("Account/c").History, `gave up: aborted by ann`)
+		o.want(len(o.cluster.Rejected()), `^1$`)
 	})
 }
 

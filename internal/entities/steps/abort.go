@@ -27,15 +27,25 @@ type skipping struct {
 
 func (r *Run) isAborted() bool { return r.hold.Flags.Has(pending.Aborted) }
 
+// nextLeft returns the place of the first step that is left, or none. Values do not count, since those
+// of a postponed round are stored before all of its steps.
+func (r *Run) nextLeft() int {
+	return slices.IndexFunc(r.left, func(i int) bool { return r.hold.Steps[i].Sort != Value })
+}
+
 // takeSkipped returns the index of the stored step that stands for x, or none.
 func (r *Run) takeSkipped(x *Step) int {
-	if len(r.left) == 0 || r.hold.Steps[r.left[0]].Sort != Skipped || !x.isForward() {
+	if !x.isForward() {
 		return none
 	}
-	i := r.left[0]
+	at := r.nextLeft()
+	if at == none || r.hold.Steps[r.left[at]].Sort != Skipped {
+		return none
+	}
+	i := r.left[at]
 	r.passed++
 	if strconv.Itoa(r.passed) == string(r.hold.Steps[i].Body) {
-		r.left = r.left[1:]
+		r.left = slices.Delete(r.left, at, at+1)
 		r.passed = 0
 	}
 	return i

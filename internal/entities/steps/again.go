@@ -41,6 +41,24 @@ func (x *Step) mayHaveEffect() bool {
 	return x.Head.Form != pending.Failure || x.Flags.Has(pending.Counted)
 }
 
+// isUnsafeToRepeat is false for a call whose request names its id. That id may come from a remembered value.
+func (x *Step) isUnsafeToRepeat() bool {
+	namesID := x.Sort == Call && x.Head.ID != "" && !x.Flags.Has(pending.Inherited)
+	return x.Sort == Value || x.mayHaveEffect() && !namesID
+}
+
+// IsSettled reports whether a try has ended without any effect, old or new. If its method has succeeded,
+// another command has done the work meanwhile, and nothing that it commits rests on the earlier tries.
+func (r *Run) IsSettled() bool {
+	for i, v := range r.visits {
+		x := &r.hold.Steps[i]
+		if !x.Flags.Has(pending.Inherited) || v.startedAt > 0 && x.mayHaveEffect() {
+			return false
+		}
+	}
+	return len(r.left) > 0 && !r.suspended && !has(r.fresh, (*Step).takesTime)
+}
+
 // Kept follows the last run of a refused command, and returns the steps with which its next try begins.
 //
 // That try follows each outcome that the method had seen when it started its last step with an effect.
@@ -48,7 +66,8 @@ func (x *Step) mayHaveEffect() bool {
 // been slow. Of that rest, refused steps and reads begin anew. A call is made again with its id, since
 // it may be a read too.
 //
-// Nothing is kept if the method may have taken its effects back, or if no step is left to try again.
+// Nothing is kept if the method may have taken its effects back, if no step is left to try again, or if
+// the method is safe to repeat as it is.
 func (r *Run) Kept() (kept []Step) {
 	firstEffect, lastEffect := math.MaxInt, 0
 	for i, v := range r.visits {
@@ -57,7 +76,7 @@ func (r *Run) Kept() (kept []Step) {
 			lastEffect = max(lastEffect, v.startedAt)
 		}
 	}
-	if lastEffect == 0 {
+	if lastEffect == 0 || !has(r.hold.Steps, (*Step).isUnsafeToRepeat) {
 		return nil
 	}
 
@@ -79,6 +98,7 @@ func (r *Run) Kept() (kept []Step) {
 			x.reopen()
 		}
 		x.Flags &^= pending.Aborted
+		x.Flags |= pending.Inherited
 		kept = append(kept, x)
 	}
 	if !canDiffer {
@@ -87,7 +107,7 @@ func (r *Run) Kept() (kept []Step) {
 	return kept
 }
 
-// reopen lets a call that has ended be made again. If it has succeeded, no later failure changes that.
+// reopen lets a call that has ended be made again. No later failure takes back what it may have done.
 func (x *Step) reopen() {
 	x.Flags &^= pending.Counted
 	if !x.hasFailed() {

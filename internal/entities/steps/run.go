@@ -132,7 +132,7 @@ func (r *Run) Start(x *Step, of Type) Handle {
 	}
 	r.checkNew(x)
 	h.ordinal = r.started.steps
-	h.doomed = r.isAborted() && x.isForward() && len(r.left) == 0
+	h.doomed = r.isAborted() && x.isForward() && r.nextLeft() == none
 	x.ordinal = h.ordinal
 	r.fresh = append(r.fresh, *x)
 	return h

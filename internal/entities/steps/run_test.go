@@ -51,6 +51,8 @@ func (w *world) start(name string, r request) steps.Handle {
 	switch name {
 	case "call":
 		x.Sort, x.To = steps.Call, ""
+	case "named":
+		x.Sort, x.To, x.Head.ID = steps.Call, "", "refund 17"
 	case "undo":
 		x.Flags = pending.Compensates
 	}
@@ -143,6 +145,8 @@ func TestNextTryFollowsTheStepsUpToTheLastEffect(t *testing.T) {
 		"claim read release":      "",
 		"claim fail release,fail": "",
 		"claim read undo fail":    "",
+		"read named fail":         "",
+		"claim named fail":        "claim named(again)",
 		"claim call":              "",
 	} {
 		w := &world{}
@@ -263,5 +267,49 @@ func TestUnorderedStepsGetTheirCausesByTheirBytes(t *testing.T) {
 	}
 	if a := ab.Steps[0].Head.Cause; a != ba.Steps[1].Head.Cause || a == ab.Steps[1].Head.Cause {
 		t.Error("want one cause for each body, in both orders")
+	}
+}
+
+func TestAbortBeforeAPostponedRoundFailsItsSteps(t *testing.T) {
+	w := &world{}
+	method := func() {
+		claim := w.start("claim", request{})
+		w.remember("id")
+		claim.Wait()
+		w.script("undo")()
+	}
+	postponed := w.once(method).Round
+	postponed.Postpone()
+	w.hold.Steps, w.begun = postponed.Steps, nil
+	steps.Abort(&w.hold.Wait, &errkind.Error{Text: "stop"})
+	wantFault(t, w.finish(method), "")
+	if got := strings.Join(w.begun, " "); got != "undo" {
+		t.Errorf("got the steps %q, want only the compensation", got)
+	}
+}
+
+func TestTryIsSettledOnlyIfItUsesNoEffect(t *testing.T) {
+	for next, want := range map[string]bool{"": true, "read": true, "read claim": false, "call": false} {
+		w := &world{}
+		w.finish(w.script("read claim release fail"))
+		w.hold.Steps = w.run.Kept()
+		wantFault(t, w.once(w.script(next)), "this run has not")
+		if got := w.run.IsSettled(); got != want {
+			t.Errorf("the try %q is settled: %t, want %t", next, got, want)
+		}
+	}
+}
+
+func TestCallWithAnUnknownOutcomeKeepsItsIDThroughARefusal(t *testing.T) {
+	w := &world{}
+	w.finish(w.script("call"))
+	w.hold.Steps[0].Call = "first"
+	for _, form := range []pending.Form{pending.GaveUp, pending.Failure} {
+		w.hold.Steps[0].Fail(&steps.Outcome{Form: form, Failure: &errkind.Error{Text: "no"}}, &w.hold.Wait)
+		w.finish(w.script("call"))
+		w.hold.Steps = w.run.Kept()
+		if len(w.hold.Steps) != 1 || w.hold.Steps[0].Head.ID != "first" {
+			t.Fatalf("after the form %d: got %v, want the call with its first id", form, w.hold.Steps)
+		}
 	}
 }

@@ -87,6 +87,9 @@ func (x *Step) Succeed(o *Outcome, resultBytes int) {
 func (x *Step) Fail(o *Outcome, holder *pending.Wait) {
 	succeededBefore := x.Flags.Has(pending.Counted) // see [Run.Kept]
 	x.end(o)
+	if x.Flags.Has(pending.Inherited) {
+		x.Head.Form = pending.GaveUp // so the call keeps its id, even if its service now refuses a duplicate
+	}
 	switch {
 	case succeededBefore:
 		x.Head.Form = pending.Result

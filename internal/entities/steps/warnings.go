@@ -94,6 +94,8 @@ func (r *Run) Warnings(refused bool) (all []string) {
 	switch {
 	case r.exhausted:
 		return []string{ErrNoReserve.Error()}
+	case len(r.left) > 0: // see IsSettled
+		return []string{"it has not needed the steps of its earlier tries, whose effects stay"}
 	case r.cut:
 		return []string{"it has ignored its abort, and was ended: only its deferred Compensate has run"}
 	}
