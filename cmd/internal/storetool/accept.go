@@ -18,7 +18,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
-const aboutAcceptPending = `Lets stuck commands go on whose method now gives a step another value than it began with.
+const aboutAcceptPending = `Continues stuck commands whose method now gives a step another value than it began with.
 The step stays as it was begun, but the method uses its new value for all else. That can cost money: a command
 that has charged 490 may book or refund 590. If you can, restore the old setting or code instead.
 Without --confirm, it only shows both values, what the next run of each command would do, and the code to confirm.
@@ -101,7 +101,7 @@ func (c *acceptCommand) accept(ctx context.Context) error {
 	return report(c.command, result, result.String())
 }
 
-// find returns the first holders that could go on with these fields, and the number of further ones.
+// find returns the first holders that could continue with these fields, and the number of further ones.
 func (c *acceptCommand) find(ctx context.Context) (holders []pending.Item, more int, in *backend.Record, err error) {
 	named := strings.Split(*c.fields, ",")
 	isUnnamed := func(field string) bool { return !slices.Contains(named, field) }
@@ -121,7 +121,7 @@ func (c *acceptCommand) find(ctx context.Context) (holders []pending.Item, more 
 		})
 	})
 	if err == nil && holders == nil {
-		err = fmt.Errorf("no such command could go on with %q: %s", *c.fields, hint)
+		err = fmt.Errorf("no such command could continue with %q: %s", *c.fields, hint)
 	}
 	slices.SortFunc(holders, func(a, b pending.Item) int { return strings.Compare(a.Key, b.Key) })
 	taken := min(len(holders), mostAccepted)
@@ -137,7 +137,7 @@ func (r acceptance) String() string {
 		fmt.Fprintf(&text, "%d more commands are left for another run\n", r.More)
 	}
 	if r.Record == 0 {
-		return text.String() + "nothing was done: to let these commands go on, repeat this with --confirm " + r.Code
+		return text.String() + "nothing was done: to continue these commands, repeat this with --confirm " + r.Code
 	}
 	return text.String() + fmt.Sprintf("the program carries out the orders of record %d within seconds, "+
 		"or at its next start", r.Record)

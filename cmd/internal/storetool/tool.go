@@ -24,7 +24,7 @@ func Program() cli.Program {
 			{Name: "fail-pending", Short: "end a call, a timer or a waiting command with an error", Run: failPending},
 			{Name: "drop-pending", Short: "remove a call, a timer or a waiting command", Run: dropPending},
 			{Name: "abort-pending", Short: "fail all further steps of a command that waits", Run: abortPending},
-			{Name: "accept-pending", Short: "let a stuck command go on although a step differs", Run: acceptPending},
+			{Name: "accept-pending", Short: "continue a stuck command although a step differs", Run: acceptPending},
 			{Name: "backup", Short: "copy an epoch to a backup directory or URL", Run: backup},
 			{Name: "backups", Short: "list the backups in a directory or URL", Run: backups},
 			{Name: "restore", Short: "make a store from a backup", Run: restore},
