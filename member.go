@@ -91,6 +91,7 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 		Stalled: m.journal.writer.Waits, Standby: idleclock.Of(ctx),
 		Newest: m.newest, Err: m.Err, Dropped: m.RecordDrop, Require: m.Require,
 		Post: m.journal.writer.Post(), Synced: m.journal.writer.Synced, Opened: m.opened,
+		AddView:   m.journal.writer.AddView,
 		WatchHere: m.WatchHere, GetNoted: m.GetNoted, GetDurable: m.GetDurable,
 		Operating: m.operating(cfg),
 		OpenInlet: func(ctx context.Context, name string, log inside.InletLog) (inside.Inlet, error) {
@@ -161,6 +162,7 @@ func (m *member) start(ctx context.Context, cfg Config, app *description, releas
 	if err != nil {
 		return err
 	}
+	m.journal.writer.ExpectReaders(journal.ReadersOf(cfg.State), program)
 	if m.callRunner != nil && journal.ModeOf(cfg.State).Takes() {
 		m.journal.writer.OpenPost()
 	}

@@ -250,9 +250,15 @@ func InProcess() Config { return Config{} }
 // event whose reply has been returned, and wait for the epoch that commits those events.
 //
 // Messages for sinks, and events between the keys of a stream app, leave only after a commit, so
-// they start an epoch at once. Aggregates, watches and views follow with the next epoch. That
+// they start an epoch at once. Under a steady load, messages wait up to 40 ms to share one.
+//
+// Aggregates, watches and views follow with the next epoch. While the app has any of them, that
 // begins 40 ms after the reply, whatever the time between epochs is, unless RecordsPerSecond delays
-// it. A view in another process also has to poll for it.
+// it. A view in another process also has to poll for it. Without them, an epoch commits the journal
+// at its usual time, and within about a second.
+//
+// A view in another process shows itself by a shared lock on the store's directory. Where locks
+// cannot tell, as on Windows and in a store below level 9, Sheaf assumes that there is one.
 //
 // A reply itself waits for an epoch in these cases:
 //   - Its vnode has uncommitted events of a source, an inlet or a resumable producer (but see

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
@@ -31,6 +32,9 @@ type origin struct {
 	journal journal.Disk                                   // nil in a member
 	seal    func(context.Context) error                    // in a member: see [inside.Parts]
 	prove   func(context.Context) (*backend.Record, error) // the same
+
+	presence journal.Presence // lets the program's epochs follow its replies; unused in a member
+	gap      journal.Gap
 }
 
 // newest returns the newest record of the store, given the last one that it returned. A backup or an older copy in place of the store may have no
@@ -91,7 +95,9 @@ func (o *origin) continues(ctx context.Context, rec, old *backend.Record) (bool,
 func (v *View[K, S]) poll(every time.Duration) {
 	for pause := busyPause; backoff.Pause(v.life, cmp.Or(every, pause)) == nil; {
 		before := v.Snapshot().epoch
-		_ = v.look(v.life, false) // Status has the error
+		if v.look(v.life, false) == nil { // Status has the error
+			v.judgeJournal(v.life, nil)
+		}
 		if pause = min(2*pause, idlePause); v.Snapshot().epoch != before {
 			pause = busyPause
 		}
@@ -147,6 +153,7 @@ func (v *View[K, S]) Sync(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("sync view: %w", err)
 	}
+	v.judgeJournal(ctx, nil)
 	return nil
 }
 
@@ -160,9 +167,45 @@ func (v *View[K, S]) begin(ctx context.Context) error {
 	}
 	err := v.settle(ctx, 0)
 	if _, unread := errors.AsType[*journal.UnreadError](err); unread || errors.Is(err, backend.ErrJournal) {
+		v.judgeJournal(ctx, err)
 		return nil
 	}
 	return err
+}
+
+// judgeJournal follows a look, and warns if the view lacks replies that only the journal has. The
+// error stalled is that of a settle which has found such replies; nil without one.
+func (v *View[K, S]) judgeJournal(ctx context.Context, stalled error) {
+	if v.origin.member { // its program runs, and warns itself if it seals nothing
+		return
+	}
+	select {
+	case v.turn <- struct{}{}:
+		defer func() { <-v.turn }()
+	case <-ctx.Done():
+		return
+	}
+	lacks := v.origin.lacks(ctx, v.loader.record, stalled)
+	if ctx.Err() != nil {
+		return
+	}
+
+	v.mu.Lock()
+	isNew := lacks != nil && v.lacks == nil
+	v.lacks = lacks
+	v.mu.Unlock()
+	if isNew {
+		slog.WarnContext(ctx, "view: it lacks changes that the app has acknowledged",
+			"store", string(v.origin.presence.Among), "why", lacks)
+	}
+}
+
+// lacks is [journal.Gap.Judge] for the record that the view shows.
+func (o *origin) lacks(ctx context.Context, shown *backend.Record, stalled error) error {
+	newest := func(ctx context.Context, known *backend.Record) (*backend.Record, error) {
+		return o.newest(ctx, known, false)
+	}
+	return o.gap.Judge(ctx, journal.Reader{Disk: o.journal, Objects: o.objects, Newest: newest}, shown, stalled)
 }
 
 // settle follows a sure look of a view in another process. It loads epochs until these have the answers that the store's journal has now.
@@ -192,6 +235,7 @@ func (v *View[K, S]) look(ctx context.Context, sure bool) error {
 			return nil
 		}
 		n, began := v.searches.Add(1), time.Now()
+		v.origin.presence.Renew()
 		rec, err := v.origin.newest(ctx, v.loader.record, sure)
 		if err == nil {
 			err = v.advance(ctx, rec)

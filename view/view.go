@@ -66,6 +66,7 @@ type View[K sheaf.Key, S any] struct {
 
 	mu      sync.Mutex // guards the fields below
 	err     error
+	lacks   error     // see [Status]
 	checked time.Time // the last time at which the view is known to have had the newest epoch
 	current bool      // it has the newest epoch that its member knows
 
@@ -78,7 +79,11 @@ type View[K sheaf.Key, S any] struct {
 // to write. The view polls the store until it is closed, and follows a rollback, a rescale and a migration.
 //
 // After a crash of the app, its journal may hold replies that no epoch has. With [backend.Disk] the error is
-// then [backend.ErrJournal], until the app has started again. With [backend.Local] the view lacks them.
+// then [backend.ErrJournal], until the app has started again. With [backend.Local] the view opens without
+// them, and says so in [Status].Lacks.
+//
+// A view of a directory holds a shared lock on it. That tells an app on [backend.Disk] to commit each
+// reply within about 50 ms, and not only once a second.
 //
 // If the store has other keys or another codec, the error is a [*backend.ForeignError]. It is a [*backend.TypeError] if S lacks fields of
 // the states and also has fields that they lack, as after a renaming. Only [Of] can read a store in memory.
@@ -97,7 +102,10 @@ func Open[K sheaf.Key, S any](ctx context.Context, state backend.Config, c Confi
 		return nil, fmt.Errorf("open view: %w", err)
 	}
 	disk := storehook.Journal(ctx, journal.DiskOf(state))
-	v, err := open(ctx, c, origin{objects: storehook.Apply(ctx, store.Objects()), journal: disk, whole: state.FastReplies})
+	v, err := open(ctx, c, origin{
+		objects: storehook.Apply(ctx, store.Objects()), journal: disk, whole: state.FastReplies,
+		presence: journal.Presence{Among: journal.ReadersOf(state)},
+	})
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
@@ -126,7 +134,7 @@ func Of[K sheaf.Key, E, S any](ctx context.Context, in *sheaf.Instance[K, E, S],
 	seen := v.loader.record.Seq
 	v.running.Go(func() { v.listen(p.Await, seen) })
 	endProblem := v.omitted.showIn(p.Report)
-	removeView := p.Post.AddView()
+	removeView := p.AddView()
 	v.running.Go(func() {
 		defer removeView()
 		defer endProblem()
@@ -149,6 +157,7 @@ func open[K sheaf.Key, S any](ctx context.Context, c Config[K, S], from origin) 
 	v.now.Store(&Snapshot[K, S]{keys: l.keys})
 	if err := v.begin(ctx); err != nil {
 		v.end(err)
+		v.origin.presence.End()
 		return nil, fmt.Errorf("open view: %w", err)
 	}
 	return v, nil
@@ -195,6 +204,10 @@ type Status struct {
 	// with one such key and their number. The view follows the app nevertheless. In a member, this
 	// is also a problem of the instance, of the kind panic.
 	LeftOut error
+	// Lacks is set while a view from [Open] lacks changes that the app has acknowledged, since they are
+	// only in its write-ahead log: the app has crashed, or cannot commit. It says what to do. When it
+	// begins, the view also writes a warning to the default logger of log/slog.
+	Lacks error
 }
 
 // Status says at which epoch the view is, and how old that is.
@@ -206,6 +219,7 @@ func (v *View[K, S]) Status() Status {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	st.Lacks = v.lacks
 	if st.Err = v.err; v.life.Err() != nil {
 		st.Err = context.Cause(v.life)
 	}
@@ -236,9 +250,13 @@ func (v *View[K, S]) Close() (err error) {
 	v.end(sheaf.ErrClosed)
 	v.running.Wait()
 	v.closing.Do(func() {
-		if v.store != nil {
-			err = v.store.Close()
+		if v.store == nil {
+			return
 		}
+		v.turn <- struct{}{} // a Sync may still run, but no look begins any more
+		v.origin.presence.End()
+		<-v.turn
+		err = v.store.Close()
 	})
 	return err
 }

@@ -17,6 +17,9 @@ type journal interface {
 	Admits(sources []notes.Position) bool
 	// Note copies a note, and sends the replies once that is durable. It returns at once, and reports whether it has taken them.
 	Note(n *notes.Note, replies []Reply) bool
+	// ShareEpoch follows a note with messages for sinks. It reports whether the journal will ask for
+	// their epoch. Otherwise the vnode asks at once.
+	ShareEpoch() bool
 }
 
 // draft is the memory in which a note is made.

@@ -29,6 +29,7 @@ type Services struct {
 
 	Seal    func(context.Context) error // returns once an epoch has the answers in the journal
 	Stalled func() error                // says that no epoch can have them now
+	AddView func() (remove func())      // lets epochs follow the journal meanwhile
 	Poll    func()                      // looks soon for a record that a tool has written
 	Errors  []error
 	Version int

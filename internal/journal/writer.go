@@ -18,7 +18,7 @@ import (
 const MaxBytes = 256 << 20
 
 // maxAge is how long notes wait for an epoch at most, whatever the time between epochs is.
-// Views and commands in other processes cannot ask for one.
+// Commands in other processes cannot ask for one.
 const maxAge = time.Second
 
 // maxUnasked is the size from which a frame is written although nobody waits for its notes.
@@ -33,6 +33,8 @@ type Writer struct {
 	noted chan struct{} // holds a token after a note; see Follow
 	size  atomic.Int64  // of the files, and of the notes that wait for them
 	dead  atomic.Bool   // a write has failed
+
+	readers readers
 
 	io    chan struct{} // holds a value while files is used, and so while notes are neither there nor in next
 	files *Files
@@ -52,6 +54,7 @@ type Writer struct {
 	synced   uint64        // frames that are durable
 	written  chan struct{} // see whenWritten; nil if nobody waits
 	shut     bool
+	sharing  sharing
 }
 
 // answer is a reply that waits for its note.
@@ -96,10 +99,7 @@ func (w *Writer) Note(n *notes.Note, replies []vnode.Reply) bool {
 	for i := range replies {
 		w.waiting = append(w.waiting, answer{w.frames, n.Follows, replies[i]})
 	}
-	select {
-	case w.noted <- struct{}{}:
-	default:
-	}
+	w.tellNoted()
 
 	// A note for which nobody waits shares the sync of a later one, so a chain of commands costs one.
 	if len(replies) > 0 || len(w.next) > maxUnasked || w.dead.Load() {

@@ -10,7 +10,9 @@ import (
 
 // OpenPost lets the commands and calls of entities continue from notes. It is called before the
 // instance starts.
-func (w *Writer) OpenPost() { w.post = &early.Post{EpochsFollow: w.mode.Follows} }
+func (w *Writer) OpenPost() {
+	w.post = early.NewPost(func() bool { return !w.mode.Follows && w.readers.views.Load() > 0 })
+}
 
 // Post returns nil if nothing continues from notes. The writer may be nil.
 func (w *Writer) Post() *early.Post {

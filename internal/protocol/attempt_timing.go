@@ -41,6 +41,7 @@ type attemptTiming struct {
 	stalled  bool                // no seal is in sight, see abort; false again after a seal
 	wanted   bool                // an epoch is needed that no open attempt provides
 	hurry    bool                // the next wanted epoch is opened without waiting for interval
+	forNotes bool                // as hurry, but nobody waits for that epoch's events in flight
 }
 
 // begin opens an attempt with the next number, based on the newest record. Its seal carries out the
@@ -57,6 +58,7 @@ func (t *attemptTiming) begin(rec *backend.Record, plan *Plan, bases bool, now t
 	t.open = &attempt{
 		id:       vnode.Attempt{Term: rec.Term, Number: t.number, Version: rec.Assignment.Version},
 		hurried:  t.hurry,
+		forNotes: t.forNotes,
 		opened:   now,
 		deadline: now + t.timeout<<t.backoff,
 		latest:   now + max(t.timeout<<maxBackoff, ampleTime),
@@ -71,6 +73,7 @@ func (t *attemptTiming) begin(rec *backend.Record, plan *Plan, bases bool, now t
 	// The wishes so far are served by this attempt. If it is given up, end brings them back.
 	t.wanted = false
 	t.hurry = false
+	t.forNotes = false
 	t.due = now + t.interval          // counted from the opening, so a slow seal does not add to it
 	t.waits = cmp.Or(t.waits, now, 1) // 0 would mean that none was opened
 }
@@ -90,6 +93,7 @@ func (t *attemptTiming) sealed() {
 func (t *attemptTiming) end() {
 	if t.open != nil {
 		t.hurry = t.hurry || t.open.hurried
+		t.forNotes = t.forNotes || t.open.forNotes
 		t.open = nil
 		t.wanted = true
 	}

@@ -38,9 +38,12 @@ func must[T any](v T, err error) T {
 
 func report(x sighting) { must(0, json.NewEncoder(os.Stdout).Encode(x)) }
 
-func reportUnless(holds bool, fault string) {
+// witness passes sightings to the outside.
+type witness func(sighting)
+
+func (tell witness) unless(holds bool, fault string) {
 	if !holds {
-		report(sighting{Kind: wrong, Text: fault})
+		tell(sighting{Kind: wrong, Text: fault})
 	}
 }
 
@@ -59,7 +62,7 @@ func runShop(ctx context.Context, dir string, round int) {
 	in := must(sheaf.Open(ctx, sheaf.Config{State: state, Epoch: epoch}, app))
 	if round == lastRound {
 		awaitQuiet(ctx, in)
-		reportStore(ctx, in)
+		reportStore(ctx, in, report)
 		must(0, in.Close(ctx))
 		return
 	}
@@ -72,7 +75,7 @@ func runShop(ctx context.Context, dir string, round int) {
 		}()
 	}
 	for ; ctx.Err() == nil; <-time.After(10 * time.Millisecond) {
-		audit(ctx, in)
+		audit(ctx, in, report)
 	}
 }
 
@@ -98,7 +101,7 @@ func work(ctx context.Context, in *entity.Instance[kinds], job int, id string, b
 }
 
 // audit checks that the newest epoch has each transfer in one place: at its receiver, or in flight.
-func audit(ctx context.Context, in *entity.Instance[kinds]) {
+func audit(ctx context.Context, in *entity.Instance[kinds], tell witness) {
 	epoch := in.Status().Epoch
 	inFlight, err := in.SentAt(ctx, epoch)
 	var all [peers]Peer
@@ -118,19 +121,19 @@ func audit(ctx context.Context, in *entity.Instance[kinds]) {
 			missing--
 		}
 	}
-	reportUnless(missing+unreceived(all) == 0, "an epoch has a transfer twice or not at all")
-	report(sighting{Kind: audited})
+	tell.unless(missing+unreceived(all, tell) == 0, "an epoch has a transfer twice or not at all")
+	tell(sighting{Kind: audited})
 }
 
 // unreceived counts the transfers that only their senders have.
-func unreceived(all [peers]Peer) (n int) {
+func unreceived(all [peers]Peer, tell witness) (n int) {
 	for to := range all {
-		reportUnless(all[to].Disorder == 0, "transfers are repeated or out of order")
+		tell.unless(all[to].Disorder == 0, "transfers are repeated or out of order")
 	}
 	for to := range all {
 		for from := range all {
 			open := all[from].Sent[to] - all[to].Got[from]
-			reportUnless(open >= 0, "an epoch has a receiver's turn without the sender's")
+			tell.unless(open >= 0, "an epoch has a receiver's turn without the sender's")
 			n += open
 		}
 	}
@@ -150,7 +153,7 @@ func awaitQuiet(ctx context.Context, in *entity.Instance[kinds]) {
 	}
 }
 
-func reportStore(ctx context.Context, in *entity.Instance[kinds]) {
+func reportStore(ctx context.Context, in *entity.Instance[kinds], tell witness) {
 	var all [peers]Peer
 	taken := 0
 	for key, s := range in.Scan(ctx).All() {
@@ -162,13 +165,13 @@ func reportStore(ctx context.Context, in *entity.Instance[kinds]) {
 		case k.Trip != nil:
 			taken--
 			drawn := k.Trip.Drawn
-			report(sighting{Kind: stored, Key: key, Value: drawn[2], Requests: []int{0, drawn[0], drawn[1]}})
+			tell(sighting{Kind: stored, Key: key, Value: drawn[2], Requests: []int{0, drawn[0], drawn[1]}})
 		default:
 			taken -= k.Order.Replies
-			reportUnless(k.Order.Replies+k.Order.Refusals == 1, "an order has several replies or none")
-			report(sighting{Kind: stored, Key: key, Value: k.Order.Receipt, Requests: []int{k.Order.Drawn}})
+			tell.unless(k.Order.Replies+k.Order.Refusals == 1, "an order has several replies or none")
+			tell(sighting{Kind: stored, Key: key, Value: k.Order.Receipt, Requests: []int{k.Order.Drawn}})
 		}
 	}
-	reportUnless(unreceived(all) == 0, "transfers are lost")
-	reportUnless(taken == 0, "the stock does not add up")
+	tell.unless(unreceived(all, tell) == 0, "transfers are lost")
+	tell.unless(taken == 0, "the stock does not add up")
 }

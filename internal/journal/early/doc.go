@@ -18,7 +18,8 @@
 //
 //   - The first command comes from a source, or from a producer's Send. If a timer starts the
 //     steps, only the timer waits.
-//   - An epoch is being written. Each message for an output starts one.
+//   - An epoch has begun, and has yet to capture the receiver. The step then waits for that capture,
+//     but not for the files.
 //   - The store is at level 6, or App.TurnTimeout was changed to 0. Commands then wait, but calls
 //     do not.
 //   - A chain of commands, in which each sends the next, has reached a length of 256.
