@@ -28,3 +28,22 @@ func TestGoroutineMayOutliveTheRunThatAWaitHasEnded(t *testing.T) {
 		b.wantFate(fate{answer: "ok", stock: 10}, answer())
 	})
 }
+
+func TestDeferredCancelLeavesADeadlineInForce(t *testing.T) {
+	for nap, answer := range map[string]string{"20s": "20s", "50s": "halted"} {
+		t.Run(nap, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b *branch) {
+				b.open(stepsApp(nil, repertoire{"arm": func(t *entity.Turn, a *Account, _ string) (string, error) {
+					a.Standing = entity.SendAfter(t, 30*time.Second, t.ID(), stopByTimer{})
+					return "", nil
+				}, "work": func(t *entity.Turn, a *Account, _ string) (string, error) {
+					defer t.Cancel(a.Standing)
+					return act{"nap", nap}.Answer(t, a)
+				}}, entity.Applies[stopByTimer]()))
+				b.do(entity.Telling("a", act{Name: "arm"}))
+				wantIn(t, "the answer", b.begin("a", act{Name: "work"})(), answer)
+				want(t, "the pending items", len(operator{b}.items("")), 0)
+			})
+		})
+	}
+}

@@ -24,6 +24,13 @@ type unwinding struct {
 	ended     bool // the method is over; only a goroutine that it has left behind still comes here
 }
 
+// IsSuspended reports whether a Wait has ended the run. What the method still does is deferred, or astray.
+func (r *Run) IsSuspended() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.suspended
+}
+
 // unwind leaves the method if it can.
 func (r *Run) unwind() {
 	r.strays++
