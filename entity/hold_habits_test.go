@@ -47,3 +47,20 @@ func TestDeferredCancelLeavesADeadlineInForce(t *testing.T) {
 		})
 	}
 }
+
+func TestAbortThatIsUndoneWithoutACallerIsWarnedOf(t *testing.T) {
+	for _, sender := range []string{"a", "other"} {
+		t.Run(sender, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b *branch) {
+				b.open(stepsApp(nil, repertoire{"arm": func(t *entity.Turn, _ *Account, _ string) (string, error) {
+					entity.SendAfter(t, 5*time.Second, "a", stopByTimer{Cents: 1})
+					return "", nil
+				}}, entity.Applies[stopByTimer]()))
+				b.do(entity.Telling(sender, act{Name: "arm"}))
+				b.peek("a", act{"nap", "50s"})
+				pass(10 * time.Second)
+				wantIn(t, "the problems", b.allProblems(), "stopByTimer", "stopped nothing", "must not change")
+			})
+		})
+	}
+}

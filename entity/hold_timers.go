@@ -70,13 +70,13 @@ func (v holding) runPassing(i int) error {
 func (v holding) rejectedPassing(i int, cause error) {
 	timer := v.items.at(i)
 	timer.detain()
-	v.warnOfLevel(timer.Name, v.key, cause)
+	v.warnOfVainAbort(timer.Name, v.key, cause)
 	v.planHolder() // one that only sleeps now has a warning ahead
 }
 
-// warnOfLevel follows a command without a caller that could not pass the holder.
-func (v holding) warnOfLevel(name, sender string, cause error) {
-	if needsLaterRelease(cause) {
+// warnOfVainAbort follows a command without a caller that could not pass the holder.
+func (v holding) warnOfVainAbort(name, sender string, cause error) {
+	if needsLaterRelease(cause) || errors.Is(cause, errAbortUndone) {
 		why := "it has stopped nothing, and runs again after the hold: " + pending.ReasonOf(cause)
 		v.tell(notice{Name: name, From: sender, Rejected: why})
 	}
