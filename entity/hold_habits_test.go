@@ -2,6 +2,7 @@ package entity_test
 
 import (
 	"errors"
+	"fmt"
 	"sync"
 	"testing"
 	"time"
@@ -60,6 +61,28 @@ func TestAbortThatIsUndoneWithoutACallerIsWarnedOf(t *testing.T) {
 				b.peek("a", act{"nap", "50s"})
 				pass(10 * time.Second)
 				wantIn(t, "the problems", b.allProblems(), "stopByTimer", "stopped nothing", "must not change")
+			})
+		})
+	}
+}
+
+// The service may have had its effect, and only its responses are lost.
+func TestCallOfAReceiverIsInDoubtAfterItsSenderWasAborted(t *testing.T) {
+	for _, way := range [][]string{{"a", "b"}, {"a", "b", "c"}} {
+		t.Run(fmt.Sprint(way), func(t *testing.T) {
+			inBubble(t, func(_ *testing.T, b *branch) {
+				b.open(methodApp(func(t *entity.Turn) error {
+					for i, id := range way[:len(way)-1] {
+						if id == t.ID() {
+							return awaitStep(t, way[i+1], act{Name: "do"})
+						}
+					}
+					return callAndVoid("down")(t)
+				}))
+				answer := b.peek("a", act{Name: "do"})
+				b.abort("stop")
+				pass(20 * time.Second)
+				b.wantFate(fate{answer: "stop", stock: 1}, answer())
 			})
 		})
 	}

@@ -100,6 +100,9 @@ func (x *Step) Fail(o *Outcome, holder *pending.Wait) {
 		}
 	case holder.Interruption != nil && x.isForward():
 		x.Head.Failure = o.afterInterruption(holder)
+		if o.Stopped && holder.Flags.Has(pending.ByAbort) {
+			x.Head.Form = pending.GaveUp // the method tells by that whether a call may have had its effect
+		}
 		holder.Flags &^= pending.Owed
 	default:
 		x.Head.Failure = o.Failure
