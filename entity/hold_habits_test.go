@@ -87,3 +87,38 @@ func TestCallOfAReceiverIsInDoubtAfterItsSenderWasAborted(t *testing.T) {
 		})
 	}
 }
+
+// The compensation of each a goes to its b, directly or by way of a third entity. That b waits for a.
+func TestCycleSparesACompensation(t *testing.T) {
+	for _, undo := range []string{"write", "relay"} {
+		t.Run(undo, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b *branch) {
+				b.open(stepsApp(nil, repertoire{"regret": func(t *entity.Turn, _ *Account, n string) (string, error) {
+					_ = t.Sleep(30 * time.Second)
+					t.Compensate(func() {
+						if undo == "write" {
+							_ = awaitStep(t, "b"+n, write("undone"))
+						} else {
+							_ = awaitStep(t, "c"+n, act{"relay", "b" + n})
+						}
+					})
+					return "", errFunds
+				}, "relay": func(t *entity.Turn, _ *Account, to string) (string, error) {
+					return "", awaitStep(t, to, write("undone"))
+				}, "go on": func(t *entity.Turn, _ *Account, n string) (string, error) {
+					_ = awaitStep(t, "log", write(n))
+					return "", awaitStep(t, "a"+n, write("second step"))
+				}}))
+				const pairs = 16
+				for n := range pairs {
+					b.peek(fmt.Sprint("a", n), act{"regret", fmt.Sprint(n)})
+					b.peek(fmt.Sprint("b", n), act{"go on", fmt.Sprint(n)})
+				}
+				pass(40 * time.Second)
+				for n := range pairs {
+					b.wantResults(fmt.Sprint("b", n), "undone")
+				}
+			})
+		})
+	}
+}

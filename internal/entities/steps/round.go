@@ -47,7 +47,7 @@ func (r *Round) Begin(holder *pending.Wait, cause uint64, now int64) {
 			holder.Flags &^= pending.Owed
 		}
 		if x.Running && x.Sort == Request {
-			x.Head.Step = newID(r.rankOf(x, outside), holder.Yields)
+			x.Head.Step = newID(r.rankOf(x, holder, outside), holder.Yields)
 		}
 	}
 	if cause != 0 {
@@ -124,26 +124,27 @@ func (r *Round) IsShuffled(other *Round) bool {
 	return !same(false) && same(true)
 }
 
-// rank is the top two bits of a request's id. A cycle loses the request with the highest id, and so
-// the one whose loss does the least harm.
+// rank is the top three bits of a request's id. A cycle loses the request with the highest id, and so
+// the one whose loss does the least harm. Release v0.6.0 has only the first two bits, and chance in the third.
 type rank uint64
 
 const (
-	telling   rank = iota // it is there for its effect, and other steps may have had theirs
-	asking                // it may only read
-	alone                 // its command has no other step, and so can simply run again
-	unawaited             // its method has returned, so it can run later; it may be a compensation
+	compensating rank = 0b000 // nothing would make up for its loss
+	telling      rank = 0b001 // it is there for its effect, and other steps may have had theirs
+	asking       rank = 0b010 // it may only read
+	alone        rank = 0b100 // its command has no other step, and so can simply run again
+	unawaited    rank = 0b110 // its method has returned, so it can run later; it may be a compensation
 )
 
-const rankShift = 62
+const rankShift = 61
 
-// rankOf returns the rank of a request, whose command has so many requests and calls.
-func (r *Round) rankOf(x *Step, outside int) rank {
+// rankOf returns the rank of a request, whose holder has so many requests and calls.
+func (r *Round) rankOf(x *Step, holder *pending.Wait, outside int) rank {
 	switch {
 	case r.Returned:
 		return unawaited
-	case x.Flags.Has(pending.Compensates):
-		return telling
+	case (x.Flags | holder.Flags).Has(pending.Compensates):
+		return compensating
 	case outside == 1:
 		return alone
 	case x.Encode != nil:
@@ -159,4 +160,4 @@ func newID(r rank, yields uint64) uint64 {
 }
 
 // IsUnawaited reports whether the method that has started the request with an id has returned.
-func IsUnawaited(id uint64) bool { return rank(id>>rankShift) == unawaited }
+func IsUnawaited(id uint64) bool { return rank(id>>rankShift) >= unawaited }
