@@ -122,3 +122,28 @@ func TestCycleSparesACompensation(t *testing.T) {
 		})
 	}
 }
+
+func TestCompensationThatHasFailedIsWarnedOf(t *testing.T) {
+	transfer := func(t *entity.Turn) { t.Compensate(func() { _ = refusedStep(t) }) }
+	for name, f := range map[string]fate{
+		"its error is ignored": {"ok", 0, "could not compensate", func(t *entity.Turn) error {
+			transfer(t)
+			return nil
+		}},
+		"it succeeds next time": {"ok", 0, "", func(t *entity.Turn) error {
+			transfer(t)
+			_ = awaitStep(t, "b", credit{5})
+			transfer(t)
+			return nil
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(_ *testing.T, b *branch) {
+				b.open(methodApp(f.do))
+				answer := b.peek("a", act{Name: "do"})
+				pass(5 * time.Second)
+				b.wantFate(f, answer())
+			})
+		})
+	}
+}

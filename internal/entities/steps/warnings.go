@@ -89,6 +89,20 @@ func (r *Run) Misses(timer uint64) {
 	r.lateCancel = r.lateCancel || HasDigest(r.hold.Left, timerDigest(timer))
 }
 
+// failedCompensation returns one that has not succeeded later either; nil if there is none.
+func (h *Hold) failedCompensation() *Step {
+	for i := range h.Steps {
+		x := &h.Steps[i]
+		if !x.Flags.Has(pending.Compensates) || !x.hasFailed() || x.Flags.Has(pending.Counted) {
+			continue
+		}
+		if !has(h.Steps[i+1:], x.equals) { // or else that one decides
+			return x
+		}
+	}
+	return nil
+}
+
 // Warnings returns those about the last run of a command, which was refused or not.
 func (r *Run) Warnings(refused bool) (all []string) {
 	switch {
@@ -105,6 +119,9 @@ func (r *Run) Warnings(refused bool) (all []string) {
 	if r.lost != "" {
 		const text = "an interruption has failed %s: if that takes back an earlier step, use Turn.Compensate"
 		all = append(all, fmt.Sprintf(text, r.lost))
+	}
+	if x := r.hold.failedCompensation(); x != nil {
+		all = append(all, fmt.Sprintf("it could not compensate with %v: %v", x, x.Head.Failure))
 	}
 	if len(r.accepted) > 0 {
 		all = append(all, "an operator has accepted that "+r.Accepted())
