@@ -117,7 +117,7 @@ func (a *description) setDefaults() {
 func (a *description) adapt(near bool, log *zap.Logger) instance.App {
 	return a.typed.adapt(a.Outputs, extension.Settings{
 		Version: a.Version, Errors: a.Errors, Started: time.Now(), Prompt: near && !a.FollowSources, Log: log,
-		Follows: a.FollowSources,
+		Follows: a.FollowSources, TurnTimeout: a.TurnTimeout,
 	})
 }
 

@@ -147,3 +147,19 @@ func TestCompensationThatHasFailedIsWarnedOf(t *testing.T) {
 		})
 	}
 }
+
+// The ids of two calls of one type depend on their order, which Sheaf examines with further runs.
+func TestSlowMethodDoesNotTimeOutForItsDryRuns(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(stepsApp(nil, repertoire{"pay": func(t *entity.Turn, a *Account, _ string) (string, error) {
+			<-time.After(300 * time.Millisecond)
+			a.Cents++
+			entity.CallStep(t, payment{"tea"})
+			return entity.CallStep(t, payment{"cup"}).Wait()
+		}}))
+		_, err := b.in.Attach(t.Context(), "log", &backlog{[]entity.Event{entity.Telling("a", act{Name: "pay"})}})
+		must(t, err)
+		pass(40 * time.Second)
+		want(t, "the cents", b.account("a").Cents, 1)
+	})
+}
