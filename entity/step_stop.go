@@ -19,6 +19,7 @@ import (
 // Such a command does not queue, and can have no steps. During a hold it may read and send, but fails
 // if it changes the state or cancels a timer or a call. A timer of the entity to itself counts during a
 // hold only if it aborts or interrupts. Otherwise it is rolled back, and runs again after the hold.
+// So is one that changes the state, and a status warning then says that its Abort was undone.
 //
 // # What becomes of the steps
 //
@@ -26,8 +27,8 @@ import (
 //   - The context of a running call ends. Its error is also [ErrGaveUp], since it may have had its
 //     effect. That error comes once the function has returned; after a crash, up to one Timeout later.
 //   - A request is withdrawn. If its command has begun to wait, that is interrupted as by
-//     [Turn.Interrupt], and if it goes on, this command waits for it. To abort the receiver too, give
-//     its command the empty method Abortable().
+//     [Turn.Interrupt], and if it goes on, this command waits for it. A call that is stopped there is
+//     ErrGaveUp too. To abort the receiver, give its command the empty method Abortable().
 //
 // After a second Abort, the first error stays. The abort of a stuck command counts once its method can
 // run. A method that ignores the error for 1,000 more rounds is unwound like one that panics, and its
@@ -55,7 +56,8 @@ func (t *Turn) Abort(why error) bool {
 
 // Compensate runs a function whose steps take back earlier ones. Neither [Turn.Abort] nor
 // [Turn.Interrupt] reaches these steps, and they have a reserve beyond the limits of a command. The
-// function may wait for them, and Compensate may be deferred.
+// function may wait for them, and Compensate may be deferred. A cycle loses any other step first. If
+// such a step fails, and is not repeated with success, a status warning names it.
 //
 // A cancelled request may reach its service after the compensation. So give it an id, which the
 // service can void in advance.
