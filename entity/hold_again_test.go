@@ -152,20 +152,31 @@ func TestRetryOfASagaCountsEachEffectOnce(t *testing.T) {
 	})
 }
 
-func TestReleaseThatMigratesTheKindOfAReplyWaitsForItsCommand(t *testing.T) {
+func TestReleaseWaitsForACommandOnlyIfItsRepliesChange(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		acts := repertoire{"buy": func(t *entity.Turn, _ *Account, _ string) (string, error) {
 			_, _ = entity.AskStep(t, "prices", Balance{}).Wait()
 			return "", t.Sleep(20 * time.Second)
 		}}
-		first := stepsApp(nil, acts)
-		next := stepsApp(nil, acts, entity.MigrateFrom[Account](0, func(a Account) Account { return a }))
-		next.Version++
-		b.open(first)
+		same := func(a Account) Account { return a }
+		b.open(stepsApp(nil, acts))
 		b.peek("a", act{Name: "buy"})
+
+		next := stepsApp(nil, acts, entity.RepliesChange[Account](0))
+		next.Version++
+		wantIn(t, "without a migration", fmt.Sprint(b.tryOpen(next)), "entity.MigrateFrom[Account](0")
+		next = stepsApp(nil, acts, entity.MigrateFrom[Account](0, same), entity.RepliesChange[Account](0))
+		next.Version++
 		wantIn(t, "the refusal", fmt.Sprint(b.tryOpen(next)), "Account/a", "Balance", "would not convert")
 		pass(20 * time.Second)
 		b.restart(next, 0)
+
+		// The replies of version 1 keep their meaning, as v0.6.0 takes for granted.
+		b.peek("a", act{Name: "buy"})
+		last := stepsApp(nil, acts, entity.MigrateFrom[Account](0, same), entity.RepliesChange[Account](0),
+			entity.MigrateFrom[Account](1, same))
+		last.Version += 2
+		b.restart(last, 0)
 	})
 }
 

@@ -35,6 +35,9 @@ type listing struct {
 	notify  func(*sheaf.Turn, notice)
 	outlet  sheaf.Outlet // of the notices
 
+	// oldReplies has, by kind, the last version whose replies had another meaning.
+	oldReplies map[string]int
+
 	provided map[reflect.Type]any // pointers to the values
 	history  history.Limits       // zero without one
 	tracer   trace.Tracer         // nil without traces
@@ -62,7 +65,7 @@ type listed struct {
 
 func newListing(app string, r rules, kinds reflect.Type, parts []Part) *listing {
 	l := &listing{
-		app: app, rules: r, kinds: kinds, provided: map[reflect.Type]any{},
+		app: app, rules: r, kinds: kinds, provided: map[reflect.Type]any{}, oldReplies: map[string]int{},
 		byType: map[reflect.Type]*listed{}, byName: map[partName]*listed{}, steps: map[string]upgrade.Chain{},
 		bundles: map[string]*bundle{}, shapes: codec.CommandList{Types: map[string]reflect.Type{}},
 	}
@@ -77,6 +80,7 @@ func newListing(app string, r rules, kinds reflect.Type, parts []Part) *listing 
 			l.check(fmt.Sprint("part ", i+1), l.addStep(p))
 		}
 	}
+	l.checkOldReplies()
 	l.shareSteps()
 	for _, kind := range slices.Sorted(maps.Keys(l.bundles)) {
 		l.check("the saga "+kind, l.bundles[kind].Rules.Check(l))
