@@ -31,7 +31,7 @@ type member struct {
 	ledger   *backend.Ledger
 	store    *backend.Store
 	objects  backend.Objects // of the store
-	journal  openJournal
+	journal  *journal.Writer // nil if the store has none
 	opened   inside.Opening
 	recent   *recent.Cache // nil unless the store is a bucket
 	own      *ownProducer
@@ -88,10 +88,10 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 		Prove: m.Prove, Exclusive: cfg.State.Backend != backend.KindObjectStore,
 		Objects: m.recent.Written(m.objects), Ledger: m.ledger, Await: m.AwaitRecord, Report: m.NoteProblem,
 		Version: app.Version, Follows: app.FollowSources, Errors: app.Errors, Seal: m.SealNotes, Poll: m.Poll,
-		Stalled: m.journal.writer.Waits, Standby: idleclock.Of(ctx),
+		Stalled: m.journal.Waits, Standby: idleclock.Of(ctx),
 		Newest: m.newest, Err: m.Err, Dropped: m.RecordDrop, Require: m.Require,
-		Post: m.journal.writer.Post(), Synced: m.journal.writer.Synced, Opened: m.opened,
-		AddView:   m.journal.writer.AddView,
+		Post: m.journal.Post(), Synced: m.journal.Synced, Opened: m.opened,
+		AddView:   m.journal.AddView,
 		WatchHere: m.WatchHere, GetNoted: m.GetNoted, GetDurable: m.GetDurable,
 		Operating: m.operating(cfg),
 		OpenInlet: func(ctx context.Context, name string, log inside.InletLog) (inside.Inlet, error) {
@@ -162,31 +162,30 @@ func (m *member) start(ctx context.Context, cfg Config, app *description, releas
 	if err != nil {
 		return err
 	}
-	m.journal.writer.ExpectReaders(journal.ReadersOf(cfg.State), program)
+	m.journal.ExpectReaders(journal.ReadersOf(cfg.State), program)
 	if m.callRunner != nil && journal.ModeOf(cfg.State).Takes() {
-		m.journal.writer.OpenPost()
+		m.journal.OpenPost()
 	}
 	return m.run(ctx, engine, newest)
 }
 
 // run starts the engine. After an error it closes the journal.
 func (m *member) run(ctx context.Context, engine instance.Config, newest *backend.Record) (err error) {
-	engine.JournalWriter = m.journal.writer
+	engine.JournalWriter = m.journal
 	hasNotes := engine.JournalWriter != nil && len(engine.JournalWriter.Pending()) > 0
 	m.opened = inside.Opening{Epoch: newest.Epoch, Notes: hasNotes}
 	engine.Drafts = new(local.Drafts)
 	m.Instance, err = instance.Start(ctx, engine, m.ledger, newest)
 	if err != nil {
-		return errors.Join(err, m.journal.close(ctx, ctx.Err() == nil))
+		return errors.Join(err, m.journal.Close(ctx, ctx.Err() == nil))
 	}
 
 	// The events that keys send come back through a source.
-	if !engine.Program.Sends {
-		return nil
-	}
-	if err := m.attachSent(ctx, engine.Drafts); err != nil {
-		m.Abort(err)
-		return errors.Join(err, m.journal.close(ctx, false))
+	if engine.Program.Sends {
+		if err := m.attachSent(ctx, engine.Drafts); err != nil {
+			m.Abort(err)
+			return errors.Join(err, m.journal.Close(ctx, false))
+		}
 	}
 	return nil
 }
@@ -267,7 +266,7 @@ func (m *member) watch() {
 	<-m.Done()
 	hint, cancel := context.WithTimeout(context.Background(), hintTime)
 	defer cancel()
-	m.freed = m.journal.close(hint, errors.Is(m.Err(), ErrClosed))
+	m.freed = m.journal.Close(hint, errors.Is(m.Err(), ErrClosed))
 	_ = m.ledger.Close(hint) // a failure loses only the hint
 	m.freed = errors.Join(m.freed, m.feeds.Close())
 	if !m.feeding || !m.inMemory() { // a reader may go on, and the garbage collector frees the memory
@@ -275,50 +274,21 @@ func (m *member) watch() {
 	}
 }
 
-// openJournal is the journal of an instance.
-type openJournal struct {
-	disk   journal.Disk
-	ledger *backend.Ledger
-	writer *journal.Writer // nil if the store has no journal
-}
-
-// journalOf opens the journal that the store has, or that the config asks for. It returns the newest
-// record, which may be a new one.
+// journalOf opens the journal that the store has, or that the config asks for; nil if there is none.
+// It returns the newest record, which may be a new one.
 func journalOf(
 	ctx context.Context, c backend.Config, notes journal.Reader, l *backend.Ledger, newest *backend.Record,
 	p backend.Program,
-) (j openJournal, _ *backend.Record, err error) {
-	switch has := journal.IDOf(newest) != 0; {
-	case !has && !journal.ModeOf(c).Takes():
-		return j, newest, nil
+) (*journal.Writer, *backend.Record, error) {
+	mode, author := journal.ModeOf(c), lifecycle.NewWriter("journal")
+	switch {
+	case journal.IDOf(newest) == 0 && !mode.Takes():
+		return nil, newest, nil
 	case c.Backend != backend.KindLocal:
-		newest, err = notes.EndReplaced(ctx, l, lifecycle.NewWriter("journal"), newest)
-		return j, newest, err
+		newest, err := notes.EndReplaced(ctx, l, author, newest)
+		return nil, newest, err
 	}
-	j.disk, j.ledger = notes.Disk, l
-	if journal.IDOf(newest) == 0 {
-		if newest, err = journal.Begin(ctx, j.disk, l, lifecycle.NewWriter("journal"), newest, p); err != nil {
-			return j, nil, err
-		}
-	}
-	files, found, err := journal.Open(j.disk, newest)
-	if err != nil {
-		return j, nil, err
-	}
-	if newest, err = found.Admit(ctx, l, lifecycle.NewWriter("journal"), newest, p); err != nil {
-		return j, nil, errors.Join(err, files.Close())
-	}
-	j.writer = journal.NewWriter(files, found, newest, journal.TypesOf(p), journal.ModeOf(c))
-	return j, newest, nil
-}
-
-// close closes the files. If it is to end the journal and epochs have replaced all notes, the store then has none.
-func (j openJournal) close(ctx context.Context, end bool) error {
-	if j.writer == nil {
-		return nil
-	}
-	if err := j.writer.Close(); err != nil || !end || len(j.writer.Pending()) > 0 {
-		return err
-	}
-	return journal.End(ctx, j.disk, j.ledger, lifecycle.NewWriter("journal"), nil)
+	return journal.OpenWriter(ctx, journal.Config{
+		Disk: notes.Disk, Ledger: l, Objects: notes.Objects, Author: author, Program: p, Mode: mode,
+	}, newest)
 }

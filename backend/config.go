@@ -240,7 +240,10 @@ func InProcess() Config { return Config{} }
 // The file system needs hard links, file locks, and an fsync that makes files and directories
 // durable. Ext4, xfs, btrfs, zfs, tmpfs, APFS and NTFS have what is needed. Network file systems
 // are not tested. A second process that opens the directory gets a [*LockedError], and damages
-// nothing.
+// nothing. On some mounts, as in Docker Desktop, two processes can both get a lock. Then the later one
+// takes over every acknowledged event, and the earlier one ends with sheaf.ErrSuperseded; for about a
+// second its reads may be stale. Of two that start at once, one or both fail. The commands that need the
+// store to themselves, such as sheaf rescale, rely on the lock.
 //
 // # What waits for an epoch
 //
@@ -268,8 +271,9 @@ func InProcess() Config { return Config{} }
 //   - With event time, the last source has just ended, and the remaining timers have yet to run.
 //   - Files of the store were lost, and the state is being written again from memory.
 //   - The journal has reached 256 MiB. Status.Bounds shows its size under "journal".
-//   - A write or sync of the journal has failed. That lasts until the program restarts, with a
-//     status warning of the kind "disk".
+//   - A write to the journal has failed, its files have vanished, or there is no room for them. They
+//     take 2.2 MB, and are made only if the store has twice that free. A status warning of the kind
+//     "disk" says so until the program has made a new journal, which it tries at least every minute.
 //
 // Each entry of the journal updates its vnode's share of the aggregates. If an aggregate is large,
 // or holds pointers, slices or maps, the vnode reads all its keys for each entry, which makes
@@ -287,10 +291,11 @@ func InProcess() Config { return Config{} }
 // its own such folder, and copy the folder's contents, not just the link.
 //
 // Open returns a [*MissingError] or a [*CorruptError] if a file of the journal is missing or
-// smaller than 1 MiB, if a damaged write is followed by a good one, or if the commit log is gone or
-// older than the journal. Put the file back, or run sheaf drop-journal. If the whole commit log is
-// gone, that command does not work: put the log back, or remove the folder journal to begin an
-// empty store.
+// smaller than 1 MiB, or if the commit log is gone or older than the journal. So it does if a damaged
+// write is followed by a good one, unless an epoch had committed it before the last write, or two
+// seconds before the crash. With state.level below 9, older damage may count too. Put the file back,
+// or run sheaf drop-journal. If the whole commit log is gone, that command does not work: put the
+// log back, or remove the folder journal to begin an empty store.
 //
 // Two kinds of damage look like an ordinary crash, and so lose acknowledged events without an
 // error:

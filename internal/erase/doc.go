@@ -24,7 +24,7 @@
 // the messages that a feed keeps for its reader's pins and backups. Config.Retain does not. When a
 // slow sink or feed has caught up, the pins by schedule that were made meanwhile are dropped, since
 // they hold its messages. Nothing is erased until an upgrade of Sheaf is finalized. If the
-// journal's disk has failed, the round waits until that is fixed and the program restarted.
+// journal's disk has failed, the round waits until the old files are removed.
 //
 // # Rare cases
 //

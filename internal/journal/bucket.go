@@ -49,9 +49,9 @@ func (c copied) removeEnded() error {
 	return nil
 }
 
-func (copied) Create(string) (File, error) { return nil, errors.ErrUnsupported }
-func (copied) Hold() (io.Closer, error)    { return nil, errors.ErrUnsupported }
-func (copied) Held() bool                  { return false }
+func (copied) TakeToken() (Token, error) { return nil, errors.ErrUnsupported }
+func (copied) Revoke() error             { return nil }
+func (copied) Held() bool                { return false }
 
 type copiedFile struct{ *bytes.Reader }
 

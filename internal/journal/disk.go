@@ -15,13 +15,13 @@ import (
 type Disk interface {
 	// Open opens a file. If there is none, the error is [fs.ErrNotExist].
 	Open(name string, write bool) (File, error)
-	// Create makes an empty file, in place of any other of that name. The name is durable when it returns.
-	Create(name string) (File, error)
-	// Remove removes the directory.
+	// TakeToken makes the directory if there is none, and revokes the tokens of all earlier writers.
+	TakeToken() (Token, error)
+	// Revoke revokes every token.
+	Revoke() error
+	// Remove revokes every token, and removes the directory.
 	Remove() error
-	// Hold tells other processes that a program uses the journal, until the result is closed or the process ends.
-	Hold() (io.Closer, error)
-	// Held reports whether a program does.
+	// Held reports whether a program that runs has a token. It relies on file locks.
 	Held() bool
 }
 
@@ -52,6 +52,11 @@ func writeLast(f File, frame []byte, at int64) error {
 // folder is the name of a journal's directory in that of its store.
 const folder = "journal"
 
+// lockName is the file whose lock tells readers that a program runs.
+const lockName = "lock"
+
+func fileNames() [2]string { return [...]string{"0", "1"} }
+
 // Beside returns the disk of the journal of the store in a directory.
 func Beside(store string) Disk { return directory(filepath.Join(store, folder)) }
 
@@ -74,20 +79,6 @@ func (d directory) Open(name string, write bool) (File, error) {
 	return osFile{f}, nil
 }
 
-func (d directory) Create(name string) (File, error) {
-	if err := os.Mkdir(string(d), 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
-		return nil, err
-	}
-	f, err := os.Create(d.path(name))
-	if err != nil {
-		return nil, err
-	}
-	if err := errors.Join(f.Sync(), syncNames(string(d)), syncNames(filepath.Dir(string(d)))); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return osFile{f}, nil
-}
-
 // syncNames makes the names in a directory durable. On Windows the sync of a file has done that.
 func syncNames(dir string) error {
 	if runtime.GOOS == "windows" {
@@ -100,23 +91,21 @@ func syncNames(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// Remove leaves the files of others alone, and a link that stands for the directory.
 func (d directory) Remove() error {
-	err := errors.Join(os.Remove(d.path("0")), os.Remove(d.path("1")), os.Remove(d.path("lock")))
+	return errors.Join(d.Revoke(), os.Remove(d.path("0")), os.Remove(d.path("1")), d.removeFolder())
+}
+
+// removeFolder leaves the files of others alone, and a link that stands for the directory.
+func (d directory) removeFolder() error {
+	err := os.Remove(d.path(lockName))
 	if info, unseen := os.Lstat(string(d)); unseen != nil || info.Mode().Type() != fs.ModeDir {
 		return errors.Join(err, unseen)
 	}
 	return errors.Join(err, os.Remove(string(d)))
 }
 
-// Hold waits for the lock. It is not that of the store, which a look of Held would keep from a program that starts.
-func (d directory) Hold() (io.Closer, error) {
-	lock := flock.New(d.path("lock"), flock.SetPermissions(0o666))
-	return lock, lock.Lock()
-}
-
 func (d directory) Held() bool {
-	lock := flock.New(d.path("lock"), flock.SetFlag(os.O_RDONLY))
+	lock := flock.New(d.path(lockName), flock.SetFlag(os.O_RDONLY))
 	defer lock.Close() //nolint:errcheck // nothing was written
 	free, err := lock.TryRLock()
 	return !free && err == nil

@@ -9,19 +9,22 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 )
 
-// Newest returns the number of the newest frame.
-func (f *Files) Newest() uint64 { return f.number }
-
-// Needs reports whether a frame is still needed.
-func (f *Files) Needs(number uint64) bool { return f.oldest <= number }
-
-// Pass appends an empty frame that frees the other file, or begins a turn in it if it is free. Epochs
-// must have replaced the notes of all frames before the last turn. The rest is as for [Files.Append].
-func (f *Files) Pass(rec *backend.Record) (turned bool, err error) {
-	return f.append(make([]byte, HeadSize), rec, true, 0)
+// Keeps reports whether [Files.Clear] would leave a frame, or an earlier one.
+func (f *Files) Keeps(number uint64) bool {
+	older := 1 - f.turn
+	if f.ends[older] == 0 {
+		older = f.turn
+	}
+	return f.firsts[older] <= number
 }
 
-// Clear writes zeros over all but the frames that are needed. An error counts as one of [Files.Append].
+// Pass appends an empty frame that frees the other file, or begins a turn in it if it is free.
+// [Files.MayFree] must be true. The rest is as for [Files.Append].
+func (f *Files) Pass(rec *backend.Record, needed uint64) error {
+	return f.append(make([]byte, HeadSize), rec, needed, 0)
+}
+
+// Clear writes zeros over all bytes that are not in use. An error counts as one of [Files.Append].
 func (f *Files) Clear() error {
 	for i, file := range f.files {
 		if f.failed == nil {
@@ -37,7 +40,7 @@ func clearFrom(file File, at int64) error {
 		size = enough
 		err = file.Truncate(size)
 	}
-	zeros := make([]byte, page) // see create
+	zeros := make([]byte, page) // see stageFile
 	for at < size && err == nil {
 		n := min(page-at%page, size-at)
 		_, err = file.WriteAt(zeros[:n], at)

@@ -5,8 +5,17 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
 )
 
-// Create is Begin without a ledger.
-func Create(d Disk, rec *backend.Record) error {
+// Create begins a journal without a ledger.
+func Create(d Disk, t Token, rec *backend.Record) (*Files, error) {
 	hidden.Of(rec).ID = 0x5eaf5eaf5eaf5eaf
-	return create(d, IDOf(rec), rec)
+	return create(d, t, IDOf(rec), rec)
 }
+
+// TakeOver opens a journal without a ledger.
+func TakeOver(d Disk, t Token, rec *backend.Record) (*Files, error) {
+	f, _, err := takeOver(d, t, rec, func() (*backend.Record, error) { return rec, nil })
+	return f, err
+}
+
+// BeginsTurn reports whether the newest frame is the first of its file.
+func (f *Files) BeginsTurn() bool { return f.firsts[f.turn] == f.number }

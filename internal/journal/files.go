@@ -1,49 +1,31 @@
 package journal
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"io"
-	"strconv"
+	"io/fs"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/journal/notes"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // Files is a journal that is open for writing. Only one goroutine may use it at a time.
 type Files struct {
 	id    uint64
-	hold  io.Closer
+	token Token
 	files [2]File
-	ends  [2]int64 // of the frames that are needed; 0 if none is
-	turn  int      // the file that takes the next frame
+	turn  int // the file that takes the next frame
 
-	number uint64 // of the newest frame
-	first  uint64 // of the first frame of this turn
-	oldest uint64 // as the newest frame says
-	failed error  // of a write; none follows it
-}
-
-// create makes the files of a new journal, with one frame.
-func create(d Disk, id uint64, rec *backend.Record) (err error) {
-	f := &Files{id: id, ends: [2]int64{page}, first: 1, oldest: 1}
-	for i := range f.files {
-		if f.files[i], err = d.Create(strconv.Itoa(i)); err != nil {
-			return errors.Join(err, closeAll(f.files[:i]))
-		}
-	}
-	zeros := make([]byte, page) // one large write would make large pages in the cache, and each sync would write a whole one
-	for _, file := range f.files {
-		for at := int64(0); at < newSize && err == nil; at += page {
-			_, err = file.WriteAt(zeros, at)
-		}
-		if err == nil {
-			err = writeAt(file, header(id), 0)
-		}
-	}
-	if err == nil {
-		_, err = f.Append(make([]byte, HeadSize), rec, false)
-	}
-	return errors.Join(err, closeAll(f.files[:]))
+	ends   [2]int64       // where the frames of each file end; 0 if the file is free
+	firsts [2]uint64      // number of the first frame of each file that is not free
+	number uint64         // of the newest frame
+	oldest uint64         // the oldest frame that is needed, as the newest one says
+	head   [HeadSize]byte // of the newest frame
+	headAt int64
+	failed error // of a write; none follows it
 }
 
 func writeAt(f File, data []byte, at int64) error {
@@ -53,80 +35,96 @@ func writeAt(f File, data []byte, at int64) error {
 	return f.Sync()
 }
 
-// Open opens the journal that the newest record names. If it lacks something, the error is a [*backend.CorruptError] or a [*backend.MissingError].
-func Open(d Disk, rec *backend.Record) (_ *Files, _ *Unsealed, err error) {
-	f := &Files{id: IDOf(rec)}
-	if f.files, err = open(d, rec, true); err != nil {
-		return nil, nil, err
-	}
-	found, err := f.recover(rec)
-	if err == nil {
-		f.hold, err = d.Hold()
-	}
-	if err != nil {
-		return nil, nil, errors.Join(err, closeAll(f.files[:]))
-	}
-	return f, found, nil
-}
-
-// recover finds the end of the journal. It writes the last frame again: a sync of it may have failed, and then no later sync covers it.
-func (f *Files) recover(rec *backend.Record) (*Unsealed, error) {
-	all, err := readFrames(f.files, f.id)
-	if err != nil {
-		return nil, err
-	}
-	found, err := unsealedIn(all, rec, true)
-	if err != nil {
-		return nil, err
-	}
-	for i := range all {
-		x := &all[i]
-		if f.ends[x.file] == 0 {
-			f.first = x.number
-		}
-		f.ends[x.file] = x.end()
-	}
-	last := &all[len(all)-1]
-	f.turn, f.number, f.oldest = last.file, last.number, last.oldest
-	return found, writeAt(f.files[f.turn], last.bytes, last.offset)
-}
-
-// Size returns the bytes of the frames that are needed.
+// Size returns the bytes that are in use.
 func (f *Files) Size() int64 { return f.ends[0] + f.ends[1] }
 
-// Append makes a frame durable, of which the caller has left the first [HeadSize] bytes free. The argument replaced says that epochs up to that of
-// the record have replaced the notes of all frames before the last turn. The result says whether a new turn has begun with this frame.
+// Newest returns the number of the newest frame.
+func (f *Files) Newest() uint64 { return f.number }
+
+// Append makes a frame durable, of which the caller has left the first [HeadSize] bytes free. Epochs
+// up to that of the record must have replaced the notes of all frames below the number needed. If
+// Append succeeds, every later writer finds the frame, so its answers may be given.
 //
 // After an error, all later writes fail: a second sync could succeed without the bytes of the first.
-func (f *Files) Append(data []byte, rec *backend.Record, replaced bool) (turned bool, err error) {
-	return f.append(data, rec, replaced, leastSize)
+func (f *Files) Append(data []byte, rec *backend.Record, needed uint64) error {
+	return f.append(data, rec, needed, leastSize)
 }
 
 // append is Append for turns of at least some bytes.
-func (f *Files) append(data []byte, rec *backend.Record, replaced bool, least int64) (turned bool, err error) {
+func (f *Files) append(data []byte, rec *backend.Record, needed uint64, least int64) error {
 	if f.failed != nil {
-		return false, f.failed
+		return f.failed
 	}
-	turn, at, first, oldest := f.turn, f.ends[f.turn], f.first, f.oldest
+	x := frame{number: f.number + 1, record: rec.Seq, epoch: rec.Epoch, bytes: data}
+	x.file = f.turn
+	x.offset = f.ends[f.turn]
+	first := f.firsts[f.turn]
+
+	// A durable frame must have said that the other file is free, since a crash may tear that.
+	if other := 1 - f.turn; f.ends[other] == 0 && x.offset >= least {
+		x.file = other
+		x.offset = page
+		first = x.number
+	}
+	x.oldest = f.oldestToSay(rec, needed, first)
+	x.putHead(f.id)
+	if f.failed = f.write(&x); f.failed != nil {
+		return f.failed
+	}
+
+	f.remember(&x)
+	f.firsts[x.file] = first
+	f.ends[x.file] = x.end()
+	if x.oldest >= first {
+		f.ends[1-x.file] = 0
+	}
+	return nil
+}
+
+// remember makes a frame the newest.
+func (f *Files) remember(x *frame) {
+	f.turn = x.file
+	f.number = x.number
+	f.oldest = x.oldest
+	f.head = [HeadSize]byte(x.bytes)
+	f.headAt = x.offset
+}
+
+// write makes a frame durable, and proves that no other writer had begun by then.
+func (f *Files) write(x *frame) error {
+	if x.file != f.turn {
+		if err := f.shrink(x.file); err != nil {
+			return err
+		}
+	}
+	if err := writeLast(f.files[x.file], x.bytes, x.offset); err != nil {
+		return err
+	}
+
+	// This is the fence. It must follow the write, since a process can be suspended between any
+	// check and its write.
+	return f.token.Check()
+}
+
+// oldestToSay returns the oldest frame that a new one names as needed. The argument first is the
+// number of the first frame in the new one's file.
+func (f *Files) oldestToSay(rec *backend.Record, needed, first uint64) uint64 {
 	switch {
-	case oldest == first && at >= least: // a durable frame says that the other file is free, so a crash may tear that
-		turned, turn, at, first = true, 1-turn, page, f.number+1
-		err = f.shrink(turn)
-	case replaced:
-		oldest = first
+	case rec.Identity.Format >= layout.Level9:
+		return max(f.oldest, needed)
+	case needed >= first: // older releases expect the first frame of a file
+		return first
 	}
-	x := frame{number: f.number + 1, oldest: oldest, record: rec.Seq, epoch: rec.Epoch, offset: at, bytes: data}
-	if x.putHead(f.id); err == nil {
-		err = writeLast(f.files[turn], data, at)
-	}
-	if err != nil {
-		f.failed = err
-		return false, err
-	}
-	if f.turn, f.ends[turn], f.number, f.first, f.oldest = turn, x.end(), x.number, first, oldest; oldest == first {
-		f.ends[1-turn] = 0
-	}
-	return turned, nil
+	return f.oldest
+}
+
+// MayFree reports whether a new frame would free the other file, unless that is free already.
+func (f *Files) MayFree(needed uint64) bool { return needed >= f.firsts[f.turn] }
+
+// Overstates reports whether the newest frame calls for an earlier one that a new frame would not.
+// Damage to that one would stop a start for nothing.
+func (f *Files) Overstates(rec *backend.Record, needed uint64) bool {
+	return f.oldest < f.oldestToSay(rec, min(needed, f.number), f.firsts[f.turn])
 }
 
 // shrink cuts a free file that a burst has made much larger than the turns are now.
@@ -148,7 +146,7 @@ func (f *Files) Each(yield func(n *notes.Note, stored []byte) error) error {
 		}
 		for _, x := range framesIn(nil, data, file, f.id) {
 			if x.number != number {
-				break
+				continue // it is not needed, or follows a gap
 			}
 			if err := notes.Each(x.notes(), yield); err != nil {
 				return err
@@ -162,5 +160,50 @@ func (f *Files) Each(yield func(n *notes.Note, stored []byte) error) error {
 	return nil
 }
 
-// Close closes the files.
-func (f *Files) Close() error { return errors.Join(closeAll(f.files[:]), f.hold.Close()) }
+// CheckPlace returns an error if a start would not find these files. An open file still takes writes
+// after it was deleted, so only a look by name can tell.
+func (f *Files) CheckPlace(d Disk) error {
+	if err := f.token.Check(); err != nil {
+		return err
+	}
+
+	// Without its lock, readers would take the program for crashed.
+	if lock, err := d.Open(lockName, false); err == nil {
+		_ = lock.Close()
+	} else if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s/%s was deleted", folder, lockName)
+	}
+	for i, name := range fileNames() {
+		found, err := d.Open(name, false)
+		if errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("%s was deleted", objectOf(i))
+		}
+		if err != nil {
+			continue // that says nothing of the file, as when the process has too many open
+		}
+		differs := f.differs(i, found)
+		_ = found.Close()
+		if differs {
+			return fmt.Errorf("%s was cut short or replaced", objectOf(i))
+		}
+	}
+	return nil
+}
+
+// differs reports whether the file under a name is too short, or lacks the header or the newest frame.
+func (f *Files) differs(file int, found File) bool {
+	if size, err := found.Size(); err == nil && size < max(leastSize, f.ends[file]) {
+		return true
+	}
+	return lacks(found, header(f.id), 0) || file == f.turn && lacks(found, f.head[:], f.headAt)
+}
+
+// lacks reports whether a file is known to have other bytes at an offset.
+func lacks(f File, want []byte, at int64) bool {
+	got := make([]byte, len(want))
+	_, err := f.ReadAt(got, at)
+	return errors.Is(err, io.EOF) || err == nil && !bytes.Equal(got, want)
+}
+
+// Close closes the files, but not their token.
+func (f *Files) Close() error { return closeAll(f.files[:]) }

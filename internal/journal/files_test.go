@@ -11,6 +11,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/internal/journal/notes"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/testkit/disktest"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -21,6 +22,7 @@ type writer struct {
 	t     *testing.T
 	disk  journal.Disk
 	rec   *backend.Record
+	token journal.Token
 	files *journal.Files
 }
 
@@ -31,16 +33,40 @@ func must(t *testing.T, err error) {
 	}
 }
 
+func valueOf[T any](v T, err error) func(*testing.T) T {
+	return func(t *testing.T) T {
+		t.Helper()
+		must(t, err)
+		return v
+	}
+}
+
 func newWriter(t *testing.T, d journal.Disk) *writer {
 	t.Helper()
 	w := &writer{t: t, disk: d, rec: &backend.Record{Seq: 5, Epoch: 2, Tips: make([]vnode.SliceID, 1)}}
-	must(t, journal.Create(d, w.rec))
+	w.token = valueOf(d.TakeToken())(t)
+	w.files = valueOf(journal.Create(d, w.token, w.rec))(t)
+	t.Cleanup(w.close)
 	return w
+}
+
+// close ignores errors, since the disk may have crashed.
+func (w *writer) close() {
+	if w.files != nil {
+		_ = w.files.Close()
+	}
+	if w.token != nil {
+		_ = w.token.Close()
+	}
 }
 
 // open returns the numbers of the notes.
 func (w *writer) open() (numbers []uint64, err error) {
-	if w.files, _, err = journal.Open(w.disk, w.rec); err != nil {
+	w.close()
+	if w.token, err = w.disk.TakeToken(); err != nil {
+		return nil, err
+	}
+	if w.files, err = journal.TakeOver(w.disk, w.token, w.rec); err != nil {
 		return nil, err
 	}
 	err = w.files.Each(func(n *notes.Note, _ []byte) error { numbers = append(numbers, n.Version); return nil })
@@ -54,8 +80,10 @@ func (w *writer) mustOpen() []uint64 {
 	return numbers
 }
 
-func (w *writer) write(number uint64, delta []byte, replaced bool) (turned bool, err error) {
-	return w.files.Append(notes.Append(make([]byte, journal.HeadSize), &notes.Note{Version: number, Delta: delta}), w.rec, replaced)
+// write appends a note, whose frame has the next higher number. Epochs have replaced those up to sealed.
+func (w *writer) write(number uint64, delta []byte, sealed uint64) error {
+	frame := notes.Append(make([]byte, journal.HeadSize), &notes.Note{Version: number, Delta: delta})
+	return w.files.Append(frame, w.rec, sealed+2)
 }
 
 func (w *writer) file(name string) journal.File {
@@ -77,7 +105,7 @@ func (w *writer) size() (sum int64) {
 
 // failing mounts a disk that fails in one of its next syncs.
 func failing(disk *disktest.Journal, chance *rand.Rand) (mount *disktest.Mount) {
-	left := chance.IntN(12)
+	left := chance.IntN(18)
 	mount = disk.Mount(func() {
 		if left--; left < 0 && chance.IntN(4) == 0 {
 			mount.FailSync()
@@ -96,6 +124,7 @@ func TestSyncedFramesOutliveEveryCrash(t *testing.T) {
 	for seed := range uint64(3) {
 		chance, disk := rand.New(rand.NewPCG(seed, 1)), disktest.NewJournal(seed)
 		w := newWriter(t, disk.Mount(nil))
+		w.rec.Identity.Format = [...]uint32{layout.Level8, layout.Level9}[seed%2]
 		var sealed, synced uint64 // the notes between these must be found
 		for range 60 {
 			mount := failing(disk, chance)
@@ -109,16 +138,15 @@ func TestSyncedFramesOutliveEveryCrash(t *testing.T) {
 			if len(found) > 0 {
 				synced = max(synced, found[len(found)-1])
 			}
-			for older := synced; err == nil; {
+			for err == nil {
 				if chance.IntN(4) == 0 {
-					sealed = synced
+					sealed += chance.Uint64N(synced - sealed + 1)
 				}
-				var turned bool
-				if turned, err = w.write(synced+1, make([]byte, chance.IntN(1<<(8+chance.IntN(13)))), sealed >= older); err == nil {
-					synced++
+				if err = w.write(synced+1, make([]byte, chance.IntN(1<<(8+chance.IntN(13)))), sealed); err != nil {
+					break
 				}
-				if turned {
-					turns, older = turns+1, synced
+				if synced++; w.files.BeginsTurn() {
+					turns++
 				}
 			}
 			if mount.Crash(chance.IntN(2) == 0); !errors.Is(err, disktest.ErrDisk) {
@@ -137,24 +165,22 @@ func TestEveryChangedByteBeforeTheLastFrameIsDamage(t *testing.T) {
 	w.mustOpen()
 	var ends []int64
 	for n := range uint64(2) {
-		_, err := w.write(n+1, []byte("state"), false)
-		must(t, err)
+		must(t, w.write(n+1, []byte("state"), 0))
 		ends = append(ends, w.files.Size())
 	}
-	f, b := w.file("0"), []byte{0}
-	flip := func(at int64) {
-		_, err := f.ReadAt(b, at)
-		b[0] ^= 1 << (at % 8)
-		_, err2 := f.WriteAt(b, at)
-		must(t, errors.Join(err, err2))
-	}
+	whole := w.disk.(*disktest.Mount).Journal
 	for at := int64(4096); at < ends[1]; at++ {
-		flip(at)
+		damaged := disktest.NewJournal(1)
+		whole.CopyTo(damaged)
+		w.disk = damaged.Mount(nil)
+		f, b := valueOf(w.disk.Open("0", true))(t), []byte{0}
+		valueOf(f.ReadAt(b, at))(t)
+		b[0] ^= 1 << (at % 8)
+		valueOf(f.WriteAt(b, at))(t)
 		found, err := w.open()
 		if _, corrupt := errors.AsType[*backend.CorruptError](err); at < ends[0] && !corrupt || at >= ends[0] && !slices.Equal(found, []uint64{1}) {
 			t.Fatalf("byte %d of the frames that end at %v: got %v, %v", at, ends, found, err)
 		}
-		flip(at)
 	}
 }
 
@@ -169,13 +195,11 @@ func TestJournalThatIsNewerThanTheLedgerIsDamage(t *testing.T) {
 func TestFilesShrinkAfterABurst(t *testing.T) {
 	w := newWriter(t, journal.Beside(t.TempDir()))
 	w.mustOpen()
-	defer w.files.Close()
 	if !w.disk.Held() {
 		t.Error("an open journal is not held")
 	}
 	for n := range uint64(24) {
-		_, err := w.write(n, bytes.Repeat([]byte{1}, 12<<20>>min(n*6, 6)), true)
-		must(t, err)
+		must(t, w.write(n+1, bytes.Repeat([]byte{1}, 12<<20>>min(n*6, 6)), n))
 	}
 	if size := w.size(); size > 6<<20 {
 		t.Errorf("the files have %d bytes", size)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
 	"time"
 
@@ -55,18 +54,6 @@ func CheckLedger(ctx context.Context, d Disk, objects backend.Objects) error {
 	return nil
 }
 
-// Begin gives a store a journal, and returns the record that says so. The caller has the store to itself.
-func Begin(ctx context.Context, d Disk, l *backend.Ledger, writer vnode.Member, newest *backend.Record, p backend.Program) (*backend.Record, error) {
-	id := rand.Uint64() | 1
-	if err := create(d, id, newest); err != nil {
-		return nil, fmt.Errorf("make the journal: %w", err)
-	}
-	return l.Amend(ctx, writer, newest, func(n, _ *backend.Record) error {
-		*layout.JournalOf(n) = layout.Journal{ID: id, Sent: sentTypeOf(p)}
-		return nil
-	})
-}
-
 // End takes the journal from a store, with any notes that it has. The caller has the store to itself.
 func End(ctx context.Context, d Disk, l *backend.Ledger, writer vnode.Member, newest *backend.Record) error {
 	if _, err := l.Amend(ctx, writer, newest, func(n, _ *backend.Record) error { Leave(n); return nil }); err != nil {
@@ -103,6 +90,12 @@ var errOnlyLocal = fmt.Errorf(`%w, and only state.backend = "local" can read it:
 func (r Reader) EndReplaced(
 	ctx context.Context, l *backend.Ledger, writer vnode.Member, newest *backend.Record,
 ) (*backend.Record, error) {
+	// A program that runs although its locks do not show it must not answer after the look.
+	if d := r.disk(ctx); !d.Held() {
+		if err := d.Revoke(); err != nil {
+			return nil, fmt.Errorf("end the journal: %w", err)
+		}
+	}
 	found, looked, err := r.Look(ctx, newest)
 	switch {
 	case harm.Is(err):
@@ -115,8 +108,8 @@ func (r Reader) EndReplaced(
 		return nil, errOnlyLocal
 	}
 	newest, err = l.Amend(ctx, writer, newest, func(n, _ *backend.Record) error {
-		if IDOf(n) != 0 && n.Term != looked.Term {
-			return errOnlyLocal // a program has started since the look, and may have written notes
+		if IDOf(n) != 0 && (n.Term != looked.Term || IDOf(n) != IDOf(looked)) {
+			return errOnlyLocal // a program has begun to write since the look
 		}
 		Leave(n)
 		return nil

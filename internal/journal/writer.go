@@ -26,35 +26,42 @@ const maxUnasked = 64 << 10
 
 // Writer keeps the journal of one instance. It is safe for concurrent use.
 type Writer struct {
+	cfg   Config
 	types uint64 // of the program's messages
 	mode  Mode
 	post  *early.Post
 	wake  chan struct{}
 	noted chan struct{} // holds a token after a note; see Follow
+	tend  chan struct{} // holds a value if Keep has something to do
 	size  atomic.Int64  // of the files, and of the notes that wait for them
-	dead  atomic.Bool   // a write has failed
+	dead  atomic.Bool   // the journal has failed; see Keep
 
 	readers readers
 
 	io    chan struct{} // holds a value while files is used, and so while notes are neither there nor in next
-	files *Files
+	files *Files        // nil while the store has no journal
+	seen  uint64        // the newest frame at the last look of Keep
+	token Token         // nil if there is none; within the term, only Keep uses this field
 
-	mu       sync.Mutex // guards the fields below
-	rec      *backend.Record
-	next     []byte   // the frame that is to be written
-	frames   uint64   // those that were begun before it
-	waiting  []answer // in the order of their frames
-	pending  Pending
-	older    Pending   // notes that may be in the file of the last turn
-	since    time.Time // from when pending has waited for an epoch
-	claims   notes.Claims
-	short    map[string]error // of attached sources that do not reach their claims
-	restored vnode.Set
-	framesOf []uint64      // by vnode: so many frames hold all its notes
-	synced   uint64        // frames that are durable
-	written  chan struct{} // see whenWritten; nil if nobody waits
-	shut     bool
-	sharing  sharing
+	mu         sync.Mutex // guards the fields below
+	rec        *backend.Record
+	self       vnode.Member // this process, once it has tried to begin its term
+	failure    error        // why the journal is dead; nil if it works
+	ticked     time.Time    // when Tick last woke Keep
+	next       []byte       // the frame that is to be written
+	frames     uint64       // those that were begun before it
+	waiting    []answer     // in the order of their frames
+	pending    Pending
+	unreplaced []noteRun // all notes that no epoch has replaced, oldest first
+	since      time.Time // from when pending has waited for an epoch
+	claims     notes.Claims
+	short      map[string]error // of attached sources that do not reach their claims
+	restored   vnode.Set
+	framesOf   []uint64      // by vnode: so many frames hold all its notes
+	synced     uint64        // frames that are durable
+	written    chan struct{} // see whenWritten; nil if nobody waits
+	shut       bool
+	sharing    sharing
 }
 
 // answer is a reply that waits for its note.
@@ -64,16 +71,11 @@ type answer struct {
 	reply vnode.Reply
 }
 
-// NewWriter returns the writer of an open journal, with its notes at the newest record.
-func NewWriter(files *Files, found *Unsealed, newest *backend.Record, types uint64, mode Mode) *Writer {
-	w := &Writer{
-		types: types, mode: mode, files: files, rec: newest,
-		wake: make(chan struct{}, 1), noted: make(chan struct{}, 1), io: make(chan struct{}, 1),
-		next: make([]byte, HeadSize), framesOf: make([]uint64, len(newest.Tips)), short: map[string]error{},
-		pending: found.Pending, older: maps.Clone(found.Pending), since: time.Now(), claims: found.Claims,
-	}
-	w.size.Store(files.Size())
-	return w
+// noteRun stands for successive notes of a vnode that follow the same slices, so that one epoch
+// replaces them all.
+type noteRun struct {
+	frame   uint64 // number of the frame with the first of them; 0 until that is written
+	follows notes.Follows
 }
 
 // MayNote reports whether the journal takes notes now.
@@ -91,6 +93,9 @@ func (w *Writer) Note(n *notes.Note, replies []vnode.Reply) bool {
 	}
 	if len(w.pending) == 0 {
 		w.since = time.Now()
+	}
+	if last, has := w.pending[n.Vnode]; !has || last != n.Follows {
+		w.unreplaced = append(w.unreplaced, noteRun{follows: n.Follows})
 	}
 	had := len(w.next)
 	w.next, w.pending[n.Vnode] = notes.Append(w.next, n), n.Follows
@@ -117,7 +122,9 @@ func (w *Writer) Learn(rec *backend.Record, reply func(vnode.Reply)) {
 	}
 	w.rec = rec
 	w.pending.Prune(rec)
-	w.older.Prune(rec)
+	w.unreplaced = slices.DeleteFunc(w.unreplaced, func(run noteRun) bool {
+		return !run.follows.Fits(TipOf(rec, run.follows.Vnode))
+	})
 	w.claims.Learn(parcel.CutsOf(rec), RepairsOf(rec))
 	w.waiting = slices.DeleteFunc(w.waiting, func(x answer) bool {
 		replaced := !x.note.Fits(TipOf(rec, x.note.Vnode))
@@ -151,6 +158,3 @@ func (w *Writer) WantsEpoch() bool {
 	defer w.mu.Unlock()
 	return len(w.pending) > 0 && time.Since(w.since) >= maxAge || len(w.waiting) > 0 && w.dead.Load()
 }
-
-// Close closes the files, once Run has returned.
-func (w *Writer) Close() error { return w.files.Close() }

@@ -86,11 +86,8 @@ func (w *Writer) whenWritten(frames uint64) <-chan struct{} {
 	return w.written
 }
 
-// tellWritten follows the write of the newest frame. It needs the lock.
-func (w *Writer) tellWritten(err error) {
-	if err == nil {
-		w.synced = w.frames
-	}
+// wakeWaiters follows the end of a write, or a failure. It needs the lock.
+func (w *Writer) wakeWaiters() {
 	if w.written != nil {
 		close(w.written)
 		w.written = nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
@@ -12,26 +11,33 @@ import (
 )
 
 var (
-	errUnwritten  = errors.New("its disk is slow, or has failed: fix that, and start the program again")
+	errUnwritten  = errors.New("its disk is slow, or has failed: the problem \"write the journal\" says more")
 	errUnreplaced = errors.New("no epoch has replaced its notes: the other problems say why")
 )
 
 // Erase returns once the files hold none of the notes so far. It waits for the epochs that replace them.
 func (w *Writer) Erase(ctx context.Context) error {
+	if w.isRemoved() {
+		return nil
+	}
 	if !w.Synced(ctx) {
 		return errUnwritten
 	}
 	ctx, cancel := context.WithTimeout(ctx, erase.Patience)
 	defer cancel()
+	var last uint64
 	w.io <- struct{}{}
-	last := w.files.Newest()
+	files := w.files
+	if files != nil {
+		last = files.Newest()
+	}
 	<-w.io
 
 	for pauses := (backoff.Backoff{First: 10 * time.Millisecond, Most: maxAge}); ; {
-		done, err := w.eraseThrough(last)
+		done, err := w.eraseThrough(files, last)
 		switch {
-		case err != nil: // the next frame fails too, and Run then says so
-			return fmt.Errorf("%w: %w", err, errUnwritten)
+		case err != nil:
+			return err
 		case done:
 			return nil
 		case pauses.Wait(ctx) != nil:
@@ -40,27 +46,35 @@ func (w *Writer) Erase(ctx context.Context) error {
 	}
 }
 
+// isRemoved reports whether the disk has no files of a journal, as when there is no room for them.
+func (w *Writer) isRemoved() bool {
+	w.mu.Lock()
+	empty := len(w.pending) == 0
+	w.mu.Unlock()
+	return empty && !hasFiles(w.cfg.Disk)
+}
+
 // eraseThrough clears the frames up to a number, and reports false if some are still needed.
-func (w *Writer) eraseThrough(last uint64) (bool, error) {
+func (w *Writer) eraseThrough(files *Files, last uint64) (done bool, err error) {
 	w.io <- struct{}{}
 	defer func() { <-w.io }()
-	for w.files.Needs(last) {
-		w.mu.Lock()
-		rec, replaced := w.rec, len(w.older) == 0
-		w.mu.Unlock()
-		if !replaced {
+	if files == nil || files != w.files || w.dead.Load() {
+		return false, errUnwritten // the eraser tries again
+	}
+	defer w.measure()
+	for err == nil && files.Keeps(last) {
+		rec, needed := w.needs()
+		if !files.MayFree(needed) {
 			return false, nil
 		}
-		turned, err := w.files.Pass(rec)
-		if err != nil {
-			return false, err
-		}
-		w.mu.Lock()
-		if turned {
-			w.older = maps.Clone(w.pending)
-		}
-		w.size.Store(w.files.Size() + int64(len(w.next)))
-		w.mu.Unlock()
+		err = files.Pass(rec, needed)
 	}
-	return true, w.files.Clear()
+	if err == nil {
+		err = files.Clear()
+	}
+	if err != nil {
+		w.fail(err)
+		return false, fmt.Errorf("%w: %w", err, errUnwritten)
+	}
+	return true, nil
 }

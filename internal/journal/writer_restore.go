@@ -38,8 +38,10 @@ func (w *Writer) Find(rec *backend.Record, vnodes []vnode.ID) (map[vnode.ID]*Fou
 	}
 	w.io <- struct{}{}
 	defer func() { <-w.io }()
-	if err := w.files.Each(take); err != nil {
-		return nil, fmt.Errorf("read the journal: %w", err)
+	if w.files != nil {
+		if err := w.files.Each(take); err != nil {
+			return nil, fmt.Errorf("read the journal: %w", err)
+		}
 	}
 	w.mu.Lock()
 	unwritten := slices.Clone(w.next[HeadSize:])

@@ -20,13 +20,12 @@ func newJournalWriter(t *testing.T) (*journal.Writer, *backend.Record) {
 	defer store.Close()
 	ledger, rec, err := backend.OpenLedger(t.Context(), store.Objects(), backend.Identity{App: "test", Capacity: 1, KeyCodec: "k", StateCodec: "s"})
 	must(t, err)
-	disk := journal.Beside(t.TempDir())
-	rec, err = journal.Begin(t.Context(), disk, ledger, vnode.Member{Instance: "test"}, rec, backend.Program{})
+	s, rec, err := journal.OpenWriter(t.Context(), journal.Config{
+		Disk: journal.Beside(t.TempDir()), Ledger: ledger, Author: vnode.Member{Instance: "test"},
+		Mode: journal.Mode{Sources: true},
+	}, rec)
 	must(t, err)
-	files, found, err := journal.Open(disk, rec)
-	must(t, err)
-	s := journal.NewWriter(files, found, rec, 1, journal.Mode{Sources: true})
-	t.Cleanup(func() { must(t, s.Close()) })
+	t.Cleanup(func() { must(t, s.Close(t.Context(), false)) })
 	return s, rec
 }
 
@@ -40,7 +39,7 @@ func TestFullJournalTakesNotesAgainAfterAnEpoch(t *testing.T) {
 		defer stop()
 		answers, large := make(chan vnode.Reply, 1), &notes.Note{Delta: make([]byte, notes.MaxSize)}
 		answer := func(r vnode.Reply) { answers <- r }
-		running.Go(func() { s.Run(ctx, answer, func(err error) { t.Error(err) }) })
+		running.Go(func() { s.Run(ctx, answer, func() { t.Error("the journal has failed") }) })
 		for s.MayNote() {
 			if !s.Note(large, []vnode.Reply{{}}) || s.Size() > journal.MaxBytes+2*notes.MaxSize {
 				t.Fatalf("a note is refused, or the journal has %d bytes", s.Size())

@@ -45,8 +45,8 @@ func (c *cluster) fault() {
 	}
 	f := faults[c.plan.draw(len(faults))]
 	if c.local != nil { // it has no network
-		if f = oneOf(c.plan, faults[0], faults[0], faults[5], faults[9], faults[15], faults[16]); c.plan.draw(4) == 0 {
-			f.name, f.do = "journal", func() { c.spoilJournal(p) }
+		if f = oneOf(c.plan, faults[0], faults[0], faults[5], faults[9], faults[15], faults[16]); c.plan.draw(2) == 0 {
+			f.name, f.do = c.journalFault(p)
 		}
 	}
 	if c.elastic && c.local == nil && c.draw(8) == 0 {

@@ -20,7 +20,8 @@ import (
 )
 
 // journals makes each app one process on a local disk, mostly with a journal of either mode. Its power
-// fails again and again, and a sync may fail or hang.
+// fails again and again, a sync may fail or hang, files may vanish or find no room, and a second
+// process may get the lock too.
 // Meanwhile callers ask what the keys hold, and no later answer may have less (I22).
 var journals = feature{"journal", func(r *pipeline) {
 	r.journals = true
@@ -33,6 +34,7 @@ type localDisk struct {
 	dir   string       // only for the lock, since a hook replaces the store
 	slow  atomic.Int64 // most time of a sync
 	calm  atomic.Bool  // no caller crashes its process
+	moved atomic.Bool  // files of the journal may be missing
 	mu    sync.Mutex   // guards shown
 	shown map[shownKey]answer
 }
@@ -78,16 +80,6 @@ func (d *localDisk) within(ctx context.Context) context.Context {
 		return ctx
 	}
 	return storehook.WithJournal(ctx, d.reader())
-}
-
-// spoilJournal lets the next sync fail, or all be slow for a while.
-func (c *cluster) spoilJournal(p *process) {
-	if c.plan.draw(2) == 0 {
-		p.journal.FailSync()
-		return
-	}
-	usual := c.local.slow.Swap(int64(2 * time.Second))
-	c.endLater(func() { c.local.slow.Store(min(usual, int64(30*time.Millisecond))) })
 }
 
 // producing is an instance with any type of states.

@@ -22,8 +22,8 @@ const (
 		"away, or end them to continue with it."
 	adviceForDamage = "Waiting does not help. Keep the members running, and copy the object from a " +
 		"backup, which loses nothing: sheaf heal --state STORE --from BACKUPS --object %s"
-	adviceForJournal = "Free room on the disk of the folder journal, or fix that disk, and start the " +
-		"program again. Answers wait for their epochs until then, and nothing is lost."
+	adviceForJournal = "Keep the program running. Free room on the disk of the folder journal, fix that " +
+		"disk, or stop what deletes its files. Answers wait for epochs until the program has made a new journal."
 )
 
 const (

@@ -40,6 +40,7 @@
 //	CopyLoop, SweepLoop Pool          none: they make and close local copies  the instance's context
 //	read                Pool          the keys that a vnode waits for         it has them, or the activation ends
 //	writeJournal        Writer        none: it writes the notes that wait     the instance's context
+//	keepJournal         Writer        none: it replaces a journal that fails  the instance's context
 //	followJournal       Writer        none: it asks for epochs after notes    the instance's context
 //	Run                 Eraser        none: it drives the rounds of erasing   the instance's context
 //	serveFinalize       Finalizer     none: it answers sheaf finalize         the newest level, or the instance's context

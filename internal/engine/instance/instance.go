@@ -167,6 +167,7 @@ func (in *Instance) runMember() {
 	if in.local.Process.JournalWriter() != nil {
 		in.local.Process.Background(in.writeJournal)
 		in.local.Process.Background(in.followJournal)
+		in.local.Process.Background(in.keepJournal)
 	}
 	in.local.Process.Spawn(func() { in.local.WatchVnodes(host) })
 	in.local.Process.Spawn(in.state.Restorer.RestoreLoop)

@@ -314,5 +314,12 @@ func (r *leadership) unreturned() error {
 }
 
 func (g leaderHost) appendRecord(ctx context.Context, rec *backend.Record) (backend.Outcome, *backend.Record, error) {
+	// A start must not begin a term once another process has taken the journal.
+	if rec.Term == rec.Seq && !g.process.Started() {
+		if err := g.process.JournalWriter().AdmitTerm(rec); err != nil {
+			g.process.Stop(err)
+			return backend.Unknown, nil, err
+		}
+	}
 	return g.epochs.Append(ctx, rec)
 }

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/journal"
@@ -20,7 +23,8 @@ type Journal struct {
 	mu     sync.Mutex // guards the fields below, and those of its files and mounts
 	chance *rand.Rand
 	files  map[string]*cached
-	holder *Mount
+	token  *token // the valid one; nil if there is none
+	full   bool
 	lost   int
 }
 
@@ -28,6 +32,7 @@ type Journal struct {
 type cached struct {
 	cache, durable []byte
 	dirty          [][2]int // ranges of the cache that the next sync writes
+	writer         *Mount   // the last that has written it
 }
 
 // NewJournal returns an empty directory.
@@ -46,6 +51,38 @@ func (j *Journal) CopyTo(to *Journal) {
 	to.mu.Lock()
 	defer to.mu.Unlock()
 	to.files = files
+}
+
+// SetFull says whether new files find no room.
+func (j *Journal) SetFull(full bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.full = full
+}
+
+// MoveAway takes files from the directory, or without names all that it has, also the token. Those
+// that are open stay usable. The result puts back each whose name is free, but no token.
+func (j *Journal) MoveAway(names ...string) (putBack func()) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if len(names) == 0 {
+		names = slices.Collect(maps.Keys(j.files))
+		j.token = nil
+	}
+	away := map[string]*cached{}
+	for _, name := range names {
+		away[name] = j.files[name]
+		delete(j.files, name)
+	}
+	return func() {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		for name, f := range away {
+			if j.files[name] == nil && f != nil {
+				j.files[name] = f
+			}
+		}
+	}
 }
 
 // Lost returns how many writes a loss of power has met before their sync.
@@ -84,12 +121,10 @@ func (m *Mount) Crash(power bool) {
 	if m.dead {
 		return
 	}
-	if m.dead = true; m.holder == m {
-		m.holder = nil
-	}
+	m.dead = true
 	for _, name := range []string{"0", "1"} {
 		f := m.files[name]
-		if f == nil || !power {
+		if f == nil || !power || f.writer != nil && !f.writer.dead { // a process that lives has power
 			continue
 		}
 		for _, r := range f.dirty {
@@ -139,34 +174,86 @@ func (m *Mount) Open(name string, _ bool) (f journal.File, err error) {
 	return f, err
 }
 
-// Create implements [journal.Disk].
-func (m *Mount) Create(name string) (journal.File, error) {
-	const usual = 9 << 17 // bytes
-	_ = m.do(func() error {
-		m.files[name] = &cached{cache: make([]byte, 0, usual), durable: make([]byte, 0, usual)}
+// TakeToken implements [journal.Disk].
+func (m *Mount) TakeToken() (journal.Token, error) {
+	t := &token{m: m, staged: map[string]*cached{}}
+	err := m.do(func() error {
+		m.token = t
+		m.files["lock"] = &cached{}
 		return nil
 	})
-	return m.Open(name, true)
+	if err != nil {
+		return nil, err
+	}
+	return t, nil
 }
 
-// Remove implements [journal.Disk].
-func (m *Mount) Remove() error { return m.do(func() error { clear(m.files); return nil }) }
+// Revoke implements [journal.Disk].
+func (m *Mount) Revoke() error { return m.do(func() error { m.token = nil; return nil }) }
 
-// Hold implements [journal.Disk].
-func (m *Mount) Hold() (io.Closer, error) {
-	return hold{m}, m.do(func() error { m.holder = m; return nil })
+// Remove implements [journal.Disk].
+func (m *Mount) Remove() error {
+	return m.do(func() error {
+		m.token = nil
+		clear(m.files)
+		return nil
+	})
 }
 
 // Held implements [journal.Disk].
 func (m *Mount) Held() (held bool) {
-	_ = m.do(func() error { held = m.holder != nil; return nil })
+	_ = m.do(func() error { held = m.token != nil && !m.token.m.dead; return nil })
 	return held
 }
 
-type hold struct{ m *Mount }
+// token implements [journal.Token].
+type token struct {
+	m      *Mount
+	staged map[string]*cached
+}
 
-func (h hold) Close() error {
-	_ = h.m.do(func() error { h.m.holder = nil; return nil })
+// do runs a function under the lock, if the token is valid.
+func (t *token) do(f func()) error {
+	return t.m.do(func() error {
+		if t.m.token != t {
+			return journal.ErrRevoked
+		}
+		f()
+		return nil
+	})
+}
+
+func (t *token) Check() error { return t.do(func() {}) }
+
+func (t *token) Stage(name string) (journal.File, error) {
+	const usual = 9 << 17 // bytes
+	f, full := &cached{cache: make([]byte, 0, usual), durable: make([]byte, 0, usual)}, false
+	err := t.do(func() { t.staged[name], full = f, t.m.full })
+	if err == nil && full {
+		err = syscall.ENOSPC
+	}
+	return mounted{t.m, f}, err
+}
+
+// Install takes the time of a sync, so that a crash may come between two files.
+func (t *token) Install(name string) error {
+	if t.m.pause != nil {
+		t.m.pause()
+	}
+	return t.do(func() { t.m.files[name] = t.staged[name] })
+}
+
+func (t *token) Discard() { _ = t.do(func() { clear(t.staged) }) }
+
+func (t *token) Remove() error {
+	return t.do(func() {
+		delete(t.m.files, "0")
+		delete(t.m.files, "1")
+	})
+}
+
+func (t *token) Close() error {
+	_ = t.do(func() { t.m.token = nil })
 	return nil
 }
 
@@ -188,6 +275,7 @@ func (x mounted) ReadAt(b []byte, at int64) (n int, err error) {
 
 func (x mounted) WriteAt(b []byte, at int64) (int, error) {
 	return len(b), x.m.do(func() error {
+		x.f.writer = x.m
 		x.f.cache, x.f.dirty = put(x.f.cache, b, int(at)), append(x.f.dirty, [2]int{int(at), int(at) + len(b)})
 		return nil
 	})
