@@ -187,6 +187,11 @@ func (m *member) run(ctx context.Context, engine instance.Config, newest *backen
 			return errors.Join(err, m.journal.Close(ctx, false))
 		}
 	}
+
+	// This may need an epoch, and so follows that source.
+	if err := m.TryMigration(ctx); err != nil {
+		return errors.Join(err, m.journal.Close(ctx, true))
+	}
 	return nil
 }
 
