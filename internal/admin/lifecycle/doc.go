@@ -16,7 +16,7 @@
 //
 // # A backup
 //
-//	ledger/floor/1                   a notice, so that no program runs on the backup
+//	ledger/floor/1                   a notice, so that no program runs on the backup; it also marks a [Series]
 //	point/<number, 20 digits>        JSON, see [Point]; written last
 //	data/<key>.<piece>               a segment or parcel in pieces of 16 MiB, from 0
 //	data/<store id>/<key>.0          a record, also one that only carries a segment

@@ -11,14 +11,20 @@ import (
 
 // mustBeOutside refuses a place for backups within their store: whoever empties the store, as a restore demands, would delete them.
 func mustBeOutside(backups, state backend.Config) error {
-	server, path := addressOf(backups)
-	if own, root := addressOf(state); server == "" || server != own || !strings.HasPrefix(path, root) {
+	if !Within(backups, state) {
 		return nil
 	}
 	return &backend.ConfigError{
 		Key: "backup location", Value: backend.RedactURL(NameOf(backups)), Problem: "inside the store, so it would be lost with that",
 		Remedy: "name another directory or bucket",
 	}
+}
+
+// Within reports whether a place is another one, or lies inside that.
+func Within(inner, outer backend.Config) bool {
+	server, path := addressOf(inner)
+	own, root := addressOf(outer)
+	return server != "" && server == own && strings.HasPrefix(path, root)
 }
 
 // addressOf returns where a place is, and its path there with a slash at its end. Both are empty for one in memory.

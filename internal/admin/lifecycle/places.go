@@ -33,7 +33,7 @@ func Target(dryRun bool) Access {
 
 // InPlace opens a place while a function runs.
 func InPlace(ctx context.Context, place backend.Config, access Access, do func(backend.Objects) error) error {
-	store, err := openPlace(ctx, place, access)
+	store, err := OpenPlace(ctx, place, access)
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,8 @@ func InStore(ctx context.Context, place backend.Config, access Access, do func(*
 	})
 }
 
-func openPlace(ctx context.Context, place backend.Config, access Access) (*backend.Store, error) {
+// OpenPlace opens a place, which the caller closes.
+func OpenPlace(ctx context.Context, place backend.Config, access Access) (*backend.Store, error) {
 	dir, local := place.LocalDir()
 	if u, _ := backend.ParseURL(place.URL); access >= Creating && (place.Backend == backend.KindInProcess || u.Scheme == "mem") {
 		return nil, fmt.Errorf("%w: the target is in memory, and would be lost at once: name a directory or a bucket", backend.ErrURL)

@@ -46,6 +46,15 @@ func openSite(ctx context.Context, to backend.Objects) (*site, error) {
 	return s, err
 }
 
+// Vacant reports whether a place has no store, or only an unfinished one, so that a restore can take it.
+func Vacant(ctx context.Context, place backend.Objects) (bool, error) {
+	err := mustBeFree(ctx, place)
+	if errors.Is(err, ErrOccupied) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 // noticeIn returns why a place is closed; empty if it is not.
 func noticeIn(ctx context.Context, place backend.Objects) (string, error) {
 	data, err := place.Get(ctx, layout.Notice, backend.Range{})
