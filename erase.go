@@ -3,11 +3,13 @@ package sheaf
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/continuous"
 	"github.com/sheaf-go/sheaf/internal/erase"
 	"github.com/sheaf-go/sheaf/internal/erase/eraser"
 	"github.com/sheaf-go/sheaf/internal/journal"
@@ -26,9 +28,10 @@ var ErrEraseHeld = erase.ErrHeld
 // minute, the error wraps [ErrEraseHeld]. Erasing then continues in the background, as it does if ctx
 // ends or the program restarts: Status.Erasure says how far it is. Any member may call Erase.
 //
-// Erase cannot remove the old versions that a bucket keeps, nor the copies that entity.Turn.DropCopies
-// describes. If it finds either, it returns nil, but logs a warning, and Status.Problems has one of the
-// kind "advice" for ten minutes. To look for those copies, it reads all entities.
+// Erase cannot remove the old versions that a bucket keeps, the copies that entity.Turn.DropCopies
+// describes, or what a continuous backup holds. If it finds any of these, it returns nil, but logs a
+// warning, and Status.Problems has one of the kind "advice" for ten minutes. To look for those copies,
+// it reads all entities.
 //
 // Erase needs no State.EraseAfter. If a round of erasing already runs, the call waits for the next
 // one, which all waiting calls share. The warning about copies ends early if a later Erase finds
@@ -43,8 +46,16 @@ func (i *Instance[K, E, S]) Erase(ctx context.Context) error {
 	if err := i.in.Erase(ctx); err != nil {
 		return fmt.Errorf("erase: %w", err)
 	}
+	i.in.warnOfBackup()
 	i.in.warnOfCopies(ctx)
 	return nil
+}
+
+// warnOfBackup tells the caller of Erase that the continuous backup still has what was erased.
+func (m *member) warnOfBackup() {
+	if location := m.backup.Status().Location; location != "" {
+		m.Warn("erase the continuous backup", errors.New(continuous.StillHolds(location, time.Now())))
+	}
 }
 
 // warnOfCopies tells the caller of Erase about the entities that keep values which it may take for gone.

@@ -15,6 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/base/idleclock"
+	"github.com/sheaf-go/sheaf/internal/continuous"
 	"github.com/sheaf-go/sheaf/internal/engine/feed"
 	"github.com/sheaf-go/sheaf/internal/engine/instance"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
@@ -30,8 +31,9 @@ type member struct {
 	app      typedApp
 	ledger   *backend.Ledger
 	store    *backend.Store
-	objects  backend.Objects // of the store
-	journal  *journal.Writer // nil if the store has none
+	objects  backend.Objects    // of the store
+	journal  *journal.Writer    // nil if the store has none
+	backup   *continuous.Backup // nil without the setting state.backup
 	opened   inside.Opening
 	recent   *recent.Cache // nil unless the store is a bucket
 	own      *ownProducer
@@ -70,7 +72,7 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 	}
 	release := cfg.releaseAfter() // before the defaults, which hide whether the program has set Retain
 	cfg = cfg.withDefaults()
-	store, err := cfg.State.Open(ctx)
+	store, err := continuous.OpenStore(ctx, cfg.State)
 	if err != nil {
 		return nil, fmt.Errorf("open: %w", err)
 	}
@@ -99,6 +101,9 @@ func open(ctx context.Context, cfg Config, app *description) (memberEngine, erro
 		},
 	}
 	app.warnOfUnusedMethods(m.Warn)
+	m.backup.Start(continuous.Home{
+		Run: m.Status().Member.Incarnation, Ledger: m.ledger, Await: m.AwaitRecord, Report: m.NoteProblem,
+	})
 	m.watching.Go(m.watch)
 	return m, nil
 }
@@ -117,6 +122,9 @@ func (m *member) start(ctx context.Context, cfg Config, app *description, releas
 	}
 	if _, onDisk := cfg.State.LocalDir(); !onDisk && cfg.State.Backend == backend.KindObjectStore {
 		m.recent = new(recent.Cache)
+	}
+	if m.backup, err = continuous.Prepare(ctx, cfg.State, m.objects, cfg.Log); err != nil {
+		return err
 	}
 	ledger, newest, err := find(ctx, m.store, m.recent.Writing(m.objects), identity, line)
 	if err != nil {
@@ -152,8 +160,8 @@ func (m *member) start(ctx context.Context, cfg Config, app *description, releas
 	engine.Recent = m.recent
 	engine.Tables = cached
 	engine.Release = release
+	engine.Describe = m.describe
 	if m.callRunner != nil {
-		engine.Describe = m.callRunner.Describe
 		engine.Answer = m.callRunner.OperatorAPI().Answer
 	}
 
@@ -167,6 +175,14 @@ func (m *member) start(ctx context.Context, cfg Config, app *description, releas
 		m.journal.OpenPost()
 	}
 	return m.run(ctx, engine, newest)
+}
+
+// describe adds to a status what the parts beside the engine know.
+func (m *member) describe(st *Status) {
+	st.Backup = m.backup.Status()
+	if m.callRunner != nil {
+		m.callRunner.Describe(st)
+	}
 }
 
 // run starts the engine. After an error it closes the journal.
@@ -238,6 +254,7 @@ func (m *member) services() inside.Services { return m.offered }
 
 // close is [Instance.Close].
 func (m *member) close(ctx context.Context) error {
+	defer context.AfterFunc(ctx, m.backup.Cancel)() // its last copy must not outlast ctx
 	if m.callRunner != nil {
 		m.Closing()
 		m.callRunner.Stop(ctx)
@@ -269,11 +286,12 @@ const hintTime = 5 * time.Second
 // watch closes the store once the instance has ended, after Close or for another reason.
 func (m *member) watch() {
 	<-m.Done()
+	lacking := m.backup.Close(errors.Is(m.Err(), ErrClosed)) // first, since it reads the store
 	hint, cancel := context.WithTimeout(context.Background(), hintTime)
 	defer cancel()
 	m.freed = m.journal.Close(hint, errors.Is(m.Err(), ErrClosed))
 	_ = m.ledger.Close(hint) // a failure loses only the hint
-	m.freed = errors.Join(m.freed, m.feeds.Close())
+	m.freed = errors.Join(m.freed, lacking, m.feeds.Close())
 	if !m.feeding || !m.inMemory() { // a reader may go on, and the garbage collector frees the memory
 		m.freed = errors.Join(m.freed, m.store.Close())
 	}

@@ -119,10 +119,28 @@ type Config struct {
 	// it at least twelve times in each period. If a round of erasing is due, Close waits up to five
 	// seconds for it, unless the cluster has other members.
 	EraseAfter time.Duration `toml:"erase_after"`
+
+	// Backup turns on the continuous backup. It names a directory, or the URL of a bucket, to which
+	// the program copies its newest epoch about once a second. Storage has the bucket's server and
+	// credentials, and the program must import its driver. No reply waits for the backup, so a lost
+	// disk loses the last seconds. sheaf.RestoreAt can go back seven days.
+	//
+	// The location belongs to this store alone, and takes no backup of sheaf.Backup. Open returns
+	// sheaf.ErrOccupied if the store lacks the newest backup there: if it is empty, is an older copy,
+	// or is another store. Open waits two seconds for the location, and then leaves that check to
+	// the running program, where it is a status warning. An empty store needs an answer.
+	//
+	// A store in a bucket cannot have this setting, since it already outlives its machines.
+	Backup string `toml:"backup" for:"local"`
+
+	// RestoreIfEmpty lets Open restore the newest backup of Backup if the directory holds no store.
+	// A volume that is not mounted looks the same. If there is no backup either, Open begins a new
+	// store, unless MustExist is set.
+	RestoreIfEmpty bool `toml:"restore_if_empty" for:"local"`
 }
 
-// Storage holds the address of an object store and the credentials for it. Empty fields are taken from the provider's
-// usual environment.
+// Storage holds the address of an object store and the credentials for it: that of the state, or for a
+// local store that of [Config].Backup. Empty fields are taken from the provider's usual environment.
 type Storage struct {
 	Endpoint     string `toml:"endpoint" scheme:"s3 gs azblob" param:"endpoint"` // base URL of a server with the provider's protocol; azblob: including the account
 	Region       string `toml:"region" scheme:"s3" param:"region"`

@@ -92,6 +92,7 @@ func (ch *configCheck) run() error {
 	if c := ch.config; c.CacheDir != "" && c.Memory == 0 {
 		ch.missing("state.memory", "state.cache_dir", "set it, or remove both: without it all states stay in memory")
 	}
+	ch.backup()
 	ch.vnodes()
 	ch.seeds()
 	ch.merger()
@@ -141,7 +142,7 @@ func (ch *configCheck) fault(s setting, isSet bool) *configFault {
 		return nil
 	case isConstant && !slices.Contains(constants.names(), fmt.Sprint(constants)):
 		return &configFault{"is unknown", "use one of the constants"}
-	case !overlap(s.forms, ch.forms()):
+	case !overlap(s.forms, ch.forms()) && !ch.servesBackup(s):
 		return ch.misplaced(s)
 	}
 	return cmp.Or(ch.storeFault(s), s.fault())
@@ -154,6 +155,12 @@ func (ch *configCheck) misplaced(s setting) *configFault {
 		return &configFault{
 			fmt.Sprintf("does not go with state.backend = %q, since a journal needs a disk that one process has to itself", c.Backend),
 			`remove it, or set state.backend = "local"`,
+		}
+	}
+	if c.Backend == KindObjectStore && (s.key == "state.backup" || s.key == "state.restore_if_empty") {
+		return &configFault{
+			`does not go with state.backend = "object_store", since only a local store has a continuous backup`,
+			"remove it, and run sheaf backup regularly",
 		}
 	}
 	if c.Backend == KindObjectStore && overlap(s.forms, "static dynamic") {
@@ -171,9 +178,13 @@ func (ch *configCheck) misplaced(s setting) *configFault {
 
 // storeFault checks a key of [state.storage] against the URL.
 func (ch *configCheck) storeFault(s setting) *configFault {
-	u, err := splitURL(ch.config.URL)
+	key, raw := "state.url", ch.config.URL
+	if ch.servesBackup(s) {
+		key, raw = "state.backup", ch.config.Backup
+	}
+	u, err := splitURL(raw)
 	schemes := s.tag.Get("scheme")
-	said := fmt.Sprintf("state.url = %q", RedactURL(ch.config.URL))
+	said := fmt.Sprintf("%s = %q", key, RedactURL(raw))
 	switch {
 	case err != nil || schemes == "":
 		return nil
@@ -235,6 +246,8 @@ func textFault(key, text string) *configFault {
 		if strings.HasPrefix(text, "~") {
 			return &configFault{"begins with ~, which only a shell knows", "write the whole path, or leave the key out for the user's cache directory"}
 		}
+	case "state.backup":
+		return backupFault(text)
 	case "state.url":
 		if _, err := splitURL(text); err != nil {
 			return &configFault{"is refused", err.Error()}

@@ -46,11 +46,17 @@ groups:
         annotations:
           summary: "A source fails on {{ $labels.instance }}."
       - alert: SheafProblem
-        expr: sheaf_problems{kind=~"member|certificate|time|panic|memory|loop|slow|call|command|disk|pipeline|erase"} > 0
+        expr: sheaf_problems{kind=~"member|certificate|time|panic|memory|loop|slow|call|command|disk|pipeline|erase|backup"} > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has a problem of kind {{ $labels.kind }}."
+      - alert: SheafBackupOld
+        expr: sheaf_backup_age_seconds > 60
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backup of {{ $labels.instance }} lacks the last {{ $value | humanizeDuration }}."
       - alert: SheafCallsOld
         expr: sheaf_calls_oldest_seconds > 900 unless sheaf_calls_paused == 1
         for: 1m

@@ -40,6 +40,16 @@ tests:
           - { labels: '{alertname="SheafCallsOld",instance="n0",type="Order.charge"}', value: 1 }
           - { labels: '{alertname="SheafCallsPaused",instance="n0",type="Order.mail"}', value: 1 }
           - { labels: '{alertname="SheafTimersLate",instance="n1"}', value: 1 }
+  - name: a backup that has stopped, and one that follows
+    interval: 1m
+    input_series:
+      - { series: 'sheaf_backup_age_seconds{instance="n0"}', values: "0+60x5" }
+      - { series: 'sheaf_backup_age_seconds{instance="n1"}', values: "1x5" }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alertname="SheafBackupOld",instance="n0"}', value: 1 }
   - name: senders that wait for long, and for moments
     interval: 1m
     input_series:

@@ -73,6 +73,7 @@ type Status struct {
 	OverBudget bool
 
 	Standby StandbyStatus
+	Backup  BackupStatus
 }
 
 // StandbyStatus describes the copies of the vnodes that this member would inherit. It is zero without the

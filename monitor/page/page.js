@@ -240,11 +240,23 @@ function showIncidents(list, shows) {
   }, "li");
 }
 
+// continuousText says how far a continuous backup is. Its age is 0 while it has all commits.
+function continuousText({ Location, Age, Number: number, Oldest }) {
+  const state = Age > 0 ? `is ${span(Age)} behind` : "is up to date";
+  const reach = number ? ` A restore can go back to ${new Date(Oldest).toLocaleString()}.` : "";
+  return `The continuous backup to ${Location} ${state}.${reach}`;
+}
+
 function showWaysBack() {
   const { Number: number, Epoch, Time, Unread } = overview.Backup, pins = (overview.Pins ?? []).toSorted((a, b) => b.Epoch - a.Epoch);
   const known = number ? `Backup ${whole(number)} has epoch ${whole(Epoch)}, from ${ago(Time)}.` : "No backup is known. The command sheaf backup makes one.";
   $("backup").textContent = Unread ? `${number ? known : ""} The store does not answer: ${Unread}` : known;
   $("backup").className = number ? "" : "quiet";
+  const continuous = answering().map((m) => m.Status.Backup).find((b) => b?.Location);
+  if (continuous) {
+    $("backup").textContent = `${continuousText(continuous)} ${number ? known : ""}`;
+    $("backup").className = "";
+  }
   $("pin-table").hidden = pins.length === 0;
   $("no-pins").hidden = pins.length > 0;
   fill($("pins"), pins, (p) => p.Name, (p) => [cell(p.Name), cell(whole(p.Epoch))]);

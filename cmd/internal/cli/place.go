@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -28,12 +29,15 @@ func (p *Place) RegisterAs(f *flag.FlagSet, name, what string) {
 }
 
 // Beside returns the config of a second place. A plain URL is on the server of the state, if that has its scheme.
+// For a local state, that is the server of its continuous backup.
 func (p *Place) Beside(state backend.Config) (backend.Config, error) {
 	c, err := p.Backend()
 	own, _ := backend.ParseURL(c.URL)
-	if other, _ := backend.ParseURL(state.URL); p.Config == "" && own.Scheme == other.Scheme && len(own.Query) == 0 {
+	server := cmp.Or(state.URL, state.Backup)
+	other, _ := backend.ParseURL(server)
+	if p.Config == "" && own.Scheme != "" && own.Scheme == other.Scheme && len(own.Query) == 0 {
 		c.Storage = state.Storage
-		if _, query, has := strings.Cut(state.URL, "?"); has {
+		if _, query, has := strings.Cut(server, "?"); has {
 			c.URL += "?" + query
 		}
 	}
@@ -62,6 +66,7 @@ func (p *Place) Backend() (backend.Config, error) {
 	case isURL(p.State):
 		c.Backend, c.Path, c.URL, c.InstanceID = backend.KindObjectStore, "", p.State, c.Instance()
 		c.FastReplies, c.Journal = false, false // these belong to the directory that the URL replaces
+		c.Backup, c.RestoreIfEmpty = "", false
 	default:
 		c.Backend, c.Path, c.URL = backend.KindLocal, p.State, ""
 	}

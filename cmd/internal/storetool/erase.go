@@ -1,6 +1,7 @@
 package storetool
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/continuous"
 	"github.com/sheaf-go/sheaf/internal/entities/explain"
 	"github.com/sheaf-go/sheaf/internal/erase"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
@@ -29,6 +31,7 @@ With --cancel, it stops erasing instead. With state.erase_after, the next round 
 type erased struct {
 	Through   time.Time `json:"erased_through,omitzero"`
 	Versions  bool      `json:"bucket_keeps_versions,omitempty"`
+	Backup    bool      `json:"continuous_backup_holds_it,omitempty"`
 	Cancelled bool      `json:"cancelled,omitempty"`
 	// Only for a dry run.
 	Dropped []string `json:"dropped_pins,omitempty"`
@@ -63,6 +66,12 @@ func eraseNow(args []string, s cli.Streams) error {
 			text := erasedText(result.Through)
 			if result.Versions {
 				text += "\nbut " + erase.ErrVersions.Error()
+			}
+			if result.Backup, err = continuous.WasMade(ctx, s.Objects); err != nil {
+				return err
+			}
+			if result.Backup {
+				text += "\nbut " + continuous.StillHolds(cmp.Or(c.state.Backup, "state.backup"), result.Through)
 			}
 			return report(c, result, text)
 		})

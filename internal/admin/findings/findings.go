@@ -34,13 +34,15 @@ func Kinds() []api.ProblemKind {
 		api.ProblemStore, api.ProblemDisk, api.ProblemBlocked, api.ProblemPanic, api.ProblemSink, api.ProblemCall,
 		api.ProblemCommand, api.ProblemSource, api.ProblemPipeline, api.ProblemCertificate,
 		api.ProblemMember, api.ProblemTime, api.ProblemSlow, api.ProblemLag, api.ProblemLoop, api.ProblemMemory, api.ProblemSeal, api.ProblemWaiting,
-		api.ProblemErase, api.ProblemAdvice,
+		api.ProblemBackup, api.ProblemErase, api.ProblemAdvice,
 	}
 }
 
 const (
 	adviceForDisk = "Free space on the disk of state.cache_dir, or restart the member with another one. " +
 		"It reads from the store meanwhile, and nothing is lost."
+	adviceForBackup = "Check the server, credentials and free space of state.backup, or do what the warning says. " +
+		"No reply waits for the backup, and it catches up by itself. Until then, this disk has the only copy."
 	adviceForCalls = "Fix what the entities call, or end a pause with sheaf resume-calls. The calls wait in their " +
 		"entities. sheaf pending lists them, and sheaf fail-pending ends one."
 	adviceForPipeline = "Fix the actors that send the messages, or their log. An inlet demands what it misses, " +
@@ -69,6 +71,7 @@ func Advice(kind api.ProblemKind) string {
 		api.ProblemMember:      "Start the member that is named, or give it the settings and the release of the others. An elastic cluster continues without it.",
 		api.ProblemCertificate: "Replace the certificate's files. They are read again without a restart.",
 		api.ProblemMemory:      "Raise GOMEMLIMIT and the memory of the machine, add members, or bound the states in memory with state.memory.",
+		api.ProblemBackup:      adviceForBackup,
 		api.ProblemErase:       "Remove the obstacle that is named. Erasing then continues by itself.",
 		api.ProblemAdvice:      "Nothing waits for this. Do what the warning says; it ends by itself after ten minutes.",
 		api.ProblemSeal:        "Look for the cause among the other problems. If there is none, epochs are too slow: add members, or raise Config.SealTimeout.",

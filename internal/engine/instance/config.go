@@ -71,7 +71,7 @@ type Config struct {
 	Drafts        *local.Drafts   // that the source of the sent events reads
 
 	Answer   func(question string) ([]byte, error) // asks a call runner; nil without one
-	Describe func(*api.Status)                     // adds what a call runner knows to a status; nil without one
+	Describe func(*api.Status)                     // adds what the parts beside the engine know; may be nil
 
 	preloads bool             // no lock says whether another process serves the store
 	standby  *idleclock.Clock // Start takes it from its context

@@ -77,6 +77,7 @@
 //	                                  output's messages, for the history
 //	bookmark, each feed sheaf         the bookmark in the store of the        the end of the instance, after a last write
 //	                                  other app
+//	run, of the backup  sheaf         the location of the continuous backup   the end of the instance, after a last copy
 //	whileRouted         Reads.Watch   none: it ends all watches of entities   a new assignment or connection
 //	stop                an actor      none: it calls Instance.Abort           Abort returns
 //

@@ -35,6 +35,9 @@ func (in *Instance) Overview(ctx context.Context) api.Overview {
 		}
 	}
 	asking.Wait()
+	if b := own.Status.Backup; b.Number > 0 { // a continuous backup tells its store only now and then
+		o.Backup = api.BackupOverview{Number: b.Number, Epoch: b.Epoch, Time: b.Time}
+	}
 	if rec.Assignment.Index(own.Instance) < 0 { // it is left out, and its problems say why
 		o.Members = append(o.Members, own)
 	}

@@ -20,6 +20,7 @@ type hooks struct {
 	apart     bool
 	tables    Tables
 	journal   journal.Disk
+	backup    backend.Objects
 }
 
 type key struct{}
@@ -105,3 +106,12 @@ func Journal(ctx context.Context, own journal.Disk) journal.Disk {
 	}
 	return own
 }
+
+// WithBackup returns a context for opening an instance whose continuous backup goes to the objects of
+// a test, whatever location its setting names.
+func WithBackup(ctx context.Context, location backend.Objects) context.Context {
+	return with(ctx, func(h *hooks) { h.backup = location })
+}
+
+// Backup returns those objects; nil if there are none.
+func Backup(ctx context.Context) backend.Objects { return hooksOf(ctx).backup }

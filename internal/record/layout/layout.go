@@ -25,6 +25,9 @@ const Shape = Ledger + "shape/"
 // Backups is the key of the sidecar object on the backups of a store.
 const Backups = "note/backups"
 
+// BackupRuns is the key of the sidecar object on the processes that have added to a store's continuous backup.
+const BackupRuns = "note/backup-runs"
+
 // Repair and the id of a store make the key of the sidecar object on the store that it was before it lost its
 // newest records and was adopted: a backend.Parent as JSON.
 const Repair = "note/repair-"

@@ -100,6 +100,30 @@ func Example_backup() {
 	// Output: ann has 1
 }
 
+func Example_continuousBackup() {
+	ctx := context.Background()
+	dir, err := os.MkdirTemp("", "votes")
+	must(err)
+	defer func() { must(os.RemoveAll(dir)) }()
+	disk, otherDisk := dir+"/disk", dir+"/other"
+
+	state := backend.Disk(disk + "/votes")
+	state.Backup = otherDisk + "/votes" // or a URL, such as "s3://backups/votes"
+	state.RestoreIfEmpty = true
+	for range 2 {
+		in, err := sheaf.Open(ctx, sheaf.Config{State: state}, votes)
+		must(err)
+		count, err := sheaf.Ask[int](ctx, in, "ann")
+		must(err)
+		fmt.Println("ann has", count)
+		must(in.Close(ctx))
+		must(os.RemoveAll(disk))
+	}
+	// Output:
+	// ann has 1
+	// ann has 2
+}
+
 func Example_monitor() {
 	ctx := context.Background()
 	in, err := sheaf.Open(ctx, sheaf.Config{}, votes)

@@ -1,0 +1,39 @@
+package main_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
+)
+
+func TestCommandsFindTheContinuousBackupOfAConfig(t *testing.T) {
+	t.Parallel()
+	state := backend.Disk(filepath.Join(t.TempDir(), "state"))
+	state.Backup, state.EraseAfter = t.TempDir(), time.Hour
+	config := proctest.ConfigFile(t, state)
+	must(t, openCounter(t, sheaf.Config{State: state}, "ann").Close(t.Context()))
+	first, between := exportOf(t, state.Path), time.Now().Format(time.RFC3339Nano)
+
+	in := openCounter(t, sheaf.Config{State: state}, "bob")
+	must(t, in.Flush(t.Context()))
+	says(t, "erase --config "+config, "but the continuous backup in "+state.Backup+" holds the erased data until")
+	must(t, in.Close(t.Context()))
+	last := exportOf(t, state.Path)
+	says(t, "backups --verify --config "+config, "backup 2: ", "all are whole")
+
+	for flags, want := range map[string]string{"": last, " --time " + between: first} {
+		must(t, os.RemoveAll(state.Path))
+		says(t, "restore --config "+config+flags, "restored")
+		if got := exportOf(t, state.Path); got != want || first == last {
+			t.Errorf("restore%s: got %s, want %s", flags, got, want)
+		}
+	}
+	call(t, "restore", "--config", config, "--time", "1h").want(t, 1, "the oldest is of")
+	call(t, "restore", "--config", config, "--time", "1h", "--backup", "1").want(t, 2, "give only one of")
+	call(t, "restore", "--config", proctest.ConfigFile(t, backend.Disk(state.Path))).want(t, 2, "--from is missing")
+}

@@ -1,0 +1,283 @@
+package continuous
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/base/backoff"
+)
+
+const (
+	// pace is the least time from one point to the next. It is a little below the usual time between
+	// epochs, so that each point comes to follow its epoch at once, and not nearly a second later.
+	pace = 900 * time.Millisecond
+	// patience is how long a commit may wait for the backup before a status warning says why.
+	patience = 5 * time.Second
+	// closeTime is how long an instance that closes waits for its last point.
+	closeTime = 5 * time.Second
+	// longestPause is the most time between two tries.
+	longestPause = 5 * time.Second
+)
+
+// doing names the backup in a status warning.
+const doing = "back up continuously"
+
+// Home is the instance whose store is backed up.
+type Home struct {
+	Run    uuid.UUID // its incarnation
+	Ledger *backend.Ledger
+	// Await returns the newest record once a condition holds. If the instance has ended, it looks once.
+	Await  func(ctx context.Context, holds func(*backend.Record) bool) (*backend.Record, error)
+	Report func(kind api.ProblemKind, doing string, err error) // shows a problem; a nil error ends it
+}
+
+// Backup is the continuous backup of one instance. A nil Backup does nothing.
+type Backup struct {
+	home    Home
+	cancel  context.CancelFunc
+	closing chan struct{} // closed by Close
+	running sync.WaitGroup
+
+	// Only run uses these, and Close after it.
+	writer  *writer
+	copied  uint64    // the record of the newest point; 0 before the first step
+	tidyAt  time.Time // when a step is due without a new record; zero for never
+	lastErr error     // of the last step
+
+	mu     sync.Mutex // guards the fields below
+	status api.BackupStatus
+	since  time.Time // from when on commits may be missing; zero if none is
+}
+
+func newBackup(w *writer) *Backup {
+	return &Backup{writer: w, closing: make(chan struct{}), status: api.BackupStatus{Location: w.to.name()}}
+}
+
+// Start begins to follow an instance that runs. [Backup.Close] must follow.
+func (b *Backup) Start(home Home) {
+	if b == nil {
+		return
+	}
+	b.home = home
+	b.writer.self, b.writer.ledger = home.Run, home.Ledger
+	ctx, cancel := context.WithCancel(context.Background())
+	b.cancel = cancel
+	b.running.Go(func() { b.run(ctx) })
+}
+
+// run makes a step after each record, but at most one in each pace, and a last one after Close.
+func (b *Backup) run(ctx context.Context) {
+	defer b.writer.close()
+	pauses := backoff.Backoff{First: 100 * time.Millisecond, Most: longestPause}
+	for b.awaitWork(ctx) {
+		next := time.Now().Add(pace)
+		if err := b.step(ctx); err != nil {
+			b.warn(err)
+			next = time.Now().Add(pauses.Next())
+		} else {
+			b.home.Report(api.ProblemBackup, doing, nil)
+			pauses.Reset()
+		}
+		b.pauseUntil(ctx, next)
+	}
+
+	// The instance has ended, so its newest record is final. A try may fail only because the location
+	// has to be read again, so there are several.
+	<-b.closing
+	for pauses.Reset(); ctx.Err() == nil && b.lacks(b.newest(ctx)); {
+		if b.step(ctx) != nil {
+			_ = pauses.Wait(ctx)
+		}
+	}
+}
+
+// awaitWork waits for a record that the backup lacks, or until old points are to go. It returns false
+// once the instance has ended.
+func (b *Backup) awaitWork(ctx context.Context) bool {
+	select {
+	case <-b.closing:
+		return false
+	default:
+	}
+	waiting, cancel := ctx, func() {}
+	if !b.tidyAt.IsZero() {
+		waiting, cancel = context.WithDeadline(ctx, b.tidyAt)
+	}
+	defer cancel()
+	_, err := b.home.Await(waiting, b.lacks)
+	return ctx.Err() == nil && (err == nil || waiting.Err() != nil)
+}
+
+// pauseUntil waits for a time, or for Close. Meanwhile it notes when a record begins to wait.
+func (b *Backup) pauseUntil(ctx context.Context, next time.Time) {
+	pausing, cancel := context.WithDeadline(ctx, next)
+	defer cancel()
+	if _, err := b.home.Await(pausing, b.lacks); err == nil {
+		b.behindSince(time.Now())
+	}
+	select {
+	case <-pausing.Done():
+	case <-b.closing:
+	}
+}
+
+// lacks reports whether a record is still to be copied. Before its first epoch, a store has no state.
+func (b *Backup) lacks(rec *backend.Record) bool { return rec.Epoch > 0 && rec.Seq > b.copied }
+
+func (b *Backup) newest(ctx context.Context) *backend.Record {
+	rec, _ := b.home.Await(ctx, func(*backend.Record) bool { return true }) // it does not wait, and so cannot fail
+	return rec
+}
+
+// step copies the newest record, and then deletes some old points.
+func (b *Backup) step(ctx context.Context) error {
+	if b.lacks(b.newest(ctx)) {
+		b.behindSince(time.Now())
+	}
+	progress, done := b.warnIfSlow()
+	defer done()
+	err := b.copyAndTidy(ctx, progress)
+	if err != nil {
+		b.writer.failed(err)
+		b.tidyAt = time.Now() // the next step must come even without a new record
+	}
+	if ctx.Err() == nil { // an earlier error says more than a cancellation
+		b.lastErr = err
+	}
+	return err
+}
+
+func (b *Backup) copyAndTidy(ctx context.Context, progress lifecycle.Progress) error {
+	if err := b.writer.prepare(ctx, b.newest(ctx).Identity); err != nil {
+		return err
+	}
+
+	// Choose the record only now. A busy store may delete one while the location answers.
+	chosen, rec := time.Now(), b.newest(ctx)
+	if err := b.writer.copy(ctx, rec, progress); err != nil {
+		return err
+	}
+	b.copied = rec.Seq
+	b.showPoints()
+	b.caughtUp(chosen, b.lacks(b.newest(ctx)))
+
+	more, err := b.writer.tidy(ctx, rec)
+	if err != nil {
+		return err
+	}
+	b.showPoints()
+	b.tidyAt = expiry(b.writer.series.Points()) // an idle store wakes only to let deleted data expire
+	if more {
+		b.tidyAt = time.Now()
+	}
+	return nil
+}
+
+// warnIfSlow shows a problem if a step takes long. A request to a dead bucket is repeated for a minute
+// before it fails.
+func (b *Backup) warnIfSlow() (_ lifecycle.Progress, done func()) {
+	var sent atomic.Int64
+	warned := make(chan struct{})
+	timer := time.AfterFunc(patience, func() {
+		defer close(warned)
+		b.warn(fmt.Errorf("it waits for the location, which has taken %d bytes in %v", sent.Load(), patience))
+	})
+	progress := func(_ string, copied, _ int64) { sent.Store(max(sent.Load(), copied)) }
+	return progress, func() {
+		if !timer.Stop() {
+			<-warned // or the warning could come after its end
+		}
+	}
+}
+
+// warn shows a problem, unless a commit has only begun to wait: the next try usually succeeds.
+func (b *Backup) warn(err error) {
+	st := b.Status()
+	if st.Age > 0 && st.Age < patience {
+		return
+	}
+	// The problem has only the text. By its type, it would be taken for a fault of the store.
+	b.home.Report(api.ProblemBackup, doing, errors.New(st.Location+": "+err.Error()))
+}
+
+// behindSince notes that a commit waits, unless an earlier one does.
+func (b *Backup) behindSince(t time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.since.IsZero() {
+		b.since = t
+	}
+}
+
+// caughtUp notes that the backup has all commits up to a time, and whether there are later ones.
+func (b *Backup) caughtUp(through time.Time, later bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.since = time.Time{}
+	if later {
+		b.since = through
+	}
+}
+
+func (b *Backup) showPoints() {
+	points := b.writer.series.Points()
+	newest := points[len(points)-1]
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.status.Number, b.status.Epoch, b.status.Time = newest.Number, newest.Epoch, newest.Time
+	b.status.Oldest = points[0].Time
+}
+
+// Status describes the backup now.
+func (b *Backup) Status() api.BackupStatus {
+	if b == nil {
+		return api.BackupStatus{}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	st := b.status
+	if !b.since.IsZero() {
+		st.Age = max(time.Since(b.since), 1) // 0 would say that nothing is missing
+	}
+	return st
+}
+
+// Cancel gives up the copy that runs, and all later ones.
+func (b *Backup) Cancel() {
+	if b != nil {
+		b.cancel()
+	}
+}
+
+// Close follows the end of the instance, and waits for the goroutine. If the instance has closed by
+// plan, it copies the last record first, and returns an error if it cannot.
+func (b *Backup) Close(planned bool) error {
+	if b == nil {
+		return nil
+	}
+	defer b.cancel()
+	if !planned {
+		b.cancel()
+	}
+	defer time.AfterFunc(closeTime, b.cancel).Stop()
+	close(b.closing)
+	b.running.Wait()
+	if !planned || !b.lacks(b.newest(context.Background())) {
+		return nil
+	}
+	why := b.lastErr
+	if why == nil {
+		why = errors.New("the location has not taken them in time")
+	}
+	return fmt.Errorf("close: the backup in %s lacks the last commits, so keep the store, "+
+		"whose next start copies them: %w", b.status.Location, why)
+}

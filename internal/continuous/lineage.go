@@ -1,0 +1,118 @@
+package continuous
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/sidecar"
+)
+
+// This file decides whether the history of a store has a point.
+//
+// Suppose that a disk is copied at record 100, the program goes on, and its backup reaches record 200.
+// The copy is started while the bucket is down, and comes to record 300. It has the same id and a
+// higher number, and its own record 200 has long been collected. So the store remembers how far it has
+// the records of each process: the copy has those of the first one up to 100, and is refused.
+
+// run is a process that has added to the backup, or was about to.
+type run struct {
+	ID      uuid.UUID `json:"run"`               // its incarnation, which its points name
+	Through uint64    `json:"through,omitempty"` // its last record in this store; 0 until the next start
+}
+
+// lineage is the runs of a store, oldest first.
+type lineage []run
+
+// mostRuns bounds a lineage. Beyond it, the oldest runs go, except that of the newest point.
+const mostRuns = 16
+
+func readLineage(ctx context.Context, store backend.Objects) (lineage, error) {
+	l, err := sidecar.Read[lineage](ctx, store, layout.BackupRuns)
+	if err != nil {
+		return nil, fmt.Errorf("read %s of the store: %w", layout.BackupRuns, err)
+	}
+	return l, nil
+}
+
+func (l lineage) write(ctx context.Context, store backend.Objects) error {
+	if err := sidecar.Write(ctx, store, layout.BackupRuns, l); err != nil {
+		return fmt.Errorf("write %s of the store: %w", layout.BackupRuns, err)
+	}
+	return nil
+}
+
+// endedAt returns the lineage at a start that has found a record.
+func (l lineage) endedAt(found *backend.Record) lineage {
+	ended := slices.Clone(l)
+	for i, r := range ended {
+		switch {
+		case r.Through != 0:
+		case r.ID == found.Coordinator.Incarnation:
+			ended[i].Through = found.Seq
+		default: // a rollback, or a process without the setting, has begun a term since
+			ended[i].Through = max(found.Term, 2) - 1
+		}
+	}
+	return ended
+}
+
+// joinedBy returns the lineage with the present process, which continues a point or nil.
+func (l lineage) joinedBy(self uuid.UUID, continued *lifecycle.Point) lineage {
+	var joined lineage
+	for i, r := range l {
+		// The recent runs stay too, since the last point of a killed process may still arrive.
+		if r.ID != self && (len(l)-i < mostRuns-1 || continued != nil && r.ID == continued.Run) {
+			joined = append(joined, r)
+		}
+	}
+	return append(joined, run{ID: self})
+}
+
+// has reports whether the history of a store has a point.
+func (l lineage) has(p *lifecycle.Point, store backend.Identity) bool {
+	if i := slices.IndexFunc(l, func(r run) bool { return r.ID == p.Run }); i >= 0 {
+		return l[i].Through == 0 || p.Last <= l[i].Through
+	}
+	// A restored store has no lineage at first, but names the record that it was made of. It must be
+	// that very record: a higher number may be that of an old copy, which was then rolled back.
+	for parent := store.Parent; parent != nil; parent = parent.Parent {
+		if parent.URL == p.Store.URN() && parent.Seq == p.Last {
+			return true
+		}
+	}
+	return false
+}
+
+// admit returns [lifecycle.ErrOccupied] unless a store may add to a location with a newest point or nil.
+func (l lineage) admit(newest *lifecycle.Point, store backend.Identity) error {
+	if newest == nil || l.has(newest, store) {
+		return nil
+	}
+	why := "this is another store, or another program has taken the location over"
+	switch {
+	case newest.Store == store.Store:
+		why = "this is an older copy of that store"
+	case store.Continues(newest.Store):
+		why = "this store was restored from an earlier backup"
+	}
+	return fmt.Errorf("%w: the store lacks %s, since %s: to keep this store, give it a new state.backup; "+
+		"to continue from that backup, move the store's directory away, and restore",
+		lifecycle.ErrOccupied, describe(newest), why)
+}
+
+func describe(p *lifecycle.Point) string {
+	return fmt.Sprintf("backup %d of app %q, as of %s", p.Number, p.App, p.Time.Format(time.RFC3339))
+}
+
+// WasMade reports whether a store has, or once had, a continuous backup.
+func WasMade(ctx context.Context, store backend.Objects) (bool, error) {
+	l, err := readLineage(ctx, store)
+	return len(l) > 0, err
+}

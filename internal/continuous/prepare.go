@@ -1,0 +1,156 @@
+package continuous
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/journal"
+)
+
+// startTime is how long the start of a store that is not empty waits for the location.
+const startTime = 2 * time.Second
+
+// OpenStore opens the store of a config. If a restore may fill it, [Prepare] applies MustExist instead.
+func OpenStore(ctx context.Context, state backend.Config) (*backend.Store, error) {
+	if state.RestoreIfEmpty {
+		state.MustExist = false
+	}
+	return state.Open(ctx)
+}
+
+// Prepare comes before anything is written to a locked store. It restores an empty store if the config
+// asks for that, and refuses a store that lacks the newest backup. It returns nil without the setting.
+func Prepare(ctx context.Context, state backend.Config, store backend.Objects, log *zap.Logger) (*Backup, error) {
+	if state.Backup == "" {
+		return nil, nil
+	}
+	if err := mustBeApart(state); err != nil {
+		return nil, err
+	}
+	s := start{state: state, store: store, log: log, to: location{Location(state), storehook.Backup(ctx)}}
+	vacant, err := lifecycle.Vacant(ctx, store)
+	if err != nil {
+		return nil, err
+	}
+	var runs lineage
+	if vacant {
+		err = s.onEmptyStore(ctx)
+	} else {
+		runs, err = s.onStore(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	// This precedes the first epoch, after which a feed would release the messages that this app has
+	// read. A full disk must not stop the start, and the first point writes the same object again.
+	if err := lifecycle.AnnounceSeries(ctx, store, s.to.name()); err != nil {
+		log.Warn("tell the store of its backup", zap.Error(err))
+	}
+	return newBackup(&writer{to: s.to, store: store, runs: runs}), nil
+}
+
+// start is one call of [Prepare].
+type start struct {
+	state backend.Config
+	store backend.Objects
+	to    location
+	log   *zap.Logger
+}
+
+func (s start) named(err error) error { return fmt.Errorf("state.backup = %q: %w", s.to.name(), err) }
+
+// onStore checks that a store has the newest backup, and returns its lineage.
+func (s start) onStore(ctx context.Context) (lineage, error) {
+	_, found, err := backend.OpenReader(ctx, s.store)
+	if err != nil {
+		return nil, err
+	}
+	stored, err := readLineage(ctx, s.store)
+	if err != nil {
+		return nil, err
+	}
+	runs := stored.endedAt(found)
+	if !slices.Equal(runs, stored) {
+		// If this fails, the next start finds the end of the last run from the term.
+		if err := runs.write(ctx, s.store); err != nil {
+			s.log.Warn("note how far the store is for its backup", zap.Error(err))
+		}
+	}
+
+	// The program must start while its bucket is down, so only a clear refusal counts here. The
+	// writer makes the same check before it adds anything, and shows any other error.
+	asking, cancel := context.WithTimeout(ctx, startTime)
+	defer cancel()
+	newest, err := s.to.newest(asking)
+	if err == nil {
+		err = runs.admit(newest, found.Identity)
+	}
+	if errors.Is(err, lifecycle.ErrOccupied) || errors.As(err, new(*backend.DriverError)) {
+		return nil, s.named(err)
+	}
+	return runs, nil
+}
+
+// onEmptyStore lets a new store begin only if there is no backup. So it needs the location's answer.
+func (s start) onEmptyStore(ctx context.Context) error {
+	// A journal without its ledger has answers that no backup has.
+	disk := storehook.Journal(ctx, journal.DiskOf(s.state))
+	if err := journal.CheckLedger(ctx, disk, s.store); err != nil {
+		return err
+	}
+	newest, err := s.to.newest(ctx)
+	switch {
+	case err != nil:
+		return s.named(fmt.Errorf("the store is empty, and it is not known whether it has a backup: %w", err))
+	case newest == nil && s.state.MustExist:
+		return s.named(fmt.Errorf("%w, it has no backup, and state.must_exist is set: "+
+			"correct state.path or state.backup, or start once without that key to begin a store", backend.ErrEmpty))
+	case newest == nil:
+		return nil
+	case !s.state.RestoreIfEmpty:
+		return s.named(fmt.Errorf("%w: it holds %s, but the store %s is empty: mount the store's disk, "+
+			"or restore with state.restore_if_empty or sheaf restore, or give a new store a new state.backup",
+			lifecycle.ErrOccupied, describe(newest), s.state.Path))
+	}
+	if err := s.restore(ctx, newest); err != nil {
+		return s.named(fmt.Errorf("restore the empty store: %w", err))
+	}
+	return nil
+}
+
+// restore fills the store from the newest point.
+func (s start) restore(ctx context.Context, newest *lifecycle.Point) error {
+	archive, release, err := s.to.open(ctx, lifecycle.Creating)
+	if err != nil {
+		return err
+	}
+	defer release()
+	s.log.Warn("the store is empty: restoring its backup, which may lack the last seconds",
+		zap.String("from", s.to.name()), zap.Time("as of", newest.Time), zap.Int64("bytes", newest.Bytes()))
+
+	// The process that had the lost disk may have sent one more point. If that arrived after the
+	// restore, the location would refuse the restored store for ever. So take its number.
+	number, err := lifecycle.Repeat(ctx, archive, newest)
+	if errors.Is(err, lifecycle.ErrOvertaken) { // it has just arrived, and was the last
+		err = nil
+	}
+	if err != nil {
+		return err
+	}
+	if _, err := lifecycle.Restore(ctx, archive, s.store, lifecycle.RestoreOptions{Point: number}); err != nil {
+		return err
+	}
+
+	// If that process is alive after all, it has gone on. The next start must find that out too.
+	_, err = s.onStore(ctx)
+	return err
+}
