@@ -32,6 +32,7 @@ type cluster struct {
 	loss    float64       // part of the messages that is lost
 
 	local  *localDisk // nil unless the only member has a local store
+	bucket *bucket    // nil unless that has a continuous backup
 	place  *place
 	full   atomic.Int32 // how many faults keep the members from writing to the store
 	net    *nettest.Network

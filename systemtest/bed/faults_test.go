@@ -49,6 +49,9 @@ func (c *cluster) fault() {
 			f.name, f.do = c.journalFault(p)
 		}
 	}
+	if p.link != nil && c.plan.draw(4) == 0 {
+		f.name, f.do = "bucket", func() { c.inject(p.link, c.rule()) }
+	}
 	if c.elastic && c.local == nil && c.draw(8) == 0 {
 		f.name, f.do = "stutter", func() { c.stutter(p) }
 	}
@@ -126,6 +129,11 @@ func (c *cluster) disturb(p *process, r backendtest.Rule) {
 	if p.other != nil && c.plan.draw(2) == 0 {
 		store = p.other
 	}
+	c.inject(store, r)
+}
+
+// inject puts a rule into a store for a while.
+func (c *cluster) inject(store *backendtest.Faults, r backendtest.Rule) {
 	f := store.Add(r)
 	c.endLater(func() {
 		store.Remove(f)

@@ -70,15 +70,22 @@ func (s *stage) backUp() {
 	if s.failed() {
 		return
 	}
-	done, err := lifecycle.Restore(context.Background(), s.archive, s.newObjects(), lifecycle.RestoreOptions{Point: made.Point.Number, DryRun: true})
+	p, _ := s.rehearseRestore(s.archive, made.Point.Number)
+	s.points = append(s.points, p)
+}
+
+// rehearseRestore verifies a backup by a dry run of its restore.
+func (s *stage) rehearseRestore(archive backend.Objects, number uint64) (savepoint, lifecycle.Outcome) {
+	options := lifecycle.RestoreOptions{Point: number, DryRun: true}
+	done, err := lifecycle.Restore(context.Background(), archive, s.newObjects(), options)
 	if err != nil {
 		s.failf("verify a backup of %s: %v", s.name, err)
 	}
-	p := savepoint{archive: s.archive, number: made.Point.Number, epoch: done.From, feed: done.Cuts[feedSource]}
+	p := savepoint{archive: archive, number: number, epoch: done.From, feed: done.Cuts[feedSource]}
 	for _, step := range done.Feeds {
 		p.feed = step.Holds
 	}
-	s.points = append(s.points, p)
+	return p, done
 }
 
 // copyStore runs a command that copies the store while the app runs. If the command asks for a pin of the program, it gets one.

@@ -22,6 +22,7 @@ type savepoint struct {
 	archive backend.Objects // nil for a pin
 	number  uint64
 	cut     lifecycle.Cut // names it instead of the pin or the number
+	atStart bool          // the program restores it by itself
 	epoch   sheaf.Epoch
 	feed    uint64 // of the first app, the last position of the feed; of the second, its cut of the feed
 }
@@ -116,6 +117,9 @@ func (s *stage) replaceStore(files backend.Objects) {
 		defer reader.startAll()
 	}
 	s.place.replace(files)
+	if s.bucket != nil {
+		s.bucket.mayRefuse.Store(true)
+	}
 }
 
 // complaints returns the errors of a type in the statuses and logs of the members.
@@ -186,8 +190,10 @@ func (s *stage) goBack(to savepoint) {
 	s.stop()
 	s.tracef("BACK %s to %+v", s.name, to)
 	var done lifecycle.Outcome
-	pauses := s.drawPause()
-	if to.archive != nil {
+	pauses := s.drawPause() && !to.atStart
+	if to.atStart {
+		done = s.emptyDisk(to)
+	} else if to.archive != nil {
 		done = s.restore(to, pauses)
 	} else {
 		from := lifecycle.Moment{Pin: to.pin, Cut: to.cut}

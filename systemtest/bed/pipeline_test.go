@@ -14,7 +14,9 @@ import (
 func features() []feature {
 	return []feature{
 		reversible,
-		journals, sources, resumable, earlyEnd, severalKeys, stragglers, deadLetters, asks, sends, feed, entities, laggingSinks, fastEpochs,
+		journals, continuousBackup,
+		sources, resumable, earlyEnd, severalKeys, stragglers, deadLetters, asks,
+		sends, feed, entities, laggingSinks, fastEpochs,
 		aggregates, sessions, calendar, running, joins, expiry, timers, inOrder, rollingSums, failingParts, turnTimeout, views, differingTries, tables,
 		heldLevel, inlet, largeStates, observed, erasing,
 	}
@@ -88,6 +90,7 @@ type pipeline struct {
 	tries       *tries                  // nil if all tries of a turn are alike
 	turnTimeout time.Duration
 	journals    bool            // each app is one process with a journal
+	backsUp     bool            // and has a continuous backup
 	large       bool            // see largeStates
 	historyKeep time.Duration   // see observed; 0 without it
 	reversible  bool            // all apps set App.Reversible
@@ -117,6 +120,7 @@ func runPipeline(w *world) {
 		r.mayFinalize()
 		r.mayTakeBack()
 		r.mayErase()
+		r.mayLoseDisk()
 		if s, o := oneOf(r.plan, r.stages()...), oneOf(r.plan, operations()...); !r.failed() && !leftOut(o.name) {
 			r.tracef("OPERATION %s of %s", o.name, s.name)
 			o.do(s)
@@ -126,6 +130,7 @@ func runPipeline(w *world) {
 	r.mendBug()
 	r.finish()
 	r.eraseAll()
+	r.awaitBackups()
 	r.tracePending()
 	r.end()
 	for _, s := range r.stages() {
@@ -136,6 +141,7 @@ func runPipeline(w *world) {
 		}
 	}
 	r.beside.Wait()
+	r.verifyBackups()
 	if !r.failed() {
 		r.verify()
 	}
@@ -147,6 +153,9 @@ func newPipeline(w *world) *pipeline {
 	r.first, r.logs, r.kinds = r.newStage("first", 1+w.plan.draw(3)), []*factLog{{name: "log0"}}, []*kind{&tallies}
 	for _, f := range features() {
 		drawn := r.plan.draw(2) == 0 && (f.name != entities.name && f.name != journals.name || r.plan.draw(2) == 0)
+		if f.name == continuousBackup.name { // it needs a local store, and would otherwise be rare
+			drawn = r.journals
+		}
 		if drawn && !leftOut(f.name) || askedFor(f.name) {
 			f.add(r)
 			r.used(f.name)

@@ -118,6 +118,9 @@ func (r *pipeline) newStage(name string, members int) *stage {
 	if r.journals {
 		s.goLocal()
 	}
+	if r.backsUp {
+		s.backUpContinuously()
+	}
 	grace := drawGrace(r.plan)
 	for _, id := range s.members {
 		s.settings[id] = settings{grace: grace}
