@@ -21,6 +21,7 @@
 //     backlog.
 //   - BenchmarkCallBacklog: memory of calls that wait for a service that is down, and how fast they
 //     drain.
+//   - BenchmarkContinuousBackup: how much the continuous backup slows down commands.
 //   - BenchmarkCost: requests and bytes per checkpoint with 1, 3 and 16 members, and dollars a
 //     month on S3.
 //   - BenchmarkCrowd: how much many readers slow down a source.
