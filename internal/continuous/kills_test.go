@@ -3,6 +3,7 @@
 package continuous_test
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -56,6 +57,15 @@ func (receive) Apply(_ *entity.Turn, p *Payee) error {
 	return nil
 }
 
+// stateOf returns the zero state for an entity that has had no command.
+func stateOf[S any](t *testing.T, in *entity.Instance[bank], id int) S {
+	state, err := entity.Get[S](t.Context(), in, strconv.Itoa(id))
+	if !errors.Is(err, entity.ErrNotFound) {
+		must(t, err)
+	}
+	return state
+}
+
 // serve is the program. It checks that each payment of its restored state has arrived once, and prints
 // what it has found. Then the payers pay as fast as they can, and it prints each reply.
 func serve(t *testing.T) {
@@ -68,16 +78,15 @@ func serve(t *testing.T) {
 	must(t, in.Settle(ctx))
 	var due [payees]int
 	for payer := range payers {
-		p, err := entity.Get[Payer](ctx, in, strconv.Itoa(payer))
-		must(t, err)
+		p := stateOf[Payer](t, in, payer)
 		for n := 1; n <= p.Paid; n++ {
 			due[n%payees]++
 		}
 		fmt.Println("found", payer, p.Paid, 0)
 	}
 	for payee, want := range due {
-		if p, err := entity.Get[Payee](ctx, in, strconv.Itoa(payee)); err != nil || p.Got != want {
-			t.Fatalf("payee %d has %d payments (%v), and the payers have made %d", payee, p.Got, err, want)
+		if got := stateOf[Payee](t, in, payee).Got; got != want {
+			t.Fatalf("payee %d has %d payments, and the payers have made %d", payee, got, want)
 		}
 	}
 	var paying sync.WaitGroup
