@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/actors/bridge"
+	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/promises/surface"
 	"github.com/sheaf-go/sheaf/monitor"
@@ -23,7 +26,8 @@ import (
 // Metrics lists each metric with its type and its labels, and each value of a label, since alerts select by these values.
 func Metrics(ctx context.Context) (surface.Facts, error) {
 	facts := surface.Facts{}
-	if err := errors.Join(addMetricsOfCalls(ctx, facts), addMetricsOfInlets(ctx, facts)); err != nil {
+	err := errors.Join(addMetricsOfCalls(ctx, facts), addMetricsOfInlets(ctx, facts), addMetricsOfBackups(ctx, facts))
+	if err != nil {
 		return nil, err
 	}
 	return facts, withInstance(ctx, func(in *instance) error {
@@ -116,6 +120,23 @@ func addMetricsOfInlets(ctx context.Context, facts surface.Facts) (err error) {
 		<-time.After(time.Millisecond)
 	}
 	return addMetrics(facts, monitor.NewCollector(in), "sheaf_inlet")
+}
+
+// addMetricsOfBackups adds the metrics that only a store with a continuous backup has.
+func addMetricsOfBackups(ctx context.Context, facts surface.Facts) (err error) {
+	dir, err := os.MkdirTemp("", "sheaf-promises")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	state := backend.Local(filepath.Join(dir, "state"))
+	state.Backup = filepath.Join(dir, "backup")
+	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, entity.NewApp[kinds]("wallets", entity.Applies[empty]()))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, in.Close(ctx)) }()
+	return addMetrics(facts, monitor.NewCollector(in), "sheaf_backup")
 }
 
 // countDescribed returns the number of metrics that a collector may show.
