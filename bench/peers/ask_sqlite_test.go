@@ -36,8 +36,8 @@ type sqliteVariant struct {
 func openSQLiteVariants(b *testing.B) []sqliteVariant {
 	variants := []sqliteVariant{
 		{"go", openGoCounts(b)},
-		{"c-returning", openCCounts(b, addReturning, "")},
-		{"c-select", openCCounts(b, addOne, readCount)},
+		{"c-returning", openCCounts(b, b.TempDir(), addReturning, "")},
+		{"c-select", openCCounts(b, b.TempDir(), addOne, readCount)},
 	}
 	for _, v := range variants {
 		for range commitsToFillLog {
@@ -49,8 +49,8 @@ func openSQLiteVariants(b *testing.B) []sqliteVariant {
 	return variants
 }
 
-func openCCounts(b *testing.B, add, read string) transaction {
-	counts, err := csqlite.Open(filepath.Join(b.TempDir(), "sqlite"), setUpCounts, add, read)
+func openCCounts(b *testing.B, dir, add, read string) transaction {
+	counts, err := csqlite.Open(filepath.Join(dir, "sqlite"), setUpCounts, add, read)
 	if err != nil {
 		b.Fatal(err)
 	}
