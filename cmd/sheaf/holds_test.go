@@ -177,7 +177,7 @@ func TestCommandsShowAChainOfHolders(t *testing.T) {
 	g.await("why Basket/bob").matches(t, `is waiting.* It sleeps.`, `a sleep, .* until `, `Result: 41`)
 
 	g.run("pending").matches(t, `holding +Basket.buy +1 `, `queued +Stock.reserve +2 `, `step +a sleep +1 `)
-	g.run("pending").matches(t, `not a value`, `not Stock.count`) // these steps have ended
+	g.run("pending").matches(t, `not step +a value +\d`, `not step +Stock.count +\d`) // these steps have ended
 	g.run("pending --only holding --list").matches(t, `^(holding .*\n){4}$`, `Depot/north, id \d+, from Stock/tea`)
 	g.run("pending --only queued --list").matches(t, `^(queued .*\n){2}$`)
 	g.run("pending --only step --list").matches(t, `^(step .*\n){5}$`, `to Stock/jam, .* ended .* 41\n`,

@@ -58,8 +58,10 @@ func olderFirst(a, b pending.Item) int {
 	return cmp.Or(TimeOf(&a).Compare(TimeOf(&b)), strings.Compare(a.Key, b.Key))
 }
 
-// Add counts an item, unless it is a step that has ended. Those of one key must follow each other.
+// Add counts an item. A step that has ended can only be among the oldest. The items of one key must
+// follow each other.
 func (c *Census) Add(x *pending.Item) {
+	c.oldest.add(*x)
 	sleeps := x.IsSleep() && x.Wait().Until > c.now.UnixMilli()
 	if x.Kind() == pending.ResultItem && !sleeps {
 		return
@@ -75,7 +77,6 @@ func (c *Census) Add(x *pending.Item) {
 		c.endKey()
 	}
 	c.key = KeyCount{x.Key, c.key.Count + 1}
-	c.oldest.add(*x)
 }
 
 func (g *Group) add(at time.Time, age time.Duration) {
