@@ -14,7 +14,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/sidecar"
 )
 
-// This file decides whether the history of a store has a point.
+// This file decides whether the history of a store has a point. As long as the store has a record with
+// the point's number, that record decides. After its collection, a lineage does.
 //
 // Suppose that a disk is copied at record 100, the program goes on, and its backup reaches record 200.
 // The copy is started while the bucket is down, and comes to record 300. It has the same id and a
@@ -48,15 +49,25 @@ func (l lineage) write(ctx context.Context, store backend.Objects) error {
 	return nil
 }
 
+// writeIfLost writes the lineage again if the store has none. An instance whose folder was emptied
+// writes its state again from memory, and the next start would take that for an older copy.
+func (l lineage) writeIfLost(ctx context.Context, store backend.Objects) error {
+	stored, err := readLineage(ctx, store)
+	if err != nil || len(stored) > 0 || len(l) == 0 {
+		return err
+	}
+	return l.write(ctx, store)
+}
+
 // endedAt returns the lineage at a start that has found a record.
 func (l lineage) endedAt(found *backend.Record) lineage {
 	ended := slices.Clone(l)
 	for i, r := range ended {
 		switch {
-		case r.Through != 0:
 		case r.ID == found.Coordinator.Incarnation:
+			// This replaces an earlier number. A second process may have noted that while the run went on.
 			ended[i].Through = found.Seq
-		default: // a rollback, or a process without the setting, has begun a term since
+		case r.Through == 0: // a rollback, or a process without the setting, has begun a term since
 			ended[i].Through = max(found.Term, 2) - 1
 		}
 	}
@@ -91,8 +102,17 @@ func (l lineage) has(p *lifecycle.Point, store backend.Identity) bool {
 }
 
 // admit returns [lifecycle.ErrOccupied] unless a store may add to a location with a newest point or nil.
-func (l lineage) admit(newest *lifecycle.Point, store backend.Identity) error {
-	if newest == nil || l.has(newest, store) {
+func (l lineage) admit(
+	ctx context.Context, newest *lifecycle.Point, objects backend.Objects, store backend.Identity,
+) error {
+	if newest == nil {
+		return nil
+	}
+	has, known := newest.IsIn(ctx, objects)
+	if !known {
+		has = l.has(newest, store)
+	}
+	if has {
 		return nil
 	}
 	why := "this is another store, or another program has taken the location over"

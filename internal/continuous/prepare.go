@@ -92,7 +92,7 @@ func (s start) onStore(ctx context.Context) (lineage, error) {
 	defer cancel()
 	newest, err := s.to.newest(asking)
 	if err == nil {
-		err = runs.admit(newest, found.Identity)
+		err = runs.admit(ctx, newest, s.store, found.Identity)
 	}
 	if errors.Is(err, lifecycle.ErrOccupied) || errors.As(err, new(*backend.DriverError)) {
 		return nil, s.named(err)

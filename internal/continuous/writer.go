@@ -49,6 +49,9 @@ type writer struct {
 
 // prepare makes sure that this process may add a point now.
 func (w *writer) prepare(ctx context.Context, store backend.Identity) error {
+	// A full disk must not stop the copy, and the next step tries again.
+	_ = w.runs.writeIfLost(ctx, w.store)
+
 	if w.series == nil || time.Since(w.listed) >= listEvery {
 		if err := w.claim(ctx, store); err != nil {
 			return err
@@ -98,7 +101,7 @@ func (w *writer) claim(ctx context.Context, store backend.Identity) (err error) 
 		return err
 	}
 	// The writer before may have added a point until it saw the new name.
-	if err := w.runs.admit(series.Newest(), store); err != nil {
+	if err := w.runs.admit(ctx, series.Newest(), w.store, store); err != nil {
 		return err
 	}
 	w.series, w.listed, w.announced = series, time.Now(), false
@@ -115,7 +118,7 @@ func (w *writer) takeOver(ctx context.Context, store backend.Identity) error {
 	if err != nil {
 		return err
 	}
-	if err := w.runs.admit(newest, store); err != nil {
+	if err := w.runs.admit(ctx, newest, w.store, store); err != nil {
 		return err
 	}
 	// The store must know of this run before a point names it, or the next start would be refused.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/fanout"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/record/sidecar"
 )
 
@@ -103,11 +104,26 @@ func (s *Series) Add(ctx context.Context, from *Store, run uuid.UUID, progress P
 		return err
 	}
 	b.point.Run = run
+	b.point.Nonce = from.Newest.Nonce
 	if err := createPoint(ctx, s.archive, b.point); err != nil {
 		return err
 	}
 	s.remember(b.point)
 	return nil
+}
+
+// IsIn reports whether a store's record with the number of the point's last one is that very record.
+// That is not known if the store cannot show one, as after a collection.
+func (p *Point) IsIn(ctx context.Context, store backend.Objects) (is, known bool) {
+	object, err := store.Get(ctx, layout.Record(p.Last), backend.Range{})
+	if err != nil {
+		return false, false
+	}
+	rec, err := decodeRecord(p.Last, object)
+	if err != nil {
+		return false, false
+	}
+	return rec.Nonce == p.Nonce, true
 }
 
 // Repeat publishes a point again under the next number, and returns that number. The error is
