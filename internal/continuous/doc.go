@@ -24,6 +24,6 @@
 //
 // Besides the objects of a backup, the location has one more, and so has the store:
 //
-//	writer              in the location: the incarnation of the process that adds to it, as text
+//	writer              in the location: the incarnation of the process that adds to it, and a random word
 //	note/backup-runs    in the store: a sidecar object with a list of runs; see lineage.go
 package continuous

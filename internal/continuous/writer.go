@@ -40,6 +40,7 @@ type writer struct {
 
 	archive backend.Objects // nil while the location is not open
 	release func()
+	name    string // what this process last wrote under writerKey
 
 	series    *lifecycle.Series  // nil until the location is claimed, and after it has failed
 	known     []*lifecycle.Point // of the last series, so that a claim need not read them again
@@ -129,13 +130,17 @@ func (w *writer) takeOver(ctx context.Context, store backend.Identity) error {
 		}
 	}
 	w.runs = joined
-	return w.archive.Put(ctx, writerKey, []byte(w.self.String()))
+
+	// Each takeover has a name of its own. A disk that was away for a while still has the earlier one,
+	// and so is not taken for the place that has the known points.
+	w.name = w.self.String() + " " + uuid.NewString()
+	return w.archive.Put(ctx, writerKey, []byte(w.name))
 }
 
 // mustBeWriter returns errOtherWriter unless the location names this process.
 func (w *writer) mustBeWriter(ctx context.Context) error {
 	name, err := w.archive.Get(ctx, writerKey, backend.Range{})
-	if errors.Is(err, backend.ErrNotFound) || err == nil && string(name) != w.self.String() {
+	if errors.Is(err, backend.ErrNotFound) || err == nil && (w.name == "" || string(name) != w.name) {
 		return errOtherWriter
 	}
 	return err
