@@ -2,7 +2,10 @@ package continuous
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"strconv"
 	"strings"
 
@@ -18,6 +21,23 @@ func Location(state backend.Config) backend.Config {
 	place := backend.ObjectStore(state.Backup, "backup")
 	place.Storage = state.Storage
 	return place
+}
+
+// mustNotBeMistyped refuses a URL that lacks a colon or a slash. It would name a directory beside the
+// program, and the backup would look healthy until that disk is lost.
+func mustNotBeMistyped(place string) error {
+	for _, scheme := range []string{"s3", "gs", "azblob", "file"} {
+		rest, begins := strings.CutPrefix(strings.ToLower(place), scheme)
+		likeURL := begins && (strings.HasPrefix(rest, ":") || strings.HasPrefix(rest, "//"))
+		if likeURL && !strings.HasPrefix(rest, "://") {
+			return &backend.ConfigError{ // without the value, which may hold a secret
+				Key:     "state.backup",
+				Problem: "looks like a mistyped URL",
+				Remedy:  "begin it with " + scheme + "://, or a directory with ./",
+			}
+		}
+	}
+	return nil
 }
 
 // mustBeApart refuses a location that overlaps its store. It would be lost with the store, or would
@@ -54,6 +74,22 @@ func (l location) open(ctx context.Context, access lifecycle.Access) (backend.Ob
 		return nil, nil, err
 	}
 	return opened.Objects(), func() { _ = opened.Close() }, nil
+}
+
+// mustNotBeGone refuses to make a directory again in which a store has had points. Its disk is probably
+// not mounted. A new one would be on the disk below, often the store's own, and would look healthy.
+func (l location) mustNotBeGone(ctx context.Context, store backend.Objects) error {
+	dir, onDisk := l.place.LocalDir()
+	if !onDisk || l.hooked != nil {
+		return nil
+	}
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+		return nil // opening it shows any other error
+	}
+	if had, err := lifecycle.HadPoints(ctx, store, l.name()); !had {
+		return err
+	}
+	return errors.New("the directory is gone: mount its disk, or make the directory to begin a new backup")
 }
 
 // newest returns the newest point; nil if there is none. It changes nothing.

@@ -32,6 +32,9 @@ func Prepare(ctx context.Context, state backend.Config, store backend.Objects, l
 	if state.Backup == "" {
 		return nil, nil
 	}
+	if err := mustNotBeMistyped(state.Backup); err != nil {
+		return nil, err
+	}
 	if err := mustBeApart(state); err != nil {
 		return nil, err
 	}

@@ -82,6 +82,9 @@ func (w *writer) copy(ctx context.Context, rec *backend.Record, progress lifecyc
 func (w *writer) claim(ctx context.Context, store backend.Identity) (err error) {
 	w.forget()
 	if w.archive == nil {
+		if err := w.to.mustNotBeGone(ctx, w.store); err != nil {
+			return err
+		}
 		if w.archive, w.release, err = w.to.open(ctx, lifecycle.Creating); err != nil {
 			return err
 		}

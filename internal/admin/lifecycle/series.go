@@ -205,6 +205,13 @@ func (s *Series) Announce(ctx context.Context, to *Store, target string) error {
 	return sidecar.BackedUp(ctx, to.Objects, l)
 }
 
+// HadPoints reports whether a store has been told of a point in a location.
+func HadPoints(ctx context.Context, store backend.Objects, target string) (bool, error) {
+	id := Origin{Target: target}.targetID()
+	all, err := sidecar.Backups(ctx, store)
+	return slices.ContainsFunc(all, func(l sidecar.Location) bool { return l.ID == id && l.Number > 0 }), err
+}
+
 // AnnounceSeries tells a store that a series begins, unless it knows that. Until [Series.Announce], the
 // feeds that it follows then keep all messages.
 func AnnounceSeries(ctx context.Context, store backend.Objects, target string) error {
