@@ -67,7 +67,7 @@ func (l lineage) endedAt(found *backend.Record) lineage {
 		case r.ID == found.Coordinator.Incarnation:
 			// This replaces an earlier number. A second process may have noted that while the run went on.
 			ended[i].Through = found.Seq
-		case r.Through == 0: // a rollback, or a process without the setting, has begun a term since
+		case r.Through == 0: // a rollback, or a process that could not write the lineage, has begun a term since
 			ended[i].Through = max(found.Term, 2) - 1
 		}
 	}

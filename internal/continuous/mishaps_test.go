@@ -95,7 +95,7 @@ func TestRefusedSecondProcessDoesNotLockTheFirstOut(t *testing.T) {
 	})
 }
 
-// Without the setting, nothing notes where the copy left its original.
+// The copy passes its original, and forgets the record with the number of the newest point.
 func TestOlderCopyThatRanWithoutTheSettingAddsNothing(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		disk := s.newDisk()
@@ -105,8 +105,8 @@ func TestOlderCopyThatRanWithoutTheSettingAddsNothing(t *testing.T) {
 		p.vote("ann", 2, time.Second)
 		p.close()
 		for range 2 {
-			p = s.start(old, unset)
-			p.vote("bob", 10, 0)
+			p = s.start(old, unset, func(p *program) { p.cfg.Retain = 2 })
+			p.vote("bob", 50, 0)
 			p.close()
 		}
 		s.wantRefused(old, "older copy")

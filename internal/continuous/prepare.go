@@ -30,6 +30,7 @@ func OpenStore(ctx context.Context, state backend.Config) (*backend.Store, error
 // asks for that, and refuses a store that lacks the newest backup. It returns nil without the setting.
 func Prepare(ctx context.Context, state backend.Config, store backend.Objects, log *zap.Logger) (*Backup, error) {
 	if state.Backup == "" {
+		noteEndOfRun(ctx, state, store, log)
 		return nil, nil
 	}
 	if err := mustNotBeMistyped(state.Backup); err != nil {
@@ -71,15 +72,28 @@ type start struct {
 
 func (s start) named(err error) error { return fmt.Errorf("state.backup = %q: %w", s.to.name(), err) }
 
-// onStore checks that a store has the newest backup, and returns its lineage.
-func (s start) onStore(ctx context.Context) (lineage, error) {
+// noteEndOfRun is for a start without the setting. The store may be an old copy of one that has it.
+// After one more such start, no record would say where that copy has left its original.
+func noteEndOfRun(ctx context.Context, state backend.Config, store backend.Objects, log *zap.Logger) {
+	if state.Backend != backend.KindLocal {
+		return
+	}
+	// Whatever keeps the store from being read is reported by the start itself.
+	if made, _ := WasMade(ctx, store); made {
+		_, _, _ = start{store: store, log: log}.endLastRun(ctx)
+	}
+}
+
+// endLastRun notes how far the store has the records of the process before. It returns the lineage
+// and the newest record.
+func (s start) endLastRun(ctx context.Context) (lineage, *backend.Record, error) {
 	_, found, err := backend.OpenReader(ctx, s.store)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	stored, err := readLineage(ctx, s.store)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	runs := stored.endedAt(found)
 	if !slices.Equal(runs, stored) {
@@ -87,6 +101,15 @@ func (s start) onStore(ctx context.Context) (lineage, error) {
 		if err := runs.write(ctx, s.store); err != nil {
 			s.log.Warn("note how far the store is for its backup", zap.Error(err))
 		}
+	}
+	return runs, found, nil
+}
+
+// onStore checks that a store has the newest backup, and returns its lineage.
+func (s start) onStore(ctx context.Context) (lineage, error) {
+	runs, found, err := s.endLastRun(ctx)
+	if err != nil {
+		return nil, err
 	}
 
 	// The program must start while its bucket is down, so only a clear refusal counts here. The

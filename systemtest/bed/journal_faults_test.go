@@ -47,9 +47,6 @@ func (c *cluster) secondWriter(first *process) {
 	p.producer = "p-" + p.name
 	p.cfg.State.Path += "-second" // only for the lock
 
-	// If both backed up, the location could take the store for an older copy, and ask for a new one.
-	p.cfg.State.Backup, p.cfg.State.RestoreIfEmpty = "", false
-
 	// A first writer that is slow to seal has only its journal to learn of the second.
 	if c.plan.draw(2) == 0 {
 		c.disturb(first, backendtest.Rule{Op: backendtest.Create, Hold: true})
