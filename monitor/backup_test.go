@@ -52,7 +52,7 @@ func TestAgeOfTheBackupIsAMetric(t *testing.T) {
 		want := map[bool]string{false: "0", true: "90"}[dead]
 		metrics := b.get("metrics").Body.String()
 		got := regexp.MustCompile(`(?m)^sheaf_backup_age_seconds (.*)$`).FindStringSubmatch(metrics)
-		if got == nil || got[1] != want {
+		if len(got) < 2 || got[1] != want {
 			b.Errorf("got the age %q, want %s", got, want)
 		}
 		if code := b.get("readyz").Code; code != http.StatusOK {

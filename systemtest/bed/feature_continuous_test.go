@@ -66,21 +66,22 @@ func (s *stage) awaitBackup() (number uint64) {
 	s.awaitEpoch()
 	var wanted sheaf.Epoch
 	s.r.attend("the continuous backup catches up", func() bool {
-		for _, p := range s.opened() {
-			st := p.instance().Status()
-			if i := slices.IndexFunc(st.Problems, isRefusalOfBackup); i >= 0 {
-				s.stopAll((*process).crash)
-				s.moveBackup(st.Problems[i].Err)
-				s.startAll()
-				return false
-			}
-			if wanted == 0 {
-				wanted = st.Epoch
-			}
-			number = st.Backup.Number
-			return number > 0 && st.Backup.Epoch >= wanted && s.isOfThisStore(number)
+		opened := s.opened() // a local store has one process
+		if len(opened) == 0 {
+			return false
 		}
-		return false
+		st := opened[0].instance().Status()
+		if i := slices.IndexFunc(st.Problems, isRefusalOfBackup); i >= 0 {
+			s.stopAll((*process).crash)
+			s.moveBackup(st.Problems[i].Err)
+			s.startAll()
+			return false
+		}
+		if wanted == 0 {
+			wanted = st.Epoch
+		}
+		number = st.Backup.Number
+		return number > 0 && st.Backup.Epoch >= wanted && s.isOfThisStore(number)
 	})
 	return number
 }

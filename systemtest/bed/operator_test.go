@@ -191,11 +191,12 @@ func (s *stage) goBack(to savepoint) {
 	s.tracef("BACK %s to %+v", s.name, to)
 	var done lifecycle.Outcome
 	pauses := s.drawPause() && !to.atStart
-	if to.atStart {
+	switch {
+	case to.atStart:
 		done = s.emptyDisk(to)
-	} else if to.archive != nil {
+	case to.archive != nil:
 		done = s.restore(to, pauses)
-	} else {
+	default:
 		from := lifecycle.Moment{Pin: to.pin, Cut: to.cut}
 		done = s.rewrite("rollback", lifecycle.RewriteOptions{From: from, PauseCalls: pauses})
 	}
