@@ -24,7 +24,8 @@ type (
 		Commits []string
 		Swaps   []int // the numbers of those that it has made, in their order
 		Gifts   int
-		PaidOff bool // its mission has ended
+		PaidOff bool          // its mission has ended
+		Lag     time.Duration // the most by which its time was behind the machine's after a sleep
 	}
 	// Shelf lists the pieces that it has got.
 	Shelf struct{ Pieces []string }
@@ -37,13 +38,14 @@ type (
 
 // turnStepper runs a program in its entity.
 type turnStepper struct {
-	t    *entity.Turn
-	z    *bazaar
-	text string // for each request
+	t      *entity.Turn
+	z      *bazaar
+	runner *Runner
+	text   string // for each request
 }
 
 func (e mission) Answer(t *entity.Turn, r *Runner) (string, error) {
-	s := turnStepper{t: t, z: entity.Use[*bazaar](t)}
+	s := turnStepper{t: t, z: entity.Use[*bazaar](t), runner: r}
 	if e.Zoned {
 		r.Runs++
 		s.text = r.Born.Format(time.RFC1123)
@@ -100,12 +102,11 @@ func (s turnStepper) bug(name string) {
 	}
 }
 
+// checkClock leaves the verdict to the audit. Only a run that commits counts: Open tries the method
+// with the stored time, and throws that run away.
 func (s turnStepper) checkClock() {
-	// The machine's time of a command that was stuck, or has waited for other steps, says nothing.
 	lag := entity.Remember(s.t, time.Now()).Sub(s.t.Now())
-	if lag > bazaarOutage/2 && s.z.isPunctual(s.t.ID()) {
-		s.z.trace.failf("after a sleep, the time of %s lags by %v", s.t.ID(), lag)
-	}
+	s.runner.Lag = max(s.runner.Lag, lag)
 }
 
 func (p piece) Apply(t *entity.Turn, s *Shelf) error {

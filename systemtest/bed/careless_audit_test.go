@@ -76,6 +76,11 @@ func (z *bazaar) audit() {
 		got := z.outcomeOf(x, sealed)
 		z.auditMission(x, got)
 		z.auditSender(x, got)
+
+		// The machine's time of a command that was stuck, or has waited for other steps, says nothing.
+		if lag := sealed.runners[x.Name].Lag; lag > bazaarOutage/2 && z.isPunctual(x.Name) {
+			z.failf("after a sleep, the time of %s lags by %v", x.Name, lag)
+		}
 	}
 	made, gifts := 0, 0
 	for id, r := range sealed.runners {
