@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
 	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
@@ -153,6 +155,16 @@ func (s start) onEmptyStore(ctx context.Context) error {
 	return nil
 }
 
+// announceRestore tells even a program without a log, since replies may be lost.
+func (s start) announceRestore(ctx context.Context, p *lifecycle.Point) {
+	const text = "the store is empty: restoring its backup, which may lack the last seconds"
+	if s.log.Core() == zapcore.NewNopCore() {
+		slog.WarnContext(ctx, "sheaf: "+text, "from", s.to.name(), "as of", p.Time, "bytes", p.Bytes())
+		return
+	}
+	s.log.Warn(text, zap.String("from", s.to.name()), zap.Time("as of", p.Time), zap.Int64("bytes", p.Bytes()))
+}
+
 // restore fills the store from the newest point.
 func (s start) restore(ctx context.Context, newest *lifecycle.Point) error {
 	archive, release, err := s.to.open(ctx, lifecycle.Creating)
@@ -160,8 +172,7 @@ func (s start) restore(ctx context.Context, newest *lifecycle.Point) error {
 		return err
 	}
 	defer release()
-	s.log.Warn("the store is empty: restoring its backup, which may lack the last seconds",
-		zap.String("from", s.to.name()), zap.Time("as of", newest.Time), zap.Int64("bytes", newest.Bytes()))
+	s.announceRestore(ctx, newest)
 
 	// The process that had the lost disk may have sent one more point. If that arrived after the
 	// restore, the location would refuse the restored store for ever. So take its number.
