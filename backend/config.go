@@ -251,9 +251,9 @@ type Limits struct {
 func InProcess() Config { return Config{} }
 
 // Disk returns a config that keeps the state in a directory, for one process. A reply waits for one
-// synced write to a write-ahead log (the journal), and an epoch commits (seals) it about 50 ms
-// later. Disk and [Local] open each other's stores, so a program can change between them at any
-// start.
+// synced write to a write-ahead log (the journal), and an epoch commits (seals) it within about a
+// second, or 50 ms if the app has a view or an aggregate. Disk and [Local] open each other's stores,
+// so a program can change between them at any start.
 //
 // The file system needs hard links, file locks, and an fsync that makes files and directories
 // durable. Ext4, xfs, btrfs, zfs, tmpfs, APFS and NTFS have what is needed. Network file systems
