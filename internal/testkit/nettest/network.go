@@ -34,10 +34,8 @@ var (
 	errRemoved = errors.New("no member any more, or at another address")
 )
 
-// link is an unordered pair of instances.
-type link struct{ a, b string }
-
-func linkOf(a, b string) link { return link{min(a, b), max(a, b)} }
+// link stands for the connections that one instance dials to another. They carry its frames.
+type link struct{ from, to string }
 
 // Network connects the transports that it opened. A new network has no faults.
 type Network struct {
@@ -94,9 +92,15 @@ func (n *Network) loses(data []byte) bool {
 
 // Cut keeps back all messages between two instances. Connections that are cut for too long end.
 func (n *Network) Cut(a, b string) {
+	n.CutOneWay(a, b)
+	n.CutOneWay(b, a)
+}
+
+// CutOneWay is Cut for the connections that one instance dials, as with a firewall in front of the other.
+func (n *Network) CutOneWay(from, to string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	began, l := time.Now(), linkOf(a, b)
+	began, l := time.Now(), link{from, to}
 	if _, cut := n.cuts[l]; cut {
 		return
 	}
@@ -112,13 +116,17 @@ func (n *Network) Cut(a, b string) {
 func (n *Network) Heal(a, b string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	delete(n.cuts, linkOf(a, b))
+	delete(n.cuts, link{a, b})
+	delete(n.cuts, link{b, a})
 	close(n.changed)
 	n.changed = make(chan struct{})
 }
 
 // Reset ends the connections between two instances. What is on its way is lost.
-func (n *Network) Reset(a, b string) { n.disconnect(linkOf(a, b), errReset) }
+func (n *Network) Reset(a, b string) {
+	n.disconnect(link{a, b}, errReset)
+	n.disconnect(link{b, a}, errReset)
+}
 
 // Refuse makes an instance and all others refuse new connections with each other, as a wrong certificate does. Instances
 // with the same kind accept each other, so the empty kind ends the fault.
@@ -236,7 +244,7 @@ func (n *Network) travel(ctx context.Context, from, to string) bool {
 	}
 	for {
 		n.mu.Lock()
-		_, cut := n.cuts[linkOf(from, to)]
+		_, cut := n.cuts[link{from, to}]
 		changed := n.changed
 		n.mu.Unlock()
 		if !cut {

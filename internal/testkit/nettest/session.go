@@ -74,7 +74,7 @@ func (s *session) receive() {
 		all, _ := s.frames.take(s.ctx)
 		net, from, to := s.peer.t.net, s.from.Member.Instance, s.to.Member.Instance
 		net.travel(s.ctx, from, to)
-		if s.ctx.Err() != nil && (!net.cutSince(linkOf(from, to)).IsZero() || net.flip()) {
+		if s.ctx.Err() != nil && (!net.cutSince(link{from, to}).IsZero() || net.flip()) {
 			return // otherwise these frames arrived before the connection broke
 		}
 		for _, f := range all {

@@ -218,7 +218,7 @@ func (t *transport) disconnect(l link, why error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, s := range t.incoming {
-		if linkOf(s.from.Member.Instance, s.to.Member.Instance) == l {
+		if (link{s.from.Member.Instance, s.to.Member.Instance}) == l {
 			s.end(why)
 		}
 	}
