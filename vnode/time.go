@@ -4,6 +4,8 @@ import (
 	"maps"
 	"math"
 	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/slew"
 )
 
 // Millis is a time in milliseconds since the beginning of 1970, UTC. 0 stands for none.
@@ -63,6 +65,7 @@ func (m Millis) Time() time.Time { return time.UnixMilli(int64(m)).UTC() }
 type clock struct {
 	sealed Millis    // time of the newest sealed epoch
 	since  time.Time // when the vnode learned of it
+	least  Millis    // how far the time has gone on from the seals
 	read   Millis    // time of the current batch, or with event time that of the event or wake-up; 0: not read yet
 
 	repaired uint64 // see [View]
@@ -73,6 +76,9 @@ type clock struct {
 
 // learn takes the time of a sealed epoch.
 func (c *clock) learn(v *View) {
+	if v.Repaired > c.repaired {
+		c.least = 0 // an operator may have set the time back
+	}
 	if v.Clock > c.sealed || v.Repaired > c.repaired {
 		c.sealed, c.since, c.read, c.repaired = v.Clock, time.Now(), 0, v.Repaired
 	}
@@ -109,13 +115,16 @@ func (all acceptedTimes) unsealed(v *View) map[string]Millis {
 	return maps.Clone(all)
 }
 
-// now returns the time of the current batch. If this machine's clock lies behind, time goes on from the newest sealed epoch.
+// now returns the time of the current batch. If this machine's clock lies behind, time goes on from
+// the newest sealed epoch, as slowly as at the coordinator.
 func (c *clock) now() Millis {
 	if c.read == 0 {
 		t := time.Now()
 		c.read = Millis(t.UnixMilli())
 		if c.sealed != 0 {
-			c.read = max(c.read, c.sealed+Millis(t.Sub(c.since).Milliseconds()))
+			// A seal that took long to arrive would otherwise set the time back a little.
+			c.least = max(c.least, c.sealed+Millis(slew.Passed(t.Sub(c.since))))
+			c.read = max(c.read, c.least)
 		}
 	}
 	return c.read

@@ -3,11 +3,13 @@ package protocol
 import (
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/slew"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// appClock tells the time that a seal writes into its record (I14): that of this machine's clock, but at least the time of the newest
-// record plus what has passed since. So a clock that was set back, or is behind that of the last coordinator, does not stop the time.
+// appClock tells the time that a seal writes into its record (I14): that of this machine's clock. If
+// that was set back, or is behind the clock of the last coordinator, the time goes on from the newest
+// record, a little more slowly, until the two agree.
 type appClock struct {
 	machine func() vnode.Millis // nil: time goes on from the newest record
 	least   vnode.Millis        // the time is at least this
@@ -25,10 +27,14 @@ func (c *CoordinatorRules) Due(at vnode.Millis) []Effect {
 
 // read returns the time, and never less than before.
 func (c *appClock) read(now time.Duration) vnode.Millis {
-	passed := (now - c.since).Truncate(time.Millisecond)
-	c.least, c.since = c.least+vnode.Millis(passed.Milliseconds()), c.since+passed
-	if c.machine != nil {
-		c.least = max(c.least, c.machine())
+	if c.machine == nil {
+		return c.least + vnode.Millis((now - c.since).Milliseconds())
 	}
-	return c.least
+	machine := c.machine()
+	if ahead := c.least + vnode.Millis(slew.Passed(now-c.since)); ahead > machine {
+		return ahead
+	}
+	c.least = machine
+	c.since = now
+	return machine
 }
