@@ -29,3 +29,10 @@ func (p Parts) lookAtMemory() {
 		p.Process.Problems().Fine(doing)
 	}
 }
+
+// HeapObjects returns the bytes of all objects in the heap, those that may be garbage included.
+func HeapObjects() int64 {
+	samples := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	metrics.Read(samples)
+	return int64(samples[0].Value.Uint64())
+}

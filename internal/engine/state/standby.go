@@ -3,6 +3,7 @@ package state
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
@@ -33,34 +34,56 @@ func (s *Restorer) standBy(list *cluster.Inheritance) {
 	ctx, problems := list.Valid, s.process.Problems()
 	defer problems.Forget(keepStandby)
 	if len(list.Vnodes) == 0 {
+		problems.Fine(fitStandby)
 		<-ctx.Done()
 		return
 	}
-	if len(list.Urgent) > 0 && s.process.Started() {
+	if len(list.Urgent) > 0 && s.process.Started() && s.makeRoom(list) {
 		s.loadUrgent(list)
 	}
 
 	// The first pause leaves the store and the processor to the failover that may have changed the list.
 	retry := backoff.Backoff{First: standbyEvery, Most: time.Minute}
-	for pause, failures := standbyEvery, 0; backoff.Pause(ctx, pause) == nil; {
+	var failures int
+	for due := time.Now(); backoff.Pause(ctx, standbyEvery) == nil; {
 		idleclock.Of(ctx).Wait(ctx)
-		if _, coming := s.plans.Coming(); len(coming) > 0 || !s.process.Started() {
+		s.dropForMemory(list) // also while vnodes come, and while updates fail
+		if _, coming := s.plans.Coming(); len(coming) > 0 || !s.process.Started() || time.Now().Before(due) {
 			continue
 		}
-		switch _, err := s.update(ctx, update{vnodes: list.Vnodes}); {
+		switch err := s.updateStandby(list); {
 		case errors.Is(err, context.Canceled):
 		case err != nil:
-			pause = retry.Next()
+			due = time.Now().Add(retry.Next())
 			failures++
 			if failures >= standbyTries {
 				problems.Failed(kindOf(err), keepStandby, err)
 			}
 		default:
-			pause, failures = standbyEvery, 0
+			failures = 0
 			retry.Reset()
 			problems.Fine(keepStandby)
 		}
 	}
+}
+
+// updateStandby brings the copies up to date, and loads as many of the others as fit.
+func (s *Restorer) updateStandby(list *cluster.Inheritance) error {
+	held, lacking := s.loads.split(list.Vnodes)
+	if _, err := s.update(list.Valid, update{vnodes: held}); err != nil {
+		return err
+	}
+	for part := range slices.Chunk(lacking, loadsAtOnce(list)) {
+		if !roomToLoad() {
+			s.reportRoom(list)
+			return nil
+		}
+		if _, err := s.update(list.Valid, update{vnodes: part}); err != nil {
+			return err
+		}
+	}
+	s.process.Problems().Fine(fitStandby)
+	return nil
 }
 
 // loadUrgent loads the vnodes whose owner seems lost. It gives up if that owner turns out to be well, but not
