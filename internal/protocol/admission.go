@@ -19,6 +19,9 @@ func (c *CoordinatorRules) Report(m MemberReport) []Effect {
 		c.attempts.wanted = true
 	}
 	c.planner.loaded(m, c.now)
+	if m.Slow && c.rec.Assignment.Index(m.From.Instance) < 0 {
+		c.holdups.staysAside(m.From, c.now)
+	}
 	return c.step()
 }
 
@@ -37,7 +40,10 @@ func (c *CoordinatorRules) admit() []Effect {
 	c.review = false
 	c.reports.dropVoid(c.rec.Assignment)
 	s := newAssigner(c)
-	a, changed, conflict := s.reassigned(c.blocked() != nil, c.stopped)
+
+	// The answer to a roll call names the whole group, also those that still load their vnodes.
+	atOnce := c.stopped || c.now < c.answersUntil
+	a, changed, conflict := s.reassigned(c.blocked() != nil, atOnce)
 	if c.conflict = conflict; changed && onlyAddsSources(c.rec.Assignment, a) && c.sourcesWait() {
 		c.review = true
 		return nil

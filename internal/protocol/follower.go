@@ -74,6 +74,9 @@ func NewFollowerRules(self vnode.Member, role Role, says MemberReport, newest *b
 	f := &FollowerRules{self: self, role: role, says: says, rec: newest, now: now}
 	f.search.silentAt = now + searchSilent
 	f.moved = now
+	if newest != nil {
+		f.followRoll(nil)
+	}
 	return f, f.step()
 }
 
@@ -106,8 +109,9 @@ func (f *FollowerRules) Learn(rec *backend.Record) []FollowerEffect {
 	if f.rec != nil && f.rec.Coordinator != rec.Coordinator {
 		f.reportAt = f.now // the new coordinator has no report of this instance
 	}
+	before := f.rec
 	f.rec = rec
-	f.witness(sealed)
+	f.witness(before, sealed)
 	next := f.step()
 	if len(next) > 0 && next[0].Stop != nil {
 		return next // the program would take the successor's record, with the ends of its sources, for its own
@@ -176,6 +180,7 @@ func (f *FollowerRules) IsCoordinator(from vnode.Member, term uint64) bool {
 // Opened takes an attempt that was opened on the record with number seq or a later one; a zero attempt only announces that
 // record. While members work on an epoch (atWork), a ledger that stands still is no sign of a failed coordinator.
 func (f *FollowerRules) Opened(a vnode.Attempt, seq uint64, atWork bool) []FollowerEffect {
+	f.beaten = f.now
 	if atWork {
 		f.worked = f.now
 	}
@@ -206,6 +211,9 @@ func (f *FollowerRules) Searched(rec *backend.Record) []FollowerEffect {
 	if rec == nil {
 		f.proveAt, f.search.silentAt = f.search.nextAt, f.search.nextAt
 		return nil
+	}
+	if rec.Seq <= f.known() {
+		f.search.foundNothing(f.now)
 	}
 	at, due := f.leadAt()
 	f.proven = due && f.now >= at && f.rec != nil && rec.Seq <= f.rec.Seq
@@ -347,10 +355,11 @@ func (f *FollowerRules) step() []FollowerEffect {
 		if f.now >= f.reportAt && f.mayReport() {
 			out = append(out, f.tellReport(inForce))
 		}
+		f.countGroup()
 		out = append(out, f.lead()...)
 	}
 	if !f.search.open && f.now >= f.search.due(f.known()) {
-		out = append(out, f.search.begin())
+		out = append(out, f.search.begin(f.now))
 	}
 	return out
 }

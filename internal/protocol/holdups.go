@@ -16,6 +16,7 @@ const (
 	heldCounts  = 2 * time.Second        // most that one attempt counts, so that a large one names nobody
 	heldVerdict = 6 * time.Second        // balance of held over other time from which a member is named
 	heldRecent  = 10 * time.Second       // time after its last hold-up until it is named no more
+	trialLasts  = 10 * time.Minute       // time after a move in which a further hold-up shows that it has not helped
 	heldByKeys  = time.Hour              // time without further moves once one has not helped
 )
 
@@ -49,6 +50,15 @@ type holdups struct {
 	balance   time.Duration
 	heldAt    time.Duration // end of its last hold-up
 	keysUntil time.Duration // see [Holdup].Keys
+
+	aside      vnode.Member  // the last instance that has given up its vnodes for being slow
+	trialUntil time.Duration // a slow key may have work only now and then, and so show late
+}
+
+// staysAside takes the report of an instance that is no member because it is slow.
+func (h *holdups) staysAside(m vnode.Member, now time.Duration) {
+	h.aside = m
+	h.trialUntil = now + trialLasts
 }
 
 // sealed counts an attempt whose record has taken some time. A segment costs about as much as a record,
@@ -76,10 +86,8 @@ func HoldupOf(c *CoordinatorRules) Holdup {
 	if h.balance < heldVerdict || c.now-h.heldAt > heldRecent {
 		return Holdup{}
 	}
-	for _, report := range c.reports.newest {
-		if report.Slow && report.From != h.member && c.rec.Assignment.Index(report.From.Instance) < 0 {
-			h.keysUntil = c.now + heldByKeys
-		}
+	if c.now < h.trialUntil && h.aside != h.member {
+		h.keysUntil = c.now + heldByKeys
 	}
 	return Holdup{Instance: h.member.Instance, Keys: c.now < h.keysUntil}
 }

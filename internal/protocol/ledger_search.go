@@ -15,7 +15,10 @@ type ledgerSearch struct {
 	nextAt   time.Duration // earliest time of the next search
 	behind   uint64        // highest record number that another instance named and that is not known here
 	sought   uint64        // value of behind when the last search began
+	began    time.Duration // of the last search
 	missing  uint64        // see [FollowerRules.MissingRecord]
+
+	took [2]time.Duration // of the last searches that found nothing new, and so made two requests
 }
 
 // named records that another instance named a record. If it would be new, a search begins at once,
@@ -37,12 +40,17 @@ func (s *ledgerSearch) due(known uint64) time.Duration {
 	return max(s.silentAt, s.nextAt)
 }
 
-func (s *ledgerSearch) begin() FollowerEffect {
-	s.open, s.sought = true, s.behind
+func (s *ledgerSearch) begin(now time.Duration) FollowerEffect {
+	s.open = true
+	s.sought = s.behind
+	s.began = now
 	return FollowerEffect{Search: true}
 }
 
-func (s *ledgerSearch) end(now time.Duration) { s.open, s.nextAt = false, now+searchAgain }
+func (s *ledgerSearch) end(now time.Duration) {
+	s.open = false
+	s.nextAt = now + searchAgain
+}
 
 // compare notes, after a search, whether it found the record that another instance had named.
 func (s *ledgerSearch) compare(known uint64, now time.Duration) {
@@ -55,3 +63,11 @@ func (s *ledgerSearch) compare(known uint64, now time.Duration) {
 		s.nextAt = now // another record was named after the search began
 	}
 }
+
+// foundNothing measures a search that has ended without a new record.
+func (s *ledgerSearch) foundNothing(now time.Duration) {
+	s.took = [2]time.Duration{now - s.began, s.took[0]}
+}
+
+// usualTime returns how long such a search takes. One alone may have met a pause of this process.
+func (s *ledgerSearch) usualTime() time.Duration { return min(s.took[0], s.took[1]) }

@@ -30,11 +30,20 @@ func (p *process) beginFollowing() {
 	}
 	var effects []protocol.FollowerEffect
 	p.follow, effects = protocol.NewFollowerRules(p.self, role, p.says, p.rec, w.now)
+
+	// A roll call would also keep an instance from a term that the two other rules bar.
+	if w.callsRolls() && !slices.Contains([]mutation{noRollCall, refusedLeads, storelessLeads}, w.mutation) {
+		protocol.AllowRollCalls(p.follow)
+	}
 	p.obey(effects)
 }
 
 // wakeFollower calls the follower at the time that it asked for, never earlier.
 func (p *process) wakeFollower() {
+	// Otherwise its time lags until the next deadline, which brings elections without a reason.
+	if p.w.punctual {
+		p.follow.Clock(p.w.now)
+	}
 	if at, ok := p.follow.Deadline(); !ok || p.w.now < at {
 		return
 	}

@@ -73,6 +73,7 @@ func (c *tally) tooLittle(seeds int) error {
 		"new round", "left", "repair", "forgotten", "stalled lane", "handed over", "late restart", "swapped log", "source gone", "rested", "slept", "no segment", "passed", "sent",
 		"carried", "floor unread", "fence emptied", "answer by note", "note applied", "note lost", "source held", "fold failed",
 		"relayed", "fell back", "idle", "idle barrier", "gave way", "taken back", "slow", "standby",
+		"roll call", "overruled", "split",
 	} {
 		if c.byKind[kind] == 0 {
 			return fmt.Errorf("no schedule has %q: %s", kind, c.report(seeds))

@@ -72,16 +72,22 @@ func TestInvariantsHoldInEverySchedule(t *testing.T) {
 	}
 }
 
+// The seeds of two rare schedules.
+const (
+	overtakenSeed = 17409
+	leavingSeed   = 20820962402631
+)
+
 // In this rare schedule, a coordinator learns of the next term before it knows that its own has begun.
 func TestTermEndsThatWasOvertakenBeforeItsOutcome(t *testing.T) {
-	if _, found := runSeed(17409, noMutation, nil); found != "" {
+	if _, found := runSeed(overtakenSeed, noMutation, nil); found != "" {
 		t.Error(found)
 	}
 }
 
 // In this rare schedule, the only member of a new version takes the term while it is leaving.
 func TestLeavingMemberOfANewVersionReadsTheSentEvents(t *testing.T) {
-	if _, found := runSeed(20820962402631, noMutation, nil); found != "" {
+	if _, found := runSeed(leavingSeed, noMutation, nil); found != "" {
 		t.Error(found)
 	}
 }

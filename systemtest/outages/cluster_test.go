@@ -38,6 +38,7 @@ type (
 		Account string
 		Ballast int
 		Delete  bool
+		Takes   time.Duration // the time of its update
 	}
 	account struct {
 		Paid    int
@@ -53,6 +54,8 @@ type shape struct {
 	megabytes int
 	both      bool // it has cluster.standby and cluster.quick_suspicion
 	static    bool
+	seed      uint64
+	longTail  bool // some requests to the store take far longer than the others
 	change    func(*sheaf.Config)
 	version   int // of the app, for the members that start next
 }
@@ -86,7 +89,8 @@ func run(t *testing.T, s shape, test func(c *cluster)) {
 		store, err := backend.InProcess().Open(t.Context())
 		must(t, err)
 		c := &cluster{
-			shape: s, t: t, random: rand.New(rand.NewPCG(1, 2)), network: nettest.New(1), roster: nettest.NewRoster(),
+			shape: s, t: t, random: rand.New(rand.NewPCG(1+s.seed, 2)), network: nettest.New(1 + s.seed),
+			roster:  nettest.NewRoster(),
 			objects: store.Objects(), all: make([]*member, s.members),
 		}
 		c.network.Disturb(time.Millisecond, 0)
@@ -134,7 +138,20 @@ func (c *cluster) load(through *member, accounts int) {
 func addressOf(i int) string { return fmt.Sprint("127.0.0.1:", 21500+i) } // of the network in memory
 
 func (c *cluster) open(i int) {
+	m, err := c.newMember(c.t.Context(), i)
+	if err != nil {
+		c.t.Error(err)
+		return
+	}
+	c.all[i] = m
+}
+
+// newMember starts the process with some number, and waits until it is a member.
+func (c *cluster) newMember(ctx context.Context, i int) (*member, error) {
 	m := &member{id: fmt.Sprint("n", i), address: addressOf(i), way: newWay(c.objects)}
+	if c.longTail {
+		m.way.tail = rand.New(rand.NewPCG(c.seed, uint64(i)))
+	}
 	cfg := sheaf.Config{State: backend.ObjectStore("mem://", m.id)}
 	cfg.State.Cluster.Listen = m.address
 	if c.static {
@@ -151,18 +168,17 @@ func (c *cluster) open(i int) {
 	if c.change != nil {
 		c.change(&cfg)
 	}
-	ctx := storehook.With(c.t.Context(), func(backend.Objects) backend.Objects { return m.way })
+	ctx = storehook.With(ctx, func(backend.Objects) backend.Objects { return m.way })
 	if cfg.State.Memory > 0 {
 		ctx = storehook.WithTables(ctx, storehook.Tables{Disk: &m.disk})
 	}
 	var err error
 	m.instance, err = sheaf.Open(storehook.WithTransport(ctx, c.network.Open), cfg, c.app(m))
 	if err != nil {
-		c.t.Error(err)
-		return
+		return nil, err
 	}
 	m.self = m.Status().Member
-	c.all[i] = m
+	return m, nil
 }
 
 func (c *cluster) app(m *member) sheaf.App[string, command, account] {
@@ -171,6 +187,9 @@ func (c *cluster) app(m *member) sheaf.App[string, command, account] {
 		Version: c.version, Migrate: shortenBallast,
 		KeyOf: func(x command) string { return x.Account },
 		Update: func(t *sheaf.Turn, a *account, x command) error {
+			if x.Takes > 0 {
+				sleep(x.Takes)
+			}
 			if x.Delete {
 				t.Delete()
 				return nil

@@ -5,4 +5,8 @@
 // Go gives virtual time only to tests, so TestPauses prints the lines of a benchmark:
 //
 //	go run ./bench/report -only Pauses
+//
+// TestLargestGroupServes draws splits and slow keys by seed, and checks who serves afterwards:
+//
+//	go test -tags slow ./systemtest/outages -run LargestGroup -splits.seeds 2000
 package outages

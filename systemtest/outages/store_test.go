@@ -5,7 +5,9 @@ package outages_test
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -26,6 +28,9 @@ type way struct {
 	shut  atomic.Pointer[chan struct{}] // requests wait until this is closed
 	blind atomic.Bool                   // reads fail
 	link  chan struct{}                 // holds a token while a large request has the member's link
+
+	mu   sync.Mutex // guards the state of tail
+	tail *rand.Rand // draws the slow requests; nil if there are none
 
 	gets, read atomic.Int64 // requests, and their bytes
 	denied     atomic.Int64 // reads of segments that have failed because it was blind
@@ -62,11 +67,21 @@ func (w *way) travel(ctx context.Context, bytes int) error {
 		<-w.link
 	}
 	select {
-	case <-time.After((requestTakes+time.Duration(w.extra.Load()))/2 + time.Duration(bytes)*time.Second/requestRate):
+	case <-time.After((requestTakes+time.Duration(w.extra.Load()))/2 + w.delay() + time.Duration(bytes)*time.Second/requestRate):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// delay draws the tail of half a request: one request in fifty takes up to a second longer.
+func (w *way) delay() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.tail == nil || w.tail.IntN(100) > 0 {
+		return 0
+	}
+	return time.Duration(w.tail.Int64N(int64(time.Second)))
 }
 
 // do makes a request that brings nothing back.

@@ -9,6 +9,7 @@
 //	Signs         what the others say of themselves in their signs of life
 //	StoreWatch    the members that cannot use the store, or only slowly
 //	Slowness      whether this member holds up the others
+//	rollCalls     the question through the store whether the cluster lives
 //	Heir          the vnodes that this member would inherit
 //	OneStore      the check that all members share one store
 //	Routing       the way to each vnode

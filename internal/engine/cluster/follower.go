@@ -48,6 +48,7 @@ type follower struct {
 	coordinator *Link              // the way to the coordinator, wherever that runs
 	changes     *Changes           // counts the vnodes of this instance that have changes
 	slowness    *Slowness          // takes the coordinator's verdict on slow members
+	rollCalls   *rollCalls         // asks through the store whether the cluster lives
 	appTime     *AppTime           // shows the app's time in a status
 	in          Following          // the rest of the instance
 
@@ -68,6 +69,7 @@ type follower struct {
 	doubts  bool      // the coordinator seemed lost at the last look
 	heard   time.Time // by clock, when the coordinator was last heard; at first the start
 	asked   time.Time // time of the last poll; zero before the first
+	wrote   time.Time // when this instance's coordinator last created a record
 	polls   int       // number of polls so far
 	glances bool      // a search that begins now may be a Glance; true only within poll
 }
@@ -94,6 +96,7 @@ func NewFollower(
 		coordinator: c.Coordinator,
 		changes:     c.Changes,
 		slowness:    c.slowness,
+		rollCalls:   c.rollCalls,
 		appTime:     c.Time,
 		in:          in,
 		lead:        lead,
@@ -163,8 +166,9 @@ type (
 	}
 )
 
-// lookForRepair is the time between two searches of the ledger while an operator may write to it.
-const lookForRepair = 3 * time.Second
+// lookForRecords is the time between two searches of the ledger while an operator or an outsider may
+// write to it.
+const lookForRecords = 3 * time.Second
 
 // followerTick is the time between two checks of what is due.
 const followerTick = 100 * time.Millisecond
@@ -180,6 +184,7 @@ func (f *follower) Receive(ctx actor.Context) {
 	case BeginFollowing:
 		var effects []protocol.FollowerEffect
 		f.rules, effects = protocol.NewFollowerRules(f.process.Self(), m.Role, m.Report, m.Newest, f.now())
+		protocol.AllowRollCalls(f.rules)
 		f.carry(ctx, effects)
 		f.arm(ctx)
 	case ticked:
@@ -190,7 +195,7 @@ func (f *follower) Receive(ctx actor.Context) {
 		}
 
 		// RepairExpected resets its flag, so it is asked only when a poll may follow.
-		if time.Since(f.asked) >= lookForRepair && f.process.Problems().RepairExpected() {
+		if time.Since(f.asked) >= lookForRecords && (f.process.Problems().RepairExpected() || f.awaitsCalls()) {
 			f.poll(ctx)
 		}
 
@@ -200,6 +205,7 @@ func (f *follower) Receive(ctx actor.Context) {
 			f.reportBlocked(f.blocked)
 		}
 		f.look(ctx)
+		f.rollCalls.look(f.rules)
 		f.in.Repeat()
 		f.arm(ctx)
 	case Look:
@@ -210,6 +216,7 @@ func (f *follower) Receive(ctx actor.Context) {
 		// This instance has just created the newest record, so a search that failed earlier no
 		// longer matters.
 		f.process.Problems().Fine(FindRecord)
+		f.wrote = time.Now()
 		f.carry(ctx, f.rules.Learn(m.Rec))
 	case Resigned:
 		f.carry(ctx, f.rules.Resigned(m.Why, m.Successor))
@@ -228,6 +235,8 @@ func (f *follower) Receive(ctx actor.Context) {
 			f.process.TellNews()
 		}
 		f.reportAstray()
+	case rollCalled:
+		f.carry(ctx, protocol.RollCalled(f.rules, m.call))
 	case called:
 		f.carry(ctx, f.rules.Called(m.who, m.answered))
 	case *actor.Stopping:
@@ -237,8 +246,14 @@ func (f *follower) Receive(ctx actor.Context) {
 	}
 }
 
-// poll looks for a record that an operator's tool has written, of which no message tells. These may
-// be the only requests that an idle app pays for, so of three polls of a coordinator two only
+// awaitsCalls reports whether this instance must look for roll calls. A coordinator that writes
+// records finds a call without that, when it loses a number.
+func (f *follower) awaitsCalls() bool {
+	return f.config.Membership != nil && f.coordinator.Leads() && time.Since(f.wrote) >= lookForRecords
+}
+
+// poll looks for a record of a tool or an outsider, of which no message tells. These may be the
+// only requests that an idle app pays for, so of three polls of a coordinator two only
 // glance. The third is a full search, since a glance misses a record that is collected already. All
 // are full searches if there is a reason to think that this instance is behind.
 func (f *follower) poll(ctx actor.Context) {
@@ -322,6 +337,7 @@ func (f *follower) look(ctx actor.Context) {
 	f.rules.Wants(f.changes.Changed() > 0)
 	missed, ended := f.elastic.unreachableMembers()
 	protocol.RecordEnded(f.rules, ended)
+	protocol.RecordPeers(f.rules, f.elastic.fitPeers())
 	f.carry(ctx, f.rules.Say(func(report *protocol.MemberReport) {
 		report.Unreachable = missed
 		f.in.Amend(report)
@@ -356,8 +372,8 @@ func (f *follower) reportSilence() {
 
 const hearCoordinator = "hear the coordinator"
 
-// reportOutside reports a problem while this instance cannot reach the coordinator, and either is no
-// member or may not replace it.
+// reportOutside reports a problem while a cut link keeps this instance out, or keeps it from a
+// coordinator that it may not replace.
 func (f *follower) reportOutside(err error) {
 	switch {
 	case err != nil:

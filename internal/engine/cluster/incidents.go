@@ -9,6 +9,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
 	"github.com/sheaf-go/sheaf/internal/record/repair"
@@ -28,6 +29,11 @@ func (e *Elastic) Remember(old *local.Known, rec *backend.Record) {
 	}
 	if old.Ours && old.Rec.Assignment.Version != rec.Assignment.Version { // before that, the members may be those of an earlier run
 		e.memberChanges(old.Rec, rec, add)
+	}
+	if protocol.IsRollCall(rec) && old.Ours && rec.Writer != e.caller {
+		e.caller = rec.Writer // it repeats its call
+		add(local.IncidentMember, rec.Writer.Instance, fmt.Sprintf(
+			"reaches the store, but not all members: open the network to and from %s", rec.Writer.Address))
 	}
 	for _, text := range repairs(old.Rec, rec) {
 		add(local.IncidentRepair, "", text)

@@ -47,6 +47,7 @@ type Parts struct {
 	Time           *AppTime
 	StoreWatch     *StoreWatch
 	slowness       *Slowness
+	rollCalls      *rollCalls
 	Heir           *Heir
 	StaticShutdown *StaticShutdown
 	Level          *level.Gate
@@ -56,7 +57,7 @@ type Parts struct {
 func New(here local.Parts, cfg Config) Parts {
 	c := Parts{Config: cfg.Cluster, Plans: newPlans(here.Process), book: newAddressBook(here, cfg.Cluster)}
 	c.Asleep = newSuspension(cfg.Cluster.QuickSuspicion)
-	c.Signs = newSigns()
+	c.Signs = newSigns(here.Process.Self().Instance)
 	c.Peers = newPeers(here, cfg.Cluster, c.book, cfg.Sources)
 	c.Peers.traits, c.Peers.signs = cfg.Traits, c.Signs
 	c.Elastic = newElastic(here, c)
@@ -69,6 +70,7 @@ func New(here local.Parts, cfg Config) Parts {
 	c.Time = newAppTime(here, cfg)
 	c.StoreWatch = newStoreWatch(here, c, cfg.Store)
 	c.slowness = newSlowness(here, c)
+	c.rollCalls = &rollCalls{process: here.Process, system: here.System, ledger: cfg.Ledger, store: cfg.Store}
 	c.Heir = newHeir(here, c)
 	c.StaticShutdown = newStaticShutdown(here, c)
 	c.Level = new(level.Gate)
@@ -121,6 +123,7 @@ func (c Parts) Repeat() {
 	c.slowness.look()
 
 	var alive wire.Alive
+	alive.Hears = c.Elastic.hears()
 	c.slowness.describe(&alive)
 	urgent := c.StoreWatch.describe(&alive)
 	c.Elastic.announceAlive(alive, urgent)

@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"cmp"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,6 +14,8 @@ import (
 // Signs keeps the last sign of life of each other instance, which says how that is doing. Members compare
 // themselves by these. It is safe for concurrent use.
 type Signs struct {
+	self string // id of this instance
+
 	mu        sync.Mutex // guards the fields below
 	last      map[vnode.Member]sign
 	suspicion quickSuspicion
@@ -20,13 +24,14 @@ type Signs struct {
 // sign is a sign of life, with the time at which it came.
 type sign struct {
 	wire.Alive
-	at time.Time
+	at       time.Time
+	deafFrom time.Time // since when the sender says that it does not hear this instance; zero if it does
 }
 
 // fresh reports whether the sender still says this.
 func (s sign) fresh() bool { return time.Since(s.at) <= silentFor }
 
-func newSigns() *Signs { return &Signs{last: map[vnode.Member]sign{}} }
+func newSigns(self string) *Signs { return &Signs{self: self, last: map[vnode.Member]sign{}} }
 
 // Heard takes a sign of life.
 func (s *Signs) Heard(from vnode.Member, alive wire.Alive) {
@@ -40,7 +45,11 @@ func (s *Signs) Heard(from vnode.Member, alive wire.Alive) {
 	if !known { // I8
 		maps.DeleteFunc(s.last, func(_ vnode.Member, old sign) bool { return now.Sub(old.at) > rememberFor })
 	}
-	s.last[from] = sign{alive, now}
+	next := sign{Alive: alive, at: now}
+	if alive.Hears != nil && !slices.Contains(alive.Hears, s.self) {
+		next.deafFrom = cmp.Or(before.deafFrom, now)
+	}
+	s.last[from] = next
 }
 
 // of returns the last sign of an instance, however old; zero if there is none.

@@ -20,16 +20,18 @@ import (
 // that time, unless it is restarted. Meanwhile it is no member and fails its readiness check, but
 // passes requests on to the members.
 //
-// There is only a warning, and nothing moves, if the cluster is static, if the member reads a
-// source that no other has attached, if another version of the app would have the majority without
-// it, or if the delay has followed the vnodes and so comes from a slow or large key. If most
-// members are slow, nothing moves either.
+// A member is not blamed for its keys, which would be as slow anywhere else. So there is only a
+// warning if the epochs have waited for the app's turns, or if the delay has followed the vnodes, as
+// that of a large key does. The same holds if the cluster is static, if the member reads a source
+// that no other has attached, or if another version of the app would have the majority without it.
+// If most members are slow, nothing moves either.
 
 const (
 	pauseFrom    = 350 * time.Millisecond // time between two ticks that counts as a pause
 	pauseCounts  = 2 * time.Second        // most that one pause counts: a long one is a silence
 	pauseVerdict = 6 * time.Second        // balance of pauses over other time that makes a member slow
 	calmAfter    = 5 * time.Second        // time without a pause that makes it calm
+	turnsCount   = 2 * time.Second        // bound of [Slowness].inTurns, so that only recent waits count
 	asideFor     = 30 * time.Second       // least time that it stays aside, the first time
 	maxAside     = 7                      // how often that time may double
 	forgetAside  = time.Hour              // time after a return until the doubling is forgotten
@@ -57,9 +59,15 @@ func (p *pauses) calm() bool { return p.unrest == 0 }
 type Slowness struct {
 	process *local.Process
 	newest  *local.Newest
+	system  *local.System
+	watch   *local.Stopwatch
 	signs   *Signs
 	pauses  *pauses
 	moves   bool // the cluster is elastic
+
+	// inTurns is the time for which epochs have lately waited for the app's turns here, less the time
+	// for which they have waited for other work of the vnodes.
+	inTurns time.Duration
 
 	holdup   protocol.Holdup   // in the last heartbeat
 	holdupIn uint64            // the term of that heartbeat
@@ -72,8 +80,8 @@ type Slowness struct {
 
 func newSlowness(here local.Parts, c Parts) *Slowness {
 	return &Slowness{
-		process: here.Process, newest: here.Newest, signs: c.Signs, pauses: &c.Asleep.pauses,
-		moves: c.Config.Membership != nil,
+		process: here.Process, newest: here.Newest, system: here.System, watch: here.Watch,
+		signs: c.Signs, pauses: &c.Asleep.pauses, moves: c.Config.Membership != nil,
 	}
 }
 
@@ -87,6 +95,9 @@ func (s *Slowness) look() {
 		return
 	}
 	members := k.Rec.Assignment.Members
+	if len(members) > 1 && s.watch.AwaitsCaptures(followerTick/2) {
+		s.sampleTurns()
+	}
 	switch {
 	case !s.aside:
 		s.judge(k)
@@ -97,6 +108,15 @@ func (s *Slowness) look() {
 		s.until = time.Now()
 	}
 	s.warn()
+}
+
+// sampleTurns counts one tick of a wait for this member's vnodes.
+func (s *Slowness) sampleTurns() {
+	if s.system.StaysInTurns() {
+		s.inTurns = min(s.inTurns+followerTick, turnsCount)
+	} else {
+		s.inTurns = max(s.inTurns-followerTick, -turnsCount)
+	}
 }
 
 func (s *Slowness) judge(k *local.Known) {
@@ -113,6 +133,9 @@ func (s *Slowness) judge(k *local.Known) {
 	case !k.Ours || !mostAreCalm:
 	case s.pauses.balance >= pauseVerdict:
 		how = "its process stands still for most of the time: look at its processor, memory and swap"
+	case named && s.inTurns > 0:
+		s.reason = "most epochs wait for the turns of its keys, so a move would not help: look for a slow key"
+		return
 	case named && s.holdup.Keys:
 		s.reason = "most epochs wait for its vnodes, and a move has not helped: look for a slow or large key"
 		return

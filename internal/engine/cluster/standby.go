@@ -68,6 +68,10 @@ func (h *Heir) look(doubted []vnode.Member) (changed bool) {
 func (h *Heir) inheritance(a vnode.Assignment) *Inheritance {
 	next, self := &Inheritance{}, slices.Index(a.Members, h.process.Self())
 	if self < 0 {
+		// A member that is put out keeps its standby. It may be back soon, or be the last one left.
+		if h.config.Standby {
+			next.Vnodes = h.now.Load().Vnodes
+		}
 		return next
 	}
 

@@ -65,6 +65,8 @@
 //	                                                                          cancels it
 //	call, search        follower      one request to an instance, or to       the answer, or the instance's context
 //	                                  the ledger
+//	create              rollCalls     one roll call                           the outcome, or its time limit
+//	askToGiveWay        rollCalls     the yield hint of a larger group        its term, or the end of its reason for one
 //	check               StoreWatch    one small object in the store           the answers, or their time limits
 //	WhileWhole          Close         none: it waits for a member to close    the step of Close that it watches
 //	giveBack,           Instance      one request to the coordinator          the answer, or the instance's context

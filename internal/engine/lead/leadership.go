@@ -178,7 +178,8 @@ func (l *Leading) startOutlets(r *leadership, rec *backend.Record) (base *backen
 // grow for ever. An instance that has started already does not collect here, since a cluster waits for its term.
 // collectAfterFailure returns the number of the floor if that is in the store now, so that the first record can raise it; else 0.
 func (l *Leading) collectAfterFailure(ctx context.Context, rec *backend.Record) uint64 {
-	if l.process.Started() || rec.Term == 0 || rec.Seq != rec.Term {
+	onlyBegun := rec.Seq == rec.Term || rec.Seq == rec.Term+1 && protocol.IsRollCall(rec)
+	if l.process.Started() || rec.Term == 0 || !onlyBegun {
 		return 0
 	}
 	ctx, cancel := context.WithTimeout(ctx, collectTime)

@@ -32,6 +32,8 @@ type actorSlot struct {
 	watch  *stall.Watch
 	labels context.Context // mark the goroutine that runs the actor
 
+	shared atomic.Pointer[stall.Watch] // watch, for goroutines other than the actor and its watcher
+
 	actor actor.Actor
 }
 
@@ -41,6 +43,7 @@ func (s *actorSlot) vacate(timedOut bool) {
 	if s.watch = stall.NewWatch(s.timeout); !timedOut {
 		s.producer = s.producerOf(s.vnode)
 	}
+	s.shared.Store(s.watch)
 	s.labels = pprof.WithLabels(context.Background(), pprof.Labels("sheaf.vnode", s.label()))
 }
 

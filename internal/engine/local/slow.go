@@ -22,6 +22,16 @@ func (a *System) Halt(v vnode.ID) {
 	}
 }
 
+// StaysInTurns is called at regular intervals. It reports whether this call and the one before have
+// found the same vnode in the app's turns.
+func (a *System) StaysInTurns() (stays bool) {
+	for _, s := range a.slots {
+		// Each watch is asked, since it compares with its last answer.
+		stays = s.shared.Load().StaysInTurns() || stays
+	}
+	return stays
+}
+
 // lookAtPace tells all senders of a vnode that is slow, and names its key (I15).
 func (w *watcher) lookAtPace(s *actorSlot) {
 	pace, measured := s.watch.Pace(lookForBlocked)

@@ -29,6 +29,8 @@ type Caller interface {
 	Call(at Place) Call
 	// Progress returns the number of events that the actor has been through; false if the call is no update.
 	Progress() (events int, updates bool)
+	// InTurn reports whether the call is an update or a wake-up.
+	InTurn() bool
 	// Condemn makes the actors that follow reject the event or wake-up of the current turn.
 	Condemn()
 	// Dismiss gives back what the actor holds of its instance. Unless it is condemned, only an actor that applies events of a source is dismissed.
@@ -62,6 +64,7 @@ type Watch struct {
 	lag    error
 	turn   lastingTurn
 	streak streak
+	inTurn bool // at the last call of StaysInTurns
 }
 
 // NewWatch returns the watch of an actor whose turns have a time-out; 0 for none.
@@ -102,6 +105,16 @@ func (w *Watch) Heed(key any, origin string) (stop bool) {
 
 // Lags sets why the actor is behind with work that does go on; nil if it is not.
 func (w *Watch) Lags(why error) { w.Step(func() { w.lag = why }) }
+
+// StaysInTurns is called at regular intervals. It reports whether both this call and the one before
+// have found the actor in a turn.
+func (w *Watch) StaysInTurns() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	before := w.inTurn
+	w.inTurn = w.caller != nil && w.caller.InTurn()
+	return before && w.inTurn
+}
 
 // Look returns the call that more than some looks in a row have found, or nil, and what was passed to Lags. It dismisses the actor if
 // the call is needless.
