@@ -3,6 +3,7 @@ package main_test
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"runtime"
@@ -129,6 +130,36 @@ func (l *lan) send(from, to int, hardware string) {
 	})
 	if err != nil {
 		l.t.Fatal(err)
+	}
+}
+
+// lose drops a share of the packets that arrive at one place from another, at random. The function
+// returns how many it has dropped so far.
+func (l *lan) lose(from, to int, share float64) (dropped func() int) {
+	l.t.Helper()
+	tc := func(args ...string) (out []byte) {
+		err := l.within(to, func() (err error) {
+			out, err = exec.Command("tc", args...).CombinedOutput()
+			return err
+		})
+		if err != nil {
+			l.t.Fatalf("tc %q: %v: %s", args, err, out)
+		}
+		return out
+	}
+
+	// Not every kernel has netem. So this is a program of classic BPF: load a random number, and pass the
+	// packet if that is at least a bound.
+	program := fmt.Sprintf("4,32 0 0 4294963256,53 0 1 %d,6 0 0 0,6 0 0 2", uint32(share*math.MaxUint32))
+	cable := fmt.Sprint("to", from)
+	tc("qdisc", "add", "dev", cable, "clsact")
+	tc("filter", "add", "dev", cable, "ingress", "bpf", "da", "bytecode", program)
+	return func() (n int) {
+		_, counts, _ := strings.Cut(string(tc("-s", "qdisc", "show", "dev", cable, "ingress")), "dropped ")
+		if _, err := fmt.Sscanf(counts, "%d", &n); err != nil {
+			l.t.Fatalf("read the dropped packets in %q: %v", counts, err)
+		}
+		return n
 	}
 }
 

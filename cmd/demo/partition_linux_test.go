@@ -44,17 +44,7 @@ func TestPartitionedClusterSealsOn(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			configs := elastic(t, fileURL(t), places)
-			var gossip []string
-			for i := range configs {
-				gossip = append(gossip, net.address(i)+":7946")
-			}
-			for i := range configs {
-				c := &configs[i].Cluster
-				c.Insecure, c.Listen, c.Gossip.Listen = true, net.address(i)+":7070", gossip[i]
-				configs[i].SeedPeers = gossip
-			}
-			m := newMembers(t, configs, 8, input, "--epoch", "200ms")
+			m := newMembers(t, net.configs(), 8, input, "--epoch", "200ms")
 			m.within = net.within
 			m.startAll("--rate", "900", "--since", time.Now().Format(time.RFC3339))
 			m.partition(net, links, lasts)
@@ -62,6 +52,21 @@ func TestPartitionedClusterSealsOn(t *testing.T) {
 			m.finish()
 		})
 	}
+}
+
+// configs returns those of an elastic cluster with a member at each place.
+func (l *lan) configs() []backend.Config {
+	configs := elastic(l.t, fileURL(l.t), len(l.at))
+	var gossip []string
+	for i := range configs {
+		gossip = append(gossip, l.address(i)+":7946")
+	}
+	for i := range configs {
+		c := &configs[i].Cluster
+		c.Insecure, c.Listen, c.Gossip.Listen = true, l.address(i)+":7070", gossip[i]
+		configs[i].SeedPeers = gossip
+	}
+	return configs
 }
 
 const (

@@ -38,6 +38,11 @@
 // An operation simulates an operator, who may act only on what commands, errors and the manual say. If
 // the outcome then differs from the plain program's, fix Sheaf or its advice.
 //
+// # Who serves
+//
+// The faults of all schedules include cuts in one direction, and a firewall that lasts.
+// TestLargestGroupServes in package outages draws splits alone, and checks who serves after each.
+//
 // # Careless programs
 //
 // TestCarelessCommandsEndAsIfRunOnce generates the methods of commands that wait, and compares them with

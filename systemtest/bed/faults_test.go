@@ -55,6 +55,9 @@ func (c *cluster) fault() {
 	if c.elastic && c.local == nil && c.draw(8) == 0 {
 		f.name, f.do = "stutter", func() { c.stutter(p) }
 	}
+	if c.elastic && c.local == nil && len(c.members) > 1 && c.draw(8) == 0 {
+		f.name, f.do = "one-way cut", func() { c.net.CutOneWay(id, other); c.endLater(func() { c.net.Heal(id, other) }) }
+	}
 	if c.tabled != nil && c.plan.draw(4) == 0 {
 		f.name, f.do = "disk", func() { c.spoilDisk(p) }
 	}

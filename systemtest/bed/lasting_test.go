@@ -17,7 +17,7 @@ const (
 	// contained is how long a lasting fault may keep healthy keys from being sealed.
 	contained = 15 * time.Second
 	// idleWatch is how long the cluster idles with the fault, so that a process that was left out has the time to do harm.
-	idleWatch = 8 * time.Second
+	idleWatch = 12 * time.Second
 )
 
 var errLasting = errors.New("this fault lasts")
@@ -39,10 +39,14 @@ func (b *bed) endure() {
 	faults := slices.DeleteFunc([]lastingFault{
 		{"store", true, b.denyStore},
 		{"refusal", true, b.refuse},
+		{"firewall", true, b.wallOff},
 		{"sink", false, b.breakSink},
 		{"source", false, b.breakSource},
 		{"orphans", false, b.orphan},
-	}, func(f lastingFault) bool { return f.elastic && !b.elastic })
+	}, func(f lastingFault) bool {
+		tie := f.name == "firewall" && len(b.members) == 2 // either side may serve
+		return f.elastic && !b.elastic || tie
+	})
 	f, i := faults[b.plan.draw(len(faults))], b.plan.draw(len(b.members))
 	victim, well := b.processOf(b.members[i]), b.processOf(b.members[(i+1)%len(b.members)])
 	if f.name == "refusal" && len(b.members) == 2 && well.instance().Status().Coordinator.Instance == victim.id {
@@ -98,6 +102,11 @@ func (b *bed) refuse(victim *process) (string, func()) {
 		b.net.Reset(victim.id, other)
 	}
 	return "members refuse this instance", func() { victim.crash(); b.net.Refuse(victim.id, "") }
+}
+
+// wallOff cuts the links of a member, which still reaches the store.
+func (b *bed) wallOff(victim *process) (string, func()) {
+	return "instance " + victim.id + " at " + victim.address + " is no member", b.net.Isolate(victim.id)
 }
 
 // breakSink takes the database down. It is repaired only to see that it gets every message.
