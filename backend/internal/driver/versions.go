@@ -27,16 +27,18 @@ type versionWatch struct {
 
 func (w versionWatch) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer, err := w.next.RoundTrip(r)
-	if err == nil && showsVersions(answer.Header) {
+	if err == nil && showsVersions(r.Method, answer.Header) {
 		w.versions.seen.Store(true)
 	}
 	return answer, err
 }
 
-func showsVersions(h http.Header) bool {
+func showsVersions(method string, h http.Header) bool {
 	// While versioning is suspended, S3 gives objects the version "null", which a delete does remove.
+	// Cloudflare's R2 keeps no versions, but names one in its answer to a write.
 	s3 := h.Get("X-Amz-Version-Id")
-	return s3 != "" && s3 != "null" ||
+	writes := method == http.MethodPut || method == http.MethodPost
+	return s3 != "" && s3 != "null" && !writes ||
 		h.Get("X-Ms-Version-Id") != "" ||
 		h.Get("X-Ms-Delete-Type-Permanent") == "false" // Azure's soft delete
 }

@@ -33,3 +33,22 @@ func TestAnswersShowThatDeletedObjectsStay(t *testing.T) {
 		}
 	}
 }
+
+// Cloudflare's R2 answers so.
+func TestVersionInTheAnswerToAWriteShowsNothing(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("x-amz-version-id", "7e60")
+	}))
+	defer server.Close()
+	for method, want := range map[string]bool{"PUT": false, "POST": false, "HEAD": true, "DELETE": true} {
+		var versions driver.Versions
+		answer, err := versions.Watch(server.Client().Transport).RoundTrip(httptest.NewRequest(method, server.URL, nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = answer.Body.Close()
+		if got := versions.KeepsDeleted(); got != want {
+			t.Errorf("%s: got %v, want %v", method, got, want)
+		}
+	}
+}
