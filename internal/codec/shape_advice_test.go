@@ -39,6 +39,15 @@ func TestAdviceForAType(t *testing.T) {
 		skipped struct {
 			N int `cbor:"-"`
 		}
+		private struct {
+			N int `json:"-"`
+		}
+		twice struct {
+			N int `json:"-" cbor:"-"`
+		}
+		stored struct {
+			N int `json:"-" cbor:"N"`
+		}
 		embeds struct {
 			time.Time
 			N int
@@ -54,6 +63,8 @@ func TestAdviceForAType(t *testing.T) {
 	mended[struct{ n int }](t, "export it", plain{1})
 	mended[struct{ N any }](t, "use the type itself", plain{1})
 	mended[skipped](t, "drop the tag", plain{1})
+	mended[private](t, `add the tag cbor:"N"`, stored{1})
+	mended[twice](t, `change its tag cbor to "N"`, stored{1})
 	mended[embeds](t, "give it a name", names{N: 1})
 	mended[map[time.Time]int](t, "UnixNano", map[int64]int{5: 1})
 	before, _ := vnode.Shape(vnode.CBOR[plain]())

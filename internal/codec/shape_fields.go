@@ -3,6 +3,7 @@ package codec
 import (
 	"cmp"
 	"encoding"
+	"fmt"
 	"math/big"
 	"reflect"
 	"slices"
@@ -138,6 +139,12 @@ func (w *typeWalk) fields(t reflect.Type, at place, outer []reflect.Type) []stor
 		kind, _ := ownEncoding(inner)
 		switch {
 		case f.Name == "_" || hidden && f.Type.Size() == 0 || isUnknown(f.Type): // nothing to lose
+		case tag == "-" && f.Tag.Get("cbor") == "" && f.IsExported():
+			// Without its tag json, any client could set or read the field.
+			advice := fmt.Sprintf("to store it and keep it out of JSON, add the tag cbor:%q", f.Name)
+			w.fault(in, `has the tag "-": it would not be stored; `+advice)
+		case tag == "-" && f.Tag.Get("json") == "-" && f.IsExported():
+			w.fault(in, fmt.Sprintf(`has the tag "-": it would not be stored; change its tag cbor to %q`, f.Name))
 		case tag == "-":
 			w.fault(in, `has the tag "-": it would not be stored; drop the tag`)
 		case hidden:
