@@ -29,7 +29,8 @@ func noticeOf(call *staged, items int) notice {
 	n.Crowded = items >= pending.Crowd
 	if len(call.Body) <= maxNoticeBody {
 		n.ID, n.Body = call.head.ID, call.Body
-		n.Trace = []byte(call.head.Trace)
+		span, traceContext := call.head.Trace.Split()
+		n.Trace, n.TraceContext = []byte(span), []byte(traceContext)
 	}
 	return n
 }

@@ -14,14 +14,15 @@ import (
 // Traces makes the app continue OpenTelemetry traces. If the context of [Tell], [Ask] or a producer's
 // Send has a sampled span, each turn and each try of a call that follows from the command becomes a span
 // of that trace: on any member, and after any restart. The context of a call has the span of its try.
-// If the span is not sampled, that decision travels in the same way.
+// If the span is not sampled, that decision travels in the same way. So do the other flags, the
+// tracestate and the baggage, which are stored with each command and call.
 //
-// A timer begins a new trace, with a link to the turn that has set it.
+// A timer begins a new trace, for which the sampler decides anew. It has no baggage. If the turn that
+// has set the timer was sampled, the new trace has a link to it.
 //
 // A timer that an untraced turn has set has no trace, and nor have commands from a source, a
-// schedule or a bridge. A saga that waits continues in the trace of its signal. Sheaf carries
-// neither baggage nor tracestate, and includes no exporter. The spans have these names, and the
-// attribute sheaf.entity:
+// schedule or a bridge. A saga that waits continues in the trace of its signal. Sheaf includes no
+// exporter. The spans have these names, and the attribute sheaf.entity:
 //
 //	Trip.Start             the turn of a command
 //	Trip.hotel             one attempt of a call; also sheaf.call.id and sheaf.call.attempt
@@ -29,8 +30,8 @@ import (
 //	Stock.reserve refused  the turn of a sender whose command was rejected
 //
 // Requests to the store begin no traces, unless the sampler takes every span whatever its parent.
-// So wrap AlwaysSample in ParentBased, as the default does. A crash loses the spans that were not
-// exported yet, and the turns that run again have new spans.
+// Each request is then a trace, so wrap AlwaysSample in ParentBased, as the default does. A crash loses
+// the spans that were not exported yet, and the turns that run again have new spans.
 func Traces(provider trace.TracerProvider) Part {
 	return Part{option: func(l *listing) error {
 		switch {

@@ -4,6 +4,7 @@ package observing_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel"
+	"go.opentelemetry.io/otel/propagation"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 	"go.opentelemetry.io/otel/trace"
@@ -106,7 +108,7 @@ func TestRequestCountsOnceWhateverItsTraces(t *testing.T) {
 	r.want(t, "request > Order.remind")
 }
 
-func TestDecisionNotToSampleReachesCallsAndTimers(t *testing.T) {
+func TestDecisionNotToSampleReachesCallsButNoTimer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, cfg := newRecorder(), onDisk(t)
 		in := open(t, cfg, r.part(), entity.History(9, time.Hour))
@@ -122,7 +124,7 @@ func TestDecisionNotToSampleReachesCallsAndTimers(t *testing.T) {
 		if ofCall != unsampled.TraceID().String() || ofLine != "" {
 			t.Errorf("the call has trace %s, and the history %q", ofCall, ofLine)
 		}
-		r.want(t)
+		r.want(t, "> Order.remind")
 	})
 }
 
@@ -137,6 +139,74 @@ func TestRequestsToTheStoreBeginNoTrace(t *testing.T) {
 		must(0, in.Close(t.Context()))
 		if n := len(spans.Ended()); n > 0 {
 			t.Errorf("%s: %d spans, the first is %s", sampler.Description(), n, spans.Ended()[0].Name())
+		}
+	}
+}
+
+func TestRequestsToTheStoreShareNoTrace(t *testing.T) {
+	defer otel.SetTracerProvider(noop.NewTracerProvider())
+	spans := tracetest.NewSpanRecorder()
+	always := sdktrace.WithSampler(sdktrace.AlwaysSample())
+	otel.SetTracerProvider(sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(spans), always))
+	in := open(t, onDisk(t))
+	must(0, entity.Tell(t.Context(), in, "17", remind{}))
+	must(0, in.Close(t.Context()))
+	traces := map[trace.TraceID]bool{}
+	for _, s := range spans.Ended() {
+		traces[s.SpanContext().TraceID()] = true
+	}
+	if n := len(spans.Ended()); n < 5 || len(traces) < n/2 {
+		t.Errorf("%d spans have %d traces, want one trace for each request", n, len(traces))
+	}
+}
+
+// peek makes a call, whose result is the W3C context that its function would pass on.
+type peek struct{}
+
+func (peek) Apply(t *entity.Turn, _ *Order) error {
+	entity.Call(t, headers{})
+	return nil
+}
+
+type headers struct{}
+
+func (headers) Done(_ *entity.Turn, o *Order, passed string, _ error) {
+	o.Ended = true
+	o.CallTrace = passed
+}
+
+func TestCallGetsTheWholeContextOfItsRequest(t *testing.T) {
+	w3c := propagation.NewCompositeTextMapPropagator(propagation.TraceContext{}, propagation.Baggage{})
+	const id = "00-0af7651916cd43dd8448eb211c80319c-"
+	for _, flags := range []string{"00", "01", "02", "03"} {
+		for _, restarts := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				passOn := func(ctx context.Context, _ string, _ headers) (string, error) {
+					if restarts && entity.Try(ctx) == 1 {
+						return "", entity.RetryAfter(errors.New("down"), time.Minute)
+					}
+					out := propagation.MapCarrier{}
+					w3c.Inject(ctx, out)
+					parent := out["traceparent"]
+					return fmt.Sprintln(parent[:len(id)], parent[len(parent)-2:], out["tracestate"], out["baggage"]), nil
+				}
+				cfg := onDisk(t)
+				parts := []entity.Part{newRecorder().part(), entity.Applies[peek](), entity.Calls(passOn, entity.CallLimits{})}
+				in := open(t, cfg, parts...)
+				ctx := w3c.Extract(t.Context(), propagation.MapCarrier{
+					"traceparent": id + "b7ad6b7169203331-" + flags, "tracestate": "ot=th:8,acme=1", "baggage": "plan=gold",
+				})
+				must(0, entity.Tell(ctx, in, "17", peek{}))
+				if restarts {
+					<-time.After(time.Second)
+					must(0, in.Close(ctx))
+					in = open(t, cfg, parts...)
+				}
+				want := fmt.Sprintln(id, flags, "ot=th:8,acme=1", "plan=gold")
+				if got := awaitEnd(t, in, "17").CallTrace; got != want {
+					t.Errorf("restart %v: the call passes on %q, want %q", restarts, got, want)
+				}
+			})
 		}
 	}
 }

@@ -49,7 +49,8 @@ func (s *scheduler) begin(c *calls.Call, n *pending.Notice, now time.Duration) {
 	s.env.track(x, true)
 	var known *Request
 	if n != nil {
-		known = &Request{ID: cmp.Or(n.ID, n.Call), Body: n.Body, Trace: tracing.Parent(n.Trace)}
+		parent := tracing.Parent(n.Trace) + tracing.Parent(n.TraceContext)
+		known = &Request{ID: cmp.Or(n.ID, n.Call), Body: n.Body, Trace: parent}
 	}
 	s.env.goroutines.Go(func() {
 		defer s.env.track(x, false)

@@ -50,7 +50,9 @@ type Head struct {
 
 	Sent early.Stamp // of a command in flight that may have an early copy; three numbers
 
-	Trace tracing.Parent // at any level, since it does no harm that an older release drops it
+	// Trace is set at any level, since it does no harm that an older release drops it. The second part of
+	// [tracing.Parent.Split] has the last bit, and follows all other fields.
+	Trace tracing.Parent
 
 	// The next two fields are set only from level 8 on.
 
@@ -142,6 +144,7 @@ const (
 	traceBit   = sentBit + 1
 	stepBit    = traceBit + 1
 	waitBit    = stepBit + 1
+	contextBit = waitBit + 1
 )
 
 // present returns the bits of the fields that are not zero.
@@ -169,6 +172,8 @@ func (h *Head) present() (bits uint64) {
 	set(traceBit, h.Trace != "")
 	set(stepBit, h.Step != 0)
 	set(waitBit, h.Wait != "")
+	_, traceContext := h.Trace.Split()
+	set(contextBit, traceContext != "")
 	return bits
 }
 
@@ -208,14 +213,18 @@ func (h *Head) Append(dst []byte) []byte {
 			dst = binary.AppendUvarint(dst, n)
 		}
 	}
-	if h.Trace != "" {
-		dst = varint.AppendText(dst, string(h.Trace))
+	span, traceContext := h.Trace.Split()
+	if span != "" {
+		dst = varint.AppendText(dst, string(span))
 	}
 	if h.Step != 0 {
 		dst = binary.AppendUvarint(dst, h.Step)
 	}
 	if h.Wait != "" {
 		dst = varint.AppendText(dst, h.Wait)
+	}
+	if traceContext != "" {
+		dst = varint.AppendText(dst, string(traceContext))
 	}
 	return dst
 }
@@ -266,6 +275,9 @@ func ParseHead(data []byte) (h Head, ok bool) {
 	}
 	if has(waitBit) {
 		h.Wait = string(r.Text())
+	}
+	if has(contextBit) {
+		h.Trace += tracing.Parent(r.Text())
 	}
 
 	// Refuse what no release writes.

@@ -4,21 +4,40 @@ package tracing
 
 import (
 	"context"
+	"encoding/binary"
 	"strings"
 
 	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/baggage"
 	"go.opentelemetry.io/otel/codes"
 	"go.opentelemetry.io/otel/trace"
+
+	"github.com/sheaf-go/sheaf/internal/base/varint"
 )
 
-// Parent is a span, as a command or a call stores it: the 16 bytes of the trace id, and the 8 of the span
-// id. A sampled span has one more: 1 if what follows begins a trace of its own, or else 0. Release v0.5.0
-// ignores a parent without that byte. A parent is empty if there is no span.
+// Parent is a span with its W3C context, as a command or a call stores it. It is empty if there is no span.
+//
+//	size  field
+//	16    id of the trace
+//	8     id of the span
+//	1     the bits linked and unsampled; left out if only unsampled is set, and nothing follows
+//	1     the other flags of the span; this and the rest are left out if all are empty
+//	…     the tracestate, after its length as a varint
+//	…     the baggage
+//
+// Release v0.6.0 takes every parent of more than 24 bytes for a sampled one, and v0.5.0 ignores one of 24.
+// So a parent is stored in two parts; see [Parent.Split].
 type Parent string
 
 const (
-	spanAt = 16
-	linkAt = 24
+	spanAt  = 16
+	bitsAt  = 24
+	flagsAt = 25
+)
+
+const (
+	linked    = 1 << iota // what follows begins a trace of its own
+	unsampled             // the span is not exported
 )
 
 // Scope names the instrumentation.
@@ -32,17 +51,45 @@ func ParentIn(ctx context.Context) Parent {
 		return ""
 	}
 	traceID, spanID := span.TraceID(), span.SpanID()
-	if !span.IsSampled() {
-		return Parent(string(traceID[:]) + string(spanID[:]))
+	p := append(append(make([]byte, 0, 64), traceID[:]...), spanID[:]...)
+
+	// Both packages limit these texts as the W3C does.
+	flags := span.TraceFlags().WithSampled(false)
+	state, bag := span.TraceState().String(), baggage.FromContext(ctx).String()
+	hasMore := flags != 0 || state != "" || bag != ""
+	switch {
+	case span.IsSampled():
+		p = append(p, 0)
+	case hasMore:
+		p = append(p, unsampled)
 	}
-	return Parent(string(traceID[:]) + string(spanID[:]) + "\x00")
+	if hasMore {
+		p = append(varint.AppendText(append(p, byte(flags)), state), bag...)
+	}
+	return Parent(p)
+}
+
+// Split returns the part that releases up to v0.6.0 read, and the rest. Their sum is the parent again.
+func (p Parent) Split() (old, rest Parent) {
+	at := min(len(p), bitsAt)
+	if p.Sampled() {
+		at = flagsAt
+	}
+	return p[:at], p[at:]
 }
 
 // Exists reports whether it names a span.
-func (p Parent) Exists() bool { return len(p) >= linkAt }
+func (p Parent) Exists() bool { return len(p) >= bitsAt }
 
 // Sampled reports whether that span is exported.
-func (p Parent) Sampled() bool { return len(p) > linkAt }
+func (p Parent) Sampled() bool { return p.bits()&unsampled == 0 }
+
+func (p Parent) bits() byte {
+	if len(p) <= bitsAt {
+		return unsampled
+	}
+	return p[bitsAt]
+}
 
 // TraceID returns the bytes of that id; none without a sampled span, since nobody could look it up.
 func (p Parent) TraceID() string {
@@ -52,21 +99,32 @@ func (p Parent) TraceID() string {
 	return string(p[:spanAt])
 }
 
-// Linked returns the parent for a timer. That begins a new trace, or one that recurs would never end.
-// But a decision not to sample holds for timers too.
-func (p Parent) Linked() Parent {
-	if !p.Sampled() {
-		return p
-	}
-	return p[:linkAt] + "\x01"
-}
+// Linked returns the parent for a timer, of one that exists. A timer begins a new trace, or one that recurs
+// would never end. So it inherits neither the decision of the sampler, nor the tracestate or the baggage.
+func (p Parent) Linked() Parent { return p[:bitsAt] + Parent([]byte{p.bits() | linked}) }
 
 // Span returns the span, which must exist.
 func (p Parent) Span() trace.SpanContext {
-	c := trace.SpanContextConfig{TraceFlags: trace.TraceFlags(0).WithSampled(p.Sampled()), Remote: true}
+	span, _ := p.parse()
+	return span
+}
+
+// parse returns the span, and the text of the baggage.
+func (p Parent) parse() (_ trace.SpanContext, bag string) {
+	c := trace.SpanContextConfig{Remote: true}
 	copy(c.TraceID[:], p)
 	copy(c.SpanID[:], p[spanAt:])
-	return trace.NewSpanContext(c)
+	if len(p) > flagsAt {
+		c.TraceFlags = trace.TraceFlags(p[flagsAt])
+		texts := []byte(p[flagsAt+1:])
+		if size, n := binary.Uvarint(texts); n > 0 && size <= uint64(len(texts)-n) {
+			texts = texts[n:]
+			c.TraceState, _ = trace.ParseTraceState(string(texts[:size])) // empty after an error
+			bag = string(texts[size:])
+		}
+	}
+	c.TraceFlags = c.TraceFlags.WithSampled(p.Sampled())
+	return trace.NewSpanContext(c), bag
 }
 
 // Start begins the span of a turn or a try, for the entity with a key. The parent must exist.
@@ -74,10 +132,17 @@ func (p Parent) Start(
 	ctx context.Context, tracer trace.Tracer, name, key string, more ...attribute.KeyValue,
 ) (context.Context, trace.Span) {
 	options := []trace.SpanStartOption{trace.WithAttributes(append(more, Text("sheaf.entity", key))...)}
-	if !p.Sampled() || p[linkAt] == 0 {
-		ctx = trace.ContextWithSpanContext(ctx, p.Span())
-	} else {
-		options = append(options, trace.WithNewRoot(), trace.WithLinks(trace.Link{SpanContext: p.Span()}))
+	span, bag := p.parse()
+	switch {
+	case p.bits()&linked == 0:
+		ctx = trace.ContextWithSpanContext(ctx, span)
+	case p.Sampled():
+		options = append(options, trace.WithNewRoot(), trace.WithLinks(trace.Link{SpanContext: span}))
+	default:
+		options = append(options, trace.WithNewRoot()) // nobody could follow the link
+	}
+	if members, _ := baggage.Parse(bag); members.Len() > 0 {
+		ctx = baggage.ContextWithBaggage(ctx, members)
 	}
 	return tracer.Start(ctx, name, options...)
 }
