@@ -47,6 +47,12 @@ type Verdict struct {
 	Irreversible error
 	// Unchecked lists what the verdict assumes, since the check could not see it.
 	Unchecked []string
+	// Warnings lists what goes wrong for some callers, although the release may run.
+	//
+	// [Check] warns if entities keep replies for [AskOnce] that the release cannot read. A stored reply
+	// does not name its question, so there is no warning if another question of that kind could read it.
+	// The replies of a stream app have no declared type, and are not checked.
+	Warnings []string
 }
 
 // String returns the verdict as sentences, one in each line. "The release rolls" means that members
@@ -61,6 +67,9 @@ func (v Verdict) String() string {
 	}
 	if v.Irreversible != nil {
 		lines[1] = fmt.Sprint("it cannot be taken back: ", v.Irreversible)
+	}
+	for _, warning := range v.Warnings {
+		lines = append(lines, "warning: "+warning)
 	}
 	for _, assumed := range v.Unchecked {
 		lines = append(lines, "not checked: "+assumed)
@@ -83,7 +92,11 @@ func (a *description) verdictOn(ctx context.Context, store deploy.Store, cfg Con
 	if refusal != nil {
 		return Verdict{Refusal: refusal}, nil //nolint:nilerr // that is the verdict
 	}
-	err = a.judgeValues(ctx, store, p)
+	var replies *deploy.Replies
+	if a.extension != nil {
+		replies = deploy.NewReplies(a.extension.Misreads)
+	}
+	err = a.judgeValues(ctx, store, p, replies)
 	if err == nil {
 		err = a.judgeHolders(ctx, store, p, false)
 	}
@@ -95,6 +108,9 @@ func (a *description) verdictOn(ctx context.Context, store deploy.Store, cfg Con
 	}
 
 	var v Verdict
+	if replies != nil {
+		v.Warnings = replies.Warnings()
+	}
 	running := a.runningOn(rec, p, &v)
 	v.NeedsStop = a.needsStop(running, p, !alone && cfg.State.Discovery != backend.DiscoveryDynamic)
 	reached := level.Policy{Limit: cfg.State.Level, Alone: alone}.OfTerm(rec)
@@ -277,13 +293,18 @@ func withWayBack(refusal error, rec *backend.Record, p backend.Program) error {
 	return fmt.Errorf("%w; there is no way back to this program: %s", refusal, why)
 }
 
-// judgeValues converts each stored value for a program that was admitted, and keeps nothing.
-func (a *description) judgeValues(ctx context.Context, store deploy.Store, p backend.Program) error {
+// judgeValues converts each stored value for a program that was admitted, and keeps nothing. It also
+// shows the stored replies, unless that argument is nil.
+func (a *description) judgeValues(
+	ctx context.Context, store deploy.Store, p backend.Program, replies *deploy.Replies,
+) error {
 	rec := store.Record
 	if rec.Epoch == 0 {
 		return nil
 	}
-	return store.Show(ctx, a.typed.judge(rec.StateVersion, protocol.KeepsStates(rec, p)))
+	judge := a.typed.judge(rec.StateVersion, protocol.KeepsStates(rec, p))
+	judge.Replies = replies
+	return store.Show(ctx, judge)
 }
 
 // judgeEntities is judgeValues where [Open] needs it. Whether a release may lack a command or a step
@@ -292,5 +313,5 @@ func (a *description) judgeEntities(ctx context.Context, store deploy.Store, p b
 	if a.extension == nil || protocol.KeepsStates(store.Record, p) {
 		return nil
 	}
-	return a.judgeValues(ctx, store, p)
+	return a.judgeValues(ctx, store, p, nil)
 }

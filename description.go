@@ -67,6 +67,7 @@ type extensionOfAny struct {
 	Outputs  func(listed []Outlet) []Outlet
 	Validate func(version int, migrates bool) error
 	Reach    func() int
+	Misreads func(key string, answer []byte) error
 	Unused   error
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unsafe"
 
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/steps"
 )
 
@@ -16,7 +17,12 @@ import (
 // waits for a release that mends the fault.
 type panicked struct{ error }
 
-func (e *panicked) Unwrap() error { return e.error }
+func (e *panicked) Unwrap() error      { return e.error }
+func (*panicked) Is(target error) bool { return target == errkind.ErrFault }
+
+// IsBug implements [errkind.Panic]. A command that panics after a step keeps its hold, so its caller
+// never gets this error. One that lacks a level or a release is refused as an unknown command is.
+func (e *panicked) IsBug() bool { return !needsLaterRelease(e) }
 
 // runSafely runs a method under the safe rules. A panic then costs only this turn, and no restart
 // of the vnode.

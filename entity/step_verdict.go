@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/steps"
 )
@@ -74,11 +75,12 @@ func (t *Turn) verdict(err error) error {
 	last := &lastRefusal{error: err, warnings: t.steps.Warnings(true)}
 	switch {
 	case !errors.Is(err, ErrBusy):
+		last.error = t.markQuoted(err)
 	case t.steps.HadNoEffect():
 		last.mayYield = t.steps.MayYield(t.key)
 	default:
 		const text = "a cycle or a full queue has ended it after some of its steps: %v"
-		last.error = pastBusy{err}
+		last.error = errkind.MarkFault(pastBusy{err})
 		last.warnings = append(last.warnings, fmt.Sprintf(text, err))
 	}
 	return last

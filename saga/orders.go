@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
@@ -40,6 +41,6 @@ func (r run) failIfOrdered(err *error) {
 		return
 	}
 	if fault := recover(); fault != nil {
-		*err = fmt.Errorf("%w: it could not begin: %v", order, fault)
+		*err = errkind.MarkFault(fmt.Errorf("%w: it could not begin: %v", order, fault))
 	}
 }

@@ -105,6 +105,7 @@ var (
 // If the saga was undone, the error is [ErrUndone], and also its reason: [ErrCancelled], [ErrTimeout],
 // [entity.ErrGaveUp], or those of App.Errors that the failure of its step was. If it was not started, or
 // is removed already, the error is [entity.ErrNotFound]. Any other error says nothing about the saga.
+// [sheaf.Refusal] says whether a client may see the reason.
 // A [Start] that an entity has sent is found once the turn of that entity is durable.
 //
 // If that entity only sends a command to a further one, which starts the saga, wait for the saga
@@ -160,10 +161,11 @@ func awaitSent(ctx context.Context, in inside.Services) error {
 func (s *State) outcome() error {
 	var undone, abandoned error
 	if s.Status == Undone {
-		undone = fmt.Errorf("%w: %w", ErrUndone, &errkind.Error{Text: s.Failure, Kinds: s.Private.Kinds})
+		reason := &errkind.Error{Text: s.Failure, Kinds: s.Private.Kinds}
+		undone = errkind.Refusal{Err: fmt.Errorf("%w: %w", ErrUndone, reason)}
 	}
 	if x := s.find(isAbandoned); x != nil {
-		abandoned = fmt.Errorf("%w: %s", ErrAbandoned, x.Name)
+		abandoned = errkind.MarkFault(fmt.Errorf("%w: %s", ErrAbandoned, x.Name))
 	}
 	return errors.Join(undone, abandoned)
 }

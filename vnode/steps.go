@@ -2,6 +2,7 @@ package vnode
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 
@@ -248,7 +249,10 @@ func (a *actorCore) spentStep(id step.ID) error {
 	if unfit, is := x.last.(unfitStep); is { //nolint:errorlint // blameStep does not wrap it
 		return unfit.error
 	}
-	return a.poison.spent(x)
+	if err := a.poison.spent(x); err != nil {
+		return fmt.Errorf("%w", err) // no errkind.Panic, since the other steps of the turn count
+	}
+	return nil
 }
 
 // pendingWake returns the wake-up of the current key, or the one that runs.

@@ -36,3 +36,6 @@ func Unanswered(ctx context.Context, err error) error { return ingest.Unanswered
 
 // OnTaken is [ingest.OnTaken] for a bridge.
 func OnTaken(ctx context.Context, taken func()) context.Context { return ingest.OnTaken(ctx, taken) }
+
+// ForClients is [ingest.ForClients] for package web.
+func ForClients(ctx context.Context) context.Context { return ingest.ForClients(ctx) }

@@ -122,6 +122,9 @@ type Extension[I, K, E, S any] struct {
 	Migrate func(Release[S]) (Migration[S], error)
 	// Reach returns the version since which no kind, command or request needs a step.
 	Reach func() int
+	// Misreads returns why no question of the entity with a key can read a stored reply; nil if one can.
+	// The key is empty if the entity is gone.
+	Misreads func(key string, answer []byte) error
 
 	// Strict says that the app is one of entity.NewApp, whose rejected commands fail a test.
 	Strict bool

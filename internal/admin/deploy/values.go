@@ -24,6 +24,8 @@ type Judge struct {
 	State func(key, value []byte) error
 	Sent  func(event []byte) error // nil if their type says all
 
+	Replies *Replies // takes the replies that are stored for repeated requests; may be nil
+
 	OnlyWaking bool // the judge needs only the states with a wake-up, which may spare most of a table
 }
 
@@ -122,6 +124,11 @@ func (h *hearing) hear(ctx context.Context, rec *backend.Record) error {
 }
 
 func (h *hearing) slice(ctx context.Context, s *backend.RestoredSlice) error {
+	if replies := h.judge.Replies; replies != nil {
+		if err := replies.take(s.Deltas); err != nil {
+			return err
+		}
+	}
 	if !h.judge.OnlyWaking {
 		return delta.Fold(s.Deltas, h.state)
 	}

@@ -20,7 +20,8 @@ func (e *Error) Is(target error) bool {
 	return slices.Contains(e.Kinds, xxh3.HashString(target.Error()))
 }
 
-// Portable returns what another process learns of an error: its text, and which of the declared errors it is.
+// Portable returns what another process learns of an error: its text, which of the declared errors it
+// is, and whether it is [ErrFault].
 func Portable(err error, declared []error) error {
 	if err == nil {
 		return nil
@@ -30,6 +31,9 @@ func Portable(err error, declared []error) error {
 		if errors.Is(err, kind) {
 			e.Kinds = append(e.Kinds, xxh3.HashString(kind.Error()))
 		}
+	}
+	if errors.Is(err, ErrFault) {
+		return e.AsFault()
 	}
 	return e
 }

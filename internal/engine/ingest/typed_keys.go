@@ -3,6 +3,7 @@ package ingest
 import (
 	"fmt"
 
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/partition/receipt"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -77,7 +78,9 @@ func keyPanic(err *error) {
 	}
 }
 
-func keyPanicked(value any) error { return fmt.Errorf("the key function panicked: %v", value) }
+func keyPanicked(value any) error {
+	return errkind.MarkFault(fmt.Errorf("the key function panicked: %v", value))
+}
 
 // contentsOf returns the content of a request for each hash of its keys, if its sender has named
 // none and the app can derive one. Otherwise it returns nil.

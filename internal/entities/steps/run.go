@@ -36,6 +36,8 @@ type Run struct {
 	started size    // of all that the method has started, also in vain
 	fault   error   // keeps the command from going on, whatever the method returns
 
+	watched []*watchedFault // see faults.go
+
 	replays  bool // an earlier run has come this far
 	frontier int  // index of the step for which the run before has waited
 

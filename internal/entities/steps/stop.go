@@ -140,7 +140,11 @@ func (o *Outcome) afterAbort(why *errkind.Error) *errkind.Error {
 }
 
 func (o *Outcome) joined(why *errkind.Error, kinds []uint64) *errkind.Error {
-	return &errkind.Error{Text: fmt.Sprintf("%v (the step has failed: %v)", why, o.Failure), Kinds: kinds}
+	both := &errkind.Error{Text: fmt.Sprintf("%v (the step has failed: %v)", why, o.Failure), Kinds: kinds}
+	if o.Failure.Is(errkind.ErrFault) || o.Failure.Is(extension.ErrBusy) {
+		return both.AsFault() // it has the text of that failure
+	}
+	return both
 }
 
 // MarkCompensations gives that flag to the steps of a hold that a run has started within Turn.Compensate.

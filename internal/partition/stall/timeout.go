@@ -3,10 +3,12 @@ package stall
 import (
 	"errors"
 	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 )
 
 // ErrTimeout is the reason why an event or a wake-up is rejected whose turn has not returned in time.
-var ErrTimeout = errors.New("a turn has not returned within App.TurnTimeout")
+var ErrTimeout = errkind.MarkFault(errors.New("a turn has not returned within App.TurnTimeout"))
 
 // abandoned is the bit of a count of turns that says that the actor must not go on.
 const abandoned = 1 << 63

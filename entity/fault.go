@@ -1,0 +1,58 @@
+package entity
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/inside"
+)
+
+// This file marks the errors of calls and cycles as faults, so that [sheaf.Refusal] keeps their texts
+// from clients. The mark follows an error through steps, sagas, members and receipts. Panics get it in
+// run_panic.go.
+
+// libraryErrors returns the errors that every app with these parts declares, before its own.
+func (l *listing) libraryErrors() []error {
+	return append([]error{ErrUnknownCommand, ErrSchedule, sheaf.ErrLevel, ErrBusy}, l.errors...)
+}
+
+// ownErrors returns App.Errors as the program has set it.
+func (l *listing) ownErrors(app *extension.Settings) []error {
+	return app.Errors[min(len(l.libraryErrors()), len(app.Errors)):]
+}
+
+// failureOfCall returns the error in the outcome of a call; nil if it has a result. It is a fault unless
+// the function has ended the call with an error that the program lists.
+func (v *visit) failureOfCall(outcome *pending.Head) *errkind.Error {
+	if outcome.Form == pending.Result {
+		return nil
+	}
+	failure := cmp.Or(outcome.Failure, &errkind.Error{Text: outcome.Result})
+	isListed := slices.ContainsFunc(v.list.ownErrors(v.host.Settings()), failure.Is)
+	if failure.Is(inside.ErrStopped) || isListed && outcome.Form == pending.Failure {
+		return failure
+	}
+	return failure.AsFault()
+}
+
+// hidesText reports whether no client may see the error of a step. That of a cycle names other entities.
+func hidesText(err error) bool { return errors.Is(err, errkind.ErrFault) || errors.Is(err, ErrBusy) }
+
+// markQuoted returns the error of a method with steps. It is a fault if it has the text of one, as after
+// fmt.Errorf with %v.
+func (t *Turn) markQuoted(err error) error {
+	text := fmt.Sprint(err) // survives an Error method that panics
+	isListed := slices.ContainsFunc(t.list.ownErrors(t.host.Settings()), func(listed error) bool {
+		return listed.Error() == text
+	})
+	if !isListed && t.steps.IsFaultQuoted(text) {
+		return errkind.MarkFault(err)
+	}
+	return err
+}
