@@ -16,7 +16,7 @@ func (in *Instance) AwaitRecord(
 	if look() {
 		return rec, nil
 	}
-	err = in.local.Process.GaveUp(ctx, in.local.Process.Await(ctx, look))
+	err = in.local.Process.RequestGaveUp(ctx, in.local.Process.Await(ctx, look))
 	return rec, err
 }
 
