@@ -4,7 +4,8 @@
 // [Tell] and [Ask] do so for entities. A handler responds once its events are durable.
 //
 // A request with the header Idempotency-Key is applied once, and each repeat gets the same response (see
-// [sheaf.AskOnce]). The handlers authenticate nobody: wrap them in your own middleware.
+// [sheaf.AskOnce]). [Guard] gives a route a hook that authenticates its requests. [Serve] shuts a server
+// down while requests wait.
 //
 // A [Webhook] is a sink that posts each message with such a key, which it makes from the message's position.
 //
@@ -30,6 +31,11 @@
 //
 // An error has the content type application/problem+json. After no response, or a status of 500 or
 // more without one of this package's codes, assume that the event may have been applied.
+//
+// A client sees the text of an error only if that is a [sheaf.Refusal], an error of Config.Decode, or one
+// of [Refuse]. Any other goes to Config.Logger, and the response has the id of that line. If a panic, a
+// failed call, a cycle or a time-out has ended a command, the code is fault: its turn was undone, but its
+// steps stay. [Config.WriteError] does the same for your own handlers.
 //
 // The code is unavailable if Config.Decode reports a temporary failure, if Config.Caller panics, or
 // if the body of a request with a key arrives incomplete. An earlier attempt may then have been

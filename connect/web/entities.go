@@ -5,8 +5,10 @@ import (
 	"errors"
 	"mime"
 	"net/http"
+	"reflect"
 	"strings"
 
+	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 )
@@ -17,12 +19,12 @@ import (
 //
 // A command that the app does not list gets status 501, and one that meets [entity.ErrBusy] gets 503.
 func Ask[Q entity.Question[S, R], S, R any](in Instance[string, entity.Event], c Config[entity.Event]) http.Handler {
-	return Questions[R](in, withCommands(c, entity.Asking[S, R, Q]))
+	return newEntityHandler[R](in, c, formOfCommands(entity.Asking[S, R, Q]))
 }
 
 // Tell is [Ask] for a command without a reply. It responds with 204.
 func Tell[C entity.Command[S], S any](in Instance[string, entity.Event], c Config[entity.Event]) http.Handler {
-	return Events(in, withCommands(c, entity.Telling[S, C]))
+	return newEntityHandler[sheaf.Ignored](in, c, formOfCommands(entity.Telling[S, C]))
 }
 
 var (
@@ -30,7 +32,9 @@ var (
 	errNotJSON = errors.New("send the header Content-Type: application/json")
 )
 
-func withCommands[C any](c Config[entity.Event], to func(id string, command C) entity.Event) Config[entity.Event] {
+func newEntityHandler[R any](
+	in Instance[string, entity.Event], c Config[entity.Event], f form[entity.Event],
+) http.Handler {
 	status := c.Status
 	c.Status = func(refusal error) int {
 		switch {
@@ -42,22 +46,32 @@ func withCommands[C any](c Config[entity.Event], to func(id string, command C) e
 		return http.StatusUnprocessableEntity
 	}
 	if c.Decode != nil {
-		return c
+		f = formOfEvents(c.Decode)
 	}
-	c.Decode = func(r *http.Request, body []byte) (e entity.Event, err error) {
+	return newHandler[R](in, c, f)
+}
+
+// formOfCommands returns the form of a route whose path names the entity, and whose body is the command.
+func formOfCommands[C any](to func(id string, command C) entity.Event) form[entity.Event] {
+	decode := func(r *http.Request, body []byte) (_ any, err error) {
 		media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 		if r.Method == http.MethodPost && !strings.Contains(media, "json") {
-			return e, errNotJSON // a browser asks the server before it sends any other method to another site
+			return nil, errNotJSON // a browser asks the server before it sends any other method to another site
 		}
-		id := r.PathValue("id")
-		if id == "" {
-			return e, errNoID
+		if r.PathValue("id") == "" {
+			return nil, errNoID
 		}
 		var command C
 		if body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff"))); len(body) > 0 {
 			command, err = protovalue.FromStrictJSON[C](body)
 		}
-		return to(id, command), err
+		return &command, err
 	}
-	return c
+	return form[entity.Event]{
+		command: reflect.TypeFor[*C](),
+		decode:  decode,
+		event:   func(id string, command any) entity.Event { return to(id, *command.(*C)) },
+		usesID:  true,
+		anyBody: true,
+	}
 }

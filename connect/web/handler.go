@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -13,12 +14,16 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
 // Config holds the options of a handler. The zero Config works. A size or time that is not positive stands for its default.
 type Config[E any] struct {
-	// Decode makes an event of a body of any type, or of one line of application/x-ndjson. Its error or panic goes to the client with status
-	// 400, but a [sheaf.ErrTryAgain] makes the status 503. By default the body is JSON without unknown fields, and an array holds several events.
+	// Decode makes an event of a body of any type, or of one line of application/x-ndjson. Its error goes
+	// to the client with status 400, but a [sheaf.ErrTryAgain] makes the status 503, and a panic 500. By
+	// default the body is JSON without unknown fields, and an array holds several events.
+	//
+	// Decode replaces the checks of the Content-Type and of unknown fields. To authenticate, use [Guard].
 	Decode func(r *http.Request, body []byte) (E, error)
 	// MaxBody is the largest body in bytes; default 1 MiB.
 	MaxBody int64
@@ -30,12 +35,14 @@ type Config[E any] struct {
 	// RequireKey refuses requests without an Idempotency-Key.
 	RequireKey bool
 	// Caller names the sender of a request, so that nobody gets a reply with another sender's key.
-	// The name is not passed to the event. By default all callers share their keys.
+	// The name is not passed to the event. By default all callers share their keys, unless the hook of
+	// [Guard] names a user.
 	Caller func(*http.Request) string
 	// Status returns the HTTP status for an error of the update, from 400 to 599; any other number means 422. List the errors that it looks for
-	// in [sheaf.App].Errors.
+	// in [sheaf.App].Errors. It also gets the faults of the server, for which any number below 500 means 500.
 	Status func(refusal error) int
-	// Logger gets the reasons of responses with status 500 and 503, which clients do not. Default: silent.
+	// Logger gets the reasons of responses with status 500 and 503, which clients do not, each with the id
+	// that its response has. Default: the ErrorLog of the http.Server, or else the standard logger.
 	Logger *zap.Logger
 }
 
@@ -52,54 +59,68 @@ func Events[K sheaf.Key, E any](in Instance[K, E], c Config[E]) http.Handler {
 
 // Questions returns a handler that takes events, and responds with what their updates passed to [sheaf.Answer], as JSON. Make each handler
 // once: it has a producer of its own, which closes with the instance.
+//
+// If a request gets no response in time and is then rejected, Status.Rejected counts it. The instance's
+// Flush and Close do not report it, since any client could then make them fail.
 func Questions[A any, K sheaf.Key, E any](in Instance[K, E], c Config[E]) http.Handler {
-	c.MaxBody, c.Timeout, c.Keep = cmp.Or(max(c.MaxBody, 0), 1<<20), cmp.Or(max(c.Timeout, 0), 30*time.Second), max(c.Keep, 0)
-	c.Logger = cmp.Or(c.Logger, zap.NewNop())
-	name := fmt.Sprintf("http/%s/%d", in.Status().Member.Instance, handlers.Add(1))
-	return &handler[A, K, E]{config: c, in: in, name: name, opening: make(chan struct{}, 1)}
+	return newHandler[A](in, c, formOfEvents(c.Decode))
+}
+
+func newHandler[A any, K sheaf.Key, E any](in Instance[K, E], c Config[E], f form[E]) http.Handler {
+	c.MaxBody = cmp.Or(max(c.MaxBody, 0), 1<<20)
+	c.Timeout = cmp.Or(max(c.Timeout, 0), 30*time.Second)
+	c.Keep = max(c.Keep, 0)
+	return &handler[A, K, E]{
+		reader:  reader[E]{c, f, policy{c.Status, c.Logger}},
+		in:      in,
+		name:    fmt.Sprintf("http/%s/%d", in.Status().Member.Instance, handlers.Add(1)),
+		opening: make(chan struct{}, 1),
+	}
 }
 
 // handlers numbers the producers, so that they have the same names after a restart, and none fences another.
 var handlers atomic.Int64 //nolint:gochecknoglobals // handlers know nothing of each other
 
 type handler[A any, K sheaf.Key, E any] struct {
-	config   Config[E]
+	reader   reader[E]
 	in       Instance[K, E]
 	name     string
 	opening  chan struct{}                        // a lock whose wait can end
 	producer atomic.Pointer[sheaf.Producer[K, E]] // nil at first, and after it was fenced
 }
 
-func (h *handler[A, K, E]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	req, wrong := h.config.read(w, r)
-	if wrong != nil {
-		h.log(r, wrong)
-		wrong.write(w)
+func (h *handler[A, K, E]) ServeHTTP(w http.ResponseWriter, r *http.Request) { h.serve(w, r, nil) }
+
+// commandType implements [commandRoute].
+func (h *handler[A, K, E]) commandType() reflect.Type { return h.reader.form.command }
+
+// serve implements [commandRoute].
+func (h *handler[A, K, E]) serve(w http.ResponseWriter, r *http.Request, guard hook) {
+	p := h.reader.policy
+	if _, isRead := guardedID(r); isRead {
+		p.write(w, r, p.fault(errHiddenRoute))
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), h.config.Timeout)
-	defer cancel()
-	results := make([]result, 0, len(req.events))
-	for _, o := range h.ask(ctx, req) {
-		results = append(results, resultOf(o, h.config.Status))
+	req, wrong := h.reader.read(w, r, guard)
+	if wrong != nil {
+		p.write(w, r, wrong)
+		return
 	}
-	if i := slices.IndexFunc(results, func(x result) bool { return x.busy != nil }); i >= 0 {
-		h.config.Logger.Info("an entity is busy", zap.String("path", r.URL.Path), zap.Error(results[i].busy))
-	}
-	if fault := worstFault(results); fault != nil {
-		h.log(r, fault)
-		fault.write(w)
-	} else if req.several {
-		writeAll(w, results)
-	} else {
-		results[0].write(w)
-	}
-}
 
-// log records a fault of the server, whose reason the client does not get.
-func (h *handler[A, K, E]) log(r *http.Request, of *result) {
-	if of.cause != nil {
-		h.config.Logger.Warn("a request has failed", zap.String("path", r.URL.Path), zap.Int("status", of.Status), zap.Error(of.cause))
+	ctx, cancel := context.WithTimeout(r.Context(), h.reader.config.Timeout)
+	defer cancel()
+	results := make([]*result, 0, len(req.events))
+	for _, o := range h.ask(ctx, req) {
+		results = append(results, resultOf(o, p))
+	}
+	p.logAll(r, results)
+	switch whole := resultOfWhole(results); {
+	case whole != nil:
+		whole.write(w)
+	case req.several:
+		writeAll(w, results)
+	default:
+		results[0].write(w)
 	}
 }
 
@@ -126,7 +147,7 @@ func (h *handler[A, K, E]) open(ctx context.Context) (p *sheaf.Producer[K, E], e
 		return nil, fmt.Errorf("open producer %s: %w", h.name, ctx.Err())
 	}
 	if p = h.producer.Load(); p == nil {
-		p, err = h.in.Producer(ctx, h.name)
+		p, err = h.in.Producer(inside.ForClients(ctx), h.name)
 		h.producer.Store(p)
 	}
 	return p, err

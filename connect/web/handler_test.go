@@ -154,8 +154,9 @@ func TestFailingFunctionOfTheUserCostsOneRequest(t *testing.T) {
 			Caller: func(r *http.Request) string { return r.Header["User"][0] },
 			Status: func(error) int { panic("oops") },
 		})
-		post(t, h, "", `400 {"status":400,"code":"invalid","detail":"event 1: the decoder panicked`)
-		post(t, h, "later", `503 {"status":503,"code":"unavailable","detail":"the request does not count: send it again later"}`)
+		post(t, h, "", `500 {"status":500,"code":"fault"`)
+		const later = `"detail":"the request does not count: send it again later","id":"`
+		post(t, h, "later", `503 {"status":503,"code":"unavailable",`+later)
 		post(t, h, "d", `503 {"status":503,"code":"unavailable"`, key, "a")
 		post(t, h, "a", `422 {"status":422,"code":"refused"`)
 		post(t, h, "c", "204")

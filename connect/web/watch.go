@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"log"
 	"net/http"
 	"sync"
 	"time"
@@ -41,7 +40,7 @@ const (
 // open, and has the state again once the view has caught up.
 //
 // The ErrorLog gets at most one line in ten seconds. Closing the view or the instance ends all
-// streams.
+// streams, and so does the shutdown of [Serve]. To say who may watch an entity, use [Guard].
 func Watch[S, U, M any](v *entity.View[U], show func(*S) M) http.Handler {
 	return &watchHandler[S]{
 		watch:  func(ctx context.Context, id string) iter.Seq[*S] { return entity.Watch[S](ctx, v, id) },
@@ -79,13 +78,17 @@ func (h *watchHandler[S]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		invalid(http.StatusBadRequest, errNoID.Error()).write(w)
 		return
 	}
+	if admitted, isGuarded := guardedID(r); isGuarded && admitted != id {
+		policy{}.writeError(w, r, errHiddenRoute)
+		return
+	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back
 	if r.Method == http.MethodHead {
 		return // its client reads no body, and sends its next request on this connection
 	}
-	ctx, cancel := context.WithCancel(r.Context())
+	ctx, cancel := streamContext(r)
 	defer cancel()
 	watch, states := h.watch(ctx, id), make(chan *S)
 	go func() {
@@ -194,10 +197,5 @@ func (h *watchHandler[S]) log(r *http.Request, why error) {
 		return
 	}
 	h.logged = time.Now()
-	to := log.Default()
-	server, _ := r.Context().Value(http.ServerContextKey).(*http.Server)
-	if server != nil && server.ErrorLog != nil {
-		to = server.ErrorLog
-	}
-	to.Printf("web.Watch cannot show %.200q: %.1000q", r.URL.Path, why)
+	errorLogOf(r).Printf("web.Watch cannot show %.200q: %.1000q", r.URL.Path, why)
 }

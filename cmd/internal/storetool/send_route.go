@@ -123,6 +123,7 @@ type webProblem struct {
 	Status int
 	Code   string
 	Detail string
+	ID     string
 }
 
 // problemIn returns the problem in a response; the zero value if it has none.
@@ -146,6 +147,8 @@ func replyOf(status int, media string, body []byte) reply {
 	switch {
 	case p.Code == "refused":
 		return reply{refused, p.Detail, false}
+	case p.Code == "fault":
+		return reply{refused, "the program has failed, and its log has the reason under the id " + p.ID, false}
 	case p.Code == "key_reused":
 		return reply{invalid, "it was sent before with other bytes, or to another path, and may have counted then: " +
 			"if it has not, send its event as a line of its own", false}

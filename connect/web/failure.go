@@ -1,0 +1,168 @@
+package web
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"log"
+	"net/http"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/base/safely"
+)
+
+// This file decides what a client learns of an error, for all routes and for the program's own handlers.
+// A response has the text of an error only if that is a [sheaf.Refusal], or one of [Refuse]. Any other
+// error goes to the log, and the client gets the id of that line.
+
+// WriteError responds to an error of your own handler, as the handlers of this package do:
+//
+//   - The error of [Refuse] gets its status, and a [sheaf.Refusal] gets 422 or that of c.Status. The client
+//     sees their texts.
+//   - [entity.ErrNotFound] gets 404.
+//   - A time-out, a shutdown and an unknown outcome get 503, and any other error gets 500. The client sees
+//     only an id, and c.Logger gets the error with that id.
+//
+// A nil error counts as a fault of the handler.
+func (c Config[E]) WriteError(w http.ResponseWriter, r *http.Request, err error) {
+	policy{c.Status, c.Logger}.writeError(w, r, err)
+}
+
+// Refuse returns the error with which the hook of [Guard] turns a request away, such as 401 or 403. The
+// client gets the status, the code denied, and the text. A status outside 400 to 599 means 403.
+func Refuse(status int, text string) error {
+	if status < 400 || status > 599 {
+		status = http.StatusForbidden
+	}
+	return &denial{status, text}
+}
+
+type denial struct {
+	status int
+	text   string
+}
+
+func (d *denial) Error() string { return d.text }
+
+// policy is the part of a [Config] that concerns errors.
+type policy struct {
+	status func(refusal error) int // may be nil
+	logger *zap.Logger             // may be nil
+}
+
+var errNil = errors.New("WriteError was called without an error")
+
+func (p policy) writeError(w http.ResponseWriter, r *http.Request, err error) {
+	if err == nil {
+		err = errNil
+	}
+	p.write(w, r, p.resultOfError(r, err))
+}
+
+// resultOfError is for an error that the program has passed to this package.
+func (p policy) resultOfError(r *http.Request, err error) *result {
+	if x := p.resultOfRejection(err); x != nil {
+		return x
+	}
+	isFault := errors.Is(err, errkind.ErrFault)
+	denied, isDenied := errors.AsType[*denial](err)
+	switch {
+	case errors.Is(err, sheaf.ErrAnswerType), errors.Is(err, sheaf.ErrNoAnswer):
+		return badAnswer(err)
+	case errors.Is(err, sheaf.ErrMayCount):
+		return unknown(err)
+	case isDenied && !isFault:
+		return &result{Status: denied.status, Code: "denied", Detail: denied.text}
+	case errors.Is(err, entity.ErrNotFound) && !isFault:
+		return &result{Status: http.StatusNotFound, Code: "not_found", Detail: entity.ErrNotFound.Error()}
+	case errkind.IsTemporary(err), errors.Is(err, sheaf.ErrClosed), r.Context().Err() != nil:
+		return unavailable(r, err)
+	}
+	return p.fault(err)
+}
+
+// resultOfRejection returns nil unless an error says that an event or a saga has ended without success.
+func (p policy) resultOfRejection(err error) *result {
+	if refusal := sheaf.Refusal(err); refusal != nil {
+		if errors.Is(refusal, sheaf.ErrIDReused) {
+			const detail = "this " + keyHeader + " was used for another request: take a new one"
+			return &result{Status: http.StatusUnprocessableEntity, Code: "key_reused", Detail: detail}
+		}
+		status := cmp.Or(p.statusOf(refusal), http.StatusUnprocessableEntity)
+		return &result{Status: status, Code: "refused", Detail: refusal.Error()}
+	}
+	rejected, isRejected := errors.AsType[*sheaf.RefusedError](err)
+	switch {
+	case !isRejected:
+		return nil
+	case errors.Is(err, entity.ErrBusy):
+		return &result{
+			Status: http.StatusServiceUnavailable, Code: "unavailable", cause: rejected.Err, busy: true,
+			Detail: "the entity is busy, so this attempt was not applied: send it again",
+		}
+	case errors.Is(err, sheaf.ErrMayCount):
+		return nil
+	}
+	return p.fault(rejected.Err)
+}
+
+// fault returns the result of an error that the program has not meant for the client. Config.Status may
+// choose among the statuses of the server, as 504 for entity.ErrGaveUp.
+func (p policy) fault(cause error) *result {
+	return &result{
+		Status: max(p.statusOf(cause), http.StatusInternalServerError), Code: "fault", cause: cause,
+		Detail: "the server has failed, and its log has the reason under this id",
+	}
+}
+
+// statusOf returns 0 unless Config.Status names the status of an error.
+func (p policy) statusOf(err error) int {
+	if p.status == nil {
+		return 0
+	}
+	call := func(err error) (int, error) { return p.status(err), nil }
+	status, _ := safely.Call("Config.Status", call, err) // 0 after a panic
+	if status < 400 || status > 599 {
+		return 0
+	}
+	return status
+}
+
+// write responds with one result.
+func (p policy) write(w http.ResponseWriter, r *http.Request, x *result) {
+	p.log(r, x)
+	x.write(w)
+}
+
+// log writes the cause of a result, if it has one, and gives the result the id of that line.
+func (p policy) log(r *http.Request, x *result) {
+	if x.cause == nil {
+		return
+	}
+	x.ID = rand.Text()
+	level, message := zapcore.WarnLevel, "a request has failed"
+	if x.busy {
+		level, message = zapcore.InfoLevel, "an entity is busy"
+	}
+	if p.logger == nil {
+		const line = "web: %s: id %s, status %d, path %.200q: %.4000q"
+		errorLogOf(r).Printf(line, message, x.ID, x.Status, r.URL.Path, x.cause)
+		return
+	}
+	p.logger.Log(level, message,
+		zap.String("id", x.ID), zap.String("path", r.URL.Path), zap.Int("status", x.Status), zap.Error(x.cause))
+}
+
+// errorLogOf returns where the server of a request logs the panic of a handler.
+func errorLogOf(r *http.Request) *log.Logger {
+	server, _ := r.Context().Value(http.ServerContextKey).(*http.Server)
+	if server != nil && server.ErrorLog != nil {
+		return server.ErrorLog
+	}
+	return log.Default()
+}

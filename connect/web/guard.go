@@ -1,0 +1,142 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"reflect"
+
+	"github.com/sheaf-go/sheaf/internal/base/safely"
+)
+
+// Guard returns a route that first passes each request to a hook, which authenticates it. The route is one
+// of this package, or a handler of your own that reads. The hook can do three things:
+//
+//   - Refuse the request, with the error of [Refuse]. Other errors are treated as by [Config.WriteError].
+//   - Change the id, which is the wildcard {id} of the path, as to a tenant's "acme/17". Your own handler
+//     gets the new id from PathValue.
+//   - Change the command, as to set its field User. The route has decoded it with all its checks.
+//
+// The hook returns the name of the user. Each user has idempotency keys of their own, as with
+// Config.Caller, so the name must be unique among all tenants.
+//
+// C is a pointer to the route's command, or to the event of [Events], [Questions] or Config.Decode. In
+// those three the event names its own key, so there the hook must not change the id. C may also be an
+// interface, so that one hook serves many routes. Routes without a command, such as [Watch], need an
+// interface, and pass nil. If a body has several events, the hook runs for each before any is applied. For
+// a watch it runs once, so give the request's context a deadline if sessions end.
+//
+// Put Guard directly around the route, and your middleware around both. Guard panics if C does not fit the
+// route, and if that is a ServeMux, which would set the id anew.
+func Guard[C any](
+	route http.Handler, hook func(r *http.Request, id *string, command C) (user string, err error),
+) http.Handler {
+	mustFit(route, reflect.TypeFor[C](), hook != nil)
+	g := &guarded{route: route}
+	g.hook = func(r *http.Request, id *string, command any) (string, error) {
+		typed, _ := command.(C) // nil without a command
+		return hook(r, id, typed)
+	}
+	if inner, is := route.(*guarded); is {
+		g.route, g.hook = inner.route, g.hook.then(inner.hook)
+	}
+	return g
+}
+
+// mustFit panics unless a hook for some type of command can guard a route. Like a ServeMux with a wrong
+// pattern, it stops the program at its start, before a request could get past the hook.
+func mustFit(route http.Handler, takes reflect.Type, hasHook bool) {
+	if inner, is := route.(*guarded); is {
+		route = inner.route
+	}
+	_, isMux := route.(*http.ServeMux)
+	commands, hasCommands := route.(commandRoute)
+	switch {
+	case route == nil || !hasHook:
+		panic("web.Guard: the route or the hook is nil")
+	case isMux:
+		panic("web.Guard: a ServeMux would undo the hook's change of the id: guard each of its routes")
+	case !hasCommands && takes.Kind() != reflect.Interface:
+		panic(fmt.Sprintf("web.Guard: the hook takes %v, but the route has no command: let the hook take any, "+
+			"or put Guard directly around the handler of package web", takes))
+	case hasCommands && !holds(takes, commands.commandType()):
+		panic(fmt.Sprintf("web.Guard: the hook takes %v, but the route passes %v", takes, commands.commandType()))
+	}
+}
+
+// holds reports whether a type assertion to one type succeeds for a value of another.
+func holds(asserted, actual reflect.Type) bool {
+	return asserted == actual || asserted.Kind() == reflect.Interface && actual.Implements(asserted)
+}
+
+// commandRoute is a handler that decodes commands or events, and runs the hook itself.
+type commandRoute interface {
+	commandType() reflect.Type
+	serve(w http.ResponseWriter, r *http.Request, guard hook)
+}
+
+// hook is that of [Guard], for any command.
+type hook func(r *http.Request, id *string, command any) (user string, err error)
+
+// then returns a hook that runs h, and then another.
+func (h hook) then(next hook) hook {
+	return func(r *http.Request, id *string, command any) (string, error) {
+		first, err := h(r, id, command)
+		if err != nil {
+			return "", err
+		}
+		second, err := next(r, id, command)
+		return cmp.Or(second, first), err
+	}
+}
+
+// Mistakes of the program after which a request would get past its hook. They fail the request.
+var (
+	errUnusedID = errors.New("the hook of web.Guard has changed the id, but the event of this route " +
+		"names its own key: change the event instead")
+	errHiddenRoute = errors.New("another handler lies between web.Guard and this route, so the hook " +
+		"does not protect it: put Guard directly around the route")
+)
+
+// admit runs the hook for a route that uses the id, or not.
+func (h hook) admit(r *http.Request, id *string, command any, usesID bool) (user string, err error) {
+	defer safely.Recover("the hook of web.Guard", &err)
+	given := *id
+	user, err = h(r, id, command)
+	if err == nil && *id != given && !usesID {
+		return "", errUnusedID
+	}
+	return user, err
+}
+
+// guarded is a route with its hook.
+type guarded struct {
+	route http.Handler
+	hook  hook
+}
+
+func (g *guarded) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if commands, is := g.route.(commandRoute); is {
+		commands.serve(w, r, g.hook)
+		return
+	}
+	id := r.PathValue("id")
+	if _, err := g.hook.admit(r, &id, nil, true); err != nil {
+		policy{}.writeError(w, r, err)
+		return
+	}
+	r = r.Clone(context.WithValue(r.Context(), guardedKey{}, id)) // a shallow copy shares the wildcards
+	r.SetPathValue("id", id)
+	g.route.ServeHTTP(w, r)
+}
+
+type guardedKey struct{}
+
+// guardedID returns the id with which a guard has passed a request to a route without commands; false if
+// none has.
+func guardedID(r *http.Request) (id string, is bool) {
+	id, is = r.Context().Value(guardedKey{}).(string)
+	return id, is
+}

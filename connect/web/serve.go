@@ -1,0 +1,74 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"time"
+)
+
+// lastWords is how long a request has to write its response after its context has ended.
+const lastWords = 2 * time.Second
+
+var errShutdown = fmt.Errorf("the server shuts down: %w", context.Canceled)
+
+// Serve runs a server on a listener until ctx ends, and then shuts it down, although requests may still
+// wait and browsers watch:
+//
+//  1. It accepts no more requests, and ends the streams of [Watch]. Browsers connect again by themselves.
+//  2. After grace it ends the contexts of the requests that still run. The routes of this package and
+//     [Config.WriteError] then respond with 503 and Retry-After.
+//  3. Two seconds later it closes the connections that are left, such as those of stalled clients.
+//
+// Close the instance after Serve has returned. Serve returns nil after such a shutdown, and otherwise the
+// error with which the server has stopped. It sets the server's BaseContext, on top of one that you have
+// set. For TLS, pass a listener of package crypto/tls.
+func Serve(ctx context.Context, server *http.Server, listener net.Listener, grace time.Duration) error {
+	base := context.Background()
+	if server.BaseContext != nil {
+		base = server.BaseContext(listener)
+	}
+	requests, endRequests := context.WithCancelCause(context.WithValue(base, servingKey{}, ctx))
+	defer endRequests(errShutdown)
+	server.BaseContext = func(net.Listener) context.Context { return requests }
+
+	stopped := make(chan error, 1)
+	go func() { stopped <- server.Serve(listener) }()
+	select {
+	case err := <-stopped:
+		return err
+	case <-ctx.Done():
+	}
+
+	grace = max(grace, 0)
+	impatience := time.AfterFunc(grace, func() { endRequests(errShutdown) })
+	defer impatience.Stop()
+	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace+lastWords)
+	defer cancel()
+	if server.Shutdown(limit) != nil {
+		_ = server.Close() // a client that does not read its response is no failure of the program
+	}
+	if err := <-stopped; !errors.Is(err, http.ErrServerClosed) {
+		return err // the listener has failed just before
+	}
+	return nil
+}
+
+type servingKey struct{}
+
+// streamContext returns the context for a response without end. It ends when [Serve] begins to shut down,
+// since no grace would be long enough.
+func streamContext(r *http.Request) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(r.Context())
+	serving, is := ctx.Value(servingKey{}).(context.Context)
+	if !is {
+		return ctx, cancel
+	}
+	forget := context.AfterFunc(serving, cancel)
+	return ctx, func() {
+		forget()
+		cancel()
+	}
+}
