@@ -1,28 +1,27 @@
-package backendtest
+package conformance
 
 import (
 	"slices"
 	"sync"
-	"testing"
 
 	"github.com/sheaf-go/sheaf/backend"
 )
 
-func create(t *testing.T, store backend.Objects, key, data string) {
+func create(t T, store backend.Objects, key, data string) {
 	t.Helper()
 	if err := store.Create(t.Context(), key, []byte(data)); err != nil {
 		t.Errorf("create %s: %v", key, err)
 	}
 }
 
-func remove(t *testing.T, store backend.Objects, key string) {
+func remove(t T, store backend.Objects, key string) {
 	t.Helper()
 	if err := store.Delete(t.Context(), key); err != nil {
 		t.Errorf("delete %s: %v", key, err)
 	}
 }
 
-func keys(t *testing.T, store backend.Objects, prefix string) []string {
+func keys(t T, store backend.Objects, prefix string) []string {
 	t.Helper()
 	var found []string
 	err := store.List(t.Context(), prefix, func(key string, _ int64) bool {
@@ -35,14 +34,14 @@ func keys(t *testing.T, store backend.Objects, prefix string) []string {
 	return found
 }
 
-func wantKeys(t *testing.T, store backend.Objects, prefix string, want []string) {
+func wantKeys(t T, store backend.Objects, prefix string, want []string) {
 	t.Helper()
 	if got := keys(t, store, prefix); !slices.Equal(got, want) {
 		t.Errorf("list %q: got %q, want %q", prefix, got, want)
 	}
 }
 
-func wantObject(t *testing.T, store backend.Objects, key, want string) {
+func wantObject(t T, store backend.Objects, key, want string) {
 	t.Helper()
 	got, err := store.Get(t.Context(), key, backend.Range{})
 	if err != nil || string(got) != want {

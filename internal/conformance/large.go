@@ -1,4 +1,4 @@
-package backendtest
+package conformance
 
 import (
 	"bytes"
@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"testing"
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
@@ -22,7 +21,17 @@ func largeData(seed uint64) []byte {
 	return data
 }
 
-func largeObject(t *testing.T, store backend.Objects) {
+func largeObject(t T, store backend.Objects) {
+	data := largeData(1)
+	if err := store.Create(t.Context(), "segment/1/large", data); err != nil {
+		t.Fatalf("create of 20 MiB: %v", err)
+	}
+	wantLarge(t, store, data)
+}
+
+// largeCreateOnce is no part of the probe: the names of large objects are unique, and the driver for S3
+// prints a refused upload on the terminal.
+func largeCreateOnce(t T, store backend.Objects) {
 	data := largeData(1)
 	if err := store.Create(t.Context(), "segment/1/large", data); err != nil {
 		t.Fatalf("create of 20 MiB: %v", err)
@@ -30,6 +39,10 @@ func largeObject(t *testing.T, store backend.Objects) {
 	if err := store.Create(t.Context(), "segment/1/large", data[1:]); !errors.Is(err, backend.ErrExists) {
 		t.Errorf("second create of 20 MiB: got %v, want ErrExists", err)
 	}
+	wantLarge(t, store, data)
+}
+
+func wantLarge(t T, store backend.Objects, data []byte) {
 	got, err := store.Get(t.Context(), "segment/1/large", backend.Range{})
 	if err != nil || !bytes.Equal(got, data) {
 		t.Errorf("get of 20 MiB: got %d bytes, %v, want those written", len(got), err)
@@ -41,19 +54,20 @@ func largeObject(t *testing.T, store backend.Objects) {
 }
 
 // oneLargeCreatorWins checks that only one creator wins when an object is written in parts.
-func oneLargeCreatorWins(t *testing.T, store backend.Objects) {
+func oneLargeCreatorWins(t T, store backend.Objects) {
 	var data [4][]byte
 	for i := range data {
 		data[i] = largeData(uint64(i))
 	}
 	for round := range 2 {
-		raceToCreate(t, store, fmt.Sprintf("segment/2/large-%d", round), len(data), func(racer int) []byte { return data[racer] })
+		key := fmt.Sprintf("segment/2/large-%d", round)
+		raceToCreate(t, store, key, len(data), func(racer int) []byte { return data[racer] })
 	}
 }
 
 // cancelledLarge cancels creates at different moments and repeats each. Parts that stay in the store must neither
 // become an object nor take the key.
-func cancelledLarge(t *testing.T, store backend.Objects) {
+func cancelledLarge(t T, store backend.Objects) {
 	data := largeData(2)
 	for i := range 8 {
 		key := fmt.Sprintf("segment/3/cancelled-%d", i)

@@ -1,4 +1,4 @@
-package backendtest
+package conformance
 
 import (
 	"bytes"
@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"strings"
 	"sync"
-	"testing"
 
 	"github.com/sheaf-go/sheaf/backend"
 )
 
-func createOnce(t *testing.T, store backend.Objects) {
+func createOnce(t T, store backend.Objects) {
 	ctx := t.Context()
 	create(t, store, "ledger/1", "first")
 	if err := store.Create(ctx, "ledger/1", []byte("second")); !errors.Is(err, backend.ErrExists) {
@@ -26,7 +25,7 @@ func createOnce(t *testing.T, store backend.Objects) {
 }
 
 // oneCreatorWins lets 28 goroutines create one key while 4 others read it.
-func oneCreatorWins(t *testing.T, store backend.Objects) {
+func oneCreatorWins(t T, store backend.Objects) {
 	for round := range 20 {
 		key := fmt.Sprintf("race/%d", round)
 		raceToCreate(t, store, key, 32, func(racer int) []byte {
@@ -41,7 +40,7 @@ func oneCreatorWins(t *testing.T, store backend.Objects) {
 
 // raceToCreate lets racers create one key at the same time, each with its own object; a racer with a nil object creates
 // nothing. Exactly one creator must win, and the key must hold its object.
-func raceToCreate(t *testing.T, store backend.Objects, key string, racers int, object func(racer int) []byte) {
+func raceToCreate(t T, store backend.Objects, key string, racers int, object func(racer int) []byte) {
 	t.Helper()
 	var mu sync.Mutex // guards winners
 	var winners [][]byte
@@ -68,7 +67,7 @@ func raceToCreate(t *testing.T, store backend.Objects, key string, racers int, o
 }
 
 // readWhole reads a key while racers create it. The key must be absent, or hold one racer's whole object from then on.
-func readWhole(t *testing.T, store backend.Objects, key string) {
+func readWhole(t T, store backend.Objects, key string) {
 	var seen []byte
 	for range 50 {
 		data, err := store.Get(t.Context(), key, backend.Range{})
@@ -89,7 +88,7 @@ func readWhole(t *testing.T, store backend.Objects, key string) {
 
 func racerObject(racer int) []byte { return bytes.Repeat([]byte{byte(racer)}, 4096+racer) }
 
-func creatorsOfOneDirectory(t *testing.T, store backend.Objects) {
+func creatorsOfOneDirectory(t T, store backend.Objects) {
 	together(32, func(i int) {
 		key := fmt.Sprintf("new/directory/of/many/%02d", i)
 		if err := store.Create(t.Context(), key, []byte(key)); err != nil {
