@@ -15,6 +15,7 @@ func Program() cli.Program {
 			{Name: "why", Short: "say what is stuck, or what one entity waits for", Run: why},
 			{Name: "inspect", Short: "show the newest commit record of a store", Run: inspect},
 			{Name: "verify", Short: "check that everything that a store retains is whole", Run: verify},
+			{Name: "probe", Short: "test and time a bucket or a directory before you trust it", Run: probePlace},
 			{Name: "export", Short: "print all keys of an epoch as JSON lines", Run: export},
 			{Name: "get", Short: "print the state of one key", Run: get},
 			{Name: "diff", Short: "print the keys and fields that differ between two epochs or stores", Run: diff},
