@@ -64,8 +64,13 @@ spec:
     metadata:
       labels: { app: sheaf }
     spec:
-      terminationGracePeriodSeconds: 40 # a member seals its events and hands over its vnodes
+      terminationGracePeriodSeconds: 45 # preStop, and then a member seals its events and hands over its vnodes
       enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532 # the user nonroot of the image; Kubernetes cannot check a name
+        runAsGroup: 65532
+        seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
@@ -81,6 +86,13 @@ spec:
       containers:
         - name: member
           image: sheaf-demo:1 # a new tag for each release, so that a restart never changes the program
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          lifecycle:
+            preStop: # requests still arrive until the service has dropped the pod; the image has no shell
+              sleep: { seconds: 5 }
           env:
             - { name: SHEAF_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
@@ -112,6 +124,9 @@ spec:
             timeoutSeconds: 5
           volumeMounts:
             - { name: members, mountPath: /run/sheaf, readOnly: true }
+            - { name: temp, mountPath: /tmp } # some commands of sheaf sort through a file
       volumes:
+        - name: temp
+          emptyDir: {}
         - name: members
           secret: { secretName: sheaf-members }

@@ -137,6 +137,9 @@ func TestStatefulSetIsFitForRollouts(t *testing.T) {
 		"a budget that lets unready pods go": `unhealthyPodEvictionPolicy: AlwaysAllow`,
 		"a store that must exist":            `SHEAF_MUST_EXIST: "true"`,
 		"addresses that may be IPv6":         `(?s)"\[\$\(POD_IP\)]:7070".*"\[\$\(POD_IP\)]:7946"`,
+		"a pause before SIGTERM":             `preStop:.*\s+sleep: { seconds: [1-9]`,
+		"a numeric user that is not root":    `runAsNonRoot: true\s+runAsUser: [1-9]`,
+		"a container without privileges":     `allowPrivilegeEscalation: false\s+readOnlyRootFilesystem: true`,
 		"a probe that needs no seal":         `readinessProbe:.*\s+httpGet: { path: "/readyz\?for=reads"`,
 	} {
 		if !regexp.MustCompile(pattern).MatchString(text) {
