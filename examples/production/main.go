@@ -39,7 +39,7 @@ func main() {
 	}
 }
 
-func run() (err error) {
+func run() error {
 	configFile := flag.String("config", "votes.toml", "configuration file")
 	firstStart := flag.Bool("first-start", false, "create the store if there is none")
 	apiAddress := flag.String("api", "127.0.0.1:8080", "address for callers")
@@ -66,39 +66,33 @@ func run() (err error) {
 	}
 
 	mux := http.NewServeMux()
-	mux.Handle("POST /votes", web.Questions[int](in, web.Config[string]{}))
-	api := &http.Server{Addr: *apiAddress, Handler: mux, ReadTimeout: time.Minute}
-	probes := monitor.Handler(in, monitor.Options{})
-	ops := &http.Server{Addr: *opsAddress, Handler: probes, ReadTimeout: time.Minute}
-	defer func() {
-		err = errors.Join(err,
-			within(8*time.Second, api.Shutdown), // 1. Finish the requests, which still need Sheaf.
-			within(20*time.Second, in.Close),    // 2. Commit all that was accepted.
-			ops.Close())                         // 3. The probes are the last to stop.
-	}()
-
-	failed := make(chan error, 2)
-	go func() { failed <- serve(ctx, "api", api) }()
-	go func() { failed <- serve(ctx, "ops", ops) }()
+	mux.Handle("POST /votes", web.Questions[int](in, web.Config[string]{Logger: cfg.Log}))
+	api := &http.Server{Handler: mux, ReadTimeout: time.Minute}
+	ops := &http.Server{Handler: monitor.Handler(in, monitor.Options{}), ReadTimeout: time.Minute}
+	apiListener, errAPI := listen(ctx, "api", *apiAddress)
+	opsListener, errOps := listen(ctx, "ops", *opsAddress)
+	if err := errors.Join(errAPI, errOps); err != nil {
+		return errors.Join(err, within(15*time.Second, in.Close))
+	}
+	go func() { _ = ops.Serve(opsListener) }() // if it fails, so does the liveness probe
 	go backUp(ctx, state, backend.Local(*backupDir), *backupEvery)
 
-	select {
-	case <-ctx.Done():
-		return nil
-	case <-in.Done(): // for example, another process has taken the store over
-		return in.Err()
-	case err := <-failed:
-		return err
-	}
+	go func() {
+		<-in.Done() // for example, another process has taken the store over
+		stop()
+	}()
+	return errors.Join(
+		web.Serve(ctx, api, apiListener, 5*time.Second), // 1. Serve, and then finish the requests.
+		within(15*time.Second, in.Close),                // 2. Commit all that was accepted.
+		ops.Close())                                     // 3. The probes are the last to stop.
 }
 
-func serve(ctx context.Context, name string, server *http.Server) error {
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", server.Addr)
-	if err != nil {
-		return err
+func listen(ctx context.Context, name, address string) (net.Listener, error) {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	if err == nil {
+		slog.Info("serving", name, listener.Addr())
 	}
-	slog.Info("serving", name, listener.Addr())
-	return server.Serve(listener)
+	return listener, err
 }
 
 // within gives a step of the shutdown a fresh context, since the signal has cancelled the main one.

@@ -1,0 +1,146 @@
+//go:build slow && unix
+
+package systemtest_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
+)
+
+// TestTutorialsServiceShutsDownUnderLoad stops the program of the page twenty times, while clients add to
+// a stock, a client waits for an order, and a browser watches it.
+func TestTutorialsServiceShutsDownUnderLoad(t *testing.T) {
+	slowtest.Mark(t, "builds a program, and stops it twenty times")
+	t.Parallel()
+	const shutdowns, writers = 20, 8
+	r := newReader(t)
+	for _, b := range blocks(t, "docs/start/tutorial-service.md", "go") {
+		r.follow(b)
+	}
+	play := func(lines ...string) { r.follow(block{"console", lines}) }
+	play("# server", "$ go mod init shop", "…", "$ go build", "$ ./shop", "listening")
+	shop := &shopClient{t: t, url: "http://" + r.own.Replace("127.0.0.1:8080")}
+	shop.insist("/stock/tea", "", `{"By": 1}`)
+	shop.insist("/orders/17", "", `{"Input": {"Item": "tea", "Card": "visa"}}`)
+
+	load, endLoad := context.WithCancel(t.Context())
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer endLoad()
+	var added [writers]int
+	for i := range writers {
+		clients.Go(func() {
+			for ; load.Err() == nil; added[i]++ {
+				shop.insist(fmt.Sprint("/stock/", i), fmt.Sprint(added[i]), `{"By": 1}`)
+			}
+		})
+	}
+
+	for range shutdowns {
+		// The order's request is sent first, so the server has it long before the signal.
+		waited := make(chan string, 1)
+		go func() { waited <- shop.try("/orders/17", "", "") }()
+		watch := shop.open("/orders/17/status", "", "")
+		if watch == nil {
+			t.Fatal("the watch has no response")
+		}
+		for goal := shop.answered.Load() + 200; shop.answered.Load() < goal && !t.Failed(); {
+			<-time.After(5 * time.Millisecond)
+		}
+
+		server := r.terminals["server"]
+		delete(r.terminals, "server")
+		_ = server.cmd.Process.Signal(syscall.SIGTERM)
+		printed, _ := io.ReadAll(server.screen)
+		if err := server.cmd.Wait(); err != nil {
+			endLoad()
+			shop.gone.Store(true)
+			t.Fatalf("the service has ended with %v:\n%s", err, printed)
+		}
+		if got := <-waited; !strings.HasPrefix(got, "503 retry after 1") {
+			t.Errorf("the client that waits got %q", got)
+		}
+		if events, err := io.ReadAll(watch.Body); err != nil || !strings.Contains(string(events), "data: ") {
+			t.Errorf("the watch has ended with %q, %v", events, err)
+		}
+		_ = watch.Body.Close()
+		play("$ ./shop", "listening")
+	}
+
+	endLoad()
+	clients.Wait()
+	for i, n := range added {
+		if got, want := shop.insist(fmt.Sprint("/stock/", i), "", ""), fmt.Sprintf("200 {Left:%d}", n); got != want {
+			t.Errorf("stock %d: got %s, want %s", i, got, want)
+		}
+	}
+	shop.insist("/orders/17/signal", "", `{"Step": "approval"}`)
+	if got := shop.insist("/orders/17", "", ""); got != "200 teas/tea, paid by visa" {
+		t.Errorf("the order: got %s", got)
+	}
+	t.Logf("%d requests were answered, with %d retries", shop.answered.Load(), shop.retries.Load())
+	play("^C")
+}
+
+// shopClient makes requests as Ann.
+type shopClient struct {
+	t                 *testing.T
+	url               string
+	answered, retries atomic.Int64
+	gone              atomic.Bool // no further start follows
+}
+
+// open returns nil if there is no response. A request with a body is a POST.
+func (c *shopClient) open(path, key, body string) *http.Response {
+	method := map[bool]string{true: http.MethodGet, false: http.MethodPost}[body == ""]
+	request, _ := http.NewRequestWithContext(c.t.Context(), method, c.url+path, strings.NewReader(body))
+	request.Header = http.Header{"Content-Type": {"application/json"}, "Cookie": {"session=k7Qm"}}
+	if key != "" {
+		request.Header.Set("Idempotency-Key", key)
+	}
+	response, _ := http.DefaultClient.Do(request)
+	return response
+}
+
+// try returns the status and the body of a response; nothing without one.
+func (c *shopClient) try(path, key, body string) string {
+	response := c.open(path, key, body)
+	if response == nil {
+		return ""
+	}
+	defer response.Body.Close()
+	if after := response.Header.Get("Retry-After"); after != "" {
+		return fmt.Sprint(response.StatusCode, " retry after ", after)
+	}
+	text, _ := io.ReadAll(response.Body)
+	return strings.TrimSpace(fmt.Sprint(response.StatusCode, " ", string(text)))
+}
+
+// insist repeats a request until it gets its answer, which must be a success.
+func (c *shopClient) insist(path, key, body string) string {
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline) && !c.gone.Load(); {
+		got := c.try(path, key, body)
+		if got == "" || strings.HasPrefix(got, "503 retry") {
+			c.retries.Add(1)
+			<-time.After(20 * time.Millisecond)
+			continue
+		}
+		if !strings.HasPrefix(got, "20") {
+			c.t.Errorf("%s: got %s", path, got)
+		}
+		c.answered.Add(1)
+		return got
+	}
+	c.t.Errorf("%s has got no answer", path)
+	return ""
+}
