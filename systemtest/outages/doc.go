@@ -8,5 +8,5 @@
 //
 // TestLargestGroupServes draws splits and slow keys by seed, and checks who serves afterwards:
 //
-//	go test -tags slow ./systemtest/outages -run LargestGroup -splits.seeds 2000
+//	go test -tags slow ./systemtest/outages -run LargestGroup -splits.seeds 100
 package outages
