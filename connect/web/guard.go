@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"strings"
 
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 )
@@ -16,7 +17,8 @@ import (
 //
 //   - Refuse the request, with the error of [Refuse]. Other errors are treated as by [Config.WriteError].
 //   - Change the id, which is the wildcard {id} of the path, as to a tenant's "acme/17". Your own handler
-//     gets the new id from PathValue.
+//     gets the new id from PathValue, and all else as the client has sent it. So the request fails if
+//     the hook changes the id, and the pattern has only wildcards of other names.
 //   - Change the command, as to set its field User. The route has decoded it with all its checks.
 //
 // The hook returns the name of the user. Each user has idempotency keys of their own, as with
@@ -98,6 +100,8 @@ var (
 		"names its own key: change the event instead")
 	errHiddenRoute = errors.New("another handler lies between web.Guard and this route, so the hook " +
 		"does not protect it: put Guard directly around the route")
+	errOtherWildcard = errors.New("the hook of web.Guard has changed the id, but no wildcard of this route " +
+		"is named {id}, so the handler would get the client's own value: rename the wildcard")
 )
 
 // admit runs the hook for a route that uses the id, or not.
@@ -127,9 +131,20 @@ func (g *guarded) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		policy{}.writeError(w, r, err)
 		return
 	}
+	if r.PathValue("id") == "" && id != "" && hasOnlyOtherWildcards(r.Pattern) {
+		policy{}.writeError(w, r, errOtherWildcard)
+		return
+	}
 	r = r.Clone(context.WithValue(r.Context(), guardedKey{}, id)) // a shallow copy shares the wildcards
 	r.SetPathValue("id", id)
 	g.route.ServeHTTP(w, r)
+}
+
+// hasOnlyOtherWildcards reports whether the pattern of a route has wildcards, and none is the id. Without
+// any, as in /profile, the hook alone names the entity.
+func hasOnlyOtherWildcards(pattern string) bool {
+	hasID := strings.Contains(pattern, "{id}") || strings.Contains(pattern, "{id...}")
+	return !hasID && strings.Contains(strings.TrimSuffix(pattern, "{$}"), "{")
 }
 
 type guardedKey struct{}

@@ -104,3 +104,23 @@ func TestRequestFailsIfItsHookCannotProtectIt(t *testing.T) {
 		}
 	})
 }
+
+func TestOwnHandlerGetsNoUnscopedIDUnderAnotherName(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := openShop(t.Context(), t, backend.Config{})
+		echo := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			fmt.Fprintf(w, "[%s|%s]", r.PathValue("id"), r.PathValue("cart"))
+		})
+		onlyUser := func(*http.Request, *string, any) (string, error) { return "ann", nil }
+		s.mux.Handle("GET /misnamed/{cart}", web.Guard(echo, inTenant))
+		s.mux.Handle("GET /public/{cart}", web.Guard(echo, onlyUser))
+		s.mux.Handle("GET /both/{cart}/{id...}", web.Guard(echo, inTenant))
+		s.mux.Handle("GET /mine/{$}", web.Guard(echo, inTenant))
+
+		s.want(s.do("GET /misnamed/acme%2F1", "", "Session", "eve@other"), 500, "fault")
+		s.want(s.do("GET /public/1", ""), 200, "[|1]")
+		s.want(s.do("GET /both/1/", ""), 200, "[acme/|1]")
+		s.want(s.do("GET /mine/", ""), 200, "[acme/|]")
+	})
+}
