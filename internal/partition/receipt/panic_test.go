@@ -42,3 +42,38 @@ func TestPanicRefusesEarlierTriesAndNoLaterOne(t *testing.T) {
 		}
 	})
 }
+
+// A client may mend or drop the line that has panicked, and send the others again with the same id.
+func TestPanicOfTheFirstEventDoesNotFreeTheIDOfEventsThatCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		try := func(content string, index int) receipt.Ticket {
+			return receipt.NewRequest("a", []byte(content), time.Hour).Ticket(index, 7)
+		}
+		panicked := receipt.Outcome{Refused: extension.Spent{Err: errors.New("it panicked")}}
+
+		var book, restored receipt.Book
+		book.Add(try("first", 0), panicked, nil, 1)
+		book.Add(try("first", 1), panicked, nil, 1)
+		if _, settled := book.Settle(try("first", 0)); settled {
+			t.Error("a request of which nothing counts does not run anew")
+		}
+		book.Add(try("first", 2), receipt.Outcome{Answer: []byte("paid")}, nil, 1)
+		for key, value := range book.After(0) {
+			if err := restored.Load(key, value, 1); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		<-time.After(30 * time.Minute)
+		for _, b := range []*receipt.Book{&book, &restored} {
+			for index := range 3 {
+				if o, _ := b.Settle(try("mended", index)); !errors.Is(o.Refused, receipt.ErrReused) {
+					t.Errorf("event %d of another request gets %v, want ErrReused", index, o)
+				}
+			}
+			if o, _ := b.Settle(try("first", 2)); string(o.Answer) != "paid" {
+				t.Errorf("a repetition gets %v, want its answer", o)
+			}
+		}
+	})
+}
