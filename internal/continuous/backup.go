@@ -77,6 +77,8 @@ func (b *Backup) Start(home Home) {
 // run makes a step after each record, but at most one in each pace, and a last one after Close.
 func (b *Backup) run(ctx context.Context) {
 	defer b.writer.close()
+	b.writer.follow(ctx, b.newest(ctx))
+
 	pauses := backoff.Backoff{First: 100 * time.Millisecond, Most: longestPause}
 	for b.awaitWork(ctx) {
 		next := time.Now().Add(pace)

@@ -74,6 +74,31 @@ func (l lineage) endedAt(found *backend.Record) lineage {
 	return ended
 }
 
+// mostBetween bounds the search for the last record of a run, which may precede those of tools.
+const mostBetween = 8
+
+// overtakenBy returns the lineage with the true end of the run before the term of a record. If two
+// processes have had the lock, that run went on after the start of its successor had noted its end.
+func (l lineage) overtakenBy(ctx context.Context, ledger *backend.Ledger, rec *backend.Record) lineage {
+	corrected := slices.Clone(l)
+	for back := uint64(1); len(l) > 0 && back <= min(mostBetween, rec.Term); back++ {
+		before, err := ledger.Read(ctx, rec.Term-back)
+		if err != nil {
+			break // as a rule it is collected, so this was done long ago
+		}
+		if before.Writer != before.Coordinator {
+			continue // an older copy may have a record of its own with that number
+		}
+		for i, r := range corrected {
+			if r.ID == before.Writer.Incarnation && r.Through != 0 {
+				corrected[i].Through = max(r.Through, before.Seq)
+			}
+		}
+		break
+	}
+	return corrected
+}
+
 // joinedBy returns the lineage with the present process, which continues a point or nil.
 func (l lineage) joinedBy(self uuid.UUID, continued *lifecycle.Point) lineage {
 	var joined lineage

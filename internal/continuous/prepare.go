@@ -89,7 +89,7 @@ func noteEndOfRun(ctx context.Context, state backend.Config, store backend.Objec
 // endLastRun notes how far the store has the records of the process before. It returns the lineage
 // and the newest record.
 func (s start) endLastRun(ctx context.Context) (lineage, *backend.Record, error) {
-	_, found, err := backend.OpenReader(ctx, s.store)
+	ledger, found, err := backend.OpenReader(ctx, s.store)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -97,7 +97,7 @@ func (s start) endLastRun(ctx context.Context) (lineage, *backend.Record, error)
 	if err != nil {
 		return nil, nil, err
 	}
-	runs := stored.endedAt(found)
+	runs := stored.endedAt(found).overtakenBy(ctx, ledger, found)
 	if !slices.Equal(runs, stored) {
 		// If this fails, the next start finds the end of the last run from the term.
 		if err := runs.write(ctx, s.store); err != nil {

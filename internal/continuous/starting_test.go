@@ -106,6 +106,27 @@ func TestOlderCopyOfTheDiskNeverAddsToTheBackup(t *testing.T) {
 	})
 }
 
+// Both have the lock, and the first adds points while the second is starting.
+func TestStoreThatTwoProgramsHaveSharedIsNoOlderCopy(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		disk := s.newDisk()
+		first := s.start(disk)
+		first.vote("ann", 2, time.Second)
+
+		started := make(chan *program)
+		go func() {
+			started <- s.start(disk, offline, func(p *program) { p.cfg.Retain = 2 }) // it waits 2 s for the bucket
+		}()
+		first.vote("ann", 4, 400*time.Millisecond)
+		second := <-started
+		first.crash()
+		second.vote("bob", 50, time.Second)
+		second.crash()
+
+		s.start(disk).want("ann", 6)
+	})
+}
+
 func TestStoreGoesOnAfterStartsWithoutTheBucketOrTheSetting(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		disk := s.newDisk()

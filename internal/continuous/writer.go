@@ -48,6 +48,15 @@ type writer struct {
 	announced bool               // the store has heard of the series since then
 }
 
+// follow notes the end of the run before this one, while the store still has its records.
+func (w *writer) follow(ctx context.Context, rec *backend.Record) {
+	corrected := w.runs.overtakenBy(ctx, w.ledger, rec)
+	if !slices.Equal(corrected, w.runs) {
+		w.runs = corrected
+		_ = corrected.write(ctx, w.store) // takeOver writes it too
+	}
+}
+
 // prepare makes sure that this process may add a point now.
 func (w *writer) prepare(ctx context.Context, store backend.Identity) error {
 	// A full disk must not stop the copy, and the next step tries again.
