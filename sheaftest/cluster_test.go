@@ -52,3 +52,25 @@ func TestClusterCountsOnce(t *testing.T) {
 		}
 	})
 }
+
+// It could not join through the cut, and must not take the keys from members that live.
+func TestMemberThatIsCutOffStartsAndStaysCutOff(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		app := sheaf.App[string, string, int]{
+			Name: "votes", KeyOf: func(name string) string { return name },
+			Update: func(_ *sheaf.Turn, votes *int, _ string) error {
+				*votes++
+				return nil
+			},
+		}
+		c := sheaftest.NewCluster(t, app, 3)
+		c.Cut(2)
+		c.Crash(2)
+		c.Start(2)
+		<-time.After(20 * time.Second)
+		if members := c.Member(0).Status().Members; len(members) != 2 || c.Member(2).Status().Owned > 0 {
+			t.Errorf("got the members %v, want the two that are not cut off", members)
+		}
+	})
+}
