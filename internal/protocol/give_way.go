@@ -85,9 +85,10 @@ func (w *givingWay) resume(since time.Duration) {
 }
 
 // givesWay reports whether the next record is left to another writer. An open attempt is sealed
-// first, so that its callers have their answers.
+// first, so that its callers have their answers. Nor does the answer to a roll call wait, or the pause
+// could cost the term.
 func (c *CoordinatorRules) givesWay() bool {
-	return c.way.until != 0 && c.attempts.open == nil && !c.closing
+	return c.way.until != 0 && c.attempts.open == nil && !c.closing && !c.owesAnswer()
 }
 
 // BeginLook reports whether the shell is to read the yield hint after a delay, and then call [Looked].
