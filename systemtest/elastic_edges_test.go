@@ -111,12 +111,13 @@ func pushedSourceComesBack(t *testing.T, c *virtualCluster) {
 		}
 	}
 	send(1)
-	c.net.Cut("n0", "n1")
+	resume := c.net.Suspend(addressOf("n0")) // after a mere cut, the coordinator would keep the cluster
 	c.net.Reset("n0", "n1")
 	await(ctx, t, "the other alone", func() bool {
 		return all[1].Status().Coordinator.Instance == "n1" && all[1].Status().Owned == 16
 	})
 	abort(all[1])
+	resume()
 	await(ctx, t, "the first alone", func() bool {
 		return all[0].Status().Coordinator.Instance == "n0" && all[0].Status().Owned == 16 && all[0].Status().Term > 2
 	})
@@ -316,12 +317,13 @@ func TestWhoDoesNotGetItsSinkBackSaysSo(t *testing.T) {
 		p := producer(t, first, "p")
 		send(t, p, event{Key: "k", Add: 1})
 		flush(t, p)
-		c.net.Isolate("n0")
+		resume := c.net.Suspend(addressOf("n0")) // after a mere cut, the coordinator would keep the cluster
 		alone := func(in *tallyInstance, id string) func() bool {
 			return func() bool { return in.Status().Coordinator.Instance == id && in.Status().Owned == 16 }
 		}
 		eventually(t, "the other alone", alone(second, "n1"))
 		abort(second)
+		resume()
 		send(t, p, event{Key: "k", Add: 1})
 		eventually(t, "it says what it waits for", func() bool {
 			return slices.ContainsFunc(first.Status().Problems, func(p actors.Problem) bool {

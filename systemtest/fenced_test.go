@@ -8,6 +8,9 @@ import (
 	"testing"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 )
 
@@ -15,6 +18,7 @@ import (
 type severed struct {
 	all     []*tallyInstance
 	proxies []*proxy
+	stores  []*backendtest.Faults
 }
 
 func newSevered(t *testing.T) *severed {
@@ -25,7 +29,15 @@ func newSevered(t *testing.T) *severed {
 		cfg.Membership, cfg.State.Cluster.Listen = blind{}, proctest.FreeAddress(t)
 		way := newProxy(t, cfg.State.Cluster.Listen)
 		cfg.State.Cluster.Advertise = way.l.Addr().String()
-		s.proxies, s.all = append(s.proxies, way), append(s.all, openElastic(t, cfg))
+		ctx := storehook.With(t.Context(), func(objects backend.Objects) backend.Objects {
+			s.stores = append(s.stores, backendtest.NewFaults(objects, 1))
+			return s.stores[i]
+		})
+		in, err := sheaf.Open(ctx, cfg, tallies())
+		check(t, err)
+		abortAtEnd(t, in)
+		s.proxies = append(s.proxies, way)
+		s.all = append(s.all, in)
 	}
 	return s
 }
@@ -34,6 +46,11 @@ func newSevered(t *testing.T) *severed {
 // first.
 func (s *severed) cut(ctx context.Context, t *testing.T) {
 	t.Helper()
+
+	// The first coordinates, and would keep the cluster if it could write a record.
+	held := s.stores[0].Add(backendtest.Rule{Op: backendtest.Create, Key: "ledger/*", Hold: true})
+	defer held.Release()
+	defer s.stores[0].Remove(held)
 	for _, d := range s.proxies {
 		d.shut()
 	}
