@@ -66,8 +66,9 @@ func (w *way) travel(ctx context.Context, bytes int) error {
 		<-time.After(time.Duration(bytes) * time.Second / memberRate)
 		<-w.link
 	}
+	half := (requestTakes+time.Duration(w.extra.Load()))/2 + w.delay()
 	select {
-	case <-time.After((requestTakes+time.Duration(w.extra.Load()))/2 + w.delay() + time.Duration(bytes)*time.Second/requestRate):
+	case <-time.After(half + time.Duration(bytes)*time.Second/requestRate):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

@@ -8,7 +8,8 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// AwaitRecord returns the newest record that this instance knows, once a condition holds for it. If the instance has ended, it looks only once.
+// AwaitRecord returns the newest record that this instance knows, once a condition holds for it.
+// If the instance has ended, it looks only once.
 func (in *Instance) AwaitRecord(
 	ctx context.Context, holds func(*backend.Record) bool,
 ) (rec *backend.Record, err error) {
