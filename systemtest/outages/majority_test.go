@@ -184,6 +184,7 @@ func TestStandbyYieldsToMemory(t *testing.T) {
 
 		ballast := make([]byte, 1<<30) // its pages are never touched
 		runtime.GC()
+		runtime.GC() // only the second one empties the pools that earlier tests have filled
 		wantCopies(0.8, true)
 		wantCopies(0.87, false)
 		wantCopies(0.8, false)
