@@ -53,11 +53,11 @@ func TestNewcomerBehindAFirewallTakesNothingAndNamesTheLinks(t *testing.T) {
 // The others find its last record only after they have missed it, which looks like a sign of life.
 func TestCoordinatorThatIsCutOffDuringAWriteNeverServesAlone(t *testing.T) {
 	t.Parallel()
-	for _, takes := range []time.Duration{700, 800, 900} {
+	for _, takes := range []int64{700, 800, 900} {
 		run(t, shape{members: 5, both: true, change: fewVnodes}, func(c *cluster) {
 			lone := c.all[0]
 			c.pay(c.all[1], "0")
-			lone.way.extra.Store(int64(takes * time.Millisecond))
+			lone.way.extra.Store(takes * int64(time.Millisecond))
 			stop := c.knock(c.all[1:2])
 			sleep(15 * time.Millisecond)
 			heal := c.network.Isolate(lone.id)
