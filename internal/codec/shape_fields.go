@@ -3,7 +3,6 @@ package codec
 import (
 	"cmp"
 	"encoding"
-	"fmt"
 	"math/big"
 	"reflect"
 	"slices"
@@ -141,10 +140,10 @@ func (w *typeWalk) fields(t reflect.Type, at place, outer []reflect.Type) []stor
 		case f.Name == "_" || hidden && f.Type.Size() == 0 || isUnknown(f.Type): // nothing to lose
 		case tag == "-" && f.Tag.Get("cbor") == "" && f.IsExported():
 			// Without its tag json, any client could set or read the field.
-			advice := fmt.Sprintf("to store it and keep it out of JSON, add the tag cbor:%q", f.Name)
-			w.fault(in, `has the tag "-": it would not be stored; `+advice)
+			const advice = "to store it and keep it out of JSON, add the tag cbor:%q"
+			w.fault(in, `has the tag "-": it would not be stored; `+advice, f.Name)
 		case tag == "-" && f.Tag.Get("json") == "-" && f.IsExported():
-			w.fault(in, fmt.Sprintf(`has the tag "-": it would not be stored; change its tag cbor to %q`, f.Name))
+			w.fault(in, `has the tag "-": it would not be stored; change its tag cbor to %q`, f.Name)
 		case tag == "-":
 			w.fault(in, `has the tag "-": it would not be stored; drop the tag`)
 		case hidden:
