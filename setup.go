@@ -10,7 +10,6 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/feed"
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
 	"github.com/sheaf-go/sheaf/internal/engine/instance"
-	"github.com/sheaf-go/sheaf/internal/engine/state"
 	"github.com/sheaf-go/sheaf/internal/entities/extension"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/partition/step"
@@ -233,13 +232,8 @@ func (a *setup[K, E, S]) source(from feed.Messages, decode any) ingest.Log {
 // partsOf returns what the packages view and entity need of the app's instance.
 func (a *setup[K, E, S]) partsOf(in memberEngine) inside.Parts[S] {
 	parts := inside.Parts[S]{Services: in.services(), Codec: a.StateCodec, Migrate: a.Migrate}
-	if _, text := any(new(K)).(*string); text { // as the keys of entities are
-		parts.Watch = func(key string) (func(context.Context), func()) { return in.Watch(&key) }
-		parts.Unchanged = func(ctx context.Context, key string) (S, bool) {
-			read := &state.Entry[string, S]{Key: key}
-			unchanged := in.AwaitUnchanged(ctx, &read.Key, &read.State)
-			return read.State, unchanged
-		}
+	if e := a.extension(); e != nil {
+		parts.Listing = e.Listing
 	}
 	return parts
 }

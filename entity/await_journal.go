@@ -47,7 +47,7 @@ func (r *reader[S, U]) lookAtNotes(ctx context.Context, holds func(*S) bool) (*S
 	}
 
 	// Nobody has asked for the turn that made this state, or the journal takes no notes now.
-	s, err = r.sealed(ctx)
+	s, err = r.durable(ctx, false)
 	if err != nil || !holds(r.stateIn(&s)) {
 		return nil, err
 	}

@@ -40,9 +40,7 @@
 //     choose what follows. There is no stash, so store early requests in the state.
 //   - For a race, start all calls and timers in one turn, and cancel the others when the first
 //     ends.
-//   - For a list that grows for ever, such as an account's statement, send each line to an entity
-//     of its month, with an id such as "ann/2026-01". Choose a period with at most a few thousand
-//     lines.
+//   - For a list that grows for ever, such as an account's statement, use a [Collection].
 //
 // Entities have no hierarchy, supervisors or death watch. To delete a group, or to announce a
 // deletion, let the deleting turn send commands to the others. There are no interceptors or

@@ -93,6 +93,11 @@ func (m *migration) isMigrated(t reflect.Type) bool {
 	if x := m.list.byType[t]; x != nil && len(x.steps.Since(m.Stored.Version)) > 0 {
 		return true
 	}
+	for name, steps := range m.list.rowSteps {
+		if m.list.collections[name].value.goType == t && len(steps.Since(m.Stored.Version)) > 0 {
+			return true
+		}
+	}
 	_, err := offsetOf(m.list.kinds, t)
 	return err == nil && len(m.list.steps[t.Name()].Since(m.Stored.Version)) > 0
 }

@@ -86,6 +86,8 @@ func (a *actorCore) end() {
 	a.rules = nil
 	a.slice = nil
 	a.facts = nil
+	a.pager.Close()
+	a.pager = nil
 	a.turns.end()
 
 	// What its turns have made, and no epoch has sealed.

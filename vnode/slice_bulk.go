@@ -17,6 +17,14 @@ type bulk struct {
 	changed         map[uint64]resized // the other large entries of the base
 	freed, left     int                // their bytes that are gone since, and their bytes now
 	writes, written int                // their share of entries and of bytes
+
+	largest sizedKey // see warnOfLargeState
+}
+
+// sizedKey names an entry by the hash of its key.
+type sizedKey struct {
+	hash uint64
+	size int
 }
 
 // resized holds the bytes of an entry in the base, and in its newest capture.
@@ -26,6 +34,9 @@ func (r resized) freed() int { return max(0, r.base-r.now) }
 
 // add takes an entry of a base, or of a later capture.
 func (b *bulk) add(base bool, size int, hash uint64) {
+	if size > b.largest.size {
+		b.largest = sizedKey{hash, size}
+	}
 	switch {
 	case base && size >= largeEntry:
 		if b.idle == nil {

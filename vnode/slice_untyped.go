@@ -38,7 +38,11 @@ func (s *untypedSlice[K, S]) All(yield func(key []byte, state any) bool) {
 	})
 }
 
-func (s *untypedSlice[K, S]) IsNoted(hash uint64, key any) bool {
-	p, i, found := s.pages.find(hash, *key.(*K))
-	return !found || p.slots[i].stamp.mark() <= max(s.noted, s.sealed)
+func (s *untypedSlice[K, S]) MarkOf(hash uint64, key any) uint64 {
+	if p, i, found := s.pages.find(hash, *key.(*K)); found {
+		return uint64(p.slots[i].stamp.mark())
+	}
+	return 0
 }
+
+func (s *untypedSlice[K, S]) Marks() (noted, sealed uint64) { return uint64(s.noted), uint64(s.sealed) }

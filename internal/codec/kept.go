@@ -59,6 +59,18 @@ func (c *Untyped) Prune(kept *Kept, content unsafe.Pointer) *Kept {
 	return f.keptOf(f.graft(known, []byte(*kept)))
 }
 
+// KeepUnknown returns an encoded value with the unknown fields of the one that it replaces.
+func (c *Untyped) KeepUnknown(old, value []byte) []byte {
+	if _, _, definite := cutItem(old); !definite {
+		return value
+	}
+	f := c.of.form()
+	if unknown, _ := f.cutUnknown(old); unknown != nil {
+		return f.graft(value, unknown.encode())
+	}
+	return value
+}
+
 // keptOf returns what is unknown of the content at the start of src.
 func (f *form) keptOf(src []byte) *Kept {
 	kinds, _ := f.cutUnknown(src)

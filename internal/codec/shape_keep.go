@@ -72,10 +72,10 @@ func (k keeper) firstUnknown(path string) (parent, field string) {
 // loses returns where a new field is, and the remedy; empty if it is safe. The path leads through it.
 func (k keeper) loses(parent, field, path string) string {
 	steps := stepsOf(field)
-	inCommand := strings.HasPrefix(field, commandMark)
+	inCommand := isInCommand(field)
 	switch {
-	case inCommand && parent == ".":
-		return "" // an unknown command waits
+	case strings.HasPrefix(field, commandMark) && parent == ".":
+		return "" // an unknown command waits, and an unknown collection stays as it is
 	case inCommand && k.types[steps[0]] == kindMessage:
 		return "in a protobuf message that the earlier release would take without it: add a new command instead"
 	case k.hasNamesake(field):
@@ -98,6 +98,12 @@ func (k keeper) loses(parent, field, path string) string {
 		return where + ": give its struct a field of type sheaf.Unknown, one release earlier"
 	}
 	return ""
+}
+
+// isInCommand reports whether a path leads into a command. A row keeps unknown fields as a state does.
+func isInCommand(path string) bool {
+	name, listed := strings.CutPrefix(path, commandMark)
+	return listed && !IsOfCollection(name)
 }
 
 // hasNamesake reports whether package cbor, which ignores case, would take a new field for a known one.
@@ -146,7 +152,7 @@ func (k keeper) unplaced(path string, seen map[string]bool) string {
 	why := ""
 	for other, kind := range k.types {
 		began, recurs := strings.CutPrefix(kind, "like ")
-		if recurs && !seen[other] && !strings.HasPrefix(other, commandMark) && isWithin(path, began) {
+		if recurs && !seen[other] && !isInCommand(other) && isWithin(path, began) {
 			why = max(why, k.unplaced(other, seen)) // whatever the order of the map
 		}
 	}

@@ -27,13 +27,14 @@ import (
 
 // Config configures an instance.
 type Config struct {
-	App      App
-	Identity backend.Identity // identity of the store
-	Program  backend.Program  // its version and types enter the store when it begins a term
-	Store    backend.Objects
-	Near     bool // see [backend.SegmentMeta]
-	Instance string
-	Cluster  *api.ClusterConfig // nil: the instance runs alone
+	App       App
+	Identity  backend.Identity // identity of the store
+	Program   backend.Program  // its version and types enter the store when it begins a term
+	Store     backend.Objects
+	Near      bool // see [backend.SegmentMeta]
+	Exclusive bool // see [state.Store]
+	Instance  string
+	Cluster   *api.ClusterConfig // nil: the instance runs alone
 
 	Outlets []merger.Outlet // one for each output of the app, with its sink
 

@@ -41,6 +41,7 @@ func Adapt[K vnode.Key, E, S any](app *TypedApp[K, E, S]) App {
 		Keys: v.Keys, KeyOf: v.KeyOf, KeysOf: v.KeysOf, TimeOf: v.TimeOf,
 		Codec: app.Events, DeadLetter: app.DeadLetter, Letters: v.DeadLetters,
 	}
+	states := state.App[K, S]{Keys: v.Keys, Codec: v.State, Migrate: app.Migrate}
 	var stampOf state.Stamper
 	if app.Hooks != nil {
 		stampOf = func(event []byte) (early.Stamp, uint64) {
@@ -52,10 +53,11 @@ func Adapt[K vnode.Key, E, S any](app *TypedApp[K, E, S]) App {
 		}
 		events.Content = app.Hooks.AppendContent
 		events.Trace = app.Hooks.Trace
+		states.Rows = app.Hooks.Rows
 	}
 	return App{
 		events:  ingest.Adapt(events),
-		states:  state.Adapt(state.App[K, S]{Keys: v.Keys, Codec: v.State, Migrate: app.Migrate}),
+		states:  state.Adapt(states),
 		stampOf: stampOf,
 		newActor: func(id vnode.ID, h host, poison *vnode.Poison) actor.Actor {
 			return vnode.NewActor(id, v, &typedHost[K, E, S]{h, app.Hooks}, poison, nil)

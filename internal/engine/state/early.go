@@ -23,7 +23,7 @@ func (rs *Reads) GetNoted(ctx context.Context, k, s any) (noted bool, err error)
 	}
 	l, err := rs.query(ctx, vnode.Of(hash, rs.process.Capacity()), func(slice access.Slice) (looked, error) {
 		l, err := rs.lookAt(slice, hash, k)
-		l.noted = slice.IsNoted(hash, k)
+		l.noted = slice.MarkOf(hash, k) <= max(slice.Marks())
 		return l, err
 	})
 	if err == nil && l.found {
@@ -33,15 +33,6 @@ func (rs *Reads) GetNoted(ctx context.Context, k, s any) (noted bool, err error)
 		return false, fmt.Errorf("get: %w", err)
 	}
 	return l.noted, nil
-}
-
-// GetDurable is Get for a state that a note or an epoch has made durable. It returns false if the live
-// state is not such a one, or the vnode or the disk does not answer soon. Then s is undefined.
-func (rs *Reads) GetDurable(ctx context.Context, k, s any) bool {
-	brief, cancel := context.WithTimeout(ctx, unchangedTime)
-	defer cancel()
-	noted, err := rs.GetNoted(brief, k, s)
-	return err == nil && noted && rs.process.JournalWriter().SyncedOf(ctx, rs.VnodeOf(k))
 }
 
 // Stamper returns the stamp of an encoded sent event, and the hash of its key.

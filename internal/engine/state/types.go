@@ -16,6 +16,8 @@ type Types interface {
 	decodeKey(encoded []byte) (key any, err error)
 
 	stateType() reflect.Type
+	// rowsIn returns the field of an entity's state that has its head or its page.
+	rowsIn(state any) **[]byte
 	codec() stateCodec
 	// migration returns the codec that reads the states of each older version; nil if the app's does.
 	migration() func(from int) stateCodec

@@ -50,3 +50,6 @@ func (w *Watch) Expire(looks int) *Call {
 	w.dismiss()
 	return &call
 }
+
+// InTurn reports whether a turn with a time-out is in progress.
+func (w *Watch) InTurn() bool { return w.turns.Load()%2 == 1 }

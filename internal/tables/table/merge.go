@@ -102,6 +102,21 @@ func (s Stack) States(ctx context.Context, above []byte) ([]byte, error) {
 	return out, err
 }
 
+// Size returns the bytes that States would return, without holding them.
+func (s Stack) Size(ctx context.Context, above []byte) (size int, err error) {
+	m, err := newMerger(s, [][]byte{above})
+	if err != nil {
+		return 0, err
+	}
+	err = m.run(ctx, func(_ uint64, e *Entry) error {
+		if !e.Deleted {
+			size += len(e.Bytes)
+		}
+		return ctx.Err()
+	})
+	return size, err
+}
+
 // sortedEntries holds the newest entry of each key of some deltas.
 type sortedEntries struct {
 	deltas [][]byte

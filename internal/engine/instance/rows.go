@@ -1,0 +1,37 @@
+package instance
+
+import (
+	"context"
+
+	"github.com/zeebo/xxh3"
+	"go.uber.org/zap"
+
+	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/rows/readers"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// Owners returns what the readers of collections ask.
+func (in *Instance) Owners() readers.Owners { return in.state.Reads }
+
+// Lineage implements paging.Host. A rollback, a restore and a fork give the store a new id.
+func (h *vnodeHost) Lineage() uint64 {
+	return xxh3.Hash(h.newest.Load().Rec.Identity.Store[:])>>16 + 1
+}
+
+// ReadTables implements paging.Host.
+func (h *vnodeHost) ReadTables(v int, job func(context.Context) error) error {
+	return h.pool.RunInTurn(vnode.ID(v), job)
+}
+
+// Warn implements paging.Host.
+func (h *vnodeHost) Warn(doing string, err error) { h.process.Problems().Warn(doing, err) }
+
+// Unread follows a turn that could not read its pages. The status has shown the failure of the store.
+func (h *vnodeHost) Unread(v vnode.ID, why error) {
+	if h.process.Context().Err() != nil {
+		return
+	}
+	h.coordinator.Tell(wire.CaptureFailed{}) // the open attempt may wait for this activation
+	h.process.Log().Warn("a turn could not read a table, the vnode restarts", zap.Int("vnode", int(v)), zap.Error(why))
+}

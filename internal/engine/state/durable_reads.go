@@ -1,0 +1,236 @@
+package state
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/level"
+	"github.com/sheaf-go/sheaf/internal/rows"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// The store has the state of a key only together with its whole vnode. So the durable state and rows
+// of an entity come from its owner, which holds its answer until they are durable. This file asks, and
+// durable_answers.go answers.
+
+const (
+	// An urgent read of a state waits so long for the owner before it turns to the store, and any other so long.
+	urgentPatience = 3 * time.Second
+	sealPatience   = 10 * time.Second
+
+	// A proof may come a moment before its record. A process that was deposed never gets that.
+	recordPatience = 100 * time.Millisecond
+
+	// noteTime is how long a turn may lack the note that it is going to get.
+	noteTime = 2 * time.Millisecond
+)
+
+// haste returns how long an owner is to wait for a commit before it asks for one; 0 for ever.
+func (rs *Reads) haste(urgent bool) time.Duration {
+	journal := rs.process.JournalWriter() != nil
+	switch {
+	case journal && urgent:
+		return noteTime
+	case journal: // it lets epochs wait, and an epoch for each change would wear the disk
+		return 100 * time.Millisecond
+	case !urgent:
+		return 0
+	case rs.exclusive || rs.near:
+		return time.Nanosecond
+	}
+	return time.Second // on a bucket an epoch costs money, and the regular one usually comes first
+}
+
+// ProvenEpoch returns an epoch with all that any member has answered (I23): an owner alone cannot tell
+// whether it has been deposed. It outlasts an outage of the store.
+func (rs *Reads) ProvenEpoch(ctx context.Context) (vnode.Epoch, error) {
+	if rs.exclusive {
+		return 0, nil
+	}
+	ended := func(error) bool { return rs.process.Err() != nil }
+	rec, err := backoff.Retry(ctx, ended, func() (*backend.Record, error) { return rs.Newest(ctx) })
+	if err != nil {
+		if why := cmp.Or(rs.process.Err(), context.Cause(ctx)); !errors.Is(err, why) {
+			err = fmt.Errorf("%w: %w", why, err)
+		}
+		return 0, err
+	}
+	return rec.Epoch, nil
+}
+
+// CatchUp returns once this member knows a proven epoch.
+func (rs *Reads) CatchUp(ctx context.Context) error {
+	least, err := rs.ProvenEpoch(ctx)
+	if err != nil {
+		return err
+	}
+	if err := rs.awaitEpoch(ctx, least); err != nil {
+		return fmt.Errorf("wait until this member knows epoch %d: %w", least, err)
+	}
+	return nil
+}
+
+func (rs *Reads) awaitEpoch(ctx context.Context, least vnode.Epoch) error {
+	return rs.process.Await(ctx, func() bool { return rs.newest.SealedEpoch() >= least })
+}
+
+// GetDurable decodes the durable state of an entity, if it has one, into the zero state s. That is not
+// older than an epoch. It returns false if the owner does not answer soon, so that the store must.
+func (rs *Reads) GetDurable(ctx context.Context, key string, least vnode.Epoch, urgent bool, s any) bool {
+	if _, err := rs.types.hashKey(&key); err != nil || !rs.learnsSoon(ctx, least) {
+		return false
+	}
+	epoch := rs.newest.SealedEpoch()
+	patience := sealPatience
+	if urgent {
+		patience = rs.patienceFor(rs.VnodeOf(&key), epoch)
+	}
+	if deadline, has := ctx.Deadline(); has {
+		patience = min(patience, time.Until(deadline)/2) // the rest is for the store
+	}
+	brief, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+
+	// Those who await a state are few, and end their wait with it, so with a journal each is in haste.
+	haste := rs.haste(urgent || rs.process.JournalWriter() != nil)
+	d, err := rs.readDurable(brief, key, rows.Request{Haste: haste})
+	if err != nil {
+		if patience >= urgentPatience && ctx.Err() == nil {
+			rs.stalled.Store(uint64(epoch) + 1)
+		}
+		return false
+	}
+	if d.state == nil {
+		return true
+	}
+	codec, err := rs.states.ofOwner(d.version, rs.newest.Load().Rec)
+	if err == nil {
+		err = guarded(func() error { return codec.Decode(d.state, s) })
+	}
+	if err != nil {
+		reflect.ValueOf(s).Elem().SetZero() // the caller decodes into it again
+	}
+	return err == nil
+}
+
+func (rs *Reads) learnsSoon(ctx context.Context, least vnode.Epoch) bool {
+	if rs.newest.SealedEpoch() >= least {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, recordPatience)
+	defer cancel()
+	return rs.awaitEpoch(ctx, least) == nil
+}
+
+// patienceFor returns how long an urgent read waits for the owner of a vnode. That is not long if the
+// owner is gone, may be of v0.6.0, or if a read has already waited in vain for the next epoch.
+func (rs *Reads) patienceFor(v vnode.ID, sealed vnode.Epoch) time.Duration {
+	k := rs.newest.Load()
+	owner, _ := k.View.Assignment.Owner(v)
+	holds := k.Owns(v) || rs.peers.Reaches(owner.Instance) && level.Of(k.Rec) >= layout.Level9
+	if !holds || rs.stalled.Load() == uint64(sealed)+1 {
+		return unchangedTime
+	}
+	return urgentPatience
+}
+
+// Rows reads durable rows of an entity, from whichever member owns it.
+func (rs *Reads) Rows(ctx context.Context, key string, r rows.Request, urgent bool) (rows.Batch, error) {
+	_, err := rs.types.hashKey(&key)
+	if err = cmp.Or(err, context.Cause(ctx), rs.process.Err()); err != nil {
+		return rows.Batch{}, err
+	}
+	if level.Of(rs.newest.Load().Rec) < layout.Level9 {
+		return rows.Batch{}, nil // no row exists yet, and the owner may not know the request
+	}
+
+	r.Haste = rs.haste(urgent)
+	d, err := rs.readDurable(ctx, key, r)
+	if err == nil && d.version != rs.states.version {
+		err = guarded(func() error { return rs.convertLeaves(d.batch.Leaves, d.version) })
+	}
+	if err != nil {
+		return rows.Batch{}, rs.because(err)
+	}
+	return d.batch, nil
+}
+
+// convertLeaves migrates the leaves of another version of the app, as if they were stored pages.
+func (rs *Reads) convertLeaves(leaves []rows.Node, version int) error {
+	codec, err := rs.states.ofOwner(version, rs.newest.Load().Rec)
+	if err != nil {
+		return err
+	}
+	for i, leaf := range leaves {
+		page := rs.newState()
+		*rs.types.rowsIn(page) = new([]byte(leaf))
+		stored, err := rs.state.Append(nil, page)
+		if err != nil {
+			return err
+		}
+		if leaves[i], err = rs.decodeRows(codec, stored); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// durable is the answer to a [rows.Request].
+type durable struct {
+	batch   rows.Batch
+	state   []byte // nil if the entity has none
+	version int    // of the owner's app
+}
+
+// readDurable asks the current owner of an entity until it has answered.
+func (rs *Reads) readDurable(ctx context.Context, key string, r rows.Request) (d durable, err error) {
+	// An owner of v0.6.0 knows only the flag Sealed, and so answers once the key is unchanged.
+	q := wire.Query{Vnode: rs.VnodeOf(&key), Key: []byte(key), Sealed: true}
+	patience := 2 * findTime
+	for pauses := newAskAgain(); ; {
+		news, k := rs.process.NextNews(), rs.newest.Load()
+		q.Tip = k.View.Tips[q.Vnode]
+		q.Durable = new(r) // a copy, since the last query may still be on its way
+		q.Durable.Within = patience
+		if k.Owns(q.Vnode) {
+			d, err = rs.answerDurably(ctx, q)
+		} else {
+			d, err = rs.askDurably(ctx, q)
+		}
+
+		switch err {
+		case errSilent:
+			patience = min(2*patience, mostFindTime)
+		case errLost, errElsewhere:
+		default:
+			return d, err
+		}
+		if rs.awaitChange(ctx, news, pauses) != nil || rs.process.Err() != nil {
+			return d, cmp.Or(rs.process.Err(), rs.unanswered(ctx, q.Vnode))
+		}
+	}
+}
+
+// askDurably asks another member once.
+func (rs *Reads) askDurably(ctx context.Context, q wire.Query) (d durable, err error) {
+	x, err := rs.askWhole(ctx, q, q.Durable.Within)
+	switch {
+	case err != nil:
+	case x.Lost:
+		err = errLost
+	case q.Durable.Collection != "":
+		d.batch, err = rows.DecodeBatch(x.Data)
+	case x.Found:
+		d.state = x.Data
+	}
+	d.version = x.AppVersion
+	return d, err
+}
