@@ -2,6 +2,7 @@
 //
 // [Events] and [Questions] return handlers that take events, on any member or client.
 // [Tell] and [Ask] do so for entities. A handler responds once its events are durable.
+// [Watch] sends a browser the newest state of an entity, and [Follow] each row of its log.
 //
 // A request with the header Idempotency-Key is applied once, and each repeat gets the same response (see
 // [sheaf.AskOnce]). [Guard] gives a route a hook that authenticates its requests. [Serve] shuts a server

@@ -1,13 +1,10 @@
 package web
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/zeebo/xxh3"
@@ -19,15 +16,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/codec/quickjson"
 )
 
-const (
-	// keepAlive is the longest silence on a stream of events, since proxies close idle connections. A
-	// client has as long to take each event.
-	keepAlive = 15 * time.Second
-	// logAgain is the least time between two lines that a handler logs.
-	logAgain = 10 * time.Second
-	// lookAtView is the time after which a stream notices that its view has stopped, or follows again.
-	lookAtView = time.Second
-)
+// lookAtView is the time after which a stream notices that its view has stopped, or follows again.
+const lookAtView = time.Second
 
 // Watch returns a handler from which a browser's EventSource reads the sealed state of an entity of
 // kind S: at once, and after each change. The pattern of its route has the wildcard {id}. Each event is
@@ -46,6 +36,7 @@ func Watch[S, U, M any](v *entity.View[U], show func(*S) M) http.Handler {
 		watch:  func(ctx context.Context, id string) iter.Seq[*S] { return entity.Watch[S](ctx, v, id) },
 		encode: func(s *S) ([]byte, error) { return quickjson.Encode(show(s)) },
 		frozen: func() error { return v.Status().Err },
+		faults: streamLog{handler: "web.Watch"},
 	}
 }
 
@@ -54,9 +45,7 @@ type watchHandler[S any] struct {
 	encode func(*S) ([]byte, error)
 	frozen func() error // why the states may be outdated
 	events shared.Values[showing[S], sentEvent]
-
-	mu     sync.Mutex // guards logged
-	logged time.Time
+	faults streamLog
 }
 
 // showing is a state at a time. A client that comes later gets a new event, since show may read a
@@ -73,20 +62,9 @@ type sentEvent struct {
 }
 
 func (h *watchHandler[S]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	id := r.PathValue("id")
-	if id == "" {
-		invalid(http.StatusBadRequest, errNoID.Error()).write(w)
+	id, streams := beginStream(w, r)
+	if !streams {
 		return
-	}
-	if admitted, isGuarded := guardedID(r); isGuarded && admitted != id {
-		policy{}.writeError(w, r, errHiddenRoute)
-		return
-	}
-	w.Header().Set("Content-Type", "text/event-stream")
-	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back
-	if r.Method == http.MethodHead {
-		return // its client reads no body, and sends its next request on this connection
 	}
 	ctx, cancel := streamContext(r)
 	defer cancel()
@@ -122,7 +100,7 @@ func (h *watchHandler[S]) stream(w http.ResponseWriter, r *http.Request, states 
 				return h.render(r, state)
 			})
 		} else {
-			h.log(r, why)
+			h.faults.log(r, why)
 		}
 		if e.digest != last {
 			if writeNow(w, e.text) != nil {
@@ -158,20 +136,6 @@ func (h *watchHandler[S]) stillFrozen(before error) error {
 	return now
 }
 
-// writeNow sends a text to the client. Its deadline replaces the server's WriteTimeout, if the writer
-// can do that.
-func writeNow(w http.ResponseWriter, text []byte) error {
-	control := http.NewResponseController(w)
-	_ = control.SetWriteDeadline(time.Now().Add(keepAlive))
-	_, err := w.Write(text)
-	if err != nil {
-		return err
-	}
-	err = control.Flush()
-	_ = control.SetWriteDeadline(time.Time{})
-	return err
-}
-
 // render returns the event of a state, which is nil if there is no entity.
 func (h *watchHandler[S]) render(r *http.Request, s *S) sentEvent {
 	if s == nil {
@@ -179,23 +143,10 @@ func (h *watchHandler[S]) render(r *http.Request, s *S) sentEvent {
 	}
 	data, err := safely.Call("its function", h.encode, s)
 	if err != nil {
-		h.log(r, err)
+		h.faults.log(r, err)
 		return newSentEvent([]byte("event: error\ndata: the state cannot be encoded as JSON\n\n"))
 	}
-	data = bytes.ReplaceAll(data, []byte("\n"), []byte("\ndata: "))
-	return newSentEvent(fmt.Appendf(nil, "data: %s\n\n", data))
+	return newSentEvent(appendData(nil, data))
 }
 
 func newSentEvent(text []byte) sentEvent { return sentEvent{text, xxh3.Hash128(text)} }
-
-// log writes why a state cannot be shown to where the server logs the panic of a handler. Clients do
-// not get the reason.
-func (h *watchHandler[S]) log(r *http.Request, why error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if time.Since(h.logged) < logAgain {
-		return
-	}
-	h.logged = time.Now()
-	errorLogOf(r).Printf("web.Watch cannot show %.200q: %.1000q", r.URL.Path, why)
-}

@@ -1,0 +1,239 @@
+package web_test
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/connect/web"
+	"github.com/sheaf-go/sheaf/entity"
+)
+
+type (
+	boards struct{ Board *Board }
+	Board  struct{}
+	pin    struct {
+		Texts []string
+		Trim  entity.Seq
+	}
+)
+
+var pins = entity.NewCollection[Board, entity.Seq, string]("pins")
+
+func (c pin) Apply(t *entity.Turn, _ *Board) error {
+	for _, text := range c.Texts {
+		entity.Append(t, pins, text)
+	}
+	pins.Trim(t, c.Trim)
+	return nil
+}
+
+func showPin(x entity.Item[entity.Seq, string]) string {
+	if x.Value == secret {
+		panic(secret)
+	}
+	return x.Value
+}
+
+// boardServer serves the log of the board acme/1 as /1, over connections without a buffer.
+type boardServer struct {
+	t        *testing.T
+	in       *entity.Instance[boards]
+	listener *closingOnce
+	log      *observer.ObservedLogs
+	shutDown func()
+}
+
+func withBoard(t *testing.T, test func(*testing.T, *boardServer)) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { <-time.After(time.Second) }) // the actor system ends a moment after Close
+		app := entity.NewApp[boards]("boards", pins.Part(), entity.Applies[pin]())
+		in, err := sheaf.Open(t.Context(), sheaf.Config{State: backend.Config{VnodeCapacity: 2}}, app)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer in.Close(context.Background())
+		mux := http.NewServeMux()
+		mux.Handle("GET /{id}", web.Guard(web.Follow(in, pins, showPin), inTenant))
+		mux.Handle("GET /unlisted/{id}", web.Follow(in, entity.NewCollection[Board, entity.Seq, string](secret), showPin))
+
+		core, logged := observer.New(zap.InfoLevel)
+		server := &http.Server{Handler: mux, ErrorLog: zap.NewStdLog(zap.New(core)), WriteTimeout: time.Second}
+		running, stop := context.WithCancel(t.Context())
+		s := &boardServer{t, in, &closingOnce{pipes: make(pipes)}, logged, stop}
+		served := make(chan error, 1)
+		go func() { served <- web.Serve(running, server, s.listener, time.Hour) }()
+		test(t, s)
+		stop()
+		if err := <-served; err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func (s *boardServer) pin(trim entity.Seq, texts ...string) {
+	s.t.Helper()
+	if err := entity.Tell(s.t.Context(), s.in, "acme/1", pin{texts, trim}); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// eventSource is a client that reads only when the test tells it to.
+type eventSource struct {
+	t      *testing.T
+	status int
+	lines  *bufio.Scanner
+	lastID string
+}
+
+func (s *boardServer) connect(path, session, lastID string) *eventSource {
+	s.t.Helper()
+	near, far := net.Pipe()
+	s.t.Cleanup(func() { _ = near.Close() })
+	_ = near.SetDeadline(time.Now().Add(10 * time.Minute))
+	s.listener.pipes <- far
+	fmt.Fprintf(near, "GET %s HTTP/1.1\r\nHost: a\r\nSession: %s\r\nLast-Event-ID: %s\r\n\r\n", path, session, lastID)
+	response, err := http.ReadResponse(bufio.NewReader(near), nil) //nolint:bodyclose // its connection is closed
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return &eventSource{s.t, response.StatusCode, bufio.NewScanner(response.Body), lastID}
+}
+
+// next returns the type and the data of an event, or the error that ends the stream.
+func (e *eventSource) next() string {
+	fields := map[string]string{}
+	for e.lines.Scan() {
+		name, value, _ := strings.Cut(e.lines.Text(), ": ")
+		if name == "" {
+			e.lastID = fields["id"]
+			return strings.TrimSpace(fields["event"] + " " + fields["data"])
+		}
+		fields[name] = value
+	}
+	if err := e.lines.Err(); err != nil {
+		return err.Error()
+	}
+	return "EOF"
+}
+
+func (e *eventSource) wants(events ...string) *eventSource {
+	e.t.Helper()
+	for i, want := range events {
+		if got := e.next(); got != want {
+			e.t.Fatalf("event %d: got %.100q, want %.100q", i+1, got, want)
+		}
+	}
+	return e
+}
+
+const annOfAcme = "ann@acme"
+
+func TestFollowResumesAfterTheLastEventOrElseTheParameter(t *testing.T) {
+	t.Parallel()
+	withBoard(t, func(_ *testing.T, s *boardServer) {
+		early := s.connect("/1", annOfAcme, "")
+		s.pin(0, "a", "b\r\n\nevent: gap", "c")
+		first := early.wants(`"a"`).lastID
+		second := s.connect("/1?after="+first, annOfAcme, "").wants(`"b\r\n\nevent: gap"`).lastID
+		late := s.connect("/1?after="+first, annOfAcme, second).wants(`"c"`)
+		s.pin(0, "d")
+		late.wants(`"d"`)
+	})
+}
+
+func TestFollowReportsAGapOnce(t *testing.T) {
+	t.Parallel()
+	withBoard(t, func(_ *testing.T, s *boardServer) {
+		s.pin(0, "a")
+		path := "/1?after=" + s.connect("/1", annOfAcme, "").wants(`"a"`).lastID
+		s.pin(3, "b", "c")
+		atGap := s.connect(path, annOfAcme, "").wants("gap null").lastID
+		s.connect(path, annOfAcme, atGap).wants(`"c"`)
+		s.connect("/1", annOfAcme, "nonsense").wants("gap null", `"c"`)
+	})
+}
+
+func TestFollowShowsOnlyWhatItsGuardAllows(t *testing.T) {
+	t.Parallel()
+	withBoard(t, func(t *testing.T, s *boardServer) {
+		s.pin(0, "a")
+		if got := s.connect("/1", "", "").status; got != http.StatusUnauthorized {
+			t.Errorf("without a session: got %d, want 401", got)
+		}
+
+		// Another tenant's board is empty. Comments keep its stream open, beyond the server's WriteTimeout.
+		other, began := s.connect("/1", "bob@other", ""), time.Now()
+		for i := range 3 {
+			other.lines.Scan()
+			if got, after := other.lines.Text(), time.Since(began); got != ":" || after.Seconds() != float64(15*i) {
+				t.Errorf("got %q after %v, want a comment every 15s", got, after)
+			}
+		}
+	})
+}
+
+func TestFollowTellsItsFaultsOnlyToTheLog(t *testing.T) {
+	t.Parallel()
+	withBoard(t, func(t *testing.T, s *boardServer) {
+		const failed = "error the row cannot be encoded as JSON"
+		s.pin(0, secret, secret, "a")
+		s.connect("/1", annOfAcme, "").wants(failed, failed, `"a"`)
+		s.connect("/unlisted/1", annOfAcme, "").wants("EOF")
+		if s.log.FilterMessageSnippet(secret).Len() != 2 {
+			t.Errorf("the log has %v, want one reason for each route", s.log.All())
+		}
+	})
+}
+
+func TestFollowDropsAStalledClientWhichThenMissesNothing(t *testing.T) {
+	t.Parallel()
+	withBoard(t, func(_ *testing.T, s *boardServer) {
+		s.pin(0, "a")
+		stalled := s.connect("/1", annOfAcme, "").wants(`"a"`)
+		quick := s.connect("/1", annOfAcme, "").wants(`"a"`)
+		var texts, events []string
+		for n := range 1000 {
+			texts = append(texts, fmt.Sprintf("%0100d", n))
+			events = append(events, `"`+texts[n]+`"`)
+		}
+		for some := range slices.Chunk(texts, 500) {
+			s.pin(0, some...)
+		}
+		quick.wants(events...)
+		<-time.After(16 * time.Second)
+		stalled.wants(io.ErrUnexpectedEOF.Error())
+		s.connect("/1", annOfAcme, stalled.lastID).wants(events...)
+	})
+}
+
+func TestFollowEndsQuietlyWithItsServerOrItsInstance(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(*boardServer){
+		"server":   func(s *boardServer) { s.shutDown() },
+		"instance": func(s *boardServer) { _ = s.in.Close(context.Background()) },
+	} {
+		withBoard(t, func(t *testing.T, s *boardServer) {
+			s.pin(0, "a")
+			client, began := s.connect("/1", annOfAcme, "").wants(`"a"`), time.Now()
+			end(s)
+			client.wants("EOF")
+			if took := time.Since(began); took > 5*time.Second || s.log.Len() > 0 {
+				t.Errorf("the end of the %s has taken %v, and logged %v", name, took, s.log.All())
+			}
+		})
+	}
+}
