@@ -37,6 +37,8 @@
 // Outputs. The messages of an output go to an actor through a [Sink], or through a [Resumer] if the actor stores how far it is.
 // With [BatchSink] and [BatchResumer], the actor gets all epochs that wait in one message.
 //
+// Logs. [Follow] sends an actor each row of an entity's log. It needs no bridge.
+//
 // Each running bridge has one goroutine that sends updates to the producer, and one for each running Get and Ask and each subscription. All of them
 // end before the actor has stopped. An inlet has one, which watches the instance's commits. If the
 // store is down when the inlet stops, it stays until its events are committed or the instance ends.

@@ -55,6 +55,8 @@ type State[K sheaf.Key, S any] struct {
 
 // Interrupted tells a subscriber that its last [State] may be out of date, and why. The subscription keeps trying, and the next State ends the
 // interruption.
+//
+// From [Follow], it has the id of the entity and an error of its log.
 type Interrupted[K sheaf.Key] struct {
 	Key K
 	Err error
