@@ -16,7 +16,7 @@ import (
 	"github.com/sheaf-go/sheaf/sheaftest"
 )
 
-// The manual quotes this recipe for a history.
+// payOut sends a note to an entity whose id depends on the time.
 type payOut struct{ Cents int }
 
 func (c payOut) Apply(t *entity.Turn, a *Account) error {

@@ -1,0 +1,2 @@
+// Package collections tests the code that the guide to collections shows.
+package collections

@@ -1,0 +1,151 @@
+package collections_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/connect/web"
+	"github.com/sheaf-go/sheaf/entity"
+)
+
+type (
+	kinds struct {
+		Customer *Customer
+		Order    *Order
+	}
+	Customer struct{}
+	Order    struct {
+		Customer string
+		Placed   time.Time
+	}
+	place struct{ Customer string }
+	ship  struct{}
+)
+
+func (c place) Apply(t *entity.Turn, o *Order) error {
+	*o = Order{c.Customer, t.Now()}
+	entity.Send(t, o.Customer, Summary{t.ID(), "placed", o.Placed})
+	return nil
+}
+
+func (ship) Apply(t *entity.Turn, o *Order) error {
+	entity.Send(t, o.Customer, Summary{t.ID(), "shipped", o.Placed})
+	return nil
+}
+
+type Summary struct {
+	Order, Status string
+	Placed        time.Time
+}
+
+var (
+	orders  = entity.NewCollection[Customer, string, Summary]("orders")
+	changes = entity.NewCollection[Customer, entity.Seq, Summary]("changes")
+)
+
+func (s Summary) Apply(t *entity.Turn, _ *Customer) error {
+	orders.Put(t, s.Placed.UTC().Format(time.RFC3339)+s.Order, s) // sorted by time
+	n := entity.Append(t, changes, s)
+	changes.Trim(t, n-1000)
+	return nil
+}
+
+type Page struct {
+	Orders []Summary
+	Last   string // pass it as before, to get the next page
+}
+
+func myOrders(ctx context.Context, in *entity.Instance[kinds], customer, before string) (Page, error) {
+	span := entity.Span[string]{Backward: true}
+	if before != "" {
+		span.Before = &before
+	}
+	var page Page
+	for row, err := range entity.Read(ctx, in, orders, customer, span) {
+		if err != nil {
+			return Page{}, err
+		}
+		page = Page{append(page.Orders, row.Value), row.Key}
+		if len(page.Orders) == 20 {
+			break
+		}
+	}
+	return page, nil
+}
+
+func lastChange(ctx context.Context, in *entity.Instance[kinds], customer string) (cursor string, _ error) {
+	for row, err := range entity.Read(ctx, in, changes, customer, entity.Span[entity.Seq]{Backward: true}) {
+		return row.Cursor, err
+	}
+	return "", nil
+}
+
+func signedIn(_ *http.Request, id *string, _ any) (string, error) {
+	*id = "ann"
+	return *id, nil
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// open is for virtual time.
+func open[U any](t *testing.T, dir string, app sheaf.App[string, entity.Event, entity.State[U]]) *entity.Instance[U] {
+	t.Helper()
+	state := backend.Disk(dir)
+	state.VnodeCapacity = 2
+	in, err := sheaf.Open(t.Context(), sheaf.Config{State: state}, app)
+	must(t, err)
+	t.Cleanup(func() {
+		must(t, in.Close(context.Background()))
+		<-time.After(time.Second) // the actor system ends a moment later
+	})
+	return in
+}
+
+func TestOrdersArePagedAndLive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		in := open(t, t.TempDir(), entity.NewApp[kinds]("shop",
+			orders.Part(), changes.Part(), entity.Applies[place](), entity.Applies[ship](), entity.Applies[Summary]()))
+		for n := range 23 {
+			must(t, entity.Tell(ctx, in, fmt.Sprint(n), place{"ann"}))
+			<-time.After(time.Second)
+		}
+		cursor, err := lastChange(ctx, in, "ann")
+		must(t, err)
+		first, err := myOrders(ctx, in, "ann", "")
+		must(t, err)
+		if len(first.Orders) != 20 || first.Orders[0].Order != "22" {
+			t.Errorf("the first page is %v, want the newest 20", first)
+		}
+
+		must(t, entity.Tell(ctx, in, "2", ship{}))
+		<-time.After(time.Second)
+		second, err := myOrders(ctx, in, "ann", first.Last)
+		must(t, err)
+		if len(second.Orders) != 3 || second.Orders[0].Status != "shipped" {
+			t.Errorf("the second page is %v, want the shipped order and two more", second)
+		}
+
+		mux, w := http.NewServeMux(), httptest.NewRecorder()
+		live := web.Follow(in, changes, func(row entity.Item[entity.Seq, Summary]) Summary { return row.Value })
+		mux.Handle("GET /my/orders/live", web.Guard(live, signedIn))
+		mux.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/my/orders/live?after="+cursor, nil))
+		if got := w.Body.String(); strings.Count(got, "data:") != 1 || !strings.Contains(got, `"2","Status":"shipped"`) {
+			t.Errorf("the browser gets %q, want only the shipment", got)
+		}
+	})
+}
