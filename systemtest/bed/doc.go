@@ -33,10 +33,16 @@
 //   - a type of calls, whose limits and pauses are checked: entities_shipments_test.go, in the same and
 //     in callTypes.
 //   - a step or an end of a saga: entities_journeys_test.go, in journeyParts and drawTravel.
+//   - a use of collections: entities_racks_test.go for a turn, entities_rack_readers_test.go for a reader.
 //   - an operation: operation_rollout_test.go, in operations.
 //
 // An operation simulates an operator, who may act only on what commands, errors and the manual say. If
 // the outcome then differs from the plain program's, fix Sheaf or its advice.
+//
+// # Collections
+//
+// TestRowsAreRight runs the same operations on an app that has only collections. The step row_mutations
+// of .ci/long shows that it notices if a rule is removed.
 //
 // # Who serves
 //

@@ -41,14 +41,20 @@ var refusals = sheaf.NewOutput[entityLetter]("refusals")
 // unexpectedRefusal begins the report of a command that was rejected, although no method refused it.
 const unexpectedRefusal = "unexpected refusal"
 
-func newBank(s *stage) *bank {
-	b := &bank{
-		releases: drawReleases(s.plan, s.r.reversible),
+// newEmptyBank returns one without errands.
+func newEmptyBank(s *stage, x releases) *bank {
+	return &bank{
+		releases: x,
 		want:     &books{accounts: map[string]*Account{}},
 		letters:  &database[entityLetter]{w: s.world},
 		registry: newRegistry(s.world),
 		carrier:  newCarrier(s.world, drawCarrierLimits(s.plan)),
+		travel:   &travel{agency: newAgency(s.world)},
 	}
+}
+
+func newBank(s *stage) *bank {
+	b := newEmptyBank(s, drawReleases(s.plan, s.r.reversible))
 
 	// Draw the errands. Only the safe rules say what ends with an entity.
 	for _, f := range numbered(16 + s.plan.draw(16)) {

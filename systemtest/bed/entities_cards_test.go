@@ -46,6 +46,7 @@ func firstEdition() edition {
 		Till      *Till
 		Insurance *Insurance
 		Card      *Card
+		Rack      *Rack
 	}
 	type punch struct{ Punching[Card] }
 	event := func(f fact) entity.Event { return entity.Telling[Card](cardOf(f), punch{Punching[Card]{f.ID}}) }

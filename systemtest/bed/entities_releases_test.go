@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
 // Revised is a part of an [Account] and of each command for one. It counts the steps of migration up
@@ -62,7 +63,7 @@ type shopApp struct {
 func newShopApp[U any](c *clerk, parts []entity.Part, outputs []sheaf.Outlet) shopApp {
 	x, version := c.r.bank.releases, c.settings.version
 	for from := range version {
-		if x.converting&(1<<from) != 0 {
+		if x.converting&(1<<from) != 0 && !c.r.onlyRacks {
 			parts = append(parts, stepsFrom(from)...)
 		}
 	}
@@ -75,7 +76,10 @@ func newShopApp[U any](c *clerk, parts []entity.Part, outputs []sheaf.Outlet) sh
 	app.Reversible = c.r.reversible
 	app.Outputs = outputs
 	app.Errors = []error{errRefused}
-	app.RejectTo = refusals
+	inside.ExtensionOf[*entity.Instance[U], string, entity.Event, entity.State[U]](&app).Hooks.RoomForRows = roomForRows
+	if outputs != nil {
+		app.RejectTo = refusals
+	}
 	app.DeadLetter = c.checkRejected
 	if x.migrates && version > 0 {
 		app.Migrate = entity.Migrate(func(old U) U { return old }) //nolint:staticcheck // as above
@@ -83,6 +87,7 @@ func newShopApp[U any](c *clerk, parts []entity.Part, outputs []sheaf.Outlet) sh
 	return shopApp{
 		open: func(ctx context.Context, cfg sheaf.Config) (shopInstance, error) {
 			in, err := sheaf.Open(ctx, cfg, app)
+			c.reader = readerOf[U]{in}
 			c.probeShop = func(ctx context.Context) error { return probe(ctx, in, c.p.id) }
 			return in, err
 		},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
@@ -19,7 +20,8 @@ var entities = feature{"entities", func(r *pipeline) {
 	r.payments = newPayments(r.world)
 	r.orders = numbered(6 + r.plan.draw(10))
 	r.bank = newBank(r.shop)
-	r.endings = append(r.endings, r.awaitShop)
+	r.racks = drawRacks(r)
+	r.endings = append(r.endings, r.awaitShop, r.awaitRacks)
 }}
 
 const shopName = "shop"
@@ -35,6 +37,7 @@ type shopKinds struct {
 	Insurance *Insurance
 	Card      *Card
 	Voucher   *Voucher
+	Rack      *Rack
 }
 
 // shopStates holds the entities at one epoch.
@@ -55,6 +58,8 @@ type clerk struct {
 	*job
 	shop      shopInstance
 	probeShop func(context.Context) error
+	reader    rackReader
+	bookmarks sync.Map // of its followers, by their numbers
 	warden    *warden
 }
 
@@ -76,6 +81,9 @@ func (c *clerk) check(ctx context.Context, cfg sheaf.Config) (sheaf.Verdict, err
 }
 
 func (c *clerk) app() shopApp {
+	if c.r.onlyRacks {
+		return newShopApp[rackKinds](c, append(c.rackParts(), c.r.observingParts()...), nil)
+	}
 	service, registry, sink, dead := c.r.payments, c.r.bank.registry, c.rows, c.r.bank.letters
 	carrier, agency := c.r.bank.carrier, c.r.bank.travel.agency
 	if c.trial || c.p.stray {
@@ -96,6 +104,7 @@ func (c *clerk) app() shopApp {
 		giftParts(version),
 		transferParts(),
 		fetchParts(),
+		c.rackParts(),
 		timerParts(),
 		patrolParts(c.warden, c.world),
 		burstParts(),
@@ -115,8 +124,17 @@ func (c *clerk) checkRejected(x sheaf.Rejected[entity.Event]) {
 
 // begin implements [program].
 func (c *clerk) begin() {
-	peek(c.job, c.shop, c.askEntity)
+	if !c.r.onlyRacks {
+		peek(c.job, c.shop, c.askEntity)
+	}
+	c.visitRacks()
 	if !c.elastic && c.p.id != c.members[0] {
+		return
+	}
+	if all := c.r.racks; all != nil {
+		c.attach("racks", numbered(len(all.log)), func(f fact) entity.Event { return all.log[f.ID-1] })
+	}
+	if c.r.onlyRacks {
 		return
 	}
 	c.attach("orders", c.r.orders, c.r.tracedOrders())

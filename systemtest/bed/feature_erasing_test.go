@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -64,8 +65,8 @@ func (s *stage) askToErase(unpin bool) (asked *backend.Record) {
 
 // eraseAll drops the pins and erases, the reader of a feed first.
 func (r *pipeline) eraseAll() {
-	for _, s := range []*stage{r.shop, r.second, r.first} {
-		if !r.erases || s == nil || r.failed() {
+	for _, s := range slices.Backward(r.stages()) {
+		if !r.erases || r.failed() {
 			continue
 		}
 		if rec := s.inspect(lifecycle.Moment{}); rec != nil && level.Of(rec) >= layout.Level7 {

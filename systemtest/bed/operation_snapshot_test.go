@@ -42,6 +42,9 @@ var snapshot = operation{"snapshot", func(s *stage) {
 		s.points = slices.DeleteFunc(s.points, func(p savepoint) bool { return p.archive == nil }) // the manual does not promise a way to these
 	}
 	s.r.change(func() { s.returns.Add(1) })
+	if s == s.r.shop && s.r.racks != nil && !adopts {
+		s.r.racks.seen.Store(new(sightings))
+	}
 	s.startAll()
 	s.r.attend("every member has its vnodes", s.whole)
 	s.r.used("snapshot")

@@ -77,6 +77,8 @@ type pipeline struct {
 	orders        []fact
 	payments      *payments
 	bank          *bank
+	racks         *racks // nil without collections
+	onlyRacks     bool   // the shop is the first app, and has nothing else
 	logs          []*factLog
 	kinds         []*kind
 
@@ -109,8 +111,9 @@ type pipeline struct {
 }
 
 // runPipeline runs a schedule.
-func runPipeline(w *world) {
-	r := newPipeline(w)
+func runPipeline(w *world) { newPipeline(w).runToEnd() }
+
+func (r *pipeline) runToEnd() {
 	for _, s := range r.stages() {
 		s.startMembers()
 	}
@@ -151,7 +154,13 @@ func runPipeline(w *world) {
 func newPipeline(w *world) *pipeline {
 	r := &pipeline{world: w, gap: 60 * time.Millisecond, seen: map[string]bool{}, changed: make(chan struct{})}
 	r.first, r.logs, r.kinds = r.newStage("first", 1+w.plan.draw(3)), []*factLog{{name: "log0"}}, []*kind{&tallies}
-	for _, f := range features() {
+	r.drawFeatures(features())
+	r.writeLogs()
+	return r
+}
+
+func (r *pipeline) drawFeatures(all []feature) {
+	for _, f := range all {
 		drawn := r.plan.draw(2) == 0 && (f.name != entities.name && f.name != journals.name || r.plan.draw(2) == 0)
 		if f.name == continuousBackup.name { // it needs a local store, and would otherwise be rare
 			drawn = r.journals
@@ -162,8 +171,6 @@ func newPipeline(w *world) *pipeline {
 		}
 	}
 	r.tracef("features: %s", strings.Join(slices.Sorted(maps.Keys(r.seen)), ", "))
-	r.writeLogs()
-	return r
 }
 
 func askedFor(name string) bool { return slices.Contains(strings.Split(*bedWith, ","), name) }
@@ -178,6 +185,9 @@ func (r *pipeline) used(name string) {
 }
 
 func (r *pipeline) stages() []*stage {
+	if r.onlyRacks {
+		return []*stage{r.shop}
+	}
 	return slices.DeleteFunc([]*stage{r.first, r.second, r.shop}, func(s *stage) bool { return s == nil })
 }
 

@@ -37,8 +37,10 @@ type Instance struct {
 // Start starts an instance on a store's ledger, whose newest record is newest. It returns once a record names this
 // incarnation as a member and every vnode that it owns is restored, or with the error of ctx.
 func Start(ctx context.Context, cfg Config, ledger *backend.Ledger, newest *backend.Record) (*Instance, error) {
-	store := state.Store{Ledger: ledger, Objects: cfg.Store, Identity: cfg.Identity, Near: cfg.Near, Exclusive: cfg.Exclusive, Apart: storehook.Apart(ctx), Requests: cfg.Requests}
-	store.Recent = cfg.Recent
+	store := state.Store{
+		Ledger: ledger, Objects: cfg.Store, Recent: cfg.Recent, Identity: cfg.Identity,
+		Near: cfg.Near, Exclusive: cfg.Exclusive, Apart: storehook.Apart(ctx), Requests: cfg.Requests,
+	}
 	cfg.standby = idleclock.Of(ctx)
 	cfg.preloads = !cfg.Near || storehook.Preloads(ctx)
 	in, err := newInstance(cfg, store, newest.Epoch)
