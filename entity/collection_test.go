@@ -219,10 +219,10 @@ func TestRowsStopGrowingBeforeTheirVnodeIsFull(t *testing.T) {
 	}
 }
 
-// segmentReads counts the reads of segments, and lets them fail.
+// segmentReads counts the bytes that are read of segments, and lets these reads fail.
 type segmentReads struct {
 	backend.Objects
-	count atomic.Int32
+	bytes atomic.Int64
 	fail  atomic.Bool
 }
 
@@ -231,7 +231,7 @@ func (s *segmentReads) Get(ctx context.Context, key string, part backend.Range) 
 	if err != nil || !strings.Contains(key, "seg") {
 		return data, err
 	}
-	if s.count.Add(1); s.fail.Load() {
+	if s.bytes.Add(int64(len(data))); s.fail.Load() {
 		return nil, errors.New("the bucket is down")
 	}
 	return data, nil
@@ -277,17 +277,18 @@ func TestGetOfABusyEntityLoadsNoVnode(t *testing.T) {
 			}
 		}()
 		pass(time.Millisecond)
-		store.count.Store(0)
+		store.bytes.Store(0)
 		got, err := entity.Get[Account](t.Context(), b.in, "busy")
 		must(t, err)
 		got, err = entity.Await(t.Context(), b.in, "busy", func(a *Account) bool { return a.Cents > got.Cents })
 		must(t, err)
-		want(t, "the reads of segments", store.count.Load(), 0)
+		const vnodeBytes = 1 << 20 // far more than the footers in which the coordinator looks for messages
+		want(t, "the vnode was read", store.bytes.Load() > vnodeBytes, false)
 
 		b.crash()
 		b.in, err = sheaf.Open(b.context(), b.settings(), stepsApp(nil, nil, entity.Applies[credit]()))
 		must(t, err)
-		want(t, "the start has read segments", store.count.Load() > 0, true)
+		want(t, "the start has read it", store.bytes.Load() > vnodeBytes, true)
 		want(t, "the state was durable", b.account("busy").Cents >= got.Cents, true)
 	})
 }

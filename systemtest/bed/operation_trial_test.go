@@ -54,8 +54,8 @@ func (s *stage) runBeside(copied backend.Objects, done lifecycle.Outcome) {
 	if s.local != nil {
 		s.local.calm.Store(true)
 		defer s.local.calm.Store(false)
-		<-time.After(time.Second)
 	}
+	<-time.After(time.Second) // a fault that has just ended may still put a member out
 	var members []*process
 	s.r.attend("every member seals", func() bool {
 		members = s.opened()
