@@ -11,11 +11,11 @@ import (
 
 const (
 	// Each commit is synced. As with Sheaf's journal, only one process may use the files.
-	setUpCounts = `PRAGMA locking_mode = exclusive;
+	tuneSQLite = `PRAGMA locking_mode = exclusive;
 		PRAGMA journal_mode = wal;
 		PRAGMA synchronous = full;
-		PRAGMA temp_store = memory;
-		CREATE TABLE counts (key INTEGER PRIMARY KEY, count INTEGER)`
+		PRAGMA temp_store = memory;`
+	setUpCounts  = tuneSQLite + "CREATE TABLE counts (key INTEGER PRIMARY KEY, count INTEGER)"
 	addOne       = "INSERT INTO counts VALUES (?, 1) ON CONFLICT DO UPDATE SET count = count + 1"
 	addReturning = addOne + " RETURNING count"
 	readCount    = "SELECT count FROM counts WHERE key = ?"

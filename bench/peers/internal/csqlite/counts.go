@@ -19,7 +19,7 @@ type Counts struct{ state *C.counts }
 func Open(path, setup, add, read string) (Counts, error) {
 	c := Counts{new(C.counts)}
 	if C.counts_open(c.state, text(path), text(setup), text(add), text(read)) != 0 {
-		return Counts{}, errors.Join(c.failure("open "+path), c.Close())
+		return Counts{}, errors.Join(failure(c.state.db, "open "+path), c.Close())
 	}
 	return c, nil
 }
@@ -27,7 +27,7 @@ func Open(path, setup, add, read string) (Counts, error) {
 // Add adds one to each key in one transaction, and replaces the key by its count.
 func (c Counts) Add(keys []int64) error {
 	if C.counts_add(c.state, (*C.int64_t)(unsafe.SliceData(keys)), C.int(len(keys))) != 0 {
-		return c.failure("add")
+		return failure(c.state.db, "add")
 	}
 	return nil
 }
@@ -35,14 +35,14 @@ func (c Counts) Add(keys []int64) error {
 // Close closes the database.
 func (c Counts) Close() error {
 	if C.counts_close(c.state) != 0 {
-		return c.failure("close")
+		return failure(c.state.db, "close")
 	}
 	*c.state = C.counts{}
 	return nil
 }
 
-func (c Counts) failure(operation string) error {
-	return fmt.Errorf("sqlite: %s: %s", operation, C.GoString(C.sqlite3_errmsg(c.state.db)))
+func failure(db *C.sqlite3, operation string) error {
+	return fmt.Errorf("sqlite: %s: %s", operation, C.GoString(C.sqlite3_errmsg(db)))
 }
 
 // text returns a string that C may read during one call.
