@@ -77,9 +77,12 @@ func withBoard(t *testing.T, test func(*testing.T, *boardServer)) {
 		served := make(chan error, 1)
 		go func() { served <- web.Serve(running, server, s.listener, time.Hour) }()
 		test(t, s)
+
+		// The clients no longer read, and must not keep their connections for the whole grace.
 		stop()
-		if err := <-served; err != nil {
-			t.Error(err)
+		stopped := time.Now()
+		if err := <-served; err != nil || time.Since(stopped) > time.Minute {
+			t.Errorf("the shutdown has ended after %v with %v", time.Since(stopped), err)
 		}
 	})
 }

@@ -38,6 +38,11 @@ func beginStream(w http.ResponseWriter, r *http.Request) (id string, streams boo
 	return id, r.Method != http.MethodHead
 }
 
+// endStream limits the time for the last bytes, which the server writes after the handler has returned.
+func endStream(w http.ResponseWriter) {
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(keepAlive))
+}
+
 // appendData ends an event with its JSON.
 func appendData(event, json []byte) []byte {
 	json = bytes.ReplaceAll(json, []byte("\n"), []byte("\ndata: "))

@@ -66,6 +66,7 @@ func (h *watchHandler[S]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !streams {
 		return
 	}
+	defer endStream(w)
 	ctx, cancel := streamContext(r)
 	defer cancel()
 	watch, states := h.watch(ctx, id), make(chan *S)
