@@ -25,11 +25,13 @@ type coldPart struct {
 // UseTables implements [cold.Slice].
 func (s *untypedSlice[K, S]) UseTables(tableSet *cold.TableSet) {
 	c := &coldPart{tableSet: tableSet}
+	s.rowPages.absent = 0
 	s.walker = deep.For[S]()
 	for i, t := range tableSet.Tables() {
 		h := t.Head()
 		s.chain[i].table, s.chain[i].entries = t, int(h.Entries)
 		c.floor, c.absent = s.chain[i], int(h.Keys)
+		s.rowPages.absent = int(h.Pages)
 		c.weigh(int(h.Entries), int(h.Size))
 	}
 	s.cold = c
@@ -105,6 +107,9 @@ func (s *Slice[K, S]) admit(f *fetched[K, S]) bool {
 	p.slots[i] = entry[K, S]{tagOf(hash) | stampOf(loaded), f.key, f.state}
 	s.setWake(p, i, f.wake)
 	s.keys, s.cold.absent = s.keys+1, s.cold.absent-1
+	if s.isPage(&p.slots[i].key) {
+		s.rowPages.bring(1)
+	}
 	s.cold.tableSet.Brought(f.size)
 	return true
 }
@@ -217,6 +222,8 @@ func flushNewest(s *sliceFacts, keep int, t *Taken) *cold.Flush {
 		below = s.chain[keep-1]
 	}
 	draft := table.Draft{Older: tableSet.Tables()[keep:], Base: keep == 0, Keys: lenOf(s), Block: tableSet.Limits().Block}
+	draft.Entities = s.rowPages.expected
+	draft.Pages = pagesOf(s)
 	f := &cold.Flush{Draft: draft}
 	for key, value := range s.receipts.After(uint64(below.mark)) {
 		f.Receipts = AppendEntry(f.Receipts, Entry{Key: key, Value: value, Receipt: true})
@@ -229,11 +236,13 @@ func flushNewest(s *sliceFacts, keep int, t *Taken) *cold.Flush {
 
 // linkTable completes the link of a flush that is sealed.
 func linkTable(s *sliceFacts, p *pendingLink) {
-	keys := p.flush.Keys
+	keys, pages := p.flush.Keys, p.flush.Pages
 	if p.table, p.entries, p.bytes = p.flush.Table(), 0, 0; p.table != nil {
 		p.entries, p.needed, keys = int(p.table.Head().Entries), true, int(p.table.Head().Keys)
+		pages = int(p.table.Head().Pages)
 	}
 	s.cold.absent += keys - p.flush.Keys
+	s.rowPages.absent += pages - p.flush.Pages
 }
 
 // sealedCold finds the floor of the new chain, and frees memory.
@@ -246,6 +255,7 @@ func (s *Slice[K, S]) sealedCold() {
 	}
 	if c.tableSet.Stand(tables); len(tables) == 0 {
 		c.absent = 0
+		s.rowPages.absent = 0
 	}
 	if len(s.pending) > 0 { // that capture may replace the newest table by a delta, which needs all entries above the older floor
 		return
@@ -282,13 +292,21 @@ func (s *Slice[K, S]) evict(n int) {
 		for i := range p.slots {
 			for e := &p.slots[i]; leaves(e.stamp) && e.stamp.age() <= youngest; {
 				if !e.stamp.deleted() {
-					s.keys, c.absent = s.keys-1, c.absent+1
+					s.countEvicted(&e.key)
 				}
 				p.remove(uint32(i)) // may move another entry into slot i
 			}
 		}
 	}
 	s.pages.shrink()
+}
+
+func (s *Slice[K, S]) countEvicted(k *K) {
+	s.keys--
+	s.cold.absent++
+	if s.isPage(k) {
+		s.rowPages.bring(-1)
+	}
 }
 
 // nthLowest returns the number that has index n in ascending order, or else the highest.

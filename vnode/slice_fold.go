@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/sheaf-go/sheaf/internal/base/varint"
+	"github.com/sheaf-go/sheaf/internal/rows"
 )
 
 // Result says how one value of type R is made from the states of all keys. Each vnode folds its own keys into a partial, and Merge brings
@@ -187,10 +188,14 @@ func (f *blockFolder[K, S, R]) appendPartial(dst []byte, s *Slice[K, S]) ([]byte
 }
 
 func (f *blockFolder[K, S, R]) all(s *Slice[K, S]) (r R) {
+	fold := f.Fold
+	if s.rowPages.inMemory > 0 {
+		fold = f.foldEntity
+	}
 	if !f.keeps || s.keys <= blockSlots {
 		f.pages = nil
 		for k, state := range s.All {
-			f.Fold(&r, k, state)
+			fold(&r, k, state)
 		}
 		return r
 	}
@@ -198,7 +203,7 @@ func (f *blockFolder[K, S, R]) all(s *Slice[K, S]) (r R) {
 		if i == len(f.pages) {
 			f.pages = append(f.pages, nil)
 		}
-		f.pages[i] = f.blocks(p, f.pages[i])
+		f.pages[i] = f.blocks(p, f.pages[i], fold)
 		for _, block := range f.pages[i] {
 			f.Merge(&r, block)
 		}
@@ -206,8 +211,15 @@ func (f *blockFolder[K, S, R]) all(s *Slice[K, S]) (r R) {
 	return r
 }
 
+// foldEntity leaves out the pages of collections. Only entities have those, so K is string.
+func (f *blockFolder[K, S, R]) foldEntity(r *R, k K, state *S) {
+	if !rows.IsPage(any(k).(string)) {
+		f.Fold(r, k, state)
+	}
+}
+
 // blocks returns the results of all blocks of a page. Those of unchanged blocks are taken from kept.
-func (f *blockFolder[K, S, R]) blocks(p *page[K, S], kept []R) []R {
+func (f *blockFolder[K, S, R]) blocks(p *page[K, S], kept []R, fold func(*R, K, *S)) []R {
 	unfolded := p.unfolded
 	if n := min((len(p.slots)+blockSlots-1)/blockSlots, 64); len(kept) != n {
 		kept, unfolded = make([]R, n), ^uint64(0)
@@ -223,7 +235,7 @@ func (f *blockFolder[K, S, R]) blocks(p *page[K, S], kept []R) []R {
 			slots := p.slots[from:min(from+blockSlots, len(p.slots))]
 			for j := range slots {
 				if e := &slots[j]; e.stamp.stands() {
-					f.Fold(r, e.key, &e.state)
+					fold(r, e.key, &e.state)
 				}
 			}
 		}

@@ -39,7 +39,7 @@ func (s *Restorer) meterPreloaded() (bytes uint64) {
 	defer s.loads.mu.Unlock()
 	for v, x := range s.loads.slices {
 		keys := x.slice.Len()
-		s.meters.Heat().Of(int(v)).SetSize(keys, x.whole/max(keys, 1))
+		s.meters.Heat().Of(int(v)).SetSize(keys, x.slice.CountPages(), x.whole/max(keys, 1))
 		bytes += uint64(x.whole + x.since)
 	}
 	s.meters.AddLoadedAhead(bytes)

@@ -117,8 +117,9 @@ func (s *Restorer) scratch(
 	ctx context.Context, r *backend.RestoredSlice, stored table.Stack, rec *backend.Record,
 ) (*table.Table, error) {
 	draft := table.Draft{Deltas: r.Deltas[len(stored):], Base: len(stored) == 0, Block: s.pool.Limits().Block}
-	if draft.Keys = table.Count(draft.Deltas...); !draft.Base {
-		draft.Keys = max(draft.Keys, int(stored[len(stored)-1].Head().Keys))
+	draft.Entities = s.types.hasEntities()
+	if !draft.Base {
+		draft.EstimateKeys(stored[len(stored)-1])
 	}
 	if !s.states.keeps(rec) {
 		older, err := s.states.ofRecord(rec)

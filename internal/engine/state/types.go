@@ -16,6 +16,7 @@ type Types interface {
 	decodeKey(encoded []byte) (key any, err error)
 
 	stateType() reflect.Type
+	hasEntities() bool
 	// rowsIn returns the field of an entity's state that has its head or its page.
 	rowsIn(state any) **[]byte
 	codec() stateCodec

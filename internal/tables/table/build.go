@@ -7,6 +7,8 @@ import (
 	"encoding/binary"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/sheaf-go/sheaf/internal/rows"
 )
 
 // blockBytes is the usual size of a block: a page of the disk.
@@ -19,10 +21,31 @@ type Draft struct {
 	Receipts []byte   // a delta
 	Base     bool     // nothing lies below the table, so it needs no tombstones
 	Keys     int      // see [Head]; a base counts its own
+	Pages    int      // likewise
+	Entities bool     // the keys are those of entities, so some may be pages
 
 	// Convert, if set, returns what is stored in the place of an entry with a state.
 	Convert func(*Entry) ([]byte, error)
 	Block   int // bytes of a block; 0 for the usual size
+}
+
+func (d *Draft) isPage(e *Entry) bool { return d.Entities && !e.Receipt && rows.IsPage(e.Key) }
+
+// EstimateKeys sets Keys and Pages for deltas above a table, which has most of their keys too.
+func (d *Draft) EstimateKeys(below *Table) {
+	var pages, others int
+	for _, delta := range d.Deltas {
+		_ = each(delta, func(e *Entry) error { // Build names the fault
+			if d.isPage(e) {
+				pages++
+			} else {
+				others++
+			}
+			return nil
+		})
+	}
+	d.Pages = max(pages, int(below.head.Pages))
+	d.Keys = d.Pages + max(others, int(below.head.Keys-below.head.Pages))
 }
 
 // Build returns the bytes of the table, and none if it has no entries.
@@ -31,9 +54,14 @@ func (d Draft) Build(ctx context.Context) ([]byte, Head, error) {
 	if err != nil {
 		return nil, Head{}, err
 	}
-	b := &builder{limit: cmp.Or(d.Block, blockBytes) - frameHeader, filter: newFilter(m.entries), head: Head{Soonest: Never, Keys: int64(d.Keys)}}
+	b := &builder{limit: cmp.Or(d.Block, blockBytes) - frameHeader, filter: newFilter(m.entries)}
+	b.head = Head{Soonest: Never, Keys: int32(d.Keys), Pages: int32(d.Pages)}
 	b.out = make([]byte, 0, m.size+m.size/64+len(d.Receipts)+len(b.filter)+1<<10)
+	var pages int32
 	err = m.run(ctx, func(hash uint64, e *Entry) (err error) {
+		if d.isPage(e) && !e.Deleted {
+			pages++
+		}
 		switch entry := e.Bytes; {
 		case e.Deleted && d.Base:
 		case e.Deleted || d.Convert == nil:
@@ -49,7 +77,8 @@ func (d Draft) Build(ctx context.Context) ([]byte, Head, error) {
 		return nil, Head{}, err
 	}
 	if d.Base {
-		b.head.Keys = b.head.Entries
+		b.head.Keys = int32(b.head.Entries)
+		b.head.Pages = pages
 	}
 	return b.finish(d.Receipts), b.head, nil
 }

@@ -18,7 +18,8 @@ var errMalformed = errors.New("malformed table")
 // Head describes a table. It is stored as [binary.Append] encodes it.
 type Head struct {
 	Size, Entries int64 // of the delta, with its receipts
-	Keys          int64 // about the keys of the whole vnode
+	Keys          int32 // about the keys of the whole vnode
+	Pages         int32 // of collections, among those; below level 9 it is 0, and read as the upper half of Keys
 	Soonest       int64 // no wake-up is earlier
 
 	Blocks, Receipts, Filter, Index int64 // stored bytes of the parts
@@ -38,7 +39,8 @@ func (h *Head) Stored() int64 { return h.Blocks + h.Receipts + skippedHeader + h
 
 // Fits reports whether the head can be that of a table with these sizes.
 func (h *Head) Fits(stored, size, entries int) bool {
-	return min(h.Keys, h.Blocks, h.Receipts, h.Index) >= 0 && max(h.Blocks, h.Receipts, h.Filter, h.Index) <= int64(stored) && h.Stored() == int64(stored) &&
+	return min(h.Keys, h.Pages) >= 0 && min(h.Blocks, h.Receipts, h.Index) >= 0 &&
+		max(h.Blocks, h.Receipts, h.Filter, h.Index) <= int64(stored) && h.Stored() == int64(stored) &&
 		h.Size == int64(size) && h.Entries == int64(entries) && entries > 0 && h.Filter > 0 && h.Filter%8 == 0 && h.Index%indexEntry == 0
 }
 
