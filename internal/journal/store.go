@@ -11,6 +11,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	harm "github.com/sheaf-go/sheaf/internal/record/damage"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/repair"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -56,7 +57,12 @@ func CheckLedger(ctx context.Context, d Disk, objects backend.Objects) error {
 
 // End takes the journal from a store, with any notes that it has. The caller has the store to itself.
 func End(ctx context.Context, d Disk, l *backend.Ledger, writer vnode.Member, newest *backend.Record) error {
-	if _, err := l.Amend(ctx, writer, newest, func(n, _ *backend.Record) error { Leave(n); return nil }); err != nil {
+	_, err := l.Amend(ctx, writer, newest, func(n, _ *backend.Record) error {
+		Leave(n)
+		repair.BeginLineage(n)
+		return nil
+	})
+	if err != nil {
 		return fmt.Errorf("end the journal: %w", err)
 	}
 	if d != nil {

@@ -3,10 +3,10 @@ package instance
 import (
 	"context"
 
-	"github.com/zeebo/xxh3"
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/record/repair"
 	"github.com/sheaf-go/sheaf/internal/rows/readers"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -14,10 +14,8 @@ import (
 // Owners returns what the readers of collections ask.
 func (in *Instance) Owners() readers.Owners { return in.state.Reads }
 
-// Lineage implements paging.Host. A rollback, a restore and a fork give the store a new id.
-func (h *vnodeHost) Lineage() uint64 {
-	return xxh3.Hash(h.newest.Load().Rec.Identity.Store[:])>>16 + 1
-}
+// Lineage implements paging.Host.
+func (h *vnodeHost) Lineage() uint64 { return repair.LineageOf(h.newest.Load().Rec) }
 
 // ReadTables implements paging.Host.
 func (h *vnodeHost) ReadTables(v int, job func(context.Context) error) error {

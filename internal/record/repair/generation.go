@@ -4,8 +4,11 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
@@ -29,4 +32,22 @@ func raiseGeneration(n *backend.Record, source string) {
 		}
 	}
 	steer.Of(n).Generations.Raise(steer.LogIDOf(source, logs[source]), inUse)
+}
+
+// journalName has the generation of the journal among those of the sources. No source lacks a name.
+const journalName = ""
+
+// BeginLineage marks the record with which a store loses acknowledged writes, and yet keeps its id. Logs
+// then give the numbers of the lost rows to others, and no cursor must take those for its own.
+func BeginLineage(n *backend.Record) {
+	if n.Identity.Format >= layout.Level9 { // or else there is no row
+		raiseGeneration(n, journalName)
+	}
+}
+
+// LineageOf returns a number above 0 that changes with the id of the store, and with [BeginLineage].
+// It may also change without need, which costs a log a few bytes and ends no cursor.
+func LineageOf(rec *backend.Record) uint64 {
+	losses := steer.Of(rec).Generations.Of(steer.LogIDOf(journalName, ""))
+	return xxh3.Hash(rec.Identity.Store[:])>>16 + 1 + losses
 }
