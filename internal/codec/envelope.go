@@ -75,6 +75,23 @@ func (formatPlan) decode(src []byte, at unsafe.Pointer) ([]byte, bool) {
 // HasEnvelope reports whether a shape is that of an envelope.
 func HasEnvelope(shape string) bool { return typesByPath(shape)["."] == kindEnvelope }
 
+// RowsIn returns the head or the page in an encoded envelope, without a copy; nil if it has neither.
+func RowsIn(envelope []byte) []byte {
+	major, fields, rest, ok := cutHead(envelope)
+	for ; ok && major == cborMap && fields > 0; fields-- {
+		name, value, _ := cutString(rest, cborText)
+		if string(name) == RowsField {
+			stored, _, _ := cutString(value, cborBytes)
+			return stored
+		}
+		_, rest, ok = cutItem(value)
+	}
+	return nil
+}
+
+// RowsField is the field of an envelope that [RowsIn] reads.
+const RowsField = "Rows"
+
 func isEnvelope(t reflect.Type) bool {
 	for f := range t.Fields() {
 		if f.Type == reflect.TypeFor[Format]() {

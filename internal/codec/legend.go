@@ -42,14 +42,24 @@ func NewLegend(types map[string]reflect.Type) *Legend {
 	l.stored = storedLegend{Roots: map[string]int{}, Places: make([]legendPlace, 1)}
 	placed := map[reflect.Type]int{}
 	for _, name := range slices.Sorted(maps.Keys(types)) {
-		if StoresMessages(types[name]) {
-			l.stored.Roots[name] = l.place(newTypeCodec(types[name], options{}).form(), placed)
+		switch t := types[name]; {
+		case StoresMessages(t):
+			l.stored.Roots[name] = l.place(newTypeCodec(t, options{}).form(), placed)
+		case IsOfCollection(name) && protovalue.IsType(t) && !EncodesItself(t):
+			l.stored.Roots[name] = l.placeRow(protovalue.TypeOf(t).Descriptor())
 		}
 	}
 	if len(l.messages) == 0 {
 		return nil
 	}
 	return l
+}
+
+// placeRow adds a row that is itself a message, and returns its index.
+func (l *Legend) placeRow(message protoreflect.MessageDescriptor) int {
+	l.messages = append(l.messages, message)
+	l.stored.Places = append(l.stored.Places, legendPlace{Message: string(message.FullName())})
+	return len(l.stored.Places) - 1
 }
 
 // place adds a form, and returns its index.

@@ -65,8 +65,11 @@ func valueAt(path string) string {
 	if path == "." {
 		return "the value itself"
 	}
-	if strings.HasPrefix(path, commandMark) {
+	if isInCommand(path) {
 		return "command " + path
+	}
+	if strings.HasPrefix(path, commandMark) {
+		return "collection " + path
 	}
 	return "field " + path
 }

@@ -58,7 +58,8 @@ func (j *journalState) asLost() string {
 const aboutDropJournal = `Discards the journal (the write-ahead log) of a store.
 Use this command if the journal is damaged, or if no program can commit the writes in it.
 The store returns to its newest epoch. Writes that were acknowledged since then are lost, and sources are
-read again from the offsets of that epoch. Stop the program first.`
+read again from the offsets of that epoch. Stop the program first.
+Whoever follows a log of an entity from a lost row gets entity.ErrGap.`
 
 func dropJournal(args []string, s cli.Streams) error {
 	c := newCommand("drop-journal", aboutDropJournal, s).mayRehearse()

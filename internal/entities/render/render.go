@@ -18,11 +18,12 @@ type Renderer struct {
 	legend   *codec.Legend
 	speller  codec.Speller
 	entities bool
+	types    map[string]string // see [codec.CommandTypes]
 }
 
 // New returns the renderer for the shape of a store's states. The legend may be nil.
 func New(shape string, legend *codec.Legend) Renderer {
-	return Renderer{legend, codec.NewSpeller(shape), codec.HasEnvelope(shape)}
+	return Renderer{legend, codec.NewSpeller(shape), codec.HasEnvelope(shape), codec.CommandTypes(shape)}
 }
 
 // Stored returns a renderer that leaves UUIDs and addresses as bytes, as the JSON for programs has them.
@@ -80,6 +81,7 @@ func (r Renderer) State(key string, encoded []byte) (any, error) {
 		return state, err
 	}
 	r.ExpandHistory(state)
+	r.CountRows(state)
 	items, err := pending.ItemsOf(key, encoded)
 	if err != nil {
 		return state, nil //nolint:nilerr // the items of a later release are shown as they are stored
