@@ -15,7 +15,7 @@
 // With [Options.States], an app of entities also has these routes. Only the last one changes anything:
 //
 //	stuck              the calls and commands that are stuck
-//	entity?key=K       what an entity waits for, with its steps, pending items, history and state
+//	entity?key=K       what an entity waits for, with its steps, pending items, history, state and some rows
 //	entities?id=I      the entities with an id
 //	entities?kind=K    a page of the entities of a kind; add &after= and its Next for the following one
 //	census?kind=K      counts by status, and the first by key; add &status=, and &after= as above

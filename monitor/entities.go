@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/entities/explain"
 	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/rows"
 )
 
 // entities serves the routes of an app of entities.
@@ -36,7 +37,7 @@ func entitiesOf[K sheaf.Key, E, S any](in *sheaf.Instance[K, E, S], options Opti
 	}
 	get := func(ctx context.Context, key string) ([]byte, json.RawMessage, error) {
 		state, found, err := byText(ctx, key)
-		if err != nil || !found {
+		if err != nil || !found || rows.IsPage(key) {
 			return nil, nil, err
 		}
 		encoded, err := parts.Codec.Append(nil, &state)
@@ -198,6 +199,9 @@ func (es *entities) entity(r *http.Request) (*explain.Entity, error) {
 		e.Notes = append(e.Notes, "Attempts and errors may be old or missing, since "+explain.Visible(err.Error())+".")
 	}
 	e.State = ownFields(shown, state.SagaField)
+	if e.Collections, err = es.collections(r.Context(), key, state); err != nil {
+		e.Notes = append(e.Notes, "Its collections are missing here: "+explain.Visible(err.Error())+".")
+	}
 	if len(e.History) == 0 {
 		e.NoHistory = explain.NoHistory(es.Newest(), es.operating.OperatorAPI.KeepsHistory())
 	}

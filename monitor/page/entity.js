@@ -127,6 +127,14 @@ function history(e, kinds) {
   return card("history", "History", "half", quiet(e.NoHistory) ?? list);
 }
 
+function collection(c) {
+  const rows = (c.Rows ?? []).map((row) =>
+    element("li", "", element("bdi", "", row.Key), element("code", "", row.Value)));
+  const list = Object.assign(element("ol", "scroll", ...rows), { tabIndex: 0 });
+  const title = `Rows of ${c.Name}: ${whole(Number(c.Len.rawJSON ?? c.Len))}`;
+  return card(`rows-${c.Name}`, title, "full collection", rows.length > 0 && list, quiet(c.Note));
+}
+
 export const entityPage = (e, kinds) => [
   headline(e),
   e.Steps && timeline(e),
@@ -136,4 +144,5 @@ export const entityPage = (e, kinds) => [
   items(e, kinds, "pending", "Pending", e.Pending),
   history(e, kinds),
   card("fields", "State", "half", e.State ? json(e.State) : quiet("It has none.")),
+  ...(e.Collections ?? []).map(collection),
 ];

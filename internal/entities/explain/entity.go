@@ -29,6 +29,8 @@ type Entity struct {
 	Offers    []Offer         `json:",omitempty"` // for the saga as a whole
 	Operator  string          `json:",omitempty"` // the viewer's name, if the viewer may act
 	ReadOnly  string          `json:",omitempty"` // or else why not
+
+	Collections []Collection `json:",omitempty"`
 }
 
 // Summary says in a few sentences what an entity waits for.

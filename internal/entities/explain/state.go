@@ -57,6 +57,8 @@ type State struct {
 	saga    sagaState // zero for another entity
 	history history.Log
 
+	rowsHead []byte // see package rows
+
 	hold      hold
 	receivers map[string]receiver // by key, with its own; nil without [State.Follow]
 }
@@ -69,6 +71,7 @@ func (a *App) Read(key string, encoded []byte) (*State, error) {
 	}
 	kind := a.storedKind(encoded)
 	s := &State{Items: items, app: a, key: key, stands: kind != "", hold: holdIn(items)}
+	s.rowsHead = codec.RowsIn(encoded)
 	if log := a.valueAt(encoded, "History"); log != nil {
 		err = a.logs.Decode(log, &s.history)
 	}
