@@ -144,6 +144,11 @@ func (a *description) verdictBeside(running deploy.Description) Verdict {
 	if removed := a.changes.Removed; removed != nil {
 		v.Unchecked = append(v.Unchecked, "that no entity needs what is removed or retyped: "+strings.Join(removed, ", "))
 	}
+	for _, name := range codec.Collections(string(running.States)) {
+		if !returns && !slices.Contains(codec.Collections(id.StateShape), name) {
+			v.Unchecked = append(v.Unchecked, "that no entity has a row of the removed collection "+name)
+		}
+	}
 	if a.Version > running.Version && layout.TraitsOf(&p).Converts(running.Version) {
 		v.Unchecked = append(v.Unchecked, "that the migration succeeds for each stored value")
 	}

@@ -77,6 +77,7 @@ type typedApp interface {
 	stateFaults() []vnode.TypeFault
 	eventFaults() []vnode.TypeFault
 	hasOwnStateCodec() bool
+	hidesRows() bool
 	// folds reports whether the Fold of an outlet takes the app's keys and states.
 	folds(fold any) bool
 	// setCodecs sets those that the app leaves out. The app must be valid.
@@ -167,6 +168,7 @@ func (a *description) validate(clustered bool) error {
 	if e := a.extension; e != nil {
 		all = append(all, e.Validate(a.Version, a.has.Migrate))
 		wrong(a.has.TimeOf, "TimeOf", "is set, but the timers of entities go by the machine's clock: leave it out")
+		wrong(a.typed.hidesRows(), "StateCodec", "is replaced, but collections need that of entity.NewApp: keep that")
 	}
 	a.checkMigrations(&all)
 	all.addLosses("State", a.typed.stateFaults())

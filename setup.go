@@ -84,6 +84,16 @@ func (a *setup[K, E, S]) eventFaults() []vnode.TypeFault {
 	return faults
 }
 
+// hidesRows reports whether an app of entities has collections that the shape of its states lacks. A
+// rescale could then part the pages from their entities, and a release misread the rows.
+func (a *setup[K, E, S]) hidesRows() bool {
+	if !a.extension().HasCollections {
+		return false
+	}
+	shape, _ := vnode.Shape(a.StateCodec)
+	return len(codec.Collections(shape)) == 0
+}
+
 func (a *setup[K, E, S]) hasOwnStateCodec() bool {
 	return a.StateCodec != nil && a.StateCodec.ID() != vnode.DefaultCodec[S]().ID()
 }
