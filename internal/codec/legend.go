@@ -46,7 +46,7 @@ func NewLegend(types map[string]reflect.Type) *Legend {
 		case StoresMessages(t):
 			l.stored.Roots[name] = l.place(newTypeCodec(t, options{}).form(), placed)
 		case IsOfCollection(name) && protovalue.IsType(t) && !EncodesItself(t):
-			l.stored.Roots[name] = l.placeRow(protovalue.TypeOf(t).Descriptor())
+			l.stored.Roots[name] = l.placeRow(t)
 		}
 	}
 	if len(l.messages) == 0 {
@@ -56,7 +56,11 @@ func NewLegend(types map[string]reflect.Type) *Legend {
 }
 
 // placeRow adds a row that is itself a message, and returns its index.
-func (l *Legend) placeRow(message protoreflect.MessageDescriptor) int {
+func (l *Legend) placeRow(t reflect.Type) int {
+	if t.Kind() != reflect.Pointer {
+		t = reflect.PointerTo(t)
+	}
+	message := protovalue.TypeOf(t).Descriptor()
 	l.messages = append(l.messages, message)
 	l.stored.Places = append(l.stored.Places, legendPlace{Message: string(message.FullName())})
 	return len(l.stored.Places) - 1
