@@ -52,9 +52,10 @@ var (
 )
 
 func (s Summary) Apply(t *entity.Turn, _ *Customer) error {
-	orders.Put(t, s.Placed.UTC().Format(time.RFC3339)+s.Order, s) // sorted by time
+	placed := s.Placed.UTC().Format("2006-01-02T15:04:05.000Z") // a fixed width sorts by time
+	orders.Put(t, placed+s.Order, s)
 	n := entity.Append(t, changes, s)
-	changes.Trim(t, n-1000)
+	changes.Trim(t, n-999) // keeps 1,000 rows
 	return nil
 }
 
