@@ -137,11 +137,11 @@ func (t *tail) run(ctx context.Context, r *sharedRead) {
 }
 
 // A read rests first. The writer gets its reply meanwhile, before all followers want a processor. And
-// the more they are, the more rows each takes at once.
+// the more they are, the more rows each takes at once: a write to a browser costs some 20 µs.
 const (
 	leastRest   = time.Millisecond
-	restForEach = 25 * time.Microsecond
-	mostRest    = 250 * time.Millisecond
+	restForEach = 100 * time.Microsecond
+	mostRest    = 500 * time.Millisecond
 )
 
 func (t *tail) rest(ctx context.Context) {
