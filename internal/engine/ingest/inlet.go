@@ -48,11 +48,11 @@ func (ss *Sources) OpenInlet(ctx context.Context, name string, log InletLog) (*I
 }
 
 // Admit reports whether the log may take the messages up to a number, which the caller must then
-// append. It refuses while the log is full, and once the inlet or the instance closes.
+// append. It refuses while the log or a queue is full, and once the inlet or the instance closes.
 func (in *Inlet) Admit(through uint64) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.open.Err() != nil || in.closing || in.finished {
+	if in.open.Err() != nil || in.closing || in.finished || in.stalled(in.last) {
 		return false
 	}
 	if in.full() {

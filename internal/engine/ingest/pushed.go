@@ -25,6 +25,11 @@ type pushedInput struct {
 	open   context.Context                            // ends with the input; then every call returns its cause
 	end    context.CancelCauseFunc
 
+	// stalled reports whether the full queue of an entity keeps the dealer from reading up to a position.
+	// Close deals all that an input has taken, so it must then take no more. But one that is read goes
+	// on, since it may owe its events to an epoch.
+	stalled func(position uint64) bool
+
 	mu       sync.Mutex // guards the fields below
 	sealed   uint64     // position
 	last     uint64     // position up to which events were taken
@@ -44,6 +49,9 @@ func (ss *Sources) newPushed(name string, input *pushedInput, from Log, events p
 		return ss.sealCuts(ctx, map[string]uint64{name: to})
 	}
 	input.leave = func(ctx context.Context) error { return ss.leave(ctx, name, events) }
+	input.stalled = func(position uint64) bool {
+		return ss.fullQueues.Holding(name) != "" && s.read.Load() < position
+	}
 	input.open, input.end = context.WithCancelCause(context.Background())
 	return s
 }

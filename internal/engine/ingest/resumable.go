@@ -72,7 +72,7 @@ func (r *Resumable) checkPositions(first, n uint64) error {
 // admit waits until an event is within the limit, and releases the lock meanwhile.
 func (r *Resumable) admit(ctx context.Context) error {
 	var seal sealWait
-	for first := true; ; first = false {
+	for {
 		switch {
 		case r.open.Err() != nil:
 			return context.Cause(r.open)
@@ -82,9 +82,14 @@ func (r *Resumable) admit(ctx context.Context) error {
 			return api.ErrClosed
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
+		case r.awaitsQueue(): // no epoch would help
+			if err := r.news.Await(ctx, &r.mu, queueLook); err != nil {
+				return err
+			}
+			continue
 		case r.size() < r.limit:
 			return nil
-		case first: // only now, since most events must not pay for a look at the clock
+		case seal == nil: // only now, since most events must not pay for a look at the clock
 			seal = r.host.waitForSeal()
 		}
 		seal.Hurry()
@@ -92,6 +97,14 @@ func (r *Resumable) admit(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// mostUnread is the number of events that may wait here for room in the queue of an entity.
+const mostUnread = 1024
+
+func (r *Resumable) awaitsQueue() bool {
+	kept := len(r.positions)
+	return kept >= mostUnread && r.stalled(r.positions[kept-mostUnread])
 }
 
 // free drops the sealed events.
