@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/rows"
@@ -172,6 +173,9 @@ func (t *Turn) fitRows(reserve bool) error {
 	for _, tree := range t.rows.edit.Trees {
 		size += tree.Size()
 	}
+	if backlog := t.rows.edit.Find(pending.BacklogName); backlog != nil {
+		size -= backlog.Size() // it has a bound of its own
+	}
 	if err := t.rows.edit.Fits(size, reserve); err != nil {
 		return fmt.Errorf("%w: add rows to %.200q: %w", sheaf.ErrTooLarge, t.key, err)
 	}
@@ -204,7 +208,9 @@ func (t *Turn) finishRows(outcome error) (err error) {
 		return outcome
 	case t.deleted:
 		for _, tree := range e.Trees {
-			e.Drop(tree)
+			if tree.Root.Collection() != pending.BacklogName { // queued commands go on to the next life
+				e.Drop(tree)
+			}
 		}
 	}
 	if err := t.fitRows(t.role == laterRun); err != nil {

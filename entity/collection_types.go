@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/rows"
 	"github.com/sheaf-go/sheaf/internal/upgrade"
 )
@@ -154,7 +155,8 @@ func (m *migration) judgeRows(stored *[]byte) error {
 	}
 	head, err := rows.DecodeHead(*stored)
 	for _, tree := range head.Trees {
-		if name := tree.Root.Collection(); tree.Len > 0 && m.list.collections[name] == nil {
+		name := tree.Root.Collection()
+		if tree.Len > 0 && name != pending.BacklogName && m.list.collections[name] == nil {
 			change := "the collection " + name + " is gone, and the store has a row of it"
 			const remedy = "keep its Part, or delete its rows first"
 			return &backend.TypeError{Value: "state", Changes: []string{change}, Remedy: remedy}
@@ -170,6 +172,9 @@ func (m *migration) convertRows(from int, s anyState) error {
 		return nil
 	}
 	converted, err := rows.Convert(*s.Rows, func(collection string, value []byte) ([]byte, error) {
+		if collection == pending.BacklogName {
+			return m.convertQueued(from, value)
+		}
 		value, err := m.list.rowSteps[collection].Since(from).Apply(value)
 		if err != nil {
 			return nil, fmt.Errorf("migrate a row of %s: %w", collection, err)

@@ -306,7 +306,10 @@ func TestFullQueueHoldsItsInputBackAndLosesNothing(t *testing.T) {
 					return "", nil
 				}}, entity.Applies[credit]())
 				app.FollowSources = c.follows
-				b.config = func(cfg *sheaf.Config) { cfg.Epoch = time.Second }
+				b.config = func(cfg *sheaf.Config) {
+					cfg.Epoch = time.Second
+					cfg.State.Level = 8 // so the queue is full at 1,000 commands
+				}
 				b.open(app)
 				_, err := b.in.Attach(t.Context(), "log", endlessLog{c.command})
 				must(t, err)
@@ -334,6 +337,7 @@ func TestFullQueueHoldsItsInputBackAndLosesNothing(t *testing.T) {
 
 func TestFullQueueHoldsAProducerBack(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
+		b.config = func(cfg *sheaf.Config) { cfg.State.Level = 8 } // so the queue is full at 1,000 commands
 		b.open(stepsApp(nil, nil, entity.Applies[credit]()))
 		nap := b.begin("a", act{"nap", "30s"})
 		began := time.Now()

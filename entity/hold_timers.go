@@ -110,13 +110,24 @@ func (v holding) setWatermark(p *Pending, sender string) {
 
 // holdWatermark tells the vnode of the first such command. Once that has waited too long, none counts.
 func (v holding) holdWatermark() {
-	i := v.items.find(func(p *Pending) bool { return p.isQueued() && p.wait().Watermark != 0 })
-	if i != nothing {
-		first := v.items.at(i)
-		if until := first.Since + longestWatermark.Milliseconds(); until > v.turn.Now().UnixMilli() {
-			v.host.HoldTime(v.key, first.wait().Watermark, until)
-			return
-		}
+	watermark, since := v.items.firstWatermark()
+	if until := since + longestWatermark.Milliseconds(); watermark != 0 && until > v.turn.Now().UnixMilli() {
+		v.host.HoldTime(v.key, watermark, until)
+		return
 	}
 	v.host.HoldTime(v.key, 0, 0)
+}
+
+// firstWatermark also returns when its command has arrived. The watermark is 0 if none has any.
+func (q *itemList) firstWatermark() (watermark, since int64) {
+	for i := 0; i < q.len() && watermark == 0; i++ {
+		switch p := q.at(i); {
+		case p.isStretch():
+			s := pending.ParseStretch(p.Body)
+			watermark, since = s.Watermark, s.MarkedSince
+		case p.isQueued():
+			watermark, since = p.wait().Watermark, p.Since
+		}
+	}
+	return watermark, since
 }

@@ -24,7 +24,25 @@ type itemList struct {
 }
 
 // queueSize is that of the queued commands.
-type queueSize struct{ count, bytes int }
+type queueSize struct {
+	amount        // of all
+	inList amount // of their items, among which a stretch is one
+}
+
+type amount struct{ count, bytes int }
+
+// add counts a queued item with a sign.
+func (x *queueSize) add(p *Pending, sign int) {
+	commands := amount{1, len(p.Body)}
+	if p.isStretch() {
+		s := pending.ParseStretch(p.Body)
+		commands = amount{s.Count, s.Bytes}
+	}
+	x.count += sign * commands.count
+	x.bytes += sign * commands.bytes
+	x.inList.count += sign
+	x.inList.bytes += sign * len(p.Body)
+}
 
 func (s *bookkeeping) items() *itemList { return &itemList{stored: &s.Pending} }
 
@@ -72,8 +90,7 @@ func (q *itemList) countIn(i int) {
 	case pending.HolderItem:
 		q.holderAt = i
 	case pending.QueuedItem:
-		q.queued.count++
-		q.queued.bytes += len(p.Body)
+		q.queued.add(p, 1)
 	}
 }
 
@@ -88,7 +105,10 @@ func (q *itemList) queuedSince() int64 {
 // lastQueuedAt returns when the last queued command is due; 0 if there is none.
 func (q *itemList) lastQueuedAt() int64 {
 	for i := q.len() - 1; q.queue().count > 0; i-- {
-		if p := q.at(i); p.isQueued() {
+		switch p := q.at(i); {
+		case p.isStretch():
+			return pending.ParseStretch(p.Body).LastAt
+		case p.isQueued():
 			return p.At
 		}
 	}
@@ -106,6 +126,7 @@ func (q *itemList) add(p Pending) { q.insert(q.dueBy(p.At), p) }
 
 // addFirst puts an item before all others, and makes it due at once.
 func (q *itemList) addFirst(p Pending) {
+	p.makeDueBy(atOnce)
 	p.At = atOnce
 	q.insert(0, p)
 }
@@ -139,8 +160,7 @@ func (q *itemList) take(i int) Pending {
 		q.holderAt--
 	}
 	if p.isQueued() {
-		q.queued.count--
-		q.queued.bytes -= len(p.Body)
+		q.queued.add(&p, -1)
 	}
 	return p
 }

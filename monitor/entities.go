@@ -11,8 +11,10 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/entities/explain"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/rows"
+	"github.com/sheaf-go/sheaf/internal/rows/readers"
 )
 
 // entities serves the routes of an app of entities.
@@ -163,7 +165,24 @@ func (es *entities) read(ctx context.Context, key string) (*explain.State, json.
 		return nil, nil, refuse(http.StatusNotFound, "there is no entity %s", explain.KeyText(key))
 	}
 	state, err := explain.NewApp(es.Newest()).Read(key, encoded)
+	if err == nil {
+		es.unfold(ctx, key, state)
+	}
 	return state, shown, err
+}
+
+// unfold reads the beginning of a long queue. Rows wait for a commit, and the page must not.
+func (es *entities) unfold(ctx context.Context, key string, state *explain.State) {
+	ctx, cancel := context.WithTimeout(ctx, followTime)
+	defer cancel()
+	state.Unfold(func(span rows.Span) []rows.Row {
+		for part, err := range es.Readers.Read(ctx, readers.Name{Key: key, Collection: pending.BacklogName}, span) {
+			if err == nil {
+				return part.Rows
+			}
+		}
+		return nil
+	})
 }
 
 // followTime bounds the reads of the entities that one waits for. Their members may be down, which may

@@ -191,6 +191,21 @@ func TestHolderThatOnlyWaitsNeedsNoDeployAndCanBeAborted(t *testing.T) {
 	})
 }
 
+func TestLongQueueIsCountedAndItsFirstRowsCanBeFailed(t *testing.T) {
+	inBank(t, func(o *office) {
+		o.lend(slices.Repeat([]entity.Event{entity.Telling("c", charge{1})}, 300)...)
+		e := o.entity("Account/c")
+		o.want(e, `with 300 commands queued`)
+		o.want(e.Notes, `280 more items`)
+		o.want(len(e.Hold.Queue), `^20$`)
+		last := &e.Hold.Queue[19]
+		o.want(last.Type, `^Account.charge$`)
+		o.act(o.press(last, "Fail"))
+		first := o.entity("Account/c").Hold.Queue[0]
+		o.want(first.ID+" "+first.Next, `^`+last.ID+` An operator has failed it`)
+	})
+}
+
 func TestPageListsAWaitingCommandOnceAndAbortsIt(t *testing.T) {
 	s := openSite(t, lending()...)
 	sendTo(t, s.members[0], entity.Telling("c", borrow{}),

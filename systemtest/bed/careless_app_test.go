@@ -24,8 +24,9 @@ type (
 		Commits []string
 		Swaps   []int // the numbers of those that it has made, in their order
 		Gifts   int
-		PaidOff bool          // its mission has ended
-		Lag     time.Duration // the most by which its time was behind the machine's after a sleep
+		Heard   map[string][]int // by sender: the places of its swaps, gifts and memos, in their order
+		PaidOff bool             // its mission has ended
+		Lag     time.Duration    // the most by which its time was behind the machine's after a sleep
 	}
 	// Shelf lists the pieces that it has got.
 	Shelf struct{ Pieces []string }
@@ -183,21 +184,40 @@ func (c handOn) Apply(t *entity.Turn, _ *Runner) error {
 
 // swap gives another runner a gift. It has no caller, and returns the error of a cycle.
 type swap struct {
-	N  int
-	To string // empty in the gift itself
+	N    int
+	To   string // empty in the gift itself
+	From string // set only there
 }
 
 func (c swap) Apply(t *entity.Turn, r *Runner) error {
 	if c.To == "" {
 		r.Gifts++
-		return nil
+		return swapMemo{c.From, c.N, 0}.Apply(t, r)
 	}
-	err := waitFor(entity.TellStep(t, c.To, swap{}))()
+	err := waitFor(entity.TellStep(t, c.To, swap{N: c.N, From: t.ID()}))()
 	if errors.Is(err, entity.ErrBusy) {
 		entity.Use[*bazaar](t).count("cycles", 1)
 	}
 	r.Swaps = append(r.Swaps, c.N)
+	for i := range entity.Use[*bazaar](t).memos {
+		entity.Send(t, c.To, swapMemo{t.ID(), c.N, i + 1})
+	}
+	_ = swapMemo{"log", c.N, 0}.Apply(t, r)
 	return err
+}
+
+// swapMemo follows a swap or its gift, and so makes a queue long.
+type swapMemo struct {
+	From    string
+	Swap, N int
+}
+
+func (c swapMemo) Apply(_ *entity.Turn, r *Runner) error {
+	if r.Heard == nil {
+		r.Heard = map[string][]int{}
+	}
+	r.Heard[c.From] = append(r.Heard[c.From], 100*c.Swap+c.N)
+	return nil
 }
 
 func (z *bazaar) app(version int) sheaf.App[string, entity.Event, entity.State[bazaarKinds]] {
@@ -210,6 +230,7 @@ func (z *bazaar) app(version int) sheaf.App[string, entity.Event, entity.State[b
 	app := entity.NewApp[bazaarKinds](z.name, recalls, entity.Provide(z),
 		entity.Answers[mission](), entity.Applies[piece](), entity.Answers[stocktake](), entity.Applies[hire](),
 		entity.Applies[payOff](), entity.Answers[callOff](), entity.Applies[handOn](), entity.Applies[swap](),
+		entity.Applies[swapMemo](),
 		entity.Calls(z.remit, entity.CallLimits{Timeout: 2 * time.Second}))
 	app.Version = version
 	app.FollowSources = z.follows

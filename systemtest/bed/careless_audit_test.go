@@ -40,6 +40,9 @@ func (z *bazaar) readSealed() *sealedBazaar {
 		} else if stored.Of.Shelf != nil {
 			s.shelves[id] = *stored.Of.Shelf
 		}
+		if stored.Rows != nil {
+			s.open = append(s.open, fmt.Sprintf("rows of a queue in %s", e.Key))
+		}
 		for _, p := range stored.Pending {
 			if stored.Of.Recall == nil && !pending.IsStep(p.From) { // a saga has a timer for its removal
 				s.open = append(s.open, fmt.Sprintf("%s in %s: %s", p.Name, e.Key, p.Fault))
@@ -82,13 +85,22 @@ func (z *bazaar) audit() {
 			z.failf("after a sleep, the time of %s lags by %v", x.Name, lag)
 		}
 	}
-	made, gifts := 0, 0
+	made, gifts, heard := 0, 0, 0
 	for id, r := range sealed.runners {
 		made += len(r.Swaps)
 		gifts += r.Gifts
 		if !slices.IsSorted(r.Swaps) {
 			z.failf("the swaps of %s are out of order: %v", id, r.Swaps)
 		}
+		for sender, places := range r.Heard {
+			heard += len(places)
+			if !slices.IsSorted(places) {
+				z.failf("%s has heard %s out of order: %v", id, sender, places)
+			}
+		}
+	}
+	if want := 2 * z.swaps * (1 + z.memos); heard != want {
+		z.failf("%d swaps, gifts and memos have arrived, want %d", heard, want)
 	}
 	if made != z.swaps || gifts != z.swaps {
 		z.failf("of %d swaps, %d were made, with %d gifts", z.swaps, made, gifts)

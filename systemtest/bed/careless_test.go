@@ -35,7 +35,7 @@ func TestCarelessCommandsEndAsIfRunOnce(t *testing.T) {
 	}
 	for _, name := range []string{
 		"cycles", "bugs", "changed settings", "missions that an abort has changed", "missions at a limit",
-		"missions of a saga", "crashes", "outages", "restores", "deploys", "finalized stores",
+		"missions of a saga", "crashes", "outages", "restores", "deploys", "finalized stores", "long queues",
 	} {
 		if total.all[name] == 0 {
 			t.Errorf("no schedule had: %s", name)
@@ -51,6 +51,7 @@ type bazaar struct {
 	restores bool // the store goes back, so all missions follow from the log, and end in one way
 	missions map[string]*posting
 	swaps    int
+	memos    int // that the log has after each swap, and that a swap sends
 
 	firsts   sync.Map // by name: when a trouble has begun
 	remitted sync.Map // by id: the name of a call
@@ -231,11 +232,18 @@ func (z *bazaar) keepAsking(after time.Duration, try func(context.Context, *enti
 func (z *bazaar) addSwaps() {
 	if z.level == 0 {
 		z.swaps = oneOf(z.plan, 0, 0, 4, 16)
+		z.memos = oneOf(z.plan, 0, 3, 40)
+	}
+	if z.swaps*z.memos > 100 {
+		z.count("long queues", 1)
 	}
 	for n := range z.swaps {
 		from := z.plan.draw(3)
 		to := (from + 1 + z.plan.draw(2)) % 3
-		z.log.add(entity.Telling(fmt.Sprint("s", from), swap{n, fmt.Sprint("s", to)}))
+		z.log.add(entity.Telling(fmt.Sprint("s", from), swap{n, fmt.Sprint("s", to), ""}))
+		for i := range z.memos {
+			z.log.add(entity.Telling(fmt.Sprint("s", from), swapMemo{"log", n, i + 1}))
+		}
 	}
 }
 

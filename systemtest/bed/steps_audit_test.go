@@ -62,15 +62,14 @@ func (f *fair) readSealed() *sealedFair {
 	return s
 }
 
-// checkQueues checks that the flood is held back. Each new activation of its vnode lets one more
-// helping in.
+// checkQueues checks that the flood is kept in pages, and not in the state of its wallet.
 func (f *fair) checkQueues() {
 	if f.flooded == 0 || f.level != 0 {
 		return
 	}
 	if sealed := f.readSealed(); sealed != nil {
 		queued := len(slices.DeleteFunc(sealed.items, func(x pending.Item) bool { return x.Key != "Wallet/"+floodWallet }))
-		f.most("slowest flood, commands in its queue", queued)
+		f.most("slowest flood, items in its state", queued)
 		if queued > floodMost && f.calm && !f.interfered {
 			f.failf("the flooded wallet has %d items", queued)
 		}

@@ -135,7 +135,7 @@ func (c numberedLine) Apply(t *entity.Turn, w *Wallet) error {
 const (
 	floodWallet = "flooded"
 	floodDrops  = 4000
-	floodMost   = 3000 // in the queue at once: its bound, and what was on the way
+	floodMost   = 20 // items in its state
 )
 
 func (f *fair) addFlood() {

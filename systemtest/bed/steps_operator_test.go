@@ -183,7 +183,7 @@ func (f *fair) orderAny() {
 	}
 	items := slices.DeleteFunc(sealed.items, func(x pending.Item) bool {
 		ofHold := x.From == pending.Holder || x.From == pending.InQueue || pending.IsStep(x.From)
-		return !ofHold || !strings.HasPrefix(x.Key, "Wallet/w")
+		return !ofHold || x.IsStretch() || !strings.HasPrefix(x.Key, "Wallet/w")
 	})
 	if len(items) == 0 {
 		return

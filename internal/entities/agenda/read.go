@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
@@ -50,21 +49,8 @@ func Read(
 		}
 		return yield(x)
 	}
-	if f.Key == "" {
-		scanner := pending.Scanner{Objects: objects}
-		return scanner.Scan(ctx, rec, take)
-	}
-
-	// One key needs only its vnode.
-	entry, err := lifecycle.Get(ctx, objects, rec, []byte(f.Key))
-	if err != nil || entry == nil {
-		return err
-	}
-	items, err := pending.ItemsOf(f.Key, entry.Value)
-	for i := 0; i < len(items) && err == nil; i++ {
-		err = take(&items[i])
-	}
-	return err
+	scanner := pending.Scanner{Objects: objects, Key: f.Key, Unfolds: true}
+	return scanner.Scan(ctx, rec, take)
 }
 
 // MustHaveEntities refuses the record of another kind of app.

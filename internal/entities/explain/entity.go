@@ -107,7 +107,7 @@ func (s *State) Explain(now time.Time, live *Answer) *Entity {
 	e := &Entity{At: now.UTC(), Pending: s.items(now, live), Sent: live.Sent[KeyText(s.key)]}
 	e.Summary = Summary{Key: KeyText(s.key), Status: "idle", Doing: "Nothing is pending."}
 	e.Hold = s.explainHold(now, live)
-	if more := len(s.Items) - e.itemCount(); more > 0 {
+	if more := s.itemCount() - e.itemCount(); more > 0 {
 		e.Notes = append(e.Notes, fmt.Sprintf("%d more items are pending: sheaf pending --list --key lists all.", more))
 	}
 	for _, x := range slices.Backward(s.history.Lines()) {

@@ -98,7 +98,7 @@ func (s *State) explainHold(now time.Time, live *Answer) *Hold {
 	if h.holder == nil && len(h.queue) == 0 {
 		return nil
 	}
-	shown := &Hold{StepCount: len(h.steps), Running: len(h.running()), Queued: len(h.queue)}
+	shown := &Hold{StepCount: len(h.steps), Running: len(h.running()), Queued: commandsIn(h.queue)}
 	if h.sleepLeft(now) > 0 {
 		shown.Running++
 	}
@@ -129,6 +129,9 @@ func (s *State) explainHold(now time.Time, live *Answer) *Hold {
 	}
 
 	for _, x := range h.queue[:min(len(h.queue), mostQueued)] {
+		if x.IsStretch() {
+			break // see [State.Unfold]
+		}
 		queued := s.item(x, now, live)
 		s.describe(&queued, now)
 		shown.Queue = append(shown.Queue, queued)

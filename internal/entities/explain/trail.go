@@ -187,7 +187,7 @@ func (h *hold) placeOf(x *pending.Item) string {
 	if i < 0 || len(h.queue) == 1 {
 		return ""
 	}
-	return fmt.Sprintf(" as number %d of %d", i+1, len(h.queue))
+	return fmt.Sprintf(" as number %d of %d", commandsIn(h.queue[:i])+1, commandsIn(h.queue))
 }
 
 func (t *trail) say(format string, args ...any) {

@@ -96,11 +96,11 @@ func IDOf(call string, timer uint64, h *Head) string {
 }
 
 // Type returns the kind that has the method for the item, and the name of its type: "Order.charge".
-// A sleep and a remembered value have only their names.
+// A sleep, a remembered value and a stretch have only their names.
 func (x *Item) Type() string {
 	key := x.To
 	switch {
-	case x.IsSleep(), x.IsValue(), x.IsSkipped():
+	case x.IsSleep(), x.IsValue(), x.IsSkipped(), x.IsStretch():
 		return x.Name
 	case x.Call != "":
 		key = x.Key

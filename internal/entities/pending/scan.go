@@ -5,7 +5,10 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
+
+	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/codec"
@@ -26,6 +29,8 @@ func HasEntities(rec *backend.Record) bool {
 // and then reads only the vnodes that it has not finished.
 type Scanner struct {
 	Objects backend.Objects
+	Key     string // selects one entity, unless it is empty
+	Unfolds bool   // yields the commands of each [Stretch] in its place, for which it reads their pages
 
 	mu   sync.Mutex // guards done, and lets one call of yield run at a time
 	done vnode.Set
@@ -35,31 +40,23 @@ type Scanner struct {
 type libraryPart struct {
 	Pending []Stored     `cbor:",omitempty"`
 	Format  codec.Format `cbor:",omitzero"`
+	Rows    *[]byte      `cbor:",omitempty"`
 }
 
 // Scan calls yield for each item at the epoch of a record, one at a time and in no order.
 func (s *Scanner) Scan(ctx context.Context, rec *backend.Record, yield func(*Item) error) error {
 	var left []vnode.ID
 	for v := range rec.Identity.Capacity {
-		if rec.Epoch > 0 && !s.done.Has(vnode.ID(v)) {
+		selected := s.Key == "" || vnode.ID(v) == vnode.Of(xxh3.HashString(s.Key), rec.Identity.Capacity)
+		if selected && rec.Epoch > 0 && !s.done.Has(vnode.ID(v)) {
 			left = append(left, vnode.ID(v))
 		}
 	}
 	states := codec.New[libraryPart]()
-	take := func(key, value []byte) error {
-		if !bytes.Contains(value, []byte("Pending")) {
-			return nil // it wakes only for its history
-		}
-		var state libraryPart
-		if err := states.Decode(value, &state); err != nil {
-			return fmt.Errorf("decode the state of %q: %w", key, err)
-		}
-		return s.each(string(key), state.Pending, yield)
-	}
 	from := backend.Restorer{Objects: s.Objects, Record: rec}
 	*table.RestoringOf(&from) = table.Restoring{Frugal: true, Shallow: true}
 	return from.Restore(ctx, left, func(slice backend.RestoredSlice) error {
-		if err := Waking(ctx, s.Objects, &slice, take); err != nil {
+		if err := s.scanSlice(ctx, &slice, states, yield); err != nil {
 			return fmt.Errorf("read vnode %d: %w", slice.Vnode, err)
 		}
 		s.mu.Lock()
@@ -67,6 +64,44 @@ func (s *Scanner) Scan(ctx context.Context, rec *backend.Record, yield func(*Ite
 		s.done.Add(slice.Vnode)
 		return nil
 	})
+}
+
+func (s *Scanner) scanSlice(
+	ctx context.Context, slice *backend.RestoredSlice, states *codec.CBOR[libraryPart], yield func(*Item) error,
+) error {
+	folded := map[string]libraryPart{}
+	err := Waking(ctx, s.Objects, slice, func(key, value []byte) error {
+		if s.Key != "" && s.Key != string(key) {
+			return nil
+		}
+		if !bytes.Contains(value, []byte("Pending")) {
+			return nil // it wakes only for its history
+		}
+		var state libraryPart
+		if err := states.Decode(value, &state); err != nil {
+			return fmt.Errorf("decode the state of %q: %w", key, err)
+		}
+		if s.Unfolds && slices.ContainsFunc(state.Pending, func(x Stored) bool { return x.IsStretch() }) {
+			folded[string(key)] = state
+			return nil
+		}
+		return s.each(string(key), state.Pending, yield)
+	})
+	if err != nil || len(folded) == 0 {
+		return err
+	}
+
+	pages := newSealedPages(ctx, s.Objects, slice)
+	for key, state := range folded {
+		all, err := pages.unfold(key, state)
+		if err != nil {
+			return err
+		}
+		if err := s.each(key, all, yield); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *Scanner) each(key string, all []Stored, yield func(*Item) error) error {
@@ -85,10 +120,7 @@ func (s *Scanner) each(key string, all []Stored, yield func(*Item) error) error 
 func Waking(
 	ctx context.Context, objects backend.Objects, slice *backend.RestoredSlice, take func(key, value []byte) error,
 ) error {
-	var tables table.Stack
-	for i, at := range table.PlacesOf(slice) {
-		tables = append(tables, table.New(at.Head, i == 0, storedTable{objects, at}))
-	}
+	tables := tablesOf(objects, slice)
 
 	// The deltas above the tables replace their entries.
 	replaced := map[string]bool{}
@@ -112,6 +144,13 @@ func Waking(
 		}
 		return take(e.Key, e.Value)
 	})
+}
+
+func tablesOf(objects backend.Objects, slice *backend.RestoredSlice) (tables table.Stack) {
+	for i, at := range table.PlacesOf(slice) {
+		tables = append(tables, table.New(at.Head, i == 0, storedTable{objects, at}))
+	}
+	return tables
 }
 
 // storedTable reads a table from the store.
