@@ -51,7 +51,8 @@ func (v holding) useBacklog(use func(pending.Backlog) error) (err error) {
 // the command belongs in the list, whose bound soon holds its input back.
 func (v holding) pushToBacklog(p *Pending) bool {
 	q := &v.items
-	if q.queue().count < shortQueue || len(v.key) > maxOwnerKey || !v.hasLevel9("long queues") {
+	hasPages := len(v.key) <= maxOwnerKey && !v.host.Settings().OwnCodec
+	if q.queue().count < shortQueue || !hasPages || !v.hasLevel9("long queues") {
 		return false
 	}
 	previous := q.dueBy(p.At) - 1

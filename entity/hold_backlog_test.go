@@ -392,3 +392,17 @@ func TestDamagedQueueStopsOnlyItsEntity(t *testing.T) {
 		want(t, "another entity", b.begin("other", write("served"))(), "served")
 	})
 }
+
+func TestLongQueueStaysInTheStateOfAnOwnCodec(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		app := stepsApp(nil, nil)
+		app.StateCodec = struct {
+			sheaf.Codec[entity.State[Bank]]
+		}{app.StateCodec} // it has no shape
+		b.open(app)
+		b.peek("a", act{"nap", "20s"})
+		b.pourLines("line", 50)
+		want(t, "the commands are listed", b.listed() > 50, true)
+		want(t, "the pages", b.sealedPages(), 0)
+	})
+}
