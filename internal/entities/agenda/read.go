@@ -71,7 +71,7 @@ func Types(rec *backend.Record) (all, calls []string) {
 		request, isResult := strings.CutPrefix(name, ResultOf)
 		if isResult {
 			calls = append(calls, request)
-		} else {
+		} else if !codec.IsOfCollection(name) {
 			all = append(all, name)
 		}
 	}
