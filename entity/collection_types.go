@@ -72,6 +72,13 @@ func (c *collection) keyShape() *valueType {
 	return typeOf[string]()
 }
 
+func (c *Collection[S, K, V]) untyped() *collection { return c.of }
+
+// CheckCollection implements inside.Listing.
+func (l *listing) CheckCollection(c any) error {
+	return c.(interface{ untyped() *collection }).untyped().checkListed(l)
+}
+
 // checkListed returns an error unless an app has this collection.
 func (c *collection) checkListed(l *listing) error {
 	switch listed := l.collections[c.name]; {
@@ -177,7 +184,7 @@ func (m *migration) convertRows(from int, s anyState) error {
 		}
 		value, err := m.list.rowSteps[collection].Since(from).Apply(value)
 		if err != nil {
-			return nil, fmt.Errorf("migrate a row of %s: %w", collection, err)
+			return nil, fmt.Errorf("migrate it: %w", err)
 		}
 		return value, nil
 	})

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -68,7 +69,7 @@ func withBoard(t *testing.T, test func(*testing.T, *boardServer)) {
 		defer in.Close(context.Background())
 		mux := http.NewServeMux()
 		mux.Handle("GET /{id}", web.Guard(web.Follow(in, pins, showPin), inTenant))
-		mux.Handle("GET /unlisted/{id}", web.Follow(in, entity.NewCollection[Board, entity.Seq, string](secret), showPin))
+		mux.Handle("GET /open/{id}", web.Follow(in, pins, showPin))
 
 		core, logged := observer.New(zap.InfoLevel)
 		server := &http.Server{Handler: mux, ErrorLog: zap.NewStdLog(zap.New(core)), WriteTimeout: time.Second}
@@ -143,12 +144,15 @@ func (e *eventSource) wants(events ...string) *eventSource {
 	return e
 }
 
-const annOfAcme = "ann@acme"
+const (
+	annOfAcme = "ann@acme"
+	onlyID    = "" // an event without a type and data
+)
 
 func TestFollowResumesAfterTheLastEventOrElseTheParameter(t *testing.T) {
 	t.Parallel()
 	withBoard(t, func(_ *testing.T, s *boardServer) {
-		early := s.connect("/1", annOfAcme, "")
+		early := s.connect("/1", annOfAcme, "").wants(onlyID)
 		s.pin(0, "a", "b\r\n\nevent: gap", "c")
 		first := early.wants(`"a"`).lastID
 		second := s.connect("/1?after="+first, annOfAcme, "").wants(`"b\r\n\nevent: gap"`).lastID
@@ -170,6 +174,36 @@ func TestFollowReportsAGapOnce(t *testing.T) {
 	})
 }
 
+func TestFollowReportsAGapToAClientThatHasHadNoRow(t *testing.T) {
+	t.Parallel()
+	withBoard(t, func(_ *testing.T, s *boardServer) {
+		ofNewLog := s.connect("/1", annOfAcme, "").wants(onlyID).lastID
+		s.pin(0, "a", "b")
+		s.connect("/1", annOfAcme, ofNewLog).wants(`"a"`, `"b"`)
+		s.pin(2)
+		s.connect("/1", annOfAcme, ofNewLog).wants("gap null", `"b"`)
+
+		s.pin(3)
+		ofEmptiedLog := s.connect("/1", annOfAcme, ofNewLog).wants("gap null", onlyID).lastID
+		s.pin(0, "c", "d")
+		s.connect("/1", annOfAcme, ofEmptiedLog).wants(`"c"`, `"d"`)
+		s.pin(4)
+		s.connect("/1", annOfAcme, ofEmptiedLog).wants("gap null", `"d"`)
+	})
+}
+
+func TestFollowRefusesALogThatTheAppDoesNotList(t *testing.T) {
+	t.Parallel()
+	withBoard(t, func(t *testing.T, s *boardServer) {
+		defer func() {
+			if got := fmt.Sprint(recover()); !strings.Contains(got, "Board.notes: list its Part()") {
+				t.Errorf("got the panic %q, want the log and the remedy", got)
+			}
+		}()
+		web.Follow(s.in, entity.NewCollection[Board, entity.Seq, string]("notes"), showPin)
+	})
+}
+
 func TestFollowShowsOnlyWhatItsGuardAllows(t *testing.T) {
 	t.Parallel()
 	withBoard(t, func(t *testing.T, s *boardServer) {
@@ -179,10 +213,10 @@ func TestFollowShowsOnlyWhatItsGuardAllows(t *testing.T) {
 		}
 
 		// Another tenant's board is empty. Comments keep its stream open, beyond the server's WriteTimeout.
-		other, began := s.connect("/1", "bob@other", ""), time.Now()
+		other, began := s.connect("/1", "bob@other", "").wants(onlyID), time.Now()
 		for i := range 3 {
 			other.lines.Scan()
-			if got, after := other.lines.Text(), time.Since(began); got != ":" || after.Seconds() != float64(15*i) {
+			if got, after := other.lines.Text(), time.Since(began); got != ":" || after.Seconds() != float64(15*(i+1)) {
 				t.Errorf("got %q after %v, want a comment every 15s", got, after)
 			}
 		}
@@ -195,7 +229,8 @@ func TestFollowTellsItsFaultsOnlyToTheLog(t *testing.T) {
 		const failed = "error the row cannot be encoded as JSON"
 		s.pin(0, secret, secret, "a")
 		s.connect("/1", annOfAcme, "").wants(failed, failed, `"a"`)
-		s.connect("/unlisted/1", annOfAcme, "").wants("EOF")
+		tooLong := secret + strings.Repeat("i", 5000)
+		s.connect("/open/"+url.PathEscape(tooLong), annOfAcme, "").wants("EOF")
 		if s.log.FilterMessageSnippet(secret).Len() != 2 {
 			t.Errorf("the log has %v, want one reason for each route", s.log.All())
 		}

@@ -92,10 +92,10 @@ func (c Cursor) String() string {
 	return string(strconv.AppendUint(append(text, '-'), c.Tag, tagBase))
 }
 
-// ParseCursor undoes String for the cursor of a row.
+// ParseCursor undoes String for the cursor of a row, and for the zero Cursor.
 func ParseCursor(text string) (_ Cursor, ok bool) {
 	rowText, tagText, _ := strings.Cut(text, "-")
 	row, rowErr := strconv.ParseUint(rowText, 10, rowBits)
 	tag, tagErr := strconv.ParseUint(tagText, tagBase, 64)
-	return Cursor{int64(row), tag}, rowErr == nil && tagErr == nil && tag != 0
+	return Cursor{int64(row), tag}, rowErr == nil && tagErr == nil && (tag != 0 || row == 0)
 }

@@ -42,11 +42,25 @@ func (rs *Readers) Follow(ctx context.Context, of Name, cursor string) iter.Seq2
 	}
 }
 
+type startKey struct{}
+
+// WithStart returns a context whose follower calls a function if it begins at the oldest row, and the
+// log has none. Whoever resumes it needs that cursor: the empty one would skip what is trimmed meanwhile.
+func WithStart(ctx context.Context, start func(cursor string)) context.Context {
+	return context.WithValue(ctx, startKey{}, start)
+}
+
 // followFrom returns nil once yield has had enough. A nil cursor stands for the oldest row.
 func (t *tail) followFrom(ctx context.Context, after *rows.Cursor, yield func(Part, error) bool) error {
 	// A follower catches up with reads of its own. So it gets no row that was gone when it began.
 	began := t.readsSoFar()
 	a, err := t.read(ctx, after)
+	if err == nil && after == nil && len(a.Rows) == 0 {
+		if start, wanted := ctx.Value(startKey{}).(func(string)); wanted {
+			start(a.next.String())
+		}
+	}
+
 	for err == nil {
 		if len(a.Rows) > 0 && !yield(a.Part, nil) {
 			return nil
