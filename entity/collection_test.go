@@ -178,6 +178,29 @@ func TestMisuseOfACollectionIsNamed(t *testing.T) {
 	})
 }
 
+func TestFaultyMigrationOfRowsIsNamed(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(postingApp())
+		must(t, b.tryAct("a", "post", 9))
+		must(t, b.tryAct("a", "put", 7))
+		must(t, b.in.Close(t.Context()))
+		refusal := func(version int, more ...entity.Part) string {
+			app := stepsApp(nil, nil, append(more, entity.Applies[credit]())...)
+			app.Version = version
+			return fmt.Sprint(b.tryOpen(app))
+		}
+
+		type initial struct{ Letter byte }
+		initials := entity.NewCollection[Account, entity.Seq, initial]("postings").Part()
+		step := entity.MigrateFrom[initial](0, func(p posting) initial { return initial{p.Memo[0]} })
+		const change = "collection (rows of Account.postings).Memo string is gone"
+		wantIn(t, "no version", refusal(0, initials), change, "convert the rows with entity.MigrateFrom")
+		wantIn(t, "no step", refusal(1, initials), change, "entity.MigrateFrom[initial]")
+		wantIn(t, "no collection", refusal(1, step), "the Part() of its collection")
+		wantIn(t, "a panic", refusal(1, initials, step), `"Account/a"`, "row 7 of Account.postings", "out of range")
+	})
+}
+
 func TestRowsStopGrowingBeforeTheirVnodeIsFull(t *testing.T) {
 	for _, memory := range []backend.Size{0, 64 << 10} {
 		t.Run(fmt.Sprint(memory), func(t *testing.T) {

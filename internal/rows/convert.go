@@ -2,13 +2,14 @@ package rows
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 )
 
 // ConvertFunc returns the new value of a row of a collection.
 type ConvertFunc func(collection string, value []byte) ([]byte, error)
 
-// Convert replaces the value of each row in a head or a page.
+// Convert replaces the value of each row in a head or a page. An error names its row.
 //
 // A migration sees one key at a time, so it cannot tell a tree that its pages have grown. Each page
 // keeps that difference as its drift, and the next turn that writes it corrects the count of the tree.
@@ -40,7 +41,7 @@ func (n Node) convert(convert ConvertFunc) (Node, error) {
 	for key, old := range n.Rows() {
 		value, err := convert(collection, old)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("row %s of %s: %w", n.Keys().quote(key), collection, err)
 		}
 		entries = appendEntry(entries, key, value)
 	}

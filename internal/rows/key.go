@@ -2,6 +2,7 @@ package rows
 
 import (
 	"encoding/binary"
+	"fmt"
 	"strconv"
 )
 
@@ -44,6 +45,14 @@ const (
 	IntKeys                 // see [IntKey]
 	LogKeys                 // the same, for rows that are numbered from 1
 )
+
+// quote returns a key as an error shows it.
+func (k KeyType) quote(key []byte) string {
+	if k == TextKeys {
+		return fmt.Sprintf("%.200q", key)
+	}
+	return strconv.FormatInt(IntOf(key), 10)
+}
 
 const (
 	intKeyLen = 8
