@@ -282,6 +282,78 @@ func TestTurnThatCannotReadItsPageCountsOnceAndIsNoPanic(t *testing.T) {
 	})
 }
 
+func TestFailureInAGoroutineOfAMethodCostsOnlyItsTurn(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		acts := postingActs()
+		acts["aside"] = func(t *entity.Turn, _ *Account, arg string) (string, error) {
+			size, _ := strconv.Atoi(arg)
+			var aside sync.WaitGroup
+			aside.Go(func() {
+				postings.Get(t, 7)
+				entity.Append(t, postings, posting{strings.Repeat("m", size)})
+			})
+			aside.Wait()
+			return strconv.Itoa(postings.Len(t)), t.Sleep(5 * time.Second)
+		}
+		acts["pull"] = func(t *entity.Turn, _ *Account, _ string) (string, error) {
+			unlisted := entity.NewCollection[Account, int, int]("unlisted")
+			next, stop := iter.Pull2(unlisted.Range(t, entity.Span[int]{}))
+			defer stop()
+			next()
+			return "", nil
+		}
+		app := stepsApp(nil, acts, postings.Part())
+		store := &segmentReads{Objects: b.objects}
+		b.objects = store
+		b.config = func(cfg *sheaf.Config) { cfg.State.Memory = 256 << 10 }
+		b.open(app)
+		must(t, b.tryAct("a", "post", 2000))
+		want(t, "a large row", errors.Is(b.tryAct("a", "aside", 1<<20), sheaf.ErrTooLarge), true)
+		wantIn(t, "iter.Pull", fmt.Sprint(b.tryAct("a", "pull", 0)), "list its Part()")
+
+		// Open tries the holder without its pages.
+		b.giveUpOn("a", act{"aside", "1"})
+		app.Version++
+		b.restart(app, 0)
+		pass(10 * time.Second)
+		want(t, "after a deploy", b.readPostings("a", newestFirst, 1), "2001")
+
+		b.restart(app, 0)
+		must(t, b.tryAct("a", "post", 1))
+		store.fail.Store(true)
+		answer := b.peek("a", act{"aside", "1"})
+		pass(25 * time.Second)
+		want(t, "during an outage", answer(), stillWaits)
+		store.fail.Store(false)
+		pass(time.Minute)
+		want(t, "after it", answer(), "2003")
+	})
+}
+
+// bitmap keeps the argument of its decoder.
+type bitmap struct{ bits []byte }
+
+func (m bitmap) MarshalBinary() ([]byte, error) { return m.bits, nil }
+
+func (m *bitmap) UnmarshalBinary(data []byte) error {
+	m.bits = data
+	return nil
+}
+
+func TestRowIsACopyWhateverItsDecoderKeeps(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		bitmaps := entity.NewCollection[Account, int, bitmap]("bitmaps")
+		b.open(stepsApp(nil, repertoire{"change": func(t *entity.Turn, _ *Account, _ string) (string, error) {
+			bitmaps.Put(t, 1, bitmap{[]byte("abc")})
+			changed, _ := bitmaps.Get(t, 1)
+			changed.bits[0] = 'X'
+			stored, _ := bitmaps.Get(t, 1)
+			return string(stored.bits), nil
+		}}, bitmaps.Part()))
+		want(t, "the row", b.peek("a", act{Name: "change"})(), "abc")
+	})
+}
+
 func TestGetOfABusyEntityLoadsNoVnode(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		store := &segmentReads{Objects: b.objects}

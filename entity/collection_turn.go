@@ -33,6 +33,7 @@ type turnRows struct {
 	head   *[]byte    // see [State].Rows
 	edit   *rows.Edit // nil until the method uses a collection
 	closed bool       // the method has ended
+	fault  error      // that has ended a goroutine of the method; see containPanic
 }
 
 var errTurnEnded = errors.New("the turn has ended: outside its method, use entity.Read")
@@ -40,6 +41,7 @@ var errTurnEnded = errors.New("the turn has ended: outside its method, use entit
 // use calls a function with the edit of a turn and this collection's tree, which is nil if that has
 // never had a row.
 func (c *collection) use(t *Turn, do func(*rows.Edit, *rows.Tree)) {
+	defer t.containPanic()
 	t.rows.mu.Lock()
 	defer t.rows.mu.Unlock()
 	switch {
@@ -99,6 +101,7 @@ func (c *collection) each(t *Turn, s rows.Span) iter.Seq[rows.Row] {
 }
 
 func (c *collection) put(t *Turn, key []byte, value any) {
+	defer t.containPanic()
 	if len(key) > maxRowKey {
 		const text = "%w: a key of %s has %d bytes, at most %d are allowed"
 		panic(fmt.Errorf(text, sheaf.ErrTooLarge, c.name, len(key), maxRowKey))
@@ -117,6 +120,7 @@ func (c *collection) put(t *Turn, key []byte, value any) {
 }
 
 func (c *collection) append(t *Turn, value any) (number Seq) {
+	defer t.containPanic()
 	data := c.mustEncode(value)
 	c.use(t, func(e *rows.Edit, tree *rows.Tree) { number = Seq(e.Append(c.toGrow(t, tree), data)) })
 	return number
@@ -190,7 +194,9 @@ func (t *Turn) closeRows() {
 }
 
 // usesRows reports whether the end of the turn concerns rows.
-func (t *Turn) usesRows() bool { return t.rows.edit != nil || t.deleted && t.rows.head != nil }
+func (t *Turn) usesRows() bool {
+	return t.rows.edit != nil || t.rows.fault != nil || t.deleted && t.rows.head != nil
+}
 
 func (t *Turn) changesRows() bool { return t.rows.edit != nil && t.rows.edit.Changed() }
 
@@ -202,6 +208,8 @@ func (t *Turn) finishRows(outcome error) (err error) {
 	defer recoverTurn(&err)
 	e := t.editRows()
 	switch {
+	case t.rows.fault != nil:
+		return &panicked{t.rows.fault}
 	case e.Err() != nil && !isFault(outcome): // the method has recovered, and gone on without its row
 		return &panicked{e.Err()}
 	case outcome != nil:

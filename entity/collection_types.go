@@ -93,6 +93,9 @@ func (c *collection) checkListed(l *listing) error {
 
 // decode takes a pointer to the value.
 func (c *collection) decode(data []byte, value any) error {
+	if !c.value.exact {
+		data = slices.Clone(data) // an UnmarshalBinary may keep its argument, and a page must never change
+	}
 	if c.lenient == nil {
 		return c.value.codec.Decode(data, value)
 	}
