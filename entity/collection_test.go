@@ -201,6 +201,21 @@ func TestFaultyMigrationOfRowsIsNamed(t *testing.T) {
 	})
 }
 
+func TestReleaseThatRemovesACollectionDoesNotRoll(t *testing.T) {
+	t.Parallel()
+	needsStop := func(old, next bankApp) error {
+		running, err := sheaf.Describe(old)
+		must(t, err)
+		next.Version = 1
+		verdict, err := sheaf.CheckDescription(running, next)
+		must(t, errors.Join(err, verdict.Refusal))
+		return verdict.NeedsStop
+	}
+	with, without := stepsApp(nil, nil, postings.Part()), stepsApp(nil, nil)
+	must(t, needsStop(without, with))
+	wantIn(t, "a removal", fmt.Sprint(needsStop(with, without)), "Account.postings is gone", "keep its Part")
+}
+
 func TestRowsStopGrowingBeforeTheirVnodeIsFull(t *testing.T) {
 	for _, memory := range []backend.Size{0, 64 << 10} {
 		t.Run(fmt.Sprint(memory), func(t *testing.T) {
