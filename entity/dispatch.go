@@ -39,7 +39,7 @@ func (l *listing) newDispatcher(states codec.Shaped) dispatcher {
 	app.Shape, _ = states.Shape()
 	for _, x := range l.all() {
 		if x.outside != nil {
-			app.Types[x.name.String()] = x.dispatched()
+			app.Types[x.callType()] = x.dispatched()
 		}
 	}
 	return dispatch.New(app)
@@ -67,6 +67,7 @@ func (c *callRunner[U]) Start(in *Instance[U]) {
 	parts := inside.PartsOf[State[U]](in)
 	c.untypedRunner.(dispatcher).Run(dispatch.Host{
 		Services: parts.Services,
+		Instance: in,
 		Self:     in.Status().Member,
 		Done:     in.Done(),
 		Migrates: parts.Migrate != nil,
@@ -81,6 +82,9 @@ func (c *callRunner[U]) Start(in *Instance[U]) {
 		},
 		Give: func(ctx context.Context, once inside.Once, m dispatch.Message) error {
 			return give(ctx, in, once, m)
+		},
+		GiveReports: func(ctx context.Context, all []dispatch.Message) (int, error) {
+			return giveReports(ctx, in, all)
 		},
 		OpenProducer: func(ctx context.Context, name string) (dispatch.Producer, error) {
 			p, err := in.Producer(ctx, name)

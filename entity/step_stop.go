@@ -21,6 +21,9 @@ import (
 // hold only if it aborts or interrupts. Otherwise it is rolled back, and runs again after the hold.
 // So is one that changes the state, and a status warning then says that its Abort was undone.
 //
+// For a deadline, prefer [Step.Within]. A timer that aborts hits whichever command holds the entity by then,
+// since the error of an earlier one also rolls back its [Turn.Cancel].
+//
 // # What becomes of the steps
 //
 //   - A step that succeeds all the same keeps its result, and the method may commit.
@@ -78,7 +81,7 @@ func (t *Turn) Compensate(undo func()) {
 // has returned. It panics if why is nil.
 //
 // A call that fails after an interruption may still have had an effect in an earlier attempt. To
-// give a call a deadline instead, set [CallLimits].GiveUpAfter.
+// give a call a deadline instead, use [Step.Within].
 func (t *Turn) Interrupt(why error) bool {
 	if why == nil {
 		panic("entity: Interrupt needs the error that the steps are to return")

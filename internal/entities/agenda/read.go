@@ -23,7 +23,7 @@ type Filter struct {
 
 func (f *Filter) selects(x *pending.Item) bool {
 	return (f.Sort == "" || f.Sort == x.Sort()) &&
-		(f.Type == "" || f.Type == x.Type()) &&
+		(f.Type == "" || f.Type == x.Type() || f.Type == steer.ForAnyKind(x.Type())) &&
 		(f.Before.IsZero() || TimeOf(x).Before(f.Before))
 }
 
@@ -73,6 +73,16 @@ func Types(rec *backend.Record) (all, calls []string) {
 			calls = append(calls, request)
 		} else if !codec.IsOfCollection(name) {
 			all = append(all, name)
+		}
+	}
+
+	// A call that all kinds share has one name for its limits and pauses.
+	for _, shared := range slices.Clone(calls) {
+		if strings.HasPrefix(shared, steer.AnyKind) {
+			all = append(all, shared)
+			calls = slices.DeleteFunc(calls, func(name string) bool {
+				return name != shared && steer.ForAnyKind(name) == shared
+			})
 		}
 	}
 	slices.Sort(all)

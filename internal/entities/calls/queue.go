@@ -56,6 +56,7 @@ type Call struct {
 
 // Marks is what the scheduler keeps with a call. The queue does not read it.
 type Marks struct {
+	StopAt     int64  // the deadline of its step, in milliseconds since 1970; 0 for none
 	Report     uint32 // the number of the newest report of its progress
 	Unfinished uint8  // tries in a row that have begun, and are not known to have ended
 	Unreported bool   // its entity does not know of its last try
@@ -329,7 +330,8 @@ func (q *Queue) Remove(c *Call, now time.Duration) (again bool) {
 	delete(q.byID, c.ID)
 	q.groups.leave(c.group)
 	if c.again {
-		q.Add(c.ID, c.Key, c.group.name, now)
+		next := q.Add(c.ID, c.Key, c.group.name, now)
+		next.StopAt = c.StopAt
 	}
 	if len(q.byID) == 0 && q.most > 1024 { // maps do not shrink
 		q.byID, q.most = map[uuid.UUID]*Call{}, 0

@@ -14,7 +14,7 @@ import (
 
 // App describes the calls of an app of entities. It never changes.
 type App struct {
-	Types     map[string]Type // by names such as "Order.charge"
+	Types     map[string]Type // by names such as "Order.charge", or "*.mail" for all kinds
 	SafeRules bool            // the app is one of entity.NewApp
 	History   bool            // its entities keep one
 	Shape     string          // of its states
@@ -37,6 +37,7 @@ type Type struct {
 // Host is the running instance of a dispatcher.
 type Host struct {
 	inside.Services
+	Instance any // see entity.InstanceOf
 	Self     vnode.Member
 	Done     <-chan struct{} // closed when it has ended
 	Migrates bool            // its states may be of an older version, with calls that the app no longer lists
@@ -45,6 +46,9 @@ type Host struct {
 	Requests func(ctx context.Context, key string, sealed bool) (Requests, error)
 	// Give is that of [inside.OperatorAPI].
 	Give func(ctx context.Context, once inside.Once, m Message) error
+	// GiveReports gives one entity commands in their order. It returns how many are durable, and why
+	// the next is not. The refusal of a method is a [FinalError].
+	GiveReports func(ctx context.Context, all []Message) (int, error)
 	// OpenProducer opens a plain producer. After an error, the result is nil.
 	OpenProducer func(ctx context.Context, name string) (Producer, error)
 }
@@ -88,11 +92,3 @@ func (e PauseError) Unwrap() error { return e.Err }
 
 // longestNamedPause keeps sums of times from overflowing.
 const longestNamedPause = 365 * 24 * time.Hour
-
-type tryKey struct{}
-
-// TryOf returns the number of the try that has a context, from 1; 0 for any other context.
-func TryOf(ctx context.Context) int {
-	n, _ := ctx.Value(tryKey{}).(int)
-	return n
-}

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -120,6 +121,7 @@ func (s *scheduler) inherit(x *pending.Item) {
 	defer s.mu.Unlock()
 	n := &pending.Notice{Key: x.Key, Call: x.Call, Since: x.Since, Group: x.Head.Group, Crowded: x.Crowded}
 	n.Step = pending.IsStep(x.From)
+	n.StopAt = x.Wait().StopAt
 	id, valid := s.idOf(n)
 	if !valid {
 		return
@@ -148,6 +150,7 @@ func (s *scheduler) idOf(n *pending.Notice) (id uuid.UUID, valid bool) {
 func (s *scheduler) add(id uuid.UUID, n *pending.Notice) *calls.Call {
 	c := s.queue.Add(id, n.Key, groupOf(n), s.timeOf(n.Since))
 	c.Step = c.Step || n.Step
+	c.StopAt = n.StopAt
 	s.queue.OweTry(c, s.now())
 	if n.Crowded {
 		s.joinCrowd(c)
@@ -200,7 +203,7 @@ func (s *scheduler) remove(c *calls.Call) {
 func (s *scheduler) steer(by *steer.Steering, held bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	paused := by.Paused(s.name, s.env.SafeRules)
+	paused := cmp.Or(by.Paused(s.name, s.env.SafeRules), by.PausedForOneKind(s.name))
 	if at := by.ResumedAt(s.name); at != s.resumedAt {
 		s.resumedAt = at
 		s.queue.Resume(s.timeOf(at))
@@ -335,6 +338,11 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 		s.failed++
 	}
 
+	if err != nil && isOverdue(c) {
+		c.Stopped = true // its entity is about to say so
+		final = false    // the end of its context may be what has failed it
+	}
+
 	// The call is gone, is ready again, has its outcome, or pauses.
 	switch {
 	case err == errNotPending: //nolint:errorlint // the try returns it itself
@@ -354,6 +362,7 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 		if err != nil {
 			head, result = pending.Head{Form: pending.Failure, Failure: failure}, nil
 		}
+		head.Progress = x.reporter.Encode()
 		if s.queue.Finish(c) { // or else it was cancelled or given up meanwhile
 			s.deliver(c, head, result)
 		}

@@ -52,6 +52,8 @@ func (s *scheduler) blameSlow(now time.Duration) (slow *calls.Call) {
 		switch took := now - x.began; {
 		case c.Ended() || took < s.typ.Timeout/3:
 			continue
+		case took-windUp < s.typ.Timeout && c.StopAt != 0 && !isOverdue(c):
+			continue // the program has allowed for this time
 		case took-windUp < s.typ.Timeout:
 			s.queue.Blame(c, &errkind.Error{Text: "its try has not returned yet"})
 		default:

@@ -69,6 +69,12 @@ func beginTerm(ctx context.Context, s *environment, rec *backend.Record) *term {
 
 // schedulerOf needs the lock. The calls of a type that the app does not list are a problem.
 func (t *term) schedulerOf(name string) *scheduler {
+	if s := t.schedulers[name]; s != nil {
+		return s
+	}
+	if shared := steer.ForAnyKind(name); t.Types[shared].Try != nil {
+		name = shared
+	}
 	s := t.schedulers[name]
 	if s == nil {
 		s = newScheduler(t.ctx, t.environment, name)

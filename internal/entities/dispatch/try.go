@@ -11,7 +11,6 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/entities/calls"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/tracing"
@@ -20,7 +19,7 @@ import (
 // try is one run of the function of a call.
 type try struct {
 	call    *calls.Call
-	number  int
+	attempt Attempt
 	began   time.Duration
 	cancel  context.CancelFunc
 	reached bool // the function was called; only its goroutine uses this
@@ -32,14 +31,19 @@ type try struct {
 	leave     func() // frees its place among the suspects; nil if it needs none
 
 	typeName string
-	done     chan struct{} // closed once the fields below are set
+	done     chan struct{}    // closed once the fields below are set
+	reporter pending.Reporter // goes with its outcome
 	result   []byte
 	err      error
 }
 
 // begin starts the try of a call. Its notice is not nil if that has its request. It needs the lock.
 func (s *scheduler) begin(c *calls.Call, n *pending.Notice, now time.Duration) {
-	x := &try{call: c, number: int(c.Tries), began: now, report: c.Report, typeName: s.name, done: make(chan struct{})}
+	x := &try{call: c, began: now, report: c.Report, typeName: s.name, done: make(chan struct{})}
+	x.attempt = Attempt{
+		Key: c.Key, Call: c.ID, Number: int(c.Tries),
+		Timeout: s.typ.Timeout, StopAt: c.StopAt, Step: c.Step || s.typ.OfSaga,
+	}
 	if !s.screen(x, now) {
 		return
 	}
@@ -96,7 +100,7 @@ func (s *environment) triesOf(typeName string) (all map[uuid.UUID]*try) {
 }
 
 // run runs the function of a call until its deadline.
-func (s *scheduler) run(ctx context.Context, x *try, r *Request) (_ []byte, err error) {
+func (s *scheduler) run(ctx context.Context, x *try, r *Request) (result []byte, err error) {
 	if r == nil {
 		r, err = s.read(ctx, x.call)
 		if err != nil {
@@ -110,7 +114,8 @@ func (s *scheduler) run(ctx context.Context, x *try, r *Request) (_ []byte, err 
 		return nil, s.env.Unknown(s.name)
 	}
 	// The last reports of the term before may have come after the scan, or be only in the journal.
-	if pending.ParseProgress(r.Progress).Report > x.report {
+	progress := pending.ParseProgress(r.Progress)
+	if progress.Report > x.report {
 		x.stored = r.Progress
 		return nil, errRetracted
 	}
@@ -118,17 +123,18 @@ func (s *scheduler) run(ctx context.Context, x *try, r *Request) (_ []byte, err 
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(context.WithValue(ctx, tryKey{}, x.number), s.typ.Timeout)
-	defer cancel()
+	x.attempt.Follows = progress.Reporter.Draft
 	x.reached = true
 	if s.env.Tracer != nil && r.Trace.Exists() {
 		var span trace.Span
 		ctx, span = r.Trace.Start(ctx, s.env.Tracer, s.name, x.call.Key,
-			tracing.Text("sheaf.call.id", r.ID), attribute.Int("sheaf.call.attempt", x.number))
+			tracing.Text("sheaf.call.id", r.ID), attribute.Int("sheaf.call.attempt", x.attempt.Number))
 		defer func() { tracing.End(span, pending.TextOf(err)) }()
 	}
-	defer safely.Recover("its function", &err)
-	return s.typ.Try(ctx, r.ID, r.Body)
+	result, x.reporter, err = x.attempt.Run(ctx, &s.env.Host, func(ctx context.Context) ([]byte, error) {
+		return s.typ.Try(ctx, r.ID, r.Body)
+	})
+	return result, err
 }
 
 // admit returns nil when the function of a try may be called. The read of its request may have taken
@@ -144,7 +150,7 @@ func (s *scheduler) admit(ctx context.Context, x *try) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.paused != "" || s.held || x.call.Stopped || x.call.Ended() {
+	if s.paused != "" || s.held || x.call.Stopped || x.call.Ended() || isOverdue(x.call) {
 		return errRetracted
 	}
 	return ctx.Err()

@@ -48,16 +48,17 @@ func (s *State) offersFor(x *Item) (all []Offer) {
 		return nil
 	}
 	onItem := func(v Verb) Action { return Action{Verb: v, Key: KeyText(s.key), Target: x.ID, Since: stored.Since} }
-	onType := func(v Verb) Action { return Action{Verb: v, Key: KeyText(s.key), Target: x.Type} }
+	callType := Visible(s.app.callType(stored))
+	onType := func(v Verb) Action { return Action{Verb: v, Key: KeyText(s.key), Target: callType} }
 	if a.Error != "" && a.Paused == "" && !a.Aside && stored.Head.Costly == 0 && !s.hold.delays(stored) {
 		effect := "Ends the backoff of " + x.Type + ", so that its next attempt begins at once."
 		all = append(all, Offer{Action: onItem(Retry), Label: "Retry now", Effect: effect})
 	}
 	if isCall && a.Paused == "" {
-		effect := "No entity begins an attempt of " + x.Type + " until you resume these calls."
+		effect := "No entity begins an attempt of " + callType + " until you resume these calls."
 		all = append(all, Offer{Action: onType(Pause), Label: "Pause calls", Effect: effect})
 	} else if isCall {
-		effect := "All entities make their calls of " + x.Type + " again."
+		effect := "All entities make their calls of " + callType + " again."
 		all = append(all, Offer{Action: onType(Resume), Label: "Resume calls", Effect: effect})
 	}
 	if label, effect := s.failureInHold(x); label != "" {

@@ -39,6 +39,14 @@ func NewApp(rec *backend.Record) *App {
 	}
 }
 
+// callType returns the name under which the calls of an item's type are paused.
+func (a *App) callType(x *pending.Item) string {
+	if shared := steer.ForAnyKind(x.Type()); slices.Contains(a.commands, pending.ResultOf+shared) {
+		return shared
+	}
+	return x.Type()
+}
+
 // IsSaga reports whether a key is that of a saga.
 func (a *App) IsSaga(key string) bool {
 	kind, _, _ := strings.Cut(key, "/")

@@ -45,7 +45,7 @@ type Head struct {
 
 	// The next three fields are set only from level 7 on.
 
-	Progress string // of a call: what is known of its tries, encoded
+	Progress string // of a call: what is known of its tries, encoded; see also [Reporter]
 	Repeat   string // of a recurring timer, and of the calls of its runs: the schedule's part, encoded
 
 	Sent early.Stamp // of a command in flight that may have an early copy; three numbers

@@ -8,8 +8,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 )
 
-// Progress is what an entity stores of the tries of a call, from level 7 on. The entity sets Stopped,
-// and the coordinator's reports set the rest.
+// Progress is what an entity stores of the tries of a call, from level 7 on. The entity sets Stopped
+// and Reporter, and the coordinator's reports set the rest.
 type Progress struct {
 	Stopped bool `cbor:"1,keyasint,omitempty"` // no further try begins
 
@@ -22,6 +22,8 @@ type Progress struct {
 	Failure    *errkind.Error `cbor:"7,keyasint,omitempty"` // of the last try that has failed
 	// Aside says that the call has waited in a program that does not know it.
 	Aside bool `cbor:"8,keyasint,omitempty"`
+
+	Reporter Reporter `cbor:"9,keyasint,omitzero"` // from level 9 on
 }
 
 // ParseProgress reads [Head].Progress.

@@ -84,17 +84,17 @@ func (r *Run) Kept() (kept []Step) {
 	for i, v := range r.visits {
 		x := r.hold.Steps[i]
 		followed := v.seenAt != 0 && v.seenAt < lastEffect || x.Sort == Value && v.startedAt < lastEffect
-		isReasonToUndo := followed && x.hasFailed() && (v.seenAt >= firstEffect || x.Sort == Skipped)
+		isReasonToUndo := followed && x.isSetback() && (v.seenAt >= firstEffect || x.Sort == Skipped)
 		if isReasonToUndo || v.compensates && x.mayHaveEffect() {
 			return nil
 		}
-		if !followed && v.seenAt != 0 && (x.hasFailed() || x.Flags.Has(pending.OnlyRead)) {
+		if !followed && v.seenAt != 0 && (x.isSetback() || x.Flags.Has(pending.OnlyRead)) {
 			canDiffer = true
 		}
 		if !followed && !x.mayHaveEffect() {
 			continue
 		}
-		if !followed && x.Sort == Call {
+		if !followed && x.Sort == Call && !x.Flags.Has(pending.Lost) {
 			x.reopen()
 		}
 		x.Flags &^= pending.Aborted
@@ -114,6 +114,7 @@ func (x *Step) reopen() {
 		x.Flags |= pending.Counted
 	}
 	x.Running = true
+	x.Cutoff = nil
 	x.Head.ID = cmp.Or(x.Head.ID, x.Call)
 	x.Head.Form = pending.Command
 	x.Head.Failure = nil

@@ -17,6 +17,7 @@
 //	unwind.go              how a Wait ends its run
 //	limits.go              the bounds of a command
 //	stop.go, abort.go      interruptions and aborts, between runs and within one
+//	deadline.go, race.go   the two other reasons to stop a step
 //	round.go               what new steps get before they begin
 //	again.go               the next try of a command that has no caller to repeat it
 //	warnings.go            what a method has overlooked

@@ -105,7 +105,7 @@ func (h *Hold) room() (times int, mayFail bool) {
 	for i := range h.Steps {
 		if x := &h.Steps[i]; x.Sort == Skipped {
 			return times, false
-		} else if x.hasFailed() {
+		} else if x.isSetback() {
 			times = 2
 		}
 	}

@@ -40,16 +40,19 @@ func (r *Round) Begin(holder *pending.Wait, cause uint64, now int64) {
 	outside := countOutside(r.earlier) + countOutside(r.Steps)
 	for i := range r.Steps {
 		x := &r.Steps[i]
+		x.startClock(now)
 		x.Since = cmp.Or(x.Since, now)
-		if owed && x.isForward() {
+		if owed && x.isForward() && !x.Flags.Has(pending.Lost) {
 			x.fail(holder.Interruption, now)
 			x.Flags |= pending.Unstarted
+			x.Flags &^= pending.Races
 			holder.Flags &^= pending.Owed
 		}
 		if x.Running && x.Sort == Request {
 			x.Head.Step = newID(r.rankOf(x, holder, outside), holder.Yields)
 		}
 	}
+	holder.StopAt = nextDeadline(r.Steps)
 	if cause != 0 {
 		r.giveCauses(cause)
 	}

@@ -34,6 +34,7 @@ type Run struct {
 	visits  []visit // by the index of a stored step
 	fresh   []Step  // those that no earlier run has started
 	started size    // of all that the method has started, also in vain
+	waits   int     // counts the outcomes of stored steps that the method has got
 	fault   error   // keeps the command from going on, whatever the method returns
 
 	watched []*watchedFault // see faults.go
@@ -91,6 +92,7 @@ type Handle struct {
 	run     *Run
 	stored  int            // its index; none if it is not stored
 	ordinal int            // of a new step, among all that the run has started
+	waits   int            // of its run, when it was started
 	doomed  bool           // it is new, and a Wait fails it since the command was aborted
 	refusal *errkind.Error // why it can never begin
 }
@@ -100,7 +102,7 @@ type Handle struct {
 func (r *Run) Start(x *Step, of Type) Handle {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	h := Handle{run: r, stored: none}
+	h := Handle{run: r, stored: none, waits: r.waits}
 	switch {
 	case r.ended:
 		return h
@@ -140,6 +142,11 @@ func (r *Run) Start(x *Step, of Type) Handle {
 	return h
 }
 
+// fresh returns the step if it is new, and otherwise nil. It needs the run's lock.
+func (h Handle) fresh() *Step {
+	return first(h.run.fresh, func(x *Step) bool { return x.ordinal == h.ordinal })
+}
+
 // Result returns that of a stored step without waiting; false if it has none.
 func (h Handle) Result() (_ string, has bool) {
 	if h.stored == none {
@@ -168,7 +175,7 @@ func (h Handle) Wait() *pending.Head {
 		return r.tell(r.see(h.stored))
 	}
 
-	if x := first(r.fresh, func(x *Step) bool { return x.ordinal == h.ordinal }); x != nil && !r.suspended {
+	if x := h.fresh(); x != nil && !r.suspended {
 		x.Flags |= pending.Awaited
 	}
 	r.suspended = true
@@ -179,6 +186,7 @@ func (h Handle) Wait() *pending.Head {
 // see returns the outcome of the stored step at an index.
 func (r *Run) see(i int) *pending.Head {
 	x := &r.hold.Steps[i]
+	r.waits++
 	r.now = max(r.now, x.Until)
 	r.visits[i].seenAt = cmp.Or(r.visits[i].seenAt, r.started.steps)
 	r.replays = r.replays && i != r.frontier

@@ -35,7 +35,9 @@ type Step struct {
 	Until  int64  // when it has ended, or will if it is a sleep
 	Fields string // see [pending.Wait]
 	Flags  pending.Flags
-	Head   pending.Head // with its outcome; the three fields above replace Head.Wait
+	StopAt int64          // its deadline, or 0. Until the step begins, Since is 0, and so this is its time limit.
+	Cutoff *errkind.Error // why its deadline or a race has stopped it; nil if neither has
+	Head   pending.Head   // with its outcome; the five fields above replace Head.Wait
 
 	// Encode encodes the result that a test gives. It is set only in a new step that has a result.
 	Encode func(given any) ([]byte, error)
@@ -57,13 +59,17 @@ func (x *Step) ParseHead(data []byte) {
 	x.Until = w.Until
 	x.Fields = w.Fields
 	x.Flags = w.Flags
+	x.StopAt = w.StopAt
+	x.Cutoff = w.Interruption
 	x.Head.Wait = ""
 }
 
 // EncodeHead returns the head with which a step is stored.
 func (x *Step) EncodeHead() []byte {
 	head := x.Head
-	head.Wait = pending.Wait{Until: x.Until, Fields: x.Fields, Flags: x.Flags}.Encode()
+	head.Wait = pending.Wait{
+		Until: x.Until, Fields: x.Fields, Flags: x.Flags, StopAt: x.StopAt, Interruption: x.Cutoff,
+	}.Encode()
 	return head.Append(nil)
 }
 
@@ -85,6 +91,9 @@ func (x *Step) isOutside() bool { return x.Sort == Request || x.Sort == Call }
 
 func (x *Step) takesTime() bool { return x.isOutside() || x.Sort == Sleep }
 func (x *Step) hasFailed() bool { return x.Head.Failure != nil }
+
+// isSetback reports whether the step has failed, and no other has won in its place.
+func (x *Step) isSetback() bool { return x.hasFailed() && !x.Flags.Has(pending.Lost) }
 
 // isForward reports whether a limit, an interruption or an abort may fail the step.
 func (x *Step) isForward() bool { return x.takesTime() && !x.Flags.Has(pending.Compensates) }

@@ -11,14 +11,14 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
-// This file ends steps between two runs. Neither an interruption nor an abort abandons a step: its
+// This file ends steps between two runs. No interruption, abort, deadline or race abandons one: its
 // receiver or the coordinator still says whether it has had its effect. So the method can compensate
 // for exactly what has happened.
 
 // CanBeInterrupted reports whether the steps of the command are known to be no compensations, apart
 // from those that are marked.
 func (h *Hold) CanBeInterrupted() bool {
-	return !h.Flags.Has(pending.Returned|pending.Aborted) && !has(h.Steps, (*Step).hasFailed)
+	return !h.Flags.Has(pending.Returned|pending.Aborted) && !has(h.Steps, (*Step).isSetback)
 }
 
 // Interrupt lets the running steps of a holder fail, or else the next ones. [Hold.Stop] must follow.
@@ -90,15 +90,26 @@ func (x *Step) Fail(o *Outcome, holder *pending.Wait) {
 	if x.Flags.Has(pending.Inherited) {
 		x.Head.Form = pending.GaveUp // so the call keeps its id, even if its service now refuses a duplicate
 	}
+
+	// The coordinator also knows the deadline of a call, and may be the first to see it pass.
+	interrupted := holder.Interruption != nil && x.isForward()
+	if o.Stopped && x.isTimed() && (!interrupted || x.StopAt <= o.At) {
+		x.Cutoff = x.timeout()
+	}
+	if x.Sort == Call && (x.Cutoff != nil || x.Flags.Has(pending.Aborted)) {
+		x.Head.Form = pending.GaveUp // even after a final error, which the end of its context may have caused
+	}
+
+	// Nobody need look at the error of a loser, so that cannot deliver an interruption.
+	delivers := interrupted && holder.Flags.Has(pending.Owed) && !x.Flags.Has(pending.Lost)
 	switch {
 	case succeededBefore:
 		x.Head.Form = pending.Result
 	case x.Flags.Has(pending.Aborted):
-		x.Head.Failure = o.afterAbort(holder.Interruption)
-		if x.Sort == Call {
-			x.Head.Form = pending.GaveUp // even after a final error, which the end of its context may have caused
-		}
-	case holder.Interruption != nil && x.isForward():
+		x.Head.Failure = o.afterStop(holder.Interruption)
+	case x.Cutoff != nil && !delivers:
+		x.Head.Failure = o.afterStop(x.Cutoff)
+	case interrupted:
 		x.Head.Failure = o.afterInterruption(holder)
 		if o.Stopped && holder.Flags.Has(pending.ByAbort) {
 			x.Head.Form = pending.GaveUp // the method tells by that whether a call may have had its effect
@@ -130,9 +141,9 @@ func (o *Outcome) afterInterruption(holder *pending.Wait) *errkind.Error {
 	return o.joined(why, why.Kinds)
 }
 
-// afterAbort returns the error of a step that was running at an abort. No other way is open to the
-// method, so it may also learn the step's own reason, unless that would invite its caller to retry.
-func (o *Outcome) afterAbort(why *errkind.Error) *errkind.Error {
+// afterStop returns the error of a step that an abort, its deadline or a race has stopped. The
+// method may also learn the step's own reason, unless that would invite its caller to retry.
+func (o *Outcome) afterStop(why *errkind.Error) *errkind.Error {
 	if o.Stopped || o.Failure.Text == why.Text || errors.Is(o.Failure, extension.ErrBusy) {
 		return why
 	}

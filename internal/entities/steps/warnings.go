@@ -26,7 +26,7 @@ func (r *Run) noteStart(x, stored *Step) {
 	} else if stored.Sort == Skipped || stored.Flags.Has(pending.Unstarted) {
 		r.noteUnstarted(x)
 	}
-	if stored.Sort != Skipped && stored.hasFailed() {
+	if stored.Sort != Skipped && stored.isSetback() {
 		r.noteFailure(stored)
 	}
 }
@@ -93,7 +93,7 @@ func (r *Run) Misses(timer uint64) {
 func (h *Hold) failedCompensation() *Step {
 	for i := range h.Steps {
 		x := &h.Steps[i]
-		if !x.Flags.Has(pending.Compensates) || !x.hasFailed() || x.Flags.Has(pending.Counted) {
+		if !x.Flags.Has(pending.Compensates) || !x.isSetback() || x.Flags.Has(pending.Counted) {
 			continue
 		}
 		if !has(h.Steps[i+1:], x.equals) { // or else that one decides

@@ -33,7 +33,7 @@ type Pause struct {
 // Paused returns why the calls of a type are paused, in an app with the safe rules or not; empty if
 // they are not.
 func (s *Steering) Paused(callType string, safe bool) (why string) {
-	for _, name := range []string{callType, AllTypes} {
+	for _, name := range []string{callType, ForAnyKind(callType), AllTypes} {
 		i := slices.IndexFunc(s.Pauses, func(p Pause) bool { return p.Type == name && (safe || !p.SafeOnly) })
 		if i >= 0 {
 			return s.Pauses[i].Why

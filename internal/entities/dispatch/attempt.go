@@ -1,0 +1,82 @@
+package dispatch
+
+import (
+	"context"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// Attempt describes one run of a call's function. It is plain data, and any member's [Host] can run it.
+type Attempt struct {
+	Key     string // of the entity
+	Call    uuid.UUID
+	Number  int // from 1
+	Timeout time.Duration
+	StopAt  int64  // the deadline of its step, in milliseconds since 1970; 0 for none
+	Step    bool   // the call is a step of a command or of a saga, and so cannot report
+	Follows uint64 // the draft that the entity had before it began; see [pending.Reporter]
+}
+
+// Scope is what the context of an attempt holds.
+type Scope struct {
+	Attempt
+	Instance any
+	Reports  Stream
+
+	// Rehearse is set only in a unit test. It takes the method of each report, in place of Reports.
+	Rehearse func(method any) error
+}
+
+type scopeKey struct{}
+
+// Context returns a context with the scope, which ends when a report fails.
+func (s *Scope) Context(parent context.Context) (context.Context, context.CancelFunc) {
+	limit := s.Timeout
+	if s.StopAt != 0 {
+		limit = min(limit, time.Until(time.UnixMilli(s.StopAt)))
+	}
+	ctx, cancel := context.WithTimeout(context.WithValue(parent, scopeKey{}, s), limit)
+	s.Reports.attempt = &s.Attempt
+	s.Reports.ctx = ctx
+	s.Reports.cancel = cancel
+	return ctx, cancel
+}
+
+// ScopeOf returns nil unless the context is that of an attempt.
+func ScopeOf(ctx context.Context) *Scope {
+	s, _ := ctx.Value(scopeKey{}).(*Scope)
+	return s
+}
+
+// TryOf returns the number of the try that has a context, from 1; 0 for any other context.
+func TryOf(ctx context.Context) int {
+	if s := ScopeOf(ctx); s != nil {
+		return s.Number
+	}
+	return 0
+}
+
+// Run calls a function, and waits until its reports are durable. The outcome must name the reporter.
+func (a Attempt) Run(
+	ctx context.Context, host *Host, function func(context.Context) ([]byte, error),
+) (result []byte, by pending.Reporter, err error) {
+	scope := &Scope{Attempt: a, Instance: host.Instance}
+	scope.Reports.host = host
+	ctx, cancel := scope.Context(ctx)
+	defer cancel()
+
+	// A lost report decides about the attempt, whatever the function has made of its error.
+	defer func() {
+		var lost error
+		if by, lost = scope.Reports.close(); lost != nil {
+			result, err = nil, lost
+		}
+	}()
+	defer safely.Recover("its function", &err)
+	result, err = function(ctx)
+	return result, by, err
+}
