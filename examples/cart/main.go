@@ -107,9 +107,9 @@ type checkOut struct{ Card string }
 
 func (c checkOut) Answer(t *entity.Turn, cart *Cart) (string, error) {
 	payment := entity.Remember(t, uuid.New())
-	receipt, err := entity.CallStep(t, charge{payment, c.Card, cart.Cents}).Wait()
+	receipt, err := entity.CallStep(t, charge{Payment: payment, Card: c.Card, Cents: cart.Cents}).Wait()
 	if errors.Is(err, entity.ErrGaveUp) { // the card may have been charged
-		t.Compensate(func() { _, _ = entity.CallStep(t, void{payment}).Wait() })
+		t.Compensate(func() { _, _ = entity.CallStep(t, void{Payment: payment}).Wait() })
 	}
 	if err != nil {
 		return "", err
@@ -120,12 +120,11 @@ func (c checkOut) Answer(t *entity.Turn, cart *Cart) (string, error) {
 
 // charge is the request to the payment service.
 type charge struct {
+	entity.Returns[string]
 	Payment uuid.UUID
 	Card    string
 	Cents   int
 }
-
-func (charge) Done(*entity.Turn, *Cart, string, error) {}
 
 // pay stands for the payment service, which would get the call's id as its idempotency key.
 func pay(_ context.Context, _ string, c charge) (string, error) {
@@ -136,9 +135,10 @@ func pay(_ context.Context, _ string, c charge) (string, error) {
 }
 
 // void takes a payment back, or prevents it if its charge has yet to arrive.
-type void struct{ Payment uuid.UUID }
-
-func (void) Done(*entity.Turn, *Cart, bool, error) {}
+type void struct {
+	entity.Returns[bool]
+	Payment uuid.UUID
+}
 
 func voidPayment(context.Context, string, void) (bool, error) { return true, nil }
 
