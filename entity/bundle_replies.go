@@ -100,7 +100,7 @@ type replying struct {
 func (r replying) run(t *Turn, field unsafe.Pointer) error {
 	err := r.runnable.run(t, field)
 	switch {
-	case err == nil && r.wants != pending.RefusalReply:
+	case err == nil && t.next == nil && r.wants != pending.RefusalReply:
 		reply := outcomeOf(nil, r.life)
 		reply.Cause = t.causeFor(r.to, reply.name)
 		t.sends = append(t.sends, outgoing{r.to, reply})

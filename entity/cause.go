@@ -60,3 +60,11 @@ func (t *Turn) causeFor(key, name string) uint64 {
 	t.caused[first]++
 	return xxh3.Hash(binary.AppendUvarint(way, t.caused[first])) | 1
 }
+
+// causeAfter returns the cause of what follows a command that has failed: its new calls are other calls.
+func causeAfter(failed uint64) uint64 {
+	if failed == 0 {
+		return 0
+	}
+	return xxh3.Hash(binary.AppendUvarint(nil, failed)) | 1
+}

@@ -35,6 +35,7 @@ type untypedRunner interface {
 func (l *listing) newDispatcher(states codec.Shaped) dispatcher {
 	app := dispatch.App{Types: map[string]dispatch.Type{}, SafeRules: l.rules == safeRules, Unknown: unknown}
 	app.Tracer = l.tracer
+	app.ReleaseOf = buildOf
 	app.History = l.history.Lines > 0
 	app.Shape, _ = states.Shape()
 	for _, x := range l.all() {

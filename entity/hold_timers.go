@@ -15,10 +15,10 @@ import (
 // holder, which may be about to cancel the timer: "if unpaid, free the seat" must wait for the payment.
 var errStopsNothing = errors.New("the timer has not stopped the holder")
 
-// isPunctual reports whether p is such a timer of the entity with a key.
+// isPunctual reports whether p is such a timer of the entity with a key, or a queued command that passes.
 func (l *listing) isPunctual(p *Pending, key string) bool {
 	if !p.isTimer() || p.isDetained() {
-		return false
+		return p.isPasser()
 	}
 	if p.To != key {
 		return true
@@ -26,6 +26,9 @@ func (l *listing) isPunctual(p *Pending, key string) bool {
 	x := l.byName[partName{kindIn(key), p.Name}]
 	return x != nil && x.of.passes
 }
+
+// isTimer reports whether the turn is that of a timer.
+func (t *Turn) isTimer() bool { return t.ending != nothing && t.schedule[t.ending].isTimer() }
 
 // detain lets such a timer wait until the hold ends.
 func (p *Pending) detain() { p.setWait(&pending.Wait{Flags: pending.Detained}) }
@@ -47,10 +50,10 @@ func (v holding) firstDelayed() int64 {
 	return v.items.at(i).At // that of a step or a call lies beyond all others
 }
 
-// passingTimer returns the index of the timer that is to pass the holder now, or [nothing].
+// passingTimer returns the index of the timer or queued command that is to pass the holder now, or [nothing].
 func (v holding) passingTimer() int {
 	i := v.next()
-	if p := v.items.at(i); p.isTimer() && p.To == v.key && p.At <= v.due() {
+	if p := v.items.at(i); !p.isHolder() && p.To == v.key && p.At <= v.due() {
 		return i
 	}
 	return nothing
@@ -66,12 +69,24 @@ func (v holding) runPassing(i int) error {
 	return v.run(j, i)
 }
 
-// rejectedPassing follows if it has failed or was undone. It runs again after the hold.
-func (v holding) rejectedPassing(i int, cause error) {
-	timer := v.items.at(i)
-	timer.detain()
-	v.warnOfVainAbort(timer.Name, v.key, cause)
+// rejectedPassing follows if it has failed or was undone. It runs again after the hold, unless it is a
+// queued command that its method has refused.
+func (v holding) rejectedPassing(i int, cause error) (Event, error) {
+	p := v.items.at(i)
+	c := p.command(v.key)
+	switch {
+	case p.isTimer():
+		p.detain()
+	case isFault(cause):
+		p.Repeats = 0 // it is no passer any more
+	default:
+		v.items.end(i)
+		v.planHolder()
+		return v.refused(c, cause)
+	}
+	v.warnOfVainAbort(c.name, c.from, cause)
 	v.planHolder() // one that only sleeps now has a warning ahead
+	return Event{}, nil
 }
 
 // warnOfVainAbort follows a command without a caller that could not pass the holder.

@@ -33,6 +33,7 @@ func (x *listed) unusedMethods() error {
 	}
 	return errors.Join(
 		x.unused,
+		x.failed.unused,
 		optional.Passes.Unused(reflect.PointerTo(t), reflect.TypeFor[passer]()),
 		optional.Abortable.Unused(reflect.PointerTo(t), reflect.TypeFor[abortable]()),
 		optional.CallID.Misplaced(t, "the request of a call"),

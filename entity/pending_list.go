@@ -21,6 +21,8 @@ type itemList struct {
 	counted  bool
 	holderAt int
 	queued   queueSize
+	reviews  int // 0 or 1
+	astir    int // see [Pending.isAstir]
 }
 
 // queueSize is that of the queued commands.
@@ -71,7 +73,18 @@ func (q *itemList) queue() queueSize {
 	return q.queued
 }
 
-func (q *itemList) isBusy() bool { return q.holder() != nothing || q.queue().count > 0 }
+func (q *itemList) isBusy() bool { return q.holder() != nothing || q.queue().count > 0 || q.isAstir() }
+
+// isAstir reports whether a postponed command has yet to see the state.
+func (q *itemList) isAstir() bool {
+	q.count()
+	return q.astir > 0
+}
+
+func (q *itemList) hasReview() bool {
+	q.count()
+	return q.reviews > 0
+}
 
 func (q *itemList) count() {
 	if q.counted {
@@ -80,6 +93,7 @@ func (q *itemList) count() {
 	q.counted = true
 	q.holderAt = nothing
 	q.queued = queueSize{}
+	q.reviews, q.astir = 0, 0
 	for i := range q.all() {
 		q.countIn(i)
 	}
@@ -91,6 +105,18 @@ func (q *itemList) countIn(i int) {
 		q.holderAt = i
 	case pending.QueuedItem:
 		q.queued.add(p, 1)
+	case pending.WaiterItem, pending.ReviewItem:
+		q.countWaiter(p, 1)
+	}
+}
+
+// countWaiter counts an item with a sign, if it is a postponed command or their review.
+func (q *itemList) countWaiter(p *Pending, sign int) {
+	if p.isReview() {
+		q.reviews += sign
+	}
+	if p.isAstir() {
+		q.astir += sign
 	}
 }
 
@@ -139,6 +165,21 @@ func (q *itemList) insert(i int, p Pending) {
 	q.countIn(i)
 }
 
+// move makes an item due at a time, before all others of that time. It never needs a larger list.
+func (q *itemList) move(i int, at int64) {
+	all, to := q.all(), q.dueBy(at-1)
+	p := all[i]
+	p.At = at
+	if to > i {
+		to--
+		copy(all[i:], all[i+1:to+1])
+	} else {
+		copy(all[to+1:], all[to:i])
+	}
+	all[to] = p
+	q.counted = false
+}
+
 // take removes one, and leaves the others as they are.
 func (q *itemList) take(i int) Pending {
 	all := q.all()
@@ -162,6 +203,7 @@ func (q *itemList) take(i int) Pending {
 	if p.isQueued() {
 		q.queued.add(&p, -1)
 	}
+	q.countWaiter(&p, -1)
 	return p
 }
 

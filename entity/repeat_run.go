@@ -75,6 +75,7 @@ type scheduled struct {
 func (s *scheduled) run(t *Turn, field unsafe.Pointer) error {
 	t.due = &s.due
 	t.added = append(t.added, s.next) // first, so that the command can stop or replace it
+	t.given = 1
 	return s.runnable.run(t, field)
 }
 

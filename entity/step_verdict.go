@@ -8,6 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/steps"
+	"github.com/sheaf-go/sheaf/internal/entities/waiters"
 )
 
 // A run that does not commit ends with an error, which undoes its turn. This file has those errors.
@@ -21,7 +22,11 @@ type suspension struct {
 	cancelled []Timer // the stored timers that it has cancelled, and that would not wait for the hold
 	abortable bool    // the command has that method
 	decoded   bool    // the undo has decoded the state, so the next run may not see quite the same
+	until     untilCall
 }
+
+// postpones reports whether the run waits for a state, and so has no steps.
+func (s *suspension) postpones() bool { return s.until.verdict == waiters.Waits }
 
 func (*suspension) Error() string { return "the command waits for its steps" }
 
@@ -104,6 +109,7 @@ func (t *Turn) suspension(round *steps.Round) *suspension {
 		timers:    t.timers,
 		reserved:  encodeReservations(t.reservations()),
 		abortable: t.part.of.abortable,
+		until:     t.untilCall(),
 	}
 	for _, i := range t.cancelled {
 		if p := &t.schedule[i]; t.list.isPunctual(p, t.key) {

@@ -85,6 +85,9 @@ func (e *Edit) fail(err error) {
 // Changed reports whether there is anything to commit.
 func (e *Edit) Changed() bool { return e.changes > 0 }
 
+// Changes returns a number that grows with each change.
+func (e *Edit) Changes() int { return e.changes }
+
 // Growth returns about the bytes that the edit adds to its vnode; negative if it frees some.
 func (e *Edit) Growth() int { return e.pageBytes + e.sizeOfRoots() - e.rootBytes }
 

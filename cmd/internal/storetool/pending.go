@@ -66,6 +66,7 @@ func (c *pendingCommand) addFlags() {
 
 	sorts := []pending.Sort{
 		"", pending.Call, pending.Timer, pending.Schedule, pending.Waiting, pending.Holding, pending.Step, pending.Queued,
+		pending.Postponed,
 	}
 	c.check(func() bool { return !slices.Contains(sorts, f.Sort) }, "--only: want "+sortNames)
 	c.check(func() bool { return c.oldest < 0 }, "--oldest: want 1 or more")

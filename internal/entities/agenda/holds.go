@@ -32,7 +32,7 @@ const EffectOfAbort = "Its running steps fail, unless they have had their effect
 // EffectInHold says in sentences what follows if an operator fails or drops an item. It is empty for
 // one that is no part of a hold, and for which no step waits.
 func EffectInHold(x *pending.Item, drop bool) string {
-	switch {
+	switch hasBegun := x.Wait().Course.HasBegun(); {
 	case x.From == pending.Holder && !drop && x.Fault == "":
 		return "Its running steps fail, unless they have had their effect, and a sleep ends. " +
 			"If none fails, the next ones do. Steps within Turn.Compensate are spared. " +
@@ -47,6 +47,12 @@ func EffectInHold(x *pending.Item, drop bool) string {
 	case x.From == pending.RunningStep:
 		return "The request is withdrawn: its receiver refuses it if it has not run, and interrupts it " +
 			"if it waits for steps and is not compensating. The step reports what has happened."
+	case hasBegun && !drop && x.Fault == "":
+		return "Once the entity is free, its Until returns the error, or if it is ready by then, its next steps do. " +
+			"If a later part fails for that, its method Failed runs."
+	case hasBegun:
+		return "Once the entity is free, the command is refused without running, and becomes a rejected event " +
+			"if no sender takes that. What its earlier parts have committed stays, and its method Failed then runs."
 	case isAwaited(x):
 		return "The command is refused without running, and its sender gets an error at once."
 	case x.From != pending.InQueue:

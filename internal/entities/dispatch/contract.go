@@ -21,6 +21,8 @@ type App struct {
 	Tracer    trace.Tracer    // nil without traces
 	// Unknown returns the failure of a call whose type is not among Types.
 	Unknown func(name string) error
+	// ReleaseOf returns the digest that the reviews of this program have, with a version of the app.
+	ReleaseOf func(version int) uint32
 }
 
 // Type is a type of calls.

@@ -38,6 +38,7 @@ type term struct {
 	taken      vnode.MessageIndex // of the newest notice
 	replayed   vnode.Epoch        // the first with notices, if a crash has left notes: it has theirs
 	steering   steer.Steering
+	reviews    reviews
 	ordered    map[item]bool // those for which there are orders
 	held       bool          // no further try begins
 }
@@ -89,6 +90,7 @@ func (t *term) schedulerOf(name string) *scheduler {
 func (t *term) steer(rec *backend.Record) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.planReviews(rec)
 	now := *steer.Of(rec)
 	if sameSteering(&now, &t.steering) {
 		return

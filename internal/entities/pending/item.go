@@ -21,6 +21,9 @@ const (
 	Holding  Sort = "holding"  // a command that waits for its steps, and holds its entity meanwhile
 	Step     Sort = "step"     // of such a command, running or ended; a call that runs is a Call
 	Queued   Sort = "queued"   // a command or a refusal that waits for the end of a hold
+
+	// Postponed is a command that waits for a state. After a fault it is Waiting.
+	Postponed Sort = "postponed"
 )
 
 const (
@@ -65,6 +68,8 @@ func (x *Item) Sort() Sort {
 		return Holding
 	case x.From == InQueue:
 		return Queued
+	case x.From == Waiter && x.Fault == "":
+		return Postponed
 	case IsStep(x.From):
 		return Step
 	case IsSchedule(x.From, x.Stored.Head):
@@ -75,8 +80,8 @@ func (x *Item) Sort() Sort {
 	return Timer
 }
 
-// Sender returns the field From, or the real sender of a command that holds its entity or is queued.
-// A step has none.
+// Sender returns the field From, or the real sender of a command that holds its entity, is queued or
+// is postponed. A step has none.
 func (x *Item) Sender() string {
 	if IsStep(x.From) {
 		return ""

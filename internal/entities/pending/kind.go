@@ -11,6 +11,8 @@ const (
 	ScheduleItem             // a command that recurs
 	WaitingItem              // a command, a refusal or an outcome that waits in the line of its sender
 	QueuedItem               // a command or a refusal behind a holder
+	WaiterItem               // a command that waits for a state
+	ReviewItem               // the one item that is due for these
 	HolderItem               // the command that waits for its steps
 	RequestItem              // a step that waits for another entity
 	StepCallItem             // a step that waits for a call
@@ -34,6 +36,10 @@ func KindOf(from, call string, head []byte) Kind {
 		return RequestItem
 	case from == RunningStep:
 		return StepCallItem
+	case from == Waiter:
+		return WaiterItem
+	case from == Review:
+		return ReviewItem
 	case IsSchedule(from, head):
 		return ScheduleItem
 	}

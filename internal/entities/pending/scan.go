@@ -31,6 +31,7 @@ type Scanner struct {
 	Objects backend.Objects
 	Key     string // selects one entity, unless it is empty
 	Unfolds bool   // yields the commands of each [Stretch] in its place, for which it reads their pages
+	Reviews bool   // also yields the items from [Review], which mean nothing to an operator
 
 	mu   sync.Mutex // guards done, and lets one call of yield run at a time
 	done vnode.Set
@@ -108,6 +109,9 @@ func (s *Scanner) each(key string, all []Stored, yield func(*Item) error) error 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, stored := range all {
+		if stored.From == Review && !s.Reviews {
+			continue
+		}
 		head, _ := ParseHead(stored.Head) // the digest of the segment has covered it
 		if err := yield(&Item{key, stored, head, len(all) >= Crowd}); err != nil {
 			return err

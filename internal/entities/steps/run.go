@@ -76,6 +76,7 @@ func LaterRun(in Runtime, h *Hold) *Run {
 
 	// Release v0.6.0 has marked no step, so it is unknown how far its runs have come.
 	r.replays = r.frontier != none || returned || !has(h.Steps, (*Step).takesTime)
+	r.replays = r.replays && !h.Course.Is(pending.Fresh)
 	return r
 }
 
@@ -85,6 +86,13 @@ func (r *Run) Now() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.now
+}
+
+// Started returns the number of steps and values that the method has started so far.
+func (r *Run) Started() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.started.steps
 }
 
 // Handle is a step within one run.

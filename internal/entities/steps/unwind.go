@@ -31,6 +31,12 @@ func (r *Run) IsSuspended() bool {
 	return r.suspended
 }
 
+// Suspend ends the run as the Wait for a new step does. Where it cannot panic, it returns [ErrRunEnded].
+func (r *Run) Suspend() error {
+	Handle{run: r, stored: none}.Wait()
+	return ErrRunEnded
+}
+
 // unwind leaves the method if it can.
 func (r *Run) unwind() {
 	r.strays++

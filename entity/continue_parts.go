@@ -1,0 +1,158 @@
+package entity
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/waiters"
+)
+
+// This file stores what follows a part: the next one, or its clean-up. Either becomes the holder in the
+// very turn that ends the part, so no crash and no other command comes between the two (I29).
+
+// running returns the command of a turn that has yet to commit. That of a typed event has only its sender.
+func (v *visit) running(t *Turn) *encoded {
+	var c encoded
+	if t.ending == nothing {
+		if v.arrived != nil {
+			c = *v.arrived
+		}
+		c.from = v.senderOf(&c)
+		return &c
+	}
+	p := v.items.at(t.ending)
+	c = p.command(v.key)
+	if p.isSchedule() {
+		zone := new(c.Recurrence()).DueSpec().Zone
+		c.Wait = pending.Wait{Due: t.due.At.UnixMilli(), Missed: int64(t.due.Missed), Zone: zone}.Encode()
+		c.from = v.key
+		c.Number = 0
+	}
+	c.Repeat = p.run()
+	return &c
+}
+
+// storeNext follows the commit of the last part, and passes on whoever waits for that.
+func (v holding) storeNext(t *Turn, last *encoded) {
+	was := pending.ParseWait(last.Wait)
+	if was.Course.Parts == 0 && last.Life != 0 && last.Reply == pending.NoReply {
+		was.Course.First = v.encodeFirst(last)
+	}
+	c := t.next.command
+	c.from, c.Life = last.from, last.Life
+	c.Step, c.Reply = last.Step, last.Reply
+	c.Repeat = last.Repeat
+	c.Wait = last.Wait
+	c.Trace = t.trace
+
+	var p Pending
+	if t.ending == nothing {
+		p = v.keepFor(c, pending.Holder)
+	} else {
+		p = v.keepAs(c, pending.Holder, was.Claim)
+
+		// An operator's order must find a loop, whichever part it has come to.
+		p.editHead(func(h *pending.Head) { h.Number = cmp.Or(last.Number, h.Number) })
+	}
+	p.editWait(func(w *pending.Wait) {
+		waiters.Follow(w, &was, t.untilCall().verdict, t.next.streak)
+		w.Until = v.firstWarning(&p)
+		if t.next.part.of.abortable {
+			w.Flags |= pending.Abortable
+		}
+	})
+	v.items.addFirst(p)
+}
+
+// encodeFirst returns a command for [pending.Course].First. No migration finds it there, so it has its
+// version, as in flight.
+func (v holding) encodeFirst(c *encoded) string {
+	first := encoded{name: c.name, body: c.body}
+	first.Head = pending.Head{Opaque: c.Opaque, Version: c.Version, Changed: c.Changed}
+	v.list.stamp(&first, v.key, pending.StampOf(v.host.Settings().Version))
+	return string(first.appendTo(nil, ""))
+}
+
+// asSent returns a later part with the name and the fields of the first, and any other command as it is.
+func asSent(c encoded) encoded {
+	var e Event
+	if e.UnmarshalBinary([]byte(pending.CourseOf(c.Wait).First)) == nil {
+		first, _ := e.encode() // it is encoded already
+		c.name, c.body = first.name, first.body
+		c.Opaque, c.Version, c.Changed = first.Opaque, first.Version, first.Changed
+	}
+	return c
+}
+
+// cleanUpAfter follows a command that was refused, and has left the list. The entity has no holder.
+func (v holding) cleanUpAfter(p *Pending, why error) {
+	course := p.course()
+	if course.HasBegun() && p.run() != "" {
+		v.unblock(p.run())
+	}
+	if !waiters.NeedsCleaning(course) {
+		return
+	}
+	if x, err := v.list.named(v.key, p.Name); err != nil || x.failed.method == nil {
+		const text = "it has failed, and what its earlier parts have committed stays: " +
+			"give it the method Failed(*entity.Turn, *%s, error), which may be empty"
+		v.warnOf(p, []string{fmt.Sprintf(text, kindIn(v.key))})
+		return
+	}
+
+	// Nobody waits for it, and it has an id of its own, which no order for the part can hit.
+	c := p.command(v.key)
+	c.Head = pending.Head{
+		Form: c.Form, Opaque: c.Opaque, Version: c.Version, Changed: c.Changed,
+		Cause: causeAfter(c.Cause), Repeat: c.Repeat, Trace: c.Trace,
+	}
+	holder := v.keepAs(c, pending.Holder, "")
+	holder.editWait(func(w *pending.Wait) {
+		w.Flags = pending.Returned // so nothing interrupts it
+		w.Course = pending.Course{Marks: pending.Fresh | pending.Cleans, Parts: course.Parts}
+		w.Course.Err = pending.Portable(why, v.host.Settings().Errors)
+	})
+	v.items.addFirst(holder)
+}
+
+// failedMethod is the method Failed of a command; zero if it has none.
+type failedMethod struct {
+	method *refusedMethod // it is called like a method Refused
+	fault  error          // it is declared wrongly
+	unused error          // the same, unless it takes no turn: a released program may mean something else by it
+}
+
+func failedOf(x *listed) (f failedMethod) {
+	command, turn := reflect.PointerTo(x.of.goType), reflect.TypeFor[*Turn]()
+	m, has := command.MethodByName("Failed")
+	if !has {
+		return f
+	}
+	takes := slices.Collect(m.Type.Ins())
+	wanted := []reflect.Type{command, turn, reflect.PointerTo(x.kind), reflect.TypeFor[error]()}
+	if slices.Equal(takes, wanted) && m.Type.NumOut() == 0 {
+		return failedMethod{method: &refusedMethod{m.Func, x.kind, x.offset}}
+	}
+	const text = "the method of %v must be Failed(*entity.Turn, *%s, error), without a result"
+	f.fault = fmt.Errorf(text, x.of.goType, x.name.kind)
+	if slices.Contains(takes, turn) {
+		f.unused = f.fault
+	}
+	return f
+}
+
+// cleaning decodes a part for its method Failed.
+func (x *listed) cleaning(body []byte, why error) (job, error) {
+	if x.failed.method == nil {
+		return job{}, errors.New("it has lost its method Failed")
+	}
+	command, err := x.of.Decode(body)
+	if err != nil {
+		return job{}, fmt.Errorf("it has other fields: %w", err)
+	}
+	return job{runnable: refusal{x.failed.method, command, why}, part: x, offset: x.offset, role: cleaning}, nil
+}

@@ -1,0 +1,65 @@
+package waiters
+
+import (
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// The bounds of the waiters in one entity (I8). Beyond them Until returns an error. To hold a source
+// back instead would also hold back the command for which they wait.
+const (
+	MaxCount = 10_000
+	MaxBytes = 4 << 20
+)
+
+// Verdict says what a call of entity.Turn.Until does.
+type Verdict uint8
+
+// The verdicts.
+const (
+	Unasked     Verdict = iota // the method has not called Until
+	Repeats                    // it returns what it has in the run that has started the command's steps
+	Ready                      // it returns nil
+	Interrupted                // it returns the command's interruption
+	TimedOut
+	Crowded // it would wait, but the entity is at a bound
+	Waits
+)
+
+// Until returns the verdict for a command, in an entity with room for it.
+func Until(w *pending.Wait, ready bool, limit time.Duration) Verdict {
+	switch c := &w.Course; {
+	case c.Is(pending.Decided):
+		return Repeats
+	case ready:
+		return Ready
+	case w.Flags.Has(pending.Owed | pending.Aborted):
+		return Interrupted
+	case c.Ticket == 0 && limit <= 0:
+		return TimedOut
+
+	// The deadline may be that of another Until, in an if that this run has skipped.
+	case c.Is(pending.Expired) && after(c.Since, limit) <= c.Deadline:
+		return TimedOut
+	}
+	return Waits
+}
+
+// Postpone follows the verdict Waits. The ticket and the time count only at a part's first wait.
+func Postpone(c *pending.Course, ticket uint64, now int64, limit time.Duration) {
+	if c.Ticket == 0 {
+		c.Ticket = ticket
+		c.Since = now
+	}
+
+	// A limit that shrinks is mostly the time that is left until a fixed end.
+	c.Deadline = max(c.Deadline, after(c.Since, limit))
+	c.Marks &^= pending.Fresh | pending.Expired
+	c.Streak = 0
+}
+
+// after rounds up, so that no wait is too short.
+func after(since int64, limit time.Duration) int64 {
+	return time.UnixMilli(since).Add(limit).Add(time.Millisecond - 1).UnixMilli()
+}
