@@ -77,26 +77,39 @@ func (l lineage) endedAt(found *backend.Record) lineage {
 // mostBetween bounds the search for the last record of a run, which may precede those of tools.
 const mostBetween = 8
 
-// overtakenBy returns the lineage with the true end of the run before the term of a record. If two
-// processes have had the lock, that run went on after the start of its successor had noted its end.
-func (l lineage) overtakenBy(ctx context.Context, ledger *backend.Ledger, rec *backend.Record) lineage {
-	corrected := slices.Clone(l)
-	for back := uint64(1); len(l) > 0 && back <= min(mostBetween, rec.Term); back++ {
+// runBefore returns the process before the term of a record, with its true end; zero if the store does
+// not tell. If two processes have had the lock, that one went on after its successor had read the lineage.
+func runBefore(ctx context.Context, ledger *backend.Ledger, rec *backend.Record) run {
+	for back := uint64(1); back <= min(mostBetween, rec.Term); back++ {
 		before, err := ledger.Read(ctx, rec.Term-back)
 		if err != nil {
 			break // as a rule it is collected, so this was done long ago
 		}
-		if before.Writer != before.Coordinator {
-			continue // an older copy may have a record of its own with that number
+		if before.Writer == before.Coordinator { // or else an older copy may have a record of its own with that number
+			return run{before.Writer.Incarnation, before.Seq}
 		}
-		for i, r := range corrected {
-			if r.ID == before.Writer.Incarnation && r.Through != 0 {
-				corrected[i].Through = max(r.Through, before.Seq)
-			}
+	}
+	return run{}
+}
+
+// correctedBy returns the lineage with the true end of one of its runs.
+func (l lineage) correctedBy(ended run) lineage {
+	corrected := slices.Clone(l)
+	for i, r := range corrected {
+		if r.ID == ended.ID && r.Through != 0 {
+			corrected[i].Through = max(r.Through, ended.Through)
 		}
-		break
 	}
 	return corrected
+}
+
+// including returns the lineage with a run that it may have lost: of two processes that have had the
+// lock, each may have written it without the other.
+func (l lineage) including(ended run) lineage {
+	if ended.Through == 0 || slices.ContainsFunc(l, func(r run) bool { return r.ID == ended.ID }) {
+		return l
+	}
+	return append(slices.Clip(l), ended)
 }
 
 // joinedBy returns the lineage with the present process, which continues a point or nil.

@@ -97,7 +97,11 @@ func (s start) endLastRun(ctx context.Context) (lineage, *backend.Record, error)
 	if err != nil {
 		return nil, nil, err
 	}
-	runs := stored.endedAt(found).overtakenBy(ctx, ledger, found)
+	before := runBefore(ctx, ledger, found)
+	runs := stored.endedAt(found).correctedBy(before)
+	if len(runs) > 0 && s.state.Backup != "" {
+		runs = runs.including(before).including(run{found.Coordinator.Incarnation, found.Seq})
+	}
 	if !slices.Equal(runs, stored) {
 		// If this fails, the next start finds the end of the last run from the term.
 		if err := runs.write(ctx, s.store); err != nil {

@@ -37,6 +37,7 @@ type writer struct {
 	ledger *backend.Ledger
 	self   uuid.UUID
 	runs   lineage
+	before run // see runBefore
 
 	archive backend.Objects // nil while the location is not open
 	release func()
@@ -50,7 +51,8 @@ type writer struct {
 
 // follow notes the end of the run before this one, while the store still has its records.
 func (w *writer) follow(ctx context.Context, rec *backend.Record) {
-	corrected := w.runs.overtakenBy(ctx, w.ledger, rec)
+	w.before = runBefore(ctx, w.ledger, rec)
+	corrected := w.runs.correctedBy(w.before)
 	if !slices.Equal(corrected, w.runs) {
 		w.runs = corrected
 		_ = corrected.write(ctx, w.store) // takeOver writes it too
@@ -131,11 +133,12 @@ func (w *writer) takeOver(ctx context.Context, store backend.Identity) error {
 	if err != nil {
 		return err
 	}
-	if err := w.runs.admit(ctx, newest, w.store, store); err != nil {
+	runs := w.runs.including(w.before)
+	if err := runs.admit(ctx, newest, w.store, store); err != nil {
 		return err
 	}
 	// The store must know of this run before a point names it, or the next start would be refused.
-	joined := w.runs.joinedBy(w.self, newest)
+	joined := runs.joinedBy(w.self, newest)
 	if !slices.Equal(joined, w.runs) {
 		if err := joined.write(ctx, w.store); err != nil {
 			return err

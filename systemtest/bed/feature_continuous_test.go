@@ -53,6 +53,9 @@ func (b *bucket) equip(p *process) {
 // moveBackup follows the advice of a location that refuses the store. The next process has a new one.
 func (c *cluster) moveBackup(refusal error) {
 	c.tracef("ADVICE %v", refusal)
+	if left := fmt.Sprint("s3://backups/", c.bucket.moves.Load()-1); strings.Contains(refusal.Error(), left) {
+		return // two processes have started at once, and the operator has followed the first
+	}
 	if !c.bucket.mayRefuse.Swap(false) {
 		c.failf("the store is the one that has made the backup, but: %v", refusal)
 	}

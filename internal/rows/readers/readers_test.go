@@ -71,7 +71,10 @@ func TestFollowersShareTheirReadsAndWaitForNoOther(t *testing.T) {
 		for i := range followers {
 			go func() {
 				last := int64(0)
-				for part := range rs.Follow(t.Context(), lobby, "") {
+				for part, err := range rs.Follow(t.Context(), lobby, "") {
+					if err != nil {
+						return // the test has ended
+					}
 					for _, row := range part.Rows {
 						if last++; rows.IntOf(row.Key) != last {
 							t.Errorf("got row %d, want %d", rows.IntOf(row.Key), last)
