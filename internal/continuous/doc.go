@@ -21,6 +21,7 @@
 //     therefore writes its name into the location before it adds to it, and looks for that name before
 //     and after each point. It deletes only after the second look, and only what that point does not
 //     need. Whoever takes over later continues that point, and so needs none of it either.
+//     A program whose store has a later term deletes nothing.
 //
 // Besides the objects of a backup, the location has one more, and so has the store:
 //

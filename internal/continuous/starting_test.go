@@ -127,6 +127,34 @@ func TestStoreThatTwoProgramsHaveSharedIsNoOlderCopy(t *testing.T) {
 	})
 }
 
+// The second has read the lineage before the first has joined it.
+func TestSuccessorContinuesAFirstPointThatCameDuringItsStart(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		disk := s.newDisk()
+		first := s.start(disk)
+
+		var down *backendtest.Fault
+		started := make(chan *program)
+		go func() {
+			started <- s.start(disk, func(p *program) {
+				p.cfg.Retain = 2
+				down = p.link.Add(backendtest.Rule{Hold: true})
+			})
+		}()
+		<-time.After(100 * time.Millisecond)
+		first.vote("ann", 4, 400*time.Millisecond)
+		second := <-started
+		first.crash()
+		second.vote("bob", 50, time.Second)
+		second.link.Remove(down)
+		down.Release()
+		<-time.After(time.Minute)
+		second.crash()
+
+		s.start(s.newDisk(), restoring).want("bob", 50)
+	})
+}
+
 func TestStoreGoesOnAfterStartsWithoutTheBucketOrTheSetting(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		disk := s.newDisk()

@@ -46,6 +46,7 @@ type writer struct {
 	series    *lifecycle.Series  // nil until the location is claimed, and after it has failed
 	known     []*lifecycle.Point // of the last series, so that a claim need not read them again
 	listed    time.Time          // when the series was read
+	term      uint64             // of the store's newest record, just afterwards
 	announced bool               // the store has heard of the series since then
 }
 
@@ -119,6 +120,12 @@ func (w *writer) claim(ctx context.Context, store backend.Identity) (err error) 
 	if err := w.runs.admit(ctx, series.Newest(), w.store, store); err != nil {
 		return err
 	}
+	// This follows the listing: unless a successor has begun by now, none of the listed pieces is its.
+	_, newest, err := backend.OpenReader(ctx, w.store)
+	if err != nil {
+		return err
+	}
+	w.term = newest.Term
 	w.series, w.listed, w.announced = series, time.Now(), false
 	return nil
 }
@@ -163,6 +170,9 @@ func (w *writer) mustBeWriter(ctx context.Context) error {
 
 // tidy follows a copy that has succeeded. It thins the points out, and reports whether more is to do.
 func (w *writer) tidy(ctx context.Context, rec *backend.Record) (more bool, err error) {
+	if w.term > rec.Term {
+		return false, nil // a second process has the store, and its next point may need pieces that none names yet
+	}
 	for range pointsPerStep {
 		p := surplus(w.series.Points(), time.Now())
 		if p == nil {
