@@ -108,7 +108,7 @@ func open(t *testing.T, a app, level int) *instance {
 
 // coordinator returns the member that makes the calls.
 func coordinator(t *testing.T, c *cluster) int {
-	time.Sleep(time.Second)
+	pass(time.Second)
 	for i := range 3 {
 		if len(c.Member(i).Status().Calls) > 0 {
 			return i
@@ -145,3 +145,6 @@ func wantIn(t *testing.T, got any, part string) {
 		t.Errorf("got %q, want %q in it", text, part)
 	}
 }
+
+// pass waits for some virtual time.
+func pass(d time.Duration) { <-time.After(d) }

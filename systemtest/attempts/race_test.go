@@ -36,7 +36,7 @@ func race(t *entity.Turn) (string, error) {
 
 func TestStoppedStepsEndOnTimeAndSayWhatHappened(t *testing.T) {
 	for name, c := range map[string]struct {
-		seconds time.Duration
+		seconds int
 		reply   string
 		method  script
 	}{
@@ -81,8 +81,8 @@ func TestStoppedStepsEndOnTimeAndSayWhatHappened(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				in, began := open(t, newApp(c.method), 9), time.Now()
 				wantIn(t, fmt.Sprint(entity.Ask(t.Context(), in, "a", run{})), c.reply)
-				want(t, "the time", time.Since(began).Truncate(2*time.Second), c.seconds*time.Second)
-				time.Sleep(2 * time.Second)
+				want(t, "the time", time.Since(began).Truncate(2*time.Second), time.Duration(c.seconds)*time.Second)
+				pass(2 * time.Second)
 				want(t, "the problems", problems(in), "")
 			})
 		})
@@ -138,7 +138,7 @@ func TestOnlyWinnersKeepTheirRoomsThroughFailovers(t *testing.T) {
 				var trips sync.WaitGroup
 				for i := range winners {
 					trips.Go(func() { winners[i], _ = entity.Ask(t.Context(), in, fmt.Sprint(i), run{}) })
-					time.Sleep(30 * time.Millisecond)
+					pass(30 * time.Millisecond)
 				}
 				fail(c, old)
 				trips.Wait()
@@ -178,10 +178,10 @@ func TestStepWithinItsLimitWarnsOnlyOfAQueue(t *testing.T) {
 			return call(t, time.Hour).Within(8 * time.Minute).Wait()
 		}), 9)
 		go func() { _, _ = entity.Ask(t.Context(), in, "a", run{}) }()
-		time.Sleep(5 * time.Minute)
+		pass(5 * time.Minute)
 		want(t, "the problems", problems(in), "")
 		go func() { _ = entity.Tell(t.Context(), in, "a", nap{}) }()
-		time.Sleep(time.Minute)
+		pass(time.Minute)
 		wantIn(t, problems(in), "1 commands are queued")
 	})
 }
@@ -194,7 +194,7 @@ func TestLateWithinShowsTheRightForm(t *testing.T) {
 			return b.Within(time.Second).Wait()
 		}), 9)
 		go func() { _, _ = entity.Ask(t.Context(), in, "a", run{}) }()
-		time.Sleep(5 * time.Second)
+		pass(5 * time.Second)
 		wantIn(t, problems(in), "request).Within(limit)")
 	})
 }

@@ -78,7 +78,7 @@ func repeat(ctx context.Context, text string, times int, pause time.Duration) (s
 		if err := entity.Report(ctx, word{text, i == 0}); err != nil {
 			return "", err
 		}
-		time.Sleep(pause)
+		pass(pause)
 	}
 	return text, nil
 }
@@ -115,9 +115,9 @@ func TestAttemptsDoNotMixAfterAFailover(t *testing.T) {
 				old := coordinator(t, c)
 				in := c.Member((old + 1) % 3)
 				must(t, entity.Tell(t.Context(), in, "a", ask{}))
-				time.Sleep(3 * time.Second)
+				pass(3 * time.Second)
 				fail(c, old)
-				time.Sleep(20 * time.Second)
+				pass(20 * time.Second)
 				c.Heal()
 				got := end(t, in)
 				want(t, "the end", got, fmt.Sprintf("try%d 30 [try%[1]d] <nil>", max(2, attempts.Load())))
@@ -135,15 +135,15 @@ func TestOutcomeNeverFollowsTheReportsOfALaterAttempt(t *testing.T) {
 					if attempts.Add(1) > 1 {
 						return repeat(ctx, "new", 20, 3*time.Second)
 					}
-					defer time.Sleep(30 * time.Second)
+					defer pass(30 * time.Second)
 					return repeat(ctx, "old", words, 0)
 				}), 3)
 				old := coordinator(t, c)
 				in := c.Member((old + 1) % 3)
 				must(t, entity.Tell(t.Context(), in, "a", ask{}))
-				time.Sleep(3 * time.Second)
+				pass(3 * time.Second)
 				c.Cut(old)
-				time.Sleep(20 * time.Second)
+				pass(20 * time.Second)
 				c.Heal()
 				want(t, "the end", end(t, in), "new 20 [new] <nil>")
 			})
@@ -164,7 +164,7 @@ func TestReportsWaitBehindAHolder(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				var attempts atomic.Int32
 				in := open(t, streaming(func(ctx context.Context) (string, error) {
-					time.Sleep(time.Second)
+					pass(time.Second)
 					return repeat(ctx, fmt.Sprint("try", attempts.Add(1)), 300, 0)
 				}), 9)
 				p, err := in.Producer(t.Context(), "desk")
@@ -224,7 +224,7 @@ func TestCancelFailsReportsAndDeleteDropsThem(t *testing.T) {
 				return "", err
 			}), 9)
 			must(t, entity.Tell(t.Context(), in, "a", ask{}))
-			time.Sleep(time.Second)
+			pass(time.Second)
 			must(t, entity.Tell(t.Context(), in, "a", leave{deletes}))
 			want(t, "the function has succeeded", <-returned == nil, deletes)
 			chat, err := entity.Get[Chat](t.Context(), in, "a")
@@ -240,7 +240,7 @@ func TestReportNeedsACallAndLevel9(t *testing.T) {
 		in := open(t, echoing(), 8)
 		wantIn(t, fmt.Sprint(entity.Ask(t.Context(), in, "a", run{})), "with entity.Call")
 		must(t, entity.Tell(t.Context(), in, "a", ask{}))
-		time.Sleep(5 * time.Second)
+		pass(5 * time.Second)
 		wantIn(t, problems(in), "sheaf finalize")
 		must(t, in.Finalize(t.Context()))
 		want(t, "the end", end(t, in), "complete 2 [a b] <nil>")

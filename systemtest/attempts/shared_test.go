@@ -37,7 +37,7 @@ func (confirm) Answer(t *entity.Turn, _ *Hotel) (string, error) {
 
 func mailing() app {
 	send := func(_ context.Context, _ string, m mail) (string, error) {
-		time.Sleep(5 * time.Second)
+		pass(5 * time.Second)
 		if m.To == "nobody" {
 			return "", entity.Final(errors.New("no such address"))
 		}
@@ -95,7 +95,7 @@ func TestRequestAdoptsReturnsWithItsCallsAndItsPause(t *testing.T) {
 				return nil
 			})
 			must(t, err)
-			time.Sleep(20 * time.Second)
+			pass(20 * time.Second)
 		}
 		_, err = entity.Ask(ctx, in, "a", run{})
 		must(t, err)
@@ -106,7 +106,7 @@ func TestRequestAdoptsReturnsWithItsCallsAndItsPause(t *testing.T) {
 		next.Version = 1
 		in, err = sheaf.Open(ctx, sheaf.Config{}, next)
 		must(t, err)
-		time.Sleep(20 * time.Second)
+		pass(20 * time.Second)
 		wantIn(t, problems(in), "under the name Chat.mail")
 		order(func(s *steer.Steering) { s.Resume("Chat.mail") })
 		wantIn(t, problems(in), "no such address")

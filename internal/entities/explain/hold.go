@@ -77,13 +77,15 @@ func sleepLeft(x *pending.Item, now time.Time) time.Duration {
 
 // mayCompensate reports whether the steps of the holder may be those that undo others.
 func (h *hold) mayCompensate() bool {
-	hasFailed := func(x *pending.Item) bool { return x.Head.Failure != nil }
+	hasFailed := func(x *pending.Item) bool { return x.Head.Failure != nil && !x.Wait().Flags.Has(pending.Lost) }
 	return h.holder.Wait().Flags&pending.Returned != 0 || slices.ContainsFunc(h.steps, hasFailed)
 }
 
 // takesLong reports whether the holder is a problem for its age, by the rule of its entity.
 func (h *hold) takesLong(now time.Time) bool {
-	return now.Sub(h.holder.Began()) >= LongWait && len(h.running())+len(h.queue) > 0
+	isUnexpected := func(x *pending.Item) bool { return x.Wait().StopAt <= now.UnixMilli() }
+	delays := len(h.queue) > 0 || slices.ContainsFunc(h.running(), isUnexpected)
+	return delays && now.Sub(h.holder.Began()) >= LongWait
 }
 
 // delays reports whether an item that is no part of the hold cannot run before its end.
@@ -157,7 +159,19 @@ func (s *State) describeInHold(shown *Item, now time.Time) {
 			shown.To = KeyText(x.To) // also if that is the entity itself
 			shown.Next = "It has no reply yet."
 		}
+		shown.Next = strings.TrimSpace(shown.Next + " " + describeStop(x, now))
 	}
+}
+
+// describeStop says what a deadline or a race means for a running step; empty if nothing.
+func describeStop(x *pending.Item, now time.Time) string {
+	switch w := x.Wait(); {
+	case w.Interruption != nil:
+		return "It was asked to stop: " + Visible(w.Interruption.Text) + "."
+	case w.StopAt != 0:
+		return "Its deadline is in " + Roughly(max(timeOf(w.StopAt).Sub(now), time.Second)) + "."
+	}
+	return ""
 }
 
 func (s *State) describeHolder(shown *Item) {
