@@ -61,8 +61,9 @@ type (
 		Rooms int
 		Takes time.Duration
 	}
-	nap  struct{ Takes time.Duration }
-	stop struct{ Gently bool }
+	nap   struct{ Takes time.Duration }
+	stop  struct{ Gently bool }
+	await struct{ Words int }
 )
 
 func (c book) Apply(t *entity.Turn, h *Hotel) error {
@@ -71,6 +72,10 @@ func (c book) Apply(t *entity.Turn, h *Hotel) error {
 }
 
 func (c nap) Apply(t *entity.Turn, _ *Chat) error { return t.Sleep(c.Takes) }
+
+func (c await) Apply(t *entity.Turn, chat *Chat) error {
+	return t.Until(len(chat.Draft) >= c.Words, time.Hour)
+}
 
 func (stop) Passes() {}
 
@@ -86,7 +91,8 @@ func (c stop) Apply(t *entity.Turn, _ *Chat) error {
 func newApp(method script, more ...entity.Part) app {
 	return entity.NewApp[kinds]("chats", append(more,
 		entity.Provide(method), entity.Answers[run](), entity.Applies[book](), entity.Applies[nap](),
-		entity.Applies[stop](), entity.Calls(think, entity.CallLimits{Timeout: 10 * time.Minute}),
+		entity.Applies[stop](), entity.Applies[await](),
+		entity.Calls(think, entity.CallLimits{Timeout: 10 * time.Minute}),
 	)...)
 }
 

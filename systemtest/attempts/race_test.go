@@ -51,6 +51,9 @@ func TestStoppedStepsEndOnTimeAndSayWhatHappened(t *testing.T) {
 		"a late request": {10, "timeout=true gaveUp=false", func(t *entity.Turn) (string, error) {
 			return describe(entity.TellStep(t, "h", book{1, time.Hour}).Within(10 * time.Second).Wait())
 		}},
+		"a postponed request": {10, "timeout=true gaveUp=false", func(t *entity.Turn) (string, error) {
+			return describe(entity.TellStep(t, "b", await{1}).Within(10 * time.Second).Wait())
+		}},
 		"a late compensation that is repeated": {20, "<nil>", func(t *entity.Turn) (_ string, err error) {
 			t.Compensate(func() {
 				_, _ = call(t, 15*time.Second).Within(5 * time.Second).Wait()

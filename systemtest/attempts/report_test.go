@@ -44,6 +44,10 @@ func (c odd) Apply(t *entity.Turn, _ *Chat) error {
 	switch c.Does {
 	case "panic":
 		panic("a bug")
+	case "until":
+		return t.Until(true, time.Hour)
+	case "part":
+		return entity.ContinueApply(t, nap{})
 	case "sleep":
 		return t.Sleep(time.Second)
 	}
@@ -193,6 +197,8 @@ func TestFailedReportDecidesAboutItsAttempt(t *testing.T) {
 		"refusal": {func(ctx context.Context) error { return entity.Report(ctx, odd{}) }, "over quota"},
 		"panic":   {func(ctx context.Context) error { return entity.Report(ctx, odd{"panic"}) }, "retried 1"},
 		"step":    {func(ctx context.Context) error { return entity.Report(ctx, odd{"sleep"}) }, "retried 1"},
+		"until":   {func(ctx context.Context) error { return entity.Report(ctx, odd{"until"}) }, "retried 1"},
+		"part":    {func(ctx context.Context) error { return entity.Report(ctx, odd{"part"}) }, "retried 1"},
 		"kind":    {func(ctx context.Context) error { return entity.Report(ctx, book{}) }, "entity.Tell"},
 		"passes":  {func(ctx context.Context) error { return entity.Report(ctx, stop{}) }, "method Passes"},
 	} {
@@ -231,6 +237,18 @@ func TestCancelFailsReportsAndDeleteDropsThem(t *testing.T) {
 			want(t, "the entity is gone", errors.Is(err, entity.ErrNotFound), deletes)
 			want(t, "it has late words", len(chat.Draft) > 1, false)
 		}
+	})
+}
+
+func TestReportWakesAPostponedCommand(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		in, began := open(t, streaming(func(ctx context.Context) (string, error) {
+			return repeat(ctx, "word", 4, 5*time.Second)
+		}), 9), time.Now()
+		must(t, entity.Tell(t.Context(), in, "a", ask{}))
+		must(t, entity.Tell(t.Context(), in, "a", await{Words: 2}))
+		want(t, "the wait", time.Since(began).Truncate(5*time.Second), 5*time.Second)
+		want(t, "the end", end(t, in), "word 4 [word] <nil>")
 	})
 }
 
