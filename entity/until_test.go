@@ -181,11 +181,15 @@ func TestRetryJoinsAPostponedCommandAfterACrash(t *testing.T) {
 
 func TestDeleteEndsWaitersWithoutCleaningUp(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(claimsApp(nil))
+		b.open(claimsApp(repertoire{"relay": func(t *entity.Turn, _ *Account, _ string) (string, error) {
+			return entity.AskStep(t, "a", claim{Cents: 1}).Wait()
+		}}))
+		step := b.launch(entity.Asking("b", act{Name: "relay"}))
 		first, later := b.launch(claiming(claim{Cents: 1})), b.launch(entity.Asking("a", booking{claim{Cents: 1}}))
 		b.do(entity.Telling("a", Shut{}))
 		wantError(t, first(), entity.ErrNotFound)
 		wantError(t, later(), entity.ErrNotFound)
+		wantError(t, step(), entity.ErrNotFound)
 		_, found := b.state("Account/a")
 		want(t, "the key is left", found, false)
 	})
@@ -284,5 +288,17 @@ func TestWaitsAndPartsNeedLevel9(t *testing.T) {
 		b.open(claimsApp(nil))
 		wantError(t, b.try(claiming(claim{})), sheaf.ErrLevel)
 		wantError(t, b.try(entity.Asking("a", booking{})), sheaf.ErrLevel)
+	})
+}
+
+func TestQueuedInputWaitsForTheLevelOfItsUntil(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.config = func(cfg *sheaf.Config) { cfg.State.Level = 8 }
+		b.open(claimsApp(nil))
+		b.sendAll(entity.Telling("a", act{"nap", "1ms"}), claiming(claim{Name: "kept"}))
+		b.config = nil
+		b.restart(claimsApp(nil), time.Minute)
+		pass(time.Minute)
+		b.wantResults("a", "slept 1ms, kept")
 	})
 }

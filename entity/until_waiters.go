@@ -2,7 +2,6 @@ package entity
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
@@ -122,7 +121,7 @@ func (v holding) endBegun() {
 	if !v.mayJoin() {
 		return
 	}
-	gone := pending.Portable(fmt.Errorf("%w: it was deleted while the command waited", ErrNotFound), []error{ErrNotFound})
+	gone := pending.Portable(errkind.ErrDeleted, nil)
 	for i := range v.items.all() {
 		if p := v.items.at(i); p.hasBegun() {
 			p.editWait(func(w *pending.Wait) { w.Course.Marks |= pending.Orphaned })

@@ -2,6 +2,7 @@ package errkind
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/zeebo/xxh3"
@@ -20,11 +21,22 @@ func (e *Error) Is(target error) bool {
 	return slices.Contains(e.Kinds, xxh3.HashString(target.Error()))
 }
 
+// ErrNoEntity is entity.ErrNotFound, and ErrDeleted ends a command that has waited in a deleted entity.
+// Only then does the first keep its identity undeclared: released methods return it too, and their callers
+// must get what they always have.
+var (
+	ErrNoEntity = errors.New("there is no such entity")
+	ErrDeleted  = fmt.Errorf("%w: it was deleted while the command waited", ErrNoEntity)
+)
+
 // Portable returns what another process learns of an error: its text, which of the declared errors it
-// is, and whether it is [ErrFault].
+// is, and whether it is [ErrFault] or [ErrDeleted].
 func Portable(err error, declared []error) error {
 	if err == nil {
 		return nil
+	}
+	if errors.Is(err, ErrDeleted) {
+		declared = append(slices.Clip(declared), ErrDeleted, ErrNoEntity)
 	}
 	e := &Error{Text: err.Error()}
 	for _, kind := range declared {
