@@ -13,9 +13,11 @@ import (
 
 type (
 	bazaarKinds struct {
-		Runner *Runner
-		Shelf  *Shelf
-		Recall *Recall
+		Runner    *Runner
+		Shelf     *Shelf
+		Recall    *Recall
+		Lobby     *Lobby
+		Excursion *Excursion
 	}
 	// Runner runs one mission, or takes part in the backlog of swaps.
 	Runner struct {
@@ -227,11 +229,12 @@ func (z *bazaar) app(version int) sheaf.App[string, entity.Event, entity.State[b
 			func(r Recall) entity.Event { return entity.Telling(r.Mission.Name, r.Mission) }),
 		saga.Tell("fail", func(Recall) entity.Event { return entity.Telling("none", piece{SoldOut: true}) },
 			func(Recall) entity.Event { return entity.Telling("none", payOff{}) }))
-	app := entity.NewApp[bazaarKinds](z.name, recalls, entity.Provide(z),
+	app := entity.NewApp[bazaarKinds](z.name, append(z.lobbyParts(version), recalls, entity.Provide(z),
 		entity.Answers[mission](), entity.Applies[piece](), entity.Answers[stocktake](), entity.Applies[hire](),
 		entity.Applies[payOff](), entity.Answers[callOff](), entity.Applies[handOn](), entity.Applies[swap](),
 		entity.Applies[swapMemo](),
-		entity.Calls(z.remit, entity.CallLimits{Timeout: 2 * time.Second}))
+		entity.Calls(z.remit, entity.CallLimits{Timeout: 2 * time.Second}))...)
+	app.Errors = []error{errNoTicket}
 	app.Version = version
 	app.FollowSources = z.follows
 	app.DeadLetter = func(x sheaf.Rejected[entity.Event]) {

@@ -40,11 +40,14 @@ func (z *bazaar) readSealed() *sealedBazaar {
 		} else if stored.Of.Shelf != nil {
 			s.shelves[id] = *stored.Of.Shelf
 		}
-		if stored.Rows != nil {
+		if stored.Of.Lobby != nil && !stored.Busy {
+			z.party.checkIdle(stored.Of.Lobby, stored.Pending)
+		}
+		if stored.Rows != nil && !strings.HasPrefix(id, rowsLobby) {
 			s.open = append(s.open, fmt.Sprintf("rows of a queue in %s", e.Key))
 		}
 		for _, p := range stored.Pending {
-			if stored.Of.Recall == nil && !pending.IsStep(p.From) { // a saga has a timer for its removal
+			if stored.Of.Recall == nil && stored.Of.Excursion == nil && !pending.IsStep(p.From) { // a saga has a timer for its removal
 				s.open = append(s.open, fmt.Sprintf("%s in %s: %s", p.Name, e.Key, p.Fault))
 			}
 		}
@@ -75,6 +78,7 @@ func (z *bazaar) audit() {
 		return
 	}
 
+	z.party.auditGuests(sealed)
 	for _, x := range z.missions {
 		got := z.outcomeOf(x, sealed)
 		z.auditMission(x, got)
@@ -113,7 +117,7 @@ func (z *bazaar) allAnswered() bool {
 			return false
 		}
 	}
-	return true
+	return z.party.isAnswered()
 }
 
 func (z *bazaar) outcomeOf(x *posting, sealed *sealedBazaar) outcomeOfMission {

@@ -12,22 +12,22 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/entities/agenda"
-	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/saga"
 )
 
 // TestCarelessCommandsEndAsIfRunOnce generates methods as users write them: with loops, maps, ignored
 // errors, defer, goroutines, clocks, settings, and sizes around the limits. They come from each sort of
 // sender, and meet aborts, crashes, outages, restores and rollouts. Each must end, with the commits and
-// the effects that a model has which runs the method once (I26).
+// the effects that a model has which runs the method once (I26). Beside these, guests wait for a state in
+// several parts, and meet signals, deadlines, deletions and orders (I29).
 //
-// Odd seeds run on one disk, and even ones on three members. The flag -bed.without also takes habits.
+// Odd seeds run on one disk, and even ones on three members. The flag -bed.without also takes habits,
+// and "guests".
 //
 //	careless_programs_test.go   the methods          careless_app_test.go     the entities and the bank
 //	careless_model_test.go      the model            careless_audit_test.go   the end
+//	careless_lobby_test.go      the waiters          careless_guests_test.go  what they meet, and their end
 func TestCarelessCommandsEndAsIfRunOnce(t *testing.T) {
 	total := campaign(t, runBazaar)
 	if total.all["schedules"] < 200 {
@@ -36,6 +36,8 @@ func TestCarelessCommandsEndAsIfRunOnce(t *testing.T) {
 	for _, name := range []string{
 		"cycles", "bugs", "changed settings", "missions that an abort has changed", "missions at a limit",
 		"missions of a saga", "crashes", "outages", "restores", "deploys", "finalized stores", "long queues",
+		"guests: served", "guests: cleaned", "guests: deleted", "guests: waits that time out", "guests: excursions",
+		"guests: races that both sides win", "late reports", "orders", "rescales", "pause-calls",
 	} {
 		if total.all[name] == 0 {
 			t.Errorf("no schedule had: %s", name)
@@ -50,6 +52,7 @@ type bazaar struct {
 	follows  bool // the app sets FollowSources
 	restores bool // the store goes back, so all missions follow from the log, and end in one way
 	missions map[string]*posting
+	party    *party
 	swaps    int
 	memos    int // that the log has after each swap, and that a swap sends
 
@@ -81,9 +84,11 @@ func runBazaar(w *world) {
 		z.post(z.missions[name])
 	}
 	z.addSwaps()
+	z.party.begin()
 	for range z.plan.draw(4) {
 		z.plan.pause(z.over, oneOf(z.plan, 300*time.Millisecond, 2*time.Second))
 		z.operate()
+		z.party.disturb()
 	}
 	if z.restores && !z.failed() {
 		z.plan.pause(z.over, 3*time.Second)
@@ -132,6 +137,7 @@ func newBazaar(w *world) *bazaar {
 		z.missions[x.Name] = x
 		z.tracef("MISSION by %s, aborted by %q: %+v", x.way, x.aborter, x.mission)
 	}
+	z.party = newParty(z)
 	return z
 }
 
@@ -277,9 +283,6 @@ func (z *bazaar) returnToBackup() {
 	if done := z.restore(z.points[0], true); !z.failed() {
 		z.returns.Add(1)
 		z.resume(done)
-		z.amend("resume-calls", func(n *backend.Record) error {
-			agenda.Resume(n, steer.AllTypes)
-			return nil
-		})
+		z.resumeCalls()
 	}
 }

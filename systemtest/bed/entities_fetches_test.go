@@ -1,6 +1,7 @@
 package bed_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -9,7 +10,8 @@ import (
 )
 
 // fetch is the errand with steps: an account of its own sleeps, and takes money from two shared
-// accounts at once. Either may refuse or have the bug, and so may the errand after its steps.
+// accounts at once. Either may refuse or have the bug, and so may the errand after its steps. It then
+// goes on in two more parts, which wait for a timer and for a deadline.
 // [TestCommandsThatWaitEndRight] has the cases whose outcome depends on how commands interleave.
 type fetch struct {
 	Revised
@@ -28,7 +30,10 @@ type handOut struct {
 }
 
 func fetchParts() []entity.Part {
-	return []entity.Part{entity.Applies[fetch](), entity.Answers[handOut]()}
+	return []entity.Part{
+		entity.Applies[fetch](), entity.Answers[handOut](),
+		entity.Applies[chime](), entity.Applies[awaitChime](), entity.Applies[awaitNothing](),
+	}
 }
 
 // addFetches adds two such errands. Only the safe rules have steps.
@@ -54,7 +59,7 @@ func (c fetch) event(r Revised) entity.Event {
 }
 
 func (c fetch) Apply(t *entity.Turn, a *Account) error {
-	return c.Own.spoil(c.Revised, func() {
+	err := c.Own.spoil(c.Revised, func() {
 		a.enter(t, c.Revised)
 		note(t, "fetches")
 		var steps []entity.Step[int]
@@ -67,6 +72,37 @@ func (c fetch) Apply(t *entity.Turn, a *Account) error {
 			a.Cents += cents
 		}
 	})
+	if err != nil {
+		return err
+	}
+	entity.SendAfter(t, c.Nap, t.ID(), chime{})
+	return entity.ContinueApply(t, awaitChime{})
+}
+
+type (
+	chime        struct{}
+	awaitChime   struct{}
+	awaitNothing struct{}
+)
+
+func (chime) Apply(_ *entity.Turn, a *Account) error {
+	a.Ticks++
+	return nil
+}
+
+func (awaitChime) Apply(t *entity.Turn, a *Account) error {
+	if err := t.Until(a.Ticks > 0, time.Hour); err != nil {
+		return err
+	}
+	a.Ticks--
+	return entity.ContinueApply(t, awaitNothing{})
+}
+
+func (awaitNothing) Apply(t *entity.Turn, a *Account) error {
+	if errors.Is(t.Until(a.Ticks > 0, time.Second), entity.ErrTimeout) {
+		note(t, "has waited")
+	}
+	return nil
 }
 
 func (c handOut) Answer(t *entity.Turn, a *Account) (int, error) {
@@ -79,6 +115,7 @@ func (c handOut) Answer(t *entity.Turn, a *Account) (int, error) {
 func (c fetch) plain(b *books) {
 	own := b.turn(c.id())
 	b.note(c.id(), "fetches")
+	b.note(c.id(), "has waited")
 	for i, from := range c.From {
 		if !c.Givers[i].refused() {
 			b.turn(fmt.Sprint(from)).Cents -= int(c.N)

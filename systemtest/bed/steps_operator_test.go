@@ -110,8 +110,8 @@ func (f *fair) togglePause() {
 	})
 }
 
-func (f *fair) resumeCalls() {
-	f.amend("resume-calls", func(n *backend.Record) error {
+func (s *stage) resumeCalls() {
+	s.amend("resume-calls", func(n *backend.Record) error {
 		agenda.Resume(n, steer.AllTypes)
 		return nil
 	})
