@@ -76,7 +76,7 @@ func (t *Turn) continueWith(of reflect.Type, next *nextPart) error {
 		return err
 	}
 	next.streak = waiters.Streak(new(t.storedWait()), t.followsSteps())
-	if next.streak > waiters.MaxStreak && (run.Started() == 0 || t.storedWait().Flags.Has(pending.Aborted)) {
+	if next.streak > waiters.MaxStreak {
 		const text = "%w: %d parts in a row have let no other command in: pause the loop with Turn.Until"
 		return fmt.Errorf(text, sheaf.ErrTooLarge, waiters.MaxStreak)
 	}
