@@ -18,6 +18,8 @@ import (
 // goroutines, which may use the cluster meanwhile. No member stops, so instances, producers, sources and
 // views stay open. All clusters of the test skip together.
 //
+// The deadline of a postponed command is such a timer.
+//
 // Skip returns when what was due in that time is sealed, but at most three seconds after d.
 //
 // No time is idle while a member is cut off, a sink or a source fails, a turn does not return, or epochs
