@@ -24,12 +24,13 @@ const aboutPending = `Counts the calls, timers, schedules and waiting commands o
 key and age, as of the newest committed epoch. It also says which calls are paused, and which orders of
 fail-pending or drop-pending the program has not yet carried out. The age of a timer counts from when it is due.
 A command that waits for steps has the sort holding, and those behind it are queued. Its steps have the
-sort step, except for a call that still runs. Steps that have ended are listed, but not counted.`
+sort step, except for a call that still runs. Steps that have ended are listed, but not counted.
+A command that waits in Turn.Until is postponed, and is listed with that line and its deadline.`
 
 // fullestKeys is the number of keys whose counts are shown.
 const fullestKeys = 5
 
-const sortNames = "call, timer, schedule, waiting, holding, step or queued"
+const sortNames = "call, timer, schedule, waiting, holding, step, queued or postponed"
 
 // pendingCommand is one run of sheaf pending.
 type pendingCommand struct {

@@ -1,16 +1,29 @@
 package storetool
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/codec/display"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
-// addHold adds what only a holder or a step has.
+// addHold adds what only a holder, a step, a later part or a postponed command has.
 func (shown *item) addHold(x *pending.Item) {
 	w := x.Wait()
+	if w.Course.Parts > 0 {
+		shown.Part = w.Course.Parts + 1
+		shown.line += fmt.Sprint(", part ", shown.Part)
+	}
 	switch {
+	case w.Course.Is(pending.Cleans) && w.Course.Err != nil:
+		shown.CleansUp = display.Text(w.Course.Err.Text)
+		shown.say("its method Failed is to get", w.Course.Err.Text)
+	case x.From == pending.Waiter:
+		shown.WaitsAt = display.Text(w.Course.Line)
+		shown.Until = timeText(time.UnixMilli(w.Course.Deadline))
+		shown.say("waits at", w.Course.Line)
+		shown.say("until", shown.Until)
 	case x.From == pending.Holder:
 		shown.nameSchedule("of the schedule", x.Head.Repeat)
 		shown.Returned = w.Flags&pending.Returned != 0

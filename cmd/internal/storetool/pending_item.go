@@ -44,7 +44,11 @@ type item struct {
 	Interruption string `json:"interruption,omitempty"`
 	Returned     bool   `json:"returned,omitempty"` // its method has, and only steps are left
 	Step         string `json:"step,omitempty"`     // running, ended, sleep or value
-	Until        string `json:"until,omitempty"`    // when a step has ended, or a sleep will
+	Until        string `json:"until,omitempty"`    // when a step has ended, or a sleep or an Until will
+
+	Part     uint64 `json:"part,omitempty"`      // the number of a later part, from 2
+	WaitsAt  string `json:"line,omitempty"`      // of the Until that has postponed it
+	CleansUp string `json:"cleans_up,omitempty"` // the error of a part whose method Failed is to run
 
 	line string
 }

@@ -121,6 +121,9 @@ func (r *rows) addWaiters(all []explain.Waiter) {
 
 // addItem adds the first row of an item, with further parts before its fields.
 func (r *rows) addItem(x *explain.Item, more string) {
+	if !x.Until.IsZero() {
+		more += labelled("until", timeText(x.Until))
+	}
 	r.add("  %s %s, id %s: %s", x.Sort, x.Type, x.ID+labelled("from", x.From)+labelled("to", x.To)+more, x.Fields)
 }
 
@@ -139,11 +142,7 @@ func (r *rows) addHold(h *explain.Hold) {
 func (r *rows) addHoldItems(first []explain.Item, count int) {
 	for i := range first {
 		x := &first[i]
-		times := labelled("since", timeText(x.Since))
-		if !x.Until.IsZero() {
-			times += labelled("until", timeText(x.Until))
-		}
-		r.addItem(x, times)
+		r.addItem(x, labelled("since", timeText(x.Since)))
 		status := strings.TrimSpace(x.Why + " " + x.Next)
 		if x.Result != nil {
 			status += " Result: " + string(x.Result)

@@ -37,6 +37,8 @@ func EffectInHold(x *pending.Item, drop bool) string {
 		return "Its running steps fail, unless they have had their effect, and a sleep ends. " +
 			"If none fails, the next ones do. Steps within Turn.Compensate are spared. " +
 			"Its method gets the error, and may compensate."
+	case x.Wait().Course.Is(pending.Cleans):
+		return "Its method Failed does not run again, so you must clean up by hand after the earlier parts."
 	case x.From == pending.Holder:
 		return "The command is refused, and becomes a rejected event if no sender takes that. " +
 			"Its method does not run again, so no step is undone. " +

@@ -71,7 +71,7 @@ func Statuses() []string {
 // knows that for certain.
 func (s *State) Status() string {
 	switch {
-	case s.hold.holder != nil || len(s.hold.queue) > 0:
+	case s.hold.holder != nil || len(s.hold.queue) > 0 || s.postponed() > 0:
 		return "waiting"
 	case !s.stands:
 		return "absent"
@@ -110,6 +110,10 @@ func (s *State) Explain(now time.Time, live *Answer) *Entity {
 	if more := s.itemCount() - e.itemCount(); more > 0 {
 		e.Notes = append(e.Notes, fmt.Sprintf("%d more items are pending: sheaf pending --list --key lists all.", more))
 	}
+	postponed := s.postponed()
+	if postponed > 1 {
+		e.Notes = append(e.Notes, fmt.Sprintf("%d commands are postponed.", postponed))
+	}
 	for _, x := range slices.Backward(s.history.Lines()) {
 		e.History = append(e.History, Turn{
 			At: timeOf(x.At), Kind: x.Kind.String(), Name: Visible(x.Name), Sender: senderText(x.Sender),
@@ -126,7 +130,9 @@ func (s *State) Explain(now time.Time, live *Answer) *Entity {
 	}
 	if !s.stands {
 		note := "The entity has no state yet. A command that holds it creates one only when it ends."
-		if e.Hold == nil {
+		if e.Hold == nil && postponed > 0 {
+			note = "The entity has no state yet. A postponed command does not create one."
+		} else if e.Hold == nil {
 			e.Status = "absent"
 			note = "The entity is deleted, or not created yet. Only its pending items are stored."
 		}
@@ -171,6 +177,8 @@ func (e *Entity) summarize() {
 		e.Doing = "Calling " + x.Type + e.since(x.Since)
 	case pending.Waiting:
 		e.Doing = "Waiting to run " + x.Type + e.since(x.Since)
+	case pending.Postponed:
+		e.Doing = x.Type + " has waited for its condition" + e.since(x.Since)
 	default:
 		e.Doing = fmt.Sprintf("Waiting for the %s %s.", x.Sort, x.Type)
 	}

@@ -177,7 +177,7 @@ func describeStop(x *pending.Item, now time.Time) string {
 func (s *State) describeHolder(shown *Item) {
 	x := shown.stored
 	w := x.Wait()
-	shown.Returned = w.Flags&pending.Returned != 0
+	shown.Returned = w.Flags&pending.Returned != 0 && !w.Course.Is(pending.Cleans)
 	if w.Interruption != nil {
 		shown.Interruption = Visible(w.Interruption.Text)
 	}
@@ -185,6 +185,8 @@ func (s *State) describeHolder(shown *Item) {
 	case x.Head.Failure != nil:
 		shown.Next = "An operator has ended it."
 	case x.Fault != "": // it has the time of its next attempt
+	case w.Course.Is(pending.Fresh):
+		shown.Next = "It is about to run."
 	case shown.Returned:
 		shown.Next = "Its method has returned, and only its last steps are left, which may compensate."
 	default:

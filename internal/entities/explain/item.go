@@ -23,9 +23,12 @@ type Item struct {
 	Offers    []Offer `json:",omitempty"`
 
 	Result       json.RawMessage `json:",omitempty"` // of a step, or the value that is remembered
-	Until        time.Time       `json:",omitzero"`  // when a step has ended, or a sleep will
+	Until        time.Time       `json:",omitzero"`  // when a step has ended, or a sleep or an Until will
 	Interruption string          `json:",omitempty"` // why a holder was interrupted
 	Returned     bool            `json:",omitempty"` // the method of a holder has, and only steps are left
+
+	Part uint64 `json:",omitempty"` // the number of a later part, from 2
+	Line string `json:",omitempty"` // of the Until that has postponed it
 
 	stored   *pending.Item
 	attempts Attempts
@@ -41,8 +44,8 @@ func (a *Attempts) IsStuck(age time.Duration) bool {
 
 const mostItems = 100
 
-// items returns the first items outside a hold: those that are stuck, then other work, then timers, each
-// the oldest first.
+// items returns the first items outside a hold: those that are stuck, then other work, then postponed
+// commands, then timers, each the oldest first.
 func (s *State) items(now time.Time, live *Answer) []Item {
 	var all []Item
 	for i := range s.Items {
@@ -70,10 +73,12 @@ func (x *Item) rank() int {
 	switch {
 	case x.Stuck:
 		return 0
+	case x.stored.Sort() == pending.Postponed:
+		return 2
 	case !x.Since.IsZero():
 		return 1
 	}
-	return 2
+	return 3
 }
 
 // attemptsOf prefers what the coordinator knows to what it has last stored.
@@ -113,6 +118,7 @@ func (s *State) describe(shown *Item, now time.Time) {
 	} else if s.hold.delays(x) && (shown.Sort == pending.Waiting || shown.attempts.Next < time.Second) {
 		shown.Next = "It waits for the end of " + Visible(s.hold.holder.Type()) + "."
 	}
+	s.describeCourse(shown, now)
 
 	ordered := func(o steer.Order) bool { return o.Key == s.key && o.Item == x.ID() && o.Verb != steer.Accept }
 	if slices.ContainsFunc(s.app.steering.Orders, ordered) {

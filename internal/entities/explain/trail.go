@@ -110,6 +110,8 @@ func (t *trail) passHolder(s *State, subject string) *State {
 	h := &s.hold
 	if w := h.holder.Wait(); w.Interruption != nil {
 		subject += " was interrupted, and"
+	} else if w.Course.Is(pending.Cleans) {
+		subject += " has failed, and"
 	} else if w.Flags&pending.Returned != 0 {
 		subject += " has returned, and"
 	}
@@ -163,6 +165,8 @@ func (t *trail) passRequest(request *pending.Item, waits string) *State {
 	case x == s.hold.holder:
 		t.say("%s, which holds that entity.", waits)
 		return s
+	case x.Sort() == pending.Postponed:
+		return t.passWaiter(s, x, waits)
 	case s.hold.holder != nil:
 		t.say("%s, which is queued%s behind %s.", waits, s.hold.placeOf(x), Visible(s.hold.holder.Type()))
 		return s
@@ -178,6 +182,21 @@ func (t *trail) passRequest(request *pending.Item, waits string) *State {
 			t.endAt(s, &s.Items[i])
 		}
 	}
+	return nil
+}
+
+// passWaiter is passRequest for one that is postponed in a state.
+func (t *trail) passWaiter(s *State, x *pending.Item, waits string) *State {
+	waits += ", which is postponed"
+	if x.Wait().Course.Parts > 0 {
+		waits += " as " + Visible(x.Type())
+	}
+	if holder := s.hold.holder; holder != nil {
+		t.say("%s, behind %s.", waits, Visible(holder.Type()))
+		return s
+	}
+	t.say("%s.", waits)
+	t.endAt(s, x)
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/codec"
@@ -88,12 +89,21 @@ func (r Renderer) State(key string, encoded []byte) (any, error) {
 	}
 	envelope, _ := state.(map[string]any)
 	stored, _ := envelope["Pending"].([]any)
+	if len(stored) > len(items) {
+		stored = slices.DeleteFunc(stored, isReview) // which ItemsOf has left out
+		envelope["Pending"] = stored
+	}
 	for i := range min(len(items), len(stored)) {
 		if fields, is := stored[i].(map[string]any); is {
 			r.expandItem(fields, &items[i])
 		}
 	}
 	return state, nil
+}
+
+func isReview(item any) bool {
+	fields, _ := item.(map[string]any)
+	return fields["From"] == pending.Review
 }
 
 // expandItem replaces the bytes and the milliseconds among the stored fields of an item.
@@ -111,7 +121,7 @@ func (r Renderer) expandItem(fields map[string]any, x *pending.Item) {
 	if x.Sort() == pending.Schedule {
 		setText(fields, "Schedule", x.Head.Recurrence().String())
 	}
-	if x.InHold() {
+	if x.InHold() || x.From == pending.Waiter {
 		expandHold(fields, x)
 	}
 	if x.Head.Form == pending.Result {
@@ -133,7 +143,7 @@ func (r Renderer) expandItem(fields map[string]any, x *pending.Item) {
 	setText(fields, "Trace", hex.EncodeToString([]byte(x.Head.Trace.TraceID())))
 }
 
-// expandHold replaces the fields that have another meaning in an item of a hold.
+// expandHold replaces the fields that have another meaning in an item of a hold, or a postponed one.
 func expandHold(fields map[string]any, x *pending.Item) {
 	delete(fields, "From")
 	setText(fields, "From", x.Sender())
@@ -146,6 +156,13 @@ func expandHold(fields map[string]any, x *pending.Item) {
 		if w.Until != 0 {
 			fields["Until"] = timeText(w.Until)
 		}
+	}
+	if x.From == pending.Waiter {
+		fields["Until"] = timeText(w.Course.Deadline)
+		setText(fields, "Line", w.Course.Line)
+	}
+	if w.Course.Parts > 0 {
+		fields["Part"] = w.Course.Parts + 1
 	}
 	if w.Flags&pending.Returned != 0 {
 		fields["Returned"] = true
