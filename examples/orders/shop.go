@@ -18,11 +18,11 @@ type (
 		Order *Order
 		Stock *Stock
 	}
-	// Order is "reserving", then "paying", and ends as "paid" or with the reason why it is not.
+	// Order is "paying", and ends as "paid" or with the reason why it is not.
 	Order struct {
-		Place  place
-		Status string
-		Expiry entity.Timer `json:"-" cbor:"Expiry"`
+		Place   place
+		Status  string
+		Payment string // "paid" or "declined", once the payment service has answered
 	}
 	// Stock is that of one item.
 	Stock struct{ Left int }
@@ -31,52 +31,43 @@ type (
 		Customer, Item, Card string
 		Cents                int
 	}
-	expire   struct{}
-	reserved struct{ OK bool }
-	charge   booking
-	refund   booking
-	restock  struct{ N int }
-	reserve  struct{ Order string }
+	settle  struct{}
+	charge  booking
+	refund  booking
+	restock struct{ N int }
+	reserve struct{}
 )
 
 const patience = 5 * time.Second
 
 var errOrder = errors.New("the order exists, or has no price")
 
-func (o *Order) open() bool { return o.Status == "reserving" || o.Status == "paying" }
-
-func (o *Order) end(t *entity.Turn, status string) {
-	if o.Status == "paying" && status != "paid" {
-		entity.Send(t, o.Place.Item, restock{1})
-	}
-	t.Cancel(o.Expiry)
-	o.Status = status
-}
+func (o *Order) open() bool { return o.Status == "paying" }
 
 func (c place) Answer(t *entity.Turn, o *Order) (string, error) {
 	if o.Status != "" || c.Cents <= 0 {
 		return "", errOrder
 	}
-	entity.Send(t, c.Item, reserve{t.ID()})
-	*o = Order{c, "reserving", entity.SendAfter(t, patience, t.ID(), expire{})}
+	reserved, err := entity.AskStep(t, c.Item, reserve{}).Wait()
+	if err != nil {
+		return "", err
+	}
+	*o = Order{Place: c, Status: "sold out"}
+	if reserved {
+		o.Status = "paying"
+		entity.Call(t, charge{t.ID(), c.Card, c.Cents})
+		entity.Send(t, t.ID(), settle{}) // with entity.Continue, the customer would wait for it
+	}
 	return o.Status, nil
 }
 
-func (expire) Apply(t *entity.Turn, o *Order) error {
-	if o.open() {
-		o.end(t, "timed out")
+func (settle) Apply(t *entity.Turn, o *Order) error {
+	if err := t.Until(o.Payment != "", patience); err != nil {
+		o.Status = "timed out"
+	} else {
+		o.Status = o.Payment
 	}
-	return nil
-}
-
-func (c reserved) Apply(t *entity.Turn, o *Order) error {
-	switch {
-	case o.open() && c.OK:
-		o.Status = "paying"
-		entity.Call(t, charge{t.ID(), o.Place.Card, o.Place.Cents})
-	case o.open():
-		o.end(t, "sold out")
-	case c.OK: // too late
+	if o.Status != "paid" {
 		entity.Send(t, o.Place.Item, restock{1})
 	}
 	return nil
@@ -87,12 +78,12 @@ func (c charge) CallID() string { return "charge " + c.Order }
 func (c refund) CallID() string { return "refund " + c.Order }
 
 func (c charge) Done(t *entity.Turn, o *Order, _ receipt, declined error) {
-	switch {
-	case o.open() && declined == nil:
-		o.end(t, "paid")
-	case o.open():
-		o.end(t, "declined")
-	case declined == nil: // too late
+	if declined != nil {
+		o.Payment = "declined"
+		return
+	}
+	o.Payment = "paid"
+	if !o.open() { // too late
 		entity.Call(t, refund{c.Order, c.Card, -c.Cents})
 	}
 }
@@ -105,16 +96,18 @@ func (refund) Done(_ *entity.Turn, o *Order, _ receipt, refused error) {
 
 func (c restock) Apply(_ *entity.Turn, s *Stock) error { s.Left += c.N; return nil }
 
-func (c reserve) Apply(t *entity.Turn, s *Stock) error {
-	entity.Send(t, c.Order, reserved{s.Left > 0})
-	s.Left = max(s.Left-1, 0)
-	return nil
+func (reserve) Answer(_ *entity.Turn, s *Stock) (bool, error) {
+	if s.Left <= 0 {
+		return false, nil
+	}
+	s.Left--
+	return true, nil
 }
 
 func open(ctx context.Context, cfg sheaf.Config, payments string) (*entity.Instance[kinds], http.Handler, error) {
 	limits := entity.CallLimits{Timeout: 3 * time.Second}
 	app := entity.NewApp[kinds]("shop",
-		entity.Answers[place](), entity.Applies[expire](), entity.Applies[reserved](), entity.Applies[restock](), entity.Applies[reserve](),
+		entity.Answers[place](), entity.Applies[settle](), entity.Applies[restock](), entity.Answers[reserve](),
 		entity.Calls(book[charge](payments), limits), entity.Calls(book[refund](payments), limits))
 	app.Reversible = true
 	in, err := sheaf.Open(ctx, cfg, app)
