@@ -31,6 +31,8 @@
 //     that move.
 //   - BenchmarkFlush: time of Flush after few and many changes, with and without an aggregate.
 //   - BenchmarkIdle: memory, goroutines and CPU use of an idle instance.
+//   - BenchmarkIdleWaiters: memory and writes of entities with a postponed command, compared with
+//     timers.
 //   - BenchmarkLargeEntities: small changes to entities of 100 KB, compared with a small entity.
 //   - BenchmarkLatency: time of Get, and from Send until the event is visible, committed or at a
 //     sink.
@@ -64,6 +66,8 @@
 //   - BenchmarkTimerBurst: time, memory and reply latency when very many timers are due at once.
 //   - BenchmarkUndo: what it costs that a failed command of a large entity can be rolled back.
 //   - BenchmarkView: lookups in a view, compared with a Go map, and the bytes that the view reads.
+//   - BenchmarkWaiters: processor time and bytes of a change to an entity with many postponed
+//     commands.
 //   - BenchmarkWakeups: time to set and to fire a timer for each of many keys, and the bytes of a
 //     timer.
 //   - BenchmarkWatched: how much an open dashboard and a scrape per second slow down an app.

@@ -3,7 +3,7 @@
 //	go -C bench/peers test ./durable -run '^$' -bench . -benchtime 1x -timeout 30m
 //
 // BenchmarkDurable has commands and orders, BenchmarkCarts has commands that wait for another
-// entity, and BenchmarkSagas has sagas.
+// entity, BenchmarkSignals has requests that wait for a webhook, and BenchmarkSagas has sagas.
 //
 // It needs Linux on amd64, npm, with which it fetches Restate's server from its makers, and Debian's
 // package postgresql-15. All processes listen on 127.0.0.1. The folder for temporary files must be on

@@ -34,6 +34,7 @@ const (
 	commandJob = "commands"
 	orderJob   = "orders"
 	cartJob    = "carts"
+	signalJob  = "webhook"
 	tripJob    = "three_calls"
 )
 
@@ -111,10 +112,10 @@ func compare(b *testing.B, unit string, loads ...load) {
 		b.Skip("-loads names none of its rows")
 	}
 	mux := http.NewServeMux()
-	job.Handle(mux, "/", func(_ context.Context, _, order string) (int64, error) { return receiptOf(order), nil })
 	service := httptest.NewServer(mux)
 	defer service.Close()
 	l := newLab(b, service.URL)
+	job.Handle(mux, "/", l.charge)
 	rounds := *roundCount
 	if testing.Short() {
 		rounds = 1
@@ -145,6 +146,14 @@ func compare(b *testing.B, unit string, loads ...load) {
 		rates[x].Compare("sheaf/dbos", "sheaf"+unit, dbos...)
 		b.Run(x.String(), rates[x].Report)
 	}
+}
+
+// charge is the outside service.
+func (l *lab) charge(_ context.Context, _, order string) (int64, error) {
+	if send, has := l.webhooks.LoadAndDelete(order); has {
+		go send.(func())() // its caller waits for it
+	}
+	return receiptOf(order), nil
 }
 
 func receiptOf(order string) int64 { return int64(crc32.ChecksumIEEE([]byte(order))) + 1 }
@@ -215,6 +224,9 @@ func (c *callers) request(ctx context.Context, caller int) error {
 	id, n := fmt.Sprint(c.load.callers, "-", caller), c.made[caller]
 	if c.load.job == tripJob {
 		return c.bookTrip(ctx, fmt.Sprint(id, "-", n))
+	}
+	if c.load.job == signalJob {
+		return c.payAndConfirm(ctx, fmt.Sprint(id, "-", n))
 	}
 	if c.load.job == cartJob {
 		return c.fillCart(ctx, caller, id)

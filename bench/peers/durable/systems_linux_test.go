@@ -8,6 +8,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -28,6 +29,8 @@ type lab struct {
 	restate string // its server
 	service string
 	port    int // the last one that was handed out
+
+	webhooks sync.Map // by payment, a func() that the service starts at its first call
 }
 
 func newLab(b *testing.B, service string) *lab {

@@ -78,6 +78,17 @@ func (s *shop) book(ctx dbos.Context, trip string) (receipt int64, err error) {
 	return receipt, nil
 }
 
+// settle receives the webhook as a message. Its outcome is that of the workflow, and needs no row.
+func (s *shop) settle(ctx dbos.Context, id string) (settled job.Settled, err error) {
+	charge := func(ctx context.Context) (int64, error) { return s.client.Charge(ctx, id) }
+	settled.Receipt, err = dbos.RunAsStep(ctx, charge)
+	if err != nil {
+		return settled, err
+	}
+	settled.Code, err = dbos.Recv[int64](ctx, "code", job.Patience)
+	return settled, err
+}
+
 func main() { log.Fatal(run(context.Background())) }
 
 func run(background context.Context) error {
@@ -100,6 +111,7 @@ func run(background context.Context) error {
 	}
 	dbos.RegisterWorkflow(ctx, s.place)
 	dbos.RegisterWorkflow(ctx, s.book)
+	dbos.RegisterWorkflow(ctx, s.settle)
 	if err := dbos.Launch(ctx); err != nil {
 		return err
 	}
@@ -126,6 +138,16 @@ func run(background context.Context) error {
 			return 0, err
 		}
 		return handle.GetResult()
+	})
+	job.Handle(mux, "/Payment/{id}/run", func(_ context.Context, id string, _ job.Pay) (job.Settled, error) {
+		handle, err := dbos.RunWorkflow(ctx, s.settle, id, dbos.WithWorkflowID(id))
+		if err != nil {
+			return job.Settled{}, err
+		}
+		return handle.GetResult()
+	})
+	job.Handle(mux, "/Payment/{id}/confirm", func(_ context.Context, id string, c job.Confirm) (bool, error) {
+		return true, dbos.Send(ctx, id, c.Code, "code")
 	})
 	return job.Serve(mux)
 }

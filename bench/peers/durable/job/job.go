@@ -1,4 +1,4 @@
-// Package job has what the programs of all systems share. Each serves four routes, with POST and JSON:
+// Package job has what the programs of all systems share. Each serves these routes, with POST and JSON:
 //
 //	/Counter/{id}/add  Add    the new count, once that is durable
 //	/Order/{id}/place  Place  Paid, once the order has reserved its item, has called the service,
@@ -6,6 +6,9 @@
 //	/Cart/{id}/put     Put    Cart, once the cart has claimed a piece from the item's stock, and both
 //	                          have changed durably
 //	/Trip/book         an id  the last receipt, once a saga has made the calls of [Steps] durably
+//
+//	/Payment/{id}/run      Pay      Settled, once the payment has called the service and is confirmed
+//	/Payment/{id}/confirm  Confirm  true, once that is durable
 //
 // The environment gives a program its address in LISTEN, that of the outside service in SERVICE, and
 // its store or database in STATE.
@@ -35,7 +38,16 @@ type (
 	// Cart is the state of a cart. A stock numbers the pieces that it gives out: Last is the serial
 	// number of the cart's newest piece, and Sum adds up those of all its pieces.
 	Cart struct{ Pieces, Last, Sum int64 }
+	// Pay begins a payment.
+	Pay struct{}
+	// Confirm is the webhook of a payment. It may overtake the response of the service.
+	Confirm struct{ Code int64 }
+	// Settled ends a payment, with the receipt of the service and the code of the webhook.
+	Settled struct{ Receipt, Code int64 }
 )
+
+// Patience is how long a payment waits for its webhook.
+const Patience = time.Hour
 
 // With returns the cart with one more piece.
 func (c Cart) With(serial int64) Cart {

@@ -4,9 +4,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/sheaf-go/sheaf/bench/peers/durable/job"
 )
@@ -17,6 +19,8 @@ type shop struct {
 	mu      sync.Mutex // guards the maps
 	numbers map[string]int64
 	carts   map[string]job.Cart
+
+	payments sync.Map // the channel for the code of each that is open
 }
 
 func (s *shop) add(id string, n int64) int64 {
@@ -54,6 +58,30 @@ func (s *shop) book(ctx context.Context, _, trip string) (receipt int64, err err
 	return receipt, nil
 }
 
+func (s *shop) pay(ctx context.Context, id string, _ job.Pay) (job.Settled, error) {
+	confirmed := make(chan int64, 1)
+	s.payments.Store(id, confirmed)
+	receipt, err := s.client.Charge(ctx, id)
+	if err != nil {
+		return job.Settled{}, err
+	}
+	select {
+	case code := <-confirmed:
+		return job.Settled{Receipt: receipt, Code: code}, nil
+	case <-time.After(job.Patience):
+		return job.Settled{}, errors.New("the payment has expired")
+	}
+}
+
+func (s *shop) confirm(_ context.Context, id string, c job.Confirm) (bool, error) {
+	confirmed, open := s.payments.LoadAndDelete(id)
+	if !open {
+		return false, errors.New("the payment is closed")
+	}
+	confirmed.(chan int64) <- c.Code
+	return true, nil
+}
+
 func main() {
 	s := &shop{client: job.NewClient(), numbers: map[string]int64{}, carts: map[string]job.Cart{}}
 	mux := http.NewServeMux()
@@ -61,5 +89,7 @@ func main() {
 	job.Handle(mux, "/Order/{id}/place", s.place)
 	job.Handle(mux, "/Cart/{id}/put", s.put)
 	job.Handle(mux, "/Trip/book", s.book)
+	job.Handle(mux, "/Payment/{id}/run", s.pay)
+	job.Handle(mux, "/Payment/{id}/confirm", s.confirm)
 	log.Fatal(job.Serve(mux))
 }

@@ -76,14 +76,41 @@ func (o orders) book(ctx restate.Context, trip string) (receipt int64, err error
 	return receipt, nil
 }
 
+// pay is a workflow, whose webhook resolves a durable promise.
+func (o orders) pay(ctx restate.WorkflowContext, _ job.Pay) (job.Settled, error) {
+	id := restate.Key(ctx)
+	receipt, err := restate.Run(ctx, func(ctx restate.RunContext) (int64, error) { return o.client.Charge(ctx, id) })
+	if err != nil {
+		return job.Settled{}, err
+	}
+	confirmed, expired := restate.Promise[int64](ctx, "code"), restate.After(ctx, job.Patience)
+	first, err := restate.WaitFirst(ctx, confirmed, expired)
+	if err != nil {
+		return job.Settled{}, err
+	}
+	if first == expired {
+		return job.Settled{}, restate.TerminalErrorf("the payment has expired")
+	}
+	code, err := confirmed.Result()
+	return job.Settled{Receipt: receipt, Code: code}, err
+}
+
+func confirm(ctx restate.WorkflowSharedContext, c job.Confirm) (bool, error) {
+	return true, restate.Promise[int64](ctx, "code").Resolve(c.Code)
+}
+
 func main() {
 	quiet := slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})
 	shop := orders{job.NewClient()}
+	payment := restate.NewWorkflow("Payment").
+		Handler("run", restate.NewWorkflowHandler(shop.pay)).
+		Handler("confirm", restate.NewWorkflowSharedHandler(confirm))
 	log.Fatal(server.NewRestate().WithLogger(quiet, true).
 		Bind(restate.NewObject("Counter").Handler("add", restate.NewObjectHandler(count))).
 		Bind(restate.NewObject("Stock").Handler("reserve", restate.NewObjectHandler(count))).
 		Bind(restate.NewObject("Order").Handler("place", restate.NewObjectHandler(shop.place))).
 		Bind(restate.NewObject("Cart").Handler("put", restate.NewObjectHandler(put))).
 		Bind(restate.NewService("Trip").Handler("book", restate.NewServiceHandler(shop.book))).
+		Bind(payment).
 		Start(context.Background(), os.Getenv("LISTEN")))
 }

@@ -22,6 +22,7 @@ type (
 		Stock   *Stock
 		Trip    *Trip
 		Cart    *Cart
+		Payment *Payment
 	}
 	// Counter adds up.
 	Counter struct{ N int64 }
@@ -72,7 +73,8 @@ func run(ctx context.Context) error {
 	pay := func(ctx context.Context, _ string, c charge) (int64, error) { return client.Charge(ctx, c.Order) }
 	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, entity.NewApp[kinds]("jobs",
 		entity.Answers[add](), entity.Applies[place](), entity.Applies[reserve](), entity.Applies[reserved](),
-		entity.Calls(pay, entity.CallLimits{}), trips(client), entity.Answers[put](), entity.Answers[claim]()))
+		entity.Calls(pay, entity.CallLimits{}), trips(client), entity.Answers[put](), entity.Answers[claim](),
+		entity.Answers[begin](), entity.Answers[settle](), entity.Answers[confirm](), authorizations(client)))
 	if err != nil {
 		return err
 	}
@@ -80,6 +82,8 @@ func run(ctx context.Context) error {
 	mux := http.NewServeMux()
 	mux.Handle("POST /Counter/{id}/add", web.Ask[add](in, web.Config[entity.Event]{}))
 	mux.Handle("POST /Cart/{id}/put", web.Ask[put](in, web.Config[entity.Event]{}))
+	mux.Handle("POST /Payment/{id}/run", web.Ask[begin](in, web.Config[entity.Event]{}))
+	mux.Handle("POST /Payment/{id}/confirm", web.Ask[confirm](in, web.Config[entity.Event]{}))
 	job.Handle(mux, "/Order/{id}/place", func(ctx context.Context, id string, p place) (Order, error) {
 		if err := entity.Tell(ctx, in, id, p); err != nil {
 			return Order{}, err
