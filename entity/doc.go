@@ -14,7 +14,8 @@
 // these together with the state, so each sent command and each result is applied exactly once, whatever
 // crashes. A command that returns an error or panics has no effect.
 //
-// A command can also wait for another entity or a service, and then answer: see [Step].
+// A command can also wait for another entity or a service, and then answer: see [Step]. To wait
+// for a person or a webhook, see [Turn.Until] and [Continue].
 //
 // A caller that retries its own command needs an idempotency key: see [AskOnce].
 //
@@ -34,12 +35,10 @@
 //   - For a singleton, use a fixed id. For a job that runs on only one member, give that entity a
 //     schedule, or let every member send it a command that makes a call once and sets a flag.
 //     Status.Coordinator is no lock, since an old coordinator may not know that it was replaced.
-//   - For a lock, or for publish and subscribe, let an entity store the ids of the waiters or the
-//     subscribers, and [Send] them commands.
-//   - For a state machine or a loop, keep the phase in a field, and let each command or method Done
-//     choose what follows. There is no stash, so store early requests in the state.
-//   - For a race, start all calls and timers in one turn, and cancel the others when the first
-//     ends.
+//   - For a lock or a semaphore, or in place of a stash, let commands wait in [Turn.Until].
+//   - For publish and subscribe, let an entity store the subscribers' ids, and [Send] them commands.
+//   - For a state machine or a loop, let each part [Continue] with the next.
+//   - For a race of steps, use [First].
 //   - For a list that grows for ever, such as an account's statement, use a [Collection].
 //
 // Entities have no hierarchy, supervisors or death watch. To delete a group, or to announce a

@@ -1,0 +1,2 @@
+// Package signals tests the code of docs/guides/signals.md.
+package signals
