@@ -151,6 +151,9 @@ func (v *visit) isSuperseded(i int, outcome *encoded) bool {
 // the call. The notice has no request, so the next attempt reads the entity, and finds the newest draft.
 func (v *visit) callAgain(i int) {
 	p := &v.state.Pending[i]
-	v.tell(notice{Name: p.Name, Call: p.Call, Since: p.Since, Group: p.head().Group})
+	n := notice{Name: p.Name, Call: p.Call, Since: p.Since, Group: p.head().Group}
+	n.Step = p.isStep()
+	n.StopAt = p.wait().StopAt
+	v.tell(n)
 	v.conclude(true)
 }

@@ -53,6 +53,9 @@ func (x *listed) dispatched() dispatch.Type {
 		Try:     x.outside.try,
 		Reads:   func(request []byte) bool { return x.of.checkBody(request) == nil },
 		OfSaga:  x.bundled,
+		Spread:  l.PerMember != nil,
+		Slots:   *cmp.Or(l.PerMember, new(0)),
+		Result:  x.outside.resultDigest(),
 		Timeout: cmp.Or(l.Timeout, 30*time.Second),
 		Limits: calls.Limits{
 			Parallel: cmp.Or(l.Parallel, 1024), PerGroup: l.PerGroup, Rate: l.Rate, GiveUpAfter: l.GiveUpAfter,

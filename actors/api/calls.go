@@ -2,7 +2,8 @@ package api
 
 import "time"
 
-// CallStatus describes the calls of one type that entities make. Only the coordinator has these.
+// CallStatus describes the calls of one type that entities make. Only the coordinator counts those of the
+// cluster. Another member lists only the types with PerMember, and sets only Type and the last three fields.
 type CallStatus struct {
 	Type    string        // the kind and the request, such as "Order.charge"
 	Waiting int           // gauge: calls that wait for a try
@@ -13,4 +14,8 @@ type CallStatus struct {
 
 	Tries    uint64 // counter: tries (attempts) that have ended
 	Failures uint64 // counter: those that have failed
+
+	PerMember   bool // the type has that limit on this member
+	Slots       int  // gauge: its value; 0 once the member is closing
+	RunningHere int  // gauge: tries in progress in those slots
 }

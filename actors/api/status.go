@@ -57,7 +57,7 @@ type Status struct {
 	Bounds []BoundStatus
 	Load   LoadStatus
 	Tables TableStatus
-	// Calls describes the calls of entities, by type; only on the coordinator.
+	// Calls describes the calls of entities, by type: all on the coordinator, and else this member's slots.
 	Calls   []CallStatus
 	Level   LevelStatus
 	Erasure ErasureStatus

@@ -11,6 +11,8 @@ import (
 
 // OperatorAPI is the side of a [CallRunner] that serves an operator.
 type OperatorAPI interface {
+	// Worker leads to the other side. A method of the call runner would be compiled again for each app.
+	Worker() Worker
 	// Answer answers an explain.Question, if this member coordinates. It may be called before Start.
 	Answer(question string) ([]byte, error)
 	// KeepsHistory reports whether the app has the part entity.History.

@@ -6,6 +6,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/remote"
+	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // isOld reports whether a peer runs an older release.
@@ -34,4 +35,17 @@ func (p *Peers) AnswersFinalize() bool {
 	k := p.newest.Load()
 	coordinator, connected := p.upOf(k.Rec.Coordinator.Instance) // never, if this one coordinates
 	return k.Ours && (!connected || isOld(coordinator))
+}
+
+// TellWorker sends a [wire.Work] to a member that is connected, unless its release does not know that.
+func (p *Peers) TellWorker(to vnode.Member, data []byte) (tooOld bool) {
+	peer, connected := p.upOf(to.Instance)
+	if !connected || peer.Member.Incarnation != to.Incarnation {
+		return false
+	}
+	if peer.Highest < wire.WorkFormat {
+		return true
+	}
+	p.Tell(to.Instance, wire.Work{Data: data})
+	return false
 }

@@ -36,6 +36,7 @@ type inbound struct {
 	pacer          *ingest.Pacer
 	reads          *state.Reads
 	describe       func(question string) ([]byte, error) // answers a survey
+	work           func(from vnode.Member, data []byte)  // nil without a call runner
 	codec          *wire.Codec
 	frames         *ingest.Frames
 }
@@ -156,6 +157,10 @@ func (i *inbound) deliver(from vnode.Member, message any) {
 		i.reads.AskedBy(from.Instance, m)
 	case wire.Survey:
 		i.reads.SurveyedBy(from.Instance, m, i.describe)
+	case wire.Work:
+		if i.work != nil {
+			i.work(from, m.Data)
+		}
 	case wire.Answer:
 		i.reads.Found(m)
 	case wire.Rejected:

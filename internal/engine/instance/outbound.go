@@ -74,3 +74,8 @@ func (o *outbound) send(peer string, message any) {
 	}
 	o.peers.Send(peer, frame)
 }
+
+// TellWorker is [cluster.Peers.TellWorker].
+func (in *Instance) TellWorker(to vnode.Member, data []byte) (tooOld bool) {
+	return in.cluster.Peers.TellWorker(to, data)
+}

@@ -41,6 +41,7 @@ type control struct {
 	Yields bool `cbor:"32,keyasint,omitempty"` // with Failed; release v0.5.0 skips it, and only waits longer
 
 	Full *FullQueues `cbor:"33,keyasint,omitempty"`
+	Work *Work       `cbor:"34,keyasint,omitempty"`
 }
 
 // signalKind is the kind of a message without data.
@@ -79,6 +80,8 @@ func controlOf(message any) (*control, error) {
 		return &control{Survey: &m}, nil
 	case FullQueues:
 		return &control{Full: &m}, nil
+	case Work:
+		return &control{Work: &m}, nil
 	case Slow:
 		return &control{Slow: &m}, nil
 	case Halt:
@@ -162,6 +165,8 @@ func (c *control) message(from remote.Hello) any {
 		return *c.Survey
 	case c.Full != nil:
 		return *c.Full
+	case c.Work != nil:
+		return *c.Work
 	case c.Slow != nil:
 		return *c.Slow
 	case c.Halt != nil:
@@ -185,6 +190,8 @@ func (c *control) size() int {
 	switch {
 	case c.Found != nil:
 		return most + len(c.Found.Data)
+	case c.Work != nil:
+		return most + len(c.Work.Data)
 	case c.Rejected != nil:
 		return most + len(c.Rejected.Reason) + 9*len(c.Rejected.Positions)
 	}

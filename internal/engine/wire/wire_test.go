@@ -218,6 +218,7 @@ func TestControlMessagesArriveAsSent(t *testing.T) {
 		wire.Slow{Vnode: 3, Each: 20, Sent: true},
 		wire.FullQueues{Queues: []wire.FullQueue{{Key: []byte("Cart/\xff"), Origin: "orders"}}},
 		wire.FullQueues{},
+		wire.Work{Data: []byte("\xa0")},
 		wire.Halt{},
 		wire.Due{At: 5},
 		wire.CaptureFailed{},

@@ -66,9 +66,11 @@ type Marks struct {
 	Stopped    bool   // by its entity: it gets no further try
 	Inherited  bool   // an earlier coordinator may have tried it
 	Tried      bool   // its function has returned in this term
-	Succeeded  bool   // its result is on the way to its entity
+	Answered   bool   // its outcome is on the way to its entity
+	Succeeded  bool   // that is a result
 	Step       bool   // a command waits for it, and may compensate after a failure
 	Crowded    bool   // it counts among the many calls of its entity
+	Doubted    bool   // the coordinator reads its entity before a member gets it
 }
 
 type state uint8
@@ -129,6 +131,9 @@ func (q *Queue) Add(id uuid.UUID, key, group string, since time.Duration) *Call 
 	q.makeReady(c)
 	return c
 }
+
+// SetParallel changes that limit. The tries beyond it go on.
+func (q *Queue) SetParallel(n int) { q.limits.Parallel = n }
 
 // Find returns the call with an id; nil if there is none.
 func (q *Queue) Find(id uuid.UUID) *Call { return q.byID[id] }
@@ -194,10 +199,12 @@ func (q *Queue) Retract(c *Call) {
 	q.makeReady(c)
 }
 
-// Occupy gives a waiting call a slot, whatever the limits, for a try that runs already.
+// Occupy gives a call without a try a slot, whatever the limits, for a try that runs already.
 func (q *Queue) Occupy(c *Call) {
-	q.unqueue(c)
-	c.state = running
+	if c.state < running {
+		q.unqueue(c)
+		c.state = running
+	}
 	c.group.running++
 	q.running++
 }
@@ -320,6 +327,17 @@ func (q *Queue) End(c *Call) {
 	c.state = ended
 }
 
+// Reopen makes a call ready again whose outcome may not count. It reports false if it was removed.
+func (q *Queue) Reopen(c *Call) bool {
+	if c.state != ended {
+		return false
+	}
+	c.Failure = nil
+	q.beginWait(c)
+	q.makeReady(c)
+	return true
+}
+
 // Remove forgets a call, once its entity no longer has it. It reports whether another takes its place.
 func (q *Queue) Remove(c *Call, now time.Duration) (again bool) {
 	if c.state == removed {
@@ -332,6 +350,8 @@ func (q *Queue) Remove(c *Call, now time.Duration) (again bool) {
 	if c.again {
 		next := q.Add(c.ID, c.Key, c.group.name, now)
 		next.StopAt = c.StopAt
+		next.Step = c.Step
+		next.Doubted = true
 	}
 	if len(q.byID) == 0 && q.most > 1024 { // maps do not shrink
 		q.byID, q.most = map[uuid.UUID]*Call{}, 0
@@ -387,6 +407,9 @@ func (q *Queue) Pausing() *Call {
 	}
 	return nil
 }
+
+// Group returns the name of the call's group.
+func (c *Call) Group() string { return c.group.name }
 
 // Since returns when the call was made.
 func (c *Call) Since() time.Duration { return c.since }

@@ -7,7 +7,9 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/sheaf-go/sheaf/internal/entities/calls"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/tracing"
+	"github.com/sheaf-go/sheaf/internal/entities/workers"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -25,11 +27,24 @@ type App struct {
 	ReleaseOf func(version int) uint32
 }
 
+// spreads reports whether any type has PerMember.
+func (a *App) spreads() bool {
+	for _, typ := range a.Types {
+		if typ.Spread {
+			return true
+		}
+	}
+	return false
+}
+
 // Type is a type of calls.
 type Type struct {
 	calls.Limits
 	Timeout time.Duration // of one try
 	OfSaga  bool          // an undoing may follow a failure, and must not overtake a try
+	Spread  bool          // it has PerMember, so members make its tries
+	Slots   int           // for those on this member
+	Result  string        // the digest of the type of its results, which goes with those of such tries
 	// Try runs the program's function. Its error may wrap a [FinalError] or a [PauseError].
 	Try func(ctx context.Context, id string, request []byte) (result []byte, err error)
 	// Reads reports whether the program can decode a request.
@@ -64,6 +79,11 @@ type Request struct {
 	Body     []byte
 	Progress string // see [pending.Head]
 	Trace    tracing.Parent
+}
+
+// after returns the request for an attempt that follows some progress.
+func (r *Request) after(p pending.Progress) *workers.Request {
+	return &workers.Request{ID: r.ID, Body: r.Body, Trace: []byte(r.Trace), Follows: p.Reporter.Draft}
 }
 
 // Producer gives entities the messages of a dispatcher. It must be comparable.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/entities/calls"
+	"github.com/sheaf-go/sheaf/internal/entities/workers"
 )
 
 // Each epoch in which an entity takes an outcome or a report writes all its calls. So if it has many,
@@ -56,9 +57,15 @@ func (s *scheduler) leaveCrowd(c *calls.Call) {
 func (s *scheduler) post(p outcome) {
 	s.undelivered.count++
 	s.undelivered.bytes += len(p.Body)
+	s.batch(p)
+}
+
+// batch is post for an outcome that is counted. Those that members hold go together too, so they share
+// their epochs however many members there are.
+func (s *scheduler) batch(p outcome) {
 	all := s.crowds[p.Key]
 	if all == nil {
-		s.env.outbox.add(p)
+		s.send(p)
 		return
 	}
 	all.held = append(all.held, p)
@@ -80,6 +87,18 @@ func (s *scheduler) flush(all *crowd) {
 		all.timer.Stop()
 		all.timer = nil
 	}
-	s.env.outbox.add(all.held...)
+	s.send(all.held...)
 	all.held = nil
+}
+
+func (s *scheduler) send(all ...outcome) {
+	here := all[:0]
+	for _, p := range all {
+		if p.heldAt != nil {
+			p.heldAt.tell(workers.Deliver)
+		} else {
+			here = append(here, p)
+		}
+	}
+	s.env.outbox.add(here...)
 }

@@ -10,19 +10,23 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/workers"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// Dispatcher makes the calls of the entities of one instance, while that coordinates.
+// Dispatcher makes the calls of the entities of one instance, while that coordinates. At any time it
+// makes the attempts that the coordinator hands to it.
 type Dispatcher struct {
 	app   App
 	ctx   context.Context // ends when the dispatcher has stopped
 	stop  context.CancelFunc
 	ended chan struct{} // closed when all its goroutines have ended
 
-	started chan struct{} // closed once Run has set env
+	started chan struct{} // closed once Run has set env and worker
 	env     *environment
+	worker  *worker
+	inbox   chan arrival
 	stuck   stuckList
 
 	mu      sync.Mutex           // guards closing, and changes of term
@@ -39,6 +43,8 @@ type environment struct {
 	commands   *commandProblems
 	goroutines sync.WaitGroup // all of the dispatcher, but the one that waits for them
 	begun      chan struct{}  // holds a value if a try has begun
+	spoken     chan struct{}  // holds a value if the courier may have work
+	opened     time.Time
 	suspects   suspects
 	early      earlyCalls
 
@@ -49,6 +55,7 @@ type environment struct {
 // New returns the dispatcher of an instance that is about to start.
 func New(app App) *Dispatcher {
 	d := &Dispatcher{app: app, started: make(chan struct{}), ended: make(chan struct{})}
+	d.inbox = make(chan arrival, inboxSize)
 	d.ctx, d.stop = context.WithCancel(context.Background())
 	return d
 }
@@ -60,10 +67,14 @@ func (d *Dispatcher) Run(host Host) {
 		Host:   host,
 		errors: append([]error{vnode.ErrTooLarge}, host.Errors...),
 		begun:  make(chan struct{}, 1),
+		spoken: make(chan struct{}, 1),
+		opened: time.Now(),
 		tries:  map[*try]struct{}{},
 	}
 	d.env.commands = newCommandProblems(host.Report)
 	d.env.outbox = newOutbox(d.ctx, d.env)
+	d.worker = newWorker(d.ctx, d.env)
+	d.env.goroutines.Go(d.carry)
 	d.env.goroutines.Go(d.watch)
 	if host.Post != nil {
 		d.env.early.codec = vnode.DefaultCodec[pending.Notice]()
@@ -97,6 +108,7 @@ func (d *Dispatcher) watch() {
 		}
 		seq = rec.Seq
 		d.follow()
+		d.worker.follow(rec)
 	}
 }
 
@@ -123,6 +135,9 @@ func (d *Dispatcher) follow() *term {
 		t = beginTerm(d.ctx, d.env, rec)
 	}
 	d.term.Store(t)
+	if t != nil {
+		d.env.callCourier() // after the store, or it would not find the crew
+	}
 	return t
 }
 
@@ -155,6 +170,9 @@ func (d *Dispatcher) Describe(st *api.Status) {
 	if t := d.term.Load(); t != nil {
 		st.Calls = t.describe()
 	}
+	if isClosed(d.started) {
+		st.Calls = d.worker.describe(st.Calls)
+	}
 }
 
 // close lets no further try begin, and returns the term that was in progress; nil if none was.
@@ -184,17 +202,19 @@ func (d *Dispatcher) Stop(ctx context.Context) {
 	if deadline, has := ctx.Deadline(); has {
 		quarter = time.Until(deadline) / 4
 	}
-	idle := func() bool { return d.env.running() == nil }
+	idle := func() bool { return d.runningHere() == nil }
 	t := d.close()
 	d.await(ctx, min(closeGrace, quarter), idle)
 	if t != nil {
 		t.end()
 	}
-	d.await(ctx, min(closeWait, quarter), idle)
+	d.worker.cancelAll()
+	d.await(ctx, min(closeWait, quarter), func() bool { return idle() && d.env.running() == nil })
 	if t != nil && ctx.Err() == nil {
 		t.reportAll()
 	}
 	d.await(ctx, min(closeWait, quarter), d.env.outbox.idle)
+	d.await(ctx, min(4*workers.RepeatAfter, quarter), d.worker.isHeard) // or its attempts would count as lost
 }
 
 // await waits for a condition, for some time at most.
@@ -217,9 +237,24 @@ func (d *Dispatcher) Wait(ctx context.Context) error {
 	case <-d.ended:
 	case <-ctx.Done():
 	}
-	if x := d.env.running(); x != nil {
+	if x := d.runningHere(); x != nil {
 		return fmt.Errorf("close: call %s of entity %q has not returned, although its context has ended: %w",
-			x.call.ID, x.call.Key, context.Cause(ctx))
+			x.Call, x.Key, context.Cause(ctx))
+	}
+	return nil
+}
+
+// runningHere returns any attempt whose function has not returned in this process; nil if there is none.
+func (d *Dispatcher) runningHere() *Attempt {
+	if a := d.worker.running(); a != nil {
+		return a
+	}
+	d.env.mu.Lock()
+	defer d.env.mu.Unlock()
+	for x := range d.env.tries {
+		if x.seat == nil {
+			return &x.attempt
+		}
 	}
 	return nil
 }

@@ -152,7 +152,8 @@ func (s *scheduler) attemptsOf(c *calls.Call, now time.Duration) explain.Attempt
 		Count: c.Tries, Next: c.PauseLeft(now), Running: s.tries[c] != nil, Aside: c.IsAside(), Paused: s.paused,
 	}
 	a.Queued = a.Next == 0 && !a.Running && !c.Ended()
-	if c.Ended() && !c.Succeeded && c.Inherited && (len(s.overlapping) > 0 || c.StopAt != 0) { // see abandon
+	mayOverlap := len(s.overlapping) > 0 || c.StopAt != 0 || s.whereabouts[c.ID].lostUntil != 0 && s.awaitsTry(c)
+	if c.Ended() && !c.Succeeded && mayOverlap { // see abandon
 		a.Overlap = s.overlapLeft(c)
 	}
 	if c.Failure != nil && !c.Ended() {

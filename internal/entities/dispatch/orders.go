@@ -14,6 +14,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/workers"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -25,6 +26,13 @@ const obeyOrders = "carry out an operator's order"
 // obey carries out the orders of the record, and removes them from there.
 func (t *term) obey() {
 	defer t.Report(api.ProblemCall, obeyOrders, nil)
+	if t.crew != nil { // an order must not overtake an attempt that a member has yet to name
+		select {
+		case <-t.crew.mustered:
+		case <-t.ctx.Done():
+			return
+		}
+	}
 	for {
 		select {
 		case <-t.orders:
@@ -123,6 +131,9 @@ func (t *term) carryOut(patience context.Context, o steer.Order, x *try) error {
 		result := Message{Key: o.Key, Item: o.Item, Head: pending.Head{Form: pending.Result}, Body: x.result}
 		return t.outbox.ask(t.ctx, inside.Once{}, result)
 	}
+	if x != nil && !x.isDelivered(patience) {
+		return fmt.Errorf("it waits for the outcome that member %q has for the entity", x.seat.rules.Member())
+	}
 	if err := t.ctx.Err(); err != nil {
 		return err // the next term waits anew
 	}
@@ -141,4 +152,16 @@ func (x *try) succeeds(patience context.Context) bool {
 	default:
 		return false
 	}
+}
+
+// isDelivered waits for an outcome that is on its way from a member. It reports false if it still is.
+func (x *try) isDelivered(patience context.Context) bool {
+	if !isClosed(x.done) || x.end.Kind != workers.Returned {
+		return true
+	}
+	select {
+	case <-x.seat.over:
+	case <-patience.Done():
+	}
+	return isClosed(x.seat.over)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/calls"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/workers"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
@@ -28,6 +30,7 @@ type scheduler struct {
 	began    time.Time // the times of the queue count from here
 	requests requestCache
 	later    laterRelease
+	crew     *crew // of its term
 
 	mu          sync.Mutex // guards the fields below
 	queue       *calls.Queue
@@ -46,6 +49,7 @@ type scheduler struct {
 	abandoned   []*calls.Call      // they have ended without an answer, and wait for room in the outbox
 	overlapping []*calls.Call      // the same, but another process may still try them
 	overlapEnd  *time.Timer
+	whereabouts map[uuid.UUID]whereabouts
 
 	toReport     []*calls.Call
 	nextSweep    *time.Timer       // nil if none is planned
@@ -76,6 +80,7 @@ func newScheduler(ctx context.Context, env *environment, name string) *scheduler
 	}
 	s.queue = calls.New(s.typ.Limits)
 	s.earlier = env.triesOf(name)
+	maps.DeleteFunc(s.earlier, func(_ uuid.UUID, x *try) bool { return x.seat != nil }) // members name those
 	return s
 }
 
@@ -196,6 +201,9 @@ func (s *scheduler) remove(c *calls.Call) {
 	if s.queue.Remove(c, s.now()) {
 		s.requests.forget() // only a new read can tell whether there was a second call
 	}
+	if s.queue.Find(c.ID) == nil {
+		delete(s.whereabouts, c.ID)
+	}
 	s.clearProblem()
 }
 
@@ -248,10 +256,14 @@ func (s *scheduler) pump(fresh map[uuid.UUID]*pending.Notice) {
 	if s.paused != "" {
 		return // no call is given up either, so that the operator can look at each
 	}
+	if s.typ.Spread && !isClosed(s.crew.mustered) {
+		return // any of its calls may be running on a member
+	}
 	now := s.now()
 
 	// Begin tries, and then give up what still waits too long.
 	for s.hasRoom() {
+		s.fitSlots()
 		c := s.queue.Next(now)
 		if c == nil {
 			break
@@ -299,6 +311,7 @@ func (s *scheduler) ring() {
 // deliver hands the outcome of a call to the outbox. The call stays in the queue until that is
 // sealed. It needs the lock.
 func (s *scheduler) deliver(c *calls.Call, head pending.Head, result []byte) {
+	c.Answered = true
 	c.Succeeded = head.Form == pending.Result
 	m := Message{Key: c.Key, Item: c.ID.String(), Head: head, Body: result}
 	s.post(outcome{Message: m, of: s, call: c})
@@ -325,16 +338,20 @@ func (s *scheduler) delivered(all []outcome) {
 
 // finish takes the end of a try.
 func (s *scheduler) finish(x *try, result []byte, err error) {
-	failure, pause, final := s.classify(err) // before the lock: the methods of an error are the program's
+	failure, pause, final := s.env.classify(err) // before the lock: the methods of an error are the program's
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := x.call
 	delete(s.tries, c)
+	if x.seat != nil {
+		pause = max(pause, s.leaveSeat(x))
+	}
 	s.release(x)
 	if x.reached {
 		s.ended++
 	}
-	if x.reached && err != nil {
+	returned := x.end.Kind == workers.Returned
+	if x.reached && err != nil && (!returned || x.end.Failure != nil) {
 		s.failed++
 	}
 
@@ -345,6 +362,10 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 
 	// The call is gone, is ready again, has its outcome, or pauses.
 	switch {
+	case returned:
+		s.takeReturn(x)
+	case final && x.end.Final:
+		s.failAfterOverlap(c, failure)
 	case err == errNotPending: //nolint:errorlint // the try returns it itself
 		s.queue.Finish(c)
 		s.remove(c)
@@ -380,12 +401,12 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 }
 
 // classify reads the error of a try.
-func (s *scheduler) classify(err error) (failure *errkind.Error, pause time.Duration, final bool) {
+func (s *environment) classify(err error) (failure *errkind.Error, pause time.Duration, final bool) {
 	if err == nil {
 		return nil, 0, false
 	}
 	defer func() { _ = recover() }() // then it is an ordinary failure
-	failure = pending.Portable(err, s.env.errors)
+	failure = pending.Portable(err, s.errors)
 	named, _ := errors.AsType[PauseError](err)
 	_, final = errors.AsType[FinalError](err)
 	_, insisted := errors.AsType[inside.Insisted](err)

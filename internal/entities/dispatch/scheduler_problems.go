@@ -8,6 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/calls"
+	"github.com/sheaf-go/sheaf/internal/entities/workers"
 )
 
 // The status has one problem for a type while any of its calls fails, is slow, or waits long for a
@@ -31,6 +32,9 @@ func (s *scheduler) tend() {
 	// Show the worst: a slow try, a failed one, or a call that waits long for a slot.
 	oldest, counts := s.queue.Oldest(), s.queue.Counts()
 	switch {
+	case oldest != nil && oldest.Age(now) >= workers.HelloWait && s.hasNoMember():
+		const why = "no member takes it: start one of version %d of the app whose PerMember is above 0"
+		s.report(about(oldest, counts.Waiting, fmt.Errorf(why, s.env.Version)))
 	case slow != nil:
 		s.show(slow)
 	case s.queue.Pausing() != nil && s.queue.Pausing().Failure != nil:
@@ -40,9 +44,30 @@ func (s *scheduler) tend() {
 		why := fmt.Sprintf("it waits for one of the %d tries that run at once: raise Parallel of its limits",
 			s.typ.Parallel)
 		s.report(about(oldest, counts.Waiting, errors.New(why)))
+	case oldest != nil && oldest.Age(now) >= s.typ.Timeout/3 && s.fillsMembers():
+		const why = "it waits for a slot, since those of all members are in use: add members, or raise PerMember"
+		s.report(about(oldest, counts.Waiting, errors.New(why)))
 	default:
 		s.report(nil)
 	}
+}
+
+// hasNoMember reports whether the type has PerMember, and no member has a slot for it.
+func (s *scheduler) hasNoMember() bool {
+	if !s.typ.Spread || !isClosed(s.crew.mustered) {
+		return false
+	}
+	all, _ := s.crew.slots(s.name)
+	return all == 0
+}
+
+// fillsMembers reports whether the members have slots for the type, and none is free.
+func (s *scheduler) fillsMembers() bool {
+	if !s.typ.Spread {
+		return false
+	}
+	all, free := s.crew.slots(s.name)
+	return all > 0 && free == 0
 }
 
 // blameSlow counts the calls as failing whose tries have used a third of their time, and returns the
@@ -86,8 +111,12 @@ func (s *scheduler) endProblems() {
 
 // show lets the problem name a call that is failing. It needs the lock, as do those below.
 func (s *scheduler) show(c *calls.Call) {
-	if !c.Ended() && s.ctx.Err() == nil && (c != s.shownCall || c.Failure != s.shownFailure) {
-		s.report(about(c, s.queue.Counts().Failing, s.failures.explain(c.Failure)))
+	if !c.Ended() && !c.IsAside() && s.ctx.Err() == nil && (c != s.shownCall || c.Failure != s.shownFailure) {
+		why := s.failures.explain(c.Failure)
+		if member := s.memberOf(c); member != "" {
+			why = fmt.Errorf("on member %q: %w", member, why)
+		}
+		s.report(about(c, s.queue.Counts().Failing, why))
 		s.shownCall, s.shownFailure = c, c.Failure
 	}
 }

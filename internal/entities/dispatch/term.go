@@ -29,6 +29,7 @@ type term struct {
 	cancel context.CancelFunc
 	orders chan struct{} // holds a value if the record may have new ones
 
+	crew      *crew // nil unless a type has PerMember
 	holds     holds
 	refilling atomic.Bool // it does not know all calls of the sealed states yet
 
@@ -52,6 +53,9 @@ func beginTerm(ctx context.Context, s *environment, rec *backend.Record) *term {
 		orders: make(chan struct{}, 1), schedulers: map[string]*scheduler{},
 	}
 	t.ctx, t.cancel = context.WithCancel(ctx)
+	if s.spreads() {
+		t.crew = newCrew(s, rec)
+	}
 	t.steer(rec)
 	t.mu.Lock()
 	for name := range s.Types {
@@ -80,17 +84,21 @@ func (t *term) schedulerOf(name string) *scheduler {
 	if s == nil {
 		s = newScheduler(t.ctx, t.environment, name)
 		s.later = t.later
+		s.crew = t.crew
 		s.steer(&t.steering, t.held)
 		t.schedulers[name] = s
 	}
 	return s
 }
 
-// steer takes the pauses and the orders of a record.
+// steer takes the members, the pauses and the orders of a record.
 func (t *term) steer(rec *backend.Record) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.planReviews(rec)
+	if t.crew != nil {
+		t.crew.follow(rec.Assignment)
+	}
 	now := *steer.Of(rec)
 	if sameSteering(&now, &t.steering) {
 		return

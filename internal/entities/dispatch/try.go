@@ -14,6 +14,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/calls"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/tracing"
+	"github.com/sheaf-go/sheaf/internal/entities/workers"
 )
 
 // try is one run of the function of a call.
@@ -29,6 +30,8 @@ type try struct {
 	announces bool   // its start is to be reported; see suspects.go
 	announced bool   // it counts as unfinished; the scheduler's lock guards this
 	leave     func() // frees its place among the suspects; nil if it needs none
+
+	handout
 
 	typeName string
 	done     chan struct{}    // closed once the fields below are set
@@ -47,22 +50,39 @@ func (s *scheduler) begin(c *calls.Call, n *pending.Notice, now time.Duration) {
 	if !s.screen(x, now) {
 		return
 	}
-	ctx, cancel := context.WithCancel(s.ctx)
-	x.cancel = cancel
-	s.tries[c] = x
-	s.env.track(x, true)
+	if s.typ.Spread {
+		x.seat = s.crew.take(s.name)
+	}
+	if n == nil && s.leavesReadToMember(x) {
+		s.launch(x, func(ctx context.Context) ([]byte, error) { return nil, s.handOut(ctx, x, nil) })
+		return
+	}
 	var known *Request
 	if n != nil {
 		parent := tracing.Parent(n.Trace) + tracing.Parent(n.TraceContext)
 		known = &Request{ID: cmp.Or(n.ID, n.Call), Body: n.Body, Trace: parent}
 	}
+	s.launch(x, func(ctx context.Context) ([]byte, error) { return s.run(ctx, x, known) })
+}
+
+// launch gives a try its goroutine. It needs the lock.
+func (s *scheduler) launch(x *try, run func(context.Context) ([]byte, error)) {
+	ctx, cancel := context.WithCancel(s.ctx)
+	x.cancel = cancel
+	s.tries[x.call] = x
+	s.env.track(x, true)
 	s.env.goroutines.Go(func() {
 		defer s.env.track(x, false)
 		x.err = errExited // stays if the function calls runtime.Goexit
-		defer func() { s.finish(x, x.result, x.err) }()
+		defer func() {
+			s.finish(x, x.result, x.err)
+			if x.end.Kind == workers.Returned {
+				s.awaitStored(x)
+			}
+		}()
 		defer close(x.done)
 		defer cancel()
-		x.result, x.err = s.run(ctx, x, known)
+		x.result, x.err = run(ctx)
 	})
 }
 
@@ -119,22 +139,32 @@ func (s *scheduler) run(ctx context.Context, x *try, r *Request) (result []byte,
 		x.stored = r.Progress
 		return nil, errRetracted
 	}
+	if s.typ.Spread {
+		return nil, s.handOut(ctx, x, r.after(progress))
+	}
 	err = s.admit(ctx, x)
 	if err != nil {
 		return nil, err
 	}
-	x.attempt.Follows = progress.Reporter.Draft
 	x.reached = true
-	if s.env.Tracer != nil && r.Trace.Exists() {
+	result, x.reporter, err = s.env.invoke(ctx, s.name, x.attempt, r.after(progress))
+	return result, err
+}
+
+// invoke runs the function of a listed type in this process.
+func (s *environment) invoke(
+	ctx context.Context, typeName string, a Attempt, r *workers.Request,
+) (_ []byte, _ pending.Reporter, err error) {
+	if parent := tracing.Parent(r.Trace); s.Tracer != nil && parent.Exists() {
 		var span trace.Span
-		ctx, span = r.Trace.Start(ctx, s.env.Tracer, s.name, x.call.Key,
-			tracing.Text("sheaf.call.id", r.ID), attribute.Int("sheaf.call.attempt", x.attempt.Number))
+		ctx, span = parent.Start(ctx, s.Tracer, typeName, a.Key,
+			tracing.Text("sheaf.call.id", r.ID), attribute.Int("sheaf.call.attempt", a.Number))
 		defer func() { tracing.End(span, pending.TextOf(err)) }()
 	}
-	result, x.reporter, err = x.attempt.Run(ctx, &s.env.Host, func(ctx context.Context) ([]byte, error) {
-		return s.typ.Try(ctx, r.ID, r.Body)
+	a.Follows = r.Follows
+	return a.Run(ctx, &s.Host, func(ctx context.Context) ([]byte, error) {
+		return s.Types[typeName].Try(ctx, r.ID, r.Body)
 	})
-	return result, err
 }
 
 // admit returns nil when the function of a try may be called. The read of its request may have taken
@@ -190,6 +220,9 @@ func (s *scheduler) read(ctx context.Context, c *calls.Call) (*Request, error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		c.Stopped = true
+		if x := s.tries[c]; x != nil && pending.ParseProgress(sealed[id].Progress).Aborted {
+			x.cancel()
+		}
 		return nil, errRetracted
 	case r != nil:
 		return nil, errStopUnsealed

@@ -24,6 +24,8 @@ type Progress struct {
 	Aside bool `cbor:"8,keyasint,omitempty"`
 
 	Reporter Reporter `cbor:"9,keyasint,omitzero"` // from level 9 on
+	// Aborted says of a stopped call that the context of its try ends. A release that drops it does no harm.
+	Aborted bool `cbor:"10,keyasint,omitempty"`
 }
 
 // ParseProgress reads [Head].Progress.

@@ -1,0 +1,31 @@
+package entity
+
+import (
+	"reflect"
+	"strconv"
+
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// With PerMember an attempt outlives a deploy, so its result may reach another version of the app. No
+// migration converts a result. So it comes with its version and with the digest of its type, and an
+// entity that could misread it has the call made again.
+
+// resultDigest is equal in two programs if their results have the same fields.
+func (o *outside) resultDigest() string { return strconv.FormatUint(o.result.digest, 36) }
+
+// mayMisread reports whether the outcome of the call at an index is such a result.
+func (v *visit) mayMisread(i int, outcome *encoded) bool {
+	if outcome.Version == pending.NoVersion || outcome.Version.Version() == v.host.Settings().Version {
+		return false
+	}
+	part, err := v.list.call(v.key, v.state.Pending[i].Name)
+	if err != nil {
+		return false // the outcome waits for a release that knows the call
+	}
+
+	since := migration{entities: &entities{list: v.list}}
+	since.Stored.Version = outcome.Version.Version()
+	migrated := since.migratedWithin(part.outside.result.goType, map[reflect.Type]bool{})
+	return migrated != "" || outcome.ID != part.outside.resultDigest()
+}

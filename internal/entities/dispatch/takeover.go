@@ -1,0 +1,76 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/workers"
+)
+
+// takeOver lets an attempt that a member has begun on an earlier link count as the try of its call.
+func (s *scheduler) takeOver(at *seat, t workers.Task, age time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ctx.Err() != nil {
+		return
+	}
+	c := s.queue.Find(t.Call)
+	if c == nil { // the scan has yet to find it, or it has ended
+		c = s.add(t.Call, &pending.Notice{Key: t.Key, Group: t.Group, Since: t.Since, Step: t.Step, StopAt: t.StopAt})
+		c.Inherited = true
+	}
+	x := &try{call: c, began: s.now() - age, typeName: s.name, done: make(chan struct{})}
+	x.handout = handout{seat: at, endsBy: endOfTask(x.began, t.Timeout), takenOver: true}
+
+	// A call that is to be undone has ended too, but lets its attempt finish.
+	needless := c.Answered || c.Ended() && !s.awaitsTry(c)
+	if needless || s.tries[c] != nil {
+		s.remember(c, at, x.endsBy)
+		s.env.goroutines.Go(func() { s.dismiss(at) })
+		return
+	}
+
+	if known := s.whereabouts[c.ID]; known.member == at.rules.Member() && c.Tries == 1 {
+		delete(s.whereabouts, c.ID) // the only try that was lost is found
+	}
+	s.queue.Occupy(c)
+	c.Tries = max(c.Tries, t.Number)
+	s.launch(x, func(ctx context.Context) ([]byte, error) {
+		s.env.goroutines.Go(func() { s.checkWithEntity(ctx, x) })
+		return nil, s.awaitMember(ctx, x)
+	})
+}
+
+// dismiss cancels an attempt whose call has gone on without it. It keeps its slot until it returns.
+func (s *scheduler) dismiss(at *seat) {
+	at.tell(workers.Cancel)
+	select {
+	case <-at.words:
+	case <-s.ctx.Done():
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	at.vacate()
+	s.pump(nil)
+}
+
+// checkWithEntity finds out whether a call was cancelled or stopped while no crew knew of its attempt.
+// No notice would tell of that again, so it tries until it knows, or the try has ended.
+func (s *scheduler) checkWithEntity(ctx context.Context, x *try) {
+	for pauses := backoff.ForIO(); ; {
+		_, err := s.read(ctx, x.call) // it takes a stop itself
+		if errors.Is(err, errNotPending) {
+			break
+		}
+		if err == nil || errors.Is(err, errRetracted) || pauses.Wait(ctx) != nil {
+			return
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	x.cancel()
+	s.remove(x.call)
+}
