@@ -190,7 +190,7 @@ func TestEndlessLoopsOfPartsEnd(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		b.open(claimsApp(repertoire{
 			"spin": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-				return entity.Continue(t, act{Name: "spin"})
+				return entity.Continue(t, act{Name: entity.Remember(t, "spin")}) // a value is no step
 			},
 			"volley": func(t *entity.Turn, a *Account, side string) (string, error) {
 				if err := t.Until(a.Cents%2 == len(side), time.Minute); err != nil {
