@@ -20,4 +20,7 @@
 //
 // Sources normally keep about half a second of work queued for the vnodes. Once a caller waits, they
 // keep about 50 ms, or 100 ms if events are so cheap that about 30,000 are applied in 50 ms.
+//
+// The second table, of -run Share, comes from a CPU profile in which each goroutine has the label of its
+// member. A request to the store in memory counts for the member that makes it.
 package lab

@@ -153,12 +153,13 @@ func (l load) run(t *testing.T, c *cluster[event, int]) *durations {
 	var callers sync.WaitGroup
 	r := rand.New(rand.NewPCG(1, 2))
 	for id, end := uint64(1), time.Now().Add(l.lasts); time.Now().Before(end); id++ {
-		p, e := c.producers[r.IntN(len(c.producers))], l.event(id)
+		member, e := r.IntN(len(c.producers)), l.event(id)
 		callers.Go(func() {
+			workFor(member)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			began := time.Now()
-			if _, err := sheaf.Ask[int](ctx, p, e); err != nil {
+			if _, err := sheaf.Ask[int](ctx, c.producers[member], e); err != nil {
 				t.Error(err)
 			}
 			took.add(time.Since(began))

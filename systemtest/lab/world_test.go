@@ -5,6 +5,7 @@ package lab_test
 import (
 	"context"
 	"fmt"
+	"runtime/pprof"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -83,10 +84,12 @@ func (s farStore) List(ctx context.Context, prefix string, yield func(string, in
 type counter struct {
 	remote.Handler
 	traffic *traffic
+	member  int
 }
 
 // Receive implements [remote.Handler].
 func (c counter) Receive(from remote.Hello, frame []byte, done func()) error {
+	workFor(c.member)
 	c.traffic.frames.Add(1)
 	if from.Member.Instance == nameOf(0) {
 		c.traffic.fromLead.Add(int64(len(frame)))
@@ -123,13 +126,15 @@ func start[E, S any](t *testing.T, members int, app func(member int) sheaf.App[s
 	network.Disturb(networkTakes, 0)
 	store := farStore{newObjects(t), storeTakes, &c.requests}
 	ctx := storehook.With(t.Context(), func(backend.Objects) backend.Objects { return store })
-	ctx = storehook.WithTransport(ctx, func(cfg remote.TransportConfig) (remote.Transport, error) {
-		cfg.Handler = counter{cfg.Handler, &c.traffic}
-		return network.Open(cfg)
-	})
 	t.Cleanup(func() { c.crash(ctx) })
 
 	open := func(i int) (err error) {
+		workFor(i)
+		defer pprof.SetGoroutineLabels(context.Background())
+		ctx := storehook.WithTransport(ctx, func(cfg remote.TransportConfig) (remote.Transport, error) {
+			cfg.Handler = counter{cfg.Handler, &c.traffic, i}
+			return network.Open(cfg)
+		})
 		state := backend.ObjectStore("mem://", nameOf(i))
 		state.Discovery = backend.DiscoveryDynamic
 		state.Cluster.Listen = fmt.Sprint("127.0.0.1:", 21500+i) // of the network in memory
