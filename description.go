@@ -115,6 +115,19 @@ func (a *description) setDefaults() {
 	}
 }
 
+// messageReaders counts those who read the messages of each epoch on the coordinator.
+func (a *description) messageReaders() (n int) {
+	for _, o := range a.Outputs {
+		if o.Merge == nil { // or else it is a result
+			n++
+		}
+	}
+	if a.Sends {
+		n++
+	}
+	return n
+}
+
 // adapt returns the app for the engine. The first argument says whether the store is on this machine.
 func (a *description) adapt(near bool, log *zap.Logger) instance.App {
 	return a.typed.adapt(a.Outputs, extension.Settings{

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime/metrics"
 	"runtime/pprof"
 	"slices"
 	"strconv"
@@ -19,7 +20,7 @@ import (
 
 var (
 	alone    = flag.Bool("alone", false, "run only Sheaf's side")
-	profile  = flag.String("profile", "", "`file` for a CPU profile of Sheaf's last job")
+	profile  = flag.String("profile", "", "`file` for a CPU profile of Sheaf's last job; file.heap has its largest heap")
 	variants = flag.String("variants", "", "further `variants` of the peers: any of pojo,rocksdb,1GB")
 )
 
@@ -56,6 +57,7 @@ func TestMain(m *testing.M) {
 	check(json.Unmarshal([]byte(text), &j))
 	if j.Profile != "" {
 		check(pprof.StartCPUProfile(must(os.Create(j.Profile))))
+		go profileLargestHeap(j.Profile + ".heap")
 	}
 	if j.Query != nil {
 		check(json.NewEncoder(os.Stdout).Encode(j.Query.run()))
@@ -63,6 +65,19 @@ func TestMain(m *testing.M) {
 		j.Totals.run()
 	}
 	pprof.StopCPUProfile()
+}
+
+// profileLargestHeap runs until the process ends.
+func profileLargestHeap(file string) {
+	live, largest := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}, uint64(0)
+	for range time.Tick(50 * time.Millisecond) {
+		if metrics.Read(live); live[0].Value.Uint64() > largest {
+			largest = live[0].Value.Uint64()
+			f := must(os.Create(file))
+			check(pprof.WriteHeapProfile(f))
+			check(f.Close())
+		}
+	}
 }
 
 // sheafCommand returns the command that runs a job of Sheaf.

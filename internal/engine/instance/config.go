@@ -31,8 +31,9 @@ type Config struct {
 	Identity  backend.Identity // identity of the store
 	Program   backend.Program  // its version and types enter the store when it begins a term
 	Store     backend.Objects
-	Near      bool // see [backend.SegmentMeta]
-	Exclusive bool // see [state.Store]
+	Messages  backend.Objects // see [state.Store]
+	Near      bool            // see [backend.SegmentMeta]
+	Exclusive bool            // see [state.Store]
 	Instance  string
 	Cluster   *api.ClusterConfig // nil: the instance runs alone
 

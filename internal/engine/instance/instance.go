@@ -38,7 +38,7 @@ type Instance struct {
 // incarnation as a member and every vnode that it owns is restored, or with the error of ctx.
 func Start(ctx context.Context, cfg Config, ledger *backend.Ledger, newest *backend.Record) (*Instance, error) {
 	store := state.Store{
-		Ledger: ledger, Objects: cfg.Store, Recent: cfg.Recent, Identity: cfg.Identity,
+		Ledger: ledger, Objects: cfg.Store, Messages: cfg.Messages, Recent: cfg.Recent, Identity: cfg.Identity,
 		Near: cfg.Near, Exclusive: cfg.Exclusive, Apart: storehook.Apart(ctx), Requests: cfg.Requests,
 	}
 	cfg.standby = idleclock.Of(ctx)

@@ -1,5 +1,5 @@
 // Package recent keeps the bytes that a member has just written to its bucket or read from it, for the
-// readers of sealed states. Records and segments never change, so no entry is ever out of date.
+// readers of sealed states and messages. Records and segments never change, so no entry is ever out of date.
 package recent
 
 import (
