@@ -69,7 +69,8 @@ func (b *branch) holdsInputs() bool {
 }
 
 func inMemoryAndTables(t *testing.T, test func(t *testing.T, b *branch, open func(bankApp))) {
-	for name, open := range map[string]func(*branch, bankApp){"memory": (*branch).open, "tables": (*branch).openWithTables} {
+	ways := map[string]func(*branch, bankApp){"memory": (*branch).open, "tables": (*branch).openWithTables}
+	for name, open := range ways {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *branch) { test(t, b, func(app bankApp) { open(b, app) }) })
 		})
@@ -128,7 +129,8 @@ func testPlaces(t *testing.T, config func(*sheaf.Config)) {
 		want(t, "the answer", answer(), "caller")
 		pass(time.Second / 2)
 		tick := []string{"tick"}
-		b.wantLines([]string{"slept 8s"}, first, []string{"timer"}, second, []string{"caller"}, tick, third, tick, fourth, tick)
+		b.wantLines([]string{"slept 8s"}, first, []string{"timer"}, second, []string{"caller"},
+			tick, third, tick, fourth, tick)
 	})
 }
 

@@ -47,7 +47,8 @@ func (z *bazaar) readSealed() *sealedBazaar {
 			s.open = append(s.open, fmt.Sprintf("rows of a queue in %s", e.Key))
 		}
 		for _, p := range stored.Pending {
-			if stored.Of.Recall == nil && stored.Of.Excursion == nil && !pending.IsStep(p.From) { // a saga has a timer for its removal
+			// A saga has a timer for its removal.
+			if stored.Of.Recall == nil && stored.Of.Excursion == nil && !pending.IsStep(p.From) {
 				s.open = append(s.open, fmt.Sprintf("%s in %s: %s", p.Name, e.Key, p.Fault))
 			}
 		}
