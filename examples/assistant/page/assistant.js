@@ -1,0 +1,113 @@
+const $ = selector => document.querySelector(selector);
+const randomID = () => crypto.getRandomValues(new BigUint64Array(1))[0].toString(36);
+const conversation = new URLSearchParams(location.search).get("c") || randomID();
+const base = `conversations/${encodeURIComponent(conversation)}`;
+const clock = new Intl.DateTimeFormat([], {dateStyle: "medium", timeStyle: "medium"});
+
+// element sets only textContent, so the markup of a user or a model stays text.
+function element(tag, textContent, className = "") {
+  return Object.assign(document.createElement(tag), {textContent, className, dir: "auto"});
+}
+
+// tell tries while the server is away. All attempts have one key, so the command is applied once.
+async function tell(name, command) {
+  const request = {
+    method: "POST",
+    headers: {"Content-Type": "application/json", "Idempotency-Key": randomID()},
+    body: JSON.stringify(command),
+  };
+  for (;;) {
+    const response = await fetch(`${base}/${name}`, request).catch(() => null);
+    if (response?.status <= 500) {
+      const refusal = await response.json().catch(() => ({detail: `error ${response.status}`}));
+      $("#problem").textContent = response.ok ? "" : refusal.detail;
+      return response.ok;
+    }
+    $("#problem").textContent = "Waiting for the server…";
+    await new Promise(resolve => setTimeout(resolve, 1000));
+  }
+}
+
+// follow passes each row of a log to show, once.
+function follow(url, show, showStatus) {
+  let live;
+  let cursor = "";
+  function connect() {
+    live?.close();
+    if (document.hidden) return; // over HTTP/1.1, all tabs share six connections
+    live = new EventSource(`${url}?after=${cursor}`);
+    live.onopen = () => showStatus?.("live");
+    live.onmessage = event => {
+      cursor = event.lastEventId;
+      show(JSON.parse(event.data));
+    };
+    live.onerror = () => {
+      showStatus?.("connecting");
+      // The browser resumes by itself, but gives up after an error page, as from a proxy.
+      if (live.readyState === EventSource.CLOSED) setTimeout(connect, 1000);
+    };
+    live.addEventListener("gap", () => {
+      live.close();
+      location.reload();
+    });
+  }
+  document.addEventListener("visibilitychange", connect);
+  connect();
+}
+
+function showMessage({Key: number, Value: message}) {
+  if (message.Role === "draft" && message.Text) {
+    $(".draft").append(message.Text);
+    return;
+  }
+  // Any other row replaces the draft, and closes the proposal.
+  $(".draft")?.remove();
+  $("#choice")?.remove();
+  $("#messages").append(element("p", message.Text, message.Role));
+  if (message.Deadline) $("#messages").append(proposal(number, message));
+  if (message.Role === "user") $("#stop").onclick = () => tell("stop", {Question: number});
+
+  const modelWrites = !message.EndsRound && ["user", "tool", "draft"].includes(message.Role);
+  $("#messages").ariaBusy = modelWrites;
+  $("#stop").hidden = !modelWrites;
+  $("#send").hidden = modelWrites;
+  $("#send").disabled = !message.EndsRound;
+}
+
+function proposal(number, message) {
+  const card = $("template").content.firstElementChild.cloneNode(true);
+  for (const [name, value] of Object.entries(JSON.parse(message.Tool.Arguments) ?? {})) {
+    const text = typeof value === "string" ? value : JSON.stringify(value);
+    card.querySelector("dl").append(element("dt", name), element("dd", text));
+  }
+  card.querySelector("time").textContent = `Open until ${clock.format(new Date(message.Deadline))}`;
+  card.querySelector("#approve").onclick = () => tell("decide", {Proposal: number, Approve: true});
+  card.querySelector("#decline").onclick = () => tell("decide", {Proposal: number, Approve: false});
+  return card;
+}
+
+function showTopic({Value: topic}) {
+  const link = element("a", topic.Title);
+  link.href = `?c=${encodeURIComponent(topic.ID)}`;
+  if (topic.ID === conversation) link.ariaCurrent = "page";
+  $("#topics").prepend(link);
+}
+
+$("form").onsubmit = async event => {
+  event.preventDefault();
+  if ($("#text").readOnly) return;
+  $("#text").readOnly = true;
+  if (await tell("ask", {Text: $("#text").value})) $("#text").value = "";
+  $("#text").readOnly = false;
+  $("main").scrollTop = 0; // its end, since the column is reversed
+};
+$("#text").onkeydown = event => {
+  if (event.key === "Enter" && !event.shiftKey && !event.isComposing) {
+    event.preventDefault();
+    $("#send").click();
+  }
+};
+
+history.replaceState(null, "", `?c=${encodeURIComponent(conversation)}`);
+follow("conversations", showTopic);
+follow(base, showMessage, status => Object.assign($("#status"), {textContent: status, className: status}));
