@@ -17,7 +17,7 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// This file has what a turn does with rows. Its changes collect in one edit, which run.go commits if
+// This file has what a turn does with rows. Its changes collect in one edit, which is committed if
 // the method has succeeded, and otherwise drops (I28).
 
 const (
