@@ -146,7 +146,10 @@ func (p policy) log(r *http.Request, x *result) {
 	}
 	x.ID = rand.Text()
 	level, message := zapcore.WarnLevel, "a request has failed"
-	if x.busy {
+	switch {
+	case errors.Is(x.cause, errkind.ErrStillWaits):
+		level, message = zapcore.InfoLevel, "a command still waits"
+	case x.busy:
 		level, message = zapcore.InfoLevel, "an entity is busy"
 	}
 	if p.logger == nil {

@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
@@ -283,6 +285,20 @@ func TestWithoutALoggerTheServersLogHasTheID(t *testing.T) {
 		hasBoth := got.ID != "" && strings.Contains(line, got.ID) && strings.Contains(line, secret)
 		if !hasBoth || strings.Count(line, "\n") != 1 {
 			t.Errorf("got %s, and the log has %q", got.body, line)
+		}
+	})
+}
+
+func TestHealthyWaitIsNoFailure(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := openShop(t.Context(), t, backend.InProcess())
+		for range 3 {
+			got := s.doWithin(t.Context(), "POST /mishaps/1", mishap{Does: "wait"}.json(), "Idempotency-Key", "1")
+			s.wantHidden(got, 503, "waits in the entity")
+		}
+		if s.log.FilterMessage("a command still waits").FilterLevelExact(zap.InfoLevel).Len() != s.log.Len() {
+			t.Errorf("the log has %v, want only that the command still waits", s.log.All())
 		}
 	})
 }

@@ -71,6 +71,8 @@ func (c mishap) Apply(t *entity.Turn, cart *Cart) (err error) {
 		panic(secret)
 	case "block":
 		<-time.After(time.Minute)
+	case "wait":
+		return t.Until(len(cart.Items) > 0, time.Hour)
 	case "sleep":
 		_ = t.Sleep(10 * time.Second)
 		cart.Items = append(cart.Items, "slept")
