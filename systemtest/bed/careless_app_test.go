@@ -222,7 +222,7 @@ func (c swapMemo) Apply(_ *entity.Turn, r *Runner) error {
 	return nil
 }
 
-func (z *bazaar) app(version int) sheaf.App[string, entity.Event, entity.State[bazaarKinds]] {
+func (z *bazaar) app(version int, patched isPatched) sheaf.App[string, entity.Event, entity.State[bazaarKinds]] {
 	recalls := saga.New(1000*time.Hour,
 		saga.Tell("hire",
 			func(r Recall) entity.Event { return entity.Telling(r.Mission.Name, hire{}) },
@@ -232,7 +232,7 @@ func (z *bazaar) app(version int) sheaf.App[string, entity.Event, entity.State[b
 	app := entity.NewApp[bazaarKinds](z.name, append(z.lobbyParts(version), recalls, entity.Provide(z),
 		entity.Answers[mission](), entity.Applies[piece](), entity.Answers[stocktake](), entity.Applies[hire](),
 		entity.Applies[payOff](), entity.Answers[callOff](), entity.Applies[handOn](), entity.Applies[swap](),
-		entity.Applies[swapMemo](),
+		entity.Applies[swapMemo](), entity.Provide(patched),
 		entity.Calls(z.remit, entity.CallLimits{Timeout: 2 * time.Second}))...)
 	app.Errors = []error{errNoTicket}
 	app.Version = version
@@ -269,7 +269,7 @@ type booth struct {
 
 // open implements [program].
 func (b *booth) open(ctx context.Context, cfg sheaf.Config) (_ instance, err error) {
-	b.runners, err = sheaf.Open(ctx, cfg, b.z.app(b.settings.version))
+	b.runners, err = sheaf.Open(ctx, cfg, b.z.app(b.settings.version, isPatched(b.settings.patched)))
 	return b.runners, err
 }
 

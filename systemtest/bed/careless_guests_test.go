@@ -25,6 +25,8 @@ type party struct {
 	d      *dice // its own, so that the missions of a seed do not depend on it
 	lobby  string
 	guests []*invitation
+
+	patches bool // the guests meet a deploy and its return
 }
 
 // invitation is a guest with its sender.
@@ -39,6 +41,7 @@ func newParty(z *bazaar) *party {
 	if z.level == 0 && p.d.draw(3) == 0 {
 		p.lobby = rowsLobby
 	}
+	p.patches = p.d.draw(4) == 0
 	return p
 }
 
@@ -52,6 +55,9 @@ func (p *party) begin() {
 	for range 5 {
 		p.invite(p.drawGuest())
 		p.signal()
+	}
+	if p.patches {
+		p.patchAndReturn()
 	}
 
 	// The bounds have lobbies of their own, since they would delay all others.
@@ -69,6 +75,15 @@ func (p *party) begin() {
 	}
 }
 
+func (p *party) patchAndReturn() {
+	for _, patched := range []bool{true, false} {
+		p.d.pause(p.over, 3*time.Second)
+		p.tracef("OPERATION deploy with the patch: %v", patched)
+		p.rollOut(func(own *settings) { own.patched = patched })
+	}
+	p.count("deploys taken back", 1)
+}
+
 func (p *party) drawTime() time.Duration { return time.Duration(1+p.d.draw(5000)) * time.Millisecond }
 
 func (p *party) drawGuest() *invitation {
@@ -83,6 +98,9 @@ func (p *party) drawGuest() *invitation {
 	}}
 	if !p.restores {
 		x.way = oneOf(d, x.way, x.way, x.way, "caller", "caller", oneOf(d, "saga", "schedule"))
+	}
+	if p.patches && d.draw(4) == 0 {
+		x.Condition = "barred by a patch"
 	}
 	if d.draw(16) == 0 && p.guests == nil { // the rests after two would outlast the audit
 		x.Condition = "hangs"
@@ -250,12 +268,18 @@ func (p *party) auditGuest(x *invitation, notes map[string]int) {
 		p.failf("%s has not had one outcome: %v", x.Name, notes)
 	}
 
+	// The reply is that of the release which has committed the last part.
+	patched := notes[patchedReply]
+	reply := x.Name + strings.Repeat(patchedReply, patched)
 	isRight := true
 	switch answer := x.answer.Load(); x.way {
 	case "caller":
-		isRight = (answer.Answer == x.Name) == (served == 1) &&
+		isRight = (answer.Answer == reply) == (served == 1) &&
 			(notes["deleted"] == 0 || errors.Is(answer.Err, entity.ErrNotFound))
-	case "step", "saga":
+	case "step":
+		isRight = notes["told yes"] == served-patched && notes["told of a patch"] == patched &&
+			notes["told no"] == 1-served
+	case "saga":
 		isRight = notes["told yes"] == served && notes["told no"] == 1-served
 	case "entity", "timer":
 		isRight = notes["told no"] == 1-served

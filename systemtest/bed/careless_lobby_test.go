@@ -65,9 +65,13 @@ type (
 	leaveLobby  guest
 )
 
+// isPatched tells a release that changes a condition and a reply, and is taken back.
+type isPatched bool
+
 const (
-	rowsLobby  = "rows"
-	grievances = "grievances" // the shelf for violations
+	patchedReply = "served by a patch"
+	rowsLobby    = "rows"
+	grievances   = "grievances" // the shelf for violations
 	// clockSlack is by how much the deadline that a lobby expects may be off.
 	clockSlack = 100 * time.Millisecond
 )
@@ -126,7 +130,8 @@ func (l *Lobby) admit(t *entity.Turn) {
 
 // isSound reports whether nothing may overtake the guest once it is ready by the tickets.
 func (g guest) isSound() bool {
-	return g.After != "cycle" && !slices.Contains([]string{"panics", "hangs", "random"}, g.Condition)
+	unsound := []string{"panics", "hangs", "random", "barred by a patch"}
+	return g.After != "cycle" && !slices.Contains(unsound, g.Condition)
 }
 
 func (c enterLobby) Answer(t *entity.Turn, l *Lobby) (string, error) {
@@ -175,6 +180,8 @@ func (g guest) wait(t *entity.Turn, l *Lobby) error {
 		return nil
 	case g.Condition == "clock":
 		ready = ready || t.Now().IsZero()
+	case g.Condition == "barred by a patch":
+		ready = ready && !bool(entity.Use[isPatched](t))
 	case g.Condition == "random":
 		ready = ready && rand.N(2) == 0
 	case g.Condition == "panics" && ready:
@@ -271,6 +278,10 @@ func (c leaveLobby) Answer(t *entity.Turn, l *Lobby) (string, error) {
 	if c.Ending == "wordy" {
 		return hugeText[:64<<10], nil
 	}
+	if entity.Use[isPatched](t) {
+		jot(t, c.Name, patchedReply)
+		return c.Name + patchedReply, nil
+	}
 	return c.Name, nil
 }
 
@@ -336,8 +347,11 @@ func (c usher) Apply(t *entity.Turn, _ *Runner) error {
 	case "step":
 		told := "told no"
 		step := entity.AskStep(t, to, command).Within(cmp.Or(c.Guest.Patience, time.Hour))
-		if reply, _ := step.Wait(); reply == c.Guest.Name {
+		switch reply, _ := step.Wait(); reply {
+		case c.Guest.Name:
 			told = "told yes"
+		case c.Guest.Name + patchedReply:
+			told = "told of a patch"
 		}
 		jot(t, c.Guest.Name, told)
 	}

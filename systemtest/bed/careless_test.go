@@ -38,6 +38,7 @@ func TestCarelessCommandsEndAsIfRunOnce(t *testing.T) {
 		"missions of a saga", "crashes", "outages", "restores", "deploys", "finalized stores", "long queues",
 		"guests: served", "guests: cleaned", "guests: deleted", "guests: waits that time out", "guests: excursions",
 		"guests: races that both sides win", "late reports", "orders", "rescales", "pause-calls",
+		"deploys taken back", "guests: " + patchedReply,
 	} {
 		if total.all[name] == 0 {
 			t.Errorf("no schedule had: %s", name)

@@ -84,6 +84,7 @@ var (
 type settings struct {
 	version int
 	grace   time.Duration
+	patched bool // it runs other code under the same version
 }
 
 // stage is one app of a [pipeline], with its cluster and its sinks.
