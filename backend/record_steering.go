@@ -20,6 +20,7 @@ func packSteering(s *steer.Steering) *recordpb.Steering {
 		Generations:     each(s.Generations.Listed, packGeneration),
 		OtherGeneration: s.Generations.Others,
 		Holds:           s.Holds,
+		Waiters:         s.Waiters,
 	}
 }
 
@@ -40,7 +41,8 @@ func unpackSteering(m *recordpb.Steering) steer.Steering {
 			Listed: each(m.GetGenerations(), unpackGeneration),
 			Others: m.GetOtherGeneration(),
 		},
-		Holds: m.GetHolds(),
+		Holds:   m.GetHolds(),
+		Waiters: m.GetWaiters(),
 	}
 }
 

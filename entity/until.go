@@ -59,6 +59,9 @@ func (t *Turn) Until(ready bool, limit time.Duration) error {
 	}
 	if t.dry != nil && t.dry.reviews {
 		t.dry.waits = !ready
+		if t.canUnwind() {
+			panic(run.Unwound()) // as Suspend would, but each further frame costs time
+		}
 		return run.Suspend()
 	}
 	w := t.storedWait()

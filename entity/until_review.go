@@ -87,6 +87,7 @@ func (v holding) wakeReview(rejected bool) {
 	q := &v.items
 	v.state.Busy = true
 	v.host.Spend(q.len() / itemsPerWakeup)
+	v.markWaiters()
 	switch {
 	case q.at(0).At != atOnce:
 		v.wakeOverdue()
@@ -176,7 +177,7 @@ func (v holding) tryAll(r *waiters.Review, from, to int) (i int, wrote bool) {
 	watches := false
 	for i = from; i < to; i++ {
 		p := v.items.at(i)
-		if c := p.command(v.key); !runsAlike(&c, &last) {
+		if c := p.commandToReview(v.key); !runsAlike(&c, &last) {
 			j, err := v.jobOf(c)
 			if err != nil {
 				break // its own turn reports that
@@ -205,6 +206,16 @@ func (v holding) tryAll(r *waiters.Review, from, to int) (i int, wrote bool) {
 		saved.before.Reset()
 	}
 	return i, wrote
+}
+
+// commandToReview returns the command without its sender and whoever waits for it. No method can see
+// these, and to decode them is a large part of a run.
+func (p *Pending) commandToReview(key string) encoded {
+	c := encoded{Head: p.head(), name: p.Name, body: p.Body, from: key}
+	if c.Repeat == "" { // the run of a schedule has its time there
+		c.Wait = ""
+	}
+	return c
 }
 
 // runsAlike reports whether no method can tell two commands apart. The runs of a schedule differ in Due.

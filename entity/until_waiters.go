@@ -61,16 +61,23 @@ func (v holding) postpone(p Pending, call *untilCall) {
 	v.items.add(p)
 
 	v.editReview(func(r *waiters.Review, at int64) int64 {
+		r.Admit(buildOf(v.host.Settings().Version))
 		r.Expect(w.Course.Deadline)
 		if call.watches {
 			r.Watch(p.Since)
 		}
 		return min(at, r.Next(now))
 	})
-	if !v.host.Record().Steering().Holds {
-		v.tell(notice{Holds: true}) // only a marked store is searched for waiters after a deploy
-	}
+	v.markWaiters()
 	v.conclude(true)
+}
+
+// markWaiters asks the coordinator for the mark without which no deploy starts a review. A crash may lose
+// the notice, so each review repeats it.
+func (v holding) markWaiters() {
+	if !v.host.Record().Steering().Waiters {
+		v.tell(notice{Holds: true, Waiters: true})
+	}
 }
 
 // postponeHolder is postpone for a later part in its first run, whose hold ends with that.

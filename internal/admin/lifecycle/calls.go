@@ -44,8 +44,8 @@ func callsOf(n, before *backend.Record) *Calls {
 // count counts the calls and open sagas of a record. A state that it cannot read must not keep an
 // operator from going back, so that is no error of the operation.
 //
-// If it meets a command that holds its entity, it marks n, which goes on from that record. The
-// coordinator marks a store only after the epoch of its first holder, so rec may lack the mark.
+// If it meets a command that holds its entity or is postponed, it marks n, which goes on from that
+// record. The coordinator marks a store only after the epoch of the first, so rec may lack the mark.
 func (c *Calls) count(ctx context.Context, objects backend.Objects, rec, n *backend.Record, progress Progress) {
 	if c == nil || !pending.HasEntities(rec) {
 		return
@@ -59,6 +59,9 @@ func (c *Calls) count(ctx context.Context, objects backend.Objects, rec, n *back
 		}
 		if x.Sort() == pending.Holding {
 			steer.Of(n).Holds = true
+		}
+		if x.From == pending.Waiter {
+			steer.Of(n).Waiters = true
 		}
 		return nil
 	})

@@ -9,6 +9,7 @@ type rawSteering struct {
 
 	Generations steer.Generations `json:"generations,omitzero"`
 	Holds       bool              `json:"holds,omitempty"`
+	Waiters     bool              `json:"waiters,omitempty"`
 }
 
 type rawPause struct {
@@ -34,6 +35,7 @@ func rawSteeringOf(s *steer.Steering) (raw rawSteering) {
 	}
 	raw.Generations = s.Generations
 	raw.Holds = s.Holds
+	raw.Waiters = s.Waiters
 	return raw
 }
 
@@ -48,5 +50,6 @@ func (raw rawSteering) steering() (s steer.Steering) {
 	}
 	s.Generations = raw.Generations
 	s.Holds = raw.Holds
+	s.Waiters = raw.Waiters
 	return s
 }

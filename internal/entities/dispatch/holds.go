@@ -18,7 +18,8 @@ import (
 // A term does two things for the commands that hold their entities.
 //
 // It marks the store at the first of them. Only a marked store is searched for holders, by a new
-// term and by a release that is opened, so a program without steps pays for no search.
+// term and by a release that is opened, so a program without steps pays for no search. Postponed
+// commands have a mark of their own; see reviews.go.
 //
 // And it is their alarm clock. With FollowSources the app's time waits for the sources, which may
 // in turn wait for the queue behind a holder that sleeps. A held entity takes no data in, so its
@@ -26,7 +27,7 @@ import (
 
 // holds is that part of a term. Its lock is taken after that of the term.
 type holds struct {
-	marking sync.Once
+	marking, markingWaiters sync.Once
 
 	mu     sync.Mutex             // guards alarms
 	alarms map[string]*time.Timer // by the key of the entity
@@ -34,8 +35,11 @@ type holds struct {
 
 // takeHold takes a notice about a holder.
 func (t *term) takeHold(n *pending.Notice) {
-	if !steer.Of(t.Newest()).Holds {
-		t.holds.marking.Do(func() { t.goroutines.Go(t.markStore) })
+	switch marks := steer.Of(t.Newest()); {
+	case n.Waiters && !marks.Waiters:
+		t.holds.markingWaiters.Do(func() { t.goroutines.Go(func() { t.markStore(true) }) })
+	case !marks.Holds:
+		t.holds.marking.Do(func() { t.goroutines.Go(func() { t.markStore(false) }) })
 	}
 	if n.Due != 0 {
 		t.setAlarm(n.Key, n.Item, time.UnixMilli(n.Due))
@@ -54,12 +58,15 @@ func (t *term) foundHolder(x *pending.Item) {
 // markHolds names the problem of a term that cannot mark the store.
 const markHolds = "record that commands wait for steps"
 
-func (t *term) markStore() {
+func (t *term) markStore(hasWaiters bool) {
 	defer t.Report(api.ProblemCall, markHolds, nil)
 	writer := vnode.Member{Instance: "sheaf-steps", Incarnation: uuid.Must(uuid.NewV7())}
 	for pauses, failures := backoff.ForIO(), 0; ; failures++ {
 		_, err := t.Ledger.Amend(t.ctx, writer, t.Newest(), func(n, _ *backend.Record) error {
 			steer.Of(n).Holds = true
+			if hasWaiters {
+				steer.Of(n).Waiters = true
+			}
 			return nil
 		})
 		t.Poll()

@@ -13,8 +13,7 @@ import (
 // A deploy may change the condition of a postponed command, and no turn would tell its entity. So a term
 // searches the sealed states for the reviews of other releases, and orders new ones. It keeps nothing.
 //
-// An owner that still runs the old release ignores the order, and a crash may lose it. In both cases the
-// vnode later gets another owner, so the search is repeated after each change of the assignment.
+// Only a store that has had such a command is searched, and [reviewSearch] says when.
 
 // reviewPause precedes a search. It joins the changes of a rollout, and lets an epoch seal the journal.
 const reviewPause = 5 * time.Second
@@ -24,22 +23,18 @@ const findWaiters = "review the postponed commands after a deploy"
 
 // reviews is that part of a term, whose lock guards it.
 type reviews struct {
-	assignment uint64 // one more than the last version that it has seen
-	owed       bool   // a search has yet to begin
-	running    bool   // the goroutine of the searches
+	search  reviewSearch
+	running bool // the goroutine of the searches
 }
 
 // planReviews takes a record, and needs the lock.
 func (t *term) planReviews(rec *backend.Record) {
-	r := &t.reviews
-	if r.assignment == rec.Assignment.Version+1 {
+	if !steer.Of(rec).Waiters {
 		return
 	}
-	r.assignment = rec.Assignment.Version + 1
-
-	// A crash may have left the notice that marks the store to this term, so the mark is read later.
-	r.owed = true
-	if !r.running {
+	r := &t.reviews
+	r.search.follow(rec.Assignment)
+	if r.search.isOwed() && !r.running {
 		r.running = true
 		t.goroutines.Go(t.orderReviews)
 	}
@@ -56,32 +51,33 @@ func (t *term) orderReviews() {
 			return
 		}
 		t.mu.Lock()
-		t.reviews.owed = false
+		t.reviews.search.begin()
 		t.mu.Unlock()
 
-		err := t.searchReviews(t.Newest())
+		ordered, err := t.searchReviews(t.Newest())
 		if failed != nil { // at first, the segments may just have been collected
 			t.Report(api.ProblemCall, findWaiters, err)
 		}
 		failed = err
 
 		t.mu.Lock()
-		again = t.reviews.owed || failed != nil
+		t.reviews.search.end(ordered)
+		again = t.reviews.search.isOwed() || failed != nil
 		t.reviews.running = again
 		t.mu.Unlock()
 	}
 }
 
-func (t *term) searchReviews(rec *backend.Record) error {
-	if !steer.Of(rec).Holds {
-		return nil
-	}
+// searchReviews reports whether it has ordered any.
+func (t *term) searchReviews(rec *backend.Record) (ordered bool, err error) {
 	own := t.ReleaseOf(t.Version)
 	scanner := pending.Scanner{Objects: t.Objects, Reviews: true}
-	return scanner.Scan(t.ctx, rec, func(x *pending.Item) error {
+	err = scanner.Scan(t.ctx, rec, func(x *pending.Item) error {
 		if x.Kind() != pending.ReviewItem || waiters.ParseReview(x.Body).Release == own {
 			return nil
 		}
+		ordered = true
 		return t.outbox.retry(t.ctx, x.Key, pending.ReviewName)
 	})
+	return ordered, err
 }

@@ -228,6 +228,9 @@ func (t *term) found(x *pending.Item) error {
 	if x.Sort() == pending.Holding {
 		t.foundHolder(x)
 	}
+	if x.From == pending.Waiter { // an earlier term may have left its notice undone
+		t.takeHold(&pending.Notice{Waiters: true})
+	}
 	if x.Sort() != pending.Call {
 		return nil
 	}

@@ -37,6 +37,15 @@ func (r *Run) Suspend() error {
 	return ErrRunEnded
 }
 
+// Unwound is [Run.Suspend] for a caller that knows a panic to be harmless. It returns the value for that.
+func (r *Run) Unwound() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.suspended = true
+	r.unwound = true
+	return ErrRunEnded
+}
+
 // unwind leaves the method if it can.
 func (r *Run) unwind() {
 	r.strays++

@@ -53,7 +53,8 @@ func Interrupt(w *pending.Wait, why *errkind.Error, aborts bool) {
 }
 
 // Miss keeps an interruption for the next part, since the holder's own steps must be spared. That part
-// might otherwise wait for days.
+// might otherwise wait for days. Nothing tells in advance whether there will be one: any command can be a
+// part, and the method has yet to reach its end.
 func Miss(c *pending.Course, why *errkind.Error, aborts bool) {
 	if aborts && !c.Is(pending.MissedAbort) {
 		c.Marks |= pending.MissedAbort

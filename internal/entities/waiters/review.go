@@ -12,7 +12,7 @@ import (
 // change, and otherwise at their first deadline. Its bytes are the fields as varints.
 type Review struct {
 	Deadline int64  // none is earlier; the waiter that had it may have ended
-	Release  uint32 // digest of the program by whose conditions they rest
+	Release  uint32 // digest of the program by whose conditions they rest; 0 if there are several
 	// Watched is the latest first wait among the waiters that read more than the state, such as the
 	// clock; 0 if none does.
 	Watched int64
@@ -36,6 +36,14 @@ func (r *Review) Encode() []byte {
 		data = binary.AppendUvarint(data, n)
 	}
 	return bytes.Clone(data) // without the spare room, since it may rest for days
+}
+
+// Admit takes the release that postpones a command. If the others rest by another one, both owe them a
+// review, since the deploy may be taken back.
+func (r *Review) Admit(release uint32) {
+	if r.Release != release {
+		r.Release = 0
+	}
 }
 
 // Expect takes the deadline of a waiter.

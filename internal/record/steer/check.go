@@ -14,7 +14,7 @@ const (
 
 // IsZero reports whether there is no pause, order, resume, generation or mark.
 func (s *Steering) IsZero() bool {
-	return len(s.Pauses)+len(s.Orders)+len(s.Resumes)+len(s.Generations.Listed) == 0 && !s.Holds
+	return len(s.Pauses)+len(s.Orders)+len(s.Resumes)+len(s.Generations.Listed) == 0 && !s.Holds && !s.Waiters
 }
 
 // HasRoom reports whether another order fits, however long its key is.

@@ -16,6 +16,8 @@ type Steering struct {
 	// Holds says that a command has waited for steps, so the states may have such commands. It is
 	// set only from level 8 on, by the coordinator, and stays.
 	Holds bool
+	// Waiters says the same of a command that has waited for a state, from level 9 on.
+	Waiters bool
 }
 
 // AllTypes is the type of a pause for each type that has none of its own.
