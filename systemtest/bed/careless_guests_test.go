@@ -76,11 +76,12 @@ func (p *party) begin() {
 }
 
 func (p *party) patchAndReturn() {
-	for _, patched := range []bool{true, false} {
-		p.d.pause(p.over, 3*time.Second)
-		p.tracef("OPERATION deploy with the patch: %v", patched)
-		p.rollOut(func(own *settings) { own.patched = patched })
-	}
+	p.d.pause(p.over, time.Second)
+	p.tracef("OPERATION deploy a patch")
+	p.rollOut(func(own *settings) { own.patched = true })
+	p.d.pause(p.over, 8*time.Second)
+	p.tracef("OPERATION take the patch back")
+	p.rollOut(func(own *settings) { own.patched = false })
 	p.count("deploys taken back", 1)
 }
 
