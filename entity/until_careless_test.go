@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -171,6 +173,36 @@ func TestWithinHoldsWhileTheAppsTimeLags(t *testing.T) {
 		pass(4 * limit)
 		want(t, "the steps have timed out", answer(), "true true true")
 	})
+}
+
+// The app's time lags in both cases. Only a long queue behind the holder lets the deadline pass all the same.
+func TestFullQueueDoesNotStopTheDeadlineForWhichItWaits(t *testing.T) {
+	for receiver, answer := range map[string]string{"a": "timed out", "other": stillWaits} {
+		t.Run(receiver, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b *branch) {
+				app := claimsApp(repertoire{
+					"idle": func(*entity.Turn, *Account, string) (string, error) { return "", nil },
+					"relay": func(t *entity.Turn, _ *Account, _ string) (string, error) {
+						return entity.AskStep(t, "b", act{Name: "acquire"}).Wait()
+					},
+					"acquire": func(t *entity.Turn, _ *Account, _ string) (string, error) {
+						return entity.AskStep(t, "pool", claim{Cents: 1, Limit: 80 * time.Second}).Wait()
+					},
+				})
+				app.FollowSources = true
+				b.config = func(cfg *sheaf.Config) { cfg.Epoch = time.Second }
+				b.open(app)
+				got := b.peek("a", act{Name: "relay"})
+				large := entity.Telling(receiver, act{"idle", strings.Repeat("x", 400<<10)})
+				_, err := b.in.Attach(t.Context(), "log", &backlog{slices.Repeat([]entity.Event{large}, 200)})
+				must(t, err)
+				pass(75 * time.Second)
+				want(t, "the answer before the deadline", got(), stillWaits)
+				pass(45 * time.Second)
+				wantIn(t, "the answer", got(), answer)
+			})
+		})
+	}
 }
 
 // Each compensation adds to the stock, and fails until the service is up and the books have cents.
