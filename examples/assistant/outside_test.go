@@ -19,6 +19,7 @@ type outside struct {
 	t     *testing.T
 	hangs chan string // the API key of the member whose request hangs
 	freed chan bool   // that request has ended
+	seen  chan bool   // lets the next attempt after a "kill" finish
 
 	mu       sync.Mutex
 	member   string         // that has last called the model
@@ -29,7 +30,7 @@ type outside struct {
 
 func newOutside(t *testing.T) *outside {
 	return &outside{
-		t: t, hangs: make(chan string, 1), freed: make(chan bool, 1),
+		t: t, hangs: make(chan string, 1), freed: make(chan bool, 1), seen: make(chan bool, 1),
 		attempts: map[string]int{}, posts: map[string]int{},
 	}
 }
@@ -79,6 +80,12 @@ func (o *outside) answer(w http.ResponseWriter, r *http.Request, subject string)
 	if strings.Contains(subject, "stall") && attempt == 1 {
 		o.hang(r)
 		return
+	}
+	if strings.Contains(subject, "kill") { // or the answer would be whole before the browser is back
+		select {
+		case <-o.seen:
+		case <-r.Context().Done():
+		}
 	}
 	say(secondHalf)
 	if strings.Contains(subject, "mail") {

@@ -104,6 +104,8 @@ func (v *visitor) round(n int, words string) {
 		} else {
 			back := v.site.kill(caller)
 			defer back()
+			v.tab.Await(".draft", "#[2-9]: "+firstHalf+"$")
+			v.outside.seen <- true
 		}
 		receive(v.t, v.outside.freed, "the end of the call")
 	}
