@@ -20,6 +20,16 @@ import (
 // after they asked it to stop.
 const lingerFor = 8 * time.Second
 
+// mostAfterLinger is the most time that is kept for the rest of a close. A member that waits for attempts
+// keeps more, so with equal deadlines it still finds the others.
+const mostAfterLinger = 10 * time.Second
+
+// Worker is the part of a member that makes the calls with PerMember; see inside.Worker.
+type Worker interface {
+	Hear(from vnode.Member, data []byte)
+	HasAttempts() (has, drains bool)
+}
+
 // StaticShutdown lets the members of a static cluster close at different times. No epoch is sealed once
 // one of them has ended, so each stays until the others have sealed their inputs too.
 type StaticShutdown struct {
@@ -29,8 +39,9 @@ type StaticShutdown struct {
 	elastic *Elastic
 	closing atomic.Bool // the inputs of this instance are shut and sealed
 
-	mu   sync.Mutex            // guards said
-	said map[string]lastInputs // by instance
+	mu        sync.Mutex            // guards the fields below
+	said      map[string]lastInputs // by instance
+	drainedAt time.Time             // when a member has last said that its Close waits for attempts
 }
 
 type lastInputs struct {
@@ -45,19 +56,32 @@ func newStaticShutdown(here local.Parts, c Parts) *StaticShutdown {
 	}
 }
 
-// Heard takes what another member says of its inputs.
-func (f *StaticShutdown) Heard(from vnode.Member, m wire.Inputs) {
+// Heard takes what another member says of its inputs. The worker is nil unless the app has entities.
+func (f *StaticShutdown) Heard(from vnode.Member, m wire.Inputs, worker Worker) {
 	k := f.newest.Load()
 	if f.process.Client() || memberOf(k.Rec, from.Instance) != from {
 		return
 	}
 	f.mu.Lock()
 	f.said[from.Instance] = lastInputs{from, m}
+	if m.Drains {
+		f.drainedAt = time.Now()
+	}
 	f.mu.Unlock()
 	f.process.TellNews()
-	if m.Closing && !f.closing.Load() {
-		f.peers.Tell(from.Instance, wire.Inputs{Open: f.hasInputs(k.View)})
+	if !m.Closing || f.closing.Load() {
+		return
 	}
+
+	// An attempt of a call is an input too, since its outcome needs an epoch.
+	own := wire.Inputs{Open: f.hasInputs(k.View)}
+	if worker != nil {
+		has, drains := worker.HasAttempts()
+		peer, _ := f.peers.upOf(from.Instance)
+		own.Open = own.Open || has
+		own.Drains = drains && peer.Highest >= wire.WorkFormat
+	}
+	f.peers.Tell(from.Instance, own)
 }
 
 // hasInputs reports whether this process reads a source or has a producer.
@@ -67,29 +91,37 @@ func (f *StaticShutdown) hasInputs(w *vnode.View) bool {
 		self >= 0 && slices.ContainsFunc(w.Assignment.Sources, func(s vnode.SourceOwner) bool { return s.Owner == self && s.Log != layout.Sent })
 }
 
-// Linger serves the other members until none has an open input, or one is gone. It leaves a quarter of the time of ctx for the rest of
-// the close. The inputs of this instance must be shut. It reports whether those of others are still open.
+// Linger serves the other members until none has an open input, or one is gone. It leaves a quarter
+// of the time of ctx for the rest of the close. It stays longer for a member whose Close waits for attempts.
+// The inputs of this instance must be shut. It reports whether those of others are still open.
 func (f *StaticShutdown) Linger(ctx context.Context) (othersGoOn bool) {
 	if !f.peers.Clustered() {
 		return false
 	}
-	most := lingerFor
 	if end, limited := ctx.Deadline(); limited {
-		most = min(most, time.Until(end)/4*3)
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, end.Add(-min(time.Until(end)/4, mostAfterLinger)))
+		defer cancel()
 	}
-	ctx, cancel := context.WithTimeout(ctx, most)
-	defer cancel()
+	began := time.Now()
 	wait := f.process.Problems().LongWait(api.ProblemWaiting, "close")
 	defer wait.End()
 	f.closing.Store(true)
-	for over := false; !over && ctx.Err() == nil && f.process.Err() == nil; {
+	for over := false; !over && f.lingerLeft(began) > 0 && ctx.Err() == nil && f.process.Err() == nil; {
 		f.peers.TellPeers(wire.Inputs{Closing: true})
 		wait.GoesOn(func() string { return "the inputs of " + strings.Join(f.awaited(), ", ") + " to close" })
-		round, end := context.WithTimeout(ctx, followerTick)
+		round, end := context.WithTimeout(ctx, min(followerTick, f.lingerLeft(began)))
 		over = f.process.Await(round, func() bool { return len(f.awaited()) == 0 || f.broken() || f.elastic.misses.Load() }) == nil
 		end()
 	}
 	return len(f.awaited()) > 0
+}
+
+// lingerLeft counts from some time, or from the end of the attempts for which other members wait.
+func (f *StaticShutdown) lingerLeft(began time.Time) time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return lingerFor - min(time.Since(began), time.Since(f.drainedAt))
 }
 
 // awaited lists the other members that may have open inputs.

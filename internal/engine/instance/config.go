@@ -73,7 +73,7 @@ type Config struct {
 	Drafts        *local.Drafts   // that the source of the sent events reads
 
 	Answer   func(question string) ([]byte, error) // asks a call runner; nil without one
-	Work     func(from vnode.Member, data []byte)  // gives it the message of another; likewise
+	Worker   cluster.Worker                        // of a call runner; nil without one
 	Describe func(*api.Status)                     // adds what the parts beside the engine know; may be nil
 
 	preloads bool             // no lock says whether another process serves the store

@@ -36,7 +36,7 @@ type inbound struct {
 	pacer          *ingest.Pacer
 	reads          *state.Reads
 	describe       func(question string) ([]byte, error) // answers a survey
-	work           func(from vnode.Member, data []byte)  // nil without a call runner
+	worker         cluster.Worker                        // nil without a call runner
 	codec          *wire.Codec
 	frames         *ingest.Frames
 }
@@ -136,7 +136,7 @@ func (i *inbound) deliver(from vnode.Member, message any) {
 		i.storeWatch.Heard(from, m)
 		i.peers.RecordLimits(from, m.Limits)
 	case wire.Inputs:
-		i.staticShutdown.Heard(from, m)
+		i.staticShutdown.Heard(from, m, i.worker)
 	case wire.Slow:
 		if int(m.Vnode) < i.process.Capacity() && m.Each > 0 {
 			i.paces.Report(m.Vnode, m.Each, m.Sent)
@@ -158,8 +158,8 @@ func (i *inbound) deliver(from vnode.Member, message any) {
 	case wire.Survey:
 		i.reads.SurveyedBy(from.Instance, m, i.describe)
 	case wire.Work:
-		if i.work != nil {
-			i.work(from, m.Data)
+		if i.worker != nil {
+			i.worker.Hear(from, m.Data)
 		}
 	case wire.Answer:
 		i.reads.Found(m)

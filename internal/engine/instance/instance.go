@@ -131,7 +131,7 @@ func (in *Instance) openTransport() error {
 	}
 	in.resolve = newOutbound(in.parts, codec).resolve
 	from := newInbound(in.parts, codec, in.surveyed)
-	from.work = in.cfg.Work
+	from.worker = in.cfg.Worker
 	return in.cluster.Peers.Open(cluster.NewHandler(in.local, in.cluster, from.received))
 }
 

@@ -38,6 +38,18 @@ func (d *Dispatcher) Drain(ctx context.Context) {
 	}
 }
 
+// HasAttempts implements [inside.Worker].
+func (d *Dispatcher) HasAttempts() (has, drains bool) {
+	if !isClosed(d.started) || d.ctx.Err() != nil {
+		return false, false
+	}
+	w := d.worker
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	has = len(w.jobs) > 0
+	return has, has && w.emptied != nil
+}
+
 // leave takes no further task. It returns a channel that is closed at the end of the last job.
 func (w *worker) leave() <-chan struct{} {
 	w.mu.Lock()
