@@ -139,3 +139,15 @@ func TestStatusShowsCallsLateTimersAndStandbys(t *testing.T) {
 		matches(t, `Order.charge +1,200 +3 +7 +1m0s +no\n`, `"Order.\\x1b" .* yes\n`, "timers on n0 are 9s late",
 			`standby on n0: 100 of 128 vnodes, 1.2s behind\n\n`)
 }
+
+func TestStatusShowsTheSlotsOfEachMember(t *testing.T) {
+	t.Parallel()
+	o := api.Overview{Instance: "n0", Coordinator: "n0", Members: []api.MemberOverview{{Instance: "n0"}, {Instance: "n1"}}}
+	o.Members[0].Status.Calls = []api.CallStatus{{Type: "Job.render", Running: 3, PerMember: true}}
+	o.Members[1].Status.Calls = []api.CallStatus{{Type: "Job.render", PerMember: true, Slots: 4, RunningHere: 3}}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(o)
+	}))
+	defer server.Close()
+	call(t, "status", server.URL).matches(t, `running +slots\nn0 +Job.render +0 +0\nn1 +Job.render +3 +4\n`)
+}

@@ -211,7 +211,7 @@ function showTables() {
   ].map((figure) => cell(figure)));
 }
 
-// showCalls shows the figures of the coordinator, which makes all calls. Each member has its own timers.
+// showCalls shows the figures of the coordinator, which counts all calls. Each member has its own timers.
 function showCalls() {
   const calls = answering().find((m) => m.Instance === overview.Coordinator)?.Status.Calls ?? [];
   const late = answering().filter((m) => m.Status.Time.Overdue >= 1e9);
@@ -227,6 +227,16 @@ function showCalls() {
     const figures = [...gauges, c.Oldest ? span(c.Oldest) : "–", count(c.Tries), count(c.Failures)];
     return [name, ...figures.map((figure) => cell(figure))];
   });
+  showSlots();
+}
+
+// showSlots has a row for each member and each type of calls with PerMember.
+function showSlots() {
+  const rows = answering().flatMap(({ Instance, Status }) =>
+    (Status.Calls ?? []).filter((c) => c.PerMember).map((c) => ({ Instance, ...c })));
+  $("slots").closest("div").hidden = rows.length === 0;
+  fill($("slots"), rows, (c) => JSON.stringify([c.Instance, c.Type]), (c) =>
+    [c.Instance, element("bdi", "", c.Type), whole(c.RunningHere), whole(c.Slots)].map((figure) => cell(figure)));
 }
 
 function showIncidents(list, shows) {

@@ -152,6 +152,8 @@ func (s *scheduler) attemptsOf(c *calls.Call, now time.Duration) explain.Attempt
 		Count: c.Tries, Next: c.PauseLeft(now), Running: s.tries[c] != nil, Aside: c.IsAside(), Paused: s.paused,
 	}
 	a.Queued = a.Next == 0 && !a.Running && !c.Ended()
+	a.NoSlots = a.Queued && s.hasNoMember()
+	a.Member = s.memberOf(c)
 	mayOverlap := len(s.overlapping) > 0 || c.StopAt != 0 || s.whereabouts[c.ID].lostUntil != 0 && s.awaitsTry(c)
 	if c.Ended() && !c.Succeeded && mayOverlap { // see abandon
 		a.Overlap = s.overlapLeft(c)
@@ -164,6 +166,7 @@ func (s *scheduler) attemptsOf(c *calls.Call, now time.Duration) explain.Attempt
 
 func visible(a explain.Attempts) explain.Attempts {
 	a.Error = explain.Visible(a.Error)
+	a.Member = explain.Visible(a.Member)
 	a.Paused = explain.Visible(a.Paused)
 	return a
 }

@@ -42,7 +42,9 @@ type Attempts struct {
 	Queued  bool          `json:",omitempty"`        // it is due, and waits for the limits of its type
 	Aside   bool          `json:"Shelved,omitempty"` // it needs a later release of the program
 	Paused  string        `json:",omitempty"`        // by whom
-	Overlap time.Duration `json:",omitempty"`        // until an attempt of the previous coordinator has timed out
+	Overlap time.Duration `json:",omitempty"`        // until an attempt of a lost process has timed out
+	Member  string        `json:",omitempty"`        // with PerMember: who makes the attempt, or has made the last
+	NoSlots bool          `json:",omitempty"`        // with Queued: no member has a slot for its type
 	Step    bool          `json:"-"`                 // see [Waiter]
 }
 
@@ -57,14 +59,23 @@ func (a *Attempts) Past() string {
 	case a.Count == 0 || a.Running:
 		return sentence("Last error: " + a.Error)
 	}
-	return sentence(fmt.Sprintf("Attempt %d failed: %s", a.Count, a.Error))
+	return sentence(fmt.Sprintf("Attempt %d failed%s: %s", a.Count, a.where(), a.Error))
+}
+
+func (a *Attempts) where() string {
+	if a.Member == "" {
+		return ""
+	}
+	return " on member " + a.Member
 }
 
 // Future says when the next attempt is; nothing if that is not known.
 func (a *Attempts) Future() string {
 	switch {
 	case a.Running:
-		return fmt.Sprintf("Attempt %d is running.", a.Count)
+		return fmt.Sprintf("Attempt %d is running%s.", a.Count, a.where())
+	case a.Overlap > 0 && a.Member != "":
+		return "The call ends in " + Roughly(a.Overlap) + ", when an attempt of a lost member has timed out."
 	case a.Overlap > 0:
 		return "The call ends in " + Roughly(a.Overlap) + ", when an attempt of the previous process has timed out."
 	case a.Aside:
@@ -73,6 +84,8 @@ func (a *Attempts) Future() string {
 		return sentence("Calls of this type are paused by " + a.Paused)
 	case a.Next > 0:
 		return "The next attempt is in " + Roughly(max(a.Next, time.Second)) + "."
+	case a.NoSlots:
+		return "It waits for a member with the coordinator's version of the app, and a PerMember above 0."
 	case a.Queued:
 		return "It waits for the concurrency or rate limit of its type."
 	}
