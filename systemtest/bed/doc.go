@@ -54,6 +54,11 @@
 // TestCarelessCommandsEndAsIfRunOnce generates the methods of commands that wait, and compares them with
 // a model that runs each once. Give each new thing that a method can do a habit in careless_programs_test.go.
 //
+// # Calls on every member
+//
+// TestMembersMakeCallsRight draws calls with PerMember, and cancels, kills, closes and deploys in their
+// midst. The step worker_mutations of .ci/long shows that it notices if a rule is removed.
+//
 // # Inlets and timers
 //
 // TestInletsKeepTime runs entities whose timers and schedules follow an inlet, while parsers stall and

@@ -98,11 +98,13 @@ func journeyParts(a *agency, x releases, version int) []entity.Part {
 	}
 	const long = 1000 * time.Hour
 	own := x.revision(version)
+	seats := a.w.spread(entity.CallLimits{Timeout: 500 * time.Millisecond, Parallel: 3})
+	pays := a.w.spread(entity.CallLimits{Timeout: 500 * time.Millisecond, GiveUpAfter: 4 * time.Second})
 	steps := []saga.Step[Journey]{
-		saga.Call("seat", a.seater(own), a.cancel, entity.CallLimits{Timeout: 500 * time.Millisecond, Parallel: 3}),
+		saga.Call("seat", a.seater(own), a.cancel, seats),
 		saga.Tell("hold", Journey.hold, Journey.release),
 		saga.Wait[Journey]("approval", long, "Approver", "Visa"),
-		saga.Call("pay", a.pay, a.cancel, entity.CallLimits{Timeout: 500 * time.Millisecond, GiveUpAfter: 4 * time.Second}),
+		saga.Call("pay", a.pay, a.cancel, pays),
 	}
 	if a.w.insures() {
 		steps = slices.Insert(steps, 2, saga.Child("insure", Journey.insure, (*Journey).addPremium))

@@ -82,6 +82,7 @@ func (w *warden) recordPause(callType string) {
 func watchedCalls[Q entity.Request[S, R], S, R any](
 	w *warden, callType string, call func(context.Context, string, Q) (R, error), limits entity.CallLimits,
 ) entity.Part {
+	limits = w.p.c.spread(limits)
 	watched := func(ctx context.Context, id string, request Q) (_ R, err error) {
 		x := &watchedTry{callType: callType, id: id, cut: ctx.Done()}
 		if named, is := any(request).(dispatch); is {

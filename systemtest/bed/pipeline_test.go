@@ -18,7 +18,7 @@ func features() []feature {
 		sources, resumable, earlyEnd, severalKeys, stragglers, deadLetters, asks,
 		sends, feed, entities, laggingSinks, fastEpochs,
 		aggregates, sessions, calendar, running, joins, expiry, timers, inOrder, rollingSums, failingParts, turnTimeout, views, differingTries, tables,
-		heldLevel, inlet, largeStates, observed, erasing,
+		heldLevel, inlet, largeStates, observed, erasing, perMember,
 	}
 }
 

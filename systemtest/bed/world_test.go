@@ -22,6 +22,9 @@ type world struct {
 	level  int     // the setting state.level of all processes
 	erases bool    // all processes have the setting state.erase_after
 	tabled *tabled // nil if all processes keep their states in memory
+
+	callSlots int // PerMember of the shop's calls; 0 if they lack it
+
 	trace
 	counts
 
