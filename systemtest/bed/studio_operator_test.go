@@ -2,6 +2,7 @@ package bed_test
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -28,7 +29,7 @@ func (s *studio) operate() {
 		s.net.Lose(workFrame, s.plan.draw(3))
 	} else {
 		s.net.Lose(workFrame, oneOf(s.plan, 0, 3, 40)) // the most delay a hello beyond the wait for it
-		actions = append(actions, s.stopWhileLost, s.stopWhileLost, s.stopWhileLost, s.closeAtOnce, s.deployField, s.outage)
+		actions = append(actions, s.stopWhileLost, s.stopWhileLost, s.closeAtOnce, s.deployField, s.outage)
 		for range s.plan.draw(3) {
 			s.fault()
 		}
@@ -58,10 +59,10 @@ func (s *studio) stopFilm(callType, id string, aborts bool) {
 	}
 }
 
-// longTake returns an attempt that runs and is not of some type, if possible one that hangs; nil for none.
-func (s *studio) longTake(butType string) (found *filmTake) {
+// longTake returns an attempt that runs and is of no saga, if possible one that hangs; nil for none.
+func (s *studio) longTake() (found *filmTake) {
 	for _, x := range s.takes.live() {
-		if x.callType != butType && x.plot.Scene == 0 && (found == nil || x.plot.Hangs) {
+		if x.callType != "gala" && x.plot.Scene == 0 && (found == nil || x.plot.Hangs) {
 			found = x
 		}
 	}
@@ -70,7 +71,7 @@ func (s *studio) longTake(butType string) (found *filmTake) {
 
 // cancelInFailover kills the coordinator before it has passed a cancellation on.
 func (s *studio) cancelInFailover() {
-	x := s.longTake("gala")
+	x := s.longTake()
 	if x == nil {
 		return
 	}
@@ -91,11 +92,25 @@ func (s *studio) cancelInFailover() {
 
 // stopWhileLost stops a saga or a step whose attempt runs on a member that is cut off, and later returns.
 func (s *studio) stopWhileLost() {
-	if x := s.longTake("shoot"); x != nil {
-		s.count("stops of lost attempts", 1)
-		s.tracef("ISOLATE %s", x.by.p.name)
-		time.AfterFunc(oneOf(s.plan, 4*time.Second, takeTimeout), s.net.Isolate(x.by.p.id))
-		s.stopFilm(x.callType, x.plot.Film, s.plan.draw(2) == 0)
+	// The call is new, since an inherited one would wait for the term before anyway.
+	film := production{fmt.Sprint("f", len(s.films)), oneOf(s.plan, "gala", "stunt"), 1}
+	s.films = append(s.films, film)
+	if p := (plot{Film: film.id, Hangs: true}); film.callType == "gala" {
+		direct(s, film.id, saga.Start[Gala]{Input: Gala{Plot: p}})
+	} else {
+		direct(s, film.id, sendStunt{dareStunt{Plot: p}})
+	}
+	<-time.After(500 * time.Millisecond)
+	s.stopFilm(film.callType, film.id, false) // which lets the attempt run
+
+	for _, x := range s.takes.live() {
+		if x.plot.Film == film.id {
+			s.count("stops of lost attempts", 1)
+			s.tracef("ISOLATE %s", x.by.p.name)
+			heal := s.net.Isolate(x.by.p.id)
+			<-time.After(oneOf(s.plan, 4*time.Second, 6*time.Second))
+			heal()
+		}
 	}
 }
 

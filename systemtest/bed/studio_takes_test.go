@@ -81,9 +81,14 @@ func (all *filmTakes) checkRepetition(x *filmTake) {
 	if !all.studio.calm {
 		return
 	}
+	afterLoss := false
 	for _, o := range all.byCall[x.plot.id()] {
 		// An attempt also fails, after its function, if the answer to a report is lost.
 		mayNotCount := o.plot.Frames > 0 || all.studio.migrates && o.by.settings.version != x.by.settings.version
+		if afterLoss && o.plot.Refused && o.callType != "shoot" {
+			mayNotCount = true // its final error waits for the lost attempt, and ends with that term
+		}
+		afterLoss = afterLoss || all.killed[o.by.p]
 		if !all.killed[o.by.p] && (o.answered && !mayNotCount || slices.Contains(all.running, o)) {
 			all.studio.trace.failf("repeated without a failure: %s of %s, on %s", x.plot.id(), o.by.p.name, x.by.p.name)
 		}
