@@ -19,9 +19,15 @@ const (
 	generated  = "<!-- Do not edit. Written by: " + regenerate + " -->\n\n"
 	sheafHead  = "# Commands\n\n" + generated +
 		"This is the help of `sheaf`. [Troubleshooting](../operate/troubleshooting.md#the-sheaf-command) says how to\n" +
-		"install it, and the [glossary](glossary.md) has its terms.\n"
+		"install it, and the [glossary](glossary.md) has its terms.\n" +
+		"\nMost commands share three flags, which this page explains only here:\n\n" +
+		"```text\n" + helpOfConfig + helpOfJSON + helpOfState + "```\n"
 	demoHead = "# The demo\n\n" + generated +
 		"This is the help of the [demo](../../docs/start/examples.md#the-demo), which counts flights.\n"
+
+	helpOfConfig = "  --config file\n        TOML file that says where the store is\n"
+	helpOfJSON   = "  --json\n        print the result as JSON\n"
+	helpOfState  = "  --state directory\n        directory or URL of the store; overrides --config\n"
 )
 
 // TestPageOfTheCommandsIsTheirHelp is in this package because the demo links both programs.
@@ -72,7 +78,25 @@ func sectionOf(t *testing.T, program string, help func(args ...string) string, s
 			continue
 		}
 		seen[about] = name
+		if program == "sheaf" {
+			about = abridged(about)
+		}
 		text += fenced(about)
 	}
 	return text
+}
+
+// abridged returns the help of a command with only the names of the flags that sheafHead explains.
+func abridged(help string) string {
+	var names []string
+	for _, shared := range []string{helpOfConfig, helpOfJSON, helpOfState} {
+		if before, after, found := strings.Cut(help, shared); found {
+			help = before + after
+			names = append(names, strings.Fields(shared)[0])
+		}
+	}
+	if len(names) == 0 {
+		return help
+	}
+	return strings.TrimSpace(help) + "\n\nShared flags: " + strings.Join(names, ", ")
 }
