@@ -152,6 +152,66 @@ func TestRetryOfASagaCountsEachEffectOnce(t *testing.T) {
 	})
 }
 
+// A slow bank times out once. The books refuse their note until the test opens them.
+func TestRetryOfASagaFollowsItsWayAfterATimeout(t *testing.T) {
+	for _, way := range []string{"falls back", "voids and falls back", "undoes", "undoes unmarked"} {
+		t.Run(way, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b *branch) {
+				var wasSlow atomic.Bool
+				pay := func(ctx context.Context, _ string, _ payment) (string, error) {
+					if !wasSlow.Swap(true) {
+						<-ctx.Done()
+					}
+					return "", ctx.Err()
+				}
+				refund := func(t *entity.Turn, _ *Account, _ string) (string, error) {
+					_ = addStock(t, 1)
+					_, err := entity.CallStep(t, payment{"slow"}).Within(time.Second).Wait()
+					switch {
+					case err == nil:
+					case way == "undoes":
+						t.Compensate(func() { _ = addStock(t, -1) })
+					case way == "undoes unmarked":
+						_ = addStock(t, -1)
+					case way == "voids and falls back":
+						t.Compensate(func() { _, _ = entity.CallStep(t, payment{"void"}).Wait() })
+						fallthrough
+					default:
+						_, err = entity.CallStep(t, payment{"other"}).Wait()
+					}
+					return "", errors.Join(err, awaitStep(t, "books", act{Name: "note"}))
+				}
+				note := func(_ *entity.Turn, a *Account, _ string) (string, error) {
+					if a.Cents == 0 {
+						return "", errFunds
+					}
+					return "", nil
+				}
+				returns := saga.New(time.Hour,
+					saga.Tell("pay",
+						func(Return) entity.Event { return entity.Telling("a", write("paid")) },
+						func(Return) entity.Event { return entity.Telling("a", act{Name: "refund"}) }),
+					saga.Wait[Return]("shipped", time.Second))
+				in, err := sheaf.Open(b.context(), b.settings(), entity.NewApp[returnKinds]("shop", returns,
+					entity.Provide(repertoire{"refund": refund, "note": note}),
+					entity.Answers[act](), entity.Applies[credit](), entity.Calls(pay, entity.CallLimits{})))
+				must(t, err)
+				ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+				defer cancel()
+				defer in.Close(ctx)
+
+				must(t, entity.Tell(ctx, in, "1", saga.Start[Return]{}))
+				pass(40 * time.Second)
+				must(t, entity.Tell(ctx, in, "books", credit{1}))
+				_, err = saga.Result[Return](ctx, in, "1")
+				want(t, "the saga is undone", errors.Is(err, saga.ErrUndone), true)
+				stock, _ := entity.Get[Account](ctx, in, "stock")
+				want(t, "the stock", stock.Cents, 1)
+			})
+		})
+	}
+}
+
 func TestReleaseWaitsForACommandOnlyIfItsRepliesChange(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		acts := repertoire{"buy": func(t *entity.Turn, _ *Account, _ string) (string, error) {

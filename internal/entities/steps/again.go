@@ -67,7 +67,9 @@ func (r *Run) IsSettled() bool {
 // it may be a read too.
 //
 // Nothing is kept if the method may have taken its effects back, if no step is left to try again, or if
-// the method is safe to repeat as it is.
+// the method is safe to repeat as it is. A time-out is no sign of the first, since a fallback often follows
+// it, perhaps after a compensation for the stopped step. If the method does undo all, the next try only
+// finishes that. Then no step is left to try again, and the try after it begins anew.
 func (r *Run) Kept() (kept []Step) {
 	firstEffect, lastEffect := math.MaxInt, 0
 	for i, v := range r.visits {
@@ -80,15 +82,20 @@ func (r *Run) Kept() (kept []Step) {
 		return nil
 	}
 
+	wentOnAfterTimeout := r.sawTimeoutBetween(firstEffect, lastEffect)
 	canDiffer := false
 	for i, v := range r.visits {
 		x := r.hold.Steps[i]
 		followed := v.seenAt != 0 && v.seenAt < lastEffect || x.Sort == Value && v.startedAt < lastEffect
 		isReasonToUndo := followed && x.isSetback() && (v.seenAt >= firstEffect || x.Sort == Skipped)
-		if isReasonToUndo || v.compensates && x.mayHaveEffect() {
+		undoes := v.compensates && x.mayHaveEffect()
+		if isReasonToUndo && !x.hasTimedOut() || undoes && !wentOnAfterTimeout {
 			return nil
 		}
-		if !followed && v.seenAt != 0 && (x.isSetback() || x.Flags.Has(pending.OnlyRead)) {
+
+		// A method that has undone all, and then reads, would get its time-out for ever.
+		readsAgain := x.Flags.Has(pending.OnlyRead) && !wentOnAfterTimeout
+		if !followed && v.seenAt != 0 && (x.isSetback() || readsAgain) {
 			canDiffer = true
 		}
 		if !followed && !x.mayHaveEffect() {
@@ -105,6 +112,16 @@ func (r *Run) Kept() (kept []Step) {
 		return nil
 	}
 	return kept
+}
+
+// sawTimeoutBetween reports whether the method has seen a time-out between the starts of two steps.
+func (r *Run) sawTimeoutBetween(from, before int) bool {
+	for i, v := range r.visits {
+		if r.hold.Steps[i].hasTimedOut() && v.seenAt != 0 && from <= v.seenAt && v.seenAt < before {
+			return true
+		}
+	}
+	return false
 }
 
 // reopen lets a call that has ended be made again. No later failure takes back what it may have done.

@@ -40,6 +40,11 @@ func (h Handle) Within(limit time.Duration) {
 // isTimed reports whether the step has a deadline, and was not stopped yet.
 func (x *Step) isTimed() bool { return x.StopAt != 0 && x.Cutoff == nil }
 
+// hasTimedOut reports whether its deadline has failed the step, and neither a race nor an abort.
+func (x *Step) hasTimedOut() bool {
+	return x.isSetback() && x.Cutoff != nil && !x.Flags.Has(pending.Aborted)
+}
+
 // startClock lets the limit of a step count from now. A call that is made again gets all of it anew.
 func (x *Step) startClock(now int64) {
 	if x.Running && x.isTimed() {
