@@ -54,8 +54,11 @@ type (
 	renderer = func(ctx context.Context, callID string, r render) (string, error)
 )
 
-func newApp(do renderer, limits entity.CallLimits) sheaf.App[string, entity.Event, entity.State[kinds]] {
-	return entity.NewApp[kinds]("farm", entity.Applies[submit](), entity.Applies[submitStep](), entity.Calls(do, limits))
+func newApp(
+	do renderer, limits entity.CallLimits, more ...entity.Part,
+) sheaf.App[string, entity.Event, entity.State[kinds]] {
+	parts := []entity.Part{entity.Applies[submit](), entity.Applies[submitStep](), entity.Calls(do, limits)}
+	return entity.NewApp[kinds]("farm", append(parts, more...)...)
 }
 
 func withCards(cards int) entity.CallLimits {

@@ -28,8 +28,10 @@ type farm struct {
 	nodes  []*node
 
 	// These apply to the next members.
-	adjust func(*backend.Config)
-	old    bool // their hellos are those of v0.6.0
+	adjust  func(*backend.Config)
+	old     bool // their hellos are those of v0.6.0
+	parts   []entity.Part
+	version int
 }
 
 // node is a member.
@@ -98,8 +100,10 @@ func (f *farm) prepare(do renderer, limits entity.CallLimits) (_ *node, open fun
 		_ = n.closeWithin(0) // it says that not everything is committed
 	}
 	f.nodes = append(f.nodes, n)
+	app := newApp(counted, limits, f.parts...)
+	app.Version = f.version
 	return n, func() (err error) {
-		n.instance, err = sheaf.Open(ctx, cfg, newApp(counted, limits))
+		n.instance, err = sheaf.Open(ctx, cfg, app)
 		return err
 	}
 }

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"context"
 	"sync"
 
 	"github.com/sheaf-go/sheaf/backend"
@@ -12,6 +13,8 @@ import (
 type crew struct {
 	env      *environment
 	mustered chan struct{} // closed once the attempts of earlier terms are taken over
+
+	termBefore func() uint64 // may wait for the store; 0 if it is not known
 
 	mu         sync.Mutex // guards the fields below, and the rules of all seats; taken after that of a scheduler
 	rules      *workers.Crew
@@ -27,11 +30,12 @@ type seat struct {
 	over  chan struct{}     // closed after the last of them
 }
 
-func newCrew(env *environment, rec *backend.Record) *crew {
+func newCrew(ctx context.Context, env *environment, rec *backend.Record) *crew {
 	return &crew{
 		env: env, mustered: make(chan struct{}), seats: map[*workers.Seat]*seat{},
 		rules:      workers.NewCrew(rec.Term, env.Version, rec.Assignment, env.clock()),
 		assignment: rec.Assignment.Version,
+		termBefore: sync.OnceValue(func() uint64 { return env.termBefore(ctx, rec.Term) }),
 	}
 }
 

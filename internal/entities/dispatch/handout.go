@@ -24,6 +24,7 @@ type handout struct {
 	endsBy    time.Duration // when its context has ended at the latest; 0 until the member is told
 	holds     bool          // its outcome waits for those of its crowd
 	takenOver bool          // from an earlier link
+	sole      bool          // it is taken over, and no earlier term has left another
 	decides   bool          // its outcome has ended the call in the queue
 }
 
@@ -31,6 +32,7 @@ type handout struct {
 type whereabouts struct {
 	member    string        // of the newest
 	lostUntil time.Duration // one that nobody watches may run until then
+	accounted bool          // all those of earlier terms have ended
 }
 
 var errReturned = errors.New("its member gives the entity its outcome")
@@ -75,6 +77,9 @@ func (s *scheduler) tellBegin(x *try, r *workers.Request) bool {
 	}
 	if named, is := strings.CutPrefix(c.Group(), "/"); is { // see groupOf
 		task.Group = named
+	}
+	if x.seat != nil && s.awaitsTry(c) && s.overlapLeft(c) == 0 {
+		task.SoleOn = x.seat.rules.Link()
 	}
 	if x.seat == nil || !x.seat.begin(task) {
 		return false
@@ -130,8 +135,11 @@ func (s *scheduler) leaveSeat(x *try) (rest time.Duration) {
 	case x.end.Kind == workers.Refused:
 		c.Doubted = true
 	case x.end.Kind == workers.Failed:
-		c.Doubted = false
+		c.Doubted = x.end.Reported // the cache of a member may lack that draft
 		s.remember(c, x.seat, 0)
+		if x.sole {
+			s.account(c)
+		}
 	case x.end.Kind == workers.Lost:
 		// The try may have ended that process. But it may also still run, or have ended the call.
 		if !x.announced && s.mayReport() {
@@ -154,8 +162,10 @@ func (s *scheduler) leaveSeat(x *try) (rest time.Duration) {
 // remember keeps the whereabouts of a try for as long as its call. It needs the lock.
 func (s *scheduler) remember(c *calls.Call, at *seat, lostUntil time.Duration) {
 	if s.queue.Find(c.ID) != nil {
-		lostUntil = max(lostUntil, s.whereabouts[c.ID].lostUntil)
-		s.whereabouts = setIn(s.whereabouts, c.ID, whereabouts{at.rules.Member(), lostUntil})
+		known := s.whereabouts[c.ID]
+		known.member = at.rules.Member()
+		known.lostUntil = max(known.lostUntil, lostUntil)
+		s.whereabouts = setIn(s.whereabouts, c.ID, known)
 	}
 }
 

@@ -72,6 +72,13 @@ func (all *requestCache) keep(key string, r *reading) {
 	all.bytes += size
 }
 
+// drop lets the next try of an entity read it again. Its bytes count until forget.
+func (all *requestCache) drop(key string) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	delete(all.byKey, key)
+}
+
 // forget drops all that is kept.
 func (all *requestCache) forget() {
 	all.mu.Lock()

@@ -388,6 +388,9 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 			s.deliver(c, head, result)
 		}
 	default:
+		if x.reporter.Reports > 0 || x.end.Reported {
+			s.requests.drop(c.Key) // the entity would refuse a try that does not follow this draft
+		}
 		kept := s.failures.keep(failure, c.Failure, s.queue.Counts().Failing)
 		s.queue.Fail(c, kept, pause, s.now())
 		s.reportFailure(c, pause)

@@ -3,9 +3,11 @@ package dispatch
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/entities/calls"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/workers"
 )
@@ -40,8 +42,50 @@ func (s *scheduler) takeOver(at *seat, t workers.Task, age time.Duration) {
 	c.Tries = max(c.Tries, t.Number)
 	s.launch(x, func(ctx context.Context) ([]byte, error) {
 		s.env.goroutines.Go(func() { s.checkWithEntity(ctx, x) })
+		s.vouchFor(x, t.SoleOn)
 		return nil, s.awaitMember(ctx, x)
 	})
+}
+
+// vouchFor finds out whether a try is all that earlier terms have left of its call, and lets its member
+// tell that to the next term. Otherwise a stop must wait a whole Timeout for tries that nobody knows.
+func (s *scheduler) vouchFor(x *try, soleOn workers.LinkID) {
+	if soleOn == (workers.LinkID{}) || !x.seat.rules.WasSole(soleOn, s.crew.termBefore()) {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.whereabouts[x.call.ID].lostUntil == 0 { // or else this term has lost one before the Hello
+		x.sole = true
+		x.seat.tell(workers.Vouch)
+	}
+}
+
+// termBefore returns 0 if the store does not tell soon. A term has the number of its first record.
+func (s *environment) termBefore(ctx context.Context, term uint64) uint64 {
+	ctx, cancel := context.WithTimeout(ctx, workers.HelloWait)
+	defer cancel()
+	rec, err := s.Ledger.Read(ctx, term-1)
+	if err != nil {
+		return 0
+	}
+	return rec.Term
+}
+
+// account follows the failure of such a sole try. It needs the lock.
+func (s *scheduler) account(c *calls.Call) {
+	if s.queue.Find(c.ID) != c {
+		return
+	}
+	known := s.whereabouts[c.ID]
+	known.accounted = true
+	s.whereabouts = setIn(s.whereabouts, c.ID, known)
+
+	// It may have been stopped before its member named the try.
+	if i := slices.Index(s.overlapping, c); i >= 0 && s.overlapLeft(c) == 0 {
+		s.overlapping = slices.Delete(s.overlapping, i, i+1)
+		s.abandoned = append(s.abandoned, c)
+	}
 }
 
 // dismiss cancels an attempt whose call has gone on without it. It keeps its slot until it returns.

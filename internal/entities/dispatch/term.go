@@ -54,7 +54,7 @@ func beginTerm(ctx context.Context, s *environment, rec *backend.Record) *term {
 	}
 	t.ctx, t.cancel = context.WithCancel(ctx)
 	if s.spreads() {
-		t.crew = newCrew(s, rec)
+		t.crew = newCrew(t.ctx, s, rec)
 	}
 	t.steer(rec)
 	t.mu.Lock()

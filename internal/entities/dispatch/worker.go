@@ -141,7 +141,9 @@ func (j *job) finish(ctx context.Context, result []byte, by pending.Reporter, er
 		final = false // the end of its context may be what has failed it
 	}
 	if err != nil && (!final || t.Overlaps) {
-		j.tell(workers.Word{Kind: workers.Failed, Failure: failure, Pause: pause, Final: final})
+		j.tell(workers.Word{
+			Kind: workers.Failed, Failure: failure, Pause: pause, Final: final, Reported: by.Reports > 0,
+		})
 		return
 	}
 

@@ -209,6 +209,16 @@ func (c *Crew) Due(now time.Duration) (all []Packet, more bool) {
 // Member returns the id of the seat's instance. It never changes.
 func (s *Seat) Member() string { return s.on.peer.Instance }
 
+// Link returns the id of the seat's link. It never changes.
+func (s *Seat) Link() LinkID { return s.on.id }
+
+// WasSole reports whether no earlier term can have left another attempt beside one that is taken over.
+// The term just before must have known that, and must not have lost the member since.
+func (s *Seat) WasSole(soleOn LinkID, termBefore uint64) bool {
+	hasStayed := s.on.since != 0 && s.on.since <= soleOn.Assignment
+	return hasStayed && soleOn.Term == termBefore
+}
+
 // Begin hands the member its task. It reports false if the member is gone.
 func (s *Seat) Begin(t Task, now time.Duration) bool {
 	if s.on.deaf {
@@ -220,7 +230,7 @@ func (s *Seat) Begin(t Task, now time.Duration) bool {
 	return true
 }
 
-// Tell says Cancel or Deliver, unless the attempt has had its last word.
+// Tell says Cancel, Deliver or Vouch, unless the attempt has had its last word.
 func (s *Seat) Tell(kind Kind) {
 	if s.on.seats[s.ticket] == s {
 		s.on.say(Word{Kind: kind, Ticket: s.ticket})

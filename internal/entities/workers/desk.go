@@ -69,6 +69,8 @@ func (d *Desk) Hear(from vnode.Member, p *Packet, now time.Duration) (do Effects
 			do.Cancel = append(do.Cancel, j)
 		case w.Kind == Deliver && j != nil:
 			j.release(&do)
+		case w.Kind == Vouch && j != nil:
+			j.Task.SoleOn = p.Link
 		}
 	}
 	return do

@@ -13,7 +13,7 @@ import (
 // Kind is the kind of a [Word]. The numbers are sent.
 type Kind uint8
 
-// The words of a crew, and from Running on those of a desk.
+// The words of a crew, and from Running to Stored those of a desk.
 const (
 	Ask     Kind = iota + 1 // opens a link
 	Begin                   // make this attempt
@@ -27,6 +27,8 @@ const (
 	Failed   // the call needs another attempt
 	Returned // the slot is free, and the member has an outcome for the entity
 	Stored   // that is durable
+
+	Vouch // of a crew again: this attempt is still the only one of its call; see [Task].SoleOn
 
 	Lost // is never sent: a crew says it in place of a member that has left the record
 )
@@ -42,6 +44,8 @@ type Word struct {
 	Pause   time.Duration  `cbor:"7,keyasint,omitempty"` // with Failed, if the error names one
 	Bytes   int            `cbor:"8,keyasint,omitempty"` // with Returned: of the result
 	Final   bool           `cbor:"9,keyasint,omitempty"` // with Failed; see [Task].Overlaps
+
+	Reported bool `cbor:"10,keyasint,omitempty"` // with Failed: it may have left a draft in its entity
 }
 
 // Ticket names an attempt, in all terms.
@@ -72,6 +76,9 @@ type Task struct {
 	// Overlaps says that a lost attempt of the call may still run, and that an undoing may follow a final
 	// error. So the member leaves such an error to the coordinator, which waits.
 	Overlaps bool `cbor:"15,keyasint,omitempty"`
+
+	// SoleOn is the last link whose crew knew that no other attempt of the call could run; zero if none did.
+	SoleOn LinkID `cbor:"16,keyasint,omitzero"`
 }
 
 // Request is what the function of a call gets.
