@@ -124,7 +124,7 @@ func Call[S any](
 // alone. A refusal of the first command fails the step. If its undoing is refused, that waits in its
 // receiver, and is tried again.
 //
-// If that command has steps, each retry starts them anew, so they must be safe to repeat.
+// If that command has steps, see [entity.Step] for those that a retry starts anew.
 func Tell[S any](name string, do, undo func(data S) entity.Event) Step[S] {
 	s := step{name: name, sort: tellSort, permanent: undo == nil}
 	s.tell = func(data any) entity.Event { return do(*data.(*S)) }
