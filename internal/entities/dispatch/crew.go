@@ -35,7 +35,18 @@ func newCrew(ctx context.Context, env *environment, rec *backend.Record) *crew {
 		env: env, mustered: make(chan struct{}), seats: map[*workers.Seat]*seat{},
 		rules:      workers.NewCrew(rec.Term, env.Version, rec.Assignment, env.clock()),
 		assignment: rec.Assignment.Version,
-		termBefore: sync.OnceValue(func() uint64 { return env.termBefore(ctx, rec.Term) }),
+		termBefore: readOnce(func() uint64 { return env.termBefore(ctx, rec.Term) }),
+	}
+}
+
+// readOnce is sync.OnceValue for a request to the store. The others wait on a channel: a wait for a
+// mutex would stop the virtual time of a test, and so the request.
+func readOnce(read func() uint64) func() uint64 {
+	turn, once := make(chan struct{}, 1), sync.OnceValue(read)
+	return func() uint64 {
+		turn <- struct{}{}
+		defer func() { <-turn }()
+		return once()
 	}
 }
 
