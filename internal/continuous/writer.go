@@ -54,6 +54,9 @@ type writer struct {
 func (w *writer) follow(ctx context.Context, rec *backend.Record) {
 	w.before = runBefore(ctx, w.ledger, rec)
 	corrected := w.runs.correctedBy(w.before)
+	if len(corrected) > 0 { // an empty lineage says that no backup was ever made
+		corrected = corrected.including(w.before)
+	}
 	if !slices.Equal(corrected, w.runs) {
 		w.runs = corrected
 		_ = corrected.write(ctx, w.store) // takeOver writes it too
