@@ -16,8 +16,8 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// lingerFor is the longest time that a closing member serves the inputs of others. Container runtimes often kill a process ten seconds
-// after they asked it to stop.
+// lingerFor is the longest time that a closing member serves the inputs of others. Container
+// runtimes often kill a process ten seconds after they asked it to stop.
 const lingerFor = 8 * time.Second
 
 // mostAfterLinger is the most time that is kept for the rest of a close. A member that waits for attempts
@@ -88,7 +88,9 @@ func (f *StaticShutdown) Heard(from vnode.Member, m wire.Inputs, worker Worker) 
 func (f *StaticShutdown) hasInputs(w *vnode.View) bool {
 	self := slices.Index(w.Assignment.Members, f.process.Self())
 	return slices.Contains(slices.Collect(maps.Values(w.Openers)), f.process.Sender()) ||
-		self >= 0 && slices.ContainsFunc(w.Assignment.Sources, func(s vnode.SourceOwner) bool { return s.Owner == self && s.Log != layout.Sent })
+		self >= 0 && slices.ContainsFunc(w.Assignment.Sources, func(s vnode.SourceOwner) bool {
+			return s.Owner == self && s.Log != layout.Sent
+		})
 }
 
 // Linger serves the other members until none has an open input, or one is gone. It leaves a quarter
@@ -111,7 +113,9 @@ func (f *StaticShutdown) Linger(ctx context.Context) (othersGoOn bool) {
 		f.peers.TellPeers(wire.Inputs{Closing: true})
 		wait.GoesOn(func() string { return "the inputs of " + strings.Join(f.awaited(), ", ") + " to close" })
 		round, end := context.WithTimeout(ctx, min(followerTick, f.lingerLeft(began)))
-		over = f.process.Await(round, func() bool { return len(f.awaited()) == 0 || f.broken() || f.elastic.misses.Load() }) == nil
+		over = f.process.Await(round, func() bool {
+			return len(f.awaited()) == 0 || f.broken() || f.elastic.misses.Load()
+		}) == nil
 		end()
 	}
 	return len(f.awaited()) > 0
@@ -148,7 +152,8 @@ func (f *StaticShutdown) broken() bool {
 	return false
 }
 
-// WhileWhole runs a step that waits for an epoch. If a member has closed, or does so meanwhile, it gives the step up without an error.
+// WhileWhole runs a step that waits for an epoch. If a member has closed, or does so meanwhile,
+// it gives the step up without an error.
 func (f *StaticShutdown) WhileWhole(ctx context.Context, step func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	broke := make(chan bool)
