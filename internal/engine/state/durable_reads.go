@@ -145,7 +145,7 @@ func (rs *Reads) patienceFor(v vnode.ID, sealed vnode.Epoch) time.Duration {
 // Rows reads durable rows of an entity, from whichever member owns it.
 func (rs *Reads) Rows(ctx context.Context, key string, r rows.Request, urgent bool) (rows.Batch, error) {
 	_, err := rs.types.hashKey(&key)
-	if err = cmp.Or(err, context.Cause(ctx), rs.process.Err()); err != nil {
+	if err := cmp.Or(err, context.Cause(ctx), rs.process.Err()); err != nil {
 		return rows.Batch{}, err
 	}
 	if level.Of(rs.newest.Load().Rec) < layout.Level9 {
