@@ -26,7 +26,10 @@ import (
 // Metrics lists each metric with its type and its labels, and each value of a label, since alerts select by these values.
 func Metrics(ctx context.Context) (surface.Facts, error) {
 	facts := surface.Facts{}
-	err := errors.Join(addMetricsOfCalls(ctx, facts), addMetricsOfInlets(ctx, facts), addMetricsOfBackups(ctx, facts))
+	err := errors.Join(
+		addMetricsOfCalls(ctx, facts, entity.CallLimits{}),
+		addMetricsOfCalls(ctx, facts, entity.CallLimits{PerMember: new(1)}),
+		addMetricsOfInlets(ctx, facts), addMetricsOfBackups(ctx, facts))
 	if err != nil {
 		return nil, err
 	}
@@ -79,11 +82,11 @@ type payOut struct{}
 func (payOut) Done(*entity.Turn, *Wallet, bool, error) {}
 
 // addMetricsOfCalls adds the metrics that only an app of entities with calls has.
-func addMetricsOfCalls(ctx context.Context, facts surface.Facts) (err error) {
+func addMetricsOfCalls(ctx context.Context, facts surface.Facts, limits entity.CallLimits) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	pay := func(context.Context, string, payOut) (bool, error) { return true, nil }
-	in, err := sheaf.Open(ctx, sheaf.Config{}, entity.NewApp[kinds]("wallets", entity.Calls(pay, entity.CallLimits{})))
+	in, err := sheaf.Open(ctx, sheaf.Config{}, entity.NewApp[kinds]("wallets", entity.Calls(pay, limits)))
 	if err != nil {
 		return err
 	}
