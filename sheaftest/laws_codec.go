@@ -42,14 +42,20 @@ func checkCodec[T any](what string, c sheaf.Codec[T], v *T) error {
 	if !same(*v, *back) {
 		return broken("a "+what+" that was encoded and decoded is the same", "%+v came back as %+v", *v, *back)
 	}
-	for range encodings {
+
+	// Bytes that vary would break the further laws too, by chance. So more tries precede such a verdict.
+	further, tries := checkBytes(what, c, v, b), encodings
+	if further != nil {
+		tries *= 16
+	}
+	for range tries {
 		for _, x := range []*T{v, back} {
 			if again, err := encode(what, c, x); err != nil || again != b {
 				return broken("equal "+what+"s have equal bytes", "%+v is encoded as %x, and then as %x (%v)", *x, b, again, err)
 			}
 		}
 	}
-	return checkBytes(what, c, v, b)
+	return further
 }
 
 // checkBytes checks that an encoder appends, and that a decoded value shares no memory with its bytes.
