@@ -211,7 +211,10 @@ func (f *follower) Receive(ctx actor.Context) {
 	case Look:
 		f.look(ctx)
 	case Doubt:
-		f.carry(ctx, f.rules.Doubt())
+		// A journal that has no room doubts as early as the start, which has just made its own search.
+		if f.rules != nil {
+			f.carry(ctx, f.rules.Doubt())
+		}
 	case PublishedRecord:
 		// This instance has just created the newest record, so a search that failed earlier no
 		// longer matters.
