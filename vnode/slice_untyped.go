@@ -46,3 +46,5 @@ func (s *untypedSlice[K, S]) MarkOf(hash uint64, key any) uint64 {
 }
 
 func (s *untypedSlice[K, S]) Marks() (noted, sealed uint64) { return uint64(s.noted), uint64(s.sealed) }
+
+func (s *untypedSlice[K, S]) ChainBytes() int { return bytesOf(s.chain) }

@@ -16,6 +16,8 @@ type Request struct {
 
 	// Haste is how long the owner waits for a commit before it asks for one; 0 if it never asks.
 	Haste time.Duration `cbor:",omitempty"`
+	// MayLoad says that a reader in the owner's process can take the sealed state from the store instead.
+	MayLoad bool `cbor:"-"`
 	// Within is how long another member waits for the answer.
 	Within time.Duration `cbor:",omitempty"`
 }

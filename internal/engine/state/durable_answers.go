@@ -19,11 +19,16 @@ type moment struct {
 	slice         access.Slice // tells the activation: the next one uses the same marks for other changes
 	mark          uint64       // of the entity's last change
 	noted, sealed uint64       // the marks of the slice, when it was last looked at
+	chainBytes    int
 }
+
+// smallVnode is the size up to which a local store gives a vnode for less than an epoch costs. So to poll
+// an entity of a source does not wear the disk.
+const smallVnode = 64 << 10
 
 func (rs *Reads) momentOf(s access.Slice, key string) moment {
 	hash, _ := rs.types.hashKey(&key) // the reader has checked the key
-	m := moment{slice: s, mark: s.MarkOf(hash, &key)}
+	m := moment{slice: s, mark: s.MarkOf(hash, &key), chainBytes: s.ChainBytes()}
 	m.noted, m.sealed = s.Marks()
 	return m
 }
@@ -99,10 +104,14 @@ func (rs *Reads) lookFor(ctx context.Context, q wire.Query, look func(access.Sli
 // awaitDurable returns once no crash can undo a moment.
 func (rs *Reads) awaitDurable(ctx context.Context, q wire.Query, at moment) error {
 	began, pauses := time.Now(), newAskAgain()
-	for at.mark > at.sealed {
+	for {
 		news, epoch := rs.process.NextNews(), rs.newest.SealedEpoch()
-		if w := rs.process.JournalWriter(); w != nil && at.mark <= at.noted && w.SyncedOf(ctx, q.Vnode) {
+		journal := rs.process.JournalWriter()
+		switch {
+		case journal != nil && at.mark <= at.noted && journal.SyncedOf(ctx, q.Vnode), at.mark <= at.sealed:
 			return nil
+		case q.Durable.MayLoad && at.chainBytes <= smallVnode:
+			return errChanged
 		}
 		if haste := q.Durable.Haste; haste != 0 && time.Since(began) >= haste {
 			rs.hurry(epoch)
@@ -127,7 +136,6 @@ func (rs *Reads) awaitDurable(ctx context.Context, q wire.Query, at moment) erro
 			return err
 		}
 	}
-	return nil
 }
 
 // hurry asks for the epoch after a sealed one. Of all who wait, the first one asks.

@@ -101,9 +101,9 @@ func (rs *Reads) GetDurable(ctx context.Context, key string, least vnode.Epoch, 
 
 	// Those who await a state are few, and end their wait with it, so with a journal each is in haste.
 	haste := rs.haste(urgent || rs.process.JournalWriter() != nil)
-	d, err := rs.readDurable(brief, key, rows.Request{Haste: haste})
+	d, err := rs.readDurable(brief, key, rows.Request{Haste: haste, MayLoad: urgent && rs.exclusive})
 	if err != nil {
-		if patience >= urgentPatience && ctx.Err() == nil {
+		if patience >= urgentPatience && brief.Err() != nil && ctx.Err() == nil {
 			rs.stalled.Store(uint64(epoch) + 1)
 		}
 		return false
