@@ -95,7 +95,7 @@ type typedApp interface {
 	// migrateBy sets a Migrate that takes steps.
 	migrateBy(chain upgrade.Chain)
 
-	newCallRunner() callRunner
+	newCallRunner() inside.CallRunner
 	// eachCopy gives found the entities that hold copies, with a description. It does not scan another app.
 	eachCopy(ctx context.Context, scan func(context.Context, any) error, found func(key any, what string)) error
 	// adapt returns the app for the engine, with its final outputs and settings.

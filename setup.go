@@ -21,8 +21,8 @@ import (
 // that a package which only declares one does not compile them.
 type setup[K Key, E, S any] struct {
 	App[K, E, S]
-	callRunner inside.CallRunner[*Instance[K, E, S]] // nil unless the app is one of entities
-	entities   deploy.Judge                          // zero unless those are converted
+	callRunner inside.CallRunner // nil unless the app is one of entities
+	entities   deploy.Judge      // zero unless those are converted
 
 	// opened keeps the program's instance reachable while its engine runs, which holds this setup.
 	// Otherwise a weak pointer or a cleanup would take a running instance for one that is gone.
@@ -176,7 +176,7 @@ func (a *setup[K, E, S]) migrateBy(chain upgrade.Chain) {
 	}
 }
 
-func (a *setup[K, E, S]) newCallRunner() callRunner {
+func (a *setup[K, E, S]) newCallRunner() inside.CallRunner {
 	a.callRunner = a.extension().CallRunner()
 	return a.callRunner
 }

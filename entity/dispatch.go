@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/entities/calls"
 	"github.com/sheaf-go/sheaf/internal/entities/dispatch"
@@ -19,17 +18,9 @@ import (
 // dispatcher is a [dispatch.Dispatcher]. The interface keeps a program's packages from compiling the
 // generic types that it is made of.
 type dispatcher interface {
-	untypedRunner
+	inside.CallRunner
 	Run(dispatch.Host)
 	Take(context.Context, []sheaf.Message[notice]) error
-}
-
-// untypedRunner has the methods that a [callRunner] takes over. Each is compiled again for each app.
-type untypedRunner interface {
-	OperatorAPI() inside.OperatorAPI
-	Describe(*api.Status)
-	Stop(context.Context)
-	Wait(context.Context) error
 }
 
 func (l *listing) newDispatcher(states codec.Shaped) dispatcher {
@@ -63,13 +54,10 @@ func (x *listed) dispatched() dispatch.Type {
 	}
 }
 
-// callRunner is the dispatcher of an instance with the kinds U.
-type callRunner[U any] struct{ untypedRunner }
-
-// Start implements [inside.CallRunner].
-func (c *callRunner[U]) Start(in *Instance[U]) {
+// startCalls runs the dispatcher of an instance.
+func startCalls[U any](runner inside.CallRunner, in *Instance[U]) {
 	parts := inside.PartsOf[State[U]](in)
-	c.untypedRunner.(dispatcher).Run(dispatch.Host{
+	runner.(dispatcher).Run(dispatch.Host{
 		Services: parts.Services,
 		Instance: in,
 		Self:     in.Status().Member,
