@@ -126,8 +126,9 @@ func (l lineage) joinedBy(self uuid.UUID, continued *lifecycle.Point) lineage {
 
 // has reports whether the history of a store has a point.
 func (l lineage) has(p *lifecycle.Point, store backend.Identity) bool {
-	if i := slices.IndexFunc(l, func(r run) bool { return r.ID == p.Run }); i >= 0 {
-		return l[i].Through == 0 || p.Last <= l[i].Through
+	i := slices.IndexFunc(l, func(r run) bool { return r.ID == p.Run })
+	if i >= 0 && (l[i].Through == 0 || p.Last <= l[i].Through) {
+		return true
 	}
 	// A restored store has no lineage at first, but names the record that it was made of. It must be
 	// that very record: a higher number may be that of an old copy, which was then rolled back.
