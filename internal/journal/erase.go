@@ -61,6 +61,9 @@ func RemoveEnded(ctx context.Context, d Disk, objects backend.Objects) error {
 	if !hasFiles(d) {
 		return nil
 	}
+	if d.Held() { // the next record may name these files
+		return errors.New("the journal is being replaced")
+	}
 	if err := d.Remove(); hasFiles(d) { // it also fails for files that were gone before
 		return cmp.Or(err, fs.ErrExist)
 	}

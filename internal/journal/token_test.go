@@ -73,3 +73,13 @@ func TestFilesThatAStartWouldNotFindAreNoticed(t *testing.T) {
 		})
 	}
 }
+
+// A writer makes its files before their record, so erasing may find them without one.
+func TestFilesOfARunningWriterAreNoLeftovers(t *testing.T) {
+	w := newWriter(t, journal.Beside(t.TempDir()))
+	w.mustOpen()
+	if journal.RemoveEnded(t.Context(), w.disk, nil) == nil {
+		t.Error("erasing is told that no files are left")
+	}
+	must(t, w.files.CheckPlace(w.disk))
+}

@@ -43,6 +43,8 @@ type Writer struct {
 	seen  uint64        // the newest frame at the last look of Keep
 	token Token         // nil if there is none; within the term, only Keep uses this field
 
+	lastID uint64 // of the newest journal that this writer has used; as with token
+
 	mu         sync.Mutex // guards the fields below
 	rec        *backend.Record
 	self       vnode.Member // this process, once it has tried to begin its term

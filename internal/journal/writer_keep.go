@@ -184,6 +184,9 @@ func (w *Writer) beginAgain(ctx context.Context) (_ *Files, err error) {
 	// As at a start, the ledger is read after the token is taken. Since the end of the old journal,
 	// another process may have begun its own, whose files must stay.
 	rec, err := w.cfg.Ledger.Newest(ctx, w.record())
+	if err == nil && w.inTerm(rec) == nil {
+		rec, err = w.settle(ctx, rec)
+	}
 	if err == nil && (w.inTerm(rec) != nil || IDOf(rec) != 0) {
 		err = errDeposed
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
 	"time"
 
@@ -76,6 +77,11 @@ func (w *Writer) open(ctx context.Context) (err error) {
 	if err := w.findNewest(ctx); err != nil {
 		return err
 	}
+	settled, err := w.settle(ctx, w.rec)
+	if err != nil {
+		return fmt.Errorf("open the journal: %w", err)
+	}
+	w.rec = settled
 	if IDOf(w.rec) != 0 {
 		return w.resume(ctx)
 	}
@@ -128,8 +134,33 @@ func (w *Writer) resume(ctx context.Context) error {
 	return nil
 }
 
-// begin makes a new journal, and returns the record that names it. The record known was the newest
-// after the token was taken, and names none. An error of allows keeps a record from being succeeded.
+// settle returns a record that decides whether the files in place count. The one known was the newest
+// after the token was taken.
+//
+// Files that it does not name may be those of a writer that has checked its token, and whose record is
+// still on its way. If they were removed, that record would name a journal that is missing. So a record
+// that changes nothing takes its number first.
+func (w *Writer) settle(ctx context.Context, known *backend.Record) (*backend.Record, error) {
+	if IDOf(known) != 0 || !w.findsOthersFiles() {
+		return known, nil
+	}
+	return w.cfg.Ledger.Amend(ctx, w.cfg.Author, known, func(_, _ *backend.Record) error {
+		return w.token.Check()
+	})
+}
+
+// findsOthersFiles reports whether the disk has a journal that is not the last one of this writer.
+func (w *Writer) findsOthersFiles() bool {
+	f, err := w.cfg.Disk.Open(fileNames()[0], false)
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	defer f.Close() //nolint:errcheck // nothing was written
+	return w.lastID == 0 || lacks(f, header(w.lastID), 0)
+}
+
+// begin makes a new journal, and returns the record that names it. The record known comes from settle,
+// and names none. An error of allows keeps a record from being succeeded.
 func (w *Writer) begin(
 	ctx context.Context, known *backend.Record, allows func(newest *backend.Record) error,
 ) (*Files, *backend.Record, error) {
@@ -167,6 +198,7 @@ func (w *Writer) begin(
 // use makes files the writer's.
 func (w *Writer) use(files *Files) {
 	w.files = files
+	w.lastID = files.id
 	w.size.Store(files.Size())
 }
 
@@ -245,7 +277,7 @@ func (w *Writer) Close(ctx context.Context, end bool) error {
 	switch {
 	case errors.Is(err, errDeposed): // the journal is the successor's
 		err = nil
-	case err == nil && w.token != nil:
+	case err == nil && w.token != nil && !w.findsOthersFiles():
 		_ = w.token.Remove() // without the id, the files mean nothing
 	}
 	return errors.Join(err, w.closeToken())

@@ -2,13 +2,18 @@ package journal_test
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"testing"
 	"testing/synctest"
 
+	"github.com/google/uuid"
+
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/internal/journal/notes"
+	"github.com/sheaf-go/sheaf/internal/testkit/disktest"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -56,4 +61,39 @@ func TestFullJournalTakesNotesAgainAfterAnEpoch(t *testing.T) {
 			t.Errorf("after an epoch, the journal has %d bytes for the vnodes %v", s.Size(), s.Pending())
 		}
 	})
+}
+
+// A start is suspended in the record that names its new files. A second start finds these without a
+// record, and fails to make its own. The store must open afterwards.
+func TestLateRecordNamesNoMissingJournal(t *testing.T) {
+	store := valueOf(backend.InProcess().Open(t.Context()))(t)
+	defer store.Close()
+	faults, disk := backendtest.NewFaults(store.Objects(), 1), disktest.NewJournal(1)
+	prepare := func(d journal.Disk) (start func() error) {
+		id := backend.Identity{App: "test", Capacity: 1, KeyCodec: "k", StateCodec: "s"}
+		ledger, rec, err := backend.OpenLedger(t.Context(), faults, id)
+		must(t, err)
+		author := vnode.Member{Instance: "test", Incarnation: uuid.New()}
+		cfg := journal.Config{Disk: d, Ledger: ledger, Author: author, Mode: journal.Mode{Follows: true}}
+		return func() error {
+			w, _, err := journal.OpenWriter(t.Context(), cfg, rec)
+			return errors.Join(err, w.Close(t.Context(), false))
+		}
+	}
+	failing := disk.Mount(nil)
+	failing.FailSync()
+	first, second := prepare(disk.Mount(nil)), prepare(failing)
+
+	suspended := faults.Add(backendtest.Rule{Op: backendtest.Create, Key: "ledger/0*", Hold: true, Times: 1})
+	ended := make(chan error)
+	go func() { ended <- first() }()
+	<-suspended.Arrived()
+	if second() == nil {
+		t.Error("the second start has made its files")
+	}
+	suspended.Release()
+	if err := <-ended; !errors.As(err, new(*backend.LockedError)) {
+		t.Errorf("the first start: got %v, want the store in use", err)
+	}
+	must(t, prepare(disk.Mount(nil))())
 }
