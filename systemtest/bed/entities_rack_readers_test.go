@@ -21,6 +21,7 @@ type racks struct {
 	turns     map[string]int // that the log gives each rack
 	followers int            // of each process
 	asks      atomic.Int32   // that callers still make
+	tears     atomic.Bool    // see letTear
 	seen      atomic.Pointer[sightings]
 }
 
@@ -233,25 +234,38 @@ func (r *pipeline) awaitRacks() {
 	if r.racks == nil {
 		return
 	}
-	r.awaitNoError("the racks have their rows", func() error {
+	r.awaitAtAClerk("the racks have their rows", (*clerk).compareRacks)
+	if r.runRackTrials() {
+		r.awaitAtAClerk("the racks have kept their rows", (*clerk).compareRacks)
+	}
+}
+
+// awaitAtAClerk repeats a check on any member until it passes.
+func (r *pipeline) awaitAtAClerk(what string, check func(*clerk, context.Context) error) {
+	r.awaitNoError(what, func() error {
 		members := r.shop.opened()
 		if len(members) == 0 {
 			return errors.New("no member runs")
 		}
-		ctx, cancel := context.WithTimeout(r.over, 20*time.Second)
+		ctx, cancel := context.WithTimeout(r.over, time.Minute)
 		defer cancel()
-		c := oneOf(r.chance, members...).program.(*clerk)
-		for _, id := range []string{keptRack, trimmedRack, mortalRack, askedRack} {
-			if err := c.compareRack(ctx, id); err != nil {
-				return err
-			}
-		}
-		n, err := c.reader.strayPages(ctx)
-		if err == nil && n != 0 {
-			r.failf("%d pages belong to no collection", n)
-		}
-		return err
+		return check(oneOf(r.chance, members...).program.(*clerk), ctx)
 	})
+}
+
+func (c *clerk) compareRacks(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	defer cancel()
+	for _, id := range []string{keptRack, trimmedRack, mortalRack, askedRack} {
+		if err := c.compareRack(ctx, id); err != nil {
+			return err
+		}
+	}
+	n, err := c.reader.strayPages(ctx)
+	if err == nil && n != 0 {
+		c.failf("%d pages belong to no collection", n)
+	}
+	return err
 }
 
 func (c *clerk) compareRack(ctx context.Context, id string) error {

@@ -77,6 +77,9 @@ func newShopApp[U any](c *clerk, parts []entity.Part, outputs []sheaf.Outlet) sh
 	app.Outputs = outputs
 	app.Errors = []error{errRefused}
 	inside.ExtensionOf[*entity.Instance[U], string, entity.Event, entity.State[U]](&app).Hooks.RoomForRows = roomForRows
+	if c.r.racks != nil {
+		letTear(&app, c.r.racks)
+	}
 	if outputs != nil {
 		app.RejectTo = refusals
 	}

@@ -43,7 +43,7 @@ type fact struct {
 func (f fact) keys() []string {
 	switch {
 	case f.Hops > 0:
-		return []string{fmt.Sprint(relays.name, "/", mix(f.ID, uint64(f.Hops))%3)}
+		return []string{fmt.Sprint(relays.name, "/", mix(f.ID, uint64(f.Hops))%3, "#1")}
 	case f.Also != "" && f.Also != f.Key:
 		return []string{f.Key, f.Also}
 	}
@@ -95,7 +95,11 @@ func (r *pipeline) kindOf(key string) *kind {
 // keyFor returns the key that a number stands for, among those of the kinds that fit.
 func (r *pipeline) keyFor(n uint64, fits func(*kind) bool) string {
 	all := slices.DeleteFunc(slices.Clone(r.kinds), func(k *kind) bool { return k.apart || !fits(k) })
-	return fmt.Sprint(all[n%uint64(len(all))].name, "/", n>>32%keysPerKind)
+	key := fmt.Sprint(all[n%uint64(len(all))].name, "/", n>>32%keysPerKind)
+	if key[0] == '#' {
+		key += "#1" // in an app of entities, this would be a page of a collection
+	}
+	return key
 }
 
 func (r *pipeline) drawKey() string {

@@ -13,7 +13,7 @@ var sends = feature{"sends", func(r *pipeline) {
 }}
 
 var relays = kind{
-	name: "relay", apart: true,
+	name: "#relay", apart: true,
 	update: func(t turn, s *holding, f fact) error {
 		if t.add(s, f); t.try.Drew != 0 {
 			rows.Emit(t.Turn, row{Key: t.key(), What: relayed, Try: t.try})

@@ -17,6 +17,9 @@ func TestRowsAreRight(t *testing.T) {
 	for _, way := range mishandlings {
 		wanted = append(wanted, "rows undone by "+way)
 	}
+	for _, trial := range rackTrials {
+		wanted = append(wanted, trial.name)
+	}
 	for _, name := range wanted {
 		if total.all[name] == 0 {
 			t.Errorf("no schedule had: %s", name)
