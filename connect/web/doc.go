@@ -34,7 +34,7 @@
 // more without one of this package's codes, assume that the event may have been applied.
 //
 // A client sees the text of an error only if that is a [sheaf.Refusal], an error of Config.Decode, or one
-// of [Refuse]. Any other goes to Config.Logger, and the response has the id of that line. If a panic, a
+// of [Deny]. Any other goes to Config.Logger, and the response has the id of that line. If a panic, a
 // failed call, a cycle or a time-out has ended a command, the code is fault: its turn was undone, but its
 // steps stay. [Config.WriteError] does the same for your own handlers.
 //

@@ -17,12 +17,12 @@ import (
 )
 
 // This file decides what a client learns of an error, for all routes and for the program's own handlers.
-// A response has the text of an error only if that is a [sheaf.Refusal], or one of [Refuse]. Any other
+// A response has the text of an error only if that is a [sheaf.Refusal], or one of [Deny]. Any other
 // error goes to the log, and the client gets the id of that line.
 
 // WriteError responds to an error of your own handler, as the handlers of this package do:
 //
-//   - The error of [Refuse] gets its status, and a [sheaf.Refusal] gets 422 or that of c.Status. The client
+//   - The error of [Deny] gets its status, and a [sheaf.Refusal] gets 422 or that of c.Status. The client
 //     sees their texts.
 //   - [entity.ErrNotFound] gets 404.
 //   - A time-out, a shutdown and an unknown outcome get 503, and any other error gets 500. The client sees
@@ -33,9 +33,9 @@ func (c Config[E]) WriteError(w http.ResponseWriter, r *http.Request, err error)
 	policy{c.Status, c.Logger}.writeError(w, r, err)
 }
 
-// Refuse returns the error with which the hook of [Guard] turns a request away, such as 401 or 403. The
+// Deny returns the error with which the hook of [Guard] turns a request away, such as 401 or 403. The
 // client gets the status, the code denied, and the text. A status outside 400 to 599 means 403.
-func Refuse(status int, text string) error {
+func Deny(status int, text string) error {
 	if status < 400 || status > 599 {
 		status = http.StatusForbidden
 	}

@@ -15,7 +15,7 @@ import (
 // Guard returns a route that first passes each request to a hook, which authenticates it. The route is one
 // of this package, or a handler of your own that reads. The hook can do three things:
 //
-//   - Refuse the request, with the error of [Refuse]. Other errors are treated as by [Config.WriteError].
+//   - Deny the request, with the error of [Deny]. Other errors are treated as by [Config.WriteError].
 //   - Change the id, which is the wildcard {id} of the path, as to a tenant's "acme/17". Your own handler
 //     gets the new id from PathValue, and all else as the client has sent it. So the request fails if
 //     the hook changes the id, and the pattern has only wildcards of other names.

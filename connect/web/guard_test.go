@@ -46,7 +46,7 @@ func TestHookTurnsNoCheckOff(t *testing.T) {
 		// Hooks run from the outside in, for each line, and before any line is applied.
 		noGold := func(_ *http.Request, id *string, c *buy) (string, error) {
 			if c.Item == "gold" {
-				return "", web.Refuse(0, "no gold in "+*id)
+				return "", web.Deny(0, "no gold in "+*id)
 			}
 			return "", nil
 		}

@@ -193,7 +193,7 @@ func sessionOf(r *http.Request) (_ session, known bool) {
 func buying(r *http.Request, id *string, c *buy) (user string, err error) {
 	s, known := sessionOf(r)
 	if !known {
-		return "", web.Refuse(http.StatusUnauthorized, "sign in first")
+		return "", web.Deny(http.StatusUnauthorized, "sign in first")
 	}
 	*id = s.Tenant + "/" + *id // no tenant's name has a slash
 	c.User = s.User

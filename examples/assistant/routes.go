@@ -45,7 +45,7 @@ func servePage(w http.ResponseWriter, r *http.Request) {
 func own(r *http.Request, id *string, _ any) (user string, _ error) {
 	secret, err := r.Cookie(cookie)
 	if err != nil {
-		return "", web.Refuse(http.StatusUnauthorized, "allow cookies, and load the page again")
+		return "", web.Deny(http.StatusUnauthorized, "allow cookies, and load the page again")
 	}
 	user = fmt.Sprintf("%.16x", sha256.Sum256([]byte(secret.Value))) // ids show in logs
 	if *id == "" {

@@ -59,7 +59,7 @@ func history(r *http.Request, in *entity.Instance[kinds]) (historyPage, error) {
 	if before := r.FormValue("before"); before != "" {
 		n, err := strconv.ParseInt(before, 10, 64)
 		if err != nil {
-			return page, web.Refuse(http.StatusBadRequest, "before must be the number of a message")
+			return page, web.Deny(http.StatusBadRequest, "before must be the number of a message")
 		}
 		span.Before = new(entity.Seq(n))
 	}
