@@ -108,23 +108,23 @@ func TestViewSaysWhileItLacksReplies(t *testing.T) {
 		flush(t, in)
 		before := openFarView(m, m.cfg.State)
 		answerTwice(t, in)
-		if lacks := before.Status().Lacks; lacks != nil {
+		if lacks := before.Status().JournalErr; lacks != nil {
 			t.Errorf("while the program runs: %v", lacks)
 		}
 		m.losePower(in)
 
 		after := openFarView(m, backend.Local(m.cfg.State.Path))
-		wantError(t, "a view that opens after the crash", after.Status().Lacks, backend.ErrJournal)
+		wantError(t, "a view that opens after the crash", after.Status().JournalErr, backend.ErrJournal)
 		quiet(4 * time.Second)
-		wantError(t, "a view that was open", before.Status().Lacks, backend.ErrJournal)
+		wantError(t, "a view that was open", before.Status().JournalErr, backend.ErrJournal)
 
 		in = m.start(answering())
 		flush(t, in)
 		m.losePower(in) // this time its journal has nothing new
 		quiet(4 * time.Second)
 		for _, v := range []*view.View[string, int64]{before, after} {
-			if tally, _ := v.Get("a"); tally != 2 || v.Status().Lacks != nil {
-				t.Errorf("after the replies were committed: got %d, %v", tally, v.Status().Lacks)
+			if tally, _ := v.Get("a"); tally != 2 || v.Status().JournalErr != nil {
+				t.Errorf("after the replies were committed: got %d, %v", tally, v.Status().JournalErr)
 			}
 		}
 	})

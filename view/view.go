@@ -80,7 +80,7 @@ type View[K sheaf.Key, S any] struct {
 //
 // After a crash of the app, its journal may hold replies that no epoch has. With [backend.Disk] the error is
 // then [backend.ErrJournal], until the app has started again. With [backend.Local] the view opens without
-// them, and says so in [Status].Lacks.
+// them, and says so in [Status].JournalErr.
 //
 // A view of a directory holds a shared lock on it. That tells an app on [backend.Disk] to commit each
 // reply within about 50 ms, and not only once a second.
@@ -204,10 +204,10 @@ type Status struct {
 	// with one such key and their number. The view follows the app nevertheless. In a member, this
 	// is also a problem of the instance, of the kind panic.
 	LeftOut error
-	// Lacks is set while a view from [Open] lacks changes that the app has acknowledged, since they are
-	// only in its write-ahead log: the app has crashed, or cannot commit. It says what to do. When it
-	// begins, the view also writes a warning to the default logger of log/slog.
-	Lacks error
+	// JournalErr is set while a view from [Open] lacks changes that the app has acknowledged, since they
+	// are only in its write-ahead log (the journal): the app has crashed, or cannot commit. It says what
+	// to do. When it begins, the view also writes a warning to the default logger of log/slog.
+	JournalErr error
 }
 
 // Status says at which epoch the view is, and how old that is.
@@ -219,7 +219,7 @@ func (v *View[K, S]) Status() Status {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	st.Lacks = v.lacks
+	st.JournalErr = v.lacks
 	if st.Err = v.err; v.life.Err() != nil {
 		st.Err = context.Cause(v.life)
 	}
