@@ -19,6 +19,7 @@ import (
 type FinalizeError = api.FinalizeError
 
 // ErrLevel says that a feature cannot be used before [Instance.Finalize].
+// [api.ErrLevel] lists the features of each level.
 var ErrLevel = api.ErrLevel
 
 // Finalize ends an upgrade of Sheaf: it raises the store to the level of this release, as the

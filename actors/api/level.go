@@ -24,7 +24,23 @@ type LevelStatus struct {
 // ErrLevel says that a feature cannot be used until the upgrade of Sheaf is finalized.
 //
 // Some features stay off instead. The status and the dashboard name those that the program has
-// needed, and the metric sheaf_level_waiting_features counts them. Below level 8:
+// needed, and the metric sheaf_level_waiting_features counts them. Below level 9:
+//
+//   - A turn that adds a row to a collection fails, and so does an import of rows.
+//   - A caller whose command uses Turn.Abort, Turn.Until, entity.Continue, Step.Within or
+//     entity.First gets ErrLevel. Any other such command waits in its entity.
+//   - entity.Report fails, and its call gets another attempt.
+//   - The commands sheaf abort-pending and sheaf accept-pending are refused.
+//   - A command is stuck if it reaches a limit of its steps, or if a step follows a Send to its receiver.
+//   - A command without a caller does not run again after entity.ErrBusy, and a saga's retry repeats
+//     all steps of its command.
+//   - The queue behind a command that waits stays in the entity's state, so inputs wait at 1,000
+//     commands. With App.FollowSources, timers do not wait for the events in that queue.
+//   - A rejection after a wait has no origin, and a late Turn.Cancel causes no status warning.
+//   - backend.Disk commits as often as it does beside a view. Damage to entries of the write-ahead log
+//     may stop a start, although an epoch has committed them.
+//
+// Below level 8, also:
 //
 //   - A caller whose command starts a step gets ErrLevel. Any other such command waits in its entity.
 //   - A saga that sleeps or skips a step, or whose child does, fails to start with ErrLevel. Sagas
