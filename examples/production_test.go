@@ -6,12 +6,17 @@ import (
 	"bufio"
 	"io"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
 )
 
 func TestProductionServiceKeepsItsVotes(t *testing.T) {
@@ -33,6 +38,17 @@ func TestProductionServiceKeepsItsVotes(t *testing.T) {
 	}
 	voteAndStop(t, command("-first-start"), "1", `serving`)
 	voteAndStop(t, command("-backup-every", "100ms"), "2", `backed up`)
+
+	// The disk is lost, and the continuous backup has both votes.
+	state := backend.Disk(filepath.Join(dir, "votes.state"))
+	if err := os.RemoveAll(state.Path); err != nil {
+		t.Fatal(err)
+	}
+	backups := backend.Local(filepath.Join(dir, "votes.continuous"))
+	if _, err := sheaf.RestoreAt(t.Context(), backups, state, time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	voteAndStop(t, command(), "3", `serving`)
 }
 
 // voteAndStop starts the service, votes, waits until the log has a text, and sends SIGTERM.

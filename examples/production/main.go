@@ -44,8 +44,8 @@ func run() error {
 	firstStart := flag.Bool("first-start", false, "create the store if there is none")
 	apiAddress := flag.String("api", "127.0.0.1:8080", "address for callers")
 	opsAddress := flag.String("ops", "127.0.0.1:8081", "internal address for probes and metrics")
-	backupDir := flag.String("backups", "votes.backups", "folder for backups, on another disk")
-	backupEvery := flag.Duration("backup-every", time.Hour, "time between backups")
+	backupDir := flag.String("backups", "votes.backups", "folder for periodic backups, on another disk")
+	backupEvery := flag.Duration("backup-every", time.Hour, "time between periodic backups")
 	flag.Parse()
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -75,7 +75,12 @@ func run() error {
 		return errors.Join(err, within(15*time.Second, in.Close))
 	}
 	go func() { _ = ops.Serve(opsListener) }() // if it fails, so does the liveness probe
-	go backUp(ctx, state, backend.Local(*backupDir), *backupEvery)
+
+	// With the continuous backup of votes.toml, a service needs no code for backups. Periodic ones are
+	// for a store in a bucket, which cannot have that setting, or to keep backups for over a week.
+	if state.Backup == "" || isGiven("backups") || isGiven("backup-every") {
+		go backUp(ctx, state, backend.Local(*backupDir), *backupEvery)
+	}
 
 	go func() {
 		<-in.Done() // for example, another process has taken the store over
@@ -100,6 +105,12 @@ func within(limit time.Duration, step func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	return step(ctx)
+}
+
+// isGiven says whether the command line has a flag.
+func isGiven(name string) (given bool) {
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == name })
+	return given
 }
 
 // backUp may be interrupted at any moment: the earlier backups stay whole.
