@@ -50,6 +50,13 @@ type Schedule struct {
 //
 // Sent commands, timers and sagas do not prolong a run. Runs that catch up after an outage also
 // wait for each other, unless the rule is [Allow].
+//
+// Suppose that the 01:00 run of an hourly schedule lasts until 03:20:
+//
+//	Rule      Next run       Starts at
+//	QueueOne  the 03:00 run  03:20
+//	Skip      the 04:00 run  04:00
+//	Allow     the 02:00 run  02:00
 type Overlap int
 
 // The rules for runs that overlap.

@@ -145,7 +145,7 @@ func TestEpochsWaitForTheSourceOfANote(t *testing.T) {
 	})
 }
 
-// This follows the last paragraph of docs/operate/deploys.md.
+// This follows the last paragraph of the comment of App.Reversible.
 func TestReleaseThatIsTakenBackRunsOnceMoreForItsSource(t *testing.T) {
 	t.Parallel()
 	onMachine(t, 1, func(t *testing.T, m *machine) {

@@ -44,6 +44,11 @@
 //     present.
 //   - To match a pattern of events, write a state machine.
 //
+// For several sizes or groupings in one app, give each its own key with App.KeysOf, such as
+// "hour/home" and "week/home". In Update and Wake, choose the [Aggregate] by the key, as
+// TestHoursAndWeeksInOneApp in examples/faq does. To build daily windows from hourly windows, feed a
+// second app. Do not send the hourly results to a key of the same app, where they may arrive late.
+//
 // For the top ten users of a window, count with the user as the key, and let Close emit the user,
 // the count and the window's start to a second app. There, give all events one key, take the
 // window's start as the event time, use the same tumbling windows, and let Add keep the ten highest

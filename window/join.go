@@ -23,6 +23,14 @@ import (
 // state, and emit a correction for each at every change. That suits some thousands of orders,
 // because Sheaf writes the whole state. With more, write both to a database, and join them in your
 // queries.
+//
+// If orders must wait for their customer, send both inputs to one app, with the customer as the
+// key. Keep early orders in the state, and emit them when the customer arrives. Set a timer to
+// limit the wait.
+//
+// In that way, as through a view, an order gets the customer's newest address. To give it the
+// address as of the order's own time, for example in a backfill, use one app with event time, set
+// MinSources to 2, and run the events in an [InOrder].
 type Join[K sheaf.Key, L, R any] struct {
 	Within time.Duration
 	// Grace keeps events for longer, see [Aggregate]. An event that is older than the app's time by more is rejected with [ErrLate].

@@ -78,6 +78,9 @@ type Status struct {
 
 // StandbyStatus describes the copies of the vnodes that this member would inherit. It is zero without the
 // setting cluster.standby, except while another member seems lost.
+//
+// A member loads copies only while its live heap is below 70 % of GOMEMLIMIT, and drops them from
+// 85 % on. A status warning says how many it lacks, and a failover reads those from the store.
 type StandbyStatus struct {
 	Vnodes int           // gauge: vnodes that it should have a copy of
 	Loaded int           // gauge: those of which it has one

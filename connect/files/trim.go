@@ -25,6 +25,12 @@ type trimmed struct {
 // begins, so it must serve no other source. Readers may run meanwhile, but only one process may
 // trim at a time. After a crash, the next call deletes the rest. If the store is later rolled back
 // to a position among the deleted rows, the source fails with a [*sheaf.TrimmedError].
+//
+// To trim a folder:
+//  1. Find your source in the committed offsets, Instance.Cuts.
+//  2. Pass that entry's At to Source.Trim. If the position is in 3.csv, Trim deletes 1.csv and
+//     2.csv.
+//  3. Keep the hidden file .sheaf-trimmed, which records where the log now begins.
 func (s *Source[E]) Trim(ctx context.Context, sealed uint64) error {
 	s.trimming.Lock()
 	defer s.trimming.Unlock()

@@ -15,6 +15,9 @@ import (
 // After a restart, [Topics.Feed] returns the error, and attaches nothing. If the topic still has
 // its records at their old offsets, use [Config].AcceptIDs. There is no error if a topic merely
 // gets its first id in an upgrade of Kafka, or loses its id in a downgrade.
+//
+// If the topic is really new, start the program without it, forget its partitions, and add it again
+// without a [Start]. If it has records that the app has read before, they are applied twice.
 var ErrRecreated = errors.New("the topic was deleted and created again, or this is another Kafka cluster: " +
 	"to read it as a new topic, run the program without it, forget its sources (sheaf forget-source), and add it again without Config.Start; " +
 	"any record in it that was read before then counts twice")

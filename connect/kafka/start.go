@@ -31,6 +31,13 @@ import (
 // Do not combine Start with a source that you wrap in your own type. Such a source evaluates Start
 // in every run. The offset is part of the name of its log, so Attach returns a *sheaf.LogError once
 // the offset differs. The first [Topics.Feed] fails if finding the offsets takes over ten seconds.
+//
+// You can use Start to skip a backlog and keep the state. The app never gets the skipped records.
+// If you move the offsets back instead, it applies records a second time.
+//
+//  1. Restart all members without reading the topic.
+//  2. Forget every partition of the topic, as in sheaf forget-source --source orders/3.
+//  3. Set Start, and restart the members with the topic.
 type Start struct {
 	kind  startKind
 	time  time.Time

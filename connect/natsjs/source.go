@@ -21,6 +21,9 @@ type Config struct {
 	// Stream is the name of a stream with the retention Limits. It must exist.
 	Stream string
 	// Subjects are the subjects to read, perhaps with wildcards. Default: all. They are part of the name of the log.
+	//
+	// If you change Subjects later, Attach returns a *sheaf.LogError. To keep your position, set
+	// Config.Log to the former name of the log, which the error quotes.
 	Subjects []string
 	// SkipDeleted lets the source continue at the oldest message if the server has deleted messages
 	// that were not read. By default it stops with a [*sheaf.TrimmedError], even if these had other

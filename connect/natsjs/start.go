@@ -46,6 +46,12 @@ func StartAtTime(t time.Time) Start { return Start{kind: atTime, time: t} }
 
 // StartAtConsumer begins at the first message that a durable consumer of the stream has not acknowledged. Stop its clients first. Later
 // messages that they acknowledged out of order are read too. The consumer is not changed, and only the first run needs it.
+//
+// To replace a running consumer:
+//
+//  1. Let its clients finish and acknowledge their messages, and stop them.
+//  2. Start the app with StartAtConsumer, and with the consumer's filter as Subjects.
+//  3. Delete the consumer once the source appears in the committed offsets, Instance.Cuts.
 func StartAtConsumer(name string) Start { return Start{kind: atConsumer, consumer: name} }
 
 func (s Start) validate() error {

@@ -3,6 +3,16 @@
 //
 // That list has only the addresses of actor systems. So each instance of Sheaf has a named actor in its system, which the others ask once a second
 // for its id and address. Members without such an actor are left out. Events and states travel over Sheaf's own connections, as always.
+//
+// Here actors is your cluster.Cluster:
+//
+//	config := sheaf.Config{State: backend.ObjectStore(url, id), Membership: protocluster.New(actors, app.Name)}
+//	config.State.Discovery, config.State.Cluster.Listen = backend.DiscoveryDynamic, "127.0.0.1:0"
+//	actors.StartMember()
+//	in, err := sheaf.Open(ctx, config, app)
+//
+// Keep this order, and close the instance before you shut down the protoactor cluster. Sheaf's own
+// port needs TLS unless it is on loopback.
 package protocluster
 
 import (

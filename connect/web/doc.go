@@ -43,4 +43,7 @@
 // applied. If a request with a key is invalid, so were its earlier attempts, unless they reached a
 // server with another Decode, event type or MaxBody. After the code refused, a stream app keeps
 // whatever Update has changed before its error, while an entity rolls back.
+//
+// A panic is not remembered under its Idempotency-Key. But in a body with several events for one
+// entity, a panic of the first is remembered unless the others panic too.
 package web

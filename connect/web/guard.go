@@ -32,6 +32,11 @@ import (
 //
 // Put Guard directly around the route, and your middleware around both. Guard panics if C does not fit the
 // route, and if that is a ServeMux, which would set the id anew.
+//
+// The hook runs after the body is decoded, so a stranger with a malformed body gets a 400. Since
+// the user becomes part of each idempotency key, a retry counts twice if it spans the deploy that
+// adds the hook. To avoid that, let the hook return the name that Config.Caller has returned so
+// far, or an empty one.
 func Guard[C any](
 	route http.Handler, hook func(r *http.Request, id *string, command C) (user string, err error),
 ) http.Handler {

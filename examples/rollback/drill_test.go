@@ -60,7 +60,7 @@ func (w world) awaitRows(db *sql.DB, want int) {
 	}
 }
 
-// TestTwoAppsReturnFromScheduledBackups follows "Restore both apps" in docs/guides/views.md, with
+// TestTwoAppsReturnFromScheduledBackups follows "Restoring both apps" at Output.ToFeed, with
 // nothing but what the commands print.
 func TestTwoAppsReturnFromScheduledBackups(t *testing.T) {
 	const end = 60 * rate

@@ -60,7 +60,7 @@ func (s *stage) backUp() {
 			s.tracef("ADVICE %v", err)
 			s.archive = newPlace(s.newObjects())
 			s.archives++
-			if s == s.r.second { // docs/guides/views.md: from then on, a reader restores only from the new location
+			if s == s.r.second { // Output.ToFeed: from then on, a reader restores only from the new location
 				s.points = slices.DeleteFunc(s.points, func(p savepoint) bool { return p.archive != nil })
 			}
 			made, err = lifecycle.Backup(ctx, from, s.archive, lifecycle.BackupOptions{})
