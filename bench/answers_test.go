@@ -24,12 +24,14 @@ type relayApp = sheaf.Instance[uint64, relayed, int64]
 // The baseline is one request that creates an object in a store with the same delay, timed in the
 // same round. The rows give the number of cluster members, which all run in one process. If there
 // are several, the caller is not on the coordinator, the member that commits. Lower is better in
-// every column:
+// the first three of these columns:
 //
 //   - Ask/request: the time of one Ask, divided by the baseline.
 //   - hop/request: the time of one hop from key to key, divided by the baseline.
 //   - requests/epoch: the puts and gets of all members for one Ask, which takes one checkpoint
 //     (epoch).
+//   - sheaf answers/s: the replies per second to the one caller.
+//   - x store: that rate, divided by the baseline's. A reply needs a write, so the limit is 1.
 func BenchmarkAnswers(b *testing.B) {
 	for _, members := range []int{1, 3, 16} {
 		b.Run(fmt.Sprint("members=", members), func(b *testing.B) {
@@ -38,13 +40,15 @@ func BenchmarkAnswers(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			var asks, hops, requests rates
+			var asks, hops, requests, perSecond rates
 			inRounds(b, func() {
 				create, before := timeOfCreate(b), putsAndGets(all)
-				asks = append(asks, timeOf(b, turns, func(i int) error {
+				ask := timeOf(b, turns, func(i int) error {
 					_, err := sheaf.Ask[int64](b.Context(), p, relayed{Key: uint64(i)})
 					return err
-				})/create)
+				})
+				asks = append(asks, ask/create)
+				perSecond = append(perSecond, float64(time.Second)/ask)
 				requests = append(requests, float64(putsAndGets(all)-before)/float64(turns))
 				hops = append(hops, timeOf(b, 1, func(int) error {
 					if _, err := p.Send(b.Context(), relayed{Hops: uint64(turns)}); err != nil {
@@ -56,6 +60,8 @@ func BenchmarkAnswers(b *testing.B) {
 			b.ReportMetric(asks.median(), "Ask/request")
 			b.ReportMetric(hops.median(), "hop/request")
 			b.ReportMetric(requests.median(), "requests/epoch")
+			b.ReportMetric(perSecond.median(), "sheaf-answers/s")
+			b.ReportMetric(1/asks.median(), "x-store")
 		})
 	}
 }

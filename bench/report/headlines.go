@@ -14,12 +14,14 @@ const headlines = "Beside other systems"
 
 const headlinesText = "The ratio is Sheaf's rate divided by that of a tuned peer, on a local disk. " +
 	"Above 1, Sheaf is faster, and below 1 the peer is. " +
-	"The rows with callers use `backend.Disk`, and no other setting.\n"
+	"The rows with callers use `backend.Disk`, and no other setting.\n\n" +
+	"The last row is the exception: it compares a cluster with its limit, which is one write for each reply. " +
+	"It has one caller, three members in one process, and a simulated bucket that adds 20 ms to each request.\n"
 
-// headline says where the ratio of Sheaf to a peer is.
+// headline says where the ratio of Sheaf to a peer or a limit is.
 type headline struct{ name, benchmark, part, unit string }
 
-// allHeadlines lists wins and losses, for entities first.
+// allHeadlines lists wins and losses, for entities first. The cluster is last, as headlinesText says.
 func allHeadlines() []headline {
 	return []headline{
 		{"commands of 64 callers / Restate", "Durable", "commands, callers=64", "sheaf/restate"},
@@ -30,6 +32,7 @@ func allHeadlines() []headline {
 		{"a counter / Flink", "Flink", "counter, hand", "x-flink"},
 		{"Nexmark q7 with windows / Flink", "FlinkWindows", "q7, window", "x-flink"},
 		{"a message for each event / Kafka Streams", "KafkaStreams", "events for a message=1", "x-streams"},
+		{"replies of a cluster / writes to its bucket", "Answers", "members=3", "x-store"},
 	}
 }
 

@@ -40,7 +40,7 @@ func TestPlainReportRunsOnlyTheBenchmarksOfTheReadme(t *testing.T) {
 		got = append(got, s.benchmarks...)
 		args = append(args, s.args...)
 	}
-	want := []string{"Flink", "FlinkWindows", "KafkaStreams", "Journal", "Carts", "Durable", "Sagas"}
+	want := []string{"Flink", "FlinkWindows", "KafkaStreams", "Journal", "Answers", "Carts", "Durable", "Sagas"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
