@@ -34,8 +34,11 @@ func (o *outsider) run(lasts time.Duration) {
 	protocol.AllowRollCalls(o.rules)
 	protocol.RecordPeers(o.rules, o.peers)
 	o.carry(o.rules.ReportUnreachable(o.members))
+	o.runUntil(lasts)
+}
 
-	for ; o.now < lasts; o.now += 100 * time.Millisecond {
+func (o *outsider) runUntil(end time.Duration) {
+	for ; o.now < end; o.now += 100 * time.Millisecond {
 		o.carry(o.rules.Tick(o.now))
 		if _, due := protocol.BeginRollCall(o.rules); due {
 			o.calls++
@@ -109,6 +112,22 @@ func TestOutsiderTakesOverOnceNobodyAnswers(t *testing.T) {
 		if len(o.terms) == 0 || o.terms[0] < dies {
 			t.Errorf("the members die at %v: got terms at %v, want one within %v", dies, o.terms, within)
 		}
+	}
+}
+
+// A firewall refuses its connections to the new members, as if they had ended.
+func TestOutsiderThatFollowedAnEarlierCoordinatorCallsTheRoll(t *testing.T) {
+	o := &outsider{answers: always}
+	o.run(time.Second)
+	o.carry(o.rules.ReportUnreachable(nil))
+	o.carry(o.rules.Opened(vnode.Attempt{}, o.rec.Seq, false))
+
+	o.members = []vnode.Member{member("c"), member("d")}
+	o.carry(o.rules.Learn(o.beginTerm(o.members...)))
+	protocol.RecordEnded(o.rules, o.members)
+	o.carry(o.rules.ReportUnreachable(o.members))
+	if o.runUntil(time.Minute); len(o.terms) > 0 {
+		t.Errorf("got terms at %v", o.terms)
 	}
 }
 
