@@ -212,31 +212,78 @@ func TestRetryOfASagaFollowsItsWayAfterATimeout(t *testing.T) {
 	}
 }
 
-func TestReleaseWaitsForACommandOnlyIfItsRepliesChange(t *testing.T) {
+// The books refuse each claim until the test gives them a cent, and the account b refuses for ever.
+func TestRetryOfASagaFollowsItsWayAfterAFailure(t *testing.T) {
+	book := func(t *entity.Turn) error {
+		_, err := entity.AskStep(t, "books", claim{Cents: 1, Limit: -1}).Wait()
+		return err
+	}
+	decline := func(t *entity.Turn) error { return awaitStep(t, "b", act{Name: "decline"}) }
+	fallBack := func(t *entity.Turn) {
+		if decline(t) != nil {
+			_, _ = entity.CallStep(t, payment{"quick"}).Wait()
+		}
+	}
+	for name, c := range map[string]struct {
+		calls int
+		steps func(*entity.Turn) error
+	}{
+		"falls back": {1, func(t *entity.Turn) error {
+			fallBack(t)
+			return book(t)
+		}},
+		"falls back, and has an error of its own": {1, func(t *entity.Turn) error {
+			fallBack(t)
+			if book(t) != nil {
+				return errHalted
+			}
+			return nil
+		}},
+		"has a slow fallback, and returns the first error": {1, func(t *entity.Turn) error {
+			first := decline(t)
+			if _, err := entity.CallStep(t, payment{"slow"}).Within(time.Second).Wait(); err != nil {
+				return first
+			}
+			return nil
+		}},
+		"undoes, and ignores a refusal": {0, func(t *entity.Turn) error {
+			err := book(t)
+			if err != nil {
+				_ = addStock(t, -1)
+				_ = decline(t)
+			}
+			return err
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b *branch) {
+				stock, calls := b.compensate("refund", c.steps)
+				want(t, "the stock", stock, 1)
+				want(t, "the ids of calls", calls, c.calls)
+			})
+		})
+	}
+}
+
+// A question whose reply changes its meaning gets another name.
+func TestMigrationWaitsForAPlainReplyOnlyIfItsQuestionIsRenamed(t *testing.T) {
+	type balanceInCents struct{ Balance }
 	inBubble(t, func(t *testing.T, b *branch) {
-		acts := repertoire{"buy": func(t *entity.Turn, _ *Account, _ string) (string, error) {
+		buy := func(t *entity.Turn) error {
 			_, _ = entity.AskStep(t, "prices", Balance{}).Wait()
-			return "", t.Sleep(20 * time.Second)
-		}}
-		same := func(a Account) Account { return a }
-		b.open(stepsApp(nil, acts))
+			return t.Sleep(20 * time.Second)
+		}
+		buyInCents := func(t *entity.Turn) error {
+			_, _ = entity.AskStep(t, "prices", balanceInCents{}).Wait()
+			return t.Sleep(20 * time.Second)
+		}
+		migration := entity.MigrateFrom[Account](1, func(a Account) Account { return a })
+		b.open(buying(1, buy))
 		b.peek("a", act{Name: "buy"})
 
-		next := stepsApp(nil, acts, entity.RepliesChange[Account](0))
-		next.Version++
-		wantIn(t, "without a migration", fmt.Sprint(b.tryOpen(next)), "entity.MigrateFrom[Account](0")
-		next = stepsApp(nil, acts, entity.MigrateFrom[Account](0, same), entity.RepliesChange[Account](0))
-		next.Version++
-		wantIn(t, "the refusal", fmt.Sprint(b.tryOpen(next)), "Account/a", "Balance", "would not convert")
-		pass(20 * time.Second)
-		b.restart(next, 0)
-
-		// The replies of version 1 keep their meaning, as v0.6.0 takes for granted.
-		b.peek("a", act{Name: "buy"})
-		last := stepsApp(nil, acts, entity.MigrateFrom[Account](0, same), entity.RepliesChange[Account](0),
-			entity.MigrateFrom[Account](1, same))
-		last.Version += 2
-		b.restart(last, 0)
+		renamed := buying(2, buyInCents, migration, entity.Answers[balanceInCents]())
+		wantIn(t, "the refusal", fmt.Sprint(b.tryOpen(renamed)), "Account/a", "Balance", "cannot follow")
+		b.restart(buying(2, buy, migration), 0)
 	})
 }
 

@@ -74,7 +74,7 @@ func (t *Turn) verdict(err error) error {
 	case t.role != laterRun || err == nil:
 		return err
 	case isInsisted(err):
-		return &lastRefusal{error: err, kept: t.steps.Kept()}
+		return &lastRefusal{error: err, kept: t.steps.Kept(err.Error())}
 	}
 
 	last := &lastRefusal{error: err, warnings: t.steps.Warnings(true)}

@@ -260,6 +260,7 @@ func (b *branch) compensate(first string, steps func(*entity.Turn) error) (stock
 		"continue": func(t *entity.Turn, _ *Account, _ string) (string, error) {
 			return entity.Continue(t, act{Name: "refund"})
 		},
+		"decline": func(*entity.Turn, *Account, string) (string, error) { return "", errFunds },
 		"refund": func(t *entity.Turn, _ *Account, _ string) (string, error) {
 			return "", errors.Join(addStock(t, 1), steps(t))
 		},

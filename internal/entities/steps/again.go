@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"strings"
 
 	"github.com/sheaf-go/sheaf/internal/base/varint"
 	"github.com/sheaf-go/sheaf/internal/entities/extension"
@@ -59,7 +60,8 @@ func (r *Run) IsSettled() bool {
 	return len(r.left) > 0 && !r.suspended && !has(r.fresh, (*Step).takesTime)
 }
 
-// Kept follows the last run of a refused command, and returns the steps with which its next try begins.
+// Kept takes the text with which a command was refused, and returns the steps with which its next try
+// begins.
 //
 // That try follows each outcome that the method had seen when it started its last step with an effect.
 // So it takes the same way up to there, whatever these steps mean, and it is as if the rest had only
@@ -67,10 +69,10 @@ func (r *Run) IsSettled() bool {
 // it may be a read too.
 //
 // Nothing is kept if the method may have taken its effects back, if no step is left to try again, or if
-// the method is safe to repeat as it is. A time-out is no sign of the first, since a fallback often follows
-// it, perhaps after a compensation for the stopped step. If the method does undo all, the next try only
+// the method is safe to repeat as it is. A failed step is no sign of the first, since a fallback often
+// follows it, perhaps after a compensation for that step. If the method does undo all, the next try only
 // finishes that. Then no step is left to try again, and the try after it begins anew.
-func (r *Run) Kept() (kept []Step) {
+func (r *Run) Kept(refusal string) (kept []Step) {
 	firstEffect, lastEffect := math.MaxInt, 0
 	for i, v := range r.visits {
 		if r.hold.Steps[i].mayHaveEffect() {
@@ -82,20 +84,26 @@ func (r *Run) Kept() (kept []Step) {
 		return nil
 	}
 
-	wentOnAfterTimeout := r.sawTimeoutBetween(firstEffect, lastEffect)
+	setbacks := r.setbacksBetween(firstEffect, lastEffect)
+	wentOn := len(setbacks) > 0
+	isQuoted := func(x *Step) bool { return strings.Contains(refusal, x.Head.Failure.Text) }
+	gaveUp := has(setbacks, func(x *Step) bool { return isQuoted(x) && !x.hasTimedOut() })
+
 	canDiffer := false
 	for i, v := range r.visits {
 		x := r.hold.Steps[i]
 		followed := v.seenAt != 0 && v.seenAt < lastEffect || x.Sort == Value && v.startedAt < lastEffect
-		isReasonToUndo := followed && x.isSetback() && (v.seenAt >= firstEffect || x.Sort == Skipped)
+		wasAborted := x.isSetback() && x.Flags.Has(pending.Aborted) && v.seenAt >= firstEffect
 		undoes := v.compensates && x.mayHaveEffect()
-		if isReasonToUndo && !x.hasTimedOut() || undoes && !wentOnAfterTimeout {
+		if followed && (wasAborted || x.Sort == Skipped) || undoes && !wentOn {
 			return nil
 		}
 
-		// A method that has undone all, and then reads, would get its time-out for ever.
-		readsAgain := x.Flags.Has(pending.OnlyRead) && !wentOnAfterTimeout
-		if !followed && v.seenAt != 0 && (x.isSetback() || readsAgain) {
+		// A method that has undone all would get its first failure for ever, if it then reads, or
+		// ignores a step that is always refused.
+		readsAgain := x.Flags.Has(pending.OnlyRead) && !wentOn
+		isObstacle := x.isSetback() && (!gaveUp || isQuoted(&x) || v.compensates || x.mayHaveEffect())
+		if !followed && v.seenAt != 0 && (isObstacle || readsAgain) {
 			canDiffer = true
 		}
 		if !followed && !x.mayHaveEffect() {
@@ -114,14 +122,14 @@ func (r *Run) Kept() (kept []Step) {
 	return kept
 }
 
-// sawTimeoutBetween reports whether the method has seen a time-out between the starts of two steps.
-func (r *Run) sawTimeoutBetween(from, before int) bool {
+// setbacksBetween returns those that the method has seen between the starts of two steps.
+func (r *Run) setbacksBetween(from, before int) (seen []Step) {
 	for i, v := range r.visits {
-		if r.hold.Steps[i].hasTimedOut() && v.seenAt != 0 && from <= v.seenAt && v.seenAt < before {
-			return true
+		if x := &r.hold.Steps[i]; x.isSetback() && v.seenAt != 0 && from <= v.seenAt && v.seenAt < before {
+			seen = append(seen, *x)
 		}
 	}
-	return false
+	return seen
 }
 
 // reopen lets a call that has ended be made again. No later failure takes back what it may have done.

@@ -143,7 +143,9 @@ func TestNextTryFollowsTheStepsUpToTheLastEffect(t *testing.T) {
 		"fail claim fail":         "fail claim",
 		"claim read release fail": "claim read release", // an unmarked compensation after a mere result
 		"claim read release":      "",
-		"claim fail release,fail": "",
+		"claim fail release,fail": "claim fail release", // a fallback, or an undoing that is yet to be finished
+		"claim fail release":      "",
+		"claim fail undo read":    "",
 		"claim read undo fail":    "",
 		"read named fail":         "",
 		"claim named fail":        "claim named(again)",
@@ -152,7 +154,7 @@ func TestNextTryFollowsTheStepsUpToTheLastEffect(t *testing.T) {
 		w := &world{}
 		wantFault(t, w.finish(w.script(script)), "")
 		var names []string
-		for _, x := range steps.Parse(steps.Encode(w.run.Kept())) {
+		for _, x := range steps.Parse(steps.Encode(w.run.Kept("no"))) {
 			if x.Running {
 				x.Name += "(again)"
 			}
@@ -292,7 +294,7 @@ func TestTryIsSettledOnlyIfItUsesNoEffect(t *testing.T) {
 	for next, want := range map[string]bool{"": true, "read": true, "read claim": false, "call": false} {
 		w := &world{}
 		w.finish(w.script("read claim release fail"))
-		w.hold.Steps = w.run.Kept()
+		w.hold.Steps = w.run.Kept("no")
 		wantFault(t, w.once(w.script(next)), "this run has not")
 		if got := w.run.IsSettled(); got != want {
 			t.Errorf("the try %q is settled: %t, want %t", next, got, want)
@@ -307,7 +309,7 @@ func TestCallWithAnUnknownOutcomeKeepsItsIDThroughARefusal(t *testing.T) {
 	for _, form := range []pending.Form{pending.GaveUp, pending.Failure} {
 		w.hold.Steps[0].Fail(&steps.Outcome{Form: form, Failure: &errkind.Error{Text: "no"}}, &w.hold.Wait)
 		w.finish(w.script("call"))
-		w.hold.Steps = w.run.Kept()
+		w.hold.Steps = w.run.Kept("no")
 		if len(w.hold.Steps) != 1 || w.hold.Steps[0].Head.ID != "first" {
 			t.Fatalf("after the form %d: got %v, want the call with its first id", form, w.hold.Steps)
 		}
