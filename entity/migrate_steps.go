@@ -3,7 +3,6 @@ package entity
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 
@@ -15,33 +14,6 @@ import (
 
 // A migration converts the requests of steps, but no result: only the program knows what a number in
 // one means. So a release is refused while a command has or awaits a result that it may misread.
-
-// RepliesChange says that the [MigrateFrom] of the kind S and a version also changes what the replies
-// of that kind mean, as when a price was in euros and is now in cents. The release is then refused
-// while a command of that version has or awaits such a reply as the result of a step.
-//
-// A reply that contains a migrated type needs no such part. For any other, such as an int, only the
-// program can tell.
-func RepliesChange[S any](version int) Part {
-	return Part{option: func(l *listing) error {
-		kind := reflect.TypeFor[S]()
-		if _, err := offsetOf(l.kinds, kind); err != nil {
-			return fmt.Errorf("entity.RepliesChange names %v, which is no kind of this app", kind)
-		}
-		l.oldReplies[kind.Name()] = max(l.oldReplies[kind.Name()], version)
-		return nil
-	}}
-}
-
-// checkOldReplies refuses a [RepliesChange] without its migration, since only that judges the store.
-func (l *listing) checkOldReplies() {
-	for _, kind := range slices.Sorted(maps.Keys(l.oldReplies)) {
-		if version := l.oldReplies[kind]; len(l.steps[kind].Since(version)) == 0 {
-			const text = "it lacks its migration: list entity.MigrateFrom[%s](%d, …)"
-			l.check("entity.RepliesChange", fmt.Errorf(text, kind, version))
-		}
-	}
-}
 
 // judgeResults returns why the release cannot take the steps among the items of the entity with a key.
 func (m *migration) judgeResults(key string, items []Pending) error {
@@ -82,9 +54,6 @@ func (m *migration) migratedIn(x *steps.Step, key string) string {
 		return m.migratedWithin(part.outside.result.goType, map[reflect.Type]bool{})
 	case part.replyType == nil:
 		return ""
-	}
-	if version, changes := m.list.oldReplies[part.name.kind]; changes && m.Stored.Version <= version {
-		return part.name.kind
 	}
 	return m.migratedWithin(part.replyType, map[reflect.Type]bool{})
 }
