@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/deploy"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
@@ -16,7 +17,8 @@ import (
 const longestTrial = 10 * time.Second
 
 // judgeHolders runs each command that waits for steps, without effects, and returns an error if the
-// program cannot follow one. The last argument says whether the program is about to run.
+// program cannot follow one, or would misread the reply of a later part. The last argument says whether
+// the program is about to run.
 func (a *description) judgeHolders(ctx context.Context, store deploy.Store, p backend.Program, opens bool) error {
 	rec := store.Record
 	if a.extension == nil || !steer.Of(rec).Holds {
@@ -28,7 +30,7 @@ func (a *description) judgeHolders(ctx context.Context, store deploy.Store, p ba
 	}
 
 	return store.Show(ctx, deploy.Judge{OnlyWaking: true, State: func(key, value []byte) error {
-		if !bytes.Contains(value, []byte("Busy")) {
+		if !bytes.Contains(value, []byte("Busy")) && !bytes.Contains(value, []byte(pending.Waiter)) {
 			return nil // most have only timers or calls
 		}
 		trial := common

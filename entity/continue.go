@@ -27,6 +27,8 @@ import (
 //
 // An abort also reaches all later parts, and so does an interruption that has failed nothing yet. A
 // deploy needs only the type of the part that is pending, and that of a first one with a method Refused.
+// While a step or a request with an id waits, Open refuses a release in which the first part and the
+// pending one have different types of reply.
 //
 // # A part that fails
 //
@@ -57,6 +59,7 @@ type nextPart struct {
 	command encoded
 	part    *listed
 	reply   reflect.Type // nil for Apply
+	answers bool         // the method that continues is Answer
 	streak  uint64       // see [pending.Course]
 
 	// These have the turn as it was at Continue.
@@ -119,6 +122,7 @@ func (t *Turn) mustLeaveReply(reply any) {
 	case !own.IsZero():
 		panic(errAfterContinue("returned a reply of its own"))
 	}
+	t.next.answers = true
 }
 
 // checkContinued follows a method that has called Continue, and returns its error or a fault.

@@ -42,6 +42,10 @@ func (v holding) storeNext(t *Turn, last *encoded) {
 	if was.Course.Parts == 0 && last.Life != 0 && last.Reply == pending.NoReply {
 		was.Course.First = v.encodeFirst(last)
 	}
+	if was.Course.Parts == 0 && t.next.answers && (t.waiter != nil || v.turn.Asked()) {
+		version := pending.StampOf(v.host.Settings().Version)
+		was.Course.Question = pending.Question{Name: t.part.name.command, Version: version}
+	}
 	c := t.next.command
 	c.from, c.Life = last.from, last.Life
 	c.Step, c.Reply = last.Step, last.Reply

@@ -24,10 +24,18 @@ type Course struct {
 
 	// First is the event with which the command began, if its sender has a method Refused for that.
 	First string
+	// Question is the first part, if a caller or a step waits for its reply.
+	Question Question
 	// Err is what Until has returned, with the mark Decided; or the argument of Failed, with Cleans.
 	Err *errkind.Error
 	// Missed is an interruption that has come too late for this part, and so is for the next one.
 	Missed *errkind.Error
+}
+
+// Question names a command with a reply, and the version of the app that has run it.
+type Question struct {
+	Name    string
+	Version Stamp
 }
 
 // Marks are the flags of a [Course]. The numbers are stored.
@@ -65,6 +73,7 @@ func (c Course) append(data []byte) []byte {
 		data = binary.AppendUvarint(data, n)
 	}
 	data = varint.AppendText(varint.AppendText(data, c.Line), c.First)
+	data = binary.AppendUvarint(varint.AppendText(data, c.Question.Name), uint64(c.Question.Version))
 	for _, failure := range [...]*errkind.Error{c.Err, c.Missed} {
 		if failure == nil {
 			data = append(data, 0)
@@ -80,6 +89,7 @@ func readCourse(r *varint.Reader) Course {
 		Marks: Marks(r.Uint()), Parts: r.Uint(), Streak: r.Uint(),
 		Ticket: r.Uint(), Since: int64(r.Uint()), Deadline: int64(r.Uint()),
 		Line: string(r.Text()), First: string(r.Text()),
+		Question: Question{Name: string(r.Text()), Version: Stamp(r.Uint())},
 	}
 	for _, failure := range [...]**errkind.Error{&c.Err, &c.Missed} {
 		if r.Uint() != 0 {

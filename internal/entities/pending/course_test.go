@@ -10,12 +10,13 @@ import (
 
 func TestCourseKeepsItsBytes(t *testing.T) {
 	const stored = "\x00\x00\x84\x80\x80\x40\x00\x00\x00\x00" + "\x00\x00\x00\x00\x00\x00" + // as in any Wait
-		"\x22\x01\x02\x03\x04\x05" + "\x06a.go:7\x01f" + "\x00" + "\x01\x01\x09\x01m" + // the course
+		"\x22\x01\x02\x03\x04\x05" + "\x06a.go:7\x01f\x01q\x06" + "\x00" + "\x01\x01\x09\x01m" + // the course
 		"\x01\x08\x01i" // the interruption
 	w := pending.Wait{Flags: pending.Owed, Interruption: &errkind.Error{Text: "i", Kinds: []uint64{8}}}
 	w.Course = pending.Course{
 		Marks: pending.Decided | pending.MissedAbort, Parts: 1, Streak: 2, Ticket: 3, Since: 4, Deadline: 5,
 		Line: "a.go:7", First: "f", Missed: &errkind.Error{Text: "m", Kinds: []uint64{9}},
+		Question: pending.Question{Name: "q", Version: 6},
 	}
 	if got := w.Encode(); got != stored {
 		t.Errorf("got the bytes %q, want %q", got, stored)

@@ -23,7 +23,9 @@ func Streak(w *pending.Wait, hasSteps bool) uint64 {
 // Follow makes next the part after the last one, whose Until has had a verdict.
 func Follow(next, last *pending.Wait, until Verdict, streak uint64) {
 	c := &last.Course
-	next.Course = pending.Course{Marks: pending.Fresh, Parts: c.Parts + 1, Streak: streak, First: c.First}
+	next.Course = pending.Course{
+		Marks: pending.Fresh, Parts: c.Parts + 1, Streak: streak, First: c.First, Question: c.Question,
+	}
 	next.Yields = 0
 	next.Began = 0
 
