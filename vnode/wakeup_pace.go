@@ -28,6 +28,22 @@ func (a *actorCore) admitWakeup() bool {
 	return !a.paced
 }
 
+// shortChain replaces maxChained for the rest of an epoch in which one entity has reached that. The keys
+// wake up in the same order each time, so without a share the later ones would wait for its whole chain.
+const shortChain = 64
+
+// admitChained is admitWakeup for an entity that has just had some wake-ups in a row.
+func (a *actorCore) admitChained(had int) bool {
+	if had >= maxChained || a.chained && had >= shortChain {
+		a.chained = true
+		return false
+	}
+	return a.admitWakeup()
+}
+
+// refusedWakeup reports whether some wake-up was left for the next epoch.
+func (a *actorCore) refusedWakeup() bool { return a.paced || a.chained }
+
 func always() bool { return true }
 
 // deferPaced leaves the wake-ups that are due in a view to the next epoch, if one was refused in this
@@ -37,7 +53,7 @@ func (a *actorCore) deferPaced(v *View) bool {
 	if a.app.entities != nil {
 		due = commandsDue(v)
 	}
-	a.behind = a.paced && a.wakeIsDue(due)
+	a.behind = a.refusedWakeup() && a.wakeIsDue(due)
 	return a.behind
 }
 
