@@ -21,7 +21,7 @@ func (e *Entity[S]) RunPart(part any) (reply any, did Effects, err error) {
 		e.t.Fatal(err)
 	}
 	did, err = e.run(inside.Cue{Reply: replied}, apply, true)
-	if err == nil && replied != nil && did.Postponed == 0 {
+	if err == nil && replied != nil && did.PostponedFor == 0 {
 		reply = reflect.ValueOf(replied).Elem().Interface()
 	}
 

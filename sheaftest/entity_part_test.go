@@ -60,7 +60,7 @@ func TestPartIsPostponedUntilItsConditionHolds(t *testing.T) {
 
 	_, did, err := ann.RunPart(first.Next)
 	succeeds(t, err)
-	equal(t, "the wait", did, sheaftest.Effects{Postponed: time.Hour})
+	equal(t, "the wait", did, sheaftest.Effects{PostponedFor: time.Hour})
 
 	ann.State.Cents += 4
 	ann.TimesOut = true // the condition comes first

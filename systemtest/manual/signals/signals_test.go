@@ -91,12 +91,12 @@ func TestPoolGivesThreeLeasesAndTakesThemBack(t *testing.T) {
 func TestOrderExpiresInAUnitTest(t *testing.T) {
 	order := sheaftest.NewEntity[Order](t, newApp(), "17")
 	_, paying, _ := sheaftest.Answer(order, pay{Cents: 900}.Answer) // paying.Next is settle{}
-	_, waiting, _ := order.RunPart(paying.Next)                     // waiting.Postponed is 72 hours
+	_, waiting, _ := order.RunPart(paying.Next)                     // waiting.PostponedFor is 72 hours
 	order.TimesOut = true
 	_, _, err := order.RunPart(paying.Next) // err is entity.ErrTimeout, and the order has expired
 
 	equal[any](t, "the next part", paying.Next, settle{})
-	equal(t, "the wait", waiting.Postponed, 72*time.Hour)
+	equal(t, "the wait", waiting.PostponedFor, 72*time.Hour)
 	equal(t, "it has timed out", errors.Is(err, entity.ErrTimeout), true)
 	equal(t, "the status", order.State.Status, "expired")
 
