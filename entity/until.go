@@ -51,7 +51,8 @@ import (
 //
 // An entity has at most 10,000 postponed commands, of 4 MiB in all. Beyond that, Until returns [ErrBusy]
 // to a first part for which a caller or a step waits, and otherwise sheaf.ErrTooLarge. Each change runs
-// and writes all of them, so an entity that changes often should have only hundreds.
+// and writes all of them, so an entity that changes often should have only hundreds. That includes the
+// change by a command that was ready: all older ones run again before the next is served.
 func (t *Turn) Until(ready bool, limit time.Duration) error {
 	run := t.runFor("Until")
 	if run.IsSuspended() {

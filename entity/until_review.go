@@ -15,6 +15,9 @@ import (
 // itemsPerWakeup is about the length of a list whose search costs as much as a wake-up.
 const itemsPerWakeup = 256
 
+// waitersPerTurn bounds the conditions that share the time-out of one turn.
+const waitersPerTurn = 512
+
 // buildOf returns [waiters.Review].Release for this program, with a version of the app.
 func buildOf(version int) uint32 { return uint32(buildDigest()) + uint32(version) }
 
@@ -129,14 +132,19 @@ func (v holding) wakeOverdue() {
 	}
 }
 
-// wakeReady wakes the oldest command that is ready, or else lets the review rest.
+// wakeReady wakes the oldest command that is ready, or lets the review rest once all have looked.
 func (v holding) wakeReady() {
 	q, ready := &v.items, nothing
 	v.editReview(func(r *waiters.Review, _ int64) int64 {
-		to := q.firstWithoutTime()
-		i := v.firstReady(r, q.dueBy(firstResting+int64(r.Seen)), to)
-		if i == to {
+		from, end := q.dueBy(firstResting+int64(r.Seen)), q.firstWithoutTime()
+		to := min(from+waitersPerTurn, end)
+		i := v.firstReady(r, from, to)
+		switch i {
+		case end:
 			return r.Rest(latestTime(v.turn))
+		case to:
+			r.Seen = uint64(q.at(to-1).At - firstResting)
+			return atOnce
 		}
 		ready = i
 		if endless := r.Wake(uint64(q.at(i).At - firstResting)); endless {
