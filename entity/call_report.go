@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"unsafe"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/dispatch"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/inside"
@@ -18,15 +20,17 @@ import (
 // while 256 are not durable yet, so its error may be that of an earlier one.
 //
 // Attempts never mix. The first report of an attempt takes the call over, and from then on the entity
-// ignores the reports and the outcome of earlier attempts. So let the first report begin a new draft.
-// If a later attempt ends the call without any report, or the call is given up, Done finds the
-// unfinished draft of the earlier one.
+// ignores the reports and the outcome of earlier attempts. So begin each attempt with a report that
+// clears the draft. If a later attempt ends the call without any report, or the call is given up, Done
+// finds the unfinished draft of the earlier one.
 //
 // A report that fails ends the context and the attempt, whatever the function returns:
 //
-//   - If its method returns an error, that is the call's final error.
-//   - If it panics, if the app does not list it, or below level 9, the call gets another attempt.
-//   - So it does if the attempt's Timeout passes first, as behind a command that holds the entity.
+//   - If its method returns an error or panics, if a collection is full, or if the app does not list it,
+//     that is the call's final error.
+//   - Below level 9, or while the entity's owner runs a release without it, the call gets another attempt.
+//   - So it does if its turn times out, or if the attempt's Timeout passes first, as behind a command
+//     that holds the entity.
 //   - After the call's end, as by [Turn.CancelCall], each report fails. A deleted entity only drops them.
 //
 // The command can neither wait nor have the method Passes, and may have 512 KiB. The call of a step or
@@ -99,13 +103,22 @@ func giveReports(ctx context.Context, to sheaf.Asked[Event], all []dispatch.Mess
 		if o.Err == nil {
 			continue
 		}
-		mayPass := errors.Is(o.Err, pending.ErrSuperseded) || errors.Is(o.Err, ErrUnknownCommand)
-		if refusal := sheaf.Refusal(o.Err); refusal != nil && !mayPass {
-			return i, Final(refusal)
+		if refused, is := errors.AsType[*sheaf.RefusedError](o.Err); is && !mayPass(o.Err) {
+			return i, Final(refused.Err)
 		}
 		return i, o.Err
 	}
 	return len(all), nil
+}
+
+// mayPass reports whether the reason for which a report was rejected may be gone at the next attempt.
+// For any other, such as a bug or a full collection, a retry would only pay for the work again.
+func mayPass(why error) bool {
+	if errors.Is(why, ErrUnknownCommand) {
+		return !errors.Is(why, errkind.ErrFault) // or else its method has used something that is not listed
+	}
+	passing := []error{pending.ErrSuperseded, ErrBusy, sheaf.ErrMayCount, sheaf.ErrLevel, sheaf.ErrTurnTimeout}
+	return slices.ContainsFunc(passing, func(kind error) bool { return errors.Is(why, kind) })
 }
 
 // report is a command from an attempt. It is judged when it runs, and not when it arrives: its call may

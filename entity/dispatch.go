@@ -27,6 +27,10 @@ func (l *listing) newDispatcher(states codec.Shaped) dispatcher {
 	app := dispatch.App{Types: map[string]dispatch.Type{}, SafeRules: l.rules == safeRules, Unknown: unknown}
 	app.Tracer = l.tracer
 	app.ReleaseOf = buildOf
+	app.CheckListed = func(key, command string) error {
+		_, err := l.named(key, command)
+		return err
+	}
 	app.History = l.history.Lines > 0
 	app.Shape, _ = states.Shape()
 	for _, x := range l.all() {

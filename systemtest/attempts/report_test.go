@@ -19,6 +19,7 @@ type (
 	leave  struct{ Deletes bool }
 	prompt struct{ Text string }
 	odd    struct{ Does string }
+	stray  struct{ odd }
 )
 
 func (ask) Apply(t *entity.Turn, chat *Chat) error {
@@ -55,31 +56,38 @@ func (c odd) Apply(t *entity.Turn, _ *Chat) error {
 }
 
 func echo(ctx context.Context, _ string, p prompt) (string, error) {
-	for i, text := range strings.Fields(p.Text) {
-		if err := entity.Report(ctx, word{Text: text, First: i == 0}); err != nil {
+	if err := entity.Report(ctx, newDraft{}); err != nil {
+		return "", err
+	}
+	for _, text := range strings.Fields(p.Text) {
+		if err := entity.Report(ctx, word{Text: text}); err != nil {
 			return "", err
 		}
 	}
 	return "complete", nil
 }
 
-type word struct {
-	Text  string
-	First bool
-}
+type word struct{ Text string }
 
 func (w word) Apply(_ *entity.Turn, chat *Chat) error {
-	if w.First {
-		chat.Draft = nil // an earlier attempt may have left some words
-	}
 	chat.Draft = append(chat.Draft, w.Text)
+	return nil
+}
+
+type newDraft struct{}
+
+func (newDraft) Apply(_ *entity.Turn, chat *Chat) error {
+	chat.Draft = nil
 	return nil
 }
 
 // repeat reports one word many times, and returns it.
 func repeat(ctx context.Context, text string, times int, pause time.Duration) (string, error) {
 	for i := range times {
-		if err := entity.Report(ctx, word{text, i == 0}); err != nil {
+		if i == 0 {
+			_ = entity.Report(ctx, newDraft{}) // the next report returns its error
+		}
+		if err := entity.Report(ctx, word{text}); err != nil {
 			return "", err
 		}
 		pass(pause)
@@ -91,7 +99,7 @@ func streaming(function func(context.Context) (string, error)) app {
 	asStep := func(t *entity.Turn) (string, error) { return entity.CallStep(t, prompt{}).Wait() }
 	try := func(ctx context.Context, _ string, _ prompt) (string, error) { return function(ctx) }
 	return newApp(asStep, entity.Applies[ask](), entity.Applies[leave](), entity.Applies[word](),
-		entity.Applies[odd](), entity.Calls(try, entity.CallLimits{Timeout: 2 * time.Minute}))
+		entity.Applies[newDraft](), entity.Applies[odd](), entity.Calls(try, entity.CallLimits{Timeout: 2 * time.Minute}))
 }
 
 func echoing() app {
@@ -175,7 +183,7 @@ func TestReportsWaitBehindAHolder(t *testing.T) {
 				must(t, err)
 				events := []entity.Event{entity.Telling("a", ask{}), entity.Telling("a", nap{c.hold})}
 				for range c.queued {
-					events = append(events, entity.Telling("a", word{"queued", true}))
+					events = append(events, entity.Telling("a", word{"queued"}))
 				}
 				for _, e := range events {
 					_, err = p.Send(t.Context(), e)
@@ -194,13 +202,14 @@ func TestFailedReportDecidesAboutItsAttempt(t *testing.T) {
 		report func(context.Context) error
 		end    string
 	}{
-		"refusal": {func(ctx context.Context) error { return entity.Report(ctx, odd{}) }, "over quota"},
-		"panic":   {func(ctx context.Context) error { return entity.Report(ctx, odd{"panic"}) }, "retried 1"},
-		"step":    {func(ctx context.Context) error { return entity.Report(ctx, odd{"sleep"}) }, "retried 1"},
-		"until":   {func(ctx context.Context) error { return entity.Report(ctx, odd{"until"}) }, "retried 1"},
-		"part":    {func(ctx context.Context) error { return entity.Report(ctx, odd{"part"}) }, "retried 1"},
-		"kind":    {func(ctx context.Context) error { return entity.Report(ctx, book{}) }, "entity.Tell"},
-		"passes":  {func(ctx context.Context) error { return entity.Report(ctx, stop{}) }, "method Passes"},
+		"refusal":  {func(ctx context.Context) error { return entity.Report(ctx, odd{}) }, "over quota"},
+		"panic":    {func(ctx context.Context) error { return entity.Report(ctx, odd{"panic"}) }, "a bug"},
+		"step":     {func(ctx context.Context) error { return entity.Report(ctx, odd{"sleep"}) }, "cannot wait"},
+		"until":    {func(ctx context.Context) error { return entity.Report(ctx, odd{"until"}) }, "cannot wait"},
+		"part":     {func(ctx context.Context) error { return entity.Report(ctx, odd{"part"}) }, "cannot wait"},
+		"unlisted": {func(ctx context.Context) error { return entity.Report(ctx, stray{}) }, "list it"},
+		"kind":     {func(ctx context.Context) error { return entity.Report(ctx, book{}) }, "entity.Tell"},
+		"passes":   {func(ctx context.Context) error { return entity.Report(ctx, stop{}) }, "method Passes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
@@ -218,6 +227,20 @@ func TestFailedReportDecidesAboutItsAttempt(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRetryWithoutAWordLeavesNoDraft(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		in := open(t, streaming(func(ctx context.Context) (string, error) {
+			if entity.Try(ctx) > 1 {
+				return echo(ctx, "", prompt{})
+			}
+			_, err := echo(ctx, "", prompt{"half an"})
+			return "", errors.Join(err, errors.New("it has broken off"))
+		}), 9)
+		must(t, entity.Tell(t.Context(), in, "a", ask{}))
+		want(t, "the end", end(t, in), "complete 0 [] <nil>")
+	})
 }
 
 func TestCancelFailsReportsAndDeleteDropsThem(t *testing.T) {

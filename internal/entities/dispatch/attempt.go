@@ -10,7 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
-// Attempt describes one run of a call's function. It is plain data, and any member's [Host] can run it.
+// Attempt describes one run of a call's function. It is plain data, and any member can run it.
 type Attempt struct {
 	Key     string // of the entity
 	Call    uuid.UUID
@@ -60,12 +60,12 @@ func TryOf(ctx context.Context) int {
 	return 0
 }
 
-// Run calls a function, and waits until its reports are durable. The outcome must name the reporter.
-func (a Attempt) Run(
-	ctx context.Context, host *Host, function func(context.Context) ([]byte, error),
+// run calls a function, and waits until its reports are durable. The outcome must name the reporter.
+func (a Attempt) run(
+	ctx context.Context, env *environment, function func(context.Context) ([]byte, error),
 ) (result []byte, by pending.Reporter, err error) {
-	scope := &Scope{Attempt: a, Instance: host.Instance}
-	scope.Reports.host = host
+	scope := &Scope{Attempt: a, Instance: env.Instance}
+	scope.Reports.env = env
 	ctx, cancel := scope.Context(ctx)
 	defer cancel()
 

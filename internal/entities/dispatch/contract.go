@@ -23,6 +23,8 @@ type App struct {
 	Tracer    trace.Tracer    // nil without traces
 	// Unknown returns the failure of a call whose type is not among Types.
 	Unknown func(name string) error
+	// CheckListed returns an error unless the app lists a command for the entity with a key.
+	CheckListed func(key, command string) error
 	// ReleaseOf returns the digest that the reviews of this program have, with a version of the app.
 	ReleaseOf func(version int) uint32
 }
@@ -64,7 +66,7 @@ type Host struct {
 	// Give is that of [inside.OperatorAPI].
 	Give func(ctx context.Context, once inside.Once, m Message) error
 	// GiveReports gives one entity commands in their order. It returns how many are durable, and why
-	// the next is not. The refusal of a method is a [FinalError].
+	// the next is not. What another attempt would meet again is a [FinalError].
 	GiveReports func(ctx context.Context, all []Message) (int, error)
 	// OpenProducer opens a plain producer. After an error, the result is nil.
 	OpenProducer func(ctx context.Context, name string) (Producer, error)

@@ -23,7 +23,7 @@ const (
 // a time, so they keep their order. An attempt without reports has no goroutine for them.
 type Stream struct {
 	attempt *Attempt
-	host    *Host
+	env     *environment
 	ctx     context.Context // of the attempt
 	cancel  context.CancelFunc
 	sender  sync.WaitGroup
@@ -38,7 +38,11 @@ type Stream struct {
 
 // Add queues a command, of which it needs the name, the head and the body.
 func (s *Stream) Add(m Message) error {
-	if err := s.host.Require(layout.Level9, "entity.Report"); err != nil {
+	// Only the entity's owner may lack the command for a while, in a rollout.
+	if err := s.env.CheckListed(s.attempt.Key, m.Item); err != nil {
+		return s.Fail(FinalError{Err: err})
+	}
+	if err := s.env.Require(layout.Level9, "entity.Report"); err != nil {
 		return s.Fail(err)
 	}
 	s.mu.Lock()
@@ -110,7 +114,7 @@ func (s *Stream) next(done int) []Message {
 // refused one on can be given again.
 func (s *Stream) deliver(batch []Message) error {
 	for pauses := backoff.ForIO(); ; {
-		durable, err := s.host.GiveReports(s.ctx, batch)
+		durable, err := s.env.GiveReports(s.ctx, batch)
 		if err == nil || errors.Is(err, pending.ErrOrphaned) {
 			return nil
 		}

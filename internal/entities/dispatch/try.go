@@ -162,7 +162,7 @@ func (s *environment) invoke(
 		defer func() { tracing.End(span, pending.TextOf(err)) }()
 	}
 	a.Follows = r.Follows
-	return a.Run(ctx, &s.Host, func(ctx context.Context) ([]byte, error) {
+	return a.run(ctx, s, func(ctx context.Context) ([]byte, error) {
 		return s.Types[typeName].Try(ctx, r.ID, r.Body)
 	})
 }
