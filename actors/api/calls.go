@@ -3,7 +3,7 @@ package api
 import "time"
 
 // CallStatus describes the calls of one type that entities make. Only the coordinator counts those of the
-// cluster. Another member lists only the types with PerMember, and sets only Type and the last three fields.
+// cluster. Another member lists only the spread types, and sets only Type and the last three fields.
 type CallStatus struct {
 	Type    string        // the kind and the request, such as "Order.charge"
 	Waiting int           // gauge: calls that wait for a try
@@ -15,7 +15,7 @@ type CallStatus struct {
 	Tries    uint64 // counter: tries (attempts) that have ended
 	Failures uint64 // counter: those that have failed
 
-	PerMember   bool // the type has that limit on this member
-	Slots       int  // gauge: its value; 0 once the member is closing
+	Spread      bool // this member's program sets CallLimits.PerMember for the type
+	Slots       int  // gauge: the value of that limit; 0 once the member is closing
 	RunningHere int  // gauge: tries in progress in those slots
 }

@@ -143,8 +143,8 @@ func TestStatusShowsCallsLateTimersAndStandbys(t *testing.T) {
 func TestStatusShowsTheSlotsOfEachMember(t *testing.T) {
 	t.Parallel()
 	o := api.Overview{Instance: "n0", Coordinator: "n0", Members: []api.MemberOverview{{Instance: "n0"}, {Instance: "n1"}}}
-	o.Members[0].Status.Calls = []api.CallStatus{{Type: "Job.render", Running: 3, PerMember: true}}
-	o.Members[1].Status.Calls = []api.CallStatus{{Type: "Job.render", PerMember: true, Slots: 4, RunningHere: 3}}
+	o.Members[0].Status.Calls = []api.CallStatus{{Type: "Job.render", Running: 3, Spread: true}}
+	o.Members[1].Status.Calls = []api.CallStatus{{Type: "Job.render", Spread: true, Slots: 4, RunningHere: 3}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(o)
 	}))

@@ -233,7 +233,7 @@ function showCalls() {
 // showSlots has a row for each member and each type of calls with PerMember.
 function showSlots() {
   const rows = answering().flatMap(({ Instance, Status }) =>
-    (Status.Calls ?? []).filter((c) => c.PerMember).map((c) => ({ Instance, ...c })));
+    (Status.Calls ?? []).filter((c) => c.Spread).map((c) => ({ Instance, ...c })));
   $("slots").closest("div").hidden = rows.length === 0;
   fill($("slots"), rows, (c) => JSON.stringify([c.Instance, c.Type]), (c) =>
     [c.Instance, element("bdi", "", c.Type), whole(c.RunningHere), whole(c.Slots)].map((figure) => cell(figure)));

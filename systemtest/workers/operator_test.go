@@ -56,7 +56,7 @@ func TestOperatorSeesTheSlotsOfEachMember(t *testing.T) {
 		first, second := f.add(takes(time.Hour), withCards(2)), f.add(takes(time.Hour), withCards(6))
 		must(t, submitAll(t.Context(), first.instance, 4))
 		pass(time.Second)
-		own := api.CallStatus{Type: "Job.render", PerMember: true, Slots: 6, RunningHere: 3}
+		own := api.CallStatus{Type: "Job.render", Spread: true, Slots: 6, RunningHere: 3}
 		want(t, "the status of the other member", second.Status().Calls[0], own)
 		metrics := second.page("/metrics")
 		wantIn(t, metrics, `sheaf_call_slots{type="Job.render"} 6`, `sheaf_call_slots_used{type="Job.render"} 3`)

@@ -194,7 +194,7 @@ func (w *worker) describe(all []api.CallStatus) []api.CallStatus {
 		if !listed {
 			all = slices.Insert(all, i, api.CallStatus{Type: name})
 		}
-		all[i].PerMember = true
+		all[i].Spread = true
 		all[i].Slots = w.desk.Slots(name)
 		all[i].RunningHere = busy[name]
 	}
