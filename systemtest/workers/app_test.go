@@ -13,7 +13,10 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 )
 
-type kinds struct{ Job *Job }
+type kinds struct {
+	Job  *Job
+	Reel *Reel
+}
 
 // Job counts the ends of its calls.
 type Job struct {

@@ -9,12 +9,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/testkit/nettest"
 	"github.com/sheaf-go/sheaf/remote"
 )
@@ -28,10 +31,12 @@ type farm struct {
 	nodes  []*node
 
 	// These apply to the next members.
-	adjust  func(*backend.Config)
-	old     bool // their hellos are those of v0.6.0
-	parts   []entity.Part
-	version int
+	adjust      func(*backend.Config)
+	old         bool // their hellos are those of v0.6.0
+	parts       []entity.Part
+	version     int
+	log         *zap.Logger
+	roomForRows int
 }
 
 // node is a member.
@@ -78,7 +83,7 @@ func (f *farm) prepare(do renderer, limits entity.CallLimits) (_ *node, open fun
 	state.Cluster.Listen = fmt.Sprint("127.0.0.1:", 7000+len(f.nodes))
 	state.VnodeCapacity = 16
 	f.adjust(&state)
-	cfg := sheaf.Config{State: state}
+	cfg := sheaf.Config{State: state, Log: f.log}
 	if state.Discovery == backend.DiscoveryDynamic {
 		cfg.Membership = f.roster.Membership(time.Millisecond)
 	}
@@ -102,6 +107,7 @@ func (f *farm) prepare(do renderer, limits entity.CallLimits) (_ *node, open fun
 	f.nodes = append(f.nodes, n)
 	app := newApp(counted, limits, f.parts...)
 	app.Version = f.version
+	inside.ExtensionOf[*instance, string, entity.Event, entity.State[kinds]](&app).Hooks.RoomForRows = f.roomForRows
 	return n, func() (err error) {
 		n.instance, err = sheaf.Open(ctx, cfg, app)
 		return err

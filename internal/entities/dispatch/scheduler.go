@@ -314,7 +314,7 @@ func (s *scheduler) deliver(c *calls.Call, head pending.Head, result []byte) {
 	c.Answered = true
 	c.Succeeded = head.Form == pending.Result
 	m := Message{Key: c.Key, Item: c.ID.String(), Head: head, Body: result}
-	s.post(outcome{Message: m, of: s, call: c})
+	s.post(outcome{Message: m, of: s, call: c, ofSaga: s.typ.OfSaga})
 	s.leaveCrowd(c)
 	s.clearProblem()
 }

@@ -82,7 +82,8 @@ func (w *worker) carryOut(do workers.Effects) {
 	}
 	var outcomes []outcome
 	for _, rules := range do.Deliver {
-		outcomes = append(outcomes, outcome{Message: w.jobs[rules].outcome, of: w.jobs[rules]})
+		j, typ := w.jobs[rules], w.env.Types[rules.Task.Type]
+		outcomes = append(outcomes, outcome{Message: j.outcome, of: j, ofSaga: typ.OfSaga})
 	}
 	w.env.outbox.add(outcomes...)
 }
