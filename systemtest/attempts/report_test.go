@@ -99,7 +99,8 @@ func streaming(function func(context.Context) (string, error)) app {
 	asStep := func(t *entity.Turn) (string, error) { return entity.CallStep(t, prompt{}).Wait() }
 	try := func(ctx context.Context, _ string, _ prompt) (string, error) { return function(ctx) }
 	return newApp(asStep, entity.Applies[ask](), entity.Applies[leave](), entity.Applies[word](),
-		entity.Applies[newDraft](), entity.Applies[odd](), entity.Calls(try, entity.CallLimits{Timeout: 2 * time.Minute}))
+		entity.Applies[newDraft](), entity.Applies[odd](),
+		entity.Calls(try, entity.CallLimits{Timeout: 2 * time.Minute}))
 }
 
 func echoing() app {

@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/testkit/browsertest"
@@ -75,4 +78,42 @@ func TestOperatorSeesTheSlotsOfEachMember(t *testing.T) {
 	browser.Await("#slots", `n0\s+Job.render\s+1\s+2\s+n1\s+Job.render\s+3\s+6`)
 	browser.SetWidth(320)
 	browser.WantNothingCutOff()
+}
+
+func TestLogSaysWhatHasBecomeOfACall(t *testing.T) {
+	downFor := func(attempts int) renderer {
+		return func(ctx context.Context, _ string, _ render) (string, error) {
+			if entity.Try(ctx) <= attempts {
+				return "", errors.New("it is down")
+			}
+			return "", nil
+		}
+	}
+	for name, c := range map[string]struct {
+		do  renderer
+		log string
+	}{
+		"recovered": {downFor(1), "failed, trying again; went well again"},
+		"given up":  {downFor(100), "failed, trying again; no longer trying"},
+		"aborted":   {takes(time.Hour), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFarm(t, func(t *testing.T, f *farm) {
+				core, logged := observer.New(zap.InfoLevel)
+				f.log = zap.New(core)
+				f.parts = partsWith(0)
+				n := f.add(c.do, entity.CallLimits{GiveUpAfter: 4 * time.Second, PerMember: new(1)})
+				go func() { _ = entity.Tell(t.Context(), n.instance, "0", submitStep{}) }()
+				pass(6 * time.Second)
+				must(t, entity.Tell(t.Context(), n.instance, "0", abort{}))
+				pass(2 * time.Second)
+
+				var lines []string
+				for _, line := range logged.FilterField(zap.String("doing", "call Job.render")).All() {
+					lines = append(lines, line.Message)
+				}
+				want(t, "the log", strings.Join(lines, "; "), c.log)
+			})
+		})
+	}
 }

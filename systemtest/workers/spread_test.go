@@ -178,3 +178,14 @@ func TestSkipPassesLongAttemptsAndIdleTime(t *testing.T) {
 		want(t, "the job", j, Job{Ends: 4})
 	})
 }
+
+func TestFanOutOfOneEntityLeavesSlotsUntilACallHasEnded(t *testing.T) {
+	inFarm(t, func(t *testing.T, f *farm) {
+		n := f.add(takes(10*time.Second), withCards(8))
+		must(t, entity.Tell(t.Context(), n.instance, "0", submit{Calls: 20}))
+		pass(5 * time.Second)
+		want(t, "the first attempts", n.Status().Calls[0].Running, 4)
+		pass(10 * time.Second)
+		want(t, "the next", n.Status().Calls[0].Running, 8)
+	})
+}

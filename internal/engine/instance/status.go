@@ -121,6 +121,9 @@ func (in *Instance) NoteProblem(kind api.ProblemKind, doing string, err error) {
 	}
 }
 
+// WithdrawProblem ends such a problem if the operation has not succeeded, and is no longer tried.
+func (in *Instance) WithdrawProblem(doing string) { in.local.Process.Problems().Withdraw(doing) }
+
 // Warn shows advice for ten minutes, and logs it.
 func (in *Instance) Warn(doing string, err error) {
 	in.local.Process.Problems().Warn(doing, err)

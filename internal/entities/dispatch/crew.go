@@ -63,6 +63,9 @@ func (t *term) hear(from vnode.Member, p *workers.Packet) {
 	for at, w := range running {
 		t.schedulerOf(w.Task.Type).takeOver(at, w.Task, w.Age)
 	}
+	for _, s := range t.schedulers {
+		s.forgetLostOn(from, p.Link)
+	}
 	t.mu.Unlock()
 	t.fillSlots()
 }

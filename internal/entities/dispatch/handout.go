@@ -28,13 +28,6 @@ type handout struct {
 	decides   bool          // its outcome has ended the call in the queue
 }
 
-// whereabouts is what a scheduler knows of the earlier tries of a call that members have made.
-type whereabouts struct {
-	member    string        // of the newest
-	lostUntil time.Duration // one that nobody watches may run until then
-	accounted bool          // all those of earlier terms have ended
-}
-
 var errReturned = errors.New("its member gives the entity its outcome")
 
 // fitSlots lets the groups share the slots that really exist. It needs the lock.
@@ -73,7 +66,7 @@ func (s *scheduler) tellBegin(x *try, r *workers.Request) bool {
 		Type: s.name, Key: c.Key, Call: c.ID, Since: s.madeAt(c), StopAt: c.StopAt, Step: c.Step,
 		Number: uint32(x.attempt.Number), Timeout: s.typ.Timeout, Report: c.Report,
 		Request: r, Holds: x.holds, Insists: c.Doubted,
-		Overlaps: s.awaitsTry(c) && s.whereabouts[c.ID].lostUntil > s.now(),
+		Overlaps: s.awaitsTry(c) && s.whereabouts[c.ID].lastLost().until > s.now(),
 	}
 	if named, is := strings.CutPrefix(c.Group(), "/"); is { // see groupOf
 		task.Group = named
@@ -159,16 +152,6 @@ func (s *scheduler) leaveSeat(x *try) (rest time.Duration) {
 	return 0
 }
 
-// remember keeps the whereabouts of a try for as long as its call. It needs the lock.
-func (s *scheduler) remember(c *calls.Call, at *seat, lostUntil time.Duration) {
-	if s.queue.Find(c.ID) != nil {
-		known := s.whereabouts[c.ID]
-		known.member = at.rules.Member()
-		known.lostUntil = max(known.lostUntil, lostUntil)
-		s.whereabouts = setIn(s.whereabouts, c.ID, known)
-	}
-}
-
 // memberOf returns who makes the try of a call, or has made the last; empty without PerMember. It needs
 // the lock.
 func (s *scheduler) memberOf(c *calls.Call) string {
@@ -180,16 +163,9 @@ func (s *scheduler) memberOf(c *calls.Call) string {
 
 // failAfterOverlap ends a call with a final error, once no lost try of it can run. It needs the lock.
 func (s *scheduler) failAfterOverlap(c *calls.Call, failure *errkind.Error) {
-	if !s.queue.Finish(c) {
-		return
+	if s.queue.Finish(c) {
+		s.afterOverlap(c, func() { s.deliver(c, pending.Head{Form: pending.Failure, Failure: failure}, nil) })
 	}
-	time.AfterFunc(s.overlapLeft(c), func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if !s.held && s.queue.Find(c.ID) == c { // or else the next term tries it, or its entity has ended it
-			s.deliver(c, pending.Head{Form: pending.Failure, Failure: failure}, nil)
-		}
-	})
 }
 
 // takeReturn counts the outcome on a member like one in the outbox, so the same bounds and batches hold
@@ -223,7 +199,9 @@ func (s *scheduler) awaitStored(x *try) {
 	s.undelivered.count--
 	s.undelivered.bytes -= x.end.Bytes
 	switch c := x.call; {
-	case !x.decides || s.ctx.Err() != nil:
+	case s.ctx.Err() != nil:
+	case !x.decides:
+		s.reviseOverlap(c)
 	case last.Kind == workers.Stored && !x.takenOver:
 		s.remove(c)
 	case s.queue.Reopen(c):

@@ -103,7 +103,7 @@ func (s *scheduler) stuck() explain.Group {
 	for c := range s.queue.All() {
 		a := s.attemptsOf(c, now)
 		a.Step = c.Step
-		if !c.Ended() && a.IsStuck(c.Age(now)) {
+		if !c.Ended() && a.IsStuck(c.Age(now)) || s.hasLongOverlap(c) {
 			g.Add(c.Age(now), func() (string, string, explain.Attempts) { return c.Key, "", visible(a) })
 		}
 		if a.Error != "" {
@@ -154,7 +154,7 @@ func (s *scheduler) attemptsOf(c *calls.Call, now time.Duration) explain.Attempt
 	a.Queued = a.Next == 0 && !a.Running && !c.Ended()
 	a.NoSlots = a.Queued && s.hasNoMember()
 	a.Member = s.memberOf(c)
-	mayOverlap := len(s.overlapping) > 0 || c.StopAt != 0 || s.whereabouts[c.ID].lostUntil != 0 && s.awaitsTry(c)
+	mayOverlap := len(s.overlapping) > 0 || s.overlapTimers[c] != nil
 	if c.Ended() && !c.Succeeded && mayOverlap { // see abandon
 		a.Overlap = s.overlapLeft(c)
 	}

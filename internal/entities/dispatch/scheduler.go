@@ -49,7 +49,9 @@ type scheduler struct {
 	abandoned   []*calls.Call      // they have ended without an answer, and wait for room in the outbox
 	overlapping []*calls.Call      // the same, but another process may still try them
 	overlapEnd  *time.Timer
-	whereabouts map[uuid.UUID]whereabouts
+
+	whereabouts   map[uuid.UUID]whereabouts
+	overlapTimers map[*calls.Call]*time.Timer // of those whose overlaps end at times of their own
 
 	toReport     []*calls.Call
 	nextSweep    *time.Timer       // nil if none is planned
@@ -60,6 +62,7 @@ type scheduler struct {
 	shownCall    *calls.Call // the failing call that it names
 	shownFailure *errkind.Error
 	asideShown   bool
+	overlapShown bool
 }
 
 // load is a number of outcomes, with their bytes.
@@ -198,6 +201,7 @@ func (s *scheduler) cancel(id uuid.UUID) {
 // remove needs the lock.
 func (s *scheduler) remove(c *calls.Call) {
 	s.leaveCrowd(c)
+	s.dropOverlap(c)
 	if s.queue.Remove(c, s.now()) {
 		s.requests.forget() // only a new read can tell whether there was a second call
 	}
@@ -361,6 +365,7 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 	}
 
 	// The call is gone, is ready again, has its outcome, or pauses.
+	pauses := false
 	switch {
 	case returned:
 		s.takeReturn(x)
@@ -394,10 +399,16 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 		kept := s.failures.keep(failure, c.Failure, s.queue.Counts().Failing)
 		s.queue.Fail(c, kept, pause, s.now())
 		s.reportFailure(c, pause)
-		s.show(c)
+		pauses = true
+	}
+	if !returned { // or else its outcome goes first; see awaitStored
+		s.reviseOverlap(c)
 	}
 	s.endIfStopped(c)
 	s.pump(nil)
+	if pauses {
+		s.show(c) // only now, since a call that is stopped or given up is not tried again
+	}
 	if all := s.crowds[c.Key]; all != nil && x.leave != nil {
 		s.flush(all) // the next suspect may end the process
 	}

@@ -22,6 +22,7 @@ func (s *scheduler) tend() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.requests.forget()
+	s.showOverlap()
 	if s.ctx.Err() != nil {
 		s.endProblems()
 		return
@@ -138,7 +139,10 @@ func (s *scheduler) clearProblem() {
 }
 
 func (s *scheduler) report(err error) {
-	if err != nil || s.shown {
+	switch {
+	case err == nil && s.shownCall != nil && !s.shownCall.Succeeded:
+		s.env.Withdraw("call " + s.name) // the log must not say that it has gone well
+	case err != nil || s.shown:
 		s.env.Report(api.ProblemCall, "call "+s.name, err)
 	}
 	s.shown, s.shownCall = err != nil, nil

@@ -31,13 +31,10 @@ func (s *scheduler) takeOver(at *seat, t workers.Task, age time.Duration) {
 	needless := c.Answered || c.Ended() && !s.awaitsTry(c)
 	if needless || s.tries[c] != nil {
 		s.remember(c, at, x.endsBy)
-		s.env.goroutines.Go(func() { s.dismiss(at) })
+		s.env.goroutines.Go(func() { s.dismiss(c, at) })
 		return
 	}
 
-	if known := s.whereabouts[c.ID]; known.member == at.rules.Member() && c.Tries == 1 {
-		delete(s.whereabouts, c.ID) // the only try that was lost is found
-	}
 	s.queue.Occupy(c)
 	c.Tries = max(c.Tries, t.Number)
 	s.launch(x, func(ctx context.Context) ([]byte, error) {
@@ -55,7 +52,7 @@ func (s *scheduler) vouchFor(x *try, soleOn workers.LinkID) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.whereabouts[x.call.ID].lostUntil == 0 { // or else this term has lost one before the Hello
+	if len(s.whereabouts[x.call.ID].lost) == 0 { // or else this term has lost one before the Hello
 		x.sole = true
 		x.seat.tell(workers.Vouch)
 	}
@@ -89,15 +86,19 @@ func (s *scheduler) account(c *calls.Call) {
 }
 
 // dismiss cancels an attempt whose call has gone on without it. It keeps its slot until it returns.
-func (s *scheduler) dismiss(at *seat) {
+func (s *scheduler) dismiss(c *calls.Call, at *seat) {
 	at.tell(workers.Cancel)
+	var end workers.Word
 	select {
-	case <-at.words:
+	case end = <-at.words:
 	case <-s.ctx.Done():
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at.vacate()
+	if end.Kind != 0 && end.Kind != workers.Lost {
+		s.forgetLost(c, func(x lostTry) bool { return x.seat == at.rules })
+	}
 	s.pump(nil)
 }
 

@@ -212,6 +212,11 @@ func (s *Seat) Member() string { return s.on.peer.Instance }
 // Link returns the id of the seat's link. It never changes.
 func (s *Seat) Link() LinkID { return s.on.id }
 
+// Precedes reports whether the seat is on an earlier link to the same process. That never changes.
+func (s *Seat) Precedes(peer vnode.Member, link LinkID) bool {
+	return isSame(s.on.peer, peer) && s.on.id.before(link)
+}
+
 // WasSole reports whether no earlier term can have left another attempt beside one that is taken over.
 // The term just before must have known that, and must not have lost the member since.
 func (s *Seat) WasSole(soleOn LinkID, termBefore uint64) bool {
