@@ -32,6 +32,10 @@ type services struct {
 
 // complete is one attempt to get an answer, in the chat-completions protocol.
 func (s services) complete(ctx context.Context, _ string, c completion) (toolCall, error) {
+	// Even an answer without text must replace the draft of an earlier attempt.
+	if err := entity.Report(ctx, piece{}); err != nil {
+		return toolCall{}, err
+	}
 	past, err := history(ctx, c.Conversation)
 	if err != nil {
 		return toolCall{}, err
@@ -42,10 +46,6 @@ func (s services) complete(ctx context.Context, _ string, c completion) (toolCal
 		return toolCall{}, err
 	}
 	defer body.Close()
-	// Even an answer without text must replace the draft of an earlier attempt.
-	if err := entity.Report(ctx, piece{}); err != nil {
-		return toolCall{}, err
-	}
 	return relay(ctx, bufio.NewScanner(body))
 }
 
