@@ -20,7 +20,6 @@ var errTooDeep = fmt.Errorf("the value is nested more than %d levels deep: keep 
 
 // inspection walks through one value before it is encoded.
 type inspection struct {
-	trees     *riskTrees
 	path      map[reference]bool // references that lead to the current place, beyond untrackedSteps
 	movesTime bool               // the value has a time that needs wholeMinutes
 }
@@ -41,7 +40,7 @@ func (in *inspection) value(v reflect.Value, tree *riskTree, levels, steps int) 
 		in.movesTime = in.movesTime || offsetHasSeconds(t)
 		return nil
 	case kind == reflect.Interface && !v.IsNil():
-		return in.value(v.Elem(), in.trees.of(v.Elem().Type()), levels, steps+1)
+		return in.value(v.Elem(), risksOf(v.Elem().Type()), levels, steps+1)
 	case len(tree.parts) == 0:
 		return nil
 	case steps > maxSteps:

@@ -44,7 +44,7 @@ func NewLegend(types map[string]reflect.Type) *Legend {
 	for _, name := range slices.Sorted(maps.Keys(types)) {
 		switch t := types[name]; {
 		case StoresMessages(t):
-			l.stored.Roots[name] = l.place(newTypeCodec(t, options{}).form(), placed)
+			l.stored.Roots[name] = l.place(knownLegendForms.of(t, usualForm), placed)
 		case IsOfCollection(name) && protovalue.IsType(t) && !EncodesItself(t):
 			l.stored.Roots[name] = l.placeRow(t)
 		}
@@ -54,6 +54,8 @@ func NewLegend(types map[string]reflect.Type) *Legend {
 	}
 	return l
 }
+
+func usualForm(t reflect.Type) *form { return newTypeCodec(t, options{}).form() }
 
 // placeRow adds a row that is itself a message, and returns its index.
 func (l *Legend) placeRow(t reflect.Type) int {

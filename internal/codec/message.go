@@ -18,7 +18,9 @@ import (
 func isMessage(t reflect.Type) bool { return protovalue.IsPointer(t) && ownClasses(t.Elem()) == 0 }
 
 // HoldsMessage reports whether a type points to a protobuf message, or has a stored part that does.
-func HoldsMessage(t reflect.Type) bool { return leadsToMessage(t, map[reflect.Type]bool{}) }
+func HoldsMessage(t reflect.Type) bool {
+	return knownToHold.of(t, func(t reflect.Type) bool { return leadsToMessage(t, map[reflect.Type]bool{}) })
+}
 
 func leadsToMessage(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] {
@@ -32,11 +34,10 @@ func leadsToMessage(t reflect.Type, seen map[reflect.Type]bool) bool {
 // StoresMessages reports whether the codec of a type writes messages in their wire form. A type with
 // a fault is left to package cbor, which takes a message for a struct.
 func StoresMessages(t reflect.Type) bool {
-	if !HoldsMessage(t) {
-		return false
-	}
-	_, faults := Shape(t)
-	return len(faults) == 0
+	return HoldsMessage(t) && knownToStore.of(t, func(t reflect.Type) bool {
+		_, faults := Shape(t)
+		return len(faults) == 0
+	})
 }
 
 // message adds a message, with the numbers and types of its fields.

@@ -5,7 +5,6 @@ import (
 	"encoding"
 	"reflect"
 	"strings"
-	"sync"
 
 	"github.com/fxamacker/cbor/v2"
 )
@@ -36,17 +35,10 @@ type part struct {
 	tree     *riskTree
 }
 
-// riskTrees keeps the trees of types. The type in an interface is known only when a value is encoded.
-type riskTrees struct {
-	byType sync.Map // of reflect.Type to *riskTree
-}
-
-func (r *riskTrees) of(t reflect.Type) *riskTree {
-	tree, ok := r.byType.Load(t)
-	if !ok {
-		tree, _ = r.byType.LoadOrStore(t, newRiskTree(t, map[reflect.Type]*riskTree{}))
-	}
-	return tree.(*riskTree)
+func risksOf(t reflect.Type) *riskTree {
+	return knownRisks.of(t, func(t reflect.Type) *riskTree {
+		return newRiskTree(t, map[reflect.Type]*riskTree{})
+	})
 }
 
 func newRiskTree(t reflect.Type, made map[reflect.Type]*riskTree) *riskTree {

@@ -22,10 +22,10 @@ func wholeMinutes(t time.Time) time.Time {
 
 // rezoned returns an addressable copy of an inspected value, with [wholeMinutes] applied to its times. It does not write to the
 // value, which other goroutines may be reading.
-func (r *riskTrees) rezoned(v reflect.Value) reflect.Value {
+func rezoned(v reflect.Value) reflect.Value {
 	out := reflect.New(v.Type()).Elem()
 	out.Set(v)
-	switch tree := r.of(v.Type()); {
+	switch tree := risksOf(v.Type()); {
 	case tree.risks&mayMoveTime == 0:
 	case tree.isTime:
 		t := (*time.Time)(out.Addr().UnsafePointer())
@@ -33,29 +33,29 @@ func (r *riskTrees) rezoned(v reflect.Value) reflect.Value {
 	case v.Kind() == reflect.Struct:
 		for _, p := range tree.parts {
 			f := reflect.NewAt(p.typ, out.Field(p.field).Addr().UnsafePointer()).Elem() // an embedded struct need not be exported
-			f.Set(r.rezoned(f))
+			f.Set(rezoned(f))
 		}
 	case v.Kind() == reflect.Array:
-		r.rezoneElements(out, v)
+		rezoneElements(out, v)
 	case v.IsNil():
 	case v.Kind() == reflect.Slice:
 		out.Set(reflect.MakeSlice(v.Type(), v.Len(), v.Len()))
-		r.rezoneElements(out, v)
+		rezoneElements(out, v)
 	case v.Kind() == reflect.Map:
 		out.Set(reflect.MakeMapWithSize(v.Type(), v.Len()))
 		for key, value := range v.Seq2() {
-			out.SetMapIndex(r.rezoned(key), r.rezoned(value))
+			out.SetMapIndex(rezoned(key), rezoned(value))
 		}
 	case v.Kind() == reflect.Pointer:
-		out.Set(r.rezoned(v.Elem()).Addr())
+		out.Set(rezoned(v.Elem()).Addr())
 	case v.Kind() == reflect.Interface:
-		out.Set(r.rezoned(v.Elem()))
+		out.Set(rezoned(v.Elem()))
 	}
 	return out
 }
 
-func (r *riskTrees) rezoneElements(dst, src reflect.Value) {
+func rezoneElements(dst, src reflect.Value) {
 	for i := range src.Len() {
-		dst.Index(i).Set(r.rezoned(src.Index(i)))
+		dst.Index(i).Set(rezoned(src.Index(i)))
 	}
 }
