@@ -159,7 +159,7 @@ func (b *Backup) step(ctx context.Context) error {
 }
 
 func (b *Backup) copyAndTidy(ctx context.Context, progress lifecycle.Progress) error {
-	if err := b.writer.prepare(ctx, b.newest(ctx).Identity); err != nil {
+	if err := b.writer.prepare(ctx, b.newest(ctx)); err != nil {
 		return err
 	}
 

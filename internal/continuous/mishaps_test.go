@@ -204,3 +204,25 @@ func TestMistypedURLIsNoFolder(t *testing.T) {
 		}
 	}
 }
+
+// Otherwise it would take the location back, or advise to move the directory of its successor away.
+func TestDeposedProcessLeavesTheBackupToItsSuccessor(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		disk := s.newDisk()
+		first := s.start(disk)
+		first.vote("a", 1, 2*time.Second)
+		suspended := first.link.Add(backendtest.Rule{Hold: true, Times: 1})
+		first.vote("a", 1, 2*time.Second)
+		first.disk.Add(backendtest.Rule{Op: backendtest.Create, Hold: true}) // so it learns of no successor
+
+		second := s.start(disk)
+		second.vote("a", 1, 2*time.Second)
+		suspended.Release()
+		<-time.After(5 * time.Second)
+		first.wantWarning("another process has opened the store")
+
+		second.vote("a", 1, 2*time.Second)
+		second.wantUpToDate()
+		s.wantBackedUp(newest(), "a", 4)
+	})
+}

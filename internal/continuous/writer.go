@@ -28,7 +28,10 @@ const (
 	piecesPerStep = 256
 )
 
-var errOtherWriter = errors.New("another program has begun to write there, or the location was emptied")
+var (
+	errOtherWriter = errors.New("another program has begun to write there, or the location was emptied")
+	errDeposed     = errors.New("another process has opened the store, and its backup is up to that one")
+)
 
 // writer adds points to the location. One goroutine uses it.
 type writer struct {
@@ -46,7 +49,6 @@ type writer struct {
 	series    *lifecycle.Series  // nil until the location is claimed, and after it has failed
 	known     []*lifecycle.Point // of the last series, so that a claim need not read them again
 	listed    time.Time          // when the series was read
-	term      uint64             // of the store's newest record, just afterwards
 	announced bool               // the store has heard of the series since then
 }
 
@@ -64,12 +66,12 @@ func (w *writer) follow(ctx context.Context, rec *backend.Record) {
 }
 
 // prepare makes sure that this process may add a point now.
-func (w *writer) prepare(ctx context.Context, store backend.Identity) error {
+func (w *writer) prepare(ctx context.Context, rec *backend.Record) error {
 	// A full disk must not stop the copy, and the next step tries again.
 	_ = w.runs.writeIfLost(ctx, w.store)
 
 	if w.series == nil || time.Since(w.listed) >= listEvery {
-		if err := w.claim(ctx, store); err != nil {
+		if err := w.claim(ctx, rec); err != nil {
 			return err
 		}
 	}
@@ -94,7 +96,7 @@ func (w *writer) copy(ctx context.Context, rec *backend.Record, progress lifecyc
 }
 
 // claim makes this process the writer of the location, and reads what that holds.
-func (w *writer) claim(ctx context.Context, store backend.Identity) (err error) {
+func (w *writer) claim(ctx context.Context, rec *backend.Record) (err error) {
 	w.forget()
 	if w.archive == nil {
 		if err := w.to.mustNotBeGone(ctx, w.store); err != nil {
@@ -106,7 +108,7 @@ func (w *writer) claim(ctx context.Context, store backend.Identity) (err error) 
 	}
 	if err := w.mustBeWriter(ctx); errors.Is(err, errOtherWriter) {
 		w.known = nil // other points may have their numbers now
-		if err := w.takeOver(ctx, store); err != nil {
+		if err := w.takeOver(ctx, rec); err != nil {
 			return err
 		}
 	} else if err != nil {
@@ -120,22 +122,16 @@ func (w *writer) claim(ctx context.Context, store backend.Identity) (err error) 
 		return err
 	}
 	// The writer before may have added a point until it saw the new name.
-	if err := w.runs.admit(ctx, series.Newest(), w.store, store); err != nil {
+	if err := w.admit(ctx, w.runs, series.Newest(), rec); err != nil {
 		return err
 	}
-	// This follows the listing: unless a successor has begun by now, none of the listed pieces is its.
-	_, newest, err := backend.OpenReader(ctx, w.store)
-	if err != nil {
-		return err
-	}
-	w.term = newest.Term
 	w.series, w.listed, w.announced = series, time.Now(), false
 	return nil
 }
 
 // takeOver writes the name of this process into the location. A store that is refused writes nothing,
 // so it does not disturb the rightful writer.
-func (w *writer) takeOver(ctx context.Context, store backend.Identity) error {
+func (w *writer) takeOver(ctx context.Context, rec *backend.Record) error {
 	if err := lifecycle.MarkSeries(ctx, w.archive); err != nil {
 		return err
 	}
@@ -144,7 +140,7 @@ func (w *writer) takeOver(ctx context.Context, store backend.Identity) error {
 		return err
 	}
 	runs := w.runs.including(w.before)
-	if err := runs.admit(ctx, newest, w.store, store); err != nil {
+	if err := w.admit(ctx, runs, newest, rec); err != nil {
 		return err
 	}
 	// The store must know of this run before a point names it, or the next start would be refused.
@@ -162,6 +158,22 @@ func (w *writer) takeOver(ctx context.Context, store backend.Identity) error {
 	return w.archive.Put(ctx, writerKey, []byte(w.name))
 }
 
+// admit follows a look at the location, and returns an error unless this process may continue the
+// newest point there. The record is the newest that the process knows.
+//
+// If two processes have had the lock, the first may not know yet that it is deposed. It would take its
+// successor's points for those of another store, and the pieces of the next one for garbage.
+func (w *writer) admit(ctx context.Context, runs lineage, point *lifecycle.Point, rec *backend.Record) error {
+	_, newest, err := backend.OpenReader(ctx, w.store)
+	if err != nil {
+		return err
+	}
+	if newest.Term > rec.Term && newest.Coordinator.Incarnation != w.self {
+		return errDeposed
+	}
+	return runs.admit(ctx, point, w.store, rec.Identity)
+}
+
 // mustBeWriter returns errOtherWriter unless the location names this process.
 func (w *writer) mustBeWriter(ctx context.Context) error {
 	name, err := w.archive.Get(ctx, writerKey, backend.Range{})
@@ -173,9 +185,6 @@ func (w *writer) mustBeWriter(ctx context.Context) error {
 
 // tidy follows a copy that has succeeded. It thins the points out, and reports whether more is to do.
 func (w *writer) tidy(ctx context.Context, rec *backend.Record) (more bool, err error) {
-	if w.term > rec.Term {
-		return false, nil // a second process has the store, and its next point may need pieces that none names yet
-	}
 	for range pointsPerStep {
 		p := surplus(w.series.Points(), time.Now())
 		if p == nil {
