@@ -39,6 +39,10 @@ func drawReleases(d *dice, reversible bool) releases {
 	case !leftOut(upgrade.name):
 		x.mendedIn = oneOf(d, 0, 0, 1, 2)
 	}
+	if askedFor("collections") { // the older rules and App.Migrate refuse them
+		x.safeFrom = 0
+		x.migrates = false
+	}
 	return x
 }
 
