@@ -107,8 +107,12 @@ func (x *watchedTry) isCut() bool {
 }
 
 func (w *warden) begin(x *watchedTry, limits entity.CallLimits) {
+	arrived := time.Now()
 	if in := w.p.instance(); in != nil {
 		x.term = in.Status().Term
+	}
+	if time.Since(arrived) > 0 {
+		x.term = 0 // Status has waited for the end of a suspension, so it tells of a later moment
 	}
 	if x.isCut() {
 		return
