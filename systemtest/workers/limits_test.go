@@ -99,6 +99,14 @@ func TestLargeResultsOfSagasWaitAndHoldNoOtherOutcomeBack(t *testing.T) {
 		}
 		pass(5 * time.Second)
 		wantIn(t, n.warnings(), "cluster.limits.message")
+
+		// Each try of theirs costs an epoch, so they must not have one each.
+		before := n.Status().Epoch
+		pass(10 * time.Second)
+		if epochs := n.Status().Epoch - before; epochs > 20 {
+			t.Errorf("the idle cluster has sealed %d epochs in 10 s", epochs)
+		}
+
 		must(t, submitAll(t.Context(), n.instance, 1))
 		must(t, awaitAll(t.Context(), n.instance, 1))
 
