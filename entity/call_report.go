@@ -27,7 +27,7 @@ import (
 // A report that fails ends the context and the attempt, whatever the function returns:
 //
 //   - If its method returns an error or panics, if a collection is full, or if the app does not list it,
-//     that is the call's final error.
+//     that is the call's final error. It is also [ErrGaveUp], since the function may have done its work.
 //   - Below level 9, or while the entity's owner runs a release without it, the call gets another attempt.
 //   - So it does if its turn times out, or if the attempt's Timeout passes first, as behind a command
 //     that holds the entity.

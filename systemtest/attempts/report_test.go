@@ -225,6 +225,7 @@ func TestFailedReportDecidesAboutItsAttempt(t *testing.T) {
 				}), 9)
 				must(t, entity.Tell(t.Context(), in, "a", ask{}))
 				wantIn(t, end(t, in), c.end)
+				wantIn(t, end(t, in), entity.ErrGaveUp.Error()) // the function has done its work
 			})
 		})
 	}

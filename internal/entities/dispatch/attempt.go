@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/google/uuid"
@@ -73,7 +74,7 @@ func (a Attempt) run(
 	defer func() {
 		var lost error
 		if by, lost = scope.Reports.close(); lost != nil {
-			result, err = nil, lost
+			result, err = nil, fmt.Errorf("%w: %w", pending.ErrCutShort, lost)
 		}
 	}()
 	defer safely.Recover("its function", &err)

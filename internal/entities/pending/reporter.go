@@ -23,6 +23,9 @@ var (
 	ErrOrphaned   = errors.New("the entity that made the call was deleted")
 )
 
+// ErrCutShort is in the error of an attempt whose report has failed. Its function may have had its effect.
+var ErrCutShort = errors.New("the attempt was cut short")
+
 // IsReport reports whether the head is that of a command from an attempt.
 func (h *Head) IsReport() bool { return h.Progress != "" && h.Form.IsCommand() }
 
