@@ -26,6 +26,6 @@ func (v *visit) mayMisread(i int, outcome *encoded) bool {
 
 	since := migration{entities: &entities{list: v.list}}
 	since.Stored.Version = outcome.Version.Version()
-	migrated := since.migratedWithin(part.outside.result.goType, map[reflect.Type]bool{})
+	migrated := typeWithin(part.outside.result.goType, since.isMigrated, map[reflect.Type]bool{})
 	return migrated != "" || outcome.ID != part.outside.resultDigest()
 }

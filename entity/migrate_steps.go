@@ -51,41 +51,39 @@ func (m *migration) migratedIn(x *steps.Step, key string) string {
 	case part == nil || !hasResult:
 		return ""
 	case part.outside != nil && x.Head.Result != "": // or else this release's function makes the result
-		return m.migratedWithin(part.outside.result.goType, map[reflect.Type]bool{})
+		return typeWithin(part.outside.result.goType, m.isMigrated, map[reflect.Type]bool{})
 	case part.replyType == nil:
 		return ""
 	}
-	return m.migratedWithin(part.replyType, map[reflect.Type]bool{})
+	return typeWithin(part.replyType, m.isMigrated, map[reflect.Type]bool{})
 }
 
 func (m *migration) isMigrated(t reflect.Type) bool {
 	if x := m.list.byType[t]; x != nil && len(x.steps.Since(m.Stored.Version)) > 0 {
 		return true
 	}
-	for name, steps := range m.list.rowSteps {
-		if m.list.collections[name].value.goType == t && len(steps.Since(m.Stored.Version)) > 0 {
-			return true
-		}
+	if m.isMigratedRow(t) {
+		return true
 	}
 	_, err := offsetOf(m.list.kinds, t)
 	return err == nil && len(m.list.steps[t.Name()].Since(m.Stored.Version)) > 0
 }
 
-// migratedWithin names a migrated type that a type is or contains, apart from those that were seen.
-func (m *migration) migratedWithin(t reflect.Type, seen map[reflect.Type]bool) (name string) {
+// typeWithin names a wanted type that a type is or contains, apart from those that were seen.
+func typeWithin(t reflect.Type, isWanted func(reflect.Type) bool, seen map[reflect.Type]bool) (name string) {
 	if seen[t] {
 		return ""
 	}
 	seen[t] = true
-	if m.isMigrated(t) {
-		return t.Name()
+	if isWanted(t) {
+		return cmp.Or(t.Name(), t.String())
 	}
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-		name = m.migratedWithin(t.Elem(), seen)
+		name = typeWithin(t.Elem(), isWanted, seen)
 	case reflect.Struct:
 		for f := range t.Fields() {
-			name = cmp.Or(name, m.migratedWithin(f.Type, seen))
+			name = cmp.Or(name, typeWithin(f.Type, isWanted, seen))
 		}
 	}
 	return name

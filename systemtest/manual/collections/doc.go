@@ -1,2 +1,2 @@
-// Package collections tests the code that the guide to collections shows.
+// Package collections tests the code and the rules of the guide to collections.
 package collections
