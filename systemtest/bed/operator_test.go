@@ -208,6 +208,9 @@ func (s *stage) goBack(to savepoint) {
 	}
 	s.r.change(func() { s.returns.Add(1) })
 	s.points = slices.DeleteFunc(s.points, func(p savepoint) bool { return p.epoch > done.From || to.archive != nil && p.archive == nil })
+	if s == s.r.second && s.bucket != nil && to.archive != nil {
+		s.points = nil // Output.ToFeed: its continuous backup ends the keeping of messages for the others
+	}
 	for _, step := range done.Sinks {
 		if sink := s.tableOf(step.Output); sink == nil {
 			s.failf("the command prints a step for a sink that the program does not have: %+v", step)
