@@ -93,7 +93,7 @@ type Queue struct {
 	ages   ranked[Call] // the calls that wait
 	pauses [2]ranked[Call]
 	rateAt time.Duration // time of the next try that the rate allows
-	goAt   time.Duration // the same for the next function; see [Queue.Admit]
+	pace   Pace          // of the functions; see [Queue.Admit]
 	credit int           // pauses that may be cut short, since retries succeed
 
 	expiries ranked[Call]  // the calls that wait, if they can be given up
@@ -154,7 +154,7 @@ func (q *Queue) Next(now time.Duration) *Call {
 		return nil
 	}
 	if q.limits.Rate > 0 {
-		q.rateAt = max(q.rateAt, now-rateSlack) + q.interval()
+		q.rateAt = max(q.rateAt, now-rateSlack) + q.limits.interval()
 	}
 	q.endWait(c)
 	c.state = running
@@ -163,26 +163,13 @@ func (q *Queue) Next(now time.Duration) *Call {
 	return c
 }
 
-// rateSlack makes up for a timer that rings late.
-const rateSlack = 10 * time.Millisecond
-
-// interval returns the time between two tries under a rate.
-func (q *Queue) interval() time.Duration {
-	return time.Duration(min(float64(time.Second)/q.limits.Rate, 1<<60))
-}
-
 // Admit returns how long a try must wait that is about to call its function. Tries begin at the rate,
 // but those that have waited for their requests may get them at once. No further one begins meanwhile.
 func (q *Queue) Admit(now time.Duration) time.Duration {
 	if q.limits.Rate == 0 {
 		return 0
 	}
-	at := q.goAt
-	if at < now-rateSlack {
-		// No try was due meanwhile. The slack is for late timers, and would only bring the next try too soon.
-		at = now
-	}
-	q.goAt = at + q.interval()
+	at := q.pace.Reserve(q.limits, now)
 	q.rateAt = max(q.rateAt, at)
 	return max(at-now, 0)
 }

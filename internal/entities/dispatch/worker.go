@@ -10,6 +10,8 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/entities/calls"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/workers"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -25,7 +27,8 @@ type worker struct {
 	mu      sync.Mutex // guards the fields below
 	desk    *workers.Desk
 	jobs    map[*workers.Job]*job
-	emptied chan struct{} // closed when no job is left; nil unless Close waits for that
+	paces   map[string]calls.Pace // of the types with a rate
+	emptied chan struct{}         // closed when no job is left; nil unless Close waits for that
 }
 
 // job is the shell's part of a [workers.Job].
@@ -96,11 +99,12 @@ func (j *job) run(ctx context.Context) {
 	if r == nil {
 		r = j.worker.read(ctx, t)
 	}
+	isReady := r != nil && j.worker.awaitRate(ctx, t)
 	attempt := Attempt{
 		Key: t.Key, Call: t.Call, Number: int(t.Number),
 		Timeout: t.TimeLeft(env.clock()), StopAt: t.StopAt, Step: t.Step || env.Types[t.Type].OfSaga,
 	}
-	if r == nil || attempt.Timeout == 0 || ctx.Err() != nil {
+	if !isReady || attempt.Timeout == 0 || ctx.Err() != nil {
 		j.tell(workers.Word{Kind: workers.Refused})
 		return
 	}
@@ -110,6 +114,29 @@ func (j *job) run(ctx context.Context) {
 	err := errExited // stays if the function calls runtime.Goexit
 	defer func() { j.finish(ctx, result, by, err) }()
 	result, by, err = env.invoke(ctx, t.Type, attempt, r)
+}
+
+// awaitRate reports false if the turn of a task would come too late. The coordinator hands tasks out at
+// their rate, but after a delay or a lost packet, several arrive at once.
+func (w *worker) awaitRate(ctx context.Context, t *workers.Task) bool {
+	if w.env.Types[t.Type].Rate == 0 {
+		return true
+	}
+	wait, isInTime := w.reserve(t)
+	return isInTime && (wait == 0 || backoff.Pause(ctx, wait) == nil)
+}
+
+// reserve takes no turn for a task that will be refused. Otherwise a backlog might never shrink.
+func (w *worker) reserve(t *workers.Task) (wait time.Duration, isInTime bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now, pace := w.env.clock(), w.paces[t.Type]
+	at := max(pace.Reserve(w.env.Types[t.Type].Limits, now), now)
+	if t.TimeLeft(at) == 0 {
+		return 0, false
+	}
+	w.paces = setIn(w.paces, t.Type, pace)
+	return at - now, true
 }
 
 // read returns the request of a task from its entity. If anything is unusual, it returns nil, and so
