@@ -78,9 +78,17 @@ func (s *stage) feedIn(rec *backend.Record) uint64 {
 
 // awaitEpoch waits until the store has an epoch.
 func (s *stage) awaitEpoch() {
+	since := time.Now()
 	s.r.attend("an epoch is sealed", func() bool {
 		rec := s.inspect(lifecycle.Moment{})
-		return rec != nil && rec.Epoch > 0
+		hasEpoch := rec != nil && rec.Epoch > 0
+
+		// The facts so far may have brought no message to the feed, and an idle reader seals nothing.
+		if !hasEpoch && s == s.r.second && time.Since(since) > 5*time.Second {
+			s.r.change(func() { s.r.released = min(s.r.released+10, 100) })
+			since = time.Now()
+		}
+		return hasEpoch
 	})
 }
 
