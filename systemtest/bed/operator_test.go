@@ -313,11 +313,28 @@ func (r *pipeline) followFeedError(err *sheaf.FeedError) {
 	s, to := r.second, savepoint{cut: lifecycle.Cut{Source: err.Source, At: err.Holds}}
 	s.stop()
 	if s.inspect(lifecycle.Moment{Cut: to.cut}) == nil {
+		var fitting savepoint
 		for _, p := range s.points {
 			if p.archive != nil && p.feed <= err.Holds {
-				to.archive = p.archive
+				fitting = p
 			}
+		}
+		to.archive = fitting.archive
+		if fitting.archive != nil && s.hasUndoneNewestIn(fitting.archive) {
+			to = fitting // Output.ToFeed: with --cut, that location is no longer safe to restore from
 		}
 	}
 	s.goBack(to)
+}
+
+// hasUndoneNewestIn reports whether the app has gone back behind the newest backup of a location. The
+// sinks then lack messages of that backup, and nothing in the location says so.
+func (s *stage) hasUndoneNewestIn(archive backend.Objects) bool {
+	all, err := lifecycle.Points(context.Background(), archive)
+	if err != nil {
+		s.failf("list the backups of %s: %v", s.name, err)
+		return false
+	}
+	isNewest := func(p savepoint) bool { return p.archive == archive && p.number == all[len(all)-1].Number }
+	return !slices.ContainsFunc(s.points, isNewest)
 }
