@@ -21,12 +21,18 @@ func (p *process) client() bool { return strings.HasPrefix(p.self.Instance, clie
 // is reports whether a process belongs to an instance, or is any client.
 func (p *process) is(id string) bool { return p.self.Instance == id || (id == client && p.client()) }
 
+// stillFor is how long members let the ledger stand still while they want an epoch.
+const stillFor = 100 * turn
+
 // beginFollowing starts the rules of a process.
 func (p *process) beginFollowing() {
 	w := p.w
 	role := protocol.Role{Client: p.client()}
 	if w.mayLead(p.self.Instance) {
-		role.Elects = &protocol.Election{Alone: w.static() && !w.floats, Silent: !w.clustered(), Turn: 5 * turn, Again: 20 * turn, Still: 100 * turn, Outside: 60 * turn, Longest: 2000 * turn, Jitter: w.r.Float64()}
+		role.Elects = &protocol.Election{
+			Alone: w.static() && !w.floats, Silent: !w.clustered(), Jitter: w.r.Float64(),
+			Turn: 5 * turn, Again: 20 * turn, Still: stillFor, Outside: 60 * turn, Longest: 2000 * turn,
+		}
 	}
 	var effects []protocol.FollowerEffect
 	p.follow, effects = protocol.NewFollowerRules(p.self, role, p.says, p.rec, w.now)
