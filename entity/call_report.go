@@ -134,10 +134,13 @@ func (r *report) run(t *Turn, field unsafe.Pointer) error {
 	if i == nothing {
 		return pending.ErrSuperseded
 	}
-	switch call := t.schedule[i].head(); {
+	call := t.schedule[i].head()
+	switch last := call.Reporter(); {
 	case call.Ended:
 		return pending.ErrOrphaned
-	case !call.Reporter().AdmitsReport(r.by):
+	case last.Token == r.by.Token && last.Reports >= r.by.Reports:
+		return nil // it has counted, but its answer was lost
+	case !last.AdmitsReport(r.by):
 		return pending.ErrSuperseded
 	}
 	t.report = r

@@ -145,6 +145,25 @@ func TestStreamIntoALogIsNeitherRepeatedNorTorn(t *testing.T) {
 	}
 }
 
+// At such times the bystander has mostly stored some reports, and has not answered them yet.
+func TestStreamOutlivesTheOwnerOfItsEntity(t *testing.T) {
+	const jobs = 8
+	for _, crashAt := range []time.Duration{1012 * time.Millisecond, 1021 * time.Millisecond, 1030 * time.Millisecond} {
+		inFarm(t, func(t *testing.T, f *farm) {
+			f.addTrio(film)
+			in := f.nodes[2].instance
+			must(t, submitAll(t.Context(), f.nodes[0].instance, jobs))
+			pass(crashAt)
+			f.nodes[1].crash()
+			must(t, awaitAll(t.Context(), in, jobs))
+			want(t, "attempts", f.attempts(), "[0 0 8]")
+			for job := range jobs {
+				want(t, "frames", len(framesOf(t, in, job)), filmLength)
+			}
+		})
+	}
+}
+
 func TestStreamLeavesNoRowsInADeletedEntity(t *testing.T) {
 	inFarm(t, func(t *testing.T, f *farm) {
 		f.addTrio(film)

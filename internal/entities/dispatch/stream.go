@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/entities/extension"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
@@ -110,8 +111,8 @@ func (s *Stream) next(done int) []Message {
 	return s.queue[:n:n]
 }
 
-// deliver waits for room in a full queue. The entity takes no report after a gap, so all from the first
-// refused one on can be given again.
+// deliver waits for room in a full queue, and for the next owner if one has crashed before it answered.
+// The entity takes no report twice or after a gap, so all from the first failed one on can be given again.
 func (s *Stream) deliver(batch []Message) error {
 	for pauses := backoff.ForIO(); ; {
 		durable, err := s.env.GiveReports(s.ctx, batch)
@@ -119,7 +120,8 @@ func (s *Stream) deliver(batch []Message) error {
 			return nil
 		}
 		batch = batch[durable:]
-		if !errors.Is(err, extension.ErrBusy) || pauses.Wait(s.ctx) != nil {
+		passes := errors.Is(err, extension.ErrBusy) || errors.Is(err, api.ErrAnswerLost)
+		if !passes || pauses.Wait(s.ctx) != nil {
 			return fmt.Errorf("report %s: %w", batch[0].Item, err)
 		}
 	}
