@@ -160,7 +160,8 @@ func TestHolderShowsItsStepsAndIsRetriedOrFailedAfterAFault(t *testing.T) {
 		o.want(e, `It sleeps. The sleep ends in 1\d s.$`)
 		var steps []string
 		for _, x := range e.Hold.Steps {
-			steps = append(steps, fmt.Sprintf("%s|%s|%s|%s|%d", x.Type, x.To, x.Result, x.Next, len(x.Offers)))
+			result := string(x.Result) // from Go 1.27 on, fmt prints a missing one as null
+			steps = append(steps, fmt.Sprintf("%s|%s|%s|%s|%d", x.Type, x.To, result, x.Next, len(x.Offers)))
 		}
 		o.want(steps, `^\[a sleep\|\|\|It ends in 1\d s.\|0 a value\|\|"a dream"\|It is remembered.\|0 `+
 			`Account.charge\|Account/inn\|\|It has succeeded.\|0\]$`)
