@@ -7,9 +7,10 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
-// With PerMember an attempt outlives a deploy, so its result may reach another version of the app. No
-// migration converts a result. So it comes with its version and with the digest of its type, and an
-// entity that could misread it has the call made again.
+// An attempt can outlive a deploy: with PerMember, or if it succeeds although its coordinator has been
+// replaced. Its result may then reach another version of the app, and no migration converts a result.
+// So it comes with its version and with the digest of its type, and an entity that could misread it has
+// the call made again.
 
 // resultDigest is equal in two programs if their results have the same fields.
 func (o *outside) resultDigest() string { return strconv.FormatUint(o.result.digest, 36) }

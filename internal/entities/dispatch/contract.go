@@ -46,7 +46,7 @@ type Type struct {
 	OfSaga  bool          // an undoing may follow a failure, and must not overtake a try
 	Spread  bool          // it has PerMember, so members make its tries
 	Slots   int           // for those on this member
-	Result  string        // the digest of the type of its results, which goes with those of such tries
+	Result  string        // the digest of the type of its results, which goes with each
 	// Try runs the program's function. Its error may wrap a [FinalError] or a [PauseError].
 	Try func(ctx context.Context, id string, request []byte) (result []byte, err error)
 	// Reads reports whether the program can decode a request.

@@ -13,7 +13,6 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
-	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/workers"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
@@ -128,7 +127,7 @@ func (t *term) interrupt(orders []steer.Order) (running map[string]*try, succeed
 // carryOut gives an entity an order, once a try has ended or the patience has. The try may be nil.
 func (t *term) carryOut(patience context.Context, o steer.Order, x *try) error {
 	if x != nil && x.succeeds(patience) { // no order turns a success into a failure
-		result := Message{Key: o.Key, Item: o.Item, Head: pending.Head{Form: pending.Result}, Body: x.result}
+		result := Message{Key: o.Key, Item: o.Item, Head: t.headOfResult(x.typeName), Body: x.result}
 		return t.outbox.ask(t.ctx, inside.Once{}, result)
 	}
 	if x != nil && !x.isDelivered(patience) {

@@ -384,7 +384,7 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 		s.queue.Retract(c)
 		s.queue.Postpone(c, s.now()+time.Second)
 	case err == nil || final && s.ctx.Err() == nil: // otherwise the end of its context may be what has failed it
-		head := pending.Head{Form: pending.Result}
+		head := s.env.headOfResult(s.name)
 		if err != nil {
 			head, result = pending.Head{Form: pending.Failure, Failure: failure}, nil
 		}

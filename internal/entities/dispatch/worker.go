@@ -175,8 +175,7 @@ func (j *job) finish(ctx context.Context, result []byte, by pending.Reporter, er
 		return
 	}
 
-	// Another version of the app may own the entity by now, and must know whether it can read the result.
-	head := pending.Head{Form: pending.Result, Version: pending.StampOf(env.Version), ID: env.Types[t.Type].Result}
+	head := env.headOfResult(t.Type)
 	if err != nil {
 		head, result = pending.Head{Form: pending.Failure, Failure: failure}, nil
 	}
