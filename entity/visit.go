@@ -114,6 +114,7 @@ func (n noVnode) Record() extension.Record      { return n }
 func (n noVnode) Pages() rows.Pages             { return n.pages }
 func (noVnode) Require(int, string) error       { return nil }
 func (noVnode) Steering() *steer.Steering       { return &steer.Steering{} }
+func (noVnode) Term() uint64                    { return 0 }
 func (noVnode) Log() (string, bool)             { return "", false }
 func (noVnode) Generation() uint64              { return 0 }
 func (noVnode) Dirty() bool                     { return true }

@@ -30,6 +30,7 @@ type scheduler struct {
 	began    time.Time // the times of the queue count from here
 	requests requestCache
 	later    laterRelease
+	term     uint64
 	crew     *crew // of its term
 
 	mu          sync.Mutex // guards the fields below

@@ -84,6 +84,7 @@ func (t *term) schedulerOf(name string) *scheduler {
 	if s == nil {
 		s = newScheduler(t.ctx, t.environment, name)
 		s.later = t.later
+		s.term = t.number
 		s.crew = t.crew
 		s.steer(&t.steering, t.held)
 		t.schedulers[name] = s

@@ -23,7 +23,7 @@ type Head struct {
 	Changed Stamp  // the oldest version that reads the body as it is meant
 	Life    uint64 // of the sender, to which a refusal goes back; 0 if none does
 	Cause   uint64 // the same whenever it follows from one event of a source; 0 if it follows from none
-	Number  uint64 // of a command that waits and is no timer; see [Item].ID
+	Number  uint64 // of a command that waits and is no timer, see [Item].ID; in an outcome, see EndedBefore
 	Costly  uint64 // tries that have cost a restart of the vnode
 	Failed  uint64 // when the last of those ended, in milliseconds since 1970
 	Runner  uint64 // the instance that ran it
@@ -176,6 +176,10 @@ func (h *Head) present() (bits uint64) {
 	set(contextBit, traceContext != "")
 	return bits
 }
+
+// EndedBefore reports whether an earlier term has given the call of an outcome up, or has stopped it.
+// Only such an end that an undoing may follow has its term as its Number.
+func (h *Head) EndedBefore(term uint64) bool { return h.Number != 0 && h.Number < term }
 
 // IsBare reports whether the head says nothing but its form.
 func (h *Head) IsBare() bool { return h.present() <= 1 }
