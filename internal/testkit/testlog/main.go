@@ -82,6 +82,9 @@ func printPackage(screen io.Writer, events []event, failed bool) {
 	}
 	for _, e := range events {
 		word, _, _ := strings.Cut(e.Output, " ")
+		if word == "panic:" {
+			delete(sound, e.Test) // go test may give a timeout to the last test that has passed
+		}
 		summary := e.Test == "" && (word == "ok" || word == "?")
 		if summary || failed && !sound[e.Test] && word != "===" {
 			fmt.Fprint(screen, e.Output)

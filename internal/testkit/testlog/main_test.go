@@ -37,3 +37,19 @@ func TestScreenHasTheFailuresAndTheFileAllVerdicts(t *testing.T) {
 		t.Errorf("the file has %q, want %q", got, want)
 	}
 }
+
+func TestScreenHasATimeoutThatIsGivenToASoundTest(t *testing.T) {
+	const run = `{"Action":"output","Package":"a","Test":"TestGood","Output":"noise\n"}
+{"Action":"output","Package":"a","Test":"TestGood","Output":"panic: test timed out\n"}
+{"Action":"output","Package":"a","Test":"TestGood","Output":"goroutine 1\n"}
+{"Action":"pass","Package":"a","Test":"TestGood"}
+{"Action":"fail","Package":"a"}
+`
+	var screen, verdicts strings.Builder
+	if err := convert(strings.NewReader(run), &screen, &verdicts); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := screen.String(), "panic: test timed out\ngoroutine 1\n"; got != want {
+		t.Errorf("the screen has %q, want %q", got, want)
+	}
+}
