@@ -31,7 +31,12 @@ func Erase(c *CoordinatorRules, look erase.Look) []Effect {
 	draft := c.rec.Next(c.self, time.Time{})
 	c.outputs.writeInto(draft)
 	floor := look.Floor(c.rec)
-	rises := floor > c.rec.Floor.Seq && min(floor, c.rec.Seq) <= draft.FirstKept() && c.store.floor >= c.rec.Floor.K
+
+	// An output that has just caught up or parked may name an older record. It lets go of that one only
+	// in the second record from now, so the first must not wait for the next epoch.
+	hasNews := c.outputs.caughtUp(c.rec) || c.outputs.parks(c.rec)
+	outputsLetGo := hasNews || min(floor, c.rec.Seq) <= draft.FirstKept()
+	rises := floor > c.rec.Floor.Seq && outputsLetGo && c.store.floor >= c.rec.Floor.K
 	c.erases = c.store.loss == nil && (look.Changes(draft) || rises)
 	return c.step()
 }
