@@ -33,6 +33,7 @@ func releasesOf(part string) ([]release, error) {
 		{"v0.4.0", allParts()},
 		{"v0.5.0", allParts()},
 		{"v0.6.0", allParts()},
+		{"v0.7.0", allParts()},
 	} {
 		if !slices.Contains(r.parts, part) {
 			continue

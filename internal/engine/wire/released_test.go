@@ -133,6 +133,7 @@ func filledMessages() []any {
 		filled[wire.Slow](),
 		filled[wire.Survey](),
 		filled[wire.Unannounced](),
+		filled[wire.Work](),
 		filled[protocol.MemberReport](),
 		filled[protocol.Request](),
 	}

@@ -36,6 +36,7 @@ func archives() map[string]string {
 		"sagas":    "v0.4.0/sagas-tables.zip",
 		"club":     "v0.5.0/club-memory.zip",
 		"workshop": "v0.6.0/workshop-memory.zip",
+		"depot":    "v0.7.0/depot-memory.zip",
 	}
 }
 
@@ -109,6 +110,24 @@ func commandLines() []string {
 	}
 }
 
+// linesOfTheDepot returns the command lines for rows, postponed commands and a continuous backup. They
+// run after the [commandLines].
+func linesOfTheDepot() []string {
+	return []string{
+		"sheaf inspect --json --state depot/store",
+		"sheaf pending --json --state depot/store --oldest 1000",
+		"sheaf pending --list --json --state depot/store",
+		"sheaf export --state depot/store",
+		"sheaf export --raw --state depot/store",
+		"sheaf get --json --state depot/store Bench/hall",
+		"sheaf get --json --state depot/store --collection arrivals --from 50 --rows 2 Bench/hall",
+		"sheaf diff --json --state depot/store --pin early",
+		"sheaf backups --json --state depot/backups",
+		"sheaf restore --json --from depot/backups --state depot/restored --time 2000-01-01T00:00:05Z",
+		"sheaf probe --json --state depot",
+	}
+}
+
 // CommandJSON builds the programs, runs each command that prints JSON, and lists the fields of its output.
 func CommandJSON(ctx context.Context) (_ surface.Facts, err error) {
 	dir, err := os.MkdirTemp("", "sheaf-promises-")
@@ -120,17 +139,22 @@ func CommandJSON(ctx context.Context) (_ surface.Facts, err error) {
 	if err := errors.Join(surface.Build(ctx, dir, "sheaf"), surface.Build(ctx, dir, "demo"), sh.copyStores()); err != nil {
 		return nil, err
 	}
-	for _, line := range commandLines() {
+	for _, line := range append(commandLines(), linesOfTheDepot()...) {
 		if err := sh.add(ctx, line, nil); err != nil {
 			return nil, err
 		}
+	}
+	if err := sh.addAbortPending(ctx); err != nil {
+		return nil, err
 	}
 	for range 2 { // the second run says where it has resumed
 		if err := sh.add(ctx, "demo run --json --state flights", []string{"cut", "resumed_from", "resumed_from.cut"}); err != nil {
 			return nil, err
 		}
 	}
-	err = withStuckSaga(ctx, func(app stuckSaga) error { return sh.addLinesOfOperators(ctx, app) })
+	err = withStuckSaga(ctx, func(app stuckSaga) error {
+		return errors.Join(sh.addLinesOfOperators(ctx, app), sh.addLinesOfSignals(ctx, app))
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,7 @@ package live
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"regexp"
 	"time"
 
@@ -81,14 +81,20 @@ func addHoldRoutes(ctx context.Context, facts surface.Facts) error {
 // sharedActions returns a request that retries the calls with one error, as the route stuck offers
 // it, and a request to fail calls that names no error.
 func (s site) sharedActions(ctx context.Context) ([]request, error) {
-	offered := regexp.MustCompile(`"Verb":\s*"retry-all"[^}]*`)
-	fields := offered.FindString(s.serve(ctx, gets("stuck")[0]).Body.String())
-	if fields == "" {
-		return nil, errors.New("the route stuck does not offer retry-all")
+	retry, err := s.offered(ctx, "stuck", "retry-all")
+	if err != nil {
+		return nil, err
 	}
-	const media = "application/json"
-	return []request{
-		action("retry-all", media, `{"ID":"1",`+fields+"}"),
-		action("fail-all of no error", media, `{"ID":"2","Verb":"fail-all","Key":"Wallet/payer"}`),
-	}, nil
+	const unnamed = `{"ID":"2","Verb":"fail-all","Key":"Wallet/payer"}`
+	return []request{retry, action("fail-all of no error", "application/json", unnamed)}, nil
+}
+
+// offered returns the request for the action with a verb that a route offers.
+func (s site) offered(ctx context.Context, path, verb string) (request, error) {
+	offer := regexp.MustCompile(`"Verb":\s*"` + verb + `"[^}]*`)
+	fields := offer.FindString(s.serve(ctx, gets(path)[0]).Body.String())
+	if fields == "" {
+		return request{}, fmt.Errorf("the route %s does not offer %s", path, verb)
+	}
+	return action(verb, "application/json", `{"ID":"1",`+fields+"}"), nil
 }

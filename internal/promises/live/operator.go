@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,12 +48,11 @@ func withStuckSaga(ctx context.Context, use func(stuckSaga) error) (err error) {
 	transfer := func(context.Context, string, *Payout) error {
 		return entity.RetryAfter(errSinkDown, time.Hour)
 	}
-	parts := append(partsOfHolds(), entity.History(10, time.Hour), saga.New(time.Hour,
+	parts := append(slices.Concat(partsOfHolds(), partsOfSignals()), entity.History(10, time.Hour), saga.New(time.Hour,
 		saga.Wait[Payout]("approval", time.Hour, "Approver"),
 		saga.Call("transfer", transfer, nil, entity.CallLimits{})))
 	app := entity.NewApp[kinds]("payouts", parts...)
-	unseen, _ := observer.New(zap.WarnLevel) // without a log, actions would be printed
-	in, err := sheaf.Open(ctx, sheaf.Config{State: backend.Local(store), Log: zap.New(unseen)}, app)
+	in, err := sheaf.Open(ctx, sheaf.Config{State: backend.Local(store), Log: unseenLog()}, app)
 	if err != nil {
 		return err
 	}
@@ -72,6 +72,12 @@ func withStuckSaga(ctx context.Context, use func(stuckSaga) error) (err error) {
 	return use(s)
 }
 
+// unseenLog returns a log that nobody reads. Without a log, actions and panics would be printed.
+func unseenLog() *zap.Logger {
+	core, _ := observer.New(zap.WarnLevel)
+	return zap.New(core)
+}
+
 func (s stuckSaga) monitor(operator monitor.Operator) http.Handler {
 	return monitor.Handler(s.in, monitor.Options{States: true, Operator: operator})
 }
@@ -81,11 +87,16 @@ func asAnn(*http.Request) (string, bool) { return "ann", true }
 
 // awaitStuck waits until the route stuck shows a text to an operator.
 func (s stuckSaga) awaitStuck(ctx context.Context, text string) error {
+	return s.awaitShown(ctx, "stuck", text)
+}
+
+// awaitShown waits until a route shows a text to an operator.
+func (s stuckSaga) awaitShown(ctx context.Context, path, text string) error {
 	shown := site{handler: s.monitor(monitor.OperatorFunc(asAnn))}
-	for !strings.Contains(shown.serve(ctx, gets("stuck")[0]).Body.String(), text) {
+	for !strings.Contains(shown.serve(ctx, gets(path)[0]).Body.String(), text) {
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("wait for the route stuck to show %s: %w", text, ctx.Err())
+			return fmt.Errorf("wait for the route %s to show %s: %w", path, text, ctx.Err())
 		case <-time.After(20 * time.Millisecond):
 		}
 	}

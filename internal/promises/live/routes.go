@@ -18,7 +18,9 @@ import (
 // Routes lists how the handlers of packages monitor and connect/web respond to each kind of request.
 func Routes(ctx context.Context) (surface.Facts, error) {
 	facts := surface.Facts{}
-	err := errors.Join(addEntityRoutes(ctx, facts), addOperatorRoutes(ctx, facts), addHoldRoutes(ctx, facts))
+	err := errors.Join(
+		addEntityRoutes(ctx, facts), addGuardedRoutes(ctx, facts),
+		addOperatorRoutes(ctx, facts), addHoldRoutes(ctx, facts), addSignalRoutes(ctx, facts))
 	if err != nil {
 		return nil, err
 	}

@@ -22,10 +22,12 @@
 //	returned                   fields, a kind and a timer that the running version of the app does not know
 //	workshop-memory, -tables,  commands in mid-step, a queue, sagas that sleep or skip, a changed schedule,
 //	-disk                      and an inlet's fingerprint; supplier.json has the ids of the calls
+//	depot-memory, -tables,     collections, a queue in pages, postponed commands and later parts, a saga's kept
+//	-disk                      steps, and stopped steps, with a continuous backup; cursors.json has two cursors
 //
 // Release v0.1.0 has only the first row. Meters and entities begin with v0.3.0, sagas with v0.4.0, club
-// and returned with v0.5.0, and workshop with v0.6.0. A plain "go test" continues only the stores of
-// the newest release.
+// and returned with v0.5.0, workshop with v0.6.0, and depot with v0.7.0. A plain "go test" continues
+// only the stores of the newest release.
 //
 // Each release wrote its stores in a checkout to which only the tests were added.
 // docs/internals/releases.md says how to record a new release.

@@ -120,7 +120,7 @@ func workshopInTheEnd() map[string]string {
 	}
 }
 
-// foreman runs a program of the workshop.
+// foreman runs a program of the workshop, or of the depot.
 type foreman struct {
 	t  *testing.T
 	in *entity.Instance[workshop]
@@ -235,7 +235,10 @@ func continueWorkshop(t *testing.T, dir string, c sheaf.Config) {
 	must(t, f.in.Close(t.Context()))
 }
 
-func (f foreman) wantStates(what string) {
+func (f foreman) wantStates(what string) { wantSame(f.t, what, f.states(), workshopInTheEnd()) }
+
+// states returns the lines of each bench, and the statuses of each saga and its steps.
+func (f foreman) states() map[string]string {
 	must(f.t, f.in.Flush(f.t.Context()))
 	got := map[string]string{}
 	for key, state := range scanned(f.t, f.in) {
@@ -248,7 +251,7 @@ func (f foreman) wantStates(what string) {
 			got[key] = state.Of.Repair.statuses()
 		}
 	}
-	wantSame(f.t, what, got, workshopInTheEnd())
+	return got
 }
 
 func (r *Repair) statuses() string {

@@ -50,6 +50,7 @@ func TestReleasedConfigsKeepTheirValues(t *testing.T) {
 		{"v0.4.0", nil},
 		{"v0.5.0", []string{"local"}},
 		{"v0.6.0", []string{"local", "dynamic"}},
+		{"v0.7.0", []string{"local"}},
 	} {
 		dir := filepath.Join("..", "released", release.name)
 		for _, name := range release.files {
