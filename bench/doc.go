@@ -3,8 +3,8 @@
 //
 //	go run ./bench/report -all
 //
-// Without a flag it measures only the rows of the README, and with -only Memory,Ask only these
-// benchmarks. It keeps the other results.
+// Without a flag it measures only the rows of the README, for HEADLINES.md, and with -only
+// Memory,Ask only these benchmarks. It keeps the other results.
 //
 // Single benchmarks run with go test, and -full lets them take longer:
 //

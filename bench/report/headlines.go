@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// headlines is the first section of the results, and the one that the README repeats.
+// headlines is the first section of its page, and the one that the README repeats.
 const headlines = "Beside other systems"
 
 const headlinesText = "The ratio is Sheaf's rate divided by that of a tuned peer, on a local disk. " +
@@ -50,11 +50,15 @@ func (h headline) rate(section string) string {
 	return ""
 }
 
-// writeHeadlines makes the headlines and their chart from the tables of the results in a folder, so
+// writeHeadlines makes the headlines and their chart from the tables of both pages in a folder, so
 // that they agree with sections that were measured at different times. If the tables lack a
 // headline, it changes nothing and returns the name of that headline.
 func writeHeadlines(folder string) (missing string, err error) {
-	file := filepath.Join(folder, resultsName)
+	resultsPage, err := os.ReadFile(filepath.Join(folder, resultsName))
+	if err != nil {
+		return "", err
+	}
+	file := filepath.Join(folder, headlinesName)
 	content, err := os.ReadFile(file)
 	if err != nil {
 		return "", err
@@ -65,8 +69,7 @@ func writeHeadlines(folder string) (missing string, err error) {
 	var origins []string
 	rows := "| | ratio | Sheaf |\n|---|---|---|\n"
 	for _, h := range allHeadlines() {
-		_, section, _ := cutSection(text, h.benchmark)
-		section = latestRows(section)
+		section := latestRows(h.benchmark, text, string(resultsPage))
 		ratio, found := cell(section, h.part, h.unit)
 		if !found {
 			return h.name, nil
@@ -82,6 +85,9 @@ func writeHeadlines(folder string) (missing string, err error) {
 	}
 	section = strings.TrimSuffix(section, table(ratios.of(headlines))) + rows
 	first := strings.Index(text, "\n## ")
+	if first < 0 { // all rows are in the results
+		first = len(text)
+	}
 	section = fmt.Sprintf("%s%s\n%s\n", heading(headlines), section, byOrigin(origins))
 	return "", os.WriteFile(file, []byte(text[:first]+section+text[first:]), 0o644)
 }

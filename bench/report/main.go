@@ -1,5 +1,6 @@
 // Command report runs the benchmarks of Sheaf and of its peers, and writes the folder's RESULTS.md
-// with plots. It also replaces the figures of the README and of docs/operate/storage.md:
+// with plots. The rows of the README go to HEADLINES.md. It also replaces the figures of the README
+// and of docs/operate/storage.md:
 //
 //	go run ./bench/report                  the rows of the README, in three rounds
 //	go run ./bench/report -all             everything, with five rounds beside each peer
@@ -71,7 +72,7 @@ func run(ctx context.Context, args []string) error {
 	save := func(name string, measured *results, took time.Duration) (err error) {
 		origin := p.origin(began, commit, measured.cpu, took)
 		if p.readme {
-			err = updateReadmeRows(p.out, origin, name, measured, docs[name])
+			err = updateReadmeRows(p.out, origin, name, measured)
 		} else {
 			err = update(p.out, origin, measured, docs)
 		}
@@ -127,7 +128,7 @@ func publish(out string) error {
 		fmt.Fprintf(os.Stderr, "report: the README stays as it is, since the results lack %q\n", missing)
 		return nil
 	}
-	return replaceExcerpt("README.md", filepath.Join(out, resultsName), excerpt)
+	return replaceExcerpt("README.md", filepath.Join(out, headlinesName), excerpt)
 }
 
 func commandLine() string {

@@ -7,10 +7,6 @@ import (
 	"strings"
 )
 
-// readmeHeading begins the part of a section that has only the rows of the README. These have a
-// table and an origin of their own, so that no table mixes the figures of two commits.
-const readmeHeading = "\n### Latest rows of the README\n\n"
-
 // forReadme leaves only the rows of the headlines in the suites. Each benchmark becomes a suite.
 func forReadme(all []suite) (chosen []suite) {
 	for _, s := range all {
@@ -63,11 +59,13 @@ func readmeTable(benchmark string, measured *results) (string, error) {
 	return rows, nil
 }
 
-// latestRows returns the part of a section that the headlines use. A run of the whole benchmark
-// replaces the whole section, so the part under readmeHeading is never the older one.
-func latestRows(section string) string {
-	if _, latest, found := strings.Cut(section, readmeHeading); found {
-		return latest
+// latestRows returns the section of a benchmark that the headlines use, from the texts of the two
+// pages. A run of the whole benchmark removes its section from the page of the headlines, so a
+// section there is never the older one.
+func latestRows(benchmark, headlinesPage, resultsPage string) string {
+	_, section, _ := cutSection(headlinesPage, benchmark)
+	if section == "" {
+		_, section, _ = cutSection(resultsPage, benchmark)
 	}
 	return section
 }

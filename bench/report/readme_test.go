@@ -67,35 +67,77 @@ func TestOnlyTheSubBenchmarksOfTheReadmeRun(t *testing.T) {
 	}
 }
 
-func TestRowsOfTheReadmeLeaveTheOthersWithTheirOrigin(t *testing.T) {
+func TestRowsOfTheReadmeHaveTheirOwnPageUntilTheWholeBenchmarkRuns(t *testing.T) {
 	dir := compared(t)
-	section := func(name string) string {
+	page := func(name string) string {
 		must(t, publish(dir))
-		_, text, _ := cutSection(read(t, filepath.Join(dir, resultsName)), name)
-		return text
+		return read(t, filepath.Join(dir, name))
 	}
-	before := section("Journal")
+	resultsBefore := page(resultsName)
 	later := &results{}
 	for _, ratio := range []float64{8, 0.25} { // the second run replaces the first
 		later.row("Journal", "callers=64").metrics["x-sqlite"] = []float64{ratio}
-		must(t, updateReadmeRows(dir, "Measured later.", "Journal", later, ""))
+		must(t, updateReadmeRows(dir, "Measured later.", "Journal", later))
 	}
-	want := before + readmeHeading + "Measured later.\n\n| | x sqlite |\n|---|---|\n| callers=64 | 0.25 |\n"
-	if got := section("Journal"); got != want {
+	must(t, prepare(dir, map[string]string{
+		"Durable": "", "Carts": "", "Sagas": "", "Journal": "",
+		"Flink": "", "FlinkWindows": "", "KafkaStreams": "", "Answers": "",
+	}))
+	if got := page(resultsName); got != resultsBefore {
+		t.Errorf("the results became\n%swant\n%s", got, resultsBefore)
+	}
+	const want = "Measured later.\n\n[The results](RESULTS.md#journal) explain the benchmark.\n\n" +
+		"| | x sqlite |\n|---|---|\n| callers=64 | 0.25 |\n"
+	if _, got, _ := cutSection(page(headlinesName), "Journal"); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
-	wantParts(t, section(headlines), "SQLite | 0.25 |", "Flink | 2 |", "Row 5: Measured later.")
+	wantParts(t, page(headlinesName), "SQLite | 0.25 |", "Flink | 2 |", "Row 5: Measured later.")
 
 	later.row("Journal", "callers=1").metrics["x-sqlite"] = []float64{1}
 	later.row("Journal", "callers=64").metrics["x-sqlite"] = []float64{3}
 	must(t, update(dir, "Measured last.", later, nil))
-	wantParts(t, section(headlines), "SQLite | 3 |", "Row 5: Measured last.")
+	wantParts(t, page(headlinesName), "SQLite | 3 |", "Row 5: Measured last.")
+	if got := page(headlinesName); strings.Contains(got, "0.25") {
+		t.Errorf("the older figure has stayed:\n%s", got)
+	}
+}
+
+func TestEachSectionOfThePublishedPagesHasOneOrigin(t *testing.T) {
+	for _, page := range []string{resultsName, headlinesName} {
+		sections := strings.Split(read(t, filepath.Join("..", page)), "\n## ")[1:]
+		if len(sections) == 0 {
+			t.Errorf("%s has no section", page)
+		}
+		for _, section := range sections {
+			name, _, _ := strings.Cut(section, "\n")
+			if page == headlinesName && name == headlines {
+				continue // it sums up other sections, and names the origin of each
+			}
+			if origins := strings.Count(section, "\n"+originBegins); origins != 1 {
+				t.Errorf("%s: the section %s has %d lines of origin, want 1", page, name, origins)
+			}
+		}
+	}
+}
+
+func TestPublishedHeadlinesFollowFromThePublishedTables(t *testing.T) {
+	dir := t.TempDir()
+	for _, page := range []string{resultsName, headlinesName} {
+		must(t, os.WriteFile(filepath.Join(dir, page), []byte(read(t, filepath.Join("..", page))), 0o600))
+	}
+	if missing, err := writeHeadlines(dir); missing != "" || err != nil {
+		t.Fatalf("the tables lack %q (%v)", missing, err)
+	}
+	got := read(t, filepath.Join(dir, headlinesName))
+	if got != read(t, filepath.Join("..", headlinesName)) {
+		t.Errorf("%s differs from what the report would write:\n%s", headlinesName, got)
+	}
 }
 
 func TestMissingRowOfTheReadmeIsAFailure(t *testing.T) {
 	half := &results{}
 	half.row("Durable", "commands, callers=1").metrics["sheaf/dbos"] = []float64{1}
-	if err := updateReadmeRows(compared(t), "Measured later.", "Durable", half, ""); err == nil {
+	if err := updateReadmeRows(compared(t), "Measured later.", "Durable", half); err == nil {
 		t.Error("got no error")
 	}
 }

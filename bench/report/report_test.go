@@ -83,12 +83,12 @@ func TestHeadlinesFollowASectionThatIsMeasuredAgain(t *testing.T) {
 	if err := errors.Join(update(dir, "Measured later.", later, nil), publish(dir)); err != nil {
 		t.Fatal(err)
 	}
-	text := read(t, filepath.Join(dir, resultsName))
+	text := read(t, filepath.Join(dir, headlinesName))
 	for _, want := range []string{
 		heading(headlines),
 		"| replies to 64 callers / SQLite | 0.25 | 1500 replies/s |",
 		"| a counter / Flink | 2 |",
-		"|\n\nRows 1, 2, 3, 4, 6, 7, 8, 9: Measured first: here.\nRow 5: Measured later.\n\n",
+		"|\n\nRows 1, 2, 3, 4, 6, 7, 8, 9: Measured first: here.\nRow 5: Measured later.\n",
 	} {
 		if strings.Count(text, want) != 1 {
 			t.Errorf("got\n%swant once %q", text, want)
@@ -109,14 +109,14 @@ func TestHeadlinesGiveTheRateOfSheaf(t *testing.T) {
 	if err := errors.Join(update(dir, "Measured later.", later, nil), publish(dir)); err != nil {
 		t.Fatal(err)
 	}
-	got := excerpt(read(t, filepath.Join(dir, resultsName)))
+	got := excerpt(read(t, filepath.Join(dir, headlinesName)))
 	if want := "| sagas of 1 caller / DBOS | 0.5 | 100 sagas/s |"; !strings.Contains(got, want) {
 		t.Errorf("got\n%swant the line %s", got, want)
 	}
 }
 
 func TestHeadlinesHaveTheMedianOfTheRatios(t *testing.T) {
-	got := excerpt(read(t, filepath.Join(compared(t), resultsName)))
+	got := excerpt(read(t, filepath.Join(compared(t), headlinesName)))
 	for _, want := range []string{"| | ratio |", "| a counter / Flink | 2 |", "| replies to 64 callers / SQLite | 2 |"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got\n%swant the line %s", got, want)
@@ -127,23 +127,24 @@ func TestHeadlinesHaveTheMedianOfTheRatios(t *testing.T) {
 func TestReadmeAndResultsAgree(t *testing.T) {
 	dir := compared(t)
 	readme := filepath.Join(dir, "README.md")
-	if err := os.WriteFile(readme, []byte("before\n"+excerptBegins+"old\n"+excerptEnds+"after\n"), 0o600); err != nil {
+	begins := "before\n" + excerptBegins(headlinesName)
+	if err := os.WriteFile(readme, []byte(begins+"old\n"+excerptEnds+"after\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 { // the second time replaces the figures of the first
-		if err := replaceExcerpt(readme, filepath.Join(dir, resultsName), excerpt); err != nil {
+		if err := replaceExcerpt(readme, filepath.Join(dir, headlinesName), excerpt); err != nil {
 			t.Fatal(err)
 		}
 	}
-	got, results := read(t, readme), strings.Split(read(t, filepath.Join(dir, "RESULTS.md")), "\n")
-	figures, ok := strings.CutPrefix(got, "before\n"+excerptBegins)
+	got, results := read(t, readme), strings.Split(read(t, filepath.Join(dir, headlinesName)), "\n")
+	figures, ok := strings.CutPrefix(got, begins)
 	figures, ends := strings.CutSuffix(figures, excerptEnds+"after\n")
 	if !ok || !ends || strings.Contains(figures, "old") || strings.Count(figures, "\n|---") != 1 || !strings.Contains(figures, "](bench/headlines.svg)") {
 		t.Fatalf("README.md became\n%s", got)
 	}
 	for _, line := range strings.Split(strings.Replace(figures, "](bench/", "](", 1), "\n") {
 		if !slices.Contains(results, line) {
-			t.Errorf("RESULTS.md has no line %q", line)
+			t.Errorf("HEADLINES.md has no line %q", line)
 		}
 	}
 }

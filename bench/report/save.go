@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -9,35 +8,59 @@ import (
 	"strings"
 )
 
-const resultsName = "RESULTS.md"
+// The report has two pages. The rows of the README are measured more often than whole benchmarks,
+// and perhaps on another machine. So they have a page of their own, and no section has two origins.
+const (
+	resultsName   = "RESULTS.md"
+	headlinesName = "HEADLINES.md"
+)
 
 const introduction = "# Results of the benchmarks\n\n" +
 	"Each section names the commit and the machine of its figures. " +
 	"`go run ./bench/report -only NAME` measures one section again, and `-all` every section.\n" +
 	"Without a flag, the command measures only the rows of the README, " +
-	"and puts them into a second table of their section.\n" +
+	"which have [a page of their own](" + headlinesName + ").\n" +
 	"If a benchmark has several rounds, its table shows their median. " +
 	"A column named max or worst shows the largest value.\n" +
 	"In the names of columns, M stands for a million, k for a thousand, p50 for the median, " +
 	"and p99 for the 99th percentile.\n" +
 	"Except in a short run, these benchmarks have the flag -full: %s.\n"
 
-// prepare creates the results in a folder, or renews their introduction. It keeps the sections of
-// the benchmarks that still exist, which are the keys of docs.
+const headlinesIntroduction = "# The rows of the README\n\n" +
+	"`go run ./bench/report` measures these rows. The first table sums them up, " +
+	"and the sections after it have all their columns.\n" +
+	"If a whole benchmark was measured last, its rows are in [the results](" + resultsName + ") instead.\n" +
+	"Compare figures of the two pages only if they name the same machine.\n"
+
+// prepare creates the two pages in a folder, or renews their introductions. It keeps the sections
+// of the benchmarks that still exist, which are the keys of docs.
 func prepare(folder string, docs map[string]string) error {
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
 	}
-	file := filepath.Join(folder, resultsName)
+	exists := func(name string) bool {
+		_, found := docs[name]
+		return found
+	}
+	existsOrSumsUp := func(name string) bool { return exists(name) || name == headlines }
+	resultsIntroduction := fmt.Sprintf(introduction, strings.Join(withFull(), ", "))
+	return errors.Join(
+		preparePage(filepath.Join(folder, resultsName), resultsIntroduction, exists),
+		preparePage(filepath.Join(folder, headlinesName), headlinesIntroduction, existsOrSumsUp),
+	)
+}
+
+// preparePage writes a page with an introduction, and those of its old sections that it keeps.
+func preparePage(file, introduction string, keeps func(section string) bool) error {
 	old, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	text := fmt.Sprintf(introduction, strings.Join(withFull(), ", "))
+	text := introduction
 	parts := strings.Split(string(old), "\n## ")
 	for _, part := range parts[1:] {
 		name, section, _ := strings.Cut(part, "\n\n")
-		if _, exists := docs[name]; !exists && name != headlines {
+		if !keeps(name) {
 			continue
 		}
 		// The results of earlier releases have one origin for all sections, in the introduction.
@@ -61,23 +84,21 @@ func update(folder, origin string, all *results, docs map[string]string) error {
 		if err != nil {
 			return err
 		}
+		// The new table has the rows of the README too, so their older figures go.
+		if err := removeSection(filepath.Join(folder, headlinesName), benchmark); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// updateReadmeRows replaces or adds the rows of the README in the section of a benchmark, and
-// leaves the rest of the section as it is. A new section begins with doc.
-func updateReadmeRows(folder, origin, benchmark string, measured *results, doc string) error {
+// updateReadmeRows replaces or adds the section of a benchmark on the page of the headlines.
+func updateReadmeRows(folder, origin, benchmark string, measured *results) error {
 	rows, err := readmeTable(benchmark, measured)
 	if err != nil {
 		return err
 	}
-	file := filepath.Join(folder, resultsName)
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	_, section, _ := cutSection(string(text), benchmark)
-	kept, _, _ := strings.Cut(section, readmeHeading)
-	return replaceSection(file, benchmark, cmp.Or(kept, doc)+readmeHeading+origin+"\n\n"+rows)
+	link := fmt.Sprintf("[The results](%s#%s) explain the benchmark.", resultsName, strings.ToLower(benchmark))
+	section := origin + "\n\n" + link + "\n\n" + rows
+	return replaceSection(filepath.Join(folder, headlinesName), benchmark, section)
 }

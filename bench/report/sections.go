@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 )
 
@@ -12,11 +13,12 @@ const (
 	quickOriginBegins = "**A short run, which shows the form of the results. Its figures are not reliable.** "
 )
 
-// A document has the figures between these two lines.
-const (
-	excerptBegins = "<!-- figures of bench/RESULTS.md, written by go run ./bench/report -->\n"
-	excerptEnds   = "<!-- end of the figures -->\n"
-)
+// A document has the figures of a page between the lines excerptBegins and excerptEnds.
+func excerptBegins(page string) string {
+	return "<!-- figures of bench/" + page + ", written by go run ./bench/report -->\n"
+}
+
+const excerptEnds = "<!-- end of the figures -->\n"
 
 func heading(benchmark string) string { return "\n## " + benchmark + "\n\n" }
 
@@ -39,6 +41,16 @@ func replaceSection(file, benchmark, section string) error {
 	return os.WriteFile(file, []byte(before+heading(benchmark)+section+after), 0o644)
 }
 
+// removeSection removes the heading of one benchmark and its text from a page, if they are there.
+func removeSection(file, benchmark string) error {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	before, _, after := cutSection(string(text), benchmark)
+	return os.WriteFile(file, []byte(before+after), 0o644)
+}
+
 // originOf returns the first line of origin in a text; "" if it has none.
 func originOf(text string) string {
 	for line := range strings.SplitSeq(text, "\n") {
@@ -49,9 +61,10 @@ func originOf(text string) string {
 	return ""
 }
 
-// excerpt returns the headlines for the README, with their origin. But for the path of the chart, all its lines are lines of the results.
-func excerpt(results string) string {
-	_, section, _ := cutSection(results, headlines)
+// excerpt returns the headlines for the README, with their origin. But for the path of the chart,
+// all its lines are lines of their page.
+func excerpt(page string) string {
+	_, section, _ := cutSection(page, headlines)
 	return strings.Replace(section, "](", "]("+usual+"/", 1)
 }
 
@@ -65,10 +78,11 @@ func replaceExcerpt(file, resultsFile string, choose func(results string) string
 	if err != nil {
 		return err
 	}
-	before, rest, begins := strings.Cut(string(text), excerptBegins)
+	firstLine := excerptBegins(filepath.Base(resultsFile))
+	before, rest, begins := strings.Cut(string(text), firstLine)
 	_, after, ends := strings.Cut(rest, excerptEnds)
 	if !begins || !ends {
-		return fmt.Errorf("%s has no place for figures: want the lines\n%s%s", file, excerptBegins, excerptEnds)
+		return fmt.Errorf("%s has no place for figures: want the lines\n%s%s", file, firstLine, excerptEnds)
 	}
-	return os.WriteFile(file, []byte(before+excerptBegins+"\n"+choose(string(results))+"\n"+excerptEnds+after), 0o644)
+	return os.WriteFile(file, []byte(before+firstLine+"\n"+choose(string(results))+"\n"+excerptEnds+after), 0o644)
 }
