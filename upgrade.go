@@ -34,8 +34,8 @@ var ErrLevel = api.ErrLevel
 // and takes a few seconds. If no member responds within 15 s, or the store fails, its outcome is
 // unknown: a member that has read the request may still raise the level when the store is back.
 // Members of an older release do not see the request, so they cause that time-out too. Use the
-// command of this release. That of v0.6.0 raises a store only to level 8, and that of v0.5.0 only to
-// level 7. Both may be refused by a cluster in which their release and this one are mixed.
+// command of this release. That of v0.7.0 raises a store only to level 9, that of v0.6.0 to level 8, and
+// that of v0.5.0 to level 7. Each may be refused by a cluster in which its release and this one are mixed.
 func (i *Instance[K, E, S]) Finalize(ctx context.Context) error {
 	if err := i.in.Finalize(ctx); err != nil {
 		return fmt.Errorf("finalize: %w", err)

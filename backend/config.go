@@ -101,10 +101,10 @@ type Config struct {
 	// an Ask that cannot use the journal. The event of that Ask may still be applied.
 	Journal bool `toml:"journal" for:"local"`
 
-	// Level is the highest level to which Open raises the store: 6 to 9; default 9. Until sheaf
-	// finalize, release v0.6.0 can still open a store of level 8, v0.5.0 one of level 7, and v0.4.0 one
-	// of level 6. The setting matters for a process that runs alone, and for a new store: a cluster keeps
-	// its level anyway. It never lowers a level.
+	// Level is the highest level to which Open raises the store: 6 to 10; default 10. Until sheaf
+	// finalize, release v0.7.0 can still open a store of level 9, v0.6.0 one of level 8, v0.5.0 one of
+	// level 7, and v0.4.0 one of level 6. The setting matters for a process that runs alone, and for a new
+	// store: a cluster keeps its level anyway. It never lowers a level.
 	Level int `toml:"level"`
 
 	// RecordsPerSecond bounds the records that the app writes on average, unless the program sets its own bound.

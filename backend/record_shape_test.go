@@ -76,7 +76,7 @@ func (s *shaped) read() error {
 }
 
 func TestLongShapeIsStoredOnceFromLevel8(t *testing.T) {
-	for level, objects := range map[uint32]int{layout.Level7: 0, layout.Level8: 1, layout.Level9: 1} {
+	for level, objects := range map[uint32]int{layout.Level7: 0, layout.Level8: 1, layout.Level9: 1, layout.Level10: 1} {
 		s := newShaped(t, level)
 		s.add(level)
 		record, err := s.objects.Get(t.Context(), layout.Record(s.newest.Seq), backend.Range{})

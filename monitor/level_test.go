@@ -22,7 +22,7 @@ func TestPageAndMetricsShowTheLevel(t *testing.T) {
 	b.must(err)
 	defer func() { b.must(in.Close(t.Context())) }()
 	b.handler = monitor.Handler(in, monitor.Options{})
-	for _, metric := range []string{"level 6", "level_supported 9", "level_waiting_features 0"} {
+	for _, metric := range []string{"level 6", "level_supported 10", "level_waiting_features 0"} {
 		if !strings.Contains(b.get("metrics").Body.String(), "\nsheaf_"+metric+"\n") {
 			t.Errorf("the metrics lack sheaf_%s", metric)
 		}
@@ -35,6 +35,6 @@ func TestPageAndMetricsShowTheLevel(t *testing.T) {
 	browser.Await("#findings", `run sheaf finalize`)
 	browser.Photograph("a level that is held")
 	b.must(in.Finalize(t.Context()))
-	browser.Await("#about", `level 9`)
+	browser.Await("#about", `level 10`)
 	browser.WantNoErrors()
 }

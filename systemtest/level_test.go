@@ -31,8 +31,8 @@ func wantLevel(t *testing.T, want int, all ...*tallyInstance) {
 	t.Helper()
 	quiet(time.Second)
 	for _, in := range all {
-		if st := in.Status(); st.Level.Current != want || st.Level.Supported != 9 {
-			t.Errorf("%s: got %+v, want level %d of 9", st.Member.Instance, st.Level, want)
+		if st := in.Status(); st.Level.Current != want || st.Level.Supported != 10 {
+			t.Errorf("%s: got %+v, want level %d of 10", st.Member.Instance, st.Level, want)
 		}
 	}
 }
@@ -70,6 +70,7 @@ const (
 	framesOfV4 = 7
 	framesOfV5 = 8
 	framesOfV6 = 9
+	framesOfV7 = 10
 )
 
 func (g oldGreeter) Self() remote.Hello {
@@ -104,7 +105,9 @@ func (c *virtualCluster) goForward(i int) {
 
 func TestLoneProcessRaisesTheLevelUnlessItIsHeld(t *testing.T) {
 	bubble(t, func(t *testing.T, s *store) {
-		runs := []struct{ setting, want int }{{6, 6}, {6, 6}, {7, 7}, {6, 7}, {8, 8}, {7, 8}, {0, 9}, {8, 9}}
+		runs := []struct{ setting, want int }{
+			{6, 6}, {6, 6}, {7, 7}, {6, 7}, {8, 8}, {7, 8}, {9, 9}, {8, 9}, {0, 10}, {9, 10},
+		}
 		for _, run := range runs {
 			cfg := small()
 			cfg.State.Level = run.setting
@@ -113,7 +116,7 @@ func TestLoneProcessRaisesTheLevelUnlessItIsHeld(t *testing.T) {
 			wantLevel(t, run.want, in)
 			closeAll(t, in)
 		}
-		wantTallies(t, "after eight runs", live(t, s.open(small(), tallies())), map[string]int64{"a": 8})
+		wantTallies(t, "after ten runs", live(t, s.open(small(), tallies())), map[string]int64{"a": 10})
 	})
 }
 
@@ -131,7 +134,7 @@ func TestCheckSaysThatOpenWouldRaiseTheLevel(t *testing.T) {
 }
 
 func TestNewClusterBeginsAtTheNewestLevel(t *testing.T) {
-	inCluster(t, 2, func(t *testing.T, c *virtualCluster) { wantLevel(t, 9, c.all...) })
+	inCluster(t, 2, func(t *testing.T, c *virtualCluster) { wantLevel(t, 10, c.all...) })
 }
 
 func TestFinalizeNamesEachMemberInItsWay(t *testing.T) {
@@ -151,7 +154,7 @@ func TestFinalizeNamesEachMemberInItsWay(t *testing.T) {
 		wantError(t, "a dry run", c.s.finalizeByCommand(true), nil)
 		wantLevel(t, 6, c.all...)
 		wantError(t, "the command", c.s.finalizeByCommand(false), nil)
-		wantLevel(t, 9, c.all...)
+		wantLevel(t, 10, c.all...)
 		wantError(t, "once more", c.all[2].Finalize(t.Context()), nil)
 		if left := c.s.keys("note/"); len(left) > 0 {
 			t.Errorf("the command has left %q", left)
@@ -160,7 +163,7 @@ func TestFinalizeNamesEachMemberInItsWay(t *testing.T) {
 }
 
 func TestOldClientDelaysFinalizeAndIsRefusedAfterIt(t *testing.T) {
-	for held, frames := range map[int]uint32{6: framesOfV4, 7: framesOfV5, 8: framesOfV6} {
+	for held, frames := range map[int]uint32{6: framesOfV4, 7: framesOfV5, 8: framesOfV6, 9: framesOfV7} {
 		inCluster(t, 2, func(t *testing.T, c *virtualCluster) {
 			wantClientRefused(c, frames-1)
 			client := valueOf(sheaf.Dial(c.asOld(t.Context(), frames), c.configs[0], tallies()))(t)
@@ -171,7 +174,7 @@ func TestOldClientDelaysFinalizeAndIsRefusedAfterIt(t *testing.T) {
 			wantError(t, "close", client.Close(t.Context()), nil)
 			wantLevel(t, held, c.all...)
 			wantError(t, "finalize", c.all[1].Finalize(t.Context()), nil)
-			wantLevel(t, 9, c.all...)
+			wantLevel(t, 10, c.all...)
 			wantClientRefused(c, frames)
 		}, atLevel(held))
 	}
@@ -206,24 +209,30 @@ func TestCommandOfV5RaisesTheLevelOnlyTo7(t *testing.T) {
 }
 
 // The same holds for views of v0.6.0 and level 9. A later command still finishes the upgrade.
-func TestCommandOfV6RaisesTheLevelOnlyTo8(t *testing.T) {
+func TestCommandOfV6RaisesTheLevelOnlyTo8(t *testing.T) { testOlderCommand(t, 8) }
+
+// And for views of v0.7.0 and level 10.
+func TestCommandOfV7RaisesTheLevelOnlyTo9(t *testing.T) { testOlderCommand(t, 9) }
+
+// testOlderCommand finalizes a cluster as the command does whose release has a highest level.
+func testOlderCommand(t *testing.T, highest int) {
 	inCluster(t, 2, func(t *testing.T, c *virtualCluster) {
 		quiet(10 * time.Second)
 		asked := map[string]any{
 			"id":         uuid.New(),
 			"assignment": c.s.opened().Newest.Assignment.Version,
-			"level":      8,
+			"level":      highest,
 			"until":      time.Now().Add(time.Minute),
 		}
 		wantError(t, "write", sidecar.Write(t.Context(), c.s.objects, layout.FinalizeRequest, asked), nil)
 		quiet(time.Minute)
-		wantLevel(t, 8, c.all...)
+		wantLevel(t, highest, c.all...)
 		wantError(t, "this release's command", c.s.finalizeByCommand(false), nil)
-		wantLevel(t, 9, c.all...)
+		wantLevel(t, 10, c.all...)
 	}, atLevel(7))
 }
 
-// A member of v0.5.0 would raise the level to 7, and the command would report level 9.
+// A member of v0.5.0 would raise the level to 7, and the command would report level 10.
 func TestRequestHasExpiredForAMemberOfV5(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *virtualCluster) {
 		elsewhere := newStore(t).objects
@@ -282,13 +291,13 @@ func TestDryRunDoesNotDisturbAnotherFinalize(t *testing.T) {
 		quiet(time.Millisecond)
 		wantError(t, "the dry run", c.s.finalizeByCommand(true), nil)
 		wantError(t, "the first command", <-first, nil)
-		wantLevel(t, 9, c.all...)
+		wantLevel(t, 10, c.all...)
 	}, atLevel(6))
 }
 
 func TestRawExportKeepsTheLevelThatItsStatesMayNeed(t *testing.T) {
 	bubble(t, func(t *testing.T, s *store) {
-		for _, setting := range []int{6, 7, 8, 9} {
+		for _, setting := range []int{6, 7, 8, 9, 10} {
 			cfg := small()
 			cfg.State.Level = setting
 			in := s.open(cfg, tallies())
@@ -310,7 +319,7 @@ func TestRawExportKeepsTheLevelThatItsStatesMayNeed(t *testing.T) {
 }
 
 func TestUnknownLevelIsRefused(t *testing.T) {
-	for _, setting := range []int{-1, 5, 10} {
+	for _, setting := range []int{-1, 5, 11} {
 		err := backend.Config{Level: setting}.Validate()
 		if e, is := errors.AsType[*backend.ConfigError](err); !is || e.Key != "state.level" {
 			t.Errorf("level %d: got %v, want an error that names state.level", setting, err)

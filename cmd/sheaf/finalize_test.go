@@ -22,9 +22,9 @@ func TestFinalizeRaisesTheLevelOfARunningProgram(t *testing.T) {
 		flag, says string
 		level      int
 	}{
-		{"--dry-run", "would raise the store from level 6 to level 9", 6},
-		{"--json", `{"level_before":6,"level":9}`, 9},
-		{"--dry-run=false", "the store has level 9 already", 9},
+		{"--dry-run", "would raise the store from level 6 to level 10", 6},
+		{"--json", `{"level_before":6,"level":10}`, 10},
+		{"--dry-run=false", "the store has level 10 already", 10},
 	} {
 		said := call(t, "finalize", "--state", state.Path, step.flag).want(t, 0).out
 		if err := in.Flush(t.Context()); err != nil {

@@ -25,10 +25,11 @@ import (
 // All formats have the same lines. The later ones say which level the states may need, so that an older
 // release refuses to import them.
 const (
-	rawFormat       = 1
-	rawFormatLevel7 = 2
-	rawFormatLevel8 = 3
-	rawFormatLevel9 = 4
+	rawFormat        = 1
+	rawFormatLevel7  = 2
+	rawFormatLevel8  = 3
+	rawFormatLevel9  = 4
+	rawFormatLevel10 = 5
 )
 
 type rawHead struct {
@@ -84,6 +85,8 @@ func WriteRaw(ctx context.Context, objects backend.Objects, rec *backend.Record,
 		head.Format = rawFormatLevel8
 	case layout.Level9:
 		head.Format = rawFormatLevel9
+	case layout.Level10:
+		head.Format = rawFormatLevel10
 	}
 	for _, c := range rec.Cuts {
 		head.Cuts = append(head.Cuts, rawCut(c))
@@ -111,8 +114,8 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 	r := &rawReader{lines: bufio.NewReaderSize(from, 1<<16)}
 	var head rawHead
 	switch err := next(r, &head); {
-	case head.Format > rawFormatLevel9:
-		newer := &backend.FormatError{Object: "the export", Version: uint32(head.Format), Supported: rawFormatLevel9}
+	case head.Format > rawFormatLevel10:
+		newer := &backend.FormatError{Object: "the export", Version: uint32(head.Format), Supported: rawFormatLevel10}
 		return backend.Identity{}, State{}, newer
 	case err != nil:
 		return backend.Identity{}, State{}, err
@@ -141,6 +144,8 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 		id.Format = layout.Level8
 	case rawFormatLevel9:
 		id.Format = layout.Level9
+	case rawFormatLevel10:
+		id.Format = layout.Level10
 	}
 	return id, state, nil
 }

@@ -15,7 +15,7 @@ const (
 )
 
 // NextLevel is the level of this tree.
-const NextLevel = 9
+const NextLevel = 10
 
 // The ids of the processes that are no members.
 const (
