@@ -15,7 +15,7 @@ import (
 
 var (
 	runDrill = flag.Bool("drill", false, "run the drill, which takes minutes")
-	oldName  = flag.String("drill.from", "v0.6.0", "the old `release`: v0.4.0, v0.5.0 or v0.6.0")
+	oldName  = flag.String("drill.from", "v0.7.0", "the old `release`: v0.4.0, v0.5.0, v0.6.0 or v0.7.0")
 )
 
 // oldRelease is one whose cluster this tree must be able to join.
@@ -29,9 +29,10 @@ func chosenRelease(t *testing.T) oldRelease {
 		"v0.4.0": {"40fe4a5181e3adfe770e6d9c01209b7db0a65be6", 6},
 		"v0.5.0": {"74b29f64572298aa94a2c9d277d307027cdb654b", 7},
 		"v0.6.0": {"4f962b4622a7f42cc4efb0888bf46eb1cc5f6599", 8},
+		"v0.7.0": {"6be6c17d0784f16d407f3e01a1958f962b24ff90", 9},
 	}[*oldName]
 	if !known {
-		t.Fatalf("-drill.from: no release %q: use v0.4.0, v0.5.0 or v0.6.0", *oldName)
+		t.Fatalf("-drill.from: no release %q: use v0.4.0, v0.5.0, v0.6.0 or v0.7.0", *oldName)
 	}
 	return old
 }

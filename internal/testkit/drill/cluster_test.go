@@ -56,6 +56,7 @@ type cluster struct {
 	began     time.Time
 	launched  int
 	load      *load
+	shelved   [drill.Shelves][]drill.Shelved // the rows of each log that were read last
 
 	mu      sync.Mutex          // guards running
 	running map[string]*process // by id; they get the load, and must not end
@@ -113,6 +114,9 @@ func (c *cluster) config(id string, a app, release drill.Release) backend.Config
 	default:
 		config = backend.Local(c.stores[a])
 		config.Journal = true
+	}
+	if a == entities {
+		config.Backup = c.backupLocation()
 	}
 	if c.holds && release == drill.Next {
 		config.Level = c.oldLevel
@@ -270,7 +274,7 @@ func (c *cluster) wantCompatible(p *process, st drill.Status) {
 	if st.Level > c.level {
 		c.t.Fatalf("%v has level %d before the finalization", p, st.Level)
 	}
-	if slices.ContainsFunc(st.Waiting, isReleased) && c.level > 6 {
+	if slices.ContainsFunc(st.Waiting, c.isReleased) && c.level > 6 {
 		c.t.Fatalf("%v has turned off %q, which the old release has at level %d", p, st.Waiting, c.level)
 	}
 
@@ -283,8 +287,11 @@ func (c *cluster) wantCompatible(p *process, st drill.Status) {
 	}
 }
 
-// isReleased is false for the features of the next level that the old program meets without a change.
-func isReleased(feature string) bool {
+// isReleased is false for the features of later levels that the old program meets without a change.
+func (c *cluster) isReleased(feature string) bool {
+	if c.hasLevel9() {
+		return true
+	}
 	return feature != "retries of waiting commands that have no caller" &&
 		feature != "the origins of rejected commands that have waited"
 }

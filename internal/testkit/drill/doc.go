@@ -3,8 +3,8 @@
 //	go test ./internal/testkit/drill -v -drill
 //
 // The test builds the program in testdata/member and the command sheaf twice: "old" from the commit
-// of v0.6.0, which the clone must have, and "next" from this tree. The stores begin at level 8. With
-// -drill.from v0.5.0 or v0.4.0, that is the old release, and they begin at level 7 or 6.
+// of v0.7.0, which the clone must have, and "next" from this tree. The stores begin at level 9. With
+// -drill.from v0.6.0, v0.5.0 or v0.4.0, that is the old release, and they begin at level 8, 7 or 6.
 //
 // Real processes then form an elastic cluster, a static one, and one instance with a journal. A
 // cluster also has a client and a view. Under load, the members are replaced one at a time:
@@ -27,6 +27,10 @@
 // both use a schedule, protobuf fields, histories, child sagas and a round of erasing. If it has level
 // 8, they also use sagas that sleep, and commands that call, sleep and ask while another one queues.
 // Each call of such a command must keep its id, and one of them stays pending throughout.
+//
+// If it has level 9, they also use collections, postponed commands, and two queues in pages, of which
+// one grows throughout. After each replacement, every member reads the collections. A lone process
+// has a continuous backup, which each release continues, and restores after the other has written it.
 //
 // To add a feature:
 //

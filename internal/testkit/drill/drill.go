@@ -137,6 +137,10 @@ type States struct {
 	Naps   map[string]Nap
 	Claims int // the questions that the steps of all jobs have asked
 
+	// From level 9 on.
+	Desks   map[string]Desk
+	Parcels map[string]Parcel
+
 	Calls int // pending ones
 }
 

@@ -125,6 +125,7 @@ func (c *cluster) replace(id string, s os.Signal, release drill.Release) {
 	c.stop(id, s)
 	c.start(id, release)
 	c.settle(fmt.Sprintf("%s is %v, starts as %s", id, s, release))
+	c.readShelves()
 }
 
 // awaitWayBack waits until the old release has ended a call and a saga that the next has begun.
@@ -144,6 +145,8 @@ func (c *cluster) awaitWayBack() {
 		return nil
 	})
 	c.awaitLevel8Back()
+	c.awaitLevel9Back()
+	c.awaitBackupForNext()
 }
 
 // wake lets an old member go on after the finalization. It must answer no question, and end.

@@ -22,6 +22,8 @@ func features() []feature {
 			finalized: (*cluster).awaitLastingPollOfNext,
 			compare:   (*cluster).compareLevel8,
 		},
+		{compare: (*cluster).compareLevel9},
+		{held: (*cluster).awaitBackupForOld, finalized: (*cluster).awaitBackupForNext},
 		{compare: (*cluster).compareEntities}, // last, since it waits until no call is pending
 	}
 }

@@ -52,6 +52,10 @@ func (p *process) statusOf(a app) (drill.Status, error) {
 
 func (p *process) states() (drill.States, error) { return get[drill.States](p, "/states", patience) }
 
+func (p *process) shelf(n int) (drill.Shelf, error) {
+	return get[drill.Shelf](p, fmt.Sprint("/shelf?id=", n), patience)
+}
+
 func (p *process) finalize() error { return p.do("/finalize") }
 
 // do makes a request that has no answer.

@@ -16,18 +16,6 @@ import (
 )
 
 type (
-	kinds struct {
-		Account *Account
-		Till    *Till
-		Trip    *Trip
-		Clock   *Clock
-		Tour    *Tour
-		Leg     *Leg
-		Job     *Job
-		Depot   *Depot
-		Nap     *Nap
-	}
-
 	// Job is held by the command work, and the command review queues behind that.
 	Job struct{ Job drill.Job }
 

@@ -47,6 +47,7 @@ func routeMember(in *entity.Instance[kinds]) {
 		return states, scan.Err()
 	})
 	routeTrips(in)
+	routeShelves(in)
 	routeFinalize(in)
 }
 
@@ -111,6 +112,8 @@ func summarize(states iter.Seq2[string, state]) drill.States {
 		Tours:    map[string]string{},
 		Jobs:     map[string]drill.Job{},
 		Naps:     map[string]drill.Nap{},
+		Desks:    map[string]drill.Desk{},
+		Parcels:  map[string]drill.Parcel{},
 	}
 	for key, s := range states {
 		if a := s.Of.Account; a != nil {
@@ -126,6 +129,7 @@ func summarize(states iter.Seq2[string, state]) drill.States {
 		}
 		summarizeLevel7(&all, key, s)
 		summarizeLevel8(&all, key, s)
+		summarizeLevel9(&all, key, s)
 		for _, p := range s.Pending {
 			if p.Call != "" {
 				all.Calls++
