@@ -20,6 +20,7 @@ func releases() []release {
 	return []release{
 		{"v0.5.0", "74b29f64572298aa94a2c9d277d307027cdb654b"},
 		{"v0.6.0", "4f962b4622a7f42cc4efb0888bf46eb1cc5f6599"},
+		{"v0.7.0", "6be6c17d0784f16d407f3e01a1958f962b24ff90"},
 	}
 }
 
