@@ -9,7 +9,8 @@
 // documents are those of the release. With -trimpath, the library there has the same entries in the
 // build cache as in the clone.
 //
-//	corrected.txt      tests that must fail, each with the corrected result that explains it
+//	corrected.txt      tests that must fail, each with the reason why no right program relies on it
+//	broken.txt         tests that must fail, since a later release has promised the opposite
 //	left_out.txt       packages and tests that do not run, each with its reason
 //	testdata/RELEASE/  files that give the release's tests the internal names that have moved since
 package main

@@ -9,10 +9,11 @@ import (
 	"strings"
 )
 
-// The lists have lines of the form "RELEASE[,RELEASE…] PACKAGE [TEST]: REASON". An indented line
-// continues the reason.
+// The lists have lines of the form "RELEASE[,RELEASE…] PACKAGE [TEST…]: REASON". An indented line
+// continues the one before.
 const (
 	correctedFile = "corrected.txt"
+	brokenFile    = "broken.txt"
 	leftOutFile   = "left_out.txt"
 )
 
@@ -42,21 +43,42 @@ func parseList(file, text, name string) (entries list, err error) {
 			continue
 		}
 		subject, reason, _ := strings.Cut(line, ": ")
-		joined, subject, _ := strings.Cut(subject, " ")
-		packages, test, _ := strings.Cut(subject, " ")
-		names := strings.Split(joined, ",")
-
-		lacksTest := test == "" && file == correctedFile
-		switch {
-		case packages == "" || lacksTest || strings.TrimSpace(reason) == "":
+		words := strings.Fields(subject)
+		lacksTest := len(words) == 2 && file != leftOutFile
+		if len(words) < 2 || lacksTest || strings.TrimSpace(reason) == "" {
 			err = errors.Join(err, fmt.Errorf("%s: %q: want RELEASE PACKAGE TEST: REASON", file, line))
+			continue
+		}
+
+		names, packages, tests := strings.Split(words[0], ","), words[1], words[2:]
+		if len(tests) == 0 {
+			tests = []string{""}
+		}
+		switch lack := lackOf(file, strings.Join(strings.Fields(reason), " ")); {
+		case lack != "":
+			err = errors.Join(err, fmt.Errorf("%s: %q: %s", file, line, lack))
 		case slices.ContainsFunc(names, unknown):
 			err = errors.Join(err, fmt.Errorf("%s: %q names an unknown release", file, line))
 		case slices.Contains(names, name):
-			entries = append(entries, entry{packages, test})
+			for _, test := range tests {
+				entries = append(entries, entry{packages, test})
+			}
 		}
 	}
 	return entries, err
+}
+
+// lackOf returns what a reason must still say to excuse a failing test; empty if it says enough.
+func lackOf(file, reason string) string {
+	isBreaker := func(r release) bool { return strings.Contains(reason, "Broken by "+r.name) }
+	switch {
+	case file == correctedFile && !strings.Contains(reason, "No right program "):
+		return `say why the old result was wrong, beginning with "No right program"; if one relies on it, mend the library`
+	case file == brokenFile && !slices.ContainsFunc(releases(), isBreaker):
+		return `name the release that wants the opposite, after "Broken by"; if there is none, mend the library`
+	default:
+		return ""
+	}
 }
 
 // hasPackage reports whether the list names a package as a whole.

@@ -110,7 +110,7 @@ func (c choice) check(ctx context.Context, s *suite, total *verdict) (err error)
 			return err
 		}
 		subject := s.name + " " + pkg
-		v := judge(subject, got, s.corrected.testsOf(pkg), c.tests == "")
+		v := judge(subject, got, s.failing.testsOf(pkg), c.tests == "")
 		fmt.Printf("%s%s: %v, %.0f s\n", v.output, subject, v, time.Since(began).Seconds())
 		total.add(v)
 	}

@@ -30,7 +30,8 @@ type suite struct {
 	files    *zip.Reader // of its commit
 	packages []string    // folders whose tests run
 
-	corrected, leftOut list
+	failing list // the corrected results and the broken ones
+	leftOut list
 }
 
 func loadSuite(ctx context.Context, r release) (*suite, error) {
@@ -55,9 +56,11 @@ func loadSuite(ctx context.Context, r release) (*suite, error) {
 	}
 	s.packages = slices.DeleteFunc(s.packages, s.leftOut.hasPackage)
 
-	// This comes last, so that it refuses a line for a package that never runs.
-	s.corrected, err = s.readList(correctedFile)
-	return s, err
+	// These come last, so that they refuse a line for a package that never runs.
+	corrected, errCorrected := s.readList(correctedFile)
+	broken, errBroken := s.readList(brokenFile)
+	s.failing = slices.Concat(corrected, broken)
+	return s, errors.Join(errCorrected, errBroken)
 }
 
 // readList returns the release's entries of a list. Each must name something that the suite has.

@@ -8,7 +8,9 @@ import (
 	"strings"
 )
 
-// verdict compares results with the list of corrected ones.
+const failingFiles = correctedFile + " or " + brokenFile
+
+// verdict compares results with the lists of the tests that must fail.
 type verdict struct {
 	passed, failed, skipped int // tests, without their subtests
 
@@ -16,9 +18,9 @@ type verdict struct {
 	output []byte // of the tests that are at fault
 }
 
-// judge returns the verdict on a package, in which exactly the corrected tests must fail. Whole says
+// judge returns the verdict on a package, in which exactly some tests must fail. Whole says
 // that no pattern has chosen among its tests.
-func judge(subject string, got results, corrected []string, whole bool) (v verdict) {
+func judge(subject string, got results, failing []string, whole bool) (v verdict) {
 	fault := func(test, text string) {
 		v.faults = append(v.faults, fmt.Errorf("%s: %s", strings.TrimSpace(subject+" "+test), text))
 		v.output = append(v.output, got.output[test]...)
@@ -32,7 +34,7 @@ func judge(subject string, got results, corrected []string, whole bool) (v verdi
 		if test == "" {
 			continue
 		}
-		outcome, listed := got.outcome[test], slices.Contains(corrected, test)
+		outcome, listed := got.outcome[test], slices.Contains(failing, test)
 		v.count(test, outcome)
 		switch {
 		case outcome == "run":
@@ -40,12 +42,12 @@ func judge(subject string, got results, corrected []string, whole bool) (v verdi
 		case outcome == "fail" && !listed && !got.hasFailedSubtest(test):
 			fault(test, "no longer passes")
 		case outcome == "pass" && listed:
-			fault(test, "passes, but is in "+correctedFile)
+			fault(test, "passes, but is in "+failingFiles)
 		}
 	}
-	for _, test := range corrected {
+	for _, test := range failing {
 		if outcome := got.outcome[test]; outcome == "skip" || outcome == "" && whole {
-			fault(test, "has not run, but is in "+correctedFile)
+			fault(test, "has not run, but is in "+failingFiles)
 		}
 	}
 
