@@ -37,6 +37,13 @@ func (a *setup[K, E, S]) extension() *inside.Extension[*Instance[K, E, S], K, E,
 	return inside.ExtensionOf[*Instance[K, E, S], K, E, S](&a.App)
 }
 
+func (a *setup[K, E, S]) scanFilter() inside.ScanFilter {
+	if x := a.extension(); x != nil {
+		return x.Scans
+	}
+	return nil
+}
+
 func (a *setup[K, E, S]) describe() *description {
 	d := &description{
 		typed: a,

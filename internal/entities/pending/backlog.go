@@ -166,6 +166,17 @@ func (b Backlog) Divide(stretch Stored, isChosen func(sender string) bool) (chos
 	return stretchOf(in), stretchOf(out)
 }
 
+// Commands yields those of a stretch, and leaves them there.
+func (b Backlog) Commands(stretch Stored) iter.Seq[Stored] {
+	return func(yield func(Stored) bool) {
+		for r := range b.rowsOf(stretch) {
+			if !yield(r.Stored) {
+				return
+			}
+		}
+	}
+}
+
 // rowsOf yields the commands of a stretch, each with the time at which it is due.
 func (b Backlog) rowsOf(stretch Stored) iter.Seq[row] {
 	return func(yield func(row) bool) {
