@@ -47,12 +47,16 @@ func (v holding) useBacklog(use func(pending.Backlog) error) (err error) {
 	return err
 }
 
+func (v holding) mayHaveBacklog() bool {
+	hasPages := len(v.key) <= maxOwnerKey && !v.host.Settings().OwnCodec
+	return hasPages && v.hasLevel9("long queues")
+}
+
 // pushToBacklog reports whether it has queued a command as a row. If it cannot, as in a crowded vnode,
 // the command belongs in the list, whose bound soon holds its input back.
 func (v holding) pushToBacklog(p *Pending) bool {
 	q := &v.items
-	hasPages := len(v.key) <= maxOwnerKey && !v.host.Settings().OwnCodec
-	if q.queue().count < shortQueue || !hasPages || !v.hasLevel9("long queues") {
+	if q.queue().count < shortQueue || !v.mayHaveBacklog() {
 		return false
 	}
 	previous := q.dueBy(p.At) - 1
@@ -71,6 +75,46 @@ func (v holding) pushToBacklog(p *Pending) bool {
 		return err
 	})
 	return err == nil
+}
+
+// foldQueue moves the commands of an overlong list to the backlog, as far as they may be rows. A list
+// gets that long if sheaf.Import was given the states of a scan, and each turn would write all of it.
+func (v holding) foldQueue() {
+	q := &v.items
+	if !q.queue().inList.reaches(maxQueue, maxQueueBytes) || !v.mayHaveBacklog() {
+		return
+	}
+	folded := slices.Clone(q.all()[:min(shortQueue, q.len())])
+	err := v.useBacklog(func(b pending.Backlog) error {
+		for _, p := range q.all()[len(folded):] {
+			if !p.mayBeRow() {
+				folded = append(folded, p)
+				continue
+			}
+			stretch, joined, err := b.Push(folded[len(folded)-1].asRow(), p.asRow())
+			if err != nil {
+				return err
+			}
+			if joined {
+				folded = folded[:len(folded)-1]
+			}
+			folded = append(folded, fromRow(stretch))
+		}
+		return nil
+	})
+	if err == nil { // otherwise the vnode has no room, and nothing has changed
+		q.reset(folded)
+	}
+}
+
+// mayBeRow reports whether it is a queued command that nothing has to find in the list.
+func (p *Pending) mayBeRow() bool {
+	if !p.isQueued() || p.isStretch() || p.isPasser() || p.Fault != "" {
+		return false
+	}
+	h := p.head()
+	w := pending.ParseWait(h.Wait)
+	return h.Step == 0 && w.Claim == "" && !w.Flags.Has(pending.GaveWay)
 }
 
 // popBacklog returns the next commands to the list, whose first item is their stretch. It ends the turn.

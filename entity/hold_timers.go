@@ -2,7 +2,6 @@ package entity
 
 import (
 	"errors"
-	"time"
 
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/steps"
@@ -105,44 +104,4 @@ func (v holding) letTimerLeave(i int) {
 		v.holder().editWait(func(w *pending.Wait) { steps.NoteLeft(w, uint64(timer)) })
 	}
 	v.sendTimer(i)
-}
-
-// longestWatermark is how long the timers of all entities wait for a queued command.
-const longestWatermark = time.Minute
-
-// setWatermark lets them wait for one that has just come from a source, perhaps by way of an entity.
-// The app's own time would not do: it stands still meanwhile, so steady traffic would stop it for good.
-func (v holding) setWatermark(p *Pending, sender string) {
-	if !v.host.Settings().Follows || !v.hasLevel9("timers that wait for queued events") {
-		return
-	}
-	if _, ofSource := v.host.Log(); ofSource {
-		p.editWait(func(w *pending.Wait) { w.Watermark = v.host.SourceTime() })
-	} else if isEntity(sender) {
-		p.editWait(func(w *pending.Wait) { w.Watermark = p.Since })
-	}
-}
-
-// holdWatermark tells the vnode of the first such command. Once that has waited too long, none counts.
-func (v holding) holdWatermark() {
-	watermark, since := v.items.firstWatermark()
-	if until := since + longestWatermark.Milliseconds(); watermark != 0 && until > v.turn.Now().UnixMilli() {
-		v.host.HoldTime(v.key, watermark, until)
-		return
-	}
-	v.host.HoldTime(v.key, 0, 0)
-}
-
-// firstWatermark also returns when its command has arrived. The watermark is 0 if none has any.
-func (q *itemList) firstWatermark() (watermark, since int64) {
-	for i := 0; i < q.len() && watermark == 0; i++ {
-		switch p := q.at(i); {
-		case p.isStretch():
-			s := pending.ParseStretch(p.Body)
-			watermark, since = s.Watermark, s.MarkedSince
-		case p.isQueued():
-			watermark, since = p.wait().Watermark, p.Since
-		}
-	}
-	return watermark, since
 }

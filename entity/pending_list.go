@@ -213,6 +213,12 @@ func (q *itemList) remove(matches func(Pending) bool) {
 	q.counted = false
 }
 
+// reset replaces all items.
+func (q *itemList) reset(all []Pending) {
+	*q.stored = all
+	q.counted = false
+}
+
 // sort follows a change of many times.
 func (q *itemList) sort() {
 	slices.SortStableFunc(q.all(), func(a, b Pending) int { return cmp.Compare(a.At, b.At) })

@@ -174,4 +174,7 @@ func (v *visit) commit(t *Turn, stands bool) (changed bool) {
 func (v *visit) send(to string, c *encoded) {
 	c.Sent = v.host.Stamp(to)
 	sheaf.Send(v.turn, Event{to, c})
+	if v.host.Settings().Follows {
+		v.host.SendAheadOfTimers(v.key)
+	}
 }

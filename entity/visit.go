@@ -7,6 +7,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/entities/extension"
+	"github.com/sheaf-go/sheaf/internal/entities/queues"
 	"github.com/sheaf-go/sheaf/internal/journal/early"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/internal/rows"
@@ -33,6 +34,8 @@ type visit struct {
 	hadWakeup  bool     // the key may have had a wake-up when the turn began
 	remembered bool     // the entity's history has a new line
 	occasion   occasion // what has brought the turn about, for the history and the trace
+
+	pressure queues.Pressure // on the input of a command that the turn has queued
 }
 
 func (es *entities) visit(turn *sheaf.Turn, key string, s anyState) visit {
@@ -52,9 +55,12 @@ func (es *entities) visit(turn *sheaf.Turn, key string, s anyState) visit {
 // argument stands says whether the entity has a value.
 func (v *visit) conclude(stands bool) {
 	s := v.state
-	next := 0
-	if s.Busy {
-		next = v.holding().tendBusy()
+	var wakeAt int64
+	switch {
+	case s.Busy:
+		wakeAt = v.holding().tendBusy()
+	case len(s.Pending) > 0:
+		wakeAt = s.Pending[0].At
 	}
 
 	// Only a state that uses the library's newer fields names their format. Pending items with
@@ -77,10 +83,10 @@ func (v *visit) conclude(stands bool) {
 	// with calls by their wake-ups. The key is deleted only once nothing is pending, so a deleted
 	// entity's calls, and its timers to others, still go out.
 	hasPending := len(s.Pending) > 0
-	expiresFirst := hasPending && expiry != 0 && expiry <= s.Pending[next].At
+	expiresFirst := hasPending && expiry != 0 && expiry <= wakeAt
 	switch {
 	case hasPending && !expiresFirst:
-		v.turn.WakeAt(time.UnixMilli(s.Pending[next].At))
+		v.turn.WakeAt(time.UnixMilli(wakeAt))
 	case expiry != 0:
 		v.turn.WakeAt(time.UnixMilli(expiry))
 	case !stands:
@@ -109,25 +115,24 @@ type noVnode struct {
 	pages    rows.Pages // may be nil
 }
 
-func (n noVnode) Settings() *extension.Settings { return n.settings }
-func (n noVnode) Record() extension.Record      { return n }
-func (n noVnode) Pages() rows.Pages             { return n.pages }
-func (noVnode) Require(int, string) error       { return nil }
-func (noVnode) Steering() *steer.Steering       { return &steer.Steering{} }
-func (noVnode) Term() uint64                    { return 0 }
-func (noVnode) Log() (string, bool)             { return "", false }
-func (noVnode) Generation() uint64              { return 0 }
-func (noVnode) Dirty() bool                     { return true }
-func (noVnode) Unchanged()                      {}
-func (noVnode) Stamp(string) early.Stamp        { return early.Stamp{} }
-func (noVnode) Swamped() bool                   { return false }
-func (noVnode) Claim(string) string             { return "" }
-func (noVnode) Defer(string)                    {}
-func (noVnode) Conclude(string, []byte, error)  {}
-func (noVnode) Continue(string)                 {}
-func (noVnode) SourceTime() int64               { return 0 }
-func (noVnode) HoldTime(string, int64, int64)   {}
-func (noVnode) Spend(int)                       {}
-func (noVnode) Urge()                           {}
-func (noVnode) QueueIsFull(string)              {}
-func (noVnode) QueueHasRoom(string)             {}
+func (n noVnode) Settings() *extension.Settings  { return n.settings }
+func (n noVnode) Record() extension.Record       { return n }
+func (n noVnode) Pages() rows.Pages              { return n.pages }
+func (noVnode) Require(int, string) error        { return nil }
+func (noVnode) Steering() *steer.Steering        { return &steer.Steering{} }
+func (noVnode) Term() uint64                     { return 0 }
+func (noVnode) Log() (string, bool)              { return "", false }
+func (noVnode) Generation() uint64               { return 0 }
+func (noVnode) Dirty() bool                      { return true }
+func (noVnode) Unchanged()                       {}
+func (noVnode) Stamp(string) early.Stamp         { return early.Stamp{} }
+func (noVnode) Swamped() bool                    { return false }
+func (noVnode) Claim(string) string              { return "" }
+func (noVnode) Defer(string)                     {}
+func (noVnode) Conclude(string, []byte, error)   {}
+func (noVnode) Continue(string)                  {}
+func (noVnode) SourceTime() int64                { return 0 }
+func (noVnode) SendAheadOfTimers(string)         {}
+func (noVnode) Spend(int)                        {}
+func (noVnode) Urge()                            {}
+func (noVnode) Queue(string, queues.Facts) int64 { return 0 }

@@ -55,6 +55,7 @@ func (a *actorCore) begin(restored anyRestored, noted *notes.Sum) {
 		a.rules.HasWakeups()
 	}
 	a.resumeNotes(noted, m.View)
+	a.beginQueues()
 
 	// Catch up with the records that came during the restore.
 	a.giveOwedAnswers(m.View)

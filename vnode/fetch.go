@@ -203,6 +203,7 @@ func (a *actorCore) fetched(r *cold.Read) {
 	a.fetch = nil
 	if f.step == nil {
 		a.wakeAfterSeal(f.sweep, brought)
+		a.searchQueues()
 	} else {
 		if w := a.woken; w != nil && w.Clock != 0 && soonest <= w.Clock { // it was left for a later epoch, but comes before the key's next event
 			a.runWakeups(func() int { return a.wakeByClock(w) })

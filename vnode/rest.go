@@ -47,7 +47,7 @@ func (a *actorCore) settle() {
 	if a.watch.Dismissed() || a.rest.board == nil || a.rest.lasts || a.changed || a.behind || a.fetch != nil {
 		return
 	}
-	if a.waits.time.exist() {
+	if a.holdsForQueues() {
 		return
 	}
 	if r := a.rules; r != nil && r.settled() && (len(r.view.Sources) == 0 || !a.app.timed) {

@@ -10,7 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
-	"github.com/sheaf-go/sheaf/internal/entities/extension"
+	"github.com/sheaf-go/sheaf/internal/entities/queues"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/remote"
@@ -142,11 +142,11 @@ func (i *inbound) deliver(from vnode.Member, message any) {
 			i.paces.Report(m.Vnode, m.Each, m.Sent)
 		}
 	case wire.FullQueues:
-		var queues []extension.FullQueue
+		var waiting []queues.Waiting
 		for _, q := range m.Queues {
-			queues = append(queues, extension.FullQueue{Key: string(q.Key), Origin: q.Origin})
+			waiting = append(waiting, queues.Waiting{Key: string(q.Key), Origin: q.Origin})
 		}
-		i.fullQueues.Heard(from.Instance, queues)
+		i.fullQueues.Heard(from.Instance, waiting)
 	case protocol.IdleLanes:
 		i.pacer.TakeIdle(m)
 	case wire.CallerWaits:

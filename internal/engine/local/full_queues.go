@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sheaf-go/sheaf/actors/api"
-	"github.com/sheaf-go/sheaf/internal/entities/extension"
+	"github.com/sheaf-go/sheaf/internal/entities/queues"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -23,32 +23,32 @@ import (
 // repeated at each look of its own watcher.
 const fullQueueLooks = 4
 
-// FullQueues lists the entities of the whole cluster whose queues hold back inputs. Nearly always
-// there are none.
+// FullQueues lists the entities of the whole cluster whose queues hold back inputs or timers.
+// Nearly always there are none.
 type FullQueues struct {
 	mu     sync.Mutex // guards the maps, and is held while all is replaced
-	own    map[vnode.ID][]extension.FullQueue
+	own    map[vnode.ID][]queues.Waiting
 	others map[string]*fullQueueReport // by instance
 
 	all atomic.Value // a map[string]string with the key of one entity for each origin
 }
 
 type fullQueueReport struct {
-	queues []extension.FullQueue
-	looks  int // since it came
+	waiting []queues.Waiting
+	looks   int // since it came
 }
 
 // SetOwn replaces the full queues of a vnode of this instance. It reports whether that has changed
 // the result of [FullQueues.Own].
-func (f *FullQueues) SetOwn(v vnode.ID, queues []extension.FullQueue) (changed bool) {
+func (f *FullQueues) SetOwn(v vnode.ID, waiting []queues.Waiting) (changed bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	before := f.ownByOrigin()
 	if f.own == nil {
-		f.own = map[vnode.ID][]extension.FullQueue{}
+		f.own = map[vnode.ID][]queues.Waiting{}
 	}
-	f.own[v] = queues
-	if len(queues) == 0 {
+	f.own[v] = waiting
+	if len(waiting) == 0 {
 		delete(f.own, v)
 	}
 	f.publish()
@@ -56,38 +56,38 @@ func (f *FullQueues) SetOwn(v vnode.ID, queues []extension.FullQueue) (changed b
 }
 
 // Own returns what the other instances must know: one entity for each origin.
-func (f *FullQueues) Own() (queues []extension.FullQueue) {
+func (f *FullQueues) Own() (waiting []queues.Waiting) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for origin, key := range f.ownByOrigin() {
-		queues = append(queues, extension.FullQueue{Key: key, Origin: origin})
+		waiting = append(waiting, queues.Waiting{Key: key, Origin: origin})
 	}
-	return queues
+	return waiting
 }
 
 func (f *FullQueues) ownByOrigin() map[string]string {
 	keys := map[string]string{}
-	for _, queues := range f.own {
-		addFullQueues(keys, queues)
+	for _, waiting := range f.own {
+		addFullQueues(keys, waiting)
 	}
 	return keys
 }
 
 // addFullQueues keeps the least key of each origin, so that the result depends on no order.
-func addFullQueues(keys map[string]string, queues []extension.FullQueue) {
-	for _, q := range queues {
+func addFullQueues(keys map[string]string, waiting []queues.Waiting) {
+	for _, q := range waiting {
 		keys[q.Origin] = min(cmp.Or(keys[q.Origin], q.Key), q.Key)
 	}
 }
 
 // Heard replaces the full queues of another instance.
-func (f *FullQueues) Heard(instance string, queues []extension.FullQueue) {
+func (f *FullQueues) Heard(instance string, waiting []queues.Waiting) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.others == nil {
 		f.others = map[string]*fullQueueReport{}
 	}
-	f.others[instance] = &fullQueueReport{queues: queues}
+	f.others[instance] = &fullQueueReport{waiting: waiting}
 	f.publish()
 }
 
@@ -108,7 +108,7 @@ func (f *FullQueues) look() {
 func (f *FullQueues) publish() {
 	keys := f.ownByOrigin()
 	for _, r := range f.others {
-		addFullQueues(keys, r.queues)
+		addFullQueues(keys, r.waiting)
 	}
 	f.all.Store(keys)
 }
@@ -124,10 +124,18 @@ func (f *FullQueues) Holding(origin string) string {
 func (f *FullQueues) Describe(st *api.Status) {
 	keys, _ := f.all.Load().(map[string]string)
 	for _, origin := range slices.Sorted(maps.Keys(keys)) {
-		who := "events of " + origin
-		if origin == layout.Sent {
-			who = "all sources and producers, since entities have filled it"
-		}
-		st.Held = append(st.Held, fmt.Sprintf("the full queue of entity %.200q holds back %s", keys[origin], who))
+		st.Held = append(st.Held, describeWaiting(keys[origin], origin))
+	}
+}
+
+func describeWaiting(key, origin string) string {
+	const full = "the full queue of entity %.200q holds back %s"
+	switch origin {
+	case queues.Timers:
+		return fmt.Sprintf("the queue of entity %.200q holds back all timers, for as long as it moves", key)
+	case layout.Sent:
+		return fmt.Sprintf(full, key, "all sources and producers, since entities have filled it")
+	default:
+		return fmt.Sprintf(full, key, "events of "+origin)
 	}
 }
