@@ -64,6 +64,12 @@
 // TestInletsKeepTime runs entities whose timers and schedules follow an inlet, while parsers stall and
 // members fail. The step inlet_mutations of .ci/long shows that it notices if a rule is removed.
 //
+// # Backlogs and timers
+//
+// TestNoTimerOvertakesABacklog queues a backlog in one entity with steps, while timers follow its source
+// and another entity waits for a dead service. The step backlog_mutations of .ci/long shows that it
+// notices if a rule is removed.
+//
 // # Sagas and the outside world
 //
 // TestSagasEndRight draws the steps of a saga and of its child, and runs them against services that
