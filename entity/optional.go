@@ -16,6 +16,9 @@ type passer interface{ Passes() }
 // abortable is a command that is aborted together with the one whose step it is.
 type abortable interface{ Abortable() }
 
+// anewRetrier is a command that keeps no step from one try of its saga to the next; see [Step].
+type anewRetrier interface{ RetriesAnew() }
+
 // findNames looks the methods CallID and CallGroup up.
 func (v *valueType) findNames() {
 	var unusedID, unusedGroup error
@@ -29,13 +32,14 @@ func (x *listed) unusedMethods() error {
 	t := x.of.goType
 	if x.outside != nil {
 		return errors.Join(x.of.unusedNames, optional.Refused.Misplaced(t, "a command"),
-			optional.Passes.Misplaced(t, "a command"))
+			optional.Passes.Misplaced(t, "a command"), optional.RetriesAnew.Misplaced(t, "a command"))
 	}
 	return errors.Join(
 		x.unused,
 		x.failed.unused,
 		optional.Passes.Unused(reflect.PointerTo(t), reflect.TypeFor[passer]()),
 		optional.Abortable.Unused(reflect.PointerTo(t), reflect.TypeFor[abortable]()),
+		optional.RetriesAnew.Unused(reflect.PointerTo(t), reflect.TypeFor[anewRetrier]()),
 		optional.CallID.Misplaced(t, "the request of a call"),
 		optional.CallGroup.Misplaced(t, "the request of a call, or a saga"),
 	)

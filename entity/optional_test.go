@@ -46,6 +46,8 @@ type (
 	passesResult   struct{ aCommand }
 	passesPointer  struct{ aCommand }
 	passesKind     struct{ aRequest }
+	anewResult     struct{ aCommand }
+	anewKind       struct{ aRequest }
 	idResult       struct{ aRequest }
 	idText         struct{ aRequest }
 	idPointer      struct{ aRequest }
@@ -79,6 +81,9 @@ func (refusedRequest) Refused(*entity.Turn, *Account, error)        {}
 func (passesResult) Passes() bool { return true }
 func (*passesPointer) Passes()    {}
 func (passesKind) Passes()        {}
+
+func (anewResult) RetriesAnew() bool { return true }
+func (anewKind) RetriesAnew()        {}
 
 func (idResult) CallID() int      { return 1 }
 func (idText) CallID() ownText    { return "own" }
@@ -211,6 +216,8 @@ func TestEachOptionalMethodIsUsedOrNamed(t *testing.T) {
 		{optional.Passes, sending[passesResult](), signature},
 		{optional.Passes, passing[passesPointer], "[passed]"},
 		{optional.Passes, calling[passesKind](), place},
+		{optional.RetriesAnew, sending[anewResult](), signature},
+		{optional.RetriesAnew, calling[anewKind](), place},
 		{optional.CallID, calling[idResult](), signature},
 		{optional.CallID, calling[idText](), `[] id "own"`},
 		{optional.CallID, calling[idPointer](), `[] id "own"`},

@@ -13,15 +13,16 @@ type Method string
 
 // The optional methods.
 const (
-	Apply     Method = "Apply(*entity.Turn, *Kind) error"                               // of a question
-	Refused   Method = "Refused(*entity.Turn, *Sender, error)"                          // of a command
-	Passes    Method = "Passes()"                                                       // of a command
-	Abortable Method = "Abortable()"                                                    // of a command
-	CallID    Method = "CallID() string"                                                // of a request
-	CallGroup Method = "CallGroup() string"                                             // of a request or a saga
-	End       Method = "End() uint64"                                                   // of a source or a reader
-	Resume    Method = "Resume(context.Context, string) (sheaf.MessagePosition, error)" // of a sink
-	EmitBatch Method = "EmitBatch(context.Context, []sheaf.Messages[M]) error"          // of a sink
+	Apply       Method = "Apply(*entity.Turn, *Kind) error"                               // of a question
+	Refused     Method = "Refused(*entity.Turn, *Sender, error)"                          // of a command
+	Passes      Method = "Passes()"                                                       // of a command
+	Abortable   Method = "Abortable()"                                                    // of a command
+	RetriesAnew Method = "RetriesAnew()"                                                  // of a command
+	CallID      Method = "CallID() string"                                                // of a request
+	CallGroup   Method = "CallGroup() string"                                             // of a request or a saga
+	End         Method = "End() uint64"                                                   // of a source or a reader
+	Resume      Method = "Resume(context.Context, string) (sheaf.MessagePosition, error)" // of a sink
+	EmitBatch   Method = "EmitBatch(context.Context, []sheaf.Messages[M]) error"          // of a sink
 )
 
 // Name returns the name of the method.
@@ -42,6 +43,8 @@ func (m Method) in(t reflect.Type) (_ reflect.Method, found bool) {
 		return t.MethodByName("Passes")
 	case Abortable:
 		return t.MethodByName("Abortable")
+	case RetriesAnew:
+		return t.MethodByName("RetriesAnew")
 	case CallID:
 		return t.MethodByName("CallID")
 	case CallGroup:

@@ -72,6 +72,16 @@ func (r *Run) IsSettled() bool {
 // the method is safe to repeat as it is. A failed step is no sign of the first, since a fallback often
 // follows it, perhaps after a compensation for that step. If the method does undo all, the next try only
 // finishes that. Then no step is left to try again, and the try after it begins anew.
+//
+// Two things here are guesses, since the steps do not show them:
+//
+//   - That an effect is not safe to repeat. A step that sets a balance looks like one that adds to it.
+//     If this is wrong, the command may wait with a warning until it gets the method RetriesAnew. The
+//     opposite guess would credit twice, and nobody would notice. Nor would it help to run anew and match
+//     equal steps: a changed balance or quote, an undoing and a fallback each make other steps.
+//   - That a method has given up if its refusal quotes the failure after which it went on. A method that
+//     undoes its work and ignores a refusal has the same steps as one that falls back and is then refused.
+//     The first must begin anew, and the second must not. They differ only in the error that they return.
 func (r *Run) Kept(refusal string) (kept []Step) {
 	firstEffect, lastEffect := math.MaxInt, 0
 	for i, v := range r.visits {
