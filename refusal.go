@@ -22,6 +22,9 @@ import (
 // something else, return an error of your own that does not have its text. The same error is no longer a
 // fault once a method Done has copied its text into a state.
 //
+// If the method adds one of [App].Errors to such a fault, Refusal still returns nil, since the text is not
+// for the client. Package connect/web then responds with the status of a refusal, and hides the text.
+//
 // A member of v0.6.0 or earlier does not mark its faults, and nor did those releases in stored errors.
 func Refusal(err error) error {
 	if errors.Is(err, errkind.ErrFault) || errors.Is(err, extension.ErrBusy) || errors.Is(err, ErrMayCount) {

@@ -10,6 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/extension"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/steps"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
@@ -55,4 +56,12 @@ func (t *Turn) markQuoted(err error) error {
 		return errkind.MarkFault(err)
 	}
 	return err
+}
+
+// addsListedError reports whether a method has put one of App.Errors into its error, besides those that
+// are in the faults of its steps. It then means to refuse, even if the text must stay hidden.
+func (t *Turn) addsListedError(err error) bool {
+	return slices.ContainsFunc(t.list.ownErrors(t.host.Settings()), func(listed error) bool {
+		return steps.IsAdded(err, listed)
+	})
 }

@@ -88,6 +88,9 @@ func (t *Turn) verdict(err error) error {
 		last.error = errkind.MarkFault(pastBusy{err})
 		last.warnings = append(last.warnings, fmt.Sprintf(text, err))
 	}
+	if errors.Is(last.error, errkind.ErrFault) && t.addsListedError(err) {
+		last.error = errkind.MarkHiddenRefusal(last.error)
+	}
 	return last
 }
 

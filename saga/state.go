@@ -160,12 +160,15 @@ func awaitSent(ctx context.Context, in inside.Services) error {
 // outcome returns the error of a saga that has ended; nil if all its steps are done.
 func (s *State) outcome() error {
 	var undone, abandoned error
-	if s.Status == Undone {
-		reason := &errkind.Error{Text: s.Failure, Kinds: s.Private.Kinds}
-		undone = errkind.Refusal{Err: fmt.Errorf("%w: %w", ErrUndone, reason)}
-	}
 	if x := s.find(isAbandoned); x != nil {
 		abandoned = errkind.MarkFault(fmt.Errorf("%w: %s", ErrAbandoned, x.Name))
+	}
+	if s.Status == Undone {
+		reason := &errkind.Error{Text: s.Failure, Kinds: s.Private.Kinds}
+		if abandoned != nil {
+			reason = reason.AsFault() // an effect is left, so no client may take it for a refusal
+		}
+		undone = errkind.Refusal{Err: fmt.Errorf("%w: %w", ErrUndone, reason)}
 	}
 	return errors.Join(undone, abandoned)
 }

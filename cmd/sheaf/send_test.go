@@ -268,6 +268,20 @@ func TestSendNoticesATryThatBrokeOff(t *testing.T) {
 	call(t, "send", "--url", server.URL, fileWith(t, "1\n2\n")).want(t, 1, ":2, which may have counted or not")
 }
 
+func TestSendPrintsTheIDOfARefusalWhoseTextIsHidden(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusPaymentRequired)
+		fmt.Fprint(w, `{"status":402,"code":"refused","detail":"see the log","id":"K7Q"}`)
+	}))
+	defer server.Close()
+	got := call(t, "send", "--url", server.URL, fileWith(t, "1\n"))
+	if all := got.out + got.notes; !strings.Contains(all, "under the id K7Q") {
+		t.Errorf("got %q, want the id of the line in the log", all)
+	}
+}
+
 func TestSendStopsAtALineWithoutAnOutcome(t *testing.T) {
 	t.Parallel()
 	lines, headers := fileWith(t, "1\n2\n"), fileWith(t, "Authorization: "+token)

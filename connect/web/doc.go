@@ -36,7 +36,8 @@
 // A client sees the text of an error only if that is a [sheaf.Refusal], an error of Config.Decode, or one
 // of [Deny]. Any other goes to Config.Logger, and the response has the id of that line. If a panic, a
 // failed call, a cycle or a time-out has ended a command, the code is fault: its turn was undone, but its
-// steps stay. [Config.WriteError] does the same for your own handlers.
+// steps stay. If the method has added one of App.Errors to such an error, the code is refused, and the
+// text is still hidden. [Config.WriteError] does the same for your own handlers.
 //
 // The code is unavailable if Config.Decode reports a temporary failure, if Config.Caller panics, or
 // if the body of a request with a key arrives incomplete. An earlier attempt may then have been

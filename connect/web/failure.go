@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"log"
 	"net/http"
 
@@ -24,6 +25,8 @@ import (
 //
 //   - The error of [Deny] gets its status, and a [sheaf.Refusal] gets 422 or that of c.Status. The client
 //     sees their texts.
+//   - So does a command's error that has one of App.Errors and quotes a fault, such as the error of a
+//     call. But the client sees only an id.
 //   - [entity.ErrNotFound] gets 404.
 //   - A time-out, a shutdown and an unknown outcome get 503, and any other error gets 500. The client sees
 //     only an id, and c.Logger gets the error with that id.
@@ -83,6 +86,9 @@ func (p policy) resultOfError(r *http.Request, err error) *result {
 	case errkind.IsTemporary(err), errors.Is(err, sheaf.ErrClosed), r.Context().Err() != nil:
 		return unavailable(r, err)
 	}
+	if _, isOfSaga := errors.AsType[errkind.Refusal](err); isOfSaga {
+		return p.hiddenRejection(err)
+	}
 	return p.fault(err)
 }
 
@@ -108,7 +114,29 @@ func (p policy) resultOfRejection(err error) *result {
 	case errors.Is(err, sheaf.ErrMayCount):
 		return nil
 	}
-	return p.fault(rejected.Err)
+	return p.hiddenRejection(rejected.Err)
+}
+
+// showingAdvice goes to the log with such a rejection. Nothing tells the error of a call from the other
+// faults of a step.
+const showingAdvice = "if this has the error of a call, and clients may see its whole text, " +
+	"let the call's function wrap one of App.Errors in entity.Final"
+
+// hiddenRejection returns the result of an event or a saga that has ended with a text which no client
+// may see. It is a refusal if the method has meant one, unless Config.Status blames the server.
+func (p policy) hiddenRejection(cause error) *result {
+	x := p.fault(cause)
+	if errors.Is(cause, errkind.ErrHiddenRefusal) {
+		status := cmp.Or(p.statusOf(cause), http.StatusUnprocessableEntity)
+		if status < http.StatusInternalServerError {
+			const detail = "the request was refused, and the server's log has the reason under this id"
+			x = &result{Status: status, Code: "refused", Detail: detail, cause: cause}
+		}
+	}
+	if _, isPanic := errors.AsType[errkind.Panic](cause); !isPanic {
+		x.advice = showingAdvice
+	}
+	return x
 }
 
 // fault returns the result of an error that the program has not meant for the client. Config.Status may
@@ -152,13 +180,23 @@ func (p policy) log(r *http.Request, x *result) {
 	case x.busy:
 		level, message = zapcore.InfoLevel, "an entity is busy"
 	}
+
 	if p.logger == nil {
-		const line = "web: %s: id %s, status %d, path %.200q: %.4000q"
-		errorLogOf(r).Printf(line, message, x.ID, x.Status, r.URL.Path, x.cause)
+		const format = "web: %s: id %s, status %d, path %.200q: %.4000q"
+		line := fmt.Sprintf(format, message, x.ID, x.Status, r.URL.Path, x.cause)
+		if x.advice != "" {
+			line += " (" + x.advice + ")"
+		}
+		errorLogOf(r).Print(line)
 		return
 	}
-	p.logger.Log(level, message,
-		zap.String("id", x.ID), zap.String("path", r.URL.Path), zap.Int("status", x.Status), zap.Error(x.cause))
+	fields := []zap.Field{
+		zap.String("id", x.ID), zap.String("path", r.URL.Path), zap.Int("status", x.Status), zap.Error(x.cause),
+	}
+	if x.advice != "" {
+		fields = append(fields, zap.String("advice", x.advice))
+	}
+	p.logger.Log(level, message, fields...)
 }
 
 // errorLogOf returns where the server of a request logs the panic of a handler.

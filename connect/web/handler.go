@@ -40,6 +40,7 @@ type Config[E any] struct {
 	Caller func(*http.Request) string
 	// Status returns the HTTP status for an error of the update, from 400 to 599; any other number means 422. List the errors that it looks for
 	// in [sheaf.App].Errors. It also gets the faults of the server, for which any number below 500 means 500.
+	// That does not hold for a fault to which the method has added one of those errors.
 	Status func(refusal error) int
 	// Logger gets the reasons of responses with status 500 and 503, which clients do not, each with the id
 	// that its response has. Default: the ErrorLog of the http.Server, or else the standard logger.

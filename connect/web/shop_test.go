@@ -85,6 +85,8 @@ func (c mishap) Apply(t *entity.Turn, cart *Cart) (err error) {
 		entity.Call(t, charge{c.With})
 	case "call through another":
 		_, err = entity.TellStep(t, "bank", mishap{"call", "%v", c.With}).Wait()
+	case "call through another that refuses":
+		_, err = entity.TellStep(t, "bank", mishap{"call", "listed %v", c.With}).Wait()
 	case "cycle after an effect":
 		_, _ = entity.AskStep(t, "stock", buy{Item: "tea"}).Wait()
 		fallthrough
@@ -110,6 +112,8 @@ func (c mishap) wrap(t *entity.Turn, err error) error {
 	case c.Wraps == "own words":
 		t.Log().Warn("no payment", "error", err.Error())
 		return errors.New("the payment has failed")
+	case strings.HasPrefix(c.Wraps, "listed "):
+		return fmt.Errorf("%w: "+strings.TrimPrefix(c.Wraps, "listed "), errDeclined, err)
 	case c.Wraps == "same words":
 		return errors.New("the bank has said no")
 	}
@@ -126,6 +130,8 @@ func bank(_ context.Context, _ string, c charge) (bool, error) {
 		return false, entity.Final(errors.New("no"))
 	case "final":
 		return false, entity.Final(fmt.Errorf("post %q: 400", "https://bank.test?key="+secret))
+	case "declined again and again":
+		return false, fmt.Errorf("%w: %s", errDeclined, secret)
 	case "panic":
 		panic(secret)
 	}

@@ -145,6 +145,8 @@ func replyOf(status int, media string, body []byte) reply {
 	named := strings.TrimSpace(fmt.Sprint("status ", status, " ", http.StatusText(status)))
 	tooLarge := status == http.StatusRequestEntityTooLarge
 	switch {
+	case p.Code == "refused" && p.ID != "":
+		return reply{refused, "the program's log has the reason under the id " + p.ID, false}
 	case p.Code == "refused":
 		return reply{refused, p.Detail, false}
 	case p.Code == "fault":

@@ -3,8 +3,6 @@ package errkind
 import (
 	"errors"
 	"slices"
-
-	"github.com/zeebo/xxh3"
 )
 
 // ErrFault marks an error that the program has not meant for its clients, such as a panic or the
@@ -16,12 +14,22 @@ var ErrFault = errors.New("the error is a fault of the server")
 // nil.
 func MarkFault(err error) error { return mark(err, ErrFault) }
 
-// AsFault is [MarkFault] for an error that is stored. It does not change e.
+// ErrHiddenRefusal marks an [ErrFault] to which a method has added an error that the program lists. A
+// client may learn that it was refused, but not the text. [Portable] always keeps this kind too, so its
+// text must not change. A release that does not know it sees only the fault.
+var ErrHiddenRefusal = errors.New("the error is a refusal that quotes a fault")
+
+// MarkHiddenRefusal is [MarkFault] for that kind. The error must be a fault already.
+func MarkHiddenRefusal(err error) error { return mark(err, ErrHiddenRefusal) }
+
+// AsFault returns a stored error as an [ErrFault] that is no [ErrHiddenRefusal]. It does not change e.
 func (e *Error) AsFault() *Error {
-	if e.Is(ErrFault) {
-		return e
+	isRefusal := func(kind uint64) bool { return kind == kindOf(ErrHiddenRefusal) }
+	fault := &Error{Text: e.Text, Kinds: slices.DeleteFunc(slices.Clone(e.Kinds), isRefusal)}
+	if !fault.Is(ErrFault) {
+		fault.Kinds = append(fault.Kinds, kindOf(ErrFault))
 	}
-	return &Error{Text: e.Text, Kinds: append(slices.Clip(e.Kinds), xxh3.HashString(ErrFault.Error()))}
+	return fault
 }
 
 // Refusal is an outcome that the program has decided, and that is no reply to an event: that of a saga

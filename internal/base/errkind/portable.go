@@ -18,8 +18,10 @@ func (e *Error) Error() string { return e.Text }
 
 // Is reports whether the original was one of the declared errors.
 func (e *Error) Is(target error) bool {
-	return slices.Contains(e.Kinds, xxh3.HashString(target.Error()))
+	return slices.Contains(e.Kinds, kindOf(target))
 }
+
+func kindOf(declared error) uint64 { return xxh3.HashString(declared.Error()) }
 
 // ErrNoEntity is entity.ErrNotFound, and ErrDeleted ends a command that has waited in a deleted entity.
 // Only then does the first keep its identity undeclared: released methods return it too, and their callers
@@ -30,7 +32,7 @@ var (
 )
 
 // Portable returns what another process learns of an error: its text, which of the declared errors it
-// is, and whether it is [ErrFault] or [ErrDeleted].
+// is, and whether it is [ErrFault], [ErrHiddenRefusal] or [ErrDeleted].
 func Portable(err error, declared []error) error {
 	if err == nil {
 		return nil
@@ -41,11 +43,14 @@ func Portable(err error, declared []error) error {
 	e := &Error{Text: err.Error()}
 	for _, kind := range declared {
 		if errors.Is(err, kind) {
-			e.Kinds = append(e.Kinds, xxh3.HashString(kind.Error()))
+			e.Kinds = append(e.Kinds, kindOf(kind))
 		}
 	}
 	if errors.Is(err, ErrFault) {
-		return e.AsFault()
+		e = e.AsFault()
+	}
+	if errors.Is(err, ErrHiddenRefusal) {
+		e.Kinds = append(e.Kinds, kindOf(ErrHiddenRefusal))
 	}
 	return e
 }

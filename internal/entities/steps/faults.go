@@ -1,6 +1,8 @@
 package steps
 
 import (
+	"errors"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,4 +48,22 @@ func (r *Run) IsFaultQuoted(text string) bool {
 		quoted := strconv.Quote(plain)
 		return strings.Contains(text, plain) || strings.Contains(text, quoted[1:len(quoted)-1])
 	})
+}
+
+// IsAdded is errors.Is for the error of a method, but does not look into the faults of its steps. So it
+// reports whether the method itself has put a kind there.
+func IsAdded(err, kind error) bool {
+	if _, isOfStep := err.(*watchedFault); isOfStep || err == nil { //nolint:errorlint // it walks the tree itself
+		return false
+	}
+	if reflect.TypeOf(kind).Comparable() && err == kind { //nolint:errorlint // as above
+		return true
+	}
+	if own, has := err.(interface{ Is(error) bool }); has && own.Is(kind) {
+		return true
+	}
+	if joined, is := err.(interface{ Unwrap() []error }); is {
+		return slices.ContainsFunc(joined.Unwrap(), func(part error) bool { return IsAdded(part, kind) })
+	}
+	return IsAdded(errors.Unwrap(err), kind)
 }
