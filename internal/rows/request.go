@@ -16,8 +16,9 @@ type Request struct {
 
 	// Haste is how long the owner waits for a commit before it asks for one; 0 if it never asks.
 	Haste time.Duration `cbor:",omitempty"`
-	// MayLoad says that a reader in the owner's process can take the sealed state from the store instead.
-	MayLoad bool `cbor:"-"`
+	// LoadsUpTo is the size of a vnode up to which the reader would rather take the sealed state from the
+	// store than wait for a commit; 0 if it never would. An owner of v0.7.0 ignores it, so it needs no level.
+	LoadsUpTo int `cbor:",omitempty"`
 	// Within is how long another member waits for the answer.
 	Within time.Duration `cbor:",omitempty"`
 }

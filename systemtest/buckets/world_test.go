@@ -41,6 +41,7 @@ type world struct {
 	objects  backend.Objects // without delay and log
 	roster   *nettest.Roster
 	elastic  bool
+	far      bool // see [storehook.WithFar]
 	settings []func(*sheaf.Config)
 	closers  []func(context.Context) error
 
@@ -93,6 +94,9 @@ func open[E, S any](w *world, n int, app sheaf.App[string, E, S]) *sheaf.Instanc
 		set(&cfg)
 	}
 	ctx := storehook.With(w.t.Context(), func(backend.Objects) backend.Objects { return bucket{w.objects, w, n} })
+	if w.far {
+		ctx = storehook.WithFar(ctx)
+	}
 	in, err := sheaf.Open(storehook.WithTransport(ctx, w.net.Open), cfg, app)
 	must(w.t, err)
 	w.closers = append(w.closers, in.Close)

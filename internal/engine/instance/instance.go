@@ -39,7 +39,8 @@ type Instance struct {
 func Start(ctx context.Context, cfg Config, ledger *backend.Ledger, newest *backend.Record) (*Instance, error) {
 	store := state.Store{
 		Ledger: ledger, Objects: cfg.Store, Messages: cfg.Messages, Recent: cfg.Recent, Identity: cfg.Identity,
-		Near: cfg.Near, Exclusive: cfg.Exclusive, Apart: storehook.Apart(ctx), Requests: cfg.Requests,
+		Near: cfg.Near && !storehook.IsFar(ctx), Exclusive: cfg.Exclusive, Apart: storehook.Apart(ctx),
+		Requests: cfg.Requests,
 	}
 	cfg.standby = idleclock.Of(ctx)
 	cfg.preloads = !cfg.Near || storehook.Preloads(ctx)

@@ -3,6 +3,7 @@ package local
 import (
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/protocol"
@@ -72,11 +73,16 @@ type Known struct {
 	View  *vnode.View
 	Ours  bool       // the record names this incarnation as a member
 	Owned []vnode.ID // vnodes of this incarnation, ascending
+
+	SealedAt time.Time // when this process learned of the record's epoch
 }
 
 // knownOf derives what a record says of the incarnation self. What was known before may be nil.
 func knownOf(rec *backend.Record, self vnode.Member, before *Known) *Known {
-	k := &Known{Rec: rec, View: protocol.LaneViewOf(rec)}
+	k := &Known{Rec: rec, View: protocol.LaneViewOf(rec), SealedAt: time.Now()}
+	if before != nil && before.Rec.Epoch == rec.Epoch {
+		k.SealedAt = before.SealedAt
+	}
 	i := slices.Index(rec.Assignment.Members, self)
 	if k.Ours = i >= 0; !k.Ours {
 		return k

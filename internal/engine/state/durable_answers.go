@@ -22,10 +22,6 @@ type moment struct {
 	chainBytes    int
 }
 
-// smallVnode is the size up to which a local store gives a vnode for less than an epoch costs. So to poll
-// an entity of a source does not wear the disk.
-const smallVnode = 64 << 10
-
 func (rs *Reads) momentOf(s access.Slice, key string) moment {
 	hash, _ := rs.types.hashKey(&key) // the reader has checked the key
 	m := moment{slice: s, mark: s.MarkOf(hash, &key), chainBytes: s.ChainBytes()}
@@ -110,7 +106,7 @@ func (rs *Reads) awaitDurable(ctx context.Context, q wire.Query, at moment) erro
 		switch {
 		case journal != nil && at.mark <= at.noted && journal.SyncedOf(ctx, q.Vnode), at.mark <= at.sealed:
 			return nil
-		case q.Durable.MayLoad && at.chainBytes <= smallVnode:
+		case rs.isBetterLoaded(at.chainBytes, q.Durable.LoadsUpTo):
 			return errChanged
 		}
 		if haste := q.Durable.Haste; haste != 0 && time.Since(began) >= haste {
@@ -136,6 +132,21 @@ func (rs *Reads) awaitDurable(ctx context.Context, q wire.Query, at moment) erro
 			return err
 		}
 	}
+}
+
+// While callers wait for replies, a bucket has its next epoch within this time after the last.
+const busyEpoch = 250 * time.Millisecond
+
+// isBetterLoaded reports whether a reader is to take a vnode of some size from the store, instead of
+// waiting for a commit. It takes at most a limit.
+func (rs *Reads) isBetterLoaded(size, limit int) bool {
+	if limit == 0 || size > limit {
+		return false
+	}
+
+	// A busy service commits sooner than many readers could each decode the vnode.
+	mayCommitSoon := time.Since(rs.newest.Load().SealedAt) < busyEpoch
+	return size <= smallOnDisk || !mayCommitSoon
 }
 
 // hurry asks for the epoch after a sealed one. Of all who wait, the first one asks.

@@ -26,12 +26,42 @@ const (
 	urgentPatience = 3 * time.Second
 	sealPatience   = 10 * time.Second
 
+	// On a bucket it asks for no epoch. This is enough for a regular one of a second, and its write.
+	bucketPatience = 2 * time.Second
+
 	// A proof may come a moment before its record. A process that was deposed never gets that.
 	recordPatience = 100 * time.Millisecond
 
 	// noteTime is how long a turn may lack the note that it is going to get.
 	noteTime = 2 * time.Millisecond
 )
+
+// Up to these sizes, an urgent read takes the sealed state of a changed entity from the store.
+const (
+	// A local store gives such a vnode for less than an epoch costs. So to poll an entity of a source does
+	// not wear the disk.
+	smallOnDisk = 64 << 10
+	// A bucket gives such a vnode long before the next regular epoch.
+	smallInBucket = 4 << 20
+)
+
+// onBucket reports whether an epoch is slow and costs money.
+func (rs *Reads) onBucket() bool { return !rs.exclusive && !rs.near }
+
+// stateRequest returns how a reader asks for a state. Unlike rows, a state can come from the store.
+func (rs *Reads) stateRequest(urgent bool) rows.Request {
+	switch {
+	case !urgent:
+		// Those who await a state are few, and end their wait with it, so with a journal each is in haste.
+		return rows.Request{Haste: rs.haste(rs.process.JournalWriter() != nil)}
+	case rs.onBucket():
+		// Every reply has waited for its epoch, so the sealed state is new enough, and no commit is needed.
+		return rows.Request{LoadsUpTo: smallInBucket}
+	case rs.exclusive:
+		return rows.Request{Haste: rs.haste(true), LoadsUpTo: smallOnDisk}
+	}
+	return rows.Request{Haste: rs.haste(true)}
+}
 
 // haste returns how long an owner is to wait for a commit before it asks for one; 0 for ever.
 func (rs *Reads) haste(urgent bool) time.Duration {
@@ -43,7 +73,7 @@ func (rs *Reads) haste(urgent bool) time.Duration {
 		return 100 * time.Millisecond
 	case !urgent:
 		return 0
-	case rs.exclusive || rs.near:
+	case !rs.onBucket():
 		return time.Nanosecond
 	}
 	return time.Second // on a bucket an epoch costs money, and the regular one usually comes first
@@ -99,11 +129,9 @@ func (rs *Reads) GetDurable(ctx context.Context, key string, least vnode.Epoch, 
 	brief, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 
-	// Those who await a state are few, and end their wait with it, so with a journal each is in haste.
-	haste := rs.haste(urgent || rs.process.JournalWriter() != nil)
-	d, err := rs.readDurable(brief, key, rows.Request{Haste: haste, MayLoad: urgent && rs.exclusive})
+	d, err := rs.readDurable(brief, key, rs.stateRequest(urgent))
 	if err != nil {
-		if patience >= urgentPatience && brief.Err() != nil && ctx.Err() == nil {
+		if patience >= rs.fullPatience() && brief.Err() != nil && ctx.Err() == nil {
 			rs.stalled.Store(uint64(epoch) + 1)
 		}
 		return false
@@ -138,6 +166,14 @@ func (rs *Reads) patienceFor(v vnode.ID, sealed vnode.Epoch) time.Duration {
 	holds := k.Owns(v) || rs.peers.Reaches(owner.Instance) && level.Of(k.Rec) >= layout.Level9
 	if !holds || rs.stalled.Load() == uint64(sealed)+1 {
 		return unchangedTime
+	}
+	return rs.fullPatience()
+}
+
+// fullPatience returns how long it waits otherwise.
+func (rs *Reads) fullPatience() time.Duration {
+	if rs.onBucket() {
+		return bucketPatience
 	}
 	return urgentPatience
 }
