@@ -213,17 +213,9 @@ func (a *inletActor) serve(c actor.Context, now time.Time) time.Duration {
 	}
 
 	sealed := layout.MessagesUpTo(a.opened.source.Sealed())
-	var ranges []demand.Range
-	if !a.ending && a.fingerprints.changed == nil {
-		ranges = w.Demand(now)
-	}
+	ranges := a.nextDemand(now)
 	if len(ranges) == 0 {
 		ranges = w.Look(now, sealed != s.knows)
-	} else {
-		a.fingerprints.demanded(ranges[0].From, w.Holds)
-		if !w.MayIgnore(ranges[0].From) {
-			s.unansweredSince = cmp.Or(s.unansweredSince, now)
-		}
 	}
 
 	wait := s.heard.Add(supplyHold).Sub(now)
@@ -247,6 +239,27 @@ func (a *inletActor) serve(c actor.Context, now time.Time) time.Duration {
 		KnowsLogs: true,
 	}})
 	return supplyHold
+}
+
+// nextDemand returns a probe, or else the numbers to demand now. The caller must pass them on.
+func (a *inletActor) nextDemand(now time.Time) []demand.Range {
+	s, w := &a.supplier, a.window
+	if a.ending || a.fingerprints.changed != nil {
+		return nil
+	}
+	if probe := w.Probe(now); probe != nil {
+		return probe
+	}
+
+	ranges := w.Demand(now)
+	if len(ranges) == 0 {
+		return nil
+	}
+	a.fingerprints.demanded(ranges[0].From, w.Holds)
+	if !w.MayIgnore(ranges[0].From) {
+		s.unansweredSince = cmp.Or(s.unansweredSince, now)
+	}
+	return ranges
 }
 
 // serveEnd is serve for an inlet that has ended. It says so again and again, since a mailbox may drop

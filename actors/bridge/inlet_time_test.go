@@ -155,3 +155,39 @@ func TestTimerWaitsWhileTheLogCannotBeRead(t *testing.T) {
 		})
 	}
 }
+
+// Each demand before the outage has found a message, so none has shown that the producer answers all.
+func TestTimerWaitsWhileABusyLogCannotBeRead(t *testing.T) {
+	const queryTime, outage = 300 * time.Millisecond, 2 * time.Minute
+	for name, newest := range map[string]func(m bridge.Demand, age time.Duration) uint64{
+		"it grows":        func(_ bridge.Demand, age time.Duration) uint64 { return uint64(age / (queryTime / 2)) },
+		"it is a backlog": func(m bridge.Demand, _ time.Duration) uint64 { return m.To },
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				r := newRig(t, newSystem(), timedLists(30*time.Second), bridge.Config{})
+				inlet, began := r.inlet(), time.Now()
+				r.spawn(func(c actor.Context) {
+					switch m := c.Message().(type) {
+					case *actor.Started:
+						bridge.Supply(c, inlet)
+					case bridge.Demand:
+						<-time.After(queryTime)
+						age := time.Since(began)
+						if age > 5*queryTime {
+							return
+						}
+						for n := range m.UpTo(newest(m, age)) {
+							bridge.Put(c, inlet, n, word{"a", int(n)})
+						}
+					}
+				})
+				<-time.After(outage)
+				if got := r.list("a"); len(got) == 0 || slices.Contains(got, -1) {
+					t.Errorf("got %v, want some lines and no timer (-1)", got)
+				}
+				r.awaitProblem("no longer calls Demand.UpTo")
+			})
+		})
+	}
+}

@@ -43,9 +43,10 @@ type Demand struct {
 // inlet never catches up.
 //
 // A producer that cannot read its log does not call UpTo. After ten seconds the status says so, and
-// timers wait in spite of App.IdleAfter. But a producer that has never called UpTo with a last below
-// From is taken to skip the call whenever it has nothing new. It is asked less often, down to every
-// ten seconds, and timers need IdleAfter to fire while its log is quiet.
+// timers wait in spite of App.IdleAfter. That holds once it has called UpTo with a last below From. To
+// find out whether it does, the inlet soon sends up to three empty demands beyond the end of the log. A
+// producer that ignores these is taken to skip the call whenever it has nothing new. It is asked less
+// often, down to every ten seconds, and timers need IdleAfter to fire while its log is quiet.
 //
 // If another program is still writing the file, count only the lines that end in a newline. To send
 // a new message without waiting for a demand, remember the highest To: the numbers up to it are
