@@ -26,7 +26,7 @@ func (e *Entity[S]) CallContext(instance sheaf.Asked[entity.Event]) context.Cont
 		defer turns.Unlock()
 		err := ctx.Err()
 		if err == nil {
-			_, err = e.run(inside.Cue{NoSteps: true}, method.(func(*entity.Turn, *S) error), false)
+			_, err = e.run(inside.Cue{NoSteps: true}, method.(func(*entity.Turn, *S) error), "")
 		}
 		if err != nil {
 			return scope.Reports.Fail(entity.Final(err))

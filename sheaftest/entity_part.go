@@ -20,7 +20,7 @@ func (e *Entity[S]) RunPart(part any) (reply any, did Effects, err error) {
 	if err != nil {
 		e.t.Fatal(err)
 	}
-	did, err = e.run(inside.Cue{Reply: replied}, apply, true)
+	did, err = e.run(inside.Cue{Reply: replied}, apply, reflect.TypeOf(part).String())
 	if err == nil && replied != nil && did.PostponedFor == 0 {
 		reply = reflect.ValueOf(replied).Elem().Interface()
 	}
@@ -33,7 +33,7 @@ func (e *Entity[S]) RunPart(part any) (reply any, did Effects, err error) {
 			return nil
 		}
 		steps := did.Steps
-		did, _ = e.run(inside.Cue{NoSteps: true}, cleanUp, false) // it cannot refuse
+		did, _ = e.run(inside.Cue{NoSteps: true}, cleanUp, "") // it cannot refuse
 		did.Steps = steps
 	}
 	return reply, did, err

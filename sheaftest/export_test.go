@@ -77,3 +77,9 @@ func (c *Cluster[K, E, S]) CheckStates() error {
 func (e *Entity[S]) CheckClock(apply func(*entity.Turn, *S) error) error {
 	return e.fork(&e.State).checkClock(apply, inside.Due{}, make([]toldStep, 1))
 }
+
+// ForgetClockChecks lets the next turns be checked as in a new process.
+func ForgetClockChecks() { cleared.Clear() }
+
+// ShowsClock reports whether a time or a long number in a step counts as a current time.
+func ShowsClock(value string, now time.Time) bool { return showsClock(value, now) }
