@@ -52,6 +52,8 @@ type (
 	}
 	// Connected lists the processes that this instance reaches. It is repeated.
 	Connected struct{ Processes map[vnode.Sender]bool }
+	// StillChanged is a wish for an epoch that counts only if this instance has changes when it arrives.
+	StillChanged struct{}
 	// FloorStored says that the store holds the floor with this number.
 	FloorStored struct{ Number uint64 }
 	// Release is the argument of [protocol.Release].
@@ -116,6 +118,17 @@ func (c *Link) Tell(message any) {
 		}
 		c.TellLocal(message)
 	}
+}
+
+// WantAgain repeats the wish for an epoch that seals the changes of this instance. Unlike the first
+// wish, it is not sent ahead of the captures, and may arrive when they are sealed. It would then
+// cause an empty epoch, so a coordinator on this instance looks for itself.
+func (c *Link) WantAgain() {
+	if c.leaderOr("") == c.process.Self().Instance {
+		c.TellLocal(StillChanged{})
+		return
+	}
+	c.Tell(wire.Want{})
 }
 
 // Fail tells the coordinator that this instance cannot complete an attempt.

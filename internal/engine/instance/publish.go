@@ -254,8 +254,10 @@ func (p publisher) Repeat() {
 	// An attempt is orphaned if its term has ended without a seal. The vnodes that have captured
 	// for it no longer count as changed, so nobody else would ask the new coordinator for their
 	// epoch.
-	if p.cluster.Changes.Changed() > 0 || p.local.Newest.Orphaned() {
+	if p.local.Newest.Orphaned() {
 		p.cluster.Coordinator.Tell(wire.Want{})
+	} else if p.cluster.Changes.Changed() > 0 {
+		p.cluster.Coordinator.WantAgain()
 	}
 	if writer := p.local.Process.JournalWriter(); writer != nil {
 		p.tendJournal(writer)
