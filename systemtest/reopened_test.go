@@ -14,7 +14,9 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/actors"
+	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 )
 
 // If a name is opened again on the same instance, no event of the earlier producer is lost (I4).
@@ -139,7 +141,9 @@ func TestProducerOpenedElsewhereTellsWhatIsLost(t *testing.T) {
 	for i := range configs {
 		configs[i].Epoch = time.Hour
 	}
-	all := openAll(t, configs)
+	faults := backendtest.NewFaults(backendtest.Open(t, backend.InProcess()).Objects(), 1)
+	withFaults := storehook.With(t.Context(), func(backend.Objects) backend.Objects { return faults })
+	all := openAllOn(storehook.WithSegmentsApart(withFaults), t, configs)
 	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
 	defer cancel()
 	client := dialed(ctx, t, configs[0].State.SeedPeers[0])
@@ -159,16 +163,28 @@ func TestProducerOpenedElsewhereTellsWhatIsLost(t *testing.T) {
 	fenced := func(t *testing.T, in, other program, name string) *tallyProducer {
 		t.Helper()
 		p := open(t, in, name)
-		for i := range sealed + lost {
-			if i == sealed {
-				flush(t, p)
-			}
+		for i := range sealed {
 			send(t, p, event{Key: fmt.Sprint(i), Add: 1})
 		}
-		open(t, other, name)
+		flush(t, p)
+
+		// The long interval does not keep the next epoch away. The first epoch opens by itself, and
+		// if the flush asks for a hurry only then, that counts for the second. So no segment is stored.
+		held := faults.Add(backendtest.Rule{Op: backendtest.Create, Key: "segment/*", Hold: true})
+		defer held.Release()
+		defer faults.Remove(held)
+		for i := range lost {
+			send(t, p, event{Key: fmt.Sprint(sealed + i), Add: 1})
+		}
+		successor := open(t, other, name)
 		await(ctx, t, "it is known where the name was open", func() bool {
 			return !slices.ContainsFunc(in.Status().Producers, func(p actors.ProducerStatus) bool { return p.Name == name })
 		})
+
+		// A member that closes would wait some seconds for a producer that is open on another.
+		if err := successor.Close(ctx); err != nil {
+			t.Fatal(err)
+		}
 		return p
 	}
 	for name, c := range map[string]struct{ in, other program }{
