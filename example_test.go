@@ -299,13 +299,13 @@ func ExampleResult() {
 	must(err)
 	shop, err := in.Producer(ctx, "shop")
 	must(err)
-	_, err = shop.SendBatch(ctx, []payment{{"ann", 800}, {"bob", 300}})
+	_, err = shop.Send(ctx, payment{"ann", 800})
 	must(err)
 	must(shop.Flush(ctx))
-	_, err = shop.Send(ctx, payment{"bob", 50})
+	_, err = shop.Send(ctx, payment{"bob", 300})
 	must(err)
 	must(in.Close(ctx))
 	// Output:
-	// epoch 1 has 1100 cents
-	// epoch 2 has 1150 cents
+	// epoch 1 has 800 cents
+	// epoch 2 has 1100 cents
 }
