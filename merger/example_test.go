@@ -2,6 +2,7 @@ package merger_test
 
 import (
 	"fmt"
+	"log/slog"
 	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -13,7 +14,8 @@ import (
 // Two members each own one vnode, and send its partial. The merger has a result once it has both.
 // The example plays the parts that sheaf.Open otherwise runs around the merger.
 func Example() {
-	system := actor.NewActorSystem()
+	silent := func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }
+	system := actor.NewActorSystem(actor.WithLoggerFactory(silent))
 	defer system.Shutdown()
 	pid := system.Root.Spawn(actor.PropsFromProducer(func() actor.Actor { return &merger.Actor{} }))
 

@@ -2,6 +2,7 @@ package vnode_test
 
 import (
 	"fmt"
+	"log/slog"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/google/uuid"
@@ -20,7 +21,8 @@ func Example() {
 	}
 	around := &surroundings{captures: make(chan vnode.Capture, 1)}
 
-	system := actor.NewActorSystem()
+	silent := func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }
+	system := actor.NewActorSystem(actor.WithLoggerFactory(silent))
 	defer system.Shutdown()
 	pid := system.Root.Spawn(actor.PropsFromProducer(func() actor.Actor {
 		return vnode.NewActor(0, app, around, &vnode.Poison{Tries: 3}, nil)

@@ -95,8 +95,8 @@ func TestFailedBenchmarksLoseOnlyTheirOwnFigures(t *testing.T) {
 	}
 }
 
-// withoutOutput discards the standard output of f, where go test would take a line with FAIL for
-// its own.
+// withoutOutput discards what f prints: go test would take a line with FAIL for its own, and a reader
+// the failures that a test causes for real ones.
 func withoutOutput(t *testing.T, f func()) {
 	t.Helper()
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
@@ -104,7 +104,7 @@ func withoutOutput(t *testing.T, f func()) {
 		t.Fatal(err)
 	}
 	defer null.Close()
-	defer func(stdout *os.File) { os.Stdout = stdout }(os.Stdout)
-	os.Stdout = null
+	defer func(stdout, stderr *os.File) { os.Stdout, os.Stderr = stdout, stderr }(os.Stdout, os.Stderr)
+	os.Stdout, os.Stderr = null, null
 	f()
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/subprocess"
+	"github.com/sheaf-go/sheaf/internal/testkit/logtest"
 	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	_ "github.com/sheaf-go/sheaf/remote/gossip"
@@ -35,6 +36,7 @@ const (
 func TestMain(m *testing.M) {
 	config := os.Getenv(memberConfig)
 	if config == "" {
+		logtest.Expect("the store is empty: restoring its backup")
 		os.Exit(m.Run())
 	}
 	if err := serve(config); err != nil {

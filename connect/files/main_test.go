@@ -1,0 +1,12 @@
+package files_test
+
+import (
+	"testing"
+
+	"github.com/sheaf-go/sheaf/internal/testkit/logtest"
+)
+
+func TestMain(m *testing.M) {
+	logtest.Expect("files: an option has no effect")
+	m.Run()
+}

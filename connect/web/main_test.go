@@ -1,0 +1,12 @@
+package web_test
+
+import (
+	"testing"
+
+	"github.com/sheaf-go/sheaf/internal/testkit/logtest"
+)
+
+func TestMain(m *testing.M) {
+	logtest.Expect("web: a request has failed", "web.Watch cannot show")
+	m.Run()
+}

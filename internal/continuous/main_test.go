@@ -1,0 +1,12 @@
+package continuous_test
+
+import (
+	"testing"
+
+	"github.com/sheaf-go/sheaf/internal/testkit/logtest"
+)
+
+func TestMain(m *testing.M) {
+	logtest.Expect("the store is empty: restoring its backup")
+	m.Run()
+}
