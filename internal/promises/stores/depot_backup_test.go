@@ -97,7 +97,8 @@ func restoreEarlyDepot(t *testing.T, dir string) {
 	verifiedStore(t, store)
 
 	f := openDepot(t.Context(), t, inMemory.config(t, store), newSupplier(t))
-	wantSame(t, "the early depot", f.states(), map[string]string{"Bench/hall": "", "Bench/shed": "", "Bench/scrapped": ""})
+	benches := map[string]string{"Bench/hall": "", "Bench/shed": "", "Bench/scrapped": ""}
+	wantSame(t, "the early depot", f.states(), benches)
 	f.wantCrates("hall", numbersUpTo(earlyCrates))
 	f.wantCrates("scrapped", numbersUpTo(100))
 }
