@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -161,6 +162,36 @@ func TestPageOfBusyEntitiesWaitsForNoRegularCommit(t *testing.T) {
 	inPlant(t, 2, time.Second, middleVnode, func(t *testing.T, p plant) {
 		for member := range p.members {
 			atMost(t, "the time of a page", p.showPage(member), sensors*farthestLoad)
+		}
+	})
+}
+
+// A reader that has loaded the vnode has the state of the last commit, which is older than the live one.
+func TestFewOfManyReadersLoadAVnodeInOneEpoch(t *testing.T) {
+	inPlant(t, 1, time.Second, middleVnode, func(t *testing.T, p plant) {
+		in := p.members[0]
+		for epoch := in.Status().Epoch; in.Status().Epoch == epoch; {
+			<-time.After(10 * time.Millisecond)
+		}
+		<-time.After(400 * time.Millisecond)
+		live, _, err := in.Get(t.Context(), entity.Key[Sensor]("0"))
+		must(t, err)
+
+		var readers sync.WaitGroup
+		var loaded atomic.Int64
+		for range 100 {
+			readers.Go(func() {
+				s, err := entity.Get[Sensor](t.Context(), in, "0")
+				if err != nil {
+					t.Error(err)
+				} else if s.Readings < live.Of.Sensor.Readings {
+					loaded.Add(1)
+				}
+			})
+		}
+		readers.Wait()
+		if n := loaded.Load(); n == 0 || n > 16 {
+			t.Errorf("%d readers have loaded the vnode, want 1 to 16", n)
 		}
 	})
 }

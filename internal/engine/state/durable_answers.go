@@ -143,10 +143,14 @@ func (rs *Reads) isBetterLoaded(size, limit int) bool {
 	if limit == 0 || size > limit {
 		return false
 	}
+	if size <= smallOnDisk {
+		return true
+	}
 
 	// A busy service commits sooner than many readers could each decode the vnode.
-	mayCommitSoon := time.Since(rs.newest.Load().SealedAt) < busyEpoch
-	return size <= smallOnDisk || !mayCommitSoon
+	known := rs.newest.Load()
+	mayCommitSoon := time.Since(known.SealedAt) < busyEpoch
+	return !mayCommitSoon && rs.loads.take(size, known.Rec.Epoch)
 }
 
 // hurry asks for the epoch after a sealed one. Of all who wait, the first one asks.
