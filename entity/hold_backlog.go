@@ -79,12 +79,16 @@ func (v holding) pushToBacklog(p *Pending) bool {
 
 // foldQueue moves the commands of an overlong list to the backlog, as far as they may be rows. A list
 // gets that long if sheaf.Import was given the states of a scan, and each turn would write all of it.
-func (v holding) foldQueue() {
+// It reports whether it has moved any.
+func (v holding) foldQueue() bool {
 	q := &v.items
-	if !q.queue().inList.reaches(maxQueue, maxQueueBytes) || !v.mayHaveBacklog() {
-		return
+	isOverlong := q.queue().inList.reaches(maxQueue, maxQueueBytes) && q.len() > 2*shortQueue
+
+	// One item stands for all, or each turn would search a list of steps in vain.
+	if !isOverlong || !q.at(q.len()/2).mayBeRow() || !v.mayHaveBacklog() {
+		return false
 	}
-	folded := slices.Clone(q.all()[:min(shortQueue, q.len())])
+	folded := slices.Clone(q.all()[:shortQueue])
 	err := v.useBacklog(func(b pending.Backlog) error {
 		for _, p := range q.all()[len(folded):] {
 			if !p.mayBeRow() {
@@ -105,6 +109,7 @@ func (v holding) foldQueue() {
 	if err == nil { // otherwise the vnode has no room, and nothing has changed
 		q.reset(folded)
 	}
+	return err == nil
 }
 
 // mayBeRow reports whether it is a queued command that nothing has to find in the list.

@@ -82,6 +82,7 @@ func TestTimersWaitForALongQueueThroughCrashes(t *testing.T) {
 			pass(20 * time.Second)
 			const line = `the queue of entity "Account/a" holds back all timers, for as long as it moves`
 			wantIn(t, "the status", fmt.Sprint(b.in.Status().Held), line)
+			want(t, "a wake-up is overdue by years", b.in.Status().Time.Overdue > 24*time.Hour, false)
 			b.crash()
 			pass(time.Hour)
 		}
@@ -168,6 +169,11 @@ func TestScansShowALongQueueAsItemsAndNoPage(t *testing.T) {
 
 // An import of the states of a scan makes such a list, and so does level 8.
 func TestOverlongListGoesBackToPages(t *testing.T) {
+	t.Run("by a command", func(t *testing.T) { testOverlongList(t, true) })
+	t.Run("by a wake-up", func(t *testing.T) { testOverlongList(t, false) })
+}
+
+func testOverlongList(t *testing.T, isArrival bool) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		b.config = func(cfg *sheaf.Config) { cfg.State.Level = 8 }
 		b.open(stepsApp(nil, nil))
@@ -180,14 +186,26 @@ func TestOverlongListGoesBackToPages(t *testing.T) {
 			lines = append(lines, fmt.Sprint(n))
 			events = append(events, entity.Telling("a", write(lines[n])))
 		}
-		_, err := b.sender.SendBatch(t.Context(), events)
+		other, err := b.in.Producer(t.Context(), "other") // the full queue will hold it back
+		must(t, err)
+		_, err = other.SendBatch(t.Context(), events)
 		must(t, err)
 		pass(time.Second)
 		must(t, b.in.Finalize(t.Context()))
 		want(t, "the list is overlong", b.listed() > 1200, true)
 
+		// A further command folds it, and so does the end of the hold.
+		lines = append(lines, "last")
+		if isArrival {
+			b.pour(1, entity.Telling("a", write("last")))
+			pass(time.Second)
+			want(t, "the list is short after a command", b.listed() < 10, true)
+		}
 		pass(25 * time.Second)
 		want(t, "the list is short", b.listed() < 10, true)
+		if !isArrival {
+			b.pour(1, entity.Telling("a", write("last")))
+		}
 		want(t, "the answer", answer(), "caller")
 		pass(time.Minute)
 		b.wantLines(slices.Repeat([]string{"slept 20s"}, 3), []string{"caller"}, lines)

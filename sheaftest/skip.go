@@ -24,7 +24,7 @@ import (
 //
 // No time is idle while a member is cut off, a sink or a source fails, a turn does not return, or epochs
 // follow each other without a pause. Skip then waits as a test does, and logs for what. It fails the
-// test after ten minutes of that, in virtual time.
+// test after ten minutes of that, in virtual time. A long queue of an entity is such work while it moves.
 //
 // The attempts of a failing call or command count towards those ten minutes, but Skip jumps over
 // the backoffs between them. Nor does it jump while event times are far ahead of the test's clock,

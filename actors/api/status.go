@@ -137,6 +137,7 @@ type TimeStatus struct {
 
 	// Overdue is for how long the earliest wake-up or timer of this instance's keys has been due by the
 	// machine's clock; 0 if none is, and with the times of events unless the app follows its sources.
+	// While the queue of an entity holds the timers back, it is at least how far the app's time lags.
 	Overdue time.Duration
 }
 

@@ -133,10 +133,14 @@ func (w *Wakeups) earliest(events *protocol.EventTime) (first time.Time) {
 	return first
 }
 
+// beforeTime bounds the wake-ups that are for no date. Entities set these in the first moments of 1970, for
+// what is to run at once, and while the app's time has not begun.
+const beforeTime = vnode.Millis(time.Minute / time.Millisecond)
+
 // Describe adds to a status how late the wake-ups are.
 func (w *Wakeups) Describe(st *api.Status) {
 	for v := range w.next {
-		if at := vnode.Millis(w.next[v].Load()); at != 0 {
+		if at := vnode.Millis(w.next[v].Load()); at > beforeTime {
 			st.Time.Overdue = max(st.Time.Overdue, time.Since(at.Time()))
 		}
 	}

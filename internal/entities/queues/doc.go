@@ -16,8 +16,10 @@
 // Each command that leaves a queue lets it count as moving for 3 s more, up to a minute. So a quick queue
 // outlasts a hiccup of its service, and one that needs over 3 s for each command stands.
 //
-// None of this is stored. After a restore or an outage, a queue that timers have not overtaken yet
-// counts as long, and has a minute to move again. [Search] keeps the time until the vnode has found it.
+// Once timers have overtaken the first command of a long queue, it too counts as short for them.
+//
+// None of this is stored. After a restore or an outage, a queue that timers have not overtaken yet has a
+// minute to move again. [Search] keeps the time until a restored vnode has found it.
 //
 // All times are milliseconds since 1970.
 package queues

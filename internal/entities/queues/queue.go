@@ -1,6 +1,9 @@
 package queues
 
-import "maps"
+import (
+	"cmp"
+	"maps"
+)
 
 // These are milliseconds.
 const (
@@ -11,6 +14,8 @@ const (
 	// mostDebt is how much of the time in which it has stood still a queue must make up for. That is
 	// more than one credit, or one that crawls would seem to move after each command.
 	mostDebt = 2 * credit
+	// clockSlack is how far the app's time may be ahead of the clock by which a command has arrived.
+	clockSlack = 1_000
 )
 
 // Facts describe the queue of an entity at the end of a turn.
@@ -59,10 +64,14 @@ type Time struct {
 type queue struct {
 	Facts // of its last turn
 
-	movesUntil   int64 // from then on it stands still, unless a command leaves
-	longAt       int64 // when it was last long; 0 if it has not been since it was empty
+	movesUntil int64 // from then on it stands still, unless a command leaves
+
+	wasLong bool  // since it was last empty
+	peak    int   // its greatest length while it was long
+	peakAt  int64 // the commands that had arrived by then are its backlog; 0 if it has none
+
 	excusedUntil int64 // timers wait until then even if it stands still
-	excusedAt    int64 // the seal before the outage for which it was excused; 0 once it has moved
+	excusedAt    int64 // the seal before the outage for which it was excused; 0 if it may be again
 
 	inputs map[string]Pressure // those that wait, by origin
 	holdAt int64               // the app's time does not pass this; 0 if timers do not wait
@@ -80,21 +89,35 @@ func newQueue(f *Facts, now int64) *queue {
 func (q *queue) follow(f *Facts, now int64) {
 	if f.Length < q.Length {
 		q.movesUntil = max(q.movesUntil, now-mostDebt) + credit
-		q.excusedAt = 0
+		if q.outlastsPatience() {
+			q.excusedAt = 0
+		}
 	}
 	q.movesUntil = min(q.movesUntil, now+patience)
-	if f.IsLong {
-		q.longAt = now
+
+	// Only growth counts. A queue whose commands send themselves again stays long for ever.
+	if f.IsLong && f.Length > q.peak {
+		q.wasLong = true
+		q.peak = f.Length
+		q.peakAt = now
+	}
+	if f.HasRoom && !q.HasRoom {
+		q.peak = f.Length // the inputs that it has held back may bring the rest of the backlog
 	}
 	q.Facts = *f
 }
 
-// excuse follows a time in which the queue could not move, through no fault of its own. A new
-// activation cannot know whether it was long, and errs towards late timers.
-func (q *queue) excuse(now int64) {
-	q.excusedUntil = now + patience
-	q.longAt = now
+// outlastsPatience reports whether timers wait for its first command for as long as the queue moves.
+func (q *queue) outlastsPatience() bool {
+	at := earlier(q.Watermark, q.HolderWatermark)
+	return q.wasLong || at != 0 && at <= q.peakAt
 }
+
+// isOvertaken reports whether the app's time has passed the arrival of the first command. All timers that
+// it might have cancelled have then fired, and nothing is gained by waiting.
+func (f *Facts) isOvertaken(now Time) bool { return now.App > f.firstSince()+clockSlack }
+
+func (f *Facts) firstSince() int64 { return cmp.Or(f.Since, f.HeldSince) }
 
 // lasts reports whether it is worth waiting until a time. It is not if the holder sleeps beyond that.
 func (q *queue) lasts(until, now int64) bool { return until > max(now, q.SleepEnd) }
@@ -122,26 +145,30 @@ func (q *queue) releaseInputs(now int64) bool {
 
 // timeToHold returns the time that the app may not pass; 0 if timers need not wait.
 func (q *queue) timeToHold(now Time) int64 {
-	at, until := q.Watermark, q.Since+patience
-	if q.longAt != 0 {
+	at, until := q.Watermark, max(q.Since+patience, q.excusedUntil)
+
+	// A queue may itself wait for a timer, as that of a rate limiter. It then stands still once, is
+	// overtaken, and no longer delays what it needs.
+	isPatient := q.outlastsPatience() && !q.isOvertaken(now)
+	if isPatient {
 		at = earlier(at, q.HolderWatermark)
-		until = max(until, q.movesUntil, q.excusedUntil)
+		until = max(until, q.movesUntil)
 	}
 	if at == 0 || !q.lasts(until, now.Machine) {
 		return 0
 	}
 
 	// The watermark of an entity's command is only its arrival, though its cause may have been in a
-	// log for hours. So the commands of a long queue stop the time where it is. Those that come
+	// log for hours. So the commands of the backlog stop the time where it is. Those that come
 	// afterwards do not, or steady traffic would stop it for good.
-	if at <= q.longAt {
+	if isPatient && at <= q.peakAt {
 		return min(at, now.App)
 	}
 	return at
 }
 
 // stopsTime reports whether timers wait for longer than they would for a short queue.
-func (q *queue) stopsTime() bool { return q.holdAt != 0 && q.longAt != 0 }
+func (q *queue) stopsTime() bool { return q.holdAt != 0 && q.outlastsPatience() }
 
 // earlier returns the earlier of two times, either of which is 0 if there is none.
 func earlier(a, b int64) int64 {

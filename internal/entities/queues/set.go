@@ -1,16 +1,11 @@
 package queues
 
-import (
-	"cmp"
-	"slices"
-)
+import "slices"
 
 const (
 	// outageGap is the time without a seal from which a queue is excused. While it holds the time, its
 	// wake-up keeps asking for epochs.
 	outageGap = 10_000
-	// clockSlack is how far the app's time may be ahead of the clock by which a command has arrived.
-	clockSlack = 1_000
 	// lingerSeals is for how many seals a hold outlasts its command. What that has sent is in flight at
 	// the first or the second, and must arrive before the timers fire.
 	lingerSeals = 2
@@ -70,19 +65,19 @@ func (s *Set) Observe(key, origin string, f *Facts, now Time) (wakeAt int64) {
 	return 0
 }
 
-// inherits reports whether timers wait for a command that an earlier activation has queued. Once the
-// app's time has passed its arrival, they have overtaken it, and nothing is gained by waiting.
+// inherits reports whether timers wait for a command that an earlier activation has queued.
 func (s *Set) inherits(f *Facts, now Time) bool {
-	since := cmp.Or(f.Since, f.HeldSince)
 	hasWatermark := f.Watermark != 0 || f.HolderWatermark != 0
-	return hasWatermark && since < s.Began && now.App <= since+clockSlack
+	return hasWatermark && f.firstSince() < s.Began && !f.isOvertaken(now)
 }
 
 func (s *Set) add(key string, f *Facts, now Time) *queue {
 	q := newQueue(f, now.Machine)
 	q.inputs = map[string]Pressure{}
 	if s.inherits(f, now) {
-		q.excuse(now.Machine)
+		// Nothing says whether it was long, so its commands count as a backlog. That errs towards late timers.
+		q.peakAt = now.Machine
+		q.excusedUntil = now.Machine + patience
 	}
 	if s.known == nil {
 		s.known = map[string]*queue{}
@@ -93,14 +88,13 @@ func (s *Set) add(key string, f *Facts, now Time) *queue {
 }
 
 // excuseInOutage keeps a hold on the time while nothing is sealed, since no step can end then. A queue
-// that stands still is excused for one outage only, or rare seals would stop the timers for good.
+// is excused only once, unless it is long and has moved since. Rare seals would otherwise stop the timers.
 func (s *Set) excuseInOutage(q *queue, now int64) {
 	isOutage := now-s.lastSeal > outageGap
 	if q.holdAt == 0 || !isOutage || q.excusedAt != 0 && q.excusedAt != s.lastSeal {
 		return
 	}
-	s.isChanged = s.isChanged || !q.stopsTime()
-	q.excuse(now)
+	q.excusedUntil = now + patience
 	q.excusedAt = s.lastSeal
 }
 

@@ -1,6 +1,7 @@
 package queues_test
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 
@@ -208,6 +209,39 @@ func TestQueueIsExcusedForOneOutage(t *testing.T) {
 		l.pass(50 * second)
 		l.want(t, "after an outage", false, timersWait)
 	}
+}
+
+// circle lets each command send itself again, while the app's time follows its hold.
+func (l *line) circle(commands int, each int64) {
+	arrivals := slices.Repeat([]int64{l.facts.Since}, l.facts.Length)
+	for range commands {
+		l.now.Machine += each
+		l.set.Sealed(l.now)
+		arrivals = append(arrivals[1:], l.now.Machine)
+		l.facts.Watermark, l.facts.Since, l.facts.HeldSince = arrivals[0], arrivals[0], l.now.Machine
+		l.resize(l.facts.Length-1, queues.None)
+		l.resize(l.facts.Length+1, queues.None)
+		l.now.App = max(l.now.App, cmp.Or(l.set.HeldTime(), l.now.Machine))
+	}
+}
+
+func TestQueueThatNeverShrinksDelaysTheTimeByOneRound(t *testing.T) {
+	for _, c := range []struct{ length, each int64 }{{1100, 500}, {3, 12 * second}, {900, 12 * second}} {
+		l := newLine(int(c.length))
+		l.circle(5000, c.each)
+		if lag := l.now.Machine - l.now.App; lag > min((c.length+2)*c.each, 10*minute) {
+			t.Errorf("%d commands of %d ms: the time lags by %d ms", c.length, c.each, lag)
+		}
+	}
+}
+
+func TestQueueThatWasOvertakenStopsTheTimeNoMore(t *testing.T) {
+	l := newLine(3000)
+	l.run(50, 1)
+	l.pass(2 * minute) // it waits for a timer
+	l.now.App = l.now.Machine
+	l.run(50, 1)
+	l.want(t, "after the timer", false, false)
 }
 
 func TestSearchLetsTheTimeTakeOneStep(t *testing.T) {
