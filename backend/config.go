@@ -130,6 +130,8 @@ type Config struct {
 	// or is another store. Open waits two seconds for the location, and then leaves that check to
 	// the running program, where it is a status warning. An empty store needs an answer.
 	//
+	// A relative path that does not begin with ./ or ../ gets a status warning.
+	//
 	// A store in a bucket cannot have this setting, since it already outlives its machines.
 	Backup string `toml:"backup" for:"local"`
 

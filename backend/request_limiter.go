@@ -6,10 +6,14 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/sheaf-go/sheaf/backend/internal/driver"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // A request to a store ends at its deadline: after requestTime at most, plus timePerMiB for each MiB that it moves. A
-// slower request counts as failed. Without this limit some drivers retry a failing server forever.
+// slower request counts as failed. Without this limit some drivers retry a failing server forever. A request of a
+// backup or a restore gets its time anew for as long as its bytes move.
 const (
 	requestTime = 30 * time.Second
 	timePerMiB  = time.Second
@@ -51,6 +55,10 @@ func (g *gate) enter(ctx context.Context, deadline time.Duration, size int64) (*
 	}
 	ctx, cancel := context.WithCancelCause(untraced(ctx))
 	timer := time.AfterFunc(budget(deadline, size), func() { cancel(context.DeadlineExceeded) })
+	if layout.IsBulk(ctx) {
+		// The system's buffers take megabytes at once, which a slow line then needs a while to send.
+		ctx = driver.OnProgress(ctx, func() { timer.Reset(max(budget(deadline, size), requestTime)) })
+	}
 	stop := context.AfterFunc(g.closing, func() { cancel(ErrClosed) })
 	g.inside.Add(1)
 	return &request{ctx: ctx, deadline: deadline, timer: timer, leave: func() {

@@ -38,12 +38,12 @@ func connect(ctx context.Context, t driver.Target) (driver.Connection, error) {
 	if err != nil {
 		return nil, err
 	}
-	client := &http.Client{Transport: c.transport}
+	client := &http.Client{Transport: driver.WithProgress(c.transport)}
 	if find != nil {
 		if _, err := find(ctx); err != nil {
 			return nil, err
 		}
-		client.Transport = &authorized{base: c.transport, find: find, turn: make(chan struct{}, 1)}
+		client.Transport = &authorized{base: client.Transport, find: find, turn: make(chan struct{}, 1)}
 	}
 	// The HTTP client adds the tokens. Reads over the JSON API tell a missing bucket from a missing object.
 	c.options = append(c.options, option.WithHTTPClient(client), option.WithoutAuthentication(), storage.WithJSONReads())

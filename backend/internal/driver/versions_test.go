@@ -52,3 +52,28 @@ func TestVersionInTheAnswerToAWriteShowsNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestAnswersShowThatObjectsGoAway(t *testing.T) {
+	const date = `expiry-date="Wed, 03 Feb 2100 00:00:00 GMT", rule-id="month"`
+	for header, want := range map[[2]string]struct{ expires, archives bool }{
+		{"x-amz-expiration", date}:              {expires: true},
+		{"x-amz-expiration", "NotImplemented"}:  {},
+		{"x-amz-storage-class", "DEEP_ARCHIVE"}: {archives: true},
+		{"x-amz-storage-class", "STANDARD_IA"}:  {},
+		{"x-ms-error-code", "BlobArchived"}:     {archives: true},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set(header[0], header[1])
+		}))
+		var versions driver.Versions
+		answer, err := versions.Watch(server.Client().Transport).RoundTrip(httptest.NewRequest("GET", server.URL, nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = answer.Body.Close()
+		server.Close()
+		if versions.Expires() != want.expires || versions.Archives() != want.archives {
+			t.Errorf("%q: it expires: %v, archives: %v; want %+v", header, versions.Expires(), versions.Archives(), want)
+		}
+	}
+}

@@ -1,5 +1,7 @@
 package layout
 
+import "errors"
+
 // FreeRoom returns how many more bytes a backend.Objects can take; false if it does not know, as a
 // bucket does not.
 func FreeRoom(objects any) (bytes int64, known bool) {
@@ -14,4 +16,26 @@ func FreeRoom(objects any) (bytes int64, known bool) {
 func KeepsDeleted(objects any) bool {
 	o, says := objects.(interface{ KeepsDeleted() bool })
 	return says && o.KeepsDeleted()
+}
+
+var (
+	errExpires = errors.New("a lifecycle rule of the bucket will expire objects, although the newest state may " +
+		"need very old ones: exempt this prefix from the rule")
+	errArchives = errors.New("the bucket has put objects into a cold storage class, in which they cannot be read: " +
+		"exempt this prefix from the lifecycle rule, and copy them back to the standard class")
+)
+
+// HarmOfRules returns a warning if the server of a backend.Objects has shown that it takes objects away.
+func HarmOfRules(objects any) (warning error) {
+	o, says := objects.(interface {
+		Expires() bool
+		Archives() bool
+	})
+	if says && o.Expires() {
+		warning = errExpires
+	}
+	if says && o.Archives() {
+		warning = errors.Join(warning, errArchives)
+	}
+	return warning
 }
