@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -132,6 +133,18 @@ func Repeat(ctx context.Context, archive backend.Objects, p *Point) (uint64, err
 	again := *p
 	again.Number++
 	return again.Number, createPoint(ctx, archive, &again)
+}
+
+// Renew publishes the newest point again, as a proof that a program has run at a time.
+func (s *Series) Renew(ctx context.Context, now time.Time) error {
+	again := *s.Newest()
+	again.Number++
+	again.Seen = now.UTC()
+	if err := createPoint(ctx, s.archive, &again); err != nil {
+		return err
+	}
+	s.remember(&again)
+	return nil
 }
 
 func createPoint(ctx context.Context, archive backend.Objects, p *Point) error {
