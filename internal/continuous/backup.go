@@ -52,6 +52,7 @@ type Backup struct {
 	copied  uint64    // the record of the newest point; 0 before the first step
 	tidyAt  time.Time // when a step is due without a new record; zero for never
 	lastErr error     // of the last step
+	advised string    // the mistake that the status shows
 
 	mu     sync.Mutex // guards the fields below
 	status api.BackupStatus
@@ -78,6 +79,7 @@ func (b *Backup) Start(home Home) {
 func (b *Backup) run(ctx context.Context) {
 	defer b.writer.close()
 	b.writer.follow(ctx, b.newest(ctx))
+	b.advise(AdviceOnSetting(b.writer.to.place.Path))
 
 	pauses := backoff.Backoff{First: 100 * time.Millisecond, Most: longestPause}
 	for b.awaitWork(ctx) {
@@ -87,6 +89,7 @@ func (b *Backup) run(ctx context.Context) {
 			next = time.Now().Add(pauses.Next())
 		} else {
 			b.home.Report(api.ProblemBackup, doing, nil)
+			b.advise(b.writer.advice())
 			pauses.Reset()
 		}
 		b.pauseUntil(ctx, next)
@@ -177,7 +180,7 @@ func (b *Backup) copyAndTidy(ctx context.Context, progress lifecycle.Progress) e
 		return err
 	}
 	b.showPoints()
-	b.tidyAt = expiry(b.writer.series.Points()) // an idle store wakes only to let deleted data expire
+	b.tidyAt = nextThinning(b.writer.series.Points(), time.Now()) // an idle store wakes only to let data expire
 	if more {
 		b.tidyAt = time.Now()
 	}
@@ -209,6 +212,15 @@ func (b *Backup) warn(err error) {
 	}
 	// The problem has only the text. By its type, it would be taken for a fault of the store.
 	b.home.Report(api.ProblemBackup, doing, errors.New(st.Location+": "+err.Error()))
+}
+
+// advise shows a mistake of the operator, once, and for as long as the program runs. Nothing would show
+// that a rule of the bucket is gone.
+func (b *Backup) advise(mistake error) {
+	if mistake != nil && mistake.Error() != b.advised {
+		b.advised = mistake.Error()
+		b.home.Report(api.ProblemAdvice, checking, mistake)
+	}
 }
 
 // behindSince notes that a commit waits, unless an earlier one does.

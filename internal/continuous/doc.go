@@ -10,6 +10,7 @@
 //	        Start ────▶ waits for a record, and paces the steps                               backup.go
 //	                    a step: copy, publish the point, thin out                             writer.go
 //	                    which points go                                                       thinning.go
+//	                    warnings of a location that only looks healthy                        advice.go
 //
 // Three rules keep a store from replacing a newer backup:
 //

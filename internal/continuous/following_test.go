@@ -264,8 +264,14 @@ func TestEraseSaysUntilWhenTheBackupHoldsTheData(t *testing.T) {
 		}
 		p.close()
 
-		// The program is idle when the week ends.
-		<-time.After(7*24*time.Hour - time.Minute)
+		// The program starts once a day, and is idle when the week ends.
+		for range 6 {
+			<-time.After(24*time.Hour - 10*time.Second)
+			p = s.start(disk)
+			<-time.After(10 * time.Second)
+			p.close()
+		}
+		<-time.After(24*time.Hour - time.Minute)
 		s.start(disk)
 		<-time.After(10 * time.Second)
 		if oldest := s.points()[0]; oldest.Time.Day() != 1 {

@@ -185,6 +185,14 @@ func (w *writer) mustBeWriter(ctx context.Context) error {
 
 // tidy follows a copy that has succeeded. It thins the points out, and reports whether more is to do.
 func (w *writer) tidy(ctx context.Context, rec *backend.Record) (more bool, err error) {
+	if needsRenewal(w.series.Points(), time.Now()) {
+		if err := w.series.Renew(ctx, time.Now()); err != nil {
+			return true, fmt.Errorf("publish the newest backup again: %w", err)
+		}
+		if err := w.mustBeWriter(ctx); err != nil { // as after each point: see rule 3
+			return true, err
+		}
+	}
 	for range pointsPerStep {
 		p := surplus(w.series.Points(), time.Now())
 		if p == nil {
