@@ -3,6 +3,7 @@ package main_test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -24,15 +25,19 @@ func TestCommandsFindTheContinuousBackupOfAConfig(t *testing.T) {
 	says(t, "erase --config "+config, "but the continuous backup in "+state.Backup+" holds the erased data until")
 	must(t, in.Close(t.Context()))
 	last := exportOf(t, state.Path)
-	says(t, "backups --verify --config "+config, "backup 2: ", "all are whole")
+	listing := says(t, "backups --verify --config "+config, "backup 2: ", "all are whole")
+	_, listed, _ := strings.Cut(listing, "as of ")
+	listed, _, _ = strings.Cut(listed, ",")
 
-	for flags, want := range map[string]string{"": last, " --time " + between: first} {
+	for flags, want := range map[string]string{"": last, " --time " + between: first, " --time " + listed: first} {
 		must(t, os.RemoveAll(state.Path))
 		says(t, "restore --config "+config+flags, "restored")
 		if got := exportOf(t, state.Path); got != want || first == last {
 			t.Errorf("restore%s: got %s, want %s", flags, got, want)
 		}
 	}
+	ahead := time.Now().UTC().Add(2 * time.Hour).Format("2006-01-02 15:04Z")
+	call(t, "restore", "--config", config, "--time", ahead).want(t, 2, "in the future")
 	call(t, "restore", "--config", config, "--time", "1h").want(t, 1, "the oldest is of")
 	call(t, "restore", "--config", config, "--time", "1h", "--backup", "1").want(t, 2, "give only one of")
 	call(t, "restore", "--config", proctest.ConfigFile(t, backend.Disk(state.Path))).want(t, 2, "--from is missing")

@@ -6,6 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 )
 
 func TestProbeOfAFolderLeavesItAsItWas(t *testing.T) {
@@ -46,4 +49,17 @@ func TestProbeMakesNoMissingFolder(t *testing.T) {
 		t.Error("the folder was made")
 	}
 	call(t, "probe", "--state", "mem://").want(t, 1, "name a directory or a bucket")
+}
+
+func TestProbeAlsoChecksTheLocationOfTheBackup(t *testing.T) {
+	t.Parallel()
+	for location, want := range map[string]string{
+		t.TempDir():                       "ok         backup: conditional creates\n",
+		filepath.Join(t.TempDir(), "new"): "unchecked  backup: its directory does not exist yet",
+		"${BACKUP_URL}":                   "warning    backup: state.backup is neither a URL nor a full path",
+	} {
+		state := backend.Disk(t.TempDir())
+		state.Backup = location
+		says(t, "probe --config "+proctest.ConfigFile(t, state), want, "verdict: fit for a store")
+	}
 }

@@ -4,6 +4,7 @@
 //	scratch.go   the prefix, and its removal
 //	checks.go    the promises of a store, by the checks of package conformance; locks and versioning
 //	timing.go    the latencies of requests, and of the replies of a small app
+//	backup.go    the same checks on the location of a continuous backup
 package probe
 
 import (
@@ -14,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // Outcome is that of a check.
@@ -58,13 +60,22 @@ func (r *Report) Err() error {
 
 // Run probes the place of a config, and tells what it is doing. An error says that there is no verdict,
 // or that the probe could not remove all it has written.
-func Run(ctx context.Context, place backend.Config, doing func(what string)) (_ *Report, err error) {
+func Run(ctx context.Context, place backend.Config, doing func(what string)) (*Report, error) {
+	return runIn(ctx, place, true, doing)
+}
+
+// runIn is [Run], which leaves out the latencies unless it measures.
+func runIn(ctx context.Context, place backend.Config, measures bool, doing func(what string)) (*Report, error) {
 	s, err := openScratch(ctx, place)
 	if err != nil {
 		return nil, err
 	}
 	r := &Report{Scratch: s.name}
 	err = s.examine(ctx, r, doing)
+	if err == nil && r.Fit && measures {
+		doing("measure")
+		r.Latencies, err = s.measure(ctx)
+	}
 	doing("clean up")
 	errRemove := s.remove(ctx)
 	if err != nil {
@@ -73,7 +84,7 @@ func Run(ctx context.Context, place backend.Config, doing func(what string)) (_ 
 	return r, errRemove
 }
 
-func (s *scratch) examine(ctx context.Context, r *Report, doing func(what string)) (err error) {
+func (s *scratch) examine(ctx context.Context, r *Report, doing func(what string)) error {
 	// Without access, each request of each check would fail, perhaps after a minute of retries.
 	doing("write an object")
 	if err := s.objects("access").Put(ctx, "first", nil); err != nil {
@@ -84,14 +95,13 @@ func (s *scratch) examine(ctx context.Context, r *Report, doing func(what string
 		r.Findings = append(r.Findings, s.checkTopic(ctx, t))
 	}
 	r.Findings = append(r.Findings, s.checkLocks(ctx), s.checkVersioning())
+	if harm := layout.HarmOfRules(s.store.Objects()); harm != nil {
+		r.Findings = append(r.Findings, Finding{"lifecycle rules", Warning, harm.Error()})
+	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx) // the findings may show only that
 	}
 
 	r.Fit = !slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Outcome == Failed })
-	if r.Fit {
-		doing("measure")
-		r.Latencies, err = s.measure(ctx)
-	}
-	return err
+	return nil
 }

@@ -12,7 +12,8 @@ import (
 
 const aboutProbe = `Tests whether a bucket or a directory can hold a store, and measures how quick it is.
 It checks conditional creates under a race, reads and listings after a write, deletes, large objects,
-locks and versioning. It then times each kind of request, and the replies of a small app.
+locks, versioning and lifecycle rules. It then times each kind of request, and the replies of a small app.
+If the file of --config sets state.backup, it checks that location too, and warns of any fault there.
 It works below a new prefix sheaf-probe-ID, which it removes, so a program may run there meanwhile.
 It makes up to 1,000 writes and 5,000 reads, and uploads about 25 MiB. A directory must exist.
 The exit code is 1 if a check fails. A pass is evidence, and no proof: a rare fault may not show.`
@@ -20,9 +21,13 @@ The exit code is 1 if a check fails. A pass is evidence, and no proof: a rare fa
 func probePlace(args []string, s cli.Streams) error {
 	c := newCommand("probe", aboutProbe, s)
 	return c.run(args, func(ctx context.Context) error {
-		r, err := probe.Run(ctx, c.state, func(what string) { c.meter.Show(what, 0, 0) })
+		doing := func(what string) { c.meter.Show(what, 0, 0) }
+		r, err := probe.Run(ctx, c.state, doing)
 		if r == nil {
 			return err
+		}
+		if !cli.Given(c.FlagSet, "state") {
+			r.Findings = append(r.Findings, probe.OfBackup(ctx, c.state, doing)...)
 		}
 		return errors.Join(report(c, r, probeText(r)), r.Err(), err)
 	})

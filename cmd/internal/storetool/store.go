@@ -103,18 +103,6 @@ func (c *command) moment(prefix string) *lifecycle.Moment {
 	return m
 }
 
-// parseTime returns the time that a flag names; zero if it is empty.
-func parseTime(name, value string) (time.Time, error) {
-	if ago, err := time.ParseDuration(value); err == nil && ago > 0 {
-		return time.Now().Add(-ago), nil
-	}
-	at, err := time.Parse(time.RFC3339, value)
-	if value != "" && (err != nil || at.IsZero()) {
-		return at, fmt.Errorf("--%s is %q: want one with its zone, such as 2026-03-01T12:00:00Z, or 90m for so long ago", name, value)
-	}
-	return at, nil
-}
-
 // cut adds the flag that names a moment by the position of a source.
 func (c *command) cut(to *lifecycle.Cut, what string) {
 	text := c.String("cut", "", "choose the "+what+" by the position of a source, "+
