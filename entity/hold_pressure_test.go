@@ -226,7 +226,8 @@ func TestAppMigrateConvertsEachCommandOfALongQueue(t *testing.T) {
 		"plain": {rename, 100},
 		"it adds an item": {func(s *state) {
 			rename(s)
-			s.Pending = append(s.Pending, entity.Pending{At: time.Now().Add(time.Hour).UnixMilli(), Name: "act", To: "Account/b"})
+			later := time.Now().Add(time.Hour).UnixMilli()
+			s.Pending = append(s.Pending, entity.Pending{At: later, Name: "act", To: "Account/b"})
 		}, 100},
 		"it needs a state, if there is any": {func(s *state) {
 			if a := s.Of.Account; a != nil {

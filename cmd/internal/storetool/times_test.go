@@ -33,7 +33,8 @@ func TestTimesAreTakenAsPeopleTypeThem(t *testing.T) {
 
 func TestTimeThatCouldMeanAnotherIsRefused(t *testing.T) {
 	for _, text := range []string{
-		"2026-03-01", "2026-03-01 12:00", "2026-03-01 12:00 CET", "2026-02-30T12:00Z", "12:00Z", "0d", "-5m", "7", "1d-2h", " ",
+		"2026-03-01", "2026-03-01 12:00", "2026-03-01 12:00 CET", "2026-02-30T12:00Z", "12:00Z",
+		"0d", "-5m", "7", "1d-2h", " ",
 	} {
 		if got, err := parseTime("time", text); err == nil {
 			t.Errorf("%q: got %v, want an error", text, got)
