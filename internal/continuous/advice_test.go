@@ -12,7 +12,7 @@ import (
 
 func TestSettingThatBecomesAFolderByAccidentIsAWarning(t *testing.T) {
 	for value, isMistake := range map[string]bool{
-		"${BACKUP_URL}": true, "backups.s3.example.com/votes": true, "me@nas:/srv/votes": true, " /mnt/votes": true,
+		"${BACKUP_URL}": true, "backups.s3.example.com/votes": true, "me@nas:/srv/votes": true, "%BACKUP%": true,
 		"false": true, "./backups": false, "../backups": false, "/mnt/votes": false, "s3://bucket/votes": false,
 	} {
 		onSite(t, func(t *testing.T, s *site) {

@@ -66,7 +66,8 @@ func TestAnswersShowThatObjectsGoAway(t *testing.T) {
 			w.Header().Set(header[0], header[1])
 		}))
 		var versions driver.Versions
-		answer, err := versions.Watch(server.Client().Transport).RoundTrip(httptest.NewRequest("GET", server.URL, nil))
+		request := httptest.NewRequest(http.MethodGet, server.URL, nil)
+		answer, err := versions.Watch(server.Client().Transport).RoundTrip(request)
 		if err != nil {
 			t.Fatal(err)
 		}
