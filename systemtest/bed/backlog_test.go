@@ -233,15 +233,18 @@ func (s *station) compare() error {
 		if ticket.Status == "expired" && want == "paid" {
 			s.trace.failf("the paid ticket %d has expired", n)
 		}
-		if err != nil || ticket.Status != want {
-			return fmt.Errorf("ticket %d is %q, want %q: %w", n, ticket.Status, want, err)
+		if err != nil {
+			return err
+		}
+		if ticket.Status != want {
+			return fmt.Errorf("ticket %d is %q, want %q", n, ticket.Status, want)
 		}
 	}
 	till, err := entity.Get[Ticket](ctx, in, tillID)
-	if err != nil || till.Fares != s.fares {
-		return fmt.Errorf("the till has %d fares, want %d: %w", till.Fares, s.fares, err)
+	if err == nil && till.Fares != s.fares {
+		return fmt.Errorf("the till has %d fares, want %d", till.Fares, s.fares)
 	}
-	return nil
+	return err
 }
 
 func (s *station) checkFare(ctx context.Context, _ string, c checkFare) (bool, error) {

@@ -16,6 +16,9 @@
 // Each command that leaves a queue lets it count as moving for 3 s more, up to a minute. So a quick queue
 // outlasts a hiccup of its service, and one that needs over 3 s for each command stands.
 //
+// The commands that a long queue has at its peak are its backlog, with those that arrive in the next
+// minute of its movement. They stop the time where it is. A later one holds it only at its own watermark.
+//
 // Once timers have overtaken the first command of a long queue, it too counts as short for them.
 //
 // None of this is stored. After a restore or an outage, a queue that timers have not overtaken yet has a

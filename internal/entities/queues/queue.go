@@ -64,11 +64,13 @@ type Time struct {
 type queue struct {
 	Facts // of its last turn
 
+	movedAt    int64 // when a command last left it
 	movesUntil int64 // from then on it stands still, unless a command leaves
 
-	wasLong bool  // since it was last empty
-	peak    int   // its greatest length while it was long
-	peakAt  int64 // the commands that had arrived by then are its backlog; 0 if it has none
+	wasLong    bool  // since it was last empty
+	peak       int   // its greatest length while it was long
+	backlogEnd int64 // the commands that had arrived by then are its backlog; 0 if it has none
+	tail       int64 // for how much longer it may move before arrivals no longer join the backlog
 
 	excusedUntil int64 // timers wait until then even if it stands still
 	excusedAt    int64 // the seal before the outage for which it was excused; 0 if it may be again
@@ -82,13 +84,15 @@ func newQueue(f *Facts, now int64) *queue {
 	if lastMove == 0 {
 		lastMove = now // without a holder, the queue is running
 	}
-	return &queue{Facts: *f, movesUntil: lastMove + credit}
+	return &queue{Facts: *f, movedAt: lastMove, movesUntil: lastMove + credit}
 }
 
 // follow takes the facts of a turn.
 func (q *queue) follow(f *Facts, now int64) {
 	if f.Length < q.Length {
 		q.movesUntil = max(q.movesUntil, now-mostDebt) + credit
+		q.tail -= min(now-q.movedAt, credit) // an outage does not use it up
+		q.movedAt = now
 		if q.outlastsPatience() {
 			q.excusedAt = 0
 		}
@@ -99,7 +103,11 @@ func (q *queue) follow(f *Facts, now int64) {
 	if f.IsLong && f.Length > q.peak {
 		q.wasLong = true
 		q.peak = f.Length
-		q.peakAt = now
+		q.tail = patience
+	}
+	// The last commands of a backlog may arrive when its first have already left.
+	if q.tail > 0 {
+		q.backlogEnd = now
 	}
 	if f.HasRoom && !q.HasRoom {
 		q.peak = f.Length // the inputs that it has held back may bring the rest of the backlog
@@ -110,7 +118,7 @@ func (q *queue) follow(f *Facts, now int64) {
 // outlastsPatience reports whether timers wait for its first command for as long as the queue moves.
 func (q *queue) outlastsPatience() bool {
 	at := earlier(q.Watermark, q.HolderWatermark)
-	return q.wasLong || at != 0 && at <= q.peakAt
+	return q.wasLong || at != 0 && at <= q.backlogEnd
 }
 
 // isOvertaken reports whether the app's time has passed the arrival of the first command. All timers that
@@ -161,7 +169,7 @@ func (q *queue) timeToHold(now Time) int64 {
 	// The watermark of an entity's command is only its arrival, though its cause may have been in a
 	// log for hours. So the commands of the backlog stop the time where it is. Those that come
 	// afterwards do not, or steady traffic would stop it for good.
-	if isPatient && at <= q.peakAt {
+	if isPatient && at <= q.backlogEnd {
 		return min(at, now.App)
 	}
 	return at

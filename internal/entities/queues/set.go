@@ -76,7 +76,7 @@ func (s *Set) add(key string, f *Facts, now Time) *queue {
 	q.inputs = map[string]Pressure{}
 	if s.inherits(f, now) {
 		// Nothing says whether it was long, so its commands count as a backlog. That errs towards late timers.
-		q.peakAt = now.Machine
+		q.backlogEnd = now.Machine
 		q.excusedUntil = now.Machine + patience
 	}
 	if s.known == nil {

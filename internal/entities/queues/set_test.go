@@ -174,10 +174,29 @@ func TestLaterCommandsOfEntitiesDoNotStopTheTime(t *testing.T) {
 	if got := l.set.HeldTime(); got != appTime {
 		t.Errorf("a command of the long queue holds the time at %d, want %d", got, appTime)
 	}
-	l.facts.Watermark = start + minute
+	const later = start + 80*second
+	l.facts.Watermark = later
 	l.run(30, 100)
-	if got := l.set.HeldTime(); got != start+minute {
-		t.Errorf("a later command holds the time at %d, want %d", got, start+minute)
+	if got := l.set.HeldTime(); got != later {
+		t.Errorf("a later command holds the time at %d, want %d", got, later)
+	}
+}
+
+func TestCommandThatArrivesSoonAfterThePeakBelongsToTheBacklog(t *testing.T) {
+	for _, outage := range []int64{0, 10 * minute} {
+		l := newLine(2000)
+		l.run(40, 100)
+		l.now.Machine += outage
+		l.run(40, 100)
+		arrival := l.now.Machine
+		l.resize(l.facts.Length+1, queues.None)
+
+		l.run(1800, 100)
+		l.facts.Watermark, l.facts.Since = arrival, arrival
+		l.run(100, 100)
+		if got := l.set.HeldTime(); got != appTime {
+			t.Errorf("after an outage of %d ms it holds the time at %d, want %d", outage, got, appTime)
+		}
 	}
 }
 
