@@ -138,7 +138,20 @@ type Config struct {
 	// RestoreIfEmpty lets Open restore the newest backup of Backup if the directory holds no store.
 	// A volume that is not mounted looks the same. If there is no backup either, Open begins a new
 	// store, unless MustExist is set.
+	//
+	// While another program writes that backup, Open waits for it to end. If that one still lives when
+	// the context of Open ends, the error is sheaf.ErrOccupied, and a [LockedError] names its host. A
+	// program that has crashed counts as ended after ten seconds of silence.
 	RestoreIfEmpty bool `toml:"restore_if_empty" for:"local"`
+
+	// HandOver is for a platform that starts the new host of a deploy before it stops the old one. A start
+	// on an empty disk then asks the program that writes the backup to close, and restores all its answers.
+	// Both need the setting, and Backup must name a bucket.
+	//
+	// The old instance closes as by its Close, so its callers get sheaf.ErrClosed. Let that process wait
+	// for the platform's signal: if it exits and is started on an empty disk, it asks for the store back.
+	// Any copy with this configuration can take over, so never use that on staging.
+	HandOver bool `toml:"hand_over" for:"local"`
 }
 
 // Storage holds the address of an object store and the credentials for it: that of the state, or for a

@@ -157,7 +157,8 @@ func (ch *configCheck) misplaced(s setting) *configFault {
 			`remove it, or set state.backend = "local"`,
 		}
 	}
-	if c.Backend == KindObjectStore && (s.key == "state.backup" || s.key == "state.restore_if_empty") {
+	isOfBackup := slices.Contains([]string{"state.backup", "state.restore_if_empty", "state.hand_over"}, s.key)
+	if c.Backend == KindObjectStore && isOfBackup {
 		return &configFault{
 			`does not go with state.backend = "object_store", since only a local store has a continuous backup`,
 			"remove it, and run sheaf backup regularly",

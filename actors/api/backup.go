@@ -10,8 +10,8 @@ import (
 type BackupStatus struct {
 	Location string // its directory or URL
 
-	// Age is how long a commit has waited for the backup, at most since this process started; 0 if
-	// the backup has all commits. So it does not grow while the app is idle.
+	// Age is how long the oldest commit or reply that the backup lacks has waited, at most since this
+	// process started; 0 if it has all. So it does not grow while the app is idle.
 	Age time.Duration
 
 	// The newest backup. Its number is 0 until this process has reached the location.

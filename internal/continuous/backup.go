@@ -22,8 +22,6 @@ const (
 	pace = 900 * time.Millisecond
 	// patience is how long a commit may wait for the backup before a status warning says why.
 	patience = 5 * time.Second
-	// closeTime is how long an instance that closes waits for its last point.
-	closeTime = 5 * time.Second
 	// longestPause is the most time between two tries.
 	longestPause = 5 * time.Second
 )
@@ -38,6 +36,12 @@ type Home struct {
 	// Await returns the newest record once a condition holds. If the instance has ended, it looks once.
 	Await  func(ctx context.Context, holds func(*backend.Record) bool) (*backend.Record, error)
 	Report func(kind api.ProblemKind, doing string, err error) // shows a problem; a nil error ends it
+	// Unsealed returns the time of the oldest answer from the journal that a record lacks; zero for none.
+	Unsealed func(record uint64) time.Time
+	// Replace ends the instance, since another program continues its store.
+	Replace func(why error)
+	// HandOver begins to close the instance for a newcomer, and does not wait. It may be nil.
+	HandOver func(host string)
 }
 
 // Backup is the continuous backup of one instance. A nil Backup does nothing.
@@ -54,9 +58,11 @@ type Backup struct {
 	lastErr error     // of the last step
 	advised string    // the mistake that the status shows
 
-	mu     sync.Mutex // guards the fields below
-	status api.BackupStatus
-	since  time.Time // from when on commits may be missing; zero if none is
+	mu      sync.Mutex // guards the fields below
+	status  api.BackupStatus
+	shown   uint64    // the record of the point that status has
+	since   time.Time // from when on commits may be missing; zero if none is
+	closeBy time.Time // the deadline of the instance's Close; zero for none
 }
 
 func newBackup(w *writer) *Backup {
@@ -68,56 +74,59 @@ func (b *Backup) Start(home Home) {
 	if b == nil {
 		return
 	}
+	b.mu.Lock() // the instance runs, and so may be asked for its status
 	b.home = home
+	b.mu.Unlock()
+	b.writer.owner.Store(b)
 	b.writer.self, b.writer.ledger = home.Run, home.Ledger
 	ctx, cancel := context.WithCancel(context.Background())
 	b.cancel = cancel
+	b.writer.follow(ctx, b.newest(ctx)) // now, since the program's first commits may collect what it reads
 	b.running.Go(func() { b.run(ctx) })
 }
 
 // run makes a step after each record, but at most one in each pace, and a last one after Close.
 func (b *Backup) run(ctx context.Context) {
 	defer b.writer.close()
-	b.writer.follow(ctx, b.newest(ctx))
 	b.advise(AdviceOnSetting(b.writer.to.place.Path))
 
 	pauses := backoff.Backoff{First: 100 * time.Millisecond, Most: longestPause}
 	for b.awaitWork(ctx) {
 		next := time.Now().Add(pace)
-		if err := b.step(ctx); err != nil {
+		switch err := b.step(ctx); {
+		case errors.Is(err, errReplaced):
+			const text = "state.backup = %q: %w: what this one has answered since its last backup is only in its " +
+				"own store; for a trial, remove the setting"
+			b.home.Replace(fmt.Errorf(text, b.writer.to.name(), err))
+			return
+		case err != nil:
 			b.warn(err)
 			next = time.Now().Add(pauses.Next())
-		} else {
-			b.home.Report(api.ProblemBackup, doing, nil)
+		default:
+			b.report(b.writer.audit.warning())
 			b.advise(b.writer.advice())
 			pauses.Reset()
 		}
 		b.pauseUntil(ctx, next)
 	}
-
-	// The instance has ended, so its newest record is final. A try may fail only because the location
-	// has to be read again, so there are several.
 	<-b.closing
-	for pauses.Reset(); ctx.Err() == nil && b.lacks(b.newest(ctx)); {
-		if b.step(ctx) != nil {
-			_ = pauses.Wait(ctx)
-		}
-	}
+	b.finish(ctx)
 }
 
-// awaitWork waits for a record that the backup lacks, or until old points are to go. It returns false
-// once the instance has ended.
+// awaitWork waits for a record that the backup lacks, or until the location needs a look. It returns
+// false once the instance has ended.
 func (b *Backup) awaitWork(ctx context.Context) bool {
 	select {
 	case <-b.closing:
 		return false
 	default:
 	}
-	waiting, cancel := ctx, func() {}
-	if !b.tidyAt.IsZero() {
-		waiting, cancel = context.WithDeadline(ctx, b.tidyAt)
-	}
+	waiting, cancel := b.writer.untilDoubt(ctx)
 	defer cancel()
+	if !b.tidyAt.IsZero() {
+		waiting, cancel = context.WithDeadline(waiting, b.tidyAt)
+		defer cancel()
+	}
 	_, err := b.home.Await(waiting, b.lacks)
 	return ctx.Err() == nil && (err == nil || waiting.Err() != nil)
 }
@@ -126,12 +135,26 @@ func (b *Backup) awaitWork(ctx context.Context) bool {
 func (b *Backup) pauseUntil(ctx context.Context, next time.Time) {
 	pausing, cancel := context.WithDeadline(ctx, next)
 	defer cancel()
-	if _, err := b.home.Await(pausing, b.lacks); err == nil {
-		b.behindSince(time.Now())
-	}
+	defer b.watchForRecord(ctx)()
 	select {
 	case <-pausing.Done():
 	case <-b.closing:
+	}
+}
+
+// watchForRecord notes when a record begins to wait, while the caller waits for something else. That must
+// stop it before it changes what is copied.
+func (b *Backup) watchForRecord(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		if _, err := b.home.Await(ctx, b.lacks); err == nil {
+			b.behindSince(time.Now())
+		}
+	})
+	return func() {
+		cancel()
+		watching.Wait()
 	}
 }
 
@@ -162,29 +185,60 @@ func (b *Backup) step(ctx context.Context) error {
 }
 
 func (b *Backup) copyAndTidy(ctx context.Context, progress lifecycle.Progress) error {
-	if err := b.writer.prepare(ctx, b.newest(ctx)); err != nil {
+	stopWatching := b.watchForRecord(ctx)
+	err := b.writer.prepare(ctx, b.newest(ctx))
+	stopWatching()
+	if err != nil {
 		return err
 	}
 
 	// Choose the record only now. A busy store may delete one while the location answers.
 	chosen, rec := time.Now(), b.newest(ctx)
+	b.noteLoss(rec)
 	if err := b.writer.copy(ctx, rec, progress); err != nil {
+		b.writer.makeRoom(ctx, rec, err)
 		return err
 	}
 	b.copied = rec.Seq
 	b.showPoints()
 	b.caughtUp(chosen, b.lacks(b.newest(ctx)))
 
+	defer b.watchForRecord(ctx)()
 	more, err := b.writer.tidy(ctx, rec)
 	if err != nil {
 		return err
 	}
 	b.showPoints()
-	b.tidyAt = nextThinning(b.writer.series.Points(), time.Now()) // an idle store wakes only to let data expire
-	if more {
-		b.tidyAt = time.Now()
+	needsPoint, err := b.writer.readBack(ctx, rec)
+	if err != nil {
+		return err
+	}
+
+	// An idle store wakes to check its backup, and to let deleted data expire.
+	now := time.Now()
+	b.tidyAt = earliest(now.Add(idleListEvery), b.writer.audit.next, nextThinning(b.writer.series.Points(), now))
+	if more || needsPoint {
+		b.tidyAt = now
 	}
 	return nil
+}
+
+// noteLoss follows a listing. If the location has lost a part of the newest point, it lacks the record.
+func (b *Backup) noteLoss(rec *backend.Record) {
+	if rec.Seq == b.copied && !b.writer.series.Holds(rec) {
+		b.copied = 0
+		b.behindSince(time.Now())
+	}
+}
+
+// earliest returns the earliest of some times that is not zero, if there is one.
+func earliest(times ...time.Time) (first time.Time) {
+	for _, t := range times {
+		if first.IsZero() || !t.IsZero() && t.Before(first) {
+			first = t
+		}
+	}
+	return first
 }
 
 // warnIfSlow shows a problem if a step takes long. A request to a dead bucket is repeated for a minute
@@ -192,12 +246,17 @@ func (b *Backup) copyAndTidy(ctx context.Context, progress lifecycle.Progress) e
 func (b *Backup) warnIfSlow() (_ lifecycle.Progress, done func()) {
 	var sent atomic.Int64
 	warned := make(chan struct{})
+	stepping, end := context.WithCancel(context.Background())
 	timer := time.AfterFunc(patience, func() {
 		defer close(warned)
+		if b.writer.isCalling.Load() && backoff.Pause(stepping, silence+patience) != nil {
+			return // a roll call takes its time
+		}
 		b.warn(fmt.Errorf("it waits for the location, which has taken %d bytes in %v", sent.Load(), patience))
 	})
 	progress := func(_ string, copied, _ int64) { sent.Store(max(sent.Load(), copied)) }
 	return progress, func() {
+		end()
 		if !timer.Stop() {
 			<-warned // or the warning could come after its end
 		}
@@ -210,8 +269,16 @@ func (b *Backup) warn(err error) {
 	if st.Age > 0 && st.Age < patience {
 		return
 	}
-	// The problem has only the text. By its type, it would be taken for a fault of the store.
-	b.home.Report(api.ProblemBackup, doing, errors.New(st.Location+": "+err.Error()))
+	b.report(err)
+}
+
+// report shows a problem, or with nil ends it.
+func (b *Backup) report(err error) {
+	if err != nil {
+		// The problem has only the text. By its type, it would be taken for a fault of the store.
+		err = errors.New(b.writer.to.name() + ": " + err.Error())
+	}
+	b.home.Report(api.ProblemBackup, doing, err)
 }
 
 // advise shows a mistake of the operator, once, and for as long as the program runs. Nothing would show
@@ -221,6 +288,12 @@ func (b *Backup) advise(mistake error) {
 		b.advised = mistake.Error()
 		b.home.Report(api.ProblemAdvice, checking, mistake)
 	}
+}
+
+func (b *Backup) isBehind() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return !b.since.IsZero() && time.Since(b.since) >= patience
 }
 
 // behindSince notes that a commit waits, unless an earlier one does.
@@ -249,6 +322,8 @@ func (b *Backup) showPoints() {
 	defer b.mu.Unlock()
 	b.status.Number, b.status.Epoch, b.status.Time = newest.Number, newest.Epoch, newest.Time
 	b.status.Oldest = points[0].Time
+	b.shown = newest.Last
+	b.home.Unsealed(b.shown) // the journal forgets what is copied, even if nobody asks for a status
 }
 
 // Status describes the backup now.
@@ -259,39 +334,12 @@ func (b *Backup) Status() api.BackupStatus {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	st := b.status
-	if !b.since.IsZero() {
-		st.Age = max(time.Since(b.since), 1) // 0 would say that nothing is missing
+	since := b.since
+	if b.home.Unsealed != nil { // it is nil before Start
+		since = earliest(since, b.home.Unsealed(b.shown))
+	}
+	if !since.IsZero() {
+		st.Age = max(time.Since(since), 1) // 0 would say that nothing is missing
 	}
 	return st
-}
-
-// Cancel gives up the copy that runs, and all later ones.
-func (b *Backup) Cancel() {
-	if b != nil {
-		b.cancel()
-	}
-}
-
-// Close follows the end of the instance, and waits for the goroutine. If the instance has closed by
-// plan, it copies the last record first, and returns an error if it cannot.
-func (b *Backup) Close(planned bool) error {
-	if b == nil {
-		return nil
-	}
-	defer b.cancel()
-	if !planned {
-		b.cancel()
-	}
-	defer time.AfterFunc(closeTime, b.cancel).Stop()
-	close(b.closing)
-	b.running.Wait()
-	if !planned || !b.lacks(b.newest(context.Background())) {
-		return nil
-	}
-	why := b.lastErr
-	if why == nil {
-		why = errors.New("the location has not taken them in time")
-	}
-	return fmt.Errorf("close: the backup in %s lacks the last commits, so keep the store, "+
-		"whose next start copies them: %w", b.status.Location, why)
 }

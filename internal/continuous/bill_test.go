@@ -15,19 +15,23 @@ import (
 var billFor = flag.Duration("bill", 10*time.Minute, "virtual time over which the bill is measured")
 
 // TestBillOfADay prints the table of docs/operate/backups.md, with -v -bill 2h. An app with 10,000 keys
-// of 100 random bytes commits an epoch each second. The requests for a point must not grow with the
-// number of points, which rises during the measurement.
+// of 100 random bytes commits an epoch each second, or twenty as with a view or a sink. The requests
+// for a point must grow neither with the epochs nor with the number of points, which rises during the measurement.
 func TestBillOfADay(t *testing.T) {
 	slowtest.Costly(t)
-	for _, perSecond := range []int{20, 200} {
+	for _, c := range []struct{ perSecond, epochs int }{{20, 1}, {200, 1}, {20, 20}} {
 		onSite(t, func(t *testing.T, s *site) {
-			link, points := s.bill(perSecond)
-			var sent int
-			lists := 0
+			link, points := s.bill(c.perSecond, c.epochs)
+			var sent, fetched int
+			var listings, lists int // there are two a minute, and each takes a request for 1,000 objects
 			for _, e := range link {
-				if e.Op == backendtest.List {
+				switch e.Op {
+				case backendtest.List:
+					listings++
 					lists += e.Requests()
-				} else if e.Op != backendtest.Get {
+				case backendtest.Get:
+					fetched += e.Bytes
+				default:
 					sent += e.Bytes
 				}
 			}
@@ -37,19 +41,20 @@ func TestBillOfADay(t *testing.T) {
 			}
 			puts, gets, deletes := link.Puts(), link.Count(backendtest.Get), link.Count(backendtest.Delete)
 			perDay := float64(24*time.Hour) / float64(*billFor)
-			t.Logf("%d events a second, in a day: %.0f points, %.0f puts, %.0f gets, %.0f lists, "+
-				"%.0f deletes, %.2f GB sent; at the end %d points with %.1f MB",
-				perSecond, float64(points)*perDay, float64(puts)*perDay, float64(gets)*perDay, float64(lists)*perDay,
-				float64(deletes)*perDay, float64(sent)*perDay/1e9, len(s.points()), float64(held)/1e6)
-			if puts > 3*points || gets > 3*points || deletes > 3*points || lists > points/100 {
-				t.Errorf("%d points took %d puts, %d gets, %d deletes and %d lists", points, puts, gets, deletes, lists)
+			t.Logf("%d events and %d epochs a second, in a day: %.0f points, %.0f puts, %.0f gets, %.0f lists, "+
+				"%.0f deletes, %.2f GB sent, %.2f GB fetched; at the end %d points with %.1f MB",
+				c.perSecond, c.epochs, float64(points)*perDay, float64(puts)*perDay, float64(gets)*perDay,
+				float64(lists)*perDay, float64(deletes)*perDay, float64(sent)*perDay/1e9, float64(fetched)*perDay/1e9,
+				len(s.points()), float64(held)/1e6)
+			if puts > 3*points || gets > 3*points || deletes > 3*points || listings > points/25 {
+				t.Errorf("%d points took %d puts, %d gets, %d deletes and %d listings", points, puts, gets, deletes, listings)
 			}
 		})
 	}
 }
 
 // bill returns the requests to the bucket under a steady load, and the number of new points.
-func (s *site) bill(perSecond int) (backendtest.Journal, int) {
+func (s *site) bill(perSecond, epochs int) (backendtest.Journal, int) {
 	const keys = 10_000
 	random := rand.NewChaCha8([32]byte{})
 	app := sheaf.App[string, [100]byte, [100]byte]{
@@ -62,6 +67,7 @@ func (s *site) bill(perSecond int) (backendtest.Journal, int) {
 	}
 	link := backendtest.NewFaults(s.bucket, 1)
 	ctx, cfg := s.hooked(s.newDisk(), link)
+	cfg.Epoch = time.Second / time.Duration(epochs)
 	in, err := sheaf.Open(ctx, cfg, app)
 	must(s, err)
 	defer func() { must(s, in.Close(ctx)) }()
@@ -74,14 +80,14 @@ func (s *site) bill(perSecond int) (backendtest.Journal, int) {
 			_, err := producer.Send(ctx, e)
 			must(s, err)
 		}
-		<-time.After(time.Second)
+		<-time.After(cfg.Epoch)
 	}
 	send(10 * keys)
 	<-time.After(10 * time.Second)
 
 	requests, number := len(link.Journal()), in.Status().Backup.Number
-	for range *billFor / time.Second {
-		send(perSecond)
+	for range *billFor / cfg.Epoch {
+		send(perSecond / epochs)
 	}
 	return link.Journal()[requests:], int(in.Status().Backup.Number - number)
 }

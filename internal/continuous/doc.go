@@ -1,16 +1,24 @@
 // Package continuous keeps a backup about a second behind a local store: the setting state.backup.
 //
-// Its points are ordinary backups (see package lifecycle), so each tool and each release restores them.
+// Its points are ordinary backups (see package lifecycle), so each tool restores them.
 // One goroutine beside the engine makes them. It only reads records that are sealed anyway: it asks for
 // no epoch, makes no pin, and holds no collection back. So a dead location delays nothing and keeps
 // nothing on the disk. In return, the store may delete an object before it is copied. The next try
 // then takes the newest record, and keeps what was copied, so each try has less to do.
 //
-//	Open ── Prepare ──▶ restores an empty store, or refuses one that lacks the newest point   prepare.go
-//	        Start ────▶ waits for a record, and paces the steps                               backup.go
-//	                    a step: copy, publish the point, thin out                             writer.go
-//	                    which points go                                                       thinning.go
-//	                    warnings of a location that only looks healthy                        advice.go
+//	Open ── Prepare ──▶ refuses a store that lacks the newest point                prepare.go
+//	                    waits for a writer that lives, and restores an empty store newcomer.go
+//	        Start ────▶ waits for a record, and paces the steps                    backup.go
+//	                    a step: become the writer,                                 takeover.go
+//	                            copy and publish the point,                        writer.go
+//	                            thin out,                                          tidy.go, thinning.go
+//	                            compare a part with the store, and heal it         audit.go
+//	                    warnings of a location that only looks healthy             advice.go
+//	        Close ────▶ makes the last point                                       closing.go
+//
+// A writer that lives keeps its location: a second goroutine answers each newcomer that calls the roll
+// (roll.go, holder.go). A program ends only if a writer of the same history answers its own call. So
+// the last one alive never ends, and a dead bucket ends nobody.
 //
 // Three rules keep a store from replacing a newer backup:
 //
@@ -24,8 +32,11 @@
 //     need. Whoever takes over later continues that point, and so needs none of it either.
 //     A program whose store has a later term deletes nothing.
 //
-// Besides the objects of a backup, the location has one more, and so has the store:
+// Besides the objects of a backup, the location has four more, and the store has one:
 //
 //	writer              in the location: the incarnation of the process that adds to it, and a random word
+//	roll                in the location: that name again, with a call and its answer; see roll.go
+//	closed              in the location: the last roll of a writer that has closed
+//	request             in the location: a newcomer asks the writer to close; see handover.go
 //	note/backup-runs    in the store: a sidecar object with a list of runs; see lineage.go
 package continuous

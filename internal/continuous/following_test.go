@@ -41,15 +41,15 @@ func TestBackupFollowsWithinASecondAndWritesNoRecord(t *testing.T) {
 	})
 }
 
-func TestIdleBackupMakesNoRequest(t *testing.T) {
+func TestIdleBackupOnlyReadsTheRollAndListsHourly(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		p := s.start(s.newDisk())
 		p.vote("ann", 5, time.Second)
 		<-time.After(time.Minute)
 		before := len(p.link.Journal())
 		<-time.After(2 * time.Hour)
-		if made := p.link.Journal()[before:]; len(made) > 0 {
-			t.Errorf("the idle backup made the requests %v", made)
+		if made := p.link.Journal()[before:]; made.Puts() > 0 || len(made) > 2*3600/3+30 {
+			t.Errorf("the idle backup made %d requests, with %d puts", len(made), made.Puts())
 		}
 		p.wantUpToDate()
 	})
@@ -182,8 +182,10 @@ func TestEmptiedBucketIsFilledAgain(t *testing.T) {
 				<-time.After(time.Hour)
 			}
 			p.vote("ann", 1, 2*time.Second)
-			p.wantUpToDate()
+			p.wantWarning("older backups")
 			s.wantBackedUp(newest(), "bob", 1)
+			<-time.After(2 * time.Hour)
+			p.wantUpToDate()
 		})
 	}
 }
@@ -258,7 +260,7 @@ func TestEraseSaysUntilWhenTheBackupHoldsTheData(t *testing.T) {
 		p.vote("ann", 3, time.Second)
 		old := s.objects(s.bucket, "data/")
 		must(t, p.in.Erase(t.Context()))
-		const want = "s3://bucket/votes holds the erased data until 2000-01-09T00:00"
+		const want = "s3://bucket/votes holds the erased data until 2000-01-09T02:00"
 		if got := p.warnings(api.ProblemAdvice); !strings.Contains(got, want) {
 			t.Errorf("got the advice %q, want %q", got, want)
 		}

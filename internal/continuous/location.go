@@ -62,6 +62,12 @@ type location struct {
 
 func (l location) name() string { return lifecycle.NameOf(l.place) }
 
+// locks reports whether the writer holds a lock of the location, so that no other can come.
+func (l location) locks() bool {
+	_, onDisk := l.place.LocalDir()
+	return onDisk && l.hooked == nil
+}
+
 // open returns the objects of the location, and the function that releases them. With
 // [lifecycle.Creating], it locks a directory. An error of closing is of no use to anybody, since each
 // write was durable when it returned.

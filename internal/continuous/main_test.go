@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	logtest.Expect("the store is empty: restoring its backup")
+	logtest.Expect("the store is empty: restoring its backup", "the start waits until the program that writes the backup")
 	m.Run()
 }

@@ -153,7 +153,7 @@ func TestLocationThatWasAwayKeepsItsOldPoints(t *testing.T) {
 		path.now.Store(&mounted)
 		p.vote("eve", 5, time.Second)
 
-		p.wantUpToDate()
+		p.wantWarning("was emptied")
 		s.wantWhole()
 		s.wantBackedUp(newest(), "bob", 5)
 	})

@@ -1,15 +1,14 @@
 package continuous
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 
 	"go.uber.org/zap"
-	"go.uber.org/zap/zapcore"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
@@ -42,17 +41,25 @@ func Prepare(ctx context.Context, state backend.Config, store backend.Objects, l
 		return nil, err
 	}
 	s := start{state: state, store: store, log: log, to: location{Location(state), storehook.Backup(ctx)}}
+	if state.HandOver && s.to.locks() {
+		return nil, &backend.ConfigError{
+			Key: "state.hand_over", Problem: "is set, but state.backup names a directory",
+			Remedy: "name a bucket, which both hosts can reach, or remove the key",
+		}
+	}
+	s.writer = &writer{to: s.to, store: store, log: log, home: cmp.Or(storehook.Home(ctx), homeOf(state.Path))}
+	backup := newBackup(s.writer)
 	vacant, err := lifecycle.Vacant(ctx, store)
 	if err != nil {
 		return nil, err
 	}
-	var runs lineage
 	if vacant {
 		err = s.onEmptyStore(ctx)
 	} else {
-		runs, err = s.onStore(ctx)
+		err = s.onStore(ctx)
 	}
 	if err != nil {
+		backup.Abandon(ctx)
 		return nil, err
 	}
 
@@ -61,7 +68,7 @@ func Prepare(ctx context.Context, state backend.Config, store backend.Objects, l
 	if err := lifecycle.AnnounceSeries(ctx, store, s.to.name()); err != nil {
 		log.Warn("tell the store of its backup", zap.Error(err))
 	}
-	return newBackup(&writer{to: s.to, store: store, runs: runs}), nil
+	return backup, nil
 }
 
 // start is one call of [Prepare].
@@ -70,6 +77,8 @@ type start struct {
 	store backend.Objects
 	to    location
 	log   *zap.Logger
+
+	writer *writer
 }
 
 func (s start) named(err error) error { return fmt.Errorf("state.backup = %q: %w", s.to.name(), err) }
@@ -111,8 +120,21 @@ func (s start) endLastRun(ctx context.Context) (lineage, *backend.Record, error)
 	return runs, found, nil
 }
 
-// onStore checks that a store has the newest backup, and returns its lineage.
-func (s start) onStore(ctx context.Context) (lineage, error) {
+// onStore lets a store with data begin, unless its location has a later backup.
+func (s start) onStore(ctx context.Context) (err error) {
+	s.writer.runs, err = s.admitStore(ctx)
+	if err != nil || !s.state.HandOver {
+		return err
+	}
+	if err := s.awaitSuccessor(ctx, s.writer.runs); err != nil {
+		return s.named(err)
+	}
+	s.writer.runs, err = s.admitStore(ctx) // the successor may have added points
+	return err
+}
+
+// admitStore checks that a store has the newest backup, and returns its lineage.
+func (s start) admitStore(ctx context.Context) (lineage, error) {
 	runs, found, err := s.endLastRun(ctx)
 	if err != nil {
 		return nil, err
@@ -125,6 +147,9 @@ func (s start) onStore(ctx context.Context) (lineage, error) {
 	newest, err := s.to.newest(asking)
 	if err == nil {
 		err = runs.admit(ctx, newest, s.store, found.Identity)
+		s.writer.mustCall.Store(newest != nil && !s.to.locks())
+	} else if had, _ := lifecycle.HadPoints(ctx, s.store, s.to.name()); had && errors.Is(err, lifecycle.ErrOccupied) {
+		return runs, nil // the setting was right, and the location has changed: that stops only the backup
 	}
 	if errors.Is(err, lifecycle.ErrOccupied) || errors.As(err, new(*backend.DriverError)) {
 		return nil, s.named(err)
@@ -153,45 +178,8 @@ func (s start) onEmptyStore(ctx context.Context) error {
 			"or restore with state.restore_if_empty or sheaf restore, or give a new store a new state.backup",
 			lifecycle.ErrOccupied, describe(newest), s.state.Path))
 	}
-	if err := s.restore(ctx, newest); err != nil {
+	if err := s.restore(ctx); err != nil {
 		return s.named(fmt.Errorf("restore the empty store: %w", err))
 	}
 	return nil
-}
-
-// announceRestore tells even a program without a log, since replies may be lost.
-func (s start) announceRestore(ctx context.Context, p *lifecycle.Point) {
-	const text = "the store is empty: restoring its backup, which may lack the last seconds"
-	if s.log.Core() == zapcore.NewNopCore() {
-		slog.WarnContext(ctx, "sheaf: "+text, "from", s.to.name(), "as of", p.Time, "bytes", p.Bytes())
-		return
-	}
-	s.log.Warn(text, zap.String("from", s.to.name()), zap.Time("as of", p.Time), zap.Int64("bytes", p.Bytes()))
-}
-
-// restore fills the store from the newest point.
-func (s start) restore(ctx context.Context, newest *lifecycle.Point) error {
-	archive, release, err := s.to.open(ctx, lifecycle.Creating)
-	if err != nil {
-		return err
-	}
-	defer release()
-	s.announceRestore(ctx, newest)
-
-	// The process that had the lost disk may have sent one more point. If that arrived after the
-	// restore, the location would refuse the restored store for ever. So take its number.
-	number, err := lifecycle.Repeat(ctx, archive, newest)
-	if errors.Is(err, lifecycle.ErrOvertaken) { // it has just arrived, and was the last
-		err = nil
-	}
-	if err != nil {
-		return err
-	}
-	if _, err := lifecycle.Restore(ctx, archive, s.store, lifecycle.RestoreOptions{Point: number}); err != nil {
-		return err
-	}
-
-	// If that process is alive after all, it has gone on. The next start must find that out too.
-	_, err = s.onStore(ctx)
-	return err
 }

@@ -113,6 +113,7 @@ type program struct {
 	cfg        sheaf.Config
 	app        sheaf.App[string, string, int]
 	disk, link *backendtest.Faults // its ways to the store and to the bucket
+	openTime   time.Duration
 	in         *sheaf.Instance[string, string, int]
 }
 
@@ -129,13 +130,15 @@ func (s *site) hooked(disk, bucket backend.Objects) (context.Context, sheaf.Conf
 
 func (s *site) try(disk backend.Objects, changes ...func(*program)) (p *program, err error) {
 	p = &program{site: s, app: votes(), disk: backendtest.NewFaults(disk, 1), link: backendtest.NewFaults(s.bucket, 1)}
+	p.openTime = time.Minute
 	ctx, cfg := s.hooked(p.disk, p.link)
+	ctx = storehook.WithHome(ctx, fmt.Sprintf("%p", disk))
 	p.cfg = cfg
 	p.cfg.State.VnodeCapacity = 16
 	for _, change := range changes {
 		change(p)
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, p.openTime)
 	defer cancel()
 	if p.in, err = sheaf.Open(ctx, p.cfg, p.app); err == nil {
 		s.Cleanup(p.crash)

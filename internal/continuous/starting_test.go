@@ -64,6 +64,7 @@ func TestLastPointOfAKilledProcessDoesNotLockItsSuccessorOut(t *testing.T) {
 		p.vote("ann", 2, time.Second)
 		late := p.link.Add(backendtest.Rule{Op: backendtest.Create, Key: "point/*", Hold: true})
 		p.vote("ann", 1, time.Second)
+		p.link.Add(backendtest.Rule{Key: "roll"}) // it answers nobody
 
 		// The point arrives after the restore, and before the successor's first one.
 		next := s.start(s.newDisk(), restoring, func(p *program) {
@@ -149,6 +150,7 @@ func TestSuccessorContinuesAFirstPointThatCameDuringItsStart(t *testing.T) {
 		second.link.Remove(down)
 		down.Release()
 		<-time.After(time.Minute)
+		second.wantUpToDate()
 		second.crash()
 
 		s.start(s.newDisk(), restoring).want("bob", 50)
@@ -191,17 +193,21 @@ func TestRollbackKeepsTheLocationAndARestoreOfAnEarlierPointDoesNot(t *testing.T
 	})
 }
 
-// The first program is idle for so long that the number of its next point is free again.
+// The first program is cut off for so long that the number of its next point is free again.
 func TestProgramThatWasReplacedWhileIdleAddsAndDeletesNothing(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		first := s.start(s.newDisk())
 		first.vote("ann", 3, time.Second)
+		cut := first.link.Add(backendtest.Rule{})
 		second := s.start(s.newDisk(), restoring)
 		second.vote("bob", 200, time.Second)
 		before := len(first.link.Journal())
-		first.vote("ann", 200, time.Second)
-		first.wantWarning("taken the location over")
-		if made := first.link.Journal()[before:]; made.Puts()+made.Count(backendtest.Delete) > 0 {
+		first.link.Remove(cut)
+		<-time.After(7 * time.Second)
+		if err := first.in.Err(); !errors.Is(err, sheaf.ErrSuperseded) {
+			t.Errorf("the replaced program has the error %v", err)
+		}
+		if made := first.link.Journal()[before:]; made.Puts()+made.Count(backendtest.Delete) > 1 { // its call
 			t.Errorf("the replaced program has changed the location: %v", made)
 		}
 		second.vote("bob", 1, time.Second)

@@ -98,9 +98,10 @@ func nextThinning(points []*lifecycle.Point, now time.Time) time.Time {
 }
 
 // StillHolds says for how long a location keeps what was erased from its store at a time. The point
-// that replaces the last one with that data may be a day later, once the others are thinned out.
+// that replaces the last one with that data may be a day later, once the others are thinned out. Before
+// that, a pack may keep the data until a listing finds its unpacking due.
 func StillHolds(location string, erased time.Time) string {
 	return fmt.Sprintf("the continuous backup in %s holds the erased data until %s, if the program runs until then: "+
 		"to remove it sooner, give the program a new state.backup, and delete the old location",
-		location, erased.Add(reach+day).UTC().Format(time.RFC3339))
+		location, erased.Add(reach+day+2*unpackEvery).UTC().Format(time.RFC3339))
 }

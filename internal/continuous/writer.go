@@ -3,53 +3,65 @@ package continuous
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
+	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/record/recent"
 )
 
-// writerKey is the object of a location that names the process which adds to it.
-const writerKey = "writer"
-
-// listEvery is how often a busy writer lists the location. That finds the pieces that a failed request
-// has left, and those that somebody has deleted, which the next point then copies again.
-const listEvery = time.Hour
-
-// One step deletes at most so much, so that the next point is not late. Both are several times what a
-// step adds.
+// A listing finds the pieces that a failed request has left, and those that somebody has deleted, which
+// the next point copies again.
 const (
-	pointsPerStep = 3
-	piecesPerStep = 256
+	listEvery     = time.Minute // no point rests on an older listing
+	idleListEvery = time.Hour
 )
 
-var (
-	errOtherWriter = errors.New("another program has begun to write there, or the location was emptied")
-	errDeposed     = errors.New("another process has opened the store, and its backup is up to that one")
-)
+// unpackEvery is how often the objects that live on leave their packs. Each would otherwise keep the
+// others of its pack, whose data may have been erased.
+const unpackEvery = time.Hour
 
-// writer adds points to the location. One goroutine uses it.
+// writer adds points to the location. One goroutine uses it, except for the atomic fields.
 type writer struct {
 	to     location
 	store  backend.Objects
 	ledger *backend.Ledger
+	log    *zap.Logger
 	self   uuid.UUID
+	home   string // see homeOf
 	runs   lineage
 	before run // see runBefore
 
 	archive backend.Objects // nil while the location is not open
 	release func()
+	isStale bool   // the archive has failed, and is to be opened again
 	name    string // what this process last wrote under writerKey
+
+	holder  *holder // nil unless this process answers the roll
+	hasHeld bool    // it has once done so
+
+	// The holder's goroutine uses these.
+	sharedArchive atomic.Pointer[backend.Objects]
+	began         atomic.Pointer[backend.Record] // the newest record at the last takeover
+	owner         atomic.Pointer[Backup]         // nil until the instance runs
+	heir          atomic.Pointer[string]         // the request for which it hands over; nil if it does not
+
+	// These explain to other goroutines why a step takes long.
+	mustCall  atomic.Bool // the start has found a location that answers, and that this process does not hold yet
+	isCalling atomic.Bool
 
 	series    *lifecycle.Series  // nil until the location is claimed, and after it has failed
 	known     []*lifecycle.Point // of the last series, so that a claim need not read them again
-	listed    time.Time          // when the series was read
-	announced bool               // the store has heard of the series since then
+	packing   lifecycle.Packing
+	listed    time.Time // when the series was read
+	unpacked  time.Time // when it last had no packed object
+	announced time.Time // when the store last heard of it
+	audit     audit
 }
 
 // follow notes the end of the run before this one, while the store still has its records.
@@ -70,6 +82,11 @@ func (w *writer) prepare(ctx context.Context, rec *backend.Record) error {
 	// A full disk must not stop the copy, and the next step tries again.
 	_ = w.runs.writeIfLost(ctx, w.store)
 
+	if w.isDoubted() { // only a new takeover can tell who has the location
+		w.letGo()
+		w.forget()
+		w.name = ""
+	}
 	if w.series == nil || time.Since(w.listed) >= listEvery {
 		if err := w.claim(ctx, rec); err != nil {
 			return err
@@ -80,6 +97,7 @@ func (w *writer) prepare(ctx context.Context, rec *backend.Record) error {
 
 // copy follows prepare, and makes sure that the newest point is that of a record.
 func (w *writer) copy(ctx context.Context, rec *backend.Record, progress lifecycle.Progress) error {
+	defer w.noteIfUnpacked()
 	if w.series.Holds(rec) {
 		return nil
 	}
@@ -89,35 +107,46 @@ func (w *writer) copy(ctx context.Context, rec *backend.Record, progress lifecyc
 		return err
 	}
 	store := &lifecycle.Store{Objects: from, Ledger: w.ledger, Newest: rec}
-	if err := w.series.Add(ctx, store, w.self, progress); err != nil {
+	copying, done := w.untilDoubt(ctx) // it must not stay deaf to a newcomer for the minutes of an upload
+	defer done()
+	if err := w.series.Add(copying, store, w.self, progress); err != nil {
 		return err
 	}
 	return w.mustBeWriter(ctx) // the copy may have taken long, and tidy deletes: see rule 3
 }
 
-// claim makes this process the writer of the location, and reads what that holds.
-func (w *writer) claim(ctx context.Context, rec *backend.Record) (err error) {
-	w.forget()
-	if w.archive == nil {
-		if err := w.to.mustNotBeGone(ctx, w.store); err != nil {
-			return err
-		}
-		if w.archive, w.release, err = w.to.open(ctx, lifecycle.Creating); err != nil {
-			return err
-		}
+// noteIfUnpacked follows a copy. One that has failed must not put the unpacking off.
+func (w *writer) noteIfUnpacked() {
+	if p := w.series.Newest(); p == nil || len(p.Packed) == 0 {
+		w.unpacked = time.Now()
 	}
-	if err := w.mustBeWriter(ctx); errors.Is(err, errOtherWriter) {
+}
+
+// claim makes this process the writer of the location, and reads what that holds.
+func (w *writer) claim(ctx context.Context, rec *backend.Record) error {
+	w.forget()
+	if err := w.open(ctx); err != nil {
+		return err
+	}
+	err := w.mustBeWriter(ctx)
+	switch {
+	case errors.Is(err, errOtherWriter):
 		w.known = nil // other points may have their numbers now
-		if err := w.takeOver(ctx, rec); err != nil {
-			return err
-		}
-	} else if err != nil {
+		w.announced = time.Time{}
+		err = w.takeOver(ctx, rec)
+	case err == nil:
+		err = lifecycle.MarkSeries(ctx, w.archive, true) // the notice may be lost
+	}
+	if errors.Is(err, backend.ErrFull) {
+		w.makeRoomForName(ctx)
+	}
+	if err != nil {
 		return err
 	}
 
 	// Each copy is verified. With the cache, that costs no request unless the piece is large.
 	cache := new(recent.Cache)
-	series, err := lifecycle.ReadSeries(ctx, cache.Reading(cache.Writing(w.archive)), w.known)
+	series, err := lifecycle.ReadSeries(ctx, cache.Reading(cache.Writing(w.archive)), w.known, &w.packing)
 	if err != nil {
 		return err
 	}
@@ -125,113 +154,72 @@ func (w *writer) claim(ctx context.Context, rec *backend.Record) (err error) {
 	if err := w.admit(ctx, w.runs, series.Newest(), rec); err != nil {
 		return err
 	}
-	w.series, w.listed, w.announced = series, time.Now(), false
+	w.series = series
+	w.listed = time.Now()
+	w.audit.noteListing(series)
+	if time.Since(w.unpacked) >= unpackEvery {
+		series.Unpack()
+	}
 	return nil
 }
 
-// takeOver writes the name of this process into the location. A store that is refused writes nothing,
-// so it does not disturb the rightful writer.
-func (w *writer) takeOver(ctx context.Context, rec *backend.Record) error {
-	if err := lifecycle.MarkSeries(ctx, w.archive); err != nil {
+// open opens the location, also anew after a failure: a disk may have been mounted since, or a file of
+// credentials replaced. Until then the old handle answers the roll.
+func (w *writer) open(ctx context.Context) error {
+	if w.archive != nil && !w.isStale {
+		return nil
+	}
+	if w.to.locks() {
+		w.closeArchive() // the new handle needs the lock
+	}
+	if err := w.to.mustNotBeGone(ctx, w.store); err != nil {
 		return err
 	}
-	newest, err := lifecycle.NewestOfSeries(ctx, w.archive)
+	archive, release, err := w.to.open(ctx, lifecycle.Creating)
 	if err != nil {
 		return err
 	}
-	runs := w.runs.including(w.before)
-	if err := w.admit(ctx, runs, newest, rec); err != nil {
-		return err
-	}
-	// The store must know of this run before a point names it, or the next start would be refused.
-	joined := runs.joinedBy(w.self, newest)
-	if !slices.Equal(joined, w.runs) {
-		if err := joined.write(ctx, w.store); err != nil {
-			return err
-		}
-	}
-	w.runs = joined
-
-	// Each takeover has a name of its own. A disk that was away for a while still has the earlier one,
-	// and so is not taken for the place that has the known points.
-	w.name = w.self.String() + " " + uuid.NewString()
-	return w.archive.Put(ctx, writerKey, []byte(w.name))
+	w.sharedArchive.Store(&archive)
+	w.closeArchive()
+	w.archive = archive
+	w.release = release
+	w.isStale = false
+	return nil
 }
 
-// admit follows a look at the location, and returns an error unless this process may continue the
-// newest point there. The record is the newest that the process knows.
-//
-// If two processes have had the lock, the first may not know yet that it is deposed. It would take its
-// successor's points for those of another store, and the pieces of the next one for garbage.
-func (w *writer) admit(ctx context.Context, runs lineage, point *lifecycle.Point, rec *backend.Record) error {
-	_, newest, err := backend.OpenReader(ctx, w.store)
-	if err != nil {
-		return err
-	}
-	if newest.Term > rec.Term && newest.Coordinator.Incarnation != w.self {
-		return errDeposed
-	}
-	return runs.admit(ctx, point, w.store, rec.Identity)
-}
-
-// mustBeWriter returns errOtherWriter unless the location names this process.
-func (w *writer) mustBeWriter(ctx context.Context) error {
-	name, err := w.archive.Get(ctx, writerKey, backend.Range{})
-	if errors.Is(err, backend.ErrNotFound) || err == nil && (w.name == "" || string(name) != w.name) {
-		return errOtherWriter
-	}
-	return err
-}
-
-// tidy follows a copy that has succeeded. It thins the points out, and reports whether more is to do.
-func (w *writer) tidy(ctx context.Context, rec *backend.Record) (more bool, err error) {
-	if needsRenewal(w.series.Points(), time.Now()) {
-		if err := w.series.Renew(ctx, time.Now()); err != nil {
-			return true, fmt.Errorf("publish the newest backup again: %w", err)
-		}
-		if err := w.mustBeWriter(ctx); err != nil { // as after each point: see rule 3
-			return true, err
-		}
-	}
-	for range pointsPerStep {
-		p := surplus(w.series.Points(), time.Now())
-		if p == nil {
-			break
-		}
-		if err := w.series.Drop(ctx, p); err != nil {
-			return true, fmt.Errorf("delete the old backup %d: %w", p.Number, err)
-		}
-	}
-	if more, err = w.series.Sweep(ctx, piecesPerStep); err != nil {
-		return true, fmt.Errorf("delete the objects of old backups: %w", err)
-	}
-	if !w.announced {
-		store := &lifecycle.Store{Objects: w.store, Newest: rec}
-		if err := w.series.Announce(ctx, store, w.to.name()); err != nil {
-			return true, err
-		}
-		w.announced = true
-	}
-	return more, nil
+// hurry precedes the last point, and puts off all that can wait.
+func (w *writer) hurry() {
+	now := time.Now()
+	w.listed = now
+	w.unpacked = now
+	w.audit.next = now.Add(day)
 }
 
 // failed follows the error of any other method.
 func (w *writer) failed(err error) {
 	if !collected(err) { // if only the store has moved on, the series is still right
-		w.close()
+		w.forget()
+		w.isStale = true
 	}
 }
 
 // forget drops the series, so that the next step reads the location again.
 func (w *writer) forget() {
-	if w.series != nil {
-		w.known, w.series = w.series.Points(), nil
+	if w.series == nil {
+		return
 	}
+	points := w.series.Points()
+	w.known = points[:max(len(points)-1, 0)] // the newest is read again, since it may be damaged
+	w.series = nil
 }
 
-// close releases the location. The next step opens it again, and so finds a disk that was mounted since.
+// close releases the location for good.
 func (w *writer) close() {
-	w.forget()
+	w.letGo()
+	w.closeArchive()
+}
+
+func (w *writer) closeArchive() {
 	if w.archive != nil {
 		w.release()
 		w.archive = nil

@@ -55,6 +55,7 @@ type Writer struct {
 	waiting    []answer     // in the order of their frames
 	pending    Pending
 	unreplaced []noteRun // all notes that no epoch has replaced, oldest first
+	sealings   []sealing // oldest first
 	since      time.Time // from when pending has waited for an epoch
 	claims     notes.Claims
 	short      map[string]error // of attached sources that do not reach their claims
@@ -78,6 +79,7 @@ type answer struct {
 type noteRun struct {
 	frame   uint64 // number of the frame with the first of them; 0 until that is written
 	follows notes.Follows
+	at      time.Time // of the first; zero if an earlier process has written it
 }
 
 // MayNote reports whether the journal takes notes now.
@@ -97,7 +99,7 @@ func (w *Writer) Note(n *notes.Note, replies []vnode.Reply) bool {
 		w.since = time.Now()
 	}
 	if last, has := w.pending[n.Vnode]; !has || last != n.Follows {
-		w.unreplaced = append(w.unreplaced, noteRun{follows: n.Follows})
+		w.unreplaced = append(w.unreplaced, noteRun{follows: n.Follows, at: time.Now()})
 	}
 	had := len(w.next)
 	w.next, w.pending[n.Vnode] = notes.Append(w.next, n), n.Follows
@@ -124,9 +126,15 @@ func (w *Writer) Learn(rec *backend.Record, reply func(vnode.Reply)) {
 	}
 	w.rec = rec
 	w.pending.Prune(rec)
+	var oldest time.Time
 	w.unreplaced = slices.DeleteFunc(w.unreplaced, func(run noteRun) bool {
-		return !run.follows.Fits(TipOf(rec, run.follows.Vnode))
+		replaced := !run.follows.Fits(TipOf(rec, run.follows.Vnode))
+		if replaced && oldest.IsZero() {
+			oldest = run.at
+		}
+		return replaced
 	})
+	w.noteSealing(rec.Seq, oldest)
 	w.claims.Learn(parcel.CutsOf(rec), RepairsOf(rec))
 	w.waiting = slices.DeleteFunc(w.waiting, func(x answer) bool {
 		replaced := !x.note.Fits(TipOf(rec, x.note.Vnode))

@@ -23,6 +23,7 @@ type checkedObject struct {
 	name  string // in its record
 	piece string // where it begins; a record may hold several segments
 	size  int64  // of that object
+	place Place  // zero unless it is packed
 }
 
 // Check returns the faults of a backup, also those that it shares with another.
@@ -39,7 +40,7 @@ func (c *Checker) Check(ctx context.Context, archive backend.Objects, p *Point) 
 	var faults []error
 	named := map[checkedObject]bool{} // several records of a point may name one segment
 	check := func(name, object string, read func() error) {
-		x := checkedObject{name, p.pieceKey(object, 0), p.Objects[object]}
+		x := checkedObject{name, p.pieceKey(object, 0), p.Objects[object], p.Packed[object]}
 		if _, isKnown := c.faults[x]; !isKnown {
 			c.faults[x] = read()
 		}

@@ -20,4 +20,5 @@
 //	point/<number, 20 digits>        JSON, see [Point]; written last
 //	data/<key>.<piece>               a segment or parcel in pieces of 16 MiB, from 0
 //	data/<store id>/<key>.0          a record, also one that only carries a segment
+//	data/pack/<uuid>                 small objects, one after the other; only in a [Series], see [Point].Packed
 package lifecycle

@@ -23,7 +23,8 @@ import (
 // The caller makes sure that nobody else writes there, and that the store continues the newest point.
 // After an error of the location, what the series remembers may be wrong, and the caller reads it again.
 type Series struct {
-	archive backend.Objects
+	archive *packer
+	damaged []uint64       // numbers of the points that cannot be read
 	points  []*Point       // oldest first
 	have    sizes          // pieces in the archive
 	checked sizes          // pieces that were verified when a point first named them
@@ -31,28 +32,34 @@ type Series struct {
 }
 
 // ReadSeries finds what a location holds. It does not read the known points again.
-func ReadSeries(ctx context.Context, archive backend.Objects, known []*Point) (*Series, error) {
+func ReadSeries(ctx context.Context, archive backend.Objects, known []*Point, packing *Packing) (*Series, error) {
 	byKey := map[string]*Point{}
 	for _, p := range known {
 		byKey[pointKey(p.Number)] = p
 	}
-	points, err := pointsBesides(ctx, archive, byKey)
+	points, damaged, err := pointsBesides(ctx, archive, byKey)
 	if err != nil {
 		return nil, err
 	}
-	s := &Series{archive: archive, checked: sizes{}, namers: map[string]int{}}
+	s := &Series{archive: newPacker(archive, packing), checked: sizes{}, namers: map[string]int{}}
 	if s.have, err = list(ctx, archive, dataPrefix); err != nil {
 		return nil, err
+	}
+	for key := range damaged {
+		if number := numberOf(key); number > 0 { // or else the object is somebody's own
+			s.damaged = append(s.damaged, number)
+		}
 	}
 	for _, p := range points {
 		s.remember(p)
 	}
+	s.findPacked()
 	return s, nil
 }
 
 func (s *Series) remember(p *Point) {
 	s.points = append(s.points, p)
-	for piece, size := range p.pieces() {
+	for piece, size := range p.named() {
 		s.checked[piece] = size
 		s.namers[piece]++
 	}
@@ -69,18 +76,34 @@ func (s *Series) Newest() *Point {
 	return s.points[len(s.points)-1]
 }
 
-// Holds reports whether the newest point is that of a record, and has all its pieces.
+// Holds reports whether the newest point is that of a record, can be read, and has all its pieces.
 func (s *Series) Holds(rec *backend.Record) bool {
 	p := s.Newest()
-	if p == nil || p.Store != rec.Identity.Store || p.Last != rec.Seq {
-		return false
-	}
-	for piece, size := range p.pieces() {
-		if s.have[piece] != size {
+	isOfRecord := p != nil && p.Store == rec.Identity.Store && p.Last == rec.Seq
+	return isOfRecord && s.nextNumber() == p.Number+1 && s.IsWhole(p)
+}
+
+// IsWhole reports whether the location has all pieces of a point.
+func (s *Series) IsWhole(p *Point) bool {
+	for piece, size := range p.named() {
+		have := s.have[piece]
+		if have < size || have > size && !strings.HasPrefix(piece, packPrefix) {
 			return false
 		}
 	}
 	return true
+}
+
+// nextNumber returns that of the next point, which follows the damaged ones too.
+func (s *Series) nextNumber() uint64 {
+	var last uint64
+	if p := s.Newest(); p != nil {
+		last = p.Number
+	}
+	for _, number := range s.damaged {
+		last = max(last, number)
+	}
+	return last + 1
 }
 
 // Has reports whether the location has the beginning of an object of a store.
@@ -101,9 +124,14 @@ func (s *Series) Add(ctx context.Context, from *Store, run uuid.UUID, progress P
 			b.matched[key] = true
 		}
 	}
+	s.archive.isAllowed = from.Newest.Identity.Format >= layout.Level10
 	if err := b.copyChecked(ctx, from.Newest, func() {}); err != nil {
 		return err
 	}
+	if err := s.archive.flush(layout.Bulk(ctx), b.point, s.have); err != nil {
+		return err
+	}
+	b.point.Number = s.nextNumber()
 	b.point.Run = run
 	b.point.Nonce = from.Newest.Nonce
 	if err := createPoint(ctx, s.archive, b.point); err != nil {
@@ -127,19 +155,21 @@ func (p *Point) IsIn(ctx context.Context, store backend.Objects) (is, known bool
 	return rec.Nonce == p.Nonce, true
 }
 
-// Repeat publishes a point again under the next number, and returns that number. The error is
-// [ErrOvertaken] if it is taken.
-func Repeat(ctx context.Context, archive backend.Objects, p *Point) (uint64, error) {
+// Repeat publishes a point again under the next number, for a newcomer. The error is [ErrOvertaken] if
+// that is taken.
+func Repeat(ctx context.Context, archive backend.Objects, p *Point, heir uuid.UUID) (*Point, error) {
 	again := *p
 	again.Number++
-	return again.Number, createPoint(ctx, archive, &again)
+	again.Heir = heir
+	return &again, createPoint(ctx, archive, &again)
 }
 
 // Renew publishes the newest point again, as a proof that a program has run at a time.
 func (s *Series) Renew(ctx context.Context, now time.Time) error {
 	again := *s.Newest()
-	again.Number++
+	again.Number = s.nextNumber()
 	again.Seen = now.UTC()
+	again.Heir = uuid.Nil
 	if err := createPoint(ctx, s.archive, &again); err != nil {
 		return err
 	}
@@ -165,7 +195,7 @@ func (s *Series) Drop(ctx context.Context, p *Point) error {
 		return err
 	}
 	s.points = slices.DeleteFunc(slices.Clone(s.points), func(other *Point) bool { return other == p })
-	for piece := range p.pieces() {
+	for piece := range p.named() {
 		if s.namers[piece]--; s.namers[piece] == 0 {
 			delete(s.namers, piece)
 			delete(s.checked, piece)
@@ -181,11 +211,40 @@ const deletesAtOnce = 32
 // newest point must be that of the store's newest record, or of one just before. Then no later point
 // needs these pieces, since the records that name an object are consecutive.
 func (s *Series) Sweep(ctx context.Context, most int) (left bool, _ error) {
+	for len(s.damaged) > 0 { // the newest point has replaced them
+		if err := s.archive.Delete(ctx, pointKey(s.damaged[0])); err != nil {
+			return true, err
+		}
+		s.damaged = s.damaged[1:]
+	}
+	return s.sweep(ctx, most, func(string) bool { return true })
+}
+
+// Free is Sweep after the copy of a record has failed. It deletes the pieces that only the dropped ones
+// of some points have named. Any other may belong to a point that is on its way, so only a location that
+// is full loses those too. What the record needs stays in any case.
+func (s *Series) Free(ctx context.Context, before []*Point, rec *backend.Record, isFull bool) error {
+	named := sizes{}
+	for _, p := range before {
+		maps.Copy(named, p.named())
+	}
+	next := &Point{Store: rec.Identity.Store, Objects: namedBy(rec)}
+	maps.Copy(next.Objects, hostsOf(rec))
+	next.Objects[layout.Record(rec.Seq)] = 1 // its size does not matter
+	needed := next.pieces()
+
+	_, err := s.sweep(ctx, len(s.have), func(piece string) bool {
+		return needed[piece] == 0 && (isFull || named[piece] > 0)
+	})
+	return err
+}
+
+func (s *Series) sweep(ctx context.Context, most int, mayGo func(piece string) bool) (left bool, _ error) {
 	var unnamed []string
 	for piece := range s.have {
 		// A shape is the exception: a later release of the app may return to it, and a delete may
 		// arrive late. Shapes are few, and hold only the names of types.
-		if s.namers[piece] == 0 && !isShape(strings.TrimPrefix(piece, dataPrefix)) {
+		if s.namers[piece] == 0 && mayGo(piece) && !isShape(strings.TrimPrefix(piece, dataPrefix)) {
 			unnamed = append(unnamed, piece)
 		}
 	}

@@ -5,6 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
@@ -40,6 +47,11 @@ func NewestOfSeries(ctx context.Context, archive backend.Objects) (*Point, error
 		return nil, err
 	}
 	if !is {
+		if is, err = hasLostNotice(ctx, archive, false); err != nil {
+			return nil, err
+		}
+	}
+	if !is {
 		return nil, mustSuitSeries(ctx, archive)
 	}
 	p, err := findPoint(ctx, archive, RestoreOptions{})
@@ -49,10 +61,77 @@ func NewestOfSeries(ctx context.Context, archive backend.Objects) (*Point, error
 	return p, err
 }
 
-// MarkSeries makes an empty location that of a series, unless it is one.
-func MarkSeries(ctx context.Context, archive backend.Objects) error {
+// hasLostNotice reports whether a location without the notice of a series is that of one. Its points
+// tell. If none is left, the caller says whether it has had points there.
+func hasLostNotice(ctx context.Context, archive backend.Objects, hadPoints bool) (bool, error) {
+	if why, err := noticeIn(ctx, archive); why == isBackup || why == unfinished || err != nil {
+		return false, err
+	}
+	switch p, err := NewestReadable(ctx, archive); {
+	case err != nil:
+		return false, err
+	case p != nil:
+		return p.Run != uuid.Nil, nil
+	case !hadPoints:
+		return false, nil
+	}
+
+	// Another disk may have been mounted there, whose files a series would take for leftovers.
+	foreign, err := list(ctx, archive, layout.Ledger, layout.Segment, layout.Parcel, dataPrefix)
+	maps.DeleteFunc(foreign, func(key string, _ int64) bool { return key == layout.Notice || isPiece(key) })
+	return len(foreign) == 0 && err == nil, err
+}
+
+// isPiece reports whether a key has the form of one that a series makes under dataPrefix.
+func isPiece(key string) bool {
+	object, isData := strings.CutPrefix(key, dataPrefix)
+	folder, _, _ := strings.Cut(object, "/")
+	isOfStore := folder+"/" == layout.Segment || folder+"/" == layout.Parcel || uuid.Validate(folder) == nil
+	_, notNumbered := strconv.Atoi(strings.TrimPrefix(path.Ext(object), "."))
+	return isPack(key) || isData && isOfStore && notNumbered == nil
+}
+
+// NewestReadable returns the newest point that is not damaged itself; nil if there is none.
+func NewestReadable(ctx context.Context, archive backend.Objects) (*Point, error) {
+	found, err := list(ctx, archive, pointPrefix)
+	for _, key := range slices.Backward(slices.Sorted(maps.Keys(found))) {
+		if p, err := readPoint(ctx, archive, key); !isDamage(err) {
+			return p, err
+		}
+	}
+	return nil, err
+}
+
+// LastNumber returns the highest number of a point; 0 if there is none.
+func LastNumber(ctx context.Context, archive backend.Objects) (last uint64, _ error) {
+	err := archive.List(ctx, pointPrefix, func(key string, _ int64) bool {
+		last = max(last, numberOf(key))
+		return true
+	})
+	return last, err
+}
+
+// numberOf undoes pointKey. It returns 0 for any other key.
+func numberOf(key string) uint64 {
+	number, err := strconv.ParseUint(strings.TrimPrefix(key, pointPrefix), 10, 63)
+	if err != nil || pointKey(number) != key {
+		return 0
+	}
+	return number
+}
+
+// MarkSeries makes an empty location that of a series, unless it is one. It also writes a lost notice
+// again. The caller says whether it has had points there.
+func MarkSeries(ctx context.Context, archive backend.Objects, hadPoints bool) error {
 	if is, err := isSeries(ctx, archive); is || err != nil {
 		return err
+	}
+	isLost, err := hasLostNotice(ctx, archive, hadPoints)
+	if err != nil {
+		return err
+	}
+	if isLost {
+		return archive.Put(ctx, layout.Notice, seriesNotice())
 	}
 	if err := mustSuitSeries(ctx, archive); err != nil {
 		return err

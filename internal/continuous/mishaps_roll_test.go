@@ -1,0 +1,222 @@
+package continuous_test
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/backendtest"
+)
+
+func within(d time.Duration) func(*program) { return func(p *program) { p.openTime = d } }
+
+func TestShortJobContinuesTheBackupOfAWriterWithoutARoll(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		disk := s.newDisk()
+		p := s.start(disk)
+		p.vote("ann", 1, time.Second)
+		p.close()
+		must(t, s.bucket.Delete(t.Context(), "roll")) // as release v0.7.0 leaves it
+
+		p = s.start(disk)
+		p.vote("ann", 1, time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		must(t, p.in.Close(ctx))
+		s.wantBackedUp(newest(), "ann", 2)
+	})
+}
+
+func TestStartWithAShortDeadlineRestoresOnALaterTry(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		p := s.start(s.newDisk())
+		p.vote("ann", 3, time.Second)
+		p.crash()
+		disk := s.newDisk()
+		for range 6 {
+			if _, err := s.try(disk, restoring, within(5*time.Second)); !errors.Is(err, context.DeadlineExceeded) {
+				t.Fatalf("got %v, want the end of the deadline", err)
+			}
+		}
+		s.start(disk, restoring, within(5*time.Second)).want("ann", 3)
+	})
+}
+
+func TestStartsWithShortDeadlinesNeverReplaceAWriterThatLives(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		p := s.start(s.newDisk(), handingOver)
+		p.vote("ann", 1, time.Second)
+		for range 100 {
+			if _, err := s.try(s.newDisk(), restoring, within(700*time.Millisecond)); err == nil {
+				t.Fatal("a newcomer has started")
+			}
+		}
+		p.vote("ann", 1, 2*time.Second)
+		p.wantUpToDate()
+	})
+}
+
+func TestSlowWriterStillAnswers(t *testing.T) {
+	for name, rules := range map[string][]backendtest.Rule{
+		"slow":      {{Delay: 2100 * time.Millisecond}},
+		"one hangs": {{Op: backendtest.Put, Key: "roll", Times: 1, Hold: true}, {Delay: 100 * time.Millisecond}},
+	} {
+		onSite(t, func(t *testing.T, s *site) {
+			p := s.start(s.newDisk())
+			p.vote("ann", 3, time.Second)
+			for _, rule := range rules {
+				p.link.Add(rule)
+			}
+			<-time.After(150 * time.Millisecond)
+			if _, err := s.try(s.newDisk(), restoring); !errors.Is(err, sheaf.ErrOccupied) {
+				t.Errorf("%s: the newcomer gets %v, want ErrOccupied", name, err)
+			}
+		})
+	}
+}
+
+func TestWriterDoesNotHandOverWhileItsBackupIsBehind(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		old := s.start(s.newDisk(), handingOver)
+		old.vote("ann", 1, time.Second)
+		old.link.Add(backendtest.Rule{Op: backendtest.Create})
+		old.vote("ann", 3, 10*time.Second)
+		if _, err := s.try(s.newDisk(), handingOver, within(5*time.Minute)); !errors.Is(err, sheaf.ErrOccupied) {
+			t.Errorf("got %v, want ErrOccupied", err)
+		}
+		old.vote("ann", 1, 0)
+	})
+}
+
+func TestWriterDoesNotHandOverToAStartThatHasGivenUp(t *testing.T) {
+	for name, givesUp := range map[string]func(*program){
+		"its time is short": within(4 * time.Second),
+		"it is killed":      func(p *program) { time.AfterFunc(1800*time.Millisecond, p.link.Crash) },
+	} {
+		onSite(t, func(t *testing.T, s *site) {
+			old := s.start(s.newDisk(), handingOver)
+			old.vote("ann", 1, time.Second)
+			if _, err := s.try(s.newDisk(), handingOver, givesUp); err == nil {
+				t.Fatalf("%s: the newcomer has started", name)
+			}
+			<-time.After(time.Minute)
+			old.vote("ann", 1, 0)
+		})
+	}
+}
+
+func TestStoreGoesToTheNewcomerThatHasAskedForIt(t *testing.T) {
+	for head := time.Duration(0); head < 4*time.Second; head += 130 * time.Millisecond {
+		onSite(t, func(t *testing.T, s *site) {
+			old := s.start(s.newDisk(), handingOver)
+			old.vote("ann", 3, time.Second)
+			staging := make(chan error)
+			go func() {
+				_, err := s.try(s.newDisk(), restoring)
+				staging <- err
+			}()
+			<-time.After(head)
+			s.start(s.newDisk(), handingOver, within(15*time.Second)).want("ann", 3)
+			if err := <-staging; !errors.Is(err, sheaf.ErrOccupied) {
+				t.Errorf("a copy that began %v earlier gets %v, want ErrOccupied", head, err)
+			}
+		})
+	}
+}
+
+func TestOldHostStartsAgainAfterItsSuccessorWasRefused(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		disk := s.newDisk()
+		old := s.start(disk, handingOver)
+		old.vote("ann", 1, time.Second)
+		if _, err := s.try(s.newDisk(), handingOver, func(p *program) { p.app.Name = "other" }); err == nil {
+			t.Fatal("another app has opened the store")
+		}
+		old.close()
+		again := s.start(disk, handingOver)
+		again.vote("ann", 1, 2*time.Second)
+		s.wantBackedUp(newest(), "ann", 2)
+	})
+}
+
+func TestFilesOfAnotherDiskAtTheLocationStay(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		disk := s.newDisk()
+		p := s.start(disk)
+		p.vote("ann", 3, time.Second)
+		p.close()
+		s.bucket = s.newDisk()
+		must(t, s.bucket.Put(t.Context(), "data/photos/1.jpg", []byte("mine")))
+		p = s.start(disk)
+		<-time.After(time.Minute)
+		p.wantWarning("is no continuous backup")
+		if left := s.objects(s.bucket, ""); len(left) != 1 || left["data/photos/1.jpg"] == 0 {
+			t.Errorf("the location has %v", left)
+		}
+	})
+}
+
+func TestIdleCloseDoesNotWaitLongForADeadBucket(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		p := s.start(s.newDisk())
+		p.vote("ann", 1, time.Minute)
+		offline(p)
+		<-time.After(2 * time.Hour)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		began := time.Now()
+		must(t, p.in.Close(ctx))
+		if took := time.Since(began); took > 6*time.Second {
+			t.Errorf("Close took %v", took)
+		}
+	})
+}
+
+func TestFolderThatIsGoneIsNotMadeAgainAfterAQuietTime(t *testing.T) {
+	for _, quiet := range []time.Duration{0, 2 * time.Minute, 2 * time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			defer func() { <-time.After(time.Minute) }() // for the goroutines of the actor system
+			state := backend.Local(t.TempDir())
+			state.VnodeCapacity = 16
+			state.Backup = filepath.Join(t.TempDir(), "backup")
+			in, err := sheaf.Open(t.Context(), sheaf.Config{State: state}, votes())
+			must(t, err)
+			_, err = sheaf.Ask[int](t.Context(), in, "ann")
+			must(t, err)
+			<-time.After(5 * time.Second)
+			must(t, os.Rename(state.Backup, state.Backup+".away"))
+
+			<-time.After(quiet)
+			if quiet > 0 {
+				_, err = sheaf.Ask[int](t.Context(), in, "ann")
+				must(t, err)
+			}
+			if err := in.Close(t.Context()); err == nil && quiet > 0 {
+				t.Errorf("after %v, Close does not say that the backup lacks a commit", quiet)
+			}
+			if _, err := os.Stat(state.Backup); !errors.Is(err, fs.ErrNotExist) {
+				t.Errorf("after %v, the folder is there again: %v", quiet, err)
+			}
+		})
+	}
+}
+
+func TestAgeCountsWhileAListingHangs(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		p := s.start(s.newDisk())
+		p.vote("ann", 1, time.Minute)
+		offline(p)
+		<-time.After(2 * time.Hour)
+		p.vote("ann", 1, time.Minute)
+		if age := p.in.Status().Backup.Age.Round(10 * time.Second); age != time.Minute {
+			t.Errorf("the age is %v, want a minute", age)
+		}
+	})
+}

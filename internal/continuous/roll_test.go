@@ -1,0 +1,205 @@
+package continuous_test
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/backendtest"
+)
+
+func handingOver(p *program) {
+	p.cfg.State.RestoreIfEmpty = true
+	p.cfg.State.HandOver = true
+}
+
+func TestNewcomerWaitsOnlyForAWriterThatHasNotClosed(t *testing.T) {
+	for name, c := range map[string]struct {
+		end  func(*program)
+		wait time.Duration
+	}{
+		"closed":  {(*program).close, 0},
+		"crashed": {(*program).crash, 10 * time.Second},
+		"closing": {func(p *program) { time.AfterFunc(40750*time.Millisecond, p.close) }, 41 * time.Second},
+	} {
+		onSite(t, func(t *testing.T, s *site) {
+			p := s.start(s.newDisk())
+			p.vote("ann", 3, time.Second)
+			c.end(p)
+			began := time.Now()
+			s.start(s.newDisk(), restoring).want("ann", 3)
+			if took := time.Since(began).Round(time.Second); took != c.wait {
+				t.Errorf("%s: the start took %v, want %v", name, took, c.wait)
+			}
+		})
+	}
+}
+
+func TestRefusalOfANewcomerNamesTheWriter(t *testing.T) {
+	for name, c := range map[string]struct{ writer, newcomer func(*program) }{
+		"neither may hand over": {restoring, restoring},
+		"only the writer may":   {handingOver, restoring},
+		"only the newcomer may": {restoring, handingOver},
+	} {
+		onSite(t, func(t *testing.T, s *site) {
+			p := s.start(s.newDisk(), c.writer)
+			p.vote("ann", 1, time.Second)
+			empty := s.newDisk()
+			_, err := s.try(empty, c.newcomer)
+			locked, isLocked := errors.AsType[*backend.LockedError](err)
+			if !errors.Is(err, sheaf.ErrOccupied) || !isLocked || !strings.Contains(locked.Holder, "process ") {
+				t.Errorf("%s: got %v, want ErrOccupied with the host", name, err)
+			}
+			if left := s.objects(empty, ""); len(left) > 0 {
+				t.Errorf("%s: the refused start has left %v", name, left)
+			}
+			p.vote("ann", 1, 2*time.Second)
+			p.wantUpToDate()
+		})
+	}
+}
+
+func TestWriterHandsOverWithAllAnswersThoughItsBucketFails(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		old := s.start(s.newDisk(), handingOver)
+		old.vote("ann", 1, time.Second)
+		outage := old.link.Add(backendtest.Rule{Op: backendtest.Create})
+		time.AfterFunc(30*time.Second, func() { old.link.Remove(outage) })
+		old.vote("ann", 2, 0)
+
+		s.start(s.newDisk(), handingOver).want("ann", 3)
+		if _, err := sheaf.Ask[int](t.Context(), old.in, "ann"); !errors.Is(err, sheaf.ErrClosed) {
+			t.Errorf("the old instance answers with %v, want ErrClosed", err)
+		}
+		old.close()
+	})
+}
+
+func TestHandOverNeedsABucketAndARestore(t *testing.T) {
+	t.Parallel()
+	for restores, want := range map[bool]string{false: "state.restore_if_empty", true: "names a directory"} {
+		state := backend.Disk(t.TempDir())
+		state.Backup, state.RestoreIfEmpty, state.HandOver = t.TempDir(), restores, true
+		_, err := sheaf.Open(t.Context(), sheaf.Config{State: state}, votes())
+		if !errors.As(err, new(*backend.ConfigError)) || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error of the config with %q", err, want)
+		}
+	}
+}
+
+func TestOneOfSeveralNewcomersSucceedsADeadWriter(t *testing.T) {
+	for seed := range uint64(20) {
+		onSite(t, func(t *testing.T, s *site) {
+			p := s.start(s.newDisk())
+			p.vote("ann", 3, time.Second)
+			if seed%2 == 0 {
+				p.close()
+			}
+			p.crash()
+
+			random := rand.New(rand.NewPCG(seed, 0))
+			started := make(chan *program, 3)
+			var all sync.WaitGroup
+			for range 3 {
+				delay := time.Duration(1+random.IntN(30)) * time.Millisecond
+				far := func(p *program) { p.link.Add(backendtest.Rule{Delay: delay}) }
+				all.Go(func() {
+					if p, err := s.try(s.newDisk(), restoring, far); err == nil {
+						started <- p
+					}
+				})
+			}
+			all.Wait()
+			if len(started) != 1 {
+				t.Fatalf("seed %d: %d have started", seed, len(started))
+			}
+			p = <-started
+			p.vote("ann", 3, 5*time.Second)
+			p.wantUpToDate()
+		})
+	}
+}
+
+// Its successor has come and gone while it was cut off.
+func TestLastProgramAliveNeverEnds(t *testing.T) {
+	for _, end := range []func(*program){(*program).close, (*program).crash} {
+		onSite(t, func(t *testing.T, s *site) {
+			first := s.start(s.newDisk())
+			first.vote("ann", 3, time.Second)
+			cut := first.link.Add(backendtest.Rule{})
+			second := s.start(s.newDisk(), restoring)
+			second.vote("bob", 3, time.Second)
+			end(second)
+			first.link.Remove(cut)
+			first.vote("ann", 60, time.Second)
+			first.wantWarning("taken the location over")
+		})
+	}
+}
+
+func TestWriterThatReturnsDuringARestoreKeepsItsAnswers(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		first := s.start(s.newDisk())
+		first.vote("ann", 3, time.Second)
+		cut := first.link.Add(backendtest.Rule{})
+		first.vote("ann", 3, time.Second)
+		time.AfterFunc(12*time.Second, func() { first.link.Remove(cut) })
+		slow := func(p *program) {
+			p.link.Add(backendtest.Rule{Op: backendtest.Get, Key: "data/*", Times: 1, Delay: 20 * time.Second})
+		}
+		if _, err := s.try(s.newDisk(), restoring, slow); !errors.Is(err, sheaf.ErrOccupied) {
+			t.Fatalf("the newcomer got %v", err)
+		}
+		first.vote("ann", 1, 10*time.Second)
+		first.wantUpToDate()
+		s.wantBackedUp(newest(), "ann", 7)
+	})
+}
+
+// The roll of a killed process arrives while its successor on another machine calls.
+func TestLateRollIsNoAnswer(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		disk := s.newDisk()
+		p := s.start(disk)
+		p.vote("ann", 3, time.Second)
+		p.crash()
+		p = s.start(s.copyOf(disk))
+		<-time.After(2 * time.Second)
+		must(t, s.bucket.Put(t.Context(), "roll", []byte(`{"writer":"killed","beat":"late"}`)))
+		p.vote("ann", 20, time.Second)
+		p.wantUpToDate()
+	})
+}
+
+func TestCloseSoonAfterARebootWaitsForTheRollCall(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		disk := s.newDisk()
+		p := s.start(disk)
+		p.vote("ann", 3, time.Second)
+		p.crash()
+		p = s.start(s.copyOf(disk))
+		p.vote("ann", 1, 0)
+		p.close()
+		s.wantBackedUp(newest(), "ann", 4)
+	})
+}
+
+func TestCloseUsesItsTimeForTheBackup(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		p := s.start(s.newDisk())
+		p.vote("ann", 1, time.Second)
+		outage := p.link.Add(backendtest.Rule{})
+		time.AfterFunc(30*time.Second, func() { p.link.Remove(outage) })
+		p.vote("ann", 1, 0)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		must(t, p.in.Close(ctx))
+		s.wantBackedUp(newest(), "ann", 2)
+	})
+}
