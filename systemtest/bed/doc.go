@@ -64,6 +64,11 @@
 // TestInletsKeepTime runs entities whose timers and schedules follow an inlet, while parsers stall and
 // members fail. The step inlet_mutations of .ci/long shows that it notices if a rule is removed.
 //
+// # The continuous backup
+//
+// TestBackupHarmsNobodyAndIsWhole draws rival hosts, deploys, losses, quotas and wrong clocks around one
+// service. The step backup_mutations of .ci/long shows that it notices if a rule is removed.
+//
 // # Backlogs and timers
 //
 // TestNoTimerOvertakesABacklog queues a backlog in one entity with steps, while timers follow its source
