@@ -50,7 +50,7 @@ func (e *estate) intrude(disk backend.Objects, wait time.Duration) {
 	select {
 	case <-h.in.Done():
 	case <-time.After(4 * twoRunFor):
-		if !slices.ContainsFunc(h.in.Status().Problems, func(p sheaf.Problem) bool { return p.Kind == "backup" }) {
+		if !h.warnsOfBackup() {
 			e.trace.failf("the intruder %s runs beside the service, and warns of nothing", h.name)
 		}
 	}

@@ -23,6 +23,7 @@ import (
 // must have all answers:
 //
 //	hosts_rivals_test.go    a writer that reaches its bucket never ends; of two, exactly one does
+//	hosts_lines_test.go     that also holds after a late write, and beside a program that does not call
 //	hosts_damage_test.go    the backup heals, outlasts a quota and a wrong clock, expires, and is cheap
 func TestBackupHarmsNobodyAndIsWhole(t *testing.T) {
 	total := campaign(t, runEstate)
@@ -50,6 +51,8 @@ type episode struct {
 func episodes() []episode {
 	return []episode{
 		{"intruders", (*estate).meetIntruders},
+		{"deaf intruder", (*estate).meetDeafIntruder},
+		{"late write", (*estate).writeLate},
 		{"deploy", (*estate).deploy},
 		{"cut", (*estate).cutOff},
 		{"restart", (*estate).restart},
@@ -100,6 +103,7 @@ func entryApp() sheaf.App[string, entry, entryState] {
 type estate struct {
 	*world
 	bucket    *quotaStore
+	line      backend.Objects // the way of the next host to it
 	latency   time.Duration
 	handsOver bool // the service has the setting; no intruder has
 	hosts     atomic.Int64
@@ -122,6 +126,7 @@ func runEstate(w *world) {
 		world: w, bucket: &quotaStore{Objects: w.newObjects()}, handsOver: w.plan.draw(2) == 0,
 		latency: oneOf(w.plan, time.Millisecond, 10*time.Millisecond, 50*time.Millisecond),
 	}
+	e.line = e.bucket
 	w.level = oneOf(w.plan, 0, 0, 0, 9)
 	w.tracef("bucket %v, hand over: %v, level %d", e.latency, e.handsOver, w.level)
 	defer func() { e.service.crash() }()
@@ -146,7 +151,7 @@ func (e *estate) open(disk backend.Objects, home string, isService bool, wait ti
 	if home == "" {
 		h.home = h.name
 	}
-	h.link = backendtest.NewFaults(slowStore{e.bucket, e.chance, e.latency}, e.seed)
+	h.link = backendtest.NewFaults(slowStore{e.line, e.chance, e.latency}, e.seed)
 	h.lock = backendtest.NewFaults(disk, e.seed)
 	state := backend.Local(filepath.Join(e.folder, h.name)) // only for its lock
 	state.VnodeCapacity, state.Level = 4, e.level
