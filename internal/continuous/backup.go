@@ -77,7 +77,7 @@ func (b *Backup) Start(home Home) {
 	b.mu.Lock() // the instance runs, and so may be asked for its status
 	b.home = home
 	b.mu.Unlock()
-	b.writer.owner.Store(b)
+	b.writer.shared.change(func(f *sharedFacts) { f.owner = b })
 	b.writer.self, b.writer.ledger = home.Run, home.Ledger
 	ctx, cancel := context.WithCancel(context.Background())
 	b.cancel = cancel

@@ -30,7 +30,7 @@ func (b *Backup) Within(ctx context.Context) {
 }
 
 func (b *Backup) timeToClose() time.Duration {
-	if b.writer.heir.Load() != nil {
+	if b.writer.shared.get().heir != "" {
 		return longestCloseTime
 	}
 	newest := b.newest(context.Background())

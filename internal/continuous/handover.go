@@ -66,7 +66,7 @@ func readRequest(ctx context.Context, archive backend.Objects) (r request, ok bo
 // called follows each call that the writer has answered, and reports whether the instance hands over.
 // The writer goes on answering until its last commit is copied, so the newcomer waits for that.
 func (b *Backup) called(ctx context.Context, archive backend.Objects) bool {
-	if b.writer.heir.Load() != nil {
+	if b.writer.shared.get().heir != "" {
 		return true
 	}
 	// A backup that is behind may not take the last commits either.
@@ -75,7 +75,7 @@ func (b *Backup) called(ctx context.Context, archive backend.Objects) bool {
 	}
 	r, lives := liveRequest(ctx, archive)
 	if lives {
-		b.writer.heir.Store(&r.ID)
+		b.writer.shared.change(func(f *sharedFacts) { f.heir = r.ID })
 		b.home.HandOver(describeHost(r.Host))
 	}
 	return lives

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
 	"go.uber.org/zap"
+
+	"github.com/sheaf-go/sheaf/backend"
 )
 
 // This file has the writer's side of the roll; see roll.go.
@@ -24,6 +27,32 @@ type holder struct {
 	mine    roll
 	doubted context.Context // ends once the roll is lost, or another's
 	stop    func()          // also waits for the goroutine
+}
+
+// sharedFacts are what the holder's goroutine has in common with that of the writer.
+type sharedFacts struct {
+	archive backend.Objects
+	began   *backend.Record // the newest record at the last takeover
+	owner   *Backup         // nil until the instance runs
+	heir    string          // the request for which it hands over; empty if it does not
+}
+
+// sharing guards them.
+type sharing struct {
+	mu    sync.Mutex
+	facts sharedFacts
+}
+
+func (s *sharing) get() sharedFacts {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.facts
+}
+
+func (s *sharing) change(do func(*sharedFacts)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	do(&s.facts)
 }
 
 func thisHost() string {
@@ -74,8 +103,8 @@ func (w *writer) keepAnswering(ctx context.Context, mine roll) {
 		if !isMine {
 			return
 		}
-		owner := w.owner.Load()
-		if call.Call == "" || owner == nil || owner.called(ctx, *w.sharedArchive.Load()) {
+		facts := w.shared.get()
+		if call.Call == "" || facts.owner == nil || facts.owner.called(ctx, facts.archive) {
 			continue
 		}
 		if time.Since(warnedAt) >= warnEvery {
@@ -89,10 +118,10 @@ func (w *writer) keepAnswering(ctx context.Context, mine roll) {
 // answer looks at the roll once. It returns the call that it has answered, if any, and whether the roll
 // may still be its own.
 func (w *writer) answer(ctx context.Context, mine roll) (call roll, isMine bool) {
-	archive := *w.sharedArchive.Load()
+	facts := w.shared.get()
 	reading, cancel := context.WithTimeout(ctx, lookTime)
 	defer cancel()
-	now, err := readRoll(reading, archive, rollKey)
+	now, err := readRoll(reading, facts.archive, rollKey)
 	switch {
 	case err != nil: // a bucket that is down stops nobody
 		return roll{}, true
@@ -105,12 +134,12 @@ func (w *writer) answer(ctx context.Context, mine roll) (call roll, isMine bool)
 	// If two processes have had the lock of the store, the caller may be the rightful one.
 	writing, cancel := context.WithTimeout(ctx, lookTime)
 	defer cancel()
-	if began := w.began.Load(); began != nil && errors.Is(w.mustNotBeDeposed(writing, began), errDeposed) {
+	if facts.began != nil && errors.Is(w.mustNotBeDeposed(writing, facts.began), errDeposed) {
 		return roll{}, false
 	}
 	mine.Beat = uuid.NewString()
 	mine.Heard = now.Call
-	if mine.write(writing, archive) != nil {
+	if mine.write(writing, facts.archive) != nil {
 		return roll{}, true // the next look tries again
 	}
 	return now, true
@@ -136,9 +165,7 @@ func (w *writer) signOff(ctx context.Context) {
 	w.letGo()
 	last.Beat = uuid.NewString()
 	last.Closed = true
-	if heir := w.heir.Load(); heir != nil {
-		last.Heir = *heir
-	}
+	last.Heir = w.shared.get().heir
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), startTime) // a start may have run out of time
 	defer cancel()

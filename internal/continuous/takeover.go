@@ -62,7 +62,7 @@ func (w *writer) takeOver(ctx context.Context, rec *backend.Record) error {
 	// Each takeover has a name of its own. A disk that was away for a while still has the earlier one,
 	// and so is not taken for the place that has the known points.
 	name := w.self.String() + " " + uuid.NewString()
-	w.began.Store(rec)
+	w.shared.change(func(f *sharedFacts) { f.began = rec })
 	if err := w.hold(ctx, name); err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ const (
 // others of its pack, whose data may have been erased.
 const unpackEvery = time.Hour
 
-// writer adds points to the location. One goroutine uses it, except for the atomic fields.
+// writer adds points to the location. One goroutine uses it, except for shared and the atomic fields.
 type writer struct {
 	to     location
 	store  backend.Objects
@@ -45,11 +45,7 @@ type writer struct {
 	holder  *holder // nil unless this process answers the roll
 	hasHeld bool    // it has once done so
 
-	// The holder's goroutine uses these.
-	sharedArchive atomic.Pointer[backend.Objects]
-	began         atomic.Pointer[backend.Record] // the newest record at the last takeover
-	owner         atomic.Pointer[Backup]         // nil until the instance runs
-	heir          atomic.Pointer[string]         // the request for which it hands over; nil if it does not
+	shared sharing
 
 	// These explain to other goroutines why a step takes long.
 	mustCall  atomic.Bool // the start has found a location that answers, and that this process does not hold yet
@@ -179,7 +175,7 @@ func (w *writer) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.sharedArchive.Store(&archive)
+	w.shared.change(func(f *sharedFacts) { f.archive = archive })
 	w.closeArchive()
 	w.archive = archive
 	w.release = release
