@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/fxamacker/cbor/v2"
@@ -35,6 +34,7 @@ func (unfoldingScans[U]) Scan(scan func(yield any) error, programs any) error {
 	yield := programs.(func(string, State[U]) bool) //nolint:forcetypeassert // that of sheaf.Scan
 	pages := rows.PageMap{}
 	owners := map[string]State[U]{}
+	var ownerKeys []string // in the order of the scan
 	goesOn := true
 	err := scan(func(key string, s State[U]) bool {
 		switch {
@@ -42,6 +42,7 @@ func (unfoldingScans[U]) Scan(scan func(yield any) error, programs any) error {
 			pages[key] = *s.Rows
 		case s.Rows != nil && hasStretch(s.Pending):
 			owners[key] = s
+			ownerKeys = append(ownerKeys, key)
 		default:
 			goesOn = yield(key, s)
 		}
@@ -52,7 +53,7 @@ func (unfoldingScans[U]) Scan(scan func(yield any) error, programs any) error {
 	}
 
 	// Damage to one queue hides no other.
-	for _, key := range slices.Sorted(maps.Keys(owners)) {
+	for _, key := range ownerKeys {
 		s := owners[key]
 		damage := unfold(key, erase(&s), pages)
 		if damage == nil && !yield(key, s) {
