@@ -18,7 +18,8 @@
 //
 // A writer that lives keeps its location: a second goroutine answers each newcomer that calls the roll
 // (roll.go, holder.go). A program ends only if a writer of the same history answers its own call. So
-// the last one alive never ends, and a dead bucket ends nobody.
+// the last one alive never ends, and a dead bucket ends nobody. With state.hand_over, the writer also
+// closes for a newcomer that asks it to (handover.go).
 //
 // Three rules keep a store from replacing a newer backup:
 //
