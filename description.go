@@ -132,7 +132,7 @@ func (a *description) messageReaders() (n int) {
 func (a *description) adapt(near bool, log *zap.Logger) instance.App {
 	return a.typed.adapt(a.Outputs, extension.Settings{
 		Version: a.Version, Errors: a.Errors, Started: time.Now(), Prompt: near && !a.FollowSources, Log: log,
-		Follows: a.FollowSources, TurnTimeout: a.TurnTimeout,
+		Follows: a.FollowSources, TurnTimeout: a.TurnTimeout, StoresRejected: a.rejectTo != nil,
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/steps"
 	"github.com/sheaf-go/sheaf/internal/entities/waiters"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
@@ -83,6 +84,8 @@ func (t *Turn) continueWith(of reflect.Type, next *nextPart) error {
 		const text = "%w: %d parts in a row have let no other command in: pause the loop with Turn.Until"
 		return fmt.Errorf(text, sheaf.ErrTooLarge, waiters.MaxStreak)
 	}
+
+	run.TakeBack(steps.Ending{}, t.Compensate) // no later part knows these steps
 
 	// A snapshot needs the value in its field. If the turn fails, runIn clears that again.
 	if *t.field() != nil || t.hasChangedState() {

@@ -39,7 +39,8 @@ func (v *visit) running(t *Turn) *encoded {
 // storeNext follows the commit of the last part, and passes on whoever waits for that.
 func (v holding) storeNext(t *Turn, last *encoded) {
 	was := pending.ParseWait(last.Wait)
-	if was.Course.Parts == 0 && last.Life != 0 && last.Reply == pending.NoReply {
+	mayStray := t.part.refused != nil && last.name != "" && last.Step == 0 && isEntity(last.from) && v.keepsStrays()
+	if was.Course.Parts == 0 && (last.Life != 0 || mayStray) && last.Reply == pending.NoReply {
 		was.Course.First = v.encodeFirst(last)
 	}
 	if was.Course.Parts == 0 && t.next.answers && (t.waiter != nil || v.turn.Asked()) {
@@ -101,7 +102,7 @@ func (v holding) cleanUpAfter(p *Pending, why error) {
 	if !waiters.NeedsCleaning(course) {
 		return
 	}
-	if x, err := v.list.named(v.key, p.Name); err != nil || x.failed.method == nil {
+	if v.leavesPartsBehind(p.Name, course) {
 		const text = "it has failed, and what its earlier parts have committed stays: " +
 			"give it the method Failed(*entity.Turn, *%s, error), which may be empty"
 		v.warnOf(p, []string{fmt.Sprintf(text, kindIn(v.key))})
@@ -121,6 +122,15 @@ func (v holding) cleanUpAfter(p *Pending, why error) {
 		w.Course.Err = pending.Portable(why, v.host.Settings().Errors)
 	})
 	v.items.addFirst(holder)
+}
+
+// leavesPartsBehind reports whether nothing cleans up after a command that was refused in a later part.
+func (v *visit) leavesPartsBehind(name string, course pending.Course) bool {
+	if !waiters.NeedsCleaning(course) {
+		return false
+	}
+	x, err := v.list.named(v.key, name)
+	return err != nil || x.failed.method == nil
 }
 
 // failedMethod is the method Failed of a command; zero if it has none.

@@ -48,6 +48,8 @@ func (v *visit) endLife() {
 		switch p := q.at(i); {
 		case p.Call != "":
 			p.editHead(func(h *pending.Head) { h.Ended = true }) // its outcome will run no Done
+		case p.isStray():
+			p.editHead(func(h *pending.Head) { h.Life = goneLife })
 		case p.isTimer():
 			p.editHead(func(h *pending.Head) { h.Life = 0 }) // a timer: no refusal comes back
 		}

@@ -40,6 +40,7 @@ func suspensionIn(cause error) *suspension {
 type lastRefusal struct {
 	error
 	warnings []string
+	inDoubt  bool         // an effect of its steps may stand
 	mayYield bool         // it has lost a cycle, and has had no effect
 	kept     []steps.Step // for the next try, if its saga cannot do without it
 }
@@ -74,10 +75,10 @@ func (t *Turn) verdict(err error) error {
 	case t.role != laterRun || err == nil:
 		return err
 	case isInsisted(err):
-		return &lastRefusal{error: err, kept: t.steps.Kept(err.Error())}
+		return t.refusalToRetry(err)
 	}
 
-	last := &lastRefusal{error: err, warnings: t.steps.Warnings(true)}
+	last := &lastRefusal{error: err, warnings: t.steps.Warnings(true), inDoubt: t.steps.Resolve()}
 	switch {
 	case !errors.Is(err, ErrBusy):
 		last.error = t.markQuoted(err)
@@ -86,10 +87,21 @@ func (t *Turn) verdict(err error) error {
 	default:
 		const text = "a cycle or a full queue has ended it after some of its steps: %v"
 		last.error = errkind.MarkFault(pastBusy{err})
-		last.warnings = append(last.warnings, fmt.Sprintf(text, err))
+		if !t.steps.HasTakenAllBack() {
+			last.warnings = append(last.warnings, fmt.Sprintf(text, err))
+		}
 	}
 	if errors.Is(last.error, errkind.ErrFault) && t.addsListedError(err) {
 		last.error = errkind.MarkHiddenRefusal(last.error)
+	}
+	return last
+}
+
+// refusalToRetry returns the error of a command that its saga cannot do without.
+func (t *Turn) refusalToRetry(err error) error {
+	last := &lastRefusal{error: err, kept: t.steps.Kept(err.Error())}
+	if !t.part.of.anew { // or else the program has asked for new ids
+		last.warnings = t.steps.RetryWarnings()
 	}
 	return last
 }
@@ -98,7 +110,7 @@ func (t *Turn) verdict(err error) error {
 func (t *Turn) forcedRefusal(why error) error {
 	switch {
 	case t.schedule[t.ending].head().Reply != pending.SuccessReply:
-		return &lastRefusal{error: why, warnings: t.steps.Warnings(true)}
+		return &lastRefusal{error: why, warnings: t.steps.Warnings(true), inDoubt: t.steps.Resolve()}
 	case errors.Is(why, steps.ErrNoReserve):
 		// Each further try would leave as many steps without their compensation.
 		return &panicked{fmt.Errorf("%w: it has too many steps, and its saga cannot do without it", sheaf.ErrTooLarge)}

@@ -37,8 +37,9 @@ import (
 // # The end of a wait
 //
 // Until returns [ErrTimeout] once the limit has passed since the first wait, and at once for a limit of
-// zero. A later run can extend the limit, but not shorten it. The deadline is a timer, so behind a holder
-// it comes after the commands that were punctual, and before the others.
+// zero. A later run can extend the limit, but not shorten it. So for a deadline that is in the state, use
+// [Turn.UntilDate]. The deadline is a timer, so behind a holder it comes after the commands that were
+// punctual, and before the others.
 //
 // A caller that leaves cancels nothing, and a retry with its id joins the command. [Turn.Delete] ends the
 // command with [ErrNotFound]. [Turn.Abort] and [Turn.Interrupt] reach only a holder, so stop a postponed
@@ -54,19 +55,25 @@ import (
 // and writes all of them, so an entity that changes often should have only hundreds. That includes the
 // change by a command that was ready: all older ones run again before the next is served.
 func (t *Turn) Until(ready bool, limit time.Duration) error {
-	run := t.runFor("Until")
+	return t.waitUntil("Until", ready, waiters.End{Limit: limit})
+}
+
+// waitUntil is the method of some name that the program has called.
+func (t *Turn) waitUntil(name string, ready bool, end waiters.End) error {
+	run := t.runFor(name)
 	if run.IsSuspended() {
 		return run.Suspend() // the method has recovered, or this is a deferred function
 	}
 	if t.dry != nil && t.dry.reviews {
 		t.dry.waits = !ready
+		t.dry.ends = end
 		if t.canUnwind() {
 			panic(run.Unwound()) // as Suspend would, but each further frame costs time
 		}
 		return run.Suspend()
 	}
 	w := t.storedWait()
-	call := &untilCall{verdict: waiters.Until(&w, ready, limit), limit: limit}
+	call := &untilCall{verdict: waiters.Until(&w, ready, end), end: end}
 	if err := t.checkUntil(call.verdict); err != nil {
 		run.Fail(err)
 		return err
@@ -78,7 +85,7 @@ func (t *Turn) Until(ready bool, limit time.Duration) error {
 
 	switch call.verdict {
 	case waiters.Waits:
-		_, file, line, _ := runtime.Caller(1)
+		_, file, line, _ := runtime.Caller(2)
 		call.line = fmt.Sprintf("%s:%d", path.Base(file), line)
 		call.watches = t.looked.Load()
 		return run.Suspend()
@@ -110,7 +117,7 @@ type untilCall struct {
 	verdict waiters.Verdict
 	err     *errkind.Error // that it has returned
 
-	limit   time.Duration
+	end     waiters.End
 	line    string
 	watches bool // the method has read more than the state
 }

@@ -182,10 +182,11 @@ func (v holding) firstReady(r *waiters.Review, from, to int) int {
 func (v holding) tryAll(r *waiters.Review, from, to int) (i int, wrote bool) {
 	var saved *Turn
 	var last encoded
+	var ends waiters.End
 	watches := false
 	for i = from; i < to; i++ {
 		p := v.items.at(i)
-		if c := p.commandToReview(v.key); !runsAlike(&c, &last) {
+		if c := p.commandToReview(v.key); !runsAlike(&c, &last) || ends.ByClock {
 			j, err := v.jobOf(c)
 			if err != nil {
 				break // its own turn reports that
@@ -196,13 +197,17 @@ func (v holding) tryAll(r *waiters.Review, from, to int) (i int, wrote bool) {
 					return i, false
 				}
 			}
-			t := v.try(j, i, &c)
+			t := v.try(j, i, &c, 0)
 			if !t.dry.waits {
 				break
 			}
 			last = c
 			watches = t.looked.Load()
+			if ends = t.dry.ends; ends.ByClock {
+				ends.Date = v.try(j, i, &c, p.Since).dry.ends.Date // see UntilDate
+			}
 		}
+		p.moveDate(r, ends.Date)
 		if watches {
 			r.Watch(p.Since)
 		}
@@ -232,10 +237,11 @@ func runsAlike(a, b *encoded) bool {
 		a.Repeat == "" && b.Repeat == ""
 }
 
-// try runs the command at an index up to its Until. Only a change of the state is left to undo.
-func (v *visit) try(j job, i int, c *encoded) *Turn {
+// try runs the command at an index up to its Until. Only a change of the state is left to undo. The
+// command sees a time, or with 0 that of the turn.
+func (v *visit) try(j job, i int, c *encoded, clock int64) *Turn {
 	v.host.Spend(1)
-	j.dry = &dryRun{reviews: true}
+	j.dry = &dryRun{reviews: true, clock: clock}
 	if c.Repeat != "" {
 		j.due = dueIn(new(pending.ParseWait(c.Wait)))
 	}

@@ -51,7 +51,7 @@ func (v holding) postpone(p Pending, call *untilCall) {
 	now := latestTime(v.turn)
 	w := p.wait()
 	v.state.LastTimer++
-	waiters.Postpone(&w.Course, uint64(v.state.LastTimer), now, call.limit)
+	waiters.Postpone(&w.Course, uint64(v.state.LastTimer), now, call.end)
 	w.Course.Line = call.line
 	p.setWait(&w)
 	p.Head = slices.Clone(p.Head) // without the spare room, since it may rest for days

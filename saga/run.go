@@ -1,6 +1,7 @@
 package saga
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -187,7 +188,7 @@ func (r run) succeed(x *StepState) {
 	r.proceed()
 }
 
-// fail ends a step that has had no effect. Past the point of no return only an operator can do that.
+// fail ends a step that is not to be undone. Past the point of no return only an operator can do that.
 func (r run) fail(x *StepState, why error) {
 	x.Failure = textOf(why)
 	if r.committed() {
@@ -195,8 +196,19 @@ func (r run) fail(x *StepState, why error) {
 	} else {
 		x.Status = Failed
 		r.turnBack(fmt.Errorf("step %s: %w", x.Name, why))
+		r.noteDoubt(x, why)
 	}
 	r.proceed()
+}
+
+// noteDoubt follows the failure of a step that is not undone. If its command was refused, the undoing
+// would take back what the receiver has never committed.
+func (r run) noteDoubt(x *StepState, why error) {
+	if !errors.Is(why, entity.ErrInDoubt) {
+		return
+	}
+	r.Private.Kinds = (&errkind.Error{Kinds: r.Private.Kinds}).WithDoubt().Kinds
+	r.bundle.Warn(x.Name, fmt.Errorf("its effect may stand, and the saga does not compensate it: %w", why))
 }
 
 // doubt ends a step that has failed, but may have had its effect. So it is undone like one that is done.
@@ -231,7 +243,8 @@ func (r run) turnBack(why error) {
 	own := errkind.Portable(why, []error{ErrCancelled, ErrTimeout, entity.ErrGaveUp})
 	r.Status = Undoing
 	r.Failure = textOf(why)
-	r.Private.Kinds = slices.Concat(errkind.KindsOf(own), errkind.KindsOf(why))
+	reason := errkind.Error{Kinds: slices.Concat(errkind.KindsOf(own), errkind.KindsOf(why))}
+	r.Private.Kinds = reason.WithoutDoubt().Kinds // a compensation may follow; see noteDoubt
 }
 
 func (r run) setTimer(d time.Duration) {

@@ -76,7 +76,7 @@ const (
 	Skipped   Status = "skipped" // its condition did not hold; see [If]
 	Running   Status = "running"
 	Done      Status = "done"
-	Failed    Status = "failed" // without an effect
+	Failed    Status = "failed" // it is not undone; see [Result] for whether an effect may stand
 	Undoing   Status = "undoing"
 	Undone    Status = "undone"
 	Abandoned Status = "abandoned" // an operator has ended its undoing, or a step that had to succeed
@@ -106,6 +106,10 @@ var (
 // [entity.ErrGaveUp], or those of App.Errors that the failure of its step was. If it was not started, or
 // is removed already, the error is [entity.ErrNotFound]. Any other error says nothing about the saga.
 // [sheaf.Refusal] says whether a client may see the reason.
+//
+// The error is also [entity.ErrInDoubt] if an effect may stand that the saga has not compensated: a command
+// or a child has failed with that error, or a call without a compensation has, or a step was abandoned.
+//
 // A [Start] that an entity has sent is found once the turn of that entity is durable.
 //
 // If that entity only sends a command to a further one, which starts the saga, wait for the saga
@@ -161,7 +165,7 @@ func awaitSent(ctx context.Context, in inside.Services) error {
 func (s *State) outcome() error {
 	var undone, abandoned error
 	if x := s.find(isAbandoned); x != nil {
-		abandoned = errkind.MarkFault(fmt.Errorf("%w: %s", ErrAbandoned, x.Name))
+		abandoned = errkind.MarkInDoubt(errkind.MarkFault(fmt.Errorf("%w: %s", ErrAbandoned, x.Name)))
 	}
 	if s.Status == Undone {
 		reason := &errkind.Error{Text: s.Failure, Kinds: s.Private.Kinds}

@@ -2,11 +2,13 @@ package dispatch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/google/uuid"
 
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
@@ -19,6 +21,8 @@ type Attempt struct {
 	Timeout time.Duration
 	StopAt  int64  // the deadline of its step, in milliseconds since 1970; 0 for none
 	Step    bool   // the call is a step of a command or of a saga, and so cannot report
+	Holds   bool   // a command waits for the call, and holds its entity meanwhile
+	Unsure  bool   // an earlier coordinator may have made an attempt that Number does not count
 	Follows uint64 // the draft that the entity had before it began; see [pending.Reporter]
 }
 
@@ -26,6 +30,7 @@ type Attempt struct {
 type Scope struct {
 	Attempt
 	Instance any
+	typeName string
 	Reports  Stream
 
 	// Rehearse is set only in a unit test. It takes the method of each report, in place of Reports.
@@ -63,9 +68,9 @@ func TryOf(ctx context.Context) int {
 
 // run calls a function, and waits until its reports are durable. The outcome must name the reporter.
 func (a Attempt) run(
-	ctx context.Context, env *environment, function func(context.Context) ([]byte, error),
+	ctx context.Context, env *environment, typeName string, function func(context.Context) ([]byte, error),
 ) (result []byte, by pending.Reporter, err error) {
-	scope := &Scope{Attempt: a, Instance: env.Instance}
+	scope := &Scope{Attempt: a, Instance: env.Instance, typeName: typeName}
 	scope.Reports.env = env
 	ctx, cancel := scope.Context(ctx)
 	defer cancel()
@@ -79,5 +84,10 @@ func (a Attempt) run(
 	}()
 	defer safely.Recover("its function", &err)
 	result, err = function(ctx)
+
+	// A final error speaks only for an attempt that has seen its own end.
+	if _, final := errors.AsType[FinalError](err); final && (a.Number > 1 || a.Unsure || ctx.Err() != nil) {
+		err = errkind.MarkInDoubt(err)
+	}
 	return result, by, err
 }

@@ -119,7 +119,7 @@ func (f *commandProblems) take(n pending.Notice, safeRules bool, later laterRele
 	name := n.Type()
 	lane := fmt.Sprintf("%q %q", n.Key, n.From)
 	switch {
-	case n.Holds && n.Rejected != "":
+	case (n.Holds || n.OfSaga) && n.Rejected != "":
 		err := fmt.Errorf("%.100q has ended in entity %.200q, but %s", name, n.Key, n.Rejected)
 		of := subject{api.ProblemCommand, fmt.Sprintf("%s%.100q", pending.Accounting, name)}
 		f.failed(of, "steps of "+name, n, err, rejectionShown)

@@ -46,6 +46,7 @@ func (s *scheduler) begin(c *calls.Call, n *pending.Notice, now time.Duration) {
 	x.attempt = Attempt{
 		Key: c.Key, Call: c.ID, Number: int(c.Tries),
 		Timeout: s.typ.Timeout, StopAt: c.StopAt, Step: c.Step || s.typ.OfSaga,
+		Holds: c.Step, Unsure: c.Inherited,
 	}
 	if !s.screen(x, now) {
 		return
@@ -162,7 +163,7 @@ func (s *environment) invoke(
 		defer func() { tracing.End(span, pending.TextOf(err)) }()
 	}
 	a.Follows = r.Follows
-	return a.run(ctx, s, func(ctx context.Context) ([]byte, error) {
+	return a.run(ctx, s, typeName, func(ctx context.Context) ([]byte, error) {
 		return s.Types[typeName].Try(ctx, r.ID, r.Body)
 	})
 }

@@ -103,6 +103,7 @@ func (j *job) run(ctx context.Context) {
 	attempt := Attempt{
 		Key: t.Key, Call: t.Call, Number: int(t.Number),
 		Timeout: t.TimeLeft(env.clock()), StopAt: t.StopAt, Step: t.Step || env.Types[t.Type].OfSaga,
+		Holds: t.Step, Unsure: t.Inherited,
 	}
 	if !isReady || attempt.Timeout == 0 || ctx.Err() != nil {
 		j.tell(workers.Word{Kind: workers.Refused})

@@ -51,3 +51,11 @@ func readFailure(r *varint.Reader) *errkind.Error {
 	e.Text = string(r.Text())
 	return e
 }
+
+// IsInDoubt reports whether it is the outcome of work that has failed, and whose effect may stand.
+func (h *Head) IsInDoubt() bool {
+	if h.Form == GaveUp {
+		return true
+	}
+	return h.Failure != nil && (h.Failure.Is(errkind.ErrInDoubt) || h.Failure.Is(ErrCutShort))
+}

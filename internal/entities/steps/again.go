@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"math"
 	"strings"
 
@@ -82,60 +83,125 @@ func (r *Run) IsSettled() bool {
 //   - That a method has given up if its refusal quotes the failure after which it went on. A method that
 //     undoes its work and ignores a refusal has the same steps as one that falls back and is then refused.
 //     The first must begin anew, and the second must not. They differ only in the error that they return.
+//
+// A step with an Undo is no lasting effect: it is either followed, or taken back and begins anew.
 func (r *Run) Kept(refusal string) (kept []Step) {
-	firstEffect, lastEffect := math.MaxInt, 0
-	for i, v := range r.visits {
-		if r.hold.Steps[i].mayHaveEffect() {
-			firstEffect = min(firstEffect, v.startedAt)
-			lastEffect = max(lastEffect, v.startedAt)
-		}
+	if r.failedUndoing() != nil {
+		return r.keptToFinishUndoing()
 	}
-	if lastEffect == 0 || !has(r.hold.Steps, (*Step).isUnsafeToRepeat) {
-		return nil
-	}
-
-	setbacks := r.setbacksBetween(firstEffect, lastEffect)
-	wentOn := len(setbacks) > 0
-	isQuoted := func(x *Step) bool { return strings.Contains(refusal, x.Head.Failure.Text) }
-	gaveUp := has(setbacks, func(x *Step) bool { return isQuoted(x) && !x.hasTimedOut() })
-
-	canDiffer := false
+	lastEffect := r.chooseKept(refusal)
 	for i, v := range r.visits {
-		x := r.hold.Steps[i]
-		followed := v.seenAt != 0 && v.seenAt < lastEffect || x.Sort == Value && v.startedAt < lastEffect
-		wasAborted := x.isSetback() && x.Flags.Has(pending.Aborted) && v.seenAt >= firstEffect
-		undoes := v.compensates && x.mayHaveEffect()
-		if followed && (wasAborted || x.Sort == Skipped) || undoes && !wentOn {
-			return nil
-		}
-
-		// A method that has undone all would get its first failure for ever, if it then reads, or
-		// ignores a step that is always refused.
-		readsAgain := x.Flags.Has(pending.OnlyRead) && !wentOn
-		isObstacle := x.isSetback() && (!gaveUp || isQuoted(&x) || v.compensates || x.mayHaveEffect())
-		if !followed && v.seenAt != 0 && (isObstacle || readsAgain) {
-			canDiffer = true
-		}
-		if !followed && !x.mayHaveEffect() {
+		if !v.kept {
 			continue
 		}
-		if !followed && x.Sort == Call && !x.Flags.Has(pending.Lost) {
+		x := r.hold.Steps[i]
+		if !r.isFollowed(i, lastEffect) && x.Sort == Call && !x.Flags.Has(pending.Lost) {
 			x.reopen()
 		}
 		x.Flags &^= pending.Aborted
 		x.Flags |= pending.Inherited
 		kept = append(kept, x)
 	}
-	if !canDiffer {
-		return nil
+	return kept
+}
+
+// chooseKept marks those steps, and returns when the last effect has started. It looks only at what the
+// method itself has done, and so finds the same before and after the undoings.
+func (r *Run) chooseKept(refusal string) (lastEffect int) {
+	firstEffect, isUnsafe := math.MaxInt, false
+	for i, v := range r.visits {
+		if r.isLasting(i) {
+			firstEffect = min(firstEffect, v.startedAt)
+			lastEffect = max(lastEffect, v.startedAt)
+		}
+		isUnsafe = isUnsafe || v.isOwn() && v.undoing == nil && r.hold.Steps[i].isUnsafeToRepeat()
+	}
+	if lastEffect == 0 || !isUnsafe || !r.canDiffer(refusal, firstEffect, lastEffect) {
+		return 0
+	}
+	for i, v := range r.visits {
+		r.visits[i].kept = v.isOwn() && r.isFollowed(i, lastEffect) || r.isLasting(i)
+	}
+	return lastEffect
+}
+
+// isLasting reports whether the step at an index may have an effect that no Undo takes back.
+func (r *Run) isLasting(i int) bool {
+	v := &r.visits[i]
+	return v.isOwn() && v.undoing == nil && r.hold.Steps[i].mayHaveEffect()
+}
+
+// isFollowed reports whether the method had the outcome of the step at an index at some time.
+func (r *Run) isFollowed(i, at int) bool {
+	v := &r.visits[i]
+	return v.seenAt != 0 && v.seenAt < at || r.hold.Steps[i].Sort == Value && v.startedAt < at
+}
+
+// canDiffer reports whether a try that follows this one up to its last effect could end in another way.
+func (r *Run) canDiffer(refusal string, firstEffect, lastEffect int) (can bool) {
+	setbacks := r.setbacksBetween(firstEffect, lastEffect)
+	wentOn := len(setbacks) > 0
+	isQuoted := func(x *Step) bool { return strings.Contains(refusal, x.Head.Failure.Text) }
+	gaveUp := has(setbacks, func(x *Step) bool { return isQuoted(x) && !x.hasTimedOut() })
+
+	for i, v := range r.visits {
+		if !v.isOwn() {
+			continue
+		}
+		x, followed := &r.hold.Steps[i], r.isFollowed(i, lastEffect)
+		wasAborted := x.isSetback() && x.Flags.Has(pending.Aborted) && v.seenAt >= firstEffect
+		undoes := v.compensates && x.mayHaveEffect()
+		if followed && (wasAborted || x.Sort == Skipped) || undoes && !wentOn {
+			return false
+		}
+
+		// A method that has undone all would get its first failure for ever, if it then reads, or
+		// ignores a step that is always refused.
+		readsAgain := (x.Flags.Has(pending.OnlyRead) || v.undoing != nil) && !wentOn
+		isObstacle := x.isSetback() && (!gaveUp || isQuoted(x) || v.compensates || x.mayHaveEffect())
+		if !followed && v.seenAt != 0 && (isObstacle || readsAgain) {
+			can = true
+		}
+	}
+	return can
+}
+
+// keptToFinishUndoing returns the steps of a try that comes to the same refusal, and repeats only the
+// undoings that have failed. One must stay failed if a later step has followed from its outcome.
+func (r *Run) keptToFinishUndoing() (kept []Step) {
+	for i, v := range r.visits {
+		x := r.hold.Steps[i]
+		switch isLast := v.seenAt == 0 || v.seenAt == r.started.steps; {
+		case !v.undoes || !x.hasFailedInVain():
+		case x.mayHaveOwnEffect():
+			x.reopen()
+		case isLast:
+			continue
+		}
+		r.visits[i].kept = true
+		x.Flags |= pending.Inherited
+		kept = append(kept, x)
 	}
 	return kept
+}
+
+// RetryWarnings follows [Run.Kept], and returns what the next try may get wrong.
+func (r *Run) RetryWarnings() []string {
+	for i, v := range r.visits {
+		x := &r.hold.Steps[i]
+		if x.Sort == Call && r.isLasting(i) && x.isUnsafeToRepeat() && !v.kept && !r.mayBeCompensated(i) {
+			const text = "its saga tries it again, and so repeats %v under a new id: " +
+				"if the service must do that work only once, give the request a method CallID"
+			return []string{fmt.Sprintf(text, x)}
+		}
+	}
+	return nil
 }
 
 // setbacksBetween returns those that the method has seen between the starts of two steps.
 func (r *Run) setbacksBetween(from, before int) (seen []Step) {
 	for i, v := range r.visits {
-		if x := &r.hold.Steps[i]; x.isSetback() && v.seenAt != 0 && from <= v.seenAt && v.seenAt < before {
+		if x := &r.hold.Steps[i]; v.isOwn() && x.isSetback() && from <= v.seenAt && v.seenAt < before {
 			seen = append(seen, *x)
 		}
 	}

@@ -19,6 +19,7 @@
 //	stop.go, abort.go      interruptions and aborts, between runs and within one
 //	deadline.go, race.go   the two other reasons to stop a step
 //	round.go               what new steps get before they begin
+//	undo.go, doubt.go      which steps are taken back, and whether an effect may stand
 //	again.go               the next try of a command that has no caller to repeat it
 //	warnings.go            what a method has overlooked
 package steps

@@ -144,7 +144,7 @@ const rankShift = 61
 // rankOf returns the rank of a request, whose holder has so many requests and calls.
 func (r *Round) rankOf(x *Step, holder *pending.Wait, outside int) rank {
 	switch {
-	case r.Returned:
+	case r.Returned && !x.needsOutcome:
 		return unawaited
 	case (x.Flags | holder.Flags).Has(pending.Compensates):
 		return compensating

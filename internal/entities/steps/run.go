@@ -46,6 +46,8 @@ type Run struct {
 	skipping
 	differences
 	oversights
+	takingBack
+	doubting
 }
 
 // visit is what a run has done with a stored step. Its clock counts the steps that it has started.
@@ -53,7 +55,15 @@ type visit struct {
 	startedAt   int
 	seenAt      int // when a Wait has first returned its outcome; 0 if none has
 	compensates bool
+
+	undoing   *undoing // nil unless the step has an Undo
+	undoes    bool     // the function of an Undo has started it
+	takenBack bool     // such a function was called for it
+	kept      bool     // the next try of a saga has it; see again.go
 }
+
+// isOwn reports whether the method itself has started the step.
+func (v *visit) isOwn() bool { return v.startedAt != 0 && !v.undoes }
 
 // none stands for no step, in place of an index.
 const none = -1
@@ -135,6 +145,7 @@ func (r *Run) Start(x *Step, of Type) Handle {
 	if h.stored != none {
 		r.visits[h.stored].startedAt = r.started.steps
 		r.visits[h.stored].compensates = x.Flags.Has(pending.Compensates)
+		r.visits[h.stored].undoes = r.isUndoing
 		r.noteStart(x, &r.hold.Steps[h.stored])
 		return h
 	}
@@ -176,6 +187,8 @@ func (h Handle) Wait() *pending.Head {
 	case r.suspended && r.unwound: // the method has recovered, or this is a deferred function
 	case h.refusal != nil:
 		return r.tell(&pending.Head{Form: pending.Failure, Failure: h.refusal})
+	case h.doomed && r.isUndoing:
+		return &pending.Head{Form: pending.Failure, Failure: r.hold.Interruption}
 	case h.doomed && !r.suspended:
 		r.skipDoomed(h.ordinal)
 		return r.tell(&pending.Head{Form: pending.Failure, Failure: r.hold.Interruption})
@@ -194,6 +207,9 @@ func (h Handle) Wait() *pending.Head {
 // see returns the outcome of the stored step at an index.
 func (r *Run) see(i int) *pending.Head {
 	x := &r.hold.Steps[i]
+	if r.isUndoing && r.visits[i].isOwn() {
+		return &x.Head // the method has ended, and what it has seen is settled
+	}
 	r.waits++
 	r.now = max(r.now, x.Until)
 	r.visits[i].seenAt = cmp.Or(r.visits[i].seenAt, r.started.steps)

@@ -42,7 +42,11 @@ type Step struct {
 	// Encode encodes the result that a test gives. It is set only in a new step that has a result.
 	Encode func(given any) ([]byte, error)
 
-	ordinal int // see [Handle]
+	// These are set only in a new step.
+
+	ordinal      int  // see [Handle]
+	hasUndo      bool // see [Handle.Undo]
+	needsOutcome bool // no Wait follows it, but it is taken back if it succeeds
 }
 
 // Hold is what is stored of a command that waits.
@@ -94,6 +98,9 @@ func (x *Step) hasFailed() bool { return x.Head.Failure != nil }
 
 // isSetback reports whether the step has failed, and no other has won in its place.
 func (x *Step) isSetback() bool { return x.hasFailed() && !x.Flags.Has(pending.Lost) }
+
+// hasFailedInVain reports whether the step is a setback that is not known to have done its work.
+func (x *Step) hasFailedInVain() bool { return x.isSetback() && !x.Flags.Has(pending.Counted) }
 
 // isForward reports whether a limit, an interruption or an abort may fail the step.
 func (x *Step) isForward() bool { return x.takesTime() && !x.Flags.Has(pending.Compensates) }

@@ -118,6 +118,11 @@ func (x *Step) Fail(o *Outcome, holder *pending.Wait) {
 	default:
 		x.Head.Failure = o.Failure
 	}
+
+	// The error of a stop may have replaced the step's own, but not what that says of its effect.
+	if x.hasFailed() && (o.Failure.Is(errkind.ErrInDoubt) || o.Stopped && x.Sort == Call) {
+		x.Head.Failure = x.Head.Failure.WithDoubt()
+	}
 }
 
 func (x *Step) end(o *Outcome) {

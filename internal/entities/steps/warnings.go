@@ -26,7 +26,7 @@ func (r *Run) noteStart(x, stored *Step) {
 	} else if stored.Sort == Skipped || stored.Flags.Has(pending.Unstarted) {
 		r.noteUnstarted(x)
 	}
-	if stored.Sort != Skipped && stored.isSetback() {
+	if stored.Sort != Skipped && stored.isSetback() && !r.isUndoing {
 		r.noteFailure(stored)
 	}
 }
@@ -53,6 +53,9 @@ func (r *Run) noteUnstarted(x *Step) {
 
 // tell passes on the outcome that a Wait returns.
 func (r *Run) tell(outcome *pending.Head) *pending.Head {
+	if r.isUndoing {
+		return outcome
+	}
 	r.staged = r.runtime.Staged() + 1
 	if outcome.Failure != nil {
 		r.unheeded = "" // a fan-out need not look at its further steps
@@ -90,17 +93,17 @@ func (r *Run) Misses(timer uint64) {
 }
 
 // failedCompensation returns one that has not succeeded later either; nil if there is none.
-func (h *Hold) failedCompensation() *Step {
-	for i := range h.Steps {
-		x := &h.Steps[i]
-		if !x.Flags.Has(pending.Compensates) || !x.isSetback() || x.Flags.Has(pending.Counted) {
+func (r *Run) failedCompensation() *Step {
+	for i, v := range r.visits {
+		x := &r.hold.Steps[i]
+		if v.undoes || !x.Flags.Has(pending.Compensates) || !x.hasFailedInVain() {
 			continue
 		}
-		if !has(h.Steps[i+1:], x.equals) { // or else that one decides
+		if !has(r.hold.Steps[i+1:], x.equals) { // or else that one decides
 			return x
 		}
 	}
-	return nil
+	return r.failedUndoing()
 }
 
 // Warnings returns those about the last run of a command, which was refused or not.
@@ -120,7 +123,7 @@ func (r *Run) Warnings(refused bool) (all []string) {
 		const text = "an interruption has failed %s: if that takes back an earlier step, use Turn.Compensate"
 		all = append(all, fmt.Sprintf(text, r.lost))
 	}
-	if x := r.hold.failedCompensation(); x != nil {
+	if x := r.failedCompensation(); x != nil {
 		all = append(all, fmt.Sprintf("it could not compensate with %v: %v", x, x.Head.Failure))
 	}
 	if len(r.accepted) > 0 {
@@ -131,6 +134,9 @@ func (r *Run) Warnings(refused bool) (all []string) {
 	}
 	if refused && r.staged > 0 && r.runtime.Staged() >= r.staged {
 		all = append(all, "its error has undone what it sent after its steps: compensate with entity.TellStep")
+	}
+	if refused {
+		all = r.appendDoubt(all)
 	}
 	if !refused && r.overtakes != nil {
 		all = append(all, r.overtakes.Error())

@@ -27,8 +27,34 @@ const (
 	Waits
 )
 
+// End is when a wait times out.
+type End struct {
+	Limit time.Duration // from the first wait; with a Date, from now
+
+	// These are set only for entity.Turn.UntilDate.
+
+	Date    int64
+	IsPast  bool
+	ByClock bool // the method may have computed the date from the time of its run
+}
+
+// deadline returns that of a command that has been postponed, or is about to be.
+func (e End) deadline(c *pending.Course) int64 {
+	switch {
+	// A limit that shrinks is mostly the time that is left until a fixed end.
+	case e.Date == 0:
+		return max(c.Deadline, after(c.Since, e.Limit))
+
+	// Each run might find a later date. So only a review moves it, which also runs the method at the time of
+	// its first wait.
+	case e.ByClock && c.Deadline != 0:
+		return c.Deadline
+	}
+	return e.Date
+}
+
 // Until returns the verdict for a command, in an entity with room for it.
-func Until(w *pending.Wait, ready bool, limit time.Duration) Verdict {
+func Until(w *pending.Wait, ready bool, end End) Verdict {
 	switch c := &w.Course; {
 	case c.Is(pending.Decided):
 		return Repeats
@@ -36,25 +62,23 @@ func Until(w *pending.Wait, ready bool, limit time.Duration) Verdict {
 		return Ready
 	case w.Flags.Has(pending.Owed | pending.Aborted):
 		return Interrupted
-	case c.Ticket == 0 && limit <= 0:
+	case c.Ticket == 0 && (end.IsPast || end.Date == 0 && end.Limit <= 0):
 		return TimedOut
 
 	// The deadline may be that of another Until, in an if that this run has skipped.
-	case c.Is(pending.Expired) && after(c.Since, limit) <= c.Deadline:
+	case c.Is(pending.Expired) && end.deadline(c) <= c.Deadline:
 		return TimedOut
 	}
 	return Waits
 }
 
 // Postpone follows the verdict Waits. The ticket and the time count only at a part's first wait.
-func Postpone(c *pending.Course, ticket uint64, now int64, limit time.Duration) {
+func Postpone(c *pending.Course, ticket uint64, now int64, end End) {
 	if c.Ticket == 0 {
 		c.Ticket = ticket
 		c.Since = now
 	}
-
-	// A limit that shrinks is mostly the time that is left until a fixed end.
-	c.Deadline = max(c.Deadline, after(c.Since, limit))
+	c.Deadline = end.deadline(c)
 	c.Marks &^= pending.Fresh | pending.Expired
 	c.Streak = 0
 }

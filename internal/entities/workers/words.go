@@ -79,6 +79,9 @@ type Task struct {
 
 	// SoleOn is the last link whose crew knew that no other attempt of the call could run; zero if none did.
 	SoleOn LinkID `cbor:"16,keyasint,omitzero"`
+
+	// Inherited says that an earlier coordinator may have made an attempt that Number does not count.
+	Inherited bool `cbor:"17,keyasint,omitempty"`
 }
 
 // Request is what the function of a call gets.

@@ -1,0 +1,47 @@
+package entity
+
+import (
+	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+)
+
+// A cancelled saga waits for the outcome of its command. That may be the very point of the command, as of
+// one that waits for a payment to settle, so that the saga can refund it. So only a command with the method
+// Abortable is withdrawn, in the same way as the step of an aborted holder.
+
+// Withdraw implements [inside.Turn].
+func (b bundleTurn) Withdraw(command Event, why error) {
+	c, isTyped := command.payload.(typed)
+	if !isTyped || b.t.isRehearsed() {
+		return
+	}
+	x := b.t.list.byType[c.goType()]
+	if x == nil || !x.of.abortable || b.Require(layout.Level10, "withdrawing the commands of cancelled sagas") != nil {
+		return
+	}
+	withdrawal := outgoing{command.key, encoded{name: x.name.command}}
+	withdrawal.Head = pending.Head{
+		Form: pending.Withdraw, Reply: pending.AnyReply, Life: anyLife,
+		Failure: pending.Portable(why, b.t.host.Settings().Errors),
+		Wait:    pending.Wait{Flags: pending.Aborted}.Encode(),
+	}
+	if withdrawal.checkSize() == nil {
+		b.t.sends = append(b.t.sends, withdrawal)
+	}
+}
+
+// takeSagaWithdrawal takes such a message, and ends the turn. A saga has one command at a time.
+func (v holding) takeSagaWithdrawal(c *encoded) {
+	i := slices.IndexFunc(v.state.Pending, func(p Pending) bool {
+		h := p.head()
+		isSagas := h.Reply == pending.AnyReply && h.Life == c.Life && pending.SenderOf(p.From, &h) == c.from
+		return isSagas && h.Form.IsCommand()
+	})
+	if i == nothing {
+		v.leave() // the command has ended, and its saga is about to hear so
+		return
+	}
+	v.withdraw(i, &c.Head)
+}

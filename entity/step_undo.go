@@ -1,0 +1,131 @@
+package entity
+
+import (
+	"fmt"
+	"reflect"
+	"unsafe"
+
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/entities/steps"
+)
+
+// ErrInDoubt is in an error for as long as an effect may stand, although the work has failed:
+//
+//   - A call was given up or stopped, or an operator has failed it. Or it has ended with [Final], but an
+//     earlier attempt may have reached the service, or the attempt's context had ended.
+//   - A command has failed after such a step, or was aborted or withdrawn after a step with an effect,
+//     and has not taken these back. Or a compensation has failed, or an operator has dropped the command.
+//     Or a later part of [Continue] has failed, and has no method Failed.
+//   - A step, a saga or a caller has got the error of such a command.
+//
+// It need not be listed in App.Errors, and changes neither the text of an error nor its HTTP status. A
+// command or a saga that ends in doubt causes a status warning, which names the step.
+//
+// [Step.Undo] ends the doubt. Sheaf also trusts a method that calls [Turn.Compensate], or that has an
+// effect without an Undo after the failure. A method that refuses by itself after a step has succeeded is
+// not in doubt, since it may mean that step to stay.
+//
+// If a call's function knows that even its first attempt may have had an effect, let it wrap ErrInDoubt in
+// its final error. Before level 10, a member of an earlier release may leave ErrInDoubt out.
+var ErrInDoubt = errkind.ErrInDoubt
+
+// Undo says how to take the step back, and returns the step. Sheaf decides when that is needed:
+//
+//	price, err := entity.AskStep(t, item, claim{}).
+//		Undo(func() { entity.TellStep(t, item, restock{1}) }).
+//		Wait()
+//
+// If the method returns an error, Sheaf takes back each step that has succeeded. Whatever the method
+// returns, it takes back a loser of [First] that has succeeded, and a call that has failed with
+// [ErrInDoubt]. So the undoing of a call must also work if its service has never seen that.
+//
+// A request that its receiver has refused is never taken back, even with ErrInDoubt: the doubt is about the
+// receiver's own steps. One whose result was too large has counted, and is taken back.
+//
+// Give a step that only reads the function nil. A second Undo replaces the first. Undo needs level 10.
+//
+// # The function
+//
+// It runs after the method, or within [Continue], once all steps have ended. The function of the last step
+// comes first, and sees the variables as the method has left them. Its steps are compensations, as in
+// [Turn.Compensate], and the command ends after them. Those of all functions run at once, unless one waits.
+// Undo does nothing for a compensation.
+//
+// The function may call Wait on the step that it takes back, which returns the result, or the error of a
+// call in doubt. If the method has refused, the function must use steps only: with [Send], [SendAfter] or
+// [Call], the command keeps its hold until you deploy a fix.
+//
+// If a step of the function fails, a status warning names it, and the command's error is ErrInDoubt. An
+// error that was [ErrBusy] is final after an effect, even if that is taken back.
+//
+// # Rare cases
+//
+// Calls of one type with one CallID are one piece of work. It is taken back at most once, and not if one
+// of them has succeeded and the method commits.
+//
+// A later part does not take back the steps of an earlier one; use its method Failed. A panic takes
+// nothing back, since the command waits for a fix. Nor does sheaf drop-pending.
+//
+// If a saga cannot do without the command, its next try repeats the steps that were taken back, so they
+// need new ids: give such a call no fixed CallID. A step whose outcome the method had seen before an effect
+// without Undo is not taken back, but kept for that try. If an undoing fails, the next try only repeats that.
+func (s Step[R]) Undo(undo func()) Step[R] {
+	s.setUndo(undo)
+	return s
+}
+
+func (s started) setUndo(undo func()) {
+	if !s.isSent { // its method cannot fail
+		s.mustHandle().Undo(undo)
+	}
+}
+
+// takeBackAfter follows a method that has steps. It returns the method's error, unless an undoing has
+// ended the run.
+func (t *Turn) takeBackAfter(outcome error) error {
+	if !t.steps.HasUndoings() || isFault(outcome) && !isInsisted(outcome) {
+		return outcome
+	}
+
+	// An error that ends the run is no refusal, unless the method has ignored its abort and was cut off.
+	// Then no Wait has suspended the run, and only then does TakeBack do anything.
+	end := steps.Ending{Refused: outcome != nil}
+	if isInsisted(outcome) && !t.part.of.anew {
+		end.Retried = true
+		end.Refusal = fmt.Sprint(outcome)
+	}
+	if err := runSafely(takingBack(end), t, unsafe.Pointer(t.field())); err != nil {
+		return err
+	}
+	return outcome
+}
+
+// takingBack runs the undoings as if they were a method, so that they may wait and panic like one.
+type takingBack steps.Ending
+
+func (end takingBack) run(t *Turn, field unsafe.Pointer) error {
+	t.steps.TakeBack(steps.Ending(end), t.Compensate)
+
+	// The method has left a new entity zero, and so has not stored it.
+	if stored := (*unsafe.Pointer)(field); *stored == nil && !end.Refused && t.hasChangedState() {
+		*stored = reflect.ValueOf(t.value).UnsafePointer()
+	}
+	return nil
+}
+
+// inDoubtIf returns an error, which is also [ErrInDoubt] if a condition holds.
+func inDoubtIf(isInDoubt bool, err error) error {
+	if isInDoubt {
+		return errkind.MarkInDoubt(err)
+	}
+	return err
+}
+
+// noteCompensate precedes the function of [Turn.Compensate].
+func (t *Turn) noteCompensate() {
+	t.stepping.Lock()
+	defer t.stepping.Unlock()
+	if t.steps != nil {
+		t.steps.NoteCompensate()
+	}
+}

@@ -1,0 +1,39 @@
+package dispatch
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// A step's function may give a command to the entity that waits for it. That command queues until the
+// attempt has ended, so a function that waits for its reply can only time out. This is no error: a goroutine
+// may leave a command behind for after the hold, and one with the method Passes does not queue.
+
+// ownHolderAfter is how long such a function waits before it causes a warning.
+const ownHolderAfter = 2 * time.Second
+
+// WatchAsk precedes a request to the entity with a key in an instance, and returns the function that must
+// follow it.
+func WatchAsk(ctx context.Context, instance any, key string) (done func()) {
+	s := ScopeOf(ctx)
+	if s == nil || !s.Holds || s.Key != key || s.Instance != instance {
+		return func() {}
+	}
+	timer := time.AfterFunc(min(ownHolderAfter, s.Timeout/2), s.warnOfOwnHolder)
+	return func() { timer.Stop() }
+}
+
+func (s *Scope) warnOfOwnHolder() {
+	if s.Reports.ctx.Err() != nil {
+		return // the attempt has not waited
+	}
+	const text = "its function waits for a reply of %.200q, which is held until this call has ended: " +
+		"put what it needs into the request, or read the entity with entity.Get"
+	of := subject{api.ProblemCall, "end a step's call " + s.typeName}
+	n := pending.Notice{Key: s.Key}
+	s.Reports.env.commands.failed(of, "holder of "+s.typeName, n, fmt.Errorf(text, s.Key), rejectionShown)
+}

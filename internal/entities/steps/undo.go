@@ -1,0 +1,218 @@
+package steps
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+)
+
+// A method may say how to take a step back. This file decides when that happens (I31). Nothing of it is
+// stored: each run comes to the same end with the same outcomes, and so starts the same undoings. These
+// are ordinary compensations, and so each takes effect once.
+//
+//	                      the method succeeds   it refuses
+//	a success             stays                 is taken back
+//	a loser's success     is taken back         is taken back
+//	a call in doubt       is taken back         is taken back
+//	any other failure     has had no effect of its own
+
+// undoing is how to take a step back, and what a run has done with that.
+type undoing struct {
+	undo     func() // nil if the step leaves nothing behind
+	from, to int    // the run's clock before and after undo
+}
+
+// takingBack is the part of a [Run] for that.
+type takingBack struct {
+	hasUndoings bool
+	isUndoing   bool       // such a function is running
+	begun       []*undoing // in the order of their calls
+}
+
+// Ending is how a method has ended.
+type Ending struct {
+	Refused bool
+	// Retried says that its saga will try it again, after the steps that [Run.Kept] finds for Refusal.
+	Retried bool
+	Refusal string
+}
+
+var errUndoSends = errors.New("the function of its Undo has sent a command, set a timer or made a call, " +
+	"which the method's error would roll back: use entity.TellStep or entity.CallStep there")
+
+// Undo names the function that takes the step back. Nothing takes a compensation back.
+func (h Handle) Undo(undo func()) {
+	r := h.run
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.ended {
+		return
+	}
+	if x := h.fresh(); x != nil && x.isForward() {
+		r.require(layout.Level10, "Step.Undo") // an earlier release does not say which calls are in doubt
+		x.hasUndo = true
+		r.hasUndoings = true
+	} else if h.stored != none && !r.visits[h.stored].compensates {
+		r.visits[h.stored].undoing = &undoing{undo: undo}
+		r.hasUndoings = true
+	}
+}
+
+// HasUndoings reports whether the method has called [Handle.Undo].
+func (r *Run) HasUndoings() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.hasUndoings
+}
+
+// TakeBack passes the function of each step that must not stand to compensate, the last step's first.
+// It must run in the goroutine of the method, since such a function may wait.
+func (r *Run) TakeBack(end Ending, compensate func(undo func())) {
+	for _, u := range r.dueUndoings(end) {
+		staged := r.runtime.Staged()
+		r.beginUndoing(u)
+		if u.undo != nil {
+			compensate(u.undo)
+		}
+		r.endUndoing(u)
+		if end.Refused && r.runtime.Staged() > staged {
+			r.Fail(errUndoSends)
+		}
+	}
+}
+
+func (r *Run) beginUndoing(u *undoing) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.isUndoing = true
+	u.from = r.started.steps
+	r.begun = append(r.begun, u)
+}
+
+func (r *Run) endUndoing(u *undoing) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.isUndoing = false
+	u.to = r.started.steps
+}
+
+// dueUndoings returns them in the reverse order of the stored steps. The order of the method's own
+// calls may be chance, and a function that waits needs the same one in each run.
+func (r *Run) dueUndoings(end Ending) (due []*undoing) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.hasUndoings || r.suspended || r.fault != nil {
+		return nil
+	}
+
+	// The last steps, which no Wait follows, end first. Then the method runs again.
+	if r.awaitsOwnSteps() {
+		for i := range r.fresh {
+			r.fresh[i].needsOutcome = end.Refused && r.fresh[i].hasUndo
+		}
+		return nil
+	}
+
+	if end.Retried {
+		r.chooseKept(end.Refusal)
+	}
+	for _, work := range slices.Backward(r.works()) {
+		if u := r.undoingOf(work, end.Refused); u != nil {
+			due = append(due, u)
+			for _, i := range work {
+				r.visits[i].takenBack = true
+			}
+		}
+	}
+	return due
+}
+
+// awaitsOwnSteps reports whether the method has started a step that has yet to end.
+func (r *Run) awaitsOwnSteps() bool {
+	for i, v := range r.visits {
+		if v.isOwn() && r.hold.Steps[i].Running {
+			return true
+		}
+	}
+	return has(r.fresh, (*Step).takesTime)
+}
+
+// works returns the indexes of the method's forward steps. The calls of one type with one id are one piece
+// of work, which their service does once.
+func (r *Run) works() (all [][]int) {
+	type callName struct{ name, id string }
+	places := map[callName]int{}
+	for i, v := range r.visits {
+		x := &r.hold.Steps[i]
+		if !v.isOwn() || v.compensates || !x.isOutside() {
+			continue
+		}
+		name := callName{x.Name, x.Head.ID}
+		if at, isRepeat := places[name]; isRepeat {
+			all[at] = append(all[at], i)
+			continue
+		}
+		if x.Sort == Call && name.id != "" {
+			places[name] = len(all)
+		}
+		all = append(all, []int{i})
+	}
+	return all
+}
+
+// undoingOf returns nil unless a piece of work is to be taken back. Of several functions it prefers that
+// of a success, which has a result.
+func (r *Run) undoingOf(work []int, refused bool) (chosen *undoing) {
+	hasResult := false
+	for _, i := range work {
+		x, v := &r.hold.Steps[i], &r.visits[i]
+		isWanted := !refused && !x.hasFailed() && !x.Flags.Has(pending.Lost)
+		if isWanted || v.kept || v.takenBack {
+			return nil
+		}
+		if v.undoing != nil && (!x.hasFailed() || x.mayHaveOwnEffect() && !hasResult) {
+			chosen = v.undoing
+			hasResult = !x.hasFailed()
+		}
+	}
+	return chosen
+}
+
+// HasTakenAllBack reports whether an undoing has succeeded for each step that may have had an effect.
+func (r *Run) HasTakenAllBack() bool {
+	for i, v := range r.visits {
+		if v.isOwn() && !v.takenBack && r.hold.Steps[i].mayHaveEffect() {
+			return false
+		}
+	}
+	return len(r.begun) > 0 && r.failedUndoing() == nil
+}
+
+// failedUndoing returns a step of such a function that has failed, and that the function has not repeated;
+// nil if there is none.
+func (r *Run) failedUndoing() *Step {
+	if len(r.begun) == 0 {
+		return nil
+	}
+	for i, v := range r.visits {
+		if x := &r.hold.Steps[i]; v.undoes && x.hasFailedInVain() && !r.isRepeatedInUndoing(i) {
+			return x
+		}
+	}
+	return nil
+}
+
+// isRepeatedInUndoing does not count the equal step of another function, which takes back another effect.
+func (r *Run) isRepeatedInUndoing(i int) bool {
+	at := r.visits[i].startedAt
+	own := slices.IndexFunc(r.begun, func(u *undoing) bool { return u.from < at && at <= u.to })
+	for j, v := range r.visits {
+		isLater := own != none && at < v.startedAt && v.startedAt <= r.begun[own].to
+		if isLater && r.hold.Steps[j].equals(&r.hold.Steps[i]) {
+			return true
+		}
+	}
+	return false
+}
