@@ -51,7 +51,7 @@ type description struct {
 }
 
 // givenFunctions says which functions of an [App] are not nil.
-type givenFunctions struct{ KeyOf, KeysOf, Update, Wake, TimeOf, Migrate bool }
+type givenFunctions struct{ KeyOf, KeysOf, Update, Wake, TimeOf, Migrate, DeadLetter bool }
 
 // codecFacts are what stores and members compare of a codec.
 type codecFacts struct {
@@ -132,7 +132,8 @@ func (a *description) messageReaders() (n int) {
 func (a *description) adapt(near bool, log *zap.Logger) instance.App {
 	return a.typed.adapt(a.Outputs, extension.Settings{
 		Version: a.Version, Errors: a.Errors, Started: time.Now(), Prompt: near && !a.FollowSources, Log: log,
-		Follows: a.FollowSources, TurnTimeout: a.TurnTimeout, StoresRejected: a.rejectTo != nil,
+		Follows: a.FollowSources, TurnTimeout: a.TurnTimeout,
+		TakesRejected: a.rejectTo != nil || a.has.DeadLetter,
 	})
 }
 

@@ -53,7 +53,7 @@ func (a *setup[K, E, S]) describe() *description {
 		MaxAhead: a.MaxAhead, Lateness: a.Lateness, IdleAfter: a.IdleAfter, TurnTimeout: a.TurnTimeout,
 		has: givenFunctions{
 			KeyOf: a.KeyOf != nil, KeysOf: a.KeysOf != nil, Update: a.Update != nil,
-			Wake: a.Wake != nil, TimeOf: a.TimeOf != nil, Migrate: a.Migrate != nil,
+			Wake: a.Wake != nil, TimeOf: a.TimeOf != nil, Migrate: a.Migrate != nil, DeadLetter: a.DeadLetter != nil,
 		},
 		keyType: reflect.TypeFor[K](), stateType: reflect.TypeFor[S](), keyCodec: vnode.NewKeyOps[K]().ID(),
 	}

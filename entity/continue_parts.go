@@ -39,8 +39,7 @@ func (v *visit) running(t *Turn) *encoded {
 // storeNext follows the commit of the last part, and passes on whoever waits for that.
 func (v holding) storeNext(t *Turn, last *encoded) {
 	was := pending.ParseWait(last.Wait)
-	mayStray := t.part.refused != nil && last.name != "" && last.Step == 0 && isEntity(last.from) && v.keepsStrays()
-	if was.Course.Parts == 0 && (last.Life != 0 || mayStray) && last.Reply == pending.NoReply {
+	if was.Course.Parts == 0 && last.Reply == pending.NoReply && (last.Life != 0 || v.mayStray(t.part, last)) {
 		was.Course.First = v.encodeFirst(last)
 	}
 	if was.Course.Parts == 0 && t.next.answers && (t.waiter != nil || v.turn.Asked()) {

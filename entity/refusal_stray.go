@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
@@ -11,8 +12,8 @@ import (
 
 // A command with a method Refused carries something that must come back, such as money. A refusal that
 // cannot reach that method is a stray: its sender is of another kind, or was deleted. The command is a
-// rejected event like any other. But unless an output stores those, the stray also waits under its sender's
-// key until a deploy or an operator ends it. It has a line of its own there, so nothing waits for it.
+// rejected event like any other. But the stray also waits under its sender's key, until a deploy or an
+// operator ends it. It has a line of its own there, so nothing waits for it.
 
 // goneLife is the life of a stray whose sender was deleted. No entity has it.
 const goneLife = noLife - 1
@@ -33,7 +34,7 @@ func (v *visit) sendStray(c encoded, why error) {
 		c = asSent(c)
 	}
 	x := v.list.byName[partName{kindIn(receiver), c.name}]
-	if x == nil || x.refused == nil || !isEntity(sender) || sender == senderOf(layout.Sent) || !v.keepsStrays() {
+	if x == nil || x.refused == nil || strings.HasPrefix(sender, senderOf("")) {
 		return
 	}
 
@@ -43,17 +44,25 @@ func (v *visit) sendStray(c encoded, why error) {
 		Opaque: c.Opaque, Cause: c.Cause, Version: c.Version, Changed: c.Changed, Trace: c.Trace,
 	}
 	if x.refused.reaches(sender) {
+		// A deletion is no bug. A program that sees to its rejected events would have to drop each stray.
+		if v.host.Settings().TakesRejected {
+			return
+		}
 		stray.Life = goneLife
 	}
-	v.send(sender, &stray)
+	if v.keepsStrays() {
+		v.send(sender, &stray)
+	}
 }
 
-// keepsStrays is false for a program that has seen to its rejected events. It would have to drop each
-// stray by hand.
+// mayStray reports whether the refusal of a command without a life would be one.
+func (v *visit) mayStray(x *listed, c *encoded) bool {
+	return x.refused != nil && c.Step == 0 && isEntity(c.from) && v.keepsStrays()
+}
+
 func (v *visit) keepsStrays() bool {
 	const feature = "keeping refusals that cannot reach their method Refused"
-	return v.list.rules == safeRules && !v.host.Settings().StoresRejected &&
-		v.host.Record().Require(layout.Level10, feature) == nil
+	return v.list.rules == safeRules && v.host.Record().Require(layout.Level10, feature) == nil
 }
 
 // takeStray stores one that has arrived, and ends the turn. It runs no code of the program.

@@ -8,8 +8,9 @@ import (
 )
 
 // Abort ends the command that holds this entity early: its running steps fail with an error, and so
-// do all its later ones. It spares the steps within [Turn.Compensate], and the last ones, which no Wait
-// follows, not even a deferred one. Mark all other compensations of a kind before you use Abort.
+// do all its later ones. It spares the steps within [Step.Undo] and [Turn.Compensate], and the last
+// ones, which no Wait follows, not even a deferred one. Mark all other compensations of a kind before you
+// use Abort. It does not reach a command that is queued.
 //
 // Abort reports whether a command holds the entity. It panics if why is nil, and in a command without
 // this method, since that would only run after the holder:
@@ -57,10 +58,10 @@ func (t *Turn) Abort(why error) bool {
 	return true
 }
 
-// Compensate runs a function whose steps take back earlier ones. Neither [Turn.Abort] nor
-// [Turn.Interrupt] reaches these steps, and they have a reserve beyond the limits of a command. The
-// function may wait for them, and Compensate may be deferred. A cycle loses any other step first. If
-// such a step fails, and is not repeated with success, a status warning names it.
+// Compensate runs a function whose steps take back earlier ones, where [Step.Undo] does not fit. Neither
+// [Turn.Abort] nor [Turn.Interrupt] reaches these steps, and they have a reserve beyond the limits of a
+// command. The function may wait for them, and Compensate may be deferred. A cycle loses any other step
+// first. If such a step fails, and is not repeated with success, a status warning names it.
 //
 // A cancelled request may reach its service after the compensation. So give it an id, which the
 // service can void in advance.

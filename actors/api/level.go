@@ -24,7 +24,12 @@ type LevelStatus struct {
 // ErrLevel says that a feature cannot be used until the upgrade of Sheaf is finalized.
 //
 // Some features stay off instead. The status and the dashboard name those that the program has
-// needed, and the metric sheaf_level_waiting_features counts them. Below level 9:
+// needed, and the metric sheaf_level_waiting_features counts them. Below level 10:
+//
+//   - A caller whose command uses Step.Undo gets ErrLevel. Any other such command waits in its entity.
+//   - A refusal that cannot reach its method Refused is not kept, and a cancelled saga withdraws no command.
+//
+// Below level 9:
 //
 //   - A turn that adds a row to a collection fails, and so does an import of rows.
 //   - A caller whose command uses Turn.Abort, Turn.Until, entity.Continue, Step.Within or

@@ -44,3 +44,28 @@ func TestCustomerGivesUpWhileThePaymentServiceIsDown(t *testing.T) {
 		<-time.After(time.Second)
 	})
 }
+
+func TestPutReturnsAPieceThatIsTooDear(t *testing.T) {
+	cart := sheaftest.NewEntity[Cart](t, newApp(pay), "ann")
+	cart.OnStep = func(sheaftest.Sent) (any, error) { return mostCents + 1, nil }
+	_, did, err := sheaftest.Answer(cart, put{"gold"}.Answer)
+	if !errors.Is(err, errTooDear) || len(did.Steps) != 2 || did.Steps[1].Command != (restock{Pieces: 1}) {
+		t.Errorf("got %v after %+v", err, did.Steps)
+	}
+}
+
+func TestCheckOutVoidsOnlyAChargeInDoubt(t *testing.T) {
+	for failure, steps := range map[error]int{errDeclined: 1, entity.ErrTimeout: 2, entity.ErrGaveUp: 2} {
+		cart := sheaftest.NewEntity[Cart](t, newApp(pay), "ann")
+		cart.OnStep = func(step sheaftest.Sent) (any, error) {
+			if _, is := step.Command.(charge); is {
+				return nil, failure
+			}
+			return true, nil
+		}
+		_, did, err := sheaftest.Answer(cart, checkOut{"visa"}.Answer)
+		if !errors.Is(err, failure) || errors.Is(err, entity.ErrInDoubt) || len(did.Steps) != steps {
+			t.Errorf("for %v: got %v after %+v", failure, err, did.Steps)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -32,8 +33,11 @@ type (
 	Product struct{ Left, Price int }
 )
 
+const mostCents = 100_000
+
 var (
 	errSoldOut  = errors.New("sold out")
+	errTooDear  = errors.New("the cart would exceed its limit")
 	errDeclined = errors.New("the card was declined")
 	errGaveUp   = errors.New("the customer has given up")
 )
@@ -63,13 +67,20 @@ func (claim) Answer(_ *entity.Turn, p *Product) (int, error) {
 type put struct{ Item string }
 
 func (c put) Answer(t *entity.Turn, cart *Cart) (int, error) {
-	price, err := entity.AskStep(t, c.Item, claim{}).Wait()
+	price, err := claimStep(t, c.Item).Wait()
 	if err != nil {
 		return 0, err
 	}
+	if cart.Cents += price; cart.Cents > mostCents {
+		return 0, errTooDear // Sheaf gives the piece back
+	}
 	cart.Items = append(cart.Items, c.Item)
-	cart.Cents += price
 	return cart.Cents, nil
+}
+
+func claimStep(t *entity.Turn, item string) entity.Step[int] {
+	return entity.AskStep(t, item, claim{}).
+		Undo(func() { entity.TellStep(t, item, restock{Pieces: 1}) })
 }
 
 // putAll adds all of some items, or none.
@@ -78,27 +89,19 @@ type putAll struct{ Items []string }
 func (c putAll) Answer(t *entity.Turn, cart *Cart) (int, error) {
 	var claims []entity.Step[int]
 	for _, item := range c.Items {
-		claims = append(claims, entity.AskStep(t, item, claim{}))
+		claims = append(claims, claimStep(t, item))
 	}
-	var claimed []string
-	var failure error
-	for i, step := range claims {
+	for _, step := range claims {
 		price, err := step.Wait()
 		if err != nil {
-			failure = err
-			continue
+			return 0, err
 		}
-		claimed = append(claimed, c.Items[i])
 		cart.Cents += price
 	}
-
-	if failure != nil {
-		for _, item := range claimed {
-			entity.TellStep(t, item, restock{Pieces: 1})
-		}
-		return 0, failure
+	if cart.Cents > mostCents {
+		return 0, errTooDear
 	}
-	cart.Items = append(cart.Items, claimed...)
+	cart.Items = append(cart.Items, c.Items...)
 	return cart.Cents, nil
 }
 
@@ -107,10 +110,10 @@ type checkOut struct{ Card string }
 
 func (c checkOut) Answer(t *entity.Turn, cart *Cart) (string, error) {
 	payment := entity.Remember(t, uuid.New())
-	receipt, err := entity.CallStep(t, charge{Payment: payment, Card: c.Card, Cents: cart.Cents}).Wait()
-	if errors.Is(err, entity.ErrGaveUp) { // the card may have been charged
-		t.Compensate(func() { _, _ = entity.CallStep(t, void{Payment: payment}).Wait() })
-	}
+	receipt, err := entity.CallStep(t, charge{Payment: payment, Card: c.Card, Cents: cart.Cents}).
+		Undo(func() { entity.CallStep(t, void{Payment: payment}) }).
+		Within(20 * time.Second).
+		Wait()
 	if err != nil {
 		return "", err
 	}
@@ -157,7 +160,7 @@ func newApp(pay payer) sheaf.App[string, entity.Event, entity.State[kinds]] {
 		entity.Answers[put](), entity.Answers[putAll](), entity.Answers[checkOut](), entity.Answers[giveUp](),
 		entity.Calls(pay, entity.CallLimits{}), entity.Calls(voidPayment, entity.CallLimits{}),
 	)
-	app.Errors = []error{errSoldOut, errDeclined, errGaveUp}
+	app.Errors = []error{errSoldOut, errTooDear, errDeclined, errGaveUp}
 	return app
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
@@ -18,6 +19,9 @@ type (
 		Recall    *Recall
 		Lobby     *Lobby
 		Excursion *Excursion
+		Agent     *Agent
+		Vault     *Vault
+		Tour      *Tour
 	}
 	// Runner runs one mission, or takes part in the backlog of swaps.
 	Runner struct {
@@ -229,7 +233,8 @@ func (z *bazaar) app(version int, patched isPatched) sheaf.App[string, entity.Ev
 			func(r Recall) entity.Event { return entity.Telling(r.Mission.Name, r.Mission) }),
 		saga.Tell("fail", func(Recall) entity.Event { return entity.Telling("none", piece{SoldOut: true}) },
 			func(Recall) entity.Event { return entity.Telling("none", payOff{}) }))
-	app := entity.NewApp[bazaarKinds](z.name, append(z.lobbyParts(version), recalls, entity.Provide(z),
+	app := entity.NewApp[bazaarKinds](z.name, append(slices.Concat(z.lobbyParts(version), z.office.parts()),
+		recalls, entity.Provide(z),
 		entity.Answers[mission](), entity.Applies[piece](), entity.Answers[stocktake](), entity.Applies[hire](),
 		entity.Applies[payOff](), entity.Answers[callOff](), entity.Applies[handOn](), entity.Applies[swap](),
 		entity.Applies[swapMemo](), entity.Provide(patched),

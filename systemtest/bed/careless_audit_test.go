@@ -18,13 +18,15 @@ import (
 type sealedBazaar struct {
 	runners map[string]Runner
 	shelves map[string]Shelf
-	open    []string // names all that has not ended
+	office  map[string]bazaarKinds // by key: the agents, vaults and tours
+	open    []string               // names all that has not ended
 }
 
 var bazaarCodec = sheaf.CBOR[entity.State[bazaarKinds]]()
 
 func (z *bazaar) readSealed() *sealedBazaar {
 	s := &sealedBazaar{runners: map[string]Runner{}, shelves: map[string]Shelf{}}
+	s.office = map[string]bazaarKinds{}
 	rec := newestIn(z.place)
 	isRead := func(c backend.Cut) bool { return c.Source == "missions" && c.At == z.log.End() }
 	if rec == nil || !slices.ContainsFunc(rec.Cuts, isRead) || rec.Sent.Count > 0 {
@@ -39,6 +41,8 @@ func (z *bazaar) readSealed() *sealedBazaar {
 			s.runners[id] = *stored.Of.Runner
 		} else if stored.Of.Shelf != nil {
 			s.shelves[id] = *stored.Of.Shelf
+		} else {
+			s.office[string(e.Key)] = stored.Of
 		}
 		if stored.Of.Lobby != nil && !stored.Busy {
 			z.party.checkIdle(stored.Of.Lobby, stored.Pending)
@@ -48,7 +52,8 @@ func (z *bazaar) readSealed() *sealedBazaar {
 		}
 		for _, p := range stored.Pending {
 			// A saga has a timer for its removal.
-			if stored.Of.Recall == nil && stored.Of.Excursion == nil && !pending.IsStep(p.From) {
+			isSaga := stored.Of.Recall != nil || stored.Of.Excursion != nil || stored.Of.Tour != nil
+			if !isSaga && !pending.IsStep(p.From) {
 				s.open = append(s.open, fmt.Sprintf("%s in %s: %s", p.Name, e.Key, p.Fault))
 			}
 		}
@@ -80,6 +85,7 @@ func (z *bazaar) audit() {
 	}
 
 	z.party.auditGuests(sealed)
+	z.office.audit(sealed.office)
 	for _, x := range z.missions {
 		got := z.outcomeOf(x, sealed)
 		z.auditMission(x, got)
@@ -118,7 +124,7 @@ func (z *bazaar) allAnswered() bool {
 			return false
 		}
 	}
-	return z.party.isAnswered()
+	return z.party.isAnswered() && z.office.isAnswered()
 }
 
 func (z *bazaar) outcomeOf(x *posting, sealed *sealedBazaar) outcomeOfMission {

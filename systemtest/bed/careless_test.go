@@ -20,14 +20,16 @@ import (
 // errors, defer, goroutines, clocks, settings, and sizes around the limits. They come from each sort of
 // sender, and meet aborts, crashes, outages, restores and rollouts. Each must end, with the commits and
 // the effects that a model has which runs the method once (I26). Beside these, guests wait for a state in
-// several parts, and meet signals, deadlines, deletions and orders (I29).
+// several parts, and meet signals, deadlines, deletions and orders (I29). And agents run ventures, whose steps
+// have an Undo (I31).
 //
 // Odd seeds run on one disk, and even ones on three members. The flag -bed.without also takes habits,
-// and "guests".
+// "guests" and "ventures".
 //
 //	careless_programs_test.go   the methods          careless_app_test.go     the entities and the bank
 //	careless_model_test.go      the model            careless_audit_test.go   the end
 //	careless_lobby_test.go      the waiters          careless_guests_test.go  what they meet, and their end
+//	careless_ventures_test.go   methods with Undo    careless_office_test.go  what they meet, and their end
 func TestCarelessCommandsEndAsIfRunOnce(t *testing.T) {
 	total := campaign(t, runBazaar)
 	if total.all["schedules"] < 200 {
@@ -39,6 +41,8 @@ func TestCarelessCommandsEndAsIfRunOnce(t *testing.T) {
 		"guests: served", "guests: cleaned", "guests: deleted", "guests: waits that time out", "guests: excursions",
 		"guests: races that both sides win", "late reports", "orders", "rescales", "pause-calls",
 		"deploys taken back", "guests: " + patchedReply,
+		"ventures: done", "ventures: refused", "ventures: aborted", "ventures: in doubt", "ventures: tours undone",
+		"ventures: tours retried", "ventures: losers taken back", "ventures: voids", "ventures: dates",
 	} {
 		if total.all[name] == 0 {
 			t.Errorf("no schedule had: %s", name)
@@ -54,6 +58,7 @@ type bazaar struct {
 	restores bool // the store goes back, so all missions follow from the log, and end in one way
 	missions map[string]*posting
 	party    *party
+	office   *office
 	swaps    int
 	memos    int // that the log has after each swap, and that a swap sends
 
@@ -86,6 +91,7 @@ func runBazaar(w *world) {
 	}
 	z.addSwaps()
 	z.party.begin()
+	z.office.begin()
 	for range z.plan.draw(4) {
 		z.plan.pause(z.over, oneOf(z.plan, 300*time.Millisecond, 2*time.Second))
 		z.operate()
@@ -139,6 +145,7 @@ func newBazaar(w *world) *bazaar {
 		z.tracef("MISSION by %s, aborted by %q: %+v", x.way, x.aborter, x.mission)
 	}
 	z.party = newParty(z)
+	z.office = newOffice(z)
 	return z
 }
 

@@ -13,6 +13,8 @@ type kinds struct {
 	Article *Article
 	Order   *Order
 	Pool    *Pool
+	Auction *Auction
+	Account *Account
 }
 
 var errClosed = errors.New("the order is closed")
@@ -48,13 +50,18 @@ type (
 		Order string
 		Cents int
 	}
+	cancelCharge struct {
+		entity.Returns[bool]
+		Order string
+	}
 )
 
 func (c pay) Answer(t *entity.Turn, o *Order) (string, error) {
 	if o.Status != "" {
 		return "", errClosed
 	}
-	if _, err := entity.CallStep(t, charge{Order: t.ID(), Cents: c.Cents}).Wait(); err != nil {
+	void := func() { entity.CallStep(t, cancelCharge{Order: t.ID()}) }
+	if _, err := entity.CallStep(t, charge{Order: t.ID(), Cents: c.Cents}).Undo(void).Wait(); err != nil {
 		return "", err
 	}
 	o.Status = "processing"
@@ -82,12 +89,12 @@ type (
 		Leases map[int]entity.Timer
 	}
 
-	acquire struct{}
+	acquire struct{ By time.Time }
 	release struct{ Lease int }
 )
 
-func (acquire) Answer(t *entity.Turn, p *Pool) (int, error) {
-	if err := t.Until(len(p.Leases) < 3, time.Hour); err != nil {
+func (c acquire) Answer(t *entity.Turn, p *Pool) (int, error) {
+	if err := t.UntilDate(len(p.Leases) < 3, c.By); err != nil {
 		return 0, err
 	}
 	if p.Leases == nil {
@@ -104,17 +111,90 @@ func (c release) Apply(t *entity.Turn, p *Pool) error {
 	return nil
 }
 
+func takeSlot(ctx context.Context, in *entity.Instance[kinds]) (lease int, _ error) {
+	by := time.Now().Add(29 * time.Second) // a little before the caller leaves
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	return entity.Ask(ctx, in, "gpu", acquire{By: by})
+}
+
+type (
+	Auction struct {
+		Ends      time.Time
+		Withdrawn bool
+		Closed    bool
+	}
+
+	moveEnd struct{ To time.Time }
+	finish  struct{}
+)
+
+func (c moveEnd) Apply(_ *entity.Turn, a *Auction) error {
+	a.Ends = c.To
+	return nil
+}
+
+func (finish) Apply(t *entity.Turn, a *Auction) error {
+	if err := t.UntilDate(a.Withdrawn, a.Ends); err != nil && !errors.Is(err, entity.ErrTimeout) {
+		return err
+	}
+	a.Closed = true
+	return nil
+}
+
+type (
+	Account struct {
+		Cents  int
+		Frozen bool
+	}
+
+	transfer struct {
+		To    string
+		Cents int
+	}
+	credit struct{ Cents int }
+	freeze struct{}
+)
+
+var errFunds = errors.New("not enough money")
+
+func (c transfer) Apply(t *entity.Turn, a *Account) error {
+	if c.Cents <= 0 || c.Cents > a.Cents {
+		return errFunds
+	}
+	a.Cents -= c.Cents
+	_, err := entity.TellStep(t, c.To, credit{c.Cents}).Wait()
+	return err // an error rolls the debit back
+}
+
+func (c credit) Apply(_ *entity.Turn, a *Account) error {
+	if a.Frozen {
+		return errClosed
+	}
+	a.Cents += c.Cents
+	return nil
+}
+
+func (freeze) Apply(_ *entity.Turn, a *Account) error {
+	a.Frozen = true
+	return nil
+}
+
 func slowBank(context.Context, string, charge) (string, error) {
 	<-time.After(5 * time.Second)
 	return "accepted", nil
 }
 
+func cancelAtBank(context.Context, string, cancelCharge) (bool, error) { return true, nil }
+
 func newApp() sheaf.App[string, entity.Event, entity.State[kinds]] {
 	app := entity.NewApp[kinds]("signals",
 		entity.Applies[publish](), entity.Applies[approve](),
 		entity.Answers[pay](), entity.Answers[settle](), entity.Applies[webhook](),
-		entity.Calls(slowBank, entity.CallLimits{}),
-		entity.Answers[acquire](), entity.Applies[release]())
+		entity.Calls(slowBank, entity.CallLimits{}), entity.Calls(cancelAtBank, entity.CallLimits{}),
+		entity.Answers[acquire](), entity.Applies[release](),
+		entity.Applies[moveEnd](), entity.Applies[finish](),
+		entity.Applies[transfer](), entity.Applies[credit](), entity.Applies[freeze]())
 	app.Errors = []error{errClosed}
 	return app
 }

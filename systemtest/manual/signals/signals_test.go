@@ -78,13 +78,52 @@ func TestPoolGivesThreeLeasesAndTakesThemBack(t *testing.T) {
 		c := sheaftest.NewCluster(t, newApp(), 1)
 		leases := func() string { return fmt.Sprint(slices.Sorted(maps.Keys(c.States()["Pool/p"].Of.Pool.Leases))) }
 		for range 5 {
-			c.Send(entity.Asking("p", acquire{}))
+			c.Send(entity.Asking("p", acquire{By: time.Now().Add(time.Hour)}))
 		}
 		equal(t, "at first", leases(), "[1 2 3]")
 		c.Send(entity.Telling("p", release{2}), entity.Telling("p", release{2}))
 		equal(t, "after a release and its repeat", leases(), "[1 3 4]")
 		c.Skip(11 * time.Minute)
 		equal(t, "after their time", leases(), "[5]")
+	})
+}
+
+func TestPoolServesNoCallerThatHasLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := sheaftest.NewCluster(t, newApp(), 1)
+		for i := range 4 {
+			_, err := takeSlot(t.Context(), c.Member(0))
+			equal(t, "it has timed out", errors.Is(err, entity.ErrTimeout), i == 3)
+		}
+		c.Send(entity.Telling("gpu", release{1}))
+		equal(t, "the leases", len(c.States()["Pool/gpu"].Of.Pool.Leases), 2)
+	})
+}
+
+func TestAuctionEndsAtItsLatestDate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, began := sheaftest.NewCluster(t, newApp(), 1), time.Now()
+		isClosed := func() bool { return c.States()["Auction/a"].Of.Auction.Closed }
+		c.Send(entity.Telling("a", moveEnd{began.Add(time.Hour)}), entity.Telling("a", finish{}))
+		c.Send(entity.Telling("a", moveEnd{began.Add(9 * time.Hour)}))
+		c.Skip(2 * time.Hour)
+		equal(t, "after its first end", isClosed(), false)
+		c.Send(entity.Telling("a", moveEnd{began.Add(3 * time.Hour)}))
+		c.Skip(61 * time.Minute)
+		equal(t, "after its last end", isClosed(), true)
+	})
+}
+
+func TestTransferMakesAndLosesNoMoney(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := sheaftest.NewCluster(t, newApp(), 1)
+		c.Send(entity.Telling("ann", credit{500}), entity.Telling("cid", freeze{}))
+		cents := func(id string) int { return c.States()["Account/"+id].Of.Account.Cents }
+		c.States()
+		for x, succeeds := range map[transfer]bool{{"bob", 200}: true, {"bob", 900}: false, {"cid", 100}: false} {
+			equal(t, fmt.Sprint(x), entity.Tell(t.Context(), c.Member(0), "ann", x) == nil, succeeds)
+		}
+		equal(t, "the accounts", [3]int{cents("ann"), cents("bob"), cents("cid")}, [3]int{300, 200, 0})
 	})
 }
 

@@ -1,0 +1,87 @@
+package saga_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/saga"
+)
+
+// settlement waits for a payment, which the compensation of its step would refund.
+type settlement struct{}
+
+func (settlement) Apply(t *entity.Turn, a *Account) error { return t.Until(a.Cents > 0, time.Hour) }
+
+type consent struct{ settlement }
+
+func (consent) Abortable() {}
+
+func (l *lab) cancelWhileItWaits(waiting entity.Event) {
+	l.t.Helper()
+	step := saga.Tell("wait",
+		func(Job) entity.Event { return waiting },
+		func(Job) entity.Event { return entity.Telling("a", move{-5}) })
+	parts := append(jobParts(l.call("seat"), step), entity.Applies[settlement](), entity.Applies[consent]())
+	must(l.t, l.tryOpen(newWallet(parts...)))
+	tell(l, saga.Start[Job]{})
+	pass(time.Second)
+	tell(l, saga.Cancel[Job]{})
+	pass(time.Minute)
+}
+
+func TestCancelWithdrawsACommandThatAllowsIt(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.cancelWhileItWaits(entity.Telling("a", consent{}))
+		l.wantSteps("undone failed")
+		l.wantEnd(saga.ErrCancelled, "undone failed")
+		l.wantProblem("")
+	})
+}
+
+func TestCancelWaitsForAnyOtherCommand(t *testing.T) {
+	for level, waiting := range map[int]entity.Event{
+		0: entity.Telling("a", settlement{}), 9: entity.Telling("a", consent{}),
+	} {
+		t.Run("", func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				l.level = level
+				l.cancelWhileItWaits(waiting)
+				l.wantSteps("done running")
+				must(t, entity.Tell(t.Context(), l.in, "a", open{5}))
+				l.wantEnd(saga.ErrCancelled, "undone undone")
+				a, err := entity.Get[Account](t.Context(), l.in, "a")
+				must(t, err)
+				want(t, "the payment that is not refunded", a.Cents, 0)
+			})
+		})
+	}
+}
+
+// The call has no effect in its first attempt, but nothing says so.
+func TestOnlyACallWithoutCompensationLeavesASagaInDoubt(t *testing.T) {
+	for _, isPermanent := range []bool{false, true} {
+		t.Run("", func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				step, warning := l.call("pay"), ""
+				if isPermanent {
+					step, warning = l.permanent("pay"), "its effect may stand"
+				}
+				l.set("pay", func(ctx context.Context) error {
+					if entity.Try(ctx) == 1 {
+						return errDown
+					}
+					return entity.Final(errDown)
+				})
+				l.open(step)
+				tell(l, saga.Start[Job]{})
+				_, err := saga.Result[Job](t.Context(), l.in, "1")
+				pass(time.Second)
+				want(t, "the doubt", errors.Is(err, entity.ErrInDoubt), isPermanent)
+				l.wantProblem(warning)
+			})
+		})
+	}
+}
