@@ -181,9 +181,13 @@ func undoCases() map[string]undoCase {
 			inner: func(t *entity.Turn) error {
 				_ = addStock(t, 1)
 				return t.Sleep(time.Hour)
-			}, stock: 1, inDoubt: true, warning: `stopped after the step credit to "Account/stock"`,
+			}, stock: 1, inDoubt: true, warning: "may have left an effect behind",
 		},
-		"unless that is taken back": {
+		"so is an abort": {do: func(t *entity.Turn) error {
+			_ = addStock(t, 1)
+			return t.Sleep(time.Hour)
+		}, stock: 1, inDoubt: true, warning: `stopped after the step credit to "Account/stock"`},
+		"a withdrawal leaves no doubt if the effect is taken back": {
 			do: func(t *entity.Turn) error { return errorOf(askInner(t).Within(time.Second)) },
 			inner: func(t *entity.Turn) error {
 				claimStock(t, "stock")
