@@ -7,9 +7,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
-// A cancelled saga waits for the outcome of its command. That may be the very point of the command, as of
-// one that waits for a payment to settle, so that the saga can refund it. So only a command with the method
-// Abortable is withdrawn, in the same way as the step of an aborted holder.
+// A cancelled saga may withdraw its command, in the same way as an aborted holder withdraws a step.
 
 // Withdraw implements [inside.Turn].
 func (b bundleTurn) Withdraw(command Event, why error) {
@@ -18,7 +16,7 @@ func (b bundleTurn) Withdraw(command Event, why error) {
 		return
 	}
 	x := b.t.list.byType[c.goType()]
-	if x == nil || !x.of.abortable || b.Require(layout.Level10, "withdrawing the commands of cancelled sagas") != nil {
+	if x == nil || b.Require(layout.Level10, "withdrawing the commands of cancelled sagas") != nil {
 		return
 	}
 	withdrawal := outgoing{command.key, encoded{name: x.name.command}}

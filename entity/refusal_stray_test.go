@@ -70,7 +70,7 @@ func TestRefusalForAnotherKindWaitsForADeploy(t *testing.T) {
 		pass(time.Second)
 		b.restart(app, time.Hour)
 		b.do(entity.Telling("nobody", act{Name: "forward"}))
-		pass(time.Minute)
+		pass(15 * time.Minute)
 		wantIn(t, "the problems", b.problems(), `"Account/nobody" has refused it`, "no sender of the kind Ledger")
 		want(t, "the books", b.lines(), "[paid out later]")
 		want(t, "the letters", dead.String(), `payIn to "Account/nobody"`)

@@ -66,7 +66,6 @@ func (t *Turn) Abort(why error) bool {
 // A cancelled request may reach its service after the compensation. So give it an id, which the
 // service can void in advance.
 func (t *Turn) Compensate(undo func()) {
-	t.noteCompensate()
 	t.compensating.Add(1)
 	defer t.compensating.Add(-1)
 	undo()

@@ -21,9 +21,10 @@ import (
 // It need not be listed in App.Errors, and changes neither the text of an error nor its HTTP status. A
 // command or a saga that ends in doubt causes a status warning, which names the step.
 //
-// [Step.Undo] ends the doubt. Sheaf also trusts a method that calls [Turn.Compensate], or that has an
-// effect without an Undo after the failure. A method that refuses by itself after a step has succeeded is
-// not in doubt, since it may mean that step to stay.
+// [Step.Undo] ends the doubt. Sheaf also trusts a method that may have compensated by hand: a step within
+// [Turn.Compensate] has had an effect, or after the failure one without an Undo has, which for a call in doubt
+// must be a call. A method that refuses by itself after a step has succeeded is not in doubt, since it may mean
+// that step to stay. Nor is one that succeeds, whatever has become of its steps.
 //
 // If a call's function knows that even its first attempt may have had an effect, let it wrap ErrInDoubt in
 // its final error. Before level 10, a member of an earlier release may leave ErrInDoubt out.
@@ -52,23 +53,27 @@ var ErrInDoubt = errkind.ErrInDoubt
 // Undo does nothing for a compensation.
 //
 // The function may call Wait on the step that it takes back, which returns the result, or the error of a
-// call in doubt. If the method has refused, the function must use steps only: with [Send], [SendAfter] or
-// [Call], the command keeps its hold until you deploy a fix.
+// call in doubt. If it then starts no step, the doubt stays. If the method has refused, [Send] and [Call]
+// would be rolled back, and so start steps instead, without Refused and Done. With a timer, the command keeps
+// its hold until you deploy a fix.
 //
-// If a step of the function fails, a status warning names it, and the command's error is ErrInDoubt. An
-// error that was [ErrBusy] is final after an effect, even if that is taken back.
+// If a step of the function fails, it is not repeated: a status warning names it, and the command's error is
+// ErrInDoubt. The same holds, and nothing is taken back, if the command would have over 2,000 steps with its
+// undoings. An error that was [ErrBusy] is final after an effect, even if that is taken back.
 //
 // # Rare cases
 //
 // Calls of one type with one CallID are one piece of work. It is taken back at most once, and not if one
-// of them has succeeded and the method commits.
+// of them has succeeded and the method commits. Nor is a call in doubt taken back if an equal one stays, since
+// the undoing could not tell them apart. That causes a status warning.
 //
 // A later part does not take back the steps of an earlier one; use its method Failed. A panic takes
 // nothing back, since the command waits for a fix. Nor does sheaf drop-pending.
 //
-// If a saga cannot do without the command, its next try repeats the steps that were taken back, so they
-// need new ids: give such a call no fixed CallID. A step whose outcome the method had seen before an effect
-// without Undo is not taken back, but kept for that try. If an undoing fails, the next try only repeats that.
+// If a saga cannot do without the command, its next try repeats the steps that were taken back. But a step
+// stays for that try if an effect without Undo has followed it. So do all steps if they might be repeated
+// under the ids that were undone, as with a CallID; see [Step] for what is kept then. If an undoing fails,
+// the next try only repeats that.
 func (s Step[R]) Undo(undo func()) Step[R] {
 	s.setUndo(undo)
 	return s
@@ -90,8 +95,9 @@ func (t *Turn) takeBackAfter(outcome error) error {
 	// An error that ends the run is no refusal, unless the method has ignored its abort and was cut off.
 	// Then no Wait has suspended the run, and only then does TakeBack do anything.
 	end := steps.Ending{Refused: outcome != nil}
-	if isInsisted(outcome) && !t.part.of.anew {
+	if isInsisted(outcome) {
 		end.Retried = true
+		end.Anew = t.part.of.anew
 		end.Refusal = fmt.Sprint(outcome)
 	}
 	if err := runSafely(takingBack(end), t, unsafe.Pointer(t.field())); err != nil {
@@ -121,11 +127,6 @@ func inDoubtIf(isInDoubt bool, err error) error {
 	return err
 }
 
-// noteCompensate precedes the function of [Turn.Compensate].
-func (t *Turn) noteCompensate() {
-	t.stepping.Lock()
-	defer t.stepping.Unlock()
-	if t.steps != nil {
-		t.steps.NoteCompensate()
-	}
-}
+// undoesRefusal reports whether the function of an Undo is running, in a turn that will be rolled back. What
+// that sends or calls must become a step.
+func (t *Turn) undoesRefusal() bool { return t.role == laterRun && t.steps.UndoesRefusal() }

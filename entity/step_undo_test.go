@@ -44,7 +44,8 @@ func (h *hotel) serve(ctx context.Context, id string, c roomRequest) (string, er
 	h.mu.Unlock()
 
 	switch {
-	case c.Text == "slow", c.Text == "void slowly" && time.Since(h.opened) < time.Minute:
+	case c.Text == "slow", c.Text == "void slowly" && time.Since(h.opened) < time.Minute,
+		c.Text == "slow at first" && time.Since(h.opened) < time.Second:
 		<-ctx.Done()
 		return "", ctx.Err()
 	case c.Text == "timed out":
@@ -158,7 +159,7 @@ func undoCases() map[string]undoCase {
 			return errFunds
 		}, stock: 2, inDoubt: true, warning: "could not compensate"},
 		"a call without Undo stays in doubt": {
-			do: slowBareCall, hotel: "slow", inDoubt: true, warning: "the call roomRequest may have had its effect",
+			do: slowBareCall, hotel: "slow", inDoubt: true, warning: `the call roomRequest (id "`,
 		},
 		"also under another error": {do: func(t *entity.Turn) error {
 			_ = slowBareCall(t)
@@ -172,6 +173,25 @@ func undoCases() map[string]undoCase {
 			entity.CallStep(t, roomRequest{Text: "void"})
 			return err
 		}, hotel: "slow, void"},
+		"but not by an unmarked request to an entity": {do: func(t *entity.Turn) error {
+			err := slowBareCall(t)
+			entity.TellStep(t, "stock", credit{1})
+			return err
+		}, stock: 1, hotel: "slow", inDoubt: true, warning: "may have had its effect"},
+		"nor by an Undo that wants a result": {do: func(t *entity.Turn) error {
+			return errorOf(entity.CallStep(t, roomRequest{Text: "slow"}).Undo(func() {}).Within(time.Second))
+		}, hotel: "slow", inDoubt: true, warning: "its Undo has started no step"},
+		"an undoing does not hit the equal call that stays": {do: func(t *entity.Turn) error {
+			_ = errorOf(bookRoom(t, roomRequest{Text: "slow at first"}).Within(time.Second))
+			return errorOf(bookRoom(t, roomRequest{Text: "slow at first"}))
+		}, hotel: "slow at first, slow at first", warning: "an equal call has succeeded"},
+		"Send and Call in an undoing are not rolled back": {do: func(t *entity.Turn) error {
+			entity.TellStep(t, "stock", credit{1}).Undo(func() {
+				entity.Send(t, "stock", credit{-1})
+				entity.Call(t, roomRequest{Text: "void"})
+			})
+			return errFunds
+		}, hotel: "void"},
 		"a refused request passes its doubt on, and is not taken back": {
 			do:    func(t *entity.Turn) error { return errorOf(askInner(t)) },
 			inner: slowBareCall, hotel: "slow", inDoubt: true, warning: `"Account/b"`,
@@ -243,7 +263,7 @@ func TestUndoTakesBackWhatMustNotStand(t *testing.T) {
 	}
 }
 
-func TestUndoThatSendsWaitsForAFix(t *testing.T) {
+func TestUndoThatSetsATimerWaitsForAFix(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		release := func(undo func(*entity.Turn)) bankApp {
 			return undoCase{do: func(t *entity.Turn) error {
@@ -251,10 +271,10 @@ func TestUndoThatSendsWaitsForAFix(t *testing.T) {
 				return errFunds
 			}}.app(new(hotel))
 		}
-		b.open(release(func(t *entity.Turn) { entity.Send(t, "stock", credit{-1}) }))
+		b.open(release(func(t *entity.Turn) { entity.SendAfter(t, time.Second, "stock", credit{-1}) }))
 		b.peek("a", act{Name: "do"})
 		pass(time.Minute)
-		wantIn(t, "the problems", b.problems(), "use entity.TellStep")
+		wantIn(t, "the problems", b.problems(), "has set a timer")
 
 		b.restart(release(func(t *entity.Turn) { entity.TellStep(t, "stock", credit{-1}) }), 0)
 		pass(time.Minute)
@@ -343,6 +363,16 @@ func TestRetryOfASagaKnowsWhatWasTakenBack(t *testing.T) {
 			_ = errorOf(claimStock(t, "stock"))
 			return shut(t)
 		}, stock: 11, hotel: "book"},
+		"it does not void a call whose id comes again": {do: func(t *entity.Turn) error {
+			_ = errorOf(bookRoom(t, roomRequest{Text: "book", ID: "order 17"}))
+			return shut(t)
+		}, hotel: "book"},
+		"nor one that rests on a kept value": {do: func(t *entity.Turn) error {
+			entity.Remember(t, 17)
+			_ = addStock(t, 10)
+			_ = errorOf(bookRoom(t, roomRequest{Text: "book"}))
+			return shut(t)
+		}, stock: 10, hotel: "book"},
 		"it finishes a failed undoing first": {do: func(t *entity.Turn) error {
 			claimStock(t, "stock")
 			entity.CallStep(t, roomRequest{Text: "book"}).Undo(func() {
@@ -365,6 +395,7 @@ func TestRetryOfASagaKnowsWhatWasTakenBack(t *testing.T) {
 func TestStepThatOnlyReadsLeavesBusyRetryable(t *testing.T) {
 	for name, read := range map[string]func(*entity.Turn) error{
 		"plain":  func(t *entity.Turn) error { return errorOf(entity.AskStep(t, "rates", Balance{})) },
+		"call":   func(t *entity.Turn) error { return errorOf(entity.CallStep(t, roomRequest{}).Undo(nil)) },
 		"nested": func(t *entity.Turn) error { return awaitStep(t, "b", act{Name: "inner"}) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -386,7 +417,7 @@ type reminder struct{ Waits bool }
 func (c reminder) Done(t *entity.Turn, _ *Account, _ bool, _ error) {
 	step := entity.TellStep(t, "stock", credit{1})
 	entity.AskStep(t, "stock", Deposit{10})
-	entity.CallStep(t, roomRequest{Text: "book"})
+	entity.CallStep(t, roomRequest{Text: "book"}).Within(time.Minute).Undo(nil)
 	if c.Waits {
 		_ = errorOf(step)
 	}

@@ -41,6 +41,7 @@ type lastRefusal struct {
 	error
 	warnings []string
 	inDoubt  bool         // an effect of its steps may stand
+	hasUndo  bool         // its method has called that
 	mayYield bool         // it has lost a cycle, and has had no effect
 	kept     []steps.Step // for the next try, if its saga cannot do without it
 }
@@ -79,6 +80,7 @@ func (t *Turn) verdict(err error) error {
 	}
 
 	last := &lastRefusal{error: err, warnings: t.steps.Warnings(true), inDoubt: t.steps.Resolve()}
+	last.hasUndo = t.steps.HasUndoings()
 	switch {
 	case !errors.Is(err, ErrBusy):
 		last.error = t.markQuoted(err)

@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"runtime"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
@@ -17,13 +18,16 @@ import (
 //
 // The passing of time does not move it. If the method calls [Turn.Now] before UntilDate, the date is the one
 // that it computes at the time of its first wait. So t.Now().Add(time.Hour), or the next midnight, ends when
-// you would expect. That does not hold for time.Now.
+// you would expect. That does not hold for time.Now. If the time leads the method to another UntilDate, as in
+// an else, that begins a new wait.
 func (t *Turn) UntilDate(ready bool, date time.Time) error {
 	// A time beyond the range of a duration, such as the zero time, counts as the nearest one within it.
 	now := t.turn.Now()
 	left := max(date.Sub(now), time.UnixMilli(earliestDate).Sub(now))
 	end := waiters.End{Limit: left, Date: now.Add(left).Add(time.Millisecond - 1).UnixMilli()}
-	end.ByClock = t.looked.Load()
+	if end.ByClock = t.looked.Load(); end.ByClock {
+		end.Site, _, _, _ = runtime.Caller(1)
+	}
 	end.IsPast = left <= 0 && !t.host.Settings().Follows // or else its signal may still be unread
 	return t.waitUntil("UntilDate", ready, end)
 }
@@ -31,10 +35,41 @@ func (t *Turn) UntilDate(ready bool, date time.Time) error {
 // earliestDate is the first time that means nothing else in the list of an entity.
 const earliestDate = atOnce + 1
 
-// moveDate gives a command that rests the date that its review has found; 0 if it waits for none.
+// dateByClock returns the date for which the command at an index waits, if its run in a review has read the
+// clock and come to some end; 0 if there is none.
+func (v holding) dateByClock(j job, i int, c *encoded, now waiters.End) int64 {
+	p := v.items.at(i)
+	then := v.try(j, i, c, p.Since).dry.ends
+	if then.Site == now.Site {
+		return then.Date
+	}
+	p.Since = v.turn.Now().UnixMilli()
+	p.editWait(func(w *pending.Wait) { w.Course.Since = p.Since })
+	return now.Date
+}
+
+// moveDate gives a postponed command the date that its review has found; 0 if it waits for none.
 func (p *Pending) moveDate(r *waiters.Review, date int64) {
-	if date != 0 && date != p.course().Deadline {
-		p.editWait(func(w *pending.Wait) { w.Course.Deadline = date })
-		r.Expect(date)
+	if date == 0 || date == p.course().Deadline {
+		return
+	}
+	p.editWait(func(w *pending.Wait) {
+		if date > w.Course.Deadline {
+			w.Course.Marks &^= pending.Expired
+		}
+		w.Course.Deadline = date
+	})
+	r.Expect(date)
+}
+
+// checkExpiredDate precedes the run of the first item. If that is to time out at a date which its own run
+// cannot judge, a last review finds out whether the date has moved since it was woken.
+func (v holding) checkExpiredDate() {
+	p := v.items.at(0)
+	if !p.isPostponed() {
+		return
+	}
+	if course := p.course(); course.Is(pending.Expired) && course.Is(pending.ByClock) {
+		v.tryAll(new(waiters.Review), 0, 1)
 	}
 }

@@ -55,3 +55,34 @@ func TestUntilDateFollowsTheStateAndNotTheClock(t *testing.T) {
 		})
 	}
 }
+
+func TestUntilDateThatReadsTheClockFindsItsNextDate(t *testing.T) {
+	midnight := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+	inBubble(t, func(t *testing.T, b *branch) {
+		end := func(t *entity.Turn, a *Account) (string, error) {
+			a.Results = append(a.Results, t.Now().Sub(midnight).Truncate(time.Minute).String())
+			return "", nil
+		}
+		b.open(stepsApp(nil, repertoire{
+			"phases": func(t *entity.Turn, a *Account, _ string) (string, error) {
+				if starts := midnight.Add(10 * time.Minute); t.Now().Before(starts) {
+					_ = t.UntilDate(false, starts)
+				} else {
+					_ = t.UntilDate(false, t.Now().Add(time.Hour))
+				}
+				return end(t, a)
+			},
+			"renew": func(t *entity.Turn, a *Account, _ string) (string, error) {
+				t.Now()
+				_ = t.UntilDate(false, midnight.Add(time.Duration(1+a.Cents)*time.Hour))
+				a.Cents++
+				return end(t, a)
+			},
+		}))
+		renew := entity.Telling("b", act{Name: "renew"})
+		b.sendAll(entity.Telling("a", act{Name: "phases"}), renew, renew)
+		pass(3 * time.Hour)
+		b.wantResults("a", "1h10m0s")
+		b.wantResults("b", "1h0m0s, 2h0m0s")
+	})
+}

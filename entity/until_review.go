@@ -204,7 +204,7 @@ func (v holding) tryAll(r *waiters.Review, from, to int) (i int, wrote bool) {
 			last = c
 			watches = t.looked.Load()
 			if ends = t.dry.ends; ends.ByClock {
-				ends.Date = v.try(j, i, &c, p.Since).dry.ends.Date // see UntilDate
+				ends.Date = v.dateByClock(j, i, &c, ends)
 			}
 		}
 		p.moveDate(r, ends.Date)

@@ -11,7 +11,6 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
-	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
@@ -132,9 +131,7 @@ func (r run) awaitStart(command any) error {
 // treated like a [Signal].
 //
 // The undoing also waits for the command of a [Tell], even one that is postponed, and compensates it if it
-// succeeds. To end such a command early, give it the empty method Abortable(). From level 10 on, it is then
-// withdrawn if it has not run or only waits in Until, and otherwise aborted as by [entity.Turn.Abort]. That
-// misses a command that is far back in a long queue, or whose receiver's id has changed in the saga's fields.
+// succeeds. To end it early, see [Step.Withdrawable].
 //
 // Cancel does not end the context of a running attempt. After a restart, Sheaf cannot know whether
 // an attempt still runs, so the compensation waits up to one Timeout. A saga that is cancelled
@@ -197,15 +194,6 @@ func (r run) cancelFor(why error) error {
 		}
 	}
 	return nil
-}
-
-// withdraw tries to end the command of a step early. The cancel must count even if the step's function
-// panics or is gone, and the saga then simply waits.
-func (r run) withdraw(x *StepState, why error) {
-	_, _ = safely.Call("the function of a step", func(data any) (struct{}, error) {
-		r.bundle.Withdraw(r.mustStep(x).tell(data), why)
-		return struct{}{}, nil
-	}, r.data)
 }
 
 // removal removes a saga that has ended.

@@ -56,6 +56,7 @@ type step struct {
 	limits   entity.CallLimits
 
 	tell, undoTell func(data any) entity.Event
+	withdraws      bool // a cancel does
 
 	child *childStep
 

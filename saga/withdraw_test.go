@@ -15,16 +15,18 @@ type settlement struct{}
 
 func (settlement) Apply(t *entity.Turn, a *Account) error { return t.Until(a.Cents > 0, time.Hour) }
 
-type consent struct{ settlement }
+// Abortable concerns only a holder that waits for the command.
+func (settlement) Abortable() {}
 
-func (consent) Abortable() {}
-
-func (l *lab) cancelWhileItWaits(waiting entity.Event) {
-	l.t.Helper()
-	step := saga.Tell("wait",
-		func(Job) entity.Event { return waiting },
+func settling() saga.Step[Job] {
+	return saga.Tell("wait",
+		func(Job) entity.Event { return entity.Telling("a", settlement{}) },
 		func(Job) entity.Event { return entity.Telling("a", move{-5}) })
-	parts := append(jobParts(l.call("seat"), step), entity.Applies[settlement](), entity.Applies[consent]())
+}
+
+func (l *lab) cancelWhileItWaits(step saga.Step[Job]) {
+	l.t.Helper()
+	parts := append(jobParts(l.call("seat"), step), entity.Applies[settlement]())
 	must(l.t, l.tryOpen(newWallet(parts...)))
 	tell(l, saga.Start[Job]{})
 	pass(time.Second)
@@ -32,9 +34,10 @@ func (l *lab) cancelWhileItWaits(waiting entity.Event) {
 	pass(time.Minute)
 }
 
-func TestCancelWithdrawsACommandThatAllowsIt(t *testing.T) {
+func TestCancelWithdrawsTheCommandOfAStepThatAllowsIt(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		l.cancelWhileItWaits(entity.Telling("a", consent{}))
+		wantText(t, l.tryOpen(jobs(l.call("seat").Withdrawable())), "only a saga.Tell")
+		l.cancelWhileItWaits(settling().Withdrawable())
 		l.wantSteps("undone failed")
 		l.wantEnd(saga.ErrCancelled, "undone failed")
 		l.wantProblem("")
@@ -42,9 +45,7 @@ func TestCancelWithdrawsACommandThatAllowsIt(t *testing.T) {
 }
 
 func TestCancelWaitsForAnyOtherCommand(t *testing.T) {
-	for level, waiting := range map[int]entity.Event{
-		0: entity.Telling("a", settlement{}), 9: entity.Telling("a", consent{}),
-	} {
+	for level, waiting := range map[int]saga.Step[Job]{0: settling(), 9: settling().Withdrawable()} {
 		t.Run("", func(t *testing.T) {
 			inLab(t, func(t *testing.T, l *lab) {
 				l.level = level

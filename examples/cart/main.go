@@ -129,6 +129,9 @@ type charge struct {
 	Cents   int
 }
 
+// CallID names the payment to the service too.
+func (c charge) CallID() string { return c.Payment.String() }
+
 // pay stands for the payment service, which would get the call's id as its idempotency key.
 func pay(_ context.Context, _ string, c charge) (string, error) {
 	if c.Card == "expired" {

@@ -157,7 +157,7 @@ func (o *office) parts() []entity.Part {
 	tours := saga.New(1000*time.Hour,
 		saga.Tell("first",
 			func(x Tour) entity.Event { return o.ventureFor(x.First) },
-			func(x Tour) entity.Event { return reverting(x.First) }),
+			func(x Tour) entity.Event { return reverting(x.First) }).Withdrawable(),
 		saga.If(func(x Tour) bool { return !x.Insists }, saga.Tell("second",
 			func(x Tour) entity.Event { return o.ventureFor(x.Second) },
 			func(x Tour) entity.Event { return reverting(x.Second) })),

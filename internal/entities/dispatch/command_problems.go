@@ -138,7 +138,7 @@ func (f *commandProblems) take(n pending.Notice, safeRules bool, later laterRele
 			of.kind = api.ProblemCall
 		}
 		err := fmt.Errorf("%.100q from %.200q waits in entity %.200q: %s", name, n.From, n.Key, n.Waits)
-		f.failed(of, lane, n, err, forgetAfter)
+		f.failed(of, lane, n, err, 2*pending.LongestPauseOf(n.From))
 	default:
 		f.fine(lane)
 	}

@@ -49,6 +49,7 @@ const (
 	Cleans                        // of a holder: the part has failed, and its method Failed is to run
 	Orphaned                      // its entity was deleted, so there is nothing to clean up
 	MissedAbort                   // Missed is an abort
+	ByClock                       // its deadline is a date that its method may compute from the time
 )
 
 // withCourse is a flag only in the bytes of a [Wait].

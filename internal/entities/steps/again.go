@@ -21,11 +21,15 @@ const mostYields = 32
 
 // HadNoEffect reports whether the command can run anew after an ErrBusy.
 func (r *Run) HadNoEffect() bool {
-	return !has(r.hold.Steps, func(x *Step) bool {
+	for i := range r.hold.Steps {
 		// A service may have had its effect, and then pass on the ErrBusy of some other request.
+		x := &r.hold.Steps[i]
 		wasBusy := x.Sort == Request && x.hasFailed() && errors.Is(x.Head.Failure, extension.ErrBusy)
-		return x.isOutside() && !wasBusy && !x.Flags.Has(pending.OnlyRead)
-	})
+		if x.isOutside() && !wasBusy && !r.leavesNothing(i) {
+			return false
+		}
+	}
+	return true
 }
 
 // MayYield reports whether such a command, in the entity with a key, could win its cycle next time.
@@ -45,8 +49,11 @@ func (x *Step) mayHaveEffect() bool {
 
 // isUnsafeToRepeat is false for a call whose request names its id. That id may come from a remembered value.
 func (x *Step) isUnsafeToRepeat() bool {
-	namesID := x.Sort == Call && x.Head.ID != "" && !x.Flags.Has(pending.Inherited)
-	return x.Sort == Value || x.mayHaveEffect() && !namesID
+	return x.Sort == Value || x.mayHaveEffect() && !x.namesID()
+}
+
+func (x *Step) namesID() bool {
+	return x.Sort == Call && x.Head.ID != "" && !x.Flags.Has(pending.Inherited)
 }
 
 // IsSettled reports whether a try has ended without any effect, old or new. If its method has succeeded,
@@ -107,14 +114,35 @@ func (r *Run) Kept(refusal string) (kept []Step) {
 
 // chooseKept marks those steps, and returns when the last effect has started. It looks only at what the
 // method itself has done, and so finds the same before and after the undoings.
+//
+// A step that is taken back needs a new identity in the next try. It may get that from a CallID or from a
+// remembered value, and so would keep it if the method has such a call, or if a value is kept. All steps then
+// count as if they had no Undo, and only those are taken back that begin anew.
 func (r *Run) chooseKept(refusal string) (lastEffect int) {
+	if !r.keepsAll {
+		lastEffect = r.markKept(refusal)
+	}
+	for i, v := range r.visits {
+		x := &r.hold.Steps[i]
+		isNamed := x.Sort == Call && x.Head.ID != "" && v.undoing != nil && v.undoing.undo != nil
+		r.keepsAll = r.keepsAll || isNamed || v.kept && x.Sort == Value
+	}
+	if r.keepsAll {
+		lastEffect = r.markKept(refusal)
+	}
+	return lastEffect
+}
+
+// markKept is one pass of chooseKept.
+func (r *Run) markKept(refusal string) (lastEffect int) {
 	firstEffect, isUnsafe := math.MaxInt, false
 	for i, v := range r.visits {
+		r.visits[i].kept = false
 		if r.isLasting(i) {
 			firstEffect = min(firstEffect, v.startedAt)
 			lastEffect = max(lastEffect, v.startedAt)
 		}
-		isUnsafe = isUnsafe || v.isOwn() && v.undoing == nil && r.hold.Steps[i].isUnsafeToRepeat()
+		isUnsafe = isUnsafe || v.isOwn() && !r.isUndone(i) && r.hold.Steps[i].isUnsafeToRepeat()
 	}
 	if lastEffect == 0 || !isUnsafe || !r.canDiffer(refusal, firstEffect, lastEffect) {
 		return 0
@@ -127,8 +155,13 @@ func (r *Run) chooseKept(refusal string) (lastEffect int) {
 
 // isLasting reports whether the step at an index may have an effect that no Undo takes back.
 func (r *Run) isLasting(i int) bool {
-	v := &r.visits[i]
-	return v.isOwn() && v.undoing == nil && r.hold.Steps[i].mayHaveEffect()
+	return r.visits[i].isOwn() && !r.isUndone(i) && r.hold.Steps[i].mayHaveEffect()
+}
+
+// isUndone reports whether the step at an index leaves nothing for the next try, unless that follows it.
+func (r *Run) isUndone(i int) bool {
+	u := r.visits[i].undoing
+	return u != nil && (!r.keepsAll || u.undo == nil)
 }
 
 // isFollowed reports whether the method had the outcome of the step at an index at some time.
@@ -157,7 +190,7 @@ func (r *Run) canDiffer(refusal string, firstEffect, lastEffect int) (can bool) 
 
 		// A method that has undone all would get its first failure for ever, if it then reads, or
 		// ignores a step that is always refused.
-		readsAgain := (x.Flags.Has(pending.OnlyRead) || v.undoing != nil) && !wentOn
+		readsAgain := (x.Flags.Has(pending.OnlyRead) || r.isUndone(i)) && !wentOn
 		isObstacle := x.isSetback() && (!gaveUp || isQuoted(x) || v.compensates || x.mayHaveEffect())
 		if !followed && v.seenAt != 0 && (isObstacle || readsAgain) {
 			can = true
@@ -189,7 +222,8 @@ func (r *Run) keptToFinishUndoing() (kept []Step) {
 func (r *Run) RetryWarnings() []string {
 	for i, v := range r.visits {
 		x := &r.hold.Steps[i]
-		if x.Sort == Call && r.isLasting(i) && x.isUnsafeToRepeat() && !v.kept && !r.mayBeCompensated(i) {
+		isRepeated := x.Sort == Call && r.isLasting(i) && x.isUnsafeToRepeat() && !v.kept && !v.takenBack
+		if isRepeated && !r.mayBeCompensated(i) {
 			const text = "its saga tries it again, and so repeats %v under a new id: " +
 				"if the service must do that work only once, give the request a method CallID"
 			return []string{fmt.Sprintf(text, x)}

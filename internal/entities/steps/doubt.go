@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"sync/atomic"
@@ -25,7 +26,6 @@ func (x *Step) isInDoubt() bool {
 
 // doubting is the part of a [Run] for its doubts.
 type doubting struct {
-	byHand   bool        // the method has called Turn.Compensate
 	resolved atomic.Bool // the command has ended, and is not in doubt
 }
 
@@ -51,16 +51,9 @@ func (h Handle) Failure(outcome *pending.Head, convert func(*pending.Head) error
 	return stepDoubt{convert(&plain), &h.run.resolved}
 }
 
-// NoteCompensate precedes the function of Turn.Compensate.
-func (r *Run) NoteCompensate() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.byHand = r.byHand || !r.isUndoing
-}
-
 // Resolve follows the last run of a command that is refused, and reports whether that is in doubt.
 func (r *Run) Resolve() (inDoubt bool) {
-	inDoubt = r.exhausted || r.failedCompensation() != nil || r.standing() != nil
+	inDoubt = r.exhausted || r.idle != nil || r.failedCompensation() != nil || r.standing() != nil
 	r.resolved.Store(!inDoubt)
 	return inDoubt
 }
@@ -71,13 +64,20 @@ func (h *Hold) MayHaveEffect() bool {
 }
 
 // OnlyRead reports whether the steps of a command that commits have left everything as it was.
-func (r *Run) OnlyRead() bool { return !r.hold.MayHaveEffect() }
+func (r *Run) OnlyRead() bool {
+	for i := range r.hold.Steps {
+		if x := &r.hold.Steps[i]; (x.mayHaveEffect() || x.isInDoubt()) && !r.leavesNothing(i) {
+			return false
+		}
+	}
+	return true
+}
 
 // standing returns a step whose effect a refused command may leave behind unawares; nil if there is none.
 // A method that refuses by itself after a success may mean that to stay. One that was stopped has not chosen.
 func (r *Run) standing() *Step {
 	_, lastFailure := r.failuresSeenFrom(0)
-	wasCutShort := r.hold.Interruption != nil && lastFailure != 0 && !r.mayCompensateAfter(lastFailure)
+	wasCutShort := r.hold.Interruption != nil && lastFailure != 0 && !r.hasEffectAfter(lastFailure, (*Step).isOutside)
 	for i, v := range r.visits {
 		x := &r.hold.Steps[i]
 		if v.takenBack || v.compensates {
@@ -90,10 +90,11 @@ func (r *Run) standing() *Step {
 	return nil
 }
 
-// mayBeCompensated reports whether the method may have taken the step at an index back by hand.
+// mayBeCompensated reports whether the method may have taken the step at an index back by hand. An
+// unmarked request after a call does not count: it more often notes the failure, or frees what was reserved.
 func (r *Run) mayBeCompensated(i int) bool {
 	firstFailure, _ := r.failuresSeenFrom(r.visits[i].startedAt)
-	return r.mayCompensateAfter(firstFailure)
+	return r.hasEffectAfter(firstFailure, func(y *Step) bool { return y.Sort == Call || r.hold.Steps[i].Sort != Call })
 }
 
 // failuresSeenFrom returns when the method has got the first and the last error of a step, from some time
@@ -115,16 +116,40 @@ func (r *Run) failuresSeenFrom(from int) (first, last int) {
 	return first, last
 }
 
-// mayCompensateAfter reports whether the method has called Compensate, or has had an effect after some
-// time. Nothing says what such a step is for, so Sheaf trusts it. One with an Undo is no compensation.
-func (r *Run) mayCompensateAfter(at int) bool {
+// hasEffectAfter reports whether a step of some sort has had an effect after some time, or any marked
+// compensation has. Nothing says what such a step is for, so Sheaf trusts it. One with an Undo is no
+// compensation.
+func (r *Run) hasEffectAfter(at int, fits func(*Step) bool) bool {
 	for i, v := range r.visits {
 		x := &r.hold.Steps[i]
-		if v.isOwn() && v.startedAt > at && v.undoing == nil && x.mayHaveEffect() && !x.hasFailed() {
+		mayCompensate := v.startedAt > at && fits(x) && v.undoing == nil || v.compensates
+		if v.isOwn() && mayCompensate && x.mayHaveEffect() && !x.hasFailed() {
 			return true
 		}
 	}
-	return r.byHand
+	return false
+}
+
+// withID names a step so that an operator can look it up at its service.
+func withID(x *Step) string {
+	if x.Sort != Call {
+		return x.String()
+	}
+	return fmt.Sprintf("%v (id %.100q)", x, cmp.Or(x.Head.ID, x.Call))
+}
+
+// appendUndoWarnings adds those about the calls in doubt that stay although they have an Undo.
+func (r *Run) appendUndoWarnings(warnings []string) []string {
+	if r.idle != nil {
+		const text = "%s may have had its effect, and its Undo has started no step: take it back without a result too"
+		warnings = append(warnings, fmt.Sprintf(text, withID(r.idle)))
+	}
+	if r.twin != nil {
+		const text = "%s may have had its effect, and is not taken back, since an equal call has succeeded: " +
+			"give the request a method CallID, so that its service does the work once"
+		warnings = append(warnings, fmt.Sprintf(text, withID(r.twin)))
+	}
+	return warnings
 }
 
 // appendDoubt adds the warning that says what a step that stands needs.
@@ -134,10 +159,10 @@ func (r *Run) appendDoubt(warnings []string) []string {
 	case x == nil:
 		return warnings
 	case !x.hasFailed():
-		text = fmt.Sprintf("it was stopped after %v, and nothing has taken that back: give the step an Undo", x)
+		text = "it was stopped after " + withID(x) + ", and nothing has taken that back: give the step an Undo"
 	case x.mayHaveOwnEffect():
-		text = fmt.Sprintf("%v may have had its effect, and nothing has taken that back: "+
-			"give the step an Undo, which may be nil if it only reads", x)
+		text = withID(x) + " may have had its effect, and nothing has taken that back: " +
+			"give the step an Undo, which may be nil if it only reads"
 	default:
 		text = fmt.Sprintf("%v has failed, and its receiver may have left an effect behind", x)
 	}

@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -21,26 +22,32 @@ import (
 // undoing is how to take a step back, and what a run has done with that.
 type undoing struct {
 	undo     func() // nil if the step leaves nothing behind
-	from, to int    // the run's clock before and after undo
+	step     *Step
+	from, to int // the run's clock before and after undo
 }
 
 // takingBack is the part of a [Run] for that.
 type takingBack struct {
 	hasUndoings bool
 	isUndoing   bool       // such a function is running
+	isRefused   bool       // the method has returned an error
+	twin        *Step      // a call in doubt that stays, since an equal one does
+	idle        *Step      // one whose function has done nothing
+	keepsAll    bool       // see [Run.chooseKept]
 	begun       []*undoing // in the order of their calls
 }
 
 // Ending is how a method has ended.
 type Ending struct {
 	Refused bool
-	// Retried says that its saga will try it again, after the steps that [Run.Kept] finds for Refusal.
+	// Retried says that its saga will try it again: Anew, or after the steps that [Run.Kept] finds for Refusal.
 	Retried bool
+	Anew    bool
 	Refusal string
 }
 
-var errUndoSends = errors.New("the function of its Undo has sent a command, set a timer or made a call, " +
-	"which the method's error would roll back: use entity.TellStep or entity.CallStep there")
+var errUndoDelays = errors.New("the function of its Undo has set a timer or a schedule, " +
+	"which the method's error would roll back: give this entity a command that does that, with entity.Send")
 
 // Undo names the function that takes the step back. Nothing takes a compensation back.
 func (h Handle) Undo(undo func()) {
@@ -55,7 +62,7 @@ func (h Handle) Undo(undo func()) {
 		x.hasUndo = true
 		r.hasUndoings = true
 	} else if h.stored != none && !r.visits[h.stored].compensates {
-		r.visits[h.stored].undoing = &undoing{undo: undo}
+		r.visits[h.stored].undoing = &undoing{undo: undo, step: &r.hold.Steps[h.stored]}
 		r.hasUndoings = true
 	}
 }
@@ -67,19 +74,23 @@ func (r *Run) HasUndoings() bool {
 	return r.hasUndoings
 }
 
+// UndoesRefusal reports whether such a function is running, in a turn that will be rolled back.
+func (r *Run) UndoesRefusal() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.isUndoing && r.isRefused
+}
+
 // TakeBack passes the function of each step that must not stand to compensate, the last step's first.
 // It must run in the goroutine of the method, since such a function may wait.
 func (r *Run) TakeBack(end Ending, compensate func(undo func())) {
 	for _, u := range r.dueUndoings(end) {
-		staged := r.runtime.Staged()
 		r.beginUndoing(u)
+		staged := r.runtime.Staged()
 		if u.undo != nil {
 			compensate(u.undo)
 		}
-		r.endUndoing(u)
-		if end.Refused && r.runtime.Staged() > staged {
-			r.Fail(errUndoSends)
-		}
+		r.endUndoing(u, staged)
 	}
 }
 
@@ -91,11 +102,21 @@ func (r *Run) beginUndoing(u *undoing) {
 	r.begun = append(r.begun, u)
 }
 
-func (r *Run) endUndoing(u *undoing) {
+// endUndoing takes what the run had staged before.
+func (r *Run) endUndoing(u *undoing, staged int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.isUndoing = false
 	u.to = r.started.steps
+	hasStaged := r.runtime.Staged() > staged
+	if hasStaged && r.isRefused {
+		r.fault = cmp.Or(r.fault, errUndoDelays)
+	}
+
+	// Most likely the function has looked for a result, and a call in doubt has none.
+	if u.undo != nil && u.from == u.to && !hasStaged && u.step.hasFailed() {
+		r.idle = cmp.Or(r.idle, u.step)
+	}
 }
 
 // dueUndoings returns them in the reverse order of the stored steps. The order of the method's own
@@ -115,18 +136,43 @@ func (r *Run) dueUndoings(end Ending) (due []*undoing) {
 		return nil
 	}
 
-	if end.Retried {
+	r.isRefused = end.Refused
+	if end.Retried && !end.Anew {
 		r.chooseKept(end.Refusal)
 	}
 	for _, work := range slices.Backward(r.works()) {
-		if u := r.undoingOf(work, end.Refused); u != nil {
-			due = append(due, u)
-			for _, i := range work {
-				r.visits[i].takenBack = true
-			}
+		u := r.undoingOf(work)
+		if u == nil || end.Retried && r.recurs(u.step) {
+			continue
+		}
+		if r.hasWantedTwin(u) {
+			r.twin = u.step
+			continue
+		}
+		due = append(due, u)
+		for _, i := range work {
+			r.visits[i].takenBack = true
 		}
 	}
 	return due
+}
+
+// recurs reports whether the next try will make a call again under the same id. Its service would take
+// that for the work which is undone, and do nothing.
+func (r *Run) recurs(x *Step) bool {
+	return x.namesID() && !has(r.hold.Steps, func(y *Step) bool { return y.Sort == Value })
+}
+
+// hasWantedTwin reports whether a call in doubt equals one that stays, as in a loop of retries. Without a
+// result its undoing can name it only by its fields, and so would hit that one too.
+func (r *Run) hasWantedTwin(u *undoing) bool {
+	isTwin := func(y *Step) bool { return y.equals(u.step) && r.isWanted(y) }
+	return u.undo != nil && u.step.Sort == Call && u.step.hasFailed() && has(r.hold.Steps, isTwin)
+}
+
+// isWanted reports whether the method commits, and counts on the step.
+func (r *Run) isWanted(x *Step) bool {
+	return !r.isRefused && !x.hasFailed() && !x.Flags.Has(pending.Lost)
 }
 
 // awaitsOwnSteps reports whether the method has started a step that has yet to end.
@@ -164,12 +210,11 @@ func (r *Run) works() (all [][]int) {
 
 // undoingOf returns nil unless a piece of work is to be taken back. Of several functions it prefers that
 // of a success, which has a result.
-func (r *Run) undoingOf(work []int, refused bool) (chosen *undoing) {
+func (r *Run) undoingOf(work []int) (chosen *undoing) {
 	hasResult := false
 	for _, i := range work {
 		x, v := &r.hold.Steps[i], &r.visits[i]
-		isWanted := !refused && !x.hasFailed() && !x.Flags.Has(pending.Lost)
-		if isWanted || v.kept || v.takenBack {
+		if r.isWanted(x) || v.kept || v.takenBack {
 			return nil
 		}
 		if v.undoing != nil && (!x.hasFailed() || x.mayHaveOwnEffect() && !hasResult) {
@@ -178,6 +223,12 @@ func (r *Run) undoingOf(work []int, refused bool) (chosen *undoing) {
 		}
 	}
 	return chosen
+}
+
+// leavesNothing reports whether the step at an index has only read, by its receiver's word or the method's.
+func (r *Run) leavesNothing(i int) bool {
+	u := r.visits[i].undoing
+	return r.hold.Steps[i].Flags.Has(pending.OnlyRead) || u != nil && u.undo == nil
 }
 
 // HasTakenAllBack reports whether an undoing has succeeded for each step that may have had an effect.

@@ -135,6 +135,7 @@ func (r *Run) Warnings(refused bool) (all []string) {
 	if refused && r.staged > 0 && r.runtime.Staged() >= r.staged {
 		all = append(all, "its error has undone what it sent after its steps: compensate with entity.TellStep")
 	}
+	all = r.appendUndoWarnings(all)
 	if refused {
 		all = r.appendDoubt(all)
 	}

@@ -35,7 +35,8 @@ type End struct {
 
 	Date    int64
 	IsPast  bool
-	ByClock bool // the method may have computed the date from the time of its run
+	ByClock bool    // the method may have computed the date from the time of its run
+	Site    uintptr // with ByClock: tells the calls in one program apart
 }
 
 // deadline returns that of a command that has been postponed, or is about to be.
@@ -79,7 +80,10 @@ func Postpone(c *pending.Course, ticket uint64, now int64, end End) {
 		c.Since = now
 	}
 	c.Deadline = end.deadline(c)
-	c.Marks &^= pending.Fresh | pending.Expired
+	c.Marks &^= pending.Fresh | pending.Expired | pending.ByClock
+	if end.ByClock {
+		c.Marks |= pending.ByClock
+	}
 	c.Streak = 0
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
 )
@@ -46,22 +48,25 @@ type (
 	settle  struct{}
 	webhook struct{ Status string }
 	charge  struct {
-		entity.Returns[string]
-		Order string
-		Cents int
+		Payment uuid.UUID
+		Order   string
+		Cents   int
 	}
 	cancelCharge struct {
 		entity.Returns[bool]
-		Order string
+		Payment uuid.UUID
 	}
 )
+
+func (charge) Done(*entity.Turn, *Order, string, error) {}
 
 func (c pay) Answer(t *entity.Turn, o *Order) (string, error) {
 	if o.Status != "" {
 		return "", errClosed
 	}
-	void := func() { entity.CallStep(t, cancelCharge{Order: t.ID()}) }
-	if _, err := entity.CallStep(t, charge{Order: t.ID(), Cents: c.Cents}).Undo(void).Wait(); err != nil {
+	payment := entity.Remember(t, uuid.New())
+	void := func() { entity.CallStep(t, cancelCharge{Payment: payment}) }
+	if _, err := entity.CallStep(t, charge{payment, t.ID(), c.Cents}).Undo(void).Wait(); err != nil {
 		return "", err
 	}
 	o.Status = "processing"
