@@ -48,7 +48,9 @@ type bankPayment struct {
 }
 
 var (
-	sureDuties   = []string{"nugget", "payment", "nuggets in a map", "nap", "race of nuggets", "race of payments", "same id"}
+	sureDuties = []string{
+		"nugget", "payment", "nuggets in a map", "nap", "race of nuggets", "race of payments", "same id",
+	}
 	unsureDuties = []string{"refused nugget", "slow payment", "declined payment", "broken payment"}
 )
 
