@@ -37,11 +37,12 @@ func (z *bazaar) readSealed() *sealedBazaar {
 		var stored entity.State[bazaarKinds]
 		err := bazaarCodec.Decode(e.Value, &stored)
 		id := entity.ID(string(e.Key))
-		if stored.Of.Runner != nil {
+		switch {
+		case stored.Of.Runner != nil:
 			s.runners[id] = *stored.Of.Runner
-		} else if stored.Of.Shelf != nil {
+		case stored.Of.Shelf != nil:
 			s.shelves[id] = *stored.Of.Shelf
-		} else {
+		default:
 			s.office[string(e.Key)] = stored.Of
 		}
 		if stored.Of.Lobby != nil && !stored.Busy {
