@@ -59,7 +59,8 @@ func TestAbortSaysThatItWaitsForALostAttemptUntilAnOperatorEndsThat(t *testing.T
 		first.failCall(t, "Job/0", id, "its machine is off")
 		pass(5 * time.Second)
 		want(t, "it has ended after the order", len(ended) > 0, true)
-		want(t, "the warning stays", strings.Contains(first.warnings(), id), false)
+		want(t, "the warning stays", strings.Contains(first.warnings(), "sheaf fail-pending"), false)
+		wantIn(t, first.warnings(), id, "may have had its effect")
 	})
 }
 
