@@ -17,7 +17,8 @@ import (
 
 // Report gives a command to the entity that has made a [Call], from the function of that call. Use it
 // to stream an answer, or to show progress. Reports keep their order, and precede Done. Report waits only
-// while 256 are not durable yet, so its error may be that of an earlier one.
+// while 256 are not durable yet, so its error may be that of an earlier one. Each report is a sign of life
+// for [CallLimits].Heartbeat, and the time in which it waits does not count.
 //
 // Attempts never mix. The first report of an attempt takes the call over, and from then on the entity
 // ignores the reports and the outcome of earlier attempts. So begin each attempt with a report that

@@ -24,9 +24,17 @@ func (v *visit) mayMisread(i int, outcome *encoded) bool {
 	if err != nil {
 		return false // the outcome waits for a release that knows the call
 	}
+	digest := v.list.resultSince(part.outside, outcome.Version.Version())
+	return digest == "" || digest != outcome.ID
+}
 
-	since := migration{entities: &entities{list: v.list}}
-	since.Stored.Version = outcome.Version.Version()
-	migrated := typeWithin(part.outside.result.goType, since.isMigrated, map[reflect.Type]bool{})
-	return migrated != "" || outcome.ID != part.outside.resultDigest()
+// resultSince returns the digest of some results; empty if a migration since a version has changed what
+// they mean.
+func (l *listing) resultSince(o *outside, version int) string {
+	since := migration{entities: &entities{list: l}}
+	since.Stored.Version = version
+	if typeWithin(o.result.goType, since.isMigrated, map[reflect.Type]bool{}) != "" {
+		return ""
+	}
+	return o.resultDigest()
 }

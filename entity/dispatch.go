@@ -35,25 +35,30 @@ func (l *listing) newDispatcher(states codec.Shaped) dispatcher {
 	app.Shape, _ = states.Shape()
 	for _, x := range l.all() {
 		if x.outside != nil {
-			app.Types[x.callType()] = x.dispatched()
+			app.Types[x.callType()] = l.dispatched(x)
 		}
 	}
 	return dispatch.New(app)
 }
 
 // dispatched returns the type of the calls, with the defaults of its limits.
-func (x *listed) dispatched() dispatch.Type {
-	l := x.outside.limits
+func (l *listing) dispatched(x *listed) dispatch.Type {
+	limits := x.outside.limits
 	return dispatch.Type{
 		Try:     x.outside.try,
 		Reads:   func(request []byte) bool { return x.of.checkBody(request) == nil },
 		OfSaga:  x.bundled,
-		Spread:  l.PerMember != nil,
-		Slots:   *cmp.Or(l.PerMember, new(0)),
+		Spread:  limits.PerMember != nil,
+		Slots:   *cmp.Or(limits.PerMember, new(0)),
 		Result:  x.outside.resultDigest(),
-		Timeout: cmp.Or(l.Timeout, 30*time.Second),
+		Timeout: cmp.Or(limits.Timeout, 30*time.Second),
+
+		Heartbeat:      limits.Heartbeat,
+		BeatingTimeout: cmp.Or(limits.Timeout, 24*time.Hour),
+		ResultSince:    func(version int) string { return l.resultSince(x.outside, version) },
 		Limits: calls.Limits{
-			Parallel: cmp.Or(l.Parallel, 1024), PerGroup: l.PerGroup, Rate: l.Rate, GiveUpAfter: l.GiveUpAfter,
+			Parallel: cmp.Or(limits.Parallel, 1024), PerGroup: limits.PerGroup,
+			Rate: limits.Rate, GiveUpAfter: limits.GiveUpAfter,
 		},
 	}
 }

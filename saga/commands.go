@@ -133,8 +133,8 @@ func (r run) awaitStart(command any) error {
 // The undoing also waits for the command of a [Tell], even one that is postponed, and compensates it if it
 // succeeds. To end it early, see [Step.Withdrawable].
 //
-// Cancel does not end the context of a running attempt. After a restart, Sheaf cannot know whether
-// an attempt still runs, so the compensation waits up to one Timeout. A saga that is cancelled
+// Cancel does not end the context of a running attempt. After a crash, or if Close has cut an attempt
+// off, the service may still be working on it, so the compensation waits up to one Timeout. A saga that is cancelled
 // before its start runs no step at all. A delayed Cancel that reaches a completed saga is rejected,
 // and causes a status warning.
 type Cancel[S any] struct {

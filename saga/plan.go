@@ -109,6 +109,8 @@ func (p *plan) faultOf(s step, earlier []step) error {
 		return fmt.Errorf("its signal is to set %q, but the fields are %q", s.sets[unknown], p.fields.names)
 	case s.permanent && s.limits.GiveUpAfter != 0:
 		return errors.New("it has no compensation, so it must not give up: leave GiveUpAfter out")
+	case s.limits.Heartbeat != 0:
+		return errors.New("the call of a saga cannot report, so it must have no Heartbeat: set a Timeout")
 	case s.withdraws && (s.sort != tellSort || s.permanent):
 		return errors.New("only a saga.Tell with a compensation can be Withdrawable")
 	case permanent >= 0 && s.mayTurnBack() && !s.retired:

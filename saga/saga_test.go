@@ -337,6 +337,7 @@ func TestPageAndStoreShowEachStep(t *testing.T) {
 func TestOpenNamesWhatIsWrongWithASaga(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		givesUp := saga.Call("a", l.do("a"), nil, entity.CallLimits{GiveUpAfter: time.Second})
+		beats := saga.Call("a", l.do("a"), nil, entity.CallLimits{Heartbeat: time.Second})
 		for text, a := range map[string]app{
 			"needs a step":                             jobs(),
 			"it is zero":                               jobs(saga.Step[Job]{}),
@@ -347,6 +348,7 @@ func TestOpenNamesWhatIsWrongWithASaga(t *testing.T) {
 			"not a positive time":                      jobs(saga.Wait[Job]("a", 0)),
 			`its signal is to set "Cent"`:              jobs(saga.Wait[Job]("a", time.Hour, "Cent")),
 			"must not give up":                         jobs(givesUp),
+			"must have no Heartbeat":                   jobs(beats),
 			`the earlier step "a" has no compensation`: jobs(l.permanent("a"), wait("b")),
 			"one exported field of type saga":          newWallet(saga.New(time.Hour, saga.Wait[Account]("a", time.Hour))),
 			"the saga Transfer is listed twice":        newWallet(saga.New(time.Hour, saga.Wait[Transfer]("a", time.Hour))),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/entities/workers"
 )
 
 type (
@@ -49,7 +50,7 @@ func TestDeposedCoordinatorGivesNoStepUp(t *testing.T) {
 
 				pass(5500*time.Millisecond - time.Since(calledBy))
 				heal := f.net.Isolate("n0")
-				pass(10 * time.Second)
+				pass(10*time.Second + workers.Grace)
 				want(t, "attempts of the new term", second.attempts.Load()+third.attempts.Load(), jobs)
 				heal()
 

@@ -30,7 +30,8 @@ const (
 	realSlots = 2
 	jobTime   = 6 * time.Second // far more than Close gives a call without PerMember
 
-	memberConfig = "SHEAF_TEST_WORKER" // makes the test's program a member
+	memberConfig  = "SHEAF_TEST_WORKER"         // makes the test's program a member
+	memberVersion = "SHEAF_TEST_WORKER_VERSION" // makes it one of a rollout
 )
 
 func TestMain(m *testing.M) {
@@ -39,7 +40,11 @@ func TestMain(m *testing.M) {
 		logtest.Expect("the store is empty: restoring its backup")
 		os.Exit(m.Run())
 	}
-	if err := serve(config); err != nil {
+	run := serve
+	if os.Getenv(memberVersion) != "" {
+		run = serveRollout
+	}
+	if err := run(config); err != nil {
 		log.Fatal(err)
 	}
 }
@@ -99,7 +104,7 @@ func startPlant(t *testing.T) *plant {
 	return p
 }
 
-func (p *plant) add() {
+func (p *plant) add(env ...string) {
 	number := len(p.members)
 	p.gossip = append(p.gossip, proctest.FreeAddress(p.t))
 	state := backend.ObjectStore("file://"+p.dir, fmt.Sprint("n", number))
@@ -112,7 +117,7 @@ func (p *plant) add() {
 	must(p.t, err)
 
 	cmd := exec.CommandContext(p.t.Context(), os.Args[0])
-	cmd.Env = append(os.Environ(), memberConfig+"="+string(config))
+	cmd.Env = slices.Concat(os.Environ(), env, []string{memberConfig + "=" + string(config)})
 	p.members = append(p.members, proctest.Follow(p.t, cmd, func(line string) {
 		p.mu.Lock()
 		defer p.mu.Unlock()

@@ -1,6 +1,8 @@
 package instance
 
 import (
+	"context"
+
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
@@ -78,4 +80,9 @@ func (o *outbound) send(peer string, message any) {
 // TellWorker is [cluster.Peers.TellWorker].
 func (in *Instance) TellWorker(to vnode.Member, data []byte) (tooOld bool) {
 	return in.cluster.Peers.TellWorker(to, data)
+}
+
+// HasEnded is [cluster.Peers.HasEnded].
+func (in *Instance) HasEnded(ctx context.Context, m vnode.Member) bool {
+	return in.cluster.Peers.HasEnded(ctx, m)
 }

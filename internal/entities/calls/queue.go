@@ -58,6 +58,9 @@ type Call struct {
 type Marks struct {
 	StopAt     int64  // the deadline of its step, in milliseconds since 1970; 0 for none
 	Report     uint32 // the number of the newest report of its progress
+	Lived      uint32 // the most seconds that an unfinished try has lasted
+	Aborted    bool   // it is stopped by something that also cancels its try
+	Announced  bool   // Unfinished counts a try that may still run
 	Unfinished uint8  // tries in a row that have begun, and are not known to have ended
 	Unreported bool   // its entity does not know of its last try
 	Doubled    bool   // its tries have reached a power of two since the last report
@@ -277,6 +280,9 @@ func (q *Queue) Blame(c *Call, why *errkind.Error) {
 	c.Failure = why
 	c.group.failing = true
 }
+
+// Excuse follows a Fail that says nothing about the call's group, which therefore may use all slots.
+func (*Queue) Excuse(c *Call) { c.group.failing = false }
 
 // Finish ends the try of a call with an outcome. It reports false if the call had ended already.
 func (q *Queue) Finish(c *Call) bool {

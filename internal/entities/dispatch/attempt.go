@@ -15,15 +15,16 @@ import (
 
 // Attempt describes one run of a call's function. It is plain data, and any member can run it.
 type Attempt struct {
-	Key     string // of the entity
-	Call    uuid.UUID
-	Number  int // from 1
-	Timeout time.Duration
-	StopAt  int64  // the deadline of its step, in milliseconds since 1970; 0 for none
-	Step    bool   // the call is a step of a command or of a saga, and so cannot report
-	Holds   bool   // a command waits for the call, and holds its entity meanwhile
-	Unsure  bool   // an earlier coordinator may have made an attempt that Number does not count
-	Follows uint64 // the draft that the entity had before it began; see [pending.Reporter]
+	Key       string // of the entity
+	Call      uuid.UUID
+	Number    int // from 1
+	Timeout   time.Duration
+	Heartbeat time.Duration // 0 for none
+	StopAt    int64         // the deadline of its step, in milliseconds since 1970; 0 for none
+	Step      bool          // the call is a step of a command or of a saga, and so cannot report
+	Holds     bool          // a command waits for the call, and holds its entity meanwhile
+	Unsure    bool          // an earlier coordinator may have made an attempt that Number does not count
+	Follows   uint64        // the draft that the entity had before it began; see [pending.Reporter]
 }
 
 // Scope is what the context of an attempt holds.
@@ -72,15 +73,25 @@ func (a Attempt) run(
 ) (result []byte, by pending.Reporter, err error) {
 	scope := &Scope{Attempt: a, Instance: env.Instance, typeName: typeName}
 	scope.Reports.env = env
+	var beat *heartbeat
+	if a.Heartbeat > 0 {
+		var miss context.CancelCauseFunc
+		ctx, miss = context.WithCancelCause(ctx)
+		defer miss(nil)
+		beat = scope.startHeartbeat(miss)
+	}
 	ctx, cancel := scope.Context(ctx)
 	defer cancel()
+	scope.Reports.heartbeat = beat
 
 	// A lost report decides about the attempt, whatever the function has made of its error.
 	defer func() {
+		beat.stop()
 		var lost error
 		if by, lost = scope.Reports.close(); lost != nil {
 			result, err = nil, fmt.Errorf("%w: %w", pending.ErrCutShort, lost)
 		}
+		err = beat.explain(err)
 	}()
 	defer safely.Recover("its function", &err)
 	result, err = function(ctx)

@@ -42,15 +42,44 @@ func (a *App) spreads() bool {
 // Type is a type of calls.
 type Type struct {
 	calls.Limits
-	Timeout time.Duration // of one try
-	OfSaga  bool          // an undoing may follow a failure, and must not overtake a try
-	Spread  bool          // it has PerMember, so members make its tries
-	Slots   int           // for those on this member
-	Result  string        // the digest of the type of its results, which goes with each
+	Timeout time.Duration // of one try without a heartbeat
+	// Heartbeat is 0 for none. A try with one has BeatingTimeout instead.
+	Heartbeat, BeatingTimeout time.Duration
+
+	OfSaga bool   // an undoing may follow a failure, and must not overtake a try
+	Spread bool   // it has PerMember, so members make its tries
+	Slots  int    // for those on this member
+	Result string // the digest of the type of its results, which goes with each
 	// Try runs the program's function. Its error may wrap a [FinalError] or a [PauseError].
 	Try func(ctx context.Context, id string, request []byte) (result []byte, err error)
 	// Reads reports whether the program can decode a request.
 	Reads func(request []byte) bool
+	// ResultSince is Result, or empty if a migration since a version has changed what a result means.
+	ResultSince func(version int) string
+}
+
+// heartbeatOf returns 0 for a try that has none. That of a step cannot report.
+func (t *Type) heartbeatOf(isStep bool) time.Duration {
+	if isStep || t.OfSaga {
+		return 0
+	}
+	return t.Heartbeat
+}
+
+// timeoutOf returns that of a try.
+func (t *Type) timeoutOf(isStep bool) time.Duration {
+	if t.heartbeatOf(isStep) > 0 {
+		return t.BeatingTimeout
+	}
+	return t.Timeout
+}
+
+// resultSince implements [workers.ResultSince].
+func (a *App) resultSince(typeName string, version int) string {
+	if since := a.Types[typeName].ResultSince; since != nil {
+		return since(version)
+	}
+	return ""
 }
 
 // Host is the running instance of a dispatcher.

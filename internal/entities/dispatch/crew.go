@@ -12,7 +12,8 @@ import (
 // crew is the shell around the [workers.Crew] of a term. An app without PerMember has none.
 type crew struct {
 	env      *environment
-	mustered chan struct{} // closed once the attempts of earlier terms are taken over
+	ctx      context.Context // of its term
+	mustered chan struct{}   // closed once the attempts of earlier terms are taken over
 
 	termBefore func() uint64 // may wait for the store; 0 if it is not known
 
@@ -30,13 +31,17 @@ type seat struct {
 	over  chan struct{}     // closed after the last of them
 }
 
-func newCrew(ctx context.Context, env *environment, rec *backend.Record) *crew {
-	return &crew{
-		env: env, mustered: make(chan struct{}), seats: map[*workers.Seat]*seat{},
+// newCrew takes the first record of a term, and the members of the record before.
+func newCrew(ctx context.Context, env *environment, rec *backend.Record, before []vnode.Member) *crew {
+	c := &crew{
+		env: env, ctx: ctx, mustered: make(chan struct{}), seats: map[*workers.Seat]*seat{},
 		rules:      workers.NewCrew(rec.Term, env.Version, rec.Assignment, env.clock()),
 		assignment: rec.Assignment.Version,
 		termBefore: readOnce(func() uint64 { return env.termBefore(ctx, rec.Term) }),
 	}
+	c.rules.ResultSince = env.resultSince
+	c.watch(c.rules.Miss(before))
+	return c
 }
 
 // readOnce is sync.OnceValue for a request to the store. The others wait on a channel: a wait for a
@@ -131,9 +136,7 @@ func (c *crew) follow(a vnode.Assignment) {
 		return
 	}
 	c.assignment = a.Version
-	for _, lost := range c.rules.Follow(a) {
-		c.pass(lost)
-	}
+	c.watch(c.rules.Follow(a))
 	c.env.callCourier()
 }
 
@@ -163,10 +166,16 @@ func (c *crew) slots(typeName string) (all, free int) {
 	return c.rules.Slots(typeName)
 }
 
-func (c *crew) take(typeName string) *seat {
+func (c *crew) failing(typeName string) []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if free := c.rules.Take(typeName); free != nil {
+	return c.rules.Failing(typeName)
+}
+
+func (c *crew) take(typeName string, wish workers.Wish) *seat {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if free := c.rules.Take(typeName, wish, c.env.clock()); free != nil {
 		return c.newSeat(free)
 	}
 	return nil
@@ -199,4 +208,22 @@ func (at *seat) vacate() {
 	at.crew.mu.Lock()
 	defer at.crew.mu.Unlock()
 	at.rules.Vacate()
+}
+
+func (at *seat) noteSuccess() {
+	at.crew.mu.Lock()
+	defer at.crew.mu.Unlock()
+	at.crew.rules.NoteSuccess(at.rules)
+}
+
+func (at *seat) noteFailure() {
+	at.crew.mu.Lock()
+	defer at.crew.mu.Unlock()
+	at.crew.rules.NoteFailure(at.rules, at.crew.env.clock())
+}
+
+func (at *seat) endLending() {
+	at.crew.mu.Lock()
+	defer at.crew.mu.Unlock()
+	at.rules.EndLending()
 }

@@ -29,7 +29,8 @@ type Dispatcher struct {
 	inbox   chan arrival
 	stuck   stuckList
 
-	mu      sync.Mutex           // guards closing, and changes of term
+	mu      sync.Mutex           // guards closing and members, and changes of term
+	members []vnode.Member       // of the last record that it has followed
 	closing bool                 // no further term or try begins
 	term    atomic.Pointer[term] // nil while another member coordinates
 }
@@ -119,7 +120,8 @@ func (d *Dispatcher) follow() *term {
 	rec := d.env.Newest()
 	self, coordinator := d.env.Self, rec.Coordinator
 	leads := coordinator.Instance == self.Instance && coordinator.Incarnation == self.Incarnation
-	t := d.term.Load()
+	t, before := d.term.Load(), d.members
+	d.members = rec.Assignment.Members
 	switch {
 	case d.closing:
 		return nil
@@ -132,7 +134,7 @@ func (d *Dispatcher) follow() *term {
 	}
 	t = nil
 	if leads {
-		t = beginTerm(d.ctx, d.env, rec)
+		t = beginTerm(d.ctx, d.env, rec, before)
 	}
 	d.term.Store(t)
 	if t != nil {
@@ -205,13 +207,19 @@ func (d *Dispatcher) Stop(ctx context.Context) {
 	idle := func() bool { return d.runningHere() == nil }
 	t := d.close()
 	d.await(ctx, min(closeGrace, quarter), idle)
+	var last *farewell
 	if t != nil {
+		last = t.draftFarewell()
 		t.end()
 	}
 	d.worker.cancelAll()
-	d.await(ctx, min(closeWait, quarter), func() bool { return idle() && d.env.running() == nil })
+	haveReturned := func() bool { return idle() && d.env.running() == nil }
+	d.await(ctx, min(closeWait, quarter), haveReturned)
 	if t != nil && ctx.Err() == nil {
 		t.reportAll()
+	}
+	if last != nil && haveReturned() && ctx.Err() == nil && d.ctx.Err() == nil {
+		d.env.sayFarewell(ctx, last, quarter)
 	}
 	d.await(ctx, min(closeWait, quarter), d.env.outbox.idle)
 	d.await(ctx, min(4*workers.RepeatAfter, quarter), d.worker.isHeard) // or its attempts would count as lost

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 	"time"
 
@@ -62,19 +61,22 @@ func (s *scheduler) tellBegin(x *try, r *workers.Request) bool {
 	defer s.mu.Unlock()
 	c := x.call
 	x.holds = c.Crowded && x.leave == nil // the next suspect may end the process
+	if x.seat.rules.IsLent() {
+		r = nil // the member's own read converts the request to its version
+	}
 	task := workers.Task{
 		Type: s.name, Key: c.Key, Call: c.ID, Since: s.madeAt(c), StopAt: c.StopAt, Step: c.Step,
-		Number: uint32(x.attempt.Number), Timeout: s.typ.Timeout, Report: c.Report,
+		Number: uint32(x.attempt.Number), Timeout: x.attempt.Timeout, Report: c.Report,
 		Request: r, Holds: x.holds, Insists: c.Doubted, Inherited: c.Inherited,
 		Overlaps: s.awaitsTry(c) && s.whereabouts[c.ID].lastLost().until > s.now(),
 	}
 	if named, is := strings.CutPrefix(c.Group(), "/"); is { // see groupOf
 		task.Group = named
 	}
-	if x.seat != nil && s.awaitsTry(c) && s.overlapLeft(c) == 0 {
+	if s.awaitsTry(c) && s.overlapLeft(c) == 0 {
 		task.SoleOn = x.seat.rules.Link()
 	}
-	if x.seat == nil || !x.seat.begin(task) {
+	if !x.seat.begin(task) {
 		return false
 	}
 	x.began = s.now()
@@ -127,23 +129,25 @@ func (s *scheduler) leaveSeat(x *try) (rest time.Duration) {
 	case x.endsBy == 0:
 	case x.end.Kind == workers.Refused:
 		c.Doubted = true
+	case x.end.Kind == workers.Returned && x.end.Failure == nil:
+		x.seat.noteSuccess()
 	case x.end.Kind == workers.Failed:
 		c.Doubted = x.end.Reported // the cache of a member may lack that draft
+		s.noteFailure(x)
 		s.remember(c, x.seat, 0)
 		if x.sole {
 			s.account(c)
 		}
 	case x.end.Kind == workers.Lost:
-		// The try may have ended that process. But it may also still run, or have ended the call.
-		if !x.announced && s.mayReport() {
-			c.Unfinished = min(c.Unfinished, math.MaxUint8-1) + 1
-		}
-		x.announced = false
-		c.Doubted = true
-		s.remember(c, x.seat, x.endsBy)
+		c.Doubted = true // it may have ended the call
 		s.ended++
 		s.failed++
-		return restAfter(c.Unfinished)
+		if x.end.IsOver {
+			s.remember(c, x.seat, 0)
+			return 0
+		}
+		s.remember(c, x.seat, x.endsBy)
+		return s.suspect(x)
 	case x.end.Kind == 0:
 		// This term takes the try back, but its number is used.
 		c.Tries++

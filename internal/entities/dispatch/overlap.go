@@ -19,7 +19,8 @@ import (
 
 // whereabouts is what a scheduler knows of the earlier tries of a call that members have made.
 type whereabouts struct {
-	member    string // of the newest
+	member    string   // of the newest
+	failedOn  []string // the members of the latest that have failed
 	lost      []lostTry
 	accounted bool // all those of earlier terms have ended
 }
@@ -80,7 +81,7 @@ const deadlineSlack = time.Second
 func (s *scheduler) overlapLeft(c *calls.Call) time.Duration {
 	until := s.whereabouts[c.ID].lastLost().until
 	switch {
-	case s.whereabouts[c.ID].accounted: // earlier terms have left no try
+	case s.whereabouts[c.ID].accounted, s.farewell.clears(c): // earlier terms have left no try
 	case c.Inherited && s.typ.Spread:
 		until = max(until, endOfTask(0, s.typ.Timeout))
 	case c.Inherited:
@@ -113,6 +114,23 @@ func (s *scheduler) reviseOverlap(c *calls.Call) {
 	if timer := s.overlapTimers[c]; timer != nil && s.tries[c] == nil {
 		timer.Reset(s.overlapLeft(c))
 	}
+}
+
+// reviseOverlaps follows news of all earlier terms. It takes the lock.
+func (s *scheduler) reviseOverlaps() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.overlapTimers {
+		s.reviseOverlap(c)
+	}
+	s.overlapping = slices.DeleteFunc(s.overlapping, func(c *calls.Call) bool {
+		isOver := s.overlapLeft(c) == 0 && s.tries[c] == nil
+		if isOver {
+			s.abandoned = append(s.abandoned, c)
+		}
+		return isOver
+	})
+	s.pump(nil)
 }
 
 func (s *scheduler) dropOverlap(c *calls.Call) {

@@ -93,6 +93,8 @@ func (s *scheduler) reportOf(c *calls.Call) outcome {
 	c.Doubled = false
 	p := pending.Progress{Report: c.Report, Tries: c.Tries, Unfinished: c.Unfinished, Failure: c.Failure}
 	p.Aside = c.IsAside()
+	p.Lived = c.Lived
+	p.Runs = c.Announced
 	p.At = time.Now().UnixMilli()
 	p.Pause = restAfter(c.Unfinished)
 	// An ordinary pause is short, and ends with a restart: that may have brought the fix.
@@ -111,6 +113,11 @@ func (s *scheduler) recall(c *calls.Call, p pending.Progress) {
 	c.Report = p.Report
 	c.Tries = max(c.Tries, p.Tries)
 	c.Unfinished = p.Unfinished
+	c.Announced = p.Runs
+	c.Lived = max(c.Lived, p.Lived)
+	if p.Runs || p.Unfinished > 0 && p.Lived == 0 { // v0.7.0 has neither field
+		noteLife(c, s.now()-s.timeOf(p.At))
+	}
 	if p.Aside {
 		s.queue.Renew(c, s.now())
 	}

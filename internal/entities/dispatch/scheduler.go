@@ -32,6 +32,7 @@ type scheduler struct {
 	later    laterRelease
 	term     uint64
 	crew     *crew // of its term
+	farewell *heardFarewell
 
 	mu          sync.Mutex // guards the fields below
 	queue       *calls.Queue
@@ -64,6 +65,7 @@ type scheduler struct {
 	shownFailure *errkind.Error
 	asideShown   bool
 	overlapShown bool
+	membersShown bool
 }
 
 // load is a number of outcomes, with their bytes.
@@ -115,7 +117,9 @@ func (s *scheduler) take(notices []*pending.Notice, inherited bool) {
 			s.setAside(s.add(id, n), false)
 		default:
 			c := s.add(id, n)
-			c.Inherited = c.Inherited || inherited
+			if inherited {
+				s.markInherited(c)
+			}
 			if n.Body != nil {
 				fresh = setIn(fresh, id, n)
 			}
@@ -137,7 +141,7 @@ func (s *scheduler) inherit(x *pending.Item) {
 	}
 	progress := pending.ParseProgress(x.Head.Progress)
 	c := s.add(id, n)
-	c.Inherited = true
+	s.markInherited(c)
 	s.recall(c, progress)
 	if s.isLater(x.Body) {
 		s.setAside(c, progress.Aside)
@@ -145,6 +149,14 @@ func (s *scheduler) inherit(x *pending.Item) {
 	c.Stopped = c.Stopped || progress.Stopped
 	s.endIfStopped(c)
 	s.pump(nil)
+}
+
+// markInherited notes that an earlier term may have tried a call. It needs the lock.
+func (s *scheduler) markInherited(c *calls.Call) {
+	c.Inherited = true
+	if s.typ.Spread || s.awaitsTry(c) {
+		s.farewell.seek()
+	}
 }
 
 func (s *scheduler) idOf(n *pending.Notice) (id uuid.UUID, valid bool) {
@@ -378,6 +390,9 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 	case err == errRetracted: //nolint:errorlint // as above
 		s.queue.Retract(c)
 		s.recall(c, pending.ParseProgress(x.stored))
+		if x.end.Kind == workers.Refused && x.seat.rules.IsLent() { // its version may never read the request
+			s.putOff(c, s.now())
+		}
 	case err == errLater: //nolint:errorlint // as above
 		s.queue.Retract(c)
 		s.setAside(c, false)
@@ -399,6 +414,9 @@ func (s *scheduler) finish(x *try, result []byte, err error) {
 		}
 		kept := s.failures.keep(failure, c.Failure, s.queue.Counts().Failing)
 		s.queue.Fail(c, kept, pause, s.now())
+		if x.end.Kind == workers.Lost {
+			s.queue.Excuse(c)
+		}
 		s.reportFailure(c, pause)
 		pauses = true
 	}

@@ -23,6 +23,7 @@ func (s *scheduler) tend() {
 	defer s.mu.Unlock()
 	s.requests.forget()
 	s.showOverlap()
+	s.showFailingMembers()
 	if s.ctx.Err() != nil {
 		s.endProblems()
 		return
@@ -75,15 +76,15 @@ func (s *scheduler) fillsMembers() bool {
 // slowest; nil if there is none. It gives up those that are overdue. It needs the lock.
 func (s *scheduler) blameSlow(now time.Duration) (slow *calls.Call) {
 	for c, x := range s.tries {
-		switch took := now - x.began; {
-		case c.Ended() || took < s.typ.Timeout/3:
+		switch took, timeout := now-x.began, s.typ.timeoutOf(c.Step); {
+		case c.Ended() || took < timeout/3:
 			continue
-		case took-windUp < s.typ.Timeout && c.StopAt != 0 && !isOverdue(c):
+		case took-windUp < timeout && (c.StopAt != 0 && !isOverdue(c) || s.typ.heartbeatOf(c.Step) > 0):
 			continue // the program has allowed for this time
-		case took-windUp < s.typ.Timeout:
+		case took-windUp < timeout:
 			s.queue.Blame(c, &errkind.Error{Text: "its try has not returned yet"})
 		default:
-			text := fmt.Sprintf("its function has not returned within %v: pass the context on", s.typ.Timeout)
+			text := fmt.Sprintf("its function has not returned within %v: pass the context on", timeout)
 			s.queue.Blame(c, &errkind.Error{Text: text})
 			if s.queue.IsExpired(c, now) && s.hasRoom() && s.paused == "" && !s.awaitsTry(c) {
 				s.abandon(c)

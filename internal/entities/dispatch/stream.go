@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
@@ -29,6 +30,8 @@ type Stream struct {
 	cancel  context.CancelFunc
 	sender  sync.WaitGroup
 
+	heartbeat *heartbeat // nil if the attempt has none
+
 	mu      sync.Mutex       // guards the fields below
 	room    sync.Cond        // tells that the queue has shrunk
 	queue   []Message        // with the batch that is under way; the sender runs while it has any
@@ -39,6 +42,8 @@ type Stream struct {
 
 // Add queues a command, of which it needs the name, the head and the body.
 func (s *Stream) Add(m Message) error {
+	defer s.heartbeat.beat()()
+
 	// Only the entity's owner may lack the command for a while, in a rollout.
 	if err := s.env.CheckListed(s.attempt.Key, m.Item); err != nil {
 		return s.Fail(FinalError{Err: err})
@@ -115,7 +120,7 @@ func (s *Stream) next(done int) []Message {
 // The entity takes no report twice or after a gap, so all from the first failed one on can be given again.
 func (s *Stream) deliver(batch []Message) error {
 	for pauses := backoff.ForIO(); ; {
-		durable, err := s.env.GiveReports(s.ctx, batch)
+		durable, err := s.give(batch)
 		if err == nil || errors.Is(err, pending.ErrOrphaned) {
 			return nil
 		}
@@ -125,6 +130,22 @@ func (s *Stream) deliver(batch []Message) error {
 			return fmt.Errorf("report %s: %w", batch[0].Item, err)
 		}
 	}
+}
+
+// answerWithin is how long a batch still waits for its answers after the attempt was cancelled.
+const answerWithin = time.Second
+
+// give is GiveReports. The entity refuses a report that comes after the end of its call, and a refusal that
+// nobody waits for would be a rejected event.
+func (s *Stream) give(batch []Message) (int, error) {
+	if err := s.ctx.Err(); err != nil {
+		return 0, err
+	}
+	deadline, _ := s.ctx.Deadline() // each attempt has one
+	ctx, cancel := context.WithDeadline(context.WithoutCancel(s.ctx), deadline)
+	defer cancel()
+	defer context.AfterFunc(s.ctx, func() { time.AfterFunc(answerWithin, cancel) })()
+	return s.env.GiveReports(ctx, batch)
 }
 
 // close waits for the queued reports. It returns who has made the outcome, and why a report was lost.

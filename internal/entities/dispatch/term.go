@@ -31,6 +31,7 @@ type term struct {
 
 	crew      *crew // nil unless a type has PerMember
 	holds     holds
+	farewell  heardFarewell
 	refilling atomic.Bool // it does not know all calls of the sealed states yet
 
 	mu         sync.Mutex // guards the fields below; taken before that of a scheduler
@@ -47,14 +48,16 @@ type term struct {
 // item names something that is pending.
 type item struct{ key, id string }
 
-func beginTerm(ctx context.Context, s *environment, rec *backend.Record) *term {
+// beginTerm takes its first record, and the members of the record before, as far as they are known.
+func beginTerm(ctx context.Context, s *environment, rec *backend.Record, before []vnode.Member) *term {
 	t := &term{
 		environment: s, number: rec.Term, first: rec.Epoch, scanned: rec.Epoch, later: s.laterThan(rec),
 		orders: make(chan struct{}, 1), schedulers: map[string]*scheduler{},
 	}
 	t.ctx, t.cancel = context.WithCancel(ctx)
+	t.farewell.read = func() { s.goroutines.Go(t.readFarewell) }
 	if s.spreads() {
-		t.crew = newCrew(t.ctx, s, rec)
+		t.crew = newCrew(t.ctx, s, rec, before)
 	}
 	t.steer(rec)
 	t.mu.Lock()
@@ -86,6 +89,7 @@ func (t *term) schedulerOf(name string) *scheduler {
 		s.later = t.later
 		s.term = t.number
 		s.crew = t.crew
+		s.farewell = &t.farewell
 		s.steer(&t.steering, t.held)
 		t.schedulers[name] = s
 	}

@@ -45,14 +45,13 @@ func (s *scheduler) begin(c *calls.Call, n *pending.Notice, now time.Duration) {
 	x := &try{call: c, began: now, report: c.Report, typeName: s.name, done: make(chan struct{})}
 	x.attempt = Attempt{
 		Key: c.Key, Call: c.ID, Number: int(c.Tries),
-		Timeout: s.typ.Timeout, StopAt: c.StopAt, Step: c.Step || s.typ.OfSaga,
+		Timeout: s.typ.timeoutOf(c.Step), StopAt: c.StopAt, Step: c.Step || s.typ.OfSaga,
 		Holds: c.Step, Unsure: c.Inherited,
 	}
-	if !s.screen(x, now) {
+	if !s.place(x, now) {
+		s.queue.Retract(c)
+		s.putOff(c, now)
 		return
-	}
-	if s.typ.Spread {
-		x.seat = s.crew.take(s.name)
 	}
 	if n == nil && s.leavesReadToMember(x) {
 		s.launch(x, func(ctx context.Context) ([]byte, error) { return nil, s.handOut(ctx, x, nil) })
@@ -163,8 +162,10 @@ func (s *environment) invoke(
 		defer func() { tracing.End(span, pending.TextOf(err)) }()
 	}
 	a.Follows = r.Follows
+	typ := s.Types[typeName]
+	a.Heartbeat = typ.heartbeatOf(a.Step)
 	return a.run(ctx, s, typeName, func(ctx context.Context) ([]byte, error) {
-		return s.Types[typeName].Try(ctx, r.ID, r.Body)
+		return typ.Try(ctx, r.ID, r.Body)
 	})
 }
 

@@ -46,7 +46,9 @@ func newWorker(ctx context.Context, env *environment) *worker {
 			slots = setIn(slots, name, typ.Slots)
 		}
 	}
-	return &worker{ctx: ctx, env: env, desk: workers.NewDesk(env.Self, slots), jobs: map[*workers.Job]*job{}}
+	desk := workers.NewDesk(env.Self, slots)
+	desk.ResultSince = env.resultSince
+	return &worker{ctx: ctx, env: env, desk: desk, jobs: map[*workers.Job]*job{}}
 }
 
 func (w *worker) hear(from vnode.Member, p *workers.Packet) {
@@ -158,6 +160,9 @@ func (w *worker) read(ctx context.Context, t *workers.Task) *workers.Request {
 	progress := pending.ParseProgress(r.Progress)
 	if progress.Stopped || progress.Report > t.Report {
 		return nil
+	}
+	if w.env.Newest().Identity.AppVersion != w.env.Version && !w.env.Types[t.Type].Reads(r.Body) {
+		return nil // this member only lends its slots
 	}
 	return r.after(progress)
 }

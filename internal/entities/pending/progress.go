@@ -26,6 +26,11 @@ type Progress struct {
 	Reporter Reporter `cbor:"9,keyasint,omitzero"` // from level 9 on
 	// Aborted says of a stopped call that the context of its try ends. A release that drops it does no harm.
 	Aborted bool `cbor:"10,keyasint,omitempty"`
+
+	// A release that drops these two keeps suspects apart for longer.
+
+	Lived uint32 `cbor:"11,keyasint,omitempty"` // the most seconds that an unfinished try has lasted
+	Runs  bool   `cbor:"12,keyasint,omitempty"` // the last of these began with this report
 }
 
 // ParseProgress reads [Head].Progress.

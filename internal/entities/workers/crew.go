@@ -16,12 +16,21 @@ const (
 
 // Crew is what one term knows of the members: their slots, and the attempts in them.
 type Crew struct {
-	term    uint64
-	version int // of the coordinator's app
-	began   time.Duration
-	members []*member
-	tickets uint64
+	// ResultSince is that of the coordinator's program. Without it, no member of another version lends.
+	ResultSince ResultSince
+
+	term      uint64
+	version   int // of the coordinator's app
+	began     time.Duration
+	members   []*member
+	absent    []*member // see absence.go
+	tickets   uint64
+	successes map[string]uint64 // by type
 }
+
+// ResultSince returns the digest of the results of a type; empty if a migration since some version of the
+// app has changed their meaning.
+type ResultSince func(typeName string, version int) string
 
 type member struct {
 	link
@@ -29,18 +38,28 @@ type member struct {
 	ahead   time.Duration // of its clock over the crew's, less the delay of a packet
 	awaited bool          // it may run attempts that the crew does not know
 	deaf    bool          // it has left, or its release knows no links
+	leaves  bool          // it is closing
 	named   []Word        // its attempts, until its Hello
 	slots   map[string]int
+	lends   map[string]bool // the types whose results the crew's version can read, if it has another
 	taken   map[string]int
+	health  map[string]*health
 	seats   map[Ticket]*Seat // from their Begin to their last word
 }
 
 // Seat is the place of one attempt on a member. It takes a slot until [Seat.Vacate].
 type Seat struct {
-	on       *member
+	// These never change.
+
+	first    *member // on which it began
 	typeName string
 	ticket   Ticket
-	returned bool
+	isLent   bool
+
+	on          *member // the same process, perhaps on a later link
+	returned    bool
+	isVacated   bool
+	isCancelled bool
 }
 
 // News is a word of a member, with the seat that it concerns; nil if it concerns none. After its Begin or
@@ -52,7 +71,7 @@ type News struct {
 
 // NewCrew returns the crew of a term that begins with an assignment, under a version of the app.
 func NewCrew(term uint64, version int, a vnode.Assignment, now time.Duration) *Crew {
-	c := &Crew{term: term, version: version, began: now}
+	c := &Crew{term: term, version: version, began: now, successes: map[string]uint64{}}
 	c.Follow(a)
 	for _, m := range c.members {
 		m.awaited = true
@@ -60,18 +79,17 @@ func NewCrew(term uint64, version int, a vnode.Assignment, now time.Duration) *C
 	return c
 }
 
-// Follow links to the members that are new, and returns the seats of those that are gone. A member that
-// was left out for a while counts as both.
-func (c *Crew) Follow(a vnode.Assignment) (lost []News) {
+// Follow links to the members that are new, and returns the absences of those that are gone. A member
+// that was left out for a while counts as both.
+func (c *Crew) Follow(a vnode.Assignment) (absences []Absence) {
 	for _, m := range c.members {
 		if m.isIn(a) {
 			continue
 		}
 		m.deaf = true
-		for _, seat := range m.seats {
-			lost = append(lost, News{Word{Kind: Lost}, seat})
+		if len(m.seats) > 0 || m.awaited {
+			absences = append(absences, c.beginAbsence(m))
 		}
-		m.seats = nil
 	}
 	c.members = slices.DeleteFunc(c.members, func(m *member) bool { return !m.isIn(a) })
 
@@ -80,11 +98,12 @@ func (c *Crew) Follow(a vnode.Assignment) (lost []News) {
 			continue
 		}
 		m := &member{since: a.SinceOf(peer), taken: map[string]int{}, seats: map[Ticket]*Seat{}}
+		m.health = map[string]*health{}
 		m.link = link{id: LinkID{c.term, a.Version}, peer: peer}
 		m.say(Word{Kind: Ask})
 		c.members = append(c.members, m)
 	}
-	return lost
+	return absences
 }
 
 func (m *member) isIn(a vnode.Assignment) bool {
@@ -127,6 +146,7 @@ func (c *Crew) Hear(from vnode.Member, p *Packet, now time.Duration) (all []News
 			all = append(all, c.greet(m, w)...)
 		case w.Kind == Leaving:
 			m.slots = nil
+			m.leaves = true
 		case seat == nil:
 		case w.Kind == Returned && !seat.returned:
 			seat.returned = true
@@ -139,13 +159,16 @@ func (c *Crew) Hear(from vnode.Member, p *Packet, now time.Duration) (all []News
 	return all
 }
 
-// greet returns a Hello, followed by the attempts that the member has named.
+// greet returns a Hello, followed by what is new about the attempts of the member.
 func (c *Crew) greet(m *member, hello Word) []News {
 	m.awaited = false
-	if m.peer.AppVersion == c.version { // requests have the types of the coordinator's version
-		m.slots = hello.Slots
+	m.slots = hello.Slots
+	m.leaves = hello.Leaves
+	m.lends = map[string]bool{}
+	for typeName, digest := range hello.Results {
+		m.lends[typeName] = c.ResultSince != nil && digest == c.ResultSince(typeName, m.peer.AppVersion)
 	}
-	all := []News{{Word: hello}}
+	all := append([]News{{Word: hello}}, c.welcomeBack(m)...)
 	for _, w := range m.named {
 		m.seats[w.Ticket] = m.seat(w.Task.Type, w.Ticket)
 		all = append(all, News{w, m.seats[w.Ticket]})
@@ -159,40 +182,9 @@ func (c *Crew) Awaits(now time.Duration) bool {
 	return now < c.began+HelloWait && slices.ContainsFunc(c.members, func(m *member) bool { return m.awaited })
 }
 
-// Slots counts those of all members for a type.
-func (c *Crew) Slots(typeName string) (all, free int) {
-	for _, m := range c.members {
-		slots := min(m.slots[typeName], mostSlots)
-		all += slots
-		free += max(slots-m.taken[typeName], 0)
-	}
-	return all, free
-}
-
-// Take returns a seat on the member that uses the least share of its slots; nil if none is free. Members
-// with equal shares take turns.
-func (c *Crew) Take(typeName string) *Seat {
-	c.tickets++
-	var best *member
-	least := 1.0
-	for i := range uint64(len(c.members)) {
-		m := c.members[(c.tickets+i)%uint64(len(c.members))]
-		if m.slots[typeName] <= 0 {
-			continue
-		}
-		if share := float64(m.taken[typeName]) / float64(m.slots[typeName]); share < least {
-			best, least = m, share
-		}
-	}
-	if best == nil {
-		return nil
-	}
-	return best.seat(typeName, Ticket{c.term, c.tickets})
-}
-
 func (m *member) seat(typeName string, ticket Ticket) *Seat {
 	m.taken[typeName]++
-	return &Seat{on: m, typeName: typeName, ticket: ticket}
+	return &Seat{first: m, on: m, typeName: typeName, ticket: ticket}
 }
 
 // Due returns the packets to send, and whether time alone may bring more, or end the wait for a member.
@@ -207,20 +199,23 @@ func (c *Crew) Due(now time.Duration) (all []Packet, more bool) {
 }
 
 // Member returns the id of the seat's instance. It never changes.
-func (s *Seat) Member() string { return s.on.peer.Instance }
+func (s *Seat) Member() string { return s.first.peer.Instance }
 
-// Link returns the id of the seat's link. It never changes.
-func (s *Seat) Link() LinkID { return s.on.id }
+// IsLent reports whether the member runs another version of the app than the crew. That never changes.
+func (s *Seat) IsLent() bool { return s.isLent }
+
+// Link returns the id of the seat's first link. It never changes.
+func (s *Seat) Link() LinkID { return s.first.id }
 
 // Precedes reports whether the seat is on an earlier link to the same process. That never changes.
 func (s *Seat) Precedes(peer vnode.Member, link LinkID) bool {
-	return isSame(s.on.peer, peer) && s.on.id.before(link)
+	return isSame(s.first.peer, peer) && s.first.id.before(link)
 }
 
 // WasSole reports whether no earlier term can have left another attempt beside one that is taken over.
 // The term just before must have known that, and must not have lost the member since.
 func (s *Seat) WasSole(soleOn LinkID, termBefore uint64) bool {
-	hasStayed := s.on.since != 0 && s.on.since <= soleOn.Assignment
+	hasStayed := s.first.since != 0 && s.first.since <= soleOn.Assignment
 	return hasStayed && soleOn.Term == termBefore
 }
 
@@ -237,10 +232,14 @@ func (s *Seat) Begin(t Task, now time.Duration) bool {
 
 // Tell says Cancel, Deliver or Vouch, unless the attempt has had its last word.
 func (s *Seat) Tell(kind Kind) {
+	s.isCancelled = s.isCancelled || kind == Cancel
 	if s.on.seats[s.ticket] == s {
 		s.on.say(Word{Kind: kind, Ticket: s.ticket})
 	}
 }
 
 // Vacate frees the slot. It must be called once.
-func (s *Seat) Vacate() { s.on.taken[s.typeName]-- }
+func (s *Seat) Vacate() {
+	s.on.taken[s.typeName]--
+	s.isVacated = true
+}

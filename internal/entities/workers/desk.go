@@ -15,8 +15,12 @@ const OrphanedAfter = 10 * time.Second
 
 // Desk is a member's side: the attempts that it makes, and its link to the newest crew.
 type Desk struct {
+	// ResultSince is that of the member's program. Without it, the desk lends no slots.
+	ResultSince ResultSince
+
 	self     vnode.Member
 	slots    map[string]int // by type; nil once the member is leaving
+	leaves   bool           // it has had some
 	jobs     map[Ticket]*Job
 	link     *link         // nil if it has none
 	oldest   LinkID        // that a new link may have
@@ -87,12 +91,26 @@ func (d *Desk) greet(crew vnode.Member, id LinkID, now time.Duration) {
 		running.Task.Request = nil
 		d.say(running)
 	}
-	d.say(Word{Kind: Hello, Slots: d.slots})
+	d.say(Word{Kind: Hello, Slots: d.slots, Leaves: d.leaves, Results: d.resultsFor(crew)})
 	for _, j := range d.jobs {
 		if !j.Runs() {
 			d.say(*j.returned)
 		}
 	}
+}
+
+// resultsFor returns [Word].Results.
+func (d *Desk) resultsFor(crew vnode.Member) map[string]string {
+	if crew.AppVersion == d.self.AppVersion || d.ResultSince == nil {
+		return nil
+	}
+	all := map[string]string{}
+	for typeName := range d.slots {
+		if digest := d.ResultSince(typeName, crew.AppVersion); digest != "" {
+			all[typeName] = digest
+		}
+	}
+	return all
 }
 
 func (d *Desk) say(w Word) {
@@ -139,6 +157,7 @@ func (d *Desk) Tell(j *Job, w Word) (do Effects) {
 func (d *Desk) Leave() (do Effects) {
 	if len(d.slots) > 0 {
 		d.slots = nil
+		d.leaves = true
 		d.say(Word{Kind: Leaving})
 	}
 	d.releaseAll(&do)

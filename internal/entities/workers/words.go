@@ -30,7 +30,7 @@ const (
 
 	Vouch // of a crew again: this attempt is still the only one of its call; see [Task].SoleOn
 
-	Lost // is never sent: a crew says it in place of a member that has left the record
+	Lost // is never sent: a crew says it in place of a member that was absent for too long
 )
 
 // Word is what one side of a link tells the other.
@@ -46,6 +46,12 @@ type Word struct {
 	Final   bool           `cbor:"9,keyasint,omitempty"` // with Failed; see [Task].Overlaps
 
 	Reported bool `cbor:"10,keyasint,omitempty"` // with Failed: it may have left a draft in its entity
+
+	// Results is set with a Hello to a crew of another version of the app. It has the [ResultSince] that
+	// version for each type with slots, unless that is empty.
+	Results map[string]string `cbor:"11,keyasint,omitempty"`
+	Leaves  bool              `cbor:"12,keyasint,omitempty"` // with Hello and Lost: the member is closing
+	IsOver  bool              `cbor:"-"`                     // with Lost: the member is back without the attempt
 }
 
 // Ticket names an attempt, in all terms.

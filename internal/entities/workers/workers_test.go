@@ -69,7 +69,7 @@ func (p *pair) settle() (kinds []workers.Kind) {
 
 func (p *pair) begin(t workers.Task) {
 	t.Type = render
-	p.crew.Take(render).Begin(t, p.now)
+	p.crew.Take(render, workers.Wish{}, 0).Begin(t, p.now)
 }
 
 func want(t *testing.T, what string, got, wanted any) {
@@ -135,10 +135,10 @@ func TestNewTermLearnsOfAllAttemptsAndFencesTheOldOne(t *testing.T) {
 func TestMemberThatWasLeftOutLosesItsSeatsAndThenItsJobs(t *testing.T) {
 	p := newPair(2)
 	p.begin(workers.Task{})
-	unused := p.crew.Take(render)
+	unused := p.crew.Take(render, workers.Wish{}, 0)
 	p.settle()
 	without := vnode.Assignment{Version: 2}
-	want(t, "lost seats", len(p.crew.Follow(without)), 1)
+	want(t, "lost seats", len(p.crew.Lose(p.crew.Follow(without)[0])), 1)
 	want(t, "it gets a task", unused.Begin(workers.Task{}, 0), false)
 	p.desk.Follow(1, without, 0)
 	want(t, "cancelled early", len(p.desk.Tick(workers.OrphanedAfter-1).Cancel), 0)

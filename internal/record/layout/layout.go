@@ -28,6 +28,10 @@ const Backups = "note/backups"
 // BackupRuns is the key of the sidecar object on the processes that have added to a store's continuous backup.
 const BackupRuns = "note/backup-runs"
 
+// Farewell is the key of the sidecar object by which a coordinator that closes says which attempts of calls
+// may still run.
+const Farewell = "note/calls-farewell"
+
 // Repair and the id of a store make the key of the sidecar object on the store that it was before it lost its
 // newest records and was adopted: a backend.Parent as JSON.
 const Repair = "note/repair-"
