@@ -183,6 +183,7 @@ func (c *filmCrew) open(ctx context.Context, cfg sheaf.Config) (_ instance, err 
 		entity.Calls(film, c.limits), entity.Calls(dare, c.limits), entity.Calls(tidy, entity.CallLimits{}),
 		saga.New(time.Hour, saga.Call("hold", hold, callOff, c.limits)),
 	}
+	parts = append(parts, c.studio.room.parts(c.p)...)
 	if c.studio.migrates && c.settings.version > 0 {
 		parts = append(parts, entity.MigrateFrom[shoot](0, func(s shoot) shoot { return shoot{s.Plot, 1} }))
 	}

@@ -21,6 +21,11 @@ const workFrame = "\x06\xa1\x18\x22"
 
 // operate does one thing that a user, an operator or a fault may do to a studio.
 func (s *studio) operate() {
+	if s.ordinary {
+		s.stopAny()
+		s.room.passDay()
+		return
+	}
 	actions := []func(){
 		s.stopAny, s.cancelInFailover, s.cancelInFailover, s.orderAny, s.pauseAWhile,
 		s.killAny, s.changeTerms, s.closeOne, s.deployVersion,

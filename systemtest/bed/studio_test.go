@@ -25,6 +25,8 @@ import (
 //   - no undoing begins while an attempt is within its Timeout;
 //   - in a calm studio no limit is passed, only the attempts of killed members are repeated, and
 //     cancelling reaches the member;
+//   - on ordinary days, with a broken member, deploys, evictions and silences, no job is repeated without
+//     need, or waits beside a free slot;
 //   - in the end no slot is taken.
 func TestMembersMakeCallsRight(t *testing.T) { campaign(t, runStudio) }
 
@@ -37,6 +39,8 @@ type studio struct {
 
 	// In a calm studio all programs have PerMember, and no member is left out while it runs.
 	calm     bool
+	ordinary bool // it has the days of studio_days_test.go instead of faults
+	room     *cuttingRoom
 	migrates bool // version 1 converts requests; or else it can be taken back
 	shared   entity.CallLimits
 	slots    map[string]int // by member
@@ -83,9 +87,11 @@ func newStudio(w *world) *studio {
 	if w.plan.draw(10) == 0 && !leftOut(journals.name) || askedFor(journals.name) {
 		journals.add(r)
 	}
+	s.ordinary = !s.calm && s.elastic && !r.journals && (w.seed%2 == 0 && !leftOut("days") || askedFor("days"))
+	s.room = &cuttingRoom{studio: s, cuts: map[string]*filmCut{}}
 	s.vnodes = 3
 	s.limits = backend.Limits{} // the drawn ones have no room for a large result
-	if s.calm {
+	if s.calm || s.ordinary {
 		s.loss = 0
 	}
 	s.takes = &filmTakes{
@@ -121,7 +127,7 @@ func (s *studio) produce() {
 		Fails: oneOf(s.plan, 0, 0, 0, 1, 2), Hangs: s.plan.draw(4) == 0, Refused: s.plan.draw(8) == 0,
 		Padding: strings.Repeat("x", oneOf(s.plan, 0, 2<<10)),
 	}
-	if !s.calm && s.plan.draw(30) == 0 {
+	if !s.calm && s.plan.draw(30) == 0 && !s.ordinary {
 		p.Kills = 3
 	}
 
