@@ -210,15 +210,17 @@ func (r *cuttingRoom) breakMember() {
 	r.count("broken members", 1)
 	r.tracef("BREAK %s", broken)
 	r.locked(func() { r.broken = broken })
-	defer r.locked(func() { r.broken = "" })
 
 	var all []*filmCut
-	r.await("the status names the broken member", func() bool {
+	isNamed := func() bool {
 		all = append(all, r.order(1, orderCut{Takes: 100 * time.Millisecond})...)
 		<-time.After(500 * time.Millisecond)
 		problems := fmt.Sprint(r.leader().instance().Status().Problems)
-		return strings.Contains(problems, fmt.Sprintf("fail on the members [%q]", broken))
-	})
+		return strings.Contains(problems, fmt.Sprintf("cutFilm its attempts fail on the members [%q]", broken))
+	}
+	r.await("the status names the broken member", isNamed)
+	r.locked(func() { r.broken = "" })
+	r.await("the member has recovered", func() bool { return !isNamed() })
 	r.finish(all, func(x *filmCut) {
 		if len(x.attempts) > 2 {
 			r.trace.failf("the cut %s was tried again where it had failed", x.name)

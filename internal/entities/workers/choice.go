@@ -47,9 +47,11 @@ type rank struct {
 	share     float64 // of its slots that are taken
 }
 
+// isBefore takes a failing member for one on which the call has failed once. It may have recovered, while the
+// one that seems sound has just broken.
 func (a rank) isBefore(b rank) bool {
-	order := cmp.Or(a.isFailing-b.isFailing, a.failures-b.failures, a.isLent-b.isLent, cmp.Compare(a.share, b.share))
-	return order < 0
+	doubts := a.isFailing + a.failures - b.isFailing - b.failures
+	return cmp.Or(doubts, a.isFailing-b.isFailing, a.isLent-b.isLent, cmp.Compare(a.share, b.share)) < 0
 }
 
 // Slots counts those of all members for a type.
