@@ -55,8 +55,11 @@ func (e pastBusy) Error() string {
 	return e.err.Error() + " (this is final, since other steps of the command have run)"
 }
 
-func (e pastBusy) Is(target error) bool { return target != ErrBusy && errors.Is(e.err, target) }
-func (e pastBusy) As(target any) bool   { return errors.As(e.err, target) }
+func (e pastBusy) Is(target error) bool {
+	return target != ErrBusy && target != errkind.ErrBadID && errors.Is(e.err, target)
+}
+
+func (e pastBusy) As(target any) bool { return errors.As(e.err, target) }
 
 // verdict returns the error of a run whose method has returned one, or nil.
 func (t *Turn) verdict(err error) error {

@@ -15,7 +15,9 @@ import (
 // Send has a sampled span, each turn and each try of a call that follows from the command becomes a span
 // of that trace: on any member, and after any restart. The context of a call has the span of its try.
 // If the span is not sampled, that decision travels in the same way. So do the other flags, the
-// tracestate and the baggage, which are stored with each command and call.
+// tracestate and the baggage, which are stored with each command and call. A tracestate is cut to 512
+// bytes, as the W3C says. Once a turn has stored 256 KiB of these, its further calls and commands get only
+// the smallest members of the baggage, up to 512 bytes.
 //
 // A timer begins a new trace, for which the sampler decides anew. It has no baggage. If the turn that
 // has set the timer was sampled, the new trace has a link to it.
@@ -107,13 +109,14 @@ func (v *visit) runTraced(t *Turn, j job) error {
 
 // passTrace gives the commands, timers and calls of a turn its span. Schedules outlive any trace.
 func (t *Turn) passTrace() {
+	var copies tracing.Copies
 	for i := range t.sends {
-		t.sends[i].Trace = t.trace
+		t.sends[i].Trace = copies.Next(t.trace)
 	}
 	for i := range t.added {
 		switch x := &t.added[i]; {
 		case x.isCall():
-			x.head.Trace = t.trace
+			x.head.Trace = copies.Next(t.trace)
 		case !x.isSchedule():
 			x.head.Trace = t.trace.Linked()
 		}

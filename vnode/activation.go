@@ -55,6 +55,7 @@ func (a *actorCore) begin(restored anyRestored, noted *notes.Sum) {
 		a.rules.HasWakeups()
 	}
 	a.resumeNotes(noted, m.View)
+	a.watch.KeepsReplies(a.facts.receipts.Bytes())
 	a.beginQueues()
 
 	// Catch up with the records that came during the restore.
@@ -82,6 +83,7 @@ func (a *actorCore) begin(restored anyRestored, noted *notes.Sum) {
 func (a *actorCore) end() {
 	a.letGo()
 	a.watch.Lags(nil)
+	a.watch.KeepsReplies(0)
 
 	// Its state.
 	a.rules = nil

@@ -47,7 +47,7 @@ const (
 	ProblemTime        ProblemKind = "time"        // the app's time is held back or far ahead, or wake-ups lag
 	ProblemMember      ProblemKind = "member"      // a member is missing, silent, refused, or has another version
 	ProblemCertificate ProblemKind = "certificate" // this instance's certificate is wrong, or expires soon
-	ProblemMemory      ProblemKind = "memory"      // the live heap is near GOMEMLIMIT, or a rollout needs more room
+	ProblemMemory      ProblemKind = "memory"      // the heap or stored replies near their limit, or a rollout needs room
 	ProblemLoop        ProblemKind = "loop"        // events that keys send have multiplied up to their bound
 	ProblemErase       ProblemKind = "erase"       // deleted data cannot be erased, or not in time
 	ProblemBackup      ProblemKind = "backup"      // the continuous backup fails, is slow, or refuses this store

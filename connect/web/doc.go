@@ -2,7 +2,8 @@
 //
 // [Events] and [Questions] return handlers that take events, on any member or client.
 // [Tell] and [Ask] do so for entities. A handler responds once its events are durable.
-// [Watch] sends a browser the newest state of an entity, and [Follow] each row of its log.
+// [Get] responds with any typed read, and [Read] with a page of rows. [Watch] sends a browser the newest
+// state of an entity, and [Follow] each row of its log. [OpenAPI] describes all these routes.
 //
 // A request with the header Idempotency-Key is applied once, and each repeat gets the same response (see
 // [sheaf.AskOnce]). [Guard] gives a route a hook that authenticates its requests. [Serve] shuts a server
@@ -26,7 +27,7 @@
 // resend anything under a new key. If no event has a reply or an error, the status is 204, without
 // a list. If one event ends as bad_answer or unknown, the whole request gets that error instead.
 //
-// TLS, read time-outs, connection limits and CORS are up to your server and its middleware.
+// TLS, connection limits and CORS are up to your server and its middleware. Package service has a server.
 //
 // # Errors
 //

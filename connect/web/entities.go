@@ -3,6 +3,7 @@ package web
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"mime"
 	"net/http"
 	"reflect"
@@ -11,11 +12,16 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
+	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// Ask returns a handler that asks an entity a question of type Q, and responds as that of [Questions] does. The pattern of its route has the
-// wildcard {id}, and the body is the question as JSON; an empty one is the zero Q. Unless Config.Decode is set, a POST needs the header
+// Ask returns a handler that asks an entity a question of type Q, and responds as that of [Questions] does.
+// The pattern of its route has the wildcard {id}, unless the hook of [Guard] names the entity. The body is the
+// question as JSON, and an empty one is the zero Q. Unless Config.Decode is set, a POST needs the header
 // Content-Type: application/json, even without a body, so that no form on another site can send it.
+//
+// A field with the tag sheaf:"readonly", at any depth, is for the hook or for your own code. A request that
+// gives it any value but zero gets status 400. The tag needs no migration, and holds for [Events] too.
 //
 // A command that the app does not list gets status 501, and one that meets [entity.ErrBusy] gets 503.
 func Ask[Q entity.Question[S, R], S, R any](in Instance[string, entity.Event], c Config[entity.Event]) http.Handler {
@@ -29,6 +35,7 @@ func Tell[C entity.Command[S], S any](in Instance[string, entity.Event], c Confi
 
 var (
 	errNoID    = errors.New("the path names no entity: its route needs the wildcard {id}")
+	errLongID  = fmt.Errorf("the id is too long: with its kind and prefix, it may have %d bytes", vnode.MaxKeyLen)
 	errNotJSON = errors.New("send the header Content-Type: application/json")
 )
 
@@ -53,12 +60,12 @@ func newEntityHandler[R any](
 
 // formOfCommands returns the form of a route whose path names the entity, and whose body is the command.
 func formOfCommands[C any](to func(id string, command C) entity.Event) form[entity.Event] {
-	decode := func(r *http.Request, body []byte) (_ any, err error) {
+	decode := func(r *http.Request, body []byte, hookNames bool) (_ any, err error) {
 		media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 		if r.Method == http.MethodPost && !strings.Contains(media, "json") {
 			return nil, errNotJSON // a browser asks the server before it sends any other method to another site
 		}
-		if r.PathValue("id") == "" {
+		if r.PathValue("id") == "" && !hookNames {
 			return nil, errNoID
 		}
 		var command C

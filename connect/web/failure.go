@@ -15,6 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/view"
 )
 
 // This file decides what a client learns of an error, for all routes and for the program's own handlers.
@@ -27,13 +28,13 @@ import (
 //     sees their texts.
 //   - So does a command's error that has one of App.Errors and quotes a fault, such as the error of a
 //     call. But the client sees only an id.
-//   - [entity.ErrNotFound] gets 404.
+//   - [entity.ErrNotFound] gets 404. [view.ErrCursor] and an id that is too long get 400.
 //   - A time-out, a shutdown and an unknown outcome get 503, and any other error gets 500. The client sees
 //     only an id, and c.Logger gets the error with that id.
 //
 // A nil error counts as a fault of the handler.
 func (c Config[E]) WriteError(w http.ResponseWriter, r *http.Request, err error) {
-	policy{c.Status, c.Logger}.writeError(w, r, err)
+	c.policy().writeError(w, r, err)
 }
 
 // Deny returns the error with which the hook of [Guard] turns a request away, such as 401 or 403. The
@@ -54,8 +55,9 @@ func (d *denial) Error() string { return d.text }
 
 // policy is the part of a [Config] that concerns errors.
 type policy struct {
-	status func(refusal error) int // may be nil
-	logger *zap.Logger             // may be nil
+	status  func(refusal error) int // may be nil
+	logger  *zap.Logger             // may be nil
+	reasons map[string]error
 }
 
 var errNil = errors.New("WriteError was called without an error")
@@ -74,7 +76,14 @@ func (p policy) resultOfError(r *http.Request, err error) *result {
 	}
 	isFault := errors.Is(err, errkind.ErrFault)
 	denied, isDenied := errors.AsType[*denial](err)
+	mistake, isMalformed := errors.AsType[malformed](err)
 	switch {
+	case isMalformed:
+		return invalid(http.StatusBadRequest, mistake.Error())
+	case errors.Is(err, view.ErrCursor) && !isFault:
+		return invalid(http.StatusBadRequest, view.ErrCursor.Error())
+	case errors.Is(err, errkind.ErrBadID) && !isFault:
+		return invalid(http.StatusBadRequest, errLongID.Error())
 	case errors.Is(err, sheaf.ErrAnswerType), errors.Is(err, sheaf.ErrNoAnswer):
 		return badAnswer(err)
 	case errors.Is(err, sheaf.ErrMayCount):
@@ -100,12 +109,17 @@ func (p policy) resultOfRejection(err error) *result {
 			return &result{Status: http.StatusUnprocessableEntity, Code: "key_reused", Detail: detail}
 		}
 		status := cmp.Or(p.statusOf(refusal), http.StatusUnprocessableEntity)
-		return &result{Status: status, Code: "refused", Detail: refusal.Error()}
+		return &result{Status: status, Code: "refused", Reason: p.reasonOf(refusal), Detail: refusal.Error()}
 	}
 	rejected, isRejected := errors.AsType[*sheaf.RefusedError](err)
 	switch {
 	case !isRejected:
 		return nil
+	case errors.Is(err, errkind.ErrBadID) && !errors.Is(err, errkind.ErrInDoubt):
+		// No retry can help. The text may name entities of others, so only the log has it.
+		const detail = "the request leads to an id that is too long, or to a step from an entity to itself"
+		status := http.StatusUnprocessableEntity
+		return &result{Status: status, Code: "refused", Reason: p.reasonOf(err), Detail: detail, cause: rejected.Err}
 	case errors.Is(err, entity.ErrBusy):
 		return &result{
 			Status: http.StatusServiceUnavailable, Code: "unavailable", cause: rejected.Err, busy: true,
@@ -130,7 +144,7 @@ func (p policy) hiddenRejection(cause error) *result {
 		status := cmp.Or(p.statusOf(cause), http.StatusUnprocessableEntity)
 		if status < http.StatusInternalServerError {
 			const detail = "the request was refused, and the server's log has the reason under this id"
-			x = &result{Status: status, Code: "refused", Detail: detail, cause: cause}
+			x = &result{Status: status, Code: "refused", Reason: p.reasonOf(cause), Detail: detail, cause: cause}
 		}
 	}
 	if _, isPanic := errors.AsType[errkind.Panic](cause); !isPanic {
@@ -159,6 +173,25 @@ func (p policy) statusOf(err error) int {
 		return 0
 	}
 	return status
+}
+
+// reasonOf returns the name that Config.Reasons gives a refusal; empty if it gives none.
+func (p policy) reasonOf(refusal error) (first string) {
+	for name, err := range p.reasons {
+		if err != nil && errors.Is(refusal, err) && (first == "" || name < first) {
+			first = name
+		}
+	}
+	return first
+}
+
+// warn logs a mistake of the program that has not failed the request.
+func (p policy) warn(r *http.Request, text string) {
+	if p.logger == nil {
+		errorLogOf(r).Printf("web: path %.200q: %s", r.URL.Path, text)
+		return
+	}
+	p.logger.Warn(text, zap.String("path", r.URL.Path))
 }
 
 // write responds with one result.

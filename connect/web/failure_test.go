@@ -114,7 +114,7 @@ func wantCallsHidden(s *shop) {
 func wantOtherTenantHidden(s *shop) {
 	// The error of a cycle names its entities.
 	other := []string{"Session", "eve@" + secret}
-	s.wantHidden(s.do("POST /mishaps/1", mishap{"cycle", "%w", ""}.json(), other...), 503, secret)
+	s.wantHidden(s.do("POST /mishaps/1", mishap{"cycle", "%w", ""}.json(), other...), 422, secret)
 	s.wantHidden(s.do("POST /mishaps/1", mishap{"cycle", "%v", ""}.json(), other...), 500, secret)
 	s.wantHidden(s.do("POST /mishaps/1", mishap{Does: "cycle after an effect"}.json(), other...), 500, secret)
 

@@ -1,25 +1,31 @@
 package web
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"reflect"
 	"strings"
+	"sync/atomic"
 
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 )
 
 // Guard returns a route that first passes each request to a hook, which authenticates it. The route is one
-// of this package, or a handler of your own that reads. The hook can do three things:
+// of this package, or a handler of your own that reads. The hook can do four things:
 //
 //   - Deny the request, with the error of [Deny]. Other errors are treated as by [Config.WriteError].
 //   - Change the id, which is the wildcard {id} of the path, as to a tenant's "acme/17". Your own handler
 //     gets the new id from PathValue, and all else as the client has sent it. So the request fails if
-//     the hook changes the id, and the pattern has only wildcards of other names.
+//     the hook changes the id, and the pattern has only wildcards of other names. If the pattern has no
+//     wildcard, as in POST /my/cart, the hook alone names the entity. For a command that must be a whole
+//     id, and no bare prefix such as "acme/".
 //   - Change the command, as to set its field User. The route has decoded it with all its checks.
+//   - Read r.Body, as to check a signature. The route has taken its idempotency key by then.
 //
 // The hook returns the name of the user. Each user has idempotency keys of their own, as with
 // Config.Caller, so the name must be unique among all tenants.
@@ -31,7 +37,9 @@ import (
 // [Watch] and [Follow] it runs once, so give the request's context a deadline if sessions end.
 //
 // Put Guard directly around the route, and your middleware around both. Guard panics if C does not fit the
-// route, and if that is a ServeMux, which would set the id anew.
+// route, and if that is a ServeMux, which would set the id anew. It cannot see one behind other middleware.
+// So if the hook changes the id on a pattern that ends with a slash, the server's ErrorLog gets a warning,
+// and a path with an escaped slash fails.
 //
 // The hook runs after the body is decoded, so a stranger with a malformed body gets a 400. Since
 // the user becomes part of each idempotency key, a retry counts twice if it spans the deploy that
@@ -90,9 +98,14 @@ type hook func(r *http.Request, id *string, command any) (user string, err error
 // then returns a hook that runs h, and then another.
 func (h hook) then(next hook) hook {
 	return func(r *http.Request, id *string, command any) (string, error) {
+		body, isReplayed := r.Body.(*replayed)
 		first, err := h(r, id, command)
 		if err != nil {
 			return "", err
+		}
+		if isReplayed {
+			_, _ = body.Seek(0, io.SeekStart)
+			r.Body = body
 		}
 		second, err := next(r, id, command)
 		return cmp.Or(second, first), err
@@ -105,6 +118,8 @@ var (
 		"names its own key: change the event instead")
 	errHiddenRoute = errors.New("another handler lies between web.Guard and this route, so the hook " +
 		"does not protect it: put Guard directly around the route")
+	errInnerMux = errors.New("the hook of web.Guard has changed the id, but a router behind it would set the id " +
+		"anew, to what the client has sent: guard each route of that router instead")
 	errOtherWildcard = errors.New("the hook of web.Guard has changed the id, but no wildcard of this route " +
 		"is named {id}, so the handler would get the client's own value: rename the wildcard")
 )
@@ -120,10 +135,24 @@ func (h hook) admit(r *http.Request, id *string, command any, usesID bool) (user
 	return user, err
 }
 
+// admitWithBody is admit for a request whose body the route has read.
+func (h hook) admitWithBody(r *http.Request, body []byte, id *string, command any, usesID bool) (string, error) {
+	original := r.Body
+	defer func() { r.Body = original }() // the server looks at it after the response
+	r.Body = &replayed{bytes.NewReader(body)}
+	return h.admit(r, id, command, usesID)
+}
+
+// replayed is a body that was read before.
+type replayed struct{ *bytes.Reader }
+
+func (*replayed) Close() error { return nil }
+
 // guarded is a route with its hook.
 type guarded struct {
-	route http.Handler
-	hook  hook
+	route     http.Handler
+	hook      hook
+	hasWarned atomic.Bool // of errInnerMux
 }
 
 func (g *guarded) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -140,10 +169,39 @@ func (g *guarded) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		policy{}.writeError(w, r, errOtherWildcard)
 		return
 	}
+
+	// A pattern for a whole tree leads to files, which need no id, or to a router. No file has an escaped
+	// slash in its path, while the id of another tenant's entity does.
+	isChanged := id != r.PathValue("id")
+	if _, isOurs := g.route.(described); isChanged && !isOurs && strings.HasSuffix(r.Pattern, "/") {
+		if strings.Contains(strings.ToUpper(r.URL.RawPath), "%2F") {
+			policy{}.writeError(w, r, errInnerMux)
+			return
+		}
+		g.warnOfInnerMux(r)
+	}
 	r = r.Clone(context.WithValue(r.Context(), guardedKey{}, id)) // a shallow copy shares the wildcards
 	r.SetPathValue("id", id)
 	g.route.ServeHTTP(w, r)
+	if isChanged && r.PathValue("id") != id {
+		g.warnOfInnerMux(r)
+	}
 }
+
+func (g *guarded) warnOfInnerMux(r *http.Request) {
+	if !g.hasWarned.Swap(true) {
+		policy{}.warn(r, errInnerMux.Error())
+	}
+}
+
+// isFixedPath reports whether a pattern matches a single path.
+func isFixedPath(pattern string) bool {
+	return pattern != "" && !strings.HasSuffix(pattern, "/") && !strings.Contains(strings.TrimSuffix(pattern, "{$}"), "{")
+}
+
+// isBare reports whether a hook that got no id has set none, or only a tenant's prefix, whose users would
+// all share one entity.
+func isBare(id string) bool { return id == "" || strings.HasSuffix(id, "/") }
 
 // hasOnlyOtherWildcards reports whether the pattern of a route has wildcards, and none is the id. Without
 // any, as in /profile, the hook alone names the entity.

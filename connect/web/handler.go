@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/codec/jsonschema"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
 
@@ -28,7 +29,7 @@ type Config[E any] struct {
 	// MaxBody is the largest body in bytes; default 1 MiB.
 	MaxBody int64
 	// Timeout is how long a request waits for its commit (its seal) before it gets a 503; default
-	// 30 s.
+	// 30 s. A body of which nothing arrives for that long, and for at least 30 s, is cut off.
 	Timeout time.Duration
 	// Keep is for how long after a request its Idempotency-Key is recognized; default one hour.
 	Keep time.Duration
@@ -45,7 +46,15 @@ type Config[E any] struct {
 	// Logger gets the reasons of responses with status 500 and 503, which clients do not, each with the id
 	// that its response has. Default: the ErrorLog of the http.Server, or else the standard logger.
 	Logger *zap.Logger
+	// Reasons gives refusals stable names, such as "sold_out", so that a client need not match their texts.
+	// A response with the code refused has the first name, by the alphabet, whose error [errors.Is] finds,
+	// in its field reason. List these errors in [sheaf.App].Errors too.
+	Reasons map[string]error
 }
+
+const defaultTimeout = 30 * time.Second
+
+func (c *Config[E]) policy() policy { return policy{c.Status, c.Logger, c.Reasons} }
 
 // Instance is a [sheaf.Instance] or a [sheaf.Client].
 type Instance[K sheaf.Key, E any] interface {
@@ -69,10 +78,15 @@ func Questions[A any, K sheaf.Key, E any](in Instance[K, E], c Config[E]) http.H
 
 func newHandler[A any, K sheaf.Key, E any](in Instance[K, E], c Config[E], f form[E]) http.Handler {
 	c.MaxBody = cmp.Or(max(c.MaxBody, 0), 1<<20)
-	c.Timeout = cmp.Or(max(c.Timeout, 0), 30*time.Second)
+	c.Timeout = cmp.Or(max(c.Timeout, 0), defaultTimeout)
 	c.Keep = max(c.Keep, 0)
+	rd := reader[E]{config: c, form: f, policy: c.policy()}
+	if readOnly := jsonschema.ReadOnly(); c.Decode == nil && readOnly.MayBeIn(f.command) {
+		rd.readOnly = readOnly
+	}
 	return &handler[A, K, E]{
-		reader:  reader[E]{c, f, policy{c.Status, c.Logger}},
+		reader:  rd,
+		texts:   newSagaTexts(reflect.TypeFor[A]()),
 		in:      in,
 		name:    fmt.Sprintf("http/%s/%d", in.Status().Member.Instance, handlers.Add(1)),
 		opening: make(chan struct{}, 1),
@@ -84,6 +98,7 @@ var handlers atomic.Int64 //nolint:gochecknoglobals // handlers know nothing of 
 
 type handler[A any, K sheaf.Key, E any] struct {
 	reader   reader[E]
+	texts    *sagaTexts
 	in       Instance[K, E]
 	name     string
 	opening  chan struct{}                        // a lock whose wait can end
@@ -94,6 +109,15 @@ func (h *handler[A, K, E]) ServeHTTP(w http.ResponseWriter, r *http.Request) { h
 
 // commandType implements [commandRoute].
 func (h *handler[A, K, E]) commandType() reflect.Type { return h.reader.form.command }
+
+// describe implements [described].
+func (h *handler[A, K, E]) describe() description {
+	rd := &h.reader
+	return description{
+		body: rd.form.command.Elem(), anyBody: rd.config.Decode != nil, reply: reflect.TypeFor[A](),
+		needsID: rd.form.usesID, needsKey: rd.config.RequireKey, policy: rd.policy,
+	}
+}
 
 // serve implements [commandRoute].
 func (h *handler[A, K, E]) serve(w http.ResponseWriter, r *http.Request, guard hook) {
@@ -112,7 +136,11 @@ func (h *handler[A, K, E]) serve(w http.ResponseWriter, r *http.Request, guard h
 	defer cancel()
 	results := make([]*result, 0, len(req.events))
 	for _, o := range h.ask(ctx, req) {
-		results = append(results, resultOf(o, p))
+		x := resultOf(o, p)
+		if x.Answer != nil && h.texts.isWatching() {
+			h.texts.warnOf(new(o.Answer), p, r)
+		}
+		results = append(results, x)
 	}
 	p.logAll(r, results)
 	switch whole := resultOfWhole(results); {

@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	logtest.Expect("web: a request has failed", "web.Watch cannot show")
+	logtest.Expect("web: a request has failed", "web.Watch cannot show", "web.Follow cannot show", "web: path")
 	m.Run()
 }

@@ -1,11 +1,15 @@
 package web
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"log"
 	"net"
 	"net/http"
+	"reflect"
 	"time"
 )
 
@@ -25,8 +29,10 @@ var errShutdown = fmt.Errorf("the server shuts down: %w", context.Canceled)
 //
 // Close the instance after Serve has returned. Serve returns nil after such a shutdown, and otherwise the
 // error with which the server has stopped. It sets the server's BaseContext, on top of one that you have
-// set. For TLS, pass a listener of package crypto/tls.
+// set. For TLS, pass the listener of [tls.NewListener]: the server's TLSConfig alone encrypts nothing, and
+// causes a warning in its ErrorLog.
 func Serve(ctx context.Context, server *http.Server, listener net.Listener, grace time.Duration) error {
+	warnOfUnusedTLS(server, listener)
 	base := context.Background()
 	if server.BaseContext != nil {
 		base = server.BaseContext(listener)
@@ -55,6 +61,17 @@ func Serve(ctx context.Context, server *http.Server, listener net.Listener, grac
 		return err // the listener has failed just before
 	}
 	return nil
+}
+
+// warnOfUnusedTLS cannot refuse: a listener of another type may wrap one for TLS, or be behind a proxy.
+func warnOfUnusedTLS(server *http.Server, listener net.Listener) {
+	c := server.TLSConfig
+	hasCertificate := c != nil && (len(c.Certificates) > 0 || c.GetCertificate != nil || c.GetConfigForClient != nil)
+	if hasCertificate && reflect.TypeOf(listener) != reflect.TypeOf(tls.NewListener(listener, c)) {
+		const text = "web.Serve does not use the server's TLSConfig, so %v is not encrypted unless the listener " +
+			"does that: pass tls.NewListener(listener, server.TLSConfig)"
+		cmp.Or(server.ErrorLog, log.Default()).Printf(text, listener.Addr())
+	}
 }
 
 type servingKey struct{}

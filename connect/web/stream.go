@@ -2,10 +2,16 @@ package web
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"sync"
 	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/codec/quickjson"
+	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // This file has what all streams of server-sent events have in common.
@@ -19,8 +25,8 @@ const (
 )
 
 // beginStream sets the headers, and returns the id of the entity. If it reports false, the response is
-// complete.
-func beginStream(w http.ResponseWriter, r *http.Request) (id string, streams bool) {
+// complete. The prefix is the key of the entity's kind.
+func beginStream(w http.ResponseWriter, r *http.Request, keyPrefix string) (id string, streams bool) {
 	id = r.PathValue("id")
 	if id == "" {
 		invalid(http.StatusBadRequest, errNoID.Error()).write(w)
@@ -28,6 +34,14 @@ func beginStream(w http.ResponseWriter, r *http.Request) (id string, streams boo
 	}
 	if admitted, isGuarded := guardedID(r); isGuarded && admitted != id {
 		policy{}.writeError(w, r, errHiddenRoute)
+		return "", false
+	}
+	if len(keyPrefix)+len(id) > vnode.MaxKeyLen {
+		invalid(http.StatusBadRequest, errLongID.Error()).write(w)
+		return "", false
+	}
+	if r.Method != http.MethodHead && !canFlush(w) {
+		policy{}.writeError(w, r, errNoFlush)
 		return "", false
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
@@ -38,9 +52,40 @@ func beginStream(w http.ResponseWriter, r *http.Request) (id string, streams boo
 	return id, r.Method != http.MethodHead
 }
 
+var errNoFlush = errors.New("the response cannot be flushed, so no event would reach the client: " +
+	"give the ResponseWriter of your middleware the method Unwrap() http.ResponseWriter")
+
+// canFlush searches as [http.ResponseController.Flush] does, which would send the status.
+func canFlush(w http.ResponseWriter) bool {
+	for {
+		switch writer := w.(type) {
+		case http.Flusher, interface{ FlushError() error }:
+			return true
+		case interface{ Unwrap() http.ResponseWriter }:
+			w = writer.Unwrap()
+		default:
+			return false
+		}
+	}
+}
+
 // endStream limits the time for the last bytes, which the server writes after the handler has returned.
 func endStream(w http.ResponseWriter) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(keepAlive))
+}
+
+// encoderOf returns a function that gives the JSON of what show returns. A panic becomes its error.
+func encoderOf[X, M any](show func(X) M) func(*http.Request, X) ([]byte, error) {
+	texts := newSagaTexts(reflect.TypeFor[M]())
+	return func(r *http.Request, x X) (data []byte, err error) {
+		defer safely.Recover("its function", &err)
+		shown := show(x)
+		data, err = quickjson.Encode(shown)
+		if err == nil && texts.isWatching() {
+			texts.warnOf(new(shown), policy{}, r)
+		}
+		return data, err
+	}
 }
 
 // appendData ends an event with its JSON.

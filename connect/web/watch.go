@@ -5,15 +5,14 @@ import (
 	"errors"
 	"iter"
 	"net/http"
+	"reflect"
 	"time"
 
 	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/base/shared"
-	"github.com/sheaf-go/sheaf/internal/codec/quickjson"
 )
 
 // lookAtView is the time after which a stream notices that its view has stopped, or follows again.
@@ -34,7 +33,8 @@ const lookAtView = time.Second
 func Watch[S, U, M any](v *entity.View[U], show func(*S) M) http.Handler {
 	return &watchHandler[S]{
 		watch:  func(ctx context.Context, id string) iter.Seq[*S] { return entity.Watch[S](ctx, v, id) },
-		encode: func(s *S) ([]byte, error) { return quickjson.Encode(show(s)) },
+		encode: encoderOf(show),
+		shown:  reflect.TypeFor[*M](),
 		frozen: func() error { return v.Status().Err },
 		faults: streamLog{handler: "web.Watch"},
 	}
@@ -42,10 +42,16 @@ func Watch[S, U, M any](v *entity.View[U], show func(*S) M) http.Handler {
 
 type watchHandler[S any] struct {
 	watch  func(ctx context.Context, id string) iter.Seq[*S]
-	encode func(*S) ([]byte, error)
+	encode func(*http.Request, *S) ([]byte, error)
+	shown  reflect.Type
 	frozen func() error // why the states may be outdated
 	events shared.Values[showing[S], sentEvent]
 	faults streamLog
+}
+
+// describe implements [described].
+func (h *watchHandler[S]) describe() description {
+	return description{reply: h.shown, needsID: true, stream: "Events with the newest state, or null while there is none."}
 }
 
 // showing is a state at a time. A client that comes later gets a new event, since show may read a
@@ -62,7 +68,7 @@ type sentEvent struct {
 }
 
 func (h *watchHandler[S]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	id, streams := beginStream(w, r)
+	id, streams := beginStream(w, r, entity.Key[S](""))
 	if !streams {
 		return
 	}
@@ -142,7 +148,7 @@ func (h *watchHandler[S]) render(r *http.Request, s *S) sentEvent {
 	if s == nil {
 		return newSentEvent([]byte("data: null\n\n"))
 	}
-	data, err := safely.Call("its function", h.encode, s)
+	data, err := h.encode(r, s)
 	if err != nil {
 		h.faults.log(r, err)
 		return newSentEvent([]byte("event: error\ndata: the state cannot be encoded as JSON\n\n"))

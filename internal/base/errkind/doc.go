@@ -4,6 +4,7 @@
 //   - [ErrStillWaits] marks such an error if the command only takes longer than its caller.
 //   - [ErrFault] marks an error whose text no client may see; sheaf.Refusal reads the mark.
 //   - [ErrHiddenRefusal] marks such an error if the program has meant it as a refusal.
+//   - [ErrBadID] marks an error about an id that no retry can use.
 //   - [ErrInDoubt] marks the error of work that has failed, and whose effect may stand.
 //   - [IsTemporary] tells a decoder's temporary failure from a bad record.
 //   - [Portable] keeps the text and the kinds of an app's error when it leaves its process.

@@ -32,7 +32,7 @@ var (
 )
 
 // Portable returns what another process learns of an error: its text, which of the declared errors it
-// is, and whether it is [ErrFault], [ErrHiddenRefusal], [ErrInDoubt] or [ErrDeleted].
+// is, and whether it is [ErrFault], [ErrHiddenRefusal], [ErrBadID], [ErrInDoubt] or [ErrDeleted].
 func Portable(err error, declared []error) error {
 	if err == nil {
 		return nil
@@ -51,6 +51,9 @@ func Portable(err error, declared []error) error {
 	}
 	if errors.Is(err, ErrHiddenRefusal) {
 		e.Kinds = append(e.Kinds, kindOf(ErrHiddenRefusal))
+	}
+	if errors.Is(err, ErrBadID) {
+		e.Kinds = append(e.Kinds, kindOf(ErrBadID))
 	}
 	if errors.Is(err, ErrInDoubt) {
 		e = e.WithDoubt()

@@ -73,7 +73,7 @@ func (in *Instance) describeBacklog(st *api.Status) {
 }
 
 // describeMemory adds the captures that wait for the store, the journal, the full queues of
-// entities, and the heap if it has a limit.
+// entities, the stored replies, and the heap if it has a limit.
 func (in *Instance) describeMemory(st *api.Status) {
 	bytes, limit := in.local.Gate.Use()
 	if st.Bounds = append(st.Bounds, api.BoundStatus{Name: "captures", Bytes: bytes, Limit: limit}); bytes >= limit {
@@ -86,6 +86,7 @@ func (in *Instance) describeMemory(st *api.Status) {
 		}
 	}
 	in.local.FullQueues.Describe(st)
+	st.Bounds = append(st.Bounds, in.local.Replies())
 	if heap, limited := local.Memory(); limited {
 		st.Bounds = append(st.Bounds, heap)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/tracing"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
@@ -48,6 +49,8 @@ type Run struct {
 	oversights
 	takingBack
 	doubting
+
+	traces tracing.Copies // of its fresh steps
 }
 
 // visit is what a run has done with a stored step. Its clock counts the steps that it has started.
@@ -157,6 +160,7 @@ func (r *Run) Start(x *Step, of Type) Handle {
 	h.ordinal = r.started.steps
 	h.doomed = r.isAborted() && x.isForward() && r.nextLeft() == none
 	x.ordinal = h.ordinal
+	x.Head.Trace = r.traces.Next(x.Head.Trace)
 	r.fresh = append(r.fresh, *x)
 	return h
 }

@@ -53,9 +53,9 @@ func ParentIn(ctx context.Context) Parent {
 	traceID, spanID := span.TraceID(), span.SpanID()
 	p := append(append(make([]byte, 0, 64), traceID[:]...), spanID[:]...)
 
-	// Both packages limit these texts as the W3C does.
+	// Package baggage limits its text as the W3C does.
 	flags := span.TraceFlags().WithSampled(false)
-	state, bag := span.TraceState().String(), baggage.FromContext(ctx).String()
+	state, bag := shortState(span.TraceState().String()), baggage.FromContext(ctx).String()
 	hasMore := flags != 0 || state != "" || bag != ""
 	switch {
 	case span.IsSampled():

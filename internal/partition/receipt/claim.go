@@ -85,7 +85,7 @@ func ClaimIn(answer []byte) (claim Ticket, is bool) {
 // reply, so they leave half of the book to the requests that must count once.
 func (b *Book) AddLate(claim Ticket, o Outcome, declared []error, mark uint64) {
 	b.Sweep()
-	if !claim.IsMadeUp() || b.bytes < maxBytes/2 {
+	if !claim.IsMadeUp() || b.bytes < MaxBytes/2 {
 		b.Add(claim, o, declared, mark)
 	}
 }
@@ -97,7 +97,7 @@ func (b *Book) ForgetMadeUp(mark uint64) {
 		if r.mark > mark || r.content() != madeUpContent {
 			return false
 		}
-		b.bytes -= len(r.entry) + overhead
+		b.count(r.entry, -1)
 		if b.byKey[r.key()] == r.entry {
 			delete(b.byKey, r.key())
 		}

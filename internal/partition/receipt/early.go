@@ -44,7 +44,7 @@ func (b *Book) ForgetCopies(mark uint64) {
 		if r.mark > mark || r.expires() != noExpiry {
 			return false
 		}
-		b.bytes -= len(r.entry) + overhead
+		b.count(r.entry, -1)
 		delete(b.byKey, r.key())
 		return true
 	})

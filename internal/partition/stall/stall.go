@@ -56,6 +56,8 @@ type Watch struct {
 	timeout time.Duration // of a turn; 0 for none
 	signals atomic.Uint32
 	turns   atomic.Uint64 // see [Watch.Turn]
+	replies atomic.Int64  // see [Watch.Replies], as for the next
+	crowder atomic.Pointer[any]
 
 	mu     sync.Mutex // guards the fields below
 	caller Caller     // nil while the app is not called

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"time"
 
 	"github.com/sheaf-go/sheaf/internal/rows"
 )
@@ -31,6 +32,9 @@ func (rs *Readers) Follow(ctx context.Context, of Name, cursor string) iter.Seq2
 		}
 		t := rs.join(of)
 		defer t.leave()
+		if stalled, wanted := ctx.Value(stallKey{}).(func()); wanted {
+			defer t.onStall(stalled)()
+		}
 
 		for {
 			err := t.followFrom(ctx, after, yield)
@@ -93,7 +97,9 @@ func (t *tail) readOnce(ctx context.Context, after *rows.Cursor) (a advance, err
 	if after != nil {
 		r.Span.From = rows.IntKey(after.Row + 1)
 	}
+	stall := time.AfterFunc(Patience, t.tellStall)
 	b, err := t.readers.owners.Rows(ctx, t.name.Key, r, false)
+	stall.Stop()
 	if err != nil {
 		return a, err
 	}

@@ -14,6 +14,7 @@ type tail struct {
 	readers   *Readers
 	name      Name
 	followers int
+	impatient map[*func()]bool // see [WithStall]
 
 	reads  map[rows.Cursor]*sharedRead // that run or are recent, by the cursor that they follow
 	recent []*sharedRead               // oldest first

@@ -1,0 +1,90 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"reflect"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/codec/quickjson"
+)
+
+// Get returns a handler that responds with what a function reads, as JSON: a state, a page of an index, or
+// the result of a saga. The function gets the wildcard {id} as [Guard] has left it; empty if the route has
+// none. Its errors are treated as by [Config.WriteError], and Config.Timeout ends its context.
+//
+// Q is a struct whose fields are the parameters of the query, under their names in JSON. Each is a string,
+// a number, a bool, a type with UnmarshalText, or a pointer to one. Other parameters are ignored. A hook
+// changes only the id, so add the tenant to any parameter that names an entity.
+//
+// Get panics for any other Q. So it does if M contains a saga.State, whose Failure may quote a secret:
+// reply with a type of your own. If an interface in M holds such a text, the response is a 500.
+func Get[Q, M, E any](c Config[E], read func(ctx context.Context, id string, query Q) (M, error)) http.Handler {
+	return newGetHandler("web.Get", c, read)
+}
+
+func newGetHandler[Q, M, E any](name string, c Config[E], read func(context.Context, string, Q) (M, error)) *getHandler {
+	parameters, texts := parametersOf(reflect.TypeFor[Q]()), newSagaTexts(reflect.TypeFor[M]())
+	texts.mustNotBeDeclared(name)
+	reply := func(ctx context.Context, id, rawQuery string) (json.RawMessage, error) {
+		var query Q
+		if err := readQuery(rawQuery, parameters, reflect.ValueOf(&query).Elem()); err != nil {
+			return nil, err
+		}
+		value, err := read(ctx, id, query)
+		if err != nil {
+			return nil, err
+		}
+		text, err := quickjson.Encode(value)
+		if err == nil && texts.areIn(&value) {
+			return nil, errSagaText
+		}
+		return text, err
+	}
+	return &getHandler{
+		reply:   reply,
+		policy:  c.policy(),
+		timeout: cmp.Or(max(c.Timeout, 0), defaultTimeout),
+		is:      description{query: parameters, reply: reflect.TypeFor[M](), policy: c.policy()},
+	}
+}
+
+type getHandler struct {
+	reply   func(ctx context.Context, id, rawQuery string) (json.RawMessage, error)
+	policy  policy
+	timeout time.Duration
+	is      description
+}
+
+// describe implements [described].
+func (h *getHandler) describe() description { return h.is }
+
+func (h *getHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Cache-Control", "no-store") // a hook may give each user another entity under one URL
+	reply, err := h.read(r)
+	if err != nil {
+		h.policy.writeError(w, r, err)
+		return
+	}
+	writeJSON(w, http.StatusOK, "application/json", reply)
+}
+
+func (h *getHandler) read(r *http.Request) (_ json.RawMessage, err error) {
+	defer safely.Recover("the function of the route", &err)
+	id := r.PathValue("id")
+	if admitted, isGuarded := guardedID(r); isGuarded && admitted != id {
+		return nil, errHiddenRoute
+	}
+	if id == "" && hasOnlyOtherWildcards(r.Pattern) {
+		return nil, errNoID // the program's mistake
+	}
+	if id == "" && h.is.needsID {
+		return nil, malformed(errNoID.Error())
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), h.timeout)
+	defer cancel()
+	return h.reply(ctx, id, r.URL.RawQuery)
+}

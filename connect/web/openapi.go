@@ -1,0 +1,138 @@
+package web
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/sheaf-go/sheaf/internal/codec/jsonschema"
+)
+
+// OpenAPI returns a handler that serves an OpenAPI 3.1 document for some routes, by their patterns as for a
+// ServeMux. It mounts none of them, so put your middleware around each route when you do.
+//
+// The patch is JSON that is merged into the document as in RFC 7386, or empty. Use it for the title, for
+// the way to sign in, and for the schema of a protobuf message or a type with its own MarshalJSON. Those
+// otherwise allow any value.
+//
+// A schema has the name of its Go type, and that of a request ends with Input. All fields of a request are
+// optional, as they are for the route. The document describes requests with one event, and no batches.
+//
+// OpenAPI panics if a route is not of this package, or could never succeed under its pattern.
+func OpenAPI(routes map[string]http.Handler, patch string) http.Handler {
+	d := document{paths: object{}}
+	d.problem = d.schemas.Output(reflect.TypeFor[problem]()) // first, so that it gets its name
+	for _, pattern := range slices.Sorted(maps.Keys(routes)) {
+		d.add(pattern, routes[pattern])
+	}
+	whole := object{
+		"openapi":    "3.1.0",
+		"info":       object{"title": "API", "version": "1"},
+		"paths":      d.paths,
+		"components": object{"schemas": d.schemas.Named},
+	}
+
+	var changes object
+	decoder := json.NewDecoder(strings.NewReader(cmp.Or(patch, "{}")))
+	decoder.UseNumber() // a bound may not fit into a float64
+	if err := decoder.Decode(&changes); err != nil || decoder.More() {
+		panic(fmt.Sprintf("web.OpenAPI: the patch must be one JSON object: %v", err))
+	}
+	merge(whole, changes)
+	text, err := json.MarshalIndent(whole, "", " ")
+	if err != nil {
+		panic("web.OpenAPI: " + err.Error())
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write(text) // the client has gone
+	})
+}
+
+type object = map[string]any
+
+// merge applies a patch as in RFC 7386. It copies each object that it changes below the top, since
+// several places of a document share one.
+func merge(into, patch object) {
+	for key, value := range patch {
+		inner, isObject := value.(object)
+		switch {
+		case value == nil:
+			delete(into, key)
+		case isObject:
+			old, _ := into[key].(object)
+			changed := object{}
+			maps.Copy(changed, old)
+			merge(changed, inner)
+			into[key] = changed
+		default:
+			into[key] = value
+		}
+	}
+}
+
+// described is a route that says what it takes and gives.
+type described interface{ describe() description }
+
+type description struct {
+	query    []parameter
+	body     reflect.Type // nil for a read
+	anyBody  bool         // Config.Decode reads it
+	reply    reflect.Type
+	needsID  bool
+	needsKey bool
+	stream   string // what the server-sent events mean, if the reply is such
+	policy   policy
+}
+
+// problem is the part of a [result] that an error has.
+type problem struct {
+	Status int16  `json:"status"`
+	Code   string `json:"code"`
+	Reason string `json:"reason,omitempty"`
+	Detail string `json:"detail,omitempty"`
+	ID     string `json:"id,omitempty"`
+}
+
+type document struct {
+	paths   object
+	schemas jsonschema.Set
+	problem jsonschema.Schema
+}
+
+// add panics with the pattern and its mistake.
+func (d *document) add(pattern string, route http.Handler) {
+	defer func() {
+		if why := recover(); why != nil {
+			panic(fmt.Sprintf("web.OpenAPI: %s: %v", pattern, why))
+		}
+	}()
+	g, isGuarded := route.(*guarded)
+	if isGuarded {
+		route = g.route
+	}
+	self, describes := route.(described)
+	if !describes {
+		panic("the handler is not of package web: add middleware when you mount a route, and mount other handlers apart")
+	}
+	is := self.describe()
+
+	method, given, _ := strings.Cut(strings.Join(strings.Fields(pattern), " "), " ")
+	path := strings.NewReplacer("{$}", "", "...}", "}").Replace(given)
+	switch {
+	case !strings.HasPrefix(path, "/"):
+		panic("give the pattern a method, and no host")
+	case is.body == nil && method != http.MethodGet, is.body != nil && !isWrite(method):
+		panic("the route does not take this method")
+	case hasOnlyOtherWildcards(path) && (is.needsID || is.body == nil):
+		panic(errNoID)
+	case is.needsID && !strings.Contains(path, "{id}") && (!isGuarded || is.body != nil && !isFixedPath(given)):
+		panic(errNoID)
+	}
+	merge(d.paths, object{path: object{strings.ToLower(method): d.operation(path, is, isGuarded)}})
+}

@@ -1,0 +1,128 @@
+// Package jsonschema says in JSON Schema 2020-12 what package protovalue reads and writes for a Go type. It
+// also finds the fields that a client must not set or see.
+//
+// A type has two schemas. An input may lack any field, but has no unknown or read-only one. An output has
+// all fields that cannot be omitted, and may gain others in a later release.
+package jsonschema
+
+import (
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"math"
+	"reflect"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
+)
+
+// Schema is a JSON object.
+type Schema = map[string]any
+
+// Set holds the schemas of named types, to which others refer. The zero Set is empty.
+type Set struct {
+	Named Schema
+	names map[use]string
+}
+
+// use is a type in one direction.
+type use struct {
+	reflect.Type
+	isInput bool
+}
+
+func (u use) with(t reflect.Type) use { return use{t, u.isInput} }
+
+// hasOwn reports whether a type has its own method for the direction, which is one of two interfaces.
+func hasOwn[Input, Output any](u use) bool {
+	if u.isInput {
+		return reflect.PointerTo(u.Type).Implements(reflect.TypeFor[Input]())
+	}
+	return reflect.PointerTo(u.Type).Implements(reflect.TypeFor[Output]())
+}
+
+// Input returns the schema of what a client may send. It panics if JSON has no form for the type.
+func (s *Set) Input(t reflect.Type) Schema { return s.of(use{t, true}) }
+
+// Output returns the schema of what a client gets. It panics if JSON has no form for the type.
+func (s *Set) Output(t reflect.Type) Schema { return s.of(use{t, false}) }
+
+func (s *Set) of(u use) Schema {
+	switch t := u.Type; {
+	case t == reflect.TypeFor[time.Time]():
+		return Schema{"type": "string", "format": "date-time"}
+	case t == reflect.TypeFor[uuid.UUID]():
+		return Schema{"type": "string", "format": "uuid"}
+	case t == reflect.TypeFor[json.Number]():
+		return Schema{"type": "number"}
+	case t == reflect.TypeFor[json.RawMessage](), t.Kind() == reflect.Interface:
+		return Schema{}
+	case t.Kind() == reflect.Pointer && t.Name() == "":
+		return orNull(s.of(u.with(t.Elem())))
+	case hasOwn[json.Unmarshaler, json.Marshaler](u), protovalue.IsType(t):
+		// It allows any value, under a name by which the program can say more.
+		return s.refer(u, func() Schema { return Schema{} })
+	case hasOwn[encoding.TextUnmarshaler, encoding.TextMarshaler](u):
+		return Schema{"type": "string"}
+	case t.Name() != "" && !IsScalar(t): // it may contain itself
+		return s.refer(u, func() Schema { return s.ofKind(u) })
+	}
+	return s.ofKind(u)
+}
+
+// IsScalar reports whether a type is a bool, a number or a string.
+func IsScalar(t reflect.Type) bool { return t.Kind() <= reflect.Float64 || t.Kind() == reflect.String }
+
+func (s *Set) ofKind(u use) Schema {
+	switch t := u.Type; {
+	case IsScalar(t):
+		return ofScalar(t)
+	case t.Kind() == reflect.Pointer:
+		return orNull(s.of(u.with(t.Elem())))
+	case t.Kind() == reflect.Slice && isPlainByte(t.Elem()):
+		return orNull(Schema{"type": "string", "format": "byte", "contentEncoding": "base64"})
+	case t.Kind() == reflect.Slice:
+		return orNull(Schema{"type": "array", "items": s.of(u.with(t.Elem()))})
+	case t.Kind() == reflect.Array:
+		return Schema{"type": "array", "items": s.of(u.with(t.Elem())), "minItems": t.Len(), "maxItems": t.Len()}
+	case t.Kind() == reflect.Map:
+		return orNull(Schema{"type": "object", "additionalProperties": s.of(u.with(t.Elem()))})
+	case t.Kind() == reflect.Struct:
+		return s.ofStruct(u)
+	}
+	panic(fmt.Sprintf("JSON has no form for %v", u.Type))
+}
+
+// isPlainByte reports whether package json writes a slice of a type in base64.
+func isPlainByte(t reflect.Type) bool {
+	u := use{Type: t}
+	hasMethod := hasOwn[json.Unmarshaler, json.Marshaler](u) || hasOwn[encoding.TextUnmarshaler, encoding.TextMarshaler](u)
+	return t.Kind() == reflect.Uint8 && !hasMethod
+}
+
+func ofScalar(t reflect.Type) Schema {
+	switch zero := reflect.Zero(t); {
+	case t.Kind() == reflect.Bool:
+		return Schema{"type": "boolean"}
+	case zero.CanFloat():
+		return Schema{"type": "number"}
+	case zero.CanInt() && t.Bits() == 64:
+		return Schema{"type": "integer", "format": "int64"}
+	case zero.CanInt():
+		most := int64(math.MaxInt64) >> (64 - t.Bits())
+		return Schema{"type": "integer", "minimum": -most - 1, "maximum": most}
+	case zero.CanUint():
+		return Schema{"type": "integer", "minimum": 0, "maximum": uint64(math.MaxUint64) >> (64 - t.Bits())}
+	}
+	return Schema{"type": "string"}
+}
+
+func orNull(s Schema) Schema {
+	if name, isOne := s["type"].(string); isOne {
+		s["type"] = []string{name, "null"}
+		return s
+	}
+	return Schema{"anyOf": []Schema{s, {"type": "null"}}}
+}

@@ -1,0 +1,64 @@
+package jsonschema
+
+import (
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
+)
+
+func (s *Set) ofStruct(u use) Schema {
+	properties, required := Schema{}, []string{}
+	fields := protovalue.JSONFields(u.Type)
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		f := fields[key]
+		isReadOnly, mayBeNil := walkTo(u.Type, f)
+		if u.isInput && (isReadOnly || isOfSaga(f.Type)) { // a saga ignores the state in its input
+			continue
+		}
+
+		options := strings.Split(f.Tag.Get("json"), ",")[1:]
+		properties[key] = s.ofField(u.with(f.Type), slices.Contains(options, "string"))
+		if !mayBeNil && !slices.Contains(options, "omitempty") && !slices.Contains(options, "omitzero") {
+			required = append(required, key)
+		}
+	}
+	if u.isInput {
+		return Schema{"type": "object", "properties": properties, "additionalProperties": false}
+	}
+	return Schema{"type": "object", "properties": properties, "required": required}
+}
+
+// walkTo follows the embedded structs that lead to a field. It reports whether any of them or the field
+// is read-only, and whether any of them is a pointer.
+func walkTo(t reflect.Type, f reflect.StructField) (isReadOnly, mayBeNil bool) {
+	for depth := range f.Index {
+		step := t.FieldByIndex(f.Index[:depth+1])
+		if tag := step.Tag.Get(tagKey); tag != "" && tag != readOnly && tag != "shared" {
+			panic(fmt.Sprintf("the field %s of %v has the tag %s:%q: did you mean %q?", step.Name, t, tagKey, tag, readOnly))
+		}
+		isReadOnly = isReadOnly || step.Tag.Get(tagKey) == readOnly
+		mayBeNil = mayBeNil || depth < len(f.Index)-1 && step.Type.Kind() == reflect.Pointer
+	}
+	return isReadOnly, mayBeNil
+}
+
+// ofField follows the option string of package json, which quotes only scalars without a method of their own.
+func (s *Set) ofField(u use, isQuoted bool) Schema {
+	if isQuoted && u.Kind() == reflect.Pointer && IsScalar(u.Elem()) {
+		return orNull(s.ofField(u.with(u.Elem()), true))
+	}
+	hasMethod := hasOwn[json.Unmarshaler, json.Marshaler](u) || hasOwn[encoding.TextUnmarshaler, encoding.TextMarshaler](u)
+	switch zero := reflect.Zero(u.Type); {
+	case !isQuoted || !IsScalar(u.Type) || hasMethod:
+		return s.of(u)
+	case zero.CanInt() || zero.CanUint():
+		return Schema{"type": "string", "pattern": "^-?[0-9]+$"}
+	}
+	return Schema{"type": "string"}
+}

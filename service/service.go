@@ -1,0 +1,150 @@
+// Package service is the main function of a program that serves an app over HTTP:
+//
+//	func main() { service.Main(newApp(), sheaf.Config{}, monitor.Options{}, routes) }
+//
+// The environment says where the program runs, so that keeps its command line:
+//
+//	SHEAF_CONFIG       a file for [backend.Load], which replaces Config.State; its store must exist
+//	SHEAF_FIRST_START  true lets this start create the store
+//	SHEAF_HTTP         the address of the routes; default 127.0.0.1:8080
+//	SHEAF_MONITOR      the internal address of the probes, the metrics and the dashboard; default
+//	                   127.0.0.1:8081, or with SHEAF_HTTP any free port of 127.0.0.1
+//	SHEAF_GRACE        the time that the platform gives the process to stop; default 30s
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/connect/web"
+	"github.com/sheaf-go/sheaf/monitor"
+)
+
+// Main opens an app, and serves the handler that routes returns until SIGINT or SIGTERM. It then finishes
+// the requests, closes the instance, and returns. A second signal ends the process at once. If the start
+// fails, or the instance ends by itself, Main logs why and exits with status 1.
+//
+// The function routes may also open views and attach sources. Its context ends when the service stops. It
+// runs after the store was taken over from an earlier process, so let a test find its panics.
+//
+// Main logs to package slog, and so does the instance unless Config.Log is set. Without any store, the state
+// is in a folder that is named after the app. That suits development, so SHEAF_HTTP must then be local.
+// Main also prints a local address to the standard output.
+//
+// While the app opens, /healthz succeeds and /readyz fails, so no startup probe is needed. So they do after
+// the instance has closed for state.hand_over. Main then waits for the signal, since a restart would ask
+// for the store back.
+//
+// Requests get a sixth of SHEAF_GRACE to finish, and Close ends when a sixth is left. In a container with
+// a limit of memory, Main sets Go's limit to five sixths of that, unless GOMEMLIMIT or the program has set it.
+// A client loses its connection if its headers take ten seconds, or its body stalls for thirty.
+func Main[K sheaf.Key, E, S any](
+	app sheaf.App[K, E, S], config sheaf.Config, options monitor.Options,
+	routes func(ctx context.Context, in *sheaf.Instance[K, E, S]) (http.Handler, error),
+) {
+	open := func(ctx context.Context, config sheaf.Config) (*opened, error) {
+		in, err := sheaf.Open(ctx, config, app)
+		if err != nil {
+			return nil, err
+		}
+		own := func(ctx context.Context) (http.Handler, error) { return routes(ctx, in) }
+		return &opened{instance: in, monitor: monitor.Handler(in, options), routes: own}, nil
+	}
+	if err := run(app.Name, config, open); err != nil {
+		slog.Error("the service has failed", "error", err)
+		os.Exit(1)
+	}
+}
+
+// opened is an instance, without the types of its app.
+type opened struct {
+	instance
+	monitor http.Handler
+	routes  func(context.Context) (http.Handler, error)
+}
+
+type instance interface {
+	Done() <-chan struct{}
+	Err() error
+	Close(context.Context) error
+}
+
+func run(name string, config sheaf.Config, open func(context.Context, sheaf.Config) (*opened, error)) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(ctx, stop) // so a second signal kills
+
+	// Find each mistake that can be found before Open, which takes a bucket over from the process that serves it.
+	s, err := readSettings(name, config)
+	if err != nil {
+		return err
+	}
+	limitMemory()
+	p, err := startProbes(s)
+	if err != nil {
+		return err
+	}
+	defer p.close() // the probes are the last to stop
+
+	in, err := open(ctx, s.config)
+	switch {
+	case err == nil:
+	case ctx.Err() != nil:
+		return nil
+	case errors.Is(err, backend.ErrEmpty):
+		return fmt.Errorf("%w; to create a store there, start once with SHEAF_FIRST_START=true", err)
+	default:
+		return err
+	}
+	p.monitor.Store(&in.monitor)
+	go func() {
+		<-in.Done()
+		if s.config.State.HandOver && errors.Is(in.Err(), sheaf.ErrClosed) {
+			p.hasHandedOver.Store(true)
+			return
+		}
+		stop()
+	}()
+
+	stopped := make(chan time.Time, 1)
+	context.AfterFunc(ctx, func() { stopped <- time.Now() })
+	err = serve(ctx, in, s, p)
+	stop()
+
+	// If the instance has ended by itself, Close returns the reason.
+	closing, cancel := context.WithDeadline(context.Background(), (<-stopped).Add(s.grace*5/6))
+	defer cancel()
+	return errors.Join(err, in.Close(closing))
+}
+
+// serve returns once the context and all requests have ended.
+func serve(ctx context.Context, in *opened, s settings, p *probes) error {
+	handler, err := in.routes(ctx)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return nil // the signal has ended what it waited for
+	case err != nil:
+		return fmt.Errorf("make the routes: %w", err)
+	case handler == nil:
+		return errors.New("the function for the routes has returned no handler")
+	}
+	listener, err := s.routes.listen()
+	if err != nil {
+		return err
+	}
+	p.serving.Store(&ctx)
+	slog.Info("serving", "routes", "http://"+listener.Addr().String(), "monitor", "http://"+p.address)
+	if s.routes.isLoopback() { // so a person has started it
+		fmt.Printf("open http://%s/\n", listener.Addr())
+	}
+	return web.Serve(ctx, newServer(handler), listener, s.grace/6)
+}
