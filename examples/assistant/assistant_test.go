@@ -51,7 +51,7 @@ func (d direct) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := r.Context().Err(); err != nil {
 		return nil, errors.Join(err, body.Close())
 	}
-	return &http.Response{StatusCode: status, Body: body}, nil
+	return &http.Response{StatusCode: status, Header: w.Header(), Body: body}, nil
 }
 
 // talk is one conversation on a cluster of three.
@@ -63,7 +63,11 @@ type talk struct {
 const talkID = "ann/1"
 
 func newTalk(t *testing.T, server http.Handler) talk {
-	s := services{client: &http.Client{Transport: direct{server}}, mailURL: "/mail"}
+	s := services{
+		client:   &http.Client{Transport: direct{server}},
+		modelURL: "http://model.test/v1",
+		mailURL:  "/mail",
+	}
 	return talk{sheaftest.NewCluster(t, newApp(s, time.Hour), 3), t}
 }
 
@@ -111,7 +115,7 @@ func TestAnswerAndEmailComeOnceThroughCrashes(t *testing.T) {
 		}
 		const question = "1 stall mute mail"
 		c.Send(entity.Telling(talkID, ask{question}))
-		crashCoordinator(70 * time.Second) // later than GiveUpAfter
+		crashCoordinator(retryFor + 10*time.Second)
 		c.Send(entity.Telling(talkID, decide{c.await(proposes).Proposal, true}))
 		crashCoordinator(time.Second)
 		c.wantLog(question, question+" #2: "+firstHalf+secondHalf,
@@ -174,15 +178,15 @@ func TestFailedModelEndsTheRound(t *testing.T) {
 	for name, model := range map[string]http.HandlerFunc{
 		"refusal":  func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "a secret", http.StatusUnauthorized) },
 		"no end":   func(w http.ResponseWriter, _ *http.Request) { writeDelta(w, object{"content": "half"}, nil) },
-		"no JSON":  func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "data: <html>") },
+		"no JSON":  func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "data: <html>\n\n") },
 		"bad tool": func(w http.ResponseWriter, _ *http.Request) { writeProposal(w, "\a") }, // JSON has no \a
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newTalk(t, model)
 				c.Send(entity.Telling(talkID, ask{"hello"}))
-				c.Skip(time.Minute)
-				c.wantLog("hello", "The model has failed. The server's log says why.")
+				c.Skip(retryFor)
+				c.wantLog("hello", failed)
 			})
 		})
 	}

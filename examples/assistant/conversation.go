@@ -15,6 +15,8 @@ type Conversation struct {
 	Call     string     // the id of the last call to the model
 	Proposal entity.Seq // the message whose tool waits for the user
 	Verdict  string     // on that proposal: "approved", "declined", or empty
+	Queue    []toolCall // the further calls of the same answer, which are not proposed yet
+	Acted    bool       // a call of that answer was approved, so the model is to hear the result
 }
 
 // Message is a row of a conversation's log, which is all that the page needs.
@@ -25,6 +27,11 @@ type Message struct {
 	Tool       toolCall  `json:",omitzero"` // what the assistant proposes, or the tool answers
 	Deadline   time.Time `json:",omitzero"` // of a proposal
 	EndsRound  bool
+}
+
+// blank reports whether a message has neither text nor a tool.
+func (m Message) blank() bool {
+	return strings.TrimSpace(m.Text) == "" && m.Tool == toolCall{}
 }
 
 //nolint:gochecknoglobals // a collection is only a name
@@ -62,6 +69,14 @@ func (c *Conversation) endRound(t *entity.Turn, last Message) {
 	*c = Conversation{}
 }
 
+// breakOff ends a round whose answer is not whole. What the user has read stays, above a note.
+func (c *Conversation) breakOff(t *entity.Turn, draft Message, note string) {
+	if !draft.blank() {
+		entity.Append(t, messages, draft)
+	}
+	c.endRound(t, Message{Role: "note", Text: note})
+}
+
 // piece is what the call reports while the model writes.
 type piece struct{ Text string }
 
@@ -86,23 +101,32 @@ func takeDraft(t *entity.Turn) Message {
 	return answer
 }
 
-// completion calls the model. Its result is the tool that the model wants to use, if any.
+// completion calls the model. The text of the answer comes in pieces, and its result is the rest.
 type completion struct{ Conversation string }
 
-func (completion) Done(t *entity.Turn, c *Conversation, tool toolCall, err error) {
+// ending is how an answer has ended.
+type ending struct {
+	// The first tool that the model wants to use, if any. Stores have these three fields, and
+	// sheaf.Open refuses a program that lacks them.
+	ID, Name, Arguments string
+
+	More []toolCall // the further ones, in the model's order
+	Note string     // tells the user why the answer is not whole; empty if it is
+}
+
+func (completion) Done(t *entity.Turn, c *Conversation, end ending, err error) {
 	answer := takeDraft(t)
 	switch {
 	case err != nil:
 		t.Log().Error("the model has failed", "error", err) // which may quote a secret
 		c.endRound(t, Message{Role: "note", Text: "The model has failed. The server's log says why."})
-	case tool == toolCall{}:
+	case end.Note != "":
+		c.breakOff(t, answer, end.Note)
+	case end.Name == "":
 		c.endRound(t, answer)
 	default:
-		patience := entity.Use[patience](t).Duration
-		answer.Tool = tool
-		answer.Deadline = t.Now().Add(patience)
-		c.Proposal = entity.Append(t, messages, answer)
-		entity.Send(t, t.ID(), useTool{tool, patience}) // Done itself cannot wait
+		c.Queue = append([]toolCall{{end.ID, end.Name, end.Arguments}}, end.More...)
+		c.proposeNext(t, answer.Text)
 	}
 }
 
@@ -111,8 +135,7 @@ type stop struct{ Question entity.Seq }
 
 func (s stop) Apply(t *entity.Turn, c *Conversation) error {
 	if s.Question == c.Question && t.CancelCall(c.Call) {
-		entity.Append(t, messages, takeDraft(t))
-		c.endRound(t, Message{Role: "note", Text: "Stopped."})
+		c.breakOff(t, takeDraft(t), "Stopped.")
 	}
 	return nil
 }

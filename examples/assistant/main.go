@@ -47,7 +47,7 @@ func newApp(s services, approveWithin time.Duration) sheaf.App[string, entity.Ev
 		topics.Part(), entity.Applies[Topic](),
 		messages.Part(), entity.Applies[ask](), entity.Applies[piece](), entity.Applies[stop](),
 		entity.Applies[useTool](), entity.Applies[decide](), entity.Provide(patience{approveWithin}),
-		entity.Calls(s.complete, entity.CallLimits{Timeout: 10 * time.Minute, GiveUpAfter: time.Minute}),
+		entity.Calls(s.complete, entity.CallLimits{Heartbeat: longestSilence, GiveUpAfter: retryFor}),
 		entity.Calls(s.send, entity.CallLimits{GiveUpAfter: time.Minute}),
 	)
 }

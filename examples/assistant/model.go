@@ -1,24 +1,34 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/openai/openai-go/v3"
+	"github.com/openai/openai-go/v3/option"
+	"github.com/openai/openai-go/v3/packages/ssestream"
 
 	"github.com/sheaf-go/sheaf/entity"
 )
 
 const (
 	longestText = 64_000 // bytes of a question or an answer
+	mostTools   = 20     // calls in one answer
 	remembered  = 40     // messages that the model gets, and the rest of their first round
+
+	// longestSilence is how long an attempt may go without a word. It also counts before the first
+	// word, when a model may think for minutes. An answer that keeps coming may take longer.
+	longestSilence = 10 * time.Minute
+
+	// retryFor is how long failed attempts are repeated. It outlasts the Retry-After of a quota
+	// that is counted by the minute.
+	retryFor = 2 * time.Minute
 )
 
 type object = map[string]any
@@ -31,42 +41,48 @@ type services struct {
 }
 
 // complete is one attempt to get an answer, in the chat-completions protocol.
-func (s services) complete(ctx context.Context, _ string, c completion) (toolCall, error) {
+func (s services) complete(ctx context.Context, _ string, c completion) (ending, error) {
 	// Even an answer without text must replace the draft of an earlier attempt.
 	if err := entity.Report(ctx, piece{}); err != nil {
-		return toolCall{}, err
+		return ending{}, err
 	}
 	past, err := history(ctx, c.Conversation)
 	if err != nil {
-		return toolCall{}, err
+		return ending{}, err
 	}
-	body, err := s.post(ctx, s.modelURL+"/chat/completions", "Authorization", "Bearer "+s.key,
-		object{"model": s.model, "messages": past, "tools": json.RawMessage(tools), "stream": true})
-	if err != nil {
-		return toolCall{}, err
-	}
-	defer body.Close()
-	return relay(ctx, bufio.NewScanner(body))
+
+	// Unlike openai.NewClient, this has no default URL and ignores the variables OPENAI_*, so their
+	// secrets cannot reach another maker's server.
+	chat := openai.NewChatCompletionService(
+		option.WithBaseURL(s.modelURL),
+		option.WithAPIKey(s.key),
+		option.WithHTTPClient(s.client),
+		option.WithMaxRetries(0),           // Sheaf retries, and its pauses outlast a restart
+		option.WithMiddleware(checkStatus), // the client's own error needs a body in OpenAI's form
+	)
+	request := openai.ChatCompletionNewParams{Model: s.model, Messages: past, Tools: tools()}
+	stream := chat.NewStreaming(ctx, request)
+	defer stream.Close()
+	return relay(ctx, stream)
 }
 
-func history(ctx context.Context, id string) (past []object, _ error) {
+// history returns the last rounds of a conversation, as the model reads them.
+func history(ctx context.Context, id string) ([]openai.ChatCompletionMessageParamUnion, error) {
+	var past []openai.ChatCompletionMessageParamUnion
 	newestFirst := entity.Span[entity.Seq]{Backward: true}
 	for row, err := range entity.Read(ctx, entity.InstanceOf[kinds](ctx), messages, id, newestFirst) {
 		if err != nil {
 			return nil, err
 		}
 		m := row.Value
-		message := object{"role": m.Role, "content": m.Text}
 		switch {
-		case m.Role == "draft" || m.Role == "note":
-			continue
+		case m.Role == "user":
+			past = append(past, openai.UserMessage(m.Text))
 		case m.Role == "tool":
-			message["tool_call_id"] = m.Tool.ID
-		case m.Tool != toolCall{}:
-			function := object{"name": m.Tool.Name, "arguments": m.Tool.Arguments}
-			message["tool_calls"] = []object{{"id": m.Tool.ID, "type": "function", "function": function}}
+			past = append(past, openai.ToolMessage(m.Text, m.Tool.ID))
+		case m.Role == "assistant" && !m.blank(): // some servers refuse a history with a blank one
+			past = append(past, assistantMessage(m))
 		}
-		past = append(past, message)
 		if len(past) >= remembered && m.Role == "user" {
 			break
 		}
@@ -75,78 +91,105 @@ func history(ctx context.Context, id string) (past []object, _ error) {
 	return past, nil
 }
 
-// choice is a piece of an answer, as the server sends it.
-type choice struct {
-	FinishReason string `json:"finish_reason"`
-	Delta        struct {
-		Content   string
-		ToolCalls []struct {
-			Index    int
-			ID       string
-			Function struct{ Name, Arguments string }
-		} `json:"tool_calls"`
+// assistantMessage returns a message of the model. Several calls of one answer come back to it as
+// in the log: one after the other, each followed by its result.
+func assistantMessage(m Message) openai.ChatCompletionMessageParamUnion {
+	var message openai.ChatCompletionAssistantMessageParam
+	if strings.TrimSpace(m.Text) != "" {
+		message.Content.OfString = openai.String(m.Text)
 	}
+	if m.Tool != (toolCall{}) {
+		call := openai.ChatCompletionMessageFunctionToolCallParam{ID: m.Tool.ID}
+		call.Function.Name = m.Tool.Name
+		call.Function.Arguments = m.Tool.Arguments
+		message.ToolCalls = []openai.ChatCompletionMessageToolCallUnionParam{{OfFunction: &call}}
+	}
+	return openai.ChatCompletionMessageParamUnion{OfAssistant: &message}
 }
 
-// relay reports the text of a stream of server-sent events, and returns its first call of a tool.
-func relay(ctx context.Context, lines *bufio.Scanner) (tool toolCall, _ error) {
-	for length := 0; lines.Scan(); {
-		data, isEvent := strings.CutPrefix(lines.Text(), "data:")
-		if !isEvent {
+// relay reports the text of a stream, and returns how it has ended.
+func relay(ctx context.Context, stream *ssestream.Stream[openai.ChatCompletionChunk]) (ending, error) {
+	calls := toolCalls{places: map[int64]int{}}
+	length := 0
+	for stream.Next() {
+		choices := stream.Current().Choices
+		if len(choices) == 0 { // as in a chunk that only counts tokens
 			continue
 		}
-		var event struct{ Choices [1]choice }
-		if err := json.Unmarshal([]byte(data), &event); err != nil {
-			return tool, fmt.Errorf("read the model's event %.100q: %w", data, err)
+		choice := choices[0]
+
+		text := choice.Delta.Content + choice.Delta.Refusal
+		length += len(text)
+		for _, part := range choice.Delta.ToolCalls {
+			calls.add(part)
+			length += len(part.Function.Name) + len(part.Function.Arguments)
 		}
-		delta := event.Choices[0].Delta
-		for _, part := range delta.ToolCalls {
-			if part.Index == 0 {
-				tool.ID = cmp.Or(tool.ID, part.ID)
-				tool.Name += part.Function.Name
-				tool.Arguments += part.Function.Arguments
+		if length > longestText {
+			return ending{}, entity.Final(fmt.Errorf("the answer has more than %d bytes", longestText))
+		}
+		if len(calls.all) > mostTools {
+			return ending{}, entity.Final(fmt.Errorf("the answer has more than %d calls", mostTools))
+		}
+
+		if text != "" { // an empty piece would begin a new draft
+			if err := entity.Report(ctx, piece{text}); err != nil {
+				return ending{}, err
 			}
 		}
-		length += len(delta.Content)
-		if length+len(tool.Arguments) > longestText {
-			return tool, entity.Final(fmt.Errorf("the answer has more than %d bytes", longestText))
-		}
-		if delta.Content != "" {
-			if err := entity.Report(ctx, piece{delta.Content}); err != nil {
-				return tool, err
-			}
-		}
-		if event.Choices[0].FinishReason != "" {
-			return tool, tool.validate()
+		if choice.FinishReason != "" {
+			return finish(choice.FinishReason, calls.all)
 		}
 	}
-	return tool, errors.Join(errors.New("the answer has broken off"), lines.Err())
+
+	// To the client, a stream that just stops is no error.
+	return ending{}, cmp.Or(stream.Err(), errors.New("the answer has broken off"))
 }
 
-// post returns the body of a response with a status of 2xx. An error is final if a retry cannot help.
-func (s services) post(ctx context.Context, url, header, value string, body any) (io.ReadCloser, error) {
-	data, err := json.Marshal(body)
-	if err != nil {
-		return nil, entity.Final(err)
+// finish judges an answer by the reason for its end. Only a whole answer may use tools.
+func finish(reason string, calls []toolCall) (ending, error) {
+	switch reason {
+	case "stop", "tool_calls":
+		if len(calls) == 0 {
+			return ending{}, nil
+		}
+		for _, call := range calls {
+			if err := call.validate(); err != nil {
+				return ending{}, err
+			}
+		}
+		first := calls[0]
+		return ending{ID: first.ID, Name: first.Name, Arguments: first.Arguments, More: calls[1:]}, nil
+	case "error":
+		return ending{}, errors.New("the answer has ended with an error")
+
+	// Another attempt would probably end in the same way, and be paid for again.
+	case "length":
+		return ending{Note: "The answer is incomplete: it has reached the model's limit."}, nil
+	case "content_filter":
+		return ending{Note: "The answer is incomplete: a content filter has ended it."}, nil
+	default:
+		return ending{Note: fmt.Sprintf("The answer may be incomplete: it has ended with %.50q.", reason)}, nil
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(data))
-	if err != nil {
-		return nil, entity.Final(err)
+}
+
+// toolCalls puts the calls of an answer together. Their parts may come mixed.
+type toolCalls struct {
+	all    []toolCall
+	places map[int64]int // in all, by the index that the parts of a call share
+}
+
+func (c *toolCalls) add(part openai.ChatCompletionChunkChoiceDeltaToolCall) {
+	place, known := c.places[part.Index]
+
+	// A server that leaves the index out tells its calls apart only by their ids.
+	if !known || (part.ID != "" && c.all[place].ID != "" && part.ID != c.all[place].ID) {
+		place = len(c.all)
+		c.places[part.Index] = place
+		c.all = append(c.all, toolCall{})
 	}
-	request.Header = http.Header{"Content-Type": {"application/json"}, header: {value}}
-	response, err := s.client.Do(request)
-	if err != nil {
-		return nil, err
-	}
-	if response.StatusCode < 300 {
-		return response.Body, nil
-	}
-	defer response.Body.Close()
-	reason, _ := io.ReadAll(io.LimitReader(response.Body, 500)) // the status is enough
-	err = fmt.Errorf("post to %s: %s: %q", url, response.Status, reason)
-	passing := []int{http.StatusRequestTimeout, http.StatusConflict, http.StatusTooManyRequests}
-	if response.StatusCode < 500 && !slices.Contains(passing, response.StatusCode) {
-		return nil, entity.Final(err)
-	}
-	return nil, err
+
+	call := &c.all[place]
+	call.ID = cmp.Or(call.ID, part.ID)
+	call.Name += part.Function.Name
+	call.Arguments += part.Function.Arguments
 }

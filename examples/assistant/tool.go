@@ -5,21 +5,37 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
+	"strings"
 	"time"
+
+	"github.com/openai/openai-go/v3"
 
 	"github.com/sheaf-go/sheaf/entity"
 )
 
-const tools = `[{"type": "function", "function": {
-	"name": "send_email", "description": "Send an email, once the user has approved it.",
-	"parameters": {"type": "object", "required": ["to", "text"],
-		"properties": {"to": {"type": "string"}, "text": {"type": "string"}}}}}]`
+const emailTool = "send_email"
+
+// tools describes to the model what it may call.
+func tools() []openai.ChatCompletionToolUnionParam {
+	text := object{"type": "string"}
+	sendEmail := openai.FunctionDefinitionParam{
+		Name:        emailTool,
+		Description: openai.String("Send an email, once the user has approved it."),
+		Parameters: openai.FunctionParameters{
+			"type":       "object",
+			"required":   []string{"to", "text"},
+			"properties": object{"to": text, "text": text},
+		},
+	}
+	return []openai.ChatCompletionToolUnionParam{openai.ChatCompletionFunctionTool(sendEmail)}
+}
 
 // toolCall is a use of send_email, as the model has proposed it. Its arguments are JSON.
 type toolCall struct{ ID, Name, Arguments string }
 
 func (c toolCall) validate() error {
-	if c != (toolCall{}) && (c.Name != "send_email" || !json.Valid([]byte(c.Arguments))) {
+	if c.Name != emailTool || !json.Valid([]byte(c.Arguments)) {
 		return fmt.Errorf("the model has called %.50q with %.100q, which no tool takes", c.Name, c.Arguments)
 	}
 	return nil
@@ -28,7 +44,21 @@ func (c toolCall) validate() error {
 // patience is how long a proposal waits for its user.
 type patience struct{ time.Duration }
 
-// useTool waits for the user's verdict, sends the email, and lets the model go on.
+// proposeNext puts the first call of the queue to the user, below a text of the model. Each call has
+// a message of its own, so that one verdict approves one email.
+func (c *Conversation) proposeNext(t *entity.Turn, text string) {
+	tool := c.Queue[0]
+	c.Queue = c.Queue[1:]
+
+	patience := entity.Use[patience](t).Duration
+	proposal := Message{Role: "assistant", Text: text, Tool: tool, Deadline: t.Now().Add(patience)}
+	c.Proposal = entity.Append(t, messages, proposal)
+	c.Verdict = ""                                  // that on the call before
+	entity.Send(t, t.ID(), useTool{tool, patience}) // this turn cannot wait
+}
+
+// useTool waits for the user's verdict, and sends the email. After the last call of an answer it
+// lets the model go on, unless the user has approved none.
 type useTool struct {
 	Tool     toolCall
 	Patience time.Duration
@@ -39,19 +69,26 @@ func (u useTool) Apply(t *entity.Turn, c *Conversation) error {
 	if err := t.Until(c.Verdict != "", u.Patience); err != nil {
 		result.Text = "Not approved in time, so nothing was sent."
 	}
-	if c.Verdict != "approved" {
-		c.endRound(t, result)
-		return nil
+	if c.Verdict == "approved" {
+		result.Text = "The email was sent."
+		if _, err := entity.CallStep(t, email{JSON: u.Tool.Arguments}).Wait(); err != nil {
+			t.Log().Error("the mail service has failed", "error", err)
+			result.Text = "The mail service has not confirmed the email. It may have been sent."
+		}
+		c.Acted = true
 	}
 
-	result.Text = "The email was sent."
-	if _, err := entity.CallStep(t, email{JSON: u.Tool.Arguments}).Wait(); err != nil {
-		t.Log().Error("the mail service has failed", "error", err)
-		result.Text = "The mail service has not confirmed the email. It may have been sent."
+	switch {
+	case len(c.Queue) > 0:
+		entity.Append(t, messages, result)
+		c.proposeNext(t, "")
+	case c.Acted:
+		entity.Append(t, messages, result)
+		*c = Conversation{Question: c.Question}
+		c.callModel(t)
+	default:
+		c.endRound(t, result)
 	}
-	entity.Append(t, messages, result)
-	*c = Conversation{Question: c.Question}
-	c.callModel(t)
 	return nil
 }
 
@@ -80,9 +117,17 @@ type email struct {
 
 // send may run again after a crash. The mail service knows the repetition by the id of the call.
 func (s services) send(ctx context.Context, callID string, e email) (struct{}, error) {
-	body, err := s.post(ctx, s.mailURL, "Idempotency-Key", callID, json.RawMessage(e.JSON))
+	body := strings.NewReader(e.JSON)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, s.mailURL, body)
+	if err != nil {
+		return struct{}{}, entity.Final(err)
+	}
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Idempotency-Key", callID)
+
+	response, err := checkStatus(request, s.client.Do)
 	if err != nil {
 		return struct{}{}, err
 	}
-	return struct{}{}, body.Close()
+	return struct{}{}, response.Body.Close()
 }
