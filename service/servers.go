@@ -19,6 +19,7 @@ func newServer(handler http.Handler) *http.Server {
 			defer body.Leave()
 			r = r.WithContext(r.Context()) // a copy, since the server looks at its own body
 			r.Body = body
+			defer removeFiles(r)
 		}
 		handler.ServeHTTP(w, r)
 	}
@@ -27,6 +28,13 @@ func newServer(handler http.Handler) *http.Server {
 		ReadHeaderTimeout: 10 * time.Second,
 		IdleTimeout:       11 * time.Minute, // longer than that of a load balancer, which would otherwise get resets
 		ErrorLog:          slog.NewLogLogger(slog.Default().Handler(), slog.LevelWarn),
+	}
+}
+
+// removeFiles does for a copy of a request what the server does for its own.
+func removeFiles(r *http.Request) {
+	if r.MultipartForm != nil {
+		_ = r.MultipartForm.RemoveAll()
 	}
 }
 

@@ -51,17 +51,29 @@ func Main[K sheaf.Key, E, S any](
 	app sheaf.App[K, E, S], config sheaf.Config, options monitor.Options,
 	routes func(ctx context.Context, in *sheaf.Instance[K, E, S]) (http.Handler, error),
 ) {
-	open := func(ctx context.Context, config sheaf.Config) (*opened, error) {
+	if err := run(app.Name, config, openerOf(app, options, routes)); err != nil {
+		slog.Error("the service has failed", "error", err)
+		os.Exit(1)
+	}
+}
+
+var errNoStore = errors.New("the store is empty, and a service implies must_exist: correct its path or URL, " +
+	"or start once with SHEAF_FIRST_START=true")
+
+// opener opens the app, so that the rest of this package need not be generic.
+type opener func(context.Context, sheaf.Config) (*opened, error)
+
+func openerOf[K sheaf.Key, E, S any](
+	app sheaf.App[K, E, S], options monitor.Options,
+	routes func(context.Context, *sheaf.Instance[K, E, S]) (http.Handler, error),
+) opener {
+	return func(ctx context.Context, config sheaf.Config) (*opened, error) {
 		in, err := sheaf.Open(ctx, config, app)
 		if err != nil {
 			return nil, err
 		}
 		own := func(ctx context.Context) (http.Handler, error) { return routes(ctx, in) }
 		return &opened{instance: in, monitor: monitor.Handler(in, options), routes: own}, nil
-	}
-	if err := run(app.Name, config, open); err != nil {
-		slog.Error("the service has failed", "error", err)
-		os.Exit(1)
 	}
 }
 
@@ -78,7 +90,7 @@ type instance interface {
 	Close(context.Context) error
 }
 
-func run(name string, config sheaf.Config, open func(context.Context, sheaf.Config) (*opened, error)) error {
+func run(name string, config sheaf.Config, open opener) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // so a second signal kills
@@ -101,7 +113,7 @@ func run(name string, config sheaf.Config, open func(context.Context, sheaf.Conf
 	case ctx.Err() != nil:
 		return nil
 	case errors.Is(err, backend.ErrEmpty):
-		return fmt.Errorf("%w; to create a store there, start once with SHEAF_FIRST_START=true", err)
+		return errNoStore
 	default:
 		return err
 	}

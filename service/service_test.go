@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net"
 	"net/http"
 	"os"
@@ -23,7 +24,6 @@ import (
 	"github.com/sheaf-go/sheaf/connect/web"
 	"github.com/sheaf-go/sheaf/internal/subprocess"
 	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
-	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/monitor"
 	"github.com/sheaf-go/sheaf/service"
 )
@@ -44,7 +44,11 @@ func TestMain(m *testing.M) {
 			return nil
 		},
 	}
-	service.Main(app, sheaf.Config{}, monitor.Options{}, routes)
+	if os.Getenv(asService) != "hands over" {
+		service.Main(app, sheaf.Config{State: backend.Config{VnodeCapacity: 4}}, monitor.Options{}, routes)
+	} else if err := service.RunWithHandOver(app, routes); err != nil {
+		log.Fatal(err)
+	}
 }
 
 func routes(ctx context.Context, in *sheaf.Instance[string, string, int]) (http.Handler, error) {
@@ -58,6 +62,7 @@ func routes(ctx context.Context, in *sheaf.Instance[string, string, int]) (http.
 	}
 	mux := http.NewServeMux()
 	mux.Handle("POST /votes", web.Questions[int](in, web.Config[string]{}))
+	mux.HandleFunc("GET /close", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, in.Close(r.Context())) })
 	mux.HandleFunc("GET /slow", func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintln(os.Stderr, "a request waits")
 		<-r.Context().Done()
@@ -102,7 +107,7 @@ func (p *process) logged() string {
 func (p *process) await(what string, holds func() bool) {
 	p.t.Helper()
 	for began := time.Now(); !holds(); <-time.After(10 * time.Millisecond) {
-		if time.Since(began) > time.Minute {
+		if time.Since(began) > time.Minute || p.HasEnded() && !holds() {
 			p.t.Fatalf("waited in vain for %s, with the log\n%s", what, p.logged())
 		}
 	}
@@ -213,9 +218,10 @@ func TestServiceThatStartsIsAliveAndNotReady(t *testing.T) {
 
 func TestTakeoverEndsTheOldProcess(t *testing.T) {
 	t.Parallel()
-	config := configOf(t, backend.ObjectStore("file://"+t.TempDir(), "n0"))
-	old := start(t, t.TempDir(), config, "SHEAF_FIRST_START=true").awaitLog("serving")
-	old.wantVotes(1)
+	bucket := "file://" + t.TempDir()
+	old := start(t, t.TempDir(), configOf(t, backend.ObjectStore(bucket, "old")), "SHEAF_FIRST_START=true")
+	old.awaitLog("serving").wantVotes(1)
+	config := configOf(t, backend.ObjectStore(bucket, "new"))
 
 	// A start that is bound to fail leaves the store alone.
 	start(t, t.TempDir(), config, "SHEAF_HTTP="+old.routes).wantFailure("SHEAF_HTTP")
@@ -228,20 +234,12 @@ func TestTakeoverEndsTheOldProcess(t *testing.T) {
 }
 
 func TestServiceThatHasHandedOverWaitsForItsSignal(t *testing.T) {
-	slowtest.Mark(t, "a hand-over takes seconds")
 	t.Parallel()
-	state := backend.Disk("state")
-	state.Backup = "file://" + t.TempDir()
-	state.RestoreIfEmpty = true
-	state.HandOver = true
-	config := configOf(t, state)
-	old := start(t, t.TempDir(), config, "SHEAF_FIRST_START=true").awaitLog("serving")
+	old := start(t, t.TempDir(), asService+"=hands over").awaitLog("serving")
 	old.wantVotes(1)
-	old.await("its backup", func() bool {
-		return strings.Contains(ask(t, old.monitor+"/metrics", ""), "\nsheaf_backup_age_seconds 0\n")
-	})
 
-	start(t, t.TempDir(), config).awaitLog("serving").wantVotes(2)
+	// A hand-over closes the instance as this route does.
+	old.want(old.routes+"/close", "", "200")
 	old.await("it is alive", func() bool { return strings.HasPrefix(ask(t, old.monitor+"/healthz", ""), "200") })
 	old.want(old.monitor+"/readyz", "", "503")
 	old.want(old.routes+"/votes", `"ann"`, "503")

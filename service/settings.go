@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"reflect"
 	"strconv"
 	"time"
 
@@ -79,11 +78,14 @@ func chooseStore(name string, state backend.Config, routes address) (_ backend.C
 			return state, fmt.Errorf("SHEAF_CONFIG: %w", err)
 		}
 		state.MustExist = state.Path != "" || state.URL != "" // a missing volume must not look like a new store
-	case !reflect.ValueOf(state).IsZero():
+	case state.Backend != backend.KindInProcess:
 	case !routes.isLoopback():
 		return state, errors.New("set SHEAF_CONFIG: a service that others can reach needs a store that outlives it")
 	default:
-		state = backend.Disk(name + ".state")
+		disk := backend.Disk(name + ".state")
+		state.Backend = disk.Backend
+		state.Path = disk.Path
+		state.FastReplies = disk.FastReplies
 		slog.Warn("SHEAF_CONFIG is not set, so the state is in a folder for development", "folder", state.Path)
 	}
 

@@ -21,7 +21,8 @@ import (
 // Content-Type: application/json, even without a body, so that no form on another site can send it.
 //
 // A field with the tag sheaf:"readonly", at any depth, is for the hook or for your own code. A request that
-// gives it any value but zero gets status 400. The tag needs no migration, and holds for [Events] too.
+// gives it any value but zero gets status 400. The tag needs no migration, and holds for [Events] too, but not
+// with Config.Decode.
 //
 // A command that the app does not list gets status 501, and one that meets [entity.ErrBusy] gets 503.
 func Ask[Q entity.Question[S, R], S, R any](in Instance[string, entity.Event], c Config[entity.Event]) http.Handler {

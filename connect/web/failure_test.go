@@ -52,7 +52,7 @@ func TestNoResponseHasASecret(t *testing.T) {
 		s.wantHidden(s.do("POST /mishaps/1", `{}`), 503, secret)
 		s.wantHidden(s.do("POST /events", `{"Entity":"Cart/1","Command":"buy"}`), 503, secret)
 		s.wantHidden(s.do("POST /questions", `{"Entity":"Cart/1","Command":"buy"}`), 503, secret)
-		for _, read := range []string{"GET /carts/1", "GET /checkouts/final"} {
+		for _, read := range []string{"GET /carts/1", "GET /checkouts/final", "GET /receipts/final"} {
 			got := s.do(read, "")
 			s.wantHidden(got, max(got.Status, 500), secret)
 		}
@@ -108,6 +108,8 @@ func wantCallsHidden(s *shop) {
 		}
 		s.want(s.do("POST /checkouts/"+card, fmt.Sprintf(`{"Input":{"Card":%q}}`, card)), 204, "")
 		s.wantHidden(s.do("GET /checkouts/"+card, ""), 500, secret)
+		s.wantHidden(s.do("GET /receipts/"+card, ""), 500, secret)
+		s.wantHidden(s.do("GET /anything/"+card, ""), 500, "the Failure of a saga")
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -229,10 +228,11 @@ func TestFollowTellsItsFaultsOnlyToTheLog(t *testing.T) {
 		const failed = "error the row cannot be encoded as JSON"
 		s.pin(0, secret, secret, "a")
 		s.connect("/1", annOfAcme, "").wants(failed, failed, `"a"`)
-		tooLong := secret + strings.Repeat("i", 5000)
-		s.connect("/open/"+url.PathEscape(tooLong), annOfAcme, "").wants("EOF")
-		if s.log.FilterMessageSnippet(secret).Len() != 2 {
-			t.Errorf("the log has %v, want one reason for each route", s.log.All())
+		if lines := s.log.FilterMessageSnippet(secret).Len(); lines != 1 {
+			t.Errorf("the log has %v, want one reason", s.log.All())
+		}
+		if got := s.connect("/open/"+strings.Repeat("i", 5000), annOfAcme, "").status; got != http.StatusBadRequest {
+			t.Errorf("an id that is too long gets %d", got)
 		}
 	})
 }
@@ -274,4 +274,21 @@ func TestFollowEndsQuietlyWithItsServerOrItsInstance(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFollowerBeginsWithTheLastRows(t *testing.T) {
+	t.Parallel()
+	withBoard(t, func(_ *testing.T, s *boardServer) {
+		s.pin(0, "a", "b", "c")
+		resumed := s.connect("/1?last=2", annOfAcme, "").wants("", `"b"`, `"c"`)
+		s.connect("/1?last=50", annOfAcme, "").wants(`"a"`)
+		s.connect("/1?last=yesterday", annOfAcme, "").wants(`"a"`)
+		onlyNew := s.connect("/1?last=0", annOfAcme, "").wants("")
+
+		s.pin(0, "d", "e", "f")
+		onlyNew.wants(`"d"`)
+		s.connect("/1?last=2", annOfAcme, resumed.lastID).wants(`"d"`, `"e"`, `"f"`)
+		s.pin(6, "g", "h", "i")
+		s.connect("/1?last=2", annOfAcme, resumed.lastID).wants("gap null", "", `"h"`, `"i"`)
+	})
 }

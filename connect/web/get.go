@@ -4,29 +4,37 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"reflect"
 	"time"
 
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/codec/quickjson"
 )
 
 // Get returns a handler that responds with what a function reads, as JSON: a state, a page of an index, or
 // the result of a saga. The function gets the wildcard {id} as [Guard] has left it; empty if the route has
-// none. Its errors are treated as by [Config.WriteError], and Config.Timeout ends its context.
+// none. Its errors are treated as by [Config.WriteError], and Config.Timeout ends its context. To refuse
+// a query, return one of Config.Reasons, or the error of [Deny].
 //
 // Q is a struct whose fields are the parameters of the query, under their names in JSON. Each is a string,
 // a number, a bool, a type with UnmarshalText, or a pointer to one. Other parameters are ignored. A hook
 // changes only the id, so add the tenant to any parameter that names an entity.
 //
 // Get panics for any other Q. So it does if M contains a saga.State, whose Failure may quote a secret:
-// reply with a type of your own. If an interface in M holds such a text, the response is a 500.
+// reply with a type of your own. If an interface or a method MarshalJSON reveals such a text,
+// the response is a 500.
 func Get[Q, M, E any](c Config[E], read func(ctx context.Context, id string, query Q) (M, error)) http.Handler {
 	return newGetHandler("web.Get", c, read)
 }
 
-func newGetHandler[Q, M, E any](name string, c Config[E], read func(context.Context, string, Q) (M, error)) *getHandler {
+func newGetHandler[Q, M, E any](
+	name string, c Config[E], read func(context.Context, string, Q) (M, error),
+) *getHandler {
 	parameters, texts := parametersOf(reflect.TypeFor[Q]()), newSagaTexts(reflect.TypeFor[M]())
 	texts.mustNotBeDeclared(name)
 	reply := func(ctx context.Context, id, rawQuery string) (json.RawMessage, error) {
@@ -39,7 +47,7 @@ func newGetHandler[Q, M, E any](name string, c Config[E], read func(context.Cont
 			return nil, err
 		}
 		text, err := quickjson.Encode(value)
-		if err == nil && texts.areIn(&value) {
+		if err == nil && texts.areIn(&value, text) {
 			return nil, errSagaText
 		}
 		return text, err
@@ -66,10 +74,21 @@ func (h *getHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store") // a hook may give each user another entity under one URL
 	reply, err := h.read(r)
 	if err != nil {
-		h.policy.writeError(w, r, err)
+		h.policy.writeError(w, r, h.asRefusal(err))
 		return
 	}
 	writeJSON(w, http.StatusOK, "application/json", reply)
+}
+
+// asRefusal lets the function refuse with one of Config.Reasons. Only the text of that error is for the client.
+func (h *getHandler) asRefusal(err error) error {
+	name := h.policy.reasonOf(err)
+	_, isOfSaga := errors.AsType[errkind.Refusal](err)
+	_, isOfCommand := errors.AsType[*sheaf.RefusedError](err)
+	if name == "" || isOfSaga || isOfCommand || errors.Is(err, errkind.ErrFault) || errors.Is(err, entity.ErrNotFound) {
+		return err
+	}
+	return errkind.Refusal{Err: h.policy.reasons[name]}
 }
 
 func (h *getHandler) read(r *http.Request) (_ json.RawMessage, err error) {
@@ -81,7 +100,7 @@ func (h *getHandler) read(r *http.Request) (_ json.RawMessage, err error) {
 	if id == "" && hasOnlyOtherWildcards(r.Pattern) {
 		return nil, errNoID // the program's mistake
 	}
-	if id == "" && h.is.needsID {
+	if h.is.needsID && (id == "" || isFixedPath(r.Pattern) && isBare(id)) {
 		return nil, malformed(errNoID.Error())
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), h.timeout)

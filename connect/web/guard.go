@@ -22,8 +22,8 @@ import (
 //   - Change the id, which is the wildcard {id} of the path, as to a tenant's "acme/17". Your own handler
 //     gets the new id from PathValue, and all else as the client has sent it. So the request fails if
 //     the hook changes the id, and the pattern has only wildcards of other names. If the pattern has no
-//     wildcard, as in POST /my/cart, the hook alone names the entity. For a command that must be a whole
-//     id, and no bare prefix such as "acme/".
+//     wildcard, as in POST /my/cart, the hook alone names the entity. For a command or [Read]
+//     that must be a whole id, and no bare prefix such as "acme/" or "acme:".
 //   - Change the command, as to set its field User. The route has decoded it with all its checks.
 //   - Read r.Body, as to check a signature. The route has taken its idempotency key by then.
 //
@@ -38,8 +38,8 @@ import (
 //
 // Put Guard directly around the route, and your middleware around both. Guard panics if C does not fit the
 // route, and if that is a ServeMux, which would set the id anew. It cannot see one behind other middleware.
-// So if the hook changes the id on a pattern that ends with a slash, the server's ErrorLog gets a warning,
-// and a path with an escaped slash fails.
+// So if the hook sets an id for a whole tree of paths, as under the pattern /api/, the server's ErrorLog
+// gets a warning, and a path with an escaped slash fails.
 //
 // The hook runs after the body is decoded, so a stranger with a malformed body gets a 400. Since
 // the user becomes part of each idempotency key, a retry counts twice if it spans the deploy that
@@ -137,6 +137,9 @@ func (h hook) admit(r *http.Request, id *string, command any, usesID bool) (user
 
 // admitWithBody is admit for a request whose body the route has read.
 func (h hook) admitWithBody(r *http.Request, body []byte, id *string, command any, usesID bool) (string, error) {
+	if r.Form == nil && strings.Contains(strings.ToLower(r.Header.Get("Content-Type")), "urlencoded") {
+		_ = r.ParseForm() // of the drained body, so that FormValue gives a hook only the query, as it always has
+	}
 	original := r.Body
 	defer func() { r.Body = original }() // the server looks at it after the response
 	r.Body = &replayed{bytes.NewReader(body)}
@@ -173,7 +176,8 @@ func (g *guarded) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// A pattern for a whole tree leads to files, which need no id, or to a router. No file has an escaped
 	// slash in its path, while the id of another tenant's entity does.
 	isChanged := id != r.PathValue("id")
-	if _, isOurs := g.route.(described); isChanged && !isOurs && strings.HasSuffix(r.Pattern, "/") {
+	isTree := r.PathValue("id") == "" && (r.Pattern == "" || strings.HasSuffix(r.Pattern, "/"))
+	if _, isOurs := g.route.(described); isChanged && isTree && !isOurs {
 		if strings.Contains(strings.ToUpper(r.URL.RawPath), "%2F") {
 			policy{}.writeError(w, r, errInnerMux)
 			return
@@ -201,7 +205,7 @@ func isFixedPath(pattern string) bool {
 
 // isBare reports whether a hook that got no id has set none, or only a tenant's prefix, whose users would
 // all share one entity.
-func isBare(id string) bool { return id == "" || strings.HasSuffix(id, "/") }
+func isBare(id string) bool { return id == "" || strings.ContainsAny(id[len(id)-1:], "/:|#@.,; ") }
 
 // hasOnlyOtherWildcards reports whether the pattern of a route has wildcards, and none is the id. Without
 // any, as in /profile, the hook alone names the entity.

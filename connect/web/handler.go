@@ -138,7 +138,7 @@ func (h *handler[A, K, E]) serve(w http.ResponseWriter, r *http.Request, guard h
 	for _, o := range h.ask(ctx, req) {
 		x := resultOf(o, p)
 		if x.Answer != nil && h.texts.isWatching() {
-			h.texts.warnOf(new(o.Answer), p, r)
+			h.texts.warnOf(new(o.Answer), x.Answer, p, r)
 		}
 		results = append(results, x)
 	}

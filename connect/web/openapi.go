@@ -128,7 +128,7 @@ func (d *document) add(pattern string, route http.Handler) {
 	case !strings.HasPrefix(path, "/"):
 		panic("give the pattern a method, and no host")
 	case is.body == nil && method != http.MethodGet, is.body != nil && !isWrite(method):
-		panic("the route does not take this method")
+		panic("the route does not take this method: use GET for a read, and POST, PUT, PATCH or DELETE for a command")
 	case hasOnlyOtherWildcards(path) && (is.needsID || is.body == nil):
 		panic(errNoID)
 	case is.needsID && !strings.Contains(path, "{id}") && (!isGuarded || is.body != nil && !isFixedPath(given)):

@@ -62,10 +62,19 @@ func readQuery(raw string, known []parameter, into reflect.Value) error {
 	for _, p := range known {
 		texts := given[p.name]
 		if len(texts) > 1 || len(texts) == 1 && parseInto(into.FieldByIndex(p.index), texts[0]) != nil {
-			return malformed(fmt.Sprintf("the parameter %s must be one %v", p.name, p.value))
+			return malformed(fmt.Sprintf("the parameter %s must be %s, and come once", p.name, wordsFor(p.value)))
 		}
 	}
 	return nil
+}
+
+// wordsFor names the values of a parameter.
+func wordsFor(t reflect.Type) string {
+	schema := new(jsonschema.Set).Input(t)
+	if schema["maximum"] != nil {
+		return fmt.Sprintf("a whole number from %v to %v", schema["minimum"], schema["maximum"])
+	}
+	return fmt.Sprint("a valid ", t)
 }
 
 var errNotFinite = errors.New("the number is not finite")

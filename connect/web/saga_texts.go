@@ -1,6 +1,8 @@
 package web
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -39,17 +41,26 @@ func (s *sagaTexts) mustNotBeDeclared(route string) {
 	}
 }
 
-// areIn takes a pointer to a reply that could be encoded.
-func (s *sagaTexts) areIn(reply any) bool {
-	return s.finder != nil && s.finder.SetIn(reflect.ValueOf(reply)) != ""
+// areIn takes a pointer to a reply, and its JSON. A method MarshalJSON may have left such a text out.
+func (s *sagaTexts) areIn(reply any, encoded []byte) bool {
+	if s.finder == nil {
+		return false
+	}
+	for _, failure := range s.finder.SetIn(reflect.ValueOf(reply)) {
+		quoted, _ := json.Marshal(failure.String()) // a string has a form
+		if bytes.Contains(encoded, bytes.Trim(quoted, `"`)) || bytes.Contains(encoded, []byte(failure.String())) {
+			return true
+		}
+	}
+	return false
 }
 
 // isWatching reports whether warnOf may still log. So an ordinary reply need not escape to the heap.
 func (s *sagaTexts) isWatching() bool { return s.finder != nil && !s.hasWarned.Load() }
 
 // warnOf logs the first reply that has such a text.
-func (s *sagaTexts) warnOf(reply any, p policy, r *http.Request) {
-	if s.areIn(reply) && !s.hasWarned.Swap(true) {
+func (s *sagaTexts) warnOf(reply any, encoded []byte, p policy, r *http.Request) {
+	if s.areIn(reply, encoded) && !s.hasWarned.Swap(true) {
 		p.warn(r, errSagaText.Error())
 	}
 }

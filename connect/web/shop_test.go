@@ -87,6 +87,9 @@ func (c mishap) Apply(t *entity.Turn, cart *Cart) (err error) {
 		_, err = entity.TellStep(t, "bank", mishap{"call", "%v", c.With}).Wait()
 	case "call through another that refuses":
 		_, err = entity.TellStep(t, "bank", mishap{"call", "listed %v", c.With}).Wait()
+	case "ask after an effect":
+		_, _ = entity.AskStep(t, "stock", buy{Item: "tea"}).Wait()
+		_, err = entity.AskStep(t, c.With, buy{}).Wait()
 	case "cycle after an effect":
 		_, _ = entity.AskStep(t, "stock", buy{Item: "tea"}).Wait()
 		fallthrough
@@ -156,7 +159,8 @@ func shopApp(b *bug) sheaf.App[string, entity.Event, entity.State[shopKinds]] {
 	}
 	refund := func(context.Context, string, string, Checkout) error { return nil }
 	app := entity.NewApp[shopKinds]("shop",
-		entity.Answers[buy](), entity.Applies[mishap](), entity.Calls(bank, limits), entity.Provide(b),
+		entity.Answers[buy](), entity.Answers[echoed](), entity.Applies[mishap](),
+		entity.Calls(bank, limits), entity.Provide(b),
 		saga.New(time.Hour, saga.Call("payment", pay, refund, limits)))
 	app.Errors = []error{errDeclined}
 	return app
@@ -179,6 +183,14 @@ func openShop(ctx context.Context, t *testing.T, state backend.Config) *shop {
 		t.Fatal(err)
 	}
 	guardedRoutes(s.mux, s.in, s.all, s.config)
+	s.mux.Handle("GET /receipts/{id}", web.Get(s.config, func(ctx context.Context, id string, _ struct{}) (string, error) {
+		checkout, err := saga.Result[Checkout](ctx, s.in, id)
+		return checkout.Card, err
+	}))
+	s.mux.Handle("GET /anything/{id}", web.Get(s.config, func(ctx context.Context, id string, _ struct{}) (any, error) {
+		checkout, err := entity.Get[Checkout](ctx, s.in, id)
+		return map[string]any{"all": []any{&checkout}}, err
+	}))
 	s.mux.Handle("POST /mishaps/{id}", web.Guard(web.Tell[mishap](s.in, s.config), inTenant))
 	s.mux.Handle("POST /checkouts/{id}", web.Tell[saga.Start[Checkout]](s.in, s.config))
 	s.mux.HandleFunc("GET /checkouts/{id}", func(w http.ResponseWriter, r *http.Request) {
@@ -214,15 +226,10 @@ func guardedRoutes(
 ) {
 	mux.Handle("POST /carts/{id}", web.Guard(web.Ask[buy](in, config), buying))
 
-	read := func(w http.ResponseWriter, r *http.Request) {
-		cart, err := entity.Get[Cart](r.Context(), in, r.PathValue("id"))
-		if err != nil {
-			config.WriteError(w, r, err)
-			return
-		}
-		_ = json.NewEncoder(w).Encode(cart)
-	}
-	mux.Handle("GET /carts/{id}", web.Guard(http.HandlerFunc(read), inTenant))
+	cart := web.Get(config, func(ctx context.Context, id string, _ struct{}) (Cart, error) {
+		return entity.Get[Cart](ctx, in, id)
+	})
+	mux.Handle("GET /carts/{id}", web.Guard(cart, inTenant))
 
 	items := web.Watch(all, func(c *Cart) []string { return c.Items })
 	mux.Handle("GET /carts/{id}/items", web.Guard(items, inTenant))
@@ -235,6 +242,7 @@ type response struct {
 	body    string
 	Status  int
 	Code    string
+	Reason  string
 	Detail  string
 	ID      string
 }

@@ -82,7 +82,7 @@ func encoderOf[X, M any](show func(X) M) func(*http.Request, X) ([]byte, error) 
 		shown := show(x)
 		data, err = quickjson.Encode(shown)
 		if err == nil && texts.isWatching() {
-			texts.warnOf(new(shown), policy{}, r)
+			texts.warnOf(new(shown), data, policy{}, r)
 		}
 		return data, err
 	}

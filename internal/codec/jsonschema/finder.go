@@ -2,23 +2,32 @@ package jsonschema
 
 import (
 	"encoding/json"
+	"iter"
 	"reflect"
+	"strings"
 	"sync"
+	"unicode"
 )
 
 // A field with the tag sheaf:"readonly" is no input.
 const tagKey, readOnly = "sheaf", "readonly"
 
+// isReadOnly also takes other spellings, since a tag that is ignored would protect nothing.
+func isReadOnly(f reflect.StructField) bool {
+	words := strings.FieldsFunc(f.Tag.Get(tagKey), func(r rune) bool { return !unicode.IsLetter(r) })
+	return strings.EqualFold(strings.Join(words, ""), readOnly)
+}
+
 // Finder finds some fields, at any depth of what JSON reaches. It is safe for concurrent use.
 type Finder struct {
 	isWanted func(owner reflect.Type, f reflect.StructField) bool
-	isOutput bool     // so an interface may hold anything, and a method MarshalJSON hides the fields
+	isOutput bool     // so an interface may hold anything, and a method MarshalJSON may hide the fields
 	reach    sync.Map // of reflect.Type to reach
 }
 
 // ReadOnly returns a finder of the fields that a client must not set.
 func ReadOnly() *Finder {
-	return &Finder{isWanted: func(_ reflect.Type, f reflect.StructField) bool { return f.Tag.Get(tagKey) == readOnly }}
+	return &Finder{isWanted: func(_ reflect.Type, f reflect.StructField) bool { return isReadOnly(f) }}
 }
 
 // SagaFailures returns a finder of the texts of errors in the state of a saga, which a client must not see.
@@ -37,7 +46,7 @@ type reach uint8
 
 const (
 	never    reach = iota
-	possibly       // within an interface
+	possibly       // within an interface, or a type that encodes itself
 	declared
 )
 
@@ -57,10 +66,18 @@ func (f *Finder) reachOf(t reflect.Type) reach {
 }
 
 func (f *Finder) search(t reflect.Type, seen map[reflect.Type]bool) (found reach) {
-	if seen[t] || f.isOutput && t.Kind() != reflect.Interface && t.Implements(reflect.TypeFor[json.Marshaler]()) {
+	if seen[t] {
 		return never
 	}
 	seen[t] = true
+	found = f.searchWithin(t, seen)
+	if f.isOutput && reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) {
+		return min(found, possibly)
+	}
+	return found
+}
+
+func (f *Finder) searchWithin(t reflect.Type, seen map[reflect.Type]bool) (found reach) {
 	switch kind := t.Kind(); {
 	case kind == reflect.Interface && f.isOutput:
 		return possibly
@@ -85,37 +102,68 @@ func isInJSON(f reflect.StructField) bool {
 	return (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-"
 }
 
-// SetIn returns the name of such a field that is not zero in a value; empty if there is none. The value must
-// have a form in JSON, and so no cycle.
-func (f *Finder) SetIn(v reflect.Value) (name string) {
-	if !v.IsValid() || !f.MayBeIn(v.Type()) {
-		return ""
+// SetIn yields the names and values of such fields in a value, unless they are zero.
+func (f *Finder) SetIn(v reflect.Value) iter.Seq2[string, reflect.Value] {
+	return func(yield func(string, reflect.Value) bool) {
+		w := walk{Finder: f, yield: yield, seen: map[place]bool{}}
+		w.through(v)
 	}
-	if v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
-		return f.SetIn(v.Elem())
-	}
-	if v.Kind() == reflect.Struct {
-		return f.setInStruct(v)
-	}
-	for _, element := range v.Seq2() {
-		if name = f.SetIn(element); name != "" {
-			break
-		}
-	}
-	return name
 }
 
-func (f *Finder) setInStruct(v reflect.Value) string {
+// walk is one search of a value. Its methods report false once yield has.
+type walk struct {
+	*Finder
+	yield func(string, reflect.Value) bool
+	seen  map[place]bool // a type that encodes itself may have a cycle
+}
+
+type place struct {
+	of      reflect.Type
+	address uintptr
+	length  int
+}
+
+func (w walk) through(v reflect.Value) bool {
+	if !v.IsValid() || !w.MayBeIn(v.Type()) || w.hasSeen(v) {
+		return true
+	}
+	if v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
+		return w.through(v.Elem())
+	}
+	if v.Kind() == reflect.Struct {
+		return w.throughFields(v)
+	}
+	for _, element := range v.Seq2() {
+		if !w.through(element) {
+			return false
+		}
+	}
+	return true
+}
+
+func (w walk) hasSeen(v reflect.Value) bool {
+	at := place{of: v.Type()}
+	switch kind := v.Kind(); {
+	case kind == reflect.Slice:
+		at.length = v.Len()
+	case kind != reflect.Pointer && kind != reflect.Map:
+		return false
+	}
+	at.address = v.Pointer()
+	wasSeen := w.seen[at]
+	w.seen[at] = true
+	return wasSeen
+}
+
+func (w walk) throughFields(v reflect.Value) bool {
 	for field, value := range v.Fields() {
 		if !isInJSON(field) {
 			continue
 		}
-		if f.isWanted(v.Type(), field) && !value.IsZero() {
-			return field.Name
-		}
-		if name := f.SetIn(value); name != "" {
-			return name
+		isSet := !value.IsZero() && w.isWanted(v.Type(), field)
+		if isSet && !w.yield(field.Name, value) || !w.through(value) {
+			return false
 		}
 	}
-	return ""
+	return true
 }

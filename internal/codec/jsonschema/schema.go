@@ -65,6 +65,9 @@ func (s *Set) of(u use) Schema {
 		// It allows any value, under a name by which the program can say more.
 		return s.refer(u, func() Schema { return Schema{} })
 	case hasOwn[encoding.TextUnmarshaler, encoding.TextMarshaler](u):
+		if !u.isInput && !t.Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
+			return Schema{} // package json does not call the method of a pointer within a map
+		}
 		return Schema{"type": "string"}
 	case t.Name() != "" && !IsScalar(t): // it may contain itself
 		return s.refer(u, func() Schema { return s.ofKind(u) })

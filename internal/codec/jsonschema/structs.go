@@ -17,8 +17,8 @@ func (s *Set) ofStruct(u use) Schema {
 	fields := protovalue.JSONFields(u.Type)
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
 		f := fields[key]
-		isReadOnly, mayBeNil := walkTo(u.Type, f)
-		if u.isInput && (isReadOnly || isOfSaga(f.Type)) { // a saga ignores the state in its input
+		isFixed, mayBeNil := walkTo(u.Type, f)
+		if u.isInput && (isFixed || isOfSaga(f.Type)) { // a saga ignores the state in its input
 			continue
 		}
 
@@ -36,16 +36,16 @@ func (s *Set) ofStruct(u use) Schema {
 
 // walkTo follows the embedded structs that lead to a field. It reports whether any of them or the field
 // is read-only, and whether any of them is a pointer.
-func walkTo(t reflect.Type, f reflect.StructField) (isReadOnly, mayBeNil bool) {
+func walkTo(t reflect.Type, f reflect.StructField) (isFixed, mayBeNil bool) {
 	for depth := range f.Index {
 		step := t.FieldByIndex(f.Index[:depth+1])
-		if tag := step.Tag.Get(tagKey); tag != "" && tag != readOnly && tag != "shared" {
+		if tag := step.Tag.Get(tagKey); tag != "" && !isReadOnly(step) && tag != "shared" {
 			panic(fmt.Sprintf("the field %s of %v has the tag %s:%q: did you mean %q?", step.Name, t, tagKey, tag, readOnly))
 		}
-		isReadOnly = isReadOnly || step.Tag.Get(tagKey) == readOnly
+		isFixed = isFixed || isReadOnly(step)
 		mayBeNil = mayBeNil || depth < len(f.Index)-1 && step.Type.Kind() == reflect.Pointer
 	}
-	return isReadOnly, mayBeNil
+	return isFixed, mayBeNil
 }
 
 // ofField follows the option string of package json, which quotes only scalars without a method of their own.

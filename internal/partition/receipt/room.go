@@ -8,7 +8,7 @@ const (
 	MaxBytes   = 64 << 20
 	WarnsFrom  = MaxBytes / 4 * 3
 	reserve    = 16 << 20
-	smallShare = 256 << 10 // of one key
+	smallShare = 2 << 20 // of one key
 )
 
 // Bytes returns the memory of the receipts.
