@@ -12,4 +12,4 @@ COPY deploy/node.toml /etc/sheaf/node.toml
 ENV SHEAF_EPOCH=1s SHEAF_MUST_EXIST=false SHEAF_LISTEN=:7070 SHEAF_GOSSIP_LISTEN=:7946
 ENV SHEAF_CA=/run/sheaf/ca.pem SHEAF_GOSSIP_KEY=/run/sheaf/gossip.key
 ENTRYPOINT ["demo"]
-CMD ["run", "--config", "/etc/sheaf/node.toml", "--http", ":8080", "--loop", "--sources", "3", "--rate", "3000"]
+CMD ["run", "--config", "/etc/sheaf/node.toml", "--http", ":8081", "--loop", "--sources", "3", "--rate", "3000"]

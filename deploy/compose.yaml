@@ -16,7 +16,7 @@ x-environment: &environment
 services:
   n0:
     <<: *member
-    ports: ["127.0.0.1:8080:8080"]
+    ports: ["127.0.0.1:8080:8081"]
     environment:
       <<: *environment
       SHEAF_ID: n0
@@ -26,7 +26,7 @@ services:
       SHEAF_KEY: /run/sheaf/n0-key.pem
   n1:
     <<: *member
-    ports: ["127.0.0.1:8081:8080"]
+    ports: ["127.0.0.1:8081:8081"]
     environment:
       <<: *environment
       SHEAF_ID: n1
@@ -36,7 +36,7 @@ services:
       SHEAF_KEY: /run/sheaf/n1-key.pem
   n2:
     <<: *member
-    ports: ["127.0.0.1:8082:8080"]
+    ports: ["127.0.0.1:8082:8081"]
     environment:
       <<: *environment
       SHEAF_ID: n2

@@ -1,9 +1,9 @@
 # Three members on a bucket. docs/operate/production.md says how to make the secrets sheaf-members and
 # sheaf-store.
 #
-# Your program must import the store's driver and remote/gossip, mount the monitor once Open has
-# returned, and call Close on SIGTERM. Members need no disk, except for the cache_dir of on-disk
-# state.
+# Your program must import the store's driver and remote/gossip. With service.Main, it serves its routes
+# on the port 8080, and the monitor on 8081. The demo has only the monitor. Members need no disk, except
+# for the cache_dir of on-disk state.
 #
 # A fix can be rolled out while nothing is committed. A new pod then joins at once, without vnodes. An
 # old pod cannot hand its vnodes over, so it ends after its grace period, and the others take over as
@@ -22,12 +22,12 @@ spec:
   publishNotReadyAddresses: true # members must find each other to become ready
   selector: { app: sheaf }
   ports:
-    - { name: http, port: 8080 }
+    - { name: monitor, port: 8081 }
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  name: sheaf-http # for callers: only the members that are ready
+  name: sheaf-http # for callers: only the members that are ready, and not their monitor
 spec:
   selector: { app: sheaf }
   ports:
@@ -38,6 +38,9 @@ kind: ConfigMap
 metadata:
   name: sheaf
 data:
+  SHEAF_CONFIG: /etc/sheaf/node.toml # this and the next two are for service.Main
+  SHEAF_HTTP: ":8080"
+  SHEAF_MONITOR: ":8081"
   SHEAF_MUST_EXIST: "true" # a wrong URL is an error, and no new store; the map sheaf-first-start overrides this once
 ---
 apiVersion: policy/v1
@@ -102,25 +105,26 @@ spec:
             - { name: SHEAF_GOSSIP_ADVERTISE, value: "[$(POD_IP)]:7946" }
             - { name: SHEAF_CERT, value: "/run/sheaf/$(SHEAF_ID).pem" }
             - { name: SHEAF_KEY, value: "/run/sheaf/$(SHEAF_ID)-key.pem" }
-            - { name: GOMEMLIMIT, value: 900MiB }
+            - { name: GOMEMLIMIT, value: 850MiB } # five sixths of the limit below; service.Main needs no such line
           envFrom:
             - secretRef: { name: sheaf-store }
             - configMapRef: { name: sheaf }
             - configMapRef: { name: sheaf-first-start, optional: true }
           ports:
             - { name: http, containerPort: 8080 }
+            - { name: monitor, containerPort: 8081 }
           resources:
             requests: { cpu: "1", memory: 1Gi }
             limits: { memory: 1Gi }
-          startupProbe: # the handler serves once the vnodes are restored
-            httpGet: { path: /healthz, port: http }
+          startupProbe: # the demo serves once the vnodes are restored; service.Main needs no such probe
+            httpGet: { path: /healthz, port: monitor }
             periodSeconds: 2
             failureThreshold: 300
           livenessProbe:
-            httpGet: { path: /healthz, port: http }
+            httpGet: { path: /healthz, port: monitor }
             timeoutSeconds: 5
           readinessProbe: # while sealing is stopped, reads go on, and so does the rollout of a fix
-            httpGet: { path: "/readyz?for=reads", port: http }
+            httpGet: { path: "/readyz?for=reads", port: monitor }
             timeoutSeconds: 5
           volumeMounts:
             - { name: members, mountPath: /run/sheaf, readOnly: true }

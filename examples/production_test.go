@@ -72,7 +72,7 @@ func voteAndStop(t *testing.T, cmd *exec.Cmd, want, text string) {
 		}
 		return wanted.FindStringSubmatch(log)
 	}
-	api, ops := logged(`api=(\S+)`)[1], logged(`ops=(\S+)`)[1]
+	api, ops := logged(`routes=http://(\S+)`)[1], logged(`monitor=http://(\S+)`)[1]
 	if got := responseOf(t, http.MethodPost, api+"/votes", `"ann"`); got != want {
 		t.Errorf("ann has %s votes, want %s", got, want)
 	}

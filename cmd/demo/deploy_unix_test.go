@@ -140,6 +140,8 @@ func TestStatefulSetIsFitForRollouts(t *testing.T) {
 		"a pause before SIGTERM":             `preStop:.*\s+sleep: { seconds: [1-9]`,
 		"a numeric user that is not root":    `runAsNonRoot: true\s+runAsUser: [1-9]`,
 		"a container without privileges":     `allowPrivilegeEscalation: false\s+readOnlyRootFilesystem: true`,
+		"a fifth more memory than Go takes":  `(?s)GOMEMLIMIT, value: 850MiB.*limits: { memory: 1Gi }`,
+		"a service without the monitor":      `name: sheaf-http .*\n(.*\n){3} +- { name: http, port: 8080 }\n---`,
 		"a probe that needs no seal":         `readinessProbe:.*\s+httpGet: { path: "/readyz\?for=reads"`,
 	} {
 		if !regexp.MustCompile(pattern).MatchString(text) {
@@ -153,7 +155,7 @@ func runContainers(t *testing.T, all []container) {
 	if !*buildImage {
 		t.Skip("runs with -image")
 	}
-	dir, ports := t.TempDir(), []string{":7070", ":7946", ":8080"}
+	dir, ports := t.TempDir(), []string{":7070", ":7946", ":8081"}
 	addresses, err := cluster.FreeAddresses(t.Context(), len(ports)*len(all))
 	if err != nil || len(all) != 3 {
 		t.Fatalf("%d containers: %v", len(all), err)

@@ -194,7 +194,7 @@ func TestFailedModelEndsTheRound(t *testing.T) {
 
 func TestUsersReachOnlyTheirOwnConversations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		handler := routes(newTalk(t, newOutside(t)).Member(0))
+		handler, _ := routes(t.Context(), newTalk(t, newOutside(t)).Member(0))
 		request := func(secret, method, path, body string) *httptest.ResponseRecorder {
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 			defer cancel()

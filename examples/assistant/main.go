@@ -16,25 +16,21 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"flag"
-	"fmt"
 	"log"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/connect/web"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/examples/internal/envflag"
+	"github.com/sheaf-go/sheaf/monitor"
 	_ "github.com/sheaf-go/sheaf/remote/gossip"
+	"github.com/sheaf-go/sheaf/service"
 )
 
 type kinds struct {
@@ -53,7 +49,7 @@ func newApp(s services, approveWithin time.Duration) sheaf.App[string, entity.Ev
 }
 
 func main() {
-	const version = 1 // raise it when you change a stored type
+	const version = 2 // raise it when you change a stored type
 	if err := run(version); err != nil {
 		log.Fatal(err)
 	}
@@ -65,7 +61,7 @@ func run(version int) (err error) {
 	flag.StringVar(&s.model, "model", "", "name of the model")
 	flag.StringVar(&s.mailURL, "mail", "", "URL to which emails are posted (default: a scripted server)")
 	approveWithin := flag.Duration("approve-within", 5*time.Minute, "how long a tool waits for its approval")
-	address := flag.String("listen", "127.0.0.1:8080", "address of the page")
+	envflag.Define("listen", "SHEAF_HTTP", "address of the page")
 	dir := flag.String("state", filepath.Join(os.TempDir(), "sheaf-assistant"), "folder of the conversations")
 	file := flag.String("config", "", "configuration of a member of a cluster, in place of -state")
 	flag.Parse()
@@ -81,27 +77,6 @@ func run(version int) (err error) {
 	defer stopScript()
 	app := newApp(s, *approveWithin)
 	app.Version = version
-
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", *address)
-	if err != nil {
-		return err
-	}
-	in, err := sheaf.Open(ctx, config, app)
-	if err != nil {
-		return errors.Join(err, listener.Close())
-	}
-	go func() {
-		<-in.Done() // for example, another process has taken the store over
-		stop()
-	}()
-
-	fmt.Printf("open http://%s/\n", listener.Addr())
-	server := &http.Server{Handler: routes(in), ReadHeaderTimeout: time.Minute}
-	err = web.Serve(ctx, server, listener, 5*time.Second)
-
-	closing, cancel := context.WithTimeout(context.Background(), 15*time.Second)
-	defer cancel()
-	return errors.Join(err, in.Close(closing))
+	service.Main(app, config, monitor.Options{}, routes)
+	return nil
 }

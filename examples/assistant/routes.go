@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"embed"
@@ -15,16 +16,22 @@ import (
 //go:embed page
 var files embed.FS
 
-func routes(in *entity.Instance[kinds]) http.Handler {
+func routes(_ context.Context, in *entity.Instance[kinds]) (http.Handler, error) {
 	config := web.Config[entity.Event]{RequireKey: true}
+	api := map[string]http.Handler{
+		"GET /conversations":              web.Guard(web.Follow(in, topics, whole), own),
+		"GET /conversations/{id}":         web.Guard(web.Follow(in, messages, whole), own),
+		"POST /conversations/{id}/ask":    web.Guard(web.Tell[ask](in, config), own),
+		"POST /conversations/{id}/stop":   web.Guard(web.Tell[stop](in, config), own),
+		"POST /conversations/{id}/decide": web.Guard(web.Tell[decide](in, config), own),
+	}
 	mux := http.NewServeMux()
-	mux.Handle("GET /conversations", web.Guard(web.Follow(in, topics, whole), own))
-	mux.Handle("GET /conversations/{id}", web.Guard(web.Follow(in, messages, whole), own))
-	mux.Handle("POST /conversations/{id}/ask", web.Guard(web.Tell[ask](in, config), own))
-	mux.Handle("POST /conversations/{id}/stop", web.Guard(web.Tell[stop](in, config), own))
-	mux.Handle("POST /conversations/{id}/decide", web.Guard(web.Tell[decide](in, config), own))
+	for pattern, route := range api {
+		mux.Handle(pattern, route)
+	}
+	mux.Handle("GET /openapi.json", web.OpenAPI(api, `{"info": {"title": "Assistant"}}`))
 	mux.HandleFunc("GET /{file...}", servePage)
-	return mux
+	return mux, nil
 }
 
 func whole[V any](row entity.Item[entity.Seq, V]) entity.Item[entity.Seq, V] { return row }

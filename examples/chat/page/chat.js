@@ -1,21 +1,16 @@
+import {follow, once} from "./sheaf.js";
+
 const $ = selector => document.querySelector(selector);
 const room = new URLSearchParams(location.search).get("room") || "lobby";
 const base = `rooms/${encodeURIComponent(room)}`;
 const clock = new Intl.DateTimeFormat([], {dateStyle: "medium", timeStyle: "short"});
 
-// request tries again while the server is away. It throws the reason of a refusal.
+// request throws the reason of a refusal.
 async function request(url, options) {
-  for (;;) {
-    const reply = await fetch(url, options)
-      .then(async response => ({status: response.status, text: await response.text()}))
-      .catch(() => null);
-    if (reply && reply.status <= 500) {
-      const body = JSON.parse(reply.text || "null");
-      if (reply.status >= 400) throw new Error(body.detail);
-      return body;
-    }
-    await new Promise(resolve => setTimeout(resolve, 1000));
-  }
+  const response = await once(url, options);
+  const body = JSON.parse(await response.text() || "null");
+  if (!response.ok) throw new Error(body.detail);
+  return body;
 }
 
 function report(error) {
@@ -35,51 +30,23 @@ function render(message) {
   return row;
 }
 
-// showEarlier adds a page of messages above those that are shown, and returns them, the newest first.
+// showEarlier adds a page of messages above those that are shown.
 async function showEarlier() {
   $("#earlier").disabled = true;
   try {
-    const before = $("#messages").firstElementChild?.dataset.number ?? "";
-    const page = await request(`${base}/messages?before=${before}`);
-    $("#messages").prepend(...page.Messages.map(render).reverse());
-    $("#earlier").hidden = !page.More;
-    return page.Messages;
+    const page = await request(`${base}/messages?backward=true&after=${$("#messages").firstElementChild.dataset.number}`);
+    $("#messages").prepend(...page.rows.map(render).reverse());
+    $("#earlier").hidden = !page.next;
   } finally {
     $("#earlier").disabled = false;
   }
 }
 
-function showStatus(status) {
-  $("#status").textContent = status;
-  $("#status").className = status;
-}
-
-// follow adds each message after a cursor. None comes twice, so the page need not look for duplicates.
-function follow(cursor) {
-  const live = new EventSource(`${base}/live?after=${cursor}`);
-  live.onopen = () => showStatus("live");
-  live.onmessage = event => {
-    cursor = event.lastEventId;
-    $("#messages").append(render(JSON.parse(event.data)));
-  };
-  live.onerror = () => {
-    showStatus("connecting");
-    // The browser resumes by itself, but gives up after an error page, as from a proxy.
-    if (live.readyState === EventSource.CLOSED) setTimeout(follow, 3000, cursor);
-  };
-  live.addEventListener("gap", () => {
-    live.close();
-    location.reload();
-  });
-}
-
-// send gives all its attempts one key, so the message is posted once.
 async function send() {
-  const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
   sessionStorage.name = $("#name").value;
   await request(`${base}/messages`, {
     method: "POST",
-    headers: {"Content-Type": "application/json", "Idempotency-Key": key},
+    headers: {"Content-Type": "application/json"},
     body: JSON.stringify({From: $("#name").value, Text: $("#text").value}),
   });
   $("#text").value = "";
@@ -108,4 +75,11 @@ $("#earlier").onclick = () => showEarlier().catch(report);
 $("#room").textContent = room;
 $("#name").value = sessionStorage.name ?? "Guest";
 
-showEarlier().then(([newest]) => follow(newest?.Cursor ?? ""), report);
+follow(`${base}/live?last=50`, {
+  message(message) {
+    if (!$("#messages").firstChild) $("#earlier").hidden = message.Number === 1;
+    $("#messages").append(render(message));
+  },
+  gap: () => $("#messages").replaceChildren(),
+  live: is => $("#status").className = $("#status").textContent = is ? "live" : "connecting",
+}).catch(report);
