@@ -28,7 +28,7 @@ func TestTutorialsServiceShutsDownUnderLoad(t *testing.T) {
 		r.follow(b)
 	}
 	play := func(lines ...string) { r.follow(block{"console", lines}) }
-	play("# server", "$ go mod init shop", "…", "$ go build", "$ ./shop", "listening")
+	play("# server", "$ go mod init shop", "…", "$ go build", "$ ./shop", "…", "open http://127.0.0.1:8080/")
 	shop := &shopClient{t: t, url: "http://" + r.own.Replace("127.0.0.1:8080")}
 	shop.insist("/stock/tea", "", `{"By": 1}`)
 	shop.insist("/orders/17", "", `{"Input": {"Item": "tea", "Card": "visa"}}`)
@@ -74,18 +74,18 @@ func TestTutorialsServiceShutsDownUnderLoad(t *testing.T) {
 			t.Errorf("the watch has ended with %q, %v", events, err)
 		}
 		_ = watch.Body.Close()
-		play("$ ./shop", "listening")
+		play("$ ./shop", "…", "open http://127.0.0.1:8080/")
 	}
 
 	endLoad()
 	clients.Wait()
 	for i, n := range added {
-		if got, want := shop.insist(fmt.Sprint("/stock/", i), "", ""), fmt.Sprintf("200 {Left:%d}", n); got != want {
+		if got, want := shop.insist(fmt.Sprint("/stock/", i), "", ""), fmt.Sprintf(`200 {"Left":%d}`, n); got != want {
 			t.Errorf("stock %d: got %s, want %s", i, got, want)
 		}
 	}
 	shop.insist("/orders/17/signal", "", `{"Step": "approval"}`)
-	if got := shop.insist("/orders/17", "", ""); got != "200 teas/tea, paid by visa" {
+	if got := shop.insist("/orders/17", "", ""); got != `200 "teas/tea, paid by visa"` {
 		t.Errorf("the order: got %s", got)
 	}
 	t.Logf("%d requests were answered, with %d retries", shop.answered.Load(), shop.retries.Load())

@@ -162,7 +162,8 @@ func (r *tutorialReader) run(command string) error {
 	if r.terminals[r.current] != nil {
 		return errors.New("a program still runs in this terminal")
 	}
-	r.terminals[r.current] = openTerminal(r.t, r.dir, command)
+	address := "SHEAF_HTTP=" + r.own.Replace("127.0.0.1:8080")
+	r.terminals[r.current] = openTerminal(r.t, r.dir, command, address, "SHEAF_GRACE=6s")
 	return nil
 }
 
@@ -219,7 +220,7 @@ type terminal struct {
 
 func (term *terminal) lasts() bool { return strings.HasPrefix(term.command, "./") }
 
-func openTerminal(t *testing.T, dir, command string) *terminal {
+func openTerminal(t *testing.T, dir, command string, env ...string) *terminal {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	t.Cleanup(cancel)
@@ -228,6 +229,7 @@ func openTerminal(t *testing.T, dir, command string) *terminal {
 		command = "exec " + command // so that signals reach it
 	}
 	term.cmd = exec.CommandContext(ctx, "sh", "-c", command)
+	term.cmd.Env = append(os.Environ(), env...)
 	keys, errIn := term.cmd.StdinPipe()
 	screen, errOut := term.cmd.StdoutPipe()
 	term.cmd.Dir, term.cmd.Stderr = dir, term.cmd.Stdout
