@@ -204,7 +204,8 @@ func TestBusyIsStatus503(t *testing.T) {
 		core, logged := observer.New(zap.InfoLevel)
 		mux.Handle("POST /{id}", web.Ask[act](b.in, web.Config[entity.Event]{Logger: zap.New(core)}))
 		for _, key := range []string{"", "k"} {
-			r := httptest.NewRequestWithContext(t.Context(), "POST", "/a", strings.NewReader(`{"Name":"relay","Arg":"a:0s"}`))
+			const cycle = `{"Name":"relay","Arg":"b:a:0s"}`
+			r := httptest.NewRequestWithContext(t.Context(), "POST", "/a", strings.NewReader(cycle))
 			r.Header.Set("Content-Type", "application/json")
 			if key != "" {
 				r.Header.Set("Idempotency-Key", key)

@@ -18,10 +18,9 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
-	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
-var rolloutJob = flag.Duration("rollout.job", 8*time.Second, "the time of each job in the rollout of real processes")
+var rolloutJob = flag.Duration("rollout.job", 0, "run the rollout of real processes, with jobs of this time")
 
 const rolloutJobTime = "SHEAF_TEST_WORKER_JOB"
 
@@ -64,7 +63,9 @@ func serveRollout(config string) error {
 // Both members of version 0 have jobs when they are replaced. So the second stays in charge while it closes, and
 // only the new version has slots meanwhile.
 func TestRealRolloutHoldsNoJobUp(t *testing.T) {
-	slowtest.Mark(t, "its jobs take real time")
+	if *rolloutJob == 0 {
+		t.Skip("runs with -rollout.job")
+	}
 	t.Parallel()
 	p := &plant{t: t, dir: t.TempDir(), said: map[string][]int{}}
 	add := func(version string) { p.add(memberVersion+"="+version, rolloutJobTime+"="+rolloutJob.String()) }
