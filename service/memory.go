@@ -11,11 +11,11 @@ import (
 )
 
 // limitMemory keeps the heap within the container. Without a limit, Go lets it grow to twice the live data.
-func limitMemory() {
+func limitMemory(ofContainer memlimit.Provider) {
 	if os.Getenv("GOMEMLIMIT") != "" || debug.SetMemoryLimit(-1) != math.MaxInt64 {
 		return
 	}
-	container, err := memlimit.FromCgroup()
+	container, err := ofContainer()
 	switch {
 	case errors.Is(err, memlimit.ErrNoLimit), errors.Is(err, memlimit.ErrNoCgroup),
 		errors.Is(err, memlimit.ErrCgroupsNotSupported):

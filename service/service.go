@@ -23,6 +23,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
+
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/connect/web"
@@ -100,7 +102,7 @@ func run(name string, config sheaf.Config, open opener) error {
 	if err != nil {
 		return err
 	}
-	limitMemory()
+	limitMemory(memlimit.FromCgroup)
 	p, err := startProbes(s)
 	if err != nil {
 		return err

@@ -11,8 +11,7 @@ import (
 func (p Parts) Replies() api.BoundStatus {
 	b := api.BoundStatus{Name: "replies", Limit: receipt.MaxBytes}
 	for _, s := range p.System.slots {
-		bytes, _ := s.watch.Replies()
-		b.Bytes = max(b.Bytes, bytes)
+		b.Bytes = max(b.Bytes, s.watch.ReplyBytes())
 	}
 	return b
 }

@@ -56,17 +56,17 @@ type Watch struct {
 	timeout time.Duration // of a turn; 0 for none
 	signals atomic.Uint32
 	turns   atomic.Uint64 // see [Watch.Turn]
-	replies atomic.Int64  // see [Watch.Replies], as for the next
-	crowder atomic.Pointer[any]
+	replies atomic.Int64  // see [Watch.Replies]
 
-	mu     sync.Mutex // guards the fields below
-	caller Caller     // nil while the app is not called
-	place  Place      // at the last look
-	looks  int        // looks in a row that found the same call
-	lag    error
-	turn   lastingTurn
-	streak streak
-	inTurn bool // at the last call of StaysInTurns
+	mu      sync.Mutex // guards the fields below
+	caller  Caller     // nil while the app is not called
+	place   Place      // at the last look
+	looks   int        // looks in a row that found the same call
+	lag     error
+	crowder any // see [Watch.Replies]
+	turn    lastingTurn
+	streak  streak
+	inTurn  bool // at the last call of StaysInTurns
 }
 
 // NewWatch returns the watch of an actor whose turns have a time-out; 0 for none.
