@@ -8,8 +8,9 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
-// A coordinator reads no floor after a record that follows its own host. If it sleeps and another writer takes that number, it must find the number
-// taken whenever it wakes. So such a record is a fence: below the floor it is replaced by these bytes, and never deleted (I9).
+// A coordinator reads no floor after a record that follows its own host or claim. If it sleeps and
+// another writer takes that number, it must find the number taken whenever it wakes. So such a record
+// is a fence: below the floor it is replaced by these bytes, and never deleted (I9).
 const emptyFence = layout.EmptyFence
 
 // fences knows which records that a collector will remove are fences.

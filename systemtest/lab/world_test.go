@@ -35,6 +35,7 @@ type traffic struct {
 	requests atomic.Int64 // to the store
 	frames   atomic.Int64
 	fromLead atomic.Int64 // bytes that the coordinator has sent
+	toLead   atomic.Int64 // bytes that it has got
 }
 
 // farStore takes some time for each request, which has its effect halfway.
@@ -94,6 +95,9 @@ func (c counter) Receive(from remote.Hello, frame []byte, done func()) error {
 	if from.Member.Instance == nameOf(0) {
 		c.traffic.fromLead.Add(int64(len(frame)))
 	}
+	if c.member == 0 {
+		c.traffic.toLead.Add(int64(len(frame)))
+	}
 	return c.Handler.Receive(from, frame, done)
 }
 
@@ -115,8 +119,20 @@ type cluster[E, S any] struct {
 	producers []*sheaf.Producer[string, E]
 }
 
-// start starts a cluster, and crashes it at the end of the test.
+// site is where a cluster runs.
+type site struct {
+	store func(requests *atomic.Int64) backend.Objects
+	level int // that the members hold; 0 for the newest
+}
+
+// start starts a cluster on the usual store, and crashes it at the end of the test.
 func start[E, S any](t *testing.T, members int, app func(member int) sheaf.App[string, E, S]) *cluster[E, S] {
+	t.Helper()
+	usual := func(requests *atomic.Int64) backend.Objects { return farStore{newObjects(t), storeTakes, requests} }
+	return startAt(t, site{store: usual}, members, app)
+}
+
+func startAt[E, S any](t *testing.T, at site, members int, app func(int) sheaf.App[string, E, S]) *cluster[E, S] {
 	t.Helper()
 	c := &cluster[E, S]{
 		members:   make([]*sheaf.Instance[string, E, S], members),
@@ -124,7 +140,7 @@ func start[E, S any](t *testing.T, members int, app func(member int) sheaf.App[s
 	}
 	network, roster := nettest.New(1), nettest.NewRoster()
 	network.Disturb(networkTakes, 0)
-	store := farStore{newObjects(t), storeTakes, &c.requests}
+	store := at.store(&c.requests)
 	ctx := storehook.With(t.Context(), func(backend.Objects) backend.Objects { return store })
 	t.Cleanup(func() { c.crash(ctx) })
 
@@ -137,6 +153,7 @@ func start[E, S any](t *testing.T, members int, app func(member int) sheaf.App[s
 		})
 		state := backend.ObjectStore("mem://", nameOf(i))
 		state.Discovery = backend.DiscoveryDynamic
+		state.Level = at.level
 		state.Cluster.Listen = fmt.Sprint("127.0.0.1:", 21500+i) // of the network in memory
 		cfg := sheaf.Config{State: state, Membership: roster.Membership(time.Millisecond)}
 		if c.members[i], err = sheaf.Open(ctx, cfg, app(i)); err != nil {
