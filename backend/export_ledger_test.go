@@ -60,5 +60,11 @@ func (l *Ledger) ThinEarly(radix uint64) { l.floors.thinning.radix, l.floors.thi
 // Carry makes a record the host of a segment.
 func (r *Record) Carry(s *SegmentRef, data []byte) { r.carry(s, data) }
 
+// IgnoreClaimOf makes a record as a release without claims would, after the record before.
+func (r *Record) IgnoreClaimOf(before *Record) {
+	r.afterHost = before.hosts()
+	r.fence = r.fence && r.afterHost
+}
+
 // EmptyFence is what remains of a fence below the floor.
 const EmptyFence = emptyFence

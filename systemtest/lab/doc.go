@@ -22,5 +22,11 @@
 // keep about 50 ms, or 100 ms if events are so cheap that about 30,000 are applied in 50 ms.
 //
 // The second table, of -run Share, comes from a CPU profile in which each goroutine has the label of its
-// member. A request to the store in memory counts for the member that makes it.
+// member. A request to the store in memory counts for the member that makes it, and the turns of
+// vnodes count for all members evenly.
+//
+// This measures commands of entities after a burst, here with 16 members, a bucket of 80 ms and
+// 80 MB/s, and 2,400 steps a second of 1,000 bytes. Bytes between members take no time.
+//
+//	go test -tags slow ./systemtest/lab -run TestLoad -lab.load '16 80 80 2400 1000 step' -v
 package lab

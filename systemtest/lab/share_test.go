@@ -28,6 +28,9 @@ func workFor(member int) {
 	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels("member", role)))
 }
 
+// busyRate is so high that the fixed work of each epoch is small beside that of the requests.
+const busyRate = 5000
+
 func TestShareOfTheCoordinator(t *testing.T) {
 	if *labMembers == "" {
 		t.Skip("the flag -lab.members asks for the table")
@@ -44,7 +47,7 @@ func TestShareOfTheCoordinator(t *testing.T) {
 }
 
 // measureShare returns the coordinator's percentage of the processor time of all members, while each
-// gets 1,000 requests a second. The garbage collector belongs to none.
+// gets busyRate requests a second. The garbage collector belongs to none.
 func measureShare(t *testing.T, members int, request func(id uint64) event) float64 {
 	t.Helper()
 	profile, err := os.Create(filepath.Join(t.TempDir(), "cpu"))
@@ -52,7 +55,8 @@ func measureShare(t *testing.T, members int, request func(id uint64) event) floa
 	must(t, pprof.StartCPUProfile(profile))
 	synctest.Test(t, func(t *testing.T) {
 		c := start(t, members, func(int) sheaf.App[string, event, int] { return counting(func(uint64) {}) })
-		load{rate: 1000 * float64(members), lasts: 100 * time.Second / time.Duration(members), event: request}.run(t, c)
+		lasts := 32 * time.Second / time.Duration(members) // as many requests for each size
+		load{rate: busyRate * float64(members), lasts: lasts, event: request}.run(t, c)
 	})
 	pprof.StopCPUProfile()
 	must(t, profile.Close())
@@ -63,8 +67,14 @@ func measureShare(t *testing.T, members int, request func(id uint64) event) floa
 	for _, line := range regexp.MustCompile(`([\d.]+)ms \(.*\): (\w+)`).FindAllStringSubmatch(string(tags), -1) {
 		used[line[2]], _ = strconv.ParseFloat(line[1], 64)
 	}
-	if used["coordinator"] == 0 || used["other"] == 0 {
-		t.Fatalf("the profile lacks a member:\n%s", tags)
+
+	// The turns of a vnode have its label in place of a member's. All members have as many vnodes.
+	var turns float64
+	if total := regexp.MustCompile(`sheaf\.vnode: Total ([\d.]+)ms`).FindSubmatch(tags); total != nil {
+		turns, _ = strconv.ParseFloat(string(total[1]), 64)
 	}
-	return 100 * used["coordinator"] / (used["coordinator"] + used["other"])
+	if used["coordinator"] == 0 || used["other"] == 0 || turns == 0 {
+		t.Fatalf("the profile lacks a member, or the vnodes:\n%s", tags)
+	}
+	return 100 * (used["coordinator"] + turns/float64(members)) / (used["coordinator"] + used["other"] + turns)
 }

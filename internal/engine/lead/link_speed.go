@@ -29,7 +29,7 @@ type linkSpeed struct {
 // slow reports whether members are to keep to their small shares.
 func (l *linkSpeed) slow(now time.Time) bool { return now.Before(l.slowUntil) }
 
-// created takes the time of a record that carries so many bytes.
+// created takes the time of the create of a record that carries so many bytes.
 func (l *linkSpeed) created(carried int64, took time.Duration, now time.Time) {
 	const remembered = 5
 	switch {

@@ -141,6 +141,7 @@ func (c *cluster) launch(id string, release drill.Release, flags ...string) *pro
 		"-folder", c.folder,
 		fmt.Sprint("-began=", c.began.UnixMilli()),
 		fmt.Sprint("-reads=", c.shape != static || id == "n1"),
+		fmt.Sprint("-ballast=", c.hasBallast()),
 		fmt.Sprint("-totals=", c.shape == static))
 	cmd.Args = append(cmd.Args, flags...)
 	p.Process = proctest.Follow(c.t, cmd, p.hear)

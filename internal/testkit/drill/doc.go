@@ -31,6 +31,7 @@
 // If it has level 9, they also use collections, postponed commands, and two queues in pages, of which
 // one grows throughout. After each replacement, every member reads the collections. A lone process
 // has a continuous backup, which each release continues, and restores after the other has written it.
+// The stream of the static cluster then has epochs that only a record of level 10 can carry.
 //
 // To add a feature:
 //

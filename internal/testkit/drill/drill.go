@@ -58,6 +58,10 @@ const (
 	WindowSize = 1000 // events
 )
 
+// Ballast is the bytes that each event adds to the stream of the static cluster. A member then has
+// about 500 KB in an epoch, which a record carries only from level 10 on.
+const Ballast = 6000
+
 // Fate is what happens to a saga once it waits for its approval.
 type Fate int64
 

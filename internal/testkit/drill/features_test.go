@@ -15,6 +15,7 @@ func features() []feature {
 	return []feature{
 		{held: (*cluster).useNextCommand},
 		{finalized: (*cluster).finalizeStream, compare: (*cluster).compareStream},
+		{held: (*cluster).wantSmallRecords, finalized: (*cluster).awaitLargeRecord},
 		{held: (*cluster).awaitSagaOfNext, compare: (*cluster).compareSagas},
 		{held: (*cluster).eraseAtLevel7, compare: (*cluster).compareLevel7},
 		{

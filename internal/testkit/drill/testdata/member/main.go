@@ -29,6 +29,7 @@ var (
 	began        = flag.Int64("began", 0, "when the log began, in milliseconds since 1970")
 	reads        = flag.Bool("reads", true, "attach the log")
 	totals       = flag.Bool("totals", false, "have a result")
+	ballast      = flag.Bool("ballast", false, "give the stream large epochs, as on a bucket")
 	opening      = flag.Duration("opening", patience, "time for the start")
 )
 
@@ -70,7 +71,7 @@ func main() {
 	default:
 		in := must(sheaf.Open(starting, cfg, app()))
 		cfg.State = must(backend.Load(*streamConfig))
-		stream := must(sheaf.Open(starting, cfg, streamApp()))
+		stream := must(sheaf.Open(streamContext(starting), cfg, streamApp()))
 		if *reads {
 			must(in.Attach(starting, logName, &clockLog[entity.Event]{event: depositOf}))
 			must(stream.Attach(starting, logName, &clockLog[int64]{event: func(i int64) int64 { return i }}))

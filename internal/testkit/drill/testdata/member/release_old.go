@@ -2,6 +2,12 @@
 
 package main
 
-import "github.com/sheaf-go/sheaf/internal/testkit/drill"
+import (
+	"context"
+
+	"github.com/sheaf-go/sheaf/internal/testkit/drill"
+)
 
 const release = drill.Old
+
+func streamContext(ctx context.Context) context.Context { return ctx }
