@@ -14,9 +14,12 @@ import (
 
 const (
 	smallRecord = 32 << 10 // carried bytes whose time is little beside that of the request
-	slowFactor  = 3        // a large record is slow if it takes longer than so many small ones
 	slowInARow  = 3        // fewer slow records may be chance
 	slowLasts   = time.Minute
+
+	// A large record is slow if it takes longer than so many small ones. An epoch in objects takes two
+	// requests and a part of the bytes, and a third request in older releases.
+	slowFactor = 2.5
 )
 
 // linkSpeed judges the link to the store. Its zero value takes that to be fast.
@@ -38,7 +41,7 @@ func (l *linkSpeed) created(carried int64, took time.Duration, now time.Time) {
 		l.small = l.small[max(0, len(l.small)-remembered):]
 	case carried <= layout.MaxCarried || len(l.small) == 0 || l.slow(now):
 		// It says nothing about large shares.
-	case took <= slowFactor*l.usual():
+	case took.Seconds() <= slowFactor*l.usual().Seconds():
 		l.slowSoFar = 0
 	default:
 		// The count outlasts slowUntil, so a link that is still slow costs only one more record.
