@@ -61,6 +61,13 @@ func (r *Reaches) Yield(a vnode.Attempt, why error) bool {
 	return true
 }
 
+// burdens reports whether an attempt has work that the next could leave out.
+func (r *Reaches) burdens(a vnode.Attempt) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return a == r.yielding.burdened
+}
+
 func (r *Reaches) yield(why error, longest time.Duration) {
 	y := &r.yielding
 
