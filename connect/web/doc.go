@@ -2,7 +2,7 @@
 //
 // [Events] and [Questions] return handlers that take events, on any member or client.
 // [Tell] and [Ask] do so for entities. A handler responds once its events are durable.
-// [Get] responds with any typed read, and [Read] with a page of rows. [Watch] sends a browser the newest
+// [Get] responds with any typed read, and [Read] with a page of rows. [States] sends a browser the newest
 // state of an entity, and [Follow] each row of its log. [OpenAPI] describes all these routes.
 //
 // A request with the header Idempotency-Key is applied once, and each repeat gets the same response (see

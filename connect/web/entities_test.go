@@ -49,19 +49,26 @@ func notes(t *testing.T) (*http.ServeMux, *entity.View[struct{ Note *Note }]) {
 	mux.Handle("DELETE /notes/{id}", web.Tell[discard](in, web.Config[entity.Event]{}))
 	mux.Handle("PUT /notes/{id}", web.Tell[unlisted](in, web.Config[entity.Event]{}))
 	mux.Handle("GET /notes/{id}", web.Watch(all, func(n *Note) string { return n.Text }))
+	mux.Handle("GET /states/{id}", web.States(in, func(n *Note) string { return n.Text }))
 	return mux, all
 }
 
-func TestPageWatchesAnEntityAndConnectsAgain(t *testing.T) {
+func TestPageWatchesAnEntityAndConnectsAgain(t *testing.T) { watchInAPage(t, "/notes/1") }
+
+func TestPageWatchesAnEntityAtItsOwner(t *testing.T) { watchInAPage(t, "/states/1") }
+
+func watchInAPage(t *testing.T, route string) {
+	t.Helper()
 	browser := browsertest.Start(t)
 	mux, all := notes(t)
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = fmt.Fprint(w, `<!doctype html><p></p><script>
-			new EventSource("/notes/1").onmessage = e => document.querySelector("p").textContent = JSON.parse(e.data) ?? "no note"
-		</script>`)
+		_, _ = fmt.Fprintf(w, `<!doctype html><p></p><script>
+			new EventSource(%q).onmessage = e => document.querySelector("p").textContent = JSON.parse(e.data) ?? "no note"
+		</script>`, route)
 	})
 	server := httptest.NewServer(mux)
 	defer server.Close()
+	defer server.CloseClientConnections()
 	defer all.Close()
 	browser.Open(server.URL)
 	browser.Await("p", "^no note$")

@@ -8,5 +8,6 @@ import (
 
 func TestMain(m *testing.M) {
 	logtest.Expect("web: a request has failed", "web.Watch cannot show", "web.Follow cannot show", "web: path")
+	logtest.Expect("web.States cannot show")
 	m.Run()
 }

@@ -231,8 +231,11 @@ func guardedRoutes(
 	})
 	mux.Handle("GET /carts/{id}", web.Guard(cart, inTenant))
 
-	items := web.Watch(all, func(c *Cart) []string { return c.Items })
+	items := web.States(in, func(c *Cart) []string { return c.Items })
 	mux.Handle("GET /carts/{id}/items", web.Guard(items, inTenant))
+
+	viewed := web.Watch(all, func(c *Cart) []string { return c.Items })
+	mux.Handle("GET /carts/{id}/viewed", web.Guard(viewed, inTenant))
 }
 
 // response is what a client has got.

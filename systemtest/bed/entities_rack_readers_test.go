@@ -77,6 +77,7 @@ type rackReader interface {
 	readLog(ctx context.Context, id string, s entity.Span[entity.Seq]) iter.Seq2[logged, error]
 	readIndex(ctx context.Context, id string) iter.Seq2[entity.Item[string, Volume], error]
 	get(ctx context.Context, id string) (Rack, error)
+	states(ctx context.Context, id string) iter.Seq2[*Rack, error]
 	// strayPages returns by how many the stored pages exceed those that their entities count.
 	strayPages(ctx context.Context) (int, error)
 }
@@ -114,7 +115,7 @@ func (r readerOf[U]) strayPages(ctx context.Context) (n int, err error) {
 	return n, scan.Err()
 }
 
-// visitRacks starts the followers and the caller of a process.
+// visitRacks starts the followers, the watchers and the caller of a process.
 func (c *clerk) visitRacks() {
 	all := c.r.racks
 	if all == nil || c.trial || c.p.stray {
@@ -123,6 +124,9 @@ func (c *clerk) visitRacks() {
 	seen := all.seen.Load()
 	for i := range all.followers {
 		c.r.beside.Go(func() { c.followRack(seen, i) })
+	}
+	for _, id := range []string{keptRack, trimmedRack, mortalRack, askedRack} {
+		c.r.beside.Go(func() { c.watchRack(id) })
 	}
 	c.p.work.Go(func() {
 		for c.p.running() && !c.isHealed() && all.asks.Add(-1) >= 0 {
@@ -302,5 +306,5 @@ func (c *clerk) compareRack(ctx context.Context, id string) error {
 			return fmt.Errorf("follower %d of %s is at %+v, and lacks the row %x", i, c.p.name, at, s.Previous)
 		}
 	}
-	return nil
+	return c.compareWatched(id, s)
 }

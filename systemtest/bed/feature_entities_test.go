@@ -60,6 +60,7 @@ type clerk struct {
 	probeShop func(context.Context) error
 	reader    rackReader
 	bookmarks sync.Map // of its followers, by their numbers
+	watched   watchedRacks
 	warden    *warden
 }
 

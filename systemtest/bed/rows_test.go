@@ -13,7 +13,10 @@ func TestRowsAreRight(t *testing.T) {
 	if total.all["schedules"] < 200 {
 		return
 	}
-	wanted := []string{"gaps", "followed rows", "reads of tables from the store", "lost disks", "finalized stores"}
+	wanted := []string{
+		"gaps", "followed rows", "watched states", "stale watches",
+		"reads of tables from the store", "lost disks", "finalized stores",
+	}
 	for _, way := range mishandlings {
 		wanted = append(wanted, "rows undone by "+way)
 	}

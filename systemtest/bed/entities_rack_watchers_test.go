@@ -1,0 +1,67 @@
+package bed_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"sync"
+	"time"
+
+	"github.com/sheaf-go/sheaf/entity"
+)
+
+// Each process watches the racks at their owners. A rack's turns are random, so a state that was shown
+// and then undone differs from the one that takes its place.
+
+// watchedRacks has what the watchers of one process have got last, by the id of the rack.
+type watchedRacks struct{ last sync.Map }
+
+// glimpse tells the states of a rack apart. The zero value stands for no rack.
+type glimpse struct {
+	turns    int
+	previous uint64
+	stale    bool
+}
+
+func (r readerOf[U]) states(ctx context.Context, id string) iter.Seq2[*Rack, error] {
+	return entity.States[Rack](ctx, r.in, id)
+}
+
+func (c *clerk) watchRack(id string) {
+	var shown glimpse
+	for s, err := range c.reader.states(c.p.ctx, id) {
+		switch {
+		case errors.Is(err, entity.ErrStale):
+			c.count("stale watches", 1)
+			c.watched.last.Store(id, glimpse{stale: true})
+			continue
+		case err != nil:
+			return // the process has ended
+		}
+
+		var now glimpse
+		if s != nil {
+			now = glimpse{turns: s.Turns, previous: s.Previous}
+		}
+		wentBack := now.turns < shown.turns || now.turns == shown.turns && now != shown
+		if wentBack && id != mortalRack {
+			c.failf("%s has shown rack %s as %+v after %+v", c.p.name, id, now, shown)
+		}
+		shown = now
+		c.count("watched states", 1)
+		c.watched.last.Store(id, now)
+		if c.draw(20) == 0 {
+			c.pause(c.p.ctx, time.Second) // it stalls
+		}
+	}
+}
+
+// compareWatched checks that the watcher of a rack has its last state.
+func (c *clerk) compareWatched(id string, s Rack) error {
+	got, _ := c.watched.last.Load(id)
+	if want := (glimpse{turns: s.Turns, previous: s.Previous}); got != want {
+		return fmt.Errorf("the watcher of rack %s on %s has %+v, want %+v", id, c.p.name, got, want)
+	}
+	return nil
+}
