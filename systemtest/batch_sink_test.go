@@ -15,6 +15,8 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/base/optional"
 	parcels "github.com/sheaf-go/sheaf/internal/record/parcel"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/merger"
@@ -442,6 +444,62 @@ func TestReplacedEmitIsNotBypassed(t *testing.T) {
 		closeAll(t, in)
 		if wantWords(t, sink, words); seen.Load() != int64(len(words)) {
 			t.Errorf("the program's function saw %d messages, want %d", seen.Load(), len(words))
+		}
+	})
+}
+
+// bulkSink counts the bytes of its calls.
+type bulkSink struct {
+	hidden.Value[optional.Bulk]
+	largest atomic.Int64
+}
+
+func (s *bulkSink) Emit(ctx context.Context, m sheaf.Messages[string]) error {
+	return s.EmitBatch(ctx, []sheaf.Messages[string]{m})
+}
+
+func (s *bulkSink) EmitBatch(_ context.Context, batch []sheaf.Messages[string]) error {
+	size := 0
+	for _, m := range batch {
+		for _, x := range m.All {
+			size += len(x.Value)
+		}
+	}
+	s.largest.Store(max(s.largest.Load(), int64(size)))
+	return nil
+}
+
+// aroundSink is a program's own sink, to which the bounds of a call are promised.
+type aroundSink struct{ inner *bulkSink }
+
+func (s aroundSink) Emit(ctx context.Context, m sheaf.Messages[string]) error {
+	return s.inner.Emit(ctx, m)
+}
+
+func (s aroundSink) EmitBatch(ctx context.Context, batch []sheaf.Messages[string]) error {
+	return s.inner.EmitBatch(ctx, batch)
+}
+
+func TestOnlyASinkThatTakesBulkGetsLargerCalls(t *testing.T) {
+	slowtest.Bulky(t)
+	t.Parallel()
+	bubble(t, func(t *testing.T, s *store) {
+		const each = 128 << 10
+		var bare, wrapped bulkSink
+		first, second, app := sheaf.NewOutput[string]("bare"), sheaf.NewOutput[string]("wrapped"), tallies()
+		app.Outputs = []sheaf.Outlet{first.To(&bare), second.To(aroundSink{&wrapped})}
+		app.Update = func(turn *sheaf.Turn, _ *int64, _ event) error {
+			for range 100 {
+				first.Emit(turn, strings.Repeat("x", each))
+				second.Emit(turn, strings.Repeat("x", each))
+			}
+			return nil
+		}
+		in := s.open(small(), app)
+		sayEach(t, producer(t, in, "p"), "all")
+		closeAll(t, in)
+		if got, around := bare.largest.Load(), wrapped.largest.Load(); got != 4<<20 || around != 1<<20 {
+			t.Errorf("the largest calls have %d and %d bytes, want 4 MiB and 1 MiB", got, around)
 		}
 	})
 }

@@ -32,11 +32,16 @@ type session struct {
 // client's default of 20 ms it would spend most of its time waiting.
 const settleTime = time.Millisecond
 
+// mostBuffered lets the client take all records of a transaction, which are in memory in any case. With
+// its default, the sink would stop encoding while it waits for the brokers.
+const mostBuffered = 1 << 18
+
 // openSession fences the earlier sessions of an id. Kafka aborts or completes their transaction first.
 func openSession(ctx context.Context, id, topic string, opts []kgo.Opt) (_ *session, err error) {
 	// With later versions of the protocol (KIP-890), each commit changes the epoch, and the client would not learn of writePosition's.
 	ours := []kgo.Opt{kgo.TransactionalID(id), kgo.DefaultProduceTopic(topic), kgo.MaxVersions(kversion.V3_7_0())}
-	client, err := newClient(slices.Concat([]kgo.Opt{kgo.ConcurrentTransactionsBackoff(settleTime)}, opts, ours))
+	defaults := []kgo.Opt{kgo.ConcurrentTransactionsBackoff(settleTime), kgo.MaxBufferedRecords(mostBuffered)}
+	client, err := newClient(slices.Concat(defaults, opts, ours))
 	if err != nil {
 		return nil, err
 	}

@@ -10,20 +10,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/base/optional"
 	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
 // Sink writes messages to a topic. A consumer that reads only committed records gets each exactly once.
 //
-// Each batch is one transaction, even if it has records for several topics. If Kafka refuses
-// records because together they exceed max.message.bytes, the sink sends fewer at a time from then
-// on. All members use the same transactional id, so Kafka fences the sink of an old coordinator.
+// Each batch is one transaction, even if it has records for several topics. While those are quick, they
+// grow to four times the bounds of a [sheaf.BatchSink]. If Kafka refuses records because together they
+// exceed max.message.bytes, the sink sends fewer at a time from then on.
+//
+// All members use the same transactional id, so Kafka fences the sink of an old coordinator.
 // Each record gets the header [PositionHeader], which adds about 60 bytes before compression.
 //
 // The position is the metadata of an offset that the sink commits for its topic, and a running sink
 // renews it every hour. So if you later give [NewSink] another topic, it finds no position, and an
 // output that has already written messages stops until [Sink.SetPosition].
 type Sink[M any] struct {
+	takesBulk //nolint:unused // the outlet looks for it
+
 	id, topic string
 	encode    func(M) (*kgo.Record, error)
 	opts      []kgo.Opt
@@ -34,6 +40,9 @@ type Sink[M any] struct {
 	mu      sync.Mutex         // guards writers, and the end of life against the start of one
 	writers map[string]*writer // by output
 }
+
+// takesBulk gets a busy sink larger transactions, each of which waits for several requests in a row.
+type takesBulk = hidden.Value[optional.Bulk] //nolint:unused
 
 var (
 	_ sheaf.BatchSink[int] = (*Sink[int])(nil)
