@@ -81,9 +81,10 @@ func TestStatesShowsEachChangeUntilTheInstanceEnds(t *testing.T) {
 		}
 		pass(2 * time.Minute)
 		must(t, b.in.Close(t.Context()))
-		synctest.Wait()
+		late := watchAccount(t, b.in, "ann")
+		pass(100 * time.Millisecond) // a read rests first
 		want(t, "the states", ann.String(), "none 5 none 5 end")
-		want(t, "the states after the end", watchAccount(t, b.in, "ann").String(), "end")
+		want(t, "the states after the end", late.String(), "end")
 	})
 }
 
@@ -222,4 +223,36 @@ func TestStatesContinuesThroughMovesFailoversAndCuts(t *testing.T) {
 		wantOn(1, "after the cut", "4")
 		wantOn(2, "after the cut", "4")
 	})
+}
+
+func TestRareCommitsMakeNoWatcherStale(t *testing.T) {
+	t.Parallel()
+	for name, cfg := range map[string]sheaf.Config{
+		"budget":     {RecordsPerSecond: 0.1},
+		"long epoch": {Epoch: time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				t.Cleanup(func() { pass(time.Millisecond) }) // the actor system ends a moment after Close
+				cfg.State = backend.ObjectStore("mem://", "n0")
+				cfg.State.VnodeCapacity = 2
+				in, err := sheaf.Open(t.Context(), cfg, directApp())
+				must(t, err)
+				defer func() { must(t, in.Close(t.Context())) }()
+				p, err := in.Producer(t.Context(), "feeder")
+				must(t, err)
+				ann := watchAccount(t, in, "ann")
+				for range 120 {
+					_, err := p.Send(t.Context(), entity.Telling("ann", credit{1}))
+					must(t, err)
+					pass(time.Second)
+				}
+				pass(30 * time.Second)
+				if got := ann.String(); strings.Contains(got, "stale") || ann.last() != "120" {
+					t.Errorf("got the states %s, want 120 last, and none stale", got)
+				}
+			})
+		})
+	}
 }

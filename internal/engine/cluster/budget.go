@@ -33,9 +33,18 @@ func (c *Link) recordPaced() {
 	c.urgeIfPressed()
 }
 
+// OverBudget reports whether an epoch waits for the budget, or has a moment ago.
+func (c *Link) OverBudget() bool {
+	if c.paced.Load() && c.Leads() { // a coordinator repeats its heartbeat only to the others
+		return true
+	}
+	at := c.pacedAt.Load()
+	return at != nil && time.Since(*at) < pacedShown
+}
+
 // Describe says in a status whether the budget delays answers.
 func (c *Link) Describe(st *api.Status) {
-	if at := c.pacedAt.Load(); at != nil && time.Since(*at) < pacedShown {
+	if c.OverBudget() {
 		st.OverBudget = true
 		st.Held = append(st.Held, "the budget of records a second is spent, so answers wait for the next epoch: "+
 			"to answer sooner, raise state.records_per_second or Config.RecordsPerSecond")

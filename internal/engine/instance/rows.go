@@ -6,6 +6,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/entities/watchers"
 	"github.com/sheaf-go/sheaf/internal/record/repair"
 	"github.com/sheaf-go/sheaf/internal/rows/readers"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -13,6 +14,9 @@ import (
 
 // Owners returns what the readers of collections ask.
 func (in *Instance) Owners() readers.Owners { return in.state.Reads }
+
+// WatchedOwners returns what the watchers of entities ask.
+func (in *Instance) WatchedOwners() watchers.Owners { return in.state.Reads }
 
 // Lineage implements paging.Host.
 func (h *vnodeHost) Lineage() uint64 { return repair.LineageOf(h.newest.Load().Rec) }

@@ -3,10 +3,12 @@ package parcel
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/fanout"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // maxWindow is the most records that are read at once. A record and its messages take up to five requests in a row, so on a store that needs
@@ -31,10 +33,8 @@ type sealed struct {
 func (c *Cursor) readAhead(ctx context.Context, newest *backend.Record) error {
 	c.width, c.largest = max(1, min(4*c.width, maxWindow, int(Full/max(c.largest, 1)))), 0
 	all := make([]sealed, min(uint64(c.width), newest.Seq-c.done.Seq))
-	errs := fanout.Each(len(all), func(i int) (err error) {
-		all[i].rec, err = c.record(ctx, newest, c.done.Seq+1+uint64(i))
-		return err
-	})
+	errs := c.readRecords(ctx, newest, all)
+	all = all[:len(errs)]
 	var wanted []*sealed
 	var stored int64
 	for i, before := 0, c.done; i < len(all) && errs[i] == nil; i, before = i+1, all[i].rec {
@@ -55,6 +55,33 @@ func (c *Cursor) readAhead(ctx context.Context, newest *backend.Record) error {
 		}
 	}
 	return errs[0]
+}
+
+// readRecords reads the next records into a list, and returns an error for each that it has tried. Nothing
+// tells beforehand where large ones begin, so it takes them in groups, and stops once they hold enough.
+func (c *Cursor) readRecords(ctx context.Context, newest *backend.Record, into []sealed) (errs []error) {
+	groupSize := maxWindow
+	if newest.Identity.Format >= layout.LargeEpochs {
+		groupSize = maxWindow * layout.MaxCarriedInAll / layout.MaxCarriedLarge // so a group has no more bytes
+	}
+	var held int64
+	for group := range slices.Chunk(into, groupSize) {
+		first := c.done.Seq + 1 + uint64(len(errs))
+		errs = append(errs, fanout.Each(len(group), func(i int) (err error) {
+			group[i].rec, err = c.record(ctx, newest, first+uint64(i))
+			return err
+		})...)
+		if errors.Join(errs...) != nil {
+			break
+		}
+		for _, e := range group {
+			held += segmentBytes(e.rec)
+		}
+		if held > Full {
+			break
+		}
+	}
+	return errs
 }
 
 // epochOf returns the epoch that rec seals, if any.

@@ -60,6 +60,12 @@ func (p *editPages) Fits(entity, growth int, reserve bool) error {
 	return nil
 }
 
+// PrefersSmall implements [rows.Pages]. Small pages take more room, and a turn that splits a large one
+// grows even if it deletes. So they are made only within half of each limit.
+func (p *editPages) PrefersSmall(entity int) bool {
+	return p.cfg.Tables == nil && entity <= p.cfg.Limit/8 && p.size() <= p.cfg.Limit/8*3
+}
+
 func (p *Pager) crowded(size int) error {
 	const text = "the entities of vnode %d take %s, and their collections stop growing at %s: " +
 		"trim or delete rows, or give the store more vnodes with sheaf rescale"
