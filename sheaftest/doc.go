@@ -3,7 +3,8 @@
 //
 // For entities, [NewEntity] runs single methods, and shows what they have sent, delayed and called.
 // [NewCluster] runs the whole app with its timers and calls, and [Cluster.Skip] lets a year pass there in a
-// moment. A rejected command fails the test, unless [Cluster.Rejected] returns it.
+// moment. A rejected command fails the test, unless [Cluster.Rejected] returns it. [EachFault] repeats
+// such a test, and each time fails another of its steps or calls.
 //
 // [Laws] draws random events, keys and states, and checks these laws: codecs lose nothing and are canonical,
 // updates depend on their arguments alone, a fold does not depend on the order of keys, and a merge does not depend on

@@ -83,3 +83,9 @@ func ForgetClockChecks() { cleared.Clear() }
 
 // ShowsClock reports whether a time or a long number in a step counts as a current time.
 func ShowsClock(value string, now time.Time) bool { return showsClock(value, now) }
+
+// CheckPanics returns the error with which the end of the test would fail it, and then forgives them.
+func (c *Cluster[K, E, S]) CheckPanics() error {
+	defer func() { c.observer.failsOnPanic = false }()
+	return c.observer.unexpectedPanics(c.room)
+}

@@ -21,6 +21,7 @@ func optionsOf(given []Option, standard options) options {
 func Seed(n uint64) Option { return func(o *options) { o.seed = n } }
 
 // Runs sets the number of runs of a check, each with the next seed; default 100 for [Laws], 10 for [Simulate].
+// For [EachFault] it is the most runs with a fault; default 100.
 func Runs(n int) Option { return func(o *options) { o.runs = n } }
 
 // Events sets the largest number of events that [Laws] draws in a run; default 60.

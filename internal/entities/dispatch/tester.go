@@ -1,0 +1,25 @@
+package dispatch
+
+import (
+	"context"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
+)
+
+// forTester describes an attempt that begins now.
+func (s *environment) forTester(ctx context.Context, typeName string, a Attempt) extension.Attempt {
+	id := a.Call.String()
+	x := extension.Attempt{Type: typeName, CallID: id, Number: a.Number}
+	if after := s.Types[typeName].GiveUpAfter; after > 0 {
+		x.GivesUpBy = time.Now().Add(after)
+	}
+	if stop := time.UnixMilli(a.StopAt); a.StopAt != 0 && (x.GivesUpBy.IsZero() || stop.Before(x.GivesUpBy)) {
+		x.GivesUpBy = stop
+	}
+	x.Compensates = func() bool {
+		all, _ := s.Requests(ctx, a.Key, false) // a call that cannot be read is not disturbed
+		return all[id] == nil || all[id].Compensates
+	}
+	return x
+}
