@@ -1,0 +1,152 @@
+package checks
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+
+	"golang.org/x/tools/go/cfg"
+
+	"github.com/sheaf-go/sheaf/internal/vet/source"
+)
+
+// success follows a function from a step on, under the assumption that the step has succeeded. So it
+// leaves out the branches that handle the step's own error.
+type success struct {
+	*pass
+	f    *source.Function
+	step *ast.CallExpr
+	// trustsReply also assumes that a reply of type bool is true. False would say that nothing was done.
+	trustsReply bool
+
+	seen       map[visit]bool
+	refusals   []*ast.ReturnStmt // the returns of other errors that can follow
+	isRepeated bool              // a loop can start the step once more
+}
+
+// visit is a block of the control flow, as the walk reaches it.
+type visit struct {
+	block *cfg.Block
+	// isLater says that the step was started again, so that its error is that of a later round.
+	isLater bool
+}
+
+func (p *pass) afterSuccess(f *source.Function, step *ast.CallExpr, trustsReply bool) *success {
+	s := &success{pass: p, f: f, step: step, trustsReply: trustsReply, seen: map[visit]bool{}}
+	if block, index := f.Locate(step); block != nil {
+		s.walk(visit{block: block}, index+1)
+	}
+	return s
+}
+
+// walk goes through a block from one of its statements on, and then through the blocks after it.
+func (s *success) walk(at visit, from int) {
+	for _, n := range at.block.Nodes[from:] {
+		if source.Within(s.step, n) {
+			at.isLater = true
+			s.isRepeated = true
+		}
+		if ret, ok := n.(*ast.ReturnStmt); ok {
+			s.noteReturn(ret, at)
+		}
+	}
+	for _, block := range s.successors(at) {
+		next := visit{block, at.isLater}
+		if !s.seen[next] {
+			s.seen[next] = true
+			s.walk(next, 0)
+		}
+	}
+}
+
+func (s *success) noteReturn(ret *ast.ReturnStmt, at visit) {
+	err := s.ErrorOf(ret, s.f)
+	if err != nil && (at.isLater || !s.isFromStep(err, s.step)) {
+		s.refusals = append(s.refusals, ret)
+	}
+}
+
+// successors returns the blocks that can follow. A block with two ends with its condition.
+func (s *success) successors(at visit) []*cfg.Block {
+	nodes, next := at.block.Nodes, at.block.Succs
+	if at.isLater || len(next) != 2 || len(nodes) == 0 {
+		return next
+	}
+	condition, _ := nodes[len(nodes)-1].(ast.Expr)
+	switch value, isKnown := s.evaluate(condition); {
+	case !isKnown:
+		return next
+	case value:
+		return next[:1]
+	}
+	return next[1:]
+}
+
+// evaluate returns the value of a condition, as far as that follows from the success.
+func (s *success) evaluate(condition ast.Expr) (value, isKnown bool) {
+	switch e := ast.Unparen(condition).(type) {
+	case *ast.Ident:
+		isBool := types.Identical(s.TypesInfo.TypeOf(e), types.Typ[types.Bool])
+		return true, s.trustsReply && isBool && s.isFromStep(e, s.step)
+	case *ast.UnaryExpr:
+		value, isKnown = s.evaluate(e.X)
+		return !value, isKnown && e.Op == token.NOT
+	case *ast.CallExpr:
+		return false, s.Is(e, "errors.Is", "errors.As") && s.isFromStep(e.Args[0], s.step)
+	case *ast.BinaryExpr:
+		return s.evaluateBinary(e)
+	}
+	return false, false
+}
+
+func (s *success) evaluateBinary(e *ast.BinaryExpr) (value, isKnown bool) {
+	switch e.Op {
+	case token.EQL, token.NEQ:
+		isOwnError := source.IsError(s.TypesInfo.TypeOf(e.X)) && s.isFromStep(e.X, s.step)
+		isEqual := s.IsNil(e.Y) // the error is nil, and so equals no other
+		return isEqual == (e.Op == token.EQL), isOwnError
+	case token.LAND, token.LOR:
+		left, knowsLeft := s.evaluate(e.X)
+		right, knowsRight := s.evaluate(e.Y)
+		decisive := e.Op == token.LOR // one side with this value settles the whole
+		if knowsLeft && left == decisive || knowsRight && right == decisive {
+			return decisive, true
+		}
+		return !decisive, knowsLeft && knowsRight
+	}
+	return false, false
+}
+
+// isFromStep reports whether an expression is the reply or the error of a step, or wraps that error.
+func (p *pass) isFromStep(e ast.Expr, step *ast.CallExpr) bool {
+	call := p.Origin(e)
+	switch {
+	case call == nil:
+		return false
+	case p.StartOf(call) == step:
+		return true
+	case p.Is(call, "entity.First"):
+		return p.isRival(step, call)
+	}
+	// It is a wrapper such as fmt.Errorf, or a helper that waits for the step that it gets.
+	return slices.ContainsFunc(call.Args, func(arg ast.Expr) bool {
+		t := p.TypesInfo.TypeOf(arg)
+		return (source.IsError(t) || source.TypeName(t) == "entity.Step") && p.isFromStep(arg, step)
+	})
+}
+
+// isRival reports whether a step is passed to a call of First: directly, in a variable or in a list.
+func (p *pass) isRival(step, first *ast.CallExpr) bool {
+	for _, arg := range first.Args {
+		if source.Within(step, arg) {
+			return true
+		}
+		for _, a := range p.Assignments(p.Object(arg)) {
+			if source.Within(step, a.Value) {
+				return true
+			}
+		}
+	}
+	return false
+}

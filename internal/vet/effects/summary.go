@@ -1,0 +1,138 @@
+package effects
+
+import (
+	"cmp"
+	"go/ast"
+	"go/types"
+
+	"github.com/sheaf-go/sheaf/internal/vet/parts"
+	"github.com/sheaf-go/sheaf/internal/vet/source"
+)
+
+// Summary says what a function does, with all that it calls directly.
+type Summary struct {
+	Blocks   string // a function with which it sleeps or reaches the outside
+	Varies   string // why its result differs between runs
+	Stays    string // the command or request of a step that has an effect, and no Undo
+	Acts     bool   // it starts a step with an effect, with or without an Undo
+	Starts   bool   // it starts a step, or sleeps
+	Waits    bool   // it waits for a step
+	Changes  bool   // it changes a state, a row, a timer or anything else of a turn
+	AddsUndo bool   // it calls Undo on a step that it has got from elsewhere
+	Refuses  bool   // it is the method of a command, and may return an error
+}
+
+// AFact marks the type for package analysis.
+func (*Summary) AFact() {}
+
+// Table has the summaries of a package.
+type Table struct {
+	*source.Package
+	listing   *parts.Listing
+	summaries map[*source.Function]Summary
+	undoings  map[*source.Function]bool // the arguments of Step.Undo
+	marked    map[*source.Function]bool // the arguments of Turn.Compensate
+}
+
+// Summarize reads the functions of a package, and exports their facts.
+func Summarize(p *source.Package, listing *parts.Listing) *Table {
+	t := &Table{Package: p, listing: listing, summaries: map[*source.Function]Summary{}}
+	t.undoings = t.argumentsOf("entity.Step.Undo")
+	t.marked = t.argumentsOf("entity.Turn.Compensate")
+
+	// These come first, since AddsUndo takes away from Stays, and the loop below only adds.
+	for _, f := range p.Functions {
+		t.summaries[f] = Summary{AddsUndo: p.HasCall(f.Body, t.isLooseUndo), Refuses: t.refuses(f)}
+	}
+	// Functions may call each other in a cycle. No field is ever cleared, so the loop ends.
+	for hasGrown := true; hasGrown; {
+		hasGrown = false
+		for _, f := range p.Functions {
+			grown := t.grow(f)
+			hasGrown = hasGrown || grown != t.summaries[f]
+			t.summaries[f] = grown
+		}
+	}
+	for _, f := range p.Functions {
+		if summary := t.summaries[f]; f.Object != nil && summary != (Summary{}) {
+			p.ExportObjectFact(f.Object, &summary)
+		}
+	}
+	return t
+}
+
+// argumentsOf returns the functions that the package passes to a method.
+func (t *Table) argumentsOf(method string) map[*source.Function]bool {
+	passed := map[*source.Function]bool{}
+	for _, call := range t.AllCalls {
+		if t.Is(call, method) {
+			passed[t.FunctionOf(source.Arg(call, 0))] = true
+		}
+	}
+	return passed
+}
+
+// grow returns the summary of a function, with what is known of its callees by now.
+func (t *Table) grow(f *source.Function) Summary {
+	s := t.summaries[f]
+	for call := range t.Calls(f.Body) {
+		if t.RunsWith(call, f) {
+			s.Blocks = cmp.Or(s.Blocks, t.Blocks(call))
+		}
+		s.Stays = cmp.Or(s.Stays, t.Stays(call))
+		s.Acts = s.Acts || t.Acts(call)
+		s.Starts = s.Starts || t.Starts(call)
+		s.Waits = s.Waits || t.Waits(call)
+		s.Changes = s.Changes || t.mayChange(call, f)
+	}
+	s.Changes = s.Changes || len(t.Changes(f)) > 0
+	if s.Varies == "" {
+		s.Varies = t.resultVaries(f)
+	}
+	return s
+}
+
+func (t *Table) refuses(f *source.Function) bool {
+	if f.Command() == nil {
+		return false
+	}
+	for ret := range source.Nodes[*ast.ReturnStmt](t.Package, f.Body) {
+		if t.Owner(ret) != f {
+			continue
+		}
+		if len(ret.Results) == 0 || !t.IsNil(ret.Results[len(ret.Results)-1]) {
+			return true
+		}
+	}
+	return false
+}
+
+// Of returns the summary of a function of any package. It is zero if nothing is known.
+func (t *Table) Of(fn *types.Func) (s Summary) {
+	if f := t.Declared(fn); f != nil {
+		return t.summaries[f]
+	}
+	if fn != nil && fn.Pkg() != nil && fn.Pkg() != t.Pkg {
+		t.ImportObjectFact(fn.Origin(), &s)
+	}
+	return s
+}
+
+// ofCallee returns the summary of what a call calls, which may be a literal in a variable.
+func (t *Table) ofCallee(call *ast.CallExpr) Summary {
+	if f := t.FunctionOf(call.Fun); f != nil {
+		return t.summaries[f]
+	}
+	return t.Of(t.Callee(call))
+}
+
+// RunsWith reports whether a node runs when a function does. A literal counts if it is called or
+// passed on where it stands, but not if it is stored or returned.
+func (t *Table) RunsWith(n ast.Node, f *source.Function) bool {
+	for owner := t.Owner(n); owner != f; owner = t.Owner(owner.Node) {
+		if _, isInCall := t.Parent(owner.Node).(*ast.CallExpr); !isInCall {
+			return false
+		}
+	}
+	return true
+}

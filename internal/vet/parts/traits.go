@@ -1,0 +1,82 @@
+package parts
+
+import (
+	"go/ast"
+
+	"github.com/sheaf-go/sheaf/internal/vet/source"
+)
+
+// collectTraits notes what a call tells about a request, a command or a kind.
+func (l *Listing) collectTraits(call *ast.CallExpr) {
+	switch l.Name(call) {
+	case "entity.Calls":
+		l.addKeyed(call)
+	case "entity.Turn.Abort":
+		l.add(Aborted, l.KindAt(call))
+	case "saga.New":
+		l.addRetried(call)
+	}
+}
+
+// addKeyed notes a request whose function uses its id. Only work with an effect needs that.
+func (l *Listing) addKeyed(calls *ast.CallExpr) {
+	f := l.CallFunction(source.Arg(calls, 0))
+	if f != nil && l.Uses(f.Body, f.Signature.Params().At(1)) {
+		l.add(Keyed, source.TypeName(l.TypeArgs(calls)[0]))
+	}
+}
+
+// CallFunction returns the function that an argument of entity.Calls or saga.Call stands for, or
+// nil. Its first parameters are the context and the id of the call.
+func (l *Listing) CallFunction(arg ast.Expr) *source.Function {
+	if f := l.FunctionOf(arg); f != nil && f.Signature.Params().Len() >= 3 {
+		return f
+	}
+	// A function that takes a client often returns the one that does the work.
+	call, ok := arg.(*ast.CallExpr)
+	if !ok {
+		return nil
+	}
+	maker := l.Declared(l.Callee(call))
+	if maker == nil {
+		return nil
+	}
+	for ret := range source.Nodes[*ast.ReturnStmt](l.Package, maker.Body) {
+		if l.Owner(ret) != maker || len(ret.Results) != 1 {
+			continue
+		}
+		if f := l.FunctionOf(ret.Results[0]); f != nil && f.Signature.Params().Len() >= 3 {
+			return f
+		}
+	}
+	return nil
+}
+
+// addRetried notes the commands that a saga cannot do without: its compensations, and all that follow
+// a step without one.
+func (l *Listing) addRetried(saga *ast.CallExpr) {
+	isPastReturn := false
+	for step := range l.Calls(saga, "saga.Tell", "saga.Call") {
+		do, undo := source.Arg(step, 1), source.Arg(step, 2)
+		retried := l.Tellings(undo)
+		if isPastReturn {
+			retried = append(retried, l.Tellings(do)...)
+		}
+		for _, telling := range retried {
+			l.add(Retried, source.TypeName(l.Payload(telling)))
+		}
+		isPastReturn = isPastReturn || l.IsNil(undo)
+	}
+}
+
+// Tellings returns the calls of entity.Telling in the function that an argument of saga.Tell stands for.
+func (l *Listing) Tellings(arg ast.Expr) (all []*ast.CallExpr) {
+	f := l.FunctionOf(arg)
+	if f == nil {
+		return nil
+	}
+	for telling := range l.Calls(f.Body, "entity.Telling") {
+		all = append(all, telling)
+	}
+	return all
+}
