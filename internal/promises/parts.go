@@ -23,7 +23,7 @@ func observe(ctx context.Context, part string) (view, error) {
 		packages, err := surface.Load(ctx)
 		return func(released surface.Facts) surface.Facts { return surface.API(packages, released) }, err
 	case "commands":
-		return fixed(surface.Commands(ctx, "demo", "sheaf"))
+		return fixed(surface.Commands(ctx, "demo", "sheaf", "sheafvet"))
 	case "config":
 		return fixed(surface.Config(), nil)
 	case "json":

@@ -42,7 +42,11 @@ func (f Facts) addCommands(ctx context.Context, dir, program string) error {
 	if err != nil {
 		return err
 	}
-	for _, match := range regexp.MustCompile(`(?m)^  `+program+` (\S+)`).FindAllStringSubmatch(usage, -1) {
+	commands := regexp.MustCompile(`(?m)^  `+program+` (\S+)`).FindAllStringSubmatch(usage, -1)
+	if len(commands) == 0 { // the program has only flags
+		f.addCommand(program, usage)
+	}
+	for _, match := range commands {
 		help, err := output(ctx, path, match[1], "-h")
 		if err != nil {
 			return err

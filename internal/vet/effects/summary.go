@@ -76,9 +76,10 @@ func (t *Table) argumentsOf(method string) map[*source.Function]bool {
 func (t *Table) grow(f *source.Function) Summary {
 	s := t.summaries[f]
 	for call := range t.Calls(f.Body) {
-		if t.RunsWith(call, f) {
-			s.Blocks = cmp.Or(s.Blocks, t.Blocks(call))
+		if !t.runsWith(call, f) {
+			continue
 		}
+		s.Blocks = cmp.Or(s.Blocks, t.Blocks(call))
 		s.Stays = cmp.Or(s.Stays, t.Stays(call))
 		s.Acts = s.Acts || t.Acts(call)
 		s.Starts = s.Starts || t.Starts(call)
@@ -126,9 +127,9 @@ func (t *Table) ofCallee(call *ast.CallExpr) Summary {
 	return t.Of(t.Callee(call))
 }
 
-// RunsWith reports whether a node runs when a function does. A literal counts if it is called or
+// runsWith reports whether a node runs when a function does. A literal counts if it is called or
 // passed on where it stands, but not if it is stored or returned.
-func (t *Table) RunsWith(n ast.Node, f *source.Function) bool {
+func (t *Table) runsWith(n ast.Node, f *source.Function) bool {
 	for owner := t.Owner(n); owner != f; owner = t.Owner(owner.Node) {
 		if _, isInCall := t.Parent(owner.Node).(*ast.CallExpr); !isInCall {
 			return false

@@ -68,15 +68,16 @@ type Listing struct {
 // Collect reads a package, and the facts of its imports.
 func Collect(p *source.Package) *Listing {
 	l := &Listing{Package: p, entries: map[Entry]bool{}}
-	for _, imported := range p.Pkg.Imports() {
-		l.inherit(imported)
-	}
 	for _, call := range p.AllCalls {
 		l.collectParts(call)
 		l.collectTraits(call)
 		l.collectNeeds(call)
 	}
 	l.collectErrors()
+	// The needs of imports come last, since a report is better at a use in this package.
+	for _, imported := range p.Pkg.Imports() {
+		l.inherit(imported)
+	}
 	return l
 }
 

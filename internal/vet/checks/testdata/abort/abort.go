@@ -1,0 +1,27 @@
+package abort
+
+import (
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/vet/checks/testdata/shop"
+)
+
+type stop struct{}
+
+func (stop) Apply(t *entity.Turn, o *shop.Order) error {
+	t.Abort(shop.ErrNo)
+	return nil
+}
+
+func (stop) Passes() {}
+
+type pay struct{}
+
+func (pay) Apply(t *entity.Turn, o *shop.Order) error {
+	shop.TakeOne(t).Wait()
+	if o.Cents < 0 {
+		entity.TellStep(t, "tea", shop.Take{N: -1}).Wait() // want `abort would fail this compensation`
+		t.Compensate(func() { entity.TellStep(t, "cup", shop.Take{N: -1}).Wait() })
+		return shop.ErrNo
+	}
+	return nil
+}

@@ -1,0 +1,33 @@
+package differs
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/vet/checks/testdata/shop"
+)
+
+type pay struct{}
+
+func (pay) Apply(t *entity.Turn, o *shop.Order) error {
+	now := time.Now()
+	entity.CallStep(t, shop.Charge{Text: now.String()}) // want `depends on time.Now`
+	entity.CallStep(t, shop.Charge{Text: t.Now().String()})
+	entity.CallStep(t, shop.Charge{Text: entity.Remember(t, time.Now().String())})
+	if rand.IntN(2) == 0 {
+		shop.TakeOne(t) // want `depends on rand.IntN`
+	}
+	for id := range o.Owed {
+		entity.TellStep(t, id, shop.Take{}).Wait() // want `another order`
+	}
+	for id := range o.Owed {
+		entity.TellStep(t, id, shop.Take{})
+	}
+	for _, id := range slices.Sorted(maps.Keys(o.Owed)) {
+		entity.TellStep(t, id, shop.Take{}).Wait()
+	}
+	return nil
+}

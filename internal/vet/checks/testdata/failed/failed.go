@@ -1,0 +1,26 @@
+package failed
+
+import (
+	"time"
+
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/vet/checks/testdata/shop"
+)
+
+type settle struct{}
+
+func (settle) Apply(t *entity.Turn, o *shop.Order) error {
+	return t.Until(o.Status == "paid", time.Hour)
+}
+
+func (settle) Failed(*entity.Turn, *shop.Order, error) {}
+
+type pay struct{}
+
+func (pay) Apply(t *entity.Turn, o *shop.Order) error {
+	if o.Cents == 0 {
+		entity.Send(t, t.ID(), settle{}) // want `settle.Failed runs only for a later part`
+		return nil
+	}
+	return entity.ContinueApply(t, settle{})
+}

@@ -1,0 +1,49 @@
+package undo
+
+import (
+	"fmt"
+
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/vet/checks/testdata/shop"
+)
+
+type wrong struct{}
+
+func (wrong) Apply(t *entity.Turn, o *shop.Order) error {
+	if _, err := shop.TakeOne(t).Wait(); err != nil { // want `effect of Take stays; add .Undo`
+		return err
+	}
+	if o.Cents < 0 {
+		return shop.ErrNo
+	}
+	return nil
+}
+
+type right struct{}
+
+func (right) Apply(t *entity.Turn, o *shop.Order) error {
+	entity.AskStep(t, "tea", shop.Count{}).Wait()
+	entity.CallStep(t, shop.Charge{}).Undo(nil).Wait()
+	step := shop.TakeOne(t)
+	step.Undo(func() { entity.TellStep(t, "tea", shop.Take{N: -1}) })
+	if _, err := step.Wait(); err != nil || o.Cents < 0 {
+		return shop.ErrNo
+	}
+	if _, err := shop.TakeOne(t).Wait(); err != nil {
+		return fmt.Errorf("the last step: %w", err)
+	}
+	return nil
+}
+
+type byHand struct{}
+
+func (byHand) Apply(t *entity.Turn, o *shop.Order) error {
+	if _, err := shop.TakeOne(t).Wait(); err != nil {
+		return err
+	}
+	if o.Cents < 0 {
+		entity.TellStep(t, "tea", shop.Take{N: -1})
+		return shop.ErrNo
+	}
+	return nil
+}

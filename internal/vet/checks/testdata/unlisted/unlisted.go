@@ -1,0 +1,44 @@
+package unlisted
+
+import (
+	"errors"
+
+	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/vet/checks/testdata/shop"
+	"github.com/sheaf-go/sheaf/saga"
+)
+
+type kinds struct {
+	Order *shop.Order
+	Stock *shop.Stock
+	Trip  *Trip
+}
+
+type Trip struct{ Saga saga.State }
+
+type mail struct{ entity.Returns[bool] }
+
+var lines = entity.NewCollection[shop.Order, entity.Seq, string]("lines")
+
+func init() {
+	app := entity.NewApp[kinds]("shop",
+		entity.Applies[place](),
+	)
+	app.Errors = nil
+}
+
+type place struct{}
+
+func (place) Apply(t *entity.Turn, o *shop.Order) error {
+	entity.Send(t, t.ID(), place{})
+	entity.Send(t, "tea", shop.Take{})                      // want `does not list Take.*entity.Applies\[Take\]`
+	entity.Append(t, lines, "placed")                       // want `lines.Part`
+	entity.Call(t, mail{})                                  // want `entity.Calls`
+	entity.Send(t, "17", saga.Start[Trip]{})                // want `saga.New`
+	o.Cents = entity.Use[int](t)                            // want `entity.Provide`
+	_, err := entity.AskStep(t, "tea", shop.Count{}).Wait() // want `entity.Answers`
+	if errors.Is(err, shop.ErrNo) {                         // want `App.Errors lacks ErrNo`
+		return nil
+	}
+	return err
+}
