@@ -17,6 +17,9 @@ import (
 
 const root = "../../.."
 
+// noPart replaces the function of a registration. It keeps the arguments, so that no variable is unused.
+const noPart = "func(...any) entity.Part { return entity.Part{} }"
+
 func loadRight(t *testing.T, dir string, patterns ...string) *driver.Program {
 	t.Helper()
 	program, err := driver.Load(driver.Config{Dir: dir, Tests: true}, patterns...)
@@ -43,9 +46,14 @@ func TestManualAndBenchmarksHaveNoReport(t *testing.T) {
 	loadRight(t, root, "./systemtest/manual/...", "./bench/...")
 }
 
-// TestExamplesHaveNoReportUntilAPartIsDeleted deletes each registration of the example programs in turn,
+func TestExamplesHaveNoReport(t *testing.T) {
+	slowtest.Costly(t)
+	loadRight(t, root+"/examples", "./...")
+}
+
+// TestDeletedPartsAreReportedAndRestored deletes each registration of the example programs in turn,
 // in memory.
-func TestExamplesHaveNoReportUntilAPartIsDeleted(t *testing.T) {
+func TestDeletedPartsAreReportedAndRestored(t *testing.T) {
 	slowtest.Costly(t)
 	examples, _ := filepath.Abs(root + "/examples")
 	program := loadRight(t, examples, "./...")
@@ -64,7 +72,7 @@ func TestExamplesHaveNoReportUntilAPartIsDeleted(t *testing.T) {
 		}
 		for _, span := range registrations(t, text) {
 			part := string(text[span[0]:span[1]])
-			replace(file, slices.Concat(text[:span[0]], []byte("entity.Part{}"), text[span[1]:]))
+			replace(file, slices.Concat(text[:span[0]], []byte(noPart), text[span[1]:]))
 			deleted++
 			reports := check(t, program)
 			if len(reports) == 1 && reports[0].Check == "unlisted" {
@@ -72,7 +80,7 @@ func TestExamplesHaveNoReportUntilAPartIsDeleted(t *testing.T) {
 			} else {
 				t.Logf("%s: %d reports without %s", file, len(reports), part)
 			}
-			if strings.HasSuffix(part, "()") { // a command or a collection
+			if text[span[1]+1] == ')' { // only commands and collections have no arguments
 				fixable++
 				fixed, err := program.Fix(reports)
 				if err != nil {
@@ -91,7 +99,7 @@ func TestExamplesHaveNoReportUntilAPartIsDeleted(t *testing.T) {
 	}
 }
 
-// registrations returns where the calls that make a part begin and end.
+// registrations returns where the functions begin and end in the calls that make a part.
 func registrations(t *testing.T, text []byte) (spans [][2]int) {
 	t.Helper()
 	files := token.NewFileSet()
@@ -104,7 +112,7 @@ func registrations(t *testing.T, text []byte) (spans [][2]int) {
 	for n := range ast.Preorder(file) {
 		call, ok := n.(*ast.CallExpr)
 		if ok && makesPart.Match(text[offset(call.Pos()):offset(call.Lparen)]) {
-			spans = append(spans, [2]int{offset(call.Pos()), offset(call.End())})
+			spans = append(spans, [2]int{offset(call.Pos()), offset(call.Lparen)})
 		}
 	}
 	return spans
