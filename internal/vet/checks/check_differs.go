@@ -12,8 +12,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/vet/source"
 )
 
-// checkDiffers finds a step that depends on the clock, on chance, on a setting or on the order of a
-// map. Each run of a method must start the same steps, or the command keeps its hold until a deploy.
+// checkDiffers finds a step that depends on the clock, on chance, on the environment or on the order
+// of a map. Each run of a method must start the same steps, or the command keeps its hold until a deploy.
 //
 // The fix passes the value through entity.Remember.
 func checkDiffers(p *pass, f *source.Function) {
@@ -94,6 +94,7 @@ func (p *pass) checkMapLoop(loop *ast.RangeStmt) {
 	starts := p.HasCall(loop.Body, p.effects.Starts)
 	for call := range p.Calls(loop.Body) {
 		switch {
+		case p.effects.IsInUndo(call): // it runs after the loop
 		case p.Is(call, "entity.Remember") || starts && p.effects.Waits(call):
 			p.report(call, "a loop over a map has another order in the next run, and then the entity stays held; "+
 				"loop over slices.Sorted(maps.Keys(m))")

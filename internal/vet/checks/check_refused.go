@@ -19,6 +19,10 @@ func checkRefused(p *pass, f *source.Function) {
 		deletesSender := p.HasCall(f.Body, func(call *ast.CallExpr) bool {
 			return p.Is(call, "entity.Turn.Delete") && (f.Reaches(send, call) || f.Reaches(call, send))
 		})
+		// A timer to the entity itself ends with it, and so is never refused.
+		if p.Is(send, "entity.SendAfter") && p.IsToItself(send, source.Arg(send, 2)) {
+			continue
+		}
 		switch sender := p.KindAt(send); {
 		case sender != "" && sender != source.TypeName(taker):
 			p.report(send, "%s.Refused takes the kind %s, so a refusal never comes back to %s; "+

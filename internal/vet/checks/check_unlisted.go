@@ -126,7 +126,9 @@ func (p *pass) spellPart(use parts.Use, at ast.Node) (string, bool) {
 		// A use knows only the name of a generic command, and not its type arguments.
 		command, ok := use.Object.Type().(*types.Named)
 		isPlain := ok && command.TypeParams().Len() == 0
-		return function + "[" + name + "]()", canName && canCall && isPlain
+		// A type with both methods needs one part, and may have the other one already.
+		hasBoth := source.Method(use.Object.Type(), "Apply") != nil && source.Method(use.Object.Type(), "Answer") != nil
+		return function + "[" + name + "]()", canName && canCall && isPlain && !hasBoth
 	}
 	return "", false
 }

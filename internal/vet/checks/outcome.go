@@ -124,7 +124,7 @@ func (p *pass) isFromStep(e ast.Expr, step *ast.CallExpr) bool {
 	switch {
 	case call == nil:
 		return false
-	case p.StartOf(call) == step:
+	case p.StartOf(call) == step || source.Within(step, call):
 		return true
 	case p.Is(call, "entity.First"):
 		return p.isRival(step, call)

@@ -76,7 +76,8 @@ func (t *Table) argumentsOf(method string) map[*source.Function]bool {
 func (t *Table) grow(f *source.Function) Summary {
 	s := t.summaries[f]
 	for call := range t.Calls(f.Body) {
-		if !t.runsWith(call, f) {
+		// The function of an Undo runs after the method, and not where it is passed.
+		if !t.runsWith(call, f) || t.Owner(call) != f && t.IsInUndo(call) {
 			continue
 		}
 		s.Blocks = cmp.Or(s.Blocks, t.Blocks(call))

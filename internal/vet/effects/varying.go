@@ -8,12 +8,12 @@ import (
 )
 
 // Varies names the function that makes the result of a call differ between the runs of a method, or
-// returns "".
+// returns "". A value from entity.Use does not count: most never change.
 func (t *Table) Varies(call *ast.CallExpr) string {
 	name := t.Name(call)
 	switch name {
 	case "time.Now", "time.Since", "time.Until", "os.Getenv", "os.Hostname", "os.Getpid",
-		"crypto/rand.Text", "crypto/rand.Int", "entity.Use":
+		"crypto/rand.Text", "crypto/rand.Int":
 		return name
 	case "github.com/google/uuid.New", "github.com/google/uuid.NewString", "github.com/google/uuid.NewRandom",
 		"github.com/google/uuid.NewUUID", "github.com/google/uuid.NewV6", "github.com/google/uuid.NewV7",

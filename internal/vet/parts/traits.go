@@ -2,6 +2,7 @@ package parts
 
 import (
 	"go/ast"
+	"go/types"
 
 	"github.com/sheaf-go/sheaf/internal/vet/source"
 )
@@ -63,9 +64,27 @@ func (l *Listing) addRetried(saga *ast.CallExpr) {
 			retried = append(retried, l.Tellings(do)...)
 		}
 		for _, telling := range retried {
-			l.add(Retried, source.TypeName(l.Payload(telling)))
+			l.addRetriedCommand(l.Payload(telling))
 		}
 		isPastReturn = isPastReturn || l.IsNil(undo)
+	}
+}
+
+func (l *Listing) addRetriedCommand(command types.Type) {
+	if source.Named(command) != nil {
+		l.add(Retried, source.TypeName(command))
+		return
+	}
+	// A generic helper builds the saga. Any type that this package passes to its own helpers may be meant.
+	for _, call := range l.AllCalls {
+		if l.Declared(l.Callee(call)) == nil {
+			continue
+		}
+		for _, t := range l.TypeArgs(call) {
+			if source.Named(t) != nil {
+				l.add(Retried, source.TypeName(t))
+			}
+		}
 	}
 }
 

@@ -31,3 +31,10 @@ func (pay) Apply(t *entity.Turn, o *shop.Order) error {
 	}
 	return nil
 }
+
+// The function of an Undo may wait, since it runs after the loop.
+func claimAll(t *entity.Turn, o *shop.Order) {
+	for id := range o.Owed {
+		entity.TellStep(t, id, shop.Take{N: entity.Use[int](t)}).Undo(func() { shop.TakeOne(t).Wait() })
+	}
+}

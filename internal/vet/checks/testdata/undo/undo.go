@@ -5,6 +5,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/vet/checks/testdata/shop"
+	"github.com/sheaf-go/sheaf/saga"
 )
 
 type wrong struct{}
@@ -47,3 +48,33 @@ func (byHand) Apply(t *entity.Turn, o *shop.Order) error {
 	}
 	return nil
 }
+
+type wrapped struct{}
+
+func (wrapped) Apply(t *entity.Turn, _ *shop.Order) error {
+	return waiter(shop.TakeOne(t))()
+}
+
+func waiter(step entity.Step[struct{}]) func() error {
+	return func() error {
+		_, err := step.Wait()
+		return err
+	}
+}
+
+// A saga retries this command, so its first step is meant to stay.
+type retried struct{}
+
+func (retried) Apply(t *entity.Turn, _ *shop.Order) error {
+	shop.TakeOne(t).Wait()
+	_, err := shop.TakeOne(t).Wait()
+	return err
+}
+
+type Trip struct{ Saga saga.State }
+
+func sagaWith[C entity.Command[shop.Order]](undo C) entity.Part {
+	return saga.New(0, saga.Tell("pay", nil, func(Trip) entity.Event { return entity.Telling("17", undo) }))
+}
+
+var _ = sagaWith(retried{})

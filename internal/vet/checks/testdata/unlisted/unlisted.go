@@ -22,7 +22,7 @@ var lines = entity.NewCollection[shop.Order, entity.Seq, string]("lines")
 
 func init() {
 	app := entity.NewApp[kinds]("shop",
-		entity.Applies[place](),
+		entity.Answers[place](),
 	)
 	app.Errors = nil
 }
@@ -42,3 +42,6 @@ func (place) Apply(t *entity.Turn, o *shop.Order) error {
 	}
 	return err
 }
+
+// With this method, entity.Answers lists place as a command too.
+func (place) Answer(*entity.Turn, *shop.Order) (int, error) { return 0, nil }
