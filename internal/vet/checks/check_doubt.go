@@ -14,9 +14,8 @@ func checkDoubt(p *pass, f *source.Function) {
 	if f.IsCallback() || p.listing.Has(parts.Retried, source.TypeName(f.Command())) {
 		return
 	}
-	for within := range p.Calls(f.Body, "entity.Step.Within") {
-		step := p.StartOf(within)
-		if !p.Is(step, "entity.CallStep") || p.Owner(step) != f {
+	for step := range p.Calls(f.Body, "entity.CallStep") {
+		if p.Owner(step) != f || !p.hasDeadline(step, f) {
 			continue
 		}
 		name := p.effects.Stays(step)
@@ -26,6 +25,26 @@ func checkDoubt(p *pass, f *source.Function) {
 		p.report(step, "after its deadline %s may have had its effect, and nothing takes that back; "+
 			"add .Undo(func() { … }) to the step, or .Undo(nil) if it only reads", name)
 	}
+}
+
+// hasDeadline reports whether a call is given up at some time, by its step or by the limits of its type.
+func (p *pass) hasDeadline(step *ast.CallExpr, f *source.Function) bool {
+	hasWithin := p.HasCall(f.Body, func(call *ast.CallExpr) bool {
+		return p.Is(call, "entity.Step.Within") && p.StartOf(call) == step
+	})
+	givesUp := p.listing.Has(parts.GivesUp, source.TypeName(p.Payload(step)))
+	return hasWithin || givesUp && p.takesErrorForNothing(step, f)
+}
+
+// takesErrorForNothing reports whether a method is refused with the error of a step, or tries it again.
+// One that commits may well have noted the doubt.
+func (p *pass) takesErrorForNothing(step *ast.CallExpr, f *source.Function) bool {
+	for ret := range source.Nodes[*ast.ReturnStmt](p.Package, f.Body) {
+		if err := p.ErrorOf(ret, f); err != nil && p.isFromStep(err, step) {
+			return true
+		}
+	}
+	return f.Reaches(step, step) && !p.afterSuccess(f, step, false).isRepeated
 }
 
 // handlesDoubt reports whether a program deals with the doubt of a step by hand.

@@ -27,6 +27,7 @@ const (
 // What else is known about a type.
 const (
 	Keyed   Sort = "Keyed"   // a request whose function uses the id of its call
+	GivesUp Sort = "GivesUp" // a request whose limits have GiveUpAfter
 	Retried Sort = "Retried" // a command that a saga repeats until it succeeds
 	Aborted Sort = "Aborted" // a kind with a command that calls Abort
 

@@ -12,6 +12,7 @@ func (l *Listing) collectTraits(call *ast.CallExpr) {
 	switch l.Name(call) {
 	case "entity.Calls":
 		l.addKeyed(call)
+		l.addGivesUp(call)
 	case "entity.Turn.Abort":
 		l.add(Aborted, l.KindAt(call))
 	case "saga.New":
@@ -24,6 +25,23 @@ func (l *Listing) addKeyed(calls *ast.CallExpr) {
 	f := l.CallFunction(source.Arg(calls, 0))
 	if f != nil && l.Uses(f.Body, f.Signature.Params().At(1)) {
 		l.add(Keyed, source.TypeName(l.TypeArgs(calls)[0]))
+	}
+}
+
+// addGivesUp notes a request whose limits set GiveUpAfter, in the call or in the variable that it names.
+func (l *Listing) addGivesUp(calls *ast.CallExpr) {
+	limits := source.Arg(calls, 1)
+	if assigned := l.Assignments(l.Object(limits)); len(assigned) == 1 {
+		limits = assigned[0].Value
+	}
+	literal, isLiteral := limits.(*ast.CompositeLit)
+	if !isLiteral {
+		return
+	}
+	for _, element := range literal.Elts {
+		if field, isKeyed := element.(*ast.KeyValueExpr); isKeyed && types.ExprString(field.Key) == "GiveUpAfter" {
+			l.add(GivesUp, source.TypeName(l.TypeArgs(calls)[0]))
+		}
 	}
 }
 
