@@ -74,6 +74,9 @@ type Status struct {
 
 	Standby StandbyStatus
 	Backup  BackupStatus
+
+	// Commands has the figures of each command of an app of entities, sorted by name.
+	Commands []CommandStatus
 }
 
 // StandbyStatus describes the copies of the vnodes that this member would inherit. It is zero without the

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/internal/codec/deep"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
+	"github.com/sheaf-go/sheaf/internal/entities/figures"
 	"github.com/sheaf-go/sheaf/internal/partition/deadletter"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -24,8 +25,11 @@ type App[K vnode.Key, E any] struct {
 	// Content appends what tells an event from another request with the same id; nil if only senders
 	// know that.
 	Content func(dst []byte, e E) []byte
-	// Trace is that of extension.Hooks; nil unless the app has traces.
+	// Trace is that of extension.Hooks; nil unless the app has traces or a history.
 	Trace func(ctx context.Context, e E) (E, bool)
+	// Figures counts the questions by FigureOf; nil in a plain app.
+	Figures  *figures.Commands
+	FigureOf func(e E) int
 }
 
 // Adapt hides the types of an app from the rest of this package.

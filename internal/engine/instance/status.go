@@ -17,6 +17,7 @@ func (in *Instance) Status() api.Status {
 	}
 	in.ingest.DeadLetters.Describe(&st)
 	st.Counts = in.local.Meters.Counts()
+	st.Commands = describeCommands(in.cfg.App.figures)
 	in.local.Drops.Describe(&st)
 	in.local.Watch.Describe(&st)
 	k := in.local.Newest.Load() // loaded last, so that it holds every epoch that the values above name

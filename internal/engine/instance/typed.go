@@ -7,6 +7,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/ingest"
 	"github.com/sheaf-go/sheaf/internal/engine/state"
 	"github.com/sheaf-go/sheaf/internal/entities/extension"
+	"github.com/sheaf-go/sheaf/internal/entities/figures"
 	"github.com/sheaf-go/sheaf/internal/journal/early"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -26,7 +27,8 @@ type TypedApp[K vnode.Key, E, S any] struct {
 type App struct {
 	events   *ingest.Events
 	states   state.Types
-	stampOf  state.Stamper // nil in a plain app
+	stampOf  state.Stamper     // nil in a plain app
+	figures  *figures.Commands // the same
 	newActor func(v vnode.ID, h host, poison *vnode.Poison) actor.Actor
 
 	folds  bool // it has results
@@ -53,12 +55,15 @@ func Adapt[K vnode.Key, E, S any](app *TypedApp[K, E, S]) App {
 		}
 		events.Content = app.Hooks.AppendContent
 		events.Trace = app.Hooks.Trace
+		events.Figures = app.Hooks.Figures
+		events.FigureOf = app.Hooks.FigureOf
 		states.Rows = app.Hooks.Rows
 	}
 	return App{
 		events:  ingest.Adapt(events),
 		states:  state.Adapt(states),
 		stampOf: stampOf,
+		figures: events.Figures,
 		newActor: func(id vnode.ID, h host, poison *vnode.Poison) actor.Actor {
 			return vnode.NewActor(id, v, &typedHost[K, E, S]{h, app.Hooks}, poison, nil)
 		},
