@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -47,38 +48,50 @@ func Traces(provider trace.TracerProvider) Part {
 	}}
 }
 
-// traced is a typed command with the span of its caller.
+// traced is a typed command with the span and the user of its caller.
 type traced struct {
 	typed
 	parent tracing.Parent
+	user   string
 }
 
 func (c traced) encode() (encoded, error) {
 	e, err := c.typed.encode()
 	e.Trace = c.parent
+	e.User = c.user
 	return e, err
 }
 
 // traceHook returns the hook Trace of the app.
 func (l *listing) traceHook() func(context.Context, Event) (Event, bool) {
-	if l.tracer == nil {
+	if l.tracer == nil && l.history.Lines == 0 {
 		return nil
 	}
-	return withTrace
+	return l.withCaller
 }
 
-// withTrace gives a command the span of a context; false if that has none.
-func withTrace(ctx context.Context, e Event) (Event, bool) {
-	parent := tracing.ParentIn(ctx)
-	if !parent.Exists() {
+// withCaller gives a command the span and the user of a context, as far as the app keeps them; false if
+// there is neither.
+func (l *listing) withCaller(ctx context.Context, e Event) (Event, bool) {
+	var parent tracing.Parent
+	if l.tracer != nil {
+		parent = tracing.ParentIn(ctx)
+	}
+	var user string
+	if l.history.Lines > 0 {
+		user = history.UserIn(ctx)
+	}
+	if !parent.Exists() && user == "" {
 		return e, false
 	}
+
 	switch c := e.payload.(type) {
 	case typed:
-		e.payload = traced{c, parent}
+		e.payload = traced{c, parent, user}
 	case *encoded:
 		own := *c // the caller may give its event again
-		own.Trace = parent
+		own.Trace = cmp.Or(parent, c.Trace)
+		own.User = user
 		e.payload = &own
 	}
 	return e, true

@@ -1,6 +1,7 @@
 package history_test
 
 import (
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -50,4 +51,29 @@ func FuzzLog(f *testing.F) {
 			t.Errorf("got %d lines from %d bytes", n, len(l))
 		}
 	})
+}
+
+func TestTurnsAndStepsEachKeepTheirNewest(t *testing.T) {
+	d := rand.New(rand.NewPCG(1, 0))
+	var log history.Log
+	var model []history.Line
+	for at := range int64(2000) {
+		x := history.Line{At: at, Kind: history.Command, User: strings.Repeat("u", d.IntN(3)), Took: d.Int64N(2) * at}
+		if d.IntN(3) > 0 {
+			x = history.Line{At: at, Kind: history.Step, To: "Till/1", Failure: strings.Repeat("f", d.IntN(50))}
+		}
+		limit := 1 + int(at/100%7) // a release may change it
+		log.Add(&x, history.Limits{Lines: limit, Keep: time.Hour})
+
+		model = append(model, x)
+		newer := map[history.Kind]int{}
+		for i, line := range slices.Backward(model) {
+			if newer[line.Kind]++; newer[line.Kind] > limit {
+				model = slices.Delete(model, i, i+1)
+			}
+		}
+		if got := log.Lines(); !slices.Equal(got, model) {
+			t.Fatalf("after line %d: got %v, want %v", at, got, model)
+		}
+	}
 }

@@ -188,6 +188,11 @@ func (r Renderer) ExpandHistory(state any) {
 		setText(line, "Step", x.Step)
 		setText(line, "Trace", x.TraceID())
 		setText(line, "Error", x.Failure)
+		setText(line, "User", x.User)
+		setText(line, "To", x.To)
+		if x.Took > 0 {
+			line["Took"] = (time.Duration(x.Took) * time.Millisecond).String()
+		}
 		lines = append(lines, line)
 	}
 	envelope["History"] = lines
