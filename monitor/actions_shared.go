@@ -20,7 +20,8 @@ func (es *entities) findShared(ctx context.Context, x *request, retry bool) (*ex
 	if _, err := strconv.ParseUint(x.Error, 36, 64); err != nil || x.Since == 0 {
 		return nil, refuse(http.StatusBadRequest, "Error and Since must be those of an Action that the route stuck offers")
 	}
-	which := &explain.Shared{Type: x.Target, Digest: x.Error, Until: x.Since}
+	callType := agenda.CallType(es.Newest(), x.Target)
+	which := &explain.Shared{Type: callType, Digest: x.Error, Until: x.Since}
 	answer, err := es.consult(ctx, explain.Question{Shared: which, Retry: retry})
 	switch {
 	case err != nil || answer.Found > 0:

@@ -22,7 +22,8 @@
 //	POST action        an action on an entity, or on many calls; only with [Options.Operator]
 //
 // The body of an action is an Action from the Offers of the routes stuck or entity. Add a unique ID, and
-// put a reason or the fields of a signal into Input.
+// put a reason or the fields of a signal into Input. The Key of an action, and that of the route entity,
+// may be a bare id if only one entity has it.
 //
 // It checks no credentials of readers, and status warnings and hot keys name keys.
 // So mount it on an internal port, or guard it with the program's own checks.

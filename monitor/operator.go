@@ -158,6 +158,6 @@ func (es *entities) admit(r *http.Request) (*request, error) {
 	case x.Verb != explain.Signal && len(x.Input) > longestReason:
 		return nil, refuse(http.StatusBadRequest, "the reason may have at most %d bytes", longestReason)
 	}
-	x.key, err = parseKey(x.Key)
+	x.key, err = es.keyOfAction(r.Context(), x.Action)
 	return x, err
 }

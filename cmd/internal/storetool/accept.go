@@ -56,7 +56,7 @@ func acceptPending(args []string, s cli.Streams) error {
 	c.filter.Sort = pending.Holding
 	c.fields = c.required("field", "the `fields` that differ, such as charge.Cents, with commas between them",
 		"which field of which step differs; sheaf why names it")
-	c.keyFlag(&c.filter.Key, "the command that holds the entity with this `key`, such as Order/17")
+	c.keyFlag(&c.filter.Key, "the command that holds the entity with this `key`, such as Order/17, or bare id")
 	c.StringVar(&c.filter.Type, "command", "", "all commands of this `type`, such as Order.place")
 	c.StringVar(&c.confirm, "confirm", "", "the `code` that a run without this flag has printed")
 	c.check(func() bool { return c.filter.Key == "" && c.filter.Type == "" }, "give --key or --command")
@@ -106,9 +106,12 @@ func (c *acceptCommand) find(ctx context.Context) (holders []pending.Item, more 
 	named := strings.Split(*c.fields, ",")
 	isUnnamed := func(field string) bool { return !slices.Contains(named, field) }
 	hint := "sheaf why says what an entity waits for"
-	err = c.read(ctx, c.state, lifecycle.Moment{}, func(s *cli.State, rec *backend.Record) error {
+	err = c.read(ctx, c.state, lifecycle.Moment{}, func(s *cli.State, rec *backend.Record) (err error) {
 		in, holders = rec, nil
 		if err := agenda.CheckLevel(s.Newest, steer.Accept); err != nil {
+			return err
+		}
+		if c.filter.Key, err = keyOf(ctx, s, rec, c.filter.Key); err != nil {
 			return err
 		}
 		return agenda.Read(ctx, s.Objects, rec, c.filter, func(x *pending.Item) error {

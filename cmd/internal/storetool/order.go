@@ -73,7 +73,7 @@ func newOrderCommand(name, about string, s cli.Streams) *orderCommand {
 	c := &orderCommand{command: newCommand(name, about, s).mayRehearse()}
 	c.withoutJournal = true
 	c.check(func() bool { return c.key == "" }, "--key is missing: say which entity holds it")
-	c.keyFlag(&c.key, "`key` of the entity that holds the item, such as Order/17")
+	c.keyFlag(&c.key, "`key` of the entity that holds the item, such as Order/17, or its id if no other entity has that")
 	c.id = c.required("id", "the item's `id`, as sheaf pending prints it", "which item; sheaf pending lists them")
 	c.DurationVar(&c.wait, "wait", 10*time.Second, "longest `time` to wait for the program to carry out the request")
 	c.mayRaise = c.raiseFlag()
@@ -131,6 +131,9 @@ func (c *orderCommand) give(ctx context.Context) error {
 func (c *orderCommand) find(ctx context.Context) (x pending.Item, in *backend.Record, err error) {
 	err = c.read(ctx, c.state, lifecycle.Moment{}, func(s *cli.State, rec *backend.Record) (err error) {
 		in = rec
+		if c.key, err = keyOf(ctx, s, rec, c.key); err != nil {
+			return err
+		}
 		x, err = agenda.Find(ctx, s, c.key, *c.id)
 		if err != nil || x.Sort() != pending.Step {
 			return err

@@ -14,7 +14,8 @@ import (
 
 const aboutPauseCalls = `Pauses the calls of entities, of one type or of all types, until sheaf resume-calls.
 Within seconds, a running program stops starting attempts. It finishes the attempts in progress.
-The calls wait in their entities, and the status shows a warning. No call is given up during the pause.`
+The calls wait in their entities, and the status shows a warning. No call is given up during the pause.
+A call that all kinds share is paused for all of them, whether you name it *.mail or Order.mail.`
 
 func pauseCalls(args []string, s cli.Streams) error {
 	c := newCommand("pause-calls", aboutPauseCalls, s).mayRehearse()
@@ -68,10 +69,11 @@ func (c *command) changePauses(args []string, change func(n *backend.Record, cal
 			if err := agenda.MustHaveEntities(newest); err != nil {
 				return err
 			}
-			if err := agenda.CheckCallType(newest, *callType); err != nil {
+			name, err := agenda.PauseType(newest, *callType)
+			if err != nil {
 				return err
 			}
-			err := change(n, *callType)
+			err = change(n, name)
 			done.Pauses = append([]pause{}, newSteering(steer.Of(n)).Pauses...)
 			if slices.Equal(steer.Of(n).Pauses, steer.Of(newest).Pauses) {
 				return errUnchanged

@@ -60,7 +60,7 @@ func (c *pendingCommand) addFlags() {
 	f := &c.filter
 	c.StringVar(&f.Type, "type", "", "only this `type` of command or request, such as Order.charge")
 	c.StringVar((*string)(&f.Sort), "only", "", "only this `sort` of item: "+sortNames)
-	c.keyFlag(&f.Key, "only the entity with this `key`, such as Order/17")
+	c.keyFlag(&f.Key, "only the entity with this `key`, such as Order/17, or all with this bare id")
 	older := c.String("older", "", "only what is older than this `time`: 90m, or 2026-03-01T12:00:00Z")
 	c.IntVar(&c.oldest, "oldest", 0, "also print the `N` oldest items, with their ids, fields and errors")
 	c.BoolVar(&c.list, "list", false, "print all items instead of the counts, one per line and unsorted")
@@ -95,17 +95,29 @@ func (c *command) keyFlag(key *string, usage string) {
 func (c *pendingCommand) each(
 	ctx context.Context, s *cli.State, rec *backend.Record, yield func(*pending.Item) error,
 ) error {
-	found := false
-	err := agenda.Read(ctx, s.Objects, rec, c.filter, func(x *pending.Item) error {
-		found = true
-		return yield(x)
-	})
+	keys, err := keysOf(ctx, s, rec, c.filter.Key)
+	if err != nil {
+		return err
+	}
+	found, filter := false, c.filter
+	for _, key := range keys {
+		filter.Key = key
+		err := agenda.Read(ctx, s.Objects, rec, filter, func(x *pending.Item) error {
+			found = true
+			return yield(x)
+		})
+		if err != nil {
+			return err
+		}
+	}
+
 	known, _ := agenda.Types(rec)
+	isMeant := func(name string) bool { return name == filter.Type || steer.ForAnyKind(name) == filter.Type }
 	isUntyped := c.filter.Type == "" || c.filter.Type == pending.SleepName || c.filter.Type == pending.ValueName
-	if err == nil && !found && !isUntyped && !slices.Contains(known, c.filter.Type) {
+	if !found && !isUntyped && !slices.ContainsFunc(known, isMeant) {
 		return fmt.Errorf("the app has no type %q; its types are %q", c.filter.Type, known)
 	}
-	return err
+	return nil
 }
 
 func (c *pendingCommand) listAll(ctx context.Context, s *cli.State, rec *backend.Record) error {

@@ -1,0 +1,34 @@
+package storetool
+
+import (
+	"context"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/cmd/internal/cli"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/entities/agenda"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// keysOf returns the keys that a key or a bare id names, for a command that only reads.
+func keysOf(ctx context.Context, s *cli.State, rec *backend.Record, text string) ([]string, error) {
+	if text == "" || !pending.HasEntities(rec) {
+		return []string{text}, nil
+	}
+	return agenda.KeysOf(text, agenda.Kinds(rec), existsIn(ctx, s, rec))
+}
+
+// keyOf is [keysOf] for a command that changes an entity. It refuses an id that several have.
+func keyOf(ctx context.Context, s *cli.State, rec *backend.Record, text string) (string, error) {
+	if text == "" || !pending.HasEntities(rec) {
+		return text, nil
+	}
+	return agenda.KeyOf(text, agenda.Kinds(rec), existsIn(ctx, s, rec))
+}
+
+func existsIn(ctx context.Context, s *cli.State, rec *backend.Record) func(key string) (bool, error) {
+	return func(key string) (bool, error) {
+		e, err := lifecycle.GetJoined(ctx, lifecycle.Side{Objects: s.Objects, Record: rec}, []byte(key))
+		return e != nil, err
+	}
+}
