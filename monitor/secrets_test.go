@@ -36,7 +36,7 @@ type (
 	// leak does what it names. Each has a secret of its own.
 	leak struct{ How string }
 
-	remit  struct{ entity.Returns[string] }
+	remit struct{ entity.Returns[string] }
 	shout struct{ entity.Returns[string] }
 	beg   struct{ entity.Returns[string] }
 	touch struct{}

@@ -60,6 +60,7 @@ func TestPanicsAndRefusalsLeaveOnlyTheWordsOfTheLibrary(t *testing.T) {
 		`call 1 of entity "A/1": on member "n1": the call panicked: «card»`,
 		`call 1 of entity "A/1": request rejected: «card»`,
 		`decode: panic: «card»`,
+		`failed by ann: it could not begin: «card»`,
 		`the filter panicked for key "a: b" at shop.go:3: «card»; keys that it leaves out until they change: 2`,
 		`"A.pay" from "B/1" to "A/1" was rejected: «card: 4111»`,
 		`one of about 2: "A.pay" from "B/1" waits in entity "A/\": ": it panicked at shop.go:12: «card»`,

@@ -31,7 +31,7 @@ var (
 	// opening matches the library's last words before a text that the program may have written.
 	opening = anyOf(
 		`(?:panicked|(?:was|were|request) rejected)(?:`+quoted+`|.)*?: `,
-		`panic: `,
+		`panic: |it could not begin: `,
 		`(?:waits in|holds) entity `+quoted+`: `,
 		`has ended in entity `+quoted+`, but (?:`+quoted+`|[^:(])*(?:: )?`,
 		`: invalid (?:port|URL escape) `, // package url quotes a piece, which may be of a password
