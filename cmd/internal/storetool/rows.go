@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
@@ -41,10 +42,16 @@ func (p rowPrinter) print(lines *json.Encoder, e lifecycle.Joined) error {
 	}
 	names := slices.Sorted(maps.Keys(all))
 	if p.collection != "" {
-		if !slices.Contains(names, p.collection) {
+		// The collection may have its kind before it, as sheaf export takes it.
+		name := p.collection
+		if !slices.Contains(names, name) {
+			kind, _, _ := strings.Cut(string(e.Key), "/")
+			name = strings.TrimPrefix(name, kind+".")
+		}
+		if !slices.Contains(names, name) {
 			return fmt.Errorf("%.200q has no collection %.100q, only %q", e.Key, p.collection, names)
 		}
-		names = []string{p.collection}
+		names = []string{name}
 	}
 	for _, name := range names {
 		if err := p.printCollection(lines, display.Text(string(e.Key)), all[name]); err != nil {

@@ -22,8 +22,8 @@ func checkDoubt(p *pass, f *source.Function) {
 		if name == "" || p.isCompensation(step, f) || p.handlesDoubt(step, f) {
 			continue
 		}
-		p.report(step, "after its deadline %s may have had its effect, and nothing takes that back; "+
-			"add .Undo(func() { … }) to the step, or .Undo(nil) if it only reads", name)
+		p.report(step, "when Within or GiveUpAfter stops it, %s may have had its effect, and nothing takes that back; "+
+			"add .Undo(func() { … }) that names the work by an id from entity.Remember, or .Undo(nil) if it only reads", name)
 	}
 }
 
