@@ -5,15 +5,30 @@ import (
 	"fmt"
 	"unsafe"
 
+	"github.com/fxamacker/cbor/v2"
+
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
 // This file shows turns to the extension.Tester of a test cluster.
 
-// refusing stands in for the method of a step that the test fails.
-type refusing struct{ why error }
+// tested is the method of a step that a test may fail.
+type tested struct {
+	runnable
+	tester extension.Tester
+	stepID string
+}
 
-func (r refusing) run(*Turn, unsafe.Pointer) error { return r.why }
+// run asks the tester only now, since a step may have been queued for long.
+func (r tested) run(t *Turn, field unsafe.Pointer) error {
+	if t.dry == nil && t.role == firstRun {
+		if why := r.tester.Refusal(t.part.name.String(), r.stepID); why != nil {
+			return why
+		}
+	}
+	return r.runnable.run(t, field)
+}
 
 // offerToTester lets a test fail the step of a command or a saga.
 func (v *visit) offerToTester(j *job, c *encoded) {
@@ -26,10 +41,20 @@ func (v *visit) offerToTester(j *job, c *encoded) {
 	if tester == nil || pending.ParseWait(c.Wait).Flags.Has(pending.Compensates) {
 		return
 	}
-	id := fmt.Sprint(c.from, "\n", c.Life, c.Step, "\n", v.key)
-	if why := tester.Refusal(j.part.name.String(), id); why != nil {
-		j.runnable = refusing{why}
+
+	// The steps of a saga have no number, so their fields tell them apart.
+	id := fmt.Sprintf("%q %d %d %q %x", c.from, c.Life, c.Step, v.key, c.body)
+	j.runnable = tested{j.runnable, tester, id}
+}
+
+// sagaInsists reports whether a saga repeats a call until it succeeds: it is a compensation, or follows
+// a step that has none. See doRequest and undoRequest in package saga.
+func sagaInsists(request []byte) bool {
+	var fields struct {
+		Insists bool
+		Undone  *string
 	}
+	return cbor.Unmarshal(request, &fields) != nil || fields.Insists || fields.Undone != nil
 }
 
 // showPanic takes the error of a turn.

@@ -26,9 +26,13 @@ import (
 // [Cluster.States] first skips the time that the fault takes. A rejected command does not fail a run with
 // a fault, but a panic fails every run; see [Cluster.FailOnPanic].
 //
-// Steps within Step.Undo and Turn.Compensate do not fail, and neither does a plain Send. If another step
-// cannot fail in your app, call t.Skip when t.Name has its name. There are at most 100 runs with a fault,
-// or as many as [Runs] says. The first step of each type goes first.
+// Steps within Step.Undo and Turn.Compensate do not fail. Neither do those that a saga repeats until they
+// succeed, nor a plain Send. If another step cannot fail in your app, call t.Skip when t.Name has its
+// name. There are at most 100 runs with a fault, or as many as [Runs] says. The first step of each type
+// goes first.
+//
+// Only Skip and States jump over idle time. So give a command whose call has a limit of hours with
+// [Cluster.Send]: to wait that out in entity.Tell takes some seconds for each hour.
 func EachFault(t *testing.T, test func(t *testing.T), opts ...Option) {
 	t.Helper()
 	// The first run is no subtest, so that the flag -run can pick any of the others.

@@ -23,10 +23,12 @@ type (
 	purses struct {
 		Wallet *Wallet
 		Gift   *Gift
+		Loan   *Loan
 	}
 	pursesApp = sheaf.App[string, entity.Event, entity.State[purses]]
 	Wallet    struct{ Cents int }
 	Gift      struct{ Saga saga.State }
+	Loan      struct{ Saga saga.State }
 
 	topUp  struct{ Cents int }
 	payOut struct{ Cents int }
@@ -35,6 +37,8 @@ type (
 	// relay sends a command whose method panics.
 	relay  struct{}
 	broken struct{}
+	// nap holds a wallet.
+	nap struct{}
 
 	wire struct {
 		entity.Returns[string]
@@ -79,6 +83,8 @@ func (c payOutRashly) Apply(t *entity.Turn, w *Wallet) error {
 func (relay) Apply(t *entity.Turn, _ *Wallet) error { entity.Send(t, "bob", broken{}); return nil }
 func (broken) Apply(*entity.Turn, *Wallet) error    { panic("a nil map") }
 
+func (nap) Apply(t *entity.Turn, _ *Wallet) error { return t.Sleep(20 * time.Second) }
+
 // fakeBank pays once for each id, unless it is forgetful.
 type fakeBank struct {
 	forgetful bool
@@ -118,10 +124,16 @@ func payouts(b *fakeBank) pursesApp {
 	debit := func(Gift) entity.Event { return entity.Telling("ann", topUp{-50}) }
 	refund := func(Gift) entity.Event { return entity.Telling("ann", topUp{50}) }
 	give := func(_ context.Context, id string, _ *Gift) error { b.pay(id, id, 50); return nil }
+	decline := func(context.Context, string, *Loan) error { return entity.Final(errFunds) }
+	lend := func(_ context.Context, id string, _ *Loan) error { b.pay(id, id, 70); return nil }
+	reclaim := func(_ context.Context, _, undoneID string, _ Loan) error { b.void(undoneID); return nil }
+	fee := func(cents int) func(Loan) entity.Event {
+		return func(Loan) entity.Event { return entity.Telling("ann", topUp{cents}) }
+	}
 	takeBack := func(_ context.Context, _, undoneID string, _ Gift) error { b.void(undoneID); return nil }
 	return entity.NewApp[purses]("payouts",
 		entity.Applies[topUp](), entity.Applies[payOut](), entity.Applies[payOutRashly](),
-		entity.Applies[relay](), entity.Applies[broken](),
+		entity.Applies[relay](), entity.Applies[broken](), entity.Applies[nap](),
 		entity.Calls(func(_ context.Context, id string, w wire) (string, error) {
 			b.pay(id, w.Payment.String(), w.Cents)
 			return "paid", nil
@@ -133,6 +145,11 @@ func payouts(b *fakeBank) pursesApp {
 		saga.New(time.Hour,
 			saga.Tell("debit", debit, refund),
 			saga.Call("give", give, takeBack, entity.CallLimits{GiveUpAfter: 24 * time.Hour})),
+		saga.New(time.Hour,
+			saga.Tell("fee", fee(-1), fee(1)),
+			saga.Tell("tax", fee(-2), fee(2)),
+			saga.Call("lend", lend, reclaim, entity.CallLimits{}),
+			saga.Call("rate", decline, nil, entity.CallLimits{})),
 	)
 }
 
@@ -162,6 +179,7 @@ func TestEachFaultMeetsEveryPath(t *testing.T) {
 	for name, c := range map[string]struct {
 		command   entity.Event
 		forgetful bool
+		busy      bool // the receiver of the first step
 		opts      []sheaftest.Option
 		want      map[string]string // by the run: the cents in the wallets, and at the bank
 	}{
@@ -177,6 +195,14 @@ func TestEachFaultMeetsEveryPath(t *testing.T) {
 			"saga": "450 50", "calls_twice": "450 50", "Wallet.topUp_1_fails": "500 0",
 			"Gift.give_1_fails": "500 0", "Gift.give_1_times_out": "500 0",
 		}},
+		"undone": {command: entity.Telling("1", saga.Start[Loan]{}), want: map[string]string{
+			"undone": "500 0", "calls_twice": "500 0", "Wallet.topUp_1_fails": "500 0", "Wallet.topUp_2_fails": "500 0",
+			"Loan.lend_1_fails": "500 0", "Loan.rate_1_fails": "500 0",
+		}},
+		"busy": {command: entity.Telling("ann", payOut{200}), busy: true, want: map[string]string{
+			"busy": "300 200", "calls_twice": "300 200", "Wallet.topUp_1_fails": "500 0",
+			"*.wire_1_fails": "500 0", "*.wire_1_times_out": "500 0",
+		}},
 		"few": {
 			command: entity.Telling("ann", payOut{200}), opts: []sheaftest.Option{sheaftest.Runs(1)},
 			want: map[string]string{"few": "300 200", "calls_twice": "300 200"},
@@ -189,8 +215,12 @@ func TestEachFaultMeetsEveryPath(t *testing.T) {
 				bank := newFakeBank()
 				bank.forgetful = c.forgetful
 				cluster := sheaftest.NewCluster(t, payouts(bank), 1)
+				if c.busy {
+					cluster.Send(entity.Telling("fees", nap{}))
+					cluster.Skip(time.Second)
+				}
 				cluster.Send(entity.Telling("ann", topUp{500}), c.command)
-				cluster.Skip(time.Second)
+				cluster.Skip(30 * time.Second)
 				got[path.Base(t.Name())] = fmt.Sprint(centsIn(cluster.States()), bank.paid())
 			}, c.opts...)
 			if !maps.Equal(got, c.want) {

@@ -7,8 +7,9 @@ import "time"
 //
 // A command whose caller waits counts on the member through which it has asked, with the outcome that
 // the caller has got. So a repeated request counts again, and one of a sheaf.Client counts nowhere. Any
-// other command, as from a source, a timer or a step, counts on its entity's owner. It counts again if it
-// runs again, after a crash or a panic.
+// other command, as from a source, a timer or a step, counts on its entity's owner. So does each of its
+// parts, and it counts again if a crash repeats it. One that panics counts as one fault, and later with
+// the outcome after its fix.
 type CommandStatus struct {
 	Name string // the kind and the command, such as "Order.place"
 

@@ -27,7 +27,8 @@ func pauseCalls(args []string, s cli.Streams) error {
 }
 
 const aboutResumeCalls = `Resumes the calls of one type, or of all types.
-If you paused all types and resume one, the other types stay paused.`
+If you paused all types and resume one, the other types stay paused.
+A call that all kinds share is resumed for all of them.`
 
 func resumeCalls(args []string, s cli.Streams) error {
 	c := newCommand("resume-calls", aboutResumeCalls, s).mayRehearse()

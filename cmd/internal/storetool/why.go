@@ -194,8 +194,7 @@ func entityText(e *explain.Entity) string {
 	text.addWaiters(e.Sent)
 	text.section("history", 1)
 	for _, x := range e.History {
-		text.add("  %s %s %s%s", timeText(x.At), x.Kind, x.Name,
-			labelled("from", x.Sender)+labelled("at step", x.Step)+labelled("trace", x.Trace)+labelled("error", x.Failure))
+		text.add("  %s %s %s%s", timeText(x.At), x.Kind, x.Name, detailsOf(&x))
 	}
 	if e.NoHistory != "" {
 		text.add("  %s", e.NoHistory)
@@ -203,6 +202,16 @@ func entityText(e *explain.Entity) string {
 	text.section("state", 1)
 	text.add("  %s", cmp.Or(string(e.State), "none"))
 	return strings.Join(text, "\n")
+}
+
+// detailsOf returns the rest of a line of a history. The error is last, since it may have any text.
+func detailsOf(x *explain.Turn) string {
+	details := labelled("from", x.Sender) + labelled("at step", x.Step) + labelled("trace", x.Trace)
+	details += labelled("user", x.User) + labelled("to", x.To)
+	if x.Took > 0 {
+		details += labelled("took", x.Took.String())
+	}
+	return details + labelled("error", x.Failure)
 }
 
 // labelled returns a further part of a row; nothing for an empty text.

@@ -19,7 +19,8 @@ func (s *environment) forTester(ctx context.Context, typeName string, a Attempt)
 	}
 	x.Compensates = func() bool {
 		all, _ := s.Requests(ctx, a.Key, false) // a call that cannot be read is not disturbed
-		return all[id] == nil || all[id].Compensates
+		r, typ := all[id], s.Types[typeName]
+		return r == nil || r.Compensates || typ.OfSaga && typ.Insists(r.Body)
 	}
 	return x
 }

@@ -22,7 +22,8 @@ type Attempt struct {
 	Type, CallID string
 	Number       int       // from 1
 	GivesUpBy    time.Time // zero if the call is tried until it ends
-	// Compensates reports whether the call takes a step back. It reads the entity.
+	// Compensates reports whether the call takes a step back, or must succeed for another reason. It
+	// reads the entity.
 	Compensates func() bool
 }
 
