@@ -232,7 +232,7 @@ func TestLongHoldIsAProblemUnlessItOnlySleeps(t *testing.T) {
 		want(t, "the problems of a sleep", len(b.in.Status().Problems), 0)
 
 		relay := b.begin("a", act{"relay", "b:0s"})
-		wantIn(t, "the problems", b.problems(), `holds entity "Account/b"`, "for a sleep, and 1 commands are queued")
+		wantIn(t, "the problems", b.problems(), `holds entity "Account/b"`, "for a sleep, and 1 command has been queued")
 		pass(2 * time.Minute)
 		wantIn(t, "the problems", b.problems(), "one of about 2")
 		want(t, "the answers", nap()+relay(), "4mrelayed")
