@@ -20,6 +20,14 @@ type Finding struct {
 	Lasts    time.Duration // 0 if that is not known
 	Advice   string
 	Grave    bool // work stands or is at risk
+
+	// Cause is a number that the findings of one cause share. The first of them says most about it.
+	Cause int
+	// Failover names the lost member, if this only waits for its failover to settle.
+	Failover string `json:",omitempty"`
+	// Listed names the groups in the list of what is stuck that tell the same: their sort, and for calls
+	// also their type, as in "call Trip.hotel".
+	Listed string `json:",omitempty"`
 }
 
 // A key is hot from this share of a member's events on, and from this rate. deploy/alerts.yml has the same numbers.
@@ -120,5 +128,6 @@ func In(o api.Overview) []Finding {
 	}
 	rank := func(f Finding) uint { return uint(slices.Index(Kinds(), api.ProblemKind(f.Kind))) } // other kinds come last
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(rank(a), rank(b)) })
+	relate(all, o)
 	return all
 }
