@@ -76,7 +76,7 @@ func (c errorCount) offers(callType, failure string) []Offer {
 	fail := "Ends " + calls + " with an error. " + takers + " A saga undoes its steps, or abandons a " +
 		"compensation, which you must then do by hand. An attempt may have had an effect. You cannot take this back."
 	return []Offer{
-		{Action: on(RetryAll), Label: "Retry all", Effect: retry},
-		{Action: on(FailAll), Label: "Fail all", Effect: fail, Input: "Reason"},
+		{Action: on(RetryAll), Label: "Retry all", Hint: hintRetryAll, Effect: retry},
+		{Action: on(FailAll), Label: "Fail all", Hint: hintFailAll, Effect: fail, Input: "Reason"},
 	}
 }
