@@ -6,7 +6,8 @@ const tones = {
   retry: "primary", "retry-all": "primary", resume: "primary", signal: "primary",
   fail: "danger", "fail-all": "danger", abort: "danger", cancel: "danger",
 };
-const toneOf = (offer) => tones[offer.Action.Verb] ?? "";
+// An interruption has the verb fail, but lets the command's method decide what follows.
+const toneOf = (offer) => (offer.Label === "Interrupt" ? "caution" : (tones[offer.Action.Verb] ?? ""));
 
 // crypto.randomUUID needs HTTPS.
 const newID = () => [...crypto.getRandomValues(new Uint32Array(4))].map((n) => n.toString(16)).join("-");
@@ -14,7 +15,8 @@ const newID = () => [...crypto.getRandomValues(new Uint32Array(4))].map((n) => n
 export function buttons(offers, operator) {
   if (!operator || !offers?.length) return null;
   return element("div", "buttons", ...offers.map((offer) => {
-    const button = element("button", `${offer.Action.Verb} ${toneOf(offer)}`, offer.Label);
+    const hint = offer.Hint && element("small", "", offer.Hint); // a coordinator of v0.7.0 gives none
+    const button = element("button", `offer ${offer.Action.Verb} ${toneOf(offer)}`, offer.Label, " ", hint);
     button.onclick = () => askFirst(offer, operator);
     return keyed(JSON.stringify([offer, operator]), button); // so no button that stays gets another meaning
   }));

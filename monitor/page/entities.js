@@ -1,6 +1,7 @@
 // The views of an app of entities, by the fragment of the address:
 //
 //   (none)        the front page, which begins with what is stuck
+//   #?tab=engine  the same with the figures of the engine; see tabs.js
 //   #Trip/17      one entity
 //   #?id=17       the entities with an id
 //   #?kind=Trip   those of a kind, from the cursor &after= on
@@ -11,15 +12,15 @@ import { census, query } from "./census.js";
 import { whole } from "./charts.js";
 import { $, asSentence, asWritten, ask, element, keyed, patch } from "./dom.js";
 import { entityPage, keyLink, link, statusPill, waiterRow } from "./entity.js";
+import { foldIntoStuck } from "./findings.js";
+import { engineHash } from "./tabs.js";
 
 let kinds = [];
 let visits = 0; // counts the changes of the view, so that a late answer is not shown in another
 
-
 export function showKinds(names) {
   if (!names || String(names) === String(kinds)) return;
   kinds = names;
-  $("entity-nav").hidden = false;
   $("id").placeholder = `Id, or a key such as ${kinds.at(-1)}/17`;
   visit();
 }
@@ -52,9 +53,14 @@ async function stuckList() {
   const title = element("h2", "", "What is stuck");
   try {
     const { Groups, Operator } = await ask("stuck");
-    const groups = Groups && eachOnce(Groups).map((g) => stuckGroup(g, Operator));
-    return [title, ...(groups ?? [element("p", "", "Nothing. No call is failing or held up, and no command waits.")])];
+    const advice = foldIntoStuck(Groups ?? []).map((text) => element("p", "advice", text));
+    if (!Groups) return [title, element("p", "", "Nothing. No call is failing or held up, and no command waits.")];
+
+    // Calls come first, since commands often only wait for them.
+    const groups = eachOnce(Groups).sort((a, b) => (b.Sort === "call") - (a.Sort === "call"));
+    return [title, ...groups.map((g) => stuckGroup(g, Operator)), ...advice];
   } catch (error) {
+    foldIntoStuck([]);
     return [title, element("p", "", `This is not known now. ${asSentence(error.message)}`)];
   }
 }
@@ -118,19 +124,18 @@ function visit() {
   if (kinds.length === 0) return;
   const own = ++visits, isCurrent = () => own === visits, fail = (error) => isCurrent() && showTrouble(error);
   const hash = location.hash.slice(1), wish = new URLSearchParams(hash.startsWith("?") ? hash : "");
-  const tabs = [link("", "Overview"), ...kinds.map((kind) => link(query({ kind }), kind))];
   const kind = wish.get("kind") ?? hash.replace(/^%22/, "").split("/")[0];
-  const chosen = hash ? tabs.slice(1)[kinds.indexOf(kind)] : tabs[0];
-  chosen?.setAttribute("aria-current", "true");
-  patch($("kinds"), tabs);
+  const isFront = hash === "" || hash === engineHash;
 
   $("question").close();
   $("notice").hidden = true;
-  $("front").hidden = hash !== "";
-  $("view").hidden = hash === "";
+  $("front").hidden = !isFront;
+  $("view").hidden = isFront;
+  $("stuck").hidden = true; // until it is up to date
   $("view").replaceChildren();
   $("view").focus({ preventScroll: true });
   showTrouble(null);
+  if (hash === engineHash) return;
 
   const entity = async () => entityPage(await ask(`entity${query({ key: decodeURIComponent(hash) })}`, asWritten), kinds);
   const counted = (filters, entities, footer) => patch($("view"), list(kind, entities, footer, filters));

@@ -3,6 +3,7 @@
 import { buttons } from "./actions.js";
 import { span, whole } from "./charts.js";
 import { asSentence, element, keyed, visible } from "./dom.js";
+import { historyList } from "./history.js";
 
 const tones = {
   stuck: "grave", failed: "grave", abandoned: "grave", undoing: "mild", undone: "mild",
@@ -19,7 +20,7 @@ export function link(hash, text) {
 export const keyLink = (key) => link(encodeURIComponent(key).replaceAll("%2F", "/"), key);
 
 const isKey = (name, kinds) => kinds.some((kind) => name.replace(/^"/, "").startsWith(`${kind}/`));
-const sender = (name, kinds) => (isKey(name, kinds) ? keyLink(name) : element("bdi", "", name));
+export const sender = (name, kinds) => (isKey(name, kinds) ? keyLink(name) : element("bdi", "", name));
 
 // withLinks returns the parts of a text in which each quoted key is a link.
 export const withLinks = (text, kinds = []) =>
@@ -32,7 +33,7 @@ const quiet = (...parts) => (parts[0] ? element("p", "quiet", ...parts) : null);
 
 const json = (value) => Object.assign(element("pre", "json", visible(JSON.stringify(value, null, 2))), { tabIndex: 0 });
 
-function clock(time, now) {
+export function clock(time, now) {
   const at = new Date(time), today = at.toDateString() === new Date(now).toDateString();
   const text = at.toLocaleString("en", { dateStyle: today ? undefined : "medium", timeStyle: "medium", hourCycle: "h23" });
   return Object.assign(element("time", "quiet", text), { dateTime: time, title: time });
@@ -118,15 +119,6 @@ function hold(e, kinds) {
   ];
 }
 
-function history(e, kinds) {
-  const rows = (e.History ?? []).map((x) => element("li", "", clock(x.At, e.At), element("div", "",
-    element("p", "", element("b", "", x.Name), " ",
-      element("span", "quiet", x.Kind, x.Sender && " from ", x.Sender && sender(x.Sender, kinds))),
-    error(x.Failure), quiet(x.Trace && `trace ${x.Trace}`))));
-  const list = Object.assign(element("ol", "scroll", ...rows), { tabIndex: 0 });
-  return card("history", "History", "half", quiet(e.NoHistory) ?? list);
-}
-
 function collection(c) {
   const rows = (c.Rows ?? []).map((row) =>
     element("li", "", element("bdi", "", row.Key), element("code", "", row.Value)));
@@ -142,7 +134,7 @@ export const entityPage = (e, kinds) => [
   e.Sent && card("sent", "Its commands that wait in other entities", "full",
     element("ol", "rows", ...e.Sent.map((w) => waiterRow(w)))),
   items(e, kinds, "pending", "Pending", e.Pending),
-  history(e, kinds),
-  card("fields", "State", "half", e.State ? json(e.State) : quiet("It has none.")),
+  card("history", "History", "full", quiet(e.NoHistory) ?? historyList(e, kinds)),
+  card("fields", "State", "full", e.State ? json(e.State) : quiet("It has none.")),
   ...(e.Collections ?? []).map(collection),
 ];

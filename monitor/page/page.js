@@ -1,9 +1,12 @@
 // The page asks for the overview once a second and shows it. Text reaches the document only as text nodes.
 
 import { VnodeMap, count, drawEpochs, drawLine, memberColour, size, span, totalOf, whole } from "./charts.js";
+import { showCommands, takeCommands } from "./commands.js";
 import { $, asWritten, ask, element } from "./dom.js";
 import { showKinds } from "./entities.js";
 import { keyLink, withLinks } from "./entity.js";
+import { causesIn, showFindings, showSilence } from "./findings.js";
+import { showTabs } from "./tabs.js";
 
 const sum = (items, of) => items.reduce((total, item) => total + of(item), 0);
 const between = (from, to) => (new Date(to) - new Date(from)) * 1e6; // nanoseconds, like the durations of an overview
@@ -59,6 +62,7 @@ function take(next) {
     m.samples = [...lately, { At: m.At, Requests: m.Status.Requests }];
   }
   overview = next;
+  takeCommands(next);
   const vnodes = answering().flatMap((m) => m.Vnodes), sources = answering().flatMap(sourcesOf);
   const now = {
     rate: sum(answering(), (m) => m.rate),
@@ -86,11 +90,12 @@ function showVerdict(text, tone) {
 }
 
 function showHeader() {
-  const problems = overview.Findings.filter((f) => f.Grave).length;
+  const problems = causesIn(overview).filter((cause) => cause.grave).length;
   $("app").textContent = overview.App;
   document.title = `${problems ? `(${problems}) ` : ""}${overview.App} · Sheaf`;
   const last = recent().find((i) => i.Kind === "failover") ?? recent().find((i) => i.Kind === "problem");
   if (problems) showVerdict(`${problems} problem${problems > 1 ? "s" : ""}`, "grave");
+  else if (overview.Findings.some((f) => f.Failover)) showVerdict("recovering from a failover", "mild");
   else if (last) showVerdict(`recovered from a ${last.Kind}`, "mild");
   else showVerdict("healthy", "good");
   // Behind a load balancer, a member of v0.4.0 may answer, which names no level.
@@ -101,21 +106,6 @@ function showHeader() {
     level && `level ${level}`,
     `as ${overview.Instance} sees it`,
   ].filter(Boolean).join(" · ");
-}
-
-function showFindings(findings) {
-  const most = 12, shown = findings.slice(0, most);
-  if (findings.length > most) shown.push({ Kind: "more", Title: `${findings.length - most} more`, Detail: "", Advice: "sheaf status lists all." });
-  $("attention").hidden = shown.length === 0;
-  fill($("findings"), shown, (f) => JSON.stringify([f.Instance, f.Kind, f.Title]), (f, node) => {
-    const where = [f.Instance && `on ${f.Instance}`, f.Lasts && `for ${span(f.Lasts)}`].filter(Boolean).join(", ");
-    node.className = `finding ${f.Grave ? "grave" : "mild"}`;
-    return [
-      element("h3", "", element("span", "pill", f.Kind), element("bdi", "", f.Title), element("span", "quiet", where)),
-      element("pre", "quiet", ...withLinks(f.Detail, overview?.Kinds)),
-      element("p", "", f.Advice),
-    ];
-  }, "article");
 }
 
 function showFigures() {
@@ -306,15 +296,17 @@ function show() {
   if (!overview) return;
   showHeader();
   showKinds(overview.Kinds);
+  const tab = showTabs(overview);
   if ($("front").hidden) return;
-  showFindings(overview.Findings);
+  showFindings(overview);
+  showCalls();
+  if (tab === "service") return showCommands(overview);
   showFigures();
   showMap();
   showEpochs();
   showMembers();
   showStandbys();
   showFlows();
-  showCalls();
   showRequests();
   showTables();
   showIncidents("incidents", (i) => i.Kind !== "problem");
@@ -336,7 +328,7 @@ async function poll() {
   } catch (error) {
     document.querySelector("main").className = "stale";
     showVerdict("no answer", "grave");
-    showFindings([{ Kind: "monitor", Title: "this member does not answer", Detail: error.message, Advice: "The figures below are old. Open the page of another member.", Grave: true }]);
+    showSilence(error);
   }
   setTimeout(poll, 1000);
 }

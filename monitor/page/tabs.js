@@ -1,0 +1,39 @@
+// The tabs of an app of entities: its commands and calls, the engine, and with states each kind.
+// Any other app has one page, and no tabs.
+
+import { query } from "./census.js";
+import { $, patch } from "./dom.js";
+import { link } from "./entity.js";
+
+export const engineHash = "?tab=engine";
+
+// It stays true, since behind a load balancer a member of v0.7.0 may answer, which lists no commands.
+let hasEntities = false;
+
+// chosenKind returns the kind that a fragment lists, or of which it names an entity.
+function chosenKind(hash) {
+  const wish = new URLSearchParams(hash.startsWith("?") ? hash : "");
+  return wish.get("kind") ?? hash.replace(/^%22/, "").split("/")[0];
+}
+
+// showTabs returns what the front page is to show: "service", "engine" or "stream".
+export function showTabs({ Kinds, Members }) {
+  hasEntities ||= Boolean(Kinds) || Members.some(({ Status }) => Status.Commands?.length || Status.Calls?.length);
+  if (!hasEntities) {
+    $("front").dataset.tab = "stream";
+    return "stream";
+  }
+
+  const hash = location.hash.slice(1);
+  const tab = hash === engineHash ? "engine" : "service";
+  const fronts = { service: link("", "Overview"), engine: link(engineHash, "Engine") };
+  const kinds = new Map(Kinds?.map((kind) => [kind, link(query({ kind }), kind)]));
+  const chosen = $("front").hidden ? kinds.get(chosenKind(hash)) : fronts[tab];
+  chosen?.setAttribute("aria-current", "true");
+  patch($("kinds"), [...Object.values(fronts), ...kinds.values()]);
+
+  $("entity-nav").hidden = false;
+  $("search").hidden = !Kinds;
+  $("front").dataset.tab = tab;
+  return tab;
+}
