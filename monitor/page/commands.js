@@ -27,9 +27,9 @@ const sumOf = (commands) => commands.reduce((sum, c) => sum.add(c.recent), new T
 const lastBound = (tally) => tally.buckets.at(-2)[0];
 
 function timeText(tally, share) {
-  const time = tally.quantile(share);
-  if (time === undefined) return "–";
-  return time === Infinity ? `> ${span(lastBound(tally))}` : span(time);
+  const took = tally.quantile(share);
+  if (took === undefined) return "–";
+  return took === Infinity ? `> ${span(lastBound(tally))}` : span(took);
 }
 
 // takeCommands takes each overview, also while another tab is shown.
@@ -85,6 +85,11 @@ function outcome({ recent, total }, name, tone) {
   return figure(n > 0 ? tone : "none", text, count(total[name]));
 }
 
+function time({ recent, total }, share) {
+  const className = recent.quantile(share) === undefined ? "none" : "";
+  return figure(className, timeText(recent, share), timeText(total, share));
+}
+
 function row(command) {
   const { name, recent, total } = command;
   const kind = name.split(".")[0];
@@ -96,8 +101,8 @@ function row(command) {
     outcome(command, "Refused", "mild"),
     outcome(command, "Faults", "grave"),
     outcome(command, "Abandoned", "mild"),
-    figure("", timeText(recent, 0.5), timeText(total, 0.5)),
-    figure("", timeText(recent, 0.99), timeText(total, 0.99)),
+    time(command, 0.5),
+    time(command, 0.99),
     element("td", "", histogram(command)),
   ];
   const heads = $("commands").previousElementSibling.rows[0].cells;
@@ -125,17 +130,24 @@ function showSums(all) {
   for (const [id, values] of Object.entries(lines)) drawLine($(`${id}-line`), values);
 }
 
+// showScale names the ends of the histograms, which all have the same buckets.
+function showScale(commands) {
+  const tally = commands.find((c) => c.total.times.size > 0)?.total;
+  if (tally) $("reply-scale").textContent = `Replies, ${span(tally.buckets[0][0])} to ${span(lastBound(tally))}`;
+}
+
 const sorters = () => document.querySelectorAll("#command-card [data-sort]");
 
 export function showCommands(overview) {
   shown = overview;
   const commands = figures.commands().sort(compare);
   showSums(sumOf(commands));
+  showScale(commands);
   patch($("commands"), commands.map(row));
 
   const direction = order.descending ? "descending" : "ascending";
   for (const button of sorters()) button.parentNode.ariaSort = button.dataset.sort === order.by ? direction : null;
-  const past = `The last ${whole(figures.seconds)} s, and below it all since each member's start`;
+  const past = `The last ${whole(figures.seconds)} s. The small figures count from each member's start.`;
   $("command-window").textContent = past;
   $("command-gaps").textContent = gaps(overview);
   $("command-gaps").hidden = $("command-gaps").textContent === "";

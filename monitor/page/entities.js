@@ -53,7 +53,7 @@ async function stuckList() {
   const title = element("h2", "", "What is stuck");
   try {
     const { Groups, Operator } = await ask("stuck");
-    const advice = foldIntoStuck(Groups ?? []).map((text) => element("p", "advice", text));
+    const advice = foldIntoStuck(Groups ?? []).map((text) => element("p", "quiet", text));
     if (!Groups) return [title, element("p", "", "Nothing. No call is failing or held up, and no command waits.")];
 
     // Calls come first, since commands often only wait for them.

@@ -65,7 +65,7 @@ function outcomeOf(line) {
 // track places a line within the time of its turn.
 function track(line, turn) {
   const length = turn.end - turn.start;
-  if (length <= 0) return element("div", "");
+  if (length <= 0 || turn.steps.length === 0) return element("div", ""); // a lone bar would say nothing
   const bar = element("span", line.running ? "lasting" : "");
   bar.style.left = `${(99 * (line.start - turn.start)) / length}%`;
   bar.style.width = `${(99 * (line.end - line.start)) / length}%`;

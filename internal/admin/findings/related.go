@@ -20,8 +20,8 @@ const (
 	settleTime = time.Minute
 )
 
-const adviceAfterFailover = "This is usual after a failover, while sources and vnodes move to other members. " +
-	"It should end by itself within a minute."
+const adviceAfterFailover = "Such waits are usual after a failover, while sources and vnodes move. " +
+	"Each should end by itself within a minute."
 
 // relate sets the fields Cause, Failover and Listed of findings that have causes before their effects.
 func relate(all []Finding, o api.Overview) {
