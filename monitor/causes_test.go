@@ -9,13 +9,20 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/admin/findings"
 	"github.com/sheaf-go/sheaf/internal/entities/explain"
+	"github.com/sheaf-go/sheaf/monitor"
 	"github.com/sheaf-go/sheaf/sheaftest"
 )
 
 // Package findings relates warnings by their texts, so this takes them from a real cluster.
 func TestCallAndTheCommandThatWaitsForItAreOneCause(t *testing.T) {
+	t.Run("with states", func(t *testing.T) { wantOneCause(t, forAnn()) })
+	t.Run("masked", func(t *testing.T) { wantOneCause(t, monitor.Options{}) })
+}
+
+func wantOneCause(t *testing.T, options monitor.Options) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		o := &office{T: t, options: forAnn()}
+		o := &office{T: t, options: options}
 		o.member = sheaftest.NewCluster(t, o.app(lending()...), 3).Member
 		o.lend(entity.Telling("d", borrow{}), entity.Telling("d", charge{1}))
 		<-time.After(70 * time.Second)
