@@ -184,7 +184,8 @@ func (l *Log) makeRoom(k Kind, limit int) {
 		}
 	}
 	binary.LittleEndian.PutUint16(kept, uint16(max(count, 0)))
-	*l = append(kept, rest...)
+	kept = append(kept, rest...)
+	*l = kept
 }
 
 // dropUntil removes the lines up to a time.
