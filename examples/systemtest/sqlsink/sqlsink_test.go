@@ -1,5 +1,5 @@
 // Package examples_test tests merger/sqlsink, since only this module has a database.
-package examples_test
+package sqlsink_test
 
 import (
 	"context"

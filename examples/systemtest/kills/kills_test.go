@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	input = flag.String("input", "../../cmd/demo/sample.csv.zst", "rows of flights")
+	input = flag.String("input", "../../../cmd/demo/sample.csv.zst", "rows of flights")
 	kills = flag.Int("kills", 4, "number of kills")
 )
 

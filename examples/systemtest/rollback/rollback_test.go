@@ -134,7 +134,7 @@ type world struct {
 func newWorld(t *testing.T) (world, *sql.DB) {
 	w, db := world{t, filepath.Join(t.TempDir(), "sheaf")}, database()
 	t.Cleanup(func() { _ = db.Close() })
-	must(exec.Command("go", "-C", "../..", "build", "-tags", "cloud", "-ldflags=-s", "-o", w.tool, "./cmd/sheaf").Output())
+	must(exec.Command("go", "-C", "../../..", "build", "-tags", "cloud", "-ldflags=-s", "-o", w.tool, "./cmd/sheaf").Output())
 	must(db.Exec("DROP TABLE IF EXISTS receipts, sheaf_positions; CREATE TABLE receipts (payment BIGINT, balance BIGINT, epoch BIGINT)"))
 	return w, db
 }
