@@ -134,7 +134,8 @@ type world struct {
 func newWorld(t *testing.T) (world, *sql.DB) {
 	w, db := world{t, filepath.Join(t.TempDir(), "sheaf")}, database()
 	t.Cleanup(func() { _ = db.Close() })
-	must(exec.Command("go", "-C", "../../..", "build", "-tags", "cloud", "-ldflags=-s", "-o", w.tool, "./cmd/sheaf").Output())
+	build := exec.Command("go", "-C", "../../..", "build", "-tags", "cloud", "-ldflags=-s", "-o", w.tool, "./cmd/sheaf")
+	must(build.Output())
 	must(db.Exec("DROP TABLE IF EXISTS receipts, sheaf_positions; CREATE TABLE receipts (payment BIGINT, balance BIGINT, epoch BIGINT)"))
 	return w, db
 }
