@@ -134,7 +134,7 @@ export const entityPage = (e, kinds) => [
   e.Sent && card("sent", "Its commands that wait in other entities", "full",
     element("ol", "rows", ...e.Sent.map((w) => waiterRow(w)))),
   items(e, kinds, "pending", "Pending", e.Pending),
-  card("history", "History", "full", quiet(e.NoHistory) ?? historyList(e, kinds)),
+  card("history", "History", "full", e.History ? historyList(e, kinds) : quiet(e.NoHistory)),
   card("fields", "State", "full", e.State ? json(e.State) : quiet("It has none.")),
   ...(e.Collections ?? []).map(collection),
 ];

@@ -29,7 +29,7 @@ func Metrics(ctx context.Context) (surface.Facts, error) {
 	err := errors.Join(
 		addMetricsOfCalls(ctx, facts, entity.CallLimits{}),
 		addMetricsOfCalls(ctx, facts, entity.CallLimits{PerMember: new(1)}),
-		addMetricsOfInlets(ctx, facts), addMetricsOfBackups(ctx, facts))
+		addMetricsOfInlets(ctx, facts), addMetricsOfBackups(ctx, facts), addMetricsOfCommands(ctx, facts))
 	if err != nil {
 		return nil, err
 	}
@@ -97,6 +97,19 @@ func addMetricsOfCalls(ctx context.Context, facts surface.Facts, limits entity.C
 		<-time.After(time.Millisecond)
 	}
 	return addMetrics(facts, monitor.NewCollector(in), "sheaf_call")
+}
+
+// addMetricsOfCommands adds the metrics that only an app of entities has, after a reply.
+func addMetricsOfCommands(ctx context.Context, facts surface.Facts) (err error) {
+	in, err := sheaf.Open(ctx, sheaf.Config{}, entity.NewApp[kinds]("wallets", entity.Applies[empty]()))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, in.Close(ctx)) }()
+	if err := entity.Tell(ctx, in, "ann", empty{}); err != nil {
+		return err
+	}
+	return addMetrics(facts, monitor.NewCollector(in), "sheaf_command")
 }
 
 // addMetricsOfInlets adds the metrics that only an app with an inlet has.
