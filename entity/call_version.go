@@ -20,7 +20,7 @@ func (v *visit) mayMisread(i int, outcome *encoded) bool {
 	if outcome.Version == pending.NoVersion || outcome.Version.Version() == v.host.Settings().Version {
 		return false
 	}
-	part, err := v.list.call(v.key, v.state.Pending[i].Name)
+	part, err := v.list.call(v.key, v.items.At(i).Name())
 	if err != nil {
 		return false // the outcome waits for a release that knows the call
 	}

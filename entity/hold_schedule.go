@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/entities/calendar"
+	"github.com/sheaf-go/sheaf/internal/entities/items"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/inside"
 )
@@ -14,10 +15,10 @@ import (
 // suspendRun follows the first run of the command of a schedule.
 func (v holding) suspendRun(p *plan, s *suspension) {
 	c := p.command(v.key)
-	c.Repeat = p.item.From // so the calls of its last turn belong to the run
-	holder := v.keepAs(c, pending.Holder, "")
-	holder.editHead(func(h *pending.Head) { h.Delayed = true }) // for the history
-	holder.editWait(func(w *pending.Wait) { w.Due, w.Missed, w.Zone = p.Due, p.Missed, p.DueSpec().Zone })
+	c.Repeat = p.item.Line() // so the calls of its last turn belong to the run
+	holder := v.keepAs(c, "")
+	holder.EditHead(func(h *pending.Head) { h.Delayed = true }) // for the history
+	holder.EditWait(func(w *pending.Wait) { w.Due, w.Missed, w.Zone = p.Due, p.Missed, p.DueSpec().Zone })
 	p.advance()
 	v.storePlan(p, nil)
 	v.suspend(holder, s)
@@ -37,16 +38,16 @@ func dueIn(w *pending.Wait) *inside.Due {
 
 // skipOverlapped follows the end of a holder. If that was the run of a schedule with the rule [Skip],
 // the times that have come meanwhile are skipped.
-func (v holding) skipOverlapped(holder *Pending) {
+func (v holding) skipOverlapped(holder *items.Item) {
 	q := &v.items
-	if holder.run() == "" {
+	if holder.Run() == "" {
 		return
 	}
-	i := indexOfSchedule(q.all(), holder.run())
+	i := items.IndexOfSchedule(q.All(), holder.Run())
 	if i == nothing {
 		return
 	}
-	p := plan{item: staged{*q.at(i), q.at(i).head()}, now: v.due()}
+	p := plan{item: staged{*q.At(i), q.At(i).Head()}, now: v.due()}
 	p.Recurrence = p.item.head.Recurrence()
 	rule, fault := calendar.Compile(p.DueSpec())
 	if fault != nil || Overlap(p.Overlap) != Skip || p.Due > p.now {
@@ -55,7 +56,5 @@ func (v holding) skipOverlapped(holder *Pending) {
 	p.rule = rule
 	p.skipMissed(true)
 	next := p.next()
-	next.Head = next.head.Append(nil)
-	q.take(i)
-	q.add(next.Pending)
+	q.Replan(i, next.encoded())
 }

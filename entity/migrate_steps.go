@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/entities/items"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/steps"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
@@ -16,18 +17,18 @@ import (
 // one means. So a release is refused while a command has or awaits a result that it may misread.
 
 // judgeResults returns why the release cannot take the steps among the items of the entity with a key.
-func (m *migration) judgeResults(key string, items []Pending) error {
-	for i := range items {
-		p := &items[i]
-		own := p.keptItems()
-		if p.isHolder() {
-			own = items
+func (m *migration) judgeResults(key string, all []items.Item) error {
+	for i := range all {
+		p := &all[i]
+		own := p.Kept()
+		if p.IsHolder() {
+			own = all
 		}
-		isEnded := func(o steer.Order) bool { return o.Key == key && o.Item == p.id() && o.Failure == "" }
-		if own == nil || p.head().Failure != nil || slices.ContainsFunc(steer.Of(m.Record).Orders, isEnded) {
+		isEnded := func(o steer.Order) bool { return o.Key == key && o.Item == p.ID() && o.Failure == "" }
+		if own == nil || p.Head().Failure != nil || slices.ContainsFunc(steer.Of(m.Record).Orders, isEnded) {
 			continue
 		}
-		for _, x := range holdIn(own).Steps {
+		for _, x := range items.HoldIn(own).Steps {
 			migrated := m.migratedIn(&x, key)
 			if migrated == "" {
 				continue
@@ -35,7 +36,7 @@ func (m *migration) judgeResults(key string, items []Pending) error {
 			const text = "the command %s waits with the result of %v, which the migration of %s would not convert"
 			return &backend.TypeError{
 				Value:   "state",
-				Changes: []string{fmt.Sprintf(text, p.Name, &x, migrated)},
+				Changes: []string{fmt.Sprintf(text, p.Name(), &x, migrated)},
 				Remedy:  "let that command end first: if it is stuck, deploy its fix without the migration",
 			}
 		}
@@ -90,15 +91,15 @@ func typeWithin(t reflect.Type, isWanted func(reflect.Type) bool, seen map[refle
 }
 
 // convertKept is convertPending for the steps that a command keeps for its next try.
-func (m *migration) convertKept(from int, p *Pending) error {
-	kept := p.keptItems()
+func (m *migration) convertKept(from int, p *items.Item) error {
+	kept := p.Kept()
 	for i := range kept {
-		if err := m.convertPending(from, kindIn(p.To), &kept[i]); err != nil {
+		if err := m.convertPending(from, kindIn(p.To()), &kept[i]); err != nil {
 			return err
 		}
 	}
 	if kept != nil {
-		p.setKept(kept)
+		p.SetKept(kept)
 	}
 	return nil
 }

@@ -23,12 +23,12 @@ func newNotices() (emit func(*sheaf.Turn, notice), outlet sheaf.Outlet) {
 // maxNoticeBody is the size of the largest request that its notice holds.
 const maxNoticeBody = 1 << 10
 
-// noticeOf tells of a new call of an entity with some number of pending items.
-func noticeOf(call *staged, items int) notice {
-	n := notice{Name: call.Name, Call: call.Call, Since: call.Since, Group: call.head.Group}
-	n.Crowded = items >= pending.Crowd
-	if len(call.Body) <= maxNoticeBody {
-		n.ID, n.Body = call.head.ID, call.Body
+// noticeOf tells of a new call of an entity whose list has some length.
+func noticeOf(call *staged, length int) notice {
+	n := notice{Name: call.Name(), Call: call.CallID(), Since: call.Since(), Group: call.head.Group}
+	n.Crowded = length >= pending.Crowd
+	if len(call.Body()) <= maxNoticeBody {
+		n.ID, n.Body = call.head.ID, call.Body()
 		span, traceContext := call.head.Trace.Split()
 		n.Trace, n.TraceContext = []byte(span), []byte(traceContext)
 	}

@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"encoding/hex"
 	"flag"
 	"fmt"
 	"os"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/sheaf-go/sheaf/internal/entities/items"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
@@ -54,5 +56,40 @@ func TestListsKeepTheirOrder(t *testing.T) {
 	want, err := os.ReadFile(file)
 	if err != nil || text != strings.ReplaceAll(string(want), "\r", "") {
 		t.Errorf("the lists differ from %s (%v), in their order or in the bytes of an item:\n%s", file, err, text)
+	}
+}
+
+// The file has the first item in each place that release v0.7.0 has stored for these seeds.
+func TestEachPlaceKeepsItsBytes(t *testing.T) {
+	t.Parallel()
+	places := map[string]items.Place{
+		"timer": items.Timer, "call": items.Call, "schedule": items.Schedule,
+		"next": items.Next, "stuck": items.Stuck, "behind": items.Behind,
+		"queued": items.Queued, "passing": items.Passing, "stretch": items.Stretch,
+		"holder": items.Holder, "request": items.Request, "stepcall": items.StepCall, "result": items.Result,
+		"resting": items.Resting, "woken": items.Woken, "stalled": items.Stalled, "review": items.Review,
+	}
+	firstIn := map[items.Place]string{}
+	eachList(t, 0, 1000, func(_ string, list []pending.Stored) {
+		for i := range list {
+			if place := items.PlaceOf(&list[i]); firstIn[place] == "" {
+				firstIn[place] = hex.EncodeToString(pending.EncodeRow(list[i]))
+			}
+		}
+	})
+
+	golden, err := os.ReadFile("testdata/places.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(golden)) {
+		name, want, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if got := firstIn[places[name]]; got != want {
+			t.Errorf("%s:\n got %s\nwant %s", name, got, want)
+		}
+		delete(places, name)
+	}
+	if len(places) > 0 {
+		t.Errorf("no bytes are recorded for %v", places)
 	}
 }

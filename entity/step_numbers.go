@@ -40,8 +40,9 @@ func (t *Turn) reservations() (all []reservation) {
 		added = slices.Insert(added, min(x.index, len(added)), x.staged)
 	}
 	for i := range added {
-		if x := &added[i]; x.isTimer() || x.isCall() {
-			all = append(all, reservation{steps.Target(x.To, x.Name), xxh3.Hash(x.Body), x.Timer, x.Call})
+		if x := &added[i]; x.IsTimer() || x.IsOpenCall() {
+			sort, body := steps.Target(x.To(), x.Name()), xxh3.Hash(x.Body())
+			all = append(all, reservation{sort, body, timerOf(&x.Item), x.CallID()})
 		}
 	}
 	return all

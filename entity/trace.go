@@ -128,9 +128,9 @@ func (t *Turn) passTrace() {
 	}
 	for i := range t.added {
 		switch x := &t.added[i]; {
-		case x.isCall():
+		case x.IsOpenCall():
 			x.head.Trace = copies.Next(t.trace)
-		case !x.isSchedule():
+		case !x.IsSchedule():
 			x.head.Trace = t.trace.Linked()
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/codec/display"
 	"github.com/sheaf-go/sheaf/internal/entities/history"
+	"github.com/sheaf-go/sheaf/internal/entities/items"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
@@ -112,7 +113,7 @@ func (r Renderer) expandItem(fields map[string]any, x *pending.Item) {
 	delete(fields, "At")
 	fields["Sort"] = x.Sort()
 	fields["Body"] = r.Fields(x)
-	if x.At > 0 && x.At != pending.AfterEarlier && x.Sort() != pending.Call {
+	if x.At > 0 && items.PlaceOf(&x.Stored) != items.Behind && x.Sort() != pending.Call {
 		fields["At"] = timeText(x.At)
 	}
 	if x.Since != 0 {

@@ -6,13 +6,13 @@ import (
 	"os"
 	"runtime/debug"
 
-	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/items"
 )
 
 // Check ends the process at the first broken rule, with the stack of that turn. A panic would not do:
 // the vnode would take it for the app's, and try again. Call Check in TestMain.
 func Check() {
-	pending.CheckLists(func(broken error) {
+	items.CheckAll(func(broken error) {
 		fmt.Fprintf(os.Stderr, "FAIL: %v\n%s", broken, debug.Stack())
 		os.Exit(1)
 	})
