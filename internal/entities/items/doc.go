@@ -9,20 +9,24 @@
 // # The picture
 //
 // Places are in capitals, and moves are on the arrows. A star is a command that has just arrived, and
-// "runs" stands for the first item of a free entity, whatever its place.
+// "runs" stands for the first item of an entity without a holder, whatever its place. A move that points
+// left at a place only changes when the item is due. A fault is a panic, a time-out or an unknown
+// command. The entity is the sender of its own timers. The comments of the places say what each is.
 //
 //	What a turn has asked for
-//	    ─ Add ─▶ TIMER ─ FallInLine, if an earlier timer is stuck ─▶ BEHIND
+//	    ─ Add ─▶ TIMER ─ FallInLine, when it is due and an earlier timer is stuck ─▶ BEHIND
 //	    ─ Add ─▶ SCHEDULE ◀─ Replan, Unblock
 //	    ─ Add ─▶ CALL ─┬─ DeferOutcome, if the entity is busy ─▶ NEXT
 //	                   └─ TakeCall and Park, if Done has a fault ─▶ STUCK
 //
 //	The line of a sender, in which no command overtakes another
-//	  * ─ LineUp ─▶ BEHIND ─ End of the one before it ─▶ NEXT ◀─ Defer ─ *
+//	  * ─ LineUp ─▶ BEHIND ─ End of the one before it ─▶ NEXT
+//	  * ─ Defer ─▶ NEXT
 //	  * or runs ─ Park, after a fault ─▶ STUCK ◀─ PutOff, Hasten
 //
 //	The queue, while the entity is busy
-//	  * ─ Enqueue ─▶ QUEUED ◀─ Pop, Extract ─ STRETCH ◀─ EnqueueAsRow, Fold ─ *
+//	  * ─ Enqueue ─▶ QUEUED ─ Fold ─▶ STRETCH
+//	  * ─ EnqueueAsRow ─▶ STRETCH ─ Pop, Extract ─▶ QUEUED
 //	  * ─ EnqueuePasser ─▶ PASSING ─ StopPassing ─▶ QUEUED
 //	      QUEUED ─ FallInLine, if its sender has a line ─▶ BEHIND
 //	      QUEUED ─ runs, with a fault ─ Park ─▶ STUCK, in the line of its sender
