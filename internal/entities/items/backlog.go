@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/rows"
 )
 
 // This file moves queued commands between the list and the [pending.Backlog]. No command runs or ends
@@ -12,8 +13,16 @@ import (
 // ShortQueue is the number of commands that queue without a backlog, and that return from it at once.
 const ShortQueue = 4
 
-// Backlog calls a function with the backlog of the list's entity; see [pending.UseBacklog].
-type Backlog func(use func(pending.Backlog) error) error
+// Backlog says where the rows of a list are.
+type Backlog struct {
+	Rows  **[]byte // the field of the state
+	Pages rows.Pages
+}
+
+func (l *List) use(b Backlog, change func(pending.Backlog) error) (err error) {
+	*b.Rows, err = pending.UseBacklog(l.key, *b.Rows, b.Pages, change)
+	return err
+}
 
 func (x *Item) stretch() pending.Stretch { return pending.ParseStretch(x.stored.Body) }
 
@@ -39,7 +48,7 @@ func (l *List) EnqueueAsRow(x Item, m Moment, backlog Backlog) bool {
 	if l.At(previous).IsHolder() { // its index only follows from the time of its next turn
 		previous--
 	}
-	err := backlog(func(b pending.Backlog) error {
+	err := l.use(backlog, func(b pending.Backlog) error {
 		stretch, joined, err := b.Push(l.At(previous).stored, x.stored)
 		switch {
 		case err != nil:
@@ -62,7 +71,7 @@ func (l *List) MayFold() bool { return l.Len() > 2*ShortQueue && l.At(l.Len()/2)
 // false and changes nothing if that has no room.
 func (l *List) Fold(backlog Backlog) bool {
 	folded := slices.Clone(l.All()[:ShortQueue])
-	err := backlog(func(b pending.Backlog) error {
+	err := l.use(backlog, func(b pending.Backlog) error {
 		for _, x := range l.All()[len(folded):] {
 			if !x.mayBeRow() {
 				folded = append(folded, x)
@@ -98,7 +107,7 @@ func (x *Item) mayBeRow() bool {
 // Unfold returns all commands of the backlog to the list, for a program that is to see them. The rows stay.
 func (l *List) Unfold(backlog Backlog) error {
 	var all []Item
-	err := backlog(func(b pending.Backlog) error {
+	err := l.use(backlog, func(b pending.Backlog) error {
 		for _, x := range l.All() {
 			if !x.IsStretch() {
 				all = append(all, x)
@@ -120,7 +129,7 @@ func (l *List) Unfold(backlog Backlog) error {
 // Pop returns the next commands to the list, whose first item is their stretch. It fails on damaged rows.
 // The other moves leave such rows where they are, so that only this one has to report them.
 func (l *List) Pop(backlog Backlog) error {
-	return backlog(func(b pending.Backlog) error {
+	return l.use(backlog, func(b pending.Backlog) error {
 		l.replace(0, b.Pop(l.At(0).stored, ShortQueue)...)
 		return nil
 	})
@@ -128,7 +137,7 @@ func (l *List) Pop(backlog Backlog) error {
 
 // Extract returns the command with a number to the list, if the stretch at an index has it.
 func (l *List) Extract(i int, number uint64, backlog Backlog) {
-	_ = backlog(func(b pending.Backlog) error { // see Pop
+	_ = l.use(backlog, func(b pending.Backlog) error { // see Pop
 		l.replace(i, b.Extract(l.At(i).stored, number)...)
 		return nil
 	})
@@ -146,7 +155,7 @@ func (l *List) cutAtTimers(backlog Backlog) {
 		if timer == None {
 			continue
 		}
-		_ = backlog(func(b pending.Backlog) error { // see Pop
+		_ = l.use(backlog, func(b pending.Backlog) error { // see Pop
 			l.replace(i, b.Cut(l.At(i).stored, amid[timer].Due())...)
 			return nil
 		})
@@ -156,7 +165,7 @@ func (l *List) cutAtTimers(backlog Backlog) {
 // takeFromStretch takes the commands of some senders out of the stretch at an index. It returns them as
 // one item, or none.
 func (l *List) takeFromStretch(i int, goes func(sender string) bool, backlog Backlog) (taken []Item) {
-	_ = backlog(func(b pending.Backlog) error { // see Pop
+	_ = l.use(backlog, func(b pending.Backlog) error { // see Pop
 		chosen, others := b.Divide(l.At(i).stored, goes)
 		l.replace(i, others...)
 		for _, stretch := range chosen {
