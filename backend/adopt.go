@@ -37,6 +37,10 @@ import (
 // a rollback to it says that the sink lacks epochs 39 to 40. It succeeds if a later savepoint shows
 // their delivery, which must be from before the adoption too, with no rollback or rescale between
 // the two. In any case you can still read or fork the savepoint.
+//
+// To replace a store with an older copy, first stop the program and each app that reads its outputs.
+// Then replace the files, adopt the copy under the cluster's present name, and set the positions of the
+// sinks. The cluster of a local store has the name sheaf. Send further backups to a new location.
 func (c Config) Adopt(ctx context.Context) error {
 	if err := c.adopt(ctx); err != nil {
 		return fmt.Errorf("adopt store %s: %w", c.place(), err)

@@ -1,5 +1,5 @@
 # Three members on one machine, which share a volume as their store. Their dashboards are on the ports 8080 to 8082.
-# docs/operate/production.md says how to make the folder secrets.
+# README.md says how to make the folder secrets.
 name: sheaf-demo
 
 x-member: &member

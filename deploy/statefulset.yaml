@@ -1,4 +1,4 @@
-# Three members on a bucket. docs/operate/production.md says how to make the secrets sheaf-members and
+# Three members on a bucket. README.md says how to make the secrets sheaf-members and
 # sheaf-store.
 #
 # Your program must import the store's driver and remote/gossip. With service.Main, it serves its routes

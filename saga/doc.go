@@ -49,4 +49,8 @@
 //
 // A restore or a rollback counts the sagas that had not ended at its checkpoint. It names up to ten
 // of them, or up to 1,000 with --json.
+//
+// The command sheaf fail-pending abandons the step of a compensation, or of a call after a point of no
+// return. On any other call, it lets the saga be compensated. It lets a wait time out at once. It ends a
+// sleep at once, and the saga then continues.
 package saga

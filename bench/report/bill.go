@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -16,9 +17,21 @@ func billSuite(quick bool) suite {
 	return suite{billFolder, []string{bill}, args, 1}
 }
 
-// billTable returns the table of the bill, with its origin.
+// billTable returns the rows of the bill that the manual shows, with their origin.
 func billTable(results string) string {
+	shown := []string{
+		"", "---", // the head of the table
+		"stream, 100 events a second", "idle entities", "1 command a second",
+		"100 commands a second", "100 commands a second, budget of 2", "1,000 reads a second",
+	}
 	_, section, _ := cutSection(results, bill)
-	rows := section[strings.Index(section, "\n|")+1:]
-	return rows + "\n" + originOf(section) + "\n"
+	var table strings.Builder
+	for line := range strings.Lines(section) {
+		cells, isRow := strings.CutPrefix(line, "|")
+		name, _, _ := strings.Cut(cells, "|")
+		if isRow && slices.Contains(shown, strings.TrimSpace(name)) {
+			table.WriteString(line)
+		}
+	}
+	return table.String() + "\n" + originOf(section) + "\n"
 }

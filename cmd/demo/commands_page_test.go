@@ -20,14 +20,28 @@ const (
 	sheafHead  = "# Commands\n\n" + generated +
 		"This is the help of `sheaf`. [Troubleshooting](../operate/troubleshooting.md#the-sheaf-command) says how to\n" +
 		"install it, and the [glossary](glossary.md) has its terms.\n" +
-		"\nMost commands share three flags, which this page explains only here:\n\n" +
-		"```text\n" + helpOfConfig + helpOfJSON + helpOfState + "```\n"
+		"\nMany commands share these flags, which this page explains only here:\n\n" +
+		"```text\n" + sharedFlags + "```\n"
 	demoHead = "# The demo\n\n" + generated +
 		"This is the help of the [demo](../../docs/start/examples.md#the-demo), which counts flights.\n"
 
-	helpOfConfig = "  --config file\n        TOML file that says where the store is\n"
-	helpOfJSON   = "  --json\n        print the result as JSON\n"
-	helpOfState  = "  --state directory\n        directory or URL of the store; overrides --config\n"
+	sharedFlags = `  --config file
+        TOML file that says where the store is
+  --dry-run
+        say what would happen, and change nothing
+  --epoch N
+        a retained or pinned epoch N
+  --json
+        print the result as JSON
+  --pin name
+        the epoch of the savepoint (pin) with this name
+  --raise-format
+        allow this on a store of v0.3.0; v0.3.0 then refuses the store
+  --state directory
+        directory or URL of the store; overrides --config
+  --time time
+        the newest kept epoch at or before this time: 2026-03-01T12:00:00Z, or 90m for 90 minutes ago
+`
 )
 
 // TestPageOfTheCommandsIsTheirHelp is in this package because the demo links both programs.
@@ -86,10 +100,12 @@ func sectionOf(t *testing.T, program string, help func(args ...string) string, s
 	return text
 }
 
-// abridged returns the help of a command with only the names of the flags that sheafHead explains.
+// abridged returns the help of a command with only the names of the flags that sheafHead explains. It leaves
+// out a line of usage that only repeats the heading.
 func abridged(help string) string {
+	help = regexp.MustCompile(`^usage: sheaf \S+ \[flags\]\n`).ReplaceAllString(help, "")
 	var names []string
-	for _, shared := range []string{helpOfConfig, helpOfJSON, helpOfState} {
+	for _, shared := range regexp.MustCompile(`.*\n.*\n`).FindAllString(sharedFlags, -1) {
 		if before, after, found := strings.Cut(help, shared); found {
 			help = before + after
 			names = append(names, strings.Fields(shared)[0])

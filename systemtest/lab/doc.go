@@ -1,6 +1,6 @@
 // Package lab has no code, only measurements of whole clusters in virtual time: real instances, on a
 // store that takes 20 ms for a request and a network that takes up to 1 ms each way. Its tests hold
-// small clusters to their bounds, and this prints the table of docs/reference/performance.md:
+// small clusters to their bounds, and this prints the table of bench/SIMULATIONS.md:
 //
 //	go test -tags slow ./systemtest/lab -run Table -lab.members 3,8,16,32,64 -timeout 30m -v
 //

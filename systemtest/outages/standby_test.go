@@ -74,7 +74,7 @@ func TestStandbyThatCannotReadIsNamedAndStillRight(t *testing.T) {
 	})
 }
 
-// The figures of docs/operate/clusters.md.
+// The figures in the comment of the setting Standby.
 func TestPriceOfAStandby(t *testing.T) {
 	t.Parallel()
 	for _, rate := range []float64{0, 1, 100} {

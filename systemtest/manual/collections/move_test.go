@@ -28,6 +28,13 @@ func (c bookAll) Apply(_ *entity.Turn, a *Account) error {
 	return nil
 }
 
+// moveLines moves a slice of the state into a collection. The move is one turn, so a crash neither
+// loses nor doubles a line.
+//
+//  1. Deploy a new version that keeps the field. Each command that uses the lines calls moveLines first.
+//  2. Tell move to each account that still has lines in its field. A view lists them. Until that is
+//     done, also tell it before you read an account's log.
+//  3. Leave the empty field, or remove it with a migration once no account has lines in it.
 func (a *Account) moveLines(t *entity.Turn) {
 	for _, line := range a.Lines {
 		entity.Append(t, lines, line)

@@ -82,6 +82,9 @@ func myOrders(ctx context.Context, in *entity.Instance[kinds], customer, before 
 	return page, nil
 }
 
+// lastChange returns the cursor from which a browser follows the list. Read it before the first page.
+// Each event then adds or replaces the line of its order, and a later page adds only the orders that have
+// no line yet.
 func lastChange(ctx context.Context, in *entity.Instance[kinds], customer string) (cursor string, _ error) {
 	for row, err := range entity.Read(ctx, in, changes, customer, entity.Span[entity.Seq]{Backward: true}) {
 		return row.Cursor, err

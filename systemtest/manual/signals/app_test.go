@@ -98,6 +98,9 @@ type (
 	release struct{ Lease int }
 )
 
+// Answer leases one of three slots. The timer frees the slot of a worker that has crashed. It does not
+// stop a slow worker, so make it longer than the work. The number of the lease keeps a late or repeated
+// release from freeing another caller's slot.
 func (c acquire) Answer(t *entity.Turn, p *Pool) (int, error) {
 	if err := t.UntilDate(len(p.Leases) < 3, c.By); err != nil {
 		return 0, err
