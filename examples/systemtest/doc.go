@@ -5,4 +5,5 @@
 //	kills/       a sink gets each message once, while the members of a cluster are killed
 //	rollback/    the way back from a bad release, and from a lost store
 //	sqlsink/     package merger/sqlsink on SQLite, PostgreSQL and MariaDB
+//	wallets/     the money of that example adds up after kills, a bank that times out, and a deploy
 package systemtest
