@@ -40,13 +40,13 @@ func startStandIn(b *bank, mux *http.ServeMux) *httptest.Server {
 
 func (s *standIn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var order wire
-	if err := json.NewDecoder(r.Body).Decode(&order); err != nil {
-		http.Error(w, "the order is malformed", http.StatusBadRequest)
+	key := r.Header.Get("Idempotency-Key")
+	if err := json.NewDecoder(r.Body).Decode(&order); err != nil || key == "" {
+		http.Error(w, "the order is malformed, or has no idempotency key", http.StatusBadRequest)
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	key := r.Header.Get("Idempotency-Key")
 	if _, repeated := s.answers[key]; !repeated {
 		cents, known := s.paid[order.Payout]
 		stopped := known && cents == 0
