@@ -154,7 +154,8 @@ func (l *load) awaitPayouts() map[string]string {
 			var p struct{ Status string }
 			l.get(path.Dir(id), pathOf(id), &p)
 			statuses[id] = p.Status
-			return unless(p.Status == "paid" || p.Status == "failed" || p.Status == "rejected", "%s is %s", id, p.Status)
+			hasEnded := p.Status == "paid" || p.Status == "failed" || p.Status == "rejected"
+			return unless(hasEnded, "%s is %s", id, p.Status)
 		})
 	}
 	return statuses
@@ -250,7 +251,8 @@ func (l *load) wantWallet(name string) (w wallet) {
 	}
 	l.get(name, "/wallets/"+name, &w)
 	if w.Cents != sum || w.Cents != told || len(want) > 0 {
-		l.t.Errorf("%s has %d cents, its statement %d, and by the replies %d; it lacks %v", name, w.Cents, sum, told, want)
+		l.t.Errorf("%s has %d cents, its statement %d, and by the replies %d; it lacks %v",
+			name, w.Cents, sum, told, want)
 	}
 	return w
 }
