@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
@@ -70,7 +71,9 @@ func (z *bazaar) readSealed() *sealedBazaar {
 func (z *bazaar) audit() {
 	var sealed *sealedBazaar
 	flushed := false
-	z.await("each mission has ended", func() bool {
+	// A condition that hangs is no fault that heals: it may strike now. Its command then rests for a minute,
+	// and the backoffs of all that has waited for it follow.
+	z.awaitWithin(patience+time.Minute, "each mission has ended", func() bool {
 		// With a journal, no epoch may have the turns that the callers have seen.
 		if all := z.opened(); !flushed && len(all) > 0 && z.allAnswered() {
 			flushed = all[0].instance().Flush(z.over) == nil

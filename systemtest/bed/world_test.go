@@ -110,11 +110,13 @@ func (w *world) isHealed() bool {
 }
 
 // await waits until a condition holds, or the schedule has failed. It looks less often as time passes.
-func (w *world) await(what string, holds func() bool) {
+func (w *world) await(what string, holds func() bool) { w.awaitWithin(patience, what, holds) }
+
+func (w *world) awaitWithin(limit time.Duration, what string, holds func() bool) {
 	began := time.Now()
 	for !w.failed() && !holds() {
-		if <-time.After(10*time.Millisecond + time.Since(began)/16); time.Since(began) > patience {
-			w.failf("waited %v in vain: %s", patience, what)
+		if <-time.After(10*time.Millisecond + time.Since(began)/16); time.Since(began) > limit {
+			w.failf("waited %v in vain: %s", limit, what)
 		}
 	}
 	w.most("slowest wait until "+what+", ms", int(time.Since(began)/time.Millisecond))
