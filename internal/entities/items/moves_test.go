@@ -35,7 +35,8 @@ func TestDrawnMovesKeepTheRulesAndTheOrderOfAPlainModel(t *testing.T) {
 			}
 		}
 	}
-	for _, place := range []Place{Timer, Call, Next, Stuck, Behind, Queued, Passing, Holder, Request, Resting, Woken, Review} {
+	drawn := []Place{Timer, Call, Next, Stuck, Behind, Queued, Passing, Holder, Request, Resting, Woken, Review}
+	for _, place := range drawn {
 		if !seen[place] {
 			t.Errorf("no item has come to place %d", place)
 		}
