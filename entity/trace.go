@@ -64,7 +64,7 @@ func (c traced) encode() (encoded, error) {
 
 // traceHook returns the hook Trace of the app.
 func (l *listing) traceHook() func(context.Context, Event) (Event, bool) {
-	if l.tracer == nil && l.history.Lines == 0 {
+	if l.tracer == nil && !l.isHistoryDetailed {
 		return nil
 	}
 	return l.withCaller
@@ -78,7 +78,7 @@ func (l *listing) withCaller(ctx context.Context, e Event) (Event, bool) {
 		parent = tracing.ParentIn(ctx)
 	}
 	var user string
-	if l.history.Lines > 0 {
+	if l.isHistoryDetailed {
 		user = history.UserIn(ctx)
 	}
 	if !parent.Exists() && user == "" {

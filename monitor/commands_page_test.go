@@ -77,7 +77,7 @@ func openTreasury(t *testing.T) *entity.Instance[treasury] {
 	}
 	app := entity.NewApp[treasury]("payouts", entity.Applies[deposit](), entity.Applies[withdraw](),
 		entity.Applies[draft](), entity.Applies[settle](), entity.Calls(bank, entity.CallLimits{}),
-		entity.History(20, time.Hour))
+		entity.DetailedHistory(20, time.Hour))
 	in, err := sheaf.Open(t.Context(), sheaf.Config{State: backend.Config{VnodeCapacity: 8}}, app)
 	if err != nil {
 		t.Fatal(err)

@@ -16,7 +16,7 @@ import (
 
 func TestHistoryNamesTheUserOfAHook(t *testing.T) {
 	t.Parallel()
-	app := entity.NewApp[struct{ Note *Note }]("notes", entity.Answers[write](), entity.History(5, time.Hour))
+	app := entity.NewApp[struct{ Note *Note }]("notes", entity.Answers[write](), entity.DetailedHistory(5, time.Hour))
 	in, err := sheaf.Open(t.Context(), sheaf.Config{State: backend.Config{VnodeCapacity: 2}}, app)
 	if err != nil {
 		t.Fatal(err)

@@ -181,7 +181,7 @@ func (f *fair) app(x release, p *process) sheaf.App[string, entity.Event, entity
 		entity.Calls(f.mint.client(f.returns.Load()).melt, limits),
 		entity.Calls(f.mint.passGate, entity.CallLimits{}),
 		saga.New(1000*time.Hour, outingSteps()...),
-		entity.History(4, time.Hour),
+		entity.DetailedHistory(4, time.Hour),
 	})
 	app := entity.NewApp[fairKinds](f.name, parts...)
 	app.Version = x.version
