@@ -36,14 +36,16 @@ func TestListedErrorKeepsItsStatusAndHidesTheFaultThatItQuotes(t *testing.T) {
 		for m, status := range map[mishap]int{
 			{"call", "listed %v", "final"}:                              402,
 			{"call", "listed %w", "final"}:                              402,
-			{"call", "listed %v", "down"}:                               402,
-			{"call", "listed %w", "declined again and again"}:           402,
 			{"call through another", "listed %v", "final"}:              402,
 			{"call through another that refuses", "", "final"}:          402,
 			{"call through another that refuses", "%w", "final"}:        402,
 			{"call through another that refuses", "listed %v", "final"}: 402,
 			{"cycle", "listed %v", ""}:                                  402,
 			{"cycle after an effect", "listed %w", ""}:                  402,
+
+			// The call was given up, so the card may have been charged.
+			{"call", "listed %v", "down"}:                     500,
+			{"call", "listed %w", "declined again and again"}: 500,
 
 			// The method has not added the listed error, or has dropped it.
 			{"call", "", "declined again and again"}:             500,
@@ -64,7 +66,7 @@ func TestListedErrorKeepsItsStatusAndHidesTheFaultThatItQuotes(t *testing.T) {
 		}
 
 		// Config.Status may be missing, and may blame the server.
-		listed := mishap{"call", "listed %w", "down"}.json()
+		listed := mishap{"call", "listed %w", "final"}.json()
 		s.wantHidden(s.do("POST /mishaps/1", listed), 422, secret)
 		s.config.Status = func(error) int { return http.StatusGatewayTimeout }
 		s.mux.Handle("POST /blames/{id}", web.Tell[mishap](s.in, s.config))
