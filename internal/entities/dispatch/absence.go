@@ -11,19 +11,20 @@ import (
 // knockEvery is the pause between two looks at the address of an absent member.
 const knockEvery = 250 * time.Millisecond
 
-// watch gives each absence a goroutine, which ends it unless the member returns.
+// watch gives each absence a goroutine, which ends it unless the member returns. It needs the lock.
 func (c *crew) watch(all []workers.Absence) {
 	for _, a := range all {
+		grace := a.Grace(c.env.clock())
 		c.env.goroutines.Go(func() {
-			c.awaitEnd(a)
+			c.awaitEnd(a, grace)
 			c.lose(a)
 		})
 	}
 }
 
 // awaitEnd returns once the member's process has ended, the grace is over, or the member is back.
-func (c *crew) awaitEnd(a workers.Absence) {
-	ctx, cancel := context.WithTimeout(c.ctx, workers.Grace)
+func (c *crew) awaitEnd(a workers.Absence, grace time.Duration) {
+	ctx, cancel := context.WithTimeout(c.ctx, grace)
 	defer cancel()
 	for c.lasts(a) && !c.env.HasEnded(ctx, a.Member()) {
 		if backoff.Pause(ctx, knockEvery) != nil {

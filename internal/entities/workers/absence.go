@@ -2,6 +2,7 @@ package workers
 
 import (
 	"slices"
+	"time"
 
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -10,7 +11,7 @@ import (
 // attempts is not. So the crew keeps their seats until the member returns, its process is known to have
 // ended, or the grace is over. The shell finds out the last two.
 
-// Grace is how long a crew waits for an absent member. That keeps its attempts at least as long.
+// Grace is the longest that a crew waits for an absent member. That keeps its attempts at least as long.
 const Grace = OrphanedAfter
 
 // Absence is that of a member which has seats, or which may run attempts that it has not named.
@@ -18,6 +19,21 @@ type Absence struct{ of *member }
 
 // Member returns the one that is absent. It never changes.
 func (a Absence) Member() vnode.Member { return a.of.peer }
+
+// Grace returns how long the crew is to wait. An attempt that has timed out is not worth waiting for.
+func (a Absence) Grace(now time.Duration) (grace time.Duration) {
+	if a.of.awaited {
+		return Grace
+	}
+	for _, seat := range a.of.seats {
+		age := now - seat.beginsBy
+		if seat.timeout == 0 || seat.timeout > age+Grace {
+			return Grace
+		}
+		grace = max(grace, seat.timeout-age)
+	}
+	return grace
+}
 
 // Miss takes the members of the term before, and returns the absences of those that this term began without.
 func (c *Crew) Miss(before []vnode.Member) (all []Absence) {

@@ -60,6 +60,9 @@ type Seat struct {
 	returned    bool
 	isVacated   bool
 	isCancelled bool
+
+	beginsBy time.Duration // by the crew's clock
+	timeout  time.Duration // of its task; 0 if it is taken over
 }
 
 // News is a word of a member, with the seat that it concerns; nil if it concerns none. After its Begin or
@@ -225,6 +228,8 @@ func (s *Seat) Begin(t Task, now time.Duration) bool {
 		return false
 	}
 	t.BeginBy = now + s.on.ahead + BeginWithin
+	s.beginsBy = now + BeginWithin
+	s.timeout = t.Timeout
 	s.on.seats[s.ticket] = s
 	s.on.say(Word{Kind: Begin, Ticket: s.ticket, Task: t})
 	return true
