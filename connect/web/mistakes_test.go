@@ -129,11 +129,23 @@ func TestHookInFrontOfARouterIsNoticed(t *testing.T) {
 	})
 }
 
-func TestStreamThatCannotFlushFails(t *testing.T) {
+func TestWatchThatCannotFlushSendsOneStateAndWarns(t *testing.T) {
 	inShop(t, func(_ *testing.T, s *shop) {
 		items := web.Watch(s.all, func(c *Cart) []string { return c.Items })
 		s.mux.Handle("GET /logged/{id}", s.withErrorLog(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			items.ServeHTTP(struct{ http.ResponseWriter }{w}, r)
+		})))
+		s.want(s.do("GET /logged/1", ""), 200, "data: null")
+		s.wantLines(1, "the method Unwrap")
+	})
+}
+
+func TestFollowThatCannotFlushFails(t *testing.T) {
+	inShop(t, func(t *testing.T, s *shop) {
+		c := sheaftest.NewCluster(t, entity.NewApp[boards]("boards", pins.Part(), entity.Applies[pin]()), 1)
+		live := web.Follow(c.Member(0), pins, showPin)
+		s.mux.Handle("GET /logged/{id}", s.withErrorLog(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			live.ServeHTTP(struct{ http.ResponseWriter }{w}, r)
 		})))
 		s.want(s.do("GET /logged/1", ""), 500, "fault")
 		s.wantLines(1, "the method Unwrap")
