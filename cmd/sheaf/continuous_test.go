@@ -37,7 +37,8 @@ func TestCommandsFindTheContinuousBackupOfAConfig(t *testing.T) {
 		}
 	}
 	ahead := time.Now().UTC().Add(2 * time.Hour).Format("2006-01-02 15:04Z")
-	call(t, "restore", "--config", config, "--time", ahead).want(t, 2, "in the future")
+	must(t, os.RemoveAll(state.Path))
+	call(t, "restore", "--config", config, "--time", ahead).want(t, 0, "in the future")
 	call(t, "restore", "--config", config, "--time", "1h").want(t, 1, "the oldest is of")
 	call(t, "restore", "--config", config, "--time", "1h", "--backup", "1").want(t, 2, "give only one of")
 	call(t, "restore", "--config", proctest.ConfigFile(t, backend.Disk(state.Path))).want(t, 2, "--from is missing")

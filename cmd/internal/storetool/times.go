@@ -3,6 +3,7 @@ package storetool
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"regexp"
 	"strconv"
 	"strings"
@@ -56,15 +57,14 @@ func parseDate(text string) (_ time.Time, is bool) {
 // clockSlack is how far the clock of the machine that has printed a time may be ahead of this one.
 const clockSlack = time.Minute
 
-// mustBePast refuses a time in the future. That usually has the wrong zone, and would choose the newest
-// backup, which has the very damage that its restore is to undo.
-func mustBePast(name string, at time.Time) error {
-	ahead := time.Until(at)
-	if ahead <= clockSlack {
-		return nil
+// warnIfFuture tells of a time in the future. That usually has the wrong zone, and chooses the newest backup,
+// which has the very damage that its restore is to undo. But a script may also name the end of today.
+func warnIfFuture(notes io.Writer, name string, at time.Time) {
+	if ahead := time.Until(at); ahead > clockSlack {
+		const text = "warning: --%s is %v in the future, and so names the newest backup: " +
+			"check its zone, since it is now %s\n"
+		fmt.Fprintf(notes, text, name, ahead.Round(time.Minute), time.Now().UTC().Format(time.RFC3339))
 	}
-	const text = "--%s is %v in the future: check its zone, since it is now %s; for the newest backup, leave the flag out"
-	return fmt.Errorf(text, name, ahead.Round(time.Minute), time.Now().UTC().Format(time.RFC3339))
 }
 
 // pastable prints the time of a backup so that --time takes that very backup, and not the one before.
