@@ -9,6 +9,11 @@
 // documents are those of the release. With -trimpath, the library there has the same entries in the
 // build cache as in the clone.
 //
+// The package internal/promises/relied is an exception: it has today's programs for what v0.7.0 did, and
+// runs both with that release and with today's library.
+//
+// These files say what else differs:
+//
 //	corrected.txt      tests that must fail, each with the reason why no right program relies on it
 //	broken.txt         tests that must fail, since a later release has promised the opposite
 //	left_out.txt       packages and tests that do not run, each with its reason

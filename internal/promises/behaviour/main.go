@@ -104,15 +104,30 @@ func (c choice) check(ctx context.Context, s *suite, total *verdict) (err error)
 	}
 
 	for _, pkg := range s.packages {
-		began := time.Now()
-		got, err := goTest(ctx, tree, pkg, c.tests, s.leftOut.testsOf(pkg))
+		if pkg == reliedPackage {
+			err = c.checkRelied(ctx, s, total)
+		} else {
+			r := run{subject: s.name + " " + pkg, tree: tree, pkg: pkg}
+			r.leftOut = s.leftOut.testsOf(pkg)
+			r.failing = s.failing.testsOf(pkg)
+			err = c.judgeRun(ctx, r, total)
+		}
 		if err != nil {
 			return err
 		}
-		subject := s.name + " " + pkg
-		v := judge(subject, got, s.failing.testsOf(pkg), c.tests == "")
-		fmt.Printf("%s%s: %v, %.0f s\n", v.output, subject, v, time.Since(began).Seconds())
-		total.add(v)
 	}
+	return nil
+}
+
+// judgeRun prints the verdict on one run, and adds it to a total.
+func (c choice) judgeRun(ctx context.Context, r run, total *verdict) error {
+	began := time.Now()
+	got, err := goTest(ctx, r, c.tests)
+	if err != nil {
+		return err
+	}
+	v := judge(r.subject, got, r.failing, c.tests == "")
+	fmt.Printf("%s%s: %v, %.0f s\n", v.output, r.subject, v, time.Since(began).Seconds())
+	total.add(v)
 	return nil
 }

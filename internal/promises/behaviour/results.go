@@ -21,19 +21,29 @@ type results struct {
 	finished bool // all tests have had their turn, which a panic or a time-out prevents
 }
 
-// goTest runs the tests of a package in a tree that match a pattern, except some. Slow tests run too.
-func goTest(ctx context.Context, tree, pkg, pattern string, except []string) (results, error) {
+// run is one go test of a package in a tree.
+type run struct {
+	subject   string // as the verdict names it
+	tree, pkg string
+	env       []string // further variables
+
+	leftOut, failing []string // tests
+}
+
+// goTest runs the tests that match a pattern. Slow tests run too.
+func goTest(ctx context.Context, r run, pattern string) (results, error) {
 	flags, err := exec.CommandContext(ctx, "go", "env", "GOFLAGS").Output()
 	if err != nil {
 		return results{}, err
 	}
 	cmd := exec.CommandContext(ctx, "go", "test", "-json", "-count=1", "-vet=off", "-tags=slow",
-		"-timeout=40m", "-run="+pattern, "-skip="+exactly(except))
-	cmd.Dir = filepath.Join(tree, pkg)
+		"-timeout=40m", "-run="+pattern, "-skip="+exactly(r.leftOut))
+	cmd.Dir = filepath.Join(r.tree, r.pkg)
 
 	// These flags must also reach the go commands that tests start.
 	shared := "GOFLAGS=" + strings.TrimSpace(string(flags)) + " -trimpath -buildvcs=false"
 	cmd.Env = append(os.Environ(), shared, "SHEAF_TEST_SLOW=1")
+	cmd.Env = append(cmd.Env, r.env...)
 
 	out, err := cmd.CombinedOutput()
 	if _, failed := errors.AsType[*exec.ExitError](err); failed {

@@ -55,6 +55,9 @@ func loadSuite(ctx context.Context, r release) (*suite, error) {
 		return nil, err
 	}
 	s.packages = slices.DeleteFunc(s.packages, s.leftOut.hasPackage)
+	if r.name == reliedRelease {
+		s.packages = append(s.packages, reliedPackage)
+	}
 
 	// These come last, so that they refuse a line for a package that never runs.
 	corrected, errCorrected := s.readList(correctedFile)

@@ -37,7 +37,7 @@ func TestExactlyTheCorrectedTestsMayFail(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			got, err := goTest(t.Context(), tree, ".", c.pattern, strings.Fields(c.leftOut))
+			got, err := goTest(t.Context(), run{tree: tree, pkg: ".", leftOut: strings.Fields(c.leftOut)}, c.pattern)
 			if err != nil {
 				t.Fatal(err)
 			}
