@@ -1,0 +1,100 @@
+package continuous_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/backendtest"
+)
+
+// With hand-overs, each deploy is a restore. These tests check that it costs no more than a restart.
+
+func withJournal(p *program) { p.cfg.State.FastReplies = true }
+
+func TestWriterDoesNotHandOverWhileOnlyItsJournalHasReplies(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		old := s.start(s.newDisk(), handingOver, withJournal)
+		old.vote("ann", 1, time.Minute)
+		full := old.disk.Add(backendtest.Rule{Op: backendtest.Create, Err: backend.ErrFull})
+		old.vote("ann", 10, time.Second)
+		if _, err := s.try(s.newDisk(), handingOver); !errors.Is(err, sheaf.ErrOccupied) {
+			t.Fatalf("got %v, want ErrOccupied", err)
+		}
+
+		old.disk.Remove(full)
+		s.start(s.newDisk(), handingOver).want("ann", 11)
+	})
+}
+
+func TestWriterHandsOverThoughRepliesWaitForItsBudget(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		old := s.start(s.newDisk(), handingOver, withJournal, func(p *program) { p.cfg.State.RecordsPerSecond = 0.01 })
+		old.vote("ann", 1, 10*time.Minute)
+		old.vote("ann", 40, time.Second)
+		if age := old.in.Status().Backup.Age; age < 10*time.Second {
+			t.Fatalf("the backup is only %v behind, so the test proves nothing", age)
+		}
+		s.start(s.newDisk(), handingOver, within(20*time.Second)).want("ann", 41)
+	})
+}
+
+// tally is a sink that stores its position.
+type tally struct {
+	mu    sync.Mutex // guards the fields below
+	votes []int
+	at    sheaf.MessagePosition
+}
+
+func (s *tally) Resume(context.Context, string) (sheaf.MessagePosition, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.at, nil
+}
+
+func (s *tally) Emit(_ context.Context, messages sheaf.Messages[int]) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if messages.After != s.at {
+		return fmt.Errorf("the tally is at %v, not at %v", s.at, messages.After)
+	}
+	for _, m := range messages.All {
+		s.votes = append(s.votes, m.Value)
+	}
+	s.at = messages.Last()
+	return nil
+}
+
+// A record names only the last 32 stores that its own continues.
+func TestSinkContinuesAfterManyDeploysWithoutAMessage(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		output, sink := sheaf.NewOutput[int]("counts"), new(tally)
+		counting := func(p *program) {
+			p.cfg.State.VnodeCapacity = 1
+			p.app.Outputs = []sheaf.Outlet{output.To(sink)}
+			p.app.Update = func(t *sheaf.Turn, n *int, _ string) error {
+				*n++
+				output.Emit(t, *n)
+				sheaf.Answer(t, *n)
+				return nil
+			}
+		}
+		p := s.start(s.newDisk(), counting)
+		p.vote("ann", 1, time.Second)
+		for range 35 {
+			p.close()
+			p = s.start(s.newDisk(), restoring, counting)
+		}
+		p.vote("ann", 1, time.Second)
+		p.close()
+		if !slices.Equal(sink.votes, []int{1, 2}) {
+			t.Errorf("the sink has %v, want [1 2]", sink.votes)
+		}
+	})
+}
