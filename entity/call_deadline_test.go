@@ -1,13 +1,19 @@
 package entity_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
 
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
@@ -67,6 +73,40 @@ func TestDeadlinesCountFromTheFirstStartAfterGoingBack(t *testing.T) {
 				want(t, "the outcomes before the time", b.outcomes(), 0)
 				pass(20 * time.Second)
 				want(t, "the outcomes", b.outcomes(), 3)
+			})
+		})
+	}
+}
+
+// Each release has a disk of its own, and restores the backup of the one before.
+func TestGiveUpAfterOutlastsDeploysThatHandOver(t *testing.T) {
+	for handsOver, outcomes := range map[bool]int{true: 1, false: 0} {
+		t.Run(fmt.Sprint(handsOver), func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b *branch) {
+				failing := &service{behave: func(context.Context, string, int) (string, error) { return "", errDown }}
+				app := bank(failing, entity.CallLimits{GiveUpAfter: time.Minute})
+				deploy := func() {
+					state := backend.Local(t.TempDir())
+					state.VnodeCapacity = 1
+					state.Backup = "s3://bucket/bank"
+					state.RestoreIfEmpty = true
+					state.HandOver = handsOver
+					unseen, _ := observer.New(zap.WarnLevel) // without a log, a restore is printed
+					cfg := sheaf.Config{State: state, Log: zap.New(unseen)}
+					var err error
+					b.in, err = sheaf.Open(storehook.WithBackup(t.Context(), b.objects), cfg, app)
+					must(t, err)
+				}
+
+				deploy()
+				must(t, entity.Tell(t.Context(), b.in, "a", Wire{Memos: []string{"rent"}}))
+				for range 3 {
+					pass(40 * time.Second)
+					must(t, b.in.Close(t.Context()))
+					deploy()
+				}
+				want(t, "the outcomes", len(b.account("a").Results), outcomes)
+				must(t, b.in.Close(t.Context()))
 			})
 		})
 	}
