@@ -12,10 +12,10 @@ import (
 // A field with the tag sheaf:"readonly" is no input.
 const tagKey, readOnly = "sheaf", "readonly"
 
-// isReadOnly also takes other spellings, since a tag that is ignored would protect nothing.
+// isReadOnly also takes other spellings and further words, since a tag that is ignored would protect nothing.
 func isReadOnly(f reflect.StructField) bool {
 	words := strings.FieldsFunc(f.Tag.Get(tagKey), func(r rune) bool { return !unicode.IsLetter(r) })
-	return strings.EqualFold(strings.Join(words, ""), readOnly)
+	return strings.Contains(strings.ToLower(strings.Join(words, "")), readOnly)
 }
 
 // Finder finds some fields, at any depth of what JSON reaches. It is safe for concurrent use.
