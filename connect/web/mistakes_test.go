@@ -163,6 +163,21 @@ func TestStreamWithTheFailureOfASagaIsWarnedOf(t *testing.T) {
 	})
 }
 
+func TestStatesShowsNoFailureOfASaga(t *testing.T) {
+	inShop(t, func(t *testing.T, s *shop) {
+		wantPanic(t, "state of a saga", func() { web.States(s.in, func(c *Checkout) *Checkout { return c }) })
+
+		s.mux.Handle("GET /whole/{id}", s.withErrorLog(web.States(s.in, func(c *Checkout) any { return c })))
+		s.want(s.do("POST /checkouts/1", `{"Input":{"Card":"final"}}`), 204, "")
+		got := s.do("GET /whole/1", "")
+		s.want(got, 200, "event: error")
+		if strings.Contains(got.body, secret) {
+			t.Errorf("the client gets %s", got.body)
+		}
+		s.wantLines(1, "the Failure of a saga")
+	})
+}
+
 func TestServeWarnsOfATLSConfigThatItDoesNotUse(t *testing.T) {
 	t.Parallel()
 	config := &tls.Config{Certificates: []tls.Certificate{{}}, MinVersion: tls.VersionTLS13}

@@ -10,10 +10,11 @@ import (
 	"sync/atomic"
 
 	"github.com/sheaf-go/sheaf/internal/codec/jsonschema"
+	"github.com/sheaf-go/sheaf/internal/codec/quickjson"
 )
 
-// The state of a saga has the errors of its calls as texts, which may quote a secret. [Get] and [Read] never
-// reply with them. The other routes always have, so they only warn.
+// The state of a saga has the errors of its calls as texts, which may quote a secret. [Get], [Read] and
+// [States] never reply with them. The other routes always have, so they only warn.
 
 const sagaAdvice = "reply with a type of your own, which has only the saga's Status"
 
@@ -53,6 +54,15 @@ func (s *sagaTexts) areIn(reply any, encoded []byte) bool {
 		}
 	}
 	return false
+}
+
+// encodeDiscreetly returns the JSON of a reply, unless that has such a text.
+func encodeDiscreetly[M any](texts *sagaTexts, reply M) ([]byte, error) {
+	encoded, err := quickjson.Encode(reply)
+	if err == nil && texts.areIn(&reply, encoded) {
+		return nil, errSagaText
+	}
+	return encoded, err
 }
 
 // isWatching reports whether warnOf may still log. So an ordinary reply need not escape to the heap.
