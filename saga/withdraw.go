@@ -10,6 +10,9 @@ import "github.com/sheaf-go/sheaf/internal/base/safely"
 // is stopped as by [entity.Step.Within], so give its steps an Undo and its parts a method Failed. If it succeeds
 // all the same, the saga compensates it.
 //
+// Once a step of the command has failed, it may be compensating by hand, and so the saga waits for it. To stop
+// it then too, give it the empty method Abortable(); see [entity.Turn.Abort].
+//
 // Below level 10 the saga still waits. So it does for a command that is far back in a long queue, or if a
 // signal has changed the fields that name the receiver.
 func (s Step[S]) Withdrawable() Step[S] {

@@ -24,10 +24,10 @@ func settling() saga.Step[Job] {
 		func(Job) entity.Event { return entity.Telling("a", move{-5}) })
 }
 
-func (l *lab) cancelWhileItWaits(step saga.Step[Job]) {
+func (l *lab) cancelWhileItWaits(step saga.Step[Job], more ...entity.Part) {
 	l.t.Helper()
 	parts := append(jobParts(l.call("seat"), step), entity.Applies[settlement]())
-	must(l.t, l.tryOpen(newWallet(parts...)))
+	must(l.t, l.tryOpen(newWallet(append(parts, more...)...)))
 	tell(l, saga.Start[Job]{})
 	pass(time.Second)
 	tell(l, saga.Cancel[Job]{})
@@ -82,6 +82,37 @@ func TestOnlyACallWithoutCompensationLeavesASagaInDoubt(t *testing.T) {
 				pass(time.Second)
 				want(t, "the doubt", errors.Is(err, entity.ErrInDoubt), isPermanent)
 				l.wantProblem(warning)
+			})
+		})
+	}
+}
+
+// fallback goes on waiting after a step that has failed.
+type fallback struct{}
+
+func (fallback) Apply(t *entity.Turn, _ *Account) error {
+	_, _ = entity.TellStep(t, "unknown", move{1}).Wait()
+	return t.Sleep(time.Hour)
+}
+
+type abortableFallback struct{}
+
+func (abortableFallback) Apply(t *entity.Turn, a *Account) error { return fallback{}.Apply(t, a) }
+func (abortableFallback) Abortable()                             {}
+
+// After a failed step, any other command may be compensating by hand.
+func TestCancelStopsACommandWithAFailedStepOnlyIfThatIsAbortable(t *testing.T) {
+	for steps, command := range map[string]entity.Event{
+		"done running":  entity.Telling("a", fallback{}),
+		"undone failed": entity.Telling("a", abortableFallback{}),
+	} {
+		t.Run(steps, func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				do := func(Job) entity.Event { return command }
+				undo := func(Job) entity.Event { return entity.Telling("a", move{-5}) }
+				step := saga.Tell("wait", do, undo).Withdrawable()
+				l.cancelWhileItWaits(step, entity.Applies[fallback](), entity.Applies[abortableFallback]())
+				l.wantSteps(steps)
 			})
 		})
 	}
