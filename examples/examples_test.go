@@ -53,8 +53,9 @@ webhook: {"account":"ann","cents":500}
 `,
 		"remote": "receipts, each once and in order: 100\nrefused as too much: true\nthe bank was killed, and the subscriber has learned it\n" +
 			"the first payment, asked again: 1\nthe subscriber has the balance 100\n",
-		"ratelimit": "second 0: false\nsecond 0: true\nsecond 0: true\nsecond 0: true\nsecond 1: false\nsecond 1: true\nsecond 9: true\n",
-		"sessions":  "ann saw [home shop cart]\nann saw [home]\nbob saw [home]\n",
+		"ratelimit": "second 0: false\nsecond 0: true\nsecond 0: true\nsecond 0: true\n" +
+			"second 1: false\nsecond 1: true\nsecond 9: true\n",
+		"sessions": "ann saw [home shop cart]\nann saw [home]\nbob saw [home]\n",
 	} {
 		out, err := build(t, example)(t.TempDir()).Output()
 		lines := strings.SplitAfter(string(out), "\n")
