@@ -96,7 +96,7 @@ func (r *cuttingRoom) parts(p *process) []entity.Part {
 		entity.Applies[orderCut](), entity.Applies[sendCut](), entity.Calls(r.discard, entity.CallLimits{}),
 		entity.Calls(review, entity.CallLimits{Timeout: cutTimeout}),
 	}
-	limits := entity.CallLimits{Timeout: cutTimeout}
+	limits := entity.CallLimits{Timeout: cutTimeout, AcrossVersions: r.shared.AcrossVersions}
 	if r.ordinary {
 		limits.PerMember = new(cutSlots)
 	}
@@ -247,7 +247,8 @@ func (r *cuttingRoom) closeTogether() {
 	<-first.done
 	r.await("all members run", r.whole)
 
-	all := r.order(len(r.members), orderCut{Takes: 25 * time.Second})
+	const longCut = 25 * time.Second
+	all := r.order(len(r.members), orderCut{Takes: longCut})
 	r.awaitAll("the cuts have begun", all, (*filmCut).runs)
 	var closes sync.WaitGroup
 	for _, id := range r.members[1:] {
@@ -259,9 +260,13 @@ func (r *cuttingRoom) closeTogether() {
 		<-time.After(time.Second)
 	}
 	closes.Wait()
+	longest := promptly
+	if !r.shared.AcrossVersions {
+		longest += longCut // the new version takes none until the old one has closed
+	}
 	r.finish(all, func(x *filmCut) {
 		r.checkOnce(x)
-		r.checkWait(x, x.attempts[0], x.ordered, promptly)
+		r.checkWait(x, x.attempts[0], x.ordered, longest)
 	})
 }
 

@@ -100,7 +100,7 @@ func newStudio(w *world) *studio {
 
 	s.shared = entity.CallLimits{
 		Timeout: takeTimeout, Parallel: oneOf(w.plan, 2, 4, 100), PerGroup: oneOf(w.plan, 0, 0, 2),
-		GiveUpAfter: oneOf(w.plan, 0, 0, 5*time.Second),
+		GiveUpAfter: oneOf(w.plan, 0, 0, 5*time.Second), AcrossVersions: w.plan.draw(3) > 0,
 	}
 	for _, id := range s.members {
 		s.slots[id] = w.plan.draw(4)

@@ -69,6 +69,13 @@ func withCards(cards int) entity.CallLimits {
 	return limits
 }
 
+// lendingCards are also used by a coordinator of another version.
+func lendingCards(cards int) entity.CallLimits {
+	limits := withCards(cards)
+	limits.AcrossVersions = true
+	return limits
+}
+
 func takes(d time.Duration) renderer {
 	return func(ctx context.Context, _ string, _ render) (string, error) {
 		select {

@@ -167,11 +167,11 @@ func TestCallThatAvoidsAMemberIsGivenUpInTime(t *testing.T) {
 // Only the new version knows the report, so its member must not make the call again and again.
 func TestMemberWhoseReportsAreUnknownLendsNoMore(t *testing.T) {
 	inFarm(t, func(t *testing.T, f *farm) {
-		old := f.add(takes(2*time.Minute), withCards(1))
+		old := f.add(takes(2*time.Minute), lendingCards(1))
 		must(t, entity.Tell(t.Context(), old.instance, "long", submit{Calls: 1}))
 		f.version++
 		f.parts = []entity.Part{frames.Part(), entity.Applies[frame]()}
-		fresh, open := f.prepare(film, withCards(1))
+		fresh, open := f.prepare(film, lendingCards(1))
 		opened, closed := make(chan error, 1), make(chan error, 1)
 		go func() { opened <- open() }()
 		pass(5 * time.Second)

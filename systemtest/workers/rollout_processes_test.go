@@ -41,7 +41,7 @@ func serveRollout(config string) error {
 		log.Print("begins ", r.Job)
 		defer log.Print("returns ", r.Job)
 		return takes(length)(ctx, id, r)
-	}, withCards(100))
+	}, lendingCards(100))
 	if app.Version, err = strconv.Atoi(os.Getenv(memberVersion)); err != nil {
 		return err
 	}

@@ -57,3 +57,34 @@ func TestResultOfAnOlderVersionIsNotMisread(t *testing.T) {
 		})
 	}
 }
+
+func TestOtherVersionMakesAttemptsOnlyIfBothAskForThat(t *testing.T) {
+	for name, c := range map[string]struct {
+		old, fresh entity.CallLimits
+		attempts   string
+	}{
+		"both":         {lendingCards(1), lendingCards(1), "[1 1]"},
+		"only the old": {lendingCards(1), withCards(1), "[1 0]"},
+		"only the new": {withCards(1), lendingCards(1), "[1 0]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFarm(t, func(t *testing.T, f *farm) {
+				old := f.add(takes(time.Minute), c.old)
+				must(t, entity.Tell(t.Context(), old.instance, "long", submit{Calls: 1}))
+				f.version++
+				_, open := f.prepare(takes(0), c.fresh)
+				opened, closed := make(chan error, 1), make(chan error, 1)
+				go func() { opened <- open() }()
+				pass(5 * time.Second)
+				go func() { closed <- old.closeWithin(10 * time.Minute) }()
+				pass(5 * time.Second)
+
+				must(t, submitAll(t.Context(), old.instance, 1))
+				pass(5 * time.Second)
+				want(t, "attempts", f.attempts(), c.attempts)
+				must(t, <-closed)
+				must(t, <-opened)
+			})
+		})
+	}
+}

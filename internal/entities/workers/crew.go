@@ -29,7 +29,7 @@ type Crew struct {
 }
 
 // ResultSince returns the digest of the results of a type; empty if a migration since some version of the
-// app has changed their meaning.
+// app has changed their meaning, or if the program keeps the type's attempts within its own version.
 type ResultSince func(typeName string, version int) string
 
 type member struct {

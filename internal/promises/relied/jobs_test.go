@@ -208,7 +208,6 @@ func TestBankGetsTheRightAmountsThroughARolloutWithAMigration(t *testing.T) {
 
 // The manual says to raise the version if old and new code must not run side by side.
 func TestNewVersionMakesNoAttemptWhileTheOldOneRuns(t *testing.T) {
-	opposed(t, "a rollout must not stop all jobs for as long as the longest takes")
 	synctest.Test(t, func(t *testing.T) {
 		seen, _ := rollOut(t)
 		want(t, "the attempts of version 2", strings.Count(fmt.Sprint(seen), "version 2"), 0)
