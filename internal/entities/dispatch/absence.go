@@ -14,6 +14,9 @@ const knockEvery = 250 * time.Millisecond
 // watch gives each absence a goroutine, which ends it unless the member returns. It needs the lock.
 func (c *crew) watch(all []workers.Absence) {
 	for _, a := range all {
+		for _, lost := range c.rules.LoseShort(a) {
+			c.pass(lost)
+		}
 		grace := a.Grace(c.env.clock())
 		c.env.goroutines.Go(func() {
 			c.awaitEnd(a, grace)

@@ -37,8 +37,12 @@ func (s *scheduler) place(x *try, now time.Duration) bool {
 	return false
 }
 
-// mayRunUnnamed reports whether an absent member may have an attempt of a call from an earlier term.
+// mayRunUnnamed reports whether an absent member may have an attempt of a call from an earlier term, which
+// is worth waiting for.
 func (s *scheduler) mayRunUnnamed(c *calls.Call) bool {
+	if workers.IsShort(s.typ.timeoutOf(false)) { // that of a step is no longer
+		return false
+	}
 	return c.Inherited && !c.Tried && s.farewell.of(c.ID) == unknownAttempt && s.crew.missesAttempts()
 }
 

@@ -14,6 +14,13 @@ import (
 // Grace is the longest that a crew waits for an absent member. That keeps its attempts at least as long.
 const Grace = OrphanedAfter
 
+// longestShort is the default Timeout.
+const longestShort = 30 * time.Second
+
+// IsShort reports whether an attempt with some Timeout gets no grace: the wait would cost its caller more
+// than the repetition. A timeout of 0 is unknown.
+func IsShort(timeout time.Duration) bool { return timeout > 0 && timeout <= longestShort }
+
 // Absence is that of a member which has seats, or which may run attempts that it has not named.
 type Absence struct{ of *member }
 
@@ -62,6 +69,17 @@ func (c *Crew) MissesAttempts() bool {
 func (c *Crew) Lose(a Absence) []News {
 	c.absent = slices.DeleteFunc(c.absent, func(m *member) bool { return m == a.of })
 	return a.of.loseSeats(Word{Kind: Lost, Leaves: a.of.leaves})
+}
+
+// LoseShort begins an absence. It returns the seats that get no grace, while the others stay.
+func (c *Crew) LoseShort(a Absence) (all []News) {
+	for ticket, seat := range a.of.seats {
+		if IsShort(seat.timeout) {
+			delete(a.of.seats, ticket)
+			all = append(all, News{Word{Kind: Lost, Leaves: a.of.leaves}, seat})
+		}
+	}
+	return all
 }
 
 func (m *member) loseSeats(lost Word) (all []News) {

@@ -127,7 +127,6 @@ func TestShortCallOfASilentMemberIsRepeatedInTime(t *testing.T) {
 }
 
 func TestCallWithTheDefaultTimeoutOfASilentMemberIsRepeatedInTime(t *testing.T) {
-	opposed(t, "a short silence must not repeat a long job")
 	synctest.Test(t, func(t *testing.T) {
 		wantAtMost(t, "the wait for the call", waitBehindSilence(t, 0), 6*time.Second)
 	})
