@@ -166,7 +166,6 @@ func TestCloseWithoutADeadlineGivesADeadBucketFiveSeconds(t *testing.T) {
 
 // The program needs the rest of that context for its other parts.
 func TestCloseWithADeadlineGivesADeadBucketFiveSeconds(t *testing.T) {
-	opposed(t, "a program whose disk goes with its container needs all the time for the last backup")
 	synctest.Test(t, func(t *testing.T) {
 		wantAtMost(t, "the time of Close", closeBesideDeadBucket(within(t, 30*time.Second), t), 6*time.Second)
 	})
