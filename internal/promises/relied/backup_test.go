@@ -195,7 +195,6 @@ func TestIdleProgramSendsNoRequest(t *testing.T) {
 
 // A job of cron makes one deposit each minute, beside a state of 3 MB. Downloads cost money.
 func TestFrequentRunsDownloadLittleOfTheBackup(t *testing.T) {
-	opposed(t, "damage in the backup must be found while the store can mend it")
 	synctest.Test(t, func(t *testing.T) {
 		bucket := newBucket(t)
 		h := withOneCent(t, bucket)
