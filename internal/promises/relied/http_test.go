@@ -163,7 +163,6 @@ func TestBodyMayPauseWithinTheReadTimeoutOfTheServer(t *testing.T) {
 }
 
 func TestBodyMayPauseIfTheServerHasNoReadTimeout(t *testing.T) {
-	opposed(t, "a stranger's stalled upload must not keep its memory for ever")
 	synctest.Test(t, func(t *testing.T) { want(t, "the cents", uploadWithPause(t, 0), 5) })
 }
 
