@@ -177,11 +177,13 @@ func (c *filmCrew) open(ctx context.Context, cfg sheaf.Config) (_ instance, err 
 	film := func(ctx context.Context, _ string, s shoot) (footage, error) {
 		return footage{s, strings.Repeat("x", s.Plot.Bytes)}, c.act(ctx, "shoot", s.Plot)
 	}
+	ofSaga := c.limits
+	ofSaga.Heartbeat = 0 // a saga's call must have none
 	parts := []entity.Part{
 		entity.Applies[shootScenes](), entity.Applies[exposeFrame](), entity.Applies[cancelScene](),
 		entity.Applies[sendStunt](), entity.Applies[dareStunt](), entity.Applies[stopStunt](),
 		entity.Calls(film, c.limits), entity.Calls(dare, c.limits), entity.Calls(tidy, entity.CallLimits{}),
-		saga.New(time.Hour, saga.Call("hold", hold, callOff, c.limits)),
+		saga.New(time.Hour, saga.Call("hold", hold, callOff, ofSaga)),
 	}
 	parts = append(parts, c.studio.room.parts(c.p)...)
 	if c.studio.migrates && c.settings.version > 0 {
@@ -217,10 +219,8 @@ func (c *filmCrew) act(ctx context.Context, callType string, p plot) (err error)
 			return err
 		}
 	}
-	select {
-	case <-time.After(p.Takes):
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := c.workSilently(x, p.Takes); err != nil {
+		return err
 	}
 	switch {
 	case number <= p.Fails:
@@ -229,4 +229,27 @@ func (c *filmCrew) act(ctx context.Context, callType string, p plot) (err error)
 		return entity.Final(errRefused)
 	}
 	return nil
+}
+
+// workSilently passes the rest of an attempt without a report, and checks what its Heartbeat makes of that.
+func (c *filmCrew) workSilently(x *filmTake, takes time.Duration) (err error) {
+	began := time.Now()
+	select {
+	case <-time.After(takes):
+	case <-x.ctx.Done():
+		err = x.ctx.Err()
+	}
+
+	silence := time.Since(began)
+	hasHeartbeat := c.limits.Heartbeat > 0 && x.callType == "shoot" // a step cannot report
+	isMissed := err != nil && strings.Contains(context.Cause(x.ctx).Error(), "no report has come")
+	switch {
+	case hasHeartbeat && silence > takeHeartbeat:
+		c.studio.trace.failf("silent beyond its Heartbeat: %s for %v", x.plot.id(), silence)
+	case isMissed && (!hasHeartbeat || silence < takeHeartbeat):
+		c.studio.trace.failf("ended before its Heartbeat: %s %s after %v", x.callType, x.plot.id(), silence)
+	case isMissed:
+		c.studio.count("missed heartbeats", 1)
+	}
+	return err
 }

@@ -27,10 +27,14 @@ import (
 //     cancelling reaches the member;
 //   - on ordinary days, with a broken member, deploys, evictions and silences, no job is repeated without
 //     need, or waits beside a free slot;
+//   - with a Heartbeat, a silent attempt ends neither sooner nor later than that;
 //   - in the end no slot is taken.
 func TestMembersMakeCallsRight(t *testing.T) { campaign(t, runStudio) }
 
-const takeTimeout = 8 * time.Second
+const (
+	takeTimeout   = 8 * time.Second
+	takeHeartbeat = takeTimeout / 2
+)
 
 // studio is a schedule of calls on every member. Only its operator uses the fields that change.
 type studio struct {
@@ -101,6 +105,9 @@ func newStudio(w *world) *studio {
 	s.shared = entity.CallLimits{
 		Timeout: takeTimeout, Parallel: oneOf(w.plan, 2, 4, 100), PerGroup: oneOf(w.plan, 0, 0, 2),
 		GiveUpAfter: oneOf(w.plan, 0, 0, 5*time.Second), AcrossVersions: w.plan.draw(3) > 0,
+	}
+	if w.seed%3 == 0 && !leftOut("heartbeats") || askedFor("heartbeats") {
+		s.shared.Heartbeat = takeHeartbeat
 	}
 	for _, id := range s.members {
 		s.slots[id] = w.plan.draw(4)
