@@ -21,11 +21,12 @@ import (
 // the smallest members of the baggage, up to 512 bytes.
 //
 // A timer begins a new trace, for which the sampler decides anew. It has no baggage. If the turn that
-// has set the timer was sampled, the new trace has a link to it.
+// has set the timer was sampled, the new trace has a link to it. The same holds for each run of a
+// schedule, until [Repeat] changes that schedule.
 //
-// A timer that an untraced turn has set has no trace, and nor have commands from a source, a
-// schedule or a bridge. A saga that waits continues in the trace of its signal. Sheaf includes no
-// exporter. The spans have these names, and the attribute sheaf.entity:
+// A timer that an untraced turn has set has no trace, and nor have commands from a source or a
+// bridge. A saga that waits continues in the trace of its signal. Sheaf includes no exporter. The
+// spans have these names, and the attribute sheaf.entity:
 //
 //	Trip.Start             the turn of a command
 //	Trip.hotel             one attempt of a call; also sheaf.call.id and sheaf.call.attempt
@@ -120,7 +121,7 @@ func (v *visit) runTraced(t *Turn, j job) error {
 	return err
 }
 
-// passTrace gives the commands, timers and calls of a turn its span. Schedules outlive any trace.
+// passTrace gives the commands and calls of a turn its span, and its timers a link to that.
 func (t *Turn) passTrace() {
 	var copies tracing.Copies
 	for i := range t.sends {
@@ -130,7 +131,7 @@ func (t *Turn) passTrace() {
 		switch x := &t.added[i]; {
 		case x.IsOpenCall():
 			x.head.Trace = copies.Next(t.trace)
-		case !x.IsSchedule():
+		case !x.IsSchedule(): // also a new schedule, which only its stored head will mark as one
 			x.head.Trace = t.trace.Linked()
 		}
 	}

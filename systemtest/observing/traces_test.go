@@ -97,6 +97,27 @@ func TestRefusalContinuesATraceAndATimerBeginsOne(t *testing.T) {
 	})
 }
 
+type remindOften struct{ Every time.Duration }
+
+func (c remindOften) Apply(t *entity.Turn, _ *Order) error {
+	return entity.Repeat(t, "reminder", entity.Schedule{Every: c.Every}, remind{})
+}
+
+func TestEachRunOfAScheduleBeginsATraceUntilItIsChanged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRecorder()
+		in := open(t, sheaf.Config{}, r.part(), entity.Applies[remindOften]())
+		ctx, _ := r.request(t)
+		must(0, entity.Tell(ctx, in, "17", remindOften{time.Minute}))
+		<-time.After(150 * time.Second)
+		must(0, entity.Tell(ctx, in, "17", remindOften{2 * time.Minute}))
+		<-time.After(5 * time.Minute)
+
+		set, run := "request > Order.remindOften", "linked to Order.remindOften > Order.remind"
+		r.want(t, set, run, run, set)
+	})
+}
+
 func TestRequestCountsOnceWhateverItsTraces(t *testing.T) {
 	r := newRecorder()
 	in := open(t, sheaf.Config{}, r.part())
