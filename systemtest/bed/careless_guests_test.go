@@ -97,6 +97,7 @@ func (p *party) drawGuest() *invitation {
 		Ending:    oneOf(d, "", "", "", "naps", "refuses", "wordy", "panics", "cleans badly"),
 		Rounds:    d.draw(3),
 	}}
+	x.ComesLate = x.Needs > 1 // no step may depend on Needs itself, which a deploy changes
 	if !p.restores {
 		x.way = oneOf(d, x.way, x.way, x.way, "caller", "caller", oneOf(d, "saga", "schedule"))
 	}

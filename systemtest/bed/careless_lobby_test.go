@@ -52,6 +52,7 @@ type guest struct {
 	Patience      time.Duration // of the step that it is, if that gives up; Until then gets ErrTimeout too
 	DropsIn       bool          // its first part waits
 	Before, After string        // its steps around the wait
+	ComesLate     bool          // one request of its race is refused
 	Condition     string
 	Rounds        int // of its last part
 	Ending        string
@@ -232,7 +233,7 @@ func (g guest) takeSteps(t *entity.Turn, sort, name string) error {
 		runRace(t, g, name, entity.CallStep(t, toll{Name: left}), entity.CallStep(t, toll{Name: right}))
 	case "race of requests":
 		runRace(t, g, name, entity.TellStep(t, left, piece{Name: left}),
-			entity.TellStep(t, right, piece{Name: right, SoldOut: g.Needs > 1}))
+			entity.TellStep(t, right, piece{Name: right, SoldOut: g.ComesLate}))
 	case "cycle":
 		return waitFor(entity.TellStep(t, "for "+g.Name+" again", callBack{g.Lobby}))()
 	}
