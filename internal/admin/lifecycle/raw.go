@@ -22,14 +22,12 @@ import (
 // The head holds the app, its codecs, the source offsets and the events in flight. Messages that wait for
 // sinks are not exported. The number at the end lets an import refuse a truncated file.
 //
-// All formats have the same lines. The later ones say which level the states may need, so that an older
-// release refuses to import them.
+// All formats have the same lines. The number says which format of a store the states may need, so that
+// an older release refuses to import them: 1 stands for up to 6, 2 for 7, and so on.
 const (
-	rawFormat        = 1
-	rawFormatLevel7  = 2
-	rawFormatLevel8  = 3
-	rawFormatLevel9  = 4
-	rawFormatLevel10 = 5
+	oldestRawFormat = 1
+	newestRawFormat = layout.NewestFormat - rawOffset
+	rawOffset       = layout.Level7 - 2
 )
 
 type rawHead struct {
@@ -74,20 +72,11 @@ var ErrRaw = errors.New("not a whole output of sheaf export --raw")
 func WriteRaw(ctx context.Context, objects backend.Objects, rec *backend.Record, lines *json.Encoder, progress Progress) error {
 	id := rec.Identity
 	head := rawHead{
-		Format: rawFormat, App: id.App, AppVersion: rec.StateVersion, KeyCodec: id.KeyCodec, StateCodec: id.StateCodec, StateShape: id.StateShape,
+		App: id.App, AppVersion: rec.StateVersion, KeyCodec: id.KeyCodec, StateCodec: id.StateCodec, StateShape: id.StateShape,
 		Capacity: id.Capacity, Cluster: id.Cluster, Epoch: rec.Epoch, Clock: rec.Clock, Over: rec.Over, Cuts: []rawCut{},
 		Steering: rawSteeringOf(steer.Of(rec)),
 	}
-	switch id.Format {
-	case layout.Level7:
-		head.Format = rawFormatLevel7
-	case layout.Level8:
-		head.Format = rawFormatLevel8
-	case layout.Level9:
-		head.Format = rawFormatLevel9
-	case layout.Level10:
-		head.Format = rawFormatLevel10
-	}
+	head.Format = max(oldestRawFormat, int(id.Format)-rawOffset)
 	for _, c := range rec.Cuts {
 		head.Cuts = append(head.Cuts, rawCut(c))
 	}
@@ -114,12 +103,12 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 	r := &rawReader{lines: bufio.NewReaderSize(from, 1<<16)}
 	var head rawHead
 	switch err := next(r, &head); {
-	case head.Format > rawFormatLevel10:
-		newer := &backend.FormatError{Object: "the export", Version: uint32(head.Format), Supported: rawFormatLevel10}
+	case head.Format > newestRawFormat:
+		newer := &backend.FormatError{Object: "the export", Version: uint32(head.Format), Supported: newestRawFormat}
 		return backend.Identity{}, State{}, newer
 	case err != nil:
 		return backend.Identity{}, State{}, err
-	case head.Format < rawFormat || head.App == "" || head.KeyCodec == "" || head.StateCodec == "" || head.Cluster == "":
+	case head.Format < oldestRawFormat || head.App == "" || head.KeyCodec == "" || head.StateCodec == "" || head.Cluster == "":
 		return backend.Identity{}, State{}, r.fault("it does not describe a store")
 	}
 	if slices.ContainsFunc(slices.Concat(head.Sent.Events...), func(event []byte) bool { return len(event) > vnode.MaxMessage }) {
@@ -137,15 +126,8 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 		App: head.App, AppVersion: head.AppVersion, KeyCodec: head.KeyCodec, StateCodec: head.StateCodec, StateShape: head.StateShape,
 		Capacity: head.Capacity, Cluster: head.Cluster,
 	}
-	switch head.Format {
-	case rawFormatLevel7:
-		id.Format = layout.Level7
-	case rawFormatLevel8:
-		id.Format = layout.Level8
-	case rawFormatLevel9:
-		id.Format = layout.Level9
-	case rawFormatLevel10:
-		id.Format = layout.Level10
+	if head.Format > oldestRawFormat {
+		id.Format = uint32(head.Format + rawOffset)
 	}
 	return id, state, nil
 }

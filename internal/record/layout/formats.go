@@ -1,0 +1,22 @@
+package layout
+
+// The formats of a store that this release opens. The commands of sheaf leave the format as it is,
+// unless a record needs a field that this lacks.
+const (
+	OldestFormat = 3
+	NewestFormat = Level11
+)
+
+// OldestLevel is the lowest format in which this release runs a store. The first record of a term
+// raises an older store to it. Package level says when a store gets a still newer one.
+const OldestLevel = Level11
+
+// The formats by their numbers. Code names the format that brought what it reads or writes, and never
+// [NewestFormat]: the next release would otherwise turn a feature off in stores that already use it.
+const (
+	Level7  = 7
+	Level8  = 8
+	Level9  = 9
+	Level10 = 10
+	Level11 = 11
+)
