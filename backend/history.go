@@ -21,7 +21,7 @@ type Step struct {
 // dropped a step. Without a time it drops all.
 //
 // A seal, which ends the state of before, makes the step. But a new term has the types of a new program, to which the old one cannot go back. So the
-// record that begins a term makes a step in advance, and the next seal gives that its time. It does not raise the format for this.
+// record that begins a term makes a step in advance, and the next seal gives that its time.
 func KeepHistory(rec, before *Record, now vnode.Millis, span time.Duration) (dropped bool) {
 	all, reach := rec.History, vnode.Millis(span.Milliseconds())
 	each := max(1, reach/historySteps)
@@ -36,7 +36,7 @@ func KeepHistory(rec, before *Record, now vnode.Millis, span time.Duration) (dro
 		all, dropped = all[1:], true
 	}
 	n := len(all)
-	keep := ahead || rec.Term > before.Term && before.format() >= format5
+	keep := ahead || rec.Term > before.Term && before.mayHaveHistory()
 	if rec.Epoch > before.Epoch {
 		keep = (ahead || before.Attempt.Term == before.Term) && (n == 0 || all[n-1].Time/each != now/each)
 	}

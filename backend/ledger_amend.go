@@ -30,8 +30,8 @@ func (l *Ledger) Amend(ctx context.Context, writer vnode.Member, from *Record, c
 	var busy vnode.Member
 	for began, lost := time.Now(), 0; ; lost++ {
 		if lost >= amendLosses && time.Since(began) > amendTime {
-			return nil, fmt.Errorf("amend the ledger: %d tries: instance %s, incarnation %s, has not given way, "+
-				"which v0.4.0 and older never do: %w", lost, busy.Instance, busy.Incarnation, ErrBusy)
+			return nil, fmt.Errorf("amend the ledger: %d tries: instance %s, incarnation %s, has not given way: %w",
+				lost, busy.Instance, busy.Incarnation, ErrBusy)
 		}
 		tried := time.Now()
 		newest, err := l.Newest(ctx, from)

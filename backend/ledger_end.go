@@ -31,7 +31,7 @@ func (l *Ledger) CheckEnd(ctx context.Context, newest *Record) error {
 		return last <= newest.Seq
 	}
 	var err error
-	if last == 0 && newest.Identity.Format >= format5 { // with the floors lost too, the search may have ended at an old host
+	if last == 0 && newest.mayHost() { // with the floors lost too, the search may have ended at an old host
 		err = l.objects.List(ctx, recordPrefix, later)
 	} else {
 		err = listFrom(ctx, l.objects, ledgerPrefix, newest.Seq+1, recordDigits, later)

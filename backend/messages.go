@@ -31,7 +31,7 @@ func (r Restorer) Messages(ctx context.Context, before *Record, yield func(outpu
 // hasRelayed reports whether the record's epoch has applied events that were sent in that same epoch.
 func (r *Record) hasRelayed(before *Record) bool {
 	cut, _ := r.CutOf(layout.Sent)
-	return r.Identity.Format > format5 && cut.At > before.SentThrough()
+	return r.mayRelay() && cut.At > before.SentThrough()
 }
 
 // hop is the messages of a vnode that one attempt has captured first, as an outbox of their own.

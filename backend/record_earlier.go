@@ -17,7 +17,7 @@ func (r *Record) earlierFor(program Program) codec.Earlier {
 	switch {
 	case last == codec.ProgramIDOf(program.AppVersion, program.StateShape):
 		return earlier // only the names in its legend are new
-	case !traits.Reversible || r.Identity.Format < layout.ReversibleFormat || r.Epoch == 0:
+	case !traits.Reversible || r.Epoch == 0:
 		return codec.Earlier{}
 	}
 

@@ -66,7 +66,9 @@ func packRecord(r *Record, room *packRoom) *recordpb.Record {
 
 		Floor: &recordpb.Floor{K: r.Floor.K, Seq: r.Floor.Seq}, Fence: r.fence,
 		Pins: each(r.Pins, func(p Pin) *recordpb.Pin {
-			return &recordpb.Pin{Name: p.Name, Seq: p.Seq, Epoch: uint64(p.Epoch), Digest: packDigest(p.Digest)}
+			return &recordpb.Pin{
+				Name: p.Name, Seq: p.Seq, Epoch: uint64(p.Epoch), Digest: packDigest(p.Digest), Until: int64(p.Until),
+			}
 		}),
 
 		History: each(r.History, func(s Step) *recordpb.Step {

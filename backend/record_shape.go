@@ -98,7 +98,7 @@ func (s *shapes) add(x *shape) {
 
 // shapeOf returns nil if the record holds its shape itself.
 func (c *recordCodec) shapeOf(r *Record) *shape {
-	if r.format() < layout.Level8 {
+	if !r.sharesShape() {
 		return nil
 	}
 	return c.learn(r.Identity.StateShape)

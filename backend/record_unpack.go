@@ -76,7 +76,10 @@ func unpackRecord(m *recordpb.Record, format uint32) (*Record, error) {
 		Outputs: each(m.GetOutputs(), unpackOutput), Parcels: each(m.GetParcels(), u.parcel),
 		SkippedMessages: each(m.GetSkippedMessages(), unpackSkippedMessages), Gaps: each(m.GetGaps(), unpackGap),
 		Pins: each(m.GetPins(), func(p *recordpb.Pin) Pin {
-			return Pin{Name: p.GetName(), Seq: p.GetSeq(), Epoch: vnode.Epoch(p.GetEpoch()), Digest: u.digest(p.GetDigest())}
+			return Pin{
+				Name: p.GetName(), Seq: p.GetSeq(), Epoch: vnode.Epoch(p.GetEpoch()), Digest: u.digest(p.GetDigest()),
+				Until: vnode.Millis(p.GetUntil()),
+			}
 		}),
 
 		StateVersion: int(m.GetStateVersion()),

@@ -160,8 +160,7 @@ type TransportConfig struct {
 // An unrelated TLS server or cluster that has taken the address of a dead member looks like a
 // member that refuses. If that keeps a cluster from starting, stop that server. Or stop all
 // members, run the program once with the same cluster.name and no other cluster settings, and close
-// it. That takes the store over, so nobody looks for the dead member any more. During an upgrade of
-// Sheaf, give that process the store's level as state.level, or it finalizes the upgrade.
+// it. That takes the store over, so nobody looks for the dead member any more.
 type RefusedError struct {
 	Peer   string // instance id or address
 	Kind   string // one of the Refused constants

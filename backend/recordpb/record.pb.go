@@ -2212,6 +2212,7 @@ type Pin struct {
 	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	Epoch         uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Digest        []byte                 `protobuf:"bytes,4,opt,name=digest,proto3" json:"digest,omitempty"` // of the record's object
+	Until         int64                  `protobuf:"varint,5,opt,name=until,proto3" json:"until,omitempty"`  // in milliseconds since 1970; 0 for a pin that stays; format 11
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2272,6 +2273,13 @@ func (x *Pin) GetDigest() []byte {
 		return x.Digest
 	}
 	return nil
+}
+
+func (x *Pin) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
 }
 
 // A record that is kept for a while, also below the floor.
@@ -2899,12 +2907,13 @@ const file_record_proto_rawDesc = "" +
 	"\x01n\x18\x04 \x01(\x04R\x01n\"'\n" +
 	"\x05Floor\x12\f\n" +
 	"\x01k\x18\x01 \x01(\x04R\x01k\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"Y\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"o\n" +
 	"\x03Pin\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x14\n" +
 	"\x05epoch\x18\x03 \x01(\x04R\x05epoch\x12\x16\n" +
-	"\x06digest\x18\x04 \x01(\fR\x06digest\"Z\n" +
+	"\x06digest\x18\x04 \x01(\fR\x06digest\x12\x14\n" +
+	"\x05until\x18\x05 \x01(\x03R\x05until\"Z\n" +
 	"\x04Step\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +

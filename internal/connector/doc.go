@@ -1,5 +1,5 @@
-// Package connector holds what Sheaf's own sources, sinks and transports share with the engine. Their
-// public interfaces are released, and so cannot gain a method or an argument.
+// Package connector holds what Sheaf's own sources, sinks and transports share with the engine. Programs
+// implement their public interfaces, so those cannot gain a method or an argument.
 //
 //   - [Binder], [BadRecordPasser] and [Certified] name their further methods. Such a value reaches the
 //     engine through a program, so only a type assertion can find the method. Whoever asserts uses the

@@ -140,7 +140,7 @@ func (l *Look) Floor(rec *backend.Record) uint64 {
 // release drops what the store keeps by its own choice, if that may hold anything old.
 func (l *Look) release(n *backend.Record, r *steer.Round) {
 	n.History = slices.DeleteFunc(slices.Clone(n.History), func(s backend.Step) bool { return s.Seq < r.Clean })
-	n.Pins = slices.DeleteFunc(n.Pins, func(p backend.Pin) bool { return p.Seq < firstFree(r) && Scheduled(p) })
+	n.Pins = slices.DeleteFunc(n.Pins, func(p backend.Pin) bool { return p.Seq < firstFree(r) && GivesWay(p) })
 
 	var copies []backend.Copy
 	for _, o := range n.Outputs {
@@ -169,6 +169,9 @@ func newCopies(n *backend.Record, output string, floor uint64) []backend.Copy {
 	}
 	return nil
 }
+
+// GivesWay reports whether a round drops a pin. It does so with those that Sheaf has made by itself.
+func GivesWay(p backend.Pin) bool { return p.Until != 0 || Scheduled(p) }
 
 // Scheduled reports whether the coordinator has made a pin by the clock.
 func Scheduled(p backend.Pin) bool {

@@ -5,7 +5,7 @@
 //  1. An epoch seals all that happened before the round. That epoch and all earlier ones are old.
 //  2. The vnodes write new bases, some in each epoch, until a record names no old segment.
 //  3. Once the history has passed that record, or at once on request, older steps, copies of messages
-//     and pins by schedule are dropped, and the floor rises. Other pins and waiting messages are
+//     and Sheaf's own pins are dropped, and the floor rises. Other pins and waiting messages are
 //     never dropped: they hold the round back.
 //  4. A collection runs, and listings show that it has left nothing. The journal clears its free space.
 //  5. A record ends the round. Only now does the store claim to have erased up to the round's time.
@@ -23,8 +23,8 @@
 // The pins that sheaf rollback and sheaf rescale leave hold a round back like any other, and so do
 // the messages that a feed keeps for its reader's pins and backups. Config.Retain does not. When a
 // slow sink or feed has caught up, the pins by schedule that were made meanwhile are dropped, since
-// they hold its messages. Nothing is erased until an upgrade of Sheaf is finalized. If the
-// journal's disk has failed, the round waits until the old files are removed.
+// they hold its messages. If the journal's disk has failed, the round waits until the old files are
+// removed.
 //
 // # Rare cases
 //

@@ -27,7 +27,7 @@ func Held(rec *backend.Record) error {
 	}
 	var all []string
 	for _, p := range rec.Pins {
-		if p.Seq < firstFree(&e.Round) && !Scheduled(p) {
+		if p.Seq < firstFree(&e.Round) && !GivesWay(p) {
 			const text = "pin %q keeps epoch %d: drop it with sheaf unpin --name %[1]s"
 			all = append(all, fmt.Sprintf(text, p.Name, p.Epoch))
 		}

@@ -33,9 +33,9 @@
 // A round of erasing ends a turn early, and then writes zeros over all frames that are not needed.
 //
 // A crash may tear the last frame, whose answers were not given. All frames that the newest
-// whole one needs must be there, and damage to earlier ones does not matter. From level 9 on, a frame
-// needs exactly those from the oldest with a note that no epoch has replaced; an idle writer says so in
-// an empty frame. Below that level it needs whole turns, as older releases expect.
+// whole one needs must be there, and damage to earlier ones does not matter. A frame needs exactly those from
+// the oldest with a note that no epoch has replaced; an idle writer says so in an empty frame. In a store
+// of format 8 or lower, a frame may need whole turns.
 package journal
 
 // Writing names the problem of a journal that cannot be written.

@@ -118,7 +118,7 @@ func (w *Writer) concludeIfIdle() error {
 	idle := w.files.Newest() == w.seen
 	w.seen = w.files.Newest()
 	rec, needed := w.needs()
-	if !idle || !w.files.Overstates(rec, needed) {
+	if !idle || !w.files.Overstates(needed) {
 		return nil
 	}
 	defer w.measure()

@@ -15,16 +15,16 @@ type budget struct {
 
 // GiveBudget sets the least time between two records on average. It is no method, since those of
 // [CoordinatorRules] are public.
-func GiveBudget(c *CoordinatorRules, gap time.Duration) { c.budget.gap = gap }
+func (c *CoordinatorRules) GiveBudget(gap time.Duration) { c.budget.gap = gap }
 
 // Urge lets the next epoch pass the budget: a member is closing, or its memory is full.
-func Urge(c *CoordinatorRules) []Effect {
+func (c *CoordinatorRules) Urge() []Effect {
 	c.budget.urgent = true
 	return c.step()
 }
 
 // Paced reports whether an epoch is due, and waits only for the budget.
-func Paced(c *CoordinatorRules) bool {
+func (c *CoordinatorRules) Paced() bool {
 	return c.overBudget() && c.attempts.open == nil && c.put == nil && c.mayOpen() && c.epochDue()
 }
 

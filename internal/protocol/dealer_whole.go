@@ -29,7 +29,7 @@ func (s *Stream) Inherits() bool { return s.whole.on && s.reached > s.high }
 func (s *Stream) SetFingerprint(fingerprint uint64) { s.fingerprint = fingerprint }
 
 // awaitMessageEnd makes the cut of an attempt that opens wait for the end of the present message. A
-// sealed cut needs no such wait, also if release v0.5.0 has put it inside a message.
+// sealed cut needs no such wait, also in an old store that has it inside a message.
 func (s *Stream) awaitMessageEnd() {
 	if s.whole.on && s.high > s.sealed {
 		s.whole.due = layout.MessageEnd(layout.MessageAt(s.high))

@@ -33,7 +33,7 @@ func TestOneSearchIsEnoughAfterTheCoordinatorHasEnded(t *testing.T) {
 		role := protocol.Role{Elects: election}
 		f, _ := protocol.NewFollowerRules(x.self, role, protocol.MemberReport{}, record(9, 2, a), 0)
 		f.Clock(time.Second)
-		protocol.RecordEnded(f, x.ended)
+		f.RecordEnded(x.ended)
 		searches := func(e protocol.FollowerEffect) bool { return e.Search }
 		if !slices.ContainsFunc(f.ReportUnreachable([]vnode.Member{a}), searches) {
 			t.Fatalf("%s: no search begins", name)

@@ -61,7 +61,7 @@ func eraseAfter(t *testing.T, lateNews func(*protocol.CoordinatorRules) []protoc
 	create(first)
 	create(lateNews(rules))
 	for range 10 {
-		create(protocol.Erase(rules, erase.Look{At: rec}))
+		create(rules.Erase(erase.Look{At: rec}))
 	}
 
 	if !erase.Sweepable(rec) {

@@ -165,7 +165,7 @@ func (f *FollowerRules) Doubt() []FollowerEffect {
 
 // SearchNow is [FollowerRules.Doubt] without the pause after the last search, for a coordinator that is
 // unusually silent. What it finds is older than a suspicion that may follow, and so does not put that off.
-func SearchNow(f *FollowerRules) []FollowerEffect {
+func (f *FollowerRules) SearchNow() []FollowerEffect {
 	f.early = true
 	f.search.nextAt = f.now
 	return f.Doubt()

@@ -91,9 +91,9 @@ func (c *CoordinatorRules) givesWay() bool {
 	return c.way.until != 0 && c.attempts.open == nil && !c.closing && !c.owesAnswer()
 }
 
-// BeginLook reports whether the shell is to read the yield hint after a delay, and then call [Looked].
+// BeginLook reports whether the shell is to read the yield hint after a delay, and then call Looked.
 // The shell asks whenever it has carried out effects.
-func BeginLook(c *CoordinatorRules) (delay time.Duration, begins bool) {
+func (c *CoordinatorRules) BeginLook() (delay time.Duration, begins bool) {
 	w := &c.way
 	pauses := c.now < w.until
 	if !c.inTerm || w.looking || !w.due && !pauses {
@@ -107,7 +107,7 @@ func BeginLook(c *CoordinatorRules) (delay time.Duration, begins bool) {
 }
 
 // Looked takes the yield hint in the store; zero if there is none, or if it could not be read.
-func Looked(c *CoordinatorRules, k yieldhint.Hint) []Effect {
+func (c *CoordinatorRules) Looked(k yieldhint.Hint) []Effect {
 	c.way.expire(c.now)
 	c.way.heard(k, c.rec.Term, c.now)
 	return c.step()

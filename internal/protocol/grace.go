@@ -36,7 +36,7 @@ const (
 
 // GiveGrace keeps the records from the newest on for some time. Older ones count as aged, or short
 // terms would never collect.
-func GiveGrace(c *CoordinatorRules, d time.Duration) {
+func (c *CoordinatorRules) GiveGrace(d time.Duration) {
 	c.store.grace = grace{time: d, aged: c.rec.Seq, newest: c.rec}
 }
 

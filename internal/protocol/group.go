@@ -24,7 +24,7 @@ func (p Peer) hears(instance string) bool {
 
 // RecordPeers sets the peers of this instance. It is no method, since those of [FollowerRules] are
 // public.
-func RecordPeers(f *FollowerRules, peers []Peer) { f.peers = peers }
+func (f *FollowerRules) RecordPeers(peers []Peer) { f.peers = peers }
 
 // group returns this instance and the peers that could serve with it, ordered by id. It leaves out
 // the same ones as a coordinator would. Only peers with this version of the app count, since no

@@ -79,9 +79,9 @@ func (h *holdups) sealed(a *attempt, record, now time.Duration) {
 	}
 }
 
-// HoldupOf returns the member that holds up most epochs. It is no method, since those of
+// Holdup returns the member that holds up most epochs. It is no method, since those of
 // [CoordinatorRules] are public.
-func HoldupOf(c *CoordinatorRules) Holdup {
+func (c *CoordinatorRules) Holdup() Holdup {
 	h := &c.holdups
 	if h.balance < heldVerdict || c.now-h.heldAt > heldRecent {
 		return Holdup{}

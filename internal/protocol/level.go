@@ -5,29 +5,36 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/vnode"
 )
-
-// BeginAtLevel gives the first record of a term at least a level. The shell calls it before it
-// carries out the effects of [NewCoordinatorRules].
-func BeginAtLevel(c *CoordinatorRules, level int) {
-	if c.put != nil { // or else the term was refused
-		raiseLevel(c.put, level)
-	}
-}
 
 // finalize grants a request for a level. Its sender has asked the members of one assignment for
 // their releases, so it holds for no other.
-func finalize(n *backend.Record, r Request) error {
+func finalize(n, before *backend.Record, r Request, now vnode.Millis) error {
 	switch {
 	case r.Version != n.Assignment.Version:
 		return fmt.Errorf("%s: %w", r.Doing(), ErrChanged)
 	case r.Level < 0 || r.Level > layout.NewestFormat:
 		return fmt.Errorf("%s: the coordinator knows levels up to %d", r.Doing(), layout.NewestFormat)
 	}
-	raiseLevel(n, r.Level)
-	return nil
+	return raiseLevel(n, before, r.Level, now)
 }
 
-func raiseLevel(n *backend.Record, level int) {
-	n.Identity.Format = max(n.Identity.Format, uint32(level)) //nolint:gosec // one of the formats
+// raiseLevel gives the record n at least a level. Older releases then refuse the store, so n also keeps
+// the record before as a savepoint, from which a fork takes them back. One record does both, so no
+// crash can leave a raised store without its savepoint.
+func raiseLevel(n, before *backend.Record, level int, now vnode.Millis) error {
+	format := uint32(level) //nolint:gosec // one of the formats
+	if n.Identity.Format >= format {
+		return nil
+	}
+
+	// Without an epoch there is nothing to go back to, and a lower format has no place for the expiry.
+	if before.Epoch > 0 && level >= layout.Level11 {
+		if err := keepSavepoint(n, before, layout.SavepointBefore(level), now); err != nil {
+			return fmt.Errorf("make a savepoint before the store rises to format %d: %w", level, err)
+		}
+	}
+	n.Identity.Format = format
+	return nil
 }

@@ -19,6 +19,7 @@ type Cluster struct {
 	Placement
 	Program backend.Program // version and types of this instance's app
 	Floor   uint64          // highest number of a floor that is known to be in the store; see [CoordinatorRules.FloorStored]
+	Level   int             // to which the term raises the store; 0 for layout.OldestLevel
 }
 
 // Placement says which instances may be members, and how the members share the vnodes.

@@ -64,11 +64,11 @@ type rollCall struct {
 	modestTo time.Duration // until when its group outnumbers nobody
 }
 
-// AllowRollCalls says that the shell calls [BeginRollCall]. Otherwise an outsider only waits for the
+// AllowRollCalls says that the shell calls BeginRollCall. Otherwise an outsider only waits for the
 // ledger to stand still. It is no method, since those of [FollowerRules] are public.
-func AllowRollCalls(f *FollowerRules) { f.roll.allowed = true }
+func (f *FollowerRules) AllowRollCalls() { f.roll.allowed = true }
 
-// RollCall asks the shell to create a call, and then to call [RollCalled].
+// RollCall asks the shell to create a call, and then to call RollCalled.
 type RollCall struct {
 	After *backend.Record // the newest known record
 	// Insists says that the call is wanted even if the coordinator writes records meanwhile.
@@ -82,7 +82,7 @@ func (c RollCall) Fits(newest *backend.Record) bool {
 }
 
 // BeginRollCall returns the call that is due; false if none is. The shell asks at each of its ticks.
-func BeginRollCall(f *FollowerRules) (RollCall, bool) {
+func (f *FollowerRules) BeginRollCall() (RollCall, bool) {
 	r := &f.roll
 	if f.over || !f.callsRoll() || r.calling || r.calledAt > 0 || r.answeredAt > 0 || f.sawAllEnd() {
 		return RollCall{}, false
@@ -95,7 +95,7 @@ func BeginRollCall(f *FollowerRules) (RollCall, bool) {
 }
 
 // RollCalled takes the record of the call; nil if the call did not fit, or has failed.
-func RollCalled(f *FollowerRules, call *backend.Record) []FollowerEffect {
+func (f *FollowerRules) RollCalled(call *backend.Record) []FollowerEffect {
 	f.roll.calling = false
 	f.roll.notFrom = f.now + searchAgain
 	if call == nil {
@@ -107,7 +107,7 @@ func RollCalled(f *FollowerRules, call *backend.Record) []FollowerEffect {
 // Overrules returns the term of a living coordinator from which this instance is due to take over;
 // false if there is none. The shell asks that one to give way meanwhile, since a busy ledger has no
 // room for another writer.
-func Overrules(f *FollowerRules) (term uint64, due bool) {
+func (f *FollowerRules) Overrules() (term uint64, due bool) {
 	if f.over || f.roll.answeredAt == 0 {
 		return 0, false
 	}

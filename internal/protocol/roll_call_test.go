@@ -31,8 +31,8 @@ func (o *outsider) run(lasts time.Duration) {
 	o.beginTerm(o.members...)
 	election := &protocol.Election{Turn: 150 * time.Millisecond, Outside: 3 * time.Second, Longest: time.Hour}
 	o.rules, _ = protocol.NewFollowerRules(o.self, protocol.Role{Elects: election}, protocol.MemberReport{}, o.rec, 0)
-	protocol.AllowRollCalls(o.rules)
-	protocol.RecordPeers(o.rules, o.peers)
+	o.rules.AllowRollCalls()
+	o.rules.RecordPeers(o.peers)
 	o.carry(o.rules.ReportUnreachable(o.members))
 	o.runUntil(lasts)
 }
@@ -40,9 +40,9 @@ func (o *outsider) run(lasts time.Duration) {
 func (o *outsider) runUntil(end time.Duration) {
 	for ; o.now < end; o.now += 100 * time.Millisecond {
 		o.carry(o.rules.Tick(o.now))
-		if _, due := protocol.BeginRollCall(o.rules); due {
+		if _, due := o.rules.BeginRollCall(); due {
 			o.calls++
-			o.carry(protocol.RollCalled(o.rules, o.write(o.self)))
+			o.carry(o.rules.RollCalled(o.write(o.self)))
 			if o.answers(o.now) {
 				o.write(o.rec.Coordinator)
 			}
@@ -124,7 +124,7 @@ func TestOutsiderThatFollowedAnEarlierCoordinatorCallsTheRoll(t *testing.T) {
 
 	o.members = []vnode.Member{member("c"), member("d")}
 	o.carry(o.rules.Learn(o.beginTerm(o.members...)))
-	protocol.RecordEnded(o.rules, o.members)
+	o.rules.RecordEnded(o.members)
 	o.carry(o.rules.ReportUnreachable(o.members))
 	if o.runUntil(time.Minute); len(o.terms) > 0 {
 		t.Errorf("got terms at %v", o.terms)

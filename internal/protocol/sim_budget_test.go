@@ -20,7 +20,7 @@ func (w *world) budgetGap() time.Duration {
 // mayUrge checks that a coordinator which waits for its budget plans to continue within one gap.
 func (p *process) mayUrge() {
 	w := p.w
-	if p.coord == nil || !p.up || !protocol.Paced(p.coord) {
+	if p.coord == nil || !p.up || !p.coord.Paced() {
 		return
 	}
 	w.count("paced")
@@ -30,6 +30,6 @@ func (p *process) mayUrge() {
 		failf("liveness: %s waits for its budget for more than %v", w.who(p.self), w.budgetGap())
 	}
 	if !w.quiet && w.chance(.02) {
-		p.carry(protocol.Urge(p.coord))
+		p.carry(p.coord.Urge())
 	}
 }

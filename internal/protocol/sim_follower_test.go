@@ -39,7 +39,7 @@ func (p *process) beginFollowing() {
 
 	// A roll call would also keep an instance from a term that the two other rules bar.
 	if w.callsRolls() && !slices.Contains([]mutation{noRollCall, refusedLeads, storelessLeads}, w.mutation) {
-		protocol.AllowRollCalls(p.follow)
+		p.follow.AllowRollCalls()
 	}
 	p.obey(effects)
 }

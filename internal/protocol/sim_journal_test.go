@@ -91,7 +91,7 @@ func (p *process) holdSources(limits *protocol.CoordinatorLimits) {
 	if p.w.journal == nil || p.w.mutation == claimsUnheld {
 		return
 	}
-	*protocol.NotedOf(limits) = func(rec *backend.Record, source string) bool {
+	limits.Noted = func(rec *backend.Record, source string) bool {
 		cut, _ := rec.CutOf(source)
 		held := p.journalWriter.claims.Hold(source, cut.At, rec.Assignment.Version)
 		if held {

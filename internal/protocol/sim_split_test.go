@@ -51,14 +51,14 @@ func (p *process) callRoll() {
 		p.polled = w.now
 		p.obey(p.follow.Doubt())
 	}
-	if term, due := protocol.Overrules(p.follow); due {
+	if term, due := p.follow.Overrules(); due {
 		if term == p.rec.Term && p.rec.Coordinator == p.self {
 			failf("liveness: %s asks itself to give way", w.who(p.self))
 		}
 		w.count("overruled")
 		w.yieldHint = yieldhint.Hint{ID: w.uuid(), Term: term}
 	}
-	if call, due := protocol.BeginRollCall(p.follow); due {
+	if call, due := p.follow.BeginRollCall(); due {
 		w.request(p, func() { p.createCall(call) })
 	}
 }
@@ -68,7 +68,7 @@ func (p *process) createCall(call protocol.RollCall) {
 	w := p.w
 	newest := w.store.find(w.hint(), true)
 	if !call.Fits(newest) {
-		p.obey(protocol.RollCalled(p.follow, nil))
+		p.obey(p.follow.RollCalled(nil))
 		return
 	}
 	n := newest.Next(p.self, newest.Time)
@@ -78,7 +78,7 @@ func (p *process) createCall(call protocol.RollCall) {
 		if w.create(n) == n && w.store.truth[n.Seq] == n && !w.chance(w.putLoss) {
 			created = n
 		}
-		w.post(p, func() { p.obey(protocol.RollCalled(p.follow, created)) })
+		w.post(p, func() { p.obey(p.follow.RollCalled(created)) })
 	})
 }
 

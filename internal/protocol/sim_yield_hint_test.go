@@ -35,7 +35,7 @@ func (p *process) lookForYieldHint() {
 		return
 	}
 	p.checkPause()
-	delay, begins := protocol.BeginLook(c)
+	delay, begins := c.BeginLook()
 	if !begins {
 		return
 	}
@@ -46,7 +46,7 @@ func (p *process) lookForYieldHint() {
 		}
 		w.request(p, func() {
 			if p.coord == c {
-				p.carry(protocol.Looked(c, k))
+				p.carry(c.Looked(k))
 			}
 		})
 	}})

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -39,15 +38,9 @@ type unreadSources struct {
 // Noted reports whether a journal holds unsealed events of a source, which must then stay in the assignment of a record; see notes.Claims.
 type Noted func(rec *backend.Record, source string) bool
 
-// notedField is nil without a journal.
-type notedField = hidden.Value[Noted]
-
-// NotedOf returns where some limits keep their [Noted].
-func NotedOf(limits *CoordinatorLimits) *Noted { return hidden.Of(&limits.notedField) }
-
 func newUnreadSources(limits *CoordinatorLimits) *unreadSources {
 	u := &unreadSources{
-		wait: limits.Unread, noted: *NotedOf(limits),
+		wait: limits.Unread, noted: limits.Noted,
 		since: map[string]time.Duration{}, held: map[string]bool{},
 	}
 	if u.noted == nil {

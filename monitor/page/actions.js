@@ -15,7 +15,7 @@ const newID = () => [...crypto.getRandomValues(new Uint32Array(4))].map((n) => n
 export function buttons(offers, operator) {
   if (!operator || !offers?.length) return null;
   return element("div", "buttons", ...offers.map((offer) => {
-    const hint = offer.Hint && element("small", "", offer.Hint); // a coordinator of v0.7.0 gives none
+    const hint = offer.Hint && element("small", "", offer.Hint);
     const button = element("button", `offer ${offer.Action.Verb} ${toneOf(offer)}`, offer.Label, " ", hint);
     button.onclick = () => askFirst(offer, operator);
     return keyed(JSON.stringify([offer, operator]), button); // so no button that stays gets another meaning

@@ -112,13 +112,8 @@ function row(command) {
 
 // gaps names the members whose commands the figures lack.
 function gaps({ Members }) {
-  const names = (lacks) => Members.filter(lacks).map((m) => m.Instance).join(", ");
-  const silent = names((m) => m.Silent);
-  const older = names((m) => !m.Silent && !m.Status.Commands);
-  return [
-    silent && `No answer from ${silent}: its newest commands are missing here.`,
-    older && `No figures from ${older}: Sheaf v0.7.0 and earlier count no commands.`,
-  ].filter(Boolean).join(" ");
+  const silent = Members.filter((m) => m.Silent).map((m) => m.Instance).join(", ");
+  return silent && `No answer from ${silent}: its newest commands are missing here.`;
 }
 
 function showSums(all) {

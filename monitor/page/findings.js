@@ -30,7 +30,7 @@ function failoversIn({ Incidents, Members, Instance, Findings }) {
 // causesIn returns the causes of an overview, each with its first finding and the others.
 export function causesIn(overview) {
   const own = overview.Findings.filter((f) => !f.Failover);
-  const groups = Map.groupBy(own, (f) => f.Cause ?? f); // a member of v0.7.0 names no cause
+  const groups = Map.groupBy(own, (f) => f.Cause ?? f); // a finding without a cause stands alone
   const causes = [...groups.values()].map((all) => ({
     first: all[0],
     effects: all.slice(1),

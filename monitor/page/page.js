@@ -98,12 +98,11 @@ function showHeader() {
   else if (overview.Findings.some((f) => f.Failover)) showVerdict("recovering from a failover", "mild");
   else if (last) showVerdict(`recovered from a ${last.Kind}`, "mild");
   else showVerdict("healthy", "good");
-  // Behind a load balancer, a member of v0.4.0 may answer, which names no level.
-  const level = overview.Members.find((m) => m.Instance === overview.Instance).Status.Level?.Current;
+  const level = overview.Members.find((m) => m.Instance === overview.Instance).Status.Level.Current;
   $("about").textContent = [
     `epoch ${whole(overview.Epoch)}`,
     `${overview.Owners.length} vnodes`,
-    level && `level ${level}`,
+    `level ${level}`,
     `as ${overview.Instance} sees it`,
   ].filter(Boolean).join(" · ");
 }
@@ -170,7 +169,7 @@ function showMembers() {
   });
 }
 
-// showStandbys sums up the standbys of all members. A member of an older release reports none.
+// showStandbys sums up the standbys of all members.
 function showStandbys() {
   const all = answering().map((m) => m.Status.Standby).filter((s) => s?.Vnodes > 0);
   const behind = Math.max(0, ...all.map((s) => s.Behind));

@@ -7,7 +7,7 @@ import { link } from "./entity.js";
 
 export const engineHash = "?tab=engine";
 
-// It stays true, since behind a load balancer a member of v0.7.0 may answer, which lists no commands.
+// It stays true, since members that are silent or have just started list no commands.
 let hasEntities = false;
 
 // chosenKind returns the kind that a fragment lists, or of which it names an entity.

@@ -56,7 +56,9 @@ func (t *Transport) judge(self, h remote.Hello, id identity) *remote.RefusedErro
 	peer := h.Member.Instance
 	switch {
 	case max(h.Lowest, self.Lowest) > min(h.Highest, self.Highest):
-		return refusal(peer, remote.RefusedFormat, "another release: %.80q speaks the wire formats %d to %d, and %.80q %d to %d",
+		const text = "another release: %.80q speaks the wire formats %d to %d, and %.80q %d to %d: " +
+			"stop the older members, and run one release of Sheaf on all members and clients"
+		return refusal(peer, remote.RefusedFormat, text,
 			h.Member.Instance, h.Lowest, h.Highest, self.Member.Instance, self.Lowest, self.Highest)
 	case peer == "":
 		return refusal(peer, remote.RefusedInstance, "it has no name")

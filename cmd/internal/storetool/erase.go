@@ -103,13 +103,13 @@ func erasedText(through time.Time) string {
 func (c *command) rehearseErase(rec *backend.Record) error {
 	result := erased{Through: erase.Through(rec)}
 	for _, p := range rec.Pins {
-		if erase.Scheduled(p) {
+		if erase.GivesWay(p) {
 			result.Dropped = append(result.Dropped, p.Name)
 		} else {
 			result.Holding = append(result.Holding, p.Name)
 		}
 	}
-	text := fmt.Sprintf("would rewrite the state, and drop the epochs up to %d and %d pins by schedule",
+	text := fmt.Sprintf("would rewrite the state, and drop the epochs up to %d and %d automatic pins",
 		rec.Epoch, len(result.Dropped))
 	if len(result.Holding) > 0 {
 		text += "\nthese pins would hold it back: " + strings.Join(result.Holding, ", ")

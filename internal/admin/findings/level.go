@@ -12,7 +12,7 @@ import (
 const adviceForLevel = "An older release of Sheaf can still run on this store. " +
 	"Once you no longer need to go back to it, run sheaf finalize."
 
-// LevelOf returns the level as the member sees it that made an overview; zero if that runs v0.4.0.
+// LevelOf returns the level as the member sees it that made an overview.
 func LevelOf(o api.Overview) api.LevelStatus {
 	for _, m := range o.Members {
 		if m.Instance == o.Instance {

@@ -14,9 +14,9 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 )
 
-// With a view or a sink, a store has many small records a second. From level 10 on, a series then puts
-// the small pieces of a point into one object, a pack. That has their bytes one after the other, and the
-// point says where each begins. Release v0.7.0 refuses such a point by its format.
+// With a view or a sink, a store has many small records a second. A series then puts the small pieces of
+// a point into one object, a pack. That has their bytes one after the other, and the point says where each
+// begins.
 
 const (
 	packPrefix   = dataPrefix + "pack/"
@@ -62,8 +62,7 @@ type packedPiece struct {
 // packer shows the pieces in packs as if they were objects of the archive.
 type packer struct {
 	backend.Objects
-	packing   *Packing
-	isAllowed bool // by the level of the store; it changes only between two points
+	packing *Packing
 
 	mu           sync.Mutex // guards the fields below
 	packed       map[string]packedPiece
@@ -93,7 +92,7 @@ func (p *packer) keep(key string, data []byte) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.small++
-	if !p.isAllowed || p.packing.crowded < crowdedInARow || p.waitingBytes+len(data) > largestPack {
+	if p.packing.crowded < crowdedInARow || p.waitingBytes+len(data) > largestPack {
 		return false
 	}
 	p.waiting[key] = bytes.Clone(data)

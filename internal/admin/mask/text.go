@@ -4,8 +4,8 @@
 // the value of a panic or with a refusal, only known phrases of the library stay.
 //
 // Both read texts, and no marks on errors: a problem is only a text once it has crossed the network,
-// was stored in an entity, or is over, and older members mark nothing. So a new problem that quotes
-// a panic or a refusal must use the words of [opening].
+// was stored in an entity, or is over. So a new problem that quotes a panic or a refusal
+// must use the words of [opening].
 package mask
 
 import (

@@ -36,7 +36,7 @@ var errNeedless = errors.New("the ledger has moved")
 
 // look does what the rules want now.
 func (r *rollCalls) look(rules *protocol.FollowerRules) {
-	if call, due := protocol.BeginRollCall(rules); due {
+	if call, due := rules.BeginRollCall(); due {
 		r.process.Background(func(ctx context.Context) {
 			r.system.TellFollower(rollCalled{r.create(ctx, call)})
 		})
@@ -45,7 +45,7 @@ func (r *rollCalls) look(rules *protocol.FollowerRules) {
 		r.process.Problems().Fine(callRoll) // no further call may come to end the problem
 	}
 
-	term, overrules := protocol.Overrules(rules)
+	term, overrules := rules.Overrules()
 	switch {
 	case overrules && r.endAsking == nil:
 		var asking context.Context

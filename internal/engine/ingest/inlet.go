@@ -182,8 +182,8 @@ func (s *source) disown() {
 	}
 }
 
-// inletStatus returns the status of an inlet. It has no End, which would change what released
-// programs and alerts take for its lag.
+// inletStatus returns the status of an inlet. It has no End, or alerts would take its positions
+// for a lag in events.
 func inletStatus(st api.SourceStatus) api.SourceStatus {
 	name, _ := layout.InletName(st.Name)
 	st.Inlet = &api.InletStatus{

@@ -40,7 +40,7 @@ func (l *Leading) approach(ctx context.Context, rec *backend.Record) (*backend.R
 
 	l.process.Problems().Failed(api.ProblemMember, takeOver, fmt.Errorf(
 		"instance %s, incarnation %s, keeps writing records and has not given way yet: "+
-			"if it runs v0.4.0 or older, stop it first; do so too if the store is very slow",
+			"if the store is very slow, stop it first",
 		rec.Coordinator.Instance, rec.Coordinator.Incarnation))
 	if n.asker == nil {
 		n.asker = &yieldhint.Asker{Store: l.objects}

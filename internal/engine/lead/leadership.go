@@ -123,10 +123,11 @@ func (l *Leading) Lead(rec *backend.Record, report protocol.MemberReport) {
 			return
 		}
 		base := l.startOutlets(r, rec)
-		members := protocol.Cluster{Report: report, Placement: l.config.Placement, Program: l.program, Floor: floor}
+		members := protocol.Cluster{
+			Report: report, Placement: l.config.Placement, Program: l.program, Floor: floor, Level: l.level.OfTerm(rec),
+		}
 		l.system.Send(r.coordinator, begin{
 			newest: base, self: l.process.Self(), cluster: members, limits: l.limits, grace: l.grace, gap: l.gap,
-			level: l.level.OfTerm(rec),
 		})
 	})
 }

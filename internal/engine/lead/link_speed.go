@@ -18,7 +18,7 @@ const (
 	slowLasts   = time.Minute
 
 	// A large record is slow if it takes longer than so many small ones. An epoch in objects takes two
-	// requests and a part of the bytes, and a third request in older releases.
+	// requests and a part of the bytes.
 	slowFactor = 2.5
 )
 

@@ -7,13 +7,12 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
-	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/internal/record/yieldhint"
 )
 
 // lookForYieldHint reads the yield hint beside the coordinator's work, if the rules want that.
 func (c *coordinator) lookForYieldHint(ctx actor.Context) {
-	delay, begins := protocol.BeginLook(c.rules)
+	delay, begins := c.rules.BeginLook()
 	if !begins {
 		return
 	}

@@ -31,7 +31,7 @@ func (rs *Reads) Newest(ctx context.Context) (*backend.Record, error) {
 	return rs.epochs.Search(ctx)
 }
 
-// provenBy asks another member once; nil if that has not helped, as one of release v0.4.0 does not.
+// provenBy asks another member once; nil if that has not helped.
 func (rs *Reads) provenBy(ctx context.Context, instance string) *backend.Record {
 	ctx, cancel := context.WithTimeout(ctx, proofPatience)
 	defer cancel()

@@ -11,7 +11,7 @@ import (
 )
 
 // A caller that waits for an entity asks its owner to say when that key changes. This is only a hint
-// for when to read again. It may come without a change: an owner of release v0.4.0 answers at once.
+// for when to read again. It may come without a change.
 
 // watchTime ends each watch. It bounds the delay after a lost hint, and what an owner keeps for a
 // caller that has gone.

@@ -6,7 +6,7 @@ import (
 	"github.com/sheaf-go/sheaf/remote"
 )
 
-// Bundle is several tracked frames in one. It needs level 8.
+// Bundle is several tracked frames in one.
 type Bundle struct {
 	Parts []remote.Tracked
 	Limit int // largest size of a frame, in bytes

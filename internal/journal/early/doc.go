@@ -20,8 +20,7 @@
 //     steps, only the timer waits.
 //   - An epoch has begun, and has yet to capture the receiver. The step then waits for that capture,
 //     but not for the files.
-//   - The store is at level 6, or App.TurnTimeout was changed to 0. Commands then wait, but calls
-//     do not.
+//   - App.TurnTimeout was changed to 0. Commands then wait, but calls do not.
 //   - A chain of commands, in which each sends the next, has reached a length of 256.
 //
 // # What a program sees of early copies

@@ -12,7 +12,7 @@ import (
 // A stored note has its length in 4 bytes, little-endian, and then the fields of [Note] in their order. Numbers are unsigned varints, and a
 // list or a text begins with its length. The incarnation of a zero slice is an empty text, and nothing of the slice follows.
 //
-// The patches are one text, which is left out if it is empty, as it always is below level 7. Each patch changes the
+// The patches are one text, which is left out if it is empty. Each patch changes the
 // newest entry of a key in the vnode's earlier notes, which has at least [LeastPatched] bytes:
 //
 //	text    the key, which the note's delta does not have

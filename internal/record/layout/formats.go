@@ -1,5 +1,7 @@
 package layout
 
+import "fmt"
+
 // The formats of a store that this release opens. The commands of sheaf leave the format as it is,
 // unless a record needs a field that this lacks.
 const (
@@ -20,3 +22,6 @@ const (
 	Level10 = 10
 	Level11 = 11
 )
+
+// SavepointBefore names the savepoint that keeps the last record before a store rises to a format.
+func SavepointBefore(format int) string { return fmt.Sprint("before-format-", format) }

@@ -34,8 +34,8 @@ func MessageAt(position uint64) uint64 {
 	return position/MessageSpan + min(position%MessageSpan, 1)
 }
 
-// MessagesUpTo returns the number of the last message that lies wholly before a cut. Release v0.5.0
-// could cut inside the next one.
+// MessagesUpTo returns the number of the last message that lies wholly before a cut. In a store of
+// format 7, the cut may lie inside the next one.
 func MessagesUpTo(cut uint64) uint64 { return cut / MessageSpan }
 
 // MessageOf returns the number of the message that an event is part of; 0 unless its source is an inlet.

@@ -81,7 +81,7 @@ func Obstacles(o api.Overview) (*api.FinalizeError, bool) {
 		switch {
 		case m.Silent != "":
 			e.Silent = append(e.Silent, m.Instance)
-		case m.Status.Level.Supported < layout.NewestFormat: // v0.4.0 leaves it out
+		case m.Status.Level.Supported < layout.NewestFormat:
 			e.OldMembers = append(e.OldMembers, m.Instance)
 		}
 		e.OldMembers = append(e.OldMembers, m.Status.Level.OldMembers...)

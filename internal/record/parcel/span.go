@@ -11,7 +11,7 @@ import (
 type Span struct {
 	After, Through uint64
 	Time           vnode.Millis // see Settled of [backend.Record]
-	Term           uint64       // in which the epoch was sealed; 0 in the parcels of v0.2.0
+	Term           uint64       // in which the epoch was sealed; 0 in the parcels of format 4
 }
 
 // SpanOf returns the span of the epoch that rec seals, and that follows the record before.

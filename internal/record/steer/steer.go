@@ -14,9 +14,9 @@ type Steering struct {
 	Generations Generations // of sources; only from GenerationFormat on
 
 	// Holds says that a command has waited for steps, so the states may have such commands. It is
-	// set only from level 8 on, by the coordinator, and stays.
+	// set by the coordinator, and stays.
 	Holds bool
-	// Waiters says the same of a command that has waited for a state, from level 9 on.
+	// Waiters says the same of a command that has waited for a state. It needs format 9.
 	Waiters bool
 }
 
@@ -58,7 +58,7 @@ type Order struct {
 	// Failure is the text of the error that the call or the command ends with. Empty if it is dropped,
 	// without a turn of its method.
 	Failure string
-	// Verb is empty, unless the order is one of those below. It is set only from level 9 on.
+	// Verb is empty, unless the order is one of those below. It needs format 9.
 	Verb string
 }
 

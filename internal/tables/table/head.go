@@ -19,7 +19,7 @@ var errMalformed = errors.New("malformed table")
 type Head struct {
 	Size, Entries int64 // of the delta, with its receipts
 	Keys          int32 // about the keys of the whole vnode
-	Pages         int32 // of collections, among those; below level 9 it is 0, and read as the upper half of Keys
+	Pages         int32 // of collections, among those; up to format 8 it is 0, as the upper half of Keys
 	Soonest       int64 // no wake-up is earlier
 
 	Blocks, Receipts, Filter, Index int64 // stored bytes of the parts
