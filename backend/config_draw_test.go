@@ -16,6 +16,8 @@ func validConfig() *rapid.Generator[backend.Config] {
 		case 1:
 			c = backend.Local(drawText(t, "path"))
 			c.InstanceID = drawMaybe(t, drawName(t, "instance"))
+			c.FastReplies = rapid.Bool().Draw(t, "fast replies")
+			c.Journal = rapid.Bool().Draw(t, "journal")
 		case 2:
 			c = drawStatic(t)
 		case 3:

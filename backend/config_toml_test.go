@@ -85,7 +85,7 @@ func TestFileMistakesAreNamed(t *testing.T) {
 		{"unknown key, near", "[state]\nbackend = 'local'\npth = 'x'", []string{"state.pth is not a key of this configuration: remove it, or did you mean state.path?", "state.path is missing"}},
 		{"unknown key, singular", "[state]\nfast_reply = true", []string{"did you mean state.fast_replies?"}},
 		{"unknown key, as in Go", "[state]\nFastReplies = true", []string{"did you mean state.fast_replies?"}},
-		{"backend as in Go", "[state]\nbackend = 'disk'", []string{`"local" with fast_replies = true`}},
+		{"backend as in Go", "[state]\nbackend = 'disk'", []string{`backend.Disk is "local"`}},
 		{"unknown key, other table", "[state]\nlisten = ':1'", []string{"did you mean cluster.listen?"}},
 		{"unknown key, far", "[state]\nzzzzzz = 1", []string{"state.zzzzzz is not a key of this configuration: remove it"}},
 		{"another case", "[state]\nBackend = 'local'", []string{"state.Backend is not a key"}},
@@ -266,5 +266,22 @@ func TestFileWithoutAKeyIsRefused(t *testing.T) {
 	text, err := backend.Config{}.Encode()
 	if c, errParse := backend.Parse(text); err != nil || errParse != nil || !c.Equal(backend.InProcess()) {
 		t.Errorf("the zero config through %q: got %v, %v, %v, want state in memory", text, c, err, errParse)
+	}
+}
+
+func TestLocalStoreOfAFileHasTheJournalByDefault(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]backend.Config{
+		localState:                          backend.Disk("data"),
+		localState + "fast_replies = true":  backend.Disk("data"),
+		localState + "fast_replies = false": backend.Local("data"),
+		"[state]\nbackend = 'in_process'":   backend.InProcess(),
+
+		"[state]\nbackend = 'object_store'\nurl = 'file:///data'\ninstance_id = 'a'": backend.ObjectStore("file:///data", "a"),
+	} {
+		got, err := backend.Parse([]byte(text))
+		if err != nil || got.String() != want.String() {
+			t.Errorf("%q: got %v, %v, want %v", text, got, err, want)
+		}
 	}
 }

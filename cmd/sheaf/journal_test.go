@@ -195,7 +195,7 @@ func TestDamageOfAJournalIsNamed(t *testing.T) {
 func TestURLOverridesTheConfigOfADisk(t *testing.T) {
 	t.Parallel()
 	state, config := makeState(t, counter[string](), "ann"), filepath.Join(t.TempDir(), "app.toml")
-	text := "[state]\nbackend = \"local\"\npath = \"elsewhere\"\nfast_replies = true\njournal = true\n"
+	text := "[state]\nbackend = \"local\"\npath = \"elsewhere\"\njournal = true\n"
 	must(t, os.WriteFile(config, []byte(text), 0o600))
 	says(t, "get ann --config "+config+" --state file://"+filepath.ToSlash(state), `"state":1`)
 }
