@@ -103,7 +103,7 @@ func Open[K sheaf.Key, S any](ctx context.Context, state backend.Config, c Confi
 	}
 	disk := storehook.Journal(ctx, journal.DiskOf(state))
 	v, err := open(ctx, c, origin{
-		objects: storehook.Apply(ctx, store.Objects()), journal: disk, whole: state.FastReplies,
+		objects: storehook.Apply(ctx, store.Objects()), journal: disk, whole: journal.ModeOf(state).Takes(),
 		presence: journal.Presence{Among: journal.ReadersOf(state)},
 	})
 	if err != nil {

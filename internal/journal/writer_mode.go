@@ -17,8 +17,10 @@ type Mode struct {
 	Sources bool
 }
 
-// ModeOf returns the mode that a config asks for.
-func ModeOf(c backend.Config) Mode { return Mode{Follows: c.FastReplies, Sources: c.Journal} }
+// ModeOf returns the mode that a config asks for. Its Journal implies FastReplies.
+func ModeOf(c backend.Config) Mode {
+	return Mode{Follows: c.FastReplies || c.Journal, Sources: c.Journal}
+}
 
 // Takes reports whether notes are written.
 func (m Mode) Takes() bool { return m != Mode{} }
