@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/partition/step"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -18,7 +17,6 @@ import (
 // With event time, events wait for their times as in an [InOrder], so that a source that is read ahead of another ends no key. They are applied
 // as they arrive if they cannot be stored: if the default codec refuses them, or the app has its own StateCodec. In an app that sends, an event
 // waits only if it or one before it would end the key, since what a waiting event sends may be late.
-// Events with protobuf messages as fields are applied as they arrive too.
 //
 // Where events are applied as they arrive, results can depend on the order of their arrival. A
 // waiting event is stored as CBOR, or as protobuf if it is itself a message. If you deploy a type
@@ -141,8 +139,7 @@ func codecsOf[E any]() codecs[E] {
 		return c
 	}
 	plain := vnode.DefaultCodec[E]()
-	// Release v0.4.0 runs apps whose events have messages as fields, and would lose one that waits.
-	if _, faults := vnode.Shape(plain); len(faults) == 0 && !codec.StoresMessages(reflect.TypeFor[E]()) {
+	if _, faults := vnode.Shape(plain); len(faults) == 0 {
 		c = codecs[E]{plain, plain}
 		if strict := vnode.StrictCBOR[E](); strict.ID() == plain.ID() {
 			c.strict = strict
