@@ -25,7 +25,7 @@ func packSteering(s *steer.Steering) *recordpb.Steering {
 }
 
 func packPause(p steer.Pause) *recordpb.Pause {
-	return &recordpb.Pause{Type: p.Type, Why: p.Why, SafeOnly: p.SafeOnly}
+	return &recordpb.Pause{Type: p.Type, Why: p.Why}
 }
 
 func packOrder(o steer.Order) *recordpb.Order {
@@ -47,7 +47,7 @@ func unpackSteering(m *recordpb.Steering) steer.Steering {
 }
 
 func unpackPause(m *recordpb.Pause) steer.Pause {
-	return steer.Pause{Type: m.GetType(), Why: m.GetWhy(), SafeOnly: m.GetSafeOnly()}
+	return steer.Pause{Type: m.GetType(), Why: m.GetWhy()}
 }
 
 func unpackOrder(m *recordpb.Order) steer.Order {

@@ -19,7 +19,7 @@ func steeredRecord() *backend.Record {
 	r := goldenRecord()
 	r.Identity.Format = 6
 	*steer.Of(r) = steer.Steering{
-		Pauses: []steer.Pause{{Why: "sheaf fork", SafeOnly: true}, {Type: "Order.mail"}},
+		Pauses: []steer.Pause{{Why: "sheaf fork"}, {Type: "Order.mail"}},
 		Orders: []steer.Order{
 			{ID: "b", Key: "Order/\xff", Item: "7", Failure: "no \xfe"},
 			{ID: "a", Key: "Order/1", Item: "8"},

@@ -469,7 +469,7 @@ type Pause struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Type          string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`                          // of calls; empty for each type that has no pause of its own
 	Why           string                 `protobuf:"bytes,2,opt,name=why,proto3" json:"why,omitempty"`                            // empty for an exception from that
-	SafeOnly      bool                   `protobuf:"varint,3,opt,name=safe_only,json=safeOnly,proto3" json:"safe_only,omitempty"` // it holds only for apps of entity.NewApp
+	SafeOnly      bool                   `protobuf:"varint,3,opt,name=safe_only,json=safeOnly,proto3" json:"safe_only,omitempty"` // only in old records; ignored, since a pause holds for every app
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -99,8 +99,8 @@ func TestGoingBackSaysWhichCallsArePending(t *testing.T) {
 	const counts, advice = "4 of Cart.charge, 2 of Shelf.deliver", "give --pause-calls"
 	run("pin --name noon").want(t, 0)
 	run("backup --to", dir+"/backups").want(t, 0)
-	run("fork --to", dir+"/fork").want(t, 0, "format 6").matches(t, counts, "paused by sheaf fork in an app of")
-	run("fork --pause-calls --to", dir+"/paused").matches(t, "paused by sheaf fork\n")
+	run("fork --to", dir+"/fork").want(t, 0, "format 6").matches(t, counts, "paused by sheaf fork\n")
+	run("fork --pause-calls --to", dir+"/paused").want(t, 2, "pause-calls")
 
 	restored := on(t, dir+"/restored")
 	restored("restore --dry-run --from", dir+"/backups").matches(t, counts, advice)
@@ -116,7 +116,7 @@ func TestGoingBackSaysWhichCallsArePending(t *testing.T) {
 	run("rollback --pin noon").matches(t, "dropped an order for an undone epoch: drop 2 in Cart/timers")
 
 	// The store of another app keeps its format.
-	on(t, makeState(t, counter[string](), "a"))("fork --pause-calls --to", dir+"/plain").matches(t, "not call")
+	on(t, makeState(t, counter[string](), "a"))("fork --to", dir+"/plain").matches(t, "not call")
 	on(t, dir+"/plain")("inspect").matches(t, "not pause")
 }
 

@@ -102,7 +102,7 @@ func (r *pipeline) resumeCalls(callType string) {
 func (r *pipeline) awaitPause() {
 	rec := newestIn(r.shop.place)
 	for _, callType := range callTypes() {
-		if rec == nil || steer.Of(rec).Paused(callType, false) == "" {
+		if rec == nil || steer.Of(rec).Paused(callType) == "" {
 			continue
 		}
 		r.attend("a status shows the pause", func() bool {
@@ -128,16 +128,16 @@ func showsPause(st *sheaf.Status, callType string) bool {
 // drawPause says whether a command that goes back gets the flag --pause-calls.
 func (s *stage) drawPause() bool { return s == s.r.shop && s.plan.draw(2) == 0 }
 
-// checkPaused checks that a command has paused all calls in a store: in apps with the safe rules, or
-// in all. The [warden] of each process sees to the rest.
-func (s *stage) checkPaused(objects backend.Objects, safeOnly bool) {
+// checkPaused checks that a command has paused all calls in a store. The [warden] of each process
+// sees to the rest.
+func (s *stage) checkPaused(objects backend.Objects) {
 	if s != s.r.shop || s.failed() {
 		return
 	}
 	s.count("pauses by going back", 1)
 	rec := newestIn(objects)
 	for _, callType := range callTypes() {
-		if rec == nil || steer.Of(rec).Paused(callType, safeOnly) == "" {
+		if rec == nil || steer.Of(rec).Paused(callType) == "" {
 			s.failf("the command has not paused the calls of %s", callType)
 		}
 	}

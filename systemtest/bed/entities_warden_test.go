@@ -62,9 +62,8 @@ func newWarden(c *clerk) *warden {
 	if rec == nil || c.p.stray {
 		return w
 	}
-	safe := c.settings.version >= w.bank.releases.safeFrom
 	for _, callType := range callTypes() {
-		if steer.Of(rec).Paused(callType, safe) != "" {
+		if steer.Of(rec).Paused(callType) != "" {
 			w.pauses[callType] = knownPause{resumes: resumes}
 		}
 	}

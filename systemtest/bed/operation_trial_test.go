@@ -16,14 +16,12 @@ import (
 var fork = operation{"fork", func(s *stage) {
 	var copied backend.Objects
 	var done lifecycle.Outcome
-	pauses := s.drawPause()
 	s.copyStore("fork", func(ctx context.Context, from lifecycle.Origin) (err error) {
 		copied = s.newObjects()
-		from.PauseCalls = pauses
 		done, err = lifecycle.Fork(ctx, from, copied, "", nil)
 		return err
 	})
-	s.checkPaused(copied, !pauses)
+	s.checkPaused(copied)
 	s.runBeside(copied, done)
 	s.r.used("fork")
 }}

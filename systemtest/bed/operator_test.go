@@ -209,7 +209,7 @@ func (s *stage) goBack(to savepoint) {
 		done = s.rewrite("rollback", lifecycle.RewriteOptions{From: from, PauseCalls: pauses})
 	}
 	if pauses {
-		s.checkPaused(s.place, false)
+		s.checkPaused(s.place)
 	}
 	if s.failed() {
 		return

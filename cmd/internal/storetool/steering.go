@@ -20,10 +20,9 @@ type steering struct {
 }
 
 type pause struct {
-	Type     string `json:"type"`   // empty for each type that is not listed
-	Paused   bool   `json:"paused"` // false for an exception from that
-	By       string `json:"by,omitempty"`
-	SafeOnly bool   `json:"only_new_app,omitempty"`
+	Type   string `json:"type"`   // empty for each type that is not listed
+	Paused bool   `json:"paused"` // false for an exception from that
+	By     string `json:"by,omitempty"`
 }
 
 type order struct {
@@ -37,7 +36,7 @@ type order struct {
 
 func newSteering(s *steer.Steering) (shown steering) {
 	for _, p := range s.Pauses {
-		shown.Pauses = append(shown.Pauses, pause{p.Type, p.Why != "", p.Why, p.SafeOnly})
+		shown.Pauses = append(shown.Pauses, pause{p.Type, p.Why != "", p.Why})
 	}
 	for _, o := range s.Orders {
 		shown.Orders = append(shown.Orders, newOrder(o))
@@ -60,9 +59,6 @@ func (p pause) String() string {
 		return fmt.Sprintf("the calls of %s are an exception, and are made", cli.Text(p.Type))
 	case p.Type != steer.AllTypes:
 		return fmt.Sprintf("the calls of %s are paused by %s", cli.Text(p.Type), cli.Text(p.By))
-	case p.SafeOnly:
-		const limit = "in an app of entity.NewApp; one of entity.App makes them"
-		return fmt.Sprintf("all calls are paused by %s %s", cli.Text(p.By), limit)
 	}
 	return "all calls are paused by " + cli.Text(p.By)
 }
@@ -104,7 +100,7 @@ func (c *command) reportMade(done lifecycle.Outcome, text string) error {
 		c.warn(fmt.Errorf("calls may be pending, and could not be counted: %w", calls.Uncounted))
 	}
 	if calls.Raised {
-		const note = "for its pause the store %s format %d: a program of v0.3.0 or older refuses it\n"
+		const note = "for its pause the store %s format %d: a program that knows only older formats refuses it\n"
 		fmt.Fprintf(c.Notes, note, c.did("has", "have"), steer.Format)
 	}
 
@@ -137,7 +133,7 @@ func pendingCallsText(calls *lifecycle.Calls) string {
 	unpaused := false
 	for _, name := range slices.Sorted(maps.Keys(calls.Pending)) {
 		counts = append(counts, cli.Count(calls.Pending[name])+" of "+cli.Text(name))
-		unpaused = unpaused || calls.Steering.Paused(name, true) == ""
+		unpaused = unpaused || calls.Steering.Paused(name) == ""
 	}
 	text := "\ncalls are pending in that epoch, and may have been made since: " + strings.Join(counts, ", ")
 	if unpaused {

@@ -28,7 +28,7 @@ type Calls struct {
 	Uncounted error // why counting has failed
 	Steering  steer.Steering
 	Dropped   []steer.Order // that waited for a state which is undone
-	// Raised says that the pauses have given the store a format which release v0.3.0 refuses.
+	// Raised says that the pauses have raised the store to [steer.Format], the first format that holds any.
 	Raised bool
 }
 
@@ -72,9 +72,9 @@ func (c *Calls) count(ctx context.Context, objects backend.Objects, rec, n *back
 }
 
 // pauseCalls pauses all calls in n, unless its app has no entities and so keeps its format.
-func pauseCalls(n *backend.Record, tool string, safeOnly bool) {
+func pauseCalls(n *backend.Record, tool string) {
 	if pending.HasEntities(n) {
-		steer.Of(n).Pause(steer.Pause{Type: steer.AllTypes, Why: "sheaf " + tool, SafeOnly: safeOnly})
+		steer.Of(n).Pause(steer.Pause{Type: steer.AllTypes, Why: "sheaf " + tool})
 	}
 }
 

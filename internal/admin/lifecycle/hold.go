@@ -19,8 +19,6 @@ type Origin struct {
 	Target string
 	// Warn is told if that pin could not be made or dropped.
 	Warn func(error)
-	// PauseCalls lets no app make calls on a [Fork].
-	PauseCalls bool
 }
 
 func (o Origin) targetID() string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(o.Target))) }

@@ -15,7 +15,7 @@ type rawSteering struct {
 type rawPause struct {
 	Type     string `json:"type"`
 	Why      string `json:"why"`
-	SafeOnly bool   `json:"safe_only"`
+	SafeOnly bool   `json:"safe_only,omitempty"` // only in old exports; ignored
 }
 
 type rawOrder struct {
@@ -28,7 +28,7 @@ type rawOrder struct {
 
 func rawSteeringOf(s *steer.Steering) (raw rawSteering) {
 	for _, p := range s.Pauses {
-		raw.Pauses = append(raw.Pauses, rawPause(p))
+		raw.Pauses = append(raw.Pauses, rawPause{Type: p.Type, Why: p.Why})
 	}
 	for _, o := range s.Orders {
 		raw.Orders = append(raw.Orders, rawOrder{o.ID, []byte(o.Key), o.Item, []byte(o.Failure), o.Verb})
@@ -41,7 +41,7 @@ func rawSteeringOf(s *steer.Steering) (raw rawSteering) {
 
 func (raw rawSteering) steering() (s steer.Steering) {
 	for _, p := range raw.Pauses {
-		s.Pauses = append(s.Pauses, steer.Pause(p))
+		s.Pauses = append(s.Pauses, steer.Pause{Type: p.Type, Why: p.Why})
 	}
 	for _, o := range raw.Orders {
 		s.Orders = append(s.Orders, steer.Order{

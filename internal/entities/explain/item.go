@@ -92,7 +92,7 @@ func (s *State) attemptsOf(x *pending.Item, now time.Time, live *Answer) Attempt
 	}
 	p := pending.ParseProgress(x.Head.Progress)
 	a := Attempts{Count: p.Tries, Next: max(p.Next().Sub(now), 0), Aside: p.Aside}
-	a.Paused = Visible(s.app.steering.Paused(x.Type(), true))
+	a.Paused = Visible(s.app.steering.Paused(x.Type()))
 	if p.Failure != nil {
 		a.Error = Visible(p.Failure.Text)
 	}

@@ -10,9 +10,6 @@ func (s *Steering) Pause(p Pause) {
 	if p.Type == AllTypes {
 		s.drop(func(old Pause) bool { return old.Why == "" })
 	}
-	if p.SafeOnly && s.Paused(p.Type, false) != "" {
-		return // it would lift a pause of the other apps
-	}
 	s.set(p)
 }
 
@@ -22,7 +19,7 @@ func (s *Steering) Resume(callType string) {
 	switch {
 	case callType == AllTypes:
 		s.Pauses = nil
-	case s.Paused(AllTypes, true) != "":
+	case s.Paused(AllTypes) != "":
 		s.set(Pause{Type: callType})
 	default:
 		s.drop(func(old Pause) bool { return old.Type == callType })

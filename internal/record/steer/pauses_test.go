@@ -9,34 +9,26 @@ import (
 )
 
 func TestPausesFollowTheLastWord(t *testing.T) {
-	// A step pauses (+) or resumes (-) a type, or all. Capitals are paused in every app, small
-	// letters only in a safe one.
+	// A step pauses (+) or resumes (-) a type, or all.
 	for steps, want := range map[string]string{
-		"+A":          "A",
-		"+B +A -B":    "A",
-		"+ -A":        "B",
-		"+ -A +A":     "AB",
-		"+ -A +":      "AB",
-		"+A + -":      "",
-		"-A +":        "AB",
-		"fork":        "ab",
-		"fork -A":     "b",
-		"+A fork":     "Ab",
-		"+ -A fork":   "AB",
-		"fork +":      "AB",
-		"fork -A +B":  "B",
-		"fork - fork": "ab",
+		"+A":       "A",
+		"+B +A -B": "A",
+		"+ -A":     "B",
+		"+ -A +A":  "AB",
+		"+ -A +":   "AB",
+		"+A + -":   "",
+		"-A +":     "AB",
+		"+A +":     "AB",
+		"+ -A +B":  "B",
+		"+ - +":    "AB",
 	} {
 		var s steer.Steering
 		for step := range strings.FieldsSeq(steps) {
 			before, copied := s.Pauses, slices.Clone(s.Pauses)
-			switch step[0] {
-			case '+':
+			if step[0] == '+' {
 				s.Pause(steer.Pause{Type: step[1:], Why: "test"})
-			case '-':
+			} else {
 				s.Resume(step[1:])
-			default:
-				s.Pause(steer.Pause{Why: "fork", SafeOnly: true})
 			}
 			if !slices.Equal(before, copied) || s.Check() != "" {
 				t.Errorf("%s: %s has changed the list in place, or spoilt it: %s", steps, step, s.Check())
@@ -44,10 +36,8 @@ func TestPausesFollowTheLastWord(t *testing.T) {
 		}
 		got := ""
 		for _, name := range []string{"A", "B"} {
-			if s.Paused(name, false) != "" {
+			if s.Paused(name) != "" {
 				got += name
-			} else if s.Paused(name, true) != "" {
-				got += strings.ToLower(name)
 			}
 		}
 		if got != want {

@@ -43,7 +43,7 @@ func (s *Steering) ResumeAt(callType string, now int64) {
 	s.Resumes = nil
 	for _, name := range slices.Compact(names) {
 		at := before.ResumedAt(name)
-		if before.Paused(name, true) != "" && s.Paused(name, true) == "" {
+		if before.Paused(name) != "" && s.Paused(name) == "" {
 			at = now
 		}
 		if at != s.ResumedAt(name) {

@@ -28,15 +28,12 @@ type Pause struct {
 	Type string // such as "Order.charge", or AllTypes
 	// Why says who has paused it, such as "sheaf restore". Empty for an exception from AllTypes.
 	Why string
-	// SafeOnly limits it to apps of entity.NewApp: programs of release v0.3.0 expect their calls on a fork.
-	SafeOnly bool
 }
 
-// Paused returns why the calls of a type are paused, in an app with the safe rules or not; empty if
-// they are not.
-func (s *Steering) Paused(callType string, safe bool) (why string) {
+// Paused returns why the calls of a type are paused; empty if they are not.
+func (s *Steering) Paused(callType string) (why string) {
 	for _, name := range []string{callType, ForAnyKind(callType), AllTypes} {
-		i := slices.IndexFunc(s.Pauses, func(p Pause) bool { return p.Type == name && (safe || !p.SafeOnly) })
+		i := slices.IndexFunc(s.Pauses, func(p Pause) bool { return p.Type == name })
 		if i >= 0 {
 			return s.Pauses[i].Why
 		}
@@ -46,7 +43,7 @@ func (s *Steering) Paused(callType string, safe bool) (why string) {
 
 // WentBack reports whether the pause lasts with which a restore or a rollback has begun.
 func (s *Steering) WentBack() bool {
-	why := s.Paused(AllTypes, true)
+	why := s.Paused(AllTypes)
 	return why == "sheaf restore" || why == "sheaf rollback"
 }
 
