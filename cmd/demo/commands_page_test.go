@@ -35,8 +35,6 @@ const (
         print the result as JSON
   --pin name
         the epoch of the savepoint (pin) with this name
-  --raise-format
-        allow this on a store of v0.3.0; v0.3.0 then refuses the store
   --state directory
         directory or URL of the store; overrides --config
   --time time

@@ -18,6 +18,15 @@ func entityStore(t *testing.T, kind string) string {
 	return releasedStore(t, "v0.3.0", "entities-"+kind)
 }
 
+// steerableStore is entityStore in a format that holds pauses and orders, which its fork has.
+func steerableStore(t *testing.T, kind string) string {
+	t.Helper()
+	fork := t.TempDir() + "/fork"
+	on(t, entityStore(t, kind))("fork --to", fork).want(t, 0)
+	on(t, fork)("resume-calls").matches(t, "no calls are paused")
+	return fork
+}
+
 // on returns a function that runs a command line, whose words have no spaces, on a store.
 func on(t *testing.T, state string) func(line string, more ...string) answer {
 	return func(line string, more ...string) answer {
@@ -59,16 +68,24 @@ func TestPendingCountsAndListsByTypeKeyAndAge(t *testing.T) {
 	on(t, entityStore(t, "journal"))("pending").want(t, 0, "warning", "journal", "lacks them")
 }
 
-func TestCallsArePausedAndResumedByType(t *testing.T) {
+func TestStoreOfAnOldFormatTakesNoPauseOrOrder(t *testing.T) {
 	t.Parallel()
 	run := on(t, entityStore(t, "memory"))
-	run("pause-calls").want(t, 1, "v0.3.0", "--raise-format")
+	for _, line := range []string{"pause-calls", "drop-pending --key Cart/timers --id 2"} {
+		run(line).want(t, 1, "has format 5", "start a program of this release")
+	}
+	run("inspect").matches(t, "format 5", "not pause", "not order")
+}
+
+func TestCallsArePausedAndResumedByType(t *testing.T) {
+	t.Parallel()
+	run := on(t, steerableStore(t, "memory"))
 	run("pause-calls --type Cart.note").want(t, 1, `["Cart.charge" "Shelf.deliver"]`)
 	run("resume-calls").matches(t, "nothing to change")
-	run("pause-calls --raise-format --dry-run").matches(t, "would", "all calls are paused")
-	run("inspect").matches(t, "format 5", "not pause")
+	run("pause-calls --dry-run").matches(t, "would", "all calls are paused")
+	run("inspect").matches(t, "not pause")
 
-	run("pause-calls --raise-format").want(t, 0, "format 6", "v0.3.0")
+	run("pause-calls").matches(t, "all calls are paused")
 	run("resume-calls --type Cart.charg").want(t, 1, "Cart.charge")
 	run("resume-calls --type Cart.charge --json").matches(t, `"changed":true`, `"Cart.charge","paused":false`)
 	run("pending").matches(t, "all calls are paused by sheaf pause-calls", "Cart.charge are an exception")
@@ -79,16 +96,15 @@ func TestCallsArePausedAndResumedByType(t *testing.T) {
 
 func TestOrderNamesItsItemAndWaitsForTheProgram(t *testing.T) {
 	t.Parallel()
-	run := on(t, entityStore(t, "tables"))
+	run := on(t, steerableStore(t, "tables"))
 	const timer = " --key Cart/timers --id 2 --wait 1ms"
 	run("drop-pending").want(t, 2, "--key is missing", "--id is missing")
 	run("drop-pending --key Cart/timers --id 9").want(t, 1, `nothing with the id "9"`)
 	run("drop-pending --key Shelf/waits --id 0").want(t, 1, `nothing with the id "0"`)
-	run("drop-pending"+timer).want(t, 1, "--raise-format")
-	run("drop-pending --raise-format --dry-run"+timer).matches(t, `"to itself"`, "would drop it")
+	run("drop-pending --dry-run"+timer).matches(t, `"to itself"`, "would drop it")
 	run("pending").matches(t, "not order")
 
-	run("fail-pending --raise-format"+timer, "--error", "a\x1b[2J").matches(t, `"to itself"`, "at its next start")
+	run("fail-pending"+timer, "--error", "a\x1b[2J").matches(t, `"to itself"`, "at its next start")
 	run("fail-pending --json"+timer, "--error", "a\x1b[2J").matches(t, `"carried_out":false`, "not \x1b")
 	run("pending").matches(t, `\d\n\nan order waits for the program: fail 2 in Cart/timers\n$`)
 }
@@ -112,7 +128,8 @@ func TestGoingBackSaysWhichCallsArePending(t *testing.T) {
 	run("rollback --pin noon --dry-run --pause-calls").want(t, 0, "would have format 6").matches(t, counts)
 	run("rollback --pin noon").matches(t, counts, advice)
 	run("inspect").matches(t, "format 5", "not pause")
-	run("drop-pending --raise-format --key Cart/timers --id 2 --wait 0s").want(t, 0)
+	run("rollback --pin noon --pause-calls").want(t, 0, "format 6")
+	run("drop-pending --key Cart/timers --id 2 --wait 0s").want(t, 0)
 	run("rollback --pin noon").matches(t, "dropped an order for an undone epoch: drop 2 in Cart/timers")
 
 	// The store of another app keeps its format.

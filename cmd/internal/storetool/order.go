@@ -61,12 +61,11 @@ func (c *orderCommand) errorFlag(text string) {
 // orderCommand is a command that writes one order into the ledger.
 type orderCommand struct {
 	*command
-	key      string
-	id       *string
-	failure  string // empty to drop the item
-	aborts   bool
-	wait     time.Duration
-	mayRaise func(*backend.Record) error
+	key     string
+	id      *string
+	failure string // empty to drop the item
+	aborts  bool
+	wait    time.Duration
 }
 
 func newOrderCommand(name, about string, s cli.Streams) *orderCommand {
@@ -76,7 +75,6 @@ func newOrderCommand(name, about string, s cli.Streams) *orderCommand {
 	c.keyFlag(&c.key, "`key` of the entity that holds the item, such as Order/17, or its id if no other entity has that")
 	c.id = c.required("id", "the item's `id`, as sheaf pending prints it", "which item; sheaf pending lists them")
 	c.DurationVar(&c.wait, "wait", 10*time.Second, "longest `time` to wait for the program to carry out the request")
-	c.mayRaise = c.raiseFlag()
 	return c
 }
 
@@ -100,7 +98,7 @@ func (c *orderCommand) give(ctx context.Context) error {
 		if n.Identity.Store != store.Identity.Store {
 			return fmt.Errorf("the store has gone back meanwhile: look at entity %q again", c.key)
 		}
-		if err := c.mayRaise(n); err != nil {
+		if err := checkSteerable(n); err != nil {
 			return err
 		}
 		if c.aborts {

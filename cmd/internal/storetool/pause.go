@@ -19,10 +19,9 @@ A call that all kinds share is paused for all of them, whether you name it *.mai
 
 func pauseCalls(args []string, s cli.Streams) error {
 	c := newCommand("pause-calls", aboutPauseCalls, s).mayRehearse()
-	mayRaise := c.raiseFlag()
 	return c.changePauses(args, func(n *backend.Record, callType string) error {
 		steer.Of(n).Pause(steer.Pause{Type: callType, Why: "sheaf " + c.name})
-		return mayRaise(n)
+		return checkSteerable(n)
 	})
 }
 
@@ -38,18 +37,14 @@ func resumeCalls(args []string, s cli.Streams) error {
 	})
 }
 
-// raiseFlag adds the flag --raise-format. The result refuses to steer a store that an older release
-// may run on: that would not obey, and would seal nothing more.
-func (c *command) raiseFlag() func(n *backend.Record) error {
-	allowed := c.Bool("raise-format", false, "allow this on a store of v0.3.0; v0.3.0 then refuses the store")
-	return func(n *backend.Record) error {
-		if n.Identity.Format >= steer.Format || *allowed {
-			return nil
-		}
-		return fmt.Errorf("the store has format %d, and this needs format %d, on which a program of v0.3.0 "+
-			"seals nothing: start a program of this release first, or stop the old one and give --raise-format",
-			n.Identity.Format, steer.Format)
+// checkSteerable refuses a store whose format cannot hold a pause or an order. To raise the format
+// would stop an older program that still runs on it.
+func checkSteerable(n *backend.Record) error {
+	if n.Identity.Format >= steer.Format {
+		return nil
 	}
+	return fmt.Errorf("the store has format %d, and this needs format %d or later: "+
+		"start a program of this release on it first", n.Identity.Format, steer.Format)
 }
 
 // pausesChanged is the result of pause-calls and resume-calls.

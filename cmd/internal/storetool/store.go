@@ -17,7 +17,6 @@ import (
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
-	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -231,12 +230,9 @@ func (c *command) amend(ctx context.Context, change func(s *cli.State, n, newest
 
 // reportFormat says that a command has raised the format of the store.
 func (c *command) reportFormat(format uint32) {
-	release := "v0.1.0"
-	if format >= steer.Format {
-		release = "v0.3.0"
-	}
-	fmt.Fprintf(c.Notes, "the store has format %d now: a program of %s seals nothing more on it, "+
-		"until it is built with this release\n", format, release)
+	fmt.Fprintf(c.Notes, "the store has format %d now: a program that knows only older formats seals nothing "+
+		"more on it, until it is built with this release
+", format)
 }
 
 func (c *command) warn(err error) { fmt.Fprintln(c.Notes, "warning:", cli.Lines(err.Error())) }

@@ -93,8 +93,7 @@ func askMonitor[T any](monitor *url.URL, route string, query url.Values) (result
 	}
 	var failure struct{ Error string }
 	_ = json.Unmarshal(body, &failure) // or else it is no monitor that knows the route
-	unknown := fmt.Sprintf("status %d: give the URL of the monitor, such as HOST/sheaf/; "+
-		"it needs a release after v0.4.0", status)
+	unknown := fmt.Sprintf("status %d: give the URL of the monitor, such as HOST/sheaf/", status)
 	return result, fmt.Errorf("ask %s: %s", monitor.Redacted(), cmp.Or(failure.Error, unknown))
 }
 
