@@ -2,7 +2,6 @@ package main_test
 
 import (
 	"flag"
-	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -42,7 +41,7 @@ const (
 `
 )
 
-// TestPageOfTheCommandsIsTheirHelp is in this package because the demo links both programs.
+// TestPageOfTheCommandsIsTheirHelp is in this package because its tests link both programs.
 func TestPageOfTheCommandsIsTheirHelp(t *testing.T) {
 	t.Parallel()
 	sheafHelp := func(args ...string) string {
@@ -53,9 +52,8 @@ func TestPageOfTheCommandsIsTheirHelp(t *testing.T) {
 		return out.String()
 	}
 	demoHelp := func(args ...string) string { return call(args...).want(t, 0).out }
-	seen := map[string]string{}
-	wantPage(t, "../../docs/reference/commands.md", sheafHead+sectionOf(t, "sheaf", sheafHelp, seen))
-	wantPage(t, "README.md", demoHead+sectionOf(t, "demo", demoHelp, seen))
+	wantPage(t, "../../docs/reference/commands.md", sheafHead+sectionOf(t, "sheaf", sheafHelp))
+	wantPage(t, "README.md", demoHead+sectionOf(t, "demo", demoHelp))
 }
 
 func wantPage(t *testing.T, file, want string) {
@@ -70,9 +68,8 @@ func wantPage(t *testing.T, file, want string) {
 	}
 }
 
-// sectionOf returns the help of a program and of each command that it lists. seen maps each help text to the first command that printed
-// it, so that a forwarded command becomes a link.
-func sectionOf(t *testing.T, program string, help func(args ...string) string, seen map[string]string) string {
+// sectionOf returns the help of a program and of each command that it lists.
+func sectionOf(t *testing.T, program string, help func(args ...string) string) string {
 	t.Helper()
 	fenced := func(text string) string { return "```text\n" + strings.TrimSpace(text) + "\n```\n" }
 	usage := help("help")
@@ -84,12 +81,6 @@ func sectionOf(t *testing.T, program string, help func(args ...string) string, s
 	for _, m := range commands {
 		name, about := program+" "+m[1], help("help", m[1])
 		text += "\n### " + name + "\n\n"
-		if first, forwarded := seen[about]; forwarded {
-			anchor := strings.ReplaceAll(first, " ", "-")
-			text += fmt.Sprintf("The same as [%#q](../../docs/reference/commands.md#%s).\n", first, anchor)
-			continue
-		}
-		seen[about] = name
 		if program == "sheaf" {
 			about = abridged(about)
 		}

@@ -25,7 +25,6 @@ type work struct {
 	rate    int
 	out     string
 	slow    time.Duration
-	job     string
 	json    bool
 	verbose bool
 }
@@ -37,9 +36,6 @@ func (w *work) register(f *flag.FlagSet) {
 	f.IntVar(&w.rate, "rate", 0, "`rows` to read in a second; 0: as fast as possible")
 	f.StringVar(&w.out, "out", "", "`directory` or URL to which the result of each epoch is written")
 	f.DurationVar(&w.slow, "slow", 0, "`time` for which the sink holds back the result of each epoch")
-	f.StringVar(&w.job, "job", jobBoard,
-		"`name` of the result to print at the end: 'board' lists the airports, "+
-			"and 'routedays' counts the keys")
 	f.BoolVar(&w.json, "json", false, "print the last result as JSON")
 	f.BoolVar(&w.verbose, "verbose", false, "log at level info: what was opened, restored and replayed, and how long it took")
 }
@@ -49,7 +45,6 @@ func (w *work) validate() error {
 		wrong(w.sources < 1 || w.sources > mostSources, "--sources %d: want 1 to %d", w.sources, mostSources),
 		wrong(w.rate < 0 || w.rate > mostRate, "--rate %d: want 0 to %d", w.rate, mostRate),
 		wrong(w.slow < 0, "--slow %v: want a time", w.slow),
-		wrong(w.job != jobBoard && w.job != jobRouteDays, "--job %s: want %s or %s", w.job, jobBoard, jobRouteDays),
 	)
 }
 

@@ -16,12 +16,6 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// Values of --job. Both are views of the same state.
-const (
-	jobBoard     = "board"
-	jobRouteDays = "routedays"
-)
-
 // progress says how many rows a sealed epoch holds.
 type progress struct {
 	Epoch   sheaf.Epoch       `json:"epoch"`
@@ -94,15 +88,10 @@ func (w *work) isCounted(in *input, rec *backend.Record) bool {
 	return cluster.Counted(w.sources)(rec) && slices.ContainsFunc(rec.Cuts, func(c sheaf.Cut) bool { return c.Log == log })
 }
 
-// show prints the last result as --job and --json say. Began is the progress at the start of the run.
+// show prints the last result as a table, or as JSON. Began is the progress at the start of the run.
 func (w *work) show(out io.Writer, r result, began progress) error {
-	flights := r.board.total().Flights
-	if !w.json && w.job == jobBoard {
-		return r.board.write(out)
-	}
 	if !w.json {
-		_, err := fmt.Fprintf(out, "%-14s %12s\n%-14s %12s\n", "route days", cli.Count(r.keys), "flights", cli.Count(flights))
-		return err
+		return r.board.write(out)
 	}
 	line := struct {
 		progress
@@ -110,10 +99,7 @@ func (w *work) show(out io.Writer, r result, began progress) error {
 		Flights     int64     `json:"flights"`
 		Airports    Board     `json:"airports,omitzero"`
 		ResumedFrom *progress `json:"resumed_from,omitzero"`
-	}{progress: r.progress, Keys: r.keys, Flights: flights}
-	if w.job == jobBoard {
-		line.Airports = r.board
-	}
+	}{progress: r.progress, Keys: r.keys, Flights: r.board.total().Flights, Airports: r.board}
 	if began.Records > 0 {
 		line.ResumedFrom = &began
 	}
