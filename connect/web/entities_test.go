@@ -15,7 +15,6 @@ import (
 	"github.com/sheaf-go/sheaf/connect/web"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/testkit/browsertest"
-	"github.com/sheaf-go/sheaf/view"
 )
 
 type (
@@ -32,44 +31,33 @@ func (c write) Answer(_ *entity.Turn, n *Note) (int, error) {
 func (discard) Apply(t *entity.Turn, _ *Note) error { t.Delete(); return nil }
 
 // notes returns the routes of an app of notes, and its view.
-func notes(t *testing.T) (*http.ServeMux, *entity.View[struct{ Note *Note }]) {
+func notes(t *testing.T) (*http.ServeMux, *entity.Instance[struct{ Note *Note }]) {
 	app := entity.NewApp[struct{ Note *Note }]("notes", entity.Answers[write](), entity.Applies[discard]())
 	in, err := sheaf.Open(t.Context(), sheaf.Config{State: backend.Config{VnodeCapacity: 2}}, app)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = in.Close(context.Background()) })
-	all, err := view.Of(t.Context(), in, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
 	mux := http.NewServeMux()
 	mux.Handle("POST /notes/{id}", web.Ask[write](in, web.Config[entity.Event]{}))
 	mux.Handle("POST /nameless", web.Ask[write](in, web.Config[entity.Event]{}))
 	mux.Handle("DELETE /notes/{id}", web.Tell[discard](in, web.Config[entity.Event]{}))
 	mux.Handle("PUT /notes/{id}", web.Tell[unlisted](in, web.Config[entity.Event]{}))
-	mux.Handle("GET /notes/{id}", web.Watch(all, func(n *Note) string { return n.Text }))
-	mux.Handle("GET /states/{id}", web.States(in, func(n *Note) string { return n.Text }))
-	return mux, all
+	mux.Handle("GET /notes/{id}", web.States(in, func(n *Note) string { return n.Text }))
+	return mux, in
 }
 
-func TestPageWatchesAnEntityAndConnectsAgain(t *testing.T) { watchInAPage(t, "/notes/1") }
-
-func TestPageWatchesAnEntityAtItsOwner(t *testing.T) { watchInAPage(t, "/states/1") }
-
-func watchInAPage(t *testing.T, route string) {
-	t.Helper()
+func TestPageWatchesAnEntityAndConnectsAgain(t *testing.T) {
 	browser := browsertest.Start(t)
-	mux, all := notes(t)
+	mux, _ := notes(t)
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = fmt.Fprintf(w, `<!doctype html><p></p><script>
 			new EventSource(%q).onmessage = e => document.querySelector("p").textContent = JSON.parse(e.data) ?? "no note"
-		</script>`, route)
+		</script>`, "/notes/1")
 	})
 	server := httptest.NewServer(mux)
 	defer server.Close()
 	defer server.CloseClientConnections()
-	defer all.Close()
 	browser.Open(server.URL)
 	browser.Await("p", "^no note$")
 	for _, c := range []struct{ text, want string }{{"<b>é", "^<b>é$"}, {"!", "^<b>é!$"}} {
@@ -83,7 +71,7 @@ func watchInAPage(t *testing.T, route string) {
 
 func TestRoutesOfAnEntity(t *testing.T) {
 	t.Parallel()
-	mux, all := notes(t)
+	mux, in := notes(t)
 	server := httptest.NewServer(mux)
 	defer server.Close()
 	watch, err := server.Client().Get(server.URL + "/notes/a%2Fb")
@@ -115,10 +103,10 @@ func TestRoutesOfAnEntity(t *testing.T) {
 			}
 		}
 	}
-	if err := all.Close(); err != nil {
+	if err := in.Close(t.Context()); err != nil {
 		t.Error(err)
 	}
 	if rest, err := io.ReadAll(events); len(rest) > 0 || err != nil {
-		t.Errorf("after the view has ended, the watcher got %q, %v", rest, err)
+		t.Errorf("after the instance has ended, the watcher got %q, %v", rest, err)
 	}
 }

@@ -87,7 +87,7 @@ func wantPanicsHidden(s *shop) {
 	s.mux.Handle("POST /caller/{id}", web.Ask[buy](s.in, caller))
 	s.mux.Handle("POST /panics/{id}", web.Guard(web.Ask[buy](s.in, s.config), panics))
 	s.mux.Handle("POST /fails/{id}", web.Guard(web.Ask[buy](s.in, s.config), fails))
-	s.mux.Handle("GET /show/{id}", web.Guard(web.Watch(s.all, func(*Cart) int { panic(secret) }), inTenant))
+	s.mux.Handle("GET /show/{id}", web.Guard(web.States(s.in, func(*Cart) int { panic(secret) }), inTenant))
 	s.wantHidden(s.do("POST /decode", ""), 500, secret)
 	s.wantHidden(s.do("POST /caller/1", "", key, "a"), 503, secret)
 	s.wantHidden(s.do("POST /panics/1", ""), 500, secret)

@@ -78,7 +78,7 @@ func TestRequestFailsIfItsHookCannotProtectIt(t *testing.T) {
 		s := openShop(t.Context(), t, backend.Config{})
 		inner := http.NewServeMux()
 		inner.Handle("POST /hidden/{id}", web.Ask[buy](s.in, s.config))
-		inner.Handle("GET /hidden/{id}", web.Watch(s.all, func(c *Cart) string { return c.User }))
+		inner.Handle("GET /hidden/{id}", web.States(s.in, func(c *Cart) string { return c.User }))
 		s.mux.Handle("/hidden/{id}", web.Guard(http.HandlerFunc(inner.ServeHTTP), inTenant))
 		s.mux.Handle("POST /events", web.Guard(web.Events(s.in, s.config), inTenant))
 		s.wantHidden(s.do("POST /hidden/1", `{}`), 500, "directly around")

@@ -7,7 +7,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	logtest.Expect("web: a request has failed", "web.Watch cannot show", "web.Follow cannot show", "web: path")
+	logtest.Expect("web: a request has failed", "web.States cannot show", "web.Follow cannot show", "web: path")
 	logtest.Expect("web.States cannot show")
 	m.Run()
 }

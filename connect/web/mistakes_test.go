@@ -129,9 +129,9 @@ func TestHookInFrontOfARouterIsNoticed(t *testing.T) {
 	})
 }
 
-func TestWatchThatCannotFlushSendsOneStateAndWarns(t *testing.T) {
+func TestStatesThatCannotFlushSendsOneStateAndWarns(t *testing.T) {
 	inShop(t, func(_ *testing.T, s *shop) {
-		items := web.Watch(s.all, func(c *Cart) []string { return c.Items })
+		items := web.States(s.in, func(c *Cart) []string { return c.Items })
 		s.mux.Handle("GET /logged/{id}", s.withErrorLog(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			items.ServeHTTP(struct{ http.ResponseWriter }{w}, r)
 		})))
@@ -149,17 +149,6 @@ func TestFollowThatCannotFlushFails(t *testing.T) {
 		})))
 		s.want(s.do("GET /logged/1", ""), 500, "fault")
 		s.wantLines(1, "the method Unwrap")
-	})
-}
-
-func TestStreamWithTheFailureOfASagaIsWarnedOf(t *testing.T) {
-	inShop(t, func(_ *testing.T, s *shop) {
-		s.mux.Handle("GET /whole/{id}", s.withErrorLog(web.Watch(s.all, func(c *Checkout) *Checkout { return c })))
-		s.want(s.do("POST /checkouts/1", `{"Input":{"Card":"final"}}`), 204, "")
-		for range 2 {
-			s.want(s.do("GET /whole/1", ""), 200, secret)
-		}
-		s.wantLines(1, "the Failure of a saga")
 	})
 }
 

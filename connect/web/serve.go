@@ -21,7 +21,7 @@ var errShutdown = fmt.Errorf("the server shuts down: %w", context.Canceled)
 // Serve runs a server on a listener until ctx ends, and then shuts it down, although requests may still
 // wait and browsers watch:
 //
-//  1. It accepts no more requests, and ends the streams of [Watch] and [Follow]. Browsers connect again
+//  1. It accepts no more requests, and ends the streams of [States] and [Follow]. Browsers connect again
 //     by themselves.
 //  2. After grace it ends the contexts of the requests that still run. The routes of this package and
 //     [Config.WriteError] then respond with 503 and Retry-After.

@@ -20,7 +20,6 @@ import (
 	"github.com/sheaf-go/sheaf/connect/web"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/saga"
-	"github.com/sheaf-go/sheaf/view"
 )
 
 // This file has a shop for several tenants, in which everything that fails has a secret.
@@ -144,7 +143,6 @@ func bank(_ context.Context, _ string, c charge) (bool, error) {
 type shop struct {
 	t      *testing.T
 	in     *entity.Instance[shopKinds]
-	all    *entity.View[shopKinds]
 	mux    *http.ServeMux
 	config web.Config[entity.Event]
 	log    *observer.ObservedLogs
@@ -179,10 +177,7 @@ func openShop(ctx context.Context, t *testing.T, state backend.Config) *shop {
 		_ = s.in.Close(context.Background())
 		<-time.After(2 * time.Minute) // a blocked turn and the actor system end later
 	})
-	if s.all, err = view.Of(ctx, s.in, nil); err != nil {
-		t.Fatal(err)
-	}
-	guardedRoutes(s.mux, s.in, s.all, s.config)
+	guardedRoutes(s.mux, s.in, s.config)
 	s.mux.Handle("GET /receipts/{id}", web.Get(s.config, func(ctx context.Context, id string, _ struct{}) (string, error) {
 		checkout, err := saga.Result[Checkout](ctx, s.in, id)
 		return checkout.Card, err
@@ -221,9 +216,7 @@ func buying(r *http.Request, id *string, c *buy) (user string, err error) {
 func inTenant(r *http.Request, id *string, _ any) (string, error) { return buying(r, id, &buy{}) }
 
 // guardedRoutes has the routes of the guide.
-func guardedRoutes(
-	mux *http.ServeMux, in *entity.Instance[shopKinds], all *entity.View[shopKinds], config web.Config[entity.Event],
-) {
+func guardedRoutes(mux *http.ServeMux, in *entity.Instance[shopKinds], config web.Config[entity.Event]) {
 	mux.Handle("POST /carts/{id}", web.Guard(web.Ask[buy](in, config), buying))
 
 	cart := web.Get(config, func(ctx context.Context, id string, _ struct{}) (Cart, error) {
@@ -233,9 +226,6 @@ func guardedRoutes(
 
 	items := web.States(in, func(c *Cart) []string { return c.Items })
 	mux.Handle("GET /carts/{id}/items", web.Guard(items, inTenant))
-
-	viewed := web.Watch(all, func(c *Cart) []string { return c.Items })
-	mux.Handle("GET /carts/{id}/viewed", web.Guard(viewed, inTenant))
 }
 
 // response is what a client has got.

@@ -17,14 +17,13 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/connect/web"
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/view"
 )
 
 // watchedNote is a note with a route that watches it, in virtual time.
 type watchedNote struct {
 	t       *testing.T
 	writer  *sheaf.Producer[string, entity.Event]
-	view    *entity.View[struct{ Note *Note }]
+	in      *entity.Instance[struct{ Note *Note }]
 	handler http.Handler
 	clients sync.WaitGroup
 	logged  strings.Builder
@@ -38,16 +37,12 @@ func watchNote(t *testing.T, show func(*Note) int) *watchedNote {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = in.Close(context.Background()) })
-	n := &watchedNote{t: t}
+	n := &watchedNote{t: t, in: in}
 	n.writer, err = in.Producer(t.Context(), "writer")
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.view, err = view.Of(t.Context(), in, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	n.handler = web.Watch(n.view, show)
+	n.handler = web.States(in, show)
 	return n
 }
 
@@ -74,7 +69,7 @@ func (n *watchedNote) connect(clients int) (responses []*httptest.ResponseRecord
 }
 
 func (n *watchedNote) end() {
-	_ = n.view.Close()
+	_ = n.in.Close(context.Background())
 	n.clients.Wait()
 }
 
