@@ -7,7 +7,6 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
@@ -29,13 +28,9 @@ func (l *listing) addRowStep(p Part) (added bool) {
 }
 
 // validateRows is the part of validate for collections.
-func (l *listing) validateRows(version int, migrates bool) (faults []error) {
+func (l *listing) validateRows(version int) (faults []error) {
 	for _, name := range slices.Sorted(maps.Keys(l.rowSteps)) {
 		faults = append(faults, wrongPart("the migration of "+name, l.rowSteps[name].Validate(version)))
-	}
-	if migrates && len(l.collections) > 0 {
-		const reason = "is given, but does not reach the rows of collections: use entity.MigrateFrom instead"
-		faults = append(faults, &sheaf.AppError{Field: "Migrate", Reason: reason})
 	}
 	return faults
 }
@@ -129,13 +124,6 @@ func isDeclared(t reflect.Type) bool {
 		t = t.Elem()
 	}
 	return t.PkgPath() != ""
-}
-
-// storedRows returns the head or the page in a stored state; nil if it has none.
-func (m *migration) storedRows(data []byte) *[]byte {
-	var old rawState
-	_ = m.raw.Decode(data, &old) // App.Migrate may read a form that this cannot
-	return old.Rows
 }
 
 // judgeRows refuses a release that lacks a collection of which an entity has a row.

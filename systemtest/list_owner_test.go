@@ -57,7 +57,7 @@ func TestEntityLeavesThePendingListToItsOwner(t *testing.T) {
 		}
 	}
 
-	got, want := slices.Sorted(maps.Keys(files)), []string{"app.go", "migrate_whole.go", "pending.go"}
+	got, want := slices.Sorted(maps.Keys(files)), []string{"app.go", "pending.go"}
 	if !slices.Equal(got, want) {
 		t.Errorf("these files name a field of an item, or assign Pending or Busy: %v; want only %v", got, want)
 	}

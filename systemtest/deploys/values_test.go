@@ -101,15 +101,18 @@ func TestDraftOfASagaIsMigrated(t *testing.T) {
 	})
 }
 
-func TestNoMigrationMovesAnEntityToAnotherKind(t *testing.T) {
+func TestNoReleaseMovesAnEntityToAnotherKind(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		s.run(shop(1), pay())
-		next := shop(2)
-		next.Migrate = func(int, []byte) (entity.State[kinds], error) {
-			return entity.State[kinds]{Of: kinds{Trip: &Trip{Steps: "moved"}}}, nil
+		type Wallet Account
+		type renamed struct {
+			Wallet *Wallet `cbor:"Account"`
+			Trip   *Trip
 		}
-		_, err := s.tryOpen(s.alone(), next)
-		wantText(t, err, "the kind Account would become one of the kind Trip")
+		next := entity.NewApp[renamed]("shop")
+		next.Version = 2
+		_, err := sheaf.Open(s.context(), s.alone(), next)
+		wantText(t, err, "the kind Account would become one of the kind Wallet")
 		want(t, "it is a TypeError", errors.As(err, new(*backend.TypeError)), true)
 
 		backups := backend.Local(t.TempDir())

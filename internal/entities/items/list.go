@@ -76,11 +76,8 @@ func (l *List) markBusy() { *l.busy = true }
 // Tend ends the turn of an entity that is marked as busy, which it may find free.
 func (l *List) Tend() {
 	l.tendReview()
-	l.DeriveBusy()
+	*l.busy = l.keepsBusy()
 }
-
-// DeriveBusy sets the mark from the items alone.
-func (l *List) DeriveBusy() { *l.busy = l.keepsBusy() }
 
 func (l *List) keepsBusy() bool { return l.Holder() != None || l.Queue().Count > 0 || l.IsAstir() }
 
