@@ -30,11 +30,16 @@ type Config[K sheaf.Key, S any] struct {
 	Every time.Duration
 	// StateCodec is that of the app, if it has its own.
 	StateCodec sheaf.Codec[S]
-	// Version and Migrate convert older states, as in [sheaf.App]. A newer app that cannot be taken
-	// back to Version then stops the view with a [*backend.VersionError]. Without Migrate, the view
+	// Version and Migrations convert older states, as in [sheaf.App]. A newer app that cannot be taken
+	// back to Version then stops the view with a [*backend.VersionError]. Without migrations, the view
 	// reads every version whose fields fit S. With both, you can switch the view's program to a new
 	// type before you deploy the app.
-	Version int
+	//
+	// The old type of a migration needs all stored fields, even if S has only some. So list the
+	// migrations of the app. For entities, a migration converts a whole entity.State.
+	Version    int
+	Migrations []sheaf.Migration
+	// Migrate replaces Migrations for states in the app's own codec.
 	Migrate func(from int, state []byte) (S, error)
 }
 
