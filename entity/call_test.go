@@ -160,7 +160,7 @@ func TestRewriteAsksNothingOfTheOperatorAndKeepsCalls(t *testing.T) {
 		app := bank(&service{behave: func(context.Context, string, int) (string, error) { return "ok", nil }}, entity.CallLimits{})
 		deaf := app
 		deaf.Outputs = slices.Clone(app.Outputs)
-		deaf.Outputs[0].Emit = func(context.Context, merger.Encoded) error { return errDown }
+		deaf.Outputs[0].Emit = func(context.Context, []merger.Encoded) error { return errDown }
 		b.open(deaf)
 		b.do(wire("a", "x"))
 		b.crash()

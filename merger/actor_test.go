@@ -122,7 +122,7 @@ func TestOutletPassesMessagesOn(t *testing.T) {
 	}))
 	store, ann := uuid.New(), merger.EncodedMessage{At: vnode.MessageIndex{Epoch: 3, N: 2}, Bytes: []byte("\x63ann")}
 	in := merger.Encoded{Store: store, After: vnode.MessageIndex{Epoch: 3, N: 1}, Messages: []merger.EncodedMessage{ann}, Cuts: map[string]uint64{"s": 9}}
-	if err := o.Emit(t.Context(), in); !errors.Is(err, fails) {
+	if err := o.Emit(t.Context(), []merger.Encoded{in}); !errors.Is(err, fails) {
 		t.Errorf("got %v, want the error of the sink", err)
 	}
 	want := fmt.Sprint(merger.Messages[string]{
@@ -133,7 +133,7 @@ func TestOutletPassesMessagesOn(t *testing.T) {
 		t.Errorf("the sink got %v, want %v", got, want)
 	}
 	in.Messages = append(in.Messages, ann)
-	if err := o.Emit(t.Context(), in); err == nil || err.Error() != "the sink panicked: ouch" {
+	if err := o.Emit(t.Context(), []merger.Encoded{in}); err == nil || err.Error() != "the sink panicked: ouch" {
 		t.Errorf("got %v, want the panic", err)
 	}
 }

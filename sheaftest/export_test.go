@@ -56,7 +56,7 @@ func CheckEntity[S, U any](t *testing.T, app sheaf.App[string, entity.Event, ent
 func DelayNotices[K sheaf.Key, E, S any](app *sheaf.App[K, E, S], delay time.Duration) {
 	delayed := *extensionOf(app)
 	emit := delayed.Outlet.Emit
-	delayed.Outlet.Emit = func(ctx context.Context, notices merger.Encoded) error {
+	delayed.Outlet.Emit = func(ctx context.Context, notices []merger.Encoded) error {
 		select {
 		case <-time.After(delay):
 			return emit(ctx, notices)

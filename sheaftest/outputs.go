@@ -10,7 +10,6 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -42,20 +41,16 @@ func (m *emissions) recorded(outputs []sheaf.Outlet, life int, toSinks bool) []s
 	out := slices.Clone(outputs)
 	for i, o := range outputs {
 		if out[i].Feed = o.Feed && toSinks; !toSinks || o.Emit == nil {
-			out[i].Resume, out[i].EmitBatch, o.Emit = nil, nil, func(context.Context, merger.Encoded) error { return nil }
+			out[i].Resume = nil
+			out[i].Batches = false
+			o.Emit = func(context.Context, []merger.Encoded) error { return nil }
 		}
-		out[i].Emit = func(ctx context.Context, e merger.Encoded) error {
-			m.add(emission{o.Name, e, life})
-			return o.Emit(ctx, e)
-		}
-		if out[i].EmitBatch != nil && hidden.IsMarkedFunc(o.Emit) {
-			out[i].Emit = hidden.MarkFunc(out[i].Emit)
-			out[i].EmitBatch = func(ctx context.Context, batch []merger.Encoded) error {
-				for _, e := range batch {
-					m.add(emission{o.Name, e, life})
-				}
-				return o.EmitBatch(ctx, batch)
+		out[i].Emit = func(ctx context.Context, batch []merger.Encoded) error {
+			for _, e := range batch {
+				e.Messages = slices.Clone(e.Messages) // the outlet uses their memory again
+				m.add(emission{o.Name, e, life})
 			}
+			return o.Emit(ctx, batch)
 		}
 	}
 	return out

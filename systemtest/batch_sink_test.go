@@ -427,7 +427,6 @@ func TestSinkThatCatchesUpAfterAnOutageIsNoProblem(t *testing.T) {
 	})
 }
 
-// TestReplacedEmitIsNotBypassed: a program of v0.2.0 may have wrapped that function of a sink that takes batches today.
 func TestReplacedEmitIsNotBypassed(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
@@ -435,9 +434,11 @@ func TestReplacedEmitIsNotBypassed(t *testing.T) {
 		sink, words := &journal[string]{t: t}, numerals(5)
 		app := echoes(sink)
 		emit := app.Outputs[0].Emit
-		app.Outputs[0].Emit = func(ctx context.Context, m merger.Encoded) error {
-			seen.Add(int64(len(m.Messages)))
-			return emit(ctx, m)
+		app.Outputs[0].Emit = func(ctx context.Context, batch []merger.Encoded) error {
+			for _, m := range batch {
+				seen.Add(int64(len(m.Messages)))
+			}
+			return emit(ctx, batch)
 		}
 		in := s.open(small(), app)
 		sayEach(t, producer(t, in, "p"), words...)

@@ -1,6 +1,5 @@
 // Package hidden lets a public type of the engine carry a value that programs cannot reach, so that
-// it is not promised. [MarkFunc] tells a function that Sheaf put into an exported field from one that
-// a program put in its place.
+// it is not promised.
 //
 // Call [Of] only in a function whose name says which value it reaches, as layout.JournalOf does.
 package hidden

@@ -13,7 +13,6 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/connector"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
@@ -138,16 +137,14 @@ func (l *Leading) startOutlets(r *leadership, rec *backend.Record) (base *backen
 	outlets := slices.Clone(l.outlets)
 	for _, o := range rec.Outputs {
 		if !slices.ContainsFunc(l.outlets, func(x merger.Outlet) bool { return x.Name == o.Name }) {
-			outlets = append(outlets, merger.Outlet{Name: o.Name, Emit: func(context.Context, merger.Encoded) error { return errUnlisted }})
+			refuse := func(context.Context, []merger.Encoded) error { return errUnlisted }
+			outlets = append(outlets, merger.Outlet{Name: o.Name, Emit: refuse})
 		}
 	}
 	reached, asks := make(chan vnode.Epoch, len(outlets)), !l.process.Started() && rec.Term > 0
 	for _, x := range outlets {
 		if x.Emit == nil {
-			x.Emit = func(context.Context, merger.Encoded) error { return errNoSink }
-		}
-		if !hidden.IsMarkedFunc(x.Emit) {
-			x.EmitBatch = nil
+			x.Emit = func(context.Context, []merger.Encoded) error { return errNoSink }
 		}
 		o := &outlet{process: l.process, found: l.found, term: rec.Seq + 1, offered: rec.Epoch}
 		o.sealedMessages = sealedMessages{Outlet: x, newest: l.newest, epochs: l.epochs, merge: func(m merger.Request) { l.system.Send(r.merger, m) }}

@@ -166,7 +166,7 @@ func Batch(after int, epochs ...[]int) (batch []sheaf.Messages[Number]) {
 // batchSink is Resumed for a sink that must take batches.
 func (a *App) batchSink(s sheaf.Sink[Number], at int) sheaf.BatchSink[Number] {
 	a.Helper()
-	if sheaf.NewOutput[Number](Output).To(s).EmitBatch == nil {
+	if !sheaf.NewOutput[Number](Output).To(s).Batches {
 		a.Fatalf("%T does not count as a BatchSink", s)
 	}
 	b, _ := a.Resumed(s, at).(sheaf.BatchSink[Number])
