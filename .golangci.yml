@@ -88,10 +88,6 @@ linters:
       # The method of a command must return an error.
       - source: "\\) (Apply|Answer)\\(\\w+ \\*entity\\.Turn"
         linters: [unparam]
-      # Tests keep the deprecated names working.
-      - path: (_test\.go|internal/promises/)
-        linters: [staticcheck]
-        text: "SA1019: .*(entity\\.App|\\.Migrate|actors\\.\\w+|\\.NewQueries|\\.Upsert|\\.SetTypes)\\b"
       # Tests have flags, long tables and wide messages.
       - path: _test\.go
         linters: [funlen, gochecknoglobals, lll, noctx, unparam]

@@ -64,7 +64,6 @@
 //     state and kind of input.
 //   - BenchmarkTimer: how late a timer fires in an idle app.
 //   - BenchmarkTimerBurst: time, memory and reply latency when very many timers are due at once.
-//   - BenchmarkUndo: what it costs that a failed command of a large entity can be rolled back.
 //   - BenchmarkView: lookups in a view, compared with a Go map, and the bytes that the view reads.
 //   - BenchmarkWaiters: processor time and bytes of a change to an entity with many postponed
 //     commands.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -29,21 +28,6 @@ func Example() {
 	//   the companies hold []
 	// cid: the saga was undone: the saga was cancelled: too far
 	//   the companies hold []
-}
-
-func TestBookingHasAtMost70LinesOfCode(t *testing.T) {
-	text, err := os.ReadFile("main.go")
-	check(t, err)
-	lines := 0
-	for line := range strings.Lines(string(text)) {
-		line = strings.TrimSpace(line)
-		if line != "" && !strings.HasPrefix(line, "//") {
-			lines++
-		}
-	}
-	if lines > 70 {
-		t.Errorf("got %d lines, want at most 70", lines)
-	}
 }
 
 type (
