@@ -7,14 +7,15 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/testkit/browsertest"
 	"github.com/sheaf-go/sheaf/monitor"
 )
 
 func TestPageAndMetricsShowTheLevel(t *testing.T) {
 	b := &bed{T: t}
-	held := sheaf.Config{State: backend.Config{VnodeCapacity: 8, Level: 6}}
-	in, err := sheaf.Open(t.Context(), held, sheaf.App[string, string, int64]{
+	held := sheaf.Config{State: backend.Config{VnodeCapacity: 8}}
+	in, err := sheaf.Open(storehook.WithLevel(t.Context(), 10), held, sheaf.App[string, string, int64]{
 		Name:   "counts",
 		KeyOf:  func(k string) string { return k },
 		Update: func(*sheaf.Turn, *int64, string) error { return nil },
@@ -22,7 +23,7 @@ func TestPageAndMetricsShowTheLevel(t *testing.T) {
 	b.must(err)
 	defer func() { b.must(in.Close(t.Context())) }()
 	b.handler = monitor.Handler(in, monitor.Options{})
-	for _, metric := range []string{"level 6", "level_supported 10", "level_waiting_features 0"} {
+	for _, metric := range []string{"level 10", "level_supported 11", "level_waiting_features 0"} {
 		if !strings.Contains(b.get("metrics").Body.String(), "\nsheaf_"+metric+"\n") {
 			t.Errorf("the metrics lack sheaf_%s", metric)
 		}
@@ -31,10 +32,10 @@ func TestPageAndMetricsShowTheLevel(t *testing.T) {
 	browser, server := browsertest.Start(t), httptest.NewServer(b.handler)
 	defer server.Close()
 	browser.Open(server.URL + "/")
-	browser.Await("#about", `level 6`)
+	browser.Await("#about", `level 10`)
 	browser.Await("#findings", `run sheaf finalize`)
 	browser.Photograph("a level that is held")
 	b.must(in.Finalize(t.Context()))
-	browser.Await("#about", `level 10`)
+	browser.Await("#about", `level 11`)
 	browser.WantNoErrors()
 }

@@ -51,25 +51,22 @@ func (m *machine) journalReader() stored.Reader {
 	return stored.Reader{Disk: m.disk.Mount(nil), Newest: newest, KeepValues: true}
 }
 
-func TestLargeStateIsNotedByItsChangesFromLevel7On(t *testing.T) {
+func TestLargeStateIsNotedByItsChanges(t *testing.T) {
 	t.Parallel()
-	for level, want := range map[int]int{6: 9, 7: 2} {
-		onMachine(t, 1, func(t *testing.T, m *machine) {
-			m.cfg.State.Level = level
-			app := answering()
-			app.StateCodec = paddedTally{}
-			in := m.start(app)
-			p := answerTwice(t, in)
-			for n := range int64(8) {
-				wantAnswer(t, p, event{Key: "a", Add: 1}, 3+n)
-			}
-			m.losePower(in)
-			if tally, entries := m.notedTally(); tally != 10 || entries != want {
-				t.Errorf("level %d: got the tally %d from %d entries, want 10 from %d", level, tally, entries, want)
-			}
-			wantTallies(t, "after the crash", live(t, m.start(app)), map[string]int64{"a": 10})
-		})
-	}
+	onMachine(t, 1, func(t *testing.T, m *machine) {
+		app := answering()
+		app.StateCodec = paddedTally{}
+		in := m.start(app)
+		p := answerTwice(t, in)
+		for n := range int64(8) {
+			wantAnswer(t, p, event{Key: "a", Add: 1}, 3+n)
+		}
+		m.losePower(in)
+		if tally, entries := m.notedTally(); tally != 10 || entries != 2 {
+			t.Errorf("got the tally %d from %d entries, want 10 from 2", tally, entries)
+		}
+		wantTallies(t, "after the crash", live(t, m.start(app)), map[string]int64{"a": 10})
+	})
 }
 
 func TestVnodeThatRestartsAppliesItsPatches(t *testing.T) {

@@ -140,17 +140,14 @@ func TestOnlyDamageToNotesThatAreNeededStopsAStart(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		sealed, idle bool
-		level        int
 		refused      bool
 	}{
 		"later frames say that it is replaced": {sealed: true},
 		"an idle program says so":              {sealed: true, idle: true},
 		"no epoch has it":                      {refused: true},
-		"v0.6.0 reads every frame of a file":   {sealed: true, level: 8, refused: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onMachine(t, 1, func(t *testing.T, m *machine) {
-				m.cfg.State.Level = c.level
 				in := m.start(answering())
 				p := answerTwice(t, in)
 				wantAnswer(t, p, event{Key: "damaged", Add: 7}, 7)

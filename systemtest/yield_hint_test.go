@@ -17,7 +17,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
-// deaf makes a process act like v0.4.0, which reads no yield hint.
+// deaf makes a process read no yield hint.
 var deaf = backendtest.Rule{Op: backendtest.Get, Key: yieldhint.Key, Err: backend.ErrNotFound}
 
 // onBucket opens a process whose requests take some time.

@@ -6,13 +6,13 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 )
 
 func TestFinalizeRaisesTheLevelOfARunningProgram(t *testing.T) {
 	t.Parallel()
 	state := backend.Local(t.TempDir())
-	state.Level = 6
-	in, err := sheaf.Open(t.Context(), sheaf.Config{State: state}, counter[string]())
+	in, err := sheaf.Open(storehook.WithLevel(t.Context(), 10), sheaf.Config{State: state}, counter[string]())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,9 +22,9 @@ func TestFinalizeRaisesTheLevelOfARunningProgram(t *testing.T) {
 		flag, says string
 		level      int
 	}{
-		{"--dry-run", "would raise the store from level 6 to level 10", 6},
-		{"--json", `{"level_before":6,"level":10}`, 10},
-		{"--dry-run=false", "the store has level 10 already", 10},
+		{"--dry-run", "would raise the store from level 10 to level 11", 10},
+		{"--json", `{"level_before":10,"level":11}`, 11},
+		{"--dry-run=false", "the store has level 11 already", 11},
 	} {
 		said := call(t, "finalize", "--state", state.Path, step.flag).want(t, 0).out
 		if err := in.Flush(t.Context()); err != nil {

@@ -11,7 +11,6 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/internal/journal/notes"
-	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/testkit/disktest"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -124,7 +123,6 @@ func TestSyncedFramesOutliveEveryCrash(t *testing.T) {
 	for seed := range uint64(3) {
 		chance, disk := rand.New(rand.NewPCG(seed, 1)), disktest.NewJournal(seed)
 		w := newWriter(t, disk.Mount(nil))
-		w.rec.Identity.Format = [...]uint32{layout.Level8, layout.Level9}[seed%2]
 		var sealed, synced uint64 // the notes between these must be found
 		for range 60 {
 			mount := failing(disk, chance)

@@ -10,7 +10,7 @@ import (
 
 // oneLaneView is the view of a record in which one member has one vnode and reads the source s.
 func oneLaneView(version uint64) *vnode.View {
-	return LaneViewOf(&backend.Record{
+	return ViewOf(&backend.Record{
 		Seq:  version,
 		Tips: make([]vnode.SliceID, 1),
 		Assignment: vnode.Assignment{

@@ -131,7 +131,7 @@ func TestOutsiderThatFollowedAnEarlierCoordinatorCallsTheRoll(t *testing.T) {
 	}
 }
 
-// Members of v0.6.0 do not answer.
+// A member that lives may fail to answer in time.
 func TestOutsiderBecomesPatientWithMembersThatNeverAnswer(t *testing.T) {
 	o := &outsider{answers: func(time.Duration) bool { return false }}
 	if o.run(time.Hour); len(o.terms) > 5 {

@@ -82,7 +82,7 @@ func (s *stage) Play(step story.Step) []string {
 	s.step, s.trace = step, nil
 	switch args := step.Args; step.Verb {
 	case "record":
-		s.views[args[0]] = protocol.LaneViewOf(s.record())
+		s.views[args[0]] = protocol.ViewOf(s.record())
 	case "learn":
 		for _, name := range args[1:] {
 			s.learn(name, s.views[args[0]])

@@ -164,7 +164,7 @@ func (z *bazaar) auditMission(x *posting, got outcomeOfMission) {
 // auditSender checks what the sender of a mission has learned.
 func (z *bazaar) auditSender(x *posting, got outcomeOfMission) {
 	committed := len(got.commits) > 0
-	if origin, _ := z.origins.Load(x.Name); x.way == "log" && !committed && z.level == 0 && origin != "missions" {
+	if origin, _ := z.origins.Load(x.Name); x.way == "log" && !committed && origin != "missions" {
 		z.failf("the rejection of %s has the origin %v", x.Name, origin)
 	}
 	answer := x.answer.Load()

@@ -38,7 +38,7 @@ type invitation struct {
 
 func newParty(z *bazaar) *party {
 	p := &party{bazaar: z, d: newDice(z.seed, 6), lobby: "hall"}
-	if z.level == 0 && p.d.draw(3) == 0 {
+	if p.d.draw(3) == 0 {
 		p.lobby = rowsLobby
 	}
 	p.patches = p.d.draw(4) == 0
@@ -49,7 +49,7 @@ func (p *party) begin() {
 	if leftOut("guests") {
 		return
 	}
-	if p.level == 0 && p.d.draw(4) == 0 {
+	if p.d.draw(4) == 0 {
 		p.ring(bell{Sort: "speech"})
 	}
 	for range 5 {

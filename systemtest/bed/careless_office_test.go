@@ -54,10 +54,10 @@ var (
 	unsureDuties = []string{"refused nugget", "slow payment", "declined payment", "broken payment"}
 )
 
-// newOffice draws nothing below level 10. Nor if the store goes back, since the bank does not.
+// newOffice draws nothing if the store goes back, since the bank does not.
 func newOffice(z *bazaar) *office {
 	o := &office{bazaar: z, plans: map[string]*venturePlan{}, payments: map[uuid.UUID]*bankPayment{}}
-	if z.level != 0 || z.restores || leftOut("ventures") {
+	if z.restores || leftOut("ventures") {
 		return o
 	}
 	d := newDice(z.seed, 31)

@@ -37,7 +37,7 @@ func TestCarelessCommandsEndAsIfRunOnce(t *testing.T) {
 	}
 	for _, name := range []string{
 		"cycles", "bugs", "changed settings", "missions that an abort has changed", "missions at a limit",
-		"missions of a saga", "crashes", "outages", "restores", "deploys", "finalized stores", "long queues",
+		"missions of a saga", "crashes", "outages", "restores", "deploys", "long queues",
 		"guests: served", "guests: cleaned", "guests: deleted", "guests: waits that time out", "guests: excursions",
 		"guests: races that both sides win", "late reports", "orders", "rescales", "pause-calls",
 		"deploys taken back", "guests: " + patchedReply,
@@ -103,11 +103,6 @@ func runBazaar(w *world) {
 	}
 
 	z.heal()
-	if z.level != 0 {
-		z.count("finalized stores", 1)
-		z.finalized = true
-		z.await("sheaf finalize succeeds", z.finalizeByCommand)
-	}
 	z.audit()
 	z.end()
 	z.stopAll((*process).crash)
@@ -128,9 +123,6 @@ func newBazaar(w *world) *bazaar {
 	z := &bazaar{stage: r.first, log: &fairLog{r: r}, missions: map[string]*posting{}}
 	z.follows = w.plan.draw(8) == 0
 	z.restores = w.plan.draw(5) == 0
-	if w.plan.draw(8) == 0 {
-		w.level = 8 // as in a rollout, until all faults are healed
-	}
 	z.vnodes = 3
 	z.loss = 0
 	z.base.RecordsPerSecond = 0
@@ -157,7 +149,7 @@ func (z *bazaar) drawMission(name string) *posting {
 	switch n := d.draw(32); {
 	case z.restores:
 		sorts = slices.DeleteFunc(sorts, func(sort string) bool { return sort == "setting" })
-	case n == 0 && z.level == 0:
+	case n == 0:
 		x.way = "saga"
 		sorts = slices.Clone(plainHabits)
 	case n < 10:
@@ -179,7 +171,7 @@ func (z *bazaar) drawMission(name string) *posting {
 		insert(habit{Sort: "all or none", N: oneOf(d, 600, 999, 1000, 1001, 2001), Ignores: d.draw(2) == 0})
 	case n < 40 && !z.restores:
 		x.aborter = "caller"
-		if x.way == "log" && z.level == 0 {
+		if x.way == "log" {
 			x.aborter = "timer"
 		}
 		if d.draw(2) == 0 {
@@ -192,7 +184,7 @@ func (z *bazaar) drawMission(name string) *posting {
 // isPunctual reports whether a mission runs as soon as each of its sleeps is over.
 func (z *bazaar) isPunctual(name string) bool {
 	delays := func(h habit) bool { return !slices.Contains(plainHabits, h.Sort) }
-	return z.level == 0 && !slices.ContainsFunc(z.missions[name].Habits, delays)
+	return !slices.ContainsFunc(z.missions[name].Habits, delays)
 }
 
 // post gives a mission to its runner, and sees to its abort.
@@ -244,10 +236,8 @@ func (z *bazaar) keepAsking(after time.Duration, try func(context.Context, *enti
 
 // addSwaps adds a backlog whose commands wait for each other.
 func (z *bazaar) addSwaps() {
-	if z.level == 0 {
-		z.swaps = oneOf(z.plan, 0, 0, 4, 16)
-		z.memos = oneOf(z.plan, 0, 3, 40)
-	}
+	z.swaps = oneOf(z.plan, 0, 0, 4, 16)
+	z.memos = oneOf(z.plan, 0, 3, 40)
 	if z.swaps*z.memos > 100 {
 		z.count("long queues", 1)
 	}

@@ -35,6 +35,7 @@ type cluster struct {
 	bucket *bucket    // nil unless that has a continuous backup
 	place  *place
 	full   atomic.Int32 // how many faults keep the members from writing to the store
+	risen  atomic.Bool  // its processes no longer hold the level
 	net    *nettest.Network
 	roster *nettest.Roster
 

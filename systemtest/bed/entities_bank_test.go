@@ -56,10 +56,10 @@ func newEmptyBank(s *stage, x releases) *bank {
 func newBank(s *stage) *bank {
 	b := newEmptyBank(s, drawReleases(s.plan, s.r.reversible))
 
-	// Draw the errands. Only the safe rules say what ends with an entity.
+	// Draw the errands.
 	for _, f := range numbered(16 + s.plan.draw(16)) {
 		switch kind := s.plan.draw(8); {
-		case kind == 0 && b.releases.safe():
+		case kind == 0:
 			b.errands = append(b.errands, drawMoveIn(s.plan, f.ID))
 		case kind <= 2:
 			b.errands = append(b.errands, drawWind(s.plan, f.ID, b.releases))
@@ -137,25 +137,21 @@ func note(t *entity.Turn, what string) {
 
 // Flaw says how the turn of a command fails. The zero Flaw is none.
 type Flaw struct {
-	Refuses  bool // it returns an error before it does anything
 	Regrets  bool // it returns an error after it has done everything
 	MendedIn int  // before this revision, it panics after it has done everything
 }
 
-// drawFlaw draws a flaw for about half of the commands. Only the safe rules undo a regretted change.
+// drawFlaw draws a flaw for about half of the commands.
 func drawFlaw(d *dice, x releases) Flaw {
-	refusal := Flaw{Refuses: !x.safe(), Regrets: x.safe()}
-	return oneOf(d, Flaw{}, Flaw{}, Flaw{}, Flaw{MendedIn: x.mendedIn}, refusal, refusal)
+	regret := Flaw{Regrets: true}
+	return oneOf(d, Flaw{}, Flaw{}, Flaw{}, Flaw{MendedIn: x.mendedIn}, regret, regret)
 }
 
 // refused reports whether the command is refused in the end.
-func (f Flaw) refused() bool { return f.Refuses || f.Regrets }
+func (f Flaw) refused() bool { return f.Regrets }
 
 // spoil runs the turn of a command with the flaw.
 func (f Flaw) spoil(command Revised, turn func()) error {
-	if f.Refuses {
-		return errRefused
-	}
 	turn()
 	if command.Revision < f.MendedIn {
 		panic("the bug")

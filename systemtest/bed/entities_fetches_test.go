@@ -36,11 +36,8 @@ func fetchParts() []entity.Part {
 	}
 }
 
-// addFetches adds two such errands. Only the safe rules have steps.
+// addFetches adds two such errands.
 func (b *bank) addFetches(d *dice) {
-	if !b.releases.safe() {
-		return
-	}
 	for range 2 {
 		c := fetch{N: uint64(len(b.errands) + 1), Nap: oneOf(d, 0, 300*time.Millisecond, 3*time.Second)}
 		for i := range c.From {
@@ -121,13 +118,5 @@ func (c fetch) plain(b *books) {
 			b.turn(fmt.Sprint(from)).Cents -= int(c.N)
 			own.Cents += int(c.N)
 		}
-	}
-}
-
-// finalizeForSteps raises the level of the entities, for which their fetches wait.
-func (r *pipeline) finalizeForSteps() {
-	if r.shop != nil && r.level != 0 && r.bank.releases.safe() && !r.failed() {
-		r.shop.finalized = true
-		r.attend("sheaf finalize succeeds", r.shop.finalizeByCommand)
 	}
 }

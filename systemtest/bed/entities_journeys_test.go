@@ -16,8 +16,8 @@ import (
 )
 
 // Journey is a saga. It books a seat with the [agency], holds money in a till, waits for an approval,
-// and pays the agency. Releases after the first add a step, which stamps the till. At the newest level
-// some journeys skip that, and a sleep follows it. Its log starts and approves it twice, and its end says
+// and pays the agency. Releases after the first add a step, which stamps the till. Some journeys
+// skip that, and a sleep follows it. Its log starts and approves it twice, and its end says
 // how it must end. In some schedules it also takes an [Insurance].
 type Journey struct {
 	Revised
@@ -91,11 +91,8 @@ func stamping(stamps int) func(Journey) entity.Event {
 	}
 }
 
-// journeyParts returns the saga of a version. It needs the safe rules in all.
+// journeyParts returns the saga of a version.
 func journeyParts(a *agency, x releases, version int) []entity.Part {
-	if !x.safe() {
-		return nil
-	}
 	const long = 1000 * time.Hour
 	own := x.revision(version)
 	seats := a.w.spread(entity.CallLimits{Timeout: 500 * time.Millisecond, Parallel: 3})
@@ -111,8 +108,6 @@ func journeyParts(a *agency, x releases, version int) []entity.Part {
 	}
 	if version > 0 {
 		steps = slices.Insert(steps, 1, saga.Tell("stamp", stamping(1), stamping(-1)))
-	}
-	if version > 0 && a.w.level == 0 { // no older level is held
 		steps[1] = saga.If(Journey.needsStamp, steps[1])
 		steps = slices.Insert(steps, 2, saga.Sleep("rest", Journey.rest))
 	}
@@ -138,9 +133,6 @@ type travel struct {
 
 func drawTravel(s *stage, x releases) *travel {
 	t := &travel{agency: newAgency(s.world)}
-	if !x.safe() {
-		return t
-	}
 	var later []func(Revised) entity.Event
 	for _, f := range numbered(4 + s.plan.draw(6)) {
 		j := Journey{N: f.ID, Fare: int(f.ID), MendedIn: oneOf(s.plan, 0, x.mendedIn)}

@@ -73,12 +73,7 @@ func (c beginPatrol) event(r Revised) entity.Event {
 
 func (c beginPatrol) Apply(t *entity.Turn, a *Account) error {
 	a.enter(t, c.Revised)
-	err := entity.Repeat(t, "patrol", c.Schedule, patrolRound(c))
-	if errors.Is(err, sheaf.ErrLevel) { // the operator may never finalize, so the account skips to the end
-		finishPatrol(a)
-		return nil
-	}
-	return err
+	return entity.Repeat(t, "patrol", c.Schedule, patrolRound(c))
 }
 
 func (c patrolRound) Apply(t *entity.Turn, a *Account) error {

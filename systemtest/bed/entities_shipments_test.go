@@ -69,9 +69,7 @@ func shipmentParts(w *warden, service *carrier, own Revised) []entity.Part {
 func drawShipment(d *dice, n uint64, x releases) ship {
 	fates := []fate{
 		delivered, delivered, delivered, declined, hopeless, recalled, contested, contested, stuckCall, stuckTimer,
-	}
-	if x.safe() { // under the older rules each panic restarts a vnode
-		fates = append(fates, stuckCommand)
+		stuckCommand,
 	}
 	return ship{Shipment{
 		N:     n,

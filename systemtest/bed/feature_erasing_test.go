@@ -12,7 +12,6 @@ import (
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/erase"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
-	"github.com/sheaf-go/sheaf/internal/record/level"
 	notes "github.com/sheaf-go/sheaf/internal/record/sidecar"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
@@ -49,12 +48,12 @@ func (s *stage) cancelErasing() {
 // askToErase returns the record with the request; nil if there is none.
 func (s *stage) askToErase(unpin bool) (asked *backend.Record) {
 	err := s.inStore(func(ctx context.Context, store *lifecycle.Store) (err error) {
-		change := func(n, newest *backend.Record) error {
+		change := func(n, _ *backend.Record) error {
 			if unpin {
 				n.Pins = nil
 			}
 			erase.Ask(n)
-			return new(level.Gate).Require(newest, layout.Level7, "erasing")
+			return nil
 		}
 		asked, err = store.Ledger.Amend(ctx, lifecycle.NewWriter("erase"), store.Newest, change)
 		return err
@@ -69,7 +68,7 @@ func (r *pipeline) eraseAll() {
 		if !r.erases || r.failed() {
 			continue
 		}
-		if rec := s.inspect(lifecycle.Moment{}); rec != nil && level.Of(rec) >= layout.Level7 {
+		if rec := s.inspect(lifecycle.Moment{}); rec != nil {
 			s.eraseAndSearch()
 		}
 	}

@@ -78,7 +78,7 @@ func (j *job) supply(l *factLog) error {
 		return err
 	}
 
-	// A program of v0.5.0 ends its inlet as a resumable producer.
+	// A program may also end its inlet as a resumable producer.
 	actors.stop()
 	producer, err := j.in.Resumable(j.p.ctx, l.name)
 	if err != nil {

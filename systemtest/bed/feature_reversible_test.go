@@ -82,7 +82,7 @@ func (s *stage) canTakeBack(next int) bool {
 	if s.failed() || rec == nil || rec.StateVersion < next-1 {
 		return false // the present version has stored nothing, so it could not return
 	}
-	want := level.Of(rec) >= layout.Level7 && (s != s.r.shop || !s.r.bank.releases.converts(next-1))
+	want := level.Final(rec) && (s != s.r.shop || !s.r.bank.releases.converts(next-1))
 	if v := s.verdictOn(next); !s.failed() && want != (v.Irreversible == nil) {
 		s.failf("the check of version %d of %s says: %v", next, s.name, v)
 	}

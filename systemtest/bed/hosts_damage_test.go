@@ -198,7 +198,7 @@ func (e *estate) shiftBackups(by time.Duration) {
 	}
 }
 
-// countPuts checks the bill of a busy service and of an idle one, and that packs wait for their level.
+// countPuts checks the bill of a busy service and of an idle one.
 func (e *estate) countPuts() {
 	putsIn := func(do func()) int {
 		before := len(e.service.link.Journal())
@@ -209,9 +209,7 @@ func (e *estate) countPuts() {
 	busy := putsIn(func() { e.rush(10) })
 	isPacked := slices.ContainsFunc(e.points(), func(p *lifecycle.Point) bool { return p.Format > 1 })
 	switch {
-	case e.level != 0 && isPacked:
-		e.trace.failf("a backup has a pack at level %d", e.level)
-	case e.level == 0 && busy > 4*10:
+	case busy > 4*10:
 		e.trace.failf("the backup has made %d puts in 10 s", busy)
 	case isPacked:
 		e.count("points with packs", 1)

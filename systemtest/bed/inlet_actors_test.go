@@ -22,7 +22,7 @@ const givenUp = "the supervisor has given up"
 // one message. Neither may be stopped for that.
 type inletActors struct {
 	*job
-	silent bool // the producer never calls UpTo, like some of release v0.5.0
+	silent bool // the producer never calls UpTo
 	newest func() (n uint64, ends bool)
 	parse  func(c actor.Context, inlet *actor.PID, n uint64)
 

@@ -236,7 +236,6 @@ func (r *pipeline) finish() {
 	r.heal()
 	r.change(func() { r.released = 100 })
 	r.mendFeed()
-	r.finalizeForSteps()
 	r.freeCalls()
 	r.awaitSinks("the sinks have what is due", r.watermark())
 	r.change(func() { r.ending = true })

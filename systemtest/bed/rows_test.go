@@ -15,7 +15,7 @@ func TestRowsAreRight(t *testing.T) {
 	}
 	wanted := []string{
 		"gaps", "followed rows", "watched states", "stale watches",
-		"reads of tables from the store", "lost disks", "finalized stores",
+		"reads of tables from the store", "lost disks", "finalized stores", "savepoints of a rise",
 	}
 	for _, way := range mishandlings {
 		wanted = append(wanted, "rows undone by "+way)

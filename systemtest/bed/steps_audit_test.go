@@ -64,7 +64,7 @@ func (f *fair) readSealed() *sealedFair {
 
 // checkQueues checks that the flood is kept in pages, and not in the state of its wallet.
 func (f *fair) checkQueues() {
-	if f.flooded == 0 || f.level != 0 {
+	if f.flooded == 0 {
 		return
 	}
 	if sealed := f.readSealed(); sealed != nil {

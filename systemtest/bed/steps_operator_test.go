@@ -315,10 +315,6 @@ func (f *fair) mendAll() {
 	f.heal()
 	f.glitch.Store(nil)
 	f.resumeCalls()
-	if f.level != 0 {
-		f.finalized = true
-		f.await("sheaf finalize succeeds", f.finalizeByCommand)
-	}
 }
 
 // restartIfResting follows the advice for a command whose turn has timed out or was not stored: the

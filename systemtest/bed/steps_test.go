@@ -116,7 +116,7 @@ func newFair(w *world) *fair {
 		}
 	}
 	if w.plan.draw(8) == 0 {
-		w.level = 7
+		heldLevel.add(r)
 	}
 	f := &fair{
 		stage: r.first, log: &fairLog{r: r}, calm: w.plan.draw(2) == 0, follows: w.plan.draw(4) == 0,

@@ -19,7 +19,7 @@ type world struct {
 	chance *dice           // draws everything else, in the order of the goroutines
 	over   context.Context // ends when no process is started any more
 	end    context.CancelFunc
-	level  int     // the setting state.level of all processes
+	level  int     // the older format in which the stores begin; 0 for none
 	erases bool    // all processes have the setting state.erase_after
 	tabled *tabled // nil if all processes keep their states in memory
 

@@ -11,21 +11,19 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/entity"
 )
 
-// The commands of level 6 have no early copies. They leave gaps in streams that never rest.
+// The turns of a producer's events send no early copies. They leave gaps in streams that never rest.
 func TestBusyChainsReturnToTheJournalAfterAGap(t *testing.T) {
-	unfinalized := func(c *backend.Config) {
-		c.VnodeCapacity = 2
-		c.Level = 6
-	}
-	withRig(t, unfinalized, func(ctx context.Context, r *rig) {
+	withRig(t, func(c *backend.Config) { c.VnodeCapacity = 2 }, func(ctx context.Context, r *rig) {
+		sender := must(r.in.Producer(ctx, "sender"))
 		const orders, measured = 900, 300
 		var callers sync.WaitGroup
 		var quick atomic.Int64
 		for n := range orders {
-			if n == 50 {
-				callers.Go(func() { must(0, r.in.Finalize(ctx)) })
+			if n < 50 {
+				must(sender.Send(ctx, entity.Telling(fmt.Sprint("sent ", n), place{})))
 			}
 			callers.Go(func() {
 				began := time.Now()

@@ -119,17 +119,14 @@ type cluster[E, S any] struct {
 	producers []*sheaf.Producer[string, E]
 }
 
-// site is where a cluster runs.
-type site struct {
-	store func(requests *atomic.Int64) backend.Objects
-	level int // that the members hold; 0 for the newest
-}
+// site makes the store on which a cluster runs.
+type site func(requests *atomic.Int64) backend.Objects
 
 // start starts a cluster on the usual store, and crashes it at the end of the test.
 func start[E, S any](t *testing.T, members int, app func(member int) sheaf.App[string, E, S]) *cluster[E, S] {
 	t.Helper()
 	usual := func(requests *atomic.Int64) backend.Objects { return farStore{newObjects(t), storeTakes, requests} }
-	return startAt(t, site{store: usual}, members, app)
+	return startAt(t, usual, members, app)
 }
 
 func startAt[E, S any](t *testing.T, at site, members int, app func(int) sheaf.App[string, E, S]) *cluster[E, S] {
@@ -140,7 +137,7 @@ func startAt[E, S any](t *testing.T, at site, members int, app func(int) sheaf.A
 	}
 	network, roster := nettest.New(1), nettest.NewRoster()
 	network.Disturb(networkTakes, 0)
-	store := at.store(&c.requests)
+	store := at(&c.requests)
 	ctx := storehook.With(t.Context(), func(backend.Objects) backend.Objects { return store })
 	t.Cleanup(func() { c.crash(ctx) })
 
@@ -153,7 +150,6 @@ func startAt[E, S any](t *testing.T, at site, members int, app func(int) sheaf.A
 		})
 		state := backend.ObjectStore("mem://", nameOf(i))
 		state.Discovery = backend.DiscoveryDynamic
-		state.Level = at.level
 		state.Cluster.Listen = fmt.Sprint("127.0.0.1:", 21500+i) // of the network in memory
 		cfg := sheaf.Config{State: state, Membership: roster.Membership(time.Millisecond)}
 		if c.members[i], err = sheaf.Open(ctx, cfg, app(i)); err != nil {

@@ -53,7 +53,6 @@ func TestURLKeepsItsSchemeAndHost(t *testing.T) {
 	)
 }
 
-// The texts are those of v0.7.0 too, whose members send nothing else.
 func TestPanicsAndRefusalsLeaveOnlyTheWordsOfTheLibrary(t *testing.T) {
 	wantMasked(t,
 		`vnode 3: update of event 7 of log panicked: «card`+"\n"+`4111»`,

@@ -79,7 +79,7 @@ type Known struct {
 
 // knownOf derives what a record says of the incarnation self. What was known before may be nil.
 func knownOf(rec *backend.Record, self vnode.Member, before *Known) *Known {
-	k := &Known{Rec: rec, View: protocol.LaneViewOf(rec), SealedAt: time.Now()}
+	k := &Known{Rec: rec, View: protocol.ViewOf(rec), SealedAt: time.Now()}
 	if before != nil && before.Rec.Epoch == rec.Epoch {
 		k.SealedAt = before.SealedAt
 	}
