@@ -22,7 +22,7 @@ const aboutAcceptPending = `Continues stuck commands whose method now gives a st
 The step stays as it was begun, but the method uses its new value for all else. That can cost money: a command
 that has charged 490 may book or refund 590. If you can, restore the old setting or code instead.
 Without --confirm, it only shows both values, what the next run of each command would do, and the code to confirm.
-The store must have level 9.`
+The store must have format 9 or later.`
 
 // mostAccepted bounds the commands of one run, since each needs an order in the record.
 const mostAccepted = steer.MaxOrders / 4

@@ -44,7 +44,7 @@ func dropPending(args []string, s cli.Streams) error {
 const aboutAbortPending = `Aborts one command that holds its entity, as Turn.Abort does.
 Its running steps fail, and so do all later ones, so this also ends a method that retries in a loop.
 Only steps within Turn.Compensate, and the last ones without a Wait, are spared.
-A stuck command is aborted once its method can run. The store must have level 9.`
+A stuck command is aborted once its method can run. The store must have format 9 or later.`
 
 func abortPending(args []string, s cli.Streams) error {
 	c := newOrderCommand("abort-pending", aboutAbortPending, s)

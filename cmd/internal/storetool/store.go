@@ -231,8 +231,7 @@ func (c *command) amend(ctx context.Context, change func(s *cli.State, n, newest
 // reportFormat says that a command has raised the format of the store.
 func (c *command) reportFormat(format uint32) {
 	fmt.Fprintf(c.Notes, "the store has format %d now: a program that knows only older formats seals nothing "+
-		"more on it, until it is built with this release
-", format)
+		"more on it, until it is built with this release\n", format)
 }
 
 func (c *command) warn(err error) { fmt.Fprintln(c.Notes, "warning:", cli.Lines(err.Error())) }
