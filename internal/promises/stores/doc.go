@@ -24,10 +24,15 @@
 //	-disk                      and an inlet's fingerprint; supplier.json has the ids of the calls
 //	depot-memory, -tables,     collections, a queue in pages, postponed commands and later parts, a saga's kept
 //	-disk                      steps, and stopped steps, with a continuous backup; cursors.json has two cursors
+//	yard-memory, -tables,      each lasting place of the pending list, undoings, calls with a CallID, the retries
+//	-disk                      of sagas, strays and detailed histories, with a continuous backup that has packs
+//	review                     a review that is under way, with a command that passes, and a backup
+//	large                      a record that carries a segment of over 256 KiB, with a continuous backup
+//	held                       a store at level 7 whose commands wait for a higher one, and a backup; only v0.8.0
 //
 // Release v0.1.0 has only the first row. Meters and entities begin with v0.3.0, sagas with v0.4.0, club
-// and returned with v0.5.0, workshop with v0.6.0, and depot with v0.7.0. A plain "go test" continues
-// only the stores of the newest release.
+// and returned with v0.5.0, workshop with v0.6.0, depot with v0.7.0, and the rest with v0.8.0. A plain
+// "go test" continues only the stores of the newest release.
 //
 // Each release wrote its stores in a checkout to which only the tests were added.
 // docs/internals/releases.md says how to record a new release.

@@ -1,0 +1,88 @@
+package stores_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/entities/items"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// pendingIn returns the items of all pending lists in the newest epoch of a store.
+func pendingIn(t *testing.T, store string) (all []*pending.Item) {
+	t.Helper()
+	must(t, lifecycle.InStore(t.Context(), backend.Local(store), lifecycle.Beside, func(s *lifecycle.Store) error {
+		scanner := pending.Scanner{Objects: s.Objects, Reviews: true}
+		return scanner.Scan(t.Context(), s.Newest, func(x *pending.Item) error {
+			all = append(all, x)
+			return nil
+		})
+	}))
+	return all
+}
+
+func hasItemIn(all []*pending.Item, place items.Place) bool {
+	return slices.ContainsFunc(all, func(x *pending.Item) bool { return items.PlaceOf(&x.Stored) == place })
+}
+
+// wantWorkOfEveryKind checks that a crashed yard has an item in each place, and of each special sort.
+func wantWorkOfEveryKind(t *testing.T, store string) {
+	t.Helper()
+	all := pendingIn(t, store)
+	for place := items.Timer; place <= items.Review; place++ {
+		if place != items.Passing && !hasItemIn(all, place) { // for that, see TestReleasedReviewContinues
+			t.Errorf("no item is in place %d of package items", place)
+		}
+	}
+
+	isUndoing := func(x *pending.Item) bool { return x.Kind().IsRunningStep() && x.Wait().Flags.Has(pending.Compensates) }
+	isStray := func(x *pending.Item) bool { return pending.IsStray(x.From) }
+	for key, is := range map[string]func(*pending.Item) bool{
+		"Bench/undoes":       func(x *pending.Item) bool { return isUndoing(x) && x.Head.ID != "" },
+		"Bench/doubts":       isUndoing,
+		"Bench/races":        isUndoing,
+		"Bench/promises":     func(x *pending.Item) bool { return x.Head.ID != "" },
+		"Bench/stuck holder": func(x *pending.Item) bool { return x.Kind() == pending.HolderItem && x.Fault != "" },
+		"Bench/undone":       func(x *pending.Item) bool { return x.Fault != "" },
+		"Bench/kept":         func(x *pending.Item) bool { return x.Wait().Kept != "" },
+		"Bench/anew":         func(x *pending.Item) bool { return x.Wait().Named != "" },
+		"Bench/consigner":    isStray,
+		"Bench/gone":         isStray,
+	} {
+		if !slices.ContainsFunc(all, func(x *pending.Item) bool { return x.Key == key && is(x) }) {
+			t.Errorf("%s lacks the item that it stands for", key)
+		}
+	}
+}
+
+// wantOnlyLastingWork checks that a finished yard has only its schedule, the ends of its sagas, and the stray
+// of the deleted sender, which waits for an operator.
+func wantOnlyLastingWork(t *testing.T, store string) {
+	t.Helper()
+	var got []string
+	for _, x := range pendingIn(t, store) {
+		if !strings.HasPrefix(x.Key, "Repair/") || x.Sort() != pending.Timer {
+			got = append(got, x.Key+": "+x.Name)
+		}
+	}
+	slices.Sort(got)
+	if want := []string{"Bench/gone: consign", "Bench/timers: jot"}; !slices.Equal(got, want) {
+		t.Errorf("pending in the end: got %q, want %q", got, want)
+	}
+}
+
+// wantPacks checks that the newest point of a continuous backup has objects in packs.
+func wantPacks(t *testing.T, location string) {
+	t.Helper()
+	archive, err := backend.Local(location).OpenReader(t.Context())
+	must(t, err)
+	defer archive.Close()
+	points, err := lifecycle.Points(t.Context(), archive.Objects())
+	must(t, err)
+	if len(points) == 0 || len(points[len(points)-1].Packed) == 0 {
+		t.Errorf("the newest of %d points has nothing in a pack", len(points))
+	}
+}
