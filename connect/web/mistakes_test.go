@@ -152,6 +152,25 @@ func TestFollowThatCannotFlushFails(t *testing.T) {
 	})
 }
 
+func TestStreamWithTheFailureOfASagaIsWarnedOf(t *testing.T) {
+	inShop(t, func(t *testing.T, s *shop) {
+		s.want(s.do("POST /checkouts/1", `{"Input":{"Card":"final"}}`), 204, "")
+		s.want(s.do("GET /checkouts/1", ""), 500, "fault")
+		failed, errGet := entity.Get[Checkout](t.Context(), s.in, "1")
+		c := sheaftest.NewCluster(t, entity.NewApp[boards]("boards", pins.Part(), entity.Applies[pin]()), 1)
+		errTell := entity.Tell(t.Context(), c.Member(0), "1", pin{Texts: []string{"a"}})
+		if errGet != nil || errTell != nil {
+			t.Fatal(errGet, errTell)
+		}
+		show := func(entity.Item[entity.Seq, string]) Checkout { return failed }
+		s.mux.Handle("GET /whole/{id}", s.withErrorLog(web.Follow(c.Member(0), pins, show)))
+		for range 2 {
+			s.want(s.do("GET /whole/1", ""), 200, secret)
+		}
+		s.wantLines(1, "the Failure of a saga")
+	})
+}
+
 func TestStatesShowsNoFailureOfASaga(t *testing.T) {
 	inShop(t, func(t *testing.T, s *shop) {
 		wantPanic(t, "state of a saga", func() { web.States(s.in, func(c *Checkout) *Checkout { return c }) })
