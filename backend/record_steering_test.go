@@ -9,7 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/recordpb"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -39,7 +42,7 @@ func TestGoldenRecordKeepsItsPausesAndOrders(t *testing.T) {
 	if !reflect.DeepEqual(got.Bare(), want) {
 		t.Errorf("golden record: got %+v, want %+v", got, want)
 	}
-	goldenBody, _ := codec.Body(data)
+	goldenBody := withoutSafeOnly(t, codec, data)
 	body, _ := codec.Body(encoded)
 	if !bytes.Equal(body, goldenBody) {
 		t.Errorf("body of the golden record: got %x, want %x", body, goldenBody)
@@ -48,6 +51,27 @@ func TestGoldenRecordKeepsItsPausesAndOrders(t *testing.T) {
 	if !reflect.DeepEqual(steer.Of(next), steer.Of(want)) {
 		t.Errorf("the next record has %+v", steer.Of(next))
 	}
+}
+
+// withoutSafeOnly returns the body of the golden record without the mark of its first pause. That mark
+// is read as a plain pause, and is no longer written.
+func withoutSafeOnly(t *testing.T, codec *backend.RecordCodec, data []byte) []byte {
+	t.Helper()
+	body, _ := codec.Body(data)
+	var m recordpb.Record
+	if err := proto.Unmarshal(body, &m); err != nil {
+		t.Fatal(err)
+	}
+	pause := m.GetSteering().GetPauses()[0]
+	if !pause.GetSafeOnly() {
+		t.Fatal("the golden record has lost its old mark")
+	}
+	pause.SafeOnly = false
+	body, err := proto.MarshalOptions{Deterministic: true}.Marshal(&m)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return body
 }
 
 func TestSteeringNeedsFormat6(t *testing.T) {

@@ -84,15 +84,16 @@ func TestWatchersShareAStateAndItsEvent(t *testing.T) {
 		})
 		n.write(strings.Repeat("x", size))
 		responses := n.connect(clients)
+		calls.Store(0) // clients that connect one after the other need reads of their own
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		n.write("y")
 		runtime.ReadMemStats(&after)
-		if copies := (after.TotalAlloc - before.TotalAlloc) / size; copies > clients/2 || calls.Load() != 2 {
-			t.Errorf("one change allocates %d times the state, and two states took %d calls", copies, calls.Load())
+		if copies := (after.TotalAlloc - before.TotalAlloc) / size; copies > clients/2 || calls.Load() != 1 {
+			t.Errorf("one change allocates %d times the state, and takes %d calls", copies, calls.Load())
 		}
 		n.connect(1)
-		if calls.Load() != 3 {
+		if calls.Load() != 2 {
 			t.Error("a client that came later got an old event")
 		}
 		n.end()
