@@ -12,7 +12,7 @@ import (
 type failure struct {
 	Text  string
 	Kinds []uint64 `cbor:",omitempty"` // see [errkind.KindsOf]
-	// Void says that the error is not [sheaf.ErrMayCount]. A bridge of v0.3.0 never sets it.
+	// Void says that the error is not [sheaf.ErrMayCount]. Without it the request may count.
 	Void bool `cbor:",omitempty"`
 
 	Update  *refusal      `cbor:",omitempty"`

@@ -28,7 +28,7 @@ type inletProblems struct {
 	ahead     uint64    // a number that arrived beyond the window
 	aheadAt   time.Time // when it did
 	restarted time.Time // when number 1 last arrived without a demand
-	rival     error     // the refusal of a second producer
+	rival     error     // the refusal of a second producer, or of one that is too old
 	rivalSeen time.Time
 
 	uncheckedNumber uint64 // has arrived, and waits for its fingerprint; else 0

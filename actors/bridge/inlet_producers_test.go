@@ -118,7 +118,6 @@ func TestTimerWaitsForTheBacklogOfALazyProducer(t *testing.T) {
 			"forwards":        {reach: toDemand, forwards: true},
 			"v0.6.0":          {reach: toDemand, lacks: []string{"Answers"}},
 			"v0.6.0 forwards": {reach: toDemand, lacks: []string{"Answers"}, forwards: true},
-			"v0.5.0":          {reach: toDemand, lacks: []string{"Answers", "System", "Started", "Late"}},
 		} {
 			t.Run(fmt.Sprint(name, " ", lines), func(t *testing.T) {
 				bubble(t, func(t *testing.T) {

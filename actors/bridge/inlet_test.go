@@ -251,7 +251,7 @@ func TestProducerLearnsThatTheInstanceHasEnded(t *testing.T) {
 	})
 }
 
-// The message has two names: its number, and the position that release v0.5.0 has printed.
+// The message has two names: its number, and its position in the source.
 func TestOperatorGivesUpANumberThatNeverComes(t *testing.T) {
 	for source, position := range map[string]uint64{"lines": 17, "sheaf:inlet/lines": 1048577} {
 		bubble(t, func(t *testing.T) {
