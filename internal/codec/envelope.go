@@ -23,11 +23,11 @@ const (
 )
 
 // Format is the version of the library's fields in an envelope. A struct with a field of this type
-// is an envelope. A field that is set only from a new level of the store on needs no higher Format,
-// since older releases refuse that store.
+// is an envelope. A field that comes with a new format of the store needs no higher Format,
+// since a release that lacks the field refuses that store.
 type Format uint8
 
-// NewestFormat is the highest Format that this release reads. Release v0.3.0 wrote 0.
+// NewestFormat is the highest Format that this release reads.
 const NewestFormat Format = 1
 
 // NewerFormatError says that a newer release of Sheaf has written an envelope.
@@ -116,30 +116,4 @@ func (w *typeWalk) envelope(t reflect.Type, at place) {
 			w.fault(in, "is a protobuf message, which cannot be a kind: make it a field of a struct")
 		}
 	}
-}
-
-// alignEnvelopes rewrites the structs of one shape that are envelopes in another. Release v0.3.0
-// stored an envelope as a struct, with all of the library's fields.
-func alignEnvelopes(types, other map[string]string) {
-	for path, kind := range other {
-		if kind != kindEnvelope || types[path] != "struct" {
-			continue
-		}
-		prefix := strings.TrimPrefix(path+".", "..")
-		if _, has := types[prefix+contentField]; !has {
-			continue
-		}
-		types[path] = kindEnvelope
-		for inner := range types {
-			field, inside := strings.CutPrefix(inner, prefix)
-			if inside && isLibraryField(field) {
-				delete(types, inner)
-			}
-		}
-	}
-}
-
-// isLibraryField reports whether v0.3.0 listed a path for the library's part of an envelope.
-func isLibraryField(path string) bool {
-	return path == "LastTimer" || strings.HasPrefix(path, "Pending[]")
 }

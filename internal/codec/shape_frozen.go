@@ -6,13 +6,12 @@ import (
 	"strings"
 )
 
-// Structs of package saga lie inside the app's kinds and commands, and v0.4.0 listed their fields in
-// the shapes. Members of one App.Version refuse each other unless their shapes are equal. So those
-// lines stay as they were released, and no later field gets one. Like a new field of an envelope, it
-// is guarded by the store's level instead.
+// Structs of package saga lie inside the app's kinds and commands, and stored shapes list some of their
+// fields. The shape of a program must not change with the release of Sheaf, since members of one
+// App.Version refuse each other unless their shapes are equal. So those lines are frozen, and no later
+// field gets one. Like a new field of an envelope, it is guarded by the store's format instead.
 //
-// The same holds for the dead letter, which is the message of an output. An older release that decodes
-// one only loses the number of an inlet's message, which its position also tells.
+// The same holds for the dead letter, which is the message of an output.
 
 const (
 	rootPackage = "github.com/sheaf-go/sheaf"
@@ -28,12 +27,12 @@ func isLaterField(t reflect.Type, field string) bool {
 	if t.PkgPath() != sagaPackage {
 		return false
 	}
-	released, frozen := releasedSagaFields()[name]
-	return frozen && !slices.Contains(released, field)
+	listed, frozen := listedSagaFields()[name]
+	return frozen && !slices.Contains(listed, field)
 }
 
-// releasedSagaFields returns the fields of v0.4.0, by struct. Never add one.
-func releasedSagaFields() map[string][]string {
+// listedSagaFields returns the fields that a shape lists, by struct. Never add one.
+func listedSagaFields() map[string][]string {
 	return map[string][]string{
 		"State":     {"ID", "Status", "Steps", "Failure", "Private"},
 		"private":   {"Token", "Input", "Timer", "Kinds"},

@@ -10,8 +10,7 @@ import (
 )
 
 // The commands of an app of entities soon have a shape that is too long for the greeting between two
-// members. Its lines repeat each other, so it goes there compressed, as the remark of a digest. Release
-// v0.3.0 takes that remark for a new field, and so still accepts an equal digest.
+// members. Its lines repeat each other, so it goes there compressed, as the remark of a digest.
 
 // maxLongShape bounds what the remark of a peer may grow to.
 const maxLongShape = 1 << 20

@@ -18,8 +18,8 @@ type fields struct {
 	around    map[protoreflect.FullName]string // the messages that contain the current place, with their paths
 	unbounded bool                             // a value may have any depth
 
-	// Of two stored fields that have moved into a oneof, only one is read. The shapes of whole messages
-	// were released without that mark.
+	// Of two stored fields that have moved into a oneof, only one is read. The stored shapes of whole
+	// messages lack that mark.
 	marksOneofs bool
 }
 

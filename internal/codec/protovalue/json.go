@@ -13,7 +13,7 @@ import (
 )
 
 // ToJSON encodes a message by protobuf's mapping to JSON, and all else with package json. A message inside
-// another value gets that mapping too, unless [Legacy] holds.
+// another value gets that mapping too.
 func ToJSON[T any](v T) ([]byte, error) {
 	if !Is[T]() {
 		return marshal(&v)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
@@ -70,12 +69,6 @@ func readSkipping(text []byte, m proto.Message) error {
 	return nil
 }
 
-// readsAsLegacy reads the legacy form, and reports whether all of the text is known.
-func readsAsLegacy(text []byte, m proto.Message) bool {
-	proto.Reset(m)
-	return jsonReader{strict: true}.plain(text, m) == nil
-}
-
 // wholeMessage reads a value that is a message. Those have always had protobuf's JSON, except in dead
 // letters. So the legacy form comes last here.
 func (r jsonReader) wholeMessage(text []byte, m proto.Message) error {
@@ -104,8 +97,7 @@ func (r jsonReader) readsAsLetter(text []byte, m proto.Message) bool {
 	return errGiven == nil && errAgain == nil && bytes.Equal(given, again)
 }
 
-// message reads a message inside another value. Earlier releases read those with package json, and their
-// senders must keep working.
+// message reads a message inside another value. It may have the legacy form; see older.go.
 func (r jsonReader) message(text []byte, m proto.Message) error {
 	if is, err := readWire(text, m); is {
 		return err
@@ -120,28 +112,8 @@ func (r jsonReader) message(text []byte, m proto.Message) error {
 	if err != nil {
 		return r.lastResort(text, m, err)
 	}
-
-	// Both packages skip some keys of this text. The one that reads more has the sender's spelling.
-	older := m.ProtoReflect().New().Interface()
-	if json.Unmarshal(text, older) == nil && proto.Size(older) > proto.Size(m) {
-		proto.Reset(m)
-		proto.Merge(m, older)
-	}
+	preferFullerLegacy(text, m)
 	return nil
-}
-
-// lastResort follows a text that is not protobuf's JSON, for some reason. It may be the legacy form with
-// further keys. An error here would hide one elsewhere in the value that the caller can put right, as
-// package files does with the spelling of a time.
-func (r jsonReader) lastResort(text []byte, m proto.Message, why error) error {
-	if _, lossy := errors.AsType[lossyError](why); lossy || hasProtobufKeys(text, m.ProtoReflect().Descriptor()) {
-		return lossyError{why}
-	}
-	proto.Reset(m)
-	if r.plain(text, m) == nil {
-		return nil
-	}
-	return why
 }
 
 // survivesLegacyForm reports whether package json writes all known fields of a message, in a text that
