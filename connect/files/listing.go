@@ -49,8 +49,7 @@ type listing struct {
 	took   time.Duration
 }
 
-// list returns the files of a log. Release v0.2.0 counted the rows of markers and links, so a position of that release may depend on
-// them. With withExtras they are listed as mute files.
+// list returns the files of a log. With withExtras, markers and links are listed as mute files; see older.go.
 func list(ctx context.Context, path, pattern string, withExtras bool) (l listing, err error) {
 	l.at, l.copies = time.Now(), map[string]string{}
 	if _, err := filepath.Match(pattern, ""); err != nil {

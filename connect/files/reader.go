@@ -67,7 +67,7 @@ func (r *reader[E]) enter(ctx context.Context) (leave func()) {
 // seek continues after a position, if the files still lead to it.
 func (r *reader[E]) seek(ctx context.Context, to position) error {
 	err := r.seekIn(ctx, to, false)
-	if errors.Is(err, ErrChanged) && r.listed.extras && r.seekIn(ctx, to, true) == nil {
+	if errors.Is(err, ErrChanged) && r.seeksAmongExtras(ctx, to) {
 		return nil
 	}
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/waiting"
 )
 
-// Release v0.2.0 counted a header in another order as a row, and rejected it.
+// Stored positions count a header in another order as a row.
 func TestFurtherHeaderKeepsItsPosition(t *testing.T) {
 	dir := folder(t.TempDir())
 	dir.put("f", header+"a,1\ncents,shop\n2,b\n3,c\n")

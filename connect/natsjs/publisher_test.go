@@ -134,7 +134,7 @@ func TestSinkRefusesOnlyAListenerThatWouldDropItsMessages(t *testing.T) {
 	}
 }
 
-// The permissions are all that the manual of v0.2.0 lists.
+// Users have granted only these permissions, so the sink must need no more.
 func TestReleasedPermissionsAreEnough(t *testing.T) {
 	t.Parallel()
 	const password = "s3cr3t"
