@@ -20,9 +20,9 @@ import (
 
 // The bits in the last byte of a ticket.
 const (
-	derived    = 1 << iota // the content is that of the events
-	collecting             // from level 8 on
-	madeUp                 // the caller has named no request
+	derived = 1 << iota // the content is that of the events
+	collecting
+	madeUp // the caller has named no request
 )
 
 // later begins no value of CBOR or protobuf.
