@@ -42,7 +42,7 @@ func (d *Dispatcher) Answer(question string) ([]byte, error) {
 	if t == nil {
 		return nil, errors.New("it is starting, or coordinates no longer")
 	}
-	a := explain.Answer{Understood: true, Calls: map[string]explain.Attempts{}}
+	a := explain.Answer{Calls: map[string]explain.Attempts{}}
 	if q.Stuck {
 		if a.Groups = d.stuck.of(t); len(a.Groups) == 0 && t.refilling.Load() {
 			return nil, errors.New("it is still searching the states for pending calls")

@@ -22,11 +22,9 @@ type Question struct {
 
 // Answer answers a [Question].
 type Answer struct {
-	// Understood is false from v0.4.0, which ignores the question, and sends its part of an overview.
-	Understood bool
-	Groups     []Group
-	Calls      map[string]Attempts // by id
-	Sent       map[string][]Waiter // by sender, the oldest first
+	Groups []Group
+	Calls  map[string]Attempts // by id
+	Sent   map[string][]Waiter // by sender, the oldest first
 
 	Found  int          `json:",omitempty"` // the calls that Question.Shared selects, or that it has made due
 	Shared []SharedCall `json:",omitempty"` // the first of them
