@@ -11,13 +11,8 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
-	"github.com/sheaf-go/sheaf/internal/record/layout"
-	"github.com/sheaf-go/sheaf/internal/record/level"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
-
-// NoID is the id of a command that began to wait under release v0.3.0, until its next try.
-const NoID = "0"
 
 // Find returns the item of an entity that has an id, or else the one call whose request gives that id.
 func Find(ctx context.Context, s *lifecycle.Store, key, id string) (pending.Item, error) {
@@ -67,11 +62,6 @@ func OrderHolder(n *backend.Record, x *pending.Item, verb, text string) (steer.O
 		return steer.Order{}, err
 	}
 	return addOrder(n, steer.Order{Key: x.Key, Item: x.ID(), Failure: text, Verb: verb})
-}
-
-// CheckLevel refuses a store whose members may not know the orders with a verb.
-func CheckLevel(rec *backend.Record, verb string) error {
-	return new(level.Gate).Require(rec, layout.Level9, "the order to "+verb)
 }
 
 func addOrder(n *backend.Record, order steer.Order) (steer.Order, error) {

@@ -6,9 +6,9 @@ import (
 )
 
 // Resume ends the pause of one type in a new record, or all pauses with [steer.AllTypes]. It records the
-// time if the level of the store allows that.
+// time if the record's format has room for that.
 func Resume(n *backend.Record, callType string) {
-	if n.Identity.Format < steer.ResumeFormat {
+	if !keepsTimeOfResume(n) {
 		steer.Of(n).Resume(callType)
 		return
 	}

@@ -16,9 +16,10 @@ import (
 // one by the length of the gap. So it only ever sees UTC, which stands for the reading of a wall clock,
 // and this file maps readings to instants.
 
-// dialect is that of crontab(5), with L for the last day of a month. Stored schedules depend on it.
+// dialect is that of crontab(5), with L for the last day of a month, and with steps that are as large
+// as their range, such as */60. Stored schedules depend on it.
 const dialect = cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow |
-	cron.DowOrDom | cron.StepWildcard | cron.DomL | cron.DSTSkip
+	cron.DowOrDom | cron.StepWildcard | cron.DomL | cron.DSTSkip | cron.LenientSteps
 
 // searchYears exceeds the 40 years that may lie between two Sundays on 29 February.
 const searchYears = 50
@@ -31,17 +32,13 @@ func plainForm(text string) string {
 	}[strings.TrimSpace(text)], text)
 }
 
-// parseLine also takes nicknames, and steps that are as large as their range, such as */60. It reports
-// whether the line has one of these, which release v0.5.0 refuses.
-func parseLine(text string) (_ *cron.SpecSchedule, lenient bool, _ error) {
-	if fields, err := parseCron(text, dialect); err == nil {
-		return fields, false, nil
+// parseLine takes five fields, or a nickname.
+func parseLine(text string) (*cron.SpecSchedule, error) {
+	fields, err := parseCron(plainForm(text))
+	if err != nil {
+		return nil, err
 	}
-	fields, err := parseCron(plainForm(text), dialect|cron.LenientSteps)
-	if err == nil {
-		err = checkSteps(text)
-	}
-	return fields, true, err
+	return fields, checkSteps(text)
 }
 
 // checkSteps refuses a step that is larger than its field, such as */90. Other crons take that, but run it
@@ -59,7 +56,7 @@ func checkSteps(text string) error {
 	return nil
 }
 
-func parseCron(text string, options cron.ParseOption) (*cron.SpecSchedule, error) {
+func parseCron(text string) (*cron.SpecSchedule, error) {
 	if strings.Contains(text, "=") {
 		return nil, errors.New("name its zone in the field Zone")
 	}
@@ -67,7 +64,7 @@ func parseCron(text string, options cron.ParseOption) (*cron.SpecSchedule, error
 		return nil, errors.New("want five fields: minute, hour, day of the month, month and day of the week; " +
 			"or a nickname such as @daily")
 	}
-	parsed, err := cron.MustNewParser(options).WithMaxSearchYears(searchYears).Parse(text)
+	parsed, err := cron.MustNewParser(dialect).WithMaxSearchYears(searchYears).Parse(text)
 	if err != nil {
 		return nil, err
 	}

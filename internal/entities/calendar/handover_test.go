@@ -74,7 +74,7 @@ func TestCommonLinesMeanTheirPlainForms(t *testing.T) {
 	} {
 		got, want := mustCompile(t, line, "Europe/Berlin"), mustCompile(t, plain, "Europe/Berlin")
 		for at, i := time.Date(2026, 3, 28, 9, 0, 0, 0, time.UTC).UnixMilli(), 0; i < 30; at, i = want.Next(at), i+1 {
-			if got.Next(at) != want.Next(at) || want.Lenient {
+			if got.Next(at) != want.Next(at) {
 				t.Fatalf("%s after %v: got %v", line, got.Time(at), got.Time(got.Next(at)))
 			}
 		}

@@ -19,8 +19,6 @@ type Fault struct{ Field, Reason string }
 
 // Rule is a valid [pending.Spec]. Many goroutines may use it at once.
 type Rule struct {
-	Lenient bool // release v0.5.0 cannot read its cron
-
 	every  int64
 	fields *cron.SpecSchedule // nil for an interval
 	zone   *time.Location
@@ -75,11 +73,11 @@ func parse(s pending.Spec) (*Rule, *Fault) {
 	case s.Cron != "" && s.Every != 0:
 		return nil, &Fault{"Every", "is set, and so is Cron: set only one"}
 	case s.Cron != "":
-		fields, lenient, err := parseLine(s.Cron)
+		fields, err := parseLine(s.Cron)
 		if err != nil {
 			return nil, &Fault{"Cron", fmt.Sprintf("is %.100q: %v", s.Cron, err)}
 		}
-		return &Rule{fields: fields, Lenient: lenient}, nil
+		return &Rule{fields: fields}, nil
 	case s.Every == 0:
 		return nil, &Fault{"Cron", "is empty, and Every is 0: set one"}
 	case s.Every < 0 || s.Every%time.Millisecond != 0:

@@ -1,5 +1,5 @@
-// Package history keeps the newest turns of an entity. They are the field History of its state, from
-// level 7 on. So they are exact, and move, roll back and end with the entity.
+// Package history keeps the newest turns of an entity. They are the field History of its state.
+// So they are exact, and move, roll back and end with the entity.
 //
 //	size     a log; numbers are little endian
 //	2        number of lines
@@ -12,8 +12,6 @@
 //	1        its [Kind]
 //	…        name, sender, step, trace id and failure, each after its length in one byte
 //	…        optional: user, receiver, and the milliseconds that it took as a varint, in the same way
-//
-// Release v0.7.0 ignores the optional part. The lines of steps wait for level 10.
 package history
 
 import (

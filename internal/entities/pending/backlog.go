@@ -13,7 +13,7 @@ import (
 // BacklogName is that of the collection of a [Backlog]. Those of a program have a dot.
 const BacklogName = "queue"
 
-// Backlog is the log in which an entity keeps most of a long queue, from level 9 on. Each turn writes
+// Backlog is the log in which an entity keeps most of a long queue. Each turn writes
 // the whole list of items, but only a few pages of the log, so the cost of a queue is linear.
 //
 //	the list   holder, 4 commands, stretch, timer, a caller's command, stretch

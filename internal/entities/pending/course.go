@@ -7,8 +7,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/varint"
 )
 
-// Course is what a [Wait] knows of a command that uses entity.Turn.Until or entity.Continue, from
-// level 9 on. Its bytes are the fields in their order: numbers as varints, texts after their lengths,
+// Course is what a [Wait] knows of a command that uses entity.Turn.Until or entity.Continue.
+// Its bytes are the fields in their order: numbers as varints, texts after their lengths,
 // and each failure as in a [Head], after a byte that says whether it is set.
 type Course struct {
 	Marks  Marks

@@ -9,10 +9,9 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/tracing"
 )
 
-// Release v0.6.0 reads the fields up to Wait, and takes a parent of over 24 bytes for a sampled one.
-func TestContextOfATraceFollowsAllThatOlderReleasesRead(t *testing.T) {
+func TestContextOfATraceIsStoredAfterTheWait(t *testing.T) {
 	ids := tracing.Parent(strings.Repeat("i", 24))
-	for _, c := range []struct{ whole, old tracing.Parent }{
+	for _, c := range []struct{ whole, span tracing.Parent }{
 		{ids + "\x00\x02\x03a=1b=2", ids + "\x00"},
 		{ids + "\x02\x02\x03a=1b=2", ids},
 		{ids.Linked(), ids},
@@ -23,9 +22,9 @@ func TestContextOfATraceFollowsAllThatOlderReleasesRead(t *testing.T) {
 			t.Errorf("%q is read back as %q, %v", c.whole, back.Trace, ok)
 		}
 		const bits = 4 // bytes before the fields
-		old := (&pending.Head{Trace: c.old, Wait: "w"}).Append(nil)
-		if !bytes.HasPrefix(data[bits:], old[bits:]) {
-			t.Errorf("the fields of %q do not begin with those of %q", data, old)
+		bare := (&pending.Head{Trace: c.span, Wait: "w"}).Append(nil)
+		if !bytes.HasPrefix(data[bits:], bare[bits:]) {
+			t.Errorf("the fields of %q do not begin with those of %q", data, bare)
 		}
 	}
 }

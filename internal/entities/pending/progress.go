@@ -8,7 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 )
 
-// Progress is what an entity stores of the tries of a call, from level 7 on. The entity sets Stopped
+// Progress is what an entity stores of the tries of a call. The entity sets Stopped
 // and Reporter, and the coordinator's reports set the rest.
 type Progress struct {
 	Stopped bool `cbor:"1,keyasint,omitempty"` // no further try begins
@@ -23,11 +23,9 @@ type Progress struct {
 	// Aside says that the call has waited in a program that does not know it.
 	Aside bool `cbor:"8,keyasint,omitempty"`
 
-	Reporter Reporter `cbor:"9,keyasint,omitzero"` // from level 9 on
-	// Aborted says of a stopped call that the context of its try ends. A release that drops it does no harm.
+	Reporter Reporter `cbor:"9,keyasint,omitzero"`
+	// Aborted says of a stopped call that the context of its try ends.
 	Aborted bool `cbor:"10,keyasint,omitempty"`
-
-	// A release that drops these two keeps suspects apart for longer.
 
 	Lived uint32 `cbor:"11,keyasint,omitempty"` // the most seconds that an unfinished try has lasted
 	Runs  bool   `cbor:"12,keyasint,omitempty"` // the last of these began with this report

@@ -41,11 +41,10 @@ type Recurrence struct {
 	Missed  int64 // times that were skipped since the last run
 	Skipped int64 // times that were skipped in all
 
-	Handover Handover // from level 8 on; zero unless Due is a time of an earlier Spec
-	Had      int64    // from level 8 on; a date on which an earlier Spec has run, if the next would not know that
+	Handover Handover // zero unless Due is a time of an earlier Spec
+	Had      int64    // a date on which an earlier Spec has run, if the next would not know that
 
 	// Since is the time up to which a daily Spec has neither made nor owed a run; 0 once it has run.
-	// It needs no level: releases up to v0.6.0 ignore or drop it, and the Spec then counts as having run.
 	Since int64
 }
 

@@ -25,8 +25,7 @@ import (
 //	…     the tracestate, after its length as a varint
 //	…     the baggage
 //
-// Release v0.6.0 takes every parent of more than 24 bytes for a sampled one, and v0.5.0 ignores one of 24.
-// So a parent is stored in two parts; see [Parent.Split].
+// A parent is stored in two parts; see [Parent.Split].
 type Parent string
 
 const (
@@ -69,8 +68,9 @@ func ParentIn(ctx context.Context) Parent {
 	return Parent(p)
 }
 
-// Split returns the part that releases up to v0.6.0 read, and the rest. Their sum is the parent again.
-func (p Parent) Split() (old, rest Parent) {
+// Split returns the two parts in which a head and a notice store the parent. The first has the ids, and the
+// bits of a sampled span. Their sum is the parent again.
+func (p Parent) Split() (span, rest Parent) {
 	at := min(len(p), bitsAt)
 	if p.Sampled() {
 		at = flagsAt

@@ -37,7 +37,7 @@ type member struct {
 	since   uint64        // see [vnode.Assignment]
 	ahead   time.Duration // of its clock over the crew's, less the delay of a packet
 	awaited bool          // it may run attempts that the crew does not know
-	deaf    bool          // it has left, or its release knows no links
+	deaf    bool          // it has left
 	leaves  bool          // it is closing
 	named   []Word        // its attempts, until its Hello
 	slots   map[string]int
@@ -124,14 +124,6 @@ func (c *Crew) find(peer vnode.Member) *member {
 
 func isSame(a, b vnode.Member) bool {
 	return a.Instance == b.Instance && a.Incarnation == b.Incarnation
-}
-
-// Excuse neither asks nor awaits a member any more, since its release knows no links.
-func (c *Crew) Excuse(peer vnode.Member) {
-	if m := c.find(peer); m != nil {
-		m.deaf = true
-		m.awaited = false
-	}
 }
 
 // Hear takes a packet of a member.

@@ -162,13 +162,6 @@ func TestMemberHasNoSlotsIfItIsLeavingOrOfAnotherVersion(t *testing.T) {
 	want(t, "another version", fmt.Sprint(p.crew.Slots(render)), "0 0")
 }
 
-func TestExcusedMemberIsNeitherAskedNorAwaited(t *testing.T) {
-	p := newPair(0)
-	p.crew = workers.NewCrew(2, 0, p.members, 0)
-	p.crew.Excuse(p.self)
-	want(t, "packets, and a wait", fmt.Sprint(p.crew.Due(0)), "[] false")
-}
-
 func TestLateTaskEndsNoLaterThanOneInTime(t *testing.T) {
 	task := workers.Task{BeginBy: time.Hour, Timeout: time.Minute}
 	want(t, "in time", task.TimeLeft(time.Hour), "1m0s")
