@@ -25,7 +25,7 @@ import (
 // If the method adds one of [App].Errors to such a fault, Refusal still returns nil, since the text is not
 // for the client. Package connect/web then responds with the status of a refusal, and hides the text.
 //
-// A member of v0.6.0 or earlier does not mark its faults, and nor did those releases in stored errors.
+// An error that was stored before Sheaf began to mark its faults has no mark, and so counts as a refusal.
 func Refusal(err error) error {
 	if errors.Is(err, errkind.ErrFault) || errors.Is(err, extension.ErrBusy) || errors.Is(err, ErrMayCount) {
 		return nil

@@ -75,8 +75,7 @@ func (e Event) MarshalJSON() ([]byte, error) {
 //
 // To fix an ambiguous line, add the Version that the error names, and copy the reading that you mean
 // into Fields. If a line has Bytes, its Fields are ignored. A number with over 10,000 digits makes a
-// line invalid. Release v0.4.0 always assumes the stored form, so during an upgrade from it, send
-// the lines to a member that is already upgraded.
+// line invalid.
 func (e *Event) UnmarshalJSON(data []byte) error {
 	if err := protovalue.CheckNumbers(data); err != nil {
 		return fmt.Errorf("read a command: %w", err)

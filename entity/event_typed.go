@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/codec"
 )
 
@@ -35,22 +34,22 @@ func (x *listed) inFields(err error) error {
 	return fmt.Errorf("read the fields of %v: %w", x.name, err)
 }
 
-// settleTyped prepares typed JSON for another member, a journal or a dead letter, so that a reader of any
-// release does as this one would. It reports whether the command may get the version.
+// settleTyped prepares typed JSON for another member, a journal or a dead letter, whose readers take JSON
+// with a version for the stored form. It reports whether the command may get the version.
 func (l *listing) settleTyped(c *encoded, key string, version int) bool {
 	x := l.byName[partName{kindIn(key), c.name}]
 	if x == nil {
 		return false
 	}
 	body, isStored, err := x.fromTypedJSON(c.body, version)
-	switch {
-	case err != nil && isStored:
-		c.Failure = &errkind.Error{Text: err.Error()} // or release v0.4.0 would run the stored reading
-	case err == nil && !isStored:
+	if err != nil {
+		return false // without a version, its turn meets the same error
+	}
+	if !isStored {
 		c.body = body
 		c.JSON = false
 	}
-	return err == nil
+	return true
 }
 
 // isAmbiguous reports whether the stored form of an event's fields would be refused without a version.

@@ -12,7 +12,7 @@ import (
 // Schedule says when the command of [Repeat] runs. Set either Cron or Every.
 type Schedule struct {
 	// Cron has the five fields of a crontab: minute, hour, day of the month, month and day of the week.
-	// From level 8 on, it may also be a nickname such as @daily, and have a step as large as */60.
+	// It may also be a nickname such as @daily, and have a step as large as */60.
 	// A time that the clocks skip is due when the gap ends, and one that they show twice is due the
 	// first time. An expression that covers all 24 hours is due whenever the clocks show a match.
 	//

@@ -21,11 +21,10 @@ func (e *panicked) Unwrap() error      { return e.error }
 func (*panicked) Is(target error) bool { return target == errkind.ErrFault }
 
 // IsBug implements [errkind.Panic]. A command that panics after a step keeps its hold, so its caller
-// never gets this error. One that lacks a level or a release is refused as an unknown command is.
+// never gets this error. One that needs a later release is refused as an unknown command is.
 func (e *panicked) IsBug() bool { return !needsLaterRelease(e) }
 
-// runSafely runs a method under the safe rules. A panic then costs only this turn, and no restart
-// of the vnode.
+// runSafely runs a method, so that a panic costs only this turn, and no restart of the vnode.
 func runSafely(r runnable, t *Turn, field unsafe.Pointer) (err error) {
 	defer recoverTurn(&err)
 	return r.run(t, field)
