@@ -18,19 +18,18 @@ import (
 )
 
 func TestGiveUpAfterCountsAnewFromAResume(t *testing.T) {
-	for _, level := range []int{6, 7} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+	for name, crashes := range map[string]bool{"running": false, "after a crash": true} {
+		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *branch) {
-				b.config = func(cfg *sheaf.Config) { cfg.State.Level = level }
-				o, app := operator{b}, (&hosts{behave: down}).safe(entity.CallLimits{GiveUpAfter: time.Minute})
+				o, app := operator{b}, (&hosts{behave: down}).app(entity.CallLimits{GiveUpAfter: time.Minute})
 				b.open(app)
 				b.deliverAll(5, deliver{})
 				o.pause(steer.AllTypes)
 				pass(5 * time.Minute)
 				o.resume(steer.AllTypes)
-				want(t, "the time is stored", steer.Of(o.store().Newest).ResumedAt("Account.hook") > 0, level == 7)
+				want(t, "the time is stored", steer.Of(o.store().Newest).ResumedAt("Account.hook") > 0, true)
 				pass(20 * time.Second)
-				if level == 7 {
+				if crashes {
 					b.crash()
 					b.open(app)
 				}
@@ -46,12 +45,12 @@ func TestGiveUpAfterCountsAnewFromAResume(t *testing.T) {
 func TestEachCallGetsATryAfterAnOutage(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		limits := entity.CallLimits{Rate: 10, GiveUpAfter: time.Minute}
-		b.open((&hosts{behave: down}).safe(limits))
+		b.open((&hosts{behave: down}).app(limits))
 		b.deliverAll(100, deliver{})
 		b.crash()
 		pass(time.Hour)
 		s := &hosts{behave: down}
-		b.open(s.safe(limits))
+		b.open(s.app(limits))
 		pass(15 * time.Second)
 		want(t, "tries and outcomes", fmt.Sprint(len(s.all()), b.outcomes()), "100 100")
 	})
@@ -64,11 +63,11 @@ func TestDeadlinesCountFromTheFirstStartAfterGoingBack(t *testing.T) {
 	for name, goBack := range ways {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *branch) {
-				operator{b}.stopAtNoon(entity.NewApp[Bank])
+				operator{b}.stopAtNoon()
 				_, err := goBack(operator{b}, noon, false)
 				must(t, err)
 				pass(time.Hour)
-				b.open((&hosts{behave: down}).safe(entity.CallLimits{GiveUpAfter: time.Minute}))
+				b.open((&hosts{behave: down}).app(entity.CallLimits{GiveUpAfter: time.Minute}))
 				pass(50 * time.Second)
 				want(t, "the outcomes before the time", b.outcomes(), 0)
 				pass(20 * time.Second)

@@ -15,14 +15,14 @@ import (
 func TestLongPauseAndTheCountOfTriesSurviveCrashes(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		s := &hosts{behave: deafFor(0, entity.RetryAfter(errDown, time.Hour))}
-		b.open(s.safe(entity.CallLimits{}))
+		b.open(s.app(entity.CallLimits{}))
 		b.deliverAll(1, deliver{})
 		for range 7 {
 			pass(2 * time.Second)
 			wantIn(t, "the problems", b.problems(), errDown.Error())
 			b.crash()
 			pass(25 * time.Minute)
-			b.open(s.safe(entity.CallLimits{}))
+			b.open(s.app(entity.CallLimits{}))
 		}
 		want(t, "the tries", len(s.all()), 3)
 		for i, x := range s.all() {
@@ -34,7 +34,7 @@ func TestLongPauseAndTheCountOfTriesSurviveCrashes(t *testing.T) {
 func TestTriesAreReportedRarelyAndAtClose(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		s := &hosts{behave: deafFor(0, entity.RetryAfter(errDown, time.Second))}
-		b.open(s.safe(entity.CallLimits{}))
+		b.open(s.app(entity.CallLimits{}))
 		b.deliverAll(1, deliver{})
 		pass(30 * time.Minute)
 		must(t, b.in.Close(t.Context()))
@@ -74,7 +74,7 @@ func (b *branch) superviseKiller(limits entity.CallLimits) (k *killer, crashes i
 	for ; crashes < 20; crashes++ {
 		dead := make(chan struct{})
 		k.dead.Store(&dead)
-		b.open(k.safe(limits))
+		b.open(k.app(limits))
 		if crashes == 0 {
 			b.deliverAll(40, deliver{})
 			b.do(entity.Telling("p", deliver{Hook: hook{Memo: "poison"}}))
@@ -118,7 +118,7 @@ func TestCallThatEndsItsProcessRestsUntilAResume(t *testing.T) {
 
 func TestManyCallsOfOneEntityEndInFewEpochs(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(new(hosts).safe(entity.CallLimits{Rate: 20}))
+		b.open(new(hosts).app(entity.CallLimits{Rate: 20}))
 		b.deliverAll(1, deliver{Times: 1000})
 		before := operator{b}.store().Newest.Seq
 		pass(51 * time.Second)
@@ -131,7 +131,7 @@ func TestManyCallsOfOneEntityEndInFewEpochs(t *testing.T) {
 
 func TestOutcomeAmongManySlowCallsWaitsABoundedTime(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(new(hosts).safe(entity.CallLimits{Rate: 0.1}))
+		b.open(new(hosts).app(entity.CallLimits{Rate: 0.1}))
 		b.deliverAll(1, deliver{Times: 200})
 		pass(2 * time.Second)
 		want(t, "the outcomes", b.outcomes(), 1)

@@ -18,9 +18,9 @@ func asJSON(t *testing.T, e entity.Event) (read entity.Event) {
 }
 
 func TestDeadLetterCanBeReadAndGivenAgain(t *testing.T) {
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
+	inBubble(t, func(t *testing.T, b *branch) {
 		dead := new(letters)
-		b.open(c.scripted(dead, entity.Applies[credit]()))
+		b.open(safeApp(dead, entity.Applies[credit]()))
 		for _, id := range []string{"ann", "\xff"} {
 			_, err := b.sender.Send(t.Context(), entity.Telling(id, Transfer{To: "bob", Cents: 200}))
 			must(t, err)

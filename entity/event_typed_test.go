@@ -28,9 +28,9 @@ func (c *inEuros) UnmarshalJSON(text []byte) error {
 func (c topUp) Apply(*entity.Turn, *Account) error { return fmt.Errorf("ran with %d cents", c.Amount) }
 
 func TestTypedLineMeansTheSameOnEveryWay(t *testing.T) {
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
+	inBubble(t, func(t *testing.T, b *branch) {
 		dead := new(letters)
-		b.open(c.scripted(dead, entity.Applies[topUp]()))
+		b.open(safeApp(dead, entity.Applies[topUp]()))
 		for rest, outcome := range map[string]string{
 			`"Fields":{"Amount":12.5}`:           "with 1250 cents",
 			`"Fields":{"Amount":12,"Tries":"1"}`: "with 1200 cents",

@@ -306,10 +306,8 @@ func TestFullQueueHoldsItsInputBackAndLosesNothing(t *testing.T) {
 					return "", nil
 				}}, entity.Applies[credit]())
 				app.FollowSources = c.follows
-				b.config = func(cfg *sheaf.Config) {
-					cfg.Epoch = time.Second
-					cfg.State.Level = 8 // so the queue is full at 1,000 commands
-				}
+				app = withoutPages(app)
+				b.config = func(cfg *sheaf.Config) { cfg.Epoch = time.Second }
 				b.open(app)
 				_, err := b.in.Attach(t.Context(), "log", endlessLog{c.command})
 				must(t, err)
@@ -337,8 +335,7 @@ func TestFullQueueHoldsItsInputBackAndLosesNothing(t *testing.T) {
 
 func TestFullQueueHoldsAProducerBack(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.config = func(cfg *sheaf.Config) { cfg.State.Level = 8 } // so the queue is full at 1,000 commands
-		b.open(stepsApp(nil, nil, entity.Applies[credit]()))
+		b.open(withoutPages(stepsApp(nil, nil, entity.Applies[credit]())))
 		nap := b.begin("a", act{"nap", "30s"})
 		began := time.Now()
 		for range 2000 {

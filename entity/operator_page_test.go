@@ -32,7 +32,7 @@ func troubled() bankApp {
 		}
 		return "", errDown
 	}}
-	return s.safe(entity.CallLimits{Timeout: time.Hour})
+	return s.app(entity.CallLimits{Timeout: time.Hour})
 }
 
 // shown is what the monitor of a member has answered.

@@ -104,11 +104,11 @@ func (o operator) end(id, text, failure string) {
 }
 
 // failingAndDropping runs a test once with a failure, and once without.
-func failingAndDropping(t *testing.T, test func(t *testing.T, o operator, c constructor, failure string)) {
+func failingAndDropping(t *testing.T, test func(t *testing.T, o operator, failure string)) {
 	t.Parallel()
 	for name, failure := range map[string]string{"fail": "no", "drop": ""} {
 		t.Run(name, func(t *testing.T) {
-			underBothRules(t, func(t *testing.T, b *branch, c constructor) { test(t, operator{b}, c, failure) })
+			inBubble(t, func(t *testing.T, b *branch) { test(t, operator{b}, failure) })
 		})
 	}
 }
@@ -123,11 +123,11 @@ func ifFailed(failure, text string) string {
 
 func TestPauseReachesAnIdleProgramAndIsNeverSilent(t *testing.T) {
 	slowtest.Costly(t)
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
+	inBubble(t, func(t *testing.T, b *branch) {
 		core, logged := observer.New(zap.WarnLevel)
 		b.config = func(cfg *sheaf.Config) { cfg.Log = zap.New(core) }
 		o, s := operator{b}, &hosts{}
-		b.open(s.app(c, entity.CallLimits{}))
+		b.open(s.app(entity.CallLimits{}))
 		pass(time.Minute)
 		o.pause(steer.AllTypes)
 		pass(obeyTime)
@@ -142,7 +142,7 @@ func TestPauseReachesAnIdleProgramAndIsNeverSilent(t *testing.T) {
 			wantIn(t, "the log", fmt.Sprint(logged.TakeAll()), "paused by the test")
 			must(t, b.in.Close(t.Context()))
 			logged.TakeAll()
-			b.open(s.app(c, entity.CallLimits{}))
+			b.open(s.app(entity.CallLimits{}))
 		}
 
 		o.resume("Account.hook")
@@ -176,7 +176,7 @@ func TestNoCallIsGivenUpDuringAPause(t *testing.T) {
 }
 
 func TestOrderEndsACallThatRunsOrWaits(t *testing.T) {
-	failingAndDropping(t, func(t *testing.T, o operator, c constructor, failure string) {
+	failingAndDropping(t, func(t *testing.T, o operator, failure string) {
 		var running atomic.Int32
 		s := &hosts{behave: func(ctx context.Context, h hook) (string, error) {
 			if h.Memo == "waits" {
@@ -186,7 +186,7 @@ func TestOrderEndsACallThatRunsOrWaits(t *testing.T) {
 			defer running.Add(-1)
 			return takes(time.Hour)(ctx, h)
 		}}
-		o.open(s.app(c, entity.CallLimits{Timeout: time.Hour}))
+		o.open(s.app(entity.CallLimits{Timeout: time.Hour}))
 		for _, memo := range []string{"runs", "waits"} {
 			o.do(entity.Telling(memo, deliver{Hook: hook{Memo: memo}}))
 		}
@@ -206,9 +206,9 @@ func TestOrderEndsACallThatRunsOrWaits(t *testing.T) {
 
 func TestOrderEndsATimer(t *testing.T) {
 	const after = 5 * time.Minute // longer than the four orders take
-	failingAndDropping(t, func(t *testing.T, o operator, c constructor, failure string) {
+	failingAndDropping(t, func(t *testing.T, o operator, failure string) {
 		dead := new(letters)
-		o.open(c.scripted(dead))
+		o.open(safeApp(dead))
 		o.step("a", Step{Cents: 1, Sends: []Later{
 			{To: "a", After: after, Step: Step{Name: "own, plain"}},
 			{To: "a", After: after, Step: Step{Name: "own, back"}, Returns: true},
@@ -230,9 +230,9 @@ func TestOrderEndsATimer(t *testing.T) {
 }
 
 func TestOrderEndsACommandThatWaitsAndFreesThoseAfterIt(t *testing.T) {
-	failingAndDropping(t, func(t *testing.T, o operator, c constructor, failure string) {
+	failingAndDropping(t, func(t *testing.T, o operator, failure string) {
 		dead := new(letters)
-		o.open(c.scripted(dead))
+		o.open(safeApp(dead))
 		o.step("a", Step{Cents: 1, Sends: []Later{
 			{To: "b", Step: Step{Name: "first", Bug: bugOf(t)}, Returns: true},
 			{To: "b", Step: Step{Name: "second", Bug: bugOf(t)}},
@@ -271,8 +271,8 @@ func TestRefusalThatAnOperatorFailsIsRejectedWithTheReason(t *testing.T) {
 
 func TestOrderEndsACommandThatHangs(t *testing.T) {
 	slowtest.Costly(t)
-	failingAndDropping(t, func(t *testing.T, o operator, c constructor, failure string) {
-		o.open(c.scripted(nil))
+	failingAndDropping(t, func(t *testing.T, o operator, failure string) {
+		o.open(safeApp(nil))
 		hang := hangOf(t)
 		for _, sender := range []string{"a1", "a2", "a3", "a4"} {
 			o.step(sender, Step{Sends: []Later{{To: "b", Step: Step{Name: sender, Bug: hang}}}})
@@ -287,9 +287,9 @@ func TestOrderEndsACommandThatHangs(t *testing.T) {
 }
 
 func TestOrderEndsAnOutcomeWhoseDonePanics(t *testing.T) {
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
+	inBubble(t, func(t *testing.T, b *branch) {
 		o, s := operator{b}, &hosts{behave: func(context.Context, hook) (string, error) { return "ok", nil }}
-		b.open(s.app(c, entity.CallLimits{}))
+		b.open(s.app(entity.CallLimits{}))
 		for _, id := range []string{"dropped", "failed"} {
 			b.do(entity.Telling(id, deliver{Hook: hook{Memo: id, Bug: bugOf(t)}}))
 		}
@@ -301,7 +301,7 @@ func TestOrderEndsAnOutcomeWhoseDonePanics(t *testing.T) {
 
 		must(t, b.in.Close(t.Context()))
 		mend(t)
-		b.open(s.app(c, entity.CallLimits{}))
+		b.open(s.app(entity.CallLimits{}))
 		pass(time.Minute)
 		b.wantResults("dropped", "")
 		b.wantResults("failed", "no")
@@ -318,8 +318,8 @@ func (s slowCreates) Create(ctx context.Context, key string, data []byte) error 
 }
 
 func TestOrderToAStoppedProgramPreventsAnyFurtherTry(t *testing.T) {
-	failingAndDropping(t, func(t *testing.T, o operator, c constructor, failure string) {
-		o.open((&hosts{behave: down}).app(c, entity.CallLimits{}))
+	failingAndDropping(t, func(t *testing.T, o operator, failure string) {
+		o.open((&hosts{behave: down}).app(entity.CallLimits{}))
 		o.do(entity.Telling("a", deliver{Hook: hook{Memo: "ended"}}))
 		o.do(entity.Telling("a", deliver{Hook: hook{Memo: "kept"}}))
 		o.crash()
@@ -331,7 +331,7 @@ func TestOrderToAStoppedProgramPreventsAnyFurtherTry(t *testing.T) {
 		// The order needs a write, and so is slower than a try.
 		s := &hosts{}
 		o.objects = slowCreates{o.objects}
-		o.open(s.app(c, entity.CallLimits{}))
+		o.open(s.app(entity.CallLimits{}))
 		pass(time.Minute)
 		want(t, "the tries", fmt.Sprint(len(s.all()), " ", s.all()[0].memo), "1 kept")
 		o.wantResults("a", failure)

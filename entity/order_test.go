@@ -59,7 +59,7 @@ func TestListsKeepTheirOrder(t *testing.T) {
 	}
 }
 
-// The file has the first item in each place that release v0.7.0 has stored for these seeds.
+// The file has the first item in each place, as it was stored for these seeds.
 func TestEachPlaceKeepsItsBytes(t *testing.T) {
 	t.Parallel()
 	places := map[string]items.Place{

@@ -99,12 +99,10 @@ func (s *hosts) all() []tried {
 	return slices.Clone(s.tries)
 }
 
-func (s *hosts) app(c constructor, limits entity.CallLimits, more ...entity.Part) bankApp {
-	return c.scripted(nil,
+func (s *hosts) app(limits entity.CallLimits, more ...entity.Part) bankApp {
+	return safeApp(nil,
 		append(more, entity.Applies[deliver](), entity.Answers[withdraw](), entity.Calls(s.take, limits))...)
 }
-
-func (s *hosts) safe(limits entity.CallLimits) bankApp { return s.app(entity.NewApp[Bank], limits) }
 
 func takes(d time.Duration) func(context.Context, hook) (string, error) {
 	return func(ctx context.Context, _ hook) (string, error) {
@@ -152,7 +150,7 @@ func TestCallsThatWaitOrFailRewriteNothingAndGoOnAfterAStart(t *testing.T) {
 				const n = 300
 				b.config = func(cfg *sheaf.Config) { cfg.State.Memory = memory }
 				s := &hosts{behave: down}
-				b.open(s.safe(entity.CallLimits{Parallel: 10}))
+				b.open(s.app(entity.CallLimits{Parallel: 10}))
 				b.deliverAll(n, deliver{Hook: hook{Memo: noise(2000)}})
 				b.deliverAll(n/2, deliver{})
 				pass(5 * time.Second)
@@ -166,7 +164,7 @@ func TestCallsThatWaitOrFailRewriteNothingAndGoOnAfterAStart(t *testing.T) {
 
 				b.crash()
 				s = &hosts{}
-				b.open(s.safe(entity.CallLimits{Parallel: 10}))
+				b.open(s.app(entity.CallLimits{Parallel: 10}))
 				pass(10 * time.Millisecond)
 				want(t, "the outcomes and the tries", fmt.Sprint(b.outcomes(), len(s.all())), "450 450")
 				want(t, "the status", b.hooks(), api.CallStatus{Type: "Account.hook", Tries: 450})
@@ -187,7 +185,7 @@ func TestManyCallsKeepASoundServiceBusy(t *testing.T) {
 			}
 			return takes(10*time.Millisecond)(ctx, h)
 		}}
-		b.open(s.safe(entity.CallLimits{}))
+		b.open(s.app(entity.CallLimits{}))
 		b.deliverAll(n/10, deliver{Times: 10})
 		pass(8 * time.Second)
 		back.Store(true)
@@ -199,7 +197,7 @@ func TestManyCallsKeepASoundServiceBusy(t *testing.T) {
 func TestPausesGrowFromTheFailureAndSpreadOut(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		s := &hosts{behave: takes(time.Hour)}
-		b.open(s.safe(entity.CallLimits{Timeout: 30 * time.Second}))
+		b.open(s.app(entity.CallLimits{Timeout: 30 * time.Second}))
 		b.deliverAll(50, deliver{})
 		pass(6 * time.Minute)
 		last, seconds := map[string]time.Time{}, map[time.Time]bool{}
@@ -230,7 +228,7 @@ func TestFunctionNamesItsNextPause(t *testing.T) {
 			}
 			return "", errDown
 		}}
-		b.open(s.safe(entity.CallLimits{}))
+		b.open(s.app(entity.CallLimits{}))
 		b.do(entity.Telling("limited", deliver{Hook: hook{Memo: "limited"}}))
 		b.deliverAll(5, deliver{}) // their retries succeed, which cuts no named pause short
 		pass(10*time.Minute - time.Second)
@@ -243,7 +241,7 @@ func TestFunctionNamesItsNextPause(t *testing.T) {
 func TestCallsThatWaitAreGivenUpInTime(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		s, began := &hosts{behave: takes(time.Hour)}, time.Now()
-		b.open(s.safe(entity.CallLimits{Parallel: 10, Timeout: 7 * time.Second, GiveUpAfter: time.Minute}))
+		b.open(s.app(entity.CallLimits{Parallel: 10, Timeout: 7 * time.Second, GiveUpAfter: time.Minute}))
 		b.deliverAll(500, deliver{})
 		pass(59 * time.Second)
 		want(t, "the outcomes before the time", b.outcomes(), 0)
@@ -262,7 +260,7 @@ func TestCallHasOneTryAtATimeAndKeepsALateResult(t *testing.T) {
 			}
 			return "ok", nil
 		}}
-		b.open(s.safe(entity.CallLimits{Parallel: 2}))
+		b.open(s.app(entity.CallLimits{Parallel: 2}))
 		b.do(entity.Telling("a", deliver{Hook: hook{Memo: "deaf"}}))
 		pass(9 * time.Minute)
 		b.do(entity.Telling("b", deliver{}))
@@ -282,7 +280,7 @@ func TestDeadHostsLeaveSlotsToTheOthers(t *testing.T) {
 			}
 			return "ok", nil
 		}}
-		b.open(s.safe(entity.CallLimits{Parallel: 64}))
+		b.open(s.app(entity.CallLimits{Parallel: 64}))
 		for _, dead := range []struct{ hosts, calls int }{{1, 500}, {20, 50}} {
 			b.deliverAll(dead.hosts, deliver{Hook: hook{Memo: "dead"}, Times: dead.calls})
 			for i := range 10 {
@@ -299,14 +297,14 @@ func TestDeadHostsLeaveSlotsToTheOthers(t *testing.T) {
 func TestRateAndGroupsBoundTheTries(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		s := &hosts{behave: takes(time.Second)}
-		b.open(s.safe(entity.CallLimits{PerGroup: 3}))
+		b.open(s.app(entity.CallLimits{PerGroup: 3}))
 		b.deliverAll(30, deliver{Hook: hook{Host: "shared"}})
 		b.do(entity.Telling("own", deliver{Times: 30}))
 		pass(10*time.Second + time.Millisecond)
 		want(t, "the outcomes, and the most tries at once", fmt.Sprint(b.outcomes(), s.most), "60 6")
 
 		s = &hosts{}
-		b.restart(s.safe(entity.CallLimits{Rate: 20}), 0)
+		b.restart(s.app(entity.CallLimits{Rate: 20}), 0)
 		b.deliverAll(100, deliver{})
 		pass(2 * time.Second)
 		want(t, "the tries of two seconds", len(s.all()), 41)
@@ -316,7 +314,7 @@ func TestRateAndGroupsBoundTheTries(t *testing.T) {
 }
 
 func TestCloseKeepsTheResultsOfTriesThatSucceed(t *testing.T) {
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
+	inBubble(t, func(t *testing.T, b *branch) {
 		s := &hosts{behave: func(ctx context.Context, h hook) (string, error) {
 			if h.Memo == "deaf" {
 				ctx = context.WithoutCancel(ctx)
@@ -324,11 +322,11 @@ func TestCloseKeepsTheResultsOfTriesThatSucceed(t *testing.T) {
 			}
 			return takes(time.Second)(ctx, h)
 		}}
-		b.open(s.app(c, entity.CallLimits{}))
+		b.open(s.app(entity.CallLimits{}))
 		b.deliverAll(10, deliver{})
 		b.deliverAll(10, deliver{Hook: hook{Memo: "deaf"}})
 		pass(time.Millisecond)
-		b.restart(s.app(c, entity.CallLimits{}), 0)
+		b.restart(s.app(entity.CallLimits{}), 0)
 		pass(time.Minute)
 		want(t, "the outcomes and the tries", fmt.Sprint(b.outcomes(), len(s.all())), "20 20")
 	})
@@ -338,14 +336,14 @@ func TestFaultOfDoneRepeatsNoCall(t *testing.T) {
 	slowtest.Costly(t)
 	for name, bug := range map[string]func(*testing.T) string{"a panic": bugOf, "a hang": hangOf} {
 		t.Run(name, func(t *testing.T) {
-			underBothRules(t, func(t *testing.T, b *branch, c constructor) {
+			inBubble(t, func(t *testing.T, b *branch) {
 				s := &hosts{behave: func(_ context.Context, h hook) (string, error) {
 					if h.Memo == "declined" {
 						return "", entity.Final(errFunds)
 					}
 					return "receipt", nil
 				}}
-				b.open(s.app(c, entity.CallLimits{GiveUpAfter: time.Minute}))
+				b.open(s.app(entity.CallLimits{GiveUpAfter: time.Minute}))
 				b.do(entity.Telling("a", deliver{Hook: hook{Bug: bug(t)}}))
 				pass(time.Minute)
 				b.do(entity.Telling("b", deliver{Hook: hook{Bug: bugOf(t), Memo: "declined"}}))
@@ -353,7 +351,7 @@ func TestFaultOfDoneRepeatsNoCall(t *testing.T) {
 				wantIn(t, "the problems", b.problems(), "Account.hook", "waits in entity")
 				must(t, b.in.Close(t.Context()))
 				mend(t)
-				b.open(s.app(c, entity.CallLimits{}))
+				b.open(s.app(entity.CallLimits{}))
 				pass(35 * time.Second)
 				b.wantResults("a", "receipt")
 				b.wantResults("b", errFunds.Error())
@@ -366,7 +364,7 @@ func TestFaultOfDoneRepeatsNoCall(t *testing.T) {
 func TestResultThatIsTooLargeIsAFinalFailure(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		s := &hosts{behave: func(context.Context, hook) (string, error) { return strings.Repeat("x", 600<<10), nil }}
-		b.open(s.safe(entity.CallLimits{}))
+		b.open(s.app(entity.CallLimits{}))
 		b.do(entity.Telling("a", deliver{}))
 		pass(time.Minute)
 		b.wantResults("a", "too large")
@@ -375,9 +373,9 @@ func TestResultThatIsTooLargeIsAFinalFailure(t *testing.T) {
 }
 
 func TestEntityCancelsItsCall(t *testing.T) {
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
+	inBubble(t, func(t *testing.T, b *branch) {
 		s := &hosts{behave: takes(2 * time.Minute)}
-		b.open(s.app(c, entity.CallLimits{Timeout: 4 * time.Minute}))
+		b.open(s.app(entity.CallLimits{Timeout: 4 * time.Minute}))
 		b.do(entity.Telling("a", deliver{NoteID: true}), entity.Telling("a", deliver{Hook: hook{ID: "own"}, NoteID: true}))
 		pass(time.Second)
 		ids := b.account("a").Results
@@ -417,7 +415,7 @@ func TestEventThatIsReadAgainMakesCallsWithTheSameIDs(t *testing.T) {
 			pass(start)
 			s := &hosts{}
 			in, err := sheaf.Open(t.Context(), sheaf.Config{},
-				s.app(entity.NewApp[Bank], entity.CallLimits{}, entity.Applies[relayed]()))
+				s.app(entity.CallLimits{}, entity.Applies[relayed]()))
 			must(t, err)
 			log := &backlog{slices.Repeat([]entity.Event{entity.Telling("a", relayed{})}, 3)}
 			_, err = in.Attach(t.Context(), name, log)

@@ -23,8 +23,8 @@ func (b *branch) openWithTables(app bankApp) {
 }
 
 func TestCommandThatHasHadItsTriesKeepsTheStateOfItsReceiverInTheTables(t *testing.T) {
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
-		b.openWithTables(c.scripted(nil))
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.openWithTables(safeApp(nil))
 		b.step("b", Step{Cents: 5})
 		b.step("a", Step{Sends: []Later{{To: "b", Step: Step{Cents: 200, Bug: bugOf(t)}}}})
 		pass(time.Second)

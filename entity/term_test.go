@@ -10,7 +10,7 @@ import (
 
 func TestPauseStaysAProblemInTheNextTermOfTheSameProcess(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(new(hosts).safe(entity.CallLimits{}))
+		b.open(new(hosts).app(entity.CallLimits{}))
 		operator{b}.pause(steer.AllTypes)
 		pass(obeyTime)
 		for range 3 {

@@ -17,10 +17,10 @@ func TestTimersThatAreDueAtOnceAreNotTakenForALoop(t *testing.T) {
 	slowtest.Costly(t)
 	slowtest.Bulky(t)
 	const timers = 1000
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
+	inBubble(t, func(t *testing.T, b *branch) {
 		dead := new(letters)
 		b.config = func(cfg *sheaf.Config) { cfg.SendBytes = 256 << 10 }
-		app := c.scripted(dead, entity.Applies[delayFanOut](), entity.Applies[fanOut](), entity.Applies[padded]())
+		app := safeApp(dead, entity.Applies[delayFanOut](), entity.Applies[fanOut](), entity.Applies[padded]())
 		b.open(app)
 
 		// A timer's command is small, and sends a hundred times as much.
@@ -63,8 +63,8 @@ func (padded) Apply(_ *entity.Turn, a *Account) error {
 }
 
 func TestOutageKeepsTheOrderOfTimers(t *testing.T) {
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
-		b.open(c.scripted(nil))
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(safeApp(nil))
 		for id, fallback := range map[string]string{"a": "a", "b": "other"} {
 			b.step(id, Step{Sends: []Later{
 				{To: id, After: 40 * time.Minute, Step: Step{Name: "last"}},
@@ -73,7 +73,7 @@ func TestOutageKeepsTheOrderOfTimers(t *testing.T) {
 				{To: fallback, After: 30 * time.Minute, Step: Step{Name: "fallback"}},
 			}})
 		}
-		b.restart(c.scripted(nil), time.Hour)
+		b.restart(safeApp(nil), time.Hour)
 		pass(time.Second)
 		b.wantResults("a", "first, closed, cancelled true, last")
 		b.wantResults("b", "first, closed, cancelled true, last")
@@ -98,9 +98,9 @@ func (c ring) Apply(t *entity.Turn, a *Account) error {
 }
 
 func TestDueTimerBringsItsEpochAndADistantOneNone(t *testing.T) {
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
+	inBubble(t, func(t *testing.T, b *branch) {
 		b.config = func(cfg *sheaf.Config) { cfg.Epoch = time.Second }
-		b.open(c.scripted(nil, entity.Applies[arm](), entity.Applies[ring]()))
+		b.open(safeApp(nil, entity.Applies[arm](), entity.Applies[ring]()))
 		for _, d := range []time.Duration{7 * time.Millisecond, 130 * time.Millisecond, 2345 * time.Millisecond} {
 			b.do(entity.Telling("a", arm{d}))
 			pass(d + 10*time.Millisecond)
@@ -118,8 +118,8 @@ func TestDueTimerBringsItsEpochAndADistantOneNone(t *testing.T) {
 
 // A method may compare the time with its deadline, and do nothing if that is still ahead.
 func TestTimerIsNeverEarly(t *testing.T) {
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
-		b.open(c.scripted(nil, entity.Applies[arm](), entity.Applies[ring]()))
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(safeApp(nil, entity.Applies[arm](), entity.Applies[ring]()))
 		for _, d := range []time.Duration{time.Second / 3, 1500 * time.Microsecond, time.Second, math.MaxInt64} {
 			b.do(entity.Telling("a", arm{d}))
 			pass(2 * time.Second)
@@ -162,8 +162,8 @@ func (l *backlogReader) Read(ctx context.Context, events []entity.Event, _ []uin
 }
 
 func TestTimersCanWaitUntilTheSourcesHaveCaughtUp(t *testing.T) {
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
-		app := c.scripted(nil)
+	inBubble(t, func(t *testing.T, b *branch) {
+		app := safeApp(nil)
 		app.FollowSources = true
 		var log []entity.Event
 		read := func() {

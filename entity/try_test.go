@@ -13,7 +13,7 @@ import (
 // their vnode from answering for ten more, so further tries wait for their requests.
 func (b *branch) stallReads(s *hosts) {
 	b.vnodes = 1
-	b.open(s.safe(entity.CallLimits{Rate: 10}))
+	b.open(s.app(entity.CallLimits{Rate: 10}))
 	b.deliverAll(100, deliver{})
 	pass(time.Second)
 	_, err := b.sender.Send(b.t.Context(), entity.Telling("slow", Step{Bug: hangOf(b.t)}))

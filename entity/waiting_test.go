@@ -13,9 +13,9 @@ import (
 
 func TestCommandThatPanicsWaitsUntilTheProgramIsMended(t *testing.T) {
 	slowtest.Costly(t)
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
+	inBubble(t, func(t *testing.T, b *branch) {
 		dead := new(letters)
-		b.open(c.scripted(dead))
+		b.open(safeApp(dead))
 		b.step("b", Step{Name: "opened"})
 		b.step("a", Step{Sends: []Later{
 			{To: "b", Step: Step{Name: "credit", Cents: 200, Bug: bugOf(t)}},
@@ -36,7 +36,7 @@ func TestCommandThatPanicsWaitsUntilTheProgramIsMended(t *testing.T) {
 
 		must(t, b.in.Close(t.Context()))
 		mend(t)
-		b.open(c.scripted(dead))
+		b.open(safeApp(dead))
 		pass(35 * time.Second)
 		b.wantResults("a", "own, next own")
 		b.wantResults("b", "opened, of another sender, credit, second, third")
@@ -46,9 +46,9 @@ func TestCommandThatPanicsWaitsUntilTheProgramIsMended(t *testing.T) {
 
 func TestCommandThatTimesOutWaitsAndDelaysOthersSeldom(t *testing.T) {
 	slowtest.Costly(t)
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
+	inBubble(t, func(t *testing.T, b *branch) {
 		const senders = 20
-		b.open(c.scripted(nil))
+		b.open(safeApp(nil))
 		hang, began := hangOf(t), time.Now()
 		for i := range senders {
 			stuck := Step{Sends: []Later{{To: "b", Step: Step{Cents: 1, Bug: hang}}}}
@@ -69,7 +69,7 @@ func TestCommandThatTimesOutWaitsAndDelaysOthersSeldom(t *testing.T) {
 
 		must(t, b.in.Close(t.Context()))
 		mend(t)
-		b.open(c.scripted(nil))
+		b.open(safeApp(nil))
 		pass(35 * time.Second)
 		want(t, "the money", b.account("b").Cents, senders)
 	})
@@ -104,9 +104,9 @@ func TestCancellingATimerThatWaitsFreesTheNext(t *testing.T) {
 }
 
 func TestRefusalGoesBackOrIsReported(t *testing.T) {
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
+	inBubble(t, func(t *testing.T, b *branch) {
 		dead := new(letters)
-		b.open(c.scripted(dead))
+		b.open(safeApp(dead))
 		refused := func(name string) Step { return Step{Name: name, Cents: 100, Refuse: true} }
 		b.step("a", Step{Cents: 200, Sends: []Later{
 			{To: "b", Step: refused("sent"), Returns: true},
@@ -134,8 +134,8 @@ func TestRefusalGoesBackOrIsReported(t *testing.T) {
 }
 
 func TestCommandOfAProducerDoesNotOvertakeOneThatWaits(t *testing.T) {
-	underBothRules(t, func(t *testing.T, b *branch, c constructor) {
-		b.open(c.scripted(nil))
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(safeApp(nil))
 		for _, e := range []entity.Event{
 			asSent(t, entity.Telling("a", remark{"new"})),
 			entity.Telling("a", Step{Name: "old"}),
@@ -146,7 +146,7 @@ func TestCommandOfAProducerDoesNotOvertakeOneThatWaits(t *testing.T) {
 		wantIn(t, "a command with a caller", fmt.Sprint(b.try(entity.Telling("a", Step{Name: "asked"}))),
 			"an earlier command")
 		b.wantResults("a", "")
-		b.restart(c.scripted(nil, entity.Applies[remark]()), 0)
+		b.restart(safeApp(nil, entity.Applies[remark]()), 0)
 		pass(time.Minute)
 		b.wantResults("a", "new, old")
 	})
