@@ -147,9 +147,5 @@ func TestChildrenThatCannotRunAreRefusedByName(t *testing.T) {
 		wantText(t, l.tryOpen(newWallet(saga.New(time.Hour, runsJob()))), "list that with saga.New")
 		again := saga.Child("again", func(Job) (string, Project) { return "2", Project{} }, nil)
 		wantText(t, l.tryOpen(projects([]saga.Step[Job]{again}, runsJob())), "is its own descendant")
-
-		l.level = 6
-		must(t, l.tryOpen(projects([]saga.Step[Job]{wait("go")}, runsJob())))
-		wantIs(t, entity.Tell(t.Context(), l.in, "1", saga.Start[Project]{}), sheaf.ErrLevel)
 	})
 }

@@ -150,10 +150,9 @@ func TestConditionThatPanicsWaitsForAFixOrAnOrder(t *testing.T) {
 	})
 }
 
-// Its input may lack what the condition reads, and the store may not have the level to skip.
+// Its input may lack what the condition reads.
 func TestSagaThatBeganWithoutAConditionRunsTheStep(t *testing.T) {
 	inLab(t, func(_ *testing.T, l *lab) {
-		l.level = 7
 		l.open(wait("go"), l.call("a"))
 		tell(l, start{})
 		l.open(wait("go"), saga.If(never, l.call("a")), nap())

@@ -25,7 +25,7 @@ type field struct {
 	name  string        // those along the path, each after a dot
 	codec *codec.Sparse // of the kind, if the field holds protobuf messages
 	// leaves are the fields of an embedded struct, which change one by one; nil for a single value.
-	// They have no names, since a result with such a name would stop a member of release v0.4.0.
+	// They have no names: the result of a call names the whole struct.
 	leaves []field
 }
 

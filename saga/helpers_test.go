@@ -66,7 +66,6 @@ var errDown = errors.New("the service is down")
 type lab struct {
 	t     *testing.T
 	store backend.Objects
-	level int
 	in    *entity.Instance[kinds]
 
 	mu     sync.Mutex // guards the fields below
@@ -111,7 +110,7 @@ func (l *lab) hooked() context.Context {
 }
 
 func (l *lab) config() sheaf.Config {
-	return sheaf.Config{State: backend.Config{VnodeCapacity: 2, Level: l.level}}
+	return sheaf.Config{State: backend.Config{VnodeCapacity: 2}}
 }
 
 func (l *lab) open(steps ...saga.Step[Job]) {

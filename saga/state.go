@@ -16,8 +16,9 @@ import (
 )
 
 // The structs of this file may gain fields, which no shape lists (internal/codec/shape_frozen.go). Such a
-// field is omitted while it is unused, and stays unused until the level allows it: an older release
-// would drop it. Prefer private to State, whose names can collide with those of a kind that embeds it.
+// field is omitted while it is unused, and needs a new format of the store, since a release that lacks
+// it would drop it. Prefer private to State, whose names can collide with those of a kind that
+// embeds it.
 
 // State says how far a saga is. Its kind has one field of this type, which only the library changes.
 // The other fields of the kind hold the input, and the results of the steps.
@@ -38,18 +39,16 @@ type private struct {
 	Timer entity.Timer `cbor:",omitempty"` // that ends the wait for the current step
 	Kinds []uint64     `cbor:",omitempty"` // of the failure; see errkind.Error
 
-	// From level 7 on, and only while the saga may be undone.
+	// These are set only while the saga may be undone.
 	Graced    bool       `cbor:",omitempty"` // the current wait was prolonged after an outage
 	Snapshots []snapshot `cbor:",omitempty"`
 	Children  []link     `cbor:",omitempty"`
 	Parent    *link      `cbor:",omitempty"`
 	Overtaken *snapshot  `cbor:",omitempty"` // the fields before a signal overtook the child that runs
 
-	// From level 8 on.
 	Confirmed   []string `cbor:",omitempty"` // the fields that signals have set while this step runs
 	Conditional []string `cbor:",omitempty"` // the steps that had a condition when the saga began
 
-	// At any level, since an older release has neither of the features that read them.
 	FirstInput uint64   `cbor:",omitempty"` // the former Input, once a migration has cleared that
 	Dropped    []string `cbor:",omitempty"` // the fields whose copies were dropped while this call runs
 }

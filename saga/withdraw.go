@@ -13,8 +13,8 @@ import "github.com/sheaf-go/sheaf/internal/base/safely"
 // Once a step of the command has failed, it may be compensating by hand, and so the saga waits for it. To stop
 // it then too, give it the empty method Abortable(); see [entity.Turn.Abort].
 //
-// Below level 10 the saga still waits. So it does for a command that is far back in a long queue, or if a
-// signal has changed the fields that name the receiver.
+// The saga still waits for a command that is far back in a long queue, or if a signal has changed the
+// fields that name the receiver.
 func (s Step[S]) Withdrawable() Step[S] {
 	s.step.withdraws = true
 	return s

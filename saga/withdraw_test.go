@@ -45,20 +45,15 @@ func TestCancelWithdrawsTheCommandOfAStepThatAllowsIt(t *testing.T) {
 }
 
 func TestCancelWaitsForAnyOtherCommand(t *testing.T) {
-	for level, waiting := range map[int]saga.Step[Job]{0: settling(), 9: settling().Withdrawable()} {
-		t.Run("", func(t *testing.T) {
-			inLab(t, func(t *testing.T, l *lab) {
-				l.level = level
-				l.cancelWhileItWaits(waiting)
-				l.wantSteps("done running")
-				must(t, entity.Tell(t.Context(), l.in, "a", open{5}))
-				l.wantEnd(saga.ErrCancelled, "undone undone")
-				a, err := entity.Get[Account](t.Context(), l.in, "a")
-				must(t, err)
-				want(t, "the payment that is not refunded", a.Cents, 0)
-			})
-		})
-	}
+	inLab(t, func(t *testing.T, l *lab) {
+		l.cancelWhileItWaits(settling())
+		l.wantSteps("done running")
+		must(t, entity.Tell(t.Context(), l.in, "a", open{5}))
+		l.wantEnd(saga.ErrCancelled, "undone undone")
+		a, err := entity.Get[Account](t.Context(), l.in, "a")
+		must(t, err)
+		want(t, "the payment that is not refunded", a.Cents, 0)
+	})
 }
 
 // The call has no effect in its first attempt, but nothing says so.
