@@ -101,10 +101,9 @@ func inBubble(t *testing.T, test func(*testing.T)) {
 	synctest.Test(t, test)
 }
 
-// open starts a single process on a new store of some level.
-func open(t *testing.T, a app, level int) *instance {
+// open starts a single process on a new store.
+func open(t *testing.T, a app) *instance {
 	cfg := sheaf.Config{State: backend.InProcess(), Epoch: 100 * time.Millisecond}
-	cfg.State.Level = level
 	cfg.State.VnodeCapacity = 4
 	in, err := sheaf.Open(t.Context(), cfg, a)
 	must(t, err)

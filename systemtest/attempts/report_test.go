@@ -179,7 +179,7 @@ func TestReportsWaitBehindAHolder(t *testing.T) {
 				in := open(t, streaming(func(ctx context.Context) (string, error) {
 					pass(time.Second)
 					return repeat(ctx, fmt.Sprint("try", attempts.Add(1)), 300, 0)
-				}), 9)
+				}))
 				p, err := in.Producer(t.Context(), "desk")
 				must(t, err)
 				events := []entity.Event{entity.Telling("a", ask{}), entity.Telling("a", nap{c.hold})}
@@ -222,7 +222,7 @@ func TestFailedReportDecidesAboutItsAttempt(t *testing.T) {
 					_ = c.report(ctx)
 					_ = entity.Report(ctx, word{Text: "after"})
 					return "careless", nil
-				}), 9)
+				}))
 				must(t, entity.Tell(t.Context(), in, "a", ask{}))
 				wantIn(t, end(t, in), c.end)
 				wantIn(t, end(t, in), entity.ErrGaveUp.Error()) // the function has done its work
@@ -239,7 +239,7 @@ func TestRetryWithoutAWordLeavesNoDraft(t *testing.T) {
 			}
 			_, err := echo(ctx, "", prompt{"half an"})
 			return "", errors.Join(err, errors.New("it has broken off"))
-		}), 9)
+		}))
 		must(t, entity.Tell(t.Context(), in, "a", ask{}))
 		want(t, "the end", end(t, in), "complete 0 [] <nil>")
 	})
@@ -253,7 +253,7 @@ func TestCancelFailsReportsAndDeleteDropsThem(t *testing.T) {
 				_, err := repeat(ctx, "word", 5, 2*time.Second)
 				returned <- err
 				return "", err
-			}), 9)
+			}))
 			must(t, entity.Tell(t.Context(), in, "a", ask{}))
 			pass(time.Second)
 			must(t, entity.Tell(t.Context(), in, "a", leave{deletes}))
@@ -269,7 +269,7 @@ func TestReportWakesAPostponedCommand(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		in, began := open(t, streaming(func(ctx context.Context) (string, error) {
 			return repeat(ctx, "word", 4, 5*time.Second)
-		}), 9), time.Now()
+		})), time.Now()
 		must(t, entity.Tell(t.Context(), in, "a", ask{}))
 		must(t, entity.Tell(t.Context(), in, "a", await{Words: 2}))
 		want(t, "the wait", time.Since(began).Truncate(5*time.Second), 5*time.Second)
@@ -277,15 +277,12 @@ func TestReportWakesAPostponedCommand(t *testing.T) {
 	})
 }
 
-func TestReportNeedsACallAndLevel9(t *testing.T) {
+func TestReportNeedsACall(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		wantIn(t, entity.Report(t.Context(), word{}), "CallContext")
-		in := open(t, echoing(), 8)
+		in := open(t, echoing())
 		wantIn(t, fmt.Sprint(entity.Ask(t.Context(), in, "a", run{})), "with entity.Call")
 		must(t, entity.Tell(t.Context(), in, "a", ask{}))
-		pass(5 * time.Second)
-		wantIn(t, problems(in), "sheaf finalize")
-		must(t, in.Finalize(t.Context()))
 		want(t, "the end", end(t, in), "complete 2 [a b] <nil>")
 	})
 }
@@ -296,7 +293,7 @@ func TestFunctionReadsThroughItsInstance(t *testing.T) {
 			chat, err := entity.Get[Chat](ctx, entity.InstanceOf[kinds](ctx), "a")
 			return fmt.Sprint(chat.Draft), err
 		}
-		in := open(t, streaming(read), 8)
+		in := open(t, streaming(read))
 		must(t, entity.Tell(t.Context(), in, "a", word{Text: "history"}))
 		wantIn(t, fmt.Sprint(entity.Ask(t.Context(), in, "a", run{})), "[history]")
 		wantIn(t, fmt.Sprint(read(sheaftest.NewEntity[Chat](t, echoing(), "a").CallContext(in))), "[history]")

@@ -49,7 +49,7 @@ func mailing() app {
 
 func TestKindsShareOneTypeOfCalls(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		in, began := open(t, mailing(), 8), time.Now()
+		in, began := open(t, mailing()), time.Now()
 		must(t, entity.Tell(t.Context(), in, "a", greet{}))
 		wantIn(t, fmt.Sprint(entity.Ask(t.Context(), in, "h", confirm{})), "sent to ann")
 		want(t, "the time of both calls", time.Since(began).Truncate(5*time.Second), 10*time.Second)
