@@ -25,7 +25,7 @@ func (b *branch) bar(id string) {
 func TestCommandToABarredKeyOvertakesNoneThatWaits(t *testing.T) {
 	slowtest.Costly(t)
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(safeApp(nil))
+		b.open(scriptApp(nil))
 		b.step("sender", Step{Sends: []Later{{To: "a", Step: Step{Name: "first", Bug: bugOf(t)}}}})
 		pass(time.Second)
 		b.bar("a")

@@ -50,7 +50,7 @@ func TestWhatWaitsContinuesAfterTheTimeIsSetBack(t *testing.T) {
 	t.Parallel()
 	objects, up := map[string][]byte{}, false
 	app := func() bankApp {
-		return safeApp(nil, entity.Calls(func(context.Context, string, remittance) (bool, error) {
+		return scriptApp(nil, entity.Calls(func(context.Context, string, remittance) (bool, error) {
 			if !up {
 				return false, errors.New("the service is down")
 			}

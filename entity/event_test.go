@@ -20,7 +20,7 @@ func asJSON(t *testing.T, e entity.Event) (read entity.Event) {
 func TestDeadLetterCanBeReadAndGivenAgain(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		dead := new(letters)
-		b.open(safeApp(dead, entity.Applies[credit]()))
+		b.open(scriptApp(dead, entity.Applies[credit]()))
 		for _, id := range []string{"ann", "\xff"} {
 			_, err := b.sender.Send(t.Context(), entity.Telling(id, Transfer{To: "bob", Cents: 200}))
 			must(t, err)
@@ -42,7 +42,7 @@ func TestDeadLetterCanBeReadAndGivenAgain(t *testing.T) {
 
 func TestMistakeInJSONIsRefusedByName(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(safeApp(nil))
+		b.open(scriptApp(nil))
 		for text, named := range map[string]string{
 			`{"Entity":"ann","Command":"Deposit"}`:                                "Account/ann",
 			`{"Entity":"Account/ann","Comand":"Deposit"}`:                         "Comand",

@@ -30,7 +30,7 @@ func (c topUp) Apply(*entity.Turn, *Account) error { return fmt.Errorf("ran with
 func TestTypedLineMeansTheSameOnEveryWay(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		dead := new(letters)
-		b.open(safeApp(dead, entity.Applies[topUp]()))
+		b.open(scriptApp(dead, entity.Applies[topUp]()))
 		for rest, outcome := range map[string]string{
 			`"Fields":{"Amount":12.5}`:           "with 1250 cents",
 			`"Fields":{"Amount":12,"Tries":"1"}`: "with 1200 cents",

@@ -208,7 +208,7 @@ func TestOrderEndsATimer(t *testing.T) {
 	const after = 5 * time.Minute // longer than the four orders take
 	failingAndDropping(t, func(t *testing.T, o operator, failure string) {
 		dead := new(letters)
-		o.open(safeApp(dead))
+		o.open(scriptApp(dead))
 		o.step("a", Step{Cents: 1, Sends: []Later{
 			{To: "a", After: after, Step: Step{Name: "own, plain"}},
 			{To: "a", After: after, Step: Step{Name: "own, back"}, Returns: true},
@@ -232,7 +232,7 @@ func TestOrderEndsATimer(t *testing.T) {
 func TestOrderEndsACommandThatWaitsAndFreesThoseAfterIt(t *testing.T) {
 	failingAndDropping(t, func(t *testing.T, o operator, failure string) {
 		dead := new(letters)
-		o.open(safeApp(dead))
+		o.open(scriptApp(dead))
 		o.step("a", Step{Cents: 1, Sends: []Later{
 			{To: "b", Step: Step{Name: "first", Bug: bugOf(t)}, Returns: true},
 			{To: "b", Step: Step{Name: "second", Bug: bugOf(t)}},
@@ -261,7 +261,7 @@ func TestOrderEndsACommandThatWaitsAndFreesThoseAfterIt(t *testing.T) {
 // So many turns have timed out that the key is barred.
 func TestRefusalThatAnOperatorFailsIsRejectedWithTheReason(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(safeApp(new(letters)))
+		b.open(scriptApp(new(letters)))
 		b.step("a", Step{Cents: 1, Sends: []Later{{To: "b", Step: Step{Name: "fragile", Refuse: true}, Returns: true}}})
 		pass(time.Minute)
 		operator{b}.end("a", "fragile", "paid by hand")
@@ -272,7 +272,7 @@ func TestRefusalThatAnOperatorFailsIsRejectedWithTheReason(t *testing.T) {
 func TestOrderEndsACommandThatHangs(t *testing.T) {
 	slowtest.Costly(t)
 	failingAndDropping(t, func(t *testing.T, o operator, failure string) {
-		o.open(safeApp(nil))
+		o.open(scriptApp(nil))
 		hang := hangOf(t)
 		for _, sender := range []string{"a1", "a2", "a3", "a4"} {
 			o.step(sender, Step{Sends: []Later{{To: "b", Step: Step{Name: sender, Bug: hang}}}})
@@ -348,7 +348,7 @@ func TestOrderCountsOnceAcrossACrash(t *testing.T) {
 		later := func(name string) Step {
 			return Step{Sends: []Later{{To: "a", After: time.Hour, Step: Step{Name: name}}}}
 		}
-		b.open(safeApp(nil))
+		b.open(scriptApp(nil))
 		b.step("a", later("old"))
 		_, given := o.order("a", "old", "")
 		pass(obeyTime)
@@ -361,7 +361,7 @@ func TestOrderCountsOnceAcrossACrash(t *testing.T) {
 			return nil
 		})
 
-		b.open(safeApp(nil))
+		b.open(scriptApp(nil))
 		pass(2 * time.Hour)
 		b.wantResults("a", "new")
 		want(t, "the orders that wait", len(steer.Of(o.store().Newest).Orders), 0)

@@ -100,7 +100,7 @@ func (s *hosts) all() []tried {
 }
 
 func (s *hosts) app(limits entity.CallLimits, more ...entity.Part) bankApp {
-	return safeApp(nil,
+	return scriptApp(nil,
 		append(more, entity.Applies[deliver](), entity.Answers[withdraw](), entity.Calls(s.take, limits))...)
 }
 

@@ -24,7 +24,7 @@ func (b *branch) openWithTables(app bankApp) {
 
 func TestCommandThatHasHadItsTriesKeepsTheStateOfItsReceiverInTheTables(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.openWithTables(safeApp(nil))
+		b.openWithTables(scriptApp(nil))
 		b.step("b", Step{Cents: 5})
 		b.step("a", Step{Sends: []Later{{To: "b", Step: Step{Cents: 200, Bug: bugOf(t)}}}})
 		pass(time.Second)

@@ -20,7 +20,7 @@ func TestTimersThatAreDueAtOnceAreNotTakenForALoop(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		dead := new(letters)
 		b.config = func(cfg *sheaf.Config) { cfg.SendBytes = 256 << 10 }
-		app := safeApp(dead, entity.Applies[delayFanOut](), entity.Applies[fanOut](), entity.Applies[padded]())
+		app := scriptApp(dead, entity.Applies[delayFanOut](), entity.Applies[fanOut](), entity.Applies[padded]())
 		b.open(app)
 
 		// A timer's command is small, and sends a hundred times as much.
@@ -64,7 +64,7 @@ func (padded) Apply(_ *entity.Turn, a *Account) error {
 
 func TestOutageKeepsTheOrderOfTimers(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(safeApp(nil))
+		b.open(scriptApp(nil))
 		for id, fallback := range map[string]string{"a": "a", "b": "other"} {
 			b.step(id, Step{Sends: []Later{
 				{To: id, After: 40 * time.Minute, Step: Step{Name: "last"}},
@@ -73,7 +73,7 @@ func TestOutageKeepsTheOrderOfTimers(t *testing.T) {
 				{To: fallback, After: 30 * time.Minute, Step: Step{Name: "fallback"}},
 			}})
 		}
-		b.restart(safeApp(nil), time.Hour)
+		b.restart(scriptApp(nil), time.Hour)
 		pass(time.Second)
 		b.wantResults("a", "first, closed, cancelled true, last")
 		b.wantResults("b", "first, closed, cancelled true, last")
@@ -100,7 +100,7 @@ func (c ring) Apply(t *entity.Turn, a *Account) error {
 func TestDueTimerBringsItsEpochAndADistantOneNone(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		b.config = func(cfg *sheaf.Config) { cfg.Epoch = time.Second }
-		b.open(safeApp(nil, entity.Applies[arm](), entity.Applies[ring]()))
+		b.open(scriptApp(nil, entity.Applies[arm](), entity.Applies[ring]()))
 		for _, d := range []time.Duration{7 * time.Millisecond, 130 * time.Millisecond, 2345 * time.Millisecond} {
 			b.do(entity.Telling("a", arm{d}))
 			pass(d + 10*time.Millisecond)
@@ -119,7 +119,7 @@ func TestDueTimerBringsItsEpochAndADistantOneNone(t *testing.T) {
 // A method may compare the time with its deadline, and do nothing if that is still ahead.
 func TestTimerIsNeverEarly(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(safeApp(nil, entity.Applies[arm](), entity.Applies[ring]()))
+		b.open(scriptApp(nil, entity.Applies[arm](), entity.Applies[ring]()))
 		for _, d := range []time.Duration{time.Second / 3, 1500 * time.Microsecond, time.Second, math.MaxInt64} {
 			b.do(entity.Telling("a", arm{d}))
 			pass(2 * time.Second)
@@ -163,7 +163,7 @@ func (l *backlogReader) Read(ctx context.Context, events []entity.Event, _ []uin
 
 func TestTimersCanWaitUntilTheSourcesHaveCaughtUp(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		app := safeApp(nil)
+		app := scriptApp(nil)
 		app.FollowSources = true
 		var log []entity.Event
 		read := func() {

@@ -15,7 +15,7 @@ func TestCommandThatPanicsWaitsUntilTheProgramIsMended(t *testing.T) {
 	slowtest.Costly(t)
 	inBubble(t, func(t *testing.T, b *branch) {
 		dead := new(letters)
-		b.open(safeApp(dead))
+		b.open(scriptApp(dead))
 		b.step("b", Step{Name: "opened"})
 		b.step("a", Step{Sends: []Later{
 			{To: "b", Step: Step{Name: "credit", Cents: 200, Bug: bugOf(t)}},
@@ -36,7 +36,7 @@ func TestCommandThatPanicsWaitsUntilTheProgramIsMended(t *testing.T) {
 
 		must(t, b.in.Close(t.Context()))
 		mend(t)
-		b.open(safeApp(dead))
+		b.open(scriptApp(dead))
 		pass(35 * time.Second)
 		b.wantResults("a", "own, next own")
 		b.wantResults("b", "opened, of another sender, credit, second, third")
@@ -48,7 +48,7 @@ func TestCommandThatTimesOutWaitsAndDelaysOthersSeldom(t *testing.T) {
 	slowtest.Costly(t)
 	inBubble(t, func(t *testing.T, b *branch) {
 		const senders = 20
-		b.open(safeApp(nil))
+		b.open(scriptApp(nil))
 		hang, began := hangOf(t), time.Now()
 		for i := range senders {
 			stuck := Step{Sends: []Later{{To: "b", Step: Step{Cents: 1, Bug: hang}}}}
@@ -69,7 +69,7 @@ func TestCommandThatTimesOutWaitsAndDelaysOthersSeldom(t *testing.T) {
 
 		must(t, b.in.Close(t.Context()))
 		mend(t)
-		b.open(safeApp(nil))
+		b.open(scriptApp(nil))
 		pass(35 * time.Second)
 		want(t, "the money", b.account("b").Cents, senders)
 	})
@@ -77,7 +77,7 @@ func TestCommandThatTimesOutWaitsAndDelaysOthersSeldom(t *testing.T) {
 
 func TestKeyThatKeepsTimingOutIsBarred(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(safeApp(nil))
+		b.open(scriptApp(nil))
 		hang := hangOf(t)
 		for i := range 5 { // each is sealed before the next
 			began := time.Now()
@@ -90,7 +90,7 @@ func TestKeyThatKeepsTimingOutIsBarred(t *testing.T) {
 
 func TestCancellingATimerThatWaitsFreesTheNext(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(safeApp(nil))
+		b.open(scriptApp(nil))
 		b.step("a", Step{Sends: []Later{
 			{To: "a", After: 2 * time.Second, Step: Step{Name: "sound"}},
 			{To: "a", After: time.Second, Step: Step{Bug: bugOf(t)}},
@@ -106,7 +106,7 @@ func TestCancellingATimerThatWaitsFreesTheNext(t *testing.T) {
 func TestRefusalGoesBackOrIsReported(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		dead := new(letters)
-		b.open(safeApp(dead))
+		b.open(scriptApp(dead))
 		refused := func(name string) Step { return Step{Name: name, Cents: 100, Refuse: true} }
 		b.step("a", Step{Cents: 200, Sends: []Later{
 			{To: "b", Step: refused("sent"), Returns: true},
@@ -135,7 +135,7 @@ func TestRefusalGoesBackOrIsReported(t *testing.T) {
 
 func TestCommandOfAProducerDoesNotOvertakeOneThatWaits(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(safeApp(nil))
+		b.open(scriptApp(nil))
 		for _, e := range []entity.Event{
 			asSent(t, entity.Telling("a", remark{"new"})),
 			entity.Telling("a", Step{Name: "old"}),
@@ -146,7 +146,7 @@ func TestCommandOfAProducerDoesNotOvertakeOneThatWaits(t *testing.T) {
 		wantIn(t, "a command with a caller", fmt.Sprint(b.try(entity.Telling("a", Step{Name: "asked"}))),
 			"an earlier command")
 		b.wantResults("a", "")
-		b.restart(safeApp(nil, entity.Applies[remark]()), 0)
+		b.restart(scriptApp(nil, entity.Applies[remark]()), 0)
 		pass(time.Minute)
 		b.wantResults("a", "new, old")
 	})
