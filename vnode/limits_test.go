@@ -26,6 +26,7 @@ func TestFullVnodeRejectsWhatWouldMakeItGrow(t *testing.T) {
 			t.Errorf("%s: got %v, want a capture that is too large", what, p)
 		}
 		w.at = 0
+		w.sent = 0
 		w.root.Send(w.pid, &vnode.Restored[int64, int64]{
 			Slice: vnode.NewSlice(vnode.NewKeyOps[int64](), vnode.CBOR[int64]()), Positions: vnode.Positions{}, View: w.view,
 			Activation: vnode.Activation{N: 2}, Self: w.view.Assignment.Members[0],

@@ -8,14 +8,16 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 )
 
 func TestEraseWaitsForAStoppedProgramAndAsksARunningOne(t *testing.T) {
 	t.Parallel()
 	state := backend.Local(t.TempDir())
 	state.EraseAfter = 720 * time.Hour
+	level := 6
 	whileOpen := func(do func()) {
-		in, err := sheaf.Open(t.Context(), sheaf.Config{State: state}, counter[string]())
+		in, err := sheaf.Open(storehook.WithLevel(t.Context(), level), sheaf.Config{State: state}, counter[string]())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -30,9 +32,8 @@ func TestEraseWaitsForAStoppedProgramAndAsksARunningOne(t *testing.T) {
 		}
 	}
 
-	state.Level = 6
-	whileOpen(func() { says(1, "sheaf finalize", "erase") })
-	state.Level = 7
+	whileOpen(func() { says(1, "start the program with this release", "erase") })
+	level = 0
 	whileOpen(func() { says(0, "would rewrite the state", "erase", "--dry-run") })
 	says(1, "at its next start", "erase", "--wait", "0s")
 	says(0, "no program has begun to erase", "inspect")

@@ -158,16 +158,17 @@ func TestSyncedFramesOutliveEveryCrash(t *testing.T) {
 	}
 }
 
-func TestEveryChangedByteBeforeTheLastFrameIsDamage(t *testing.T) {
+// The first frame is empty, and no later one needs it.
+func TestEveryChangedByteOfANeededFrameBeforeTheLastIsDamage(t *testing.T) {
 	w := newWriter(t, disktest.NewJournal(1).Mount(nil))
 	w.mustOpen()
-	var ends []int64
+	ends := []int64{4096 + journal.HeadSize}
 	for n := range uint64(2) {
 		must(t, w.write(n+1, []byte("state"), 0))
 		ends = append(ends, w.files.Size())
 	}
 	whole := w.disk.(*disktest.Mount).Journal
-	for at := int64(4096); at < ends[1]; at++ {
+	for at := int64(4096); at < ends[2]; at++ {
 		damaged := disktest.NewJournal(1)
 		whole.CopyTo(damaged)
 		w.disk = damaged.Mount(nil)
@@ -176,7 +177,16 @@ func TestEveryChangedByteBeforeTheLastFrameIsDamage(t *testing.T) {
 		b[0] ^= 1 << (at % 8)
 		valueOf(f.WriteAt(b, at))(t)
 		found, err := w.open()
-		if _, corrupt := errors.AsType[*backend.CorruptError](err); at < ends[0] && !corrupt || at >= ends[0] && !slices.Equal(found, []uint64{1}) {
+		var isRight bool
+		switch {
+		case at < ends[0]:
+			isRight = slices.Equal(found, []uint64{1, 2})
+		case at < ends[1]:
+			_, isRight = errors.AsType[*backend.CorruptError](err)
+		default: // a crash may tear the last one
+			isRight = slices.Equal(found, []uint64{1})
+		}
+		if !isRight {
 			t.Fatalf("byte %d of the frames that end at %v: got %v, %v", at, ends, found, err)
 		}
 	}

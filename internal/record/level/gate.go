@@ -29,8 +29,12 @@ func (g *Gate) Require(newest *backend.Record, needed int, feature string) error
 		g.refused = map[string]int{}
 	}
 	g.refused[feature] = needed
-	return fmt.Errorf("%s: %w: it is %d, and must be %d: run sheaf finalize",
-		feature, api.ErrLevel, Of(newest), needed)
+
+	remedy := "run sheaf finalize"
+	if needed <= layout.OldestLevel {
+		remedy = "start the program with this release of Sheaf first"
+	}
+	return fmt.Errorf("%s: %w: it is %d, and must be %d: %s", feature, api.ErrLevel, Of(newest), needed, remedy)
 }
 
 // Describe adds the level of a record to a status, and the features that wait for a higher one.

@@ -13,11 +13,11 @@ import (
 
 func TestFeatureWaitsOnlyForItsOwnLevel(t *testing.T) {
 	var gate level.Gate
-	needs := map[string]int{"teleports": 7, "time travel": 10}
+	needs := map[string]int{"teleports": 7, "time travel": 11}
 	for _, step := range []struct {
 		level   uint32
 		waiting string
-	}{{6, "teleports, time travel"}, {7, "time travel"}, {8, "time travel"}, {9, "time travel"}, {10, ""}} {
+	}{{6, "teleports, time travel"}, {7, "time travel"}, {8, "time travel"}, {10, "time travel"}, {11, ""}} {
 		rec := &backend.Record{Identity: backend.Identity{Format: step.level}}
 		for feature, needed := range needs {
 			err := gate.Require(rec, needed, feature)
