@@ -214,7 +214,14 @@ func TestMemberIsRefusedBesideAnOlderOneAndChangesNothing(t *testing.T) {
 		c.s.level = 0
 
 		before := contentOf(t, c.s.objects)
-		_, err := c.newcomer(t.Context(), "n2")
+		open := func() (*tallyInstance, error) {
+			cfg := c.configs[0]
+			cfg.State.InstanceID = "n2"
+			cfg.State.Cluster.Listen = addressOf("n2")
+			cfg.Membership = c.roster.Membership(0)
+			return sheaf.Open(c.on(t.Context(), c.s.objects), cfg, tallies())
+		}
+		_, err := open()
 		e, is := errors.AsType[*remote.RefusedError](err)
 		if !is || e.Kind != remote.RefusedFormat || !strings.Contains(e.Reason, "stop all members") {
 			t.Fatalf("got %v, want a refusal with its remedy", err)
@@ -225,7 +232,8 @@ func TestMemberIsRefusedBesideAnOlderOneAndChangesNothing(t *testing.T) {
 
 		c.crash(0)
 		c.crash(1)
-		in := valueOf(c.newcomer(t.Context(), "n2"))(t)
+		in := valueOf(open())(t)
+		abortAtEnd(t, in)
 		wantTallies(t, "after the stop", live(t, in), map[string]int64{"a": 1})
 		c.s.wantSavepoint()
 	}, unfinalized)

@@ -101,8 +101,9 @@ func TestVnodeShowsWhatAProgramMaySee(t *testing.T) {
 	view := *w.view
 	view.Seq, view.Assignment.Version = 9, 3
 	view.Generations = map[string]uint64{"p": 7}
+	view.Cuts = map[string]uint64{"s": 20}
 	r := vnode.NewRules(view.Assignment.Members[0], 0, vnode.Activation{N: 2}, &view, sliceOf(1, 4), vnode.Positions{
-		"s": {At: 20}, "p": {Generation: 7, At: 5},
+		"p": {Generation: 7, At: 5},
 	})
 	for _, c := range []struct {
 		what    string

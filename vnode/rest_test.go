@@ -4,6 +4,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/sheaf-go/sheaf/internal/partition/lane"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -12,7 +13,7 @@ func TestCaptureThatAnEpochHasPassedIsTakenAgain(t *testing.T) {
 	self := vnode.Member{Instance: "a"}
 	view := func(epoch vnode.Epoch) *vnode.View {
 		return &vnode.View{
-			Seq: uint64(epoch) + 1, Epoch: epoch, Tips: make([]vnode.SliceID, 1),
+			Seq: uint64(epoch) + 1, Epoch: epoch, Tips: make([]vnode.SliceID, 1), Lanes: new(lane.Table),
 			Generations: map[string]uint64{"p": 1}, Openers: map[string]vnode.Sender{"p": 7},
 			Assignment: vnode.Assignment{Members: []vnode.Member{self}, Owners: []int{0}, Since: []uint64{1}},
 		}

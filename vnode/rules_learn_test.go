@@ -3,6 +3,7 @@ package vnode_test
 import (
 	"testing"
 
+	"github.com/sheaf-go/sheaf/internal/partition/lane"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -13,9 +14,12 @@ func rulesOfTwoSources() (*vnode.Rules, vnode.View) {
 		Seq:        1,
 		Term:       1,
 		Sources:    []string{"s", "t"},
-		Readers:    make([]vnode.Sender, 2),
+		Readers:    []vnode.Sender{7, 8},
 		Tips:       make([]vnode.SliceID, 1),
 		Assignment: vnode.Assignment{Version: 1, Members: []vnode.Member{self}, Owners: make([]int, 1)},
+		Lanes: &lane.Table{
+			Version: 1, Sources: []lane.Source{{Name: "s", Reader: 7}, {Name: "t", Reader: 8}}, Dealers: []uint64{7, 8},
+		},
 	}
 	return vnode.NewRules(self, 0, vnode.Activation{N: 1}, new(view), vnode.SliceID{}, nil), view
 }
@@ -23,8 +27,8 @@ func rulesOfTwoSources() (*vnode.Rules, vnode.View) {
 func TestRecordThatEndsAnAttemptFreesTheBatchesAfterItsBarrier(t *testing.T) {
 	rules, view := rulesOfTwoSources()
 	attempt := vnode.Attempt{Term: 1, Number: 1, Version: 1}
-	rules.Deliver(&vnode.Header{Origin: "s", Version: 1, To: 1, Barrier: attempt})
-	next := &vnode.Header{Origin: "s", Version: 1, From: 1, To: 2}
+	rules.Deliver(&vnode.Header{Sender: 7, Lane: &lane.Load{Barrier: true}, Version: 1, To: 1, Barrier: attempt})
+	next := &vnode.Header{Sender: 7, Lane: new(lane.Load), Version: 1, From: 1, To: 2}
 	if step := rules.Deliver(next); !step.Hold {
 		t.Fatalf("a batch after one of two barriers: got %+v, want it held", step)
 	}

@@ -15,11 +15,6 @@ func (in *Instance) Finalize(ctx context.Context) error {
 	return in.finalizer().Finalize(ctx)
 }
 
-// Require returns nil if the store has the level that a feature needs; see [level.Gate].
-func (in *Instance) Require(needed int, feature string) error {
-	return in.cluster.Level.Require(in.local.Newest.Load().Rec, needed, feature)
-}
-
 // serveFinalize answers the command sheaf finalize.
 func (in *Instance) serveFinalize(ctx context.Context) {
 	in.finalizer().Serve(ctx, in.store.Objects, in.cluster.Peers.AnswersFinalize)
