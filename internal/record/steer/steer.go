@@ -14,9 +14,9 @@ type Steering struct {
 	Generations Generations // of sources; only from GenerationFormat on
 
 	// Holds says that a command has waited for steps, so the states may have such commands. It is
-	// set only from level 8 on, by the coordinator, and stays.
+	// set by the coordinator, and stays.
 	Holds bool
-	// Waiters says the same of a command that has waited for a state, from level 9 on.
+	// Waiters says the same of a command that has waited for a state. It needs format 9.
 	Waiters bool
 }
 
@@ -28,15 +28,12 @@ type Pause struct {
 	Type string // such as "Order.charge", or AllTypes
 	// Why says who has paused it, such as "sheaf restore". Empty for an exception from AllTypes.
 	Why string
-	// SafeOnly limits it to apps of entity.NewApp: programs of release v0.3.0 expect their calls on a fork.
-	SafeOnly bool
 }
 
-// Paused returns why the calls of a type are paused, in an app with the safe rules or not; empty if
-// they are not.
-func (s *Steering) Paused(callType string, safe bool) (why string) {
+// Paused returns why the calls of a type are paused; empty if they are not.
+func (s *Steering) Paused(callType string) (why string) {
 	for _, name := range []string{callType, ForAnyKind(callType), AllTypes} {
-		i := slices.IndexFunc(s.Pauses, func(p Pause) bool { return p.Type == name && (safe || !p.SafeOnly) })
+		i := slices.IndexFunc(s.Pauses, func(p Pause) bool { return p.Type == name })
 		if i >= 0 {
 			return s.Pauses[i].Why
 		}
@@ -46,7 +43,7 @@ func (s *Steering) Paused(callType string, safe bool) (why string) {
 
 // WentBack reports whether the pause lasts with which a restore or a rollback has begun.
 func (s *Steering) WentBack() bool {
-	why := s.Paused(AllTypes, true)
+	why := s.Paused(AllTypes)
 	return why == "sheaf restore" || why == "sheaf rollback"
 }
 
@@ -58,7 +55,7 @@ type Order struct {
 	// Failure is the text of the error that the call or the command ends with. Empty if it is dropped,
 	// without a turn of its method.
 	Failure string
-	// Verb is empty, unless the order is one of those below. It is set only from level 9 on.
+	// Verb is empty, unless the order is one of those below. It needs format 9.
 	Verb string
 }
 
