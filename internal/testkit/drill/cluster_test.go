@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -46,40 +46,46 @@ type cluster struct {
 	shape     shape
 	programs  programs
 	members   []string
-	folder    string // of the outputs and the caches
+	folder    string // of the outputs, and of the continuous backup
+	caches    string
 	stores    map[app]string
-	oldLevel  int               // the highest of the old release
-	level     int               // that the stores must have
-	holds     bool              // the next release gets the setting that holds the old level
-	erases    bool              // a round of erasing was begun
+	hasTotals bool              // the entities have a result
+	format    int               // that the stores must have
 	addresses map[string]string // by purpose
 	began     time.Time
 	launched  int
 	load      *load
-	shelved   [drill.Shelves][]drill.Shelved // the rows of each log that were read last
 
 	mu      sync.Mutex          // guards running
 	running map[string]*process // by id; they get the load, and must not end
 }
 
-func newCluster(t *testing.T, s shape, programs programs, oldLevel int) *cluster {
+func newCluster(t *testing.T, s shape, programs programs) *cluster {
 	c := &cluster{
 		t: t, shape: s, programs: programs, members: []string{"n0", "n1", "n2"},
-		folder: t.TempDir(), began: time.Now(), oldLevel: oldLevel, level: oldLevel, holds: s == single,
+		folder: t.TempDir(), caches: t.TempDir(), began: time.Now(), format: drill.OldFormat,
+		hasTotals: s == static,
 		stores:    map[app]string{entities: t.TempDir(), stream: t.TempDir()},
 		addresses: map[string]string{}, running: map[string]*process{},
 	}
+	c.load = &load{cluster: c, numbers: map[string][]int64{}, open: map[string]string{}}
 	if s == single {
 		c.members = c.members[:1]
 	}
 	return c
 }
 
-// address returns a free address, and the same one for the same purpose.
+// address returns a free address, and the same one for the same purpose. Members must know each other's
+// before they start.
 func (c *cluster) address(id string, a app, purpose string) string {
 	key := fmt.Sprintln(id, a, purpose)
-	if c.addresses[key] == "" {
-		c.addresses[key] = proctest.FreeAddress(c.t)
+	for c.addresses[key] == "" {
+		listener, err := new(net.ListenConfig).Listen(c.t.Context(), "tcp", "127.0.0.1:0")
+		must(c.t, err)
+		must(c.t, listener.Close())
+		if free := listener.Addr().String(); !slices.Contains(slices.Collect(maps.Values(c.addresses)), free) {
+			c.addresses[key] = free
+		}
 	}
 	return c.addresses[key]
 }
@@ -93,7 +99,7 @@ func (c *cluster) seeds(a app) (peers, gossip []string) {
 	return peers, gossip
 }
 
-func (c *cluster) config(id string, a app, release drill.Release) backend.Config {
+func (c *cluster) config(id string, a app) backend.Config {
 	config := backend.ObjectStore("file://"+filepath.ToSlash(c.stores[a]), id)
 	peers, gossip := c.seeds(a)
 	place := slices.Index(c.members, id)
@@ -114,16 +120,13 @@ func (c *cluster) config(id string, a app, release drill.Release) backend.Config
 	default:
 		config = backend.Local(c.stores[a])
 		config.Journal = true
-	}
-	if a == entities {
-		config.Backup = c.backupLocation()
-	}
-	if c.holds && release == drill.Next {
-		config.Level = c.oldLevel
+		if a == entities {
+			config.Backup = c.backupLocation()
+		}
 	}
 	if place >= 0 && c.shape != static && a == entities {
 		config.Memory = 256 << 10
-		config.CacheDir = c.folder
+		config.CacheDir = c.caches
 	}
 	config.VnodeCapacity = vnodes
 	config.Epoch = 250 * time.Millisecond
@@ -133,16 +136,16 @@ func (c *cluster) config(id string, a app, release drill.Release) backend.Config
 // launch starts a process that gets no load, and may end.
 func (c *cluster) launch(id string, release drill.Release, flags ...string) *process {
 	c.launched++
-	p := &process{id: id, release: release, control: c.address(id, entities, "control")}
+	p := &process{id: id, release: release}
 	cmd := exec.Command(c.programs.path(release, "member"),
-		"-config", proctest.ConfigFile(c.t, c.config(id, entities, release)),
-		"-stream", proctest.ConfigFile(c.t, c.config(id, stream, release)),
-		"-control", p.control,
+		"-config", proctest.ConfigFile(c.t, c.config(id, entities)),
+		"-stream", proctest.ConfigFile(c.t, c.config(id, stream)),
+		"-release", string(release),
 		"-folder", c.folder,
 		fmt.Sprint("-began=", c.began.UnixMilli()),
 		fmt.Sprint("-reads=", c.shape != static || id == "n1"),
 		fmt.Sprint("-ballast=", c.hasBallast()),
-		fmt.Sprint("-totals=", c.shape == static))
+		fmt.Sprint("-totals=", c.hasTotals))
 	cmd.Args = append(cmd.Args, flags...)
 	p.Process = proctest.Follow(c.t, cmd, p.hear)
 	return p
@@ -178,13 +181,26 @@ func (c *cluster) withdraw(id string) *process {
 	return p
 }
 
-// stop ends a process with a signal. After SIGTERM it must close without an error.
-func (c *cluster) stop(id string, s os.Signal) {
-	p := c.withdraw(id)
-	p.Signal(s)
-	c.awaitEnd(p)
-	if err := p.Err(); err != nil && s == syscall.SIGTERM {
-		c.t.Fatalf("close %v: %v", p, err)
+// stop ends some processes at once with a signal. After SIGTERM they must close without an error.
+func (c *cluster) stop(s os.Signal, ids ...string) {
+	var stopped []*process
+	for _, id := range ids {
+		p := c.withdraw(id)
+		p.Signal(s)
+		stopped = append(stopped, p)
+	}
+	for _, p := range stopped {
+		c.awaitEnd(p)
+		if err := p.Err(); err != nil && s == syscall.SIGTERM {
+			c.t.Fatalf("close %v: %v", p, err)
+		}
+	}
+}
+
+// killAll leaves no process running.
+func (c *cluster) killAll() {
+	for _, p := range c.processes() {
+		c.stop(os.Kill, p.id)
 	}
 }
 
@@ -221,8 +237,8 @@ func (c *cluster) await(what string, check func() error) {
 }
 
 // settle waits until the running members share the vnodes, and then for further epochs and answers.
-// It prints a line for the step, and returns the coordinator.
-func (c *cluster) settle(step string) string {
+// It prints a line for the step.
+func (c *cluster) settle(step string) {
 	c.t.Helper()
 	var agreed drill.Status
 	c.await(step, func() (err error) {
@@ -239,13 +255,11 @@ func (c *cluster) settle(step string) string {
 		}
 		return c.checkEpochs(agreed.Epoch + 3)
 	})
-	c.t.Logf("%3.0f s  %-38s %-14s longest pause %.1f s", time.Since(c.began).Seconds(), step,
-		c.releases(agreed.Coordinator), c.load.takeLongestPause().Seconds())
-	return agreed.Coordinator
+	c.t.Logf("%3.0f s  %s", time.Since(c.began).Seconds(), step)
 }
 
 // agreement returns the status of the member with the newest epoch. It fails unless exactly the
-// running members serve equal shares, under one coordinator and at the expected level.
+// running members serve equal shares, under one coordinator and with the expected format.
 func (c *cluster) agreement(a app) (drill.Status, error) {
 	members := slices.DeleteFunc(c.processes(), func(p *process) bool {
 		return !slices.Contains(c.members, p.id)
@@ -256,10 +270,10 @@ func (c *cluster) agreement(a app) (drill.Status, error) {
 		if err != nil {
 			return st, err
 		}
-		c.wantCompatible(p, st)
+		c.wantReadable(p, st)
 		share := vnodes / len(members)
 		serves := st.Members == len(members) && st.Moving == 0 && st.Owned == share && st.Restored == share
-		if !serves || st.Level != c.level || i > 0 && st.Coordinator != newest.Coordinator {
+		if !serves || st.Level != c.format || i > 0 && st.Coordinator != newest.Coordinator {
 			return st, fmt.Errorf("%v has not settled for the %s: %+v", p, a, st)
 		}
 		if st.Epoch >= newest.Epoch {
@@ -269,32 +283,12 @@ func (c *cluster) agreement(a app) (drill.Status, error) {
 	return newest, nil
 }
 
-// wantCompatible ends the test if the level has risen too early, a feature has stopped, or a process
-// could not read a frame: the cluster may limp on in that case, and even be exact.
-func (c *cluster) wantCompatible(p *process, st drill.Status) {
-	if st.Level > c.level {
-		c.t.Fatalf("%v has level %d before the finalization", p, st.Level)
+// wantReadable ends the test if a process could not read a frame: the cluster may limp on in that case,
+// and even be exact.
+func (c *cluster) wantReadable(p *process, st drill.Status) {
+	if st.Unreadable > 0 {
+		c.t.Fatalf("%v has lost %d connections to unreadable frames: %s", p, st.Unreadable, st.Problems)
 	}
-	if slices.ContainsFunc(st.Waiting, c.isReleased) && c.level > 6 {
-		c.t.Fatalf("%v has turned off %q, which the old release has at level %d", p, st.Waiting, c.level)
-	}
-
-	// Both ends count such a connection. An old member that wakes rightly refuses the new records.
-	reasons := p.droppedConnections()
-	other := func(reason string) bool { return !c.namesLevel(reason) }
-	rightly := c.level == drill.NextLevel && len(reasons) > 0 && !slices.ContainsFunc(reasons, other)
-	if st.Unreadable > 0 && !rightly {
-		c.t.Fatalf("%v has lost %d connections to unreadable frames: %q", p, st.Unreadable, reasons)
-	}
-}
-
-// isReleased is false for the features of later levels that the old program meets without a change.
-func (c *cluster) isReleased(feature string) bool {
-	if c.hasLevel9() {
-		return true
-	}
-	return feature != "retries of waiting commands that have no caller" &&
-		feature != "the origins of rejected commands that have waited"
 }
 
 // checkEpochs fails unless the members and the view have reached an epoch.
@@ -304,26 +298,10 @@ func (c *cluster) checkEpochs(least uint64) error {
 		if err != nil {
 			return err
 		}
-		c.wantCompatible(p, st)
+		c.wantReadable(p, st)
 		if st.Epoch < least && p.id != drill.Client {
 			return fmt.Errorf("%v stays at epoch %d", p, st.Epoch)
 		}
 	}
 	return nil
-}
-
-// releases lists those of the running members, with the coordinator's in capitals.
-func (c *cluster) releases(coordinator string) string {
-	var all []string
-	for _, id := range c.members {
-		switch p := c.process(id); {
-		case p == nil:
-			all = append(all, "-")
-		case id == coordinator:
-			all = append(all, strings.ToUpper(string(p.release)))
-		default:
-			all = append(all, string(p.release))
-		}
-	}
-	return strings.Join(all, " ")
 }

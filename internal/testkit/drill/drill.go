@@ -14,8 +14,11 @@ const (
 	Next Release = "next"
 )
 
-// NextLevel is the level of this tree.
-const NextLevel = 10
+// The formats in which the releases write.
+const (
+	OldFormat  = 10
+	NextFormat = 11
+)
 
 // The ids of the processes that are no members.
 const (
@@ -33,8 +36,12 @@ const (
 	Polls    = "polls" // the tries of the calls of steps: the call, the release and the id
 )
 
-// Ended comes before the error in the last line of a process that has failed.
-const Ended = "ENDED: "
+// These begin lines in the log of a process.
+const (
+	Listens = "LISTENS: " // its address for the drill's requests, once it has opened
+	Writes  = "WRITES: "  // a point before or after a write to the store of the entities
+	Ended   = "ENDED: "   // its error, in the last line
+)
 
 // Event i of the log is a deposit of i. If i is a multiple of one of these, it does more.
 const (
@@ -44,10 +51,6 @@ const (
 	CallEvery  = 100 // adds twice i to Charged, by a call
 	SagaEvery  = 200 // begins a saga, which adds i to Held, and to Unheld if it is undone
 )
-
-// FarTimerEvent sets a timer that the drill never reaches. Its account has nothing else pending for
-// the first four minutes.
-const FarTimerEvent = 49
 
 // InletAccount gets a credit of i for each event i of the log, through the inlet of a cluster.
 const InletAccount = "inlet"
@@ -59,7 +62,7 @@ const (
 )
 
 // Ballast is the bytes that each event adds to the stream of the static cluster. A member then has
-// about 500 KB in an epoch, which a record carries only from level 10 on.
+// about 500 KB in an epoch, which a record carries as on a bucket.
 const Ballast = 6000
 
 // Fate is what happens to a saga once it waits for its approval.
@@ -95,19 +98,16 @@ type Balance struct {
 	Count, Sum, Last int64 // of the deposits
 	Disorder         int64 // deposits that came after a later one
 
-	Credits, Ticks, Charged, Held, Unheld int64
+	Credits, Ticks, Charged, Held, Unheld, Refused int64
 }
 
-// Crossings counts the calls or sagas that one release has begun, and the other has ended.
-type Crossings struct{ OldToNext, NextToOld int64 }
+// Crossings counts the pieces of work that the old release has begun, and the next has ended.
+type Crossings int64
 
-// Add counts one, if its releases differ.
+// Add counts a piece, if it is such a one.
 func (c *Crossings) Add(begun, ended Release) {
-	switch {
-	case begun == Old && ended == Next:
-		c.OldToNext++
-	case begun == Next && ended == Old:
-		c.NextToOld++
+	if begun == Old && ended == Next {
+		*c++
 	}
 }
 
@@ -118,7 +118,7 @@ const ClockEvery = 500 * time.Millisecond
 type Clock struct {
 	First, Last time.Time // the planned times of its first and its newest run
 	Counted     int64     // the runs, and the planned times that they have missed since the first
-	Crossings             // from one run to the next
+	Crossings   Crossings // from one run to the next
 	Lines       int       // of its history
 }
 
@@ -130,20 +130,19 @@ type States struct {
 	Accounts  map[string]Balance
 	Tills     map[string]int64 // the last number that each has given out
 	Trips     map[string]Trip
-	Crossings // of calls
+	Crossings Crossings // of calls
 
-	// From level 7 on.
 	Clock Clock
 	Tours map[string]string // the status of each
 
-	// From level 8 on.
 	Jobs   map[string]Job
 	Naps   map[string]Nap
 	Claims int // the questions that the steps of all jobs have asked
 
-	// From level 9 on.
 	Desks   map[string]Desk
 	Parcels map[string]Parcel
+
+	Rooms map[string]Room
 
 	Calls int // pending ones
 }
@@ -159,5 +158,4 @@ type Status struct {
 	Restored    int
 	Unreadable  uint64 // connections that it has dropped for a frame that it cannot read
 	Problems    string
-	Waiting     []string // features that are off at this level
 }

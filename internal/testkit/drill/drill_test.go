@@ -2,6 +2,7 @@ package drill_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"syscall"
@@ -10,151 +11,119 @@ import (
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
 )
 
-func TestNextReleaseRolls(t *testing.T) {
+// ending says how the old release stops.
+type ending string
+
+const (
+	killed ending = "killed"
+	closed ending = "closed"
+)
+
+func TestNextReleaseFinishesTheWorkOfTheLast(t *testing.T) {
 	if !*runDrill {
 		t.Skip("needs the flag -drill")
 	}
-	old := chosenRelease(t)
-	programs := buildPrograms(t, old)
+	programs := buildPrograms(t)
 	for _, s := range []shape{elastic, static, single} {
-		t.Run(string(s), func(t *testing.T) {
-			c := newCluster(t, s, programs, old.level)
-			c.startOld()
-			c.rollForward()
-			c.rollBack()
-			c.rollAgainAndFinalize()
-			c.keepOldOut()
-			c.compare()
-			c.wantOldToChangeNothing()
-		})
+		for _, e := range []ending{killed, closed} {
+			t.Run(fmt.Sprint(s, "-", e), func(t *testing.T) { newCluster(t, s, programs).upgrade(e) })
+		}
 	}
-	t.Run("held", func(t *testing.T) {
-		c := newCluster(t, single, programs, old.level)
-		c.holdAlone()
-		c.compare()
-		c.wantOldToChangeNothing()
-	})
+	t.Run("rise", func(t *testing.T) { newCluster(t, single, programs).killAtEachPointOfTheRise() })
 }
 
-// startOld starts all processes and the load.
-func (c *cluster) startOld() {
+// upgrade follows the steps of the manual, with the mistakes that an operator may make.
+func (c *cluster) upgrade(e ending) {
+	c.runOld()
+	c.keepNextOut()
+	frozen := c.stopOld(e)
+	old := c.remains()
+
+	if e == killed && frozen == nil {
+		c.killInRise(1 + rand.IntN(earlyPoints))
+	}
+	c.startNext(frozen)
+	fork := c.forkSavepoint(old)
+	c.awaitLastingCalls(drill.Next)
+	c.keepOldOut()
+
+	c.load.finish()
+	c.compare(c.nextEnd())
+	c.wantSavepointToYield()
+	c.wantOldToChangeNothing()
+	fork.finishAsOld(old)
+}
+
+// runOld starts the old release and the load, and prepares the upgrade: the view and the command come first.
+func (c *cluster) runOld() {
 	for _, id := range c.members {
 		c.start(id, drill.Old)
 	}
-	c.load = startLoad(c)
-	c.settle("start")
+	c.load.start()
+	c.settle("the old release runs")
 	if c.shape != single {
 		c.start(drill.Client, drill.Old)
-		c.start(drill.View, drill.Old)
-		c.settle("an old client and an old view")
-	}
-	c.awaitLastingPoll(drill.Old)
-}
-
-// rollForward closes each member and the client, and starts the next release in its place.
-func (c *cluster) rollForward() {
-	for i, id := range c.members {
-		c.replace(id, syscall.SIGTERM, drill.Next)
-		if i < len(c.members)-1 {
-			c.wantNoFinalize(id)
-		}
-	}
-	c.runHeld()
-	if c.shape != single {
-		c.wantNoFinalize("n0")
-		c.replace(drill.Client, syscall.SIGTERM, drill.Next)
-	}
-}
-
-// rollBack kills each member, and starts the old release in its place.
-func (c *cluster) rollBack() {
-	for _, id := range slices.Backward(c.members) {
-		c.replace(id, os.Kill, drill.Old)
-	}
-	c.awaitWayBack()
-}
-
-// rollAgainAndFinalize replaces the members once more, and raises the level.
-func (c *cluster) rollAgainAndFinalize() {
-	for _, id := range c.members[1:] {
-		c.replace(id, os.Kill, drill.Next)
-	}
-
-	// An elastic cluster goes on without its last old member, which sleeps through all this.
-	var frozen *process
-	if c.shape == elastic {
-		frozen = c.withdraw("n0")
-		must(c.t, frozen.Suspend())
-		c.settle("the old n0 is frozen")
-	} else {
-		c.replace("n0", os.Kill, drill.Next)
-	}
-
-	last := c.process(c.members[len(c.members)-1])
-	c.await("finalize", last.finalize)
-	c.level = drill.NextLevel
-	if c.shape != single {
-		c.wantOldViewToFail()
-		c.stop(drill.View, syscall.SIGTERM)
 		c.start(drill.View, drill.Next)
 	}
-	c.runFinalized()
-	c.settle("finalized")
-
-	if frozen != nil {
-		c.wake(frozen)
-	} else {
-		c.stop("n0", os.Kill)
-	}
+	c.backUpWithNextCommand()
+	c.beginWork()
+	c.settle("it has work of every kind")
 }
 
-// keepOldOut tries the old release as n0, which must not run, and as the client.
-func (c *cluster) keepOldOut() {
-	c.wantRefused(c.launch("n0", drill.Old))
-	c.start("n0", drill.Next)
-	coordinator := c.settle("the old n0 was kept out")
+// stopOld ends the members and the client under load. If an elastic cluster is killed, one member is only
+// frozen, like one that the operator cannot reach. That is returned.
+func (c *cluster) stopOld(e ending) (frozen *process) {
+	defer c.load.halt()
+	signal := os.Kill
+	if e == closed {
+		signal = syscall.SIGTERM
+	}
 	if c.shape != single {
-		c.replace(coordinator, os.Kill, drill.Next)                     // the level outlasts a term
-		c.wantRefused(c.launch(drill.Client, drill.Old, "-opening=3s")) // it tries for so long
+		c.stop(signal, drill.Client)
 	}
+
+	switch {
+	case e == killed && c.shape == single:
+		c.killWithNotes()
+	case e == killed && c.shape == elastic:
+		frozen = c.withdraw("n0")
+		must(c.t, frozen.Suspend())
+		c.stop(signal, c.members[1:]...)
+	default:
+		c.stop(signal, c.members...)
+	}
+	return frozen
 }
 
-// replace ends a process with a signal, and starts a release in its place.
-func (c *cluster) replace(id string, s os.Signal, release drill.Release) {
-	c.t.Helper()
-	c.stop(id, s)
-	c.start(id, release)
-	c.settle(fmt.Sprintf("%s is %v, starts as %s", id, s, release))
-	c.readShelves()
-}
-
-// awaitWayBack waits until the old release has ended a call and a saga that the next has begun.
-func (c *cluster) awaitWayBack() {
-	c.await("the way back", func() error {
-		states, err := c.process("n0").states()
-		if err != nil {
-			return err
+// killWithNotes kills the lone process at a time when its journal has answers that no epoch has.
+func (c *cluster) killWithNotes() {
+	release := c.process("n0").release
+	c.await("a crash with unsealed answers", func() error {
+		c.load.askNew(c.t.Context()) // the load may have ended
+		c.stop(os.Kill, "n0")
+		if c.inspect(release).Journal.Notes > 0 {
+			return nil
 		}
-		var sagas drill.Crossings
-		for _, trip := range states.Trips {
-			sagas.Add(trip.BookedBy, trip.PaidBy)
-		}
-		if states.NextToOld == 0 || sagas.NextToOld == 0 {
-			return fmt.Errorf("old has ended %d calls and %d sagas of next", states.NextToOld, sagas.NextToOld)
-		}
-		return nil
+		c.start("n0", release)
+		return fmt.Errorf("the journal of the %s release had no notes", release)
 	})
-	c.awaitLevel8Back()
-	c.awaitLevel9Back()
-	c.awaitBackupForNext()
 }
 
-// wake lets an old member go on after the finalization. It must answer no question, and end.
-func (c *cluster) wake(p *process) {
-	must(c.t, p.Resume())
-	if n, err := p.take("woken", "woken"); err == nil {
-		c.t.Fatalf("the old %s answers %d after the finalization", p.id, n)
+// startNext starts the members, the client and the load. A frozen old member wakes once the store has risen.
+func (c *cluster) startNext(frozen *process) {
+	c.format = drill.NextFormat
+	isFrozen := func(id string) bool { return frozen != nil && id == frozen.id }
+	for _, id := range slices.DeleteFunc(slices.Clone(c.members), isFrozen) {
+		c.start(id, drill.Next)
 	}
-	c.wantRefused(p)
-	c.settle("the old n0 has woken")
+	c.load.start()
+	if frozen != nil {
+		c.settle("the next release runs beside a frozen member")
+		c.wake(frozen)
+		c.start(frozen.id, drill.Next)
+	}
+	c.settle("the next release runs")
+	if c.shape != single {
+		c.start(drill.Client, drill.Next)
+	}
 }

@@ -9,31 +9,40 @@ import (
 )
 
 // compareEntities checks the answers, states, messages and results.
-func (c *cluster) compareEntities(events int64) {
+func (c *cluster) compareEntities(_ drill.States, events int64) {
 	tills := c.countAnswers(c.load.numbers)
-	accounts := plainLoop(events)
-	if c.shape != single {
-		accounts[drill.InletAccount] = drill.Balance{Credits: events * (events + 1) / 2}
+	var got drill.States
+	for _, id := range []string{"n0", drill.View} {
+		if c.process(id) == nil {
+			continue
+		}
+		got = c.awaitStates(id, func(s drill.States) error { return checkAccounts(s, events) })
+		if !maps.Equal(got.Tills, tills) {
+			c.t.Fatalf("the tills at %s: got %v, want %v", id, got.Tills, tills)
+		}
 	}
-
-	// The states are right once the last timers and calls have ended.
-	crossings := c.awaitStates("n0", accounts, tills)
 	if c.shape != single {
-		c.awaitStates(drill.View, accounts, tills)
+		want := drill.Balance{Credits: events * (events + 1) / 2}
+		c.awaitStates("n0", func(s drill.States) error {
+			if got := s.Accounts[drill.InletAccount]; got != want {
+				return fmt.Errorf("the account of the inlet: got %+v, want %+v", got, want)
+			}
+			return nil
+		})
 	}
-	c.wantCrossings("calls", events/drill.CallEvery, crossings)
+	c.wantCrossings("calls", events/drill.CallEvery, got.Crossings)
 
 	c.await("the messages", func() error { return c.checkMessages(events) })
 	results := c.checkResults()
 	c.t.Logf("exact: %d events, %d accounts, %d answers, %d messages, %d results",
-		events, len(accounts), c.load.answered(), events/drill.EmitEvery, results)
+		events, len(got.Accounts), c.load.answered(), events/drill.EmitEvery, results)
 }
 
 func (c *cluster) wantCrossings(what string, all int64, got drill.Crossings) {
-	if got.OldToNext == 0 || got.NextToOld == 0 {
-		c.t.Errorf("%s that the other release has ended: got %+v, want some each way", what, got)
+	if got == 0 {
+		c.t.Errorf("the next release has ended none of the %s of the old", what)
 	}
-	c.t.Logf("exact: %d %s; next has ended %d of old, and old %d of next", all, what, got.OldToNext, got.NextToOld)
+	c.t.Logf("exact: %d %s; next has ended %d of old", all, what, got)
 }
 
 // countAnswers expects that each till has given out the numbers from 1 on, each once. It returns
@@ -80,6 +89,9 @@ func plainLoop(events int64) map[string]drill.Balance {
 				b.Unheld += i
 			}
 		}
+		if i%drill.BookingEvery == 0 && drill.IsRefused(i) {
+			b.Refused += i
+		}
 		all[drill.AccountOf(i)] = b
 
 		if i%drill.SendEvery == 0 {
@@ -91,29 +103,33 @@ func plainLoop(events int64) map[string]drill.Balance {
 	return all
 }
 
-// awaitStates waits until a process has exactly these states, and no pending call.
-func (c *cluster) awaitStates(id string, accounts map[string]drill.Balance, tills map[string]int64) drill.Crossings {
-	var got drill.States
+// checkAccounts fails unless the accounts are those of the plain loop, and no call is pending.
+func checkAccounts(got drill.States, events int64) error {
+	want := plainLoop(events)
+	if inlet, found := got.Accounts[drill.InletAccount]; found {
+		want[drill.InletAccount] = inlet // only a cluster feeds it to the end
+	}
+	for account := range want {
+		if got.Accounts[account] != want[account] {
+			return fmt.Errorf("account %s: got %+v, want %+v", account, got.Accounts[account], want[account])
+		}
+	}
+	if len(got.Accounts) != len(want) || got.Calls > 0 {
+		return fmt.Errorf("got %d accounts and %d calls, want %d and none", len(got.Accounts), got.Calls, len(want))
+	}
+	return nil
+}
+
+// awaitStates waits until the states of a process pass a check, and returns them.
+func (c *cluster) awaitStates(id string, check func(drill.States) error) (got drill.States) {
+	c.t.Helper()
 	c.await("the states at "+id, func() (err error) {
-		got, err = c.process(id).states()
-		if err != nil {
+		if got, err = c.process(id).states(); err != nil {
 			return err
 		}
-		for account, want := range accounts {
-			if got.Accounts[account] != want {
-				return fmt.Errorf("account %s: got %+v, want %+v", account, got.Accounts[account], want)
-			}
-		}
-		if len(got.Accounts) != len(accounts) || got.Calls > 0 {
-			return fmt.Errorf("got %d accounts and %d calls, want %d and none",
-				len(got.Accounts), got.Calls, len(accounts))
-		}
-		if !maps.Equal(got.Tills, tills) {
-			return fmt.Errorf("tills: got %v, want %v", got.Tills, tills)
-		}
-		return nil
+		return check(got)
 	})
-	return got.Crossings
+	return got
 }
 
 // checkMessages fails unless each event that emits has done so at exactly one position.

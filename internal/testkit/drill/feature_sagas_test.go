@@ -1,7 +1,6 @@
 package drill_test
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -23,63 +22,40 @@ func endOf(event int64) (statuses string, calls []string) {
 	}
 }
 
-// awaitSagaOfNext waits until the next release has begun a saga that the old one can soon finish.
-func (c *cluster) awaitSagaOfNext() {
-	c.await("a saga of the next release", func() error {
-		states, err := c.process("n0").states()
-		if err != nil {
-			return err
-		}
-		for _, trip := range states.Trips {
-			if trip.Fate == drill.Paid && trip.BookedBy == drill.Next && trip.PaidBy == "" {
-				return nil
-			}
-		}
-		return errors.New("none is open")
-	})
-}
-
-// compareSagas approves the sagas that have stayed open, and waits for the right end of all.
-func (c *cluster) compareSagas(events int64) {
-	var begun []int64
+// approveSagas approves those that have stayed open.
+func (c *cluster) approveSagas(events int64) {
 	for i := int64(drill.SagaEvery); i <= events; i += drill.SagaEvery {
-		begun = append(begun, i)
 		if drill.FateOf(i) == drill.Open {
 			c.await("an approval", func() error { return c.process("n0").do("/approve?trip=" + drill.TripOf(i)) })
 		}
 	}
-	trips := c.awaitTrips(begun)
+}
+
+func checkSagas(got drill.States, events int64) error {
+	for i := int64(drill.SagaEvery); i <= events; i += drill.SagaEvery {
+		trip := got.Trips[drill.TripOf(i)]
+		if want, _ := endOf(i); trip.Statuses != want {
+			return fmt.Errorf("saga %d is %q, want %q", i, trip.Statuses, want)
+		}
+	}
+	if want := events / drill.SagaEvery; int64(len(got.Trips)) != want {
+		return fmt.Errorf("got %d sagas, want %d", len(got.Trips), want)
+	}
+	return nil
+}
+
+// compareSagas checks the calls of the sagas.
+func (c *cluster) compareSagas(got drill.States, events int64) {
 	calls := c.readTries()
 	var crossings drill.Crossings
-	for _, i := range begun {
+	for i := int64(drill.SagaEvery); i <= events; i += drill.SagaEvery {
 		id := drill.TripOf(i)
 		if _, want := endOf(i); !slices.Equal(calls[id], want) {
 			c.t.Fatalf("saga %s has made the calls %v, want %v", id, calls[id], want)
 		}
-		crossings.Add(trips[id].BookedBy, trips[id].PaidBy)
+		crossings.Add(got.Trips[id].BookedBy, got.Trips[id].PaidBy)
 	}
-	c.wantCrossings("sagas", int64(len(begun)), crossings)
-}
-
-func (c *cluster) awaitTrips(begun []int64) map[string]drill.Trip {
-	var got drill.States
-	c.await("the sagas", func() (err error) {
-		got, err = c.process("n0").states()
-		if err != nil {
-			return err
-		}
-		for _, i := range begun {
-			trip := got.Trips[drill.TripOf(i)]
-			if want, _ := endOf(i); trip.Statuses != want {
-				return fmt.Errorf("saga %d is %q, want %q", i, trip.Statuses, want)
-			}
-		}
-		if len(got.Trips) != len(begun) {
-			return fmt.Errorf("got %d sagas, want %d", len(got.Trips), len(begun))
-		}
-		return nil
-	})
-	return got.Trips
+	c.wantCrossings("sagas", events/drill.SagaEvery, crossings)
 }
 
 // readTries returns the calls of each saga in order. A try with another id counts as another call.

@@ -8,16 +8,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
 )
 
-// finalizeStream uses the command, where the entities use the method.
-func (c *cluster) finalizeStream() {
-	c.await("sheaf finalize", func() error {
-		_, err := c.trySheaf(drill.Next, "finalize", "--state", c.stores[stream])
-		return err
-	})
-}
-
 // compareStream waits until each window that the log has closed is emitted at exactly one position.
-func (c *cluster) compareStream(events int64) {
+func (c *cluster) compareStream(_ drill.States, events int64) {
 	type window struct{ key, number int64 }
 	sums := map[window]int64{}
 	for i := range events - events%drill.WindowSize {

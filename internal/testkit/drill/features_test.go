@@ -1,58 +1,67 @@
 package drill_test
 
+import (
+	"errors"
+
+	"github.com/sheaf-go/sheaf/internal/testkit/drill"
+)
+
 // feature is a part of the product that takes part in the drill. Each function may be nil.
 type feature struct {
-	// held runs while all members are of the next release, at the old level. The old release returns
-	// afterwards. Whatever needs the next level must be refused here.
-	held func(*cluster)
-	// finalized runs once the level has risen. Members are killed afterwards.
-	finalized func(*cluster)
-	// compare runs after the load has ended, with the number of events in the log.
-	compare func(c *cluster, events int64)
+	// begin runs before the upgrade, and waits until the feature has work in flight.
+	begin func(*cluster)
+	// check fails unless the states are those of a plain loop over the events of the log.
+	check func(got drill.States, events int64) error
+	// compare follows once all checks pass in the next release. It has the answers, calls and messages.
+	compare func(c *cluster, got drill.States, events int64)
 }
 
 func features() []feature {
 	return []feature{
-		{held: (*cluster).useNextCommand},
-		{finalized: (*cluster).finalizeStream, compare: (*cluster).compareStream},
-		{held: (*cluster).wantSmallRecords, finalized: (*cluster).awaitLargeRecord},
-		{held: (*cluster).awaitSagaOfNext, compare: (*cluster).compareSagas},
-		{held: (*cluster).eraseAtLevel7, compare: (*cluster).compareLevel7},
-		{
-			held:      (*cluster).awaitLastingPollOfNext,
-			finalized: (*cluster).awaitLastingPollOfNext,
-			compare:   (*cluster).compareLevel8,
-		},
-		{compare: (*cluster).compareLevel9},
-		{held: (*cluster).awaitBackupForOld, finalized: (*cluster).awaitBackupForNext},
-		{compare: (*cluster).compareEntities}, // last, since it waits until no call is pending
+		{check: checkAccounts, compare: (*cluster).compareEntities},
+		{begin: (*cluster).awaitLargeRecord, compare: (*cluster).compareStream},
+		{check: checkSagas, compare: (*cluster).compareSagas},
+		{check: checkClock, compare: (*cluster).compareClock},
+		{check: checkJobsAndNaps, compare: (*cluster).compareJobs},
+		{check: checkRooms, compare: (*cluster).compareBookings},
+		{begin: (*cluster).awaitPages, check: checkDesksAndParcels, compare: (*cluster).compareDesks},
+		{begin: (*cluster).beginErasing, compare: (*cluster).finishErasing},
+		{begin: (*cluster).awaitBackup, compare: (*cluster).compareBackup},
 	}
 }
 
-func (c *cluster) runHeld() {
+// beginWork waits until the old release has work of every kind in flight.
+func (c *cluster) beginWork() {
+	c.awaitLastingCalls(drill.Old)
 	for _, f := range features() {
-		if f.held != nil {
-			f.held(c)
+		if f.begin != nil {
+			f.begin(c)
 		}
 	}
 }
 
-func (c *cluster) runFinalized() {
-	for _, f := range features() {
-		if f.finalized != nil {
-			f.finalized(c)
+// finishWork ends the log, and waits until the states are right.
+func (c *cluster) finishWork(events int64) drill.States {
+	c.endLog(events)
+	c.approveSagas(events)
+	return c.awaitStates("n0", func(got drill.States) error {
+		var faults []error
+		for _, f := range features() {
+			if f.check != nil {
+				faults = append(faults, f.check(got, events))
+			}
 		}
-	}
+		return errors.Join(faults...)
+	})
 }
 
-// compare ends the load, and compares each feature with its plain loop.
-func (c *cluster) compare() {
+// compare ends the load and the log, and compares each feature with its plain loop.
+func (c *cluster) compare(events int64) {
 	c.load.finish()
-	events := c.endLog()
+	got := c.finishWork(events)
 	for _, f := range features() {
 		if f.compare != nil {
-			f.compare(c, events)
+			f.compare(c, got, events)
 		}
 	}
-	c.t.Logf("%d processes; the longest time without an answer: %.1f s", c.launched, c.load.longest.Seconds())
 }

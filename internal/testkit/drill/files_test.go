@@ -11,14 +11,17 @@ import (
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
 )
 
-// endLog ends the log at an event that no member has read yet, and returns its number.
-func (c *cluster) endLog() int64 {
+// nextEnd returns an event of the log that no member has read yet.
+func (c *cluster) nextEnd() int64 {
 	events := time.Since(c.began).Milliseconds() + 2000
-	events += drill.WindowSize/2 - events%drill.WindowSize // no doubt about the last closed window
+	return events + drill.WindowSize/2 - events%drill.WindowSize // no doubt about the last closed window
+}
+
+// endLog ends the log at an event.
+func (c *cluster) endLog(events int64) {
 	file := filepath.Join(c.folder, drill.EndFile)
 	must(c.t, os.WriteFile(file+".new", fmt.Append(nil, events), 0o600))
 	must(c.t, os.Rename(file+".new", file))
-	return events
 }
 
 type message struct{ value, cut int64 }

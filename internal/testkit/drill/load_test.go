@@ -3,6 +3,7 @@ package drill_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -21,36 +22,66 @@ const (
 type load struct {
 	cluster *cluster
 	askers  sync.WaitGroup
-	cancel  context.CancelFunc // no further question begins
+	cancel  context.CancelFunc // ends the askers
 
 	mu      sync.Mutex         // guards the fields below
 	numbers map[string][]int64 // the answers, by till
-	count   int
-	last    time.Time     // of the newest answer
-	pause   time.Duration // longest time without an answer in this step
-	longest time.Duration // and in all
+	open    map[string]string  // the tills of the questions without an answer, by id
+	asked   int
 }
 
-func startLoad(c *cluster) *load {
-	ctx, cancel := context.WithCancel(c.t.Context())
-	l := &load{cluster: c, cancel: cancel, numbers: map[string][]int64{}}
-	for asker := range askers {
+// start lets the askers ask until halt.
+func (l *load) start() {
+	ctx, cancel := context.WithCancel(l.cluster.t.Context())
+	l.cancel = cancel
+	for range askers {
 		l.askers.Go(func() {
-			for n := 0; ctx.Err() == nil; n++ {
-				l.ask(fmt.Sprint(rand.IntN(tills)), fmt.Sprint(asker, "-", n))
+			for ctx.Err() == nil {
+				l.askNew(ctx)
 				<-time.After(60 * time.Millisecond)
 			}
 		})
 	}
-	c.t.Cleanup(l.askers.Wait)
-	return l
+	l.cluster.t.Cleanup(l.askers.Wait)
 }
 
-func (l *load) ask(till, id string) {
-	t := l.cluster.t
-	for end := time.Now().Add(patience); t.Context().Err() == nil; <-time.After(40 * time.Millisecond) {
+// halt ends the askers, whose last questions may stay open. Afterwards the fields need no lock.
+func (l *load) halt() {
+	l.cancel()
+	l.askers.Wait()
+}
+
+// finish halts, and then gets the answers to the open questions.
+func (l *load) finish() {
+	l.halt()
+	for id, till := range maps.Clone(l.open) {
+		l.ask(l.cluster.t.Context(), till, id)
+	}
+}
+
+// copyFrom takes the questions and answers of a load that has halted.
+func (l *load) copyFrom(other *load) {
+	l.asked = other.asked
+	maps.Copy(l.open, other.open)
+	for till, numbers := range other.numbers {
+		l.numbers[till] = slices.Clone(numbers)
+	}
+}
+
+func (l *load) askNew(ctx context.Context) {
+	till := fmt.Sprint(rand.IntN(tills))
+	l.mu.Lock()
+	l.asked++
+	id := fmt.Sprint("question-", l.asked)
+	l.open[id] = till
+	l.mu.Unlock()
+	l.ask(ctx, till, id)
+}
+
+func (l *load) ask(ctx context.Context, till, id string) {
+	for end := time.Now().Add(patience); ctx.Err() == nil; <-time.After(40 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Errorf("question %s has no answer after %v", id, patience)
+			l.cluster.t.Errorf("%s has no answer after %v", id, patience)
 			return
 		}
 		peers := slices.DeleteFunc(l.cluster.processes(), func(p *process) bool { return p.id == drill.View })
@@ -59,41 +90,21 @@ func (l *load) ask(till, id string) {
 		}
 		number, err := peers[rand.IntN(len(peers))].take(till, id)
 		if err == nil {
-			l.note(till, number)
+			l.note(till, id, number)
 			return
 		}
 	}
 }
 
-func (l *load) note(till string, number int64) {
+func (l *load) note(till, id string, number int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.count > 0 {
-		l.pause = max(l.pause, time.Since(l.last))
-		l.longest = max(l.longest, l.pause)
-	}
-	l.last = time.Now()
-	l.count++
+	delete(l.open, id)
 	l.numbers[till] = append(l.numbers[till], number)
 }
 
 func (l *load) answered() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.count
-}
-
-// takeLongestPause returns the longest time without an answer since its last call.
-func (l *load) takeLongestPause() time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	pause := l.pause
-	l.pause = 0
-	return pause
-}
-
-// finish waits for the open questions. Afterwards the fields need no lock.
-func (l *load) finish() {
-	l.cancel()
-	l.askers.Wait()
+	return l.asked - len(l.open)
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/sheaf-go/sheaf/internal/subprocess"
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
-	"github.com/sheaf-go/sheaf/remote"
 )
 
 // process runs the program in testdata/member.
@@ -21,25 +20,34 @@ type process struct {
 	*subprocess.Process
 	id      string
 	release drill.Release
-	control string // its address for requests
 
-	mu      sync.Mutex // guards dropped
-	dropped []string   // its log's lines about connections that have ended at an unreadable frame
+	mu      sync.Mutex // guards the fields below
+	control string     // its address for requests; empty until it has opened
+	points  []string   // of its writes, if it logs those
 }
 
 // hear takes a line of the log. Err has the end of the log, for all other lines.
 func (p *process) hear(line string) {
-	if strings.Contains(line, "kind="+remote.RefusedByHandler) {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.dropped = append(p.dropped, line)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if address, found := strings.CutPrefix(line, drill.Listens); found {
+		p.control = address
+	}
+	if point, found := strings.CutPrefix(line, drill.Writes); found {
+		p.points = append(p.points, point)
 	}
 }
 
-func (p *process) droppedConnections() []string {
+func (p *process) address() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.Clone(p.dropped)
+	return p.control
+}
+
+func (p *process) passedPoints() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Clone(p.points)
 }
 
 func (p *process) String() string { return fmt.Sprintf("%s (%s)", p.id, p.release) }
@@ -55,8 +63,6 @@ func (p *process) states() (drill.States, error) { return get[drill.States](p, "
 func (p *process) shelf(n int) (drill.Shelf, error) {
 	return get[drill.Shelf](p, fmt.Sprint("/shelf?id=", n), patience)
 }
-
-func (p *process) finalize() error { return p.do("/finalize") }
 
 // do makes a request that has no answer.
 func (p *process) do(path string) error {
@@ -77,8 +83,11 @@ func (p *process) reason() string {
 
 func get[T any](p *process, path string, limit time.Duration) (T, error) {
 	var answer T
+	if p.address() == "" {
+		return answer, fmt.Errorf("%v has not opened", p)
+	}
 	client := http.Client{Timeout: limit}
-	r, err := client.Get("http://" + p.control + path)
+	r, err := client.Get("http://" + p.address() + path)
 	if err != nil {
 		return answer, err
 	}

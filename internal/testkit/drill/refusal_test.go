@@ -12,64 +12,61 @@ import (
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
 )
 
-// wantNoFinalize expects that the method of a member and the command both refuse to finalize, and
-// name exactly the members and the client that run the old release.
-func (c *cluster) wantNoFinalize(id string) {
-	var blames []string
-	for _, p := range c.processes() {
-		switch {
-		case p.release != drill.Old || p.id == drill.View:
-		case p.id == drill.Client:
-			blames = append(blames, `client "`+p.id+"-") // its id ends with a random part
-		default:
-			blames = append(blames, fmt.Sprintf("member %q runs an older release", p.id))
-		}
-	}
-	command := func() error {
-		_, err := c.trySheaf(drill.Next, "finalize", "--state", c.stores[entities])
-		return err
-	}
-	for _, finalize := range []func() error{c.process(id).finalize, command} {
-		c.await(fmt.Sprintf("a refusal with %q", blames), func() error {
-			err := finalize()
-			if err == nil {
-				c.t.Fatalf("the upgrade is finalized, although %s", blames)
-			}
-			lacks := func(blame string) bool { return !strings.Contains(err.Error(), blame) }
-			if slices.ContainsFunc(blames, lacks) || strings.Count(err.Error(), "older release") != len(blames) {
-				return err
-			}
-			c.t.Logf("    %v", err)
-			return nil
-		})
-	}
+// remedy is what the next release says beside a living member of the old.
+const remedy = "stop all members, and then start them with this release"
+
+// namesFormat is what the old release says of a store that has risen.
+func namesFormat() string {
+	return fmt.Sprintf("has format %d, this release reads up to %d", drill.NextFormat, drill.OldFormat)
 }
 
-// namesLevel reports whether an error of the old release blames the format of the store.
-func (c *cluster) namesLevel(text string) bool {
-	blame := fmt.Sprintf("has format %d, this release reads up to %d", drill.NextLevel, c.oldLevel)
-	return strings.Contains(text, blame)
+// keepNextOut begins to replace the old members one by one. The first of the next release must be refused,
+// and the old cluster goes on.
+func (c *cluster) keepNextOut() {
+	if c.shape == single {
+		c.wantRefused(c.launch("n0", drill.Next, "-writes", "-opening=3s"), "") // by the lock of the disk
+	} else {
+		c.stop(os.Kill, "n2")
+		c.wantRefused(c.launch("n2", drill.Next, "-writes"), remedy)
+		c.start("n2", drill.Old)
+	}
+	c.settle("the next release was kept out")
 }
 
-func (c *cluster) wantOldViewToFail() {
-	c.await("the old view", func() error {
-		_, err := c.process(drill.View).status()
-		if !c.namesLevel(fmt.Sprint(err)) {
-			return fmt.Errorf("it names no format: %w", err)
-		}
-		c.t.Logf("    old view: %v", err)
-		return nil
-	})
+// keepOldOut tries the old release as a member, as the view and as the client, while the next one runs.
+func (c *cluster) keepOldOut() {
+	last := c.members[len(c.members)-1]
+	c.stop(os.Kill, last)
+	c.wantRefused(c.launch(last, drill.Old, "-writes"), namesFormat())
+	c.start(last, drill.Next)
+	if c.shape != single {
+		c.wantRefused(c.launch(drill.View, drill.Old), namesFormat())
+		c.wantRefused(c.launch(drill.Client, drill.Old, "-opening=3s"), "format") // it tries for so long
+	}
+	c.settle("the old release was kept out")
 }
 
-// wantRefused expects that a process of the old release ends, and blames a format.
-func (c *cluster) wantRefused(p *process) {
+// wake lets an old member go on that has slept through the upgrade. It must answer no question, and end.
+func (c *cluster) wake(p *process) {
+	must(c.t, p.Resume())
+	if n, err := p.take("woken", "woken"); err == nil {
+		c.t.Fatalf("%v answers %d after the upgrade", p, n)
+	}
+	c.wantRefused(p, "format")
+}
+
+// wantRefused expects that a process ends with an error that has a text, and has logged no write.
+func (c *cluster) wantRefused(p *process, text string) {
+	c.t.Helper()
 	c.awaitEnd(p)
 	reason := p.reason()
-	if !strings.Contains(reason, "format") {
-		c.t.Fatalf("the old %s names no format: %v", p.id, p.Err())
+	if reason == "" || !strings.Contains(reason, text) {
+		c.t.Fatalf("%v does not say %q: %v", p, text, p.Err())
 	}
-	c.t.Logf("    old %s: %.250s", p.id, reason)
+	if points := p.passedPoints(); len(points) > 0 {
+		c.t.Fatalf("%v was refused, but has written: %q", p, points)
+	}
+	c.t.Logf("       %v: %.250s", p, reason)
 }
 
 // wantOldToChangeNothing kills all processes. Then each program of the old release must be refused
@@ -78,9 +75,7 @@ func (c *cluster) wantOldToChangeNothing() {
 	if c.shape == single {
 		c.killWithNotes()
 	}
-	for _, p := range c.processes() {
-		c.stop(p.id, os.Kill)
-	}
+	c.killAll()
 	before := c.digests()
 	wantUnchanged := func(who string) {
 		after := c.digests()
@@ -91,7 +86,7 @@ func (c *cluster) wantOldToChangeNothing() {
 		}
 	}
 	for _, id := range c.members {
-		c.wantRefused(c.launch(id, drill.Old))
+		c.wantRefused(c.launch(id, drill.Old), namesFormat())
 		wantUnchanged(id)
 	}
 	commands := []string{
@@ -100,12 +95,12 @@ func (c *cluster) wantOldToChangeNothing() {
 	}
 	for _, command := range commands {
 		_, err := c.trySheaf(drill.Old, append(strings.Fields(command), "--state", c.stores[entities])...)
-		if !c.namesLevel(fmt.Sprint(err)) {
+		if !strings.Contains(fmt.Sprint(err), namesFormat()) {
 			c.t.Fatalf("the old sheaf %s names no format: %v", command, err)
 		}
 		wantUnchanged("sheaf " + command)
 	}
-	c.t.Logf("    %d old commands are refused, and all %d files are unchanged", len(commands), len(before))
+	c.t.Logf("       %d old commands are refused, and all %d files are unchanged", len(commands), len(before))
 }
 
 // digests returns those of all files in the store of the entities, its journal included.

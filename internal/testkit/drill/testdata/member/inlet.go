@@ -1,5 +1,3 @@
-//go:build !(old && level6)
-
 package main
 
 import (
@@ -14,7 +12,7 @@ import (
 )
 
 // runInlet passes the log through an inlet too, once no other member has that open. So the inlet
-// moves between the members, and sends to those of either release. It pauses while all run v0.4.0.
+// moves between the members.
 func runInlet(in *entity.Instance[kinds]) {
 	for range time.Tick(time.Second) {
 		if props, err := bridge.Inlet(context.Background(), in, "credits", bridge.Config{}); err == nil {

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"log"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"os/signal"
@@ -19,18 +20,22 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
 	_ "github.com/sheaf-go/sheaf/remote/gossip"
+	"github.com/sheaf-go/sheaf/view"
 )
 
 var (
 	config       = flag.String("config", "", "TOML file, whose instance id also says what the process is")
 	streamConfig = flag.String("stream", "", "TOML file of the stream, for a member")
-	control      = flag.String("control", "", "address for the drill's requests")
 	folder       = flag.String("folder", "", "folder of the outputs, and of the end of the log")
 	began        = flag.Int64("began", 0, "when the log began, in milliseconds since 1970")
 	reads        = flag.Bool("reads", true, "attach the log")
 	totals       = flag.Bool("totals", false, "have a result")
 	ballast      = flag.Bool("ballast", false, "give the stream large epochs, as on a bucket")
 	opening      = flag.Duration("opening", patience, "time for the start")
+	logsWrites   = flag.Bool("writes", false, "log each write to the store of the entities")
+	killAt       = flag.Int64("kill-at", 0, "kill the process at this point of those writes, from 1 on")
+
+	release drill.Release // that the program is built from
 )
 
 // patience limits the close.
@@ -48,6 +53,7 @@ func must[T any](x T, err error) T {
 }
 
 func main() {
+	flag.StringVar((*string)(&release), "release", "", "old or next")
 	flag.Parse()
 	log.SetFlags(0)
 	running, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
@@ -61,7 +67,7 @@ func main() {
 
 	switch id := cfg.State.InstanceID; id {
 	case drill.View:
-		routeView(openView(starting, cfg.State))
+		routeView(must(view.Open(starting, cfg.State, entity.ViewConfig[kinds]{})))
 		go listen()
 		<-running.Done()
 	case drill.Client:
@@ -69,7 +75,7 @@ func main() {
 		routePeer(client, id)
 		serve(running, client)
 	default:
-		in := must(sheaf.Open(starting, cfg, app()))
+		in := must(sheaf.Open(watchingWrites(starting), cfg, app()))
 		cfg.State = must(backend.Load(*streamConfig))
 		stream := must(sheaf.Open(streamContext(starting), cfg, streamApp()))
 		if *reads {
@@ -87,7 +93,11 @@ func main() {
 	}
 }
 
-func listen() { check(http.ListenAndServe(*control, nil)) }
+func listen() {
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	log.Print(drill.Listens, listener.Addr())
+	check(http.Serve(listener, nil))
+}
 
 // peer is what a member and a client have in common.
 type peer interface {

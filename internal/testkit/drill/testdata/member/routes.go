@@ -48,17 +48,14 @@ func routeMember(in *entity.Instance[kinds]) {
 	})
 	routeTrips(in)
 	routeShelves(in)
-	routeFinalize(in)
 }
 
 func routeStatus(path string, status func() sheaf.Status) {
 	route(path, func(*http.Request) (drill.Status, error) {
 		st := status()
-		level, waiting := levelOf(st)
 		return drill.Status{
 			Epoch:       uint64(st.Epoch),
-			Level:       level,
-			Waiting:     waiting,
+			Level:       st.Level.Current,
 			Coordinator: st.Coordinator.Instance,
 			Members:     len(st.Members),
 			Moving:      st.Moving,
@@ -114,12 +111,12 @@ func summarize(states iter.Seq2[string, state]) drill.States {
 		Naps:     map[string]drill.Nap{},
 		Desks:    map[string]drill.Desk{},
 		Parcels:  map[string]drill.Parcel{},
+		Rooms:    map[string]drill.Room{},
 	}
 	for key, s := range states {
 		if a := s.Of.Account; a != nil {
 			all.Accounts[entity.ID(key)] = a.Balance
-			all.OldToNext += a.Crossings.OldToNext
-			all.NextToOld += a.Crossings.NextToOld
+			all.Crossings += a.Crossings
 		}
 		if t := s.Of.Till; t != nil {
 			all.Tills[entity.ID(key)] = t.N
@@ -127,9 +124,10 @@ func summarize(states iter.Seq2[string, state]) drill.States {
 		if x := s.Of.Trip; x != nil {
 			all.Trips[entity.ID(key)] = x.summary()
 		}
-		summarizeLevel7(&all, key, s)
-		summarizeLevel8(&all, key, s)
-		summarizeLevel9(&all, key, s)
+		summarizeClock(&all, key, s)
+		summarizeJobs(&all, key, s)
+		summarizeDesks(&all, key, s)
+		summarizeBookings(&all, key, s)
 		for _, p := range s.Pending {
 			if p.Call != "" {
 				all.Calls++

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
 	"github.com/sheaf-go/sheaf/window"
 )
@@ -32,6 +34,14 @@ func streamApp() sheaf.App[int64, int64, window.Open[int64]] {
 		addBallast(&app)
 	}
 	return app
+}
+
+// streamContext lets a stream with ballast take its folder for a bucket.
+func streamContext(ctx context.Context) context.Context {
+	if !*ballast {
+		return ctx
+	}
+	return storehook.WithRoom(ctx, layout.MaxCarriedLarge)
 }
 
 // addBallast lets each event emit random bytes, which no sink keeps.

@@ -1,5 +1,3 @@
-//go:build !level6 && !level7 && !level8
-
 package main
 
 import (
@@ -17,22 +15,6 @@ import (
 )
 
 type (
-	kinds struct {
-		Account *Account
-		Till    *Till
-		Trip    *Trip
-		Clock   *Clock
-		Tour    *Tour
-		Leg     *Leg
-		Job     *Job
-		Depot   *Depot
-		Nap     *Nap
-		Shelf   *Shelf
-		Clerk   *Clerk
-		Desk    *Desk
-		Parcel  *Parcel
-	}
-
 	// Shelf has the collections.
 	Shelf struct{}
 
@@ -78,7 +60,7 @@ var (
 	padding = strings.Repeat("x", 100)
 )
 
-func partsOfLevel9() []entity.Part {
+func partsOfDesks() []entity.Part {
 	return []entity.Part{
 		items.Part(),
 		bins.Part(),
@@ -92,8 +74,8 @@ func partsOfLevel9() []entity.Part {
 	}
 }
 
-// useLevel9 is a part of the turn of event i.
-func useLevel9(t *entity.Turn, i int64) {
+// useDesks is a part of the turn of event i.
+func useDesks(t *entity.Turn, i int64) {
 	if i%drill.ShelveEvery == 0 {
 		entity.Send(t, strconv.Itoa(drill.ShelfOf(i)), shelve{i})
 	}
@@ -167,7 +149,7 @@ func (c receive) Apply(t *entity.Turn, p *Parcel) error {
 	return nil
 }
 
-func summarizeLevel9(all *drill.States, key string, s state) {
+func summarizeDesks(all *drill.States, key string, s state) {
 	if d := s.Of.Desk; d != nil {
 		all.Desks[entity.ID(key)] = d.Desk
 	}

@@ -1,5 +1,3 @@
-//go:build !level6 && !level7
-
 package main
 
 import (
@@ -42,7 +40,7 @@ type (
 	ship  poll
 )
 
-func partsOfLevel8() []entity.Part {
+func partsOfJobs() []entity.Part {
 	return []entity.Part{
 		entity.Applies[work](),
 		entity.Applies[review](),
@@ -57,8 +55,8 @@ func partsOfLevel8() []entity.Part {
 	}
 }
 
-// useLevel8 is a part of the turn of event i.
-func useLevel8(t *entity.Turn, i int64) {
+// useJobs is a part of the turn of event i.
+func useJobs(t *entity.Turn, i int64) {
 	if i%drill.JobEvery == 0 {
 		entity.Send(t, drill.TripOf(i), work{i})
 		entity.Send(t, drill.TripOf(i), review{})
@@ -66,7 +64,7 @@ func useLevel8(t *entity.Turn, i int64) {
 	}
 }
 
-// Apply has three rounds, so that each replacement of a member meets commands in each kind of step.
+// Apply has three rounds, so that the upgrade meets commands in each kind of step.
 func (c work) Apply(t *entity.Turn, j *Job) error {
 	j.Job.BegunBy = entity.Remember(t, release)
 	ordered, err := entity.CallStep(t, order{c.I, "order", t.Now().Add(callTime / 2).UnixMilli()}).Wait()
@@ -96,7 +94,7 @@ func (review) Apply(_ *entity.Turn, j *Job) error {
 func (order) Done(*entity.Turn, *Job, int64, error)  {}
 func (ship) Done(*entity.Turn, *Depot, int64, error) {}
 
-func tryPoll[Q order | ship](_ context.Context, id string, request Q) (int64, error) {
+func tryPoll[Q order | ship | hire | unhire | cancel](_ context.Context, id string, request Q) (int64, error) {
 	p := poll(request)
 	if err := appendTo(drill.Polls, fmt.Appendln(nil, drill.PollOf(p.I, p.Name), release, id)); err != nil {
 		return 0, err
@@ -108,7 +106,7 @@ func tryPoll[Q order | ship](_ context.Context, id string, request Q) (int64, er
 }
 
 func (p poll) isDue() bool {
-	if drill.PollOf(p.I, p.Name) == drill.LastingPoll() {
+	if call := drill.PollOf(p.I, p.Name); call == drill.LastingPoll() || call == drill.LastingUndo() {
 		_, err := os.Stat(filepath.Join(*folder, drill.EndFile))
 		return err == nil
 	}
@@ -127,7 +125,7 @@ func getUp(_ context.Context, _ string, x *Nap) error {
 	return nil
 }
 
-func summarizeLevel8(all *drill.States, key string, s state) {
+func summarizeJobs(all *drill.States, key string, s state) {
 	if j := s.Of.Job; j != nil {
 		all.Jobs[entity.ID(key)] = j.Job
 	}

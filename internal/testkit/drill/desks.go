@@ -1,6 +1,6 @@
 package drill
 
-// Event i of the log does more from level 9 on, if i is a multiple of one of these.
+// Event i of the log does more, if i is a multiple of one of these.
 const (
 	ShelveEvery = 20  // adds i to the collections of a shelf
 	FileEvery   = 25  // queues i at each desk

@@ -1,5 +1,3 @@
-//go:build !level6
-
 package main
 
 import (
@@ -9,6 +7,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/entities/history"
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
 	"github.com/sheaf-go/sheaf/saga"
 )
@@ -30,7 +29,7 @@ type (
 	strike struct{}
 )
 
-func partsOfLevel7() []entity.Part {
+func partsOfClock() []entity.Part {
 	travel := func(ctx context.Context, _ string, _ *Leg) error { return takeTime(ctx) }
 	return []entity.Part{
 		entity.History(drill.HistoryLines, time.Hour),
@@ -43,8 +42,8 @@ func partsOfLevel7() []entity.Part {
 	}
 }
 
-// useLevel7 is a part of the turn of event i.
-func useLevel7(t *entity.Turn, i int64) {
+// useClock is a part of the turn of event i.
+func useClock(t *entity.Turn, i int64) {
 	if i == 1 {
 		entity.Send(t, "tower", wind{})
 	}
@@ -70,11 +69,11 @@ func (strike) Apply(t *entity.Turn, c *Clock) error {
 	return nil
 }
 
-func summarizeLevel7(all *drill.States, key string, s state) {
+func summarizeClock(all *drill.States, key string, s state) {
 	if c := s.Of.Clock; c != nil {
 		all.Clock = drill.Clock{
 			First: c.First.AsTime(), Last: c.Last.AsTime(), Counted: c.Counted, Crossings: c.Crossings,
-			Lines: len((*historyLog)(s.History).Lines()),
+			Lines: len((*history.Log)(s.History).Lines()),
 		}
 	}
 	if x := s.Of.Tour; x != nil {

@@ -18,7 +18,7 @@ func PollOf(event int64, name string) string { return TripOf(event) + "/" + name
 // mid-step throughout the drill, and so does the entity that it asks.
 func LastingPoll() string { return PollOf(JobEvery, "ship") }
 
-// NapTime is how long a saga sleeps: longer than it takes to replace a member.
+// NapTime is how long a saga sleeps: so long that the upgrade meets many that do.
 const NapTime = 6 * time.Second
 
 // Nap is what the drill needs to know of a saga that sleeps.

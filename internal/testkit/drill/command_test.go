@@ -32,25 +32,29 @@ func (c *cluster) sheaf(release drill.Release, args ...string) []byte {
 	return out
 }
 
-// useNextCommand steers the running program, and backs it up. The old command reads all of that.
-func (c *cluster) useNextCommand() {
+// backUpWithNextCommand does what an operator does before the upgrade. The store and its backup must
+// stay such that the old release reads them.
+func (c *cluster) backUpWithNextCommand() {
 	backups, restored := c.t.TempDir(), c.t.TempDir()
-	c.sheaf(drill.Next, "pause-calls", "--type", "Trip.pay")
-	c.sheaf(drill.Next, "pin", "--name", "held")
+	c.sheaf(drill.Next, "pin", "--name", heldPin)
 	c.sheaf(drill.Next, "backup", "--to", backups)
-	c.sheaf(drill.Old, "resume-calls")
 	_, err := c.trySheaf(drill.Old, "restore", "--from", backups, "--state", restored)
 	must(c.t, err)
 	_, err = c.trySheaf(drill.Old, "verify", "--state", restored)
 	must(c.t, err)
 }
 
+// heldPin is the operator's own savepoint.
+const heldPin = "held"
+
 // inspection is a part of what sheaf inspect prints.
 type inspection struct {
-	Journal        struct{ Notes int }
-	Pauses, Orders []struct{}
-	Erasing        string // what a running round waits for
-	Erased         string `json:"erased_through"`
+	Format  int
+	Epoch   uint64
+	Journal struct{ Notes int }
+	Pins    []struct{ Name string }
+	Erasing string // what a running round waits for
+	Erased  string `json:"erased_through"`
 }
 
 func (c *cluster) inspect(release drill.Release) (found inspection) {
