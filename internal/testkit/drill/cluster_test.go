@@ -49,7 +49,7 @@ type cluster struct {
 	folder    string // of the outputs, and of the continuous backup
 	caches    string
 	stores    map[app]string
-	hasTotals bool              // the entities have a result
+	hasTotals bool              // the entities have a result, and so no tables
 	format    int               // that the stores must have
 	addresses map[string]string // by purpose
 	began     time.Time
@@ -124,7 +124,7 @@ func (c *cluster) config(id string, a app) backend.Config {
 			config.Backup = c.backupLocation()
 		}
 	}
-	if place >= 0 && c.shape != static && a == entities {
+	if place >= 0 && !c.hasTotals && a == entities {
 		config.Memory = 256 << 10
 		config.CacheDir = c.caches
 	}

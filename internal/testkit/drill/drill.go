@@ -39,7 +39,8 @@ const (
 // These begin lines in the log of a process.
 const (
 	Listens = "LISTENS: " // its address for the drill's requests, once it has opened
-	Writes  = "WRITES: "  // a point before or after a write to the store of the entities
+	Changed = "CHANGED: " // an object in the store of the entities
+	Passes  = "PASSES: "  // a point before or after a write to that store
 	Ended   = "ENDED: "   // its error, in the last line
 )
 

@@ -39,15 +39,14 @@ func (c *cluster) upgrade(e ending) {
 	frozen := c.stopOld(e)
 	old := c.remains()
 
-	if e == killed && frozen == nil {
-		c.killInRise(1 + rand.IntN(earlyPoints))
+	if e == killed {
+		c.killInRise(1+rand.IntN(earlyPoints), c.membersBesides(frozen))
 	}
 	c.startNext(frozen)
 	fork := c.forkSavepoint(old)
 	c.awaitLastingCalls(drill.Next)
 	c.keepOldOut()
 
-	c.load.finish()
 	c.compare(c.nextEnd())
 	c.wantSavepointToYield()
 	c.wantOldToChangeNothing()
@@ -109,11 +108,15 @@ func (c *cluster) killWithNotes() {
 	})
 }
 
+// membersBesides returns all for nil.
+func (c *cluster) membersBesides(frozen *process) []string {
+	return slices.DeleteFunc(slices.Clone(c.members), func(id string) bool { return frozen != nil && id == frozen.id })
+}
+
 // startNext starts the members, the client and the load. A frozen old member wakes once the store has risen.
 func (c *cluster) startNext(frozen *process) {
 	c.format = drill.NextFormat
-	isFrozen := func(id string) bool { return frozen != nil && id == frozen.id }
-	for _, id := range slices.DeleteFunc(slices.Clone(c.members), isFrozen) {
+	for _, id := range c.membersBesides(frozen) {
 		c.start(id, drill.Next)
 	}
 	c.load.start()

@@ -40,9 +40,8 @@ func (c *cluster) beginWork() {
 	}
 }
 
-// finishWork ends the log, and waits until the states are right.
+// finishWork waits until the states are right for a log that has ended.
 func (c *cluster) finishWork(events int64) drill.States {
-	c.endLog(events)
 	c.approveSagas(events)
 	return c.awaitStates("n0", func(got drill.States) error {
 		var faults []error
@@ -57,6 +56,7 @@ func (c *cluster) finishWork(events int64) drill.States {
 
 // compare ends the load and the log, and compares each feature with its plain loop.
 func (c *cluster) compare(events int64) {
+	c.endLog(events)
 	c.load.finish()
 	got := c.finishWork(events)
 	for _, f := range features() {

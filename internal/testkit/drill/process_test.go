@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -21,9 +20,10 @@ type process struct {
 	id      string
 	release drill.Release
 
-	mu      sync.Mutex // guards the fields below
+	mu      sync.Mutex // guards the fields below until the process has ended
 	control string     // its address for requests; empty until it has opened
-	points  []string   // of its writes, if it logs those
+	points  []string   // of its writes, with the flag -kill-at
+	changes []string   // of the store, with the flag -writes
 }
 
 // hear takes a line of the log. Err has the end of the log, for all other lines.
@@ -33,8 +33,11 @@ func (p *process) hear(line string) {
 	if address, found := strings.CutPrefix(line, drill.Listens); found {
 		p.control = address
 	}
-	if point, found := strings.CutPrefix(line, drill.Writes); found {
+	if point, found := strings.CutPrefix(line, drill.Passes); found {
 		p.points = append(p.points, point)
+	}
+	if change, found := strings.CutPrefix(line, drill.Changed); found {
+		p.changes = append(p.changes, change)
 	}
 }
 
@@ -42,12 +45,6 @@ func (p *process) address() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.control
-}
-
-func (p *process) passedPoints() []string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.Clone(p.points)
 }
 
 func (p *process) String() string { return fmt.Sprintf("%s (%s)", p.id, p.release) }

@@ -24,7 +24,7 @@ func namesFormat() string {
 // and the old cluster goes on.
 func (c *cluster) keepNextOut() {
 	if c.shape == single {
-		c.wantRefused(c.launch("n0", drill.Next, "-writes", "-opening=3s"), "") // by the lock of the disk
+		c.wantRefused(c.launch("n0", drill.Next, "-writes", "-opening=3s"), "is in use") // by the lock of the disk
 	} else {
 		c.stop(os.Kill, "n2")
 		c.wantRefused(c.launch("n2", drill.Next, "-writes"), remedy)
@@ -55,7 +55,7 @@ func (c *cluster) wake(p *process) {
 	c.wantRefused(p, "format")
 }
 
-// wantRefused expects that a process ends with an error that has a text, and has logged no write.
+// wantRefused expects that a process ends with an error that has a text, and has logged no change.
 func (c *cluster) wantRefused(p *process, text string) {
 	c.t.Helper()
 	c.awaitEnd(p)
@@ -63,8 +63,8 @@ func (c *cluster) wantRefused(p *process, text string) {
 	if reason == "" || !strings.Contains(reason, text) {
 		c.t.Fatalf("%v does not say %q: %v", p, text, p.Err())
 	}
-	if points := p.passedPoints(); len(points) > 0 {
-		c.t.Fatalf("%v was refused, but has written: %q", p, points)
+	if len(p.changes) > 0 {
+		c.t.Fatalf("%v was refused, but has changed the store: %q", p, p.changes)
 	}
 	c.t.Logf("       %v: %.250s", p, reason)
 }

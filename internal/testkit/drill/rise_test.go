@@ -30,11 +30,11 @@ func (c *cluster) remains() remains {
 	return remains{epoch: found.Epoch, states: c.sheaf(drill.Old, "export"), events: c.nextEnd()}
 }
 
-// killInRise starts the members of the next release, until one kills itself at a point of its writes.
+// killInRise starts some members of the next release, until one kills itself at a point of its writes.
 // Then it kills the others.
-func (c *cluster) killInRise(point int) {
+func (c *cluster) killInRise(point int, ids []string) {
 	var all []*process
-	for _, id := range c.members {
+	for _, id := range ids {
 		all = append(all, c.launch(id, drill.Next, fmt.Sprint("-kill-at=", point)))
 	}
 	c.await("a kill in the rise", func() error {
@@ -49,7 +49,7 @@ func (c *cluster) killInRise(point int) {
 		c.awaitEnd(p)
 	}
 
-	passed := first.passedPoints()
+	passed := first.points
 	if len(passed) != point || first.reason() != "" {
 		c.t.Fatalf("%v has ended after the points %q, want %d of them: %v", first, passed, point, first.Err())
 	}
@@ -70,7 +70,7 @@ func (c *cluster) killAtEachPointOfTheRise() {
 		c.t.Run(fmt.Sprint(point), func(t *testing.T) {
 			trial := c.copyOfSingle(t)
 			trial.endLog(old.events)
-			trial.killInRise(point)
+			trial.killInRise(point, trial.members)
 			isPast = trial.inspect(drill.Next).Epoch > old.epoch
 
 			trial.startNext(nil)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 	"os"
 	"sync/atomic"
@@ -40,15 +41,19 @@ func (w watched) Delete(ctx context.Context, key string) error {
 
 func (w watched) write(what string, do func() error) error {
 	w.pass("before " + what)
-	defer w.pass("after " + what)
-	return do()
+	err := do()
+	if !errors.Is(err, backend.ErrExists) { // a start creates the newest record again, to make it durable
+		log.Print(drill.Changed, what)
+	}
+	w.pass("after " + what)
+	return err
 }
 
 // pass kills the process at the point of the flag. No goroutine gets beyond that.
 func (w watched) pass(point string) {
 	n := w.points.Add(1)
-	if *killAt == 0 || n <= *killAt {
-		log.Print(drill.Writes, point)
+	if n <= *killAt {
+		log.Print(drill.Passes, point)
 	}
 	if n == *killAt {
 		check(must(os.FindProcess(os.Getpid())).Kill())
