@@ -7,6 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/google/uuid"
 
+	"github.com/sheaf-go/sheaf/internal/partition/lane"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -36,6 +37,7 @@ func Example() {
 		Assignment:  vnode.Assignment{Version: 1, Members: []vnode.Member{self}, Owners: []int{0}},
 		Tips:        make([]vnode.SliceID, 1),
 		Generations: map[string]uint64{"web": 1},
+		Lanes:       new(lane.Table), // it lists no source
 	}
 
 	// A vnode begins with its slice of the state, which is empty in a new store.

@@ -17,7 +17,7 @@ func TestVnodeRefusesSeveralKeysOfAPlainProducer(t *testing.T) {
 	w.applied = func(e add) { applied = append(applied, e) }
 	w.root.Send(w.pid, &vnode.View{
 		Seq: 2, Term: 1, Sources: w.view.Sources, Readers: w.view.Readers, Assignment: w.view.Assignment, Tips: w.view.Tips,
-		Generations: map[string]uint64{"p": 2}, Openers: map[string]vnode.Sender{"p": 7},
+		Generations: map[string]uint64{"p": 2}, Openers: map[string]vnode.Sender{"p": 7}, Lanes: w.view.Lanes,
 	})
 	b := &batch{Owner: w.process, Header: vnode.Header{Origin: "p", Generation: 2, Sender: 7, To: 2}}
 	b.Append(add{key: 1, n: 5}, 0, 1)
