@@ -78,9 +78,9 @@ func TestDeadlinesCountFromTheFirstStartAfterGoingBack(t *testing.T) {
 }
 
 // Each release has a disk of its own, and restores the backup of the one before.
-func TestGiveUpAfterOutlastsDeploysThatHandOver(t *testing.T) {
-	for handsOver, outcomes := range map[bool]int{true: 1, false: 0} {
-		t.Run(fmt.Sprint(handsOver), func(t *testing.T) {
+func TestGiveUpAfterOutlastsDeploysThatRestore(t *testing.T) {
+	for closes, outcomes := range map[bool]int{true: 1, false: 0} {
+		t.Run(fmt.Sprint(closes), func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *branch) {
 				failing := &service{behave: func(context.Context, string, int) (string, error) { return "", errDown }}
 				app := bank(failing, entity.CallLimits{GiveUpAfter: time.Minute})
@@ -89,7 +89,6 @@ func TestGiveUpAfterOutlastsDeploysThatHandOver(t *testing.T) {
 					state.VnodeCapacity = 1
 					state.Backup = "s3://bucket/bank"
 					state.RestoreIfEmpty = true
-					state.HandOver = handsOver
 					unseen, _ := observer.New(zap.WarnLevel) // without a log, a restore is printed
 					cfg := sheaf.Config{State: state, Log: zap.New(unseen)}
 					var err error
@@ -101,7 +100,12 @@ func TestGiveUpAfterOutlastsDeploysThatHandOver(t *testing.T) {
 				must(t, entity.Tell(t.Context(), b.in, "a", Wire{Memos: []string{"rent"}}))
 				for range 3 {
 					pass(40 * time.Second)
-					must(t, b.in.Close(t.Context()))
+					closing, cancel := context.WithCancel(t.Context())
+					if !closes {
+						cancel() // as in a crash, after which the restore may lack replies
+					}
+					want(t, "Close succeeds", b.in.Close(closing) == nil, closes)
+					cancel()
 					deploy()
 				}
 				want(t, "the outcomes", len(b.account("a").Results), outcomes)

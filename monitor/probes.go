@@ -50,6 +50,9 @@ func unready(st sheaf.Status, writes bool) (reasons []string) {
 	if st.Restored < st.Owned {
 		reasons = append(reasons, fmt.Sprintf("%d of its %d vnodes are restored", st.Restored, st.Owned))
 	}
+	if st.Backup.Lapsed { // another host may have continued, so reads count too
+		reasons = append(reasons, "the lease of the backup has lapsed")
+	}
 	if writes && st.Unsealed > stalled && !bystander(st) {
 		reasons = append(reasons, fmt.Sprintf("no epoch was sealed for %v", st.Unsealed.Round(time.Second)))
 	}
