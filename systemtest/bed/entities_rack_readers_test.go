@@ -41,7 +41,7 @@ type bookmark struct {
 
 // drawRacks returns nil for a program that cannot have collections.
 func drawRacks(r *pipeline) *racks {
-	if x := r.bank.releases; leftOut("collections") {
+	if leftOut("collections") {
 		return nil
 	}
 	d := newDice(r.seed, 5)
