@@ -52,13 +52,22 @@ func (c *cluster) wake(p *process) {
 	if n, err := p.take("woken", "woken"); err == nil {
 		c.t.Fatalf("%v answers %d after the upgrade", p, n)
 	}
+	c.awaitEnd(p)
 	c.wantRefused(p, "format")
 }
 
 // wantRefused expects that a process ends with an error that has a text, and has logged no change.
 func (c *cluster) wantRefused(p *process, text string) {
 	c.t.Helper()
-	c.awaitEnd(p)
+	c.await("a refusal", func() error {
+		if !p.HasEnded() && p.address() == "" {
+			return fmt.Errorf("%v is still opening", p)
+		}
+		return nil
+	})
+	if !p.HasEnded() {
+		c.t.Fatalf("%v has opened", p)
+	}
 	reason := p.reason()
 	if reason == "" || !strings.Contains(reason, text) {
 		c.t.Fatalf("%v does not say %q: %v", p, text, p.Err())

@@ -26,8 +26,9 @@ type remains struct {
 }
 
 func (c *cluster) remains() remains {
-	found := c.inspect(drill.Old) // so the store has not risen
-	return remains{epoch: found.Epoch, states: c.sheaf(drill.Old, "export"), events: c.nextEnd()}
+	epoch := c.inspect(drill.Old).Epoch
+	states := c.sheaf(drill.Old, "export", "--epoch", fmt.Sprint(epoch)) // without the answers of a journal
+	return remains{epoch: epoch, states: states, events: c.nextEnd()}
 }
 
 // killInRise starts some members of the next release, until one kills itself at a point of its writes.
@@ -65,7 +66,7 @@ func (c *cluster) killAtEachPointOfTheRise() {
 	c.stopOld(killed)
 	old := c.remains()
 
-	for point, isPast := 1, false; !isPast; point++ {
+	for point, isPast := 1, false; !isPast && !c.t.Failed(); point++ {
 		isPast = true // unless the subtest gets as far as its kill
 		c.t.Run(fmt.Sprint(point), func(t *testing.T) {
 			trial := c.copyOfSingle(t)
