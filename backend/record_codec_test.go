@@ -440,10 +440,10 @@ func wantCorrupt(t *testing.T, codec *backend.RecordCodec, seq uint64, data []by
 
 func TestRecordOfAnotherFormatIsRefused(t *testing.T) {
 	codec := newCodec(t)
-	for _, version := range []uint32{2, 11} {
+	for _, version := range []uint32{2, 12} {
 		_, err := codec.Decode(7, codec.Wrap([]byte("whatever the format may be"), version))
 		var other *backend.FormatError
-		if !errors.As(err, &other) || other.Version != version || other.Supported != 10 {
+		if !errors.As(err, &other) || other.Version != version || other.Supported != 11 {
 			t.Errorf("record of format %d: got %v, want a FormatError", version, err)
 		}
 	}
@@ -470,7 +470,7 @@ func TestInconsistentRecordIsRefused(t *testing.T) {
 		"members":             func(r *backend.Record) { r.Assignment.Members[1] = r.Assignment.Members[0] },
 		"cuts":                func(r *backend.Record) { slices.Reverse(r.Cuts) },
 		"pin":                 func(r *backend.Record) { r.Pins[0].Seq = 77 },
-		"format 11":           func(r *backend.Record) { r.Identity.Format = 11 },
+		"format 12":           func(r *backend.Record) { r.Identity.Format = 12 },
 		"which store":         func(r *backend.Record) { r.Identity.Store = uuid.Nil },
 	}
 	for want, spoil := range cases {

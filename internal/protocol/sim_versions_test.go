@@ -26,14 +26,6 @@ func upgrades(seed uint64) *rand.Rand {
 
 func (w *world) reversible() bool { return w.upgrades != nil && w.seed%3 == 1 }
 
-// firstFormat returns that of the world's new store.
-func (w *world) firstFormat() uint32 {
-	if w.reversible() {
-		return layout.ReversibleFormat
-	}
-	return 3
-}
-
 // asRelease returns a program that can be taken back, if those of the world can.
 func (w *world) asRelease(p backend.Program) backend.Program {
 	if w.reversible() {

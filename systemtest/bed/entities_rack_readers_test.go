@@ -39,7 +39,7 @@ type bookmark struct {
 	previous uint64 // what the next row must have
 }
 
-// drawRacks returns nil for a program that cannot have collections.
+// drawRacks returns nil if collections are left out.
 func drawRacks(r *pipeline) *racks {
 	if leftOut("collections") {
 		return nil
