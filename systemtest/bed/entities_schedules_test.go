@@ -2,12 +2,10 @@ package bed_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
 )
 
