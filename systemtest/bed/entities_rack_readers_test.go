@@ -39,9 +39,9 @@ type bookmark struct {
 	previous uint64 // what the next row must have
 }
 
-// drawRacks returns nil for a program that cannot have collections.
+// drawRacks returns nil if collections are left out.
 func drawRacks(r *pipeline) *racks {
-	if x := r.bank.releases; leftOut("collections") {
+	if leftOut("collections") {
 		return nil
 	}
 	d := newDice(r.seed, 5)
