@@ -163,14 +163,14 @@ func TestNewerFormatIsRefused(t *testing.T) {
 	object := victim(t, dir, "record")
 	rewrite(t, filepath.Join(dir, filepath.FromSlash(object)), func(b []byte) []byte {
 		// The version follows the magic, and in every format a record ends with a digest.
-		binary.LittleEndian.PutUint32(b[8:], 11)
+		binary.LittleEndian.PutUint32(b[8:], 12)
 		body := b[:len(b)-sha256.Size]
 		sum := sha256.Sum256(body)
 		return append(body, sum[:]...)
 	})
 	err := refusedOpen(t, local(dir), tallies())
-	if e, ok := errors.AsType[*backend.FormatError](err); !ok || e.Object != object || e.Version != 11 {
-		t.Errorf("got %v, want a FormatError that names %s and format 11", err, object)
+	if e, ok := errors.AsType[*backend.FormatError](err); !ok || e.Object != object || e.Version != 12 {
+		t.Errorf("got %v, want a FormatError that names %s and format 12", err, object)
 	}
 }
 
