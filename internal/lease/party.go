@@ -58,13 +58,14 @@ type Party struct {
 	cfg        Config
 	own        entry
 	entries    entries
+	now        func() instant
 	wasRefused bool // a holder that lives has turned it away, and it has not held the lease since
 }
 
 // NewParty returns a party that has made no request yet.
 func NewParty(cfg Config) *Party {
 	own := entry{ID: uuid.NewString(), Host: thisHost(), Home: cfg.Home}
-	return &Party{cfg: cfg, own: own, entries: entries{objects: cfg.Objects}}
+	return &Party{cfg: cfg, own: own, entries: entries{objects: cfg.Objects}, now: readClocks}
 }
 
 func thisHost() string {
@@ -92,7 +93,7 @@ func (p *Party) Take(ctx context.Context, try Try) (*Held, error) {
 		}
 
 		// The lease counts from before the create, since a newcomer may call as soon as that has arrived.
-		began := time.Now()
+		began := p.now()
 		won, err := p.entries.win(ctx, number+1, p.own)
 		if err != nil {
 			return nil, err
