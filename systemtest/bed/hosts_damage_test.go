@@ -13,6 +13,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/lease"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
@@ -50,7 +51,34 @@ func (e *estate) drawObject() string {
 	if len(pieces) > 0 && e.plan.draw(2) == 0 {
 		return oneOf(e.chance, pieces...)
 	}
-	return oneOf(e.plan, "roll", "closed", "writer", layout.Notice, fmt.Sprintf("point/%020d", newest.Number))
+	return oneOf(e.plan, e.highestEntry(), "writer", layout.Notice, fmt.Sprintf("point/%020d", newest.Number))
+}
+
+// highestEntry returns the key of the entry on which the lease rests.
+func (e *estate) highestEntry() string {
+	entries := keysIn(e.bucket, lease.Prefix+"0")
+	if len(entries) == 0 {
+		e.trace.failf("the location has no lease")
+		return lease.Prefix
+	}
+	return slices.Max(entries)
+}
+
+// harmEntry deletes or damages the lease's entry under the service, which must go on answering. A damaged
+// one must also still keep a copy away. A lost one cannot, since the location then looks free.
+func (e *estate) harmEntry() {
+	ctx, key := context.Background(), e.highestEntry()
+	var intruding sync.WaitGroup
+	defer intruding.Wait()
+	if e.plan.draw(2) == 0 {
+		e.tracef("%s is lost", key)
+		_ = e.bucket.Delete(ctx, key) // memory cannot fail
+	} else {
+		e.tracef("%s is damaged", key)
+		_ = e.bucket.Put(ctx, key, e.noise(e.plan.draw(100)))
+		intruding.Go(func() { e.intrude(e.newObjects(), true, 15*time.Second) })
+	}
+	e.work(8, 2*time.Second)
 }
 
 // loseObjects deletes one object, or many as an expiry rule does, while the service is busy, idle or stopped.
@@ -63,7 +91,7 @@ func (e *estate) loseObjects() {
 	}
 	lost := []string{e.drawObject()}
 	if e.plan.draw(3) == 0 {
-		lost = keysIn(e.bucket, oneOf(e.plan, "", "data/", "point/"))
+		lost = keysIn(e.bucket, oneOf(e.plan, "", "data/", "point/", lease.Prefix))
 	}
 	e.tracef("while it is %s, the bucket loses %.200v", state, fmt.Sprint(lost))
 	for _, key := range lost {
