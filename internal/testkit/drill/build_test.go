@@ -1,22 +1,19 @@
 package drill_test
 
 import (
-	"archive/zip"
 	"flag"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
 
 	"github.com/sheaf-go/sheaf/internal/testkit/drill"
+	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 var runDrill = flag.Bool("drill", false, "run the drill, which takes minutes")
 
 const (
-	oldCommit = "a5336c8d144104a2f76912cd025fa9e200774d5f" // v0.8.0
-
 	root = "../../.."
 	here = "internal/testkit/drill" // from the root
 )
@@ -29,25 +26,8 @@ func (p programs) path(release drill.Release, name string) string {
 }
 
 func buildPrograms(t *testing.T) programs {
-	return programs{drill.Old: build(t, oldTree(t), drill.Old), drill.Next: build(t, root, drill.Next)}
-}
-
-// oldTree returns a folder with the old release, in which only the drill is today's.
-func oldTree(t *testing.T) string {
-	archive := filepath.Join(t.TempDir(), "old.zip")
-	git := exec.CommandContext(t.Context(), "git", "-C", root, "archive", "-0", "-o", archive, oldCommit,
-		"--", ":(exclude)*/testdata/*", ":(exclude)"+here)
-	if out, err := git.CombinedOutput(); err != nil {
-		t.Fatalf("the drill needs git and a clone with the commit %s; in a shallow one, "+
-			"run git fetch --unshallow: %v: %s", oldCommit, err, out)
-	}
-	files, err := zip.OpenReader(archive)
-	must(t, err)
-	defer files.Close()
-	tree := t.TempDir()
-	must(t, os.CopyFS(tree, files))
-	must(t, os.CopyFS(filepath.Join(tree, here), os.DirFS(".")))
-	return tree
+	old := proctest.TreeOfLastRelease(t, root, here)
+	return programs{drill.Old: build(t, old, drill.Old), drill.Next: build(t, root, drill.Next)}
 }
 
 // build gives the name of the release as a tag, for code that only one of them can compile.
