@@ -169,6 +169,7 @@ type serverLink struct {
 	proxy     http.Handler
 	hangsTill atomic.Pointer[time.Time] // nil if it has never hung
 	calls     atomic.Int32              // writes that ask whether the holder of the backup lives
+	points    atomic.Int32              // that it has sent to the backup
 }
 
 // newLink returns a link, and the URL that reaches a place through it.
@@ -203,9 +204,12 @@ func (l *serverLink) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	l.proxy.ServeHTTP(w, r)
 
-	isEntry := strings.Contains(r.URL.Path, "/lease/") || strings.HasSuffix(r.URL.Path, "/roll")
-	if isEntry && r.Method == http.MethodPut {
+	switch path := r.URL.Path; {
+	case r.Method != http.MethodPut:
+	case strings.Contains(path, "/lease/"), strings.HasSuffix(path, "/roll"):
 		l.calls.Add(1)
+	case strings.Contains(path, "/point/"):
+		l.points.Add(1)
 	}
 }
 
@@ -215,8 +219,24 @@ type callers struct {
 	stop    context.CancelFunc
 	calling sync.WaitGroup
 
-	mu        sync.Mutex // guards addresses
-	addresses []string
+	mu          sync.Mutex // guards the fields below
+	addresses   []string
+	longestWait time.Duration // between two replies to one caller
+}
+
+func (c *callers) noteWait(d time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.longestWait = max(c.longestWait, d)
+}
+
+// takeLongestWait returns the longest wait since its last call.
+func (c *callers) takeLongestWait() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	longest := c.longestWait
+	c.longestWait = 0
+	return longest
 }
 
 // use adds the address of a host, until the result is called.
@@ -261,7 +281,7 @@ func (c *callers) end() (replies int64) {
 
 // call repeats each request until it has a reply. The count can only be lower if an earlier one was lost.
 func (c *callers) call(ctx context.Context, t *testing.T, key int) {
-	for backoff.Pause(ctx, 20*time.Millisecond) == nil {
+	for last := time.Now(); backoff.Pause(ctx, 20*time.Millisecond) == nil; {
 		address, isThere := c.anyAddress()
 		if !isThere {
 			continue
@@ -276,6 +296,8 @@ func (c *callers) call(ctx context.Context, t *testing.T, key int) {
 			return
 		}
 		c.counts[key].Store(got)
+		c.noteWait(time.Since(last))
+		last = time.Now()
 	}
 }
 
