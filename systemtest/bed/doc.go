@@ -66,8 +66,9 @@
 //
 // # The continuous backup
 //
-// TestBackupHarmsNobodyAndIsWhole draws rival hosts, deploys, losses, quotas and wrong clocks around one
-// service. The step backup_mutations of .ci/long shows that it notices if a rule is removed.
+// TestBackupHarmsNobodyAndIsWhole draws rival hosts, deploys, cuts, pauses, losses, quotas and wrong clocks
+// around one service, and checks from outside who answers. Give a new fault of a host a place in
+// hosts_troubles_test.go. The step backup_mutations of .ci/long shows that it notices if a rule is removed.
 //
 // # Backlogs and timers
 //

@@ -17,9 +17,9 @@ import (
 )
 
 // continuousBackup gives each app with a local store a continuous backup, in a bucket that fails too.
-// Now and then an app loses its disk, and returns from there. The backup must catch up after each fault,
-// and may refuse only a store that the operator has replaced. In the end all its points must be whole,
-// and the newest must have the states of the plain program.
+// Most apps are bound to its lease. Now and then an app loses its disk, and returns from there. The backup
+// must catch up after each fault, and may refuse only a store that the operator has replaced. In the end all
+// its points must be whole, and the newest must have the states of the plain program.
 var continuousBackup = feature{"continuous backup", func(r *pipeline) {
 	if !r.journals {
 		journals.add(r)
@@ -32,13 +32,14 @@ var continuousBackup = feature{"continuous backup", func(r *pipeline) {
 type bucket struct {
 	*place
 	latency   time.Duration
+	isBound   bool         // the app has state.restore_if_empty
 	moves     atomic.Int32 // how often the operator has named a new location
 	mayRefuse atomic.Bool  // the operator has replaced the store since then
 }
 
 func (c *cluster) backUpContinuously() {
 	latency := oneOf(c.plan, time.Millisecond, 20*time.Millisecond, 100*time.Millisecond)
-	c.bucket = &bucket{place: newPlace(c.newObjects()), latency: latency}
+	c.bucket = &bucket{place: newPlace(c.newObjects()), latency: latency, isBound: c.plan.draw(3) > 0}
 }
 
 // equip gives a new process its settings, and its way to the bucket.
@@ -46,7 +47,8 @@ func (b *bucket) equip(p *process) {
 	if b == nil {
 		return
 	}
-	p.cfg.State.Backup, p.cfg.State.RestoreIfEmpty = fmt.Sprint("s3://backups/", b.moves.Load()), true
+	p.cfg.State.Backup = fmt.Sprint("s3://backups/", b.moves.Load())
+	p.cfg.State.RestoreIfEmpty = b.isBound
 	p.link = backendtest.NewFaults(slowStore{b.objects(), p.c.chance, b.latency}, p.c.seed)
 }
 
@@ -122,7 +124,7 @@ func (r *pipeline) mayLoseDisk() {
 		return
 	}
 	points = slices.DeleteFunc(points, func(p *lifecycle.Point) bool { return p.Number < first })
-	chosen, atStart := points[len(points)-1], r.plan.draw(3) > 0
+	chosen, atStart := points[len(points)-1], r.plan.draw(3) > 0 && s.bucket.isBound
 	if !atStart {
 		chosen = oneOf(s.chance, points...)
 	}

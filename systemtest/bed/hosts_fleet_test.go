@@ -24,7 +24,7 @@ import (
 // runs them. hosts_troubles_test.go has what befalls them, and hosts_judge_test.go what they must keep to.
 
 const (
-	fleetTime = 3 * time.Minute // in which processes start
+	fleetTime = 2 * time.Minute // in which processes start
 	askTime   = 2 * time.Second // for which a caller waits
 )
 
@@ -132,9 +132,10 @@ func runFleet(w *world) {
 // runMachine starts one process after the other: on the same disk, after a reboot, or on an empty disk.
 func (f *fleet) runMachine(ctx context.Context, d *dice) {
 	disk := f.newVolume()
+	folder := filepath.Join(f.folder, disk.home) // only for its lock
 	for backoff.Pause(ctx, upTo(d, 10*time.Second)) == nil && !f.failed() {
 		p := f.newTenant(d, disk)
-		p.live(disk)
+		p.live(folder, disk)
 		switch n := d.draw(4); {
 		case n == 0:
 			disk.home = "reboot after " + p.name
@@ -170,9 +171,9 @@ func (p *tenant) tracef(format string, args ...any) {
 }
 
 // live is the process from its start to its end.
-func (p *tenant) live(disk *volume) {
+func (p *tenant) live(folder string, disk *volume) {
 	defer p.crash()
-	if !p.open(disk) {
+	if !p.open(folder, disk) {
 		return
 	}
 	in := p.in.Load()
@@ -197,8 +198,8 @@ func (p *tenant) live(disk *volume) {
 }
 
 // open reports whether the process has got an instance.
-func (p *tenant) open(disk *volume) bool {
-	state := backend.Local(filepath.Join(p.f.folder, p.name)) // only for its lock
+func (p *tenant) open(folder string, disk *volume) bool {
+	state := backend.Local(folder)
 	state.Backup = "s3://backups/guestbook"
 	state.RestoreIfEmpty = p.f.isBound
 	state.FastReplies = p.dice.draw(3) > 0
@@ -271,7 +272,7 @@ func (p *tenant) work(lasts time.Duration) {
 		} else if in.Err() == nil {
 			p.f.judge.unanswered(p, s, err)
 		}
-		<-time.After(upTo(p.dice, 2*time.Second))
+		<-time.After(upTo(p.dice, 3*time.Second))
 	}
 }
 
