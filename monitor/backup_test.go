@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -81,4 +82,36 @@ func TestPageShowsTheAgeOfTheBackup(t *testing.T) {
 		browser.Photograph(map[bool]string{false: "backup", true: "dead backup"}[dead])
 	}
 	browser.WantNoErrors()
+}
+
+func TestLapsedLeaseIsAMetricAndFailsTheReadiness(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &bed{T: t}
+		bucket := backendtest.NewFaults(backendtest.Open(t, backend.InProcess()).Objects(), 1)
+		state := backend.Local(t.TempDir())
+		state.Backup = "s3://backups/votes"
+		state.RestoreIfEmpty = true
+		app := sheaf.App[string, string, int64]{
+			Name: "votes", KeyOf: func(name string) string { return name },
+			Update: func(*sheaf.Turn, *int64, string) error { return nil },
+		}
+		in, err := sheaf.Open(storehook.WithBackup(t.Context(), bucket), sheaf.Config{State: state}, app)
+		b.must(err)
+		defer func() { b.must(in.Close(t.Context())) }()
+		b.handler = monitor.Handler(in, monitor.Options{})
+
+		want := func(lapsed string, ready int) {
+			t.Helper()
+			<-time.After(10 * time.Second)
+			metrics, probe := b.get("metrics").Body.String(), b.get("readyz?for=reads")
+			if !strings.Contains(metrics, "\nsheaf_backup_lease_lapsed "+lapsed+"\n") || probe.Code != ready {
+				t.Errorf("got %d %q, want %d, and the metric %s", probe.Code, probe.Body, ready, lapsed)
+			}
+		}
+		want("0", http.StatusOK)
+		outage := bucket.Add(backendtest.Rule{})
+		want("1", http.StatusServiceUnavailable)
+		bucket.Remove(outage)
+		want("0", http.StatusOK)
+	})
 }

@@ -57,7 +57,7 @@ func mustBeApart(state backend.Config) error {
 // location is where the points go.
 type location struct {
 	place  backend.Config
-	hooked backend.Objects // a test's, in place of those of the place; else nil
+	hooked func() backend.Objects // opens a test's objects instead of the place; else nil
 }
 
 func (l location) name() string { return lifecycle.NameOf(l.place) }
@@ -73,7 +73,7 @@ func (l location) locks() bool {
 // write was durable when it returned.
 func (l location) open(ctx context.Context, access lifecycle.Access) (backend.Objects, func(), error) {
 	if l.hooked != nil {
-		return l.hooked, func() {}, nil
+		return l.hooked(), func() {}, nil
 	}
 	opened, err := lifecycle.OpenPlace(ctx, l.place, access)
 	if err != nil {

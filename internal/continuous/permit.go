@@ -66,13 +66,19 @@ func awaitLease(ctx context.Context, facts sharedFacts) error {
 	}
 }
 
-// WhileHeld returns the context for the start of the instance. It ends if a bound one loses its lease, for
-// which it would otherwise wait for ever.
-func (b *Backup) WhileHeld(ctx context.Context) (_ context.Context, done func()) {
+// WhileHeld runs the start of the instance. Its context ends if a bound one loses its lease, for which it
+// would otherwise wait for ever.
+func (b *Backup) WhileHeld(ctx context.Context, start func(context.Context) error) error {
 	if !b.IsBound() {
-		return ctx, func() {}
+		return start(ctx)
 	}
-	return b.writer.untilDoubt(ctx)
+	ctx, done := b.writer.untilDoubt(ctx)
+	defer done()
+	err := start(ctx)
+	if err != nil && b.writer.isDoubted() {
+		return fmt.Errorf("state.backup = %q: %w: %w", b.writer.to.name(), lease.ErrLost, err)
+	}
+	return err
 }
 
 // watchEvery is the time between two looks of watchLease. They make no request.

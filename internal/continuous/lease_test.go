@@ -109,8 +109,8 @@ func TestLastProgramAliveNeverEnds(t *testing.T) {
 	}
 }
 
-// The roll of a killed process arrives while its successor on another machine calls.
-func TestLateRollIsNoAnswer(t *testing.T) {
+// An old entry of a killed process arrives while its successor on another machine calls.
+func TestLateEntryIsNoAnswer(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		disk := s.newDisk()
 		p := s.start(disk)
@@ -118,13 +118,13 @@ func TestLateRollIsNoAnswer(t *testing.T) {
 		p.crash()
 		p = s.start(s.copyOf(disk))
 		<-time.After(2 * time.Second)
-		must(t, s.bucket.Put(t.Context(), "roll", []byte(`{"writer":"killed","beat":"late"}`)))
+		must(t, s.bucket.Put(t.Context(), "lease/00000000000000000000", []byte(`{"id":"killed"}`)))
 		p.vote("ann", 20, time.Second)
 		p.wantUpToDate()
 	})
 }
 
-func TestCloseSoonAfterARebootWaitsForTheRollCall(t *testing.T) {
+func TestCloseSoonAfterARebootWaitsForTheLease(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		disk := s.newDisk()
 		p := s.start(disk)

@@ -17,23 +17,6 @@ import (
 
 func within(d time.Duration) func(*program) { return func(p *program) { p.openTime = d } }
 
-func TestShortJobContinuesTheBackupOfAWriterWithoutARoll(t *testing.T) {
-	onSite(t, func(t *testing.T, s *site) {
-		disk := s.newDisk()
-		p := s.start(disk)
-		p.vote("ann", 1, time.Second)
-		p.close()
-		must(t, s.bucket.Delete(t.Context(), "roll")) // as release v0.7.0 leaves it
-
-		p = s.start(disk)
-		p.vote("ann", 1, time.Second)
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-		defer cancel()
-		must(t, p.in.Close(ctx))
-		s.wantBackedUp(newest(), "ann", 2)
-	})
-}
-
 func TestStartsWithShortDeadlinesNeverReplaceAWriterThatLives(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		p := s.start(s.newDisk(), restoring)
@@ -51,7 +34,7 @@ func TestStartsWithShortDeadlinesNeverReplaceAWriterThatLives(t *testing.T) {
 func TestSlowWriterStillAnswers(t *testing.T) {
 	for name, rules := range map[string][]backendtest.Rule{
 		"slow":      {{Delay: 2100 * time.Millisecond}},
-		"one hangs": {{Op: backendtest.Put, Key: "roll", Times: 1, Hold: true}, {Delay: 100 * time.Millisecond}},
+		"one hangs": {{Op: backendtest.Create, Key: "lease/*", Times: 1, Hold: true}, {Delay: 100 * time.Millisecond}},
 	} {
 		onSite(t, func(t *testing.T, s *site) {
 			p := s.start(s.newDisk())
