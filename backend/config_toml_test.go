@@ -277,7 +277,8 @@ func TestLocalStoreOfAFileHasTheJournalByDefault(t *testing.T) {
 		localState + "fast_replies = false": backend.Local("data"),
 		"[state]\nbackend = 'in_process'":   backend.InProcess(),
 
-		"[state]\nbackend = 'object_store'\nurl = 'file:///data'\ninstance_id = 'a'": backend.ObjectStore("file:///data", "a"),
+		"[state]\nbackend = 'object_store'\nurl = 'file:///data'\ninstance_id = 'a'": backend.ObjectStore(
+			"file:///data", "a"),
 	} {
 		got, err := backend.Parse([]byte(text))
 		if err != nil || got.String() != want.String() {

@@ -100,7 +100,8 @@ func TestClusterKeepsItsState(t *testing.T) {
 	t.Parallel()
 	input, state := inputOf(t, 2000), filepath.Join(t.TempDir(), "state")
 	count := func(more ...string) answer {
-		return launch(t, append([]string{"cluster", "--instances", "2", "--state", state, "--epoch", "50ms", "--json"}, more...)...).end()
+		args := []string{"cluster", "--instances", "2", "--state", state, "--epoch", "50ms", "--json"}
+		return launch(t, append(args, more...)...).end()
 	}
 	wantPrinted(t, count("--input", input, "--sources", "6"), input, 6)
 	if got := wantPrinted(t, count("--input", input, "--dynamic"), input, 6); got.ResumedFrom == nil {

@@ -72,7 +72,8 @@ var ErrRaw = errors.New("not a whole output of sheaf export --raw")
 func WriteRaw(ctx context.Context, objects backend.Objects, rec *backend.Record, lines *json.Encoder, progress Progress) error {
 	id := rec.Identity
 	head := rawHead{
-		App: id.App, AppVersion: rec.StateVersion, KeyCodec: id.KeyCodec, StateCodec: id.StateCodec, StateShape: id.StateShape,
+		App: id.App, AppVersion: rec.StateVersion,
+		KeyCodec: id.KeyCodec, StateCodec: id.StateCodec, StateShape: id.StateShape,
 		Capacity: id.Capacity, Cluster: id.Cluster, Epoch: rec.Epoch, Clock: rec.Clock, Over: rec.Over, Cuts: []rawCut{},
 		Steering: rawSteeringOf(steer.Of(rec)),
 	}
@@ -108,7 +109,8 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 		return backend.Identity{}, State{}, newer
 	case err != nil:
 		return backend.Identity{}, State{}, err
-	case head.Format < oldestRawFormat || head.App == "" || head.KeyCodec == "" || head.StateCodec == "" || head.Cluster == "":
+	case head.Format < oldestRawFormat,
+		slices.Contains([]string{head.App, head.KeyCodec, head.StateCodec, head.Cluster}, ""):
 		return backend.Identity{}, State{}, r.fault("it does not describe a store")
 	}
 	if slices.ContainsFunc(slices.Concat(head.Sent.Events...), func(event []byte) bool { return len(event) > vnode.MaxMessage }) {
