@@ -33,14 +33,16 @@ func TestReleasedEntitiesContinue(t *testing.T) {
 			Write: func(t *testing.T, dir string) {
 				synctest.Test(t, func(t *testing.T) { writeShop(t, dir, s) })
 			},
-			Continue: func(t *testing.T, dir, _ string) {
+			Continue: func(t *testing.T, dir, release string) {
 				for _, from := range []origin{fromCrash, fromBackup} {
 					requests := s.requestsIn(from)
 					from.resume(t, "same", dir, func(t *testing.T, store string) {
-						continueShop(t, dir, s.config(t, store), writer, requests, from.renews(t, store))
+						want := newShopModel(release, requests)
+						continueShop(t, dir, s.config(t, store), writer, want, from.renews(t, store))
 					})
 					from.resume(t, "newer", dir, func(t *testing.T, store string) {
-						continueShop(t, dir, inMemory.config(t, store), newer, requests, from.renews(t, store))
+						want := newShopModel(release, requests)
+						continueShop(t, dir, inMemory.config(t, store), newer, want, from.renews(t, store))
 					})
 				}
 			},
@@ -240,14 +242,10 @@ func (o origin) renews(t *testing.T, store string) bool {
 	return o == fromBackup && verifiedStore(t, store).Identity.Format >= steer.ResumeFormat
 }
 
-// continueShop opens a store in which some requests count, and runs it until nothing is pending.
-func continueShop(t *testing.T, dir string, c sheaf.Config, first program, requests []request, renewed bool) {
+// continueShop opens a store that a model describes, and runs it until nothing is pending.
+func continueShop(t *testing.T, dir string, c sheaf.Config, first program, want *shopModel, renewed bool) {
 	started := sinceBegin()
 	ctx := t.Context()
-	want := newShopModel()
-	for _, r := range requests {
-		want.ask(r, 0)
-	}
 	ids := storedCalls(t, dir, want)
 	outside := newService()
 	compare := func(when string, in *shopInstance) {
@@ -268,7 +266,7 @@ func continueShop(t *testing.T, dir string, c sheaf.Config, first program, reque
 	// Old requests get their old replies, and new ones stop timers.
 	sender, err := in.Producer(ctx, "desk")
 	must(t, err)
-	for _, r := range requests {
+	for _, r := range want.stored {
 		again := request{r.to, plan{Text: r.Text, Refuse: !r.Refuse}} // it would end differently
 		want.wantReply(t, sender, again, r.Refuse)
 	}

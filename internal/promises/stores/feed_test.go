@@ -84,6 +84,7 @@ func continueFeed(t *testing.T, dir, _ string) {
 	if rec := verifiedStore(t, filepath.Join(dir, "first")); len(rec.Parcels) == 0 || rec.Outputs[0].Parked >= rec.Epoch {
 		t.Fatalf("the first store has the outputs %+v at epoch %d, want messages in a parcel and in a segment", rec.Outputs, rec.Epoch)
 	}
+	rose := rises(t, filepath.Join(dir, "second"))
 	second := openSecond(t, dir)
 	wantLists := func(when string, last int) {
 		t.Helper()
@@ -103,6 +104,16 @@ func continueFeed(t *testing.T, dir, _ string) {
 
 	first, seal := openFirst(t, dir)
 	seal(emitted) // it counts already
+
+	// The reader may go back to its savepoint, so the first app keeps the later messages until that has gone.
+	if rose {
+		pass(10 * time.Second)
+		if len(verifiedStore(t, filepath.Join(dir, "first")).Parcels) == 0 {
+			t.Error("the first store has dropped the messages that the reader's savepoint lacks")
+		}
+		must(t, second.Unpin(t.Context(), savepointOfTheRise()))
+		pass(10 * time.Second)
+	}
 	seal(emitted + perEpoch)
 	pass(10 * time.Second)
 	wantLists("at the end", emitted+perEpoch)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // smallStore returns the configuration of a store with few objects.
@@ -31,6 +32,14 @@ func verifiedStore(t *testing.T, dir string) *backend.Record {
 	must(t, err)
 	return newest
 }
+
+// rises reports whether the next start raises the format of a store.
+func rises(t *testing.T, dir string) bool {
+	t.Helper()
+	return verifiedStore(t, dir).Identity.Format < layout.OldestLevel
+}
+
+func savepointOfTheRise() string { return layout.SavepointBefore(layout.NewestFormat) }
 
 // scanned returns the sealed states.
 func scanned[E, S any](t *testing.T, in *sheaf.Instance[string, E, S]) map[string]S {

@@ -89,10 +89,11 @@ func opensWhole(t *testing.T, s shape, dir string) {
 	must(t, json.Unmarshal(text, &to))
 	wantMessages(t, "before the start", &to, modelAfter(lastTaken))
 	wantCrashed(t, s, dir)
+	rose := rises(t, filepath.Join(dir, "store"))
 
 	in, kill := s.open(ctx, t, dir, &to)
 	wantStates(t, "after the start", in.Scan(ctx), modelAfter(lastSealed))
-	wantPins(ctx, t, in)
+	wantPins(ctx, t, in, rose)
 	_, err = in.Attach(ctx, "opening", &opening{}) // it has ended, so nothing counts again
 	must(t, err)
 	_, err = in.Producer(ctx, "till")
@@ -121,7 +122,7 @@ func opensWhole(t *testing.T, s shape, dir string) {
 	pass(10 * time.Second)
 	wantStates(t, "after the second start", in.Scan(ctx), want)
 	wantMessages(t, "after the second start", &to, want)
-	wantPins(ctx, t, in)
+	wantPins(ctx, t, in, rose)
 }
 
 // wantCrashed checks that a store has the things that the test is about.
@@ -154,10 +155,18 @@ func wantStates(t *testing.T, when string, scan *sheaf.Scan[string, account], wa
 	}
 }
 
-func wantPins(ctx context.Context, t *testing.T, in *instance) {
+// wantPins checks those of the script. A store that has risen also has its last old epoch as a savepoint.
+func wantPins(ctx context.Context, t *testing.T, in *instance, rose bool) {
 	t.Helper()
 	pins, err := in.Pins(ctx)
 	must(t, err)
+	if rose {
+		if len(pins) == 0 || pins[0].Name != savepointOfTheRise() {
+			t.Fatalf("pins: got %v, want %s first", pins, savepointOfTheRise())
+		}
+		wantStates(t, "of the savepoint", in.At(ctx, pins[0].Epoch), modelAfter(lastSealed))
+		pins = pins[1:]
+	}
 	if len(pins) != 2 || pins[0].Name != "early" || pins[1].Name != "late" {
 		t.Fatalf("pins: got %v, want early and late", pins)
 	}
