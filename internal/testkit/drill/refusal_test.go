@@ -27,7 +27,7 @@ func (c *cluster) keepNextOut() {
 		c.wantRefused(c.launch("n0", drill.Next, "-writes", "-opening=3s"), "is in use") // by the lock of the disk
 	} else {
 		c.stop(os.Kill, "n2")
-		c.wantRefused(c.launch("n2", drill.Next, "-writes"), remedy)
+		c.wantRefused(c.launch("n2", drill.Next, "-writes", "-opening=20s"), remedy)
 		c.start("n2", drill.Old)
 	}
 	c.settle("the next release was kept out")
