@@ -143,8 +143,16 @@ func (j *judge) reachesBucket(p *tenant, d time.Duration) bool {
 // overlap, so if each act lies in one, no two processes act at once.
 func (j *judge) acted(p *tenant, what string, since time.Time) {
 	j.count("acts: "+what, 1)
-	if p.f.isBound && !j.hasHeldSince(p, since) {
+	if !p.f.isBound {
+		return
+	}
+	if !j.hasHeldSince(p, since) {
 		j.failf("%s acts beside its successor: %s", p.name, what)
+	}
+
+	// A process that is cut off cannot know whether a newcomer has called, so none need have.
+	if cut, isCut := p.health.cutSince(); isCut && since.Sub(cut) >= lease.Wait {
+		j.failf("%s is cut off, and could act beside its successor: %s", p.name, what)
 	}
 }
 
@@ -169,12 +177,28 @@ func (j *judge) opened(p *tenant, isNew bool, began time.Time, err error) {
 func (j *judge) answered(p *tenant, s signing, book map[string]int) {
 	j.acted(p, "a reply", s.at)
 	j.checkBook(p.name, book, s.at)
+	j.checkRisk(p, s)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.answers == nil {
 		j.answers = map[*tenant][]signing{}
 	}
 	j.answers[p] = append(j.answers[p], s)
+}
+
+// checkRisk checks a reply. A successor would lack all those since the last write that has reached the bucket.
+func (j *judge) checkRisk(p *tenant, s signing) {
+	mute, isMute := p.health.muteSince()
+	if !isMute || !p.f.isBound || p.f.hasQuota {
+		return
+	}
+	j.mu.Lock()
+	i := slices.IndexFunc(j.answers[p], func(s signing) bool { return s.at.After(mute) })
+	isTooLong := i >= 0 && s.at.Sub(j.answers[p][i].at) > mostAtRisk
+	j.mu.Unlock()
+	if isTooLong {
+		j.failf("%s cannot write, and risks the replies of more than %v", p.name, mostAtRisk)
+	}
 }
 
 func (j *judge) unanswered(p *tenant, s signing, err error) {

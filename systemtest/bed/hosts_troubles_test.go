@@ -24,6 +24,8 @@ type hostTrouble struct {
 	begin func(*tenant) (end func())
 	// isPartial says that some writes get through, so the lease may last while the backup falls far behind.
 	isPartial bool
+	// isCut says that no request gets through.
+	isCut bool
 }
 
 const pauses = "pauses"
@@ -31,8 +33,8 @@ const pauses = "pauses"
 func hostTroubles() []hostTrouble {
 	denied := []backendtest.Rule{{Op: backendtest.Create}, {Op: backendtest.Put}, {Op: backendtest.Delete}}
 	return []hostTrouble{
-		{name: "cuts", begin: withRules(backendtest.Rule{})},
-		{name: "lines that hang", begin: withRules(backendtest.Rule{Hold: true})},
+		{name: "cuts", begin: withRules(backendtest.Rule{}), isCut: true},
+		{name: "lines that hang", begin: withRules(backendtest.Rule{Hold: true}), isCut: true},
 		{name: "denied writes", begin: withRules(denied...)},
 		{name: "slow lines", begin: slowDown, isPartial: true},
 		{name: "lost responses", begin: withRules(backendtest.Rule{Rate: 0.4, After: true}), isPartial: true},
@@ -42,7 +44,9 @@ func hostTroubles() []hostTrouble {
 }
 
 // quotas befall the bucket, and so all processes.
-func quotas() hostTrouble { return hostTrouble{name: "full buckets", begin: fillBucket, isPartial: true} }
+func quotas() hostTrouble {
+	return hostTrouble{name: "full buckets", begin: fillBucket, isPartial: true}
+}
 
 func withRules(rules ...backendtest.Rule) func(*tenant) func() {
 	return func(p *tenant) func() {
@@ -104,20 +108,22 @@ func (p *tenant) suffer(t hostTrouble, lasts time.Duration) {
 	// A backup that has not yet recovered from the last trouble falls further behind in this one.
 	isRelapse := time.Since(p.health.wellSince) < 2*recoveryTime
 	p.health.mayLag = p.health.mayLag || t.isPartial || isRelapse
-	p.health.isPaused = t.name == pauses
+	p.health.trouble = t
+	p.health.illSince = time.Now()
 	p.health.heal = t.begin(p)
 	time.AfterFunc(lasts, p.health.recover)
 }
 
 // health says what has befallen a process.
 type health struct {
-	mu          sync.Mutex // guards the fields below
-	heal        func()     // ends the trouble; nil if there is none
-	isPaused    bool
-	wellSince   time.Time // the end of the last trouble; zero if it has had none
-	pausedUntil time.Time // the same for pauses
-	mayLag      bool      // its backup may have been far behind while it answered
-	isOver      bool      // the process has crashed
+	mu          sync.Mutex  // guards the fields below
+	trouble     hostTrouble // that it has; zero if there is none
+	heal        func()      // ends that; nil if there is none
+	illSince    time.Time   // the start of the last trouble
+	wellSince   time.Time   // the end of the last trouble; zero if it has had none
+	pausedUntil time.Time   // the same for pauses
+	mayLag      bool        // its backup may have been far behind while it answered
+	isOver      bool        // the process has crashed
 }
 
 func (h *health) recover() {
@@ -129,10 +135,10 @@ func (h *health) recover() {
 	h.heal()
 	h.heal = nil
 	h.wellSince = time.Now()
-	if h.isPaused {
+	if h.trouble.name == pauses {
 		h.pausedUntil = time.Now()
 	}
-	h.isPaused = false
+	h.trouble = hostTrouble{}
 }
 
 // end follows the crash of the process.
@@ -159,7 +165,21 @@ func (h *health) isWellFor(d time.Duration) bool {
 func (h *health) wasPausedSince(t time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.isPaused || !h.pausedUntil.Before(t)
+	return h.trouble.name == pauses || !h.pausedUntil.Before(t)
+}
+
+// cutSince returns the time from which on no request of the process has got through, if that is so.
+func (h *health) cutSince() (_ time.Time, isCut bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.illSince, h.trouble.isCut
+}
+
+// muteSince is cutSince for its writes.
+func (h *health) muteSince() (_ time.Time, isMute bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.illSince, h.heal != nil && !h.trouble.isPartial
 }
 
 func (h *health) mayHaveLagged() bool {
