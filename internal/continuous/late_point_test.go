@@ -15,7 +15,8 @@ func TestLatePointDoesNotEndTheHostThatHasTheLease(t *testing.T) {
 		first.vote("ann", 2, time.Second)
 		first.close()
 		late := func(p *program) {
-			p.link.Add(backendtest.Rule{Op: backendtest.Create, Key: "point/*", Skip: 1, Times: 1, Delay: 12 * time.Second})
+			const delay = 12 * time.Second
+			p.link.Add(backendtest.Rule{Op: backendtest.Create, Key: "point/*", Skip: 1, Times: 1, Delay: delay})
 		}
 		second := s.start(s.newDisk(), restoring, late)
 		second.vote("bob", 1, time.Second)

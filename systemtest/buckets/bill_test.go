@@ -38,7 +38,7 @@ func uses() []use {
 	return []use{
 		{name: "stream/100 events a second", events: 100, dollars: 16},
 		{name: "stream/10 events a second/Epoch of 10 s", events: 10, epoch: 10 * time.Second},
-		{name: "idle entities", members: 1, dollars: 0.5},
+		{name: "idle entities", members: 1, dollars: 1},
 		{name: "idle entities/3 processes", members: 3, dollars: 0.5},
 		{name: "1 command a second", members: 1, commands: 1, dollars: 16},
 		{name: "1 command a second", members: 1, commands: 1, budget: 2, median: 40 * ms},

@@ -11,13 +11,14 @@ import (
 
 // The newest record then carries no segment, so one get does not prove that it is the newest.
 func TestIdleAppIsCheapAfterARestart(t *testing.T) {
-	for _, members := range []int{1, 3} {
+	// A lone process also looks at its lease.
+	for members, dollars := range map[int]float64{1: 1, 3: 0.5} {
 		t.Run(fmt.Sprint(members), func(t *testing.T) {
 			inWorld(t, members, func(t *testing.T, w *world) {
 				w.credit("ann")
 				w.restart()
 				<-time.After(time.Minute)
-				atMost(t, "dollars", w.billOf(3*time.Minute).dollars(), 0.5)
+				atMost(t, "dollars", w.billOf(3*time.Minute).dollars(), dollars)
 			})
 		})
 	}
