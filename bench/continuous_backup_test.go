@@ -1,6 +1,7 @@
 package bench_test
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 )
 
 // BenchmarkContinuousBackup measures how much the setting state.backup slows down commands. Two apps
@@ -29,7 +31,10 @@ func BenchmarkContinuousBackup(b *testing.B) {
 	const turn = 3 * time.Second
 	for _, callers := range []int{1, 64} {
 		b.Run(fmt.Sprint("callers=", callers), func(b *testing.B) {
-			backedUp, plain := openDepositors(b, b.TempDir()), openDepositors(b, "")
+			state := backend.Disk(b.TempDir())
+			state.Backup = b.TempDir()
+			backedUp := openDepositors(b.Context(), b, state)
+			plain := openDepositors(b.Context(), b, backend.Disk(b.TempDir()))
 			var with, without, backups rates
 			for range 5 {
 				without = append(without, plain.measure(callers, turn))
@@ -48,6 +53,58 @@ func BenchmarkContinuousBackup(b *testing.B) {
 	}
 }
 
+// BenchmarkLease measures how much the lease slows down commands. Two apps on backend.Disk each have
+// 10,000 small entities (durable actors), and back up to a bucket in memory. One has the setting
+// state.restore_if_empty, so it checks its lease before each write to its journal and each commit. The
+// other is the baseline, whose replies need no lease. The rows give the number of concurrent callers,
+// each of which waits for its reply.
+//
+// The apps take turns of one second, for twenty rounds, and each goes first in half of them. Each
+// figure is the median of the rounds.
+//
+//   - commands/s: the replies per second with the lease.
+//   - plain commands/s: the same for the baseline.
+//   - lease/plain: the first rate divided by the second. Higher is better, and 1 means that the
+//     lease costs nothing.
+func BenchmarkLease(b *testing.B) {
+	for _, callers := range []int{1, 64} {
+		b.Run(fmt.Sprint("callers=", callers), func(b *testing.B) {
+			bound, plain := openWithBucket(b, true), openWithBucket(b, false)
+			var with, without rates
+			turns := []func(){
+				func() { with = append(with, bound.takeTurn(callers)) },
+				func() { without = append(without, plain.takeTurn(callers)) },
+			}
+			for round := range 20 {
+				turns[round%2]()
+				turns[1-round%2]()
+			}
+			b.ReportMetric(with.median(), "commands/s")
+			b.ReportMetric(without.median(), "plain-commands/s")
+			b.ReportMetric(with.over(without), "lease/plain")
+			hideTime(b)
+		})
+	}
+}
+
+func openWithBucket(b *testing.B, isBound bool) *depositors {
+	state := backend.Disk(b.TempDir())
+	state.Backup = "s3://backups/deposits" // the hook takes its place
+	state.RestoreIfEmpty = isBound
+	bucket, err := backend.InProcess().Open(b.Context())
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { _ = bucket.Close() }) // memory cannot fail
+	return openDepositors(storehook.WithBackup(b.Context(), bucket.Objects()), b, state)
+}
+
+// takeTurn returns the replies of one second, once the app is at rest again.
+func (d *depositors) takeTurn(callers int) float64 {
+	defer d.awaitRest()
+	return d.measure(callers, time.Second)
+}
+
 const depositorAccounts = 10_000
 
 // depositors is one of those apps.
@@ -57,11 +114,9 @@ type depositors struct {
 	sent atomic.Int64
 }
 
-func openDepositors(b *testing.B, backup string) *depositors {
-	state := backend.Disk(b.TempDir())
-	state.Backup = backup
+func openDepositors(ctx context.Context, b *testing.B, state backend.Config) *depositors {
 	app := entity.NewApp[Kinds]("deposits", entity.Answers[deposit]())
-	in, err := sheaf.Open(b.Context(), sheaf.Config{State: state}, app)
+	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, app)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -37,6 +37,7 @@
 //   - BenchmarkLatency: time of Get, and from Send until the event is visible, committed or at a
 //     sink.
 //   - BenchmarkLean: what idle keys, producers and members cost, and the requests of GetSealed.
+//   - BenchmarkLease: how much the lease of state.restore_if_empty slows down commands.
 //   - BenchmarkLifecycle: time and memory of sheaf backup and sheaf rescale; -lifecycle.mb sets the
 //     size of the state.
 //   - BenchmarkMemory: peak memory and idle heap under GOMEMLIMIT, compared with the size of the
