@@ -60,6 +60,7 @@ type Party struct {
 	entries    entries
 	now        func() instant
 	wasRefused bool // a holder that lives has turned it away, and it has not held the lease since
+	hasOusted  bool // it has outwaited a silent holder, and has not held the lease since
 }
 
 // NewParty returns a party that has made no request yet.
@@ -92,6 +93,9 @@ func (p *Party) Take(ctx context.Context, try Try) (*Held, error) {
 			return nil, err
 		}
 
+		// If only the answer to the create is lost, the next try finds its own entry, and nobody to oust.
+		p.hasOusted = p.hasOusted || number > 0 && !p.isOver(last, try)
+
 		// The lease counts from before the create, since a newcomer may call as soon as that has arrived.
 		began := p.now()
 		won, err := p.entries.win(ctx, number+1, p.own)
@@ -105,7 +109,8 @@ func (p *Party) Take(ctx context.Context, try Try) (*Held, error) {
 		p.wasRefused = false
 		held := newHeld(p, number+1, began)
 		held.FollowsComplete = last.Complete
-		held.HasOusted = number > 0 && !p.isOver(last, try)
+		held.HasOusted = p.hasOusted
+		p.hasOusted = false
 		return held, nil
 	}
 }
@@ -155,8 +160,9 @@ func (p *Party) awaitEnd(ctx context.Context, try Try) (uint64, entry, error) {
 	}
 
 	// An entry that was gone and is back has been created again, and so has not had its whole wait.
+	// A higher one may be a late request of this party, or of the last process at its home.
 	number, e, err := p.entries.highest(ctx)
-	if err != nil || number == called && !isGone || e.Closed {
+	if err != nil || number == called && !isGone || p.isOver(e, try) {
 		return number, e, err
 	}
 	p.wasRefused = true
