@@ -85,7 +85,7 @@ func (e *estate) harmEntry() {
 func (e *estate) loseObjects() {
 	e.rush(oneOf(e.plan, 0, 0, 8))
 	e.checkBackup()
-	state := oneOf(e.plan, "busy", "busy", "stopped", "stopped", "idle")
+	state := oneOf(e.plan, "busy", "stopped", "idle")
 	if state == "stopped" {
 		e.closeService()
 	}

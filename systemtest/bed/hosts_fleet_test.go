@@ -112,7 +112,7 @@ func runFleet(w *world) {
 		f.latency, f.isBound, f.isGentle, f.hasQuota, f.hasOutside)
 	machines := 1
 	if f.isBound {
-		machines = 2 + w.plan.draw(2)
+		machines = oneOf(w.plan, 1, 2, 2, 3) // only a lone one has long times in which nobody calls
 	}
 
 	ctx, stop := context.WithTimeout(context.Background(), fleetTime)
