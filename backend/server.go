@@ -44,6 +44,7 @@ func (c Config) target(u StoreURL) driver.Target {
 	}
 	t := driver.Target{
 		Bucket:   u.Bucket,
+		Prefix:   u.Prefix,
 		Query:    query,
 		Endpoint: cmp.Or(c.Storage.Endpoint, query.Get("endpoint")),
 		Region:   cmp.Or(c.Storage.Region, query.Get("region")),

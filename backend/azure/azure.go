@@ -163,6 +163,13 @@ func (c *connection) Judge(err error) driver.Verdict {
 	return driver.OfStatus(answer.StatusCode)
 }
 
+// IsArchived implements [driver.Connection].
+func (c *connection) IsArchived(object *blob.ListObject) bool {
+	var listed container.BlobItem
+	hasTier := object.As(&listed) && listed.Properties != nil && listed.Properties.AccessTier != nil
+	return hasTier && c.NoteClass(string(*listed.Properties.AccessTier))
+}
+
 // Close implements [driver.Connection].
 func (c *connection) Close() error {
 	c.transport.CloseIdleConnections()

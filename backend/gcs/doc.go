@@ -19,5 +19,8 @@
 // on by default for seven days, and costly here. Objects that are already deleted stay until their
 // retention ends. Lifecycle rules do not remove them, and erasing cannot see them.
 //
+// To warn of soft delete, versioning and expiry, each start follows one object through its deletion,
+// with a get and two listings. Google names the date of expiry only for a rule by age alone.
+//
 // An object of any size is written in one request.
 package gcs

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"cloud.google.com/go/storage"
 	"gocloud.dev/blob"
@@ -26,27 +28,32 @@ const scope = "https://www.googleapis.com/auth/devstorage.read_write"
 
 // connection holds the options and the transport of a bucket.
 type connection struct {
+	driver.Versions
+
 	bucket    string
+	prefix    string
 	options   []option.ClientOption
 	transport *http.Transport
 	client    *storage.Client // nil before Bucket
+
+	askedForExpiry, askedForKept atomic.Bool
 }
 
 func connect(ctx context.Context, t driver.Target) (driver.Connection, error) {
-	c := &connection{bucket: t.Bucket, transport: driver.NewTransport()}
+	c := &connection{bucket: t.Bucket, prefix: t.Prefix, transport: driver.NewTransport()}
 	find, err := credentialsOf(t)
 	if err != nil {
 		return nil, err
 	}
-	client := &http.Client{Transport: driver.WithProgress(c.transport)}
+	client := &http.Client{Transport: c.Watch(c.transport)}
 	if find != nil {
 		if _, err := find(ctx); err != nil {
 			return nil, err
 		}
 		client.Transport = &authorized{base: client.Transport, find: find, turn: make(chan struct{}, 1)}
 	}
-	// The HTTP client adds the tokens. Reads over the JSON API tell a missing bucket from a missing object.
-	c.options = append(c.options, option.WithHTTPClient(client), option.WithoutAuthentication(), storage.WithJSONReads())
+	// The HTTP client adds the tokens.
+	c.options = append(c.options, option.WithHTTPClient(client), option.WithoutAuthentication())
 	if t.Endpoint != "" {
 		c.options = append(c.options, option.WithEndpoint(strings.TrimRight(t.Endpoint, "/")+"/storage/v1/"))
 	}
@@ -98,13 +105,23 @@ func ofServiceKey(secret func() (string, error)) credentials {
 
 // Bucket implements [driver.Connection].
 func (c *connection) Bucket() (*blob.Bucket, error) {
-	client, err := storage.NewClient(context.Background(), c.options...)
+	// Reads over the JSON API tell a missing bucket from a missing object.
+	client, err := c.newClient(context.Background(), storage.WithJSONReads())
 	if err != nil {
 		return nil, err
 	}
 	c.client = client
-	client.SetRetry(storage.WithPolicy(storage.RetryNever))
 	return gcsblob.OpenBucket(context.Background(), nil, c.bucket, &gcsblob.Options{Client: client})
+}
+
+// newClient returns a client that reads over one of Google's APIs, and sends each request once.
+func (c *connection) newClient(ctx context.Context, reads option.ClientOption) (*storage.Client, error) {
+	client, err := storage.NewClient(ctx, append(slices.Clone(c.options), reads)...)
+	if err != nil {
+		return nil, err
+	}
+	client.SetRetry(storage.WithPolicy(storage.RetryNever))
+	return client, nil
 }
 
 // BufferSize implements [driver.Connection]. With -1 an object of any size is sent in one request; the library would
@@ -139,6 +156,12 @@ func verdictOf(answer *googleapi.Error, ofObject bool) driver.Verdict {
 		}
 	}
 	return driver.OfStatus(answer.Code)
+}
+
+// IsArchived implements [driver.Connection].
+func (c *connection) IsArchived(object *blob.ListObject) bool {
+	var listed storage.ObjectAttrs
+	return object.As(&listed) && c.NoteClass(listed.StorageClass)
 }
 
 // Close implements [driver.Connection].

@@ -186,6 +186,12 @@ func alwaysAbort(stack *middleware.Stack) error {
 // BufferSize implements [driver.Connection]. Zero is the library's default.
 func (c *connection) BufferSize() int { return 0 }
 
+// IsArchived implements [driver.Connection].
+func (c *connection) IsArchived(object *blob.ListObject) bool {
+	var listed types.Object
+	return object.As(&listed) && c.NoteClass(string(listed.StorageClass))
+}
+
 // Close implements [driver.Connection].
 func (c *connection) Close() error {
 	c.transport.CloseIdleConnections()

@@ -39,7 +39,7 @@ func (b ruledBucket) Archives() bool     { return b.archives }
 
 func TestRuleOfTheBucketIsAWarningThatLasts(t *testing.T) {
 	for want, bucket := range map[string]ruledBucket{
-		"keeps old versions": {keeps: true}, "will expire objects": {expires: true}, "cold storage": {archives: true},
+		"keeps old versions": {keeps: true}, "will expire objects": {expires: true}, "archive class": {archives: true},
 	} {
 		onSite(t, func(t *testing.T, s *site) {
 			bucket.Objects = s.bucket

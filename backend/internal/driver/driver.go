@@ -18,6 +18,7 @@ const (
 // Target names a bucket and the settings for its connection. Empty settings come from the provider's usual environment.
 type Target struct {
 	Bucket   string
+	Prefix   string     // of the store's keys in the bucket, without a final slash
 	Query    url.Values // parameters of the URL except endpoint and region; their names are checked, but not their values
 	Endpoint string     // base URL of a server
 	Region   string
@@ -35,6 +36,8 @@ type Connection interface {
 	BufferSize() int
 	// Judge returns the meaning of an error from such a bucket.
 	Judge(err error) Verdict
+	// IsArchived reports whether an object of a listing is in an archive class.
+	IsArchived(object *blob.ListObject) bool
 	Close() error
 }
 

@@ -67,6 +67,10 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w.Header().Set("X-Ms-Request-Id", "1")
+	if s.name == "gs" && (r.Method == http.MethodHead || r.URL.Path == "/storage/v1/b/bucket/o") {
+		s.say(w, denied) // an inquiry into the bucket's rules, which no other request may depend on
+		return
+	}
 	a := s.parse(s.t, r)
 	s.seen = append(s.seen, a.op)
 	var f fault

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -14,6 +15,13 @@ type Versioned interface {
 	Archives() bool
 }
 
+// Inquirer is a [Versioned] connection whose server shows these things only when it is asked.
+type Inquirer interface {
+	// Inquire calls remove, which deletes an object, and returns its error. Once in the life of the
+	// connection, it asks what would have become of the object, and what has.
+	Inquire(ctx context.Context, key string, remove func() error) error
+}
+
 // Versions implements [Versioned] for a connection that embeds it. The zero value is ready.
 type Versions struct{ seen, expires, archives atomic.Bool }
 
@@ -23,8 +31,21 @@ func (v *Versions) KeepsDeleted() bool { return v.seen.Load() }
 // Expires reports whether an answer has named the date on which a rule deletes its object.
 func (v *Versions) Expires() bool { return v.expires.Load() }
 
-// Archives reports whether an answer has named a storage class whose objects cannot be read at once.
+// Archives reports whether an answer has named an archive class.
 func (v *Versions) Archives() bool { return v.archives.Load() }
+
+// NoteKept notes that the server still has an object that was deleted.
+func (v *Versions) NoteKept() { v.seen.Store(true) }
+
+// NoteClass notes the storage class of an object, and reports whether that is an archive class.
+func (v *Versions) NoteClass(class string) (isArchive bool) {
+	switch class {
+	case "GLACIER", "DEEP_ARCHIVE", "Archive", "ARCHIVE": // S3's two, Azure's, Google's
+		v.archives.Store(true)
+		return true
+	}
+	return false
+}
 
 // Watch returns a transport that looks at each answer, and serves [OnProgress].
 func (v *Versions) Watch(next http.RoundTripper) http.RoundTripper {
@@ -44,19 +65,21 @@ func (w versionWatch) RoundTrip(r *http.Request) (*http.Response, error) {
 	if showsVersions(r.Method, answer.Header) {
 		w.versions.seen.Store(true)
 	}
-	if strings.Contains(answer.Header.Get("X-Amz-Expiration"), "expiry-date") { // some servers say NotImplemented
+	if showsExpiry(answer.Header) {
 		w.versions.expires.Store(true)
 	}
-	if showsArchive(answer.Header) {
+	for _, name := range []string{"X-Amz-Storage-Class", "X-Ms-Access-Tier", "X-Goog-Storage-Class"} {
+		w.versions.NoteClass(answer.Header.Get(name))
+	}
+	if answer.Header.Get("X-Ms-Error-Code") == "BlobArchived" {
 		w.versions.archives.Store(true)
 	}
 	return answer, nil
 }
 
-func showsArchive(h http.Header) bool {
-	class := h.Get("X-Amz-Storage-Class")
-	return class == "GLACIER" || class == "DEEP_ARCHIVE" ||
-		h.Get("X-Ms-Access-Tier") == "Archive" || h.Get("X-Ms-Error-Code") == "BlobArchived"
+func showsExpiry(h http.Header) bool {
+	return strings.Contains(h.Get("X-Amz-Expiration"), "expiry-date") || // some servers say NotImplemented
+		h.Get("X-Goog-Expiration") != ""
 }
 
 func showsVersions(method string, h http.Header) bool {

@@ -123,13 +123,9 @@ func (s *scratch) checkFileLock(ctx context.Context) Finding {
 // checkVersioning follows the other checks, since it reads what the server's answers have shown.
 func (s *scratch) checkVersioning() Finding {
 	const check = "versioning"
-	u, _ := backend.ParseURL(s.place.URL)
 	switch {
 	case s.dir != "":
 		return Finding{check, Unchecked, "the probe cannot see snapshots of a file system"}
-	case u.Scheme == "gs":
-		return Finding{check, Unchecked, "the answers of this server do not show it, and Google turns " +
-			"soft delete on by default: see gcloud storage buckets describe"}
 	case layout.KeepsDeleted(s.store.Objects()):
 		return Finding{check, Warning, "the bucket keeps deleted objects, also those of this probe, and bills " +
 			"them; erasing cannot remove them: turn off versioning and soft delete"}

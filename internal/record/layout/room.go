@@ -1,6 +1,9 @@
 package layout
 
-import "errors"
+import (
+	"context"
+	"errors"
+)
 
 // FreeRoom returns how many more bytes a backend.Objects can take; false if it does not know, as a
 // bucket does not.
@@ -21,8 +24,8 @@ func KeepsDeleted(objects any) bool {
 var (
 	errExpires = errors.New("a lifecycle rule of the bucket will expire objects, although the newest state may " +
 		"need very old ones: exempt this prefix from the rule")
-	errArchives = errors.New("the bucket has put objects into a cold storage class, in which they cannot be read: " +
-		"exempt this prefix from the lifecycle rule, and copy them back to the standard class")
+	errArchives = errors.New("the bucket has put objects into an archive class, in which they cannot be read, " +
+		"or only at a high price: exempt this prefix from the lifecycle rule, and copy them back to the standard class")
 )
 
 // HarmOfRules returns a warning if the server of a backend.Objects has shown that it takes objects away.
@@ -39,3 +42,14 @@ func HarmOfRules(objects any) (warning error) {
 	}
 	return warning
 }
+
+type archivedAsEmptyKey struct{}
+
+// ArchivedAsEmpty marks the listings of a context: they give an object in an archive class the size 0.
+// Whoever compares sizes then takes the object for damaged, and writes it anew.
+func ArchivedAsEmpty(ctx context.Context) context.Context {
+	return context.WithValue(ctx, archivedAsEmptyKey{}, true)
+}
+
+// ListsArchivedAsEmpty reports whether a context has the mark of [ArchivedAsEmpty].
+func ListsArchivedAsEmpty(ctx context.Context) bool { return ctx.Value(archivedAsEmptyKey{}) != nil }
