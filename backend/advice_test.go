@@ -37,6 +37,7 @@ func TestAdviceForAConfig(t *testing.T) {
 	for _, c := range []struct{ kept, dropped, advice, added string }{
 		{"state.backend='local'", "", "set it", "state.path='d'"},
 		{"state.path='d'", "", `set state.backend = "local"`, "state.backend='local'"},
+		{"state.epoch='1s'", "", `or to "in_process"`, "state.backend='in_process'"},
 		{"state.backend='in_process'", "state.vnode_capacity=70000", "leave the key out", ""},
 		{"state.backend='local'", "state.path='s3://b'", "give a directory", "state.path='d'"},
 		{member + "cluster.weight=2", "", `set state.discovery = "dynamic"`, "state.discovery='dynamic'"},
@@ -49,7 +50,7 @@ func TestAdviceForAConfig(t *testing.T) {
 		{member + tls, "cluster.tls.name='a.svc'", "write {id}", "cluster.tls.name='{id}.svc'"},
 		{elastic + "cluster.gossip.listen='10.0.0.1:1'", "", "needs a key", "cluster.gossip.key_file='k'"},
 		{elastic + tls + "cluster.listen=':1'", "", "cluster.advertise", "cluster.advertise='a:1'"},
-		{"cluster.limits.message='128MiB'", "", "raise in_flight", "cluster.limits.in_flight='128MiB'"},
+		{member + "cluster.limits.message='128MiB'", "", "raise in_flight", "cluster.limits.in_flight='128MiB'"},
 	} {
 		with := func(lines string) error {
 			_, err := backend.Parse([]byte(strings.ReplaceAll(c.kept+";"+lines, ";", "\n")))

@@ -14,6 +14,32 @@ import (
 const notTOML = `not valid TOML: want [table] or key = value, with text, times and sizes in quotes, as in "1s", ` +
 	"and true or false in lower case"
 
+// The parser's time and memory grow with the square of a file's depth, so these limits come before it.
+const (
+	maxConfigBytes = 1 << 20
+
+	// maxConfigMarks limits the signs that make a key or a level: = . [ and {. A file that sets every key
+	// has under 400.
+	maxConfigMarks = 1000
+)
+
+// checkBulk refuses a file that is far larger or deeper than any configuration.
+func checkBulk(data []byte) error {
+	const remedy = "check its path, and the template that has written it"
+	if len(data) > maxConfigBytes {
+		return &ConfigError{"the file", "", "has more than 1 MiB", remedy}
+	}
+	bare := withoutTexts(string(data))
+	marks := 0
+	for _, mark := range []string{"=", ".", "[", "{"} {
+		marks += strings.Count(bare, mark)
+	}
+	if marks > maxConfigMarks {
+		return &ConfigError{"the file", "", "is nested too deeply, or has too many keys", remedy}
+	}
+	return nil
+}
+
 // syntaxError returns the place and the likely cause of a parser's error. It omits the parser's own
 // message, which may contain a secret.
 func syntaxError(data []byte, err error) error {
@@ -59,7 +85,12 @@ func causeIn(line, message string) string {
 	return notTOML
 }
 
-// withoutTexts returns a line without its whole strings and its comment, in which any character may stand.
-func withoutTexts(line string) string {
-	return regexp.MustCompile(`"[^"]*"|'[^']*'|#.*`).ReplaceAllString(line, "")
+// withoutTexts returns TOML without its whole strings and its comments, in which any character may stand.
+func withoutTexts(text string) string {
+	const (
+		long    = `"""(?:\\.|[^\\])*?"{3,5}|'''.*?'{3,5}`
+		short   = `"(?:\\.|[^"\\\n])*"|'[^'\n]*'`
+		comment = `#[^\n]*`
+	)
+	return regexp.MustCompile("(?s)"+long+"|"+short+"|"+comment).ReplaceAllString(text, "")
 }

@@ -24,7 +24,7 @@ func TestFilesSayWhatStructsSay(t *testing.T) {
 
 // fileConfigs returns, as structs, the configs that testdata/config holds as TOML.
 func fileConfigs() map[string]backend.Config {
-	local := backend.Local("/var/lib/app")
+	local := backend.Disk("/var/lib/app")
 	local.VnodeCapacity = 64
 	local.Cluster.Limits.History = 1 << 30
 
@@ -256,8 +256,11 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-func TestFileWithoutAKeyIsRefused(t *testing.T) {
-	for _, text := range []string{"", "\ufeff", " \r\n", "# rendered from a template\n", "[state]\n", "[state.storage]\n[cluster]\n"} {
+func TestFileWithoutABackendIsRefused(t *testing.T) {
+	for _, text := range []string{
+		"", "\ufeff", " \r\n", "# rendered from a template\n", "[state]\n", "[state.storage]\n[cluster]\n",
+		"[state]\nvnode_capacity = 8", "[state]\n# backend = 'local'\nepoch = '1s'", "[cluster.limits]\nhistory = '64MiB'",
+	} {
 		_, err := backend.Parse([]byte(text))
 		if wrong, is := errors.AsType[*backend.ConfigError](err); !is || wrong.Key != "state.backend" {
 			t.Errorf("%q: got %v, want an error about state.backend", text, err)

@@ -33,7 +33,7 @@ func TestAloneItPrintsTheBoardOfTheSample(t *testing.T) {
 func TestEveryWayToNameAStateLeadsThere(t *testing.T) {
 	input, dir := inputOf(t, 2000), filepath.Join(t.TempDir(), "a b", "state")
 	config := fileOf(t, "demo.toml", fmt.Appendf(nil, "[state]\nbackend = \"local\"\npath = %q\n", dir))
-	bare := fileOf(t, "bare.toml", []byte("[state]\nvnode_capacity = 256\n"))
+	bare := fileOf(t, "bare.toml", []byte("[state]\nbackend = \"in_process\"\nvnode_capacity = 256\n"))
 	url := "file://" + strings.ReplaceAll(filepath.ToSlash(dir), " ", "%20")
 	for i, place := range [][]string{{"--config", config}, {"--state", dir}, {"--state", url}, {"--config", bare, "--state", dir}} {
 		got := call(append([]string{"run", "--input", input}, place...)...).want(t, 0)
@@ -155,7 +155,7 @@ func TestStateRefusesAnotherInput(t *testing.T) {
 	}{
 		{[]string{"--sources", "3", "--input", input}, []string{"flights-0", "part 0 of 2", "part 0 of 3"}},
 		{[]string{"--sources", "2", "--input", other}, []string{"flights-0", "input "}},
-		{[]string{"--sources", "2", "--input", input, "--config", fileOf(t, "c.toml", []byte("[state]\nvnode_capacity = 16\n"))}, []string{"vnode_capacity", "256", "16"}},
+		{[]string{"--sources", "2", "--input", input, "--config", fileOf(t, "c.toml", []byte("[state]\nbackend = \"in_process\"\nvnode_capacity = 16\n"))}, []string{"vnode_capacity", "256", "16"}},
 	} {
 		call(append([]string{"run", "--state", state}, c.args...)...).want(t, 1, c.want...)
 	}
