@@ -23,6 +23,9 @@ func Open(root string, o Options) (*Driver, error) {
 	if o.Steps != nil {
 		d.disk = *o.Steps
 	}
+	if err := mustBeOpenToUser(root); err != nil {
+		return nil, err
+	}
 	if o.ReadOnly {
 		if err := mustBeDir(root); err != nil {
 			return nil, err

@@ -44,7 +44,7 @@ func openScratch(ctx context.Context, place backend.Config) (*scratch, error) {
 	case isDir:
 		// A missing folder is not made, since it may be a volume that is not mounted.
 		s.dir = filepath.Join(dir, s.name)
-		if err := os.Mkdir(s.dir, 0o777); err != nil {
+		if err := os.Mkdir(s.dir, 0o700); err != nil {
 			return nil, fmt.Errorf("the directory must exist, and you must be able to write there: %w", err)
 		}
 	case u.Driver() == "":
