@@ -38,7 +38,8 @@ kind: ConfigMap
 metadata:
   name: sheaf
 data:
-  SHEAF_CONFIG: /etc/sheaf/node.toml # this and the next two are for service.Main
+  SHEAF_CONFIG: /etc/sheaf/node.toml # this and the next three are for service.Main
+  SHEAF_GRACE: 30s
   SHEAF_HTTP: ":8080"
   SHEAF_MONITOR: ":8081"
   SHEAF_MUST_EXIST: "true" # a wrong URL is an error, and no new store; the map sheaf-first-start overrides this once

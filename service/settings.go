@@ -3,7 +3,6 @@ package service
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -19,7 +18,10 @@ import (
 type settings struct {
 	config          sheaf.Config
 	routes, monitor address
-	grace           time.Duration
+
+	// Both times begin at the signal.
+	requestTime time.Duration // until the contexts of requests end
+	closeTime   time.Duration // until Close gives up
 }
 
 // address is the value of a variable, which its errors name.
@@ -41,21 +43,47 @@ func (a address) isLoopback() bool {
 // leastGrace leaves Close some time after the requests.
 const leastGrace = 5 * time.Second
 
+// Without SHEAF_GRACE the platform is unknown. Close then begins early enough for one that kills after ten
+// seconds, even if web.Serve waits two more for stalled clients. It goes on for one that waits thirty, since
+// to give up sooner would save nothing, and could lose the last backup.
+const (
+	usualRequestTime = 2 * time.Second
+	usualCloseTime   = 25 * time.Second
+)
+
+// shareGrace returns the times of [settings] for a value of SHEAF_GRACE.
+func shareGrace(given string) (requestTime, closeTime time.Duration, _ error) {
+	if given == "" {
+		return usualRequestTime, usualCloseTime, nil
+	}
+	grace, err := time.ParseDuration(given)
+	if err != nil || grace < leastGrace {
+		return 0, 0, fmt.Errorf("SHEAF_GRACE is %q: give it a time of %v or more", given, leastGrace)
+	}
+	return grace / 6, grace / 6 * 5, nil
+}
+
 func readSettings(name string, config sheaf.Config) (s settings, err error) {
 	s.config = config
 	if config.Log == nil {
 		s.config.Log = sheaf.Slog(slog.Default())
 	}
 
-	given := cmp.Or(os.Getenv("SHEAF_GRACE"), "30s")
-	if s.grace, err = time.ParseDuration(given); err != nil || s.grace < leastGrace {
-		return s, fmt.Errorf("SHEAF_GRACE is %q: give it a time of %v or more", given, leastGrace)
+	if s.requestTime, s.closeTime, err = shareGrace(os.Getenv("SHEAF_GRACE")); err != nil {
+		return s, err
 	}
 
 	// Several services on one machine need not choose two ports each.
 	s.routes = address{"SHEAF_HTTP", os.Getenv("SHEAF_HTTP")}
 	s.monitor = address{"SHEAF_MONITOR", "127.0.0.1:0"}
-	if s.routes.value == "" {
+	switch port := os.Getenv("PORT"); {
+	case s.routes.value != "":
+	case port != "":
+		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+			return s, fmt.Errorf("PORT is %q: give it the number of a port, or give SHEAF_HTTP an address", port)
+		}
+		s.routes = address{"PORT", ":" + port} // a platform's proxy does not come over loopback
+	default:
 		s.routes.value = "127.0.0.1:8080"
 		s.monitor.value = "127.0.0.1:8081"
 	}
@@ -80,7 +108,8 @@ func chooseStore(name string, state backend.Config, routes address) (_ backend.C
 		state.MustExist = state.Path != "" || state.URL != "" // a missing volume must not look like a new store
 	case state.Backend != backend.KindInProcess:
 	case !routes.isLoopback():
-		return state, errors.New("set SHEAF_CONFIG: a service that others can reach needs a store that outlives it")
+		return state, fmt.Errorf("set SHEAF_CONFIG: with this %s others can reach the service, "+
+			"so it needs a store that outlives it", routes.variable)
 	default:
 		disk := backend.Disk(name + ".state")
 		state.Backend = disk.Backend
