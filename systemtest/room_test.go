@@ -125,3 +125,36 @@ func TestMigrationThatCannotFitIsRefused(t *testing.T) {
 		})
 	}
 }
+
+// The disk holds two copies of the state, and the savepoint of the release before has one.
+func TestMigrationGetsTheRoomOfEarlierSavepoints(t *testing.T) {
+	slowtest.Costly(t)
+	t.Parallel()
+	const keys, each = 100, 20_000
+	bubble(t, func(t *testing.T, s *store) {
+		disk := &sizedStore{Objects: s.objects, size: 1 << 30}
+		ctx, cancel := context.WithTimeout(disk.within(t.Context()), patience)
+		defer cancel()
+		cfg := small()
+		cfg.Retain = 2
+		for _, version := range []int{1, 2} {
+			in := valueOf(sheaf.Open(ctx, cfg, noisy(version, each)))(t)
+			for i := range keys {
+				size := int64(1)
+				if version == 1 {
+					size = each
+				}
+				valueOf(sheaf.Ask[sheaf.Ignored](ctx, in, event{Key: fmt.Sprint(version, i), Add: size}))(t)
+			}
+			quiet(time.Minute)
+			valueOf(0, in.Close(ctx))(t)
+		}
+		disk.size = disk.used() + keys*each/2
+
+		app := noisy(3, 0)
+		app.Migrations = []sheaf.Migration{sheaf.MigrateFrom(2, func(old []byte) []byte { return noise(len(old)) })}
+		in := valueOf(sheaf.Open(ctx, cfg, app))(t)
+		valueOf(sheaf.Ask[sheaf.Ignored](ctx, in, event{Key: "small", Add: 1}))(t)
+		valueOf(0, in.Close(ctx))(t)
+	})
+}

@@ -1,9 +1,13 @@
 package protocol
 
 import (
+	"cmp"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -16,4 +20,37 @@ const SavepointLife = 7 * 24 * time.Hour
 func keepSavepoint(n, before *backend.Record, name string, now vnode.Millis) error {
 	makeRoomForPin(n, backend.MaxPins)
 	return backend.WithPinUntil(n, name, before, now+vnode.Millis(SavepointLife.Milliseconds()))
+}
+
+// VersionsKept is the number of versions whose savepoints stay. Each may hold a whole copy of the state.
+const VersionsKept = 3
+
+// keepVersion lets n, which begins a term, keep the record before it if the program has a higher version
+// than the writer of the states. Only a seal of that term can convert them, so no crash can leave converted
+// states without their savepoint.
+func keepVersion(n, before *backend.Record, version int, now vnode.Millis) {
+	// Without an epoch there is nothing to go back to, and a lower format has no place for the expiry.
+	if before.Epoch == 0 || version <= before.StateVersion || n.Identity.Format < layout.Level11 {
+		return
+	}
+
+	// A release that crashes before it seals finds its savepoint at each start. That one stays, since its
+	// record still lists the outputs of the old program.
+	name := layout.SavepointBeforeVersion(version)
+	if made, found := n.PinNamed(name); found && (made.Until == 0 || made.Epoch == before.Epoch) {
+		return
+	}
+
+	others := slices.DeleteFunc(slices.Clone(n.Pins), func(p backend.Pin) bool {
+		return p.Until == 0 || p.Name == name || !strings.HasPrefix(p.Name, layout.VersionSavepoints)
+	})
+	slices.SortFunc(others, func(a, b backend.Pin) int { return cmp.Compare(a.Seq, b.Seq) })
+	for len(others) >= VersionsKept || len(others) > 0 && len(n.Pins) >= backend.MaxPins {
+		_ = backend.WithoutPin(n, others[0].Name) // it is there
+		others = others[1:]
+	}
+
+	// This fails only if people have taken all places. The term begins all the same, since in a rollout the
+	// old version has stopped committing by now. The instance warns of it.
+	_ = keepSavepoint(n, before, name, now)
 }

@@ -115,7 +115,7 @@ func (e *Eraser) readFeeds(ctx context.Context, rec *backend.Record) error {
 		}
 		k := parcel.Keeping{Output: o.Name, Read: mark.Position}
 		if e.cfg.FeedHistory {
-			k.From = mark.KeepFrom
+			k.From = mark.HeldFrom()
 		}
 		w.feeds = append(w.feeds, k)
 	}

@@ -25,3 +25,9 @@ const (
 
 // SavepointBefore names the savepoint that keeps the last record before a store rises to a format.
 func SavepointBefore(format int) string { return fmt.Sprint("before-format-", format) }
+
+// VersionSavepoints begins the names that [SavepointBeforeVersion] returns.
+const VersionSavepoints = "before-version-"
+
+// SavepointBeforeVersion names the savepoint that keeps the last record before a version of the app runs.
+func SavepointBeforeVersion(version int) string { return fmt.Sprint(VersionSavepoints, version) }
