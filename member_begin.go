@@ -1,0 +1,112 @@
+package sheaf
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+)
+
+// A volume that is not mounted, or a mistyped path, looks like a first start. A sink that stores its
+// position knows better, so the sinks are asked before the first record is written. A refusal thus leaves
+// the place empty, for the next try and for a restore. The members of a cluster know better too: see
+// internal/engine/cluster/one_store.go.
+
+// askSinksTime is how long the start of a new store waits for the positions of its sinks.
+const askSinksTime = 2 * time.Second
+
+// refuseLostStore returns an error if the store is empty, and a sink has the messages of another.
+func (m *member) refuseLostStore(ctx context.Context, log *zap.Logger, outputs []Outlet) error {
+	var resumers []Outlet
+	for _, o := range outputs {
+		if o.Resume != nil {
+			resumers = append(resumers, o)
+		}
+	}
+	if len(resumers) == 0 {
+		return nil
+	}
+	if isEmpty, err := hasNoLedger(ctx, m.objects); !isEmpty {
+		return err
+	}
+	ahead := findPosition(ctx, log, resumers)
+	if ahead == nil {
+		return nil
+	}
+
+	// At the first start of a cluster, the other members may have begun the store and fed the sink since.
+	if isEmpty, err := hasNoLedger(ctx, m.objects); !isEmpty {
+		return err
+	}
+	return fmt.Errorf("store %s: %w, so mount its disk, correct its path or URL, or restore it: %w",
+		placeOf(m.store), backend.ErrEmpty, ahead)
+}
+
+// hasNoLedger returns false with an error.
+func hasNoLedger(ctx context.Context, store backend.Objects) (bool, error) {
+	isEmpty := true
+	err := store.List(ctx, layout.Ledger, func(string, int64) bool {
+		isEmpty = false
+		return false
+	})
+	if err != nil {
+		return false, fmt.Errorf("look for the store's records: %w", err)
+	}
+	return isEmpty, nil
+}
+
+// findPosition returns the error for the first sink that has a position; nil if none tells of one. A sink
+// that is down stops no start, and its output makes the same check before it passes a message.
+func findPosition(ctx context.Context, log *zap.Logger, resumers []Outlet) (ahead *PositionError) {
+	ctx, cancel := context.WithTimeout(ctx, askSinksTime)
+	defer cancel()
+
+	// A sink may ignore its context, so the wait for these goroutines ends with that. The channel has room
+	// for all answers.
+	answers := make(chan *PositionError, len(resumers))
+	for _, o := range resumers {
+		go func() {
+			stored, err := o.Resume(ctx)
+			if err != nil {
+				log.Info("a sink cannot tell whether the store is new", zap.String("output", o.Name), zap.Error(err))
+			}
+			if err != nil || stored == (MessagePosition{}) {
+				answers <- nil
+				return
+			}
+			answers <- &PositionError{Output: o.Name, Stored: stored, Reason: "its messages came from another store"}
+		}()
+	}
+	for range resumers {
+		select {
+		case answer := <-answers:
+			ahead = cmp.Or(ahead, answer)
+		case <-ctx.Done():
+			return ahead
+		}
+	}
+	return ahead
+}
+
+// logBeginning says where a store begins, if its newest record shows that no program has run on it.
+func (m *member) logBeginning(log *zap.Logger, newest *backend.Record) {
+	if newest.Term == 0 && newest.Epoch == 0 {
+		log.Info("a new store begins", zap.String("place", placeOf(m.store)))
+	}
+}
+
+// placeOf names a store for an operator, who may not know the working directory.
+func placeOf(store *backend.Store) string {
+	if dir, isLocal := store.Config().LocalDir(); isLocal {
+		if whole, err := filepath.Abs(dir); err == nil {
+			return whole
+		}
+	}
+	return store.Opening().Place
+}

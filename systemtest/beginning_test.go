@@ -1,0 +1,120 @@
+package systemtest_test
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/backend"
+)
+
+func TestNoStoreBeginsBesideASinkWithAPosition(t *testing.T) {
+	bubble(t, func(t *testing.T, s *store) {
+		sink := new(serialRows)
+		s.readUpTo(small(), copying(sink), 10)
+
+		lost := newStore(t)
+		for range 2 {
+			_, err := lost.tryOpen(small(), copying(sink))
+			e, is := errors.AsType[*sheaf.PositionError](err)
+			if !is || !errors.Is(err, backend.ErrEmpty) || e.Output != "serials" || e.Stored != sink.last {
+				t.Fatalf("got %v, want an empty store and the position %v", err, sink.last)
+			}
+			if left := lost.keys(""); len(left) > 0 {
+				t.Fatalf("the refusal has left %v", left)
+			}
+		}
+
+		// The remedy for a store that is meant to be new.
+		sink.rows = nil
+		sink.last = sheaf.MessagePosition{}
+		lost.readUpTo(small(), copying(sink), 10)
+		sink.wantEachOnce(t, 10)
+	})
+}
+
+// asked is a sink with a function that tells its position.
+type asked struct {
+	sheaf.SinkFunc[string]
+	tell func(context.Context) (sheaf.MessagePosition, error)
+}
+
+func (a asked) Resume(ctx context.Context, _ string) (sheaf.MessagePosition, error) {
+	return a.tell(ctx)
+}
+
+func TestSilentSinkDoesNotStopAFirstStart(t *testing.T) {
+	bubble(t, func(_ *testing.T, s *store) {
+		silent := func(ctx context.Context) (sheaf.MessagePosition, error) {
+			<-ctx.Done()
+			return sheaf.MessagePosition{}, ctx.Err()
+		}
+		s.sealOne(s.open(small(), copying(asked{refuseAll, silent})))
+	})
+}
+
+func TestPositionFromAStoreThatHasJustBegunIsNoMistake(t *testing.T) {
+	bubble(t, func(t *testing.T, s *store) {
+		sink := new(serialRows)
+		runFirst := sync.OnceFunc(func() { s.readUpTo(small(), copying(sink), 10) })
+		late := func(ctx context.Context) (sheaf.MessagePosition, error) {
+			runFirst()
+			return sink.Resume(ctx, "serials")
+		}
+		wantTallies(t, "the second", live(t, s.open(small(), copying(asked{refuseAll, late}))), talliesUpTo(10))
+	})
+}
+
+func TestOnlyTheFirstStartLogsWhereItsStoreBegins(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	core, logged := observer.New(zap.InfoLevel)
+	for range 2 {
+		cfg := sheaf.Config{State: backend.Local(dir), Log: zap.New(core)}
+		closeAll(t, valueOf(sheaf.Open(t.Context(), cfg, tallies()))(t))
+	}
+	lines := logged.FilterMessage("a new store begins").All()
+	if len(lines) != 1 || lines[0].ContextMap()["place"] != dir {
+		t.Errorf("got %v, want one line with %s", lines, dir)
+	}
+}
+
+func TestNewcomersWithOneTypoBeginNoStore(t *testing.T) {
+	virtually(t, func(t *testing.T, c *virtualCluster) {
+		c.net.Disturb(100*time.Millisecond, 0)
+		in := c.newcomers("n0")[0]
+		c.s.sealOne(in)
+		quiet(5 * time.Second)
+
+		typo := newStore(t)
+		for range 2 {
+			var opens sync.WaitGroup
+			for _, id := range []string{"n1", "n2"} {
+				cfg := elastic("mem://", id)
+				cfg.State.Cluster.Listen = addressOf(id)
+				cfg.Membership = c.roster.Membership(0)
+				opens.Go(func() {
+					member, err := sheaf.Open(c.on(t.Context(), typo.objects), cfg, tallies())
+					if err == nil {
+						abortAtEnd(t, member)
+					}
+					if !errors.As(err, new(*sheaf.OtherStoreError)) {
+						t.Errorf("%s: got %v, want an OtherStoreError", id, err)
+					}
+				})
+			}
+			opens.Wait()
+			quiet(time.Minute)
+		}
+		if term := typo.opened().Newest.Term; term != 0 {
+			t.Errorf("the mistyped store has term %d", term)
+		}
+		c.s.sealOne(in)
+	})
+}
