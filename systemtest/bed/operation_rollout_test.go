@@ -1,16 +1,53 @@
 package bed_test
 
-import "time"
+import (
+	"time"
+
+	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/internal/record/level"
+)
 
 // upgrade raises the version of one app, and always that of the entities.
 var upgrade = operation{"upgrade", func(s *stage) {
 	for _, app := range s.r.stages() {
 		if app == s || app == s.r.shop {
+			before := app.inspect(lifecycle.Moment{})
 			app.rollOut(func(own *settings) { own.version++ })
+			app.checkSavepoint(before)
 		}
 	}
 	s.r.used("upgrade")
 }}
+
+// checkSavepoint follows an upgrade that began at a record. The store must keep an epoch of the old version
+// that is no older than that.
+func (s *stage) checkSavepoint(before *backend.Record) {
+	version := s.version()
+	if before == nil || before.Epoch == 0 || before.StateVersion >= version || level.Of(before) < layout.Level11 {
+		return
+	}
+	s.r.attend("the new version begins a term", func() bool {
+		rec := s.inspect(lifecycle.Moment{})
+		return rec != nil && rec.Identity.AppVersion == version
+	})
+
+	// A round of erasing may drop the savepoint at any time.
+	var kept *backend.Record
+	s.r.attend("the store shows the savepoint of the upgrade", func() bool {
+		kept = s.inspect(lifecycle.Moment{Pin: layout.SavepointBeforeVersion(version)})
+		return kept != nil || s.r.erases
+	})
+	if kept == nil || s.failed() {
+		return
+	}
+	if kept.StateVersion >= version || kept.Epoch < before.Epoch {
+		s.failf("the savepoint before version %d has epoch %d of version %d, and the upgrade began at epoch %d",
+			version, kept.Epoch, kept.StateVersion, before.Epoch)
+	}
+	s.count("savepoints of upgrades", 1)
+}
 
 // changeSettings gives one app another Grace, Epoch and Retain.
 var changeSettings = operation{"settings", func(s *stage) {
