@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/connector"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
@@ -22,9 +23,9 @@ import (
 const askSinksTime = 2 * time.Second
 
 // refuseLostStore returns an error if the store is empty, and a sink has the messages of another.
-func (m *member) refuseLostStore(ctx context.Context, log *zap.Logger, outputs []Outlet) error {
+func (m *member) refuseLostStore(ctx context.Context, log *zap.Logger, app *description) error {
 	var resumers []Outlet
-	for _, o := range outputs {
+	for _, o := range app.Outputs {
 		if o.Resume != nil {
 			resumers = append(resumers, o)
 		}
@@ -35,7 +36,9 @@ func (m *member) refuseLostStore(ctx context.Context, log *zap.Logger, outputs [
 	if isEmpty, err := hasNoLedger(ctx, m.objects); !isEmpty {
 		return err
 	}
-	ahead := findPosition(ctx, log, resumers)
+
+	// Apps that share a database have a position each, by their names.
+	ahead := findPosition(connector.WithApp(ctx, connector.App{Name: app.Name}), log, resumers)
 	if ahead == nil {
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
 func TestNoStoreBeginsBesideASinkWithAPosition(t *testing.T) {
@@ -68,6 +69,18 @@ func TestPositionFromAStoreThatHasJustBegunIsNoMistake(t *testing.T) {
 			return sink.Resume(ctx, "serials")
 		}
 		wantTallies(t, "the second", live(t, s.open(small(), copying(asked{refuseAll, late}))), talliesUpTo(10))
+	})
+}
+
+func TestPositionOfAnotherAppInASharedSinkIsNoMistake(t *testing.T) {
+	bubble(t, func(_ *testing.T, s *store) {
+		byApp := func(ctx context.Context) (sheaf.MessagePosition, error) {
+			if connector.AppOf(ctx).Name == tallies().Name {
+				return sheaf.MessagePosition{}, nil
+			}
+			return sheaf.MessagePosition{Epoch: 7, N: 1}, nil
+		}
+		s.open(small(), copying(asked{refuseAll, byApp}))
 	})
 }
 
