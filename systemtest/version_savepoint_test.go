@@ -74,6 +74,30 @@ func TestOldVersionRunsAgainFromItsSavepoint(t *testing.T) {
 	})
 }
 
+// The records that end and begin a journal lie between the two versions.
+func TestSavepointOfAVersionIsFoundByTime(t *testing.T) {
+	dir := t.TempDir()
+	bubble(t, func(t *testing.T, s *store) {
+		cfg := small()
+		cfg.State = backend.Disk(dir)
+		old := valueOf(sheaf.Open(t.Context(), cfg, tallies()))(t)
+		s.sealOne(old)
+		closeAll(t, old)
+		deployed := time.Now()
+		quiet(time.Second)
+
+		cfg.Retain = 8
+		in := valueOf(sheaf.Open(t.Context(), cfg, spoiling(1)))(t)
+		defer closeAll(t, in)
+		for range 30 {
+			s.sealOne(in)
+		}
+		if _, err := in.EpochAt(t.Context(), deployed); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestFirstVersionOfAStoreGetsNoSavepoint(t *testing.T) {
 	bubble(t, func(_ *testing.T, s *store) {
 		s.runVersion(4)

@@ -20,6 +20,11 @@ type Cluster struct {
 	Program backend.Program // version and types of this instance's app
 	Floor   uint64          // highest number of a floor that is known to be in the store; see [CoordinatorRules.FloorStored]
 	Level   int             // to which the term raises the store; 0 for layout.OldestLevel
+
+	// Dated is the last record of a coordinator, if only tools and journals have written since, and sealed
+	// nothing. It may be nil. The savepoint before a higher version keeps it, since a search by time trusts
+	// no other writer's clock.
+	Dated *backend.Record
 }
 
 // Placement says which instances may be members, and how the members share the vnodes.

@@ -54,3 +54,11 @@ func keepVersion(n, before *backend.Record, version int, now vnode.Millis) {
 	// old version has stopped committing by now. The instance warns of it.
 	_ = keepSavepoint(n, before, name, now)
 }
+
+// lastOfOldVersion returns the record that n keeps for a way back: dated if n may pin that, and else newest.
+func lastOfOldVersion(n, newest, dated *backend.Record) *backend.Record {
+	if dated != nil && dated.Seq >= n.Floor.Seq {
+		return dated
+	}
+	return newest
+}

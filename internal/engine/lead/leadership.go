@@ -118,17 +118,36 @@ func (l *Leading) Lead(rec *backend.Record, report protocol.MemberReport) {
 			}
 		}
 		floor := l.collectAfterFailure(ctx, searched)
+		dated := l.findDated(ctx, rec)
 		if !l.startCoordinator(r) {
 			return
 		}
 		base := l.startOutlets(r, rec)
 		members := protocol.Cluster{
 			Report: report, Placement: l.config.Placement, Program: l.program, Floor: floor, Level: l.level.OfTerm(rec),
+			Dated: dated,
 		}
 		l.system.Send(r.coordinator, begin{
 			newest: base, self: l.process.Self(), cluster: members, limits: l.limits, grace: l.grace, gap: l.gap,
 		})
 	})
+}
+
+// findDated returns [protocol.Cluster].Dated for a term on rec. A record that cannot be read costs only the
+// search by time, so it does not stop the term.
+func (l *Leading) findDated(ctx context.Context, rec *backend.Record) *backend.Record {
+	if l.program.AppVersion <= rec.StateVersion {
+		return nil
+	}
+	for earlier, err := range l.ledger.Records(ctx, rec) {
+		if err != nil || earlier.Epoch != rec.Epoch || earlier.Identity.Store != rec.Identity.Store {
+			break
+		}
+		if earlier.Writer == earlier.Coordinator {
+			return earlier
+		}
+	}
+	return nil
 }
 
 // startOutlets lets the messages of each output pass to its sink, once a term has begun on rec. It returns the base of that term. An
