@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -49,6 +48,7 @@ func TestStartWritesAnArchivedBackupAnew(t *testing.T) {
 		start := func(disk backend.Objects) *program {
 			ctx, cfg := s.hooked(disk, bucket)
 			cfg.State.RestoreIfEmpty = true
+			cfg.State.VnodeCapacity = 16
 			in, err := sheaf.Open(ctx, cfg, votes())
 			must(t, err)
 			return &program{site: s, in: in}
@@ -58,13 +58,8 @@ func TestStartWritesAnArchivedBackupAnew(t *testing.T) {
 		p.close()
 
 		// The rule takes all data, and the points but the newest.
-		old := map[string]bool{}
-		must(t, s.bucket.List(t.Context(), "", func(key string, _ int64) bool {
-			old[key] = strings.HasPrefix(key, "data/") || strings.HasPrefix(key, "point/")
-			return true
-		}))
-		maps.DeleteFunc(old, func(_ string, isMoved bool) bool { return !isMoved })
-		keys := slices.Sorted(maps.Keys(old))
+		keys := slices.Sorted(maps.Keys(s.objects(s.bucket, "data/")))
+		keys = append(keys, slices.Sorted(maps.Keys(s.objects(s.bucket, "point/")))...)
 		for _, key := range keys[:len(keys)-1] {
 			bucket.archived.Store(key, true)
 		}
@@ -73,8 +68,7 @@ func TestStartWritesAnArchivedBackupAnew(t *testing.T) {
 		<-time.After(10 * time.Second)
 		p.wantWarning("expires or archives objects")
 		p.close()
-		p = start(s.newDisk())
-		defer p.close()
+		start(s.newDisk()).close() // it restores through the bucket that refuses what is archived
 		s.wantBackedUp(newest(), "ann", 3)
 	})
 }
