@@ -61,7 +61,7 @@ func TestOldVersionRunsAgainFromItsSavepoint(t *testing.T) {
 		in := s.open(cfg, spoiling(1))
 		for range 20 {
 			s.sealOne(in)
-			quiet(time.Hour)
+			quiet(10 * time.Second)
 		}
 		closeAll(t, in)
 		s.runVersion(1)
@@ -232,7 +232,7 @@ func (u upstream) upgradeReader(s *store) *tallyInstance {
 	first := u.open(cfg, feeding())
 	for range 20 {
 		u.sealOne(first)
-		quiet(time.Minute)
+		quiet(10 * time.Second)
 	}
 	return first
 }
