@@ -75,7 +75,7 @@ func TestCallsThatNeedAnEpochSeeEveryAnswer(t *testing.T) {
 		}
 		wantAnswer(t, p, event{Key: "a", Add: 1}, tally+1)
 		m.losePower(in)
-		late := valueOf(view.Open(m.context(), m.cfg.State, view.Config[string, int64]{}))(t)
+		late := valueOf(view.Open(m.context(), backend.Local(m.cfg.State.Path), view.Config[string, int64]{}))(t)
 		defer late.Close()
 		wantError(t, "Sync after a crash", late.Sync(ctx), backend.ErrJournal)
 	})
@@ -213,7 +213,7 @@ func TestNobodyWaitsForEverBesideAProgramThatCannotSeal(t *testing.T) {
 		attach(t, crashBesideSource(t, m), "log", scripted(serials(0, 20)))
 		ctx, cancel := context.WithTimeout(m.context(), 4*stored.SealPatience)
 		defer cancel()
-		v := valueOf(view.Open(ctx, m.cfg.State, view.Config[string, int64]{}))(t)
+		v := valueOf(view.Open(ctx, backend.Local(m.cfg.State.Path), view.Config[string, int64]{}))(t)
 		defer v.Close()
 		if got, _ := v.Get("a"); got == 0 {
 			t.Error("the view lacks the last epoch")
