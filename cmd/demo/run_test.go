@@ -155,7 +155,13 @@ func TestStateRefusesAnotherInput(t *testing.T) {
 	}{
 		{[]string{"--sources", "3", "--input", input}, []string{"flights-0", "part 0 of 2", "part 0 of 3"}},
 		{[]string{"--sources", "2", "--input", other}, []string{"flights-0", "input "}},
-		{[]string{"--sources", "2", "--input", input, "--config", fileOf(t, "c.toml", []byte("[state]\nbackend = \"in_process\"\nvnode_capacity = 16\n"))}, []string{"vnode_capacity", "256", "16"}},
+		{
+			[]string{
+				"--sources", "2", "--input", input,
+				"--config", fileOf(t, "c.toml", []byte("[state]\nbackend = \"in_process\"\nvnode_capacity = 16\n")),
+			},
+			[]string{"vnode_capacity", "256", "16"},
+		},
 	} {
 		call(append([]string{"run", "--state", state}, c.args...)...).want(t, 1, c.want...)
 	}
