@@ -54,6 +54,19 @@ func (c commandTurn) Claim(key string) string {
 	return string(receipt.MakeUpClaim(h.Origin, h.Generation, t.position, NewKeyOps[string]().Hash(key)))
 }
 
+// Work implements [extension.Turn].
+func (c commandTurn) Work() string {
+	t := &c.a.turn
+	if t.asks == nil || c.a.doing == "wake" {
+		return ""
+	}
+	ask := t.askAt(t.position)
+	if ask == nil || ask.Ticket == "" || c.a.late.collects {
+		return ""
+	}
+	return receipt.Ticket(ask.Ticket).Work()
+}
+
 // Defer implements [extension.Turn].
 func (c commandTurn) Defer(claim string) { c.a.stageLate(lateChange{claim: receipt.Ticket(claim)}) }
 
