@@ -17,6 +17,7 @@ import (
 //   - A call that was given up, or whose final error is none of [App].Errors. So list an error there, such
 //     as that of a declined card, if clients are to see it. They then see its whole text.
 //   - A cycle or a full queue: entity.ErrBusy.
+//   - Any error that is entity.ErrInDoubt, since an effect may stand.
 //
 // The error of a step stays a fault if the method wraps it, also with %v or %q. To tell the client
 // something else, return an error of your own that does not have its text. The same error is no longer a
@@ -27,7 +28,12 @@ import (
 //
 // An error that was stored before Sheaf began to mark its faults has no mark, and so counts as a refusal.
 func Refusal(err error) error {
-	if errors.Is(err, errkind.ErrFault) || errors.Is(err, extension.ErrBusy) || errors.Is(err, ErrMayCount) {
+	if errors.Is(err, errkind.ErrFault) || errors.Is(err, extension.ErrBusy) {
+		return nil
+	}
+
+	// A client takes a refusal for the end of a request that has had no effect, and sends a new one.
+	if errors.Is(err, ErrMayCount) || errors.Is(err, errkind.ErrInDoubt) {
 		return nil
 	}
 	if rejected, is := errors.AsType[*RefusedError](err); is {

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sheaf-go/sheaf/backend/recordpb"
+	"github.com/sheaf-go/sheaf/internal/partition/receipt"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -56,6 +57,8 @@ func unpackRecord(m *recordpb.Record, format uint32) (*Record, error) {
 		Waking: u.set(m.GetWaking()),
 
 		Sent: unpackSent(m.GetSent()), Settled: vnode.Millis(m.GetSettled()), Marks: unpackMarks(m.GetMarks()),
+
+		KeyClock: receipt.Clock{Sealed: m.GetKeysSealed(), Behind: m.GetKeysBehind()},
 
 		lacks: u.digest(m.GetIdentity().GetStateShapeDigest()),
 		fence: m.GetFence(),

@@ -49,8 +49,8 @@ func TestRepeatedRequestGetsItsFirstOutcome(t *testing.T) {
 			}
 			return nil
 		})
-		quiet(time.Hour + time.Second)
 		in = s.open(small(), answering())
+		quiet(time.Hour + time.Second)
 		got, err := once("first", "", event{Key: "a", Add: 1})
 		wantReceipt(t, "after its time", got, err, "a", 4)
 		closeAll(t, in)

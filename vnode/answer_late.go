@@ -47,11 +47,12 @@ type readyAnswer struct {
 // Claim implements [extension.Turn].
 func (c commandTurn) Claim(key string) string {
 	t := &c.a.turn
-	if ticket := t.askAt(t.position).Ticket; ticket != "" {
-		return ticket
+	ticket := receipt.Ticket(t.askAt(t.position).Ticket)
+	if ticket == "" {
+		h := c.a.applying.header()
+		ticket = receipt.MakeUpClaim(h.Origin, h.Generation, t.position, NewKeyOps[string]().Hash(key))
 	}
-	h := c.a.applying.header()
-	return string(receipt.MakeUpClaim(h.Origin, h.Generation, t.position, NewKeyOps[string]().Hash(key)))
+	return string(c.a.facts.receipts.ClaimOf(ticket))
 }
 
 // Work implements [extension.Turn].
@@ -64,7 +65,7 @@ func (c commandTurn) Work() string {
 	if ask == nil || ask.Ticket == "" || c.a.late.collects {
 		return ""
 	}
-	return receipt.Ticket(ask.Ticket).Work()
+	return c.a.facts.receipts.Work(receipt.Ticket(ask.Ticket))
 }
 
 // Defer implements [extension.Turn].
@@ -99,6 +100,13 @@ func (a *actorCore) keepLate(book *receipt.Book, declared []error) {
 // putOff tells the sender of the current event that its answer comes later.
 func (a *actorCore) putOff(claim receipt.Ticket) {
 	t, h := &a.turn, a.applying.header()
+	ticket := receipt.Ticket(t.askAt(t.position).Ticket)
+
+	// The event may have joined the command of an earlier try, whose answer is not for a stranger.
+	if ticket != "" && claim != "" && !ticket.MayJoin(claim) {
+		t.answer(Answer{Position: t.position, Refused: receipt.ErrOtherCredentials})
+		return
+	}
 	t.answer(Answer{Position: t.position, Value: receipt.Later(claim)})
 	if claim == "" {
 		return
@@ -106,7 +114,7 @@ func (a *actorCore) putOff(claim receipt.Ticket) {
 
 	// A caller that collects waits no longer at its former position. A refusal that went there
 	// would be reported as one that nobody has heard.
-	former, _ := receipt.Ticket(t.askAt(t.position).Ticket).Collects()
+	former, _ := ticket.Collects()
 	callers := slices.DeleteFunc(a.late.callers[claim.Name()], func(k keptAnswer) bool {
 		return k.origin == h.Origin && k.generation == h.Generation && k.Position == former
 	})
@@ -122,7 +130,9 @@ func (a *actorCore) putOff(claim receipt.Ticket) {
 // readyLate keeps the outcome of a command that has ended, and prepares the replies to its callers.
 func (a *actorCore) readyLate(x lateChange, book *receipt.Book, declared []error) {
 	mark := a.facts.live.mark()
-	if x.claim.IsMadeUp() || !runsAnew(&x.outcome.Refused) {
+	if !x.claim.IsMadeUp() && runsAnew(&x.outcome.Refused) {
+		book.Spend(x.claim, uint64(mark))
+	} else {
 		book.AddLate(x.claim, x.outcome, declared, uint64(mark))
 	}
 	for _, caller := range a.late.callers[x.claim.Name()] {
@@ -136,9 +146,9 @@ func (a *actorCore) readyLate(x lateChange, book *receipt.Book, declared []error
 
 // runsAnew reports whether the refusal of a request with a ticket leaves no receipt, since the
 // entity was busy. Another try may then count, also an earlier one that is late, so it marks the
-// refusal (I16).
+// refusal (I16). But if an effect may stand, another try would have it again.
 func runsAnew(refusal *error) bool {
-	if !errors.Is(*refusal, extension.ErrBusy) {
+	if !errors.Is(*refusal, extension.ErrBusy) || errors.Is(*refusal, errkind.ErrInDoubt) {
 		return false
 	}
 	*refusal = errkind.MarkMayCount(*refusal)
@@ -160,7 +170,8 @@ func (a *actorCore) receiptFor(position uint64) (_ receipt.Outcome, leaves bool)
 
 	// The receipt under this name belongs to a command that waits: this one, or the one whose id
 	// the request has used again.
-	reused := x.Refused == receipt.ErrReused //nolint:errorlint // a method's own error may wrap it
+	//nolint:errorlint // a method's own error may wrap them
+	reused := x.Refused == receipt.ErrReused || x.Refused == receipt.ErrOtherCredentials
 	return outcome, !isLater(x.Value) && !reused
 }
 

@@ -82,6 +82,17 @@ func TestCheckWarnsOfStoredRepliesThatAReleaseCannotRead(t *testing.T) {
 					t.Errorf("got %v, want %s", v, want)
 				}
 				<-time.After(2 * time.Minute)
+				if v := check(tillApp(laterTakings())); !strings.Contains(v.String(), want) {
+					t.Errorf("after an outage: got %v, want %s", v, want)
+				}
+
+				if in, err = sheaf.Open(t.Context(), cfg, tillApp(entity.Answers[takings]())); err != nil {
+					t.Fatal(err)
+				}
+				<-time.After(15 * time.Minute)
+				if err := in.Close(t.Context()); err != nil {
+					t.Fatal(err)
+				}
 				if v := check(tillApp(laterTakings())); v.Warnings != nil {
 					t.Errorf("after the keys have expired: %v", v)
 				}

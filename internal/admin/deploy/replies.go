@@ -3,6 +3,7 @@ package deploy
 import (
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/sheaf-go/sheaf/internal/partition/delta"
 	"github.com/sheaf-go/sheaf/internal/partition/receipt"
@@ -12,15 +13,16 @@ import (
 // Replies finds the replies that entities keep for repeated requests, and that a release cannot read.
 type Replies struct {
 	misreads func(key string, answer []byte) error
+	now      int64 // on the clock of idempotency keys, as the release will find it
 
 	mu         sync.Mutex // guards all below, since several vnodes are read at once
 	unreadable int
 	example    string // the lowest of their descriptions, so that each check names the same
 }
 
-// NewReplies takes the function Misreads of inside.Extension.
-func NewReplies(misreads func(key string, answer []byte) error) *Replies {
-	return &Replies{misreads: misreads}
+// NewReplies takes the function Misreads of inside.Extension, and the clock of the newest record.
+func NewReplies(misreads func(key string, answer []byte) error, clock receipt.Clock) *Replies {
+	return &Replies{misreads: misreads, now: clock.Resume(time.Now().UnixMilli()).Sealed}
 }
 
 // take looks at the deltas of one vnode.
@@ -30,7 +32,7 @@ func (r *Replies) take(deltas [][]byte) error {
 		if !e.Receipt {
 			return nil
 		}
-		if answer, hash := receipt.AnswerIn(e.Key, e.Value); answer != nil {
+		if answer, hash := receipt.AnswerIn(e.Key, e.Value, r.now); answer != nil {
 			answers[hash] = append(answers[hash], answer)
 		}
 		return nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
+	"github.com/sheaf-go/sheaf/internal/partition/receipt"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -45,6 +46,8 @@ type rawHead struct {
 	Cuts       []rawCut     `json:"cuts"`
 	Sent       OnTheirWay   `json:"sent,omitzero"`
 	Steering   rawSteering  `json:"steering,omitzero"`
+
+	KeyClock receipt.Clock `json:"key_clock,omitzero"`
 }
 
 type rawCut struct {
@@ -75,7 +78,7 @@ func WriteRaw(ctx context.Context, objects backend.Objects, rec *backend.Record,
 		App: id.App, AppVersion: rec.StateVersion,
 		KeyCodec: id.KeyCodec, StateCodec: id.StateCodec, StateShape: id.StateShape,
 		Capacity: id.Capacity, Cluster: id.Cluster, Epoch: rec.Epoch, Clock: rec.Clock, Over: rec.Over, Cuts: []rawCut{},
-		Steering: rawSteeringOf(steer.Of(rec)),
+		Steering: rawSteeringOf(steer.Of(rec)), KeyClock: rec.KeyClock,
 	}
 	head.Format = max(oldestRawFormat, int(id.Format)-rawOffset)
 	for _, c := range rec.Cuts {
@@ -116,7 +119,7 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 	if slices.ContainsFunc(slices.Concat(head.Sent.Events...), func(event []byte) bool { return len(event) > vnode.MaxMessage }) {
 		return backend.Identity{}, State{}, r.fault("an event in flight is larger than any that a key can send")
 	}
-	state := State{Clock: head.Clock, Over: head.Over, Entries: r.entries, Sent: head.Sent}
+	state := State{Clock: head.Clock, Over: head.Over, Entries: r.entries, Sent: head.Sent, KeyClock: head.KeyClock}
 	state.Steering = head.Steering.steering()
 	if why := state.Steering.Check(); why != "" {
 		return backend.Identity{}, State{}, r.fault(why)

@@ -18,7 +18,7 @@ import (
 // A caller who may have missed the answer sends the event again with a collecting ticket. Such an
 // event is never applied.
 
-// The bits in the last byte of a ticket.
+// The flags of a ticket.
 const (
 	derived = 1 << iota // the content is that of the events
 	collecting
@@ -39,9 +39,22 @@ func MakeUpClaim(origin string, generation, position, hash uint64) Ticket {
 	return Request{id: string(id), content: [8]byte([]byte(madeUpContent)), sent: time.Now()}.Ticket(0, hash).with(madeUp)
 }
 
-func (t Ticket) has(bit byte) bool { return t[TicketLen-1]&bit != 0 }
+func (t Ticket) has(bit byte) bool { return t[ticketLen-1]&bit != 0 }
 
-func (t Ticket) with(bit byte) Ticket { return t[:TicketLen-1] + Ticket([]byte{t[TicketLen-1] | bit}) }
+func (t Ticket) with(bit byte) Ticket {
+	return t[:ticketLen-1] + Ticket([]byte{t[ticketLen-1] | bit}) + t[ticketLen:]
+}
+
+// ClaimOf returns the claim for a ticket. It has its time on the book's clock, since an outage may come
+// before its command ends.
+func (b *Book) ClaimOf(t Ticket) Ticket {
+	if b.clock.Behind == 0 || t.has(collecting) {
+		return t
+	}
+	var sent [8]byte
+	binary.LittleEndian.PutUint64(sent[:], uint64(b.clock.At(t.sent())))
+	return t[:keyLen+8] + Ticket(sent[:]) + t[keyLen+16:]
+}
 
 // Name is the same in all tickets and claims for one event of a request.
 func (t Ticket) Name() string { return t.key() }
@@ -75,7 +88,7 @@ func Later(claim Ticket) []byte { return []byte(later + claim) }
 // ClaimIn undoes [Later]; false for an answer.
 func ClaimIn(answer []byte) (claim Ticket, is bool) {
 	rest, is := bytes.CutPrefix(answer, []byte(later))
-	if !is || len(rest) != 0 && len(rest) != TicketLen {
+	if !is || len(rest) != 0 && !Ticket(rest).IsWhole() {
 		return "", false
 	}
 	return Ticket(rest), true
@@ -86,7 +99,7 @@ func ClaimIn(answer []byte) (claim Ticket, is bool) {
 func (b *Book) AddLate(claim Ticket, o Outcome, declared []error, mark uint64) {
 	b.Sweep()
 	if !claim.IsMadeUp() || b.bytes < MaxBytes/2 {
-		b.Add(claim, o, declared, mark)
+		b.add(claim, claim.sent(), o, declared, mark)
 	}
 }
 

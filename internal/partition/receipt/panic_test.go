@@ -25,12 +25,14 @@ func TestPanicRefusesEarlierTriesAndNoLaterOne(t *testing.T) {
 			t.Error("a try after the panic does not run")
 		}
 		<-time.After(4 * time.Minute)
+		seal(&book)
 		if o, settled := book.Settle(late); !settled || o.Refused == nil {
 			t.Errorf("an earlier try gets %v, %v, want the panic", o, settled)
 		}
 
 		book.Add(try(), receipt.Outcome{Answer: []byte("yes")}, nil, 2)
-		<-time.After(10 * time.Minute) // the receipt of the panic is swept
+		<-time.After(10 * time.Minute)
+		seal(&book)
 		if o, settled := book.Settle(try()); !settled || string(o.Answer) != "yes" {
 			t.Errorf("a try after the success gets %v, %v, want its answer", o, settled)
 		}
