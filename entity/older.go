@@ -1,7 +1,11 @@
 package entity
 
 import (
+	"errors"
+
 	"github.com/sheaf-go/sheaf/internal/codec"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/steps"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
@@ -18,3 +22,14 @@ func (v *visit) upgrade() {
 // isUnnamedEntity reports whether a sender stands for any entity. Release v0.3.0 did not say which one
 // has sent a command.
 func isUnnamedEntity(sender string) bool { return sender == senderOf(layout.Sent) }
+
+// offerOfUnknownCall lets an operator allow the call of a saga's retry; nil for any other fault.
+func offerOfUnknownCall(fault error) *offer {
+	if !errors.As(fault, new(steps.UnknownCallError)) {
+		return nil
+	}
+	return &offer{fault, steps.AcceptsUnknownCalls, "The next run would make its calls under new ids"}
+}
+
+// unknownCalls are the flags that stay with such a retry, and go to the receivers of its steps.
+const unknownCalls = pending.UnknownCalls | pending.UnknownVoids

@@ -44,9 +44,9 @@ func (v holding) postponeHolder(call *untilCall) {
 
 // interruptWaiter lets the Until or the next step of the command at an index fail. That has begun, and is
 // no holder. It ends the turn.
-func (v holding) interruptWaiter(i int, why *errkind.Error, aborts bool) {
+func (v holding) interruptWaiter(i int, why *errkind.Error) {
 	q := &v.items
-	q.At(i).EditWait(func(w *pending.Wait) { waiters.Interrupt(w, why, aborts) })
+	q.At(i).EditWait(func(w *pending.Wait) { waiters.Interrupt(w, why, false) })
 	q.Wake(i)
 	v.conclude(true)
 }
@@ -65,7 +65,7 @@ func (v holding) doom(why *errkind.Error, indexes ...int) {
 func (v holding) obeyForWaiter(i int, order *encoded) {
 	p := v.items.At(i)
 	if order.Form == pending.Fail && !p.HasFault() {
-		v.interruptWaiter(i, failureIn(order), false)
+		v.interruptWaiter(i, failureIn(order))
 		return
 	}
 	v.doom(failureIn(order), i)

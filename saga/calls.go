@@ -24,7 +24,7 @@ type doRequest[S any] struct {
 }
 
 func (q doRequest[S]) PartName() string { return q.Step }
-func (q doRequest[S]) CallID() string   { return q.ID }
+func (q doRequest[S]) IDOfCall() string { return q.ID }
 
 // CallGroup takes a pointer, so that the saga is not copied to the heap.
 func (q *doRequest[S]) CallGroup() string { return groupOf(&q.Data) }
@@ -46,16 +46,16 @@ var groupFuncs sync.Map //nolint:gochecknoglobals // a cache: a request knows it
 func groupFuncOf(kind reflect.Type) optional.TextFunc {
 	known, found := groupFuncs.Load(kind)
 	if !found {
-		known, _ = optional.CallGroup.Text(kind) // unusedMethods names a misdeclared one
+		known, _ = optional.CallGroup.Text(kind) // wrongMethods names a misdeclared one
 		groupFuncs.Store(kind, known)
 	}
 	return known.(optional.TextFunc)
 }
 
-// unusedMethods returns an error that names the methods of a kind that are never called.
-func unusedMethods(kind reflect.Type) error {
+// wrongMethods returns an error that names the methods of a kind that are never called.
+func wrongMethods(kind reflect.Type) error {
 	_, misdeclared := optional.CallGroup.Text(kind)
-	return errors.Join(misdeclared, optional.CallID.Misplaced(kind, "the request of a call (for a saga, set Start.Key)"))
+	return errors.Join(misdeclared, optional.CallID.Former(kind, "delete it, and set Start.Key"))
 }
 
 // changes is the result of such a call.
@@ -184,7 +184,7 @@ type undoRequest[S any] struct {
 }
 
 func (q undoRequest[S]) PartName() string { return undoing(q.Step) }
-func (q undoRequest[S]) CallID() string   { return q.ID }
+func (q undoRequest[S]) IDOfCall() string { return q.ID }
 
 // CallGroup takes a pointer, so that the saga is not copied to the heap.
 func (q *undoRequest[S]) CallGroup() string { return groupOf(&q.Data) }

@@ -49,7 +49,6 @@ func (p *plan) part() entity.Part {
 	b := &inside.Bundle[entity.Part]{
 		Kind:   p.kind,
 		Errors: []error{entity.ErrNotFound, sheaf.ErrIDReused, sheaf.ErrTooLarge, sheaf.ErrLevel, ErrTooLate},
-		Unused: unusedMethods(p.kind),
 		Rules:  p,
 		Adopt:  p.adopt,
 		Judge:  p.judge,
@@ -58,7 +57,7 @@ func (p *plan) part() entity.Part {
 	}
 	p.fields, b.Fault = fieldsOf(p.kind)
 	if b.Fault == nil {
-		b.Fault = p.validate()
+		b.Fault = errors.Join(p.validate(), wrongMethods(p.kind))
 	}
 	if b.Fault == nil {
 		p.list(b)

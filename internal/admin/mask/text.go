@@ -52,8 +52,11 @@ var (
 		`it has stopped nothing, and runs again after the hold: `,
 		`: set App\.DeadLetter to take \w+(?: events)?`,
 		`give it the method Failed\(\*entity\.Turn, \*\w+, error\), which may be empty`,
-		`if that takes back an earlier step, use Turn\.Compensate`,
-		`compensate with entity\.TellStep`,
+		`if that takes back an earlier step, start it in the Undo of that step`,
+		`to keep that, return entity\.Keep\(err\)`,
+		`give the step Undo\(func\(\) \{ … \}\) to take it back, or Stays\(\) if nothing does`,
+		`after entity\.ErrInDoubt return nil or entity\.Keep\(err\); or ask the service, and run sheaf fail-pending`,
+		`a try before the upgrade of Sheaf may have made the call \w+ under another id`,
 		`call Cancel before the first Wait`,
 		`take it back without a result too`,
 	)

@@ -13,16 +13,20 @@ type Method string
 
 // The optional methods.
 const (
-	Apply       Method = "Apply(*entity.Turn, *Kind) error"                               // of a question
-	Refused     Method = "Refused(*entity.Turn, *Sender, error)"                          // of a command
-	Passes      Method = "Passes()"                                                       // of a command
-	Abortable   Method = "Abortable()"                                                    // of a command
-	RetriesAnew Method = "RetriesAnew()"                                                  // of a command
-	CallID      Method = "CallID() string"                                                // of a request
-	CallGroup   Method = "CallGroup() string"                                             // of a request or a saga
-	End         Method = "End() uint64"                                                   // of a source or a reader
-	Resume      Method = "Resume(context.Context, string) (sheaf.MessagePosition, error)" // of a sink
-	EmitBatch   Method = "EmitBatch(context.Context, []sheaf.Messages[M]) error"          // of a sink
+	Apply     Method = "Apply(*entity.Turn, *Kind) error"                               // of a question
+	Refused   Method = "Refused(*entity.Turn, *Sender, error)"                          // of a command
+	Passes    Method = "Passes()"                                                       // of a command
+	CallGroup Method = "CallGroup() string"                                             // of a request or a saga
+	End       Method = "End() uint64"                                                   // of a source or a reader
+	Resume    Method = "Resume(context.Context, string) (sheaf.MessagePosition, error)" // of a sink
+	EmitBatch Method = "EmitBatch(context.Context, []sheaf.Messages[M]) error"          // of a sink
+)
+
+// The methods that Sheaf refuses. Their programs would otherwise go on in silence, without what they rely on.
+const (
+	Abortable   Method = "Abortable()"
+	RetriesAnew Method = "RetriesAnew()"
+	CallID      Method = "CallID() string"
 )
 
 // Name returns the name of the method.
@@ -91,16 +95,21 @@ func (m Method) Misplaced(t reflect.Type, owners string) error {
 	return fmt.Errorf("the method %s of %v is never called: only %s can have it", m.Name(), t, owners)
 }
 
+// Former returns an error with a remedy if a type declares a method that Sheaf refuses.
+func (m Method) Former(t reflect.Type, remedy string) error {
+	if !m.declaredBy(t) {
+		return nil
+	}
+	return fmt.Errorf("%v has the method %s, which Sheaf no longer calls: %s", t, m.Name(), remedy)
+}
+
 // TextFunc returns the text of a method, for a pointer to a value.
 type TextFunc func(pointer any) string
 
-// Text returns a function that calls CallID or CallGroup of a type; nil if it has none. The result may
+// Text returns a function that calls CallGroup of a type; nil if it has none. The result may
 // be of any string type. The error says that the method has another signature.
 func (m Method) Text(t reflect.Type) (TextFunc, error) {
-	type (
-		identified interface{ CallID() string }
-		grouped    interface{ CallGroup() string }
-	)
+	type grouped interface{ CallGroup() string }
 	pointer := reflect.PointerTo(t)
 	method, found := m.in(pointer)
 	switch f := method.Type; {
@@ -110,8 +119,6 @@ func (m Method) Text(t reflect.Type) (TextFunc, error) {
 		return nil, m.misdeclared(t)
 	case f.Out(0) != reflect.TypeFor[string]():
 		return func(v any) string { return method.Func.Call([]reflect.Value{reflect.ValueOf(v)})[0].String() }, nil
-	case m == CallID:
-		return func(v any) string { return v.(identified).CallID() }, nil
 	}
 	return func(v any) string { return v.(grouped).CallGroup() }, nil
 }

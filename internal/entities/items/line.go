@@ -87,6 +87,7 @@ func (l *List) Park(x Item, s Setback) Item {
 		x.stored.Repeats = triesToLongestPause
 	}
 
+	x.MarkOlderRetry()
 	x.stored.Fault = s.Reason
 	x.stored.Since = cmp.Or(x.stored.Since, s.Now)
 	x.EditHead(func(h *pending.Head) {

@@ -1,5 +1,7 @@
 package items
 
+import "github.com/sheaf-go/sheaf/internal/entities/pending"
+
 // This file reads what earlier releases of Sheaf have stored.
 
 // Upgrade converts a list of release v0.3.0. That kept no order, and no senders: a command that waited
@@ -21,4 +23,12 @@ func (l *List) Upgrade(sender string, lastNumber *uint64) {
 		}
 	}
 	l.sort()
+}
+
+// MarkOlderRetry moves what the fault of a waiting command says about its earlier tries into its flags. It must
+// precede each change of that fault.
+func (x *Item) MarkOlderRetry() {
+	if flags := pending.FlagsOfRetry(x.Fault()); flags != 0 {
+		x.EditWait(func(w *pending.Wait) { w.Flags |= flags })
+	}
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
@@ -22,7 +24,15 @@ type skipping struct {
 	ignored   int  // rounds in which the method has got the error of the abort
 	ignoredAt int  // the run's clock at the last of these
 	spared    size // of the values and compensations since the first
-	cut       bool // the method has gone on for too long, and is being unwound
+	cut       bool // the method must start no further step, and is being unwound
+}
+
+// whyCut returns the error of a step that a method starts after it was cut off.
+func (r *Run) whyCut() *errkind.Error {
+	if i := r.lackingWord(); i != none {
+		return r.hold.Steps[i].Head.Failure
+	}
+	return r.hold.Interruption
 }
 
 func (r *Run) isAborted() bool { return r.hold.Flags.Has(pending.Aborted) }

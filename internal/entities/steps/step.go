@@ -2,6 +2,7 @@ package steps
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 
 	"github.com/zeebo/xxh3"
@@ -44,8 +45,8 @@ type Step struct {
 
 	// These are set only in a new step.
 
-	ordinal      int  // see [Handle]
-	hasUndo      bool // see [Handle.Undo]
+	ordinal      int // see [Handle]
+	word         word
 	needsOutcome bool // no Wait follows it, but it is taken back if it succeeds
 }
 
@@ -89,6 +90,9 @@ func (x *Step) String() string {
 	}
 	return x.Name
 }
+
+// id returns what the function of a call gets; empty for a call that has not begun, and for any other step.
+func (x *Step) id() string { return cmp.Or(x.Head.ID, x.Call) }
 
 // isOutside reports whether the step can have an effect beyond its entity.
 func (x *Step) isOutside() bool { return x.Sort == Request || x.Sort == Call }

@@ -37,6 +37,13 @@ func (r *Run) Suspend() error {
 	return ErrRunEnded
 }
 
+// NeedsHold lets a first run end with a round, even if it has started no step.
+func (r *Run) NeedsHold() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.suspended = r.suspended || !r.hasOpenSteps()
+}
+
 // Unwound is [Run.Suspend] for a caller that knows a panic to be harmless. It returns the value for that.
 func (r *Run) Unwound() error {
 	r.mu.Lock()
@@ -52,10 +59,8 @@ func (r *Run) unwind() {
 	loops := r.strays > mostStrays
 	own, panicking := r.runtime.Stack()
 
-	// A method that is cut off panics already, and its deferred compensations may wait as usual.
-	panicIsOurs := r.unwound || r.cut && r.suspended
 	switch {
-	case own && (!panicking || panicIsOurs):
+	case own && (!panicking || r.unwound):
 		r.unwound = r.suspended
 		panic(ErrRunEnded)
 	case own && loops:

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 )
 
 // Verdict is what follows from a run. At most one field is set. If none is, the command ends with what
@@ -25,8 +27,8 @@ type UnfollowedError struct {
 func (e *UnfollowedError) Error() string { return e.Err.Error() }
 func (e *UnfollowedError) Unwrap() error { return e.Err }
 
-// End follows the method. Its argument is the panic that has escaped from that; nil if none has.
-func (r *Run) End(panicked error) Verdict {
+// End follows the method. It takes the panic that has escaped from that, or nil, and how the method has ended.
+func (r *Run) End(panicked error, end Ending) Verdict {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.ended = true
@@ -49,17 +51,45 @@ func (r *Run) End(panicked error) Verdict {
 		return Verdict{Fault: fmt.Errorf(remedy, r.omitted(r.left[0]))}
 	case r.shifted != nil:
 		return Verdict{Fault: r.shifted}
+	case r.awaitsWord():
+		return Verdict{Fault: r.lackOfWord()}
+	case r.hasBlindUndoing():
+		return Verdict{Fault: errBlindUndoing}
 
-	// A stored step still runs only if this run is a trial.
-	case r.suspended, has(r.fresh, (*Step).takesTime), has(r.hold.Steps, func(x *Step) bool { return x.Running }):
-		return r.endWithRound()
+	case r.suspended, r.hasOpenSteps():
+		return r.endWithRound(end)
+	case r.lackingWord() != none:
+		return Verdict{Refusal: errkind.MarkFault(r.lackOfWord())}
 	case r.cut:
-		return Verdict{Refusal: r.hold.Interruption}
+		return r.forceRefusal(r.hold.Interruption)
 	}
-	return Verdict{}
+	return Verdict{Fault: r.whyNoRollback(end)}
 }
 
-func (r *Run) endWithRound() Verdict {
+// whyNoRollback returns nil unless the method's error must not roll its turn back.
+func (r *Run) whyNoRollback(end Ending) error {
+	if !end.rollsBack() || r.hasBegunUndoings() {
+		return nil
+	}
+	if x := r.lastWithoutWord(); x != nil {
+		return fmt.Errorf("%v has succeeded, and the method has then returned an error: %s", x, wordRemedy)
+	}
+	if i := r.unsettled(); i != none && !end.Retried { // a saga's next try makes that call again
+		return r.doubtError(i)
+	}
+	return nil
+}
+
+// forceRefusal ends the command against its method, unless that would roll its turn back beside a step that stays.
+func (r *Run) forceRefusal(why error) Verdict {
+	if i := r.staying(); i != none {
+		const text = "%s stays, so Sheaf does not end the command for this error: %w"
+		return Verdict{Fault: fmt.Errorf(text, withID(&r.hold.Steps[i]), why)}
+	}
+	return Verdict{Refusal: why}
+}
+
+func (r *Run) endWithRound(end Ending) Verdict {
 	// The method waits for a compensation, so these are not its last steps.
 	if r.isAborted() && r.suspended {
 		r.skipForward()
@@ -69,6 +99,13 @@ func (r *Run) endWithRound() Verdict {
 	}
 
 	round := &Round{Steps: r.fresh, Returned: !r.suspended, earlier: r.hold.Steps}
+	round.Commits = round.Returned && !end.Refused
+	if r.Terms.MustOnlyRead && has(round.Steps, (*Step).saysItWrites) {
+		return Verdict{Refusal: WriteError{}}
+	}
+	if err := r.applyWords(round); err != nil {
+		return Verdict{Fault: err}
+	}
 	if r.skipped > 0 {
 		round.Steps = slices.Insert(round.Steps, 0, r.skippedStep())
 	}
@@ -77,5 +114,5 @@ func (r *Run) endWithRound() Verdict {
 
 func (r *Run) endWithoutReserve() Verdict {
 	r.exhausted = true
-	return Verdict{Refusal: ErrNoReserve}
+	return r.forceRefusal(ErrNoReserve)
 }

@@ -28,7 +28,6 @@ func Follow(next, last *pending.Wait, until Verdict, streak uint64) {
 	}
 	next.Yields = 0
 	next.Began = 0
-	next.Named = ""
 
 	// An abort lasts, and an interruption does until the method has got its error.
 	next.Flags &^= pending.Owed | pending.Aborted
