@@ -12,12 +12,19 @@ import (
 
 // The releases of this file declare the question checkout and its part settle anew, with other replies.
 type (
-	CheckingOut[R any, Next entity.Question[Account, R]] struct{}
-	Settling[R any]                                      struct{}
+	CheckingOut[R any, Next laterQuestion[R]] struct{}
+	Settling[R any]                           struct{}
 
 	billV1 struct{ Number, Cents int }
 	billV2 struct{ Number, Total int }
 )
+
+type laterQuestion[R any] interface {
+	entity.Question[Account, R]
+	entity.LaterPart[Account]
+}
+
+func (Settling[R]) Failed(*entity.Turn, *Account, error) {}
 
 func (CheckingOut[R, Next]) Answer(t *entity.Turn, _ *Account) (R, error) {
 	return entity.Continue[Account, R](t, *new(Next))
@@ -41,7 +48,7 @@ type till struct {
 
 func tillOf[Q entity.Question[Account, R], R any](version int, parts ...entity.Part) till {
 	buy := func(t *entity.Turn) error {
-		_, err := entity.AskStep[Account, R](t, "a", *new(Q)).Wait()
+		_, err := entity.AskStep[Account, R](t, "a", *new(Q)).Stays().Wait()
 		return err
 	}
 	ask := func(b *branch) string {

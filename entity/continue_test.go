@@ -18,19 +18,29 @@ type sloppy struct{}
 func (sloppy) Answer(*entity.Turn, *Account) (string, error) { return "", nil }
 func (sloppy) Failed(*entity.Turn, error)                    {}
 
+// laterNote is a part of another kind.
+type laterNote struct{ note }
+
+func (laterNote) Failed(*entity.Turn, *Ledger, error) {}
+
+func TestOpenRefusesAMisdeclaredFailed(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		wantIn(t, "the refusal", fmt.Sprint(b.tryOpen(claimsApp(nil, entity.Answers[sloppy]()))), "must be Failed(")
+	})
+}
+
 func TestMisuseOfUntilAndContinueShowsTheRightForm(t *testing.T) {
 	effects := map[string]func(*entity.Turn, *Account){
 		"changed the state":  func(_ *entity.Turn, a *Account) { a.Cents++ },
 		"sent a command":     func(t *entity.Turn, _ *Account) { entity.Send(t, "b", credit{1}) },
 		"cancelled a call":   func(t *entity.Turn, _ *Account) { entity.Call(t, payment{}) },
-		"started a step":     func(t *entity.Turn, _ *Account) { entity.TellStep(t, "b", credit{1}) },
+		"started a step":     func(t *entity.Turn, _ *Account) { entity.TellStep(t, "b", credit{1}).Stays() },
 		"deleted the entity": func(t *entity.Turn, _ *Account) { t.Delete() },
 		"called Until":       func(t *entity.Turn, _ *Account) { _ = t.Until(true, 0) },
 	}
 	wrongParts := map[string]func(*entity.Turn) (string, error){
-		"waits for a string": func(t *entity.Turn) (string, error) { return "", entity.ContinueApply(t, credit{1}) },
-		"another kind":       func(t *entity.Turn) (string, error) { return "", entity.ContinueApply(t, note{}) },
-		"must be Failed(":    func(t *entity.Turn) (string, error) { return entity.Continue(t, sloppy{}) },
+		"waits for a string": func(t *entity.Turn) (string, error) { return "", entity.ContinueApply(t, write("next")) },
+		"another kind":       func(t *entity.Turn) (string, error) { return "", entity.ContinueApply(t, laterNote{}) },
 		"a reply of its own": func(t *entity.Turn) (string, error) {
 			_, err := entity.Continue(t, write("next"))
 			return "mine", err
@@ -47,8 +57,7 @@ func TestMisuseOfUntilAndContinueShowsTheRightForm(t *testing.T) {
 				return entity.Continue(t, write("next"))
 			},
 			"part": func(t *entity.Turn, _ *Account, name string) (string, error) { return wrongParts[name](t) },
-		}, entity.Answers[sloppy]()))
-		wantIn(t, "the problems", b.allProblems(), "must be Failed(")
+		}, entity.Applies[laterNote]()))
 		b.do(entity.Telling("old", credit{1}))
 		for _, id := range []string{"new", "old"} {
 			for effect := range effects {
@@ -105,8 +114,6 @@ func TestFailedPartIsCleanedUpAndItsSenderGetsTheFirst(t *testing.T) {
 		want(t, "a retry is invited", err == nil || errors.Is(err, entity.ErrBusy), false)
 		_, err = b.ask("c", act{"go on", "wordy"})
 		wantError(t, err, sheaf.ErrTooLarge)
-		pass(time.Second)
-		wantIn(t, "the problems", b.problems(), "give it the method Failed(*entity.Turn, *Account, error)")
 	})
 }
 
@@ -118,7 +125,7 @@ func TestAbortAndWithdrawalReachLaterParts(t *testing.T) {
 	}{
 		"ignored error": {"a", func(t *entity.Turn) error { return t.Sleep(time.Minute) }},
 		"last steps": {"a", func(t *entity.Turn) error {
-			entity.TellStep(t, "b", act{"nap", "9s"})
+			entity.TellStep(t, "b", act{"nap", "9s"}).Stays()
 			return nil
 		}},
 		"postponed receiver":    {"b", func(t *entity.Turn) error { return awaitStep(t, "b", booking{seat}) }},
@@ -154,7 +161,7 @@ func TestLaterPartGivesWayInACycleAndKeepsItsCaller(t *testing.T) {
 			},
 			"give": func(t *entity.Turn, _ *Account, to string) (string, error) {
 				_ = t.Sleep(3 * time.Second)
-				return entity.AskStep(t, to, write(t.ID())).Wait()
+				return entity.AskStep(t, to, write(t.ID())).Stays().Wait()
 			},
 		}))
 		first, second := b.begin("a", act{"begin", "b"}), b.begin("b", act{"begin", "a"})

@@ -30,9 +30,9 @@ func TestCommandsWithoutACallerGiveWayAndKeepTheirOrder(t *testing.T) {
 					}
 					if len(way) > c.hops {
 						a.Results = append(a.Results, way[c.hops])
-						_, _ = entity.AskStep(t, "rates", Balance{}).Wait() // a read is no effect
+						_, _ = entity.AskStep(t, "rates", Balance{}).Stays().Wait() // a read is no effect
 					}
-					return entity.AskStep(t, way[0], act{"hop", strings.Join(way[1:], " ")}).Wait()
+					return entity.AskStep(t, way[0], act{"hop", strings.Join(way[1:], " ")}).Stays().Wait()
 				}})
 				b.open(app)
 				dice := rand.New(rand.NewPCG(1, 2))
@@ -104,7 +104,7 @@ func TestRetryOfASagaCountsEachEffectOnce(t *testing.T) {
 			"refund": func(t *entity.Turn, a *Account, _ string) (string, error) {
 				_ = addStock(t, int(unit.Load())+a.Cents)
 				memo := fmt.Sprint(entity.Remember(t, rand.Int()), t.Now())
-				if _, err := entity.CallStep(t, payment{memo}).Wait(); err != nil {
+				if _, err := entity.CallStep(t, payment{memo}).Stays().Wait(); err != nil {
 					return "", err
 				}
 				return "", awaitStep(t, "books", act{Name: "note"})
@@ -154,7 +154,7 @@ func TestRetryOfASagaCountsEachEffectOnce(t *testing.T) {
 
 // A slow bank times out once. The books refuse their note until the test opens them.
 func TestRetryOfASagaFollowsItsWayAfterATimeout(t *testing.T) {
-	for _, way := range []string{"falls back", "voids and falls back", "undoes", "undoes unmarked"} {
+	for _, way := range []string{"falls back", "voids and falls back", "undoes"} {
 		t.Run(way, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *branch) {
 				var wasSlow atomic.Bool
@@ -165,19 +165,18 @@ func TestRetryOfASagaFollowsItsWayAfterATimeout(t *testing.T) {
 					return "", ctx.Err()
 				}
 				refund := func(t *entity.Turn, _ *Account, _ string) (string, error) {
-					_ = addStock(t, 1)
-					_, err := entity.CallStep(t, payment{"slow"}).Within(time.Second).Wait()
-					switch {
-					case err == nil:
-					case way == "undoes":
-						t.Compensate(func() { _ = addStock(t, -1) })
-					case way == "undoes unmarked":
-						_ = addStock(t, -1)
-					case way == "voids and falls back":
-						t.Compensate(func() { _, _ = entity.CallStep(t, payment{"void"}).Wait() })
-						fallthrough
-					default:
-						_, err = entity.CallStep(t, payment{"other"}).Wait()
+					if way == "undoes" {
+						_ = errorOf(claimStock(t, "stock"))
+					} else {
+						_ = addStock(t, 1)
+					}
+					var void func()
+					if way != "falls back" {
+						void = func() { entity.CallStep(t, payment{"void"}) }
+					}
+					_, err := entity.CallStep(t, payment{"slow"}).Undo(void).Within(time.Second).Wait()
+					if err != nil && way != "undoes" {
+						_, err = entity.CallStep(t, payment{"other"}).Stays().Wait()
 					}
 					return "", errors.Join(err, awaitStep(t, "books", act{Name: "note"}))
 				}
@@ -215,13 +214,13 @@ func TestRetryOfASagaFollowsItsWayAfterATimeout(t *testing.T) {
 // The books refuse each claim until the test gives them a cent, and the account b refuses for ever.
 func TestRetryOfASagaFollowsItsWayAfterAFailure(t *testing.T) {
 	book := func(t *entity.Turn) error {
-		_, err := entity.AskStep(t, "books", claim{Cents: 1, Limit: -1}).Wait()
+		_, err := entity.AskStep(t, "books", claim{Cents: 1, Limit: -1}).Stays().Wait()
 		return err
 	}
 	decline := func(t *entity.Turn) error { return awaitStep(t, "b", act{Name: "decline"}) }
 	fallBack := func(t *entity.Turn) {
 		if decline(t) != nil {
-			_, _ = entity.CallStep(t, payment{"quick"}).Wait()
+			_, _ = entity.CallStep(t, payment{"quick"}).Stays().Wait()
 		}
 	}
 	for name, c := range map[string]struct {
@@ -241,18 +240,18 @@ func TestRetryOfASagaFollowsItsWayAfterAFailure(t *testing.T) {
 		}},
 		"has a slow fallback, and returns the first error": {1, func(t *entity.Turn) error {
 			first := decline(t)
-			if _, err := entity.CallStep(t, payment{"slow"}).Within(time.Second).Wait(); err != nil {
+			if _, err := entity.CallStep(t, payment{"slow"}).Stays().Within(time.Second).Wait(); err != nil {
 				return first
 			}
 			return nil
 		}},
-		"undoes, and ignores a refusal": {0, func(t *entity.Turn) error {
-			err := book(t)
-			if err != nil {
-				_ = addStock(t, -1)
-				_ = decline(t)
+		"falls back twice, and returns the first error": {1, func(t *entity.Turn) error {
+			first := decline(t)
+			_, _ = entity.CallStep(t, payment{"quick"}).Stays().Wait()
+			if book(t) != nil {
+				return first
 			}
-			return err
+			return nil
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -270,11 +269,11 @@ func TestMigrationWaitsForAPlainReplyOnlyIfItsQuestionIsRenamed(t *testing.T) {
 	type balanceInCents struct{ Balance }
 	inBubble(t, func(t *testing.T, b *branch) {
 		buy := func(t *entity.Turn) error {
-			_, _ = entity.AskStep(t, "prices", Balance{}).Wait()
+			_, _ = entity.AskStep(t, "prices", Balance{}).Stays().Wait()
 			return t.Sleep(20 * time.Second)
 		}
 		buyInCents := func(t *entity.Turn) error {
-			_, _ = entity.AskStep(t, "prices", balanceInCents{}).Wait()
+			_, _ = entity.AskStep(t, "prices", balanceInCents{}).Stays().Wait()
 			return t.Sleep(20 * time.Second)
 		}
 		migration := entity.MigrateFrom[Account](1, func(a Account) Account { return a })

@@ -72,7 +72,7 @@ func TestResultBehindARunningStepIsJudged(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		all := func(quote func(*entity.Turn) func()) func(*entity.Turn) error {
 			return func(t *entity.Turn) error {
-				slow, wait := entity.AskStep(t, "slow", act{"nap", "1m"}), quote(t)
+				slow, wait := entity.AskStep(t, "slow", act{"nap", "1m"}).Stays(), quote(t)
 				_, err := slow.Wait()
 				wait()
 				return err
@@ -81,7 +81,7 @@ func TestResultBehindARunningStepIsJudged(t *testing.T) {
 		{
 			type quote struct{ Quoting[priceV1] }
 			b.open(buying(1, all(func(t *entity.Turn) func() {
-				s := entity.AskStep(t, "shop", quote{})
+				s := entity.AskStep(t, "shop", quote{}).Stays()
 				return func() { _, _ = s.Wait() }
 			}), entity.Answers[quote]()))
 		}
@@ -90,7 +90,7 @@ func TestResultBehindARunningStepIsJudged(t *testing.T) {
 		type price struct{ Pennies int }
 		type quote struct{ Quoting[price] }
 		err := b.tryOpen(buying(2, all(func(t *entity.Turn) func() {
-			s := entity.AskStep(t, "shop", quote{})
+			s := entity.AskStep(t, "shop", quote{}).Stays()
 			return func() { _, _ = s.Wait() }
 		}), entity.Answers[quote]()))
 		wantIn(t, "the error", fmt.Sprint(err), "the reply of")

@@ -26,9 +26,9 @@ func TestCompensationEntersAFullQueue(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		b.open(stepsApp(slowService(10*time.Second, entity.Final(errFunds)), repertoire{
 			"buy": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-				_, _ = entity.AskStep(t, "stock", write("claimed")).Wait()
-				_, err := entity.CallStep(t, payment{"x"}).Wait()
-				entity.TellStep(t, "stock", write("restocked"))
+				_, _ = entity.AskStep(t, "stock", write("claimed")).Stays().Wait()
+				_, err := entity.CallStep(t, payment{"x"}).Stays().Wait()
+				entity.TellStep(t, "stock", write("restocked")).Stays()
 				return "", err
 			},
 		}, entity.Applies[credit]()))
@@ -47,9 +47,9 @@ func TestCompensationSurvivesACycle(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		all := relaying()
 		all["buy"] = func(t *entity.Turn, _ *Account, stock string) (string, error) {
-			_, _ = entity.AskStep(t, stock, write("claimed")).Wait()
+			_, _ = entity.AskStep(t, stock, write("claimed")).Stays().Wait()
 			_ = t.Sleep(3 * time.Second)
-			entity.TellStep(t, stock, write("restocked"))
+			entity.TellStep(t, stock, write("restocked")).Stays()
 			return "", errFunds
 		}
 		b.open(stepsApp(nil, all))
@@ -71,11 +71,11 @@ func TestCycleLosesTheCommandWithOneStep(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		all := repertoire{
 			"move": func(t *entity.Turn, _ *Account, player string) (string, error) {
-				_, _ = entity.AskStep(t, "referee"+player, act{"nap", "3s"}).Wait()
-				return entity.AskStep(t, player, write("won")).Wait()
+				_, _ = entity.AskStep(t, "referee"+player, act{"nap", "3s"}).Stays().Wait()
+				return entity.AskStep(t, player, write("won")).Stays().Wait()
 			},
 			"look": func(t *entity.Turn, _ *Account, game string) (string, error) {
-				return entity.AskStep(t, game, write("seen")).Wait()
+				return entity.AskStep(t, game, write("seen")).Stays().Wait()
 			},
 		}
 		b.open(stepsApp(nil, all))
@@ -92,7 +92,7 @@ func TestCycleLosesTheCommandWithOneStep(t *testing.T) {
 func TestRefusedStepWithoutWaitIsARejectedEvent(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		b.open(stepsApp(nil, repertoire{"do": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-			entity.TellStep(t, "b", Transfer{To: "c", Cents: 5})
+			entity.TellStep(t, "b", Transfer{To: "c", Cents: 5}).Stays()
 			return "done", nil
 		}}, entity.Applies[credit]()))
 		want(t, "the answer", b.peek("a", act{Name: "do"})(), "done")
@@ -104,9 +104,9 @@ func TestOperatorInterruptsAfterAFailedStep(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		s := slowService(10*time.Second, nil)
 		b.open(stepsApp(s, repertoire{"poll": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-			_, _ = entity.TellStep(t, "b", Transfer{To: "c", Cents: 5}).Wait() // fails, and is optional
+			_, _ = entity.TellStep(t, "b", Transfer{To: "c", Cents: 5}).Stays().Wait() // fails, and is optional
 			for i := range 20 {
-				if _, err := entity.CallStep(t, payment{fmt.Sprint(i)}).Wait(); err != nil {
+				if _, err := entity.CallStep(t, payment{fmt.Sprint(i)}).Stays().Wait(); err != nil {
 					return "", err
 				}
 			}
@@ -130,14 +130,14 @@ func TestInterruptionGoesBeforeAnOrdinaryFailure(t *testing.T) {
 			return "charged " + memo, nil
 		}}
 		b.open(stepsApp(s, repertoire{"pay": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-			got, err := entity.CallStep(t, payment{"first card"}).Wait()
+			got, err := entity.CallStep(t, payment{"first card"}).Stays().Wait()
 			if errors.Is(err, errFunds) {
-				return entity.CallStep(t, payment{"second card"}).Wait()
+				return entity.CallStep(t, payment{"second card"}).Stays().Wait()
 			}
 			return got, err
 		}}))
-		answer := b.peek("a", act{Name: "pay"})
-		want(t, "it is interrupted", b.halt("a"), true)
+		answer := b.peek("sender", act{Name: "pay"}.asStep())
+		want(t, "it is interrupted", b.halt("sender"), true)
 		pass(time.Minute)
 		wantIn(t, "the answer", answer(), "halted")
 	})
@@ -149,8 +149,10 @@ func TestStuckHolderIsNotInterrupted(t *testing.T) {
 			_ = t.Sleep(0)
 			panic("bug")
 		}}))
-		b.peek("a", act{Name: "do"})
-		want(t, "it is interrupted", b.halt("a"), false)
+		answer := b.peek("sender", act{Name: "do"}.asStep())
+		b.halt("sender")
+		pass(time.Minute)
+		want(t, "the answer", answer(), stillWaits)
 	})
 }
 

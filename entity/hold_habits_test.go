@@ -95,7 +95,7 @@ func TestCycleSparesACompensation(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *branch) {
 				b.open(stepsApp(nil, repertoire{"regret": func(t *entity.Turn, _ *Account, n string) (string, error) {
 					_ = t.Sleep(30 * time.Second)
-					t.Compensate(func() {
+					onFailure(t, func() {
 						if undo == "write" {
 							_ = awaitStep(t, "b"+n, write("undone"))
 						} else {
@@ -124,17 +124,18 @@ func TestCycleSparesACompensation(t *testing.T) {
 }
 
 func TestCompensationThatHasFailedIsWarnedOf(t *testing.T) {
-	transfer := func(t *entity.Turn) { t.Compensate(func() { _ = refusedStep(t) }) }
 	for name, f := range map[string]fate{
-		"its error is ignored": {"ok", 0, "could not compensate", func(t *entity.Turn) error {
-			transfer(t)
-			return nil
+		"its error is ignored": {"halted", 0, "could not compensate", func(t *entity.Turn) error {
+			onFailure(t, func() { _ = refusedStep(t) })
+			return errHalted
 		}},
-		"it succeeds next time": {"ok", 0, "", func(t *entity.Turn) error {
-			transfer(t)
-			_ = awaitStep(t, "b", credit{5})
-			transfer(t)
-			return nil
+		"it succeeds next time": {"halted", 0, "", func(t *entity.Turn) error {
+			onFailure(t, func() {
+				_ = refusedStep(t)
+				_ = awaitStep(t, "b", credit{5})
+				_ = refusedStep(t)
+			})
+			return errHalted
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -154,8 +155,8 @@ func TestSlowMethodDoesNotTimeOutForItsDryRuns(t *testing.T) {
 		b.open(stepsApp(nil, repertoire{"pay": func(t *entity.Turn, a *Account, _ string) (string, error) {
 			<-time.After(300 * time.Millisecond)
 			a.Cents++
-			entity.CallStep(t, payment{"tea"})
-			return entity.CallStep(t, payment{"cup"}).Wait()
+			entity.CallStep(t, payment{"tea"}).Stays()
+			return entity.CallStep(t, payment{"cup"}).Stays().Wait()
 		}}))
 		_, err := b.in.Attach(t.Context(), "log", &backlog{[]entity.Event{entity.Telling("a", act{Name: "pay"})}})
 		must(t, err)

@@ -46,7 +46,7 @@ func restOfBuying(t *entity.Turn) error {
 func firstBuying(version int, buy func(t *entity.Turn, quote func(euros int)) error) bankApp {
 	type quote struct{ Quoting[priceV1] }
 	return buying(version, func(t *entity.Turn) error {
-		return buy(t, func(euros int) { _, _ = entity.AskStep(t, "shop", quote{Quoting[priceV1]{euros}}).Wait() })
+		return buy(t, func(euros int) { _, _ = entity.AskStep(t, "shop", quote{Quoting[priceV1]{euros}}).Stays().Wait() })
 	}, entity.Answers[quote]())
 }
 
@@ -61,7 +61,7 @@ func buyingWithANewField(euros int) bankApp {
 		Currency string
 	}
 	return buying(2, func(t *entity.Turn) error {
-		_, _ = entity.AskStep(t, "shop", quote{Quoting[priceV1]{euros}, "EUR"}).Wait()
+		_, _ = entity.AskStep(t, "shop", quote{Quoting[priceV1]{euros}, "EUR"}).Stays().Wait()
 		return restOfBuying(t)
 	}, entity.Answers[quote]())
 }
@@ -70,7 +70,7 @@ func buyingWithAMigration() bankApp {
 	type quote struct{ Quoting[priceV1] }
 	convert := func(q quote) quote { return quote{Quoting[priceV1]{100 * q.Euros}} }
 	return buying(2, func(t *entity.Turn) error {
-		_, _ = entity.AskStep(t, "shop", quote{Quoting[priceV1]{500}}).Wait()
+		_, _ = entity.AskStep(t, "shop", quote{Quoting[priceV1]{500}}).Stays().Wait()
 		return restOfBuying(t)
 	}, entity.Answers[quote](), entity.MigrateFrom[quote](1, convert))
 }
@@ -79,7 +79,7 @@ func buyingWithARenamedReply() bankApp {
 	type price struct{ Pennies int }
 	type quote struct{ Quoting[price] }
 	return buying(2, func(t *entity.Turn) error {
-		_, _ = entity.AskStep(t, "shop", quote{Quoting[price]{5}}).Wait()
+		_, _ = entity.AskStep(t, "shop", quote{Quoting[price]{5}}).Stays().Wait()
 		return restOfBuying(t)
 	}, entity.Answers[quote]())
 }
@@ -163,7 +163,7 @@ func (b *branch) giveUpOn(id string, c act) {
 func TestProgramWhoseRunsDifferStillStartsAgain(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		app := stepsApp(nil, repertoire{"draw": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-			entity.TellStep(t, "shop", write(fmt.Sprint(rand.Int())))
+			entity.TellStep(t, "shop", write(fmt.Sprint(rand.Int()))).Stays()
 			return "", t.Sleep(10 * time.Second)
 		}})
 		b.open(app)

@@ -121,7 +121,7 @@ func TestHoldEndsAfterTheClockIsSetBack(t *testing.T) {
 					if err := t.Sleep(time.Second); err != nil {
 						return "", err
 					}
-					got, err := entity.CallStep(t, payment{"x"}).Wait()
+					got, err := entity.CallStep(t, payment{"x"}).Stays().Wait()
 					a.Results = append(a.Results, fmt.Sprint(got, err))
 					return "", nil
 				}})

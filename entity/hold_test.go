@@ -31,7 +31,7 @@ func relaying() repertoire {
 			}
 			var steps []entity.Step[string]
 			for id := range strings.SplitSeq(ids, ",") {
-				steps = append(steps, entity.AskStep(t, id, next))
+				steps = append(steps, entity.AskStep(t, id, next).Stays())
 			}
 			for _, s := range steps {
 				if _, err := s.Wait(); err != nil {
@@ -45,7 +45,10 @@ func relaying() repertoire {
 			return act{"relay", arg}.Answer(t, a)
 		},
 		"pay": func(t *entity.Turn, _ *Account, memo string) (string, error) {
-			return entity.CallStep(t, payment{memo}).Wait()
+			return entity.CallStep(t, payment{memo}).Stays().Wait()
+		},
+		"look up": func(t *entity.Turn, _ *Account, memo string) (string, error) {
+			return entity.CallStep(t, payment{memo}).Undo(nil).Wait()
 		},
 	}
 }
@@ -75,8 +78,8 @@ func TestCycleLosesOneRequestThatRunsAnewWithItsID(t *testing.T) {
 func TestBusyAfterAnotherStepIsFinal(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		b.open(stepsApp(nil, repertoire{"twice": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-			_, _ = entity.AskStep(t, "shop", write("tea")).Wait()
-			return entity.AskStep(t, t.ID(), write("itself")).Wait()
+			_, _ = entity.AskStep(t, "shop", write("tea")).Stays().Wait()
+			return entity.AskStep(t, t.ID(), write("itself")).Stays().Wait()
 		}}))
 		for range 2 {
 			_, err := entity.AskOnce(t.Context(), b.in, sheaf.Once{ID: "1"}, "a", act{Name: "twice"})
@@ -125,21 +128,21 @@ func TestInterruptAbandonsNoStep(t *testing.T) {
 		"held receiver":      {first: act{"relay", "b:c:1h"}, want: "halted"},
 		"queued request":     {first: act{"relay", "busy:1s"}, want: "halted"},
 		"call that succeeds": {first: act{"pay", "x"}, want: "ok"},
-		"call that fails":    {first: act{"pay", "x"}, failure: errFunds, want: "halted"},
+		"call that fails":    {first: act{"look up", "x"}, failure: errFunds, want: "halted"},
 		"next step":          {first: act{"pay and nap", "x"}, want: "halted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *branch) {
 				all := relaying()
 				all["pay and nap"] = func(t *entity.Turn, _ *Account, memo string) (string, error) {
-					_, _ = entity.CallStep(t, payment{memo}).Wait()
+					_, _ = entity.CallStep(t, payment{memo}).Stays().Wait()
 					return "", t.Sleep(time.Hour)
 				}
 				b.open(stepsApp(slowService(5*time.Second, c.failure), all))
 				want(t, "nothing to interrupt", b.halt("a"), false)
 				other := b.begin("busy", act{"nap", "15s"})
-				answer := b.begin("a", c.first)
-				want(t, "it is interrupted", b.halt("a"), true)
+				answer := b.begin("sender", c.first.asStep())
+				want(t, "it is interrupted", b.halt("sender"), true)
 				wantIn(t, "the answer", answer(), c.want)
 				want(t, "the other answer", other(), "15s")
 				b.wantResults("busy", "slept 15s")
@@ -152,12 +155,12 @@ func TestInterruptAbandonsNoStep(t *testing.T) {
 func TestInterruptSparesACompensation(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		b.open(stepsApp(nil, repertoire{"regret": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-			_, _ = entity.AskStep(t, "stock", write("claimed")).Wait()
-			entity.TellStep(t, "stock", act{"nap", "5s"})
+			_, _ = entity.AskStep(t, "stock", write("claimed")).Stays().Wait()
+			entity.TellStep(t, "stock", act{"nap", "5s"}).Stays()
 			return "", errFunds
 		}}))
-		answer := b.begin("a", act{Name: "regret"})
-		want(t, "it is interrupted", b.halt("a"), false)
+		answer := b.begin("sender", act{Name: "regret"}.asStep())
+		b.halt("sender")
 		wantIn(t, "the answer", answer(), errFunds.Error())
 		b.wantResults("stock", "claimed, slept 5s")
 	})

@@ -17,9 +17,9 @@ func TestCallsOfAnEntityWithoutAValueHaveTheirOwnIDs(t *testing.T) {
 				s := &service{behave: func(context.Context, string, int) (string, error) { return "paid", nil }}
 				b.open(stepsApp(s, repertoire{"sell": func(t *entity.Turn, _ *Account, _ string) (string, error) {
 					if when == "after a step" {
-						_, _ = entity.AskStep(t, "prices", Balance{}).Wait()
+						_, _ = entity.AskStep(t, "prices", Balance{}).Stays().Wait()
 					}
-					return entity.CallStep(t, payment{"card"}).Wait()
+					return entity.CallStep(t, payment{"card"}).Stays().Wait()
 				}}))
 				for range sales {
 					till, err := b.in.Producer(t.Context(), "till")

@@ -45,16 +45,18 @@ func (c payIn) Apply(_ *entity.Turn, a *Account) error {
 
 func (c payIn) Refused(_ *entity.Turn, sender *Account, _ error) { sender.Cents += c.Cents }
 
-func (c invite) Apply(t *entity.Turn, _ *Account) error {
+func (c invite) Apply(t *entity.Turn, a *Account) error {
 	entity.Call(t, mail(c))
+	a.Results = append(a.Results, t.CallID())
 	return nil
 }
 
-func (mail) CallID() string                           { return "invitation" }
 func (mail) Done(*entity.Turn, *Account, bool, error) {}
 
-func (retire) Apply(t *entity.Turn, _ *Account) error {
-	t.CancelCall("invitation")
+func (retire) Apply(t *entity.Turn, a *Account) error {
+	for _, id := range a.Results {
+		t.CancelCall(id)
+	}
 	t.Delete()
 	return nil
 }

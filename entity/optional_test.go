@@ -2,7 +2,6 @@ package entity_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -46,8 +45,8 @@ type (
 	passesResult   struct{ aCommand }
 	passesPointer  struct{ aCommand }
 	passesKind     struct{ aRequest }
-	anewResult     struct{ aCommand }
-	anewKind       struct{ aRequest }
+	anew           struct{ aCommand }
+	abortable      struct{ aCommand }
 	idResult       struct{ aRequest }
 	idText         struct{ aRequest }
 	idPointer      struct{ aRequest }
@@ -82,8 +81,8 @@ func (passesResult) Passes() bool { return true }
 func (*passesPointer) Passes()    {}
 func (passesKind) Passes()        {}
 
-func (anewResult) RetriesAnew() bool { return true }
-func (anewKind) RetriesAnew()        {}
+func (anew) RetriesAnew()    {}
+func (abortable) Abortable() {}
 
 func (idResult) CallID() int      { return 1 }
 func (idText) CallID() ownText    { return "own" }
@@ -151,7 +150,7 @@ func sending[C entity.Command[Account]]() misuse {
 	return listing(entity.Applies[C](), func(t *entity.Turn) { entity.Send(t, "b", *new(C)) })
 }
 
-// calling reports the id and the group of the call too.
+// calling reports the group of the call too.
 func calling[Q entity.Request[Account, bool]]() misuse {
 	return func(b *branch) string {
 		wait := func(ctx context.Context, _ string, _ Q) (bool, error) {
@@ -159,8 +158,10 @@ func calling[Q entity.Request[Account, bool]]() misuse {
 			return false, ctx.Err()
 		}
 		learnt := listing(entity.Calls(wait, entity.CallLimits{}), func(t *entity.Turn) { entity.Call(t, *new(Q)) })(b)
-		head := operator{b}.items("")[0].Head
-		return fmt.Sprintf("%s id %q group %q", learnt, head.ID, head.Group)
+		if strings.HasPrefix(learnt, "Open: ") {
+			return learnt
+		}
+		return fmt.Sprintf("%s group %q", learnt, operator{b}.items("")[0].Head.Group)
 	}
 }
 
@@ -201,6 +202,7 @@ func reading(reader sheaf.Reader[entity.Event]) misuse {
 
 func TestEachOptionalMethodIsUsedOrNamed(t *testing.T) {
 	const signature, receiver, place = "is never called: declare it as", "has a pointer receiver", "is never called: only"
+	const former = "which Sheaf no longer calls: delete it"
 	for _, c := range []struct {
 		method optional.Method
 		misuse misuse
@@ -216,14 +218,14 @@ func TestEachOptionalMethodIsUsedOrNamed(t *testing.T) {
 		{optional.Passes, sending[passesResult](), signature},
 		{optional.Passes, passing[passesPointer], "[passed]"},
 		{optional.Passes, calling[passesKind](), place},
-		{optional.RetriesAnew, sending[anewResult](), signature},
-		{optional.RetriesAnew, calling[anewKind](), place},
-		{optional.CallID, calling[idResult](), signature},
-		{optional.CallID, calling[idText](), `[] id "own"`},
-		{optional.CallID, calling[idPointer](), `[] id "own"`},
-		{optional.CallID, sending[idKind](), place},
+		{optional.RetriesAnew, sending[anew](), former},
+		{optional.Abortable, sending[abortable](), former},
+		{optional.CallID, calling[idResult](), former},
+		{optional.CallID, calling[idText](), former},
+		{optional.CallID, calling[idPointer](), former},
+		{optional.CallID, sending[idKind](), former},
 		{optional.CallGroup, calling[groupResult](), signature},
-		{optional.CallGroup, calling[groupPointer](), `[] id "" group "own"`},
+		{optional.CallGroup, calling[groupPointer](), `[] group "own"`},
 		{optional.CallGroup, sending[groupKind](), place},
 		{optional.End, reading(endResult{}), signature},
 		{optional.End, reading(endPointer{}), receiver},
@@ -251,13 +253,6 @@ func TestWarningOfAMethodEndsByItself(t *testing.T) {
 		want(t, "the kind", strings.Contains(emitting(resumeKind{})(b), string(api.ProblemAdvice)), true)
 		pass(10 * time.Minute)
 		want(t, "the problems", len(b.in.Status().Problems), 0)
-	})
-}
-
-func TestApplyOfAnotherKindDoesNotRun(t *testing.T) {
-	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(entity.NewApp[Bank]("bank", entity.Answers[applyKind]()))
-		want(t, "unknown", errors.Is(b.try(entity.Telling("a", applyKind{})), entity.ErrUnknownCommand), true)
 	})
 }
 

@@ -51,8 +51,6 @@ type do struct {
 
 var errRefusedAct = errors.New("refused")
 
-func (do) Abortable() {}
-
 func (do) Refused(_ *Turn, b *Box, _ error) { b.Count++ }
 
 func (do) Failed(_ *Turn, b *Box, _ error) { b.Count++ }
@@ -99,13 +97,13 @@ func (c do) Apply(t *Turn, b *Box) error {
 func (c do) applyWaiting(t *Turn, b *Box, next do) (err error) {
 	switch c.Acts[0] {
 	case toAsk:
-		_, err = TellStep[Box](t, c.To, next).Wait()
+		_, err = TellStep[Box](t, c.To, next).Stays().Wait()
 	case toAskTwo:
-		first, second := TellStep[Box](t, c.To, next), CallStep[Box](t, work{}).Within(c.Delay+time.Second)
+		first, second := TellStep[Box](t, c.To, next).Stays(), CallStep[Box](t, work{}).Stays().Within(c.Delay+time.Second)
 		_, err = first.Wait()
 		_, _ = second.Wait() // the command does without it
 	case toAwaitCall:
-		_, err = CallStep[Box](t, work{}).Wait()
+		_, err = CallStep[Box](t, work{}).Stays().Wait()
 	case toSleep:
 		err = t.Sleep(c.Delay)
 		panicBefore(t, c.Fixed)

@@ -19,10 +19,9 @@ import (
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
-// hook is a request with an id and a group of its own, if a test sets them.
-type hook struct{ ID, Host, Memo, Bug string }
+// hook is a request with a group of its own, if a test sets one.
+type hook struct{ Host, Memo, Bug string }
 
-func (c hook) CallID() string    { return c.ID }
 func (c hook) CallGroup() string { return c.Host }
 
 func (c hook) Done(t *entity.Turn, a *Account, result string, err error) {
@@ -376,12 +375,11 @@ func TestEntityCancelsItsCall(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		s := &hosts{behave: takes(2 * time.Minute)}
 		b.open(s.app(entity.CallLimits{Timeout: 4 * time.Minute}))
-		b.do(entity.Telling("a", deliver{NoteID: true}), entity.Telling("a", deliver{Hook: hook{ID: "own"}, NoteID: true}))
+		b.do(entity.Telling("a", deliver{NoteID: true}), entity.Telling("a", deliver{NoteID: true}))
 		pass(time.Second)
 		ids := b.account("a").Results
-		first, second := s.all()[0].id, s.all()[1].id // in any order; a UUID sorts before "own"
-		want(t, "the ids", fmt.Sprint(ids), fmt.Sprint([]string{min(first, second), "own"}))
-		want(t, "the id of the other call", max(first, second), "own")
+		tried := []string{s.all()[0].id, s.all()[1].id} // in any order
+		want(t, "the ids", fmt.Sprint(slices.Sorted(slices.Values(ids))), fmt.Sprint(slices.Sorted(slices.Values(tried))))
 		for _, id := range ids {
 			for _, wanted := range []bool{true, false} {
 				ended, err := entity.Ask(t.Context(), b.sender, "a", withdraw{id})

@@ -22,7 +22,7 @@ import (
 // addMany starts so many steps, and returns the last.
 func addMany(t *entity.Turn, n, cents int) (last entity.Step[struct{}]) {
 	for range n {
-		last = entity.TellStep(t, "stock", credit{cents})
+		last = entity.TellStep(t, "stock", credit{cents}).Stays()
 	}
 	return last
 }
@@ -43,7 +43,7 @@ func TestCarelessMethodsEnd(t *testing.T) {
 			}
 			return err
 		}},
-		"limit is ignored": {"it was ended", 2000, "its steps stay", func(t *entity.Turn) error {
+		"limit is ignored": {stillWaits, 2000, "stays, so Sheaf does not end the command", func(t *entity.Turn) error {
 			for {
 				_, _ = addMany(t, 500, 1).Wait()
 			}
@@ -70,7 +70,7 @@ func TestCarelessMethodsEnd(t *testing.T) {
 			return nil
 		}},
 		"goroutine is left behind": {"ok", 1, "", func(t *entity.Turn) error {
-			step := entity.TellStep(t, "stock", credit{1})
+			step := entity.TellStep(t, "stock", credit{1}).Stays()
 			time.AfterFunc(time.Second, func() { _, _ = step.Wait() })
 			return nil
 		}},
@@ -126,14 +126,14 @@ func TestCommandWithStepsLogsEachLineOnce(t *testing.T) {
 			defer log.Info("5")
 			log.Info("1")
 			a.Cents++
-			first := entity.AskStep(t, "b", write("x"))
+			first := entity.AskStep(t, "b", write("x")).Stays()
 			_ = t.Sleep(0)
 			log.Info("2")
-			second := entity.AskStep(t, "b", write("y"))
+			second := entity.AskStep(t, "b", write("y")).Stays()
 			_, _ = first.Wait()
 			log.Info("3")
 			_, _ = second.Wait()
-			entity.TellStep(t, "b", write("z"))
+			entity.TellStep(t, "b", write("z")).Stays()
 			log.Info("4")
 			return "", nil
 		}}))
@@ -152,7 +152,7 @@ func TestQueuedCommandDoesNotOvertakeADueTimer(t *testing.T) {
 			entity.SendAfter(t, 10*time.Second, t.ID(), write("closed"))
 			return "", nil
 		}, "check": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-			return entity.AskStep(t, "bank", act{"nap", "30s"}).Wait()
+			return entity.AskStep(t, "bank", act{"nap", "30s"}).Stays().Wait()
 		}}))
 		b.do(entity.Telling("a", act{Name: "arm"}))
 		b.peek("a", act{Name: "check"})

@@ -21,15 +21,15 @@ func TestCancelledTimerKeepsItsNumber(t *testing.T) {
 				b.open(stepsApp(nil, repertoire{"do": func(t *entity.Turn, _ *Account, _ string) (string, error) {
 					if what == "timer" {
 						timer := entity.SendAfter(t, time.Hour, t.ID(), write("expired"))
-						_, _ = entity.AskStep(t, "shop", write(fmt.Sprint(timer))).Wait()
+						_, _ = entity.AskStep(t, "shop", write(fmt.Sprint(timer))).Stays().Wait()
 						t.Cancel(timer)
 					} else {
 						entity.Call(t, payment{"x"})
 						id := t.CallID()
-						_, _ = entity.AskStep(t, "shop", write(id)).Wait()
+						_, _ = entity.AskStep(t, "shop", write(id)).Stays().Wait()
 						t.CancelCall(id)
 					}
-					return entity.AskStep(t, "shop", write("done")).Wait()
+					return entity.AskStep(t, "shop", write("done")).Stays().Wait()
 				}}))
 				answer := b.peek("a", act{Name: "do"})
 				pass(5 * time.Minute)
@@ -53,7 +53,7 @@ func TestCancelledTimerDoesNotLeaveDuringAHold(t *testing.T) {
 						if !t.Cancel(a.Standing) && branches {
 							return "too late", nil
 						}
-						return entity.CallStep(t, payment{"x"}).Wait()
+						return entity.CallStep(t, payment{"x"}).Stays().Wait()
 					},
 				}))
 				b.do(entity.Telling("a", act{Name: "reserve"}))
@@ -86,7 +86,7 @@ func TestPassingCommandCannotCancelATimer(t *testing.T) {
 				if !t.Cancel(a.Standing) {
 					return "too late", nil
 				}
-				return entity.CallStep(t, payment{"x"}).Wait()
+				return entity.CallStep(t, payment{"x"}).Stays().Wait()
 			},
 		}, entity.Applies[cancelsTimer]()))
 		b.do(entity.Telling("a", act{Name: "reserve"}))
@@ -106,11 +106,11 @@ func TestEqualCallsOfAHolderHaveTheirOwnIDs(t *testing.T) {
 		}
 		all["both"] = func(t *entity.Turn, _ *Account, _ string) (string, error) {
 			entity.Call(t, payment{"x"})
-			_, _ = entity.CallStep(t, payment{"x"}).Wait()
-			_, _ = entity.AskStep(t, "b", act{"pay", "x"}).Wait()
-			_, _ = entity.AskStep(t, "b", act{"pay", "x"}).Wait()
+			_, _ = entity.CallStep(t, payment{"x"}).Stays().Wait()
+			_, _ = entity.AskStep(t, "b", act{"pay", "x"}).Stays().Wait()
+			_, _ = entity.AskStep(t, "b", act{"pay", "x"}).Stays().Wait()
 			entity.Call(t, payment{"x"})
-			return entity.CallStep(t, payment{"x"}).Wait()
+			return entity.CallStep(t, payment{"x"}).Stays().Wait()
 		}
 		b.open(stepsApp(s, all))
 		b.do(entity.Telling("a", act{Name: "begin"}))
@@ -142,7 +142,7 @@ func inSagaLab(t *testing.T, all repertoire, trips entity.Part, test func(*testi
 
 func TestStepDoesNotWaitForTheStartOfASaga(t *testing.T) {
 	all := repertoire{"approve": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-		_, err := entity.TellStep(t, "typo", saga.Signal[Trip]{Step: "approval"}).Wait()
+		_, err := entity.TellStep(t, "typo", saga.Signal[Trip]{Step: "approval"}).Stays().Wait()
 		return "approved", err
 	}}
 	inSagaLab(t, all, saga.New(time.Hour, saga.Wait[Trip]("approval", time.Hour)),

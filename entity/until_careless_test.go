@@ -157,9 +157,9 @@ func TestWithinHoldsWhileTheAppsTimeLags(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		const limit = 3 * time.Second
 		acts := repertoire{"try": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-			_, ofCall := entity.CallStep(t, payment{}).Within(limit).Wait()
-			_, ofWait := entity.AskStep(t, "b", booking{claim{Cents: 1}}).Within(limit).Wait()
-			_, ofNap := entity.AskStep(t, "c", act{"nap", "1h"}).Within(limit).Wait()
+			_, ofCall := entity.CallStep(t, payment{}).Stays().Within(limit).Wait()
+			_, ofWait := entity.AskStep(t, "b", booking{claim{Cents: 1}}).Stays().Within(limit).Wait()
+			_, ofNap := entity.AskStep(t, "c", act{"nap", "1h"}).Stays().Within(limit).Wait()
 			isLate := func(err error) bool { return errors.Is(err, entity.ErrTimeout) }
 			return fmt.Sprint(isLate(ofCall), isLate(ofWait), isLate(ofNap)), nil
 		}}
@@ -183,10 +183,10 @@ func TestFullQueueDoesNotStopTheDeadlineForWhichItWaits(t *testing.T) {
 				app := claimsApp(repertoire{
 					"idle": func(*entity.Turn, *Account, string) (string, error) { return "", nil },
 					"relay": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-						return entity.AskStep(t, "b", act{Name: "acquire"}).Wait()
+						return entity.AskStep(t, "b", act{Name: "acquire"}).Stays().Wait()
 					},
 					"acquire": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-						return entity.AskStep(t, "pool", claim{Cents: 1, Limit: 80 * time.Second}).Wait()
+						return entity.AskStep(t, "pool", claim{Cents: 1, Limit: 80 * time.Second}).Stays().Wait()
 					},
 				})
 				app.FollowSources = true
@@ -208,10 +208,10 @@ func TestFullQueueDoesNotStopTheDeadlineForWhichItWaits(t *testing.T) {
 // Each compensation adds to the stock, and fails until the service is up and the books have cents.
 func TestRetryOfASagaRepeatsNoEffectOfARaceOrADeadline(t *testing.T) {
 	pay := func(t *entity.Turn, memo string) entity.Step[string] {
-		return entity.CallStep(t, payment{memo}).Within(2 * time.Second)
+		return entity.CallStep(t, payment{memo}).Stays().Within(2 * time.Second)
 	}
 	book := func(t *entity.Turn) entity.Step[string] {
-		return entity.AskStep(t, "books", claim{Cents: 1}).Within(2 * time.Second)
+		return entity.AskStep(t, "books", claim{Cents: 1}).Stays().Within(2 * time.Second)
 	}
 	race := func(rivals ...entity.Step[string]) error {
 		_, _, err := entity.First(rivals...)
@@ -236,7 +236,7 @@ func TestRetryOfASagaRepeatsNoEffectOfARaceOrADeadline(t *testing.T) {
 			return errors.Join(race(book(t), pay(t, "quick")), wait(pay(t, "x")))
 		}},
 		"refused rival": {2, func(t *entity.Turn) error {
-			refused := entity.AskStep(t, "empty", claim{Cents: 1, Limit: -1})
+			refused := entity.AskStep(t, "empty", claim{Cents: 1, Limit: -1}).Stays()
 			return errors.Join(race(refused, pay(t, "quick")), wait(pay(t, "x")))
 		}},
 	} {
@@ -315,7 +315,7 @@ func TestMigrationConvertsASharedRequestOnceInEachKind(t *testing.T) {
 				return c.Amount, nil
 			}
 			return stepsApp(nil, repertoire{"pay": func(t *entity.Turn, a *Account, _ string) (_ string, err error) {
-				a.Cents, err = entity.CallStep(t, levy{Amount: 3 * unit}).Wait()
+				a.Cents, err = entity.CallStep(t, levy{Amount: 3 * unit}).Stays().Wait()
 				return "", err
 			}}, append(more, entity.Applies[levyLedger](), entity.Calls(pay, entity.CallLimits{}))...)
 		}

@@ -56,12 +56,12 @@ func (c draft) Apply(_ *entity.Turn, p *Payout) error {
 }
 
 func (settle) Apply(t *entity.Turn, p *Payout) error {
-	if _, err := entity.TellStep(t, "shop", withdraw{1}).Wait(); err != nil {
+	if _, err := entity.TellStep(t, "shop", withdraw{1}).Stays().Wait(); err != nil {
 		return err
 	}
-	_, err := entity.CallStep(t, transfer{IBAN: p.IBAN}).Wait()
+	_, err := entity.CallStep(t, transfer{IBAN: p.IBAN}).Stays().Wait()
 	if err != nil {
-		_, _ = entity.TellStep(t, "shop", deposit{1}).Wait() // it refuses nothing
+		_, _ = entity.TellStep(t, "shop", deposit{1}).Stays().Wait() // it refuses nothing
 	}
 	return err
 }

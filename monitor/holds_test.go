@@ -26,9 +26,9 @@ type (
 
 func (c borrow) Apply(t *entity.Turn, a *Account) (err error) {
 	if len(c.Lenders) > 0 {
-		_, err = entity.TellStep(t, c.Lenders[0], borrow{c.Lenders[1:]}).Wait()
+		_, err = entity.TellStep(t, c.Lenders[0], borrow{c.Lenders[1:]}).Stays().Wait()
 	} else {
-		_, err = entity.CallStep(t, wire{t.ID()}).Wait()
+		_, err = entity.CallStep(t, wire{t.ID()}).Stays().Wait()
 	}
 	a.Cents++
 	return err
@@ -39,7 +39,7 @@ func (wire) Done(*entity.Turn, *Account, int, error) {}
 func (c doze) Apply(t *entity.Turn, a *Account) error {
 	a.Cents++
 	entity.Remember(t, "a dream")
-	entity.TellStep(t, "inn", charge{5})
+	entity.TellStep(t, "inn", charge{5}).Stays()
 	if err := t.Sleep(c.For); err != nil {
 		return err
 	}

@@ -58,10 +58,10 @@ func (c leak) Apply(t *entity.Turn, _ *Vault) error {
 	case "panic":
 		panic("SECRET_panic")
 	case "panic after a step":
-		_, _ = entity.TellStep(t, "other", touch{}).Wait()
+		_, _ = entity.TellStep(t, "other", touch{}).Stays().Wait()
 		panic("SECRET_holder")
 	case "failed step":
-		entity.TellStep(t, "other", spill{})
+		entity.TellStep(t, "other", spill{}).Stays()
 	case "refusal", "asked", "event":
 		return errors.New("SECRET_" + c.How)
 	default:

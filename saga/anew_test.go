@@ -29,8 +29,7 @@ type (
 	showCents  struct{ Cents int }
 
 	// giveBack needs a fresh token in each try, or else starts a step with the current balance.
-	giveBack     struct{ NeedsToken bool }
-	giveBackAnew giveBack
+	giveBack struct{ NeedsToken bool }
 )
 
 // booksOpen is when the books begin to take commands, in a bubble.
@@ -56,25 +55,51 @@ func (c redeem) Apply(t *entity.Turn, _ *Wallet) error {
 	return nil
 }
 
+// Apply has only steps that are safe to repeat.
 func (c giveBack) Apply(t *entity.Turn, w *Wallet) (err error) {
 	w.Cents += 500
-	shown := showCents{w.Cents}
 	var token int64
 	if c.NeedsToken {
-		shown = showCents{1} // so that only the token is in the way
-		if token, err = entity.CallStep(t, fetchToken{}).Wait(); err != nil {
+		if token, err = entity.CallStep(t, fetchToken{}).Undo(nil).Wait(); err != nil {
 			return err
 		}
 	}
-	if _, err = entity.TellStep(t, "page", shown).Wait(); err != nil {
+	if _, err = entity.TellStep(t, "page", showCents{w.Cents}).Undo(nil).Wait(); err != nil {
 		return err
 	}
 	_, err = entity.TellStep(t, "books", redeem{token}).Wait()
 	return err
 }
 
-func (c giveBackAnew) Apply(t *entity.Turn, w *Wallet) error { return giveBack(c).Apply(t, w) }
-func (giveBackAnew) RetriesAnew()                            {}
+// giveBackKept says that its token stays.
+type giveBackKept struct{ NeedsToken bool }
+
+func (giveBackKept) Apply(t *entity.Turn, w *Wallet) error {
+	w.Cents += 500
+	token, err := entity.CallStep(t, fetchToken{}).Stays().Wait()
+	if err == nil {
+		_, err = entity.TellStep(t, "page", showCents{1}).Stays().Wait()
+	}
+	if err == nil {
+		_, err = entity.TellStep(t, "books", redeem{token}).Wait()
+	}
+	return err
+}
+
+// giveBackMended is that command with the words that it needs.
+type giveBackMended struct{ NeedsToken bool }
+
+func (giveBackMended) Apply(t *entity.Turn, w *Wallet) error {
+	w.Cents += 500
+	token, err := entity.CallStep(t, fetchToken{}).Undo(nil).Wait()
+	if err == nil {
+		_, err = entity.TellStep(t, "page", showCents{1}).Undo(nil).Wait()
+	}
+	if err == nil {
+		_, err = entity.TellStep(t, "books", redeem{token}).Wait()
+	}
+	return err
+}
 
 // openWallets starts a release whose saga pays, and undoes that with a command.
 func openWallets[C entity.Command[Wallet]](t *testing.T, dir string, undo C) *entity.Instance[walletKinds] {
@@ -115,31 +140,29 @@ func wantOneRefund(t *testing.T, in *entity.Instance[walletKinds]) {
 	}
 }
 
-func TestCommandThatRetriesAnewGetsFreshResults(t *testing.T) {
+func TestRetryOfStepsThatAreSafeToRepeatGetsFreshResults(t *testing.T) {
 	t.Parallel()
 	for _, needsToken := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			in := openWallets(t, t.TempDir(), giveBackAnew{needsToken})
+			in := openWallets(t, t.TempDir(), giveBack{needsToken})
 			purchase(t, in)
 			wantOneRefund(t, in)
 		})
 	}
 }
 
-func TestDeployWithRetriesAnewFreesTheCommandWhoseWarningNamesIt(t *testing.T) {
+func TestDeployOfAnotherWordFreesARetryThatCanNeverSucceed(t *testing.T) {
 	t.Parallel()
-	for _, needsToken := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			dir := t.TempDir()
-			in := openWallets(t, dir, giveBack{needsToken})
-			purchase(t, in)
-			if problems := fmt.Sprint(in.Status().Problems); !strings.Contains(problems, "RetriesAnew()") {
-				t.Errorf("got the problems %s, want one that names the method", problems)
-			}
-			must(t, in.Close(t.Context()))
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		in := openWallets(t, dir, giveBackKept{})
+		purchase(t, in)
+		if problems := fmt.Sprint(in.Status().Problems); !strings.Contains(problems, "each try has the same results") {
+			t.Errorf("got the problems %s, want one that says why it waits", problems)
+		}
+		must(t, in.Close(t.Context()))
 
-			type giveBack struct{ giveBackAnew } // the same command in the next release
-			wantOneRefund(t, openWallets(t, dir, giveBack{}))
-		})
-	}
+		type giveBackKept struct{ giveBackMended } // the same command in the next release
+		wantOneRefund(t, openWallets(t, dir, giveBackKept{}))
+	})
 }

@@ -21,8 +21,8 @@ func (idOfSaga) CallID() string         { return "own" }
 
 func TestOptionalMethodOfASagaIsUsedOrNamed(t *testing.T) {
 	for _, data := range []any{new(groupText), new(groupPointer), new(groupResult), new(idOfSaga)} {
-		err := unusedMethods(reflect.TypeOf(data).Elem())
-		named := err != nil && strings.Contains(err.Error(), "is never called")
+		err := wrongMethods(reflect.TypeOf(data).Elem())
+		named := err != nil && strings.Contains(err.Error(), "the method Call")
 		if used := groupOf(data) == "own"; used == named {
 			t.Errorf("%T: used: %v, and the warning %v", data, used, err)
 		}

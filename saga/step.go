@@ -125,8 +125,7 @@ func Call[S any](
 // alone. A refusal of the first command fails the step. If its undoing is refused, that waits in its
 // receiver, and is tried again.
 //
-// If that command has steps, a retry goes on after its last effect, with the same results. It begins
-// anew if the command has the empty method RetriesAnew(). See [entity.Step].
+// If that command has steps, no retry repeats their effects; see [entity.Step].
 func Tell[S any](name string, do, undo func(data S) entity.Event) Step[S] {
 	s := step{name: name, sort: tellSort, permanent: undo == nil}
 	s.tell = func(data any) entity.Event { return do(*data.(*S)) }

@@ -10,8 +10,7 @@ import "github.com/sheaf-go/sheaf/internal/base/safely"
 // is stopped as by [entity.Step.Within], so give its steps an Undo and its parts a method Failed. If it succeeds
 // all the same, the saga compensates it.
 //
-// Once a step of the command has failed, it may be compensating by hand, and so the saga waits for it. To stop
-// it then too, give it the empty method Abortable(); see [entity.Turn.Abort].
+// Once a step of the command has failed, it may be compensating by hand, and so the saga waits for it.
 //
 // The saga still waits for a command that is far back in a long queue, or if a signal has changed the
 // fields that name the receiver.

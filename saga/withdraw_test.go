@@ -15,9 +15,6 @@ type settlement struct{}
 
 func (settlement) Apply(t *entity.Turn, a *Account) error { return t.Until(a.Cents > 0, time.Hour) }
 
-// Abortable concerns only a holder that waits for the command.
-func (settlement) Abortable() {}
-
 func settling() saga.Step[Job] {
 	return saga.Tell("wait",
 		func(Job) entity.Event { return entity.Telling("a", settlement{}) },
@@ -86,29 +83,16 @@ func TestOnlyACallWithoutCompensationLeavesASagaInDoubt(t *testing.T) {
 type fallback struct{}
 
 func (fallback) Apply(t *entity.Turn, _ *Account) error {
-	_, _ = entity.TellStep(t, "unknown", move{1}).Wait()
+	_, _ = entity.TellStep(t, "unknown", move{1}).Stays().Wait()
 	return t.Sleep(time.Hour)
 }
 
-type abortableFallback struct{}
-
-func (abortableFallback) Apply(t *entity.Turn, a *Account) error { return fallback{}.Apply(t, a) }
-func (abortableFallback) Abortable()                             {}
-
-// After a failed step, any other command may be compensating by hand.
-func TestCancelStopsACommandWithAFailedStepOnlyIfThatIsAbortable(t *testing.T) {
-	for steps, command := range map[string]entity.Event{
-		"done running":  entity.Telling("a", fallback{}),
-		"undone failed": entity.Telling("a", abortableFallback{}),
-	} {
-		t.Run(steps, func(t *testing.T) {
-			inLab(t, func(t *testing.T, l *lab) {
-				do := func(Job) entity.Event { return command }
-				undo := func(Job) entity.Event { return entity.Telling("a", move{-5}) }
-				step := saga.Tell("wait", do, undo).Withdrawable()
-				l.cancelWhileItWaits(step, entity.Applies[fallback](), entity.Applies[abortableFallback]())
-				l.wantSteps(steps)
-			})
-		})
-	}
+// After a failed step, the command may be compensating by hand.
+func TestCancelWaitsForACommandWithAFailedStep(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		do := func(Job) entity.Event { return entity.Telling("a", fallback{}) }
+		undo := func(Job) entity.Event { return entity.Telling("a", move{-5}) }
+		l.cancelWhileItWaits(saga.Tell("wait", do, undo).Withdrawable(), entity.Applies[fallback]())
+		l.wantSteps("done running")
+	})
 }

@@ -23,15 +23,18 @@ type (
 
 func (c repay) Apply(t *entity.Turn, a *Account) error {
 	if err := t.Until(a.Cents >= c.Cents, c.Limit); err != nil {
-		entity.CallStep(t, mail{"overdue"})
+		entity.CallStep(t, mail{"overdue"}).Stays()
 		return err
 	}
 	a.Cents -= c.Cents
-	_, err := entity.TellStep(t, "bank", credit{c.Cents}).Wait()
+	_, err := entity.TellStep(t, "bank", credit{c.Cents}).Stays().Wait()
 	return err
 }
 
-func (*repay) Failed(t *entity.Turn, a *Account, err error) {
+func (mature) Failed(*entity.Turn, *Account, error) {}
+func (fee) Failed(*entity.Turn, *Account, error)    {}
+
+func (repay) Failed(t *entity.Turn, a *Account, err error) {
 	if errors.Is(err, entity.ErrTimeout) {
 		a.Cents--
 		entity.Send(t, "bank", credit{1})

@@ -25,7 +25,7 @@ func TestMethodWithStepsRunsToItsEnd(t *testing.T) {
 		entity.Emit(t, receipts, 1)
 		began := t.Now()
 		entity.Remember(t, uuid.New())
-		entity.TellStep(t, "bob", credit{3})
+		entity.TellStep(t, "bob", credit{3}).Stays()
 		err := errors.Join(t.Sleep(time.Hour), t.Sleep(time.Minute))
 		slept = t.Now().Sub(began)
 		entity.Send(t, "cid", credit{4})
@@ -44,18 +44,18 @@ func TestMethodWithStepsRunsToItsEnd(t *testing.T) {
 func TestMethodWhoseRunsDifferFailsTheTest(t *testing.T) {
 	for name, method := range map[string]func(*entity.Turn, *Account) error{
 		"a random field": func(t *entity.Turn, _ *Account) error {
-			_, err := entity.TellStep(t, "bob", credit{rand.Int()}).Wait()
+			_, err := entity.TellStep(t, "bob", credit{rand.Int()}).Stays().Wait()
 			return err
 		},
 		"a wait in a loop over a map": func(t *entity.Turn, _ *Account) error {
 			for id := range map[int]bool{1: true, 2: true, 3: true, 4: true} {
-				_, _ = entity.TellStep(t, fmt.Sprint(id), credit{1}).Wait()
+				_, _ = entity.TellStep(t, fmt.Sprint(id), credit{1}).Stays().Wait()
 			}
 			return nil
 		},
 		"a step by chance": func(t *entity.Turn, _ *Account) error {
 			if rand.IntN(2) == 0 {
-				entity.TellStep(t, "bob", credit{1})
+				entity.TellStep(t, "bob", credit{1}).Stays()
 			}
 			return t.Sleep(time.Second)
 		},
@@ -73,7 +73,7 @@ func (c stamp) Apply(t *entity.Turn, _ *Account) error {
 	if c.byMachine {
 		now = time.Now()
 	}
-	_, err := entity.TellStep(t, "bob", credit{int(now.Unix())}).Wait()
+	_, err := entity.TellStep(t, "bob", credit{int(now.Unix())}).Stays().Wait()
 	return err
 }
 

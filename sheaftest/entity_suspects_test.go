@@ -21,7 +21,7 @@ func (c numbered) Apply(t *entity.Turn, _ *Account) error {
 	if c.number == 0 {
 		c.number = int(t.Now().Add(time.Hour).Unix())
 	}
-	_, err := entity.TellStep(t, "bob", credit{c.number}).Wait()
+	_, err := entity.TellStep(t, "bob", credit{c.number}).Stays().Wait()
 	return err
 }
 

@@ -26,7 +26,7 @@ import (
 // [Cluster.States] first skips the time that the fault takes. A rejected command does not fail a run with
 // a fault, but a panic fails every run; see [Cluster.FailOnPanic].
 //
-// Steps within Step.Undo and Turn.Compensate do not fail. Neither do those that a saga repeats until they
+// Steps within Step.Undo do not fail. Neither do those that a saga repeats until they
 // succeed, nor a plain Send. If another step cannot fail in your app, call t.Skip when t.Name has its
 // name. There are at most 100 runs with a fault, or as many as [Runs] says. The first step of each type
 // goes first.

@@ -73,10 +73,10 @@ func (c payOut) Apply(t *entity.Turn, w *Wallet) error {
 
 func (c payOutRashly) Apply(t *entity.Turn, w *Wallet) error {
 	w.Cents -= c.Cents + wireFee
-	if _, err := entity.TellStep(t, "fees", topUp{wireFee}).Wait(); err != nil {
+	if _, err := entity.TellStep(t, "fees", topUp{wireFee}).Stays().Wait(); err != nil {
 		return err
 	}
-	_, err := entity.CallStep(t, wire{Cents: c.Cents}).Within(time.Hour).Wait()
+	_, err := entity.CallStep(t, wire{Cents: c.Cents}).Stays().Within(time.Hour).Wait()
 	return err
 }
 
@@ -189,7 +189,7 @@ func TestEachFaultMeetsEveryPath(t *testing.T) {
 		}},
 		"rash": {command: entity.Telling("ann", payOutRashly{200}), forgetful: true, want: map[string]string{
 			"rash": "300 200", "calls_twice": "300 400", "Wallet.topUp_1_fails": "500 0",
-			"*.wire_1_fails": "510 0", "*.wire_1_times_out": "510 200",
+			"*.wire_1_fails": "510 0", "*.wire_1_times_out": "300 400", // it is asked again, and this bank pays again
 		}},
 		"saga": {command: entity.Telling("1", saga.Start[Gift]{}), want: map[string]string{
 			"saga": "450 50", "calls_twice": "450 50", "Wallet.topUp_1_fails": "500 0",

@@ -51,12 +51,12 @@ func noted(notes *[]string, what string, err error) error {
 }
 
 func (c buy) Apply(t *entity.Turn, b *Basket) error {
-	_, err := entity.TellStep(t, c.Item, reserve{entity.Remember(t, 2)}).Wait()
+	_, err := entity.TellStep(t, c.Item, reserve{entity.Remember(t, 2)}).Stays().Wait()
 	return noted(&b.Notes, "buy", err)
 }
 
 func (browse) Apply(t *entity.Turn, b *Basket) error {
-	if _, err := entity.AskStep(t, "jam", count{}).Wait(); err != nil {
+	if _, err := entity.AskStep(t, "jam", count{}).Stays().Wait(); err != nil {
 		return err
 	}
 	return noted(&b.Notes, "browse", t.Sleep(time.Hour))
@@ -66,12 +66,12 @@ func (count) Answer(*entity.Turn, *Stock) (int, error) { return 41, nil }
 func (reserve) Apply(_ *entity.Turn, s *Stock) error   { return noted(&s.Notes, "reserve", nil) }
 
 func (refill) Apply(t *entity.Turn, s *Stock) error {
-	_, err := entity.TellStep(t, "north", fetch{}).Wait()
+	_, err := entity.TellStep(t, "north", fetch{}).Stays().Wait()
 	return noted(&s.Notes, "refill", err)
 }
 
 func (fetch) Apply(t *entity.Turn, d *Depot) error {
-	_, err := entity.CallStep(t, truck{}).Wait()
+	_, err := entity.CallStep(t, truck{}).Stays().Wait()
 	_ = noted(&d.Notes, "fetch", err)
 	return err
 }
@@ -300,8 +300,8 @@ func (freight) Done(*entity.Turn, *Depot, int, error) {}
 
 func (deliver) Apply(t *entity.Turn, d *Depot) error {
 	fee := int(entity.Use[*atomic.Int64](t).Load())
-	paid, err := entity.CallStep(t, freight{fee}).Wait()
-	entity.TellStep(t, "tea", reserve{fee})
+	paid, err := entity.CallStep(t, freight{fee}).Stays().Wait()
+	entity.TellStep(t, "tea", reserve{fee}).Stays()
 	return noted(&d.Notes, fmt.Sprint("paid ", paid, " of ", fee), err)
 }
 

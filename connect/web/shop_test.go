@@ -79,21 +79,21 @@ func (c mishap) Apply(t *entity.Turn, cart *Cart) (err error) {
 		_ = t.Sleep(10 * time.Second)
 		return errors.New("too late")
 	case "call":
-		_, err = entity.CallStep(t, charge{c.With}).Wait()
+		_, err = entity.CallStep(t, charge{c.With}).Stays().Wait()
 	case "call later":
 		entity.Call(t, charge{c.With})
 	case "call through another":
-		_, err = entity.TellStep(t, "bank", mishap{"call", "%v", c.With}).Wait()
+		_, err = entity.TellStep(t, "bank", mishap{"call", "%v", c.With}).Stays().Wait()
 	case "call through another that refuses":
-		_, err = entity.TellStep(t, "bank", mishap{"call", "listed %v", c.With}).Wait()
+		_, err = entity.TellStep(t, "bank", mishap{"call", "listed %v", c.With}).Stays().Wait()
 	case "ask after an effect":
-		_, _ = entity.AskStep(t, "stock", buy{Item: "tea"}).Wait()
-		_, err = entity.AskStep(t, c.With, buy{}).Wait()
+		_, _ = entity.AskStep(t, "stock", buy{Item: "tea"}).Stays().Wait()
+		_, err = entity.AskStep(t, c.With, buy{}).Stays().Wait()
 	case "cycle after an effect":
-		_, _ = entity.AskStep(t, "stock", buy{Item: "tea"}).Wait()
+		_, _ = entity.AskStep(t, "stock", buy{Item: "tea"}).Stays().Wait()
 		fallthrough
 	case "cycle":
-		_, err = entity.TellStep(t, t.ID(), mishap{}).Wait()
+		_, err = entity.TellStep(t, t.ID(), mishap{}).Stays().Wait()
 	}
 	return c.wrap(t, err)
 }

@@ -79,14 +79,16 @@ func waitFor[R any](step entity.Step[R]) func() error {
 
 func (s turnStepper) tell(p piece) func() error {
 	p.Text = cmp.Or(p.Text, s.text)
-	return waitFor(entity.TellStep(s.t, s.t.ID(), p))
+	return waitFor(entity.TellStep(s.t, s.t.ID(), p).Stays())
 }
 
 func (s turnStepper) call(name string, fee int) func() error {
-	return waitFor(entity.CallStep(s.t, remit{name, fee, s.t.Now()}))
+	return waitFor(entity.CallStep(s.t, remit{name, fee, s.t.Now()}).Stays())
 }
 
-func (s turnStepper) read() func() error          { return waitFor(entity.AskStep(s.t, s.t.ID(), stocktake{})) }
+func (s turnStepper) read() func() error {
+	return waitFor(entity.AskStep(s.t, s.t.ID(), stocktake{}).Stays())
+}
 func (s turnStepper) sleep(d time.Duration) error { return s.t.Sleep(d) }
 func (s turnStepper) send(p piece)                { entity.Send(s.t, s.t.ID(), p) }
 func (s turnStepper) compensate(undo func())      { s.t.Compensate(undo) }
@@ -183,7 +185,7 @@ func (c handOn) Apply(t *entity.Turn, _ *Runner) error {
 	case "timer":
 		entity.SendAfter(t, time.Second, c.Mission.Name, c.Mission)
 	case "step":
-		return waitFor(entity.TellStep(t, c.Mission.Name, c.Mission))()
+		return waitFor(entity.TellStep(t, c.Mission.Name, c.Mission).Stays())()
 	}
 	return nil
 }
@@ -200,7 +202,7 @@ func (c swap) Apply(t *entity.Turn, r *Runner) error {
 		r.Gifts++
 		return swapMemo{c.From, c.N, 0}.Apply(t, r)
 	}
-	err := waitFor(entity.TellStep(t, c.To, swap{N: c.N, From: t.ID()}))()
+	err := waitFor(entity.TellStep(t, c.To, swap{N: c.N, From: t.ID()}).Stays())()
 	if errors.Is(err, entity.ErrBusy) {
 		entity.Use[*bazaar](t).count("cycles", 1)
 	}

@@ -224,18 +224,18 @@ func (g guest) takeSteps(t *entity.Turn, sort, name string) error {
 	case "nap":
 		return t.Sleep(2 * time.Second)
 	case "call":
-		g.learn(t, name, waitFor(entity.CallStep(t, toll{Name: name}))())
+		g.learn(t, name, waitFor(entity.CallStep(t, toll{Name: name}).Stays())())
 	case "deadline":
-		g.learn(t, name, waitFor(entity.CallStep(t, toll{Name: name}).Within(200*time.Millisecond))())
+		g.learn(t, name, waitFor(entity.CallStep(t, toll{Name: name}).Stays().Within(200*time.Millisecond))())
 	case "unawaited":
-		entity.TellStep(t, "stock", piece{Name: name})
+		entity.TellStep(t, "stock", piece{Name: name}).Stays()
 	case "race of calls":
-		runRace(t, g, name, entity.CallStep(t, toll{Name: left}), entity.CallStep(t, toll{Name: right}))
+		runRace(t, g, name, entity.CallStep(t, toll{Name: left}).Stays(), entity.CallStep(t, toll{Name: right}).Stays())
 	case "race of requests":
-		runRace(t, g, name, entity.TellStep(t, left, piece{Name: left}),
-			entity.TellStep(t, right, piece{Name: right, SoldOut: g.ComesLate}))
+		runRace(t, g, name, entity.TellStep(t, left, piece{Name: left}).Stays(),
+			entity.TellStep(t, right, piece{Name: right, SoldOut: g.ComesLate}).Stays())
 	case "cycle":
-		return waitFor(entity.TellStep(t, "for "+g.Name+" again", callBack{g.Lobby}))()
+		return waitFor(entity.TellStep(t, "for "+g.Name+" again", callBack{g.Lobby}).Stays())()
 	}
 	return nil
 }
@@ -347,7 +347,7 @@ func (c usher) Apply(t *entity.Turn, _ *Runner) error {
 		entity.SendAfter(t, time.Second, to, command)
 	case "step":
 		told := "told no"
-		step := entity.AskStep(t, to, command).Within(cmp.Or(c.Guest.Patience, time.Hour))
+		step := entity.AskStep(t, to, command).Stays().Within(cmp.Or(c.Guest.Patience, time.Hour))
 		switch reply, _ := step.Wait(); reply {
 		case c.Guest.Name:
 			told = "told yes"
@@ -363,7 +363,7 @@ func (c usher) Apply(t *entity.Turn, _ *Runner) error {
 type callBack struct{ Lobby string }
 
 func (c callBack) Apply(t *entity.Turn, _ *Runner) error {
-	_ = waitFor(entity.TellStep(t, c.Lobby, bell{}))()
+	_ = waitFor(entity.TellStep(t, c.Lobby, bell{}).Stays())()
 	return nil
 }
 

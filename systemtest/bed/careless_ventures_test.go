@@ -128,7 +128,7 @@ func (d duty) perform(t *entity.Turn, o *office) ([]work, error) {
 	case "same id": // the second call may find the work of the first
 		x := d.start(t, o, "slow payment", d.Name)
 		_, _ = x.Wait()
-		again := entity.CallStep(t, debitCard{Work: x.work, NamesID: true})
+		again := entity.CallStep(t, debitCard{Work: x.work, NamesID: true}).Stays()
 		return awaitAll(d.withUndo(t, o, attempt{again, x.work}))
 	case "race of nuggets":
 		return race(d.start(t, o, "nugget", d.Name+"a"), d.start(t, o, "nugget", d.Name+"b"))
@@ -165,17 +165,17 @@ func (d duty) start(t *entity.Turn, o *office, sort, name string) attempt {
 	x := attempt{work: work{Name: name}}
 	switch sort {
 	case "nugget", "lasting nugget", "refused nugget", "shut nugget":
-		x.Step = entity.TellStep(t, t.ID(), nugget{Name: name, Sort: sort})
+		x.Step = entity.TellStep(t, t.ID(), nugget{Name: name, Sort: sort}).Stays()
 	case "agent":
 		x.IsAgent = true
 		if o.plans[name].Abortable {
-			x.Step = entity.TellStep(t, name, abortableVenture{})
+			x.Step = entity.TellStep(t, name, abortableVenture{}).Stays()
 		} else {
-			x.Step = entity.TellStep(t, name, venture{})
+			x.Step = entity.TellStep(t, name, venture{}).Stays()
 		}
 	default:
 		x.Payment = entity.Remember(t, uuid.New())
-		x.Step = entity.CallStep(t, debitCard{Work: x.work, Sort: sort, NamesID: d.Sort == "same id"})
+		x.Step = entity.CallStep(t, debitCard{Work: x.work, Sort: sort, NamesID: d.Sort == "same id"}).Stays()
 	}
 
 	if sort == "slow payment" || sort == "bare payment" {
@@ -210,11 +210,11 @@ func (d duty) withUndo(t *entity.Turn, o *office, x attempt) attempt {
 func (w work) takeBack(t *entity.Turn) entity.Step[struct{}] {
 	switch {
 	case w.IsAgent:
-		return entity.TellStep(t, w.Name, revert{})
+		return entity.TellStep(t, w.Name, revert{}).Stays()
 	case w.Payment != uuid.Nil:
-		return entity.CallStep(t, voidDebit{Work: w})
+		return entity.CallStep(t, voidDebit{Work: w}).Stays()
 	}
-	return entity.TellStep(t, t.ID(), nugget{Name: w.Name, Sort: "back"})
+	return entity.TellStep(t, t.ID(), nugget{Name: w.Name, Sort: "back"}).Stays()
 }
 
 // revert takes back what an agent has committed.

@@ -61,7 +61,7 @@ func (c fetch) Apply(t *entity.Turn, a *Account) error {
 		note(t, "fetches")
 		var steps []entity.Step[int]
 		for i, from := range c.From {
-			steps = append(steps, entity.AskStep(t, fmt.Sprint(from), handOut{c.Revised, c.N, c.Givers[i]}))
+			steps = append(steps, entity.AskStep(t, fmt.Sprint(from), handOut{c.Revised, c.N, c.Givers[i]}).Stays())
 		}
 		_ = t.Sleep(c.Nap) // nobody interrupts it
 		for _, step := range steps {

@@ -119,7 +119,9 @@ func (x release) questParts() []entity.Part {
 	}
 	if x.version == 0 {
 		type take struct{ Taking }
-		ask := func(t *entity.Turn, at string, c Taking) entity.Step[string] { return entity.AskStep(t, at, take{c}) }
+		ask := func(t *entity.Turn, at string, c Taking) entity.Step[string] {
+			return entity.AskStep(t, at, take{c}).Stays()
+		}
 		return append(parts, entity.Answers[take](), entity.Provide[asker](ask))
 	}
 	type take struct {
@@ -130,7 +132,7 @@ func (x release) questParts() []entity.Part {
 		parts = append(parts, entity.MigrateFrom[take](from, func(c take) take { return c }))
 	}
 	ask := func(t *entity.Turn, at string, c Taking) entity.Step[string] {
-		return entity.AskStep(t, at, take{c, "new"})
+		return entity.AskStep(t, at, take{c, "new"}).Stays()
 	}
 	return append(parts, entity.Answers[take](), entity.Provide[asker](ask))
 }
@@ -143,7 +145,7 @@ func (c hop) Apply(t *entity.Turn, w *Wallet) error {
 func (c hop) Answer(t *entity.Turn, w *Wallet) (_ haul, err error) {
 	r := &hopRun{hop: c, release: entity.Use[release](t), t: t}
 	if c.Recovers {
-		defer func() { entity.TellStep(t, vault, deposit{Name: "farewell of " + c.Name}) }()
+		defer func() { entity.TellStep(t, vault, deposit{Name: "farewell of " + c.Name}).Stays() }()
 	}
 	r.begin(w)
 
@@ -268,7 +270,7 @@ func (r *hopRun) startLeg(x leg, isFirst bool) func() ([]string, error) {
 		}
 		return coinOf(entity.Use[asker](t)(t, x.At, c))
 	case hopLeg:
-		s := entity.AskStep(t, x.At, *x.Hop)
+		s := entity.AskStep(t, x.At, *x.Hop).Stays()
 		return func() ([]string, error) {
 			got, err := s.Wait()
 			if err == nil && got.Name != x.Hop.Name {
@@ -278,13 +280,13 @@ func (r *hopRun) startLeg(x leg, isFirst bool) func() ([]string, error) {
 		}
 	case strikeLeg:
 		r.struck = append(r.struck, x.Coin)
-		return coinOf(entity.CallStep(t, strike{x.Coin}))
+		return coinOf(entity.CallStep(t, strike{x.Coin}).Stays())
 	case peekLeg:
-		return coinOf(entity.AskStep(t, x.At, glance{}))
+		return coinOf(entity.AskStep(t, x.At, glance{}).Stays())
 	case gateLeg:
-		return coinOf(entity.CallStep(t, gate{Ring: x.At, Member: r.Name, Size: x.N}))
+		return coinOf(entity.CallStep(t, gate{Ring: x.At, Member: r.Name, Size: x.N}).Stays())
 	case knockLeg:
-		s := entity.AskStep(t, x.At, knock{})
+		s := entity.AskStep(t, x.At, knock{}).Stays()
 		return func() ([]string, error) {
 			door, err := s.Wait()
 			if door == shut {
@@ -300,11 +302,11 @@ func (r *hopRun) startLeg(x leg, isFirst bool) func() ([]string, error) {
 func (r *hopRun) compensate() {
 	slices.Sort(r.struck)
 	for _, coin := range r.struck {
-		r.t.Compensate(func() { entity.CallStep(r.t, meltDown{Coin: coin}) })
+		r.t.Compensate(func() { entity.CallStep(r.t, meltDown{Coin: coin}).Stays() })
 	}
 	rest := slices.DeleteFunc(r.coins, func(coin string) bool { return slices.Contains(r.struck, coin) })
 	for len(rest) > 0 {
-		step := entity.TellStep(r.t, vault, deposit{"remains of " + r.Name, rest})
+		step := entity.TellStep(r.t, vault, deposit{"remains of " + r.Name, rest}).Stays()
 		if !r.WaitsUndo {
 			return
 		}

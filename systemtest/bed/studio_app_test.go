@@ -128,16 +128,16 @@ func (c sendStunt) Apply(t *entity.Turn, _ *Film) error {
 }
 
 func (c dareStunt) Apply(t *entity.Turn, f *Film) error {
-	step := entity.CallStep(t, stunt{Plot: c.Plot})
+	step := entity.CallStep(t, stunt{Plot: c.Plot}).Stays()
 	if c.Within > 0 {
 		step = step.Within(c.Within)
 	}
 	if c.Races {
-		double := entity.CallStep(t, stunt{Plot: plot{Film: c.Plot.Film, Scene: 1, Takes: time.Second}})
+		double := entity.CallStep(t, stunt{Plot: plot{Film: c.Plot.Film, Scene: 1, Takes: time.Second}}).Stays()
 		_, _, _ = entity.First(step, double) // the Wait below tells who has won
 	}
 	if _, err := step.Wait(); err != nil {
-		entity.CallStep(t, tidyUp{Plot: c.Plot})
+		entity.CallStep(t, tidyUp{Plot: c.Plot}).Stays()
 	}
 	f.end(c.Plot)
 	return nil

@@ -25,7 +25,7 @@ type (
 )
 
 func (c buy) Answer(t *entity.Turn, o *Order) (int, error) {
-	piece, err := entity.AskStep(t, c.Item, claim{1}).Wait()
+	piece, err := entity.AskStep(t, c.Item, claim{1}).Stays().Wait()
 	if err != nil {
 		return 0, err
 	}

@@ -73,7 +73,7 @@ func (c transfer) Answer(t *entity.Turn, a *Account) (int64, error) {
 		return 0, errNoPayment
 	}
 	a.Cents -= int64(c.Cents)
-	_, err := entity.TellStep(t, "acme/"+c.To, credit{t.ID(), c.Memo, c.Cents}).Wait()
+	_, err := entity.TellStep(t, "acme/"+c.To, credit{t.ID(), c.Memo, c.Cents}).Stays().Wait()
 	return a.Cents, err
 }
 

@@ -45,12 +45,12 @@ func (a act) Apply(t *entity.Turn, j *Job) (err error) {
 	case "delete":
 		t.Delete()
 	case "within":
-		_, err = entity.CallStep(t, render{}).Within(20 * time.Second).Wait()
+		_, err = entity.CallStep(t, render{}).Stays().Within(20 * time.Second).Wait()
 	case "first":
-		_, _, err = entity.First(entity.CallStep(t, render{}), entity.CallStep(t, probe{Takes: 20 * time.Second}))
+		_, _, err = entity.First(entity.CallStep(t, render{}).Stays(), entity.CallStep(t, probe{Takes: 20 * time.Second}).Stays())
 	case "abort":
-		_, err = entity.CallStep(t, render{}).Wait()
-		t.Compensate(func() { _, _ = entity.CallStep(t, probe{}).Wait() })
+		_, err = entity.CallStep(t, render{}).Stays().Wait()
+		t.Compensate(func() { _, _ = entity.CallStep(t, probe{}).Stays().Wait() })
 	case "continue":
 		entity.Call(t, render{})
 		return entity.ContinueApply(t, act{"until"})

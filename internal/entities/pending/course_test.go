@@ -26,15 +26,13 @@ func TestCourseKeepsItsBytes(t *testing.T) {
 	}
 }
 
-func TestNamedCallsKeepTheirBytes(t *testing.T) {
+func TestNamedCallsAreStillRead(t *testing.T) {
 	const stored = "\x00\x00\x84\x80\x80\x80\x01\x00\x00\x00\x00" + "\x00\x00\x00\x00\x00\x00" + // as in any Wait
 		"\x03+a\n" + // the calls
 		"\x01\x08\x01i" // the interruption
-	w := pending.Wait{Flags: pending.Owed, Named: "+a\n", Interruption: &errkind.Error{Text: "i", Kinds: []uint64{8}}}
-	if got := w.Encode(); got != stored {
-		t.Errorf("got the bytes %q, want %q", got, stored)
-	}
-	if got := pending.ParseWait(stored); !reflect.DeepEqual(got, w) || pending.FlagsOf(stored) != w.Flags {
+	w := pending.Wait{Flags: pending.Owed | pending.UnknownVoids}
+	w.Interruption = &errkind.Error{Text: "i", Kinds: []uint64{8}}
+	if got := pending.ParseWait(stored); !reflect.DeepEqual(got, w) || pending.FlagsOf(stored) != pending.Owed {
 		t.Errorf("got %+v with the flags %b, want %+v", got, pending.FlagsOf(stored), w)
 	}
 }

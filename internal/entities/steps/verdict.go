@@ -12,10 +12,21 @@ import (
 // Verdict is what follows from a run. At most one field is set. If none is, the command ends with what
 // its method has returned.
 type Verdict struct {
-	Round   *Round // the command waits
-	Fault   error  // it is stuck
-	Refusal error  // it ends with this error, whatever its method has done
+	Round   *Round  // the command waits
+	Fault   error   // it is stuck
+	Repeat  *Repeat // one of its steps begins once more
+	Refusal error   // it ends with this error, whatever its method has done
 }
+
+// Repeat names a stored step that is to begin once more. It is the error that undoes the turn of the run.
+type Repeat struct {
+	Index int
+	// Anew says that the step has had no effect. It is forgotten, so that the next run finds it new. Otherwise it is a
+	// call in doubt; see [Step.AskAgain].
+	Anew bool
+}
+
+func (*Repeat) Error() string { return "the command waits for a step that begins once more" }
 
 // UnfollowedError is the fault of a run that has not started all stored steps, or cannot read a result.
 type UnfollowedError struct {
@@ -51,6 +62,8 @@ func (r *Run) End(panicked error, end Ending) Verdict {
 		return Verdict{Fault: fmt.Errorf(remedy, r.omitted(r.left[0]))}
 	case r.shifted != nil:
 		return Verdict{Fault: r.shifted}
+	case r.awaitsWord() && r.visits[r.lackingWord()].word != noWord: // a deploy has added it
+		return Verdict{Repeat: &Repeat{Index: r.lackingWord(), Anew: true}}
 	case r.awaitsWord():
 		return Verdict{Fault: r.lackOfWord()}
 	case r.hasBlindUndoing():
@@ -63,7 +76,12 @@ func (r *Run) End(panicked error, end Ending) Verdict {
 	case r.cut:
 		return r.forceRefusal(r.hold.Interruption)
 	}
-	return Verdict{Fault: r.whyNoRollback(end)}
+
+	fault := r.whyNoRollback(end)
+	if doubt, is := errors.AsType[*DoubtError](fault); is && r.mayAskAgain(doubt.Index) {
+		return Verdict{Repeat: &Repeat{Index: doubt.Index}}
+	}
+	return Verdict{Fault: fault}
 }
 
 // whyNoRollback returns nil unless the method's error must not roll its turn back.
@@ -75,7 +93,7 @@ func (r *Run) whyNoRollback(end Ending) error {
 		return fmt.Errorf("%v has succeeded, and the method has then returned an error: %s", x, wordRemedy)
 	}
 	if i := r.unsettled(); i != none && !end.Retried { // a saga's next try makes that call again
-		return r.doubtError(i)
+		return &DoubtError{Index: i, name: withID(&r.hold.Steps[i])}
 	}
 	return nil
 }

@@ -46,21 +46,6 @@ type WriteError struct{}
 
 func (WriteError) Error() string { return "a step without Undo or Stays must only read" }
 
-// WordError is the fault of the command that has made such a request.
-type WordError struct {
-	Index int // among the stored steps
-	// IsMended says that the step has a word by now. It must be forgotten, so that the next run begins it anew.
-	IsMended bool
-
-	name string
-}
-
-func (e *WordError) Error() string {
-	const text = "%s would have an effect, and does not say what becomes of that if the command fails: %s; " +
-		"only a last TellStep needs no word, if the method returns nil after its success"
-	return fmt.Sprintf(text, e.name, wordRemedy)
-}
-
 // Stays says that nothing takes the step back.
 func (h Handle) Stays() { h.say(staysForGood, nil) }
 
@@ -200,10 +185,11 @@ func (r *Run) awaitsWord() bool {
 	return r.visits[i].word != noWord || !r.Terms.HasCaller || r.staying() != none
 }
 
-func (r *Run) lackOfWord() *WordError {
-	i := r.lackingWord()
-	isMended := r.awaitsWord() && r.visits[i].word != noWord
-	return &WordError{Index: i, IsMended: isMended, name: r.hold.Steps[i].String()}
+// lackOfWord returns the fault of a command with such a step.
+func (r *Run) lackOfWord() error {
+	const text = "%v would have an effect, and does not say what becomes of that if the command fails: %s; " +
+		"only a last TellStep needs no word, if the method returns nil after its success"
+	return fmt.Errorf(text, &r.hold.Steps[r.lackingWord()], wordRemedy)
 }
 
 // stays reports whether the step at an index may have an effect that nothing takes back.

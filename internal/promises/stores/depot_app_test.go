@@ -108,7 +108,7 @@ func (c expect) Answer(t *entity.Turn, b *Bench) (string, error) {
 }
 
 func (c procure) Answer(t *entity.Turn, b *Bench) (string, error) {
-	part, err := entity.CallStep(t, fetch{c.Part}).Wait()
+	part, err := entity.CallStep(t, fetch{c.Part}).Stays().Wait()
 	if err != nil {
 		return "", err
 	}
@@ -140,13 +140,13 @@ func (c flood) Answer(t *entity.Turn, _ *Bench) (string, error) {
 }
 
 func (hurry) Answer(t *entity.Turn, b *Bench) (string, error) {
-	_, err := entity.CallStep(t, fetch{"express"}).Within(dueSoon).Wait()
+	_, err := entity.CallStep(t, fetch{"express"}).Stays().Within(dueSoon).Wait()
 	return b.logf("timed out: %t", errors.Is(err, entity.ErrTimeout)), nil
 }
 
 func (compete) Answer(t *entity.Turn, b *Bench) (string, error) {
-	slow := entity.AskStep(t, "loses", rest{dueLate})
-	quick := entity.AskStep(t, "wins", rest{dueSoon})
+	slow := entity.AskStep(t, "loses", rest{dueLate}).Stays()
+	quick := entity.AskStep(t, "wins", rest{dueSoon}).Stays()
 	winner, reply, err := entity.First(slow, quick)
 	return b.logf("step %d %s", winner, reply), err
 }
@@ -156,7 +156,7 @@ func (c lease) Answer(t *entity.Turn, b *Bench) (string, error) {
 		return b.logf("leased"), nil
 	}
 	var returned string
-	t.Compensate(func() { returned, _ = entity.CallStep(t, fetch(c)).Wait() })
+	t.Compensate(func() { returned, _ = entity.CallStep(t, fetch(c)).Stays().Wait() })
 
 	// Unlike an interruption, an abort also fails the later steps.
 	err := t.Sleep(time.Second)
@@ -170,7 +170,7 @@ func (scrub) Answer(t *entity.Turn, _ *Bench) (string, error) {
 }
 
 func (mail) Answer(t *entity.Turn, b *Bench) (string, error) {
-	part, err := entity.CallStep(t, courier{Part: "letter"}).Wait()
+	part, err := entity.CallStep(t, courier{Part: "letter"}).Stays().Wait()
 	return b.logf("mailed %s", part), err
 }
 
@@ -182,14 +182,14 @@ func (dictate) Answer(t *entity.Turn, _ *Bench) (string, error) {
 func (transcribe) Done(_ *entity.Turn, b *Bench, text string, _ error) { b.logf("wrote %s", text) }
 
 func (install) Apply(t *entity.Turn, b *Bench) error {
-	part, err := entity.CallStep(t, fetch{"stocked valve"}).Wait()
+	part, err := entity.CallStep(t, fetch{"stocked valve"}).Stays().Wait()
 	if err != nil {
 		return err
 	}
-	if _, err := entity.TellStep(t, "stock", jot{"taken"}).Wait(); err != nil {
+	if _, err := entity.TellStep(t, "stock", jot{"taken"}).Stays().Wait(); err != nil {
 		return err
 	}
-	_, err = entity.TellStep(t, "gate", enter{}).Wait()
+	_, err = entity.TellStep(t, "gate", enter{}).Stays().Wait()
 	b.logf("installed %s", part)
 	return err
 }

@@ -73,7 +73,7 @@ func (c buy) Answer(t *entity.Turn, b *Bench) (string, error) {
 	for _, parts := range c.Rounds {
 		var steps []entity.Step[string]
 		for _, part := range parts {
-			steps = append(steps, entity.CallStep(t, fetch{part}))
+			steps = append(steps, entity.CallStep(t, fetch{part}).Stays())
 		}
 		for _, step := range steps {
 			part, err := step.Wait()
@@ -88,13 +88,13 @@ func (c buy) Answer(t *entity.Turn, b *Bench) (string, error) {
 
 func (c delegate) Answer(t *entity.Turn, b *Bench) (string, error) {
 	// The last round begins with a result and a refusal in the store.
-	if _, err := entity.TellStep(t, c.To, jot{"warned"}).Wait(); err != nil {
+	if _, err := entity.TellStep(t, c.To, jot{"warned"}).Stays().Wait(); err != nil {
 		return "", err
 	}
-	if _, err := entity.TellStep(t, c.To, jot{}).Wait(); !errors.Is(err, errRefused) {
+	if _, err := entity.TellStep(t, c.To, jot{}).Stays().Wait(); !errors.Is(err, errRefused) {
 		return b.logf("an empty jot got %v", err), nil
 	}
-	reply, err := entity.AskStep(t, c.To, c.Buy).Wait()
+	reply, err := entity.AskStep(t, c.To, c.Buy).Stays().Wait()
 	return b.logf("%s %s", c.To, reply), err
 }
 
@@ -106,13 +106,13 @@ func (c rest) Answer(t *entity.Turn, b *Bench) (string, error) {
 
 func (engrave) Answer(t *entity.Turn, b *Bench) (string, error) {
 	began := entity.Remember(t, fmt.Sprint("minute ", thisMinute()))
-	plate, err := entity.CallStep(t, fetch{"plate"}).Wait()
+	plate, err := entity.CallStep(t, fetch{"plate"}).Stays().Wait()
 	return b.logf("engraved %s on %s", began, plate), err
 }
 
 func (rent) Answer(t *entity.Turn, b *Bench) (string, error) {
 	if err := t.Sleep(time.Hour); err != nil {
-		entity.CallStep(t, fetch{"deposit"})
+		entity.CallStep(t, fetch{"deposit"}).Stays()
 		return "", err
 	}
 	return b.logf("rented"), nil
@@ -131,7 +131,7 @@ func (peek) Answer(_ *entity.Turn, b *Bench) (string, error) {
 }
 
 func (c fit) Apply(t *entity.Turn, b *Bench) error {
-	part, err := entity.CallStep(t, fetch(c)).Wait()
+	part, err := entity.CallStep(t, fetch(c)).Stays().Wait()
 	b.logf("fitted %s", part)
 	return err
 }

@@ -99,7 +99,7 @@ func (crack) Apply(_ *entity.Turn, b *Bench) error {
 }
 
 func (crackHeld) Apply(t *entity.Turn, b *Bench) error {
-	part, err := entity.CallStep(t, fetch{"stocked glue"}).Wait()
+	part, err := entity.CallStep(t, fetch{"stocked glue"}).Stays().Wait()
 	panicUntilRestart()
 	b.logf("mended with %s", part)
 	return err
@@ -119,7 +119,7 @@ func (c meet) Answer(t *entity.Turn, b *Bench) (string, error) {
 	if err := t.UntilDate(false, date); !errors.Is(err, entity.ErrTimeout) {
 		return "", err
 	}
-	part, err := entity.CallStep(t, fetch(c)).Wait()
+	part, err := entity.CallStep(t, fetch(c)).Stays().Wait()
 	return b.logf("met with %s", part), err
 }
 
@@ -159,7 +159,7 @@ func takeLoan(t *entity.Turn, lender string) error {
 }
 
 func goThrough(t *entity.Turn, gate string) error {
-	_, err := entity.TellStep(t, gate, enter{}).Wait()
+	_, err := entity.TellStep(t, gate, enter{}).Stays().Wait()
 	return err
 }
 
@@ -168,12 +168,12 @@ func (c rig) Answer(t *entity.Turn, b *Bench) (string, error) {
 	if err := takeLoan(t, "lender of "+c.Name); err != nil {
 		return "", err
 	}
-	rope := entity.CallStep(t, fetch{"stocked rope of " + c.Name})
+	rope := entity.CallStep(t, fetch{"stocked rope of " + c.Name}).Stays()
 	rope.Undo(func() {
 		part, _ := rope.Wait()
 		entity.CallStep(t, fetch{"return of " + part})
 	})
-	crane := entity.CallStep(t, reserve{"stocked crane of " + c.Name})
+	crane := entity.CallStep(t, reserve{"stocked crane of " + c.Name}).Stays()
 	crane.Undo(func() { entity.CallStep(t, reserve{"no crane of " + c.Name}) })
 	_, ropeErr := rope.Wait()
 	_, craneErr := crane.Wait()
@@ -193,7 +193,7 @@ func (c rig) Answer(t *entity.Turn, b *Bench) (string, error) {
 
 func (gamble) Answer(t *entity.Turn, b *Bench) (string, error) {
 	undo := func() { entity.CallStep(t, fetch{"refund of the stake"}) }
-	_, err := entity.CallStep(t, fetch{"stake"}).Within(5 * time.Second).Undo(undo).Wait()
+	_, err := entity.CallStep(t, fetch{"stake"}).Undo(undo).Within(5 * time.Second).Wait()
 	return b.logf("timed out: %t", errors.Is(err, entity.ErrTimeout)), nil
 }
 

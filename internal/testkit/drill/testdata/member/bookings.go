@@ -49,7 +49,7 @@ func (c reserve) Apply(t *entity.Turn, _ *Booking) error {
 	hired := t.Now().Add(callTime / 2).UnixMilli()
 	cancelled := t.Now().Add(callTime).UnixMilli()
 	giveBack := func() {
-		if _, err := entity.CallStep(t, cancel{c.I, "cancel", cancelled}).Wait(); err == nil {
+		if _, err := entity.CallStep(t, cancel{c.I, "cancel", cancelled}).Stays().Wait(); err == nil {
 			entity.TellStep(t, t.ID(), vacate{})
 		}
 	}

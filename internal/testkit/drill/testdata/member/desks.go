@@ -104,7 +104,7 @@ func (c submit) Apply(t *entity.Turn, clerk *Clerk) error {
 func (c file) Apply(t *entity.Turn, d *Desk) (err error) {
 	switch {
 	case t.ID() == drill.LastingDesk && c.N == 1:
-		_, err = entity.CallStep(t, logEnd{}).Wait()
+		_, err = entity.CallStep(t, logEnd{}).Stays().Wait()
 	case t.ID() == drill.BusyDesk && c.N%filesBetweenSleeps == 1:
 		err = t.Sleep(callTime)
 	}

@@ -46,7 +46,7 @@ func (c pay) Answer(t *entity.Turn, o *Order) (outcome, error) {
 	if o.Status != "" {
 		return outcome{}, errClosed
 	}
-	if _, err := entity.CallStep(t, entry{Order: t.ID(), Text: "charge"}).Wait(); err != nil {
+	if _, err := entity.CallStep(t, entry{Order: t.ID(), Text: "charge"}).Stays().Wait(); err != nil {
 		return outcome{}, err
 	}
 	o.Status = "processing"
