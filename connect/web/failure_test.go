@@ -48,10 +48,10 @@ func TestNoResponseHasASecret(t *testing.T) {
 		// The store fails with an error that names its URL.
 		down := faults.Add(backendtest.Rule{Err: fmt.Errorf("%s: %w", state.URL, backend.ErrUnknown)})
 		defer faults.Remove(down)
-		s.wantHidden(s.do("POST /carts/1", `{}`), 503, secret)
-		s.wantHidden(s.do("POST /mishaps/1", `{}`), 503, secret)
-		s.wantHidden(s.do("POST /events", `{"Entity":"Cart/1","Command":"buy"}`), 503, secret)
-		s.wantHidden(s.do("POST /questions", `{"Entity":"Cart/1","Command":"buy"}`), 503, secret)
+		s.wantHidden(s.do("POST /carts/1", `{}`), 504, secret)
+		s.wantHidden(s.do("POST /mishaps/1", `{}`), 504, secret)
+		s.wantHidden(s.do("POST /events", `{"Entity":"Cart/1","Command":"buy"}`), 504, secret)
+		s.wantHidden(s.do("POST /questions", `{"Entity":"Cart/1","Command":"buy"}`), 504, secret)
 		for _, read := range []string{"GET /carts/1", "GET /checkouts/final", "GET /receipts/final"} {
 			got := s.do(read, "")
 			s.wantHidden(got, max(got.Status, 500), secret)
@@ -126,7 +126,7 @@ func wantOtherTenantHidden(s *shop) {
 	synctest.Wait()
 	soon, cancel := context.WithTimeout(s.t.Context(), 4*time.Second)
 	defer cancel()
-	s.wantHidden(s.doWithin(soon, "POST /carts/1", `{}`), 503, "of the kind blocked")
+	s.wantHidden(s.doWithin(soon, "POST /carts/1", `{}`), 504, "of the kind blocked")
 	s.wantHidden(<-blocked, 500, secret)
 }
 

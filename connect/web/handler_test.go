@@ -83,8 +83,9 @@ func TestRepeatedRequestGetsTheSameResponse(t *testing.T) {
 			in.Close(t.Context())
 			post(t, h, "5", "503", key, "a")
 		}
+		in := list(t, state)
 		<-time.After(2 * time.Minute)
-		post(t, web.Questions[int](list(t, state), c), "5", "200 5\n", key, "a")
+		post(t, web.Questions[int](in, c), "5", "200 5\n", key, "a")
 	})
 }
 

@@ -53,7 +53,9 @@ func TestUnknownOutcomeGoesBeforeABadAnswer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		post(t, web.Questions[int](in, web.Config[int]{}), "[1,-1]", `503 {"status":503,"code":"unknown"`)
+		h := web.Questions[int](in, web.Config[int]{})
+		post(t, h, "[1,-1]", `503 {"status":503,"code":"unknown"`, key, "a")
+		post(t, h, "[1,-1]", `504 {"status":504,"code":"unknown"`)
 		if err := in.Close(t.Context()); err != nil {
 			t.Error(err)
 		}

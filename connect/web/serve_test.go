@@ -92,7 +92,7 @@ func TestClientThatLeavesBeforeItsRejectionDoesNotFailClose(t *testing.T) {
 		s := openShop(t.Context(), t, backend.Config{})
 		soon, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		s.want(s.doWithin(soon, "POST /mishaps/1", `{"Does":"sleep and refuse"}`), 503, "unknown")
+		s.want(s.doWithin(soon, "POST /mishaps/1", `{"Does":"sleep and refuse"}`), 504, "unknown")
 		<-time.After(time.Minute)
 		if n := s.in.Status().Rejected.Count; n != 1 {
 			t.Errorf("the status counts %d rejected events, want 1", n)

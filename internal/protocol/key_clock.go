@@ -5,6 +5,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/partition/receipt"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // This file is the part of [CoordinatorRules] that keeps the clock of idempotency keys; see receipt/clock.go.
@@ -13,7 +14,7 @@ import (
 
 // setKeyClock gives a record its clock, just before it is created. Rules without a clock leave it as it is.
 func (c *CoordinatorRules) setKeyClock(n *backend.Record) {
-	if c.limits.Clock == nil {
+	if c.limits.Clock == nil || n.Identity.Format < layout.Level11 {
 		return
 	}
 	machine := int64(c.limits.Clock())
