@@ -29,7 +29,8 @@ func (s *shop) failsWith(name string, err error) string {
 func (s *shop) wantRetryAfter(got response, status int, invites bool) {
 	s.t.Helper()
 	if after := got.header.Get("Retry-After"); got.Status != status || (after != "") != invites {
-		s.t.Errorf("%s: got %d with Retry-After %q, want %d, and one: %t", got.request, got.Status, after, status, invites)
+		const text = "%s: got %d with Retry-After %q, want %d, and one: %t"
+		s.t.Errorf(text, got.request, got.Status, after, status, invites)
 	}
 }
 
@@ -49,7 +50,8 @@ func TestFailureInDoubtIsAFault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := openShop(t.Context(), t, backend.Config{})
 		causes := []error{
-			errDeclined, entity.ErrBusy, entity.ErrNotFound, context.DeadlineExceeded, web.Deny(http.StatusForbidden, "no"),
+			errDeclined, entity.ErrBusy, entity.ErrNotFound, context.DeadlineExceeded,
+			web.Deny(http.StatusForbidden, "no"),
 		}
 		for i, cause := range causes {
 			doubt := fmt.Errorf("%w: %w", cause, entity.ErrInDoubt)

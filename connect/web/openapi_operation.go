@@ -77,7 +77,7 @@ func (d *document) responses(is description, isGuarded bool) object {
 	fails(writes, "422", refused+" key_reused: the key belongs to another request.")
 	fails(isGuarded || is.policy.status != nil || reads, "4XX", "denied: detail says why. "+refused)
 	fails(true, "503", "unavailable: not applied by this attempt. unknown: perhaps applied. Retry with the same key.")
-	fails(writes && !is.needsKey, "504", "unknown: perhaps applied. The request has no key, so a retry may count twice.")
+	fails(writes && !is.needsKey, "504", "unknown: perhaps applied. Without a key, a retry may count twice.")
 	fails(true, "5XX", "fault: the server's log has the reason under id. bad_answer: applied, but without a reply.")
 	return all
 }

@@ -1,7 +1,9 @@
 package keys_test
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/sheaftest"
 )
 
@@ -145,5 +148,32 @@ func TestCallerGetsNoAnswerOfAnEarlierRequestAfterAnOutage(t *testing.T) {
 		if number, _ := b.ask("b", slow); number != 4 {
 			t.Errorf("after its time the request is deposit %d, want 4", number)
 		}
+	})
+}
+
+func TestImportKeepsTheTimeOfAKey(t *testing.T) {
+	onEachStore(t, func(t *testing.T, b *bank) {
+		b.close()
+		<-time.After(time.Hour)
+		b.open()
+		b.want("at first", "a", 1)
+		b.close()
+
+		var raw bytes.Buffer
+		objects := backendtest.Open(t, backend.Local(b.state.Path)).Objects()
+		from, err := lifecycle.Open(t.Context(), objects)
+		must(t, err)
+		must(t, lifecycle.WriteRaw(t.Context(), objects, from.Newest, json.NewEncoder(&raw), nil))
+		id, state, err := lifecycle.ReadRaw(&raw)
+		must(t, err)
+		b.state.Path = t.TempDir()
+		to, err := lifecycle.OpenPlace(t.Context(), b.state, lifecycle.Creating)
+		must(t, err)
+		_, err = lifecycle.Import(t.Context(), to.Objects(), id, []lifecycle.State{state}, "import", nil)
+		must(t, err)
+		must(t, to.Close())
+
+		b.open()
+		b.want("after the import", "a", 1)
 	})
 }

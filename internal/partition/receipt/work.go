@@ -21,7 +21,7 @@ func (b *Book) Work(t Ticket) string {
 	name := append(room[:0], t.key()...)
 	name = append(name, t.content()...)
 	name = binary.AppendVarint(name, keep)
-	name = binary.AppendVarint(name, b.clock.Sealed/keep) // not the time of the turn, which an idle store has not stored
+	name = binary.AppendVarint(name, b.clock.Sealed/keep) // a restore would not bring the time of the turn back
 	name = binary.AppendVarint(name, before)
 	return string(name)
 }
