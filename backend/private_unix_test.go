@@ -41,7 +41,7 @@ func TestFolderIsPrivateUnlessItExists(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				defer store.Close()
+				t.Cleanup(func() { _ = store.Close() })
 			}
 			wantMode(t, shared, 0o750)
 			wantMode(t, filepath.Dir(made), 0o700)
