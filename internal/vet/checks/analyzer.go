@@ -27,18 +27,18 @@ func all() []check {
 		{"refused", inTurns(checkRefused)},
 		{"differs", inTurns(checkDiffers)},
 		{"place", inTurns(checkPlace)},
+		{"word", checkWord},
 		{"undo", inCommands(checkUndo)},
-		{"doubt", inTurns(checkDoubt)},
 		{"loser", inTurns(checkLoser)},
 		{"abort", inCommands(checkAbort)},
 		{"timer", inTurns(checkTimer)},
 		{"until", inTurns(checkUntil)},
 		{"deadline", inTurns(checkDeadline)},
 		{"failed", inTurns(checkFailed)},
-		{"callid", checkCallID},
 		{"key", checkKey},
 		{"context", checkContext},
 		{"undone", checkUndone},
+		{"upgrade", checkUpgrade},
 	}
 }
 
@@ -88,7 +88,7 @@ func run(unit *analysis.Pass) (any, error) {
 	}
 	p := &pass{Package: source.New(unit), reported: map[token.Pos]bool{}}
 	p.listing = parts.Collect(p.Package)
-	p.effects = effects.Summarize(p.Package, p.listing)
+	p.effects = effects.Summarize(p.Package)
 	p.readSilences()
 	for _, c := range all() {
 		p.check = c.name
@@ -153,3 +153,5 @@ func (p *pass) emit(at ast.Node, edits []analysis.TextEdit, message string) {
 func insert(at token.Pos, text string) analysis.TextEdit {
 	return analysis.TextEdit{Pos: at, End: at, NewText: []byte(text)}
 }
+
+func remove(from, to token.Pos) analysis.TextEdit { return analysis.TextEdit{Pos: from, End: to} }

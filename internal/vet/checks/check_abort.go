@@ -15,15 +15,15 @@ func checkAbort(p *pass, f *source.Function) {
 	}
 	for step := range p.Calls(f.Body) {
 		// An abort spares a step without a Wait.
-		if !p.IsStep(step) || !p.Is(p.ChainEnd(step), "entity.Step.Wait") || p.effects.IsInCompensate(step) {
+		if !p.IsStep(step) || !p.Is(p.ChainEnd(step), "entity.Step.Wait") || p.effects.IsInUndo(step) {
 			continue
 		}
 		followsEffect := p.HasCall(f.Body, func(earlier *ast.CallExpr) bool {
-			return earlier.End() < step.Pos() && p.effects.Stays(earlier) != ""
+			return earlier.End() < step.Pos() && p.effects.AnyStays(earlier) != ""
 		})
 		if followsEffect && p.certainRefusal(step, f) != nil {
 			p.report(step, "this kind can be aborted, and an abort would fail this compensation too; "+
-				"make it the .Undo(func() { … }) of its step, or put it into t.Compensate(func() { … })")
+				"make it the .Undo(func() { … }) of its step")
 		}
 	}
 }

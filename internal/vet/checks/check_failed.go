@@ -13,7 +13,8 @@ func checkFailed(p *pass, f *source.Function) {
 	for send := range p.Calls(f.Body, "entity.Send", "entity.SendAfter") {
 		command := p.Payload(send)
 		apply := source.Method(command, "Apply")
-		if source.StateOf(source.Method(command, "Failed")) == nil || !p.effects.Of(apply).Refuses {
+		failed := source.Method(command, "Failed")
+		if source.StateOf(failed) == nil || p.effects.Of(failed).IsEmpty || !p.effects.Of(apply).Refuses {
 			continue
 		}
 		if source.Method(command, "Refused") != nil || p.continuesWithItself(command, apply) {

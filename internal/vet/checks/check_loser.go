@@ -6,7 +6,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/vet/source"
 )
 
-// checkLoser finds a step in a race that has an effect and no Undo. A loser of entity.First may have
+// checkLoser finds a step in a race that has an effect and the word Stays. A loser of entity.First may have
 // succeeded too. It then stays, and nothing warns of that: two rooms are booked.
 func checkLoser(p *pass, f *source.Function) {
 	for first := range p.Calls(f.Body, "entity.First") {
@@ -18,9 +18,9 @@ func checkLoser(p *pass, f *source.Function) {
 			continue
 		}
 		for step := range p.Calls(f.Body) {
-			if name := p.effects.Stays(step); name != "" && p.isRival(step, first) {
+			if name := p.effects.AnyStays(step); name != "" && p.isRival(step, first) {
 				p.report(first, "a loser of this race may have succeeded too, and then the effect of %s stays; "+
-					"add .Undo(func() { … }) to each step, or .Undo(nil) if it only reads", name)
+					"give each step .Undo(func() { … }) instead, or .Undo(nil) if it only reads", name)
 			}
 		}
 	}

@@ -22,10 +22,10 @@ func checkLost(p *pass, f *source.Function) {
 		case ret == nil:
 		case p.Is(change, "entity.Send", "entity.Call"):
 			p.report(change, "the error at line %d rolls this back, so it never leaves; "+
-				"start entity.TellStep or entity.CallStep instead, or give the earlier step an Undo", p.Line(ret))
+				"return entity.Keep(err), or give the earlier step an Undo", p.Line(ret))
 		default:
 			p.report(change, "the error at line %d rolls this change back; "+
-				"to keep it, return nil and put the failure into the reply", p.Line(ret))
+				"to keep it, return entity.Keep(err)", p.Line(ret))
 		}
 	}
 }

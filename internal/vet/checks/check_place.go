@@ -19,7 +19,7 @@ func checkPlace(p *pass, f *source.Function) {
 		case passes && (waits || p.effects.Starts(call)):
 			p.report(call, "a command with the method Passes can have no step and no wait, so this panics; "+
 				"move it to a command without Passes")
-		case f.Command() != nil && !passes && p.Is(call, "entity.Turn.Abort", "entity.Turn.Interrupt"):
+		case f.Command() != nil && !passes && p.Is(call, "entity.Turn.Abort"):
 			p.report(call, "%s queues behind the command that it is to stop, and so never stops it; "+
 				"add func (%[1]s) Passes() {}", source.Short(f.Command()))
 		case f.Command() != nil && p.isStepToItself(call):

@@ -8,7 +8,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/vet/source"
 )
 
-// checkUndo finds a step with an effect and without an Undo, after whose success the method can still
+// checkUndo finds a write to an entity with the word Stays, after whose success the method can still
 // return an error. That rolls back the turn but not the step, so a refused transfer pays.
 func checkUndo(p *pass, f *source.Function) {
 	if p.listing.Has(parts.Retried, source.TypeName(f.Command())) {
@@ -29,7 +29,7 @@ func checkUndo(p *pass, f *source.Function) {
 				continue
 			}
 			p.report(step, "the error at line %d refuses the command, but the effect of %s stays; "+
-				"add .Undo(func() { … }) to the step, or put it after all checks", p.Line(ret), name)
+				"give the step .Undo(func() { … }) instead, or put it after all checks", p.Line(ret), name)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/vet/source"
 )
 
-// checkUnlisted finds a command, a call, a collection, a saga, a dependency or an error that the
+// checkUnlisted finds a command, a call, a collection, a saga or a dependency that the
 // program uses, and that its app does not list. The program compiles and opens, and fails only when
 // it gets there: perhaps after a step that has charged a card.
 //
@@ -40,9 +40,6 @@ func checkUnlisted(p *pass) {
 func unlistedMessage(use parts.Use, subject string) string {
 	harm, part := "it cannot be given", fmt.Sprintf("entity.%s[%s]()", use.Sort, use.Short)
 	switch use.Sort {
-	case parts.Error:
-		const text = "App.Errors lacks %s, so errors.Is never finds it in a stored error; add it to app.Errors"
-		return fmt.Sprintf(text, subject)
 	case parts.Calls:
 		harm, part = "the turn panics", "entity.Calls(function, limits)"
 	case parts.Provide:

@@ -16,7 +16,20 @@ import (
 // report, and a golden file is the result of the fixes. That package itself would load the bodies of all
 // dependencies for each check, and want a comment for each fact.
 func TestChecks(t *testing.T) {
-	program, err := driver.Load(driver.Config{Dir: "testdata"}, "./...")
+	names := slices.DeleteFunc(append(checks.Names(), "comment"), func(name string) bool { return name == "upgrade" })
+	checkPrograms(t, names...)
+}
+
+// TestProgramThatLacksItsUpgradeStepsIsReportedAndFixed loads a program of its own, since that does not compile.
+func TestProgramThatLacksItsUpgradeStepsIsReportedAndFixed(t *testing.T) { checkPrograms(t, "upgrade") }
+
+func checkPrograms(t *testing.T, names ...string) {
+	t.Helper()
+	patterns := []string{"./shop"}
+	for _, name := range names {
+		patterns = append(patterns, "./"+name)
+	}
+	program, err := driver.Load(driver.Config{Dir: "testdata"}, patterns...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +42,7 @@ func TestChecks(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for _, name := range append(checks.Names(), "comment") {
+	for _, name := range names {
 		file, _ := filepath.Abs(filepath.Join("testdata", name, name+".go"))
 		isElsewhere := func(r driver.Report) bool { return r.Position.Filename != file }
 		own := slices.DeleteFunc(slices.Clone(reports), isElsewhere)

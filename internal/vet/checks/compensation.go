@@ -15,9 +15,6 @@ func (p *pass) isCompensation(call *ast.CallExpr, f *source.Function) bool {
 	if !p.effects.Starts(call) || p.Is(call, "entity.Turn.Sleep") || p.effects.IsInUndo(call) {
 		return false
 	}
-	if p.effects.IsInCompensate(call) {
-		return true
-	}
 	for outer := range p.Around(call, f) {
 		if _, isDeferred := outer.(*ast.DeferStmt); isDeferred {
 			return true
@@ -64,7 +61,7 @@ func (p *pass) compensates(f *source.Function, step *ast.CallExpr, before ast.No
 		}
 		// A literal may be written above the step, and run after it.
 		mayFollow := p.Owner(other) != f || f.Reaches(step, other)
-		return mayFollow && (before == nil || f.Reaches(other, before))
+		return mayFollow && f.Reaches(other, before)
 	}) || p.callsStoredCompensation(f, step)
 }
 

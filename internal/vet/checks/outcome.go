@@ -22,7 +22,7 @@ type success struct {
 
 	seen       map[visit]bool
 	refusals   []*ast.ReturnStmt // the returns of other errors that can follow
-	isRepeated bool              // a loop can start the step once more
+	waitsAgain bool              // it can wait for another step, or for this one in a later round
 }
 
 // visit is a block of the control flow, as the walk reaches it.
@@ -35,6 +35,7 @@ type visit struct {
 func (p *pass) afterSuccess(f *source.Function, step *ast.CallExpr, trustsReply bool) *success {
 	s := &success{pass: p, f: f, step: step, trustsReply: trustsReply, seen: map[visit]bool{}}
 	if block, index := f.Locate(step); block != nil {
+		s.noteWaits(block.Nodes[index], visit{block: block})
 		s.walk(visit{block: block}, index+1)
 	}
 	return s
@@ -45,8 +46,8 @@ func (s *success) walk(at visit, from int) {
 	for _, n := range at.block.Nodes[from:] {
 		if source.Within(s.step, n) {
 			at.isLater = true
-			s.isRepeated = true
 		}
+		s.noteWaits(n, at)
 		if ret, ok := n.(*ast.ReturnStmt); ok {
 			s.noteReturn(ret, at)
 		}
@@ -56,6 +57,15 @@ func (s *success) walk(at visit, from int) {
 		if !s.seen[next] {
 			s.seen[next] = true
 			s.walk(next, 0)
+		}
+	}
+}
+
+func (s *success) noteWaits(n ast.Node, at visit) {
+	for call := range s.Calls(n) {
+		isOwn := !at.isLater && s.isFromStep(call, s.step)
+		if s.effects.Waits(call) && !isOwn && !s.effects.IsInUndo(call) {
+			s.waitsAgain = true
 		}
 	}
 }

@@ -29,10 +29,15 @@ type Program struct {
 	roots   []*packages.Package        // those that are checked
 	isWhole map[*packages.Package]bool // those whose functions are read
 	overlay map[string][]byte          // texts that count in place of the files on the disk
+
+	// outdated says why the program does not compile, although it does against the declarations of older.go. It is
+	// nil for a program that compiles.
+	outdated error
 }
 
 // Load reads the packages that some patterns of the go command name. It fails if one of them does
-// not compile, or if there is none: a check that passes must have seen its subject.
+// not compile for another reason than an upgrade step, or if there is none: a check that passes must
+// have seen its subject.
 func Load(c Config, patterns ...string) (*Program, error) {
 	const mode = packages.NeedName | packages.NeedCompiledGoFiles | packages.NeedImports |
 		packages.NeedDeps | packages.NeedModule | packages.NeedTypesSizes
@@ -55,10 +60,8 @@ func Load(c Config, patterns ...string) (*Program, error) {
 		return nil, fmt.Errorf("found no package to check in %q", patterns)
 	}
 	p.chooseWhole()
-	for pkg := range packages.Postorder(p.roots) {
-		if err := p.read(pkg); err != nil {
-			return nil, err
-		}
+	if err := p.readFrom(func(*packages.Package) bool { return true }); err != nil {
+		return nil, err
 	}
 	return p, nil
 }
@@ -98,9 +101,31 @@ func importsOneOf(pkg *packages.Package, set map[*packages.Package]bool) bool {
 func (p *Program) Replace(texts map[string][]byte) error {
 	maps.Copy(p.overlay, texts)
 	isReplaced := func(file string) bool { return texts[file] != nil }
+	return p.readFrom(func(pkg *packages.Package) bool { return slices.ContainsFunc(pkg.CompiledGoFiles, isReplaced) })
+}
+
+// readFrom reads some packages, and all that import them. If these do not compile, it tries older.go.
+func (p *Program) readFrom(isChanged func(*packages.Package) bool) error {
+	wasOutdated := p.outdated != nil
+	p.outdated = nil
+	err := p.readStale(func(pkg *packages.Package) bool {
+		return isChanged(pkg) || wasOutdated && pkg.PkgPath == source.EntityPath
+	})
+	if err == nil {
+		return nil
+	}
+
+	// The first reading has stopped at its error, so changed packages may be left.
+	p.outdated = err
+	return p.readStale(func(pkg *packages.Package) bool {
+		return pkg.PkgPath == source.EntityPath || pkg.Types == nil || p.isWhole[pkg]
+	})
+}
+
+func (p *Program) readStale(isChanged func(*packages.Package) bool) error {
 	isStale := map[*packages.Package]bool{}
 	for pkg := range packages.Postorder(p.roots) {
-		isStale[pkg] = slices.ContainsFunc(pkg.CompiledGoFiles, isReplaced) || importsOneOf(pkg, isStale)
+		isStale[pkg] = isChanged(pkg) || importsOneOf(pkg, isStale)
 		if !isStale[pkg] {
 			continue
 		}
@@ -128,6 +153,9 @@ func (p *Program) read(pkg *packages.Package) error {
 	syntax, err := p.parse(pkg)
 	if err != nil {
 		return fmt.Errorf("package %s does not compile: %w", pkg.PkgPath, err)
+	}
+	if p.outdated != nil {
+		syntax = p.withOlderNames(pkg.PkgPath, syntax)
 	}
 	// The trees of other packages are not kept, which spares most of the memory.
 	if p.isWhole[pkg] {

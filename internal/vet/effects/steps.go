@@ -1,9 +1,11 @@
 package effects
 
 import (
+	"cmp"
 	"go/ast"
+	"go/types"
+	"strings"
 
-	"github.com/sheaf-go/sheaf/internal/vet/parts"
 	"github.com/sheaf-go/sheaf/internal/vet/source"
 )
 
@@ -17,71 +19,116 @@ func (t *Table) Waits(call *ast.CallExpr) bool {
 	return t.Is(call, "entity.Step.Wait", "entity.First", "entity.Turn.Sleep") || t.ofCallee(call).Waits
 }
 
-// Acts reports whether a call starts a step that has an effect, itself or in a helper.
+// Acts reports whether a call starts a step that has an effect, itself, in a helper or in a later part.
 //
 // A request to an entity has one if its method changes something. What a service does is not in the
-// program, so a call is judged by signs that a read does not have: its request has a CallID, its
-// function uses the id, or its result is not used.
+// program, so a call has one unless it says Undo(nil).
 func (t *Table) Acts(call *ast.CallExpr) bool {
-	payload := t.Payload(call)
 	switch t.Name(call) {
-	case "entity.AskStep":
-		receiver := t.Of(source.Method(payload, "Answer"))
-		return receiver.Changes || receiver.Acts
-	case "entity.TellStep":
-		receiver := t.Of(source.Method(payload, "Apply"))
-		return receiver.Changes || receiver.Acts
+	case "entity.AskStep", "entity.Continue":
+		return t.writes(t.Payload(call), "Answer")
+	case "entity.TellStep", "entity.ContinueApply":
+		return t.writes(t.Payload(call), "Apply")
 	case "entity.CallStep":
-		isKeyed := t.listing.Has(parts.Keyed, source.TypeName(payload))
-		return isKeyed || source.Method(payload, "CallID") != nil || t.IsDiscarded(call)
+		word := t.Word(call)
+		return !t.Is(word, "entity.Step.Undo") || !t.IsNil(source.Arg(word, 0))
 	}
 	return t.ofCallee(call).Acts
 }
 
-// Stays names the command or the request of a step that has an effect, and that Sheaf would not take
-// back. It returns "" for any other call, and for a compensation, which is meant to stay.
-func (t *Table) Stays(call *ast.CallExpr) string {
-	name := t.ofCallee(call).Stays
-	if t.IsStep(call) && t.Acts(call) {
-		name = source.Short(t.Payload(call))
+// writes reports whether a method of a command has an effect. Those of a saga have no summary.
+func (t *Table) writes(command types.Type, method string) bool {
+	receiver := t.Of(source.Method(command, method))
+	return receiver.Changes || receiver.Acts || strings.HasPrefix(source.TypeName(command), "saga.")
+}
+
+// Word returns the last call of Undo or Stays on the step that a call returns, or nil.
+func (t *Table) Word(step *ast.CallExpr) (word *ast.CallExpr) {
+	f := t.Outermost(step)
+	if f == nil {
+		return nil
 	}
-	if name == "" || t.IsInUndo(call) || t.IsInCompensate(call) || t.hasUndo(call) {
+	for call := range source.Nodes[*ast.CallExpr](t.Package, t.turnAround(step, f).Body) {
+		if t.isWord(call) && t.StartOf(call) == step && (word == nil || call.End() > word.End()) {
+			word = call
+		}
+	}
+	return word
+}
+
+// turnAround returns the innermost function around a node that takes a turn, or else another.
+func (t *Table) turnAround(n ast.Node, other *source.Function) *source.Function {
+	for f := t.Owner(n); f != nil; f = t.Owner(f.Node) {
+		if f.Turn != nil {
+			return f
+		}
+	}
+	return other
+}
+
+func (t *Table) isWord(call *ast.CallExpr) bool {
+	return t.Is(call, "entity.Step.Undo", "entity.Step.Stays")
+}
+
+// write names the request to an entity that a call starts, if that has an effect and gets no word within the call.
+func (t *Table) write(call *ast.CallExpr) string {
+	if t.Is(call, "entity.AskStep", "entity.TellStep") && t.Acts(call) {
+		return source.Short(t.Payload(call))
+	}
+	return t.ofCallee(call).Wordless
+}
+
+// Wordless names a request to an entity that a call starts, and that has an effect but neither Undo nor Stays. It
+// returns "" for any other call, and for an undoing, which needs no word.
+func (t *Table) Wordless(call *ast.CallExpr) string {
+	name := t.write(call)
+	if name == "" || t.IsInUndo(call) || t.Word(call) != nil || t.mayGetWord(call) {
 		return ""
 	}
 	return name
 }
 
-// hasUndo reports whether a step gets an Undo, or may get one. Undo(nil) counts too: with that, the
-// program says that the step only reads.
-func (t *Table) hasUndo(step *ast.CallExpr) bool {
+// Stays names a request to an entity that a call starts, and that has an effect and the word Stays; or it returns "".
+func (t *Table) Stays(call *ast.CallExpr) string {
+	name, write := t.ofCallee(call).Stays, t.write(call)
+	if name == "" && write == "" || t.IsInUndo(call) {
+		return ""
+	}
+	switch word := t.Word(call); {
+	case t.Is(word, "entity.Step.Undo") || t.mayGetWord(call):
+		return ""
+	case word != nil:
+		return cmp.Or(write, name)
+	}
+	return name
+}
+
+// AnyStays is [Table.Stays] for calls too.
+func (t *Table) AnyStays(call *ast.CallExpr) string {
+	if t.Is(call, "entity.CallStep") && t.Is(t.Word(call), "entity.Step.Stays") && !t.mayGetWord(call) {
+		return source.Short(t.Payload(call))
+	}
+	return t.Stays(call)
+}
+
+// mayGetWord reports whether a step is stored in a list or passed on, beside a word whose step is not known.
+func (t *Table) mayGetWord(step *ast.CallExpr) bool {
 	f := t.Outermost(step)
-	if f == nil {
+	if f == nil || t.Is(t.ChainEnd(step), "entity.Step.Wait") {
 		return false
 	}
-	// A step that is stored in a list or passed on cannot be followed, so any loose Undo may be its own.
-	isHandedOn := !t.Is(t.ChainEnd(step), "entity.Step.Wait")
-	return t.HasCall(f.Body, func(call *ast.CallExpr) bool {
-		if t.Is(call, "entity.Step.Undo") && t.StartOf(call) == step {
-			return true
-		}
-		return isHandedOn && (t.isLooseUndo(call) || t.ofCallee(call).AddsUndo)
+	return t.HasCall(t.turnAround(step, f).Body, func(call *ast.CallExpr) bool {
+		return t.isLooseWord(call) || t.ofCallee(call).AddsWord
 	})
 }
 
-// isLooseUndo reports whether a call is an Undo whose step is not known.
-func (t *Table) isLooseUndo(call *ast.CallExpr) bool {
-	return t.Is(call, "entity.Step.Undo") && t.StartOf(call) == nil
-}
+// isLooseWord reports whether a call is a word whose step is not known.
+func (t *Table) isLooseWord(call *ast.CallExpr) bool { return t.isWord(call) && t.StartOf(call) == nil }
 
 // IsInUndo reports whether a node stands in a function that is passed to Step.Undo.
-func (t *Table) IsInUndo(n ast.Node) bool { return t.isIn(n, t.undoings) }
-
-// IsInCompensate reports whether a node stands in a function that is passed to Turn.Compensate.
-func (t *Table) IsInCompensate(n ast.Node) bool { return t.isIn(n, t.marked) }
-
-func (t *Table) isIn(n ast.Node, functions map[*source.Function]bool) bool {
+func (t *Table) IsInUndo(n ast.Node) bool {
 	for f := t.Owner(n); f != nil; f = t.Owner(f.Node) {
-		if functions[f] {
+		if t.undoings[f] {
 			return true
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"go/ast"
 	"go/types"
 
-	"github.com/sheaf-go/sheaf/internal/vet/parts"
 	"github.com/sheaf-go/sheaf/internal/vet/source"
 )
 
@@ -13,13 +12,15 @@ import (
 type Summary struct {
 	Blocks   string // a function with which it sleeps or reaches the outside
 	Varies   string // why its result differs between runs
-	Stays    string // the command or request of a step that has an effect, and no Undo
-	Acts     bool   // it starts a step with an effect, with or without an Undo
+	Stays    string // a request to an entity that has an effect, and the word Stays
+	Wordless string // one that has an effect, and no word
+	Acts     bool   // it starts a step with an effect, whatever its word
 	Starts   bool   // it starts a step, or sleeps
 	Waits    bool   // it waits for a step
 	Changes  bool   // it changes a state, a row, a timer or anything else of a turn
-	AddsUndo bool   // it calls Undo on a step that it has got from elsewhere
+	AddsWord bool   // it calls Undo or Stays on a step that it has got from elsewhere
 	Refuses  bool   // it is the method of a command, and may return an error
+	IsEmpty  bool   // it is a method Failed without a statement
 }
 
 // AFact marks the type for package analysis.
@@ -28,21 +29,22 @@ func (*Summary) AFact() {}
 // Table has the summaries of a package.
 type Table struct {
 	*source.Package
-	listing   *parts.Listing
 	summaries map[*source.Function]Summary
 	undoings  map[*source.Function]bool // the arguments of Step.Undo
-	marked    map[*source.Function]bool // the arguments of Turn.Compensate
 }
 
 // Summarize reads the functions of a package, and exports their facts.
-func Summarize(p *source.Package, listing *parts.Listing) *Table {
-	t := &Table{Package: p, listing: listing, summaries: map[*source.Function]Summary{}}
+func Summarize(p *source.Package) *Table {
+	t := &Table{Package: p, summaries: map[*source.Function]Summary{}}
 	t.undoings = t.argumentsOf("entity.Step.Undo")
-	t.marked = t.argumentsOf("entity.Turn.Compensate")
 
-	// These come first, since AddsUndo takes away from Stays, and the loop below only adds.
+	// These come first, since AddsWord takes away from Stays and Wordless, and the loop below only adds.
 	for _, f := range p.Functions {
-		t.summaries[f] = Summary{AddsUndo: p.HasCall(f.Body, t.isLooseUndo), Refuses: t.refuses(f)}
+		t.summaries[f] = Summary{
+			AddsWord: p.HasCall(f.Body, t.isLooseWord),
+			Refuses:  t.refuses(f),
+			IsEmpty:  f.IsMethod("Failed") && len(f.Body.List) == 0,
+		}
 	}
 	// Functions may call each other in a cycle. No field is ever cleared, so the loop ends.
 	for hasGrown := true; hasGrown; {
@@ -82,6 +84,7 @@ func (t *Table) grow(f *source.Function) Summary {
 		}
 		s.Blocks = cmp.Or(s.Blocks, t.Blocks(call))
 		s.Stays = cmp.Or(s.Stays, t.Stays(call))
+		s.Wordless = cmp.Or(s.Wordless, t.Wordless(call))
 		s.Acts = s.Acts || t.Acts(call)
 		s.Starts = s.Starts || t.Starts(call)
 		s.Waits = s.Waits || t.Waits(call)

@@ -21,13 +21,10 @@ const (
 	Provide    Sort = "Provide"
 	Collection Sort = "Collection"
 	Saga       Sort = "Saga"
-	Error      Sort = "Error"
 )
 
 // What else is known about a type.
 const (
-	Keyed   Sort = "Keyed"   // a request whose function uses the id of its call
-	GivesUp Sort = "GivesUp" // a request whose limits have GiveUpAfter
 	Retried Sort = "Retried" // a command that a saga repeats until it succeeds
 	Aborted Sort = "Aborted" // a kind with a command that calls Abort
 
@@ -50,9 +47,8 @@ type Entry struct {
 
 // Fact is what a package hands to its importers. It includes the facts of its own imports.
 type Fact struct {
-	Entries    []Entry
-	Needs      []Need // those that no package could judge yet
-	SetsErrors bool   // App.Errors is assigned somewhere
+	Entries []Entry
+	Needs   []Need // those that no package could judge yet
 }
 
 // AFact marks the type for package analysis.
@@ -61,9 +57,8 @@ func (*Fact) AFact() {}
 // Listing is what a package and its imports list and need.
 type Listing struct {
 	*source.Package
-	entries    map[Entry]bool
-	uses       []Use
-	setsErrors bool
+	entries map[Entry]bool
+	uses    []Use
 }
 
 // Collect reads a package, and the facts of its imports.
@@ -74,7 +69,6 @@ func Collect(p *source.Package) *Listing {
 		l.collectTraits(call)
 		l.collectNeeds(call)
 	}
-	l.collectErrors()
 	// The needs of imports come last, since a report is better at a use in this package.
 	for _, imported := range p.Pkg.Imports() {
 		l.inherit(imported)
@@ -93,7 +87,6 @@ func (l *Listing) inherit(imported *types.Package) {
 	for _, need := range fact.Needs {
 		l.uses = append(l.uses, Use{Need: need, Object: l.lookUp(need.Name)})
 	}
-	l.setsErrors = l.setsErrors || fact.SetsErrors
 }
 
 // lookUp returns the object with a full name, if this package imports its package directly.
@@ -117,7 +110,7 @@ func (l *Listing) add(sort Sort, name string) { l.entries[Entry{sort, name}] = t
 // Judge returns the first use of each thing that the app lacks, and exports the package's fact. It
 // forgets the uses that the program has excused.
 func (l *Listing) Judge(isExcused func(Use) bool) (unlisted []Use) {
-	fact := &Fact{SetsErrors: l.setsErrors}
+	fact := &Fact{}
 	for _, use := range l.uses {
 		switch {
 		case l.Has(use.Sort, use.Name) || isExcused(use):
@@ -145,8 +138,6 @@ func (l *Listing) seesWholeApp(need Need) bool {
 		return false // the app is built further up, or in another program
 	case l.Pkg.Name() == "main":
 		return true
-	case need.Sort == Error:
-		return l.setsErrors // or else whoever opens the app may set them
 	}
 	return !l.Has(inOpenApp, need.Kind)
 }

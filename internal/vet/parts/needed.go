@@ -34,8 +34,6 @@ func (l *Listing) collectNeeds(call *ast.CallExpr) {
 	callee := l.Callee(call)
 	switch {
 	case callee == nil || callee.Pkg() == nil:
-	case l.Is(call, "errors.Is"):
-		l.needError(call)
 	case l.Is(call, "entity.Use"):
 		l.needProvided(call)
 	case isParts(l.TypesInfo.TypeOf(call)):
@@ -50,7 +48,7 @@ func (l *Listing) collectNeeds(call *ast.CallExpr) {
 // their constraints, and so knows entity.Send, web.Ask and the generic helpers of a program alike.
 func (l *Listing) needPayloads(call *ast.CallExpr, callee *types.Func) {
 	for i, t := range l.TypeArgs(call) {
-		switch source.TypeName(callee.Signature().TypeParams().At(i).Constraint()) {
+		switch constraintOf(callee.Signature().TypeParams().At(i)) {
 		case "entity.Command":
 			l.needPayload(call, Applies, t, "Apply")
 		case "entity.Question":
@@ -59,6 +57,14 @@ func (l *Listing) needPayloads(call *ast.CallExpr, callee *types.Func) {
 			l.needPayload(call, Calls, t, "Done")
 		}
 	}
+}
+
+// constraintOf names the constraint of a parameter, or the first that it joins, as those of entity.Continue do.
+func constraintOf(parameter *types.TypeParam) string {
+	if joined, ok := parameter.Constraint().(*types.Interface); ok && joined.NumEmbeddeds() > 0 {
+		return source.TypeName(joined.EmbeddedType(0))
+	}
+	return source.TypeName(parameter.Constraint())
 }
 
 func (l *Listing) needPayload(call *ast.CallExpr, sort Sort, payload types.Type, method string) {

@@ -7,41 +7,13 @@ import (
 	"github.com/sheaf-go/sheaf/internal/vet/source"
 )
 
-// collectTraits notes what a call tells about a request, a command or a kind.
+// collectTraits notes what a call tells about a command or a kind.
 func (l *Listing) collectTraits(call *ast.CallExpr) {
 	switch l.Name(call) {
-	case "entity.Calls":
-		l.addKeyed(call)
-		l.addGivesUp(call)
 	case "entity.Turn.Abort":
 		l.add(Aborted, l.KindAt(call))
 	case "saga.New":
 		l.addRetried(call)
-	}
-}
-
-// addKeyed notes a request whose function uses its id. Only work with an effect needs that.
-func (l *Listing) addKeyed(calls *ast.CallExpr) {
-	f := l.CallFunction(source.Arg(calls, 0))
-	if f != nil && l.Uses(f.Body, f.Signature.Params().At(1)) {
-		l.add(Keyed, source.TypeName(l.TypeArgs(calls)[0]))
-	}
-}
-
-// addGivesUp notes a request whose limits set GiveUpAfter, in the call or in the variable that it names.
-func (l *Listing) addGivesUp(calls *ast.CallExpr) {
-	limits := source.Arg(calls, 1)
-	if assigned := l.Assignments(l.Object(limits)); len(assigned) == 1 {
-		limits = assigned[0].Value
-	}
-	literal, isLiteral := limits.(*ast.CompositeLit)
-	if !isLiteral {
-		return
-	}
-	for _, element := range literal.Elts {
-		if field, isKeyed := element.(*ast.KeyValueExpr); isKeyed && types.ExprString(field.Key) == "GiveUpAfter" {
-			l.add(GivesUp, source.TypeName(l.TypeArgs(calls)[0]))
-		}
 	}
 }
 
@@ -77,9 +49,9 @@ func (l *Listing) addRetried(saga *ast.CallExpr) {
 	isPastReturn := false
 	for step := range l.Calls(saga, "saga.Tell", "saga.Call") {
 		do, undo := source.Arg(step, 1), source.Arg(step, 2)
-		retried := l.Tellings(undo)
+		retried := l.tellings(undo)
 		if isPastReturn {
-			retried = append(retried, l.Tellings(do)...)
+			retried = append(retried, l.tellings(do)...)
 		}
 		for _, telling := range retried {
 			l.addRetriedCommand(l.Payload(telling))
@@ -106,8 +78,8 @@ func (l *Listing) addRetriedCommand(command types.Type) {
 	}
 }
 
-// Tellings returns the calls of entity.Telling in the function that an argument of saga.Tell stands for.
-func (l *Listing) Tellings(arg ast.Expr) (all []*ast.CallExpr) {
+// tellings returns the calls of entity.Telling in the function that an argument of saga.Tell stands for.
+func (l *Listing) tellings(arg ast.Expr) (all []*ast.CallExpr) {
 	f := l.FunctionOf(arg)
 	if f == nil {
 		return nil

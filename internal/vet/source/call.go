@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/types"
 	"slices"
+	"strings"
 
 	"golang.org/x/tools/go/types/typeutil"
 )
@@ -24,7 +25,8 @@ func functionName(fn *types.Func) string {
 		return ""
 	}
 	if receiver := fn.Signature().Recv(); receiver != nil {
-		return TypeName(receiver.Type()) + "." + fn.Name()
+		// A word means the same for a call as for any other step.
+		return strings.Replace(TypeName(receiver.Type()), "entity.OpenCall", "entity.Step", 1) + "." + fn.Name()
 	}
 	return FullName(fn)
 }
@@ -116,23 +118,27 @@ func (p *Package) IsToItself(call *ast.CallExpr, id ast.Expr) bool {
 	return kind != "" && kind == TypeName(p.TypeArgs(call)[0]) && p.Is(p.Origin(id), "entity.Turn.ID")
 }
 
+// NextInChain returns the call of a method on the result of a call, or nil.
+func (p *Package) NextInChain(call *ast.CallExpr) *ast.CallExpr {
+	if next, ok := p.parents[p.parents[call]].(*ast.CallExpr); ok && Receiver(next) == call {
+		return next
+	}
+	return nil
+}
+
 // ChainEnd returns the last call of a chain such as step.Within(…).Wait(), given an earlier one.
 func (p *Package) ChainEnd(call *ast.CallExpr) *ast.CallExpr {
-	for {
-		selector := p.parents[call]
-		next, ok := p.parents[selector].(*ast.CallExpr)
-		if !ok || Receiver(next) != call {
-			return call
-		}
-		call = next
+	for p.NextInChain(call) != nil {
+		call = p.NextInChain(call)
 	}
+	return call
 }
 
 // StartOf returns the call that has made a step, or nil. It looks through variables, and through the
 // methods of the step.
 func (p *Package) StartOf(step ast.Expr) *ast.CallExpr {
 	call := p.Origin(step)
-	for p.Is(call, "entity.Step.Within", "entity.Step.Undo", "entity.Step.Wait") {
+	for p.Is(call, "entity.Step.Within", "entity.Step.Undo", "entity.Step.Stays", "entity.Step.Wait") {
 		call = p.Origin(Receiver(call))
 	}
 	return call

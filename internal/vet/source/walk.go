@@ -60,20 +60,6 @@ func (p *Package) Uses(root ast.Node, object types.Object) bool {
 	return false
 }
 
-// UsesEntity reports whether the code below a root uses one of some names of package entity.
-func (p *Package) UsesEntity(root ast.Node, names ...string) bool {
-	entity := p.Imported(EntityPath)
-	if entity == nil {
-		return false
-	}
-	for _, name := range names {
-		if p.Uses(root, entity.Scope().Lookup(name)) {
-			return true
-		}
-	}
-	return false
-}
-
 // Parent returns the node that directly encloses another.
 func (p *Package) Parent(n ast.Node) ast.Node { return p.parents[n] }
 

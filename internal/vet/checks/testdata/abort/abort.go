@@ -17,10 +17,9 @@ func (stop) Passes() {}
 type pay struct{}
 
 func (pay) Apply(t *entity.Turn, o *shop.Order) error {
-	shop.TakeOne(t).Wait()
+	shop.TakeOne(t).Stays().Wait()
 	if o.Cents < 0 {
-		entity.TellStep(t, "tea", shop.Take{N: -1}).Wait() // want `abort would fail this compensation`
-		t.Compensate(func() { entity.TellStep(t, "cup", shop.Take{N: -1}).Wait() })
+		entity.TellStep(t, "tea", shop.Take{N: -1}).Stays().Wait() // want `abort would fail this compensation`
 		return shop.ErrNo
 	}
 	return nil

@@ -14,20 +14,20 @@ type pay struct{}
 
 func (pay) Apply(t *entity.Turn, o *shop.Order) error {
 	now := time.Now()
-	entity.CallStep(t, shop.Charge{Text: now.String()}) // want `depends on time.Now`
-	entity.CallStep(t, shop.Charge{Text: t.Now().String()})
-	entity.CallStep(t, shop.Charge{Text: entity.Remember(t, time.Now().String())})
+	entity.CallStep(t, shop.Charge{Text: now.String()}).Stays() // want `depends on time.Now`
+	entity.CallStep(t, shop.Charge{Text: t.Now().String()}).Stays()
+	entity.CallStep(t, shop.Charge{Text: entity.Remember(t, time.Now().String())}).Stays()
 	if rand.IntN(2) == 0 {
-		shop.TakeOne(t) // want `depends on rand.IntN`
+		shop.TakeOne(t).Stays() // want `depends on rand.IntN`
 	}
 	for id := range o.Owed {
-		entity.TellStep(t, id, shop.Take{}).Wait() // want `another order`
+		entity.TellStep(t, id, shop.Take{}).Stays().Wait() // want `another order`
 	}
 	for id := range o.Owed {
-		entity.TellStep(t, id, shop.Take{})
+		entity.TellStep(t, id, shop.Take{}).Stays()
 	}
 	for _, id := range slices.Sorted(maps.Keys(o.Owed)) {
-		entity.TellStep(t, id, shop.Take{}).Wait()
+		entity.TellStep(t, id, shop.Take{}).Stays().Wait()
 	}
 	return nil
 }

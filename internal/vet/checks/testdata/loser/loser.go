@@ -9,7 +9,7 @@ type wrong struct{}
 
 func (wrong) Apply(t *entity.Turn, o *shop.Order) error {
 	var steps []entity.Step[struct{}]
-	steps = append(steps, shop.TakeOne(t), shop.TakeOne(t))
+	steps = append(steps, shop.TakeOne(t).Stays(), shop.TakeOne(t).Stays())
 	_, _, err := entity.First(steps...) // want `effect of Take stays`
 	return err
 }

@@ -11,7 +11,7 @@ import (
 type wrong struct{}
 
 func (wrong) Apply(t *entity.Turn, o *shop.Order) error {
-	if _, err := shop.TakeOne(t).Wait(); err != nil { // want `effect of Take stays; add .Undo`
+	if _, err := shop.TakeOne(t).Stays().Wait(); err != nil { // want `effect of Take stays; give the step .Undo`
 		return err
 	}
 	if o.Cents < 0 {
@@ -24,13 +24,13 @@ type right struct{}
 
 func (right) Apply(t *entity.Turn, o *shop.Order) error {
 	entity.AskStep(t, "tea", shop.Count{}).Wait()
-	entity.CallStep(t, shop.Charge{}).Undo(nil).Wait()
+	entity.CallStep(t, shop.Charge{}).Stays().Wait()
 	step := shop.TakeOne(t)
 	step.Undo(func() { entity.TellStep(t, "tea", shop.Take{N: -1}) })
 	if _, err := step.Wait(); err != nil || o.Cents < 0 {
 		return shop.ErrNo
 	}
-	if _, err := shop.TakeOne(t).Wait(); err != nil {
+	if _, err := shop.TakeOne(t).Stays().Wait(); err != nil {
 		return fmt.Errorf("the last step: %w", err)
 	}
 	return nil
@@ -39,11 +39,11 @@ func (right) Apply(t *entity.Turn, o *shop.Order) error {
 type byHand struct{}
 
 func (byHand) Apply(t *entity.Turn, o *shop.Order) error {
-	if _, err := shop.TakeOne(t).Wait(); err != nil {
+	if _, err := shop.TakeOne(t).Stays().Wait(); err != nil {
 		return err
 	}
 	if o.Cents < 0 {
-		entity.TellStep(t, "tea", shop.Take{N: -1})
+		entity.TellStep(t, "tea", shop.Take{N: -1}).Stays()
 		return shop.ErrNo
 	}
 	return nil
@@ -66,8 +66,8 @@ func waiter(step entity.Step[struct{}]) func() error {
 type retried struct{}
 
 func (retried) Apply(t *entity.Turn, _ *shop.Order) error {
-	shop.TakeOne(t).Wait()
-	_, err := shop.TakeOne(t).Wait()
+	shop.TakeOne(t).Stays().Wait()
+	_, err := shop.TakeOne(t).Stays().Wait()
 	return err
 }
 

@@ -1,8 +1,6 @@
 package unlisted
 
 import (
-	"errors"
-
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/vet/checks/testdata/shop"
 	"github.com/sheaf-go/sheaf/saga"
@@ -21,10 +19,9 @@ type mail struct{ entity.Returns[bool] }
 var lines = entity.NewCollection[shop.Order, entity.Seq, string]("lines")
 
 func init() {
-	app := entity.NewApp[kinds]("shop",
+	entity.NewApp[kinds]("shop",
 		entity.Answers[place](),
 	)
-	app.Errors = nil
 }
 
 type place struct{}
@@ -37,11 +34,17 @@ func (place) Apply(t *entity.Turn, o *shop.Order) error {
 	entity.Send(t, "17", saga.Start[Trip]{})                // want `saga.New`
 	o.Cents = entity.Use[int](t)                            // want `entity.Provide`
 	_, err := entity.AskStep(t, "tea", shop.Count{}).Wait() // want `entity.Answers`
-	if errors.Is(err, shop.ErrNo) {                         // want `App.Errors lacks ErrNo`
-		return nil
+	if err == nil {
+		return entity.ContinueApply(t, settle{}) // want `does not list settle`
 	}
 	return err
 }
 
 // With this method, entity.Answers lists place as a command too.
 func (place) Answer(*entity.Turn, *shop.Order) (int, error) { return 0, nil }
+
+type settle struct{}
+
+func (settle) Apply(*entity.Turn, *shop.Order) error { return nil }
+
+func (settle) Failed(*entity.Turn, *shop.Order, error) {}

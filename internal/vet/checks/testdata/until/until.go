@@ -14,6 +14,8 @@ func (late) Apply(t *entity.Turn, o *shop.Order) error {
 	return t.UntilDate(o.Cents > 0, o.Due) // want `UntilDate panics after line`
 }
 
+func (late) Failed(*entity.Turn, *shop.Order, error) {}
+
 type early struct{}
 
 func (early) Apply(t *entity.Turn, o *shop.Order) error {
