@@ -1,7 +1,7 @@
 package inside
 
-import "errors"
+import "github.com/sheaf-go/sheaf/internal/base/errkind"
 
 // ErrStopped is in the error that Done gets for a call which its entity has stopped. No try of it runs
 // any longer, but one may have had its effect.
-var ErrStopped = errors.New("the call was stopped")
+var ErrStopped = errkind.ErrStopped

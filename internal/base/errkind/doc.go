@@ -8,4 +8,5 @@
 //   - [ErrInDoubt] marks the error of work that has failed, and whose effect may stand.
 //   - [IsTemporary] tells a decoder's temporary failure from a bad record.
 //   - [Portable] keeps the text and the kinds of an app's error when it leaves its process.
+//   - [Causes] finds those kinds without a list.
 package errkind

@@ -16,23 +16,28 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Text }
 
-// Is reports whether the original was one of the declared errors.
+// Is reports whether the original was an error with the text of the target, as far as that is known.
 func (e *Error) Is(target error) bool {
 	return slices.Contains(e.Kinds, kindOf(target))
 }
 
-func kindOf(declared error) uint64 { return xxh3.HashString(declared.Error()) }
+func kindOf(declared error) uint64 {
+	if stored, is := declared.(storedKind); is { //nolint:errorlint // only that error itself has no text
+		return uint64(stored)
+	}
+	return xxh3.HashString(declared.Error())
+}
 
 // ErrNoEntity is entity.ErrNotFound, and ErrDeleted ends a command that has waited in a deleted entity.
-// Only then does the first keep its identity undeclared: released methods return it too, and their callers
-// must get what they always have.
+// Only then does the first reach another entity undeclared; see [OfOneWait].
 var (
 	ErrNoEntity = errors.New("there is no such entity")
 	ErrDeleted  = fmt.Errorf("%w: it was deleted while the command waited", ErrNoEntity)
 )
 
 // Portable returns what another process learns of an error: its text, which of the declared errors it
-// is, and whether it is [ErrFault], [ErrHiddenRefusal], [ErrBadID], [ErrInDoubt] or [ErrDeleted].
+// is, and whether it is [ErrFault], [ErrHiddenRefusal], [ErrBadID], [ErrInDoubt] or [ErrDeleted]. Declare its
+// [Causes] to keep its whole chain.
 func Portable(err error, declared []error) error {
 	if err == nil {
 		return nil
@@ -42,7 +47,7 @@ func Portable(err error, declared []error) error {
 	}
 	e := &Error{Text: err.Error()}
 	for _, kind := range declared {
-		if errors.Is(err, kind) {
+		if errors.Is(err, kind) && !e.Is(kind) {
 			e.Kinds = append(e.Kinds, kindOf(kind))
 		}
 	}
@@ -67,18 +72,4 @@ func KindsOf(err error) []uint64 {
 		return e.Kinds
 	}
 	return nil
-}
-
-// Causes returns an error and the first of those that it wraps.
-func Causes(err error) []error {
-	const most = 16
-	all := []error{err}
-	for i := 0; i < len(all) && len(all) < most; i++ {
-		if joined, is := all[i].(interface{ Unwrap() []error }); is {
-			all = append(all, joined.Unwrap()...)
-		} else if cause := errors.Unwrap(all[i]); cause != nil {
-			all = append(all, cause)
-		}
-	}
-	return all[:min(len(all), most)]
 }

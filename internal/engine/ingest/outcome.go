@@ -12,7 +12,7 @@ import (
 )
 
 // ErrAnswerType is sheaf.ErrAnswerType.
-var ErrAnswerType = errkind.MarkMayCount(errors.New("the event counts, but the update answered with another type"))
+var ErrAnswerType = errkind.ErrAnswerType
 
 // Unanswered returns the error of a call that has no answer from its vnode. The cause of ctx, or a
 // problem of the instance, may hold the answer to another request, as in an errgroup. Then only its

@@ -47,7 +47,7 @@ func (r *Replies) Deliver(x vnode.Reply) {
 		r.DeliverHere(x)
 	} else if id, known := r.peers.InstanceOf(x.To); known {
 		for i := range x.Answers {
-			x.Answers[i].Refused = errkind.Portable(x.Answers[i].Refused, r.declared)
+			x.Answers[i].Refused = portable(x.Answers[i].Refused, r.declared)
 		}
 		part, most := x, min(r.peers.MaxFrame(id), wire.CommonFrame)
 		for n := wire.Fitting(x.Answers, most); n < len(x.Answers); n = wire.Fitting(x.Answers, most) {
@@ -58,6 +58,16 @@ func (r *Replies) Deliver(x vnode.Reply) {
 		}
 		r.peers.Tell(id, x)
 	}
+}
+
+// portable returns a refusal for another member, in which errors.Is finds what it would find on this one. But kinds go
+// by texts, and an error "closed" of the program must not tell its caller that the producer is.
+func portable(refusal error, declared []error) error {
+	if refusal == nil {
+		return nil
+	}
+	causes := errkind.Without(errkind.Causes(refusal), errkind.OfOneRequest())
+	return errkind.Portable(refusal, slices.Concat(declared, causes))
 }
 
 // DeliverHere passes a reply to its source or producer if that runs in this process.

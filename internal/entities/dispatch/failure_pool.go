@@ -12,6 +12,8 @@ import (
 type failurePool struct {
 	newest *errkind.Error
 	byText map[string][]*errkind.Error // those kept since maxFailing calls fail; they differ in their kinds
+	seen   map[uint64]int              // how many of those have each kind
+	listed []error
 }
 
 // Once the pool has mostPooledTexts, a call with yet another text gets textNotKept.
@@ -29,13 +31,24 @@ func (p *failurePool) keep(failure, earlier *errkind.Error, failing int) *errkin
 	switch {
 	case failing < maxFailing:
 		p.byText = nil
+		p.seen = nil
 		return p.newest
 	case len(p.byText) < mostPooledTexts || p.byText[failure.Text] != nil:
 		return p.share(failure)
-	case earlier != nil && slices.Equal(earlier.Kinds, failure.Kinds):
+	}
+	kinds := p.common(failure)
+	if earlier != nil && slices.Equal(p.common(earlier), kinds) {
 		return earlier
 	}
-	return p.share(&errkind.Error{Text: textNotKept, Kinds: failure.Kinds})
+	return p.share(&errkind.Error{Text: textNotKept, Kinds: kinds})
+}
+
+// common returns the kinds of a failure that are listed, are marks, or recur in the pool. Another stands for a text
+// that may be as rare as the failure's own, and would let the pool grow without end.
+func (p *failurePool) common(failure *errkind.Error) []uint64 {
+	listed := errkind.KindsOf(errkind.Portable(failure, p.listed))
+	isRare := func(kind uint64) bool { return p.seen[kind] < 2 && !slices.Contains(listed, kind) }
+	return slices.DeleteFunc(slices.Clone(failure.Kinds), isRare)
 }
 
 // share returns the pool's copy of a failure.
@@ -47,6 +60,9 @@ func (p *failurePool) share(failure *errkind.Error) *errkind.Error {
 		}
 	}
 	p.byText = setIn(p.byText, failure.Text, append(alike, failure))
+	for _, kind := range failure.Kinds {
+		p.seen = setIn(p.seen, kind, p.seen[kind]+1)
+	}
 	return failure
 }
 

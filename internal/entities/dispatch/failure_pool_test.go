@@ -1,11 +1,13 @@
 package dispatch
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
 func TestCallNeverKeepsTheErrorOfAnother(t *testing.T) {
@@ -29,5 +31,19 @@ func TestCallNeverKeepsTheErrorOfAnother(t *testing.T) {
 	earlier := &errkind.Error{Text: "its first error"}
 	if got := pool.keep(&errkind.Error{Text: "its second error"}, earlier, maxFailing); got != earlier {
 		t.Errorf("got %q from a full pool, want %q", got, earlier)
+	}
+}
+
+func TestPoolStaysBoundedThoughEachErrorHasKindsOfItsOwn(t *testing.T) {
+	var pool failurePool
+	errDeferred := errors.New("deferred")
+	for i := range 3 * mostPooledTexts {
+		got := pool.keep(pending.Portable(fmt.Errorf("for <%d>: %w", i, errDeferred), nil), nil, maxFailing)
+		if !errors.Is(got, errDeferred) {
+			t.Fatalf("call %d has lost the error that all wrap", i)
+		}
+	}
+	if got := len(pool.byText[textNotKept]); got != 1 {
+		t.Errorf("the pool has %d errors without a text, want 1", got)
 	}
 }
