@@ -56,6 +56,7 @@ type Call struct {
 
 // Marks is what the scheduler keeps with a call. The queue does not read it.
 type Marks struct {
+	SeenAs     string // the id that its function gets, if that is not its own
 	StopAt     int64  // the deadline of its step, in milliseconds since 1970; 0 for none
 	Report     uint32 // the number of the newest report of its progress
 	Lived      uint32 // the most seconds that an unfinished try has lasted

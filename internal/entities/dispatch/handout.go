@@ -67,7 +67,7 @@ func (s *scheduler) tellBegin(x *try, r *workers.Request) bool {
 	task := workers.Task{
 		Type: s.name, Key: c.Key, Call: c.ID, Since: s.madeAt(c), StopAt: c.StopAt, Step: c.Step,
 		Number: uint32(x.attempt.Number), Timeout: x.attempt.Timeout, Report: c.Report,
-		Request: r, Holds: x.holds, Insists: c.Doubted, Inherited: c.Inherited,
+		Request: r, Holds: x.holds, Insists: c.Doubted, Inherited: c.Inherited, SeenAs: c.SeenAs,
 		Overlaps: s.awaitsTry(c) && s.whereabouts[c.ID].lastLost().until > s.now(),
 	}
 	if named, is := strings.CutPrefix(c.Group(), "/"); is { // see groupOf

@@ -21,7 +21,8 @@ func (s *scheduler) takeOver(at *seat, t workers.Task, age time.Duration) {
 	}
 	c := s.queue.Find(t.Call)
 	if c == nil { // the scan has yet to find it, or it has ended
-		c = s.add(t.Call, &pending.Notice{Key: t.Key, Group: t.Group, Since: t.Since, Step: t.Step, StopAt: t.StopAt})
+		n := &pending.Notice{Key: t.Key, ID: t.SeenAs, Group: t.Group, Since: t.Since, Step: t.Step, StopAt: t.StopAt}
+		c = s.add(t.Call, n)
 		s.markInherited(c)
 	}
 	x := &try{call: c, began: s.now() - age, typeName: s.name, done: make(chan struct{})}

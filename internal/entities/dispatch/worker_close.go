@@ -73,7 +73,7 @@ func (w *worker) awaited(patience context.Context) (left time.Duration, why erro
 	if deadline, has := patience.Deadline(); has {
 		left = min(left, time.Until(deadline))
 	}
-	what := fmt.Sprintf("call %s (%s) of entity %.200q", j.Task.Call, j.Task.Type, j.Task.Key)
+	what := fmt.Sprintf("call %s (%s) of entity %.200q", idOfCall(j.Task.Call, j.Task.SeenAs), j.Task.Type, j.Task.Key)
 	if !j.Runs() {
 		what = "the commit of the outcome of " + what
 	}
@@ -97,7 +97,7 @@ func (w *worker) running() *Attempt {
 	defer w.mu.Unlock()
 	for j := range w.desk.Jobs() {
 		if j.Runs() {
-			return &Attempt{Key: j.Task.Key, Call: j.Task.Call}
+			return &Attempt{Key: j.Task.Key, Call: j.Task.Call, SeenAs: j.Task.SeenAs}
 		}
 	}
 	return nil

@@ -66,7 +66,7 @@ type Seat struct {
 }
 
 // News is a word of a member, with the seat that it concerns; nil if it concerns none. After its Begin or
-// Running, a seat gets Refused, Failed or Lost; or else Returned, and then Stored or Lost.
+// Running, a seat gets Refused, Failed or Lost; or else Returned, and then Stored or Lost. Missed may come first.
 type News struct {
 	Word
 	Seat *Seat
@@ -143,6 +143,8 @@ func (c *Crew) Hear(from vnode.Member, p *Packet, now time.Duration) (all []News
 			m.slots = nil
 			m.leaves = true
 		case seat == nil:
+		case w.Kind == Missed:
+			all = append(all, News{w, seat})
 		case w.Kind == Returned && !seat.returned:
 			seat.returned = true
 			all = append(all, News{w, seat})

@@ -35,6 +35,7 @@ type Job struct {
 	ticket   Ticket
 	returned *Word // nil while it runs
 	holds    bool  // its outcome must wait
+	missed   bool  // its heartbeat
 }
 
 // Runs reports whether the job takes a slot.
@@ -95,6 +96,8 @@ func (d *Desk) greet(crew vnode.Member, id LinkID, now time.Duration) {
 	for _, j := range d.jobs {
 		if !j.Runs() {
 			d.say(*j.returned)
+		} else if j.missed {
+			d.say(Word{Kind: Missed, Ticket: j.ticket})
 		}
 	}
 }
@@ -151,6 +154,12 @@ func (d *Desk) Tell(j *Job, w Word) (do Effects) {
 		do.Deliver = []*Job{j}
 	}
 	return do
+}
+
+// Miss takes the news that a job has missed its heartbeat, and has not returned.
+func (d *Desk) Miss(j *Job) {
+	j.missed = true
+	d.say(Word{Kind: Missed, Ticket: j.ticket})
 }
 
 // Leave refuses all further tasks.

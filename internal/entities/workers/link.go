@@ -30,7 +30,7 @@ type link struct {
 	peer   vnode.Member
 	toCrew bool
 
-	unconfirmed []Word // at most three for each attempt, so the slots and the undelivered outcomes bound them (I8)
+	unconfirmed []Word // at most four for each attempt, so the slots and the undelivered outcomes bound them (I8)
 	confirmed   uint64 // words before those
 	sent        int    // the first so many of unconfirmed are under way
 	sentBytes   int

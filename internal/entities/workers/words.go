@@ -30,6 +30,8 @@ const (
 
 	Vouch // of a crew again: this attempt is still the only one of its call; see [Task].SoleOn
 
+	Missed // of a desk again: this attempt has missed its heartbeat, and goes on; a crew may ignore that
+
 	Lost // is never sent: a crew says it in place of a member that was absent for too long
 )
 
@@ -88,6 +90,8 @@ type Task struct {
 
 	// Inherited says that an earlier coordinator may have made an attempt that Number does not count.
 	Inherited bool `cbor:"17,keyasint,omitempty"`
+
+	SeenAs string `cbor:"18,keyasint,omitempty"` // the id that the function gets, if that is not Call
 }
 
 // Request is what the function of a call gets.
@@ -116,7 +120,7 @@ func (t *Task) TimeLeft(now time.Duration) time.Duration {
 
 // size estimates the bytes of a word.
 func (w *Word) size() int {
-	n := 128 + len(w.Task.Type) + len(w.Task.Key) + len(w.Task.Group)
+	n := 128 + len(w.Task.Type) + len(w.Task.Key) + len(w.Task.Group) + len(w.Task.SeenAs)
 	if r := w.Task.Request; r != nil {
 		n += len(r.ID) + len(r.Body) + len(r.Trace)
 	}
