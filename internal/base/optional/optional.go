@@ -130,6 +130,3 @@ func (f TextFunc) Of(pointer any) string {
 	}
 	return f(pointer)
 }
-
-// Doing names the warning about the unused methods of something, such as "source orders".
-func Doing(owner string) string { return "use the methods of " + owner }
