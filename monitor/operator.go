@@ -27,8 +27,9 @@ import (
 // "Retry now" also cuts short the delay of an entity.RetryAfter, but a pause and the limits of the
 // calls still apply. A command that hangs has no such button, because each attempt restarts its
 // vnode. "Fail" gives the error "failed by", with the operator's name and reason. A holder with a
-// fault has "Fail" instead of "Interrupt", which ends it and undoes no step. After "Withdraw", the
-// receiver refuses the step, or interrupts it if it has begun.
+// fault has "Fail" instead of "Interrupt", which ends it and undoes no step. So has one that waits for
+// a call in doubt, but its other steps are taken back. After "Withdraw", the receiver refuses the step,
+// or interrupts it if it has begun.
 //
 // "Retry all" and "Fail all" appear once two calls of a type have the same last error. They leave
 // out the calls that were made after the operator saw the list. One action fails at most 1,024

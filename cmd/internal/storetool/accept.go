@@ -21,6 +21,8 @@ import (
 const aboutAcceptPending = `Continues stuck commands whose method now gives a step another value than it began with.
 The step stays as it was begun, but the method uses its new value for all else. That can cost money: a command
 that has charged 490 may book or refund 590. If you can, restore the old setting or code instead.
+With --field calls, it lets a saga's retry make a call that a try before an upgrade of Sheaf may have made under
+another id. That can pay twice, so ask the other service first.
 Without --confirm, it only shows both values, what the next run of each command would do, and the code to confirm.
 The store must have format 9 or later.`
 

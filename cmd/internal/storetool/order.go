@@ -19,6 +19,7 @@ A command without that method becomes a rejected event.
 The program carries the request out within seconds, or at its next start.
 Failing a schedule also ends all its later runs. To unblock a schedule, fail the call that it waits for instead.
 A command that holds its entity is interrupted, and may compensate; one with a fault ends as if it were dropped.
+If it waits for a call in doubt that stays, that wait ends, and its other steps are still taken back.
 A running step fails if it is a call, and is withdrawn if it is a request to an entity.`
 
 // longestError bounds the text of an order, which each record repeats while that waits.
@@ -43,7 +44,7 @@ func dropPending(args []string, s cli.Streams) error {
 
 const aboutAbortPending = `Aborts one command that holds its entity, as Turn.Abort does.
 Its running steps fail, and so do all later ones, so this also ends a method that retries in a loop.
-Only steps within Turn.Compensate, and the last ones without a Wait, are spared.
+Only the steps of an Undo, and the last ones without a Wait, are spared.
 A stuck command is aborted once its method can run. The store must have format 9 or later.`
 
 func abortPending(args []string, s cli.Streams) error {
@@ -65,6 +66,7 @@ type orderCommand struct {
 	id      *string
 	failure string // empty to drop the item
 	aborts  bool
+	settles bool // the item is a holder that waits for a call in doubt
 	wait    time.Duration
 }
 
@@ -117,6 +119,8 @@ func (c *orderCommand) give(ctx context.Context) error {
 	done.Effect = agenda.EffectInHold(&x, c.failure == "")
 	if c.aborts {
 		done.Effect = agenda.EffectOfAbort
+	} else if c.settles && c.failure != "" {
+		done.Effect = agenda.EffectOfSettling
 	}
 	if !c.dryRun {
 		done.Record = rec.Seq
@@ -133,6 +137,12 @@ func (c *orderCommand) find(ctx context.Context) (x pending.Item, in *backend.Re
 			return err
 		}
 		x, err = agenda.Find(ctx, s, c.key, *c.id)
+		if err == nil && x.Sort() == pending.Holding {
+			return agenda.Read(ctx, s.Objects, s.Newest, agenda.Filter{Key: c.key}, func(step *pending.Item) error {
+				c.settles = c.settles || agenda.IsUnsettled(step)
+				return nil
+			})
+		}
 		if err != nil || x.Sort() != pending.Step {
 			return err
 		}

@@ -120,6 +120,9 @@ func (r *rows) addWaiters(all []explain.Waiter) {
 
 // addItem adds the first row of an item, with further parts before its fields.
 func (r *rows) addItem(x *explain.Item, more string) {
+	if x.CallID != x.ID {
+		more = labelled("call id", x.CallID) + more
+	}
 	if !x.Until.IsZero() {
 		more += labelled("until", timeText(x.Until))
 	}

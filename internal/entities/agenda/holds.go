@@ -26,8 +26,21 @@ func CheckOrder(x, holder *pending.Item) error {
 
 // EffectOfAbort says in sentences what follows if an operator aborts a holder.
 const EffectOfAbort = "Its running steps fail, unless they have had their effect, and so do all later ones. " +
-	"Only steps within Turn.Compensate, and the last ones without a Wait, are spared: " +
+	"Only the steps of an Undo, and the last ones without a Wait, are spared: " +
 	"you must do any other compensation by hand."
+
+// EffectOfSettling replaces [EffectInHold] if an operator fails a holder with a step that [IsUnsettled].
+const EffectOfSettling = "It waits no longer for its call in doubt, which nothing takes back: " +
+	"first ask the other service whether that has had its effect. " +
+	"Its other steps are still taken back, and the command fails in doubt."
+
+// IsUnsettled reports whether an item is a call in doubt for whose outcome its holder waits. It follows Settle of
+// package steps.
+func IsUnsettled(x *pending.Item) bool {
+	flags := x.Wait().Flags
+	hasSucceeded := x.From == pending.EndedStep && x.Head.Failure == nil
+	return pending.IsStep(x.From) && flags.Has(pending.Unsettled) && !flags.Has(pending.Settled) && !hasSucceeded
+}
 
 // EffectInHold says in sentences what follows if an operator fails or drops an item. It is empty for
 // one that is no part of a hold, and for which no step waits.
@@ -35,7 +48,7 @@ func EffectInHold(x *pending.Item, drop bool) string {
 	switch hasBegun := x.Wait().Course.HasBegun(); {
 	case x.From == pending.Holder && !drop && x.Fault == "":
 		return "Its running steps fail, unless they have had their effect, and a sleep ends. " +
-			"If none fails, the next ones do. Steps within Turn.Compensate are spared. " +
+			"If none fails, the next ones do. The steps of an Undo are spared. " +
 			"Its method gets the error, and may compensate."
 	case x.Wait().Course.Is(pending.Cleans):
 		return "Its method Failed does not run again, so you must clean up by hand after the earlier parts."

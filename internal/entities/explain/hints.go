@@ -15,12 +15,14 @@ const (
 )
 
 // hintOfFailure says what the verb [Fail] does to an item.
-func hintOfFailure(x *Item) string {
+func (s *State) hintOfFailure(x *Item) string {
 	switch stored := x.stored; {
 	case x.Sort == pending.Call:
 		return "End only this call, with an error"
 	case x.Sort == pending.Step:
 		return "Take this request back from its receiver"
+	case s.settles(x):
+		return "End the wait for its call in doubt"
 	case x.Sort == pending.Holding && stored.Fault == "":
 		return "Fail its running steps; it may begin others"
 	case x.Sort == pending.Holding:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/steps"
 )
 
 // Hold has the command that waits for its steps, and the commands behind it. Each list has its own
@@ -192,7 +193,9 @@ func (s *State) describeHolder(shown *Item) {
 	default:
 		shown.Next = "It runs again once its steps have ended."
 	}
-	if w.Offer != "" {
+	if w.Offer == steps.AcceptsUnknownCalls {
+		shown.Next += " If the call is still needed, see sheaf accept-pending --field " + w.Offer + "."
+	} else if w.Offer != "" {
 		fields := Visible(strings.ReplaceAll(w.Offer, " ", ","))
 		shown.Next += " If the old value cannot come back, see sheaf accept-pending --field " + fields + "."
 	}
