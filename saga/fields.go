@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/sheaf-go/sheaf/internal/codec"
 )
@@ -110,6 +111,15 @@ func (x field) values() []field {
 }
 
 func (x field) in(data any) reflect.Value { return reflect.ValueOf(data).Elem().FieldByIndex(x.path) }
+
+// isNamed reports whether a name such as "Address.City" stands for the field, or for a struct around it.
+func (x field) isNamed(name string) bool { return strings.HasPrefix(x.name+".", "."+name+".") }
+
+// isEmptyIn reports whether the field is zero, or a list or a map without elements.
+func (x field) isEmptyIn(data any) bool {
+	v := x.in(data)
+	return v.IsZero() || (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0
+}
 
 func (f *fields) state(data any) *State {
 	return reflect.ValueOf(data).Elem().Field(f.saga).Addr().Interface().(*State)

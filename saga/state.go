@@ -102,7 +102,7 @@ var (
 // Result waits for the end of the saga of kind S with an id, on any member, and returns its state.
 //
 // If the saga was undone, the error is [ErrUndone], and also its reason: [ErrCancelled], [ErrTimeout],
-// [entity.ErrGaveUp], or those of App.Errors that the failure of its step was. If it was not started, or
+// [entity.ErrGaveUp], or the errors that the failure of its step has wrapped. If it was not started, or
 // is removed already, the error is [entity.ErrNotFound]. Any other error says nothing about the saga.
 // [sheaf.Refusal] says whether a client may see the reason.
 //

@@ -125,8 +125,7 @@ func Call[S any](
 // alone. A refusal of the first command fails the step. If its undoing is refused, that waits in its
 // receiver, and is tried again.
 //
-// If that command has steps, a retry goes on after its last effect, with the same results. It begins
-// anew if the command has the empty method RetriesAnew(). See [entity.Step].
+// If that command has steps, no retry repeats an effect: see [entity.Step].
 func Tell[S any](name string, do, undo func(data S) entity.Event) Step[S] {
 	s := step{name: name, sort: tellSort, permanent: undo == nil}
 	s.tell = func(data any) entity.Event { return do(*data.(*S)) }
@@ -141,7 +140,7 @@ func Tell[S any](name string, do, undo func(data S) entity.Event) Step[S] {
 // first, counted from the beginning of the step, the saga is undone with [ErrTimeout].
 //
 // The signal may set only the fields of S that sets names. It comes from outside, and must not change
-// what a later step goes by, such as the amount to pay.
+// what a later step goes by, such as the amount to pay. To set one to zero, see [Signal].
 //
 // Signals and results update an embedded struct field by field. To let a signal set its fields,
 // name the struct. If its type is unexported, name each field with that type, as in "address.City".

@@ -42,9 +42,14 @@ func excerpt(text []byte, at int) string {
 
 // EncodeTyped encodes JSON that a person may have written as for a route of the app, or [ToJSON] in the
 // stored form. If those readings differ, the error is an [*AmbiguousError]. It also reports whether
-// [Sparse.FromJSON] reads the text.
+// [Sparse.FromJSON] reads the same from the text.
 func (c *Sparse) EncodeTyped(text []byte) (encoded []byte, isStored bool, _ error) {
-	stored, errStored := c.encodeRead(func(v any) error { return c.FromJSON(text, v) })
+	var isNamed bool // the text says more than its stored form, which has no zeros
+	stored, errStored := c.encodeRead(func(v any) error {
+		err := c.FromJSON(text, v)
+		isNamed = protovalue.NameZeros(text, v)
+		return err
+	})
 	if errors.Is(errStored, errTwice) { // package json would take the last
 		return nil, false, errStored
 	}
@@ -56,11 +61,13 @@ func (c *Sparse) EncodeTyped(text []byte) (encoded []byte, isStored bool, _ erro
 		return onRoute, false, nil
 	case errRoute != nil: // one field in the stored form does not tell what the others mean
 		onRoute, errRoute = c.encodeRead(func(v any) error {
-			return c.of.readJSON(&jsonReader{methodsFirst: true}, text, reflect.ValueOf(v).Elem())
+			err := c.of.readJSON(&jsonReader{methodsFirst: true}, text, reflect.ValueOf(v).Elem())
+			protovalue.NameZeros(text, v)
+			return err
 		})
 	}
 	if errRoute == nil && bytes.Equal(stored, onRoute) {
-		return stored, true, nil
+		return stored, !isNamed, nil
 	}
 	both := &AmbiguousError{Refusal: errRoute}
 	both.Stored, _ = ToJSON(stored) // without a text it is refused all the same

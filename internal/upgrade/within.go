@@ -56,7 +56,7 @@ func inField(field string, convert func([]byte) ([]byte, error)) func([]byte) ([
 }
 
 // inFieldOfJSON returns the function that encodes a struct from JSON: one field with read, and the
-// others as texts or booleans.
+// others as texts, lists of texts or booleans.
 func inFieldOfJSON(field string, read func([]byte) ([]byte, error)) func([]byte) ([]byte, error) {
 	return func(text []byte) ([]byte, error) {
 		var given map[string]json.RawMessage
@@ -71,6 +71,8 @@ func inFieldOfJSON(field string, read func([]byte) ([]byte, error)) func([]byte)
 				encode = read
 			case string(value) == "true" || string(value) == "false":
 				encode = FromJSON(Strict[bool]())
+			case bytes.HasPrefix(value, []byte("[")):
+				encode = FromJSON(Strict[[]string]())
 			}
 			data, err := encode(value)
 			if err != nil {

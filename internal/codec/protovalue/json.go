@@ -35,6 +35,7 @@ func FromJSON[T any](text []byte) (v T, err error) {
 		return v, err
 	}
 	fixedzone.Apply(reflect.ValueOf(&v))
+	NameZeros(text, &v)
 	return v, checkKeys(text, reflect.ValueOf(&v))
 }
 
@@ -54,7 +55,11 @@ func ReadStrictJSON(text []byte, pointer any) error {
 		return err
 	}
 	defer fixedzone.Apply(reflect.ValueOf(pointer))
-	return jsonReader{strict: true}.unmarshal(text, pointer)
+	if err := (jsonReader{strict: true}).unmarshal(text, pointer); err != nil {
+		return err
+	}
+	NameZeros(text, pointer)
+	return nil
 }
 
 var (
