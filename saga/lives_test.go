@@ -103,11 +103,11 @@ func TestEarlySignalIsRejectedAfterAnHour(t *testing.T) {
 	})
 }
 
-func TestKeyWithInputGivesEachInputItsOwnIDs(t *testing.T) {
+func TestKeyGivesEachInputItsOwnIDs(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.open(l.call("a"))
 		idFor := func(cents int) string {
-			tell(l, start{Input: Job{Cents: cents}, Key: "cart", KeyWithInput: true})
+			tell(l, start{Input: Job{Cents: cents}, Key: "cart"})
 			l.wantEnd(nil, "done")
 			tell(l, purge{})
 			return l.ids["a"]

@@ -11,28 +11,24 @@ import (
 )
 
 func TestSignalWithAKeyReachesOnlyItsSaga(t *testing.T) {
-	for _, withInput := range []bool{false, true} {
-		t.Run(fmt.Sprint(withInput), func(t *testing.T) {
-			inLab(t, func(t *testing.T, l *lab) {
-				l.open(wait("go"))
-				l.send(toJob(signal{Step: "go", Key: "first"})) // repeated after that saga was removed
-				pass(time.Second)
-				tell(l, start{Key: "second", KeyWithInput: withInput, Input: Job{Cents: 5}})
-				pass(time.Second)
-				l.wantSteps("running")
-				l.wantProblem(`did not start with the key "first"`)
-				wantIs(t, try(l, signal{Step: "go", Key: "first"}), entity.ErrNotFound)
-				wantIs(t, try(l, cancel{Key: "first"}), entity.ErrNotFound)
-				tell(l, start{Key: "second", Input: Job{Cents: 5}, Strict: true})
-				wantIs(t, try(l, start{Key: "third", Input: Job{Cents: 5}, Strict: true}), sheaf.ErrIDReused)
+	inLab(t, func(t *testing.T, l *lab) {
+		l.open(wait("go"))
+		l.send(toJob(signal{Step: "go", Key: "first"})) // repeated after that saga was removed
+		pass(time.Second)
+		tell(l, start{Key: "second", Input: Job{Cents: 5}})
+		pass(time.Second)
+		l.wantSteps("running")
+		l.wantProblem(`did not start with the key "first"`)
+		wantIs(t, try(l, signal{Step: "go", Key: "first"}), entity.ErrNotFound)
+		wantIs(t, try(l, cancel{Key: "first"}), entity.ErrNotFound)
+		tell(l, start{Key: "second", Input: Job{Cents: 5}})
+		wantIs(t, try(l, start{Key: "third", Input: Job{Cents: 5}}), sheaf.ErrIDReused)
 
-				same := entity.MigrateFrom[Job](0, func(j Job) Job { return j })
-				must(t, l.tryOpen(version(1, newWallet(append(jobParts(wait("go")), same)...))))
-				tell(l, signal{Step: "go", Key: "second"})
-				l.wantEnd(nil, "done")
-			})
-		})
-	}
+		same := entity.MigrateFrom[Job](0, func(j Job) Job { return j })
+		must(t, l.tryOpen(version(1, newWallet(append(jobParts(wait("go")), same)...))))
+		tell(l, signal{Step: "go", Key: "second"})
+		l.wantEnd(nil, "done")
+	})
 }
 
 func TestEarlySignalWithAKeyWaitsForItsSaga(t *testing.T) {

@@ -26,8 +26,16 @@ func checkUpgrade(p *pass) {
 		switch {
 		case p.IsContinue(call):
 			p.checkLaterPart(call)
-		case p.Is(call, "entity.Applies", "entity.Answers", "entity.Calls", "saga.New"):
-			p.checkFormerMethods(call)
+		case p.Is(call, "entity.Applies", "entity.Answers", "entity.Calls"):
+			p.checkFormerMethods(call, p.TypeArgs(call)[0])
+		case p.Is(call, "saga.New"):
+			p.checkFormerMethod(call, p.TypeArgs(call)[0], "CallID", "delete it, and set Start.Key")
+		}
+	}
+	// A generic helper may list a type.
+	for _, f := range p.Functions {
+		if f.State != nil {
+			p.checkFormerMethods(f.Node, f.Signature.Recv().Type())
 		}
 	}
 	for _, file := range p.Files {
@@ -42,28 +50,25 @@ func checkUpgrade(p *pass) {
 	}
 }
 
-// checkFormerMethods reports the methods for which Open refuses the type that a call lists.
-func (p *pass) checkFormerMethods(listing *ast.CallExpr) {
-	listed := p.TypeArgs(listing)[0]
-	check := func(name, step string) {
-		method := source.Method(listed, name)
-		if method == nil {
-			return
-		}
-		var at ast.Node = listing
-		if f := p.Declared(method); f != nil {
-			at = f.Node
-		}
-		p.report(at, "Open refuses the method %s of %s; %s", name, source.Short(listed), step)
-	}
-	if p.Is(listing, "saga.New") {
-		check("CallID", "delete it, and set Start.Key")
+// checkFormerMethods reports the methods for which Open refuses a command or a request.
+func (p *pass) checkFormerMethods(at ast.Node, owner types.Type) {
+	p.checkFormerMethod(at, owner, "CallID", "delete it, and give an Undo or CancelCall the id of t.CallID(); "+
+		"if different requests must share an id, and the call has no Undo, rename it and let the function send it")
+	p.checkFormerMethod(at, owner, "RetriesAnew",
+		"delete it, and give each step an Undo, which is nil if it is safe to repeat")
+	p.checkFormerMethod(at, owner, "Abortable", "delete it, since an abort of its sender interrupts the command")
+}
+
+// checkFormerMethod reports at the declaration of a method, or at a node if that is in another package.
+func (p *pass) checkFormerMethod(at ast.Node, owner types.Type, name, step string) {
+	method := source.Method(owner, name)
+	if method == nil {
 		return
 	}
-	check("CallID", "delete it, and give an Undo or CancelCall the id of t.CallID(); "+
-		"if different requests must share an id, and the call has no Undo, rename it and let the function send it")
-	check("RetriesAnew", "delete it, and give each step an Undo, which is nil if it is safe to repeat")
-	check("Abortable", "delete it, since an abort of its sender interrupts the command")
+	if f := p.Declared(method); f != nil {
+		at = f.Node
+	}
+	p.report(at, "Open refuses the method %s of %s; %s", name, source.Short(owner), step)
 }
 
 const flagOfStart = "Start.%s always holds; delete it"
