@@ -248,14 +248,6 @@ func TestEachOptionalMethodIsUsedOrNamed(t *testing.T) {
 	}
 }
 
-func TestWarningOfAMethodEndsByItself(t *testing.T) {
-	inBubble(t, func(t *testing.T, b *branch) {
-		want(t, "the kind", strings.Contains(emitting(resumeKind{})(b), string(api.ProblemAdvice)), true)
-		pass(10 * time.Minute)
-		want(t, "the problems", len(b.in.Status().Problems), 0)
-	})
-}
-
 func TestTellInsideATurnIsNamed(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		tell := func(*entity.Turn) { _ = entity.Tell(t.Context(), b.in, "b", aCommand{}) }

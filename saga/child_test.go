@@ -110,7 +110,7 @@ func TestParentSaysThatItsChildStandsInPart(t *testing.T) {
 	}{
 		"deleted while it runs": {func(l *lab) { tell(l, purge{}) }, "abandoned pending"},
 		"deleted when done": {func(l *lab) {
-			tell(l, signal{Step: "go"})
+			tell(l, signal{Step: "go", Fields: []string{}})
 			pass(time.Second)
 			tell(l, purge{})
 		}, "abandoned failed"},

@@ -31,7 +31,7 @@ func TestConditionRunsOrSkipsEachSortOfStep(t *testing.T) {
 				l.open(steps...)
 				must(t, entity.Tell(t.Context(), l.in, "ann", open{10}))
 				tell(l, start{Input: Job{Cents: c.cents, Note: "ann"}})
-				tell(l, signal{Step: "go"})
+				tell(l, signal{Step: "go", Fields: []string{}})
 				l.wantEnd(nil, c.steps)
 				l.wantCalls(c.calls)
 				l.wantCents("ann", c.left)

@@ -43,7 +43,7 @@ func TestOrderFailsTheStepThatIsStuck(t *testing.T) {
 	})
 	failingAndDropping(t, "the end of a wait", func(t *testing.T, l *lab, end func()) {
 		l.startPaying(wait("go"), broken)
-		tell(l, signal{Step: "go"})
+		tell(l, signal{Step: "go", Fields: []string{}})
 		end()
 		l.wantEnd(saga.ErrUndone, "undone failed")
 	})

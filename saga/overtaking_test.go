@@ -18,7 +18,7 @@ func TestSignalThatOvertakesAChildKeepsItsValues(t *testing.T) {
 				must(t, l.tryOpen(a))
 				tellProject(l, saga.Start[Project]{Input: Project{Cents: 3}})
 				pass(time.Second)
-				tellProject(l, saga.Signal[Project]{Step: "review", Set: Project{Cents: c.set}})
+				tellProject(l, saga.Signal[Project]{Step: "review", Fields: []string{}, Set: Project{Cents: c.set}})
 				must(t, l.tryOpen(a))
 				tell(l, signal{Step: "go", Set: Job{Cents: 5}})
 				want(t, "the cents", l.wantProject(nil, "done done").Cents, c.cents)
@@ -72,7 +72,7 @@ func TestMigrationIsNotTakenForASignalThatOvertakesAChild(t *testing.T) {
 		must(t, l.tryOpen(newWallet(parts...)))
 		tellProject(l, saga.Start[Project]{Input: Project{Cents: 3}})
 		pass(time.Second)
-		tellProject(l, saga.Signal[Project]{Step: "review", Set: Project{Approver: "ann"}})
+		tellProject(l, saga.Signal[Project]{Step: "review", Fields: []string{}, Set: Project{Approver: "ann"}})
 		toCents := entity.MigrateFrom[Project](0, func(p Project) Project {
 			p.Cents *= 100
 			return p

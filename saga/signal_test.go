@@ -26,7 +26,7 @@ func TestSignalWithAKeyReachesOnlyItsSaga(t *testing.T) {
 
 		same := entity.MigrateFrom[Job](0, func(j Job) Job { return j })
 		must(t, l.tryOpen(version(1, newWallet(append(jobParts(wait("go")), same)...))))
-		tell(l, signal{Step: "go", Key: "second"})
+		tell(l, signal{Step: "go", Fields: []string{}, Key: "second"})
 		l.wantEnd(nil, "done")
 	})
 }
@@ -51,7 +51,7 @@ func TestStrictSignalIsRefusedIfItHasNoEffect(t *testing.T) {
 
 		must(t, l.tryOpen(version(1, jobs(wait("go"), wait("new"), wait("end")))))
 		wantText(t, try(l, signal{Step: "new", Strict: true}), "began without that step")
-		tell(l, signal{Step: "end"})
+		tell(l, signal{Step: "end", Fields: []string{}})
 		want(t, "the cents", l.wantEnd(nil, "done done").Cents, 100)
 	})
 }

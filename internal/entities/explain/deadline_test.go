@@ -20,3 +20,18 @@ func TestStepShowsItsDeadlineAndIsNotStuckBeforeIt(t *testing.T) {
 		want(t, []any{e.Hold.Holder.Stuck, e.Hold.Steps[0].Next}, pattern)
 	}
 }
+
+func TestFailureOfAHolderIsOfferedAsTheEndOfItsDoubt(t *testing.T) {
+	for pattern, flags := range map[string]pending.Flags{
+		`Its other steps are still taken back`: pending.Unsettled,
+		`Interrupts`:                           pending.Unsettled | pending.Settled,
+	} {
+		w := world{}
+		w.command("A/1", pending.Holder, "buy", "@web", 0)
+		step := pending.Stored{Name: "pay", Call: "own", From: pending.RunningStep}
+		w.add("A/1", step, pending.Head{ID: "seen"}, pending.Wait{Flags: flags})
+		e, _ := w.explain(t, "A/1")
+		want(t, e.Hold.Holder.Offers[0].Effect, ".*"+pattern+".*")
+		want(t, e.Hold.Steps[0].CallID, "seen")
+	}
+}
