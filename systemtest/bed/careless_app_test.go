@@ -82,16 +82,22 @@ func (s turnStepper) tell(p piece) func() error {
 	return waitFor(entity.TellStep(s.t, s.t.ID(), p).Stays())
 }
 
-func (s turnStepper) call(name string, fee int) func() error {
-	return waitFor(entity.CallStep(s.t, remit{name, fee, s.t.Now()}).Stays())
+func (s turnStepper) borrow(name string) func() error {
+	giveBack := func() { _ = s.tell(piece{Name: name + " back"})() }
+	return waitFor(entity.TellStep(s.t, s.t.ID(), piece{Name: name, Text: s.text}).Undo(giveBack))
 }
 
-func (s turnStepper) read() func() error {
-	return waitFor(entity.AskStep(s.t, s.t.ID(), stocktake{}).Stays())
+func (s turnStepper) call(name string, fee int) func() error {
+	call := entity.CallStep(s.t, remit{name, fee, s.t.Now()})
+	if s.z.missions[s.t.ID()].way == "saga" {
+		return waitFor(call.Stays()) // so no retry begins anew, which the model could not follow
+	}
+	return waitFor(call.Undo(func() { entity.CallStep(s.t, remit{Name: name + " void"}) }))
 }
+
+func (s turnStepper) read() func() error          { return waitFor(entity.AskStep(s.t, s.t.ID(), stocktake{})) }
 func (s turnStepper) sleep(d time.Duration) error { return s.t.Sleep(d) }
 func (s turnStepper) send(p piece)                { entity.Send(s.t, s.t.ID(), p) }
-func (s turnStepper) compensate(undo func())      { s.t.Compensate(undo) }
 
 // troubleLasts is the time until a bug is fixed, or a setting is changed back.
 const troubleLasts = 3 * time.Second
@@ -185,7 +191,7 @@ func (c handOn) Apply(t *entity.Turn, _ *Runner) error {
 	case "timer":
 		entity.SendAfter(t, time.Second, c.Mission.Name, c.Mission)
 	case "step":
-		return waitFor(entity.TellStep(t, c.Mission.Name, c.Mission).Stays())()
+		return waitFor(entity.TellStep(t, c.Mission.Name, c.Mission))()
 	}
 	return nil
 }

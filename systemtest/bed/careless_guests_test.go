@@ -166,7 +166,7 @@ func (p *party) signal() {
 	case n == 10:
 		p.ring(bell{Sort: "delete", After: p.drawTime()})
 	case n < 14:
-		p.log.add(entity.Telling(p.lobby, hush{Aborts: n == 11}))
+		p.log.add(entity.Telling(p.lobby, hush{}))
 	}
 }
 

@@ -412,16 +412,12 @@ func (c bell) Apply(t *entity.Turn, l *Lobby) error {
 }
 
 // hush stops whatever holds a lobby.
-type hush struct{ Aborts bool }
+type hush struct{}
 
 func (hush) Passes() {}
 
-func (c hush) Apply(t *entity.Turn, _ *Lobby) error {
-	if c.Aborts {
-		t.Abort(errStopped)
-	} else {
-		t.Interrupt(errStopped)
-	}
+func (hush) Apply(t *entity.Turn, _ *Lobby) error {
+	t.Abort(errStopped)
 	return nil
 }
 

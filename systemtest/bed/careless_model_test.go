@@ -15,22 +15,23 @@ type plainStepper struct {
 	abortAt int            // the round during which the command is aborted
 	seen    map[string]int // the real effects, which say how far that round has come
 
-	effects map[string]int
-	sent    []string
+	effects  map[string]int
+	sent     []string
+	undoable []*plainStep
 
-	round        []*plainStep
-	rounds       int
-	steps        int // that count for the limits
-	room         int
-	limited      bool // a limit has failed a round
-	exhausted    bool // the command has used up its reserve, and has ended there
-	compensating bool
+	round     []*plainStep
+	rounds    int
+	steps     int // that count for the limits
+	room      int
+	limited   bool // a limit has failed a round
+	exhausted bool // the command has used up its reserve, and has ended there
 }
 
 type plainStep struct {
-	effect         string // empty if it has none
-	marked, isOver bool
-	err            error
+	effect  string // empty if it has none
+	undoing string // the effect of its Undo; empty if it has none
+	isOver  bool
+	err     error
 }
 
 // outcomeOfMission is what the world sees of one.
@@ -48,6 +49,7 @@ func plainOutcome(e *mission, abortAt int, seen map[string]int) outcomeOfMission
 	s := &plainStepper{abortAt: abortAt, seen: seen, effects: map[string]int{}, room: 1000}
 	trace, err := e.perform(s)
 	s.endRound(true)
+	s.takeBack(err != nil)
 	if err != nil || s.exhausted {
 		return outcomeOfMission{effects: s.effects}
 	}
@@ -57,8 +59,26 @@ func plainOutcome(e *mission, abortAt int, seen map[string]int) outcomeOfMission
 	return outcomeOfMission{[]string{trace}, s.effects}
 }
 
+// takeBack runs the undoings, which no abort reaches.
+func (s *plainStepper) takeBack(isRefused bool) {
+	for _, x := range s.undoable {
+		if !s.exhausted && (x.err == nil && isRefused || x.err == entity.ErrGaveUp) {
+			s.effects[x.undoing]++
+		}
+	}
+}
+
 func (s *plainStepper) start(effect string, err error) func() error {
-	x := &plainStep{effect: effect, marked: s.compensating, err: err}
+	return s.add(&plainStep{effect: effect, err: err})
+}
+
+func (s *plainStepper) startWithUndo(effect, undoing string) func() error {
+	x := &plainStep{effect: effect, undoing: undoing}
+	s.undoable = append(s.undoable, x)
+	return s.add(x)
+}
+
+func (s *plainStepper) add(x *plainStep) func() error {
 	s.round = append(s.round, x)
 	return func() error {
 		if !x.isOver {
@@ -69,13 +89,12 @@ func (s *plainStepper) start(effect string, err error) func() error {
 }
 
 func (s *plainStepper) endRound(returned bool) {
-	isForward := func(x *plainStep) bool { return !returned && !x.marked }
-	tooMany := !s.limited && s.steps+len(s.round) > s.room && slices.ContainsFunc(s.round, isForward)
+	tooMany := !s.limited && s.steps+len(s.round) > s.room && !returned
 	s.limited = s.limited || tooMany
 	for _, x := range s.round {
 		x.isOver = true
 		switch {
-		case !isForward(x):
+		case returned:
 		case tooMany:
 			x.err = sheaf.ErrTooLarge
 			continue
@@ -111,16 +130,14 @@ func (s *plainStepper) tell(p piece) func() error {
 	return s.start(p.Name, nil)
 }
 
-func (s *plainStepper) compensate(undo func()) {
-	s.compensating = true
-	undo()
-	s.compensating = false
+func (s *plainStepper) call(name string, _ int) func() error {
+	return s.startWithUndo(name, name+" void")
 }
 
-func (s *plainStepper) call(name string, _ int) func() error { return s.start(name, nil) }
-func (s *plainStepper) read() func() error                   { return s.start("", nil) }
-func (s *plainStepper) sleep(time.Duration) error            { return s.start("", nil)() }
-func (s *plainStepper) send(p piece)                         { s.sent = append(s.sent, p.Name) }
-func (s *plainStepper) checkClock()                          { s.steps++ }
-func (*plainStepper) fee(string) int                         { return 0 }
-func (*plainStepper) bug(string)                             {}
+func (s *plainStepper) borrow(name string) func() error { return s.startWithUndo(name, name+" back") }
+func (s *plainStepper) read() func() error              { return s.start("", nil) }
+func (s *plainStepper) sleep(time.Duration) error       { return s.start("", nil)() }
+func (s *plainStepper) send(p piece)                    { s.sent = append(s.sent, p.Name) }
+func (s *plainStepper) checkClock()                     { s.steps++ }
+func (*plainStepper) fee(string) int                    { return 0 }
+func (*plainStepper) bug(string)                        {}

@@ -33,7 +33,7 @@ type ventureOrder struct {
 	name string
 	way  string        // "caller", "log" or "tour"
 	stop time.Duration // after which it is aborted or cancelled; 0 if it is not
-	bare string        // names a payment without an Undo, whose failure ends the venture; empty if it has none
+	bare string        // names a payment that stays, whose failure ends the venture; empty if it has none
 
 	mu       sync.Mutex // guards the two below
 	hasEnded bool
@@ -86,7 +86,7 @@ func newOffice(z *bazaar) *office {
 
 // drawVenture draws one that asks agents up to some depth.
 func (o *office) drawVenture(d *dice, name string, depth int) {
-	plan := &venturePlan{Refuses: d.draw(5) == 0, Waits: d.draw(3) == 0, Abortable: d.draw(2) == 0}
+	plan := &venturePlan{Refuses: d.draw(5) == 0, Waits: d.draw(3) == 0}
 	o.plans[name] = plan
 	for part := range oneOf(d, 1, 1, 2) {
 		var duties []duty
@@ -147,31 +147,26 @@ func (o *office) isInsisted(name string) bool {
 	return duties[len(duties)-1].Sort == "shut nugget"
 }
 
-func (o *office) ventureFor(name string) entity.Event {
-	if o.plans[name].Abortable {
-		return entity.Telling(name, abortableVenture{})
-	}
-	return entity.Telling(name, venture{})
-}
+func ventureFor(name string) entity.Event { return entity.Telling(name, venture{}) }
 
 func (o *office) parts() []entity.Part {
 	reverting := func(name string) entity.Event { return entity.Telling(name, revert{}) }
 	tours := saga.New(1000*time.Hour,
 		saga.Tell("first",
-			func(x Tour) entity.Event { return o.ventureFor(x.First) },
+			func(x Tour) entity.Event { return ventureFor(x.First) },
 			func(x Tour) entity.Event { return reverting(x.First) }).Withdrawable(),
 		saga.If(func(x Tour) bool { return !x.Insists }, saga.Tell("second",
-			func(x Tour) entity.Event { return o.ventureFor(x.Second) },
+			func(x Tour) entity.Event { return ventureFor(x.Second) },
 			func(x Tour) entity.Event { return reverting(x.Second) })),
 		saga.Tell("no_return", func(x Tour) entity.Event { return entity.Telling(x.Second, moveDue{}) }, nil),
 		saga.If(func(x Tour) bool { return x.Insists },
-			saga.Tell("insisted", func(x Tour) entity.Event { return o.ventureFor(x.Second) }, nil)))
+			saga.Tell("insisted", func(x Tour) entity.Event { return ventureFor(x.Second) }, nil)))
 	limits := entity.CallLimits{Timeout: 2 * time.Second}
 	if o.seed%4 == 0 {
 		limits.PerMember = new(8)
 	}
 	return []entity.Part{
-		tours, entity.Provide(o), entity.Applies[venture](), entity.Applies[abortableVenture](),
+		tours, entity.Provide(o), entity.Applies[venture](),
 		entity.Applies[venturePart](), entity.Applies[revert](), entity.Applies[moveDue](), entity.Applies[nugget](),
 		entity.Answers[stopAgent](), entity.Calls(o.debit, limits), entity.Calls(o.void, limits),
 	}
@@ -201,6 +196,10 @@ func (o *office) debit(ctx context.Context, id string, c debitCard) (none struct
 	switch c.Sort {
 	case "slow payment", "bare payment":
 		<-ctx.Done()
+	case "same id":
+		if attempts < 2 {
+			<-ctx.Done()
+		}
 	case "broken payment":
 		if attempts < 2 {
 			return none, errors.New("connection reset")
@@ -224,7 +223,7 @@ func (o *office) begin() {
 	for _, x := range o.orders {
 		switch x.way {
 		case "log":
-			o.log.add(o.ventureFor(x.name))
+			o.log.add(ventureFor(x.name))
 		case "tour":
 			tour := Tour{First: x.name, Second: x.name + "z", Insists: o.isInsisted(x.name + "z")}
 			o.log.add(entity.Telling(x.name, saga.Start[Tour]{Input: tour}))
@@ -253,7 +252,7 @@ func (o *office) ask(ctx context.Context, in *entity.Instance[bazaarKinds], x *v
 		_, err = saga.Result[Tour](ctx, in, x.name)
 		hasEnded = err == nil || errors.Is(err, saga.ErrUndone)
 	} else {
-		_, err = sheaf.AskOnce[sheaf.Ignored](ctx, in, sheaf.Once{ID: x.name, Keep: time.Hour}, o.ventureFor(x.name))
+		_, err = sheaf.AskOnce[sheaf.Ignored](ctx, in, sheaf.Once{ID: x.name, Keep: time.Hour}, ventureFor(x.name))
 		_, refused := errors.AsType[*sheaf.RefusedError](err)
 		hasEnded = err == nil || refused && !errors.Is(err, sheaf.ErrMayCount)
 	}

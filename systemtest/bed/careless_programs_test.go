@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/sheaf-go/sheaf/entity"
 )
 
 // A careless program is a list of habits. Each habit is ordinary Go code over a [stepper], so the same
@@ -28,7 +26,7 @@ type habit struct {
 	Sort    string
 	N       int  // of steps, where that varies
 	Ignores bool // the method goes on after its error
-	Marked  bool // its compensation is within Turn.Compensate
+	HasUndo bool // its compensation is an Undo, and not made by hand
 }
 
 // piece is a request to a shelf. All of a mission have different names.
@@ -42,11 +40,11 @@ type piece struct {
 // stepper is what a method can do. A step returns the function that waits for it.
 type stepper interface {
 	tell(p piece) func() error
-	call(name string, fee int) func() error
+	borrow(name string) func() error        // a piece, which its Undo gives back
+	call(name string, fee int) func() error // whose Undo voids it
 	read() func() error
 	sleep(d time.Duration) error
 	send(p piece)
-	compensate(undo func())
 
 	// The model has none of these troubles, since each passes.
 
@@ -70,8 +68,8 @@ var (
 func (e *mission) perform(s stepper) (trace string, _ error) {
 	for i, h := range e.Habits {
 		name := fmt.Sprint(e.Name, ".", i)
-		if h.Sort == "defer" {
-			defer h.undo(s, name) //nolint:gocritic // that is the habit
+		if h.Sort == "defer" && !h.HasUndo {
+			defer giveBack(s, name) //nolint:gocritic // that is the habit
 		}
 		switch err := h.perform(s, name); {
 		case err == nil:
@@ -87,8 +85,10 @@ func (e *mission) perform(s stepper) (trace string, _ error) {
 
 func (h habit) perform(s stepper, name string) error {
 	switch h.Sort {
-	case "tell", "defer":
+	case "tell":
 		return s.tell(piece{Name: name})()
+	case "defer":
+		return h.take(s, name)
 	case "unawaited":
 		s.tell(piece{Name: name})
 		return nil
@@ -99,9 +99,9 @@ func (h habit) perform(s stepper, name string) error {
 	case "read":
 		return s.read()()
 	case "call":
-		return voidIfUnsure(s, name, s.call(name, 0)())
+		return s.call(name, 0)()
 	case "setting":
-		return voidIfUnsure(s, name, s.call(name, s.fee(name))())
+		return s.call(name, s.fee(name))()
 	case "map":
 		return h.payAll(s, name)
 	case "goroutine":
@@ -109,10 +109,12 @@ func (h habit) perform(s stepper, name string) error {
 		go func() { done <- wait() }()
 		return <-done
 	case "declined": // a compensation after a mere result
-		if err := s.tell(piece{Name: name})(); err != nil {
+		if err := h.take(s, name); err != nil {
 			return err
 		}
-		h.undo(s, name)
+		if !h.HasUndo {
+			giveBack(s, name)
+		}
 		return errNoPiece
 	case "retry": // only an abort ends it
 		for {
@@ -144,22 +146,16 @@ func (h habit) perform(s stepper, name string) error {
 
 var hugeText = strings.Repeat("x", 512<<10)
 
-// undo waits for a compensation.
-func (h habit) undo(s stepper, name string) {
-	giveBack := func() { _ = s.tell(piece{Name: name + " back"})() }
-	if h.Marked {
-		s.compensate(giveBack)
-	} else {
-		giveBack()
+// take waits for a piece.
+func (h habit) take(s stepper, name string) error {
+	if h.HasUndo {
+		return s.borrow(name)()
 	}
+	return s.tell(piece{Name: name})()
 }
 
-func voidIfUnsure(s stepper, name string, err error) error {
-	if errors.Is(err, entity.ErrGaveUp) {
-		s.compensate(func() { _ = s.call(name+" void", 0)() })
-	}
-	return err
-}
+// giveBack waits for a compensation by hand, which an abort fails like any other step.
+func giveBack(s stepper, name string) { _ = s.tell(piece{Name: name + " back"})() }
 
 // payAll starts its calls in a loop over a map.
 func (h habit) payAll(s stepper, name string) (failed error) {
@@ -171,7 +167,7 @@ func (h habit) payAll(s stepper, name string) (failed error) {
 		waits[payee] = s.call(payee, 0)
 	}
 	for _, payee := range slices.Sorted(maps.Keys(waits)) {
-		failed = cmp.Or(failed, voidIfUnsure(s, payee, waits[payee]()))
+		failed = cmp.Or(failed, waits[payee]())
 	}
 	return failed
 }

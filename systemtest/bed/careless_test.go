@@ -157,7 +157,7 @@ func (z *bazaar) drawMission(name string) *posting {
 	}
 	sorts = slices.DeleteFunc(sorts, leftOut)
 	for range 1 + d.draw(4) {
-		h := habit{Sort: oneOf(d, sorts...), N: 2 + d.draw(4), Ignores: d.draw(2) == 0, Marked: d.draw(2) == 0}
+		h := habit{Sort: oneOf(d, sorts...), N: 2 + d.draw(4), Ignores: d.draw(2) == 0, HasUndo: d.draw(2) == 0}
 		x.Habits = append(x.Habits, h)
 	}
 

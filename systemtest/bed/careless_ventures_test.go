@@ -41,10 +41,9 @@ type (
 
 // venturePlan is the program of a venture.
 type venturePlan struct {
-	Parts     [][]duty
-	Refuses   bool // at the end of its last part
-	Waits     bool // its second part begins with a date that moves
-	Abortable bool
+	Parts   [][]duty
+	Refuses bool // at the end of its last part
+	Waits   bool // its second part begins with a date that moves
 }
 
 // duty is one piece of a part.
@@ -59,15 +58,12 @@ type duty struct {
 var errThoughtBetter = errors.New("it has thought better of it")
 
 type (
-	venture          struct{}
-	abortableVenture struct{}
-	venturePart      struct{ N int }
+	venture     struct{}
+	venturePart struct{ N int }
 )
 
-func (venture) Apply(t *entity.Turn, a *Agent) error          { return runPart(t, a, 0) }
-func (abortableVenture) Apply(t *entity.Turn, a *Agent) error { return runPart(t, a, 0) }
-func (c venturePart) Apply(t *entity.Turn, a *Agent) error    { return runPart(t, a, c.N) }
-func (abortableVenture) Abortable()                           {}
+func (venture) Apply(t *entity.Turn, a *Agent) error       { return runPart(t, a, 0) }
+func (c venturePart) Apply(t *entity.Turn, a *Agent) error { return runPart(t, a, c.N) }
 
 // Failed takes the earlier parts back, with steps that are simply sent.
 func (venturePart) Failed(t *entity.Turn, a *Agent, _ error) { _ = revert{}.Apply(t, a) }
@@ -85,6 +81,9 @@ func runPart(t *entity.Turn, a *Agent, n int) error {
 	}
 	for _, d := range plan.Parts[n] {
 		done, err := d.perform(t, o)
+		if err != nil && d.Sort == "bare payment" {
+			return entity.Keep(err) // after a plain error, Sheaf would ask the bank again for ever
+		}
 		if err != nil && !d.Ignores {
 			return err
 		}
@@ -126,9 +125,11 @@ func (d duty) perform(t *entity.Turn, o *office) ([]work, error) {
 		}
 		return awaitAll(all...)
 	case "same id": // the second call may find the work of the first
-		x := d.start(t, o, "slow payment", d.Name)
-		_, _ = x.Wait()
-		again := entity.CallStep(t, debitCard{Work: x.work, NamesID: true}).Stays()
+		x := d.start(t, o, d.Sort, d.Name)
+		if done, err := awaitAll(x); err == nil {
+			return done, nil
+		}
+		again := entity.CallStep(t, debitCard{Work: x.work, Sort: d.Sort}).Stays()
 		return awaitAll(d.withUndo(t, o, attempt{again, x.work}))
 	case "race of nuggets":
 		return race(d.start(t, o, "nugget", d.Name+"a"), d.start(t, o, "nugget", d.Name+"b"))
@@ -168,17 +169,13 @@ func (d duty) start(t *entity.Turn, o *office, sort, name string) attempt {
 		x.Step = entity.TellStep(t, t.ID(), nugget{Name: name, Sort: sort}).Stays()
 	case "agent":
 		x.IsAgent = true
-		if o.plans[name].Abortable {
-			x.Step = entity.TellStep(t, name, abortableVenture{}).Stays()
-		} else {
-			x.Step = entity.TellStep(t, name, venture{}).Stays()
-		}
+		x.Step = entity.TellStep(t, name, venture{})
 	default:
 		x.Payment = entity.Remember(t, uuid.New())
-		x.Step = entity.CallStep(t, debitCard{Work: x.work, Sort: sort, NamesID: d.Sort == "same id"}).Stays()
+		x.Step = entity.CallStep(t, debitCard{Work: x.work, Sort: sort}).Stays()
 	}
 
-	if sort == "slow payment" || sort == "bare payment" {
+	if sort == "slow payment" || sort == "bare payment" || sort == "same id" {
 		x.Within(time.Second)
 	} else if d.Within > 0 {
 		x.Within(d.Within)
@@ -266,19 +263,11 @@ func (c nugget) Apply(t *entity.Turn, v *Vault) error {
 type (
 	debitCard struct {
 		entity.Returns[struct{}]
-		Work    work
-		Sort    string
-		NamesID bool
+		Work work
+		Sort string
 	}
 	voidDebit struct {
 		entity.Returns[struct{}]
 		Work work
 	}
 )
-
-func (c debitCard) CallID() string {
-	if c.NamesID {
-		return c.Work.Payment.String()
-	}
-	return ""
-}

@@ -54,7 +54,7 @@ const (
 // dispatcher returns the function of a release with a revision.
 func (s *carrier) dispatcher(release Revised) func(context.Context, string, dispatch) (string, error) {
 	return func(ctx context.Context, id string, c dispatch) (string, error) {
-		if c.Revised != release || c.Named != (id == c.id()) {
+		if c.Revised != release {
 			s.w.trace.failf("a release of revision %d makes the call %+v, with the id %s", release.Revision, c, id)
 		}
 		s.w.pause(ctx, 100*time.Millisecond)

@@ -102,6 +102,9 @@ func (awaitNothing) Apply(t *entity.Turn, a *Account) error {
 	return nil
 }
 
+func (awaitChime) Failed(*entity.Turn, *Account, error)   {}
+func (awaitNothing) Failed(*entity.Turn, *Account, error) {}
+
 func (c handOut) Answer(t *entity.Turn, a *Account) (int, error) {
 	return int(c.N), c.Flaw.spoil(c.Revised, func() {
 		a.enter(t, c.Revised)

@@ -16,7 +16,6 @@ type Shipment struct {
 	N     uint64
 	Fate  fate
 	Depot string        // the group of its call; empty for that of its entity
-	Named bool          // its request gives the id of the call
 	Wait  time.Duration // until it cancels the call, if it does
 	Fails bool          // an operator fails what is stuck, and does not drop it
 	Flaw  Flaw          // of Done
@@ -75,7 +74,6 @@ func drawShipment(d *dice, n uint64, x releases) ship {
 		N:     n,
 		Fate:  oneOf(d, fates...),
 		Depot: oneOf(d, "", "north", "north", "south"),
-		Named: d.draw(2) == 0,
 		Wait:  oneOf(d, time.Millisecond, 200*time.Millisecond, time.Second),
 		Fails: d.draw(2) == 0,
 		Flaw:  Flaw{MendedIn: oneOf(d, 0, 0, x.mendedIn)},
@@ -116,13 +114,6 @@ func (c ship) Apply(t *entity.Turn, a *Account) error {
 }
 
 func (c dispatch) CallGroup() string { return c.Depot }
-
-func (c dispatch) CallID() string {
-	if c.Named {
-		return c.id()
-	}
-	return ""
-}
 
 func (c dispatch) Done(t *entity.Turn, a *Account, receipt string, err error) {
 	var right bool

@@ -158,10 +158,9 @@ func (m *market) drawSkips(plan []dealStep) (steps []dealStep) {
 
 // drawWishes draws the commands for a deal and its child.
 func (m *market) drawWishes(d *deal, direct bool) []wish {
-	command := saga.Start[Deal]{Input: d.input(), Strict: true}
+	command := saga.Start[Deal]{Input: d.input()}
 	if direct || m.plan.draw(2) == 0 {
 		command.Key = "the same for all"
-		command.KeyWithInput = true
 	}
 	start := wishOf(d.id, command)
 	start.starts = d

@@ -45,7 +45,7 @@ type hop struct {
 	Keeps     bool // it keeps the coins, instead of passing them to the sender of its step
 	Takes     bool // it writes a failure down, instead of refusing
 	Refuses   bool // after its last round
-	WaitsUndo bool // it waits for its compensation, and repeats that after an interruption
+	WaitsUndo bool // it waits for its compensation, and repeats that as a last step after an abort
 	Recovers  bool // from every panic of its steps, and defers one more step
 }
 
@@ -280,13 +280,13 @@ func (r *hopRun) startLeg(x leg, isFirst bool) func() ([]string, error) {
 		}
 	case strikeLeg:
 		r.struck = append(r.struck, x.Coin)
-		return coinOf(entity.CallStep(t, strike{x.Coin}).Stays())
+		return coinOf(entity.CallStep(t, strike{x.Coin}).Undo(func() { r.melt(x.Coin) }))
 	case peekLeg:
-		return coinOf(entity.AskStep(t, x.At, glance{}).Stays())
+		return coinOf(entity.AskStep(t, x.At, glance{}))
 	case gateLeg:
-		return coinOf(entity.CallStep(t, gate{Ring: x.At, Member: r.Name, Size: x.N}).Stays())
+		return coinOf(entity.CallStep(t, gate{Ring: x.At, Member: r.Name, Size: x.N}).Undo(nil))
 	case knockLeg:
-		s := entity.AskStep(t, x.At, knock{}).Stays()
+		s := entity.AskStep(t, x.At, knock{}).Undo(nil) // so the next try of its saga knocks anew
 		return func() ([]string, error) {
 			door, err := s.Wait()
 			if door == shut {
@@ -298,23 +298,27 @@ func (r *hopRun) startLeg(x leg, isFirst bool) func() ([]string, error) {
 	return func() ([]string, error) { return nil, t.Sleep(x.Time) }
 }
 
-// compensate melts the coins for which it has called, and gives the others to the vault.
+// compensate gives its coins to the vault, except those for which it has called. Their Undo melts these, unless the
+// command commits.
 func (r *hopRun) compensate() {
-	slices.Sort(r.struck)
-	for _, coin := range r.struck {
-		r.t.Compensate(func() { entity.CallStep(r.t, meltDown{Coin: coin}).Stays() })
+	isStruck := func(coin string) bool { return slices.Contains(r.struck, coin) }
+	rest := slices.DeleteFunc(slices.Clone(r.coins), isStruck)
+	giveUp := func() entity.Step[struct{}] {
+		return entity.TellStep(r.t, vault, deposit{"remains of " + r.Name, rest}).Stays()
 	}
-	rest := slices.DeleteFunc(r.coins, func(coin string) bool { return slices.Contains(r.struck, coin) })
-	for len(rest) > 0 {
-		step := entity.TellStep(r.t, vault, deposit{"remains of " + r.Name, rest}).Stays()
-		if !r.WaitsUndo {
-			return
-		}
-		if _, err := step.Wait(); err == nil {
-			return
+
+	// No abort reaches the steps that no Wait follows.
+	if len(rest) > 0 && (!r.WaitsUndo || waitFor(giveUp())() != nil) {
+		giveUp()
+	}
+	for _, coin := range r.coins {
+		if r.Takes && isStruck(coin) {
+			r.melt(coin)
 		}
 	}
 }
+
+func (r *hopRun) melt(coin string) { entity.CallStep(r.t, meltDown{Coin: coin}).Stays() }
 
 // deposit writes a line.
 type deposit struct {
@@ -337,7 +341,7 @@ type interrupt struct{}
 
 func (interrupt) Passes() {}
 func (interrupt) Answer(t *entity.Turn, _ *Wallet) (bool, error) {
-	return t.Interrupt(errInterrupted), nil
+	return t.Abort(errInterrupted), nil
 }
 
 // unfitness keeps a state from being stored, if it is set.

@@ -20,6 +20,7 @@ type studioKinds struct {
 // Film counts the ends of its calls.
 type Film struct {
 	Ends      map[int]int // by scene
+	FirstCall string      // the id of the call for scene 0
 	Cancelled bool
 	Frames    int    // that the newest attempt has reported
 	Flaw      string // what it has got, and must not have
@@ -67,8 +68,6 @@ type (
 	}
 )
 
-func (s shoot) CallID() string { return s.Plot.id() }
-
 func (s shoot) Done(_ *entity.Turn, f *Film, got footage, err error) {
 	f.end(s.Plot)
 	if err == nil && (got.Of != s || len(got.Data) != s.Plot.Bytes || f.Frames != s.Plot.Frames) {
@@ -90,18 +89,21 @@ type (
 		Scenes int
 	}
 	exposeFrame struct{ Number int }
-	cancelScene struct{ ID string }
+	cancelScene struct{}
 	dareStunt   struct {
 		Plot   plot
 		Within time.Duration // 0 for no deadline
 		Races  bool
 	}
-	stopStunt struct{ Aborts bool }
+	stopStunt struct{}
 )
 
-func (c shootScenes) Apply(t *entity.Turn, _ *Film) error {
+func (c shootScenes) Apply(t *entity.Turn, f *Film) error {
 	for c.Plot.Scene = range c.Scenes {
 		entity.Call(t, shoot{Plot: c.Plot})
+		if c.Plot.Scene == 0 {
+			f.FirstCall = t.CallID()
+		}
 	}
 	return nil
 }
@@ -114,8 +116,8 @@ func (c exposeFrame) Apply(_ *entity.Turn, f *Film) error {
 	return nil
 }
 
-func (c cancelScene) Apply(t *entity.Turn, f *Film) error {
-	f.Cancelled = t.CancelCall(c.ID) || f.Cancelled
+func (cancelScene) Apply(t *entity.Turn, f *Film) error {
+	f.Cancelled = t.CancelCall(f.FirstCall) || f.Cancelled
 	return nil
 }
 
@@ -128,29 +130,23 @@ func (c sendStunt) Apply(t *entity.Turn, _ *Film) error {
 }
 
 func (c dareStunt) Apply(t *entity.Turn, f *Film) error {
-	step := entity.CallStep(t, stunt{Plot: c.Plot}).Stays()
+	step := entity.CallStep(t, stunt{Plot: c.Plot}).Undo(func() { entity.CallStep(t, tidyUp{Plot: c.Plot}) })
 	if c.Within > 0 {
 		step = step.Within(c.Within)
 	}
 	if c.Races {
 		double := entity.CallStep(t, stunt{Plot: plot{Film: c.Plot.Film, Scene: 1, Takes: time.Second}}).Stays()
-		_, _, _ = entity.First(step, double) // the Wait below tells who has won
+		_, _, _ = entity.First(step, double)
 	}
-	if _, err := step.Wait(); err != nil {
-		entity.CallStep(t, tidyUp{Plot: c.Plot}).Stays()
-	}
+	_, _ = step.Wait() // the film ends in any case
 	f.end(c.Plot)
 	return nil
 }
 
 func (stopStunt) Passes() {}
 
-func (c stopStunt) Apply(t *entity.Turn, _ *Film) error {
-	if c.Aborts {
-		t.Abort(errStopped)
-	} else {
-		t.Interrupt(errStopped)
-	}
+func (stopStunt) Apply(t *entity.Turn, _ *Film) error {
+	t.Abort(errStopped)
 	return nil
 }
 

@@ -282,7 +282,7 @@ func (r *cuttingRoom) stopAfterRestart() {
 		r.await("all members run", r.whole)
 		<-time.After(workers.HelloWait)
 	}
-	direct(r.studio, all[0].name, stopStunt{Aborts: true})
+	direct(r.studio, all[0].name, stopStunt{})
 	stopped := time.Now()
 	r.finish(all, func(x *filmCut) {
 		if waited := time.Since(stopped); waited > promptly {
@@ -354,7 +354,7 @@ func (r *cuttingRoom) silenceForLong() {
 		}
 	})
 	for _, x := range steps {
-		direct(r.studio, x.name, stopStunt{Aborts: true})
+		direct(r.studio, x.name, stopStunt{})
 	}
 	<-time.After(2 * time.Second)
 	p.store.Remove(outage)

@@ -44,16 +44,16 @@ func (s *studio) operate() {
 
 func (s *studio) stopAny() {
 	film := oneOf(s.plan, s.films...)
-	s.stopFilm(film.callType, film.id, s.plan.draw(2) == 0)
+	s.stopFilm(film.callType, film.id)
 }
 
-func (s *studio) stopFilm(callType, id string, aborts bool) {
+func (s *studio) stopFilm(callType, id string) {
 	s.count("stops of "+callType, 1)
 	switch callType {
 	case "shoot":
-		direct(s, id, cancelScene{plot{Film: id}.id()})
+		direct(s, id, cancelScene{})
 	case "stunt":
-		direct(s, id, stopStunt{aborts})
+		direct(s, id, stopStunt{})
 	default:
 		s.insist("a saga is cancelled", func(ctx context.Context, in *entity.Instance[studioKinds]) error {
 			if err := entity.Tell(ctx, in, id, saga.Cancel[Gala]{}); sheaf.Refusal(err) == nil {
@@ -82,7 +82,7 @@ func (s *studio) cancelInFailover() {
 	}
 	s.count("cancellations in a failover", 1)
 	s.net.Lose(workFrame, 2)
-	s.stopFilm(x.callType, x.plot.Film, true)
+	s.stopFilm(x.callType, x.plot.Film)
 	s.kill(s.leader())
 	if !s.calm {
 		return
@@ -106,17 +106,20 @@ func (s *studio) stopWhileLost() {
 		direct(s, film.id, sendStunt{dareStunt{Plot: p}})
 	}
 	<-time.After(500 * time.Millisecond)
-	s.stopFilm(film.callType, film.id, false) // which lets the attempt run
 
+	// The stop comes second, since an abort that reached the member would end the attempt.
+	var cutOff time.Duration
 	for _, x := range s.takes.live() {
 		if x.plot.Film == film.id {
 			s.count("stops of lost attempts", 1)
 			s.tracef("ISOLATE %s", x.by.p.name)
-			heal := s.net.Isolate(x.by.p.id)
-			<-time.After(oneOf(s.plan, 4*time.Second, 6*time.Second))
-			heal()
+			cutOff = oneOf(s.plan, 4*time.Second, 6*time.Second)
+			time.AfterFunc(cutOff, s.net.Isolate(x.by.p.id))
 		}
 	}
+	healed := time.After(cutOff)
+	s.stopFilm(film.callType, film.id)
+	<-healed
 }
 
 // orderAny fails or drops a call, or aborts a command that waits for one.
