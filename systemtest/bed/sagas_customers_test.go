@@ -193,7 +193,8 @@ func drawSignals[S Deal | Subdeal](m *market, d *deal, key string, mayBeEarly bo
 		if s.sort != waitStep || m.plan.draw(6) == 0 {
 			continue
 		}
-		signal := wishOf(d.id, saga.Signal[S]{Step: s.name(), Key: key, Set: S(Deal{Price: Price{Tip: 2 + s.index}})})
+		tip := S(Deal{Price: Price{Tip: 2 + s.index}})
+		signal := wishOf(d.id, saga.Signal[S]{Step: s.name(), Key: key, Set: tip, Fields: []string{"Price.Tip"}})
 		if mayBeEarly && m.plan.draw(3) == 0 {
 			d.signalledEarly[s.index] = true
 			early = append(early, signal)
