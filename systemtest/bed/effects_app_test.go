@@ -117,7 +117,11 @@ const (
 	loopLength = 3
 )
 
-var errNoSale = errors.New("there is no sale")
+var (
+	errNoSale = errors.New("there is no sale")
+	// errDeclinedInDoubt marks a move that fails again whenever its calls are made again under their ids.
+	errDeclinedInDoubt = errors.New("declined in doubt")
+)
 
 // spree is one run of a purchase.
 type spree struct {
@@ -172,14 +176,24 @@ func (s *spree) make(i int, m move) (err error) {
 	case m.Sort == raceMove:
 		return s.race(c, m)
 	case m.Sort == chargeMove:
-		return s.await(c, s.start(c, m), true)
+		return m.markHopeless(s.await(c, s.start(c, m), true))
 	}
 	for range loopLength {
 		if err = s.await(c, s.start(c, m), true); err == nil {
 			break
 		}
 	}
-	return err
+	return m.markHopeless(err)
+}
+
+// markHopeless joins the errors of the last round of a move.
+func (m move) markHopeless(errs ...error) error {
+	for _, err := range errs {
+		if m.Word == safeWord || !errors.Is(err, errCardDeclined) || !errors.Is(err, entity.ErrInDoubt) {
+			return errors.Join(errs...)
+		}
+	}
+	return errors.Join(errDeclinedInDoubt, errors.Join(errs...))
 }
 
 // withWord replaces the word of a step, unless it is to have none.
@@ -230,10 +244,14 @@ func (s *spree) race(left cardCharge, m move) error {
 	right.Item += "b"
 	rivals := []entity.Step[string]{s.start(left, m), s.start(right, m)}
 	winner, _, err := entity.First(rivals...)
+	var errs []error
 	for i, c := range []cardCharge{left, right} {
-		_ = s.await(c, rivals[i], i == winner || m.Word != undoWord) // First has returned the errors
+		errs = append(errs, s.await(c, rivals[i], i == winner || m.Word != undoWord))
 	}
-	return err
+	if err == nil {
+		return nil
+	}
+	return m.markHopeless(errs...)
 }
 
 func (s *spree) write(i int, m move) error {

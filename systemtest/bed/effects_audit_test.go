@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/saga"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -43,9 +44,6 @@ var (
 	mallCodec  = sheaf.CBOR[entity.State[mallKinds]]()
 	spreeToken = regexp.MustCompile(`spree-[0-9a-f]{16}`)
 )
-
-// hopelessTries is how often a saga's command is refused before the audit takes that for its end.
-const hopelessTries = 4
 
 func (m *mall) readSealed() *sealedMall {
 	s := &sealedMall{
@@ -87,9 +85,7 @@ func (s *sealedMall) add(buyer string, stored *entity.State[mallKinds]) {
 			s.holds[buyer] = string(token)
 		}
 
-		// A saga's command has a fault between any two tries.
-		isRetried := strings.Contains(p.Fault, "(each try ")
-		if p.Fault != "" && (!isRetried || p.Repeats >= hopelessTries && !strings.Contains(p.Fault, "begins anew")) {
+		if p.Fault != "" {
 			s.faults[buyer] = p.Fault
 		}
 	}
@@ -98,8 +94,9 @@ func (s *sealedMall) add(buyer string, stored *entity.State[mallKinds]) {
 // awaitRest waits until each purchase has ended, or waits for a person.
 func (m *mall) awaitRest() (sealed *sealedMall) {
 	var open []string
-	m.await("each purchase has ended", func() bool {
-		<-time.After(time.Second)
+	began := time.Now()
+	m.awaitWithin(20*pending.LongestPause, "each purchase has ended", func() bool { // the pause of a saga's retry
+		<-time.After(time.Second + min(time.Since(began)/3, mallKeep/2))
 
 		// The replies come first: with a journal, an earlier epoch may lack their turns.
 		open = nil
@@ -124,26 +121,20 @@ func (m *mall) awaitRest() (sealed *sealedMall) {
 
 // waitsForGood reports whether a purchase waits with a fault, and has a reason for that.
 func (m *mall) waitsForGood(buyer string, sealed *sealedMall) bool {
-	return sealed.faults[buyer] != "" && m.bank.whyWaits(m.visitOf(buyer), sealed.faults[buyer]) != ""
+	return sealed.faults[buyer] != "" && m.visitOf(buyer).whyWaits(sealed.faults[buyer]) != ""
 }
 
-// whyWaits returns an empty text unless the program and the bank explain a fault.
-func (b *cardBank) whyWaits(v *visit, fault string) string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	has := func(is func(move) bool) bool { return slices.ContainsFunc(v.Moves, is) }
-	wasRefused := false
-	for _, x := range b.charges {
-		wasRefused = wasRefused || x.spree == b.current[v.Name] && x.refusal != nil
-	}
+// whyWaits returns an empty text unless the program explains a fault, and that cannot pass.
+func (p *purchase) whyWaits(fault string) string {
+	stays := func(m move) bool { return m.Word == staysWord }
+	callStays := func(m move) bool { return stays(m) && m.Sort != writeMove }
+	says := func(text string) bool { return strings.Contains(fault, text) }
 	switch {
-	case strings.Contains(fault, "does not say what becomes") && v.lacksWord():
+	case says("does not say what becomes") && p.lacksWord():
 		return waitsForWord
-	case strings.Contains(fault, "stays, and may have had its effect") &&
-		has(func(m move) bool { return m.Word == staysWord && m.Sort != writeMove }) && !v.Keeps:
+	case says("stays, and may have had its effect") && slices.ContainsFunc(p.Moves, callStays) && !p.Keeps:
 		return waitsInDoubt
-	case strings.Contains(fault, "each try has the same results") &&
-		has(func(m move) bool { return m.Word == staysWord }) && wasRefused:
+	case says("each try has the same results") && says(errDeclinedInDoubt.Error()) && slices.ContainsFunc(p.Moves, stays):
 		return waitsInSaga
 	}
 	return ""
@@ -210,7 +201,7 @@ func (m *mall) audit(sealed *sealedMall) {
 		m.await("a warning names a command that waits", m.warnsOfCommand)
 	}
 	for buyer, fault := range sealed.faults {
-		m.count(m.bank.whyWaits(m.visitOf(buyer), fault), 1)
+		m.count(m.visitOf(buyer).whyWaits(fault), 1)
 	}
 
 	b := m.bank

@@ -161,25 +161,22 @@ func (m *mall) drawVisit(name string) *visit {
 		v.abort = time.Duration(oneOf(d, 0, 0, 0, 1+d.draw(2000))) * time.Millisecond
 	}
 	for range 1 + d.draw(3) {
-		v.Moves = append(v.Moves, m.drawMove(v))
+		v.Moves = append(v.Moves, m.drawMove())
 	}
 	return v
 }
 
-func (m *mall) drawMove(v *visit) move {
+func (m *mall) drawMove() move {
 	d := m.plan
 	x := move{
 		Sort:     oneOf(d, chargeMove, chargeMove, chargeMove, loopMove, loopMove, raceMove, writeMove, writeMove),
 		Word:     oneOf(d, undoWord, undoWord, undoWord, staysWord, staysWord, safeWord),
-		Declines: oneOf(d, 0, 0, 0, 1),
+		Declines: oneOf(d, 0, 0, 1),
 		Within:   oneOf(d, 0, 0, 300*time.Millisecond, 800*time.Millisecond),
 		Ignores:  d.draw(3) == 0,
 	}
 	if x.Sort == writeMove && d.draw(3) == 0 || x.Sort == chargeMove && d.draw(20) == 0 {
 		x.Word = noWord
-	}
-	if v.way == insisted {
-		x.Declines = d.draw(2) // so that it is tried again
 	}
 	return x
 }
@@ -323,7 +320,9 @@ func (m *mall) ask(ctx context.Context, o *outlet, v *visit) *visitReply {
 	}
 	if v.way != byCaller {
 		start := saga.Start[Checkout]{Input: Checkout{Purchase: v.purchase, Insists: v.way == insisted}, Key: v.Name}
-		if entity.Tell(ctx, o.buyers, v.Name, start) != nil {
+
+		// Its Key fixes only the ids of the saga's own calls. Those of its commands follow from this request.
+		if entity.TellOnce(ctx, o.buyers, sheaf.Once{ID: v.Name, Keep: 1000 * time.Hour}, v.Name, start) != nil {
 			return nil
 		}
 		return new(visitReply)
