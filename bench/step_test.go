@@ -16,7 +16,7 @@ import (
 type supply struct{ Stock string }
 
 func (c supply) Answer(t *entity.Turn, a *Account) (int64, error) {
-	if _, err := entity.AskStep(t, c.Stock, restock{1}).Wait(); err != nil {
+	if _, err := entity.AskStep(t, c.Stock, restock{1}).Stays().Wait(); err != nil {
 		return 0, err
 	}
 	a.Cents++

@@ -78,7 +78,7 @@ func wireStep(t *entity.Turn, cents int) entity.Step[string] {
 	return entity.CallStep(t, wireOut{Cents: cents}).Stays().Within(5 * time.Second)
 }
 
-func payOut(t *entity.Turn, a *Account) error {
+func wireAway(t *entity.Turn, a *Account) error {
 	_ = errorOf(claimStock(t, "stock"))
 	a.Cents -= 200
 	return errorOf(wireStep(t, 200))
@@ -96,7 +96,7 @@ func TestCallInDoubtThatStaysIsAskedAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *branch) {
 				bank := newClearer(3 * time.Minute) // longer than both of the call's limits
-				app := bank.app(payOut)
+				app := bank.app(wireAway)
 				b.open(app)
 				b.peek("a", act{Name: "do"})
 				pass(20 * time.Second)
@@ -120,12 +120,12 @@ func TestOperatorEndsADoubtAndTheOtherStepsAreTakenBack(t *testing.T) {
 		warning   string
 		do        func(*entity.Turn, *Account) error
 	}{
-		"the holder, while Sheaf asks": {time.Hour, pending.Holding, "wireOut", payOut},
-		"the call":                     {time.Hour, pending.Call, "wireOut", payOut},
-		"the service refuses":          {6 * time.Second, pending.Holding, "may have had its effect", payOut},
+		"the holder, while Sheaf asks": {time.Hour, pending.Holding, "deadline exceeded", wireAway},
+		"the call":                     {time.Hour, pending.Call, "deadline exceeded", wireAway},
+		"the service refuses":          {6 * time.Second, pending.Holding, "may have had its effect", wireAway},
 		"the method has gone on": {
 			time.Hour, pending.Holding, "may have had its effect",
-			func(t *entity.Turn, a *Account) error { return errors.Join(payOut(t, a), t.Sleep(time.Second)) },
+			func(t *entity.Turn, a *Account) error { return errors.Join(wireAway(t, a), t.Sleep(time.Second)) },
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -62,7 +62,7 @@ type (
 		Takes time.Duration
 	}
 	nap   struct{ Takes time.Duration }
-	stop  struct{ Gently bool }
+	stop  struct{}
 	await struct{ Words int }
 )
 
@@ -70,6 +70,8 @@ func (c book) Apply(t *entity.Turn, h *Hotel) error {
 	h.Booked += c.Rooms
 	return t.Sleep(c.Takes)
 }
+
+func (nap) Failed(*entity.Turn, *Chat, error) {}
 
 func (c nap) Apply(t *entity.Turn, _ *Chat) error { return t.Sleep(c.Takes) }
 
@@ -79,12 +81,8 @@ func (c await) Apply(t *entity.Turn, chat *Chat) error {
 
 func (stop) Passes() {}
 
-func (c stop) Apply(t *entity.Turn, _ *Chat) error {
-	if c.Gently {
-		t.Interrupt(errors.New("halted"))
-	} else {
-		t.Abort(errors.New("halted"))
-	}
+func (stop) Apply(t *entity.Turn, _ *Chat) error {
+	t.Abort(errors.New("halted"))
 	return nil
 }
 

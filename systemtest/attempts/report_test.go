@@ -96,7 +96,7 @@ func repeat(ctx context.Context, text string, times int, pause time.Duration) (s
 }
 
 func streaming(function func(context.Context) (string, error)) app {
-	asStep := func(t *entity.Turn) (string, error) { return entity.CallStep(t, prompt{}).Stays().Wait() }
+	asStep := func(t *entity.Turn) (string, error) { return entity.CallStep(t, prompt{}).Undo(nil).Wait() }
 	try := func(ctx context.Context, _ string, _ prompt) (string, error) { return function(ctx) }
 	return newApp(asStep, entity.Applies[ask](), entity.Applies[leave](), entity.Applies[word](),
 		entity.Applies[newDraft](), entity.Applies[odd](),

@@ -32,7 +32,7 @@ func (greet) Apply(t *entity.Turn, _ *Chat) error {
 }
 
 func (confirm) Answer(t *entity.Turn, _ *Hotel) (string, error) {
-	return entity.CallStep(t, mail{To: "ann"}).Stays().Wait()
+	return entity.CallStep(t, mail{To: "ann"}).Undo(nil).Wait()
 }
 
 func mailing() app {

@@ -22,7 +22,7 @@ func (beginRender) Apply(t *entity.Turn, _ *Job) error {
 }
 
 func (awaitRender) Apply(t *entity.Turn, j *Job) error {
-	result, err := entity.CallStep(t, render{Job: t.ID()}).Stays().Wait()
+	result, err := entity.CallStep(t, render{Job: t.ID()}).Undo(nil).Wait()
 	render{}.Done(t, j, result, err)
 	return nil
 }

@@ -40,17 +40,18 @@ func (abort) Apply(t *entity.Turn, _ *Job) error {
 	return nil
 }
 
+func (act) Failed(*entity.Turn, *Job, error) {}
+
 func (a act) Apply(t *entity.Turn, j *Job) (err error) {
 	switch a.Name {
 	case "delete":
 		t.Delete()
 	case "within":
-		_, err = entity.CallStep(t, render{}).Stays().Within(20 * time.Second).Wait()
+		_, err = entity.CallStep(t, render{}).Undo(nil).Within(20 * time.Second).Wait()
 	case "first":
-		_, _, err = entity.First(entity.CallStep(t, render{}).Stays(), entity.CallStep(t, probe{Takes: 20 * time.Second}).Stays())
+		_, _, err = entity.First(entity.CallStep(t, render{}).Undo(nil), entity.CallStep(t, probe{Takes: 20 * time.Second}).Undo(nil))
 	case "abort":
-		_, err = entity.CallStep(t, render{}).Stays().Wait()
-		t.Compensate(func() { _, _ = entity.CallStep(t, probe{}).Stays().Wait() })
+		_, err = entity.CallStep(t, render{}).Undo(func() { entity.CallStep(t, probe{}) }).Wait()
 	case "continue":
 		entity.Call(t, render{})
 		return entity.ContinueApply(t, act{"until"})

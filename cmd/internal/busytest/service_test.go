@@ -46,7 +46,6 @@ func (order) Apply(t *entity.Turn, a *Account) error {
 	return nil
 }
 
-func (charge) CallID() string                           { return "charge" }
 func (charge) Done(*entity.Turn, *Account, bool, error) {}
 
 func must(t *testing.T, err error) {

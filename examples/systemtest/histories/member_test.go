@@ -33,7 +33,7 @@ func (s swap) Answer(t *entity.Turn, r *Register) (old int64, err error) {
 	old = r.Value
 	r.Value = s.Value
 	if s.Value%4 == 0 {
-		return entity.AskStep(t, "echo", echo{old}).Wait()
+		return entity.AskStep(t, "echo", echo{old}).Undo(nil).Wait()
 	}
 	return old, nil
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/record/steer"
+
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
@@ -60,7 +62,7 @@ func continueLostDepot(t *testing.T, dir string, written setting) {
 	if written == onDisk {
 		f.begin(lastDepotErrands())
 	}
-	orderAbort(t, c.State, "ordered off")
+	orderHolder(t, c.State, "ordered off", steer.Abort, "the lease is over")
 
 	f.finishDepot(dir, outside)
 	verifiedStore(t, c.State.Path)

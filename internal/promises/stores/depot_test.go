@@ -187,7 +187,7 @@ func writeDepot(t *testing.T, dir string, s setting) {
 	crashed.Store(true)
 	releasetest.Crash(f.in)
 	outside.save(dir)
-	orderAbort(t, c.State, "ordered off")
+	orderHolder(t, c.State, "ordered off", steer.Abort, "the lease is over")
 
 	// The store must have what the script is about.
 	wantPages(t, fromCrash.copy(t, dir), "Bench/hall", "Bench/queue")
@@ -211,14 +211,14 @@ func (f foreman) pour(id string) {
 	must(f.t, producer.Close(f.t.Context()))
 }
 
-// orderAbort leaves the order that sheaf abort-pending gives for the holder of a bench.
-func orderAbort(t *testing.T, state backend.Config, id string) {
+// orderHolder leaves an operator's order for the holder of a bench, as sheaf abort-pending does.
+func orderHolder(t *testing.T, state backend.Config, id, verb, text string) {
 	ctx := t.Context()
 	holder := agenda.Filter{Key: entity.Key[Bench](id), Sort: pending.Holding}
 	must(t, lifecycle.InStore(ctx, backend.Local(state.Path), lifecycle.Beside, func(s *lifecycle.Store) error {
 		_, err := s.Ledger.Amend(ctx, lifecycle.NewWriter("operator"), s.Newest, func(n, _ *backend.Record) error {
 			return agenda.Read(ctx, s.Objects, s.Newest, holder, func(x *pending.Item) error {
-				_, err := agenda.OrderHolder(n, x, steer.Abort, "the lease is over")
+				_, err := agenda.OrderHolder(n, x, verb, text)
 				return err
 			})
 		})

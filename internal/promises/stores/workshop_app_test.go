@@ -73,7 +73,7 @@ func (c buy) Answer(t *entity.Turn, b *Bench) (string, error) {
 	for _, parts := range c.Rounds {
 		var steps []entity.Step[string]
 		for _, part := range parts {
-			steps = append(steps, entity.CallStep(t, fetch{part}).Stays())
+			steps = append(steps, entity.CallStep(t, fetch{part}).Undo(nil))
 		}
 		for _, step := range steps {
 			part, err := step.Wait()
@@ -121,7 +121,7 @@ func (rent) Answer(t *entity.Turn, b *Bench) (string, error) {
 func (halt) Passes() {}
 
 func (halt) Answer(t *entity.Turn, _ *Bench) (string, error) {
-	return fmt.Sprint("halted: ", t.Interrupt(errHalted)), nil
+	return fmt.Sprint("halted: ", t.Abort(errHalted)), nil
 }
 
 func (peek) Passes() {}

@@ -20,7 +20,7 @@ type (
 	// These leave timers, schedules and plain calls.
 	setAlarms struct{}              // sets two timers and a schedule
 	phone     struct{ Part string } // makes a call with a method Done
-	promise   struct{ Part string } // the same with a CallID
+	promise   struct{ Part string } // the same; in the frozen stores its request has named the id
 
 	// These panic until the restart, which stands for a deploy that mends them.
 	crack     struct{}
@@ -43,8 +43,8 @@ type (
 
 	// These are the commands of sagas, which try them again until the gate has opened.
 	erect     struct{} // its loan is taken back after each try
-	erectKept struct{} // has a call with a CallID, and so keeps its steps for the next try
-	erectAnew struct{} // takes its CallID from a new value in each try
+	erectKept struct{} // has a step that stays, and so keeps its steps for the next try
+	erectAnew struct{} // remembers a new value in each try
 
 	lend     struct{} // adds a line
 	giveBack struct{} // removes that
@@ -65,8 +65,6 @@ const (
 	// more than an entity may do in one epoch.
 	crawlers = 200
 )
-
-func (c reserve) CallID() string { return "reservation of " + c.Part }
 
 func (c reserve) Done(_ *entity.Turn, b *Bench, part string, _ error) { b.logf("reserved %s", part) }
 
@@ -168,13 +166,13 @@ func (c rig) Answer(t *entity.Turn, b *Bench) (string, error) {
 	if err := takeLoan(t, "lender of "+c.Name); err != nil {
 		return "", err
 	}
-	rope := entity.CallStep(t, fetch{"stocked rope of " + c.Name}).Stays()
-	rope.Undo(func() {
+	var rope entity.Step[string]
+	rope = entity.CallStep(t, fetch{"stocked rope of " + c.Name}).Undo(func() {
 		part, _ := rope.Wait()
 		entity.CallStep(t, fetch{"return of " + part})
 	})
-	crane := entity.CallStep(t, reserve{"stocked crane of " + c.Name}).Stays()
-	crane.Undo(func() { entity.CallStep(t, reserve{"no crane of " + c.Name}) })
+	crane := entity.CallStep(t, reserve{"stocked crane of " + c.Name}).
+		Undo(func() { entity.CallStep(t, reserve{"no crane of " + c.Name}) })
 	_, ropeErr := rope.Wait()
 	_, craneErr := crane.Wait()
 	if err := errors.Join(ropeErr, craneErr); err != nil {
@@ -220,12 +218,15 @@ func (erectKept) Apply(t *entity.Turn, b *Bench) error {
 	if err != nil {
 		return err
 	}
-	if err := takeLoan(t, "lender of the mast"); err != nil {
+	if _, err := entity.TellStep(t, "lender of the mast", lend{}).Stays().Wait(); err != nil {
 		return err
 	}
 	b.logf("erected %s", part)
 	return goThrough(t, "gate")
 }
+
+// slotsStay says that nothing takes the call of erectAnew back.
+type slotsStay bool
 
 // The parts of erectAnew end with the time of their try.
 const (
@@ -233,12 +234,14 @@ const (
 	slotFreed = "stocked no slot "
 )
 
-func (erectAnew) RetriesAnew() {}
-
 func (erectAnew) Apply(t *entity.Turn, b *Bench) error {
 	slot := entity.Remember(t, sinceBegin().String())
 	undo := func() { entity.CallStep(t, reserve{slotFreed + slot}) }
-	if _, err := entity.CallStep(t, reserve{slotTaken + slot}).Undo(undo).Wait(); err != nil {
+	taken := entity.CallStep(t, reserve{slotTaken + slot}).Undo(undo)
+	if entity.Use[slotsStay](t) {
+		taken.Stays()
+	}
+	if _, err := taken.Wait(); err != nil {
 		return err
 	}
 	b.logf("erected")
@@ -318,11 +321,8 @@ func erections() entity.Part {
 	return saga.New(24*time.Hour, saga.Tell("sign", signs, nil), saga.Tell("erect", erects, nil))
 }
 
-func yardApp(outside *supplier) sheaf.App[string, entity.Event, entity.State[workshop]] {
+func yardApp(outside *supplier, stays slotsStay) sheaf.App[string, entity.Event, entity.State[workshop]] {
 	book := func(ctx context.Context, id string, c reserve) (string, error) {
-		if id != c.CallID() {
-			outside.t.Errorf("the call for %s has the id %q, want %q", c.Part, id, c.CallID())
-		}
 		return outside.serve(ctx, id, fetch(c))
 	}
 	write := func(ctx context.Context, id string, c transcribe) (string, error) {
@@ -342,7 +342,7 @@ func yardApp(outside *supplier) sheaf.App[string, entity.Event, entity.State[wor
 		entity.Applies[glance](), entity.Applies[lend](), entity.Applies[giveBack](),
 		entity.Applies[jot](), entity.Applies[fit](), entity.Applies[enter](),
 		entity.Calls(outside.serve, limits), entity.Calls(book, limits), entity.Calls(write, limits),
-		consignments(), erections())
+		consignments(), erections(), entity.Provide(stays))
 	app.Errors = append(app.Errors, errRefused, errHalted)
 	return app
 }

@@ -41,14 +41,14 @@ func wantWorkOfEveryKind(t *testing.T, store string) {
 	isUndoing := func(x *pending.Item) bool { return x.Kind().IsRunningStep() && x.Wait().Flags.Has(pending.Compensates) }
 	isStray := func(x *pending.Item) bool { return pending.IsStray(x.From) }
 	for key, is := range map[string]func(*pending.Item) bool{
-		"Bench/undoes":       func(x *pending.Item) bool { return isUndoing(x) && x.Head.ID != "" },
+		"Bench/undoes":       isUndoing,
 		"Bench/doubts":       isUndoing,
 		"Bench/races":        isUndoing,
-		"Bench/promises":     func(x *pending.Item) bool { return x.Head.ID != "" },
+		"Bench/promises":     func(x *pending.Item) bool { return x.Call != "" },
 		"Bench/stuck holder": func(x *pending.Item) bool { return x.Kind() == pending.HolderItem && x.Fault != "" },
 		"Bench/undone":       func(x *pending.Item) bool { return x.Fault != "" },
 		"Bench/kept":         func(x *pending.Item) bool { return x.Wait().Kept != "" },
-		"Bench/anew":         func(x *pending.Item) bool { return x.Wait().Named != "" },
+		"Bench/anew":         func(x *pending.Item) bool { return x.Fault != "" },
 		"Bench/consigner":    isStray,
 		"Bench/gone":         isStray,
 	} {

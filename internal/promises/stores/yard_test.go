@@ -156,7 +156,7 @@ const yardUser = "ada"
 func openYard(ctx context.Context, t *testing.T, c sheaf.Config, outside *supplier) foreman {
 	unseen, _ := observer.New(zap.WarnLevel) // the panics, the strays and a restore cause warnings
 	c.Log = zap.New(unseen)
-	in, err := sheaf.Open(ctx, c, yardApp(outside))
+	in, err := sheaf.Open(ctx, c, yardApp(outside, false))
 	must(t, err)
 	t.Cleanup(func() { releasetest.Crash(in) })
 	return foreman{t, in}

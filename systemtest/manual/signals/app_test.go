@@ -5,8 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
 )
@@ -48,13 +46,12 @@ type (
 	settle  struct{}
 	webhook struct{ Status string }
 	charge  struct {
-		Payment uuid.UUID
-		Order   string
-		Cents   int
+		Order string
+		Cents int
 	}
 	cancelCharge struct {
 		entity.Returns[bool]
-		Payment uuid.UUID
+		Charge string
 	}
 )
 
@@ -64,9 +61,8 @@ func (c pay) Answer(t *entity.Turn, o *Order) (string, error) {
 	if o.Status != "" {
 		return "", errClosed
 	}
-	payment := entity.Remember(t, uuid.New())
-	void := func() { entity.CallStep(t, cancelCharge{Payment: payment}) }
-	if _, err := entity.CallStep(t, charge{payment, t.ID(), c.Cents}).Undo(void).Wait(); err != nil {
+	void := func() { entity.CallStep(t, cancelCharge{Charge: t.CallID()}) }
+	if _, err := entity.CallStep(t, charge{t.ID(), c.Cents}).Undo(void).Wait(); err != nil {
 		return "", err
 	}
 	o.Status = "processing"

@@ -14,7 +14,7 @@ type (
 )
 
 func (c put) Answer(t *entity.Turn, cart *Cart) (Cart, error) {
-	serial, err := entity.AskStep(t, c.Item, claim{1}).Wait()
+	serial, err := entity.AskStep(t, c.Item, claim{1}).Stays().Wait()
 	if err != nil {
 		return Cart{}, err
 	}

@@ -49,7 +49,7 @@ func (c reserve) Apply(t *entity.Turn, _ *Booking) error {
 	hired := t.Now().Add(callTime / 2).UnixMilli()
 	cancelled := t.Now().Add(callTime).UnixMilli()
 	giveBack := func() {
-		if _, err := entity.CallStep(t, cancel{c.I, "cancel", cancelled}).Stays().Wait(); err == nil {
+		if _, err := entity.CallStep(t, cancel{c.I, "cancel", cancelled}).Undo(nil).Wait(); err == nil {
 			entity.TellStep(t, t.ID(), vacate{})
 		}
 	}
@@ -73,8 +73,6 @@ func (c reserve) Refused(_ *entity.Turn, a *Account, err error) {
 		a.Balance.Refused += c.I
 	}
 }
-
-func (c hire) CallID() string { return "hire-" + drill.TripOf(c.I) }
 
 func (hire) Done(*entity.Turn, *Booking, int64, error)   {}
 func (unhire) Done(*entity.Turn, *Booking, int64, error) {}

@@ -104,7 +104,7 @@ func (c submit) Apply(t *entity.Turn, clerk *Clerk) error {
 func (c file) Apply(t *entity.Turn, d *Desk) (err error) {
 	switch {
 	case t.ID() == drill.LastingDesk && c.N == 1:
-		_, err = entity.CallStep(t, logEnd{}).Stays().Wait()
+		_, err = entity.CallStep(t, logEnd{}).Undo(nil).Wait()
 	case t.ID() == drill.BusyDesk && c.N%filesBetweenSleeps == 1:
 		err = t.Sleep(callTime)
 	}
@@ -132,6 +132,8 @@ func (c dispatch) Apply(t *entity.Turn, p *Parcel) error {
 	entity.SendAfter(t, callTime, t.ID(), arrive{})
 	return entity.ContinueApply(t, receive{time.Hour})
 }
+
+func (receive) Failed(*entity.Turn, *Parcel, error) {}
 
 func (arrive) Apply(_ *entity.Turn, p *Parcel) error {
 	p.Arrived = true

@@ -67,21 +67,21 @@ func useJobs(t *entity.Turn, i int64) {
 // Apply has three rounds, so that the upgrade meets commands in each kind of step.
 func (c work) Apply(t *entity.Turn, j *Job) error {
 	j.Job.BegunBy = entity.Remember(t, release)
-	ordered, err := entity.CallStep(t, order{c.I, "order", t.Now().Add(callTime / 2).UnixMilli()}).Stays().Wait()
+	ordered, err := entity.CallStep(t, order{c.I, "order", t.Now().Add(callTime / 2).UnixMilli()}).Undo(nil).Wait()
 	if err != nil {
 		return err
 	}
 	if err := t.Sleep(time.Second); err != nil {
 		return err
 	}
-	claims, err := entity.AskStep(t, t.ID(), claim(c)).Stays().Wait()
+	claims, err := entity.AskStep(t, t.ID(), claim(c)).Undo(nil).Wait()
 	j.Job.Log += fmt.Sprintf("order %d, claim %d", ordered, claims)
 	j.Job.EndedBy = release
 	return err
 }
 
 func (c claim) Answer(t *entity.Turn, d *Depot) (int, error) {
-	_, err := entity.CallStep(t, ship{c.I, "ship", t.Now().Add(callTime / 2).UnixMilli()}).Stays().Wait()
+	_, err := entity.CallStep(t, ship{c.I, "ship", t.Now().Add(callTime / 2).UnixMilli()}).Undo(nil).Wait()
 	d.Claims++
 	return d.Claims, err
 }
