@@ -57,6 +57,9 @@ func shareGrace(given string) (requestTime, closeTime time.Duration, _ error) {
 		return usualRequestTime, usualCloseTime, nil
 	}
 	grace, err := time.ParseDuration(given)
+	if _, notNumber := strconv.ParseFloat(given, 64); err != nil && notNumber == nil {
+		return 0, 0, fmt.Errorf("SHEAF_GRACE is %q, which lacks a unit: for seconds, write %[1]ss", given)
+	}
 	if err != nil || grace < leastGrace {
 		return 0, 0, fmt.Errorf("SHEAF_GRACE is %q: give it a time of %v or more", given, leastGrace)
 	}
