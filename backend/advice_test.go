@@ -36,7 +36,8 @@ func TestAdviceForAConfig(t *testing.T) {
 	const tls = "cluster.tls.cert='c'; cluster.tls.key='k'; cluster.tls.ca='a'; "
 	for _, c := range []struct{ kept, dropped, advice, added string }{
 		{"state.backend='local'", "", "set it", "state.path='d'"},
-		{"state.path='d'", "", `set state.backend = "local"`, "state.backend='local'"},
+		{"state.path='d'", "", `set it to "local" with state.path`, "state.backend='local'"},
+		{"state.path='d'", "state.backend='in_process'", `set state.backend = "local"`, "state.backend='local'"},
 		{"state.epoch='1s'", "", `or to "in_process"`, "state.backend='in_process'"},
 		{"state.backend='in_process'", "state.vnode_capacity=70000", "leave the key out", ""},
 		{"state.backend='local'", "state.path='s3://b'", "give a directory", "state.path='d'"},

@@ -102,7 +102,11 @@ func TestFileMistakesAreNamed(t *testing.T) {
 		{"list of numbers", "[state]\nbackend = 'object_store'\nurl = 'mem://'\ninstance_id = 'a'\nseed_peers = [1]", []string{"state.seed_peers holds a value that is a number"}},
 		{"capacity 0", "[state]\nvnode_capacity = 0", []string{"state.vnode_capacity = 0 is out of range 1 to 65535"}},
 		{"capacity beyond 32 bits", "[state]\nvnode_capacity = 4294967297", []string{"is out of range 1 to 65535"}},
-		{"explicit default of another backend", "[state]\ndiscovery = 'static'", []string{`state.discovery = "static" does not go with state.backend = "in_process"`}},
+		{"explicit default of another backend", "[state]\nbackend = 'in_process'\ndiscovery = 'static'", []string{
+			`state.discovery = "static" does not go with state.backend = "in_process"`,
+		}},
+		{"only a path", "[state]\npath = 'x'", []string{"state.backend is missing"}},
+		{"only a URL", "[state]\nurl = 's3://b'", []string{"state.backend is missing"}},
 		{"vnode strings", "[state]\nbackend = 'object_store'\nurl = 'mem://'\ninstance_id = 'a'\nvnodes = [0, '3']", []string{`state.vnodes holds 3: want vnode numbers and ranges`}},
 		{"negative range", "[state]\nbackend = 'object_store'\nurl = 'mem://'\ninstance_id = 'a'\nvnodes = ['-1-3']", []string{"state.vnodes holds -1-3"}},
 		{"fraction", "[state]\nbackend = 'object_store'\nurl = 'mem://'\ninstance_id = 'a'\nvnodes = [1.5]", []string{"state.vnodes holds 1.5"}},
