@@ -150,3 +150,15 @@ func TestCloseUsesItsTimeForTheBackupOfAnEphemeralDisk(t *testing.T) {
 		s.wantBackedUp(newest(), "ann", 2)
 	})
 }
+
+func TestCloseWithoutADeadlineOutlastsAnOutage(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		p := s.start(s.newDisk(), restoring)
+		p.vote("ann", 1, time.Second)
+		outage := p.link.Add(backendtest.Rule{})
+		time.AfterFunc(30*time.Second, func() { p.link.Remove(outage) })
+		p.vote("ann", 1, 0)
+		must(t, p.in.Close(t.Context()))
+		s.wantBackedUp(newest(), "ann", 2)
+	})
+}

@@ -60,8 +60,8 @@ func TestCloseWithoutTheLeaseSaysSoAndKeepsAllOnItsDisk(t *testing.T) {
 
 		began := time.Now()
 		err := p.in.Close(t.Context())
-		if !errors.Is(err, sheaf.ErrNoLease) || errors.Is(err, sheaf.ErrSuperseded) || time.Since(began) > 10*time.Second {
-			t.Errorf("after %v: got %v, want ErrNoLease within seconds", time.Since(began), err)
+		if !errors.Is(err, sheaf.ErrNoLease) || errors.Is(err, sheaf.ErrSuperseded) || time.Since(began) >= time.Minute {
+			t.Errorf("after %v: got %v, want ErrNoLease within a minute", time.Since(began), err)
 		}
 		s.start(disk, restoring).want("ann", 3)
 	})
