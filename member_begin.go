@@ -19,10 +19,14 @@ import (
 // the place empty, for the next try and for a restore. The members of a cluster know better too: see
 // internal/engine/cluster/one_store.go.
 
-// askSinksTime is how long the start of a new store waits for the positions of its sinks.
-const askSinksTime = 2 * time.Second
+const (
+	// askSinksTime is how long the start of a new store waits for the positions of its sinks.
+	askSinksTime = time.Minute
+	// slowSinkTime is the time after which the log names a sink for which the start waits.
+	slowSinkTime = 2 * time.Second
+)
 
-// refuseLostStore returns an error if the store is empty, and a sink has the messages of another.
+// refuseLostStore returns an error if the store is empty, and a sink has the messages of another, or is silent.
 func (m *member) refuseLostStore(ctx context.Context, log *zap.Logger, app *description) error {
 	var resumers []Outlet
 	for _, o := range app.Outputs {
@@ -38,7 +42,10 @@ func (m *member) refuseLostStore(ctx context.Context, log *zap.Logger, app *desc
 	}
 
 	// Apps that share a database have a position each, by their names.
-	ahead := findPosition(connector.WithApp(ctx, connector.App{Name: app.Name}), log, resumers)
+	ahead, err := findPosition(connector.WithApp(ctx, connector.App{Name: app.Name}), log, resumers)
+	if err != nil {
+		return fmt.Errorf("store %s is empty, and may not be new: %w", placeOf(m.store), err)
+	}
 	if ahead == nil {
 		return nil
 	}
@@ -64,37 +71,52 @@ func hasNoLedger(ctx context.Context, store backend.Objects) (bool, error) {
 	return isEmpty, nil
 }
 
-// findPosition returns the error for the first sink that has a position; nil if none tells of one. A sink
-// that is down stops no start, and its output makes the same check before it passes a message.
-func findPosition(ctx context.Context, log *zap.Logger, resumers []Outlet) (ahead *PositionError) {
+// findPosition returns the error for the first sink that has a position; nil if none tells of one.
+//
+// A sink that fails stops no start, and its output makes the same check before it passes a message. One that
+// is silent does, since its output would ask it while this question is still open.
+func findPosition(ctx context.Context, log *zap.Logger, resumers []Outlet) (ahead *PositionError, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, askSinksTime)
 	defer cancel()
 
-	// A sink may ignore its context, so the wait for these goroutines ends with that. The channel has room
-	// for all answers.
-	answers := make(chan *PositionError, len(resumers))
-	for _, o := range resumers {
-		go func() {
-			stored, err := o.Resume(ctx)
-			if err != nil {
-				log.Info("a sink cannot tell whether the store is new", zap.String("output", o.Name), zap.Error(err))
-			}
-			if err != nil || stored == (MessagePosition{}) {
-				answers <- nil
-				return
-			}
-			answers <- &PositionError{Output: o.Name, Stored: stored, Reason: "its messages came from another store"}
-		}()
+	// A sink may ignore its context, so the wait for these goroutines ends with that. Each channel has room
+	// for its answer.
+	answers := make([]chan *PositionError, len(resumers))
+	for i, o := range resumers {
+		answers[i] = make(chan *PositionError, 1)
+		go func() { answers[i] <- askSink(ctx, log, o) }()
 	}
-	for range resumers {
+	for i, o := range resumers {
 		select {
-		case answer := <-answers:
+		case answer := <-answers[i]:
 			ahead = cmp.Or(ahead, answer)
 		case <-ctx.Done():
-			return ahead
+		}
+
+		// A failure at the end of the context is silence too.
+		if ctx.Err() != nil {
+			const text = "the sink of output %q has not told its position: start again once it answers: %w"
+			return nil, fmt.Errorf(text, o.Name, context.Cause(ctx))
 		}
 	}
-	return ahead
+	return ahead, nil
+}
+
+// askSink returns nil unless the sink tells of a position.
+func askSink(ctx context.Context, log *zap.Logger, o Outlet) *PositionError {
+	log = log.With(zap.String("output", o.Name))
+	warn := func() { log.Warn("the store is empty, so the start waits for the position of a sink") }
+	defer time.AfterFunc(slowSinkTime, warn).Stop()
+
+	stored, err := o.Resume(ctx)
+	if err != nil {
+		log.Info("a sink cannot tell whether the store is new", zap.Error(err))
+		return nil
+	}
+	if stored == (MessagePosition{}) {
+		return nil
+	}
+	return &PositionError{Output: o.Name, Stored: stored, Reason: "its messages came from another store"}
 }
 
 // logBeginning says where a store begins, if its newest record shows that no program has run on it.

@@ -3,7 +3,9 @@ package systemtest_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -50,13 +52,53 @@ func (a asked) Resume(ctx context.Context, _ string) (sheaf.MessagePosition, err
 	return a.tell(ctx)
 }
 
-func TestSilentSinkDoesNotStopAFirstStart(t *testing.T) {
-	bubble(t, func(_ *testing.T, s *store) {
+func TestSlowSinkIsAwaitedBeforeAStoreBegins(t *testing.T) {
+	bubble(t, func(t *testing.T, s *store) {
+		var position sheaf.MessagePosition
+		var open atomic.Int64
+		slow := func(context.Context) (sheaf.MessagePosition, error) {
+			defer open.Add(-1)
+			if open.Add(1) > 1 {
+				t.Error("the sink is asked twice at once")
+			}
+			quiet(30 * time.Second)
+			return position, nil
+		}
+		in := s.open(small(), copying(asked{refuseAll, slow}))
+		quiet(time.Minute)
+		abort(in)
+
+		position = sheaf.MessagePosition{Epoch: 7, N: 1}
+		_, err := newStore(t).tryOpen(small(), copying(asked{refuseAll, slow}))
+		wantError(t, "the start on a lost volume", err, backend.ErrEmpty)
+	})
+}
+
+func TestNoStoreBeginsBesideASilentSink(t *testing.T) {
+	bubble(t, func(t *testing.T, s *store) {
 		silent := func(ctx context.Context) (sheaf.MessagePosition, error) {
 			<-ctx.Done()
 			return sheaf.MessagePosition{}, ctx.Err()
 		}
-		s.sealOne(s.open(small(), copying(asked{refuseAll, silent})))
+		core, logged := observer.New(zap.WarnLevel)
+		cfg := small()
+		cfg.Log = zap.New(core)
+		_, err := s.tryOpen(cfg, copying(asked{refuseAll, silent}))
+		if err == nil || !strings.Contains(err.Error(), `output "serials" has not told`) || len(s.keys("")) > 0 {
+			t.Errorf("got %v and the objects %v, want a refusal that leaves nothing", err, s.keys(""))
+		}
+		if logged.FilterMessageSnippet("the start waits").Len() != 1 {
+			t.Errorf("got the log %v, want one warning", logged.All())
+		}
+	})
+}
+
+func TestFailingSinkDoesNotStopAFirstStart(t *testing.T) {
+	bubble(t, func(_ *testing.T, s *store) {
+		down := func(context.Context) (sheaf.MessagePosition, error) {
+			return sheaf.MessagePosition{}, errors.New("connection refused")
+		}
+		s.sealOne(s.open(small(), copying(asked{refuseAll, down})))
 	})
 }
 

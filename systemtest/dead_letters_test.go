@@ -13,6 +13,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -294,8 +295,9 @@ func TestRecordThatWaitsForEverCanBeSkipped(t *testing.T) {
 type stalling struct {
 	decoded
 	deadLetters
-	step string
-	over chan struct{}
+	step  string
+	over  chan struct{}
+	asked atomic.Bool
 }
 
 func (s *stalling) wait(ctx context.Context, step string) {
@@ -313,7 +315,9 @@ func (s *stalling) Open(ctx context.Context, at uint64) (sheaf.Reader[event], er
 }
 
 func (s *stalling) Resume(ctx context.Context, output string) (sheaf.MessagePosition, error) {
-	s.wait(ctx, "Resume")
+	if s.asked.Swap(true) { // the start of a new store would wait for the first answer
+		s.wait(ctx, "Resume")
+	}
 	return s.deadLetters.Resume(ctx, output)
 }
 
