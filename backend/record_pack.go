@@ -68,6 +68,7 @@ func packRecord(r *Record, room *packRoom) *recordpb.Record {
 		Pins: each(r.Pins, func(p Pin) *recordpb.Pin {
 			return &recordpb.Pin{
 				Name: p.Name, Seq: p.Seq, Epoch: uint64(p.Epoch), Digest: packDigest(p.Digest), Until: int64(p.Until),
+				Incomplete: p.Incomplete,
 			}
 		}),
 

@@ -78,7 +78,7 @@ func unpackRecord(m *recordpb.Record, format uint32) (*Record, error) {
 		Pins: each(m.GetPins(), func(p *recordpb.Pin) Pin {
 			return Pin{
 				Name: p.GetName(), Seq: p.GetSeq(), Epoch: vnode.Epoch(p.GetEpoch()), Digest: u.digest(p.GetDigest()),
-				Until: vnode.Millis(p.GetUntil()),
+				Until: vnode.Millis(p.GetUntil()), Incomplete: p.GetIncomplete(),
 			}
 		}),
 

@@ -2211,8 +2211,9 @@ type Pin struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	Epoch         uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Digest        []byte                 `protobuf:"bytes,4,opt,name=digest,proto3" json:"digest,omitempty"` // of the record's object
-	Until         int64                  `protobuf:"varint,5,opt,name=until,proto3" json:"until,omitempty"`  // in milliseconds since 1970; 0 for a pin that stays; format 11
+	Digest        []byte                 `protobuf:"bytes,4,opt,name=digest,proto3" json:"digest,omitempty"`          // of the record's object
+	Until         int64                  `protobuf:"varint,5,opt,name=until,proto3" json:"until,omitempty"`           // in milliseconds since 1970; 0 for a pin that stays; format 11
+	Incomplete    bool                   `protobuf:"varint,6,opt,name=incomplete,proto3" json:"incomplete,omitempty"` // it lacks replies that only the journal had; only with until
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2280,6 +2281,13 @@ func (x *Pin) GetUntil() int64 {
 		return x.Until
 	}
 	return 0
+}
+
+func (x *Pin) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
 }
 
 // A record that is kept for a while, also below the floor.
@@ -2907,13 +2915,16 @@ const file_record_proto_rawDesc = "" +
 	"\x01n\x18\x04 \x01(\x04R\x01n\"'\n" +
 	"\x05Floor\x12\f\n" +
 	"\x01k\x18\x01 \x01(\x04R\x01k\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"o\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\x8f\x01\n" +
 	"\x03Pin\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x14\n" +
 	"\x05epoch\x18\x03 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06digest\x18\x04 \x01(\fR\x06digest\x12\x14\n" +
-	"\x05until\x18\x05 \x01(\x03R\x05until\"Z\n" +
+	"\x05until\x18\x05 \x01(\x03R\x05until\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x06 \x01(\bR\n" +
+	"incomplete\"Z\n" +
 	"\x04Step\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +

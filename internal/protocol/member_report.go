@@ -25,6 +25,8 @@ type Cluster struct {
 	// nothing. It may be nil. The savepoint before a higher version keeps it, since a search by time trusts
 	// no other writer's clock.
 	Dated *backend.Record
+	// HasNotes says that the journal has replies which no epoch has sealed.
+	HasNotes bool
 }
 
 // Placement says which instances may be members, and how the members share the vnodes.

@@ -62,3 +62,22 @@ func lastOfOldVersion(n, newest, dated *backend.Record) *backend.Record {
 	}
 	return newest
 }
+
+// markIncomplete marks the savepoints that lead back to the program before n, which begins a term. That
+// program has left replies in its journal. They are sealed only by n's program, in a form that it cannot read.
+func markIncomplete(n, before *backend.Record) {
+	var names []string
+	if n.Identity.Format > before.Identity.Format {
+		names = append(names, layout.SavepointBefore(int(n.Identity.Format)))
+	}
+
+	// A version that restarts finds its own replies, which no way back is meant to have.
+	if n.Identity.AppVersion > before.Identity.AppVersion {
+		names = append(names, layout.SavepointBeforeVersion(n.Identity.AppVersion))
+	}
+	for i, p := range n.Pins {
+		if p.Until != 0 && slices.Contains(names, p.Name) {
+			n.Pins[i].Incomplete = true
+		}
+	}
+}

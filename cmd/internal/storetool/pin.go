@@ -7,6 +7,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // pinName adds the flag --name.
@@ -63,4 +64,11 @@ func unpin(args []string, s cli.Streams) error {
 		}
 		return report(c, newPinned(p), fmt.Sprintf("%s pin %s of epoch %d", c.did("dropped", "drop"), p.Name, p.Epoch))
 	})
+}
+
+// warnIfIncomplete comes before a command goes back to a moment.
+func (c *command) warnIfIncomplete(s *cli.State, m lifecycle.Moment) {
+	if p, _ := s.Newest.PinNamed(m.Pin); p.Incomplete {
+		c.warn(fmt.Errorf("savepoint %s %s", p.Name, layout.LacksReplies))
+	}
 }

@@ -127,6 +127,9 @@ func (l *Leading) Lead(rec *backend.Record, report protocol.MemberReport) {
 			Report: report, Placement: l.config.Placement, Program: l.program, Floor: floor, Level: l.level.OfTerm(rec),
 			Dated: dated,
 		}
+		if w := l.process.JournalWriter(); w != nil {
+			members.HasNotes = len(w.Pending()) > 0
+		}
 		l.system.Send(r.coordinator, begin{
 			newest: base, self: l.process.Self(), cluster: members, limits: l.limits, grace: l.grace, gap: l.gap,
 		})

@@ -31,3 +31,6 @@ const VersionSavepoints = "before-version-"
 
 // SavepointBeforeVersion names the savepoint that keeps the last record before a version of the app runs.
 func SavepointBeforeVersion(version int) string { return fmt.Sprint(VersionSavepoints, version) }
+
+// LacksReplies completes a sentence that begins with an incomplete savepoint.
+const LacksReplies = "lacks the last replies of the program before it, which did not close: going back loses those too"
