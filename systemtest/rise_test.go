@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
@@ -162,6 +165,7 @@ func TestSavepointGivesWayToAFullStore(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T, s *store) {
 				s.beginOld()
+				s.runVersion(0) // only now does the savepoint take room of its own
 				ctx := storehook.With(asTestWants(t.Context(), t), func(backend.Objects) backend.Objects { return fill(s) })
 				in := valueOf(sheaf.Open(ctx, small(), tallies()))(t)
 				abortAtEnd(t, in)
@@ -248,4 +252,150 @@ func TestOlderClientIsRefused(t *testing.T) {
 			t.Errorf("got %v, want a refusal of its format", err)
 		}
 	})
+}
+
+// inBucket returns the config of a process that runs alone on a bucket.
+func inBucket(id string) sheaf.Config {
+	cfg := small()
+	cfg.State = backend.ObjectStore("mem://", id)
+	cfg.State.VnodeCapacity = small().State.VnodeCapacity
+	return cfg
+}
+
+// wantNoRise checks that a start is refused with a remedy, and changes nothing.
+func (s *store) wantNoRise(remedy string, open func() (*tallyInstance, error)) {
+	s.t.Helper()
+	before := contentOf(s.t, s.objects)
+	if _, err := open(); !errors.Is(err, sheaf.ErrOccupied) || !strings.Contains(err.Error(), remedy) {
+		s.t.Fatalf("got %v, want ErrOccupied and %q", err, remedy)
+	}
+	if after := contentOf(s.t, s.objects); !reflect.DeepEqual(before, after) {
+		s.t.Errorf("the store had %v, and has %v", before.keys(""), after.keys(""))
+	}
+}
+
+func TestOnlyTheIDOfAnOlderProcessRaisesItsBucket(t *testing.T) {
+	virtually(t, func(t *testing.T, c *virtualCluster) {
+		s := c.s
+		s.level = oldLevel
+		old := s.open(small(), tallies()) // like an older release, it holds no lease
+		s.sealOne(old)
+		quiet(time.Minute)
+		s.level = 0
+
+		const remedy = `state.instance_id = "local"`
+		s.wantNoRise(remedy, func() (*tallyInstance, error) { return s.tryOpen(inBucket("laptop"), tallies()) })
+		s.wantNoRise(remedy, func() (*tallyInstance, error) {
+			cfg := elastic("mem://", "n0")
+			cfg.State.VnodeCapacity = small().State.VnodeCapacity
+			cfg.State.Cluster.Listen = addressOf("n0")
+			cfg.Membership = c.roster.Membership(0)
+			return sheaf.Open(c.on(t.Context(), s.objects), cfg, tallies())
+		})
+
+		s.crash(old)
+		closeAll(t, s.open(inBucket("local"), tallies()))
+		s.wantSavepoint()
+		s.open(inBucket("laptop"), tallies())
+	})
+}
+
+func TestLoneProcessDoesNotRaiseTheBucketOfAnOlderCluster(t *testing.T) {
+	inElastic(t, 2, func(t *testing.T, c *virtualCluster) {
+		c.s.sealOne(c.all[0])
+		quiet(time.Second)
+		c.s.level = 0
+		for _, id := range []string{"laptop", "n0"} {
+			cfg := inBucket(id)
+			cfg.State.VnodeCapacity = c.configs[0].State.VnodeCapacity
+			c.s.wantNoRise("stop all members", func() (*tallyInstance, error) { return c.s.tryOpen(cfg, tallies()) })
+		}
+	}, unfinalized)
+}
+
+func TestFolderRisesOnceItsOlderProcessHasEnded(t *testing.T) {
+	t.Parallel()
+	url := "file://" + t.TempDir()
+	open := func(ctx context.Context, id string) (*tallyInstance, error) {
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		return sheaf.Open(ctx, sheaf.Config{State: backend.ObjectStore(url, id)}, tallies())
+	}
+	old := valueOf(open(storehook.WithLevel(t.Context(), oldLevel), "old"))(t)
+	if _, err := open(t.Context(), "new"); err == nil || !strings.Contains(err.Error(), `shut out instance "old"`) {
+		t.Errorf("got %v, want a refusal", err)
+	}
+	abort(old)
+	<-old.Done()
+	_ = old.Close(t.Context()) // it waits for the lock to go
+	closeAll(t, valueOf(open(t.Context(), "new"))(t))
+}
+
+func TestMigrationThatPanicsLeavesTheFormat(t *testing.T) {
+	bubble(t, func(t *testing.T, s *store) {
+		s.beginOld()
+		app := tallies()
+		app.Version = 1
+		app.Migrations = []sheaf.Migration{sheaf.MigrateFrom(0, func(int64) int64 { panic("a bug") })}
+		if _, err := s.tryOpen(small(), app); err == nil || strings.Contains(err.Error(), savepoint) {
+			t.Errorf("got %v, want a failure that needs no way back", err)
+		}
+		if got := level.Of(s.opened().Newest); got != oldLevel {
+			t.Errorf("the store has format %d", got)
+		}
+	})
+}
+
+func TestStartThatFailsAfterTheRiseNamesTheWayBack(t *testing.T) {
+	segmentsApart(t)
+	bubble(t, func(t *testing.T, s *store) {
+		s.beginOld()
+
+		// The term fits on the disk, and the migrated states do not.
+		app := tallies()
+		app.Version = 1
+		app.Migrations = []sheaf.Migration{sheaf.MigrateFrom(0, func(n int64) int64 { return n })}
+		for range 2 {
+			full := backendtest.NewFaults(s.objects, 1)
+			full.Add(backendtest.Rule{Op: backendtest.Create, Key: "segment/*", Err: backend.ErrFull})
+			ctx, cancel := context.WithTimeout(asTestWants(t.Context(), t), time.Minute)
+			defer cancel()
+			ctx = storehook.With(ctx, func(backend.Objects) backend.Objects { return shortOfRoom{full} })
+			_, err := sheaf.Open(ctx, small(), app)
+			if err == nil || !strings.Contains(err.Error(), "sheaf fork --pin "+savepoint) {
+				t.Fatalf("got %v, want the way back", err)
+			}
+		}
+		s.wantSavepoint()
+	})
+}
+
+func TestSavepointsSayThatTheyLackTheRepliesOfAJournal(t *testing.T) {
+	for _, crashes := range []bool{false, true} {
+		onMachine(t, 1, func(t *testing.T, m *machine) {
+			old := valueOf(sheaf.Open(storehook.WithLevel(m.context(), oldLevel), m.cfg, answering()))(t)
+			m.sealOne(old)
+			quiet(time.Second)
+			wantAnswer(t, producer(t, old, "p"), event{Key: "a", Add: 1}, 2)
+			if crashes {
+				m.crash(old)
+			} else {
+				closeAll(t, old)
+			}
+
+			core, logged := observer.New(zap.WarnLevel)
+			m.cfg.Log = zap.New(core)
+			next := answering()
+			next.Version = 1
+			in := m.start(next)
+			wantTallies(t, "the store", live(t, in), map[string]int64{"a": 2})
+			pins := valueOf(in.Pins(t.Context()))(t)
+			if len(pins) != 2 || pins[0].Incomplete != crashes || pins[1].Incomplete != crashes {
+				t.Errorf("after a crash %t: got the pins %+v", crashes, pins)
+			}
+			if warned := logged.FilterMessageSnippet("lacks the last replies").Len(); (warned == 2) != crashes {
+				t.Errorf("after a crash %t: got the log %v", crashes, logged.All())
+			}
+		})
+	}
 }

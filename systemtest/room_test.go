@@ -158,3 +158,32 @@ func TestMigrationGetsTheRoomOfEarlierSavepoints(t *testing.T) {
 		valueOf(0, in.Close(ctx))(t)
 	})
 }
+
+// The disk does not tell its free room, so the savepoint goes only once a write of the migration has failed.
+func TestMigrationWaitsForTheRoomOfAnEarlierSavepoint(t *testing.T) {
+	t.Parallel()
+	const size = 1500_000
+	bubble(t, func(t *testing.T, s *store) {
+		disk := &sizedStore{Objects: s.objects, size: 1 << 30, silent: true}
+		ctx, cancel := context.WithTimeout(disk.within(t.Context()), patience)
+		defer cancel()
+		cfg := small()
+		cfg.Retain = 2
+		for _, version := range []int{1, 2} {
+			in := valueOf(sheaf.Open(ctx, cfg, noisy(version, size)))(t)
+			if version == 1 {
+				valueOf(sheaf.Ask[sheaf.Ignored](ctx, in, event{Key: "large", Add: size}))(t)
+			}
+			for range 10 {
+				valueOf(sheaf.Ask[sheaf.Ignored](ctx, in, event{Key: "small", Add: 1}))(t)
+			}
+			quiet(time.Minute)
+			valueOf(0, in.Close(ctx))(t)
+		}
+		disk.size = disk.used() + 2*size - size/2
+
+		app := noisy(3, 0)
+		app.Migrations = []sheaf.Migration{sheaf.MigrateFrom(2, func([]byte) []byte { return noise(size) })}
+		valueOf(0, valueOf(sheaf.Open(ctx, cfg, app))(t).Close(ctx))(t)
+	})
+}

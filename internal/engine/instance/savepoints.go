@@ -30,6 +30,10 @@ const (
 
 func expires(p backend.Pin) bool { return p.Until != 0 }
 
+// takesRoom reports whether a savepoint keeps states that the store has replaced. To drop any other would
+// free nothing, and cost a start that fails on a full disk its way back.
+func takesRoom(p backend.Pin, newest *backend.Record) bool { return p.Epoch < newest.Epoch }
+
 // expireSavepoints works while this instance coordinates, until ctx ends.
 func (in *Instance) expireSavepoints(ctx context.Context) {
 	hasWork := func() bool {
@@ -51,7 +55,7 @@ func (in *Instance) expireSavepoints(ctx context.Context) {
 // dropIfDue drops a savepoint whose time is over, or whose room is needed.
 func (in *Instance) dropIfDue(ctx context.Context, p backend.Pin) {
 	expired := !time.Now().Before(p.Until.Time())
-	if !expired && !in.lacksRoom() {
+	if !expired && (!takesRoom(p, in.local.Newest.Load().Rec) || !in.lacksRoom()) {
 		return
 	}
 
