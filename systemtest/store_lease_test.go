@@ -136,3 +136,21 @@ func TestStartThatFailsLeavesTheLeaseToTheOldProcess(t *testing.T) {
 		s.sealOne(old.tallyInstance)
 	})
 }
+
+func TestRemediesOnAFolderDoNotLeadToEachOther(t *testing.T) {
+	url := "file://" + t.TempDir()
+	bubble(t, func(t *testing.T, _ *store) {
+		open := func(id string) (*tallyInstance, error) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			core, _ := observer.New(zap.WarnLevel)
+			return sheaf.Open(ctx, sheaf.Config{State: backend.ObjectStore(url, id), Log: zap.New(core)}, tallies())
+		}
+		defer closeAll(t, valueOf(open("old"))(t))
+		for id, remedy := range map[string]string{"old": "stop that program first", "new": "stop the old one first"} {
+			if _, err := open(id); err == nil || !strings.Contains(err.Error(), remedy) {
+				t.Errorf("%s: got %v, want %q", id, err, remedy)
+			}
+		}
+	})
+}

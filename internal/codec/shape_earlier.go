@@ -83,7 +83,7 @@ func Irreversible(older, newer string, converts bool) []string {
 	case older == "" || newer == "":
 		return []string{"the states have a codec of the app's own"}
 	case converts:
-		return []string{"it converts stored values, with a step of MigrateFrom or with App.Migrate"}
+		return []string{"it converts stored values with a migration"}
 	}
 	if lost := ShapeChanges(older, newer); lost != nil {
 		return lost

@@ -21,7 +21,7 @@ func TestVerdictIsAboutTheReleaseThatRuns(t *testing.T) {
 				v, err := sheaf.Check(s.context(), s.alone(), next)
 				must(t, err)
 				s.run(next, pay())
-				s.refuses(s.alone(), shop(running), "no way back")
+				s.refuses(s.alone(), shop(running), "cannot continue from there")
 				wantText(t, v.Irreversible, says)
 			})
 		})
