@@ -120,6 +120,63 @@ func TestSavepointOfAVersionExpiresAndYieldsToErasing(t *testing.T) {
 	})
 }
 
+func TestScheduledErasingWaitsForASavepointWithinItsDeadline(t *testing.T) {
+	const day = 24 * time.Hour
+	for period, lasts := range map[time.Duration]time.Duration{30 * day: protocol.SavepointLife, 6 * day: 2 * day} {
+		bubble(t, func(t *testing.T, s *store) {
+			s.runVersion(0)
+			cfg := small()
+			cfg.State.EraseAfter = period
+			in := s.open(cfg, spoiling(1)) // its first round is due at once
+			s.sealOne(in)
+			quiet(time.Hour)
+			closeAll(t, in)
+
+			quiet(lasts - 2*time.Hour)
+			in = s.open(cfg, spoiling(1))
+			quiet(50 * time.Minute)
+			s.wantPins("before-version-1")
+			quiet(20 * time.Minute)
+			s.wantPins()
+			if in.Status().Erasure.Through.IsZero() {
+				t.Errorf("with erase_after %v, the round has not ended: %+v", period, in.Status().Erasure)
+			}
+		})
+	}
+}
+
+func TestRequestedErasingDoesNotWaitForASavepoint(t *testing.T) {
+	bubble(t, func(t *testing.T, s *store) {
+		s.runVersion(0)
+		cfg := small()
+		cfg.State.EraseAfter = 720 * time.Hour
+		in := s.open(cfg, spoiling(1))
+		quiet(time.Hour)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		wantError(t, "erase", in.Erase(ctx), nil)
+		s.wantPins()
+	})
+}
+
+func TestRefusalOfAnOldVersionNamesItsSavepoint(t *testing.T) {
+	bubble(t, func(t *testing.T, s *store) {
+		for version := range 3 {
+			s.runVersion(version)
+		}
+		wantRefusal := func(text string) {
+			if _, err := s.tryOpen(small(), tallies()); err == nil || !strings.Contains(err.Error(), text) {
+				t.Errorf("got %v, want %q", err, text)
+			}
+		}
+		wantRefusal("sheaf rollback --pin before-version-1")
+		in := s.open(small(), spoiling(2))
+		wantError(t, "erase", in.Erase(t.Context()), nil)
+		closeAll(t, in)
+		wantRefusal("there is no way back")
+	})
+}
+
 func TestCrashLoopKeepsItsFirstSavepoint(t *testing.T) {
 	bubble(t, func(t *testing.T, s *store) {
 		s.runVersion(0)

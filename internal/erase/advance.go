@@ -173,6 +173,16 @@ func newCopies(n *backend.Record, output string, floor uint64) []backend.Copy {
 // GivesWay reports whether a round drops a pin. It does so with those that Sheaf has made by itself.
 func GivesWay(p backend.Pin) bool { return p.Until != 0 || Scheduled(p) }
 
+// LastExpiry returns when the last savepoint expires that the running round would drop; 0 if there is none.
+func LastExpiry(rec *backend.Record) (last vnode.Millis) {
+	for _, p := range rec.Pins {
+		if p.Seq < firstFree(&steer.ErasureOf(rec).Round) {
+			last = max(last, p.Until)
+		}
+	}
+	return last
+}
+
 // Scheduled reports whether the coordinator has made a pin by the clock.
 func Scheduled(p backend.Pin) bool {
 	_, err := time.Parse(layout.ScheduledPin, p.Name)

@@ -4,9 +4,10 @@
 //
 //  1. An epoch seals all that happened before the round. That epoch and all earlier ones are old.
 //  2. The vnodes write new bases, some in each epoch, until a record names no old segment.
-//  3. Once the history has passed that record, or at once on request, older steps, copies of messages
-//     and Sheaf's own pins are dropped, and the floor rises. Other pins and waiting messages are
-//     never dropped: they hold the round back.
+//  3. Once the history has passed that record and the savepoints of deploys have expired, older steps,
+//     copies of messages and Sheaf's own pins are dropped, and the floor rises. That comes sooner if the
+//     deadline needs it, and at once on request. Other pins and waiting messages are never dropped: they
+//     hold the round back.
 //  4. A collection runs, and listings show that it has left nothing. The journal clears its free space.
 //  5. A record ends the round. Only now does the store claim to have erased up to the round's time.
 //

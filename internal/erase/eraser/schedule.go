@@ -12,7 +12,7 @@ import (
 // the records, so a restart does not set it back.
 //
 // What is deleted just after a round has begun waits half the period for the next. That one leaves
-// the history for at most a third, so a sixth remains for its work.
+// the history and the savepoints of deploys for at most a third, so a sixth remains for its work.
 type Schedule struct {
 	Period  time.Duration // the setting state.erase_after; 0 if rounds begin only on request
 	History time.Duration // for which old epochs stay readable
@@ -48,11 +48,18 @@ func (s Schedule) untilRound(rec *backend.Record) time.Duration {
 }
 
 // untilRelease returns the time until a round that has rewritten the state drops the history.
-func (s Schedule) untilRelease(e *steer.Erasure) time.Duration {
+func (s Schedule) untilRelease(rec *backend.Record) time.Duration {
+	e := steer.ErasureOf(rec)
 	if e.Urgent() {
 		return 0
 	}
-	return until(e.Round.CleanTime, min(s.History, s.Period/3))
+
+	// The way back from a deploy goes with the history, so that stays until the savepoint expires.
+	wanted := s.History
+	if expiry := erase.LastExpiry(rec); expiry != 0 {
+		wanted = max(wanted, expiry.Time().Sub(time.UnixMilli(e.Round.CleanTime)))
+	}
+	return until(e.Round.CleanTime, min(wanted, s.Period/3))
 }
 
 // untilWork returns the time until there is something to do, unless another record comes.
@@ -61,7 +68,7 @@ func (s Schedule) untilWork(rec *backend.Record) time.Duration {
 	case !e.Running():
 		return s.untilRound(rec)
 	case e.Round.Clean != 0 && e.Round.Released == 0:
-		return s.untilRelease(e)
+		return s.untilRelease(rec)
 	}
 	return 0
 }
