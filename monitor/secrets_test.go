@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -87,7 +86,7 @@ func (l *leaky) app() sheaf.App[string, entity.Event, entity.State[vaults]] {
 	}
 	remits := failing(func(context.Context) error {
 		const at = "https://ann:SECRET_password@bank.example/SECRET_path?key=SECRET_query"
-		return &url.Error{Op: "Post", URL: at, Err: errors.New("connection refused")}
+		return errors.New(`reach "` + at + `": connection refused`) // a url.Error would lose them in its attempt
 	})
 	shouts := failing(func(context.Context) error { panic("SECRET_shout") })
 	begs := failing(func(ctx context.Context) error { return entity.Tell(ctx, l.in.Load(), "asked", leak{"asked"}) })
