@@ -126,13 +126,14 @@ func TestMigrationThatCannotFitIsRefused(t *testing.T) {
 	}
 }
 
-// The disk holds two copies of the state, and the savepoint of the release before has one.
+// The disk holds two copies of the state, and the savepoint of the release before has one. It does not tell
+// its free room, so that savepoint goes only after a write of the migration has failed.
 func TestMigrationGetsTheRoomOfEarlierSavepoints(t *testing.T) {
 	slowtest.Costly(t)
 	t.Parallel()
 	const keys, each = 100, 20_000
 	bubble(t, func(t *testing.T, s *store) {
-		disk := &sizedStore{Objects: s.objects, size: 1 << 30}
+		disk := &sizedStore{Objects: s.objects, size: 1 << 30, silent: true}
 		ctx, cancel := context.WithTimeout(disk.within(t.Context()), patience)
 		defer cancel()
 		cfg := small()
@@ -149,6 +150,7 @@ func TestMigrationGetsTheRoomOfEarlierSavepoints(t *testing.T) {
 			quiet(time.Minute)
 			valueOf(0, in.Close(ctx))(t)
 		}
+		s.wantPins("before-version-2")
 		disk.size = disk.used() + keys*each/2
 
 		app := noisy(3, 0)
@@ -156,34 +158,5 @@ func TestMigrationGetsTheRoomOfEarlierSavepoints(t *testing.T) {
 		in := valueOf(sheaf.Open(ctx, cfg, app))(t)
 		valueOf(sheaf.Ask[sheaf.Ignored](ctx, in, event{Key: "small", Add: 1}))(t)
 		valueOf(0, in.Close(ctx))(t)
-	})
-}
-
-// The disk does not tell its free room, so the savepoint goes only once a write of the migration has failed.
-func TestMigrationWaitsForTheRoomOfAnEarlierSavepoint(t *testing.T) {
-	t.Parallel()
-	const size = 1500_000
-	bubble(t, func(t *testing.T, s *store) {
-		disk := &sizedStore{Objects: s.objects, size: 1 << 30, silent: true}
-		ctx, cancel := context.WithTimeout(disk.within(t.Context()), patience)
-		defer cancel()
-		cfg := small()
-		cfg.Retain = 2
-		for _, version := range []int{1, 2} {
-			in := valueOf(sheaf.Open(ctx, cfg, noisy(version, size)))(t)
-			if version == 1 {
-				valueOf(sheaf.Ask[sheaf.Ignored](ctx, in, event{Key: "large", Add: size}))(t)
-			}
-			for range 10 {
-				valueOf(sheaf.Ask[sheaf.Ignored](ctx, in, event{Key: "small", Add: 1}))(t)
-			}
-			quiet(time.Minute)
-			valueOf(0, in.Close(ctx))(t)
-		}
-		disk.size = disk.used() + 2*size - size/2
-
-		app := noisy(3, 0)
-		app.Migrations = []sheaf.Migration{sheaf.MigrateFrom(2, func([]byte) []byte { return noise(size) })}
-		valueOf(0, valueOf(sheaf.Open(ctx, cfg, app))(t).Close(ctx))(t)
 	})
 }
