@@ -126,13 +126,14 @@ func TestMigrationThatCannotFitIsRefused(t *testing.T) {
 	}
 }
 
-// The disk holds two copies of the state, and the savepoint of the release before has one.
+// The disk holds two copies of the state, and the savepoint of the release before has one. It does not tell
+// its free room, so that savepoint goes only after a write of the migration has failed.
 func TestMigrationGetsTheRoomOfEarlierSavepoints(t *testing.T) {
 	slowtest.Costly(t)
 	t.Parallel()
 	const keys, each = 100, 20_000
 	bubble(t, func(t *testing.T, s *store) {
-		disk := &sizedStore{Objects: s.objects, size: 1 << 30}
+		disk := &sizedStore{Objects: s.objects, size: 1 << 30, silent: true}
 		ctx, cancel := context.WithTimeout(disk.within(t.Context()), patience)
 		defer cancel()
 		cfg := small()
@@ -149,6 +150,7 @@ func TestMigrationGetsTheRoomOfEarlierSavepoints(t *testing.T) {
 			quiet(time.Minute)
 			valueOf(0, in.Close(ctx))(t)
 		}
+		s.wantPins("before-version-2")
 		disk.size = disk.used() + keys*each/2
 
 		app := noisy(3, 0)
