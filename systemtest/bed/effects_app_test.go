@@ -140,7 +140,10 @@ func (p purchase) Answer(t *entity.Turn, b *Buyer) (string, error) {
 	s := &spree{t: t, buyer: p.Name, bank: entity.Use[*cardBank](t)}
 	s.Spree = entity.Remember(t, fmt.Sprintf("spree-%016x", rand.Uint64()))
 	err := s.perform(&p)
-	s.IsKept = err != nil
+	if err != nil {
+		s.IsKept = true
+		s.bank.noteFailure(p.Name)
+	}
 	b.Slips = append(b.Slips, s.slip)
 	if p.Keeps {
 		err = entity.Keep(err)

@@ -29,7 +29,12 @@ const (
 	holeOfVoid   = "holes: the restore has lost a void"
 	holeOfPeriod = "holes: a period has ended before the repeat"
 	holeOfWay    = "holes: the repeat has not come as far as a lost charge"
+	holeOfTry    = "holes: a saga has made a lost charge in another try"
 )
+
+// holeOfClock needs no restore. A journal keeps the turn of a key that has begun anew, but the clock of the keys goes
+// on from the newest seal. So after a crash the key may be known again, and a retry gets the reply of the first wave.
+const holeOfClock = "holes: a crash has brought the reply of an ended key back"
 
 // sealedMall is one epoch. Its maps are by buyer.
 type sealedMall struct {
@@ -183,15 +188,18 @@ func (b *cardBank) checkRefusal(v *visit, reply string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, x := range b.charges {
-		// The audit judges what the restore may have lost.
-		if x.spree != b.current[v.Name] || !x.stands() || b.isBeforeRestore(x.used) {
-			continue
-		}
-		if word := v.Moves[x.Move].Word; word == undoWord || word == staysWord && !x.wasSeen {
+		switch word := b.m.moveOf(x.cardCharge).Word; {
+		case x.spree != b.current[v.Name], !x.stands(), word == safeWord, word == staysWord && x.wasSeen:
+		case b.isBeforeRestore(x.used): // the audit judges what the restore may have lost
+		case b.m.local != nil && x.spree.wave > 0 && x.spree.greeter.ctx.Err() != nil && v.firstReply.isRefusal():
+			b.m.count(holeOfClock, 1)
+		default:
 			b.m.trace.failf("after %s the bank keeps %s, which has the word %s", reply, x.Item, word)
 		}
 	}
 }
+
+func (r *visitReply) isRefusal() bool { return r != nil && r.isFailure }
 
 func (m *mall) audit(sealed *sealedMall) {
 	if m.failed() {
@@ -375,14 +383,18 @@ func (a visitAudit) holeOf(x *bankCharge) string {
 	}
 
 	// The repeat has charged the item under another id, unless it has stopped short of that.
-	isDoubled := false
+	var double *bankCharge
 	for _, y := range a.charges {
-		isDoubled = isDoubled || y != x && y.spree == repeat && y.Item == x.Item && y.refusal == nil
+		if y != x && y.spree == repeat && y.Item == x.Item && y.refusal == nil {
+			double = y
+		}
 	}
 	period := func(clock int64) int64 { return clock / mallKeep.Milliseconds() }
 	switch {
-	case !isDoubled:
+	case double == nil:
 		return holeOfWay
+	case a.way == insisted && (x.followsFailure || double.followsFailure):
+		return holeOfTry
 	case a.hasKey() && x.spree.isLost && period(a.m.waveClock) != period(max(x.spree.clock, repeat.clock)):
 		return holeOfPeriod
 	}
@@ -405,7 +417,9 @@ func (a visitAudit) checkCrates(all []crate) {
 	}
 	for _, s := range a.slips {
 		for _, move := range s.Crates {
-			left[write{s.Spree, move}] += 0 // so a missing one is judged too
+			if _, has := left[write{s.Spree, move}]; !has {
+				a.failf("the books differ: the depot lacks move %d of %s", move, s.Spree)
+			}
 		}
 	}
 

@@ -21,6 +21,7 @@ type cardBank struct {
 	sprees   map[string][]*bankSpree // by buyer, in their order
 	current  map[string]*bankSpree   // by buyer
 	declined map[string]int          // by item: so many ids
+	failed   map[string]bool         // by buyer: its method has returned an error
 	undoings []*bankUndoing
 	restored time.Time // zero before the restore
 }
@@ -28,12 +29,13 @@ type cardBank struct {
 // bankCharge is what the bank has under an id.
 type bankCharge struct {
 	cardCharge
-	id      string
-	spree   *bankSpree // the newest that has used it
-	refusal error      // the first response; nil if that is a success
-	used    time.Time  // last
-	voided  time.Time  // last; zero if it never was
-	wasSeen bool       // a method has got its success
+	id             string
+	spree          *bankSpree // the newest that has used it
+	refusal        error      // the first response; nil if that is a success
+	used           time.Time  // last
+	voided         time.Time  // last; zero if it never was
+	followsFailure bool       // its buyer's method had failed before, so a saga may have been in a later try
+	wasSeen        bool       // a method has got its success
 }
 
 func (c *bankCharge) stands() bool { return c.refusal == nil && c.voided.IsZero() }
@@ -42,7 +44,8 @@ type bankSpree struct {
 	token   string
 	wave    int
 	began   time.Time
-	clock   int64      // of the keys, which its first turn cannot have been ahead of
+	clock   int64 // of the keys, which its first turn cannot have been ahead of
+	greeter *process
 	isLost  bool       // the restored store lacks it
 	resumes bool       // it holds its buyer in the restored store
 	repeat  *bankSpree // the one that has taken its place after the restore; nil if none has
@@ -113,7 +116,8 @@ func (l bankLine) greet(ctx context.Context, _ string, g greeting) (none struct{
 		return none, errLineBroken
 	}
 	if l.spreeOf(g.Buyer, g.Spree) == nil {
-		l.begin(g.Buyer, &bankSpree{token: g.Spree, wave: int(l.m.wave.Load()), began: time.Now(), clock: clock})
+		wave := int(l.m.wave.Load())
+		l.begin(g.Buyer, &bankSpree{token: g.Spree, wave: wave, began: time.Now(), clock: clock, greeter: l.p})
 	}
 	return none, nil
 }
@@ -172,6 +176,12 @@ func (b *cardBank) noteSeen(id string) {
 	b.charges[id].wasSeen = true
 }
 
+func (b *cardBank) noteFailure(buyer string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.failed[buyer] = true
+}
+
 // The remaining methods need the lock.
 
 func (b *cardBank) isBeforeRestore(at time.Time) bool { return at.Before(b.restored) }
@@ -199,7 +209,9 @@ func (b *cardBank) begin(buyer string, s *bankSpree) {
 }
 
 func (b *cardBank) open(id string, c cardCharge) *bankCharge {
-	b.charges[id] = &bankCharge{cardCharge: c, id: id, spree: b.current[c.Buyer], used: time.Now()}
+	b.charges[id] = &bankCharge{
+		cardCharge: c, id: id, spree: b.current[c.Buyer], used: time.Now(), followsFailure: b.failed[c.Buyer],
+	}
 	return b.charges[id]
 }
 

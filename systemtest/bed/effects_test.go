@@ -70,7 +70,8 @@ type visit struct {
 	way   visitWay
 	abort time.Duration // after the beginning of each wave; 0 for none
 
-	reply atomic.Pointer[visitReply] // to the newest request; nil while its caller has none
+	firstReply *visitReply                // in the first wave, once that is over; nil if it had none
+	reply      atomic.Pointer[visitReply] // to the newest request; nil while its caller has none
 }
 
 type visitWay string
@@ -106,6 +107,9 @@ func runMall(w *world) {
 	if comesAgain && !m.failed() {
 		m.awaitRest()
 		m.dismissCallers()
+		for _, v := range m.visits {
+			v.firstReply = v.reply.Load()
+		}
 		<-time.After(mallKeep - 4*time.Second)
 		m.plan.pause(m.over, 6*time.Second)
 		m.wave.Store(1)
@@ -140,7 +144,7 @@ func newMall(w *world) *mall {
 	m.base.RecordsPerSecond = 0
 	m.bank = &cardBank{
 		m: m, charges: map[string]*bankCharge{}, sprees: map[string][]*bankSpree{}, current: map[string]*bankSpree{},
-		declined: map[string]int{},
+		declined: map[string]int{}, failed: map[string]bool{},
 	}
 	m.program = func(p *process) program { return &outlet{job: &job{stage: m.stage, p: p}, m: m} }
 	for i := range 6 {
