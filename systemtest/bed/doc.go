@@ -54,6 +54,12 @@
 // TestCarelessCommandsEndAsIfRunOnce generates the methods of commands that wait, and compares them with
 // a model that runs each once. Give each new thing that a method can do a habit in careless_programs_test.go.
 //
+// # Effects and money
+//
+// TestBankAgreesWithTheStates draws methods from the words of steps, and runs them against a bank that
+// loses responses, through kills and restores. Give a new way to charge a move in effects_app_test.go.
+// The step effect_mutations of .ci/long shows that it notices if a rule is removed.
+//
 // # Calls on every member
 //
 // TestMembersMakeCallsRight draws calls with PerMember, and cancels, kills, closes and deploys in their

@@ -30,6 +30,7 @@ const (
 	holeOfPeriod = "holes: a period has ended before the repeat"
 	holeOfWay    = "holes: the repeat has not come as far as a lost charge"
 	holeOfTry    = "holes: a saga has made a lost charge in another try"
+	holeOfLoop   = "holes: a loop has shifted the ids of a source"
 )
 
 // holeOfClock needs no restore. A journal keeps the turn of a key that has begun anew, but the clock of the keys goes
@@ -219,9 +220,13 @@ func (m *mall) audit(sealed *sealedMall) {
 		a := visitAudit{cardBank: b, visit: v, slips: sealed.slips[v.Name], waiting: sealed.holds[v.Name]}
 		a.checkSprees()
 		a.checkReply()
+		a.checkCrates(sealed.depots[v.Name].Crates)
+		if b.shifted[v.Name] { // the bank has answered one charge with the response to another
+			m.count(holeOfLoop, 1)
+			continue
+		}
 		a.checkReceipts()
 		a.checkCharges()
-		a.checkCrates(sealed.depots[v.Name].Crates)
 	}
 	b.checkOrder(sealed)
 }

@@ -22,6 +22,7 @@ type cardBank struct {
 	current  map[string]*bankSpree   // by buyer
 	declined map[string]int          // by item: so many ids
 	failed   map[string]bool         // by buyer: its method has returned an error
+	shifted  map[string]bool         // by buyer: see isShiftedByLoop
 	undoings []*bankUndoing
 	restored time.Time // zero before the restore
 }
@@ -235,6 +236,8 @@ func (b *cardBank) use(id string, c cardCharge, verb string) *bankCharge {
 	switch {
 	case x == nil:
 		return nil
+	case x.cardCharge != c && b.isShiftedByLoop(x, c):
+		b.shifted[c.Buyer] = true
 	case x.cardCharge != c, x.spree != s && !x.spree.isLost:
 		b.m.trace.failf("an id is used for two requests: %s of %s, and now %s", x.Item, x.spree.token, c.Item)
 	case x.spree != s:
@@ -243,6 +246,16 @@ func (b *cardBank) use(id string, c cardCharge, verb string) *bankCharge {
 	x.spree = s
 	x.used = time.Now()
 	return x
+}
+
+// isShiftedByLoop reports whether a call may have the id of another one that a restore has lost. The ids of a source
+// count the calls of their type, and a loop takes a new one after each refusal that it sees.
+func (b *cardBank) isShiftedByLoop(lost *bankCharge, c cardCharge) bool {
+	v := b.m.visitOf(c.Buyer)
+	if !v.isOfSource() || lost.Buyer != c.Buyer || !b.isBeforeRestore(lost.used) && !b.shifted[c.Buyer] {
+		return false
+	}
+	return slices.ContainsFunc(v.Moves[:min(lost.Move, c.Move)+1], func(m move) bool { return m.Sort == loopMove })
 }
 
 // checkVoided follows a charge. Only a restore may have forgotten that its id is used up.

@@ -144,7 +144,7 @@ func newMall(w *world) *mall {
 	m.base.RecordsPerSecond = 0
 	m.bank = &cardBank{
 		m: m, charges: map[string]*bankCharge{}, sprees: map[string][]*bankSpree{}, current: map[string]*bankSpree{},
-		declined: map[string]int{}, failed: map[string]bool{},
+		declined: map[string]int{}, failed: map[string]bool{}, shifted: map[string]bool{},
 	}
 	m.program = func(p *process) program { return &outlet{job: &job{stage: m.stage, p: p}, m: m} }
 	for i := range 6 {
