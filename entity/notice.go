@@ -25,10 +25,10 @@ const maxNoticeBody = 1 << 10
 
 // noticeOf tells of a new call of an entity whose list has some length.
 func noticeOf(call *staged, length int) notice {
-	n := notice{Name: call.Name(), Call: call.CallID(), Since: call.Since(), Group: call.head.Group}
+	n := notice{Name: call.Name(), Call: call.CallID(), ID: call.head.ID, Since: call.Since(), Group: call.head.Group}
 	n.Crowded = length >= pending.Crowd
 	if len(call.Body()) <= maxNoticeBody {
-		n.ID, n.Body = call.head.ID, call.Body()
+		n.Body = call.Body()
 		span, traceContext := call.head.Trace.Split()
 		n.Trace, n.TraceContext = []byte(span), []byte(traceContext)
 	}

@@ -120,8 +120,8 @@ func TestOperatorEndsADoubtAndTheOtherStepsAreTakenBack(t *testing.T) {
 		warning   string
 		do        func(*entity.Turn, *Account) error
 	}{
-		"the holder, while Sheaf asks": {time.Hour, pending.Holding, "deadline exceeded", wireAway},
-		"the call":                     {time.Hour, pending.Call, "deadline exceeded", wireAway},
+		"the holder, while Sheaf asks": {time.Hour, pending.Holding, `of entity "Account/a"`, wireAway},
+		"the call":                     {time.Hour, pending.Call, `of entity "Account/a"`, wireAway},
 		"the service refuses":          {6 * time.Second, pending.Holding, "may have had its effect", wireAway},
 		"the method has gone on": {
 			time.Hour, pending.Holding, "may have had its effect",

@@ -28,7 +28,7 @@ func (c borrow) Apply(t *entity.Turn, a *Account) (err error) {
 	if len(c.Lenders) > 0 {
 		_, err = entity.TellStep(t, c.Lenders[0], borrow{c.Lenders[1:]}).Stays().Wait()
 	} else {
-		_, err = entity.CallStep(t, wire{t.ID()}).Stays().Wait()
+		_, err = entity.CallStep(t, wire{t.ID()}).Undo(nil).Wait()
 	}
 	a.Cents++
 	return err

@@ -71,7 +71,7 @@ func (refill) Apply(t *entity.Turn, s *Stock) error {
 }
 
 func (fetch) Apply(t *entity.Turn, d *Depot) error {
-	_, err := entity.CallStep(t, truck{}).Stays().Wait()
+	_, err := entity.CallStep(t, truck{}).Undo(nil).Wait()
 	_ = noted(&d.Notes, "fetch", err)
 	return err
 }

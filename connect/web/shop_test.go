@@ -79,7 +79,7 @@ func (c mishap) Apply(t *entity.Turn, cart *Cart) (err error) {
 		_ = t.Sleep(10 * time.Second)
 		return errors.New("too late")
 	case "call":
-		_, err = entity.CallStep(t, charge{c.With}).Stays().Wait()
+		_, err = entity.CallStep(t, charge{c.With}).Undo(nil).Wait()
 	case "call later":
 		entity.Call(t, charge{c.With})
 	case "call through another":

@@ -41,7 +41,7 @@ func (s submit) Apply(t *entity.Turn, _ *Job) error {
 }
 
 func (submitStep) Apply(t *entity.Turn, _ *Job) error {
-	_, err := entity.CallStep(t, render{Job: t.ID()}).Undo(nil).Wait()
+	_, err := entity.CallStep(t, render{Job: t.ID()}).Stays().Wait()
 	return err
 }
 

@@ -5,9 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -40,7 +42,7 @@ func TestReleasedSagasContinue(t *testing.T) {
 				for _, from := range []origin{fromCrash, fromBackup} {
 					for _, now := range slices.Compact([]setting{s, inMemory}) {
 						from.resume(t, string(now), dir, func(t *testing.T, store string) {
-							reopenTrips(t, dir, now.config(t, store), s, from).finish(storiesOf(release))
+							reopenTrips(t, dir, release, now.config(t, store), s, from).finish(storiesOf(release))
 						})
 					}
 				}
@@ -199,7 +201,7 @@ func writeTrips(t *testing.T, dir string, s setting) {
 }
 
 // reopenTrips opens a store that was written with a setting, and gives it again what a backup lacks.
-func reopenTrips(t *testing.T, dir string, c sheaf.Config, written setting, from origin) *office {
+func reopenTrips(t *testing.T, dir, release string, c sheaf.Config, written setting, from origin) *office {
 	o := &office{t: t, config: c, outside: newCompanies(t)}
 	text, err := os.ReadFile(filepath.Join(dir, "companies.json"))
 	must(t, err)
@@ -213,6 +215,10 @@ func reopenTrips(t *testing.T, dir string, c sheaf.Config, written setting, from
 	}
 	o.open(t.Context())
 	if early {
+		// Earlier releases made the ids from the Key alone, so a saga that the backup lacks begins with new ones.
+		if release != releasetest.Today {
+			maps.DeleteFunc(o.outside.IDs, func(call, _ string) bool { return strings.HasPrefix(call, lastTrip+"/") })
+		}
 		o.begin(lastTrip)
 	}
 	return o

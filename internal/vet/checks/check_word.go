@@ -69,13 +69,16 @@ func (p *pass) checkWordOfCall(call *ast.CallExpr, isFree bool) {
 		p.reportWithFix(call, p.moveBehindWord(next), "the call %s has Within before its word; put Within after that", name)
 	case next == nil && p.IsDiscarded(call) && isFree:
 	case next != nil || p.IsDiscarded(call) || p.isUsedAsStep(call):
-		p.reportWithFix(call, addStays(call), "the call %s does not say what becomes of it if its command fails; "+
+		p.reportWithFix(call, p.addStays(call), "the call %s does not say what becomes of it if its command fails; "+
 			"add .Undo(func() { … }), .Undo(nil) if it only reads, or .Stays()", name)
 	}
 }
 
 // A later Undo replaces this word, so it also fits a step that gets one in another statement.
-func addStays(step *ast.CallExpr) []analysis.TextEdit {
+func (p *pass) addStays(step *ast.CallExpr) []analysis.TextEdit {
+	if _, isDeferred := p.Parent(step).(*ast.DeferStmt); isDeferred {
+		return nil // only the word would be deferred, and the step would begin at once
+	}
 	return []analysis.TextEdit{insert(step.End(), ".Stays()")}
 }
 
@@ -138,7 +141,7 @@ func (p *pass) reportWrite(call *ast.CallExpr, seen map[*source.Function]bool) {
 		"add .Undo(func() { … }) or .Stays() to its step"
 	switch helper := p.FunctionOf(call.Fun); {
 	case p.returnsStep(call):
-		p.reportWithFix(call, addStays(call), text, p.effects.Wordless(call))
+		p.reportWithFix(call, p.addStays(call), text, p.effects.Wordless(call))
 	case helper == nil:
 		p.report(call, text, p.effects.Wordless(call))
 	case !seen[helper]:
