@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -129,6 +130,8 @@ type spree struct {
 	t     *entity.Turn
 	buyer string
 	bank  *cardBank
+
+	refusals []string // that have left no doubt; each text has its id
 }
 
 func (p purchase) Apply(t *entity.Turn, b *Buyer) error {
@@ -233,8 +236,13 @@ func (s *spree) await(c cardCharge, step entity.Step[string], countsOnIt bool) e
 	}
 
 	s.Failures = append(s.Failures, err.Error())
+	if slices.Contains(s.refusals, err.Error()) {
+		s.bank.m.trace.failf("an id is used after its refusal: %s has got %v twice", c.Item, err)
+	}
 	if errors.Is(err, entity.ErrInDoubt) {
 		s.Doubts = append(s.Doubts, c.Item)
+	} else if errors.Is(err, errCardDeclined) {
+		s.refusals = append(s.refusals, err.Error())
 	}
 	if strings.Contains(err.Error(), errCardDeclined.Error()) && !errors.Is(err, errCardDeclined) {
 		s.bank.m.trace.failf("the error of %s has lost its identity: %v", c.Item, err)

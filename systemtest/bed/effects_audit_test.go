@@ -236,7 +236,8 @@ func (m *mall) warnsOfCommand() bool {
 		for _, problem := range p.instance().Status().Problems {
 			text := fmt.Sprint(problem.Err)
 			m.checkSecret("the status", text)
-			if problem.Kind == api.ProblemCommand && (strings.Contains(text, " holds ") || strings.Contains(text, " waits ")) {
+			waits := strings.Contains(text, " holds entity ") || strings.Contains(text, " waits in entity ")
+			if problem.Kind == api.ProblemCommand && waits {
 				return true
 			}
 		}

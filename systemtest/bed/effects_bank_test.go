@@ -3,6 +3,7 @@ package bed_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/url"
 	"slices"
 	"sync"
@@ -131,7 +132,10 @@ func (l bankLine) charge(ctx context.Context, id string, c cardCharge) (string, 
 			x.refusal = l.decide(c)
 		}
 		l.checkVoided(x)
-		return x.refusal
+		if x.refusal != nil {
+			return fmt.Errorf("charge %s: %w", id, x.refusal)
+		}
+		return nil
 	})
 }
 

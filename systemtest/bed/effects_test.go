@@ -28,14 +28,18 @@ import (
 //   - No undoing begins before those of later rounds have ended.
 //   - After a 4xx it keeps only calls that stay. The secret in its URL reaches no state and no response.
 //
-// A restore leaves some holes, which the audit tells from faults, and counts. Odd seeds run on one disk, and even
-// ones on three members. The flag -bed.with takes "restore" and "again", and -bed.without takes these and the ways.
+// The audit names the known holes, tells them from faults, and counts them. Odd seeds run on one disk, and even ones
+// on three members. The flag -bed.with takes "restore" and "again", and -bed.without takes these and the ways.
 //
 //	effects_app_test.go    the methods     effects_audit_test.go   the checks of responses, and the end
 //	effects_bank_test.go   the bank, and the checks of each request to it
 func TestBankAgreesWithTheStates(t *testing.T) {
-	total := campaignOf(t, 16, runMall)
-	if total.all["schedules"] < 1000 || *bedSkip != "" {
+	least := uint64(16)
+	if testing.Short() {
+		least = leastSchedules
+	}
+	total := campaignOf(t, least, runMall)
+	if total.all["schedules"] < 2000 || *bedSkip != "" {
 		return
 	}
 	for _, name := range []string{
