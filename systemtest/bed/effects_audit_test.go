@@ -132,15 +132,15 @@ func (m *mall) waitsForGood(buyer string, sealed *sealedMall) bool {
 
 // whyWaits returns an empty text unless the program explains a fault, and that cannot pass.
 func (p *purchase) whyWaits(fault string) string {
-	stays := func(m move) bool { return m.Word == staysWord }
-	callStays := func(m move) bool { return stays(m) && m.Sort != writeMove }
+	stays := slices.ContainsFunc(p.Moves, func(m move) bool { return m.Word == staysWord })
+	callStays := slices.ContainsFunc(p.Moves, func(m move) bool { return m.Word == staysWord && m.Sort != writeMove })
 	says := func(text string) bool { return strings.Contains(fault, text) }
 	switch {
 	case says("does not say what becomes") && p.lacksWord():
 		return waitsForWord
-	case says("stays, and may have had its effect") && slices.ContainsFunc(p.Moves, callStays) && !p.Keeps:
+	case says("stays, and may have had its effect") && callStays && !p.Keeps:
 		return waitsInDoubt
-	case says("each try has the same results") && says(errDeclinedInDoubt.Error()) && slices.ContainsFunc(p.Moves, stays):
+	case says("each try has the same results") && says(errDeclinedInDoubt.Error()) && stays:
 		return waitsInSaga
 	}
 	return ""
@@ -449,8 +449,9 @@ func (b *cardBank) checkOrder(sealed *sealedMall) {
 	all := slices.Clone(b.undoings)
 	for _, d := range sealed.depots {
 		for _, c := range d.Crates {
-			if c.IsBack { // the time of a turn is rounded down
-				all = append(all, &bankUndoing{spree: c.Spree, move: c.Move, began: c.At.Add(time.Millisecond), ended: c.At})
+			if c.IsBack {
+				began := c.At.Add(time.Millisecond) // the time of a turn is rounded down
+				all = append(all, &bankUndoing{spree: c.Spree, move: c.Move, began: began, ended: c.At})
 			}
 		}
 	}

@@ -208,7 +208,7 @@ func (m *mall) runWave(restores bool) {
 	backupAt := -1
 	if restores {
 		backupAt = m.plan.draw(3)
-		m.flush()
+		m.moveKeyClock()
 		m.waveClock = m.keyClock()
 		<-time.After(time.Second) // each vnode learns of that record
 	}
@@ -217,6 +217,7 @@ func (m *mall) runWave(restores bool) {
 			m.backUp()
 		}
 		if i == 0 {
+			m.moveKeyClock() // perhaps into a period that the backup has not reached
 			m.post()
 		}
 		m.plan.pause(m.over, time.Second)
@@ -226,6 +227,14 @@ func (m *mall) runWave(restores bool) {
 		m.plan.pause(m.over, 2*time.Second)
 		m.returnToBackup()
 	}
+}
+
+// moveKeyClock seals a turn. An idle store writes no record, and so leaves that clock behind.
+func (m *mall) moveKeyClock() {
+	m.throughAMember("a command is answered", func(ctx context.Context, j *job) error {
+		return entity.Tell(ctx, j.p.program.(*outlet).buyers, "first", browse{})
+	})
+	m.flush()
 }
 
 func (m *mall) flush() {

@@ -33,7 +33,8 @@ func TestIDsOfUndoingsDoNotDependOnTheirOrder(t *testing.T) {
 	causeOfFirst := func(bodies ...string) (cause uint64) {
 		round := new(steps.Round)
 		for _, body := range bodies {
-			round.Steps = append(round.Steps, steps.Step{Sort: steps.Call, Body: []byte(body), Flags: pending.Compensates})
+			void := steps.Step{Sort: steps.Call, Body: []byte(body), Flags: pending.Compensates}
+			round.Steps = append(round.Steps, void)
 		}
 		round.Begin(new(pending.Wait), pending.CauseOfSource(7), 1)
 		for _, x := range round.Steps {
