@@ -97,7 +97,7 @@ func (s *sealedMall) add(buyer string, stored *entity.State[mallKinds]) {
 	}
 }
 
-// awaitRest waits until each purchase has ended, or waits for a person.
+// awaitRest waits until each purchase has ended, or waits for a person with a warning.
 func (m *mall) awaitRest() (sealed *sealedMall) {
 	var open []string
 	began := time.Now()
@@ -117,6 +117,9 @@ func (m *mall) awaitRest() (sealed *sealedMall) {
 			open = append(open, buyer)
 		}
 		open = slices.DeleteFunc(open, func(buyer string) bool { return m.waitsForGood(buyer, sealed) })
+		if len(sealed.faults) > 0 && !m.warnsOfCommand() { // a new coordinator hears of a fault at its next try
+			open = append(open, "no warning names a command that waits")
+		}
 		return len(open) == 0
 	})
 	if len(open) > 0 {
@@ -205,9 +208,6 @@ func (r *visitReply) isRefusal() bool { return r != nil && r.isFailure }
 func (m *mall) audit(sealed *sealedMall) {
 	if m.failed() {
 		return
-	}
-	if len(sealed.faults) > 0 {
-		m.await("a warning names a command that waits", m.warnsOfCommand)
 	}
 	for buyer, fault := range sealed.faults {
 		m.count(m.visitOf(buyer).whyWaits(fault), 1)
