@@ -87,3 +87,34 @@ func TestKeepCommitsTheTurnAndTakesItsStepsBack(t *testing.T) {
 }
 
 func TestKeepOfNilIsNil(t *testing.T) { want(t, "the error", entity.Keep(nil), nil) }
+
+// payBack is sent by a command that fails with Keep, and again by its method Refused.
+type (
+	payBack      struct{}
+	keepAndRepay struct{}
+)
+
+func (payBack) Apply(t *entity.Turn, _ *Account) error {
+	entity.Call(t, wireOut{Cents: 500})
+	return nil
+}
+
+func (keepAndRepay) Apply(t *entity.Turn, _ *Account) error {
+	entity.Send(t, "till", payBack{})
+	return entity.Keep(errFunds)
+}
+
+func (keepAndRepay) Refused(t *entity.Turn, _ *Account, _ error) { entity.Send(t, "till", payBack{}) }
+
+func TestKeptTurnAndItsRefusalShareNoID(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		bank := newClearer(0)
+		b.open(entity.NewApp[Bank]("bank",
+			entity.Applies[provoke](), entity.Applies[keepAndRepay](), entity.Applies[payBack](),
+			entity.Calls(bank.serve, entity.CallLimits{}),
+			entity.Provide[provocation](func(t *entity.Turn) { entity.Send(t, "b", keepAndRepay{}) })))
+		must(t, entity.TellOnce(t.Context(), b.in, sheaf.Once{ID: "1"}, "a", provoke{}))
+		pass(5 * time.Second)
+		want(t, "the books", bank.String(), "500 500")
+	})
+}

@@ -87,7 +87,6 @@ func wireAway(t *entity.Turn, a *Account) error {
 func TestCallInDoubtThatStaysIsAskedAgain(t *testing.T) {
 	for name, meanwhile := range map[string]func(*branch, bankApp){
 		"plain": func(*branch, bankApp) {},
-		"abort": func(b *branch, _ bankApp) { b.abort("enough") },
 		"crash": func(b *branch, app bankApp) {
 			b.crash()
 			b.open(app)
@@ -169,6 +168,11 @@ func TestIDComesAgainOnlyForTheRepeatOfADoubt(t *testing.T) {
 				}
 			}
 		}},
+		"a call that stays waits after a step in between": {"200", stillWaits, func(t *entity.Turn) error {
+			_ = errorOf(wireStep(t, 200))
+			_ = errors.Join(t.Sleep(time.Minute), addStock(t, 1))
+			return errorOf(wireStep(t, 200))
+		}},
 		"an effect in between uses the id up": {"0 200", "ok", func(t *entity.Turn) error {
 			_ = voidable(t, t.CallID)
 			_ = errors.Join(t.Sleep(time.Minute), addStock(t, 1))
@@ -192,6 +196,35 @@ func TestIDComesAgainOnlyForTheRepeatOfADoubt(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRefusedRepeatStaysInDoubt(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		bank := newClearer(time.Second)
+		bank.refusesRepeats = true
+		b.open(bank.app(func(t *entity.Turn, a *Account) error {
+			for range 3 {
+				a.Results = append(a.Results, fmt.Sprint(errors.Is(errorOf(wireStep(t, 200)), entity.ErrInDoubt)))
+			}
+			return nil
+		}))
+		b.peek("a", act{Name: "do"})
+		pass(time.Minute)
+		b.wantResults("a", "true, true, true")
+		want(t, "the books", bank.String(), "200")
+	})
+}
+
+func TestAbortedCallThatStaysIsNotMadeAgain(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(newClearer(3 * time.Second).app(wireAway)) // a repeat would succeed
+		answer := b.peek("a", act{Name: "do"})
+		pass(time.Second)
+		b.abort("enough")
+		pass(time.Minute)
+		want(t, "the answer", answer(), stillWaits)
+		wantIn(t, "the problems", b.problems(), "may have had its effect")
+	})
 }
 
 func TestTimeOutOfACallIsNoRefusal(t *testing.T) {

@@ -139,8 +139,8 @@ func Tell[S any](name string, do, undo func(data S) entity.Event) Step[S] {
 // Wait returns a step that waits for its [Signal], which may have come already. If the limit passes
 // first, counted from the beginning of the step, the saga is undone with [ErrTimeout].
 //
-// The signal may set only the fields of S that sets names. It comes from outside, and must not change
-// what a later step goes by, such as the amount to pay. To set one to zero, see [Signal].
+// The signal may set only the fields of S that sets names. It comes from outside, so name one that a later step
+// goes by, such as the amount to pay, only if each sender may decide that. To set one to zero, see [Signal].
 //
 // Signals and results update an embedded struct field by field. To let a signal set its fields,
 // name the struct. If its type is unexported, name each field with that type, as in "address.City".

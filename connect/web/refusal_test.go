@@ -43,9 +43,11 @@ func TestListedErrorKeepsItsStatusAndHidesTheFaultThatItQuotes(t *testing.T) {
 			{"cycle", "listed %v", ""}:                                  402,
 			{"cycle after an effect", "listed %w", ""}:                  402,
 
-			// The call was given up, so the card may have been charged.
-			{"call", "listed %v", "down"}:                     500,
-			{"call", "listed %w", "declined again and again"}: 500,
+			{"call", "listed %v", "down"}: 402, // it leaves nothing behind
+
+			// The call stays and was given up, so the card may have been charged.
+			{"call and keep", "listed %v", "down"}:                     500,
+			{"call and keep", "listed %w", "declined again and again"}: 500,
 
 			// The method has not added the listed error, or has dropped it.
 			{"call", "", "declined again and again"}:             500,

@@ -80,6 +80,9 @@ func (c mishap) Apply(t *entity.Turn, cart *Cart) (err error) {
 		return errors.New("too late")
 	case "call":
 		_, err = entity.CallStep(t, charge{c.With}).Undo(nil).Wait()
+	case "call and keep":
+		_, err = entity.CallStep(t, charge{c.With}).Stays().Wait()
+		return entity.Keep(c.wrap(t, err))
 	case "call later":
 		entity.Call(t, charge{c.With})
 	case "call through another":

@@ -29,7 +29,7 @@ type (
 		Calls int
 		Input string
 	}
-	submitStep struct{}
+	submitStep struct{ Stays bool }
 	render     struct{ Job, Input string }
 )
 
@@ -40,8 +40,13 @@ func (s submit) Apply(t *entity.Turn, _ *Job) error {
 	return nil
 }
 
-func (submitStep) Apply(t *entity.Turn, _ *Job) error {
-	_, err := entity.CallStep(t, render{Job: t.ID()}).Stays().Wait()
+func (s submitStep) Apply(t *entity.Turn, _ *Job) error {
+	call := entity.CallStep(t, render{Job: t.ID()})
+	if s.Stays {
+		_, err := call.Stays().Wait()
+		return err
+	}
+	_, err := call.Undo(nil).Wait()
 	return err
 }
 

@@ -19,7 +19,7 @@ import (
 // In these programs a step has an attempt with a Timeout of an hour, whose member is lost (I30).
 
 // beginStep returns once the third member of a new trio makes that attempt.
-func (f *farm) beginStep() (callID string, ended chan error) {
+func (f *farm) beginStep(step submitStep) (callID string, ended chan error) {
 	ids := make(chan string, 10)
 	f.addTrio(func(ctx context.Context, id string, r render) (string, error) {
 		ids <- id
@@ -27,7 +27,7 @@ func (f *farm) beginStep() (callID string, ended chan error) {
 	})
 	in, ended := f.nodes[1].instance, make(chan error, 1)
 	go func() {
-		ended <- entity.TellOnce(f.t.Context(), in, sheaf.Once{ID: "a", Keep: time.Hour}, "0", submitStep{})
+		ended <- entity.TellOnce(f.t.Context(), in, sheaf.Once{ID: "a", Keep: time.Hour}, "0", step)
 	}()
 	return <-ids, ended
 }
@@ -45,7 +45,7 @@ func (n *node) failCall(t *testing.T, key, id, failure string) {
 
 func TestAbortSaysThatItWaitsForALostAttemptUntilAnOperatorEndsThat(t *testing.T) {
 	inFarm(t, func(t *testing.T, f *farm) {
-		id, ended := f.beginStep()
+		id, ended := f.beginStep(submitStep{Stays: true})
 		first := f.nodes[0]
 		f.nodes[2].crash()
 		pass(15 * time.Second)
@@ -69,7 +69,7 @@ func TestAbortEndsWhenTheLostMemberReturns(t *testing.T) {
 	for name, away := range map[string]time.Duration{"with its attempt": 0, "without it": 30 * time.Second} {
 		t.Run(name, func(t *testing.T) {
 			inFarm(t, func(t *testing.T, f *farm) {
-				_, ended := f.beginStep()
+				_, ended := f.beginStep(submitStep{})
 				first, heal := f.nodes[0], f.net.Isolate("n2")
 				for first.Status().Calls[1].Running > 0 {
 					pass(100 * time.Millisecond)
@@ -89,7 +89,7 @@ func TestAbortEndsWhenTheLostMemberReturns(t *testing.T) {
 // The service knows the id once it has answered, so the lost attempt can have no further effect.
 func TestResultOfARetryDoesNotWaitForTheLostAttempt(t *testing.T) {
 	inFarm(t, func(t *testing.T, f *farm) {
-		lostID, ended := f.beginStep()
+		lostID, ended := f.beginStep(submitStep{})
 		f.add(func(_ context.Context, id string, _ render) (string, error) {
 			want(t, "the id of the retry", id, lostID)
 			return "", nil
@@ -103,7 +103,7 @@ func TestResultOfARetryDoesNotWaitForTheLostAttempt(t *testing.T) {
 
 func TestAbortDoesNotWaitForALostAttemptThatWasDismissed(t *testing.T) {
 	inFarm(t, func(t *testing.T, f *farm) {
-		_, ended := f.beginStep()
+		_, ended := f.beginStep(submitStep{})
 		spare := f.add(takes(time.Hour), withCards(1))
 		heal := f.net.Isolate("n2")
 		for spare.attempts.Load() == 0 {
