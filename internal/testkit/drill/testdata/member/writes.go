@@ -5,7 +5,7 @@ import (
 	"errors"
 	"log"
 	"os"
-	"sync/atomic"
+	"sync"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
@@ -17,14 +17,20 @@ func watchingWrites(ctx context.Context) context.Context {
 	if !*logsWrites && *killAt == 0 {
 		return ctx
 	}
-	points := new(atomic.Int64)
-	return storehook.With(ctx, func(own backend.Objects) backend.Objects { return watched{own, points} })
+	all := new(points)
+	return storehook.With(ctx, func(own backend.Objects) backend.Objects { return watched{own, all} })
 }
 
 // watched logs the writes to a store. Each has a point before it and one after it.
 type watched struct {
 	backend.Objects
-	points *atomic.Int64 // that the process has passed
+	points *points
+}
+
+// points counts those that the process has passed.
+type points struct {
+	mu     sync.Mutex // a point is counted and logged in one step, or the kill could come between
+	passed int64
 }
 
 func (w watched) Create(ctx context.Context, key string, data []byte) error {
@@ -51,14 +57,14 @@ func (w watched) write(what string, do func() error) error {
 
 // pass kills the process at the point of the flag. No goroutine gets beyond that.
 func (w watched) pass(point string) {
-	n := w.points.Add(1)
-	if n <= *killAt {
+	w.points.mu.Lock()
+	defer w.points.mu.Unlock()
+	w.points.passed++
+	if w.points.passed <= *killAt {
 		log.Print(drill.Passes, point)
 	}
-	if n == *killAt {
+	if w.points.passed == *killAt {
 		check(must(os.FindProcess(os.Getpid())).Kill())
-	}
-	if *killAt > 0 && n >= *killAt {
-		select {}
+		select {} // it keeps the lock until the signal arrives
 	}
 }
