@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
 func (p *process) awaitUnready() {
@@ -71,6 +72,21 @@ func TestServiceThatWasTakenOverWaitsForItsSignal(t *testing.T) {
 	}
 	old.Signal(syscall.SIGTERM)
 	old.wantSuccess()
+}
+
+func TestServiceExitsAfterItsSuccessorHasFailed(t *testing.T) {
+	slowtest.Costly(t)
+	t.Parallel()
+	bucket := "file://" + t.TempDir()
+	old := start(t, t.TempDir(), configOf(t, backend.ObjectStore(bucket, "old")), "SHEAF_FIRST_START=true")
+	old.awaitLog("serving").wantVotes(1)
+	member := backend.ObjectStore(bucket, "new")
+	member.Cluster.Listen = proctest.FreeAddress(t)
+	start(t, t.TempDir(), configOf(t, member), asService+"=fails").wantFailure("no broker")
+
+	ask(t, old.routes+"/votes", `"bob"`) // an idle process notices at its next commit
+	old.awaitLog("another process has taken over")
+	old.wantFailure("the process that took over is gone")
 }
 
 func TestRoutesAreAtThePortOfThePlatform(t *testing.T) {
