@@ -194,6 +194,7 @@ func (b *cardBank) checkRefusal(v *visit, reply string) {
 	for _, x := range b.charges {
 		switch word := b.m.moveOf(x.cardCharge).Word; {
 		case x.spree != b.current[v.Name], !x.stands(), word == safeWord, word == staysWord && x.wasSeen:
+		case v.abort > 0 && x.spree.wave < int(b.m.wave.Load()): // the reply may be of a spree that has never greeted
 		case b.isBeforeRestore(x.used): // the audit judges what the restore may have lost
 		case b.m.local != nil && x.spree.wave > 0 && x.spree.greeter.ctx.Err() != nil && v.firstReply.isRefusal():
 			b.m.count(holeOfClock, 1)
