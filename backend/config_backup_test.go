@@ -34,7 +34,7 @@ func TestWrongKeysOfTheBackupAreNamed(t *testing.T) {
 	const inBucket = "[state]\nbackend = \"object_store\"\nurl = \"s3://b\"\ninstance_id = \"a\"\n"
 	for _, c := range []struct{ file, key, says string }{
 		{inBucket + `backup = "s3://other"`, "state.backup", "run sheaf backup regularly"},
-		{"[state]\nbackup = \"copy\"", "state.backup", `set state.backend = "local"`},
+		{"[state]\nbackend = \"in_process\"\nbackup = \"copy\"", "state.backup", `set state.backend = "local"`},
 		{localState + "restore_if_empty = true", "state.backup", "is missing with state.restore_if_empty"},
 		{localState + "hand_over = true", "state.hand_over", "stop the old host first"},
 		{localState + "ephemeral_disk = true", "state.ephemeral_disk", "state.restore_if_empty implies it"},

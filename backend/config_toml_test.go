@@ -68,6 +68,7 @@ func fileConfigs() map[string]backend.Config {
 }
 
 func TestFileMistakesAreNamed(t *testing.T) {
+	const inProcess, noBackend = "[state]\nbackend = 'in_process'\n", "state.backend is missing"
 	tests := []struct {
 		name, file string
 		want       []string // one per error, in order
@@ -81,17 +82,17 @@ func TestFileMistakesAreNamed(t *testing.T) {
 		{"backslash before U", "[state]\npath = \"C:\\Users\"", []string{"put the value in single quotes"}},
 		{"UTF-16", "\xff\xfe[\x00s\x00", []string{"save it as UTF-8"}},
 		{"tilde", "[state]\nbackend = 'local'\npath = '~/shop'", []string{"begins with ~"}},
-		{"unknown table", "[sate]\nbackend = 'local'", []string{"sate is not a key of this configuration"}},
+		{"unknown table", "[sate]\nbackend = 'local'", []string{"sate is not a key of this configuration", noBackend}},
 		{"unknown key, near", "[state]\nbackend = 'local'\npth = 'x'", []string{"state.pth is not a key of this configuration: remove it, or did you mean state.path?", "state.path is missing"}},
-		{"unknown key, singular", "[state]\nfast_reply = true", []string{"did you mean state.fast_replies?"}},
-		{"unknown key, as in Go", "[state]\nFastReplies = true", []string{"did you mean state.fast_replies?"}},
+		{"unknown key, singular", inProcess + "fast_reply = true", []string{"did you mean state.fast_replies?"}},
+		{"unknown key, as in Go", inProcess + "FastReplies = true", []string{"did you mean state.fast_replies?"}},
 		{"backend as in Go", "[state]\nbackend = 'disk'", []string{`backend.Disk is "local"`}},
-		{"unknown key, other table", "[state]\nlisten = ':1'", []string{"did you mean cluster.listen?"}},
-		{"unknown key, far", "[state]\nzzzzzz = 1", []string{"state.zzzzzz is not a key of this configuration: remove it"}},
-		{"another case", "[state]\nBackend = 'local'", []string{"state.Backend is not a key"}},
-		{"a dot within a name", "'state.path' = 'x'", []string{"state.path is not a key"}},
-		{"value for table", "state = 3", []string{"state is a value: write it as a table, [state]"}},
-		{"list of tables", "[[cluster]]\nname = 'x'", []string{"cluster is a value"}},
+		{"unknown key, other table", inProcess + "listen = ':1'", []string{"did you mean cluster.listen?"}},
+		{"unknown key, far", inProcess + "zzzzzz = 1", []string{"state.zzzzzz is not a key of this configuration: remove it"}},
+		{"another case", "[state]\nBackend = 'local'", []string{"state.Backend is not a key", noBackend}},
+		{"a dot within a name", "'state.path' = 'x'", []string{"state.path is not a key", noBackend}},
+		{"value for table", "state = 3", []string{"state is a value: write it as a table, [state]", noBackend}},
+		{"list of tables", inProcess + "[[cluster]]\nname = 'x'", []string{"cluster is a value"}},
 		{"table for value", "[state.backend]\nx = 1", []string{"state.backend is a table, want a string"}},
 		{"unknown backend", "[state]\nbackend = 's3'\npath = 'x'", []string{`state.backend = "s3" is none of in_process, local, object_store`}},
 		{"unknown discovery", "[state]\nbackend = 'object_store'\nurl = 'mem://'\ninstance_id = 'a'\ndiscovery = 'magic'\nvnodes = [1]\nseed_peers = ['x']", []string{`state.discovery = "magic" is none of static, dynamic`}},
@@ -100,13 +101,13 @@ func TestFileMistakesAreNamed(t *testing.T) {
 			"state.backend is a number, want a string", "state.seed_peers is a string, want a list of strings", "state.vnode_capacity is a string, want a whole number",
 		}},
 		{"list of numbers", "[state]\nbackend = 'object_store'\nurl = 'mem://'\ninstance_id = 'a'\nseed_peers = [1]", []string{"state.seed_peers holds a value that is a number"}},
-		{"capacity 0", "[state]\nvnode_capacity = 0", []string{"state.vnode_capacity = 0 is out of range 1 to 65535"}},
-		{"capacity beyond 32 bits", "[state]\nvnode_capacity = 4294967297", []string{"is out of range 1 to 65535"}},
+		{"capacity 0", inProcess + "vnode_capacity = 0", []string{"state.vnode_capacity = 0 is out of range 1 to 65535"}},
+		{"capacity beyond 32 bits", inProcess + "vnode_capacity = 4294967297", []string{"is out of range 1 to 65535"}},
 		{"explicit default of another backend", "[state]\nbackend = 'in_process'\ndiscovery = 'static'", []string{
 			`state.discovery = "static" does not go with state.backend = "in_process"`,
 		}},
-		{"only a path", "[state]\npath = 'x'", []string{"state.backend is missing"}},
-		{"only a URL", "[state]\nurl = 's3://b'", []string{"state.backend is missing"}},
+		{"only a path", "[state]\npath = 'x'", []string{noBackend}},
+		{"only a URL", "[state]\nurl = 's3://b'", []string{noBackend}},
 		{"vnode strings", "[state]\nbackend = 'object_store'\nurl = 'mem://'\ninstance_id = 'a'\nvnodes = [0, '3']", []string{`state.vnodes holds 3: want vnode numbers and ranges`}},
 		{"negative range", "[state]\nbackend = 'object_store'\nurl = 'mem://'\ninstance_id = 'a'\nvnodes = ['-1-3']", []string{"state.vnodes holds -1-3"}},
 		{"fraction", "[state]\nbackend = 'object_store'\nurl = 'mem://'\ninstance_id = 'a'\nvnodes = [1.5]", []string{"state.vnodes holds 1.5"}},

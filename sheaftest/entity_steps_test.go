@@ -41,6 +41,23 @@ func TestMethodWithStepsRunsToItsEnd(t *testing.T) {
 	equal(t, "the messages", len(sink.All()), 1)
 }
 
+func TestKeepCommitsTheTurnAndRunsItsUndoings(t *testing.T) {
+	ann := sheaftest.NewEntity[Account](t, bank(fakeMail), "ann")
+	did, err := ann.Run(func(t *entity.Turn, a *Account) error {
+		takeBack := func() { entity.TellStep(t, "bob", credit{-3}) }
+		_, _ = entity.TellStep(t, "bob", credit{3}).Undo(takeBack).Wait()
+		a.Cents++
+		entity.Send(t, "cid", credit{4})
+		return entity.Keep(errFunds)
+	})
+	equal(t, "the refusal", errors.Is(err, errFunds), true)
+	equal(t, "the steps", did.Steps, []sheaftest.Sent{
+		{To: "Account/bob", Command: credit{3}}, {To: "Account/bob", Command: credit{-3}},
+	})
+	equal(t, "the sent commands", did.Sent, []sheaftest.Sent{{To: "Account/cid", Command: credit{4}}})
+	equal(t, "the cents", ann.State.Cents, 1)
+}
+
 func TestMethodWhoseRunsDifferFailsTheTest(t *testing.T) {
 	for name, method := range map[string]func(*entity.Turn, *Account) error{
 		"a random field": func(t *entity.Turn, _ *Account) error {
