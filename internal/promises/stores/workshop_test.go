@@ -152,7 +152,9 @@ func writeWorkshop(t *testing.T, dir string, s setting) {
 	}
 	f.begin(sealedErrands())
 	passUntil(45 * time.Second)
-	must(t, f.in.Flush(ctx))
+	if err := f.in.Flush(ctx); !errors.Is(err, errHalted) { // the aborted call has ended, and its caller has left
+		t.Fatalf("flush: got %v, want %v", err, errHalted)
+	}
 
 	crashed.Store(s == onDisk)
 	f.begin(lastErrands())
