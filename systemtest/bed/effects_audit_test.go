@@ -97,7 +97,7 @@ func (s *sealedMall) add(buyer string, stored *entity.State[mallKinds]) {
 	}
 }
 
-// awaitRest waits until each purchase has ended, or waits for a person.
+// awaitRest waits until each purchase has ended, or waits for a person with a warning.
 func (m *mall) awaitRest() (sealed *sealedMall) {
 	var open []string
 	began := time.Now()
@@ -117,6 +117,9 @@ func (m *mall) awaitRest() (sealed *sealedMall) {
 			open = append(open, buyer)
 		}
 		open = slices.DeleteFunc(open, func(buyer string) bool { return m.waitsForGood(buyer, sealed) })
+		if len(sealed.faults) > 0 && !m.warnsOfCommand() { // a new coordinator hears of a fault at its next try
+			open = append(open, "no warning names a command that waits")
+		}
 		return len(open) == 0
 	})
 	if len(open) > 0 {
@@ -132,15 +135,15 @@ func (m *mall) waitsForGood(buyer string, sealed *sealedMall) bool {
 
 // whyWaits returns an empty text unless the program explains a fault, and that cannot pass.
 func (p *purchase) whyWaits(fault string) string {
-	stays := func(m move) bool { return m.Word == staysWord }
-	callStays := func(m move) bool { return stays(m) && m.Sort != writeMove }
+	stays := slices.ContainsFunc(p.Moves, func(m move) bool { return m.Word == staysWord })
+	callStays := slices.ContainsFunc(p.Moves, func(m move) bool { return m.Word == staysWord && m.Sort != writeMove })
 	says := func(text string) bool { return strings.Contains(fault, text) }
 	switch {
 	case says("does not say what becomes") && p.lacksWord():
 		return waitsForWord
-	case says("stays, and may have had its effect") && slices.ContainsFunc(p.Moves, callStays) && !p.Keeps:
+	case says("stays, and may have had its effect") && callStays && !p.Keeps:
 		return waitsInDoubt
-	case says("each try has the same results") && says(errDeclinedInDoubt.Error()) && slices.ContainsFunc(p.Moves, stays):
+	case says("each try has the same results") && says(errDeclinedInDoubt.Error()) && stays:
 		return waitsInSaga
 	}
 	return ""
@@ -206,9 +209,6 @@ func (m *mall) audit(sealed *sealedMall) {
 	if m.failed() {
 		return
 	}
-	if len(sealed.faults) > 0 {
-		m.await("a warning names a command that waits", m.warnsOfCommand)
-	}
 	for buyer, fault := range sealed.faults {
 		m.count(m.visitOf(buyer).whyWaits(fault), 1)
 	}
@@ -236,7 +236,8 @@ func (m *mall) warnsOfCommand() bool {
 		for _, problem := range p.instance().Status().Problems {
 			text := fmt.Sprint(problem.Err)
 			m.checkSecret("the status", text)
-			if problem.Kind == api.ProblemCommand && (strings.Contains(text, " holds ") || strings.Contains(text, " waits ")) {
+			waits := strings.Contains(text, " holds entity ") || strings.Contains(text, " waits in entity ")
+			if problem.Kind == api.ProblemCommand && waits {
 				return true
 			}
 		}
@@ -448,8 +449,9 @@ func (b *cardBank) checkOrder(sealed *sealedMall) {
 	all := slices.Clone(b.undoings)
 	for _, d := range sealed.depots {
 		for _, c := range d.Crates {
-			if c.IsBack { // the time of a turn is rounded down
-				all = append(all, &bankUndoing{spree: c.Spree, move: c.Move, began: c.At.Add(time.Millisecond), ended: c.At})
+			if c.IsBack {
+				began := c.At.Add(time.Millisecond) // the time of a turn is rounded down
+				all = append(all, &bankUndoing{spree: c.Spree, move: c.Move, began: began, ended: c.At})
 			}
 		}
 	}
