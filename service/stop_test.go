@@ -4,6 +4,8 @@ package service_test
 
 import (
 	"net"
+	"os"
+	"os/signal"
 	"strings"
 	"syscall"
 	"testing"
@@ -29,6 +31,10 @@ func (p *process) wantSuccess() {
 
 func TestFurtherSignalsLetTheServiceClose(t *testing.T) {
 	t.Parallel()
+	if signal.Ignored(syscall.SIGHUP) {
+		// Under nohup a child would ignore it too, unless this process has a handler.
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	for name, signals := range map[string][]syscall.Signal{
 		"SIGTERM twice":        {syscall.SIGTERM, syscall.SIGTERM},
 		"SIGHUP twice":         {syscall.SIGHUP, syscall.SIGHUP},

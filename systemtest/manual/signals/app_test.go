@@ -167,7 +167,7 @@ func (c transfer) Apply(t *entity.Turn, a *Account) error {
 		return errFunds
 	}
 	a.Cents -= c.Cents
-	_, err := entity.TellStep(t, c.To, credit{c.Cents}).Stays().Wait()
+	_, err := entity.TellStep(t, c.To, credit{c.Cents}).Wait()
 	return err // an error rolls the debit back
 }
 
