@@ -88,7 +88,9 @@ func TestFileMistakesAreNamed(t *testing.T) {
 		{"unknown key, as in Go", inProcess + "FastReplies = true", []string{"did you mean state.fast_replies?"}},
 		{"backend as in Go", "[state]\nbackend = 'disk'", []string{`backend.Disk is "local"`}},
 		{"unknown key, other table", inProcess + "listen = ':1'", []string{"did you mean cluster.listen?"}},
-		{"unknown key, far", inProcess + "zzzzzz = 1", []string{"state.zzzzzz is not a key of this configuration: remove it"}},
+		{"unknown key, far", inProcess + "zzzzzz = 1", []string{
+			"state.zzzzzz is not a key of this configuration: remove it",
+		}},
 		{"another case", "[state]\nBackend = 'local'", []string{"state.Backend is not a key", noBackend}},
 		{"a dot within a name", "'state.path' = 'x'", []string{"state.path is not a key", noBackend}},
 		{"value for table", "state = 3", []string{"state is a value: write it as a table, [state]", noBackend}},

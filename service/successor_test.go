@@ -45,12 +45,12 @@ func TestServiceStandsAsideOnlyWhileASuccessorLives(t *testing.T) {
 
 		// The successor restarts, each time at another point between two looks.
 		for i := range 5 {
-			time.Sleep(time.Minute + time.Duration(i)*3*time.Second)
+			<-time.After(time.Minute + time.Duration(i)*3*time.Second)
 			stop()
-			time.Sleep(vacancyTime - 5*time.Second)
+			<-time.After(vacancyTime - 5*time.Second)
 			stop = succeed(t, state)
 		}
-		time.Sleep(time.Minute)
+		<-time.After(time.Minute)
 		if len(ended) > 0 {
 			t.Errorf("beside its successor, it has ended with %v", <-ended)
 		}

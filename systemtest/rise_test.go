@@ -359,7 +359,7 @@ func TestStartThatFailsAfterTheRiseNamesTheWayBack(t *testing.T) {
 			full := backendtest.NewFaults(s.objects, 1)
 			full.Add(backendtest.Rule{Op: backendtest.Create, Key: "segment/*", Err: backend.ErrFull})
 			ctx, cancel := context.WithTimeout(asTestWants(t.Context(), t), time.Minute)
-			defer cancel()
+			t.Cleanup(cancel)
 			ctx = storehook.With(ctx, func(backend.Objects) backend.Objects { return shortOfRoom{full} })
 			_, err := sheaf.Open(ctx, small(), app)
 			if err == nil || !strings.Contains(err.Error(), "sheaf fork --pin "+savepoint) {

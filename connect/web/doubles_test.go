@@ -76,7 +76,7 @@ func TestRepeatWithOtherCredentialsGetsNoReplyAndHasNoEffect(t *testing.T) {
 		s.mux.Handle("POST /open/{id}", web.Ask[buy](s.in, s.config))
 		for i, body := range []string{"{}", "{}\n{}"} {
 			do := func(credentials ...string) response {
-				headers := append(credentials, key, fmt.Sprint(i), "Content-Type", "application/x-ndjson")
+				headers := append([]string{key, fmt.Sprint(i), "Content-Type", "application/x-ndjson"}, credentials...)
 				return s.do("POST /open/1", body, headers...)
 			}
 			first := do(authorization, "ann")

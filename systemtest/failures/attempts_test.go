@@ -31,7 +31,7 @@ func TestErrorOfACallKeepsOnlyTheSchemeAndHostOfAURL(t *testing.T) {
 	}{
 		"wrapped":   {fmt.Errorf("charge /ann: %w", whole), "charge /ann: " + short},
 		"as a text": {errors.New("charge: " + whole.Error()), "charge: " + short},
-		"quoted":    {fmt.Errorf("%q: %w", whole, whole), fmt.Sprintf("%q: %s", short, short)},
+		"quoted":    {fmt.Errorf("%q: %w", whole.Error(), whole), fmt.Sprintf("%q: %s", short, short)},
 		"no scheme": {unreachable("bank/" + secret), `Post "…": declined`},
 	}
 	onEachMember(t, func(t *testing.T, limits entity.CallLimits) {
@@ -40,10 +40,10 @@ func TestErrorOfACallKeepsOnlyTheSchemeAndHostOfAURL(t *testing.T) {
 		for id := range cases {
 			must(t, entity.Tell(t.Context(), c.Member(0), id, begin{}))
 		}
-		time.Sleep(20 * time.Second)
+		<-time.After(20 * time.Second)
 		seen := problemsOf(membersOf(c)...)
 		wantText(t, seen, "declined")
-		time.Sleep(time.Minute)
+		<-time.After(time.Minute)
 		for id, x := range cases {
 			wantText(t, failureOf(t, c.Member(0), id), x.want)
 			seen += failureOf(t, c.Member(0), id)
@@ -61,7 +61,7 @@ func TestLogHasTheWholeURLAFewTimes(t *testing.T) {
 		for i := range 50 {
 			must(t, entity.Tell(t.Context(), in, fmt.Sprint(i), begin{}))
 		}
-		time.Sleep(time.Second)
+		<-time.After(time.Second)
 		hasSecret := func(e observer.LoggedEntry) bool { return strings.Contains(fmt.Sprint(e.ContextMap()), secret) }
 		if got := logs.Filter(hasSecret).Len(); got != 10 {
 			t.Errorf("%d lines have the whole URL, want 10", got)
@@ -81,7 +81,7 @@ func TestMissedHeartbeatIsTheTimeOutOfItsAttempt(t *testing.T) {
 		for i := range 6 {
 			must(t, entity.Tell(t.Context(), c.Member(0), fmt.Sprint(i), begin{}))
 		}
-		time.Sleep(40 * time.Second)
+		<-time.After(40 * time.Second)
 		for i := range 6 {
 			wantText(t, failureOf(t, c.Member(0), fmt.Sprint(i)), "gave up")
 		}
@@ -120,7 +120,7 @@ func TestStatusNamesACallByTheIDThatItsServiceSees(t *testing.T) {
 		a := entity.NewApp[kinds]("trips", saga.New(time.Hour, saga.Call("book", book, nil, limits)))
 		c := sheaftest.NewCluster(t, a, 3)
 		must(t, entity.Tell(t.Context(), c.Member(0), "ann", saga.Start[Trip]{}))
-		time.Sleep(10 * time.Second)
+		<-time.After(10 * time.Second)
 		wantText(t, problemsOf(membersOf(c)...), fmt.Sprint("call ", seen.Load(), " of entity"))
 	})
 }

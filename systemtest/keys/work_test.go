@@ -46,11 +46,11 @@ func TestKeyThatComesAgainNamesOtherWork(t *testing.T) {
 		once := sheaf.Once{ID: "a", Keep: 8 * time.Minute}
 		for step := range 12 {
 			// These lie on both sides of a receipt's expiry, and of its sweep.
-			minutes := []time.Duration{0, 7, 9, 12, 14, 19}
-			<-time.After(minutes[random.IntN(len(minutes))] * time.Minute)
+			minutes := []int{0, 7, 9, 12, 14, 19}
+			<-time.After(time.Duration(minutes[random.IntN(len(minutes))]) * time.Minute)
 			if random.IntN(3) == 0 {
 				b.crash()
-				<-time.After(minutes[random.IntN(len(minutes))] * time.Minute)
+				<-time.After(time.Duration(minutes[random.IntN(len(minutes))]) * time.Minute)
 				b.open()
 			}
 			number, err := entity.AskOnce(t.Context(), b.in, once, "ann", deposit{})

@@ -49,7 +49,8 @@ func (a act) Apply(t *entity.Turn, j *Job) (err error) {
 	case "within":
 		_, err = entity.CallStep(t, render{}).Undo(nil).Within(20 * time.Second).Wait()
 	case "first":
-		_, _, err = entity.First(entity.CallStep(t, render{}).Undo(nil), entity.CallStep(t, probe{Takes: 20 * time.Second}).Undo(nil))
+		rendering := entity.CallStep(t, render{}).Undo(nil)
+		_, _, err = entity.First(rendering, entity.CallStep(t, probe{Takes: 20 * time.Second}).Undo(nil))
 	case "abort":
 		_, err = entity.CallStep(t, render{}).Undo(func() { entity.CallStep(t, probe{}) }).Wait()
 	case "continue":

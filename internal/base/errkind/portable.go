@@ -8,7 +8,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Error stands for an error of another process. An error that it wraps is known by the hash of its text, so processes need not declare the same ones.
+// Error stands for an error of another process. An error that it wraps is known by the hash of its text, so
+// processes need not declare the same ones.
 type Error struct {
 	Text  string
 	Kinds []uint64

@@ -19,7 +19,8 @@ func TestNoTwoTurnsNameTheSameWork(t *testing.T) {
 			clock := receipt.Clock{}.Resume(time.Now().UnixMilli())
 			book := reloaded(t, &receipt.Book{}, clock)
 			for step := range 100 {
-				<-time.After([]time.Duration{0, 0, 0, 2, 7, 30, 61, 70}[random.IntN(8)] * time.Minute)
+				minutes := []int{0, 0, 0, 2, 7, 30, 61, 70}[random.IntN(8)]
+				<-time.After(time.Duration(minutes) * time.Minute)
 				switch now := time.Now().UnixMilli(); random.IntN(6) {
 				case 0:
 					clock = clock.Resume(now)
