@@ -339,4 +339,5 @@ func TestSendReadsLinesAsEditorsSaveThem(t *testing.T) {
 	wrong := "\"\xe9\"\n" + strings.Repeat("1", 17<<20) + "\n{\"b\": \"é\"}\n"
 	call(t, "send", "--dry-run", fileWith(t, wrong)).want(t, 1).prints(t, "not UTF-8", "16 MiB", second, "1 of 3")
 	call(t, "send", "--dry-run", fileWith(t, "\ufeff\"\xe9\"")).want(t, 1).prints(t, "not UTF-8")
+	call(t, "send", "--dry-run", fileWith(t, "\xff\xfe\"\x00\x3d\xd8\"\x00")).want(t, 1).prints(t, "surrogate")
 }

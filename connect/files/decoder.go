@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"unicode/utf8"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
@@ -22,6 +23,8 @@ type Decoder[E any] struct {
 	at     position  // of the last row
 	line   int       // where that row begins
 	header bool      // that row is a further header: it has a position, but is no event
+
+	notUTF8 bool // the format has a charset, and a row so far was not valid UTF-8
 }
 
 // NewDecoder returns a decoder whose errors call the stream by a name.
@@ -33,7 +36,7 @@ func NewDecoder[E any](name string, r io.Reader, format Format[E]) *Decoder[E] {
 func newDecoder[E any](name string, r io.Reader, format Format[E]) *Decoder[E] {
 	d := &Decoder[E]{name: name, text: text{from: r}, format: format, times: newTimes(format.TimeLayout, format.Location)}
 	if format.line == nil {
-		d.table, d.err = newTable(format, d.times)
+		d.table, d.err = newTable(format, d.times, d.toUTF8)
 	}
 	return d
 }
@@ -76,6 +79,7 @@ func (d *Decoder[E]) seeksHeader() bool { return d.table != nil && d.text.separa
 func (d *Decoder[E]) row(ctx context.Context) ([]byte, error) {
 	for d.err == nil {
 		row, line, err := d.text.next(ctx)
+		d.notUTF8 = d.notUTF8 || d.format.Charset != nil && !utf8.Valid(row)
 		switch {
 		case d.seeksHeader() && (d.table.titles > maxTitles || err == io.EOF && d.table.titles > 0):
 			return nil, d.table.noHeader(d.name)
@@ -118,13 +122,11 @@ func (d *Decoder[E]) event(ctx context.Context, row []byte) (E, error) {
 
 func (d *Decoder[E]) decode(ctx context.Context, row []byte) (e E, bad *RowError, panicked error) {
 	defer safely.Recover("the decoder", &panicked)
-	switch text, ok := toUTF8(d.format.Charset, row); {
+	switch text, err := d.toUTF8(row); {
 	case len(row) > maxRow:
 		bad = &RowError{Err: errLongRow}
-	case !ok:
-		bad = &RowError{Err: errCharset}
-	case d.text.utf16 && bytes.Contains(row, []byte("\ufffd")):
-		bad = &RowError{Err: errUTF16}
+	case err != nil && !d.isLeftToCells(row, err):
+		bad = &RowError{Err: err}
 	case d.table != nil:
 		e, bad = d.table.decode(text)
 	default:

@@ -31,6 +31,7 @@ func foldedRune(r rune) rune {
 
 // tryHeader takes a line as the first header if it names the fields, and then returns the separator; otherwise 0.
 func (t *table[E]) tryHeader(row []byte, line int) (byte, error) {
+	_, garbled := t.toUTF8(row)
 	for _, separator := range []byte(",;\t|") {
 		t.cells.separator = separator
 		if t.splitNames(row) != nil {
@@ -38,6 +39,9 @@ func (t *table[E]) tryHeader(row []byte, line int) (byte, error) {
 		}
 		missing, matched, err := t.match()
 		if len(missing) == 0 && matched > 0 {
+			if garbled != nil && slices.ContainsFunc(t.names, t.mayBeGarbled) {
+				return 0, garbled // or an optional field would stay zero
+			}
 			if t.values.separator = separator; len(t.columns) > 1 {
 				t.header = bytes.Clone(row)
 			}
@@ -50,12 +54,20 @@ func (t *table[E]) tryHeader(row []byte, line int) (byte, error) {
 	if t.titles++; t.matched < 0 {
 		t.nearest = fmt.Sprintf("line %d, %.80q, has a stray quote", line, row)
 	}
+	if garbled != nil && t.garbled == "" {
+		t.garbled = fmt.Sprintf("; line %d: %v", line, garbled)
+	}
 	return 0, nil
+}
+
+// mayBeGarbled reports whether a field has no column, and a name that a wrong charset would hide.
+func (t *table[E]) mayBeGarbled(name string) bool {
+	return !isASCII([]byte(name)) && !slices.Contains(t.columns, name)
 }
 
 // splitNames takes the cells of a row, folded.
 func (t *table[E]) splitNames(row []byte) *RowError {
-	row, _ = toUTF8(t.charset, row)
+	row, _ = t.toUTF8(row)
 	bad := t.cells.split(row)
 	t.cells.trim(0)
 	for i, cell := range t.cells.all {
@@ -117,13 +129,13 @@ func (t *table[E]) fill(e *E) (err error) {
 }
 
 func (t *table[E]) noHeader(file string) error {
-	return fmt.Errorf("%s: no header with the columns %s: %s", file, strings.Join(t.names, ","), t.nearest)
+	return fmt.Errorf("%s: no header with the columns %s: %s", file, strings.Join(t.names, ","), t.nearest+t.garbled)
 }
 
 // takeHeader reports whether a row is a further header, as in files that were joined, and then decodes the next rows by that header.
 // Such a row has no number, and it names two fields and lacks none, or else most of its cells are names of the header before it.
 func (t *table[E]) takeHeader(row []byte, line int) bool {
-	text, _ := toUTF8(t.charset, row)
+	text, _ := t.toUTF8(row)
 	isFirst := bytes.Equal(row, t.header)
 	if !isFirst && !hasSign(text, t.signs) || t.splitNames(row) != nil {
 		return false

@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"time"
-	"unicode/utf8"
 
 	"github.com/sheaf-go/sheaf/internal/codec/quickjson"
 )
@@ -20,9 +19,6 @@ type jsonLines[E any] struct {
 
 func (j jsonLines[E]) decode(line []byte, times times) (E, *RowError) {
 	e, bad := fromJSON[E](line)
-	if bad != nil && !utf8.Valid(line) {
-		return e, &RowError{Err: errEncoding}
-	}
 	if bad != nil && !json.Valid(line) {
 		return e, bad
 	}

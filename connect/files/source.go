@@ -19,8 +19,8 @@ import (
 // With Follow, the source looks for new rows every 100 ms, or less often if listing the folder
 // takes over 5 ms, and tells Sheaf when it has caught up. It reads a last line without an ending
 // once that is written, or once the next file has its first byte. It stops if a file ends inside
-// quotes or inside a compressed stream for three seconds. It reads a compressed or UTF-16 file
-// again from its start each time that the file grows. Without Follow, a source that has never read
+// quotes or inside a compressed stream for three seconds. It reads a compressed file again
+// from its start each time that the file grows. Without Follow, a source that has never read
 // a row, and finds no files or only empty ones, fails instead of ending.
 //
 // If a source of the single file app.log has stopped at a rotation, rename the old file so that it

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/jszwec/csvutil"
-	"golang.org/x/text/encoding/charmap"
 )
 
 // table decodes the rows of one file of CSV.
@@ -20,11 +19,12 @@ type table[E any] struct {
 	optional map[string]bool         // by name
 	typeOf   map[string]reflect.Type // by name
 	values   values
-	charset  *charmap.Charmap
+	toUTF8   func(row []byte) ([]byte, error)
 	missing  []string // Format.Missing
 
 	titles  int    // lines that were no header
 	nearest string // what is wrong with the line that was most like a header
+	garbled string // what is wrong with the first of these lines that is no valid text
 	matched int    // fields that this line names
 	header  []byte // the first header; nil if it has one column
 
@@ -38,7 +38,7 @@ type table[E any] struct {
 	fields   *csvutil.Decoder
 }
 
-func newTable[E any](f Format[E], times times) (*table[E], error) {
+func newTable[E any](f Format[E], times times, toUTF8 func([]byte) ([]byte, error)) (*table[E], error) {
 	kind := reflect.TypeFor[E]()
 	names, err := csvutil.Header(*new(E), "")
 	if err != nil || kind.Kind() != reflect.Struct || len(names) == 0 {
@@ -48,7 +48,8 @@ func newTable[E any](f Format[E], times times) (*table[E], error) {
 		return nil, fmt.Errorf("read CSV with Format.Decimal %q: want '.' or ','", f.Decimal)
 	}
 	t := &table[E]{
-		names: names, optional: map[string]bool{}, typeOf: map[string]reflect.Type{}, charset: f.Charset, missing: f.Missing,
+		names: names, optional: map[string]bool{}, typeOf: map[string]reflect.Type{},
+		toUTF8: toUTF8, missing: f.Missing,
 		values: values{decimal: byte(f.Decimal), times: times}, nearest: "the file is empty", matched: -1,
 	}
 	for _, field := range reflect.VisibleFields(kind) {

@@ -8,7 +8,8 @@ import (
 	"io"
 
 	"github.com/klauspost/compress/zstd"
-	"golang.org/x/text/encoding/unicode"
+	"github.com/sheaf-go/sheaf/internal/base/plaintext"
+	"golang.org/x/text/transform"
 )
 
 const (
@@ -18,13 +19,17 @@ const (
 	bom       = "\ufeff"
 )
 
-// text cuts a stream into rows. It undoes compression and UTF-16, and turns each line end into \n.
+// text cuts a stream into rows. It undoes compression and UTF-16, and turns each line end into \n. The rows
+// of a stream without a byte order mark keep their bytes, so that no charset changes a position.
 type text struct {
 	from      io.Reader
 	separator byte // of cells, whose quotes may hold line ends; 0: a row is a line
 	growing   bool // more may follow the end, so a row is whole only with its line end
 	plain     bool // it can be read further after an end
-	utf16     bool
+
+	decoder  *plaintext.Decoder
+	decoding *transform.Writer // through the decoder to Write; unlike a reader, it can continue after an end
+	begun    bool              // Write has had text
 
 	chunk   []byte       // nil before the first read
 	unread  bytes.Buffer // at most a row and a chunk
@@ -74,12 +79,7 @@ func (t *text) unpack() error {
 	if t.plain = packed == nil; !t.plain {
 		r = bufio.NewReader(packed)
 	}
-	if head, err = r.Peek(2); err != nil && err != io.EOF {
-		return err
-	}
-	if t.from = r; string(head) == "\xff\xfe" || string(head) == "\xfe\xff" {
-		t.from, t.plain, t.utf16 = unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Reader(r), false, true
-	}
+	t.from = r
 	return nil
 }
 
@@ -152,6 +152,8 @@ func (t *text) inQuotes() bool { return bytes.IndexByte(t.unread.Bytes(), '\n') 
 func (t *text) fill() error {
 	if t.chunk == nil {
 		t.chunk, t.err = make([]byte, chunkSize), t.unpack()
+		t.decoder = plaintext.NewDecoder()
+		t.decoding = transform.NewWriter(t, t.decoder)
 	}
 	if err := t.err; err != nil {
 		if err == io.EOF && t.plain && t.growing {
@@ -161,7 +163,24 @@ func (t *text) fill() error {
 	}
 	var n int
 	n, t.err = t.from.Read(t.chunk)
-	for rest := t.chunk[:n]; len(rest) > 0; {
+	if _, err := t.decoding.Write(t.chunk[:n]); err != nil {
+		return err
+	}
+	if mayGoOn := t.plain && t.growing; t.err == io.EOF && !mayGoOn {
+		return t.decoding.Close() // the decoder holds back what may be the start of a mark or a character
+	}
+	return nil
+}
+
+// Write adds decoded text to the unread bytes.
+func (t *text) Write(decoded []byte) (int, error) {
+	if !t.begun && len(decoded) > 0 {
+		t.begun = true
+		if t.decoder.Marked() && !t.decoder.Converted() {
+			t.unread.WriteString(bom) // in positions, a mark of UTF-8 counts towards the length of its row
+		}
+	}
+	for rest := decoded; len(rest) > 0; {
 		if t.afterCR {
 			rest = bytes.TrimPrefix(rest, []byte("\n"))
 		}
@@ -171,5 +190,5 @@ func (t *text) fill() error {
 			t.unread.WriteByte('\n')
 		}
 	}
-	return nil
+	return len(decoded), nil
 }

@@ -114,6 +114,25 @@ func TestNothingCountsOfAMalformedRequest(t *testing.T) {
 	})
 }
 
+func TestBodyIsReadByItsByteOrderMark(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in := list(t, backend.Config{})
+		h := web.Events(in, web.Config[int]{})
+		post(t, h, "\xff\xfe[\x001\x00]\x00", "204")
+		post(t, h, "\xfe\xff\x002\x00\n\x003", "204", "Content-Type", "application/x-ndjson")
+		own := web.Events(in, web.Config[int]{
+			Decode: func(_ *http.Request, body []byte) (int, error) { return len(body), nil },
+		})
+		post(t, own, "\xff\xfe\x00\xd8", "204", "Content-Type", "application/octet-stream")
+		for _, noText := range []string{"\xff\xfe\x00\xd8", "4\x00", "4\n\xe9"} {
+			post(t, own, noText, "400", "Content-Type", "application/x-ndjson")
+		}
+		if got, _, _, err := in.GetSealed(t.Context(), 0); fmt.Sprint(got) != "[1 2 3 4]" {
+			t.Errorf("sealed are %v, %v", got, err)
+		}
+	})
+}
+
 func TestRequestWithAnUnknownOutcomeIsSentAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		in := list(t, backend.Config{})

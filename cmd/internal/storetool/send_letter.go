@@ -2,12 +2,14 @@ package storetool
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/plaintext"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
@@ -23,8 +25,8 @@ type letter struct {
 var errNoEvent = errors.New("the letter has no event")
 
 // parseLetter reads a line of files.Sink with a dead letter, a dead letter, or an event.
-func parseLetter(text []byte) (l letter, _ error) {
-	text, err := compact(text)
+func parseLetter(text []byte, from *plaintext.Decoder) (l letter, _ error) {
+	text, err := compact(text, from)
 	if err != nil {
 		return l, err
 	}
@@ -45,14 +47,14 @@ func parseLetter(text []byte) (l letter, _ error) {
 }
 
 // compact checks that a line is one value of JSON, and removes its white space.
-func compact(text []byte) ([]byte, error) {
+func compact(text []byte, from *plaintext.Decoder) ([]byte, error) {
 	if len(text) > maxLine {
 		return nil, fmt.Errorf("the line has more than %d MiB", maxLine>>20)
 	}
 	if bytes.IndexByte(text, 0) >= 0 {
 		return nil, errors.New("the line has zero bytes: unpack the file, or save it as UTF-8")
 	}
-	if err := protovalue.CheckUnicode(text); err != nil {
+	if err := cmp.Or(from.Check(text), protovalue.CheckUnicode(text)); err != nil {
 		return nil, err
 	}
 	var out bytes.Buffer

@@ -5,7 +5,7 @@ import (
 	"bytes"
 	"io"
 
-	"golang.org/x/text/encoding/unicode"
+	"github.com/sheaf-go/sheaf/internal/base/plaintext"
 	"golang.org/x/text/transform"
 )
 
@@ -15,13 +15,15 @@ const maxLine = 16 << 20
 // lineReader reads a text as editors and shells save it: UTF-8, or UTF-16 with a byte order mark, and
 // with any kind of line end.
 type lineReader struct {
+	text    *plaintext.Decoder
 	from    *bufio.Reader
 	number  int // of the last line, from 1
 	afterCR bool
 }
 
 func newLineReader(r io.Reader) *lineReader {
-	return &lineReader{from: bufio.NewReader(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))}
+	text := plaintext.NewDecoder()
+	return &lineReader{text: text, from: bufio.NewReader(transform.NewReader(r, text))}
 }
 
 // next returns the next line that is not blank, or [io.EOF]. Of a line that is too long it returns

@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,11 +12,13 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/plaintext"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 	"github.com/sheaf-go/sheaf/internal/partition/receipt"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/vnode"
+	"golang.org/x/text/transform"
 )
 
 // A raw export has a JSON object in each line: a rawHead, a rawLine for each entry, and a rawLine with their number. Bytes are base64.
@@ -104,7 +107,8 @@ func WriteRaw(ctx context.Context, objects backend.Objects, rec *backend.Record,
 
 // ReadRaw reads the head of a raw export. The entries of the state read the rest, and fail unless it is whole.
 func ReadRaw(from io.Reader) (backend.Identity, State, error) {
-	r := &rawReader{lines: bufio.NewReaderSize(from, 1<<16)}
+	r := &rawReader{text: plaintext.NewDecoder()}
+	r.lines = bufio.NewReaderSize(transform.NewReader(from, r.text), 1<<16)
 	var head rawHead
 	switch err := next(r, &head); {
 	case head.Format > newestRawFormat:
@@ -138,6 +142,7 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 }
 
 type rawReader struct {
+	text  *plaintext.Decoder
 	lines *bufio.Reader
 	line  int
 	ended bool
@@ -155,8 +160,8 @@ func next[T rawHead | rawLine](r *rawReader, into *T) error {
 			return err
 		}
 		r.line++
-		if text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\ufeff"))); len(text) > 0 {
-			if err := protovalue.CheckUnicode(text); err != nil {
+		if text = bytes.TrimSpace(text); len(text) > 0 {
+			if err := cmp.Or(r.text.Check(text), protovalue.CheckUnicode(text)); err != nil {
 				return r.fault(err.Error())
 			}
 			line := json.NewDecoder(bytes.NewReader(text))
