@@ -170,7 +170,7 @@ func (r *reader[E]) Read(ctx context.Context, events []E, positions []uint64) (n
 	for size, began := 0, time.Now(); err == nil && n < len(events) && size < maxBatch; {
 		var row []byte
 		before := r.at
-		switch row, err = r.row(ctx); {
+		switch row, err = r.newRow(ctx); {
 		case err != nil:
 			err = r.noRow(ctx, err)
 		case !r.decoder.header && !r.listed.files[len(r.passed)].mute:
@@ -184,6 +184,20 @@ func (r *reader[E]) Read(ctx context.Context, events []E, positions []uint64) (n
 		}
 	}
 	return n, err
+}
+
+// newRow is row for one that has not counted yet. A seek must pass a copy whose rows have.
+func (r *reader[E]) newRow(ctx context.Context) ([]byte, error) {
+	before := r.at
+	row, err := r.row(ctx)
+	if err != nil || before != r.from || r.listed.files[len(r.passed)].mute {
+		return row, err
+	}
+	if err := r.listed.refuseCopy(ctx, len(r.passed)); err != nil {
+		r.at, r.lost = before, true // so the next call comes to this row again
+		return nil, err
+	}
+	return row, nil
 }
 
 // event decodes the last row. If the context ends meanwhile, the row is not at fault, and it is read again.

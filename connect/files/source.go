@@ -49,7 +49,7 @@ type Config struct {
 //     desktop.ini and ~$a.csv, unless Pattern names them.
 //
 // It does read other names that begin with an underscore, such as _2026.csv, and it follows links
-// to files outside the folder.
+// to files outside the folder. At a copy such as a.csv.bak it stops, with [ErrCopy].
 //
 // If a read takes over two seconds, Status.Problems names the file, and the line if the decoder
 // hangs. The command sheaf skip-event does not help a source that has stopped at a file.
