@@ -56,9 +56,12 @@ func TestNoCharacterIsReplacedInSilence(t *testing.T) {
 	table, lines := files.CSV[struct{ Größe string }](), files.JSON[sale]()
 	wantText(t, "unset", decoded(strings.NewReader("{\"shop\":\"Jos\xe9\"}"), lines), "<f: line 1: …set Format.Charset>")
 	wantText(t, "escape", decoded(strings.NewReader(`{"shop":"\ud83d"}`), lines), "<f: line 1: …write the whole character>")
-	wantText(t, "UTF-16", decoded(strings.NewReader(utf16(header+"a")+"\xd8\x3d"+utf16(",1\nb,2")[2:]), files.CSV[sale]()), "<f: line 2: the text has half…>{b 2}")
+	halved := utf16(header+"a") + "\xd8\x3d" + utf16(",1\nb,2")[2:]
+	wantText(t, "UTF-16", decoded(strings.NewReader(halved), files.CSV[sale]()),
+		"<f: line 2: the text has half…>{b 2}")
 	table.Charset, lines.Charset = charmap.Windows1252, charmap.Windows1252
-	wantText(t, "CSV", decoded(strings.NewReader("gr\xf6\xdfe\n5 \x80\n6 \xc9\xae\n\x81"), table), "{5 €}{6 É®}<f: line 4: the row has a byte…")
+	wantText(t, "CSV", decoded(strings.NewReader("gr\xf6\xdfe\n5 \x80\n6 \xc9\xae\n\x81"), table),
+		"{5 €}{6 É®}<f: line 4: the row has a byte…")
 	wantText(t, "JSON", decoded(strings.NewReader("{\"shop\":\"Jos\xe9\"}"), lines), "{José 0}")
 }
 

@@ -8,6 +8,8 @@ import (
 	"io"
 	"path/filepath"
 	"strings"
+
+	"github.com/sheaf-go/sheaf/internal/codec/lenient"
 )
 
 // refuseCopy returns [ErrCopy] if the rows of a listed file would count twice: it is the copy of another
@@ -50,9 +52,9 @@ func oneExtendsTheOther(short, long string) bool {
 	if !fits {
 		return false
 	}
-	followsDigit := at > 0 && isDigits(short[at-1:at])
-	precedesDigit := at < len(short) && isDigits(short[at:at+1])
-	return !isDigits(added) || !followsDigit && !precedesDigit
+	followsDigit := at > 0 && lenient.IsDigits(short[at-1:at])
+	precedesDigit := at < len(short) && lenient.IsDigits(short[at:at+1])
+	return !lenient.IsDigits(added) || !followsDigit && !precedesDigit
 }
 
 // haveSameBytes compares two files of one size, as far as they were listed.

@@ -3,12 +3,14 @@ package files
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"unicode/utf8"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/codec/lenient"
 )
 
 // Decoder reads the events of one stream, such as an embedded file, a pipe or an upload. It accepts all that a [Source] accepts.
@@ -17,7 +19,7 @@ type Decoder[E any] struct {
 	name   string
 	text   text
 	format Format[E]
-	times  times
+	times  lenient.Times
 	table  *table[E] // nil unless the format is CSV
 	err    error     // what is wrong with the format
 	at     position  // of the last row
@@ -34,7 +36,8 @@ func NewDecoder[E any](name string, r io.Reader, format Format[E]) *Decoder[E] {
 }
 
 func newDecoder[E any](name string, r io.Reader, format Format[E]) *Decoder[E] {
-	d := &Decoder[E]{name: name, text: text{from: r}, format: format, times: newTimes(format.TimeLayout, format.Location)}
+	d := &Decoder[E]{name: name, text: text{from: r}, format: format}
+	d.times = lenient.NewTimes(format.TimeLayout, format.Location)
 	if format.line == nil {
 		d.table, d.err = newTable(format, d.times, d.toUTF8)
 	}
@@ -106,6 +109,13 @@ func (d *Decoder[E]) row(ctx context.Context) ([]byte, error) {
 		}
 	}
 	return nil, fmt.Errorf("%s: %w", d.name, d.err)
+}
+
+// opensDocument reports whether the first line of a file begins a value of JSON that continues over more lines.
+func opensDocument(line []byte) bool {
+	line = bytes.TrimSpace(line)
+	opensArray := bytes.HasPrefix(line, []byte("[")) && !json.Valid(line) && !bytes.HasSuffix(line, []byte("]"))
+	return string(line) == "{" || opensArray
 }
 
 // event decodes the last row.

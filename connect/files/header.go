@@ -14,20 +14,11 @@ import (
 	"github.com/jszwec/csvutil"
 
 	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/codec/lenient"
 )
 
 // maxTitles is the number of lines with text that may stand above a header.
 const maxTitles = 100
-
-// folded returns what all spellings of a name share.
-func folded(name string) string { return strings.Map(foldedRune, name) }
-
-func foldedRune(r rune) rune {
-	if unicode.IsSpace(r) || r == '_' || r == '-' {
-		return -1
-	}
-	return unicode.ToLower(r)
-}
 
 // tryHeader takes a line as the first header if it names the fields, and then returns the separator; otherwise 0.
 func (t *table[E]) tryHeader(row []byte, line int) (byte, error) {
@@ -71,7 +62,7 @@ func (t *table[E]) splitNames(row []byte) *RowError {
 	bad := t.cells.split(row)
 	t.cells.trim(0)
 	for i, cell := range t.cells.all {
-		t.cells.all[i] = folded(cell)
+		t.cells.all[i] = lenient.Folded(cell)
 	}
 	return bad
 }
@@ -81,7 +72,7 @@ func (t *table[E]) match() (missing []string, matched int, err error) {
 	all := t.cells.all
 	t.columns = make([]string, len(all))
 	for _, name := range t.names {
-		i := slices.Index(all, folded(name))
+		i := slices.Index(all, lenient.Folded(name))
 		if i < 0 {
 			if !t.optional[name] {
 				missing = append(missing, name)
@@ -203,7 +194,7 @@ func beginsWith(text []byte, name string) bool {
 	for began := false; name != "" && len(text) > 0; began = true {
 		got, size := utf8.DecodeRune(text)
 		text = text[size:]
-		if got = foldedRune(got); got < 0 && began {
+		if got = lenient.FoldedRune(got); got < 0 && began {
 			continue
 		}
 		want, size := utf8.DecodeRuneInString(name)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/jszwec/csvutil"
+	"github.com/sheaf-go/sheaf/internal/codec/lenient"
 )
 
 // table decodes the rows of one file of CSV.
@@ -38,7 +39,7 @@ type table[E any] struct {
 	fields   *csvutil.Decoder
 }
 
-func newTable[E any](f Format[E], times times, toUTF8 func([]byte) ([]byte, error)) (*table[E], error) {
+func newTable[E any](f Format[E], times lenient.Times, toUTF8 func([]byte) ([]byte, error)) (*table[E], error) {
 	kind := reflect.TypeFor[E]()
 	names, err := csvutil.Header(*new(E), "")
 	if err != nil || kind.Kind() != reflect.Struct || len(names) == 0 {
@@ -134,7 +135,7 @@ func (t *table[E]) isMissing(column int) bool {
 
 // holdsNoWord reports whether a type is a time, or a plain boolean or number.
 func holdsNoWord(t reflect.Type) bool {
-	return t == reflect.TypeFor[time.Time]() || t.Kind() <= reflect.Float64 && !decodesItself(t)
+	return t == reflect.TypeFor[time.Time]() || t.Kind() <= reflect.Float64 && !lenient.DecodesItself(t)
 }
 
 // rowError names the cell at which fill has failed; nil if it has not.

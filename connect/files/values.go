@@ -1,18 +1,15 @@
 package files
 
 import (
-	"encoding"
 	"errors"
 	"fmt"
-	"math"
 	"reflect"
-	"strconv"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/jszwec/csvutil"
+	"github.com/sheaf-go/sheaf/internal/codec/lenient"
 )
 
 // values turns cells as people write them into what package strconv reads.
@@ -20,7 +17,7 @@ type values struct {
 	decimal   byte // 0 if unknown
 	separator byte
 	sawComma  bool // a number of this file had a decimal comma
-	times     times
+	times     lenient.Times
 	field     string    // the field that is being decoded
 	bad       *RowError // the first cell of the row that was refused
 }
@@ -32,7 +29,8 @@ func (v *values) clean(cell, field string, zero any) string {
 	switch value := reflect.ValueOf(zero); {
 	case !utf8.ValidString(cell):
 		err = errEncoding
-	case value.Kind() == reflect.String, isDigits(strings.TrimPrefix(cell, "-")), decodesItself(value.Type()):
+	case value.Kind() == reflect.String, lenient.IsDigits(strings.TrimPrefix(cell, "-")):
+	case lenient.DecodesItself(value.Type()):
 	case value.Kind() == reflect.Bool:
 		switch clean = strings.ToLower(cell); clean {
 		case "yes", "y":
@@ -42,7 +40,7 @@ func (v *values) clean(cell, field string, zero any) string {
 		}
 	case value.CanInt(), value.CanUint():
 		clean, err = v.number(cell, v.separator != ',')
-		clean = withoutExponent(clean)
+		clean = lenient.WithoutExponent(clean)
 	case value.CanFloat():
 		clean, err = v.number(cell, v.separator == ';' || v.sawComma)
 	}
@@ -50,15 +48,6 @@ func (v *values) clean(cell, field string, zero any) string {
 		v.bad = &RowError{Field: field, Err: fmt.Errorf("%.80q: %w", cell, err)}
 	}
 	return clean
-}
-
-func decodesItself(t reflect.Type) bool {
-	t = reflect.PointerTo(t)
-	return t.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) || t.Implements(reflect.TypeFor[csvutil.Unmarshaler]())
-}
-
-func isDigits(s string) bool {
-	return s != "" && !strings.ContainsFunc(s, func(r rune) bool { return r < '0' || r > '9' })
 }
 
 var errNumber = errors.New("want a number")
@@ -85,7 +74,7 @@ func (v *values) number(cell string, pointMayGroup bool) (string, error) {
 	if digits, grouped := ungroup(whole); grouped {
 		whole = digits
 	}
-	if !isDigits(whole + fraction) {
+	if !lenient.IsDigits(whole + fraction) {
 		return "", errNumber
 	}
 	if whole == "" {
@@ -95,14 +84,6 @@ func (v *values) number(cell string, pointMayGroup bool) (string, error) {
 		whole += "." + fraction
 	}
 	return sign + whole + exponent, nil
-}
-
-// withoutExponent turns 3.3E+01 into 33. It leaves numbers of twelve digits, since that is how spreadsheets round long ids.
-func withoutExponent(number string) string {
-	if f, err := strconv.ParseFloat(number, 64); err == nil && strings.ContainsAny(number, "eE") && math.Abs(f) < 1e11 {
-		return strconv.FormatFloat(f, 'f', -1, 64)
-	}
-	return number
 }
 
 // ungroup returns the digits of a number such as 1,234,567.
@@ -119,10 +100,10 @@ func ungroup(s string) (digits string, grouped bool) {
 		}
 	}
 	digits = strings.Join(groups, "")
-	return digits, isDigits(digits)
+	return digits, lenient.IsDigits(digits)
 }
 
 func (v *values) time(cell []byte, into *time.Time) (err error) {
-	*into, err = v.times.parse(string(cell))
+	*into, err = v.times.Parse(string(cell))
 	return err
 }

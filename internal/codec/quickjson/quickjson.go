@@ -19,17 +19,25 @@ import (
 
 // Decode is [protovalue.FromJSON].
 func Decode[T any](text []byte) (T, error) {
+	v, _, err := DecodeExact[T](text)
+	return v, err
+}
+
+// DecodeExact is [Decode]. If exact is true, the text is as [Encode] writes it, so it has no other key
+// or spelling. False says nothing.
+func DecodeExact[T any](text []byte) (_ T, exact bool, _ error) {
 	is := traitsOf(reflect.TypeFor[T]())
 	if is.flat != nil {
 		var v T
 		if is.flat.decode(text, unsafe.Pointer(&v)) {
-			return v, nil
+			return v, true, nil
 		}
 	}
 	if v := new(T); is.plain && decode(text, reflect.ValueOf(v)) {
-		return *v, nil
+		return *v, false, nil
 	}
-	return protovalue.FromJSON[T](text)
+	v, err := protovalue.FromJSON[T](text)
+	return v, false, err
 }
 
 // Encode is [protovalue.ToJSON].

@@ -1,4 +1,4 @@
-package files
+package lenient
 
 import (
 	"bytes"
@@ -7,24 +7,43 @@ import (
 	"regexp"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/sheaf-go/sheaf/internal/codec/quickjson"
 )
 
-// jsonLines decodes lines of JSON.
-type jsonLines[E any] struct {
-	shape  *shape         // nil for a message of protobuf
-	tokens *regexp.Regexp // finds strings, and fractions that are zero
+// Error says why a text is no value.
+type Error struct {
+	Column int    // number of the byte, from 1; 0 if the whole text is wrong
+	Field  string // empty if unknown
+	Err    error
 }
 
-func (j jsonLines[E]) decode(line []byte, times times) (E, *RowError) {
-	e, bad := fromJSON[E](line)
-	if bad != nil && !json.Valid(line) {
+// tokens finds strings, and fractions that are zero.
+var tokens = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\.0+\b`) //nolint:gochecknoglobals // constant
+
+// Record is [Decode] for the record of a broker, which has no settings and no columns.
+func Record[E any](data []byte) (E, error) {
+	e, bad := Decode[E](data, Times{})
+	if bad != nil {
+		return e, bad.Err
+	}
+	return e, nil
+}
+
+// Decode reads one value of JSON, by the rules that files.JSON lists.
+func Decode[E any](line []byte, times Times) (E, *Error) {
+	e, exact, err := quickjson.DecodeExact[E](line)
+	if exact { // the most common text needs no second pass
+		return e, nil
+	}
+	bad := errorOf(line, err)
+	if bad != nil && (!utf8.Valid(line) || !json.Valid(line)) {
 		return e, bad
 	}
 	r := respeller{times: times, line: line}
-	if j.shape != nil {
-		r.value(j.shape)
+	if s := shapeFor[E](); s != nil {
+		r.value(s)
 	}
 	switch {
 	case r.bad != nil:
@@ -36,7 +55,7 @@ func (j jsonLines[E]) decode(line []byte, times times) (E, *RowError) {
 	if bad == nil {
 		return e, nil
 	}
-	e, bad = withTimes[E](j.tokens.ReplaceAllFunc(line, func(found []byte) []byte {
+	e, bad = withTimes[E](tokens.ReplaceAllFunc(line, func(found []byte) []byte {
 		if found[0] == '"' {
 			return found
 		}
@@ -48,18 +67,12 @@ func (j jsonLines[E]) decode(line []byte, times times) (E, *RowError) {
 	return e, bad
 }
 
-// opensDocument reports whether the first line of a file begins a value of JSON that continues over more lines.
-func opensDocument(line []byte) bool {
-	line = bytes.TrimSpace(line)
-	return string(line) == "{" || bytes.HasPrefix(line, []byte("[")) && !json.Valid(line) && !bytes.HasSuffix(line, []byte("]"))
-}
-
 // maxRespelled bounds the work for one line: each time that is not in the form of RFC 3339 decodes it twice more.
 const maxRespelled = 32
 
 // withTimes decodes a line, and respells the times that encoding/json refuses. Its error tells the text of a time, but not the place. A
 // string may have the same text, so each place is tried with a mark.
-func withTimes[E any](line []byte, times times) (E, *RowError) {
+func withTimes[E any](line []byte, times Times) (E, *Error) {
 	const mark = "?"
 	e, bad := fromJSON[E](line)
 	for at, size, tries := 0, len(line), 0; tries < maxRespelled; tries++ {
@@ -76,9 +89,9 @@ func withTimes[E any](line []byte, times times) (E, *RowError) {
 		if _, marked := fromJSON[E](with(mark)); refusedTime(marked) != mark {
 			continue
 		}
-		t, err := times.parse(text)
+		t, err := times.Parse(text)
 		if err != nil {
-			return e, &RowError{Column: at - len(line) + size, Err: err}
+			return e, &Error{Column: at - len(line) + size, Err: err}
 		}
 		line = with(t.Format(time.RFC3339Nano))
 		e, bad = fromJSON[E](line)
@@ -86,7 +99,7 @@ func withTimes[E any](line []byte, times times) (E, *RowError) {
 	return e, bad
 }
 
-func refusedTime(bad *RowError) string {
+func refusedTime(bad *Error) string {
 	if bad != nil {
 		if err, is := errors.AsType[*time.ParseError](bad.Err); is && err.Layout == time.RFC3339 {
 			return err.Value
@@ -95,19 +108,24 @@ func refusedTime(bad *RowError) string {
 	return ""
 }
 
-func fromJSON[E any](line []byte) (e E, bad *RowError) {
-	if string(bytes.TrimSpace(line)) == "null" {
-		return e, &RowError{Err: errors.New("null is no event")}
-	}
+func fromJSON[E any](line []byte) (E, *Error) {
 	e, err := quickjson.Decode[E](line)
+	return e, errorOf(line, err)
+}
+
+// errorOf finds the place of an error in a line; nil if there is none.
+func errorOf(line []byte, err error) *Error {
 	if err == nil {
-		return e, nil
+		return nil
 	}
-	bad = &RowError{Err: err}
+	if string(bytes.TrimSpace(line)) == "null" {
+		return &Error{Err: errors.New("null is no event")}
+	}
+	bad := &Error{Err: err}
 	if syntax, is := errors.AsType[*json.SyntaxError](err); is {
 		bad.Column = int(syntax.Offset)
 	} else if kind, is := errors.AsType[*json.UnmarshalTypeError](err); is {
 		bad.Column, bad.Field = int(kind.Offset), kind.Field
 	}
-	return e, bad
+	return bad
 }

@@ -1,4 +1,4 @@
-package files
+package lenient
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
@@ -29,6 +30,23 @@ type member struct {
 	shape *shape
 }
 
+// shapes has the *shape of each reflect.Type that was read, since a decoder of records has no state.
+var shapes sync.Map //nolint:gochecknoglobals // a cache of what never changes
+
+// shapeFor returns the shape of a type; nil for a message of protobuf.
+func shapeFor[E any]() *shape {
+	t := reflect.TypeFor[E]()
+	if known, is := shapes.Load(t); is {
+		return known.(*shape)
+	}
+	var s *shape
+	if !protovalue.Is[E]() {
+		s = shapeOf(t, map[reflect.Type]*shape{})
+	}
+	shapes.Store(t, s)
+	return s
+}
+
 func shapeOf(t reflect.Type, seen map[reflect.Type]*shape) *shape {
 	if s, known := seen[t]; known {
 		return s
@@ -38,7 +56,7 @@ func shapeOf(t reflect.Type, seen map[reflect.Type]*shape) *shape {
 		inner = t.Elem()
 	}
 	s := &shape{kind: inner.Kind(), time: inner == reflect.TypeFor[time.Time](), optional: inner != t}
-	if !s.time && (decodesItself(inner) || reflect.PointerTo(inner).Implements(reflect.TypeFor[json.Unmarshaler]())) {
+	if !s.time && (DecodesItself(inner) || reflect.PointerTo(inner).Implements(reflect.TypeFor[json.Unmarshaler]())) {
 		return nil
 	}
 	switch seen[t] = s; {
@@ -53,10 +71,10 @@ func shapeOf(t reflect.Type, seen map[reflect.Type]*shape) *shape {
 				m.shape = shapeOf(fields[key].Type, seen)
 			}
 			s.exact[key], s.exact[strings.ToLower(key)] = m, cmp.Or(s.exact[strings.ToLower(key)], m)
-			if _, shared := s.loose[folded(key)]; shared {
+			if _, shared := s.loose[Folded(key)]; shared {
 				m = nil
 			}
-			s.loose[folded(key)] = m
+			s.loose[Folded(key)] = m
 		}
 	}
 	return s
@@ -70,7 +88,7 @@ func (s *shape) member(key []byte) (m *member, exact bool) {
 	if m = s.exact[string(key)]; m != nil || len(key) == 0 || key[0] == '_' {
 		return m, true
 	}
-	m = s.loose[folded(string(key))]
+	m = s.loose[Folded(string(key))]
 	return m, m != nil && strings.EqualFold(m.key[1:len(m.key)-1], string(key))
 }
 
@@ -81,13 +99,13 @@ type edit struct {
 }
 
 // respeller walks through a line of valid JSON once, and records how to write it so that package json
-// reads it as [CSV] would.
+// reads it as CSV would.
 type respeller struct {
-	times times
+	times Times
 	line  []byte
 	at    int
 	edits []edit
-	bad   *RowError
+	bad   *Error
 }
 
 // value passes the next value.
@@ -153,9 +171,9 @@ func (r *respeller) scalar(s *shape, from int, token []byte) string {
 	case s.optional && len(text) == 0 && s.kind != reflect.Slice && s.kind != reflect.Interface:
 		return "null"
 	case s.time && !quoted && string(text) != "null":
-		t, err := r.times.parse(string(text))
+		t, err := r.times.Parse(string(text))
 		if err != nil && r.bad == nil {
-			r.bad = &RowError{Column: from + 1, Err: err}
+			r.bad = &Error{Column: from + 1, Err: err}
 		}
 		return strconv.Quote(t.Format(time.RFC3339Nano))
 	case s.kind == reflect.Bool && string(token) == "0":
@@ -166,7 +184,7 @@ func (r *respeller) scalar(s *shape, from int, token []byte) string {
 	case quoted && isNumber(text): // as exports write integers of 64 bits, and decimals
 		return string(text)
 	case !quoted && s.kind <= reflect.Uint64 && bytes.ContainsAny(text, "eE"):
-		return withoutExponent(string(text))
+		return WithoutExponent(string(text))
 	}
 	return ""
 }

@@ -1,4 +1,4 @@
-package files
+package lenient
 
 import (
 	"fmt"
@@ -9,33 +9,30 @@ import (
 	"time"
 )
 
-// ParseTime reads a time as [CSV] does. A date is 2001-01-31, 2001/1/31, 20010131, 31.1.2001, 31 Jan 2001, January 31, 2001, or 1/31/2001
-// and 31/1/2001 if day and month cannot be confused. A time of day may follow, with 24 hours or AM and PM, and then an offset; without
-// one it is UTC. It also reads RFC 1123, the form of [time.Time.String], and Unix times from 1980 to 2064 in seconds, milliseconds,
-// microseconds or nanoseconds. It refuses an abbreviation of a zone without an offset, except UTC and GMT.
-//
-// A time of day may look like 18:30, 6:30:00 PM, 18:30:00,123, 18:30 +0100 or 18:30 UTC. Whole
-// times may also look like 20010131T183000Z, 20010131183000 or 980965800.5.
-func ParseTime(text string) (time.Time, error) { return times{}.parse(text) }
-
 // maxTime bounds the bytes of a time for which many layouts are tried.
 const maxTime = 200
 
-// times reads times with the settings of a [Format]. It first reads the wall clock, and then finds its zone.
-type times struct {
+// Times reads times with the settings of a files.Format; its zero value has none. It first reads the
+// wall clock, and then finds its zone.
+type Times struct {
 	layout   string
 	location *time.Location // nil: UTC
 	sample   string         // 22 November 2033 in the layout, which shows the order of its parts
 }
 
-func newTimes(layout string, location *time.Location) times {
-	return times{layout, location, time.Date(2033, 11, 22, 0, 0, 0, 0, time.UTC).Format(layout)}
+// NewTimes returns a reader with a layout, which may be empty, and a location, which may be nil.
+func NewTimes(layout string, location *time.Location) Times {
+	return Times{layout, location, time.Date(2033, 11, 22, 0, 0, 0, 0, time.UTC).Format(layout)}
 }
+
+// IsLayout reports whether a text is a layout of package time, or names a unit of Unix times.
+func IsLayout(text string) bool { return unixUnit(text) != 0 || NewTimes(text, nil).sample != text }
 
 // noZone marks a time whose text has no offset. No real zone has its offset, so the machine's zone does not matter either.
 var noZone = time.FixedZone("", 1) //nolint:gochecknoglobals // constant, and compared by its address
 
-func (s times) parse(text string) (time.Time, error) {
+// Parse reads a time in the layout, or in a form that files.ParseTime lists.
+func (s Times) Parse(text string) (time.Time, error) {
 	if unit := unixUnit(s.layout); unit != 0 {
 		if t, ok := unixTime(text, unit); ok {
 			return t, nil
@@ -48,7 +45,7 @@ func (s times) parse(text string) (time.Time, error) {
 			}
 			return s.placed(text, t)
 		}
-		if year, month, day := s.order(); isDigits(s.sample) && isDigits(text) || 0 <= year && year < day && day < month {
+		if year, month, day := s.order(); IsDigits(s.sample) && IsDigits(text) || 0 <= year && year < day && day < month {
 			return time.Time{}, s.contradicts(text) // any other form with these digits would mean another day
 		}
 	}
@@ -58,18 +55,18 @@ func (s times) parse(text string) (time.Time, error) {
 	switch whole, _, _ := strings.Cut(text, "."); {
 	case len(text) > maxTime:
 		return time.Time{}, noTime(text)
-	case len(whole) > len("20060102") && isDigits(whole):
+	case len(whole) > len("20060102") && IsDigits(whole):
 		return s.number(text, whole)
 	}
 	return s.words(text)
 }
 
 // order returns where the layout has the parts of a date as numbers; -1 for a part that it lacks.
-func (s times) order() (year, month, day int) {
+func (s Times) order() (year, month, day int) {
 	return strings.Index(s.sample, "33"), strings.Index(s.sample, "11"), strings.Index(s.sample, "22")
 }
 
-func (s times) contradicts(text string) error {
+func (s Times) contradicts(text string) error {
 	return fmt.Errorf("%.80q does not fit Format.TimeLayout %q: correct the file or the layout", text, s.layout)
 }
 
@@ -96,7 +93,7 @@ func unixUnit(layout string) time.Duration {
 func unixTime(text string, unit time.Duration) (time.Time, bool) {
 	whole, fraction, _ := strings.Cut(text, ".")
 	n, err := strconv.ParseInt(whole, 10, 64)
-	if err != nil || !isDigits("0"+fraction) {
+	if err != nil || !IsDigits("0"+fraction) {
 		return time.Time{}, false
 	}
 	billionths, _ := strconv.ParseInt((fraction + "000000000")[:9], 10, 64)
@@ -109,7 +106,7 @@ func unixTime(text string, unit time.Duration) (time.Time, bool) {
 }
 
 // number reads a time that is one long number. The range of years is so narrow that only one unit fits.
-func (s times) number(text, whole string) (time.Time, error) {
+func (s Times) number(text, whole string) (time.Time, error) {
 	if unixUnit(s.layout) != 0 {
 		return time.Time{}, s.contradicts(text)
 	}
@@ -128,7 +125,7 @@ func (s times) number(text, whole string) (time.Time, error) {
 }
 
 // words reads a date, which a time of day and a zone may follow.
-func (s times) words(text string) (time.Time, error) {
+func (s Times) words(text string) (time.Time, error) {
 	if strings.IndexByte(text, 'T') == len("20060102") {
 		if t, ok := parseAny(text, "20060102T150405Z0700", "20060102T150405"); ok {
 			return s.placed(text, t)
@@ -167,7 +164,8 @@ func splitTime(text string) (date, clock, zone string) {
 	date, words := text[:start], strings.Fields(strings.TrimLeft(text[start:], "T,"))
 	last := len(words) - 1
 	switch {
-	case last > 0 && len(words[last]) == len("2006") && isDigits(words[last]) && !strings.HasSuffix(words[last-1], "+") && !strings.HasSuffix(words[last-1], "-"):
+	case last > 0 && len(words[last]) == len("2006") && IsDigits(words[last]) &&
+		!strings.HasSuffix(words[last-1], "+") && !strings.HasSuffix(words[last-1], "-"):
 		date, words = date+" "+words[last], words[:last] // as the command date prints it
 	case last > 1 && len(words[last]) > 1 && strings.HasPrefix(words[last-1], words[last]) && strings.ContainsAny(words[last][:1], "+-"):
 		words = words[:last] // Go prints the offset twice for a zone without a name
@@ -184,7 +182,7 @@ func splitTime(text string) (date, clock, zone string) {
 }
 
 // date reads the date of a text. If day and month are numbers before the year, the layout decides their order.
-func (s times) date(text, date string) (time.Time, error) {
+func (s Times) date(text, date string) (time.Time, error) {
 	words := strings.Fields(strings.ReplaceAll(strings.ReplaceAll(date, ",", " "), "/", "-"))
 	if len(words) > 1 && slices.ContainsFunc([]string{"MONDAY", "TUESDAY", "WEDNESDAY", "THURSDAY", "FRIDAY", "SATURDAY", "SUNDAY"},
 		func(name string) bool { return words[0] == name || words[0] == name[:3] }) {
@@ -219,7 +217,7 @@ func (s times) date(text, date string) (time.Time, error) {
 }
 
 // placed gives a time a zone, unless its text has an offset.
-func (s times) placed(text string, t time.Time) (time.Time, error) {
+func (s Times) placed(text string, t time.Time) (time.Time, error) {
 	if t.Location() != noZone {
 		return t, nil
 	}
@@ -227,7 +225,7 @@ func (s times) placed(text string, t time.Time) (time.Time, error) {
 }
 
 // place returns the one instant at which the location shows a wall clock, under an abbreviation if that is not empty.
-func (s times) place(text string, wall time.Time, zone string) (time.Time, error) {
+func (s Times) place(text string, wall time.Time, zone string) (time.Time, error) {
 	utc := onDay(wall, wall, time.UTC)
 	if zone == "UTC" || zone == "GMT" || zone == "" && s.location == nil {
 		return utc, nil
