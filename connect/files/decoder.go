@@ -3,11 +3,14 @@ package files
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
+	"unicode/utf8"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/codec/lenient"
 )
 
 // Decoder reads the events of one stream, such as an embedded file, a pipe or an upload. It accepts all that a [Source] accepts.
@@ -16,12 +19,14 @@ type Decoder[E any] struct {
 	name   string
 	text   text
 	format Format[E]
-	times  times
+	times  lenient.Times
 	table  *table[E] // nil unless the format is CSV
 	err    error     // what is wrong with the format
 	at     position  // of the last row
 	line   int       // where that row begins
 	header bool      // that row is a further header: it has a position, but is no event
+
+	notUTF8 bool // the format has a charset, and a row so far was not valid UTF-8
 }
 
 // NewDecoder returns a decoder whose errors call the stream by a name.
@@ -31,9 +36,10 @@ func NewDecoder[E any](name string, r io.Reader, format Format[E]) *Decoder[E] {
 }
 
 func newDecoder[E any](name string, r io.Reader, format Format[E]) *Decoder[E] {
-	d := &Decoder[E]{name: name, text: text{from: r}, format: format, times: newTimes(format.TimeLayout, format.Location)}
+	d := &Decoder[E]{name: name, text: text{from: r}, format: format}
+	d.times = lenient.NewTimes(format.TimeLayout, format.Location)
 	if format.line == nil {
-		d.table, d.err = newTable(format, d.times)
+		d.table, d.err = newTable(format, d.times, d.toUTF8)
 	}
 	return d
 }
@@ -76,6 +82,7 @@ func (d *Decoder[E]) seeksHeader() bool { return d.table != nil && d.text.separa
 func (d *Decoder[E]) row(ctx context.Context) ([]byte, error) {
 	for d.err == nil {
 		row, line, err := d.text.next(ctx)
+		d.notUTF8 = d.notUTF8 || d.format.Charset != nil && !utf8.Valid(row)
 		switch {
 		case d.seeksHeader() && (d.table.titles > maxTitles || err == io.EOF && d.table.titles > 0):
 			return nil, d.table.noHeader(d.name)
@@ -104,6 +111,13 @@ func (d *Decoder[E]) row(ctx context.Context) ([]byte, error) {
 	return nil, fmt.Errorf("%s: %w", d.name, d.err)
 }
 
+// opensDocument reports whether the first line of a file begins a value of JSON that continues over more lines.
+func opensDocument(line []byte) bool {
+	line = bytes.TrimSpace(line)
+	opensArray := bytes.HasPrefix(line, []byte("[")) && !json.Valid(line) && !bytes.HasSuffix(line, []byte("]"))
+	return string(line) == "{" || opensArray
+}
+
 // event decodes the last row.
 func (d *Decoder[E]) event(ctx context.Context, row []byte) (E, error) {
 	e, bad, panicked := d.decode(ctx, row)
@@ -118,13 +132,11 @@ func (d *Decoder[E]) event(ctx context.Context, row []byte) (E, error) {
 
 func (d *Decoder[E]) decode(ctx context.Context, row []byte) (e E, bad *RowError, panicked error) {
 	defer safely.Recover("the decoder", &panicked)
-	switch text, ok := toUTF8(d.format.Charset, row); {
+	switch text, err := d.toUTF8(row); {
 	case len(row) > maxRow:
 		bad = &RowError{Err: errLongRow}
-	case !ok:
-		bad = &RowError{Err: errCharset}
-	case d.text.utf16 && bytes.Contains(row, []byte("\ufffd")):
-		bad = &RowError{Err: errUTF16}
+	case err != nil && !d.isLeftToCells(row, err):
+		bad = &RowError{Err: err}
 	case d.table != nil:
 		e, bad = d.table.decode(text)
 	default:

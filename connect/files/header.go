@@ -14,23 +14,15 @@ import (
 	"github.com/jszwec/csvutil"
 
 	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/codec/lenient"
 )
 
 // maxTitles is the number of lines with text that may stand above a header.
 const maxTitles = 100
 
-// folded returns what all spellings of a name share.
-func folded(name string) string { return strings.Map(foldedRune, name) }
-
-func foldedRune(r rune) rune {
-	if unicode.IsSpace(r) || r == '_' || r == '-' {
-		return -1
-	}
-	return unicode.ToLower(r)
-}
-
 // tryHeader takes a line as the first header if it names the fields, and then returns the separator; otherwise 0.
 func (t *table[E]) tryHeader(row []byte, line int) (byte, error) {
+	_, garbled := t.toUTF8(row)
 	for _, separator := range []byte(",;\t|") {
 		t.cells.separator = separator
 		if t.splitNames(row) != nil {
@@ -38,6 +30,9 @@ func (t *table[E]) tryHeader(row []byte, line int) (byte, error) {
 		}
 		missing, matched, err := t.match()
 		if len(missing) == 0 && matched > 0 {
+			if garbled != nil && slices.ContainsFunc(t.names, t.mayBeGarbled) {
+				return 0, garbled // or an optional field would stay zero
+			}
 			if t.values.separator = separator; len(t.columns) > 1 {
 				t.header = bytes.Clone(row)
 			}
@@ -50,16 +45,24 @@ func (t *table[E]) tryHeader(row []byte, line int) (byte, error) {
 	if t.titles++; t.matched < 0 {
 		t.nearest = fmt.Sprintf("line %d, %.80q, has a stray quote", line, row)
 	}
+	if garbled != nil && t.garbled == "" {
+		t.garbled = fmt.Sprintf("; line %d: %v", line, garbled)
+	}
 	return 0, nil
+}
+
+// mayBeGarbled reports whether a field has no column, and a name that a wrong charset would hide.
+func (t *table[E]) mayBeGarbled(name string) bool {
+	return !isASCII([]byte(name)) && !slices.Contains(t.columns, name)
 }
 
 // splitNames takes the cells of a row, folded.
 func (t *table[E]) splitNames(row []byte) *RowError {
-	row, _ = toUTF8(t.charset, row)
+	row, _ = t.toUTF8(row)
 	bad := t.cells.split(row)
 	t.cells.trim(0)
 	for i, cell := range t.cells.all {
-		t.cells.all[i] = folded(cell)
+		t.cells.all[i] = lenient.Folded(cell)
 	}
 	return bad
 }
@@ -69,7 +72,7 @@ func (t *table[E]) match() (missing []string, matched int, err error) {
 	all := t.cells.all
 	t.columns = make([]string, len(all))
 	for _, name := range t.names {
-		i := slices.Index(all, folded(name))
+		i := slices.Index(all, lenient.Folded(name))
 		if i < 0 {
 			if !t.optional[name] {
 				missing = append(missing, name)
@@ -117,13 +120,13 @@ func (t *table[E]) fill(e *E) (err error) {
 }
 
 func (t *table[E]) noHeader(file string) error {
-	return fmt.Errorf("%s: no header with the columns %s: %s", file, strings.Join(t.names, ","), t.nearest)
+	return fmt.Errorf("%s: no header with the columns %s: %s", file, strings.Join(t.names, ","), t.nearest+t.garbled)
 }
 
 // takeHeader reports whether a row is a further header, as in files that were joined, and then decodes the next rows by that header.
 // Such a row has no number, and it names two fields and lacks none, or else most of its cells are names of the header before it.
 func (t *table[E]) takeHeader(row []byte, line int) bool {
-	text, _ := toUTF8(t.charset, row)
+	text, _ := t.toUTF8(row)
 	isFirst := bytes.Equal(row, t.header)
 	if !isFirst && !hasSign(text, t.signs) || t.splitNames(row) != nil {
 		return false
@@ -191,7 +194,7 @@ func beginsWith(text []byte, name string) bool {
 	for began := false; name != "" && len(text) > 0; began = true {
 		got, size := utf8.DecodeRune(text)
 		text = text[size:]
-		if got = foldedRune(got); got < 0 && began {
+		if got = lenient.FoldedRune(got); got < 0 && began {
 			continue
 		}
 		want, size := utf8.DecodeRuneInString(name)

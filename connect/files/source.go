@@ -19,8 +19,8 @@ import (
 // With Follow, the source looks for new rows every 100 ms, or less often if listing the folder
 // takes over 5 ms, and tells Sheaf when it has caught up. It reads a last line without an ending
 // once that is written, or once the next file has its first byte. It stops if a file ends inside
-// quotes or inside a compressed stream for three seconds. It reads a compressed or UTF-16 file
-// again from its start each time that the file grows. Without Follow, a source that has never read
+// quotes or inside a compressed stream for three seconds. It reads a compressed file again
+// from its start each time that the file grows. Without Follow, a source that has never read
 // a row, and finds no files or only empty ones, fails instead of ending.
 //
 // If a source of the single file app.log has stopped at a rotation, rename the old file so that it
@@ -49,7 +49,7 @@ type Config struct {
 //     desktop.ini and ~$a.csv, unless Pattern names them.
 //
 // It does read other names that begin with an underscore, such as _2026.csv, and it follows links
-// to files outside the folder.
+// to files outside the folder. At a copy such as a.csv.bak it stops, with [ErrCopy].
 //
 // If a read takes over two seconds, Status.Problems names the file, and the line if the decoder
 // hangs. The command sheaf skip-event does not help a source that has stopped at a file.
