@@ -82,7 +82,14 @@ func (s *stage) canTakeBack(next int) bool {
 		return false // the present version has stored nothing, so it could not return
 	}
 	want := level.Final(rec) && (s != s.r.shop || !s.r.bank.releases.converts(next-1))
-	if v := s.verdictOn(next); !s.failed() && want != (v.Irreversible == nil) {
+	v := s.verdictOn(next)
+
+	// A restore may bring an old format back, which the members raise by themselves. If they have done
+	// that meanwhile, the check may have seen either format.
+	if later := s.inspect(lifecycle.Moment{}); later == nil || level.Of(later) != level.Of(rec) {
+		return false
+	}
+	if !s.failed() && want != (v.Irreversible == nil) {
 		s.failf("the check of version %d of %s says: %v", next, s.name, v)
 	}
 	return want && !s.failed()
