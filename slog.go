@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"time"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
@@ -12,6 +13,33 @@ import (
 
 // Slog returns a logger for [Config.Log] that writes to one of package slog.
 func Slog(to *slog.Logger) *zap.Logger { return zap.New(slogCore{to.Handler()}) }
+
+// linesAMinute is how often the default log repeats one message, so that a million bad events fill no disk.
+const linesAMinute = 5
+
+// defaultLog is that of a program that names none. A failure must not be silent, and a healthy program must be.
+func defaultLog() *zap.Logger {
+	core := warnings{slogCore{slog.Default().Handler()}}
+	return zap.New(sampled{zapcore.NewSamplerWithOptions(core, time.Minute, linesAMinute, 0)})
+}
+
+// sampled marks the core of the default log.
+type sampled struct{ zapcore.Core }
+
+// auditLog returns the log for what operators do, of which no line may be dropped.
+func auditLog(log *zap.Logger) *zap.Logger {
+	if _, isSampled := log.Core().(sampled); isSampled || !log.Core().Enabled(zap.WarnLevel) {
+		return Slog(slog.Default())
+	}
+	return log
+}
+
+// warnings is a core that drops the lower levels. zap.IncreaseLevel would complain of a handler that drops more.
+type warnings struct{ zapcore.Core }
+
+func (c warnings) Enabled(l zapcore.Level) bool { return l >= zapcore.WarnLevel && c.Core.Enabled(l) }
+
+func (c warnings) With(fields []zapcore.Field) zapcore.Core { return warnings{c.Core.With(fields)} }
 
 // slogCore is a [zapcore.Core] on a handler.
 type slogCore struct{ to slog.Handler }

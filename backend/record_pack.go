@@ -53,7 +53,7 @@ func packRecord(r *Record, room *packRoom) *recordpb.Record {
 
 		Sent: packSent(r.Sent), Settled: int64(r.Settled), Marks: packMarks(r.Marks),
 
-		KeysSealed: r.KeyClock.Sealed, KeysBehind: r.KeyClock.Behind,
+		KeysSealed: r.KeyClock.Sealed, KeysBehind: r.KeyClock.Behind, Kept: packKept(&r.Kept),
 
 		Repaired: r.Repaired,
 		Skips:    each(r.Skips, func(s Skip) *recordpb.Skip { return &recordpb.Skip{Source: s.Source, Position: s.Position} }),

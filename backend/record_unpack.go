@@ -59,6 +59,7 @@ func unpackRecord(m *recordpb.Record, format uint32) (*Record, error) {
 		Sent: unpackSent(m.GetSent()), Settled: vnode.Millis(m.GetSettled()), Marks: unpackMarks(m.GetMarks()),
 
 		KeyClock: receipt.Clock{Sealed: m.GetKeysSealed(), Behind: m.GetKeysBehind()},
+		Kept:     unpackKept(m.GetKept()),
 
 		lacks: u.digest(m.GetIdentity().GetStateShapeDigest()),
 		fence: m.GetFence(),

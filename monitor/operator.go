@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
 	"mime"
 	"net/http"
 	"strings"
@@ -12,7 +11,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/entities/explain"
 )
 
@@ -100,11 +98,7 @@ func (es *entities) act(r *http.Request) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	log := es.operating.Log
-	if log == nil || !log.Core().Enabled(zap.WarnLevel) {
-		log = sheaf.Slog(slog.Default()) // no action goes unrecorded
-	}
-	log = log.With(zap.String("operator", x.operator), zap.String("action", string(x.Verb)),
+	log := es.operating.Log.With(zap.String("operator", x.operator), zap.String("action", string(x.Verb)),
 		zap.String("entity", explain.KeyText(x.key)), zap.String("target", x.Target), zap.String("request", x.ID))
 
 	log.Warn("an operator asks for an action") // first, since the process may end during it

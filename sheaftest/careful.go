@@ -67,10 +67,10 @@ func (m *model[K, E, S]) sealsNothing() error {
 	return broken(noFailure, "no state can be sealed: %v", m.unsealable.Err)
 }
 
-// watchedWake returns the app's Wake, and reports each call of it that changes the state and returns an error.
+// watchedWake returns the app's Wake, and reports each call of it that breaks the promise of App.ChecksFirst.
 func (a subject[K, E, S]) watchedWake(report func(error)) func(*sheaf.Turn, K, *S) error {
-	if a.Wake == nil {
-		return nil
+	if a.Wake == nil || !a.ChecksFirst {
+		return a.Wake
 	}
 	return func(t *sheaf.Turn, k K, s *S) error {
 		before, unknown := a.encode(s)

@@ -39,7 +39,8 @@ func broken(law, detail string, args ...any) error {
 //
 //   - KeyOf, or KeysOf, depends on the event alone.
 //   - An update depends on its arguments alone, not on time, chance or other variables, and does not change its event.
-//   - An update that returns an error leaves the state unchanged. No update panics, not even to reject an event.
+//   - With App.ChecksFirst, an update that returns an error leaves the state unchanged.
+//   - No update panics, not even to reject an event.
 //   - A state that was encoded and decoded is equal to the original and behaves like it. Types with a method
 //     Equal are compared with it, others field by field. Updates that rely on the named zone of a stored time, or on two
 //     pointers to one value, break this law once the drawn events lead to another state, error or message.

@@ -125,6 +125,8 @@ func (m *model[K, E, S]) applyTo(k K, origin string, position uint64, e E) (err 
 		return brokenByPanic(k, e, said)
 	case panicked:
 		return m.reject(k, existed, before, said)
+	case said != nil && !m.ChecksFirst && !steps.Of(turn).Kept():
+		return m.undo(k, existed, before, said)
 	case said != nil:
 		if existed && steps.Of(turn).Kept() { // timers that were due have changed the state
 			if before, err = m.encode(state); err != nil {
@@ -176,7 +178,7 @@ func brokenByPanic[K sheaf.Key, E any](k K, e E, why error) error {
 	return broken("an update does not panic", "the update of key %v by %+v %v; %s", k, e, why, remedy)
 }
 
-// reject restores the state that a key had before an event that panicked.
+// reject restores the state that a key had before an event that has failed.
 func (m *model[K, E, S]) reject(k K, existed bool, before string, why error) (err error) {
 	m.log = append(m.log, step[K]{key: k, state: before, refused: why.Error()})
 	if existed {
@@ -185,13 +187,22 @@ func (m *model[K, E, S]) reject(k K, existed bool, before string, why error) (er
 	return err
 }
 
-// refuse checks that an update that returned an error left the state unchanged.
-func (m *model[K, E, S]) refuse(k K, existed bool, before string, state *S, why error) error {
-	refused := why.Error()
+// undo takes back an update that has returned an error, as an instance does.
+func (m *model[K, E, S]) undo(k K, existed bool, before string, why error) error {
+	return m.reject(k, existed, before, errors.New(m.refusal(why)))
+}
+
+func (m *model[K, E, S]) refusal(why error) string {
 	if e, ok := errors.AsType[*sheaf.StateError](why); ok {
-		m.unsealable, refused = e, "the state cannot be sealed" // of several faults, a codec may name any
+		m.unsealable = e
+		return "the state cannot be sealed" // of several faults, a codec may name any
 	}
-	m.log = append(m.log, step[K]{key: k, state: before, refused: refused})
+	return why.Error()
+}
+
+// refuse checks the promise of App.ChecksFirst: an update that returned an error left the state unchanged.
+func (m *model[K, E, S]) refuse(k K, existed bool, before string, state *S, why error) error {
+	m.log = append(m.log, step[K]{key: k, state: before, refused: m.refusal(why)})
 	if !existed {
 		return nil
 	}
@@ -202,7 +213,7 @@ func (m *model[K, E, S]) refuse(k K, existed bool, before string, state *S, why 
 			return err
 		}
 		return broken("an update that returns an error leaves the state as it was",
-			"the update of key %v returned %q and changed the state from %s to %s; an error undoes nothing, so check first",
+			"the update of key %v returned %q and changed the state from %s to %s; check first, or leave App.ChecksFirst out",
 			k, why, m.show(before), m.show(after))
 	}
 	return err

@@ -36,7 +36,7 @@ import (
 // Wake-ups do nothing in a simulation, since a plain program has no time at which they run; [NewCluster] tests them. Updates must not
 // change their events. The sinks of the app are not called. Simulate calls the app's DeadLetter hook; if there is none, an update that
 // panics by itself fails the test too, and so does a state that cannot be sealed. With the hook, every event that leads to such a
-// state is rejected with a [*sheaf.StateError]. If Tries is 1, no panics are injected. Simulate runs in bubbles of
+// state is rejected with a [*sheaf.StateError]. Simulate runs in bubbles of
 // [testing/synctest], and must not be called from one.
 func Simulate[K sheaf.Key, E, S any](t *testing.T, app sheaf.App[K, E, S], events []E, opts ...Option) {
 	t.Helper()

@@ -18,7 +18,6 @@ import (
 //
 //   - Log returns the same name of 1 to 255 bytes every time,
 //   - Read returns at least one event or an error, and positions are above 0 and grow,
-//   - an event stays unchanged by later calls of Read and by Close: the reader does not reuse its memory,
 //   - a reader begins after the position that Open got, and returns the same events at the same positions, in batches of any size,
 //   - Read returns within five seconds of the end of its context.
 //
@@ -39,9 +38,8 @@ const (
 )
 
 // logged is an event of a source.
-type logged[E any] struct {
+type logged struct {
 	position uint64
-	event    E
 	was      string // snapshot of the event when Read returned
 }
 
@@ -72,7 +70,7 @@ func checkSource[E any](ctx context.Context, source sheaf.Source[E], n int) erro
 }
 
 // readAgain checks that the events behind a position are the wanted ones.
-func readAgain[E any](ctx context.Context, source sheaf.Source[E], from uint64, want []logged[E], batch int) error {
+func readAgain[E any](ctx context.Context, source sheaf.Source[E], from uint64, want []logged, batch int) error {
 	got, err := readLog(ctx, source, from, len(want), batch)
 	for i, e := range got {
 		if w := want[i]; e.position != w.position || e.was != w.was {
@@ -82,9 +80,9 @@ func readAgain[E any](ctx context.Context, source sheaf.Source[E], from uint64, 
 	return err
 }
 
-// readLog reads n events behind a position, and checks that the reader leaves them unchanged.
-func readLog[E any](ctx context.Context, source sheaf.Source[E], from uint64, n, batch int) ([]logged[E], error) {
-	var got []logged[E]
+// readLog reads n events behind a position.
+func readLog[E any](ctx context.Context, source sheaf.Source[E], from uint64, n, batch int) ([]logged, error) {
+	var got []logged
 	err := withReader(ctx, source, from, func(ctx context.Context, r *checkedReader[E]) error {
 		for len(got) < n {
 			more, err := r.read(ctx, min(batch, n-len(got)))
@@ -96,11 +94,6 @@ func readLog[E any](ctx context.Context, source sheaf.Source[E], from uint64, n,
 	})
 	if err != nil {
 		return nil, err
-	}
-	for _, e := range got {
-		if now := snapshot(e.event); now != e.was {
-			return nil, fmt.Errorf("the reader reuses memory: the event at position %d was %s and is now %s; return a copy", e.position, e.was, now)
-		}
 	}
 	return got, nil
 }
@@ -149,7 +142,7 @@ type checkedReader[E any] struct {
 	cancel context.CancelFunc
 }
 
-func (r *checkedReader[E]) read(ctx context.Context, batch int) (got []logged[E], err error) {
+func (r *checkedReader[E]) read(ctx context.Context, batch int) (got []logged, err error) {
 	events, positions := make([]E, batch), make([]uint64, batch)
 	for i := range positions {
 		positions[i] = r.last + uint64(i) + 1
@@ -163,7 +156,7 @@ func (r *checkedReader[E]) read(ctx context.Context, batch int) (got []logged[E]
 			return nil, fmt.Errorf("position %d follows %d, want positions that grow", positions[i], r.last)
 		}
 		r.last = positions[i]
-		got = append(got, logged[E]{r.last, e, snapshot(e)})
+		got = append(got, logged{r.last, snapshot(e)})
 	}
 	if p, is := errors.AsType[*sheaf.Progress](err); is {
 		r.last, err = max(r.last, p.Position), ctx.Err()

@@ -17,7 +17,8 @@ type Entry struct {
 	Value   []byte // nil when Deleted
 	Deleted bool
 	Wake    Millis // time of the key's wake-up; 0 if it has none
-	Receipt bool   // the entry is no key of the app, but the outcome of a request that counts once
+	Receipt bool   // the entry is no key of the app, but the outcome of a request that counts once, or else kept work
+	Kept    bool   // with Receipt: it is an event or a timer that waits for a fix, or a dead letter
 }
 
 // AppendEntry appends e to a delta.
@@ -25,6 +26,9 @@ func AppendEntry(delta []byte, e Entry) []byte {
 	head := uint64(len(e.Key)) << 1
 	if e.Receipt {
 		head |= table.Receipted
+	}
+	if e.Kept {
+		head |= table.Kept
 	}
 	if e.Deleted {
 		head |= 1
@@ -50,6 +54,7 @@ func NextEntry(delta []byte) (e Entry, rest []byte, err error) {
 		return Entry{}, nil, ErrDelta
 	}
 	return Entry{
-		Key: in.Key, Value: in.Value, Deleted: in.Deleted, Wake: Millis(in.Wake), Receipt: in.Receipt,
+		Key: in.Key, Value: in.Value, Deleted: in.Deleted, Wake: Millis(in.Wake),
+		Receipt: in.Receipt, Kept: in.Kept,
 	}, rest, nil
 }

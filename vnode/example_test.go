@@ -26,7 +26,7 @@ func Example() {
 	system := actor.NewActorSystem(actor.WithLoggerFactory(silent))
 	defer system.Shutdown()
 	pid := system.Root.Spawn(actor.PropsFromProducer(func() actor.Actor {
-		return vnode.NewActor(0, app, around, &vnode.Poison{Tries: 3}, nil)
+		return vnode.NewActor(0, app, around, new(vnode.Poison), nil)
 	}))
 
 	// The newest record says that this process owns the only vnode, and has opened a producer.

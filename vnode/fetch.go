@@ -16,9 +16,12 @@ import (
 // fetch is a read for which a vnode pauses.
 type fetch struct {
 	read  *cold.Read
-	found finds        // belong to the read until that ends
-	step  *pausedStep  // nil if wake-ups wait
-	sweep *table.Sweep // nil if a step waits
+	found finds // belong to the read until that ends
+
+	// One of these waits.
+	step    *pausedStep
+	sweep   *table.Sweep // for wake-ups
+	retries int          // keys whose work is to be tried again
 }
 
 // finds are the keys that a read has found, with their states.
@@ -149,8 +152,7 @@ func (a *Actor[K, E, S]) appendMisses(misses [][]byte, batch anyBatch, i *int, s
 // that do not fit in the memory for the next epochs.
 func (a *actorCore) fetchDue(all bool) bool {
 	tableSet, v := a.facts.cold.tableSet, a.rules.view
-	most := cmp.Or(tableSet.Limits().Due, tableSet.Limits().Share/a.slice.broughtBytes()/4, 1)
-	w := &table.Sweep{Until: int64(Never - 1), Most: most}
+	w := &table.Sweep{Until: int64(Never - 1), Most: a.mostFetched()}
 	last := a.wakesLast(v) && a.soonestInTables() != Never
 	switch {
 	case last && (all || a.app.sends): // what the last wake-ups send must find that all have run
@@ -162,6 +164,32 @@ func (a *actorCore) fetchDue(all bool) bool {
 	}
 	a.fetch = &fetch{sweep: w, found: a.turns.newFinds(0)}
 	a.fetch.read = tableSet.Search(w, a.fetch.found.keep)
+	return true
+}
+
+// mostFetched is the number of keys that wake-ups or retries may bring into memory in one epoch.
+func (a *actorCore) mostFetched() int {
+	limits := a.facts.cold.tableSet.Limits()
+	return cmp.Or(limits.Due, limits.Share/a.slice.broughtBytes()/4, 1)
+}
+
+// fetchWaiting begins to read those of some encoded keys that are not in memory, and reports whether there are any.
+func (a *actorCore) fetchWaiting(keys []string) bool {
+	tableSet := a.facts.cold.tableSet
+	if len(tableSet.Tables()) == 0 {
+		return false
+	}
+	var misses [][]byte
+	for _, key := range keys {
+		if !a.slice.untyped().Knows([]byte(key)) {
+			misses = append(misses, []byte(key))
+		}
+	}
+	if len(misses) == 0 {
+		return false
+	}
+	a.fetch = &fetch{retries: len(keys), found: a.turns.newFinds(len(misses))}
+	a.fetch.read = tableSet.Find(len(keys), misses, a.fetch.found.keep)
 	return true
 }
 
@@ -201,14 +229,17 @@ func (a *actorCore) fetched(r *cold.Read) {
 	}
 	soonest, brought := f.found.admit()
 	a.fetch = nil
-	if f.step == nil {
+	switch {
+	case f.sweep != nil:
 		a.wakeAfterSeal(f.sweep, brought)
 		a.searchQueues()
-	} else {
-		if w := a.woken; w != nil && w.Clock != 0 && soonest <= w.Clock { // it was left for a later epoch, but comes before the key's next event
-			a.runWakeups(func() int { return a.wakeByClock(w) })
-		}
+		a.retry() // before a capture or a read could miss it
+	case f.step != nil:
+		a.wakeOverdue(soonest)
 		a.carryOut(f.step.Step, f.step.batch)
+	default:
+		a.wakeOverdue(soonest)
+		a.retryKeys(f.retries)
 	}
 	parked := a.parked
 	a.parked = nil
@@ -216,6 +247,14 @@ func (a *actorCore) fetched(r *cold.Read) {
 		a.Query(x)
 	}
 	a.resume()
+}
+
+// wakeOverdue follows a read of keys whose earliest wake-up has a time. That may have been left for a later
+// epoch, but comes before the key's next event.
+func (a *actorCore) wakeOverdue(soonest Millis) {
+	if w := a.woken; w != nil && w.Clock != 0 && soonest <= w.Clock {
+		a.runWakeups(func() int { return a.wakeByClock(w) })
+	}
 }
 
 // dropFetch gives up the read of an activation that ends.

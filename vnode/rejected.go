@@ -3,12 +3,12 @@ package vnode
 import (
 	"fmt"
 
-	"github.com/sheaf-go/sheaf/internal/partition/deadletter"
+	"github.com/sheaf-go/sheaf/internal/entities/extension"
 	"github.com/sheaf-go/sheaf/internal/partition/lane"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
-// Rejected is an event that the app refused, or that panicked too often. Err is a [*WakeupError] if it was a wake-up: then the origin is
+// Rejected is an event that the app refused, or whose turn had a fault. Err is a [*WakeupError] if it was a wake-up: then the origin is
 // empty, and there is no event.
 type Rejected[E any] struct {
 	Vnode      ID
@@ -35,27 +35,54 @@ func (a *Actor[K, E, S]) reject(b *Batch[E], i int, err error) {
 		a.core.turn.answer(Answer{Position: at, Refused: err})
 		return
 	}
-	a.recordRejected(RejectedOf(b, i, err), &b.Items[i].Event)
+	r, e := RejectedOf(b, i, err), &b.Items[i].Event
+	k, isKnown := a.keyOfRejected(*e)
+	switch {
+	case !isKnown:
+		a.recordRejected(r, e, nil)
+	case a.core.waitsAfter(err):
+		a.waitWithEvent(k, r)
+	default:
+		a.recordRejected(r, e, &k)
+	}
 }
 
-// recordRejected keeps a rejection for the instance, and adds its dead letter to the outbox. It is
-// called between turns. The event is nil if there is none.
-func (a *Actor[K, E, S]) recordRejected(r Rejected[E], e *E) {
+// keyOfRejected returns the key of the current event; false if it is the search for that which has failed.
+func (a *Actor[K, E, S]) keyOfRejected(e E) (k K, isKnown bool) {
+	if a.app.KeysOf != nil {
+		return a.keyed.key, a.core.keyNumber > 0
+	}
+	err := safely(func() error { k = a.app.KeyOf(e); return nil })
+	return k, err == nil
+}
+
+// recordRejected keeps a rejection for the instance, and adds its dead letter to the outbox or the store. It is
+// called between turns. The event and the key are nil if there is none.
+func (a *Actor[K, E, S]) recordRejected(r Rejected[E], e *E, k *K) {
 	a.rejected = append(a.rejected, r)
-	if w := a.app.DeadLetters; w != nil {
-		l := deadletter.Letter[E]{
-			Source: r.Origin, Generation: r.Generation, Position: r.Position, Event: e, Err: r.Err,
-		}
-		a.core.emitBetweenTurns(w.Output, w.Encode(l, MaxMessage))
+
+	// The command of an entity may wait there, and is then only reported.
+	if _, isParked := r.Err.(extension.Parked); !isParked { //nolint:errorlint // the hook returns it as it is
+		a.postLetter(&r, e, k, func() []byte { return a.app.DeadLetters.Encode(letterOf(r, e), MaxMessage) })
+	}
+}
+
+// postLetter gives a letter to the output for those, or else to the store. A function returns its message.
+func (a *Actor[K, E, S]) postLetter(r *Rejected[E], e *E, k *K, message func() []byte) {
+	if w := a.app.DeadLetters; w != nil && w.Output != "" {
+		a.core.emitBetweenTurns(w.Output, message())
+	} else if a.core.app.keeps {
+		a.keepLetter(r, e, k, message)
 	}
 }
 
 // takeLetter takes item i of a batch, which stands for a record that was rejected on its way here.
 func (a *Actor[K, E, S]) takeLetter(b *Batch[E], i int, l *lane.Letter) {
+	r := RejectedOf(b, i, l.Err)
 	if l.Err != nil {
-		a.recordRejected(RejectedOf(b, i, l.Err), nil)
-	} else if a.app.DeadLetters != nil && l.Message != nil { // while a release that adds the output is rolled out, one end may lack it
-		a.core.emitBetweenTurns(a.app.DeadLetters.Output, l.Message)
+		a.recordRejected(r, nil, nil)
+	} else if l.Message != nil { // while a release with a hook is replaced, its dealer makes no letter
+		a.postLetter(&r, nil, nil, func() []byte { return l.Message })
 	}
 }
 
@@ -80,7 +107,7 @@ func (a *Actor[K, E, S]) tellRejected() {
 	}
 }
 
-// rejectSpent rejects event i of a batch if it has panicked too often, and reports whether it did.
+// rejectSpent rejects event i of a batch if it has had its tries, and reports whether it did.
 func (a *Actor[K, E, S]) rejectSpent(b *Batch[E], i int) bool {
 	c := &a.core
 	err := c.poison.spent(c.poison.panics[b.event(i, c.keyNumber)])

@@ -42,12 +42,17 @@ func (r *rest) end() *View {
 	return r.board.Rises(r.vnode)
 }
 
+// takesPart reports whether each record needs the tally of this vnode, although nothing has changed in it.
+func (a *actorCore) takesPart() bool {
+	return a.holdsForQueues() || a.facts != nil && a.facts.kept.Keys() > 0
+}
+
 // settle begins a rest at the end of a turn, if nothing has happened that an epoch must hold.
 func (a *actorCore) settle() {
 	if a.watch.Dismissed() || a.rest.board == nil || a.rest.lasts || a.changed || a.behind || a.fetch != nil {
 		return
 	}
-	if a.holdsForQueues() {
+	if a.takesPart() {
 		return
 	}
 	if r := a.rules; r != nil && r.settled() && (len(r.view.Sources) == 0 || !a.app.timed) {

@@ -88,7 +88,7 @@ func (a *Actor[K, E, S]) applyToKeys(b *Batch[E], index int, items []Item[E], pl
 			continue
 		}
 		if a.app.TimeOf != nil {
-			c.clock.setEvent(a.app.TimeOf(items[i].Event), c.turn.view.Clock)
+			c.clock.setEvent(a.timeOrZero(items[i].Event), c.turn.view.Clock)
 		}
 		for j, k := range keys {
 			if hash := a.app.Keys.Hash(k); Of(hash, capacity) == c.id && !slices.Contains(keys[:j], k) {
@@ -109,15 +109,25 @@ func (a *Actor[K, E, S]) applyToKey(b *Batch[E], hash uint64, place Place[K, S])
 		a.reject(b, c.index, &KeyError{k, err})
 		return
 	}
+	if a.timeFails && !c.isCareful() {
+		a.app.TimeOf(b.Items[c.index].Event) // panics again, now for this key
+	}
 	state, existed := a.slice.UpsertAt(place, hash, k)
 	c.turn.position, c.turn.existed, c.turn.did = b.Position(c.index), existed, 0
 	c.clock.accept()
+	var before S
+	if c.app.smallState {
+		before = *state
+	}
 	err := a.updateFor(b.Origin)(&c.turn, state, b.Items[c.index].Event)
 	if a.stops(k) {
 		return
 	}
 	c.reportFanOut()
 	if err != nil {
+		a.undo(state, &before)
+	}
+	if err != nil && err != errLinedUp { //nolint:errorlint // never wrapped
 		err = &KeyError{k, err}
 	}
 	a.conclude(b, c.index, hash, k, err)

@@ -225,9 +225,7 @@ func flushNewest(s *sliceFacts, keep int, t *Taken) *cold.Flush {
 	draft.Entities = s.rowPages.expected
 	draft.Pages = pagesOf(s)
 	f := &cold.Flush{Draft: draft}
-	for key, value := range s.receipts.After(uint64(below.mark)) {
-		f.Receipts = AppendEntry(f.Receipts, Entry{Key: key, Value: value, Receipt: true})
-	}
+	f.Receipts, _ = appendReceipts(s, nil, below.mark)
 	t.From, t.Deeper = below.epoch, keep < len(s.chain)
 	p := &s.pending[len(s.pending)-1]
 	p.from, p.flush = t.From, f

@@ -21,9 +21,7 @@ func (s *untypedSlice[K, S]) Changes(delta []byte) (_ []byte, err error) {
 			return delta, err
 		}
 	}
-	for key, value := range s.receipts.After(uint64(after)) {
-		delta = AppendEntry(delta, Entry{Key: key, Value: value, Receipt: true})
-	}
+	delta, _ = appendReceipts(&s.sliceFacts, delta, after)
 	return delta, nil
 }
 

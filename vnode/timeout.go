@@ -16,6 +16,9 @@ import (
 // barredFor is for how many time-outs a key is barred. So one whose updates all block keeps epochs waiting for a small part of the time.
 const barredFor = 20
 
+// strikesToBar is the number of time-outs in close succession that bar a key.
+const strikesToBar = 3
+
 // timedTurns stands between an actor and the app's Update and Wake, if these have a time-out.
 type timedTurns[K Key, E, S any] struct {
 	actor *Actor[K, E, S]
@@ -45,6 +48,7 @@ func (x *timedTurns[K, E, S]) update(t *Turn, state *S, e E) error {
 	if len(c.poison.panics) > 0 || len(c.poison.strikes) > 0 {
 		id := a.applying.event(c.index, c.keyNumber)
 		if err := c.refuse(id, c.poison.panics[id].timedOut); err != nil {
+			t.did |= untouched
 			return err
 		}
 	}
@@ -55,7 +59,7 @@ func (x *timedTurns[K, E, S]) update(t *Turn, state *S, e E) error {
 }
 
 // refuse returns why the current turn is not tried: it has had a time-out, or its key is barred,
-// since it has had as many as an event may have panics. Otherwise a backlog for that key would stop
+// since it has had several. Otherwise a backlog for that key would stop
 // all sealing, one time-out after the other (I15).
 func (a *actorCore) refuse(e event, timedOut bool) error {
 	k, timeout := a.turns.currentKey(), a.watch.Timeout()
@@ -65,12 +69,12 @@ func (a *actorCore) refuse(e event, timedOut bool) error {
 	}
 	switch n := len(had.events); {
 	case timedOut:
-		if n < a.poison.Tries && !slices.Contains(had.events, e) {
+		if n < strikesToBar && !slices.Contains(had.events, e) {
 			had.events = append(had.events, e)
 		}
 		a.poison.strike(k, strikes{had.events, time.Now().Add(barredFor * timeout)})
 		return fmt.Errorf("the update of key %#v was given up after %v: %w", k, timeout, stall.ErrTimeout)
-	case n >= a.poison.Tries:
+	case n >= strikesToBar:
 		until := had.until.UTC().Format(time.RFC3339)
 		why := fmt.Errorf("key %#v takes no events until %s, since %d times %w", k, until, n, stall.ErrTimeout)
 		return extension.Barred{Err: why}
@@ -88,6 +92,7 @@ func (x *timedTurns[K, E, S]) wake(t *Turn, k K, state *S) error {
 			return err
 		}
 	case timedOut:
+		t.did |= untouched
 		return c.gaveUp()
 	}
 	c.timedStep = keyStep{}
@@ -101,11 +106,12 @@ func (a *actorCore) gaveUp() error {
 }
 
 // restartTimeout gives each step of a turn a time-out of its own: one wake-up may run a whole backlog,
-// and a step that blocks costs only itself.
+// and a step that blocks costs only itself. But where work waits after a fault, the whole turn does.
 func (a *actorCore) restartTimeout(id step.ID) {
 	a.watch.Turn()
 	defer a.watch.Turn()
-	if a.timedStep = (keyStep{id: id}); id != (step.ID{}) {
+	a.timedStep = keyStep{id: id}
+	if id != (step.ID{}) && !a.app.keepsFaults {
 		a.timedStep.key = a.turns.currentKey()
 	}
 }

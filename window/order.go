@@ -75,7 +75,7 @@ func (o *InOrder[K, E, S]) line(t *sheaf.Turn, s *Ordered[E, S]) line[E] {
 		q.Wake = host.Wake()
 	}
 	return line[E]{
-		t: t, host: host, queue: &s.Queue,
+		t: t, host: host, queue: &s.Queue, state: stateOf(host, &s.State),
 		reset:   func() { s.State = *new(S) },
 		prepare: func(e *E) (any, func() error) { return e, func() error { return o.Apply(t, &s.State, *e) } },
 		woken: func() error {
@@ -92,6 +92,7 @@ type line[W any] struct {
 	*queue[W]
 	t       *sheaf.Turn
 	host    step.Host
+	state   step.State
 	reset   func()                                   // zeroes the inner state
 	prepare func(*W) (event any, apply func() error) // event is for a dead letter
 	woken   func() error
@@ -165,6 +166,7 @@ func (l *line[W]) wakeInner(ending bool) {
 // run takes an inner turn. Unless it is that of the outer turn's event, the host has reported its error.
 func (l *line[W]) run(in step.Inner, turn func() error) error {
 	in.Existed = !l.Absent
+	in.State = l.state
 	out := l.host.Run(in, turn)
 	if out.Deletes || out.Err != nil && l.Absent {
 		l.delete()

@@ -89,7 +89,6 @@ func (ts *Timers) Due(t *sheaf.Turn) iter.Seq[string] {
 				continue
 			}
 			if !yield(timer.Name) {
-				host.KeepWake()
 				return
 			}
 			host.End()

@@ -27,8 +27,8 @@ type Reader[E any] interface {
 	// event, or returns an error: [io.EOF] if no event will ever follow. It may return one event at a time, but should not wait for more
 	// while it has some. It returns soon after ctx ends.
 	//
-	// Sheaf owns the memory that a returned event refers to, and uses it after later calls of Read. So copy bytes out of a buffer that
-	// is reused, such as the buffer of [bufio.Scanner.Bytes]. The function Source of package sheaftest checks this.
+	// Sheaf copies the slices, maps and pointers of the events before it calls Read again. So an event may refer to a
+	// buffer that the next call reuses, such as that of [bufio.Scanner.Bytes].
 	//
 	// Only io.EOF itself ends the source. After any other error, also one that wraps io.EOF, and after every error of Open, the source is
 	// opened again. But a [*Progress] and an [*UndecodableError] are no failures, and Sheaf keeps reading from the same reader.

@@ -64,6 +64,8 @@ type Status struct {
 
 	// Rejected describes the events that no dead-letter hook took. It stays after a flush has reported them.
 	Rejected RejectedStatus
+	// Kept counts the failed work in the vnodes of this instance.
+	Kept KeptStatus
 
 	Counts Counts
 	// Requests counts the requests to the store since it was opened, by kind. Each retry counts.
@@ -261,4 +263,14 @@ type RejectedStatus struct {
 	Origin   string // origin of the newest event
 	Position uint64 // position of the newest event
 	Reason   string // reason for the newest event
+}
+
+// KeptStatus counts the work that has failed while no caller, output or hook listened. The commands that wait in
+// entities are not in it.
+type KeptStatus struct {
+	Keys    int   // whose work waits for a fix
+	Waiting int   // events and timers of those keys
+	Bytes   int64 // of these; from 64 MiB on, their inputs stop
+	Letters int   // dead letters
+	Counted int64 // dead letters that are lost, beyond the bounds or by erasing
 }

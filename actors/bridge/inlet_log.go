@@ -231,5 +231,8 @@ func (r *logReader[E]) readSome(events []E, positions []uint64) (int, error) {
 // PassesBadRecords implements [connector.BadRecordPasser].
 func (*logReader[E]) PassesBadRecords() {}
 
+// GivesFreshEvents tells Sheaf that it need not copy the events.
+func (*logReader[E]) GivesFreshEvents() {}
+
 // Close implements [sheaf.Reader].
 func (*logReader[E]) Close() error { return nil }

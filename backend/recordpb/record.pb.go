@@ -68,6 +68,7 @@ type Record struct {
 	// Format 11: the clock of idempotency keys, in milliseconds; see package receipt.
 	KeysSealed    int64 `protobuf:"zigzag64,48,opt,name=keys_sealed,json=keysSealed,proto3" json:"keys_sealed,omitempty"` // what it showed at the newest seal
 	KeysBehind    int64 `protobuf:"zigzag64,49,opt,name=keys_behind,json=keysBehind,proto3" json:"keys_behind,omitempty"` // by how much it lags the time since 1970
+	Kept          *Kept `protobuf:"bytes,50,opt,name=kept,proto3" json:"kept,omitempty"`                                  // format 11; absent if it is empty
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -389,6 +390,199 @@ func (x *Record) GetKeysBehind() int64 {
 	return 0
 }
 
+func (x *Record) GetKept() *Kept {
+	if x != nil {
+		return x.Kept
+	}
+	return nil
+}
+
+// The events and timers that wait for a fix.
+type Kept struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Keys          uint64                 `protobuf:"varint,1,opt,name=keys,proto3" json:"keys,omitempty"`       // whose work waits
+	Shape         string                 `protobuf:"bytes,2,opt,name=shape,proto3" json:"shape,omitempty"`      // of the events; see vnode.Shape
+	Retries       bool                   `protobuf:"varint,3,opt,name=retries,proto3" json:"retries,omitempty"` // some work has yet to be tried again
+	Drops         []*Drop                `protobuf:"bytes,4,rep,name=drops,proto3" json:"drops,omitempty"`      // oldest first
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Kept) Reset() {
+	*x = Kept{}
+	mi := &file_record_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Kept) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Kept) ProtoMessage() {}
+
+func (x *Kept) ProtoReflect() protoreflect.Message {
+	mi := &file_record_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Kept.ProtoReflect.Descriptor instead.
+func (*Kept) Descriptor() ([]byte, []int) {
+	return file_record_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Kept) GetKeys() uint64 {
+	if x != nil {
+		return x.Keys
+	}
+	return 0
+}
+
+func (x *Kept) GetShape() string {
+	if x != nil {
+		return x.Shape
+	}
+	return ""
+}
+
+func (x *Kept) GetRetries() bool {
+	if x != nil {
+		return x.Retries
+	}
+	return false
+}
+
+func (x *Kept) GetDrops() []*Drop {
+	if x != nil {
+		return x.Drops
+	}
+	return nil
+}
+
+// An operator's order to end kept work; see kept.Selection.
+type Drop struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hash          uint64                 `protobuf:"fixed64,1,opt,name=hash,proto3" json:"hash,omitempty"`
+	Serial        uint64                 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"`
+	Key           []byte                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	HasKey        bool                   `protobuf:"varint,4,opt,name=has_key,json=hasKey,proto3" json:"has_key,omitempty"`
+	Origin        []byte                 `protobuf:"bytes,5,opt,name=origin,proto3" json:"origin,omitempty"`
+	Type          []byte                 `protobuf:"bytes,6,opt,name=type,proto3" json:"type,omitempty"`
+	Waiting       bool                   `protobuf:"varint,7,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	Letters       bool                   `protobuf:"varint,8,opt,name=letters,proto3" json:"letters,omitempty"`
+	Before        int64                  `protobuf:"zigzag64,9,opt,name=before,proto3" json:"before,omitempty"`
+	Below         uint64                 `protobuf:"varint,10,opt,name=below,proto3" json:"below,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Drop) Reset() {
+	*x = Drop{}
+	mi := &file_record_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Drop) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Drop) ProtoMessage() {}
+
+func (x *Drop) ProtoReflect() protoreflect.Message {
+	mi := &file_record_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Drop.ProtoReflect.Descriptor instead.
+func (*Drop) Descriptor() ([]byte, []int) {
+	return file_record_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Drop) GetHash() uint64 {
+	if x != nil {
+		return x.Hash
+	}
+	return 0
+}
+
+func (x *Drop) GetSerial() uint64 {
+	if x != nil {
+		return x.Serial
+	}
+	return 0
+}
+
+func (x *Drop) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *Drop) GetHasKey() bool {
+	if x != nil {
+		return x.HasKey
+	}
+	return false
+}
+
+func (x *Drop) GetOrigin() []byte {
+	if x != nil {
+		return x.Origin
+	}
+	return nil
+}
+
+func (x *Drop) GetType() []byte {
+	if x != nil {
+		return x.Type
+	}
+	return nil
+}
+
+func (x *Drop) GetWaiting() bool {
+	if x != nil {
+		return x.Waiting
+	}
+	return false
+}
+
+func (x *Drop) GetLetters() bool {
+	if x != nil {
+		return x.Letters
+	}
+	return false
+}
+
+func (x *Drop) GetBefore() int64 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
+}
+
+func (x *Drop) GetBelow() uint64 {
+	if x != nil {
+		return x.Below
+	}
+	return 0
+}
+
 // What an operator has decided about the calls, timers and waiting commands of entities.
 type Steering struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -405,7 +599,7 @@ type Steering struct {
 
 func (x *Steering) Reset() {
 	*x = Steering{}
-	mi := &file_record_proto_msgTypes[1]
+	mi := &file_record_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -417,7 +611,7 @@ func (x *Steering) String() string {
 func (*Steering) ProtoMessage() {}
 
 func (x *Steering) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[1]
+	mi := &file_record_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -430,7 +624,7 @@ func (x *Steering) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steering.ProtoReflect.Descriptor instead.
 func (*Steering) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{1}
+	return file_record_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Steering) GetPauses() []*Pause {
@@ -493,7 +687,7 @@ type Pause struct {
 
 func (x *Pause) Reset() {
 	*x = Pause{}
-	mi := &file_record_proto_msgTypes[2]
+	mi := &file_record_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -505,7 +699,7 @@ func (x *Pause) String() string {
 func (*Pause) ProtoMessage() {}
 
 func (x *Pause) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[2]
+	mi := &file_record_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -518,7 +712,7 @@ func (x *Pause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pause.ProtoReflect.Descriptor instead.
 func (*Pause) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{2}
+	return file_record_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Pause) GetType() string {
@@ -556,7 +750,7 @@ type Order struct {
 
 func (x *Order) Reset() {
 	*x = Order{}
-	mi := &file_record_proto_msgTypes[3]
+	mi := &file_record_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -568,7 +762,7 @@ func (x *Order) String() string {
 func (*Order) ProtoMessage() {}
 
 func (x *Order) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[3]
+	mi := &file_record_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -581,7 +775,7 @@ func (x *Order) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Order.ProtoReflect.Descriptor instead.
 func (*Order) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{3}
+	return file_record_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Order) GetId() string {
@@ -632,7 +826,7 @@ type Journal struct {
 
 func (x *Journal) Reset() {
 	*x = Journal{}
-	mi := &file_record_proto_msgTypes[4]
+	mi := &file_record_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -644,7 +838,7 @@ func (x *Journal) String() string {
 func (*Journal) ProtoMessage() {}
 
 func (x *Journal) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[4]
+	mi := &file_record_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -657,7 +851,7 @@ func (x *Journal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Journal.ProtoReflect.Descriptor instead.
 func (*Journal) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{4}
+	return file_record_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Journal) GetId() uint64 {
@@ -699,7 +893,7 @@ type Forgotten struct {
 
 func (x *Forgotten) Reset() {
 	*x = Forgotten{}
-	mi := &file_record_proto_msgTypes[5]
+	mi := &file_record_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -711,7 +905,7 @@ func (x *Forgotten) String() string {
 func (*Forgotten) ProtoMessage() {}
 
 func (x *Forgotten) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[5]
+	mi := &file_record_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -724,7 +918,7 @@ func (x *Forgotten) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forgotten.ProtoReflect.Descriptor instead.
 func (*Forgotten) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{5}
+	return file_record_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Forgotten) GetSource() string {
@@ -752,7 +946,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_record_proto_msgTypes[6]
+	mi := &file_record_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -764,7 +958,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[6]
+	mi := &file_record_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -777,7 +971,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{6}
+	return file_record_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Mark) GetName() string {
@@ -807,7 +1001,7 @@ type Sent struct {
 
 func (x *Sent) Reset() {
 	*x = Sent{}
-	mi := &file_record_proto_msgTypes[7]
+	mi := &file_record_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -819,7 +1013,7 @@ func (x *Sent) String() string {
 func (*Sent) ProtoMessage() {}
 
 func (x *Sent) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[7]
+	mi := &file_record_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -832,7 +1026,7 @@ func (x *Sent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sent.ProtoReflect.Descriptor instead.
 func (*Sent) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{7}
+	return file_record_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Sent) GetCount() uint64 {
@@ -882,7 +1076,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_record_proto_msgTypes[8]
+	mi := &file_record_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -894,7 +1088,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[8]
+	mi := &file_record_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -907,7 +1101,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{8}
+	return file_record_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Identity) GetCapacity() uint32 {
@@ -992,7 +1186,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_record_proto_msgTypes[9]
+	mi := &file_record_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1004,7 +1198,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[9]
+	mi := &file_record_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1017,7 +1211,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{9}
+	return file_record_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Parent) GetUrl() string {
@@ -1060,7 +1254,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_record_proto_msgTypes[10]
+	mi := &file_record_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1072,7 +1266,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[10]
+	mi := &file_record_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1085,7 +1279,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{10}
+	return file_record_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Member) GetInstance() string {
@@ -1129,7 +1323,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_record_proto_msgTypes[11]
+	mi := &file_record_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1141,7 +1335,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[11]
+	mi := &file_record_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1154,7 +1348,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{11}
+	return file_record_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Assignment) GetVersion() uint64 {
@@ -1204,7 +1398,7 @@ type SourceOwner struct {
 
 func (x *SourceOwner) Reset() {
 	*x = SourceOwner{}
-	mi := &file_record_proto_msgTypes[12]
+	mi := &file_record_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1216,7 +1410,7 @@ func (x *SourceOwner) String() string {
 func (*SourceOwner) ProtoMessage() {}
 
 func (x *SourceOwner) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[12]
+	mi := &file_record_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1229,7 +1423,7 @@ func (x *SourceOwner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceOwner.ProtoReflect.Descriptor instead.
 func (*SourceOwner) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{12}
+	return file_record_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SourceOwner) GetSource() string {
@@ -1271,7 +1465,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_record_proto_msgTypes[13]
+	mi := &file_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1283,7 +1477,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[13]
+	mi := &file_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1296,7 +1490,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{13}
+	return file_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Attempt) GetTerm() uint64 {
@@ -1335,7 +1529,7 @@ type Tips struct {
 
 func (x *Tips) Reset() {
 	*x = Tips{}
-	mi := &file_record_proto_msgTypes[14]
+	mi := &file_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1347,7 +1541,7 @@ func (x *Tips) String() string {
 func (*Tips) ProtoMessage() {}
 
 func (x *Tips) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[14]
+	mi := &file_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1360,7 +1554,7 @@ func (x *Tips) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tips.ProtoReflect.Descriptor instead.
 func (*Tips) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{14}
+	return file_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Tips) GetIncarnations() [][]byte {
@@ -1419,7 +1613,7 @@ type Segment struct {
 
 func (x *Segment) Reset() {
 	*x = Segment{}
-	mi := &file_record_proto_msgTypes[15]
+	mi := &file_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1431,7 +1625,7 @@ func (x *Segment) String() string {
 func (*Segment) ProtoMessage() {}
 
 func (x *Segment) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[15]
+	mi := &file_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1444,7 +1638,7 @@ func (x *Segment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Segment.ProtoReflect.Descriptor instead.
 func (*Segment) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{15}
+	return file_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Segment) GetPrefix() string {
@@ -1552,7 +1746,7 @@ type Cut struct {
 
 func (x *Cut) Reset() {
 	*x = Cut{}
-	mi := &file_record_proto_msgTypes[16]
+	mi := &file_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1564,7 +1758,7 @@ func (x *Cut) String() string {
 func (*Cut) ProtoMessage() {}
 
 func (x *Cut) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[16]
+	mi := &file_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1577,7 +1771,7 @@ func (x *Cut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cut.ProtoReflect.Descriptor instead.
 func (*Cut) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{16}
+	return file_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Cut) GetSource() string {
@@ -1632,7 +1826,7 @@ type Skip struct {
 
 func (x *Skip) Reset() {
 	*x = Skip{}
-	mi := &file_record_proto_msgTypes[17]
+	mi := &file_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1644,7 +1838,7 @@ func (x *Skip) String() string {
 func (*Skip) ProtoMessage() {}
 
 func (x *Skip) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[17]
+	mi := &file_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1657,7 +1851,7 @@ func (x *Skip) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Skip.ProtoReflect.Descriptor instead.
 func (*Skip) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{17}
+	return file_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Skip) GetSource() string {
@@ -1685,7 +1879,7 @@ type Producer struct {
 
 func (x *Producer) Reset() {
 	*x = Producer{}
-	mi := &file_record_proto_msgTypes[18]
+	mi := &file_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1697,7 +1891,7 @@ func (x *Producer) String() string {
 func (*Producer) ProtoMessage() {}
 
 func (x *Producer) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[18]
+	mi := &file_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1710,7 +1904,7 @@ func (x *Producer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Producer.ProtoReflect.Descriptor instead.
 func (*Producer) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{18}
+	return file_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Producer) GetName() string {
@@ -1752,7 +1946,7 @@ type Output struct {
 
 func (x *Output) Reset() {
 	*x = Output{}
-	mi := &file_record_proto_msgTypes[19]
+	mi := &file_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1764,7 +1958,7 @@ func (x *Output) String() string {
 func (*Output) ProtoMessage() {}
 
 func (x *Output) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[19]
+	mi := &file_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1777,7 +1971,7 @@ func (x *Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Output.ProtoReflect.Descriptor instead.
 func (*Output) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{19}
+	return file_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Output) GetName() string {
@@ -1862,7 +2056,7 @@ type Feed struct {
 
 func (x *Feed) Reset() {
 	*x = Feed{}
-	mi := &file_record_proto_msgTypes[20]
+	mi := &file_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1874,7 +2068,7 @@ func (x *Feed) String() string {
 func (*Feed) ProtoMessage() {}
 
 func (x *Feed) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[20]
+	mi := &file_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1887,7 +2081,7 @@ func (x *Feed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Feed.ProtoReflect.Descriptor instead.
 func (*Feed) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{20}
+	return file_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Feed) GetLog() string {
@@ -1930,7 +2124,7 @@ type Gap struct {
 
 func (x *Gap) Reset() {
 	*x = Gap{}
-	mi := &file_record_proto_msgTypes[21]
+	mi := &file_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1942,7 +2136,7 @@ func (x *Gap) String() string {
 func (*Gap) ProtoMessage() {}
 
 func (x *Gap) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[21]
+	mi := &file_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1955,7 +2149,7 @@ func (x *Gap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Gap.ProtoReflect.Descriptor instead.
 func (*Gap) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{21}
+	return file_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Gap) GetOutput() string {
@@ -1998,7 +2192,7 @@ type Parcel struct {
 
 func (x *Parcel) Reset() {
 	*x = Parcel{}
-	mi := &file_record_proto_msgTypes[22]
+	mi := &file_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2010,7 +2204,7 @@ func (x *Parcel) String() string {
 func (*Parcel) ProtoMessage() {}
 
 func (x *Parcel) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[22]
+	mi := &file_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2023,7 +2217,7 @@ func (x *Parcel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parcel.ProtoReflect.Descriptor instead.
 func (*Parcel) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{22}
+	return file_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Parcel) GetOutput() string {
@@ -2115,7 +2309,7 @@ type SkippedMessages struct {
 
 func (x *SkippedMessages) Reset() {
 	*x = SkippedMessages{}
-	mi := &file_record_proto_msgTypes[23]
+	mi := &file_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2127,7 +2321,7 @@ func (x *SkippedMessages) String() string {
 func (*SkippedMessages) ProtoMessage() {}
 
 func (x *SkippedMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[23]
+	mi := &file_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2140,7 +2334,7 @@ func (x *SkippedMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkippedMessages.ProtoReflect.Descriptor instead.
 func (*SkippedMessages) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{23}
+	return file_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SkippedMessages) GetOutput() string {
@@ -2181,7 +2375,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_record_proto_msgTypes[24]
+	mi := &file_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2193,7 +2387,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[24]
+	mi := &file_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2206,7 +2400,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{24}
+	return file_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Floor) GetK() uint64 {
@@ -2237,7 +2431,7 @@ type Pin struct {
 
 func (x *Pin) Reset() {
 	*x = Pin{}
-	mi := &file_record_proto_msgTypes[25]
+	mi := &file_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2249,7 +2443,7 @@ func (x *Pin) String() string {
 func (*Pin) ProtoMessage() {}
 
 func (x *Pin) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[25]
+	mi := &file_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2262,7 +2456,7 @@ func (x *Pin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pin.ProtoReflect.Descriptor instead.
 func (*Pin) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{25}
+	return file_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Pin) GetName() string {
@@ -2320,7 +2514,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_record_proto_msgTypes[26]
+	mi := &file_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2332,7 +2526,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[26]
+	mi := &file_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2345,7 +2539,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{26}
+	return file_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Step) GetSeq() uint64 {
@@ -2394,7 +2588,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_record_proto_msgTypes[27]
+	mi := &file_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2406,7 +2600,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[27]
+	mi := &file_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2419,7 +2613,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{27}
+	return file_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Copy) GetOutput() string {
@@ -2496,7 +2690,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_record_proto_msgTypes[28]
+	mi := &file_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2508,7 +2702,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[28]
+	mi := &file_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2521,7 +2715,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{28}
+	return file_record_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Resume) GetType() string {
@@ -2549,7 +2743,7 @@ type SourceGeneration struct {
 
 func (x *SourceGeneration) Reset() {
 	*x = SourceGeneration{}
-	mi := &file_record_proto_msgTypes[29]
+	mi := &file_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2561,7 +2755,7 @@ func (x *SourceGeneration) String() string {
 func (*SourceGeneration) ProtoMessage() {}
 
 func (x *SourceGeneration) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[29]
+	mi := &file_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2574,7 +2768,7 @@ func (x *SourceGeneration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceGeneration.ProtoReflect.Descriptor instead.
 func (*SourceGeneration) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{29}
+	return file_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SourceGeneration) GetLog() uint64 {
@@ -2613,7 +2807,7 @@ type Erasure struct {
 
 func (x *Erasure) Reset() {
 	*x = Erasure{}
-	mi := &file_record_proto_msgTypes[30]
+	mi := &file_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2625,7 +2819,7 @@ func (x *Erasure) String() string {
 func (*Erasure) ProtoMessage() {}
 
 func (x *Erasure) ProtoReflect() protoreflect.Message {
-	mi := &file_record_proto_msgTypes[30]
+	mi := &file_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2638,7 +2832,7 @@ func (x *Erasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erasure.ProtoReflect.Descriptor instead.
 func (*Erasure) Descriptor() ([]byte, []int) {
-	return file_record_proto_rawDescGZIP(), []int{30}
+	return file_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Erasure) GetThrough() int64 {
@@ -2729,7 +2923,7 @@ var File_record_proto protoreflect.FileDescriptor
 
 const file_record_proto_rawDesc = "" +
 	"\n" +
-	"\frecord.proto\x12\x10sheaf.backend.v1\"\x81\r\n" +
+	"\frecord.proto\x12\x10sheaf.backend.v1\"\xad\r\n" +
 	"\x06Record\x126\n" +
 	"\bidentity\x18\x01 \x01(\v2\x1a.sheaf.backend.v1.IdentityR\bidentity\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
@@ -2779,7 +2973,25 @@ const file_record_proto_rawDesc = "" +
 	"\vkeys_sealed\x180 \x01(\x12R\n" +
 	"keysSealed\x12\x1f\n" +
 	"\vkeys_behind\x181 \x01(\x12R\n" +
-	"keysBehind\"\xc1\x02\n" +
+	"keysBehind\x12*\n" +
+	"\x04kept\x182 \x01(\v2\x16.sheaf.backend.v1.KeptR\x04kept\"x\n" +
+	"\x04Kept\x12\x12\n" +
+	"\x04keys\x18\x01 \x01(\x04R\x04keys\x12\x14\n" +
+	"\x05shape\x18\x02 \x01(\tR\x05shape\x12\x18\n" +
+	"\aretries\x18\x03 \x01(\bR\aretries\x12,\n" +
+	"\x05drops\x18\x04 \x03(\v2\x16.sheaf.backend.v1.DropR\x05drops\"\xeb\x01\n" +
+	"\x04Drop\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\x06R\x04hash\x12\x16\n" +
+	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\fR\x03key\x12\x17\n" +
+	"\ahas_key\x18\x04 \x01(\bR\x06hasKey\x12\x16\n" +
+	"\x06origin\x18\x05 \x01(\fR\x06origin\x12\x12\n" +
+	"\x04type\x18\x06 \x01(\fR\x04type\x12\x18\n" +
+	"\awaiting\x18\a \x01(\bR\awaiting\x12\x18\n" +
+	"\aletters\x18\b \x01(\bR\aletters\x12\x16\n" +
+	"\x06before\x18\t \x01(\x12R\x06before\x12\x14\n" +
+	"\x05below\x18\n" +
+	" \x01(\x04R\x05below\"\xc1\x02\n" +
 	"\bSteering\x12/\n" +
 	"\x06pauses\x18\x01 \x03(\v2\x17.sheaf.backend.v1.PauseR\x06pauses\x12/\n" +
 	"\x06orders\x18\x02 \x03(\v2\x17.sheaf.backend.v1.OrderR\x06orders\x122\n" +
@@ -2997,81 +3209,85 @@ func file_record_proto_rawDescGZIP() []byte {
 	return file_record_proto_rawDescData
 }
 
-var file_record_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_record_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_record_proto_goTypes = []any{
 	(*Record)(nil),           // 0: sheaf.backend.v1.Record
-	(*Steering)(nil),         // 1: sheaf.backend.v1.Steering
-	(*Pause)(nil),            // 2: sheaf.backend.v1.Pause
-	(*Order)(nil),            // 3: sheaf.backend.v1.Order
-	(*Journal)(nil),          // 4: sheaf.backend.v1.Journal
-	(*Forgotten)(nil),        // 5: sheaf.backend.v1.Forgotten
-	(*Mark)(nil),             // 6: sheaf.backend.v1.Mark
-	(*Sent)(nil),             // 7: sheaf.backend.v1.Sent
-	(*Identity)(nil),         // 8: sheaf.backend.v1.Identity
-	(*Parent)(nil),           // 9: sheaf.backend.v1.Parent
-	(*Member)(nil),           // 10: sheaf.backend.v1.Member
-	(*Assignment)(nil),       // 11: sheaf.backend.v1.Assignment
-	(*SourceOwner)(nil),      // 12: sheaf.backend.v1.SourceOwner
-	(*Attempt)(nil),          // 13: sheaf.backend.v1.Attempt
-	(*Tips)(nil),             // 14: sheaf.backend.v1.Tips
-	(*Segment)(nil),          // 15: sheaf.backend.v1.Segment
-	(*Cut)(nil),              // 16: sheaf.backend.v1.Cut
-	(*Skip)(nil),             // 17: sheaf.backend.v1.Skip
-	(*Producer)(nil),         // 18: sheaf.backend.v1.Producer
-	(*Output)(nil),           // 19: sheaf.backend.v1.Output
-	(*Feed)(nil),             // 20: sheaf.backend.v1.Feed
-	(*Gap)(nil),              // 21: sheaf.backend.v1.Gap
-	(*Parcel)(nil),           // 22: sheaf.backend.v1.Parcel
-	(*SkippedMessages)(nil),  // 23: sheaf.backend.v1.SkippedMessages
-	(*Floor)(nil),            // 24: sheaf.backend.v1.Floor
-	(*Pin)(nil),              // 25: sheaf.backend.v1.Pin
-	(*Step)(nil),             // 26: sheaf.backend.v1.Step
-	(*Copy)(nil),             // 27: sheaf.backend.v1.Copy
-	(*Resume)(nil),           // 28: sheaf.backend.v1.Resume
-	(*SourceGeneration)(nil), // 29: sheaf.backend.v1.SourceGeneration
-	(*Erasure)(nil),          // 30: sheaf.backend.v1.Erasure
+	(*Kept)(nil),             // 1: sheaf.backend.v1.Kept
+	(*Drop)(nil),             // 2: sheaf.backend.v1.Drop
+	(*Steering)(nil),         // 3: sheaf.backend.v1.Steering
+	(*Pause)(nil),            // 4: sheaf.backend.v1.Pause
+	(*Order)(nil),            // 5: sheaf.backend.v1.Order
+	(*Journal)(nil),          // 6: sheaf.backend.v1.Journal
+	(*Forgotten)(nil),        // 7: sheaf.backend.v1.Forgotten
+	(*Mark)(nil),             // 8: sheaf.backend.v1.Mark
+	(*Sent)(nil),             // 9: sheaf.backend.v1.Sent
+	(*Identity)(nil),         // 10: sheaf.backend.v1.Identity
+	(*Parent)(nil),           // 11: sheaf.backend.v1.Parent
+	(*Member)(nil),           // 12: sheaf.backend.v1.Member
+	(*Assignment)(nil),       // 13: sheaf.backend.v1.Assignment
+	(*SourceOwner)(nil),      // 14: sheaf.backend.v1.SourceOwner
+	(*Attempt)(nil),          // 15: sheaf.backend.v1.Attempt
+	(*Tips)(nil),             // 16: sheaf.backend.v1.Tips
+	(*Segment)(nil),          // 17: sheaf.backend.v1.Segment
+	(*Cut)(nil),              // 18: sheaf.backend.v1.Cut
+	(*Skip)(nil),             // 19: sheaf.backend.v1.Skip
+	(*Producer)(nil),         // 20: sheaf.backend.v1.Producer
+	(*Output)(nil),           // 21: sheaf.backend.v1.Output
+	(*Feed)(nil),             // 22: sheaf.backend.v1.Feed
+	(*Gap)(nil),              // 23: sheaf.backend.v1.Gap
+	(*Parcel)(nil),           // 24: sheaf.backend.v1.Parcel
+	(*SkippedMessages)(nil),  // 25: sheaf.backend.v1.SkippedMessages
+	(*Floor)(nil),            // 26: sheaf.backend.v1.Floor
+	(*Pin)(nil),              // 27: sheaf.backend.v1.Pin
+	(*Step)(nil),             // 28: sheaf.backend.v1.Step
+	(*Copy)(nil),             // 29: sheaf.backend.v1.Copy
+	(*Resume)(nil),           // 30: sheaf.backend.v1.Resume
+	(*SourceGeneration)(nil), // 31: sheaf.backend.v1.SourceGeneration
+	(*Erasure)(nil),          // 32: sheaf.backend.v1.Erasure
 }
 var file_record_proto_depIdxs = []int32{
-	8,  // 0: sheaf.backend.v1.Record.identity:type_name -> sheaf.backend.v1.Identity
-	10, // 1: sheaf.backend.v1.Record.writer:type_name -> sheaf.backend.v1.Member
-	10, // 2: sheaf.backend.v1.Record.coordinator:type_name -> sheaf.backend.v1.Member
-	11, // 3: sheaf.backend.v1.Record.assignment:type_name -> sheaf.backend.v1.Assignment
-	13, // 4: sheaf.backend.v1.Record.attempt:type_name -> sheaf.backend.v1.Attempt
-	14, // 5: sheaf.backend.v1.Record.tips:type_name -> sheaf.backend.v1.Tips
-	15, // 6: sheaf.backend.v1.Record.segments:type_name -> sheaf.backend.v1.Segment
-	16, // 7: sheaf.backend.v1.Record.cuts:type_name -> sheaf.backend.v1.Cut
-	18, // 8: sheaf.backend.v1.Record.producers:type_name -> sheaf.backend.v1.Producer
-	19, // 9: sheaf.backend.v1.Record.outputs:type_name -> sheaf.backend.v1.Output
-	22, // 10: sheaf.backend.v1.Record.parcels:type_name -> sheaf.backend.v1.Parcel
-	23, // 11: sheaf.backend.v1.Record.skipped_messages:type_name -> sheaf.backend.v1.SkippedMessages
-	21, // 12: sheaf.backend.v1.Record.gaps:type_name -> sheaf.backend.v1.Gap
-	24, // 13: sheaf.backend.v1.Record.floor:type_name -> sheaf.backend.v1.Floor
-	25, // 14: sheaf.backend.v1.Record.pins:type_name -> sheaf.backend.v1.Pin
-	26, // 15: sheaf.backend.v1.Record.history:type_name -> sheaf.backend.v1.Step
-	27, // 16: sheaf.backend.v1.Record.copies:type_name -> sheaf.backend.v1.Copy
-	17, // 17: sheaf.backend.v1.Record.skips:type_name -> sheaf.backend.v1.Skip
-	7,  // 18: sheaf.backend.v1.Record.sent:type_name -> sheaf.backend.v1.Sent
-	6,  // 19: sheaf.backend.v1.Record.marks:type_name -> sheaf.backend.v1.Mark
-	4,  // 20: sheaf.backend.v1.Record.journal:type_name -> sheaf.backend.v1.Journal
-	1,  // 21: sheaf.backend.v1.Record.steering:type_name -> sheaf.backend.v1.Steering
-	30, // 22: sheaf.backend.v1.Record.erasure:type_name -> sheaf.backend.v1.Erasure
-	2,  // 23: sheaf.backend.v1.Steering.pauses:type_name -> sheaf.backend.v1.Pause
-	3,  // 24: sheaf.backend.v1.Steering.orders:type_name -> sheaf.backend.v1.Order
-	28, // 25: sheaf.backend.v1.Steering.resumes:type_name -> sheaf.backend.v1.Resume
-	29, // 26: sheaf.backend.v1.Steering.generations:type_name -> sheaf.backend.v1.SourceGeneration
-	5,  // 27: sheaf.backend.v1.Journal.forgotten:type_name -> sheaf.backend.v1.Forgotten
-	9,  // 28: sheaf.backend.v1.Identity.parent:type_name -> sheaf.backend.v1.Parent
-	9,  // 29: sheaf.backend.v1.Parent.parent:type_name -> sheaf.backend.v1.Parent
-	10, // 30: sheaf.backend.v1.Assignment.members:type_name -> sheaf.backend.v1.Member
-	12, // 31: sheaf.backend.v1.Assignment.sources:type_name -> sheaf.backend.v1.SourceOwner
-	13, // 32: sheaf.backend.v1.Tips.attempts:type_name -> sheaf.backend.v1.Attempt
-	20, // 33: sheaf.backend.v1.Output.feed:type_name -> sheaf.backend.v1.Feed
-	22, // 34: sheaf.backend.v1.Copy.parcel:type_name -> sheaf.backend.v1.Parcel
-	35, // [35:35] is the sub-list for method output_type
-	35, // [35:35] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	10, // 0: sheaf.backend.v1.Record.identity:type_name -> sheaf.backend.v1.Identity
+	12, // 1: sheaf.backend.v1.Record.writer:type_name -> sheaf.backend.v1.Member
+	12, // 2: sheaf.backend.v1.Record.coordinator:type_name -> sheaf.backend.v1.Member
+	13, // 3: sheaf.backend.v1.Record.assignment:type_name -> sheaf.backend.v1.Assignment
+	15, // 4: sheaf.backend.v1.Record.attempt:type_name -> sheaf.backend.v1.Attempt
+	16, // 5: sheaf.backend.v1.Record.tips:type_name -> sheaf.backend.v1.Tips
+	17, // 6: sheaf.backend.v1.Record.segments:type_name -> sheaf.backend.v1.Segment
+	18, // 7: sheaf.backend.v1.Record.cuts:type_name -> sheaf.backend.v1.Cut
+	20, // 8: sheaf.backend.v1.Record.producers:type_name -> sheaf.backend.v1.Producer
+	21, // 9: sheaf.backend.v1.Record.outputs:type_name -> sheaf.backend.v1.Output
+	24, // 10: sheaf.backend.v1.Record.parcels:type_name -> sheaf.backend.v1.Parcel
+	25, // 11: sheaf.backend.v1.Record.skipped_messages:type_name -> sheaf.backend.v1.SkippedMessages
+	23, // 12: sheaf.backend.v1.Record.gaps:type_name -> sheaf.backend.v1.Gap
+	26, // 13: sheaf.backend.v1.Record.floor:type_name -> sheaf.backend.v1.Floor
+	27, // 14: sheaf.backend.v1.Record.pins:type_name -> sheaf.backend.v1.Pin
+	28, // 15: sheaf.backend.v1.Record.history:type_name -> sheaf.backend.v1.Step
+	29, // 16: sheaf.backend.v1.Record.copies:type_name -> sheaf.backend.v1.Copy
+	19, // 17: sheaf.backend.v1.Record.skips:type_name -> sheaf.backend.v1.Skip
+	9,  // 18: sheaf.backend.v1.Record.sent:type_name -> sheaf.backend.v1.Sent
+	8,  // 19: sheaf.backend.v1.Record.marks:type_name -> sheaf.backend.v1.Mark
+	6,  // 20: sheaf.backend.v1.Record.journal:type_name -> sheaf.backend.v1.Journal
+	3,  // 21: sheaf.backend.v1.Record.steering:type_name -> sheaf.backend.v1.Steering
+	32, // 22: sheaf.backend.v1.Record.erasure:type_name -> sheaf.backend.v1.Erasure
+	1,  // 23: sheaf.backend.v1.Record.kept:type_name -> sheaf.backend.v1.Kept
+	2,  // 24: sheaf.backend.v1.Kept.drops:type_name -> sheaf.backend.v1.Drop
+	4,  // 25: sheaf.backend.v1.Steering.pauses:type_name -> sheaf.backend.v1.Pause
+	5,  // 26: sheaf.backend.v1.Steering.orders:type_name -> sheaf.backend.v1.Order
+	30, // 27: sheaf.backend.v1.Steering.resumes:type_name -> sheaf.backend.v1.Resume
+	31, // 28: sheaf.backend.v1.Steering.generations:type_name -> sheaf.backend.v1.SourceGeneration
+	7,  // 29: sheaf.backend.v1.Journal.forgotten:type_name -> sheaf.backend.v1.Forgotten
+	11, // 30: sheaf.backend.v1.Identity.parent:type_name -> sheaf.backend.v1.Parent
+	11, // 31: sheaf.backend.v1.Parent.parent:type_name -> sheaf.backend.v1.Parent
+	12, // 32: sheaf.backend.v1.Assignment.members:type_name -> sheaf.backend.v1.Member
+	14, // 33: sheaf.backend.v1.Assignment.sources:type_name -> sheaf.backend.v1.SourceOwner
+	15, // 34: sheaf.backend.v1.Tips.attempts:type_name -> sheaf.backend.v1.Attempt
+	22, // 35: sheaf.backend.v1.Output.feed:type_name -> sheaf.backend.v1.Feed
+	24, // 36: sheaf.backend.v1.Copy.parcel:type_name -> sheaf.backend.v1.Parcel
+	37, // [37:37] is the sub-list for method output_type
+	37, // [37:37] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_record_proto_init() }
@@ -3085,7 +3301,7 @@ func file_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_record_proto_rawDesc), len(file_record_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   31,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

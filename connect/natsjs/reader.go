@@ -200,3 +200,6 @@ var _ connector.BadRecordPasser = (*reader[int])(nil)
 
 // PassesBadRecords tells Sheaf that no failure of this reader is the fault of one event.
 func (*reader[E]) PassesBadRecords() {}
+
+// GivesFreshEvents tells Sheaf that it need not copy the events.
+func (*reader[E]) GivesFreshEvents() {}

@@ -15,6 +15,10 @@ type Binder[S any] interface {
 // its failures is the fault of one event.
 type BadRecordPasser interface{ PassesBadRecords() }
 
+// FreshReader is a reader that never touches the memory of an event that it has returned, so that the engine
+// need not copy it.
+type FreshReader interface{ GivesFreshEvents() }
+
 // Certified is a transport that can judge its own certificate.
 type Certified interface {
 	// CheckCertificate returns a fault if peers refuse the certificate, and a warning if they soon will.

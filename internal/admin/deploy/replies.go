@@ -29,7 +29,7 @@ func NewReplies(misreads func(key string, answer []byte) error, clock receipt.Cl
 func (r *Replies) take(deltas [][]byte) error {
 	answers := map[uint64][][]byte{} // by the hash of their key
 	err := delta.Fold(deltas, func(e vnode.Entry) error {
-		if !e.Receipt {
+		if !e.Receipt || e.Kept {
 			return nil
 		}
 		if answer, hash := receipt.AnswerIn(e.Key, e.Value, r.now); answer != nil {

@@ -39,10 +39,11 @@ const (
 // Kinds returns all kinds of problems, causes before their effects.
 func Kinds() []api.ProblemKind {
 	return []api.ProblemKind{
-		api.ProblemStore, api.ProblemDisk, api.ProblemBlocked, api.ProblemPanic, api.ProblemSink, api.ProblemCall,
+		api.ProblemStore, api.ProblemDisk, api.ProblemBlocked, api.ProblemPanic, api.ProblemKept, api.ProblemSink,
+		api.ProblemCall,
 		api.ProblemCommand, api.ProblemSource, api.ProblemPipeline, api.ProblemCertificate,
 		api.ProblemMember, api.ProblemTime, api.ProblemSlow, api.ProblemLag, api.ProblemLoop, api.ProblemMemory, api.ProblemSeal, api.ProblemWaiting,
-		api.ProblemBackup, api.ProblemErase, api.ProblemAdvice,
+		api.ProblemBackup, api.ProblemErase, api.ProblemLetters, api.ProblemAdvice,
 	}
 }
 
@@ -56,6 +57,10 @@ const (
 	adviceForPipeline = "Fix the actors that send the messages, or their log. An inlet demands what it misses, " +
 		"and continues by itself. Dropped messages are lost, and shown for ten minutes. " +
 		"To lose none at a bridge, wait for its replies."
+	adviceForKept = "Deploy a fix: the work is then applied in its order, and other keys go on meanwhile. " +
+		"sheaf pending lists it, and sheaf drop-pending ends it."
+	adviceForLetters = "Nothing waits for these. sheaf pending lists them, sheaf send gives them to the program again, " +
+		"and sheaf drop-pending ends them. To get them in an output, set App.RejectTo."
 	adviceForCommands = "Deploy a program that lists the command, or whose method is fixed: one that waits is tried " +
 		"again. sheaf pending lists those, and sheaf fail-pending ends one. To handle a refusal, add a method Refused."
 )
@@ -73,9 +78,11 @@ func Advice(kind api.ProblemKind) string {
 		api.ProblemPipeline:    adviceForPipeline,
 		api.ProblemBlocked:     "No epoch is sealed until the call returns. Skip its event with sheaf skip-event, or fix the function and restart the member.",
 		api.ProblemSlow:        "Make the update of the key that is named faster, or split the key. Its sources wait for it, and epochs continue.",
-		api.ProblemPanic:       "Fix the function; the log has the stack. An event that panics each time is rejected.",
+		api.ProblemPanic:       "Fix the function; the log has the stack. An event that panics again waits for the fix.",
+		api.ProblemKept:        adviceForKept,
+		api.ProblemLetters:     adviceForLetters,
 		api.ProblemTime:        "Attach or forget the source that holds the time back. After a wrong clock or event, run sheaf set-time-back.",
-		api.ProblemLoop:        "Fix the update that multiplies events, or raise Config.SendBytes. The rejected events went to App.DeadLetter.",
+		api.ProblemLoop:        "Fix the update that multiplies events, or raise Config.SendBytes. The rejected events are dead letters.",
 		api.ProblemMember:      "Start the member that is named, or give it the settings and the release of the others. An elastic cluster continues without it.",
 		api.ProblemCertificate: "Replace the certificate's files. They are read again without a restart.",
 		api.ProblemMemory:      "Raise GOMEMLIMIT and the memory of the machine, add members, or bound the states in memory with state.memory.",
@@ -101,7 +108,8 @@ func In(o api.Overview) []Finding {
 		for _, p := range m.Status.Problems {
 			add(Finding{
 				Kind: string(p.Kind), Title: p.Doing, Detail: p.Err.Error(),
-				Lasts: max(0, m.At.Sub(p.Since)), Advice: AdviceFor(p), Grave: p.Kind != api.ProblemAdvice,
+				Lasts: max(0, m.At.Sub(p.Since)), Advice: AdviceFor(p),
+				Grave: p.Kind != api.ProblemAdvice && p.Kind != api.ProblemLetters,
 			})
 		}
 		if load := m.Status.Load; load.Hottest > hotShare && load.Rate > hotRate && len(m.HotKeys) > 0 {

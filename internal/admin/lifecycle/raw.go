@@ -68,6 +68,7 @@ type rawLine struct {
 	State   []byte       `json:"state,omitempty"`
 	Wake    vnode.Millis `json:"wake,omitempty"`
 	Receipt bool         `json:"receipt,omitempty"`
+	Kept    bool         `json:"kept,omitempty"`
 	Entries *int64       `json:"entries,omitempty"`
 }
 
@@ -97,7 +98,7 @@ func WriteRaw(ctx context.Context, objects backend.Objects, rec *backend.Record,
 	n := int64(0)
 	err = EntriesOf(ctx, objects, rec, progress)(func(e vnode.Entry) error {
 		n++
-		return lines.Encode(rawLine{Key: &e.Key, State: e.Value, Wake: e.Wake, Receipt: e.Receipt})
+		return lines.Encode(rawLine{Key: &e.Key, State: e.Value, Wake: e.Wake, Receipt: e.Receipt, Kept: e.Kept})
 	})
 	if err != nil {
 		return err
@@ -189,7 +190,8 @@ func (r *rawReader) entries(yield func(vnode.Entry) error) error {
 		case line.Key != nil && len(*line.Key) > vnode.MaxKeyLen:
 			return r.fault("its key is too long")
 		case line.Key != nil:
-			if err := yield(vnode.Entry{Key: *line.Key, Value: line.State, Wake: line.Wake, Receipt: line.Receipt}); err != nil {
+			e := vnode.Entry{Key: *line.Key, Value: line.State, Wake: line.Wake, Receipt: line.Receipt, Kept: line.Kept}
+			if err := yield(e); err != nil {
 				return fmt.Errorf("line %d: %w", r.line, err)
 			}
 		case line.Entries == nil:

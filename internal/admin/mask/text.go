@@ -40,7 +40,7 @@ var (
 	// phrase matches what is worth keeping after an opening. One that is missing here is only hidden.
 	phrase = anyOf(
 		`^it has waited for .*`+pending.OnlyWaits+`$`, // package findings reads that end
-		`(?:it|its goroutine)? panicked(?: at [\w.-]+:\d+| \d+ times, the last time)?: `,
+		`(?:it|its goroutine)? panicked(?: at [\w.-]+:\d+)?: `,
 		`; keys that it leaves out until they change: \w+`,
 		literal(extension.ErrUnknownCommand)+`(?:: `+quoted+`: list it among the parts of the app)?`,
 		literal(api.ErrLevel), literal(api.ErrSkipped), literal(api.ErrFuture),
@@ -50,7 +50,7 @@ var (
 		`its saga cannot do without it, and it was refused: `,
 		`its state or its code has changed since its last try: `,
 		`it has stopped nothing, and runs again after the hold: `,
-		`: set App\.DeadLetter to take \w+(?: events)?`,
+		`: see sheaf pending|it waits for a fix: `,
 		`give it the method Failed\(\*entity\.Turn, \*\w+, error\), which may be empty`,
 		`if that takes back an earlier step, start it in the Undo of that step`,
 		`to keep that, return entity\.Keep\(err\)`,

@@ -55,6 +55,9 @@ var _ connector.BadRecordPasser = (*typedReader[int])(nil)
 // PassesBadRecords says that no single message makes Read fail.
 func (*typedReader[E]) PassesBadRecords() {}
 
+// GivesFreshEvents tells Sheaf that it need not copy the events.
+func (*typedReader[E]) GivesFreshEvents() {}
+
 // Close implements [api.Reader].
 func (t *typedReader[E]) Close() error {
 	t.r.stop()

@@ -20,6 +20,7 @@ type Events struct {
 	severalKeys bool  // the app has KeysOf
 	hooked      bool  // the app has a hook for rejected events
 	lettered    bool  // the app has an output for rejected events
+	keeps       bool  // it has neither, so the store keeps them
 }
 
 // adapter has the operations that need the types of keys and events. Where one takes a single event,

@@ -52,7 +52,7 @@ func (ss *Sources) OpenInlet(ctx context.Context, name string, log InletLog) (*I
 func (in *Inlet) Admit(through uint64) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.open.Err() != nil || in.closing || in.finished || in.stalled(in.last) {
+	if in.open.Err() != nil || in.closing || in.finished || in.stalled(in.last) || in.isStopped() {
 		return false
 	}
 	if in.full() {

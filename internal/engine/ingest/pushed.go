@@ -29,6 +29,8 @@ type pushedInput struct {
 	// Close deals all that an input has taken, so it must then take no more. But one that is read goes
 	// on, since it may owe its events to an epoch.
 	stalled func(position uint64) bool
+	// isStopped reports whether the input has filled the room for the work that waits for a fix.
+	isStopped func() bool
 
 	mu       sync.Mutex // guards the fields below
 	sealed   uint64     // position
@@ -52,6 +54,7 @@ func (ss *Sources) newPushed(name string, input *pushedInput, from Log, events p
 	input.stalled = func(position uint64) bool {
 		return ss.fullQueues.Holding(name) != "" && s.read.Load() < position
 	}
+	input.isStopped = func() bool { return ss.fullQueues.Holding(name) == local.WaitingWork }
 	input.open, input.end = context.WithCancelCause(context.Background())
 	return s
 }

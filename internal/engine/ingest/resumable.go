@@ -82,6 +82,8 @@ func (r *Resumable) admit(ctx context.Context) error {
 			return api.ErrClosed
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
+		case r.isStopped():
+			return local.ErrTooMuchWaits
 		case r.awaitsQueue(): // no epoch would help
 			if err := r.news.Await(ctx, &r.mu, queueLook); err != nil {
 				return err

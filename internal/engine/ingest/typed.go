@@ -20,7 +20,7 @@ type App[K vnode.Key, E any] struct {
 	Codec  vnode.Codec[E]    // of the events between instances
 
 	DeadLetter func(vnode.Rejected[E]) // nil: the sender gets an [api.RejectedError]
-	Letters    *deadletter.Writer[E]   // nil if the app has no output for rejected events
+	Letters    *deadletter.Writer[E]   // nil if only the hook takes rejected events
 
 	// Content appends what tells an event from another request with the same id; nil if only senders
 	// know that.
@@ -35,11 +35,12 @@ type App[K vnode.Key, E any] struct {
 // Adapt hides the types of an app from the rest of this package.
 func Adapt[K vnode.Key, E any](app App[K, E]) *Events {
 	walker := deep.For[E]()
+	hasOutput := app.Letters != nil && app.Letters.Output != ""
 	return &Events{
 		adapter:  (*typedEvents[K, E])(&app),
 		itemSize: wire.BytesOf[E](1), refers: walker != nil, mutable: walker.Mutable(),
 		timed: app.TimeOf != nil, severalKeys: app.KeysOf != nil,
-		hooked: app.DeadLetter != nil, lettered: app.Letters != nil,
+		hooked: app.DeadLetter != nil, lettered: hasOutput, keeps: app.Letters != nil && !hasOutput,
 	}
 }
 

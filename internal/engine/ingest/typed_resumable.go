@@ -118,5 +118,8 @@ func (pr *pushedReader[K, E]) Read(ctx context.Context, events []E, positions []
 	return n, nil
 }
 
+// GivesFreshEvents implements [connector.FreshReader].
+func (*pushedReader[K, E]) GivesFreshEvents() {}
+
 // Close implements [api.Reader].
 func (*pushedReader[K, E]) Close() error { return nil }

@@ -29,17 +29,30 @@ type typedRing[E any] struct {
 	events []E
 	reader api.Reader[E]
 	walker *deep.Walker[E] // nil if events refer to no memory
+	copies bool            // the reader may use that memory again
 }
 
 func (*typedEvents[K, E]) newRing() ring { return &typedRing[E]{walker: deep.For[E]()} }
 
-func (r *typedRing[E]) resize(n int)              { r.events = make([]E, n) }
-func (r *typedRing[E]) readFrom(reader io.Closer) { r.reader = reader.(api.Reader[E]) }
-func (r *typedRing[E]) event(place uint64) any    { return &r.events[place] }
-func (r *typedRing[E]) clear(from, to uint64)     { clear(r.events[from:to]) }
+func (r *typedRing[E]) resize(n int)           { r.events = make([]E, n) }
+func (r *typedRing[E]) event(place uint64) any { return &r.events[place] }
+func (r *typedRing[E]) clear(from, to uint64)  { clear(r.events[from:to]) }
+
+func (r *typedRing[E]) readFrom(reader io.Closer) {
+	_, isFresh := reader.(connector.FreshReader)
+	r.reader = reader.(api.Reader[E])
+	r.copies = r.walker.Mutable() && !isFresh
+}
 
 func (r *typedRing[E]) read(ctx context.Context, place uint64, positions []uint64) (int, error) {
-	return r.reader.Read(ctx, r.events[place:][:len(positions)], positions)
+	events := r.events[place:][:len(positions)]
+	n, err := r.reader.Read(ctx, events, positions)
+	if r.copies {
+		for i := range min(n, len(events)) {
+			r.walker.Unshare(&events[i])
+		}
+	}
+	return n, err
 }
 
 func (r *typedRing[E]) measure(place uint64, sizes []int64) (sum int64) {

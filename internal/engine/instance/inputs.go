@@ -68,6 +68,9 @@ func (in *Instance) flush(ctx context.Context) error {
 	if err := in.ingest.Sources.Flush(ctx); err != nil {
 		return err
 	}
+	if err := in.awaitRetries(ctx); err != nil {
+		return err
+	}
 	if err := in.sealNotes(ctx, allVnodes); err != nil {
 		return err
 	}
@@ -76,11 +79,6 @@ func (in *Instance) flush(ctx context.Context) error {
 		return k == nil || !k.Rec.Over
 	})
 }
-
-// TakeRejected returns a [*api.RejectedError] for each source and producer of this instance with
-// rejected events, and a [*api.FencedError] for each producer that was fenced while it held events not
-// known to be sealed. It returns each error once, and nil if there are none.
-func (in *Instance) TakeRejected() error { return in.ingest.DeadLetters.TakeAll() }
 
 // Repair has the coordinator repair a source or the time, and returns once that is durable.
 func (in *Instance) Repair(ctx context.Context, r repair.Repair) error {

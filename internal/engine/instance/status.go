@@ -19,6 +19,7 @@ func (in *Instance) Status() api.Status {
 	st.Counts = in.local.Meters.Counts()
 	st.Commands = describeCommands(in.cfg.App.figures)
 	in.local.Drops.Describe(&st)
+	in.local.Kept.Describe(&st)
 	in.local.Watch.Describe(&st)
 	k := in.local.Newest.Load() // loaded last, so that it holds every epoch that the values above name
 	st.Owned, st.Coordinator, st.OnTheirWay = len(k.Owned), k.Rec.Coordinator, k.Rec.Sent.Count

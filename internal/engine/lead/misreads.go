@@ -8,7 +8,8 @@ import (
 )
 
 // Misreads lists what this instance could not take over from the newest record, if it has another
-// version of the app: outputs whose messages it could not pass on, the sent events, and the states.
+// version of the app: outputs whose messages it could not pass on, the sent and the waiting
+// events, and the states.
 func (l *Leading) Misreads() (names []string) {
 	k, own := l.newest.Load(), &l.program
 	if k == nil || own.AppVersion == k.Rec.Identity.AppVersion {
@@ -21,6 +22,9 @@ func (l *Leading) Misreads() (names []string) {
 	}
 	if !own.Sends || !layout.TraitsOf(own).Commands && vnode.ShapeChanges(k.Rec.Sent.Shape, own.EventShape) != nil {
 		names = append(names, layout.Sent)
+	}
+	if k.Rec.Kept.Keys > 0 && vnode.ShapeChanges(k.Rec.Kept.Shape, own.EventShape) != nil {
+		names = append(names, layout.Waiting)
 	}
 	if own.AppVersion < k.Rec.StateVersion && !l.mayReturn(k.Rec.Identity.StateShape) {
 		names = append(names, layout.States)

@@ -43,7 +43,8 @@ func (r *Rests) End(v vnode.ID) *vnode.View {
 
 // Under returns the rest of a vnode, if that lasts under a view: it has the vnode's slice, and its time makes no wake-up due (I14).
 func (r *Rests) Under(w *vnode.View, v vnode.ID) *Rest {
-	if rest := r.vnodes[v].Load(); rest != nil && rest.Tip == w.Tips[v] && rest.Until > w.Clock && !w.Over {
+	isForAll := w.Over || len(w.Drops) > 0
+	if rest := r.vnodes[v].Load(); rest != nil && rest.Tip == w.Tips[v] && rest.Until > w.Clock && !isForAll {
 		return rest
 	}
 	return nil

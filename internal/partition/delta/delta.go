@@ -18,7 +18,8 @@ func Each(delta []byte, yield func(vnode.Entry) error) error {
 			return vnode.ErrDelta
 		}
 		err = yield(vnode.Entry{
-			Key: in.Key, Value: in.Value, Deleted: in.Deleted, Wake: vnode.Millis(in.Wake), Receipt: in.Receipt,
+			Key: in.Key, Value: in.Value, Deleted: in.Deleted, Wake: vnode.Millis(in.Wake),
+			Receipt: in.Receipt, Kept: in.Kept,
 		})
 		if err != nil {
 			return err

@@ -45,5 +45,18 @@ func ClosesWindows(name string) bool { return strings.HasPrefix(name, closedWind
 
 // IsAggregateWake reports whether a function is known to be the method Wake of a window.Aggregate. An app with that Wake has only one size of windows.
 func IsAggregateWake[F any](wake F) bool {
-	return runtime.FuncForPC(reflect.ValueOf(wake).Pointer()).Name() == "github.com/sheaf-go/sheaf/window.Aggregate[...].Wake-fm"
+	return nameOf(wake) == inWindow+"Aggregate[...].Wake-fm"
+}
+
+// IsOfWindow reports whether a function is known to be a method of package window, such as the Update of an
+// Aggregate. Those check first, or take their inner turns back.
+func IsOfWindow[F any](method F) bool {
+	name := nameOf(method)
+	return strings.HasPrefix(name, inWindow) && strings.HasSuffix(name, "-fm")
+}
+
+const inWindow = "github.com/sheaf-go/sheaf/window."
+
+func nameOf(function any) string {
+	return runtime.FuncForPC(reflect.ValueOf(function).Pointer()).Name()
 }

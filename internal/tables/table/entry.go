@@ -13,12 +13,14 @@ type Entry struct {
 	Wake       int64 // 0 for none
 	Deleted    bool
 	Receipt    bool
+	Kept       bool // only together with Receipt
 }
 
 // Flags in the head of an entry. No key is as long.
 const (
 	Waking    = 1 << 20 // the key has a wake-up
 	Receipted = 1 << 21
+	Kept      = 1 << 22
 )
 
 // Read reads the first entry of a delta, and returns the rest. The entry points into the delta,
@@ -26,12 +28,13 @@ const (
 func (e *Entry) Read(delta []byte) (rest []byte, _ error) {
 	// The head has the flags and the size of the key.
 	head, at := binary.Uvarint(delta)
-	size := head &^ (Waking | Receipted) >> 1
+	size := head &^ (Waking | Receipted | Kept) >> 1
 	if at <= 0 || size > uint64(len(delta)-at) {
 		return nil, errMalformed
 	}
 	e.Deleted = head&1 != 0
 	e.Receipt = head&Receipted != 0
+	e.Kept = head&Kept != 0
 	e.Key = slices.Clip(delta[at : at+int(size)])
 	at += int(size)
 

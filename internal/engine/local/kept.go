@@ -1,0 +1,181 @@
+package local
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"go.uber.org/zap"
+
+	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/codec/display"
+	"github.com/sheaf-go/sheaf/internal/partition/kept"
+	"github.com/sheaf-go/sheaf/vnode"
+)
+
+// The names of the problems.
+const (
+	runWaiting  = "run the work that waits for a fix"
+	keepLetters = "keep dead letters"
+)
+
+// smallShare is the bytes of waiting work below which an input is not what fills the member.
+const smallShare = 1 << 20
+
+// Kept sums up what the vnodes of this instance keep (I33). It shows that as problems, and stops the inputs that
+// have filled the room for waiting work.
+type Kept struct {
+	problems *Problems
+	log      *zap.Logger
+	newest   *Newest
+	queues   *FullQueues
+
+	mu      sync.Mutex // guards the fields below
+	byVnode map[vnode.ID]kept.Summary
+	sum     api.KeptStatus
+	bytes   map[string]int // of waiting work, by origin
+	stopped []string       // origins, sorted
+}
+
+// Set replaces what a vnode keeps, and reports whether other inputs are stopped now. An activation that ends does
+// not call it, so a restart neither ends the problem nor lets an input go on.
+func (k *Kept) Set(v vnode.ID, s kept.Summary) (stopsOthers bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	before := k.sum
+	k.replace(v, s)
+
+	// The figures and examples of a problem that lasts are left to the next look.
+	if (before.Waiting == 0) != (k.sum.Waiting == 0) || hasLetters(before) != hasLetters(k.sum) {
+		k.report()
+	}
+	return k.stopInputs()
+}
+
+func hasLetters(s api.KeptStatus) bool { return s.Letters > 0 || s.Counted > 0 }
+
+func (k *Kept) replace(v vnode.ID, s kept.Summary) {
+	k.add(k.byVnode[v], -1)
+	k.add(s, +1)
+	k.byVnode[v] = s
+	if s.Waiting == 0 && s.Letters == 0 && s.Counted == 0 {
+		delete(k.byVnode, v)
+	}
+}
+
+func (k *Kept) add(s kept.Summary, sign int) {
+	k.sum.Keys += sign * s.Keys
+	k.sum.Waiting += sign * s.Waiting
+	k.sum.Letters += sign * s.Letters
+	k.sum.Counted += int64(sign) * int64(s.Counted)
+	for origin, n := range s.Bytes {
+		k.sum.Bytes += int64(sign * n)
+		k.bytes[origin] += sign * n
+		if k.bytes[origin] == 0 {
+			delete(k.bytes, origin)
+		}
+	}
+}
+
+// stopInputs spares an input with little waiting work, unless very many such have filled the room twice.
+func (k *Kept) stopInputs() (hasChanged bool) {
+	var stopped []string
+	if k.sum.Bytes >= kept.MaxWaiting {
+		for origin, n := range k.bytes {
+			isInput := origin != "" // or else timers, of which a key has only one
+			if isInput && (n >= smallShare || k.sum.Bytes >= 2*kept.MaxWaiting) {
+				stopped = append(stopped, origin)
+			}
+		}
+		slices.Sort(stopped)
+	}
+	if slices.Equal(stopped, k.stopped) {
+		return false
+	}
+	k.stopped = stopped
+	k.queues.setStopped(stopped)
+	return true
+}
+
+// look forgets the vnodes that have moved away, and brings the problems up to date.
+func (k *Kept) look() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.byVnode) == 0 {
+		return
+	}
+	owned := k.newest.Load().Owned
+	for v := range k.byVnode {
+		if !slices.Contains(owned, v) {
+			k.replace(v, kept.Summary{})
+		}
+	}
+	k.stopInputs()
+	k.report()
+}
+
+func (k *Kept) report() {
+	if why := k.whyWaiting(); why == nil {
+		k.problems.Fine(runWaiting)
+	} else {
+		k.problems.Failed(api.ProblemKept, runWaiting, why)
+		k.problems.ExpectRepair()
+	}
+
+	if !hasLetters(k.sum) {
+		k.problems.Forget(keepLetters)
+		return
+	}
+	text := fmt.Sprintf("dead letters in the store: %d", k.sum.Letters)
+	if k.sum.Counted > 0 {
+		text += fmt.Sprintf("; lost beyond its bounds or by erasing, and only counted: %d", k.sum.Counted)
+	}
+	why := errors.New(text + k.example(func(s *kept.Summary) *kept.Item { return &s.Refused }, "was rejected"))
+	if k.problems.Report(api.ProblemLetters, keepLetters, why) {
+		k.log.Warn("this needs a look", zap.String("doing", keepLetters), zap.Error(why))
+	}
+}
+
+// Waiting returns why work waits here; nil if none does.
+func (k *Kept) Waiting() error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.whyWaiting()
+}
+
+func (k *Kept) whyWaiting() error {
+	if k.sum.Waiting == 0 {
+		return nil
+	}
+	text := fmt.Sprintf("events and timers that wait for a fix: %d; their keys: %d", k.sum.Waiting, k.sum.Keys)
+	return errors.New(text + k.example(func(s *kept.Summary) *kept.Item { return &s.Failed }, "was rejected"))
+}
+
+// example describes an item of the lowest vnode that has one. Package mask hides what follows the verb.
+func (k *Kept) example(of func(*kept.Summary) *kept.Item, verb string) string {
+	for _, v := range slices.Sorted(maps.Keys(k.byVnode)) {
+		x := of(new(k.byVnode[v]))
+		if x.Sort == 0 {
+			continue
+		}
+		what := cmp.Or(x.Origin, "a timer")
+		if x.Origin != "" {
+			what = fmt.Sprintf("event %d of %s", x.Position, x.Origin)
+		}
+		if x.HasKey {
+			what += fmt.Sprintf(" for key %.200q", display.Key(k.newest.Load().Rec.Identity.KeyCodec, []byte(x.Key)))
+		}
+		return fmt.Sprintf("; %s %s: %s", what, verb, x.Reason)
+	}
+	return ""
+}
+
+// Describe adds the figures to a status.
+func (k *Kept) Describe(st *api.Status) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	st.Kept = k.sum
+}
