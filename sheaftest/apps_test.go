@@ -158,13 +158,16 @@ func onGlobal() shops {
 	return after(func(s *shop, _ *sale) error { s.Amount += calls.Add(1); return nil })
 }
 
+// mutatesThenFails breaks its promise to check first.
 func mutatesThenFails() shops {
-	return after(func(s *shop, e *sale) error {
+	app := after(func(s *shop, e *sale) error {
 		if e.Amount > 70 {
 			return errors.New("too much")
 		}
 		return nil
 	})
+	app.ChecksFirst = true
+	return app
 }
 
 func firstMerge() shops {

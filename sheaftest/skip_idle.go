@@ -102,6 +102,9 @@ func (c *Cluster[K, E, S]) calmAfter() time.Duration {
 // problemsOf returns a problem of a member that needs its ticks, and one that does not.
 func problemsOf(st *sheaf.Status) (busy, other string) {
 	for _, p := range st.Problems {
+		if p.Kind == api.ProblemLetters { // they last, and no time changes them
+			continue
+		}
 		text := fmt.Sprintf("%s has a problem: %s: %v", st.Member.Instance, p.Doing, p.Err)
 		if p.Kind == api.ProblemCall || p.Kind == api.ProblemCommand || p.Kind == api.ProblemAdvice {
 			other = cmp.Or(other, text)

@@ -84,12 +84,12 @@ func (r *lineReader) atEnd(ctx context.Context) error {
 func TestGoodSourcesPass(t *testing.T) {
 	sheaftest.Source(t, lineLog{}, 1000)
 	sheaftest.Source(t, lineLog{}, 1)
+	sheaftest.Source(t, lineLog{"reuses its buffer"}, 1000)
 	synctest.Test(t, func(t *testing.T) { sheaftest.Source(t, lineLog{"waits"}, 1000) })
 }
 
 func TestBrokenSourcesAreCaught(t *testing.T) {
 	for quirk, want := range map[string]string{
-		"reuses its buffer":    "reuses memory",
 		"has no name":          "0 bytes",
 		"ignores the position": "opened again at",
 		"counts from 0":        "position 0 follows 0",

@@ -50,6 +50,7 @@ func TestTrapsAreCaught(t *testing.T) {
 		"two pointers to one value": {restart, func(_ *sheaf.Turn, a *agenda) error { a.First.N++; return nil }},
 		"a named zone":              {restart, func(_ *sheaf.Turn, a *agenda) error { a.N = int64(len(a.Due.Location().String())); return nil }},
 		"a named zone in a message": {restart, func(t *sheaf.Turn, a *agenda) error { due.Emit(t, len(a.Due.Location().String())); return nil }},
+		"none, if Sheaf undoes it":  {"", func(_ *sheaf.Turn, a *agenda) error { return overdraw(a) }},
 		"none, if unused": {"", func(t *sheaf.Turn, a *agenda) error {
 			due.Emit(t, a.Due.In(berlin).AddDate(0, 0, 1).UTC().Hour()+int(a.Last.N))
 			return nil
@@ -65,6 +66,7 @@ func TestTrapsAreCaught(t *testing.T) {
 				return nil
 			})
 			app.Outputs = []sheaf.Outlet{due.To(nil)}
+			app.ChecksFirst = c.law != ""
 			events := []sale{{Shop: "a"}, {Shop: "a"}}
 			if c.law == "" {
 				sheaftest.Laws(t, app, sell, sheaftest.Runs(3))
@@ -84,6 +86,7 @@ func TestChangeBeforeTheErrorOfAWakeUpIsCaught(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		app := planning(func(t *sheaf.Turn, _ *agenda, _ sale) error { t.WakeAt(t.Now()); return nil })
 		app.Wake = func(_ *sheaf.Turn, _ string, a *agenda) error { return overdraw(a) }
+		app.ChecksFirst = true
 		c := sheaftest.NewCluster(t, app, 1)
 		c.Send(sale{Shop: "a"})
 		<-time.After(10 * time.Second)

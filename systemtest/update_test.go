@@ -136,41 +136,33 @@ func TestPanicRestartsTheVnodeAndReplays(t *testing.T) {
 	})
 }
 
-// An event that always panics is tried as often as the app says, and then goes to the dead-letter hook. Its vnode
-// continues with exactly the other events (I11).
+// An event that always panics is tried twice, and then goes to the dead-letter hook. Its vnode continues with
+// exactly the other events (I11).
 func TestEventThatAlwaysPanicsIsGivenUp(t *testing.T) {
 	t.Parallel()
-	for name, tries := range map[string]int{"default": 0, "one": 1, "five": 5} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T, s *store) {
-				dead := &letters{}
-				app := tallies()
-				app.DeadLetter, app.Tries = dead.take, tries
-				in := s.open(small(), app)
-				events := repeated(200)
-				events[49].Do, events[149].Do = explode, explode
-				ended(t, in, attach(t, in, "s", scripted(events)))
-				p := producer(t, in, "p")
-				send(t, p, event{Key: "key 0", Add: 1}, event{Key: "key 0", Do: explode}, event{Key: "key 0", Add: 1})
-				flush(t, p)
-				if got := sum(live(t, in)); got != 200 {
-					t.Errorf("got the sum %d, want 200: 198 events of the source and 2 of the producer", got)
-				}
-				// After a restart, the vnode passes the events rejected since the last sealed epoch to the hook again.
-				if got := slices.Compact(dead.got()); !slices.Equal(got, []string{"s/50", "s/150", "p/2"}) {
-					t.Errorf("got dead letters %v, want s/50, s/150 and p/2", got)
-				}
-				want := uint64(3 * max(tries, 1))
-				if tries == 0 {
-					want = 9
-				}
-				if got := in.Status().Counts.Panics; got != want {
-					t.Errorf("got %d panics, want %d", got, want)
-				}
-				healthy(t, in)
-			})
-		})
-	}
+	bubble(t, func(t *testing.T, s *store) {
+		dead := &letters{}
+		app := tallies()
+		app.DeadLetter = dead.take
+		in := s.open(small(), app)
+		events := repeated(200)
+		events[49].Do, events[149].Do = explode, explode
+		ended(t, in, attach(t, in, "s", scripted(events)))
+		p := producer(t, in, "p")
+		send(t, p, event{Key: "key 0", Add: 1}, event{Key: "key 0", Do: explode}, event{Key: "key 0", Add: 1})
+		flush(t, p)
+		if got := sum(live(t, in)); got != 200 {
+			t.Errorf("got the sum %d, want 200: 198 events of the source and 2 of the producer", got)
+		}
+		// After a restart, the vnode passes the events rejected since the last sealed epoch to the hook again.
+		if got := slices.Compact(dead.got()); !slices.Equal(got, []string{"s/50", "s/150", "p/2"}) {
+			t.Errorf("got dead letters %v, want s/50, s/150 and p/2", got)
+		}
+		if got := in.Status().Counts.Panics; got != 6 {
+			t.Errorf("got %d panics, want 6", got)
+		}
+		healthy(t, in)
+	})
 }
 
 func TestDeadLetterHookMayPanic(t *testing.T) {

@@ -95,7 +95,7 @@ func TestWakeupsThatFailGoToDeadLetter(t *testing.T) {
 				reasons[e.Key] = e.Err.Error()
 			}
 		}
-		if !maps.Equal(reasons, map[any]string{"panics": "it panicked 3 times, the last time: exploded", "refuses": errRefused.Error()}) {
+		if !maps.Equal(reasons, map[any]string{"panics": "it panicked: exploded", "refuses": errRefused.Error()}) {
 			t.Errorf("the dead-letter hook got %v", reasons)
 		}
 		s.crash(in)

@@ -295,10 +295,13 @@ func (a *actorCore) dropKept(v *View) {
 
 // reportKept follows turns. It tells the instance what the vnode keeps, and sees to the next retry.
 func (a *actorCore) reportKept() {
-	if !a.facts.kept.HasNews() || a.host == nil {
+	isStarting := a.retries.isStarting()
+	if !a.facts.kept.HasNews() && isStarting == a.retries.wasStarting || a.host == nil {
 		return
 	}
-	summary, _ := a.facts.kept.News()
+	summary := a.facts.kept.Summary()
+	summary.Retries = isStarting
+	a.retries.wasStarting = isStarting
 	a.host.SetKept(a.id, summary)
 	a.planRetry()
 }

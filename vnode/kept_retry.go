@@ -37,6 +37,8 @@ type retries struct {
 	isFull  bool     // it tries all keys, and stores what each has met
 	isPaced bool     // it goes on after the next seal
 
+	wasStarting bool // as the instance was last told
+
 	trying work // whose turn runs; zero outside a round
 	pause  time.Duration
 	alarm  *time.Timer // nil unless a pause runs
@@ -56,6 +58,9 @@ func (r *retries) begin(book *kept.Book, isFull bool) {
 	r.inVain = 0
 	r.isFull = isFull
 }
+
+// isStarting reports whether a round runs that follows a start or a drop, and so may heal everything.
+func (r *retries) isStarting() bool { return r.isFull && len(r.due) > 0 }
 
 func (r *retries) stop() {
 	if r.alarm != nil {
@@ -279,7 +284,7 @@ func (a *Actor[K, E, S]) retryItem(x *kept.Item, line *kept.Line) error {
 	r := Rejected[E]{Vnode: c.id, Origin: x.Origin, Generation: x.Generation, Position: x.Position}
 	r.Err = c.poison.costly[c.retries.trying]
 	if r.Err == nil {
-		r.Err = a.runCarefully(state, panicked{}, x.Fault == kept.Unfit, func() error { return a.runKept(x, k, state) })
+		r.Err = a.runUndoably(x, k, state)
 	}
 	c.watch.Step(func() { c.retries.trying = work{} })
 
@@ -293,6 +298,23 @@ func (a *Actor[K, E, S]) retryItem(x *kept.Item, line *kept.Line) error {
 	}
 	a.endRetry(x, line, k, r)
 	return nil
+}
+
+// cheapCopy is the size in bytes up to which each retry copies its state.
+const cheapCopy = 4 << 10
+
+// runUndoably runs the turn of an item, and takes it back if it fails. To copy a growing state for each event of a
+// long line would cost the square of its length. So work that has never failed then runs as a new event does, whose
+// failure restarts the vnode with careful turns.
+func (a *Actor[K, E, S]) runUndoably(x *kept.Item, k K, state *S) error {
+	if x.Fault != kept.Untried || a.core.isCareful() || a.before.Size() <= cheapCopy {
+		return a.runCarefully(state, panicked{}, x.Fault == kept.Unfit, func() error { return a.runKept(x, k, state) })
+	}
+	err := a.runKept(x, k, state)
+	if err != nil {
+		a.undo(state, nil) // a small state has not come here
+	}
+	return err
 }
 
 // runKept calls the app for an item. An event is decoded for each try, since the update may change it.

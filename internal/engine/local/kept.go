@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/sheaf-go/sheaf/internal/entities/queues"
+
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf/actors/api"
@@ -22,8 +24,8 @@ const (
 	keepLetters = "keep dead letters"
 )
 
-// smallShare is the bytes of waiting work below which an input is not what fills the member.
-const smallShare = 1 << 20
+// smallShare is the part of the room below which an input is not what has filled that.
+const smallShare = 64
 
 // Kept sums up what the vnodes of this instance keep (I33). It shows that as problems, and stops the inputs that
 // have filled the room for waiting work.
@@ -32,12 +34,14 @@ type Kept struct {
 	log      *zap.Logger
 	newest   *Newest
 	queues   *FullQueues
+	room     int64 // for waiting work, in bytes
 
 	mu      sync.Mutex // guards the fields below
 	byVnode map[vnode.ID]kept.Summary
 	sum     api.KeptStatus
-	bytes   map[string]int // of waiting work, by origin
-	stopped []string       // origins, sorted
+	bytes   map[string]int   // of waiting work, by origin
+	retries int              // vnodes that have yet to try their work
+	stopped []queues.Waiting // by origin
 }
 
 // Set replaces what a vnode keeps, and reports whether other inputs are stopped now. An activation that ends does
@@ -67,6 +71,9 @@ func (k *Kept) replace(v vnode.ID, s kept.Summary) {
 }
 
 func (k *Kept) add(s kept.Summary, sign int) {
+	if s.Retries {
+		k.retries += sign
+	}
 	k.sum.Keys += sign * s.Keys
 	k.sum.Waiting += sign * s.Waiting
 	k.sum.Letters += sign * s.Letters
@@ -82,15 +89,20 @@ func (k *Kept) add(s kept.Summary, sign int) {
 
 // stopInputs spares an input with little waiting work, unless very many such have filled the room twice.
 func (k *Kept) stopInputs() (hasChanged bool) {
-	var stopped []string
-	if k.sum.Bytes >= kept.MaxWaiting {
+	// While a fix may still make room, the inputs only wait, and a job does not end.
+	why := WaitingWork
+	if k.retries > 0 {
+		why = retriedWork
+	}
+	var stopped []queues.Waiting
+	if k.sum.Bytes >= k.room {
 		for origin, n := range k.bytes {
 			isInput := origin != "" // or else timers, of which a key has only one
-			if isInput && (n >= smallShare || k.sum.Bytes >= 2*kept.MaxWaiting) {
-				stopped = append(stopped, origin)
+			if isInput && (int64(n) >= k.room/smallShare || k.sum.Bytes >= 2*k.room) {
+				stopped = append(stopped, queues.Waiting{Key: why, Origin: origin})
 			}
 		}
-		slices.Sort(stopped)
+		slices.SortFunc(stopped, func(x, y queues.Waiting) int { return cmp.Compare(x.Origin, y.Origin) })
 	}
 	if slices.Equal(stopped, k.stopped) {
 		return false
@@ -133,7 +145,7 @@ func (k *Kept) report() {
 	if k.sum.Counted > 0 {
 		text += fmt.Sprintf("; lost beyond its bounds or by erasing, and only counted: %d", k.sum.Counted)
 	}
-	why := errors.New(text + k.example(func(s *kept.Summary) *kept.Item { return &s.Refused }, "was rejected"))
+	why := errors.New(text + k.example(func(s *kept.Summary) *kept.Item { return &s.Refused }))
 	if k.problems.Report(api.ProblemLetters, keepLetters, why) {
 		k.log.Warn("this needs a look", zap.String("doing", keepLetters), zap.Error(why))
 	}
@@ -151,11 +163,11 @@ func (k *Kept) whyWaiting() error {
 		return nil
 	}
 	text := fmt.Sprintf("events and timers that wait for a fix: %d; their keys: %d", k.sum.Waiting, k.sum.Keys)
-	return errors.New(text + k.example(func(s *kept.Summary) *kept.Item { return &s.Failed }, "was rejected"))
+	return errors.New(text + k.example(func(s *kept.Summary) *kept.Item { return &s.Failed }))
 }
 
-// example describes an item of the lowest vnode that has one. Package mask hides what follows the verb.
-func (k *Kept) example(of func(*kept.Summary) *kept.Item, verb string) string {
+// example describes an item of the lowest vnode that has one. Package mask hides what follows "was rejected".
+func (k *Kept) example(of func(*kept.Summary) *kept.Item) string {
 	for _, v := range slices.Sorted(maps.Keys(k.byVnode)) {
 		x := of(new(k.byVnode[v]))
 		if x.Sort == 0 {
@@ -168,7 +180,7 @@ func (k *Kept) example(of func(*kept.Summary) *kept.Item, verb string) string {
 		if x.HasKey {
 			what += fmt.Sprintf(" for key %.200q", display.Key(k.newest.Load().Rec.Identity.KeyCodec, []byte(x.Key)))
 		}
-		return fmt.Sprintf("; %s %s: %s", what, verb, x.Reason)
+		return fmt.Sprintf("; %s was rejected: %s", what, x.Reason)
 	}
 	return ""
 }

@@ -22,7 +22,7 @@ type Book struct {
 	lines
 	letters
 
-	isNews bool // see [Book.News]
+	isNews bool // see [Book.HasNews]
 }
 
 // change says that the capture with a mark is the first to hold an item as it then was.

@@ -10,23 +10,23 @@ type Summary struct {
 	Letters int
 	Counted uint64 // letters that were not kept
 
+	// Retries says that the vnode has yet to try some of the work since its start, which may have brought a fix.
+	Retries bool
+
 	// Examples, without their values. Their Sort is 0 if there is none.
 	Failed, Refused Item
 }
 
-// News returns the summary, and false instead if the book has not changed since the last call.
-func (b *Book) News() (Summary, bool) {
-	if !b.isNews {
-		return Summary{}, false
-	}
+// Summary returns the summary, after which the book has no news.
+func (b *Book) Summary() Summary {
 	b.isNews = false
 	return Summary{
 		Keys: b.Keys(), Waiting: b.waiting, Bytes: maps.Clone(b.bytes), Letters: b.held, Counted: b.counted,
 		Failed: exampleOf(b.failedItem()), Refused: exampleOf(b.newest),
-	}, true
+	}
 }
 
-// HasNews reports whether News would return a summary. It is cheap enough for each batch.
+// HasNews reports whether the book has changed since its last summary. It is cheap enough for each batch.
 func (b *Book) HasNews() bool { return b.isNews }
 
 func exampleOf(x *Item) Item {

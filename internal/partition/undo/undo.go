@@ -27,6 +27,7 @@ type Copy[S any] struct {
 
 	value   S      // without a codec
 	encoded []byte // with one
+	spare   []byte // for the next
 }
 
 // New returns an empty copy. The codec is nil if none can store an S. The copy then shares what only another
@@ -48,10 +49,16 @@ func New[S any](codec Codec[S]) *Copy[S] {
 // IsCheap reports whether the state is flat and small.
 func (c *Copy[S]) IsCheap() bool { return c.isSmall }
 
-// Save copies a state. The codec is code of the app, and may panic.
+// Size returns the bytes of the last copy, if a codec has made it; else 0.
+func (c *Copy[S]) Size() int { return len(c.encoded) }
+
+// Save copies a state, or else leaves the last copy. The codec is code of the app, and may panic.
 func (c *Copy[S]) Save(state *S) (err error) {
 	if c.codec != nil {
-		c.encoded, err = c.codec.Append(c.encoded[:0], state)
+		c.spare, err = c.codec.Append(c.spare[:0], state)
+		if err == nil {
+			c.encoded, c.spare = c.spare, c.encoded
+		}
 		return err
 	}
 	c.value = *state
