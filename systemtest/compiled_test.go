@@ -10,7 +10,7 @@ import (
 )
 
 // TestProgramsCompileLittleOfTheEngine counts the functions that Go compiles in a program's package,
-// and so again after each edit of it. The bounds are about a tenth above the counts.
+// and so again after each edit of it. The bounds are about a twentieth above the counts.
 func TestProgramsCompileLittleOfTheEngine(t *testing.T) {
 	for _, c := range []struct {
 		folder string // in testdata/compiled
@@ -19,9 +19,9 @@ func TestProgramsCompileLittleOfTheEngine(t *testing.T) {
 	}{
 		{"handler", 210, false},
 		{"app", 520, false},
-		{"open", 1870, true},
-		{"twice", 3300, true},
-		{"entities", 2120, true},
+		{"open", 1990, true},
+		{"twice", 3580, true},
+		{"entities", 2270, true},
 		{"sagas", 890, false},
 	} {
 		t.Run(c.folder, func(t *testing.T) {

@@ -88,7 +88,7 @@ func TestCallerPassesUnlessItsProducerHasWorkInTheLine(t *testing.T) {
 	})
 }
 
-// expiring cancels an order after half an hour by the machine's clock, unless a second sale pays it.
+// expiring cancels an order after three minutes by the machine's clock, unless a second sale pays it.
 func expiring(s *site, hasBug bool) app {
 	a := tills(hasBug)
 	a.Outputs = []sheaf.Outlet{lines.To(s)}
@@ -97,7 +97,7 @@ func expiring(s *site, hasBug bool) app {
 			lines.Emit(t, e.Shop+" is paid")
 			t.Delete()
 		} else {
-			t.WakeAt(t.Now().Add(30 * time.Minute))
+			t.WakeAt(t.Now().Add(3 * time.Minute))
 		}
 		return book(&state.Sales, e, hasBug)
 	}
@@ -115,9 +115,9 @@ func TestTimerKeepsItsPlaceInTheLine(t *testing.T) {
 		after          time.Duration
 		want           string
 	}{
-		"no expiry overtakes a payment":           {1, 0, 10 * time.Minute, "a is paid"},
-		"nor one that a waiting order sets":       {0, 1, 10 * time.Minute, "a is paid"},
-		"and no late payment overtakes an expiry": {0, 1, 40 * time.Minute, "a has expired, a has expired"},
+		"no expiry overtakes a payment":           {1, 0, time.Minute, "a is paid"},
+		"nor one that a waiting order sets":       {0, 1, time.Minute, "a is paid"},
+		"and no late payment overtakes an expiry": {0, 1, 4 * time.Minute, "a has expired, a has expired"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(s *site) {
@@ -126,7 +126,7 @@ func TestTimerKeepsItsPlaceInTheLine(t *testing.T) {
 				<-time.After(c.after)
 				s.must(s.send(in, sale{Shop: "b", Cents: 1}, sale{Shop: "b", Cents: 1})) // an idle app's time stands
 				_ = s.send(in, sale{Shop: "a", Cents: c.payment})
-				<-time.After(2 * time.Hour)
+				<-time.After(10 * time.Minute)
 				s.wantRejected(in.Close(s.within()))
 				want(s.t, "before the fix", s.lines(), "b is paid")
 

@@ -44,8 +44,11 @@ func (in *Instance) awaitRetries(ctx context.Context) error {
 func (in *Instance) TakeRejected() error {
 	rejected := in.ingest.DeadLetters.TakeAll()
 	unfinished := errors.Join(in.ingest.Sources.Standing(), in.waiting())
-	wasTold := in.toldUnfinished.Swap(unfinished != nil)
-	if unfinished == nil || wasTold && !in.closed.Load() {
+	told := &in.toldAtFlush
+	if in.closed.Load() {
+		told = &in.toldAtClose
+	}
+	if wasTold := told.Swap(unfinished != nil); wasTold || unfinished == nil {
 		return rejected
 	}
 	return errors.Join(rejected, unfinished)
