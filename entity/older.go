@@ -33,3 +33,6 @@ func offerOfUnknownCall(fault error) *offer {
 
 // unknownCalls are the flags that stay with such a retry, and go to the receivers of its steps.
 const unknownCalls = pending.UnknownCalls | pending.UnknownVoids
+
+// goneLife is the life of no entity. Release v0.8.0 gave it to a stray whose sender was deleted; see [pending.IsStray].
+const goneLife = noLife - 1

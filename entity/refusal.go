@@ -1,7 +1,6 @@
 package entity
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"reflect"
@@ -44,10 +43,18 @@ func refusedOf(kinds, command reflect.Type) (*refusedMethod, error) {
 // reaches reports whether the method takes the entity with a key.
 func (m *refusedMethod) reaches(key string) bool { return m != nil && m.sender.Name() == kindIn(key) }
 
+// getsRefusal reports whether the refusal of a command goes back to the entity of the turn. A method Refused says
+// that something must come back, such as money. If it takes another kind, and nothing else would hear of that, the
+// refusal waits here for a release that can deliver it.
+func (t *Turn) getsRefusal(x *listed) bool {
+	return x.refused.reaches(t.key) || x.refused != nil && !t.host.Settings().TakesRejected
+}
+
 // refusal decodes the refusal of a command for its sender, which has a key.
 func (x *listed) refusal(key string, c encoded) (job, error) {
 	if !x.refused.reaches(key) {
-		return job{}, errors.New("it has no method Refused for its sender")
+		const text = "it was refused (%.300v), and has no method Refused for its sender, of the kind %s"
+		return job{}, fmt.Errorf(text, c.Failure, kindIn(key))
 	}
 	command, err := x.of.Decode(c.body)
 	if err != nil {

@@ -145,10 +145,11 @@ func (a *actorCore) readyLate(x lateChange, book *receipt.Book, declared []error
 }
 
 // runsAnew reports whether the refusal of a request with a ticket leaves no receipt, since the
-// entity was busy. Another try may then count, also an earlier one that is late, so it marks the
-// refusal (I16). But if an effect may stand, another try would have it again.
+// entity was busy or did not know the command. Another try may then count, also an earlier one that is
+// late, so it marks the refusal (I16). But if an effect may stand, another try would have it again.
 func runsAnew(refusal *error) bool {
-	if !errors.Is(*refusal, extension.ErrBusy) || errors.Is(*refusal, errkind.ErrInDoubt) {
+	_, isUnread := errors.AsType[extension.Unread](*refusal)
+	if !isUnread && !errors.Is(*refusal, extension.ErrBusy) || errors.Is(*refusal, errkind.ErrInDoubt) {
 		return false
 	}
 	*refusal = errkind.MarkMayCount(*refusal)

@@ -14,7 +14,8 @@
 // command. The entity is the sender of its own timers. The comments of the places say what each is.
 //
 //	What a turn has asked for
-//	    ─ Add ─▶ TIMER ─ FallInLine, when it is due and an earlier timer is stuck ─▶ BEHIND
+//	    ─ Add ─▶ TIMER ─┬─ FallInLine, when it is due and an earlier timer waits ─▶ BEHIND
+//	                    └─ Yield, when it is due and a command waits for a fix ─▶ NEXT
 //	    ─ Add ─▶ SCHEDULE ◀─ Replan, Unblock
 //	    ─ Add ─▶ CALL ─┬─ DeferOutcome, if the entity is busy ─▶ NEXT
 //	                   └─ TakeCall and Park, if Done has a fault ─▶ STUCK
@@ -50,8 +51,8 @@
 //
 // A queued command panics. It is parked: it leaves the queue, becomes the first of its sender's line,
 // and is tried again after growing pauses. The rest of the queue runs, but that sender's later commands
-// fall in line behind it. Only a command of a producer or a source ends instead, and is refused, as it
-// would have been at its arrival.
+// fall in line behind it, and the timers yield to it. Only if a caller or the app's dead letters hear of
+// the fault does it end instead, as it would have at its arrival.
 //
 // An entity with waiters is deleted. Doom wakes each with a failure, so it is refused with ErrNotFound
 // before any other command runs, and its method does not run again. The review goes with the last one

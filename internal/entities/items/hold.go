@@ -44,6 +44,14 @@ func (l *List) Resume(holder Item) { l.add(holder, atOnce) }
 // ForgiveHolder ends the fault of the holder, which has run or need not run any more.
 func (l *List) ForgiveHolder() { l.At(l.Holder()).forgive() }
 
+// RetryHolder is [List.ForgiveHolder] for one that may well fail in the same way. Its pauses go on growing.
+func (l *List) RetryHolder() {
+	holder := l.At(l.Holder())
+	repeats := holder.stored.Repeats
+	holder.forgive()
+	holder.stored.Repeats = repeats
+}
+
 // Release follows once the holder has left the list, and removes its steps. A call that still runs is
 // left to its Done. The timers that it has detained and the queue are then due.
 func (l *List) Release(m Moment) {

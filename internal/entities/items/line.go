@@ -3,7 +3,6 @@ package items
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
@@ -40,14 +39,36 @@ func (l *List) FallInLine(i int, now int64) {
 	l.LineUp(x)
 }
 
-// IsStray reports whether it is a refusal that cannot reach its method Refused.
-func (x *Item) IsStray() bool { return pending.IsStray(x.stored.From) }
+// AwaitingFix returns the index of the command whose next try comes first among those that wait for a fix, or [None].
+// No timer and no schedule runs before such a one.
+func (l *List) AwaitingFix() int {
+	return l.Find(func(x *Item) bool {
+		return x.AwaitsRetry() && !x.IsSchedule() && !x.IsStray() && !x.needsNoFix()
+	})
+}
 
-// AsStray returns a new refusal as such a one. It has a line of its own, so nothing waits for it.
-func (x *Item) AsStray() Item {
-	stray := *x
-	stray.stored.From = pending.StrayPrefix + strconv.FormatUint(x.Head().Number, 10)
-	return stray
+func (x *Item) needsNoFix() bool { return pending.FlagsOf(x.Head().Wait).Has(pending.NeedsNoFix) }
+
+// IsLinedTimer reports whether it is a timer that was due, and waits in a line without a fault of its own.
+func (x *Item) IsLinedTimer() bool { return x.stored.Timer != 0 && x.IsInLine() && !x.HasFault() }
+
+// Yield makes the timer at an index due right after the next try of the command at another. It is then the first of
+// the entity's own line, so later timers keep their order by falling in line.
+func (l *List) Yield(i, to int, now int64) {
+	at := l.At(to).Due()
+	x := l.Take(i)
+	if x.IsTimer() {
+		x.stored.From = l.key
+		x.stored.Since = now
+	}
+	l.add(x, at)
+}
+
+// HastenTimers follows [List.Hasten] for a command to which a timer may have yielded.
+func (l *List) HastenTimers() {
+	if i := l.Find(func(x *Item) bool { return x.IsLinedTimer() && x.Place() == Next }); i != None {
+		l.Hasten(i)
+	}
 }
 
 // Setback says why a command could not run.
@@ -58,9 +79,20 @@ type Setback struct {
 	IsCostly bool   // the try has cost a restart of the vnode
 	Runner   uint64 // tells the instance that has run it from others
 
+	NeedsNoFix bool // see [pending.NeedsNoFix]
+
 	// AfterSteps says that the command has been the holder, and is to begin anew. Each such try repeats
 	// some steps, so the pause before it is the longest.
 	AfterSteps bool
+}
+
+// Note counts the costly tries in a row in the head of the command.
+func (s Setback) Note(h *pending.Head) {
+	if s.IsCostly {
+		h.Costly, h.Failed, h.Runner = h.Costly+1, uint64(s.Now), s.Runner
+	} else {
+		h.Costly, h.Failed, h.Runner = 0, 0, 0
+	}
 }
 
 // A command is due again after 2, 4, 8 and so on seconds, up to [pending.LongestPause].
@@ -88,15 +120,12 @@ func (l *List) Park(x Item, s Setback) Item {
 	}
 
 	x.MarkOlderRetry()
+	if x.needsNoFix() != s.NeedsNoFix {
+		x.EditWait(func(w *pending.Wait) { w.Flags ^= pending.NeedsNoFix })
+	}
 	x.stored.Fault = s.Reason
 	x.stored.Since = cmp.Or(x.stored.Since, s.Now)
-	x.EditHead(func(h *pending.Head) {
-		if s.IsCostly {
-			h.Costly, h.Failed, h.Runner = h.Costly+1, uint64(s.Now), s.Runner
-		} else {
-			h.Costly, h.Failed, h.Runner = 0, 0, 0
-		}
-	})
+	x.EditHead(s.Note)
 	return l.pause(x, s.Now)
 }
 
@@ -106,7 +135,7 @@ func (l *List) PutOff(i int, now int64) Item { return l.pause(l.Take(i), now) }
 
 func (l *List) pause(x Item, now int64) Item {
 	x.stored.Repeats++
-	pause := min(pauseUnit<<min(x.stored.Repeats, 10), pending.LongestPauseOf(x.stored.From))
+	pause := min(pauseUnit<<min(x.stored.Repeats, 10), pending.LongestPause)
 	x.stored.At = now + pause.Milliseconds()
 	l.Add(x)
 	return x

@@ -32,3 +32,6 @@ func (x *Item) MarkOlderRetry() {
 		x.EditWait(func(w *pending.Wait) { w.Flags |= flags })
 	}
 }
+
+// IsStray reports whether it is a refusal that release v0.8.0 could not deliver; see [pending.IsStray].
+func (x *Item) IsStray() bool { return pending.IsStray(x.stored.From) }

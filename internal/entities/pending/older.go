@@ -34,3 +34,7 @@ func FlagsOfRetry(fault string) Flags {
 	}
 	return 0
 }
+
+// IsStray reports whether the field From of an item is that of a refusal which release v0.8.0 could not deliver. Such
+// a one has a line of its own, and its [Wait] has the key of the entity that has refused.
+func IsStray(from string) bool { return strings.HasPrefix(from, "refusal ") }

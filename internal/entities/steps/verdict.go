@@ -18,8 +18,12 @@ type Verdict struct {
 	Refusal error   // it ends with this error, whatever its method has done
 }
 
-// Repeat names a stored step that is to begin once more. It is the error that undoes the turn of the run.
+// Repeat names stored steps that are to begin once more. It is the error that undoes the turn of the run.
 type Repeat struct {
+	// Undoings have failed unheard, and Why names the first. Without any, the other fields name one step.
+	Undoings []int
+	Why      error
+
 	Index int
 	// Anew says that the step has had no effect. It is forgotten, so that the next run finds it new. Otherwise it is a
 	// call in doubt; see [Step.AskAgain].
@@ -71,6 +75,8 @@ func (r *Run) End(panicked error, end Ending) Verdict {
 
 	case r.suspended, r.hasOpenSteps():
 		return r.endWithRound(end)
+	case r.unheardUndoings() != nil:
+		return r.repeatUndoings(r.unheardUndoings())
 	case r.lackingWord() != none:
 		return Verdict{Refusal: errkind.MarkFault(r.lackOfWord())}
 	case r.cut:

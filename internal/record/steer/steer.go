@@ -13,7 +13,7 @@ type Steering struct {
 	Resumes     []Resume    // by type; only from ResumeFormat on
 	Generations Generations // of sources; only from GenerationFormat on
 
-	// Holds says that a command has waited for steps, so the states may have such commands. It is
+	// Holds says that a command has waited for steps or for a fix, so the states may have such commands. It is
 	// set by the coordinator, and stays.
 	Holds bool
 	// Waiters says the same of a command that has waited for a state. It needs format 9.
