@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"reflect"
@@ -52,9 +53,12 @@ func (t *Turn) getsRefusal(x *listed) bool {
 
 // refusal decodes the refusal of a command for its sender, which has a key.
 func (x *listed) refusal(key string, c encoded) (job, error) {
-	if !x.refused.reaches(key) {
-		const text = "it was refused (%.300v), and has no method Refused for its sender, of the kind %s"
-		return job{}, fmt.Errorf(text, c.Failure, kindIn(key))
+	switch {
+	case x.refused == nil:
+		return job{}, errors.New("it has no method Refused for its sender")
+	case !x.refused.reaches(key):
+		const text = "it was refused (%.300v), and its method Refused has not run, since that takes a sender of the kind %s"
+		return job{}, fmt.Errorf(text, c.Failure, x.refused.sender.Name())
 	}
 	command, err := x.of.Decode(c.body)
 	if err != nil {

@@ -348,7 +348,7 @@ func TestFaultOfDoneRepeatsNoCall(t *testing.T) {
 				b.do(entity.Telling("b", deliver{Hook: hook{Bug: bugOf(t), Memo: "declined"}}))
 				pass(10 * time.Minute)
 				wantIn(t, "the problems", b.problems(), "Account.hook", "waits in entity")
-				must(t, b.in.Close(t.Context()))
+				wantWaiting(t, "the close", b.in.Close(t.Context()))
 				mend(t)
 				b.open(s.app(entity.CallLimits{}))
 				pass(35 * time.Second)

@@ -114,8 +114,6 @@ func (c *customer) give(x command) {
 			c.answered++
 			x.book(body)
 			return
-		case x.isNew && status == http.StatusNotImplemented: // its owner runs version 1
-			return
 		case x.isNew && (status == http.StatusNotFound || status == http.StatusBadRequest):
 			c.inDoubt = append(c.inDoubt, x)
 			return

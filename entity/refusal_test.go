@@ -32,7 +32,7 @@ func (c payAndLeave) Apply(t *entity.Turn, a *Account) error {
 	return nil
 }
 
-func bankWithStrays(payIns entity.Part) bankApp {
+func bankWithPayIns(payIns entity.Part) bankApp {
 	return stepsApp(nil, repertoire{"forward": func(t *entity.Turn, _ *Account, _ string) (string, error) {
 		entity.Send(t, "main", note{"later"})
 		return "", nil
@@ -61,20 +61,20 @@ func (c refusedToLedger) Refused(_ *entity.Turn, l *Ledger, err error) {
 
 func TestRefusalForAnotherKindWaitsForADeploy(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		app := bankWithStrays(entity.Applies[payIn]())
+		app := bankWithPayIns(entity.Applies[payIn]())
 		b.open(app)
 		b.do(entity.Telling("main", disburse{}))
 		pass(time.Second)
-		wantIn(t, "the rejection", fmt.Sprint(b.in.Flush(t.Context())), "was rejected")
+		must(t, b.in.Flush(t.Context()))
 		b.restart(app, time.Hour)
 		b.do(entity.Telling("nobody", act{Name: "forward"}))
 		pass(15 * time.Minute)
-		wantIn(t, "the problems", b.problems(), `"Account/nobody" has refused it`, "no sender of the kind Ledger")
-		want(t, "the books", b.lines(), "[paid out later]")
+		wantIn(t, "the problems", b.problems(), "there is no such account", "takes a sender of the kind Account")
+		want(t, "the books", b.lines(), "[paid out]")
 
-		b.restart(bankWithStrays(ledgerPayIn()), 0)
+		b.restart(bankWithPayIns(ledgerPayIn()), 0)
 		pass(2 * time.Minute)
-		want(t, "the books", b.lines(), "[paid out later 500 back: there is no such account]")
+		want(t, "the books", b.lines(), "[paid out 500 back: there is no such account later]")
 		want(t, "the problems", b.problems(), "")
 	})
 }
@@ -82,7 +82,7 @@ func TestRefusalForAnotherKindWaitsForADeploy(t *testing.T) {
 func TestRefusalThatIsADeadLetterIsNotKept(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		dead := new(letters)
-		app := bankWithStrays(entity.Applies[payIn]())
+		app := bankWithPayIns(entity.Applies[payIn]())
 		app.DeadLetter = dead.take
 		b.open(app)
 		b.do(entity.Telling("main", disburse{}))
@@ -92,25 +92,21 @@ func TestRefusalThatIsADeadLetterIsNotKept(t *testing.T) {
 	})
 }
 
-func TestRefusalForADeletedSenderWaitsForAnOperator(t *testing.T) {
-	for _, c := range []struct {
-		later   bool
-		failure string
-	}{{false, ""}, {true, "settled"}} {
-		t.Run(fmt.Sprint(c), func(t *testing.T) {
+func TestRefusalForADeletedSenderIsARejectedEvent(t *testing.T) {
+	for _, later := range []bool{false, true} {
+		t.Run(fmt.Sprint("later ", later), func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *branch) {
-				b.open(bankWithStrays(entity.Applies[payIn]()))
-				b.do(entity.Telling("a", payAndLeave{c.later}))
-				pass(time.Hour)
-				wantIn(t, "the problems", b.problems(), "Account/a", "after a deletion", "drop-pending")
+				b.open(bankWithPayIns(entity.Applies[payIn]()))
+				b.do(entity.Telling("a", payAndLeave{later}))
+				pass(time.Minute)
+				want(t, "the rejection", errors.Is(b.in.Flush(t.Context()), errUnknownAccount), true)
 				_, err := entity.Get[Account](t.Context(), b.in, "a")
 				want(t, "it stays deleted", errors.Is(err, entity.ErrNotFound), true)
 
 				b.do(entity.Telling("a", credit{1}))
 				pass(time.Minute)
-				operator{b}.end("a", "Cents", c.failure)
 				want(t, "the next life", b.account("a").Cents, 1)
-				want(t, "what is left", fmt.Sprint(len(operator{b}.items("")), b.problems()), "0")
+				want(t, "what is pending", len(operator{b}.items("")), 0)
 			})
 		})
 	}
