@@ -32,7 +32,7 @@ func withNewClock(t *testing.T, objects map[string][]byte, test func(*testing.T,
 			must(t, b.objects.Create(t.Context(), key, data))
 		}
 		test(t, b)
-		must(t, b.in.Close(t.Context()))
+		b.close()
 
 		clear(objects)
 		must(t, b.objects.List(t.Context(), "", func(key string, _ int64) bool {

@@ -145,7 +145,9 @@ func everyHour(run Step) repertoire {
 }
 
 func TestScheduleWaitsForAFix(t *testing.T) {
-	for _, c := range []struct{ name, want string }{{"of its run", "fee, fee"}, {"of a command", "payment, fee, fee"}} {
+	for _, c := range []struct{ name, want string }{
+		{"of its run", "fee, fee"}, {"of a command", "payment, fee, fee"}, {"of a timer", "payment, fee, fee"},
+	} {
 		t.Run(c.name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *branch) {
 				run := Step{Name: "fee"}
@@ -154,8 +156,11 @@ func TestScheduleWaitsForAFix(t *testing.T) {
 				}
 				b.open(stepsApp(nil, everyHour(run), entity.Applies[Step]()))
 				b.begin("a", act{Name: "begin"})()
-				if run.Bug == "" {
-					b.post("a", Step{Name: "payment", Bug: bugOf(t)})
+				switch payment := (Step{Name: "payment", Bug: bugOf(t)}); c.name {
+				case "of a command":
+					b.post("a", payment)
+				case "of a timer":
+					b.step("a", Step{Sends: []Later{{To: "a", After: time.Second, Step: payment}}})
 				}
 				pass(150 * time.Minute)
 				b.wantResults("a", "")
@@ -197,8 +202,11 @@ func TestRefusedUndoingWaitsForItsReceiversTimer(t *testing.T) {
 				answer := b.begin("a", act{Name: "order"})
 				pass(5 * time.Minute)
 				wantIn(t, "the problems", b.problems(), "it takes back a step, and was refused")
+				pass(10 * time.Minute)
+				if cents := b.account("b").Cents; cents != 10 {
+					t.Fatalf("the cents: got %d, want 10", cents)
+				}
 				wantIn(t, "the answer", answer(), errHalted.Error())
-				want(t, "the cents", b.account("b").Cents, 10)
 				must(t, b.in.Close(t.Context()))
 			})
 		})
@@ -447,5 +455,21 @@ func TestOversizedValueAfterAStepThatStaysKeepsTheHold(t *testing.T) {
 		length.Store(10)
 		want(t, "the answer", answer(), "paid")
 		want(t, "the cents", b.account("a").Cents+b.account("b").Cents, 0)
+	})
+}
+
+// The deadline falls on the very millisecond at which two commands have queued.
+func TestWaiterSeesEachCommandOfItsLastMoment(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		deadline := time.Now().Add(10 * time.Second)
+		b.open(stepsApp(nil, repertoire{"wait": func(t *entity.Turn, a *Account, _ string) (string, error) {
+			return "ready", t.UntilDate(a.Cents > 0, deadline)
+		}}, entity.Applies[Step]()))
+		answer := b.begin("a", act{Name: "wait"})
+		slept := b.begin("a", act{"nap", "20s"})
+		<-time.After(time.Until(deadline) - time.Millisecond/2)
+		b.post("a", Step{Cents: 1}, Step{Cents: -1})
+		slept()
+		want(t, "the answer", answer(), "ready")
 	})
 }

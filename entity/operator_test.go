@@ -299,7 +299,7 @@ func TestOrderEndsAnOutcomeWhoseDonePanics(t *testing.T) {
 		o.end("failed", "failed", "no")
 		want(t, "the outcomes that wait, since Done panics again", len(o.items("")), 1)
 
-		must(t, b.in.Close(t.Context()))
+		wantWaiting(t, "the close", b.in.Close(t.Context()))
 		mend(t)
 		b.open(s.app(entity.CallLimits{}))
 		pass(time.Minute)

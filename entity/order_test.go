@@ -20,11 +20,12 @@ var recordOrder = flag.Bool("order.record", false, "write testdata/order.txt ane
 const movesOfSeed = 150
 
 // eachList calls a function with the list that each turn of a seed leaves.
-func eachList(t *testing.T, from, to uint64, use func(key string, list []pending.Stored)) {
+func eachList(t *testing.T, from, to uint64, hasLetters bool, use func(key string, list []pending.Stored)) {
 	t.Helper()
 	app := NewApp[boxes]("boxes", boxParts()...)
 	for seed := from; seed < to; seed++ {
 		w := newBoxWorld(t, &app, seed)
+		w.host.settings.TakesRejected = hasLetters
 		w.afterTurn = use
 		for range movesOfSeed {
 			w.move()
@@ -39,7 +40,7 @@ func TestListsKeepTheirOrder(t *testing.T) {
 	var got []string
 	for from := uint64(0); from < seeds; from += seedsOfLine {
 		digest := xxh3.New()
-		eachList(t, from, from+seedsOfLine, func(key string, list []pending.Stored) {
+		eachList(t, from, from+seedsOfLine, from%(2*seedsOfLine) == 0, func(key string, list []pending.Stored) {
 			_, _ = digest.WriteString(key) // a digest takes everything
 			for _, x := range list {
 				_, _ = digest.Write(pending.EncodeRow(x))
@@ -70,7 +71,7 @@ func TestEachPlaceKeepsItsBytes(t *testing.T) {
 		"resting": items.Resting, "woken": items.Woken, "stalled": items.Stalled, "review": items.Review,
 	}
 	firstIn := map[items.Place]string{}
-	eachList(t, 0, 1000, func(_ string, list []pending.Stored) {
+	eachList(t, 0, 1000, true, func(_ string, list []pending.Stored) {
 		for i := range list {
 			if place := items.PlaceOf(&list[i]); firstIn[place] == "" {
 				firstIn[place] = hex.EncodeToString(pending.EncodeRow(list[i]))

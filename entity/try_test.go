@@ -13,7 +13,9 @@ import (
 // their vnode from answering for ten more, so further tries wait for their requests.
 func (b *branch) stallReads(s *hosts) {
 	b.vnodes = 1
-	b.open(s.app(entity.CallLimits{Rate: 10}))
+	app := s.app(entity.CallLimits{Rate: 10})
+	app.DeadLetter = new(letters).take // or that turn would be tried again
+	b.open(app)
 	b.deliverAll(100, deliver{})
 	pass(time.Second)
 	_, err := b.sender.Send(b.t.Context(), entity.Telling("slow", Step{Bug: hangOf(b.t)}))

@@ -34,7 +34,7 @@ func TestCommandThatPanicsWaitsUntilTheProgramIsMended(t *testing.T) {
 			t.Errorf("in an hour, two commands have restarted their vnodes %d times", restarts)
 		}
 
-		must(t, b.in.Close(t.Context()))
+		wantWaiting(t, "the close", b.in.Close(t.Context()))
 		mend(t)
 		b.open(scriptApp(dead))
 		pass(35 * time.Second)
@@ -67,7 +67,7 @@ func TestCommandThatTimesOutWaitsAndDelaysOthersSeldom(t *testing.T) {
 		}
 		wantIn(t, "the problems", b.problems(), "waits in entity")
 
-		must(t, b.in.Close(t.Context()))
+		wantWaiting(t, "the close", b.in.Close(t.Context()))
 		mend(t)
 		b.open(scriptApp(nil))
 		pass(35 * time.Second)

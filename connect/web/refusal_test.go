@@ -147,3 +147,23 @@ func TestLogSaysHowToShowTheErrorOfACall(t *testing.T) {
 		}
 	})
 }
+
+// The start has run, so advice to take a new Idempotency-Key would be wrong.
+func TestSagaWithAnotherInputIsNoReusedKey(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := openShop(t.Context(), t, backend.Config{})
+		s.mux.Handle("POST /begin/{id}", web.Tell[saga.Start[Checkout]](s.in, s.config))
+		s.want(s.do("POST /begin/1", `{"Input": {"Card": "no"}}`, key, "a"), 204, "")
+		s.want(s.do("POST /begin/1", `{"Input": {"Card": "declined"}}`, key, "b"), 422, `"code":"refused"`)
+	})
+}
+
+func TestTextOverALimitIsTheClientsMistake(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := openShop(t.Context(), t, backend.Config{})
+		long := mishap{Does: "call later", With: strings.Repeat("x", 600_000)}
+		s.want(s.do("POST /mishaps/1", long.json()), 422, "at most 524288")
+	})
+}

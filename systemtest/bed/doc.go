@@ -82,6 +82,11 @@
 // and another entity waits for a dead service. The step backlog_mutations of .ci/long shows that it
 // notices if a rule is removed.
 //
+// # Bugs and their fixes
+//
+// TestFixEndsAsIfWithoutTheBug rolls out the fix for entities that panic, while undoings fail and callers repeat
+// their keys. The step kept_mutations of .ci/long shows that it notices if a rule is removed.
+//
 // # Sagas and the outside world
 //
 // TestSagasEndRight draws the steps of a saga and of its child, and runs them against services that

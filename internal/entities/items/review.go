@@ -6,7 +6,8 @@ import (
 )
 
 // The review is due at once while it is stirred, and otherwise at the first deadline. It comes before
-// all others of its time. The argument release is the running program's; see [waiters.Review].
+// all others of its time, until [List.WakeOverdue] lets those go first. The argument release is the running
+// program's; see [waiters.Review].
 
 // HasReview reports whether there is one.
 func (l *List) HasReview() bool {
@@ -91,7 +92,8 @@ func (l *List) WakeAll() {
 // WakeOverdue follows if the review is the first item, and due by the app's time. It wakes the commands
 // whose deadlines lie before all else that is due. Each is then due at its deadline.
 func (l *List) WakeOverdue(release uint32, due int64) {
-	upTo := min(due, l.At(1).Due())
+	next := l.At(1).Due()
+	upTo := min(due, next-1)
 	r := l.Review()
 	r.Deadline = 0
 	for i, to := l.resting(); i < to; i++ {
@@ -109,7 +111,11 @@ func (l *List) WakeOverdue(release uint32, due int64) {
 		*stored = r
 		return r.Deadline
 	})
-	if r.Watched != 0 {
+	switch {
+	// The items of that very time run first. Each may make a command ready, which only one that rests would notice.
+	case r.Deadline == next && next <= due:
+		l.add(l.Take(l.Find((*Item).IsReview)), next)
+	case r.Watched != 0:
 		l.Stir(release)
 	}
 }
