@@ -177,6 +177,6 @@ func TestPagesHaveEachRowOnce(t *testing.T) {
 		s.wantHidden(s.do("GET /a/panics", ""), 500, secret)
 
 		// This id leaves no room for the key of a page.
-		s.wantHidden(s.do("POST /"+tooLong[:4089], "{}"), 422, "4095")
+		s.want(s.do("POST /"+tooLong[:4089], "{}"), 422, "over the limit of 4074 bytes")
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -294,7 +295,11 @@ func continueShop(t *testing.T, dir string, c sheaf.Config, first program, want 
 		pass(time.Minute)
 		compare("after the new deadline", in)
 	}
-	must(t, in.Close(ctx))
+	if err := in.Close(ctx); first == newer {
+		must(t, err)
+	} else if !strings.Contains(fmt.Sprint(err), `"Shelf.remark" waits for a fix`) {
+		t.Fatalf("the close: got %v, want that it names the commands that wait", err)
+	}
 
 	// The newer program takes the commands that still wait, and nothing happens twice.
 	in = newer.open(ctx, t, c, outside)

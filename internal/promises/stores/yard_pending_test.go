@@ -39,7 +39,6 @@ func wantWorkOfEveryKind(t *testing.T, store string) {
 	}
 
 	isUndoing := func(x *pending.Item) bool { return x.Kind().IsRunningStep() && x.Wait().Flags.Has(pending.Compensates) }
-	isStray := func(x *pending.Item) bool { return pending.IsStray(x.From) }
 	for key, is := range map[string]func(*pending.Item) bool{
 		"Bench/undoes":       isUndoing,
 		"Bench/doubts":       isUndoing,
@@ -49,8 +48,7 @@ func wantWorkOfEveryKind(t *testing.T, store string) {
 		"Bench/undone":       func(x *pending.Item) bool { return x.Fault != "" },
 		"Bench/kept":         func(x *pending.Item) bool { return x.Wait().Kept != "" },
 		"Bench/anew":         func(x *pending.Item) bool { return x.Fault != "" },
-		"Bench/consigner":    isStray,
-		"Bench/gone":         isStray,
+		"Bench/consigner":    func(x *pending.Item) bool { return x.Head.Form == pending.Refusal && x.Fault != "" },
 	} {
 		if !slices.ContainsFunc(all, func(x *pending.Item) bool { return x.Key == key && is(x) }) {
 			t.Errorf("%s lacks the item that it stands for", key)
@@ -58,8 +56,7 @@ func wantWorkOfEveryKind(t *testing.T, store string) {
 	}
 }
 
-// wantOnlyLastingWork checks that a finished yard has only its schedule, the ends of its sagas, and the stray
-// of the deleted sender, which waits for an operator.
+// wantOnlyLastingWork checks that a finished yard has only its schedule, and the ends of its sagas.
 func wantOnlyLastingWork(t *testing.T, store string) {
 	t.Helper()
 	var got []string
@@ -69,7 +66,7 @@ func wantOnlyLastingWork(t *testing.T, store string) {
 		}
 	}
 	slices.Sort(got)
-	if want := []string{"Bench/gone: consign", "Bench/timers: jot"}; !slices.Equal(got, want) {
+	if want := []string{"Bench/timers: jot"}; !slices.Equal(got, want) {
 		t.Errorf("pending in the end: got %q, want %q", got, want)
 	}
 }

@@ -224,7 +224,8 @@ func (f foreman) crowdTheBackup() {
 	}
 }
 
-// flush passes over the report of the rejected commands, which have become the strays.
+// flush passes over the report of the command whose sender was deleted. Release v0.8.0 has stored its refusal as a
+// stray, which becomes a rejected event at its next try.
 func (f foreman) flush() {
 	if err := f.in.Flush(f.t.Context()); err != nil && !errors.Is(err, errRefused) {
 		f.t.Fatal(err)
@@ -274,6 +275,7 @@ func (f foreman) finishYard(outside *supplier) {
 		must(t, entity.Tell(t.Context(), f.in, id, jot{text}))
 	}
 	passUntil(dueLate + 2*time.Minute)
+	f.flush()
 
 	// The states come first, since a repeated question would make up for a lost command.
 	wantSame(t, "the yard", f.states(), yardInTheEnd())
