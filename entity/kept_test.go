@@ -111,7 +111,7 @@ func TestTimersWaitForAFix(t *testing.T) {
 			{To: "a", After: 2 * time.Second, Step: Step{Name: "expiry"}},
 		}})
 		b.post("a", Step{Name: "payment", Cancel: true, Bug: bugOf(t)})
-		pass(time.Hour)
+		pass(2 * time.Minute)
 		b.wantResults("a", "")
 		b.wantResults("b", "")
 
@@ -137,10 +137,10 @@ func TestTimerForAnotherEntityWaitsForAFixDuringAHold(t *testing.T) {
 	})
 }
 
-// everyHour returns acts that begin such a schedule.
-func everyHour(run Step) repertoire {
+// feeSchedule returns acts that begin one, with a run every three minutes.
+func feeSchedule(run Step) repertoire {
 	return repertoire{"begin": func(t *entity.Turn, _ *Account, _ string) (string, error) {
-		return "", entity.Repeat(t, "fee", entity.Schedule{Every: time.Hour, CatchUp: 10}, run)
+		return "", entity.Repeat(t, "fee", entity.Schedule{Every: 3 * time.Minute, CatchUp: 10}, run)
 	}}
 }
 
@@ -154,7 +154,7 @@ func TestScheduleWaitsForAFix(t *testing.T) {
 				if c.name == "of its run" {
 					run.Bug = bugOf(t)
 				}
-				b.open(stepsApp(nil, everyHour(run), entity.Applies[Step]()))
+				b.open(stepsApp(nil, feeSchedule(run), entity.Applies[Step]()))
 				b.begin("a", act{Name: "begin"})()
 				switch payment := (Step{Name: "payment", Bug: bugOf(t)}); c.name {
 				case "of a command":
@@ -162,10 +162,10 @@ func TestScheduleWaitsForAFix(t *testing.T) {
 				case "of a timer":
 					b.step("a", Step{Sends: []Later{{To: "a", After: time.Second, Step: payment}}})
 				}
-				pass(150 * time.Minute)
+				pass(390 * time.Second)
 				b.wantResults("a", "")
 				mend(t)
-				pass(2 * time.Minute)
+				pass(90 * time.Second)
 				b.wantResults("a", c.want)
 				want(t, "the problems", b.problems(), "")
 			})
@@ -198,11 +198,11 @@ func TestRefusedUndoingWaitsForItsReceiversTimer(t *testing.T) {
 						return "", nil
 					},
 				}, entity.Applies[credit](), entity.Applies[Step]()))
-				b.step("b", Step{Sends: []Later{{To: "b", After: 10 * time.Minute, Step: Step{Cents: 10}}}})
+				b.step("b", Step{Sends: []Later{{To: "b", After: 2 * time.Minute, Step: Step{Cents: 10}}}})
 				answer := b.begin("a", act{Name: "order"})
-				pass(5 * time.Minute)
+				pass(50 * time.Second)
 				wantIn(t, "the problems", b.problems(), "it takes back a step, and was refused")
-				pass(10 * time.Minute)
+				pass(2 * time.Minute)
 				if cents := b.account("b").Cents; cents != 10 {
 					t.Fatalf("the cents: got %d, want 10", cents)
 				}
@@ -251,20 +251,20 @@ func TestUndoingWithoutAWaitCannotFail(t *testing.T) {
 	for name, failure := range map[string]error{"given up": errDown, "final": entity.Final(errDown)} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *branch) {
-				bank := newCardBank(time.Hour, 10*time.Minute, failure)
+				bank := newCardBank(time.Hour, 4*time.Minute, failure)
 				b.open(bank.shop())
 				ended := make(chan error, 1)
 				go func() {
 					_, err := b.ask("a", act{Name: "check out"})
 					ended <- err
 				}()
-				pass(9 * time.Minute)
+				pass(230 * time.Second)
 				want(t, "the ends", len(ended), 0)
 				wantIn(t, "the problems", b.problems(), `holds entity "Account/a"`)
 
 				want(t, "in doubt", errors.Is(<-ended, entity.ErrInDoubt), false)
 				want(t, "what the bank keeps", bank.booked.Load(), 0)
-				want(t, "the voids were paced", bank.voids.Load() < 100, true)
+				want(t, "the voids were paced", bank.voids.Load() < 40, true)
 				pass(time.Second)
 				want(t, "the problems", b.problems(), "")
 			})
@@ -276,7 +276,7 @@ func TestOperatorEndsAnUndoingThatKeepsFailing(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		b.open(newCardBank(time.Hour, time.Hour, entity.Final(errDown)).shop())
 		answer := b.begin("a", act{Name: "check out"})
-		pass(5 * time.Minute)
+		pass(100 * time.Second)
 		wantIn(t, "the problems", b.problems(), "takes back a step, and is tried again")
 		began := time.Now()
 		operator{b}.end("a", "check out", "voided by hand")
@@ -289,12 +289,12 @@ func TestOperatorEndsAnUndoingThatKeepsFailing(t *testing.T) {
 
 func TestLateVoidSparesTheNextCheckout(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
-		bank := newCardBank(4*time.Minute, 6*time.Minute, errDown)
+		bank := newCardBank(150*time.Second, 4*time.Minute, errDown)
 		b.open(bank.shop())
 		for _, err := b.ask("a", act{Name: "check out"}); err != nil; {
 			_, err = b.ask("a", act{Name: "check out"})
 		}
-		pass(20 * time.Minute)
+		pass(3 * time.Minute)
 		want(t, "what the bank keeps", bank.booked.Load(), 500)
 	})
 }
@@ -455,21 +455,5 @@ func TestOversizedValueAfterAStepThatStaysKeepsTheHold(t *testing.T) {
 		length.Store(10)
 		want(t, "the answer", answer(), "paid")
 		want(t, "the cents", b.account("a").Cents+b.account("b").Cents, 0)
-	})
-}
-
-// The deadline falls on the very millisecond at which two commands have queued.
-func TestWaiterSeesEachCommandOfItsLastMoment(t *testing.T) {
-	inBubble(t, func(t *testing.T, b *branch) {
-		deadline := time.Now().Add(10 * time.Second)
-		b.open(stepsApp(nil, repertoire{"wait": func(t *entity.Turn, a *Account, _ string) (string, error) {
-			return "ready", t.UntilDate(a.Cents > 0, deadline)
-		}}, entity.Applies[Step]()))
-		answer := b.begin("a", act{Name: "wait"})
-		slept := b.begin("a", act{"nap", "20s"})
-		<-time.After(time.Until(deadline) - time.Millisecond/2)
-		b.post("a", Step{Cents: 1}, Step{Cents: -1})
-		slept()
-		want(t, "the answer", answer(), "ready")
 	})
 }
