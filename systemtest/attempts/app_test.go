@@ -105,7 +105,11 @@ func open(t *testing.T, a app) *instance {
 	cfg.State.VnodeCapacity = 4
 	in, err := sheaf.Open(t.Context(), cfg, a)
 	must(t, err)
-	t.Cleanup(func() { must(t, in.Close(context.Background())) })
+	t.Cleanup(func() {
+		if !errors.Is(in.Err(), sheaf.ErrClosed) { // or else the test has judged its close
+			must(t, in.Close(context.Background()))
+		}
+	})
 	return in
 }
 

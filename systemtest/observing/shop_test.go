@@ -5,6 +5,8 @@ package observing_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -120,7 +122,12 @@ func onDisk(t *testing.T) sheaf.Config {
 func open(t *testing.T, cfg sheaf.Config, more ...entity.Part) *entity.Instance[kinds] {
 	prices := entity.Provide(Prices{"tea": 450, "gold": 9000})
 	in := must(sheaf.Open(t.Context(), cfg, newShop(append(more, prices)...)))
-	t.Cleanup(func() { must(0, in.Close(context.WithoutCancel(t.Context()))) })
+	t.Cleanup(func() {
+		// Some tests leave a command that waits for a fix.
+		if err := in.Close(context.WithoutCancel(t.Context())); !strings.Contains(fmt.Sprint(err), "waits for a fix") {
+			must(0, err)
+		}
+	})
 	return in
 }
 
