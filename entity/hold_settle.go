@@ -88,8 +88,8 @@ func (v holding) unsettle(step int) {
 	v.items.SetStep(i, &x)
 }
 
-// settle follows an operator's order to fail the holder. If that waits for a call in doubt or for an undoing, settle lets
-// its method end without the outcome, ends the turn, and returns true. So its other steps are still taken back.
+// settle follows an operator's order to fail the holder. If that waits for a call in doubt or for an undoing, settle
+// lets its method end without the outcome, ends the turn, and returns true. So its other steps are still taken back.
 func (v holding) settle(why *errkind.Error) bool {
 	h := items.HoldIn(v.items.All())
 	stopped, settles := h.Settle(why)

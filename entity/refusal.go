@@ -57,7 +57,8 @@ func (x *listed) refusal(key string, c encoded) (job, error) {
 	case x.refused == nil:
 		return job{}, errors.New("it has no method Refused for its sender")
 	case !x.refused.reaches(key):
-		const text = "it was refused (%.300v), and its method Refused has not run, since that takes a sender of the kind %s"
+		const text = "it was refused (%.300v), and its method Refused has not run, " +
+			"since that takes a sender of the kind %s"
 		return job{}, fmt.Errorf(text, c.Failure, x.refused.sender.Name())
 	}
 	command, err := x.of.Decode(c.body)
