@@ -152,7 +152,7 @@ func TestAdviceForRefusedEvents(t *testing.T) {
 		app, dead := tallies(), new(letters)
 		in := s.open(small(), app)
 		send(t, producer(t, in, "p"), event{Key: "a", Do: refuse})
-		advises(t, in.Close(t.Context()), "set App.DeadLetter")
+		advises(t, in.Close(t.Context()), "see sheaf pending")
 		app.DeadLetter = dead.take
 		in = s.open(small(), app)
 		send(t, producer(t, in, "p"), event{Key: "a", Do: refuse})

@@ -20,7 +20,9 @@ func TestGetSeesWhatTheProgramSent(t *testing.T) {
 	bubble(t, func(t *testing.T, s *store) {
 		cfg := small()
 		cfg.Epoch = time.Hour
-		in := s.open(cfg, tallies())
+		app := tallies()
+		app.DeadLetter = new(letters).take // or later events would wait behind the panic
+		in := s.open(cfg, app)
 		p := producer(t, in, "plain")
 		r, err := in.Resumable(t.Context(), "resumable")
 		if err != nil {

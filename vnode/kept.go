@@ -3,6 +3,7 @@ package vnode
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
@@ -53,6 +54,12 @@ func faultOf(err error) kept.Fault {
 // waitsAfter reports whether work that has ended with an error is to wait.
 func (a *actorCore) waitsAfter(err error) bool {
 	return err == errLinedUp || a.app.keepsFaults && faultOf(err) != kept.Untried //nolint:errorlint // never wrapped
+}
+
+// eventWaitsAfter is waitsAfter for an event. One that makes a message or a reply too large is refused, since
+// its text is at fault, and no fix may ever come. A timer waits all the same: its letter could not hold a window.
+func (a *actorCore) eventWaitsAfter(err error) bool {
+	return a.waitsAfter(err) && !(faultOf(err) == kept.Panicked && errors.Is(err, ErrTooLarge))
 }
 
 func keptReason(err error) string {
@@ -296,11 +303,16 @@ func (a *actorCore) dropKept(v *View) {
 // reportKept follows turns. It tells the instance what the vnode keeps, and sees to the next retry.
 func (a *actorCore) reportKept() {
 	isStarting := a.retries.isStarting()
-	if !a.facts.kept.HasNews() && isStarting == a.retries.wasStarting || a.host == nil {
+	isNews := a.facts.kept.HasNews() || a.lines.isNews || isStarting != a.retries.wasStarting
+	if !isNews || a.host == nil {
 		return
 	}
 	summary := a.facts.kept.Summary()
 	summary.Retries = isStarting
+	if a.app.entities != nil {
+		summary.Bytes = maps.Clone(a.lines.bytes)
+		a.lines.isNews = false
+	}
 	a.retries.wasStarting = isStarting
 	a.host.SetKept(a.id, summary)
 	a.planRetry()

@@ -288,7 +288,7 @@ func (a *Actor[K, E, S]) retryItem(x *kept.Item, line *kept.Line) error {
 	}
 	c.watch.Step(func() { c.retries.trying = work{} })
 
-	if c.waitsAfter(r.Err) {
+	if c.eventWaitsAfter(r.Err) || x.Sort == kept.Timer && c.waitsAfter(r.Err) {
 		if existed {
 			a.slice.untouch(&place)
 		} else {

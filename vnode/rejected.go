@@ -40,7 +40,7 @@ func (a *Actor[K, E, S]) reject(b *Batch[E], i int, err error) {
 	switch {
 	case !isKnown:
 		a.recordRejected(r, e, nil)
-	case a.core.waitsAfter(err):
+	case a.core.eventWaitsAfter(err):
 		a.waitWithEvent(k, r)
 	default:
 		a.recordRejected(r, e, &k)

@@ -61,12 +61,11 @@ type Aggregate[K sheaf.Key, E, A any] struct {
 	// Merge adds the value of a later session to the value of an earlier one, when an event joins them. Only sessions need it.
 	Merge func(into *A, later A)
 	// Close gets each window that is over, in the order of their ends. It may emit and send. But what it sends may come too late for other
-	// windows of the same app, so feed those to a second app. If it panics too often, as it does for a message that is too large, that window
-	// alone is rejected.
+	// windows of the same app, so feed those to a second app.
 	Close func(t *sheaf.Turn, key K, w Span, sum A)
 	// Running gets the value so far of each window to which an event was just added. It may be nil,
-	// and with it Close may be. It must not change the value. If it panics too often, that call
-	// alone is rejected, and the event counts. Running values depend on the order in which events
+	// and with it Close may be. It must not change the value.
+	// Running values depend on the order in which events
 	// arrive, and a session's Span changes as it grows. The final value depends on that order only
 	// if the result of Add does, or if events are late.
 	Running func(t *sheaf.Turn, key K, w Span, sum A)

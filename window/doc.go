@@ -11,16 +11,17 @@
 //
 // The time is [sheaf.Turn.Now], in whole milliseconds: event time if the app has TimeOf, and otherwise the
 // machine's clock. All these types except Rolling use the one timer of their key, so the app must not
-// call Turn.WakeAt itself. If a window, a timer or a waiting event fails, only that one is rejected.
+// call Turn.WakeAt itself. If a timer or a waiting event returns an error, only that one is undone.
 //
 // The fields of the states are exported only so that they can be stored.
 //
 // # Failures
 //
-// If one of your functions panics App.Tries times, Sheaf rejects only what is at fault, and drops
-// the messages of the failed call. The key's other windows, events and timers continue, and
-// App.RejectTo gets a dead letter. A message above 1 MiB counts as a panic. App.TurnTimeout applies
-// to each call separately, and a call that has timed out is not retried.
+// If one of your functions panics, the turn of its key changes nothing, and waits for a fix. App.TurnTimeout
+// applies to each call separately. A message above 1 MiB counts as a panic, unless an event causes it.
+//
+// But with App.RejectTo or App.DeadLetter nothing waits. Sheaf then rejects only what is at fault, and drops
+// the messages of the failed call. The key's other windows, events and timers continue.
 //
 //	Function                  Sheaf rejects                   The reason names
 //	Close                     the window, with its value      key and span
@@ -59,6 +60,8 @@
 //
 // The work for a key grows about linearly with its windows, timers and waiting events
 // (BenchmarkOneKey). But Sheaf encodes the whole key in each epoch in which it changes, and after
-// several panics in one epoch, before each event or timer. An insertion shifts the key's other
+// several panics in one epoch, before each event or timer. So it does while errors keep coming, such as
+// [ErrLate], unless App.Update and App.Wake are themselves methods of this package, or App.ChecksFirst is set.
+// An insertion shifts the key's other
 // windows, timers or joined events in memory, as in a slice.
 package window

@@ -28,7 +28,7 @@ type Expiry[K sheaf.Key, E, S any] struct {
 	After time.Duration
 	// Apply applies an event to the state. If it returns an error, the event does not keep the key.
 	Apply func(t *sheaf.Turn, state *S, e E) error
-	// Expired gets the last state of each key that expires. It may be nil. If it panics too often, the key expires without it.
+	// Expired gets the last state of each key that expires. It may be nil.
 	Expired func(t *sheaf.Turn, key K, state S)
 }
 

@@ -37,8 +37,7 @@ type Join[K sheaf.Key, L, R any] struct {
 	Grace time.Duration
 	// Match gets each pair once, when its second event comes.
 	Match func(t *sheaf.Turn, key K, l L, r R)
-	// LeftAlone and RightAlone get each event that has found no partner, once its time is over. They may be nil. If one panics too often,
-	// that event alone is rejected.
+	// LeftAlone and RightAlone get each event that has found no partner, once its time is over. They may be nil.
 	LeftAlone  func(t *sheaf.Turn, key K, l L)
 	RightAlone func(t *sheaf.Turn, key K, r R)
 }

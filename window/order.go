@@ -25,7 +25,7 @@ import (
 // By the time that Apply rejects an event, its time has already counted towards the watermark. So
 // use App.MaxAhead against events with a future date.
 type InOrder[K sheaf.Key, E, S any] struct {
-	// Apply applies an event. An error or too many panics reject that event alone.
+	// Apply applies an event. An error undoes and rejects that event alone.
 	Apply func(t *sheaf.Turn, state *S, e E) error
 	// Woken is called at the time that was set with WakeAt or Timers. It may be nil if none is set.
 	Woken func(t *sheaf.Turn, key K, state *S) error

@@ -265,8 +265,8 @@ type RejectedStatus struct {
 	Reason   string // reason for the newest event
 }
 
-// KeptStatus counts the work that has failed while no caller, output or hook listened. The commands that wait in
-// entities are not in it.
+// KeptStatus counts the work that has failed while no caller, output or hook listened. Of the commands that
+// wait in entities, it has only the bytes.
 type KeptStatus struct {
 	Keys    int   // whose work waits for a fix
 	Waiting int   // events and timers of those keys

@@ -60,6 +60,11 @@
 // loses responses, through kills and restores. Give a new way to charge a move in effects_app_test.go.
 // The step effect_mutations of .ci/long shows that it notices if a rule is removed.
 //
+// # A bug and its fix
+//
+// TestMendedBugLeavesNoTrace runs a stream app whose turns fail until a later release, and compares it with a
+// program without the bug. With -bed.with three, each schedule has three members.
+//
 // # Calls on every member
 //
 // TestMembersMakeCallsRight draws calls with PerMember, and cancels, kills, closes and deploys in their

@@ -65,7 +65,7 @@ func (k *Kept) replace(v vnode.ID, s kept.Summary) {
 	k.add(k.byVnode[v], -1)
 	k.add(s, +1)
 	k.byVnode[v] = s
-	if s.Waiting == 0 && s.Letters == 0 && s.Counted == 0 {
+	if len(s.Bytes) == 0 && s.Letters == 0 && s.Counted == 0 {
 		delete(k.byVnode, v)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
+
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
@@ -85,7 +87,7 @@ func (b *brokenLines) err() error {
 	}
 	const text = "%.100q waits for a fix in entity %.200q (see sheaf pending): %s"
 	why := fmt.Errorf(text, oldest.Type(), oldest.Key, oldest.Waits)
-	return &api.RejectedError{Origin: origin, Count: len(b.lines), Err: why}
+	return &api.RejectedError{Origin: origin, Count: len(b.lines), Err: errkind.Unfinished{Err: why}}
 }
 
 // markWithin bounds the time for which the mark delays other notices.
