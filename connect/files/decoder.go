@@ -140,7 +140,19 @@ func (d *Decoder[E]) decode(ctx context.Context, row []byte) (e E, bad *RowError
 	case d.table != nil:
 		e, bad = d.table.decode(text)
 	default:
-		e, bad = d.format.line(ctx, text, d.times)
+		e, bad = d.decodeLine(ctx, text)
 	}
 	return e, bad, nil
+}
+
+// decodeLine takes the first row of JSON for a header. That of a later file is none: its producer may be the same.
+func (d *Decoder[E]) decodeLine(ctx context.Context, line []byte) (E, *RowError) {
+	e, bad := d.format.line(ctx, line, d.times)
+	if bad != nil || !d.format.json || d.at.rows() != 1 {
+		return e, bad
+	}
+	if err := lenient.CheckHeader[E](line); err != nil {
+		return e, &RowError{Err: err}
+	}
+	return e, nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/base/waiting"
+	"github.com/sheaf-go/sheaf/internal/codec/lenient"
 	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
@@ -27,6 +28,10 @@ type reader[E any] struct {
 	records  []*kgo.Record // unpacked and not yet decoded
 	spent    bool          // the piece has been returned completely
 	endStall func()        // ends the report of piece.stall; nil without one
+
+	// The record that follows the start of the source is its header; see package lenient.
+	start   int64
+	atStart bool // the engine knows no later position
 }
 
 // await takes the next piece. A stall is reported until a piece comes without it.
@@ -102,6 +107,7 @@ func (r *reader[E]) Read(ctx context.Context, events []E, positions []uint64) (n
 		return n, err
 	}
 	r.spent, r.records, p.packed = true, nil, packed{}
+	r.atStart = r.atStart && p.next <= r.start
 	if n > 0 && positions[n-1] == uint64(p.next) && p.caughtUp.IsZero() {
 		return n, nil
 	}
@@ -120,6 +126,10 @@ func (r *reader[E]) decodeInto(ctx context.Context, events []E, positions []uint
 		}
 		record := r.records[0]
 		r.records, positions[n], record.Context = r.records[1:], uint64(record.Offset)+1, ctx
+		if r.atStart {
+			record.Context = lenient.AsHeader(ctx)
+			r.atStart = false
+		}
 		// A decoder may cut a prefix off the value, or remove a header.
 		headers = append(headers[:0], record.Headers...)
 		key, value := record.Key, record.Value

@@ -84,7 +84,7 @@ func (s *source[E]) Open(ctx context.Context, position uint64) (sheaf.Reader[E],
 		return nil, fmt.Errorf("kafka.Open did not find the offset of kafka.Config.Start for %v: attach the source itself, not a wrapper", p)
 	}
 	offset := max(int64(position), s.log.start)
-	r, err := s.openAt(ctx, offset)
+	r, err := s.openAt(ctx, offset, offset)
 	if !errors.Is(err, kerr.OffsetOutOfRange) {
 		return r, err
 	}
@@ -101,7 +101,7 @@ func (s *source[E]) Open(ctx context.Context, position uint64) (sheaf.Reader[E],
 	default:
 		return nil, fmt.Errorf("partition %v: %w, with kafka.Config.SkipDeleted", p, &sheaf.TrimmedError{Position: uint64(offset), First: uint64(first) + 1})
 	}
-	return s.openAt(ctx, first)
+	return s.openAt(ctx, offset, first)
 }
 
 // beyondEnd explains why the broker has refused an offset that is not deleted. A deposed leader does that too, so the verdict is final only
@@ -122,12 +122,15 @@ func (s *source[E]) beyondEnd(ctx context.Context, offset int64, refusal error) 
 	return err
 }
 
-func (s *source[E]) openAt(ctx context.Context, offset int64) (sheaf.Reader[E], error) {
+// openAt returns a reader for a position, which fetches from an offset. That is later if Kafka has deleted records.
+func (s *source[E]) openAt(ctx context.Context, position, offset int64) (sheaf.Reader[E], error) {
 	f, err := s.topics.brokers.fetcherOf(s.log.partition)
 	if err != nil {
 		return nil, err
 	}
 	r := &reader[E]{decode: s.topics.decode, fetcher: f, cursor: &cursor{partition: s.log.partition, next: offset, pieces: make(chan piece, 1)}}
+	r.start = s.log.start
+	r.atStart = position == s.log.start
 	f.add(r.cursor)
 	if err := r.await(ctx); err != nil {
 		return nil, errors.Join(err, r.Close())

@@ -62,10 +62,13 @@ type Topics[E any] struct {
 
 // Open connects to Kafka and lists the partitions. It fails if a topic does not exist, or no broker answers within ten seconds.
 //
-// Several goroutines call decode at once. If it returns an error or panics, the record goes to the
-// app's dead letters. But after [sheaf.ErrTryAgain] or an error of the network, the partition waits
-// and decode gets the record again. The record's Context ends when reading stops. An event may
-// refer to the bytes of its record, but then keeps the whole fetch in memory. To ignore a record
+// Several goroutines call decode at once. If it returns an error or panics, the partition stops before
+// the record. With App.RejectTo or App.DeadLetter, the record becomes a dead letter instead. But after
+// [sheaf.ErrTryAgain] or an error of the network, the partition always waits, and decode gets the record
+// again. The record's Context ends when reading stops.
+//
+// An event may refer to the bytes of its record, but then keeps the whole fetch in memory. Decode must not
+// change the memory of an event that it has returned. To ignore a record
 // without a dead letter, return an event for which App.KeysOf has no key, or a command that does
 // nothing.
 func Open[E any](ctx context.Context, c Config, decode func(*kgo.Record) (E, error)) (*Topics[E], error) {

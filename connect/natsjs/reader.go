@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
 	"github.com/sheaf-go/sheaf/internal/base/waiting"
+	"github.com/sheaf-go/sheaf/internal/codec/lenient"
 	"github.com/sheaf-go/sheaf/internal/connector"
 )
 
@@ -34,6 +35,9 @@ type reader[E any] struct {
 	goal     sheaf.Progress // an end of the stream and its time, which the reader has not reached yet
 	vain     int            // looks in a row at which a message was due
 	checked  bool           // the consumer is known to belong to the source's stream
+
+	// The engine knows no position after the start, so the next message is the header; see package lenient.
+	atStart bool
 }
 
 func (r *reader[E]) Read(ctx context.Context, events []E, positions []uint64) (n int, err error) {
@@ -55,6 +59,7 @@ func (r *reader[E]) Read(ctx context.Context, events []E, positions []uint64) (n
 			return 0, r.source.named(ctx, err)
 		}
 		if reached != nil {
+			r.atStart = r.atStart && reached.Position <= r.source.log.start
 			return 0, reached
 		}
 	}
@@ -65,6 +70,10 @@ func (r *reader[E]) Read(ctx context.Context, events []E, positions []uint64) (n
 		}
 		m := &r.ready[0]
 		r.ready, positions[n], m.ctx = r.ready[1:], m.sequence, ctx
+		if r.atStart {
+			m.ctx = lenient.AsHeader(ctx)
+			r.atStart = false
+		}
 		if events[n], err = safely.Call("the decoder", r.source.decode, jetstream.Msg(m)); err != nil {
 			return n, m.undecodable(err)
 		}

@@ -41,8 +41,10 @@ type Config struct {
 // Open returns the source of a stream, for [sheaf.Instance.Attach]. It fails if the stream does not exist, or if its leader has not
 // answered after ten to twenty seconds.
 //
-// If decode returns an error or panics, the message goes to the app's dead letters. But after [sheaf.ErrTryAgain] or an error of the
-// network, the source waits and decode gets the message again. [ContextOf] gives decode a context.
+// If decode returns an error or panics, the source stops before the message. With App.RejectTo or
+// App.DeadLetter, the message becomes a dead letter instead. But after [sheaf.ErrTryAgain] or an error of the
+// network, the source always waits, and decode gets the message again. [ContextOf] gives decode a context.
+// An event may refer to the bytes of its message, but decode must not change one that it has returned.
 //
 // The key of such a dead letter is the message's subject. A reader buffers up to 4 MiB of messages
 // with their headers, or one larger message, besides those that it has already requested. It obeys
@@ -148,7 +150,8 @@ func (s *source[E]) Open(ctx context.Context, position uint64) (sheaf.Reader[E],
 	if err != nil {
 		return nil, s.named(ctx, err)
 	}
-	return &reader[E]{source: s, consumer: c, at: position, look: time.NewTimer(0)}, nil
+	atStart := position == s.log.start
+	return &reader[E]{source: s, consumer: c, at: position, atStart: atStart, look: time.NewTimer(0)}, nil
 }
 
 // infoAfter returns the state of the stream, provided that it still has the messages after a position.

@@ -22,15 +22,6 @@ type Error struct {
 // tokens finds strings, and fractions that are zero.
 var tokens = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\.0+\b`) //nolint:gochecknoglobals // constant
 
-// Record is [Decode] for the record of a broker, which has no settings and no columns.
-func Record[E any](data []byte) (E, error) {
-	e, bad := Decode[E](data, Times{})
-	if bad != nil {
-		return e, bad.Err
-	}
-	return e, nil
-}
-
 // Decode reads one value of JSON, by the rules that files.JSON lists.
 func Decode[E any](line []byte, times Times) (E, *Error) {
 	e, exact, err := quickjson.DecodeExact[E](line)

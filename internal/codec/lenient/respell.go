@@ -23,6 +23,7 @@ type shape struct {
 	items    *shape             // of a slice, array or map
 	exact    map[string]*member // of a struct, by key, and by key in lower case
 	loose    map[string]*member // by folded key; nil if two fields share that
+	required []*member          // those that are no pointers, and have neither omitempty nor omitzero
 }
 
 type member struct {
@@ -70,6 +71,9 @@ func shapeOf(t reflect.Type, seen map[reflect.Type]*shape) *shape {
 			if !strings.Contains(fields[key].Tag.Get("json"), ",string") {
 				m.shape = shapeOf(fields[key].Type, seen)
 			}
+			if isRequired(fields[key]) {
+				s.required = append(s.required, m)
+			}
 			s.exact[key], s.exact[strings.ToLower(key)] = m, cmp.Or(s.exact[strings.ToLower(key)], m)
 			if _, shared := s.loose[Folded(key)]; shared {
 				m = nil
@@ -78,6 +82,10 @@ func shapeOf(t reflect.Type, seen map[reflect.Type]*shape) *shape {
 		}
 	}
 	return s
+}
+
+func isRequired(f reflect.StructField) bool {
+	return f.Type.Kind() != reflect.Pointer && !strings.Contains(f.Tag.Get("json"), ",omit")
 }
 
 // member returns the field of a key, and whether package json finds that field too. A key such as _id is not taken for id.

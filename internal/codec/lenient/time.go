@@ -18,11 +18,12 @@ type Times struct {
 	layout   string
 	location *time.Location // nil: UTC
 	sample   string         // 22 November 2033 in the layout, which shows the order of its parts
+	ofFormat bool           // an error may advise its settings
 }
 
 // NewTimes returns a reader with a layout, which may be empty, and a location, which may be nil.
 func NewTimes(layout string, location *time.Location) Times {
-	return Times{layout, location, time.Date(2033, 11, 22, 0, 0, 0, 0, time.UTC).Format(layout)}
+	return Times{layout, location, time.Date(2033, 11, 22, 0, 0, 0, 0, time.UTC).Format(layout), true}
 }
 
 // IsLayout reports whether a text is a layout of package time, or names a unit of Unix times.
@@ -54,7 +55,7 @@ func (s Times) Parse(text string) (time.Time, error) {
 	}
 	switch whole, _, _ := strings.Cut(text, "."); {
 	case len(text) > maxTime:
-		return time.Time{}, noTime(text)
+		return time.Time{}, s.noTime(text)
 	case len(whole) > len("20060102") && IsDigits(whole):
 		return s.number(text, whole)
 	}
@@ -70,8 +71,17 @@ func (s Times) contradicts(text string) error {
 	return fmt.Errorf("%.80q does not fit Format.TimeLayout %q: correct the file or the layout", text, s.layout)
 }
 
-func noTime(text string) error {
-	return fmt.Errorf("%.80q is no time: set Format.TimeLayout, or write one such as 2001-01-31 or 2001-01-31T18:30:00+01:00", text)
+func (s Times) noTime(text string) error {
+	const remedy = "write one such as 2001-01-31 or 2001-01-31T18:30:00+01:00"
+	return fmt.Errorf("%.80q is no time: %s", text, s.advice(remedy, "Format.TimeLayout"))
+}
+
+// advice returns a remedy, and adds another by a setting if the reader has settings.
+func (s Times) advice(remedy, setting string) string {
+	if s.ofFormat {
+		return remedy + ", or set " + setting
+	}
+	return remedy
 }
 
 // unixUnit returns the unit that a layout names; 0 for a layout of package time.
@@ -112,7 +122,8 @@ func (s Times) number(text, whole string) (time.Time, error) {
 	}
 	if t, ok := parseAny(text, "20060102150405", "200601021504", "2006010215"); ok && t.Year() >= 1970 && t.Year() < 2100 {
 		if len(whole) == len("2006010215") {
-			return time.Time{}, fmt.Errorf(`%.80q may be a Unix time or a date with its hour: set Format.TimeLayout to "unix" or "2006010215"`, text)
+			advice := s.advice("write it as in RFC 3339", `Format.TimeLayout to "unix" or "2006010215"`)
+			return time.Time{}, fmt.Errorf("%.80q may be a Unix time or a date with its hour: %s", text, advice)
 		}
 		return s.placed(text, t)
 	}
@@ -121,7 +132,7 @@ func (s Times) number(text, whole string) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, noTime(text)
+	return time.Time{}, s.noTime(text)
 }
 
 // words reads a date, which a time of day and a zone may follow.
@@ -148,7 +159,7 @@ func (s Times) words(text string) (time.Time, error) {
 			return s.place(text, t, zone)
 		}
 	}
-	return time.Time{}, noTime(text)
+	return time.Time{}, s.noTime(text)
 }
 
 // splitTime returns the parts of a time in capitals. The clock includes its offset, and zone is an abbreviation.
@@ -201,7 +212,7 @@ func (s Times) date(text, date string) (time.Time, error) {
 	}
 	switch {
 	case !fitsDayFirst && !fitsMonthFirst:
-		return time.Time{}, noTime(text)
+		return time.Time{}, s.noTime(text)
 	case ordered && day < month && fitsDayFirst:
 		return dayFirst, nil
 	case ordered && month < day && fitsMonthFirst:
@@ -213,7 +224,8 @@ func (s Times) date(text, date string) (time.Time, error) {
 	case !fitsDayFirst || dayFirst.Equal(monthFirst):
 		return monthFirst, nil
 	}
-	return time.Time{}, fmt.Errorf("%.80q may begin with the day or the month: write the year first, or set Format.TimeLayout", text)
+	advice := s.advice("write the year first", "Format.TimeLayout")
+	return time.Time{}, fmt.Errorf("%.80q may begin with the day or the month: %s", text, advice)
 }
 
 // placed gives a time a zone, unless its text has an offset.
@@ -244,7 +256,8 @@ func (s Times) place(text string, wall time.Time, zone string) (time.Time, error
 	case len(found) == 1:
 		return found[0], nil
 	case len(found) == 0 && zone != "":
-		return time.Time{}, fmt.Errorf("%.80q: the offset of %.20s is not known: write an offset, or set Format.Location to a place with that zone", text, zone)
+		advice := s.advice("write an offset", "Format.Location to a place with that zone")
+		return time.Time{}, fmt.Errorf("%.80q: the offset of %.20s is not known: %s", text, zone, advice)
 	}
 	return time.Time{}, fmt.Errorf("%.80q occurs %d times in %v, since the clocks change then: write it with an offset", text, len(found), s.location)
 }
