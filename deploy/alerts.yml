@@ -45,6 +45,23 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A source fails on {{ $labels.instance }}."
+      - alert: SheafWorkWaits
+        expr: sheaf_problems{kind="kept"} > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Events or timers wait for a fix on {{ $labels.instance }}. sheaf pending lists them."
+      - alert: SheafWaitingWorkFilling
+        expr: sheaf_kept_bytes > 32 * 1024 * 1024
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value | humanize1024 }}B of work wait for a fix on {{ $labels.instance }}. Its inputs stop at 64 MiB."
+      - alert: SheafDeadLetters
+        expr: sheaf_problems{kind="letters"} > 0
+        for: 5m
+        labels: { severity: info }
+        annotations:
+          summary: "{{ $labels.instance }} keeps dead letters. Send or drop them."
       - alert: SheafProblem
         expr: sheaf_problems{kind=~"member|certificate|time|panic|memory|loop|slow|call|command|disk|pipeline|erase|backup"} > 0
         for: 5m

@@ -60,3 +60,19 @@ tests:
         eval_time: 4m
         exp_samples:
           - { labels: '{alertname="SheafSendersHeld",instance="n0",severity="critical"}', value: 1 }
+  - name: much work that waits for a fix, a little, and letters
+    interval: 1m
+    input_series:
+      - { series: 'sheaf_problems{instance="n0",kind="kept"}', values: "1x7" }
+      - { series: 'sheaf_kept_bytes{instance="n0"}', values: "40000000x7" }
+      - { series: 'sheaf_problems{instance="n1",kind="kept"}', values: "1x7" }
+      - { series: 'sheaf_kept_bytes{instance="n1"}', values: "400x7" }
+      - { series: 'sheaf_problems{instance="n2",kind="letters"}', values: "1x7" }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="SheafWorkWaits",instance="n0"}', value: 1 }
+          - { labels: '{alertname="SheafWaitingWorkFilling",instance="n0"}', value: 1 }
+          - { labels: '{alertname="SheafWorkWaits",instance="n1"}', value: 1 }
+          - { labels: '{alertname="SheafDeadLetters",instance="n2"}', value: 1 }

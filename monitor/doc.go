@@ -11,6 +11,8 @@
 //	status         the instance's sheaf.Status, as JSON
 //	overview       the cluster's sheaf.Overview with what needs attention, as JSON
 //	state?key=K    the live state of a key, as JSON; only with [Options.States]
+//	kept           the first waiting events and dead letters, or with ?key=K those of a key; the same
+//	POST kept      sends or drops one of those; only with [Options.Operator]
 //
 // With [Options.States], an app of entities also has these routes. Only the last one changes anything:
 //
@@ -21,7 +23,7 @@
 //	census?kind=K      counts by status, and the first by key; add &status=, and &after= as above
 //	POST action        an action on an entity, or on many calls; only with [Options.Operator]
 //
-// The body of an action is an Action from the Offers of the routes stuck or entity. Add a unique ID, and
+// The body of an action is an Action from the Offers of the routes kept, stuck or entity. Add a unique ID, and
 // put a reason or the fields of a signal into Input. The Key of an action, and that of the route entity,
 // may be a bare id if only one entity has it.
 //

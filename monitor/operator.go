@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -9,12 +10,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/uuid"
 	"go.uber.org/zap"
 
+	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/entities/explain"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// Operator decides who may act on entities; see [Options].
+// Operator decides who may act on entities and on kept work; see [Options].
 //
 // The handler also refuses an action that a web page of another origin has made. A member logs a
 // warning before each action, and another with its outcome. It writes to Config.Log, or to the
@@ -37,9 +42,13 @@ import (
 // UnmarshalJSON methods, and as the stored form. If the readings differ, as when 12 means euros in
 // one and cents in the other, it refuses the signal and shows both values. Use sheaf send then.
 //
+// "Send again" gives the program the event of a dead letter, and drops the letter once that is applied. The
+// event's key remembers that for 30 days, so after a crash or a time-out you can safely click again. It does
+// not know what sheaf send has applied, so drop those letters at once.
+//
 // # Crashes
 //
-// Each action has an idempotency key, which its entity remembers for a day, so a repeat on another
+// Each action on an entity has an idempotency key, which its entity remembers for a day, so a repeat on another
 // member has no second effect. A signal or a cancel is stored together with that key. For other
 // actions, a crash can come after the key is stored and before the effect. The page then still
 // shows the old state, and the operator must click again. While no epoch can be committed, all
@@ -61,11 +70,24 @@ func (f OperatorFunc) Identify(r *http.Request) (name string, ok bool) {
 	return f(r)
 }
 
-func (es *entities) identify(r *http.Request) (string, error) {
-	if es.operator == nil {
+// desk is what the routes share that show states, and let operators act.
+type desk struct {
+	inside.Services
+	operating *inside.Operating
+	operator  Operator // nil if nobody may act
+	origin    string   // see [Options].TrustedOrigin
+}
+
+func newDesk(s inside.Services, options Options) *desk {
+	operating := s.Operating.(*inside.Operating) //nolint:forcetypeassert // see that field
+	return &desk{Services: s, operating: operating, operator: options.Operator, origin: options.TrustedOrigin}
+}
+
+func (d *desk) identify(r *http.Request) (string, error) {
+	if d.operator == nil {
 		return "", refuse(http.StatusForbidden, "actions are off: set monitor.Options.Operator")
 	}
-	name, ok := es.operator.Identify(r)
+	name, ok := d.operator.Identify(r)
 	if !ok || name == "" {
 		return "", refuse(http.StatusForbidden, "the program does not know you as an operator")
 	}
@@ -77,6 +99,9 @@ type request struct {
 	explain.Action
 	ID    string // the idempotency key
 	Input string // see [explain.Offer]
+
+	// Attempt is the number of refusals that the operator has seen of a letter; see [keptWork.send].
+	Attempt int
 
 	key      string // of the entity, as it is stored
 	operator string
@@ -98,11 +123,20 @@ func (es *entities) act(r *http.Request) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	log := es.operating.Log.With(zap.String("operator", x.operator), zap.String("action", string(x.Verb)),
-		zap.String("entity", explain.KeyText(x.key)), zap.String("target", x.Target), zap.String("request", x.ID))
+	if x.key, err = es.keyOfAction(r.Context(), x.Action); err != nil {
+		return outcome{}, err
+	}
+	subject := zap.String("entity", explain.KeyText(x.key))
+	return es.logged(x, subject, func() (string, error) { return es.carryOut(r.Context(), x) })
+}
+
+// logged carries out an action between two lines of the log.
+func (d *desk) logged(x *request, subject zap.Field, carryOut func() (string, error)) (outcome, error) {
+	log := d.operating.Log.With(zap.String("operator", x.operator), zap.String("action", string(x.Verb)),
+		subject, zap.String("target", x.Target), zap.String("request", x.ID))
 
 	log.Warn("an operator asks for an action") // first, since the process may end during it
-	done, err := es.carryOut(r.Context(), x)
+	done, err := carryOut()
 	if err != nil {
 		log.Warn("an operator's action has failed", zap.Error(err))
 		return outcome{}, err
@@ -112,27 +146,27 @@ func (es *entities) act(r *http.Request) (outcome, error) {
 }
 
 // checkOrigin refuses a request that a page of another site has made.
-func (es *entities) checkOrigin(r *http.Request) error {
+func (d *desk) checkOrigin(r *http.Request) error {
 	protection := http.NewCrossOriginProtection()
-	if es.origin != "" {
-		if err := protection.AddTrustedOrigin(strings.ToLower(strings.TrimSuffix(es.origin, "/"))); err != nil {
+	if d.origin != "" {
+		if err := protection.AddTrustedOrigin(strings.ToLower(strings.TrimSuffix(d.origin, "/"))); err != nil {
 			return refuse(http.StatusInternalServerError, "correct monitor.Options.TrustedOrigin: %v", err)
 		}
 	}
 	if err := protection.Check(r); err != nil {
 		const text = "an action must come from the dashboard's own origin: %v; " +
 			"it names the origin %.200q, and monitor.Options.TrustedOrigin, which a proxy may need, is %q"
-		return refuse(http.StatusForbidden, text, err, r.Header.Get("Origin"), es.origin)
+		return refuse(http.StatusForbidden, text, err, r.Header.Get("Origin"), d.origin)
 	}
 	return nil
 }
 
 // admit checks where a request comes from, and reads it.
-func (es *entities) admit(r *http.Request) (*request, error) {
-	if err := es.checkOrigin(r); err != nil {
+func (d *desk) admit(r *http.Request) (*request, error) {
+	if err := d.checkOrigin(r); err != nil {
 		return nil, err
 	}
-	name, err := es.identify(r)
+	name, err := d.identify(r)
 	if err != nil {
 		return nil, err
 	}
@@ -153,6 +187,13 @@ func (es *entities) admit(r *http.Request) (*request, error) {
 	case x.Verb != explain.Signal && len(x.Input) > longestReason:
 		return nil, refuse(http.StatusBadRequest, "the reason may have at most %d bytes", longestReason)
 	}
-	x.key, err = es.keyOfAction(r.Context(), x.Action)
-	return x, err
+	return x, nil
+}
+
+// amend writes a record, as the command sheaf does.
+func (d *desk) amend(ctx context.Context, change func(n, newest *backend.Record) error) error {
+	writer := vnode.Member{Instance: "sheaf-dashboard", Incarnation: uuid.Must(uuid.NewV7())}
+	_, err := d.Ledger.Amend(ctx, writer, d.Newest(), change)
+	d.Poll()
+	return err
 }

@@ -138,7 +138,7 @@ func wantKept[E, S any](t *testing.T, in *sheaf.Instance[string, E, S], route st
 	h := monitor.Handler(in, monitor.Options{})
 	for _, each := range []string{
 		"", "status", "overview", "readyz", "readyz?for=reads", "healthz", "metrics",
-		"stuck", "state?key=Vault/call", "entity?key=Vault/call", "entities?kind=Vault", "census?kind=Vault",
+		"kept", "stuck", "state?key=Vault/call", "entity?key=Vault/call", "entities?kind=Vault", "census?kind=Vault",
 	} {
 		body := ask(h, http.MethodGet, "/"+each).Body.String()
 		if found := regexp.MustCompile(`.{0,200}SECRET\w*`).FindString(body); found != "" {
@@ -229,7 +229,7 @@ func TestPanicOfAStreamAppIsHidden(t *testing.T) {
 		c.Send("a")
 		<-time.After(30 * time.Second)
 		for i := range 2 {
-			wantEach(t, "the overview", wantKept(t, c.Member(i), "overview", "SECRET_update"), "the last time: [hidden]")
+			wantEach(t, "the overview", wantKept(t, c.Member(i), "overview", "SECRET_update"), "it panicked: [hidden]")
 		}
 	})
 }

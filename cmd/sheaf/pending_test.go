@@ -64,7 +64,7 @@ func TestPendingCountsAndListsByTypeKeyAndAge(t *testing.T) {
 	run := on(t, entityStore(t, "memory"))
 	run("pending --type Cart.chrage").want(t, 1, `"Cart.charge"`, `"Cart.note"`)
 	run("pending --only calls --list --oldest 1").want(t, 2, "--only", "only one of")
-	on(t, makeState(t, counter[string](), "a"))("pending").want(t, 1, "has no entities")
+	on(t, makeState(t, counter[string](), "a"))("pending").matches(t, "nothing is pending")
 	on(t, entityStore(t, "journal"))("pending").want(t, 0, "warning", "journal", "lacks them")
 }
 
@@ -98,7 +98,10 @@ func TestOrderNamesItsItemAndWaitsForTheProgram(t *testing.T) {
 	t.Parallel()
 	run := on(t, steerableStore(t, "tables"))
 	const timer = " --key Cart/timers --id 2 --wait 1ms"
-	run("drop-pending").want(t, 2, "--key is missing", "--id is missing")
+	run("fail-pending").want(t, 2, "--key is missing", "--id is missing")
+	run("drop-pending").want(t, 2, "say what to drop")
+	run("drop-pending --key Cart/timers").want(t, 1, "give the --key and the --id")
+	run("drop-pending --id 2").want(t, 1, "give the --key and the --id")
 	run("drop-pending --key Cart/timers --id 9").want(t, 1, `nothing with the id "9"`)
 	run("drop-pending --key Shelf/waits --id 0").want(t, 1, `nothing with the id "0"`)
 	run("drop-pending --dry-run"+timer).matches(t, `"to itself"`, "would drop it")

@@ -29,9 +29,9 @@ type Message struct {
 	Body []byte       // the result of a call, or the command
 }
 
-// Operating is what the dashboard needs to show entities, and to act on them.
+// Operating is what the dashboard needs to show entities, and to act.
 type Operating struct {
-	OperatorAPI OperatorAPI
+	OperatorAPI OperatorAPI // nil unless the app has entities
 	Log         *zap.Logger
 	// Consult takes a question to the operator API of a member.
 	Consult func(ctx context.Context, instance, question string) ([]byte, error)

@@ -3,8 +3,8 @@
 import { $, asSentence, ask, element, keyed } from "./dom.js";
 
 const tones = {
-  retry: "primary", "retry-all": "primary", resume: "primary", signal: "primary",
-  fail: "danger", "fail-all": "danger", abort: "danger", cancel: "danger",
+  retry: "primary", "retry-all": "primary", resume: "primary", signal: "primary", send: "primary",
+  fail: "danger", "fail-all": "danger", abort: "danger", cancel: "danger", drop: "danger",
 };
 // An interruption has the verb fail, but lets the command's method decide what follows.
 const toneOf = (offer) => (offer.Label === "Interrupt" ? "caution" : (tones[offer.Action.Verb] ?? ""));
@@ -12,17 +12,18 @@ const toneOf = (offer) => (offer.Label === "Interrupt" ? "caution" : (tones[offe
 // crypto.randomUUID needs HTTPS.
 const newID = () => [...crypto.getRandomValues(new Uint32Array(4))].map((n) => n.toString(16)).join("-");
 
-export function buttons(offers, operator) {
+// The action goes to a route, and a function follows its success.
+export function buttons(offers, operator, to = { route: "action" }) {
   if (!operator || !offers?.length) return null;
   return element("div", "buttons", ...offers.map((offer) => {
     const hint = offer.Hint && element("small", "", offer.Hint);
     const button = element("button", `offer ${offer.Action.Verb} ${toneOf(offer)}`, offer.Label, " ", hint);
-    button.onclick = () => askFirst(offer, operator);
+    button.onclick = () => askFirst(offer, operator, to);
     return keyed(JSON.stringify([offer, operator]), button); // so no button that stays gets another meaning
   }));
 }
 
-function askFirst(offer, operator) {
+function askFirst(offer, operator, to) {
   const subject = offer.Action.Error ? offer.Action.Target : offer.Action.Key;
   $("question-title").replaceChildren(`${offer.Label}: `, element("bdi", "", subject));
   $("effect").textContent = offer.Effect;
@@ -34,14 +35,14 @@ function askFirst(offer, operator) {
   $("confirm").textContent = offer.Label;
   $("confirm").className = toneOf(offer);
   const request = { ...offer.Action, ID: newID() };
-  $("confirm").onclick = () => send(request);
+  $("confirm").onclick = () => send(request, to);
   $("question").showModal();
 }
 
-async function send(request) {
+async function send(request, { route, after }) {
   $("confirm").disabled = $("back").disabled = true;
   try {
-    const { Done } = await ask("action", undefined, {
+    const { Done } = await ask(route, undefined, {
       method: "POST",
       headers: { "Content-Type": "application/json" },
       body: JSON.stringify({ ...request, Input: $("input").value }),
@@ -51,9 +52,11 @@ async function send(request) {
     $("notice").textContent = Done;
     $("notice").hidden = false;
     setTimeout(() => ($("notice").hidden ||= $("notice").textContent === Done), 10000);
+    after?.();
   } catch (error) {
     // Without an answer it may have happened, so another click repeats the same request.
     if (error.status) request.ID = newID();
+    if (error.status === 422) request.Attempt = (request.Attempt ?? 0) + 1; // the program remembers a refusal
     $("refusal").textContent = asSentence(error.message);
     $("refusal").hidden = false;
     if (!$("question").open) $("question").showModal();

@@ -6,6 +6,7 @@ import { $, asWritten, ask, element } from "./dom.js";
 import { showKinds } from "./entities.js";
 import { keyLink, withLinks } from "./entity.js";
 import { causesIn, showFindings, showSilence } from "./findings.js";
+import { showKept } from "./kept.js";
 import { showTabs } from "./tabs.js";
 
 const sum = (items, of) => items.reduce((total, item) => total + of(item), 0);
@@ -298,6 +299,7 @@ function show() {
   const tab = showTabs(overview);
   if ($("front").hidden) return;
   showFindings(overview);
+  showKept(overview);
   showCalls();
   if (tab === "service") return showCommands(overview);
   showFigures();

@@ -2,6 +2,7 @@ package storetool
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -28,17 +29,6 @@ const longestError = 1000
 func failPending(args []string, s cli.Streams) error {
 	c := newOrderCommand("fail-pending", aboutFailPending, s)
 	c.errorFlag("an operator has failed it")
-	return c.run(args, c.give)
-}
-
-const aboutDropPending = `Removes one call, timer, schedule or waiting command.
-No method runs, so the entity is not told, unless it is a saga. Prefer sheaf fail-pending.
-A command that holds its entity is refused, and none of its steps is undone. For a running step, and for a
-queued command whose sender waits, this is the same as sheaf fail-pending.
-The program carries the request out within seconds, or at its next start.`
-
-func dropPending(args []string, s cli.Streams) error {
-	c := newOrderCommand("drop-pending", aboutDropPending, s)
 	return c.run(args, c.give)
 }
 
@@ -71,13 +61,32 @@ type orderCommand struct {
 }
 
 func newOrderCommand(name, about string, s cli.Streams) *orderCommand {
-	c := &orderCommand{command: newCommand(name, about, s).mayRehearse()}
-	c.withoutJournal = true
+	c := newBareOrderCommand(name, about, s)
 	c.check(func() bool { return c.key == "" }, "--key is missing: say which entity holds it")
 	c.keyFlag(&c.key, "`key` of the entity that holds the item, such as Order/17, or its id if no other entity has that")
 	c.id = c.required("id", "the item's `id`, as sheaf pending prints it", "which item; sheaf pending lists them")
+	return c
+}
+
+// newBareOrderCommand returns a command without the flags that name its item.
+func newBareOrderCommand(name, about string, s cli.Streams) *orderCommand {
+	c := &orderCommand{command: newCommand(name, about, s).mayRehearse()}
+	c.withoutJournal = true
 	c.DurationVar(&c.wait, "wait", 10*time.Second, "longest `time` to wait for the program to carry out the request")
 	return c
+}
+
+// keyFlag adds the flag --key. It takes the key of an entity as the commands print it.
+func (c *command) keyFlag(key *string, usage string) {
+	c.StringVar(key, "key", "", usage)
+	c.checks = append(c.checks, func() error {
+		isGiven := *key != ""
+		*key = unquoted(*key)
+		if isGiven && *key == "" {
+			return errors.New("--key is empty")
+		}
+		return nil
+	})
 }
 
 // ordered is the result of such a command.
@@ -124,7 +133,9 @@ func (c *orderCommand) give(ctx context.Context) error {
 	}
 	if !c.dryRun {
 		done.Record = rec.Seq
-		done.CarriedOut = c.await(ctx, rec, given)
+		done.CarriedOut = c.await(ctx, func(l *backend.Ledger) (bool, error) {
+			return agenda.Await(ctx, l, rec, given, c.wait)
+		})
 	}
 	return report(c.command, done, done.String())
 }
@@ -154,10 +165,10 @@ func (c *orderCommand) find(ctx context.Context) (x pending.Item, in *backend.Re
 	return x, in, err
 }
 
-func (c *orderCommand) await(ctx context.Context, rec *backend.Record, given steer.Order) (done bool) {
+func (c *orderCommand) await(ctx context.Context, wait func(*backend.Ledger) (bool, error)) (done bool) {
 	c.meter.Show("wait for the program", 0, 0)
 	err := cli.Read(ctx, c.state, func(s *cli.State) (err error) {
-		done, err = agenda.Await(ctx, s.Ledger, rec, given, c.wait)
+		done, err = wait(s.Ledger)
 		return err
 	})
 	if err != nil {

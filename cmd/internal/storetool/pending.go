@@ -3,9 +3,9 @@ package storetool
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -16,13 +16,17 @@ import (
 	"github.com/sheaf-go/sheaf/internal/codec/display"
 	"github.com/sheaf-go/sheaf/internal/entities/agenda"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/partition/kept"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-const aboutPending = `Counts the calls, timers, schedules and waiting commands of entities by type,
-key and age, as of the newest committed epoch. It also says which calls are paused, and which orders of
-fail-pending or drop-pending the program has not yet carried out. The age of a timer counts from when it is due.
+const aboutPending = `Counts what is pending as of the newest committed epoch.
+Any app may keep work that has failed: an event or a timer that waits for a fix, a dead letter, and a count of
+the letters that are lost. With --only, waiting includes such events and timers, and letter includes the counts.
+Entities also have calls, timers, schedules and waiting commands, which are counted by type,
+key and age. It also says which calls are paused, and which orders of
+fail-pending or drop-pending the program has not yet carried out. An entity's timer ages from when it is due.
 A command that waits for steps has the sort holding, and those behind it are queued. Its steps have the
 sort step, except for a call that still runs. Steps that have ended are listed, but not counted.
 A command that waits in Turn.Until is postponed, and is listed with that line and its deadline.`
@@ -30,14 +34,19 @@ A command that waits in Turn.Until is postponed, and is listed with that line an
 // fullestKeys is the number of keys whose counts are shown.
 const fullestKeys = 5
 
-const sortNames = "call, timer, schedule, waiting, holding, step, queued or postponed"
+const sortNames = "event, letter, call, timer, schedule, waiting, holding, step, queued or postponed"
 
 // pendingCommand is one run of sheaf pending.
 type pendingCommand struct {
 	*command
-	filter agenda.Filter
-	oldest int
-	list   bool
+	filter
+	oldest  int
+	list    bool
+	letters bool
+
+	selected kept.Selection
+	keys     []string // that --key means, encoded; without that flag, one empty key
+	hasFound bool
 }
 
 func showPending(args []string, s cli.Streams) error {
@@ -46,92 +55,102 @@ func showPending(args []string, s cli.Streams) error {
 	m := c.moment("")
 	c.addFlags()
 	return c.run(args, func(ctx context.Context) error {
-		return c.read(ctx, c.state, *m, func(s *cli.State, rec *backend.Record) error {
-			c.meter.Show("read the entities", 0, 0)
-			if c.list {
-				return c.listAll(ctx, s, rec)
-			}
-			return c.count(ctx, s, rec)
-		})
+		return c.read(ctx, c.state, *m, func(s *cli.State, rec *backend.Record) error { return c.show(ctx, s, rec) })
 	})
 }
 
 func (c *pendingCommand) addFlags() {
-	f := &c.filter
-	c.StringVar(&f.Type, "type", "", "only this `type` of command or request, such as Order.charge")
-	c.StringVar((*string)(&f.Sort), "only", "", "only this `sort` of item: "+sortNames)
-	c.keyFlag(&f.Key, "only the entity with this `key`, such as Order/17, or all with this bare id")
-	older := c.String("older", "", "only what is older than this `time`: 90m, or 2026-03-01T12:00:00Z")
+	c.filterFlags(&c.filter, sortNames)
+	c.StringVar(&c.key, "key", "", "only this `key`; for entities, one such as Order/17, or all with this bare id")
 	c.IntVar(&c.oldest, "oldest", 0, "also print the `N` oldest items, with their ids, fields and errors")
 	c.BoolVar(&c.list, "list", false, "print all items instead of the counts, one per line and unsorted")
+	c.BoolVar(&c.letters, "letters", false, "print the dead letters as lines for sheaf send, and say how to drop them")
 
 	sorts := []pending.Sort{
-		"", pending.Call, pending.Timer, pending.Schedule, pending.Waiting, pending.Holding, pending.Step, pending.Queued,
-		pending.Postponed,
+		"", "event", sortLetter, pending.Call, pending.Timer, pending.Schedule, pending.Waiting, pending.Holding,
+		pending.Step, pending.Queued, pending.Postponed,
 	}
-	c.check(func() bool { return !slices.Contains(sorts, f.Sort) }, "--only: want "+sortNames)
+	c.check(func() bool { return !slices.Contains(sorts, pending.Sort(c.only)) }, "--only: want "+sortNames)
 	c.check(func() bool { return c.oldest < 0 }, "--oldest: want 1 or more")
 	c.check(func() bool { return c.oldest > 0 && c.list }, "give only one of --oldest and --list")
-	c.checks = append(c.checks, func() (err error) {
-		f.Before, err = parseTime("older", *older)
-		return err
-	})
+	c.check(func() bool { return c.letters && (c.list || c.oldest > 0 || c.only != "") },
+		"with --letters, leave out --list, --oldest and --only")
 }
 
-// keyFlag adds the flag --key. It takes a key as the commands print it.
-func (c *command) keyFlag(key *string, usage string) {
-	c.StringVar(key, "key", "", usage)
-	c.checks = append(c.checks, func() error {
-		plain, err := display.ParseKey(vnode.NewKeyOps[string]().ID(), *key)
-		if *key != "" && len(plain) == 0 {
-			return errors.New("--key is empty")
+func (c *pendingCommand) show(ctx context.Context, s *cli.State, rec *backend.Record) (err error) {
+	if c.letters {
+		c.only = sortLetter
+	}
+	if c.selected, err = c.selection(rec); err != nil {
+		return err
+	}
+	c.keys = []string{c.selected.Key}
+	if c.selected.HasKey && pending.HasEntities(rec) {
+		c.keys, err = agenda.KeysOf(c.selected.Key, agenda.Kinds(rec), existsOrIsKept(ctx, s, rec))
+		if err != nil {
+			return err
 		}
-		*key = string(plain)
-		return err
-	})
+	}
+	c.meter.Show("read the items", 0, 0)
+	switch {
+	case c.letters:
+		return errors.Join(c.printLetters(ctx, s, rec), c.checkType(rec))
+	case c.list:
+		return errors.Join(c.listAll(ctx, s, rec), c.checkType(rec))
+	}
+	return c.count(ctx, s, rec)
 }
 
-// each calls yield for the selected items. It refuses a type that neither the app nor an item has.
+// each calls yield for the selected items of entities.
 func (c *pendingCommand) each(
 	ctx context.Context, s *cli.State, rec *backend.Record, yield func(*pending.Item) error,
 ) error {
-	keys, err := keysOf(ctx, s, rec, c.filter.Key)
-	if err != nil {
-		return err
+	if !pending.HasEntities(rec) || c.only == sortLetter {
+		return nil
 	}
-	found, filter := false, c.filter
-	for _, key := range keys {
-		filter.Key = key
-		err := agenda.Read(ctx, s.Objects, rec, filter, func(x *pending.Item) error {
-			found = true
+	for _, key := range c.keys {
+		selected := agenda.Filter{Sort: pending.Sort(c.only), Type: c.kind, Key: key, Before: c.before}
+		err := agenda.Read(ctx, s.Objects, rec, selected, func(x *pending.Item) error {
+			if c.origin != "" && (x.Call != "" || x.Sender() != c.origin) {
+				return nil
+			}
+			c.hasFound = true
 			return yield(x)
 		})
 		if err != nil {
 			return err
 		}
 	}
+	return nil
+}
 
+// checkType follows the search. It refuses a type that neither the app nor an item has.
+func (c *pendingCommand) checkType(rec *backend.Record) error {
 	known, _ := agenda.Types(rec)
-	isMeant := func(name string) bool { return name == filter.Type || steer.ForAnyKind(name) == filter.Type }
-	isUntyped := c.filter.Type == "" || c.filter.Type == pending.SleepName || c.filter.Type == pending.ValueName
-	if !found && !isUntyped && !slices.ContainsFunc(known, isMeant) {
-		return fmt.Errorf("the app has no type %q; its types are %q", c.filter.Type, known)
+	isMeant := func(name string) bool { return name == c.kind || steer.ForAnyKind(name) == c.kind }
+	isUntyped := c.kind == "" || c.kind == pending.SleepName || c.kind == pending.ValueName
+	if !c.hasFound && !isUntyped && !slices.ContainsFunc(known, isMeant) {
+		return fmt.Errorf("the app has no type %q; its types are %q", c.kind, known)
 	}
 	return nil
 }
 
 func (c *pendingCommand) listAll(ctx context.Context, s *cli.State, rec *backend.Record) error {
-	values := rendererOf(rec.Identity.StateShape)
-	if c.json {
-		return inLines(c.Out, func(lines *json.Encoder) error {
-			return c.each(ctx, s, rec, func(x *pending.Item) error { return lines.Encode(newItem(x, values)) })
-		})
-	}
 	out := bufio.NewWriter(c.Out)
-	err := c.each(ctx, s, rec, func(x *pending.Item) error {
-		_, err := fmt.Fprintln(out, newItem(x, values))
+	lines := cli.JSON(out)
+	write := func(shown fmt.Stringer) error {
+		if c.json {
+			return lines.Encode(shown)
+		}
+		_, err := fmt.Fprintln(out, shown)
 		return err
-	})
+	}
+
+	values := rendererOf(rec.Identity.StateShape)
+	err := c.each(ctx, s, rec, func(x *pending.Item) error { return write(newItem(x, values)) })
+	if err == nil {
+		err = c.eachKept(ctx, s, rec, func(x *kept.Item) error { return write(newKeptItem(x, rec.Identity.KeyCodec)) })
+	}
 	return errors.Join(err, out.Flush())
 }
 
@@ -141,6 +160,7 @@ type pendingCounts struct {
 	Types  []typeCount       `json:"types"`
 	Keys   []agenda.KeyCount `json:"fullest_keys"`
 	Oldest []item            `json:"oldest"`
+	keptCounts
 	steering
 }
 
@@ -161,6 +181,12 @@ func (c *pendingCommand) count(ctx context.Context, s *cli.State, rec *backend.R
 	}
 
 	result := pendingCounts{Epoch: rec.Epoch, Types: []typeCount{}, Keys: []agenda.KeyCount{}, Oldest: []item{}}
+	if result.keptCounts, err = c.countKept(ctx, s, rec); err != nil {
+		return err
+	}
+	if err := c.checkType(rec); err != nil {
+		return err
+	}
 	result.steering = newSteering(steer.Of(s.Newest))
 	for _, g := range census.Groups() {
 		result.Types = append(result.Types, typeCount{*g, timeText(g.First)})
@@ -176,12 +202,23 @@ func (c *pendingCommand) count(ctx context.Context, s *cli.State, rec *backend.R
 }
 
 func (r *pendingCounts) text(now time.Time, keys []agenda.KeyCount) string {
-	if len(r.Types) == 0 {
-		return fmt.Sprintf("epoch %d: nothing is pending%s", r.Epoch, r.lines())
+	orders := r.lines() + r.dropsLine()
+	if len(r.Types) == 0 && len(r.Kept) == 0 {
+		return fmt.Sprintf("epoch %d: nothing is pending%s", r.Epoch, orders)
 	}
 	var text strings.Builder
-	t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(t, "epoch %d\n\nsort\ttype\tcount\tover 1m\tover 1h\tover 1d\toldest\n", r.Epoch)
+	fmt.Fprintf(&text, "epoch %d\n", r.Epoch)
+	r.writeEntities(&text, now, keys)
+	r.write(&text, now)
+	return strings.TrimRight(text.String()+orders, "\n")
+}
+
+func (r *pendingCounts) writeEntities(w io.Writer, now time.Time, keys []agenda.KeyCount) {
+	if len(r.Types) == 0 {
+		return
+	}
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "\nsort\ttype\tcount\tover 1m\tover 1h\tover 1d\toldest")
 	for _, g := range r.Types {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", g.Sort, cli.Text(g.Type), cli.Count(g.Count),
 			cli.Count(g.OverMinute), cli.Count(g.OverHour), cli.Count(g.OverDay), ageText(now, g.First))
@@ -190,14 +227,18 @@ func (r *pendingCounts) text(now time.Time, keys []agenda.KeyCount) string {
 	for _, k := range keys {
 		fmt.Fprintf(t, "%s\t%s\n", cli.Text(k.Key), cli.Count(k.Count))
 	}
-	_ = t.Flush() // a builder does not fail
-	for _, x := range r.Oldest {
-		fmt.Fprintf(&text, "\n%v", x)
+	_ = t.Flush() // its caller's builder does not fail
+	writeItems(w, r.Oldest)
+}
+
+// writeItems prints a line for each item, behind an empty one.
+func writeItems[T fmt.Stringer](w io.Writer, all []T) {
+	if len(all) > 0 {
+		fmt.Fprintln(w)
 	}
-	if len(r.Oldest) > 0 {
-		text.WriteString("\n")
+	for _, x := range all {
+		fmt.Fprintln(w, x)
 	}
-	return strings.TrimRight(text.String()+r.lines(), "\n")
 }
 
 func ageText(now, at time.Time) string {

@@ -147,10 +147,14 @@ func (shown *item) addProgress(p pending.Progress) {
 }
 
 // say adds a text of the user to the line, unless it is empty.
-func (shown *item) say(what, text string) {
-	if text != "" {
-		shown.line += ", " + what + " " + cli.Text(text)
+func (shown *item) say(what, text string) { shown.line += detail(what, text) }
+
+// detail returns the part of a line for a text of the user; nothing if that is empty.
+func detail(what, text string) string {
+	if text == "" {
+		return ""
 	}
+	return ", " + what + " " + cli.Text(text)
 }
 
 func (shown item) String() string { return shown.line }

@@ -24,13 +24,16 @@ type letter struct {
 
 var errNoEvent = errors.New("the letter has no event")
 
-// parseLetter reads a line of files.Sink with a dead letter, a dead letter, or an event.
+// parseLetter reads a line of files.Sink or of sheaf pending with a dead letter, a dead letter, or an event.
 func parseLetter(text []byte, from *plaintext.Decoder) (l letter, _ error) {
 	text, err := compact(text, from)
 	if err != nil {
 		return l, err
 	}
 	text, l.position = cutPosition(text)
+	if l.position == "" {
+		text, l.position = cutMark(text)
+	}
 	dead, isLetter := asDeadLetter(text)
 	switch {
 	case !isLetter && l.position != "":
@@ -82,6 +85,21 @@ func cutPosition(text []byte) (message []byte, position string) {
 		return text, ""
 	}
 	return fields["value"], position
+}
+
+// keptLetter is a line of sheaf pending --letters.
+type keptLetter struct {
+	Mark   string          `json:"kept"` // see keptwork.Mark
+	Letter json.RawMessage `json:"letter"`
+}
+
+// cutMark is [cutPosition] for a [keptLetter].
+func cutMark(text []byte) (letter []byte, position string) {
+	line, err := protovalue.FromStrictJSON[keptLetter](text)
+	if _, isLetter := asDeadLetter(line.Letter); err != nil || line.Mark == "" || !isLetter {
+		return text, ""
+	}
+	return line.Letter, "kept " + line.Mark
 }
 
 // asDeadLetter reads an object that has the fields which all dead letters have. One without an event must

@@ -12,8 +12,10 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/admin/keptwork"
 	"github.com/sheaf-go/sheaf/internal/base/plaintext"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
+	"github.com/sheaf-go/sheaf/internal/partition/kept"
 	"github.com/sheaf-go/sheaf/internal/partition/receipt"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
@@ -51,6 +53,14 @@ type rawHead struct {
 	Steering   rawSteering  `json:"steering,omitzero"`
 
 	KeyClock receipt.Clock `json:"key_clock,omitzero"`
+	Kept     rawKept       `json:"kept,omitzero"`
+}
+
+// rawKept is [backend.Kept] without its orders, which the export has carried out.
+type rawKept struct {
+	Keys    uint64 `json:"keys"`
+	Shape   string `json:"shape"`
+	Retries bool   `json:"retries"`
 }
 
 type rawCut struct {
@@ -72,6 +82,12 @@ type rawLine struct {
 	Entries *int64       `json:"entries,omitempty"`
 }
 
+// hasItem reports whether a vnode could load the line as kept work.
+func (l *rawLine) hasItem() bool {
+	_, err := kept.Read(*l.Key, l.State)
+	return l.Receipt && err == nil
+}
+
 // ErrRaw says that a stream is no whole raw export.
 var ErrRaw = errors.New("not a whole output of sheaf export --raw")
 
@@ -83,6 +99,7 @@ func WriteRaw(ctx context.Context, objects backend.Objects, rec *backend.Record,
 		KeyCodec: id.KeyCodec, StateCodec: id.StateCodec, StateShape: id.StateShape,
 		Capacity: id.Capacity, Cluster: id.Cluster, Epoch: rec.Epoch, Clock: rec.Clock, Over: rec.Over, Cuts: []rawCut{},
 		Steering: rawSteeringOf(steer.Of(rec)), KeyClock: rec.KeyClock,
+		Kept: rawKept{rec.Kept.Keys, rec.Kept.Shape, rec.Kept.Retries},
 	}
 	head.Format = max(oldestRawFormat, int(id.Format)-rawOffset)
 	for _, c := range rec.Cuts {
@@ -97,6 +114,9 @@ func WriteRaw(ctx context.Context, objects backend.Objects, rec *backend.Record,
 	}
 	n := int64(0)
 	err = EntriesOf(ctx, objects, rec, progress)(func(e vnode.Entry) error {
+		if isDropped(rec, e) {
+			return nil
+		}
 		n++
 		return lines.Encode(rawLine{Key: &e.Key, State: e.Value, Wake: e.Wake, Receipt: e.Receipt, Kept: e.Kept})
 	})
@@ -104,6 +124,15 @@ func WriteRaw(ctx context.Context, objects backend.Objects, rec *backend.Record,
 		return err
 	}
 	return lines.Encode(rawLine{Entries: &n})
+}
+
+// isDropped reports whether an entry is kept work that an order of a record is about to end.
+func isDropped(rec *backend.Record, e vnode.Entry) bool {
+	if !e.Kept {
+		return false
+	}
+	x, err := kept.Read(e.Key, e.Value)
+	return err == nil && keptwork.IsDropped(rec, x)
 }
 
 // ReadRaw reads the head of a raw export. The entries of the state read the rest, and fail unless it is whole.
@@ -125,6 +154,7 @@ func ReadRaw(from io.Reader) (backend.Identity, State, error) {
 		return backend.Identity{}, State{}, r.fault("an event in flight is larger than any that a key can send")
 	}
 	state := State{Clock: head.Clock, Over: head.Over, Entries: r.entries, Sent: head.Sent, KeyClock: head.KeyClock}
+	state.Kept = backend.Kept{Keys: head.Kept.Keys, Shape: head.Kept.Shape, Retries: head.Kept.Retries}
 	state.Steering = head.Steering.steering()
 	if why := state.Steering.Check(); why != "" {
 		return backend.Identity{}, State{}, r.fault(why)
@@ -189,6 +219,8 @@ func (r *rawReader) entries(yield func(vnode.Entry) error) error {
 			return err
 		case line.Key != nil && len(*line.Key) > vnode.MaxKeyLen:
 			return r.fault("its key is too long")
+		case line.Key != nil && line.Kept && !line.hasItem():
+			return r.fault("its kept work is malformed")
 		case line.Key != nil:
 			e := vnode.Entry{Key: *line.Key, Value: line.State, Wake: line.Wake, Receipt: line.Receipt, Kept: line.Kept}
 			if err := yield(e); err != nil {

@@ -1,6 +1,7 @@
 package lenient_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -20,14 +21,14 @@ func TestRecordIsAValueOrAnError(t *testing.T) {
 		"{\r\n\t\"shop-id\": \"Oslo\",\r\n\t\"cents\": 5.0\r\n}\n",
 		`{"shop_id":"Rome","ShopID":"Oslo","cents":"5","other":[{}]}`,
 	} {
-		if got, err := lenient.Record[sale]([]byte(text)); err != nil || got != (sale{"Oslo", 5}) {
+		if got, err := lenient.Record[sale](t.Context(), []byte(text)); err != nil || got != (sale{"Oslo", 5}) {
 			t.Errorf("%q: got %+v and %v, want Oslo and 5", text, got, err)
 		}
 	}
 	for _, text := range []string{
 		"", " ", "null", "{}", `{"other":1}`, `{"shop_id":`, `{"shop_id":1,"cents":5}`, "{\"shop_id\":\"\xe9\"}",
 	} {
-		if got, err := lenient.Record[sale]([]byte(text)); err == nil {
+		if got, err := lenient.Record[sale](t.Context(), []byte(text)); err == nil {
 			t.Errorf("%q: got %+v, want an error", text, got)
 		}
 	}
@@ -55,7 +56,7 @@ func benchmarkOf[E any](text string) func(*testing.B) {
 		}
 	}
 	return func(b *testing.B) {
-		b.Run("lenient", with(lenient.Record[E]))
+		b.Run("lenient", with(func(data []byte) (E, error) { return lenient.Record[E](context.Background(), data) }))
 		b.Run("limit", with(quickjson.Decode[E]))
 	}
 }

@@ -86,6 +86,15 @@ const lookEvery = 100 * time.Millisecond
 func Await(
 	ctx context.Context, ledger *backend.Ledger, rec *backend.Record, order steer.Order, most time.Duration,
 ) (done bool, err error) {
+	waits := func(r *backend.Record) bool { return slices.Contains(steer.Of(r).Orders, order) }
+	return AwaitWhile(ctx, ledger, rec, waits, most)
+}
+
+// AwaitWhile is [Await] for any kind of order. A function says whether a later record still has it.
+func AwaitWhile(
+	ctx context.Context, ledger *backend.Ledger, rec *backend.Record, waits func(*backend.Record) bool,
+	most time.Duration,
+) (done bool, err error) {
 	for end := time.Now().Add(most); time.Now().Before(end); {
 		select {
 		case <-time.After(lookEvery):
@@ -96,7 +105,7 @@ func Await(
 		if err != nil {
 			return false, err
 		}
-		if !slices.Contains(steer.Of(rec).Orders, order) {
+		if !waits(rec) {
 			return true, nil
 		}
 	}
