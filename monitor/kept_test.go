@@ -236,7 +236,7 @@ func TestPageSendsAndDropsKeptWork(t *testing.T) {
 	server := httptest.NewServer(b.handler)
 	defer server.Close()
 	browser.Open(server.URL + "/")
-	browser.Await("#kept-figures", "2 waiting for a fix.*1 in dead letters")
+	browser.Await("#kept-figures", "2 waiting for a fix.*1 dead letter")
 	browser.Click("#kept-form button")
 	browser.Await("#kept .event", regexp.QuoteMeta(hostile)+".*SECRET_panic")
 	browser.Await("#kept .letter", "ann.*SECRET_refusal"+regexp.QuoteMeta(hostile))
@@ -255,7 +255,7 @@ func TestPageSendsAndDropsKeptWork(t *testing.T) {
 	b.wantSum("ann", 300)
 
 	browser.Await("#kept-items", "^waiting event.*behind other work of its key.\\s*Drop\\s*$")
-	browser.Await("#kept-figures", "^2 waiting[^d]*and[^d]*$")
+	browser.Await("#kept-figures", "key held up$")
 	browser.Click("#kept .event .drop")
 	browser.Click("#confirm")
 	browser.Await("#verdict", "healthy|recovered")

@@ -3,11 +3,13 @@ package main_test
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,6 +17,11 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/connect/web"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/admin/keptwork"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/partition/kept"
+	"github.com/sheaf-go/sheaf/internal/tables/cold"
 	"github.com/sheaf-go/sheaf/monitor"
 )
 
@@ -54,7 +61,11 @@ type live[K sheaf.Key, E, S any] struct {
 func start[K sheaf.Key, E, S any](t *testing.T, state backend.Config, app sheaf.App[K, E, S]) live[K, E, S] {
 	t.Helper()
 	state.VnodeCapacity = 4
-	in, err := sheaf.Open(t.Context(), sheaf.Config{State: state, Epoch: 10 * time.Millisecond}, app)
+	ctx := t.Context()
+	if state.Memory > 0 { // each capture is a table
+		ctx = storehook.WithTables(ctx, storehook.Tables{Tuning: cold.Tuning{Keys: -1}})
+	}
+	in, err := sheaf.Open(ctx, sheaf.Config{State: state, Epoch: 10 * time.Millisecond}, app)
 	noError(t, err)
 	t.Cleanup(func() { _ = in.Close(context.Background()) }) // most tests have closed it
 	return live[K, E, S]{in, t}
@@ -243,4 +254,53 @@ func TestKeptWorkSurvivesTheLifeOfAStore(t *testing.T) {
 			wantFixed(t, dir+"/again", [2]int64{314, 0})
 		})
 	}
+}
+
+// metered counts the bytes that are read.
+type metered struct {
+	backend.Objects
+	bytes atomic.Int64
+}
+
+func (m *metered) Get(ctx context.Context, key string, part backend.Range) ([]byte, error) {
+	data, err := m.Objects.Get(ctx, key, part)
+	m.bytes.Add(int64(len(data)))
+	return data, err
+}
+
+func TestKeptWorkIsReadWithoutTheStatesOfItsTables(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "state")
+	state := backend.Local(dir)
+	state.Memory = 1 << 30
+	r := runTills(t, state)
+	on(t, dir)("drop-pending --wait 1m --origin web --only waiting").matches(t, "has carried out")
+
+	// The tables with the items and the tombstone are merged into larger ones. A state takes over 12 bytes.
+	const rounds, each = 3, 30_000
+	for range rounds {
+		crowd := make([]payment, each)
+		for i := range crowd {
+			crowd[i] = payment{rand.Int64(), rand.Int64()}
+		}
+		r.tell("crowd", crowd...)
+	}
+	r.stop()
+
+	noError(t, lifecycle.InStore(t.Context(), state, lifecycle.Reading, func(s *lifecycle.Store) error {
+		var found keptwork.Found
+		objects := &metered{Objects: s.Objects}
+		err := keptwork.Read(t.Context(), objects, s.Newest, kept.Selection{}, func(x *kept.Item) error {
+			found.Add(x)
+			return nil
+		})
+		if found.Waiting != 3 || found.Letters != 2 {
+			t.Errorf("got %+v, want 3 waiting events and 2 letters", found)
+		}
+		if got := objects.bytes.Load(); got > 6*rounds*each {
+			t.Errorf("the states were read too: %d bytes", got)
+		}
+		return err
+	}))
+	wantFixed(t, dir, [2]int64{314, 0})
 }

@@ -45,7 +45,7 @@ func TestOnlyTheFirstRecordIsAHeader(t *testing.T) {
 }
 
 func TestEventMayKeepTheBytesOfItsRecord(t *testing.T) {
-	for _, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
+	for _, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.Lz4Compression(), kgo.GzipCompression()} {
 		onFake(t, func(b *bed) {
 			producer := b.client(kgo.ProducerBatchCompression(codec))
 			for _, value := range connecttest.LongRecords() {

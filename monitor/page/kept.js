@@ -10,8 +10,9 @@ let loads = 0; // so that a late answer does not replace a newer one
 export function showKept({ Members, States }) {
   const total = (name) => Members.reduce((sum, m) => sum + (m.Status.Kept?.[name] ?? 0), 0);
   const figures = [
-    [total("Waiting"), `waiting for a fix, in ${whole(total("Keys"))} keys and ${size(total("Bytes"))}`],
-    [total("Letters"), "in dead letters"],
+    [total("Waiting"), `waiting for a fix (${size(total("Bytes"))})`],
+    [total("Keys"), total("Keys") === 1 ? "key held up" : "keys held up"],
+    [total("Letters"), total("Letters") === 1 ? "dead letter" : "dead letters"],
     [total("Counted"), "lost, and only counted"],
   ].filter(([n]) => n > 0);
   $("kept").hidden = figures.length === 0;

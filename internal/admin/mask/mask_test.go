@@ -68,7 +68,7 @@ func TestPanicsAndRefusalsLeaveOnlyTheWordsOfTheLibrary(t *testing.T) {
 		`"A.pay" holds entity "A/1": its saga cannot do without it, and it was refused: «card»`,
 		`"A.pay" holds entity "A/1": it has waited for 1m0s, now for the step x to "B/1": see sheaf why`,
 		`"A.pay" has ended in entity "A/1", but it could not compensate with the step x to "B/:": «card»`,
-		`log: the event at position 5 was rejected (message 2): «card»: set App.DeadLetter to take such events`,
+		`log: the event at position 5 was rejected (message 2): «card»: see sheaf pending`,
 		`log: 2 events were rejected, the first at position 5: «card»`,
 		`they are paused by ann: to make them, run sheaf resume-calls`,
 	)
