@@ -33,8 +33,9 @@ const (
 )
 
 func offersFor(x *kept.Item, key string, hasEvent bool) (all []explain.Offer) {
+	subject := cmp.Or(key, explain.Visible(x.Origin)) // only for the question to the operator
 	action := func(v explain.Verb) explain.Action {
-		return explain.Action{Verb: v, Key: cmp.Or(key, explain.Visible(x.Origin)), Target: x.ID.String(), Since: x.Since}
+		return explain.Action{Verb: v, Key: subject, Target: x.ID.String(), Since: x.Since}
 	}
 	if x.Sort == kept.Letter && hasEvent {
 		const effect = "The program gets the event again, after those that have come since. " +

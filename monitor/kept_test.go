@@ -226,7 +226,8 @@ func TestReasonsOfKeptWorkAreHidden(t *testing.T) {
 		}
 		<-time.After(10 * time.Second)
 		shown := wantKept(t, b.in, "overview", "SECRET_panic", "SECRET_refusal", "SECRET_record")
-		wantEach(t, "the overview", shown, "wait for a fix: 2", "dead letters in the store: 1", "stopped before the record")
+		wantEach(t, "the overview", shown,
+			"wait for a fix: 2", "dead letters in the store: 1", "stopped before the record")
 		wantKept(t, b.in, "kept", "SECRET_panic", "SECRET_refusal")
 	})
 }

@@ -125,12 +125,14 @@ func TestPendingShowsWhatAStreamAppKeeps(t *testing.T) {
 	r.stop()
 
 	run("inspect").matches(t, "keys whose work waits for a fix: 2")
-	run("pending").matches(t, `event +shop +- +3 .*unlucky`, `event +web +- +1 `, `letter +shop +- +1 .*negative`, "not \x1b")
+	run("pending").
+		matches(t, `event +shop +- +3 .*unlucky`, `event +web +- +1 `, `letter +shop +- +1 .*negative`, "not \x1b")
 	run("pending --list --key 7 --only waiting").
 		matches(t, `^event for 7, id \w+-\w+, from shop, position 3, .*"Cents":13.*unlucky.*\n.*:100}\n.*:200}\n$`)
 	run("pending --list --json --origin web --only letter").
 		matches(t, `^\{"sort":"letter","key":"9",.*"event":\{"Till":9,"Cents":-6\}.*\n$`, "not \x1b")
-	run("pending --json --only event --oldest 1").matches(t, `"origin":"shop","count":3`, `"oldest_kept":\[\{[^\]]*\]`, "not letter")
+	run("pending --json --only event --oldest 1").
+		matches(t, `"origin":"shop","count":3`, `"oldest_kept":\[\{[^\]]*\]`, "not letter")
 	run("pending --older 1h").matches(t, "nothing is pending")
 	run("pending --key seven").want(t, 1, "want a whole number")
 	run("pending --type Till.pay").want(t, 1, "has no entities")
@@ -186,15 +188,18 @@ func TestLettersAreSentOnceAndDroppedOnlyIfSeen(t *testing.T) {
 
 	// The letters of timers are equal, and have no position.
 	list := func(letters int) answer {
-		for r.Status().Kept.Letters < letters {
-			<-time.After(5 * time.Millisecond)
+		for end := time.Now().Add(time.Minute); r.Status().Kept.Letters < letters; <-time.After(5 * time.Millisecond) {
+			if time.Now().After(end) {
+				t.Fatalf("there are not %d letters", letters)
+			}
 		}
 		noError(t, withoutRejections(r.Flush(t.Context())))
 		return run("pending --letters").want(t, 0)
 	}
 	r.tell("desk", entity.Telling("ann", payTwice{}))
 	listed := list(2)
-	run("pending --list --key ann --type Account.credit").matches(t, `^(letter Account.credit for Account/ann, .*\n){2}$`)
+	run("pending --list --key ann --type Account.credit").
+		matches(t, `^(letter Account.credit for Account/ann, .*\n){2}$`)
 
 	// Another letter comes, and the two are sent: one by one, and then both again.
 	r.tell("desk", entity.Telling("bob", credit{1}), entity.Telling("ann", admit{}))

@@ -35,7 +35,7 @@ func dropPending(args []string, s cli.Streams) error {
 	c := &dropCommand{orderCommand: newBareOrderCommand("drop-pending", aboutDropPending, s)}
 	f := &c.filter
 	c.filterFlags(f, "waiting or letter")
-	c.StringVar(&f.key, "key", "", "only this `key`; for an entity, one such as Order/17, or its id if no other has that")
+	c.StringVar(&f.key, "key", "", "only this `key`; for an entity, one such as Order/17, or its id if that is unique")
 	c.id = c.String("id", "", "the item's `id`, as sheaf pending prints it")
 	c.Int64Var(&c.count, "count", 0, "drop nothing unless there are exactly `N` such items")
 
@@ -151,9 +151,11 @@ func findKept(ctx context.Context, s *cli.State, rec *backend.Record, selection 
 func (c *dropCommand) checkFound(found *keptwork.Found, rec *backend.Record) error {
 	switch {
 	case found.Items() == 0:
-		return fmt.Errorf("epoch %d keeps no such item, or an order to drop it waits: see sheaf pending --list", rec.Epoch)
+		const text = "epoch %d keeps no such item, or an order to drop it waits: see sheaf pending --list"
+		return fmt.Errorf(text, rec.Epoch)
 	case c.count != 0 && found.Items() != c.count:
-		return fmt.Errorf("nothing was dropped: there are %d such items, and not %d: list them again", found.Items(), c.count)
+		const text = "nothing was dropped: there are %d such items, and not %d: list them again"
+		return fmt.Errorf(text, found.Items(), c.count)
 	case found.Waiting > 0 && found.Waiting < found.Items():
 		return fmt.Errorf("nothing was dropped, since that selects two sorts (%s): add --only waiting or --only letter",
 			foundText(found))

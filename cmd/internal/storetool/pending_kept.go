@@ -73,7 +73,9 @@ func lineOf(x *kept.Item) json.RawMessage {
 	if x.Line != "" {
 		return json.RawMessage(x.Line)
 	}
-	letter := sheaf.DeadLetter[json.RawMessage]{Source: x.Origin, Position: x.Position, Reason: x.Reason, Truncated: true}
+	letter := sheaf.DeadLetter[json.RawMessage]{
+		Source: x.Origin, Position: x.Position, Reason: x.Reason, Truncated: true,
+	}
 	line, _ := json.Marshal(letter) // none of its types can fail
 	return line
 }

@@ -19,7 +19,7 @@ func Program() cli.Program {
 			{Name: "export", Short: "print all keys of an epoch as JSON lines", Run: export},
 			{Name: "get", Short: "print the state of one key", Run: get},
 			{Name: "diff", Short: "print the keys and fields that differ between two epochs or stores", Run: diff},
-			{Name: "pending", Short: "list waiting work, dead letters, and the calls and timers of entities", Run: showPending},
+			{Name: "pending", Short: "list waiting work, dead letters, calls and timers", Run: showPending},
 			{Name: "pause-calls", Short: "pause the calls of entities, of one type or of all", Run: pauseCalls},
 			{Name: "resume-calls", Short: "end a pause of calls", Run: resumeCalls},
 			{Name: "fail-pending", Short: "end a call, a timer or a waiting command with an error", Run: failPending},

@@ -127,7 +127,7 @@ func In(o api.Overview) []Finding {
 			add(Finding{
 				Kind: "rejected", Title: fmt.Sprintf("%d events changed nothing", r.Count),
 				Detail: fmt.Sprintf("the newest is %s: %s", newest, r.Reason),
-				Advice: "Fix the events or the update. Without App.RejectTo or App.DeadLetter, sheaf pending lists them.",
+				Advice: "Fix the events or the update. sheaf pending lists those that the store keeps.",
 			})
 		}
 	}
