@@ -203,11 +203,12 @@ func TestLettersAreSentOnceAndDroppedOnlyIfSeen(t *testing.T) {
 
 	// Another letter comes, and the two are sent: one by one, and then both again.
 	r.tell("desk", entity.Telling("bob", credit{1}), entity.Telling("ann", admit{}))
-	for _, lines := range append(strings.SplitAfter(listed.out, "\n")[:2], listed.out) {
+	for i, lines := range append(strings.SplitAfter(listed.out, "\n")[:2], listed.out) {
 		call(t, "send", "--url", server.URL, fileWith(t, lines)).want(t, 0)
-	}
-	if s, _, err := r.Get(t.Context(), entity.Key[Account]("ann")); err != nil || s.Of.Account.Cents != 10 {
-		t.Errorf("got %+v and %v, want each letter applied once", s.Of.Account, err)
+		s, _, err := r.Get(t.Context(), entity.Key[Account]("ann"))
+		if err != nil || s.Of.Account.Cents != min(5*(i+1), 10) {
+			t.Errorf("run %d: got %+v and %v, want each letter applied once", i+1, s.Of.Account, err)
+		}
 	}
 
 	_, advised, _ := strings.Cut(listed.notes, "  sheaf ")
