@@ -187,17 +187,14 @@ func TestLettersAreSentOnceAndDroppedOnlyIfSeen(t *testing.T) {
 	defer server.Close()
 
 	// The letters of timers are equal, and have no position.
-	list := func(letters int) answer {
-		for end := time.Now().Add(time.Minute); r.Status().Kept.Letters < letters; <-time.After(5 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("there are not %d letters", letters)
-			}
-		}
-		noError(t, withoutRejections(r.Flush(t.Context())))
-		return run("pending --letters").want(t, 0)
-	}
 	r.tell("desk", entity.Telling("ann", payTwice{}))
-	listed := list(2)
+	var listed answer
+	for end := time.Now().Add(time.Minute); strings.Count(listed.out, "\n") != 2; <-time.After(10 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("got %q, want two letters", listed.out)
+		}
+		listed = run("pending --letters").want(t, 0)
+	}
 	run("pending --list --key ann --type Account.credit").
 		matches(t, `^(letter Account.credit for Account/ann, .*\n){2}$`)
 
