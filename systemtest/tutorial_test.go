@@ -202,6 +202,8 @@ func (r *tutorialReader) expect(term *terminal, want string) error {
 			r.shown[got] = term.lasts()
 			term.skips = false
 			return nil
+		case err == nil && r.kills > 0 && strings.Contains(got, " WARN "):
+			// Whether a survivor warns of its peer before it has taken over depends on the moment of the kill.
 		case err != nil || !term.skips && !r.shown[got]:
 			rest, _ := term.screen.Peek(term.screen.Buffered())
 			return errors.Join(fmt.Errorf("got %s%s", got, rest), err)
