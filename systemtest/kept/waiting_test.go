@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -193,6 +194,26 @@ func TestWatermarkOfAFeedWaitsForTheFix(t *testing.T) {
 		s.await(done)
 		s.must(second.Close(s.within()))
 		want(s.t, "after it", other.lines(), "all 10 9, all 20 4")
+	})
+}
+
+func TestWatermarkThatWaitsForAFixCostsNoEpochs(t *testing.T) {
+	bubble(t, func(s *site) {
+		a := windowed(lines.To(s), true)
+		a.Sends = true
+		in := s.open(a)
+		s.read(in, windowSales)
+		<-time.After(time.Second)
+		epoch := in.Status().Epoch
+		<-time.After(time.Minute)
+		want(s.t, "the epoch", in.Status().Epoch, epoch)
+		s.wantRejected(in.Close(s.within()))
+		want(s.t, "before the fix", s.lines(), "")
+
+		a = windowed(lines.To(s), false)
+		a.Sends = true
+		s.must(s.open(a).Close(s.within()))
+		want(s.t, "windows after it", strings.Count(s.lines(), ",")+1, 3)
 	})
 }
 
