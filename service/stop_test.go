@@ -55,6 +55,17 @@ func TestFurtherSignalsLetTheServiceClose(t *testing.T) {
 	}
 }
 
+func TestWaitingWorkDoesNotFailAStop(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for _, mode := range []string{"meets a bug", "serves"} {
+		p := start(t, dir, asService+"="+mode).awaitLog("serving")
+		p.Signal(syscall.SIGTERM)
+		p.wantSuccess()
+		p.awaitLog("the store keeps work that has failed")
+	}
+}
+
 func TestServiceThatWasTakenOverWaitsForItsSignal(t *testing.T) {
 	t.Parallel()
 
