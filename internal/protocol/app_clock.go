@@ -22,6 +22,9 @@ func (c *CoordinatorRules) Due(at vnode.Millis) []Effect {
 	if c.attempts.open != nil || c.clock.read(c.now) < at {
 		return nil
 	}
+	if c.events != nil && at > c.rec.Clock && c.events.awaitsFix(c.rec, c.rec.Kept, c.program.Sends) {
+		return nil // no epoch would reach that time
+	}
 	return c.Want()
 }
 

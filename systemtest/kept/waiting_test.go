@@ -198,23 +198,28 @@ func TestWatermarkOfAFeedWaitsForTheFix(t *testing.T) {
 }
 
 func TestWatermarkThatWaitsForAFixCostsNoEpochs(t *testing.T) {
-	bubble(t, func(s *site) {
-		a := windowed(lines.To(s), true)
-		a.Sends = true
-		in := s.open(a)
-		s.read(in, windowSales)
-		<-time.After(time.Second)
-		epoch := in.Status().Epoch
-		<-time.After(time.Minute)
-		want(s.t, "the epoch", in.Status().Epoch, epoch)
-		s.wantRejected(in.Close(s.within()))
-		want(s.t, "before the fix", s.lines(), "")
+	for name, follows := range map[string]bool{"by events": false, "following the sources": true} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(s *site) {
+				sending := func(hasBug bool) app {
+					a := windowed(lines.To(s), hasBug)
+					a.Sends, a.FollowSources = true, follows
+					return a
+				}
+				in := s.open(sending(true))
+				s.read(in, windowSales)
+				<-time.After(time.Second)
+				epoch := in.Status().Epoch
+				<-time.After(time.Minute)
+				want(s.t, "the epoch", in.Status().Epoch, epoch)
+				s.wantRejected(in.Close(s.within()))
+				want(s.t, "before the fix", s.lines(), "")
 
-		a = windowed(lines.To(s), false)
-		a.Sends = true
-		s.must(s.open(a).Close(s.within()))
-		want(s.t, "windows after it", strings.Count(s.lines(), ",")+1, 3)
-	})
+				s.must(s.open(sending(false)).Close(s.within()))
+				want(s.t, "windows after it", strings.Count(s.lines(), ",")+1, 3)
+			})
+		})
+	}
 }
 
 func TestTimeOutGetsOneTryForEachStart(t *testing.T) {
