@@ -39,7 +39,7 @@
 //		})
 //	}
 //
-// [Source] checks a program's own source: its positions, its replays, and that its reader does not reuse the memory of events.
+// [Source] checks a program's own source: its positions and its replays.
 //
 // Laws and Simulate use seeds: a failing run prints the [Seed] that repeats the failure.
 package sheaftest

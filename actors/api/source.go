@@ -51,7 +51,8 @@ type Progress struct { //nolint:errname // like io.EOF, it is no failure
 
 func (p *Progress) Error() string { return fmt.Sprint("no more events up to position ", p.Position) }
 
-// UndecodableError is what Read returns, after the preceding events, for a record that is no event. The record is rejected with this reason.
+// UndecodableError is what Read returns, after the preceding events, for a record that is no event. The source stops
+// before it, unless the app takes dead letters: then the record becomes one, with this reason.
 // But if Err is an [ErrTryAgain], a failure of the network or the end of a context, the source is opened again, and waits at this record.
 type UndecodableError struct {
 	Position uint64

@@ -96,5 +96,7 @@ func TestJunkCrowdsOutNoRefusedCredit(t *testing.T) {
 		s.must(err)
 		s.wantRejected(p.Flush(s.within()))
 		want(s.t, "letters", in.Status().Kept.Letters, before.Letters+1)
+		<-time.After(time.Minute)
+		s.wantText(fmt.Sprint(in.Status().Problems), "the command Account.credit")
 	})
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/window"
 )
@@ -76,6 +77,8 @@ type site struct {
 	dir  string
 	room int // for waiting work; 0 for the usual
 
+	delay time.Duration // of each request to the store
+
 	mu   sync.Mutex // guards the fields below
 	sunk []string
 	seen map[sheaf.MessagePosition]bool
@@ -110,7 +113,15 @@ func (s *site) within() context.Context {
 
 func (s *site) open(a app) *instance {
 	s.t.Helper()
-	in, err := sheaf.Open(storehook.WithWaitingRoom(s.within(), s.room), s.config(), a)
+	ctx := storehook.WithWaitingRoom(s.within(), s.room)
+	if s.delay > 0 {
+		ctx = storehook.With(ctx, func(own backend.Objects) backend.Objects {
+			slow := backendtest.NewFaults(own, 1)
+			slow.Add(backendtest.Rule{Delay: s.delay})
+			return slow
+		})
+	}
+	in, err := sheaf.Open(ctx, s.config(), a)
 	s.must(err)
 	s.t.Cleanup(func() { _ = in.Close(s.t.Context()) })
 	return in

@@ -101,6 +101,20 @@ func TestInputsStopWhenTooMuchWaits(t *testing.T) {
 	})
 }
 
+// While a vnode restarts it takes no events, so nothing else would hold a fast source back.
+func TestSourceDoesNotRaceAheadOfVnodesThatRestart(t *testing.T) {
+	bubble(t, func(s *site) {
+		s.room = 1 << 20
+		s.delay = 100 * time.Millisecond
+		log := salesLog(slices.Repeat([]sale{{Shop: "a"}}, 500_000))
+		in := s.open(tills(true))
+		s.read(in, log)
+		if waiting := in.Status().Kept.Waiting; waiting > 150_000 {
+			s.t.Errorf("%d events wait, want the source to stop long before its end", waiting)
+		}
+	})
+}
+
 func TestFaultyEventThatCannotBeStoredEndsTheInstance(t *testing.T) {
 	type secret struct{ cents int }
 	bubble(t, func(s *site) {

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/sheaf-go/sheaf/internal/entities/queues"
-
 	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/codec/display"
+	"github.com/sheaf-go/sheaf/internal/entities/queues"
 	"github.com/sheaf-go/sheaf/internal/partition/kept"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -27,6 +27,9 @@ const (
 // smallShare is the part of the room below which an input is not what has filled that.
 const smallShare = 64
 
+// largeShare is the part of the room from which senders have few events in flight. All of those would pass the bound.
+const largeShare = 8
+
 // Kept sums up what the vnodes of this instance keep (I33). It shows that as problems, and stops the inputs that
 // have filled the room for waiting work.
 type Kept struct {
@@ -34,13 +37,16 @@ type Kept struct {
 	log      *zap.Logger
 	newest   *Newest
 	queues   *FullQueues
+	states   *States
 	room     int64 // for waiting work, in bytes
 
 	mu      sync.Mutex // guards the fields below
 	byVnode map[vnode.ID]kept.Summary
+	crashed map[vnode.ID]bool // their update has panicked, and they have yet to start again
 	sum     api.KeptStatus
 	bytes   map[string]int   // of waiting work, by origin
 	retries int              // vnodes that have yet to try their work
+	failed  int              // events and timers that wait in the others
 	stopped []queues.Waiting // by origin
 }
 
@@ -49,19 +55,30 @@ type Kept struct {
 func (k *Kept) Set(v vnode.ID, s kept.Summary) (stopsOthers bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	before := k.sum
+	before, hadFailed := k.sum, k.failed > 0
 	k.replace(v, s)
 
 	// The figures and examples of a problem that lasts are left to the next look.
-	if (before.Waiting == 0) != (k.sum.Waiting == 0) || hasLetters(before) != hasLetters(k.sum) {
+	waitsAnew := (before.Waiting == 0) != (k.sum.Waiting == 0) || hadFailed != (k.failed > 0)
+	if waitsAnew || hasLetters(before) != hasLetters(k.sum) {
 		k.report()
 	}
+	return k.stopInputs()
+}
+
+// Crashed stops all inputs until a vnode whose update has panicked runs again, and reports what Set does. The vnode
+// drops its batches meanwhile, so sources would race ahead, and then owe it more than the room can hold.
+func (k *Kept) Crashed(v vnode.ID) (stopsOthers bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.crashed[v] = true
 	return k.stopInputs()
 }
 
 func hasLetters(s api.KeptStatus) bool { return s.Letters > 0 || s.Counted > 0 }
 
 func (k *Kept) replace(v vnode.ID, s kept.Summary) {
+	delete(k.crashed, v)
 	k.add(k.byVnode[v], -1)
 	k.add(s, +1)
 	k.byVnode[v] = s
@@ -73,6 +90,8 @@ func (k *Kept) replace(v vnode.ID, s kept.Summary) {
 func (k *Kept) add(s kept.Summary, sign int) {
 	if s.Retries {
 		k.retries += sign
+	} else {
+		k.failed += sign * s.Waiting
 	}
 	k.sum.Keys += sign * s.Keys
 	k.sum.Waiting += sign * s.Waiting
@@ -89,6 +108,8 @@ func (k *Kept) add(s kept.Summary, sign int) {
 
 // stopInputs spares an input with little waiting work, unless very many such have filled the room twice.
 func (k *Kept) stopInputs() (hasChanged bool) {
+	k.states.manyWait.Store(k.sum.Bytes >= k.room/largeShare)
+
 	// While a fix may still make room, the inputs only wait, and a job does not end.
 	why := WaitingWork
 	if k.retries > 0 {
@@ -104,6 +125,9 @@ func (k *Kept) stopInputs() (hasChanged bool) {
 		}
 		slices.SortFunc(stopped, func(x, y queues.Waiting) int { return cmp.Compare(x.Origin, y.Origin) })
 	}
+	if len(k.crashed) > 0 {
+		stopped = append(stopped, queues.Waiting{Key: crashedVnode, Origin: layout.Sent})
+	}
 	if slices.Equal(stopped, k.stopped) {
 		return false
 	}
@@ -116,10 +140,11 @@ func (k *Kept) stopInputs() (hasChanged bool) {
 func (k *Kept) look() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if len(k.byVnode) == 0 {
+	if len(k.byVnode) == 0 && len(k.crashed) == 0 {
 		return
 	}
 	owned := k.newest.Load().Owned
+	maps.DeleteFunc(k.crashed, func(v vnode.ID, _ bool) bool { return !slices.Contains(owned, v) })
 	for v := range k.byVnode {
 		if !slices.Contains(owned, v) {
 			k.replace(v, kept.Summary{})
@@ -130,10 +155,11 @@ func (k *Kept) look() {
 }
 
 func (k *Kept) report() {
-	if why := k.whyWaiting(); why == nil {
+	// The start that brings the fix must not warn of the bug, so work counts only once this run has tried it.
+	if k.sum.Waiting == 0 {
 		k.problems.Fine(runWaiting)
-	} else {
-		k.problems.Failed(api.ProblemKept, runWaiting, why)
+	} else if k.failed > 0 {
+		k.problems.Failed(api.ProblemKept, runWaiting, k.whyWaiting())
 		k.problems.ExpectRepair()
 	}
 
@@ -176,6 +202,9 @@ func (k *Kept) example(of func(*kept.Summary) *kept.Item) string {
 		what := cmp.Or(x.Origin, "a timer")
 		if x.Origin != "" {
 			what = fmt.Sprintf("event %d of %s", x.Position, x.Origin)
+		}
+		if x.Type != "" {
+			what = fmt.Sprintf("the command %s, %s,", x.Type, what)
 		}
 		if x.HasKey {
 			what += fmt.Sprintf(" for key %.200q", display.Key(k.newest.Load().Rec.Identity.KeyCodec, []byte(x.Key)))

@@ -14,6 +14,7 @@ type States struct {
 	held, fresh, captured atomic.Int64
 	each                  atomic.Int64  // bytes of an entry, as a vnode has last told
 	hurriedAfter          atomic.Uint64 // newest epoch whose seal has asked for the next
+	manyWait              atomic.Bool   // much work waits for a fix; see [Kept]
 }
 
 // Add adds to the bytes, and reports whether they call for an epoch: if the changes that no capture holds pass a quarter of the memory, or are
@@ -28,14 +29,21 @@ func (s *States) Add(more cold.Use, sealed uint64) (hurry bool) {
 	return fresh > s.limit/4 && (fresh-more.Fresh <= s.limit/4 || sealed != 0 && s.hurriedAfter.Swap(sealed) != sealed)
 }
 
-// Window returns how many events a sender may have in its buffers, and as many in flight to this instance: each may bring a state into memory, and a vnode
-// cannot refuse them.
+// Window returns how many events a sender may have in its buffers, and as many in flight to this instance: each may
+// bring a state into memory or stay there to wait for a fix, and a vnode cannot refuse them.
 func (s *States) Window() int {
-	if each := s.each.Load(); each > 0 {
-		return int(max(leastWindow, s.limit/max(8*each, windowShare)))
+	window := math.MaxInt32
+	if s.manyWait.Load() {
+		window = waitingWindow
 	}
-	return math.MaxInt32
+	if each := s.each.Load(); each > 0 {
+		return min(window, int(max(leastWindow, s.limit/max(8*each, windowShare))))
+	}
+	return window
 }
+
+// waitingWindow bounds the events that are still on their way when the room for waiting work is full.
+const waitingWindow = 1 << 14
 
 const (
 	leastWindow = 8

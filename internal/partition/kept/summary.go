@@ -35,6 +35,6 @@ func exampleOf(x *Item) Item {
 	}
 	return Item{
 		ID: x.ID, Sort: x.Sort, Key: x.Key, HasKey: x.HasKey, Origin: x.Origin, Position: x.Position,
-		At: x.At, Reason: x.Reason,
+		At: x.At, Type: x.Type, Reason: x.Reason,
 	}
 }
