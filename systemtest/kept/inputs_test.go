@@ -108,8 +108,9 @@ func TestSourceDoesNotRaceAheadOfVnodesThatRestart(t *testing.T) {
 		s.delay = 100 * time.Millisecond
 		log := salesLog(slices.Repeat([]sale{{Shop: "a"}}, 500_000))
 		in := s.open(tills(true))
+		s.must(s.send(in, sale{Shop: "a", Cents: 1})) // so that a restart reads the store
 		s.read(in, log)
-		if waiting := in.Status().Kept.Waiting; waiting > 150_000 {
+		if waiting := in.Status().Kept.Waiting; waiting > 100_000 {
 			s.t.Errorf("%d events wait, want the source to stop long before its end", waiting)
 		}
 	})
