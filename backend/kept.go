@@ -13,7 +13,7 @@ import (
 type Kept struct {
 	Keys    uint64 // whose work waits
 	Shape   string // fields and types of the events, see [vnode.Shape]; empty if no work waits
-	Retries bool   // some work has yet to be tried again, in the next epoch
+	Retries bool   // some work has yet to be tried again in the next epoch, or an entity is amid a long line
 
 	// Drops are an operator's orders to end waiting work or dead letters. The next seal removes them. The list is
 	// replaced, never changed in place.

@@ -2,13 +2,11 @@ package entity
 
 import (
 	"fmt"
-	"path"
 	"reflect"
-	"runtime"
-	"strings"
 	"unsafe"
 
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/base/panicplace"
 	"github.com/sheaf-go/sheaf/internal/entities/steps"
 )
 
@@ -48,16 +46,7 @@ func recoverTurn(err *error) {
 // panicPlace returns the innermost place outside Go's runtime and this library of a panic that is
 // being recovered.
 func panicPlace() string {
-	var callers [32]uintptr
-	frames := runtime.CallersFrames(callers[:runtime.Callers(3, callers[:])])
 	own := reflect.TypeFor[Turn]().PkgPath() + "."
 	ofSteps := reflect.TypeFor[steps.Run]().PkgPath() + "."
-	for {
-		f, more := frames.Next()
-		internal := strings.HasPrefix(f.Function, "runtime.") || strings.HasPrefix(f.Function, "internal/")
-		ofProgram := !internal && !strings.HasPrefix(f.Function, own) && !strings.HasPrefix(f.Function, ofSteps)
-		if !more || ofProgram {
-			return fmt.Sprintf("%s:%d", path.Base(f.File), f.Line)
-		}
-	}
+	return panicplace.Outside(own, ofSteps)
 }

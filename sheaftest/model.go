@@ -120,6 +120,7 @@ func (m *model[K, E, S]) applyTo(k K, origin string, position uint64, e E) (err 
 			return err
 		}
 	}
+	vnode.KeepUnlessEmpty(turn, state)
 	switch {
 	case panicked && !m.panics:
 		return brokenByPanic(k, e, said)

@@ -22,7 +22,7 @@ func TestProgramsCompileLittleOfTheEngine(t *testing.T) {
 		{"open", 1990, true},
 		{"twice", 3580, true},
 		{"entities", 2270, true},
-		{"sagas", 890, false},
+		{"sagas", 910, false},
 	} {
 		t.Run(c.folder, func(t *testing.T) {
 			byType, all := compiledIn(t, "./testdata/compiled/"+c.folder)

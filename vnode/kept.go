@@ -170,7 +170,7 @@ func (a *Actor[K, E, S]) waitWithEvent(k K, r Rejected[E]) {
 // encodeEvent returns bytes that are valid until the next call.
 func (a *Actor[K, E, S]) encodeEvent(e *E) ([]byte, error) {
 	if a.app.Events == nil {
-		return nil, errors.New("its type has parts that no codec stores, such as unexported fields")
+		return nil, fmt.Errorf("no codec stores all of its type: %s", a.app.EventFault)
 	}
 	err := safely(func() (err error) {
 		a.eventBytes, err = a.app.Events.Append(a.eventBytes[:0], e)

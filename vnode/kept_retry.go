@@ -283,6 +283,9 @@ func (a *Actor[K, E, S]) retryItem(x *kept.Item, line *kept.Line) error {
 	// Work that has cost a restart has had its try for this start of the program.
 	r := Rejected[E]{Vnode: c.id, Origin: x.Origin, Generation: x.Generation, Position: x.Position}
 	r.Err = c.poison.costly[c.retries.trying]
+	if r.Err == nil && x.Fault == kept.TimedOut {
+		r.Err = c.poison.lately.timeOut()
+	}
 	if r.Err == nil {
 		r.Err = a.runUndoably(x, k, state)
 	}
@@ -300,14 +303,12 @@ func (a *Actor[K, E, S]) retryItem(x *kept.Item, line *kept.Line) error {
 	return nil
 }
 
-// cheapCopy is the size in bytes up to which each retry copies its state.
-const cheapCopy = 4 << 10
-
 // runUndoably runs the turn of an item, and takes it back if it fails. To copy a growing state for each event of a
 // long line would cost the square of its length. So work that has never failed then runs as a new event does, whose
 // failure restarts the vnode with careful turns.
 func (a *Actor[K, E, S]) runUndoably(x *kept.Item, k K, state *S) error {
-	if x.Fault != kept.Untried || a.core.isCareful() || a.before.Size() <= cheapCopy {
+	isCareful := a.core.isCareful() && !a.core.sparesCopy()
+	if x.Fault != kept.Untried || isCareful || a.before.Size() <= cheapCopy {
 		return a.runCarefully(state, panicked{}, x.Fault == kept.Unfit, func() error { return a.runKept(x, k, state) })
 	}
 	err := a.runKept(x, k, state)

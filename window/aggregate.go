@@ -287,10 +287,10 @@ func (a Aggregate[K, E, A]) Wake(t *sheaf.Turn, key K, open *Open[A]) error {
 	return nil
 }
 
-// next sets the wake-up for the oldest window, or deletes a key that has none.
+// next sets the wake-up for the oldest window, or releases a key that has none.
 func (a *Aggregate[K, E, A]) next(t *sheaf.Turn, open Open[A]) {
 	if len(open) == 0 {
-		t.Delete()
+		step.Of(t).Release()
 	} else {
 		t.WakeAt(timeOf(open[0].End + a.Grace.Milliseconds()))
 	}

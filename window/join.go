@@ -134,10 +134,10 @@ func expire[K sheaf.Key, E any](t *sheaf.Turn, key K, name string, side []Waitin
 	return dropFirst(side, n)
 }
 
-// next sets the wake-up for the oldest event, or deletes a key that has none.
+// next sets the wake-up for the oldest event, or releases a key that has none.
 func (j *Join[K, L, R]) next(t *sheaf.Turn, s *Sides[L, R]) {
 	if oldest := min(oldestOf(s.Left), oldestOf(s.Right)); oldest == math.MaxInt64 {
-		t.Delete()
+		step.Of(t).Release()
 	} else {
 		t.WakeAt(timeOf(oldest + j.kept()))
 	}

@@ -26,3 +26,4 @@ func stateOf[S any](host step.Host, state *S) step.State {
 
 func (s *innerState[S]) Save() error    { return s.Copy.Save(s.of) }
 func (s *innerState[S]) Restore() error { return s.Copy.Restore(s.of) }
+func (s *innerState[S]) Pointer() any   { return s.of }

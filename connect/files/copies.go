@@ -19,18 +19,18 @@ func (l *listing) refuseCopy(ctx context.Context, index int) error {
 	for i, other := range l.files {
 		// An original passes a copy that is still unread, since the source will stop there.
 		mayRepeat := len(other.path) < len(e.path) || len(other.path) > len(e.path) && i < index
-		if !mayRepeat || other.mute || other.info.Size() != e.info.Size() {
+		if !mayRepeat || other.mute {
 			continue
 		}
 		if !oneExtendsTheOther(filepath.Base(e.path), filepath.Base(other.path)) {
 			continue
 		}
-		same, err := haveSameBytes(ctx, e, other)
+		same, err := repeatsBytes(ctx, e, other)
 		if err != nil {
 			return err
 		}
 		if same {
-			return fmt.Errorf("%s has the same bytes as %s: %w: remove it, or leave it out with Config.Pattern; "+
+			return fmt.Errorf("%s repeats the bytes of %s: %w: remove it, or leave it out with Config.Pattern; "+
 				"if both are to count, rename it so that neither name extends the other",
 				e.path, filepath.Base(other.path), ErrCopy)
 		}
@@ -57,8 +57,9 @@ func oneExtendsTheOther(short, long string) bool {
 	return !lenient.IsDigits(added) || !followsDigit && !precedesDigit
 }
 
-// haveSameBytes compares two files of one size, as far as they were listed.
-func haveSameBytes(ctx context.Context, a, b entry) (bool, error) {
+// repeatsBytes reports whether two files are equal as far as they were listed, or one has only grown since it was
+// copied. Files that share no more than their first line, which may be a header, do not repeat each other.
+func repeatsBytes(ctx context.Context, a, b entry) (bool, error) {
 	first, err := a.open(ctx.Err)
 	if err != nil {
 		return false, err
@@ -71,7 +72,8 @@ func haveSameBytes(ctx context.Context, a, b entry) (bool, error) {
 	defer second.file.Close()
 
 	one, two := make([]byte, chunkSize), make([]byte, chunkSize)
-	for left := a.info.Size(); left > 0; left -= chunkSize {
+	lines := 0
+	for left := min(a.info.Size(), b.info.Size()); left > 0; left -= chunkSize {
 		n := min(left, chunkSize)
 		_, errOne := io.ReadFull(first, one[:n])
 		_, errTwo := io.ReadFull(second, two[:n])
@@ -81,6 +83,7 @@ func haveSameBytes(ctx context.Context, a, b entry) (bool, error) {
 		case err != nil || !bytes.Equal(one[:n], two[:n]):
 			return false, err
 		}
+		lines += bytes.Count(one[:n], []byte("\n"))
 	}
-	return true, nil
+	return a.info.Size() == b.info.Size() || lines > 1, nil
 }

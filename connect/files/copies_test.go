@@ -23,7 +23,7 @@ func TestSourceStopsAtACopyUntilItIsRemoved(t *testing.T) {
 		dir.put("z.csv", header+"z,1\n")
 		r := tailOf(t, dir.whole(), 0)
 		before, message, _ := strings.Cut(r.read(), "!")
-		wantText(t, name, message, dir.path(name)+" has the same bytes as sales.csv…")
+		wantText(t, name, message, dir.path(name)+" repeats the bytes of sales.csv…")
 		r.err = nil
 		wantText(t, name+" again", r.read(), "!"+message)
 		restarted := tailOf(t, dir.whole(), r.at)
@@ -42,9 +42,16 @@ func TestCopyOfAFileThatWasReadDoesNotCount(t *testing.T) {
 	r := tailOf(t, dir.whole(), 0)
 	wantText(t, "first", r.read(), "{a 1}end")
 	dir.put("sales (1).csv", header+"a,1\n")
-	wantText(t, "copied", tailOf(t, dir.whole(), r.at).read(), "!"+dir.path("sales.csv")+" has the same bytes as…")
+	wantText(t, "copied", tailOf(t, dir.whole(), r.at).read(), "!"+dir.path("sales.csv")+" repeats the bytes of…")
 	check(os.Remove(dir.path("sales.csv")))
 	wantText(t, "removed", tailOf(t, dir.whole(), r.at).read(), "end")
+}
+
+func TestCopyOfAFileThatHasGrownSinceDoesNotCount(t *testing.T) {
+	dir := folder(t.TempDir())
+	dir.put("sales.csv", header+"a,1\na,2\n")
+	dir.put("sales.csv.bak", header+"a,1\n")
+	wantText(t, "read", tailOf(t, dir.whole(), 0).read(), "{a 1}{a 2}!"+dir.path("sales.csv.bak")+" repeats the…")
 }
 
 func TestFilesThatAreNoCopiesCount(t *testing.T) {
@@ -56,6 +63,7 @@ func TestFilesThatAreNoCopiesCount(t *testing.T) {
 		{"1.csv", one, "21.csv", one, "{a 1}{a 1}end"},
 		{"april.csv", one, "may.csv", one, "{a 1}{a 1}end"},
 		{"a.csv", header, "a.csv.bak", header, "end"},
+		{"a.csv", header, "a2.csv", one, "{a 1}end"},
 		{"a.csv", long + "a,1", "a.csv.bak", long + "a,2", "{a 1}{a 2}end"},
 	} {
 		dir := folder(t.TempDir())

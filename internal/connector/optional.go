@@ -19,6 +19,11 @@ type BadRecordPasser interface{ PassesBadRecords() }
 // need not copy it.
 type FreshReader interface{ GivesFreshEvents() }
 
+// NeedsFix is an error of a reader that only a person can end. The source stands, so that a job ends with it.
+type NeedsFix string //nolint:errname // it reads as a statement
+
+func (e NeedsFix) Error() string { return string(e) }
+
 // Certified is a transport that can judge its own certificate.
 type Certified interface {
 	// CheckCertificate returns a fault if peers refuse the certificate, and a warning if they soon will.

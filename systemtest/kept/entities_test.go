@@ -3,6 +3,7 @@ package kept_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -77,6 +78,23 @@ func TestInputsStopWhenTooManyCommandsWait(t *testing.T) {
 		}
 		want(s.t, "the cents", cents, sent+1)
 		want(s.t, "the bytes that wait", in.Status().Kept.Bytes, 0)
+	})
+}
+
+func TestJobWithTheFixFinishesALongLine(t *testing.T) {
+	bubble(t, func(s *site) {
+		const credits = 20_000 // more than one epoch runs
+		in, p := s.openBank(true)
+		_, err := p.SendBatch(s.within(), slices.Repeat([]entity.Event{entity.Telling("ann", credit{Cents: 1})}, credits))
+		s.must(err)
+		s.wantRejected(in.Close(s.within()))
+		in, _ = s.openBank(false)
+		s.must(in.Close(s.within()))
+
+		in, _ = s.openBank(true)
+		account, err := entity.Get[Account](s.within(), in, "ann")
+		s.must(err)
+		want(s.t, "the cents", account.Cents, credits)
 	})
 }
 

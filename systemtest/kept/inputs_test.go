@@ -8,11 +8,15 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/sheaf-go/sheaf/connect/files"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/sheaftest"
@@ -116,6 +120,19 @@ func TestSourceDoesNotRaceAheadOfVnodesThatRestart(t *testing.T) {
 	})
 }
 
+func TestCopyInAFolderEndsAJobWithAnError(t *testing.T) {
+	bubble(t, func(s *site) {
+		dir := s.t.TempDir()
+		for _, name := range []string{"sales.jsonl", "sales.jsonl.bak"} {
+			s.must(os.WriteFile(filepath.Join(dir, name), []byte(`{"Shop":"a","Cents":1}`+"\n"), 0o600))
+		}
+		in := s.open(tills(false))
+		s.read(in, files.NewSource(dir, files.JSON[sale](), files.Config{}))
+		want(s.t, "the sales", s.salesOf(in, "a"), []int{1})
+		s.wantRejected(in.Close(s.within()), "sales.jsonl.bak repeats the bytes")
+	})
+}
+
 func TestFaultyEventThatCannotBeStoredEndsTheInstance(t *testing.T) {
 	type secret struct{ cents int }
 	bubble(t, func(s *site) {
@@ -130,7 +147,7 @@ func TestFaultyEventThatCannotBeStoredEndsTheInstance(t *testing.T) {
 		_, err = p.SendBatch(s.within(), []secret{{1}, {0}})
 		s.must(err)
 		s.await(in.Done())
-		s.wantText(fmt.Sprint(in.Close(s.within())), "cannot be kept", "event 2 of web", "divide by zero")
+		s.wantText(fmt.Sprint(in.Close(s.within())), "cannot be kept", "event 2 of web", "divide by zero", "cents")
 	})
 }
 

@@ -3,6 +3,8 @@ package kept_test
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -68,6 +70,76 @@ func TestErrorsCostOneRestartWhileTheyKeepComing(t *testing.T) {
 		refuseAfter(110*time.Second, 2) // the time has doubled
 		want(s.t, "the sales", s.salesOf(in, "a"), []int{1, 1, 1, 1, 1, 1})
 		want(s.t, "panics", in.Status().Counts.Panics, 0)
+	})
+}
+
+// tape is a large state that counts the bytes of its encodings.
+type tape []byte
+
+type tapeCodec struct{ encoded *atomic.Int64 }
+
+func (tapeCodec) ID() string { return "tape" }
+
+func (c tapeCodec) Append(to []byte, state *tape) ([]byte, error) {
+	c.encoded.Add(int64(len(*state)))
+	return append(to, *state...), nil
+}
+
+func (tapeCodec) Decode(from []byte, state *tape) error {
+	*state = slices.Clone(from)
+	return nil
+}
+
+func TestOneErrorCostsNoSquareOfAGrowingState(t *testing.T) {
+	bubble(t, func(s *site) {
+		var encoded atomic.Int64
+		in, err := sheaf.Open(s.within(), s.config(), sheaf.App[string, sale, tape]{
+			Name: "tapes", KeyOf: func(e sale) string { return e.Shop }, StateCodec: tapeCodec{&encoded},
+			Update: func(_ *sheaf.Turn, state *tape, e sale) error {
+				*state = append(*state, "0123456789"...)
+				if e.Cents < 0 {
+					return errRefund
+				}
+				return nil
+			},
+		})
+		s.must(err)
+		log := salesLog(slices.Repeat([]sale{{Shop: "a", Cents: 1}}, 30_000))
+		log[10_000].Cents, log[25_000].Cents = -1, -1
+		done, err := in.Attach(s.within(), "sales", log)
+		s.must(err)
+		s.await(done)
+		state, _, err := in.Get(s.within(), "a")
+		s.must(err)
+		want(s.t, "the bytes of the state", len(state), 10*(len(log)-2))
+		if n := encoded.Load(); n > 200<<20 {
+			s.t.Errorf("%d MiB were encoded, want far less than the 4,000 of a copy for each turn", n>>20)
+		}
+		s.wantRejected(in.Close(s.within()))
+	})
+}
+
+func TestWindowsBesideABalanceDoNotDeleteIt(t *testing.T) {
+	bubble(t, func(s *site) {
+		hourly := window.Aggregate[string, sale, int]{
+			Windows: window.Tumbling(time.Hour),
+			Add:     func(sum *int, e sale) { *sum += e.Cents },
+			Close:   func(*sheaf.Turn, string, window.Span, int) {},
+		}
+		a := tills(false)
+		a.TimeOf = sale.time
+		a.Update = func(t *sheaf.Turn, state *till, e sale) error {
+			state.Sales = append(state.Sales, e.Cents)
+			return hourly.Update(t, &state.Windows, e)
+		}
+		a.Wake = func(t *sheaf.Turn, shop string, state *till) error { return hourly.Wake(t, shop, &state.Windows) }
+		in := s.open(a)
+		s.read(in, salesLog{{Shop: "a", Cents: 5, Second: 1}, {Shop: "a", Cents: 7, Second: 4000}})
+		s.must(in.Flush(s.within()))
+		state, _, err := in.Get(s.within(), "a")
+		s.must(err)
+		want(s.t, "the open windows", len(state.Windows), 0)
+		want(s.t, "the sales", state.Sales, []int{5, 7})
 	})
 }
 

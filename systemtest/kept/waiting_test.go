@@ -23,6 +23,7 @@ func TestFaultWaitsAtItsKeyForAFix(t *testing.T) {
 		want(s.t, "those of another", s.salesOf(in, "b"), []int{5})
 		want(s.t, "what waits", in.Status().Kept.Waiting, 2)
 		s.wantText(problems(in), `event 2 of sales for key "a" was rejected: it panicked: the bug`)
+		s.wantText(problems(in), "(at helpers_test.go:")
 
 		// A service that flushes again and again is told once. A job is told in each run.
 		s.wantRejected(in.Flush(s.within()), "waits for a fix", "the bug")
@@ -245,6 +246,40 @@ func TestTimeOutGetsOneTryForEachStart(t *testing.T) {
 			s.wantRejected(in.Close(s.within()), "given up")
 		}
 		want(s.t, "the sales", s.salesOf(s.open(a), "a"), []int{0, 2})
+	})
+}
+
+func TestManyTimeOutsThatWaitStallAStartOnlyOnce(t *testing.T) {
+	bubble(t, func(s *site) {
+		blocks, unblock := context.WithCancel(s.t.Context())
+		defer unblock()
+		a := tills(false)
+		a.TurnTimeout = 2 * time.Second
+		a.Update = func(_ *sheaf.Turn, state *till, e sale) error {
+			if e.Cents == 0 {
+				<-blocks.Done()
+			}
+			return book(&state.Sales, e, false)
+		}
+		log := salesLog{{Shop: "healthy", Cents: 1}}
+		for i := range 40 {
+			log = append(log, sale{Shop: fmt.Sprint(i)})
+		}
+		in := s.open(a)
+		s.read(in, log)
+		s.wantRejected(in.Close(s.within()))
+
+		began := time.Now()
+		in = s.open(a)
+		want(s.t, "the sales of a healthy key", s.salesOf(in, "healthy"), []int{1})
+		if took := time.Since(began); took > 5*time.Second {
+			s.t.Errorf("the first read took %v, want about one time-out", took)
+		}
+		s.wantRejected(in.Close(s.within()))
+
+		in = s.open(tills(false))
+		s.must(in.Flush(s.within()))
+		want(s.t, "what waits after the fix", in.Status().Kept.Waiting, 0)
 	})
 }
 

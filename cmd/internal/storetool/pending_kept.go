@@ -62,7 +62,8 @@ func (c *pendingCommand) printLetters(ctx context.Context, s *cli.State, rec *ba
 		return err
 	}
 	fmt.Fprintf(c.Notes, "letters: %s; lost, and only counted: %s\n", cli.Count(found.Letters), cli.Count(found.Lost))
-	const advice = "once sheaf send has applied them, end just these at once, so that nobody sends them again:\n" +
+	const advice = "once sheaf send has applied them, end just these at once, so that nobody sends them again " +
+		"(name the store as you did here):\n" +
 		"  sheaf drop-pending --only letter%s --older %s --count %d\n"
 	fmt.Fprintf(c.Notes, advice, c.givenFlags(), pastable(found.Before().UTC()), found.Items())
 	return nil

@@ -57,8 +57,8 @@ const (
 	adviceForPipeline = "Fix the actors that send the messages, or their log. An inlet demands what it misses, " +
 		"and continues by itself. Dropped messages are lost, and shown for ten minutes. " +
 		"To lose none at a bridge, wait for its replies."
-	adviceForKept = "Deploy a fix: the work is then applied in its order, and other keys go on meanwhile. " +
-		"sheaf pending lists it, and sheaf drop-pending ends it."
+	adviceForKept = "Deploy a fix: the work is then applied in its order, and other keys go on meanwhile, " +
+		"unless the app has TimeOf and Sends: then its watermark waits too. sheaf pending lists it, and sheaf drop-pending ends it."
 	adviceForLetters = "Nothing waits for these. sheaf pending lists them, sheaf send gives them to the program again, " +
 		"and sheaf drop-pending ends them. To get them in an output, set App.RejectTo."
 	adviceForCommands = "Deploy a program that lists the command, or whose method is fixed: one that waits is tried " +

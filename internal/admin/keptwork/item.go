@@ -3,6 +3,7 @@ package keptwork
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"github.com/sheaf-go/sheaf/internal/partition/kept"
 )
@@ -18,8 +19,9 @@ func Content(x *kept.Item) (event json.RawMessage, data []byte) {
 	return letter.Event, letter.Data
 }
 
-// ParseID returns the selection of the item with an id.
+// ParseID returns the selection of the item with an id. It also takes the item's [Mark].
 func ParseID(text string) (s kept.Selection, isID bool) {
+	text, _, _ = strings.Cut(text, "@")
 	s.ID, isID = kept.ParseID(text)
 	return s, isID && s.ID != kept.ID{} // that would select all
 }

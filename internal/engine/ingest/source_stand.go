@@ -28,7 +28,11 @@ type stand struct {
 func (s *source) standBefore(position uint64, why error) {
 	const text = "it has stopped before the record at position %d " +
 		"(fix the record or the program, pass it with sheaf skip-event, or set App.RejectTo), which was rejected: %w"
-	why = fmt.Errorf(text, position, why)
+	s.standAt(position, fmt.Errorf(text, position, why))
+}
+
+// standAt stops the source before a position, and opens it there again later.
+func (s *source) standAt(position uint64, why error) {
 	s.stands.Store(&stand{before: position, why: why})
 	s.reopenLater(why)
 	s.retryAt = s.dealer.now.Add(standRetry)

@@ -23,6 +23,30 @@ func (in *Instance) awaitRetries(ctx context.Context) error {
 		rec := in.local.Newest.Load().Rec
 		return rec.Epoch > before.Epoch && !rec.Kept.Retries
 	}
+	if err := in.sealUntil(ctx, isDone); err != nil {
+		return err
+	}
+	in.hasRetried.Store(true)
+	return nil
+}
+
+// lineEpochs is enough for the longest line that the room allows. An entity that goes on for longer is in a loop.
+const lineEpochs = 16
+
+// awaitLines lets the entities finish the lines that a fix has set going. One epoch runs only some of a long one.
+func (in *Instance) awaitLines(ctx context.Context) error {
+	k := in.local.Newest.Load()
+	if k == nil {
+		return nil
+	}
+	return in.sealUntil(ctx, func() bool {
+		rec := in.local.Newest.Load().Rec
+		return !rec.Kept.Retries || rec.Epoch >= k.Rec.Epoch+lineEpochs
+	})
+}
+
+// sealUntil asks for epochs until the retries are done.
+func (in *Instance) sealUntil(ctx context.Context, isDone func() bool) error {
 	for seal := in.cluster.Coordinator.WaitForSeal(); !isDone(); {
 		if !seal.HurryAfter(in.local.Newest.Load().Rec.Epoch) {
 			in.cluster.Coordinator.Tell(wire.Want{})
@@ -31,7 +55,6 @@ func (in *Instance) awaitRetries(ctx context.Context) error {
 			return fmt.Errorf("the work that waits for a fix is not tried again yet: %w", err)
 		}
 	}
-	in.hasRetried.Store(true)
 	return nil
 }
 

@@ -63,6 +63,9 @@ func (k *Kept) Set(v vnode.ID, s kept.Summary) (stopsOthers bool) {
 	if waitsAnew || hasLetters(before) != hasLetters(k.sum) {
 		k.report()
 	}
+	if before.Counted == 0 && k.sum.Counted > 0 {
+		k.log.Warn("some dead letters are lost, and only counted: see sheaf pending")
+	}
 	return k.stopInputs()
 }
 
@@ -159,7 +162,10 @@ func (k *Kept) report() {
 	if k.sum.Waiting == 0 {
 		k.problems.Fine(runWaiting)
 	} else if k.failed > 0 {
-		k.problems.Failed(api.ProblemKept, runWaiting, k.whyWaiting())
+		// The vnodes report one by one, so the first figures are too low for a log.
+		if k.problems.Report(api.ProblemKept, runWaiting, k.whyWaiting()) {
+			k.log.Warn("work waits for a fix: see sheaf pending", zap.String("example", k.example(failedOf)))
+		}
 		k.problems.ExpectRepair()
 	}
 
@@ -171,10 +177,20 @@ func (k *Kept) report() {
 	if k.sum.Counted > 0 {
 		text += fmt.Sprintf("; lost beyond its bounds or by erasing, and only counted: %d", k.sum.Counted)
 	}
-	why := errors.New(text + k.example(func(s *kept.Summary) *kept.Item { return &s.Refused }))
-	if k.problems.Report(api.ProblemLetters, keepLetters, why) {
-		k.log.Warn("this needs a look", zap.String("doing", keepLetters), zap.Error(why))
+	example := k.example(refusedOf)
+	if k.problems.Report(api.ProblemLetters, keepLetters, withExample(text, example)) {
+		k.log.Warn("the store has dead letters: see sheaf pending", zap.String("example", example))
 	}
+}
+
+func failedOf(s *kept.Summary) *kept.Item  { return &s.Failed }
+func refusedOf(s *kept.Summary) *kept.Item { return &s.Refused }
+
+func withExample(text, example string) error {
+	if example == "" {
+		return errors.New(text)
+	}
+	return errors.New(text + "; " + example)
 }
 
 // Waiting returns why work waits here; nil if none does.
@@ -189,7 +205,7 @@ func (k *Kept) whyWaiting() error {
 		return nil
 	}
 	text := fmt.Sprintf("events and timers that wait for a fix: %d; their keys: %d", k.sum.Waiting, k.sum.Keys)
-	return errors.New(text + k.example(func(s *kept.Summary) *kept.Item { return &s.Failed }))
+	return withExample(text, k.example(failedOf))
 }
 
 // example describes an item of the lowest vnode that has one. Package mask hides what follows "was rejected".
@@ -209,7 +225,7 @@ func (k *Kept) example(of func(*kept.Summary) *kept.Item) string {
 		if x.HasKey {
 			what += fmt.Sprintf(" for key %.200q", display.Key(k.newest.Load().Rec.Identity.KeyCodec, []byte(x.Key)))
 		}
-		return fmt.Sprintf("; %s was rejected: %s", what, x.Reason)
+		return fmt.Sprintf("%s was rejected: %s", what, x.Reason)
 	}
 	return ""
 }

@@ -27,11 +27,11 @@ func clicks() sheaf.App[string, string, int] {
 	}
 }
 
-func Example_errorUndoesNothing() {
+func Example_errorUndoesItsTurn() {
 	ctx := context.Background()
 	app := clicks()
 	app.Update = func(_ *sheaf.Turn, n *int, _ string) error {
-		*n++ // wrong: the change comes before the check
+		*n++ // the error takes this back
 		if *n > 1 {
 			return errors.New("only one click is allowed")
 		}
@@ -48,7 +48,7 @@ func Example_errorUndoesNothing() {
 	// Output:
 	// rejected: false
 	// rejected: true
-	// 2 true <nil>
+	// 1 true <nil>
 }
 
 func Example_send() {
