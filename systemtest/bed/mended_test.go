@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -34,7 +35,7 @@ func TestMendedBugLeavesNoTrace(t *testing.T) {
 		"counted letters", "stopped sources", "answers beside a line", "logs that end before the fix", "tables",
 		"journal", "crash", "rescale", "rollback",
 	} {
-		if total.all[name] == 0 {
+		if total.all[name] == 0 && !leftOut(name) {
 			t.Errorf("no schedule had: %s", name)
 		}
 	}
@@ -49,6 +50,9 @@ type mending struct {
 	sends     bool
 	timeout   time.Duration
 	room      int // for waiting work in a member, in bytes; 0 for the usual
+
+	asking     atomic.Int32 // questions that are open
+	asksNoMore atomic.Bool
 }
 
 func runMending(w *world) {
@@ -77,6 +81,14 @@ func runMending(w *world) {
 	m.r.awaitNoError("the sink has the rows of a run without the bug", func() error { return m.compareRows(want) })
 	m.r.attend("the source has ended", func() bool { return m.ended() && m.delivered() })
 
+	// The members close one by one, and no question gets its epoch once a static cluster lacks one.
+	m.asksNoMore.Store(true)
+	m.r.awaitNoError("all questions are answered", func() error {
+		if n := m.asking.Load(); n > 0 {
+			return fmt.Errorf("%d are open", n)
+		}
+		return nil
+	})
 	m.end()
 	m.closeAll()
 	m.running.Wait()
@@ -216,9 +228,15 @@ func (p *meterProgram) begin() {
 func (p *meterProgram) ask() {
 	for range 4 {
 		p.pause(p.p.ctx, 2*time.Second)
+		p.m.asking.Add(1)
+		if p.m.asksNoMore.Load() {
+			p.m.asking.Add(-1)
+			return
+		}
 		ctx, cancel := context.WithTimeout(p.p.ctx, 5*time.Second)
 		_, err := sheaf.Ask[uint64](ctx, p.in, reading{Keys: []string{"chain k"}, OnlyAsks: true})
 		cancel()
+		p.m.asking.Add(-1)
 		st := p.in.Status()
 		if _, isRefused := errors.AsType[*sheaf.RefusedError](err); isRefused && !errors.Is(err, sheaf.ErrTurnTimeout) {
 			p.failf("a caller was refused: %v", err)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
-	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 )
 
 type (
@@ -42,7 +41,7 @@ func (s *site) openBank(hasBug bool) (*entity.Instance[kinds], *sheaf.Producer[s
 	s.t.Helper()
 	bank := entity.NewApp[kinds]("bank",
 		entity.Applies[credit](), entity.Applies[junk](), entity.Provide(release{hasBug}))
-	in, err := sheaf.Open(storehook.WithWaitingRoom(s.within(), s.room), s.config(), bank)
+	in, err := sheaf.Open(s.hooks(), s.config(), bank)
 	s.must(err)
 	s.t.Cleanup(func() { _ = in.Close(s.t.Context()) })
 	p, err := in.Producer(s.within(), "web")
@@ -81,21 +80,22 @@ func TestInputsStopWhenTooManyCommandsWait(t *testing.T) {
 	})
 }
 
+// It runs in real time: in a bubble, the epochs would pass while Close waits for the dispatcher.
 func TestJobWithTheFixFinishesALongLine(t *testing.T) {
-	bubble(t, func(s *site) {
-		const credits = 20_000 // more than one epoch runs
-		in, p := s.openBank(true)
-		_, err := p.SendBatch(s.within(), slices.Repeat([]entity.Event{entity.Telling("ann", credit{Cents: 1})}, credits))
-		s.must(err)
-		s.wantRejected(in.Close(s.within()))
-		in, _ = s.openBank(false)
-		s.must(in.Close(s.within()))
+	t.Parallel()
+	s := newSite(t)
+	const credits = 50_000 // more than the last epochs of a close run
+	in, p := s.openBank(true)
+	_, err := p.SendBatch(s.within(), slices.Repeat([]entity.Event{entity.Telling("ann", credit{Cents: 1})}, credits))
+	s.must(err)
+	s.wantRejected(in.Close(s.within()))
+	in, _ = s.openBank(false)
+	s.must(in.Close(s.within()))
 
-		in, _ = s.openBank(true)
-		account, err := entity.Get[Account](s.within(), in, "ann")
-		s.must(err)
-		want(s.t, "the cents", account.Cents, credits)
-	})
+	in, _ = s.openBank(true)
+	account, err := entity.Get[Account](s.within(), in, "ann")
+	s.must(err)
+	want(s.t, "the cents", account.Cents, credits)
 }
 
 func TestJunkCrowdsOutNoRefusedCredit(t *testing.T) {

@@ -111,8 +111,8 @@ func (s *site) within() context.Context {
 	return ctx
 }
 
-func (s *site) open(a app) *instance {
-	s.t.Helper()
+// hooks returns the context for Open, with the room and the delay of the site.
+func (s *site) hooks() context.Context {
 	ctx := storehook.WithWaitingRoom(s.within(), s.room)
 	if s.delay > 0 {
 		ctx = storehook.With(ctx, func(own backend.Objects) backend.Objects {
@@ -121,7 +121,12 @@ func (s *site) open(a app) *instance {
 			return slow
 		})
 	}
-	in, err := sheaf.Open(ctx, s.config(), a)
+	return ctx
+}
+
+func (s *site) open(a app) *instance {
+	s.t.Helper()
+	in, err := sheaf.Open(s.hooks(), s.config(), a)
 	s.must(err)
 	s.t.Cleanup(func() { _ = in.Close(s.t.Context()) })
 	return in

@@ -113,7 +113,7 @@ func TestOneErrorCostsNoSquareOfAGrowingState(t *testing.T) {
 		s.must(err)
 		want(s.t, "the bytes of the state", len(state), 10*(len(log)-2))
 		if n := encoded.Load(); n > 200<<20 {
-			s.t.Errorf("%d MiB were encoded, want far less than the 4,000 of a copy for each turn", n>>20)
+			s.t.Errorf("%d MiB were encoded, want far less than the thousands of a copy for each turn", n>>20)
 		}
 		s.wantRejected(in.Close(s.within()))
 	})

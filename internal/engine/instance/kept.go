@@ -33,15 +33,20 @@ func (in *Instance) awaitRetries(ctx context.Context) error {
 // lineEpochs is enough for the longest line that the room allows. An entity that goes on for longer is in a loop.
 const lineEpochs = 16
 
+// ExpectLines precedes the close of an instance whose entities have tried their waiting commands again.
+func (in *Instance) ExpectLines() { in.expectsLines.Store(true) }
+
 // awaitLines lets the entities finish the lines that a fix has set going. One epoch runs only some of a long one.
 func (in *Instance) awaitLines(ctx context.Context) error {
-	k := in.local.Newest.Load()
-	if k == nil {
+	if !in.expectsLines.Load() {
 		return nil
 	}
+
+	// A line begins to run after the seal of its order, so only a later epoch can tell.
+	first := in.local.Newest.Load().Rec.Epoch
 	return in.sealUntil(ctx, func() bool {
 		rec := in.local.Newest.Load().Rec
-		return !rec.Kept.Retries || rec.Epoch >= k.Rec.Epoch+lineEpochs
+		return rec.Epoch > first && !rec.Kept.Retries || rec.Epoch >= first+lineEpochs
 	})
 }
 

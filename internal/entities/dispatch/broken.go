@@ -9,9 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/base/errkind"
-
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
@@ -102,6 +101,9 @@ func (d *Dispatcher) takeBroken(ctx context.Context, notices []merger.Message[pe
 	defer cancel()
 	d.broken.marked.Store(d.env.mark(ctx, false) == nil) // after a failure, the next notice tries again
 }
+
+// HasRetried implements [inside.CallRunner].
+func (d *Dispatcher) HasRetried() bool { return d.env.hasRetried.Load() }
 
 // whyUnfinished returns the error for the close of an instance that leaves such commands to nobody.
 func (d *Dispatcher) whyUnfinished() error {
