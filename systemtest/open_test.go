@@ -21,12 +21,14 @@ import (
 func TestOpenReportsEveryMistake(t *testing.T) {
 	t.Parallel()
 	elsewhere := sheaf.NewResult("elsewhere", func(*total, int, *int64) {}, func(*total, total) {})
-	app := tallyApp{MaxAhead: -1, Outputs: []sheaf.Outlet{sheaf.NewResult[string, int64, total]("nothing", nil, nil).To(nil), elsewhere.To(nil)}}
+	nothing := sheaf.NewResult[string, int64, total]("nothing", nil, nil)
+	app := tallyApp{MaxAhead: -1, Outputs: []sheaf.Outlet{nothing.To(nil), elsewhere.To(nil)}}
 	cfg := sheaf.Config{Epoch: 1, SealTimeout: -1, Retain: 1, Names: -1, State: backend.Config{VnodeCapacity: 70_000, Path: "x"}}
 	_, err := sheaf.Open(t.Context(), cfg, app)
 	for _, want := range []string{
 		"Name is empty", "KeyOf is nil", "Update is nil", `Outputs: "nothing": its fold or merge function is nil`,
-		`has the result "elsewhere", whose Fold does not take keys of type string and states of type int64`, "MaxAhead is negative",
+		`has the result "elsewhere", whose Fold does not take keys of type string and states of type int64`,
+		"MaxAhead is negative",
 		"Epoch = 1ns", "SealTimeout = -1ns", "Retain = 1", "Names = -1", "state.vnode_capacity = 70000", "state.path",
 	} {
 		if !strings.Contains(errorText(err), want) {

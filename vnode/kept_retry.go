@@ -332,7 +332,8 @@ func (a *Actor[K, E, S]) runKept(x *kept.Item, k K, state *S) error {
 	}
 	e, err := a.decodeKept(x)
 	if err != nil {
-		return extension.Spent{Err: fmt.Errorf("version %d has kept it, and this release cannot decode it: %w", x.Version, err)}
+		why := fmt.Errorf("version %d has kept it, and this release cannot decode it: %w", x.Version, err)
+		return extension.Spent{Err: why}
 	}
 	if app.TimeOf != nil {
 		c.clock.setEvent(app.TimeOf(*e), c.turn.view.Clock)

@@ -8,8 +8,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
-// Rejected is an event that the app refused, or whose turn had a fault. Err is a [*WakeupError] if it was a wake-up: then the origin is
-// empty, and there is no event.
+// Rejected is an event that the app refused, or whose turn had a fault. Err is a [*WakeupError] if it was a
+// wake-up: then the origin is empty, and there is no event.
 type Rejected[E any] struct {
 	Vnode      ID
 	Origin     string

@@ -35,7 +35,8 @@ func TestFailedWindowCostsOnlyItself(t *testing.T) {
 		}
 		x.step()
 		x.want("a 0 10 1", "a 20 30 1", "a 30 40 1", "a 40 50 1", "a 90 100 1")
-		x.wantLetters("00:00:20Z is dropped: it panicked: emit", "00:01:00Z is", "00:01:10Z is", "00:01:20Z is", "00:01:30Z is")
+		x.wantLetters("00:00:20Z is dropped: it panicked: emit",
+			"00:01:00Z is", "00:01:10Z is", "00:01:20Z is", "00:01:30Z is")
 	})
 }
 

@@ -61,7 +61,8 @@ func (ts *Timers) At(name string) time.Time {
 // loop cancels or sets. In a wake-up after the end of all sources, all timers are due. If the body deletes the key, the timers of later
 // times go with it, as they do when each has its own wake-up.
 //
-// If the body returns an error, that timer is undone and rejected. The timers before it count, and those after it still run.
+// If the body returns an error, that timer is undone and rejected. The timers before it count, and those after
+// it still run.
 //
 // If the timer function fails before it reaches Due, the key's timers wait until the next call of
 // Set, Cancel or Due. After the end of all sources, Turn.Now stays at the time of the first timer

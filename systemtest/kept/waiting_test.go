@@ -181,7 +181,8 @@ func TestWatermarkOfAFeedWaitsForTheFix(t *testing.T) {
 		// The second app sums up the windows of all shops.
 		other := newSite(s.t)
 		second := other.open(windowed(lines.To(other), false))
-		done, err := second.Follow(s.within(), "sums", sheaf.MapFeed(lines.FromStore(s.config().State), func(line string) sale {
+		sums := lines.FromStore(s.config().State)
+		done, err := second.Follow(s.within(), "sums", sheaf.MapFeed(sums, func(line string) sale {
 			e := sale{}
 			_, _ = fmt.Sscan(line, &e.Shop, &e.Second, &e.Cents)
 			return sale{Shop: "all", Second: e.Second + 9, Cents: e.Cents}

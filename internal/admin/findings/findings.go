@@ -58,9 +58,12 @@ const (
 		"and continues by itself. Dropped messages are lost, and shown for ten minutes. " +
 		"To lose none at a bridge, wait for its replies."
 	adviceForKept = "Deploy a fix: the work is then applied in its order, and other keys go on meanwhile, " +
-		"unless the app has TimeOf and Sends: then its watermark waits too. sheaf pending lists it, and sheaf drop-pending ends it."
+		"unless the app has TimeOf and Sends: then its watermark waits too. " +
+		"sheaf pending lists it, and sheaf drop-pending ends it."
 	adviceForLetters = "Nothing waits for these. sheaf pending lists them, sheaf send gives them to the program again, " +
 		"and sheaf drop-pending ends them. To get them in an output, set App.RejectTo."
+	adviceForLoop = "Fix the update that multiplies events, or raise Config.SendBytes. " +
+		"The rejected events are dead letters."
 	adviceForCommands = "Deploy a program that lists the command, or whose method is fixed: one that waits is tried " +
 		"again. sheaf pending lists those, and sheaf fail-pending ends one. To handle a refusal, add a method Refused."
 )
@@ -82,7 +85,7 @@ func Advice(kind api.ProblemKind) string {
 		api.ProblemKept:        adviceForKept,
 		api.ProblemLetters:     adviceForLetters,
 		api.ProblemTime:        "Attach or forget the source that holds the time back. After a wrong clock or event, run sheaf set-time-back.",
-		api.ProblemLoop:        "Fix the update that multiplies events, or raise Config.SendBytes. The rejected events are dead letters.",
+		api.ProblemLoop:        adviceForLoop,
 		api.ProblemMember:      "Start the member that is named, or give it the settings and the release of the others. An elastic cluster continues without it.",
 		api.ProblemCertificate: "Replace the certificate's files. They are read again without a restart.",
 		api.ProblemMemory:      "Raise GOMEMLIMIT and the memory of the machine, add members, or bound the states in memory with state.memory.",
