@@ -273,6 +273,7 @@ func (j *job) update(t *sheaf.Turn, s *holding, f fact) error {
 	}
 	own := j.newTurn(t, f.Drew)
 	err := j.r.kindOf(own.key()).update(own, s, f)
+	deleteStamped(t)
 	s.Scroll = j.r.scrollOf(s)
 	if err == nil {
 		s.Version = j.settings.version
@@ -283,7 +284,15 @@ func (j *job) update(t *sheaf.Turn, s *holding, f fact) error {
 
 func (j *job) wake(t *sheaf.Turn, key string, s *holding) error {
 	j.checkVersion(t, s)
+	defer deleteStamped(t)
 	return j.r.kindOf(key).wake(j.newTurn(t, 0), s)
+}
+
+// deleteStamped lets a key go with its last window. Its version and its scroll would keep it, as a balance does.
+func deleteStamped(t *sheaf.Turn) {
+	if t.Deleted() {
+		t.Delete()
+	}
 }
 
 // checkVersion checks that a program that migrates gets only states of its own version.
