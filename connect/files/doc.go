@@ -23,7 +23,7 @@
 //   - The removal of rows that Sheaf had read just before a crash, but had neither committed nor
 //     written to the write-ahead log.
 //   - A different file that begins with exactly the rows that were read.
-//   - A copy with an unrelated name, or whose bytes differ from the original's when the source comes
+//   - A copy with an unrelated name, or in which a row differs from the original's when the source comes
 //     to it; see [ErrCopy]. Its rows are applied as new rows. If you copy a log and then truncate it,
 //     Sheaf notices only if the running process had begun to read the original.
 //   - A change to the first header. The new header applies to the unread rows.

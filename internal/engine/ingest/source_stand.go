@@ -11,9 +11,10 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 )
 
-// Where failed work cannot be kept, its source stands (I33): before a record that has no key, or when too much of
-// its work waits. It stays attached, and goes on by itself once that has changed. But a job must not hang, so the
-// channel of the source is closed on each member, and Flush and Close return an error.
+// Where failed work cannot be kept, its source stands (I33): before a record that has no key, at an error of its
+// reader that only a person can end, or when too much of its work waits. It stays attached, and goes on by itself
+// once that has changed. But a job must not hang, so the channel of the source is closed on each member, and Flush
+// and Close return an error.
 
 // standRetry is the time between two tries of the record.
 const standRetry = time.Second
