@@ -376,7 +376,11 @@ func TestSavepointsSayThatTheyLackTheRepliesOfAJournal(t *testing.T) {
 			old := valueOf(sheaf.Open(storehook.WithLevel(m.context(), oldLevel), m.cfg, answering()))(t)
 			m.sealOne(old)
 			quiet(time.Second)
-			wantAnswer(t, producer(t, old, "p"), event{Key: "a", Add: 1}, 2)
+			p := producer(t, old, "p")
+			if crashes {
+				m.faults.Crash() // or an epoch might seal the reply
+			}
+			wantAnswer(t, p, event{Key: "a", Add: 1}, 2)
 			if crashes {
 				m.crash(old)
 			} else {

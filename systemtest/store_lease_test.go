@@ -76,6 +76,8 @@ func TestAnotherIDTakesAStoreOnlyAfterItsHolder(t *testing.T) {
 			s.wantOccupied("laptop")
 			s.sealOne(production.tallyInstance)
 
+			// The holder answers the laptop's last call. An answer that is on its way at a crash would turn the job away.
+			quiet(lease.LookEvery + time.Second)
 			c.end(t, production)
 			job := s.alone("job")
 			wantTallies(t, name, live(t, job.tallyInstance), map[string]int64{"a": 2})

@@ -36,3 +36,27 @@ func TestNewcomerIsNotTurnedAwayByItsOwnLateEntry(t *testing.T) {
 		}
 	})
 }
+
+// The holder closes while it answers a call, and never learns that it has created the next entry.
+func TestReleaseClosesTheEntryWhoseAnswerWasLost(t *testing.T) {
+	inBucket(t, func(t *testing.T, _ *bucket, start func(lease.Config) *process) {
+		holder := start(lease.Config{})
+		held := holder.take()
+		holder.setFault(func(op string, arrive func()) error {
+			if arrive(); op == opList {
+				return backend.ErrUnknown
+			}
+			return nil
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), lease.LookEvery+100*time.Millisecond)
+		defer cancel()
+		_ = start(lease.Config{}).Probe(ctx, lease.Try{}) // it only leaves its call
+
+		holder.setFault(nil)
+		held.Release(t.Context(), true)
+		began := time.Now()
+		if next := start(lease.Config{}).take(); !next.FollowsComplete || time.Since(began) > time.Second {
+			t.Errorf("the next one has waited for %v; complete: %t", time.Since(began), next.FollowsComplete)
+		}
+	})
+}
