@@ -44,7 +44,7 @@ func packRecord(r *Record, room *packRoom) *recordpb.Record {
 		Cuts: each(r.Cuts, func(c Cut) *recordpb.Cut {
 			return &recordpb.Cut{
 				Source: c.Source, At: c.At, Ended: c.Ended, Log: c.Log, Newest: int64(c.Newest),
-				Fingerprint: c.Fingerprint,
+				Fingerprint: c.Fingerprint, CaughtUp: int64(c.CaughtUp),
 			}
 		}),
 		Clock:  int64(r.Clock),
@@ -54,6 +54,7 @@ func packRecord(r *Record, room *packRoom) *recordpb.Record {
 		Sent: packSent(r.Sent), Settled: int64(r.Settled), Marks: packMarks(r.Marks),
 
 		KeysSealed: r.KeyClock.Sealed, KeysBehind: r.KeyClock.Behind, Kept: packKept(&r.Kept),
+		OutageEpoch: uint64(r.Outage.Epoch), OutageFrom: int64(r.Outage.From), OutageUntil: int64(r.Outage.Until),
 
 		Repaired: r.Repaired,
 		Skips:    each(r.Skips, func(s Skip) *recordpb.Skip { return &recordpb.Skip{Source: s.Source, Position: s.Position} }),

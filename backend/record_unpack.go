@@ -50,6 +50,7 @@ func unpackRecord(m *recordpb.Record, format uint32) (*Record, error) {
 			return Cut{
 				Source: c.GetSource(), At: c.GetAt(), Ended: c.GetEnded(), Log: c.GetLog(),
 				Newest: vnode.Millis(c.GetNewest()), Fingerprint: c.GetFingerprint(),
+				CaughtUp: vnode.Millis(c.GetCaughtUp()),
 			}
 		}),
 		Clock:  vnode.Millis(m.GetClock()),
@@ -59,7 +60,11 @@ func unpackRecord(m *recordpb.Record, format uint32) (*Record, error) {
 		Sent: unpackSent(m.GetSent()), Settled: vnode.Millis(m.GetSettled()), Marks: unpackMarks(m.GetMarks()),
 
 		KeyClock: receipt.Clock{Sealed: m.GetKeysSealed(), Behind: m.GetKeysBehind()},
-		Kept:     unpackKept(m.GetKept()),
+		Outage: vnode.Outage{
+			Epoch: vnode.Epoch(m.GetOutageEpoch()),
+			From:  vnode.Millis(m.GetOutageFrom()), Until: vnode.Millis(m.GetOutageUntil()),
+		},
+		Kept: unpackKept(m.GetKept()),
 
 		lacks: u.digest(m.GetIdentity().GetStateShapeDigest()),
 		fence: m.GetFence(),

@@ -4,6 +4,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/items"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/queues"
 	"github.com/sheaf-go/sheaf/internal/entities/waiters"
 )
 
@@ -21,6 +22,7 @@ func (v holding) postpone(p items.Item, call *untilCall) {
 	v.state.LastTimer++
 	waiters.Postpone(&w.Course, uint64(v.state.LastTimer), now, call.end)
 	w.Course.Line = call.line
+	w.Lead = queues.Lead{} // its signal may come at any time, and from a timer
 	v.items.Postpone(p, &items.Postponement{Wait: w, Watches: call.watches, Release: v.build(), Now: now})
 	v.markWaiters()
 	v.conclude(true)

@@ -157,8 +157,8 @@ func (a *actorCore) fetchDue(all bool) bool {
 	switch {
 	case last && (all || a.app.sends): // what the last wake-ups send must find that all have run
 		w.Most = math.MaxInt
-	case a.dueInTables(v.Clock):
-		w.Until = int64(v.Clock)
+	case a.dueInTables(a.wakesUntil(v)):
+		w.Until = int64(a.wakesUntil(v))
 	case !last:
 		return false
 	}

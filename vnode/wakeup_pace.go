@@ -49,9 +49,9 @@ func always() bool { return true }
 // deferPaced leaves the wake-ups that are due in a view to the next epoch, if one was refused in this
 // one. It reports whether it has left any.
 func (a *actorCore) deferPaced(v *View) bool {
-	due := v.Clock
+	due := a.wakesUntil(v)
 	if a.app.entities != nil {
-		due = commandsDue(v)
+		due = max(due, commandsDue(v))
 	}
 	a.behind = a.refusedWakeup() && a.wakeIsDue(due)
 	return a.behind

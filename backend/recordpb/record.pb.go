@@ -66,9 +66,13 @@ type Record struct {
 	Steering *Steering `protobuf:"bytes,46,opt,name=steering,proto3" json:"steering,omitempty"`  // format 6; absent if it is empty
 	Erasure  *Erasure  `protobuf:"bytes,47,opt,name=erasure,proto3" json:"erasure,omitempty"`    // format 7; absent if the store has never erased
 	// Format 11: the clock of idempotency keys, in milliseconds; see package receipt.
-	KeysSealed    int64 `protobuf:"zigzag64,48,opt,name=keys_sealed,json=keysSealed,proto3" json:"keys_sealed,omitempty"` // what it showed at the newest seal
-	KeysBehind    int64 `protobuf:"zigzag64,49,opt,name=keys_behind,json=keysBehind,proto3" json:"keys_behind,omitempty"` // by how much it lags the time since 1970
-	Kept          *Kept `protobuf:"bytes,50,opt,name=kept,proto3" json:"kept,omitempty"`                                  // format 11; absent if it is empty
+	KeysSealed int64 `protobuf:"zigzag64,48,opt,name=keys_sealed,json=keysSealed,proto3" json:"keys_sealed,omitempty"` // what it showed at the newest seal
+	KeysBehind int64 `protobuf:"zigzag64,49,opt,name=keys_behind,json=keysBehind,proto3" json:"keys_behind,omitempty"` // by how much it lags the time since 1970
+	Kept       *Kept `protobuf:"bytes,50,opt,name=kept,proto3" json:"kept,omitempty"`                                  // format 11; absent if it is empty
+	// Format 11: the newest outage of an app whose timers wait for its sources; see vnode.Outage.
+	OutageEpoch   uint64 `protobuf:"varint,51,opt,name=outage_epoch,json=outageEpoch,proto3" json:"outage_epoch,omitempty"`
+	OutageFrom    int64  `protobuf:"zigzag64,52,opt,name=outage_from,json=outageFrom,proto3" json:"outage_from,omitempty"`
+	OutageUntil   int64  `protobuf:"zigzag64,53,opt,name=outage_until,json=outageUntil,proto3" json:"outage_until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -395,6 +399,27 @@ func (x *Record) GetKept() *Kept {
 		return x.Kept
 	}
 	return nil
+}
+
+func (x *Record) GetOutageEpoch() uint64 {
+	if x != nil {
+		return x.OutageEpoch
+	}
+	return 0
+}
+
+func (x *Record) GetOutageFrom() int64 {
+	if x != nil {
+		return x.OutageFrom
+	}
+	return 0
+}
+
+func (x *Record) GetOutageUntil() int64 {
+	if x != nil {
+		return x.OutageUntil
+	}
+	return 0
 }
 
 // The events and timers that wait for a fix.
@@ -1738,8 +1763,9 @@ type Cut struct {
 	At            uint64                 `protobuf:"varint,2,opt,name=at,proto3" json:"at,omitempty"`
 	Ended         bool                   `protobuf:"varint,3,opt,name=ended,proto3" json:"ended,omitempty"`
 	Log           string                 `protobuf:"bytes,4,opt,name=log,proto3" json:"log,omitempty"`
-	Newest        int64                  `protobuf:"zigzag64,5,opt,name=newest,proto3" json:"newest,omitempty"`          // time of the newest event up to the cut, in milliseconds since 1970; 0 for none
-	Fingerprint   uint64                 `protobuf:"fixed64,6,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"` // format 8: of the message of an inlet that ends at the cut; 0 for none
+	Newest        int64                  `protobuf:"zigzag64,5,opt,name=newest,proto3" json:"newest,omitempty"`                     // time of the newest event up to the cut, in milliseconds since 1970; 0 for none
+	Fingerprint   uint64                 `protobuf:"fixed64,6,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`            // format 8: of the message of an inlet that ends at the cut; 0 for none
+	CaughtUp      int64                  `protobuf:"zigzag64,7,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"` // format 11: the cut has all that the log had at this time; 0 if the source has never said so
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1812,6 +1838,13 @@ func (x *Cut) GetNewest() int64 {
 func (x *Cut) GetFingerprint() uint64 {
 	if x != nil {
 		return x.Fingerprint
+	}
+	return 0
+}
+
+func (x *Cut) GetCaughtUp() int64 {
+	if x != nil {
+		return x.CaughtUp
 	}
 	return 0
 }
@@ -2923,7 +2956,7 @@ var File_record_proto protoreflect.FileDescriptor
 
 const file_record_proto_rawDesc = "" +
 	"\n" +
-	"\frecord.proto\x12\x10sheaf.backend.v1\"\xad\r\n" +
+	"\frecord.proto\x12\x10sheaf.backend.v1\"\x94\x0e\n" +
 	"\x06Record\x126\n" +
 	"\bidentity\x18\x01 \x01(\v2\x1a.sheaf.backend.v1.IdentityR\bidentity\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
@@ -2974,7 +3007,11 @@ const file_record_proto_rawDesc = "" +
 	"keysSealed\x12\x1f\n" +
 	"\vkeys_behind\x181 \x01(\x12R\n" +
 	"keysBehind\x12*\n" +
-	"\x04kept\x182 \x01(\v2\x16.sheaf.backend.v1.KeptR\x04kept\"x\n" +
+	"\x04kept\x182 \x01(\v2\x16.sheaf.backend.v1.KeptR\x04kept\x12!\n" +
+	"\foutage_epoch\x183 \x01(\x04R\voutageEpoch\x12\x1f\n" +
+	"\voutage_from\x184 \x01(\x12R\n" +
+	"outageFrom\x12!\n" +
+	"\foutage_until\x185 \x01(\x12R\voutageUntil\"x\n" +
 	"\x04Kept\x12\x12\n" +
 	"\x04keys\x18\x01 \x01(\x04R\x04keys\x12\x14\n" +
 	"\x05shape\x18\x02 \x01(\tR\x05shape\x12\x18\n" +
@@ -3089,14 +3126,15 @@ const file_record_proto_rawDesc = "" +
 	" \x01(\x04R\x04live\x12\x18\n" +
 	"\aentries\x18\v \x01(\x04R\aentries\x12\x12\n" +
 	"\x04host\x18\f \x01(\x04R\x04host\x12\x16\n" +
-	"\x06offset\x18\r \x01(\x04R\x06offset\"\x8f\x01\n" +
+	"\x06offset\x18\r \x01(\x04R\x06offset\"\xac\x01\n" +
 	"\x03Cut\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x04R\x02at\x12\x14\n" +
 	"\x05ended\x18\x03 \x01(\bR\x05ended\x12\x10\n" +
 	"\x03log\x18\x04 \x01(\tR\x03log\x12\x16\n" +
 	"\x06newest\x18\x05 \x01(\x12R\x06newest\x12 \n" +
-	"\vfingerprint\x18\x06 \x01(\x06R\vfingerprint\":\n" +
+	"\vfingerprint\x18\x06 \x01(\x06R\vfingerprint\x12\x1b\n" +
+	"\tcaught_up\x18\a \x01(\x12R\bcaughtUp\":\n" +
 	"\x04Skip\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\"V\n" +

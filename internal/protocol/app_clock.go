@@ -22,7 +22,10 @@ func (c *CoordinatorRules) Due(at vnode.Millis) []Effect {
 	if c.attempts.open != nil || c.clock.read(c.now) < at {
 		return nil
 	}
-	if c.events != nil && at > c.rec.Clock && c.events.awaitsFix(c.rec, c.rec.Kept, c.program.Sends) {
+	if at <= c.rec.Clock {
+		return c.Want()
+	}
+	if c.events.awaits(c.rec, at, c.program.Sends, c.now) || c.backlogs.awaits(c.rec, at, c.now) {
 		return nil // no epoch would reach that time
 	}
 	return c.Want()

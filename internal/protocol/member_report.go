@@ -70,6 +70,13 @@ type MemberReport struct {
 	// Passing lists the quiet sources that have passed records which are no events, so that their cuts may lie after that position.
 	Passing []string `cbor:",omitempty"`
 
+	// Reached is the earliest time that the sources which it reads could name in their cuts; 0 if none has any.
+	Reached vnode.Millis `cbor:",omitempty"`
+	// Reopens lists the offers whose end an earlier run has sealed, and which are to be read again.
+	Reopens []string `cbor:",omitempty"`
+	// ReopensAt is the version of the assignment in which it has seen those ends. A later end is not taken back.
+	ReopensAt uint64 `cbor:",omitempty"`
+
 	Misreads []string `cbor:",omitempty"` // outputs that this member, of a newer version, lacks or has with other types
 	// Storeless lists the instances that cannot use the store: this one, or others while this one can.
 	Storeless []vnode.Member `cbor:",omitempty"`
@@ -104,6 +111,7 @@ func (m *MemberReport) same(o *MemberReport) bool {
 		slices.Equal(m.Offers, o.Offers) && slices.Equal(m.FinishedSources, o.FinishedSources) && slices.Equal(m.Unreachable, o.Unreachable) &&
 		maps.Equal(m.Quiet, o.Quiet) && slices.Equal(m.Passing, o.Passing) && m.Repaired == o.Repaired && slices.Equal(m.Misreads, o.Misreads) &&
 		slices.Equal(m.Storeless, o.Storeless) && m.Refused == o.Refused && m.Edition == o.Edition &&
+		m.Reached == o.Reached && slices.Equal(m.Reopens, o.Reopens) && m.ReopensAt == o.ReopensAt &&
 		m.Slow == o.Slow && (m.Claim == o.Claim || reflect.DeepEqual(m.Claim, o.Claim))
 }
 

@@ -42,6 +42,11 @@ func (r *reports) take(m MemberReport, a vnode.Assignment, now time.Duration) (c
 		return false, false // two processes report under one id: the first keeps its place while it repeats its report
 	}
 	r.newest[id], r.heard[id] = m, now
+
+	// The time of its sources moves each second, and changes no assignment.
+	if old.Reached != m.Reached {
+		old.Reached, old.Edition = m.Reached, m.Edition
+	}
 	return true, !known || !old.same(&m)
 }
 

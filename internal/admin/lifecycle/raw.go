@@ -70,7 +70,8 @@ type rawCut struct {
 	Log    string       `json:"log"`
 	Newest vnode.Millis `json:"newest"`
 
-	Fingerprint uint64 `json:"fingerprint,omitempty,string"`
+	Fingerprint uint64       `json:"fingerprint,omitempty,string"`
+	CaughtUp    vnode.Millis `json:"caught_up,omitempty"`
 }
 
 type rawLine struct {

@@ -23,6 +23,7 @@ type Wakeups struct {
 	prompt      bool           // see [Config]
 	next        []atomic.Int64 // by vnode: no wake-up is due before this time in milliseconds; 0: there is none
 	told        atomic.Bool    // the coordinator was told since the last look
+	wasDue      atomic.Bool    // any wake-up has been, since the instance began
 	hurried     atomic.Int64   // time of the wake-up for which it was last asked to hurry
 
 	alarmAt atomic.Int64 // time of the wake-up for which the alarm is set; 0 for none
@@ -74,6 +75,7 @@ func (w *Wakeups) Set(v vnode.ID, at vnode.Millis) {
 
 // Due tells the coordinator of a wake-up that is due, once between two looks.
 func (w *Wakeups) Due(at vnode.Millis) {
+	w.wasDue.Store(true)
 	told := w.told.Swap(true)
 	if told {
 		return

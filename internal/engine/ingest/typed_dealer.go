@@ -150,5 +150,7 @@ func (d *typedDealt[K, E]) beginPart(s *protocol.Stream, v vnode.ID, at uint64) 
 	}
 	b.open = s
 	b.run.Base = at - 1
-	b.parts = append(b.parts, lane.Part{Source: int32(s.Index()), First: int32(len(b.run.Items)), Base: at - 1})
+	b.parts = append(b.parts, lane.Part{
+		Source: int32(s.Index()), First: int32(len(b.run.Items)), Base: at - 1, After: int64(s.CameAfter(at)),
+	})
 }

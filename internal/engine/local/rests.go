@@ -44,7 +44,7 @@ func (r *Rests) End(v vnode.ID) *vnode.View {
 // Under returns the rest of a vnode, if that lasts under a view: it has the vnode's slice, and its time makes no wake-up due (I14).
 func (r *Rests) Under(w *vnode.View, v vnode.ID) *Rest {
 	isForAll := w.Over || len(w.Drops) > 0
-	if rest := r.vnodes[v].Load(); rest != nil && rest.Tip == w.Tips[v] && rest.Until > w.Clock && !isForAll {
+	if rest := r.vnodes[v].Load(); rest != nil && rest.Tip == w.Tips[v] && !w.Concerns(rest.Until) && !isForAll {
 		return rest
 	}
 	return nil

@@ -80,19 +80,6 @@ func (l *List) Wake(i int) {
 	l.markBusy()
 }
 
-// Expire wakes the command at an index if it rests beyond its deadline by the machine's clock, and
-// reports whether it has. The command runs after the queue, which may have its signal.
-func (l *List) Expire(i int, m Moment) bool {
-	if from, to := l.resting(); i < from || i >= to || l.At(i).Course().Deadline > m.Now {
-		return false
-	}
-	x := l.Take(i)
-	x.markExpired()
-	l.add(x, l.endOfQueue(m))
-	l.markBusy()
-	return true
-}
-
 func (x *Item) markExpired() {
 	x.EditWait(func(w *pending.Wait) { w.Course.Marks |= pending.Expired })
 }

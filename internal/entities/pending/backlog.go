@@ -110,7 +110,7 @@ func (b Backlog) Pop(stretch Stored, most int) (items []Stored) {
 	return items
 }
 
-// renewMark finds the next watermark of a stretch, if the row with its present one has left. So no row
+// renewMark finds the next lead of a stretch, if the row with its present one has left. So no row
 // is searched twice.
 func (b Backlog) renewMark(s *Stretch, first *row) {
 	if s.Watermark == 0 || s.MarkedRow >= s.First {
@@ -118,7 +118,7 @@ func (b Backlog) renewMark(s *Stretch, first *row) {
 	}
 	s.MarkedRow, s.MarkedSince, s.Watermark = 0, 0, 0
 	for r := range b.rowsOf(s.item(&first.Stored)) {
-		if s.mark(&r, r.wait().Watermark); s.Watermark != 0 {
+		if s.mark(&r, new(r.wait())); s.Watermark != 0 {
 			return
 		}
 	}

@@ -1,0 +1,62 @@
+package entity
+
+import (
+	"fmt"
+
+	"github.com/sheaf-go/sheaf/internal/entities/items"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+)
+
+// The app's time may wait for its sources, and timers are then late. This file keeps both sides from gaining
+// by that: a command that was read late carries its lead on (see [queues.Lead]), and no caller passes a late timer.
+
+// takeLead gives the turn the lead of its event: that of a source, or the one that another entity has passed on.
+func (v *visit) takeLead(e Event) {
+	if !v.host.Follows() {
+		return
+	}
+	v.lead = v.host.Lead()
+	if c, is := e.payload.(*encoded); is && c.from != "" && c.Form.IsCommand() {
+		v.lead = pending.ParseWait(c.Wait).Lead
+	}
+}
+
+// takeLeadOf gives the turn the lead of a command that has waited.
+func (v *visit) takeLeadOf(p *items.Item) {
+	if v.host.Follows() {
+		v.lead = p.Lead()
+	}
+}
+
+// passLead keeps timers from overtaking what the turn sends. An entity that sends itself command after
+// command inherits nothing, or with FollowSources it would stop the time.
+func (v *visit) passLead(to string, c *encoded) {
+	if v.lead.At == 0 {
+		return
+	}
+	inherited := v.host.SendAheadOfTimers(v.lead)
+	if to != v.key && c.Form.IsCommand() {
+		w := pending.ParseWait(c.Wait)
+		w.Lead = inherited
+		c.Wait = w.Encode()
+	}
+}
+
+// checkLateTimer refuses the command of a caller if a timer, a schedule or a deadline has long been due, and
+// waits for a source. Otherwise an auction would take bids after its end.
+func (v *visit) checkLateTimer(c *encoded) error {
+	if v.items.Len() == 0 || !v.host.Follows() {
+		return nil
+	}
+	late := v.turn.Now().Add(-longestLag).UnixMilli()
+	if v.due() >= late || !v.items.HasTimerBetween(v.due(), late) {
+		return nil
+	}
+
+	// Nobody could repeat any other command.
+	isOfCaller := v.turn.Asked() || c != nil && !isPatient(&c.Head, new(pending.ParseWait(c.Wait)))
+	if !isOfCaller {
+		return nil
+	}
+	return fmt.Errorf("%w: a timer of %.200q is overdue, and waits for a source: see Status.Problems", ErrBusy, v.key)
+}
