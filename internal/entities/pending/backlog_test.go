@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/sheaf-go/sheaf/internal/entities/queues"
+
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
@@ -16,7 +18,7 @@ func senderOf(n int64) string { return fmt.Sprint("Order/", n%3) }
 func watermarkOf(n int64) int64 { return n * (n % 7 / 6) }
 
 func queued(n int64) pending.Stored {
-	w := pending.Wait{Sender: senderOf(n), Extension: pending.Extension{Watermark: watermarkOf(n)}}
+	w := pending.Wait{Sender: senderOf(n), Extension: pending.Extension{Lead: queues.Lead{At: watermarkOf(n)}}}
 	h := pending.Head{Number: uint64(n), Wait: w.Encode()}
 	return pending.Stored{At: n, Since: n, From: pending.InQueue, Body: []byte("ab"), Head: h.Append(nil)}
 }
