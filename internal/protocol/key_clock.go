@@ -29,6 +29,7 @@ func (c *CoordinatorRules) setKeyClock(n *backend.Record) {
 
 // oweSeal notes that an epoch is wanted. The clock then goes on only for as long as that should take.
 func (c *CoordinatorRules) oweSeal() {
+	c.outages.owe(c.now)
 	if c.keysUntil == 0 && c.limits.Clock != nil {
 		c.keysUntil = c.sealDueAfter(c.rec.KeyClock.At(int64(c.limits.Clock())))
 	}

@@ -73,26 +73,42 @@ func (c *backlogClock) awaits(rec *backend.Record, at vnode.Millis, now time.Dur
 	return i >= 0
 }
 
-// outages finds the seals that end an outage. The commands that it has interrupted then get the lost time as
-// their lead; see package queues.
+// longestSeal is how much longer than its interval an epoch may take, before that is an outage.
+const longestSeal = 10 * time.Second
+
+// outages finds the seals that end an outage: the first of a term or of other members, and one that is overdue.
+// The commands that it has interrupted then get the lost time as their lead; see package queues.
 type outages struct {
 	sealedFor  []vnode.Member // the members at the last seal of this term; nil before the first
-	wasOverdue bool           // that seal was
-	isOverdue  bool           // the one that is being created is
+	isOwed     bool           // an epoch is wanted or open
+	owedSince  time.Duration
+	wasOverdue bool // the last seal was
+	isOverdue  bool // the one that is being created is
 }
 
-// sealed follows each seal.
-func (o *outages) sealed(rec *backend.Record) {
+// owe notes that an epoch is wanted.
+func (o *outages) owe(now time.Duration) {
+	if !o.isOwed {
+		o.isOwed = true
+		o.owedSince = now
+	}
+}
+
+// sealed follows the creation of a seal, which has begun at some time.
+func (o *outages) sealed(rec *backend.Record, began, now time.Duration) {
 	o.sealedFor = rec.Assignment.Members
 	o.wasOverdue = o.isOverdue
+
+	// If the store has held the record up, that outage has begun after its time was set. The next seal ends it.
+	o.isOwed = now-began > longestSeal
+	o.owedSince = began
 }
 
 // sealOutage keeps the time of the record before, if the seal n ends an outage. Otherwise timers would fire
 // before the vnodes have found the commands that hold them back.
 func (c *CoordinatorRules) sealOutage(n *backend.Record) {
 	o := &c.outages
-	machine := c.clock.read(c.now)
-	o.isOverdue = c.keysUntil != 0 && c.rec.KeyClock.At(int64(machine)) > c.keysUntil
+	o.isOverdue = c.now-o.owedSince > c.limits.Interval+longestSeal
 
 	// A store that is always overdue is slow and not out, or the time would stand for good.
 	hasEnded := o.isOverdue && !o.wasOverdue || !slices.Equal(o.sealedFor, n.Assignment.Members)
@@ -100,7 +116,7 @@ func (c *CoordinatorRules) sealOutage(n *backend.Record) {
 		return
 	}
 	n.Clock = c.rec.Clock
-	n.Outage = vnode.Outage{Epoch: n.Epoch, From: n.Clock, Until: machine}
+	n.Outage = vnode.Outage{Epoch: n.Epoch, From: n.Clock, Until: c.clock.read(c.now)}
 }
 
 // hasLeads reports whether keys send events, and the time may wait for these while it goes by the machine's clock.
