@@ -1,6 +1,6 @@
 package vnode
 
-import "reflect"
+import "github.com/sheaf-go/sheaf/internal/partition/step"
 
 // Package window sees only its own part of a state, and must not take a balance beside it along with the last
 // window. So it only releases the key, which goes if the whole state is empty at the end of the turn.
@@ -21,24 +21,7 @@ func KeepUnlessEmpty(t *Turn, state any) {
 		return
 	}
 	t.did &^= releases
-	if !isEmpty(reflect.ValueOf(state).Elem()) {
+	if !step.IsEmpty(state) {
 		t.did &^= deletes
-	}
-}
-
-// isEmpty reports whether a value is zero, but for empty slices and maps. A codec may restore nil as such.
-func isEmpty(v reflect.Value) bool {
-	switch v.Kind() { //nolint:exhaustive // the others are only compared with zero
-	case reflect.Slice, reflect.Map:
-		return v.Len() == 0
-	case reflect.Struct:
-		for i := range v.NumField() {
-			if !isEmpty(v.Field(i)) {
-				return false
-			}
-		}
-		return true
-	default:
-		return v.IsZero()
 	}
 }

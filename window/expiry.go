@@ -13,6 +13,7 @@ import (
 )
 
 // Expiry deletes each key that has had no event for a time. An event after that time finds the zero state, also if the key has not been woken yet.
+// If the [Expiring] is one field of a state, only that field ends, and the key stays while another is not empty.
 //
 // With event time, events wait for their times as in an [InOrder], so that a source that is read ahead of another ends no key. They are applied
 // as they arrive if they cannot be stored: if the default codec refuses them, or the app has its own StateCodec. In an app that sends, an event
@@ -47,15 +48,22 @@ func (x Expiry[K, E, S]) Update(t *sheaf.Turn, s *Expiring[S], e E) error {
 		return errExpiry
 	}
 	l := x.line(t, s)
-	defer s.keep(l.queue)
-	if h := l.host; h.MayWait() && !h.OwnCodec() && (!h.Sends() || len(l.Events) > 0 || !l.Absent && now(t) >= s.Until) {
+	h := l.host
+	wouldEnd := !bool(l.Absent) && now(t) >= s.Until
+	if h.MayWait() && !h.OwnCodec() && (!h.Sends() || len(l.Events) > 0 || wouldEnd) {
 		if encoded, ok := encode(e); ok {
 			l.wait(encoded)
+			s.keep(l.queue)
 			return nil
 		}
 	}
 	l.advance(now(t), false)
-	return l.atOnce(func() error { return x.apply(t, s, e) })
+	err := l.atOnce(func() error { return x.apply(t, s, e) })
+
+	// After an error the state is as it was at Keep, and an empty queue in it would keep the key for good.
+	s.keep(l.queue)
+	h.Keep()
+	return err
 }
 
 // Wake is the app's Wake.
@@ -68,7 +76,7 @@ func (x Expiry[K, E, S]) Wake(t *sheaf.Turn, _ K, s *Expiring[S]) error {
 
 // apply applies an event in its inner turn. If it has not waited, the key may be overdue.
 func (x *Expiry[K, E, S]) apply(t *sheaf.Turn, s *Expiring[S], e E) error {
-	until := now(t) + x.After.Milliseconds()
+	until := millisOrOne(now(t) + x.After.Milliseconds())
 	if t.Existed() && due(t, 0) < s.Until {
 		if err := x.Apply(t, &s.State, e); err != nil {
 			return err
@@ -92,7 +100,11 @@ func (x *Expiry[K, E, S]) apply(t *sheaf.Turn, s *Expiring[S], e E) error {
 func (x *Expiry[K, E, S]) line(t *sheaf.Turn, s *Expiring[S]) line[[]byte] {
 	q := s.Queue
 	if q == nil {
-		if q = (&queue[[]byte]{Absent: !t.Existed()}); t.Existed() {
+		// A key may exist for another field of its state. There is nothing to expire then.
+		q = new(queue[[]byte])
+		if !t.Existed() || s.Until == 0 && step.IsEmpty(s) {
+			q.Absent = true
+		} else {
 			q.Wake = millisOrOne(s.Until)
 		}
 	}

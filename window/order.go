@@ -21,7 +21,8 @@ import (
 // timer fires before the next event.
 //
 // The Turn has the time, origin and position of the event or timer that is being run. Turn.Delete
-// does not delete waiting events. Apply runs from a timer, so the events that it sends may be late.
+// ends the inner state. The key goes with it, unless events wait, or its [Ordered] is one field of a
+// state that has something else in it. Apply runs from a timer, so the events that it sends may be late.
 // By the time that Apply rejects an event, its time has already counted towards the watermark. So
 // use App.MaxAhead against events with a future date.
 type InOrder[K sheaf.Key, E, S any] struct {
@@ -53,7 +54,9 @@ func (o InOrder[K, E, S]) Update(t *sheaf.Turn, s *Ordered[E, S], e E) error {
 		return nil
 	}
 	l.advance(due(t, 0), true)
-	return l.atOnce(func() error { return o.Apply(t, &s.State, e) })
+	err := l.atOnce(func() error { return o.Apply(t, &s.State, e) })
+	l.host.Keep()
+	return err
 }
 
 // Wake is the app's Wake.
@@ -106,11 +109,10 @@ func (l *line[W]) wait(e W) {
 	l.arm()
 }
 
-// atOnce applies the event of the turn.
+// atOnce applies the event of the turn. The caller then keeps the turn so far, since an error undoes only the event.
 func (l *line[W]) atOnce(apply func() error) error {
 	err := l.run(step.Inner{}, apply)
 	l.arm()
-	l.host.Keep()
 	return err
 }
 
@@ -165,10 +167,10 @@ func (l *line[W]) wakeInner(ending bool) {
 
 // run takes an inner turn. Unless it is that of the outer turn's event, the host has reported its error.
 func (l *line[W]) run(in step.Inner, turn func() error) error {
-	in.Existed = !l.Absent
+	in.Existed = !bool(l.Absent)
 	in.State = l.state
 	out := l.host.Run(in, turn)
-	if out.Deletes || out.Err != nil && l.Absent {
+	if out.Deletes || out.Err != nil && !in.Existed {
 		l.delete()
 	} else if l.Absent = false; out.SetsWake {
 		l.Wake = out.Wake
@@ -181,15 +183,15 @@ func (l *line[W]) delete() {
 	l.Absent, l.Wake = true, 0
 }
 
-// arm sets the key's wake-up for what comes first, or deletes a key that has nothing left.
+// arm sets the key's wake-up for what comes first, or releases a key that has nothing left.
 func (l *line[W]) arm() {
 	switch {
 	case len(l.Events) > 0 && (l.Wake == 0 || l.Events[0].At < l.Wake):
 		l.t.WakeAt(timeOf(l.Events[0].At))
 	case l.Wake != 0:
 		l.t.WakeAt(timeOf(l.Wake))
-	case l.Absent:
-		l.t.Delete()
+	case bool(l.Absent):
+		l.host.Release() // the state may have other fields, such as a balance
 	default:
 		l.t.WakeAt(time.Time{})
 	}

@@ -1,11 +1,13 @@
 package window
 
+import "github.com/sheaf-go/sheaf/internal/partition/step"
+
 // queue holds the events and the wake-up of a key that wait for their times.
 type queue[W any] struct {
-	Events []queued[W] `cbor:"e"` // a heap: sources of a backfill may be hours apart
-	Pushed uint64      `cbor:"p"` // events since it was last empty
-	Wake   int64       `cbor:"w"` // of the inner turns; 0 for none
-	Absent bool        `cbor:"a"` // for these, the key does not exist
+	Events []queued[W]  `cbor:"e"` // a heap: sources of a backfill may be hours apart
+	Pushed uint64       `cbor:"p"` // events since it was last empty
+	Wake   int64        `cbor:"w"` // of the inner turns; 0 for none
+	Absent step.Absence `cbor:"a"` // for these, the key does not exist
 }
 
 // queued is an event that waits for its time.

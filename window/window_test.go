@@ -32,6 +32,7 @@ type state struct {
 	Timers   window.Timers
 	Ordered  window.Ordered[event, diary]
 	Rolling  window.Expiring[sums]
+	Balance  int
 }
 
 type app = sheaf.App[string, event, state]
