@@ -1,8 +1,10 @@
 package vnode
 
 import (
+	"errors"
 	"fmt"
 
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/extension"
 	"github.com/sheaf-go/sheaf/internal/partition/lane"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
@@ -36,6 +38,9 @@ func (a *Actor[K, E, S]) reject(b *Batch[E], i int, err error) {
 		return
 	}
 	r, e := RejectedOf(b, i, err), &b.Items[i].Event
+	if r.Generation == 0 { // the events of a plain producer have no part in the watermark
+		r.Err = a.core.withStepBack(r.Origin, err)
+	}
 	k, isKnown := a.keyOfRejected(*e)
 	switch {
 	case !isKnown:
@@ -45,6 +50,19 @@ func (a *Actor[K, E, S]) reject(b *Batch[E], i int, err error) {
 	default:
 		a.recordRejected(r, e, &k)
 	}
+}
+
+// withStepBack adds to the error of the current event, if that is late, how far its source has stepped back.
+// A hook gets the error as it is.
+func (a *actorCore) withStepBack(source string, err error) error {
+	if !a.app.keeps || source == layout.Sent || a.clock.event == 0 || !errors.Is(err, errkind.ErrLate) {
+		return err
+	}
+	late := errkind.Late{Err: err}
+	if newest := a.turn.view.Newest[source]; newest != 0 {
+		late.StepBack = int64(max(0, newest-a.clock.event))
+	}
+	return late
 }
 
 // keyOfRejected returns the key of the current event; false if it is the search for that which has failed.

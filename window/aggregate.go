@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/partition/step"
 )
 
 // ErrLate is the reason why an event is rejected that came after its time was closed.
-var ErrLate = errors.New("the event came too late: raise App.Lateness or the Grace, or give late events an output")
+// For the events of a source, the error of Flush or Close names the setting that would have helped.
+var ErrLate = errkind.ErrLate
 
 // Aggregate sums up the events of each key and window in a value of type A. Each window is closed
 // once, when the watermark (the app's time) has passed its end and the grace, or when all sources

@@ -26,7 +26,7 @@ func (x *trial) must(err error) {
 // open runs an app that [trial.complete] has returned.
 func (x *trial) open(dir string, a app, logs ...string) *process {
 	x.t.Helper()
-	cfg := sheaf.Config{Epoch: 100 * time.Millisecond}
+	cfg := sheaf.Config{Epoch: 100 * time.Millisecond, Log: x.log}
 	if dir != "" {
 		cfg.State = backend.Local(dir)
 	}

@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/sheaftest"
 	"github.com/sheaf-go/sheaf/window"
@@ -48,6 +50,7 @@ type trial struct {
 	mu         sync.Mutex // guards rejected
 	rejected   []error
 	letters    sheaftest.Sink[sheaf.DeadLetter[event]]
+	log        *zap.Logger // of a process; nil for the default
 }
 
 func try(t *testing.T, test func(*trial)) {

@@ -31,6 +31,8 @@ const (
 
 // rejections holds the events that were rejected without a dead-letter hook.
 type rejections struct {
+	times eventTimes
+
 	mu         sync.Mutex // guards the fields below
 	unreported map[generation]*unreported
 	status     api.RejectedStatus
@@ -40,6 +42,7 @@ type rejections struct {
 type unreported struct {
 	api.RejectedError
 	positions map[uint64]struct{} // positions already counted: a vnode that restarts rejects the same events again
+	late      lateCauses
 }
 
 // add records events of a source or producer of this instance.
@@ -85,6 +88,7 @@ func (r *rejections) of(x *rejection) *unreported {
 
 // add counts events, and returns how many of them were not counted before.
 func (u *unreported) add(x *rejection) int {
+	u.late.add(x.Rejected)
 	before := u.Count
 	if first := x.Positions[0]; before == 0 || first < u.Position {
 		u.Position, u.Err = first, x.err
@@ -113,6 +117,7 @@ func (r *rejections) take(asked func(generation) bool) []*api.RejectedError {
 	var out []*api.RejectedError
 	for key, u := range r.unreported {
 		if asked(key) {
+			u.Err = r.times.explain(u.Err, u.late)
 			out = append(out, &u.RejectedError)
 			delete(r.unreported, key)
 		}
