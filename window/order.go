@@ -48,11 +48,16 @@ func (o InOrder[K, E, S]) Update(t *sheaf.Turn, s *Ordered[E, S], e E) error {
 	if o.Apply == nil {
 		return errNoApply
 	}
-	l := o.line(t, s)
-	if l.host.MayWait() {
+	if l := s.line(t); l.host.MayWait() {
 		l.wait(e)
 		return nil
 	}
+	return o.applyAtOnce(t, s, e)
+}
+
+// applyAtOnce is apart from Update, whose events would otherwise all allocate what its closures hold.
+func (o InOrder[K, E, S]) applyAtOnce(t *sheaf.Turn, s *Ordered[E, S], e E) error {
+	l := o.line(t, s)
 	l.advance(due(t, 0), true)
 	err := l.atOnce(func() error { return o.Apply(t, &s.State, e) })
 	l.host.Keep()
@@ -69,7 +74,8 @@ func (o InOrder[K, E, S]) Wake(t *sheaf.Turn, _ K, s *Ordered[E, S]) error {
 	return nil
 }
 
-func (o *InOrder[K, E, S]) line(t *sheaf.Turn, s *Ordered[E, S]) line[E] {
+// line returns a line in which events can wait, but not run.
+func (s *Ordered[E, S]) line(t *sheaf.Turn) line[E] {
 	host := step.Of(t)
 	switch q := &s.Queue; {
 	case !t.Existed():
@@ -77,17 +83,24 @@ func (o *InOrder[K, E, S]) line(t *sheaf.Turn, s *Ordered[E, S]) line[E] {
 	case q.Wake == 0 && len(q.Events) == 0: // the state may come from a migration, and its wake-up from before
 		q.Wake = host.Wake()
 	}
-	return line[E]{
-		t: t, host: host, queue: &s.Queue, state: stateOf(host, &s.State),
-		reset:   func() { s.State = *new(S) },
-		prepare: func(e *E) (any, func() error) { return e, func() error { return o.Apply(t, &s.State, *e) } },
-		woken: func() error {
-			if o.Woken == nil {
-				return errNoWoken
-			}
-			return o.Woken(t, sheaf.KeyOf[K](t), &s.State)
-		},
+	return line[E]{t: t, host: host, queue: &s.Queue}
+}
+
+// line returns a line that runs the functions of o.
+func (o InOrder[K, E, S]) line(t *sheaf.Turn, s *Ordered[E, S]) line[E] {
+	l := s.line(t)
+	l.state = stateOf(l.host, &s.State)
+	l.reset = func() { s.State = *new(S) }
+	l.prepare = func(e *E) (any, func() error) {
+		return e, func() error { return o.Apply(t, &s.State, *e) }
 	}
+	l.woken = func() error {
+		if o.Woken == nil {
+			return errNoWoken
+		}
+		return o.Woken(t, sheaf.KeyOf[K](t), &s.State)
+	}
+	return l
 }
 
 // line takes the inner turns of a key, in one turn of the engine. W is an event as it waits.
