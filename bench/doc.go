@@ -33,6 +33,8 @@
 //   - BenchmarkIdle: memory, goroutines and CPU use of an idle instance.
 //   - BenchmarkIdleWaiters: memory and writes of entities with a postponed command, compared with
 //     timers.
+//   - BenchmarkInOrder: old events through window.InOrder, compared with a handwritten Update and
+//     Wake.
 //   - BenchmarkLargeEntities: small changes to entities of 100 KB, compared with a small entity.
 //   - BenchmarkLatency: time of Get, and from Send until the event is visible, committed or at a
 //     sink.
