@@ -11,14 +11,21 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/sheaftest"
 	"github.com/sheaf-go/sheaf/window"
 )
 
-// unheard runs windows of ten seconds in an app that does not take its dead letters.
-func (x *trial) unheard(change func(*app), logs ...string) *process {
+// unheardApp has windows of ten seconds, and does not take its dead letters.
+func (x *trial) unheardApp() app {
 	a := x.complete(appOf(x.counting(window.Tumbling(10*time.Second)), 5*time.Second))
 	a.RejectTo, a.DeadLetter = nil, nil
 	a.Outputs = []sheaf.Outlet{x.out.To(&x.lines)}
+	return a
+}
+
+// unheard runs that app, perhaps with a change.
+func (x *trial) unheard(change func(*app), logs ...string) *process {
+	a := x.unheardApp()
 	if change != nil {
 		change(&a)
 	}
@@ -73,6 +80,23 @@ func TestCloseNamesTheLargestStepBack(t *testing.T) {
 		p := x.unheard(nil, "file")
 		p.push("file", 100, 200, 150, 20, 170)
 		p.wantLate(3, fmt.Sprintf(" ("+stepsBack+")", "3m0s"))
+	})
+}
+
+// One member reads the source, and the keys are spread over both.
+func TestStepBackReachesTheMemberThatReadsTheSource(t *testing.T) {
+	t.Parallel()
+	try(t, func(x *trial) {
+		x.Cluster = sheaftest.NewCluster(x.t, x.unheardApp(), 2)
+		x.step(event{Key: "newest", Second: 200})
+		for i := range 10 {
+			x.step(event{Key: fmt.Sprint("k", i), Second: 170 - i})
+			err := errors.Join(x.Member(0).Flush(x.t.Context()), x.Member(1).Flush(x.t.Context()))
+			want := fmt.Sprintf("too late ("+stepsBack+")", time.Duration(30+i)*time.Second)
+			if !strings.Contains(fmt.Sprint(err), want) {
+				x.t.Errorf("key %d: Flush returned %v, want %q", i, err, want)
+			}
+		}
 	})
 }
 
