@@ -21,7 +21,8 @@ import (
 // timer fires before the next event.
 //
 // The Turn has the time, origin and position of the event or timer that is being run. Turn.Delete
-// does not delete waiting events. Apply runs from a timer, so the events that it sends may be late.
+// ends the inner state. The key goes with it, unless events wait, or its [Ordered] is one field of a
+// state that has something else in it. Apply runs from a timer, so the events that it sends may be late.
 // By the time that Apply rejects an event, its time has already counted towards the watermark. So
 // use App.MaxAhead against events with a future date.
 type InOrder[K sheaf.Key, E, S any] struct {
@@ -47,13 +48,20 @@ func (o InOrder[K, E, S]) Update(t *sheaf.Turn, s *Ordered[E, S], e E) error {
 	if o.Apply == nil {
 		return errNoApply
 	}
-	l := o.line(t, s)
-	if l.host.MayWait() {
+	if l := s.line(t); l.host.MayWait() {
 		l.wait(e)
 		return nil
 	}
+	return o.applyAtOnce(t, s, e)
+}
+
+// applyAtOnce is apart from Update, whose events would otherwise all allocate what its closures hold.
+func (o InOrder[K, E, S]) applyAtOnce(t *sheaf.Turn, s *Ordered[E, S], e E) error {
+	l := o.line(t, s)
 	l.advance(due(t, 0), true)
-	return l.atOnce(func() error { return o.Apply(t, &s.State, e) })
+	err := l.atOnce(func() error { return o.Apply(t, &s.State, e) })
+	l.host.Keep()
+	return err
 }
 
 // Wake is the app's Wake.
@@ -66,7 +74,8 @@ func (o InOrder[K, E, S]) Wake(t *sheaf.Turn, _ K, s *Ordered[E, S]) error {
 	return nil
 }
 
-func (o *InOrder[K, E, S]) line(t *sheaf.Turn, s *Ordered[E, S]) line[E] {
+// line returns a line in which events can wait, but not run.
+func (s *Ordered[E, S]) line(t *sheaf.Turn) line[E] {
 	host := step.Of(t)
 	switch q := &s.Queue; {
 	case !t.Existed():
@@ -74,17 +83,24 @@ func (o *InOrder[K, E, S]) line(t *sheaf.Turn, s *Ordered[E, S]) line[E] {
 	case q.Wake == 0 && len(q.Events) == 0: // the state may come from a migration, and its wake-up from before
 		q.Wake = host.Wake()
 	}
-	return line[E]{
-		t: t, host: host, queue: &s.Queue, state: stateOf(host, &s.State),
-		reset:   func() { s.State = *new(S) },
-		prepare: func(e *E) (any, func() error) { return e, func() error { return o.Apply(t, &s.State, *e) } },
-		woken: func() error {
-			if o.Woken == nil {
-				return errNoWoken
-			}
-			return o.Woken(t, sheaf.KeyOf[K](t), &s.State)
-		},
+	return line[E]{t: t, host: host, queue: &s.Queue}
+}
+
+// line returns a line that runs the functions of o.
+func (o InOrder[K, E, S]) line(t *sheaf.Turn, s *Ordered[E, S]) line[E] {
+	l := s.line(t)
+	l.state = stateOf(l.host, &s.State)
+	l.reset = func() { s.State = *new(S) }
+	l.prepare = func(e *E) (any, func() error) {
+		return e, func() error { return o.Apply(t, &s.State, *e) }
 	}
+	l.woken = func() error {
+		if o.Woken == nil {
+			return errNoWoken
+		}
+		return o.Woken(t, sheaf.KeyOf[K](t), &s.State)
+	}
+	return l
 }
 
 // line takes the inner turns of a key, in one turn of the engine. W is an event as it waits.
@@ -106,11 +122,10 @@ func (l *line[W]) wait(e W) {
 	l.arm()
 }
 
-// atOnce applies the event of the turn.
+// atOnce applies the event of the turn. The caller then keeps the turn so far, since an error undoes only the event.
 func (l *line[W]) atOnce(apply func() error) error {
 	err := l.run(step.Inner{}, apply)
 	l.arm()
-	l.host.Keep()
 	return err
 }
 
@@ -165,10 +180,10 @@ func (l *line[W]) wakeInner(ending bool) {
 
 // run takes an inner turn. Unless it is that of the outer turn's event, the host has reported its error.
 func (l *line[W]) run(in step.Inner, turn func() error) error {
-	in.Existed = !l.Absent
+	in.Existed = !bool(l.Absent)
 	in.State = l.state
 	out := l.host.Run(in, turn)
-	if out.Deletes || out.Err != nil && l.Absent {
+	if out.Deletes || out.Err != nil && !in.Existed {
 		l.delete()
 	} else if l.Absent = false; out.SetsWake {
 		l.Wake = out.Wake
@@ -181,15 +196,15 @@ func (l *line[W]) delete() {
 	l.Absent, l.Wake = true, 0
 }
 
-// arm sets the key's wake-up for what comes first, or deletes a key that has nothing left.
+// arm sets the key's wake-up for what comes first, or releases a key that has nothing left.
 func (l *line[W]) arm() {
 	switch {
 	case len(l.Events) > 0 && (l.Wake == 0 || l.Events[0].At < l.Wake):
 		l.t.WakeAt(timeOf(l.Events[0].At))
 	case l.Wake != 0:
 		l.t.WakeAt(timeOf(l.Wake))
-	case l.Absent:
-		l.t.Delete()
+	case bool(l.Absent):
+		l.host.Release() // the state may have other fields, such as a balance
 	default:
 		l.t.WakeAt(time.Time{})
 	}
