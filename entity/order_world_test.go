@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/entities/queues"
+
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/extension"
@@ -41,6 +43,10 @@ type boxHost struct {
 }
 
 func (h *boxHost) Swamped() bool { return h.isSwamped }
+func (h *boxHost) Follows() bool { return h.settings.Follows }
+
+// Lead lets each command of such a seed come from a source.
+func (h *boxHost) Lead() queues.Lead { return queues.Lead{At: 2, Came: 3} }
 
 func newBoxWorld(t *testing.T, app *boxApp, seed uint64) *boxWorld {
 	start := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)

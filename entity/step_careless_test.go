@@ -179,17 +179,32 @@ func TestSleepEndsWhenItsCommandWakes(t *testing.T) {
 	})
 }
 
-func TestCancelOfATimerThatHasLeftDuringTheHoldIsWarnedOf(t *testing.T) {
-	inBubble(t, func(t *testing.T, b *branch) {
-		b.open(stepsApp(nil, repertoire{"pay": func(t *entity.Turn, a *Account, _ string) (string, error) {
-			err := t.Sleep(10 * time.Second)
-			return fmt.Sprint(t.Cancel(a.Standing)), err
-		}}, entity.Applies[credit]()))
-		b.do(entity.Telling("a", Transfer{To: "b", After: 5 * time.Second}))
-		want(t, "the timer is cancelled", b.begin("a", act{Name: "pay"})(), "false")
-		pass(time.Second)
-		wantIn(t, "the problems", b.problems(), "Account/a", "call Cancel before the first Wait")
-	})
+// A timer for another entity waits for the hold, unless its command passes holders.
+func TestHolderMayCancelATimerThatFallsDueMeanwhile(t *testing.T) {
+	for id, isCancelled := range map[string]bool{"plain": true, "passing": false} {
+		inBubble(t, func(t *testing.T, b *branch) {
+			b.open(stepsApp(nil, repertoire{
+				"arm": func(t *entity.Turn, a *Account, _ string) (string, error) {
+					if isCancelled {
+						a.Standing = entity.SendAfter(t, 5*time.Second, "b", credit{1})
+					} else {
+						a.Standing = entity.SendAfter(t, 5*time.Second, "b", stopByTimer{})
+					}
+					return "", nil
+				},
+				"pay": func(t *entity.Turn, a *Account, _ string) (string, error) {
+					err := t.Sleep(10 * time.Second)
+					return fmt.Sprint(t.Cancel(a.Standing)), err
+				},
+			}, entity.Applies[credit](), entity.Applies[stopByTimer]()))
+			b.do(entity.Telling(id, act{Name: "arm"}))
+			want(t, "the timer is cancelled", b.begin(id, act{Name: "pay"})(), fmt.Sprint(isCancelled))
+			pass(time.Second)
+			want(t, "the cents of the receiver", b.account("b").Cents, 0)
+			isWarned := strings.Contains(b.problems(), "call Cancel before the first Wait")
+			want(t, "the status has a warning", isWarned, !isCancelled)
+		})
+	}
 }
 
 // The test measures the heap, and so runs alone.

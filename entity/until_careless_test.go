@@ -175,7 +175,8 @@ func TestWithinHoldsWhileTheAppsTimeLags(t *testing.T) {
 	})
 }
 
-// The app's time lags in both cases. Only a long queue behind the holder lets the deadline pass all the same.
+// The log has a backlog of 200 s, for which the deadline waits in both cases. But after 164 s the queue behind the
+// holder is full, and would keep the rest in the log for ever. So the time then goes on.
 func TestFullQueueDoesNotStopTheDeadlineForWhichItWaits(t *testing.T) {
 	for receiver, answer := range map[string]string{"a": "timed out", "other": stillWaits} {
 		t.Run(receiver, func(t *testing.T) {
@@ -196,9 +197,9 @@ func TestFullQueueDoesNotStopTheDeadlineForWhichItWaits(t *testing.T) {
 				large := entity.Telling(receiver, act{"idle", strings.Repeat("x", 400<<10)})
 				_, err := b.in.Attach(t.Context(), "log", &backlog{slices.Repeat([]entity.Event{large}, 200)})
 				must(t, err)
-				pass(75 * time.Second)
-				want(t, "the answer before the deadline", got(), stillWaits)
-				pass(45 * time.Second)
+				pass(150 * time.Second)
+				want(t, "the answer while the log is being read", got(), stillWaits)
+				pass(30 * time.Second)
 				wantIn(t, "the answer", got(), answer)
 			})
 		})

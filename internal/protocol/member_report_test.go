@@ -16,6 +16,7 @@ func TestEveryFieldOfAReportIsNews(t *testing.T) {
 		Leaving: true, Offers: []SourceLog{{}}, FinishedSources: []string{"s"}, Unreachable: []vnode.Member{{}}, Prepared: PlanID{Term: 1},
 		Quiet: map[string]uint64{"s": 1}, Repaired: 1, Passing: []string{"s"}, Misreads: []string{"o"},
 		Storeless: []vnode.Member{{}}, Refused: true, Edition: 1, Slow: true,
+		Reached: 1, Reopens: []string{"s"}, ReopensAt: 1,
 	})
 	for i := range full.NumField() {
 		var one MemberReport

@@ -54,6 +54,8 @@ type (
 		Takes time.Duration
 		Fails bool
 	}
+	// chargePass is one of a pass.
+	chargePass struct{ Takes time.Duration }
 )
 
 func seatOf(pass string) string { return "seat of " + pass }
@@ -90,7 +92,7 @@ func (c payPass) Apply(t *entity.Turn, p *Pass) error {
 	if p.Status != passOpen {
 		return nil
 	}
-	if _, err := entity.CallStep(t, outsideWork{Takes: c.Charge}).Stays().Wait(); err != nil {
+	if _, err := entity.CallStep(t, chargePass{c.Charge}).Stays().Wait(); err != nil {
 		return err
 	}
 	p.Status = passPaid
@@ -100,6 +102,11 @@ func (c payPass) Apply(t *entity.Turn, p *Pass) error {
 }
 
 func (outsideWork) Done(*entity.Turn, *Booth, bool, error) {}
+func (chargePass) Done(*entity.Turn, *Pass, bool, error)   {}
+
+func doCharge(ctx context.Context, id string, c chargePass) (bool, error) {
+	return doOutsideWork(ctx, id, outsideWork{Takes: c.Takes})
+}
 
 func doOutsideWork(ctx context.Context, _ string, c outsideWork) (bool, error) {
 	select {
@@ -237,15 +244,15 @@ func (returnLock) Apply(_ *entity.Turn, lock *Booth) error {
 	return nil
 }
 
-// usher is the program of a process of a [theatre].
-type usher struct {
+// attendant is the program of a process of a [theatre].
+type attendant struct {
 	*job
 	th *theatre
 	in *entity.Instance[theatreKinds]
 }
 
 // open implements [program].
-func (u *usher) open(ctx context.Context, cfg sheaf.Config) (_ instance, err error) {
+func (u *attendant) open(ctx context.Context, cfg sheaf.Config) (_ instance, err error) {
 	app := entity.NewApp[theatreKinds](u.name,
 		entity.Applies[issuePass](), entity.Applies[expirePass](), entity.Applies[freeSeat](),
 		entity.Applies[bidForPass](), entity.Applies[payPass](), entity.Applies[passPayment](),
@@ -253,6 +260,7 @@ func (u *usher) open(ctx context.Context, cfg sheaf.Config) (_ instance, err err
 		entity.Applies[refillToken](), entity.Applies[tickRefill](), entity.Applies[windRefill](),
 		entity.Applies[stopRefill](), entity.Applies[printJob](), entity.Applies[takeLock](),
 		entity.Applies[returnLock](), entity.Calls(doOutsideWork, entity.CallLimits{}),
+		entity.Calls(doCharge, entity.CallLimits{}),
 	)
 	app.FollowSources = u.th.isStrict
 	u.in, err = sheaf.Open(ctx, cfg, app)
@@ -260,7 +268,7 @@ func (u *usher) open(ctx context.Context, cfg sheaf.Config) (_ instance, err err
 }
 
 // begin implements [program].
-func (u *usher) begin() {
+func (u *attendant) begin() {
 	if u.elastic || u.p.id == u.members[0] {
 		u.keepTrying("attach", func() error {
 			_, err := u.in.Attach(u.p.ctx, "payments", u.th.log)

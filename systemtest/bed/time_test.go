@@ -154,7 +154,7 @@ func playTwins(w *world) {
 type theatre struct {
 	*stage
 	*evening
-	log *broker[entity.Event]
+	log *topic[entity.Event]
 
 	began     time.Time // when the passes were issued
 	recovered time.Time // when the last outage has ended; zero without one
@@ -166,12 +166,12 @@ func newTheatre(w *world, e *evening, name string) *theatre {
 	for _, f := range e.features {
 		f.add(r)
 	}
-	th := &theatre{stage: r.first, evening: e, log: newBroker[entity.Event](e.connects)}
+	th := &theatre{stage: r.first, evening: e, log: newTopic[entity.Event](e.connects)}
 	th.vnodes = 3
 	th.loss = 0
 	th.base.Epoch *= 3
 	th.base.RecordsPerSecond = 0
-	th.program = func(p *process) program { return &usher{job: &job{stage: th.stage, p: p}, th: th} }
+	th.program = func(p *process) program { return &attendant{job: &job{stage: th.stage, p: p}, th: th} }
 	return th
 }
 
@@ -207,7 +207,7 @@ func (th *theatre) play(disturb func()) (all []Pass) {
 func (th *theatre) knowsSource() bool {
 	open := th.opened()
 	isCaughtUp := func(c sheaf.Cut) bool { return c.CaughtUp != 0 }
-	return len(open) == len(th.stage.size) && slices.ContainsFunc(open[0].instance().Cuts(), isCaughtUp)
+	return len(open) == len(th.members) && slices.ContainsFunc(open[0].instance().Cuts(), isCaughtUp)
 }
 
 func (th *theatre) writeLog() {
@@ -247,7 +247,7 @@ func (th *theatre) haveOutages() {
 }
 
 func (th *theatre) beginOutage() (of string, mend func()) {
-	p := th.processOf(oneOf(th.plan, th.stage.size...))
+	p := th.processOf(oneOf(th.plan, th.members...))
 	switch kind := th.plan.draw(5); {
 	case kind == 0:
 		th.log.setDown(true)
@@ -278,13 +278,13 @@ func (th *theatre) ask(do func(context.Context, *entity.Instance[theatreKinds]) 
 	}
 	ctx, cancel := context.WithTimeout(th.over, 5*time.Second)
 	defer cancel()
-	return do(ctx, open[0].program.(*usher).in)
+	return do(ctx, open[0].program.(*attendant).in)
 }
 
 // bid asks for the pass that nobody pays.
 func (th *theatre) bid() {
 	err := th.ask(func(ctx context.Context, in *entity.Instance[theatreKinds]) error {
-		return entity.Do(ctx, in, passID(0), bidForPass{time.Now()})
+		return entity.Tell(ctx, in, passID(0), bidForPass{time.Now()})
 	})
 	if errors.Is(err, entity.ErrBusy) {
 		th.count("refused bids", 1)

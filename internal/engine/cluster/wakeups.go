@@ -137,7 +137,7 @@ func (w *Wakeups) earliest(events *protocol.EventTime) (first time.Time) {
 
 // beforeTime bounds the wake-ups that are for no date. Entities set these in the first moments of 1970, for
 // what is to run at once, and while the app's time has not begun.
-const beforeTime = vnode.Millis(time.Minute / time.Millisecond)
+const beforeTime = vnode.Millis(time.Hour / time.Millisecond)
 
 // Describe adds to a status how late the wake-ups are.
 func (w *Wakeups) Describe(st *api.Status) {

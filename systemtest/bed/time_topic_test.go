@@ -10,8 +10,8 @@ import (
 	"github.com/sheaf-go/sheaf"
 )
 
-// broker is a log whose reader says each second that it is caught up, as that of Kafka does.
-type broker[E any] struct {
+// topic is a log whose reader says each second that it is caught up, as that of Kafka does.
+type topic[E any] struct {
 	connects time.Duration // for how long Open takes
 
 	mu      sync.Mutex // guards the fields below
@@ -21,11 +21,11 @@ type broker[E any] struct {
 	changed chan struct{} // closed and replaced with each change
 }
 
-func newBroker[E any](connects time.Duration) *broker[E] {
-	return &broker[E]{connects: connects, changed: make(chan struct{})}
+func newTopic[E any](connects time.Duration) *topic[E] {
+	return &topic[E]{connects: connects, changed: make(chan struct{})}
 }
 
-func (b *broker[E]) change(how func()) {
+func (b *topic[E]) change(how func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	how()
@@ -33,32 +33,32 @@ func (b *broker[E]) change(how func()) {
 	b.changed = make(chan struct{})
 }
 
-func (b *broker[E]) add(events ...E)     { b.change(func() { b.events = append(b.events, events...) }) }
-func (b *broker[E]) setDown(isDown bool) { b.change(func() { b.isDown = isDown }) }
-func (b *broker[E]) setEnd(hasEnd bool)  { b.change(func() { b.hasEnd = hasEnd }) }
+func (b *topic[E]) add(events ...E)     { b.change(func() { b.events = append(b.events, events...) }) }
+func (b *topic[E]) setDown(isDown bool) { b.change(func() { b.isDown = isDown }) }
+func (b *topic[E]) setEnd(hasEnd bool)  { b.change(func() { b.hasEnd = hasEnd }) }
 
 // Log implements [sheaf.Source].
-func (*broker[E]) Log() string { return "broker" }
+func (*topic[E]) Log() string { return "broker" }
 
 // Open implements [sheaf.Source].
-func (b *broker[E]) Open(ctx context.Context, at uint64) (sheaf.Reader[E], error) {
+func (b *topic[E]) Open(ctx context.Context, at uint64) (sheaf.Reader[E], error) {
 	select {
 	case <-time.After(b.connects):
-		return &brokerReader[E]{b, int(at)}, nil
+		return &topicReader[E]{b, int(at)}, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 }
 
-type brokerReader[E any] struct {
-	of *broker[E]
+type topicReader[E any] struct {
+	of *topic[E]
 	at int
 }
 
 var errBrokerDown = errors.New("the broker is down")
 
 // Read implements [sheaf.Reader].
-func (r *brokerReader[E]) Read(ctx context.Context, into []E, _ []uint64) (int, error) {
+func (r *topicReader[E]) Read(ctx context.Context, into []E, _ []uint64) (int, error) {
 	for hasWaited := false; ; hasWaited = true {
 		n, changed, err := r.take(into)
 		if n > 0 || err != nil {
@@ -76,7 +76,7 @@ func (r *brokerReader[E]) Read(ctx context.Context, into []E, _ []uint64) (int, 
 	}
 }
 
-func (r *brokerReader[E]) take(into []E) (n int, changed <-chan struct{}, _ error) {
+func (r *topicReader[E]) take(into []E) (n int, changed <-chan struct{}, _ error) {
 	b := r.of
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -95,4 +95,4 @@ func (r *brokerReader[E]) take(into []E) (n int, changed <-chan struct{}, _ erro
 }
 
 // Close implements [sheaf.Reader].
-func (*brokerReader[E]) Close() error { return nil }
+func (*topicReader[E]) Close() error { return nil }
