@@ -3,6 +3,7 @@
 package calendar
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 
 	cron "github.com/netresearch/go-cron"
 
+	"github.com/sheaf-go/sheaf/internal/base/zones"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
@@ -28,42 +30,40 @@ type Rule struct {
 	last atomic.Value
 }
 
-// maxCached is the number of rules, and of zones, at which their cache begins anew.
+// maxCached is the number of rules at which their cache begins anew.
 const maxCached = 1 << 14
 
-// cache saves each run the parser, and the file of its zone.
+// cache saves each run the parser.
 var cache = struct { //nolint:gochecknoglobals // it changes no result
 	sync.RWMutex
 	rules map[pending.Spec]*Rule
-	zones map[string]*time.Location
-}{rules: map[pending.Spec]*Rule{}, zones: map[string]*time.Location{}}
+}{rules: map[pending.Spec]*Rule{}}
 
 // Compile returns the rule of a spec, or else its fault.
 func Compile(s pending.Spec) (*Rule, *Fault) {
 	cache.RLock()
-	r, zone := cache.rules[s], cache.zones[s.Zone]
+	r := cache.rules[s]
 	cache.RUnlock()
 	if r != nil {
 		return r, nil
 	}
 
 	r, fault := parse(s)
-	if fault == nil && zone == nil {
-		zone, fault = loadZone(s.Zone)
-	}
 	if fault != nil {
 		return nil, fault
 	}
-	r.zone = zone
+	r.zone = zones.Find(cmp.Or(s.Zone, "UTC"))
+	if r.zone == nil {
+		const text = "is %.100q: want the IANA name of a zone, such as Europe/Berlin"
+		return nil, &Fault{"Zone", fmt.Sprintf(text, s.Zone)}
+	}
 
 	cache.Lock()
 	defer cache.Unlock()
 	if len(cache.rules) >= maxCached {
 		clear(cache.rules)
-		clear(cache.zones)
 	}
 	cache.rules[s] = r
-	cache.zones[s.Zone] = zone
 	return r, nil
 }
 
@@ -84,17 +84,6 @@ func parse(s pending.Spec) (*Rule, *Fault) {
 		return nil, &Fault{"Every", fmt.Sprintf("is %v: want a positive number of whole milliseconds", s.Every)}
 	}
 	return &Rule{every: s.Every.Milliseconds()}, nil
-}
-
-func loadZone(name string) (*time.Location, *Fault) {
-	// These differ between machines: Local, and files such as localtime and right/UTC. The names of
-	// the database begin with a capital.
-	ofMachine := name == "Local" || name != "" && (name[0] < 'A' || name[0] > 'Z')
-	zone, err := time.LoadLocation(name)
-	if ofMachine || err != nil {
-		return nil, &Fault{"Zone", fmt.Sprintf("is %.100q: want the IANA name of a zone, such as Europe/Berlin", name)}
-	}
-	return zone, nil
 }
 
 // Time returns a time in the zone of the rule.
