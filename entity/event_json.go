@@ -21,6 +21,7 @@ type eventJSON struct {
 	Method  string          `json:",omitempty"` // if the type has both Apply and Answer
 	Version *int            `json:",omitempty"` // of the app whose type the fields have; default: the running one
 	Fields  json.RawMessage `json:",omitempty"`
+	Zones   codec.Zones     `json:",omitempty"` // of the times in Fields
 	Bytes   []byte          `json:",omitempty"` // the whole event, if the rest cannot hold it
 }
 
@@ -34,6 +35,10 @@ func methodOf(f pending.Form) string {
 //
 // A field that is zero is left out. An event that has passed through an app also has its Version.
 // One without a Version whose fields could mean two things also has its Bytes.
+//
+// A time is an RFC 3339 text. If it has a named zone, Zones has the name under that text:
+//
+//	"Fields":{"At":"2026-03-25T09:00:00+01:00"},"Zones":{"2026-03-25T09:00:00+01:00":"Europe/Berlin"}
 func (e Event) MarshalJSON() ([]byte, error) {
 	x, err := e.encode()
 	if err != nil {
@@ -44,16 +49,17 @@ func (e Event) MarshalJSON() ([]byte, error) {
 		j.Version = new(x.Version.Version())
 	}
 	readable := !x.Opaque && x.Form.IsCommand()
+	hasAllZones := true
 	if x.JSON {
 		readable = readable && json.Valid(x.body)
 	} else if readable && e.payload != nil {
-		j.Fields, err = codec.ToJSON(x.shownBody(e.key))
+		j.Fields, j.Zones, hasAllZones, err = codec.ToPlainJSON(x.shownBody(e.key))
 	}
 	if !readable || err != nil {
 		j.Fields = nil
 	}
-	ambiguous := j.Version == nil && j.Fields != nil && !x.JSON && e.isAmbiguous(x.name, j.Fields)
-	if !readable || err != nil || ambiguous || !utf8.ValidString(e.key) {
+	ambiguous := j.Version == nil && j.Fields != nil && !x.JSON && e.isAmbiguous(x.name, j.Zones.Restore(j.Fields))
+	if !readable || err != nil || ambiguous || !hasAllZones || !utf8.ValidString(e.key) {
 		j.Bytes = x.appendTo(nil, e.key)
 	}
 	return json.Marshal(j)
@@ -99,7 +105,7 @@ func (e *Event) UnmarshalJSON(data []byte) error {
 	}
 
 	// The fields stay JSON until the entity, which knows their type, reads them.
-	x := &encoded{Head: pending.Head{JSON: true}, name: j.Command, body: j.Fields}
+	x := &encoded{Head: pending.Head{JSON: true}, name: j.Command, body: j.Zones.Restore(j.Fields)}
 	if j.Fields == nil {
 		x.body = []byte("{}")
 	}

@@ -42,8 +42,9 @@ func broken(law, detail string, args ...any) error {
 //   - With App.ChecksFirst, an update that returns an error leaves the state unchanged.
 //   - No update panics, not even to reject an event.
 //   - A state that was encoded and decoded is equal to the original and behaves like it. Types with a method
-//     Equal are compared with it, others field by field. Updates that rely on the named zone of a stored time, or on two
-//     pointers to one value, break this law once the drawn events lead to another state, error or message.
+//     Equal are compared with it, others field by field. Updates that rely on a stored time being in
+//     time.Local, or on two pointers to one value, break this law once the drawn events lead to another state,
+//     error or message.
 //   - Equal values have equal bytes. A decoded value shares no memory with the bytes. Encoders append.
 //   - A fold gives the same result in any order of keys, and changes no state.
 //   - If the keys are grouped in any way, and the partial results of the groups are merged in order into the zero result, the

@@ -11,7 +11,8 @@ import (
 
 const (
 	restartLaw    = "a state continues as before once encoded and decoded"
-	restartLosses = "a restart keeps the offset of a time but not its named zone, and gives two pointers, slices or maps that shared memory a copy each"
+	restartLosses = "a restart keeps only the offset of a time in time.Local, " +
+		"and gives two pointers, slices or maps that shared memory a copy each"
 )
 
 // checkRestarts checks that a restart before each event changes no state, error or message. The function play applies the events

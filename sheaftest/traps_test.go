@@ -19,7 +19,7 @@ import (
 // agenda has the parts that a restart changes, and those that the codec may refuse.
 type agenda struct {
 	N           int64
-	Due         time.Time
+	Due, Seen   time.Time
 	Page        url.URL
 	First, Last *agenda
 }
@@ -35,6 +35,14 @@ func overdraw(a *agenda) error {
 	return errors.New("overdrawn")
 }
 
+// isLocal returns 1 for a time in the machine's zone, and else 0.
+func isLocal(at time.Time) int {
+	if at.Location() == time.Local {
+		return 1
+	}
+	return 0
+}
+
 func TestTrapsAreCaught(t *testing.T) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {
@@ -48,11 +56,22 @@ func TestTrapsAreCaught(t *testing.T) {
 	}{
 		"a change before an error":  {"an update that returns an error leaves the state as it was", func(_ *sheaf.Turn, a *agenda) error { return overdraw(a) }},
 		"two pointers to one value": {restart, func(_ *sheaf.Turn, a *agenda) error { a.First.N++; return nil }},
-		"a named zone":              {restart, func(_ *sheaf.Turn, a *agenda) error { a.N = int64(len(a.Due.Location().String())); return nil }},
-		"a named zone in a message": {restart, func(t *sheaf.Turn, a *agenda) error { due.Emit(t, len(a.Due.Location().String())); return nil }},
-		"none, if Sheaf undoes it":  {"", func(_ *sheaf.Turn, a *agenda) error { return overdraw(a) }},
+		"the local zone": {restart, func(_ *sheaf.Turn, a *agenda) error {
+			a.N = int64(isLocal(a.Seen))
+			return nil
+		}},
+		"the local zone in a message": {restart, func(t *sheaf.Turn, a *agenda) error {
+			due.Emit(t, isLocal(a.Seen))
+			return nil
+		}},
+		"none, with a named zone": {"", func(t *sheaf.Turn, a *agenda) error {
+			a.Due = a.Due.AddDate(0, 0, 1)
+			due.Emit(t, a.Due.UTC().Hour())
+			return nil
+		}},
+		"none, if Sheaf undoes it": {"", func(_ *sheaf.Turn, a *agenda) error { return overdraw(a) }},
 		"none, if unused": {"", func(t *sheaf.Turn, a *agenda) error {
-			due.Emit(t, a.Due.In(berlin).AddDate(0, 0, 1).UTC().Hour()+int(a.Last.N))
+			due.Emit(t, a.Seen.In(berlin).AddDate(0, 0, 1).UTC().Hour()+int(a.Last.N))
 			return nil
 		}},
 	} {
@@ -63,6 +82,7 @@ func TestTrapsAreCaught(t *testing.T) {
 				}
 				only := &agenda{}
 				*a = agenda{Due: time.Date(2026, 3, 28, 9, 0, 0, 0, berlin), First: only, Last: only}
+				a.Seen = a.Due.Local()
 				return nil
 			})
 			app.Outputs = []sheaf.Outlet{due.To(nil)}

@@ -45,6 +45,14 @@ func classOf(first byte) classes {
 	return [...]classes{anInteger, anInteger, someBytes, aText, aList, aMap, aTag, aSimpleValue}[first>>5]
 }
 
+// classOfItem is [classOf] for the value at the start of src. A time with a named zone is a text, like any other.
+func classOfItem(src []byte) classes {
+	if isZoned(src) {
+		return aText
+	}
+	return classOf(src[0])
+}
+
 // cutItem cuts one value with all its parts off src. It knows no values of indefinite length, which
 // the codecs never write.
 func cutItem(src []byte) (item, rest []byte, ok bool) {

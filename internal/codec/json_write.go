@@ -44,7 +44,7 @@ var errNotCBOR = errors.New("it is not one value of CBOR with definite lengths")
 //	{"#5":true}        a key that is no text, or could be mistaken: # and the JSON of the key
 //	{"$hex":"00ff"}    bytes, as of a UUID
 //	{"$float":"NaN"}   also +Inf and -Inf
-//	{"$tag":[4,[1,2]]} a tagged value
+//	{"$tag":[4,[1,2]]} a tagged value, such as a time with a named zone; see [ToPlainJSON]
 //	{"$cbor":"f0"}     a simple value, or one that is not in its shortest form
 func ToJSON(data []byte) ([]byte, error) {
 	w := jsonWriter{rest: data}

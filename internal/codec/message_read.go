@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"time"
 	"unsafe"
 
 	"github.com/fxamacker/cbor/v2"
@@ -12,12 +13,13 @@ import (
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 )
 
-// mixedReader decodes a value with messages or an [Unknown] inside where its plan gives up, as after a
-// change of its type. Package cbor cannot read those, so it gets only the parts that have none.
+// mixedReader decodes a value with messages, an [Unknown] or named zones inside where its plan gives up, as
+// after a change of its type. Package cbor cannot read those, so it gets only the parts that have none.
 type mixedReader struct {
 	*library
-	rest []byte
-	at   trail // after an error, its place
+	zoned bool // the value may have times with named zones
+	rest  []byte
+	at    trail // after an error, its place
 }
 
 // readMixed decodes all of src into a zero value.
@@ -28,7 +30,7 @@ func (l *library) readMixed(src []byte, f *form, v reflect.Value) error {
 	if _, _, definite := cutItem(src); !definite {
 		return errNotCBOR
 	}
-	r := mixedReader{library: l, rest: src}
+	r := mixedReader{library: l, zoned: mayHaveZones(src), rest: src}
 	if err := r.value(f, v); err != nil {
 		return fmt.Errorf("%v: %w", r.at, err)
 	}
@@ -53,8 +55,8 @@ func (r *mixedReader) below(step string, f *form, v reflect.Value) error {
 
 func (r *mixedReader) value(f *form, v reflect.Value) error {
 	switch class := classOf(r.rest[0]); {
-	case !f.mixed || class == aNull:
-		return r.whole.Unmarshal(r.item(), v.Addr().Interface())
+	case class == aNull || !r.enters(f, class):
+		return r.leaf(f, v)
 	case f.message != nil && class == aMap:
 		return r.legacyMessage(f, v)
 	case f.build == ofPointee:
@@ -79,6 +81,32 @@ func (r *mixedReader) value(f *form, v reflect.Value) error {
 	default:
 		return r.fields(f, v, int(n))
 	}
+}
+
+// enters reports whether a value of some class, which is not null, must be read part by part.
+func (r *mixedReader) enters(f *form, class classes) bool {
+	switch {
+	case f.mixed:
+		return true
+	case !r.zoned || f.build == ofNothing || f.build == ofBytes:
+		return false
+	}
+	return f.build == ofPointee || f.writes&class != 0 // package cbor judges a value of another class
+}
+
+// leaf reads a value as a whole.
+func (r *mixedReader) leaf(f *form, v reflect.Value) error {
+	item := r.item()
+	switch {
+	case !r.zoned:
+	case isTime(f.typ):
+		if _, ok := decodeZoned(item, v.Addr().Interface().(*time.Time)); ok {
+			return nil
+		}
+	case ownClasses(f.typ) == 0: // a type that decodes itself gets the exact bytes
+		item = WithoutZones(item) // a string or an interface gets the RFC 3339 text
+	}
+	return r.whole.Unmarshal(item, v.Addr().Interface())
 }
 
 func (r *mixedReader) list(f *form, v reflect.Value, n int) error {

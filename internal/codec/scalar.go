@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"math"
 	"reflect"
-	"time"
 	"unsafe"
 )
 
@@ -253,33 +252,4 @@ func (n byteArray) append(dst []byte, at unsafe.Pointer) ([]byte, error) {
 func (n byteArray) decode(src []byte, at unsafe.Pointer) ([]byte, bool) {
 	b, rest, ok := cutString(src, cborBytes)
 	return rest, ok && copy(unsafe.Slice((*byte)(at), n), b) == len(b) && len(b) == int(n)
-}
-
-// moment is the plan of a time: its text, or null for the zero time.
-type moment struct{}
-
-func (moment) append(dst []byte, at unsafe.Pointer) ([]byte, error) {
-	t := (*time.Time)(at)
-	if t.IsZero() {
-		return append(dst, cborNull), nil
-	}
-	var buf [len(time.RFC3339Nano)]byte
-	s, err := wholeMinutes(*t).AppendText(buf[:0])
-	if err != nil {
-		return nil, err
-	}
-	return append(appendHead(dst, cborText, uint64(len(s))), s...), nil
-}
-
-func (moment) decode(src []byte, at unsafe.Pointer) ([]byte, bool) {
-	if len(src) > 0 && src[0] == cborNull {
-		return src[1:], true
-	}
-	s, rest, ok := cutString(src, cborText)
-	if !ok {
-		return nil, false
-	}
-	t, err := time.ParseInLocation(time.RFC3339, string(s), time.UTC) // Parse may choose the machine's zone
-	*(*time.Time)(at) = t
-	return rest, err == nil
 }

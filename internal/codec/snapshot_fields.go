@@ -198,7 +198,7 @@ func sameValues(t reflect.Type, a, b unsafe.Pointer, n uintptr) bool {
 }
 
 // sameValue compares two addressable values as the codec would: -0.0 is not 0, and a time is its
-// instant and its offset.
+// instant, its offset and the name of its zone.
 func sameValue(x, y reflect.Value) bool {
 	t, a, b := x.Type(), unsafe.Pointer(x.UnsafeAddr()), unsafe.Pointer(y.UnsafeAddr())
 	switch {
@@ -222,5 +222,6 @@ func sameValue(x, y reflect.Value) bool {
 func sameMoment(a, b time.Time) bool {
 	_, offsetA := a.Zone()
 	_, offsetB := b.Zone()
-	return offsetA == offsetB && a.Round(0).Equal(b) // without the monotonic clock, which is not stored
+	sameInstant := a.Round(0).Equal(b) // without the monotonic clock, which is not stored
+	return sameInstant && offsetA == offsetB && zoneName(a) == zoneName(b)
 }

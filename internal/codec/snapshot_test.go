@@ -64,7 +64,7 @@ func drawBinder(t *testing.T, r *rand.Rand) *binder {
 }
 
 // edit changes a binder, or replaces a part of it by an equal one.
-func (b *binder) edit(r *rand.Rand) {
+func (b *binder) edit(r *rand.Rand, iceland *time.Location) {
 	i := r.IntN(len(b.Rows))
 	row := &b.Rows[i]
 	oneOf(r,
@@ -77,6 +77,7 @@ func (b *binder) edit(r *rand.Rand) {
 		func() { row.Names[1] = strings.Clone(row.Names[r.IntN(2)]) },
 		func() { row.Weight = math.Copysign(0, -1) },
 		func() { row.At = row.At.In(time.FixedZone("", oneOf(r, 0, 3600))) },
+		func() { row.At = row.At.In(iceland) }, // only the name of the zone differs from UTC
 		func() { row.At = row.At.Add(1) },
 		func() { b.ByID[oneOf(r, i, 0, -1)] = *row },
 		func() { b.ByID[-2] = *row; delete(b.ByID, i) },
@@ -96,6 +97,7 @@ func TestSnapshotAgreesWithTheEncodedState(t *testing.T) {
 		}
 		return encoded
 	}
+	iceland := zoneOf(t, "Atlantic/Reykjavik")
 	saver := codec.NewSaver(c)
 	var s codec.Snapshot
 	for seed := range uint64(400) {
@@ -107,7 +109,7 @@ func TestSnapshotAgreesWithTheEncodedState(t *testing.T) {
 				t.Fatal(err)
 			}
 			for range r.IntN(3) {
-				x.Binder.edit(r)
+				x.Binder.edit(r, iceland)
 			}
 			if got, want := s.Changed(), !bytes.Equal(before, encode(x)); got != want {
 				t.Fatalf("seed %d: Changed is %t, want %t", seed, got, want)

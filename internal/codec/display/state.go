@@ -40,6 +40,9 @@ const (
 	majorTag   = 6
 )
 
+// zoneTag marks a time whose text ends in the name of its zone, in brackets; see package codec.
+const zoneTag = 0x5a4f4e45
+
 // Read decodes a state.
 func (r Reader) Read(encoded []byte) (any, error) {
 	if err := r.mode.Wellformed(encoded); err != nil {
@@ -60,6 +63,9 @@ func (r Reader) read(encoded []byte) (any, error) {
 		if err := r.mode.Unmarshal(encoded, &tag); err != nil {
 			return nil, err
 		}
+		if tag.Number == zoneTag {
+			return r.zoned(tag.Content)
+		}
 		if tag.Number != 2 && tag.Number != 3 { // the tags of big integers
 			return r.read(tag.Content)
 		}
@@ -71,6 +77,15 @@ func (r Reader) read(encoded []byte) (any, error) {
 	}
 	if text, ok := v.(string); ok {
 		return Text(text), err
+	}
+	return v, err
+}
+
+// zoned decodes the content of a [zoneTag] as an RFC 3339 text.
+func (r Reader) zoned(encoded []byte) (any, error) {
+	v, err := r.read(encoded)
+	if text, isText := v.(string); isText {
+		v, _, _ = strings.Cut(text, "[")
 	}
 	return v, err
 }

@@ -63,7 +63,7 @@ func (r Renderer) Result(x *pending.Item) json.RawMessage {
 }
 
 func (r Renderer) body(name string, encoded []byte) json.RawMessage {
-	text, err := codec.ToJSON(r.prepare(name, encoded))
+	text, err := codec.ToJSON(codec.WithoutZones(r.prepare(name, encoded)))
 	if err != nil {
 		return asBytes(encoded)
 	}

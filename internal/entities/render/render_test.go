@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	_ "time/tzdata"
 
 	"github.com/google/uuid"
 
@@ -72,5 +73,22 @@ func TestStateIsShownAsPeopleWriteIt(t *testing.T) {
 	}
 	if got := r.Stored().Fields(&pending.Item{Stored: state.Pending[0]}); !strings.Contains(string(got), "$hex") {
 		t.Errorf("got %s for programs, want the UUID as bytes", got)
+	}
+}
+
+func TestTimeWithANamedZoneIsShownAsRFC3339(t *testing.T) {
+	berlin, errZone := time.LoadLocation("Europe/Berlin")
+	at := time.Date(2026, time.March, 25, 9, 0, 0, 0, berlin)
+	body, errBody := codec.New[map[time.Time]time.Time]().Append(nil, &map[time.Time]time.Time{at: at})
+
+	var r render.Renderer
+	state, errState := r.State("a", body)
+	asState, errJSON := json.Marshal(state)
+	asFields := r.Fields(&pending.Item{Stored: pending.Stored{Name: "plan", Body: body}})
+
+	const want = `{"2026-03-25T09:00:00+01:00":"2026-03-25T09:00:00+01:00"}`
+	err := errors.Join(errZone, errBody, errState, errJSON)
+	if err != nil || string(asState) != want || string(asFields) != want {
+		t.Errorf("got the state %s and the fields %s, %v, want %s", asState, asFields, err, want)
 	}
 }
