@@ -62,7 +62,7 @@ func (e Event) Equal(other Event) bool {
 func appendContent(dst []byte, e Event) []byte {
 	x, _ := e.encode() // the entity refuses one that cannot be encoded
 	dst = append(dst, byte(x.Form))
-	return varint.AppendText(varint.AppendText(dst, x.name), x.body)
+	return varint.AppendText(varint.AppendText(dst, x.name), codec.WithoutZones(x.body))
 }
 
 func stampOf(e Event) early.Stamp {

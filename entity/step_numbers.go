@@ -7,6 +7,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf/internal/base/varint"
+	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/entities/steps"
 )
 
@@ -41,7 +42,7 @@ func (t *Turn) reservations() (all []reservation) {
 	}
 	for i := range added {
 		if x := &added[i]; x.IsTimer() || x.IsOpenCall() {
-			sort, body := steps.Target(x.To(), x.Name()), xxh3.Hash(x.Body())
+			sort, body := steps.Target(x.To(), x.Name()), xxh3.Hash(codec.WithoutZones(x.Body()))
 			all = append(all, reservation{sort, body, timerOf(&x.Item), x.CallID()})
 		}
 	}
@@ -54,7 +55,7 @@ func (t *Turn) reclaim(to string, e *encoded) reservation {
 	if len(t.reserved) == 0 {
 		return reservation{}
 	}
-	left, sort, body := t.reserved, steps.Target(to, e.name), xxh3.Hash(e.body)
+	left, sort, body := t.reserved, steps.Target(to, e.name), xxh3.Hash(codec.WithoutZones(e.body))
 	i := slices.IndexFunc(left, func(r reservation) bool { return r.sort == sort && r.body == body })
 	if i < 0 {
 		i = slices.IndexFunc(left, func(r reservation) bool { return r.sort == sort })

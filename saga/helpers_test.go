@@ -27,6 +27,7 @@ type Job struct {
 	Note    string
 	Results []string
 	Tenant  string
+	Due     time.Time
 	Booking
 }
 

@@ -26,13 +26,13 @@ func (r *Run) findAccepted(x *Step, of Type) int {
 	if r.hold.Accepted == "" || of == nil || r.comparisonFor(x).ignored == nil {
 		return none
 	}
-	fresh, _ := of.Decode(x.Body) // this codec has just written it
+	fresh, _ := of.Decode(x.identity()) // this codec has just written it
 	fits := func(stored *Step) bool {
 		if !x.isLike(stored) {
 			return false
 		}
 		c := r.comparisonFor(stored)
-		begun, err := of.Decode(stored.Body)
+		begun, err := of.Decode(stored.identity())
 		return err == nil && c.equal(begun, fresh, "")
 	}
 	at := slices.IndexFunc(r.left, func(i int) bool { return fits(&r.hold.Steps[i]) })
@@ -46,7 +46,7 @@ func (r *Run) findAccepted(x *Step, of Type) int {
 	if has(r.hold.Steps, func(y *Step) bool { return y.Since == found.Since && !y.equals(found) && fits(y) }) {
 		return none
 	}
-	begun, _ := of.Decode(found.Body)
+	begun, _ := of.Decode(found.identity())
 	if c := (comparison{had: found.Fields}); !c.equal(begun, fresh, "") {
 		r.noteDifference(i, &c)
 		r.accepted = append(r.accepted, i)

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/sheaf-go/sheaf/internal/codec"
 )
 
 // A step is known by its receiver, its type and its fields, and not by its place in the method. So a
@@ -50,13 +52,18 @@ func (r *Run) takeStored(x *Step, of Type) int {
 	copy(r.left[1:], r.left[:at]) // usually it is the first
 	r.left = r.left[1:]
 
-	if x.Sort == Value && x.Head.Result != r.hold.Steps[index].Head.Result {
+	if x.Sort == Value && !sameResult(x, &r.hold.Steps[index]) {
 		if r.moved == nil {
 			r.moved = map[string]bool{}
 		}
 		r.moved[string(x.Body)] = true
 	}
 	return index
+}
+
+// sameResult reports whether the results of two steps differ at most in the names of zones.
+func sameResult(x, y *Step) bool {
+	return x.Head.Result == y.Head.Result || codec.EqualWithoutZones([]byte(x.Head.Result), []byte(y.Head.Result))
 }
 
 // findClosest returns the place among the steps that are left of one that has other bytes than x for
@@ -71,12 +78,12 @@ func (r *Run) findClosest(x *Step, of Type) (at int) {
 		if !x.isLike(stored) {
 			continue
 		}
-		begun, err := of.Decode(stored.Body)
+		begun, err := of.Decode(stored.identity())
 		if err != nil {
 			continue // it has a field that this release lacks
 		}
 		if !fresh.IsValid() {
-			fresh, _ = of.Decode(x.Body) // this codec has just written it
+			fresh, _ = of.Decode(x.identity()) // this codec has just written it
 		}
 
 		c := comparison{had: stored.Fields}
@@ -149,7 +156,7 @@ func (h *Hold) swappable() *Step {
 	}
 	results := map[identity]string{}
 	return first(h.Steps, func(x *Step) bool {
-		id := identity{x.target(), xxh3.Hash(x.Body), x.Since}
+		id := identity{x.target(), xxh3.Hash(x.identity()), x.Since}
 		other, seen := results[id]
 		results[id] = x.Head.Result
 		return x.isOutside() && seen && other != x.Head.Result

@@ -1,13 +1,13 @@
 package steps
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 
 	"github.com/zeebo/xxh3"
 
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
+	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
@@ -112,7 +112,10 @@ func (x *Step) isForward() bool { return x.takesTime() && !x.Flags.Has(pending.C
 // isLike reports whether two steps have the same receiver and type.
 func (x *Step) isLike(y *Step) bool { return x.Sort == y.Sort && x.Name == y.Name && x.To == y.To }
 
-func (x *Step) equals(y *Step) bool { return x.isLike(y) && bytes.Equal(x.Body, y.Body) }
+func (x *Step) equals(y *Step) bool { return x.isLike(y) && codec.EqualWithoutZones(x.Body, y.Body) }
+
+// identity returns the bytes that tell the step from others that are like it; see [codec.WithoutZones].
+func (x *Step) identity() []byte { return codec.WithoutZones(x.Body) }
 
 // Target returns a digest of a receiver and a type. A call has no receiver.
 func Target(to, name string) uint64 { return xxh3.HashString(to + " " + name) }
