@@ -162,7 +162,8 @@ func TestTimeKeepsItsZoneInEveryPlace(t *testing.T) {
 		for way, got := range []diary{plain, sparse, narrowed, fromJSON, kept.diary} {
 			for place, back := range got.times() {
 				if back.String() != at.String() || back.Location().String() != at.Location().String() {
-					t.Errorf("seed %d, way %d, place %d: got %v in %v, want %v", seed, way, place, back, back.Location(), at)
+					const text = "seed %d, way %d, place %d: got %v in %v, want %v"
+					t.Errorf(text, seed, way, place, back, back.Location(), at)
 				}
 			}
 			if !bytes.Equal(encoded(t, c, got), data) {
