@@ -32,8 +32,10 @@ func TestReaderOfAFeedThatHasEndedNoticesARollback(t *testing.T) {
 		second := u.readToTheEnd(s, 200)
 		healthy(t, second)
 		u.rewrite(lifecycle.RewriteOptions{From: lifecycle.Moment{Epoch: before}})
-		for range 2 { // while it runs, and after a restart
-			e, is := errors.AsType[*sheaf.FeedError](problem(t, second, "release the messages of source first"))
+
+		// The next run opens the feed again, and so its reader notices.
+		for _, doing := range []string{"release the messages of source first", "read source first"} {
+			e, is := errors.AsType[*sheaf.FeedError](problem(t, second, doing))
 			if !is || !e.Undone || e.Holds != 100 {
 				t.Errorf("got %+v, want to go back to position 100", e)
 			}

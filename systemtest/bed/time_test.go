@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheaf-go/sheaf/backend"
+
 	"github.com/sheaf-go/sheaf"
 
 	"github.com/sheaf-go/sheaf/entity"
@@ -169,6 +171,7 @@ func newTheatre(w *world, e *evening, name string) *theatre {
 	th := &theatre{stage: r.first, evening: e, log: newTopic[entity.Event](e.connects)}
 	th.vnodes = 3
 	th.loss = 0
+	th.limits = backend.Limits{} // the mailer's letters are large
 	th.base.Epoch *= 3
 	th.base.RecordsPerSecond = 0
 	th.program = func(p *process) program { return &attendant{job: &job{stage: th.stage, p: p}, th: th} }
@@ -293,7 +296,9 @@ func (th *theatre) bid() {
 
 func theatreState[S any](th *theatre, id string) (state S, err error) {
 	err = th.ask(func(ctx context.Context, in *entity.Instance[theatreKinds]) (err error) {
-		state, err = entity.Get[S](ctx, in, id)
+		if state, err = entity.Get[S](ctx, in, id); errors.Is(err, entity.ErrNotFound) {
+			return nil
+		}
 		return err
 	})
 	return state, err

@@ -22,7 +22,7 @@ type timesAhead struct {
 // noteAhead follows events of which some are ahead of the clock.
 func (s *source) noteAhead(events chunk) {
 	d, x := s.dealer, &s.timesAhead
-	now := vnode.EventMillis(d.now)
+	now := d.times.present(d.now)
 	var soonest, last vnode.Millis
 	for i := events.len() - 1; i >= 0; i-- {
 		at, _ := d.events.newest(events.part(i, i+1), vnode.Never)
