@@ -23,8 +23,8 @@ import (
 // The Turn has the time, origin and position of the event or timer that is being run. Turn.Delete
 // ends the inner state. The key goes with it, unless events wait, or its [Ordered] is one field of a
 // state that has something else in it. Apply runs from a timer, so the events that it sends may be late.
-// By the time that Apply rejects an event, its time has already counted towards the watermark. So
-// use App.MaxAhead against events with a future date.
+// By the time that Apply rejects an event, its time has already counted towards the watermark. An
+// event with a wrong year waits in the state until then, unless App.MaxAhead rejects it.
 type InOrder[K sheaf.Key, E, S any] struct {
 	// Apply applies an event. An error undoes and rejects that event alone.
 	Apply func(t *sheaf.Turn, state *S, e E) error

@@ -54,7 +54,7 @@ import (
 //
 // # Waiting
 //
-// With App.FollowSources, timers wait until the inlet has all messages up to the end of the log;
+// Timers wait until the inlet has all messages up to the end of the log;
 // see [Demand.UpTo]. They also wait while the producer is away. With App.IdleAfter they do so only
 // for that long, unless a number is known to be missing.
 //

@@ -38,8 +38,8 @@
 //
 // # Timers
 //
-// About once a second, each partition that is read to its end reports that it is caught up, for
-// App.FollowSources. An open transaction, an unreachable broker, and records that the replicas have
+// About once a second, each partition that is read to its end reports that it is caught up, and
+// timers wait for that. An open transaction, an unreachable broker, and records that the replicas have
 // not confirmed delay timers for as long as they last. With App.IdleAfter, a timer can instead fire
 // while such a fault still holds up earlier records.
 //

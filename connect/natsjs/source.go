@@ -51,7 +51,7 @@ type Config struct {
 // the server's max_request_batch and the stream's limits for consumers, and skips the delete
 // markers of SubjectDeleteMarkerTTL.
 //
-// For App.FollowSources, the reader asks the stream's leader once a second whether it has read
+// For the timers, the reader asks the stream's leader once a second whether it has read
 // everything. A server that is down, or cut off from the majority, delays timers. Only with
 // App.IdleAfter can a timer fire while such a fault still holds up earlier messages.
 func Open[E any](ctx context.Context, js jetstream.JetStream, c Config, decode func(jetstream.Msg) (E, error)) (sheaf.Source[E], error) {
