@@ -2,6 +2,7 @@ package entity
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/sheaf-go/sheaf/internal/entities/items"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
@@ -42,6 +43,15 @@ func (v *visit) passLead(to string, c *encoded) {
 	}
 }
 
+// nextDelayedTimer returns when a held entity needs a wake-up for a timer that has to wait. The app's time then
+// passes that even if nothing else happens, so that later commands queue behind it, and it does not seem late.
+func (v *visit) nextDelayedTimer() int64 {
+	if !v.host.Follows() {
+		return math.MaxInt64
+	}
+	return v.items.NextTimer(v.due())
+}
+
 // checkLateTimer refuses the command of a caller if a timer, a schedule or a deadline has long been due, and
 // waits for a source. Otherwise an auction would take bids after its end.
 func (v *visit) checkLateTimer(c *encoded) error {
@@ -49,7 +59,7 @@ func (v *visit) checkLateTimer(c *encoded) error {
 		return nil
 	}
 	late := v.turn.Now().Add(-longestLag).UnixMilli()
-	if v.due() >= late || !v.items.HasTimerBetween(v.due(), late) {
+	if v.due() >= late || v.items.NextTimer(v.due()) > late {
 		return nil
 	}
 
@@ -58,5 +68,5 @@ func (v *visit) checkLateTimer(c *encoded) error {
 	if !isOfCaller {
 		return nil
 	}
-	return fmt.Errorf("%w: a timer of %.200q is overdue, and waits for a source: see Status.Problems", ErrBusy, v.key)
+	return fmt.Errorf("%w: a timer of %.200q is overdue, and waits for earlier events of a source", ErrBusy, v.key)
 }

@@ -17,10 +17,20 @@ type input[K sheaf.Key, E, S any] interface {
 }
 
 // logInput is the log of [Cluster.Send].
-type logInput[K sheaf.Key, E, S any] struct{ log *sentLog[E] }
+type logInput[K sheaf.Key, E, S any] struct {
+	log *sentLog[E]
+
+	// isLive lets it say each second that it is caught up, as a broker does. With FollowSources that would move
+	// the event time of a test that only waits.
+	isLive bool
+}
 
 func (l logInput[K, E, S]) attach(ctx context.Context, member *sheaf.Instance[K, E, S]) error {
-	_, err := member.Attach(ctx, sentName, l.log)
+	var source sheaf.Source[E] = l.log
+	if l.isLive {
+		source = liveLog[E]{l.log}
+	}
+	_, err := member.Attach(ctx, sentName, source)
 	return err
 }
 

@@ -94,6 +94,15 @@ func (l *sentLog[E]) Open(_ context.Context, at uint64) (sheaf.Reader[E], error)
 	return &sentReader[E]{l, at}, nil
 }
 
+// liveLog is a sentLog for whose backlog timers wait.
+type liveLog[E any] struct{ *sentLog[E] }
+
+// End implements [sheaf.Ender].
+func (l liveLog[E]) End() uint64 {
+	all, _ := l.after(0)
+	return uint64(len(all))
+}
+
 type sentReader[E any] struct {
 	log *sentLog[E]
 	at  uint64

@@ -55,7 +55,7 @@ func (c *Cluster[K, E, S]) activity() (now activity) {
 	}
 
 	// A wake-up that is due waits until the sources are caught up.
-	if at := time.Now(); c.app.FollowSources && c.sent != nil && c.room.clock.Next(at).Before(at) {
+	if at := time.Now(); c.sent != nil && c.room.clock.Next(at).Before(at) {
 		c.sent.catchUp()
 	}
 

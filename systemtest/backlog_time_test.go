@@ -16,39 +16,39 @@ import (
 	"github.com/sheaf-go/sheaf"
 )
 
-// broker is a log whose reader says once a second that it is caught up.
-type broker struct {
+// liveLog is a log whose reader says once a second that it is caught up.
+type liveLog struct {
 	mu     sync.Mutex // guards the fields below
 	events []event
 	isDown bool
 }
 
-func (l *broker) add(events ...event) {
+func (l *liveLog) add(events ...event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.events = append(l.events, events...)
 }
 
-func (l *broker) setDown(isDown bool) {
+func (l *liveLog) setDown(isDown bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.isDown = isDown
 }
 
-func (*broker) Log() string { return "topic" }
+func (*liveLog) Log() string { return "topic" }
 
-func (l *broker) Open(_ context.Context, at uint64) (sheaf.Reader[event], error) {
-	return &brokerReader{l, at}, nil
+func (l *liveLog) Open(_ context.Context, at uint64) (sheaf.Reader[event], error) {
+	return &liveLogReader{l, at}, nil
 }
 
-type brokerReader struct {
-	of *broker
+type liveLogReader struct {
+	of *liveLog
 	at uint64
 }
 
-func (*brokerReader) Close() error { return nil }
+func (*liveLogReader) Close() error { return nil }
 
-func (r *brokerReader) Read(ctx context.Context, into []event, _ []uint64) (int, error) {
+func (r *liveLogReader) Read(ctx context.Context, into []event, _ []uint64) (int, error) {
 	select {
 	case <-ctx.Done():
 		return 0, ctx.Err()
@@ -99,9 +99,9 @@ func seats() tallyApp {
 }
 
 // reserving opens an app, which has then read the reservations of three seats.
-func reserving(t *testing.T, s *store, app tallyApp) (*tallyInstance, *broker) {
+func reserving(t *testing.T, s *store, app tallyApp) (*tallyInstance, *liveLog) {
 	t.Helper()
-	in, log := s.open(small(), app), &broker{}
+	in, log := s.open(small(), app), &liveLog{}
 	log.add(event{Key: "a", Add: reserved}, event{Key: "b", Add: reserved}, event{Key: "c", Add: reserved})
 	attach(t, in, "log", log)
 	quiet(5 * time.Second)
@@ -193,7 +193,7 @@ func TestSourceThatIsNeverCaughtUpIsNamedAtTheFirstTimer(t *testing.T) {
 		cfg.Log = zap.New(core)
 		in := s.open(cfg, seats())
 		attach(t, in, "mute", &script{events: []event{{Key: "a", Add: reserved}}, live: true})
-		attach(t, in, "log", &broker{})
+		attach(t, in, "log", &liveLog{})
 
 		quiet(59 * time.Second)
 		if logged.Len() > 0 {
@@ -211,7 +211,7 @@ func TestSourceWithoutAnEventIsNamedWhileItHoldsTheEventTime(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T, s *store) {
 		in := s.open(small(), minutes())
-		attach(t, in, "empty", &broker{})
+		attach(t, in, "empty", &liveLog{})
 		attach(t, in, "log", &script{events: []event{{Key: "a", Add: 1}}, live: true})
 		if err := problem(t, in, "advance the time of the app"); !strings.Contains(err.Error(), `"empty" has had no event`) {
 			t.Errorf("got %v, want the source", err)

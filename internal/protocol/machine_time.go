@@ -18,20 +18,36 @@ import (
 
 // Backlogs says that the timers of an app go by the machine's clock, and wait for the backlogs of its sources.
 type Backlogs struct {
-	Idle time.Duration // see [EventTime]
+	Idle  time.Duration // see [EventTime]
+	Leads bool          // the app has entities, whose commands keep a lead
 }
 
 // backlogClock applies that rule. Nil: the app has no timers, or it has an [eventClock].
 type backlogClock struct {
 	sourceNews
 	heldBy string // the source for which a timer may wait
+
+	began time.Duration           // the term
+	ends  map[string]vnode.Millis // see endsBefore
 }
 
-func newBacklogClock(b *Backlogs, r *reports, unread *unreadSources) *backlogClock {
+func (c *CoordinatorRules) newBacklogClock() *backlogClock {
+	b := c.limits.Backlogs
 	if b == nil {
 		return nil
 	}
-	return &backlogClock{sourceNews: sourceNews{idleAfter: b.Idle, reports: r, unread: unread}}
+	news := sourceNews{idleAfter: b.Idle, reports: c.reports, unread: c.unread}
+	return &backlogClock{sourceNews: news, began: c.now, ends: endsBefore(c.rec)}
+}
+
+// attachTime is how long timers wait after a start for a source that has ended before. A job attaches that
+// again, and may find new events. A program that has once imported a file never does.
+const attachTime = 10 * time.Second
+
+// counts reports whether timers wait for a source, unless it is idle.
+func (c *backlogClock) counts(cut *backend.Cut) bool {
+	mayComeBack := c.looked-c.began < attachTime && c.ends[cut.Source] == cut.CaughtUp
+	return cut.CaughtUp != 0 && (!cut.Ended || mayComeBack)
 }
 
 // usualLag is more than a source that is well lies behind the clock.
@@ -47,7 +63,7 @@ func (c *backlogClock) seal(n, rec *backend.Record, earliest vnode.Millis, now t
 
 	usual := n.Clock - usualLag
 	for _, cut := range n.Cuts {
-		if cut.CaughtUp == 0 || cut.CaughtUp >= n.Clock || cut.Ended || c.isIdle(n.Assignment, cut) {
+		if !c.counts(&cut) || cut.CaughtUp >= n.Clock || c.isIdle(n.Assignment, cut) {
 			continue
 		}
 		n.Clock = cut.CaughtUp
@@ -65,7 +81,7 @@ func (c *backlogClock) awaits(rec *backend.Record, at vnode.Millis, now time.Dur
 	}
 	c.looked = now
 	i := slices.IndexFunc(rec.Cuts, func(cut backend.Cut) bool {
-		return cut.CaughtUp != 0 && c.holdsBefore(rec.Assignment, cut, cut.CaughtUp, at)
+		return c.counts(&cut) && c.holdsBefore(rec.Assignment, cut, cut.CaughtUp, at)
 	})
 	if i >= 0 {
 		c.heldBy = rec.Cuts[i].Source

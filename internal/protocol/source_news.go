@@ -49,5 +49,5 @@ func (s *sourceNews) unreadIdleAt(since time.Duration) time.Duration {
 // holdsBefore reports whether a source with some sealed time would keep the next epoch from reaching another.
 func (s *sourceNews) holdsBefore(a vnode.Assignment, cut backend.Cut, sealed, wanted vnode.Millis) bool {
 	report, _ := s.reportOf(a, cut.Source)
-	return !cut.Ended && sealed.Later(report.Reached) < wanted && !s.isIdle(a, cut)
+	return sealed.Later(report.Reached) < wanted && !s.isIdle(a, cut)
 }

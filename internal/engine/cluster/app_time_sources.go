@@ -16,20 +16,37 @@ import (
 // tellHeld is how long timers wait for a source before that is a problem.
 const tellHeld = time.Minute
 
-// overdue returns an error if timers by the clock have long waited for a source.
+// overdue returns an error if timers by the clock have long waited for a source, or for a command from one.
 func (t *AppTime) overdue(rec *backend.Record, now time.Time) error {
-	by, known := rec.CutOf(*t.heldBy.Load())
 	first := t.wakeups.earliest(t.events)
+	var why error
+	if !first.IsZero() && now.Sub(first) >= tellHeld/2 {
+		why = t.holdsTimer(rec, first)
+	}
 
-	// A source that is well is less late than that, and a queue that holds the time has its own warning.
-	if !known || first.IsZero() || now.Sub(first) < tellHeld/2 || by.Newest.Later(by.CaughtUp).Time().After(first) {
+	// After an outage all timers are late at first, and the sources need some time to connect.
+	if why == nil {
 		t.timely = now
 	}
 	if now.Sub(t.timely) < tellHeld/2 {
 		return nil
 	}
-	return fmt.Errorf("timers are due, and wait for source %q, which may have earlier events: mend or attach it; "+
-		"if it is gone for good, run sheaf forget-source; App.IdleAfter lets timers pass a silent source", by.Source)
+	return why
+}
+
+// holdsTimer returns why a timer that was due at some time waits; nil if that is not known.
+func (t *AppTime) holdsTimer(rec *backend.Record, due time.Time) error {
+	by, known := rec.CutOf(*t.heldBy.Load())
+	if known && !by.Newest.Later(by.CaughtUp).Time().After(due) {
+		return fmt.Errorf("timers are due, and wait until source %q says that it is caught up: mend or attach it, "+
+			"and let a reader of your own say so also while events come; if it is gone for good, run sheaf "+
+			"forget-source; if it is silent or detached on purpose, set App.IdleAfter", by.Source)
+	}
+	if key := t.fullQueues.DelayingTimers(); key != "" {
+		return fmt.Errorf("timers are due, and wait for a command from a source in entity %.200q: "+
+			"they go on when it has run, or its lead has run out; see sheaf why", key)
+	}
+	return nil
 }
 
 // empty returns an error if a source that has never had an event keeps the event time from beginning.

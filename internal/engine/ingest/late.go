@@ -88,6 +88,9 @@ func (t eventTimes) explain(first error, c lateCauses) error {
 		const text = "the source has stepped back in time by up to %v: sort it, or set App.Lateness to at least that"
 		advice = append(advice, fmt.Sprintf(text, durationOf(c.stepBack)))
 	}
+	if durationOf(c.stepBack) > 24*time.Hour {
+		advice = append(advice, "if an earlier event had a wrong date, run sheaf set-time-back")
+	}
 	if len(advice) == 0 {
 		return first
 	}

@@ -59,7 +59,13 @@ const farAhead = time.Minute
 // lookAhead lets the time of an event count that the clock has reached.
 func (s *source) lookAhead() {
 	d, x := s.dealer, &s.timesAhead
-	switch at := x.reached(vnode.EventMillis(d.now)); {
+
+	// While the source fails or has a backlog, earlier events may be waiting in its log.
+	var at vnode.Millis
+	if s.waitsAtEnd() {
+		at = x.reached(vnode.EventMillis(d.now))
+	}
+	switch {
 	case at == 0:
 	case s.isFeed():
 		s.unsaid = s.unsaid.Later(at)
@@ -77,6 +83,12 @@ func (s *source) lookAhead() {
 		d.process.Problems().Fine(s.takingTime())
 	}
 	x.isShown = isFar
+}
+
+// waitsAtEnd reports whether the source has a reader that is well, and has no event to give.
+func (s *source) waitsAtEnd() bool {
+	isOpen := s.ahead != nil && s.ahead.opened.Load() != nil
+	return isOpen && s.problem == nil && s.ahead.empty() && !s.from.waits.Load()
 }
 
 // dropAhead follows the end of a stream.

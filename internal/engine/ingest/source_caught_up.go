@@ -21,23 +21,34 @@ func (s *source) caughtUp(at time.Time) {
 		return
 	}
 	upTo := min(vnode.EventMillis(at), vnode.EventMillis(d.now))
-	isFirst := s.stream.CaughtUp() == 0
 	s.stream.CatchUp(upTo)
 	if d.times.limits != nil {
 		s.stream.See(upTo)
 	}
-	if isFirst {
-		s.wantFirstCaughtUp(d.known.Rec)
+	s.wantTimeSealed()
+}
+
+// caughtUpAtEnd lets the timers of the next run wait until the source has reached its end again. A feed may
+// then be followed without an end, and could never say that it is caught up.
+func (s *source) caughtUpAtEnd() {
+	if s.dealer.times.backlogs != nil && s.pushed == nil && !s.isFeed() {
+		s.caughtUp(s.dealer.now)
 	}
 }
 
-// wantFirstCaughtUp requests an epoch until the store knows that timers wait for this source.
-func (s *source) wantFirstCaughtUp(rec *backend.Record) {
-	if s.stream == nil || s.stream.CaughtUp() == 0 || !rec.MayKnowBacklogs() {
+// longestQuiet bounds how old the sealed time of a quiet source gets in an app of entities. After a crash,
+// nothing tells the quiet time before it from the outage, and a stuck command would delay the timers by both.
+const longestQuiet = 2 * time.Hour
+
+// wantTimeSealed requests an epoch until the store knows that timers wait for this source, and about how far.
+func (s *source) wantTimeSealed() {
+	d := s.dealer
+	if s.stream == nil || s.stream.CaughtUp() == 0 || !d.known.Rec.MayKnowBacklogs() {
 		return
 	}
-	if cut, _ := rec.CutOf(s.Source); cut.CaughtUp == 0 {
-		s.dealer.want()
+	hasLeads := d.times.backlogs != nil && d.times.backlogs.Leads
+	if d.known.View.CaughtUp[s.Source] == 0 || hasLeads && s.stream.UnsealedTime() > longestQuiet {
+		d.want()
 	}
 }
 

@@ -1,6 +1,7 @@
 package queues_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -61,6 +62,16 @@ func TestStrictLeadIsUsedUpOnlyByWhatMayNeedATimerOrAFix(t *testing.T) {
 		if lasts := l.set.HeldTime() == start-second; lasts != c.lasts {
 			t.Errorf("%s: the time is held at %d", name, l.set.HeldTime())
 		}
+	}
+}
+
+func TestLeadThatEndsWithinASleepHoldsNothing(t *testing.T) {
+	for sleep, want := range map[int64]int64{4 * minute: start - 5*minute, 6 * minute: 0} {
+		l := newHolder(5*minute, false)
+		l.facts.Calls = false
+		l.facts.SleepEnd = start + sleep
+		l.turn()
+		l.wantHeld(t, fmt.Sprint("a sleep of ", sleep), want)
 	}
 }
 
