@@ -113,3 +113,38 @@ func TestSilentSensorsAreForgotten(t *testing.T) {
 		}
 	})
 }
+
+func TestTimersWaitForWhatWasSentDuringAnOutage(t *testing.T) {
+	app := sheaf.App[string, bool, string]{
+		Name:  "seats",
+		KeyOf: func(bool) string { return "seat" },
+		Update: func(t *sheaf.Turn, log *string, isPayment bool) error {
+			if isPayment {
+				*log += "paid "
+			} else {
+				t.WakeAt(t.Now().Add(time.Minute))
+			}
+			return nil
+		},
+		Wake: func(_ *sheaf.Turn, _ string, log *string) error {
+			*log += "due"
+			return nil
+		},
+	}
+	synctest.Test(t, func(t *testing.T) {
+		c := sheaftest.NewCluster(t, app, 1)
+		c.Send(false)
+		c.Skip(5 * time.Second)
+		if cuts := c.Member(0).Cuts(); cuts[0].CaughtUp == 0 {
+			t.Errorf("timers would not wait for the source %+v", cuts[0])
+		}
+		c.Crash(0)
+		c.Send(true)
+		c.Skip(time.Hour)
+		c.Start(0)
+		c.Skip(2 * time.Second)
+		if got := c.States()["seat"]; got != "paid due" {
+			t.Errorf("got %q, want the payment before the timer", got)
+		}
+	})
+}

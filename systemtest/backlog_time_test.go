@@ -218,3 +218,64 @@ func TestSourceWithoutAnEventIsNamedWhileItHoldsTheEventTime(t *testing.T) {
 		}
 	})
 }
+
+func TestTimersOfAJobWaitUntilItsSourceHasEndedAgain(t *testing.T) {
+	t.Parallel()
+	for attaches, want := range map[bool]int64{true: paid, false: freed} {
+		bubble(t, func(t *testing.T, s *store) {
+			events := []event{{Key: "a", Add: reserved}, {Key: "a", Add: paid}}
+			in := s.open(small(), seats())
+			ended(t, in, attach(t, in, "log", scripted(events[:1])))
+			closeAll(t, in)
+			quiet(time.Hour)
+
+			in = s.open(small(), seats())
+			quiet(5 * time.Second)
+			if attaches {
+				attach(t, in, "log", &script{events: events, every: 20 * time.Second})
+			}
+			quiet(time.Minute)
+			wantTallies(t, "the seat", live(t, in), map[string]int64{"a": want})
+		})
+	}
+}
+
+// The first night ends with one source at the minute 1, and the other at 9. The second attaches them one by one.
+func TestNextRunOfAJobBeginsAtItsSlowestSource(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T, s *store) {
+		app := minutes()
+		app.MinSources = 2
+		ahead := []event{{Key: "a", Add: 9 * 60}, {Key: "a", Add: 20 * 60}}
+		behind := []event{{Key: "b", Add: 60}, {Key: "b", Add: 5 * 60}}
+		for night := 1; night <= 2; night++ {
+			in := s.open(small(), app)
+			ended(t, in, attach(t, in, "ahead", scripted(ahead[:night])))
+			quiet(time.Second)
+			ended(t, in, attach(t, in, "behind", scripted(behind[:night])))
+			closeAll(t, in)
+		}
+		want := map[string]int64{"a9": 1001, "a20": 1001, "b1": 1001, "b5": 1001}
+		wantTallies(t, "no event is late", live(t, s.open(small(), app)), want)
+	})
+}
+
+func TestDateThatIsAheadMovesNoTimeWhileItsSourceIsDown(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T, s *store) {
+		app, start := minutes(), time.Now()
+		app.MaxAhead = 0
+		app.TimeOf = func(e event) time.Time { return start.Add(time.Duration(e.Add) * time.Second) }
+		in, log := s.open(small(), app), &liveLog{}
+		log.add(event{Key: "a", Add: 1}, event{Key: "a", Add: 120})
+		attach(t, in, "log", log)
+		quiet(5 * time.Second)
+
+		log.setDown(true)
+		log.add(event{Key: "b", Add: 60})
+		quiet(3 * time.Minute)
+		log.setDown(false)
+		quiet(5 * time.Second)
+		wantTallies(t, "no event is late", live(t, in), map[string]int64{"a0": 1, "a2": 1, "b1": 1})
+	})
+}

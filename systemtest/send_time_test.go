@@ -14,7 +14,7 @@ func secondOf(e event) time.Time { return time.Unix(1_700_000_040+e.Add, 0) }
 // minutes counts the events of each minute, in the key of that minute. A wake-up at its end adds 1,000, and a late event a million.
 func minutes() tallyApp {
 	app := tallies()
-	app.MaxAhead = aCentury * time.Minute // the events begin with the virtual time, and come faster
+	app.MaxAhead = aCentury * time.Minute // virtual time begins before the events
 	app.TimeOf, app.KeyOf = secondOf, func(e event) string { return e.Key + fmt.Sprint(e.Add/60) }
 	app.Update = func(turn *sheaf.Turn, s *int64, e event) error {
 		if *s++; turn.Late() {
