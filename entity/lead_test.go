@@ -1,12 +1,15 @@
 package entity_test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/sheaf-go/sheaf"
 
 	"github.com/sheaf-go/sheaf/entity"
 )
@@ -94,4 +97,37 @@ func TestFullQueueDoesNotStopItsWatchdog(t *testing.T) {
 		pass(5 * time.Minute)
 		b.wantResults("a", "last")
 	})
+}
+
+func TestSleepThatHasBegunBeforeTheFirstSourceEndsThoughThatIsGone(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(lateApp())
+		nap := b.peek("a", act{"nap", "10m"})
+		pass(5 * time.Second)
+		_, err := b.in.Attach(t.Context(), "log", onceCaughtUp{})
+		must(t, err)
+		pass(10 * time.Minute)
+		want(t, "the answer", nap(), "10m")
+	})
+}
+
+// onceCaughtUp is a log whose reader says so, and then hangs.
+type onceCaughtUp struct{}
+
+type onceReader struct{ hasSaid bool }
+
+func (onceCaughtUp) Log() string { return "commands" }
+func (*onceReader) Close() error { return nil }
+
+func (onceCaughtUp) Open(context.Context, uint64) (sheaf.Reader[entity.Event], error) {
+	return &onceReader{}, nil
+}
+
+func (r *onceReader) Read(ctx context.Context, _ []entity.Event, _ []uint64) (int, error) {
+	if r.hasSaid {
+		<-ctx.Done()
+		return 0, ctx.Err()
+	}
+	r.hasSaid = true
+	return 0, &sheaf.Progress{CaughtUp: time.Now()}
 }

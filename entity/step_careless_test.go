@@ -182,7 +182,7 @@ func TestSleepEndsWhenItsCommandWakes(t *testing.T) {
 // A timer for another entity waits for the hold, unless its command passes holders.
 func TestHolderMayCancelATimerThatFallsDueMeanwhile(t *testing.T) {
 	for id, isCancelled := range map[string]bool{"plain": true, "passing": false} {
-		inBubble(t, func(t *testing.T, b *branch) {
+		test := func(t *testing.T, b *branch) {
 			b.open(stepsApp(nil, repertoire{
 				"arm": func(t *entity.Turn, a *Account, _ string) (string, error) {
 					if isCancelled {
@@ -203,7 +203,8 @@ func TestHolderMayCancelATimerThatFallsDueMeanwhile(t *testing.T) {
 			want(t, "the cents of the receiver", b.account("b").Cents, 0)
 			isWarned := strings.Contains(b.problems(), "call Cancel before the first Wait")
 			want(t, "the status has a warning", isWarned, !isCancelled)
-		})
+		}
+		t.Run(id, func(t *testing.T) { inBubble(t, test) })
 	}
 }
 

@@ -15,29 +15,30 @@ import (
 // timesAhead has those of a source's events since its last one that was not ahead.
 type timesAhead struct {
 	soonest vnode.Millis // 0 if there are none
-	last    vnode.Millis // that of the last event, which counts after the soonest
+	last    vnode.Millis // the latest one near it, which counts next; 0 if there is none
 	isShown bool         // as a problem
 }
+
+// nearTimes is how far those two may be apart. So a wrong year does not hide the last event of a fast clock.
+const nearTimes = vnode.Millis(time.Hour / time.Millisecond)
 
 // noteAhead follows events of which some are ahead of the clock.
 func (s *source) noteAhead(events chunk) {
 	d, x := s.dealer, &s.timesAhead
 	now := d.times.present(d.now)
-	var soonest, last vnode.Millis
-	for i := events.len() - 1; i >= 0; i-- {
-		at, _ := d.events.newest(events.part(i, i+1), vnode.Never)
-		if at != 0 && at <= now {
+	for i := range events.len() {
+		switch at, _ := d.events.newest(events.part(i, i+1), vnode.Never); {
+		case at == 0:
+		case at <= now:
 			x.forget()
-			break
-		}
-		soonest = soonest.Earlier(at)
-		if last == 0 {
-			last = at
+		case x.soonest == 0 || at < x.soonest:
+			x.soonest = at
+		case at-x.soonest < nearTimes:
+			x.last = x.last.Later(at)
 		}
 	}
-	if last != 0 {
-		x.soonest = x.soonest.Earlier(soonest)
-		x.last = last
+	if x.last-x.soonest >= nearTimes {
+		x.last = 0
 	}
 }
 

@@ -145,5 +145,6 @@ func clubApp() sheaf.App[string, entity.Event, entity.State[club]] {
 			saga.Wait[Stage]("permit", 24*time.Hour),
 			saga.Call("build", build, tearDown, entity.CallLimits{})))
 	app.Errors = append(app.Errors, errRefused)
+	app.IdleAfter = time.Second // the producer of its inlet goes away
 	return app
 }

@@ -185,5 +185,6 @@ func workshopApp(outside *supplier) sheaf.App[string, entity.Event, entity.State
 		entity.Calls(outside.serve, entity.CallLimits{Timeout: 2 * time.Minute}), // no try ends before the crash
 		repairs())
 	app.Errors = append(app.Errors, errRefused, errHalted)
+	app.IdleAfter = time.Second // the producer of its inlet goes away
 	return app
 }
