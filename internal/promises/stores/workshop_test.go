@@ -152,6 +152,9 @@ func writeWorkshop(t *testing.T, dir string, s setting) {
 	}
 	f.begin(sealedErrands())
 	passUntil(45 * time.Second)
+
+	// This renews the sealed time. While that is old, a new holder asks for an alarm, and so needs an epoch.
+	f.begin([]errand{{id: "renew", question: entity.Asking("queue", peek{})}})
 	if err := f.in.Flush(ctx); !errors.Is(err, errHalted) { // the aborted call has ended, and its caller has left
 		t.Fatalf("flush: got %v, want %v", err, errHalted)
 	}
