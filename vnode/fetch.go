@@ -19,9 +19,10 @@ type fetch struct {
 	found finds // belong to the read until that ends
 
 	// One of these waits.
-	step    *pausedStep
-	sweep   *table.Sweep // for wake-ups
-	retries int          // keys whose work is to be tried again
+	step     *pausedStep
+	sweep    *table.Sweep // for wake-ups
+	retries  int          // keys whose work is to be tried again
+	isSearch bool         // for the entities that may hold the time
 }
 
 // finds are the keys that a read has found, with their states.
@@ -30,6 +31,8 @@ type finds interface {
 	keep(e *table.Entry) error
 	// admit enters the keys that the slice lacks, and returns their earliest wake-up and their number.
 	admit() (soonest Millis, brought int)
+	// onlyBusy makes keep pass over all but the entities in which commands wait.
+	onlyBusy()
 }
 
 // maxParked bounds the queries that wait for the events of a paused step (I8). Others are asked again.
@@ -41,11 +44,20 @@ type typedFinds[K Key, S any] struct {
 	codec Codec[S]
 	into  *Slice[K, S]
 	all   []fetched[K, S]
+
+	isBusy func(*S) bool // nil without entities
+	wanted func(*S) bool // nil for all
 }
 
 func (a *Actor[K, E, S]) newFinds(expected int) finds {
-	return &typedFinds[K, S]{a.app.Keys, a.app.State, a.slice, make([]fetched[K, S], 0, expected)}
+	f := &typedFinds[K, S]{keys: a.app.Keys, codec: a.app.State, into: a.slice, all: make([]fetched[K, S], 0, expected)}
+	if a.hooks != nil {
+		f.isBusy = a.hooks.IsBusy
+	}
+	return f
 }
+
+func (f *typedFinds[K, S]) onlyBusy() { f.wanted = f.isBusy }
 
 func (f *typedFinds[K, S]) keep(e *table.Entry) (err error) {
 	if e.Deleted {
@@ -56,10 +68,13 @@ func (f *typedFinds[K, S]) keep(e *table.Entry) (err error) {
 	if x.key, err = f.keys.Decode(e.Key); err == nil {
 		err = safely(func() error { return f.codec.Decode(e.Value, &x.state) })
 	}
-	if err == nil {
+	if err == nil && (f.wanted == nil || f.wanted(&x.state)) {
 		return nil
 	}
 	f.all = f.all[:len(f.all)-1]
+	if err == nil {
+		return nil
+	}
 	return &cold.DecodeError{Err: fmt.Errorf("decode the state of key %v as %v: %w", x.key, reflect.TypeFor[S](), err)}
 }
 
@@ -157,8 +172,8 @@ func (a *actorCore) fetchDue(all bool) bool {
 	switch {
 	case last && (all || a.app.sends): // what the last wake-ups send must find that all have run
 		w.Most = math.MaxInt
-	case a.dueInTables(a.wakesUntil(v)):
-		w.Until = int64(a.wakesUntil(v))
+	case a.dueInTables(v.Clock):
+		w.Until = int64(v.Clock)
 	case !last:
 		return false
 	}
@@ -230,6 +245,9 @@ func (a *actorCore) fetched(r *cold.Read) {
 	soonest, brought := f.found.admit()
 	a.fetch = nil
 	switch {
+	case f.isSearch:
+		a.wake()
+		a.retry()
 	case f.sweep != nil:
 		a.wakeAfterSeal(f.sweep, brought)
 		a.searchQueues()

@@ -80,8 +80,9 @@ func drawEvening(w *world) *evening {
 		}
 	}
 	switch kind := d.draw(8); {
-	case kind == 0:
-		e.mails = 24
+	case kind == 0 && d.draw(2) == 0:
+		e.mails = 22
+		e.size, e.features = 1, nil // each epoch writes megabytes
 	case kind == 1:
 		e.hasLease = true
 	case kind < 4 && !e.isStrict:
@@ -94,7 +95,7 @@ func drawEvening(w *world) *evening {
 
 	var at time.Duration
 	for n := range passes {
-		e.lasts[n] = time.Duration(25+d.draw(45)) * time.Second
+		e.lasts[n] = time.Duration(10+d.draw(60)) * time.Second
 		if at += time.Duration(d.draw(4000)) * time.Millisecond; n > 0 { // the first is never paid
 			e.payments = append(e.payments, timedPayment{at, drawPayment(d, n)})
 		}

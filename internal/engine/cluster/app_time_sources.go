@@ -37,7 +37,7 @@ func (t *AppTime) overdue(rec *backend.Record, now time.Time) error {
 // holdsTimer returns why a timer that was due at some time waits; nil if that is not known.
 func (t *AppTime) holdsTimer(rec *backend.Record, due time.Time) error {
 	by, known := rec.CutOf(*t.heldBy.Load())
-	if known && !by.Newest.Later(by.CaughtUp).Time().After(due) {
+	if known && by.Source != layout.Sent && !by.Newest.Later(by.CaughtUp).Time().After(due) {
 		return fmt.Errorf("timers are due, and wait until source %q says that it is caught up: mend or attach it, "+
 			"and let a reader of your own say so also while events come; if it is gone for good, run sheaf "+
 			"forget-source; if it is silent or detached on purpose, set App.IdleAfter", by.Source)
