@@ -40,7 +40,8 @@ func (c *CoordinatorRules) reopenAssigned(n *backend.Record) {
 // beginRun follows if a job reads on, all of whose sources had ended.
 func (c *eventClock) beginRun(n *backend.Record) {
 	// The app has said that its time needs all of these. They would otherwise count without being attached.
-	if len(n.Inputs()) <= c.Sources {
+	// But another member may be in the run that has ended them, and would not attach them again.
+	if len(n.Inputs()) <= c.Sources && len(n.Assignment.Members) == 1 {
 		for i := range n.Cuts {
 			if mayReopen(&n.Cuts[i]) {
 				n.Cuts[i].Ended = false
