@@ -27,8 +27,8 @@ type backlogClock struct {
 	sourceNews
 	heldBy string // the source for which a timer may wait
 
-	began time.Duration           // the term
-	ends  map[string]vnode.Millis // see endsBefore
+	began       time.Duration   // the term
+	earlierEnds map[string]bool // those of the [CoordinatorRules]
 }
 
 func (c *CoordinatorRules) newBacklogClock() *backlogClock {
@@ -37,7 +37,7 @@ func (c *CoordinatorRules) newBacklogClock() *backlogClock {
 		return nil
 	}
 	news := sourceNews{idleAfter: b.Idle, reports: c.reports, unread: c.unread}
-	return &backlogClock{sourceNews: news, began: c.now, ends: endsBefore(c.rec)}
+	return &backlogClock{sourceNews: news, began: c.now, earlierEnds: c.earlierEnds}
 }
 
 // attachTime is how long timers wait after a start for a source that has ended before. A job attaches that
@@ -46,7 +46,7 @@ const attachTime = 10 * time.Second
 
 // counts reports whether timers wait for a source, unless it is idle.
 func (c *backlogClock) counts(cut *backend.Cut) bool {
-	mayComeBack := c.looked-c.began < attachTime && c.ends[cut.Source] == cut.CaughtUp
+	mayComeBack := c.looked-c.began < attachTime && c.earlierEnds[cut.Source]
 	return cut.CaughtUp != 0 && (!cut.Ended || mayComeBack)
 }
 

@@ -5,7 +5,6 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
-	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // The end of a source lasts for one run. The first offer of the next run takes it back, in the record that
@@ -18,10 +17,15 @@ func (s *assigner) staysEnded(source string, report *MemberReport) bool {
 	return cut.Ended && (!reopens || report.ReopensAt != s.rec.Assignment.Version)
 }
 
-// mayReopen reports whether a cut is that of an ended log. A resumable producer and an inlet finish for good.
-func mayReopen(cut *backend.Cut) bool {
-	_, isInlet := layout.InletName(cut.Source)
-	return cut.Ended && cut.Log != "" && !isInlet
+// endedLogs returns the logs that have ended in a record. A resumable producer and an inlet finish for good.
+func endedLogs(rec *backend.Record) map[string]bool {
+	ended := map[string]bool{}
+	for _, cut := range rec.Cuts {
+		if _, isInlet := layout.InletName(cut.Source); cut.Ended && cut.Log != "" && !isInlet {
+			ended[cut.Source] = true
+		}
+	}
+	return ended
 }
 
 // reopenAssigned takes back the ends of the sources that offers have brought into the assignment of n.
@@ -30,20 +34,21 @@ func (c *CoordinatorRules) reopenAssigned(n *backend.Record) {
 	for i := range n.Cuts {
 		if _, isAssigned := findSource(n.Assignment.Sources, n.Cuts[i].Source); isAssigned {
 			n.Cuts[i].Ended = false
+			delete(c.earlierEnds, n.Cuts[i].Source)
 		}
 	}
 	if wasOver && !n.Ended() && c.events != nil {
-		c.events.beginRun(n)
+		c.events.beginRun(n, c.earlierEnds)
 	}
 }
 
 // beginRun follows if a job reads on, all of whose sources had ended.
-func (c *eventClock) beginRun(n *backend.Record) {
+func (c *eventClock) beginRun(n *backend.Record, earlierEnds map[string]bool) {
 	// The app has said that its time needs all of these. They would otherwise count without being attached.
 	// But another member may be in the run that has ended them, and would not attach them again.
 	if len(n.Inputs()) <= c.Sources && len(n.Assignment.Members) == 1 {
 		for i := range n.Cuts {
-			if mayReopen(&n.Cuts[i]) {
+			if earlierEnds[n.Cuts[i].Source] {
 				n.Cuts[i].Ended = false
 			}
 		}
@@ -60,15 +65,4 @@ func (c *eventClock) beginRun(n *backend.Record) {
 	n.Settled = min(n.Settled, at)
 	n.Marks = nil
 	n.Repaired = n.Seq // only then do the vnodes take an earlier time
-}
-
-// endsBefore returns when each log was caught up that an earlier run may have read to its end.
-func endsBefore(rec *backend.Record) map[string]vnode.Millis {
-	ends := map[string]vnode.Millis{}
-	for i := range rec.Cuts {
-		if cut := &rec.Cuts[i]; mayReopen(cut) {
-			ends[cut.Source] = cut.CaughtUp
-		}
-	}
-	return ends
 }
