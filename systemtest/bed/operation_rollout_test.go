@@ -28,6 +28,9 @@ func (s *stage) checkSavepoint(before *backend.Record) {
 	if before == nil || before.Epoch == 0 || before.StateVersion >= version || level.Of(before) < layout.Level11 {
 		return
 	}
+	if before.Identity.AppVersion >= version {
+		return // it has begun with a deploy that was taken back, and the old version has not run since
+	}
 	s.r.attend("the new version begins a term", func() bool {
 		rec := s.inspect(lifecycle.Moment{})
 		return rec != nil && rec.Identity.AppVersion == version
