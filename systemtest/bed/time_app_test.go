@@ -197,7 +197,7 @@ func (takeToken) Apply(t *entity.Turn, limiter *Booth) error {
 }
 
 func (refillToken) Apply(_ *entity.Turn, limiter *Booth) error {
-	limiter.Tokens = 12
+	limiter.Tokens = 160
 	return nil
 }
 

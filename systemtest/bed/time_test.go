@@ -23,7 +23,7 @@ import (
 // passed, even beside a dead hook. A limiter and a lease need timers, and must get them.
 func TestNoOutageLetsATimerWin(t *testing.T) {
 	total := campaignOf(t, 4, playTwins)
-	if total.all["schedules"] < 300 {
+	if total.all["schedules"] < 1000 {
 		return
 	}
 	for _, name := range []string{
@@ -80,9 +80,9 @@ func drawEvening(w *world) *evening {
 		}
 	}
 	switch kind := d.draw(8); {
-	case kind == 0 && d.draw(2) == 0:
-		e.mails = 22
-		e.size, e.features = 1, nil // each epoch writes megabytes
+	case kind == 0 && d.draw(6) == 0:
+		e.mails = 320
+		e.size, e.features = 1, nil // they take 80 MB
 	case kind == 1:
 		e.hasLease = true
 	case kind < 4 && !e.isStrict:
@@ -223,13 +223,14 @@ func (th *theatre) writeLog() {
 		th.log.add(entity.Telling("printer", printJob{}), entity.Telling("printer", printJob{}))
 	}
 
-	// These letters are too large for a backlog, and so fill the queue. The last ones wait in the log.
+	// These letters fill the queue before the first refill. The last ones wait in the log.
 	if th.mails > 0 {
 		th.log.add(entity.Telling("clock", windRefill{}))
 	}
+	letter := entity.Telling("mailer", mailLetter{strings.Repeat("x", 250<<10)})
 	for range th.mails {
-		th.log.add(entity.Telling("mailer", mailLetter{strings.Repeat("x", 250<<10)}))
-		<-time.After(200 * time.Millisecond)
+		th.log.add(letter)
+		<-time.After(20 * time.Millisecond)
 	}
 }
 
