@@ -63,7 +63,8 @@ func (a *actorCore) settle() {
 
 // stir ends the rest for a message. The vnode may have missed records that only moved the time.
 func (a *actorCore) stir() {
-	if w := a.rest.end(); w != nil && !w.Concerns(a.soonest()) && !w.Over { // a view that makes wake-ups due comes as a message
+	// A view that makes wake-ups due comes as a message.
+	if w := a.rest.end(); w != nil && !w.Concerns(a.soonest()) && !w.Over {
 		a.learn(w)
 	}
 }

@@ -137,7 +137,7 @@ type TableStatus struct {
 type TimeStatus struct {
 	Sealed         time.Time // time of the newest committed epoch, in the years 1 to 9999; zero if it has not begun
 	ByEvents       bool      // it follows the events, and not the machine's clock
-	HeldBy         string    // the source that is furthest behind, and neither ended nor idle; without ByEvents, only if it is late
+	HeldBy         string    // the source that is furthest behind and counts; without ByEvents, only a late one
 	MissingSources int       // with ByEvents: the time stands until so many more sources are attached
 
 	// Overdue is for how long the earliest wake-up or timer of this instance's keys has been due by the

@@ -229,7 +229,8 @@ func (r *reader[E]) noRow(ctx context.Context, err error) error {
 	return err
 }
 
-// end returns io.EOF unless the files have changed. A job takes an end for success, so a wrong folder or a new file has none.
+// end returns io.EOF unless the files have changed.
+// A job takes an end for success, so a wrong folder or a new file has none.
 func (r *reader[E]) end(ctx context.Context) error {
 	if changed, err := r.look(ctx); changed || err != nil {
 		return err

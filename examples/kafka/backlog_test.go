@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"go.uber.org/zap"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
@@ -87,7 +86,7 @@ func TestNoPaidOrderExpiresBeforeALateBroker(t *testing.T) {
 // openOrders opens the app, which reads the topics as soon as the brokers answer.
 func (a *apache) openOrders(store string) *orders {
 	app := entity.NewApp[orderKinds]("orders", entity.Applies[placeOrder](), entity.Applies[endOrder]())
-	in, err := sheaf.Open(a.Context(), sheaf.Config{State: backend.Disk(store), Log: zap.NewNop()}, app)
+	in, err := sheaf.Open(a.Context(), sheaf.Config{State: backend.Disk(store)}, app)
 	a.must(err)
 
 	config := kafka.Config{Client: []kgo.Opt{a.allBrokers()}, Topics: []string{"orders", "payments"}}

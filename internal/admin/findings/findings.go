@@ -84,7 +84,7 @@ func Advice(kind api.ProblemKind) string {
 		api.ProblemPanic:       "Fix the function; the log has the stack. An event that panics again waits for the fix.",
 		api.ProblemKept:        adviceForKept,
 		api.ProblemLetters:     adviceForLetters,
-		api.ProblemTime:        "Mend, attach or forget what holds the time back. If the time is ahead instead, run sheaf set-time-back.",
+		api.ProblemTime:        "Mend, attach or forget what holds the time. If that is ahead, run sheaf set-time-back.",
 		api.ProblemLoop:        adviceForLoop,
 		api.ProblemMember:      "Start the member that is named, or give it the settings and the release of the others. An elastic cluster continues without it.",
 		api.ProblemCertificate: "Replace the certificate's files. They are read again without a restart.",
