@@ -99,8 +99,8 @@ func (a *apache) openOrders(store string) *orders {
 	go func() {
 		for a.Context().Err() == nil {
 			if topics, err := kafka.Open(a.Context(), config, decode); err == nil {
-				defer topics.Close()
 				_ = topics.Feed(a.Context(), in) // the orders show whether it has worked
+				topics.Close()
 				return
 			}
 			<-time.After(time.Second)
