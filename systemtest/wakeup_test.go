@@ -3,6 +3,7 @@ package systemtest_test
 import (
 	"errors"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -92,7 +93,7 @@ func TestWakeupsThatFailGoToDeadLetter(t *testing.T) {
 		reasons := map[any]string{}
 		for _, r := range failed.rejected() {
 			if e, ok := errors.AsType[*sheaf.WakeupError](r.Err); ok {
-				reasons[e.Key] = e.Err.Error()
+				reasons[e.Key], _, _ = strings.Cut(e.Err.Error(), " (at wakeup_test.go:")
 			}
 		}
 		if !maps.Equal(reasons, map[any]string{"panics": "it panicked: exploded", "refuses": errRefused.Error()}) {
