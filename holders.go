@@ -1,16 +1,18 @@
 package sheaf
 
 import (
-	"bytes"
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/deploy"
-	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/scan"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
+	"github.com/sheaf-go/sheaf/internal/rows"
 )
 
 // longestTrial is how long the method of a command may take when a release is judged.
@@ -29,18 +31,40 @@ func (a *description) judgeHolders(ctx context.Context, store deploy.Store, p ba
 		From: rec.StateVersion, Keeps: protocol.KeepsStates(rec, p),
 	}
 
-	return store.Show(ctx, deploy.Judge{OnlyWaking: true, State: func(key, value []byte) error {
-		if !bytes.Contains(value, []byte("Busy")) && !bytes.Contains(value, []byte(pending.Waiter)) {
-			return nil // most have only timers or calls
-		}
+	try := func(key string, state []byte) error {
 		trial := common
-		trial.Key = string(key)
+		trial.Key = key
 		for _, o := range steer.Of(rec).Orders {
 			if o.Key == trial.Key && o.Verb == "" {
 				trial.Ordered = append(trial.Ordered, o.Item)
 			}
 		}
-		try := func(state []byte) error { return a.typed.tryHolder(&trial, state) }
-		return deploy.Within(longestTrial, "the command that holds it", value, try)
+		run := func(state []byte) error { return a.typed.tryHolder(&trial, state) }
+		return deploy.Within(longestTrial, "the command that holds it", state, run)
+	}
+
+	var hasRows atomic.Bool // some waiters are rows
+	err := store.Show(ctx, deploy.Judge{OnlyWaking: true, State: func(key, value []byte) error {
+		p, err := scan.PendingIn(string(key), value)
+		w := work.Of(p)
+		if err == nil && !w.IsBusy() && !w.HasWaiters() { // only the program can read the states of its own codec
+			return nil // most have only timers or calls
+		}
+		if w.Rows(work.Resting) > 0 {
+			hasRows.Store(true)
+		}
+		return try(string(key), value)
+	}})
+
+	if err != nil || !hasRows.Load() {
+		return err
+	}
+
+	// A page has no wake-up, so this reads all keys.
+	return store.Show(ctx, deploy.Judge{State: func(key, value []byte) error {
+		if !rows.IsPage(key) {
+			return nil
+		}
+		return try(string(rows.Owner(key)), value)
 	}})
 }

@@ -102,8 +102,8 @@ func BenchmarkWaiters(b *testing.B) {
 			hideTime(b)
 
 			s, _, err := o.in.Get(b.Context(), entity.Key[Job]("busy"))
-			if err != nil || len(s.Pending) < waiters {
-				b.Fatalf("%d items are pending, want %d waiters: %v", len(s.Pending), waiters, err)
+			if err != nil || s.Pending.Len() < waiters {
+				b.Fatalf("%d items are pending, want %d waiters: %v", s.Pending.Len(), waiters, err)
 			}
 		})
 	}

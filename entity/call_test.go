@@ -217,7 +217,7 @@ func TestEachCallHasOneIDAndOneResultInACluster(t *testing.T) {
 				if a := state.Of.Account; a != nil {
 					cents, results = cents+a.Cents, append(results, a.Results...)
 				}
-				want(t, "what is pending", len(state.Pending), 0)
+				want(t, "what is pending", state.Pending.Len(), 0)
 			}
 			calls, _ := s.counts()
 			want(t, "money, that of the heir, and ids", fmt.Sprint(cents, states["Account/heir"].Of.Account.Cents, calls), "600 60 60")

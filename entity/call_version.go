@@ -3,8 +3,6 @@ package entity
 import (
 	"reflect"
 	"strconv"
-
-	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
 // An attempt can outlive a deploy: with PerMember, or if it succeeds although its coordinator has been
@@ -14,19 +12,6 @@ import (
 
 // resultDigest is equal in two programs if their results have the same fields.
 func (o *outside) resultDigest() string { return strconv.FormatUint(o.result.digest, 36) }
-
-// mayMisread reports whether the outcome of the call at an index is such a result.
-func (v *visit) mayMisread(i int, outcome *encoded) bool {
-	if outcome.Version == pending.NoVersion || outcome.Version.Version() == v.host.Settings().Version {
-		return false
-	}
-	part, err := v.list.call(v.key, v.items.At(i).Name())
-	if err != nil {
-		return false // the outcome waits for a release that knows the call
-	}
-	digest := v.list.resultSince(part.outside, outcome.Version.Version())
-	return digest == "" || digest != outcome.ID
-}
 
 // resultSince returns the digest of some results; empty if a migration since a version has changed what
 // they mean.

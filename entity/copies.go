@@ -19,15 +19,6 @@ func (t *Turn) DropCopies(fields ...string) {
 	}
 }
 
-// dropUnknown follows a turn that has succeeded. It reports whether it has changed the state.
-func (v *visit) dropUnknown(t *Turn) bool {
-	if !t.dropsAll || v.state.Kept == nil {
-		return false
-	}
-	v.state.Kept = nil
-	return true
-}
-
 // copiesIn says what [Turn.DropCopies] would drop from the entity with a key; nothing if it has no copy.
 func (l *listing) copiesIn(key string, s anyState) string {
 	if s.Kept != nil {

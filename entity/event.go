@@ -177,3 +177,5 @@ func (e *encoded) receiver(key string) string {
 	}
 	return key
 }
+
+var errZeroEvent = errors.New("the event is zero: make it with entity.Telling or entity.Asking")

@@ -16,6 +16,7 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/entities/agenda"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 )
 
@@ -319,7 +320,8 @@ func TestFullQueueHoldsItsInputBackAndLosesNothing(t *testing.T) {
 
 				pass(59 * time.Minute)
 				s, _ := b.state("Account/a")
-				want(t, "the queue is bounded", len(s.Pending) > 1000 && len(s.Pending) < 4000, true)
+				listed := work.Of(s.Pending).InState()
+				want(t, "the queue is bounded", listed > 1000 && listed < 4000, true)
 				wantIn(t, "the status", fmt.Sprint(b.in.Status().Held), `the full queue of entity "Account/a" holds back `+c.held)
 				want(t, "another caller", b.begin("other", write("served"))(), "served")
 

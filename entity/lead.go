@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/sheaf-go/sheaf/internal/entities/items"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 )
 
 // The app's time may wait for its sources, and timers are then late. This file keeps both sides from gaining
@@ -23,7 +23,7 @@ func (v *visit) takeLead(e Event) {
 }
 
 // takeLeadOf gives the turn the lead of a command that has waited.
-func (v *visit) takeLeadOf(p *items.Item) {
+func (v *visit) takeLeadOf(p *work.Item) {
 	if v.host.Follows() {
 		v.lead = p.Lead()
 	}
@@ -49,22 +49,22 @@ func (v *visit) nextDelayedTimer() int64 {
 	if !v.host.Follows() {
 		return math.MaxInt64
 	}
-	return v.items.NextTimer(v.due())
+	return v.work.NextTimer(v.due())
 }
 
 // checkLateTimer refuses the command of a caller if a timer, a schedule or a deadline has long been due, and
 // waits for a source. Otherwise an auction would take bids after its end.
 func (v *visit) checkLateTimer(c *encoded) error {
-	if v.items.Len() == 0 || !v.host.Follows() {
+	if v.work.IsEmpty() || !v.host.Follows() {
 		return nil
 	}
 	late := v.turn.Now().Add(-longestLag).UnixMilli()
-	if v.due() >= late || v.items.NextTimer(v.due()) > late {
+	if v.due() >= late || v.work.NextTimer(v.due()) > late {
 		return nil
 	}
 
 	// Nobody could repeat any other command.
-	isOfCaller := v.turn.Asked() || c != nil && !isPatient(&c.Head, new(pending.ParseWait(c.Wait)))
+	isOfCaller := v.turn.Asked() || c != nil && !c.isPatient()
 	if !isOfCaller {
 		return nil
 	}

@@ -3,10 +3,10 @@ package entity_test
 import (
 	"testing"
 
-	"github.com/sheaf-go/sheaf/internal/testkit/listtest"
+	"github.com/sheaf-go/sheaf/internal/testkit/worktest"
 )
 
 func TestMain(m *testing.M) {
-	listtest.Check()
+	worktest.Check()
 	m.Run()
 }

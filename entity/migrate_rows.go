@@ -9,7 +9,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/codec"
-	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/internal/rows"
 	"github.com/sheaf-go/sheaf/internal/upgrade"
 )
@@ -134,7 +134,7 @@ func (m *migration) judgeRows(stored *[]byte) error {
 	head, err := rows.DecodeHead(*stored)
 	for _, tree := range head.Trees {
 		name := tree.Root.Collection()
-		if tree.Len > 0 && name != pending.BacklogName && m.list.collections[name] == nil {
+		if tree.Len > 0 && !work.IsOwnTree(name) && m.list.collections[name] == nil {
 			change := "the collection " + name + " is gone, and the store has a row of it"
 			const remedy = "keep its Part, or delete its rows first"
 			return &backend.TypeError{Value: "state", Changes: []string{change}, Remedy: remedy}
@@ -150,8 +150,10 @@ func (m *migration) convertRows(from int, s anyState) error {
 		return nil
 	}
 	converted, err := rows.Convert(*s.Rows, func(collection string, value []byte) ([]byte, error) {
-		if collection == pending.BacklogName {
-			return m.convertQueued(from, value)
+		if work.IsOwnTree(collection) {
+			return work.ConvertRow(collection, value, func(p *work.Item) error {
+				return m.convertPending(from, kindIn(p.To()), p)
+			})
 		}
 		value, err := m.list.rowSteps[collection].Since(from).Apply(value)
 		if err != nil {

@@ -7,28 +7,28 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/entities/items"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/steps"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
 // A migration converts the requests of steps, but no result: only the program knows what a number in
 // one means. So a release is refused while a command has or awaits a result that it may misread.
 
-// judgeResults returns why the release cannot take the steps among the items of the entity with a key.
-func (m *migration) judgeResults(key string, all []items.Item) error {
-	for i := range all {
-		p := &all[i]
+// judgeResults returns why the release cannot take the steps in the entity with a key.
+func (m *migration) judgeResults(key string, all *work.Work) error {
+	for p := range all.All() {
 		own := p.Kept()
 		if p.IsHolder() {
-			own = all
+			own = all.In(work.Steps)
 		}
 		isEnded := func(o steer.Order) bool { return o.Key == key && o.Item == p.ID() && o.Failure == "" }
 		if own == nil || p.Head().Failure != nil || slices.ContainsFunc(steer.Of(m.Record).Orders, isEnded) {
 			continue
 		}
-		for _, x := range items.HoldIn(own).Steps {
+		for i := range own {
+			x := own[i].Step()
 			migrated := m.migratedIn(&x, key)
 			if migrated == "" {
 				continue
@@ -91,7 +91,7 @@ func typeWithin(t reflect.Type, isWanted func(reflect.Type) bool, seen map[refle
 }
 
 // convertKept is convertPending for the steps that a command keeps for its next try.
-func (m *migration) convertKept(from int, p *items.Item) error {
+func (m *migration) convertKept(from int, p *work.Item) error {
 	kept := p.Kept()
 	for i := range kept {
 		if err := m.convertPending(from, kindIn(p.To()), &kept[i]); err != nil {

@@ -6,16 +6,17 @@ import (
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/steps"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // This file reads what earlier releases of Sheaf have stored. A state is converted when it is touched.
 
-// upgrade brings a state that release v0.3.0 wrote to the present format.
-func (v *visit) upgrade() {
-	if v.state.Format == 0 && v.items.Len() > 0 {
-		v.items.Upgrade(senderOf(layout.Sent), (*uint64)(&v.state.LastTimer))
-		v.state.Format = codec.NewestFormat
+// upgradeState prepares a state that release v0.3.0 wrote for its conversion, which package work makes.
+func upgradeState(key string, s anyState) {
+	if s.Format == 0 && !s.Pending.IsZero() {
+		work.Upgrade(s.Pending, key, senderOf(layout.Sent), (*uint64)(&s.LastTimer))
+		s.Format = codec.NewestFormat
 	}
 }
 
@@ -33,6 +34,3 @@ func offerOfUnknownCall(fault error) *offer {
 
 // unknownCalls are the flags that stay with such a retry, and go to the receivers of its steps.
 const unknownCalls = pending.UnknownCalls | pending.UnknownVoids
-
-// goneLife is the life of no entity. Release v0.8.0 gave it to a stray whose sender was deleted; see [pending.IsStray].
-const goneLife = noLife - 1

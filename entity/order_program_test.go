@@ -3,6 +3,7 @@ package entity
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 )
 
@@ -22,7 +23,7 @@ type act int
 const (
 	toCount act = iota
 	toPanic
-	toRefuse
+	toDecline
 	toSend
 	toSendBurst
 	toSetTimer
@@ -65,7 +66,7 @@ func (c do) Apply(t *Turn, b *Box) error {
 	switch c.Acts[0] {
 	case toPanic:
 		panicBefore(t, c.Fixed)
-	case toRefuse:
+	case toDecline:
 		return errRefusedAct
 	case toSend:
 		Send[Box](t, c.To, next)
@@ -80,7 +81,7 @@ func (c do) Apply(t *Turn, b *Box) error {
 	case toCancelTimer:
 		t.Cancel(b.Timer)
 	case toCall:
-		Call[Box](t, work{Fixed: c.Fixed})
+		Call[Box](t, chore{Fixed: c.Fixed})
 	case toDelete:
 		t.Delete()
 	case toRepeat:
@@ -99,11 +100,11 @@ func (c do) applyWaiting(t *Turn, b *Box, next do) (err error) {
 	case toAsk:
 		_, err = TellStep[Box](t, c.To, next).Stays().Wait()
 	case toAskTwo:
-		first, second := TellStep[Box](t, c.To, next).Stays(), CallStep[Box](t, work{}).Stays().Within(c.Delay+time.Second)
+		first, second := TellStep[Box](t, c.To, next).Stays(), CallStep[Box](t, chore{}).Stays().Within(c.Delay+time.Second)
 		_, err = first.Wait()
 		_, _ = second.Wait() // the command does without it
 	case toAwaitCall:
-		_, err = CallStep[Box](t, work{}).Stays().Wait()
+		_, err = CallStep[Box](t, chore{}).Stays().Wait()
 	case toSleep:
 		err = t.Sleep(c.Delay)
 		panicBefore(t, c.Fixed)
@@ -141,15 +142,19 @@ func (c peek) Apply(t *Turn, _ *Box) error {
 	return nil
 }
 
-// work is a call.
-type work struct{ Fixed int64 }
+// chore is a call.
+type chore struct{ Fixed int64 }
 
-func (w work) Done(t *Turn, b *Box, _ int, _ error) {
-	panicBefore(t, w.Fixed)
+func (c chore) Done(t *Turn, b *Box, _ int, _ error) {
+	panicBefore(t, c.Fixed)
 	b.Count++
 }
 
+// The recorded bytes have another name for it, which is also that of a package.
+var nameChore = sync.OnceFunc(func() { typeOf[chore]().name = "work" }) //nolint:gochecknoglobals // as is the type
+
 func boxParts() []Part {
-	never := func(context.Context, string, work) (int, error) { return 0, nil }
+	nameChore()
+	never := func(context.Context, string, chore) (int, error) { return 0, nil }
 	return []Part{Applies[do](), Applies[peek](), Calls(never, CallLimits{})}
 }

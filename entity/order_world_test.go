@@ -1,12 +1,14 @@
 package entity
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/entities/queues"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
@@ -40,7 +42,10 @@ type boxWorld struct {
 type boxHost struct {
 	noVnode
 	isSwamped bool
+	takeBack  func()
 }
+
+func (h *boxHost) TakeBack() { h.takeBack() }
 
 func (h *boxHost) Swamped() bool { return h.isSwamped }
 func (h *boxHost) Follows() bool { return h.settings.Follows }
@@ -144,7 +149,24 @@ func (w *boxWorld) give(origin string, e Event) {
 
 // wake may come too early, as the wake-up of a queue does. Its origin keeps chance out of the ids.
 func (w *boxWorld) wake(key string) {
+	w.fetchTimers(key)
 	w.turn(key, "wake-up", nil, func(t *sheaf.Turn, s *State[boxes]) error { return w.app.Wake(t, key, s) })
+}
+
+// fetchTimers gives a held entity the wake-up in which it only fetches rows. That is none of the seed's turns.
+func (w *boxWorld) fetchTimers(key string) {
+	s := w.states[key]
+	if s == nil {
+		return
+	}
+	w.turns--
+	t := w.newTurn(key, "wake-up", true)
+	v := (&entities{list: extensionOf(w.app).Listing.(*listing)}).visit(t, key, erase(s))
+	if v.work.IsHeld() && v.firstPunctualRow() <= v.due() {
+		if err := w.app.Wake(t, key, s); err != nil {
+			w.t.Fatal(err)
+		}
+	}
 }
 
 func (w *boxWorld) turn(key, origin string, e *Event, run func(*sheaf.Turn, *State[boxes]) error) {
@@ -153,6 +175,7 @@ func (w *boxWorld) turn(key, origin string, e *Event, run func(*sheaf.Turn, *Sta
 		s = new(State[boxes])
 	}
 	t := w.newTurn(key, origin, existed)
+	w.host.takeBack = func() { *t = *w.newTurn(key, origin, existed) }
 	if cause := run(t, s); cause != nil {
 		t = w.newTurn(key, origin, existed)
 		_, _ = extensionOf(w.app).Hooks.Rejected(t, key, s, e, cause) // nobody takes rejected events
@@ -176,10 +199,9 @@ func (w *boxWorld) steadyStep(sender *State[boxes], sent Event) {
 		return
 	}
 	id := c.Step&^drawnBits | w.rand.Uint64()&drawnBits | 1
-	for i, p := range sender.Pending {
-		if h, _ := pending.ParseHead(p.Head); h.Step == c.Step {
-			h.Step = id
-			sender.Pending[i].Head = h.Append(nil)
+	for p := range work.Of(sender.Pending).All() {
+		if p.Head().Step == c.Step {
+			p.EditHead(func(h *pending.Head) { h.Step = id })
 		}
 	}
 	c.Step = id
@@ -219,11 +241,8 @@ func (w *boxWorld) list(key string) (list []pending.Stored) {
 	if s == nil {
 		return nil
 	}
-	for _, p := range s.Pending {
-		x := pending.Stored{
-			At: p.At, Name: p.Name, Body: p.Body, Repeats: p.Repeats, To: p.To, Timer: uint64(p.Timer),
-			Call: p.Call, Since: p.Since, From: p.From,
-		}
+	for _, p := range w.wholeList(key, s) {
+		x := p
 		if p.Fault != "" {
 			x.Fault = "a fault"
 		}
@@ -255,3 +274,23 @@ func (w *boxWorld) steadyHead(data []byte) []byte {
 	}
 	return h.Append(nil)
 }
+
+// wholeList also has the rows of the shelves. It comes from the stored form, and so tests that too.
+func (w *boxWorld) wholeList(key string, s *State[boxes]) []pending.Stored {
+	var copied work.Pending
+	data, err := s.Pending.MarshalBinary()
+	if err = cmp.Or(err, copied.UnmarshalBinary(data)); err != nil {
+		w.t.Fatal(err)
+	}
+	head := s.Rows
+	desk := work.Open(key, &copied, work.Storage{Head: &head, Pager: noVnode{pages: unwritten{w.host.pages}}})
+	if desk.FetchAll(); desk.Damage() != nil {
+		w.t.Fatal(desk.Damage())
+	}
+	return work.List(key, copied)
+}
+
+// unwritten are pages that stay as they are.
+type unwritten struct{ rows.Pages }
+
+func (unwritten) Write([]rows.Write, int) {}

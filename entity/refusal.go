@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"unsafe"
 )
 
@@ -86,4 +87,40 @@ func (r refusal) run(t *Turn, field unsafe.Pointer) error {
 		stored.Set(state)
 	}
 	return nil
+}
+
+// failedMethod is the method Failed of a command; zero if it has none.
+type failedMethod struct {
+	method *refusedMethod // it is called like a method Refused
+	fault  error          // it is declared wrongly, and takes a turn; by any other a program may mean something else
+}
+
+func failedOf(x *listed) (f failedMethod) {
+	command, turn := reflect.PointerTo(x.of.goType), reflect.TypeFor[*Turn]()
+	m, has := command.MethodByName("Failed")
+	if !has {
+		return f
+	}
+	takes := slices.Collect(m.Type.Ins())
+	wanted := []reflect.Type{command, turn, reflect.PointerTo(x.kind), reflect.TypeFor[error]()}
+	if slices.Equal(takes, wanted) && m.Type.NumOut() == 0 {
+		return failedMethod{method: &refusedMethod{m.Func, x.kind, x.offset}}
+	}
+	if slices.Contains(takes, turn) {
+		const text = "the method of %v must be Failed(*entity.Turn, *%s, error), without a result"
+		f.fault = fmt.Errorf(text, x.of.goType, x.name.kind)
+	}
+	return f
+}
+
+// cleaning decodes a part for its method Failed.
+func (x *listed) cleaning(body []byte, why error) (job, error) {
+	if x.failed.method == nil {
+		return job{}, errors.New("it has lost its method Failed")
+	}
+	command, err := x.of.Decode(body)
+	if err != nil {
+		return job{}, fmt.Errorf("it has other fields: %w", err)
+	}
+	return job{runnable: refusal{x.failed.method, command, why}, part: x, offset: x.offset, role: cleaning}, nil
 }

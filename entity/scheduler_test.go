@@ -390,7 +390,7 @@ func TestEntityCancelsItsCall(t *testing.T) {
 		pass(6 * time.Minute)
 		state, _ := b.state("Account/a")
 		want(t, "tries, outcomes, what is pending",
-			fmt.Sprint(len(s.all()), b.outcomes(), len(state.Pending), b.hooks().Running), "2 0 0 0")
+			fmt.Sprint(len(s.all()), b.outcomes(), state.Pending.Len(), b.hooks().Running), "2 0 0 0")
 	})
 }
 

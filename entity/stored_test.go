@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 )
 
 // Stores hold events and states in these bytes, so later releases must read them.
@@ -27,7 +28,8 @@ func TestStoredBytesStayTheSame(t *testing.T) {
 	data, err = hex.DecodeString(storedState)
 	must(t, err)
 	must(t, app.StateCodec.Decode(data, &state))
-	want(t, "what is pending", state.Pending[0].To+" "+state.Pending[1].Name, "Account/b payment")
+	list := work.List("Account/a", state.Pending)
+	want(t, "what is pending", list[0].To+" "+list[1].Name, "Account/b payment")
 	data, err = app.StateCodec.Append(nil, &state)
 	must(t, err)
 	want(t, "the state", hex.EncodeToString(data), storedState)

@@ -106,7 +106,7 @@ func TestDueTimerBringsItsEpochAndADistantOneNone(t *testing.T) {
 			pass(d + 10*time.Millisecond)
 			sealed, _, _, err := b.in.GetSealed(t.Context(), "Account/a")
 			must(t, err)
-			want(t, "the timer is sealed", len(sealed.Pending), 0)
+			want(t, "the timer is sealed", sealed.Pending.Len(), 0)
 		}
 		b.wantResults("a", "0s, 0s, 0s")
 		b.do(entity.Telling("a", arm{time.Hour}))

@@ -8,7 +8,6 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/sheaf-go/sheaf/internal/entities/history"
-	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/tracing"
 )
 
@@ -98,29 +97,6 @@ func (l *listing) withCaller(ctx context.Context, e Event) (Event, bool) {
 	return e, true
 }
 
-// runTraced is runIn for a turn that continues a trace. An app without a tracer only passes it on.
-func (v *visit) runTraced(t *Turn, j job) error {
-	if v.list.tracer == nil {
-		t.trace = v.occasion.trace
-		return v.runIn(t, j)
-	}
-	name := j.part.name.String()
-	if v.occasion.kind == history.Call {
-		name += " done"
-	} else if v.occasion.kind == history.Refusal {
-		name += " refused"
-	}
-	ctx, span := v.occasion.trace.Start(context.Background(), v.list.tracer, name, v.key)
-	t.trace = tracing.ParentIn(ctx)
-	err := v.runIn(t, j)
-	failure := pending.TextOf(err)
-	if suspensionIn(err) != nil {
-		failure = "" // the next run of the command has another span
-	}
-	tracing.End(span, failure)
-	return err
-}
-
 // passTrace gives the commands and calls of a turn its span, and its timers a link to that.
 func (t *Turn) passTrace() {
 	var copies tracing.Copies
@@ -131,7 +107,7 @@ func (t *Turn) passTrace() {
 		switch x := &t.added[i]; {
 		case x.IsOpenCall():
 			x.head.Trace = copies.Next(t.trace)
-		case !x.IsSchedule(): // also a new schedule, which only its stored head will mark as one
+		case !x.IsSchedule() || x.IsNew():
 			x.head.Trace = t.trace.Linked()
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/entities/agenda"
-	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/scan"
 	"github.com/sheaf-go/sheaf/saga"
 )
 
@@ -253,7 +253,7 @@ func (l *lab) stored(key string) (*lifecycle.Store, []byte) {
 func (l *lab) order(key, failure string) {
 	l.t.Helper()
 	s, state := l.stored(key)
-	items, err := pending.ItemsOf(key, state)
+	items, err := scan.ItemsOf(key, state)
 	must(l.t, err)
 	if len(items) != 1 {
 		l.t.Fatalf("%s has %d pending items, want 1", key, len(items))

@@ -192,7 +192,7 @@ func settled(t *testing.T, url string, watched *sync.Map) *view.Snapshot[string,
 			waits = fmt.Sprint("epochs are still sealed, or the view has the error ", err)
 		}
 		for key, s := range before.All() {
-			if last, is := watched.Load(entity.ID(key)); len(s.Pending) > 0 || is && last != s.Of.Order.Status {
+			if last, is := watched.Load(entity.ID(key)); s.Pending.Len() > 0 || is && last != s.Of.Order.Status {
 				waits = fmt.Sprintf("%s is %+v with %v pending, and its watcher has %q", key, s.Of.Order, s.Pending, last)
 			}
 		}

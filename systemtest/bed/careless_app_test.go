@@ -247,6 +247,7 @@ func (z *bazaar) app(version int, patched isPatched) sheaf.App[string, entity.Ev
 		entity.Applies[payOff](), entity.Answers[callOff](), entity.Applies[handOn](), entity.Applies[swap](),
 		entity.Applies[swapMemo](), entity.Provide(patched),
 		entity.Calls(z.remit, entity.CallLimits{Timeout: 2 * time.Second}))...)
+	drawShelves(&app, z.world)
 	app.Errors = []error{errNoTicket}
 	app.Version = version
 	app.FollowSources = z.follows

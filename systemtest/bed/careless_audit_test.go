@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -46,13 +47,13 @@ func (z *bazaar) readSealed() *sealedBazaar {
 		default:
 			s.office[string(e.Key)] = stored.Of
 		}
-		if stored.Of.Lobby != nil && !stored.Busy {
-			z.party.checkIdle(stored.Of.Lobby, stored.Pending)
+		if stored.Of.Lobby != nil && !work.Of(stored.Pending).IsBusy() {
+			z.party.checkIdle(stored.Of.Lobby, work.Of(stored.Pending))
 		}
 		if stored.Rows != nil && !strings.HasPrefix(id, rowsLobby) {
 			s.open = append(s.open, fmt.Sprintf("rows of a queue in %s", e.Key))
 		}
-		for _, p := range stored.Pending {
+		for _, p := range work.List(string(e.Key), stored.Pending) {
 			// A saga has a timer for its removal.
 			isSaga := stored.Of.Recall != nil || stored.Of.Excursion != nil || stored.Of.Tour != nil
 			if !isSaga && !pending.IsStep(p.From) {

@@ -15,6 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/entities/agenda"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/saga"
 )
@@ -223,12 +224,12 @@ func (p *party) isAnswered() bool {
 }
 
 // checkIdle takes a sealed lobby that is not busy.
-func (p *party) checkIdle(l *Lobby, items []entity.Pending) {
+func (p *party) checkIdle(l *Lobby, w *work.Work) {
 	if what := l.unrest(l.Tickets); what != "" {
 		p.failf("an idle lobby has overtaken %s", what)
 	}
 	for name, s := range l.Seats {
-		if len(items) == 0 || !s.Deadline.IsZero() && items[0].At > s.Deadline.Add(clockSlack).UnixMilli() {
+		if w.IsEmpty() || !s.Deadline.IsZero() && w.FirstDue() > s.Deadline.Add(clockSlack).UnixMilli() {
 			p.failf("an idle lobby will not wake for the deadline of %s", name)
 		}
 	}

@@ -173,7 +173,7 @@ func (o *office) parts() []entity.Part {
 }
 
 // book changes a payment.
-func (o *office) book(w work, change func(*bankPayment)) {
+func (o *office) book(w deed, change func(*bankPayment)) {
 	o.books.Lock()
 	defer o.books.Unlock()
 	if o.payments[w.Payment] == nil {

@@ -17,7 +17,7 @@ import (
 type (
 	// Agent runs a venture.
 	Agent struct {
-		Works    []work // that its commits count on
+		Works    []deed // that its commits count on
 		Done     bool
 		Due      time.Time // the end of its wait
 		WasEarly bool      // that has timed out before it
@@ -31,8 +31,8 @@ type (
 		Insists       bool // it cannot do without the second
 	}
 
-	// work is an effect: a nugget in the vault, a payment at the bank, or the venture of another agent.
-	work struct {
+	// deed is an effect: a nugget in the vault, a payment at the bank, or the venture of another agent.
+	deed struct {
 		Name    string
 		Payment uuid.UUID
 		IsAgent bool
@@ -108,29 +108,29 @@ func runPart(t *entity.Turn, a *Agent, n int) error {
 // attempt is a step with the work that it does.
 type attempt struct {
 	entity.Step[struct{}]
-	work
+	deed
 }
 
 // perform returns the works on which the method counts afterwards.
-func (d duty) perform(t *entity.Turn, o *office) ([]work, error) {
+func (d duty) perform(t *entity.Turn, o *office) ([]deed, error) {
 	switch d.Sort {
 	case "nap":
 		return nil, t.Sleep(time.Second)
 	case "unawaited":
-		return []work{d.start(t, o, "nugget", d.Name).work}, nil
+		return []deed{d.start(t, o, "nugget", d.Name).deed}, nil
 	case "nuggets in a map":
 		var all []attempt
 		for name := range map[string]bool{d.Name + "a": true, d.Name + "b": true, d.Name + "c": true} {
 			all = append(all, d.start(t, o, "nugget", name))
 		}
 		return awaitAll(all...)
-	case "same id": // the second call may find the work of the first
+	case "same id": // the second call may find the deed of the first
 		x := d.start(t, o, d.Sort, d.Name)
 		if done, err := awaitAll(x); err == nil {
 			return done, nil
 		}
-		again := entity.CallStep(t, debitCard{Work: x.work, Sort: d.Sort}).Stays()
-		return awaitAll(d.withUndo(t, o, attempt{again, x.work}))
+		again := entity.CallStep(t, debitCard{Work: x.deed, Sort: d.Sort}).Stays()
+		return awaitAll(d.withUndo(t, o, attempt{again, x.deed}))
 	case "race of nuggets":
 		return race(d.start(t, o, "nugget", d.Name+"a"), d.start(t, o, "nugget", d.Name+"b"))
 	case "race of payments":
@@ -142,28 +142,28 @@ func (d duty) perform(t *entity.Turn, o *office) ([]work, error) {
 }
 
 // awaitAll returns the works that have succeeded, and the last error.
-func awaitAll(all ...attempt) (done []work, failure error) {
+func awaitAll(all ...attempt) (done []deed, failure error) {
 	for _, x := range all {
 		if _, err := x.Wait(); err != nil {
 			failure = err
 		} else {
-			done = append(done, x.work)
+			done = append(done, x.deed)
 		}
 	}
 	return done, failure
 }
 
-func race(rivals ...attempt) ([]work, error) {
+func race(rivals ...attempt) ([]deed, error) {
 	winner, _, err := entity.First(rivals[0].Step, rivals[1].Step)
 	if err != nil {
 		return nil, err
 	}
-	return []work{rivals[winner].work}, nil
+	return []deed{rivals[winner].deed}, nil
 }
 
 // start starts a step of some sort.
 func (d duty) start(t *entity.Turn, o *office, sort, name string) attempt {
-	x := attempt{work: work{Name: name}}
+	x := attempt{deed: deed{Name: name}}
 	switch sort {
 	case "nugget", "lasting nugget", "refused nugget", "shut nugget":
 		x.Step = entity.TellStep(t, t.ID(), nugget{Name: name, Sort: sort}).Stays()
@@ -172,7 +172,7 @@ func (d duty) start(t *entity.Turn, o *office, sort, name string) attempt {
 		x.Step = entity.TellStep(t, name, venture{})
 	default:
 		x.Payment = entity.Remember(t, uuid.New())
-		x.Step = entity.CallStep(t, debitCard{Work: x.work, Sort: sort}).Stays()
+		x.Step = entity.CallStep(t, debitCard{Work: x.deed, Sort: sort}).Stays()
 	}
 
 	if sort == "slow payment" || sort == "bare payment" || sort == "same id" {
@@ -204,7 +204,7 @@ func (d duty) withUndo(t *entity.Turn, o *office, x attempt) attempt {
 	return x
 }
 
-func (w work) takeBack(t *entity.Turn) entity.Step[struct{}] {
+func (w deed) takeBack(t *entity.Turn) entity.Step[struct{}] {
 	switch {
 	case w.IsAgent:
 		return entity.TellStep(t, w.Name, revert{}).Stays()
@@ -263,11 +263,11 @@ func (c nugget) Apply(t *entity.Turn, v *Vault) error {
 type (
 	debitCard struct {
 		entity.Returns[struct{}]
-		Work work
+		Work deed
 		Sort string
 	}
 	voidDebit struct {
 		entity.Returns[struct{}]
-		Work work
+		Work deed
 	}
 )

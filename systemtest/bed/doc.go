@@ -19,6 +19,7 @@
 //	-bed.seeds N, -bed.from N    the number of schedules, and the first seed
 //	-bed.seed N                  one schedule, with its trace
 //	-bed.all                     continue after a schedule has failed
+//	-bed.shelf N                 the size of the shelves of all entities, in place of 1, 2 or 64 by the seed
 //	-bed.with tables             give every schedule some features
 //	-bed.without feed,snapshot   leave out features and operations, to narrow a failure down
 //

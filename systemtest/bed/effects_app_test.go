@@ -334,6 +334,7 @@ func (o *outlet) open(ctx context.Context, cfg sheaf.Config) (_ instance, err er
 		saga.New(1000*time.Hour,
 			saga.If(func(c Checkout) bool { return c.Insists }, saga.Tell("no_return", idle, nil)),
 			saga.Tell("buy", buy, nil)))
+	drawShelves(&app, o.m.world)
 	app.Errors = []error{errNoSale}
 	app.DeadLetter = func(x sheaf.Rejected[entity.Event]) { o.m.checkSecret("a dead letter", x.Err.Error()) }
 	if o.buyers, err = sheaf.Open(ctx, cfg, app); err != nil {

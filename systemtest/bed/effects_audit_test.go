@@ -13,6 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/saga"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -85,7 +86,7 @@ func (s *sealedMall) add(buyer string, stored *entity.State[mallKinds]) {
 	case of.Depot != nil:
 		s.depots[buyer] = *of.Depot
 	}
-	for _, p := range stored.Pending {
+	for _, p := range work.List("", stored.Pending) {
 		s.busy[buyer] = p.Name + ": " + p.Fault
 		if token := spreeToken.Find(slices.Concat(p.Body, p.Head)); token != nil {
 			s.holds[buyer] = string(token)
@@ -339,20 +340,20 @@ func (a visitAudit) checkReceipts() {
 
 // checkCharges checks that a state knows of each charge that the bank keeps.
 func (a visitAudit) checkCharges() {
-	type work struct {
+	type purchase struct {
 		spree *bankSpree
 		item  string
 	}
-	known := map[work]bool{}
+	known := map[purchase]bool{}
 	for _, x := range a.charges {
 		if x.Buyer != a.Name || !x.stands() || a.Moves[x.Move].Word == safeWord {
 			continue
 		}
 		switch hole := a.holeOf(x); {
-		case a.isKnown(x) && known[work{x.spree, x.Item}] && hole == "":
+		case a.isKnown(x) && known[purchase{x.spree, x.Item}] && hole == "":
 			a.failf("the books differ: %s has charged %s twice", x.spree.token, x.Item)
 		case a.isKnown(x):
-			known[work{x.spree, x.Item}] = true
+			known[purchase{x.spree, x.Item}] = true
 		case hole != "":
 			a.m.count(hole, 1)
 		default:

@@ -175,7 +175,7 @@ func (t *travel) compare(all *shopStates, revision Revised) error {
 	for _, planned := range t.journeys {
 		s, _ := all.Get(entity.Key[Journey](planned.id()))
 		j := s.Of.Journey
-		if j == nil || !j.Saga.Ended() || j.Revised != revision || len(s.Pending) != 1 {
+		if j == nil || !j.Saga.Ended() || j.Revised != revision || s.Pending.Len() != 1 {
 			return fmt.Errorf("journey %d is %+v, with %+v", planned.N, j, s.Pending)
 		}
 		if err := errors.Join(j.checkEnd(), j.checkInsurance(all), t.agency.check(j)); err != nil {

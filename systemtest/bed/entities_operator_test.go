@@ -13,6 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/entities/agenda"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/scan"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
@@ -181,7 +182,7 @@ func (r *pipeline) lookUp(rec *backend.Record, id string) (turns int, items []pe
 	var s entity.State[shopKinds]
 	err = shopCodec.Decode(entry.Value, &s)
 	if err == nil {
-		items, err = pending.ItemsOf(key, entry.Value)
+		items, err = scan.ItemsOf(key, entry.Value)
 	}
 	if err != nil || s.Of.Account == nil {
 		r.failf("account %s is %+v: %v", id, s, err)

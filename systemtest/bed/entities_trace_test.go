@@ -6,6 +6,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/testkit/worktest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -21,7 +22,7 @@ func (r *pipeline) tracePending() {
 	err := backend.Export(context.Background(), r.shop.place, newest, func(v vnode.ID, e vnode.Entry) error {
 		var s entity.State[shopKinds]
 		err := shopCodec.Decode(e.Value, &s)
-		for _, p := range s.Pending {
+		for _, p := range worktest.Items(string(e.Key), s.Pending, s.Rows) {
 			r.tracef("PENDING in %s (vnode %d, wakes at %d): %s from %q to %q at %d: %s",
 				e.Key, v, e.Wake, p.Name, p.From, p.To, p.At, p.Fault)
 		}

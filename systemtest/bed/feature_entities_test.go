@@ -212,7 +212,7 @@ func (r *pipeline) compareShop(all *shopStates) error {
 		return err
 	}
 	for key, s := range all.All() {
-		if len(s.Pending) > 0 && s.Of.Journey == nil && s.Of.Insurance == nil || s.Of == (shopKinds{}) {
+		if s.Pending.Len() > 0 && s.Of.Journey == nil && s.Of.Insurance == nil || s.Of == (shopKinds{}) {
 			return fmt.Errorf("entity %s has something pending, or is stored for nothing: %+v", key, s)
 		}
 	}

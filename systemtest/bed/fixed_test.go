@@ -331,6 +331,7 @@ func (l *landlord) open(ctx context.Context, cfg sheaf.Config) (_ instance, err 
 		parts = append(parts, entity.Applies[addTip]())
 	}
 	app := entity.NewApp[tavernKinds](l.name, parts...)
+	drawShelves(&app, l.s.world)
 	app.Version = l.settings.version
 	app.Reversible = true
 	app.FollowSources = true // or an outage could let a tab expire before its payment is read

@@ -230,6 +230,7 @@ func (c *cashier) open(ctx context.Context, cfg sheaf.Config) (_ instance, err e
 		entity.Applies[openSale](), entity.Applies[paySale](), entity.Applies[cancelSale](),
 		entity.Applies[visitKiosk](), entity.Applies[sweepKiosk](), entity.Applies[stackCrate](),
 	)
+	drawShelves(&app, c.k.world)
 	app.FollowSources = true
 	if c.k.calm { // otherwise a member that is away would let the time pass, as the setting says
 		app.IdleAfter = payWithin / 2

@@ -122,6 +122,7 @@ func (b *broker) open(ctx context.Context, cfg sheaf.Config) (_ instance, err er
 		entity.Applies[payment](),
 		entity.Applies[purge](),
 	)
+	drawShelves(&app, b.m.world)
 	app.Errors = []error{errRefused}
 	app.DeadLetter = func(x sheaf.Rejected[entity.Event]) { b.p.tracef("rejected: %v: %.200v", x.Event, x.Err) }
 	b.sagas, err = sheaf.Open(ctx, cfg, app)

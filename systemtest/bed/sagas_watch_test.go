@@ -12,7 +12,9 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
+	"github.com/sheaf-go/sheaf/internal/testkit/worktest"
 	"github.com/sheaf-go/sheaf/saga"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -25,7 +27,8 @@ const lookEvery = 250 * time.Millisecond
 // storedEntity is the part of an [entity.State] that is checked.
 type storedEntity struct {
 	Of      marketKinds
-	Pending []pending.Stored
+	Pending work.Pending
+	Rows    *[]byte
 }
 
 var marketCodec = sheaf.CBOR[storedEntity]()
@@ -82,10 +85,7 @@ func (m *market) read() bool {
 			return err
 		}
 		next.states[string(e.Key)] = s.Of
-		for _, stored := range s.Pending {
-			head, _ := pending.ParseHead(stored.Head)
-			next.items = append(next.items, pending.Item{Key: string(e.Key), Stored: stored, Head: head})
-		}
+		next.items = append(next.items, worktest.Items(string(e.Key), s.Pending, s.Rows)...)
 		return nil
 	})
 	if err != nil {

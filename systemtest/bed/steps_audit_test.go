@@ -12,7 +12,9 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
+	"github.com/sheaf-go/sheaf/internal/testkit/worktest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -26,7 +28,8 @@ type sealedFair struct {
 
 type storedStall struct {
 	Of      fairKinds
-	Pending []pending.Stored
+	Pending work.Pending
+	Rows    *[]byte
 }
 
 var fairCodec = sheaf.CBOR[storedStall]()
@@ -49,10 +52,7 @@ func (f *fair) readSealed() *sealedFair {
 				s.lines[w.Lines[i].Name] = &w.Lines[i]
 			}
 		}
-		for _, p := range stored.Pending {
-			head, _ := pending.ParseHead(p.Head)
-			s.items = append(s.items, pending.Item{Key: string(e.Key), Stored: p, Head: head})
-		}
+		s.items = append(s.items, worktest.Items(string(e.Key), stored.Pending, stored.Rows)...)
 		return nil
 	})
 	if err != nil {

@@ -184,6 +184,7 @@ func (f *fair) app(x release, p *process) sheaf.App[string, entity.Event, entity
 		entity.DetailedHistory(4, time.Hour),
 	})
 	app := entity.NewApp[fairKinds](f.name, parts...)
+	drawShelves(&app, f.world)
 	app.Version = x.version
 	app.Errors = []error{errRefused, errInterrupted}
 	app.FollowSources = f.follows

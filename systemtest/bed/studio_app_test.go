@@ -187,6 +187,7 @@ func (c *filmCrew) open(ctx context.Context, cfg sheaf.Config) (_ instance, err 
 	}
 
 	app := entity.NewApp[studioKinds](c.name, parts...)
+	drawShelves(&app, c.studio.world)
 	app.Version = c.settings.version
 	app.Reversible = !c.studio.migrates
 	c.films, err = sheaf.Open(ctx, cfg, app)

@@ -15,6 +15,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/scan"
 	"github.com/sheaf-go/sheaf/saga"
 )
 
@@ -194,7 +195,7 @@ func (s *studio) sealedWork() (all []pending.Item, read bool) {
 	if rec == nil {
 		return nil, false
 	}
-	scanner := pending.Scanner{Objects: s.place}
+	scanner := scan.Scanner{Objects: s.place}
 	err := scanner.Scan(context.Background(), rec, func(x *pending.Item) error {
 		if x.Sort() == pending.Call || x.Sort() == pending.Holding {
 			all = append(all, *x)

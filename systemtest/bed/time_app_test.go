@@ -262,6 +262,7 @@ func (u *attendant) open(ctx context.Context, cfg sheaf.Config) (_ instance, err
 		entity.Applies[returnLock](), entity.Calls(doOutsideWork, entity.CallLimits{}),
 		entity.Calls(doCharge, entity.CallLimits{}),
 	)
+	drawShelves(&app, u.th.world)
 	app.FollowSources = u.th.isStrict
 	u.in, err = sheaf.Open(ctx, cfg, app)
 	return u.in, err

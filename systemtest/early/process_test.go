@@ -110,7 +110,7 @@ func audit(ctx context.Context, in *entity.Instance[kinds], tell witness) {
 	for key, s := range scan.All() {
 		if s.Of.Peer != nil {
 			all[must(strconv.Atoi(entity.ID(key)))] = *s.Of.Peer
-			missing -= len(s.Pending) // they wait after one that has hung
+			missing -= s.Pending.Len() // they wait after one that has hung
 		}
 	}
 	if err != nil || scan.Err() != nil {
@@ -146,7 +146,7 @@ func awaitQuiet(ctx context.Context, in *entity.Instance[kinds]) {
 		<-time.After(100 * time.Millisecond)
 		must(0, in.Settle(ctx))
 		for _, s := range in.Scan(ctx).All() {
-			if t := s.Of.Trip; t == nil && len(s.Pending) > 0 || t != nil && !t.Saga.Ended() {
+			if t := s.Of.Trip; t == nil && s.Pending.Len() > 0 || t != nil && !t.Saga.Ended() {
 				quiet = -1
 			}
 		}

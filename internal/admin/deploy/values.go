@@ -12,7 +12,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
-	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/scan"
 	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/internal/partition/delta"
 	"github.com/sheaf-go/sheaf/internal/tables/table"
@@ -132,7 +132,7 @@ func (h *hearing) slice(ctx context.Context, s *backend.RestoredSlice) error {
 	if !h.judge.OnlyWaking {
 		return delta.Fold(s.Deltas, h.state)
 	}
-	return pending.Waking(ctx, h.objects, s, func(key, value []byte) error {
+	return scan.Waking(ctx, h.objects, s, func(key, value []byte) error {
 		return h.state(vnode.Entry{Key: key, Value: value})
 	})
 }

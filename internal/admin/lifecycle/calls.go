@@ -6,6 +6,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/scan"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
@@ -52,7 +53,7 @@ func (c *Calls) count(ctx context.Context, objects backend.Objects, rec, n *back
 	}
 	progress.tell("count the pending calls", 0, 0)
 	counts := map[string]int64{}
-	scanner := pending.Scanner{Objects: objects}
+	scanner := scan.Scanner{Objects: objects}
 	c.Uncounted = scanner.Scan(ctx, rec, func(x *pending.Item) error {
 		if x.Sort() == pending.Call {
 			counts[x.Type()]++

@@ -63,7 +63,7 @@ func olderFirst(a, b pending.Item) int {
 func (c *Census) Add(x *pending.Item) {
 	c.oldest.add(*x)
 	sleeps := x.IsSleep() && x.Wait().Until > c.now.UnixMilli()
-	if x.Kind() == pending.ResultItem && !sleeps {
+	if x.From == pending.EndedStep && !sleeps {
 		return
 	}
 	name, at := groupName{x.Sort(), x.Type()}, TimeOf(x)

@@ -10,6 +10,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/scan"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
@@ -49,7 +50,7 @@ func Read(
 		}
 		return yield(x)
 	}
-	scanner := pending.Scanner{Objects: objects, Key: f.Key, Unfolds: true}
+	scanner := scan.Scanner{Objects: objects, Key: f.Key, Unfolds: true}
 	return scanner.Scan(ctx, rec, take)
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/scan"
 	"github.com/sheaf-go/sheaf/internal/entities/waiters"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
@@ -71,9 +72,9 @@ func (t *term) orderReviews() {
 // searchReviews reports whether it has ordered any.
 func (t *term) searchReviews(rec *backend.Record) (ordered bool, err error) {
 	own := t.ReleaseOf(t.Version)
-	scanner := pending.Scanner{Objects: t.Objects, Reviews: true}
+	scanner := scan.Scanner{Objects: t.Objects, Reviews: true}
 	err = scanner.Scan(t.ctx, rec, func(x *pending.Item) error {
-		if x.Kind() != pending.ReviewItem || waiters.ParseReview(x.Body).Release == own {
+		if x.From != pending.Review || waiters.ParseReview(x.Body).Release == own {
 			return nil
 		}
 		ordered = true

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/entities/items"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
@@ -141,7 +141,7 @@ func (x *Item) future(now time.Time) string {
 			return "Its next run waits for the previous one."
 		}
 		return sentence("It repeats: "+Visible(r.String())) + " " + dueText(timeOf(r.Due).Sub(now))
-	case items.PlaceOf(&stored.Stored) == items.Behind:
+	case work.PlaceOf(&stored.Stored) == work.Behind:
 		return "It waits for an earlier command of its sender."
 	case stored.Fault != "":
 		return x.attempts.Future()

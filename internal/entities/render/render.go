@@ -5,14 +5,14 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/codec/display"
 	"github.com/sheaf-go/sheaf/internal/entities/history"
-	"github.com/sheaf-go/sheaf/internal/entities/items"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/scan"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 )
 
 // Renderer shows the values of one store. The zero Renderer knows no types.
@@ -84,36 +84,36 @@ func (r Renderer) State(key string, encoded []byte) (any, error) {
 	}
 	r.ExpandHistory(state)
 	r.CountRows(state)
-	items, err := pending.ItemsOf(key, encoded)
+	items, err := scan.ItemsOf(key, encoded)
 	if err != nil {
 		return state, nil //nolint:nilerr // the items of a later release are shown as they are stored
 	}
 	envelope, _ := state.(map[string]any)
-	stored, _ := envelope["Pending"].([]any)
-	if len(stored) > len(items) {
-		stored = slices.DeleteFunc(stored, isReview) // which ItemsOf has left out
-		envelope["Pending"] = stored
+	var shown []any
+	for i := range items {
+		shown = append(shown, r.itemFields(&items[i]))
 	}
-	for i := range min(len(items), len(stored)) {
-		if fields, is := stored[i].(map[string]any); is {
-			r.expandItem(fields, &items[i])
-		}
+	if shown != nil {
+		envelope["Pending"] = shown
 	}
 	return state, nil
 }
 
-func isReview(item any) bool {
-	fields, _ := item.(map[string]any)
-	return fields["From"] == pending.Review
-}
-
-// expandItem replaces the bytes and the milliseconds among the stored fields of an item.
-func (r Renderer) expandItem(fields map[string]any, x *pending.Item) {
-	delete(fields, "Head")
-	delete(fields, "At")
-	fields["Sort"] = x.Sort()
-	fields["Body"] = r.Fields(x)
-	if x.At > 0 && items.PlaceOf(&x.Stored) != items.Behind && x.Sort() != pending.Call {
+// itemFields returns those of an item, with texts in place of its bytes and its milliseconds.
+func (r Renderer) itemFields(x *pending.Item) map[string]any {
+	fields := map[string]any{"Sort": x.Sort(), "Body": r.Fields(x)}
+	setText(fields, "Name", x.Name)
+	setText(fields, "To", x.To)
+	setText(fields, "Call", x.Call)
+	setText(fields, "From", x.From)
+	setText(fields, "Fault", x.Fault)
+	if x.Timer != 0 {
+		fields["Timer"] = x.Timer
+	}
+	if x.Repeats != 0 {
+		fields["Repeats"] = x.Repeats
+	}
+	if x.At > 0 && work.PlaceOf(&x.Stored) != work.Behind && x.Sort() != pending.Call {
 		fields["At"] = timeText(x.At)
 	}
 	if x.Since != 0 {
@@ -142,6 +142,7 @@ func (r Renderer) expandItem(fields map[string]any, x *pending.Item) {
 	}
 	setText(fields, "CallID", x.Head.ID)
 	setText(fields, "Trace", hex.EncodeToString([]byte(x.Head.Trace.TraceID())))
+	return fields
 }
 
 // expandHold replaces the fields that have another meaning in an item of a hold, or a postponed one.

@@ -268,8 +268,8 @@ func (f foreman) finishDepot(dir string, outside *supplier) {
 func (f foreman) wantDepot(what, dir string) {
 	wantSame(f.t, what, f.states(), depotInTheEnd())
 	for key, state := range scanned(f.t, f.in) {
-		if state.Of.Bench != nil && len(state.Pending) > 0 {
-			f.t.Errorf("%s: %s has %d pending items", what, key, len(state.Pending))
+		if state.Of.Bench != nil && state.Pending.Len() > 0 {
+			f.t.Errorf("%s: %s has %d pending items", what, key, state.Pending.Len())
 		}
 	}
 	f.wantCrates("hall", cratesInTheEnd())

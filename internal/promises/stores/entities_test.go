@@ -309,7 +309,7 @@ func continueShop(t *testing.T, dir string, c sheaf.Config, first program, want 
 	pass(time.Minute)
 	compare("after the second start", in)
 	for key, state := range scanned(t, in) {
-		if len(state.Pending) > 0 || state.Of == (shop{}) {
+		if state.Pending.Len() > 0 || state.Of == (shop{}) {
 			t.Errorf("%s is %+v at the end, want an entity with nothing pending", key, state)
 		}
 	}

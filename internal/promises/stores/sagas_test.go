@@ -249,7 +249,7 @@ func (o *office) finish(stories map[string]story) {
 
 	o.restartAt(sinceBegin() + keepTrips)
 	for key, state := range scanned(t, o.in) {
-		if state.Of.Hall == nil || len(state.Pending) > 0 {
+		if state.Of.Hall == nil || state.Pending.Len() > 0 {
 			t.Errorf("%s is %+v, want only halls with nothing pending", key, state)
 		}
 	}

@@ -7,15 +7,16 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
-	"github.com/sheaf-go/sheaf/internal/entities/items"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/scan"
+	"github.com/sheaf-go/sheaf/internal/testkit/worktest"
 )
 
 // pendingIn returns the items of all pending lists in the newest epoch of a store.
 func pendingIn(t *testing.T, store string) (all []*pending.Item) {
 	t.Helper()
 	must(t, lifecycle.InStore(t.Context(), backend.Local(store), lifecycle.Beside, func(s *lifecycle.Store) error {
-		scanner := pending.Scanner{Objects: s.Objects, Reviews: true}
+		scanner := scan.Scanner{Objects: s.Objects, Reviews: true}
 		return scanner.Scan(t.Context(), s.Newest, func(x *pending.Item) error {
 			all = append(all, x)
 			return nil
@@ -24,27 +25,29 @@ func pendingIn(t *testing.T, store string) (all []*pending.Item) {
 	return all
 }
 
-func hasItemIn(all []*pending.Item, place items.Place) bool {
-	return slices.ContainsFunc(all, func(x *pending.Item) bool { return items.PlaceOf(&x.Stored) == place })
+func hasItemIn(all []*pending.Item, place string) bool {
+	return slices.ContainsFunc(all, func(x *pending.Item) bool { return worktest.CaseOf(&x.Stored) == place })
 }
 
 // wantWorkOfEveryKind checks that a crashed yard has an item in each place, and of each special sort.
 func wantWorkOfEveryKind(t *testing.T, store string) {
 	t.Helper()
 	all := pendingIn(t, store)
-	for place := items.Timer; place <= items.Review; place++ {
-		if place != items.Passing && !hasItemIn(all, place) { // for that, see TestReleasedReviewContinues
-			t.Errorf("no item is in place %d of package items", place)
+	for _, place := range worktest.Cases() {
+		if place != "passing" && !hasItemIn(all, place) { // for that, see TestReleasedReviewContinues
+			t.Errorf("no item is %s", place)
 		}
 	}
 
-	isUndoing := func(x *pending.Item) bool { return x.Kind().IsRunningStep() && x.Wait().Flags.Has(pending.Compensates) }
+	isUndoing := func(x *pending.Item) bool {
+		return x.From == pending.RunningStep && x.Wait().Flags.Has(pending.Compensates)
+	}
 	for key, is := range map[string]func(*pending.Item) bool{
 		"Bench/undoes":       isUndoing,
 		"Bench/doubts":       isUndoing,
 		"Bench/races":        isUndoing,
 		"Bench/promises":     func(x *pending.Item) bool { return x.Call != "" },
-		"Bench/stuck holder": func(x *pending.Item) bool { return x.Kind() == pending.HolderItem && x.Fault != "" },
+		"Bench/stuck holder": func(x *pending.Item) bool { return x.From == pending.Holder && x.Fault != "" },
 		"Bench/undone":       func(x *pending.Item) bool { return x.Fault != "" },
 		"Bench/kept":         func(x *pending.Item) bool { return x.Wait().Kept != "" },
 		"Bench/anew":         func(x *pending.Item) bool { return x.Fault != "" },

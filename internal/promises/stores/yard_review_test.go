@@ -12,9 +12,10 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
-	"github.com/sheaf-go/sheaf/internal/entities/items"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/scan"
 	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
+	"github.com/sheaf-go/sheaf/internal/testkit/worktest"
 )
 
 // TestReleasedReviewContinues covers a yard that has crashed in the middle of a review. Only then is a
@@ -45,9 +46,9 @@ func (c crashingInReview) Create(ctx context.Context, key string, data []byte) e
 	if err != nil {
 		return nil //nolint:nilerr // the store has no record yet
 	}
-	scanner := pending.Scanner{Objects: c.Objects}
+	scanner := scan.Scanner{Objects: c.Objects}
 	return scanner.Scan(ctx, newest, func(x *pending.Item) error {
-		if items.PlaceOf(&x.Stored) == items.Passing {
+		if worktest.CaseOf(&x.Stored) == "passing" {
 			c.crashed.Store(true)
 		}
 		return nil
@@ -67,7 +68,7 @@ func writeReview(t *testing.T, dir string) {
 	releasetest.Crash(f.in)
 	backUp(t, dir)
 
-	if all := pendingIn(t, fromCrash.copy(t, dir)); !hasItemIn(all, items.Passing) || !hasItemIn(all, items.Resting) {
+	if all := pendingIn(t, fromCrash.copy(t, dir)); !hasItemIn(all, "passing") || !hasItemIn(all, "resting") {
 		t.Fatalf("none of %d items passes, or none rests", len(all))
 	}
 }

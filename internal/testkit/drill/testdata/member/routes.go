@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
+	"regexp"
 	"sync"
 
 	"github.com/sheaf-go/sheaf"
@@ -128,11 +129,10 @@ func summarize(states iter.Seq2[string, state]) drill.States {
 		summarizeJobs(&all, key, s)
 		summarizeDesks(&all, key, s)
 		summarizeBookings(&all, key, s)
-		for _, p := range s.Pending {
-			if p.Call != "" {
-				all.Calls++
-			}
-		}
+		all.Calls += len(pendingCall.FindAllString(fmt.Sprintf("%+v", s.Pending), -1))
 	}
 	return all
 }
+
+// pendingCall finds one in the text of the field Pending, whose type differs between the releases.
+var pendingCall = regexp.MustCompile(` Call:\S`)

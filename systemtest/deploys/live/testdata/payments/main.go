@@ -55,7 +55,7 @@ func routes(in *entity.Instance[kinds]) http.Handler {
 			http.Error(w, fmt.Sprint("no order: ", err), http.StatusServiceUnavailable)
 			return
 		}
-		fmt.Fprintf(w, "%s, pending: %t", s.Of.Order.Status, len(s.Pending) > 0)
+		fmt.Fprintf(w, "%s, pending: %t", s.Of.Order.Status, s.Pending.Len() > 0)
 	})
 	mux.HandleFunc("GET /problems", func(w http.ResponseWriter, _ *http.Request) {
 		for _, problem := range in.Status().Problems {
