@@ -34,11 +34,7 @@ import (
 //	effects_app_test.go    the methods     effects_audit_test.go   the checks of responses, and the end
 //	effects_bank_test.go   the bank, and the checks of each request to it
 func TestBankAgreesWithTheStates(t *testing.T) {
-	least := uint64(16)
-	if testing.Short() {
-		least = leastSchedules
-	}
-	total := campaignOf(t, least, runMall)
+	total := campaignOf(t, 16, runMall)
 	if total.all["schedules"] < 2000 || *bedSkip != "" {
 		return
 	}

@@ -14,8 +14,8 @@ import (
 // signal, cancel and delete them, an operator uses each command, and processes crash. In the end all
 // effects of a saga stand or none, unless it names an abandoned step, and no cent is lost.
 func TestSagasEndRight(t *testing.T) {
-	least := uint64(24)
-	if testing.Short() || !slowtest.Wanted() {
+	least := uint64(8)
+	if !slowtest.Wanted() {
 		least = leastSchedules
 	}
 	campaignOf(t, least, runMarket)

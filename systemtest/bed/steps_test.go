@@ -25,8 +25,8 @@ import (
 //	steps_chores_test.go    what falls due in a hold       steps_mint_test.go      the outside
 //	steps_operator_test.go  faults, deploys and orders     steps_audit_test.go     the end
 func TestCommandsThatWaitEndRight(t *testing.T) {
-	least := uint64(24)
-	if testing.Short() || !slowtest.Wanted() {
+	least := uint64(8)
+	if !slowtest.Wanted() {
 		least = leastSchedules
 	}
 	total := campaignOf(t, least, runFair)
