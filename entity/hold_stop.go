@@ -50,9 +50,7 @@ func (v *visit) abort(why *errkind.Error) {
 
 // stopAborted stops the steps of a holder that was aborted.
 func (v *visit) stopAborted() {
-	h := v.work.Held()
-
-	v.stopForward(&h)
+	v.stopForward(new(v.work.Held()))
 }
 
 // stopForward stops the running steps that are no compensations.

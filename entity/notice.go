@@ -23,7 +23,7 @@ func newNotices() (emit func(*sheaf.Turn, notice), outlet sheaf.Outlet) {
 // maxNoticeBody is the size of the largest request that its notice holds.
 const maxNoticeBody = 1 << 10
 
-// noticeOf tells of a new call of an entity whose list has some length.
+// noticeOf tells of a new call of an entity with so many pending items.
 func noticeOf(call *staged, length int) notice {
 	n := notice{Name: call.Name(), Call: call.CallID(), ID: call.head.ID, Since: call.Since(), Group: call.head.Group}
 	n.Crowded = length >= pending.Crowd

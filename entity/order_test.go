@@ -32,7 +32,7 @@ func eachList(t *testing.T, from, to uint64, hasLetters bool, shelf int, use fun
 		w := newBoxWorld(t, &app, seed)
 		w.host.settings.TakesRejected = hasLetters
 		w.host.settings.ShelfSize = shelf
-		w.afterTurn = use
+		w.afterTurn = func(ended turnEnd) { use(ended.key, w.list(ended.key)) }
 		for range movesOfSeed {
 			w.move()
 		}

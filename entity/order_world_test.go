@@ -1,70 +1,24 @@
 package entity
 
 import (
-	"cmp"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
-	"github.com/sheaf-go/sheaf/internal/entities/queues"
 	"github.com/sheaf-go/sheaf/internal/entities/work"
 
-	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/base/errkind"
-	"github.com/sheaf-go/sheaf/internal/entities/extension"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/waiters"
-	"github.com/sheaf-go/sheaf/internal/inside"
-	"github.com/sheaf-go/sheaf/internal/record/layout"
-	"github.com/sheaf-go/sheaf/internal/rows"
-	"github.com/sheaf-go/sheaf/vnode"
 )
 
-type boxApp = sheaf.App[string, Event, State[boxes]]
+// boxWorld lets a seed alone decide what happens, and the order of all turns.
+type boxWorld struct{ *world[boxes] }
 
-// boxWorld stands in for a vnode and a coordinator, so that a seed alone decides the order of all turns.
-type boxWorld struct {
-	t    *testing.T
-	app  *boxApp
-	rand *rand.Rand
-	host boxHost
-
-	now    time.Time
-	turns  uint64
-	states map[string]*State[boxes]
-	mail   []Event // in flight between entities
-	staged []Event // by the present turn
-
-	afterTurn func(key string, list []pending.Stored)
-}
-
-type boxHost struct {
-	noVnode
-	isSwamped bool
-	takeBack  func()
-}
-
-func (h *boxHost) TakeBack() { h.takeBack() }
-
-func (h *boxHost) Swamped() bool { return h.isSwamped }
-func (h *boxHost) Follows() bool { return h.settings.Follows }
-
-// Lead lets each command of such a seed come from a source.
-func (h *boxHost) Lead() queues.Lead { return queues.Lead{At: 2, Came: 3} }
-
-func newBoxWorld(t *testing.T, app *boxApp, seed uint64) *boxWorld {
-	start := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
-	settings := &extension.Settings{Started: start, Follows: seed%4 == 0, Errors: extensionOf(app).Errors}
-	return &boxWorld{
-		t: t, app: app, rand: rand.New(rand.NewPCG(seed, 0)), now: start,
-		host:   boxHost{noVnode: noVnode{settings, rows.PageMap{}}},
-		states: map[string]*State[boxes]{},
-	}
-}
-
-func extensionOf(app *boxApp) *inside.Extension[*Instance[boxes], string, Event, State[boxes]] {
-	return inside.ExtensionOf[*Instance[boxes], string, Event, State[boxes]](app)
+func newBoxWorld(t *testing.T, app *appOf[boxes], seed uint64) *boxWorld {
+	w := newWorld(t, app, seed)
+	w.host.settings.Follows = seed%4 == 0
+	return &boxWorld{w}
 }
 
 func pick[T any](w *boxWorld, among ...T) T { return among[w.rand.IntN(len(among))] }
@@ -107,14 +61,6 @@ func (w *boxWorld) anyCommand() do {
 	return c
 }
 
-func (w *boxWorld) deliver(most int) {
-	for i := 0; i < most && len(w.mail) > 0; i++ {
-		e := w.mail[0]
-		w.mail = w.mail[1:]
-		w.give(sheaf.SentSource, e)
-	}
-}
-
 func (w *boxWorld) endCall(key string) {
 	list := w.list(key)
 	i := slices.IndexFunc(list, func(x pending.Stored) bool { return x.Call != "" && x.To == "" })
@@ -143,14 +89,10 @@ func (w *boxWorld) order(key string) {
 	w.give("coordinator", Event{key, &encoded{Head: order, name: id}})
 }
 
-func (w *boxWorld) give(origin string, e Event) {
-	w.turn(e.key, origin, &e, func(t *sheaf.Turn, s *State[boxes]) error { return w.app.Update(t, s, e) })
-}
-
-// wake may come too early, as the wake-up of a queue does. Its origin keeps chance out of the ids.
+// wake may come too early, as the wake-up of a queue does.
 func (w *boxWorld) wake(key string) {
 	w.fetchTimers(key)
-	w.turn(key, "wake-up", nil, func(t *sheaf.Turn, s *State[boxes]) error { return w.app.Wake(t, key, s) })
+	w.giveWakeup(key)
 }
 
 // fetchTimers gives a held entity the wake-up in which it only fetches rows. That is none of the seed's turns.
@@ -160,7 +102,7 @@ func (w *boxWorld) fetchTimers(key string) {
 		return
 	}
 	w.turns--
-	t := w.newTurn(key, "wake-up", true)
+	t := w.newTurn(key, wakeupOrigin, true)
 	v := (&entities{list: extensionOf(w.app).Listing.(*listing)}).visit(t, key, erase(s))
 	if v.work.IsHeld() && v.firstPunctualRow() <= v.due() {
 		if err := w.app.Wake(t, key, s); err != nil {
@@ -169,79 +111,9 @@ func (w *boxWorld) fetchTimers(key string) {
 	}
 }
 
-func (w *boxWorld) turn(key, origin string, e *Event, run func(*sheaf.Turn, *State[boxes]) error) {
-	s, existed := w.states[key]
-	if !existed {
-		s = new(State[boxes])
-	}
-	t := w.newTurn(key, origin, existed)
-	w.host.takeBack = func() { *t = *w.newTurn(key, origin, existed) }
-	if cause := run(t, s); cause != nil {
-		t = w.newTurn(key, origin, existed)
-		_, _ = extensionOf(w.app).Hooks.Rejected(t, key, s, e, cause) // nobody takes rejected events
-	}
-	for _, sent := range w.staged {
-		w.steadyStep(s, sent)
-	}
-	w.mail = append(w.mail, w.staged...)
-	w.states[key] = s
-	if t.Deleted() {
-		delete(w.states, key)
-	}
-	w.afterTurn(key, w.list(key))
-}
-
-// steadyStep draws the id of a new request again, from the seed. It decides who loses a cycle.
-func (w *boxWorld) steadyStep(sender *State[boxes], sent Event) {
-	const drawnBits = 1<<61 - 1 // the others have its rank
-	c, _ := sent.payload.(*encoded)
-	if !c.Form.IsCommand() || c.Step == 0 {
-		return
-	}
-	id := c.Step&^drawnBits | w.rand.Uint64()&drawnBits | 1
-	for p := range work.Of(sender.Pending).All() {
-		if p.Head().Step == c.Step {
-			p.EditHead(func(h *pending.Head) { h.Step = id })
-		}
-	}
-	c.Step = id
-}
-
-func (w *boxWorld) newTurn(key, origin string, existed bool) *sheaf.Turn {
-	w.turns++
-	w.staged = nil
-	t := vnode.NewTurn(0, origin, w.turns, existed)
-	vnode.SetClock(t, w.now)
-	vnode.SetKey(t, key)
-	vnode.SetOutbox(t, new(vnode.Outbox), layout.Calls)
-	vnode.SetSends[Event](t, boxPost{w.app.EventCodec, w}, nil)
-	extension.SetTurn(t, &w.host)
-	return t
-}
-
-// boxPost is a codec that also stages each event.
-type boxPost struct {
-	sheaf.Codec[Event]
-	world *boxWorld
-}
-
-func (p boxPost) Append(dst []byte, e *Event) ([]byte, error) {
-	var copied Event
-	data, err := p.Codec.Append(nil, e)
-	if err == nil {
-		err = p.Decode(data, &copied)
-	}
-	p.world.staged = append(p.world.staged, copied)
-	return append(dst, data...), err
-}
-
 // list returns the items of an entity, without what depends on the build or on chance.
 func (w *boxWorld) list(key string) (list []pending.Stored) {
-	s := w.states[key]
-	if s == nil {
-		return nil
-	}
-	for _, p := range w.wholeList(key, s) {
+	for _, p := range work.List(key, w.unfolded(key)) {
 		x := p
 		if p.Fault != "" {
 			x.Fault = "a fault"
@@ -274,23 +146,3 @@ func (w *boxWorld) steadyHead(data []byte) []byte {
 	}
 	return h.Append(nil)
 }
-
-// wholeList also has the rows of the shelves. It comes from the stored form, and so tests that too.
-func (w *boxWorld) wholeList(key string, s *State[boxes]) []pending.Stored {
-	var copied work.Pending
-	data, err := s.Pending.MarshalBinary()
-	if err = cmp.Or(err, copied.UnmarshalBinary(data)); err != nil {
-		w.t.Fatal(err)
-	}
-	head := s.Rows
-	desk := work.Open(key, &copied, work.Storage{Head: &head, Pager: noVnode{pages: unwritten{w.host.pages}}})
-	if desk.FetchAll(); desk.Damage() != nil {
-		w.t.Fatal(desk.Damage())
-	}
-	return work.List(key, copied)
-}
-
-// unwritten are pages that stay as they are.
-type unwritten struct{ rows.Pages }
-
-func (unwritten) Write([]rows.Write, int) {}

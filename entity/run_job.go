@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/history"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/work"
@@ -22,7 +24,7 @@ type job struct {
 	callID string      // of the call that has ended; empty for a command
 	order  error       // with which an operator fails the step of a saga; otherwise nil
 	waiter *waiter     // see run_reply.go
-	role   role        // see step_run.go
+	role   role        // see step_turn.go
 	dry    *dryRun     // nil if it may count
 	due    *inside.Due // of the run of a schedule that has given way
 
@@ -190,4 +192,18 @@ func (v *visit) doneOf(call *work.Item, h *pending.Head) (job, error) {
 func (x *listed) decodeDone(request []byte, h *pending.Head) (_ runnable, err error) {
 	defer recoverTurn(&err)
 	return x.outside.decode(request, h)
+}
+
+// failureOfCall returns the error in the outcome of a call; nil if it has a result. It is a fault unless
+// the function has ended the call with an error that the program lists.
+func (v *visit) failureOfCall(outcome *pending.Head) *errkind.Error {
+	if outcome.Form == pending.Result {
+		return nil
+	}
+	failure := cmp.Or(outcome.Failure, &errkind.Error{Text: outcome.Result})
+	isListed := slices.ContainsFunc(v.list.ownErrors(v.host.Settings()), failure.Is)
+	if failure.Is(inside.ErrStopped) || isListed && outcome.Form == pending.Failure {
+		return failure
+	}
+	return failure.AsFault()
 }

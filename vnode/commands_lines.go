@@ -12,7 +12,7 @@ type entityLines struct {
 	isNews bool
 }
 
-// measuredLines are those of one entity, at a length of its pending list.
+// measuredLines are those of one entity, at a number of pending items.
 type measuredLines struct {
 	length int
 	bytes  map[string]int
@@ -21,7 +21,7 @@ type measuredLines struct {
 // mayHaveLines reports whether a turn of a key needs a call of follow. A healthy vnode pays one comparison.
 func (l *entityLines) mayHaveLines(wasRejected bool) bool { return wasRejected || len(l.byKey) > 0 }
 
-// follow takes the length of an entity's pending list after a turn. To measure that after each turn would cost the
+// follow takes the number of an entity's pending items after a turn. To measure that after each turn would cost the
 // square of a long line, so it waits until the length has changed by an eighth.
 func (l *entityLines) follow(key string, wasRejected bool, length int, measure func() map[string]int) {
 	before, isKnown := l.byKey[key]

@@ -18,7 +18,7 @@ type Verdict struct {
 	Refusal error   // it ends with this error, whatever its method has done
 }
 
-// Repeat names stored steps that are to begin once more. It is the error that undoes the turn of the run.
+// Repeat names stored steps that are to begin once more.
 type Repeat struct {
 	// Undoings have failed unheard, and Why names the first. Without any, the other fields name one step.
 	Undoings []int
@@ -29,8 +29,6 @@ type Repeat struct {
 	// call in doubt; see [Step.AskAgain].
 	Anew bool
 }
-
-func (*Repeat) Error() string { return "the command waits for a step that begins once more" }
 
 // UnfollowedError is the fault of a run that has not started all stored steps, or cannot read a result.
 type UnfollowedError struct {

@@ -18,6 +18,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
 )
@@ -230,11 +231,11 @@ func onlyCallOf(t *testing.T, in *shopInstance, a address) string {
 	t.Helper()
 	state, _, err := in.Get(t.Context(), a.key())
 	must(t, err)
-	i := slices.IndexFunc(state.Pending, func(p entity.Pending) bool { return p.Call != "" })
-	if i < 0 {
+	calls := work.Of(state.Pending).In(work.Calls)
+	if len(calls) == 0 {
 		t.Fatalf("%s has no pending call", a.key())
 	}
-	return state.Pending[i].Call
+	return calls[0].CallID()
 }
 
 // renews reports whether deadlines count anew in a store: after a restore, if its format can say so.

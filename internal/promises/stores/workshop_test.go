@@ -19,6 +19,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
 	"github.com/sheaf-go/sheaf/saga"
 )
@@ -248,7 +249,7 @@ func (f foreman) states() map[string]string {
 	got := map[string]string{}
 	for key, state := range scanned(f.t, f.in) {
 		switch {
-		case state.Busy:
+		case work.Of(state.Pending).IsBusy():
 			got[key] = "held"
 		case state.Of.Bench != nil:
 			got[key] = strings.Join(state.Of.Bench.Log, "; ")

@@ -13,7 +13,7 @@ import (
 )
 
 // This file connects a turn with package steps, which decides about one run of a method. The functions
-// of step.go call it from within the method, and run.go asks it for the verdict afterwards. Between two
+// of step.go call it from within the method, and run_verdict.go asks for the verdict afterwards. Between two
 // runs the steps are in hold.go.
 
 // role says what a method may do about steps.
