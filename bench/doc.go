@@ -50,6 +50,8 @@
 //   - BenchmarkOneKey: windows, a join, timers and ordered events on one hot key, compared with 40
 //     keys.
 //   - BenchmarkOutput: messages per second that reach a sink, with one member and with three.
+//   - BenchmarkPending: the cost of one more timer or waiting command in an entity that has
+//     thousands.
 //   - BenchmarkReadAfterWrite: a command and a read of its entity, compared with the command alone.
 //   - BenchmarkRestore: time to restore a checkpoint, compared with a plain read of its files.
 //   - BenchmarkRestoreRemote: time to read a checkpoint back from a slow store, without decoding
@@ -67,6 +69,7 @@
 //     state and kind of input.
 //   - BenchmarkTimer: how late a timer fires in an idle app.
 //   - BenchmarkTimerBurst: time, memory and reply latency when very many timers are due at once.
+//   - BenchmarkTimerSwap: a command that replaces one of the timers of its entity, by their number.
 //   - BenchmarkView: lookups in a view, compared with a Go map, and the bytes that the view reads.
 //   - BenchmarkWaiters: processor time and bytes of a change to an entity with many postponed
 //     commands.

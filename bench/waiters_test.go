@@ -78,7 +78,7 @@ func BenchmarkIdleWaiters(b *testing.B) {
 //   - ms/change: the time for which the caller waits.
 //   - KB/change: the bytes that are written to the store for one change.
 func BenchmarkWaiters(b *testing.B) {
-	for _, waiters := range []int{0, 100, 1000} {
+	for _, waiters := range []int{0, 100, 1000, 10_000} {
 		b.Run(fmt.Sprint("waiters=", waiters), func(b *testing.B) {
 			o := openWaitingRoom(b)
 			defer o.close()
