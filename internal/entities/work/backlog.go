@@ -81,11 +81,19 @@ func (w *Work) MayFold() bool {
 // Fold moves the commands of an overlong queue to the backlog, as far as they may be rows. It reports
 // false and changes nothing if that has no room.
 func (d *Desk) Fold() bool {
-	d.FetchTimers(d.lastQueuedAt()) // no stretch may enclose one
+	// No stretch may enclose a timer. The rows are only read: after a false, a method runs, whose turn may fail.
+	last := d.lastQueuedAt()
+	all, isRead := d.firstRows(Timers, func(x *Item, _ int) bool { return x.due.At <= last })
+	if !isRead {
+		return false
+	}
+	all = append(all, d.timed()...)
+	sortByDue(all)
+
 	var folded []Item
 	err := d.useBacklog(func(b pending.Backlog) error {
 		var previous pending.Stored
-		for i, x := range d.timed() {
+		for i, x := range all {
 			if i < ShortQueue || !x.mayBeInBacklog() {
 				folded = append(folded, x)
 				previous = x.Listed()

@@ -137,7 +137,7 @@ func List(key string, p Pending) []pending.Stored {
 	all := w.timed()
 	reviewAt, _ := search(all, w.reviewDue)
 	untimed := slices.Concat(w.calls, w.steps)
-	slices.SortFunc(untimed, func(a, b Item) int { return a.due.compare(b.due) })
+	sortByDue(untimed)
 	all = slices.Concat(all, w.resting.items, untimed, w.behind.items)
 
 	list := make([]pending.Stored, len(all), len(all)+1)

@@ -190,7 +190,7 @@ func (d *Desk) merge(all []Item) {
 	case len(all) > 1:
 		s := d.shelfOf(all[0].place)
 		s.items = append(s.items, all...)
-		slices.SortFunc(s.items, func(a, b Item) int { return a.due.compare(b.due) })
+		sortByDue(s.items)
 	}
 }
 

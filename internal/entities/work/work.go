@@ -142,9 +142,11 @@ func (w *Work) timed() []Item {
 	for p := Timers; p.IsTimed(); p++ {
 		all = append(all, w.In(p)...)
 	}
-	slices.SortFunc(all, func(a, b Item) int { return a.due.compare(b.due) })
+	sortByDue(all)
 	return all
 }
+
+func sortByDue(all []Item) { slices.SortFunc(all, func(a, b Item) int { return a.due.compare(b.due) }) }
 
 // InState counts the items in the state. A stretch is one, and so is the review.
 func (w *Work) InState() int {
