@@ -3,6 +3,7 @@ package work
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/sheaf-go/sheaf/internal/rows"
@@ -111,17 +112,26 @@ func (d *Desk) tendShelves(size int, due int64) {
 // mayBeRow reports whether nothing has to find the item in the state.
 func (x *Item) mayBeRow() bool { return !x.HasFault() && !x.IsDetained() && x.Run() == "" }
 
-// spill turns the items of a shelf into rows, from one on. In a crowded vnode they stay where they are.
+// spill turns the items of a shelf into rows, from one on. Those for which the vnode has no room stay where they are.
 func (d *Desk) spill(p Place, from Due) {
 	s := d.shelfOf(p)
-	goes := func(x *Item) bool { return !x.due.isBefore(from) && x.mayBeRow() }
-	isStored := d.write(func(t tree) error {
+	before := lastOf(math.MaxInt64)
+	goes := func(x *Item) bool { return !x.due.isBefore(from) && x.due.isBefore(before) && x.mayBeRow() }
+	pages := d.storage.Pager.Pages()
+	isStored := d.write(func(t tree) {
 		for i := range s.items {
-			if goes(&s.items[i]) {
-				t.put(&s.items[i])
+			x := &s.items[i]
+			if !goes(x) {
+				continue
 			}
+
+			// Each turn tries again, so in a crowded vnode it must give up before the first row.
+			if !t.hasRoomFor(x, pages) {
+				before = x.due
+				return
+			}
+			t.put(x)
 		}
-		return t.Fits(t.rows.Size(), false)
 	})
 	if !isStored {
 		return
@@ -146,7 +156,7 @@ func (d *Desk) removeRows(all []Item) bool {
 		return true
 	}
 	var firsts [lastPlace + 1]Due
-	isRemoved := d.write(func(t tree) error {
+	isRemoved := d.write(func(t tree) {
 		var left [lastPlace + 1]int
 		for _, p := range shelves() {
 			left[p] = d.Rows(p)
@@ -160,7 +170,6 @@ func (d *Desk) removeRows(all []Item) bool {
 				firsts[p] = t.first(p)
 			}
 		}
-		return nil
 	})
 	for i := 0; i < len(all) && isRemoved; i++ {
 		s := d.shelfOf(all[i].place)
@@ -258,10 +267,7 @@ func (d *Desk) firstRows(p Place, wants func(x *Item, taken int) bool) (all []It
 // FetchAll brings the rows of all shelves into the state, for a move that concerns each item.
 func (d *Desk) FetchAll() {
 	if d.Len() > d.InState() && d.copyRows() {
-		d.write(func(t tree) error {
-			t.Drop(t.rows)
-			return nil
-		})
+		d.write(func(t tree) { t.Drop(t.rows) })
 	}
 }
 
@@ -336,12 +342,13 @@ func (d *Desk) read(use func(tree)) bool {
 	return d.guard(func() { use(treeIn(rows.Begin(d.key, *d.storage.Head, d.storage.Pager.Pages()))) })
 }
 
-// write is read for a function that changes rows. If it fails, nothing has changed.
-func (d *Desk) write(change func(tree) error) (isWritten bool) {
+// write is read for a function that changes rows. After damage, nothing has changed.
+func (d *Desk) write(change func(tree)) (isWritten bool) {
 	d.guard(func() {
 		edit := rows.Begin(d.key, *d.storage.Head, d.storage.Pager.Pages())
 		t := tree{edit, edit.Open(TreeName, rows.TextKeys)}
-		if change(t) != nil || !edit.Changed() {
+		change(t)
+		if !edit.Changed() {
 			return
 		}
 		if edit.Find(TreeName) != nil && t.rows.Len == 0 {

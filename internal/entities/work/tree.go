@@ -120,6 +120,12 @@ func (x *Item) aliases() []alias {
 	return all
 }
 
+// hasRoomFor reports whether the entity and its vnode can take one more row.
+func (t tree) hasRoomFor(x *Item, pages rows.Pages) bool {
+	bytes := x.amount().Bytes + len(x.to)
+	return pages == nil || pages.Fits(t.rows.Size()+bytes, t.Growth()+bytes, false) == nil
+}
+
 func (t tree) put(x *Item) {
 	key := rowKey(x)
 	t.Put(t.rows, key, x.encodeRow())
