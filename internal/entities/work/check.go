@@ -29,6 +29,7 @@ func (d *Desk) Check() error {
 		rule(len(d.steps) == 0 || d.IsHeld(), "a step has a holder"),
 		rule(d.HasResting() == d.HasReview(), "there is a review just if a waiter rests"),
 		rule(!firstTimerIsRow || d.damage != nil, "the first timer is in the state"),
+		rule(!d.HasHaltedLine() || d.behind.rows != nil, "only rows halt a line"),
 		d.checkLines(),
 	)
 }

@@ -38,7 +38,7 @@ func (w *Work) append(dst []byte) []byte {
 				dst = all[i].append(dst)
 			}
 			if p.isShelf() {
-				dst = w.shelfOf(p).rows.append(dst)
+				dst = w.appendSummary(dst, p)
 			}
 		}
 	}
@@ -80,7 +80,7 @@ func (w *Work) readPlace(r *varint.Reader, p Place) {
 	}
 	*w.itemsOf(p) = all
 	if p.isShelf() {
-		w.shelfOf(p).rows = readSummary(r)
+		w.readSummary(r, p)
 	}
 }
 
@@ -175,7 +175,8 @@ func (x *Item) read(r *varint.Reader, p Place) {
 	x.isRunning = bits&runs != 0
 }
 
-func (s *summary) append(dst []byte) []byte {
+func (w *Work) appendSummary(dst []byte, p Place) []byte {
+	s := w.shelfOf(p).rows
 	if s == nil {
 		return append(dst, 0)
 	}
@@ -185,8 +186,11 @@ func (s *summary) append(dst []byte) []byte {
 	for _, in := range s.inputs {
 		dst = in.append(varint.AppendText(dst, in.name))
 	}
-	dst = binary.AppendUvarint(dst, uint64(len(s.halted)))
-	for _, line := range s.halted {
+	if p != Behind {
+		return append(dst, 0) // it has no lines
+	}
+	dst = binary.AppendUvarint(dst, uint64(len(w.halted)))
+	for _, line := range w.halted {
 		dst = varint.AppendText(dst, line)
 	}
 	return dst
@@ -196,21 +200,26 @@ func (a Amount) append(dst []byte) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(dst, uint64(a.Count)), uint64(a.Bytes))
 }
 
-func readSummary(r *varint.Reader) *summary {
+func (w *Work) readSummary(r *varint.Reader, p Place) {
 	const most = 1 << 40
 	size := func() int { return int(r.UpTo(most)) }
 	count := size()
 	if count == 0 {
-		return nil
+		return
 	}
 	s := &summary{Amount: Amount{count, size()}, first: readDue(r), timers: size()}
 	for range r.Count(1) {
 		s.inputs = append(s.inputs, input{string(r.Text()), Amount{size(), size()}})
 	}
-	for range r.Count(1) {
-		s.halted = append(s.halted, string(r.Text()))
+	w.shelfOf(p).rows = s
+
+	halted := r.Count(1)
+	if !r.Check(halted == 0 || p == Behind) {
+		return
 	}
-	return s
+	for range halted {
+		w.halted = append(w.halted, string(r.Text()))
+	}
 }
 
 func (x *Item) encodeRow() []byte {

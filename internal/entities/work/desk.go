@@ -61,7 +61,7 @@ func (d *Desk) EndTurn(shelfSize int, due int64) {
 	}
 	if d.waiting != noWaiting {
 		d.tendReview()
-		d.resumeLines()
+		d.ResumeLines()
 	}
 	d.tendShelves(shelfSize, due)
 	d.checkInTests()

@@ -17,7 +17,7 @@ func (w *Work) HasLine(sender string) bool {
 	if w.waiting == noWaiting {
 		return false
 	}
-	return w.headOf(sender) != nil || w.behind.rows != nil && slices.Contains(w.behind.rows.halted, sender)
+	return w.headOf(sender) != nil || slices.Contains(w.halted, sender)
 }
 
 func (w *Work) headOf(line string) *Item {
@@ -186,20 +186,27 @@ func (d *Desk) advance(line string) {
 
 // halt keeps a line whose next command cannot be read, so that no later one overtakes that.
 func (d *Desk) halt(line string) {
-	if summary := d.behind.rows; !slices.Contains(summary.halted, line) {
-		summary.halted = append(summary.halted, line)
+	if !slices.Contains(d.halted, line) {
+		d.halted = append(d.halted, line)
 	}
 }
 
-// resumeLines tries the halted lines again.
-func (d *Desk) resumeLines() {
-	if d.behind.rows == nil {
-		return
-	}
-	halted := d.behind.rows.halted
-	d.behind.rows.halted = nil
-	for _, line := range halted {
-		d.advance(line)
+// HasHaltedLine reports whether the next command of some line could not be read.
+func (w *Work) HasHaltedLine() bool { return len(w.halted) > 0 }
+
+// ResumeLines tries the halted lines again.
+func (d *Desk) ResumeLines() {
+	for d.HasHaltedLine() {
+		halted := d.halted
+		d.halted = nil
+		for _, line := range halted {
+			d.advance(line)
+		}
+
+		// If one line has fetched the last row, the others have nothing to wait for.
+		if d.behind.rows != nil {
+			return
+		}
 	}
 }
 

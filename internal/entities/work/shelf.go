@@ -36,7 +36,6 @@ type summary struct {
 
 	timers int
 	inputs inputs
-	halted []string // see [Desk.halt]
 }
 
 func (x *Item) amount() Amount { return Amount{1, len(x.body) + len(x.head)} }
@@ -282,14 +281,11 @@ func (d *Desk) copyRows() bool {
 	}
 	for _, p := range shelves() {
 		if s := d.shelfOf(p); s.rows != nil {
-			halted := s.rows.halted
 			s.rows = nil
 			d.merge(copies[p])
-			for _, line := range halted {
-				d.advance(line)
-			}
 		}
 	}
+	d.ResumeLines()
 	return true
 }
 

@@ -23,6 +23,7 @@ type waiting struct {
 
 	ready  []Item
 	behind shelf
+	halted []string // lines whose next commands cannot be read; see [Desk.halt]
 
 	queue  []Item
 	queued QueueSize
