@@ -36,6 +36,12 @@ func (v *visit) nextTask(rejection error) (_ task, runs bool) {
 		v.work.FetchTimers(first.At)
 		v.isStalled = v.work.Damage() != nil
 		return task{}, false
+
+	// The command that cannot be read would have run first, and may cancel this timer.
+	case p.TimerNumber() != 0 && v.work.HasHaltedLine():
+		v.work.ResumeLines()
+		v.isStalled = v.work.HasHaltedLine()
+		return task{}, false
 	case p.IsSchedule():
 		planned := v.planRun(p)
 		return task{Item: p, plan: planned}, planned != nil
