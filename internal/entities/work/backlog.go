@@ -136,14 +136,18 @@ func (x *Item) mayBeInBacklog() bool {
 }
 
 // HasRows reports whether some of the work is not in the state.
-func (w *Work) HasRows() bool { return w.Len() > w.InState() || w.hasStretch() }
+func (w *Work) HasRows() bool { return w.hasShelfRows() || w.hasStretch() }
 
 func (w *Work) hasStretch() bool { return w.Find((*Item).IsStretch, Queue) != nil }
 
 // Unfold brings all rows into the state, for a reader that is to see them. It writes no page, so the state
 // must not be stored with these again.
 func (d *Desk) Unfold() error {
-	if d.copyRows(); d.damage != nil || !d.hasStretch() {
+	var all []Item
+	if d.hasShelfRows() && d.read(func(t tree) { all = d.takeRows(t) }) { // read commits no edit
+		d.replaceRows(all)
+	}
+	if d.damage != nil || !d.hasStretch() {
 		return d.damage
 	}
 	return d.useBacklog(func(b pending.Backlog) error {

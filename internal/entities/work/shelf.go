@@ -89,6 +89,8 @@ func (w *Work) Rows(p Place) int {
 	return w.shelfOf(p).rowCount()
 }
 
+func (w *Work) hasShelfRows() bool { return w.Len() > w.InState() }
+
 // tendShelves is the part of [Desk.EndTurn] for the shelves.
 func (d *Desk) tendShelves(size int, due int64) {
 	if s := &d.timers; s.rows != nil && (len(s.items) == 0 || s.rows.first.isBefore(s.items[0].due)) {
@@ -155,21 +157,7 @@ func (d *Desk) removeRows(all []Item) bool {
 		return true
 	}
 	var firsts [lastPlace + 1]Due
-	isRemoved := d.write(func(t tree) {
-		var left [lastPlace + 1]int
-		for _, p := range shelves() {
-			left[p] = d.Rows(p)
-		}
-		for i := range all {
-			t.delete(&all[i])
-			left[all[i].place]--
-		}
-		for _, p := range [...]Place{Timers, Resting} {
-			if 0 < left[p] && left[p] < d.Rows(p) {
-				firsts[p] = t.first(p)
-			}
-		}
-	})
+	isRemoved := d.write(func(t tree) { firsts = d.deleteRows(t, all) })
 	for i := 0; i < len(all) && isRemoved; i++ {
 		s := d.shelfOf(all[i].place)
 		s.rows.add(&all[i], -1)
@@ -179,6 +167,41 @@ func (d *Desk) removeRows(all []Item) bool {
 		}
 	}
 	return isRemoved
+}
+
+// deleteRows is the part of removeRows in the tree. It returns when the first row of each shelf is due afterwards.
+func (w *Work) deleteRows(t tree, all []Item) (firsts [lastPlace + 1]Due) {
+	var deleted [lastPlace + 1]int
+	var losesFirst [lastPlace + 1]bool
+	for i := range all {
+		x := &all[i]
+		t.delete(x)
+		deleted[x.place]++
+		if x.Ref() == w.shelfOf(x.place).firstRow(x.place) {
+			losesFirst[x.place] = true
+		}
+	}
+	for _, p := range [...]Place{Timers, Resting} {
+		firsts[p] = w.shelfOf(p).firstRow(p).Due
+		if losesFirst[p] && deleted[p] < w.Rows(p) {
+			firsts[p] = t.first(p)
+		}
+	}
+	return firsts
+}
+
+// TryEnd panics with [rows.ErrDamaged] if [Desk.EndAll] could not remove some items. A move cannot fail, so
+// this precedes the commit of a method that has cancelled them. It drops the edit for which it may ask.
+func (w *Work) TryEnd(all []Item, edit func() *rows.Edit) {
+	var asRows []Item
+	for i := range all {
+		if w.At(all[i].Ref()) == nil {
+			asRows = append(asRows, all[i])
+		}
+	}
+	if len(asRows) > 0 {
+		w.deleteRows(treeIn(edit()), asRows)
+	}
 }
 
 // fetchAll moves some rows into the state, and reports whether it could.
@@ -231,7 +254,7 @@ func (d *Desk) DetainTimer(r Ref) {
 func (d *Desk) fetchByAlias(name alias, matches func(*Item) bool) *Item {
 	var row Item
 	var found bool
-	if d.Len() > d.InState() {
+	if d.hasShelfRows() {
 		d.read(func(t tree) { row, found = t.byAlias(name, matches) })
 	}
 	if !found {
@@ -263,30 +286,44 @@ func (d *Desk) firstRows(p Place, wants func(x *Item, taken int) bool) (all []It
 	return all, isRead
 }
 
-// FetchAll brings the rows of all shelves into the state, for a move that concerns each item.
+// FetchAll brings the rows of all shelves into the state, for a move that concerns each item. If it cannot read
+// all, it changes nothing.
 func (d *Desk) FetchAll() {
-	if d.Len() > d.InState() && d.copyRows() {
-		d.write(func(t tree) { t.Drop(t.rows) })
+	var all []Item
+	if d.hasShelfRows() && d.write(func(t tree) { all = d.takeRows(t) }) {
+		d.replaceRows(all)
 	}
 }
 
-// copyRows is FetchAll without the deletion of the rows. If it cannot read all, it changes nothing.
-func (d *Desk) copyRows() bool {
-	var copies [lastPlace + 1][]Item
+// TryFetchAll is [Work.TryEnd] for [Desk.FetchAll].
+func (w *Work) TryFetchAll(edit func() *rows.Edit) {
+	if w.hasShelfRows() {
+		w.takeRows(treeIn(edit()))
+	}
+}
+
+// takeRows returns the rows of all shelves, and drops their tree.
+func (w *Work) takeRows(t tree) (all []Item) {
 	for _, p := range shelves() {
-		var isRead bool
-		if copies[p], isRead = d.firstRows(p, func(*Item, int) bool { return true }); !isRead {
-			return false
+		c := t.cursor(spanOf(p))
+		for range w.Rows(p) {
+			all = append(all, c.mustNext())
 		}
 	}
+	t.Drop(t.rows)
+	return all
+}
+
+// replaceRows puts what takeRows has returned into the state, in place of the summaries.
+func (d *Desk) replaceRows(all []Item) {
 	for _, p := range shelves() {
 		if s := d.shelfOf(p); s.rows != nil {
+			d.merge(all[:s.rows.Count])
+			all = all[s.rows.Count:]
 			s.rows = nil
-			d.merge(copies[p])
 		}
 	}
 	d.ResumeLines()
-	return true
 }
 
 // walk calls a function for the timers or the resting commands behind some one, in their order, until that
