@@ -13,6 +13,7 @@ import (
 // conclude sets that, or deletes the key, or tells the vnode that it need not be written.
 func (v *visit) conclude() {
 	if v.isUnchanged && !v.remembered && !v.work.HasMovedRows() {
+		v.reportDamage() // an order or a withdrawal may have missed its item
 		v.host.Unchanged()
 		if !v.turn.Existed() {
 			v.turn.Delete() // the vnode has inserted it only for this turn, as for a late outcome
@@ -61,11 +62,7 @@ func (v *visit) endWork() (wakeAt int64) {
 		wakeAt = v.work.FirstDue()
 	}
 
-	damage := v.work.Damage()
-	if damage != nil {
-		v.tell(notice{Name: pending.StretchName, From: work.TreeName, Since: v.due(), Waits: pending.ReasonOf(damage)})
-	}
-	if damage == nil && !v.isStalled {
+	if !v.reportDamage() && !v.isStalled {
 		return wakeAt
 	}
 
@@ -75,6 +72,15 @@ func (v *visit) endWork() (wakeAt int64) {
 		return again
 	}
 	return min(wakeAt, again)
+}
+
+// reportDamage tells the coordinator if the turn could not read some rows, and returns whether that was so.
+func (v *visit) reportDamage() bool {
+	damage := v.work.Damage()
+	if damage != nil {
+		v.tell(notice{Name: pending.StretchName, From: work.TreeName, Since: v.due(), Waits: pending.ReasonOf(damage)})
+	}
+	return damage != nil
 }
 
 // shelfSize returns how many items each shelf of the entity keeps in its state; 0 for all.
