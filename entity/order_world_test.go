@@ -104,10 +104,8 @@ func (w *boxWorld) fetchTimers(key string) {
 	w.turns--
 	t := w.newTurn(key, wakeupOrigin, true)
 	v := (&entities{list: extensionOf(w.app).Listing.(*listing)}).visit(t, key, erase(s))
-	if v.work.IsHeld() && v.firstPunctualRow() <= v.due() {
-		if err := w.app.Wake(t, key, s); err != nil {
-			w.t.Fatal(err)
-		}
+	if v.work.IsHeld() && v.fetchPunctual() {
+		v.conclude()
 	}
 }
 

@@ -72,6 +72,56 @@ func (w *Work) NextInHold(isPunctual func(timer *Item) bool) *Item {
 	}, Holder, Queue, Timers)
 }
 
+// Punctual names a rule that says which timers do not wait for a hold.
+type Punctual uint8
+
+// The rules.
+const (
+	Passers           Punctual = iota // those whose commands pass a holder
+	PassersAndLeavers                 // also all for other entities
+
+	rules
+)
+
+// lookAhead is the number of rows that one wake-up examines before they are due.
+const lookAhead = 1024
+
+// FirstPunctualRow returns a time before which no timer is punctual that is a row.
+func (w *Work) FirstPunctualRow(rule Punctual) int64 {
+	if w.timers.rows == nil {
+		return Never
+	}
+	return max(w.timers.rows.first.At, w.timers.rows.calmUntil[rule])
+}
+
+// FetchPunctual brings the punctual timers into the state that are due by a time. The others stay rows, and are
+// examined only once, so that a long hold beside many of them costs no square. The function implements the rule.
+func (d *Desk) FetchPunctual(by int64, rule Punctual, isPunctual func(timer *Item) bool) {
+	from := d.FirstPunctualRow(rule)
+	if from > by {
+		return
+	}
+	var due []Item
+	until, ahead := from, 0
+	hasSeenAll := d.walkRows(Timers, firstOf(from), func(Due) bool { return true }, func(x *Item) bool {
+		until = x.due.At
+		if until > by {
+			ahead++
+			return ahead < lookAhead && !isPunctual(x)
+		}
+		if isPunctual(x) {
+			due = append(due, *x)
+		}
+		return true
+	})
+	if hasSeenAll {
+		until = Never
+	}
+	if d.fetchAll(due) && d.timers.rows != nil {
+		d.timers.rows.calmUntil[rule] = until
+	}
+}
+
 // FirstDelayed returns the time from which anything else waits for the end of the hold, or [Never].
 func (d *Desk) FirstDelayed(isPunctual func(timer *Item) bool) int64 {
 	first := timeOf(d.reviewRef())

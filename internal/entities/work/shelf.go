@@ -32,6 +32,10 @@ type summary struct {
 	Amount     // with their heads
 	first  Due // of the first row, except in [Behind], whose rows are sorted by their lines
 
+	// calmUntil has, for each [Punctual] rule, a time before which no row of [Timers] is punctual. It is not stored,
+	// since another release may have other rules.
+	calmUntil [rules]int64
+
 	// These are set only in [Behind].
 
 	timers int
@@ -143,6 +147,9 @@ func (d *Desk) spill(p Place, from Due) {
 		}
 		if p != Behind && (s.rows.Count == 0 || x.due.isBefore(s.rows.first)) {
 			s.rows.first = x.due
+		}
+		for rule, until := range s.rows.calmUntil {
+			s.rows.calmUntil[rule] = min(until, x.due.At)
 		}
 		s.rows.add(&x, 1)
 	}
