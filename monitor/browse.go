@@ -93,6 +93,7 @@ func (es *entities) browse(r *http.Request) (explain.List, error) {
 		if err != nil {
 			return explain.List{}, err
 		}
+		slices.SortFunc(more, byKey)
 		if room := pageSize - len(found); len(more) > room {
 			more = more[:room]
 			at.after = more[room-1].Key
@@ -117,7 +118,7 @@ func byKey(a, b vnode.Entry) int {
 	return cmp.Or(cmp.Compare(len(a.Key), len(b.Key)), bytes.Compare(a.Key, b.Key))
 }
 
-// entriesAt returns the states with a prefix that follow a cursor in its vnode, in order.
+// entriesAt returns the states with a prefix that follow a cursor in its vnode, in no order.
 func (es *entities) entriesAt(ctx context.Context, at cursor, prefix []byte) (all []vnode.Entry, _ error) {
 	select {
 	case es.browsing <- struct{}{}:
@@ -135,7 +136,6 @@ func (es *entities) entriesAt(ctx context.Context, at cursor, prefix []byte) (al
 		}
 		return nil
 	})
-	slices.SortFunc(all, byKey)
 	return all, err
 }
 

@@ -24,11 +24,13 @@ func (es *entities) census(r *http.Request) (explain.Census, error) {
 	if all := explain.Statuses(); status != "" && !slices.Contains(all, status) {
 		return c, refuse(http.StatusBadRequest, "entities are not counted by the status %.100q, but by %q", status, all)
 	}
-	var from string
+	var from vnode.Entry
 	if text := r.URL.Query().Get("from"); text != "" {
-		if from, err = parseKey(text); err != nil {
+		key, err := parseKey(text)
+		if err != nil {
 			return c, err
 		}
+		from.Key = []byte(key)
 	}
 
 	var first []vnode.Entry
@@ -38,23 +40,17 @@ func (es *entities) census(r *http.Request) (explain.Census, error) {
 		if err != nil {
 			return c, err
 		}
-		taken := 0
 		for _, e := range entries {
-			state, err := app.Read(string(e.Key), e.Value)
+			own, err := app.Status(e.Key, e.Value)
 			if err != nil {
 				return c, err
 			}
-			c.Counts[state.Status()]++
-			if status != "" && state.Status() != status || byKey(e, vnode.Entry{Key: []byte(from)}) <= 0 {
-				continue
-			}
-			c.More++
-			if taken++; taken <= pageSize { // the entries of a vnode are in order
-				first = append(first, vnode.Entry{Key: bytes.Clone(e.Key), Value: bytes.Clone(e.Value)})
+			c.Counts[own]++
+			if isAskedFor := (status == "" || own == status) && byKey(e, from) > 0; isAskedFor {
+				c.More++
+				first = keepIfFirst(first, e)
 			}
 		}
-		slices.SortFunc(first, byKey)
-		first = first[:min(len(first), pageSize)]
 	}
 
 	c.More -= len(first)
@@ -67,4 +63,15 @@ func (es *entities) census(r *http.Request) (explain.Census, error) {
 		c.Percent = 100 * at.vnode / vnodes
 	}
 	return c, err
+}
+
+// keepIfFirst adds an entry to the first page of those so far, in order, if it belongs there.
+func keepIfFirst(page []vnode.Entry, e vnode.Entry) []vnode.Entry {
+	if len(page) == pageSize && byKey(e, page[pageSize-1]) > 0 {
+		return page
+	}
+	i, _ := slices.BinarySearchFunc(page, e, byKey)
+	own := vnode.Entry{Key: bytes.Clone(e.Key), Value: bytes.Clone(e.Value)} // or it would keep its whole vnode
+	page = slices.Insert(page, i, own)
+	return page[:min(len(page), pageSize)]
 }

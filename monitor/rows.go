@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/entities/explain"
+	"github.com/sheaf-go/sheaf/internal/entities/scan"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/internal/rows"
 	"github.com/sheaf-go/sheaf/internal/rows/readers"
 )
@@ -25,4 +27,21 @@ func (es *entities) collections(ctx context.Context, key string, state *explain.
 		}
 		return found, nil
 	})
+}
+
+// shelves returns the reader of the timers, the waiters and the commands in lines that are rows.
+func (es *entities) shelves(ctx context.Context) scan.RowsFunc {
+	return func(key string, span rows.Span, take func(rows.Row) bool) error {
+		for part, err := range es.Readers.Read(ctx, readers.Name{Key: key, Collection: work.TreeName}, span) {
+			if err != nil {
+				return err
+			}
+			for _, row := range part.Rows {
+				if !take(row) {
+					return nil
+				}
+			}
+		}
+		return nil
+	}
 }

@@ -2,8 +2,11 @@ package sheaftest
 
 import (
 	"maps"
+	"reflect"
 
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/entities/scan"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/internal/rows"
 )
 
@@ -43,15 +46,27 @@ func (a subject[K, E, S]) joinRows(encoded map[K]string) error {
 	}
 
 	for key, state := range owners {
-		head := extension.Hooks.Rows(state)
-		flat, err := rows.Whole{Owner: key, Head: **head, Pages: pages}.Flat()
+		field := reflect.ValueOf(state).Elem().FieldByName("Pending") // S is an entity.State
+		pending, _ := reflect.TypeAssert[*work.Pending](field.Addr())
+		err := join(key, pending, extension.Hooks.Rows(state), pages)
 		if err != nil {
 			return err
 		}
-		*head = &flat
 		if byKey[key], err = a.encode(state); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// join is joinRows for the fields of one entity.
+func join(key string, pending *work.Pending, head **[]byte, pages rows.PageMap) error {
+	// A plain program has all its timers in its pending work, and none as rows.
+	if err := scan.Unshelve(key, pending, head, pages); err != nil || *head == nil {
+		return err
+	}
+
+	flat, err := rows.Whole{Owner: key, Head: **head, Pages: pages}.Flat()
+	*head = &flat
+	return err
 }

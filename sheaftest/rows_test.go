@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
@@ -109,4 +110,34 @@ func TestRowsKeepTheLawsAndSurviveASimulation(t *testing.T) {
 	sheaftest.Laws(t, diaryApp(), anyJot, sheaftest.Runs(2))
 	sheaftest.Simulate(t, diaryApp(), someJots(), sheaftest.Runs(3))
 	sheaftest.Simulate(t, diaryApp(), someJots(), sheaftest.Runs(1), sheaftest.Members(3))
+}
+
+// planJots sets so many timers that most are rows. Their times are the same in each run.
+type planJots struct{}
+
+func (planJots) Apply(t *entity.Turn, _ *Diary) error {
+	for hour := range 1000 {
+		at := time.Date(2100, time.January, 1, hour, 0, 0, 0, time.UTC)
+		entity.SendAfter(t, at.Sub(t.Now()), t.ID(), jot{"planned", 9})
+	}
+	return nil
+}
+
+func TestStatesHaveTheTimersThatAreRows(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		app := entity.NewApp[diaries]("diaries", diaryLines.Part(), entity.Applies[jot](), entity.Applies[planJots]())
+		c := sheaftest.NewCluster(t, app, 2)
+		c.Send(entity.Telling("0", planJots{}), entity.Telling("1", planJots{}), entity.Telling("1", jot{"now", 9}))
+		states := c.States()
+		for key, s := range states {
+			if got := strings.Count(s.Pending.String(), "Name:jot"); got != 1000 || s.Pending.Len() != 1000 {
+				t.Errorf("%s lists %d timers and counts %d, want 1000", key, got, s.Pending.Len())
+			}
+		}
+		if len(states) != 2 || states["Diary/0"].Rows != nil || states["Diary/1"].Rows == nil {
+			t.Errorf("got %d states, want two, of which only one has a collection", len(states))
+		}
+		c.Check()
+	})
 }

@@ -53,7 +53,7 @@ func (c *Calls) count(ctx context.Context, objects backend.Objects, rec, n *back
 	}
 	progress.tell("count the pending calls", 0, 0)
 	counts := map[string]int64{}
-	scanner := scan.Scanner{Objects: objects}
+	scanner := scan.Scanner{Objects: objects, Reviews: true}
 	c.Uncounted = scanner.Scan(ctx, rec, func(x *pending.Item) error {
 		if x.Sort() == pending.Call {
 			counts[x.Type()]++
@@ -61,7 +61,7 @@ func (c *Calls) count(ctx context.Context, objects backend.Objects, rec, n *back
 		if x.Sort() == pending.Holding {
 			steer.Of(n).Holds = true
 		}
-		if x.From == pending.Waiter {
+		if x.From == pending.Waiter || x.From == pending.Review { // that stands for the waiters that are rows
 			steer.Of(n).Waiters = true
 		}
 		return nil

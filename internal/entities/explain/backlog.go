@@ -32,6 +32,3 @@ func commandsIn(queue []*pending.Item) (n int) {
 	}
 	return n
 }
-
-// itemCount returns the number of all that is pending.
-func (s *State) itemCount() int { return len(s.Items) - len(s.hold.queue) + commandsIn(s.hold.queue) }

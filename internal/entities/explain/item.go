@@ -70,6 +70,9 @@ func (s *State) item(x *pending.Item, now time.Time, live *Answer) Item {
 	return Item{stored: x, attempts: a, Since: timeOf(x.Since), Stuck: a.IsStuck(now.Sub(x.Began()))}
 }
 
+// timerRank is the last one.
+const timerRank = 3
+
 func (x *Item) rank() int {
 	switch {
 	case x.Stuck:
@@ -79,7 +82,7 @@ func (x *Item) rank() int {
 	case !x.Since.IsZero():
 		return 1
 	}
-	return 3
+	return timerRank
 }
 
 // attemptsOf prefers what the coordinator knows to what it has last stored.

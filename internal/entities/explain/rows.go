@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/entities/render"
 	"github.com/sheaf-go/sheaf/internal/rows"
 )
@@ -33,7 +34,7 @@ type ReadRowsFunc func(collection string, s rows.Span) ([]rows.Row, error)
 
 // Collections tells about those of the entity. It reads only those that have pages.
 func (s *State) Collections(read ReadRowsFunc) (all []Collection, _ error) {
-	byName, err := s.app.values.Collections(rows.Whole{Owner: s.key, Head: s.rowsHead})
+	byName, err := s.app.values.Collections(rows.Whole{Owner: s.key, Head: codec.RowsIn(s.encoded)})
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		all = append(all, explainCollection(byName[name], read))
 	}

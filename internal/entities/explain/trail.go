@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/scan"
 )
 
 // A holder waits for a request, which waits in its receiver, perhaps behind a holder that waits in
@@ -23,8 +24,8 @@ type receiver struct {
 }
 
 // Follow reads the entities that this one waits for, so that [State.Question] and [State.Explain] tell
-// of them too. The function returns nil for a key without a state.
-func (s *State) Follow(read func(key string) (*State, error)) {
+// of them too. The first function returns nil for a key without a state.
+func (s *State) Follow(read func(key string) (*State, error), readRows scan.RowsFunc) {
 	s.receivers = map[string]receiver{s.key: {state: s}}
 	for at := s; len(s.receivers) <= mostFollowed; {
 		request := at.hold.oldestRequest()
@@ -35,6 +36,9 @@ func (s *State) Follow(read func(key string) (*State, error)) {
 			return
 		}
 		next, err := read(request.To)
+		if next != nil && next.fetchArrival(request, readRows) != nil {
+			return // rows wait for a commit, so a delay is no fault of that entity
+		}
 		s.receivers[request.To] = receiver{next, err}
 		if next == nil || next.arrivalOf(request) == nil {
 			return
@@ -56,11 +60,15 @@ func (h *hold) oldestRequest() *pending.Item {
 // arrivalOf returns the command that is the running step of another entity; nil if it is not here.
 func (s *State) arrivalOf(step *pending.Item) *pending.Item {
 	for i := range s.Items {
-		if x := &s.Items[i]; x.Head.Step == step.Head.Step && x.Sender() == step.Key {
+		if x := &s.Items[i]; isArrival(x, step) {
 			return x
 		}
 	}
 	return nil
+}
+
+func isArrival(x, step *pending.Item) bool {
+	return x.Head.Step == step.Head.Step && x.Sender() == step.Key
 }
 
 // trail puts into words what the holder of an entity waits for.

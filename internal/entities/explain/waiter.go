@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 )
 
 // describeCourse adds what only a postponed command or a later part has.
@@ -48,12 +49,7 @@ func futureOfWaiter(shown *Item, now time.Time) string {
 	}
 }
 
-// postponed counts the commands that wait for a state.
-func (s *State) postponed() (n int) {
-	for i := range s.Items {
-		if s.Items[i].Sort() == pending.Postponed {
-			n++
-		}
-	}
-	return n
+// postponedIn counts the commands that wait for a state. One with a fault waits for a fix instead.
+func postponedIn(w *work.Work) int {
+	return len(w.In(work.Resting)) + w.Rows(work.Resting) + len(w.In(work.Woken))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/scan"
 	"github.com/sheaf-go/sheaf/internal/entities/work"
+	"github.com/sheaf-go/sheaf/internal/rows"
 )
 
 // Renderer shows the values of one store. The zero Renderer knows no types.
@@ -73,7 +74,7 @@ func (r Renderer) body(name string, encoded []byte) json.RawMessage {
 func asBytes(body []byte) json.RawMessage { return fmt.Appendf(nil, `{"$hex":"%x"}`, body) }
 
 // State decodes the state of a key for package json, with an entity's pending items and history.
-func (r Renderer) State(key string, encoded []byte) (any, error) {
+func (r Renderer) State(key string, encoded []byte, pages rows.PageMap) (any, error) {
 	reader, err := display.NewReader()
 	if err != nil {
 		return nil, err
@@ -84,17 +85,18 @@ func (r Renderer) State(key string, encoded []byte) (any, error) {
 	}
 	r.ExpandHistory(state)
 	r.CountRows(state)
-	items, err := scan.ItemsOf(key, encoded)
+	all, err := allPending(key, encoded, pages)
 	if err != nil {
-		return state, nil //nolint:nilerr // the items of a later release are shown as they are stored
+		return nil, err
 	}
+	items := scan.Items(key, all)
 	envelope, _ := state.(map[string]any)
 	var shown []any
 	for i := range items {
 		shown = append(shown, r.itemFields(&items[i]))
 	}
 	if shown != nil {
-		envelope["Pending"] = shown
+		envelope[pendingField] = shown
 	}
 	return state, nil
 }

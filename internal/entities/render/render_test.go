@@ -57,7 +57,7 @@ func TestStateIsShownAsPeopleWriteIt(t *testing.T) {
 	encoded, errState := c.Append(nil, &state)
 
 	r := render.New(shape, nil)
-	shown, errShown := r.State("Order/1", encoded)
+	shown, errShown := r.State("Order/1", encoded, nil)
 	text, err := json.Marshal(shown)
 	if err := errors.Join(errBody, errState, errShown, err); err != nil {
 		t.Fatal(err)
@@ -82,7 +82,7 @@ func TestTimeWithANamedZoneIsShownAsRFC3339(t *testing.T) {
 	body, errBody := codec.New[map[time.Time]time.Time]().Append(nil, &map[time.Time]time.Time{at: at})
 
 	var r render.Renderer
-	state, errState := r.State("a", body)
+	state, errState := r.State("a", body, nil)
 	asState, errJSON := json.Marshal(state)
 	asFields := r.Fields(&pending.Item{Stored: pending.Stored{Name: "plan", Body: body}})
 

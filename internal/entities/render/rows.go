@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/codec/display"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
 	"github.com/sheaf-go/sheaf/internal/rows"
 )
 
@@ -113,6 +114,9 @@ func (r Renderer) CountRows(state any) {
 	}
 	trees := map[string]any{}
 	for _, tree := range head.Trees {
+		if tree.Root.Collection() == work.TreeName {
+			continue // its rows are among the pending items
+		}
 		name, isCollection := tree.OwnName()
 		if !isCollection {
 			name = "(" + tree.Root.Collection() + ")"
@@ -124,4 +128,7 @@ func (r Renderer) CountRows(state any) {
 		trees[display.Text(name)] = counts
 	}
 	envelope[codec.RowsField] = trees
+	if len(trees) == 0 {
+		delete(envelope, codec.RowsField)
+	}
 }

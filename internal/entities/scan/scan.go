@@ -118,12 +118,18 @@ func itemsIn(key string, p work.Pending) iter.Seq[pending.Item] {
 	return func(yield func(pending.Item) bool) {
 		isCrowded := work.Of(p).Len() >= pending.Crowd
 		for _, stored := range work.List(key, p) {
-			head, _ := pending.ParseHead(stored.Head) // the digest of the segment has covered it
-			if !yield(pending.Item{Key: key, Stored: stored, Head: head, Crowded: isCrowded}) {
+			x := itemOf(key, stored)
+			x.Crowded = isCrowded
+			if !yield(x) {
 				return
 			}
 		}
 	}
+}
+
+func itemOf(key string, stored pending.Stored) pending.Item {
+	head, _ := pending.ParseHead(stored.Head) // the digest of the segment has covered it
+	return pending.Item{Key: key, Stored: stored, Head: head}
 }
 
 // PendingIn returns the field of that name in the encoded state of an entity.
@@ -139,14 +145,19 @@ func PendingIn(key string, state []byte) (work.Pending, error) {
 var libraryParts = sync.OnceValue(codec.New[libraryPart])
 
 // ItemsOf returns the items in the encoded state of an entity, without its review and its rows.
-func ItemsOf(key string, state []byte) (all []pending.Item, err error) {
+func ItemsOf(key string, state []byte) ([]pending.Item, error) {
 	p, err := PendingIn(key, state)
+	return Items(key, p), err
+}
+
+// Items is [ItemsOf] for a state that is decoded.
+func Items(key string, p work.Pending) (all []pending.Item) {
 	for x := range itemsIn(key, p) {
 		if x.From != pending.Review {
 			all = append(all, x)
 		}
 	}
-	return all, err
+	return all
 }
 
 // Waking calls take for each key that has a wake-up, in a slice whose tables were restored shallowly.
