@@ -13,25 +13,6 @@ import (
 // ways: to a caller whose command was queued or has held the entity, and to the entity whose step the
 // command is. Either is staged in the command's last turn, so no epoch has the one without the other.
 
-// maxReply is the most bytes of an encoded reply, as for [sheaf.Answer].
-const maxReply = 64 << 10
-
-// waiter is who waits for the reply of a command in one of these ways.
-type waiter struct {
-	claim  string // of a caller
-	sender string // or else the key of an entity, with the id of its step
-	step   uint64
-	parts  uint64        // of the command that have committed
-	flags  pending.Flags // that the step has passed on
-
-	reply []byte // encoded; nil unless the method has one
-	lost  error  // why that cannot be sent, although the command counts
-}
-
-func (w *waiter) isStep() bool { return w != nil && w.step != 0 }
-
-func (w *waiter) mustOnlyRead() bool { return w != nil && w.flags.Has(pending.MustOnlyRead) }
-
 // waiterFor returns nil if nobody waits in that way.
 func waiterFor(c *encoded) *waiter {
 	if c.Step == 0 && c.Wait == "" {

@@ -229,3 +229,6 @@ func unfollowedIn(fault error) *steps.UnfollowedError {
 	why, _ := errors.AsType[*steps.UnfollowedError](fault)
 	return why
 }
+
+// isRehearsed reports whether a test has given the method, which then has no command.
+func (t *Turn) isRehearsed() bool { return t.part.of.goType == nil }

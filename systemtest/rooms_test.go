@@ -11,35 +11,35 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// room is a row of the table in entity/visit.go. A greater one lies further down.
-type room int
+// entityRoom is a row of the table in entity/visit.go. A greater one lies further down.
+type entityRoom int
 
 const (
-	apart room = iota
-	doors
-	rules
-	runs
-	api
+	noRoom entityRoom = iota
+	doorsRoom
+	rulesRoom
+	runsRoom
+	apiRoom
 )
 
-func roomOf(file string) room {
+func roomOf(file string) entityRoom {
 	for r, patterns := range [][]string{
-		doors: {"update", "wake", "rejected", "rehearsal*"},
-		rules: {
+		doorsRoom: {"update", "wake", "rejected", "rehearsal*"},
+		rulesRoom: {
 			"route", "next", "settle", "refuse", "commit", "conclude", "lines", "queue", "hold*", "waiters", "parts",
 			"orders", "outcome", "repeat_run",
 		},
-		runs: {"run*", "dry", "visit", "history", "figures", "lead", "tester"},
-		api:  {"turn", "command", "call", "call_step", "step*", "until", "continue", "repeat", "collection*"},
+		runsRoom: {"run*", "dry", "visit", "history", "figures", "lead", "tester"},
+		apiRoom:  {"turn", "command", "call", "call_step", "step*", "until", "continue", "repeat", "collection*"},
 	} {
 		if slices.ContainsFunc(patterns, func(pattern string) bool {
 			matches, _ := filepath.Match(pattern+".go", file) // each pattern is valid
 			return matches
 		}) {
-			return room(r)
+			return entityRoom(r)
 		}
 	}
-	return apart
+	return noRoom
 }
 
 func TestEntityKeepsToItsRooms(t *testing.T) {
@@ -65,17 +65,17 @@ func TestEntityKeepsToItsRooms(t *testing.T) {
 				continue
 			}
 			from, to := roomOf(file), roomOf(fileOf(called))
-			if to != apart && from > to {
+			if to != noRoom && from > to {
 				t.Errorf("%s calls upwards: %s of %s", file, called.Name(), fileOf(called))
 			}
-			if called.Name() == "conclude" && from != doors {
+			if called.Name() == "conclude" && from != doorsRoom {
 				t.Errorf("%s calls conclude, but is no door", file)
 			}
 		}
 		if receivers["*visit"] && receivers["*Turn"] {
 			t.Errorf("%s has methods of both visit and Turn", file)
 		}
-		if receivers["*visit"] && (roomOf(file) == apart || roomOf(file) == api) {
+		if receivers["*visit"] && (roomOf(file) == noRoom || roomOf(file) == apiRoom) {
 			t.Errorf("%s has methods of visit, but is no door, rule or run", file)
 		}
 	}

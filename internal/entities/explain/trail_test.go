@@ -64,7 +64,7 @@ func (w world) explain(t *testing.T, key string) (e *explain.Entity, reads int) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Follow(read)
+	s.Follow(read, nil) // no item is a row
 	live := explain.Answer{Calls: map[string]explain.Attempts{}}
 	for _, id := range s.Question().Calls {
 		if id == "bad" {
