@@ -17,7 +17,7 @@ func (d *Desk) ByID(id string) *Item {
 	has := func(x *Item) bool { return !x.IsStretch() && x.ID() == id }
 	number, err := strconv.ParseUint(id, 10, 64)
 	if err != nil {
-		return d.Find(func(x *Item) bool { return x.call == id }, Ready, Calls, Steps)
+		return d.Find(func(x *Item) bool { return x.call != "" && x.call == id }, Ready, Calls, Steps)
 	}
 	if x := d.Find(has, Timers, Schedules, Ready, Queue, Holder, Woken, Stalled, Resting, Steps, Behind); x != nil {
 		return x
