@@ -33,7 +33,8 @@ func (c replan) Answer(t *entity.Turn, j *Job) (entity.Timer, error) {
 
 func openBusyJob(b *testing.B, state backend.Config) office {
 	parts := append(jobParts(), entity.Applies[awaitRuns](), entity.Applies[stuck](), entity.Answers[replan]())
-	in, err := sheaf.Open(b.Context(), sheaf.Config{State: state, Log: zap.NewNop()}, entity.NewApp[Jobs]("jobs", parts...))
+	app := entity.NewApp[Jobs]("jobs", parts...)
+	in, err := sheaf.Open(b.Context(), sheaf.Config{State: state, Log: zap.NewNop()}, app)
 	if err != nil {
 		b.Fatal(err)
 	}

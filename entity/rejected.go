@@ -7,7 +7,9 @@ import "github.com/sheaf-go/sheaf"
 // for a turn that it has taken back. It returns the rejected event and its error, if these are to be reported.
 //
 // The failed turn has left the entity as it was, so this one finds the same route or task.
-func (es *entities) rejected(turn *sheaf.Turn, key string, s anyState, e *Event, cause error) (letter Event, err error) {
+func (es *entities) rejected(
+	turn *sheaf.Turn, key string, s anyState, e *Event, cause error,
+) (letter Event, err error) {
 	v := es.visit(turn, key, s)
 	if e != nil {
 		letter, err = v.settleEvent(*e, cause)

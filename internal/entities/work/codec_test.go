@@ -20,7 +20,9 @@ func listOfAllPlaces() []pending.Stored {
 	schedule := (&pending.Head{Repeat: "x"}).Append(nil)
 	review := waiters.Review{Deadline: 90, Release: 3}
 	command := func(at int64, from, fault string) pending.Stored {
-		return pending.Stored{At: at, Name: "add", Body: []byte{1}, To: ownKey, Since: 5, From: from, Fault: fault, Head: head}
+		return pending.Stored{
+			At: at, Name: "add", Body: []byte{1}, To: ownKey, Since: 5, From: from, Fault: fault, Head: head,
+		}
 	}
 	return []pending.Stored{
 		command(AtOnce, pending.Waiter, ""),
@@ -195,6 +197,6 @@ func FuzzDecode(f *testing.F) {
 		again, err := decode(w.append(nil))
 		must(t, err)
 		want(t, "the work", string(again.append(nil)), string(w.append(nil)))
-		want(t, "the shared part of all entities is unused", dump(&Work{waiting: noWaiting}), dump(&Work{waiting: new(waiting)}))
+		want(t, "the shared part is unused", dump(&Work{waiting: noWaiting}), dump(&Work{waiting: new(waiting)}))
 	})
 }
