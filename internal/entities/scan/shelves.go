@@ -17,18 +17,14 @@ type RowsFunc func(key string, span rows.Span, take func(rows.Row) bool) error
 
 // EachRow calls take for the rows of one shelf, until that returns false. Timers and waiters come in their order.
 func EachRow(key string, shelf work.Place, read RowsFunc, take func(pending.Item) bool) error {
-	goesOn := true
 	var malformed error
-	pass := func(x *work.Item) error {
-		goesOn = take(itemOf(key, x.Listed()))
-		return nil
-	}
 
 	// The key of a row begins with its place.
 	span := rows.Span{From: []byte{byte(shelf)}, Before: []byte{byte(shelf) + 1}, Bounded: true}
 	err := read(key, span, func(row rows.Row) bool {
-		_, malformed = work.ConvertRow(work.TreeName, row.Value, pass)
-		return goesOn && malformed == nil
+		var x *work.Item
+		x, malformed = work.RowOf(work.TreeName, row.Value)
+		return malformed == nil && (x == nil || take(itemOf(key, x.Listed())))
 	})
 	if err := cmp.Or(err, malformed); err != nil {
 		return fmt.Errorf("read the pending work of %.200q: %w", key, err)

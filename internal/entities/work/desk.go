@@ -113,9 +113,9 @@ func (d *Desk) add(x Item, p Place, at int64) Ref {
 }
 
 // addFirst puts an item into a place, before all others of its time.
-func (d *Desk) addFirst(x Item, p Place, at int64) Ref {
+func (d *Desk) addFirst(x Item, p Place, at int64) {
 	d.own(p)
-	return d.put(x, p, d.beforeAll(at, x.width()))
+	d.put(x, p, d.beforeAll(at, x.width()))
 }
 
 func (d *Desk) put(x Item, p Place, due Due) Ref {

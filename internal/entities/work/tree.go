@@ -222,23 +222,28 @@ func IsOwnTree(collection string) bool {
 	return collection == TreeName || collection == pending.BacklogName
 }
 
-// ConvertRow calls a function that may change the item in a row of such a collection, and returns the new row.
-func ConvertRow(collection string, value []byte, change func(*Item) error) ([]byte, error) {
+// RowOf returns the item in a row of such a collection; nil if the row is only an alias.
+func RowOf(collection string, value []byte) (*Item, error) {
 	if collection == pending.BacklogName {
 		command, err := pending.DecodeRow(value)
-		if err != nil {
-			return nil, err
-		}
-		x := itemOf(&command)
-		err = change(&x)
-		return pending.EncodeRow(x.Listed()), err
+		return new(itemOf(&command)), err
 	}
 	if len(value) == 0 {
-		return nil, nil // it is an alias
+		return nil, nil
 	}
 	x, err := decodeRow(value)
-	if err == nil {
-		err = change(&x)
+	return &x, err
+}
+
+// ConvertRow calls a function that may change that item, and returns the new row.
+func ConvertRow(collection string, value []byte, change func(*Item) error) ([]byte, error) {
+	x, err := RowOf(collection, value)
+	if x == nil || err != nil {
+		return nil, err
+	}
+	err = change(x)
+	if collection == pending.BacklogName {
+		return pending.EncodeRow(x.Listed()), err
 	}
 	return x.encodeRow(), err
 }
@@ -248,15 +253,15 @@ func RowsIn(stored *[]byte) (all []Item, err error) {
 	if stored == nil {
 		return nil, nil
 	}
-	collect := func(x *Item) error {
-		all = append(all, *x)
-		return nil
-	}
 	_, err = rows.Convert(*stored, func(collection string, value []byte) ([]byte, error) {
 		if !IsOwnTree(collection) {
 			return nil, nil
 		}
-		return ConvertRow(collection, value, collect)
+		x, err := RowOf(collection, value)
+		if x != nil {
+			all = append(all, *x)
+		}
+		return nil, err
 	})
 	return all, err
 }
