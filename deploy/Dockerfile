@@ -1,11 +1,11 @@
 # The demo and the sheaf command. Build it in the root of the module: docker build -f deploy/Dockerfile -t sheaf-demo:1 .
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27-trixie AS build
 WORKDIR /src
 COPY . .
 RUN go build -tags cloud -ldflags=-s -o /out/ ./cmd/demo ./cmd/sheaf
 RUN mkdir /state
 
-FROM gcr.io/distroless/base-debian12:nonroot
+FROM gcr.io/distroless/base-debian13:nonroot
 COPY --from=build /out/ /usr/local/bin/
 COPY --from=build --chown=nonroot /state /state
 COPY deploy/node.toml /etc/sheaf/node.toml

@@ -160,7 +160,7 @@ func TestHolderShowsItsStepsAndIsRetriedOrFailedAfterAFault(t *testing.T) {
 		o.want(e, `It sleeps. The sleep ends in 1\d s.$`)
 		var steps []string
 		for _, x := range e.Hold.Steps {
-			result := string(x.Result) // from Go 1.27 on, fmt prints a missing one as null
+			result := string(x.Result) // fmt would print a missing one as null
 			steps = append(steps, fmt.Sprintf("%s|%s|%s|%s|%d", x.Type, x.To, result, x.Next, len(x.Offers)))
 		}
 		o.want(steps, `^\[a sleep\|\|\|It ends in 1\d s.\|0 a value\|\|"a dream"\|It is remembered.\|0 `+

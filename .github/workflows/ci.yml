@@ -31,7 +31,7 @@ jobs:
     # With an empty cache, a run first compiles all dependencies and the linter, and the night its servers too.
     timeout-minutes: ${{ (inputs.script == 'long' || github.event_name == 'schedule') && 330 || 75 }}
     container:
-      image: golang:1.26-trixie # the scripts install Debian's packages
+      image: golang:1.27-trixie # the scripts install Debian's packages
       options: --privileged --init # tests mount a small disk, make network namespaces and leave orphans to reap
     steps:
       - uses: actions/checkout@v5

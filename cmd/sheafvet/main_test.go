@@ -60,11 +60,11 @@ func enterShop(t *testing.T) {
 	library, _ := filepath.Abs("../..")
 	t.Chdir(t.TempDir())
 	t.Setenv("GOWORK", "")
-	write(t, "go.work", "go 1.26.0\nuse .\nuse \""+filepath.ToSlash(library)+"\"\n")
-	write(t, "go.mod", "module shop\ngo 1.26.0\n"+
+	write(t, "go.work", "go 1.27.0\nuse .\nuse \""+filepath.ToSlash(library)+"\"\n")
+	write(t, "go.mod", "module shop\ngo 1.27.0\n"+
 		"require example.com/billing v1.0.0\nreplace example.com/billing => ./billing\n")
 	write(t, "main.go", shop)
-	write(t, "billing/go.mod", "module example.com/billing\ngo 1.26.0\n")
+	write(t, "billing/go.mod", "module example.com/billing\ngo 1.27.0\n")
 	write(t, "billing/billing.go", billing)
 }
 

@@ -3,12 +3,10 @@ package codec_test
 import (
 	"bytes"
 	"encoding/json"
-	"go/build"
 	"math"
 	"math/big"
 	"net/netip"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -88,10 +86,6 @@ func TestJSONMayBeWhatAPersonWrites(t *testing.T) {
 }
 
 func TestWrongJSONIsRefusedByName(t *testing.T) {
-	cutShort, tooDeep := "unexpected EOF", "levels deep"
-	if slices.Contains(build.Default.ReleaseTags, "go1.27") { // its package json finds both faults first
-		cutShort, tooDeep = "unexpected end of JSON input", "exceeded max depth"
-	}
 	c := codec.New[purchase]()
 	for text, want := range map[string]string{
 		`{"Lines": [{}, {"Euros": 1}]}`: "field Lines[1].Euros: codec_test.receipt has no such field",
@@ -114,9 +108,9 @@ func TestWrongJSONIsRefusedByName(t *testing.T) {
 		`{"Fragile": {"$hex": ""}}`:     "field Fragile: panic",
 		`[]`:                            "the value: got a list",
 		`{} {}`:                         "more follows",
-		`{"Count": 1`:                   cutShort,
+		`{"Count": 1`:                   "unexpected end of JSON input",
 		"{\"ByID\": {\"1\": \"\xff\"}}": "not UTF-8",
-		strings.Repeat("[", 140_000):    tooDeep,
+		strings.Repeat("[", 140_000):    "exceeded max depth",
 	} {
 		v := purchase{Small: 1}
 		err := c.FromJSON([]byte(text), &v)

@@ -100,20 +100,14 @@ func pointEdits() []edit {
 	}
 }
 
-// The file with the hash for processors without AES, in Go 1.26 and from Go 1.27 on.
-const (
-	hashFile      = "runtime/hash64.go"
-	movedHashFile = "internal/runtime/maps/runtime_hash64.go"
-)
+// hashFile has the hash for processors without AES.
+const hashFile = "internal/runtime/maps/runtime_hash64.go"
 
-// hashEdits make the hash in one of these files see serial numbers instead of addresses.
-func hashEdits(file string) []edit {
-	edits := []edit{
-		{file, "return uintptr(readUnaligned64(p))", "return replaySerial(uintptr(readUnaligned64(p)))"},
+// hashEdits make that hash see serial numbers instead of addresses.
+func hashEdits() []edit {
+	return []edit{
+		{hashFile, "return uintptr(readUnaligned64(p))", "return replaySerial(uintptr(readUnaligned64(p)))"},
+		atStart(hashFile, "func memHash64Fallback(k uint64, seed uintptr) uintptr", // the key is passed by value
+			"k = uint64(replaySerial(uintptr(k)))"),
 	}
-	if file == movedHashFile { // there a key of one word is passed by value
-		edits = append(edits, atStart(file, "func memHash64Fallback(k uint64, seed uintptr) uintptr",
-			"k = uint64(replaySerial(uintptr(k)))"))
-	}
-	return edits
 }

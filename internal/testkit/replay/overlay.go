@@ -4,7 +4,6 @@ import (
 	"embed"
 	"errors"
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"strings"
@@ -20,18 +19,14 @@ var additions embed.FS
 // editGo returns what a replay changes in the Go that is installed in a folder.
 func editGo(goroot string) (*overlay.Tree, error) {
 	root := filepath.Join(goroot, "src")
-	hash := hashFile
-	if _, err := os.Stat(filepath.Join(root, movedHashFile)); err == nil {
-		hash = movedHashFile
-	}
 	tree := overlay.New(root)
 	problems := []error{
 		add(tree, "bubble", "runtime"),
 		add(tree, "chance", "runtime"),
 		add(tree, "scheduler", "runtime"),
-		add(tree, "serial", path.Dir(hash)),
+		add(tree, "serial", path.Dir(hashFile)),
 	}
-	for _, e := range append(runtimeEdits(), hashEdits(hash)...) {
+	for _, e := range append(runtimeEdits(), hashEdits()...) {
 		if err := tree.Edit(e.file, e.old, e.new); err != nil {
 			problems = append(problems, fmt.Errorf("%w: adapt edits.go to this Go", err))
 		}
