@@ -1,6 +1,7 @@
 package backend_test
 
 import (
+	"maps"
 	"reflect"
 	"strings"
 	"testing"
@@ -84,9 +85,7 @@ func leaves(v reflect.Value, name string) map[string]reflect.Value {
 			all[full] = f
 			continue
 		}
-		for inner, leaf := range leaves(f, full) {
-			all[inner] = leaf
-		}
+		maps.Copy(all, leaves(f, full))
 	}
 	return all
 }

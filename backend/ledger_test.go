@@ -121,8 +121,7 @@ func TestForeignStoreIsRefused(t *testing.T) {
 	}
 	var keys []string
 	for _, err := range joined.Unwrap() {
-		var foreign *backend.ForeignError
-		if errors.As(err, &foreign) {
+		if foreign, ok := errors.AsType[*backend.ForeignError](err); ok {
 			keys = append(keys, foreign.Key)
 		}
 	}

@@ -145,7 +145,7 @@ func sealed(t *testing.T, epochs ...string) *chainModel {
 
 func (m *chainModel) sealKeys(t *testing.T, keys string) {
 	t.Helper()
-	for _, key := range bytes.Fields([]byte(keys)) {
+	for key := range bytes.FieldsSeq([]byte(keys)) {
 		value := fmt.Sprint("since ", m.number+1)
 		if key[0] == '-' {
 			key, value = key[1:], ""

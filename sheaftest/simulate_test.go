@@ -4,6 +4,7 @@ import (
 	"errors"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -84,10 +85,8 @@ func wantCaught[K sheaf.Key, S any](t *testing.T, app sheaf.App[K, sale, S], law
 	if !ok {
 		t.Fatalf("got %v, want one of %q broken", err, laws)
 	}
-	for _, law := range laws {
-		if broken.Law == law {
-			return
-		}
+	if slices.Contains(laws, broken.Law) {
+		return
 	}
 	t.Errorf("got %v, want one of %q broken", err, laws)
 }

@@ -4,6 +4,7 @@ package systemtest_test
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -115,9 +116,7 @@ func TestEpochAtFindsTheStateOfATime(t *testing.T) {
 		s.writeByTool(func(n *backend.Record) error { n.Time = began; return nil }) // on a machine whose clock is slow
 		for after, events := range map[time.Duration]int{5100 * time.Millisecond: 20, 9300 * time.Millisecond: 38, time.Hour: 40} {
 			got, scan := map[string]int64{}, in.At(ctx, valueOf(in.EpochAt(ctx, began.Add(after)))(t))
-			for key, sum := range scan.All() {
-				got[key] = sum
-			}
+			maps.Insert(got, scan.All())
 			valueOf(0, scan.Err())(t)
 			wantTallies(t, fmt.Sprint("after ", after), got, talliesUpTo(events))
 		}

@@ -71,8 +71,7 @@ func TestMemberWithAnotherURLEnds(t *testing.T) {
 	typo := configs[2]
 	typo.State.URL = "file://" + filepath.Join(dir, "ap")
 	err := endOf(ctx, t, typo)
-	var other *sheaf.OtherStoreError
-	if !errors.As(err, &other) {
+	if _, ok := errors.AsType[*sheaf.OtherStoreError](err); !ok {
 		t.Fatalf("a member with another URL ends with %v, want an OtherStoreError", err)
 	}
 	all[2], errs[2] = sheaf.Open(ctx, configs[2], tallies())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -147,12 +148,7 @@ func lettersOf(system *actor.ActorSystem) *letters {
 func (l *letters) holds(m any) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, have := range l.all {
-		if have == m {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(l.all, m)
 }
 
 func eventually(t *testing.T, what string, holds func() bool) {

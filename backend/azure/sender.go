@@ -23,8 +23,7 @@ func (s *sender) Do(r *http.Request) (*http.Response, error) {
 	}
 	answer, err := s.client.Do(signed)
 	if err != nil {
-		var failed *url.Error
-		if errors.As(err, &failed) {
+		if failed, ok := errors.AsType[*url.Error](err); ok {
 			failed.URL, _, _ = strings.Cut(failed.URL, "?")
 		}
 		return nil, err

@@ -13,8 +13,7 @@ import (
 // different answers: a missing bucket or a wrong region does not mean that an object is missing, and a conflict does
 // not mean that the key is taken.
 func (c *connection) Judge(err error) driver.Verdict {
-	var api smithy.APIError
-	if errors.As(err, &api) {
+	if api, ok := errors.AsType[smithy.APIError](err); ok {
 		switch api.ErrorCode() {
 		case "NoSuchKey":
 			return driver.Absent

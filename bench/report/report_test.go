@@ -142,7 +142,7 @@ func TestReadmeAndResultsAgree(t *testing.T) {
 	if !ok || !ends || strings.Contains(figures, "old") || strings.Count(figures, "\n|---") != 1 || !strings.Contains(figures, "](bench/headlines.svg)") {
 		t.Fatalf("README.md became\n%s", got)
 	}
-	for _, line := range strings.Split(strings.Replace(figures, "](bench/", "](", 1), "\n") {
+	for line := range strings.SplitSeq(strings.Replace(figures, "](bench/", "](", 1), "\n") {
 		if !slices.Contains(results, line) {
 			t.Errorf("HEADLINES.md has no line %q", line)
 		}

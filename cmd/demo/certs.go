@@ -47,7 +47,7 @@ func required(name, value string) error {
 
 // listed splits a list at its commas.
 func listed(text string) (out []string) {
-	for _, each := range strings.Split(text, ",") {
+	for each := range strings.SplitSeq(text, ",") {
 		if each = strings.TrimSpace(each); each != "" {
 			out = append(out, each)
 		}

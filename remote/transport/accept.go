@@ -179,8 +179,7 @@ func (t *Transport) welcome(stream grpc.ServerStream, a accepted, self, hello re
 		}
 		cause = s.serve()
 	}
-	var refused *remote.RefusedError
-	if errors.As(cause, &refused) {
+	if refused, ok := errors.AsType[*remote.RefusedError](cause); ok {
 		t.refusals.refused(refused)
 	}
 	return nil

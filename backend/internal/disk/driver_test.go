@@ -137,7 +137,7 @@ func TestKeysMapToFilesAndBack(t *testing.T) {
 			t.Errorf("file of %q: got %q, want %q", key, got, want)
 		}
 		var back []string
-		for _, name := range strings.Split(got, "/") {
+		for name := range strings.SplitSeq(got, "/") {
 			segment, ok := disk.KeySegment(name)
 			if !ok {
 				t.Errorf("file %q of %q names no key", got, key)
@@ -158,7 +158,7 @@ func FuzzKeysMapToFilesAndBack(f *testing.F) {
 		if segment, ok := disk.KeySegment(name); ok && disk.FileName(segment) != name {
 			t.Errorf("name %q: got key %q, which is stored as %q", name, segment, disk.FileName(segment))
 		}
-		for _, segment := range strings.Split(disk.FileName(name), "/") {
+		for segment := range strings.SplitSeq(disk.FileName(name), "/") {
 			if segment == "" || segment[0] == '.' || strings.ContainsAny(segment, "\\:*?\"<>|\x00") {
 				t.Errorf("key %q is stored as %q", name, segment)
 			}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
@@ -91,9 +92,7 @@ func (b *box) lose(text string) (restore func()) {
 		b.t.Fatalf("no page has %q", text)
 	}
 	return func() {
-		for key, n := range lost {
-			b.PageMap[key] = n
-		}
+		maps.Copy(b.PageMap, lost)
 	}
 }
 
