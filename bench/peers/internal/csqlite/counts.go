@@ -1,7 +1,6 @@
 package csqlite
 
-// #cgo linux LDFLAGS: -l:libsqlite3.so.0
-// #cgo !linux LDFLAGS: -lsqlite3
+// #cgo LDFLAGS: -lsqlite3
 // #include "counts.h"
 import "C"
 
