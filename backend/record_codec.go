@@ -23,9 +23,15 @@ const (
 )
 
 // recordCodec turns records into objects and back. It is safe for concurrent use.
+//
+// The interfaces keep the generic types of package zstd from being compiled in each package of a program.
 type recordCodec struct {
-	zip    *zstd.Encoder
-	unzip  *zstd.Decoder
+	zip interface {
+		EncodeAll(src, dst []byte) []byte
+	}
+	unzip interface {
+		DecodeAll(src, dst []byte) ([]byte, error)
+	}
 	shapes shapes
 }
 

@@ -36,11 +36,20 @@ const settleTime = time.Millisecond
 // its default, the sink would stop encoding while it waits for the brokers.
 const mostBuffered = 1 << 18
 
+// retryPause precedes the next try of a request. The client may pick a broker that hangs several times in a row. With its
+// own pauses, which double, the dialer would by then have stopped avoiding that broker.
+func retryPause(failures int) time.Duration {
+	const step, longest = 50 * time.Millisecond, 5 * time.Second
+	return min(time.Duration(failures+1)*step, longest)
+}
+
 // openSession fences the earlier sessions of an id. Kafka aborts or completes their transaction first.
 func openSession(ctx context.Context, id, topic string, opts []kgo.Opt) (_ *session, err error) {
 	// With later versions of the protocol (KIP-890), each commit changes the epoch, and the client would not learn of writePosition's.
 	ours := []kgo.Opt{kgo.TransactionalID(id), kgo.DefaultProduceTopic(topic), kgo.MaxVersions(kversion.V3_7_0())}
-	defaults := []kgo.Opt{kgo.ConcurrentTransactionsBackoff(settleTime), kgo.MaxBufferedRecords(mostBuffered)}
+	defaults := []kgo.Opt{
+		kgo.ConcurrentTransactionsBackoff(settleTime), kgo.MaxBufferedRecords(mostBuffered), kgo.RetryBackoffFn(retryPause),
+	}
 	client, err := newClient(slices.Concat(defaults, opts, ours))
 	if err != nil {
 		return nil, err

@@ -59,7 +59,7 @@ func echo(ctx context.Context, _ string, p prompt) (string, error) {
 	if err := entity.Report(ctx, newDraft{}); err != nil {
 		return "", err
 	}
-	for text := range strings.FieldsSeq(p.Text) {
+	for _, text := range strings.Fields(p.Text) {
 		if err := entity.Report(ctx, word{Text: text}); err != nil {
 			return "", err
 		}
