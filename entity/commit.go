@@ -17,6 +17,9 @@ import (
 
 // attempt runs a job, and commits its turn if the outcome allows that; see [visit.newTurn] for ends.
 func (v *visit) attempt(j job, ends *work.Item) outcome {
+	if j.waiter.joins() {
+		return v.attemptJoiner(j, ends)
+	}
 	t := v.newTurn(&j, ends)
 	o := v.run(t, &j)
 	if o.commits() {
@@ -33,14 +36,19 @@ func (v *visit) commit(t *Turn, field *unsafe.Pointer, o *outcome) {
 		v.commitRows(t, field)
 		changed = true
 	}
-	var continued *encoded
-	var kept *work.Item
+	var continued, owing *encoded
+	var kept, root *work.Item // copies, since the holder is about to go
+	if len(t.claims) > 0 {
+		root = new(*t.ending)
+	}
 	switch {
 	case o.result == ranKept:
 		kept = new(*t.ending)
 		v.occasion.failure = pending.Portable(t.failure, nil)
 	case t.next != nil && !t.isRehearsed():
 		continued = v.running(t)
+	case t.lands():
+		owing = v.running(t)
 	case t.waiter != nil:
 		t.stageReply(changed)
 	}
@@ -76,6 +84,9 @@ func (v *visit) commit(t *Turn, field *unsafe.Pointer, o *outcome) {
 	}
 	if kept != nil && !t.isRehearsed() {
 		v.failKept(kept, t)
+	}
+	if root != nil {
+		v.decide(t, root, owing)
 	}
 
 	v.hasValue = *field != nil

@@ -135,12 +135,16 @@ func (m *migration) judgeRows(stored *[]byte) error {
 	for _, tree := range head.Trees {
 		name := tree.Root.Collection()
 		if tree.Len > 0 && !work.IsOwnTree(name) && m.list.collections[name] == nil {
-			change := "the collection " + name + " is gone, and the store has a row of it"
-			const remedy = "keep its Part, or delete its rows first"
-			return &backend.TypeError{Value: "state", Changes: []string{change}, Remedy: remedy}
+			return errCollectionGone(name)
 		}
 	}
 	return err
+}
+
+func errCollectionGone(name string) error {
+	change := "the collection " + name + " is gone, and the store has a row of it"
+	const remedy = "keep its Part, or delete its rows first"
+	return &backend.TypeError{Value: "state", Changes: []string{change}, Remedy: remedy}
 }
 
 // convertRows takes the rows in the state of an entity or a page through the steps of their types. The
@@ -155,12 +159,16 @@ func (m *migration) convertRows(from int, s anyState) error {
 				return m.convertPending(from, kindIn(p.To()), p)
 			})
 		}
-		value, err := m.list.rowSteps[collection].Since(from).Apply(value)
-		if err != nil {
-			return nil, fmt.Errorf("migrate it: %w", err)
-		}
-		return value, nil
+		return m.convertRow(from, collection, value)
 	})
 	s.Rows = &converted
 	return err
+}
+
+func (m *migration) convertRow(from int, collection string, value []byte) ([]byte, error) {
+	value, err := m.list.rowSteps[collection].Since(from).Apply(value)
+	if err != nil {
+		return nil, fmt.Errorf("migrate it: %w", err)
+	}
+	return value, nil
 }

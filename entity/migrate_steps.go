@@ -20,7 +20,7 @@ import (
 func (m *migration) judgeResults(key string, all *work.Work) error {
 	for p := range all.All() {
 		own := p.Kept()
-		if p.IsHolder() {
+		if p.IsHolder() && !isInTransaction(p) { // that begins anew
 			own = all.In(work.Steps)
 		}
 		isEnded := func(o steer.Order) bool { return o.Key == key && o.Item == p.ID() && o.Failure == "" }

@@ -48,8 +48,8 @@ func (es *entities) isExcused(holder *work.Item, x *inside.Trial) bool {
 		return true // the running release cannot follow it either, or it is about to end
 	}
 
-	if holder.Course().Is(pending.Fresh) {
-		return true // there is no run to follow
+	if holder.Course().Is(pending.Fresh) || holder.Flags().Has(pending.Committed) || isInTransaction(holder) {
+		return true // there is no run to follow, since a transaction begins anew
 	}
 
 	// A program that restarts after a crash is never refused, since no other may be left to run. Its

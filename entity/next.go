@@ -23,6 +23,9 @@ func (v *visit) nextTask(rejection error) (_ task, runs bool) {
 	if v.work.IsHeld() {
 		return v.nextInHold()
 	}
+	if v.work.HasDrafts() {
+		return v.nextBesideDrafts(rejection)
+	}
 	first := v.work.First()
 	if !first.Exists() || first.At > v.due() {
 		return task{}, false
@@ -57,6 +60,10 @@ func (v *visit) runsHere(p *work.Item) bool {
 	case p.IsStretch():
 		v.popBacklog(*p)
 	case p.IsQueued() && v.foldQueue():
+	case p.IsQueued() && p.Joins():
+		return v.joinerRuns(p)
+	case p.IsSpared():
+		v.askForTimer(p)
 	case v.timerWaits(p, now):
 	case p.To() != v.key:
 		v.sendTimer(p)
@@ -123,6 +130,8 @@ func (v *visit) runFirst(p *work.Item) outcome {
 	hadFault, line, w := p.HasFault(), p.Line(), p.Wait()
 	j, err := v.jobOfPending(p)
 	switch isUnknown := errors.Is(err, ErrUnknownCommand); {
+	case isUnknown && w.Flags.Has(pending.Joins):
+		return failed(err)
 	case isUnknown && (w.Claim == "" || w.Course.HasBegun()): // no caller waits for a deploy, unless it has begun
 		v.park(v.work.Take(p.Ref()), err)
 		return outcome{}

@@ -56,6 +56,9 @@ func (v *visit) obey(order *encoded) {
 		v.reviewAfterDeploy()
 		return
 	}
+	if v.obeyForDraft(order) {
+		return
+	}
 	p := v.work.ByID(order.name)
 	if p == nil && (order.Form == pending.Fail || order.Form == pending.Drop) {
 		p = v.extractFromBacklog(order.name)
@@ -156,6 +159,11 @@ func (v *visit) obeyInHold(p *work.Item, order *encoded) bool {
 	switch {
 	case order.Form == pending.Abort:
 		v.abort(why)
+
+	case p.IsHolder() && order.Form == pending.Drop && v.stopTransaction(pending.Dropped, why):
+	case p.IsHolder() && v.stopTransaction(pending.Stopped, why):
+	case p.IsVacancy():
+		v.work.End(p.Ref())
 
 	case p.IsHolder() && order.Form == pending.Fail && v.settleByOrder(why):
 

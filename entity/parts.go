@@ -64,6 +64,7 @@ func (v *visit) storeNext(t *Turn, last *encoded) {
 	p.EditWait(func(w *pending.Wait) {
 		waiters.Follow(w, &was, t.untilCall().verdict, t.next.streak)
 		w.Until = v.firstWarning(&p)
+		w.Transaction = "" // each part has its own
 	})
 	v.work.HoldAtOnce(p)
 }

@@ -26,18 +26,18 @@ func (v *visit) enqueue(c encoded) {
 
 	// A repeated request, a probe or a withdrawal must find its command in the state.
 	isRow := !v.turn.Asked() && c.Step == 0 && v.pushToBacklog(p)
-	if !isRow {
+	hasPlace := c.name == pending.ReservationName && q.FillVacancy(p)
+	if !isRow && !hasPlace {
 		q.Enqueue(p, v.moment())
 	}
 	v.pressure = v.pressureOf(&c, before, isRow)
 
-	if !q.IsHeld() {
-		return
+	if c.Step != 0 && (q.IsHeld() || q.HasDrafts()) {
+		v.beginProbe(&p, c.Step)
 	}
-	if c.Step != 0 {
-		v.beginProbe(c.Step)
+	if q.IsHeld() {
+		v.planHolder() // one that only sleeps now has a warning ahead
 	}
-	v.planHolder() // one that only sleeps now has a warning ahead
 }
 
 // enqueuePasser is enqueue for a command with the method Passes that meets a review. That is no hold,
@@ -83,8 +83,15 @@ func (v *visit) tendBusy() (wakeAt int64) {
 		return 0
 	case q.IsHeld():
 		wakeAt = min(v.firstInHold().Due(), v.firstPunctualRow(), v.nextDelayedTimer())
-	default:
+	case !q.HasDrafts():
 		wakeAt = q.FirstDue()
+	case v.nextJoiner() != nil:
+		wakeAt = work.AtOnce
+	default:
+		wakeAt = v.nextDelayedTimer()
+	}
+	if q.HasDrafts() {
+		wakeAt = min(wakeAt, v.watchDrafts())
 	}
 	if wakeAt <= work.Soonest(v.turn.AppTime()) {
 		v.host.Continue(v.key)
@@ -182,6 +189,12 @@ func (v *visit) reportQueue() (wakeAt int64) {
 		facts.ArrivalLead = v.queuedLead
 	}
 	if !q.IsHeld() {
+		if q.HasDrafts() {
+			facts.Length++
+			facts.HeldSince = q.Drafts()[0].Since
+			facts.HolderLead = q.Drafts()[0].Lead
+			facts.Asks = true
+		}
 		return v.host.Queue(v.key, facts)
 	}
 

@@ -35,10 +35,7 @@ func (v *visit) refused(c encoded, why error) (Event, error) {
 
 	// A saga waits for it.
 	if c.Reply != pending.NoReply {
-		reply := outcomeOf(pending.Portable(why, v.host.Settings().Errors), c.Life)
-		reply.from, reply.Cause = v.key, c.Cause
-		reply.Trace = c.Trace
-		v.send(c.from, &reply)
+		v.replyToSaga(&c, pending.Portable(why, v.host.Settings().Errors))
 		return Event{}, nil
 	}
 
@@ -76,6 +73,18 @@ func (v *visit) refused(c encoded, why error) (Event, error) {
 	return v.letter(c, receiver), located(&c, why)
 }
 
+// replyToSaga gives a saga the outcome of its command, outside a turn of that. The refusal is nil after a success.
+func (v *visit) replyToSaga(c *encoded, refusal *errkind.Error) {
+	reply := outcomeOf(refusal, c.Life)
+	reply.from = v.key
+	reply.Cause = c.Cause
+	reply.Trace = c.Trace
+	if refusal == nil {
+		reply.Cause = causeBeside(c.Cause)
+	}
+	v.send(c.from, &reply)
+}
+
 // located adds to the rejection of a stored command where its event was, if a producer or a source has sent that.
 func located(c *encoded, why error) error {
 	w := pending.ParseWait(c.Wait)
@@ -104,14 +113,15 @@ func (v *visit) refuseTo(w *waiter, why error) {
 	} else if errors.As(why, new(leftEffect)) {
 		flags = pending.Stayed
 	}
-	v.endStepOf(w, pending.Portable(why, v.host.Settings().Errors), flags)
+	v.endStepOf(w, pending.Portable(why, v.host.Settings().Errors), pending.Wait{Flags: flags})
 }
 
-// endStepOf tells an entity that its step has ended, outside a turn of the step's method.
-func (v *visit) endStepOf(w *waiter, refusal *errkind.Error, flags pending.Flags) {
+// endStepOf tells an entity that its step has ended, outside a commit of the step's method, and what else it
+// is to know.
+func (v *visit) endStepOf(w *waiter, refusal *errkind.Error, told pending.Wait) {
 	end := w.stepEnd(refusal)
-	if flags != 0 {
-		end.Wait = pending.Wait{Flags: flags}.Encode()
+	if told != (pending.Wait{}) {
+		end.Wait = told.Encode()
 	}
 	end.from = v.key
 	v.send(w.sender, &end)

@@ -20,6 +20,7 @@ const (
 	toRefuse        // at once, without a run
 	toJoin          // it repeats a request whose command is still here
 	toQueue         // the entity is busy
+	toReserve       // it is the reservation of a transaction, and the entity is free
 	toPassLater     // it has the method Passes, and meets a review
 	toLineUp        // an earlier command of its sender waits
 	toDefer         // it runs in the next wake-up
@@ -112,6 +113,8 @@ func (v *visit) routeEncoded(c encoded) route {
 	}
 	c.from = v.senderOf(&c)
 	switch hasLine := v.work.HasLine(c.from); {
+	case c.joins():
+		return v.routeJoiner(c)
 	case v.work.IsBusy():
 		return v.routeWhileBusy(c, hasLine)
 	case hasLine && v.turn.Asked(): // the earlier one needs a deploy or an operator
@@ -143,7 +146,7 @@ func (v *visit) routeEncoded(c encoded) route {
 // routeWhileBusy is for an entity that is held, has a queue, or has waiters that have yet to see a change.
 func (v *visit) routeWhileBusy(c encoded, hasLine bool) route {
 	j, err := v.jobOf(c)
-	passes := err == nil && j.part.of.passes && c.Form.IsCommand()
+	passes := err == nil && j.part.of.passes && c.Form.IsCommand() && v.admitsPassers()
 	meetsReview := !v.work.IsHeld() && (v.work.IsAstir() || v.work.HasReview())
 	switch {
 	case passes && meetsReview && v.checkRoom(&c) == nil:

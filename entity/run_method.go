@@ -156,6 +156,7 @@ func (t *Turn) reset() {
 	t.abortion = nil
 	t.reserved = nil
 	t.dry = nil
+	t.draft = nil
 	t.emitted = 0
 	t.given = 0
 	t.looked = atomic.Bool{}

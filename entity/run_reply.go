@@ -20,7 +20,11 @@ func waiterFor(c *encoded) *waiter {
 	}
 	w := pending.ParseWait(c.Wait)
 	if c.Step != 0 {
-		return &waiter{sender: c.from, step: c.Step, parts: w.Course.Parts, flags: w.Flags}
+		step := &waiter{sender: c.from, step: c.Step, parts: w.Course.Parts, flags: w.Flags}
+		if w.Flags.Has(pending.Joins) {
+			step.transaction = new(pending.ParseTransaction(w.Transaction))
+		}
+		return step
 	}
 	if w.Claim != "" {
 		return &waiter{claim: w.Claim}

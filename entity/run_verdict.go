@@ -155,6 +155,8 @@ func (t *Turn) forcedRefusal(why error) error {
 	switch {
 	case errors.As(why, new(steps.WriteError)):
 		return t.refusalToWrite()
+	case t.isAtomic() && isUnheardUndoing(new(commandOf(t.ending, t.key))):
+		return &lastRefusal{error: insistOnUndoing(why)}
 	case t.ending.Head().Reply != pending.SuccessReply:
 		return t.refusalAfterSteps(why)
 	case errors.Is(why, steps.ErrNoReserve):

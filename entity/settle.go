@@ -59,7 +59,7 @@ func (v *visit) settleEvent(e Event, cause error) (Event, error) {
 	v.takeLead(e)
 	c, isEncoded := e.payload.(*encoded)
 	if isEncoded && c.Form.IsAboutStep() {
-		v.takeAboutStep(c) // the key is barred, or the engine has taken the turn back
+		v.takeAboutStep(c, cause) // the key is barred, or the engine has taken the turn back
 		return Event{}, nil
 	}
 
@@ -83,6 +83,8 @@ func (v *visit) settleEvent(e Event, cause error) (Event, error) {
 		v.settleOutcome(c, cause)
 	case isEncoded && c.Form.IsOrder():
 		v.obey(c) // the key is barred, or a saga could not take the order
+	case isEncoded && c.joins():
+		v.failJoiner(c, nil, cause)
 	case isEncoded && v.turn.Origin() == sheaf.SentSource:
 		return v.settleSent(*c, cause)
 	default:
@@ -211,6 +213,10 @@ func (v *visit) settleFirst(p work.Item, cause error) (Event, error) {
 	c, hasCaller := commandOf(&p, v.key), p.Wait().Claim != ""
 	v.takeLeadOf(&p)
 	v.rememberStuck(&p, cause)
+	if c.joins() {
+		v.failJoiner(&c, &p, cause)
+		return Event{}, nil
+	}
 	if isFault(cause) && outlasts(&p, cause) || p.CallID() != "" {
 		v.park(v.work.Take(p.Ref()), cause)
 		return Event{}, nil

@@ -25,6 +25,7 @@ const (
 	laterRun             // of the command that holds the entity
 	passing              // it runs although another command holds the entity
 	cleaning             // it is a method Failed, which holds the entity and has no steps
+	landing              // it has no method, and commits a draft
 )
 
 // inHold returns the role of a method whose command is the holder.
@@ -55,6 +56,10 @@ func (t *Turn) loadSteps() {
 		MustOnlyRead:   t.waiter.mustOnlyRead(),
 		HasCaller:      !isPatient(new(t.ending.Head()), &h.Wait),
 		AssumesSuccess: t.dry != nil && t.dry.assumesSuccess,
+		Root:           t.root(),
+	}
+	if h.Transaction != "" && !t.waiter.joins() {
+		t.claims = h.AllClaims()
 	}
 	t.reserved = parseReservations(h.Reserved)
 	t.due = dueIn(&h.Wait)
@@ -84,7 +89,7 @@ func (t *Turn) stepRun() *steps.Run {
 			panic(err)
 		}
 		t.steps = steps.FirstRun(stepRuntime{t})
-		t.steps.Terms.MustOnlyRead = t.waiter.mustOnlyRead()
+		t.steps.Terms = steps.Terms{MustOnlyRead: t.waiter.mustOnlyRead(), Root: t.root()}
 	}
 	return t.steps
 }

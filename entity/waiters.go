@@ -37,6 +37,7 @@ func (v *visit) markWaiters() {
 // postponeHolder is postpone for a later part in its first run, whose hold ends with that.
 func (v *visit) postponeHolder(call *untilCall) {
 	v.forgiveHolder()
+	v.endTry() // it may have a reservation
 	holder := v.work.TakeHolder()
 	v.release(&holder)
 	v.postpone(v.keepAs(commandOf(&holder, v.key), holder.Wait().Claim), call)

@@ -16,6 +16,7 @@ const (
 	Apply     Method = "Apply(*entity.Turn, *Kind) error"                               // of a question
 	Refused   Method = "Refused(*entity.Turn, *Sender, error)"                          // of a command
 	Passes    Method = "Passes()"                                                       // of a command
+	Atomic    Method = "Atomic()"                                                       // of a command
 	CallGroup Method = "CallGroup() string"                                             // of a request or a saga
 	End       Method = "End() uint64"                                                   // of a source or a reader
 	Resume    Method = "Resume(context.Context, string) (sheaf.MessagePosition, error)" // of a sink
@@ -45,6 +46,8 @@ func (m Method) in(t reflect.Type) (_ reflect.Method, found bool) {
 		return t.MethodByName("Refused")
 	case Passes:
 		return t.MethodByName("Passes")
+	case Atomic:
+		return t.MethodByName("Atomic")
 	case Abortable:
 		return t.MethodByName("Abortable")
 	case RetriesAnew:

@@ -2,8 +2,10 @@ package pending
 
 // This file says what an item is to a hold; see wait.go.
 
-// InHold reports whether the item is a holder, a step, or queued. Its field From is then no sender.
-func (x *Item) InHold() bool { return x.From == Holder || x.From == InQueue || IsStep(x.From) }
+// InHold reports whether the item is a holder, a step, a draft, or queued. Its field From is then no sender.
+func (x *Item) InHold() bool {
+	return x.From == Holder || x.From == InQueue || x.From == Drafted || IsStep(x.From)
+}
 
 // Wait returns what is known of an item of a hold.
 func (x *Item) Wait() Wait { return ParseWait(x.Head.Wait) }

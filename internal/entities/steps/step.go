@@ -35,10 +35,11 @@ type Step struct {
 	Since  int64  // when it has begun, in milliseconds since 1970
 	Until  int64  // when it has ended, or will if it is a sleep
 	Fields string // see [pending.Wait]
+	Claims string // the same
 	Flags  pending.Flags
 	StopAt int64          // its deadline, or 0. Until the step begins, Since is 0, and so this is its time limit.
 	Cutoff *errkind.Error // why its deadline or a race has stopped it; nil if neither has
-	Head   pending.Head   // with its outcome; the five fields above replace Head.Wait
+	Head   pending.Head   // with its outcome; the six fields above replace Head.Wait
 
 	// Encode encodes the result that a test gives. It is set only in a new step that has a result.
 	Encode func(given any) ([]byte, error)
@@ -63,6 +64,7 @@ func (x *Step) ParseHead(data []byte) {
 	w := pending.ParseWait(x.Head.Wait)
 	x.Until = w.Until
 	x.Fields = w.Fields
+	x.Claims = w.Claims
 	x.Flags = w.Flags
 	x.StopAt = w.StopAt
 	x.Cutoff = w.Interruption
@@ -73,7 +75,7 @@ func (x *Step) ParseHead(data []byte) {
 func (x *Step) EncodeHead() []byte {
 	head := x.Head
 	head.Wait = pending.Wait{
-		Until: x.Until, Fields: x.Fields, Flags: x.Flags, StopAt: x.StopAt, Interruption: x.Cutoff,
+		Until: x.Until, Fields: x.Fields, Flags: x.Flags, StopAt: x.StopAt, Interruption: x.Cutoff, Claims: x.Claims,
 	}.Encode()
 	return head.Append(nil)
 }
@@ -82,6 +84,9 @@ func (x *Step) EncodeHead() []byte {
 func (x *Step) String() string {
 	switch x.Sort {
 	case Request:
+		if x.Name == pending.LandingName || x.Name == pending.ReservationName {
+			return fmt.Sprintf("%s in %.200q", x.Name, x.To)
+		}
 		return fmt.Sprintf("the step %s to %.200q", x.Name, x.To)
 	case Call:
 		return "the call " + x.Name

@@ -49,7 +49,7 @@ func (r *Run) End(panicked error, end Ending) Verdict {
 		panicked = nil // it only follows from the end of the run
 	}
 
-	switch fault := cmp.Or(r.fault, panicked); {
+	switch fault := cmp.Or(r.fault, panicked, r.whyNotAtomic()); {
 	case fault != nil && len(r.left) > 0:
 		return Verdict{Fault: &UnfollowedError{Err: fault}}
 	case r.later && r.started.exceeds(ceiling) && len(r.left) == 0:
@@ -79,6 +79,8 @@ func (r *Run) End(panicked error, end Ending) Verdict {
 		return Verdict{Refusal: errkind.MarkFault(r.lackOfWord())}
 	case r.cut:
 		return r.forceRefusal(r.hold.Interruption)
+	case r.Terms.Root != "" && !end.Refused:
+		return Verdict{Refusal: r.whyNoCommit()}
 	}
 
 	fault := r.whyNoRollback(end)
@@ -125,7 +127,9 @@ func (r *Run) endWithRound(end Ending) Verdict {
 	if r.Terms.MustOnlyRead && has(round.Steps, (*Step).saysItWrites) {
 		return Verdict{Refusal: WriteError{}}
 	}
-	if err := r.applyWords(round); err != nil {
+	if r.Terms.Root != "" {
+		round.join()
+	} else if err := r.applyWords(round); err != nil {
 		return Verdict{Fault: err}
 	}
 	if r.skipped > 0 {

@@ -27,10 +27,15 @@ const (
 
 const wordRemedy = "give the step Undo(func() { … }) to take it back, or Stays() if nothing does"
 
+// atomicRemedy is the third choice for a step to an entity.
+const atomicRemedy = "or give the command the method Atomic(), to roll back all of its steps"
+
 // Terms are what a run knows of its surroundings when it judges the words of its steps.
 type Terms struct {
 	MustOnlyRead bool // the command is itself a request without a word
 	HasCaller    bool // somebody waits for the command, and can give it again
+	// Root names the atomic command of the run's transaction, for a message; empty outside a transaction.
+	Root string
 	// AssumesSuccess is set in a dry run that finds out whether a command without a word is the last step.
 	AssumesSuccess bool
 }
@@ -187,9 +192,9 @@ func (r *Run) awaitsWord() bool {
 
 // lackOfWord returns the fault of a command with such a step.
 func (r *Run) lackOfWord() error {
-	const text = "%v would have an effect, and does not say what becomes of that if the command fails: %s; " +
+	const text = "%v would have an effect, and does not say what becomes of that if the command fails: %s, %s; " +
 		"only a last TellStep needs no word, if the method returns nil after its success"
-	return fmt.Errorf(text, &r.hold.Steps[r.lackingWord()], wordRemedy)
+	return fmt.Errorf(text, &r.hold.Steps[r.lackingWord()], wordRemedy, atomicRemedy)
 }
 
 // stays reports whether the step at an index may have an effect that nothing takes back.

@@ -3,6 +3,7 @@ package work
 import (
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Check returns the rules that the work breaks at the end of a turn.
@@ -20,6 +21,7 @@ func (d *Desk) Check() error {
 		}
 	}
 	firstTimerIsRow := d.timers.rows != nil && d.At(earlier(d.timers.firstRow(Timers), d.firstTimer())) == nil
+	hasChanges := slices.ContainsFunc(d.drafts, func(x Draft) bool { return len(x.Layers) > 0 })
 
 	return errors.Join(
 		rule(isSorted, "each place is sorted"),
@@ -27,6 +29,8 @@ func (d *Desk) Check() error {
 		rule(queued == d.queued, "the size of the queue is that of its items"),
 		rule(len(d.holder) <= 1, "there is at most one holder"),
 		rule(len(d.steps) == 0 || d.IsHeld(), "a step has a holder"),
+		rule(len(d.drafts) <= 1 || !d.IsHeld() && !hasChanges, "only readers share an entity"),
+		rule(!d.IsHeld() || d.Holder().Joins() == d.HasDrafts(), "a holder has a draft just if it is a participant"),
 		rule(d.HasResting() == d.HasReview(), "there is a review just if a waiter rests"),
 		rule(!firstTimerIsRow || d.damage != nil, "the first timer is in the state"),
 		rule(!d.HasHaltedLine() || d.behind.rows != nil, "only rows halt a line"),

@@ -22,6 +22,8 @@ import (
 //	a summary  its bytes, the Due of the first row, and its timers; its inputs, and its halted lines, each after
 //	           their number
 //	a row      its place, and the item
+//
+// drafts_codec.go has the last part.
 
 var errMalformed = errors.New("the pending work of an entity is malformed")
 
@@ -42,6 +44,9 @@ func (w *Work) append(dst []byte) []byte {
 			}
 		}
 	}
+	if w.HasDrafts() {
+		dst = appendDrafts(dst, w.drafts)
+	}
 	return dst
 }
 
@@ -49,16 +54,19 @@ func decode(src []byte) (*Work, error) {
 	r := varint.NewReader(src)
 	w := &Work{orders: int64(r.Uint()), waiting: noWaiting}
 	for last := Place(0); r.Len() > 0 && !r.Failed(); {
-		p := Place(r.UpTo(uint64(lastPlace)))
+		p := Place(r.UpTo(uint64(draftsPart)))
 		if !r.Check(p > last) {
 			break
 		}
 		last = p
 		w.own(p)
-		if p == Review {
+		switch p {
+		case Review:
 			w.reviewDue = readDue(&r)
 			w.review = waiters.ParseReview(r.Text())
-		} else {
+		case draftsPart:
+			w.drafts = readList(&r, (*Draft).read)
+		default:
 			w.readPlace(&r, p)
 		}
 	}

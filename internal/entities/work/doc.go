@@ -3,7 +3,7 @@
 // a [Desk].
 //
 // Each [Item] lies in one [Place] of the [Work], and only a move takes it to another. Most places are
-// ordered by [Due]. The least of their heads runs next, unless the entity has a holder.
+// ordered by [Due]. The least of their heads runs next, unless the entity has a holder or a draft.
 //
 // # The picture
 //
@@ -33,6 +33,10 @@
 //	      HOLDER ─ Take and Release ─┬─ it has ended: the steps go, and a running call goes to CALLS
 //	                                 ├─ GiveWay, if it has lost a cycle ─▶ QUEUE
 //	                                 └─ Park, if its saga needs it ─▶ READY
+//
+//	A transaction, in its participants; see drafts.go
+//	  * or runs ─ AddDraft ─▶ DRAFTS ◀─ AddLayer        it lands or is released: EndDraft
+//	      QUEUE ◀─ Vacate, FillVacancy        TIMERS ◀─ Spare, Delay, Unspare
 //
 //	The waiters, for which the REVIEW is due
 //	  * or runs ─ Postpone ─▶ RESTING ─┬─ Stir, and then WakeReady or WakeAll ─┬─▶ WOKEN

@@ -54,8 +54,7 @@ func (d *Desk) Release(m Moment) {
 			d.put(x, Calls, x.due)
 		}
 	}
-	clear(d.steps)
-	d.steps = d.steps[:0]
+	d.ForgetSteps()
 	for i := range d.timers.items {
 		if x := &d.timers.items[i]; x.IsDetained() {
 			x.EditHead(func(h *pending.Head) { h.Wait = "" })

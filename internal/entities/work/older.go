@@ -44,7 +44,7 @@ func PlaceOf(x *pending.Stored) Place {
 		return Calls
 	case x.From == pending.InQueue:
 		return Queue
-	case x.From == pending.Holder:
+	case x.From == pending.Holder, x.From == pending.Drafted:
 		return Holder
 	case pending.IsStep(x.From):
 		return Steps
@@ -148,6 +148,9 @@ func List(key string, p Pending) []pending.Stored {
 		review := pending.Stored{At: w.reviewDue.At, From: pending.Review, Name: pending.ReviewName, To: key}
 		review.Body = w.review.Encode()
 		list = slices.Insert(list, reviewAt, review)
+	}
+	for i := range w.drafts {
+		list = append(list, w.drafts[i].listed(key))
 	}
 	return list
 }

@@ -26,7 +26,7 @@ func Of(p Pending) *Work {
 	return p.work
 }
 
-// Len returns how many timers, schedules, calls, waiting commands and steps the entity has.
+// Len returns how many timers, schedules, calls, waiting commands, steps and drafts the entity has.
 func (p Pending) Len() int {
 	w := Of(p)
 	n := w.Len() - len(w.queue) + w.queued.Count
@@ -119,7 +119,7 @@ func (p *Pending) unmarshalFlat(data []byte, unmarshal func([]byte, any) error) 
 	return p.UnmarshalBinary(flat)
 }
 
-// Rewrite calls a function that may change the body and the head of each item in the state.
+// Rewrite calls a function that may change the body and the head of each item in the state, and in its drafts.
 func Rewrite(p Pending, change func(*Item) error) error {
 	if p.work == nil {
 		return nil
@@ -135,6 +135,13 @@ func Rewrite(p Pending, change func(*Item) error) error {
 		if x.IsQueued() {
 			p.work.queued.add(&before, -1)
 			p.work.queued.add(x, 1)
+		}
+	}
+	for i := range p.work.drafts {
+		for x := range p.work.drafts[i].Items() {
+			if err := change(x); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -30,6 +30,7 @@ type waiting struct {
 
 	holder []Item // at most one
 	steps  []Item
+	drafts []Draft
 
 	resting   shelf
 	woken     []Item
@@ -149,7 +150,7 @@ func (w *Work) timed() []Item {
 
 func sortByDue(all []Item) { slices.SortFunc(all, func(a, b Item) int { return a.due.compare(b.due) }) }
 
-// InState counts the items in the state. A stretch is one, and so is the review.
+// InState counts the items in the state. A stretch is one, and so are a draft and the review.
 func (w *Work) InState() int {
 	n := len(w.timers.items) + len(w.calls)
 	if w.waiting == noWaiting {
@@ -159,7 +160,7 @@ func (w *Work) InState() int {
 		n++
 	}
 	n += len(w.schedules) + len(w.ready) + len(w.behind.items) + len(w.queue) + len(w.holder) + len(w.steps)
-	return n + len(w.resting.items) + len(w.woken) + len(w.stalled)
+	return n + len(w.resting.items) + len(w.woken) + len(w.stalled) + len(w.drafts)
 }
 
 // Len is [Work.InState] with the rows of the shelves.
@@ -170,10 +171,10 @@ func (w *Work) Len() int {
 // IsEmpty reports whether nothing is pending.
 func (w *Work) IsEmpty() bool { return w == noWork || w.Len() == 0 }
 
-// IsBusy reports whether new commands have to queue: the entity has a holder or a queue, or a waiter has
-// yet to see its state.
+// IsBusy reports whether new commands have to queue: the entity has a holder, a draft or a queue, or a waiter
+// has yet to see its state.
 func (w *Work) IsBusy() bool {
-	return w.waiting != noWaiting && (len(w.holder) > 0 || len(w.queue) > 0 || w.IsAstir())
+	return w.waiting != noWaiting && (len(w.holder) > 0 || len(w.drafts) > 0 || len(w.queue) > 0 || w.IsAstir())
 }
 
 // HasCommands reports whether anything waits that has come to the entity, in whatever way.
