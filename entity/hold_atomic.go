@@ -13,7 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/work"
 )
 
-// This file has the holders of a transaction (I33): its root, and each participant that has steps of its own.
+// This file has the holders of a transaction (I34): its root, and each participant that has steps of its own.
 //
 //	root                                     participant; see hold_draft.go
 //	  ── a step ───────────────────────────▶ runs its method, and keeps the effects in a draft

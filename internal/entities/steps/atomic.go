@@ -9,7 +9,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
-// A step of a transaction leaves only a draft in its receiver (I33). So it needs no word, and all other rules of this
+// A step of a transaction leaves only a draft in its receiver (I34). So it needs no word, and all other rules of this
 // package take it for one that has only read. What the receivers hold comes back with its end, as claims.
 
 // Own returns a running step of the library, with one of the names that package pending has for those.

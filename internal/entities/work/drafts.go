@@ -11,7 +11,7 @@ import (
 )
 
 // A draft holds its entity for one try of a transaction, from the first step that runs there until the root has
-// decided (I33). Meanwhile the entity runs only further steps of that try. Drafts that have only read may share it.
+// decided (I34). Meanwhile the entity runs only further steps of that try. Drafts that have only read may share it.
 
 // Draft is all that one try has done in an entity. None of it counts yet.
 type Draft struct {
