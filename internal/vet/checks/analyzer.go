@@ -28,6 +28,7 @@ func all() []check {
 		{"differs", inTurns(checkDiffers)},
 		{"place", inTurns(checkPlace)},
 		{"word", checkWord},
+		{"atomic", checkAtomic},
 		{"undo", inCommands(checkUndo)},
 		{"loser", inTurns(checkLoser)},
 		{"abort", inCommands(checkAbort)},

@@ -14,11 +14,11 @@ import (
 //
 // The fix adds Stays, since only the author knows an undoing.
 func checkWord(p *pass) {
-	free := p.freeOfWords()
+	free, atomic := p.freeOfWords(), p.inTransactions()
 	for _, call := range p.AllCalls {
 		f := p.Owner(call)
 		switch {
-		case f == nil:
+		case f == nil, atomic[p.Outermost(call)] != transaction{}:
 		case p.Is(call, "entity.CallStep"):
 			p.checkWordOfCall(call, free[f])
 		case !free[f] && p.effects.Wordless(call) != "" && !p.isReturned(call) && !p.isLast(call, f):
@@ -138,7 +138,7 @@ func (p *pass) runsAlone(step *ast.CallExpr, f *source.Function) bool {
 // reportWrite reports the place where the write of a call can get its word, which may be within a helper.
 func (p *pass) reportWrite(call *ast.CallExpr, seen map[*source.Function]bool) {
 	const text = "%s writes to its entity, and does not say what becomes of that if this command fails; " +
-		"add .Undo(func() { … }) or .Stays() to its step"
+		"add .Undo(func() { … }) or .Stays() to its step, or give the command the method Atomic()"
 	switch helper := p.FunctionOf(call.Fun); {
 	case p.returnsStep(call):
 		p.reportWithFix(call, p.addStays(call), text, p.effects.Wordless(call))
