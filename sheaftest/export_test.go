@@ -75,7 +75,7 @@ func (c *Cluster[K, E, S]) CheckStates() error {
 
 // CheckClock returns the error with which a method of one step fails the test at its end.
 func (e *Entity[S]) CheckClock(apply func(*entity.Turn, *S) error) error {
-	return e.fork(&e.State).checkClock(apply, inside.Due{}, make([]toldStep, 1))
+	return e.fork(&e.State).checkClock(apply, &inside.Cue{}, make([]toldStep, 1))
 }
 
 // ForgetClockChecks lets the next turns be checked as in a new process.
