@@ -71,6 +71,9 @@ type transfer struct {
 	Cents    int64
 }
 
+// Atomic lets the debit and the credit commit together. Two wallets may then pay each other at the same moment.
+func (transfer) Atomic() {}
+
 func (c transfer) Apply(t *entity.Turn, w *Wallet) error {
 	if err := validate(c.Cents, c.To, c.Note); err != nil {
 		return err
@@ -84,7 +87,6 @@ func (c transfer) Apply(t *entity.Turn, w *Wallet) error {
 	if err := w.book(t, -c.Cents, "to "+c.To+c.Note); err != nil {
 		return err
 	}
-	// The credit comes last, since it has no Undo: the receiver may spend it at once.
 	_, err := entity.TellStep(t, c.To, credit{c.Cents, "from " + t.ID() + c.Note}).Wait()
 	return err // an error rolls the debit back, and its line too
 }
