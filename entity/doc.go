@@ -14,8 +14,9 @@
 // these together with the state, so each sent command and each result is applied exactly once, whatever
 // crashes. A command that returns an error or panics has no effect.
 //
-// A command can also wait for another entity or a service, and then answer: see [Step]. To wait
-// for a person or a webhook, see [Turn.Until] and [Continue].
+// A command can also wait for another entity or a service, and then answer: see [Step]. With the method
+// Atomic it is a transaction, which changes several entities or none. To wait for a person or a webhook, see
+// [Turn.Until] and [Continue].
 //
 // A caller that retries its own command needs an idempotency key: see [AskOnce].
 //
@@ -28,8 +29,8 @@
 // start, so make them safe to repeat.
 //
 //   - For a unique user name, use the name as an entity's id, and let that entity reject a second
-//     owner. A view lags, so its index cannot tell whether a name is free. To rename a user, let a
-//     saga claim the new name, update the user, and release the old name.
+//     owner. A view lags, so its index cannot tell whether a name is free. To rename a user, let an
+//     atomic command claim the new name, update the user, and release the old name.
 //   - For consecutive numbers, ask a counter entity with [AskOnce], so that a retry gets the same
 //     number.
 //   - For a singleton, use a fixed id. For a job that runs on only one member, give that entity a

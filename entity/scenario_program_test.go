@@ -22,7 +22,8 @@ func accountParts() []Part {
 	return []Part{
 		Applies[credit](), Applies[debit](), Applies[debitWhenCovered](), Applies[gift](), Applies[transfer](),
 		Applies[planFee](), Applies[waiveFee](), Applies[subscribe](), Applies[topUp](), Applies[topUpAndWait](),
-		Applies[nap](), Applies[stop](), Applies[buggy](), Applies[closeAccount](), Calls(never, CallLimits{}),
+		Applies[nap](), Applies[stop](), Applies[buggy](), Applies[closeAccount](), Applies[pay](),
+		Calls(never, CallLimits{}),
 	}
 }
 
@@ -83,6 +84,21 @@ func (c transfer) Apply(t *Turn, a *Account) error {
 	}
 	a.Cents += c.Cents
 	return nil
+}
+
+// pay is a transaction, which credits another entity before it knows whether it has the money.
+type pay struct {
+	To    string
+	Cents int
+}
+
+func (pay) Atomic() {}
+
+func (c pay) Apply(t *Turn, a *Account) error {
+	if _, err := TellStep(t, c.To, credit{c.Cents}).Wait(); err != nil {
+		return err
+	}
+	return debit{c.Cents}.Apply(t, a)
 }
 
 // planFee sets a timer.

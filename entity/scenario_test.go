@@ -170,6 +170,9 @@ func (s *scenario) printState(key string, state *State[accounts]) {
 		}
 		s.printLine(strings.ToUpper(x.Place().String()), text)
 	}
+	for _, draft := range whole.Drafts() {
+		s.printLine("DRAFT", "of "+draft.Transaction.Command+" in "+ID(draft.Transaction.Root))
+	}
 	if whole.IsAstir() && len(whole.In(work.Woken)) == 0 {
 		s.printLine("REVIEW", "due at once")
 	}
@@ -226,6 +229,10 @@ func (s *scenario) describeEvent(e Event) string {
 		return "a probe"
 	case c.Form == pending.Withdraw:
 		return "the withdrawal of a step"
+	case c.Form == pending.Land:
+		return "the order to land"
+	case c.Form == pending.Release:
+		return "the release of a draft"
 	case c.Form.EndsCall():
 		return "the outcome of a call"
 	case c.Form.IsOrder():

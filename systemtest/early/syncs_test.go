@@ -22,7 +22,18 @@ type (
 	// buy lets an order claim a piece from a stock, and answers with the piece's number.
 	buy   struct{ Item string }
 	claim struct{ N int }
+
+	// buyTwo is a transaction, which claims a piece from two stocks.
+	buyTwo struct{ Item, Other string }
 )
+
+func (buyTwo) Atomic() {}
+
+func (c buyTwo) Answer(t *entity.Turn, o *Order) (int, error) {
+	entity.AskStep(t, c.Other, claim{1})
+	o.Replies++
+	return entity.AskStep(t, c.Item, claim{1}).Wait()
+}
 
 func (c buy) Answer(t *entity.Turn, o *Order) (int, error) {
 	piece, err := entity.AskStep(t, c.Item, claim{1}).Stays().Wait()
@@ -44,6 +55,20 @@ func (c claim) Answer(_ *entity.Turn, s *Stock) (int, error) {
 // A request has three turns: the order's first, the stock's, and the order's last. Somebody waits
 // only for the note of the last, whose sync takes the others along.
 func TestLoneRequestThroughTwoEntitiesCostsOneSync(t *testing.T) {
+	wantOneSyncEach(t, func(ctx context.Context, in *entity.Instance[kinds], item string) (int, error) {
+		return entity.Ask(ctx, in, "cart", buy{item})
+	})
+}
+
+// Nobody waits for the drafts, the decision or the landings either.
+func TestLoneTransactionCostsOneSync(t *testing.T) {
+	wantOneSyncEach(t, func(ctx context.Context, in *entity.Instance[kinds], item string) (int, error) {
+		return entity.Ask(ctx, in, "cart", buyTwo{item, "bag"})
+	})
+}
+
+// wantOneSyncEach takes a request of the order "cart", which answers with the number of a piece.
+func wantOneSyncEach(t *testing.T, ask func(_ context.Context, _ *entity.Instance[kinds], item string) (int, error)) {
 	const requests, items = 200, 8
 	pauses := map[string]time.Duration{"back to back": 0, "across epochs": 37 * time.Millisecond}
 	for name, pause := range pauses {
@@ -58,7 +83,7 @@ func TestLoneRequestThroughTwoEntitiesCostsOneSync(t *testing.T) {
 				syncs.Store(0)
 				epochBefore := in.Status().Epoch
 				for n := range requests {
-					piece := must(entity.Ask(ctx, in, "cart", buy{fmt.Sprint(n % items)}))
+					piece := must(ask(ctx, in, fmt.Sprint(n%items)))
 					if want := n/items + 1; piece != want {
 						t.Fatalf("request %d got piece %d, want %d", n, piece, want)
 					}
@@ -92,7 +117,7 @@ func openCounting(ctx context.Context, t *testing.T, syncs *atomic.Int64) *entit
 	state := backend.Local(t.TempDir())
 	state.VnodeCapacity = 16
 	state.Journal = true
-	app := entity.NewApp[kinds]("shop", entity.Answers[buy](), entity.Answers[claim]())
+	app := entity.NewApp[kinds]("shop", entity.Answers[buy](), entity.Answers[buyTwo](), entity.Answers[claim]())
 	in := must(sheaf.Open(ctx, sheaf.Config{State: state}, app))
 	must(entity.Ask(ctx, in, "first", buy{"first"}))
 	must(0, in.Settle(ctx))
