@@ -26,6 +26,7 @@ func allHeadlines() []headline {
 	return []headline{
 		{"commands of 64 callers / Restate", "Durable", "commands, callers=64", "sheaf/restate"},
 		{"carts of 64 callers / PostgreSQL", "Carts", "carts, callers=64", "sheaf/dbos"},
+		{"transfers of 64 callers / PostgreSQL", "Transfers", "spread, callers=64", "sheaf/postgres"},
 		{"sagas of 1 caller / DBOS", "Sagas", "three calls, callers=1", "sheaf/dbos"},
 		{"commands of 1 caller / DBOS", "Durable", "commands, callers=1", "sheaf/dbos"},
 		{"replies to 64 callers / SQLite", "Journal", "callers=64", "x-sqlite"},

@@ -40,7 +40,7 @@ func TestPlainReportRunsOnlyTheBenchmarksOfTheReadme(t *testing.T) {
 		got = append(got, s.benchmarks...)
 		args = append(args, s.args...)
 	}
-	want := []string{"Flink", "FlinkWindows", "KafkaStreams", "Journal", "Answers", "Carts", "Durable", "Sagas"}
+	want := []string{"Flink", "FlinkWindows", "KafkaStreams", "Journal", "Answers", "Carts", "Durable", "Sagas", "Transfers"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -80,7 +80,7 @@ func TestRowsOfTheReadmeHaveTheirOwnPageUntilTheWholeBenchmarkRuns(t *testing.T)
 		must(t, updateReadmeRows(dir, "Measured later.", "Journal", later))
 	}
 	must(t, prepare(dir, map[string]string{
-		"Durable": "", "Carts": "", "Sagas": "", "Journal": "",
+		"Durable": "", "Carts": "", "Sagas": "", "Transfers": "", "Journal": "",
 		"Flink": "", "FlinkWindows": "", "KafkaStreams": "", "Answers": "",
 	}))
 	if got := page(resultsName); got != resultsBefore {

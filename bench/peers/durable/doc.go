@@ -4,6 +4,7 @@
 //
 // BenchmarkDurable has commands and orders, BenchmarkCarts has commands that wait for another
 // entity, BenchmarkSignals has requests that wait for a webhook, and BenchmarkSagas has sagas.
+// BenchmarkTransfers has transactions, beside PostgreSQL and SQLite.
 //
 // It needs Linux on amd64, npm, with which it fetches Restate's server from its makers, and Debian's
 // package postgresql-15. All processes listen on 127.0.0.1. The folder for temporary files must be on

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -104,32 +105,23 @@ func BenchmarkDurable(b *testing.B) {
 
 // compare measures all systems, and reports a row for each load. The unit ends the name of a rate.
 func compare(b *testing.B, unit string, loads ...load) {
-	if *onlyLoads != "" {
-		wanted := strings.Split(*onlyLoads, ",")
-		loads = slices.DeleteFunc(loads, func(l load) bool { return !slices.Contains(wanted, l.String()) })
-	}
-	if len(loads) == 0 {
-		b.Skip("-loads names none of its rows")
-	}
+	loads = chosen(b, loads)
 	mux := http.NewServeMux()
 	service := httptest.NewServer(mux)
 	defer service.Close()
-	l := newLab(b, service.URL)
+	l := newLab(b, service.URL, "sheaf", "restate", "dbos", "map")
 	job.Handle(mux, "/", l.charge)
-	rounds := *roundCount
-	if testing.Short() {
-		rounds = 1
-	}
 
 	rates := map[load]contest.Rounds{}
 	for _, x := range loads {
 		rates[x] = contest.Rounds{}
 	}
-	for round := range rounds {
+	for round := range rounds() {
 		for _, c := range contest.Order(round, contestants()) {
-			s := l.start(c.start)
+			s := l.start(c.start, addOne)
 			for _, x := range loads {
-				rates[x].Add(c.name+unit, s.measure(x))
+				rate, _ := s.measure(x)
+				rates[x].Add(c.name+unit, rate)
 			}
 			s.stop()
 		}
@@ -148,6 +140,30 @@ func compare(b *testing.B, unit string, loads ...load) {
 	}
 }
 
+// chosen returns the loads that the flag -loads leaves, and skips the benchmark if there is none.
+func chosen(b *testing.B, loads []load) []load {
+	if *onlyLoads != "" {
+		wanted := strings.Split(*onlyLoads, ",")
+		loads = slices.DeleteFunc(loads, func(l load) bool { return !slices.Contains(wanted, l.String()) })
+	}
+	if len(loads) == 0 {
+		b.Skip("-loads names none of its rows")
+	}
+	return loads
+}
+
+func rounds() int {
+	if testing.Short() {
+		return 1
+	}
+	return *roundCount
+}
+
+func addOne(s *system) error {
+	_, err := job.Post[int64](s.b.Context(), s.client, s.url+"/Counter/ready/add", job.Add{N: 1})
+	return err
+}
+
 // charge is the outside service.
 func (l *lab) charge(_ context.Context, _, order string) (int64, error) {
 	if send, has := l.webhooks.LoadAndDelete(order); has {
@@ -161,7 +177,7 @@ func receiptOf(order string) int64 { return int64(crc32.ChecksumIEEE([]byte(orde
 // measure returns the operations of a second. Callers begin requests for some time, and all of these
 // count, with the time until the last has ended. In the warm-up each caller makes at least one
 // request, which opens its connection.
-func (s *system) measure(l load) float64 {
+func (s *system) measure(l load) (float64, *callers) {
 	ctx, cancel := context.WithTimeout(s.b.Context(), 3*time.Minute)
 	defer cancel()
 	c := &callers{system: s, load: l, made: make([]int64, l.callers), serials: map[serial]bool{}}
@@ -173,7 +189,7 @@ func (s *system) measure(l load) float64 {
 	if l.job == cartJob {
 		s.must(c.checkStocks(ctx))
 	}
-	return rate
+	return rate, c
 }
 
 type callers struct {
@@ -181,6 +197,8 @@ type callers struct {
 	load  load
 	made  []int64    // requests, by caller
 	carts []job.Cart // the last reply of the job carts, by caller
+
+	checksum atomic.Int64 // of the transfers; see [job.Audit]
 
 	mu      sync.Mutex // guards serials
 	serials map[serial]bool
@@ -221,6 +239,9 @@ func (c *callers) run(ctx context.Context, length time.Duration) {
 
 // request makes the next request of a caller, and checks its reply.
 func (c *callers) request(ctx context.Context, caller int) error {
+	if c.load.job == spreadJob || c.load.job == zipfJob || c.load.job == hotJob {
+		return c.transfer(ctx)
+	}
 	id, n := fmt.Sprint(c.load.callers, "-", caller), c.made[caller]
 	if c.load.job == tripJob {
 		return c.bookTrip(ctx, fmt.Sprint(id, "-", n))

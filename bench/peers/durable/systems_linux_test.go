@@ -26,30 +26,36 @@ const (
 type lab struct {
 	b       *testing.B
 	bin     string
-	restate string // its server
 	service string
 	port    int // the last one that was handed out
 
 	webhooks sync.Map // by payment, a func() that the service starts at its first call
 }
 
-func newLab(b *testing.B, service string) *lab {
+// newLab builds some programs.
+func newLab(b *testing.B, service string, programs ...string) *lab {
 	l := &lab{b: b, bin: b.TempDir(), service: service, port: 24000}
-	l.run(".", "go", "build", "-o", l.bin, "./sheaf", "./restate", "./dbos", "./map")
+	for _, program := range programs {
+		l.run(".", "go", "build", "-o", l.bin, "./"+program)
+	}
 	if _, err := os.Stat(postgresBin); err != nil {
 		b.Fatalf("install Debian's package postgresql-15: %v", err)
 	}
+	return l
+}
+
+// restateServer returns that program, and fetches it if it is not in the cache.
+func (l *lab) restateServer() string {
 	cache, err := os.UserCacheDir()
 	l.must(err)
 	dir := filepath.Join(cache, "sheaf-servers", "restate-"+restateVersion)
-	l.restate = filepath.Join(dir, "package", "bin", "restate-server")
 	if _, err := os.Stat(filepath.Join(dir, "unpacked")); err != nil {
 		l.must(os.MkdirAll(dir, 0o755))
 		l.run(dir, "npm", "pack", "@restatedev/restate-server-linux-x64@"+restateVersion)
 		l.run(dir, "tar", "xzf", "restatedev-restate-server-linux-x64-"+restateVersion+".tgz")
 		l.must(os.WriteFile(filepath.Join(dir, "unpacked"), nil, 0o600))
 	}
-	return l
+	return filepath.Join(dir, "package", "bin", "restate-server")
 }
 
 func (l *lab) must(err error) {
@@ -92,17 +98,14 @@ type system struct {
 	processes []*exec.Cmd
 }
 
-// start starts a system in a new folder, and returns when it has answered.
-func (l *lab) start(how func(*system)) *system {
+// start starts a system in a new folder, and returns when it has answered a first request.
+func (l *lab) start(how func(*system), first func(*system) error) *system {
 	dir, err := os.MkdirTemp("", "durable") // that of a test is closed to the user of PostgreSQL
 	l.must(err)
 	s := &system{lab: l, dir: dir, client: job.NewClient()}
 	l.b.Cleanup(s.stop)
 	how(s)
-	s.await(func() error {
-		_, err := job.Post[int64](l.b.Context(), s.client, s.url+"/Counter/ready/add", job.Add{N: 1})
-		return err
-	})
+	s.await(func() error { return first(s) })
 	return s
 }
 
@@ -181,7 +184,7 @@ func (s *system) startRestate() {
 	node, ingress, admin := s.freeAddress(), s.freeAddress(), s.freeAddress()
 	config := fmt.Appendf(nil, restateConfig, node, ingress, admin)
 	s.must(os.WriteFile(filepath.Join(s.dir, "restate.toml"), config, 0o600))
-	s.spawn(s.command([]string{"DO_NOT_TRACK=1"}, s.restate, "--no-logo", "-c", "restate.toml"))
+	s.spawn(s.command([]string{"DO_NOT_TRACK=1"}, s.restateServer(), "--no-logo", "-c", "restate.toml"))
 	deployment := map[string]string{"uri": s.serve("", "restate")}
 	s.await(func() error {
 		_, err := job.Post[struct{}](s.b.Context(), s.client, "http://"+admin+"/deployments", deployment)

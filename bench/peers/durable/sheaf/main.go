@@ -23,6 +23,7 @@ type (
 		Trip    *Trip
 		Cart    *Cart
 		Payment *Payment
+		Account *Account
 	}
 	// Counter adds up.
 	Counter struct{ N int64 }
@@ -71,10 +72,12 @@ func run(ctx context.Context) error {
 		state = backend.Local(state.Path)
 	}
 	pay := func(ctx context.Context, _ string, c charge) (int64, error) { return client.Charge(ctx, c.Order) }
+	counted := new(runs)
 	in, err := sheaf.Open(ctx, sheaf.Config{State: state}, entity.NewApp[kinds]("jobs",
 		entity.Answers[add](), entity.Applies[place](), entity.Applies[reserve](), entity.Applies[reserved](),
 		entity.Calls(pay, entity.CallLimits{}), trips(client), entity.Answers[put](), entity.Answers[claim](),
-		entity.Answers[begin](), entity.Answers[settle](), entity.Answers[confirm](), authorizations(client)))
+		entity.Answers[begin](), entity.Answers[settle](), entity.Answers[confirm](), authorizations(client),
+		entity.Applies[open](), entity.Applies[credit](), entity.Answers[transfer](), entity.Provide(counted)))
 	if err != nil {
 		return err
 	}
@@ -91,5 +94,6 @@ func run(ctx context.Context) error {
 		return entity.Await(ctx, in, id, func(o *Order) bool { return o.Receipt != 0 })
 	})
 	job.Handle(mux, "/Trip/book", func(ctx context.Context, _, id string) (int64, error) { return bookTrip(ctx, in, id) })
+	handleTransfers(mux, in, counted)
 	return job.Serve(mux)
 }
