@@ -40,7 +40,9 @@ func TestPlainReportRunsOnlyTheBenchmarksOfTheReadme(t *testing.T) {
 		got = append(got, s.benchmarks...)
 		args = append(args, s.args...)
 	}
-	want := []string{"Flink", "FlinkWindows", "KafkaStreams", "Journal", "Answers", "Carts", "Durable", "Sagas", "Transfers"}
+	want := []string{
+		"Flink", "FlinkWindows", "KafkaStreams", "Journal", "Answers", "Carts", "Durable", "Sagas", "Transfers",
+	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -91,12 +93,12 @@ func TestRowsOfTheReadmeHaveTheirOwnPageUntilTheWholeBenchmarkRuns(t *testing.T)
 	if _, got, _ := cutSection(page(headlinesName), "Journal"); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
-	wantParts(t, page(headlinesName), "SQLite | 0.25 |", "Flink | 2 |", "Row 5: Measured later.")
+	wantParts(t, page(headlinesName), "SQLite | 0.25 |", "Flink | 2 |", "Row 6: Measured later.")
 
 	later.row("Journal", "callers=1").metrics["x-sqlite"] = []float64{1}
 	later.row("Journal", "callers=64").metrics["x-sqlite"] = []float64{3}
 	must(t, update(dir, "Measured last.", later, nil))
-	wantParts(t, page(headlinesName), "SQLite | 3 |", "Row 5: Measured last.")
+	wantParts(t, page(headlinesName), "SQLite | 3 |", "Row 6: Measured last.")
 	if got := page(headlinesName); strings.Contains(got, "0.25") {
 		t.Errorf("the older figure has stayed:\n%s", got)
 	}

@@ -88,7 +88,7 @@ func TestHeadlinesFollowASectionThatIsMeasuredAgain(t *testing.T) {
 		heading(headlines),
 		"| replies to 64 callers / SQLite | 0.25 | 1500 replies/s |",
 		"| a counter / Flink | 2 |",
-		"|\n\nRows 1, 2, 3, 4, 6, 7, 8, 9: Measured first: here.\nRow 5: Measured later.\n",
+		"|\n\nRows 1, 2, 3, 4, 5, 7, 8, 9, 10: Measured first: here.\nRow 6: Measured later.\n",
 	} {
 		if strings.Count(text, want) != 1 {
 			t.Errorf("got\n%swant once %q", text, want)
