@@ -111,11 +111,10 @@ func ParseTransaction(encoded string) (t Transaction) {
 	if len(encoded) < idBytes {
 		return t
 	}
-	data := []byte(encoded)
-	r := varint.NewReader(data[idBytes:])
-	t.Try = Try{ID: binary.LittleEndian.Uint64(data), Number: r.Uint()}
-	t.Root = string(r.Text())
-	t.Command = string(r.Text())
+	r := varint.NewStringReader(encoded)
+	t.Try = Try{ID: binary.LittleEndian.Uint64(r.Bytes(idBytes)), Number: r.Uint()}
+	t.Root = r.Part()
+	t.Command = r.Part()
 	t.Born = int64(r.Uint())
 	t.Stalls = r.Uint()
 	t.Faults = r.Uint()
@@ -175,8 +174,8 @@ func EncodeClaims(all []Claim) string {
 
 // ParseClaims undoes [EncodeClaims].
 func ParseClaims(encoded string) (all []Claim) {
-	for r := varint.NewReader([]byte(encoded)); r.Len() > 0 && !r.Failed(); {
-		c := Claim{Key: string(r.Text()), Scope: r.Uint(), Base: r.Uint()}
+	for r := varint.NewStringReader(encoded); r.Len() > 0 && !r.Failed(); {
+		c := Claim{Key: r.Part(), Scope: r.Uint(), Base: r.Uint()}
 		bits := r.Uint()
 		c.IsDead = bits&claimIsDead != 0
 		c.Waits = bits&claimWaits != 0
