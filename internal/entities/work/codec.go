@@ -14,7 +14,8 @@ import (
 // The stored form, from format 11 on. A number is a varint, which is signed only for an Order. A text has its
 // length before it.
 //
-//	the work   how many orders it has used, and then a part for each place that is not empty, by their numbers
+//	the work   how many orders it has used, its drafts if it has any, and then a part for each place that is not
+//	           empty, by their numbers
 //	a part     the place, the number of its items in the state, and these
 //	           for a shelf, then the number of its rows, and unless that is 0 the rest of their summary
 //	           for the review, instead of all that its Due, and a [waiters.Review] as a text
@@ -23,12 +24,15 @@ import (
 //	           their number
 //	a row      its place, and the item
 //
-// drafts_codec.go has the last part.
+// drafts_codec.go has the part of the drafts.
 
 var errMalformed = errors.New("the pending work of an entity is malformed")
 
 func (w *Work) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(w.orders))
+	if w.HasDrafts() {
+		dst = appendDrafts(dst, w.drafts)
+	}
 	for p := Timers; p <= lastPlace; p++ {
 		all := w.In(p)
 		switch {
@@ -44,17 +48,18 @@ func (w *Work) append(dst []byte) []byte {
 			}
 		}
 	}
-	if w.HasDrafts() {
-		dst = appendDrafts(dst, w.drafts)
-	}
 	return dst
 }
 
 func decode(src []byte) (*Work, error) {
 	r := varint.NewReader(src)
 	w := &Work{orders: int64(r.Uint()), waiting: noWaiting}
+	if HasDraftsIn(src) {
+		w.own(Place(r.Uint()))
+		w.drafts = readList(&r, (*Draft).read)
+	}
 	for last := Place(0); r.Len() > 0 && !r.Failed(); {
-		p := Place(r.UpTo(uint64(draftsPart)))
+		p := Place(r.UpTo(uint64(lastPlace)))
 		if !r.Check(p > last) {
 			break
 		}
@@ -64,8 +69,6 @@ func decode(src []byte) (*Work, error) {
 		case Review:
 			w.reviewDue = readDue(&r)
 			w.review = waiters.ParseReview(r.Text())
-		case draftsPart:
-			w.drafts = readList(&r, (*Draft).read)
 		default:
 			w.readPlace(&r, p)
 		}

@@ -8,7 +8,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/rows"
 )
 
-// The drafts follow the places in the stored form of codec.go. A list has its length before it.
+// The drafts precede the places in the stored form of codec.go, so that a reader of all states finds them without
+// decoding any other work. A list has its length before it.
 //
 //	their part  the number draftsPart, and the list of drafts
 //	a draft     its transaction, step and fault as texts; its number, since, the two times of its lead, NotBefore,
@@ -19,6 +20,13 @@ import (
 //	a message   its output and its bytes as texts
 
 const draftsPart = lastPlace + 1
+
+// HasDraftsIn reports whether some encoded work has any.
+func HasDraftsIn(flat []byte) bool {
+	r := varint.NewReader(flat)
+	r.Uint() // its orders
+	return r.Len() > 0 && r.Uint() == uint64(draftsPart)
+}
 
 func appendDrafts(dst []byte, all []Draft) []byte {
 	w := &varint.Writer{Buf: append(dst, byte(draftsPart))}
