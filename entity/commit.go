@@ -194,10 +194,15 @@ func (v *visit) send(to string, c *encoded) {
 // commitRows follows a turn that has changed rows. The field points to the program's value.
 func (v *visit) commitRows(t *Turn, field *unsafe.Pointer) {
 	if *field == nil {
-		kind, _ := v.list.kinds.FieldByName(kindIn(v.key))
-		*field = reflect.New(kind.Type.Elem()).UnsafePointer()
+		*field = v.newValue()
 	}
 	v.state.Rows = t.rows.edit.Commit()
+}
+
+// newValue returns a zero value of the entity's kind.
+func (v *visit) newValue() unsafe.Pointer {
+	kind, _ := v.list.kinds.FieldByName(kindIn(v.key))
+	return reflect.New(kind.Type.Elem()).UnsafePointer()
 }
 
 // dropUnknown follows a turn that has succeeded. It reports whether it has changed the state.

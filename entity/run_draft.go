@@ -34,6 +34,12 @@ func (v *visit) runOnLayers(t *Turn, j *job, layers []work.Layer) (_ outcome, ne
 	if !o.commits() {
 		return o, nil
 	}
+
+	// Rows bring their entity about. A reader of the draft knows no type, and so needs that value in the layer.
+	if *field == nil && t.changesRows() {
+		*field = v.newValue()
+		o.changed = true
+	}
 	next, err := v.capture(t, &top, o.changed)
 
 	switch {
