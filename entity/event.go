@@ -79,10 +79,6 @@ func (e Event) encode() (encoded, error) {
 	return e.payload.encode()
 }
 
-// withHead is the first byte of an event whose head says more than its form. The sender and the head
-// then follow the name, each after its length.
-const withHead = 0x80
-
 // MarshalBinary returns the form in one byte, the key and the name each after its length as a varint,
 // and the body. An event that has passed through an app has more between the name and the body.
 func (e Event) MarshalBinary() ([]byte, error) {
@@ -99,7 +95,7 @@ func (e *encoded) appendTo(dst []byte, key string) []byte {
 	if bare {
 		dst = append(dst, byte(e.Form))
 	} else {
-		dst = append(dst, withHead)
+		dst = append(dst, pending.WithHead)
 	}
 	dst = varint.AppendText(varint.AppendText(dst, key), e.name)
 	if !bare {
@@ -113,23 +109,15 @@ var errNoEvent = errors.New("the bytes are not those of an entity.Event")
 
 // UnmarshalBinary reads what MarshalBinary returned. The entity decodes the command itself.
 func (e *Event) UnmarshalBinary(data []byte) error {
-	if len(data) == 0 || data[0] != withHead && pending.Form(data[0]) >= pending.Refusal {
+	x := new(encoded)
+	parts, ok := pending.CutEvent(data, &x.Head)
+	if !ok {
 		return errNoEvent
 	}
-	r := varint.NewReader(data[1:])
-	key := string(r.Text())
-	x := &encoded{Head: pending.Head{Form: pending.Form(data[0])}, name: string(r.Text())}
-	if data[0] == withHead {
-		var ok bool
-		x.from = string(r.Text())
-		x.Head, ok = pending.ParseHead(r.Text())
-		r.Check(ok)
-	}
-	if r.Failed() {
-		return errNoEvent
-	}
-	x.body = bytes.Clone(r.Bytes(r.Len()))
-	*e = Event{key, x}
+	x.name = string(parts.Name)
+	x.from = string(parts.From)
+	x.body = bytes.Clone(parts.Body)
+	*e = Event{string(parts.Key), x}
 	return nil
 }
 

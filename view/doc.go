@@ -8,5 +8,7 @@
 //	rates, err := view.Open(ctx, ratesStore, view.Config[string, int64]{})
 //	rate, found := rates.Get("EUR")
 //
+// A snapshot shows each transaction of entities whole or not at all.
+//
 // All readers share the states of a view. Do not change what they point to.
 package view

@@ -2,6 +2,7 @@
 package delta
 
 import (
+	"bytes"
 	"slices"
 	"unsafe"
 
@@ -37,6 +38,23 @@ func Fold(deltas [][]byte, yield func(vnode.Entry) error) error {
 		}
 		return yield(e)
 	})
+}
+
+// Keys returns the states of [Fold], without the receipts, in the order of [SortByKey].
+func Keys(deltas [][]byte) (all []vnode.Entry, _ error) {
+	err := Fold(deltas, func(e vnode.Entry) error {
+		if !e.Receipt {
+			all = append(all, e)
+		}
+		return nil
+	})
+	SortByKey(all)
+	return all, err
+}
+
+// SortByKey sorts entries by the bytes of their keys.
+func SortByKey(all []vnode.Entry) {
+	slices.SortFunc(all, func(a, b vnode.Entry) int { return bytes.Compare(a.Key, b.Key) })
 }
 
 // Newest is Fold, with the tombstones of the keys that are not left.
