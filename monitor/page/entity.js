@@ -114,6 +114,7 @@ function hold(e, kinds) {
   const h = e.Hold, [steps, running, queued] = [h.StepCount, h.Running, h.Queued].map((n) => Number(n.rawJSON ?? n));
   return [
     items(e, kinds, "holder", "Held by", h.Holder && [h.Holder]),
+    items(e, kinds, "drafts", "Held for transactions by", h.Drafts),
     items(e, kinds, "hold-steps", `Its steps: ${whole(steps)}, of which ${whole(running)} running`, h.Steps, steps),
     items(e, kinds, "queue", `Queued: ${whole(queued)}`, h.Queue, queued),
   ];

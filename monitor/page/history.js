@@ -48,10 +48,12 @@ function turnsOf(e) {
     const next = turns.findIndex((turn) => turn.end > rest.end);
     turns.splice(next < 0 ? turns.length : next, 0, rest);
   }
-  if (holder) {
-    const Name = holder.Type.slice(holder.Type.indexOf(".") + 1); // lines have no kind
-    turns.push({ Name, Kind: "command", start, end: Date.parse(e.At), steps: ofHolder, running: true });
-  }
+  const lasting = (x, fields) => ({
+    Name: x.Type.slice(x.Type.indexOf(".") + 1), // lines have no kind
+    start: Date.parse(x.Since ?? e.At), end: Date.parse(e.At), steps: [], running: true, ...fields,
+  });
+  for (const draft of e.Hold?.Drafts ?? []) turns.push(lasting(draft, { Kind: "draft", Sender: draft.From }));
+  if (holder) turns.push(lasting(holder, { Kind: "command", steps: ofHolder }));
   return turns;
 }
 

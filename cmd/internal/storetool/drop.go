@@ -22,6 +22,7 @@ An entity's call, timer, schedule or waiting command needs both --key and --id.
 No method runs, so the entity is not told, unless it is a saga. Prefer sheaf fail-pending.
 A command that holds its entity is refused, and none of its steps is undone. For a running step, and for a
 queued command whose sender waits, this is the same as sheaf fail-pending.
+An atomic command is rolled back with all its steps. A draft, and a transaction that has committed, are refused.
 The program carries the request out within seconds, or at its next start. An idle one may keep letters until then.`
 
 // dropCommand is one run of sheaf drop-pending.

@@ -21,7 +21,8 @@ The program carries the request out within seconds, or at its next start.
 Failing a schedule also ends all its later runs. To unblock a schedule, fail the call that it waits for instead.
 A command that holds its entity is interrupted, and may compensate; one with a fault ends as if it were dropped.
 If it waits for a call in doubt that stays, that wait ends, and its other steps are still taken back.
-A running step fails if it is a call, and is withdrawn if it is a request to an entity.`
+A running step fails if it is a call, and is withdrawn if it is a request to an entity.
+An atomic command is rolled back with all its steps. A draft, and a transaction that has committed, are refused.`
 
 // longestError bounds the text of an order, which each record repeats while that waits.
 const longestError = 1000
@@ -35,6 +36,7 @@ func failPending(args []string, s cli.Streams) error {
 const aboutAbortPending = `Aborts one command that holds its entity, as Turn.Abort does.
 Its running steps fail, and so do all later ones, so this also ends a method that retries in a loop.
 Only the steps of an Undo, and the last ones without a Wait, are spared.
+An atomic command is rolled back with all its steps, unless it has committed. To end a draft, abort its root.
 A stuck command is aborted once its method can run. The store must have format 9 or later.`
 
 func abortPending(args []string, s cli.Streams) error {
@@ -127,7 +129,7 @@ func (c *orderCommand) give(ctx context.Context) error {
 	done := ordered{Item: newItem(&x, rendererOf(store.Identity.StateShape)), Order: newOrder(given)}
 	done.Effect = agenda.EffectInHold(&x, c.failure == "")
 	if c.aborts {
-		done.Effect = agenda.EffectOfAbort
+		done.Effect = agenda.EffectOfAbort(&x)
 	} else if c.settles && c.failure != "" {
 		done.Effect = agenda.EffectOfSettling
 	}
@@ -148,6 +150,9 @@ func (c *orderCommand) find(ctx context.Context) (x pending.Item, in *backend.Re
 			return err
 		}
 		x, err = agenda.Find(ctx, s, c.key, *c.id)
+		if err == nil {
+			err = agenda.CheckTransaction(&x)
+		}
 		if err == nil && x.Sort() == pending.Holding {
 			return agenda.Read(ctx, s.Objects, s.Newest, agenda.Filter{Key: c.key}, func(step *pending.Item) error {
 				c.settles = c.settles || agenda.IsUnsettled(step)

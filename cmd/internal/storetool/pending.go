@@ -29,12 +29,14 @@ key and age. It also says which calls are paused, and which orders of
 fail-pending or drop-pending the program has not yet carried out. An entity's timer ages from when it is due.
 A command that waits for steps has the sort holding, and those behind it are queued. Its steps have the
 sort step, except for a call that still runs. Steps that have ended are listed, but not counted.
-A command that waits in Turn.Until is postponed, and is listed with that line and its deadline.`
+A command that waits in Turn.Until is postponed, and is listed with that line and its deadline.
+A draft has what the steps of an atomic command have done in an entity. It holds that entity until its root decides.
+Each item of a transaction is listed with its role and its root.`
 
 // fullestKeys is the number of keys whose counts are shown.
 const fullestKeys = 5
 
-const sortNames = "event, letter, call, timer, schedule, waiting, holding, step, queued or postponed"
+const sortNames = "event, letter, call, timer, schedule, waiting, holding, step, queued, postponed or draft"
 
 // pendingCommand is one run of sheaf pending.
 type pendingCommand struct {
@@ -68,7 +70,7 @@ func (c *pendingCommand) addFlags() {
 
 	sorts := []pending.Sort{
 		"", "event", sortLetter, pending.Call, pending.Timer, pending.Schedule, pending.Waiting, pending.Holding,
-		pending.Step, pending.Queued, pending.Postponed,
+		pending.Step, pending.Queued, pending.Postponed, pending.Draft,
 	}
 	c.check(func() bool { return !slices.Contains(sorts, pending.Sort(c.only)) }, "--only: want "+sortNames)
 	c.check(func() bool { return c.oldest < 0 }, "--oldest: want 1 or more")
@@ -128,8 +130,8 @@ func (c *pendingCommand) each(
 func (c *pendingCommand) checkType(rec *backend.Record) error {
 	known, _ := agenda.Types(rec)
 	isMeant := func(name string) bool { return name == c.kind || steer.ForAnyKind(name) == c.kind }
-	isUntyped := c.kind == "" || c.kind == pending.SleepName || c.kind == pending.ValueName
-	if !c.hasFound && !isUntyped && !slices.ContainsFunc(known, isMeant) {
+	untyped := []string{"", pending.SleepName, pending.ValueName, pending.LandingName, pending.ReservationName}
+	if !c.hasFound && !slices.Contains(untyped, c.kind) && !slices.ContainsFunc(known, isMeant) {
 		return fmt.Errorf("the app has no type %q; its types are %q", c.kind, known)
 	}
 	return nil

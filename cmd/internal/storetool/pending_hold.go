@@ -49,3 +49,21 @@ func (shown *item) addHold(x *pending.Item) {
 		shown.say("ended", shown.Until)
 	}
 }
+
+// addTransaction adds what an item is to a transaction.
+func (shown *item) addTransaction(x *pending.Item) {
+	shown.Role = x.Role()
+	shown.Root = display.Text(x.Root())
+	shown.Transaction = display.Text(x.Transaction().Command)
+	if x.From == pending.Holder {
+		shown.Retreats = x.Wait().Retreat.String()
+	}
+	shown.say("role", string(shown.Role))
+	if x.Root() != x.Key {
+		shown.say("transaction", x.Transaction().Command)
+		shown.say("root", x.Root())
+	}
+	if shown.Retreats != "" {
+		shown.line += ", retreats " + shown.Retreats
+	}
+}

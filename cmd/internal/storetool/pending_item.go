@@ -50,6 +50,12 @@ type item struct {
 	WaitsAt  string `json:"line,omitempty"`      // of the Until that has postponed it
 	CleansUp string `json:"cleans_up,omitempty"` // the error of a part whose method Failed is to run
 
+	// Of an item of a transaction.
+	Role        pending.Role `json:"role,omitempty"`
+	Root        string       `json:"root,omitempty"`        // the key of the entity that decides
+	Transaction string       `json:"transaction,omitempty"` // the atomic command there, unless that has committed
+	Retreats    string       `json:"retreats,omitempty"`    // why a holder gives it up
+
 	line string
 }
 
@@ -66,6 +72,7 @@ func newItem(x *pending.Item, values render.Renderer) item {
 	shown.say("call id", x.Head.ID)
 	shown.addRoute(x)
 	shown.addHold(x)
+	shown.addTransaction(x)
 	shown.line += ": " + cli.Lines(string(values.Fields(x)))
 	shown.addOutcome(x, values)
 	if shown.Sort == pending.Call {

@@ -16,6 +16,7 @@ import (
 const aboutWhy = `Lists what is stuck in a running app of entities. With a key such as Order/17, or a bare id,
 it says what that entity waits for, and shows its steps, pending items, history and state.
 For an entity that a command holds, it follows the command's steps through the entities that they wait for.
+For one that a transaction holds, it follows the draft to its root, and on to what that waits for.
 URL is the address of the dashboard of any member. That member must set monitor.Options.States.`
 
 func why(args []string, s cli.Streams) error {
@@ -134,6 +135,8 @@ func (r *rows) addHold(h *explain.Hold) {
 		r.section("held by", 1)
 		r.addHoldItems([]explain.Item{*h.Holder}, 1)
 	}
+	r.section("held for transactions by", len(h.Drafts))
+	r.addHoldItems(h.Drafts, len(h.Drafts))
 	r.section(fmt.Sprintf("its steps: %d, of which %d running", h.StepCount, h.Running), h.StepCount)
 	r.addHoldItems(h.Steps, h.StepCount)
 	r.section(fmt.Sprintf("queued: %d", h.Queued), h.Queued)

@@ -8,9 +8,12 @@ import (
 
 // This file tells an operator what an order does to a hold. It follows obeyInHold of package entity.
 
-// CheckOrder refuses an item on which no order has an effect. The holder is that of its entity.
+// CheckOrder refuses an item on which no order has an effect. The holder is that of its entity, or nil.
 func CheckOrder(x, holder *pending.Item) error {
-	if x.From != pending.EndedStep {
+	if err := CheckTransaction(x); err != nil {
+		return err
+	}
+	if x.From != pending.EndedStep || holder == nil {
 		return nil
 	}
 	what := "a step that has ended"
@@ -25,9 +28,14 @@ func CheckOrder(x, holder *pending.Item) error {
 }
 
 // EffectOfAbort says in sentences what follows if an operator aborts a holder.
-const EffectOfAbort = "Its running steps fail, unless they have had their effect, and so do all later ones. " +
-	"Only the steps of an Undo, and the last ones without a Wait, are spared: " +
-	"you must do any other compensation by hand."
+func EffectOfAbort(holder *pending.Item) string {
+	if effect := effectInTransaction(holder); effect != "" {
+		return effect
+	}
+	return "Its running steps fail, unless they have had their effect, and so do all later ones. " +
+		"Only the steps of an Undo, and the last ones without a Wait, are spared: " +
+		"you must do any other compensation by hand."
+}
 
 // EffectOfSettling replaces [EffectInHold] if an operator fails a holder with a step that [IsUnsettled].
 const EffectOfSettling = "It waits no longer for its call in doubt, which nothing takes back: " +
@@ -45,6 +53,9 @@ func IsUnsettled(x *pending.Item) bool {
 // EffectInHold says in sentences what follows if an operator fails or drops an item. It is empty for
 // one that is no part of a hold, and for which no step waits.
 func EffectInHold(x *pending.Item, drop bool) string {
+	if effect := effectInTransaction(x); effect != "" {
+		return effect
+	}
 	switch hasBegun := x.Wait().Course.HasBegun(); {
 	case x.From == pending.Holder && !drop && x.Fault == "":
 		return "Its running steps fail, unless they have had their effect, and a sleep ends. " +

@@ -211,6 +211,8 @@ func (f *commandProblems) waiting() (all []explain.Group) {
 		of := groupName{pending.Waiting, n.Type()}
 		if n.Holds {
 			of.sort = pending.Holding
+		} else if n.From == pending.Drafted {
+			of.sort = pending.Draft
 		}
 		if byType[of] == nil {
 			byType[of] = &explain.Group{Sort: of.sort, Type: explain.Visible(of.name)}

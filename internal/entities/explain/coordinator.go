@@ -127,7 +127,7 @@ func (g *Group) Add(age time.Duration, describe func() (key, from string, a Atte
 	}
 	key, from, a := describe()
 	w := Waiter{Key: KeyText(key), Age: age, Why: a.Past(), Next: a.Future(), Step: a.Step}
-	if g.Sort == pending.Holding { // its notice has a fault or a warning, and no sender
+	if g.Sort == pending.Holding || g.Sort == pending.Draft { // its notice has a fault or a warning, and no sender
 		w.Why = sentence("It holds its entity: " + a.Error)
 	} else if from != key {
 		w.From = senderText(from)

@@ -34,3 +34,11 @@ func (s *State) hintOfFailure(x *Item) string {
 	}
 	return "End it with an error, without running it"
 }
+
+// hintOfAbort says what the verb [Abort] does to a holder.
+func hintOfAbort(holder *pending.Item) string {
+	if holder.Role() != pending.NoRole {
+		return "Roll it back, with all its steps"
+	}
+	return hintAbort
+}

@@ -14,7 +14,8 @@ import (
 // Hold has the command that waits for its steps, and the commands behind it. Each list has its own
 // bound, so that none hides another.
 type Hold struct {
-	Holder *Item `json:",omitempty"` // nil while the queue runs after its end
+	Holder *Item  `json:",omitempty"` // nil while only drafts hold the entity, or the queue runs after its end
+	Drafts []Item `json:",omitempty"` // the oldest first; only those that have read share an entity
 
 	// Trail has the keys that the summary names, in their order.
 	Trail []string `json:",omitempty"`
@@ -33,6 +34,7 @@ const mostQueued = 20
 type hold struct {
 	holder *pending.Item   // nil if there is none
 	steps  []*pending.Item // in the order of their start
+	drafts []*pending.Item
 	queue  []*pending.Item
 }
 
@@ -41,6 +43,8 @@ func holdIn(items []pending.Item) (h hold) {
 		switch x := &items[i]; {
 		case x.From == pending.Holder:
 			h.holder = x
+		case x.From == pending.Drafted:
+			h.drafts = append(h.drafts, x)
 		case x.From == pending.InQueue:
 			h.queue = append(h.queue, x)
 		case pending.IsStep(x.From):
@@ -91,14 +95,24 @@ func (h *hold) takesLong(now time.Time) bool {
 
 // delays reports whether an item that is no part of the hold cannot run before its end.
 func (h *hold) delays(x *pending.Item) bool {
-	leavesOnTime := x.Sort() == pending.Timer && x.To != x.Key
-	return h.holder != nil && !x.InHold() && x.Sort() != pending.Call && !leavesOnTime
+	leavesOnTime := h.holder != nil && x.Sort() == pending.Timer && x.To != x.Key
+	return h.isHeld() && !x.InHold() && x.Sort() != pending.Call && !leavesOnTime
+}
+
+func (h *hold) isHeld() bool { return h.holder != nil || len(h.drafts) > 0 }
+
+// name returns that of what holds the entity.
+func (h *hold) name() string {
+	if h.holder != nil {
+		return Visible(h.holder.Type())
+	}
+	return "a draft of " + transactionOf(h.drafts[0])
 }
 
 // explainHold returns nil for an entity that is free.
 func (s *State) explainHold(now time.Time, live *Answer) *Hold {
 	h := &s.hold
-	if h.holder == nil && len(h.queue) == 0 {
+	if !h.isHeld() && len(h.queue) == 0 {
 		return nil
 	}
 	shown := &Hold{StepCount: len(h.steps), Running: len(h.running()), Queued: commandsIn(h.queue)}
@@ -110,6 +124,7 @@ func (s *State) explainHold(now time.Time, live *Answer) *Hold {
 		shown.Holder.Stuck = shown.Holder.Stuck || h.takesLong(now)
 		s.describe(shown.Holder, now)
 	}
+	shown.Drafts = s.explainDrafts(now, live)
 
 	for _, x := range h.steps {
 		shown.Steps = append(shown.Steps, s.item(x, now, live))

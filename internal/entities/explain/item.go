@@ -31,6 +31,9 @@ type Item struct {
 	Part uint64 `json:",omitempty"` // the number of a later part, from 2
 	Line string `json:",omitempty"` // of the Until that has postponed it
 
+	Role pending.Role `json:",omitempty"` // in a transaction
+	Root string       `json:",omitempty"` // the key of the entity that decides that
+
 	stored   *pending.Item
 	attempts Attempts
 }
@@ -120,8 +123,9 @@ func (s *State) describe(shown *Item, now time.Time) {
 	if x.InHold() {
 		s.describeInHold(shown, now)
 	} else if s.hold.delays(x) && (shown.Sort == pending.Waiting || shown.attempts.Next < time.Second) {
-		shown.Next = "It waits for the end of " + Visible(s.hold.holder.Type()) + "."
+		shown.Next = "It waits for the end of " + s.hold.name() + "."
 	}
+	s.describeRole(shown)
 	s.describeCourse(shown, now)
 
 	ordered := func(o steer.Order) bool { return o.Key == s.key && o.Item == x.ID() && o.Verb != steer.Accept }

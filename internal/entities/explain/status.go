@@ -21,7 +21,7 @@ func (a *App) Status(key, encoded []byte) (string, error) {
 		return "", err
 	}
 	w := work.Of(p)
-	if w.IsHeld() || len(w.In(work.Queue)) > 0 || postponedIn(w) > 0 {
+	if w.IsHeld() || w.HasDrafts() || len(w.In(work.Queue)) > 0 || postponedIn(w) > 0 {
 		return "waiting", nil
 	}
 

@@ -12,12 +12,13 @@ import (
 
 // A holder waits for a request, which waits in its receiver, perhaps behind a holder that waits in
 // turn. This file follows that trail. Of several requests it takes the oldest: the holder needs all.
+// From an entity that only drafts hold, it goes to the root of the oldest; see drafts.go.
 // The states are read one after another, so a trail is only as true as it stands still.
 
 // mostFollowed bounds the receivers that are read for one entity.
 const mostFollowed = 8
 
-// receiver is the entity to which the oldest request of a holder has gone.
+// receiver is the entity to which the oldest request of a holder has gone, or the root of a draft.
 type receiver struct {
 	state *State // nil if it has none, or after an error
 	err   error
@@ -28,23 +29,32 @@ type receiver struct {
 func (s *State) Follow(read func(key string) (*State, error), readRows scan.RowsFunc) {
 	s.receivers = map[string]receiver{s.key: {state: s}}
 	for at := s; len(s.receivers) <= mostFollowed; {
-		request := at.hold.oldestRequest()
-		if request == nil {
+		key, request := at.hold.awaited()
+		if _, seen := s.receivers[key]; seen || key == "" {
 			return
 		}
-		if _, seen := s.receivers[request.To]; seen {
-			return
-		}
-		next, err := read(request.To)
-		if next != nil && next.fetchArrival(request, readRows) != nil {
+		next, err := read(key)
+		if next != nil && request != nil && next.fetchArrival(request, readRows) != nil {
 			return // rows wait for a commit, so a delay is no fault of that entity
 		}
-		s.receivers[request.To] = receiver{next, err}
-		if next == nil || next.arrivalOf(request) == nil {
+		s.receivers[key] = receiver{next, err}
+		if next == nil || request != nil && next.arrivalOf(request) == nil {
 			return
 		}
 		at = next
 	}
+}
+
+// awaited returns the key of the entity that is next on the trail; empty at its end. The request is nil if that is
+// the root of a draft.
+func (h *hold) awaited() (key string, request *pending.Item) {
+	if request := h.oldestRequest(); request != nil {
+		return request.To, request
+	}
+	if h.holder == nil && len(h.drafts) > 0 {
+		return h.drafts[0].Root(), nil
+	}
+	return "", nil
 }
 
 // oldestRequest returns nil if no step runs in another entity.
@@ -68,7 +78,8 @@ func (s *State) arrivalOf(step *pending.Item) *pending.Item {
 }
 
 func isArrival(x, step *pending.Item) bool {
-	return x.Head.Step == step.Head.Step && x.Sender() == step.Key
+	isSame := x.Head.Step == step.Head.Step || step.Role() == pending.AsLanding && x.Sort() == pending.Draft
+	return isSame && x.Sender() == step.Key
 }
 
 // trail puts into words what the holder of an entity waits for.
@@ -83,26 +94,37 @@ type trail struct {
 	stuck     bool
 }
 
-// summarizeHold lets the holder speak for the entity, since all else waits for it.
+// summarizeHold lets the holder or the oldest draft speak for the entity, since all else waits for that.
 func (s *State) summarizeHold(e *Entity, live *Answer) {
 	holder := e.Hold.Holder
-	if holder == nil {
+	if holder == nil && len(e.Hold.Drafts) == 0 {
 		e.Status = "waiting"
 		e.Doing = "Running its queue of " + counted(e.Hold.Queued, "command") + "."
 		return
 	}
-	first := holder.Type + " has held it for " + Roughly(e.At.Sub(holder.Since))
+	if holder == nil {
+		holder = &e.Hold.Drafts[0]
+	}
+	first := s.hold.name() + " has held it for " + Roughly(e.At.Sub(holder.Since))
 	if e.Hold.Queued > 0 {
 		first += ", with " + counted(e.Hold.Queued, "command") + " queued"
 	}
+	if holder.Sort == pending.Draft {
+		first = strings.ToUpper(first[:1]) + first[1:]
+	}
 	t := trail{now: e.At, live: live, receivers: s.receivers, sentences: []string{first + "."}}
 	passed := []*State{s}
-	for at := t.passHolder(s, "It"); at != nil; at = t.passHolder(at, "That") {
-		if slices.Contains(passed, at) {
-			t.next = "These commands wait for each other, so one request is about to be refused with ErrBusy."
+	for at := t.pass(s, "It"); at != nil; {
+		if i := slices.Index(passed, at); i >= 0 {
+			t.next = endOfCycle(passed[i:])
 			break
 		}
+		subject := "That"
+		if passed[len(passed)-1].hold.holder == nil {
+			subject = "The root"
+		}
 		passed = append(passed, at)
+		at = t.pass(at, subject)
 	}
 
 	e.Summary = Summary{Key: e.Key, Status: "waiting", Doing: strings.Join(t.sentences, " "), Why: t.why, Next: t.next}
@@ -112,11 +134,29 @@ func (s *State) summarizeHold(e *Entity, live *Answer) {
 	}
 }
 
-// passHolder says what the holder of a state waits for. It returns the state whose holder is next on
-// the trail; nil at the end.
+// endOfCycle says what becomes of some entities that wait for each other.
+func endOfCycle(all []*State) string {
+	if slices.ContainsFunc(all, func(s *State) bool { return s.hold.isInTransaction() }) {
+		return "These commands wait for each other, so one of them is about to give way."
+	}
+	return "These commands wait for each other, so one request is about to be refused with ErrBusy."
+}
+
+// pass says what holds a state, and what that waits for. It returns the state that is next on the trail; nil at the
+// end.
+func (t *trail) pass(s *State, subject string) *State {
+	if s.hold.holder == nil {
+		return t.passDraft(s, subject)
+	}
+	return t.passHolder(s, subject)
+}
+
+// passHolder is pass for a state with a holder.
 func (t *trail) passHolder(s *State, subject string) *State {
 	h := &s.hold
-	if w := h.holder.Wait(); w.Interruption != nil {
+	if w := h.holder.Wait(); h.phase() != "" {
+		subject += " " + h.phase() + ", and"
+	} else if w.Interruption != nil {
 		subject += " was interrupted, and"
 	} else if w.Course.Is(pending.Cleans) {
 		subject += " has failed, and"
@@ -163,10 +203,10 @@ func (t *trail) passRequest(request *pending.Item, waits string) *State {
 	switch s := to.state; {
 	case !isRead:
 		t.say("%s.", waits)
-		t.next = "The page of that entity says more."
+		t.next = readElsewhere
 	case to.err != nil:
 		t.say("%s.", waits)
-		t.why = sentence("That entity cannot be read: " + Visible(to.err.Error()))
+		t.why = cannotRead(to.err)
 	case x == nil:
 		t.say("%s.", waits)
 		t.next = "The request or its reply is on its way."
@@ -175,8 +215,11 @@ func (t *trail) passRequest(request *pending.Item, waits string) *State {
 		return s
 	case x.Sort() == pending.Postponed:
 		return t.passWaiter(s, x, waits)
-	case s.hold.holder != nil:
-		t.say("%s, which is queued%s behind %s.", waits, s.hold.placeOf(x), Visible(s.hold.holder.Type()))
+	case x.Sort() == pending.Draft:
+		t.say("%s.", waits)
+		t.endAtLanding(s, x)
+	case s.hold.isHeld():
+		t.say("%s, which is queued%s behind %s.", waits, s.hold.placeOf(x), s.hold.name())
 		return s
 	case x.From == pending.InQueue:
 		t.say("%s, which is queued%s and about to run.", waits, s.hold.placeOf(x))
@@ -193,14 +236,21 @@ func (t *trail) passRequest(request *pending.Item, waits string) *State {
 	return nil
 }
 
+// readElsewhere ends a trail that is longer than [mostFollowed].
+const readElsewhere = "The page of that entity says more."
+
+func cannotRead(why error) string {
+	return sentence("That entity cannot be read: " + Visible(why.Error()))
+}
+
 // passWaiter is passRequest for one that is postponed in a state.
 func (t *trail) passWaiter(s *State, x *pending.Item, waits string) *State {
 	waits += ", which is postponed"
 	if x.Wait().Course.Parts > 0 {
 		waits += " as " + Visible(x.Type())
 	}
-	if holder := s.hold.holder; holder != nil {
-		t.say("%s, behind %s.", waits, Visible(holder.Type()))
+	if s.hold.isHeld() {
+		t.say("%s, behind %s.", waits, s.hold.name())
 		return s
 	}
 	t.say("%s.", waits)

@@ -19,8 +19,8 @@ func (s *State) describeCourse(shown *Item, now time.Time) {
 	}
 	if shown.Sort == pending.Postponed {
 		shown.Next = futureOfWaiter(shown, now)
-		if holder := s.hold.holder; holder != nil {
-			shown.Next += " It cannot run before the end of " + Visible(holder.Type()) + "."
+		if s.hold.isHeld() {
+			shown.Next += " It cannot run before the end of " + s.hold.name() + "."
 		}
 	}
 	if course.Parts == 0 {

@@ -42,7 +42,7 @@ func (r Renderer) prepare(name string, encoded []byte) []byte {
 // Fields returns the command or the request of an item.
 func (r Renderer) Fields(x *pending.Item) json.RawMessage {
 	switch {
-	case x.IsSleep():
+	case x.IsBare():
 		return json.RawMessage("{}")
 	case x.IsSkipped():
 		return json.RawMessage(`{"Count":` + string(x.Body) + "}")
@@ -127,6 +127,7 @@ func (r Renderer) itemFields(x *pending.Item) map[string]any {
 	if x.InHold() || x.From == pending.Waiter {
 		expandHold(fields, x)
 	}
+	expandTransaction(fields, x)
 	if x.Head.Form == pending.Result {
 		if result := r.Result(x); result != nil {
 			fields["Result"] = result
@@ -173,6 +174,16 @@ func expandHold(fields map[string]any, x *pending.Item) {
 	}
 	if w.Interruption != nil {
 		setText(fields, "Interruption", w.Interruption.Text)
+	}
+}
+
+// expandTransaction adds what an item is to a transaction.
+func expandTransaction(fields map[string]any, x *pending.Item) {
+	setText(fields, "Role", string(x.Role()))
+	setText(fields, "Root", x.Root())
+	setText(fields, "Transaction", x.Transaction().Command)
+	if x.From == pending.Holder {
+		setText(fields, "Retreats", x.Wait().Retreat.String())
 	}
 }
 
