@@ -98,7 +98,8 @@ func TestCommandsShowADraftAndAbortOnlyItsRoot(t *testing.T) {
 		`It waits for its root to decide. The root waits for Purse.putIn in Purse/bob, which is queued behind `+
 		`Purse.review. That waits for the call Purse.inquire. Attempt 1 failed: no answer.`,
 		`A draft creates one only when it lands`,
-		`held for transactions by\n  draft Purse.putIn, id \d+, from Clerk/1.*: \{\}\n    Its changes count if Clerk.move`)
+		`held for transactions by\n  draft Purse.putIn, id \d+, from Clerk/1.*: \{\}\n`,
+		`Its changes count if Clerk.move in Clerk/1 commits`)
 	g.await("why Clerk/1").matches(t, `It decides once its steps have ended`)
 	g.await("why Purse/bob").matches(t, `queued Purse.putIn.*\n    It belongs to Clerk.move in Clerk/1.`)
 

@@ -10,6 +10,9 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/entities/landing"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
+	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/sheaftest"
 )
 
@@ -87,7 +90,7 @@ func TestReleaseIsRefusedThatCannotLandADraft(t *testing.T) {
 		}{
 			{releaseWith(0, retyped), []string{`output "notices"`, "Cents", remedy}},
 			{releaseWith(1), []string{"no longer has this output", remedy}},
-			{promising(1, []sheaf.Outlet{notices.To(sink)}), []string{"the draft of pledge", "(Account.remind) is gone"}},
+			{promising(1, []sheaf.Outlet{notices.To(sink)}), []string{"draft of pledge", "(Account.remind) is gone"}},
 		} {
 			_, err := sheaf.Open(ctx, cfg, c.app)
 			wantError(t, err, c.texts...)
@@ -139,6 +142,24 @@ func TestErasingShowsNoDraftAndLosesNone(t *testing.T) {
 		time.Sleep(time.Minute)
 		if sum := totalsOf(in.Scan(ctx).All()); sum.postings != 2 || sum.cents != 0 {
 			t.Errorf("after the decision, the entities have %+v", sum)
+		}
+	})
+}
+
+func TestDraftThatCannotLandYetIsShown(t *testing.T) {
+	withDraft(t, func(ctx context.Context, t *testing.T, _ sheaf.Config, in *instance) {
+		s, _, err := in.Get(ctx, "Account/ann")
+		must(t, err)
+		work.Of(s.Pending).Drafts()[0].IsCommitted = true
+		parts := inside.PartsOf[state](in)
+		stored, err := parts.Codec.Append(nil, &s)
+		must(t, err)
+
+		encoded, err := landing.In(parts.Objects, parts.Newest()).State(ctx, "Account/ann", stored, nil)
+		var shown state
+		must(t, errors.Join(err, parts.Codec.Decode(encoded, &shown)))
+		if a := shown.Of.Account; a == nil || a.Cents != 5 {
+			t.Errorf("a reader sees %+v", a)
 		}
 	})
 }
