@@ -6,7 +6,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
-// This file tells an operator what an order does to a transaction. Only its root decides, and only once (I33).
+// This file tells an operator what an order does to a transaction. Only its root decides, and only once (I34).
 
 // CheckTransaction refuses an item whose end would tear its transaction.
 func CheckTransaction(x *pending.Item) error {

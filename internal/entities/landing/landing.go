@@ -1,4 +1,4 @@
-// Package landing lets the readers of an epoch see each transaction whole, or not at all (I33). It needs none of the
+// Package landing lets the readers of an epoch see each transaction whole, or not at all (I34). It needs none of the
 // app's types.
 //
 // The root of a transaction commits first, and in that turn sends a Land to each participant. So an epoch may have

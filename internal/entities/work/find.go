@@ -1,6 +1,7 @@
 package work
 
 import (
+	"encoding/binary"
 	"strconv"
 
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
@@ -27,9 +28,10 @@ func (d *Desk) ByID(id string) *Item {
 
 // ByStep fetches the command that is a step of another entity; nil if it has ended.
 func (d *Desk) ByStep(step uint64, name string) *Item {
+	id := binary.AppendUvarint(nil, step)
 	is := func(x *Item) bool {
 		mayBe := x.name == name || x.KeepsSender() // a later part has another name
-		return mayBe && x.Head().Step == step
+		return mayBe && x.headContains(id) && x.Head().Step == step
 	}
 	if x := d.Find(is, commandPlaces()...); x != nil {
 		return x
