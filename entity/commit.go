@@ -2,7 +2,6 @@ package entity
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
 	"unsafe"
 
@@ -197,12 +196,6 @@ func (v *visit) commitRows(t *Turn, field *unsafe.Pointer) {
 		*field = v.newValue()
 	}
 	v.state.Rows = t.rows.edit.Commit()
-}
-
-// newValue returns a zero value of the entity's kind.
-func (v *visit) newValue() unsafe.Pointer {
-	kind, _ := v.list.kinds.FieldByName(kindIn(v.key))
-	return reflect.New(kind.Type.Elem()).UnsafePointer()
 }
 
 // dropUnknown follows a turn that has succeeded. It reports whether it has changed the state.

@@ -52,6 +52,11 @@ func TestNoEffectHappensWithoutAWord(t *testing.T) {
 			room := bookRoom(t, roomRequest{Text: "book"})
 			return errors.Join(creditStock(t), errorOf(room))
 		}, hotel: "book, void room 7", warning: lacksWord}, lacksWord},
+		"another request runs beside it, and nothing waits for either": {undoCase{do: func(t *entity.Turn) error {
+			entity.TellStep(t, "b", credit{1})
+			entity.TellStep(t, "stock", credit{1})
+			return nil
+		}, warning: lacksWord}, lacksWord},
 		"a question writes": {undoCase{do: func(t *entity.Turn) error {
 			return errorOf(entity.AskStep(t, "stock", Deposit{1}))
 		}, warning: lacksWord}, lacksWord},

@@ -36,8 +36,8 @@ const settleTime = time.Millisecond
 // its default, the sink would stop encoding while it waits for the brokers.
 const mostBuffered = 1 << 18
 
-// retryPause precedes the next try of a request. The client may pick a broker that hangs several times in a row. With its
-// own pauses, which double, the dialer would by then have stopped avoiding that broker.
+// retryPause precedes the next try of a request. The client may pick a broker that hangs several times in a row. With
+// its own pauses, which double, the dialer would by then have stopped avoiding that broker.
 func retryPause(failures int) time.Duration {
 	const step, longest = 50 * time.Millisecond, 5 * time.Second
 	return min(time.Duration(failures+1)*step, longest)

@@ -10,8 +10,8 @@ import (
 // A step's word says what becomes of it if its command fails: Undo or Stays. No effect happens without one, unless
 // the command commits once that step has succeeded (I31).
 //
-//	a request without a word ─┬─ the method then returns nil ─▶ it may write
-//	                          └─ or else it must only read ───▶ its receiver refuses to write ─▶ a fault
+//	a request without a word ─┬─ it runs alone, and the method then returns nil ─▶ it may write
+//	                          └─ or else it must only read ─▶ its receiver refuses to write ─▶ a fault
 //
 // Only the receiver knows whether a request writes. Its refusal has had no effect, so the fault still comes first.
 
@@ -100,7 +100,7 @@ func (r *Run) applyWords(round *Round) error {
 		case x.Sort == Call && !r.letsCallStay(round):
 			return fmt.Errorf("%v does not say what becomes of it if the command fails: %s", x, wordRemedy)
 		case x.Sort == Call:
-		case round.Commits && !r.Terms.MustOnlyRead:
+		case round.Commits && !r.Terms.MustOnlyRead && r.isLoneRequest(x):
 			x.Flags |= pending.Last
 		default:
 			x.Flags |= pending.MustOnlyRead
@@ -123,6 +123,13 @@ func (r *Run) letsCallStay(round *Round) bool {
 func (r *Run) isLoneCommand(x *Step) bool {
 	isOther := func(y *Step) bool { return y.takesTime() && y.ordinal != x.ordinal }
 	return x.Sort == Request && x.Encode == nil && !has(r.fresh, isOther)
+}
+
+// isLoneRequest reports whether no other new request runs beside one. Of two, either may be refused while the other
+// takes effect, as a debit and its credit.
+func (r *Run) isLoneRequest(x *Step) bool {
+	isOther := func(y *Step) bool { return y.Sort == Request && y.isForward() && y.ordinal != x.ordinal }
+	return !has(r.fresh, isOther)
 }
 
 // assumesSuccess reports whether the Wait for a step is to return as if that had succeeded.
@@ -193,7 +200,7 @@ func (r *Run) awaitsWord() bool {
 // lackOfWord returns the fault of a command with such a step.
 func (r *Run) lackOfWord() error {
 	const text = "%v would have an effect, and does not say what becomes of that if the command fails: %s, %s; " +
-		"only a last TellStep needs no word, if the method returns nil after its success"
+		"only a last TellStep needs no word, if it runs alone, and the method returns nil after its success"
 	return fmt.Errorf(text, &r.hold.Steps[r.lackingWord()], wordRemedy, atomicRemedy)
 }
 

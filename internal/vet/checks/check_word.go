@@ -108,7 +108,25 @@ func (p *pass) isLast(call *ast.CallExpr, f *source.Function) bool {
 	isAwaited := p.HasCall(f.Body, func(wait *ast.CallExpr) bool {
 		return p.effects.Waits(wait) && p.isFromStep(wait, call)
 	})
-	return !isAwaited || !p.hasReply(call) && p.runsAlone(call, f)
+	if !isAwaited {
+		return !p.hasRequestBeside(call, f)
+	}
+	return !p.hasReply(call) && p.runsAlone(call, f)
+}
+
+// hasRequestBeside reports whether a function can start another request before or after one, or the same one in a
+// loop, without a wait between them.
+func (p *pass) hasRequestBeside(step *ast.CallExpr, f *source.Function) bool {
+	return p.HasCall(f.Body, func(other *ast.CallExpr) bool {
+		return p.Is(other, "entity.TellStep", "entity.AskStep") && p.Owner(other) == f &&
+			(p.reachesWithoutWait(other, step, f) || p.reachesWithoutWait(step, other, f))
+	})
+}
+
+func (p *pass) reachesWithoutWait(from, to *ast.CallExpr, f *source.Function) bool {
+	return f.Reaches(from, to) && !p.HasCall(f.Body, func(wait *ast.CallExpr) bool {
+		return p.effects.Waits(wait) && f.Reaches(from, wait) && f.Reaches(wait, to)
+	})
 }
 
 // hasReply reports whether a call returns the step of a question. Sheaf cannot assume the success of that.
@@ -129,9 +147,7 @@ func (p *pass) runsAlone(step *ast.CallExpr, f *source.Function) bool {
 		isBeside := p.HasCall(f.Body, func(first *ast.CallExpr) bool {
 			return p.Is(first, "entity.First") && p.isRival(step, first) && p.isRival(other, first)
 		})
-		return isBeside || f.Reaches(other, step) && !p.HasCall(f.Body, func(wait *ast.CallExpr) bool {
-			return p.effects.Waits(wait) && f.Reaches(other, wait) && f.Reaches(wait, step)
-		})
+		return isBeside || p.reachesWithoutWait(other, step, f)
 	})
 }
 
