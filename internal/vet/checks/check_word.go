@@ -118,7 +118,9 @@ func (p *pass) isLast(call *ast.CallExpr, f *source.Function) bool {
 // loop, without a wait between them.
 func (p *pass) hasRequestBeside(step *ast.CallExpr, f *source.Function) bool {
 	return p.HasCall(f.Body, func(other *ast.CallExpr) bool {
-		return p.Is(other, "entity.TellStep", "entity.AskStep") && p.Owner(other) == f &&
+		isFromHelper := p.returnsStep(other) && p.effects.Wordless(other) != ""
+		isRequest := isFromHelper || p.Is(other, "entity.TellStep", "entity.AskStep")
+		return isRequest && p.Owner(other) == f &&
 			(p.reachesWithoutWait(other, step, f) || p.reachesWithoutWait(step, other, f))
 	})
 }

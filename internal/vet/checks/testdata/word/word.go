@@ -69,8 +69,15 @@ func void(t *entity.Turn) {
 type unawaited struct{}
 
 func (unawaited) Apply(t *entity.Turn, o *shop.Order) error {
+	shop.TakeOne(t)
+	return nil
+}
+
+type fanOut struct{}
+
+func (fanOut) Apply(t *entity.Turn, o *shop.Order) error {
 	for range 3 {
-		shop.TakeOne(t)
+		shop.TakeOne(t) // want `Take writes`
 	}
 	return nil
 }
