@@ -79,11 +79,11 @@ func BenchmarkPending(b *testing.B) {
 func costOfOneMore(b *testing.B, beside int, item func(i int) entity.Event) (cpuSeconds, bytes float64) {
 	const added = 200
 	o := openBusyJob(b, backend.ObjectStore("file://"+b.TempDir(), "one"))
-	o.sendAll(beside, item)
+	o.addPending(0, beside, item)
 
 	cpu, written := workload.CPUTime(), o.written()
 	for i := range added {
-		o.sendAll(1, func(int) entity.Event { return item(beside + i) })
+		o.addPending(beside+i, 1, item)
 	}
 	cpu, written = workload.CPUTime()-cpu, o.written()-written
 
@@ -91,10 +91,26 @@ func costOfOneMore(b *testing.B, beside int, item func(i int) entity.Event) (cpu
 	if err != nil || s.Pending.Len() != beside+added {
 		b.Fatalf("%d items are pending, want %d: %v", s.Pending.Len(), beside+added, err)
 	}
-	if err := o.in.Close(b.Context()); err != nil && !errors.As(err, new(*sheaf.RejectedError)) { // a line still waits
-		b.Fatal(err)
-	}
+	o.mustCommit(o.in.Close(b.Context()))
 	return cpu.Seconds() / added, written / added
+}
+
+// addPending sends n items from the one with the number first, and waits for their checkpoint.
+func (o office) addPending(first, n int, item func(i int) entity.Event) {
+	for i := range n {
+		if _, err := o.sender.Send(o.b.Context(), item(first+i)); err != nil {
+			o.b.Fatal(err)
+		}
+	}
+	o.mustCommit(o.sender.Flush(o.b.Context()))
+}
+
+// mustCommit checks the result of Flush or Close. Both report a line that waits, although they have committed it.
+func (o office) mustCommit(err error) {
+	o.b.Helper()
+	if _, waits := errors.AsType[*sheaf.RejectedError](err); err != nil && !waits {
+		o.b.Fatal(err)
+	}
 }
 
 // BenchmarkTimerSwap measures a command that cancels one of the timers of its entity (durable actor), and sets
