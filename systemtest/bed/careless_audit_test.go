@@ -73,8 +73,9 @@ func (z *bazaar) audit() {
 	var sealed *sealedBazaar
 	flushed := false
 	// A condition that hangs is no fault that heals: it may strike now. Its command then rests for a minute,
-	// and the backoffs of all that has waited for it follow.
-	z.awaitWithin(patience+time.Minute, "each mission has ended", func() bool {
+	// and the backoffs of all that has waited for it follow. And a command that an outage has delayed keeps the
+	// timers late for as long as that has lasted (I14), also those for which it waits itself.
+	z.awaitWithin(patience+time.Minute+bazaarOutage, "each mission has ended", func() bool {
 		// With a journal, no epoch may have the turns that the callers have seen.
 		if all := z.opened(); !flushed && len(all) > 0 && z.allAnswered() {
 			flushed = all[0].instance().Flush(z.over) == nil

@@ -34,7 +34,7 @@ type Pager interface {
 	Pages() rows.Pages
 }
 
-// Open begins a turn of the entity with a key. See [Upgrade] for a state of release v0.3.0.
+// Open begins a turn of the entity with a key. See [Upgrade] for a state whose list has no order.
 func Open(key string, p *Pending, storage Storage) Desk {
 	w := Of(*p)
 	if w != noWork {
