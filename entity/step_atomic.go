@@ -20,6 +20,20 @@ import (
 type drafting struct {
 	rows     []rows.Change // guarded like the turn's edit
 	messages vnode.Outbox
+
+	inherited []work.Item // the timers, schedules and calls that earlier steps have added
+}
+
+// inheritedIDs returns the ids of those; nil outside a participant.
+func (d *drafting) inheritedIDs() map[string]bool {
+	if d == nil || len(d.inherited) == 0 {
+		return nil
+	}
+	ids := make(map[string]bool, len(d.inherited))
+	for i := range d.inherited {
+		ids[d.inherited[i].ID()] = true
+	}
+	return ids
 }
 
 // isAtomic reports whether the method runs within a transaction, if it has steps.

@@ -40,6 +40,11 @@ func (t *Turn) reservations() (all []reservation) {
 	for _, x := range slices.Backward(t.unstaged) {
 		added = slices.Insert(added, min(x.index, len(added)), x.staged)
 	}
+
+	// The next run finds what the draft has without drawing it, and would give its number to a new one.
+	if inherited := t.draft.inheritedIDs(); inherited != nil {
+		added = slices.DeleteFunc(added, func(x staged) bool { return inherited[x.ID()] })
+	}
 	for i := range added {
 		if x := &added[i]; x.IsTimer() || x.IsOpenCall() {
 			sort, body := steps.Target(x.To(), x.Name()), xxh3.Hash(codec.WithoutZones(x.Body()))
