@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
 )
 
@@ -28,5 +29,36 @@ func TestStepsToOneEntityDrawTheirOwnNumbers(t *testing.T) {
 		calls, _ := s.counts()
 		want(t, "the ids of calls", calls, 2)
 		b.wantCents("log=2 b=1")
+	})
+}
+
+func TestStepWhoseResultHasNoRoomDoesNotLand(t *testing.T) {
+	const steps = 270
+	acts := repertoire{
+		"bulky": func(_ *entity.Turn, a *Account, cents string) (string, error) {
+			a.Cents += len(cents)
+			return strings.Repeat("x", 63<<10), nil
+		},
+		"tolerant": func(t *entity.Turn, _ *Account, cents string) (string, error) {
+			var all []entity.Step[string]
+			for i := range steps {
+				all = append(all, stepTo(t, fmt.Sprint(i, ":bulky:", cents)))
+			}
+			for _, step := range all {
+				_ = errorOf(step)
+			}
+			return "done", nil
+		},
+	}
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(dealing(nil, acts))
+		b.wantDeal("teller", "tolerant", "", "done") // a reader loses only its result
+		for _, d := range []deal{{"tolerant", "1"}, {"run", "c:tolerant:1"}} {
+			wantError(t, b.try(entity.Telling("teller", d)), sheaf.ErrTooLarge)
+		}
+		for i := range steps {
+			b.wantCents(fmt.Sprint(i, "=0"))
+		}
+		b.wantNoWork()
 	})
 }

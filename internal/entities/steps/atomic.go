@@ -70,7 +70,7 @@ func (r *Run) whyNotAtomic() error {
 // which its command is refused all the same, or nil.
 func (r *Run) whyNoCommit() error {
 	for i, v := range r.visits {
-		if x := &r.hold.Steps[i]; x.isSetback() && v.seenAt == 0 {
+		if x := &r.hold.Steps[i]; x.isSetback() && (v.seenAt == 0 || x.landsAfterFailure()) {
 			return x.Head.Failure
 		}
 	}
@@ -94,6 +94,12 @@ func (r *Run) whyNoCommit() error {
 		return WriteError{}
 	}
 	return nil
+}
+
+// landsAfterFailure reports whether a step that has failed would commit all the same, since only its result had no
+// room. It shares its scope with others, and so cannot be rolled back alone.
+func (x *Step) landsAfterFailure() bool {
+	return slices.ContainsFunc(pending.ParseClaims(x.Claims), pending.Claim.Lands)
 }
 
 // AllClaims returns those of the holder's steps, and of its reservations. The losers of a race are rolled back.
