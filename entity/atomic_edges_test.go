@@ -62,3 +62,44 @@ func TestStepWhoseResultHasNoRoomDoesNotLand(t *testing.T) {
 		b.wantNoWork()
 	})
 }
+
+func TestStepThatCannotBeginFailsItsTransaction(t *testing.T) {
+	large := write(strings.Repeat("x", 600<<10))
+	for name, c := range map[string]struct {
+		do      func(*entity.Turn)
+		commits bool
+	}{
+		"without a Wait": {do: func(t *entity.Turn) { entity.TellStep(t, "secret", large) }},
+		"beside a refusal that is heard": {do: func(t *entity.Turn) {
+			entity.TellStep(t, "secret", large)
+			_ = errorOf(stepTo(t, "b:add:-1"))
+		}},
+		"in a round that is too long": {do: func(t *entity.Turn) {
+			for range 1000 {
+				stepTo(t, "secret:add:1")
+			}
+			_ = errorOf(stepTo(t, "b:add:1"))
+		}},
+		"with a Wait": {commits: true, do: func(t *entity.Turn) { _ = errorOf(entity.TellStep(t, "secret", large)) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b *branch) {
+				b.open(dealing(nil, repertoire{"do": func(t *entity.Turn, _ *Account, _ string) (string, error) {
+					err := errorOf(stepTo(t, "a:add:1"))
+					c.do(t)
+					return "", err
+				}}))
+				_, err := b.deal("teller", "do", "")
+				if c.commits {
+					must(t, err)
+					b.wantCents("a=1")
+					return
+				}
+				wantError(t, err, sheaf.ErrTooLarge)
+				want(t, "the refusal names another entity", strings.Contains(fmt.Sprint(err), "secret"), false)
+				b.wantCents("a=0 b=0 secret=0")
+				b.wantNoWork()
+			})
+		})
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
@@ -66,6 +67,16 @@ func (r *Run) whyNotAtomic() error {
 	return nil
 }
 
+// noteUnbegun follows the start of a step that a limit keeps from beginning, and returns [Handle].unbegun. No stored
+// step tells whether the method has waited for this one.
+func (r *Run) noteUnbegun(why *errkind.Error) int {
+	if r.Terms.Root == "" {
+		return 0
+	}
+	r.unbegun = append(r.unbegun, why)
+	return len(r.unbegun)
+}
+
 // whyNoCommit follows the last run of a method in a transaction, which has returned nil. It returns the error with
 // which its command is refused all the same, or nil.
 func (r *Run) whyNoCommit() error {
@@ -74,8 +85,8 @@ func (r *Run) whyNoCommit() error {
 			return x.Head.Failure
 		}
 	}
-	if r.unheeded != "" { // a request was too large to be stored
-		return errors.New("it has not waited for " + r.unheeded)
+	if why := cmp.Or(r.unbegun...); why != nil {
+		return why
 	}
 	if r.hold.Flags.Has(pending.Joins) {
 		return nil // only the root knows all claims
