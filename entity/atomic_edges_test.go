@@ -103,3 +103,21 @@ func TestStepThatCannotBeginFailsItsTransaction(t *testing.T) {
 		})
 	}
 }
+
+func TestTransactionWithTooManyStepsLeavesNothing(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(dealing(nil, repertoire{"many": func(t *entity.Turn, _ *Account, _ string) (string, error) {
+			err := errorOf(stepTo(t, "a:add:1"))
+			for range 2000 {
+				stepTo(t, "b:add:1")
+			}
+			return "", err
+		}}))
+		_, err := b.deal("teller", "many", "")
+		wantError(t, err, sheaf.ErrTooLarge)
+		want(t, "it speaks of steps that stay", strings.Contains(fmt.Sprint(err), "not taken back"), false)
+		b.wantCents("a=0 b=0")
+		b.wantNoWork()
+		want(t, "the problems", b.problems(), "")
+	})
+}

@@ -140,5 +140,8 @@ func (r *Run) endWithRound(end Ending) Verdict {
 
 func (r *Run) endWithoutReserve() Verdict {
 	r.exhausted = true
+	if r.Terms.Root != "" {
+		return Verdict{Refusal: errLimit} // all its steps are rolled back
+	}
 	return r.forceRefusal(ErrNoReserve)
 }
