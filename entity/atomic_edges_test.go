@@ -3,6 +3,8 @@ package entity_test
 import (
 	"fmt"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -119,5 +121,30 @@ func TestTransactionWithTooManyStepsLeavesNothing(t *testing.T) {
 		b.wantCents("a=0 b=0")
 		b.wantNoWork()
 		want(t, "the problems", b.problems(), "")
+	})
+}
+
+func TestOppositeTransfersBeginAnewOnlyAFewTimes(t *testing.T) {
+	const transfers = 50
+	inBubble(t, func(t *testing.T, b *branch) {
+		var runs atomic.Int32
+		b.open(dealing(nil, repertoire{"count": func(_ *entity.Turn, a *Account, _ string) (string, error) {
+			runs.Add(1)
+			a.Cents++
+			return "", nil
+		}}))
+		var all sync.WaitGroup
+		for i := range transfers {
+			all.Go(func() {
+				_, err := b.deal(fmt.Sprint(i), "run", []string{"a:count b:count", "b:count a:count"}[i%2])
+				want(t, "the error", err, nil)
+			})
+		}
+		all.Wait()
+		if n := runs.Load(); n > 12*transfers {
+			t.Errorf("%d transfers have run %d steps", transfers, n)
+		}
+		b.wantCents(fmt.Sprintf("a=%d b=%[1]d", transfers))
+		b.wantNoWork()
 	})
 }

@@ -48,6 +48,11 @@ func (v *visit) releaseDraft(d *work.Draft, reason pending.Retreat) {
 		}
 	}
 	v.work.EndDraft(d.Transaction.Try, v.moment())
+
+	// The winner of the cycle may be far back in the queue. Each step before it would lose the same cycle in turn.
+	if reason == pending.Restarts && !v.work.HasDrafts() {
+		v.work.FavourJoiner(func(p *work.Item) int64 { return int64(v.weigh(p)) })
+	}
 	v.host.Urge()
 }
 

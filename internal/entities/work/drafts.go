@@ -207,6 +207,44 @@ func (w *Work) QueuedStepOf(try pending.Try) *Item {
 	}, Queue)
 }
 
+// FavourJoiner moves the queued step of a transaction that has the least weight to the front. It overtakes no command
+// of its own sender, and nothing outside the queue, such as a timer.
+func (d *Desk) FavourJoiner(weigh func(*Item) int64) {
+	var best Ref
+	var least int64
+	var leastID uint64 // many are born in one millisecond, and all entities must favour the same
+	other, senders := d.firstBesideQueue(), map[string]bool{}
+	for i := range d.queue {
+		x := &d.queue[i]
+		if x.IsStretch() || earlier(other, x.Ref()) != x.Ref() {
+			break
+		}
+		sender := x.Sender(d.key, new(x.Head()))
+		if x.Joins() && !x.IsVacancy() && !senders[sender] {
+			weight, id := weigh(x), x.Transaction().ID
+			if !best.Exists() || weight < least || weight == least && id < leastID {
+				best, least, leastID = x.Ref(), weight, id
+			}
+		}
+		senders[sender] = true
+	}
+	if best.Exists() && best != d.queue[0].Ref() {
+		front := d.beforeAll(d.queue[0].due.At, 1)
+		d.put(d.Take(best), Queue, front)
+	}
+}
+
+// firstBesideQueue returns the first item that is due in any other place.
+func (w *Work) firstBesideQueue() Ref {
+	first := earlier(w.timers.firstRow(Timers), w.reviewRef())
+	for p := Timers; p < Review; p++ {
+		if all := w.In(p); p != Queue && len(all) > 0 {
+			first = earlier(first, all[0].Ref())
+		}
+	}
+	return first
+}
+
 // A step that gives up its wait leaves a vacancy in the queue. The reservation of the next try takes that place.
 
 // IsVacancy reports whether it is such an item.
