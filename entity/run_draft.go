@@ -29,7 +29,7 @@ func (v *visit) runOnLayers(t *Turn, j *job, layers []work.Layer) (_ outcome, ne
 		return failed(err), nil
 	}
 
-	t.draft = new(drafting)
+	t.draft = &drafting{added: top.Added}
 	o := v.run(t, j)
 	if !o.commits() {
 		return o, nil

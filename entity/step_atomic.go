@@ -20,6 +20,12 @@ import (
 type drafting struct {
 	rows     []rows.Change // guarded like the turn's edit
 	messages vnode.Outbox
+	added    []work.Item // by the earlier steps of its transaction
+}
+
+// has reports whether one of those has added a timer or a call. It is false for the turn of any other command.
+func (d *drafting) has(x *work.Item) bool {
+	return d != nil && slices.ContainsFunc(d.added, func(y work.Item) bool { return y.ID() == x.ID() })
 }
 
 // isAtomic reports whether the method runs within a transaction, if it has steps.

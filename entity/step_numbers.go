@@ -34,14 +34,15 @@ func (t *Turn) unstage(i int) {
 	t.added = slices.Delete(t.added, i, i+1)
 }
 
-// reservations returns those of the timers and calls that the run has staged, in that order.
+// reservations returns those of the timers and calls that the run has staged, in that order. Those that it has found in
+// a draft are not its own, so the next run must not get their numbers.
 func (t *Turn) reservations() (all []reservation) {
 	added := slices.Clone(t.added)
 	for _, x := range slices.Backward(t.unstaged) {
 		added = slices.Insert(added, min(x.index, len(added)), x.staged)
 	}
 	for i := range added {
-		if x := &added[i]; x.IsTimer() || x.IsOpenCall() {
+		if x := &added[i]; (x.IsTimer() || x.IsOpenCall()) && !t.draft.has(&x.Item) {
 			sort, body := steps.Target(x.To(), x.Name()), xxh3.Hash(codec.WithoutZones(x.Body()))
 			all = append(all, reservation{sort, body, timerOf(&x.Item), x.CallID()})
 		}
