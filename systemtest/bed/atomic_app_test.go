@@ -161,8 +161,10 @@ func (c echo) Apply(t *entity.Turn, s *Cell) error {
 	return nil
 }
 
-func (c notify) Done(t *entity.Turn, s *Cell, _ struct{}, _ error) {
-	entity.Use[*exchangeDesk](t).write(s).Echoes = append(s.Echoes, echoOf(callsOut, c.Node))
+func (c notify) Done(t *entity.Turn, s *Cell, _ struct{}, err error) {
+	if err == nil {
+		entity.Use[*exchangeDesk](t).write(s).Echoes = append(s.Echoes, echoOf(callsOut, c.Node))
+	}
 }
 
 func echoOf(a act, node string) string { return fmt.Sprint(a, " ", node) }

@@ -51,10 +51,9 @@ func isOverdue(err error) bool {
 	return errors.Is(err, entity.ErrBusy) && strings.Contains(err.Error(), "is overdue")
 }
 
-// isFault reports whether an error follows from the bug of a node, even of another unit.
-func (x *exchange) isFault(err error) bool {
-	says := func(text string) bool { return strings.Contains(err.Error(), text) }
-	return x.hasBugs && (says(bugOfNode) || says("waits in its receiver"))
+// isFault reports whether the error of a request follows from the bug of one of its nodes.
+func (q *request) isFault(err error) bool {
+	return strings.Contains(err.Error(), bugOfNode) && q.first.top.any(func(n *node) bool { return n.hasBug })
 }
 
 // checkError checks what a method sees of its step. So no method notices a deadlock, a stall or a fault.
@@ -92,12 +91,15 @@ func (x *exchange) checkLetter(letter sheaf.Rejected[entity.Event]) {
 		x.trace.failf("%s: %s: %v", unexpectedRefusal, text, letter.Err)
 		return
 	}
-	if q := x.nodes[string(root[1])].unit.request; q.way != byCaller {
+
+	// Only the command of a source does not wait for a fix.
+	q := x.nodes[string(root[1])].unit.request
+	if q.way != byCaller && (q.way != byLog || !q.isFault(letter.Err)) {
 		x.checkFailure(q, letter.Err)
-		x.record.Lock()
-		defer x.record.Unlock()
-		x.rejected[q] = true
 	}
+	x.record.Lock()
+	defer x.record.Unlock()
+	x.rejected[q] = true
 }
 
 // checkClean checks a list that somebody sees, within a unit or outside any.

@@ -172,7 +172,7 @@ func (x *exchange) drawGlance() string { return fmt.Sprint("c", x.draw(cellCount
 // isFinal reports whether a caller takes an error for the outcome of its request.
 func (x *exchange) isFinal(q *request, err error) bool {
 	switch {
-	case x.isFault(err):
+	case q.isFault(err):
 		x.count("faults of callers", 1)
 		return false // it tries again until the fix has come
 	case isOverdue(err), !errors.As(err, new(*sheaf.RefusedError)):

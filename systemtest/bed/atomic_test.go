@@ -12,7 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 )
 
-// TestTransactionsAreSerializable draws trees of steps over a few entities, whose roots have the method Atomic (I33).
+// TestTransactionsAreSerializable draws trees of steps over a few entities, whose roots have the method Atomic (I34).
 // Beside them, plain commands hold the same entities through slow calls, and others pass and abort. All meet kills, a
 // deploy with a migration and a fix, a rescale and a restore. Each write appends its id to a list, and each read
 // tells what it has seen:

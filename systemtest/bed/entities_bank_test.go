@@ -70,6 +70,7 @@ func newBank(s *stage) *bank {
 	b.addShipments(s.plan)
 	b.addPatrols(s.plan)
 	b.addFetches(newDice(s.seed, 4))
+	b.addClearings(newDice(s.seed, 7))
 	if s.plan.draw(2) == 0 {
 		s.base.SendBytes = burstBound
 		b.errands = slices.Insert(b.errands, s.plan.draw(len(b.errands)), burst()...)

@@ -105,6 +105,7 @@ func (c *clerk) app() shopApp {
 		giftParts(version),
 		transferParts(),
 		fetchParts(),
+		clearingParts(),
 		c.rackParts(),
 		timerParts(),
 		patrolParts(c.warden, c.world),
