@@ -21,7 +21,7 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 )
 
-var webhookKills = flag.Int("kills", 20, "number of kills while orders wait for webhooks; at least 2")
+var killCount = flag.Int("kills", 20, "number of kills beside webhooks or transfers; at least 2")
 
 // timing says when the webhook of an order comes.
 type timing string
@@ -95,7 +95,7 @@ type bank struct {
 
 func openBank(t *testing.T) *bank {
 	b := new(bank)
-	for range max(*webhookKills, 2) {
+	for range max(*killCount, 2) {
 		b.rounds = append(b.rounds, make(chan struct{}))
 	}
 	timings := append(slices.Repeat([]timing{punctual}, 6), double, early, late, narrow)
