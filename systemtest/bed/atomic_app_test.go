@@ -373,7 +373,7 @@ func (d *exchangeDesk) open(ctx context.Context, cfg sheaf.Config) (_ instance, 
 		entity.Provide(d), cellRows.Part(),
 		entity.Answers[transact](), entity.Answers[partake](), entity.Answers[linger](), entity.Answers[passBy](),
 		entity.Applies[transactUnheard](), entity.Applies[launch](), entity.Applies[echo](),
-		entity.Calls(d.dawdle, entity.CallLimits{Timeout: 2 * siegeLasts}),
+		entity.Calls(d.dawdle, entity.CallLimits{Timeout: slowestCall + time.Second}),
 		entity.Calls(d.notify, entity.CallLimits{Timeout: time.Second}),
 	}
 	for v := range d.revision.Revision {

@@ -149,7 +149,10 @@ func (s *sealedExchange) add(key string, stored *entity.State[cellKinds]) {
 		s.pending = append(s.pending, fmt.Sprint(key, " has ", stored.Pending.Len(), " items"))
 	}
 	for _, p := range work.List(key, stored.Pending) {
-		s.pending = append(s.pending, fmt.Sprintf("%s: %s from %q to %q %q %s", key, p.Name, p.From, p.To, p.Body, p.Fault))
+		head, _ := pending.ParseHead(p.Head)
+		w := pending.ParseWait(head.Wait)
+		s.pending = append(s.pending, fmt.Sprintf("%s: %s %q from %s to %s since %d, retreat %d, of %+v %s",
+			key, p.Name, p.Body, p.From, p.To, p.Since, w.Retreat, pending.ParseTransaction(w.Transaction), p.Fault))
 		if p.From == pending.Drafted {
 			s.drafts++
 		}

@@ -31,6 +31,8 @@ type requestReply struct {
 	at    int64 // a moment after it has come
 }
 
+func (q *request) hasReply() bool { return q.reply.Load() != nil }
+
 // last returns the unit that gives the reply, unless an earlier one fails.
 func (q *request) last() *unit {
 	if q.first.next != nil {
@@ -117,7 +119,7 @@ func (x *exchange) dismissCallers() {
 
 func (x *exchange) openRequests() (open []string) {
 	for _, q := range x.requests {
-		if q.way == byCaller && q.reply.Load() == nil {
+		if q.way == byCaller && !q.hasReply() {
 			open = append(open, q.first.top.id)
 		}
 	}

@@ -20,12 +20,12 @@ import (
 //   - The graph of who has written and read before whom, with the order of the callers, has no cycle.
 //   - What has failed is in no list, row, sink, service or reader. All else is, once its reply comes.
 //   - Every transaction ends, and leaves no draft. No error comes that its tree does not explain.
-//   - A transaction that waits for one entity frees its others.
+//   - A transaction that waits for one entity frees its others, and a deadlock ends at once.
 //
 // Odd seeds run on one disk, and even ones on three members. The flag -bed.with takes "journal", "three", "tables",
-// "deploy", "bugs", "rescale", "restore" and "siege", and -bed.without takes the last six and "kills".
+// "deploy", "bugs", "rescale", "restore", "kills", "siege" and "knot", and -bed.without takes the last eight.
 //
-//	atomic_trees_test.go     what is drawn     atomic_siege_test.go   the wait for one entity
+//	atomic_trees_test.go     what is drawn     atomic_waits_test.go   the checks of waits
 //	atomic_app_test.go       the methods       atomic_audit_test.go   the checks of errors and effects
 //	atomic_callers_test.go   the callers       atomic_order_test.go   the check of the serial order
 func TestTransactionsAreSerializable(t *testing.T) {
@@ -34,7 +34,7 @@ func TestTransactionsAreSerializable(t *testing.T) {
 		return
 	}
 	for _, name := range []string{
-		"crashes", "sieges", "drafts at a deploy", "drafts at a rescale", "drafts at a restore",
+		"crashes", "sieges", "knots", "drafts at a deploy", "drafts at a rescale", "drafts at a restore",
 		"transactions that commit", "cancelled timers", "faults of callers",
 		byRefusal, byTimeout, byAbort, byCallBack, byTangle,
 	} {
@@ -50,7 +50,8 @@ type exchange struct {
 	forest
 	log       *fairLog
 	requests  []*request
-	siege     *siege // nil if it has none
+	siege     *siege     // nil if it has none
+	knot      []*request // likewise
 	hasAborts bool
 
 	moments atomic.Int64 // orders the beginnings and the replies of requests
@@ -81,6 +82,10 @@ func runExchange(w *world) {
 	sealed := x.awaitRest()
 	if x.siege != nil && !x.failed() {
 		x.besiege()
+		sealed = x.awaitRest()
+	}
+	if x.knot != nil && !x.failed() {
+		x.tieKnot()
 		sealed = x.awaitRest()
 	}
 	if !x.failed() {
@@ -139,8 +144,11 @@ func newExchange(w *world) (_ *exchange, operations []func()) {
 	for range 6 + w.plan.draw(6) {
 		x.requests = append(x.requests, x.drawRequest())
 	}
-	if has("siege", 8) {
+	if has("siege", 16) {
 		x.siege = x.drawSiege()
+	}
+	if has("knot", 16) {
+		x.knot = x.drawKnot()
 	}
 	return x, operations
 }

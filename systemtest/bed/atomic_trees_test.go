@@ -10,6 +10,9 @@ import (
 // cellCount is the number of the entities for which all commands of an [exchange] compete.
 const cellCount = 5
 
+// slowestCall is long enough for transactions to stall behind it.
+const slowestCall = 12 * time.Second
+
 // unit is what must be all or nothing, and have one place in the serial order: a transaction, or one plain command.
 type unit struct {
 	top     *node
@@ -263,7 +266,7 @@ func (f *forest) drawPlain() *unit {
 	f.drawActs(u.top)
 	u.slow = oneOf(d, 0, 100*time.Millisecond, time.Second, time.Second, 3*time.Second, 3*time.Second)
 	if d.draw(12) == 0 {
-		u.slow = 12 * time.Second // so transactions stall
+		u.slow = slowestCall
 	}
 
 	switch cell := f.drawReceiver(u.top); d.draw(4) {

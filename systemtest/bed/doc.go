@@ -61,6 +61,12 @@
 // loses responses, through kills and restores. Give a new way to charge a move in effects_app_test.go.
 // The step effect_mutations of .ci/long shows that it notices if a rule is removed.
 //
+// # Transactions
+//
+// TestTransactionsAreSerializable draws trees of steps under atomic commands, beside plain commands that hold the
+// same entities, and searches their reads and writes for a cycle. Give a new thing that a participant can do an act
+// in atomic_trees_test.go. The step transaction_mutations of .ci/long shows that it notices if a rule is removed.
+//
 // # A bug and its fix
 //
 // TestMendedBugLeavesNoTrace runs a stream app whose turns fail until a later release, and compares it with a
