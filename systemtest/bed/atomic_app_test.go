@@ -183,7 +183,16 @@ func newNodeRun(t *entity.Turn, s *Cell, id string) *nodeRun {
 	return &nodeRun{node: desk.x.nodes[id], t: t, state: s, desk: desk, found: testimony{Done: []string{id}}}
 }
 
+// mostRuns is far more than a method needs, however often its transaction begins anew.
+const mostRuns = 1000
+
 func (r *nodeRun) perform(takeSteps func() error) (testimony, error) {
+	runs := int(r.runs.Add(1))
+	r.desk.most("slowest method, runs", runs)
+	if runs == mostRuns {
+		r.desk.trace.failf("a transaction begins anew for ever: %s has run %d times", r.id, runs)
+	}
+
 	r.read()
 	r.writeOwn()
 	err := takeSteps()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -51,6 +52,8 @@ type node struct {
 	isOptional bool // its sender goes on after its error
 	refuses    bool // after all its steps
 	hasBug     bool // it panics after all its steps, until the deploy
+
+	runs atomic.Int64 // of its method
 }
 
 // volley is one round of steps.
@@ -156,7 +159,7 @@ func (u *unit) String() string {
 	return text
 }
 
-// forest has the units of a schedule. It does not change once the members run.
+// forest has the units of a schedule. Its shape does not change once the members run.
 type forest struct {
 	d       *dice
 	units   []*unit
