@@ -402,6 +402,9 @@ func (d *exchangeDesk) open(ctx context.Context, cfg sheaf.Config) (_ instance, 
 
 // begin implements [program].
 func (d *exchangeDesk) begin() {
+	if d.x.hasViews && d.p.id == d.members[0] {
+		d.keepTrying("watch", d.watchEpochs)
+	}
 	if d.elastic || d.p.id == d.members[0] {
 		d.keepTrying("attach", func() error {
 			_, err := d.cells.Attach(d.p.ctx, exchangeSource, d.x.log)

@@ -228,7 +228,7 @@ func (x *exchange) audit(sealed *sealedExchange) {
 	lists := x.readLists(sealed)
 	err := errors.Join(x.compareLists(v, lists), x.compareEchoes(v, sealed), x.compareService(v))
 	if err == nil {
-		err = x.checkOrder(v, lists)
+		err = errors.Join(x.checkOrder(v, lists), x.checkPictures(v, lists))
 	}
 	if err != nil {
 		x.tracef("LISTS %q", lists)

@@ -25,7 +25,8 @@ func (x *exchange) checkOrder(v *verdicts, lists map[string][]string) error {
 	defer x.record.Unlock()
 	for _, s := range slices.Concat(v.sights, x.glances) {
 		if ids := lists[s.List]; s.Len > len(ids) || s != sightOf(s.Node, s.List, ids[:s.Len]) {
-			return fmt.Errorf("%s has seen what has not happened: %d ids of %s, which has %q", s.Node, s.Len, s.List, ids)
+			const text = "%s has seen what has not happened: %d ids of %s, which has %q"
+			return fmt.Errorf(text, s.Node, s.Len, s.List, ids)
 		}
 	}
 

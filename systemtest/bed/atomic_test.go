@@ -19,22 +19,25 @@ import (
 //
 //   - The graph of who has written and read before whom, with the order of the callers, has no cycle.
 //   - What has failed is in no list, row, sink, service or reader. All else is, once its reply comes.
+//   - No view and no scan of an epoch shows half of a transaction.
 //   - Every transaction ends, and leaves no draft. No error comes that its tree does not explain.
 //   - A transaction that waits for one entity frees its others, and a deadlock ends at once.
 //
 // Odd seeds run on one disk, and even ones on three members. The flag -bed.with takes "journal", "three", "tables",
-// "deploy", "bugs", "rescale", "restore", "kills", "siege" and "knot", and -bed.without takes the last eight.
+// "deploy", "bugs", "rescale", "restore", "kills", "views", "siege" and "knot". The flag -bed.without takes all but
+// the first two.
 //
-//	atomic_trees_test.go     what is drawn     atomic_waits_test.go   the checks of waits
-//	atomic_app_test.go       the methods       atomic_audit_test.go   the checks of errors and effects
-//	atomic_callers_test.go   the callers       atomic_order_test.go   the check of the serial order
+//	atomic_trees_test.go     what is drawn     atomic_audit_test.go       the checks of errors and effects
+//	atomic_app_test.go       the methods       atomic_order_test.go       the check of the serial order
+//	atomic_callers_test.go   the callers       atomic_snapshots_test.go   the check of views and scans
+//	atomic_waits_test.go     two scenes that check how long a transaction keeps others waiting
 func TestTransactionsAreSerializable(t *testing.T) {
 	total := campaignOf(t, 8, runExchange)
 	if total.all["schedules"] < 1000 || *bedSkip != "" {
 		return
 	}
 	for _, name := range []string{
-		"crashes", "sieges", "knots", "drafts at a deploy", "drafts at a rescale", "drafts at a restore",
+		"crashes", "sieges", "knots", "pictures", "drafts at a deploy", "drafts at a rescale", "drafts at a restore",
 		"transactions that commit", "cancelled timers", "faults of callers",
 		byRefusal, byTimeout, byAbort, byCallBack, byTangle,
 	} {
@@ -53,16 +56,18 @@ type exchange struct {
 	siege     *siege     // nil if it has none
 	knot      []*request // likewise
 	hasAborts bool
+	hasViews  bool
 
 	moments atomic.Int64 // orders the beginnings and the replies of requests
 	callers sync.WaitGroup
 	calling context.Context // ends when the callers hang up
 	hangUp  context.CancelFunc
 
-	record   sync.Mutex        // guards the fields below
-	notified map[string]int32  // the nodes that have called the service, with the restores before their last calls
-	glances  []sight           // of readers outside any command, since the last restore
-	rejected map[*request]bool // those that have become dead letters
+	record   sync.Mutex          // guards the fields below
+	notified map[string]int32    // the nodes that have called the service, with the restores before their last calls
+	glances  []sight             // of readers outside any command, since the last restore
+	pictures map[int32][]picture // by the restores before them
+	rejected map[*request]bool   // those that have become dead letters
 }
 
 const exchangeSource = "roots"
@@ -109,7 +114,10 @@ func newExchange(w *world) (_ *exchange, operations []func()) {
 	if has(tables.name, 8) {
 		tables.add(r)
 	}
-	x := &exchange{stage: r.first, log: &fairLog{r: r}, notified: map[string]int32{}, rejected: map[*request]bool{}}
+	x := &exchange{
+		stage: r.first, log: &fairLog{r: r},
+		notified: map[string]int32{}, pictures: map[int32][]picture{}, rejected: map[*request]bool{},
+	}
 	x.forest = forest{d: w.plan, nodes: map[string]*node{}}
 	x.vnodes = 3
 	x.loss = 0
@@ -150,6 +158,7 @@ func newExchange(w *world) (_ *exchange, operations []func()) {
 	if has("knot", 16) {
 		x.knot = x.drawKnot()
 	}
+	x.hasViews = has(views.name, 4)
 	return x, operations
 }
 

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Amid faults, no wait has a bound. So two scenes follow all else, and check how long a transaction keeps others waiting.
+// Amid faults, no wait has a bound. So two scenes follow all else, and check how long others have to wait.
 
 // siege has a plain command that holds one cell for as long as the schedule likes. A transaction cancels the timer of
 // another cell, and then needs the held one. It must free the other for a bystander, and the timer must not run
@@ -75,7 +75,8 @@ func (x *exchange) besiege() {
 	x.await("the transaction has got its entities", s.besieger.hasReply)
 	x.requests = append(x.requests, s.setter, s.holder, s.besieger, s.bystander)
 
-	if reply := s.besieger.reply.Load(); reply != nil && !slices.Contains(reply.found.Cancelled, s.setter.first.top.id) {
+	reply := s.besieger.reply.Load()
+	if reply != nil && !slices.Contains(reply.found.Cancelled, s.setter.first.top.id) {
 		x.failf("a timer has run that a transaction had cancelled in time: %+v", reply)
 	}
 }
