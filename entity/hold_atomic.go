@@ -59,7 +59,8 @@ func (v *visit) termsOf(head *pending.Head, w *pending.Wait, round []steps.Step)
 	if w.Transaction == "" {
 		return nil
 	}
-	terms := &stepTerms{pending.ParseTransaction(w.Transaction), pending.Joins | w.Flags&pending.Branches}
+	flags := pending.Joins | w.Flags&(pending.Branches|pending.Limited)
+	terms := &stepTerms{pending.ParseTransaction(w.Transaction), flags}
 	terms.Senders = append(terms.Senders, pending.DigestOf(v.key))
 	terms.Scope = pending.RootScope
 	if w.Flags.Has(pending.Joins) {

@@ -26,7 +26,8 @@ import (
 
 // routeJoiner is routeEncoded for a joiner.
 func (v *visit) routeJoiner(c encoded) route {
-	transaction := pending.ParseTransaction(pending.ParseWait(c.Wait).Transaction)
+	w := pending.ParseWait(c.Wait)
+	transaction := pending.ParseTransaction(w.Transaction)
 	if transaction.WaitsIn(v.key) {
 		return refusing(v.errCycle(&c))
 	}
@@ -39,8 +40,9 @@ func (v *visit) routeJoiner(c encoded) route {
 		}
 	}
 
+	isOverdue := w.Flags.Has(pending.Limited) && transaction.Overdue == pending.DigestOf(v.key)
 	switch mayRun := v.mayJoinAtOnce(&transaction, c.from); {
-	case !mayRun && !hasDraft && transaction.Overdue == pending.DigestOf(v.key):
+	case !mayRun && !hasDraft && isOverdue:
 		return refusing(fmt.Errorf("%w: the step %s has not ended within its limit", ErrTimeout, c.name))
 	case !mayRun:
 		return route{way: toQueue, command: new(c)}

@@ -31,6 +31,7 @@ const (
 	OwnSteps  // of a holder: its steps are landings or reservations
 	Committed // of a holder: only its reply is left to give, once its landings have ended
 	Enclosed  // of a probe: it has entered a root through the step of a plain command
+	Limited   // of a joiner: its step has a time limit, or one that waits for it
 )
 
 // Retreat says why a holder gives its transaction up. A higher value replaces a lower one. The numbers are stored.
