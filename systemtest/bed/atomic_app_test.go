@@ -183,16 +183,23 @@ func newNodeRun(t *entity.Turn, s *Cell, id string) *nodeRun {
 	return &nodeRun{node: desk.x.nodes[id], t: t, state: s, desk: desk, found: testimony{Done: []string{id}}}
 }
 
-// mostRuns is far more than a method needs, however often its transaction begins anew.
-const mostRuns = 1000
+// mostTries is far more than a transaction needs, even one that gives way 32 times after a call-back.
+const mostTries = 200
+
+// countTry goes by the time, which is the same in all runs of one try.
+func (r *nodeRun) countTry() {
+	if now := r.t.Now().UnixMilli(); r.lastTry.Swap(now) == now {
+		return
+	}
+	tries := int(r.tries.Add(1))
+	r.desk.most("slowest command, tries", tries)
+	if tries == mostTries {
+		r.desk.trace.failf("a transaction begins anew for ever: %s has had %d tries", r.id, tries)
+	}
+}
 
 func (r *nodeRun) perform(takeSteps func() error) (testimony, error) {
-	runs := int(r.runs.Add(1))
-	r.desk.most("slowest method, runs", runs)
-	if runs == mostRuns {
-		r.desk.trace.failf("a transaction begins anew for ever: %s has run %d times", r.id, runs)
-	}
-
+	r.countTry()
 	r.read()
 	r.writeOwn()
 	err := takeSteps()

@@ -36,7 +36,7 @@ func (x *exchange) explain(n *node, err error) string {
 		return byCallBack
 	case errors.Is(err, errRefused) && n.any(func(y *node) bool { return y.refuses }):
 		return byRefusal
-	case errors.Is(err, entity.ErrTimeout) && n.any(hasLimit):
+	case errors.Is(err, entity.ErrTimeout) && (n.any(hasLimit) || n.anyAbove(hasLimit)):
 		return byTimeout
 	case errors.Is(err, errStopped) && x.hasAborts:
 		return byAbort

@@ -53,7 +53,7 @@ type node struct {
 	refuses    bool // after all its steps
 	hasBug     bool // it panics after all its steps, until the deploy
 
-	runs atomic.Int64 // of its method
+	tries, lastTry atomic.Int64 // how many times its method has seen, and the last of these
 }
 
 // volley is one round of steps.

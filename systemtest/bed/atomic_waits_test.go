@@ -35,6 +35,11 @@ func (x *exchange) drawSiege() *siege {
 	if x.plan.draw(2) == 0 {
 		sender = x.addRound(sender, allVolley, "c2")[0]
 	}
+	if x.plan.draw(2) == 0 { // its limit passes during the stall, and the next step has none
+		impatient := x.addRound(sender, allVolley, held)[0]
+		impatient.within = 14 * time.Second
+		impatient.isOptional = true
+	}
 	x.addRound(sender, allVolley, held)[0].acts = []act{marks}
 
 	return &siege{
