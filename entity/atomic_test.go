@@ -26,8 +26,6 @@ func (c deal) Answer(t *entity.Turn, a *Account) (string, error) { return act(c)
 func (c deal) Apply(t *entity.Turn, a *Account) error            { return act(c).Apply(t, a) }
 func (deal) Failed(*entity.Turn, *Account, error)                {}
 
-type method = func(t *entity.Turn, a *Account, arg string) (string, error)
-
 // dealing returns an app with some acts, and these:
 //
 //	add 5          changes the cents, and refuses to go below zero

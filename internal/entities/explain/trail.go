@@ -154,13 +154,14 @@ func (t *trail) pass(s *State, subject string) *State {
 // passHolder is pass for a state with a holder.
 func (t *trail) passHolder(s *State, subject string) *State {
 	h := &s.hold
-	if w := h.holder.Wait(); h.phase() != "" {
+	switch w := h.holder.Wait(); {
+	case h.phase() != "":
 		subject += " " + h.phase() + ", and"
-	} else if w.Interruption != nil {
+	case w.Interruption != nil:
 		subject += " was interrupted, and"
-	} else if w.Course.Is(pending.Cleans) {
+	case w.Course.Is(pending.Cleans):
 		subject += " has failed, and"
-	} else if w.Flags&pending.Returned != 0 {
+	case w.Flags&pending.Returned != 0:
 		subject += " has returned, and"
 	}
 	running := h.running()

@@ -193,5 +193,5 @@ func crash[U any](in *entity.Instance[U]) {
 	cancel()
 	_ = in.Close(ended)
 	<-in.Done()
-	time.Sleep(time.Millisecond)
+	<-time.After(time.Millisecond)
 }

@@ -72,7 +72,7 @@ func withDraft(t *testing.T, test func(ctx context.Context, t *testing.T, cfg sh
 			_, err := p.Send(ctx, e)
 			must(t, errors.Join(err, p.Flush(ctx)))
 		}
-		time.Sleep(5 * time.Second)
+		<-time.After(5 * time.Second)
 		test(ctx, t, cfg, in)
 	})
 }
@@ -98,7 +98,7 @@ func TestReleaseIsRefusedThatCannotLandADraft(t *testing.T) {
 
 		// The message leaves once, and afterwards its type may change.
 		in = open(ctx, t, cfg, releaseWith(0, notices.To(sink)))
-		time.Sleep(time.Minute)
+		<-time.After(time.Minute)
 		if all := sink.All(); len(all) != 1 {
 			t.Errorf("the sink has %v", all)
 		}
@@ -139,7 +139,7 @@ func TestErasingShowsNoDraftAndLosesNone(t *testing.T) {
 		if sum := totalsOf(in.At(ctx, in.Status().Epoch).All()); sum.postings != 0 {
 			t.Errorf("before the decision, the epoch has %+v", sum)
 		}
-		time.Sleep(time.Minute)
+		<-time.After(time.Minute)
 		if sum := totalsOf(in.Scan(ctx).All()); sum.postings != 2 || sum.cents != 0 {
 			t.Errorf("after the decision, the entities have %+v", sum)
 		}

@@ -203,7 +203,7 @@ func checkImport(t *testing.T, raw []byte) {
 		if time.Now().After(end) {
 			t.Fatal("the transactions of the import do not end")
 		}
-		time.Sleep(10 * time.Millisecond)
+		<-time.After(10 * time.Millisecond)
 		must(t, in.Flush(ctx))
 		scan := in.At(ctx, in.Status().Epoch)
 		all = maps.Collect(scan.All())

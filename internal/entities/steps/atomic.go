@@ -50,7 +50,8 @@ func (r *Run) whyNotAtomic() error {
 		return nil
 	}
 
-	const wordless = "delete that word, since the transaction commits or rolls back all of its steps"
+	const wordless = "delete that word, since the transaction commits or rolls back all of its steps; " +
+		"or delete the method Atomic, if a step must not be part of one"
 	for i := range r.fresh {
 		switch x := &r.fresh[i]; {
 		case x.Sort == Call || x.Sort == Sleep:

@@ -3,7 +3,7 @@ package transactions_test
 import (
 	"context"
 	"errors"
-	"time"
+	"sync"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
@@ -28,16 +28,17 @@ type (
 	balance struct{}
 	total   struct{ Accounts []string }
 	buy     struct {
-		Buyer, Seller string
-		Cents         int
+		Card, Seller string
+		Cents        int
 	}
-	ship struct{ To string }
+	charge struct {
+		Card  string
+		Cents int
+	}
+	void struct{ Charge string }
 )
 
-var (
-	errFunds   = errors.New("not enough money")
-	errAddress = errors.New("no such address")
-)
+var errFunds = errors.New("not enough money")
 
 func (transfer) Atomic() {}
 
@@ -82,37 +83,59 @@ func (c total) Answer(t *entity.Turn, _ *Desk) (sum int, _ error) {
 }
 
 func (c buy) Apply(t *entity.Turn, o *Order) error {
-	payment := entity.TellStep(t, t.ID(), transfer{c.Buyer, "escrow", c.Cents}).
-		Undo(func() { entity.TellStep(t, t.ID(), transfer{"escrow", c.Buyer, c.Cents}) })
-	if _, err := payment.Wait(); err != nil {
-		return err
-	}
-	receipt, err := entity.CallStep(t, ship{c.Buyer}).Stays().Wait()
+	receipt, err := entity.CallStep(t, charge{c.Card, c.Cents}).
+		Undo(func() { entity.CallStep(t, void{t.CallID()}) }).
+		Wait()
 	if err != nil {
 		return err
 	}
 	o.Receipt = receipt
-	entity.TellStep(t, t.ID(), transfer{"escrow", c.Seller, c.Cents})
-	return nil
+	desk := t.ID() // of another kind, and so another entity
+	_, err = entity.TellStep(t, desk, transfer{"shop", c.Seller, c.Cents}).Wait()
+	return err // after an error, Sheaf voids the charge
 }
 
-func (ship) Done(*entity.Turn, *Order, string, error) {}
+func (charge) Done(*entity.Turn, *Order, string, error) {}
+func (void) Done(*entity.Turn, *Order, bool, error)     {}
 
-// shipSlowly knows only the address of ann.
-func shipSlowly(_ context.Context, _ string, s ship) (string, error) {
-	<-time.After(5 * time.Second)
-	if s.To != "ann" {
-		return "", entity.Final(errAddress)
+// cards is a payment service. A void also works before its charge.
+type cards struct {
+	mu    sync.Mutex
+	cents map[string]int // by the id of the charge
+}
+
+func (c *cards) charge(_ context.Context, id string, r charge) (string, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, isKnown := c.cents[id]; !isKnown {
+		c.cents[id] = r.Cents
 	}
-	return "shipped", nil
+	return "paid", nil
 }
 
-func newApp() sheaf.App[string, entity.Event, entity.State[kinds]] {
+func (c *cards) void(_ context.Context, _ string, r void) (bool, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cents[r.Charge] = 0
+	return true, nil
+}
+
+func (c *cards) charged() (sum int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, cents := range c.cents {
+		sum += cents
+	}
+	return sum
+}
+
+func newApp() (sheaf.App[string, entity.Event, entity.State[kinds]], *cards) {
+	service := &cards{cents: map[string]int{}}
 	app := entity.NewApp[kinds]("bank",
 		entity.Applies[transfer](), entity.Applies[credit](), entity.Applies[debit](),
-		entity.Answers[balance](), entity.Answers[total](),
-		entity.Applies[buy](), entity.Calls(shipSlowly, entity.CallLimits{}),
+		entity.Answers[balance](), entity.Answers[total](), entity.Applies[buy](),
+		entity.Calls(service.charge, entity.CallLimits{}), entity.Calls(service.void, entity.CallLimits{}),
 	)
-	app.Errors = append(app.Errors, errFunds, errAddress)
-	return app
+	app.Errors = append(app.Errors, errFunds)
+	return app, service
 }

@@ -3,9 +3,11 @@ package transactions_test
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/sheaftest"
@@ -19,7 +21,8 @@ type bank struct {
 
 func withBank(t *testing.T, test func(*testing.T, bank)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := sheaftest.NewCluster(t, newApp(), 3)
+		app, _ := newApp()
+		c := sheaftest.NewCluster(t, app, 3)
 		c.Send(entity.Telling("ann", credit{100}), entity.Telling("bob", credit{100}))
 		c.States()
 		test(t, bank{c.Member(0), t})
@@ -67,14 +70,17 @@ func TestTotalIsExactBesideOppositeTransfers(t *testing.T) {
 	})
 }
 
-func TestSellerIsPaidOnlyForWhatIsShipped(t *testing.T) {
-	withBank(t, func(t *testing.T, b bank) {
-		if err := entity.Tell(t.Context(), b.Instance, "1", buy{"ann", "eve", 30}); err != nil {
-			t.Error(err)
+func TestSellerGetsWhatTheCardIsCharged(t *testing.T) {
+	sheaftest.EachFault(t, func(t *testing.T) {
+		app, service := newApp()
+		c := sheaftest.NewCluster(t, app, 1)
+		c.Send(entity.Telling("shop", credit{100}), entity.Telling("1", buy{"visa", "eve", 30}))
+		c.Skip(time.Minute)
+
+		paid := service.charged()
+		if !strings.Contains(t.Name(), "fails") && !strings.Contains(t.Name(), "times_out") && paid != 30 {
+			t.Errorf("the card is charged %d cents, want 30", paid)
 		}
-		if err := entity.Tell(t.Context(), b.Instance, "2", buy{"bob", "eve", 30}); !errors.Is(err, errAddress) {
-			t.Errorf("got %v, want %v", err, errAddress)
-		}
-		b.wantCents(map[string]int{"ann": 70, "bob": 100, "eve": 30, "escrow": 0})
+		bank{c.Member(0), t}.wantCents(map[string]int{"shop": 100 - paid, "eve": paid})
 	})
 }
