@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/sheaftest"
 )
@@ -83,4 +84,21 @@ func TestSellerGetsWhatTheCardIsCharged(t *testing.T) {
 		}
 		bank{c.Member(0), t}.wantCents(map[string]int{"shop": 100 - paid, "eve": paid})
 	})
+}
+
+// The reply of a reader leaves together with the release of its drafts.
+func TestStoreInMemoryClosesRightAfterATransaction(t *testing.T) {
+	for range 30 {
+		synctest.Test(t, func(t *testing.T) {
+			app, _ := newApp()
+			in, err := sheaf.Open(t.Context(), sheaf.Config{}, app)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = entity.Ask(t.Context(), in, "1", total{[]string{"ann", "bob"}})
+			if err := errors.Join(err, in.Close(t.Context())); err != nil {
+				t.Error(err)
+			}
+		})
+	}
 }
