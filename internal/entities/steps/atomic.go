@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sheaf-go/sheaf/internal/base/errkind"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
 
@@ -66,16 +67,26 @@ func (r *Run) whyNotAtomic() error {
 	return nil
 }
 
+// noteUnbegun follows the start of a step that a limit keeps from beginning, and returns [Handle].unbegun. No stored
+// step tells whether the method has waited for this one.
+func (r *Run) noteUnbegun(why *errkind.Error) int {
+	if r.Terms.Root == "" {
+		return 0
+	}
+	r.unbegun = append(r.unbegun, why)
+	return len(r.unbegun)
+}
+
 // whyNoCommit follows the last run of a method in a transaction, which has returned nil. It returns the error with
 // which its command is refused all the same, or nil.
 func (r *Run) whyNoCommit() error {
 	for i, v := range r.visits {
-		if x := &r.hold.Steps[i]; x.isSetback() && v.seenAt == 0 {
+		if x := &r.hold.Steps[i]; x.isSetback() && (v.seenAt == 0 || x.landsAfterFailure()) {
 			return x.Head.Failure
 		}
 	}
-	if r.unheeded != "" { // a request was too large to be stored
-		return errors.New("it has not waited for " + r.unheeded)
+	if why := cmp.Or(r.unbegun...); why != nil {
+		return why
 	}
 	if r.hold.Flags.Has(pending.Joins) {
 		return nil // only the root knows all claims
@@ -94,6 +105,12 @@ func (r *Run) whyNoCommit() error {
 		return WriteError{}
 	}
 	return nil
+}
+
+// landsAfterFailure reports whether a step that has failed would commit all the same, since only its result had no
+// room. It shares its scope with others, and so cannot be rolled back alone.
+func (x *Step) landsAfterFailure() bool {
+	return slices.ContainsFunc(pending.ParseClaims(x.Claims), pending.Claim.Lands)
 }
 
 // AllClaims returns those of the holder's steps, and of its reservations. The losers of a race are rolled back.
