@@ -126,6 +126,10 @@ func (v *visit) runTask(next task) outcome {
 
 // runFirst runs the first item of a free entity, which is a command, a timer, a refusal or an outcome.
 func (v *visit) runFirst(p *work.Item) outcome {
+	// Each holder ends by a message, and lets the next one run. A busy queue would so pass for an endless chain.
+	if p.IsQueued() {
+		v.host.BeginChain()
+	}
 	v.checkExpiredDate(p)
 	hadFault, line, w := p.HasFault(), p.Line(), p.Wait()
 	j, err := v.jobOfPending(p)

@@ -21,7 +21,8 @@
 //   - An epoch has begun, and has yet to capture the receiver. The step then waits for that capture,
 //     but not for the files.
 //   - App.TurnTimeout was changed to 0. Commands then wait, but calls do not.
-//   - A chain of commands, in which each sends the next, has reached a length of 256.
+//   - A chain of commands, in which each sends the next, has reached a length of 256. One that has
+//     waited in the queue of an entity begins a new chain.
 //
 // # What a program sees of early copies
 //
