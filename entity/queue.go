@@ -93,7 +93,7 @@ func (v *visit) tendBusy() (wakeAt int64) {
 	if q.HasDrafts() {
 		wakeAt = min(wakeAt, v.watchDrafts())
 	}
-	if wakeAt <= work.Soonest(v.turn.AppTime()) {
+	if wakeAt <= work.Soonest(v.turn.AppTime()) && !v.leavesQueueToSeal() {
 		v.host.Continue(v.key)
 	}
 	return min(wakeAt, cmp.Or(forQueue, wakeAt))

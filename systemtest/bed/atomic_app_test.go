@@ -157,13 +157,15 @@ func (c launch) Apply(t *entity.Turn, _ *Cell) error {
 func (c echo) Apply(t *entity.Turn, s *Cell) error {
 	desk := entity.Use[*exchangeDesk](t)
 	desk.checkRevision("the command of a timer or a send", c.Revised)
-	desk.write(s).Echoes = append(s.Echoes, c.Text)
+	desk.write(s)
+	s.Echoes = append(s.Echoes, c.Text)
 	return nil
 }
 
 func (c notify) Done(t *entity.Turn, s *Cell, _ struct{}, err error) {
 	if err == nil {
-		entity.Use[*exchangeDesk](t).write(s).Echoes = append(s.Echoes, echoOf(callsOut, c.Node))
+		entity.Use[*exchangeDesk](t).write(s)
+		s.Echoes = append(s.Echoes, echoOf(callsOut, c.Node))
 	}
 }
 
@@ -219,7 +221,8 @@ func (r *nodeRun) perform(takeSteps func() error) (testimony, error) {
 	}
 
 	if r.parent == nil && r.unit.files {
-		r.desk.write(r.state).Filed = append(r.state.Filed, r.found)
+		r.desk.write(r.state)
+		r.state.Filed = append(r.state.Filed, r.found)
 	}
 	return r.found, nil
 }
@@ -252,14 +255,16 @@ func (r *nodeRun) writeOwn() {
 		r.found.Cancelled = append(r.found.Cancelled, s.TimerOf)
 	}
 	if r.does(marks) {
-		r.desk.write(s).Marks = append(s.Marks, r.id)
+		r.desk.write(s)
+		s.Marks = append(s.Marks, r.id)
 	}
 	if r.does(addsRow) {
 		entity.Append(r.t, cellRows, cellRow{r.desk.revision, r.id})
 	}
 	if r.does(setsTimer) {
 		ring := echo{r.desk.revision, echoOf(setsTimer, r.id)}
-		r.desk.write(s).Timer = entity.SendAfter(r.t, r.desk.x.timerOf(r.node), r.cell, ring)
+		r.desk.write(s)
+		s.Timer = entity.SendAfter(r.t, r.desk.x.timerOf(r.node), r.cell, ring)
 		s.TimerOf = r.id
 	}
 }
@@ -349,10 +354,9 @@ type exchangeDesk struct {
 }
 
 // write precedes each change of a state.
-func (d *exchangeDesk) write(s *Cell) *Cell {
+func (d *exchangeDesk) write(s *Cell) {
 	d.checkState(s)
 	s.Revised = d.revision
-	return s
 }
 
 func (d *exchangeDesk) checkState(s *Cell) {

@@ -5,6 +5,7 @@ package early_test
 import (
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -67,6 +68,34 @@ func TestLoneTransactionCostsOneSync(t *testing.T) {
 	})
 }
 
+// Each transaction lets the next one of the queue run. That chain passes the limit of hops, and loses copies to the
+// bound on sent events. Neither must leave it to the epochs for good.
+func TestHotEntityOfTransactionsNeedsFewEpochs(t *testing.T) {
+	const callers, each = 16, 50
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		in := openCounting(ctx, t, new(atomic.Int64))
+		defer func() { must(0, in.Close(ctx)) }()
+
+		before := in.Status().Epoch
+		var all sync.WaitGroup
+		for caller := range callers {
+			all.Go(func() {
+				for range each {
+					must(entity.Ask(ctx, in, fmt.Sprint(caller), buyTwo{"hot", fmt.Sprint(caller)}))
+				}
+			})
+		}
+		all.Wait()
+		epochs := in.Status().Epoch - before
+		t.Logf("%d epochs", epochs)
+		if epochs > callers*each/4 {
+			t.Errorf("%d transactions took %d epochs", callers*each, epochs)
+		}
+	})
+}
+
 // wantOneSyncEach takes a request of the order "cart", which answers with the number of a piece.
 func wantOneSyncEach(t *testing.T, ask func(_ context.Context, _ *entity.Instance[kinds], item string) (int, error)) {
 	const requests, items = 200, 8
@@ -118,7 +147,7 @@ func openCounting(ctx context.Context, t *testing.T, syncs *atomic.Int64) *entit
 	state.VnodeCapacity = 16
 	state.Journal = true
 	app := entity.NewApp[kinds]("shop", entity.Answers[buy](), entity.Answers[buyTwo](), entity.Answers[claim]())
-	in := must(sheaf.Open(ctx, sheaf.Config{State: state}, app))
+	in := must(sheaf.Open(ctx, sheaf.Config{State: state, SendBytes: 8 << 20}, app))
 	must(entity.Ask(ctx, in, "first", buy{"first"}))
 	must(0, in.Settle(ctx))
 	return in
