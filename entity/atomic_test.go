@@ -208,6 +208,20 @@ func TestNobodySeesADraft(t *testing.T) {
 	})
 }
 
+// It would change a state that the landing then replaces.
+func TestCommandThatPassesQueuesBehindADraft(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(dealing(nil, nil, entity.Applies[stopByTimer]()))
+		nap := b.begin("slow", act{"nap", "5s"})
+		transfer := b.beginDeal("teller", "run", "a:add:3 slow:add:1")
+		must(t, entity.Tell(t.Context(), b.in, "a", stopByTimer{Cents: 10}))
+		_, err := transfer()
+		must(t, err)
+		nap()
+		b.wantCents("a=13 slow=1")
+	})
+}
+
 func TestNoCallerSeesADeadlock(t *testing.T) {
 	for name, plans := range map[string][2][2]string{
 		"from a teller":        {{"t1", "a:add:1 b:add:1"}, {"t2", "b:add:1 a:add:1"}},

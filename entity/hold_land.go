@@ -58,8 +58,8 @@ func (v *visit) releaseDraft(d *work.Draft, reason pending.Retreat) {
 }
 
 // leavesQueueToSeal reports whether the turn has ended a draft by a message that has lost its early copy. No note
-// follows such a turn. So the next queued step would end by an epoch too, and all after it. It runs in the wake-up after
-// the seal instead, whose note lets the queue go on early.
+// follows such a turn. So the next queued step would end by an epoch too, and all after it. It runs in the wake-up
+// after the seal instead, whose note lets the queue go on early.
 func (v *visit) leavesQueueToSeal() bool {
 	c := v.arrived
 	if c == nil || c.Form != pending.Land && c.Form != pending.Release {
