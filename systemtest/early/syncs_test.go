@@ -75,7 +75,7 @@ func TestHotEntityOfTransactionsNeedsFewEpochs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		in := openCounting(ctx, t, new(atomic.Int64))
+		in := openCounting(ctx, t, new(atomic.Int64), sheaf.Config{SendBytes: 8 << 20})
 		defer func() { must(0, in.Close(ctx)) }()
 
 		before := in.Status().Epoch
@@ -106,7 +106,7 @@ func wantOneSyncEach(t *testing.T, ask func(_ context.Context, _ *entity.Instanc
 				var syncs atomic.Int64
 				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 				defer cancel()
-				in := openCounting(ctx, t, &syncs)
+				in := openCounting(ctx, t, &syncs, sheaf.Config{})
 				defer func() { must(0, in.Close(ctx)) }()
 
 				syncs.Store(0)
@@ -133,7 +133,7 @@ func wantOneSyncEach(t *testing.T, ask func(_ context.Context, _ *entity.Instanc
 
 // openCounting opens a shop whose journal counts its syncs, and seals a first request. Epochs are
 // slow, so that none answers a request before the journal does.
-func openCounting(ctx context.Context, t *testing.T, syncs *atomic.Int64) *entity.Instance[kinds] {
+func openCounting(ctx context.Context, t *testing.T, syncs *atomic.Int64, cfg sheaf.Config) *entity.Instance[kinds] {
 	ctx = storehook.WithJournal(ctx, disktest.NewJournal(1).Mount(func() {
 		syncs.Add(1)
 		<-time.After(syncTime)
@@ -143,11 +143,11 @@ func openCounting(ctx context.Context, t *testing.T, syncs *atomic.Int64) *entit
 		slow.Add(backendtest.Rule{Op: backendtest.Create, Delay: writeTime})
 		return slow
 	})
-	state := backend.Local(t.TempDir())
-	state.VnodeCapacity = 16
-	state.Journal = true
+	cfg.State = backend.Local(t.TempDir())
+	cfg.State.VnodeCapacity = 16
+	cfg.State.Journal = true
 	app := entity.NewApp[kinds]("shop", entity.Answers[buy](), entity.Answers[buyTwo](), entity.Answers[claim]())
-	in := must(sheaf.Open(ctx, sheaf.Config{State: state, SendBytes: 8 << 20}, app))
+	in := must(sheaf.Open(ctx, cfg, app))
 	must(entity.Ask(ctx, in, "first", buy{"first"}))
 	must(0, in.Settle(ctx))
 	return in
