@@ -89,6 +89,25 @@ func RowsIn(envelope []byte) []byte {
 	return nil
 }
 
+// OpenEnvelope returns the state of the kind that is set in an encoded envelope, and what [RowsIn]
+// returns. Each is nil if the envelope has none. It reports false for bytes that are no envelope.
+func OpenEnvelope(envelope []byte) (own Item, rows []byte, ok bool) {
+	fields := Item(envelope).Pairs()
+	for fields.Next() {
+		switch name, _ := fields.Key.Text(); string(name) {
+		case RowsField:
+			rows, _ = fields.Value.Bytes()
+		case contentField:
+			for kinds := fields.Value.Pairs(); own == nil && kinds.Next(); {
+				if !kinds.Value.IsNull() {
+					own = kinds.Value
+				}
+			}
+		}
+	}
+	return own, rows, fields.Done()
+}
+
 // RowsField is the field of an envelope that [RowsIn] reads.
 const RowsField = "Rows"
 

@@ -120,6 +120,7 @@ type typeWalk struct {
 	lines  []string
 	faults []TypeFault
 	around map[reflect.Type]string // types that contain the current place, with the paths where they begin
+	sketch *Sketch                 // takes the notes; nil if only the shape is wanted
 }
 
 func (w *typeWalk) line(at place, kind string) {
@@ -135,6 +136,7 @@ func (w *typeWalk) value(t reflect.Type, at place) {
 	if len(w.lines) > maxShape {
 		return
 	}
+	w.noteType(t, at)
 	if began, inside := w.around[t]; inside {
 		w.line(at, "like "+cmp.Or(began, "."))
 		return

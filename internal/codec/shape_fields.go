@@ -83,6 +83,7 @@ type storedField struct {
 	field string // path in the program's own names
 	typ   reflect.Type
 	later bool // see isLaterField
+	note  Note
 }
 
 // structure adds a struct.
@@ -117,8 +118,9 @@ func (w *typeWalk) structure(t reflect.Type, at place) {
 			f.name = at.path + "." + f.name
 		}
 		listed := len(w.lines)
-		w.value(f.typ, place{f.field, f.name, at.key})
+		w.field(f, at)
 		if f.later {
+			w.noteUnlisted(w.lines[listed:])
 			w.lines = w.lines[:listed] // its faults still count
 		}
 	}
@@ -152,7 +154,7 @@ func (w *typeWalk) fields(t reflect.Type, at place, outer []reflect.Type) []stor
 			w.fault(in, "is an embedded pointer to a type that is not exported: it would not be read back; embed the struct itself")
 		case !embedded || name != "":
 			stored := w.storedName(f, name, options, in)
-			all = append(all, storedField{stored, in.field, f.Type, isLaterField(t, f.Name)})
+			all = append(all, storedField{stored, in.field, f.Type, isLaterField(t, f.Name), noteOfField(f, name)})
 		case kind != "":
 			w.fault(in, "is embedded, and only its exported fields would be stored: give it a name")
 		case isMessage(reflect.PointerTo(inner)):
@@ -160,7 +162,7 @@ func (w *typeWalk) fields(t reflect.Type, at place, outer []reflect.Type) []stor
 		case inner == t || slices.Contains(outer, inner):
 			w.fault(in, "is embedded in itself: it would not be stored; give it a name")
 		default:
-			all = append(all, w.fields(inner, in, append(outer, t))...)
+			all = append(all, noteEmbedded(f, w.fields(inner, in, append(outer, t)))...)
 		}
 	}
 	return all

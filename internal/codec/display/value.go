@@ -4,6 +4,7 @@ import (
 	"encoding"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 )
@@ -43,4 +44,11 @@ func asText(v binaryAndText, b []byte) (string, bool) {
 	}
 	text, err := v.MarshalText()
 	return string(text), err == nil && !strings.HasPrefix(string(text), "invalid")
+}
+
+// Knows reports whether [Value] can write the values of a type.
+func Knows(typeName string) bool {
+	hasSuffix := func(suffix string) bool { return strings.HasSuffix(typeName, suffix) }
+	return slices.Contains([]string{"URL", "Addr", "AddrPort", "Prefix", "Timestamp"}, typeName) ||
+		slices.ContainsFunc([]string{"UUID", "Time", "Date"}, hasSuffix)
 }

@@ -97,6 +97,9 @@ func (r jsonReader) readsAsLetter(text []byte, m proto.Message) bool {
 	return errGiven == nil && errAgain == nil && bytes.Equal(given, again)
 }
 
+// ReadMessage reads any form of a message's JSON, and skips the keys that the message lacks.
+func ReadMessage(text []byte, m proto.Message) error { return jsonReader{}.message(text, m) }
+
 // message reads a message inside another value. It may have the legacy form; see older.go.
 func (r jsonReader) message(text []byte, m proto.Message) error {
 	if is, err := readWire(text, m); is {
