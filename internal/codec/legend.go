@@ -12,7 +12,8 @@ import (
 )
 
 // Legend says which bytes of encoded values are protobuf messages, and of which types. A store keeps
-// one for the tools, which lack the app's types. A nil legend knows no messages.
+// one for the tools, which lack the app's types, and adds the notes of its states and rows. A nil legend
+// knows no messages and no notes.
 type Legend struct {
 	stored   storedLegend
 	schema   protovalue.Schema
@@ -26,7 +27,14 @@ type storedLegend struct {
 	Roots       map[string]int // places of values, by their names
 	Places      []legendPlace  // the first stands for all that has no message
 	Descriptors []byte
+
+	// Notes has those of each value by their paths. A collection is listed even if it has none.
+	Notes map[string]map[string]Note `cbor:",omitempty"`
 }
+
+// bareMessage is the name in a legend of a state that is itself a message. It is not [WholeValue], since
+// such a state is no CBOR, and so must not be expanded.
+const bareMessage = "the message"
 
 // legendPlace describes a type that leads to messages. Its numbers are indexes of other places.
 type legendPlace struct {
@@ -38,6 +46,13 @@ type legendPlace struct {
 
 // NewLegend returns the legend of some named types; nil if they hold no message.
 func NewLegend(types map[string]reflect.Type) *Legend {
+	if l := newLegend(types); len(l.messages) > 0 {
+		return l
+	}
+	return nil
+}
+
+func newLegend(types map[string]reflect.Type) *Legend {
 	l := &Legend{schema: protovalue.Linked()}
 	l.stored = storedLegend{Roots: map[string]int{}, Places: make([]legendPlace, 1)}
 	placed := map[reflect.Type]int{}
@@ -46,23 +61,16 @@ func NewLegend(types map[string]reflect.Type) *Legend {
 		case StoresMessages(t):
 			l.stored.Roots[name] = l.place(knownLegendForms.of(t, usualForm), placed)
 		case IsOfCollection(name) && protovalue.IsType(t) && !EncodesItself(t):
-			l.stored.Roots[name] = l.placeRow(t)
+			l.stored.Roots[name] = l.placeMessage(protovalue.TypeOf(reflect.PointerTo(pointee(t))).Descriptor())
 		}
-	}
-	if len(l.messages) == 0 {
-		return nil
 	}
 	return l
 }
 
 func usualForm(t reflect.Type) *form { return newTypeCodec(t, options{}).form() }
 
-// placeRow adds a row that is itself a message, and returns its index.
-func (l *Legend) placeRow(t reflect.Type) int {
-	if t.Kind() != reflect.Pointer {
-		t = reflect.PointerTo(t)
-	}
-	message := protovalue.TypeOf(t).Descriptor()
+// placeMessage adds a row or a state that is itself a message, and returns its index.
+func (l *Legend) placeMessage(message protoreflect.MessageDescriptor) int {
 	l.messages = append(l.messages, message)
 	l.stored.Places = append(l.stored.Places, legendPlace{Message: string(message.FullName())})
 	return len(l.stored.Places) - 1
@@ -108,18 +116,54 @@ const legendMark = remarkPrefix + "protobuf "
 // maxLegend is the most bytes of that line, which every record of the ledger carries.
 const maxLegend = 64 << 10
 
-// LegendLine returns what precedes the shape of a codec in a store. It is empty unless the codec is a
-// [CBOR] with messages whose legend fits. Tools then show bytes.
+// LegendLine returns what precedes the shape of a codec in a store. It is empty if the shape says all
+// that tools need, and for a codec of the app's own.
 func LegendLine(codec any) string {
-	c, is := codec.(Shaped)
-	if !is {
+	var l *Legend
+	switch c := codec.(type) {
+	case Shaped:
+		whole, commands := c.types()
+		types := map[string]reflect.Type{WholeValue: whole}
+		maps.Copy(types, commands)
+		l = newLegend(types)
+		l.addNotes(types)
+	case protovalue.Typed:
+		if c.Untyped().Shape() == "" { // a line alone would pass for a shape
+			return ""
+		}
+		l = newLegend(nil)
+		l.stored.Roots[bareMessage] = l.placeMessage(c.Untyped().Descriptor())
+	default:
 		return ""
 	}
-	whole, commands := c.types()
-	types := map[string]reflect.Type{WholeValue: whole}
-	maps.Copy(types, commands)
-	l := NewLegend(types)
-	if l == nil {
+
+	// If not all fits, the notes stay, since they keep hidden fields out. Tools then show messages as bytes.
+	line := l.line()
+	if line == "" {
+		line = (&Legend{stored: storedLegend{Notes: l.stored.Notes}}).line()
+	}
+	return line
+}
+
+// addNotes adds those of the state and of the rows.
+func (l *Legend) addNotes(types map[string]reflect.Type) {
+	l.stored.Notes = map[string]map[string]Note{}
+	for name, t := range types {
+		// A row leaves out its zeros, and only a note tells a nil pointer from those. So a tool must be
+		// able to tell a row without notes from a store that is too old to have any.
+		isRow := strings.HasPrefix(name, RowsOf)
+		if !isRow && name != WholeValue {
+			continue
+		}
+		if notes := SketchOf(t).Notes; len(notes) > 0 || isRow {
+			l.stored.Notes[name] = notes
+		}
+	}
+}
+
+// line is empty if the legend says nothing, or is too long.
+func (l *Legend) line() string {
+	if len(l.messages) == 0 && len(l.stored.Notes) == 0 {
 		return ""
 	}
 	var err error
@@ -144,7 +188,7 @@ func ReadLegend(shape string, readSchema func(described []byte) (protovalue.Sche
 	}
 	var err error
 	if l.schema, err = readSchema(l.stored.Descriptors); err != nil {
-		return nil
+		l.stored.Roots = nil // its notes still hold
 	}
 	return l
 }

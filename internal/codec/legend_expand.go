@@ -6,7 +6,7 @@ import "cmp"
 // its JSON. [CBOR.FromJSON] still reads what [ToJSON] makes of the result, and nothing is lost. So a
 // message that JSON cannot hold, such as one with unknown fields, stays bytes.
 func (l *Legend) Expand(name string, data []byte) []byte {
-	if l == nil {
+	if l == nil || l.stored.Roots[name] == 0 {
 		return data
 	}
 	if _, rest, ok := cutItem(data); !ok || len(rest) > 0 {

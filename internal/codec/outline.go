@@ -75,6 +75,17 @@ func (o *Outline) Pointee() *Outline {
 	return o
 }
 
+// OwnEncodings returns the names of the types that encode themselves, by their paths.
+func (s Sketch) OwnEncodings() map[string]string {
+	names := map[string]string{}
+	for path, kind := range typesByPath(s.Shape) {
+		if name, is := strings.CutSuffix(kind, kindOwn); is {
+			names[path] = name
+		}
+	}
+	return names
+}
+
 // Outline returns the outline of the whole value. An envelope is a struct with the one field Of.
 func (s Sketch) Outline() *Outline {
 	b := outliner{Sketch: s, kinds: typesByPath(s.Shape), steps: map[string][]string{}, made: map[string]*Outline{}}

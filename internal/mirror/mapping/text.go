@@ -55,3 +55,15 @@ func ParseTime(text string) (time.Time, bool) {
 	}
 	return time.Time{}, false
 }
+
+// KeyText returns the stored key of a stream app as the text of its _id, before any escapes. An array of
+// 16 bytes is written as a UUID, so that it joins with one, and another array as hex digits.
+func KeyText(keyCodec string, stored []byte) string {
+	if keyCodec == "string" {
+		return string(stored)
+	}
+	if text, isUUID := display.Value("UUID", stored); isUUID {
+		return text
+	}
+	return display.Key(keyCodec, stored)
+}
