@@ -13,6 +13,8 @@
 //	state?key=K    the live state of a key, as JSON; only with [Options.States]
 //	kept           the first waiting events and dead letters, or with ?key=K those of a key; the same
 //	POST kept      sends or drops one of those; only with [Options.Operator]
+//	sql            the tables of the program's SQL mirror; only with [Options.States]
+//	POST sql       runs a query for the dashboard or sheaf sql; the same, and on PostgreSQL only for an operator
 //
 // With [Options.States], an app of entities also has these routes. Only the last one changes anything:
 //

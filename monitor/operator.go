@@ -145,8 +145,8 @@ func (d *desk) logged(x *request, subject zap.Field, carryOut func() (string, er
 	return outcome{done}, nil
 }
 
-// checkOrigin refuses a request that a page of another site has made.
-func (d *desk) checkOrigin(r *http.Request) error {
+// checkOrigin refuses a request that a page of another site has made. Its errors say what the request is.
+func (d *desk) checkOrigin(r *http.Request, what string) error {
 	protection := http.NewCrossOriginProtection()
 	if d.origin != "" {
 		if err := protection.AddTrustedOrigin(strings.ToLower(strings.TrimSuffix(d.origin, "/"))); err != nil {
@@ -154,25 +154,32 @@ func (d *desk) checkOrigin(r *http.Request) error {
 		}
 	}
 	if err := protection.Check(r); err != nil {
-		const text = "an action must come from the dashboard's own origin: %v; " +
+		const text = "%s must come from the dashboard's own origin: %v; " +
 			"it names the origin %.200q, and monitor.Options.TrustedOrigin, which a proxy may need, is %q"
-		return refuse(http.StatusForbidden, text, err, r.Header.Get("Origin"), d.origin)
+		return refuse(http.StatusForbidden, text, what, err, r.Header.Get("Origin"), d.origin)
+	}
+	return nil
+}
+
+// checkMedia refuses a body that a form could have sent, even in a browser that names no origin.
+func checkMedia(r *http.Request, what string) error {
+	if media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); media != "application/json" {
+		return refuse(http.StatusUnsupportedMediaType, "%s needs the Content-Type application/json", what)
 	}
 	return nil
 }
 
 // admit checks where a request comes from, and reads it.
 func (d *desk) admit(r *http.Request) (*request, error) {
-	if err := d.checkOrigin(r); err != nil {
+	if err := d.checkOrigin(r, "an action"); err != nil {
 		return nil, err
 	}
 	name, err := d.identify(r)
 	if err != nil {
 		return nil, err
 	}
-	// No form can send this type, even in a browser that names no origin.
-	if media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); media != "application/json" {
-		return nil, refuse(http.StatusUnsupportedMediaType, "an action needs the Content-Type application/json")
+	if err := checkMedia(r, "an action"); err != nil {
+		return nil, err
 	}
 
 	x := &request{operator: name}

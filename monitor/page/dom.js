@@ -40,11 +40,16 @@ export function keyed(key, node) {
 export const asWritten = (_, value, context) =>
   (typeof value === "number" && context ? JSON.rawJSON(context.source) : value);
 
-// ask returns the body of a route, and throws its error. That has a status if the monitor itself has answered.
+// ask returns the body of a route, and throws its error.
 export async function ask(route, reviver, options) {
   const response = await fetch(route, { signal: AbortSignal.timeout(10000), ...options });
+  return JSON.parse(await textOf(response), reviver);
+}
+
+// textOf returns the body of a response, and throws its error. That has a status if the monitor itself has answered.
+export async function textOf(response) {
   const text = await response.text();
-  if (response.ok) return JSON.parse(text, reviver);
+  if (response.ok) return text;
   if (!text.startsWith('{"Error"')) throw new Error(`${response.status}: ${text.slice(0, 200)}`);
   throw Object.assign(new Error(JSON.parse(text).Error), { status: response.status });
 }

@@ -2,6 +2,7 @@
 //
 //   (none)        the front page, which begins with what is stuck
 //   #?tab=engine  the same with the figures of the engine; see tabs.js
+//   #?tab=sql     the same with the query box
 //   #Trip/17      one entity
 //   #?id=17       the entities with an id
 //   #?kind=Trip   those of a kind, from the cursor &after= on
@@ -13,7 +14,7 @@ import { whole } from "./charts.js";
 import { $, asSentence, asWritten, ask, element, keyed, patch } from "./dom.js";
 import { entityPage, keyLink, link, statusPill, waiterRow } from "./entity.js";
 import { foldIntoStuck } from "./findings.js";
-import { engineHash } from "./tabs.js";
+import { otherTabs } from "./tabs.js";
 
 let kinds = [];
 let visits = 0; // counts the changes of the view, so that a late answer is not shown in another
@@ -125,7 +126,7 @@ function visit() {
   const own = ++visits, isCurrent = () => own === visits, fail = (error) => isCurrent() && showTrouble(error);
   const hash = location.hash.slice(1), wish = new URLSearchParams(hash.startsWith("?") ? hash : "");
   const kind = wish.get("kind") ?? hash.replace(/^%22/, "").split("/")[0];
-  const isFront = hash === "" || hash === engineHash;
+  const isFront = hash === "" || otherTabs.has(hash);
 
   $("question").close();
   $("notice").hidden = true;
@@ -135,7 +136,7 @@ function visit() {
   $("view").replaceChildren();
   $("view").focus({ preventScroll: true });
   showTrouble(null);
-  if (hash === engineHash) return;
+  if (otherTabs.has(hash)) return;
 
   const entity = async () => entityPage(await ask(`entity${query({ key: decodeURIComponent(hash) })}`, asWritten), kinds);
   const counted = (filters, entities, footer) => patch($("view"), list(kind, entities, footer, filters));

@@ -7,6 +7,7 @@ import { showKinds } from "./entities.js";
 import { keyLink, withLinks } from "./entity.js";
 import { causesIn, showFindings, showSilence } from "./findings.js";
 import { showKept } from "./kept.js";
+import { showSQL } from "./sql.js";
 import { showTabs } from "./tabs.js";
 
 const sum = (items, of) => items.reduce((total, item) => total + of(item), 0);
@@ -297,7 +298,8 @@ function show() {
   showHeader();
   showKinds(overview.Kinds);
   const tab = showTabs(overview);
-  if ($("front").hidden) return;
+  showSQL(overview, tab);
+  if ($("front").hidden || tab === "sql") return;
   showFindings(overview);
   showKept(overview);
   showCalls();

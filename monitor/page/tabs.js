@@ -1,11 +1,14 @@
-// The tabs of an app of entities: its commands and calls, the engine, and with states each kind.
+// The tabs of an app of entities: its commands and calls, the engine, and with states SQL and each kind.
 // Any other app has one page, and no tabs.
 
 import { query } from "./census.js";
 import { $, patch } from "./dom.js";
 import { link } from "./entity.js";
 
-export const engineHash = "?tab=engine";
+const engineHash = "?tab=engine", sqlHash = "?tab=sql";
+
+// otherTabs has the tabs of the front page but the first, by their fragments.
+export const otherTabs = new Map([[engineHash, "engine"], [sqlHash, "sql"]]);
 
 // It stays true, since members that are silent or have just started list no commands.
 let hasEntities = false;
@@ -16,8 +19,8 @@ function chosenKind(hash) {
   return wish.get("kind") ?? hash.replace(/^%22/, "").split("/")[0];
 }
 
-// showTabs returns what the front page is to show: "service", "engine" or "stream".
-export function showTabs({ Kinds, Members }) {
+// showTabs returns what the front page is to show: "service", "engine", "sql" or "stream".
+export function showTabs({ Kinds, Members, States }) {
   hasEntities ||= Boolean(Kinds) || Members.some(({ Status }) => Status.Commands?.length || Status.Calls?.length);
   if (!hasEntities) {
     $("front").dataset.tab = "stream";
@@ -25,8 +28,9 @@ export function showTabs({ Kinds, Members }) {
   }
 
   const hash = location.hash.slice(1);
-  const tab = hash === engineHash ? "engine" : "service";
   const fronts = { service: link("", "Overview"), engine: link(engineHash, "Engine") };
+  if (States) fronts.sql = link(sqlHash, "SQL");
+  const tab = otherTabs.get(hash) in fronts ? otherTabs.get(hash) : "service";
   const kinds = new Map(Kinds?.map((kind) => [kind, link(query({ kind }), kind)]));
   const chosen = $("front").hidden ? kinds.get(chosenKind(hash)) : fronts[tab];
   chosen?.setAttribute("aria-current", "true");
