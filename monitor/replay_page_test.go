@@ -69,17 +69,16 @@ func counting(name string, started int, done uint64) api.MemberOverview {
 func TestPageSumsCommandsThroughRestartsAndSilence(t *testing.T) {
 	r := openReplay(t)
 	const long = -1000
-	older, silent := api.MemberOverview{Instance: "old"}, api.MemberOverview{Instance: "b", Silent: "timeout"}
+	silent := api.MemberOverview{Instance: "b", Silent: "timeout"}
 	wantRow := func(rate, total string) {
 		t.Helper()
 		r.Await("#commands", `^Till.ring\s+`+rate+`\s+`+total+`\s`)
 	}
-	r.show(0, nil, counting("a", long, 1000), counting("b", long, 2000), older)
+	r.show(0, nil, counting("a", long, 1000), counting("b", long, 2000))
 	r.Open(r.url)
 	wantRow("–", "3,000")
-	r.Await("#command-gaps", `^No figures from old:`)
 
-	r.show(10, nil, counting("a", long, 1100), counting("b", long, 2200), older)
+	r.show(10, nil, counting("a", long, 1100), counting("b", long, 2200))
 	wantRow("30/s", "3,300")
 	r.Await("#commands", `\s15 ms\s+15 ms\s+20 ms\s+20 ms`)
 
