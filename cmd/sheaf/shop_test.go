@@ -35,6 +35,8 @@ type (
 	orderLine struct {
 		Item  uuid.UUID
 		Cents int
+		Gift  bool
+		Tax   float64
 	}
 
 	placeOrder struct {
@@ -59,7 +61,7 @@ const someUUID = "6ba7b810-9dad-11d1-80b4-00c04fd430c8"
 func (c placeOrder) Apply(t *entity.Turn, o *Order) error {
 	*o = c.Order
 	for _, cents := range c.Cents {
-		entity.Append(t, orderLines, orderLine{o.ID, cents})
+		entity.Append(t, orderLines, orderLine{Item: o.ID, Cents: cents, Tax: 1})
 	}
 	orderNotes.Put(t, "wrap", map[string]int{"red": 1})
 	entity.Call(t, wire{})
@@ -150,16 +152,18 @@ func TestCommandsTakeBothNamesOfACall(t *testing.T) {
 func TestFlatExportHasOneKindOrCollection(t *testing.T) {
 	t.Parallel()
 	run := on(t, shopState(t))
+	const of17 = `{"_id":"17","_tenant":"",`
 	for args, want := range map[string]struct {
 		lines int
 		one   string
 	}{
-		"--kind Order":  {4, `{"Customer":"ann","ID":"` + someUUID + `","Placed":"2026-03-02T12:00:00Z","_id":"17"}`},
-		"--kind Payout": {2, `{"Cents":5,"_id":"Order/20"}`},
+		"--kind Order":  {4, of17 + `"Customer":"ann","ID":"` + someUUID + `","Placed":"2026-03-02T12:00:00Z"}`},
+		"--kind Payout": {2, `{"_id":"Order/20","_tenant":"Order","Cents":5}`},
 
-		"--collection lines":               {2004, `{"Cents":20,"Item":"` + someUUID + `","_id":"17","_row":2}`},
-		"--collection Order.notes":         {4, `{"_id":"18","_row":"wrap","_value":{"red":1}}`},
-		"--kind Payout --collection notes": {2, `{"_id":"17","_row":"due","_value":"2026-04-01T00:00:00Z"}`},
+		"--collection lines": {2004, of17 + `"_row":2,"Cents":20,"Gift":false,"Item":"` + someUUID + `","Tax":1.0}`},
+
+		"--collection Order.notes":         {4, of17 + `"_row":"wrap","_value":{"red":1}}`},
+		"--kind Payout --collection notes": {2, of17 + `"_row":"due","_value":"2026-04-01T00:00:00Z"}`},
 	} {
 		out := run("export "+args).want(t, 0).out
 		if lines := strings.Count(out, "\n"); lines != want.lines || !strings.Contains(out, want.one+"\n") {
@@ -171,7 +175,11 @@ func TestFlatExportHasOneKindOrCollection(t *testing.T) {
 	run("export --collection notes").want(t, 1, `["Order.notes" "Payout.notes"]`)
 	run("export --kind Payout --collection lines").want(t, 1, `no collection "Payout.lines"`, `"Order.lines"`)
 	run("export --kind Order --raw").want(t, 2, "--raw")
-	on(t, makeState(t, counter[string](), "a"))("export --kind a").want(t, 1, "has no entities")
+	run("export --kind Order.lines").want(t, 1, `no kind "Order.lines"`)
+
+	run = on(t, makeState(t, counter[string](), "a"))
+	run("export --kind a").want(t, 1, "has no entities", "--kind states")
+	run("export --kind states").matches(t, `^\{"_id":"a","_tenant":"","_value":1\}\n$`)
 }
 
 func TestQueryOfTheManualRunsInDuckDB(t *testing.T) {
@@ -191,10 +199,12 @@ func TestQueryOfTheManualRunsInDuckDB(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(dir, x[2]), []byte(run("export "+x[1]).want(t, 0).out), 0o600))
 	}
 	const offline = "SET autoinstall_known_extensions = false;"
-	duck := exec.CommandContext(t.Context(), "duckdb", "-csv", "-c", offline+query[1])
-	duck.Dir = dir
-	got, err := duck.CombinedOutput()
-	if want := "Customer,cents\nbob,500\nann,123\n"; err != nil || string(got) != want {
-		t.Errorf("got %q, %v, want %q", got, err, want)
+	const zeros = "SELECT count(*), any_value(typeof(Tax)) FROM 'lines.jsonl' WHERE NOT Gift"
+	for text, want := range map[string]string{query[1]: "bob,500\nann,123\n", zeros: "2004,DOUBLE\n"} {
+		duck := exec.CommandContext(t.Context(), "duckdb", "-csv", "-noheader", "-c", offline+text)
+		duck.Dir = dir
+		if got, err := duck.CombinedOutput(); err != nil || string(got) != want {
+			t.Errorf("%s: got %q, %v, want %q", text, got, err, want)
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -12,10 +13,16 @@ import (
 // JSON returns an encoder that escapes every character that cannot be seen. Package json lets some pass that a terminal obeys.
 func JSON(w io.Writer) *json.Encoder { return json.NewEncoder(visibleJSON{w}) }
 
+// VisibleJSON is [JSON] for a caller that writes whole values itself.
+func VisibleJSON(w io.Writer) io.Writer { return visibleJSON{w} }
+
 // visibleJSON takes whole values of JSON.
 type visibleJSON struct{ to io.Writer }
 
 func (v visibleJSON) Write(value []byte) (int, error) {
+	if !slices.ContainsFunc(value, func(b byte) bool { return b > '~' }) { // most lines need no copy
+		return v.to.Write(value)
+	}
 	out := make([]byte, 0, len(value))
 	for _, r := range string(value) {
 		if r <= '~' || strconv.IsPrint(r) {

@@ -172,12 +172,18 @@ func (c *command) read(ctx context.Context, config backend.Config, m lifecycle.M
 		if err != nil {
 			return err
 		}
-		err = do(s, rec)
-		if missing, is := errors.AsType[*backend.MissingError](err); is && errors.Is(s.Ledger.Absent(ctx, missing.Object, rec), backend.ErrCollected) {
-			return fmt.Errorf("epoch %d was collected while it was read: keep it with sheaf pin, and name the pin: %w", rec.Epoch, backend.ErrCollected)
-		}
-		return err
+		return explainCollected(ctx, s, rec, do(s, rec))
 	})
+}
+
+// explainCollected replaces the error of a read if the record was collected meanwhile.
+func explainCollected(ctx context.Context, s *cli.State, rec *backend.Record, err error) error {
+	missing, is := errors.AsType[*backend.MissingError](err)
+	if !is || !errors.Is(s.Ledger.Absent(ctx, missing.Object, rec), backend.ErrCollected) {
+		return err
+	}
+	const text = "epoch %d was collected while it was read: keep it with sheaf pin, and name the pin: %w"
+	return fmt.Errorf(text, rec.Epoch, backend.ErrCollected)
 }
 
 // settle is [lifecycle.Store.Settle] for a command that can also use an older epoch.
