@@ -133,7 +133,7 @@ func TestEpochWithHalfATransactionIsShownWholeAndGoesOnElsewhere(t *testing.T) {
 	at := fmt.Sprint(" --epoch ", epoch)
 	g.run("pending --list"+at).matches(t, `holding Clerk.move .*role committed`, `step a landing .*role landing`)
 	g.run("export"+at).matches(t, `"Coins":5`, `"Coins":-5`, `"Moves":1`, `"row":1,"value":-5`)
-	g.run("export --kind Purse"+at).matches(t, `"Coins":5,"_id":"ann"`, `"Coins":-5,"_id":"bob"`)
+	g.run("export --kind Purse"+at).matches(t, `"ann".*"Coins":5`, `"bob".*"Coins":-5`)
 	g.run("export --collection entries"+at).matches(t, `^(.*"_row":1,"_value":-?5.*\n){2}$`)
 	g.run("get --readable Purse/ann"+at).matches(t, `"Coins":5`, `"Role":"committed"`)
 

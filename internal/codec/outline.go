@@ -135,10 +135,28 @@ func stepLength(path string) int {
 
 func (b *outliner) value(path string) *Outline {
 	o := b.pointee(path)
-	if b.Notes[cmp.Or(path, ".")].Pointer {
+	if b.Notes[cmp.Or(path, ".")].Pointer || b.mustPoint(path) {
 		return &Outline{Sort: SortPointer, Elem: o}
 	}
 	return o
+}
+
+// mustPoint reports whether a value lies inside itself, although no slice, map or noted pointer leads
+// there. That happens in a store without notes. Unless it counts as a pointer, its zero would have no end.
+func (b *outliner) mustPoint(path string) bool {
+	began, recurs := strings.CutPrefix(b.kinds[path], "like ")
+	way := strings.TrimPrefix(path, began)
+	if !recurs || strings.Contains(way, "[]") || strings.Contains(way, "{}") {
+		return false
+	}
+	for noted, n := range b.Notes {
+		rest, below := strings.CutPrefix(path+".", noted)
+		isOnTheWay := below && strings.IndexAny(rest, ".[") == 0 && (began == "." || len(noted) > len(began))
+		if isOnTheWay && (n.Pointer || n.Via != "") {
+			return false
+		}
+	}
+	return true
 }
 
 func (b *outliner) pointee(path string) *Outline {

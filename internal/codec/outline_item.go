@@ -117,11 +117,30 @@ func (p *Parts) Next() bool {
 		return false
 	}
 	p.left--
+	rest, keySize := p.rest, 0
 	if p.paired {
-		p.Key, p.rest, _ = cutItem(p.rest) // a failure leaves no rest, so the value fails too
+		keySize = sizeOfItem(rest)
 	}
-	p.Value, p.rest, p.ok = cutItem(p.rest)
+	end := keySize + sizeOfItem(rest[keySize:]) // a malformed key has no size, so the value fails too
+	p.Key, p.Value, p.rest = rest[:keySize], rest[keySize:end], rest[end:]
+	p.ok = end > keySize
 	return p.ok
+}
+
+// sizeOfItem returns the bytes of the value at the start of src; 0 if it is malformed. Most values
+// tell that in their first byte.
+func sizeOfItem(src []byte) int {
+	const shortest = 24 // a smaller number is part of that byte
+	if len(src) > 0 && src[0]&0x1f < shortest {
+		switch major, n := src[0]&0xe0, int(src[0]&0x1f); {
+		case (major == cborText || major == cborBytes) && n < len(src):
+			return 1 + n
+		case major <= cborNint || major > cborTag:
+			return 1
+		}
+	}
+	item, _, _ := cutItem(src)
+	return len(item)
 }
 
 // Done reports whether the value was of the right sort, and all its parts were read.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"io"
 	"os"
 	"os/signal"
@@ -160,6 +161,36 @@ func TestTableHasZerosFloatsAndRawJSON(t *testing.T) {
 			if _, notes := s.run(&out, "export "+flags); out.String() != want+"\n" || notes != "" {
 				t.Errorf("export %s prints %s and says %q, want %s", flags, &out, notes, want)
 			}
+		}
+	})
+}
+
+// count opens a stream app whose states have a type, and counts one event.
+func count[S any](s store) {
+	app := sheaf.App[string, string, S]{
+		Name: "count", KeyOf: func(key string) string { return key },
+		Update: func(*sheaf.Turn, *S, string) error { return nil },
+	}
+	in, err := sheaf.Open(s.t.Context(), sheaf.Config{State: backend.Disk(s.dir)}, app)
+	succeed(s.t, err)
+	p, err := in.Producer(s.t.Context(), "test")
+	succeed(s.t, err)
+	_, err = p.Send(s.t.Context(), "a")
+	succeed(s.t, errors.Join(err, p.Flush(s.t.Context()), in.Close(s.t.Context())))
+}
+
+func TestFieldThatAReleaseHidesLeavesTheTable(t *testing.T) {
+	t.Parallel()
+	inVirtualTime(t, func(t *testing.T, s store) {
+		var before, after strings.Builder
+		count[struct{ Code string }](s)
+		s.run(&before, "export --kind states")
+		count[struct {
+			Code string `cbor:"Code" json:"-"`
+		}](s)
+		s.run(&after, "export --kind states")
+		if !strings.Contains(before.String(), "Code") || after.String() != `{"_id":"a","_tenant":""}`+"\n" {
+			t.Errorf("the export was %s and is %s", &before, &after)
 		}
 	})
 }

@@ -186,6 +186,10 @@ func AppendJSON(dst []byte, t Type, value any) []byte {
 
 // AppendJSONText appends text that [EscapeText] has returned, in quotes.
 func AppendJSONText(dst []byte, escaped string) []byte {
+	if isPlain(escaped) {
+		dst = append(append(dst, '"'), escaped...)
+		return append(dst, '"')
+	}
 	dst, _ = jsontext.AppendQuote(dst, escaped) // it is UTF-8
 	return dst
 }

@@ -60,10 +60,11 @@ type Table struct {
 	Fixed   int      // the number of those
 	Seed    uint64   // differs whenever the same stored bytes would give other values
 
-	whole  *part
-	rowKey *codec.Outline               // nil unless it is a collection
-	id     func([]byte) (string, error) // nil in an app of entities
-	recode func([]byte) ([]byte, error) // see [Types.recoder]
+	whole    *part
+	rowKey   *codec.Outline // nil unless it is a collection
+	entities bool
+	id       func([]byte) (string, error) // see [Types].Key
+	recode   func([]byte) ([]byte, error) // see [Types.recoder]
 }
 
 // part is a value that fills some columns: a struct whose fields do, or anything else in one column.
@@ -78,9 +79,8 @@ type part struct {
 func newTable(of string, o Outlined, types Types) *Table {
 	t := &Table{Name: strings.ToLower(strings.ReplaceAll(of, ".", "_")), Of: of, rowKey: o.Key}
 	t.recode = types.recoder()
-	if !types.Entities {
-		t.id = types.Key
-	}
+	t.id = types.Key
+	t.entities = types.Entities
 	t.addColumn(IDColumn, Text, "the id")
 	t.addColumn(TenantColumn, Text, "the tenant")
 	switch {
@@ -193,8 +193,10 @@ func (t *Table) check() error {
 // AppendKey appends the values of the fixed columns. The key is the stored one of an entity, never that
 // of a page, or of a stream app's state.
 func (t *Table) AppendKey(dst []any, key string, row []byte) ([]any, error) {
-	_, id, _ := strings.Cut(key, "/")
-	if t.id != nil {
+	id := key
+	if t.entities {
+		_, id, _ = strings.Cut(key, "/")
+	} else if t.id != nil {
 		var err error
 		if id, err = t.id([]byte(key)); err != nil {
 			return dst, fmt.Errorf("read the key %.100q: %w", key, err)

@@ -18,11 +18,21 @@ const (
 // EscapeText returns text that every database takes. NUL and each byte that is not UTF-8 become U+FFFD
 // and two hex digits. Different texts stay different.
 func EscapeText(s string) string {
-	if utf8.ValidString(s) && strings.IndexByte(s, 0) < 0 && !strings.Contains(s, mark) {
+	if isPlain(s) || utf8.ValidString(s) && strings.IndexByte(s, 0) < 0 && !strings.Contains(s, mark) {
 		return s
 	}
 	s = strings.ReplaceAll(display.Text(s), escapedNUL, escapedMark+"00")
 	return strings.ReplaceAll(s, "\x00", escapedNUL)
+}
+
+// isPlain reports whether a text needs no escape, not even in JSON. Most do not, and this tells it quickly.
+func isPlain(s string) bool {
+	for i := range len(s) {
+		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
+			return false
+		}
+	}
+	return true
 }
 
 // UnescapeText undoes [EscapeText].

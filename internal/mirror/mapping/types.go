@@ -22,7 +22,7 @@ type Types struct {
 	// Decode returns the state of a stream app. Leave it nil if the app has the default codec, whose
 	// bytes are read as they are.
 	Decode func(stored []byte) (reflect.Value, error)
-	// Key returns the key of a stream app as text.
+	// Key returns the key of a stream app as text; see [KeyText]. It may be nil if the keys are strings.
 	Key func(stored []byte) (string, error)
 
 	Outlines map[string]Outlined // by [Table].Of

@@ -128,6 +128,18 @@ func TestStoreWithoutNotesHasTables(t *testing.T) {
 	}
 }
 
+func TestRowThatContainsItselfEndsWithoutNotes(t *testing.T) {
+	t.Parallel()
+	type fork struct{ Left, Right *fork }
+	shape, _ := shopWith(reflect.TypeFor[fork]()).Shape()
+	row, err := codec.NewSparse[fork]().Append(nil, &fork{Left: &fork{}})
+	check(t, err)
+	got := shown(t, schemaOf(t, recordOf(shape)).Table("Order.lines"), row)
+	if want := `Left:8={"Left":null,"Right":null} Right:8=null`; got != want {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestPlainAppHasNoLegend(t *testing.T) {
 	t.Parallel()
 	type Plain struct {
