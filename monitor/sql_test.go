@@ -28,6 +28,7 @@ type fakeMirror struct {
 
 func (m *fakeMirror) IsShared() bool { return m.shared }
 func (m *fakeMirror) IsClosed() bool { return m.closed }
+func (*fakeMirror) Close() error     { return nil }
 
 func (m *fakeMirror) Tables() map[string][]string {
 	return map[string][]string{m.name: {"_id", "_tenant", "cents"}, "payout": {"_id", "_tenant", "iban", hostile}}

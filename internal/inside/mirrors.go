@@ -22,6 +22,8 @@ type Mirror interface {
 	IsShared() bool
 	// IsClosed reports whether the mirror answers no more queries.
 	IsClosed() bool
+	// Close returns when it uses neither the store nor its database. It may be called twice.
+	Close() error
 }
 
 // Results takes the answer to a query. An error ends the query, which then returns it.

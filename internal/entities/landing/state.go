@@ -61,6 +61,16 @@ func (e *Epoch) State(ctx context.Context, key string, state []byte, pages rows.
 	return codec.WithField(state, codec.RowsField, codec.OfBytes(head)), nil
 }
 
+// Counts reports whether the encoded state of an entity has a draft that the epoch shows.
+func (e *Epoch) Counts(ctx context.Context, key string, state []byte) (bool, error) {
+	p, err := scan.PendingIn(key, state)
+	if err != nil {
+		return false, err
+	}
+	d, err := e.committedIn(ctx, key, work.Of(p))
+	return d != nil, err
+}
+
 // committedIn returns the draft of an entity that counts, or nil. It does to that what the arrival of its Land will.
 func (e *Epoch) committedIn(ctx context.Context, key string, w *work.Work) (*work.Draft, error) {
 	// Only drafts that have changed nothing share an entity.

@@ -167,11 +167,17 @@ func orNil[T any](v T, has bool) any {
 
 func floatOf(o *codec.Outline, x codec.Item) (float64, bool) {
 	f, ok := x.Float()
-	if o.Size == 32 { // the 0.1 of a float32 should stay 0.1
-		var room [32]byte
-		f, _ = strconv.ParseFloat(string(strconv.AppendFloat(room[:0], f, 'g', -1, 32)), 64)
+	if o.Size == 32 {
+		f = Widen(float32(f))
 	}
 	return f, ok || x == nil
+}
+
+// Widen returns the value of a float32 in a column, where its 0.1 stays 0.1.
+func Widen(narrow float32) float64 {
+	var room [32]byte
+	wide, _ := strconv.ParseFloat(string(strconv.AppendFloat(room[:0], float64(narrow), 'g', -1, 32)), 64)
+	return wide
 }
 
 // bytesOf may return the stored bytes.

@@ -47,6 +47,11 @@ func New(t reflect.Type, columns []*sql.ColumnType, ignored func(name string) bo
 	return s, nil
 }
 
+// Fits reports whether another result has the same columns.
+func (s *Scanner) Fits(names []string) bool {
+	return slices.EqualFunc(s.columns, names, func(c column, name string) bool { return strings.EqualFold(c.name, name) })
+}
+
 // Scan reads the current row into an addressable value of the scanner's type. NULL reads as zero.
 func (s *Scanner) Scan(rows *sql.Rows, into reflect.Value) error {
 	if err := rows.Scan(s.targets...); err != nil {

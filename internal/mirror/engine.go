@@ -1,0 +1,69 @@
+package mirror
+
+import (
+	"context"
+	"database/sql"
+	"time"
+
+	"github.com/sheaf-go/sheaf/internal/base/hidden"
+	"github.com/sheaf-go/sheaf/internal/mirror/mapping"
+)
+
+// Engine is an open database, with all that differs between SQLite and PostgreSQL.
+type Engine interface {
+	// Writer and Readers may return other pools after Reset.
+	Writer() *sql.DB
+	Readers() *sql.DB
+	Dialect() Dialect
+	// Judge says what an error of the database means. It takes any error.
+	Judge(err error) Fault
+
+	// Reset follows [Damaged] and [Altered]. It leaves a database that has none of the mirror's tables.
+	Reset(ctx context.Context) error
+	// Scrub removes what was deleted from the files of the database, as far as it can.
+	Scrub(ctx context.Context) error
+	// Close waits for the queries that run.
+	Close() error
+}
+
+// Opener opens an engine. It is given the default folder of the app's mirrors; see package folder.
+type Opener func(ctx context.Context, folder string) (Engine, error)
+
+// OpenerOf returns the opener in a query.Engine; nil in the zero one.
+func OpenerOf(e hidden.Carrier[Opener]) Opener { return *hidden.Of(e) }
+
+// SetOpener sets what [OpenerOf] returns.
+func SetOpener(e hidden.Carrier[Opener], open Opener) { *hidden.Of(e) = open }
+
+// Dialect has the SQL of an engine.
+type Dialect struct {
+	Types map[mapping.Type]string
+	// Parameter returns the placeholder of the nth argument, counted from 1.
+	Parameter func(n int) string
+	// Clustered follows the columns of a table that is best stored in the order of its key.
+	Clustered string
+	// Names selects those of all tables, views and indexes.
+	Names string
+
+	// Shared is nil if this process alone uses the database.
+	Shared *Locks
+}
+
+// Locks are the statements that order the members which share a database. Each lasts until its transaction ends.
+type Locks struct {
+	Write string // keeps other writers out
+	Alter string // keeps readers out
+	// Read keeps Alter out. It also bounds the statements that follow, which a program may give no deadline.
+	Read func(most time.Duration) string
+}
+
+// Fault is the meaning of an error.
+type Fault int
+
+// The faults.
+const (
+	Passing Fault = iota // a later try may succeed
+	Refused              // a value does not fit a column or an index
+	Damaged              // the mirror must be built again
+	Altered              // in the mirror's own statement: somebody has changed its tables; in a query: a mistake
+)

@@ -1,0 +1,66 @@
+// Package once runs one query on an epoch of a store, in a mirror that lasts no longer.
+package once
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/mirror"
+	"github.com/sheaf-go/sheaf/internal/mirror/embedded"
+	"github.com/sheaf-go/sheaf/internal/mirror/mapping"
+)
+
+// Query reads only the kinds that a statement names, and only once SQLite has accepted that. The progress may be nil.
+func Query(
+	ctx context.Context, from lifecycle.Side, types mapping.Types, text string, progress lifecycle.Progress,
+	to inside.Results,
+) (err error) {
+	schema, err := schemaFor(types, text)
+	if err != nil {
+		return err
+	}
+	engine, err := embedded.OpenIn(ctx, "")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, engine.Close()) }()
+
+	source := mirror.Source{Objects: from.Objects}
+	if progress != nil {
+		source.Progress = func(done, all int) { progress("read vnodes", int64(done), int64(all)) }
+	}
+	program := mirror.Program{Schema: schema, Version: from.Record.StateVersion}
+	m, err := mirror.Open(ctx, engine, source, program, from.Record.Identity)
+	if err != nil {
+		return err
+	}
+
+	if err := m.Check(ctx, text); err != nil {
+		return err
+	}
+	reached, err := m.Advance(ctx, from.Record)
+	if err != nil {
+		return err
+	}
+	return m.Read(ctx, reached, func(s mirror.Snapshot) error { return m.Ask(ctx, s.Tx, text, to) })
+}
+
+// schemaFor returns the kinds whose tables a text may name. Those of collections begin with the name of their kind.
+// If it names none, the schema has all, for the message about a mistyped table.
+func schemaFor(types mapping.Types, text string) (*mapping.Schema, error) {
+	all, err := mapping.NewLooseSchema(types, nil)
+	if err != nil {
+		return nil, err
+	}
+	var kinds []string
+	for _, t := range all.Tables() {
+		if mirror.Mentions(text, t.Name) {
+			kind, _, _ := strings.Cut(t.Of, ".")
+			kinds = append(kinds, kind)
+		}
+	}
+	return mapping.NewSchema(types, kinds)
+}
