@@ -67,6 +67,7 @@ func (postgres) Dialect() mirror.Dialect {
 			mapping.JSON:     "jsonb",
 		},
 		Parameter: func(n int) string { return "$" + strconv.Itoa(n) },
+		Empty:     "TRUNCATE",
 		Names: "SELECT relname FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace " +
 			"WHERE n.nspname = current_schema()",
 		Shared: &mirror.Locks{

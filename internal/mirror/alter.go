@@ -181,9 +181,12 @@ func (s *step) runStatements(ctx context.Context) error {
 
 // empty deletes all rows, for a store with some number of vnodes.
 func (s *step) empty(ctx context.Context, vnodes int) error {
-	deletions := []string{"DELETE FROM _sheaf_keys", "DELETE FROM _sheaf_cut"}
-	for name := range s.at.Tables {
-		deletions = append(deletions, "DELETE FROM "+quote(name))
+	if err := s.keepReadersOut(ctx); err != nil {
+		return err
+	}
+	var deletions []string
+	for _, name := range slices.AppendSeq([]string{"_sheaf_keys", "_sheaf_cut"}, maps.Keys(s.at.Tables)) {
+		deletions = append(deletions, s.dialect.Empty+" "+quote(name))
 	}
 	s.at.Vnodes = vnodes
 	s.at.Epochs = make([]vnode.Epoch, vnodes)

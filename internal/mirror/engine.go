@@ -42,6 +42,8 @@ type Dialect struct {
 	Parameter func(n int) string
 	// Clustered follows the columns of a table that is best stored in the order of its key.
 	Clustered string
+	// Empty precedes the name of a table that is to lose all rows. A new index must not see them any more.
+	Empty string
 	// Names selects those of all tables, views and indexes.
 	Names string
 

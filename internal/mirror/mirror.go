@@ -48,7 +48,6 @@ type Mirror struct {
 	texts   map[textName]string
 	reached uuid.UUID // the nonce of the newest record of this process that the mirror has had
 	claims  bool      // it has yet to give the database its tables; see releases.go
-	plans   plans
 }
 
 // Limits bound one step, unless a single vnode has more.

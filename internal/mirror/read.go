@@ -76,7 +76,7 @@ func (m *Mirror) readOn(ctx context.Context, conn *sql.Conn, least Reached, read
 		return ErrBehind
 	}
 
-	if m.dialect.Shared != nil && !m.plans.fit(conn, release) {
+	if m.dialect.Shared != nil && !knownPlans.fit(conn, release) {
 		return errPlans
 	}
 	return read(Snapshot{Tx: tx, Release: release, IsOwn: release == m.release})
@@ -88,6 +88,8 @@ type plans struct {
 	mu       sync.Mutex
 	releases map[uintptr]string // by the address of the connection, which the pool must be free to forget
 }
+
+var knownPlans plans //nolint:gochecknoglobals // a pool may outlive a mirror
 
 // mostConnections bounds the plans. At the limit all are forgotten, so a query may fail once in the next rollout.
 const mostConnections = 4096

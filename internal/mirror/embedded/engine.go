@@ -120,6 +120,7 @@ func (*engine) Dialect() mirror.Dialect {
 		},
 		Parameter: func(int) string { return "?" }, // SQLite takes a square of time for numbered ones
 		Clustered: " WITHOUT ROWID",
+		Empty:     "DELETE FROM",
 		Names:     "SELECT name FROM sqlite_schema",
 	}
 }
