@@ -20,12 +20,12 @@
 //
 // # The write-ahead log
 //
-// While a program with a write-ahead log (journal) runs, backup, fork, pin, export, get and diff
-// wait for the epoch that commits every acknowledged event. Inspect counts the entries, and verify
-// does not notice damaged writes among them.
+// While a program with a write-ahead log (journal) runs, backup, fork, pin, export, sql, get and
+// diff wait for the epoch that commits every acknowledged event. Inspect counts the entries, and
+// verify does not notice damaged writes among them.
 //
 // After a crash that has left entries:
-//   - Backup, fork, pin, export, get and diff need a start of the program, or the name of an epoch
+//   - Backup, fork, pin, export, sql, get and diff need a start of the program, or the name of an epoch
 //     or a savepoint.
 //   - Rescale needs a start of the program.
 //   - Rollback drops the entries, and says so.

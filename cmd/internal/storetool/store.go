@@ -130,17 +130,21 @@ func (c *command) run(args []string, do func(context.Context) error) (err error)
 	if err := cli.Parse(c.FlagSet, args, c.Out, c.operands...); err != nil {
 		return err
 	}
-	errs := []error{where.Required()}
-	for _, check := range c.checks {
-		errs = append(errs, check())
-	}
-	if err := cli.WrongFlags(c.FlagSet, errs...); err != nil {
+	if err := c.wrongFlags(where.Required()); err != nil {
 		return err
 	}
 	if c.state, err = where.Backend(); err != nil {
 		return err
 	}
 	return c.interruptibly(do)
+}
+
+// wrongFlags joins some errors of a command line with those of its checks.
+func (c *command) wrongFlags(errs ...error) error {
+	for _, check := range c.checks {
+		errs = append(errs, check())
+	}
+	return cli.WrongFlags(c.FlagSet, errs...)
 }
 
 // interruptibly calls do with a context that a signal ends.

@@ -18,6 +18,7 @@ func Program() cli.Program {
 			{Name: "probe", Short: "test and time a bucket or a directory before you trust it", Run: probePlace},
 			{Name: "export", Short: "print all keys of an epoch as JSON lines", Run: export},
 			{Name: "get", Short: "print the state of one key", Run: get},
+			{Name: "sql", Short: "run a query on a store, or on a running program", Run: runSQL},
 			{Name: "diff", Short: "print the keys and fields that differ between two epochs or stores", Run: diff},
 			{Name: "pending", Short: "list waiting work, dead letters, calls and timers", Run: showPending},
 			{Name: "pause-calls", Short: "pause the calls of entities, of one type or of all", Run: pauseCalls},
