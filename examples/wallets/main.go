@@ -9,10 +9,12 @@
 //	wallet.go   a balance with its statement; transfers and deposits
 //	payout.go   money on its way out: the approval, the bank's answer, and the lack of one
 //	desk.go     the list of the payouts that wait for an approval
+//	office.go   the back office in SQL: payouts by status, date and user, and the sums of each day
 //	bank.go     the calls to the bank, and the signature of its webhook
 //	routes.go   the API, which /openapi.json describes
 //	auth.go     who may use which route; replace its sign-in with yours
 //	standin.go  plays the bank, unless -bank names one
+//	upgrade.go  converts the payouts that an earlier version has stored
 package main
 
 import (
@@ -46,10 +48,11 @@ func newApp(b *bank) sheaf.App[string, entity.Event, entity.State[kinds]] {
 		// A bank forgets a key in the end, so a wire must not be repeated for ever.
 		entity.Calls(b.wire, entity.CallLimits{Timeout: b.timeout, GiveUpAfter: 4 * b.timeout}),
 		entity.Calls(b.stop, entity.CallLimits{Timeout: b.timeout}), // until the bank answers
+		entity.MigrateFrom[Payout](1, withAsked),
 	)
 	app.Errors = []error{errInvalid, errFunds, errNoWallet, errTaken, errNotWaiting, errOwn, errDeskFull}
-	app.Version = 1
-	app.Reversible = true // so that a release can be taken back
+	app.Version = 2
+	app.Reversible = true // so that a release without a new migration can be taken back
 	return app
 }
 
@@ -66,8 +69,12 @@ func main() {
 		log.Fatal("-bank needs BANK_SECRET, or anybody could sign a deposit")
 	}
 	service.Main(newApp(b), sheaf.Config{}, monitor.Options{},
-		func(_ context.Context, in *entity.Instance[kinds]) (http.Handler, error) {
-			mux.Handle("/", routes(in, b))
+		func(ctx context.Context, in *entity.Instance[kinds]) (http.Handler, error) {
+			o, err := openOffice(ctx, in)
+			if err != nil {
+				return nil, err
+			}
+			mux.Handle("/", routes(in, b, o))
 			return mux, nil
 		})
 }

@@ -23,7 +23,9 @@ type client struct {
 func serve(t *testing.T, wantCents int64, test func(w *world, stranger client)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		test(w, client{t, routes(w.Member(0), w.bank), map[string]string{}})
+		o, err := openOffice(t.Context(), w.Member(0))
+		must(t, err)
+		test(w, client{t, routes(w.Member(0), w.bank, o), map[string]string{}})
 		w.wantCents(t, wantCents)
 	})
 }
@@ -37,7 +39,8 @@ func (c client) with(header, value string) client {
 func (c client) as(user string) client { return c.with("Authorization", "Bearer "+user) }
 
 // want makes a request such as "GET /desk", with a new idempotency key unless the client has one.
-func (c client) want(request, body string, status int, text string) {
+// It returns the body of the response.
+func (c client) want(request, body string, status int, text string) []byte {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second) // ends a stream
 	defer cancel()
@@ -53,6 +56,7 @@ func (c client) want(request, body string, status int, text string) {
 	if got.Code != status || !strings.Contains(got.Body.String(), text) {
 		c.t.Errorf("%s %s: got %d %s, want %d with %s", request, body, got.Code, got.Body, status, text)
 	}
+	return got.Body.Bytes()
 }
 
 func TestRepeatedTransferCountsOnce(t *testing.T) {
@@ -94,6 +98,8 @@ func TestOthersCannotUseAWallet(t *testing.T) {
 			"POST /wallets/ann/payouts/rent/decision": `{"Approve": true}`,
 			"GET /desk":                               "",
 			"GET /desk/changes":                       "",
+			"GET /office/payouts":                     "",
+			"GET /office/days":                        "",
 		} {
 			c.want(request, body, 401, "denied")
 			c.as("bob").want(request, body, 403, "denied")

@@ -31,12 +31,12 @@ func build(t *testing.T, module string, args ...string) string {
 }
 
 // release builds the example with a desk so small that the clients fill it, and payouts need their Undo.
-// In version 2, a wallet also counts the lines that this version has booked.
+// In version 3, a wallet also counts the lines that this version has booked.
 func release(t *testing.T, version int) string {
 	edits := [][2]string{{"mostWaiting = 10_000", fmt.Sprint("mostWaiting = ", clients-1)}}
-	if version == 2 {
+	if version == 3 {
 		edits = append(edits,
-			[2]string{"app.Version = 1", "app.Version = 2"},
+			[2]string{"app.Version = 2", "app.Version = 3"},
 			[2]string{"type Wallet struct {", "type Wallet struct {\nBooked int"},
 			[2]string{"w.Cents += cents", "w.Cents += cents\nw.Booked++"})
 	}

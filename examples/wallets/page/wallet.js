@@ -1,21 +1,10 @@
-import {follow, once} from "./sheaf.js";
+import {$, headers, money, request, row, say, user} from "./common.js";
+import {follow} from "./sheaf.js";
 
-const $ = id => document.getElementById(id);
-const user = new URLSearchParams(location.search).get("user") ?? "ann";
 const wallet = "/wallets/" + encodeURIComponent(user);
-const headers = {"Authorization": "Bearer " + user, "Content-Type": "application/json"};
 
-const money = cents => (cents / 100).toFixed(2);
 const centsOf = field => Math.round(100 * field.valueAsNumber);
 const newName = () => crypto.getRandomValues(new Uint32Array(2)).join("-");
-const say = text => $("notice").textContent = text;
-
-// request retries with one idempotency key, so a click counts once even if the server restarts.
-async function request(method, path, body) {
-  const response = await once(path, {method, headers, body: JSON.stringify(body)});
-  if (!response.ok) throw new Error((await response.json().catch(() => ({}))).detail ?? response.statusText);
-  return response;
-}
 
 // act keeps a button off while its request is on its way, since a second click would be a second payment.
 async function act(button, work, success) {
@@ -23,13 +12,6 @@ async function act(button, work, success) {
   say("");
   await work().then(() => say(success), error => say(error.message));
   button.disabled = false;
-}
-
-// row appends its cells as text or as elements, and never as HTML.
-function row(...cells) {
-  const tr = document.createElement("tr");
-  for (const cell of cells) tr.insertCell().append(cell);
-  return tr;
 }
 
 function onSubmit(id, success, work) {
@@ -67,6 +49,7 @@ function showLine({At, Text, Cents, Balance}) {
 }
 
 $("user").textContent = user;
+$("office").search = location.search;
 
 // One read follows the other, so that an older list cannot replace a newer one.
 let reading = Promise.resolve();
