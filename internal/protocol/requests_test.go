@@ -1,6 +1,7 @@
 package protocol_test
 
 import (
+	"errors"
 	"math"
 	"strings"
 	"testing"
@@ -45,4 +46,40 @@ func TestRequestsDoNotKeepEpochsFromBeingOpened(t *testing.T) {
 	if refused != 4 {
 		t.Errorf("%d requests were refused, want the 4 with impossible names", refused)
 	}
+}
+
+// TestNoRefusalRestsOnARecordThatMayLose: the store is slow, so a caller gives up on its pin and asks again. Both
+// requests wait for the same record. The caller may hear that the name is taken only once that record exists.
+func TestNoRefusalRestsOnARecordThatMayLose(t *testing.T) {
+	self := vnode.Member{Instance: "a", Incarnation: uuid.New()}
+	rec := &backend.Record{
+		Seq: 5, Epoch: 2, Tips: make([]vnode.SliceID, 1),
+		Assignment: vnode.Assignment{Members: []vnode.Member{self}, Owners: []int{0}},
+	}
+	cluster := protocol.Cluster{
+		Report: protocol.MemberReport{From: self}, Placement: protocol.Placement{Static: []string{"a"}},
+	}
+	rules, _ := protocol.NewCoordinatorRules(self, cluster, protocol.CoordinatorLimits{Retain: 64}, rec, 0)
+
+	// The first record of the term is on its way, and has the term's number.
+	term := rec.Seq + 1
+	rules.Request(protocol.Request{Pin: "p", Version: term, Ticket: 1})
+	rules.Request(protocol.Request{Pin: "p", Version: term, Ticket: 2})
+	if early := responsesOf(rules.Outcome(backend.Won, nil)); len(early) > 0 {
+		t.Fatalf("before the pin is durable: got the responses %+v, want none", early)
+	}
+
+	got := responsesOf(rules.Outcome(backend.Won, nil))
+	if len(got) != 2 || got[0].Err != nil || !errors.Is(got[1].Err, backend.ErrPinTaken) || got[1].Seq != got[0].Seq {
+		t.Errorf("after it: got %+v, want a grant, and a refusal on the same record", got)
+	}
+}
+
+func responsesOf(effects []protocol.Effect) (all []protocol.Response) {
+	for _, e := range effects {
+		if e.Response != nil {
+			all = append(all, *e.Response)
+		}
+	}
+	return all
 }
