@@ -176,6 +176,12 @@ func (z *bazaar) drawMission(name string) *posting {
 		}
 		if d.draw(2) == 0 {
 			insert(habit{Sort: "retry", Ignores: d.draw(2) == 0})
+
+			// With FollowSources, all timers wait for the short sleeps of a command from a source (I14). So no
+			// timer can stop one that sleeps again and again.
+			if z.follows {
+				x.aborter = "caller"
+			}
 		}
 	}
 	return x
