@@ -123,6 +123,48 @@ func TestTimersWaitForAFix(t *testing.T) {
 	})
 }
 
+// I29. A payment waits for a fix, and so do two timers with a deadline between them.
+func TestDeadlinesWaitForAFixAndKeepTheirPlaces(t *testing.T) {
+	acts := repertoire{"plan": func(t *entity.Turn, _ *Account, _ string) (string, error) {
+		entity.SendAfter(t, 10*time.Second, "a", credit{2})
+		entity.SendAfter(t, 30*time.Second, "a", credit{3})
+		return "", nil
+	}}
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(claimsApp(acts, entity.Applies[Step]()))
+		b.do(entity.Asking("a", act{Name: "plan"}))
+		afterTheFirst := b.launch(claiming(claim{Cents: 2, Limit: 15 * time.Second}))
+		beforeTheSecond := b.launch(claiming(claim{Cents: 3, Limit: 20 * time.Second}))
+		afterTheSecond := b.launch(claiming(claim{Cents: 3, Limit: 40 * time.Second}))
+		b.post("a", Step{Name: "payment", Bug: bugOf(t)})
+		pass(2 * time.Minute)
+
+		mend(t)
+		wantError(t, afterTheFirst(), nil)
+		wantError(t, beforeTheSecond(), entity.ErrTimeout)
+		wantError(t, afterTheSecond(), nil)
+	})
+}
+
+// Their repeated review must neither end nor spin while their deadlines wait.
+func TestWaitersThatWatchTheClockLookWhileAFixIsAwaited(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		opens := time.Now().Add(time.Minute)
+		acts := repertoire{"watch": func(t *entity.Turn, _ *Account, _ string) (string, error) {
+			return "", t.Until(t.Now().After(opens), time.Hour)
+		}}
+		b.open(claimsApp(acts, entity.Applies[Step]()))
+		overdue := b.launch(claiming(claim{Cents: 1, Limit: 5 * time.Second}))
+		watcher := b.launch(entity.Asking("a", act{Name: "watch"}))
+		b.post("a", Step{Name: "payment", Bug: bugOf(t)})
+		wantError(t, watcher(), nil)
+		want(t, "it has looked within two tries", time.Since(opens) < 70*time.Second, true)
+
+		mend(t)
+		wantError(t, overdue(), entity.ErrTimeout)
+	})
+}
+
 func TestTimerForAnotherEntityWaitsForAFixDuringAHold(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *branch) {
 		b.open(stepsApp(nil, nil, entity.Applies[Step]()))

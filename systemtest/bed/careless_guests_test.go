@@ -228,6 +228,9 @@ func (p *party) checkIdle(l *Lobby, w *work.Work) {
 	if what := l.unrest(l.Tickets); what != "" {
 		p.failf("an idle lobby has overtaken %s", what)
 	}
+	if !w.IsEmpty() && w.AwaitingFix() != nil {
+		return // the deadlines wait for that command, which has a time of its own
+	}
 	for name, s := range l.Seats {
 		if w.IsEmpty() || !s.Deadline.IsZero() && w.FirstDue() > s.Deadline.Add(clockSlack).UnixMilli() {
 			p.failf("an idle lobby will not wake for the deadline of %s", name)

@@ -62,6 +62,7 @@ func (d *Desk) EndTurn(shelfSize int, due int64) {
 	if d.waiting != noWaiting {
 		d.tendReview()
 		d.ResumeLines()
+		d.resumeDeadlines() // last, since a line that resumes may bring a timer
 	}
 	d.tendShelves(shelfSize, due)
 	d.checkInTests()

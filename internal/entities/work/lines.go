@@ -34,8 +34,7 @@ func (d *Desk) Defer(x Item) { d.add(x, Ready, AtOnce) }
 func (d *Desk) FallInLine(r Ref, now int64) {
 	x := d.Take(r)
 	if x.IsTimer() {
-		x.line = d.key
-		x.since = now
+		d.joinOwnLine(&x, r.At, now)
 	} else {
 		x.line = x.Wait().Sender
 	}
@@ -43,7 +42,7 @@ func (d *Desk) FallInLine(r Ref, now int64) {
 }
 
 // AwaitingFix returns the command whose next try comes first among those that wait for a fix, or nil.
-// No timer and no schedule runs before such a one.
+// No timer, no schedule and no deadline comes before such a one.
 func (w *Work) AwaitingFix() *Item {
 	awaits := func(x *Item) bool { return x.HasFault() && !x.IsStray() && !x.needsNoFix() }
 	return w.Find(awaits, Ready, Holder, Stalled)
@@ -64,10 +63,19 @@ func (w *Work) HasLinedTimer() bool {
 func (d *Desk) Yield(timer Ref, at, now int64) {
 	x := d.Take(timer)
 	if x.IsTimer() {
-		x.line = d.key
-		x.since = now
+		d.joinOwnLine(&x, timer.At, now)
 	}
 	d.add(x, Ready, at)
+}
+
+// joinOwnLine makes a timer that was taken a member of the entity's own line. It waits since it was due, and so
+// remembers its place among the deadlines; see [Desk.resumeDeadlines].
+func (d *Desk) joinOwnLine(timer *Item, due, now int64) {
+	timer.line = d.key
+	timer.since = due
+	if due == AtOnce {
+		timer.since = now
+	}
 }
 
 // HastenTimers follows [Desk.Hasten] for a command to which a timer may have yielded.

@@ -175,6 +175,11 @@ func (d *Desk) WakeAll() {
 // WakeOverdue follows if the review comes first, and is due by the app's time. It wakes the commands
 // whose deadlines lie before all else that is due. Each is then due at its deadline.
 func (d *Desk) WakeOverdue(release uint32, due int64) {
+	if broken := d.AwaitingFix(); broken != nil && d.review.Deadline <= due {
+		d.putOffDeadlines(release, broken.Due())
+		return
+	}
+
 	next := timeOf(d.firstBesideReview())
 	upTo := min(due, next-1)
 	laterRow, isRead := d.fetchOverdue(upTo)
@@ -203,6 +208,33 @@ func (d *Desk) WakeOverdue(release uint32, due int64) {
 		d.reviewDue = d.behindAll(next, 1)
 	case r.Watched != 0:
 		d.Stir(release)
+	}
+}
+
+// putOffDeadlines makes the review due right after the next try of a command that waits for a fix. That command, or
+// a timer that waits for it, may be the signal which has come in time (I29).
+func (d *Desk) putOffDeadlines(release uint32, nextTry int64) {
+	// Those who watch the clock still look, once after each try. The review then rests at the deadline, and comes
+	// here again.
+	if d.review.Watched != 0 && d.reviewDue.At != d.review.Deadline {
+		d.Stir(release)
+		return
+	}
+	d.reviewDue = d.behindAll(nextTry, 1)
+}
+
+// resumeDeadlines gives the deadlines, and the next timer that has waited for a fix, their own times again once
+// nothing waits for one. So they come in the order that they would have had without the bug.
+func (d *Desk) resumeDeadlines() {
+	if !d.HasResting() || d.AwaitingFix() != nil {
+		return
+	}
+	if d.reviewDue.At > d.review.Deadline {
+		d.planReview(d.review.Deadline)
+	}
+	if x := d.Find((*Item).IsLinedTimer, Ready); x != nil && x.due.At != x.since {
+		timer := d.Take(x.Ref())
+		d.add(timer, Ready, timer.since)
 	}
 }
 
