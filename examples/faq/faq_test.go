@@ -137,7 +137,7 @@ func TestCancelManySagas(t *testing.T) {
 
 		all, err := view.Of(ctx, in, nil)
 		wantError(t, err, nil)
-		running := entity.NewIndex(all, func(trip *Trip) (string, int, bool) {
+		running := entity.NewIndex(all, func(_ string, trip *Trip) (string, int, bool) {
 			return "", 0, trip.Saga.Status == saga.Running
 		})
 		wantError(t, all.Sync(ctx), nil)

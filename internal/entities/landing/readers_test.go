@@ -84,7 +84,7 @@ func auditOf(t *testing.T, in *instance) *audit {
 	v, err := view.Of(t.Context(), in, nil)
 	must(t, err)
 	t.Cleanup(func() { must(t, v.Close()) })
-	index := entity.NewIndex(v, func(a *Account) (string, int, bool) { return "", a.Cents, true })
+	index := entity.NewIndex(v, func(_ string, a *Account) (string, int, bool) { return "", a.Cents, true })
 	return &audit{t: t, in: in, views: []*entity.View[bank]{v}, index: index, shown: map[vnode.Epoch]bool{}}
 }
 

@@ -20,7 +20,7 @@ import (
 // isFormerCheck reports whether a program may still name a check in its comments.
 func isFormerCheck(name string) bool { return name == "callid" || name == "doubt" }
 
-// checkUpgrade finds the names that are gone, and a later part without the method Failed.
+// checkUpgrade finds the names that are gone, a later part without the method Failed, and an index without the id.
 func checkUpgrade(p *pass) {
 	for _, call := range p.AllCalls {
 		switch {
@@ -30,6 +30,8 @@ func checkUpgrade(p *pass) {
 			p.checkFormerMethods(call, p.TypeArgs(call)[0])
 		case p.Is(call, "saga.New"):
 			p.checkFormerMethod(call, p.TypeArgs(call)[0], "CallID", "delete it, and set Start.Key")
+		case p.Is(call, "entity.NewIndex"):
+			p.checkFunctionOfIndex(call)
 		}
 	}
 	// A generic helper may list a type.
@@ -69,6 +71,15 @@ func (p *pass) checkFormerMethod(at ast.Node, owner types.Type, name, step strin
 		at = f.Node
 	}
 	p.report(at, "Open refuses the method %s of %s; %s", name, source.Short(owner), step)
+}
+
+// checkFunctionOfIndex has no fix. That could not reach a function which comes from elsewhere, and a program with
+// both forms compiles against no release.
+func (p *pass) checkFunctionOfIndex(call *ast.CallExpr) {
+	by, ok := p.TypesInfo.TypeOf(call.Args[len(call.Args)-1]).Underlying().(*types.Signature)
+	if ok && by.Params().Len() == 1 {
+		p.report(call, "the function of NewIndex also gets the entity's id; give it a first parameter, as in _ string")
+	}
 }
 
 const flagOfStart = "Start.%s always holds; delete it"

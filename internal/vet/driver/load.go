@@ -33,6 +33,8 @@ type Program struct {
 	// outdated says why the program does not compile, although it does against the declarations of older.go. It is
 	// nil for a program that compiles.
 	outdated error
+	// hasOlderIndex says that these declarations include NewIndex. A program may have made that step before the others.
+	hasOlderIndex bool
 }
 
 // Load reads the packages that some patterns of the go command name. It fails if one of them does
@@ -117,9 +119,21 @@ func (p *Program) readFrom(isChanged func(*packages.Package) bool) error {
 
 	// The first reading has stopped at its error, so changed packages may be left.
 	p.outdated = err
-	return p.readStale(func(pkg *packages.Package) bool {
+	isAffected := func(pkg *packages.Package) bool {
 		return pkg.PkgPath == source.EntityPath || pkg.Types == nil || p.isWhole[pkg]
-	})
+	}
+	p.hasOlderIndex = false
+	err = p.readStale(isAffected)
+	if err == nil {
+		return nil
+	}
+
+	// The error of this last reading is not shown, since it could blame a NewIndex that is right.
+	p.hasOlderIndex = true
+	if p.readStale(isAffected) == nil {
+		return nil
+	}
+	return err
 }
 
 func (p *Program) readStale(isChanged func(*packages.Package) bool) error {

@@ -28,6 +28,9 @@ func (p *Program) withOlderNames(path string, files []*ast.File) []*ast.File {
 	case source.EntityPath:
 		for _, file := range files {
 			file.Decls = slices.DeleteFunc(file.Decls, isReplaced)
+			if p.hasOlderIndex {
+				ast.Inspect(file, dropIDOfIndex)
+			}
 		}
 		older, _ := parser.ParseFile(p.files, "older.go", olderEntity, parser.SkipObjectResolution) // a constant
 		return append(files, older)
@@ -59,6 +62,20 @@ func isReplaced(decl ast.Decl) bool {
 func isName(e ast.Expr, name string) bool {
 	ident, ok := e.(*ast.Ident)
 	return ok && ident.Name == name
+}
+
+// dropIDOfIndex takes the first parameter from the function that NewIndex gets.
+func dropIDOfIndex(n ast.Node) bool {
+	declared, ok := n.(*ast.FuncDecl)
+	if !ok || declared.Name.Name != "NewIndex" {
+		return true
+	}
+	for _, param := range declared.Type.Params.List {
+		if by, ok := param.Type.(*ast.FuncType); ok {
+			by.Params.List = by.Params.List[1:]
+		}
+	}
+	return false
 }
 
 func addFlagsOfStart(n ast.Node) bool {
