@@ -10,7 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/google/btree"
+	"github.com/tidwall/btree"
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -64,13 +64,12 @@ type cursor[R cmp.Ordered] struct {
 // If the function panics for a key, the index lacks that key until its state changes, and
 // [Status].LeftOut says so.
 func NewIndex[K sheaf.Key, S any, R cmp.Ordered](v *View[K, S], by func(k K, state S) (group string, rank R, in bool)) *Index[K, S, R] {
-	const degree = 16
 	x := &Index[K, S, R]{by: by, keys: vnode.NewKeyOps[K](), cursors: sheaf.CBOR[cursor[R]]()}
 	x.name = "the index of " + placeInProgram()
 	x.now.Store(&listing[K, S, R]{
 		of:     &Snapshot[K, S]{},
-		places: btree.NewG(degree, place[R].less),
-		faulty: btree.NewOrderedG[string](degree),
+		places: newTree(place[R].less),
+		faulty: newTree(cmp.Less[string]),
 	})
 	v.indexes.mu.Lock()
 	defer v.indexes.mu.Unlock()
@@ -80,10 +79,17 @@ func NewIndex[K sheaf.Key, S any, R cmp.Ordered](v *View[K, S], by func(k K, sta
 	return x
 }
 
+// newTree returns a tree without locks. Only prepare changes one, and only a copy that no reader has yet. Copy does
+// write to the tree that is being read, but only the stamp of its nodes' owner, which no read looks at. So use
+// none of the reads whose names end in Mut.
+func newTree[T any](less func(a, b T) bool) *btree.BTreeG[T] {
+	return btree.NewBTreeGOptions(less, btree.Options{Degree: 16, NoLocks: true})
+}
+
 // prepare makes the listing of a snapshot, and returns the function that shows it.
 func (x *Index[K, S, R]) prepare(next *Snapshot[K, S]) (show func()) {
 	old := x.now.Load()
-	l := &listing[K, S, R]{of: next, places: old.places.Clone(), faulty: old.faulty.Clone()}
+	l := &listing[K, S, R]{of: next, places: old.places.Copy(), faulty: old.faulty.Copy()}
 	for gone := range old.of.table.notIn(next.table) {
 		x.remove(l, gone)
 	}
@@ -97,9 +103,9 @@ func (x *Index[K, S, R]) prepare(next *Snapshot[K, S]) (show func()) {
 func (x *Index[K, S, R]) add(l *listing[K, S, R], s *slot[K, S]) {
 	p, in, panicked := x.placeOf(s)
 	if panicked != nil {
-		l.faulty.ReplaceOrInsert(x.encode(s.key))
+		l.faulty.Set(x.encode(s.key))
 	} else if in {
-		l.places.ReplaceOrInsert(p)
+		l.places.Set(p)
 	}
 }
 
@@ -172,7 +178,7 @@ func (x *Index[K, S, R]) Page(group, after string, n int) (Page[K, S], error) {
 	if err != nil {
 		return page, err
 	}
-	l.places.AscendGreaterOrEqual(last, func(p place[R]) bool {
+	l.places.Ascend(last, func(p place[R]) bool {
 		if p.group != group || len(page.Rows) == n {
 			if p.group == group {
 				page.Next, err = x.cursorOf(last)
