@@ -85,6 +85,7 @@ func (m *Mirror) tryStep(ctx context.Context, p *pass) (at *position, err error)
 	m.claims = false
 	if hasWritten {
 		m.reached = at.Nonce
+		m.seen.steps = at.Steps
 	}
 	return at, nil
 }

@@ -27,7 +27,6 @@ func (s *step) alter(ctx context.Context) (keepsRows bool, _ error) {
 	}
 
 	old := at.Tables
-	at.IsBare = at.IsBare || at.Steps == 0
 	at.Tables = map[string]layout{}
 	var changes []string
 	for _, t := range s.program.Schema.Tables() {
@@ -188,6 +187,7 @@ func (s *step) empty(ctx context.Context, vnodes int) error {
 	for _, name := range slices.AppendSeq([]string{"_sheaf_keys", "_sheaf_cut"}, maps.Keys(s.at.Tables)) {
 		deletions = append(deletions, s.dialect.Empty+" "+quote(name))
 	}
+	s.seen.forgetAll()
 	s.at.Vnodes = vnodes
 	s.at.Epochs = make([]vnode.Epoch, vnodes)
 	s.at.Filled = newBits(vnodes)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/mirror/mapping"
+	"github.com/sheaf-go/sheaf/internal/partition/delta"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -38,10 +39,14 @@ func (s *step) take(ctx context.Context, slice backend.RestoredSlice) error {
 		return err
 	}
 	c := comparison{step: s, vnode: slice.Vnode, gone: map[rowName]uint64{}}
+	repeated := c.takeRepeats(&a)
 	if c.before, err = s.listsBefore(ctx, slice.Vnode, a); err != nil {
 		return err
 	}
 
+	for _, key := range repeated {
+		delete(c.before, string(key))
+	}
 	for _, e := range a.entries {
 		if e.Deleted {
 			continue
@@ -51,6 +56,7 @@ func (s *step) take(ctx context.Context, slice backend.RestoredSlice) error {
 		}
 	}
 	for key, list := range c.before { // these keys have gone, or give no row any more
+		c.seen.noteGone(key)
 		if err := c.addListed(c.gone, key, list); err != nil {
 			return err
 		}
@@ -59,6 +65,19 @@ func (s *step) take(ctx context.Context, slice backend.RestoredSlice) error {
 		}
 	}
 	return c.writeRows(ctx)
+}
+
+// takeRepeats removes the entries that the tables have. It returns their keys if their lists will be read all the same.
+func (c *comparison) takeRepeats(a *arrival) (keys [][]byte) {
+	a.entries = slices.DeleteFunc(a.entries, func(e vnode.Entry) bool {
+		repeats := c.seen.repeats(e)
+		if repeats && !e.Deleted && (a.isWhole || a.whole != nil) {
+			keys = append(keys, e.Key)
+		}
+		return repeats
+	})
+	delta.SortByKey(a.entries) // the order of _sheaf_keys
+	return keys
 }
 
 func (c *comparison) compareKey(ctx context.Context, e vnode.Entry) (err error) {

@@ -27,7 +27,7 @@ type entities map[string]bool
 
 // arrival is what a step compares of one vnode.
 type arrival struct {
-	entries []vnode.Entry // sorted, and perhaps with tombstones
+	entries []vnode.Entry // with tombstones
 	isWhole bool          // the vnode has no other keys
 	whole   entities      // otherwise: these have no other keys
 }
@@ -71,7 +71,6 @@ func (s *step) arrive(ctx context.Context, slice backend.RestoredSlice) (a arriv
 	if err == nil && s.program.Schema.HasEntities() {
 		err = s.showDrafts(ctx, slice.Vnode, &a)
 	}
-	delta.SortByKey(a.entries)
 	return a, err
 }
 

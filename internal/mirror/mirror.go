@@ -47,7 +47,8 @@ type Mirror struct {
 
 	texts   map[textName]string
 	reached uuid.UUID // the nonce of the newest record of this process that the mirror has had
-	claims  bool      // it has yet to give the database its tables; see releases.go
+	seen    seen
+	claims  bool // it has yet to give the database its tables; see releases.go
 }
 
 // Limits bound one step, unless a single vnode has more.
@@ -160,6 +161,7 @@ func (m *Mirror) IsDamage(err error) bool {
 
 // Reset empties a damaged mirror. The next pass builds it again.
 func (m *Mirror) Reset(ctx context.Context, id backend.Identity) error {
+	m.seen.steps = 0
 	if err := m.engine.Reset(ctx); err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ const format = 1
 // position says what a mirror holds. The zero position is that of a new one.
 type position struct {
 	App, Cluster string
-	Steps        uint64 // counts the commits
+	Steps        uint64 // counts the commits, from a random number
 
 	// The newest record of which anything was read.
 	Store, Nonce, Writer uuid.UUID

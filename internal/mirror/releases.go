@@ -53,7 +53,7 @@ func (m *Mirror) mayWrite(at *position, p *patience) bool {
 
 // awaitOtherRelease asks for the record of a pass, and pauses before the next look.
 func (m *Mirror) awaitOtherRelease(ctx context.Context, p *pass) error {
-	if err := m.raiseNote(ctx, askedNote, p.rec.Seq); err != nil {
+	if err := m.setNote(ctx, askedNote, p.rec.Seq, "had.value < excluded.value"); err != nil {
 		return err
 	}
 	left, err := m.readNote(ctx, leftNote)
@@ -83,12 +83,13 @@ func (m *Mirror) Leave(ctx context.Context) error {
 	if err != nil || at.Release != m.release {
 		return err
 	}
-	return m.raiseNote(ctx, leftNote, at.Steps)
+	return m.setNote(ctx, leftNote, at.Steps, "true")
 }
 
-func (m *Mirror) raiseNote(ctx context.Context, name string, to uint64) error {
+// setNote replaces a note if a condition of SQL holds.
+func (m *Mirror) setNote(ctx context.Context, name string, to uint64, condition string) error {
 	upsert := "INSERT INTO _sheaf_notes AS had (name, value) VALUES (" + m.parameters(1, 2) + ") " +
-		"ON CONFLICT (name) DO UPDATE SET value = excluded.value WHERE had.value < excluded.value"
+		"ON CONFLICT (name) DO UPDATE SET value = excluded.value WHERE " + condition
 	_, err := m.engine.Writer().ExecContext(ctx, upsert, name, int64(to))
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"math/rand/v2"
 	"slices"
 	"sync"
 
@@ -83,8 +84,13 @@ func (s *step) run(ctx context.Context) error {
 // begin makes the tables, and finds from which epoch each vnode continues.
 func (s *step) begin(ctx context.Context) error {
 	at, rec := s.at, s.rec
-	if at.Steps == 0 { // it holds nothing that was erased before
-		at.Scrubbed = steer.ErasureOf(rec).Done
+	s.seen.begin(at, rec)
+	if at.Steps == 0 {
+		at.Scrubbed = steer.ErasureOf(rec).Done // it holds nothing that was erased before
+
+		// No step of a mirror that was built again may pass for one of the old.
+		at.Steps = rand.Uint64N(1 << 62)
+		at.IsBare = true
 	}
 	if at.Epochs == nil {
 		at.Epochs = slices.Repeat([]vnode.Epoch{at.Epoch}, at.Vnodes)
@@ -99,6 +105,7 @@ func (s *step) begin(ctx context.Context) error {
 	}
 	if !keepsRows || !isInLedger || at.Seq > rec.Seq || at.StateVersion != rec.StateVersion {
 		clear(at.Epochs)
+		s.seen.forgetAll()
 	}
 	at.moveTo(rec)
 
