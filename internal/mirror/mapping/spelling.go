@@ -19,13 +19,15 @@ func textOf(o *codec.Outline, x codec.Item) (string, bool) {
 	if x == nil || x.IsNull() {
 		return "", false
 	}
-	text, err := "", error(nil)
-	if o.Spell != nil {
-		text, err = o.Spell(x)
-	} else {
-		text = guessText(o, x)
-	}
+	text, err := spell(o, x)
 	return text, err == nil && (o.Sort != codec.SortDecimal || isNumber(text))
+}
+
+func spell(o *codec.Outline, x codec.Item) (string, error) {
+	if o.Spell == nil {
+		return guessText(o, x), nil
+	}
+	return o.Spell(x)
 }
 
 // guessText is for a tool, which has only the name of the type.
