@@ -39,6 +39,7 @@ func all() []check {
 		{"key", checkKey},
 		{"context", checkContext},
 		{"undone", checkUndone},
+		{"like", checkLike},
 		{"upgrade", checkUpgrade},
 	}
 }

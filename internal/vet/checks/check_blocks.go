@@ -8,8 +8,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/vet/source"
 )
 
-// checkBlocks finds a turn that sleeps, asks the instance, or reaches a network or a file. All entities
-// of its vnode wait meanwhile, and a crash repeats the effect.
+// checkBlocks finds a turn that sleeps, asks the instance or its mirror, or reaches a network or a file. All
+// entities of its vnode wait meanwhile, and a crash repeats the effect.
 func checkBlocks(p *pass, f *source.Function) {
 	for call := range p.Calls(f.Body) {
 		if helper := p.Declared(p.Callee(call)); helper != nil && helper.Turn != nil {
@@ -26,6 +26,9 @@ func checkBlocks(p *pass, f *source.Function) {
 		case strings.HasPrefix(blocker, "entity.") || blocker == "saga.Result":
 			p.report(call, "%s in a turn stops the vnode, and may wait for itself; "+
 				"use entity.Send, or entity.AskStep(t, id, question).Wait()", blocker)
+		case strings.HasPrefix(blocker, "query."):
+			p.report(call, "%s cannot run in a turn, for which it would wait; "+
+				"run the query before the command and pass its result in, or make it the function of a call", blocker)
 		default:
 			p.report(call, "%s in a turn stops the vnode, and is repeated with the turn; "+
 				"use entity.Call, or entity.CallStep(t, request).Wait()", blocker)

@@ -11,7 +11,8 @@ func (t *Table) Blocks(call *ast.CallExpr) string {
 	switch name {
 	case "entity.Tell", "entity.TellOnce", "entity.Ask", "entity.AskOnce",
 		"entity.Get", "entity.Await", "entity.Read", "entity.Follow", "entity.States",
-		"entity.HistoryOf", "saga.Result":
+		"entity.HistoryOf", "saga.Result",
+		"query.Open", "query.Select", "query.DB.Read":
 		return name
 	case "time.Sleep", "net.Dial", "net.DialTimeout", "net/smtp.SendMail",
 		"net/http.Client.Do", "net/http.Client.Get", "net/http.Client.Head",
