@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
@@ -284,7 +285,19 @@ type booth struct {
 // open implements [program].
 func (b *booth) open(ctx context.Context, cfg sheaf.Config) (_ instance, err error) {
 	b.runners, err = sheaf.Open(ctx, cfg, b.z.app(b.settings.version, isPatched(b.settings.patched)))
-	return b.runners, err
+	return closingBooth{b.runners}, err
+}
+
+// closingBooth expects that Close reports a command which waits for a fix. A bug strikes for a while from its first
+// run on, so it may outlast all other faults.
+type closingBooth struct{ *entity.Instance[bazaarKinds] }
+
+func (b closingBooth) Close(ctx context.Context) error {
+	err := b.Instance.Close(ctx)
+	if err != nil && strings.Contains(err.Error(), "waits for a fix") {
+		return withoutRejections(err)
+	}
+	return err
 }
 
 // begin implements [program].
