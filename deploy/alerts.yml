@@ -63,7 +63,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps dead letters. Send or drop them."
       - alert: SheafProblem
-        expr: sheaf_problems{kind=~"member|certificate|time|panic|memory|loop|slow|call|command|disk|pipeline|erase|backup"} > 0
+        expr: sheaf_problems{kind=~"member|certificate|time|panic|memory|loop|slow|call|command|disk|pipeline|erase|backup|mirror"} > 0
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -39,9 +39,9 @@
 //
 // # Operating many sagas
 //
-// No metric counts sagas. To count, cancel or delete some, open a view, call its Sync, and select
-// them by their Status with an index; see entity.NewIndex. A saga that waits for a signal is
-// [Running]. [State] has no start time, so put one into the input if you need it.
+// No metric counts sagas. To count, cancel or delete some, select them by their Status with
+// package query. A saga that waits for a signal is [Running]. [State] has no start time, so put one
+// into the input if you need it.
 //
 // No setting limits how many sagas run at once. For such a limit, let one entity start them all,
 // and start the next when one has reported its end. You cannot pause one saga, but you can pause a

@@ -46,40 +46,12 @@ type Summary struct {
 	Placed        time.Time
 }
 
-var (
-	orders  = entity.NewCollection[Customer, string, Summary]("orders")
-	changes = entity.NewCollection[Customer, entity.Seq, Summary]("changes")
-)
+var changes = entity.NewCollection[Customer, entity.Seq, Summary]("changes")
 
 func (s Summary) Apply(t *entity.Turn, _ *Customer) error {
-	placed := s.Placed.UTC().Format("2006-01-02T15:04:05.000Z") // a fixed width sorts by time
-	orders.Put(t, placed+s.Order, s)
 	n := entity.Append(t, changes, s)
 	changes.Trim(t, n-999) // keeps 1,000 rows
 	return nil
-}
-
-type Page struct {
-	Orders []Summary
-	Last   string // pass it as before, to get the next page
-}
-
-func myOrders(ctx context.Context, in *entity.Instance[kinds], customer, before string) (Page, error) {
-	span := entity.Span[string]{Backward: true}
-	if before != "" {
-		span.Before = &before
-	}
-	var page Page
-	for row, err := range entity.Read(ctx, in, orders, customer, span) {
-		if err != nil {
-			return Page{}, err
-		}
-		page = Page{append(page.Orders, row.Value), row.Key}
-		if len(page.Orders) == 20 {
-			break
-		}
-	}
-	return page, nil
 }
 
 // lastChange returns the cursor from which a browser follows the list. Read it before the first page.
@@ -118,31 +90,20 @@ func open[U any](t *testing.T, dir string, app sheaf.App[string, entity.Event, e
 	return in
 }
 
-func TestOrdersArePagedAndLive(t *testing.T) {
+func TestListOfOrdersIsLive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		in := open(t, t.TempDir(), entity.NewApp[kinds]("shop",
-			orders.Part(), changes.Part(), entity.Applies[place](), entity.Applies[ship](), entity.Applies[Summary]()))
-		for n := range 23 {
+			changes.Part(), entity.Applies[place](), entity.Applies[ship](), entity.Applies[Summary]()))
+		for n := range 3 {
 			must(t, entity.Tell(ctx, in, fmt.Sprint(n), place{"ann"}))
 			<-time.After(time.Second)
 		}
 		cursor, err := lastChange(ctx, in, "ann")
 		must(t, err)
-		first, err := myOrders(ctx, in, "ann", "")
-		must(t, err)
-		if len(first.Orders) != 20 || first.Orders[0].Order != "22" {
-			t.Errorf("the first page is %v, want the newest 20", first)
-		}
-
 		must(t, entity.Tell(ctx, in, "2", ship{}))
 		<-time.After(time.Second)
-		second, err := myOrders(ctx, in, "ann", first.Last)
-		must(t, err)
-		if len(second.Orders) != 3 || second.Orders[0].Status != "shipped" {
-			t.Errorf("the second page is %v, want the shipped order and two more", second)
-		}
 
 		mux, w := http.NewServeMux(), httptest.NewRecorder()
 		live := web.Follow(in, changes, func(row entity.Item[entity.Seq, Summary]) Summary { return row.Value })

@@ -1,0 +1,2 @@
+// Package queries tests the examples of the manual's page on queries.
+package queries
