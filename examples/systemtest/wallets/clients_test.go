@@ -215,21 +215,18 @@ func (l *load) payOut(ctx context.Context, name string) string {
 	accounts := []string{good, good, closed, hesitant, mute, slow, deaf}
 	wallet := walletOf(rand.N(wallets))
 	o := order{wallet + "/" + name, accounts[rand.N(len(accounts))], 1 + rand.N[int64](2000)}
-	switch l.do(ctx, request{
+	refusal := l.do(ctx, request{
 		user: wallet, method: http.MethodPut, path: pathOf(o.Payout), key: name,
 		body: map[string]any{"Account": o.Account, "Cents": o.Cents}, refusals: []string{"funds", "desk_full"},
-	}) {
-	case "":
-		l.expect(wallet, "payout "+o.Payout, -o.Cents)
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.payouts[o.Payout] = o
-		return o.Payout
-	case "desk_full":
-		l.expect(wallet, "payout "+o.Payout, -o.Cents)
-		l.expect(wallet, "refund of "+o.Payout, o.Cents)
+	})
+	if refusal != "" {
+		return "" // a payout is atomic, so this one has left no line
 	}
-	return ""
+	l.expect(wallet, "payout "+o.Payout, -o.Cents)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.payouts[o.Payout] = o
+	return o.Payout
 }
 
 func (l *load) decide(ctx context.Context, payout string) {

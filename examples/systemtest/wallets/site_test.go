@@ -30,7 +30,7 @@ func build(t *testing.T, module string, args ...string) string {
 	return program
 }
 
-// release builds the example with a desk so small that the clients fill it, and payouts need their Undo.
+// release builds the example with a desk so small that the clients fill it, and payouts are taken back.
 // In version 3, a wallet also counts the lines that this version has booked.
 func release(t *testing.T, version int) string {
 	edits := [][2]string{{"mostWaiting = 10_000", fmt.Sprint("mostWaiting = ", clients-1)}}
