@@ -50,8 +50,8 @@ func (f filter) span() (from, until time.Time, _ error) {
 	}
 	first, firstErr := time.Parse(time.DateOnly, cmp.Or(f.From, "1970-01-01"))
 	last, lastErr := time.Parse(time.DateOnly, cmp.Or(f.To, "2999-12-31"))
-	if firstErr != nil || lastErr != nil || last.Year() > 2999 {
-		return from, until, web.Deny(http.StatusBadRequest, "from and to must be days such as 2027-03-01")
+	if firstErr != nil || lastErr != nil || first.Year() < 1970 || last.Year() > 2999 {
+		return from, until, web.Deny(http.StatusBadRequest, "from and to must be days from 1970-01-01 to 2999-12-31")
 	}
 	return startOf(first, zone), startOf(last.AddDate(0, 0, 1), zone), nil
 }
