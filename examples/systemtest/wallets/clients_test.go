@@ -106,6 +106,10 @@ func (l *load) do(ctx context.Context, r request) (reason string) {
 		case status == http.StatusServiceUnavailable:
 			l.counts.add("retried as " + problem.Code)
 			continue
+		case status == http.StatusGatewayTimeout && r.path == "/bank/deposits":
+			// A webhook has no idempotency key, but its deposit counts once by its id.
+			l.counts.add("retried as " + problem.Code)
+			continue
 		case status == http.StatusNoContent, status == http.StatusOK && json.Unmarshal(body, r.reply) == nil:
 			return ""
 		case status == http.StatusUnprocessableEntity && slices.Contains(r.refusals, problem.Reason):
