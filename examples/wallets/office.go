@@ -76,7 +76,7 @@ type place struct {
 	id    string // two payouts may have the same time
 }
 
-func (p place) MarshalText() ([]byte, error) {
+func (p place) MarshalText() ([]byte, error) { //nolint:unparam // the form of encoding.TextMarshaler
 	return []byte(p.asked.UTC().Format(time.RFC3339Nano) + "_" + p.id), nil
 }
 

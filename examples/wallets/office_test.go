@@ -111,7 +111,7 @@ func TestPagesHaveEachPayoutOnceWhileOthersArrive(t *testing.T) {
 func TestOfficeRefusesAWrongFilter(t *testing.T) {
 	serve(t, 1000, func(_ *world, c client) {
 		for query, text := range map[string]string{
-			"status=payed": "status", "zone=Mars": "zone", "zone=Local": "zone",
+			"status=gone": "status", "zone=Mars": "zone", "zone=Local": "zone",
 			"from=1.3.2027": "from", "to=2027-02-30": "from", "to=9999-12-31": "from", "from=0001-01-01": "from",
 		} {
 			c.as("eve").want("GET /office/payouts?"+query, "", 400, text)
