@@ -37,11 +37,11 @@ var mirrored = flag.Int("mirror.orders", 1_000_000, "orders of the mirror's benc
 // through database/sql, with prepared statements and the same rows. The flag -mirror.orders sets their number.
 //
 //   - build s: the time in which a process of its own builds the mirror from the store.
-//   - build MB: the most resident memory of that process.
+//   - build MB: by how much the resident memory of that process grows at most.
 //   - build/sqlite: that time, divided by the time in which the peer inserts the rows from memory and
 //     makes the same indexes. Lower is better.
-//   - change µs: the processor time in which the mirror takes one change of a random order, over 100
-//     epochs with 1,000 changes each.
+//   - change µs: the processor time in which the mirror takes one change of a random order. An epoch
+//     has 1,000 changes, and 1,000 epochs include the compactions of the store.
 //   - page µs: query.Select of a customer's newest 20 orders, with its proof that no command is missing.
 //   - page/sqlite: that time, divided by the peer's. Lower is better.
 func BenchmarkMirror(b *testing.B) {
@@ -216,13 +216,20 @@ func TestBuildOfAMirror(t *testing.T) {
 	if os.Getenv(storeVariable) == "" {
 		t.Skip("BenchmarkMirror runs it")
 	}
+	before := peakMemory(t) // this program links all peers
 	withMirror(t, os.Getenv(storeVariable), os.Getenv(fileVariable), func(pass func()) { pass() })
+	fmt.Println(peakMemory(t) - before)
+}
 
-	// The figure of getrusage would begin at that of the parent.
+// peakMemory returns KiB. The figure of getrusage would begin at that of the parent.
+func peakMemory(t *testing.T) (peak int) {
+	t.Helper()
 	status, err := os.ReadFile("/proc/self/status")
 	mustPass(t, err)
-	_, peak, _ := strings.Cut(string(status), "VmHWM:")
-	fmt.Println(strings.Fields(peak)[0])
+	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	_, err = fmt.Sscan(rest, &peak)
+	mustPass(t, err)
+	return peak
 }
 
 func buildApart(b *testing.B, dir, file string) (_ time.Duration, bytes float64) {
@@ -282,7 +289,7 @@ func processorTime(b *testing.B) time.Duration {
 // timeChanges returns microseconds for each.
 func (s shop) timeChanges(b *testing.B, file string) float64 {
 	const changes = 1000
-	epochs := min(100, s.orders/changes)
+	epochs := min(1000, s.orders/changes)
 	var spent time.Duration
 	withMirror(b, s.dir, file, func(pass func()) {
 		for range epochs {

@@ -21,7 +21,6 @@ type comparison struct {
 	vnode  vnode.ID
 	before lists              // of the keys that have not been looked at yet
 	gone   map[rowName]uint64 // the rows of the lists that have changed, with their digests
-	came   []ownedItem        // the rows of their new lists
 
 	items []mapping.Item // for reuse
 	list  []byte         // the same
@@ -39,6 +38,7 @@ func (s *step) take(ctx context.Context, slice backend.RestoredSlice) error {
 		return err
 	}
 	c := comparison{step: s, vnode: slice.Vnode, gone: map[rowName]uint64{}}
+	s.came = s.came[:0]
 	repeated := c.takeRepeats(&a)
 	if c.before, err = s.listsBefore(ctx, slice.Vnode, a); err != nil {
 		return err

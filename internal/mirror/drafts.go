@@ -61,13 +61,14 @@ func (s *step) vnodeOf(entity []byte) vnode.ID { return vnode.Of(xxh3.Hash(entit
 
 // arrive returns the keys of a slice that the mirror takes, as the epoch shows them.
 func (s *step) arrive(ctx context.Context, slice backend.RestoredSlice) (a arrival, err error) {
-	a.isWhole = !slice.Continues
+	a = arrival{entries: s.entries[:0], isWhole: !slice.Continues}
 	err = delta.Newest(slice.Deltas, func(e vnode.Entry) error {
 		if !e.Receipt && s.program.Schema.Takes(e.Key) {
 			a.entries = append(a.entries, e)
 		}
 		return nil
 	})
+	s.entries = a.entries
 	if err == nil && s.program.Schema.HasEntities() {
 		err = s.showDrafts(ctx, slice.Vnode, &a)
 	}

@@ -25,7 +25,7 @@ const mostSlots = 1 << 20
 // begin comes before a step from a position.
 func (s *seen) begin(at *position, rec *backend.Record) {
 	var entries uint64
-	for i := range rec.Segments {
+	for i := 0; i < len(rec.Segments) && !at.IsBare; i++ { // a build meets no repeats, and needs its memory to sort
 		entries += uint64(rec.Segments[i].Entries)
 	}
 	if want := min(2<<mathbits.Len64(entries), mostSlots); len(s.slots) < want {

@@ -29,6 +29,8 @@ type step struct {
 	layouts map[*mapping.Table]layout
 	batches map[target]*batch
 	cut     map[cutName]bool
+	entries []vnode.Entry // for reuse by the next vnode
+	came    []ownedItem   // the rows of the vnode's lists that have changed
 
 	epoch  *landing.Epoch
 	unsure map[vnode.ID]entities // see drafts.go
@@ -84,7 +86,6 @@ func (s *step) run(ctx context.Context) error {
 // begin makes the tables, and finds from which epoch each vnode continues.
 func (s *step) begin(ctx context.Context) error {
 	at, rec := s.at, s.rec
-	s.seen.begin(at, rec)
 	if at.Steps == 0 {
 		at.Scrubbed = steer.ErasureOf(rec).Done // it holds nothing that was erased before
 
@@ -92,6 +93,7 @@ func (s *step) begin(ctx context.Context) error {
 		at.Steps = rand.Uint64N(1 << 62)
 		at.IsBare = true
 	}
+	s.seen.begin(at, rec)
 	if at.Epochs == nil {
 		at.Epochs = slices.Repeat([]vnode.Epoch{at.Epoch}, at.Vnodes)
 	}
@@ -193,7 +195,7 @@ func (s *step) choose(behind []backlog) (chosen []backlog) {
 }
 
 // readAtOnce bounds the uncompressed slices in memory, unless a single vnode has more.
-const readAtOnce = 8 << 20
+const readAtOnce = 4 << 20
 
 // load brings some vnodes to the epoch of the record.
 func (s *step) load(ctx context.Context, chosen []backlog) error {

@@ -56,7 +56,7 @@ func (c connector) name() string {
 	pragmas := []string{"case_sensitive_like(on)"}
 	if c.writes {
 		pragmas = append(pragmas, "busy_timeout(5000)", "journal_mode(wal)", "secure_delete(off)",
-			"cache_size(-16000)", "journal_size_limit(16000000)")
+			"cache_size(-8000)", "journal_size_limit(16000000)")
 	} else {
 		pragmas = append(pragmas, "query_only(on)")
 	}

@@ -132,6 +132,10 @@ func setSpelled(v reflect.Value, c cell) error {
 }
 
 func setBool(v reflect.Value, c cell) error {
+	if b, is := c.value.(bool); is {
+		v.SetBool(b)
+		return nil
+	}
 	b, err := strconv.ParseBool(c.text())
 	if err != nil {
 		return fmt.Errorf("%.50q is no bool: compare it in the query, as in n > 0", c.text())
