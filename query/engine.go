@@ -100,12 +100,25 @@ func (postgres) Judge(err error) mirror.Fault {
 		return mirror.Passing
 	}
 	const (
-		undefinedTable, undefinedColumn, uniqueViolation = "42P01", "42703", "23505"
-		dataException, limitExceeded, raisedByFunction   = "22", "54", "P0"
+		undefinedTable  = "42P01"
+		undefinedColumn = "42703"
+		uniqueViolation = "23505"
+		syntaxError     = "42601"
+		readOnly        = "25006"
+
+		// These are classes.
+		dataException    = "22"
+		limitExceeded    = "54"
+		raisedByFunction = "P0"
 	)
 	state := failure.SQLState()
-	if state == undefinedTable || state == undefinedColumn || state == uniqueViolation {
+	switch state {
+	case undefinedTable, undefinedColumn, uniqueViolation:
 		return mirror.Altered
+	case syntaxError:
+		return mirror.Misspelled
+	case readOnly:
+		return mirror.Forbidden
 	}
 	isOfState := func(class string) bool { return strings.HasPrefix(state, class) }
 	if slices.ContainsFunc([]string{dataException, limitExceeded, raisedByFunction}, isOfState) {

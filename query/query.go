@@ -29,8 +29,8 @@ type DB struct {
 // listed. No index can be UNIQUE. The error is a [*backend.ConfigError] for a wrong statement, and for a database that
 // holds something else under the mirror's names, which is then left as it is.
 //
-// The mirror asks for no epoch by itself. While nobody queries, it follows when 1,000 changes wait, or after 30 seconds.
-// If it cannot, only queries fail, and the status has a problem of the kind "mirror".
+// The mirror asks for no epoch by itself. While nobody queries, it follows when 1,000 changes wait, or after 30
+// seconds. If it cannot, only queries fail, and the status has a problem of the kind "mirror".
 func Open[K sheaf.Key, E, S any](
 	ctx context.Context, in *sheaf.Instance[K, E, S], engine Engine, statements ...string,
 ) (*DB, error) {

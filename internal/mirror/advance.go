@@ -35,7 +35,7 @@ func (m *Mirror) Advance(ctx context.Context, rec *backend.Record) (Reached, err
 	for {
 		at, err := m.tryStep(ctx, p)
 		if err != nil {
-			if err = m.recover(ctx, p, err); err != nil {
+			if err := m.prepareRepeat(ctx, p, err); err != nil {
 				return Reached{}, err
 			}
 			continue
@@ -106,14 +106,15 @@ func (m *Mirror) checkVersion(rec *backend.Record) error {
 	return nil
 }
 
-// recover prepares the repetition of a step that has failed, or returns why that would not help.
-func (m *Mirror) recover(ctx context.Context, p *pass, failure error) (err error) {
+// prepareRepeat follows a step that has failed. It returns why a repetition would not help.
+func (m *Mirror) prepareRepeat(ctx context.Context, p *pass, failure error) (err error) {
 	if errors.Is(failure, errOtherRelease) {
 		return m.awaitOtherRelease(ctx, p)
 	}
 
 	missing, isMissing := errors.AsType[*backend.MissingError](failure)
-	if isMissing && m.from.Ledger != nil && errors.Is(m.from.Ledger.Absent(ctx, missing.Object, p.rec), backend.ErrCollected) {
+	mayMove := m.from.Ledger != nil
+	if isMissing && mayMove && errors.Is(m.from.Ledger.Absent(ctx, missing.Object, p.rec), backend.ErrCollected) {
 		p.rec, err = m.from.Prove(ctx)
 		return err
 	}

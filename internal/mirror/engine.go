@@ -64,8 +64,10 @@ type Fault int
 
 // The faults.
 const (
-	Passing Fault = iota // a later try may succeed
-	Refused              // a value does not fit a column or an index
-	Damaged              // the mirror must be built again
-	Altered              // in the mirror's own statement: somebody has changed its tables; in a query: a mistake
+	Passing    Fault = iota // a later try may succeed
+	Refused                 // a value does not fit a column or an index
+	Damaged                 // the mirror must be built again
+	Altered                 // a table or column is missing: in a query a mistake, and otherwise the mirror was changed
+	Misspelled              // the text is no SQL, or SQLite knows no such name
+	Forbidden               // a query has tried to write
 )

@@ -20,7 +20,7 @@ func (m *Mirror) Ask(ctx context.Context, tx *sql.Tx, text string, to inside.Res
 	defer prepared.Close()
 	found, err := prepared.QueryContext(ctx)
 	if err != nil {
-		return err
+		return m.Explain(err, text)
 	}
 	defer found.Close()
 

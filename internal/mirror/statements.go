@@ -22,8 +22,8 @@ type statement struct {
 	rest string // follows the name
 }
 
-var statementForm = regexp.MustCompile(
-	`(?is)^\s*CREATE\s+(INDEX|VIEW)\s+(?:IF\s+NOT\s+EXISTS\s+)?("[^"]+"|\w+)(\s*(?:\bON\b|\bAS\b|\()(?:'[^']*'|[^;'])*);?\s*$`)
+var statementForm = regexp.MustCompile(`(?is)^\s*CREATE\s+(INDEX|VIEW)\s+(?:IF\s+NOT\s+EXISTS\s+)?("[^"]+"|\w+)` +
+	`(\s*(?:\bON\b|\bAS\b|\()(?:'[^']*'|[^;'])*);?\s*$`)
 
 func parseStatement(text string) statement {
 	parts := statementForm.FindStringSubmatch(text)
@@ -170,8 +170,16 @@ func namesIn(ctx context.Context, tx *sql.Tx, text string) (map[string]bool, err
 	return names, found.Err()
 }
 
-// Explain adds the tables and columns that a failed statement may have meant.
+// Explain adds the tables and columns that a failed statement may have meant, or says that it must not write.
 func (m *Mirror) Explain(err error, text string) error {
+	fault := m.engine.Judge(err)
+	if fault == Forbidden {
+		return fmt.Errorf("a query can only read the mirror; change the state with a command: %w", err)
+	}
+	if fault != Altered && fault != Misspelled {
+		return err
+	}
+
 	var known []string
 	for _, t := range m.program.Schema.Tables() {
 		line := quote(t.Name)

@@ -131,7 +131,11 @@ func (*engine) Judge(err error) mirror.Fault {
 	case errors.Is(err, sqlite3.CORRUPT), errors.Is(err, sqlite3.NOTADB), errors.Is(err, sqlite3.IOERR_DATA),
 		errors.Is(err, sqlite3.CONSTRAINT): // only the indexes of keys are unique, and the mirror repeats no key
 		return mirror.Damaged
-	case errors.Is(err, sqlite3.TOOBIG), errors.Is(err, sqlite3.ERROR) && !isOfText:
+	case errors.Is(err, sqlite3.AUTH):
+		return mirror.Forbidden
+	case errors.Is(err, sqlite3.ERROR) && isOfText:
+		return mirror.Misspelled
+	case errors.Is(err, sqlite3.ERROR), errors.Is(err, sqlite3.TOOBIG):
 		return mirror.Refused
 	}
 	return mirror.Passing

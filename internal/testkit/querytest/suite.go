@@ -268,6 +268,8 @@ func queriesOnlyRead(t *testing.T, e query.Engine) {
 			t.Errorf("%s has succeeded", text)
 		}
 	}
+	_, err := query.Select[string](t.Context(), s.DB, `DELETE FROM "order" RETURNING _id`)
+	Refused(t, err, "a query can only read")
 	s.Expect(`SELECT Cents FROM "order"`, "5")
 }
 
