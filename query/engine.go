@@ -18,11 +18,11 @@ import (
 
 // Engine says where a mirror is kept, and which kinds it has. Package sqlite and [Postgres] return one.
 type Engine struct {
-	opener
-	kinds []string // empty for all
+	opener          //nolint:unused // hidden.Of reaches it
+	kinds  []string // empty for all
 }
 
-type opener = hidden.Value[mirror.Opener]
+type opener = hidden.Value[mirror.Opener] //nolint:unused // as above
 
 // Only returns an engine that mirrors only some kinds, such as "Order", each with its collections.
 func (e Engine) Only(kind string, more ...string) Engine {
