@@ -131,7 +131,7 @@ func (db *DB) Read(ctx context.Context, read func(*sql.Tx) error) error {
 	if isInTurn() {
 		return fmt.Errorf("query: %w", ErrInTurn)
 	}
-	inTx := func(_ context.Context, s mirror.Snapshot) error { return read(s.Tx) }
+	inTx := func(_ context.Context, s mirror.Snapshot) error { return db.follower.Explain(read(s.Tx), "") }
 	if err := db.follower.Read(ctx, follow.Reading{MaxAge: db.maxAge, Read: inTx}); err != nil {
 		return fmt.Errorf("query: %w", err)
 	}

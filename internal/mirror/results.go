@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/inside"
+	"github.com/sheaf-go/sheaf/internal/mirror/mapping"
 )
 
 // Ask runs one statement of an operator, and passes on its rows with the same types from every engine.
@@ -89,6 +90,10 @@ func resultOfText(text, declared string) any {
 	case SQLiteDecimal, "NUMERIC", SQLiteUnsigned:
 		if isNumber(text) {
 			return json.Number(text)
+		}
+	case "TIMESTAMP":
+		if at, isTime := mapping.ParseTime(text); isTime {
+			return at
 		}
 	}
 	return text

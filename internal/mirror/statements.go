@@ -72,7 +72,7 @@ func (m *Mirror) Check(ctx context.Context, text string) error {
 	return m.onTemporaryTables(ctx, func(tx *sql.Tx) error {
 		prepared, err := tx.PrepareContext(ctx, text)
 		if err != nil {
-			return m.Explain(err, text)
+			return err
 		}
 		return prepared.Close()
 	})
@@ -170,11 +170,12 @@ func namesIn(ctx context.Context, tx *sql.Tx, text string) (map[string]bool, err
 	return names, found.Err()
 }
 
-// Explain adds the tables and columns that a failed statement may have meant, or says that it must not write.
+// Explain adds the tables and columns that a failed statement may have meant, or says that it must not write. It
+// returns any other error as it is, and nil too.
 func (m *Mirror) Explain(err error, text string) error {
 	fault := m.engine.Judge(err)
 	if fault == Forbidden {
-		return fmt.Errorf("a query can only read the mirror; change the state with a command: %w", err)
+		return fmt.Errorf("a query can only read, with SELECT; the state changes by commands: %w", err)
 	}
 	if fault != Altered && fault != Misspelled {
 		return err
@@ -188,8 +189,11 @@ func (m *Mirror) Explain(err error, text string) error {
 		}
 		known = append(known, line)
 	}
-	const hint = "%w; the tables are %s; a name that is a word of SQL needs these quotes"
-	return fmt.Errorf(hint, err, strings.Join(known, ", "))
+	hint := "; the tables are " + strings.Join(known, ", ")
+	if strings.Contains(err.Error(), "syntax error") { // both engines say so
+		hint += "; a name that is a word of SQL needs these quotes"
+	}
+	return fmt.Errorf("%w%s", err, hint)
 }
 
 // Mentions reports whether some SQL may name a table.

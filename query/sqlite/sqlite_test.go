@@ -64,6 +64,23 @@ func TestDamagedMirrorIsBuiltAgain(t *testing.T) {
 	}
 }
 
+func TestMirrorThatIsDeletedInUseIsBuiltAgain(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS == "windows" {
+		t.Skip("an open file cannot be deleted")
+	}
+	for _, name := range []string{"0.db", "0.db-wal", ""} {
+		dir := t.TempDir()
+		s := querytest.Open(t, dir).Mirror(sqlite.Default())
+		fill(s, 1)
+		querytest.Check(t, s.In.Erase(t.Context())) // it waits for the mirror, and opens no reader
+		querytest.Check(t, os.RemoveAll(filepath.Join(dir, "mirror", name)))
+
+		fill(s, 2)
+		s.Expect(`SELECT count(*) FROM "order"`, "2")
+	}
+}
+
 func TestFileThatIsNoMirrorIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	s := querytest.Open(t, t.TempDir())

@@ -9,12 +9,17 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 
+	"github.com/sheaf-go/sheaf/cmd/internal/cli"
 	"github.com/sheaf-go/sheaf/internal/admin/sqlrows"
 )
 
 // monitorRows returns the source of the running program at an address.
 func (c *command) monitorRows(address, headerFile string) (rowSource, error) {
+	if info, err := os.Stat(address); err == nil && info.IsDir() {
+		return nil, cli.WrongFlags(c.FlagSet, fmt.Errorf("%.200q is a folder: put --state before it", address))
+	}
 	at, err := c.monitorURL(address)
 	if err != nil {
 		return nil, err

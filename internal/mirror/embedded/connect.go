@@ -24,6 +24,7 @@ const (
 // connector opens the connections of one pool.
 type connector struct {
 	path   string
+	files  files // those that the writer has open; none for its own connector
 	open   *sync.WaitGroup
 	writes bool
 	syncs  bool // the file is to survive a loss of power
@@ -32,6 +33,9 @@ type connector struct {
 func (connector) Driver() driver.Driver { return new(sqldriver.SQLite) }
 
 func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
+	if err := c.files.check(); err != nil {
+		return nil, err
+	}
 	library, err := new(sqldriver.SQLite).OpenConnector(c.name())
 	if err != nil {
 		return nil, err
@@ -44,11 +48,12 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 		return nil, err
 	}
 	own := opened.(libraryConn) //nolint:forcetypeassert // the library documents it
-	if err := c.setUp(own.Raw()); err != nil {
+	wrapped := &conn{libraryConn: own, idle: map[string]*stmt{}, closed: c.open.Done}
+	if err := c.setUp(wrapped); err != nil {
 		return nil, errors.Join(err, own.Close())
 	}
 	c.open.Add(1)
-	return &conn{libraryConn: own, idle: map[string]*stmt{}, closed: c.open.Done}, nil
+	return wrapped, nil
 }
 
 func (c connector) name() string {
@@ -70,9 +75,10 @@ func (c connector) name() string {
 	return file.String() + "?" + strings.ReplaceAll(options.Encode(), "+", "%20") // SQLite reads no + as a space
 }
 
-func (c connector) setUp(raw *sqlite3.Conn) error {
+func (c connector) setUp(wrapped *conn) error {
+	raw := wrapped.Raw()
 	raw.Limit(sqlite3.LIMIT_LENGTH, largestValue)
-	if err := addFunctions(raw); err != nil || c.writes {
+	if err := addFunctions(raw, func(err error) { wrapped.failed = err }); err != nil || c.writes {
 		return err
 	}
 	return raw.SetAuthorizer(onlyReads)

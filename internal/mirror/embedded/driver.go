@@ -3,6 +3,7 @@ package embedded
 import (
 	"cmp"
 	"context"
+	"database/sql"
 	"database/sql/driver"
 	"errors"
 	"fmt"
@@ -32,6 +33,7 @@ type conn struct {
 	idle   map[string]*stmt // by their text
 	closed func()
 	tx     context.Context // that of the open transaction; nil outside one
+	failed error           // what a collation has met in the step that runs
 }
 
 func (c *conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx, error) {
@@ -174,7 +176,7 @@ func (*stmt) CheckNamedValue(arg *driver.NamedValue) (err error) {
 	case []byte:
 		return checkSize(len(v))
 	case time.Time:
-		arg.Value = v.UTC().Format(mapping.TimeForm)
+		arg.Value = textOf(v.UTC())
 	case uint64:
 		arg.Value = int64(v)
 		if v > math.MaxInt64 { // bytes stay exact, and sort after all numbers
@@ -208,7 +210,7 @@ func (s *stmt) QueryContext(ctx context.Context, args []driver.NamedValue) (_ dr
 	if err != nil {
 		return nil, err
 	}
-	return rows{found.(libraryRows)}, nil //nolint:forcetypeassert // the library's only type
+	return rows{found.(libraryRows), s.of}, nil //nolint:forcetypeassert // the library's only type
 }
 
 type libraryRows interface {
@@ -216,11 +218,37 @@ type libraryRows interface {
 	ColumnTypeDatabaseTypeName(index int) string
 }
 
-type rows struct{ libraryRows }
+type rows struct {
+	libraryRows
+	of *conn
+}
 
 func (r rows) NextRow() (err error) {
 	defer recoverMemory(&err)
-	return r.libraryRows.NextRow()
+	r.of.failed = nil
+	err = r.libraryRows.NextRow()
+	return cmp.Or(r.of.failed, err)
+}
+
+// ScanColumn reads each form of a time, also from an expression. The library knows one.
+func (r rows) ScanColumn(scan driver.ScanContext, index int, into any) error {
+	switch into.(type) {
+	case *time.Time, **time.Time, *sql.NullTime, *sql.Null[time.Time]:
+	default:
+		return r.libraryRows.ScanColumn(scan, index, into)
+	}
+	var text sql.NullString
+	if err := r.libraryRows.ScanColumn(scan, index, &text); err != nil {
+		return err
+	}
+	if !text.Valid {
+		return sql.ConvertAssign(scan, into, nil)
+	}
+	at, isTime := mapping.ParseTime(text.String)
+	if !isTime {
+		return errNoTime(text.String)
+	}
+	return sql.ConvertAssign(scan, into, at)
 }
 
 func (r rows) Close() (err error) {

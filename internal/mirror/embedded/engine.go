@@ -82,13 +82,19 @@ func (e *engine) connect(ctx context.Context) error {
 	p.writer = sql.OpenDB(connector{path: e.file.Path(), open: &p.open, writes: true, syncs: e.temporary == ""})
 	p.writer.SetMaxOpenConns(1)
 
+	// The first read makes the log.
+	var open files
+	_, err := p.writer.ExecContext(ctx, "SELECT count(*) FROM sqlite_schema")
+	if err == nil {
+		open, err = filesAt(e.file.Path())
+	}
 	readers := max(8, runtime.GOMAXPROCS(0))
-	p.readers = sql.OpenDB(connector{path: e.file.Path(), open: &p.open})
+	p.readers = sql.OpenDB(connector{path: e.file.Path(), files: open, open: &p.open})
 	p.readers.SetMaxOpenConns(readers)
 	p.readers.SetMaxIdleConns(readers)
 
 	e.pools.Store(p)
-	return p.writer.PingContext(ctx)
+	return err
 }
 
 // disconnect leaves the closed pools in place, so that their users get errors.
@@ -129,6 +135,7 @@ func (*engine) Judge(err error) mirror.Fault {
 	_, isOfText := errors.AsType[prepareError](err)
 	switch {
 	case errors.Is(err, sqlite3.CORRUPT), errors.Is(err, sqlite3.NOTADB), errors.Is(err, sqlite3.IOERR_DATA),
+		errors.Is(err, errGone),
 		errors.Is(err, sqlite3.CONSTRAINT): // only the indexes of keys are unique, and the mirror repeats no key
 		return mirror.Damaged
 	case errors.Is(err, sqlite3.AUTH):

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 
 	"github.com/ncruces/go-sqlite3"
@@ -49,12 +50,43 @@ func checkHeader(path string) error {
 	}
 }
 
+var errGone = errors.New("a file of the mirror was deleted or replaced")
+
+// files are a database and its log, by their paths.
+type files map[string]fs.FileInfo
+
+func filesAt(path string) (files, error) {
+	all := files{}
+	for _, name := range []string{path, path + "-wal", path + "-shm"} {
+		info, err := os.Stat(name)
+		if err != nil {
+			return nil, err
+		}
+		all[name] = info
+	}
+	return all, nil
+}
+
+// check comes before a new connection, which would not see what the writer goes on putting into a deleted file.
+func (all files) check() error {
+	for path, was := range all {
+		now, err := os.Stat(path)
+		if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(was, now) {
+			return errGone
+		}
+	}
+	return nil
+}
+
 // create makes the file unless it is a mirror. Only this user may read it.
 func create(file *folder.File) error {
 	if info, err := os.Stat(file.Path()); err == nil && info.Size() > 0 && checkHeader(file.Path()) == nil {
 		return nil
 	}
 	if err := file.Remove(); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(file.Path()), 0o700); err != nil {
 		return err
 	}
 	if err := os.WriteFile(file.Path(), nil, 0o600); err != nil {

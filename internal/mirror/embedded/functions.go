@@ -7,6 +7,7 @@ import (
 	"math/big"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -21,12 +22,17 @@ const (
 	numberCollation  = "number"
 )
 
-func addFunctions(c *sqlite3.Conn) error {
+// addFunctions takes the function that fails a statement, which a collation itself cannot.
+func addFunctions(c *sqlite3.Conn, fail func(error)) error {
 	const pure = sqlite3.DETERMINISTIC | sqlite3.INNOCUOUS
 	return errors.Join(
-		c.CreateCollation(instantCollation, compareTimes),
+		c.CreateCollation(instantCollation, func(a, b []byte) int {
+			// So a column of times meets text in any usual form and zone.
+			return bytes.Compare(asStored(a, fail), asStored(b, fail))
+		}),
 		c.CreateCollation(numberCollation, compareNumbers),
 		c.CreateFunction("timezone", 2, pure, timezone),
+		c.CreateFunction("strpos", 2, pure, strpos),
 		c.CreateFunction("lower", 1, pure, ofText(strings.ToLower)), // SQLite's own know only ASCII
 		c.CreateFunction("upper", 1, pure, ofText(strings.ToUpper)),
 	)
@@ -38,6 +44,19 @@ func ofText(convert func(string) string) sqlite3.ScalarFunction {
 			result.ResultText(convert(args[0].Text()))
 		}
 	}
+}
+
+// strpos returns the place of a part in a text, counted in characters from 1; 0 if it has none.
+func strpos(result sqlite3.Context, args ...sqlite3.Value) {
+	if args[0].Type() == sqlite3.NULL || args[1].Type() == sqlite3.NULL {
+		return
+	}
+	before, _, has := bytes.Cut(args[0].RawText(), args[1].RawText())
+	if !has {
+		result.ResultInt(0)
+		return
+	}
+	result.ResultInt(utf8.RuneCount(before) + 1)
 }
 
 // timezone returns what a clock in a zone shows at an instant.
@@ -52,33 +71,46 @@ func timezone(result sqlite3.Context, args ...sqlite3.Value) {
 	}
 	at, isTime := mapping.ParseTime(args[1].Text())
 	if !isTime {
-		result.ResultError(fmt.Errorf("%.100q is no time", args[1].Text()))
+		result.ResultError(errNoTime(args[1].Text()))
 		return
 	}
-	result.ResultText(at.In(zone).Format(mapping.TimeForm))
+	result.ResultText(textOf(at.In(zone)))
 }
 
-// compareTimes lets a column of times meet text in any usual form and zone.
-func compareTimes(a, b []byte) int { return bytes.Compare(asStored(a), asStored(b)) }
+const midnight = " 00:00:00"
 
-func asStored(text []byte) []byte {
+// textOf returns the one form of a time in columns and arguments, which sorts as text. A midnight is only its date, so
+// that it equals the result of date(…), as in PostgreSQL.
+func textOf(at time.Time) string { return strings.TrimSuffix(at.Format(mapping.TimeForm), midnight) }
+
+func errNoTime(text string) error {
+	return fmt.Errorf("%.100q is no time: pass a time.Time, or a text such as 2026-03-01T12:00:00Z", text)
+}
+
+func asStored(text []byte, fail func(error)) []byte {
 	if isStored(text) {
 		return text
 	}
 	at, isTime := mapping.ParseTime(string(text))
 	if !isTime {
+		fail(errNoTime(string(text)))
 		return text
 	}
-	return at.AppendFormat(nil, mapping.TimeForm)
+	return []byte(textOf(at))
 }
 
-// isStored reports whether a time has no zone, and no zero at the end of a fraction.
+// isStored reports whether a text looks like a result of textOf.
 func isStored(text []byte) bool {
-	if len(text) < len(time.DateTime) || text[len(time.DateOnly)] != ' ' {
+	if len(text) == len(time.DateOnly) {
+		_, err := time.Parse(time.DateOnly, string(text))
+		return err == nil
+	}
+	if len(text) < len(time.DateTime) || text[len("2006")] != '-' || text[len(time.DateOnly)] != ' ' {
 		return false
 	}
 	fraction := text[len(time.DateTime):]
-	return !bytes.HasSuffix(fraction, []byte("0")) && !bytes.ContainsAny(fraction, "Z+-")
+	return !bytes.HasSuffix(text, []byte(midnight)) &&
+		!bytes.HasSuffix(fraction, []byte("0")) && !bytes.ContainsAny(fraction, "Z+-")
 }
 
 // compareNumbers orders exact decimals, which a numeric column would round. Other text comes after them.

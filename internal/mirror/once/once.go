@@ -18,7 +18,11 @@ func Query(
 	ctx context.Context, from lifecycle.Side, types mapping.Types, text string, progress lifecycle.Progress,
 	to inside.Results,
 ) (err error) {
-	schema, err := schemaFor(types, text)
+	all, err := mapping.NewLooseSchema(types, nil)
+	if err != nil {
+		return err
+	}
+	schema, err := mapping.NewSchema(types, kindsIn(text, all))
 	if err != nil {
 		return err
 	}
@@ -32,15 +36,22 @@ func Query(
 	if progress != nil {
 		source.Progress = func(done, all int) { progress("read vnodes", int64(done), int64(all)) }
 	}
-	program := mirror.Program{Schema: schema, Version: from.Record.StateVersion}
-	m, err := mirror.Open(ctx, engine, source, program, from.Record.Identity)
+	open := func(s *mapping.Schema) (*mirror.Mirror, error) {
+		program := mirror.Program{Schema: s, Version: from.Record.StateVersion}
+		return mirror.Open(ctx, engine, source, program, from.Record.Identity)
+	}
+	m, err := open(schema)
 	if err != nil {
 		return err
 	}
-
-	if err := m.Check(ctx, text); err != nil {
-		return err
+	if mistake := m.Check(ctx, text); mistake != nil {
+		// The message is to list all tables.
+		if m, err = open(all); err != nil {
+			return err
+		}
+		return m.Explain(mistake, text)
 	}
+
 	reached, err := m.Advance(ctx, from.Record)
 	if err != nil {
 		return err
@@ -48,19 +59,13 @@ func Query(
 	return m.Read(ctx, reached, func(s mirror.Snapshot) error { return m.Ask(ctx, s.Tx, text, to) })
 }
 
-// schemaFor returns the kinds whose tables a text may name. Those of collections begin with the name of their kind.
-// If it names none, the schema has all, for the message about a mistyped table.
-func schemaFor(types mapping.Types, text string) (*mapping.Schema, error) {
-	all, err := mapping.NewLooseSchema(types, nil)
-	if err != nil {
-		return nil, err
-	}
-	var kinds []string
+// kindsIn returns those whose tables a text may name.
+func kindsIn(text string, all *mapping.Schema) (kinds []string) {
 	for _, t := range all.Tables() {
 		if mirror.Mentions(text, t.Name) {
 			kind, _, _ := strings.Cut(t.Of, ".")
 			kinds = append(kinds, kind)
 		}
 	}
-	return mapping.NewSchema(types, kinds)
+	return kinds
 }

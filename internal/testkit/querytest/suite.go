@@ -28,6 +28,7 @@ func Run(t *testing.T, newEngine func(*testing.T) query.Engine) {
 	for name, test := range map[string]func(*testing.T, query.Engine){
 		"TablesEqualTheModel":           tablesEqualTheModel,
 		"PagesAndDaysAreRight":          pagesAndDaysAreRight,
+		"TimesCompareAsTimes":           timesCompareAsTimes,
 		"TenantsStayApart":              tenantsStayApart,
 		"HiddenDataStaysOut":            hiddenDataStaysOut,
 		"NoValueStopsTheMirror":         noValueStopsTheMirror,
@@ -178,6 +179,35 @@ func pagesAndDaysAreRight(t *testing.T, e query.Engine) {
 	s.Expect(`SELECT count(*) FROM unpaid WHERE Placed >= '2026-03-29T00:00:00+01:00'`, "7")
 }
 
+func timesCompareAsTimes(t *testing.T, e query.Engine) {
+	s := Open(t, t.TempDir()).Mirror(e)
+	day := time.Date(2026, 3, 8, 0, 0, 0, 0, time.UTC)
+	for i, after := range []time.Duration{-time.Second, 0, time.Second, 24 * time.Hour} {
+		s.Put(fmt.Sprint(i), Order{Placed: day.Add(after)})
+	}
+	type counts struct{ Days, Since, Until int }
+	found, err := query.Select[counts](t.Context(), s.DB, `SELECT
+		(SELECT count(*) FROM "order" WHERE date(timezone('UTC', Placed)) = $1) AS days,
+		(SELECT count(*) FROM "order" WHERE coalesce(Placed, Placed) >= $2) AS since,
+		(SELECT count(*) FROM "order" WHERE coalesce(Placed, Placed) <= $2) AS until`, day, day)
+	Check(t, err)
+	Equal(t, "the counts", found, []counts{{Days: 2, Since: 3, Until: 2}})
+	s.Expect(`SELECT _id FROM "order" WHERE Placed = '2026-03-08 00:00:00+00'`, "1")
+
+	var last time.Time
+	Check(t, s.DB.Read(t.Context(), func(tx *sql.Tx) error {
+		return tx.QueryRowContext(t.Context(), `SELECT max(Placed) FROM "order"`).Scan(&last)
+	}))
+	Equal(t, "the last time", last.UTC(), day.AddDate(0, 0, 1))
+
+	for _, text := range []string{"", "soon", "2026-02-30"} {
+		n, err := query.Select[int](t.Context(), s.DB, `SELECT count(*) FROM "order" WHERE Placed >= $1`, text)
+		if err == nil {
+			t.Errorf("%v orders were placed since %q", n, text)
+		}
+	}
+}
+
 func tenantsStayApart(t *testing.T, e query.Engine) {
 	s := Open(t, t.TempDir()).Mirror(e)
 	for _, id := range []string{"acme/1", "Acme/2", "acme/a/3", "acmes/4", "acme"} {
@@ -185,7 +215,7 @@ func tenantsStayApart(t *testing.T, e query.Engine) {
 	}
 	s.Expect(`SELECT _id FROM "order" WHERE _tenant = 'acme' ORDER BY _id`, "acme/1", "acme/a/3")
 	s.Expect(`SELECT _id FROM "order" WHERE _id LIKE 'acme/%' ORDER BY _id`, "acme/1", "acme/a/3")
-	s.Expect(`SELECT DISTINCT lower(Customer) FROM "order"`, "josé")
+	s.Expect(`SELECT DISTINCT lower(Customer), strpos('é' || Customer, 'É') FROM "order"`, "josé|5")
 }
 
 func hiddenDataStaysOut(t *testing.T, e query.Engine) {

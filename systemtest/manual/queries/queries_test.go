@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"net/url"
 	"reflect"
 	"testing"
 	"testing/synctest"
@@ -72,6 +73,16 @@ func revenue(ctx context.Context, db *query.DB) ([]Day, error) {
 	return query.Select[Day](ctx, db.MaxAge(time.Minute), `
 		SELECT date(timezone($1, Placed)) AS day, sum(Cents) AS cents
 		FROM "order" GROUP BY 1 ORDER BY 1`, "America/New_York")
+}
+
+func search(ctx context.Context, db *query.DB, form url.Values, zone *time.Location) ([]Row, error) {
+	day, err := time.ParseInLocation(time.DateOnly, form.Get("day"), zone)
+	if err != nil {
+		return nil, err
+	}
+	return query.Select[Row](ctx, db, `SELECT * FROM "order"
+		WHERE Placed >= $1 AND Placed < $2 AND strpos(lower(Customer), lower($3)) > 0`,
+		day, day.AddDate(0, 0, 1), form.Get("name"))
 }
 
 func count(ctx context.Context, db *query.DB, onlyUnpaid bool, who string) (n int, _ error) {
@@ -145,6 +156,12 @@ func TestOrdersAreListedAndSummed(t *testing.T) {
 		n, err := count(ctx, db, true, "ann")
 		must(t, err)
 		expect(t, n, 24)
+
+		for name, want := range map[string]int{"AN": 24, "%": 0, "\x00": 0} {
+			found, err := search(ctx, db, url.Values{"day": {"2000-01-01"}, "name": {name}}, time.UTC)
+			must(t, err)
+			expect(t, len(found), want)
+		}
 
 		if _, err := openShared(ctx, in, nil); err == nil {
 			t.Error("a mirror has opened without a pool")
