@@ -81,7 +81,16 @@ const midnight = " 00:00:00"
 
 // textOf returns the one form of a time in columns and arguments, which sorts as text. A midnight is only its date, so
 // that it equals the result of date(…), as in PostgreSQL.
-func textOf(at time.Time) string { return strings.TrimSuffix(at.Format(mapping.TimeForm), midnight) }
+func textOf(at time.Time) string {
+	// Only years of four digits sort and parse. In another zone, the end of 9999, a usual "never", may lie beyond them.
+	switch year := at.Year(); {
+	case year < 0:
+		return "0000-01-01"
+	case year > 9999:
+		return "9999-12-31 23:59:59.999999999"
+	}
+	return strings.TrimSuffix(at.Format(mapping.TimeForm), midnight)
+}
 
 func errNoTime(text string) error {
 	return fmt.Errorf("%.100q is no time: pass a time.Time, or a text such as 2026-03-01T12:00:00Z", text)

@@ -37,6 +37,7 @@ func Run(t *testing.T, newEngine func(*testing.T) query.Engine) {
 		"MistakesAreNamed":              mistakesAreNamed,
 		"QueryInATurnFailsAtOnce":       queryInATurnFailsAtOnce,
 		"QueriesEndInTime":              queriesEndInTime,
+		"EndOfTimeStaysLast":            endOfTimeStaysLast,
 		"MaxAgeAsksForNoEpoch":          maxAgeAsksForNoEpoch,
 		"MirrorOfAnotherAppIsLeftWhole": mirrorOfAnotherAppIsLeftWhole,
 		"TablesFollowTheTypes":          tablesFollowTheTypes,
@@ -372,6 +373,19 @@ func queriesEndInTime(t *testing.T, e query.Engine) {
 	if _, err := query.Select[int](t.Context(), s.DB, endless); !errors.Is(err, sheaf.ErrClosed) {
 		t.Errorf("after Close: got %v", err)
 	}
+}
+
+func endOfTimeStaysLast(t *testing.T, e query.Engine) {
+	s := Open(t, t.TempDir()).Mirror(e)
+	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	s.Put("never", Order{Placed: time.Date(9999, 12, 31, 23, 59, 59, 0, time.FixedZone("", -5*3600))})
+	s.Put("now", Order{Placed: now})
+
+	found, err := query.Select[orderRow](t.Context(), s.DB, `SELECT * FROM "order" WHERE Placed > $1`, now)
+	Check(t, err)
+	Equal(t, "the later orders", len(found), 1)
+	Equal(t, "the later order", found[0].ID, "never")
+	s.Expect(`SELECT count(date(timezone('Europe/Berlin', Placed))) FROM "order"`, "2")
 }
 
 func maxAgeAsksForNoEpoch(t *testing.T, e query.Engine) {
