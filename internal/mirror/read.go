@@ -79,6 +79,10 @@ func (m *Mirror) readOn(ctx context.Context, conn *sql.Conn, least Reached, read
 	if m.dialect.Shared != nil && !knownPlans.fit(conn, release) {
 		return errPlans
 	}
+
+	// The function may hang, as on a slow client. That must hold up neither other queries, nor the mirror's end.
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() }) // it waits for the rollback that ctx causes
+	defer stop()
 	return read(Snapshot{Tx: tx, Release: release, IsOwn: release == m.release})
 }
 

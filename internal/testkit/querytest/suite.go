@@ -38,6 +38,7 @@ func Run(t *testing.T, newEngine func(*testing.T) query.Engine) {
 		"QueryInATurnFailsAtOnce":       queryInATurnFailsAtOnce,
 		"QueriesEndInTime":              queriesEndInTime,
 		"EndOfTimeStaysLast":            endOfTimeStaysLast,
+		"StalledReadHoldsUpNoClose":     stalledReadHoldsUpNoClose,
 		"MaxAgeAsksForNoEpoch":          maxAgeAsksForNoEpoch,
 		"MirrorOfAnotherAppIsLeftWhole": mirrorOfAnotherAppIsLeftWhole,
 		"TablesFollowTheTypes":          tablesFollowTheTypes,
@@ -386,6 +387,38 @@ func endOfTimeStaysLast(t *testing.T, e query.Engine) {
 	Equal(t, "the later orders", len(found), 1)
 	Equal(t, "the later order", found[0].ID, "never")
 	s.Expect(`SELECT count(date(timezone('Europe/Berlin', Placed))) FROM "order"`, "2")
+}
+
+// Stall begins a Read that has a result open, and does nothing until the function is called, or the test ends.
+func (s Shop) Stall() (end func()) {
+	s.Helper()
+	stalled, end := context.WithCancel(s.Context())
+	begun := make(chan error, 2)
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		begun <- s.DB.Read(s.Context(), func(tx *sql.Tx) error {
+			found, err := tx.QueryContext(s.Context(), `SELECT * FROM "order"`)
+			if err != nil {
+				return err
+			}
+			defer found.Close()
+			found.Next()
+			begun <- nil
+			<-stalled.Done()
+			return found.Err()
+		})
+	})
+	s.Cleanup(reading.Wait)
+	Check(s.T, <-begun)
+	return end
+}
+
+func stalledReadHoldsUpNoClose(t *testing.T, e query.Engine) {
+	s := Open(t, t.TempDir()).Mirror(e)
+	s.Put("1", Order{Cents: 1})
+	rescue := time.AfterFunc(time.Minute, s.Stall())
+	Check(t, s.In.Close(t.Context()))
+	Equal(t, "Close has returned before the Read", rescue.Stop(), true)
 }
 
 func maxAgeAsksForNoEpoch(t *testing.T, e query.Engine) {
