@@ -42,8 +42,8 @@ func Select[T any](ctx context.Context, db *DB, text constant, args ...any) ([]T
 }
 
 func (db *DB) selectInto(ctx context.Context, all reflect.Value, text string, args []any) error {
-	if isInTurn() {
-		return ErrInTurn
+	if err := checkCallers(); err != nil {
+		return err
 	}
 	args, err := argumentsOf(args)
 	if err != nil {
@@ -126,12 +126,12 @@ func numberOf(v reflect.Value) any {
 // Read calls a function once, with a transaction that can only read. All its queries see one epoch, which has every
 // command that had returned before. It suits SQL that the program puts together, sqlc, and results of any size.
 //
-// If ctx has no deadline, the transaction ends after 30 seconds.
+// In the function, Select and Read fail. If ctx has no deadline, the transaction ends after 30 seconds.
 func (db *DB) Read(ctx context.Context, read func(*sql.Tx) error) error {
-	if isInTurn() {
-		return fmt.Errorf("query: %w", ErrInTurn)
+	if err := checkCallers(); err != nil {
+		return fmt.Errorf("query: %w", err)
 	}
-	inTx := func(_ context.Context, s mirror.Snapshot) error { return db.follower.Explain(read(s.Tx), "") }
+	inTx := func(_ context.Context, s mirror.Snapshot) error { return db.follower.Explain(lend(s.Tx, read), "") }
 	if err := db.follower.Read(ctx, follow.Reading{MaxAge: db.maxAge, Read: inTx}); err != nil {
 		return fmt.Errorf("query: %w", err)
 	}

@@ -1,6 +1,8 @@
 package query
 
 import (
+	"database/sql"
+	"errors"
 	"reflect"
 	"runtime"
 	"strings"
@@ -8,20 +10,33 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// isInTurn looks for the vnode among the callers, since Go gives a goroutine no identity. It does not find a query in a
-// goroutine that a turn has started and waits for. That one ends at its deadline.
-func isInTurn() bool {
+// errInRead comes at once, since such queries would pass each test. Under load, they would each hold one connection and
+// wait for another.
+var errInRead = errors.New("a query cannot run in the function of Read: use that function's transaction")
+
+// lend calls the function of a Read, and so marks the stack.
+//
+//go:noinline
+func lend(tx *sql.Tx, to func(*sql.Tx) error) error { return to(tx) }
+
+// checkCallers looks for a vnode or a Read among them, since Go gives a goroutine no identity. It does not find a query
+// in a goroutine that those have started and wait for. That one ends at its deadline.
+func checkCallers() error {
 	ofVnode := reflect.TypeFor[vnode.Turn]().PkgPath() + "."
+	ofRead := reflect.TypeFor[DB]().PkgPath() + ".lend"
 	var callers [32]uintptr
 	for skip := 0; ; skip += len(callers) {
 		n := runtime.Callers(skip, callers[:])
 		for _, pc := range callers[:n] {
-			if strings.HasPrefix(runtime.FuncForPC(pc-1).Name(), ofVnode) {
-				return true
+			switch name := runtime.FuncForPC(pc - 1).Name(); {
+			case strings.HasPrefix(name, ofVnode):
+				return ErrInTurn
+			case name == ofRead:
+				return errInRead
 			}
 		}
 		if n < len(callers) {
-			return false
+			return nil
 		}
 	}
 }

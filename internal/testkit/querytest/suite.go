@@ -39,6 +39,7 @@ func Run(t *testing.T, newEngine func(*testing.T) query.Engine) {
 		"QueriesEndInTime":              queriesEndInTime,
 		"EndOfTimeStaysLast":            endOfTimeStaysLast,
 		"StalledReadHoldsUpNoClose":     stalledReadHoldsUpNoClose,
+		"QueryInAReadFailsAtOnce":       queryInAReadFailsAtOnce,
 		"MaxAgeAsksForNoEpoch":          maxAgeAsksForNoEpoch,
 		"MirrorOfAnotherAppIsLeftWhole": mirrorOfAnotherAppIsLeftWhole,
 		"TablesFollowTheTypes":          tablesFollowTheTypes,
@@ -419,6 +420,15 @@ func stalledReadHoldsUpNoClose(t *testing.T, e query.Engine) {
 	rescue := time.AfterFunc(time.Minute, s.Stall())
 	Check(t, s.In.Close(t.Context()))
 	Equal(t, "Close has returned before the Read", rescue.Stop(), true)
+}
+
+func queryInAReadFailsAtOnce(t *testing.T, e query.Engine) {
+	s := Open(t, t.TempDir()).Mirror(e)
+	err := s.DB.Read(t.Context(), func(*sql.Tx) error {
+		_, err := query.Select[int](t.Context(), s.DB, `SELECT 1`)
+		return err
+	})
+	Refused(t, err, "use that function's transaction")
 }
 
 func maxAgeAsksForNoEpoch(t *testing.T, e query.Engine) {
