@@ -130,6 +130,8 @@ func (postgres) Judge(err error) mirror.Fault {
 func (p postgres) Reset(ctx context.Context) error { return mirror.Drop(ctx, p) }
 
 // Scrub can reach neither the server's dead rows, nor its log.
-func (postgres) Scrub(context.Context) error { return nil }
+func (postgres) Scrub(context.Context) error    { return nil }
+func (postgres) EmptyLog(context.Context) error { return nil }
+func (postgres) TrimLog(context.Context)        {}
 
 func (postgres) Close() error { return nil }

@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/base/hidden"
@@ -20,11 +21,18 @@ type Engine interface {
 
 	// Reset follows [Damaged] and [Altered]. It leaves a database that has none of the mirror's tables.
 	Reset(ctx context.Context) error
-	// Scrub removes what was deleted from the files of the database, as far as it can.
+	// Scrub and then EmptyLog remove what was deleted from the files of the database, as far as they can.
 	Scrub(ctx context.Context) error
+	// EmptyLog may return [ErrStillRead].
+	EmptyLog(ctx context.Context) error
+	// TrimLog follows each pass. It empties a log that has grown long.
+	TrimLog(ctx context.Context)
 	// Close waits for the queries that run.
 	Close() error
 }
+
+// ErrStillRead says that a long query needs the log of the database.
+var ErrStillRead = errors.New("a query still reads the deleted rows")
 
 // Opener opens an engine. It is given the default folder of the app's mirrors; see package folder.
 type Opener func(ctx context.Context, folder string) (Engine, error)

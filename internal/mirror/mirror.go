@@ -49,6 +49,8 @@ type Mirror struct {
 	reached uuid.UUID // the nonce of the newest record of this process that the mirror has had
 	seen    seen
 	claims  bool // it has yet to give the database its tables; see releases.go
+
+	rewritten uint64 // the round of erasing after which this process has last called the engine's Scrub
 }
 
 // Limits bound one step, unless a single vnode has more.
@@ -203,7 +205,15 @@ func (m *Mirror) Scrub(ctx context.Context, rec *backend.Record) error {
 	if err != nil || at.Scrubbed == round {
 		return err
 	}
-	if err := m.engine.Scrub(ctx); err != nil {
+
+	// Each rewriting adds the whole database to the log, so it is not repeated while a query holds that.
+	if m.rewritten != round {
+		if err := m.engine.Scrub(ctx); err != nil {
+			return err
+		}
+		m.rewritten = round
+	}
+	if err := m.engine.EmptyLog(ctx); err != nil {
 		return err
 	}
 	at.Scrubbed = round

@@ -2,6 +2,7 @@ package sqlite_test
 
 import (
 	"bytes"
+	"database/sql"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,12 +10,15 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/testkit/querytest"
+	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/query"
 	"github.com/sheaf-go/sheaf/query/sqlite"
 )
@@ -156,6 +160,72 @@ func TestErasedDataLeavesAllFiles(t *testing.T) {
 	querytest.Equal(t, "the files with the marker", holders(), nil)
 	s.Expect(`SELECT count(*) FROM "order"`, "20")
 	querytest.Refused(t, errors.New(s.Problems(api.ProblemAdvice)), "a mirror is closed")
+}
+
+func sizeOf(t *testing.T, dir, name string) int64 {
+	t.Helper()
+	info, err := os.Stat(filepath.Join(dir, "mirror", name))
+	querytest.Check(t, err)
+	return info.Size()
+}
+
+func TestEraseOutwaitsALongQuery(t *testing.T) {
+	t.Parallel()
+	slowtest.Costly(t)
+	dir := t.TempDir()
+	s := querytest.Open(t, dir).Mirror(sqlite.Default())
+	s.Put("large", querytest.Order{Customer: strings.Repeat("x", 1<<20)})
+	endQuery := s.Stall()
+	before := sizeOf(t, dir, "0.db-wal")
+
+	erased := make(chan error, 1)
+	go func() { erased <- s.In.Erase(t.Context()) }()
+	for !strings.Contains(s.Problems(api.ProblemMirror), "a query still reads") {
+		select {
+		case err := <-erased:
+			t.Fatalf("Erase has returned %v during the query", err)
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
+	for i := range 3 {
+		s.Put("small", querytest.Order{Cents: int64(i + 1)})
+		s.Expect(`SELECT sum(Cents) FROM "order"`, fmt.Sprint(i+1))
+	}
+	if grown := sizeOf(t, dir, "0.db-wal") - before; grown > 3<<19 {
+		t.Errorf("the log has grown by %d bytes, which is more than one copy of the rows", grown)
+	}
+	endQuery()
+	querytest.Check(t, <-erased)
+}
+
+func TestLogStaysShortOnABusyRoute(t *testing.T) {
+	t.Parallel()
+	slowtest.Costly(t)
+	dir := t.TempDir()
+	s := querytest.Open(t, dir).Mirror(sqlite.Default())
+
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer s.DB.Close()
+	slowQuery := func(*sql.Tx) error {
+		<-time.After(20 * time.Millisecond)
+		return nil
+	}
+	for range 3 {
+		clients.Go(func() {
+			for err := error(nil); err == nil; {
+				err = s.DB.MaxAge(time.Hour).Read(t.Context(), slowQuery)
+			}
+		})
+	}
+
+	for i := range 100 {
+		s.Put("large", querytest.Order{Customer: strings.Repeat(fmt.Sprintf("%4d", i), 1<<18)})
+		s.Expect(`SELECT count(*) FROM "order"`, "1")
+	}
+	if size := sizeOf(t, dir, "0.db-wal"); size > 70<<20 {
+		t.Errorf("the log has %d bytes", size)
+	}
 }
 
 func TestOnlyItsUserMayReadTheMirror(t *testing.T) {

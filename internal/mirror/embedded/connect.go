@@ -19,6 +19,7 @@ const (
 	largestValue = 64 << 20
 	// writerMemory lets the writer compare two rows of the largest size. A reader has the library's 256 MiB.
 	writerMemory = 1 << 30
+	writerWaits  = "busy_timeout(5000)"
 )
 
 // connector opens the connections of one pool.
@@ -60,7 +61,7 @@ func (c connector) name() string {
 	// LIKE is as in PostgreSQL, so a pattern for the tenant acme does not find Acme.
 	pragmas := []string{"case_sensitive_like(on)"}
 	if c.writes {
-		pragmas = append(pragmas, "busy_timeout(5000)", "journal_mode(wal)", "secure_delete(off)",
+		pragmas = append(pragmas, writerWaits, "journal_mode(wal)", "secure_delete(off)",
 			"cache_size(-8000)", "journal_size_limit(16000000)")
 	} else {
 		pragmas = append(pragmas, "query_only(on)")

@@ -25,6 +25,7 @@ type engine struct {
 	siblings  string // the folder of a default mirror; otherwise empty
 	temporary string // a directory that goes with the mirror; otherwise empty
 	pools     atomic.Pointer[pools]
+	stuckLog  int64 // the size at which TrimLog has last failed; see log.go
 }
 
 // pools are the connections to one life of the file.
@@ -156,21 +157,10 @@ func (e *engine) Reset(ctx context.Context) error {
 	return e.connect(ctx)
 }
 
-var errStillRead = errors.New("a query still reads the deleted rows")
-
 // Scrub rewrites the file: even with secure_delete, a page keeps copies of the rows that have moved out of it.
 func (e *engine) Scrub(ctx context.Context) error {
 	if _, err := e.Writer().ExecContext(ctx, "VACUUM"); err != nil {
 		return err
-	}
-	var isBusy bool
-	var pages, moved int
-	err := e.Writer().QueryRowContext(ctx, "PRAGMA wal_checkpoint(TRUNCATE)").Scan(&isBusy, &pages, &moved)
-	if err != nil {
-		return err
-	}
-	if isBusy {
-		return errStillRead
 	}
 	return folder.RemoveIdle(e.siblings)
 }

@@ -14,6 +14,8 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/erase"
 	"github.com/sheaf-go/sheaf/internal/inside"
 	"github.com/sheaf-go/sheaf/internal/mirror"
 	"github.com/sheaf-go/sheaf/internal/mirror/mapping"
@@ -134,7 +136,18 @@ func (f *Follower) Erase(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return f.await(ctx, ask{rec: rec, scrubs: true})
+	for began := time.Now(); ; {
+		err := f.await(ctx, ask{rec: rec, scrubs: true})
+		if !errors.Is(err, mirror.ErrStillRead) {
+			return err
+		}
+		if time.Since(began) >= erase.Patience {
+			return fmt.Errorf("%w: %w", erase.ErrHeld, err)
+		}
+		if cause := backoff.Pause(ctx, lookEvery); cause != nil {
+			return fmt.Errorf("%w: %w", cause, err)
+		}
+	}
 }
 
 var (

@@ -39,6 +39,14 @@ type writer struct {
 	retryAfter time.Duration // 0 unless that pass has failed
 	eagerUntil time.Time
 	scrubbed   uint64 // the last round of erasing that is known to be out of the files
+	unscrubbed failedScrub
+}
+
+// failedScrub stands for the next tries for a time, since a busy route begins many passes, and each try delays them.
+type failedScrub struct {
+	round uint64
+	err   error
+	until time.Time
 }
 
 func (w *writer) run() {
@@ -128,6 +136,7 @@ func (w *writer) pass(asks []ask) {
 		err = w.scrub(rec)
 	}
 	answer(asks, true, err)
+	w.engine.TrimLog(w.life)
 
 	w.passed = time.Now()
 	w.retryAfter = min(max(2*w.retryAfter, lookEvery), dueAfter)
@@ -184,8 +193,13 @@ func (w *writer) scrub(rec *backend.Record) error {
 	if round == w.scrubbed {
 		return nil
 	}
+	if last := w.unscrubbed; last.round == round && time.Now().Before(last.until) {
+		return last.err
+	}
 	if err := w.mirror.Scrub(w.life, rec); err != nil {
-		return fmt.Errorf("the mirror's files still have erased data: %w", err)
+		err = fmt.Errorf("the mirror's files still have erased data: %w", err)
+		w.unscrubbed = failedScrub{round: round, err: err, until: time.Now().Add(w.retryAfter)}
+		return err
 	}
 	w.scrubbed = round
 	return nil
