@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
@@ -21,6 +22,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/query"
 	"github.com/sheaf-go/sheaf/query/sqlite"
+	"github.com/sheaf-go/sheaf/sheaftest"
 )
 
 func TestEngineConforms(t *testing.T) {
@@ -261,4 +263,16 @@ func TestQueryThatNeedsTooMuchFailsAlone(t *testing.T) {
 		querytest.Refused(t, err, want)
 	}
 	s.Expect(`SELECT sum(value), '$1' FROM json_each('[1, 2]')`, "3|$1")
+}
+
+func TestMirrorLetsATestSkipYears(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := sheaftest.NewCluster(t, querytest.App("shop"), 1)
+		s := querytest.Shop{T: t, In: c.Member(0)}.Mirror(sqlite.Default())
+		s.Put("1", querytest.Order{Cents: 1})
+		c.Skip(20 * 365 * 24 * time.Hour) // a look each second would take half an hour
+		s.Put("2", querytest.Order{Cents: 1})
+		s.Expect(`SELECT count(*) FROM "order"`, "2")
+	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/mirror"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
@@ -53,21 +54,32 @@ func (w *writer) run() {
 	defer w.close()
 	w.pass([]ask{{rec: w.of.Newest()}})
 
-	timer := time.NewTimer(lookEvery)
-	defer timer.Stop()
-	for {
+	for look := w.nextLook(); ; {
 		select {
 		case a := <-w.asks:
 			w.pass(w.gather(a))
-		case <-timer.C:
+		case <-look:
 			if rec := w.of.Newest(); w.isDue(rec) {
 				w.pass([]ask{{rec: rec}})
 			}
-			timer.Reset(w.pause())
+			look = w.nextLook()
 		case <-w.life.Done():
 			return
 		}
 	}
+}
+
+// nextLook returns a channel that is closed after a pause, but not while a test skips idle time.
+func (w *writer) nextLook() <-chan struct{} {
+	due := make(chan struct{})
+	pause := w.pause()
+	w.running.Go(func() {
+		if backoff.Pause(w.life, pause) == nil {
+			w.of.Standby.Wait(w.life)
+			close(due)
+		}
+	})
+	return due
 }
 
 func (w *writer) pause() time.Duration {
