@@ -134,7 +134,12 @@ func (m *Mirror) createOwnTables(ctx context.Context, tx *sql.Tx, id backend.Ide
 
 // writing runs a transaction while no other member writes.
 func (m *Mirror) writing(ctx context.Context, do func(*sql.Tx) error) error {
-	tx, err := m.engine.Writer().BeginTx(ctx, nil)
+	var options sql.TxOptions
+	if m.dialect.Shared != nil {
+		// At a stricter default of the server, it would not see the step for which it has waited.
+		options.Isolation = sql.LevelReadCommitted
+	}
+	tx, err := m.engine.Writer().BeginTx(ctx, &options)
 	if err != nil {
 		return err
 	}

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/testkit/querytest"
 	"github.com/sheaf-go/sheaf/query"
 )
@@ -26,6 +28,7 @@ func newSchema(t *testing.T) *sql.DB {
 	querytest.Check(t, err)
 	schema := "mirror_" + strings.ReplaceAll(uuid.NewString(), "-", "")
 	config.RuntimeParams["search_path"] = schema
+	config.RuntimeParams["default_transaction_isolation"] = "serializable" // the mirror must not rely on the usual one
 
 	db := stdlib.OpenDB(*config)
 	exec(t, db, "CREATE SCHEMA "+schema)
@@ -87,4 +90,27 @@ func TestLongNameIsCutAndNamed(t *testing.T) {
 	s = s.Mirror(query.Postgres(newSchema(t), "Order"), `CREATE INDEX by_customer ON "order" (Customer)`)
 	s.Put("long", querytest.Order{Customer: querytest.Noise(5000), Cents: 3})
 	s.Expect(`SELECT _id, length(Customer), Cents FROM "order" JOIN _sheaf_cut ON id = _id`, "long|500|3")
+}
+
+func TestTwoWritersTakeTurns(t *testing.T) {
+	t.Parallel()
+	engine := query.Postgres(newSchema(t), "Order")
+	s := querytest.Open(t, t.TempDir())
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	for n, db := range []*query.DB{s.Mirror(engine).DB, s.Mirror(engine).DB} {
+		clients.Go(func() {
+			for i := range 20 {
+				id := fmt.Sprint(n, "-", i)
+				put := querytest.Put{Order: querytest.Order{Cents: 1}}
+				if err := entity.Tell(t.Context(), s.In, id, put); err != nil {
+					t.Error(err)
+				}
+				found, err := query.Select[int](t.Context(), db, `SELECT Cents FROM "order" WHERE _id = $1`, id)
+				if len(found) != 1 {
+					t.Errorf("order %s: got %v and the error %v", id, found, err)
+				}
+			}
+		})
+	}
 }
