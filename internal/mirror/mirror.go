@@ -178,9 +178,11 @@ func (m *Mirror) Reset(ctx context.Context, id backend.Identity) error {
 // Drop removes all that a mirror has made in a database, and nothing else. It serves as the Reset of a shared engine.
 func Drop(ctx context.Context, e Engine) error {
 	m := &Mirror{engine: e, dialect: e.Dialect()}
-	return m.writing(ctx, func(tx *sql.Tx) error {
+	var isGone bool
+	err := m.writing(ctx, func(tx *sql.Tx) error {
 		if _, err := tx.ExecContext(ctx, m.dialect.Shared.Alter); err != nil {
-			return fmt.Errorf("%w: restart the program, which says what to do", err)
+			isGone = e.Judge(err) == Altered
+			return err
 		}
 		at, err := positionIn(ctx, tx)
 		if err != nil {
@@ -197,6 +199,10 @@ func Drop(ctx context.Context, e Engine) error {
 		drops = append(drops, "DROP TABLE IF EXISTS _sheaf_keys, _sheaf_cut, _sheaf_notes", "DELETE FROM _sheaf")
 		return execAll(ctx, tx, drops)
 	})
+	if isGone { // without _sheaf, nothing is known to be the mirror's; checkNames names what is in the way
+		return nil
+	}
+	return err
 }
 
 // Scrub removes what the store has erased from the files of the database, unless it has done so since that round of

@@ -77,7 +77,10 @@ func TestMirrorThatSomebodyHasChangedIsBuiltAgain(t *testing.T) {
 	s := querytest.Open(t, t.TempDir()).Mirror(query.Postgres(db, "Order"), `CREATE INDEX by_cents ON "order" (Cents)`)
 	s.Put("first", querytest.Order{Cents: 1})
 	s.Expect(`SELECT sum(Cents) FROM "order"`, "1")
-	for i, text := range []string{`DROP TABLE "order"`, `ALTER TABLE "order" DROP Cents`, `DROP TABLE _sheaf_keys`} {
+	for i, text := range []string{
+		`DROP TABLE "order"`, `ALTER TABLE "order" DROP Cents`, `DROP TABLE _sheaf_keys`,
+		`DROP TABLE "order", order_lines, order_notes, _sheaf, _sheaf_keys, _sheaf_cut, _sheaf_notes`,
+	} {
 		exec(t, db, text)
 		s.Put(fmt.Sprint(i), querytest.Order{Cents: 1})
 		s.Expect(`SELECT sum(Cents) FROM "order"`, fmt.Sprint(i+2))
