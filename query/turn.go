@@ -22,7 +22,7 @@ func lend(tx *sql.Tx, to func(*sql.Tx) error) error { return to(tx) }
 // checkCallers looks for a vnode or a Read among them, since Go gives a goroutine no identity. It does not find a query
 // in a goroutine that those have started and wait for. That one ends at its deadline.
 func checkCallers() error {
-	ofVnode := reflect.TypeFor[vnode.Turn]().PkgPath() + "."
+	ofVnode := reflect.TypeFor[vnode.Turn]().PkgPath() + ".(*actorCore)." // a sink runs below other code of that package
 	ofRead := reflect.TypeFor[DB]().PkgPath() + ".lend"
 	var callers [32]uintptr
 	for skip := 0; ; skip += len(callers) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -40,6 +41,7 @@ func Run(t *testing.T, newEngine func(*testing.T) query.Engine) {
 		"EndOfTimeStaysLast":            endOfTimeStaysLast,
 		"StalledReadHoldsUpNoClose":     stalledReadHoldsUpNoClose,
 		"QueryInAReadFailsAtOnce":       queryInAReadFailsAtOnce,
+		"SinkMayQuery":                  sinkMayQuery,
 		"MaxAgeAsksForNoEpoch":          maxAgeAsksForNoEpoch,
 		"MirrorOfAnotherAppIsLeftWhole": mirrorOfAnotherAppIsLeftWhole,
 		"TablesFollowTheTypes":          tablesFollowTheTypes,
@@ -429,6 +431,34 @@ func queryInAReadFailsAtOnce(t *testing.T, e query.Engine) {
 		return err
 	})
 	Refused(t, err, "use that function's transaction")
+}
+
+func sinkMayQuery(t *testing.T, e query.Engine) {
+	var db atomic.Pointer[query.DB]
+	failures := make(chan error, 1)
+	sink := func(ctx context.Context, _ sheaf.Messages[string]) error {
+		_, err := query.Select[int](ctx, db.Load(), `SELECT count(*) FROM states`)
+		select {
+		case failures <- err:
+		default:
+		}
+		return nil
+	}
+	out := sheaf.NewOutput[string]("out")
+	in, put := openStates(t, t.TempDir(), func(a *sheaf.App[string, keyed[everything], everything]) {
+		a.Outputs = []sheaf.Outlet{out.To(sheaf.SinkFunc[string](sink))}
+		a.Update = func(t *sheaf.Turn, _ *everything, _ keyed[everything]) error {
+			for range 20_000 { // so many reach the sink while the epoch is still being read
+				out.Emit(t, strings.Repeat("x", 100))
+			}
+			return nil
+		}
+	})
+	opened, err := query.Open(t.Context(), in, e.Only("states"))
+	Check(t, err)
+	db.Store(opened)
+	put("1", everything{})
+	Check(t, <-failures)
 }
 
 func maxAgeAsksForNoEpoch(t *testing.T, e query.Engine) {
