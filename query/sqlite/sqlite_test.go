@@ -18,6 +18,7 @@ import (
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/mirror/embedded"
 	"github.com/sheaf-go/sheaf/internal/testkit/querytest"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/query"
@@ -275,4 +276,19 @@ func TestMirrorLetsATestSkipYears(t *testing.T) {
 		s.Put("2", querytest.Order{Cents: 1})
 		s.Expect(`SELECT count(*) FROM "order"`, "2")
 	})
+}
+
+func TestReaderThatHasMissedAWriteMayCloseLast(t *testing.T) {
+	t.Parallel()
+	e, err := embedded.OpenIn(t.Context(), t.TempDir())
+	querytest.Check(t, err)
+	reader, err := e.Readers().Conn(t.Context())
+	querytest.Check(t, err)
+	querytest.Check(t, reader.QueryRowContext(t.Context(), "SELECT count(*) FROM sqlite_schema").Scan(new(int)))
+
+	_, err = e.Writer().ExecContext(t.Context(), "CREATE TABLE later (n)")
+	querytest.Check(t, err)
+	querytest.Check(t, e.Writer().Close())
+	querytest.Check(t, reader.Close())
+	querytest.Check(t, e.Close())
 }

@@ -82,6 +82,11 @@ func (c connector) setUp(wrapped *conn) error {
 	if err := addFunctions(raw, func(err error) { wrapped.failed = err }); err != nil || c.writes {
 		return err
 	}
+
+	// The library panics in that checkpoint if a reader closes last, and has not seen the last write.
+	if _, err := raw.Config(sqlite3.DBCONFIG_NO_CKPT_ON_CLOSE, true); err != nil {
+		return err
+	}
 	return raw.SetAuthorizer(onlyReads)
 }
 
