@@ -6,7 +6,6 @@ import (
 	"database/sql"
 	"math/rand/v2"
 	"slices"
-	"sync"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
@@ -24,7 +23,10 @@ type step struct {
 	tx *sql.Tx
 	at *position
 
-	mu      sync.Mutex // held while a vnode is taken, since the restorer has several goroutines
+	// taking is full while a vnode is taken, since the restorer has several goroutines. Its holder may wait for the
+	// store, so a goroutine that waited for a mutex would stop the clock of testing/synctest.
+	taking chan struct{}
+
 	numbers map[uint64]*mapping.Table
 	layouts map[*mapping.Table]layout
 	batches map[target]*batch
@@ -39,6 +41,7 @@ type step struct {
 func (m *Mirror) newStep(tx *sql.Tx, at *position, p *pass) *step {
 	return &step{
 		Mirror: m, pass: p, tx: tx, at: at,
+		taking:  make(chan struct{}, 1),
 		numbers: map[uint64]*mapping.Table{},
 		layouts: map[*mapping.Table]layout{},
 		batches: map[target]*batch{},
@@ -211,8 +214,8 @@ func (s *step) load(ctx context.Context, chosen []backlog) error {
 	table.RestoringOf(&from).Frugal = true
 	err := from.Continue(ctx, loaded, func(slice backend.RestoredSlice) (err error) {
 		defer safely.Recover("the codec or a migration", &err)
-		s.mu.Lock()
-		defer s.mu.Unlock()
+		s.taking <- struct{}{}
+		defer func() { <-s.taking }()
 
 		// Not the restorer's context: if that ended a statement, a driver might end the transaction with it.
 		return s.take(ctx, slice)
