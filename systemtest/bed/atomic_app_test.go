@@ -416,6 +416,9 @@ func (d *exchangeDesk) begin() {
 	if d.x.hasViews && d.p.id == d.members[0] {
 		d.keepTrying("watch", d.watchEpochs)
 	}
+	if d.mirrors != nil {
+		d.keepTrying("query", d.watchMirror)
+	}
 	if d.elastic || d.p.id == d.members[0] {
 		d.keepTrying("attach", func() error {
 			_, err := d.cells.Attach(d.p.ctx, exchangeSource, d.x.log)

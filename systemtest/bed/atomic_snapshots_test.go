@@ -10,10 +10,17 @@ import (
 	"github.com/sheaf-go/sheaf/view"
 )
 
-// picture has the lists in the states of one epoch, as a view or a scan shows them.
+// picture has the lists in the states of one epoch, as a view, a scan or a query shows them.
 type picture struct {
-	by    string
-	lists map[string][]string
+	by      string
+	lists   map[string][]string
+	hasRows bool // it also has the lists in the rows
+}
+
+// lacks reports whether a node has written something that the picture should have, and has not.
+func (p picture) lacks(n *node) bool {
+	return n.does(marks) && !slices.Contains(p.lists[n.cell], n.id) ||
+		n.does(addsRow) && p.hasRows && !slices.Contains(p.lists[rowsOfCell(n.cell)], n.id)
 }
 
 // watchEpochs takes pictures until the process ends.
@@ -44,7 +51,7 @@ func (d *exchangeDesk) watchEpochs() error {
 }
 
 func newPicture(by string, all iter.Seq2[string, entity.State[cellKinds]]) picture {
-	p := picture{by, map[string][]string{}}
+	p := picture{by: by, lists: map[string][]string{}}
 	for key, s := range all {
 		if s.Of.Cell != nil {
 			p.lists[entity.ID(key)] = slices.Clone(s.Of.Cell.Marks)
@@ -74,8 +81,8 @@ func (x *exchange) checkPictures(v *verdicts, lists map[string][]string) error {
 				shown[x.nodes[id].unit] = true
 			}
 		}
-		for _, id := range x.doing(v, marks) {
-			if n := x.nodes[id]; shown[n.unit] && !slices.Contains(p.lists[n.cell], id) {
+		for _, id := range slices.Concat(x.doing(v, marks), x.doing(v, addsRow)) {
+			if n := x.nodes[id]; shown[n.unit] && p.lacks(n) {
 				return fmt.Errorf("%s shows half of a transaction: it lacks %s, and has %q", p.by, id, p.lists)
 			}
 		}

@@ -19,18 +19,19 @@ import (
 //
 //   - The graph of who has written and read before whom, with the order of the callers, has no cycle.
 //   - What has failed is in no list, row, sink, service or reader. All else is, once its reply comes.
-//   - No view and no scan of an epoch shows half of a transaction.
+//   - No view, no scan of an epoch and no query shows half of a transaction. A query has each earlier reply.
 //   - Every transaction ends, and leaves no draft. No error comes that its tree does not explain.
 //   - A transaction that waits for one entity frees its others, and a deadlock ends at once.
 //
 // Odd seeds run on one disk, and even ones on three members. The flag -bed.with takes "journal", "three", "tables",
-// "deploy", "bugs", "rescale", "restore", "kills", "views", "siege" and "knot". The flag -bed.without takes all but
-// the first two.
+// "deploy", "bugs", "rescale", "restore", "kills", "views", "mirror", "siege" and "knot". The flag -bed.without takes
+// all but the first two.
 //
 //	atomic_trees_test.go     what is drawn     atomic_audit_test.go       the checks of errors and effects
 //	atomic_app_test.go       the methods       atomic_order_test.go       the check of the serial order
 //	atomic_callers_test.go   the callers       atomic_snapshots_test.go   the check of views and scans
 //	atomic_waits_test.go     two scenes that check how long a transaction keeps others waiting
+//	atomic_mirror_test.go    the queries
 func TestTransactionsAreSerializable(t *testing.T) {
 	total := campaignOf(t, 8, runExchange)
 	if total.all["schedules"] < 1000 || *bedSkip != "" {
@@ -38,7 +39,7 @@ func TestTransactionsAreSerializable(t *testing.T) {
 	}
 	for _, name := range []string{
 		"crashes", "sieges", "knots", "pictures", "drafts at a deploy", "drafts at a rescale", "drafts at a restore",
-		"transactions that commit", "cancelled timers", "faults of callers",
+		"transactions that commit", "cancelled timers", "faults of callers", "pictures by queries",
 		byRefusal, byTimeout, byAbort, byCallBack, byTangle,
 	} {
 		if total.all[name] == 0 {
@@ -159,6 +160,9 @@ func newExchange(w *world) (_ *exchange, operations []func()) {
 		x.knot = x.drawKnot()
 	}
 	x.hasViews = has(views.name, 4)
+	if has(mirrored.name, 4) {
+		w.addMirrors()
+	}
 	return x, operations
 }
 

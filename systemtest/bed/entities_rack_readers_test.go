@@ -13,6 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
 	trees "github.com/sheaf-go/sheaf/internal/rows"
+	"github.com/sheaf-go/sheaf/query"
 )
 
 // racks is the part of the app of entities that has collections: its log, its callers and its readers.
@@ -80,6 +81,9 @@ type rackReader interface {
 	states(ctx context.Context, id string) iter.Seq2[*Rack, error]
 	// strayPages returns by how many the stored pages exceed those that their entities count.
 	strayPages(ctx context.Context) (int, error)
+	// statesAt passes a pointer to the state of each entity in an epoch.
+	statesAt(ctx context.Context, e sheaf.Epoch, each func(id string, state any)) error
+	openMirror(ctx context.Context, e query.Engine) (*query.DB, error)
 }
 
 type readerOf[U any] struct{ in *entity.Instance[U] }

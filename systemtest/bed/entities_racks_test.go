@@ -90,7 +90,7 @@ func (c *clerk) rackParts() []entity.Part {
 	}
 	parts := []entity.Part{
 		rackIndex.Part(), rackLog.Part(), labels, entity.Applies[stow](), entity.Answers[mishandle](),
-		entity.Answers[hoard](), entity.Applies[dust](), entity.Applies[shelve](),
+		entity.Answers[hoard](), entity.Applies[dust](), entity.Applies[shelve](), entity.Answers[sign](),
 		entity.Provide(librarian{c.world, releases.revision(version), relabel}),
 	}
 	for from := range version {

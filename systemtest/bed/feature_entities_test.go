@@ -130,6 +130,7 @@ func (c *clerk) begin() {
 		peek(c.job, c.shop, c.askEntity)
 	}
 	c.visitRacks()
+	c.keepMirror(c.shopTables)
 	if !c.elastic && c.p.id != c.members[0] {
 		return
 	}

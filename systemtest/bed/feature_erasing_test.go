@@ -98,6 +98,7 @@ func (s *stage) eraseAndSearch() {
 		return
 	}
 	s.count("erased stores", 1)
+	defer s.searchMirrors()
 	for key := range s.objectsWithData() {
 		if before[key] {
 			s.failf("%s has erased, and still has %s", s.name, key)

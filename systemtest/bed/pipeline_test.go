@@ -18,7 +18,7 @@ func features() []feature {
 		sources, resumable, earlyEnd, severalKeys, stragglers, deadLetters, asks,
 		sends, feed, entities, laggingSinks, fastEpochs,
 		aggregates, sessions, calendar, running, joins, expiry, timers, inOrder, rollingSums, failingParts, turnTimeout, views, differingTries, tables,
-		heldLevel, inlet, largeStates, observed, erasing, perMember,
+		heldLevel, inlet, largeStates, observed, erasing, perMember, mirrored,
 	}
 }
 
@@ -111,7 +111,7 @@ type pipeline struct {
 }
 
 // runPipeline runs a schedule.
-func runPipeline(w *world) { newPipeline(w).runToEnd() }
+func runPipeline(w *world) { newPipeline(w, features()).runToEnd() }
 
 func (r *pipeline) runToEnd() {
 	for _, s := range r.stages() {
@@ -151,10 +151,10 @@ func (r *pipeline) runToEnd() {
 	r.countPairs(slices.Collect(maps.Keys(r.seen)))
 }
 
-func newPipeline(w *world) *pipeline {
+func newPipeline(w *world, from []feature) *pipeline {
 	r := &pipeline{world: w, gap: 60 * time.Millisecond, seen: map[string]bool{}, changed: make(chan struct{})}
 	r.first, r.logs, r.kinds = r.newStage("first", 1+w.plan.draw(3)), []*factLog{{name: "log0"}}, []*kind{&tallies}
-	r.drawFeatures(features())
+	r.drawFeatures(from)
 	r.writeLogs()
 	return r
 }

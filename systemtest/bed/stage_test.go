@@ -157,6 +157,7 @@ type job struct {
 	settings settings
 	in       *sheaf.Instance[string, fact, holding]
 	view     atomic.Pointer[view.View[string, holding]]
+	analyst  atomic.Pointer[analyst]
 	refusal  atomic.Pointer[error] // why the program could not follow the feed, as its log says; nil if it could
 }
 
@@ -221,6 +222,7 @@ func (j *job) app() sheaf.App[string, fact, holding] {
 
 // begin implements [program].
 func (j *job) begin() {
+	j.keepMirror(j.streamTables)
 	if peek(j, j.in, j.askTally); !j.isFirst() {
 		j.keepTrying("follow", j.follow)
 		return

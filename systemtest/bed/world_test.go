@@ -23,6 +23,8 @@ type world struct {
 	erases bool    // all processes have the setting state.erase_after
 	tabled *tabled // nil if all processes keep their states in memory
 
+	mirrors *mirrors // nil if no process has one
+
 	callSlots int // PerMember of the shop's calls; 0 if they lack it
 
 	trace
@@ -44,6 +46,7 @@ func (w *world) run(schedule func(*world)) {
 	w.over, w.end = context.WithCancel(context.Background())
 	schedule(w)
 	w.end()
+	defer w.mirrors.remove()
 	w.count("virtual seconds", int(w.lasted()/time.Second))
 	for _, s := range w.stores {
 		_ = s.Close()
