@@ -1,2 +1,5 @@
-// Package postgres tests the mirror of package query on a real PostgreSQL, which .ci/servers starts.
+// Package postgres tests the mirror of package query on a real PostgreSQL, which .ci/servers starts. With the build tag
+// cloud, it also runs real members on an S3-compatible server, with each engine:
+//
+//	.ci/servers --only versitygw,postgres run go -C examples test ./systemtest/postgres -tags cloud -run MembersAgree
 package postgres
