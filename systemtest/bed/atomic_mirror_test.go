@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/query"
 )
 
@@ -15,7 +16,7 @@ const (
 	selectRows  = `SELECT format('%s/rows %06d %s', _id, _row, Node) FROM cell_rows`
 )
 
-// watchMirror takes pictures with queries until the process ends.
+// watchMirror queries after each epoch and each reply, until the process ends.
 func (d *exchangeDesk) watchMirror() error {
 	db := d.openMirror(func(ctx context.Context, e query.Engine) (*query.DB, error) { return query.Open(ctx, d.cells, e) })
 	if db == nil {
@@ -24,10 +25,14 @@ func (d *exchangeDesk) watchMirror() error {
 	defer db.Close()
 
 	var last []string
-	for pause := time.Duration(0); d.p.running(); d.pause(d.p.ctx, pause) {
-		pause = min(pause+20*time.Millisecond, time.Second)
+	var shown sheaf.Epoch
+	var checked int // of the nodes that are done
+	for ; d.p.running(); d.pause(d.p.ctx, 50*time.Millisecond) {
 		done := d.doneSoFar()
-		_, lines, err := readMirror(d.p.ctx, db, selectMarks, selectRows)
+		if d.cells.Status().Epoch <= shown && len(done) == checked {
+			continue
+		}
+		epoch, lines, err := readMirror(d.p.ctx, db, selectMarks, selectRows)
 		d.checkNoRebuild()
 		if err != nil {
 			d.p.tracef("%v", err)
@@ -38,9 +43,10 @@ func (d *exchangeDesk) watchMirror() error {
 		if !slices.Equal(lines, last) {
 			d.count("pictures by queries", 1)
 			d.keep(p)
-			last = lines
-			pause = 50 * time.Millisecond // more is likely to follow
 		}
+		last = lines
+		shown = epoch
+		checked = len(done)
 	}
 	return nil
 }

@@ -47,11 +47,11 @@
 //
 // # The SQL mirror
 //
-// With the feature mirror, each member keeps a file of SQLite, which is sometimes lost or replaced by an earlier one.
-// Each query is compared with a scan of its epoch, and must have what any member has replied before. After erasing, no
-// file may have a marker. TestMirrorsAreRight runs that with one app, at a fraction of the cost, and
-// TestTransactionsAreSerializable checks that no query shows half of a transaction. The files are real, so a TMPDIR in
-// memory saves time. The step mirror_mutations of .ci/long shows that they notice if a rule is removed.
+// With the feature mirror, each member keeps a file of SQLite, which sometimes refuses writes, is lost, or is replaced
+// by an earlier one. Each query is compared with a scan of its epoch, and must have what any member has replied
+// before. After erasing, no file may have a marker. TestMirrorsAreRight runs that with one app, at a fraction of the
+// cost, and TestTransactionsAreSerializable checks that no query shows half of a transaction. The step mirror_mutations
+// of .ci/long shows that they notice if a rule is removed. The files are real, so a TMPDIR in memory saves time.
 //
 // # Who serves
 //

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheaf-go/sheaf"
@@ -30,9 +31,10 @@ var mirrored = feature{"mirror", func(r *pipeline) {
 
 // mirrors are the files of a schedule.
 type mirrors struct {
-	dir    string
-	limits mirror.Limits
-	copies sync.Map // by app and member: an earlier content of its file
+	dir         string
+	limits      mirror.Limits
+	hasBadDisks bool
+	copies      sync.Map // by app and member: an earlier content of its file
 }
 
 func (w *world) addMirrors() {
@@ -44,7 +46,8 @@ func (w *world) addMirrors() {
 	// With small steps, crashes and collections meet the middle of a pass.
 	entries := oneOf[int64](w.plan, 1, 1, 16, 1<<20)
 	w.mirrors = &mirrors{dir: dir, limits: mirror.Limits{Entries: entries, Bytes: 8 << 20}}
-	w.tracef("mirrors: %+v", w.mirrors.limits)
+	w.mirrors.hasBadDisks = w.plan.draw(2) == 0
+	w.tracef("mirrors: %+v, bad disks: %v", w.mirrors.limits, w.mirrors.hasBadDisks)
 }
 
 func (ms *mirrors) remove() {
@@ -68,10 +71,12 @@ func (j *job) openMirror(open mirrorOpener) *query.DB {
 			continue
 		}
 		var db *query.DB
+		disk := &mirrorDisk{w: j.world}
 		if err == nil {
-			db, err = open(mirror.WithLimits(j.p.ctx, j.mirrors.limits), sqlite.File(j.mirrorPath()))
+			db, err = open(mirror.WithLimits(j.p.ctx, j.mirrors.limits), disk.under(sqlite.File(j.mirrorPath())))
 		}
 		if err == nil {
+			disk.mayFail.Store(j.mirrors.hasBadDisks)
 			return db
 		}
 		if j.p.running() && !errors.Is(err, folder.ErrLocked) {
@@ -80,6 +85,38 @@ func (j *job) openMirror(open mirrorOpener) *query.DB {
 		}
 	}
 	return nil
+}
+
+// mirrorDisk lets some steps fail at their first write, until the faults are healed.
+type mirrorDisk struct {
+	mirror.Engine
+	w       *world
+	mayFail atomic.Bool
+}
+
+func (d *mirrorDisk) under(e query.Engine) query.Engine {
+	open := mirror.OpenerOf(&e)
+	mirror.SetOpener(&e, func(ctx context.Context, dir string) (_ mirror.Engine, err error) {
+		d.Engine, err = open(ctx, dir)
+		return d, err
+	})
+	return e
+}
+
+// Writer implements [mirror.Engine].
+func (d *mirrorDisk) Writer() *sql.DB {
+	writer := d.Engine.Writer()
+	if !d.mayFail.Load() {
+		return writer
+	}
+	fails := !d.w.isHealed() && d.w.draw(16) == 0
+	if fails {
+		d.w.count("faults of a mirror's disk", 1)
+	}
+	if _, err := writer.ExecContext(context.Background(), fmt.Sprint("PRAGMA query_only = ", fails)); err != nil {
+		d.w.trace.failf("set a fault of a mirror's disk: %v", err)
+	}
+	return writer
 }
 
 // meddleWithMirror may lose the file, or put an earlier one back. A trial begins with that of the real member.

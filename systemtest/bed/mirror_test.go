@@ -15,6 +15,7 @@ func TestMirrorsAreRight(t *testing.T) {
 	}
 	for _, name := range []string{
 		"checked mirrors", "replies in mirrors", "lost mirrors", "earlier mirrors", "erased mirrors", "lost disks",
+		"faults of a mirror's disk",
 	} {
 		if total.all[name] == 0 {
 			t.Errorf("no schedule had: %s", name)
