@@ -73,6 +73,7 @@ func (postgres) Dialect() mirror.Dialect {
 		Shared: &mirror.Locks{
 			// The server ends the transaction of a writer that is frozen or cut off, which would keep the lock for hours.
 			Write: "SELECT set_config('idle_in_transaction_session_timeout', '60s', true), " +
+				"set_config('statement_timeout', '0', true), " + // an index may take longer than the role's queries
 				"pg_advisory_xact_lock(hashtext('sheaf ' || current_schema()))",
 			Alter: "LOCK TABLE _sheaf",
 			Read:  beginReading,

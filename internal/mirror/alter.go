@@ -129,7 +129,8 @@ func (s *step) dropStatements(hasSameTables, losesColumns bool) (drops []string)
 	isUnlisted := func(text string) bool { return !slices.Contains(s.program.Statements, text) }
 
 	// A view has the columns that its tables had, and may build on another. SQLite drops no column of an index.
-	dropsViews := !hasSameTables || slices.ContainsFunc(s.at.Statements, isUnlisted)
+	isUnlistedView := func(text string) bool { return isUnlisted(text) && parseStatement(text).isView() }
+	dropsViews := !hasSameTables || slices.ContainsFunc(s.at.Statements, isUnlistedView)
 	goes := func(text string) bool {
 		return isUnlisted(text) || losesColumns || dropsViews && parseStatement(text).isView()
 	}

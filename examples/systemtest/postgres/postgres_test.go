@@ -117,3 +117,28 @@ func TestTwoWritersTakeTurns(t *testing.T) {
 		})
 	}
 }
+
+func TestViewOutlastsAnIndex(t *testing.T) {
+	t.Parallel()
+	const view = `CREATE VIEW prices AS SELECT Cents FROM "order"`
+	db := newSchema(t)
+	s := querytest.Open(t, t.TempDir()).Mirror(query.Postgres(db, "Order"), `CREATE INDEX a ON "order" (Cents)`, view)
+	s.Put("1", querytest.Order{Cents: 7})
+	s.Expect(`SELECT * FROM prices`, "7")
+	querytest.Check(t, s.DB.Close())
+
+	exec(t, db, `CREATE VIEW ours AS SELECT * FROM prices`)
+	s.Mirror(query.Postgres(db, "Order"), view).Expect(`SELECT * FROM ours`, "7")
+}
+
+func TestIndexOutlastsTheTimeOutOfTheRole(t *testing.T) {
+	t.Parallel()
+	db := newSchema(t)
+	db.SetMaxOpenConns(1)
+	exec(t, db, `CREATE FUNCTION slow(bigint) RETURNS bigint IMMUTABLE LANGUAGE sql AS 'SELECT $1 FROM pg_sleep(1.5)'`)
+	exec(t, db, `SET statement_timeout = '1s'`)
+	s := querytest.Open(t, t.TempDir())
+	s.Put("1", querytest.Order{Cents: 7})
+	s.Mirror(query.Postgres(db, "Order"), `CREATE INDEX a ON "order" (slow(Cents))`).Expect(`SELECT 7`, "7")
+	exec(t, db, `RESET statement_timeout`)
+}
