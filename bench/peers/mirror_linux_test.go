@@ -40,7 +40,7 @@ var mirrored = flag.Int("mirror.orders", 1_000_000, "orders of the mirror's benc
 //   - build MB: by how much the resident memory of that process grows at most.
 //   - build/sqlite: that time, divided by the time in which the peer inserts the rows from memory and
 //     makes the same indexes. Lower is better.
-//   - change µs: the processor time in which the mirror takes one change of a random order. An epoch
+//   - change µs: the processor time in which the mirror takes one change of a random order's price. An epoch
 //     has 1,000 changes, and 1,000 epochs include the compactions of the store.
 //   - page µs: query.Select of a customer's newest 20 orders, with its proof that no command is missing.
 //   - page/sqlite: that time, divided by the peer's. Lower is better.
@@ -72,14 +72,15 @@ func BenchmarkMirror(b *testing.B) {
 }
 
 // BenchmarkMirrorWear is BenchmarkWear for 20 commands a second among the orders of BenchmarkMirror,
-// which nobody queries. A round lasts five minutes, after a warm-up of one. The benchmark needs root.
+// which nobody queries. Each changes a field that is in no index. A round lasts ten minutes, which
+// span several checkpoints of SQLite, after a warm-up of one. The benchmark needs root.
 //
 //   - none GB/day: backend.Disk, with no other setting.
 //   - mirror GB/day: the same with sqlite.Default().
 //   - mirror/none: their ratio. Lower is better.
 //   - epochs/none: the same for the number of epochs.
 func BenchmarkMirrorWear(b *testing.B) {
-	warmUp, round := time.Minute, 5*time.Minute
+	warmUp, round := time.Minute, 10*time.Minute
 	if testing.Short() {
 		warmUp, round = time.Second, time.Second
 	}

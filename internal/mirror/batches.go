@@ -128,8 +128,21 @@ func (s *step) flush(ctx context.Context, t target, b *batch) error {
 	return nil
 }
 
-// write runs one statement.
+// write runs the statement of a target.
+//
+// SQLite writes the page of each index whose column an update sets, even to the same value. So a first statement sets
+// the other columns of the rows that differ. The second then finds only those with a change in an index.
 func (s *step) write(ctx context.Context, t target, args []any) error {
-	_, err := s.tx.ExecContext(ctx, s.textOf(t, len(args)/t.width()), args...)
+	rows := len(args) / t.width()
+	if t.verb == upserts && s.unindexed[t.table] != nil {
+		result, err := s.tx.ExecContext(ctx, s.textOf(target{t.table, touches}, rows), args...)
+		if err != nil {
+			return err
+		}
+		if differing, err := result.RowsAffected(); err != nil || differing == 0 {
+			return err
+		}
+	}
+	_, err := s.tx.ExecContext(ctx, s.textOf(t, rows), args...)
 	return err
 }

@@ -52,6 +52,8 @@ type Dialect struct {
 	Clustered string
 	// Empty precedes the name of a table that is to lose all rows. A new index must not see them any more.
 	Empty string
+	// RewritesIndexes says that an update writes to each index whose column it sets, even to the same value.
+	RewritesIndexes bool
 	// Names selects those of all tables, views and indexes.
 	Names string
 

@@ -45,6 +45,8 @@ type Mirror struct {
 	release string
 	limits  Limits
 
+	unindexed map[*mapping.Table][]mapping.Column // nil unless the dialect needs them
+
 	texts   map[textName]string
 	reached uuid.UUID // the nonce of the newest record of this process that the mirror has had
 	seen    seen
@@ -80,6 +82,9 @@ func Open(ctx context.Context, e Engine, from Source, p Program, id backend.Iden
 		texts: map[textName]string{}, claims: true,
 	}
 	m.release = m.fingerprint()
+	if m.dialect.RewritesIndexes {
+		m.unindexed = m.findUnindexed()
+	}
 
 	err := m.prepare(ctx, id)
 	if m.IsDamage(err) {

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -67,6 +68,7 @@ type verb int
 const (
 	inserts verb = iota // into a table without an index
 	upserts
+	touches // an upsert that sets only the columns which no index has; see [step.write]
 	deletes
 	selects
 )
@@ -130,7 +132,30 @@ func (m *Mirror) compose(t target, rows int) string {
 	if t.verb == inserts {
 		return insert
 	}
-	return insert + " ON CONFLICT (" + keyOf(t.table) + ") " + updateOf(t.table)
+	set := t.table.Columns[t.table.Fixed:]
+	if t.verb == touches {
+		set = m.unindexed[t.table]
+	}
+	return insert + " ON CONFLICT (" + keyOf(t.table) + ") " + updateOf(t.table, set)
+}
+
+// findUnindexed returns the columns that no index names, for the tables that also have others. It goes by the text, so
+// it may take a column for indexed, which costs only time.
+func (m *Mirror) findUnindexed() map[*mapping.Table][]mapping.Column {
+	all := map[*mapping.Table][]mapping.Column{}
+	for _, t := range m.program.Schema.Tables() {
+		fields := t.Columns[t.Fixed:]
+		isIndexed := func(c mapping.Column) bool {
+			return slices.ContainsFunc(m.program.Statements, func(text string) bool {
+				s := parseStatement(text)
+				return !s.isView() && Mentions(s.rest, t.Name) && Mentions(s.rest, c.Name)
+			})
+		}
+		if rest := slices.DeleteFunc(slices.Clone(fields), isIndexed); len(rest) > 0 && len(rest) < len(fields) {
+			all[t] = rest
+		}
+	}
+	return all
 }
 
 // deletion spells each row out, since only so do both engines use the index.
@@ -139,12 +164,14 @@ func deletion(table, key string, tuples []string) string {
 	return "DELETE FROM " + table + " WHERE " + equals + strings.Join(tuples, " OR "+equals)
 }
 
-// updateOf returns the end of an upsert that leaves an equal row alone.
-func updateOf(t *mapping.Table) string {
+// updateOf returns the end of an upsert that sets some columns, and leaves an equal row alone.
+func updateOf(t *mapping.Table, set []mapping.Column) string {
 	var sets, differences []string
+	for _, name := range namesOf(set) {
+		sets = append(sets, name+" = excluded."+name)
+	}
 	for _, c := range t.Columns[t.Fixed:] {
 		name := quote(c.Name)
-		sets = append(sets, name+" = excluded."+name)
 		if c.Type == mapping.Decimal { // as numbers, 1.5 and 1.50 are equal
 			name += " || ''"
 		}

@@ -196,5 +196,5 @@ func (m *Mirror) Explain(err error, text string) error {
 	return fmt.Errorf("%w%s", err, hint)
 }
 
-// Mentions reports whether some SQL may name a table.
-func Mentions(text, table string) bool { return strings.Contains(strings.ToLower(text), table) }
+// Mentions reports whether some SQL may have the name of a table or a column.
+func Mentions(text, name string) bool { return strings.Contains(strings.ToLower(text), name) }

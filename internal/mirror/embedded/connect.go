@@ -62,7 +62,7 @@ func (c connector) name() string {
 	pragmas := []string{"case_sensitive_like(on)"}
 	if c.writes {
 		pragmas = append(pragmas, writerWaits, "journal_mode(wal)", "secure_delete(off)",
-			"cache_size(-8000)", "journal_size_limit(16000000)")
+			"wal_autocheckpoint(2000)", "cache_size(-8000)", "journal_size_limit(16000000)")
 	} else {
 		pragmas = append(pragmas, "query_only(on)")
 	}

@@ -129,6 +129,8 @@ func (*engine) Dialect() mirror.Dialect {
 		Clustered: " WITHOUT ROWID",
 		Empty:     "DELETE FROM",
 		Names:     "SELECT name FROM sqlite_schema",
+
+		RewritesIndexes: true,
 	}
 }
 

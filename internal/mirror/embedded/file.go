@@ -25,6 +25,9 @@ const (
 	application   = 0x53686566 // "Shef"
 )
 
+// pageSize is half the usual one, since most changes are alone in their page, and each writes that to the log.
+const pageSize = 2048
+
 // checkHeader accepts a mirror, an empty file, and none.
 func checkHeader(path string) error {
 	f, err := os.Open(path)
@@ -99,7 +102,7 @@ func create(file *folder.File) error {
 
 	// The mark is the first write, and is in the file itself before there is a log. Without checksums, a changed bit
 	// would be a wrong answer.
-	err = c.Exec(fmt.Sprintf("PRAGMA application_id = %d", application))
+	err = c.Exec(fmt.Sprintf("PRAGMA page_size = %d; PRAGMA application_id = %d", pageSize, application))
 	if err == nil {
 		err = c.EnableChecksums("main")
 	}
