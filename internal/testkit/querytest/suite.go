@@ -46,6 +46,7 @@ func Run(t *testing.T, newEngine func(*testing.T) query.Engine) {
 		"MirrorOfAnotherAppIsLeftWhole": mirrorOfAnotherAppIsLeftWhole,
 		"TablesFollowTheTypes":          tablesFollowTheTypes,
 		"EachTypeComesBack":             eachTypeComesBack,
+		"CommandAgreesOnGeneratedTypes": commandAgreesOnGeneratedTypes,
 		"NoSumShowsHalfATransfer":       noSumShowsHalfATransfer,
 	} {
 		t.Run(name, func(t *testing.T) {
