@@ -205,6 +205,26 @@ func TestMistypedURLIsNoFolder(t *testing.T) {
 	}
 }
 
+// Its lease has lapsed, so it tries no record, by which any other process would learn of its successor.
+func TestDeposedProcessWithoutItsLeaseEnds(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		disk := s.newDisk()
+		first := s.start(disk, restoring)
+		first.vote("a", 1, 2*time.Second)
+		outage := first.link.Add(backendtest.Rule{Hold: true})
+		<-time.After(15 * time.Second)
+
+		second := s.start(disk, restoring)
+		second.vote("a", 1, 2*time.Second)
+		second.crash()
+		outage.Release()
+		<-time.After(time.Minute)
+		if err := first.in.Err(); !errors.Is(err, sheaf.ErrSuperseded) {
+			t.Errorf("the first process has the error %v", err)
+		}
+	})
+}
+
 // Otherwise it would take the location back, or advise to move the directory of its successor away.
 func TestDeposedProcessLeavesTheBackupToItsSuccessor(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
