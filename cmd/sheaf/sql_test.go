@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/exec"
+	signals "os/signal"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -133,6 +134,9 @@ func TestSQLLeavesNoFile(t *testing.T) {
 	}
 	_, dir, _ := serveInvoices(t)
 	for _, signal := range []os.Signal{os.Interrupt, syscall.SIGHUP, syscall.SIGPIPE} {
+		if signal == syscall.SIGHUP && signals.Ignored(signal) { // under nohup, the command rightly goes on
+			continue
+		}
 		temporary := t.TempDir()
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "sql", "--state", dir,
 			endlessTable+"SELECT i, (SELECT count(*) FROM invoice) FROM n")
