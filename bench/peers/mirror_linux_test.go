@@ -30,7 +30,8 @@ import (
 	"github.com/sheaf-go/sheaf/query/sqlite"
 )
 
-var mirrored = flag.Int("mirror.orders", 1_000_000, "orders of the mirror's benchmarks") //nolint:gochecknoglobals // a flag
+//nolint:gochecknoglobals // a flag
+var mirrored = flag.Int("mirror.orders", 1_000_000, "orders of the mirror's benchmarks")
 
 // BenchmarkMirror measures the SQL mirror of package query in SQLite. The store is on a local disk, and
 // has orders with seven fields; the mirror has one index of three columns. The peer is the same SQLite
