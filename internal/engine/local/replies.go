@@ -11,7 +11,7 @@ import (
 func (p Parts) Replies() api.BoundStatus {
 	b := api.BoundStatus{Name: "replies", Limit: receipt.MaxBytes}
 	for _, s := range p.System.slots {
-		b.Bytes = max(b.Bytes, s.watch.ReplyBytes())
+		b.Bytes = max(b.Bytes, s.shared.Load().ReplyBytes())
 	}
 	return b
 }
