@@ -29,6 +29,17 @@
 //
 // TLS, connection limits and CORS are up to your server and its middleware. Package service has a server.
 //
+// # Streams
+//
+// A stream is a series of server-sent events. A client reads them as a response without end, or opens a
+// WebSocket on the same URL, which takes none of a browser's six connections to a host. Each message of
+// a socket has one or more whole events, or a comment. A socket gets a ping every 15 seconds, and is closed
+// unless the answer comes within 15 more.
+//
+// A browser applies no CORS to a socket, so this package does. The page's origin must have the host of the
+// request, or that in X-Forwarded-Host, or else your middleware must allow it with credentials. Middleware
+// that wraps the ResponseWriter needs the method Unwrap.
+//
 // # Errors
 //
 // An error has the content type application/problem+json. After no response, or a status of 500 or

@@ -55,6 +55,8 @@ type boardServer struct {
 	listener *closingOnce
 	log      *observer.ObservedLogs
 	shutDown func()
+	mux      *http.ServeMux
+	served   chan struct{} // closed when Serve has returned
 }
 
 func withBoard(t *testing.T, test func(*testing.T, *boardServer)) {
@@ -73,9 +75,12 @@ func withBoard(t *testing.T, test func(*testing.T, *boardServer)) {
 		core, logged := observer.New(zap.InfoLevel)
 		server := &http.Server{Handler: mux, ErrorLog: zap.NewStdLog(zap.New(core)), WriteTimeout: time.Second}
 		running, stop := context.WithCancel(t.Context())
-		s := &boardServer{t, in, &closingOnce{pipes: make(pipes)}, logged, stop}
+		s := &boardServer{t, in, &closingOnce{pipes: make(pipes)}, logged, stop, mux, make(chan struct{})}
 		served := make(chan error, 1)
-		go func() { served <- web.Serve(running, server, s.listener, time.Hour) }()
+		go func() {
+			defer close(s.served)
+			served <- web.Serve(running, server, s.listener, time.Hour)
+		}()
 		test(t, s)
 
 		// The clients no longer read, and must not keep their connections for the whole grace.

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"reflect"
+	"sync"
 	"time"
 )
 
@@ -21,8 +22,8 @@ var errShutdown = fmt.Errorf("the server shuts down: %w", context.Canceled)
 // Serve runs a server on a listener until ctx ends, and then shuts it down, although requests may still
 // wait and browsers watch:
 //
-//  1. It accepts no more requests, and ends the streams of [States] and [Follow]. Browsers connect again
-//     by themselves.
+//  1. It accepts no more requests, and ends the streams of this package, those over a WebSocket too.
+//     Browsers connect again by themselves.
 //  2. After grace it ends the contexts of the requests that still run. The routes of this package and
 //     [Config.WriteError] then respond with 503 and Retry-After, or with 504 if the request may count
 //     and has no Idempotency-Key.
@@ -38,7 +39,8 @@ func Serve(ctx context.Context, server *http.Server, listener net.Listener, grac
 	if server.BaseContext != nil {
 		base = server.BaseContext(listener)
 	}
-	requests, endRequests := context.WithCancelCause(context.WithValue(base, servingKey{}, ctx))
+	served := &serving{running: ctx}
+	requests, endRequests := context.WithCancelCause(context.WithValue(base, servingKey{}, served))
 	defer endRequests(errShutdown)
 	server.BaseContext = func(net.Listener) context.Context { return requests }
 
@@ -58,6 +60,7 @@ func Serve(ctx context.Context, server *http.Server, listener net.Listener, grac
 	if server.Shutdown(limit) != nil {
 		_ = server.Close() // a client that does not read its response is no failure of the program
 	}
+	served.awaitSockets(limit)
 	if err := <-stopped; !errors.Is(err, http.ErrServerClosed) {
 		return err // the listener has failed just before
 	}
@@ -77,17 +80,48 @@ func warnOfUnusedTLS(server *http.Server, listener net.Listener) {
 
 type servingKey struct{}
 
-// streamContext returns the context for a response without end. It ends when [Serve] begins to shut down,
-// since no grace would be long enough.
-func streamContext(r *http.Request) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(r.Context())
-	serving, is := ctx.Value(servingKey{}).(context.Context)
-	if !is {
-		return ctx, cancel
+// serving is what the streams of a server share with its [Serve].
+type serving struct {
+	running context.Context // ends when the shutdown begins
+
+	mu      sync.Mutex // guards the fields below
+	sockets int
+	drained chan struct{} // closed after the last socket; nil unless Serve waits for that
+}
+
+// servingOf returns nil if the server of a request is not run by [Serve].
+func servingOf(r *http.Request) *serving {
+	s, _ := r.Context().Value(servingKey{}).(*serving)
+	return s
+}
+
+// countSockets notes that a socket begins (1) or has ended (-1). The server forgets a connection that it
+// has handed over, so its Shutdown waits for none.
+func (s *serving) countSockets(change int) {
+	if s == nil {
+		return
 	}
-	forget := context.AfterFunc(serving, cancel)
-	return ctx, func() {
-		forget()
-		cancel()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sockets += change
+	if s.sockets == 0 && s.drained != nil {
+		close(s.drained)
+		s.drained = nil
+	}
+}
+
+// awaitSockets returns when all sockets have ended, or the context has.
+func (s *serving) awaitSockets(ctx context.Context) {
+	drained := make(chan struct{})
+	s.mu.Lock()
+	s.drained = drained
+	isDrained := s.sockets == 0
+	s.mu.Unlock()
+	if isDrained {
+		return
+	}
+	select {
+	case <-drained:
+	case <-ctx.Done():
 	}
 }

@@ -1,7 +1,10 @@
 // Package shared lets many goroutines use a value that only one of them computes.
 package shared
 
-import "sync"
+import (
+	"sync"
+	"sync/atomic"
+)
 
 // Values has a value for each key that a [Holder] holds, and so at most one for each holder. The zero
 // Values works, for many goroutines at once.
@@ -16,10 +19,11 @@ type entry[K comparable, V any] struct {
 	value   func() V
 }
 
-// Holder holds one key at a time. One goroutine uses it, and releases it at the end.
+// Holder holds one key at a time. One goroutine uses it, and releases it at the end. Any other may
+// release it meanwhile.
 type Holder[K comparable, V any] struct {
 	values *Values[K, V]
-	held   *entry[K, V] // nil if it holds no key
+	held   atomic.Pointer[entry[K, V]] // nil if it holds no key
 }
 
 // Holder returns a holder that holds no key yet.
@@ -30,15 +34,14 @@ func (vs *Values[K, V]) Holder() *Holder[K, V] { return &Holder[K, V]{values: vs
 func (h *Holder[K, V]) Hold(key K, compute func() V) V {
 	next := h.values.join(key, compute)
 	h.Release()
-	h.held = next
+	h.held.Store(next)
 	return next.value()
 }
 
 // Release ends the hold on a key, if there is one.
 func (h *Holder[K, V]) Release() {
-	if h.held != nil {
-		h.values.leave(h.held)
-		h.held = nil
+	if held := h.held.Swap(nil); held != nil {
+		h.values.leave(held)
 	}
 }
 

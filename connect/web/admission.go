@@ -1,0 +1,75 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+)
+
+const (
+	// recheckAfter is how long the admission of a stream lasts before its hook runs again.
+	recheckAfter = time.Minute
+	// recheckPatience is the time after which the context of such a run ends.
+	recheckPatience = 15 * time.Second
+)
+
+// errRevoked ends a stream without a word. The client then connects with the cookies that it has now, which
+// may be newer, and only that request can tell whether the user has signed out.
+var errRevoked = errors.New("the hook of web.Guard no longer admits the request")
+
+// admission is the verdict with which the hook of [Guard] has let a request pass.
+type admission struct {
+	id, user string
+
+	request *http.Request // as the hook has got it
+	judge   judge
+	outer   *admission // of another guard, with middleware in between; may be nil
+}
+
+// judge runs a hook.
+type judge func(r *http.Request) (id, user string, err error)
+
+// admit runs a hook for the first time.
+func admit(r *http.Request, j judge) (*admission, error) {
+	id, user, err := j(r)
+	if err != nil {
+		return nil, err
+	}
+	return &admission{id: id, user: user, request: r, judge: j, outer: admissionOf(r)}, nil
+}
+
+// recheck runs the hooks again. It returns errRevoked after a denial or another verdict, and else any
+// error that has kept a hook from a verdict.
+func (a *admission) recheck(ctx context.Context) (undecided error) {
+	ctx, cancel := context.WithTimeout(ctx, recheckPatience)
+	defer cancel()
+	for ; a != nil; a = a.outer {
+		id, user, err := a.judge(a.request.Clone(ctx)) // a hook may change its request
+		_, isDenied := errors.AsType[*denial](err)
+		switch {
+		case isDenied, err == nil && (id != a.id || user != a.user):
+			return errRevoked
+		case err != nil:
+			undecided = fmt.Errorf("its hook has failed without web.Deny, so the stream goes on: %w", err)
+		}
+	}
+	return undecided
+}
+
+type admissionKey struct{}
+
+// admissionOf returns nil unless a guard has passed a request to a route without commands.
+func admissionOf(r *http.Request) *admission {
+	a, _ := r.Context().Value(admissionKey{}).(*admission)
+	return a
+}
+
+// guardedID returns the id of that admission; false if there is none.
+func guardedID(r *http.Request) (id string, is bool) {
+	if a := admissionOf(r); a != nil {
+		return a.id, true
+	}
+	return "", false
+}
