@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/watching"
 	"github.com/sheaf-go/sheaf/internal/rows"
 )
 
@@ -123,17 +124,21 @@ func (t *tail) forget(r *sharedRead) {
 func (t *tail) run(ctx context.Context, r *sharedRead) {
 	defer close(r.done)
 	defer r.cancel()
-	for found := false; !found; {
-		t.rest(ctx)
-
-		// The watch comes first, so no change between the read and the wait is missed.
-		awaitChange, stop := t.readers.owners.Watch(&t.name.Key)
-		r.result, r.err = t.read(ctx, &r.after)
-		if found = r.err != nil || r.result.next != r.after; !found {
-			awaitChange(ctx)
+	watch := func() (wait func(context.Context), stop func()) { return t.readers.owners.Watch(&t.name.Key) }
+	look := func() (_ watching.Next, err error) {
+		r.result, err = t.read(ctx, &r.after)
+		if r.result.next != r.after {
+			return watching.Never, err
 		}
-		stop()
+		return watching.AfterChange, err
 	}
+	rest := func() error {
+		t.rest(ctx)
+		return nil
+	}
+
+	t.rest(ctx)
+	r.err = watching.Loop(ctx, watch, look, rest)
 	t.keep(r)
 }
 
