@@ -4,6 +4,7 @@ package buckets_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
+	"github.com/sheaf-go/sheaf/internal/tables/cold"
 	"github.com/sheaf-go/sheaf/internal/testkit/nettest"
 )
 
@@ -46,6 +48,7 @@ type world struct {
 	closers  []func(context.Context) error
 
 	stall atomic.Int64 // nanoseconds for which the next delete in the ledger hangs
+	lost  sync.Map     // has the number of each member whose requests fail
 
 	mu  sync.Mutex // guards log
 	log []request
@@ -96,6 +99,9 @@ func open[E, S any](w *world, n int, app sheaf.App[string, E, S]) *sheaf.Instanc
 	ctx := storehook.With(w.t.Context(), func(backend.Objects) backend.Objects { return bucket{w.objects, w, n} })
 	if w.far {
 		ctx = storehook.WithFar(ctx)
+	}
+	if cfg.State.Memory > 0 { // then no key stays in memory
+		ctx = storehook.WithTables(ctx, storehook.Tables{Tuning: cold.Tuning{Keys: -1}})
 	}
 	in, err := sheaf.Open(storehook.WithTransport(ctx, w.net.Open), cfg, app)
 	must(w.t, err)
@@ -158,6 +164,9 @@ func (bucket) ReadsDurable() bool { return true }
 func (b bucket) do(verb, key string, effect func() error) error {
 	half := 10*time.Millisecond + rand.N(10*time.Millisecond)
 	<-time.After(half)
+	if _, isLost := b.world.lost.Load(b.member); isLost {
+		return errors.New("the bucket is out of reach")
+	}
 	err := effect()
 	b.world.mu.Lock()
 	b.world.log = append(b.world.log, request{b.member, verb, key, err != nil})

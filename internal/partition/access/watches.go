@@ -64,6 +64,18 @@ func (w *Watches) Changed(hash uint64, state any) {
 	}
 }
 
+// EndAll ends each watch. An activation begins with it, since its keys may differ without a turn.
+func (w *Watches) EndAll() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for hash, all := range w.byHash {
+		for x := range all {
+			x.Notify()
+		}
+		w.forget(hash)
+	}
+}
+
 // forget needs the lock.
 func (w *Watches) forget(hash uint64) {
 	delete(w.byHash, hash)
