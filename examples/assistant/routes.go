@@ -30,6 +30,7 @@ func routes(_ context.Context, in *entity.Instance[kinds]) (http.Handler, error)
 		mux.Handle(pattern, route)
 	}
 	mux.Handle("GET /openapi.json", web.OpenAPI(api, `{"info": {"title": "Assistant"}}`))
+	mux.HandleFunc("GET /sheaf.js", web.Script)
 	mux.HandleFunc("GET /{file...}", servePage)
 	return mux, nil
 }

@@ -67,6 +67,7 @@ func startSite(t *testing.T, o *outside, names []string) *site {
 		Rewrite: func(r *httputil.ProxyRequest) {
 			next := names[int(requests.Add(1))%len(names)]
 			r.SetURL(&url.URL{Scheme: "http", Host: s.members[next].address})
+			r.SetXForwarded() // a socket needs the host that the browser has asked for
 		},
 	})
 	t.Cleanup(balancer.Close)

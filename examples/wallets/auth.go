@@ -52,6 +52,18 @@ func approver(r *http.Request, _ *string, command any) (string, error) {
 
 type hook = func(r *http.Request, id *string, command any) (user string, err error)
 
+// byTicket also takes the token from the query, since a WebSocket has no headers. It is only for streams.
+// Proxies log URLs, so a real ticket must soon expire, and allow nothing but reading. Or use a cookie.
+func byTicket(authenticate hook) hook {
+	return func(r *http.Request, id *string, command any) (string, error) {
+		if ticket := r.URL.Query().Get("ticket"); ticket != "" {
+			r = r.Clone(r.Context())
+			r.Header.Set("Authorization", "Bearer "+ticket)
+		}
+		return authenticate(r, id, command)
+	}
+}
+
 // ofPayout leads a route with the wildcards of a wallet and a name to that payout.
 func ofPayout(authenticate hook) hook {
 	return func(r *http.Request, id *string, command any) (string, error) {

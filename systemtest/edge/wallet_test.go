@@ -130,5 +130,7 @@ func routes(_ context.Context, in *entity.Instance[kinds]) (http.Handler, error)
 		mux.Handle(pattern, api[pattern])
 	}
 	mux.Handle("GET /openapi.json", web.OpenAPI(api, `{"info": {"title": "Wallet"}}`))
+	mux.HandleFunc("GET /sheaf.js", web.Script)
+	mux.HandleFunc("GET /sheaf.d.ts", web.Script)
 	return mux, nil
 }

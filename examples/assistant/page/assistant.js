@@ -1,3 +1,5 @@
+import {follow, once} from "./sheaf.js";
+
 const $ = selector => document.querySelector(selector);
 const randomID = () => crypto.getRandomValues(new BigUint64Array(1))[0].toString(36);
 const conversation = new URLSearchParams(location.search).get("c") || randomID();
@@ -9,50 +11,31 @@ function element(tag, textContent, className = "") {
   return Object.assign(document.createElement(tag), {textContent, className, dir: "auto"});
 }
 
-// tell tries while the server is away. All attempts have one key, so the command is applied once.
+function report(error) {
+  $("#problem").textContent = error.message;
+}
+
+// tell reports whether the command was applied. It tries while the server is away.
 async function tell(name, command) {
-  const request = {
-    method: "POST",
-    headers: {"Content-Type": "application/json", "Idempotency-Key": randomID()},
-    body: JSON.stringify(command),
-  };
-  for (;;) {
-    const response = await fetch(`${base}/${name}`, request).catch(() => null);
-    if (response?.status <= 500) {
-      const refusal = await response.json().catch(() => ({detail: `error ${response.status}`}));
-      $("#problem").textContent = response.ok ? "" : refusal.detail;
-      return response.ok;
-    }
-    $("#problem").textContent = "Waiting for the server…";
-    await new Promise(resolve => setTimeout(resolve, 1000));
+  try {
+    const response = await once(`${base}/${name}`, {
+      method: "POST",
+      headers: {"Content-Type": "application/json"},
+      body: JSON.stringify(command),
+    });
+    if (!response.ok) throw new Error((await response.json().catch(() => ({}))).detail ?? `error ${response.status}`);
+    $("#problem").textContent = "";
+    return true;
+  } catch (error) {
+    report(error);
+    return false;
   }
 }
 
-// follow passes each row of a log to show, once.
-function follow(url, show, showStatus) {
-  let live;
-  let cursor = "";
-  function connect() {
-    live?.close();
-    if (document.hidden) return; // over HTTP/1.1, all tabs share six connections
-    live = new EventSource(`${url}?after=${cursor}`);
-    live.onopen = () => showStatus?.("live");
-    live.onmessage = event => {
-      cursor = event.lastEventId;
-      show(JSON.parse(event.data));
-    };
-    live.onerror = () => {
-      showStatus?.("connecting");
-      // The browser resumes by itself, but gives up after an error page, as from a proxy.
-      if (live.readyState === EventSource.CLOSED) setTimeout(connect, 1000);
-    };
-    live.addEventListener("gap", () => {
-      live.close();
-      location.reload();
-    });
-  }
-  document.addEventListener("visibilitychange", connect);
-  connect();
+function showStatus(isLive) {
+  const status = isLive ? "live" : "connecting";
+  $("#status").textContent = status;
+  $("#status").className = status;
 }
 
 function showMessage({Key: number, Value: message}) {
@@ -109,5 +92,6 @@ $("#text").onkeydown = event => {
 };
 
 history.replaceState(null, "", `?c=${encodeURIComponent(conversation)}`);
-follow("conversations", showTopic);
-follow(base, showMessage, status => Object.assign($("#status"), {textContent: status, className: status}));
+const gap = () => location.reload();
+follow("conversations", {message: showTopic, gap}).catch(report);
+follow(base, {message: showMessage, gap, live: showStatus}).catch(report);

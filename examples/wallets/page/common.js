@@ -4,7 +4,7 @@ import {once} from "./sheaf.js";
 
 export const $ = id => document.getElementById(id);
 export const user = new URLSearchParams(location.search).get("user") ?? "ann";
-export const headers = {"Authorization": "Bearer " + user, "Content-Type": "application/json"};
+const headers = {"Authorization": "Bearer " + user, "Content-Type": "application/json"};
 
 export const money = cents => (cents / 100).toFixed(2);
 export const say = text => $("notice").textContent = text;

@@ -1,7 +1,10 @@
-import {$, headers, money, request, row, say, user} from "./common.js";
+import {$, money, request, row, say, user} from "./common.js";
 import {follow} from "./sheaf.js";
 
 const wallet = "/wallets/" + encodeURIComponent(user);
+
+// With a header in its place, each stream would take one of the six connections that all tabs share.
+const ticket = "ticket=" + encodeURIComponent(user);
 
 const centsOf = field => Math.round(100 * field.valueAsNumber);
 const newName = () => crypto.getRandomValues(new Uint32Array(2)).join("-");
@@ -54,10 +57,10 @@ $("office").search = location.search;
 // One read follows the other, so that an older list cannot replace a newer one.
 let reading = Promise.resolve();
 const readDesk = () => reading = reading.then(showDesk).catch(error => say(error.message));
-follow("/desk/changes", {message: readDesk}, {headers}).catch(() => {}); // only approvers may
+follow(`/desk/changes?${ticket}`, {message: readDesk}).catch(() => {}); // only approvers may
 
-request("PUT", wallet, {}).then(() => follow(wallet + "/live?last=50", {
+request("PUT", wallet, {}).then(() => follow(`${wallet}/live?last=50&${ticket}`, {
   message: showLine,
   gap: () => $("lines").replaceChildren(),
   live: is => $("live").textContent = is ? "Live" : "Connecting…",
-}, {headers})).catch(error => say(error.message));
+})).catch(error => say(error.message));

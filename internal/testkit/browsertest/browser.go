@@ -28,10 +28,12 @@ const (
 	Right = "\ue014"
 )
 
-// Browser is a window of Chromium.
+// Browser is a tab of Chromium.
 type Browser struct {
 	t       testing.TB
-	session string // its URL
+	session string  // its URL
+	tab     string  // its handle
+	current *string // the tab of the session that gets the commands
 }
 
 // Start opens a window until the test ends, or skips the test.
@@ -40,7 +42,7 @@ func Start(t testing.TB) *Browser {
 	if os.Getenv("SHEAF_TEST_BROWSER") == "" {
 		t.Skip("set SHEAF_TEST_BROWSER=1 to test with Chromium")
 	}
-	b := &Browser{t: t}
+	b := &Browser{t: t, current: new("")}
 	binary, err := exec.LookPath("chromium")
 	b.must(err)
 	b.session = b.startDriver() + "/session"
@@ -52,8 +54,24 @@ func Start(t testing.TB) *Browser {
 	}
 	options := fmt.Sprintf(`{"goog:loggingPrefs":{"browser":"SEVERE"},"goog:chromeOptions":{"binary":%s,"args":%s}}`, quote(binary), quote(args))
 	b.session += "/" + call[struct{ SessionID string }](b, http.MethodPost, "", `{"capabilities":{"alwaysMatch":`+options+`}}`).SessionID
-	t.Cleanup(func() { call[json.RawMessage](b, http.MethodDelete, "", "") })
+	t.Cleanup(func() { send[json.RawMessage](b, http.MethodDelete, "", "") })
+	b.tab = send[string](b, http.MethodGet, "/window", "")
+	*b.current = b.tab
 	return b
+}
+
+// NewTab opens another tab, which shares cookies and connections with this one. One goroutine uses all tabs.
+func (b *Browser) NewTab() *Browser {
+	b.t.Helper()
+	other := *b
+	other.tab = call[struct{ Handle string }](b, http.MethodPost, "/window/new", `{"type":"tab"}`).Handle
+	return &other
+}
+
+// Close closes a tab, which must not be the last.
+func (b *Browser) Close() {
+	b.t.Helper()
+	call[json.RawMessage](b, http.MethodDelete, "/window", "")
 }
 
 // startDriver returns the URL of a new chromedriver.
@@ -87,8 +105,18 @@ func quote[T string | []string](value T) []byte {
 	return text
 }
 
-// call sends a command of the session, and returns its value.
+// call sends a command to a tab, and returns its value.
 func call[T any](b *Browser, method, path, body string) T {
+	b.t.Helper()
+	if *b.current != b.tab {
+		send[json.RawMessage](b, http.MethodPost, "/window", fmt.Sprintf(`{"handle":%s}`, quote(b.tab)))
+		*b.current = b.tab
+	}
+	return send[T](b, method, path, body)
+}
+
+// send sends a command of the session, and returns its value.
+func send[T any](b *Browser, method, path, body string) T {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
