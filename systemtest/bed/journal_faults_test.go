@@ -51,8 +51,10 @@ func (c *cluster) secondWriter(first *process) {
 	if c.plan.draw(2) == 0 {
 		c.disturb(first, backendtest.Rule{Op: backendtest.Create, Hold: true})
 	}
+	first.hadRival.Store(true)
 	c.visitors.Go(p.run)
 	c.plan.pause(c.over, 2*time.Second)
+	c.processOf(first.id).hadRival.Store(true)
 	if c.plan.draw(2) == 0 {
 		c.processOf(first.id).crash()
 	}
