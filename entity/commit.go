@@ -152,6 +152,9 @@ func (v *visit) commitStaged(t *Turn, stands bool) (changed bool) {
 		if x.CallID() != "" {
 			v.tell(noticeOf(&x, had+len(t.added)))
 		}
+		if x.isLeave() {
+			v.host.Continue(v.key)
+		}
 	}
 
 	// This follows the additions, since a turn may stop a call that it has just made.

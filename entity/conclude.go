@@ -21,6 +21,7 @@ func (v *visit) conclude() {
 		return
 	}
 	s := v.state
+	v.tellHosts()
 	wakeAt := v.endWork()
 
 	// Only a state that uses the library's newer fields names their format. Pending work with

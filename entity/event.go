@@ -42,6 +42,8 @@ func (e Event) String() string {
 		return fmt.Sprintf("the result of call %s to %q", x.name, e.key)
 	case x.Form.IsAboutStep():
 		return fmt.Sprintf("a message about a step from %q to %q", x.from, e.key)
+	case x.Form == pending.Disconnect:
+		return fmt.Sprintf("the end of the connection %s to %q", x.name, e.key)
 	case !x.hasFields():
 		return fmt.Sprintf("an operator's order for %s of %q", x.name, e.key)
 	case x.Form == pending.Refusal:

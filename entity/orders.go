@@ -56,6 +56,10 @@ func (v *visit) obey(order *encoded) {
 		v.reviewAfterDeploy()
 		return
 	}
+	if order.Form == pending.Disconnect {
+		v.disconnect(order.name)
+		return
+	}
 	if v.obeyForDraft(order) {
 		return
 	}
@@ -89,6 +93,12 @@ func (v *visit) obey(order *encoded) {
 	}
 
 	v.rememberFailure(p.Name(), occasion{kind: history.Order}, failureIn(order))
+
+	// Dropping a presence runs its method Leave too, or it would keep its lock for ever.
+	if p.IsPresence() {
+		v.disconnect(string(p.Link()))
+		return
+	}
 	if v.obeyInHold(p, order) {
 		return
 	}

@@ -19,6 +19,7 @@ const (
 	toRun       way = iota
 	toRefuse        // at once, without a run
 	toJoin          // it repeats a request whose command is still here
+	toResume        // it is a join whose presence is still here
 	toQueue         // the entity is busy
 	toReserve       // it is the reservation of a transaction, and the entity is free
 	toPassLater     // it has the method Passes, and meets a review
@@ -113,6 +114,8 @@ func (v *visit) routeEncoded(c encoded) route {
 	}
 	c.from = v.senderOf(&c)
 	switch hasLine := v.work.HasLine(c.from); {
+	case v.resumes(&c):
+		return route{way: toResume, command: new(c)}
 	case c.joins():
 		return v.routeJoiner(c)
 	case v.work.IsBusy():

@@ -71,6 +71,9 @@ func (v *visit) jobOf(c encoded) (job, error) {
 		j.waiter = waiterFor(&c)
 		v.offerToTester(&j, &c)
 	}
+	if c.Guest != "" {
+		j.role = noSteps
+	}
 
 	// Nobody would hear that such an undoing was refused, so it is tried again, as that of a saga is.
 	if j.role == firstRun && isUnheardUndoing(&c) {
@@ -139,6 +142,12 @@ func (x *listed) method(c encoded) (decodeFunc, error) {
 	switch {
 	case x.outside != nil:
 		return nil, errors.New("it is listed as a call")
+	case x.visit != nil && c.Guest == "":
+		return nil, errors.New("it is listed with entity.Joins, and so is no command: give it to entity.Join")
+	case x.visit != nil:
+		return func(body []byte) (runnable, error) { return x.visit(body, pending.ParseGuest(c.Guest)) }, nil
+	case c.Guest != "":
+		return nil, errors.New("it is not listed with entity.Joins")
 	case c.Form == pending.Answer && x.answer == nil:
 		return nil, errors.New("it is not listed with entity.Answers")
 	case c.Form == pending.Apply && x.apply == nil:
@@ -158,7 +167,7 @@ func (v *visit) jobOfPending(p *work.Item) (job, error) {
 		return v.doneOf(p, new(p.Head()))
 	}
 	j, err := v.jobOf(commandOf(p, v.key))
-	if p.TimerNumber() != 0 {
+	if p.TimerNumber() != 0 && v.occasion.kind != history.Leave {
 		v.occasion.kind = history.Timer
 	}
 	return j, err

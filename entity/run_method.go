@@ -146,6 +146,7 @@ func (t *Turn) reset() {
 	t.rows.fault = nil
 	t.ending = nil
 	t.trace = ""
+	t.guest = ""
 	t.deleted = false
 	t.dropped = nil
 	t.dropsAll = false

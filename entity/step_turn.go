@@ -20,7 +20,7 @@ import (
 type role uint8
 
 const (
-	noSteps  role = iota // it is a method Done or Refused
+	noSteps  role = iota // it is a method Done, Refused, Join or Leave
 	firstRun             // of a command
 	laterRun             // of the command that holds the entity
 	passing              // it runs although another command holds the entity
@@ -105,7 +105,7 @@ type started struct {
 var errCannotWait = errors.New("only the methods Apply and Answer have steps that can be waited for: " +
 	"send this entity a command")
 
-// sendsSteps reports whether the method is Done, Refused or Failed. These never roll back, so a step
+// sendsSteps reports whether the method is Done, Refused, Failed, Join or Leave. These run once, so a step
 // without a Wait can simply be sent.
 func (t *Turn) sendsSteps() bool {
 	return t.role == noSteps || t.role == cleaning

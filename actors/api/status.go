@@ -58,7 +58,10 @@ type Status struct {
 	Load   LoadStatus
 	Tables TableStatus
 	// Calls describes the calls of entities, by type: all on the coordinator, and else this member's slots.
-	Calls   []CallStatus
+	Calls []CallStatus
+	// Presences counts the connections of this instance to entities.
+	Presences PresenceStatus
+
 	Level   LevelStatus
 	Erasure ErasureStatus
 

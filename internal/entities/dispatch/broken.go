@@ -50,7 +50,7 @@ func (b *brokenLines) take(notices []merger.Message[pending.Notice]) (hasAny boo
 		n := &notices[i].Value
 		at := line{n.Key, n.From}
 		switch {
-		case n.Call != "", n.Rejected != "":
+		case n.Call != "", n.Rejected != "", n.OfPresences:
 		case !n.Broken:
 			delete(b.lines, at)
 		default:

@@ -6,6 +6,7 @@
 //
 // A [Dispatcher] keeps nothing that a crash could lose: each call is in its entity until its outcome is
 // sealed there. It also carries out an operator's orders, and shows the commands that wait as problems.
+// It runs the member's keeper of presences, and each term sweeps those of lost members; see presences.go.
 // After a deploy it lets postponed commands look at their conditions again.
 // An [Attempt] runs the function, and passes on its reports; it needs no term.
 // Package calls has the rules for when a call is tried.

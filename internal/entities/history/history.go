@@ -47,10 +47,13 @@ const (
 	Refusal // of a command that the entity has sent
 	Order   // of an operator
 	Step    // the end of a step of a command, which is no turn of a method
+	Join    // of a presence
+	Leave   // of a presence
 )
 
 func (k Kind) String() string {
-	return [...]string{"command", "timer", "call", "refusal", "operator", "step", "unknown"}[min(k, Step+1)]
+	names := [...]string{"command", "timer", "call", "refusal", "operator", "step", "join", "leave", "unknown"}
+	return names[min(k, Leave+1)]
 }
 
 // Line describes one turn. It has no field of a command.

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/rows"
 )
 
@@ -20,6 +21,8 @@ type Desk struct {
 
 	hasMovedRows bool
 	damage       error
+
+	hostsBefore *[]pending.Host // nil until the turn changes a presence
 }
 
 // Storage says where the rows of an entity are.
@@ -121,6 +124,7 @@ func (d *Desk) addFirst(x Item, p Place, at int64) {
 
 func (d *Desk) put(x Item, p Place, due Due) Ref {
 	d.own(p)
+	d.touch(p)
 	x.place = p
 	x.due = due
 	d.insert(x)
@@ -133,7 +137,7 @@ func (d *Desk) put(x Item, p Place, due Due) Ref {
 // insert stores an item as its place and its order say.
 func (w *Work) insert(x Item) {
 	w.own(x.place)
-	if !x.IsInLine() && !x.IsSchedule() {
+	if !x.IsInLine() && !x.IsSchedule() && !x.IsPresence() {
 		x.line = ""
 	}
 	if x.IsQueued() {
@@ -147,6 +151,7 @@ func (w *Work) insert(x Item) {
 // Take removes an item from the state for another move, and leaves the others as they are. See [Desk.End]
 // for one that does not come back.
 func (d *Desk) Take(r Ref) Item {
+	d.touch(r.Place)
 	all := d.itemsOf(r.Place)
 	i, found := search(*all, r.Due)
 	if !found {
@@ -174,6 +179,7 @@ func (d *Desk) takeAll(p Place, matches func(*Item) bool) (taken []Item) {
 	if len(all) == 0 {
 		return nil
 	}
+	d.touch(p)
 	left := all[:0]
 	for i := range all {
 		x := &all[i]
@@ -193,7 +199,7 @@ func (d *Desk) takeAll(p Place, matches func(*Item) bool) (taken []Item) {
 
 func always(*Item) bool { return true }
 
-// Add stores a timer, a call or a schedule that a turn has made, behind all others of its time.
+// Add stores a timer, a call, a schedule or a presence that a turn has made, behind all others of its time.
 func (d *Desk) Add(x Item) { d.add(x, x.place, x.due.At) }
 
 // End removes an item from the state for good. If others have waited behind it, the first of them is now due.

@@ -1,4 +1,4 @@
-// Package work owns what is pending in an entity: its timers, calls and schedules, and all commands that
+// Package work owns what is pending in an entity: its timers, calls, schedules and presences, and all commands that
 // wait. It has no vnode, clock or program. Package entity decides what happens, and says so with a move of
 // a [Desk].
 //
@@ -16,6 +16,7 @@
 //	    ─ Add ─▶ TIMERS ─┬─ FallInLine, when it is due and an earlier timer waits ─▶ BEHIND
 //	                     └─ Yield, when it is due and a command waits for a fix ─▶ READY
 //	    ─ Add ─▶ SCHEDULES ◀─ Replan, Unblock
+//	    ─ Add ─▶ PRESENCES ◀─ Relink        ─ Disconnect ─▶ TIMERS
 //	    ─ Add ─▶ CALLS ─ DeferOutcome if the entity is busy, or Park if Done has a fault ─▶ READY
 //
 //	The line of a sender, in which no command overtakes another

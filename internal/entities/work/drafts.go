@@ -171,12 +171,12 @@ func (d *Desk) EndDraft(try pending.Try, m Moment) {
 	}
 }
 
-// Cancellable returns a copy of the timer, schedule or call with an id. See [Work.Timer] for the edit.
+// Cancellable returns a copy of the timer, schedule, call or presence with an id. See [Work.Timer] for the edit.
 func (w *Work) Cancellable(id string, edit func() *rows.Edit) (_ Item, found bool) {
 	number, err := strconv.ParseUint(id, 10, 64)
 	isCall := err != nil
 	has := func(x *Item) bool { return isCall && x.call == id || !isCall && x.timer == number }
-	if x := w.Find(has, Schedules, Ready, Calls); x != nil {
+	if x := w.Find(has, Schedules, Ready, Calls, Presences); x != nil {
 		return *x, true
 	}
 	if isCall {

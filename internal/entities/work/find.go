@@ -20,7 +20,8 @@ func (d *Desk) ByID(id string) *Item {
 	if err != nil {
 		return d.Find(func(x *Item) bool { return x.call != "" && x.call == id }, Ready, Calls, Steps)
 	}
-	if x := d.Find(has, Timers, Schedules, Ready, Queue, Holder, Woken, Stalled, Resting, Steps, Behind); x != nil {
+	numbered := []Place{Timers, Schedules, Ready, Queue, Holder, Woken, Stalled, Resting, Steps, Behind, Presences}
+	if x := d.Find(has, numbered...); x != nil {
 		return x
 	}
 	return d.fetchByAlias(numberAlias(number), has)

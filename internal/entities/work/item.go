@@ -19,7 +19,7 @@ type Item struct {
 	call  string
 	since int64
 
-	line  string // in [Ready], [Behind] and [Schedules], and of a command without a place
+	line  string // in [Ready], [Behind], [Schedules] and [Presences], and of a command without a place
 	fault string
 	tries uint32 // how often it was due in vain
 
@@ -81,7 +81,7 @@ func (x *Item) Body() []byte { return x.body }
 // To returns the key to which a command goes; empty for an open call.
 func (x *Item) To() string { return x.to }
 
-// TimerNumber returns 0 unless it is or was a timer or a schedule.
+// TimerNumber returns 0 unless it is or was a timer, a schedule or a presence.
 func (x *Item) TimerNumber() uint64 { return x.timer }
 
 // CallID returns the library's id of a call, also once that has its outcome; otherwise it is empty.
@@ -100,7 +100,7 @@ func (x *Item) Fault() string { return x.fault }
 func (x *Item) HasFault() bool { return x.fault != "" }
 
 // Line returns the name under which the coordinator and an operator know where it waits: its sender, its
-// schedule, or a word for its place. That of a timer and of a call is empty.
+// schedule, its link, or a word for its place. That of a timer and of a call is empty.
 func (x *Item) Line() string {
 	switch {
 	case x.IsHolder():

@@ -58,6 +58,8 @@ func PlaceOf(x *pending.Stored) Place {
 		return Resting
 	case pending.IsSchedule(x.From, x.Head):
 		return Schedules
+	case x.Link() != "":
+		return Presences
 	case x.At == afterThat:
 		return Behind
 	}
@@ -119,7 +121,7 @@ func (x *Item) Listed() pending.Stored {
 	switch x.place {
 	case Resting:
 		stored.At = firstResting + x.due.Order
-	case Calls, Steps:
+	case Calls, Steps, Presences:
 		stored.At = Never
 	case Behind:
 		stored.At = afterThat
@@ -138,7 +140,7 @@ func List(key string, p Pending) []pending.Stored {
 	reviewAt, _ := search(all, w.reviewDue)
 	untimed := slices.Concat(w.calls, w.steps)
 	sortByDue(untimed)
-	all = slices.Concat(all, w.resting.items, untimed, w.behind.items)
+	all = slices.Concat(all, w.resting.items, untimed, w.presences, w.behind.items)
 
 	list := make([]pending.Stored, len(all), len(all)+1)
 	for i := range all {

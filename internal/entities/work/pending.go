@@ -26,7 +26,7 @@ func Of(p Pending) *Work {
 	return p.work
 }
 
-// Len returns how many timers, schedules, calls, waiting commands, steps and drafts the entity has.
+// Len returns how many timers, schedules, calls, presences, waiting commands, steps and drafts the entity has.
 func (p Pending) Len() int {
 	w := Of(p)
 	n := w.Len() - len(w.queue) + w.queued.Count

@@ -22,18 +22,19 @@ const (
 
 // The places whose items have only an order.
 const (
-	Resting Place = iota + Review + 1 // commands that wait for a state, by their tickets
-	Calls                             // calls whose outcomes go to their methods Done
-	Steps                             // those of the holder, in the order of their starts
-	Behind                            // the rest of each line
+	Resting   Place = iota + Review + 1 // commands that wait for a state, by their tickets
+	Calls                               // calls whose outcomes go to their methods Done
+	Steps                               // those of the holder, in the order of their starts
+	Behind                              // the rest of each line
+	Presences                           // connections, in the order of their joins
 
-	lastPlace = Behind
+	lastPlace = Presences
 )
 
 func (p Place) String() string {
 	names := [...]string{
 		"nowhere", "timers", "schedules", "ready", "queue", "holder", "woken", "stalled", "review",
-		"resting", "calls", "steps", "behind",
+		"resting", "calls", "steps", "behind", "presences",
 	}
 	return names[p]
 }

@@ -80,12 +80,12 @@ func (x *Item) IsDetained() bool {
 	return x.IsTimer() && len(x.head) > 0 && x.Flags().Has(pending.Detained)
 }
 
-// EndLife follows the deletion of the entity, and [Desk.FetchAll]. It removes its schedules, its timers to itself,
-// and the outcomes that wait, and returns these. Its open calls, and its timers to other entities, stay, but
-// nothing of them will reach a later entity with its id.
+// EndLife follows the deletion of the entity, and [Desk.FetchAll]. It removes its schedules, its presences, its
+// timers to itself, and the outcomes that wait, and returns these. Its open calls, and its timers to other entities,
+// stay, but nothing of them will reach a later entity with its id.
 func (d *Desk) EndLife() (ended []Item) {
 	isOwn := func(x *Item) bool { return x.to == d.key && (x.timer != 0 || x.call != "") }
-	for _, p := range [...]Place{Schedules, Timers, Ready, Behind} {
+	for _, p := range [...]Place{Schedules, Presences, Timers, Ready, Behind} {
 		ended = append(ended, d.takeAll(p, isOwn)...)
 	}
 

@@ -20,6 +20,7 @@ type Work struct {
 // waiting has the places that most entities never need.
 type waiting struct {
 	schedules []Item
+	presences []Item
 
 	ready  []Item
 	behind shelf
@@ -61,6 +62,8 @@ func (w *Work) itemsOf(p Place) *[]Item {
 	switch p {
 	case Schedules:
 		return &w.schedules
+	case Presences:
+		return &w.presences
 	case Ready:
 		return &w.ready
 	case Queue:
@@ -160,7 +163,7 @@ func (w *Work) InState() int {
 		n++
 	}
 	n += len(w.schedules) + len(w.ready) + len(w.behind.items) + len(w.queue) + len(w.holder) + len(w.steps)
-	return n + len(w.resting.items) + len(w.woken) + len(w.stalled) + len(w.drafts)
+	return n + len(w.resting.items) + len(w.woken) + len(w.stalled) + len(w.drafts) + len(w.presences)
 }
 
 // Len is [Work.InState] with the rows of the shelves.

@@ -1,0 +1,52 @@
+package entity
+
+import (
+	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
+)
+
+// This file moves presences between connections, and ends them (I36). That runs no code of the program, so it
+// waits for no holder, no draft and no fix.
+
+// resumes reports whether a command is a join whose key a presence has.
+func (v *visit) resumes(c *encoded) bool {
+	return c.Joins() && v.work.PresenceByKey(pending.ParseGuest(c.Guest).Key) != nil
+}
+
+// resumePresence gives a presence the link of such a join, whose caller gets the id that it has had.
+func (v *visit) resumePresence(join *encoded) {
+	guest := pending.ParseGuest(join.Guest)
+	presence := v.work.PresenceByKey(guest.Key)
+	v.work.Relink(presence, guest.Link)
+	sheaf.Answer(v.turn, presence.Guest().ID)
+}
+
+// disconnect ends the presence with a link, or all those of a host. The order for a link that was resumed since, or
+// that has ended, finds nothing.
+func (v *visit) disconnect(linkOrHost string) {
+	isMeant := func(link pending.Link) bool { return string(link) == linkOrHost || string(link.Host()) == linkOrHost }
+
+	// The answer to such a join was lost, so its member would never end it again.
+	hasJoins := false
+	for join := v.work.QueuedJoin(isMeant); join != nil; join = v.work.QueuedJoin(isMeant) {
+		v.turnAway(join, ErrPresenceLost)
+		hasJoins = true
+	}
+
+	switch hasEnded := v.work.Disconnect(func(p *work.Item) bool { return isMeant(p.Link()) }, v.moment()); {
+	case hasEnded && v.work.IsHeld():
+		v.planHolder() // one that only sleeps now has a warning ahead
+	case hasEnded:
+		v.host.Continue(v.key)
+	case !hasJoins:
+		v.leave()
+	}
+}
+
+// tellHosts tells the coordinator if the turn has changed the set of members on which the entity has presences.
+func (v *visit) tellHosts() {
+	if hosts, hasChanged := v.work.NewHosts(); hasChanged {
+		v.tell(notice{OfPresences: true, Hosts: hosts})
+	}
+}
