@@ -5,9 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
-	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/presences"
 	"github.com/sheaf-go/sheaf/internal/inside"
@@ -25,7 +23,7 @@ func (d *Dispatcher) startKeeper() {
 	env.keeper = presences.NewKeeper(presences.Instance{
 		Services: env.Services, Self: env.Self, Lists: env.Host.Presences,
 		Disconnect: func(ctx context.Context, key string, link pending.Link) error {
-			return env.Give(ctx, inside.Once{}, disconnection(key, string(link)))
+			return env.Tell(ctx, disconnection(key, string(link)))
 		},
 	})
 	if env.Visits {
@@ -153,24 +151,14 @@ func (t *term) sweep() {
 	}
 }
 
-// endPresences names the problem of a sweep whose orders fail.
-const endPresences = "end the presences of a lost member"
-
 func (t *term) endOrphans(orphans []orphan) {
 	if t.keeper.AwaitGrace(t.ctx, orphans[0].key) != nil {
 		return
 	}
 	t.hosts.follow(t.Newest()) // a scan may have been ahead of the record that the term had followed
-	defer t.Report(api.ProblemCall, endPresences, nil)
+	t.sweep()
 	for orders := range slices.Chunk(t.hosts.ordersFor(orphans), roundSize) {
-		for pauses, failures := backoff.ForIO(), 0; ; failures++ {
-			err := t.outbox.ask(t.ctx, inside.Once{}, orders...)
-			if err == nil || pauses.Wait(t.ctx) != nil {
-				break
-			}
-			if failures > 0 { // a lost answer is no problem yet
-				t.Report(api.ProblemCall, endPresences, err)
-			}
-		}
+		give := func() error { return t.outbox.ask(t.ctx, inside.Once{}, orders...) }
+		_ = t.keeper.Insist(t.ctx, give) // the next term finds the others
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 )
@@ -48,10 +49,26 @@ func (k *Keeper) sinceCutOff() time.Duration {
 
 // disconnect repeats the order for a link until that is durable, or the context ends.
 func (k *Keeper) disconnect(ctx context.Context, key string, link pending.Link) error {
-	for pauses := backoff.ForIO(); ctx.Err() == nil; _ = pauses.Wait(ctx) {
-		if k.in.Disconnect(ctx, key, link) == nil {
+	return k.Insist(ctx, func() error { return k.in.Disconnect(ctx, key, link) })
+}
+
+// endPresences names the problem of orders that fail.
+const endPresences = "end presences whose connections are gone"
+
+// Insist repeats a try to end presences until it succeeds, or the context ends.
+func (k *Keeper) Insist(ctx context.Context, try func() error) error {
+	for pauses, failures := backoff.ForIO(), 0; ctx.Err() == nil; failures++ {
+		err := try()
+		if failures == 1 { // one lost answer is no problem yet
+			defer k.in.Report(api.ProblemCommand, endPresences, nil)
+		}
+		if err == nil {
 			return nil
 		}
+		if failures > 0 && ctx.Err() == nil {
+			k.in.Report(api.ProblemCommand, endPresences, err)
+		}
+		_ = pauses.Wait(ctx) // the loop ends with ctx
 	}
 	return context.Cause(ctx)
 }
