@@ -77,12 +77,17 @@ func wantOnlyLastingWork(t *testing.T, store string) {
 // wantPacks checks that the newest point of a continuous backup has objects in packs.
 func wantPacks(t *testing.T, location string) {
 	t.Helper()
+	if !hasPacks(t, location) {
+		t.Error("the newest point has nothing in a pack")
+	}
+}
+
+func hasPacks(t *testing.T, location string) bool {
+	t.Helper()
 	archive, err := backend.Local(location).OpenReader(t.Context())
 	must(t, err)
 	defer archive.Close()
 	points, err := lifecycle.Points(t.Context(), archive.Objects())
 	must(t, err)
-	if len(points) == 0 || len(points[len(points)-1].Packed) == 0 {
-		t.Errorf("the newest of %d points has nothing in a pack", len(points))
-	}
+	return len(points) > 0 && len(points[len(points)-1].Packed) > 0
 }

@@ -178,7 +178,7 @@ func writeYard(t *testing.T, dir string, s setting) {
 	}
 	f.beginAs(yardUser, sealedYardErrands())
 	passUntil(time.Minute)
-	f.crowdTheBackup()
+	f.crowdTheBackup(c.State.Backup)
 	f.awaitBackup()
 
 	crashed.Store(s == onDisk)
@@ -214,13 +214,16 @@ func (f foreman) beginAs(user string, errands []errand) {
 	}
 }
 
-// crowdTheBackup makes so many small records that the backup packs them.
-func (f foreman) crowdTheBackup() {
-	for range 60 {
-		must(f.t, entity.Tell(f.t.Context(), f.in, "lender of late", lend{}))
-		must(f.t, entity.Tell(f.t.Context(), f.in, "lender of late", giveBack{}))
-		f.flush()
-		pass(time.Second / 5)
+// crowdTheBackup makes small records until the backup at a location packs them. That takes five crowded points in
+// a row, and how many records a point gets depends on the speed of the disk.
+func (f foreman) crowdTheBackup(location string) {
+	for end := time.Now().Add(5 * time.Minute); !hasPacks(f.t, location) && time.Now().Before(end); {
+		for range 10 {
+			must(f.t, entity.Tell(f.t.Context(), f.in, "lender of late", lend{}))
+			must(f.t, entity.Tell(f.t.Context(), f.in, "lender of late", giveBack{}))
+			f.flush()
+			pass(time.Second / 5)
+		}
 	}
 }
 
