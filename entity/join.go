@@ -60,13 +60,20 @@ const maxVisit = 4 << 10
 func Join[S, U any, V Visit[S]](ctx context.Context, in *Instance[U], id, key string, v V) (*Presence, error) {
 	services := inside.PartsOf[State[U]](in).Services
 	if x := services.Listing.(*listing).byType[reflect.TypeFor[V]()]; x == nil || x.visit == nil {
-		return nil, fmt.Errorf("%w: list %v with entity.Joins", ErrUnknownCommand, reflect.TypeFor[V]())
+		return nil, unlistedVisit(reflect.TypeFor[V]())
 	}
 	c, err := encodeCommand(v, pending.Command)
 	if err != nil {
 		return nil, err
 	}
 	return join(ctx, in, services.CallRunner.(dispatcher).Presences(), Key[S](id), key, c)
+}
+
+func unlistedVisit(visit reflect.Type) error {
+	if visit.Kind() == reflect.Pointer {
+		return unlisted(visit)
+	}
+	return fmt.Errorf("%w: list %v with entity.Joins", ErrUnknownCommand, visit)
 }
 
 // join is [Join] for the entity with a key, and an encoded visit.

@@ -249,7 +249,7 @@ func TestMistakesAreNamed(t *testing.T) {
 		_, longID := entity.Join(t.Context(), in, strings.Repeat("x", 5000), "", guest{})
 		_, unlisted := entity.Join(t.Context(), in, "r", "", sleeper{})
 		var asCommand entity.Event
-		must(t, asCommand.UnmarshalJSON([]byte(`{"key": "Room/r", "command": "guest", "fields": {}}`)))
+		must(t, asCommand.UnmarshalJSON([]byte(`{"Entity": "Room/r", "Command": "guest"}`)))
 		_, sent := sheaf.Ask[sheaf.Ignored](t.Context(), in, asCommand)
 
 		for want, err := range map[string]error{

@@ -128,6 +128,9 @@ func (c *orderCommand) give(ctx context.Context) error {
 	// The order stands, whatever becomes of the wait.
 	done := ordered{Item: newItem(&x, rendererOf(store.Identity.StateShape)), Order: newOrder(given)}
 	done.Effect = agenda.EffectInHold(&x, c.failure == "")
+	if x.Sort() == pending.Presence {
+		done.Effect = agenda.EffectOnPresence
+	}
 	if c.aborts {
 		done.Effect = agenda.EffectOfAbort(&x)
 	} else if c.settles && c.failure != "" {

@@ -31,12 +31,13 @@ A command that waits for steps has the sort holding, and those behind it are que
 sort step, except for a call that still runs. Steps that have ended are listed, but not counted.
 A command that waits in Turn.Until is postponed, and is listed with that line and its deadline.
 A draft has what the steps of an atomic command have done in an entity. It holds that entity until its root decides.
-Each item of a transaction is listed with its role and its root.`
+Each item of a transaction is listed with its role and its root.
+A presence is a connection to its entity. Once it has ended, it is a timer until its method Leave has run.`
 
 // fullestKeys is the number of keys whose counts are shown.
 const fullestKeys = 5
 
-const sortNames = "event, letter, call, timer, schedule, waiting, holding, step, queued, postponed or draft"
+const sortNames = "event, letter, call, timer, schedule, waiting, holding, step, queued, postponed, draft or presence"
 
 // pendingCommand is one run of sheaf pending.
 type pendingCommand struct {
@@ -70,7 +71,7 @@ func (c *pendingCommand) addFlags() {
 
 	sorts := []pending.Sort{
 		"", "event", sortLetter, pending.Call, pending.Timer, pending.Schedule, pending.Waiting, pending.Holding,
-		pending.Step, pending.Queued, pending.Postponed, pending.Draft,
+		pending.Step, pending.Queued, pending.Postponed, pending.Draft, pending.Presence,
 	}
 	c.check(func() bool { return !slices.Contains(sorts, pending.Sort(c.only)) }, "--only: want "+sortNames)
 	c.check(func() bool { return c.oldest < 0 }, "--oldest: want 1 or more")

@@ -14,12 +14,14 @@ import (
 
 // item is a call, a timer, a waiting command or a step in the form that commands print.
 type item struct {
-	Sort   pending.Sort    `json:"sort"`
-	Type   string          `json:"type"`
-	Key    string          `json:"key"`
-	ID     string          `json:"id"`                // empty if it has none yet
-	CallID string          `json:"call_id,omitempty"` // that its request gives
-	Holds  string          `json:"holds,omitempty"`   // outcome or refusal, if that waits
+	Sort     pending.Sort `json:"sort"`
+	Type     string       `json:"type"`
+	Key      string       `json:"key"`
+	ID       string       `json:"id"`                 // empty if it has none yet
+	CallID   string       `json:"call_id,omitempty"`  // that its request gives
+	Presence string       `json:"presence,omitempty"` // its id, also in the timer of its method Leave
+
+	Holds  string          `json:"holds,omitempty"` // outcome or refusal, if that waits
 	To     string          `json:"to,omitempty"`
 	From   string          `json:"from,omitempty"`
 	Since  string          `json:"since,omitempty"`
@@ -88,6 +90,8 @@ func (shown *item) addRoute(x *pending.Item) {
 		shown.addSchedule(x)
 		return
 	}
+	shown.Presence = display.Text(pending.ParseGuest(x.Head.Guest).ID)
+	shown.say("presence", shown.Presence)
 	if x.Call != "" {
 		shown.nameSchedule("of the schedule", x.Head.Repeat)
 	}

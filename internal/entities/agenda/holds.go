@@ -50,6 +50,9 @@ func IsUnsettled(x *pending.Item) bool {
 	return pending.IsStep(x.From) && flags.Has(pending.Unsettled) && !flags.Has(pending.Settled) && !hasSucceeded
 }
 
+// EffectOnPresence says what follows from an order to fail or drop a presence.
+const EffectOnPresence = "Its connection ends, and its method Leave runs. Its user can join anew."
+
 // EffectInHold says in sentences what follows if an operator fails or drops an item. It is empty for
 // one that is no part of a hold, and for which no step waits.
 func EffectInHold(x *pending.Item, drop bool) string {

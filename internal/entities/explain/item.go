@@ -49,7 +49,7 @@ func (a *Attempts) IsStuck(age time.Duration) bool {
 const mostItems = 100
 
 // items returns the first items outside a hold: those that are stuck, then other work, then postponed
-// commands, then timers, each the oldest first.
+// commands, then timers, then presences, each the oldest first.
 func (s *State) items(now time.Time, live *Answer) []Item {
 	var all []Item
 	for i := range s.Items {
@@ -73,7 +73,7 @@ func (s *State) item(x *pending.Item, now time.Time, live *Answer) Item {
 	return Item{stored: x, attempts: a, Since: timeOf(x.Since), Stuck: a.IsStuck(now.Sub(x.Began()))}
 }
 
-// timerRank is the last one.
+// timerRank is the last one, but for that of presences.
 const timerRank = 3
 
 func (x *Item) rank() int {
@@ -82,6 +82,8 @@ func (x *Item) rank() int {
 		return 0
 	case x.stored.Sort() == pending.Postponed:
 		return 2
+	case x.stored.Sort() == pending.Presence:
+		return timerRank + 1
 	case !x.Since.IsZero():
 		return 1
 	}
@@ -140,6 +142,8 @@ func (x *Item) future(now time.Time) string {
 	switch stored := x.stored; {
 	case x.Sort == pending.Call:
 		return x.attempts.Future()
+	case x.Sort == pending.Presence:
+		return "Its method Leave runs once its connection is gone."
 	case stored.Head.Costly > 0:
 		return "Each attempt restarts its vnode, so attempts are rare. A restart of the program brings the next."
 	case x.Sort == pending.Schedule && stored.Fault == "":

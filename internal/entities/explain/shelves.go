@@ -89,7 +89,7 @@ func (s *State) add(rows ...pending.Item) {
 
 // summarizeRows speaks for an entity whose most telling items are rows that were not read.
 func (s *State) summarizeRows(e *Entity) {
-	onlyTimersShow := len(e.Pending) == 0 || e.Pending[0].rank() == timerRank
+	onlyTimersShow := len(e.Pending) == 0 || e.Pending[0].rank() >= timerRank
 	switch {
 	case len(e.Sent) > 0: // that is worse
 	case s.postponed > 0 && onlyTimersShow:

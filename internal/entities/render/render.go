@@ -115,7 +115,7 @@ func (r Renderer) itemFields(x *pending.Item) map[string]any {
 	if x.Repeats != 0 {
 		fields["Repeats"] = x.Repeats
 	}
-	if x.At > 0 && work.PlaceOf(&x.Stored) != work.Behind && x.Sort() != pending.Call {
+	if x.At > 0 && work.PlaceOf(&x.Stored) != work.Behind && x.Sort() != pending.Call && x.Link() == "" {
 		fields["At"] = timeText(x.At)
 	}
 	if x.Since != 0 {
@@ -143,6 +143,7 @@ func (r Renderer) itemFields(x *pending.Item) map[string]any {
 	if progress.Failure != nil {
 		setText(fields, "LastError", progress.Failure.Text)
 	}
+	setText(fields, "Presence", pending.ParseGuest(x.Head.Guest).ID)
 	setText(fields, "CallID", x.Head.ID)
 	setText(fields, "Trace", hex.EncodeToString([]byte(x.Head.Trace.TraceID())))
 	return fields

@@ -60,6 +60,7 @@ func workOfAllPlaces(t testing.TB) *Work {
 	w.resting.rows = &summary{Amount: Amount{1, 1}, first: Due{Order: 12}}
 	w.behind.rows = &summary{Amount: Amount{5, 60}, timers: 1, inputs: inputs{{"", Amount{1, 2}}, {"@desk", Amount{3, 4}}}}
 	w.halted = []string{"Box/d", "Box/e"}
+	(&Desk{Work: w}).Add(NewPresence(77, ownKey, "visit", []byte{0xa0}, "host-1.5", 1000))
 	return w
 }
 
@@ -67,7 +68,7 @@ func TestListIsConvertedWithoutLoss(t *testing.T) {
 	t.Parallel()
 	list := listOfAllPlaces()
 	w := Of(pendingOf(t, list))
-	for p := Timers; p <= lastPlace; p++ {
+	for p := Timers; p <= Behind; p++ { // no list has had presences
 		want(t, fmt.Sprint(p, " is used"), len(w.In(p)) > 0 || p == Review && w.HasReview(), true)
 	}
 	must(t, (&Desk{Work: w}).Check())

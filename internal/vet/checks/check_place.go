@@ -6,8 +6,8 @@ import (
 	"github.com/sheaf-go/sheaf/internal/vet/source"
 )
 
-// checkPlace finds what always panics or fails in its sort of method: a wait in Done, Refused or
-// Failed, a step in a command that passes, an abort that queues, and a step to the entity itself.
+// checkPlace finds what always panics or fails in its sort of method: a wait in Done, Refused, Failed, Join
+// or Leave, a step in a command that passes, an abort that queues, and a step to the entity itself.
 func checkPlace(p *pass, f *source.Function) {
 	passes := source.Method(f.Command(), "Passes") != nil
 	for call := range p.Calls(f.Body) {

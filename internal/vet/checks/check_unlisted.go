@@ -13,11 +13,11 @@ import (
 	"github.com/sheaf-go/sheaf/internal/vet/source"
 )
 
-// checkUnlisted finds a command, a call, a collection, a saga or a dependency that the
+// checkUnlisted finds a command, a call, a visit, a collection, a saga or a dependency that the
 // program uses, and that its app does not list. The program compiles and opens, and fails only when
 // it gets there: perhaps after a step that has charged a card.
 //
-// The fix adds commands and collections. Only the author knows the function of a call, the steps of a
+// The fix adds commands, visits and collections. Only the author knows the function of a call, the steps of a
 // saga and the value of a dependency.
 func checkUnlisted(p *pass) {
 	isExcused := func(use parts.Use) bool { return use.At != nil && p.isSilenced(use.At) }
@@ -46,6 +46,8 @@ func unlistedMessage(use parts.Use, subject string) string {
 		harm, part = "the turn panics", "entity.Provide(value)"
 	case parts.Collection:
 		harm, part = "each use of it fails", use.Short+".Part()"
+	case parts.Joins:
+		harm = "it cannot join"
 	case parts.Saga:
 		harm, part = "it cannot be started", "saga.New(keep, steps...)"
 	}
@@ -118,7 +120,7 @@ func (p *pass) spellPart(use parts.Use, at ast.Node) (string, bool) {
 	switch use.Sort {
 	case parts.Collection:
 		return name + ".Part()", canName
-	case parts.Applies, parts.Answers:
+	case parts.Applies, parts.Answers, parts.Joins:
 		function, canCall := p.SpellEntity(string(use.Sort), at)
 		// A use knows only the name of a generic command, and not its type arguments.
 		command, ok := use.Object.Type().(*types.Named)

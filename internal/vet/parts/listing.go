@@ -18,6 +18,7 @@ const (
 	Applies    Sort = "Applies"
 	Answers    Sort = "Answers"
 	Calls      Sort = "Calls"
+	Joins      Sort = "Joins"
 	Provide    Sort = "Provide"
 	Collection Sort = "Collection"
 	Saga       Sort = "Saga"

@@ -55,6 +55,8 @@ func (l *Listing) needPayloads(call *ast.CallExpr, callee *types.Func) {
 			l.needPayload(call, Answers, t, "Answer")
 		case "entity.Request":
 			l.needPayload(call, Calls, t, "Done")
+		case "entity.Visit":
+			l.needPayload(call, Joins, t, "Join")
 		}
 	}
 }

@@ -30,7 +30,7 @@ func (p *Package) addDeclaration(decl *ast.FuncDecl) {
 	p.byObject[object] = f
 
 	params := f.Signature.Params()
-	isEntry := f.IsMethod("Apply", "Answer", "Done", "Refused", "Failed")
+	isEntry := f.IsMethod("Apply", "Answer", "Done", "Refused", "Failed", "Join", "Leave")
 	if isEntry && params.Len() >= 2 && params.At(0) == f.Turn {
 		f.State = params.At(1)
 	}
@@ -65,8 +65,8 @@ func (f *Function) Command() types.Type {
 	return f.Signature.Recv().Type()
 }
 
-// IsCallback reports whether the function is a method Done, Refused or Failed. These run once, and
-// cannot wait: their steps are simply sent.
+// IsCallback reports whether the function is a method Done, Refused, Failed, Join or Leave. These run
+// once, and cannot wait: their steps are simply sent.
 func (f *Function) IsCallback() bool { return f.State != nil && f.Command() == nil }
 
 // Declared returns the declaration of a function, if that is in this package.

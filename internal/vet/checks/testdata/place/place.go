@@ -29,3 +29,15 @@ func (peek) Apply(t *entity.Turn, o *shop.Order) error {
 }
 
 func (peek) Passes() {}
+
+type visitor struct{}
+
+func (visitor) Join(t *entity.Turn, _ *shop.Order) error {
+	_, err := shop.TakeOne(t).Wait() // want `Join cannot wait`
+	return err
+}
+
+func (visitor) Leave(t *entity.Turn, _ *shop.Order) {
+	shop.TakeOne(t)
+	shop.TakeOne(t).Wait() // want `Leave cannot wait`
+}

@@ -48,3 +48,13 @@ type settle struct{}
 func (settle) Apply(*entity.Turn, *shop.Order) error { return nil }
 
 func (settle) Failed(*entity.Turn, *shop.Order, error) {}
+
+type visitor struct{}
+
+func (visitor) Join(*entity.Turn, *shop.Order) error { return nil }
+
+func (visitor) Leave(*entity.Turn, *shop.Order) {}
+
+func enter(in *entity.Instance[kinds]) {
+	entity.Join(nil, in, "17", "", visitor{}) // want `does not list visitor.*entity.Joins\[visitor\]`
+}
