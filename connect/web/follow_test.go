@@ -62,7 +62,8 @@ type boardServer struct {
 func withBoard(t *testing.T, test func(*testing.T, *boardServer)) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { <-time.After(time.Second) }) // the actor system ends a moment after Close
-		app := entity.NewApp[boards]("boards", pins.Part(), entity.Applies[pin]())
+		app := entity.NewApp[boards]("boards",
+			pins.Part(), entity.Applies[pin](), entity.Joins[look](), entity.Applies[expel]())
 		in, err := sheaf.Open(t.Context(), sheaf.Config{State: backend.Config{VnodeCapacity: 2}}, app)
 		if err != nil {
 			t.Fatal(err)

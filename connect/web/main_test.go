@@ -8,6 +8,6 @@ import (
 
 func TestMain(m *testing.M) {
 	logtest.Expect("web: a request has failed", "web.States cannot show", "web.Follow cannot show", "web: path")
-	logtest.Expect("web.States cannot show")
+	logtest.Expect(`run \"Board.look\"`) // a method Join that panics
 	m.Run()
 }

@@ -15,6 +15,9 @@ import (
 func (d *document) operation(path string, is description, isGuarded bool) object {
 	o := object{"parameters": d.parameters(path, is), "responses": d.responses(is, isGuarded)}
 	switch {
+	case is.message != nil:
+		o["summary"] = jsonschema.NameOf(is.visit)
+		o["x-message"] = d.schemas.Input(is.message)
 	case is.anyBody:
 		o["requestBody"] = object{"content": content("*/*", object{})}
 	case is.body != nil:
@@ -35,6 +38,10 @@ func (d *document) parameters(path string, is description) []object {
 	for _, p := range is.query {
 		all = append(all, object{"name": p.name, "in": "query", "schema": d.schemas.Input(p.value)})
 	}
+	if is.visit != nil {
+		visit := content("application/json", d.schemas.Input(is.visit))
+		all = append(all, object{"name": "visit", "in": "query", "content": visit})
+	}
 	if is.body != nil {
 		all = append(all, object{
 			"name": keyHeader, "in": "header", "required": is.needsKey,
@@ -50,6 +57,9 @@ func (d *document) responses(is description, isGuarded bool) object {
 	switch {
 	case is.reply == reflect.TypeFor[sheaf.Ignored]():
 		all["204"] = object{"description": "Applied, and durable."}
+	case is.message != nil:
+		events := content("text/event-stream", d.schemas.Output(is.reply))
+		all["101"] = object{"description": is.stream, "content": events}
 	case is.stream != "":
 		all["200"] = object{"description": is.stream, "content": content("text/event-stream", d.schemas.Output(is.reply))}
 	default:
@@ -75,6 +85,7 @@ func (d *document) responses(is description, isGuarded bool) object {
 	fails(writes, "413", "invalid: the body is too large.")
 	fails(writes, "415", "invalid: the body has another type or encoding.")
 	fails(writes, "422", refused+" key_reused: the key belongs to another request.")
+	fails(is.message != nil, "426", "invalid: the request must open a WebSocket.")
 	fails(isGuarded || is.policy.status != nil || reads, "4XX", "denied: detail says why. "+refused)
 	fails(true, "503", "unavailable: not applied by this attempt. unknown: perhaps applied. Retry with the same key.")
 	fails(writes && !is.needsKey, "504", "unknown: perhaps applied. Without a key, a retry may count twice.")

@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"log"
@@ -174,5 +175,61 @@ func TestPageGivesUpOnAConnectionThatSaysNothing(t *testing.T) {
 	if first, second := <-keys, <-keys; first != second || first == "" {
 		t.Errorf("the attempts have the keys %q and %q, want one", first, second)
 	}
+	s.WantNoErrors()
+}
+
+func TestPageStaysPresentThroughBreaksUntilItIsEnded(t *testing.T) {
+	s := openClient(t)
+	app := entity.NewApp[boards]("boards", pins.Part(), entity.Joins[look](), entity.Applies[expel]())
+	in, err := sheaf.Open(t.Context(), sheaf.Config{}, app)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer in.Close(t.Context())
+
+	route := web.Guard(joinRoute(in), func(r *http.Request, _ *string, v *look) (string, error) {
+		if v.User = r.FormValue("ticket"); v.User == "" {
+			return "", web.Deny(http.StatusUnauthorized, "sign in first")
+		}
+		return v.User, nil
+	})
+	cuts := make(chan context.CancelFunc, 100)
+	s.mux.HandleFunc("GET /join/{id}", func(w http.ResponseWriter, r *http.Request) {
+		ctx, cut := context.WithCancel(r.Context())
+		defer cut()
+		cuts <- cut
+		route.ServeHTTP(w, r.WithContext(ctx))
+	})
+
+	s.run(`window.me = join("/join/1?ticket=ann", {}, {live: note, peers: all => note([...all.values()])});
+		me.ended.catch(e => note([e.status, e.code]));
+		me.show({At: "top"})`)
+	s.Await("#notes", "^true;.*ann:top;$")
+	id := s.Eval("me.id")
+
+	// The page shows its value again by itself.
+	s.run("")
+	(<-cuts)()
+	s.Await("#notes", "^false;true;.*ann:top;$")
+	if now := s.Eval("me.id"); now != id {
+		t.Errorf("the presence %s has become %s", id, now)
+	}
+
+	s.run(`window.bob = join("/join/1?ticket=bob", {}); bob.ended.then(() => note("done"))`)
+	s.Await("#notes", "bob:")
+	s.run("bob.leave()")
+	s.Await("#notes", "^done;ann:top;$")
+
+	s.run(`try { me.show({At: "é".repeat(600)}) } catch (e) { note(e.name) }`)
+	s.Await("#notes", "^RangeError;$")
+	if err := entity.Tell(t.Context(), in, "1", expel{id}); err != nil {
+		t.Fatal(err)
+	}
+	s.Await("#notes", "false;410,ended;$")
+
+	s.run(`join("/join/1?ticket=ann", {Mood: "grumpy"}).ended.catch(e => note([e.status, e.reason]))`)
+	s.Await("#notes", "^422,grumpy;$")
+	s.run(`join("/join/1", {}).ended.catch(e => note([e.status, e.message]))`)
+	s.Await("#notes", "^401,sign in first;$")
 	s.WantNoErrors()
 }

@@ -162,7 +162,8 @@ func TestSocketNeedsTheOriginOfItsHostOrOneThatCORSAllows(t *testing.T) {
 			{"https://shop.test:8443", "shop.test:8443, inner.test", "", 101},
 			{"", "", "", 101},
 		} {
-			if got := s.dial("/cors/1?"+c.cors, "Origin", c.origin, "X-Forwarded-Host", c.forwarded); got.status != c.want {
+			got := s.dial("/cors/1?"+c.cors, "Origin", c.origin, "X-Forwarded-Host", c.forwarded)
+			if got.status != c.want {
 				t.Errorf("%+v: got %d", c, got.status)
 			}
 		}
@@ -315,7 +316,8 @@ func TestStreamEndsWithinAMinuteOfAnotherVerdict(t *testing.T) {
 					log := web.Follow(s.in, pins, showPin)
 					inner := web.Guard(log, func(*http.Request, *string, any) (string, error) { return "", nil })
 					s.mux.Handle("GET /log/{id}", web.Guard(log, hook))
-					s.mux.Handle("GET /state/{id}", web.Guard(web.States(s.in, func(*Board) string { return "a" }), hook))
+					state := web.States(s.in, func(*Board) string { return "a" })
+					s.mux.Handle("GET /state/{id}", web.Guard(state, hook))
 					s.mux.Handle("GET /nested/{id}", web.Guard(http.HandlerFunc(inner.ServeHTTP), hook))
 					s.pin(0, "a")
 
