@@ -3,7 +3,7 @@
 //	go run ./chat
 //
 // Open the page in two tabs, kill the program while you write, and start it again. Both tabs show each
-// message once, and in the same order.
+// message once, and in the same order. They also show who is there, and who is typing.
 package main
 
 import (

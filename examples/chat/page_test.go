@@ -8,23 +8,44 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/subprocess"
 	"github.com/sheaf-go/sheaf/internal/testkit/browsertest"
 	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
+	"github.com/sheaf-go/sheaf/monitor"
+	"github.com/sheaf-go/sheaf/service"
 )
 
-const asServer = "SHEAF_TEST_CHAT_SERVER"
+// These make the test's program a single server, or a member of some version.
+const (
+	asServer  = "SHEAF_TEST_CHAT_SERVER"
+	asVersion = "SHEAF_TEST_CHAT_VERSION"
+)
+
+func runMember(version int) {
+	app := newApp()
+	app.Version = version
+	service.Main(app, sheaf.Config{}, monitor.Options{}, routes)
+}
 
 func TestMain(m *testing.M) {
-	if os.Getenv(asServer) != "" {
+	version, err := strconv.Atoi(os.Getenv(asVersion))
+	switch {
+	case err == nil:
+		runMember(version)
+	case os.Getenv(asServer) != "":
 		main()
-		return
+	default:
+		m.Run()
 	}
-	m.Run()
 }
 
 func startServer(t *testing.T, address, dir string) *subprocess.Process {
@@ -73,19 +94,33 @@ func deliver(ctx context.Context, site string, key int, message post) {
 	}
 }
 
-// wantShown scrolls back to the first message, and compares all as the browser has laid them out.
-func wantShown(t *testing.T, tab *browsertest.Browser, want []post) {
+// rowsOf scrolls back to the first row, and returns those of a selector as the browser has laid them out.
+func rowsOf(t *testing.T, tab *browsertest.Browser, selector string) (all []post) {
 	t.Helper()
-	tab.Await(fmt.Sprintf(`[data-number="%d"]`, len(want)), ".")
 	for tab.Eval("earlier.hidden") == "false" {
 		tab.Click("#earlier")
 		tab.Await("main:has(#earlier:enabled)", ".")
 	}
-	const rows = `JSON.stringify([...messages.children].map(row =>
+	const rows = `JSON.stringify([...messages.querySelectorAll(%q)].map(row =>
 		({From: row.querySelector(".from").innerText, Text: row.querySelector(".text").innerText})))`
-	var got []post
-	if err := json.Unmarshal([]byte(tab.Eval(rows)), &got); err != nil || len(got) != len(want) {
-		t.Fatalf("the page shows %d messages (%v), want %d", len(got), err, len(want))
+	if err := json.Unmarshal([]byte(tab.Eval(fmt.Sprintf(rows, selector))), &all); err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// awaitMessage waits for a message of a user, by its number among those that the page has.
+func awaitMessage(tab *browsertest.Browser, n int) {
+	tab.Await(fmt.Sprintf("#messages article:nth-of-type(%d)", n), ".")
+}
+
+// wantShown compares all messages of the users.
+func wantShown(t *testing.T, tab *browsertest.Browser, want []post) {
+	t.Helper()
+	tab.Await("#messages article:last-of-type .text", "^"+regexp.QuoteMeta(want[len(want)-1].Text)+"$")
+	got := rowsOf(t, tab, "article")
+	if len(got) != len(want) {
+		t.Fatalf("the page shows %d messages, want %d", len(got), len(want))
 	}
 	for i := range want {
 		if got[i] != want[i] {
@@ -121,9 +156,9 @@ func TestPageShowsEachMessageOnceThroughKills(t *testing.T) {
 				deliver(t.Context(), site, i, all[i])
 			}
 		})
-		steady.Await(fmt.Sprintf(`[data-number="%d"]`, first+20), ".")
+		awaitMessage(steady, first+20)
 		mishap()
-		steady.Await(fmt.Sprintf(`[data-number="%d"]`, first+each), ".")
+		awaitMessage(steady, first+each)
 	}
 
 	// What a user sends during a deploy arrives after it.
@@ -150,6 +185,44 @@ func TestPageShowsEachMessageOnceThroughKills(t *testing.T) {
 	server.Kill()
 	startServer(t, address, t.TempDir())
 	writer.Go(func() { deliver(t.Context(), site, 0, post{"Ann", "afresh"}) })
-	steady.Await("#messages .text", "afresh")
+	steady.Await("#messages article .text", "afresh")
 	wantShown(t, steady, []post{{"Ann", "afresh"}})
+}
+
+func TestPageSaysWhoJoinsTypesAndLeaves(t *testing.T) {
+	guest := browsertest.Start(t)
+	address := proctest.FreeAddress(t)
+	startServer(t, address, t.TempDir())
+	guest.Open("http://" + address)
+	guest.Await("#here", "^1 here: Guest$")
+	other := guest.NewTab()
+	other.Open("http://" + address)
+	other.Await("#here", "^2 here: Guest, Guest$")
+
+	// Another name is another visit, and stays text.
+	const name = `<img src=x onerror="throw 1">`
+	other.Eval(`document.querySelector("#name").select()`)
+	other.Press(name + browsertest.Tab)
+	guest.Await("#here", "^2 here: "+regexp.QuoteMeta(name)+", Guest$")
+
+	other.Press("Hello")
+	guest.Await("#typing", "^"+regexp.QuoteMeta(name)+" is typing…$")
+	guest.Photograph("chat-typing")
+	other.Await("#typing", "^$")
+	other.Press(browsertest.Enter)
+	guest.Await("#messages article .text", "Hello")
+	guest.Await("#typing", "^$")
+	other.WantNoErrors()
+
+	other.Close()
+	guest.Await("#here", "^1 here: Guest$")
+	guest.Await("#messages > :nth-child(6)", "has left")
+	got := rowsOf(t, guest, ".notice")
+	slices.SortFunc(got[2:4], func(a, b post) int { return strings.Compare(a.From, b.From) }) // these two race
+	const joined, left = "has joined", "has left"
+	want := []post{{"Guest", joined}, {"Guest", joined}, {name, joined}, {"Guest", left}, {name, left}}
+	if !slices.Equal(got, want) {
+		t.Errorf("got the notices %q, want %q", got, want)
+	}
+	guest.WantNoErrors()
 }
