@@ -15,6 +15,7 @@
 // is freed when it is empty, and never merged with another.
 //
 // Package paging has the vnode's side of a turn, and package readers reads and follows durable rows.
+// To follow a map, a member keeps a [Picture] of it, and the owner a [Trail]; patch.go says how they meet.
 //
 // # Format
 //

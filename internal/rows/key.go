@@ -4,11 +4,18 @@ import (
 	"encoding/binary"
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // PageKey returns the key of a page of an entity, such as "#Room/lobby#17". No kind begins with that sign.
 func PageKey(owner string, page uint64) string {
 	return "#" + owner + "#" + strconv.FormatUint(page, 10)
+}
+
+// PageOf returns the number in the key of a page.
+func PageOf(key string) uint64 {
+	page, _ := strconv.ParseUint(key[strings.LastIndexByte(key, '#')+1:], 10, 64) // PageKey has made it
+	return page
 }
 
 // PageKeyExtra is the most bytes by which the key of a page is longer than that of its entity.

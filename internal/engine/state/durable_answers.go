@@ -61,7 +61,8 @@ func (rs *Reads) answerDurably(ctx context.Context, q wire.Query) (durable, erro
 		read = rs.readState
 	}
 	d, at, err := read(ctx, q)
-	if err == nil {
+	// An open patch is shown to nobody, and only the same activation continues it. The last one waits for all.
+	if err == nil && !d.batch.IsOpen() {
 		err = rs.awaitDurable(ctx, q, at)
 	}
 	if err != nil {

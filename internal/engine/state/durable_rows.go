@@ -17,19 +17,21 @@ type rowsRead struct {
 	*Reads
 	owner   string
 	request *rows.Request
+	queue   *access.Queue // of the vnode
 
-	at     moment
-	batch  rows.Batch
-	lacks  []string
-	tables table.Stack
-	found  map[string]rows.Node // what those tables have for some keys; nil for nothing
+	at      moment
+	written rows.Stretch // up to the moment, if the request has a place
+	batch   rows.Batch
+	lacks   []string
+	tables  table.Stack
+	found   map[string]rows.Node // what those tables have for some keys; nil for nothing
 
 	// detached says that found also has all that the memory had of the entity at the moment.
 	detached bool
 }
 
 func (rs *Reads) readRows(ctx context.Context, q wire.Query) (_ durable, _ moment, err error) {
-	r := &rowsRead{Reads: rs, owner: string(q.Key), request: q.Durable}
+	r := &rowsRead{Reads: rs, owner: string(q.Key), request: q.Durable, queue: rs.queues[q.Vnode]}
 	for err == nil {
 		if r.detached {
 			err = r.walk(r.inTables)
@@ -52,6 +54,10 @@ func (r *rowsRead) look(s access.Slice) error {
 	var tables table.Stack
 	if set := s.TableSet(); set != nil {
 		tables = set.Tables()
+	}
+
+	if r.request.Since != nil {
+		r.written = r.writtenSince(*r.request.Since)
 	}
 
 	// With other tables, what was found may be out of date. On a slow store that could happen again and
@@ -77,12 +83,24 @@ func (r *rowsRead) look(s access.Slice) error {
 	})
 }
 
-// detach copies no page, since none ever changes. It needs no tombstones: no walk leads to one.
+func (r *rowsRead) writtenSince(p rows.Place) rows.Stretch {
+	hash, _ := r.types.hashKey(&r.owner)
+	watches := &r.queue.Watches // the trail outlasts this read, and must not keep it in memory
+	return r.queue.Trails.Since(r.owner, p, func() bool { return watches.Has(hash) })
+}
+
+// detach copies no page, since none ever changes. No walk leads to a tombstone, but a trail may, and the
+// entity itself may be one.
 func (r *rowsRead) detach(s access.Slice) {
 	r.detached = true
 	for key, state := range s.All {
 		if string(rows.Owner(key)) == r.owner {
 			r.found[string(key)] = r.rowsOf(state)
+		}
+	}
+	for _, key := range append(r.written.Keys(r.owner), r.owner) {
+		if _, inMemory := r.found[key]; !inMemory && s.Knows([]byte(key)) {
+			r.found[key] = nil
 		}
 	}
 }
@@ -98,7 +116,11 @@ func (r *rowsRead) walk(lookup rows.LookupFunc) (err error) {
 		r.lacks = []string{r.owner}
 		return nil
 	}
-	r.batch, r.lacks, err = r.request.Answer(r.owner, head, lookup)
+	if r.request.Since != nil {
+		r.batch, r.lacks, err = r.request.AnswerSince(r.owner, head, r.written, lookup)
+	} else {
+		r.batch, r.lacks, err = r.request.Answer(r.owner, head, lookup)
+	}
 	return err
 }
 

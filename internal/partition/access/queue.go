@@ -19,6 +19,7 @@ type Query interface {
 // the vnode share its queue.
 type Queue struct {
 	Watches Watches // only entities report their changes
+	Trails  Trails
 
 	late func(Query) // sends a query to the vnode as a message
 

@@ -44,6 +44,13 @@ func (w *Watches) Add(hash uint64, x *Watch) (remove func()) {
 	}
 }
 
+// Has reports whether a key with some hash may be watched.
+func (w *Watches) Has(hash uint64) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.byHash[hash>>unusedBits] != nil
+}
+
 // Changed ends the watches that want the new state of a key, which is nil after a deletion.
 func (w *Watches) Changed(hash uint64, state any) {
 	if !w.some.Load() {

@@ -51,6 +51,9 @@ type Config struct {
 	Watch  *stall.Watch
 	Host   Host
 	Limit  int // bytes of a capture
+
+	// Wrote takes the key of each page that the slice gets or loses, for the followers of maps.
+	Wrote func(key string)
 }
 
 // Pager belongs to one activation, and only its goroutine uses it. A nil Pager has nothing to do.
@@ -111,6 +114,7 @@ func (p *Pager) Flush() {
 	for _, w := range p.kept.byKey {
 		p.cache.drop(w.Key)
 		p.cfg.Slice.SetPage(w)
+		p.cfg.Wrote(w.Key)
 	}
 	p.kept.reset()
 }
