@@ -3,8 +3,8 @@
 // [Events] and [Questions] return handlers that take events, on any member or client.
 // [Tell] and [Ask] do so for entities. A handler responds once its events are durable.
 // [Get] responds with any typed read, and [Read] with a page of rows. [States] sends a browser the newest
-// state of an entity, and [Follow] each row of its log. Through [Join], an entity knows which pages are open.
-// [OpenAPI] describes all these routes, and [Script] serves their client.
+// state of an entity, [Follow] each row of its log, and [FollowMap] the rows of a map. Through [Join], an
+// entity knows which pages are open. [OpenAPI] describes all these routes, and [Script] serves their client.
 //
 // A request with the header Idempotency-Key is applied once, and each repeat gets the same response (see
 // [sheaf.AskOnce]). [Guard] gives a route a hook that authenticates its requests. [Serve] shuts a server

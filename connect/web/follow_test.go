@@ -63,7 +63,8 @@ func withBoard(t *testing.T, test func(*testing.T, *boardServer)) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { <-time.After(time.Second) }) // the actor system ends a moment after Close
 		app := entity.NewApp[boards]("boards",
-			pins.Part(), entity.Applies[pin](), entity.Joins[look](), entity.Applies[expel]())
+			pins.Part(), entity.Applies[pin](), entity.Joins[look](), entity.Applies[expel](),
+			memos.Part(), votes.Part(), entity.Applies[note]())
 		in, err := sheaf.Open(t.Context(), sheaf.Config{State: backend.Config{VnodeCapacity: 2}}, app)
 		if err != nil {
 			t.Fatal(err)

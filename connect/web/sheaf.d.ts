@@ -45,6 +45,25 @@ export interface FollowListener<Message> {
  */
 export function follow<Message = any>(url: Address, on: FollowListener<Message>, init?: RequestInit): Promise<void>;
 
+/** What has changed in a map. If `all` is true, `set` has all its rows, as after each new connection. */
+export interface MapChange<Row> {
+  all: boolean;
+  set: Record<string, Row>;
+  removed: string[];
+}
+
+export interface MapListener<Row> {
+  /** Gets all rows by their keys, which are texts, after each change. The Map is the same each time, and unsorted. */
+  rows?(all: ReadonlyMap<string, Row>, change: MapChange<Row>): void;
+  /** The rows may be outdated, or the server cannot show one. The stream goes on. */
+  error?(text: string): void;
+  /** The stream has gained or lost its connection. */
+  live?(isLive: boolean): void;
+}
+
+/** Keeps a copy of the map of a web.FollowMap. It connects and ends as {@link follow} does. */
+export function followMap<Row = any>(url: Address, on: MapListener<Row>, init?: RequestInit): Promise<void>;
+
 export interface JoinListener<Peer> {
   /** Gets what all presences show, this one too, by their ids. The Map is the same each time. */
   peers?(all: ReadonlyMap<string, Peer>): void;

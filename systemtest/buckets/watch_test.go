@@ -124,6 +124,19 @@ func (v venue) followAll(member int) board {
 	return b
 }
 
+// mirrorAll follows the log of each hall as a map, and counts its rows.
+func (v venue) mirrorAll(member int) board {
+	b := make(board, v.halls)
+	for hall := range b {
+		go func() {
+			for change := range entity.FollowMap(v.t.Context(), v.members[member], arrivals, fmt.Sprint(hall)) {
+				b[hall].Add(int64(len(change.Set)))
+			}
+		}()
+	}
+	return b
+}
+
 func (v venue) requestsIn(span time.Duration) int {
 	v.take("")
 	<-time.After(span)
@@ -139,7 +152,7 @@ func TestIdleWatchersMakeNoRequest(t *testing.T) {
 				unwatched := v.requestsIn(span)
 				var boards []board
 				for member := range members {
-					boards = append(boards, v.watchAll(member), v.followAll(member))
+					boards = append(boards, v.watchAll(member), v.followAll(member), v.mirrorAll(member))
 				}
 				if first := v.requestsIn(time.Minute); first < halls {
 					v.t.Fatalf("the first reads made %d requests, so the halls are not cold", first)

@@ -10,7 +10,7 @@ func (t *Table) Blocks(call *ast.CallExpr) string {
 	name := t.Name(call)
 	switch name {
 	case "entity.Tell", "entity.TellOnce", "entity.Ask", "entity.AskOnce",
-		"entity.Get", "entity.Await", "entity.Read", "entity.Follow", "entity.States",
+		"entity.Get", "entity.Await", "entity.Read", "entity.Follow", "entity.FollowMap", "entity.States",
 		"entity.HistoryOf", "saga.Result",
 		"query.Open", "query.Select", "query.DB.Read":
 		return name

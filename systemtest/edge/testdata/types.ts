@@ -1,5 +1,5 @@
 // Uses all that sheaf.d.ts declares, rightly and wrongly. It is only compiled.
-import {follow, join, once, type Problem} from "./sheaf.js";
+import {follow, followMap, join, once, type Problem} from "./sheaf.js";
 
 type Point = {X: number, Y: number};
 
@@ -15,6 +15,12 @@ await follow<Point>(async () => "/points?ticket=a", {
 
 // @ts-expect-error: a Point has no Z
 await follow<Point>("/points", {message: point => point.Z});
+
+await followMap<Point>("/points", {
+  rows: (all, change) => [all.get(change.removed[0])?.X, change.all && change.set.a.Y],
+  error: text => text.trim(),
+  live: isLive => isLive.valueOf(),
+});
 
 const me = join<Point, Point & {Name: string}>(new URL("/boards/a", response.url), {Name: "Ann"}, {
   peers: all => all.get(me.id ?? "")?.Name.trim(),
