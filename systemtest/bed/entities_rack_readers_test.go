@@ -79,6 +79,7 @@ type rackReader interface {
 	readIndex(ctx context.Context, id string) iter.Seq2[entity.Item[string, Volume], error]
 	get(ctx context.Context, id string) (Rack, error)
 	states(ctx context.Context, id string) iter.Seq2[*Rack, error]
+	followIndex(ctx context.Context, id string) iter.Seq2[entity.Change[string, Volume], error]
 	// strayPages returns by how many the stored pages exceed those that their entities count.
 	strayPages(ctx context.Context) (int, error)
 	// statesAt passes a pointer to the state of each entity in an epoch.
@@ -131,6 +132,7 @@ func (c *clerk) visitRacks() {
 	}
 	for _, id := range []string{keptRack, trimmedRack, mortalRack, askedRack} {
 		c.r.beside.Go(func() { c.watchRack(id) })
+		c.r.beside.Go(func() { c.copyIndex(id) })
 	}
 	c.p.work.Go(func() {
 		for c.p.running() && !c.isHealed() && all.asks.Add(-1) >= 0 {

@@ -14,7 +14,7 @@ func TestRowsAreRight(t *testing.T) {
 		return
 	}
 	wanted := []string{
-		"gaps", "followed rows", "watched states", "stale watches",
+		"gaps", "followed rows", "watched states", "stale watches", "changes of maps",
 		"reads of tables from the store", "lost disks", "finalized stores", "savepoints of a rise",
 	}
 	for _, way := range mishandlings {
