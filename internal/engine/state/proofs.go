@@ -56,7 +56,7 @@ func (rs *Reads) provenBy(ctx context.Context, instance string, age time.Duratio
 	if x.Proven == 0 || rs.process.Await(ctx, func() bool { return rs.newest.Load().Rec.Seq >= x.Proven }) != nil {
 		return proven{}, false
 	}
-	return proven{rs.newest.Load().Rec, asked.Add(-max(0, x.ProofAge))}, true
+	return proven{rs.newest.Load().Rec, asked.Add(-min(max(0, x.ProofAge), age))}, true
 }
 
 // proveFor answers the query of another member, apart from the connection's goroutine.

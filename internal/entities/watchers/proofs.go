@@ -101,10 +101,12 @@ func (p *proofs) keep(ctx context.Context, doubt func()) {
 		cancel()
 		if err != nil {
 			doubt()
+			pause = retryAfter
+			continue
 		}
 
 		p.mu.Lock()
-		pause = max(proofTime-time.Since(p.provenAt), proofTime-usedProof)
+		pause = proofTime - time.Since(p.provenAt)
 		p.mu.Unlock()
 	}
 }
