@@ -116,21 +116,25 @@ func (v venue) followAll(member int) board {
 	b := make(board, v.halls)
 	for hall := range b {
 		go func() {
-			for row := range entity.Follow(v.t.Context(), v.members[member], arrivals, fmt.Sprint(hall), "") {
-				b[hall].Store(int64(row.Value))
+			for row, err := range entity.Follow(v.t.Context(), v.members[member], arrivals, fmt.Sprint(hall), "") {
+				if err == nil {
+					b[hall].Store(int64(row.Value))
+				}
 			}
 		}()
 	}
 	return b
 }
 
-// mirrorAll follows the log of each hall as a map, and counts its rows.
-func (v venue) mirrorAll(member int) board {
+// copyAll follows the log of each hall as a map, and counts its rows.
+func (v venue) copyAll(member int) board {
 	b := make(board, v.halls)
 	for hall := range b {
 		go func() {
-			for change := range entity.FollowMap(v.t.Context(), v.members[member], arrivals, fmt.Sprint(hall)) {
-				b[hall].Add(int64(len(change.Set)))
+			for change, err := range entity.FollowMap(v.t.Context(), v.members[member], arrivals, fmt.Sprint(hall)) {
+				if err == nil {
+					b[hall].Add(int64(len(change.Set)))
+				}
 			}
 		}()
 	}
@@ -152,7 +156,7 @@ func TestIdleWatchersMakeNoRequest(t *testing.T) {
 				unwatched := v.requestsIn(span)
 				var boards []board
 				for member := range members {
-					boards = append(boards, v.watchAll(member), v.followAll(member), v.mirrorAll(member))
+					boards = append(boards, v.watchAll(member), v.followAll(member), v.copyAll(member))
 				}
 				if first := v.requestsIn(time.Minute); first < halls {
 					v.t.Fatalf("the first reads made %d requests, so the halls are not cold", first)
