@@ -12,28 +12,50 @@ import (
 // Grace is the time in which a presence without a connection can be resumed.
 const Grace = 15 * time.Second
 
-// slowCommit is the time from which a commit shows that the cluster has had an outage.
-const slowCommit = 3 * time.Second
+const (
+	// slowCommit is the time from which a commit shows that the cluster has had an outage.
+	slowCommit = 3 * time.Second
+	// lastCall is the end of a grace, which begins only once the cluster has committed. So a client has time for
+	// several tries, even after an outage that has left no commit slow.
+	lastCall = 5 * time.Second
+)
 
 // AwaitGrace returns nil once a client has had its time to resume a presence of the entity with a key. Nothing can be
 // resumed while the store or the entity's owner is away, so a grace that ends in such an outage is given again.
 func (k *Keeper) AwaitGrace(ctx context.Context, key string) error {
-	if err := k.pauseInContact(ctx); err != nil {
-		return err
+	// The limit rises, so that presences also end in a cluster whose commits are always slow.
+	for slow := slowCommit; ; slow *= 2 {
+		if counts, err := k.giveGrace(ctx, key, slow); counts || err != nil {
+			return err
+		}
 	}
-	began := time.Now()
-	if err := k.disconnect(ctx, key, ""); err != nil { // no presence has that link, so it only commits
-		return err
-	}
-	if time.Since(began) < slowCommit {
-		return nil
-	}
-	return k.pauseInContact(ctx)
 }
 
-// pauseInContact waits for a whole grace in which this member is not cut off.
-func (k *Keeper) pauseInContact(ctx context.Context) error {
-	for left := Grace; left > 0; left = Grace - k.sinceCutOff() {
+// giveGrace reports whether a grace has passed whose last call has met no outage. It returns early if it finds one.
+func (k *Keeper) giveGrace(ctx context.Context, key string, slow time.Duration) (counts bool, _ error) {
+	if err := k.pauseInContact(ctx, Grace-lastCall); err != nil {
+		return false, err
+	}
+	if took, err := k.timeCommit(ctx, key); took >= slow || err != nil {
+		return false, err
+	}
+	if err := backoff.Pause(ctx, lastCall); err != nil {
+		return false, err
+	}
+	took, err := k.timeCommit(ctx, key)
+	return took < slow && k.sinceCutOff() >= Grace, err
+}
+
+// timeCommit returns how long a turn of an entity takes to be durable.
+func (k *Keeper) timeCommit(ctx context.Context, key string) (time.Duration, error) {
+	began := time.Now()
+	err := k.disconnect(ctx, key, "") // no presence has that link, so it only commits
+	return time.Since(began), err
+}
+
+// pauseInContact waits until this member has not been cut off for a whole pause.
+func (k *Keeper) pauseInContact(ctx context.Context, pause time.Duration) error {
+	for left := pause; left > 0; left = pause - k.sinceCutOff() {
 		if err := backoff.Pause(ctx, left); err != nil {
 			return err
 		}
