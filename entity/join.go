@@ -50,10 +50,11 @@ const maxVisit = 4 << 10
 //
 // The connection lasts as long as ctx, so give ctx no deadline that is meant only for the call. The presence ends at
 // once with its method Leave, or else after a grace of 15 seconds from the end of ctx or the loss of this member. A
-// grace that ends during an outage is given again.
+// grace is given again if its last 5 seconds meet an outage, which is when a commit takes 3 seconds or more.
 //
 // Meanwhile, a Join with the same key and an equal visit resumes the presence, on any member. That runs no method, and
-// waits for no command. So the key must be a secret of one client. An empty key resumes nothing.
+// waits for no command. So the key must be a secret of one client. An empty key resumes nothing. After a deploy with
+// [MigrateFrom], the visit must equal the migrated one.
 //
 // A member that is cut off ends its connections before the grace is over. But a process can be paused for longer. So
 // a command that needs a lock must carry the id of its presence, and compare that with the state.
@@ -88,10 +89,10 @@ func join(
 		return nil, fmt.Errorf(text, sheaf.ErrTooLarge, c.name, len(c.body), maxVisit)
 	}
 
-	// The store has only a digest of the secret. That covers the visit, since another one must pass its method Join.
+	// The store has only a digest of the secret. That covers the type of the visit, whose fields a resume compares.
 	const idLength, keyBytes = 12, 16
 	named := varint.AppendText(varint.AppendText(nil, cmp.Or(secret, rand.Text())), c.name)
-	digest := sha256.Sum256(append(named, c.body...))
+	digest := sha256.Sum256(named)
 	guest := pending.Guest{ID: rand.Text()[:idLength], Key: base64.RawURLEncoding.EncodeToString(digest[:keyBytes])}
 
 	caller := context.WithoutCancel(ctx) // has the user and the trace

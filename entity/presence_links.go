@@ -1,24 +1,41 @@
 package entity
 
 import (
+	"bytes"
+
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/work"
 )
 
-// This file moves presences between connections, and ends them (I36). That runs no code of the program, so it
+// This file moves presences between connections, and ends them (I36). That runs no method, so it
 // waits for no holder, no draft and no fix.
 
-// resumes reports whether a command is a join whose key a presence has.
-func (v *visit) resumes(c *encoded) bool {
-	return c.Joins() && v.work.PresenceByKey(pending.ParseGuest(c.Guest).Key) != nil
+// resumes reports whether a command is a join whose key and visit a presence has.
+func (v *visit) resumes(c *encoded) bool { return c.Joins() && v.presenceFor(*c) != nil }
+
+// presenceFor returns the presence that a join resumes, or nil.
+func (v *visit) presenceFor(join encoded) *work.Item {
+	return v.work.PresenceByKey(pending.ParseGuest(join.Guest).Key, func(stored []byte) bool {
+		return bytes.Equal(stored, join.body) || v.hasEqualVisit(join, stored)
+	})
+}
+
+// hasEqualVisit compares the visit of a join with a stored one as this release reads them, after their migrations.
+func (v *visit) hasEqualVisit(join encoded, stored []byte) bool {
+	part, err := v.list.named(v.key, join.name)
+	if err != nil {
+		return false
+	}
+	j, err := part.decode(v.key, join, v.host.Settings().Version)
+	decoded, isJoin := j.runnable.(anyJoining)
+	return err == nil && isJoin && decoded.hasVisit(stored)
 }
 
 // resumePresence gives a presence the link of such a join, whose caller gets the id that it has had.
 func (v *visit) resumePresence(join *encoded) {
-	guest := pending.ParseGuest(join.Guest)
-	presence := v.work.PresenceByKey(guest.Key)
-	v.work.Relink(presence, guest.Link)
+	presence := v.presenceFor(*join)
+	v.work.Relink(presence, pending.ParseGuest(join.Guest).Link)
 	sheaf.Answer(v.turn, presence.Guest().ID)
 }
 

@@ -127,3 +127,24 @@ func TestReleaseWithoutTheVisitIsRefused(t *testing.T) {
 		}
 	})
 }
+
+// The migration gives each name a title. So only a join with that is the same visit.
+func TestMigratedVisitResumes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		in := openOnDisk(t, dir, newApp())
+		open(t, in, "r", "ann")
+		must(t, in.Close(t.Context()))
+
+		next := newApp(entity.MigrateFrom[guest](0, func(g guest) guest { return guest{Name: "dr " + g.Name} }))
+		next.Version = 1
+		in = openOnDisk(t, dir, next)
+		for _, name := range []string{"dr ann", "ann"} {
+			_, err := entity.Join(t.Context(), in, "r", "ann", guest{Name: name})
+			must(t, err)
+		}
+		synctest.Sleep(time.Minute)
+		wantLog(t, in, "r", "ann joined, ann joined")
+	})
+}

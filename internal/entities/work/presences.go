@@ -45,10 +45,13 @@ func (w *Work) PresenceByID(id string) *Item {
 	return w.Find(func(x *Item) bool { return x.headContains(mark) && x.Guest().ID == id }, Presences)
 }
 
-// PresenceByKey returns the presence that a join with a key resumes, or nil.
-func (w *Work) PresenceByKey(key string) *Item {
+// PresenceByKey returns the presence that a join with a key resumes, or nil. It must have the visit of that join,
+// since any other must pass its method Join. The key does not cover the visit, which a migration rewrites.
+func (w *Work) PresenceByKey(key string, isVisit func(stored []byte) bool) *Item {
 	mark := []byte(key)
-	return w.Find(func(x *Item) bool { return x.headContains(mark) && x.Guest().Key == key }, Presences)
+	return w.Find(func(x *Item) bool {
+		return x.headContains(mark) && x.Guest().Key == key && isVisit(x.body)
+	}, Presences)
 }
 
 // QueuedJoin returns a queued join whose link matches, or nil.
