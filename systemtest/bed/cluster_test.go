@@ -11,6 +11,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/testkit/nettest"
+	"github.com/sheaf-go/sheaf/remote"
 )
 
 // capacity is the number of vnodes with which a store begins.
@@ -30,6 +31,8 @@ type cluster struct {
 	latency time.Duration // most time that the store needs for a request, and for its answer
 	delay   time.Duration // most time that a message needs
 	loss    float64       // part of the messages that is lost
+
+	tap func(*process, remote.Handler) remote.Handler // gets the frames for a process first; nil if nothing does
 
 	local  *localDisk // nil unless the only member has a local store
 	bucket *bucket    // nil unless that has a continuous backup

@@ -75,6 +75,12 @@
 // same entities, and searches their reads and writes for a cycle. Give a new thing that a participant can do an act
 // in atomic_trees_test.go. The step transaction_mutations of .ci/long shows that it notices if a rule is removed.
 //
+// # Presences
+//
+// TestPresencesEndWithTheirConnections lets tabs join, show values and vanish, through cuts, long outages, deploys and
+// restores. Give a new trouble a scene in presences_scenes_test.go, and a new act of a user a place in
+// presences_users_test.go. The step presence_mutations of .ci/long shows that it notices if a rule is removed.
+//
 // # A bug and its fix
 //
 // TestMendedBugLeavesNoTrace runs a stream app whose turns fail until a later release, and compares it with a

@@ -68,13 +68,14 @@ func (c *cluster) fault() {
 
 // sendAway keeps a member from starting again for a while.
 func (c *cluster) sendAway(id string) {
-	set := func(away bool) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.away[id] = away
-	}
-	set(true)
-	c.endLater(func() { set(false) })
+	c.setAway(id, true)
+	c.endLater(func() { c.setAway(id, false) })
+}
+
+func (c *cluster) setAway(id string, away bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.away[id] = away
 }
 
 func (c *cluster) isolate(id string) {
@@ -137,13 +138,17 @@ func (c *cluster) disturb(p *process, r backendtest.Rule) {
 
 // inject puts a rule into a store for a while.
 func (c *cluster) inject(store *backendtest.Faults, r backendtest.Rule) {
+	c.endLater(spoilStore(store, r))
+}
+
+func spoilStore(store *backendtest.Faults, r backendtest.Rule) (mend func()) {
 	f := store.Add(r)
-	c.endLater(func() {
+	return func() {
 		store.Remove(f)
 		if r.Hold {
 			f.Release()
 		}
-	})
+	}
 }
 
 func (w *world) failSinks(bad bool) {
