@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/record/steer"
@@ -19,8 +20,15 @@ import (
 // awaitBackup lets the continuous backup get all that the program has done.
 func (f foreman) awaitBackup() {
 	must(f.t, f.in.Flush(f.t.Context()))
-	pass(3 * time.Second)
-	if status := f.in.Status().Backup; status.Age > 0 || status.Number == 0 {
+	synctest.Sleep(3 * time.Second)
+
+	// The retry of a stuck command may have made another record just now.
+	status := f.in.Status().Backup
+	for end := time.Now().Add(3 * time.Second); status.Age > 0 && time.Now().Before(end); {
+		synctest.Sleep(70 * time.Millisecond)
+		status = f.in.Status().Backup
+	}
+	if status.Age > 0 || status.Number == 0 {
 		f.t.Fatalf("the backup is behind: %+v", status)
 	}
 }
