@@ -27,10 +27,12 @@ func roomOf(file string) entityRoom {
 		doorsRoom: {"update", "wake", "rejected", "rehearsal*"},
 		rulesRoom: {
 			"route", "next", "settle", "refuse", "commit", "conclude", "lines", "queue", "hold*", "waiters", "parts",
-			"orders", "outcome", "repeat_run",
+			"orders", "outcome", "repeat_run", "presence_links",
 		},
 		runsRoom: {"run*", "dry", "visit", "history", "figures", "lead", "tester"},
-		apiRoom:  {"turn", "command", "call", "call_step", "step*", "until", "continue", "repeat", "collection*"},
+		apiRoom: {
+			"turn", "command", "call", "call_step", "step*", "until", "continue", "repeat", "collection*", "presence",
+		},
 	} {
 		if slices.ContainsFunc(patterns, func(pattern string) bool {
 			matches, _ := filepath.Match(pattern+".go", file) // each pattern is valid
