@@ -10,7 +10,8 @@ import (
 
 // One value that is over its limit ends the method with a panic, since Send, Put and the like return no error. But a
 // client has most likely chosen that value, and no fix can help it. So the command is refused, as if its method had
-// returned the error. It stays a fault where nothing can be refused: in Done, Refused, Failed, an Undo and a saga.
+// returned the error, and so is a join. It stays a fault where nothing can be refused: in Done, Refused, Failed, Leave,
+// an Undo and a saga.
 
 // oversized is the value of such a panic. Its text may reach a client.
 type oversized struct{ error }
@@ -41,6 +42,12 @@ func (j *job) oversizedIn(fault error) error {
 		return why.error
 	}
 	return nil
+}
+
+// mayBeRefused reports whether the job is a command that has had no step yet, or a join.
+func (j *job) mayBeRefused() bool {
+	_, isJoin := j.runnable.(anyJoining)
+	return isJoin || j.role == firstRun || j.role == passing
 }
 
 // refusalFor returns the refusal that takes the place of such a fault, and any other error as it is.

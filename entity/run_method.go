@@ -33,7 +33,7 @@ func (t *Turn) runMethod(j *job, field *unsafe.Pointer) error {
 	if err == nil && len(t.added) > 0 {
 		err = t.checkCalls()
 	}
-	if err != nil && (j.role == firstRun || j.role == passing) {
+	if err != nil && j.mayBeRefused() {
 		err = j.refusalFor(err) // only now, so that none of its steps begins
 	}
 	if j.dry != nil {
