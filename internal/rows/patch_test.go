@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"runtime"
 	"strings"
 	"testing"
+	"unsafe"
 
 	"github.com/sheaf-go/sheaf/internal/rows"
 )
@@ -181,5 +183,26 @@ func TestFollowerThatLagsCatchesUpInPartsOrAfresh(t *testing.T) {
 			t.Errorf("%d pages: got %d rows, after %d patches afresh and %d behind",
 				pages, len(f.copied), f.afresh, f.behind)
 		}
+	}
+}
+
+func TestFirstDifferenceAllocatesEachRowOnce(t *testing.T) {
+	const size = 20_000
+	v := &trailed{newVnode(), rows.NewTrail(1)}
+	v.edit(name, func(e *rows.Edit, tree *rows.Tree) {
+		for n := range size {
+			e.Put(tree, fmt.Append(nil, n), []byte("taken"))
+		}
+	})
+	f := newFollower()
+	f.catchUp(t, v)
+
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	d := f.picture.Since(nil)
+	runtime.ReadMemStats(&after)
+	got, most := (after.TotalAlloc-before.TotalAlloc)/size, 2*uint64(unsafe.Sizeof(rows.Row{}))
+	if len(d.Set) != size || got > most {
+		t.Errorf("%d rows took %d bytes each, want %d rows and at most %d bytes", len(d.Set), got, size, most)
 	}
 }

@@ -72,9 +72,10 @@ func (p *Picture) Since(old *Picture) (d Difference) {
 		hadLeaves = append(hadLeaves, had)
 		hasLeaves = append(hasLeaves, has)
 	})
-	had := rowsOf(hadLeaves)
+	had, has := rowsOf(hadLeaves), rowsOf(hasLeaves)
 
-	for _, row := range rowsOf(hasLeaves) {
+	d.Set = has[:0] // it never overtakes the loop, and a first difference has all rows
+	for _, row := range has {
 		for len(had) > 0 && compare(had[0].Key, row.Key) < 0 {
 			d.Removed = append(d.Removed, had[0].Key)
 			had = had[1:]
@@ -108,13 +109,22 @@ func eachDiffering(a, b *Picture, do func(ofA, ofB Node)) {
 }
 
 // rowsOf returns the rows of some leaves of one moment, in ascending order.
-func rowsOf(leaves []Node) (all []Row) {
+func rowsOf(leaves []Node) []Row {
 	leaves = slices.DeleteFunc(leaves, func(n Node) bool { return n == nil })
 	slices.SortFunc(leaves, func(a, b Node) int {
 		keyOfA, _, _ := a.entry(a.first())
 		keyOfB, _, _ := b.entry(b.first())
 		return compare(keyOfA, keyOfB)
 	})
+
+	// A list that grew with its rows would allocate five times its size.
+	count := 0
+	for _, leaf := range leaves {
+		for range leaf.Rows() {
+			count++
+		}
+	}
+	all := make([]Row, 0, count)
 	for _, leaf := range leaves {
 		all = leaf.AppendRows(all, &Span{})
 	}
