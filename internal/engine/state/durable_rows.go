@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/partition/access"
 	"github.com/sheaf-go/sheaf/internal/rows"
@@ -85,8 +86,11 @@ func (r *rowsRead) look(s access.Slice) error {
 
 func (r *rowsRead) writtenSince(p rows.Place) rows.Stretch {
 	hash, _ := r.types.hashKey(&r.owner)
-	watches := &r.queue.Watches // the trail outlasts this read, and must not keep it in memory
-	return r.queue.Trails.Since(r.owner, p, func() bool { return watches.Has(hash) })
+	watches, life := &r.queue.Watches, r.process.Context() // the trail must not keep this read in memory
+	return r.queue.Trails.Since(r.owner, p, func() bool {
+		idleclock.Of(life).Wait(life) // one check serves all the time that a test skips
+		return watches.Has(hash)
+	})
 }
 
 // detach copies no page, since none ever changes. No walk leads to a tombstone, but a trail may, and the

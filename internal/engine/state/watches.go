@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/partition/access"
@@ -88,12 +89,16 @@ func (w *watch) next(ctx context.Context, most time.Duration) word {
 	if w.answers != nil {
 		answered = w.answers.Woken()
 	}
-	timer := time.NewTimer(most)
+	silent := make(chan struct{})
+	timer := time.AfterFunc(most, func() {
+		idleclock.Of(w.lasts).Wait(w.lasts) // no hint is lost in the time that a test skips
+		close(silent)
+	})
 	defer timer.Stop()
 
 	for {
 		select {
-		case <-timer.C:
+		case <-silent:
 			return silence
 		case <-w.lasts.Done():
 			return over

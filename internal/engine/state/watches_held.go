@@ -2,9 +2,12 @@ package state
 
 import (
 	"context"
+	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/partition/access"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -22,8 +25,26 @@ type watchName struct {
 }
 
 type heldWatch struct {
-	lasts  context.Context
-	expiry *time.Timer // ends that context
+	lasts     context.Context
+	cancel    context.CancelFunc
+	expiry    *time.Timer
+	renewedAt atomic.Pointer[time.Time] // by the idle clock
+}
+
+func (w *heldWatch) prolong() {
+	w.renewedAt.Store(new(idleclock.Of(w.lasts).Now()))
+	w.expiry.Reset(watchTime)
+}
+
+// expire ends a watch that has had its time. What a test skips does not count, since no renewal comes then.
+func (w *heldWatch) expire() {
+	clock := idleclock.Of(w.lasts)
+	clock.Wait(w.lasts)
+	if left := watchTime - clock.Since(*w.renewedAt.Load()); left > 0 && w.lasts.Err() == nil {
+		w.expiry.Reset(left)
+		return
+	}
+	w.cancel()
 }
 
 func (h *heldWatches) put(name watchName, w *heldWatch) {
@@ -51,7 +72,9 @@ func (h *heldWatches) drop(name watchName) {
 func (rs *Reads) watchFor(peer string, q wire.Query) {
 	name := watchName{peer, q.Ticket}
 	lasts, cancel := context.WithCancel(rs.whileRouted())
-	w := &heldWatch{lasts: lasts, expiry: time.AfterFunc(watchTime, cancel)}
+	w := &heldWatch{lasts: lasts, cancel: cancel}
+	w.expiry = time.AfterFunc(math.MaxInt64, w.expire) // it must not run before it has its fields
+	w.prolong()
 	rs.held.put(name, w)
 	context.AfterFunc(lasts, func() {
 		rs.peers.Tell(peer, wire.Answer{Ticket: name.ticket, Last: true})
@@ -78,7 +101,7 @@ func (rs *Reads) renewFor(peer string, q wire.Query) {
 		tell(false)
 		return
 	}
-	w.expiry.Reset(watchTime)
+	w.prolong()
 
 	// The vnode itself answers, so that one which is stuck or gone does not pass for idle.
 	rs.queues[q.Vnode].Ask(&query{

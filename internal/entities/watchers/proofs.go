@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
+	"github.com/sheaf-go/sheaf/internal/base/idleclock"
 )
 
 // A member that was cut off and replaced may still own an entity as far as it knows, or hear so from
@@ -26,6 +27,7 @@ const (
 // proofs lets the feeds of an instance share theirs.
 type proofs struct {
 	owners  Owners
+	clock   *idleclock.Clock
 	running chan struct{} // holds a value for each proof that runs; further ones wait
 
 	mu       sync.Mutex // guards the fields below
@@ -34,8 +36,8 @@ type proofs struct {
 	proven   int        // the highest of these that has succeeded
 }
 
-func newProofs(owners Owners) *proofs {
-	return &proofs{owners: owners, running: make(chan struct{}, mostProofs)}
+func newProofs(owners Owners, clock *idleclock.Clock) *proofs {
+	return &proofs{owners: owners, clock: clock, running: make(chan struct{}, mostProofs)}
 }
 
 // prove makes sure that this member has not missed a new owner: just now if the proof must be fresh,
@@ -96,6 +98,7 @@ func (p *proofs) begin() (number int) {
 func (p *proofs) keep(ctx context.Context, doubt func()) {
 	// The first read of the first feed brings a proof.
 	for pause := proofTime; backoff.Pause(ctx, pause) == nil; {
+		p.clock.Wait(ctx) // no owner changes in the time that a test skips
 		brief, cancel := context.WithTimeout(ctx, proofPatience)
 		err := p.prove(brief, false)
 		cancel()

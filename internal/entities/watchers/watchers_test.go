@@ -82,7 +82,7 @@ func watch(t *testing.T, all *watchers.Watchers, key string, read watchers.Readi
 func start(t *testing.T) (*owner, *watchers.Watchers) {
 	t.Cleanup(func() { <-time.After(time.Second) }) // for a proof that still runs
 	o := &owner{changed: make(chan struct{})}
-	return o, watchers.New(o, func() error { return nil })
+	return o, watchers.New(o, func() error { return nil }, nil)
 }
 
 func TestAspectsShareOneReadAndChangeApart(t *testing.T) {
