@@ -57,7 +57,8 @@ const maxVisit = 4 << 10
 // [MigrateFrom], the visit must equal the migrated one.
 //
 // A member that is cut off ends its connections before the grace is over. But a process can be paused for longer. So
-// a command that needs a lock must carry the id of its presence, and compare that with the state.
+// a command that needs a lock must carry the id of its presence, and compare that with the state. All peers know
+// that id, so it must also compare the user.
 func Join[S, U any, V Visit[S]](ctx context.Context, in *Instance[U], id, key string, v V) (*Presence, error) {
 	services := inside.PartsOf[State[U]](in).Services
 	if x := services.Listing.(*listing).byType[reflect.TypeFor[V]()]; x == nil || x.visit == nil {
