@@ -100,7 +100,7 @@ http {
 	fastcgi_temp_path fastcgi;
 	scgi_temp_path scgi;
 	uwsgi_temp_path uwsgi;
-	upstream members { server %s; }
+	upstream members { %s }
 	server {
 		listen %s;
 		%s
@@ -113,7 +113,11 @@ func (s *site) startProxy() {
 	s.must(err)
 	location := regexp.MustCompile("(?s)```nginx\n(.*?)```").FindSubmatch(guide)[1]
 	dir, address := s.t.TempDir(), proctest.FreeAddress(s.t)
-	config := fmt.Appendf(nil, proxyConfig, strings.Join(s.routes, "; server "), address, location)
+	var servers []byte
+	for _, member := range s.routes {
+		servers = fmt.Appendf(servers, "server %s max_fails=0; ", member)
+	}
+	config := fmt.Appendf(nil, proxyConfig, servers, address, location)
 	s.must(os.WriteFile(filepath.Join(dir, "nginx.conf"), config, 0o600))
 	proctest.Start(s.t, exec.Command("nginx", "-p", dir, "-c", "nginx.conf", "-e", "error.log"))
 
