@@ -23,6 +23,7 @@ import (
 	"github.com/sheaf-go/sheaf/connect/web"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/testkit/proctest"
+	_ "github.com/sheaf-go/sheaf/remote/gossip"
 )
 
 // This file has the servers of BenchmarkSockets. Each is a process of its own, so its clients cost it nothing.
@@ -233,8 +234,10 @@ func startSocketServers(b *testing.B, members int) (all socketServers, stop func
 		children = append(children, child)
 
 		var address string
-		_, err = fmt.Fscanln(output, &address)
-		mustPass(b, err)
+		if _, err := fmt.Fscanln(output, &address); err != nil {
+			why, _ := io.ReadAll(output)
+			b.Fatalf("a server has not started: %v: %s", err, why)
+		}
 		all = append(all, address)
 	}
 	return all, func() {
