@@ -113,24 +113,39 @@ func join(
 // A presence that has lost its connection keeps its last value during its grace.
 func Peers[M any](p *Presence) iter.Seq[map[string]M] {
 	return func(yield func(map[string]M) bool) {
+		woken := make(chan struct{}, 1) // the loop takes each value before it asks for another
+		reader := presences.NewReader(p, func() { woken <- struct{}{} })
+		defer reader.Close()
+
 		all := map[string]M{}
-		for frame := range presences.Frames(p) {
-			if frame.IsAll {
-				clear(all)
-			}
-			var changes map[string]json.RawMessage
-			_ = json.Unmarshal(frame.JSON, &changes) // it is made of encoded values
-			for id, text := range changes {
-				var value *M
-				if json.Unmarshal(text, &value) == nil && value != nil {
-					all[id] = *value
-				} else {
-					delete(all, id)
+		for {
+			for frame := reader.Next(); frame != nil; frame = reader.Next() {
+				applyFrame(all, frame)
+				if !yield(maps.Clone(all)) {
+					return
 				}
 			}
-			if !yield(maps.Clone(all)) {
+			select {
+			case <-woken:
+			case <-p.Context().Done():
 				return
 			}
+		}
+	}
+}
+
+func applyFrame[M any](all map[string]M, frame *presences.Frame) {
+	if frame.IsAll {
+		clear(all)
+	}
+	var changes map[string]json.RawMessage
+	_ = json.Unmarshal(frame.JSON, &changes) // it is made of encoded values
+	for id, text := range changes {
+		var value *M
+		if json.Unmarshal(text, &value) == nil && value != nil {
+			all[id] = *value
+		} else {
+			delete(all, id)
 		}
 	}
 }

@@ -27,8 +27,8 @@ import (
 // times a second.
 //
 //   - KB: the growth of the resident memory, for each socket. memory/hub divides that by the hub's.
-//   - records, writes, reads: those of the store while the sockets are idle. The reads of the same time without
-//     sockets are subtracted, since a coordinator looks for the orders of an operator.
+//   - records, writes, reads: those of the store while the sockets are idle. A coordinator always looks for the
+//     orders of an operator, so reads without has the reads of the same time before the first socket.
 //   - cores: the processor time of the servers for each second. cpu/hub divides that by the hub's. Lower is better.
 //   - lag ms: the median age of a value at its arrival. Sheaf sends changes together, and so is later.
 //   - arrived %: the share of the values that a socket gets. Sheaf skips one that a newer one has replaced.
@@ -100,7 +100,8 @@ func measureIdleSockets(b *testing.B, c *crowd, add addFunc) {
 	if !c.isHub {
 		add("records", float64(idle.Records))
 		add("writes", float64(idle.Writes))
-		add("reads", float64(idle.Reads-without.Reads))
+		add("reads", float64(idle.Reads))
+		add("reads-without", float64(without.Reads))
 	}
 	if ended := c.ended.Load(); ended > 0 {
 		b.Errorf("%d idle sockets have ended", ended)

@@ -114,7 +114,7 @@ func (h *hotel) awaitLists(limit time.Duration) (sealed *sealedLounges) {
 
 // awaitPages waits for one repetition of the values, and for the slowest reader.
 func (h *hotel) awaitPages() {
-	const repetition, renewal = 5 * time.Second, 27 * time.Second
+	const repetition, renewal = 5 * time.Second, 10 * time.Second
 	limit := repetition + slowestRead
 
 	// A member that has lost the hint of a change reads the list only when it renews its watch.

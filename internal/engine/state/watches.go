@@ -23,8 +23,9 @@ import (
 const (
 	// watchTime is how long an owner holds the watch of another member that is not renewed.
 	watchTime = 30 * time.Second
-	// renewAfter bounds the delay after a lost hint, together with renewPatience.
-	renewAfter    = 25 * time.Second
+	// renewAfter bounds the delay after a lost hint, together with renewPatience. That must be well within the grace
+	// of a presence: if a late join has taken its link, its client has only that long to take it back (I36).
+	renewAfter    = 8 * time.Second
 	renewPatience = 2 * time.Second
 )
 

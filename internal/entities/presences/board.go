@@ -1,16 +1,12 @@
 package presences
 
-import (
-	"iter"
-	"sync"
-)
+import "sync"
 
 // board has what the readers of a room see, by the ids of the presences. So a value stays while its presence moves to
 // another link. The room's lock guards it.
 type board struct {
 	version uint64
 	entries map[string]entry
-	changed chan struct{} // is closed when the version rises
 
 	removed   []string // the ids that have gone with this version
 	removedAt uint64   // the newest version with which any has gone
@@ -27,7 +23,7 @@ type entry struct {
 const null = "null"
 
 func newBoard() board {
-	return board{version: 1, entries: map[string]entry{}, changed: make(chan struct{})}
+	return board{version: 1, entries: map[string]entry{}}
 }
 
 // change takes new values by id, and removes those whose presences a list lacks. It reports whether a reader would see
@@ -61,8 +57,6 @@ func (b *board) change(values map[string][]byte, list List) bool {
 		b.removedAt = b.version
 	}
 	b.newest, b.whole = nil, nil
-	close(b.changed)
-	b.changed = make(chan struct{})
 	return true
 }
 
@@ -120,32 +114,4 @@ type Frame struct {
 func (f *Frame) Rendered(render func(*Frame) []byte) []byte {
 	f.once.Do(func() { f.rendered = render(f) })
 	return f.rendered
-}
-
-// Frames yields all values, and then their changes, until the connection of a presence ends. Nothing is kept for a
-// slow reader: it gets the difference to the version that it has.
-func Frames(p *Presence) iter.Seq[*Frame] {
-	return func(yield func(*Frame) bool) {
-		var next <-chan struct{} = p.admitted
-		for has := uint64(0); ; {
-			select {
-			case <-next:
-			case <-p.connected.Done():
-			}
-			if p.connected.Err() != nil {
-				return
-			}
-			var frame *Frame
-			frame, has, next = p.room.frameAfter(has)
-			if !yield(frame) {
-				return
-			}
-		}
-	}
-}
-
-func (r *room) frameAfter(has uint64) (_ *Frame, version uint64, changed <-chan struct{}) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.board.frameAfter(has), r.board.version, r.board.changed
 }

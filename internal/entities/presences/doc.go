@@ -5,7 +5,7 @@
 //
 //	Join ─▶ entity ─▶ its list ─▶ room ─┬─ a link is gone ─▶ the presence has ended, or has moved
 //	                                    └─ the other hosts ─▶ couriers ┄┄▶ their rooms
-//	Show ─▶ the room's values ─▶ pump ─▶ board ─▶ Frames
+//	Show ─▶ the room's values ─▶ pump ─▶ board ─▶ Reader
 //
 // A [Keeper] has a room for each entity with a presence on its member. A room has the newest value of each presence,
 // and no queue: a slow reader and a slow member get the difference to what they have.

@@ -84,7 +84,7 @@ func (p *pump) run(ctx context.Context) {
 	}
 }
 
-// round returns how many readers it may have woken.
+// round returns how many readers it has woken.
 func (p *pump) round() (readers int) {
 	p.followMembers()
 	for r := range p.takeChanged() {

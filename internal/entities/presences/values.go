@@ -95,7 +95,7 @@ func (r *room) repeat() {
 	r.keeper.pump.call(r)
 }
 
-// publish puts the changes on the board. It returns how many readers that may wake, and the hosts that lack a value.
+// publish puts the changes on the board. It returns how many readers that has woken, and the hosts that lack a value.
 func (r *room) publish() (readers int, behind []pending.Host) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -106,13 +106,13 @@ func (r *room) publish() (readers int, behind []pending.Host) {
 			v.isNew = false
 		}
 	}
-	if r.board.change(changes, r.list) {
-		readers = len(r.own)
+	hasChanged := r.board.change(changes, r.list)
+	for _, p := range r.own {
+		if p.isListed && (hasChanged || !p.isAdmitted) {
+			p.isAdmitted = true
+			readers += p.wakeReaders()
+		}
 	}
-	for _, p := range r.arrivals {
-		close(p.admitted)
-	}
-	r.arrivals = nil
 
 	for host, sent := range r.sent {
 		if sent < r.shows {
