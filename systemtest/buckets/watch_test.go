@@ -251,7 +251,7 @@ func TestIdleWatchersOfOneProcessAreStaleWithoutItsBucket(t *testing.T) {
 func TestIdleWatchersOfAStuckVnodeAreStale(t *testing.T) {
 	eachPhase(t, 3, func(v venue, boards []board) {
 		go entity.Tell(v.t.Context(), v.members[0], "0", linger{time.Minute}) //nolint:errcheck // it only blocks
-		<-time.After(35 * time.Second)
+		<-time.After(20 * time.Second)
 		for member, b := range boards {
 			if got := b[0].Load(); got != stale {
 				v.t.Errorf("member %d shows %d guests of the hall that is stuck", member, got)
