@@ -23,7 +23,7 @@ var errRevoked = errors.New("the hook of web.Guard no longer admits the request"
 type admission struct {
 	id, user string
 
-	request *http.Request // as the hook has got it
+	request *http.Request // as it was before the hook ran
 	judge   judge
 	outer   *admission // of another guard, with middleware in between; may be nil
 }
@@ -33,11 +33,12 @@ type judge func(r *http.Request) (id, user string, err error)
 
 // admit runs a hook for the first time.
 func admit(r *http.Request, j judge) (*admission, error) {
+	asSent := r.Clone(r.Context()) // a hook may remove the token that it has checked
 	id, user, err := j(r)
 	if err != nil {
 		return nil, err
 	}
-	return &admission{id: id, user: user, request: r, judge: j, outer: admissionOf(r)}, nil
+	return &admission{id: id, user: user, request: asSent, judge: j, outer: admissionOf(r)}, nil
 }
 
 // recheck runs the hooks again. It returns errRevoked after a denial or another verdict, and else any

@@ -48,27 +48,31 @@ func (h *joinHandler[V, C]) admit(r *http.Request, guard hook) (*guest[V], error
 		return nil, malformed(fmt.Sprintf("the visit has more than %d bytes: send the rest as a command", maxMessage))
 	}
 
-	// Each run of the hook gets a visit of its own, since it may change that.
-	judge := func(r *http.Request) (g *guest[V], err error) {
-		g = &guest[V]{id: given}
-		if g.visit, err = h.visits.decode([]byte(text)); err == nil && guard != nil {
-			g.user, err = guard.admit(r, &g.id, &g.visit, true)
+	// Each run of the hook gets a visit of its own, since it may change that. The first is the one that joins.
+	var g *guest[V]
+	judge := func(r *http.Request) (id, user string, err error) {
+		next := &guest[V]{id: given}
+		if next.visit, err = h.visits.decode([]byte(text)); err == nil && guard != nil {
+			next.user, err = guard.admit(r, &next.id, &next.visit, true)
 		}
-		return g, err
+		if g == nil {
+			g = next
+		}
+		return next.id, next.user, err
 	}
-	g, err := judge(r)
+	var admitted *admission // nil without a hook
+	var err error
+	if guard == nil {
+		_, _, err = judge(r)
+	} else {
+		admitted, err = admit(r, judge)
+	}
 	if err != nil {
 		return nil, err
 	}
+	g.admitted = admitted
 	if given == "" && (isBare(g.id) || !isFixedPath(r.Pattern)) {
 		return nil, malformed(errNoID.Error())
-	}
-	if guard != nil {
-		g.admitted = &admission{id: g.id, user: g.user, request: r}
-		g.admitted.judge = func(r *http.Request) (id, user string, err error) {
-			again, err := judge(r)
-			return again.id, again.user, err
-		}
 	}
 	return g, h.streams.checkID(r, g.id)
 }

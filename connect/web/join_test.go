@@ -327,9 +327,10 @@ func TestPresenceEndsAfterItsUserHasSignedOut(t *testing.T) {
 			if hasSignedOut.Load() {
 				return "", web.Deny(http.StatusUnauthorized, "sign in first")
 			}
-			if *v != (look{Mood: "merry"}) {
-				t.Errorf("the hook gets %+v, want the visit as it was sent", v)
+			if *v != (look{Mood: "merry"}) || r.Header.Get("Checked") != "" {
+				t.Errorf("the hook gets %+v and %v, want the visit and the request as they were sent", v, r.Header)
 			}
+			r.Header.Set("Checked", "yes")
 			return looking(r, id, v)
 		}
 		s.mux.Handle("GET /brief/{id}", web.Guard(joinRoute(s.in), hook))

@@ -302,7 +302,11 @@ func TestStreamEndsWithinAMinuteOfAnotherVerdict(t *testing.T) {
 			t.Run(name+path, func(t *testing.T) {
 				withBoard(t, func(t *testing.T, s *boardServer) {
 					began := time.Now()
-					hook := func(_ *http.Request, id *string, _ any) (string, error) {
+					hook := func(r *http.Request, id *string, _ any) (string, error) {
+						if r.Header.Get("Checked") != "" {
+							t.Error("the hook gets the request as it has left it, want it as it was sent")
+						}
+						r.Header.Set("Checked", "yes")
 						if *id != "1" {
 							t.Errorf("the hook gets the id %q, want that of the path", *id)
 						}
