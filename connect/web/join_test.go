@@ -17,6 +17,7 @@ import (
 
 	"github.com/coder/websocket"
 
+	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/connect/web"
 	"github.com/sheaf-go/sheaf/entity"
 )
@@ -298,6 +299,16 @@ func TestFloodEndsItsSocketButNotItsPresence(t *testing.T) {
 		s.join("ann", "a")
 		s.wantPinsAfter(20*time.Second, "+ann")
 	})
+}
+
+func TestRouteOfAnUnlistedVisitPanics(t *testing.T) {
+	t.Parallel()
+	in, err := sheaf.Open(t.Context(), sheaf.Config{}, entity.NewApp[boards]("boards"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer in.Close(t.Context())
+	wantPanic(t, "look with entity.Joins", func() { joinRoute(in) })
 }
 
 func TestFullEntityRefusesAPage(t *testing.T) {

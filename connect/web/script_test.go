@@ -131,6 +131,32 @@ func TestPageFollowsOverWhateverGetsThrough(t *testing.T) {
 	s.WantNoErrors()
 }
 
+func TestPageLearnsOfAWrongRoute(t *testing.T) {
+	s := openClient(t)
+	app := entity.NewApp[boards]("boards", pins.Part(), entity.Joins[look]())
+	in, err := sheaf.Open(t.Context(), sheaf.Config{}, app)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer in.Close(t.Context())
+	s.mux.Handle("GET /join/{id}", joinRoute(in))
+	s.mux.Handle("GET /state/{id}", web.States(in, func(*Board) string { return "a" }))
+
+	for call, want := range map[string]string{
+		`join("/state/1", {}).ended`:           "none of web.Join",
+		`follow("/join/1", {})`:                "call join",
+		`followMap("/join/1", {})`:             "call join",
+		`followMap("/state/1", {})`:            "none of web.FollowMap",
+		`join("/", {}).ended`:                  "/ responds with a page",
+		`follow("/", {})`:                      "/ responds with a page",
+		`follow("/none", {})`:                  "/none responds with 404",
+		`join("/join/1", {peers: note}).ended`: "before its listeners",
+	} {
+		s.run(`(async () => ` + call + `)().catch(e => note(e.message))`)
+		s.Await("#notes", want)
+	}
+}
+
 func TestPageGivesUpOnAConnectionThatSaysNothing(t *testing.T) {
 	s := openClient(t)
 	s.run("hurry()")
