@@ -165,7 +165,21 @@ func (r *reception) open(ctx context.Context, cfg sheaf.Config) (_ instance, err
 	if r.lounges, err = sheaf.Open(ctx, cfg, app); err != nil {
 		return nil, err
 	}
-	return r.lounges, nil
+	return loungeInstance{r.lounges}, nil
+}
+
+// loungeInstance forgives Close the report of a kick that was refused after its caller had stopped waiting. It does not
+// forgive that of a join, which has no such caller.
+type loungeInstance struct {
+	*entity.Instance[loungeKinds]
+}
+
+func (in loungeInstance) Close(ctx context.Context) error {
+	err := in.Instance.Close(ctx)
+	if errors.Is(err, errRefused) {
+		return withoutRejections(err)
+	}
+	return err
 }
 
 // begin implements [program]. The tabs and the callers come from outside.
