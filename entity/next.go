@@ -62,6 +62,7 @@ func (v *visit) runsHere(p *work.Item) bool {
 	case p.IsQueued() && v.foldQueue():
 	case p.IsQueued() && p.Joins():
 		return v.joinerRuns(p)
+	case v.resumesQueued(p):
 	case p.IsSpared():
 		v.askForTimer(p)
 	case v.timerWaits(p, now):

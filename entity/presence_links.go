@@ -6,6 +6,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/entities/work"
+	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // This file moves presences between connections, and ends them (I36). That runs no method, so it
@@ -32,11 +33,31 @@ func (v *visit) hasEqualVisit(join encoded, stored []byte) bool {
 	return err == nil && isJoin && decoded.hasVisit(stored)
 }
 
-// resumePresence gives a presence the link of such a join, whose caller gets the id that it has had.
-func (v *visit) resumePresence(join *encoded) {
+// relink gives a presence the link of such a join, and returns its id.
+func (v *visit) relink(join *encoded) string {
 	presence := v.presenceFor(*join)
 	v.work.Relink(presence, pending.ParseGuest(join.Guest).Link)
-	sheaf.Answer(v.turn, presence.Guest().ID)
+	return presence.Guest().ID
+}
+
+// resumePresence takes such a join that has just arrived.
+func (v *visit) resumePresence(join *encoded) { sheaf.Answer(v.turn, v.relink(join)) }
+
+// resumesQueued reports whether the first item was such a join, which it has then ended. An earlier try of its client
+// has waited for the same holder, and has begun the presence, perhaps on a member that is lost by now.
+func (v *visit) resumesQueued(p *work.Item) bool {
+	if !p.IsQueued() || !v.list.visits {
+		return false
+	}
+	join := commandOf(p, v.key)
+	if !v.resumes(&join) {
+		return false
+	}
+	ids, _ := vnode.AnswerCodec[string]() // a text always has one, and can be encoded
+	reply, _ := ids.Append(nil, new(v.relink(&join)))
+	v.host.Conclude(p.Wait().Claim, reply, nil)
+	v.work.End(p.Ref())
+	return true
 }
 
 // disconnect ends the presence with a link, or all those of a host. The order for a link that was resumed since, or

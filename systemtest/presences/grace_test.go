@@ -32,7 +32,7 @@ func onFaultyStore(t *testing.T, test func(*testing.T, *instance, *backendtest.F
 
 // The client can try again only 4 s after the last outage. Between two outages the store works for 8 s.
 func TestClientHasTimeAfterAnOutage(t *testing.T) {
-	for _, seconds := range [][]time.Duration{{12}, {14}, {17}, {60}, {60, 60}} {
+	for _, seconds := range [][]int{{12}, {14}, {17}, {60}, {60, 60}} {
 		t.Run(fmt.Sprintf("%d", seconds), func(t *testing.T) {
 			onFaultyStore(t, func(t *testing.T, in *instance, store *backendtest.Faults) {
 				open(t, in, "r", "ann").drop()
@@ -41,7 +41,7 @@ func TestClientHasTimeAfterAnOutage(t *testing.T) {
 						synctest.Sleep(8 * time.Second)
 					}
 					outage := store.Add(backendtest.Rule{Hold: true})
-					synctest.Sleep(length * time.Second)
+					synctest.Sleep(time.Duration(length) * time.Second)
 					store.Remove(outage)
 					outage.Release()
 				}

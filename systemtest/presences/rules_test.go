@@ -177,7 +177,7 @@ func TestPresenceLeavesNoKeyBehind(t *testing.T) {
 // A resume passes the holder. Join and Leave wait for it, in the order of their arrivals.
 func TestPresencesBesideAHolder(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
-		ann := openAs(t, c.Member(0), "r", guest{Name: "ann", Edits: true})
+		openAs(t, c.Member(0), "r", guest{Name: "ann", Edits: true})
 		var waiting sync.WaitGroup
 		begin := func(f func()) {
 			waiting.Go(f)
@@ -186,20 +186,21 @@ func TestPresencesBesideAHolder(t *testing.T) {
 		begin(func() { must(t, entity.Tell(t.Context(), c.Member(1), "r", nap{5 * time.Minute})) })
 
 		began := time.Now()
-		ann = openAs(t, c.Member(1), "r", guest{Name: "ann", Edits: true})
+		ann := openAs(t, c.Member(1), "r", guest{Name: "ann", Edits: true})
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("the resume has taken %v", took)
 		}
 		begin(func() { must(t, entity.Tell(t.Context(), c.Member(1), "r", save{ann.ID()})) })
 		must(t, ann.Leave(t.Context()))
-		begin(func() { openAs(t, c.Member(2), "r", guest{Name: "bob", Edits: true}) })
-		begin(func() {
-			_, err := entity.Join(t.Context(), c.Member(0), "r", "bob", guest{Name: "bob", Edits: true})
-			if !errors.Is(err, entity.ErrPresenceLost) {
-				t.Errorf("the second join with one key gets %v, want to be told to join again", err)
-			}
-		})
+		var first, second *tab
+		begin(func() { first = openAs(t, c.Member(2), "r", guest{Name: "bob", Edits: true}) })
+		begin(func() { second = openAs(t, c.Member(0), "r", guest{Name: "bob", Edits: true}) })
 		waiting.Wait()
+		first.wantEnd(t, entity.ErrPresenceLost)
+		if first.ID() != second.ID() || second.Context().Err() != nil {
+			t.Errorf("the second join with one key has %s and %v, want the presence %s",
+				second.ID(), second.Context().Err(), first.ID())
+		}
 		wantLog(t, c.Member(0), "r", "ann joined, awake, saved, ann left, bob joined")
 	})
 }

@@ -79,15 +79,19 @@ const endPresences = "end presences whose connections are gone"
 
 // Insist repeats a try to end presences until it succeeds, or the context ends.
 func (k *Keeper) Insist(ctx context.Context, try func() error) error {
-	for pauses, failures := backoff.ForIO(), 0; ctx.Err() == nil; failures++ {
-		err := try()
-		if failures == 1 { // one lost answer is no problem yet
-			defer k.in.Report(api.ProblemCommand, endPresences, nil)
+	failures := 0
+	defer func() {
+		if failures > 1 {
+			k.in.Report(api.ProblemCommand, endPresences, nil)
 		}
+	}()
+	for pauses := backoff.ForIO(); ctx.Err() == nil; {
+		err := try()
 		if err == nil {
 			return nil
 		}
-		if failures > 0 && ctx.Err() == nil {
+		failures++
+		if failures > 1 && ctx.Err() == nil { // one lost answer is no problem yet
 			k.in.Report(api.ProblemCommand, endPresences, err)
 		}
 		_ = pauses.Wait(ctx) // the loop ends with ctx
