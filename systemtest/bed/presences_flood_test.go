@@ -80,7 +80,7 @@ func (t valueTap) Receive(from remote.Hello, frame []byte, done func()) error {
 
 // flood lets two tabs of one member show more than the queue of a peer takes, and times commits beside that.
 func (h *hotel) flood() {
-	const lounge, rounds = "flooded", 64
+	const lounge, rounds = floodedLounge, 64
 
 	// A lost message of the protocol would cost more than any flood may.
 	h.net.Disturb(h.delay, 0)

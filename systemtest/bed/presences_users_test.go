@@ -16,6 +16,9 @@ import (
 // mortalLounge is the only one that is deleted.
 const mortalLounge = "mortal"
 
+// floodedLounge is the one whose commits are timed, so no user's command may hold it.
+const floodedLounge = "flooded"
+
 // bustle lets some users act, each within some time from now.
 func (h *hotel) bustle(within time.Duration) {
 	acts := []func(){
@@ -49,7 +52,8 @@ func (h *hotel) openAnyTab() {
 
 func (h *hotel) withAnyTab(act func(*browserTab)) func() {
 	return func() {
-		if open := h.openTabs(); len(open) > 0 {
+		open := slices.DeleteFunc(h.openTabs(), func(b *browserTab) bool { return b.lounge == floodedLounge })
+		if len(open) > 0 {
 			act(oneOf(h.chance, open...))
 		}
 	}
