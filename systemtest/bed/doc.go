@@ -40,6 +40,12 @@
 // An operation simulates an operator, who may act only on what commands, errors and the manual say. If
 // the outcome then differs from the plain program's, fix Sheaf or its advice.
 //
+// # Many features in one command
+//
+// There, each feature has keys of its own. TestDefaultsHoldTogether runs the same operations on an app in which one
+// payment has a lead, undoings and a transaction, whose drafts write rows, set timers and end presences. Any of these
+// turns may refuse, or panic until a deploy. Give a new thing that a turn can do a place in festival_app_test.go.
+//
 // # Collections
 //
 // TestRowsAreRight runs the same operations on an app that has only collections. The step row_mutations

@@ -26,7 +26,7 @@ const operatorsFailure = "the operator says that the event is refused"
 
 // steerCalls perhaps does one of these things.
 func (r *pipeline) steerCalls() {
-	if r.shop == nil || r.onlyRacks || r.failed() {
+	if r.shop == nil || r.shopIsAlone || r.failed() {
 		return
 	}
 	callType := oneOf(r.plan, steer.AllTypes, steer.AllTypes, dispatchType, dispatchType, chargeType)

@@ -82,7 +82,7 @@ func (c *clerk) check(ctx context.Context, cfg sheaf.Config) (sheaf.Verdict, err
 }
 
 func (c *clerk) app() shopApp {
-	if c.r.onlyRacks {
+	if c.r.shopIsAlone {
 		return newShopApp[rackKinds](c, append(c.rackParts(), c.r.observingParts()...), nil)
 	}
 	service, registry, sink, dead := c.r.payments, c.r.bank.registry, c.rows, c.r.bank.letters
@@ -126,7 +126,7 @@ func (c *clerk) checkRejected(x sheaf.Rejected[entity.Event]) {
 
 // begin implements [program].
 func (c *clerk) begin() {
-	if !c.r.onlyRacks {
+	if !c.r.shopIsAlone {
 		peek(c.job, c.shop, c.askEntity)
 	}
 	c.visitRacks()
@@ -137,7 +137,7 @@ func (c *clerk) begin() {
 	if all := c.r.racks; all != nil {
 		c.attach("racks", numbered(len(all.log)), func(f fact) entity.Event { return all.log[f.ID-1] })
 	}
-	if c.r.onlyRacks {
+	if c.r.shopIsAlone {
 		return
 	}
 	c.attach("orders", c.r.orders, c.r.tracedOrders())

@@ -60,7 +60,7 @@ func (c *clerk) shopTables() mirrorTables {
 			`SELECT concat_ws(' ', 'index', _id, substr(_row, 1, 2) + 0, Salt, Revision) FROM rack_index`+where,
 			`SELECT concat_ws(' ', 'log', _id, _row, Salt, Revision) FROM rack_log`+where)
 	}
-	if !c.r.onlyRacks {
+	if !c.r.shopIsAlone {
 		queries = append(queries, `SELECT concat_ws(' ', 'account', _id, Turns, Cents, Revision) FROM account`)
 	}
 

@@ -77,8 +77,9 @@ type pipeline struct {
 	orders        []fact
 	payments      *payments
 	bank          *bank
-	racks         *racks // nil without collections
-	onlyRacks     bool   // the shop is the first app, and has nothing else
+	racks         *racks    // nil without collections
+	festival      *festival // nil unless it is the shop
+	shopIsAlone   bool      // the shop is the first app, and has only the racks or a festival
 	logs          []*factLog
 	kinds         []*kind
 
@@ -120,6 +121,9 @@ func (r *pipeline) runToEnd() {
 	for range 3 + r.plan.draw(4) {
 		r.advance()
 		r.steerCalls()
+		if r.festival != nil {
+			r.festival.steer()
+		}
 		r.mayFinalize()
 		r.mayTakeBack()
 		r.mayErase()
@@ -185,7 +189,7 @@ func (r *pipeline) used(name string) {
 }
 
 func (r *pipeline) stages() []*stage {
-	if r.onlyRacks {
+	if r.shopIsAlone {
 		return []*stage{r.shop}
 	}
 	return slices.DeleteFunc([]*stage{r.first, r.second, r.shop}, func(s *stage) bool { return s == nil })

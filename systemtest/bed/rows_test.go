@@ -34,7 +34,7 @@ type rackKinds struct{ Rack *Rack }
 
 func newRackPipeline(w *world) *pipeline {
 	r := &pipeline{world: w, gap: 60 * time.Millisecond, seen: map[string]bool{}, changed: make(chan struct{})}
-	r.onlyRacks = true
+	r.shopIsAlone = true
 	r.shop = r.newStage(shopName, 1+w.plan.draw(3))
 	r.first = r.shop
 	r.drawFeatures([]feature{reversible, journals, continuousBackup, tables, heldLevel, observed, erasing})

@@ -165,6 +165,9 @@ func (s *stage) newJob(p *process) program {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	j := &job{stage: s, p: p, settings: s.settings[p.id]}
+	if s.r.festival != nil {
+		return &stallholder{job: j}
+	}
 	if s.name == shopName {
 		return &clerk{job: j}
 	}
