@@ -345,7 +345,7 @@ func (h *herd) span(step string, since time.Time) (first, last time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, e := range h.events {
-		if string(e.Step) != step || !e.At.After(since) {
+		if e.Kind != step || !e.At.After(since) {
 			continue
 		}
 		if first.IsZero() || e.At.Before(first) {

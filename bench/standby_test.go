@@ -22,7 +22,7 @@ const stepWarm = "warm"
 func tellWarmth(st sheaf.Status, before bool) bool {
 	warm := len(st.Members) == 3 && st.Standby.Vnodes > 0 && st.Standby.Loaded == st.Standby.Vnodes
 	if warm && !before {
-		entry := sheaf.TimelineEntry{At: time.Now(), Step: stepWarm}
+		entry := sheaf.TimelineEntry{At: time.Now(), Kind: stepWarm}
 		_ = json.NewEncoder(os.Stdout).Encode(entry) // the reader may have ended
 	}
 	return warm
@@ -90,7 +90,7 @@ func (h *herd) warmSince(since time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for id := range h.up {
-		says := func(e memberEvent) bool { return e.member == id && e.Step == stepWarm && e.At.After(since) }
+		says := func(e memberEvent) bool { return e.member == id && e.Kind == stepWarm && e.At.After(since) }
 		if !slices.ContainsFunc(h.events, says) {
 			return false
 		}

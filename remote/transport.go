@@ -163,30 +163,9 @@ type TransportConfig struct {
 // it. That takes the store over, so nobody looks for the dead member any more.
 type RefusedError struct {
 	Peer   string // instance id or address
-	Kind   string // one of the Refused constants
+	Kind   string // one word for the reason, such as "tls", "cluster" or "format"
 	Reason string
 }
-
-// The kinds of refusals, of the transport and of gossip.
-const (
-	RefusedTLS         = "tls"         // no TLS, no certificate, or a certificate of another CA
-	RefusedCertificate = "certificate" // the certificate names another instance
-	RefusedCluster     = "cluster"     // another cluster
-	RefusedFormat      = "format"      // no common format
-	RefusedInstance    = "instance"    // another instance than the dialer expected
-	RefusedByCheck     = "check"       // Handler.Check returned an error
-	RefusedStore       = "store"       // the refused instance uses another store than its cluster, and must end
-	RefusedSilent      = "silent"      // no hello in time
-	RefusedCrowded     = "crowded"     // too many connections without a hello
-	RefusedProtocol    = "protocol"    // the other end does not speak this protocol
-	RefusedFrame       = "frame"       // a frame that cannot be decoded
-	RefusedSize        = "size"        // a message above the limit
-	RefusedByHandler   = "handler"     // Handler.Receive returned an error
-	RefusedPanic       = "panic"       // a panic in the handler
-	RefusedCapacity    = "capacity"    // another number of vnodes
-	RefusedApp         = "app"         // another app, or other codecs
-	RefusedMeta        = "meta"        // the description of a member cannot be decoded
-)
 
 func (e *RefusedError) Error() string { return fmt.Sprintf("%s refused: %s", e.Peer, e.Reason) }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/ledger"
 	"github.com/sheaf-go/sheaf/internal/protocol"
@@ -228,7 +229,7 @@ func TestMemberIsRefusedBesideAnOlderOneAndChangesNothing(t *testing.T) {
 		}
 		_, err := open()
 		e, is := errors.AsType[*remote.RefusedError](err)
-		if !is || e.Kind != remote.RefusedFormat || !strings.Contains(e.Reason, "stop all members") {
+		if !is || e.Kind != refusalkind.Format || !strings.Contains(e.Reason, "stop all members") {
 			t.Fatalf("got %v, want a refusal with its remedy", err)
 		}
 		if after := contentOf(t, c.s.objects); !reflect.DeepEqual(before, after) {
@@ -249,7 +250,7 @@ func TestOlderClientIsRefused(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		_, err := sheaf.Dial(c.speaking(ctx, oldFrames), c.configs[0], tallies())
-		if e, is := errors.AsType[*remote.RefusedError](err); !is || e.Kind != remote.RefusedFormat {
+		if e, is := errors.AsType[*remote.RefusedError](err); !is || e.Kind != refusalkind.Format {
 			t.Errorf("got %v, want a refusal of its format", err)
 		}
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/zap"
 
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -113,7 +114,7 @@ func (m *members) read(n *memberlist.Node) (remote.Member, *remote.RefusedError)
 		err = fmt.Errorf("meta is of %s", nameOf(member))
 	}
 	if err != nil {
-		return member, &remote.RefusedError{Peer: n.Name, Kind: remote.RefusedMeta, Reason: err.Error()}
+		return member, &remote.RefusedError{Peer: n.Name, Kind: refusalkind.Meta, Reason: err.Error()}
 	}
 	return member, m.own.refuse(n.Name, id)
 }

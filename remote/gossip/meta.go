@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -43,11 +44,11 @@ func (id identity) refuse(peer string, of identity) *remote.RefusedError {
 	e := &remote.RefusedError{Peer: peer}
 	switch {
 	case of.format != id.format:
-		e.Kind, e.Reason = remote.RefusedFormat, fmt.Sprintf("it has format %d, this instance %d", of.format, id.format)
+		e.Kind, e.Reason = refusalkind.Format, fmt.Sprintf("it has format %d, this instance %d", of.format, id.format)
 	case of.capacity != id.capacity:
-		e.Kind, e.Reason = remote.RefusedCapacity, fmt.Sprintf("it has a vnode_capacity of %d, this instance %d", of.capacity, id.capacity)
+		e.Kind, e.Reason = refusalkind.Capacity, fmt.Sprintf("it has a vnode_capacity of %d, this instance %d", of.capacity, id.capacity)
 	case of.app != id.app:
-		e.Kind, e.Reason = remote.RefusedApp, "it runs another app, or has other types or codecs"
+		e.Kind, e.Reason = refusalkind.App, "it runs another app, or has other types or codecs"
 	default:
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/remote/transport/internal/wire"
 )
@@ -41,7 +42,7 @@ func (h handshakes) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInf
 	// The listener's timer closes the connection if this takes too long.
 	over, err := h.t.secure(context.Background(), c, serverEnd)
 	if err != nil {
-		c.fail(&remote.RefusedError{Kind: remote.RefusedTLS, Reason: err.Error()})
+		c.fail(&remote.RefusedError{Kind: refusalkind.TLS, Reason: err.Error()})
 		return nil, nil, err
 	}
 	return over, accepted{conn: c, id: h.t.keys.identityOf(over)}, nil
@@ -64,11 +65,11 @@ func (t *Transport) gone(c *conn) {
 	case errors.As(cause, &refused):
 		t.refusals.refused(refusal(host, refused.Kind, "%s", refused.Reason))
 	case cause == errSilent:
-		t.refusals.refused(refusal(host, remote.RefusedSilent, "no hello within %v", handshakeTime))
+		t.refusals.refused(refusal(host, refusalkind.Silent, "no hello within %v", handshakeTime))
 	case cause == errCrowded:
-		t.refusals.refused(refusal(host, remote.RefusedCrowded, "%v: the oldest ones of this host are closed", errCrowded))
+		t.refusals.refused(refusal(host, refusalkind.Crowded, "%v: the oldest ones of this host are closed", errCrowded))
 	default:
-		t.refusals.refused(refusal(host, remote.RefusedProtocol, "it closed before a hello"))
+		t.refusals.refused(refusal(host, refusalkind.Protocol, "it closed before a hello"))
 	}
 }
 
@@ -83,7 +84,7 @@ func (t *Transport) accept(_ any, s grpc.ServerStream) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			a.conn.judge()
-			t.refusals.refused(refusal(host, remote.RefusedPanic, "%v", p))
+			t.refusals.refused(refusal(host, refusalkind.Panic, "%v", p))
 			err = status.Error(codes.Internal, "panic")
 		}
 	}()
@@ -117,10 +118,10 @@ func (t *Transport) judgeDialer(self remote.Hello, h wire.Hello, id identity) *r
 		return e
 	}
 	if h.Intended != self.Member.Instance {
-		return refusal(peer, remote.RefusedInstance, "this is instance %q, not %q", self.Member.Instance, h.Intended)
+		return refusal(peer, refusalkind.Instance, "this is instance %q, not %q", self.Member.Instance, h.Intended)
 	}
 	if p := t.peer(peer); h.Client && p != nil && !p.client {
-		return refusal(peer, remote.RefusedInstance, "a client goes by the name of member %q", peer)
+		return refusal(peer, refusalkind.Instance, "a client goes by the name of member %q", peer)
 	}
 	return t.judge(self, h.Hello, id)
 }

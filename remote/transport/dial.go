@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/remote/transport/internal/wire"
 )
@@ -56,8 +57,8 @@ func (t *Transport) dial(ctx context.Context, address string, hello wire.Hello) 
 	if err != nil {
 		l.close()
 		err = unanswered(ctx, l, peer, err)
-		if e := new(remote.RefusedError); t.keys == nil && (!errors.As(err, &e) || e.Kind == remote.RefusedProtocol) && t.demandsTLS(ctx, address) {
-			err = refusal(peer, remote.RefusedTLS, "it demands TLS, and this instance has no cluster.tls")
+		if e := new(remote.RefusedError); t.keys == nil && (!errors.As(err, &e) || e.Kind == refusalkind.Protocol) && t.demandsTLS(ctx, address) {
+			err = refusal(peer, refusalkind.TLS, "it demands TLS, and this instance has no cluster.tls")
 		}
 		return nil, answer, err
 	}
@@ -113,7 +114,7 @@ func (t *Transport) greet(l *link, peer string, hello wire.Hello) (remote.Hello,
 	case hello.Probe:
 		refused = stranger(self, answer.Hello, l.id)
 	case answer.Member.Instance != hello.Intended || answer.Client:
-		refused = refusal(peer, remote.RefusedInstance, "instance %q is at this address, not %q", answer.Member.Instance, hello.Intended)
+		refused = refusal(peer, refusalkind.Instance, "instance %q is at this address, not %q", answer.Member.Instance, hello.Intended)
 	default:
 		refused = t.judge(self, answer.Hello, l.id)
 	}
@@ -138,13 +139,13 @@ func unanswered(ctx context.Context, l *link, peer string, err error) error {
 	case errors.As(err, &refused):
 		return refused
 	case cause == errSilent:
-		return refusal(peer, remote.RefusedSilent, "no response within %v", handshakeTime)
+		return refusal(peer, refusalkind.Silent, "no response within %v", handshakeTime)
 	case isTLS(cause):
-		return refusal(peer, remote.RefusedTLS, "%v", cause)
+		return refusal(peer, refusalkind.TLS, "%v", cause)
 	case cause != nil && cause != errClosed:
 		return cause
 	}
-	return refusal(peer, remote.RefusedProtocol, "%s", status.Convert(err).Message())
+	return refusal(peer, refusalkind.Protocol, "%s", status.Convert(err).Message())
 }
 
 // watched records the errors of TLS, which the connection below does not see.

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/grpc/mem"
 
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/remote/transport/internal/wire"
 )
@@ -24,13 +25,13 @@ func refusal(peer, kind, format string, args ...any) *remote.RefusedError {
 	return &remote.RefusedError{Peer: peer, Kind: kind, Reason: fmt.Sprintf(format, args...)}
 }
 
-// refusedBy returns a refusal that the peer sent. An unknown kind becomes [remote.RefusedProtocol].
+// refusedBy returns a refusal that the peer sent. An unknown kind becomes [refusalkind.Protocol].
 func refusedBy(peer, kind, reason string) *remote.RefusedError {
 	switch kind {
-	case remote.RefusedCertificate, remote.RefusedCluster, remote.RefusedFormat, remote.RefusedInstance, remote.RefusedByCheck, remote.RefusedStore,
-		remote.RefusedFrame, remote.RefusedSize, remote.RefusedByHandler, remote.RefusedPanic:
+	case refusalkind.Certificate, refusalkind.Cluster, refusalkind.Format, refusalkind.Instance, refusalkind.ByCheck, refusalkind.Store,
+		refusalkind.Frame, refusalkind.Size, refusalkind.ByHandler, refusalkind.Panic:
 	default:
-		kind = remote.RefusedProtocol
+		kind = refusalkind.Protocol
 	}
 	return refusal(peer, kind, "the peer says: %s", reason)
 }
@@ -41,9 +42,9 @@ func stranger(self, h remote.Hello, id identity) *remote.RefusedError {
 	peer := h.Member.Instance
 	switch {
 	case !id.allows(h):
-		return refusal(peer, remote.RefusedCertificate, "the certificate is of %q, not of %q", id.names, id.wanted(h))
+		return refusal(peer, refusalkind.Certificate, "the certificate is of %q, not of %q", id.names, id.wanted(h))
 	case h.Cluster != self.Cluster:
-		return refusal(peer, remote.RefusedCluster, "cluster %q, not %q", h.Cluster, self.Cluster)
+		return refusal(peer, refusalkind.Cluster, "cluster %q, not %q", h.Cluster, self.Cluster)
 	}
 	return nil
 }
@@ -58,15 +59,15 @@ func (t *Transport) judge(self, h remote.Hello, id identity) *remote.RefusedErro
 	case max(h.Lowest, self.Lowest) > min(h.Highest, self.Highest):
 		const text = "another release: %.80q speaks the wire formats %d to %d, and %.80q %d to %d: " +
 			"stop the older members, and run one release of Sheaf on all members and clients"
-		return refusal(peer, remote.RefusedFormat, text,
+		return refusal(peer, refusalkind.Format, text,
 			h.Member.Instance, h.Lowest, h.Highest, self.Member.Instance, self.Lowest, self.Highest)
 	case peer == "":
-		return refusal(peer, remote.RefusedInstance, "it has no name")
+		return refusal(peer, refusalkind.Instance, "it has no name")
 	case peer == self.Member.Instance:
-		return refusal(peer, remote.RefusedInstance, "it goes by the name of this instance")
+		return refusal(peer, refusalkind.Instance, "it goes by the name of this instance")
 	}
 	if err := t.cfg.Handler.Check(h); err != nil {
-		kind := remote.RefusedByCheck
+		kind := refusalkind.ByCheck
 		if e := new(remote.RefusedError); errors.As(err, &e) {
 			kind, err = e.Kind, errors.New(e.Reason)
 		}
@@ -114,9 +115,9 @@ func notHello(peer string, err error) *remote.RefusedError {
 	var format *wire.FormatError
 	switch {
 	case errors.As(err, &format):
-		return refusal(peer, remote.RefusedFormat, "%v", err)
+		return refusal(peer, refusalkind.Format, "%v", err)
 	case err == nil:
 		err = errors.New("what came first is no hello")
 	}
-	return refusal(peer, remote.RefusedProtocol, "%v", err)
+	return refusal(peer, refusalkind.Protocol, "%v", err)
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/remote/transport"
 )
@@ -86,7 +87,7 @@ func TestProbeSaysWhoIsThere(t *testing.T) {
 		}
 		b.change(func() { b.hello.Cluster = "d" })
 		var refused *remote.RefusedError
-		if _, err := a.Probe(t.Context(), b.Address()); !errors.As(err, &refused) || refused.Kind != remote.RefusedCluster {
+		if _, err := a.Probe(t.Context(), b.Address()); !errors.As(err, &refused) || refused.Kind != refusalkind.Cluster {
 			t.Errorf("probe of another cluster: %v", err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
@@ -119,7 +120,7 @@ func TestCertificatesAreReadAgain(t *testing.T) {
 	goesOn(t, a, b)
 	late := open(t, "", "a", client, func(cfg *remote.TransportConfig, _ *handler) { *cfg = withCert(*cfg, old, "a") })
 	late.Dial([]remote.Member{b.member()})
-	late.refusedOnce(t, remote.RefusedTLS, 1)
+	late.refusedOnce(t, refusalkind.TLS, 1)
 }
 
 func copyFile(t *testing.T, from, to string) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -13,6 +14,6 @@ func TestPlainDialerLearnsThatTLSIsDemanded(t *testing.T) {
 	eventually(t, "a refusal that names TLS", func() bool {
 		_, err := a.Probe(t.Context(), b.Address())
 		refused, is := errors.AsType[*remote.RefusedError](err)
-		return is && refused.Kind == remote.RefusedTLS
+		return is && refused.Kind == refusalkind.TLS
 	})
 }

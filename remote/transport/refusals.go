@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -44,7 +45,7 @@ func (r *refusals) refused(e *remote.RefusedError) {
 	defer r.counted(e) // count last, so that the reason is in the log once the count is visible
 	kind := e.Kind
 	key := kind
-	if kind == remote.RefusedByCheck {
+	if kind == refusalkind.ByCheck {
 		key = e.Reason // the handler has several reasons
 	}
 	if r.first(e.Peer, key) {
@@ -92,7 +93,7 @@ func (r *refusals) connected(peer string) {
 	defer r.mu.Unlock()
 	for kind := range r.logged[peer] {
 		switch kind {
-		case remote.RefusedFrame, remote.RefusedSize, remote.RefusedByHandler, remote.RefusedPanic, unencodable:
+		case refusalkind.Frame, refusalkind.Size, refusalkind.ByHandler, refusalkind.Panic, unencodable:
 		default:
 			delete(r.logged[peer], kind)
 			r.size--

@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 	"google.golang.org/grpc/mem"
 
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/remote/transport/internal/wire"
 )
@@ -45,12 +46,12 @@ func TestMismatchesAreRefused(t *testing.T) {
 		kind   string
 		reason string
 	}{
-		{"cluster", nothing, func(_ *remote.TransportConfig, h *handler) { h.hello.Cluster = "d" }, "b", remote.RefusedCluster, `"d"`},
-		{"format", nothing, func(_ *remote.TransportConfig, h *handler) { h.hello.Lowest, h.hello.Highest = 2, 3 }, "b", remote.RefusedFormat, "2 to 3"},
-		{"the dialer's capacity", nothing, capacity("a"), "b", remote.RefusedByCheck, "capacity 256, not 512"},
-		{"the acceptor's capacity", capacity("b"), nothing, "b", remote.RefusedByCheck, "capacity 256, not 512"},
-		{"another id at the address", nothing, nothing, "x", remote.RefusedInstance, `"x"`},
-		{"another incarnation", onlyKnown, nothing, "b", remote.RefusedByCheck, "another incarnation"},
+		{"cluster", nothing, func(_ *remote.TransportConfig, h *handler) { h.hello.Cluster = "d" }, "b", refusalkind.Cluster, `"d"`},
+		{"format", nothing, func(_ *remote.TransportConfig, h *handler) { h.hello.Lowest, h.hello.Highest = 2, 3 }, "b", refusalkind.Format, "2 to 3"},
+		{"the dialer's capacity", nothing, capacity("a"), "b", refusalkind.ByCheck, "capacity 256, not 512"},
+		{"the acceptor's capacity", capacity("b"), nothing, "b", refusalkind.ByCheck, "capacity 256, not 512"},
+		{"another id at the address", nothing, nothing, "x", refusalkind.Instance, `"x"`},
+		{"another incarnation", onlyKnown, nothing, "b", refusalkind.ByCheck, "another incarnation"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			secured(t, []string{"a", "b", "third"}, func(t *testing.T, dir string) {
@@ -110,10 +111,10 @@ func TestStrangersThatListenAreRefused(t *testing.T) {
 		do         func(net.Conn)
 		plain, tls string // kinds of refusal
 	}{
-		{"silent", silent, remote.RefusedSilent, remote.RefusedSilent},
-		{"garbage", say(garbage), remote.RefusedProtocol, remote.RefusedTLS},
-		{"HTTP", say(answer), remote.RefusedProtocol, remote.RefusedTLS},
-		{"TLS alert", say(alert), remote.RefusedSilent, remote.RefusedTLS},
+		{"silent", silent, refusalkind.Silent, refusalkind.Silent},
+		{"garbage", say(garbage), refusalkind.Protocol, refusalkind.TLS},
+		{"HTTP", say(answer), refusalkind.Protocol, refusalkind.TLS},
+		{"TLS alert", say(alert), refusalkind.Silent, refusalkind.TLS},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -124,7 +125,7 @@ func TestStrangersThatListenAreRefused(t *testing.T) {
 				if dir != "" {
 					kind = c.tls
 				}
-				if kind == remote.RefusedSilent {
+				if kind == refusalkind.Silent {
 					times = 1 // each attempt takes seconds
 				}
 				a.refusedOnce(t, kind, times)
@@ -142,11 +143,11 @@ func TestStrangersThatDialAreRefused(t *testing.T) {
 		do         func(net.Conn)
 		plain, tls string
 	}{
-		{"silent", silent, remote.RefusedSilent, remote.RefusedSilent},
-		{"garbage", say(garbage), remote.RefusedProtocol, remote.RefusedTLS},
-		{"HTTP", say(request), remote.RefusedProtocol, remote.RefusedTLS},
-		{"TLS alert", say(alert), remote.RefusedSilent, remote.RefusedTLS},
-		{"HTTP/2 without a stream", say("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00"), remote.RefusedSilent, remote.RefusedTLS},
+		{"silent", silent, refusalkind.Silent, refusalkind.Silent},
+		{"garbage", say(garbage), refusalkind.Protocol, refusalkind.TLS},
+		{"HTTP", say(request), refusalkind.Protocol, refusalkind.TLS},
+		{"TLS alert", say(alert), refusalkind.Silent, refusalkind.TLS},
+		{"HTTP/2 without a stream", say("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00"), refusalkind.Silent, refusalkind.TLS},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -182,14 +183,14 @@ func TestHalfOpenConnectionsAreBounded(t *testing.T) {
 	t.Parallel()
 	secured(t, []string{"a", "b"}, func(t *testing.T, dir string) {
 		a, b := open(t, dir, "a"), open(t, dir, "b")
-		for n := 0; a.Refused()[remote.RefusedCrowded] < 20; n++ {
+		for n := 0; a.Refused()[refusalkind.Crowded] < 20; n++ {
 			c, err := net.Dial("tcp", a.Address())
 			if err != nil || n == 3000 {
 				t.Fatalf("%d connections: %v, refused %v", n, err, a.Refused())
 			}
 			t.Cleanup(func() { _ = c.Close() })
 		}
-		a.refusedOnce(t, remote.RefusedCrowded, 20)
+		a.refusedOnce(t, refusalkind.Crowded, 20)
 		b.Dial([]remote.Member{a.member()})
 		goesOn(t, b, a)
 	})
@@ -204,11 +205,11 @@ func TestCertificatesOfOthersAreRefused(t *testing.T) {
 		options         []option
 		theirs, ours    string
 	}{
-		{"another authority", foreign, "x", nil, remote.RefusedTLS, remote.RefusedTLS},
-		{"another instance", dir, "b", nil, remote.RefusedCertificate, remote.RefusedCertificate},
-		{"a client's", dir, "client", nil, remote.RefusedCertificate, remote.RefusedCertificate},
-		{"none", "", "", nil, remote.RefusedTLS, ""},
-		{"a client with that of another", dir, "b", []option{client}, remote.RefusedCertificate, remote.RefusedCertificate},
+		{"another authority", foreign, "x", nil, refusalkind.TLS, refusalkind.TLS},
+		{"another instance", dir, "b", nil, refusalkind.Certificate, refusalkind.Certificate},
+		{"a client's", dir, "client", nil, refusalkind.Certificate, refusalkind.Certificate},
+		{"none", "", "", nil, refusalkind.TLS, ""},
+		{"a client with that of another", dir, "b", []option{client}, refusalkind.Certificate, refusalkind.Certificate},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			name := strings.ReplaceAll(c.name, " ", "-")
@@ -242,15 +243,15 @@ func TestBadFramesCloseTheirConnection(t *testing.T) {
 		data []byte
 		kind string
 	}{
-		{"garbage", []byte(garbage), remote.RefusedFrame},
-		{"half a frame", frame(wire.KindPlain, 0, []byte("hello"))[:8], remote.RefusedFrame},
-		{"a repeated number", append(frame(wire.KindTracked, 1, nil), frame(wire.KindTracked, 1, nil)...), remote.RefusedFrame},
-		{"a second hello", wire.AppendHello(nil, wire.Hello{}), remote.RefusedFrame},
-		{"an acknowledgement of nothing", wire.AppendDone(nil, []wire.Range{{First: 1, Last: 1 << 60}}), remote.RefusedFrame},
-		{"a frame above the limit", frame(wire.KindPlain, 0, make([]byte, 1<<20+1)), remote.RefusedFrame},
-		{"100 MB", frame(wire.KindPlain, 0, make([]byte, 100<<20)), remote.RefusedSize},
-		{"what the handler refuses", frame(wire.KindPlain, 0, []byte("error")), remote.RefusedByHandler},
-		{"what the handler panics at", frame(wire.KindTracked, 1, []byte("panic")), remote.RefusedPanic},
+		{"garbage", []byte(garbage), refusalkind.Frame},
+		{"half a frame", frame(wire.KindPlain, 0, []byte("hello"))[:8], refusalkind.Frame},
+		{"a repeated number", append(frame(wire.KindTracked, 1, nil), frame(wire.KindTracked, 1, nil)...), refusalkind.Frame},
+		{"a second hello", wire.AppendHello(nil, wire.Hello{}), refusalkind.Frame},
+		{"an acknowledgement of nothing", wire.AppendDone(nil, []wire.Range{{First: 1, Last: 1 << 60}}), refusalkind.Frame},
+		{"a frame above the limit", frame(wire.KindPlain, 0, make([]byte, 1<<20+1)), refusalkind.Frame},
+		{"100 MB", frame(wire.KindPlain, 0, make([]byte, 100<<20)), refusalkind.Size},
+		{"what the handler refuses", frame(wire.KindPlain, 0, []byte("error")), refusalkind.ByHandler},
+		{"what the handler panics at", frame(wire.KindTracked, 1, []byte("panic")), refusalkind.Panic},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/remote/transport/internal/wire"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -121,7 +122,7 @@ func (s *session) refuse(kind string, reason any) *remote.RefusedError {
 func (s *session) lost(err error) error {
 	switch {
 	case status.Code(err) == codes.ResourceExhausted:
-		return s.refuse(remote.RefusedSize, status.Convert(err).Message())
+		return s.refuse(refusalkind.Size, status.Convert(err).Message())
 	case s.conn.failure() != nil:
 		return s.conn.failure()
 	case errors.Is(err, io.EOF):
@@ -134,7 +135,7 @@ func (s *session) lost(err error) error {
 func (s *session) read() (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = s.refuse(remote.RefusedPanic, p)
+			err = s.refuse(refusalkind.Panic, p)
 		}
 	}()
 	r := wire.NewReader(s.t.cfg.MaxFrame)
@@ -164,7 +165,7 @@ func (s *session) readFrames(r *wire.Reader) error {
 			err = s.take(f)
 		}
 		if errors.Is(err, wire.ErrFormat) {
-			return s.refuse(remote.RefusedFrame, err)
+			return s.refuse(refusalkind.Frame, err)
 		}
 		if err != nil || !ok {
 			return err
@@ -177,7 +178,7 @@ func (s *session) take(f wire.Frame) error {
 	switch f.Kind {
 	case wire.KindPlain, wire.KindTracked:
 		if !s.receives {
-			return s.refuse(remote.RefusedFrame, "data came where only acknowledgements do")
+			return s.refuse(refusalkind.Frame, "data came where only acknowledgements do")
 		}
 		var done func()
 		if f.Kind == wire.KindTracked {
@@ -185,7 +186,7 @@ func (s *session) take(f wire.Frame) error {
 		}
 		s.received.Add(1)
 		if err := s.t.cfg.Handler.Receive(s.hello, f.Body, done); err != nil {
-			return s.refuse(remote.RefusedByHandler, err)
+			return s.refuse(refusalkind.ByHandler, err)
 		}
 		return nil
 	case wire.KindDone:
@@ -202,7 +203,7 @@ func (s *session) take(f wire.Frame) error {
 	case wire.KindAlive:
 		return nil
 	default:
-		return s.refuse(remote.RefusedFrame, fmt.Sprintf("a frame of kind %d came after the hellos", f.Kind))
+		return s.refuse(refusalkind.Frame, fmt.Sprintf("a frame of kind %d came after the hellos", f.Kind))
 	}
 }
 
@@ -212,14 +213,14 @@ func (s *session) takeDone(body []byte) error {
 		return err
 	}
 	if s.queue == nil {
-		return s.refuse(remote.RefusedFrame, "an acknowledgement came where nothing is sent")
+		return s.refuse(refusalkind.Frame, "an acknowledgement came where nothing is sent")
 	}
 	done, ok := s.queue.done(nil, ranges...)
 	for _, f := range done {
 		f.Done()
 	}
 	if !ok {
-		return s.refuse(remote.RefusedFrame, "an acknowledgement came of what was not sent")
+		return s.refuse(refusalkind.Frame, "an acknowledgement came of what was not sent")
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend/backendtest"
-	"github.com/sheaf-go/sheaf/remote"
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 )
 
 const (
@@ -97,7 +97,7 @@ func (b *bed) denyStore(victim *process) (string, func()) {
 
 // refuse makes the others refuse a process until its end.
 func (b *bed) refuse(victim *process) (string, func()) {
-	b.net.Refuse(victim.id, remote.RefusedTLS)
+	b.net.Refuse(victim.id, refusalkind.TLS)
 	for _, other := range b.members {
 		b.net.Reset(victim.id, other)
 	}

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
-	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/engine/timelinekind"
 	"github.com/sheaf-go/sheaf/window"
 )
 
 func restores(timeline []sheaf.TimelineEntry) (n int) {
 	for _, e := range timeline {
-		if e.Step == api.StepRestore {
+		if e.Kind == timelinekind.Restore {
 			n++
 		}
 	}

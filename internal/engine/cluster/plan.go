@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
+	"github.com/sheaf-go/sheaf/internal/engine/timelinekind"
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -60,7 +61,7 @@ func (p *Plans) Moves(a vnode.Attempt, v vnode.ID) bool {
 		return false
 	}
 	if !t.stopped.Swap(true) {
-		p.process.Timeline().Note(time.Time{}, api.StepMove, "vnodes stop, to move with epoch %d", a.Number)
+		p.process.Timeline().Note(time.Time{}, timelinekind.Move, "vnodes stop, to move with epoch %d", a.Number)
 	}
 	return true
 }

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/internal/ledger"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -47,10 +48,10 @@ func showsLife(err error) bool {
 	if !refused {
 		return false
 	}
-	if e.Kind == remote.RefusedByCheck {
+	if e.Kind == refusalkind.ByCheck {
 		return !strings.HasSuffix(e.Reason, errStarting.Error()) && !strings.HasSuffix(e.Reason, needOneURL)
 	}
-	return slices.Contains([]string{remote.RefusedTLS, remote.RefusedCertificate, remote.RefusedCluster, remote.RefusedFormat}, e.Kind)
+	return slices.Contains([]string{refusalkind.TLS, refusalkind.Certificate, refusalkind.Cluster, refusalkind.Format}, e.Kind)
 }
 
 // refusedForStore reports whether an error is the refusal of a process with another store.

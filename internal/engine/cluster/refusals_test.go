@@ -7,20 +7,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/internal/ledger"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 func TestRefusalsBarTheSmallerSide(t *testing.T) {
-	tls := &remote.RefusedError{Kind: remote.RefusedTLS}
+	tls := &remote.RefusedError{Kind: refusalkind.TLS}
 	dials := map[rune][]error{
 		'+': {tls, nil},                  // this instance, or connected to it
 		'-': {tls, io.EOF},               // refuses, though one reason got lost
 		'x': {tls, syscall.ECONNREFUSED}, // has died
 		'?': { // another process has its address
-			&remote.RefusedError{Kind: remote.RefusedInstance}, &remote.RefusedError{Kind: remote.RefusedProtocol},
-			&remote.RefusedError{Kind: remote.RefusedByCheck, Reason: "the peer says: " + errStarting.Error()},
+			&remote.RefusedError{Kind: refusalkind.Instance}, &remote.RefusedError{Kind: refusalkind.Protocol},
+			&remote.RefusedError{Kind: refusalkind.ByCheck, Reason: "the peer says: " + errStarting.Error()},
 		},
 	}
 	for members, barred := range map[string]bool{ // the first one coordinates

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/engine/timelinekind"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -42,7 +43,7 @@ func (w *watcher) lookAtPace(s *actorSlot) {
 	}
 	if slow && halt {
 		s.watch.Halt()
-		w.Process.Timeline().Note(time.Time{}, api.StepReplay, "vnode %d restarts, to get its backlog in small parts", s.vnode)
+		w.Process.Timeline().Note(time.Time{}, timelinekind.Replay, "vnode %d restarts, to get its backlog in small parts", s.vnode)
 	}
 	switch named, was := w.named[s.vnode]; {
 	case slow && pace.Each >= namedFrom:

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/engine/timelinekind"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
@@ -34,41 +35,41 @@ type Timeline struct {
 // NewTimeline returns an empty timeline that logs to log.
 func NewTimeline(log *zap.Logger) *Timeline { return &Timeline{log: log} }
 
-// Note adds an entry for a step that ends now. If began is zero, the entry has no duration.
-func (t *Timeline) Note(began time.Time, step api.Step, format string, args ...any) {
-	t.NoteAt(began, time.Now(), step, format, args...)
+// Note adds an entry for something that ends now. If began is zero, the entry has no duration.
+func (t *Timeline) Note(began time.Time, kind, format string, args ...any) {
+	t.NoteAt(began, time.Now(), kind, format, args...)
 }
 
-// NoteAt is Note for a step that ended at the given time.
-func (t *Timeline) NoteAt(began, over time.Time, step api.Step, format string, args ...any) {
-	if step == api.StepReady {
+// NoteAt is Note for something that ended at the given time.
+func (t *Timeline) NoteAt(began, over time.Time, kind, format string, args ...any) {
+	if kind == timelinekind.Ready {
 		t.ready.Store(true)
 	}
-	t.note(t.levelOf(step), began, over, step, fmt.Sprintf(format, args...))
+	t.note(t.levelOf(kind), began, over, kind, fmt.Sprintf(format, args...))
 }
 
 // NoteAbout is Note for an entry about the source or the output with a name. The user's log leaves out those that
 // Sheaf has for itself, such as the output of calls.
-func (t *Timeline) NoteAbout(name string, began time.Time, step api.Step, format string, args ...any) {
+func (t *Timeline) NoteAbout(name string, began time.Time, kind, format string, args ...any) {
 	level := zapcore.InfoLevel
 	if strings.HasPrefix(name, "sheaf:") && !strings.HasPrefix(name, layout.Inlet) {
 		level = zapcore.DebugLevel
 	}
-	t.note(level, began, time.Now(), step, fmt.Sprintf(format, args...))
+	t.note(level, began, time.Now(), kind, fmt.Sprintf(format, args...))
 }
 
-func (t *Timeline) note(level zapcore.Level, began, over time.Time, step api.Step, detail string) {
-	e := api.TimelineEntry{At: over, Step: step, Detail: detail}
+func (t *Timeline) note(level zapcore.Level, began, over time.Time, kind, detail string) {
+	e := api.TimelineEntry{At: over, Kind: kind, Detail: detail}
 	if !began.IsZero() {
 		e.Took = over.Sub(began)
 	}
 	t.add(e)
-	t.log.Log(level, string(step), zap.String("detail", e.Detail), zap.Duration("took", e.Took))
+	t.log.Log(level, kind, zap.String("detail", e.Detail), zap.Duration("took", e.Took))
 }
 
-// levelOf keeps the engine's part of a start out of a user's log. Later, the same steps tell of a recovery.
-func (t *Timeline) levelOf(step api.Step) zapcore.Level {
-	routine := step == api.StepProbe || step == api.StepFind || step == api.StepTakeOver || step == api.StepRestore
+// levelOf keeps the engine's part of a start out of a user's log. Later, the same entries tell of a recovery.
+func (t *Timeline) levelOf(kind string) zapcore.Level {
+	routine := kind == timelinekind.Probe || kind == timelinekind.Find || kind == timelinekind.TakeOver || kind == timelinekind.Restore
 	if routine && !t.ready.Load() {
 		return zapcore.DebugLevel
 	}

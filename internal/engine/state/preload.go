@@ -3,7 +3,7 @@ package state
 import (
 	"time"
 
-	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/internal/engine/timelinekind"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -24,7 +24,7 @@ func (s *Restorer) Preload() error {
 	switch {
 	case err == nil && s.preloaded.Swap(true): // only the first load is whole
 	case err == nil:
-		s.process.Timeline().Note(began, api.StepRestore, "%d snapshots of epoch %d, %d bytes, %d requests, in advance",
+		s.process.Timeline().Note(began, timelinekind.Restore, "%d snapshots of epoch %d, %d bytes, %d requests, in advance",
 			len(all), epoch, s.meterPreloaded(), s.asked().Total().Asked-asked)
 	case s.damaged(err, rec):
 		return err

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
@@ -82,7 +83,7 @@ func (s *session) receive() {
 				return
 			}
 			if err := s.handle(f); err != nil {
-				s.end(&remote.RefusedError{Peer: s.to.Member.Instance, Kind: remote.RefusedByHandler, Reason: err.Error()})
+				s.end(&remote.RefusedError{Peer: s.to.Member.Instance, Kind: refusalkind.ByHandler, Reason: err.Error()})
 				return
 			}
 			s.underway.Add(-1)
@@ -102,7 +103,7 @@ func (s *session) handle(f frame) error {
 		f.data[i] = 0xa5 // the handler must not keep it
 	}
 	if err != nil {
-		s.target.countRefusal(remote.RefusedByHandler)
+		s.target.countRefusal(refusalkind.ByHandler)
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/sheaf-go/sheaf/internal/base/refusalkind"
 	"github.com/sheaf-go/sheaf/remote"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -173,17 +174,17 @@ func (t *transport) check(peer remote.Hello, intended string) error {
 		return &remote.RefusedError{Peer: self.Member.Instance, Kind: kind, Reason: fmt.Sprint(reason)}
 	}
 	if intended != self.Member.Instance {
-		return refuse(remote.RefusedInstance, "this is instance "+self.Member.Instance)
+		return refuse(refusalkind.Instance, "this is instance "+self.Member.Instance)
 	}
 	if max(peer.Lowest, self.Lowest) > min(peer.Highest, self.Highest) {
-		return refuse(remote.RefusedFormat, "another release")
+		return refuse(refusalkind.Format, "another release")
 	}
 	err := t.cfg.Handler.Check(peer)
 	if known := new(remote.RefusedError); errors.As(err, &known) {
 		return refuse(known.Kind, known.Reason)
 	}
 	if err != nil {
-		return refuse(remote.RefusedByCheck, err)
+		return refuse(refusalkind.ByCheck, err)
 	}
 	return nil
 }
