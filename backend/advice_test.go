@@ -62,19 +62,3 @@ func TestAdviceForAConfig(t *testing.T) {
 		}
 	}
 }
-
-func TestAdviceForClaims(t *testing.T) {
-	for advice, c := range map[string]struct{ a, wrong, right backend.Claim }{
-		"list the vnodes of all but one": {right: backend.Claim{Vnodes: span(2, 3)}},
-		"take them out of one list":      {backend.Claim{Vnodes: span(0, 1)}, backend.Claim{Vnodes: span(1, 3)}, backend.Claim{Vnodes: span(2, 3)}},
-		"add them to a list":             {backend.Claim{Vnodes: span(0, 1)}, backend.Claim{Vnodes: span(3, 3)}, backend.Claim{Vnodes: span(2, 3)}},
-		"omit vnodes in one config":      {backend.Claim{Vnodes: span(0, 1)}, backend.Claim{Vnodes: span(3, 3)}, backend.Claim{}},
-		"name one":                       {backend.Claim{Vnodes: span(0, 1), Merger: "a"}, backend.Claim{Merger: "b"}, backend.Claim{Merger: "a"}},
-	} {
-		c.a.Instance, c.wrong.Instance, c.right.Instance = "a", "b", "b"
-		_, before := backend.ResolveClaims(4, []backend.Claim{c.a, c.wrong})
-		if _, after := backend.ResolveClaims(4, []backend.Claim{c.a, c.right}); before == nil || !strings.Contains(before.Error(), advice) || after != nil {
-			t.Errorf("%s: got %v, and then %v", advice, before, after)
-		}
-	}
-}

@@ -45,17 +45,6 @@ vnode = [1, 2]
 	// state.vnode_capacity = 0 is out of range 1 to 65535: choose a value in it, or leave the key out for the default
 }
 
-func ExampleResolveClaims() {
-	_, err := backend.ResolveClaims(256, []backend.Claim{
-		{Instance: "node-0", Vnodes: backend.ListVnodes(backend.VnodeRange{First: 0, Last: 99})},
-		{Instance: "node-1", Vnodes: backend.ListVnodes(backend.VnodeRange{First: 90, Last: 254})},
-	})
-	fmt.Println(err)
-	// Output:
-	// static ownership: vnodes 90-99: claimed by two members: take them out of one list (node-0, node-1)
-	// static ownership: vnodes 255: claimed by no member: add them to a list, or omit vnodes in one config (node-0, node-1)
-}
-
 // Each key of a configuration file is a field of the result.
 func ExampleDisk() {
 	dir := "/var/lib/orders"

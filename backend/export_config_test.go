@@ -7,7 +7,7 @@ func (c Config) Equal(other Config) bool {
 	for _, x := range []*Config{&c, &other} {
 		x.SeedPeers = append([]string{}, x.SeedPeers...) // no list equals an empty one
 		if x.Vnodes != nil {
-			x.Vnodes = ListVnodes(x.Vnodes.normal()...)
+			x.Vnodes = ListVnodes(x.Vnodes.Normal()...)
 		}
 	}
 	return reflect.DeepEqual(c, other)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/partition/placement"
 )
 
 // The sample configs are valid, and those of the three static members together own all vnodes.
@@ -14,7 +15,7 @@ func TestSampleConfigsAreValid(t *testing.T) {
 	if err != nil || len(paths) != 5 {
 		t.Fatalf("configs: got %v, %v, want 5", paths, err)
 	}
-	var claims []backend.Claim
+	var claims []placement.Claim
 	for _, path := range paths {
 		c, err := backend.Load(path)
 		if err != nil {
@@ -31,12 +32,12 @@ func TestSampleConfigsAreValid(t *testing.T) {
 			t.Errorf("%s: got peers %v, want two", path, c.SeedPeers)
 		}
 		if filepath.Base(path) != "tls.toml" {
-			claims = append(claims, c.Claim())
+			claims = append(claims, placement.ClaimOf(c))
 		} else if c.Cluster.TLS == (backend.TLS{}) {
 			t.Errorf("%s: got no TLS", path)
 		}
 	}
-	if _, err := backend.ResolveClaims(256, claims); err != nil {
+	if _, err := placement.ResolveClaims(256, claims); err != nil {
 		t.Errorf("the members' vnodes: %v", err)
 	}
 }

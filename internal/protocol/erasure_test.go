@@ -6,9 +6,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/erase"
 	"github.com/sheaf-go/sheaf/internal/ledger"
+	"github.com/sheaf-go/sheaf/internal/partition/placement"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -41,7 +41,7 @@ func eraseAfter(t *testing.T, lateNews func(*protocol.CoordinatorRules) []protoc
 	round := steer.Round{Seq: 9, Asked: true, High: 3, Old: 4, Clean: 11, Delivered: 12, Released: 12}
 	rec.Erasure.Round = round
 	cluster := protocol.Cluster{
-		Report:    protocol.MemberReport{From: self, Claim: backend.Claim{Instance: "a"}},
+		Report:    protocol.MemberReport{From: self, Claim: placement.Claim{Instance: "a"}},
 		Placement: protocol.Placement{Static: []string{"a"}},
 		Program:   ledger.Program{Outputs: outputs},
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/ledger"
+	"github.com/sheaf-go/sheaf/internal/partition/placement"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -56,7 +56,7 @@ type MemberReport struct {
 	// Since is the version of the assignment with which the Supersedes incarnation joined. Without it, when two processes that
 	// cannot reach each other alternate, an old report would become valid again each time the other process is named again.
 	Since uint64
-	Claim backend.Claim // vnodes that this member claims, in a static cluster
+	Claim placement.Claim // vnodes that this member claims, in a static cluster
 
 	Zone            string
 	Weight          uint32

@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/ledger"
+	"github.com/sheaf-go/sheaf/internal/partition/placement"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -16,7 +16,7 @@ import (
 func termOn(rec *ledger.Record) *protocol.CoordinatorRules {
 	self := vnode.Member{Instance: "a", Incarnation: uuid.New()}
 	cluster := protocol.Cluster{
-		Report:    protocol.MemberReport{From: self, Claim: backend.Claim{Instance: "a"}},
+		Report:    protocol.MemberReport{From: self, Claim: placement.Claim{Instance: "a"}},
 		Placement: protocol.Placement{Static: []string{"a"}},
 	}
 	limits := protocol.CoordinatorLimits{Interval: time.Second, Timeout: time.Second, Retain: 9, Step: 3}

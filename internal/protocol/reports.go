@@ -3,7 +3,7 @@ package protocol
 import (
 	"time"
 
-	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/partition/placement"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -91,7 +91,7 @@ func (r *reports) leases(a vnode.Assignment) map[string]time.Duration {
 // claimedOwners returns for each vnode the member of a static cluster that claims it. It fails if a report is missing, or if the
 // claims contradict each other.
 func (r *reports) claimedOwners(static []string, vnodes int) ([]string, error) {
-	var claims []backend.Claim
+	var claims []placement.Claim
 	var absent []string
 	for _, id := range static {
 		if m, heard := r.newest[id]; heard {
@@ -103,7 +103,7 @@ func (r *reports) claimedOwners(static []string, vnodes int) ([]string, error) {
 	if len(absent) > 0 {
 		return nil, &AbsentError{absent}
 	}
-	o, err := backend.ResolveClaims(vnodes, claims)
+	o, err := placement.ResolveClaims(vnodes, claims)
 	if err != nil {
 		return nil, err
 	}

@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/ledger"
+	"github.com/sheaf-go/sheaf/internal/partition/placement"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -23,7 +23,7 @@ func withLaggingSink(members ...string) *protocol.CoordinatorRules {
 		Assignment: vnode.Assignment{Owners: []int{vnode.Unowned, vnode.Unowned}},
 	}
 	cluster := protocol.Cluster{
-		Report:    protocol.MemberReport{From: self, Claim: backend.Claim{Instance: "a"}},
+		Report:    protocol.MemberReport{From: self, Claim: placement.Claim{Instance: "a"}},
 		Placement: protocol.Placement{Static: members},
 		Program:   ledger.Program{Outputs: outputs},
 	}

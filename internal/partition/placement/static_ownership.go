@@ -1,4 +1,4 @@
-package backend
+package placement
 
 import (
 	"cmp"
@@ -7,14 +7,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // Claim is the static ownership that one member's config asks for.
 type Claim struct {
 	Instance string
-	Vnodes   *VnodeList // nil: all vnodes that no other member lists
-	Merger   string     // instance id of the merger; empty if the config names none
+	Vnodes   *backend.VnodeList // nil: all vnodes that no other member lists
+	Merger   string             // instance id of the merger; empty if the config names none
 }
 
 // Ownership assigns the vnodes and the merger of a static cluster to members.
@@ -27,8 +28,8 @@ type Ownership struct {
 // OwnershipError is a contradiction between the claims of members.
 type OwnershipError struct {
 	Problem   string
-	Claimants []string  // members with contradicting configs, ascending
-	Vnodes    VnodeList // vnodes with the problem; may be empty
+	Claimants []string          // members with contradicting configs, ascending
+	Vnodes    backend.VnodeList // vnodes with the problem; may be empty
 }
 
 func (e *OwnershipError) Error() string {
@@ -43,8 +44,8 @@ func (e *OwnershipError) Error() string {
 	return "static ownership: " + about + e.Problem + who
 }
 
-// Claim returns the claim of this config.
-func (c Config) Claim() Claim {
+// ClaimOf returns the claim of a config.
+func ClaimOf(c backend.Config) Claim {
 	return Claim{Instance: c.Instance(), Vnodes: c.Clone().Vnodes, Merger: c.MergerInstance}
 }
 
@@ -61,7 +62,7 @@ func ResolveClaims(capacity int, claims []Claim) (Ownership, error) {
 	r := claimResolver{
 		claims: claims,
 		owners: slices.Repeat([]int{vnode.Unowned}, capacity),
-		shared: map[[2]int]VnodeList{},
+		shared: map[[2]int]backend.VnodeList{},
 	}
 	if r.checkMembers(); len(r.errs) > 0 {
 		return Ownership{}, errors.Join(r.errs...) // the other checks need unique members
@@ -84,12 +85,12 @@ func ResolveClaims(capacity int, claims []Claim) (Ownership, error) {
 type claimResolver struct {
 	claims []Claim // ordered by instance
 	owners []int
-	shared map[[2]int]VnodeList // vnodes that both claims of a pair list
+	shared map[[2]int]backend.VnodeList // vnodes that both claims of a pair list
 	errs   []error
 }
 
-func (r *claimResolver) report(problem string, about VnodeList, claimants ...string) {
-	r.errs = append(r.errs, &OwnershipError{problem, claimants, about.normal()})
+func (r *claimResolver) report(problem string, about backend.VnodeList, claimants ...string) {
+	r.errs = append(r.errs, &OwnershipError{problem, claimants, about.Normal()})
 }
 
 func (r *claimResolver) names() []string {
@@ -127,15 +128,15 @@ func (r *claimResolver) findRest() int {
 	return rest
 }
 
-func (r *claimResolver) take(claim int, list VnodeList) {
-	list.check(len(r.owners), func(bad VnodeRange, problem string) {
+func (r *claimResolver) take(claim int, list backend.VnodeList) {
+	list.Check(len(r.owners), func(bad backend.VnodeRange, problem string) {
 		r.report(problem, nil, fmt.Sprintf("%s lists %s", r.claims[claim].Instance, bad))
 	})
-	for _, part := range list.normal() {
+	for _, part := range list.Normal() {
 		for v := max(0, part.First); v <= min(part.Last, len(r.owners)-1); v++ {
 			if owner := r.owners[v]; owner != vnode.Unowned {
 				pair := [2]int{owner, claim}
-				r.shared[pair] = append(r.shared[pair], VnodeRange{v, v})
+				r.shared[pair] = append(r.shared[pair], backend.VnodeRange{v, v})
 				continue
 			}
 			r.owners[v] = claim
@@ -155,14 +156,14 @@ func (r *claimResolver) reportShared() {
 
 // fill assigns the vnodes without an owner to the member without a list. If there is no such member, they are an error.
 func (r *claimResolver) fill(rest int) {
-	var gap VnodeList
+	var gap backend.VnodeList
 	for v, owner := range r.owners {
 		switch {
 		case owner != vnode.Unowned:
 		case rest >= 0:
 			r.owners[v] = rest
 		default:
-			gap = append(gap, VnodeRange{v, v})
+			gap = append(gap, backend.VnodeRange{v, v})
 		}
 	}
 	if len(gap) > 0 {
