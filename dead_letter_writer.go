@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 	"github.com/sheaf-go/sheaf/internal/partition/deadletter"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -39,7 +40,7 @@ func newLetterMaker[E any]() *letterMaker[E] {
 	m := &letterMaker[E]{plain: DeadLetter[E]{}.ownCodec(), losesEvents: len(faults) > 0}
 	m.strict = m.plain // a protobuf message keeps the fields that it does not know
 	if !protovalue.Is[E]() {
-		m.strict = vnode.StrictCBOR[DeadLetter[E]]()
+		m.strict = codec.NewStrict[DeadLetter[E]]()
 	}
 	return m
 }

@@ -4,12 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
-
-// MaxPins is the largest number of savepoints in a store. Each savepoint keeps the segments of an epoch from
-// garbage collection (I8).
-const MaxPins = 64
 
 // Errors of savepoints.
 var (
@@ -18,7 +15,7 @@ var (
 	)
 	ErrPinTaken = errors.New("there is a pin of this name: drop it first, or take another name")
 	ErrNoPin    = errors.New("no such pin")
-	ErrPins     = fmt.Errorf("a store has at most %d pins: drop one first", MaxPins)
+	ErrPins     = fmt.Errorf("a store has at most %d pins: drop one first", layout.MaxPins)
 	ErrUnsealed = errors.New("no epoch is sealed yet")
 )
 

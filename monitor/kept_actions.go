@@ -12,11 +12,11 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/admin/keptwork"
+	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 	"github.com/sheaf-go/sheaf/internal/entities/explain"
 	"github.com/sheaf-go/sheaf/internal/ledger"
 	"github.com/sheaf-go/sheaf/internal/partition/kept"
-	"github.com/sheaf-go/sheaf/vnode"
 )
 
 // These actions need no claim of their ids, since each is harmless to repeat: an order names one item, and a letter
@@ -160,7 +160,7 @@ func eventOf[E any](x *kept.Item, hasEntities bool) (none E, _ error) {
 
 	// That of another type may lack fields, such as one with the tag "-".
 	var letter sheaf.DeadLetter[E]
-	if err := vnode.StrictCBOR[sheaf.DeadLetter[E]]().Decode([]byte(x.Value), &letter); err != nil {
+	if err := codec.NewStrict[sheaf.DeadLetter[E]]().Decode([]byte(x.Value), &letter); err != nil {
 		return none, err
 	}
 	return *letter.Event, nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/internal/base/safely"
+	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -15,7 +16,7 @@ func checkType[T any](what string, c sheaf.Codec[T]) error {
 	return checkFaults(what, faults)
 }
 
-func checkFaults(what string, faults []vnode.TypeFault) error {
+func checkFaults(what string, faults []codec.TypeFault) error {
 	if len(faults) == 0 {
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/ledger"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // sums is an app that adds up numbers, grouped by their last three digits.
@@ -148,11 +149,11 @@ func TestPinsSayWhatIsWrong(t *testing.T) {
 	if err := in.Unpin(ctx, "two"); !errors.Is(err, sheaf.ErrNoPin) {
 		t.Errorf("drop a pin that is not there: got %v, want ErrNoPin", err)
 	}
-	for i := range backend.MaxPins - 1 {
+	for i := range layout.MaxPins - 1 {
 		in.pin(fmt.Sprint("pin-", i))
 	}
 	if _, err := in.Pin(ctx, "more"); !errors.Is(err, sheaf.ErrPins) {
-		t.Errorf("pin number %d: got %v, want ErrPins", backend.MaxPins+1, err)
+		t.Errorf("pin number %d: got %v, want ErrPins", layout.MaxPins+1, err)
 	}
 	if err := in.Unpin(ctx, "one"); err != nil { // the advice of ErrPinTaken and of ErrPins
 		t.Fatal(err)

@@ -185,7 +185,7 @@ func TestSavepointGivesWayToAFullStore(t *testing.T) {
 func TestStoreWithoutAPlaceForItsSavepointDoesNotRise(t *testing.T) {
 	bubble(t, func(t *testing.T, s *store) {
 		s.beginOld(func(in *tallyInstance) {
-			for i := range backend.MaxPins {
+			for i := range layout.MaxPins {
 				valueOf(in.Pin(t.Context(), fmt.Sprint("pin-", i)))(t)
 			}
 		})

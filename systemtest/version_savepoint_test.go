@@ -13,6 +13,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // spoiling returns a version of the tallies whose migrations destroy each state.
@@ -205,7 +206,7 @@ func TestPinsOfPeopleKeepAllPlaces(t *testing.T) {
 		s.runVersion(0)
 		in := s.open(small(), spoiling(1))
 		var own []string
-		for i := range backend.MaxPins {
+		for i := range layout.MaxPins {
 			own = append(own, fmt.Sprintf("pin-%02d", i))
 			valueOf(in.Pin(t.Context(), own[i]))(t)
 		}

@@ -2,9 +2,6 @@ package vnode
 
 import "math/bits"
 
-// DefaultCapacity is the number of vnodes of a store if its config does not set another.
-const DefaultCapacity = 256
-
 // MaxCapacity is the largest number of vnodes a store can have.
 const MaxCapacity = 65_535
 

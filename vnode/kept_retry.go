@@ -266,7 +266,7 @@ func (a *Actor[K, E, S]) setTimer(key string, at Millis) {
 func (a *Actor[K, E, S]) retryItem(x *kept.Item, line *kept.Line) error {
 	c, t := &a.core, &a.core.turn
 	k := a.keyFrom(x.Key)
-	var place Place[K, S]
+	var place keyPlace[K, S]
 	state, existed := a.slice.upsert(&place, x.Hash, k)
 	t.origin, t.position, t.existed, t.did = x.Origin, x.Position, existed, 0
 

@@ -75,7 +75,7 @@ func (a *Actor[K, E, S]) key() K {
 
 // applyToKeys is applyAt for an app whose events may have several keys. A batch holds such an event once, and the vnode applies it to each
 // key that it owns. So all positions and cuts are those of events, whatever their keys.
-func (a *Actor[K, E, S]) applyToKeys(b *Batch[E], index int, items []Item[E], places []Place[K, S]) {
+func (a *Actor[K, E, S]) applyToKeys(b *Batch[E], index int, items []Item[E], places []keyPlace[K, S]) {
 	c := &a.core
 	capacity := len(c.rules.view.Assignment.Owners)
 	for i := range items {
@@ -103,7 +103,7 @@ func (a *Actor[K, E, S]) applyToKeys(b *Batch[E], index int, items []Item[E], pl
 }
 
 // applyToKey applies the current event to the current key.
-func (a *Actor[K, E, S]) applyToKey(b *Batch[E], hash uint64, place Place[K, S]) {
+func (a *Actor[K, E, S]) applyToKey(b *Batch[E], hash uint64, place keyPlace[K, S]) {
 	c := &a.core
 	k := a.keyed.key
 	if err := c.poison.spent(c.poison.panics[b.event(c.index, c.keyNumber)]); err != nil {

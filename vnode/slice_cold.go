@@ -194,7 +194,7 @@ func (s *Slice[K, S]) use() cold.Use {
 
 // captureCold is Capture for a slice with a table set. If it returns a flush, the delta is only a part
 // of what is stored.
-func (s *Slice[K, S]) captureCold(delta []byte, reach, now Epoch, aim cold.Aim) (out []byte, t Taken, f *cold.Flush, err error) {
+func (s *Slice[K, S]) captureCold(delta []byte, reach, now Epoch, aim cold.Aim) (out []byte, t captureFacts, f *cold.Flush, err error) {
 	c, z, fresh := s.cold, s.Sizes(), s.fresh
 	above := cold.Above{Entries: z.Changed, Bytes: z.Changed * max(c.heap, c.encoded()), Room: s.room()}
 	for _, l := range s.chain[len(c.tableSet.Tables()):] {
@@ -216,7 +216,7 @@ func (s *Slice[K, S]) captureCold(delta []byte, reach, now Epoch, aim cold.Aim) 
 }
 
 // flushNewest makes the newest capture replace all slices above the lowest tables.
-func flushNewest(s *sliceFacts, keep int, t *Taken) *cold.Flush {
+func flushNewest(s *sliceFacts, keep int, t *captureFacts) *cold.Flush {
 	tableSet, below := s.cold.tableSet, link{}
 	if keep > 0 {
 		below = s.chain[keep-1]

@@ -8,15 +8,15 @@ import (
 
 // warm brings the keys of some events from an index on into the processor's cache, and returns the
 // index behind them.
-func (a *Actor[K, E, S]) warm(b *Batch[E], first int, places *[WarmLen]Place[K, S]) int {
+func (a *Actor[K, E, S]) warm(b *Batch[E], first int, places *[warmLen]keyPlace[K, S]) int {
 	a.core.queries.Amid(&a.core)
-	items := b.Items[first:min(first+WarmLen, len(b.Items))]
+	items := b.Items[first:min(first+warmLen, len(b.Items))]
 	if inRuns(items) {
 		a.warmRuns(items, places)
 		return first + len(items)
 	}
 	for j := range items {
-		places[j%WarmLen] = a.slice.PlaceOf(items[j].Slot.Hash())
+		places[j%warmLen] = a.slice.PlaceOf(items[j].Slot.Hash())
 	}
 	a.slice.Warm(places[:len(items)])
 	if a.slice.ops.kind == keyString && len(items) > 1 {
@@ -43,9 +43,9 @@ func inRuns[E any](items []Item[E]) bool {
 
 // warmRuns warms one place for each run of events with the same key. The processor looks only a few
 // places ahead, so repeated ones would make it wait for one key at a time.
-func (a *Actor[K, E, S]) warmRuns(items []Item[E], places *[WarmLen]Place[K, S]) {
-	var runOf [WarmLen]uint8
-	var hashes [WarmLen]uint64 // by run
+func (a *Actor[K, E, S]) warmRuns(items []Item[E], places *[warmLen]keyPlace[K, S]) {
+	var runOf [warmLen]uint8
+	var hashes [warmLen]uint64 // by run
 	last, before := uint8(0), items[0].Slot.Hash()
 	for j := range items {
 		hash := items[j].Slot.Hash()

@@ -5,10 +5,10 @@ import "testing"
 func TestEachEventOfARunGetsThePlaceOfItsKey(t *testing.T) {
 	ops := NewKeyOps[int]()
 	a := Actor[int, int, int]{slice: NewSlice[int, int](ops, nil)}
-	for _, length := range []int{1, 7, WarmLen} {
+	for _, length := range []int{1, 7, warmLen} {
 		var run Run[int]
-		var got, want [WarmLen]Place[int, int]
-		for i := range WarmLen {
+		var got, want [warmLen]keyPlace[int, int]
+		for i := range warmLen {
 			hash := ops.Hash(i / length)
 			run.Append(0, hash, uint64(i+1))
 			want[i] = a.slice.PlaceOf(hash)

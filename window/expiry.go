@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf"
+	"github.com/sheaf-go/sheaf/internal/codec"
 	"github.com/sheaf-go/sheaf/internal/partition/step"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -153,7 +154,7 @@ func codecsOf[E any]() codecs[E] {
 	plain := vnode.DefaultCodec[E]()
 	if _, faults := vnode.Shape(plain); len(faults) == 0 {
 		c = codecs[E]{plain, plain}
-		if strict := vnode.StrictCBOR[E](); strict.ID() == plain.ID() {
+		if strict := codec.NewStrict[E](); strict.ID() == plain.ID() {
 			c.strict = strict
 		}
 	}

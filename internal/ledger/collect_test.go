@@ -14,6 +14,7 @@ import (
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/ledger"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -250,7 +251,7 @@ func TestLostPinIsMissing(t *testing.T) {
 
 func TestPinsAreRefused(t *testing.T) {
 	rec, first := &ledger.Record{Seq: 99, Floor: ledger.Floor{K: 1, Seq: 5}}, &ledger.Record{Seq: 7, Epoch: 3}
-	for i := range backend.MaxPins - 1 {
+	for i := range layout.MaxPins - 1 {
 		if err := ledger.WithPin(rec, fmt.Sprintf("pin-%02d", i), first); err != nil {
 			t.Fatal(err)
 		}
@@ -276,8 +277,8 @@ func TestPinsAreRefused(t *testing.T) {
 			t.Errorf("pin %q: got %v, want %v", c.name, err, c.want)
 		}
 	}
-	if got := len(rec.Pins); got != backend.MaxPins {
-		t.Errorf("pins: got %d, want %d", got, backend.MaxPins)
+	if got := len(rec.Pins); got != layout.MaxPins {
+		t.Errorf("pins: got %d, want %d", got, layout.MaxPins)
 	}
 	if err := ledger.WithoutPin(rec, "none"); !errors.Is(err, backend.ErrNoPin) ||
 		!strings.Contains(err.Error(), "pin-07") {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -28,7 +29,7 @@ func CheckPinName(name string) error {
 // If all places are taken, the oldest savepoint that would expire gives up its own.
 func WithPin(rec *Record, name string, pinned *Record) error {
 	before := rec.Pins
-	if len(before) >= backend.MaxPins {
+	if len(before) >= layout.MaxPins {
 		rec.Pins = withoutOldestExpiring(before)
 	}
 	err := insertPin(rec, name, pinned)
@@ -58,7 +59,7 @@ func insertPin(rec *Record, name string, pinned *Record) error {
 		return err
 	case taken:
 		err = backend.ErrPinTaken
-	case len(rec.Pins) >= backend.MaxPins:
+	case len(rec.Pins) >= layout.MaxPins:
 		err = backend.ErrPins
 	case pinned.Epoch == 0:
 		err = backend.ErrUnsealed

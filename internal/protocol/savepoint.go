@@ -19,7 +19,7 @@ const SavepointLife = 7 * 24 * time.Hour
 // keepSavepoint lets the record n keep the one before it for [SavepointLife]. It fails if people have
 // taken its name, or all places.
 func keepSavepoint(n, before *ledger.Record, name string, now vnode.Millis) error {
-	makeRoomForPin(n, backend.MaxPins)
+	makeRoomForPin(n, layout.MaxPins)
 	return ledger.WithPinUntil(n, name, before, now+vnode.Millis(SavepointLife.Milliseconds()))
 }
 
@@ -46,7 +46,7 @@ func keepVersion(n, before *ledger.Record, version int, now vnode.Millis) {
 		return p.Until == 0 || p.Name == name || !strings.HasPrefix(p.Name, layout.VersionSavepoints)
 	})
 	slices.SortFunc(others, func(a, b backend.Pin) int { return cmp.Compare(a.Seq, b.Seq) })
-	for len(others) >= VersionsKept || len(others) > 0 && len(n.Pins) >= backend.MaxPins {
+	for len(others) >= VersionsKept || len(others) > 0 && len(n.Pins) >= layout.MaxPins {
 		_ = ledger.WithoutPin(n, others[0].Name) // it is there
 		others = others[1:]
 	}

@@ -112,7 +112,7 @@ func (h *Hold) take(ctx context.Context, newer bool) error {
 		now := vnode.Millis(time.Now().UnixMilli())
 		n.Pins = slices.DeleteFunc(n.Pins, func(p backend.Pin) bool { return isHold(p) && p.Until < now })
 		holds := slices.DeleteFunc(slices.Clone(n.Pins), func(p backend.Pin) bool { return !isHold(p) })
-		if len(holds) >= mostHolds || len(n.Pins) >= backend.MaxPins-mostHolds {
+		if len(holds) >= mostHolds || len(n.Pins) >= layout.MaxPins-mostHolds {
 			return errors.New("the store has too many savepoints")
 		}
 		if newer {

@@ -29,6 +29,10 @@ func SavepointBefore(format int) string { return fmt.Sprint("before-format-", fo
 // VersionSavepoints begins the names that [SavepointBeforeVersion] returns.
 const VersionSavepoints = "before-version-"
 
+// MaxPins is the largest number of savepoints in a store. Each savepoint keeps the segments of an epoch from
+// garbage collection (I8).
+const MaxPins = 64
+
 // SavepointBeforeVersion names the savepoint that keeps the last record before a version of the app runs.
 func SavepointBeforeVersion(version int) string { return fmt.Sprint(VersionSavepoints, version) }
 
