@@ -1,14 +1,10 @@
 package vnode
 
 import (
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/journal/notes"
 	"github.com/sheaf-go/sheaf/internal/partition/lane"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
-
-// hiddenNoteRules shows the simulator the [noteRules] of a vnode.
-type hiddenNoteRules = hidden.Value[noteRules]
 
 // noteRules decides when a vnode may write a note, and what that holds besides states (I22). An outbox is nil if the app has none.
 type noteRules struct {
@@ -16,8 +12,6 @@ type noteRules struct {
 	first   bool   // see [notes.Sum]
 	unnoted map[string]struct{}
 }
-
-func (r *Rules) noting() *noteRules { return hidden.Of(&r.hiddenNoteRules) }
 
 // Resume begins an activation that has a journal, with what its notes hold.
 func (x *noteRules) Resume(r *Rules, o *Outbox, sum *notes.Sum) {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/journal"
 	"github.com/sheaf-go/sheaf/internal/journal/notes"
 	"github.com/sheaf-go/sheaf/internal/ledger"
@@ -124,14 +123,14 @@ func (n *simVnode) resumeNotes(rec *ledger.Record) {
 		}
 		w.count("note applied")
 	})
-	hidden.Of(n.rules).Resume(n.rules, &n.outbox, &sum)
+	n.rules.Notes.Resume(n.rules, &n.outbox, &sum)
 }
 
 // writeNote now and then passes the answers to the journal.
 func (n *simVnode) writeNote() {
 	p, w, j := n.p, n.p.w, n.p.w.journal
 	var note notes.Note
-	if j == nil || n.rules == nil || len(n.answers) == 0 || w.chance(.3) || !hidden.Of(n.rules).Describe(&note, &n.outbox) {
+	if j == nil || n.rules == nil || len(n.answers) == 0 || w.chance(.3) || !n.rules.Notes.Describe(&note, &n.outbox) {
 		return
 	}
 	if w.mutation != unfoldedNotes && n.foldFails() {
@@ -145,7 +144,7 @@ func (n *simVnode) writeNote() {
 		return
 	}
 	n.slice.noted.Noted()
-	hidden.Of(n.rules).Noted(&n.outbox)
+	n.rules.Notes.Noted(&n.outbox)
 	slices.SortFunc(note.Producers, func(a, b notes.Position) int { return strings.Compare(a.Name, b.Name) }) // they come from a map
 	w.sayf("NOTE %d of v%d: %v %v on %v", len(j.notes), n.id, note.Producers, note.Sources, note.Follows)
 	n.answers, p.journalWriter.waiting = nil, append(p.journalWriter.waiting, len(j.notes))

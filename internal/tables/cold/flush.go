@@ -3,7 +3,6 @@ package cold
 import (
 	"sync/atomic"
 
-	"github.com/sheaf-go/sheaf/internal/base/hidden"
 	"github.com/sheaf-go/sheaf/internal/tables/table"
 )
 
@@ -106,9 +105,3 @@ func (s *TableSet) keeps(epoch uint64, bytes int, aim Aim) int {
 	}
 	return keep
 }
-
-// FlushOf returns nil unless a vnode.Capture is to be stored as a table.
-func FlushOf(capture hidden.Carrier[*Flush]) *Flush { return *hidden.Of(capture) }
-
-// SetFlush sets what [FlushOf] returns.
-func SetFlush(capture hidden.Carrier[*Flush], f *Flush) { *hidden.Of(capture) = f }
