@@ -27,6 +27,9 @@ func (t *Turn) runMethod(j *job, field *unsafe.Pointer) error {
 	if t.next != nil {
 		err = t.checkContinued(err)
 	}
+	if err == nil && t.deleted && t.list.visits {
+		err = runSafely(farewell{}, t, unsafe.Pointer(field))
+	}
 	if t.usesRows() {
 		err = t.finishRows(err)
 	}
@@ -162,6 +165,7 @@ func (t *Turn) reset() {
 	t.given = 0
 	t.versions = turnVersions{}
 	t.looked = atomic.Bool{}
+	t.shares = atomic.Bool{}
 	t.value, t.content = nil, nil
 	t.role = noSteps
 }

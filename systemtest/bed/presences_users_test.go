@@ -44,6 +44,7 @@ func (h *hotel) openAnyTab() {
 	// One id begins with another, as that of a tenant's namesake does.
 	lounge := oneOf(h.chance, "a", "a", "a", "a/a", mortalLounge)
 	visit := patron{Edits: h.draw(4) == 0, HasBug: h.hasBugs && h.draw(2) == 0}
+	visit.HasBug = visit.HasBug && lounge != mortalLounge // its deletion runs Leave, and would wait for the fix
 	b := h.openTab(lounge, visit, h.draw(4) == 0, h.draw(len(h.members)))
 	if h.draw(4) > 0 {
 		b.move("")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -13,6 +14,8 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/entity"
+	"github.com/sheaf-go/sheaf/internal/entities/work"
+	"github.com/sheaf-go/sheaf/sheaftest"
 )
 
 func TestLockEndsWithItsPresence(t *testing.T) {
@@ -148,7 +151,7 @@ func TestLeaveRunsOnceIfAHolderAndItsConnectionBothEndIt(t *testing.T) {
 	})
 }
 
-func TestDeletionEndsPresencesWithoutLeave(t *testing.T) {
+func TestDeletionEndsPresences(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		ann := open(t, c.Member(0), "r", "ann")
 		open(t, c.Member(1), "r", "bob").drop()
@@ -157,6 +160,83 @@ func TestDeletionEndsPresencesWithoutLeave(t *testing.T) {
 		synctest.Sleep(time.Minute)
 		if left := c.States(); len(left) > 0 {
 			t.Errorf("the store has %v", left)
+		}
+	})
+}
+
+// licensee holds a seat of a licence, which its Leave gives back.
+type licensee struct{ Name string }
+
+func (licensee) Join(_ *entity.Turn, r *Room) error {
+	r.Editor = "licences"
+	return nil
+}
+
+func (v licensee) Leave(t *entity.Turn, r *Room) { entity.Send(t, r.Editor, giveBack(v)) }
+
+type giveBack licensee
+
+func (c giveBack) Apply(t *entity.Turn, r *Room) error {
+	r.say(t, c.Name)
+	return nil
+}
+
+// closeDown ends a presence, sleeps, and deletes its room.
+type closeDown struct{ Kicks string }
+
+func (c closeDown) Apply(t *entity.Turn, _ *Room) error {
+	t.EndPresence(c.Kicks)
+	err := t.Sleep(2 * grace)
+	t.Delete()
+	return err
+}
+
+// Of those who drop out during the hold, more wait for their Leave than a state keeps timers.
+func TestDeletionRunsEachLeaveOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		app := newApp(entity.Joins[licensee](), entity.Applies[giveBack](), entity.Applies[closeDown]())
+		in := sheaftest.NewCluster(t, app, 1).Member(0)
+		dropping, drop := context.WithCancel(t.Context())
+		defer drop()
+		join := func(ctx context.Context, name string) string {
+			p, err := entity.Join(ctx, in, "r", "", licensee{name})
+			must(t, err)
+			return p.ID()
+		}
+		want := []string{"kicked", "stays"}
+		kicked := join(t.Context(), "kicked")
+		join(t.Context(), "stays")
+		for i := range 3 * work.ShelfSize {
+			want = append(want, fmt.Sprint("drops ", i))
+			join(dropping, want[len(want)-1])
+		}
+
+		time.AfterFunc(time.Second, drop)
+		must(t, entity.Tell(t.Context(), in, "r", closeDown{kicked}))
+		synctest.Sleep(time.Minute)
+		licences, err := entity.Get[Room](t.Context(), in, "licences")
+		must(t, err)
+		if got := slices.Sorted(slices.Values(licences.Log)); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+			t.Errorf("these have given their seats back: %q, want %q", got, want)
+		}
+	})
+}
+
+// unlock takes itself for a part of a presence.
+type unlock struct{}
+
+func (unlock) Apply(t *entity.Turn, _ *Room) error {
+	t.EndPresence(t.Presence())
+	return nil
+}
+
+func TestCommandHasNoPresence(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		in := sheaftest.NewCluster(t, newApp(entity.Applies[unlock]()), 1).Member(0)
+		if err := entity.Tell(t.Context(), in, "r", unlock{}); !strings.Contains(fmt.Sprint(err), "only Join and Leave") {
+			t.Errorf("got %v, want the panic of Presence", err)
 		}
 	})
 }

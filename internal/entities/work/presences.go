@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
+	"github.com/sheaf-go/sheaf/internal/rows"
 )
 
 // A presence is a timer that has no time yet. It holds the visit that has joined, and becomes the timer of that
@@ -52,6 +53,29 @@ func (w *Work) PresenceByKey(key string, isVisit func(stored []byte) bool) *Item
 	return w.Find(func(x *Item) bool {
 		return x.headContains(mark) && x.Guest().Key == key && isVisit(x.body)
 	}, Presences)
+}
+
+// Guests returns copies of the presences, and of the timers of those that have ended. If one could be a row, it asks
+// for an edit, which panics if it cannot read one.
+func (w *Work) Guests(edit func() *rows.Edit) (all []Item) {
+	add := func(x Item) {
+		if x.timer != 0 && x.Head().Guest != "" {
+			all = append(all, x)
+		}
+	}
+	for _, p := range [...]Place{Ready, Behind, Timers, Presences} {
+		for _, x := range w.In(p) {
+			add(x)
+		}
+		if !p.isShelf() || w.Rows(p) == 0 {
+			continue
+		}
+		c := treeIn(edit()).cursor(spanOf(p))
+		for range w.Rows(p) {
+			add(c.mustNext())
+		}
+	}
+	return all
 }
 
 // QueuedJoin returns a queued join whose link matches, or nil.
