@@ -2,6 +2,7 @@ package saga_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,9 +10,13 @@ import (
 	"github.com/sheaf-go/sheaf/saga"
 )
 
-type purge struct{}
+// purge deletes a job, and gives up its effects unless it is careless.
+type purge struct{ IsCareless bool }
 
-func (purge) Apply(t *entity.Turn, _ *Job) error {
+func (c purge) Apply(t *entity.Turn, j *Job) error {
+	if !c.IsCareless {
+		j.Saga.Status = saga.Undone
+	}
 	t.Delete()
 	return nil
 }
@@ -48,6 +53,20 @@ func TestReplyForADeletedSagaDoesNotReachTheNext(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSagaIsNotDeletedWhileItOwesAnUndoing(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.open(l.call("a"), wait("go"))
+		tell(l, start{})
+		pass(time.Second)
+		if err := try(l, purge{IsCareless: true}); !strings.Contains(fmt.Sprint(err), "give it saga.Cancel") {
+			t.Errorf("the deletion has returned %v, want a refusal", err)
+		}
+		tell(l, cancel{})
+		l.wantEnd(saga.ErrCancelled, "undone failed")
+		tell(l, purge{IsCareless: true})
+	})
 }
 
 func TestSignalForADeletedSagaDoesNotReachTheNext(t *testing.T) {

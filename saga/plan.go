@@ -33,6 +33,9 @@ import (
 // own database. To remove failed sagas sooner, give them a command of your own that calls
 // Turn.Delete if the Status is [Undone]. That frees the id, so a repeated start runs the steps
 // again. Do not delete a child before its parent has ended.
+//
+// A command that deletes a saga before its end is refused if a step may have had its effect. To give such
+// effects up, let the command first set the Status to [Undone].
 func New[S any](keep time.Duration, steps ...Step[S]) entity.Part {
 	p := &plan{kind: reflect.TypeFor[S](), typed: new(adapter[S]), keep: keep}
 	for _, s := range steps {

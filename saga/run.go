@@ -49,6 +49,8 @@ func (p *plan) Around(turn, data any, method func() error) (err error) {
 		return err
 	}
 	switch {
+	case r.bundle.Deleted() && r.owesUndoing():
+		return errOwesUndoing
 	case r.bundle.Deleted():
 		r.releaseChildren()
 		if parent := r.Private.Parent; parent != nil {
@@ -59,6 +61,17 @@ func (p *plan) Around(turn, data any, method func() error) (err error) {
 	}
 	r.dropCopies(r.bundle.DroppedCopies())
 	return nil
+}
+
+var errOwesUndoing = errors.New("the saga cannot be deleted, since nothing would undo its steps: " +
+	"give it saga.Cancel, and delete it once it has ended")
+
+// owesUndoing reports whether the saga has not ended, and a step may have had its effect.
+func (r run) owesUndoing() bool {
+	mayStand := func(x StepState) bool {
+		return hasEffect(x.Sort) && (x.Status == Running || x.Status == Done || x.Status == Undoing)
+	}
+	return (r.Status == Running || r.Status == Undoing) && slices.ContainsFunc(r.Steps, mayStand)
 }
 
 // Step implements [inside.Rules].

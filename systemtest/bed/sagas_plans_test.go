@@ -255,7 +255,8 @@ func (c payment) Apply(_ *entity.Turn, p *Purse) error {
 // purge deletes a deal, whose effects stay as they are.
 type purge struct{}
 
-func (purge) Apply(t *entity.Turn, _ *Deal) error {
+func (purge) Apply(t *entity.Turn, d *Deal) error {
+	d.Saga.Status = saga.Undone
 	t.Delete()
 	return nil
 }
