@@ -8,9 +8,14 @@ import (
 )
 
 // checkKey finds the function of a call that posts, and uses neither the call's id nor any other
-// idempotency key. The function may run more than once, and the service then does the work twice.
+// idempotency key. The function may run more than once, and the service then does the work twice. So does an
+// entity that the function gives a command without a key.
 func checkKey(p *pass) {
 	for _, f := range p.callFunctions() {
+		for tell := range p.Calls(f.Body, "entity.Tell") {
+			p.report(tell, "a retry repeats this command, and the entity cannot tell; "+
+				"use entity.TellOnce, with the call's id as the key")
+		}
 		if p.hasKey(f) {
 			continue
 		}

@@ -10,6 +10,9 @@ import (
 // checkTimer finds a timer for another entity that is cancelled only after a Wait. Unlike the entity's
 // own timers, it leaves on time during the hold: the seat is freed while its payment succeeds.
 func checkTimer(p *pass, f *source.Function) {
+	if command := f.Command(); command != nil && source.Method(command, "Atomic") != nil {
+		return // no timer leaves during a transaction
+	}
 	for cancel := range p.Calls(f.Body, "entity.Turn.Cancel") {
 		field := p.Field(source.Arg(cancel, 0))
 		if field != nil && p.followsWait(cancel, f) && p.holdsTimerForAnother(field) {
