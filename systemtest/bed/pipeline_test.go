@@ -118,7 +118,11 @@ func (r *pipeline) runToEnd() {
 	for _, s := range r.stages() {
 		s.startMembers()
 	}
-	for range 3 + r.plan.draw(4) {
+	rounds := 3 + r.plan.draw(4)
+	if r.festival != nil {
+		rounds /= 2 // each has more to meet
+	}
+	for range rounds {
 		r.advance()
 		r.steerCalls()
 		if r.festival != nil {
