@@ -1,3 +1,5 @@
+//go:build slow
+
 package entity
 
 // StopCall lets tests do what only a saga can.

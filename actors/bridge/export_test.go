@@ -1,3 +1,5 @@
+//go:build slow
+
 package bridge
 
 import "github.com/sheaf-go/sheaf"

@@ -1,6 +1,6 @@
 // The timer of protoactor's receive timeout itself races with the actor.
 
-//go:build !race
+//go:build slow && !race
 
 package bridge_test
 

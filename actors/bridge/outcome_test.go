@@ -1,3 +1,5 @@
+//go:build slow
+
 package bridge_test
 
 import (

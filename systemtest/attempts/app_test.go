@@ -1,3 +1,5 @@
+//go:build slow
+
 package attempts_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build slow
+
 package bed_test
 
 // drawBudget returns the records a second for the clusters of a schedule; 0 in two of three. It has

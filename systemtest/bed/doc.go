@@ -11,7 +11,7 @@
 // TestFeaturesAreRightTogether picks about half of the features and three to six operations. It
 // compares the outcome with a plain program, which computes the same result without Sheaf:
 //
-//	go test ./systemtest/bed -run Together -bed.seeds 500 -v
+//	go test -tags slow ./systemtest/bed -run Together -bed.seeds 500 -v
 //
 // With 100 schedules or more, the test prints how often each pair of features and operations met, and
 // fails if a pair never did. All tests of the bed take these flags:

@@ -1,3 +1,5 @@
+//go:build slow
+
 package bed_test
 
 import (
@@ -35,7 +37,7 @@ func howToRepeat(test string, seed uint64) string {
 	if replayed() {
 		return "" // the command says it, also after a crash
 	}
-	plain := fmt.Sprintf("go test ./systemtest/bed -run %s -bed.seed %d -count 20", test, seed)
+	plain := fmt.Sprintf("go test -tags slow ./systemtest/bed -run %s -bed.seed %d -count 20", test, seed)
 	replay := fmt.Sprintf("go run ./internal/testkit/replay -test %s -from %d -orders 40", test, seed)
 	if flags := scheduleFlags(); flags != "" {
 		plain += flags

@@ -1,3 +1,5 @@
+//go:build slow
+
 package failures_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build slow
+
 package maps_test
 
 import (

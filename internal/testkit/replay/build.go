@@ -36,7 +36,7 @@ func buildBed(ctx context.Context, folder, userOverlay string) (bed, error) {
 	// Stack traces get into messages. With -trimpath they are the same in each clone.
 	b := bed{program: filepath.Join(folder, "bed.exe")}
 	_, err = goCommand(ctx,
-		"test", "-c", "-vet=off", "-trimpath", "-overlay", name, "-o", b.program, bedPackage)
+		"test", "-c", "-vet=off", "-trimpath", "-tags=slow", "-overlay", name, "-o", b.program, bedPackage)
 	return b, err
 }
 

@@ -11,7 +11,7 @@
 // opens. So use the types that the package's other tests use, unless the types are the subject. Virtual
 // time is not free either: an idle instance wakes four times a second, so let minutes pass, not hours.
 //
-// Most of systemtest has the tag slow, and so have some files of cmd/sheaf and sheaftest. A file without
+// Most of systemtest has the tag slow. So have the tests of a large package beyond its core. A file without
 // the tag cannot use the helpers of a file with it. To have the tag in every command and in your editor,
 // add -tags=slow to GOFLAGS.
 package slowtest

@@ -1,3 +1,5 @@
+//go:build slow
+
 package signals_test
 
 import (
