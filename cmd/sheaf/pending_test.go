@@ -119,7 +119,7 @@ func TestGoingBackSaysWhichCallsArePending(t *testing.T) {
 	run("pin --name noon").want(t, 0)
 	run("backup --to", dir+"/backups").want(t, 0)
 	run("fork --to", dir+"/fork").want(t, 0, "format 6").matches(t, counts, "paused by sheaf fork\n")
-	run("fork --pause-calls --to", dir+"/paused").want(t, 2, "pause-calls")
+	run("fork --pause-calls --to", dir+"/paused").matches(t, counts, "paused by sheaf fork\n")
 
 	restored := on(t, dir+"/restored")
 	restored("restore --dry-run --from", dir+"/backups").matches(t, counts, advice)
