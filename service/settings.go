@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"path/filepath"
 	"strconv"
 	"time"
 
@@ -110,6 +111,7 @@ func chooseStore(name string, state backend.Config, routes address) (_ backend.C
 		}
 		state.MustExist = state.Path != "" || state.URL != "" // a missing volume must not look like a new store
 	case state.Backend != backend.KindInProcess:
+		state.MustExist = state.MustExist || !isForDevelopment(state, routes)
 	case !routes.isLoopback():
 		return state, fmt.Errorf("set SHEAF_CONFIG: with this %s others can reach the service, "+
 			"so it needs a store that outlives it", routes.variable)
@@ -126,4 +128,15 @@ func chooseStore(name string, state backend.Config, routes address) (_ backend.C
 		slog.Warn("remove SHEAF_FIRST_START after this start, or a missing volume will look like a new store")
 	}
 	return state, nil
+}
+
+// isForDevelopment reports whether a store that the program names may begin unasked. That takes local routes, and a
+// folder that suggests no volume: one with a relative path, or directly in the folder for temporary files.
+func isForDevelopment(state backend.Config, routes address) bool {
+	dir, isFolder := state.LocalDir()
+	if !isFolder || !routes.isLoopback() {
+		return false
+	}
+	isRelative := state.Path != "" && !filepath.IsAbs(state.Path)
+	return isRelative || filepath.Dir(filepath.Clean(dir)) == filepath.Clean(os.TempDir())
 }

@@ -10,6 +10,7 @@
 //
 // For a cluster, run each of these in a terminal. Each member serves all conversations.
 //
+//	export SHEAF_FIRST_START=true
 //	go run ./assistant -config assistant/members/a.toml -listen 127.0.0.1:8080
 //	go run ./assistant -config assistant/members/b.toml -listen 127.0.0.1:8081
 //	go run ./assistant -config assistant/members/c.toml -listen 127.0.0.1:8082

@@ -93,6 +93,7 @@ func configOf(t *testing.T, name, dir string, port int) string {
 func (s *site) start(name string) {
 	cmd := exec.Command(os.Args[0], s.members[name].flags...)
 	cmd.Env = append(os.Environ(), fmt.Sprint(asVersion, "=", s.version), "MODEL_API_KEY="+name)
+	cmd.Env = append(cmd.Env, "SHEAF_FIRST_START=true")
 	listens := make(chan string, 1)
 	cmd.Stdout = proctest.Lines(func(line string) { listens <- line })
 	s.members[name].process = proctest.Start(s.t, cmd)

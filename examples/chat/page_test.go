@@ -50,7 +50,7 @@ func TestMain(m *testing.M) {
 
 func startServer(t *testing.T, address, dir string) *subprocess.Process {
 	cmd := exec.Command(os.Args[0], "-listen", address, "-state", dir)
-	cmd.Env = append(os.Environ(), asServer+"=1")
+	cmd.Env = append(os.Environ(), asServer+"=1", "SHEAF_FIRST_START=true")
 	listens := make(chan string, 1)
 	cmd.Stdout = proctest.Lines(func(line string) { listens <- line })
 	server := proctest.Start(t, cmd)
