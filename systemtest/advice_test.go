@@ -106,7 +106,7 @@ func TestAdviceForAProcessWithoutTheClustersSettings(t *testing.T) {
 		member := c.newcomers("n1")[0]
 		sealsOneMore(t, member, 1)
 		p := producer(t, member, "p")
-		state := backend.ObjectStore("mem://", "n2")
+		state := backend.InProcess() // its start asks no cluster, and so stands for one that has got no answer
 		state.VnodeCapacity = 16
 		alone := c.s.open(sheaf.Config{State: state}, tallies())
 		send(t, p, event{Key: "a", Add: 1})

@@ -32,8 +32,11 @@ func (e *Elastic) Remember(old *local.Known, rec *ledger.Record) {
 	}
 	if protocol.IsRollCall(rec) && old.Ours && rec.Writer != e.caller {
 		e.caller = rec.Writer // it repeats its call
-		add(local.IncidentMember, rec.Writer.Instance, fmt.Sprintf(
-			"reaches the store, but not all members: open the network to and from %s", rec.Writer.Address))
+		text := "reaches the store, but not all members: open the network to and from " + rec.Writer.Address
+		if rec.Writer.Address == noAddress {
+			text = "has tried to open the store without cluster settings"
+		}
+		add(local.IncidentMember, rec.Writer.Instance, text)
 	}
 	for _, text := range repairs(old.Rec, rec) {
 		add(local.IncidentRepair, "", text)
