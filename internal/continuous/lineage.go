@@ -148,24 +148,41 @@ func (l lineage) admit(
 	if newest == nil {
 		return nil
 	}
+
+	// A fork has some records of its original, and an adopted copy its lineage too. So the id comes first.
+	isHeir, err := newest.IsInheritedBy(ctx, objects, store)
+	if err != nil {
+		return err
+	}
+	if !isHeir {
+		return notContinued(newest, "it is a fork or another store, or another program has taken the location over")
+	}
+
 	has, known := newest.IsIn(ctx, objects)
 	if !known {
 		has = l.has(newest, store)
 	}
-	if has {
-		return nil
-	}
-	why := "this is another store, or another program has taken the location over"
 	switch {
+	case has:
+		return nil
 	case newest.Store == store.Store:
-		why = "this is an older copy of that store"
-	case store.Continues(newest.Store):
-		why = "this store was restored from an earlier backup"
+		return notContinued(newest, "it is an older copy of that store, or a copy has run with this setting")
 	}
-	return fmt.Errorf("%w: the store lacks %s, since %s: to keep this store, give it a new state.backup; "+
-		"to continue from that backup, move the store's directory away, and restore",
-		lifecycle.ErrOccupied, describe(newest), why)
+	return notContinued(newest, "it was restored from an earlier backup")
 }
+
+// notContinued refuses a store. The backup may be that of a trial, so no remedy replaces the store.
+func notContinued(newest *lifecycle.Point, why string) error {
+	const text = "the store does not continue %s, since %s: for a trial, remove state.backup; to keep this store, " +
+		"give it a new state.backup; to see what that backup holds, restore it into another directory"
+	return occupiedError(fmt.Sprintf(text, describe(newest), why))
+}
+
+// occupiedError is a [lifecycle.ErrOccupied] with a text of its own.
+type occupiedError string
+
+func (e occupiedError) Error() string { return string(e) }
+func (e occupiedError) Unwrap() error { return lifecycle.ErrOccupied }
 
 func describe(p *lifecycle.Point) string {
 	return fmt.Sprintf("backup %d of app %q, as of %s", p.Number, p.App, p.Time.Format(time.RFC3339))
