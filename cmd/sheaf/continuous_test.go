@@ -1,6 +1,7 @@
 package main_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -42,4 +43,28 @@ func TestCommandsFindTheContinuousBackupOfAConfig(t *testing.T) {
 	call(t, "restore", "--config", config, "--time", "1h").want(t, 1, "the oldest is of")
 	call(t, "restore", "--config", config, "--time", "1h", "--backup", "1").want(t, 2, "give only one of")
 	call(t, "restore", "--config", proctest.ConfigFile(t, backend.Disk(state.Path))).want(t, 2, "--from is missing")
+}
+
+func TestRollbackByItsConfigKeepsANewDiskFromTheUndoneState(t *testing.T) {
+	t.Parallel()
+	state := backend.Disk(filepath.Join(t.TempDir(), "state"))
+	state.Backup, state.RestoreIfEmpty = t.TempDir(), true
+	config := proctest.ConfigFile(t, state)
+	must(t, openCounter(t, sheaf.Config{State: state}, "ann").Close(t.Context()))
+	want := exportOf(t, state.Path)
+	says(t, "pin --name good --config "+config, "good")
+	must(t, openCounter(t, sheaf.Config{State: state}, "bob").Close(t.Context()))
+	call(t, "rollback", "--config", config, "--pin", "good").want(t, 0, "until the program starts on this directory")
+
+	moved := state
+	moved.Path = filepath.Join(t.TempDir(), "new disk")
+	_, err := sheaf.Open(t.Context(), sheaf.Config{State: moved}, counter[string]())
+	if !errors.Is(err, sheaf.ErrOccupied) {
+		t.Fatalf("a start on a new disk: got %v, want ErrOccupied", err)
+	}
+	must(t, openCounter(t, sheaf.Config{State: state}).Close(t.Context()))
+	must(t, openCounter(t, sheaf.Config{State: moved}).Close(t.Context()))
+	if got := exportOf(t, moved.Path); got != want {
+		t.Errorf("the new disk has %s, want %s", got, want)
+	}
 }
