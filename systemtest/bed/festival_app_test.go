@@ -117,6 +117,7 @@ func (c lapseBooking) Apply(t *entity.Turn, b *Booking) error {
 	if b.Status != bookingHeld {
 		h.trace.failf("%s is %s, and its timer has fired", t.ID(), b.Status)
 	}
+	h.p.tracef("%s lapses", t.ID())
 	return h.spoil(c.Plan.Lapse, "a timer", func() { b.end(t, bookingLapsed) })
 }
 
@@ -129,6 +130,7 @@ func (c relayPayment) Apply(t *entity.Turn, _ *Cashier) error {
 	if err := t.Sleep(relayTime); err != nil {
 		return err
 	}
+	stallholderOf(t).p.tracef("relays the payment of %s", t.ID())
 	entity.Send(t, t.ID(), payBooking(c))
 	return nil
 }

@@ -72,6 +72,11 @@ func newFestivalPipeline(w *world) *pipeline {
 	if w.seed%2 == 0 {
 		continuousBackup.add(r)
 	}
+	if budget := r.shop.base.RecordsPerSecond; budget > 0 && budget <= 5 {
+		// Transactions that queue for long give way after half a second, and then after twice that each time. With such
+		// slow commits, each needs several tries.
+		w.morePatience = 5 * patience
+	}
 	r.bank = newEmptyBank(r.shop, drawReleases(w.plan, r.reversible))
 
 	f := &festival{
@@ -205,12 +210,21 @@ func (f *festival) steer() {
 		r.pauseCalls(steer.AllTypes)
 	case 1, 2, 3:
 		r.resumeCalls(steer.AllTypes)
-	case 4, 5:
-		r.count("long stops", 1)
-		r.shop.stop()
-		<-time.After(lapseAfter + 2*time.Second)
-		r.shop.startAll()
+	case 4:
+		f.stopForLong()
+	case 5: // the second stop meets the payments that the first has made late
+		f.stopForLong()
+		r.attend("every member has its vnodes", r.shop.whole)
+		r.plan.pause(r.over, relayTime)
+		f.stopForLong()
 	}
+}
+
+func (f *festival) stopForLong() {
+	f.r.count("long stops", 1)
+	f.r.shop.stop()
+	<-time.After(lapseAfter + 2*time.Second)
+	f.r.shop.startAll()
 }
 
 // awaitEnd waits until the store has the states of the plain program, and nothing is pending.

@@ -27,6 +27,8 @@ type world struct {
 
 	mirrors *mirrors // nil if no process has one
 
+	morePatience time.Duration // for a schedule whose work takes longer than [patience]
+
 	callSlots int // PerMember of the shop's calls; 0 if they lack it
 
 	trace
@@ -115,7 +117,9 @@ func (w *world) isHealed() bool {
 }
 
 // await waits until a condition holds, or the schedule has failed. It looks less often as time passes.
-func (w *world) await(what string, holds func() bool) { w.awaitWithin(patience, what, holds) }
+func (w *world) await(what string, holds func() bool) {
+	w.awaitWithin(patience+w.morePatience, what, holds)
+}
 
 func (w *world) awaitWithin(limit time.Duration, what string, holds func() bool) {
 	began := time.Now()
