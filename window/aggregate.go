@@ -119,7 +119,7 @@ func (a Aggregate[K, E, A]) Update(t *sheaf.Turn, open *Open[A], e E) error {
 		a.Late.Emit(t, e)
 	}
 	if len(*open) == 0 || !t.Existed() || open.firstEnd() != first || first <= passed(t, a.Grace) { // a wake-up may have been rejected
-		a.next(t, *open)
+		a.next(t, open)
 	}
 	return nil
 }
@@ -285,15 +285,15 @@ func (a Aggregate[K, E, A]) Wake(t *sheaf.Turn, key K, open *Open[A]) error {
 		host.Close(a.Windows.setting(), (*open)[n-1].End)
 	}
 	*open = dropFirst(*open, n)
-	a.next(t, *open)
+	a.next(t, open)
 	return nil
 }
 
 // next sets the wake-up for the oldest window, or releases a key that has none.
-func (a *Aggregate[K, E, A]) next(t *sheaf.Turn, open Open[A]) {
-	if len(open) == 0 {
-		step.Of(t).Release()
+func (a *Aggregate[K, E, A]) next(t *sheaf.Turn, open *Open[A]) {
+	if len(*open) == 0 {
+		release(t, open)
 	} else {
-		t.WakeAt(timeOf(open[0].End + a.Grace.Milliseconds()))
+		wakeAt(t, open, timeOf(open.firstEnd()+a.Grace.Milliseconds()))
 	}
 }

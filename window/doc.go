@@ -14,6 +14,8 @@
 // call Turn.WakeAt itself. If a timer or a waiting event returns an error, only that one is undone.
 //
 // A state may be one field of yours. The key then stays while another field is not zero or empty.
+// If several such fields are in use, they share the timer, so let the app's Wake call the Wake of each.
+// It may then run when nothing is due.
 // The fields of the states are exported only so that they can be stored.
 //
 // # Failures

@@ -110,7 +110,7 @@ func (x *Expiry[K, E, S]) line(t *sheaf.Turn, s *Expiring[S]) line[[]byte] {
 		}
 	}
 	return line[[]byte]{
-		t: t, host: step.Of(t), queue: q, state: stateOf(step.Of(t), &s.State), wakeDeletes: true,
+		t: t, host: step.Of(t), part: s, queue: q, state: stateOf(step.Of(t), &s.State), wakeDeletes: true,
 		reset: func() { s.State, s.Until = *new(S), 0 },
 		prepare: func(encoded *[]byte) (any, func() error) {
 			e := new(E)

@@ -138,9 +138,9 @@ func expire[K sheaf.Key, E any](t *sheaf.Turn, key K, name string, side []Waitin
 // next sets the wake-up for the oldest event, or releases a key that has none.
 func (j *Join[K, L, R]) next(t *sheaf.Turn, s *Sides[L, R]) {
 	if oldest := min(oldestOf(s.Left), oldestOf(s.Right)); oldest == math.MaxInt64 {
-		step.Of(t).Release()
+		release(t, s)
 	} else {
-		t.WakeAt(timeOf(oldest + j.kept()))
+		wakeAt(t, s, timeOf(oldest+j.kept()))
 	}
 }
 

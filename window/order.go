@@ -80,9 +80,9 @@ func (s *Ordered[E, S]) line(t *sheaf.Turn) line[E] {
 	case !t.Existed():
 		q.Absent = true
 	case q.Wake == 0 && len(q.Events) == 0: // the state may come from a migration, and its wake-up from before
-		q.Wake = host.Wake()
+		q.Wake = host.Wake(s)
 	}
-	return line[E]{t: t, host: host, queue: &s.Queue}
+	return line[E]{t: t, host: host, part: s, queue: &s.Queue}
 }
 
 // line returns a line that runs the functions of o.
@@ -107,6 +107,7 @@ type line[W any] struct {
 	*queue[W]
 	t       *sheaf.Turn
 	host    step.Host
+	part    any // points to the [Ordered] or [Expiring]
 	state   step.State
 	reset   func()                                   // zeroes the inner state
 	prepare func(*W) (event any, apply func() error) // event is for a dead letter
@@ -133,10 +134,12 @@ func (l *line[W]) wake() {
 	switch {
 	case l.t.Ending() && len(l.Events) > 0:
 		l.advance(math.MaxInt64, false)
-	case l.t.Ending() || !l.host.Timed():
-		l.wakeInner(l.t.Ending())
-	default:
+	case l.t.Ending():
+		l.wakeInner(true)
+	case l.host.Timed():
 		l.advance(max(appTime(l.t), now(l.t)), true)
+	case l.Wake <= due(l.t, 0): // else the key is woken for another part of its state
+		l.wakeInner(false)
 	}
 	l.arm()
 }
@@ -181,6 +184,7 @@ func (l *line[W]) wakeInner(ending bool) {
 func (l *line[W]) run(in step.Inner, turn func() error) error {
 	in.Existed = !bool(l.Absent)
 	in.State = l.state
+	in.Wake = l.Wake
 	out := l.host.Run(in, turn)
 	if out.Deletes || out.Err != nil && !in.Existed {
 		l.delete()
@@ -199,13 +203,13 @@ func (l *line[W]) delete() {
 func (l *line[W]) arm() {
 	switch {
 	case len(l.Events) > 0 && (l.Wake == 0 || l.Events[0].At < l.Wake):
-		l.t.WakeAt(timeOf(l.Events[0].At))
+		wakeAt(l.t, l.part, timeOf(l.Events[0].At))
 	case l.Wake != 0:
-		l.t.WakeAt(timeOf(l.Wake))
+		wakeAt(l.t, l.part, timeOf(l.Wake))
 	case bool(l.Absent):
-		l.host.Release() // the state may have other fields, such as a balance
+		release(l.t, l.part)
 	default:
-		l.t.WakeAt(time.Time{})
+		wakeAt(l.t, l.part, time.Time{})
 	}
 }
 

@@ -57,3 +57,22 @@ func dropFirst[T any](all []T, n int) []T {
 	clear(all[:n])
 	return all[n:]
 }
+
+// wakeAt sets the key's timer for a part of its state, which it gets by a pointer. The zero time says that the part
+// needs none. An earlier timer stays if another part may need it, so each part must expect to be woken early.
+func wakeAt(t *sheaf.Turn, part any, at time.Time) {
+	if shared := step.Of(t).Shared(part); shared != 0 && (at.IsZero() || shared < millisOf(at)) {
+		at = timeOf(shared)
+	}
+	t.WakeAt(at)
+}
+
+// release is wakeAt for a part that has nothing left. The key goes if its other fields, such as a balance, are empty.
+func release(t *sheaf.Turn, part any) {
+	host := step.Of(t)
+	if shared := host.Shared(part); shared != 0 {
+		t.WakeAt(timeOf(shared))
+		return
+	}
+	host.Release()
+}

@@ -113,8 +113,8 @@ func (ts *Timers) remove(x *index, i int) {
 
 func (ts *Timers) next(t *sheaf.Turn) {
 	if len(*ts) == 0 {
-		t.WakeAt(time.Time{})
+		wakeAt(t, ts, time.Time{})
 	} else {
-		t.WakeAt(timeOf((*ts)[0].At))
+		wakeAt(t, ts, timeOf((*ts)[0].At))
 	}
 }

@@ -29,6 +29,7 @@ func (e event) time() time.Time { return time.Unix(int64(e.Second), 0) }
 // state has a field for each subject, since the compiler builds the engine again for each type.
 type state struct {
 	Open     window.Open[int]
+	Longer   window.Open[int]
 	Sides    window.Sides[int, int]
 	Expiring window.Expiring[int]
 	Timers   window.Timers
