@@ -24,16 +24,18 @@ type originLedger struct {
 	stored *ledger.Ledger
 	origin Origin
 	newest *ledger.Record
+	looked time.Time // the store had no later record at this time
 }
 
 // open reads the origin anew.
 func (o Origin) open(ctx context.Context) (*originLedger, error) {
+	began := time.Now()
 	l, _, err := ledger.OpenReader(ctx, o.Objects)
 	if err != nil {
 		return nil, err
 	}
 	newest, err := l.NewestDurable(ctx, nil)
-	return &originLedger{l, o, newest}, err
+	return &originLedger{l, o, newest, began}, err
 }
 
 // errReplaced stands for a [backend.ReplacedError], which would end the reading instance as if its own store were meant.
@@ -41,12 +43,14 @@ var errReplaced = errors.New("the store of the other app was rolled back, restor
 
 // search looks for a newer record.
 func (l *originLedger) search(ctx context.Context) error {
+	began := time.Now()
 	rec, err := l.stored.NewestDurable(ctx, l.newest)
 	if _, replaced := errors.AsType[*backend.ReplacedError](err); replaced {
 		return errReplaced
 	}
 	if err == nil {
 		l.newest = rec
+		l.looked = began
 	}
 	return err
 }
@@ -54,16 +58,22 @@ func (l *originLedger) search(ctx context.Context) error {
 // checkEvery is the time without a new record after which the origin is read anew. A store that was emptied or begun anew is silent too.
 const checkEvery = 5 * time.Second
 
-// awaitNext waits for a newer record.
-func (l *originLedger) awaitNext(ctx context.Context) error {
+// lookEvery is the longest time between two looks for a newer record.
+const lookEvery = 500 * time.Millisecond
+
+// awaitNext waits for a newer record. It calls foundNone after each look in vain.
+func (l *originLedger) awaitNext(ctx context.Context, foundNone func() error) error {
 	known := l.newest
-	if running := l.origin.Running; running != nil {
-		if rec, err := running(ctx, func(rec *ledger.Record) bool { return rec.Seq > known.Seq }); err == nil {
-			l.newest = rec
+	for l.origin.Running != nil && l.askRunning(ctx) {
+		if l.newest.Seq > known.Seq {
 			return nil
 		}
+		idleclock.Of(ctx).Wait(ctx) // first, since news for the dealer would end each standby of a test
+		if err := foundNone(); err != nil {
+			return err
+		}
 	}
-	for pauses, checked := (backoff.Backoff{First: 10 * time.Millisecond, Most: 500 * time.Millisecond}), time.Now(); ; {
+	for pauses, checked := (backoff.Backoff{First: 10 * time.Millisecond, Most: lookEvery}), time.Now(); ; {
 		idleclock.Of(ctx).Wait(ctx)
 		if err := l.search(ctx); err != nil || l.newest.Seq > known.Seq {
 			return err
@@ -77,8 +87,30 @@ func (l *originLedger) awaitNext(ctx context.Context) error {
 				return errReplaced
 			}
 		}
+		if err := foundNone(); err != nil {
+			return err
+		}
 		if err := pauses.Wait(ctx); err != nil {
 			return err
 		}
 	}
+}
+
+// askRunning waits a while for a newer record of the instance in this process, which costs no request. It returns
+// false if that instance or ctx has ended.
+func (l *originLedger) askRunning(ctx context.Context) bool {
+	began := time.Now()
+	soon, cancel := context.WithTimeout(ctx, lookEvery)
+	defer cancel()
+	known := l.newest.Seq
+	switch rec, err := l.origin.Running(soon, func(rec *ledger.Record) bool { return rec.Seq > known }); {
+	case err == nil:
+		l.newest = rec
+		l.looked = began
+	case soon.Err() != nil && ctx.Err() == nil:
+		l.looked = began.Add(lookEvery)
+	default:
+		return false
+	}
+	return true
 }

@@ -28,10 +28,9 @@ func (s *source) caughtUp(at time.Time) {
 	s.wantTimeSealed()
 }
 
-// caughtUpAtEnd lets the timers of the next run wait until the source has reached its end again. A feed may
-// then be followed without an end, and could never say that it is caught up.
+// caughtUpAtEnd lets the timers of the next run wait until the source has reached its end again.
 func (s *source) caughtUpAtEnd() {
-	if s.dealer.times.backlogs != nil && s.pushed == nil && !s.isFeed() {
+	if s.dealer.times.backlogs != nil && s.pushed == nil {
 		s.caughtUp(s.dealer.now)
 	}
 }
