@@ -22,6 +22,7 @@ type Wakeups struct {
 	byEvents    bool           // wake-ups run by event time, which passes only with epochs that events request
 	prompt      bool           // see [Config]
 	next        []atomic.Int64 // by vnode: no wake-up is due before this time in milliseconds; 0: there is none
+	isSet       []atomic.Bool  // by vnode: it may have a wake-up, also by event time
 	told        atomic.Bool    // the coordinator was told since the last look
 	wasDue      atomic.Bool    // any wake-up has been, since the instance began
 	hurried     atomic.Int64   // time of the wake-up for which it was last asked to hurry
@@ -45,6 +46,7 @@ func newWakeups(p *local.Process, system *local.System, coordinator *Link, cfg C
 		byEvents: cfg.EventTime != nil && !cfg.EventTime.Follows,
 		prompt:   cfg.Prompt,
 		next:     make([]atomic.Int64, p.Capacity()),
+		isSet:    make([]atomic.Bool, p.Capacity()),
 	}
 }
 
@@ -64,6 +66,7 @@ func (w *Wakeups) look(now vnode.Millis) {
 
 // Set records the time before which no wake-up of a vnode is due.
 func (w *Wakeups) Set(v vnode.ID, at vnode.Millis) {
+	w.isSet[v].Store(at != vnode.Never)
 	if at == vnode.Never || w.byEvents {
 		at = 0
 	}
@@ -71,6 +74,16 @@ func (w *Wakeups) Set(v vnode.ID, at vnode.Millis) {
 	if at != 0 {
 		w.setAlarm(at)
 	}
+}
+
+// areSet reports whether a vnode of this instance may have a wake-up.
+func (w *Wakeups) areSet() bool {
+	for v := range w.isSet {
+		if w.isSet[v].Load() {
+			return true
+		}
+	}
+	return false
 }
 
 // Due tells the coordinator of a wake-up that is due, once between two looks.
