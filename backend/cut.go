@@ -12,7 +12,8 @@ type Cut struct {
 	Log    string       // the log that the source reads; empty for a resumable producer
 	Newest vnode.Millis // time of the newest event up to At; 0 without event time
 
-	// Fingerprint identifies the message of an inlet that ends at At; 0 if its producer gave none.
+	// Fingerprint identifies what ends at At: an inlet's message, or the key of a resumable producer's event.
+	// It is 0 for none.
 	Fingerprint uint64 `json:",omitempty"`
 	// CaughtUp is a time at which the log had no event after At; 0 if the source has never said so.
 	CaughtUp vnode.Millis `json:",omitempty"`

@@ -50,8 +50,9 @@ func TestNumberedBatchCountsEachNumberOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		events := ones("a", "b", "c", "c", "a", "b", "c")
 		for _, first := range []uint64{1, 2, 1, 5} { // events 1 to 3, 2 to 4, 1 to 3 and 5 to 7
-			if err := r.SendBatch(t.Context(), first, ones("a", "b", "c")); err != nil {
+			if err := r.SendBatch(t.Context(), first, events[first-1:][:3]); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -47,7 +47,7 @@ func (ss *Sources) attach(s *source) error {
 		}
 		cut, _ = ss.newest.Load().Rec.CutOf(s.Source)
 	}
-	s.pushed.begin(cut.At, cut.Ended)
+	s.pushed.begin(cut)
 	s.ended.Store(cut.Ended)
 	ss.replies.setOrigin(s.Source, s)
 	ss.replies.setWriter(s, s.inlet == nil) // reads wait for the events of a writer

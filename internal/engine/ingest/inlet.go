@@ -6,7 +6,6 @@ import (
 
 	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
-	"github.com/sheaf-go/sheaf/internal/ledger"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -159,21 +158,12 @@ func (in *Inlet) free(sealed uint64) {
 // inlet has taken one.
 func (*Inlet) newest(vnode.ID) uint64 { return 0 }
 
+// fingerprintAt implements [pushed].
+func (in *Inlet) fingerprintAt(position uint64) uint64 {
+	return in.log.Fingerprint(layout.MessagesUpTo(position))
+}
+
 // The methods below are the dealer's, for a source that is an inlet.
-
-// beginInlet prepares a new stream, which begins at the cut of a record.
-func (s *source) beginInlet(rec *ledger.Record) {
-	cut, _ := rec.CutOf(s.Source)
-	s.stream.KeepMessagesWhole()
-	s.stream.SetFingerprint(cut.Fingerprint)
-}
-
-// setFingerprint gives the stream the fingerprint for a cut at its highest position.
-func (s *source) setFingerprint() {
-	if high := s.stream.High(); high > s.stream.Sealed() { // else the log has dropped the message
-		s.stream.SetFingerprint(s.inlet.log.Fingerprint(layout.MessagesUpTo(high)))
-	}
-}
 
 // disown has the vnodes take back the unsealed events of an earlier stream, if they have some.
 func (s *source) disown() {

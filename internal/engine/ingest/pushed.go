@@ -8,9 +8,11 @@ import (
 	"sync"
 
 	"github.com/sheaf-go/sheaf/actors/api"
+	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/engine/local"
 	"github.com/sheaf-go/sheaf/internal/ledger"
 	"github.com/sheaf-go/sheaf/internal/protocol"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // pushedInput is what a [Resumable] and an [Inlet] share: a name that one member holds at a time, and
@@ -32,12 +34,13 @@ type pushedInput struct {
 	// isStopped reports whether the input has filled the room for the work that waits for a fix.
 	isStopped func() bool
 
-	mu       sync.Mutex // guards the fields below
-	sealed   uint64     // position
-	last     uint64     // position up to which events were taken
-	finished bool       // no event will ever follow
-	closing  bool       // it takes no more events
-	news     local.News
+	mu        sync.Mutex // guards the fields below
+	sealed    uint64     // position
+	last      uint64     // position up to which events were taken
+	lastPrint uint64     // the fingerprint at last, which a resumable producer compares; 0 for none
+	finished  bool       // no event will ever follow
+	closing   bool       // it takes no more events
+	news      local.News
 }
 
 // newPushed sets up an input, and returns its source.
@@ -92,10 +95,13 @@ func (t *target) waitForSeal() sealWait { return new(t.coordinator.WaitForSeal()
 func (t *target) takeRejected(source string) error { return t.deadLetters.takeRejected(source, 0) }
 
 // begin sets the sealed position. It is called once, before any event is sent.
-func (r *pushedInput) begin(at uint64, ended bool) {
+func (r *pushedInput) begin(cut backend.Cut) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.sealed, r.last, r.finished = at, at, ended
+	r.sealed = cut.At
+	r.last = cut.At
+	r.lastPrint = cut.Fingerprint
+	r.finished = cut.Ended
 }
 
 // Sealed is the position of the newest sealed event.
@@ -184,4 +190,24 @@ func (r *pushedInput) Close(ctx context.Context) error {
 		return r.host.gaveUp(ctx, fmt.Errorf("close resumable producer %s: %w", r.name, err))
 	}
 	return nil
+}
+
+// The methods below are the dealer's, for a source whose events are pushed.
+
+// beginPushed prepares a new stream, which begins at the cut of a record.
+func (s *source) beginPushed(rec *ledger.Record) {
+	if s.inlet != nil {
+		s.stream.KeepMessagesWhole()
+	}
+	cut, _ := rec.CutOf(s.Source)
+	s.stream.SetFingerprint(cut.Fingerprint)
+}
+
+// setFingerprint gives the stream the fingerprint for a cut at its highest position.
+func (s *source) setFingerprint() {
+	// Nobody has asked for the fingerprints of a resumable producer, so they must not raise the format of a store.
+	isKept := s.inlet != nil || s.dealer.known.Rec.Identity.Format >= layout.Level8
+	if high := s.stream.High(); isKept && high > s.stream.Sealed() { // the input has dropped what is sealed
+		s.stream.SetFingerprint(s.pushed.fingerprintAt(high))
+	}
 }

@@ -22,6 +22,7 @@ type Resumable struct {
 	// The mutex of pushedInput guards the fields below.
 	events    pushedEvents // unsealed events, which lie behind sealed
 	positions []uint64     // their positions
+	keyPrints []uint16     // the fingerprints of their keys
 	payloads  []int64      // bytes that each event refers to; empty if events refer to no memory
 	payload   int64        // their sum
 	newestOf  []uint64     // position of the newest event, by vnode
@@ -67,6 +68,16 @@ func (r *Resumable) checkPositions(first, n uint64) error {
 		return fmt.Errorf("%w: it was not sent before, and event %d was", api.ErrPosition, r.last)
 	}
 	return nil
+}
+
+// fingerprintAt implements [pushed].
+func (r *Resumable) fingerprintAt(position uint64) uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if i, found := slices.BinarySearch(r.positions, position); found {
+		return uint64(r.keyPrints[i])
+	}
+	return 0
 }
 
 // admit waits until an event is within the limit, and releases the lock meanwhile.
@@ -119,6 +130,7 @@ func (r *Resumable) free(sealed uint64) {
 	n := r.behind(sealed)
 	r.events.drop(n)
 	r.positions = r.positions[n:]
+	r.keyPrints = r.keyPrints[n:]
 	if len(r.payloads) > 0 {
 		for _, size := range r.payloads[:n] {
 			r.payload -= size

@@ -42,6 +42,9 @@ func (p *pusher[K, E]) Send(ctx context.Context, position uint64, e E) error {
 	if err := cmp.Or(r.admit(ctx), r.checkPositions(position, 1)); err != nil {
 		return fmt.Errorf("send event %d to resumable producer %s: %w", position, r.name, err)
 	}
+	if position == r.last {
+		return p.checkRepeat(e)
+	}
 	if position > r.last { // else it was sent before
 		p.take(e, position)
 		r.news.Tell()
@@ -56,6 +59,11 @@ func (p *pusher[K, E]) SendBatch(ctx context.Context, first uint64, events []E) 
 	defer r.mu.Unlock()
 	if err := cmp.Or(r.admit(ctx), r.checkPositions(first, uint64(len(events)))); err != nil {
 		return fmt.Errorf("send events from %d to resumable producer %s: %w", first, r.name, err)
+	}
+	if first <= r.last && r.last-first < uint64(len(events)) {
+		if err := p.checkRepeat(events[r.last-first]); err != nil {
+			return err
+		}
 	}
 	for i, e := range events {
 		if at := first + uint64(i); at > r.last {
@@ -77,9 +85,38 @@ func (p *pusher[K, E]) take(e E, position uint64) {
 		r.payload += size
 	}
 	r.last = position
-	for _, to := range p.app.recipientsOf(&p.to, e) {
+
+	recipients := p.app.recipientsOf(&p.to, e)
+	for _, to := range recipients {
 		r.newestOf[to.vnode] = position // a read of that vnode must wait for the event
 	}
+	keyPrint := p.keyPrint(recipients)
+	r.keyPrints = append(r.keyPrints, keyPrint)
+	r.lastPrint = uint64(keyPrint)
+}
+
+// keyPrint returns the fingerprint of an event's one key; 0 for none. Stores keep it, so it must never change.
+//
+// The rest of the event is left out: a repeat may rightly have another time in it, or a field of a later release.
+// Sixteen bits are enough to notice another key, and too few to identify one that was erased.
+func (p *pusher[K, E]) keyPrint(to []recipient) uint16 {
+	if p.app.KeysOf != nil || len(to) == 0 {
+		return 0
+	}
+	return max(uint16(to[0].hash), 1)
+}
+
+// checkRepeat gets an event that comes again at the last position. If that has another key, the numbers have begun
+// anew, and the events so far were no repeats either.
+func (p *pusher[K, E]) checkRepeat(e E) error {
+	r := p.producer
+	keyPrint := uint64(p.keyPrint(p.app.recipientsOf(&p.to, e)))
+	if r.lastPrint == 0 || keyPrint == 0 || keyPrint == r.lastPrint {
+		return nil
+	}
+	const text = "send event %d to resumable producer %s: %w, but an event with another key has had this one, " +
+		"and all up to it are ignored: number new events from Sealed()+1, or give them a producer with another name"
+	return fmt.Errorf(text, r.last, r.name, api.ErrPosition)
 }
 
 func (p *pusher[K, E]) drop(n int) {
