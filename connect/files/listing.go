@@ -128,6 +128,7 @@ const tailSize = 4 << 10
 type openFile struct {
 	file   *os.File
 	ended  func() error // tells whether the context of the current call has ended
+	isTorn func() bool  // tells whether an end here would make an event of an unfinished row; may be nil
 	offset int64
 	tail   []byte // the bytes before offset
 	again  [tailSize]byte
@@ -148,7 +149,7 @@ func (f *openFile) Read(into []byte) (int, error) {
 	if err := f.ended(); err != nil { // a decompressor may read much and return nothing
 		return 0, err
 	}
-	n, err := f.file.Read(into)
+	n, err := f.readPatiently(into)
 	found, failed := f.file.ReadAt(f.again[:len(f.tail)], f.offset-int64(len(f.tail)))
 	if failed != nil && failed != io.EOF {
 		return 0, failed
@@ -160,4 +161,29 @@ func (f *openFile) Read(into []byte) (int, error) {
 	f.tail = append(f.tail, into[max(0, n-tailSize):n]...)
 	f.tail = slices.Delete(f.tail, 0, max(0, len(f.tail)-tailSize))
 	return n, err
+}
+
+// quietTime is how long a file that ends within a row must be unchanged, before that row counts as whole.
+const quietTime = time.Second
+
+// readPatiently waits at the end of a file for the rest of a row, as long as an upload may be writing it.
+func (f *openFile) readPatiently(into []byte) (int, error) {
+	n, err := f.file.Read(into)
+	for began := time.Now(); err == io.EOF && time.Since(began) < quietTime && f.mayGrow(); {
+		time.Sleep(pollTime)
+		if err := f.ended(); err != nil {
+			return 0, err
+		}
+		n, err = f.file.Read(into)
+	}
+	return n, err
+}
+
+// mayGrow reports whether the file is torn, and has just been written. The clock of a file server may be ahead.
+func (f *openFile) mayGrow() bool {
+	if f.isTorn == nil || !f.isTorn() {
+		return false
+	}
+	info, err := f.file.Stat()
+	return err == nil && time.Since(info.ModTime()).Abs() < quietTime
 }

@@ -132,6 +132,7 @@ func (r *reader[E]) row(ctx context.Context) (row []byte, err error) {
 			if r.file, err = e.open(func() error { return r.ended() }); err != nil {
 				return nil, err
 			}
+			r.file.isTorn = r.isTorn
 			r.decoder = newDecoder(e.path, r.file, r.source.format)
 			r.decoder.at, r.from = r.at, r.at
 			r.decoder.firstBefore = r.firstRowBefore()
@@ -154,6 +155,13 @@ func (r *reader[E]) row(ctx context.Context) (row []byte, err error) {
 		}
 	}
 	return nil, io.EOF
+}
+
+// isTorn reports, while a file is being read, whether a job has only the beginning of a row. A compressed stream
+// that ends early is an error anyway.
+func (r *reader[E]) isTorn() bool {
+	text := &r.decoder.text
+	return !r.source.config.Follow && text.plain && text.unread.Len() > 0
 }
 
 // firstRowBefore returns the first row of the last passed file with events of JSON; nil if there is none.

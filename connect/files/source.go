@@ -21,7 +21,9 @@ import (
 // once that is written, or once the next file has its first byte. It stops if a file ends inside
 // quotes or inside a compressed stream for three seconds. It reads a compressed file again
 // from its start each time that the file grows. Without Follow, a source that has never read
-// a row, and finds no files or only empty ones, fails instead of ending.
+// a row, and finds no files or only empty ones, fails instead of ending. It takes a last line
+// without an ending once the file has been unchanged for a second. An upload may pause for longer,
+// so give it a temporary name, such as a.part, until it is complete.
 //
 // If a source of the single file app.log has stopped at a rotation, rename the old file so that it
 // sorts first. Then point the source at the folder, set Log to "app.log", and exclude other files

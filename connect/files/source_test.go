@@ -259,3 +259,30 @@ func TestEmptyNextFileEndsNoLine(t *testing.T) {
 		wantText(t, "after the rest", r.read(), "{a 2345}{b 1}")
 	})
 }
+
+func TestJobWaitsForTheRestOfARow(t *testing.T) {
+	for name, c := range map[string]struct {
+		text, rest, want string
+		age, wantWait    time.Duration
+	}{
+		"being written":  {text: "a,12", rest: "50\nb,7\n", want: "{a 1250}{b 7}end", wantWait: 300 * time.Millisecond},
+		"just written":   {text: "a,12", want: "{a 12}end", wantWait: time.Second},
+		"old":            {text: "a,12", want: "{a 12}end", age: time.Minute},
+		"dated ahead":    {text: "a,12", want: "{a 12}end", age: -time.Hour},
+		"with an ending": {text: "a,12\n", want: "{a 12}end"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			dir, began := folder(t.TempDir()), time.Now()
+			dir.put("f", header+c.text)
+			check(os.Chtimes(dir.path("f"), time.Time{}, began.Add(-c.age)))
+			if c.rest != "" {
+				time.AfterFunc(250*time.Millisecond, func() { dir.add("f", c.rest) })
+			}
+			job := files.NewSource(string(dir), files.CSV[sale](), files.Config{})
+			wantText(t, name, tailOf(t, job, 0).read(), c.want)
+			if waited := time.Since(began); waited != c.wantWait {
+				t.Errorf("%s: waited for %v, want %v", name, waited, c.wantWait)
+			}
+		})
+	}
+}
