@@ -48,6 +48,8 @@ type listing struct {
 	start  position          // before the first row
 	at     time.Time
 	took   time.Duration
+
+	subfolders []string // paths, whatever the pattern
 }
 
 // list returns the files of a log. With withExtras, markers and links are listed as mute files; see older.go.
@@ -70,6 +72,7 @@ func list(ctx context.Context, path, pattern string, withExtras bool) (l listing
 	if err := errors.Join(errList, errTrimmed); err != nil {
 		return l, err
 	}
+	l.subfolders = subfoldersOf(path, all)
 	all = slices.DeleteFunc(all, func(each fs.DirEntry) bool {
 		_, isGone := slices.BinarySearch(gone.Files, each.Name())
 		return isGone || !wanted(each.Name(), pattern)

@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	logtest.Expect("files: an option has no effect")
+	logtest.Expect("files: an option has no effect", "files: a subfolder is not read")
 	m.Run()
 }

@@ -79,7 +79,7 @@ func (r *reader[E]) seek(ctx context.Context, to position) error {
 func (r *reader[E]) seekIn(ctx context.Context, to position, withExtras bool) error {
 	s, furthest := r.source, r.source.furthest.Load()
 	r.place.file.Store(&s.path)
-	listed, err := list(ctx, s.path, s.config.Pattern, withExtras)
+	listed, err := s.list(ctx, withExtras)
 	if err := errors.Join(err, r.Close()); err != nil {
 		return err
 	}
@@ -297,7 +297,7 @@ func (r *reader[E]) rest(ctx context.Context) error {
 
 // look lists the files again.
 func (r *reader[E]) look(ctx context.Context) (changed bool, err error) {
-	now, err := list(ctx, r.source.path, r.source.config.Pattern, r.withExtras)
+	now, err := r.source.list(ctx, r.withExtras)
 	if err != nil {
 		return false, err
 	}

@@ -42,6 +42,7 @@ type Config struct {
 // The order is that of the bytes of the names. The source recognizes gzip and zstd by their first
 // bytes. Of a folder, it leaves out:
 //   - Hidden files, subfolders, pipes and devices. Give a file or a subfolder a source of its own.
+//     The default logger of log/slog gets one warning if a subfolder seems to hold data.
 //   - Temporary files, such as a.tmp, a.part and a.csv~, unless [Config].Pattern has the same
 //     ending.
 //   - A compressed copy beside its original, such as a.csv.gz beside a.csv.
@@ -66,6 +67,8 @@ type Source[E any] struct {
 	furthest atomic.Pointer[beginning] // of the last file that a reader has reached
 	warned   atomic.Bool               // Config.Pattern was checked against the path
 	trimming sync.Mutex                // one Trim at a time
+
+	subfolders subfolderWarning
 }
 
 var _ sheaf.Source[string] = (*Source[string])(nil)
@@ -89,6 +92,13 @@ func (s *Source[E]) Open(ctx context.Context, after uint64) (sheaf.Reader[E], er
 		return nil, err
 	}
 	return r, nil
+}
+
+// list returns the files of the source; see the function of that name.
+func (s *Source[E]) list(ctx context.Context, withExtras bool) (listing, error) {
+	l, err := list(ctx, s.path, s.config.Pattern, withExtras)
+	s.subfolders.check(l.subfolders, s.config.Pattern)
+	return l, err
 }
 
 // beginning is the first row of a file.
