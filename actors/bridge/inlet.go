@@ -36,7 +36,9 @@ import (
 //
 // To read a new file, continue the numbering, or open an inlet with a new name. Then run sheaf
 // forget-source for the old name, or timers that follow the sources wait for it. If the producer
-// restarts its numbering, the inlet ignores its messages, and the status says so.
+// restarts its numbering, the inlet never demands the numbers that are committed, so those messages are
+// lost. The status warns only while the new log is shorter than the old one. Use [SupplyWithFingerprints],
+// and the inlet stops instead.
 //
 // # Lost and skipped messages
 //
