@@ -36,6 +36,7 @@ func (e entry) same(o entry) bool {
 type passed struct {
 	entry
 	from, to position
+	first    []byte // its first row; nil unless that is JSON
 }
 
 // listing is the files of a log at some time.
@@ -47,6 +48,8 @@ type listing struct {
 	start  position          // before the first row
 	at     time.Time
 	took   time.Duration
+
+	subfolders []string // paths, whatever the pattern
 }
 
 // list returns the files of a log. With withExtras, markers and links are listed as mute files; see older.go.
@@ -69,6 +72,7 @@ func list(ctx context.Context, path, pattern string, withExtras bool) (l listing
 	if err := errors.Join(errList, errTrimmed); err != nil {
 		return l, err
 	}
+	l.subfolders = subfoldersOf(path, all)
 	all = slices.DeleteFunc(all, func(each fs.DirEntry) bool {
 		_, isGone := slices.BinarySearch(gone.Files, each.Name())
 		return isGone || !wanted(each.Name(), pattern)
@@ -127,6 +131,7 @@ const tailSize = 4 << 10
 type openFile struct {
 	file   *os.File
 	ended  func() error // tells whether the context of the current call has ended
+	isTorn func() bool  // tells whether an end here would make an event of an unfinished row; may be nil
 	offset int64
 	tail   []byte // the bytes before offset
 	again  [tailSize]byte
@@ -147,7 +152,7 @@ func (f *openFile) Read(into []byte) (int, error) {
 	if err := f.ended(); err != nil { // a decompressor may read much and return nothing
 		return 0, err
 	}
-	n, err := f.file.Read(into)
+	n, err := f.readPatiently(into)
 	found, failed := f.file.ReadAt(f.again[:len(f.tail)], f.offset-int64(len(f.tail)))
 	if failed != nil && failed != io.EOF {
 		return 0, failed
@@ -159,4 +164,29 @@ func (f *openFile) Read(into []byte) (int, error) {
 	f.tail = append(f.tail, into[max(0, n-tailSize):n]...)
 	f.tail = slices.Delete(f.tail, 0, max(0, len(f.tail)-tailSize))
 	return n, err
+}
+
+// quietTime is how long a file that ends within a row must be unchanged, before that row counts as whole.
+const quietTime = time.Second
+
+// readPatiently waits at the end of a file for the rest of a row, as long as an upload may be writing it.
+func (f *openFile) readPatiently(into []byte) (int, error) {
+	n, err := f.file.Read(into)
+	for began := time.Now(); err == io.EOF && time.Since(began) < quietTime && f.mayGrow(); {
+		time.Sleep(pollTime)
+		if err := f.ended(); err != nil {
+			return 0, err
+		}
+		n, err = f.file.Read(into)
+	}
+	return n, err
+}
+
+// mayGrow reports whether the file is torn, and has just been written. The clock of a file server may be ahead.
+func (f *openFile) mayGrow() bool {
+	if f.isTorn == nil || !f.isTorn() {
+		return false
+	}
+	info, err := f.file.Stat()
+	return err == nil && time.Since(info.ModTime()).Abs() < quietTime
 }

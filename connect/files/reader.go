@@ -79,7 +79,7 @@ func (r *reader[E]) seek(ctx context.Context, to position) error {
 func (r *reader[E]) seekIn(ctx context.Context, to position, withExtras bool) error {
 	s, furthest := r.source, r.source.furthest.Load()
 	r.place.file.Store(&s.path)
-	listed, err := list(ctx, s.path, s.config.Pattern, withExtras)
+	listed, err := s.list(ctx, withExtras)
 	if err := errors.Join(err, r.Close()); err != nil {
 		return err
 	}
@@ -132,8 +132,10 @@ func (r *reader[E]) row(ctx context.Context) (row []byte, err error) {
 			if r.file, err = e.open(func() error { return r.ended() }); err != nil {
 				return nil, err
 			}
+			r.file.isTorn = r.isTorn
 			r.decoder = newDecoder(e.path, r.file, r.source.format)
 			r.decoder.at, r.from = r.at, r.at
+			r.decoder.firstBefore = r.firstRowBefore()
 		}
 		r.decoder.text.growing = last && r.source.config.Follow
 		row, err = r.decoder.row(ctx)
@@ -146,13 +148,33 @@ func (r *reader[E]) row(ctx context.Context) (row []byte, err error) {
 		if r.at = r.decoder.at; err != io.EOF || last {
 			return row, err
 		}
-		r.passed = append(r.passed, passed{e, r.from, r.at})
+		r.passed = append(r.passed, passed{e, r.from, r.at, r.decoder.first})
 		r.source.known.Store(new(r.passed))
 		if err := r.Close(); err != nil {
 			return nil, err
 		}
 	}
 	return nil, io.EOF
+}
+
+// isTorn reports, while a file is being read, whether a job has only the beginning of a row. A compressed stream
+// that ends early is an error anyway.
+func (r *reader[E]) isTorn() bool {
+	text := &r.decoder.text
+	return !r.source.config.Follow && text.plain && text.unread.Len() > 0
+}
+
+// firstRowBefore returns the first row of the last passed file with events of JSON; nil if there is none.
+func (r *reader[E]) firstRowBefore() []byte {
+	if !r.source.format.json {
+		return nil
+	}
+	for _, p := range slices.Backward(r.passed) {
+		if p.first != nil && !p.mute {
+			return p.first
+		}
+	}
+	return nil
 }
 
 // Read returns the rows that are there. At the end of a followed log it says so once for each look.
@@ -275,7 +297,7 @@ func (r *reader[E]) rest(ctx context.Context) error {
 
 // look lists the files again.
 func (r *reader[E]) look(ctx context.Context) (changed bool, err error) {
-	now, err := list(ctx, r.source.path, r.source.config.Pattern, r.withExtras)
+	now, err := r.source.list(ctx, r.withExtras)
 	if err != nil {
 		return false, err
 	}

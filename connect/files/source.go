@@ -21,7 +21,9 @@ import (
 // once that is written, or once the next file has its first byte. It stops if a file ends inside
 // quotes or inside a compressed stream for three seconds. It reads a compressed file again
 // from its start each time that the file grows. Without Follow, a source that has never read
-// a row, and finds no files or only empty ones, fails instead of ending.
+// a row, and finds no files or only empty ones, fails instead of ending. It takes a last line
+// without an ending once the file has been unchanged for a second. An upload may pause for longer,
+// so give it a temporary name, such as a.part, until it is complete.
 //
 // If a source of the single file app.log has stopped at a rotation, rename the old file so that it
 // sorts first. Then point the source at the folder, set Log to "app.log", and exclude other files
@@ -40,6 +42,7 @@ type Config struct {
 // The order is that of the bytes of the names. The source recognizes gzip and zstd by their first
 // bytes. Of a folder, it leaves out:
 //   - Hidden files, subfolders, pipes and devices. Give a file or a subfolder a source of its own.
+//     The default logger of log/slog gets one warning if a subfolder seems to hold data.
 //   - Temporary files, such as a.tmp, a.part and a.csv~, unless [Config].Pattern has the same
 //     ending.
 //   - A compressed copy beside its original, such as a.csv.gz beside a.csv.
@@ -64,6 +67,8 @@ type Source[E any] struct {
 	furthest atomic.Pointer[beginning] // of the last file that a reader has reached
 	warned   atomic.Bool               // Config.Pattern was checked against the path
 	trimming sync.Mutex                // one Trim at a time
+
+	subfolders subfolderWarning
 }
 
 var _ sheaf.Source[string] = (*Source[string])(nil)
@@ -87,6 +92,13 @@ func (s *Source[E]) Open(ctx context.Context, after uint64) (sheaf.Reader[E], er
 		return nil, err
 	}
 	return r, nil
+}
+
+// list returns the files of the source; see the function of that name.
+func (s *Source[E]) list(ctx context.Context, withExtras bool) (listing, error) {
+	l, err := list(ctx, s.path, s.config.Pattern, withExtras)
+	s.subfolders.check(l.subfolders, s.config.Pattern)
+	return l, err
 }
 
 // beginning is the first row of a file.
