@@ -26,11 +26,6 @@ type Decoder[E any] struct {
 	line   int       // where that row begins
 	header bool      // that row is a further header: it has a position, but is no event
 
-	// These are for JSON, whose first row stands in for a header.
-	first       []byte   // that row; nil until it is read
-	firstAt     position // its position
-	firstBefore []byte   // the first row of the file before; nil if none is known
-
 	notUTF8 bool // the format has a charset, and a row so far was not valid UTF-8
 }
 
@@ -106,10 +101,6 @@ func (d *Decoder[E]) row(ctx context.Context) ([]byte, error) {
 			return nil, fmt.Errorf("%s: line %d: a source has at most %d rows: attach the rest as a new one", d.name, line, d.at.rows())
 		default:
 			d.at, d.line, d.header = d.at.next(row), line, false
-			if d.format.json && d.first == nil {
-				d.first = bytes.Clone(row)
-				d.firstAt = d.at
-			}
 			if d.table != nil && len(row) <= maxRow {
 				d.header = d.table.takeHeader(row, line)
 				d.table.recordDecimalComma(row)
@@ -154,20 +145,13 @@ func (d *Decoder[E]) decode(ctx context.Context, row []byte) (e E, bad *RowError
 	return e, bad, nil
 }
 
-// decodeLine takes the first row of JSON for a header. That of a later file is judged only by what has changed, since
-// its producer may be the same, and omit zeros.
+// decodeLine takes the first row of JSON for a header. That of a later file is none: its producer may be the same.
 func (d *Decoder[E]) decodeLine(ctx context.Context, line []byte) (E, *RowError) {
 	e, bad := d.format.line(ctx, line, d.times)
-	var err error
-	switch {
-	case bad != nil || d.at != d.firstAt:
+	if bad != nil || !d.format.json || d.at.rows() != 1 {
 		return e, bad
-	case d.at.rows() == 1:
-		err = lenient.CheckHeader[E](line)
-	case d.firstBefore != nil:
-		err = lenient.CheckRenaming[E](line, d.firstBefore)
 	}
-	if err != nil {
+	if err := lenient.CheckHeader[E](line); err != nil {
 		return e, &RowError{Err: err}
 	}
 	return e, nil

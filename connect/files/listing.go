@@ -36,7 +36,6 @@ func (e entry) same(o entry) bool {
 type passed struct {
 	entry
 	from, to position
-	first    []byte // its first row; nil unless that is JSON
 }
 
 // listing is the files of a log at some time.

@@ -135,7 +135,6 @@ func (r *reader[E]) row(ctx context.Context) (row []byte, err error) {
 			r.file.isTorn = r.isTorn
 			r.decoder = newDecoder(e.path, r.file, r.source.format)
 			r.decoder.at, r.from = r.at, r.at
-			r.decoder.firstBefore = r.firstRowBefore()
 		}
 		r.decoder.text.growing = last && r.source.config.Follow
 		row, err = r.decoder.row(ctx)
@@ -148,7 +147,7 @@ func (r *reader[E]) row(ctx context.Context) (row []byte, err error) {
 		if r.at = r.decoder.at; err != io.EOF || last {
 			return row, err
 		}
-		r.passed = append(r.passed, passed{e, r.from, r.at, r.decoder.first})
+		r.passed = append(r.passed, passed{e, r.from, r.at})
 		r.source.known.Store(new(r.passed))
 		if err := r.Close(); err != nil {
 			return nil, err
@@ -162,19 +161,6 @@ func (r *reader[E]) row(ctx context.Context) (row []byte, err error) {
 func (r *reader[E]) isTorn() bool {
 	text := &r.decoder.text
 	return !r.source.config.Follow && text.plain && text.unread.Len() > 0
-}
-
-// firstRowBefore returns the first row of the last passed file with events of JSON; nil if there is none.
-func (r *reader[E]) firstRowBefore() []byte {
-	if !r.source.format.json {
-		return nil
-	}
-	for _, p := range slices.Backward(r.passed) {
-		if p.first != nil && !p.mute {
-			return p.first
-		}
-	}
-	return nil
 }
 
 // Read returns the rows that are there. At the end of a followed log it says so once for each look.

@@ -33,43 +33,15 @@ func Record[E any](ctx context.Context, data []byte) (E, error) {
 }
 
 // CheckHeader refuses an object that both lacks a required field of E and has a key that fills none.
-func CheckHeader[E any](data []byte) error {
-	missing, unknown := shapeFor[E]().misfits(data)
-	if len(missing) == 0 || len(unknown) == 0 {
-		return nil
-	}
-	const text = "the first record has no key for the field %s, and its key %.80q fills no field: " +
-		"give the field a tag with the name of its key, or with omitempty if it may be missing"
-	return fmt.Errorf(text, missing[0], unknown[0])
-}
+func CheckHeader[E any](data []byte) error { return shapeFor[E]().checkHeader(data) }
 
-// CheckRenaming compares the first record of a later file with that of the file before. It refuses an object that
-// both has lost a required field of E and has gained a key that fills none. So a producer may omit a zero, or add a
-// key, but not both at once.
-func CheckRenaming[E any](data, before []byte) error {
-	s := shapeFor[E]()
-	missing, unknown := s.misfits(data)
-	if len(missing) == 0 || len(unknown) == 0 {
-		return nil
-	}
-	wasMissing, wasUnknown := s.misfits(before)
-	missing = slices.DeleteFunc(missing, func(field string) bool { return slices.Contains(wasMissing, field) })
-	unknown = slices.DeleteFunc(unknown, func(key string) bool { return slices.Contains(wasUnknown, key) })
-	if len(missing) == 0 || len(unknown) == 0 {
-		return nil
-	}
-	const text = "unlike in the file before, the first record has no key for the field %s, and its key %.80q fills " +
-		"no field: if the key was renamed, add a field for the new name; give omitempty to fields that may be missing"
-	return fmt.Errorf(text, missing[0], unknown[0])
-}
-
-// misfits returns the required fields that an object lacks, and its keys that fill no field.
-func (s *shape) misfits(data []byte) (missing, unknown []string) {
+func (s *shape) checkHeader(data []byte) error {
 	var object map[string]json.RawMessage
 	if s == nil || s.exact == nil || json.Unmarshal(data, &object) != nil {
-		return nil, nil // only a struct has fields to miss
+		return nil // only a struct has fields to miss
 	}
 
+	var unknown, missing []string
 	filled := map[*member]bool{}
 	for _, key := range slices.Sorted(maps.Keys(object)) {
 		m, _ := s.member([]byte(key))
@@ -83,5 +55,10 @@ func (s *shape) misfits(data []byte) (missing, unknown []string) {
 			missing = append(missing, m.key)
 		}
 	}
-	return missing, unknown
+	if len(unknown) == 0 || len(missing) == 0 {
+		return nil
+	}
+	const text = "the first record has no key for the field %s, and its key %.80q fills no field: " +
+		"give the field a tag with the name of its key, or with omitempty if it may be missing"
+	return fmt.Errorf(text, missing[0], unknown[0])
 }
