@@ -27,9 +27,9 @@ func (s *steps) Shared(part any) int64 {
 }
 
 // Wake implements [step.Host].
-func (s *steps) Wake(part any) int64 {
-	// A part that has asked in this turn may have become empty by now.
-	if s.vnode == nil || s.turn.did&setsWake != 0 || s.usesOther(part) {
+func (s *steps) Wake() int64 {
+	// The timer may be that of another part, even of one that has become empty since it asked.
+	if s.vnode == nil || s.turn.did&setsWake != 0 || s.partsOfState().AreSeveral() {
 		return 0
 	}
 	return int64(s.vnode.turns.pendingWake())
@@ -37,20 +37,31 @@ func (s *steps) Wake(part any) int64 {
 
 // usesOther reports whether the state of the turn has another part that is in use.
 func (s *steps) usesOther(part any) bool {
-	if s.nested.state != nil {
-		state := s.nested.state.Pointer()
-		parts := step.PartsOf(state)
-		return parts.AreSeveral() && parts.UsesOther(state, part)
-	}
-	if s.vnode == nil {
+	switch {
+	case s.nested.state == nil && s.vnode == nil:
+		return false
+	case !s.partsOfState().AreSeveral(): // as most types, whose turns so never pay for the search of the key
 		return false
 	}
-	if s.parts == nil {
-		s.parts = step.PartsOf(s.vnode.turns.currentState())
-	}
+	return s.partsOfState().UsesOther(s.stateOfTurn(), part)
+}
 
-	// Most types have one part, and so their turns never pay for the search of the key.
-	return s.parts.AreSeveral() && s.parts.UsesOther(s.vnode.turns.currentState(), part)
+// stateOfTurn returns a pointer to the state of the inner turn, or else to that of the current key.
+func (s *steps) stateOfTurn() any {
+	if s.nested.state != nil {
+		return s.nested.state.Pointer()
+	}
+	return s.vnode.turns.currentState()
+}
+
+func (s *steps) partsOfState() *step.Parts {
+	if s.nested.state != nil {
+		return step.PartsOf(s.stateOfTurn())
+	}
+	if s.parts == nil {
+		s.parts = step.PartsOf(s.stateOfTurn())
+	}
+	return s.parts
 }
 
 // currentState returns a pointer to the state of the current key.

@@ -80,7 +80,7 @@ func (s *Ordered[E, S]) line(t *sheaf.Turn) line[E] {
 	case !t.Existed():
 		q.Absent = true
 	case q.Wake == 0 && len(q.Events) == 0: // the state may come from a migration, and its wake-up from before
-		q.Wake = host.Wake(s)
+		q.Wake = host.Wake()
 	}
 	return line[E]{t: t, host: host, part: s, queue: &s.Queue}
 }

@@ -130,6 +130,43 @@ func TestWindowEndsNoOtherPartEarly(t *testing.T) {
 	}
 }
 
+func TestLineTakesNoTimerThatAnotherPartHasLeft(t *testing.T) {
+	t.Parallel()
+	parts := func(x *trial) [2]app {
+		line := ordered(window.InOrder[string, event, diary]{
+			Apply: func(_ *sheaf.Turn, d *diary, _ event) error {
+				d.Text += "x"
+				return nil
+			},
+			Woken: func(t *sheaf.Turn, key string, _ *diary) error {
+				x.out.Emit(t, key+" is woken")
+				return nil
+			},
+		})
+		timers := app{
+			Update: func(t *sheaf.Turn, s *state, _ event) error {
+				s.Timers.Set(t, "remind", t.Now().Add(5*time.Second))
+				return nil
+			},
+			Wake: func(t *sheaf.Turn, key string, s *state) error {
+				for name := range s.Timers.Due(t) {
+					x.out.Emit(t, key+" "+name)
+				}
+				return nil
+			},
+		}
+		return [2]app{line, timers}
+	}
+	inBothOrders(t, parts, func(x *trial, both app) {
+		both = x.complete(both)
+		both.TimeOf = nil
+		x.Cluster = sheaftest.NewCluster(x.t, both, 2)
+		x.step(event{"a", 1, 1}, event{"a", 2, 2})
+		<-time.After(15 * time.Second)
+		x.want("a remind")
+	})
+}
+
 // Only parts that are in use share the timer, so a key with one is woken only when that is due.
 func TestPartAloneIsNotWokenEarly(t *testing.T) {
 	t.Parallel()
