@@ -140,6 +140,15 @@ func (f *festival) settlePlain(c settleTakings) {
 	want.rows = append(want.rows, row{Key: c.From, What: c.Entry}, row{Key: c.To, What: c.Entry})
 }
 
+// awaitSource comes before the first booking. Timers wait only for a source of which the store knows that it has
+// been caught up.
+func (f *festival) awaitSource() {
+	f.r.attend("the store knows that timers wait for the bookings", func() bool {
+		rec := f.r.shop.inspect(lifecycle.Moment{})
+		return rec != nil && rec.KnowsBacklogs()
+	})
+}
+
 // writeLog adds the bookings as the operator releases them. Each payment follows by the clock, long before its booking
 // would lapse, even if the app is down then.
 func (f *festival) writeLog() {

@@ -122,6 +122,7 @@ func (r *pipeline) runToEnd() {
 	}
 	rounds := 3 + r.plan.draw(4)
 	if r.festival != nil {
+		r.festival.awaitSource()
 		rounds /= 2 // each has more to meet
 	}
 	for range rounds {
