@@ -64,7 +64,8 @@ func (p *plan) Around(turn, data any, method func() error) (err error) {
 }
 
 var errOwesUndoing = errors.New("the saga cannot be deleted, since nothing would undo its steps: " +
-	"give it saga.Cancel, and delete it once it has ended")
+	"give it saga.Cancel, and delete it once it has ended; " +
+	"or, to leave its effects as they are, first set its Status to saga.Undone")
 
 // owesUndoing reports whether the saga has not ended, and a step may have had its effect.
 func (r run) owesUndoing() bool {

@@ -155,7 +155,8 @@ func (l lineage) admit(
 		return err
 	}
 	if !isHeir {
-		return notContinued(newest, "it is a fork or another store, or another program has taken the location over")
+		return notContinued(newest,
+			"it is a fork, an adopted copy or another store, or another program has taken the location over")
 	}
 
 	has, known := newest.IsIn(ctx, objects)

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// MayShare reports whether values of two types can refer to the same map, slice or pointer. It cannot see what is
-// behind a field that is an interface or a function.
-func MayShare(a, b reflect.Type) bool {
-	inA := referencesIn(a)
-	for r := range referencesIn(b) {
-		if inA[r] {
+// MayShare reports whether a value of one type can take a map, a slice or a pointer from a value of another, or point
+// to an element of its slices. It cannot see what is behind a field that is an interface or a function.
+func MayShare(taker, giver reflect.Type) bool {
+	takes := referencesIn(taker)
+	for r := range referencesIn(giver) {
+		if takes[r] || r.kind == reflect.Slice && takes[referenceType{reflect.Pointer, r.elem}] {
 			return true
 		}
 	}

@@ -14,6 +14,7 @@ func TestTypesShareOnlyReferencesThatBothHave(t *testing.T) {
 		Limits limits
 		Opened time.Time
 		Parent *account
+		Rate   *float64
 	}
 	for _, c := range []struct {
 		other any
@@ -22,6 +23,7 @@ func TestTypesShareOnlyReferencesThatBothHave(t *testing.T) {
 		{map[string]int{}, true},
 		{&struct{ byPlan []map[string]int }{}, true},
 		{[]*account{}, true},
+		{[]float64{}, true},
 		{[]int{}, false},
 		{map[string]time.Time{}, false},
 	} {
