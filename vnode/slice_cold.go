@@ -194,7 +194,9 @@ func (s *Slice[K, S]) use() cold.Use {
 
 // captureCold is Capture for a slice with a table set. If it returns a flush, the delta is only a part
 // of what is stored.
-func (s *Slice[K, S]) captureCold(delta []byte, reach, now Epoch, aim cold.Aim) (out []byte, t captureFacts, f *cold.Flush, err error) {
+func (s *Slice[K, S]) captureCold(
+	delta []byte, reach, now Epoch, aim cold.Aim,
+) (out []byte, t captureFacts, f *cold.Flush, err error) {
 	c, z, fresh := s.cold, s.Sizes(), s.fresh
 	above := cold.Above{Entries: z.Changed, Bytes: z.Changed * max(c.heap, c.encoded()), Room: s.room()}
 	for _, l := range s.chain[len(c.tableSet.Tables()):] {

@@ -11,7 +11,8 @@ import (
 var errUnstableID = errors.New("the hook of web.Guard gives one request another id each time, so a retry with its " +
 	"Idempotency-Key would be applied again: make the id from the user and that header")
 
-// copyForIDCheck returns a copy of a request for [reader.checkID], before the hook may change it; nil if none is needed.
+// copyForIDCheck returns a copy of a request for [reader.checkID], before the hook may change it; nil if none is
+// needed.
 func (rd *reader[E]) copyForIDCheck(r *http.Request, guard hook) *http.Request {
 	if guard == nil || !rd.form.usesID || !hasKey(r) || rd.hasCheckedID.Load() {
 		return nil

@@ -32,11 +32,19 @@ type shape struct {
 func TestRecordsStaySmall(t *testing.T) {
 	codec := newCodec(t)
 	for name, x := range map[string]shape{
-		"usual, one instance":      {instances: 1, segments: 12, sources: 16, producers: 4, pins: 2, changed: 1, restarts: 1},
-		"usual, three instances":   {instances: 3, segments: 12, sources: 64, producers: 16, pins: 4, changed: 1, restarts: 1},
-		"scattered, after moves":   {instances: 3, segments: 16, sources: 64, producers: 64, pins: 16, changed: .5, restarts: 4096, interleaved: true},
-		"a thousand sources":       {instances: 3, segments: 16, sources: 1024, producers: 16, pins: 4, changed: .5, restarts: 16},
-		"every bound, no patterns": {instances: 3, segments: 16, sources: 256, producers: 256, pins: layout.MaxPins, changed: .5, restarts: 1 << 20, interleaved: true, renamed: true},
+		"usual, one instance":    {instances: 1, segments: 12, sources: 16, producers: 4, pins: 2, changed: 1, restarts: 1},
+		"usual, three instances": {instances: 3, segments: 12, sources: 64, producers: 16, pins: 4, changed: 1, restarts: 1},
+		"scattered, after moves": {
+			instances: 3, segments: 16, sources: 64, producers: 64,
+			pins: 16, changed: .5, restarts: 4096, interleaved: true,
+		},
+		"a thousand sources": {
+			instances: 3, segments: 16, sources: 1024, producers: 16, pins: 4, changed: .5, restarts: 16,
+		},
+		"every bound, no patterns": {
+			instances: 3, segments: 16, sources: 256, producers: 256, pins: layout.MaxPins,
+			changed: .5, restarts: 1 << 20, interleaved: true, renamed: true,
+		},
 	} {
 		size := len(mustEncode(t, codec, x.record()))
 		t.Logf("%s: %d bytes", name, size)

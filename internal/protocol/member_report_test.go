@@ -12,7 +12,8 @@ import (
 
 func TestEveryFieldOfAReportIsNews(t *testing.T) {
 	full := reflect.ValueOf(MemberReport{
-		From: vnode.Member{Instance: "a"}, Supersedes: uuid.UUID{1}, Announced: 1, Since: 1, Claim: placement.Claim{Instance: "a"}, Zone: "z", Weight: 1,
+		From: vnode.Member{Instance: "a"}, Supersedes: uuid.UUID{1}, Announced: 1,
+		Since: 1, Claim: placement.Claim{Instance: "a"}, Zone: "z", Weight: 1,
 		Leaving: true, Offers: []SourceLog{{}}, FinishedSources: []string{"s"}, Unreachable: []vnode.Member{{}}, Prepared: PlanID{Term: 1},
 		Quiet: map[string]uint64{"s": 1}, Repaired: 1, Passing: []string{"s"}, Misreads: []string{"o"},
 		Storeless: []vnode.Member{{}}, Refused: true, Edition: 1, Slow: true,

@@ -22,7 +22,10 @@ func TestRequestsDoNotKeepEpochsFromBeingOpened(t *testing.T) {
 	self := vnode.Member{Instance: "a", Incarnation: uuid.New()}
 	rec := &ledger.Record{Identity: ledger.Identity{Capacity: 1}, Tips: make([]vnode.SliceID, 1)}
 	limits := protocol.CoordinatorLimits{Interval: time.Second, Timeout: time.Second, Retain: 9, Step: 3, Producers: 9, Sources: 1}
-	cluster := protocol.Cluster{Report: protocol.MemberReport{From: self, Claim: placement.Claim{Instance: "a"}}, Placement: protocol.Placement{Static: []string{"a"}}}
+	cluster := protocol.Cluster{
+		Report:    protocol.MemberReport{From: self, Claim: placement.Claim{Instance: "a"}},
+		Placement: protocol.Placement{Static: []string{"a"}},
+	}
 	rules, _ := protocol.NewCoordinatorRules(self, cluster, limits, rec, 0)
 	for _, r := range []protocol.Request{{Producer: strings.Repeat("p", 1000)}, {Producer: "\xff"}, {Source: strings.Repeat("s", 1000)}, {}} {
 		r.From = self

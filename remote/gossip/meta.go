@@ -46,7 +46,8 @@ func (id identity) refuse(peer string, of identity) *remote.RefusedError {
 	case of.format != id.format:
 		e.Kind, e.Reason = refusalkind.Format, fmt.Sprintf("it has format %d, this instance %d", of.format, id.format)
 	case of.capacity != id.capacity:
-		e.Kind, e.Reason = refusalkind.Capacity, fmt.Sprintf("it has a vnode_capacity of %d, this instance %d", of.capacity, id.capacity)
+		e.Kind, e.Reason = refusalkind.Capacity, fmt.Sprintf("it has a vnode_capacity of %d, this instance %d",
+			of.capacity, id.capacity)
 	case of.app != id.app:
 		e.Kind, e.Reason = refusalkind.App, "it runs another app, or has other types or codecs"
 	default:

@@ -57,7 +57,8 @@ func (t *Transport) dial(ctx context.Context, address string, hello wire.Hello) 
 	if err != nil {
 		l.close()
 		err = unanswered(ctx, l, peer, err)
-		if e := new(remote.RefusedError); t.keys == nil && (!errors.As(err, &e) || e.Kind == refusalkind.Protocol) && t.demandsTLS(ctx, address) {
+		if e := new(remote.RefusedError); t.keys == nil && (!errors.As(err, &e) || e.Kind == refusalkind.Protocol) &&
+			t.demandsTLS(ctx, address) {
 			err = refusal(peer, refusalkind.TLS, "it demands TLS, and this instance has no cluster.tls")
 		}
 		return nil, answer, err
@@ -114,7 +115,8 @@ func (t *Transport) greet(l *link, peer string, hello wire.Hello) (remote.Hello,
 	case hello.Probe:
 		refused = stranger(self, answer.Hello, l.id)
 	case answer.Member.Instance != hello.Intended || answer.Client:
-		refused = refusal(peer, refusalkind.Instance, "instance %q is at this address, not %q", answer.Member.Instance, hello.Intended)
+		refused = refusal(peer, refusalkind.Instance, "instance %q is at this address, not %q",
+			answer.Member.Instance, hello.Intended)
 	default:
 		refused = t.judge(self, answer.Hello, l.id)
 	}

@@ -28,8 +28,8 @@ func refusal(peer, kind, format string, args ...any) *remote.RefusedError {
 // refusedBy returns a refusal that the peer sent. An unknown kind becomes [refusalkind.Protocol].
 func refusedBy(peer, kind, reason string) *remote.RefusedError {
 	switch kind {
-	case refusalkind.Certificate, refusalkind.Cluster, refusalkind.Format, refusalkind.Instance, refusalkind.ByCheck, refusalkind.Store,
-		refusalkind.Frame, refusalkind.Size, refusalkind.ByHandler, refusalkind.Panic:
+	case refusalkind.Certificate, refusalkind.Cluster, refusalkind.Format, refusalkind.Instance, refusalkind.ByCheck,
+		refusalkind.Store, refusalkind.Frame, refusalkind.Size, refusalkind.ByHandler, refusalkind.Panic:
 	default:
 		kind = refusalkind.Protocol
 	}

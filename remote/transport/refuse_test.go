@@ -46,8 +46,12 @@ func TestMismatchesAreRefused(t *testing.T) {
 		kind   string
 		reason string
 	}{
-		{"cluster", nothing, func(_ *remote.TransportConfig, h *handler) { h.hello.Cluster = "d" }, "b", refusalkind.Cluster, `"d"`},
-		{"format", nothing, func(_ *remote.TransportConfig, h *handler) { h.hello.Lowest, h.hello.Highest = 2, 3 }, "b", refusalkind.Format, "2 to 3"},
+		{"cluster", nothing, func(_ *remote.TransportConfig, h *handler) {
+			h.hello.Cluster = "d"
+		}, "b", refusalkind.Cluster, `"d"`},
+		{"format", nothing, func(_ *remote.TransportConfig, h *handler) {
+			h.hello.Lowest, h.hello.Highest = 2, 3
+		}, "b", refusalkind.Format, "2 to 3"},
 		{"the dialer's capacity", nothing, capacity("a"), "b", refusalkind.ByCheck, "capacity 256, not 512"},
 		{"the acceptor's capacity", capacity("b"), nothing, "b", refusalkind.ByCheck, "capacity 256, not 512"},
 		{"another id at the address", nothing, nothing, "x", refusalkind.Instance, `"x"`},
@@ -147,7 +151,10 @@ func TestStrangersThatDialAreRefused(t *testing.T) {
 		{"garbage", say(garbage), refusalkind.Protocol, refusalkind.TLS},
 		{"HTTP", say(request), refusalkind.Protocol, refusalkind.TLS},
 		{"TLS alert", say(alert), refusalkind.Silent, refusalkind.TLS},
-		{"HTTP/2 without a stream", say("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00"), refusalkind.Silent, refusalkind.TLS},
+		{
+			"HTTP/2 without a stream", say("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00"),
+			refusalkind.Silent, refusalkind.TLS,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -51,7 +51,8 @@ func showsLife(err error) bool {
 	if e.Kind == refusalkind.ByCheck {
 		return !strings.HasSuffix(e.Reason, errStarting.Error()) && !strings.HasSuffix(e.Reason, needOneURL)
 	}
-	return slices.Contains([]string{refusalkind.TLS, refusalkind.Certificate, refusalkind.Cluster, refusalkind.Format}, e.Kind)
+	kinds := []string{refusalkind.TLS, refusalkind.Certificate, refusalkind.Cluster, refusalkind.Format}
+	return slices.Contains(kinds, e.Kind)
 }
 
 // refusedForStore reports whether an error is the refusal of a process with another store.

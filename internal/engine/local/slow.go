@@ -43,7 +43,8 @@ func (w *watcher) lookAtPace(s *actorSlot) {
 	}
 	if slow && halt {
 		s.watch.Halt()
-		w.Process.Timeline().Note(time.Time{}, timelinekind.Replay, "vnode %d restarts, to get its backlog in small parts", s.vnode)
+		w.Process.Timeline().Note(time.Time{}, timelinekind.Replay,
+			"vnode %d restarts, to get its backlog in small parts", s.vnode)
 	}
 	switch named, was := w.named[s.vnode]; {
 	case slow && pace.Each >= namedFrom:

@@ -69,7 +69,8 @@ func (t *Timeline) note(level zapcore.Level, began, over time.Time, kind, detail
 
 // levelOf keeps the engine's part of a start out of a user's log. Later, the same entries tell of a recovery.
 func (t *Timeline) levelOf(kind string) zapcore.Level {
-	routine := kind == timelinekind.Probe || kind == timelinekind.Find || kind == timelinekind.TakeOver || kind == timelinekind.Restore
+	routine := kind == timelinekind.Probe || kind == timelinekind.Find || kind == timelinekind.TakeOver ||
+		kind == timelinekind.Restore
 	if routine && !t.ready.Load() {
 		return zapcore.DebugLevel
 	}

@@ -1,5 +1,5 @@
-// Package timelinekind names what an instance does to start or to recover. The names are the values of the field Kind of
-// api.TimelineEntry, and the messages of their lines in the log.
+// Package timelinekind names what an instance does to start or to recover. The names are the values of the field Kind
+// of api.TimelineEntry, and the messages of their lines in the log.
 package timelinekind
 
 // The kinds of entry in a timeline.

@@ -23,7 +23,11 @@ func TestClaimsDecideWhoOwnsWhat(t *testing.T) {
 		claims []placement.Claim
 		want   placement.Ownership
 	}{
-		{"one member owns all", []placement.Claim{{Instance: "a"}}, placement.Ownership{Members: []string{"a"}, Owners: []int{0, 0, 0, 0}}},
+		{
+			"one member owns all",
+			[]placement.Claim{{Instance: "a"}},
+			placement.Ownership{Members: []string{"a"}, Owners: []int{0, 0, 0, 0}},
+		},
 		{
 			"all listed",
 			[]placement.Claim{{Instance: "b", Vnodes: span(0, 2)}, {Instance: "a", Vnodes: span(3, 3)}},
@@ -68,21 +72,42 @@ func TestContradictingClaimsNameTheClaimants(t *testing.T) {
 		{"two omissions", []placement.Claim{{Instance: "b"}, {Instance: "c", Vnodes: span(0, 0)}, {Instance: "a"}}, []string{
 			"more than one member omits vnodes and so owns the rest: list the vnodes of all but one (a, b)",
 		}},
-		{"gap", []placement.Claim{{Instance: "a", Vnodes: span(1, 1)}, {Instance: "b", Vnodes: backend.ListVnodes()}}, []string{
+		{"gap", []placement.Claim{
+			{Instance: "a", Vnodes: span(1, 1)}, {Instance: "b", Vnodes: backend.ListVnodes()},
+		}, []string{
 			"vnodes 0, 2-3: claimed by no member: add them to a list, or omit vnodes in one config (a, b)",
 		}},
-		{"overlaps", []placement.Claim{{Instance: "c", Vnodes: span(0, 3)}, {Instance: "a", Vnodes: span(0, 1)}, {Instance: "b", Vnodes: span(2, 2)}}, []string{
-			"vnodes 0-1: claimed by two members: take them out of one list (a, c)", "vnodes 2: claimed by two members: take them out of one list (b, c)",
+		{"overlaps", []placement.Claim{
+			{Instance: "c", Vnodes: span(0, 3)},
+			{Instance: "a", Vnodes: span(0, 1)},
+			{Instance: "b", Vnodes: span(2, 2)},
+		}, []string{
+			"vnodes 0-1: claimed by two members: take them out of one list (a, c)",
+			"vnodes 2: claimed by two members: take them out of one list (b, c)",
 		}},
-		{"double id", []placement.Claim{{Instance: "a"}, {Instance: "a", Vnodes: span(0, 0)}}, []string{"two members have one instance_id: give each its own (a, a)"}},
-		{"out of range", []placement.Claim{{Instance: "a"}, {Instance: "b", Vnodes: span(3, 4)}}, []string{"is out of range 0 to 3 (vnode_capacity = 4) (b lists 3-4)"}},
-		{"merger is no member", []placement.Claim{{Instance: "a", Merger: "x"}, {Instance: "b", Vnodes: span(0, 0)}}, []string{
+		{
+			"double id",
+			[]placement.Claim{{Instance: "a"}, {Instance: "a", Vnodes: span(0, 0)}},
+			[]string{"two members have one instance_id: give each its own (a, a)"},
+		},
+		{
+			"out of range",
+			[]placement.Claim{{Instance: "a"}, {Instance: "b", Vnodes: span(3, 4)}},
+			[]string{"is out of range 0 to 3 (vnode_capacity = 4) (b lists 3-4)"},
+		},
+		{"merger is no member", []placement.Claim{
+			{Instance: "a", Merger: "x"}, {Instance: "b", Vnodes: span(0, 0)},
+		}, []string{
 			`merger_instance = "x" is not a member: members are a, b (a)`,
 		}},
-		{"two mergers", []placement.Claim{{Instance: "a", Merger: "a"}, {Instance: "b", Vnodes: span(0, 0), Merger: "b"}}, []string{
+		{"two mergers", []placement.Claim{
+			{Instance: "a", Merger: "a"}, {Instance: "b", Vnodes: span(0, 0), Merger: "b"},
+		}, []string{
 			`merger_instance = "a" and "b": name one (a, b)`,
 		}},
-		{"all at once", []placement.Claim{{Instance: "a", Vnodes: span(0, 1)}, {Instance: "b", Vnodes: span(1, 2), Merger: "x"}}, []string{
+		{"all at once", []placement.Claim{
+			{Instance: "a", Vnodes: span(0, 1)}, {Instance: "b", Vnodes: span(1, 2), Merger: "x"},
+		}, []string{
 			"vnodes 1: claimed by two", "vnodes 3: claimed by no", `"x" is not a member`,
 		}},
 	}
@@ -189,7 +214,8 @@ func consistent(capacity int, claims []placement.Claim) bool {
 
 func mayOwn(claims []placement.Claim, instance string, v int) bool {
 	lists := func(c placement.Claim) bool {
-		return c.Vnodes != nil && slices.ContainsFunc(*c.Vnodes, func(r backend.VnodeRange) bool { return r.First <= v && v <= r.Last })
+		return c.Vnodes != nil &&
+			slices.ContainsFunc(*c.Vnodes, func(r backend.VnodeRange) bool { return r.First <= v && v <= r.Last })
 	}
 	i := slices.IndexFunc(claims, func(c placement.Claim) bool { return c.Instance == instance })
 	return lists(claims[i]) || claims[i].Vnodes == nil && !slices.ContainsFunc(claims, lists)
@@ -198,14 +224,29 @@ func mayOwn(claims []placement.Claim, instance string, v int) bool {
 func TestAdviceForClaims(t *testing.T) {
 	for advice, c := range map[string]struct{ a, wrong, right placement.Claim }{
 		"list the vnodes of all but one": {right: placement.Claim{Vnodes: span(2, 3)}},
-		"take them out of one list":      {placement.Claim{Vnodes: span(0, 1)}, placement.Claim{Vnodes: span(1, 3)}, placement.Claim{Vnodes: span(2, 3)}},
-		"add them to a list":             {placement.Claim{Vnodes: span(0, 1)}, placement.Claim{Vnodes: span(3, 3)}, placement.Claim{Vnodes: span(2, 3)}},
-		"omit vnodes in one config":      {placement.Claim{Vnodes: span(0, 1)}, placement.Claim{Vnodes: span(3, 3)}, placement.Claim{}},
-		"name one":                       {placement.Claim{Vnodes: span(0, 1), Merger: "a"}, placement.Claim{Merger: "b"}, placement.Claim{Merger: "a"}},
+		"take them out of one list": {
+			placement.Claim{Vnodes: span(0, 1)},
+			placement.Claim{Vnodes: span(1, 3)},
+			placement.Claim{Vnodes: span(2, 3)},
+		},
+		"add them to a list": {
+			placement.Claim{Vnodes: span(0, 1)},
+			placement.Claim{Vnodes: span(3, 3)},
+			placement.Claim{Vnodes: span(2, 3)},
+		},
+		"omit vnodes in one config": {
+			placement.Claim{Vnodes: span(0, 1)}, placement.Claim{Vnodes: span(3, 3)}, placement.Claim{},
+		},
+		"name one": {
+			placement.Claim{Vnodes: span(0, 1), Merger: "a"},
+			placement.Claim{Merger: "b"},
+			placement.Claim{Merger: "a"},
+		},
 	} {
 		c.a.Instance, c.wrong.Instance, c.right.Instance = "a", "b", "b"
 		_, before := placement.ResolveClaims(4, []placement.Claim{c.a, c.wrong})
-		if _, after := placement.ResolveClaims(4, []placement.Claim{c.a, c.right}); before == nil || !strings.Contains(before.Error(), advice) || after != nil {
+		if _, after := placement.ResolveClaims(4, []placement.Claim{c.a, c.right}); before == nil ||
+			!strings.Contains(before.Error(), advice) || after != nil {
 			t.Errorf("%s: got %v, and then %v", advice, before, after)
 		}
 	}
