@@ -35,8 +35,7 @@ func TestReleaseWithNewFieldsOfTheLibraryWorksBesideThisOne(t *testing.T) {
 	t.Parallel()
 	edited := withUnusedField(t, map[string]string{
 		"type State[U any] struct {": "entity",
-		"type Pending struct {":      "entity",
-		"type Stored struct {":       "internal/entities/pending", // it has the layout of Pending
+		"type Stored struct {":       "internal/entities/pending",
 		"type Notice struct {":       "internal/entities/pending",
 	})
 	this, next, store := buildMember(t), buildMember(t, "-overlay", edited), t.TempDir()
