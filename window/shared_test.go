@@ -163,7 +163,7 @@ func TestLineTakesNoTimerThatAnotherPartHasLeft(t *testing.T) {
 		x.Cluster = sheaftest.NewCluster(x.t, both, 2)
 		x.step(event{"a", 1, 1}, event{"a", 2, 2})
 		<-time.After(15 * time.Second)
-		x.want("a remind")
+		x.wantLines("a remind")
 	})
 }
 
