@@ -136,7 +136,7 @@ func (r *claimResolver) take(claim int, list backend.VnodeList) {
 		for v := max(0, part.First); v <= min(part.Last, len(r.owners)-1); v++ {
 			if owner := r.owners[v]; owner != vnode.Unowned {
 				pair := [2]int{owner, claim}
-				r.shared[pair] = append(r.shared[pair], backend.VnodeRange{v, v})
+				r.shared[pair] = append(r.shared[pair], backend.VnodeRange{First: v, Last: v})
 				continue
 			}
 			r.owners[v] = claim
@@ -163,7 +163,7 @@ func (r *claimResolver) fill(rest int) {
 		case rest >= 0:
 			r.owners[v] = rest
 		default:
-			gap = append(gap, backend.VnodeRange{v, v})
+			gap = append(gap, backend.VnodeRange{First: v, Last: v})
 		}
 	}
 	if len(gap) > 0 {
