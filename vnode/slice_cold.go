@@ -196,7 +196,7 @@ func (s *Slice[K, S]) use() cold.Use {
 // of what is stored.
 func (s *Slice[K, S]) captureCold(
 	delta []byte, reach, now Epoch, aim cold.Aim,
-) (out []byte, t captureFacts, f *cold.Flush, err error) {
+) (out []byte, t Taken, f *cold.Flush, err error) {
 	c, z, fresh := s.cold, s.Sizes(), s.fresh
 	above := cold.Above{Entries: z.Changed, Bytes: z.Changed * max(c.heap, c.encoded()), Room: s.room()}
 	for _, l := range s.chain[len(c.tableSet.Tables()):] {
@@ -218,7 +218,7 @@ func (s *Slice[K, S]) captureCold(
 }
 
 // flushNewest makes the newest capture replace all slices above the lowest tables.
-func flushNewest(s *sliceFacts, keep int, t *captureFacts) *cold.Flush {
+func flushNewest(s *sliceFacts, keep int, t *Taken) *cold.Flush {
 	tableSet, below := s.cold.tableSet, link{}
 	if keep > 0 {
 		below = s.chain[keep-1]

@@ -42,7 +42,7 @@ type modelKey struct {
 
 // modelCapture is a capture as the store has it, with all keys at that moment.
 type modelCapture struct {
-	captureFacts
+	Taken
 	epoch Epoch
 	delta []byte
 	table *table.Table
@@ -121,7 +121,7 @@ func (m *coldModel) capture() {
 	m.epoch++
 	delta, taken, f, err := m.slice.captureCold(nil, reach, m.epoch, aim)
 	mustNot(err)
-	c := modelCapture{captureFacts: taken, epoch: m.epoch, delta: delta, keys: maps.Clone(m.keys)}
+	c := modelCapture{Taken: taken, epoch: m.epoch, delta: delta, keys: maps.Clone(m.keys)}
 	if f != nil {
 		f.Deltas = [][]byte{delta}
 		stored, head, err := f.Build(context.Background())

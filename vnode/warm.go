@@ -16,7 +16,7 @@ func (a *Actor[K, E, S]) warm(b *Batch[E], first int, places *[warmLen]keyPlace[
 		return first + len(items)
 	}
 	for j := range items {
-		places[j%warmLen] = a.slice.PlaceOf(items[j].Slot.Hash())
+		places[j%warmLen] = a.slice.placeOf(items[j].Slot.Hash())
 	}
 	a.slice.Warm(places[:len(items)])
 	if a.slice.ops.kind == keyString && len(items) > 1 {
@@ -58,7 +58,7 @@ func (a *Actor[K, E, S]) warmRuns(items []Item[E], places *[warmLen]keyPlace[K, 
 	}
 	runs := places[:int(last)+1]
 	for run := range runs {
-		runs[run] = a.slice.PlaceOf(hashes[run])
+		runs[run] = a.slice.placeOf(hashes[run])
 	}
 	a.slice.Warm(runs)
 	for j := len(items) - 1; j > 0; j-- { // backwards, since no event lies before its run

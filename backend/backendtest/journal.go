@@ -18,8 +18,8 @@ const (
 	Other   Kind = "other"
 )
 
-// KindOf returns the kind of the object with this key, or of the objects with this prefix for List.
-func KindOf(key string) Kind {
+// kindOf returns the kind of the object with this key, or of the objects with this prefix for List.
+func kindOf(key string) Kind {
 	for _, k := range []struct {
 		prefix string
 		kind   Kind
@@ -70,7 +70,7 @@ func (f *Faults) Journal() Journal {
 func (j Journal) Count(op Op, kinds ...Kind) int {
 	n := 0
 	for _, e := range j {
-		if e.Op == op && (len(kinds) == 0 || slices.Contains(kinds, KindOf(e.Key))) {
+		if e.Op == op && (len(kinds) == 0 || slices.Contains(kinds, kindOf(e.Key))) {
 			n += e.Requests()
 		}
 	}
