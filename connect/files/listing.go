@@ -172,7 +172,7 @@ const quietTime = time.Second
 func (f *openFile) readPatiently(into []byte) (int, error) {
 	n, err := f.file.Read(into)
 	for began := time.Now(); err == io.EOF && time.Since(began) < quietTime && f.mayGrow(); {
-		time.Sleep(pollTime)
+		<-time.After(pollTime)
 		if err := f.ended(); err != nil {
 			return 0, err
 		}

@@ -30,7 +30,7 @@ func TestSubfolderWithDataIsNamedOnce(t *testing.T) {
 
 		dir.put("day/2.csv", header+"b,2\n")
 		for range 3 {
-			time.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			wantText(t, "the subfolder", r.read(), "")
 		}
 		if got := logged.String(); strings.Count(got, dir.path("day")) != 1 {
