@@ -68,11 +68,11 @@ func TestNoTimerOvertakesTheBacklogOfAFeed(t *testing.T) {
 				if writer == "stopped" {
 					must(t, first.Close(t.Context()))
 				}
-				time.Sleep(2 * time.Minute)
+				<-time.After(2 * time.Minute)
 				second = open(t, to, orders("second"))
-				time.Sleep(5 * time.Second) // the rest of the program starts
+				<-time.After(5 * time.Second) // the rest of the program starts
 				follow(t, second, feed)
-				time.Sleep(3 * time.Second)
+				<-time.After(3 * time.Second)
 				wantSum(t, second, "paid", paid)
 				wantSum(t, second, "unpaid", expired)
 			})
@@ -88,13 +88,13 @@ func TestIdleFeedsInACircleHoldNoTimerAndCostNoEpoch(t *testing.T) {
 		follow(t, second, passedOn().From(first))
 		send(t, first, event{"there", placed})
 		send(t, second, event{"back", placed})
-		time.Sleep(time.Minute + 4*time.Second)
+		<-time.After(time.Minute + 4*time.Second)
 		wantSum(t, second, "there", expired)
 		wantSum(t, first, "back", expired)
 
-		time.Sleep(10 * time.Second)
+		<-time.After(10 * time.Second)
 		before := first.Status().Epoch
-		time.Sleep(5 * time.Minute)
+		<-time.After(5 * time.Minute)
 		if after := first.Status().Epoch; after != before {
 			t.Errorf("idle feeds have cost %d epochs", after-before)
 		}

@@ -34,7 +34,7 @@ func sums(name string) app {
 func bubble(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // the actor system leaves a timer
+		t.Cleanup(func() { <-time.After(time.Minute) }) // the actor system leaves a timer
 		test(t)
 	})
 }
