@@ -27,7 +27,7 @@ func (t *Turn) runMethod(j *job, field *unsafe.Pointer) error {
 	if t.next != nil {
 		err = t.checkContinued(err)
 	}
-	if err == nil && t.deleted && t.list.visits {
+	if err == nil && t.deleted && t.list.visits { // after the steps, which Leave cannot have, and before the rows close
 		err = runSafely(farewell{}, t, unsafe.Pointer(field))
 	}
 	if t.usesRows() {
