@@ -90,17 +90,28 @@ func (c *backlogClock) awaits(rec *ledger.Record, at vnode.Millis, now time.Dura
 	return i >= 0
 }
 
-// longestSeal is how much longer than its interval an epoch may take, before that is an outage.
-const longestSeal = 10 * time.Second
+// shortestOutage is how much longer than usual an epoch may take, before that is an outage. A false alarm only makes
+// timers late by the time that the epoch has taken.
+const shortestOutage = time.Second
 
 // outages finds the seals that end an outage: the first of a term or of other members, and one that is overdue.
 // The commands that it has interrupted then get the lost time as their lead; see package queues.
 type outages struct {
-	sealedFor  []vnode.Member // the members at the last seal of this term; nil before the first
-	isOwed     bool           // an epoch is wanted or open
-	owedSince  time.Duration
-	wasOverdue bool // the last seal was
-	isOverdue  bool // the one that is being created is
+	sealedFor []vnode.Member // the members at the last seal of this term; nil before the first
+	isOwed    bool           // an epoch is wanted or open
+	owedSince time.Duration
+
+	// How long the seals were owed: the one that is being created, and the two before it.
+	took, tookLast, tookEarlier time.Duration
+}
+
+// isOverdue reports whether the seal that is being created has taken too long.
+//
+// A store that is always overdue is slow and not out, or the time would stand for good. One long epoch does not make
+// that usual, since a store may return for a single write.
+func (o *outages) isOverdue(interval time.Duration) bool {
+	usual := min(o.tookLast, o.tookEarlier)
+	return o.took > max(usual, interval)+shortestOutage
 }
 
 // owe notes that an epoch is wanted.
@@ -114,10 +125,11 @@ func (o *outages) owe(now time.Duration) {
 // sealed follows the creation of a seal, which has begun at some time.
 func (o *outages) sealed(rec *ledger.Record, began, now time.Duration) {
 	o.sealedFor = rec.Assignment.Members
-	o.wasOverdue = o.isOverdue
+	o.tookEarlier = o.tookLast
+	o.tookLast = o.took
 
 	// If the store has held the record up, that outage has begun after its time was set. The next seal ends it.
-	o.isOwed = now-began > longestSeal
+	o.isOwed = now-began > shortestOutage
 	o.owedSince = began
 }
 
@@ -125,10 +137,8 @@ func (o *outages) sealed(rec *ledger.Record, began, now time.Duration) {
 // before the vnodes have found the commands that hold them back.
 func (c *CoordinatorRules) sealOutage(n *ledger.Record) {
 	o := &c.outages
-	o.isOverdue = c.now-o.owedSince > c.limits.Interval+longestSeal
-
-	// A store that is always overdue is slow and not out, or the time would stand for good.
-	hasEnded := o.isOverdue && !o.wasOverdue || !slices.Equal(o.sealedFor, n.Assignment.Members)
+	o.took = c.now - o.owedSince
+	hasEnded := o.isOverdue(c.limits.Interval) || !slices.Equal(o.sealedFor, n.Assignment.Members)
 	if !hasEnded || !c.hasLeads() || c.rec.Clock == 0 || !n.MayKnowBacklogs() {
 		return
 	}

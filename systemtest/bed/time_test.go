@@ -42,8 +42,7 @@ func TestNoOutageLetsATimerWin(t *testing.T) {
 const (
 	passes = 8
 
-	// twinMargin is by how much a payment must win in the twin. An outage makes the running calls begin again,
-	// and one of the store only counts after ten seconds.
+	// twinMargin is by how much a payment must win in the twin. An outage makes the running calls begin again.
 	twinMargin = 20 * time.Second
 	// punctual bounds how late a timer is in an app that is well.
 	punctual = 8 * time.Second
