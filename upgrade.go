@@ -20,9 +20,9 @@ type FinalizeError = api.FinalizeError
 // ErrLevel says that a feature cannot be used before [Instance.Finalize].
 var ErrLevel = api.ErrLevel
 
-// Finalize ends an upgrade of Sheaf: it raises the store to the level of this release, as the
-// command sheaf finalize does. Until then an older release can run beside this one, or in its
-// place. Afterwards it is refused, and only a backup or a fork of an older epoch leads back to it.
+// Finalize raises the store to the level of this release, as the command sheaf finalize does. This release
+// needs no such call: its first start raises the store, and no older release can run beside it or after it.
+// Only a backup or a fork of an older epoch leads back to one.
 //
 // Any member may call Finalize, more than once, and whatever the setting state.level says. If a
 // member or a connected client runs an older release, or a member does not respond, the error is a

@@ -19,8 +19,8 @@ import (
 // called this later. Without it, the cluster only logs each panic: a sent command that panics is not
 // rejected, but waits for a fix, so the test may well pass.
 //
-// It needs an app of entity.NewApp. Any other app rejects an event that keeps panicking: give it a
-// DeadLetter.
+// It needs an app of entity.NewApp. In any other app, an event that panics waits for a fix too: to see such
+// events, give the app a DeadLetter.
 func (c *Cluster[K, E, S]) FailOnPanic() {
 	c.t.Helper()
 	if c.rejections == nil {

@@ -23,9 +23,9 @@ type Source[E any] interface {
 // Reader reads the events of a source in order. One goroutine at a time uses it.
 type Reader[E any] interface {
 	// Read puts up to len(events) events into the slice, which holds zero values before, and the position of each into positions.
-	// These already hold the numbers that follow the last position: a log without gaps need not set them. Read waits for at least one
-	// event, or returns an error: [io.EOF] if no event will ever follow. It may return one event at a time, but should not wait for more
-	// while it has some. It returns soon after ctx ends.
+	// These already hold the numbers that follow the last position: a log without gaps need not set them. Read waits
+	// for at least one event, or returns an error: [io.EOF] if no event follows in this run. It may return one event
+	// at a time, but should not wait for more while it has some. It returns soon after ctx ends.
 	//
 	// Sheaf copies the slices, maps and pointers of the events before it calls Read again. So an event may refer to a
 	// buffer that the next call reuses, such as that of [bufio.Scanner.Bytes].

@@ -105,7 +105,7 @@ type PhaseTimes struct {
 // BoundStatus says how much of a limit is used. Of several producers or outputs, it is the one that uses most.
 type BoundStatus struct {
 	// Name is "in_flight", "history", "outboxes", "captures", "backlog" or "replies"; with App.Sends "sends",
-	// with state.memory "changes", with state.journal "journal", and with GOMEMLIMIT "memory".
+	// with state.memory "changes", with a write-ahead log "journal", and with GOMEMLIMIT "memory".
 	Name         string
 	Bytes, Limit int64
 }

@@ -29,7 +29,7 @@
 //   - A change to the first header. The new header applies to the unread rows.
 //   - The truncation of an uncompressed file in its unread part, if the cut falls between two rows
 //     or within a row's last cell.
-//   - Any change after the source has ended.
+//   - Any change after the source has ended, until the next run attaches it.
 //
 // If an edit in place keeps the file's size and modification time, Sheaf notices it only at the
 // next restart. The same holds for an edit in a growing file that leaves the last 4 KiB which were

@@ -41,8 +41,8 @@
 //
 // About once a second, each partition that is read to its end reports that it is caught up, and
 // timers wait for that. An open transaction, an unreachable broker, and records that the replicas have
-// not confirmed delay timers for as long as they last. With App.IdleAfter, a timer can instead fire
-// while such a fault still holds up earlier records.
+// not confirmed delay timers for as long as they last. With App.IdleAfter, a timer can pass such a fault
+// only in the seconds before Sheaf notices it.
 //
 // If the connector can reach only a partition's old leader, the partition can seem caught up while
 // the new leader receives records. So App.Lateness must also cover the time until it reaches

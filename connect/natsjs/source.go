@@ -52,8 +52,8 @@ type Config struct {
 // markers of SubjectDeleteMarkerTTL.
 //
 // For the timers, the reader asks the stream's leader once a second whether it has read
-// everything. A server that is down, or cut off from the majority, delays timers. Only with
-// App.IdleAfter can a timer fire while such a fault still holds up earlier messages.
+// everything. A server that is down, or cut off from the majority, delays timers. With App.IdleAfter,
+// a timer can pass such a fault only in the seconds before Sheaf notices it.
 func Open[E any](ctx context.Context, js jetstream.JetStream, c Config, decode func(jetstream.Msg) (E, error)) (sheaf.Source[E], error) {
 	if js == nil || c.Stream == "" || decode == nil {
 		return nil, fmt.Errorf("%w: js, Config.Stream or decode of natsjs.Open is missing", ErrConfig)

@@ -49,8 +49,8 @@
 //
 // A client sees the text of an error only if that is a [sheaf.Refusal], an error of Config.Decode, or one
 // of [Deny]. Any other goes to Config.Logger, and the response has the id of that line. If a panic, a
-// failed call, a cycle or a time-out has ended a command, the code is fault: its turn was undone, but its
-// steps stay. If the method has added one of App.Errors to such an error, the code is refused, and the
+// failed call, a cycle or a time-out has ended a command, the code is fault: it was undone, but an effect may stand
+// after Stays or ErrInDoubt. If the method has added one of App.Errors to such an error, the code is refused, and the
 // text is still hidden. So it is after a step to the command's own entity, or to an id that is too long.
 // [Config.WriteError] does the same for your own handlers. The function of [Get] may also show a client
 // the text of one of Config.Reasons.
