@@ -11,6 +11,7 @@ import (
 	"log"
 	"net/http"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -51,7 +52,15 @@ func main() {
 	}
 	grace, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	must(in.Close(grace))
+	if err := in.Close(grace); !isOnlyUnknownWork(err) {
+		must(err)
+	}
+}
+
+// isOnlyUnknownWork reports whether Close says nothing but that a command of the next release waits for its return.
+func isOnlyUnknownWork(err error) bool {
+	kept, isKept := errors.AsType[*sheaf.RejectedError](err)
+	return isKept && err.Error() == kept.Error() && strings.Contains(kept.Error(), entity.ErrUnknownCommand.Error())
 }
 
 func routes(in *entity.Instance[kinds]) http.Handler {
