@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	_ "modernc.org/sqlite" // for the database of the example alerts
 )
 
 // build returns a function that makes a command of an example, which keeps its files in dir.

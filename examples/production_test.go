@@ -33,7 +33,7 @@ func TestProductionServiceKeepsItsVotes(t *testing.T) {
 		return cmd
 	}
 	out, err := command().CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "must_exist") {
+	if err == nil || !strings.Contains(string(out), "votes.state is empty: mount its volume") {
 		t.Fatalf("a start without a store gave %v and %s", err, out)
 	}
 	voteAndStop(t, command("-first-start"), "1", `serving`)
