@@ -27,6 +27,22 @@ func hostsOf(rec *ledger.Record) sizes {
 	return all
 }
 
+// withoutSpareHosts returns the objects of a point without the hosts that none of its records needs. Such a host is
+// left of a record that was collected during the backup. No check reads it, and a backup of v0.8.0 may lack its bytes.
+func withoutSpareHosts(objects sizes, records []*ledger.Record) sizes {
+	needed := sizes{}
+	for _, rec := range records {
+		maps.Copy(needed, hostsOf(rec))
+		needed[layout.Record(rec.Seq)] = 1 // its size does not matter
+	}
+	kept := maps.Clone(objects)
+	maps.DeleteFunc(kept, func(key string, _ int64) bool {
+		_, isRecord := recordNumber(key)
+		return isRecord && needed[key] == 0
+	})
+	return kept
+}
+
 // mustMatch makes sure that what the archive has under the numbers of a record and of its hosts is these records. A store that went on from an older
 // copy, or after it lost its last records, has the same id, and uses the numbers again.
 func (b *backup) mustMatch(ctx context.Context, rec *ledger.Record) error {

@@ -5,12 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/ledger"
-	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // This file heals the newest point of a series from its store.
@@ -131,8 +128,8 @@ func checkObject(ctx context.Context, store ledger.Restorer, key string, data []
 	if isShape(key) {
 		return form.CheckShape(key, data)
 	}
-	seq, err := strconv.ParseUint(key[strings.LastIndexByte(key, '/')+1:], 10, 64)
-	if err != nil || layout.Record(seq) != key {
+	seq, isRecord := recordNumber(key)
+	if !isRecord {
 		return errUnnamed
 	}
 	_, err = form.Read(seq, data)
