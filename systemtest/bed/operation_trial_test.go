@@ -12,6 +12,7 @@ import (
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
+	"github.com/sheaf-go/sheaf/internal/lease"
 )
 
 // fork runs a fork of one app beside it.
@@ -56,6 +57,7 @@ func (s *stage) runBeside(copied backend.Objects, done lifecycle.Outcome) {
 		defer s.local.calm.Store(false)
 	}
 	<-time.After(time.Second) // a fault that has just ended may still put a member out
+	s.outlastStolenLease()
 	var members []*process
 	s.r.attend("every member seals", func() bool {
 		members = s.opened()
@@ -83,6 +85,15 @@ func (s *stage) runBeside(copied backend.Objects, done lifecycle.Outcome) {
 	}
 	trial.stopAll((*process).crash)
 	running.Wait()
+}
+
+// outlastStolenLease waits until a process has noticed that a second writer has taken its lease. Until then it seals,
+// and only afterwards does it stop to take the lease back.
+func (s *stage) outlastStolenLease() {
+	hadRival := func(p *process) bool { return p.hadRival.Load() }
+	if s.bucket != nil && s.bucket.isBound && slices.ContainsFunc(s.opened(), hadRival) {
+		<-time.After(lease.Term)
+	}
 }
 
 // distrustsStore reports whether a process holds that some member cannot use the store. That verdict
