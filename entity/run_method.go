@@ -159,6 +159,7 @@ func (t *Turn) reset() {
 	t.waiter = nil
 	t.abortion = nil
 	t.reserved = nil
+	t.unmarked = false
 	t.dry = nil
 	t.draft = nil
 	t.emitted = 0

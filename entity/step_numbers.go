@@ -19,7 +19,7 @@ import (
 type reservation struct {
 	sort  uint64 // digest of the receiver and the type; a call has no receiver
 	body  uint64 // digest of the fields
-	timer Timer
+	timer Timer  // as the program has got it
 	call  string
 }
 
@@ -47,8 +47,12 @@ func (t *Turn) reservations() (all []reservation) {
 	}
 	for i := range added {
 		if x := &added[i]; x.IsTimer() || x.IsOpenCall() {
-			sort, body := steps.Target(x.To(), x.Name()), xxh3.Hash(codec.WithoutZones(x.Body()))
-			all = append(all, reservation{sort, body, timerOf(&x.Item), x.CallID()})
+			r := reservation{sort: steps.Target(x.To(), x.Name()), body: xxh3.Hash(codec.WithoutZones(x.Body()))}
+			r.call = x.CallID()
+			if x.IsTimer() {
+				r.timer = t.timerWith(timerOf(&x.Item))
+			}
+			all = append(all, r)
 		}
 	}
 	return all

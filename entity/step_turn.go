@@ -62,6 +62,7 @@ func (t *Turn) loadSteps() {
 		t.claims = h.AllClaims()
 	}
 	t.reserved = parseReservations(h.Reserved)
+	t.unmarked = slices.ContainsFunc(t.reserved, func(r reservation) bool { return r.timer.lacksMark() })
 	t.due = dueIn(&h.Wait)
 }
 

@@ -27,6 +27,7 @@
 //	yard-memory, -tables,      each lasting place of the pending list, undoings, calls with a CallID, the retries
 //	-disk                      of sagas, strays and detailed histories, with a continuous backup that has packs
 //	review                     a review that is under way, with a command that passes, and a backup
+//	raffle                     an entity.Timer in a state, and one in a step of a command that sleeps
 //	large                      a record that carries a segment of over 256 KiB, with a continuous backup
 //	held                       a store at level 7 whose commands wait for a higher one, and a backup; only v0.8.0
 //
