@@ -35,7 +35,7 @@
 //   - Keep the plain bed, and its run with the race detector. A replay has no parallelism and no
 //     collector, and cannot repeat the order that a plain run had.
 //   - After a change of Go, run .ci/long replay. Edits that still apply prove nothing.
-//   - Let no address, process id or real time reach a message or the store. A few
+//   - Let no address and no real time reach a message or the store. A few
 //     bytes can change the schedule.
 //   - A seed is no regression test: any change of code may change its order. Even a new line of
 //     trace allocates, and so moves the places where goroutines yield. Write a test for the fault.

@@ -100,6 +100,14 @@ func pointEdits() []edit {
 	}
 }
 
+// identityEdits give each process the same id and host name, since the lease of a backup stores both.
+func identityEdits() []edit {
+	return []edit{
+		atStart("os/exec.go", "func Getpid() int", "return 1"),
+		atStart("os/sys.go", "func Hostname() (name string, err error)", `return "replay", nil`),
+	}
+}
+
 // hashFile has the hash for processors without AES.
 const hashFile = "internal/runtime/maps/runtime_hash64.go"
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/sheaf-go/sheaf/internal/testkit/overlay"
@@ -26,7 +27,7 @@ func editGo(goroot string) (*overlay.Tree, error) {
 		add(tree, "scheduler", "runtime"),
 		add(tree, "serial", path.Dir(hashFile)),
 	}
-	for _, e := range append(runtimeEdits(), hashEdits()...) {
+	for _, e := range slices.Concat(runtimeEdits(), hashEdits(), identityEdits()) {
 		if err := tree.Edit(e.file, e.old, e.new); err != nil {
 			problems = append(problems, fmt.Errorf("%w: adapt edits.go to this Go", err))
 		}
