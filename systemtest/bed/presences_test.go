@@ -174,6 +174,9 @@ func (h *hotel) awaitQuiet() {
 		close(acted)
 	}()
 	h.await("each command has its reply", func() bool { return isDone(acted) })
+
+	// A join that a tab has given up may have come last, and taken the presence. The tab soon notices, and joins again.
+	h.pause(h.over, 3*time.Second)
 	h.awaitConnections()
 	if h.failed() {
 		return
