@@ -62,6 +62,10 @@ func shelfActs() repertoire {
 			}
 			return "", err
 		},
+		"arm the last": func(t *entity.Turn, _ *Account, _ string) (string, error) {
+			entity.SendAfter(t, 3*time.Minute, t.ID(), mark("last"))
+			return "", nil
+		},
 		"arm for b": func(t *entity.Turn, _ *Account, _ string) (string, error) {
 			for i, line := range numbered("sent", 1, shelfLength) {
 				entity.SendAfter(t, time.Minute+time.Duration(i)*time.Second, "b", mark(line))
@@ -329,6 +333,20 @@ func TestDeletionEndsRowsExceptTimersToOthers(t *testing.T) {
 		pass(3 * time.Minute)
 		b.wantLines(numbered("line", 1, shelfLength)) // the commands of others run on the next life
 		b.wantResults("b", strings.Join(numbered("sent", 1, shelfLength), ", "))
+		b.wantNothingPending()
+	})
+}
+
+// The last timer stays in the state, although all rows are due before it.
+func TestRowsOfTimersPassALaterTimerInTheState(t *testing.T) {
+	inMemoryAndTables(t, func(t *testing.T, b *branch, open func(bankApp)) {
+		open(shelvesApp())
+		b.arm("1m")
+		b.do(entity.Telling("a", act{Name: "arm the last"}))
+		pass(2 * time.Minute)
+		b.wantLines(numbered("timer", 1, shelfLength))
+		pass(2 * time.Minute)
+		b.wantLines(numbered("timer", 1, shelfLength), []string{"last"})
 		b.wantNothingPending()
 	})
 }
