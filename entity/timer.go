@@ -14,13 +14,14 @@ import (
 
 // Timer identifies a command that an entity has delayed. An entity may keep it in its state, and only that entity
 // can cancel it. The zero Timer is none. An entity that was removed, or never stored, may use the same numbers again.
+// A Timer is below 2^53, so it stays exact as a number of JavaScript.
 type Timer uint64
 
 // Each entity counts its timers from 1, so the number of another entity's timer would name one of its own. The Timer
 // that a program gets is therefore the number plus a mark of the entity. Those stored up to format 10 have no mark.
 const (
 	markUnit = 1 << 44
-	marks    = 1<<9 - 1 // so a Timer is below 2^53, and stays exact in JavaScript
+	marks    = 1<<9 - 1 // so a Timer is below 2^53
 )
 
 // markOf returns the mark of the entity with a key. States contain it, so it must never change.
@@ -44,7 +45,8 @@ func (t *Turn) mustNumber(timer Timer) Timer {
 	number := timer - markOf(t.key)
 	if number >= markUnit && number > t.timers { // even a count beyond the unit stays valid
 		const text = "entity: %.200q cannot cancel a timer that another entity has set: " +
-			"send that entity a command which cancels it, and clear the Timer in a state that you copy"
+			"call Cancel in that entity, before it sends this command; " +
+			"or if this state was copied from there, set its Timer to zero"
 		panic(fmt.Errorf(text, t.key))
 	}
 	return number
@@ -84,12 +86,14 @@ func SendAfter[S any, C Command[S]](t *Turn, d time.Duration, id string, c C) Ti
 }
 
 // Cancel stops a timer of this entity. It returns false if the timer was stopped before, has run, or
-// has sent its command to another entity; that may still arrive. It panics if another entity has set the timer,
-// which it notices for all but one pair of entities in 511.
+// has sent its command to another entity; that may still arrive.
 //
 // Such a timer may leave while a command waits for steps, as [SendAfter] says. So cancel it before the first
 // [Step.Wait].
 // A Cancel that comes too late for that reason causes a status warning.
+//
+// Cancel panics if another entity has set the timer. It cannot tell for one pair of entities in 511, nor for a
+// Timer from v0.8.0 or earlier.
 func (t *Turn) Cancel(timer Timer) bool {
 	number := t.mustNumber(timer)
 	if number == 0 {

@@ -56,10 +56,10 @@ func runRelease[Kinds any](
 
 // The name of a kind is a part of its keys, so each entity must be handed over. First deploy a
 // release with both kinds, in which new work goes to Member. Then give every User a command that
-// sends its state to the Member with its id, and deletes it. That ends its timers, so let the
-// Member set them again. If a User waits for a call, hand it over later. Last, close all members,
-// and start a release without User and with a higher App.Version. Open refuses it if a User is
-// left.
+// sends its state to the Member with its id, and deletes it. That ends its timers, so copy no
+// entity.Timer, and let the Member set them again. If a User waits for a call, hand it over later.
+// Last, close all members, and start a release without User and with a higher App.Version. Open
+// refuses it if a User is left.
 //
 // Do not hand over a running saga. Start new sagas under the new name, and keep the old kind until
 // its sagas have been removed.

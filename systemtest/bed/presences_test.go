@@ -176,7 +176,7 @@ func (h *hotel) awaitQuiet() {
 	h.await("each command has its reply", func() bool { return isDone(acted) })
 
 	// A join that a tab has given up may have come last, and taken the presence. The tab soon notices, and joins again.
-	h.pause(h.over, 3*time.Second)
+	<-time.After(3 * time.Second)
 	h.awaitConnections()
 	if h.failed() {
 		return

@@ -49,6 +49,9 @@ func (drawRaffle) Apply(t *entity.Turn, r *Raffle) error {
 	if err := t.Sleep(2 * time.Hour); err != nil {
 		return err
 	}
+	if err := t.Sleep(time.Minute); err != nil { // this release stores what the run has drawn, and runs it once more
+		return err
+	}
 	r.Log += fmt.Sprintf("equal: %t; cancelled: %t, %t", echoed == reminder, t.Cancel(echoed), t.Cancel(r.Closing))
 	return nil
 }
