@@ -12,15 +12,22 @@ import (
 	"github.com/sheaf-go/sheaf/entity"
 )
 
+// beginCharge gives an account a call that keeps failing, and returns its id.
+func (s *service) beginCharge(account string) string {
+	must(s.t, entity.Tell(s.t.Context(), s.serving.Load(), account, order{}))
+	a, err := entity.Get[Account](s.t.Context(), s.serving.Load(), account)
+	must(s.t, err)
+	return a.Charge
+}
+
 func TestBusyAppIsSteered(t *testing.T) {
 	s := newService(t)
-	must(t, entity.Tell(t.Context(), s.serving.Load(), "ann", order{}))
-	must(t, entity.Tell(t.Context(), s.serving.Load(), "bob", order{}))
+	ofAnn, ofBob := s.beginCharge("ann"), s.beginCharge("bob")
 	for _, c := range []struct{ line, want string }{
 		{"pause-calls", "all calls are paused"},
-		{"fail-pending --key Account/ann --id charge", "has carried out the order"},
+		{"fail-pending --key Account/ann --id " + ofAnn, "has carried out the order"},
 		{"resume-calls", "no calls are paused"},
-		{"drop-pending --key Account/bob --id charge", "has carried out the order"},
+		{"drop-pending --key Account/bob --id " + ofBob, "has carried out the order"},
 		{"pin --name before", "as savepoint before"},
 		{"unpin --name before", "dropped savepoint"},
 	} {

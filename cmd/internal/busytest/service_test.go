@@ -29,10 +29,13 @@ const accounts = 20
 
 type (
 	kinds   struct{ Account *Account }
-	Account struct{ Cents int }
-	payIn   struct{}
-	order   struct{}
-	charge  struct{}
+	Account struct {
+		Cents  int
+		Charge string // the id of its last call
+	}
+	payIn  struct{}
+	order  struct{}
+	charge struct{}
 )
 
 func (payIn) Apply(_ *entity.Turn, a *Account) error {
@@ -43,6 +46,7 @@ func (payIn) Apply(_ *entity.Turn, a *Account) error {
 func (order) Apply(t *entity.Turn, a *Account) error {
 	a.Cents++
 	entity.Call(t, charge{})
+	a.Charge = t.CallID()
 	return nil
 }
 
