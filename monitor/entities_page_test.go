@@ -205,7 +205,7 @@ func TestEachPageLoadsWithinASecondInACrowd(t *testing.T) {
 	// A rare kind may be in any vnode. Its page comes at once, and fills while all states are read.
 	began := time.Now()
 	timed("a rare kind", func() { s.Click(`#kinds a[href$="Trip"]`) }, "#view h2", `^Trip$`)
-	s.Await("#view", `(Trip/1.*){3}days.\s*$`)
+	s.Await("#view", `(Trip/1.*){3}days.\s*As of [\d:]+.$`)
 	t.Log("all entities of the rare kind:", time.Since(began).Round(time.Millisecond))
 	s.WantNoErrors()
 }
