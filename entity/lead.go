@@ -12,7 +12,7 @@ import (
 // by that: a command that was read late carries its lead on (see [queues.Lead]), and no caller passes a late timer.
 //
 //   - A command that an outage interrupts gains the lost time. A crash also counts up to two quiet hours before it. A
-//     store that is out for less than ten seconds counts as time of the step.
+//     store that is out for less than about two seconds counts as time of the step.
 //   - After an outage of five minutes, a stuck command keeps all timers five minutes late, for five minutes.
 //   - A lead ends at Until, at a Call with Done, at a command to the same entity, and in a saga's call. In a stream
 //     app, it lasts for one Send.
