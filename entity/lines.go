@@ -45,14 +45,46 @@ func (v *visit) setback(why error) work.Setback {
 
 // remind tells the coordinator of a command that waits for its next try. The reason is nil if it only rests.
 func (v *visit) remind(p work.Item, why error) {
-	n := notice{Name: p.Name(), From: p.Line(), Since: p.Since(), Waits: p.Fault()}
+	n := noticeOfFault(&p)
 	n.Unknown = errors.Is(why, ErrUnknownCommand)
 	n.Broken = !isInsisted(why)
-	n.Holds = p.IsHolder()
-	if n.Holds && v.host.Follows() {
+	if !n.Holds || v.host.Follows() { // or else nothing can delay its wake-up
 		n.Item, n.Due = p.ID(), p.Due()
 	}
 	v.tell(n)
+}
+
+// remindAgain is remind for a command that has had no try since its last notice.
+func (v *visit) remindAgain(p *work.Item) {
+	n := noticeOfFault(p)
+	n.Broken = !p.NeedsNoFix()
+	n.Item, n.Due = p.ID(), p.Due()
+	if now := v.turn.Now(); n.Due <= now.UnixMilli() { // it may wait for the end of a long hold
+		n.Due = now.Add(pending.LongestPause).UnixMilli()
+	}
+	v.tell(n)
+}
+
+func noticeOfFault(p *work.Item) notice {
+	return notice{Name: p.Name(), From: p.Line(), Since: p.Since(), Waits: p.Fault(), Holds: p.IsHolder()}
+}
+
+// takeOverdue lets a pause end by the machine's clock if the app's time lags; see dispatch/retries.go.
+func (v *visit) takeOverdue(p *work.Item) {
+	if !p.IsParked() { // it has run since
+		v.leave()
+		return
+	}
+
+	// While a wake-up blocks, the time only seems to lag. That wake-up must come again as it was, or another
+	// command would take the blame for its time-out.
+	lags := v.due() < p.Due() && p.Due() <= v.turn.Now().UnixMilli()
+	if lags && !v.host.AwaitsFailedWakeup() {
+		v.hasten(p)
+		return
+	}
+	v.remindAgain(p)
+	v.leave()
 }
 
 // lineOverhead is about the memory of a command that waits, besides its fields.

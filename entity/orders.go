@@ -82,6 +82,10 @@ func (v *visit) obey(order *encoded) {
 		v.hasten(p)
 		return
 	}
+	if order.Form == pending.Overdue {
+		v.takeOverdue(p)
+		return
+	}
 
 	if (order.Form == pending.Abort || order.Form == pending.Accept) && !p.IsHolder() {
 		v.leave()
@@ -154,6 +158,9 @@ func (v *visit) hasten(p *work.Item) {
 	if p.IsHolder() && !p.HasFault() {
 		v.planHolder() // its sleep may be over, although the app's time lags
 		return
+	}
+	if p.IsParked() && (v.work.IsHeld() || v.work.HasDrafts()) {
+		v.remindAgain(p) // no try will do that soon
 	}
 	if p.AwaitsRetry() || p.IsSchedule() {
 		v.work.Hasten(p.Ref())

@@ -44,11 +44,12 @@ func (d *Desk) FallInLine(r Ref, now int64) {
 // AwaitingFix returns the command whose next try comes first among those that wait for a fix, or nil.
 // No timer, no schedule and no deadline comes before such a one.
 func (w *Work) AwaitingFix() *Item {
-	awaits := func(x *Item) bool { return x.HasFault() && !x.IsStray() && !x.needsNoFix() }
+	awaits := func(x *Item) bool { return x.HasFault() && !x.IsStray() && !x.NeedsNoFix() }
 	return w.Find(awaits, Ready, Holder, Stalled)
 }
 
-func (x *Item) needsNoFix() bool { return x.Flags().Has(pending.NeedsNoFix) }
+// NeedsNoFix reports whether it has the flag [pending.NeedsNoFix].
+func (x *Item) NeedsNoFix() bool { return x.Flags().Has(pending.NeedsNoFix) }
 
 // IsLinedTimer reports whether it is a timer that was due, and waits in a line without a fault of its own.
 func (x *Item) IsLinedTimer() bool { return x.timer != 0 && x.IsInLine() && !x.HasFault() }
@@ -137,7 +138,7 @@ func (d *Desk) Park(x Item, s Setback) Item {
 	}
 
 	x.MarkOlderRetry()
-	if x.needsNoFix() != s.NeedsNoFix {
+	if x.NeedsNoFix() != s.NeedsNoFix {
 		x.EditWait(func(w *pending.Wait) { w.Flags ^= pending.NeedsNoFix })
 	}
 	x.fault = s.Reason
@@ -157,6 +158,9 @@ func (d *Desk) pause(x Item, now int64) Item {
 
 // AwaitsRetry reports whether it has a fault, and may be tried again without overtaking anything.
 func (x *Item) AwaitsRetry() bool { return x.HasFault() && x.place != Behind }
+
+// IsParked reports whether it awaits a retry in a line or as a waiter. A holder or a schedule plans its own.
+func (x *Item) IsParked() bool { return x.AwaitsRetry() && (x.place == Ready || x.place == Stalled) }
 
 // forgive ends the fault of a command that has run, or need not run any more.
 func (x *Item) forgive() {
