@@ -44,8 +44,8 @@ func (e Event) String() string {
 		return fmt.Sprintf("a message about a step from %q to %q", x.from, e.key)
 	case x.Form == pending.Disconnect:
 		return fmt.Sprintf("the end of the connection %s to %q", x.name, e.key)
-	case x.Form == pending.Overdue:
-		return fmt.Sprintf("a reminder of the retry of %s in %q", x.name, e.key)
+	case x.Form == pending.RetriesDue:
+		return fmt.Sprintf("the coordinator's order for the overdue retries of %q", e.key)
 	case !x.hasFields():
 		return fmt.Sprintf("an operator's request for %s of %q", x.name, e.key)
 	case x.Form == pending.Refusal:

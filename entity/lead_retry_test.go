@@ -121,3 +121,37 @@ func TestSourceThatIsWellAddsNoRetry(t *testing.T) {
 		want(t, "the retries", f.tries.Load()-first, 5)
 	})
 }
+
+func TestBrokenRunOfAScheduleIsRetriedWhileASourceIsDown(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(choreApp(nil))
+		b.repeat(minutely, chore{Step: Step{Bug: bugOf(t)}})
+		until(1, 5)
+		b.stopWatermark()
+		pass(5 * time.Minute)
+		wantIn(t, "the problems", b.problems(), "a bug")
+
+		// The later runs still wait for the source.
+		mend(t)
+		pass(time.Minute)
+		b.wantResults("a", "00:01")
+		must(t, b.in.Close(t.Context()))
+	})
+}
+
+func TestEndOfOneBrokenWaiterHidesNoOther(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *branch) {
+		b.open(claimsApp(nil))
+		b.sendAll(
+			entity.Asking("a", claim{Name: "lasting", Cents: 1, Bug: "never mended"}),
+			entity.Asking("a", claim{Name: "mended", Cents: 1, Bug: bugOf(t)}),
+		)
+		b.do(entity.Telling("a", credit{5}))
+		pass(time.Second)
+		mend(t)
+		pass(2 * time.Second)
+		b.wantResults("a", "mended")
+		wantIn(t, "the problems", b.problems(), "a bug")
+		wantWaiting(t, "the close", b.in.Close(t.Context()))
+	})
+}

@@ -49,42 +49,42 @@ func (v *visit) remind(p work.Item, why error) {
 	n.Unknown = errors.Is(why, ErrUnknownCommand)
 	n.Broken = !isInsisted(why)
 	if !n.Holds || v.host.Follows() { // or else nothing can delay its wake-up
-		n.Item, n.Due = p.ID(), p.Due()
+		n.Due = p.Due()
 	}
 	v.tell(n)
 }
 
-// remindAgain is remind for a command that has had no try since its last notice.
-func (v *visit) remindAgain(p *work.Item) {
+// remindUntried is remind for a command or a schedule whose try is due, and has not come.
+func (v *visit) remindUntried(p *work.Item) {
 	n := noticeOfFault(p)
-	n.Broken = !p.NeedsNoFix()
-	n.Item, n.Due = p.ID(), p.Due()
-	if now := v.turn.Now(); n.Due <= now.UnixMilli() { // it may wait for the end of a long hold
-		n.Due = now.Add(pending.LongestPause).UnixMilli()
+	n.Untried = true
+	n.Broken = !p.NeedsNoFix() && !p.IsSchedule() // a new term knows no better
+	n.Due = v.turn.Now().UnixMilli()
+	if v.work.IsHeld() {
+		n.Due += pending.LongestPause.Milliseconds() // the hold may last for weeks
 	}
 	v.tell(n)
 }
 
 func noticeOfFault(p *work.Item) notice {
-	return notice{Name: p.Name(), From: p.Line(), Since: p.Since(), Waits: p.Fault(), Holds: p.IsHolder()}
+	return notice{Name: p.Name(), From: p.Line(), Item: p.ID(), Since: p.Since(), Waits: p.Fault(), Holds: p.IsHolder()}
 }
 
-// takeOverdue lets a pause end by the machine's clock if the app's time lags; see dispatch/retries.go.
-func (v *visit) takeOverdue(p *work.Item) {
-	if !p.IsParked() { // it has run since
-		v.leave()
-		return
+// noticeOfEnd says that a command with a fault waits no longer.
+func noticeOfEnd(p *work.Item) notice { return notice{From: p.Line(), Item: p.ID()} }
+
+// endPauses ends those that were over by a time of the machine, although the app's time lags; see
+// dispatch/retries.go.
+func (v *visit) endPauses(by int64) {
+	for p := range v.work.PausedUntil(by) {
+		v.remindUntried(p)
 	}
 
-	// While a wake-up blocks, the time only seems to lag. That wake-up must come again as it was, or another
-	// command would take the blame for its time-out.
-	lags := v.due() < p.Due() && p.Due() <= v.turn.Now().UnixMilli()
-	if lags && !v.host.AwaitsFailedWakeup() {
-		v.hasten(p)
-		return
+	// After a time-out the vnode restarts, and rejects the wake-up that has blocked. If the commands had
+	// moved meanwhile, it would reject another.
+	if v.host.AwaitsFailedWakeup() || !v.work.EndPauses(by, v.due()) {
+		v.leave()
 	}
-	v.remindAgain(p)
-	v.leave()
 }
 
 // lineOverhead is about the memory of a command that waits, besides its fields.

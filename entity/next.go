@@ -132,7 +132,7 @@ func (v *visit) runFirst(p *work.Item) outcome {
 		v.host.BeginChain()
 	}
 	v.checkExpiredDate(p)
-	hadFault, line, w := p.HasFault(), p.Line(), p.Wait()
+	w := p.Wait()
 	j, err := v.jobOfPending(p)
 	switch isUnknown := errors.Is(err, ErrUnknownCommand); {
 	case isUnknown && w.Flags.Has(pending.Joins):
@@ -149,9 +149,10 @@ func (v *visit) runFirst(p *work.Item) outcome {
 	}
 	j.due = dueIn(&w)
 	v.takeLeadOf(p)
+	before := *p // the turn moves it
 	o := v.attempt(j, p)
-	if o.commits() && hadFault {
-		v.tell(notice{From: line})
+	if o.commits() && before.HasFault() {
+		v.tell(noticeOfEnd(&before))
 	}
 	return o
 }

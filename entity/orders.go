@@ -60,6 +60,10 @@ func (v *visit) obey(order *encoded) {
 		v.disconnect(order.name)
 		return
 	}
+	if order.Form == pending.RetriesDue {
+		v.endPauses(int64(order.Number))
+		return
+	}
 	if v.obeyForDraft(order) {
 		return
 	}
@@ -80,10 +84,6 @@ func (v *visit) obey(order *encoded) {
 	}
 	if order.Form == pending.Retry {
 		v.hasten(p)
-		return
-	}
-	if order.Form == pending.Overdue {
-		v.takeOverdue(p)
 		return
 	}
 
@@ -159,8 +159,8 @@ func (v *visit) hasten(p *work.Item) {
 		v.planHolder() // its sleep may be over, although the app's time lags
 		return
 	}
-	if p.IsParked() && (v.work.IsHeld() || v.work.HasDrafts()) {
-		v.remindAgain(p) // no try will do that soon
+	if v.work.IsHeld() && p.AwaitsRetry() && !p.IsHolder() && !p.IsSchedule() {
+		v.remindUntried(p) // a new term would not hear of it before the end of the hold
 	}
 	if p.AwaitsRetry() || p.IsSchedule() {
 		v.work.Hasten(p.Ref())

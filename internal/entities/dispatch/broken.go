@@ -47,14 +47,17 @@ func (b *brokenLines) take(notices []merger.Message[pending.Notice]) (hasAny boo
 	defer b.mu.Unlock()
 	for i := range notices {
 		n := &notices[i].Value
-		at := line{n.Key, n.From}
+		at := line{n.Key, n.Line()}
+		known, isKnown := b.lines[at]
 		switch {
 		case n.Call != "", n.Rejected != "", n.OfPresences:
+		case n.Untried && isKnown:
+			b.lines[at] = brokenLine{known.first, time.Now()}
 		case !n.Broken:
 			delete(b.lines, at)
 		default:
 			hasAny = true
-			if _, isKnown := b.lines[at]; isKnown || len(b.lines) < maxFailing {
+			if isKnown || len(b.lines) < maxFailing {
 				b.lines = setIn(b.lines, at, brokenLine{*n, time.Now()})
 			}
 		}

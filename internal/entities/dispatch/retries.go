@@ -1,7 +1,7 @@
 package dispatch
 
 import (
-	"cmp"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -11,88 +11,91 @@ import (
 
 // A command that has a fault is tried again by a wake-up of its entity. That goes by the app's time, which may wait
 // for a source, or for this very command. Nor does a held entity try it. So each notice of such a command names the
-// time of the next, and a term tells the entity if that notice is overdue.
+// time of the next, and a term gives the entity an order if that notice is overdue.
 //
-// The entity answers with a notice, unless the command has ended. So the status and Close never forget one that waits.
+// The entity then sends a notice for each command that still waits, so the status and Close do not forget it.
 
 // retryPatience is how long a notice may take, and how often a term looks for those that are overdue. So a retry is
-// at most twice that late, which is well within [forgetAfter].
+// about twice that late, which is well within [forgetAfter].
 const retryPatience = 5 * time.Second
 
-// retries is that part of a term.
+// retries has the times at which a term expects the next tries of the commands that are no holders.
 type retries struct {
-	mu        sync.Mutex // guards the fields below
-	expected  map[item]time.Time
-	isWatched bool // [term.watchRetries] runs
+	mu        sync.Mutex     // guards the fields below
+	expected  map[item]int64 // in milliseconds since 1970
+	isWatched bool           // [term.watchRetries] runs
 }
 
-// expectRetry takes the notice of a command that waits for its next try, and is no holder.
+// expectRetry takes the notice of such a command.
 func (t *term) expectRetry(n *pending.Notice) {
 	r := &t.retries
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.expected = setIn(r.expected, item{n.Key, n.Item}, time.UnixMilli(n.Due))
+	r.expected = setIn(r.expected, item{n.Key, n.Item}, n.Due)
 	if !r.isWatched && t.ctx.Err() == nil {
 		r.isWatched = true
 		t.goroutines.Go(t.watchRetries)
 	}
 }
 
-// watchRetries tells the entities of their overdue tries, until none is expected or the term has ended.
+// watchRetries gives those orders, until no try is expected or the term has ended.
 func (t *term) watchRetries() {
 	look := time.NewTicker(retryPatience)
 	defer look.Stop()
-	for t.retries.staysWatched() {
+	for !t.retries.endWatchIfEmpty() {
 		select {
 		case <-look.C:
+			t.orderRetries(time.Now().Add(-retryPatience).UnixMilli())
 		case <-t.ctx.Done():
 			return
 		}
-		t.tellOverdue(time.Now().Add(-retryPatience))
 	}
 }
 
-// tellOverdue tells the entities of the tries that were due by a time. After a failure, the next look finds the rest.
-func (t *term) tellOverdue(by time.Time) {
-	for _, x := range t.retries.dueBy(by) {
-		if t.outbox.prompt(t.ctx, pending.Overdue, x.key, x.id) != nil {
-			return
+// orderRetries gives one order to each entity in which a try was due by a time. If a crash loses that, the next term
+// finds the commands in the states.
+func (t *term) orderRetries(by int64) {
+	order := pending.Head{Form: pending.RetriesDue, Number: uint64(by)}
+	overdue := t.retries.dueBy(by)
+	for _, key := range slices.Sorted(maps.Keys(overdue)) {
+		if t.outbox.send(t.ctx, Message{Key: key, Head: order}) != nil {
+			return // the next look finds the rest
 		}
-		t.retries.forget(x, by)
+		t.retries.forget(overdue[key], by)
 	}
 }
 
-// staysWatched reports whether any try is expected. If none is, the caller must end.
-func (r *retries) staysWatched() bool {
+// endWatchIfEmpty reports whether no try is expected. The caller must then end.
+func (r *retries) endWatchIfEmpty() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.isWatched = len(r.expected) > 0
-	if !r.isWatched {
-		r.expected = nil // a map keeps its room
+	if len(r.expected) > 0 {
+		return false
 	}
-	return r.isWatched
+	r.isWatched = false
+	r.expected = nil // a map keeps its room
+	return true
 }
 
-// dueBy returns the commands whose tries were due by a time, the earliest first.
-func (r *retries) dueBy(by time.Time) (due []item) {
+// dueBy returns the commands whose tries were due by a time, by the keys of their entities.
+func (r *retries) dueBy(by int64) (due map[string][]item) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for x, at := range r.expected {
-		if !at.After(by) {
-			due = append(due, x)
+		if at <= by {
+			due = setIn(due, x.key, append(due[x.key], x))
 		}
 	}
-	slices.SortFunc(due, func(a, b item) int {
-		return cmp.Or(r.expected[a].Compare(r.expected[b]), cmp.Compare(a.key, b.key), cmp.Compare(a.id, b.id))
-	})
 	return due
 }
 
-// forget follows the order for a try that was due by a time. A notice of the next may have come since.
-func (r *retries) forget(x item, by time.Time) {
+// forget follows the order for some tries that were due by a time. It keeps those with a newer notice.
+func (r *retries) forget(ordered []item, by int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.expected[x].After(by) {
-		delete(r.expected, x)
+	for _, x := range ordered {
+		if r.expected[x] <= by {
+			delete(r.expected, x)
+		}
 	}
 }

@@ -77,7 +77,7 @@ func (t *term) searchReviews(rec *ledger.Record) (ordered bool, err error) {
 			return nil
 		}
 		ordered = true
-		return t.outbox.prompt(t.ctx, pending.Retry, x.Key, pending.ReviewName)
+		return t.outbox.retry(t.ctx, x.Key, pending.ReviewName)
 	})
 	return ordered, err
 }

@@ -22,7 +22,7 @@
 //	The line of a sender, in which no command overtakes another
 //	  * ─ LineUp ─▶ BEHIND ─ End of the one before it ─▶ READY
 //	  * ─ Defer ─▶ READY
-//	  * or runs ─ Park, after a fault ─▶ READY ◀─ PutOff, Hasten
+//	  * or runs ─ Park, after a fault ─▶ READY ◀─ PutOff, Hasten, EndPauses
 //
 //	The queue, while the entity is busy
 //	  * ─ Enqueue, EnqueuePasser, EnqueueAsRow ─▶ QUEUE ◀─ Fold, Pop, Extract

@@ -2,6 +2,7 @@ package work
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -159,8 +160,49 @@ func (d *Desk) pause(x Item, now int64) Item {
 // AwaitsRetry reports whether it has a fault, and may be tried again without overtaking anything.
 func (x *Item) AwaitsRetry() bool { return x.HasFault() && x.place != Behind }
 
-// IsParked reports whether it awaits a retry in a line or as a waiter. A holder or a schedule plans its own.
-func (x *Item) IsParked() bool { return x.AwaitsRetry() && (x.place == Ready || x.place == Stalled) }
+// pausePlaces have the items that wait for a try, except for the holder.
+var pausePlaces = [...]Place{Ready, Stalled, Schedules}
+
+// PausedUntil yields the commands and schedules with a fault whose pauses end by a time. The loop must make no move.
+func (w *Work) PausedUntil(by int64) iter.Seq[*Item] {
+	return func(yield func(*Item) bool) {
+		for _, p := range pausePlaces {
+			all := w.In(p)
+			for i := 0; i < len(all) && all[i].due.At <= by; i++ {
+				if all[i].HasFault() && !yield(&all[i]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// EndPauses makes these due at the app's time, if that is earlier, and also a timer that has yielded to one. They keep
+// their order. It reports whether it has moved any.
+func (d *Desk) EndPauses(by, appTime int64) (hasMoved bool) {
+	var late []*Item
+	for _, p := range pausePlaces {
+		all := d.In(p)
+		for i := range all {
+			if x := &all[i]; appTime < x.due.At && x.due.At <= by && (x.HasFault() || x.IsLinedTimer()) {
+				late = append(late, x)
+			}
+		}
+	}
+	if len(late) == 0 {
+		return false
+	}
+	slices.SortFunc(late, func(a, b *Item) int { return a.due.compare(b.due) })
+
+	// One move for each would take quadratic time.
+	for _, x := range late {
+		x.due = d.behindAll(appTime, 1)
+	}
+	for _, p := range pausePlaces {
+		slices.SortFunc(d.In(p), func(a, b Item) int { return a.due.compare(b.due) })
+	}
+	return true
+}
 
 // forgive ends the fault of a command that has run, or need not run any more.
 func (x *Item) forgive() {
