@@ -160,13 +160,13 @@ func (d *Desk) pause(x Item, now int64) Item {
 // AwaitsRetry reports whether it has a fault, and may be tried again without overtaking anything.
 func (x *Item) AwaitsRetry() bool { return x.HasFault() && x.place != Behind }
 
-// pausePlaces have the items that wait for a try, except for the holder.
-var pausePlaces = [...]Place{Ready, Stalled, Schedules}
+// pausePlaces returns those whose items may wait for a try, except for the holder.
+func pausePlaces() [3]Place { return [...]Place{Ready, Stalled, Schedules} }
 
 // PausedUntil yields the commands and schedules with a fault whose pauses end by a time. The loop must make no move.
 func (w *Work) PausedUntil(by int64) iter.Seq[*Item] {
 	return func(yield func(*Item) bool) {
-		for _, p := range pausePlaces {
+		for _, p := range pausePlaces() {
 			all := w.In(p)
 			for i := 0; i < len(all) && all[i].due.At <= by; i++ {
 				if all[i].HasFault() && !yield(&all[i]) {
@@ -181,7 +181,7 @@ func (w *Work) PausedUntil(by int64) iter.Seq[*Item] {
 // their order. It reports whether it has moved any.
 func (d *Desk) EndPauses(by, appTime int64) (hasMoved bool) {
 	var late []*Item
-	for _, p := range pausePlaces {
+	for _, p := range pausePlaces() {
 		all := d.In(p)
 		for i := range all {
 			if x := &all[i]; appTime < x.due.At && x.due.At <= by && (x.HasFault() || x.IsLinedTimer()) {
@@ -198,7 +198,7 @@ func (d *Desk) EndPauses(by, appTime int64) (hasMoved bool) {
 	for _, x := range late {
 		x.due = d.behindAll(appTime, 1)
 	}
-	for _, p := range pausePlaces {
+	for _, p := range pausePlaces() {
 		slices.SortFunc(d.In(p), func(a, b Item) int { return a.due.compare(b.due) })
 	}
 	return true
