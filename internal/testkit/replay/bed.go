@@ -105,6 +105,7 @@ func (s schedule) environment(folder string) []string {
 		"GOGC=off",
 		"GODEBUG=cpu.aes=off", // only the hash without AES is edited
 		"GOTMPDIR=" + folder,
+		"TMPDIR=" + folder, // the seed names temporary files too, so those of another run would be in the way
 		"TZ=UTC",
 	}
 }
