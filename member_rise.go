@@ -10,7 +10,6 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/ledger"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
-	"github.com/sheaf-go/sheaf/internal/record/level"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -19,11 +18,11 @@ import (
 
 // rises reports whether a term after a record raises the store from an older format.
 func rises(ctx context.Context, rec *ledger.Record) bool {
-	return level.Of(rec) < layout.OldestLevel && storehook.Level(ctx) == 0
+	return rec.IsOlder() && storehook.Level(ctx) == 0
 }
 
 // refuseRiseBesideOthers returns an error if the store would rise, and a process with another id may still
-// run on it. Such a one holds no lease, and no record of an older format says whether it has closed.
+// run on it. No record says whether such a one has closed, and before format 11 it holds no lease.
 func refuseRiseBesideOthers(ctx context.Context, state backend.Config, newest *ledger.Record) error {
 	if state.Backend != backend.KindObjectStore || !rises(ctx, newest) { // the lock of a local store is enough
 		return nil
@@ -37,7 +36,7 @@ func refuseRiseBesideOthers(ctx context.Context, state backend.Config, newest *l
 		if err := mustHaveEnded(ctx, state, other); err != nil {
 			const text = "%w: this start would raise the store from format %d, and shut out instance %q of an " +
 				"older release of Sheaf: %w"
-			return fmt.Errorf(text, ErrOccupied, level.Of(newest), other.Instance, err)
+			return fmt.Errorf(text, ErrOccupied, newest.Level(), other.Instance, err)
 		}
 	}
 	return nil
@@ -72,11 +71,11 @@ func (m *member) withWayBackFromRise(ctx context.Context, failure error, rec *le
 			rec = newest
 		}
 	}
-	pin, kept := rec.PinNamed(layout.SavepointBefore(level.Of(rec)))
+	pin, kept := rec.PinNamed(layout.SavepointBefore(rec.Level()))
 	if !kept || pin.Epoch != rec.Epoch {
 		return failure
 	}
 	const text = "%w; the store has risen to format %d, which older releases of Sheaf refuse: " +
 		"to go back to one, run it on the copy that sheaf fork --pin %s makes"
-	return fmt.Errorf(text, failure, level.Of(rec), pin.Name)
+	return fmt.Errorf(text, failure, rec.Level(), pin.Name)
 }

@@ -44,7 +44,6 @@ package actors
 //	keepJournal         Writer        none: it replaces a journal that fails  the instance's context
 //	followJournal       Writer        none: it asks for epochs after notes    the instance's context
 //	Run                 Eraser        none: it drives the rounds of erasing   the instance's context
-//	serveFinalize       Finalizer     none: it answers sheaf finalize         the newest level, or the instance's context
 //	expireSavepoints    Instance      none: it drops Sheaf's own savepoints   the instance's context
 //	HeartbeatLoop       Link          none: it repeats the heartbeat of       the instance's context
 //	                                  this instance's coordinator

@@ -25,19 +25,13 @@ func TestPageAndMetricsShowTheLevel(t *testing.T) {
 	b.must(err)
 	defer func() { b.must(in.Close(t.Context())) }()
 	b.handler = monitor.Handler(in, monitor.Options{})
-	for _, metric := range []string{"level 10", "level_supported 11", "level_waiting_features 0"} {
-		if !strings.Contains(b.get("metrics").Body.String(), "\nsheaf_"+metric+"\n") {
-			t.Errorf("the metrics lack sheaf_%s", metric)
-		}
+	if !strings.Contains(b.get("metrics").Body.String(), "\nsheaf_level 10\n") {
+		t.Error("the metrics lack sheaf_level 10")
 	}
 
 	browser, server := browsertest.Start(t), httptest.NewServer(b.handler)
 	defer server.Close()
 	browser.Open(server.URL + "/")
 	browser.Await("#about", `level 10`)
-	browser.Await("#findings", `run sheaf finalize`)
-	browser.Photograph("a level that is held")
-	b.must(in.Finalize(t.Context()))
-	browser.Await("#about", `level 11`)
 	browser.WantNoErrors()
 }

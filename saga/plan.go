@@ -50,7 +50,7 @@ func (p *plan) part() entity.Part {
 	p.codec = codec.SparseOf(p.kind)
 	b := &inside.Bundle[entity.Part]{
 		Kind:   p.kind,
-		Errors: []error{entity.ErrNotFound, sheaf.ErrIDReused, sheaf.ErrTooLarge, sheaf.ErrLevel, ErrTooLate},
+		Errors: []error{entity.ErrNotFound, sheaf.ErrIDReused, sheaf.ErrTooLarge, ErrTooLate},
 		Rules:  p,
 		Adopt:  p.adopt,
 		Judge:  p.judge,

@@ -23,13 +23,12 @@ import (
 	"github.com/sheaf-go/sheaf/internal/ledger"
 	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
-	"github.com/sheaf-go/sheaf/internal/record/level"
 	"github.com/sheaf-go/sheaf/remote"
 )
 
 // These tests let this release write the old store. The frozen stores and the drill have real ones.
 
-const savepoint = "before-format-11"
+const savepoint = "before-format-12"
 
 // sealOne adds 1 to the tally of the key a.
 func (s *store) sealOne(in *tallyInstance) {
@@ -55,8 +54,8 @@ func (s *store) wantSavepoint() {
 	s.t.Helper()
 	opened := s.opened()
 	kept := valueOf(opened.At(s.t.Context(), lifecycle.Moment{Pin: savepoint}))(s.t)
-	if level.Of(opened.Newest) != layout.NewestFormat || level.Of(kept) != oldLevel {
-		s.t.Errorf("the store has format %d, and its savepoint %d", level.Of(opened.Newest), level.Of(kept))
+	if opened.Newest.Level() != layout.NewestFormat || kept.Level() != oldLevel {
+		s.t.Errorf("the store has format %d, and its savepoint %d", opened.Newest.Level(), kept.Level())
 	}
 	wantTallies(s.t, "the savepoint", exported[int64](s.t, s.objects, kept), map[string]int64{"a": 1})
 }
@@ -193,7 +192,7 @@ func TestStoreWithoutAPlaceForItsSavepointDoesNotRise(t *testing.T) {
 		})
 		_, err := s.tryOpen(small(), tallies())
 		wantError(t, "open", err, sheaf.ErrPins)
-		if got := level.Of(s.opened().Newest); got != oldLevel {
+		if got := s.opened().Newest.Level(); got != oldLevel {
 			t.Errorf("the store has format %d", got)
 		}
 
@@ -208,7 +207,7 @@ func TestCheckSaysThatTheStoreWouldRise(t *testing.T) {
 	for _, held := range []int{oldLevel, 0} {
 		closeAll(t, valueOf(sheaf.Open(storehook.WithLevel(t.Context(), held), cfg, tallies()))(t))
 		verdict := valueOf(sheaf.Check(t.Context(), cfg, tallies()))(t)
-		says := strings.Contains(fmt.Sprint(verdict.Irreversible), "rises from format 10 to 11")
+		says := strings.Contains(fmt.Sprint(verdict.Irreversible), "rises from format 11 to 12")
 		if says != (held == oldLevel) || verdict.Refusal != nil {
 			t.Errorf("held at %d: got %q", held, verdict)
 		}
@@ -244,7 +243,7 @@ func TestMemberIsRefusedBesideAnOlderOneAndChangesNothing(t *testing.T) {
 		abortAtEnd(t, in)
 		wantTallies(t, "after the stop", live(t, in), map[string]int64{"a": 1})
 		c.s.wantSavepoint()
-	}, unfinalized)
+	}, atOldLevel)
 }
 
 func TestOlderClientIsRefused(t *testing.T) {
@@ -314,7 +313,7 @@ func TestLoneProcessDoesNotRaiseTheBucketOfAnOlderCluster(t *testing.T) {
 			cfg.State.VnodeCapacity = c.configs[0].State.VnodeCapacity
 			c.s.wantNoRise("stop all members", func() (*tallyInstance, error) { return c.s.tryOpen(cfg, tallies()) })
 		}
-	}, unfinalized)
+	}, atOldLevel)
 }
 
 func TestFolderRisesOnceItsOlderProcessHasEnded(t *testing.T) {
@@ -344,7 +343,7 @@ func TestMigrationThatPanicsLeavesTheFormat(t *testing.T) {
 		if _, err := s.tryOpen(small(), app); err == nil || strings.Contains(err.Error(), savepoint) {
 			t.Errorf("got %v, want a failure that needs no way back", err)
 		}
-		if got := level.Of(s.opened().Newest); got != oldLevel {
+		if got := s.opened().Newest.Level(); got != oldLevel {
 			t.Errorf("the store has format %d", got)
 		}
 	})

@@ -17,7 +17,7 @@
 // newer format, causes a typed error that names it (I10). A store neither keeps nor changes the bytes that it is given.
 // Records are immutable once created.
 //
-// # Objects of the ledger, formats 3 to 11
+// # Objects of the ledger, formats 3 to 12
 //
 // Integers are little-endian. Keys, relative to the store's prefix:
 //
@@ -44,7 +44,6 @@
 //	note/calls-farewell           the attempts that may outlive a Close, described in internal/entities/dispatch
 //	note/knock                    asks a busy coordinator to pause, described in internal/record/yieldhint
 //	note/repair-*                 the id of this store before an adoption accepted its lost end
-//	note/finalize-*               the request of sheaf finalize and its reply, described in internal/record/level
 //
 // A record:
 //
@@ -54,7 +53,7 @@
 //	              or 5 from the first on that has a field of format 5, or names a parcel which the reader of its
 //	              feed has passed;
 //	              or 6 from the first on that begins the term of a program, or has a pause or an order;
-//	              or 7 to 11 from the one on that raises the level
+//	              or 7 to 12 from the one on that raises the level
 //	12      …     body: from format 5 on perhaps the segments that it carries, and then a zstd frame;
 //	              inside, at most 16 MiB: the message Record of recordpb/record.proto
 //	end-32  32    SHA-256 of everything before it: the next record names this one by it, unless this one carries segments
@@ -70,7 +69,7 @@
 //
 // Magic, format and digest keep their places in every later format, so that a reader can tell a damaged object from a
 // newer one. Each release opens the stores of all earlier ones, unchanged or by a tested migration (see
-// docs/reference/releases.md). This one reads formats 3 to 11. A program writes only format 11, and the
+// docs/reference/releases.md). This one reads formats 3 to 12. A program writes only format 12, and the
 // commands of sheaf keep the format that they find. sheaf upgrade converts format 1, and format 2 was never
 // released.
 //
@@ -78,8 +77,8 @@
 // would drop a field that it does not know. So each new field needs a new format, a release refuses formats above its
 // own with a [backend.FormatError], and an unknown field in a known format counts as damage.
 //
-// The format of the newest record is the level of the store. Package internal/record/level says when it
-// rises.
+// The format of the newest record is the level of the store. It rises with the first record of a term,
+// which also keeps the record before it as a savepoint (internal/protocol/level.go).
 //
 // Besides the pauses and orders in the record (internal/record/steer), format 6 means:
 //
@@ -125,6 +124,8 @@
 //   - A slice may have kept work beside its receipts; see package kept. A record counts the keys whose work
 //     waits, and may have orders to drop some.
 //   - A time in a value of the default codec may have the name of its zone; see internal/codec.
+//
+// Format 12 has the fields of format 11. It may change until it is released.
 //
 // The format of segments is documented in segment.go.
 package ledger

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/sheaf-go/sheaf/vnode"
@@ -17,6 +18,23 @@ const (
 	format5      = 5
 	newestFormat = layout.NewestFormat
 )
+
+// Level returns the format of the store as of this record.
+func (r *Record) Level() int { return int(r.Identity.Format) }
+
+// IsOlder reports whether the record has the format of an earlier release, so that the next term raises it.
+func (r *Record) IsOlder() bool { return r.Level() < newestFormat }
+
+// RequireLevel returns an error if the record's format has no place for a feature. Only the commands of sheaf
+// need to ask, since a program raises the store when it starts.
+func (r *Record) RequireLevel(needed int, feature string) error {
+	if r.Level() >= needed {
+		return nil
+	}
+	const text = "%s needs a store of format %d, and this one has %d: " +
+		"start the program with this release of Sheaf first"
+	return fmt.Errorf(text, feature, needed, r.Level())
+}
 
 // format returns the format in which a record is written. It never falls from one record to the next.
 func (r *Record) format() uint32 {

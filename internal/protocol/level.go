@@ -8,18 +8,6 @@ import (
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
-// finalize grants a request for a level. Its sender has asked the members of one assignment for
-// their releases, so it holds for no other.
-func finalize(n, before *ledger.Record, r Request, now vnode.Millis) error {
-	switch {
-	case r.Version != n.Assignment.Version:
-		return fmt.Errorf("%s: %w", r.Doing(), ErrChanged)
-	case r.Level < 0 || r.Level > layout.NewestFormat:
-		return fmt.Errorf("%s: the coordinator knows levels up to %d", r.Doing(), layout.NewestFormat)
-	}
-	return raiseLevel(n, before, r.Level, now)
-}
-
 // raiseLevel gives the record n at least a level. Older releases then refuse the store, so n also keeps
 // the record before as a savepoint, from which a fork takes them back. One record does both, so no
 // crash can leave a raised store without its savepoint.

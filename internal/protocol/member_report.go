@@ -21,7 +21,7 @@ type Cluster struct {
 	Program ledger.Program // version and types of this instance's app
 	// highest number of a floor that is known to be in the store; see [CoordinatorRules.FloorStored]
 	Floor uint64
-	Level int // to which the term raises the store; 0 for layout.OldestLevel
+	Level int // an older format at which a test holds the store; 0 in a program
 
 	// Dated is the last record of a coordinator, if only tools and journals have written since, and sealed
 	// nothing. It may be nil. The savepoint before a higher version keeps it, since a search by time trusts

@@ -12,7 +12,6 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
-	"github.com/sheaf-go/sheaf/internal/record/level"
 )
 
 // reversible sets App.Reversible in all apps. Between its operations, the operator deploys a release
@@ -83,12 +82,12 @@ func (s *stage) canTakeBack(next int) bool {
 	if s.failed() || rec == nil || rec.StateVersion < next-1 {
 		return false // the present version has stored nothing, so it could not return
 	}
-	want := level.Final(rec) && (s != s.r.shop || !s.r.bank.releases.converts(next-1))
+	want := !rec.IsOlder() && (s != s.r.shop || !s.r.bank.releases.converts(next-1))
 	v := s.verdictOn(next)
 
 	// A restore may bring an old format back, which the members raise by themselves. If they have done
 	// that meanwhile, the check may have seen either format.
-	if later := s.inspect(lifecycle.Moment{}); later == nil || level.Of(later) != level.Of(rec) {
+	if later := s.inspect(lifecycle.Moment{}); later == nil || later.Level() != rec.Level() {
 		return false
 	}
 	if !s.failed() && want != (v.Irreversible == nil) {

@@ -8,7 +8,6 @@ import (
 	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/ledger"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
-	"github.com/sheaf-go/sheaf/internal/record/level"
 )
 
 // upgrade raises the version of one app, and always that of the entities.
@@ -27,7 +26,7 @@ var upgrade = operation{"upgrade", func(s *stage) {
 // that is no older than that.
 func (s *stage) checkSavepoint(before *ledger.Record) {
 	version := s.version()
-	if before == nil || before.Epoch == 0 || before.StateVersion >= version || level.Of(before) < layout.Level11 {
+	if before == nil || before.Epoch == 0 || before.StateVersion >= version || before.Level() < layout.Level11 {
 		return
 	}
 	if before.Identity.AppVersion >= version {

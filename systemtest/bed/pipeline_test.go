@@ -131,7 +131,7 @@ func (r *pipeline) runToEnd() {
 		if r.festival != nil {
 			r.festival.steer()
 		}
-		r.mayFinalize()
+		r.mayRise()
 		r.mayTakeBack()
 		r.mayErase()
 		r.mayLoseDisk()

@@ -17,7 +17,7 @@ func TestRowsAreRight(t *testing.T) {
 	}
 	wanted := []string{
 		"gaps", "followed rows", "watched states", "stale watches", "changes of maps",
-		"reads of tables from the store", "lost disks", "finalized stores", "savepoints of a rise",
+		"reads of tables from the store", "lost disks", "stores that have risen", "savepoints of a rise",
 	}
 	for _, way := range mishandlings {
 		wanted = append(wanted, "rows undone by "+way)

@@ -104,8 +104,7 @@ type stage struct {
 	settings map[string]settings // of the next process of each member; the lock of the world guards it
 
 	// Only the operator uses these.
-	finalized bool // it has asked for the newest level
-	takenBack int  // the version that it has taken back last
+	takenBack int // the version that it has taken back last
 	points    []savepoint
 	archive   *place
 	archives  int // before this one; names it in pins, where an address would keep a seed from repeating

@@ -30,7 +30,7 @@ func (f *fair) operate() {
 	if !f.calm && f.plan.draw(2) == 0 {
 		f.fault()
 	}
-	f.r.mayFinalize()
+	f.r.mayRise()
 	f.r.mayErase()
 	f.checkQueues()
 	if f.flooded > 0 && f.seed%2 == 0 {

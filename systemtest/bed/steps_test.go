@@ -46,7 +46,7 @@ func TestCommandsThatWaitEndRight(t *testing.T) {
 func fairSituations() []string {
 	return []string{
 		"crashes", "restarts", "outages", "fairs with journal", "fairs with tables", "fairs with erasing",
-		"fairs that follow sources", "fairs with a bound on sends", "finalized stores",
+		"fairs that follow sources", "fairs with a bound on sends", "stores that have risen",
 		"repeated requests", "requests that outlive their Keep", "retries after ErrBusy", "crowds", "floods",
 		"rings of 1", "rings of 64", "interruptions", "interrupted quests", "compensations that began anew",
 		"glitches: panic", "glitches: other step", "glitches: time-out", "glitches: unfit state",

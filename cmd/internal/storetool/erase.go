@@ -16,7 +16,6 @@ import (
 	"github.com/sheaf-go/sheaf/internal/erase"
 	"github.com/sheaf-go/sheaf/internal/ledger"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
-	"github.com/sheaf-go/sheaf/internal/record/level"
 )
 
 const aboutErase = `Removes deleted, overwritten, delivered and expired data from all files of a store.
@@ -49,7 +48,7 @@ func eraseNow(args []string, s cli.Streams) error {
 		}
 		rec, err := c.amend(ctx, func(_ *cli.State, n, newest *ledger.Record) error {
 			erase.Ask(n)
-			return new(level.Gate).Require(newest, layout.Level7, "erasing")
+			return newest.RequireLevel(layout.Level7, "erasing")
 		})
 		if err != nil {
 			return err

@@ -36,7 +36,6 @@ func Program() cli.Program {
 			{Name: "rescale", Short: "change the number of vnodes", Run: rescale},
 			{Name: "import", Short: "make a store from a raw export", Run: importRaw},
 			{Name: "upgrade", Short: "convert a store of format 1", Run: upgrade},
-			{Name: "finalize", Short: "end an upgrade of Sheaf, and refuse older releases", Run: finalize},
 			{Name: "pin", Short: "keep a checkpoint as a savepoint", Run: pin},
 			{Name: "unpin", Short: "drop a savepoint", Run: unpin},
 			{Name: "drop-output", Short: "drop an output, with the messages that wait for its sink", Run: dropOutput},

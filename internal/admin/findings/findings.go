@@ -14,7 +14,7 @@ import (
 // Finding is a problem of a member, or something else that is worth a look.
 type Finding struct {
 	Instance string
-	Kind     string // an [api.ProblemKind], [KindHotKey], [KindRejected] or [KindLevel]
+	Kind     string // an [api.ProblemKind], [KindHotKey] or [KindRejected]
 	Title    string
 	Detail   string
 	Lasts    time.Duration // 0 if that is not known
@@ -34,7 +34,6 @@ type Finding struct {
 const (
 	KindHotKey   = "hot key"
 	KindRejected = "rejected"
-	KindLevel    = "level"
 )
 
 // A key is hot from this share of a member's events on, and from this rate. deploy/alerts.yml has the same numbers.
@@ -152,9 +151,6 @@ func In(o api.Overview) []Finding {
 				Advice: "Fix the events or the update. sheaf pending lists those that the store keeps.",
 			})
 		}
-	}
-	if f, found := unfinalized(o); found {
-		all = append(all, f)
 	}
 	rank := func(f Finding) uint { return uint(slices.Index(Kinds(), api.ProblemKind(f.Kind))) } // other kinds come last
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(rank(a), rank(b)) })

@@ -26,7 +26,7 @@ var ErrHidden = errors.New("[hidden: see the member's log, or set monitor.Option
 // isLibrarysOwn reports whether the texts of a kind of findings never have a key, a value or an error of the program.
 func isLibrarysOwn(kind string) bool {
 	switch kind {
-	case string(api.ProblemMember), string(api.ProblemCertificate), string(api.ProblemLag), findings.KindLevel:
+	case string(api.ProblemMember), string(api.ProblemCertificate), string(api.ProblemLag):
 		return true
 	}
 	return false

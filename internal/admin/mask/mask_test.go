@@ -22,8 +22,7 @@ const allowed = `
 	MemberOverview.Instance MemberOverview.Silent Member.Instance Member.Address Member.Incarnation ZoneStatus.Largest
 	PeerStatus.Instance PeerStatus.Address PeerStatus.Err Status.Refused Status.Unread AttemptStatus.Phase
 	OutputStatus.Name SourceStatus.Name InletStatus.Name ProducerStatus.Name TimeStatus.HeldBy RejectedStatus.Origin
-	Problem.Doing Problem.Kind BoundStatus.Name CallStatus.Type CommandStatus.Name BackupStatus.Location
-	LevelStatus.Waiting LevelStatus.OldMembers LevelStatus.OldClients`
+	Problem.Doing Problem.Kind BoundStatus.Name CallStatus.Type CommandStatus.Name BackupStatus.Location`
 
 // label gives each text within a value the name of its field, as in «Problem.Doing».
 func label(v reflect.Value, name string) {

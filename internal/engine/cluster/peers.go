@@ -172,7 +172,6 @@ func (p *Peers) status() []remote.PeerStatus { return p.transport.Status() }
 func (p *Peers) Describe(st *api.Status) {
 	if p.Clustered() {
 		st.Peers, st.Refused = p.transport.Status(), p.transport.Refused()
-		p.describeReleases(&st.Level)
 	}
 }
 
@@ -437,4 +436,11 @@ func (p *Peers) hangUpIfSilent(m vnode.Member) {
 	all := p.book.others()
 	p.transport.Dial(slices.DeleteFunc(slices.Clone(all), func(x remote.Member) bool { return x.Instance == m.Instance }))
 	p.transport.Dial(all)
+}
+
+// TellWorker sends a [wire.Work] to a member that is connected.
+func (p *Peers) TellWorker(to vnode.Member, data []byte) {
+	if p.reaches(to) {
+		p.Tell(to.Instance, wire.Work{Data: data})
+	}
 }

@@ -20,7 +20,6 @@ import (
 	"github.com/sheaf-go/sheaf/internal/engine/wire"
 	"github.com/sheaf-go/sheaf/internal/ledger"
 	"github.com/sheaf-go/sheaf/internal/protocol"
-	"github.com/sheaf-go/sheaf/internal/record/level"
 	"github.com/sheaf-go/sheaf/internal/record/parcel"
 	"github.com/sheaf-go/sheaf/merger"
 	"github.com/sheaf-go/sheaf/vnode"
@@ -57,7 +56,7 @@ type Leading struct {
 	program     ledger.Program
 	limits      protocol.CoordinatorLimits
 	grace, gap  time.Duration
-	level       level.Policy
+	level       int
 	found       vnode.Epoch                // newest epoch that was sealed before this start
 	last        *leadership                // used only by the follower
 	returning   *returnVerdict             // used only by the follower
@@ -72,7 +71,7 @@ type Config struct {
 	Program ledger.Program
 	Outlets []merger.Outlet
 	Limits  protocol.CoordinatorLimits
-	Level   level.Policy
+	Level   int           // an older format at which a test holds the store; 0 in a program
 	Grace   time.Duration // for which every record is kept
 	Gap     time.Duration // least time between two records on average; 0 for no bound
 	Found   vnode.Epoch   // newest epoch that was sealed before this start
@@ -125,7 +124,7 @@ func (l *Leading) Lead(rec *ledger.Record, report protocol.MemberReport) {
 		}
 		base := l.startOutlets(r, rec)
 		members := protocol.Cluster{
-			Report: report, Placement: l.config.Placement, Program: l.program, Floor: floor, Level: l.level.OfTerm(rec),
+			Report: report, Placement: l.config.Placement, Program: l.program, Floor: floor, Level: l.level,
 			Dated: dated,
 		}
 		if w := l.process.JournalWriter(); w != nil {

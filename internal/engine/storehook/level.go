@@ -5,7 +5,7 @@ import "context"
 type levelKey struct{}
 
 // WithLevel returns a context for opening an instance whose terms raise the store only to an older
-// format. So a test gets a store that is yet to rise, or to be finalized. With 0 it changes nothing.
+// format. So a test gets a store that is yet to rise. With 0 it changes nothing.
 func WithLevel(ctx context.Context, format int) context.Context {
 	return context.WithValue(ctx, levelKey{}, format)
 }

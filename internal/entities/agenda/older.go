@@ -3,7 +3,6 @@ package agenda
 import (
 	"github.com/sheaf-go/sheaf/internal/ledger"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
-	"github.com/sheaf-go/sheaf/internal/record/level"
 	"github.com/sheaf-go/sheaf/internal/record/steer"
 )
 
@@ -15,7 +14,7 @@ const NoID = "0"
 
 // CheckLevel refuses a store whose format lacks the orders with a verb.
 func CheckLevel(rec *ledger.Record, verb string) error {
-	return new(level.Gate).Require(rec, layout.Level9, "the order to "+verb)
+	return rec.RequireLevel(layout.Level9, "the order to "+verb)
 }
 
 // keepsTimeOfResume reports whether the format of a record says when calls were resumed.

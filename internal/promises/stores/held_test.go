@@ -3,13 +3,11 @@
 package stores_test
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/entities/pending"
 	"github.com/sheaf-go/sheaf/internal/testkit/releasetest"
@@ -18,8 +16,8 @@ import (
 // TestReleasedParkedCommandsRunAfterTheRise continues a yard that v0.8.0 has held at level 7, and that no
 // later release can write. The archive has the crashed store and a backup of it.
 //
-// The errand "relay" has sent the commands of [sendNewerFeatures]. These have failed with ErrLevel, and wait
-// in their entities. The errand "ask" has got ErrLevel as its answer. The gate is open.
+// The errand "relay" has sent the commands of [sendNewerFeatures]. The level was too low for these, so they wait
+// in their entities. The errand "ask" has got that error as its answer. The gate is open.
 func TestReleasedParkedCommandsRunAfterTheRise(t *testing.T) {
 	t.Parallel()
 	dir := releasetest.Copy(t, releasetest.Archive("v0.8.0", "held"))
@@ -56,8 +54,9 @@ func continueHeldYard(t *testing.T, store string) {
 	if reply, err := f.ask(relayed); reply != relayed.reply || err != nil {
 		t.Errorf("the repeated relay: got %q and the error %v, want %q", reply, err, relayed.reply)
 	}
-	if _, err := f.ask(asked); !errors.Is(err, sheaf.ErrLevel) {
-		t.Errorf("the repeated question: got %v, want its stored answer %v", err, sheaf.ErrLevel)
+	const stored = "the level of the store is too low"
+	if _, err := f.ask(asked); err == nil || !strings.Contains(err.Error(), stored) {
+		t.Errorf("the repeated question: got %v, want its stored answer %q", err, stored)
 	}
 	wantSame(t, "the yard after the repeated questions", f.states(), want)
 	outside.wantOpen()

@@ -41,7 +41,7 @@ func verifiedStore(t *testing.T, dir string) *ledger.Record {
 // rises reports whether the next start raises the format of a store.
 func rises(t *testing.T, dir string) bool {
 	t.Helper()
-	return verifiedStore(t, dir).Identity.Format < layout.OldestLevel
+	return verifiedStore(t, dir).Identity.Format < layout.NewestFormat
 }
 
 func savepointOfTheRise() string { return layout.SavepointBefore(layout.NewestFormat) }

@@ -2,16 +2,12 @@ package layout
 
 import "fmt"
 
-// The formats of a store that this release opens. The commands of sheaf leave the format as it is,
-// unless a record needs a field that this lacks.
+// The formats of a store that this release opens. It runs a store only in the newest, to which the first record
+// of a term raises it. The commands of sheaf leave the format as it is, unless a record needs a field that this lacks.
 const (
 	OldestFormat = 3
-	NewestFormat = Level11
+	NewestFormat = Level12
 )
-
-// OldestLevel is the lowest format in which this release runs a store. The first record of a term
-// raises an older store to it. Package level says when a store gets a still newer one.
-const OldestLevel = Level11
 
 // The formats by their numbers. Code names the format that brought what it reads or writes, and never
 // [NewestFormat]: the next release would otherwise turn a feature off in stores that already use it.
@@ -21,6 +17,7 @@ const (
 	Level9  = 9
 	Level10 = 10
 	Level11 = 11
+	Level12 = 12
 )
 
 // SavepointBefore names the savepoint that keeps the last record before a store rises to a format.

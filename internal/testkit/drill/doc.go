@@ -3,7 +3,7 @@
 //	go test ./internal/testkit/drill -v -drill -timeout 30m
 //
 // The test builds the program in testdata/member and the command sheaf twice: "old" from the commit of
-// v0.8.0, which the clone must have, and "next" from this tree. Real processes then form an elastic cluster,
+// v0.9.0, which the clone must have, and "next" from this tree. Real processes then form an elastic cluster,
 // a static one, and one instance with a journal. A cluster also has a client and a view. Each of the three
 // is upgraded twice under load, once after SIGTERM and once after SIGKILL:
 //
@@ -27,7 +27,7 @@
 //	clock.go      a schedule, protobuf fields, histories and child sagas
 //	jobs.go       commands that call, sleep and ask while another one queues; sagas that sleep
 //	desks.go      collections, postponed commands, and two queues in pages
-//	bookings.go   steps with an Undo, and calls with a CallID
+//	bookings.go   steps with an Undo, and the ids of their calls
 //
 // Each call must keep its id. A round of erasing and a continuous backup also pass to the next release.
 //

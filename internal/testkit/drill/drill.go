@@ -16,8 +16,8 @@ const (
 
 // The formats in which the releases write.
 const (
-	OldFormat  = 10
-	NextFormat = 11
+	OldFormat  = 11
+	NextFormat = 12
 )
 
 // The ids of the processes that are no members.
