@@ -1,4 +1,4 @@
-package sheaf
+package member
 
 import (
 	"context"
@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/engine/storehook"
 	"github.com/sheaf-go/sheaf/internal/ledger"
+	"github.com/sheaf-go/sheaf/internal/member/settings"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -29,14 +31,14 @@ func refuseRiseBesideOthers(ctx context.Context, state backend.Config, newest *l
 	}
 	for _, other := range newest.Assignment.Members {
 		// A member asks the others at their addresses; see checkMembers in internal/engine/cluster.
-		isAsked := inCluster(state) && other.Address != ""
+		isAsked := settings.InCluster(state) && other.Address != ""
 		if other.Instance == state.Instance() || isAsked {
 			continue
 		}
 		if err := mustHaveEnded(ctx, state, other); err != nil {
 			const text = "%w: this start would raise the store from format %d, and shut out instance %q of an " +
 				"older release of Sheaf: %w"
-			return fmt.Errorf(text, ErrOccupied, newest.Level(), other.Instance, err)
+			return fmt.Errorf(text, lifecycle.ErrOccupied, newest.Level(), other.Instance, err)
 		}
 	}
 	return nil

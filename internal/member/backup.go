@@ -1,4 +1,4 @@
-package sheaf
+package member
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/sheaf-go/sheaf/internal/continuous"
+	"github.com/sheaf-go/sheaf/internal/protocol"
 	"github.com/sheaf-go/sheaf/merger"
 )
 
@@ -14,7 +15,7 @@ func (m *member) followWithBackup() {
 	m.backup.Start(continuous.Home{
 		Run: m.Status().Member.Incarnation, Ledger: m.ledger, Await: m.AwaitRecord, Report: m.NoteProblem,
 		Unsealed: m.journal.OldestAfter, OverBudget: m.WatchedOwners().OverBudget, End: m.Abort,
-		Replace: func(why error) { m.Abort(fmt.Errorf("%w: %w", ErrSuperseded, why)) },
+		Replace: func(why error) { m.Abort(fmt.Errorf("%w: %w", protocol.ErrSuperseded, why)) },
 	})
 }
 

@@ -1,4 +1,4 @@
-package sheaf
+package member
 
 import (
 	"context"
@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/admin/lifecycle"
 	"github.com/sheaf-go/sheaf/internal/base/announce"
 	"github.com/sheaf-go/sheaf/internal/base/backoff"
 	"github.com/sheaf-go/sheaf/internal/engine/cluster"
 	"github.com/sheaf-go/sheaf/internal/lease"
 	"github.com/sheaf-go/sheaf/internal/ledger"
+	"github.com/sheaf-go/sheaf/internal/member/settings"
 	"github.com/sheaf-go/sheaf/vnode"
 )
 
@@ -29,8 +31,8 @@ type storeLease struct {
 
 // refuseLivingCluster keeps a process that runs alone from the store of a running cluster, whose members hold no
 // lease. It reports whether it has asked, after which the store may have a newer record.
-func refuseLivingCluster(ctx context.Context, cfg Config, found admission) (hasAsked bool, _ error) {
-	runsAlone := cfg.State.Backend == backend.KindObjectStore && !inCluster(cfg.State)
+func refuseLivingCluster(ctx context.Context, cfg settings.Config, found admitted) (hasAsked bool, _ error) {
+	runsAlone := cfg.State.Backend == backend.KindObjectStore && !settings.InCluster(cfg.State)
 	last := found.newest.Coordinator
 	if !runsAlone || last.Address == "" || rises(ctx, found.newest) { // see refuseRiseBesideOthers for a rise
 		return false, nil
@@ -43,15 +45,15 @@ func refuseLivingCluster(ctx context.Context, cfg Config, found admission) (hasA
 	if lives {
 		const text = "a cluster runs on this store, and this process has no cluster settings: " +
 			"connect with sheaf.Dial, give it the settings of a member, or stop all members first: %w"
-		return false, fmt.Errorf(text, ErrOccupied)
+		return false, fmt.Errorf(text, lifecycle.ErrOccupied)
 	}
 	return true, nil
 }
 
 // takeStore gets the lease, if the member needs one. It reports whether it has waited for another process,
 // which may have changed the store meanwhile.
-func (m *member) takeStore(ctx context.Context, cfg Config) (hasWaited bool, _ error) {
-	if cfg.State.Backend != backend.KindObjectStore || inCluster(cfg.State) {
+func (m *member) takeStore(ctx context.Context, cfg settings.Config) (hasWaited bool, _ error) {
+	if cfg.State.Backend != backend.KindObjectStore || settings.InCluster(cfg.State) {
 		return false, nil
 	}
 	objects := func() backend.Objects { return m.objects }
@@ -84,7 +86,7 @@ func (m *member) takeStore(ctx context.Context, cfg Config) (hasWaited bool, _ e
 func (m *member) refusalBy(other *lease.HeldError) error {
 	const text = "%w: a program with another state.instance_id runs on this store: %s: %w"
 	locked := &backend.LockedError{Path: m.store.Opening().Place, Holder: strconv.Quote(other.Host)}
-	return fmt.Errorf(text, ErrOccupied, remedyInDeploy(m.store.Config()), locked)
+	return fmt.Errorf(text, lifecycle.ErrOccupied, remedyInDeploy(m.store.Config()), locked)
 }
 
 func remedyInDeploy(state backend.Config) string {

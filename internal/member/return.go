@@ -1,4 +1,4 @@
-package sheaf
+package member
 
 import (
 	"context"

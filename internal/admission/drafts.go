@@ -1,4 +1,4 @@
-package sheaf
+package admission
 
 import (
 	"context"
@@ -41,9 +41,9 @@ func errMessages(output string, changes []string, remedy string) error {
 
 // judgeDrafts returns an error if a stored draft has a message that the program could not pass on. Whether its root
 // has committed does not matter, since that may still do so.
-func (a *description) judgeDrafts(ctx context.Context, store deploy.Store, p ledger.Program) error {
+func (a judge) judgeDrafts(ctx context.Context, store deploy.Store, p ledger.Program) error {
 	// The store is marked a moment after its first hold, so a crash may come between.
-	if a.extension == nil || !a.extension.HasAtomic && !store.Record.Steering.Holds {
+	if a.Extension == nil || !a.Extension.HasAtomic && !store.Record.Steering.Holds {
 		return nil
 	}
 	lost := outputsLost(store.Record.Outputs, p)
@@ -81,9 +81,9 @@ func judgeMessages(d *work.Draft, lost map[string][]string) error {
 }
 
 // stopForDrafts returns why a program cannot roll beside an earlier version with some outputs. The members of that
-// would go on drafting messages after [description.judgeDrafts].
-func (a *description) stopForDrafts(version int, outputs []ledger.Output, p ledger.Program) error {
-	if a.extension == nil || !a.extension.HasAtomic || version >= a.Version {
+// would go on drafting messages after [judge.judgeDrafts].
+func (a judge) stopForDrafts(version int, outputs []ledger.Output, p ledger.Program) error {
+	if a.Extension == nil || !a.Extension.HasAtomic || version >= a.Version {
 		return nil
 	}
 	const remedy = "transactions of version %d may go on drafting such messages: close all members first, " +

@@ -1,4 +1,4 @@
-package sheaf
+package admission
 
 import (
 	"context"
@@ -21,11 +21,11 @@ const longestTrial = 10 * time.Second
 // judgeHolders runs each command that waits for steps, without effects, and returns an error if the
 // program cannot follow one, or would misread the reply of a later part. The last argument says whether
 // the program is about to run.
-func (a *description) judgeHolders(
+func (a judge) judgeHolders(
 	ctx context.Context, store deploy.Store, p ledger.Program, opens bool,
 ) (*inside.Findings, error) {
 	rec, found := store.Record, new(inside.Findings)
-	if a.extension == nil || !rec.Steering.Holds {
+	if a.Extension == nil || !rec.Steering.Holds {
 		return found, nil
 	}
 	common := inside.Trial{
@@ -41,7 +41,7 @@ func (a *description) judgeHolders(
 				trial.Ordered = append(trial.Ordered, o.Item)
 			}
 		}
-		run := func(state []byte) error { return a.typed.tryHolder(&trial, state) }
+		run := func(state []byte) error { return a.Typed.TryHolder(&trial, state) }
 		return deploy.Within(longestTrial, "the command that holds it", state, run)
 	}
 

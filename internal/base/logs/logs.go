@@ -1,4 +1,5 @@
-package sheaf
+// Package logs joins zap and log/slog, and makes the logs that a program gets if it names none.
+package logs
 
 import (
 	"context"
@@ -11,14 +12,14 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// Slog returns a logger for [Config.Log] that writes to one of package slog.
+// Slog returns a logger that writes to one of package slog.
 func Slog(to *slog.Logger) *zap.Logger { return zap.New(slogCore{to.Handler()}) }
 
 // linesAMinute is how often the default log repeats one message, so that a million bad events fill no disk.
 const linesAMinute = 5
 
-// defaultLog is that of a program that names none. A failure must not be silent, and a healthy program must be.
-func defaultLog() *zap.Logger {
+// Default returns the log of a program that names none. A failure must not be silent, and a healthy program must be.
+func Default() *zap.Logger {
 	core := warnings{slogCore{slog.Default().Handler()}}
 	return zap.New(sampled{zapcore.NewSamplerWithOptions(core, time.Minute, linesAMinute, 0)})
 }
@@ -26,8 +27,8 @@ func defaultLog() *zap.Logger {
 // sampled marks the core of the default log.
 type sampled struct{ zapcore.Core }
 
-// auditLog returns the log for what operators do, of which no line may be dropped.
-func auditLog(log *zap.Logger) *zap.Logger {
+// Audit returns the log for what operators do, of which no line may be dropped.
+func Audit(log *zap.Logger) *zap.Logger {
 	if _, isSampled := log.Core().(sampled); isSampled || !log.Core().Enabled(zap.WarnLevel) {
 		return Slog(slog.Default())
 	}

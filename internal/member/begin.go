@@ -1,4 +1,4 @@
-package sheaf
+package member
 
 import (
 	"cmp"
@@ -9,10 +9,13 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/sheaf-go/sheaf/actors/api"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/anyapp"
 	"github.com/sheaf-go/sheaf/internal/connector"
 	"github.com/sheaf-go/sheaf/internal/ledger"
 	"github.com/sheaf-go/sheaf/internal/record/layout"
+	"github.com/sheaf-go/sheaf/merger"
 )
 
 // A volume that is not mounted, or a mistyped path, looks like a first start. A sink that stores its
@@ -28,8 +31,8 @@ const (
 )
 
 // refuseLostStore returns an error if the store is empty, and a sink has the messages of another, or is silent.
-func (m *member) refuseLostStore(ctx context.Context, log *zap.Logger, app *description) error {
-	var resumers []Outlet
+func (m *member) refuseLostStore(ctx context.Context, log *zap.Logger, app *anyapp.App) error {
+	var resumers []merger.Outlet
 	for _, o := range app.Outputs {
 		if o.Resume != nil {
 			resumers = append(resumers, o)
@@ -76,15 +79,15 @@ func hasNoLedger(ctx context.Context, store backend.Objects) (bool, error) {
 //
 // A sink that fails stops no start, and its output makes the same check before it passes a message. One that
 // is silent does, since its output would ask it while this question is still open.
-func findPosition(ctx context.Context, log *zap.Logger, resumers []Outlet) (ahead *PositionError, _ error) {
+func findPosition(ctx context.Context, log *zap.Logger, resumers []merger.Outlet) (ahead *api.PositionError, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, askSinksTime)
 	defer cancel()
 
 	// A sink may ignore its context, so the wait for these goroutines ends with that. Each channel has room
 	// for its answer.
-	answers := make([]chan *PositionError, len(resumers))
+	answers := make([]chan *api.PositionError, len(resumers))
 	for i, o := range resumers {
-		answers[i] = make(chan *PositionError, 1)
+		answers[i] = make(chan *api.PositionError, 1)
 		go func() { answers[i] <- askSink(ctx, log, o) }()
 	}
 	for i, o := range resumers {
@@ -104,7 +107,7 @@ func findPosition(ctx context.Context, log *zap.Logger, resumers []Outlet) (ahea
 }
 
 // askSink returns nil unless the sink tells of a position.
-func askSink(ctx context.Context, log *zap.Logger, o Outlet) *PositionError {
+func askSink(ctx context.Context, log *zap.Logger, o merger.Outlet) *api.PositionError {
 	log = log.With(zap.String("output", o.Name))
 	warn := func() { log.Warn("the store is empty, so the start waits for the position of a sink") }
 	defer time.AfterFunc(slowSinkTime, warn).Stop()
@@ -114,10 +117,10 @@ func askSink(ctx context.Context, log *zap.Logger, o Outlet) *PositionError {
 		log.Info("a sink cannot tell whether the store is new", zap.Error(err))
 		return nil
 	}
-	if stored == (MessagePosition{}) {
+	if stored == (merger.MessagePosition{}) {
 		return nil
 	}
-	return &PositionError{Output: o.Name, Stored: stored, Reason: "its messages came from another store"}
+	return &api.PositionError{Output: o.Name, Stored: stored, Reason: "its messages came from another store"}
 }
 
 // logBeginning says where a store begins, if its newest record shows that no program has run on it.
