@@ -24,6 +24,7 @@ concurrency:
 
 env:
   SCRIPT: ${{ inputs.script || github.event_name == 'schedule' && 'long' || 'run' }}
+  SHEAF_BASE: ${{ github.event.pull_request.base.sha || github.event.before }} # the gate lints what has changed since
 
 jobs:
   check:

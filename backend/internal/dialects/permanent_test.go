@@ -1,4 +1,4 @@
-package driver_test
+package dialects_test
 
 import (
 	"context"

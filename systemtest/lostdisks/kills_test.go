@@ -1,6 +1,6 @@
 //go:build cloud && slow
 
-package continuous_test
+package lostdisks_test
 
 import (
 	"errors"
@@ -55,6 +55,13 @@ func (pay) Answer(t *entity.Turn, p *Payer) (int, error) {
 func (receive) Apply(_ *entity.Turn, p *Payee) error {
 	p.Got++
 	return nil
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // stateOf returns the zero state for an entity that has had no command.
