@@ -15,6 +15,7 @@ import (
 
 	"github.com/sheaf-go/sheaf"
 	"github.com/sheaf-go/sheaf/backend"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 )
 
 // Open reports all problems of app and config together.
@@ -165,14 +166,15 @@ func TestNewerFormatIsRefused(t *testing.T) {
 	object := victim(t, dir, "record")
 	rewrite(t, filepath.Join(dir, filepath.FromSlash(object)), func(b []byte) []byte {
 		// The version follows the magic, and in every format a record ends with a digest.
-		binary.LittleEndian.PutUint32(b[8:], 12)
+		binary.LittleEndian.PutUint32(b[8:], layout.NewestFormat+1)
 		body := b[:len(b)-sha256.Size]
 		sum := sha256.Sum256(body)
 		return append(body, sum[:]...)
 	})
 	err := refusedOpen(t, local(dir), tallies())
-	if e, ok := errors.AsType[*backend.FormatError](err); !ok || e.Object != object || e.Version != 12 {
-		t.Errorf("got %v, want a FormatError that names %s and format 12", err, object)
+	e, ok := errors.AsType[*backend.FormatError](err)
+	if !ok || e.Object != object || e.Version != layout.NewestFormat+1 {
+		t.Errorf("got %v, want a FormatError that names %s and that format", err, object)
 	}
 }
 

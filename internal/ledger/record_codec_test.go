@@ -23,6 +23,7 @@ import (
 	"github.com/sheaf-go/sheaf/backend"
 	"github.com/sheaf-go/sheaf/internal/ledger"
 	"github.com/sheaf-go/sheaf/internal/ledger/recordpb"
+	"github.com/sheaf-go/sheaf/internal/record/layout"
 	"github.com/sheaf-go/sheaf/internal/testkit/slowtest"
 	"github.com/sheaf-go/sheaf/vnode"
 )
@@ -448,10 +449,10 @@ func wantCorrupt(t *testing.T, codec *ledger.RecordCodec, seq uint64, data []byt
 
 func TestRecordOfAnotherFormatIsRefused(t *testing.T) {
 	codec := newCodec(t)
-	for _, version := range []uint32{2, 12} {
+	for _, version := range []uint32{2, layout.NewestFormat + 1} {
 		_, err := codec.Decode(7, codec.Wrap([]byte("whatever the format may be"), version))
 		var other *backend.FormatError
-		if !errors.As(err, &other) || other.Version != version || other.Supported != 11 {
+		if !errors.As(err, &other) || other.Version != version || other.Supported != layout.NewestFormat {
 			t.Errorf("record of format %d: got %v, want a FormatError", version, err)
 		}
 	}
@@ -478,7 +479,7 @@ func TestInconsistentRecordIsRefused(t *testing.T) {
 		"members":             func(r *ledger.Record) { r.Assignment.Members[1] = r.Assignment.Members[0] },
 		"cuts":                func(r *ledger.Record) { slices.Reverse(r.Cuts) },
 		"savepoint":           func(r *ledger.Record) { r.Pins[0].Seq = 77 },
-		"format 12":           func(r *ledger.Record) { r.Identity.Format = 12 },
+		"a later format":      func(r *ledger.Record) { r.Identity.Format = layout.NewestFormat + 1 },
 		"which store":         func(r *ledger.Record) { r.Identity.Store = uuid.Nil },
 	}
 	for want, spoil := range cases {

@@ -78,7 +78,7 @@ func discover(cfg settings.Config, all *api.ClusterConfig) error {
 }
 
 // gossipFormat is the wire format that gossip names. Gossip refuses a member that names another, so
-// it stays when the format of frames rises: the hello of a connection then picks a common format.
+// it stays when the format of frames rises: the hello of a connection then refuses an older member.
 const gossipFormat = 7
 
 func openTransport(cfg remote.TransportConfig) (remote.Transport, error) { return transport.New(cfg) }

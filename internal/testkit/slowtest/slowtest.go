@@ -13,7 +13,7 @@
 //
 // Most of systemtest has the tag slow. So have the tests of a large package beyond its core. A file without
 // the tag cannot use the helpers of a file with it. To have the tag in every command and in your editor,
-// add -tags=slow to GOFLAGS.
+// add -tags=slow to GOFLAGS. CONTRIBUTING.md lists the folders that a wildcard skips whatever the tags.
 package slowtest
 
 import (
