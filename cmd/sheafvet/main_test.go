@@ -1,8 +1,6 @@
 package main
 
 import (
-	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -90,30 +88,6 @@ func TestFailsIfItCannotCheck(t *testing.T) {
 		if _, err := run([]string{pattern}, t.Output()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", pattern, err, want)
 		}
-	}
-}
-
-func TestTakesOnlyTheErrorsOfAnUpgrade(t *testing.T) {
-	slowtest.Costly(t)
-	const program = `package old
-
-import "github.com/sheaf-go/sheaf/entity"
-
-type mail struct{ entity.Returns[bool] }
-
-func send(t *entity.Turn) { entity.CallStep(t, mail{}).Wait() %s
-}
-`
-	enterShop(t)
-	for _, rest := range []string{"; unknown()", "//sheaf:ok word it does not compile all the same"} {
-		write(t, "old/old.go", fmt.Sprintf(program, rest))
-		if _, err := run([]string{"-fix", "./old"}, t.Output()); err == nil || !strings.Contains(err.Error(), "not compile") {
-			t.Errorf("with %s: got %v", rest, err)
-		}
-	}
-	write(t, "old/old.go", fmt.Sprintf(program, ""))
-	if left, err := run([]string{"-fix", "./old"}, io.Discard); left != 0 || err != nil {
-		t.Errorf("got %d mistakes, and %v", left, err)
 	}
 }
 

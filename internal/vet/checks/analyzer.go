@@ -43,7 +43,6 @@ func all() []check {
 		{"undone", checkUndone},
 		{"like", checkLike},
 		{"scan", checkScan},
-		{"upgrade", checkUpgrade},
 	}
 }
 
@@ -158,5 +157,3 @@ func (p *pass) emit(at ast.Node, edits []analysis.TextEdit, message string) {
 func insert(at token.Pos, text string) analysis.TextEdit {
 	return analysis.TextEdit{Pos: at, End: at, NewText: []byte(text)}
 }
-
-func remove(from, to token.Pos) analysis.TextEdit { return analysis.TextEdit{Pos: from, End: to} }

@@ -4,15 +4,13 @@ import (
 	"go/ast"
 	"go/types"
 
-	"golang.org/x/tools/go/analysis"
-
 	"github.com/sheaf-go/sheaf/internal/vet/source"
 )
 
 // checkWord finds a step with an effect that does not say what becomes of it if its command fails. Sheaf stops such a
 // command before the effect, but only once it runs.
 //
-// The fix adds Stays, since only the author knows an undoing.
+// It has no fix: only the author knows whether the effect may stay, or how to take it back.
 func checkWord(p *pass) {
 	free, atomic := p.freeOfWords(), p.inTransactions()
 	for _, call := range p.AllCalls {
@@ -61,25 +59,14 @@ func (p *pass) freeOfWords() map[*source.Function]bool {
 	return free
 }
 
+// checkWordOfCall reports a call whose result is dropped. The compiler finds the others, since only a word gives a call
+// the method Wait.
 func (p *pass) checkWordOfCall(call *ast.CallExpr, isFree bool) {
-	name, next := source.Short(p.Payload(call)), p.NextInChain(call)
-	switch {
-	case p.Is(next, "entity.Step.Undo", "entity.Step.Stays"):
-	case p.Is(next, "entity.Step.Within") && p.Is(p.NextInChain(next), "entity.Step.Undo", "entity.Step.Stays"):
-		p.reportWithFix(call, p.moveBehindWord(next), "the call %s has Within before its word; put Within after that", name)
-	case next == nil && p.IsDiscarded(call) && isFree:
-	case next != nil || p.IsDiscarded(call) || p.isUsedAsStep(call):
-		p.reportWithFix(call, p.addStays(call), "the call %s does not say what becomes of it if its command fails; "+
-			"add .Undo(func() { … }), .Undo(nil) if it only reads, or .Stays()", name)
+	if isFree || p.NextInChain(call) != nil || !p.IsDiscarded(call) {
+		return
 	}
-}
-
-// A later Undo replaces this word, so it also fits a step that gets one in another statement.
-func (p *pass) addStays(step *ast.CallExpr) []analysis.TextEdit {
-	if _, isDeferred := p.Parent(step).(*ast.DeferStmt); isDeferred {
-		return nil // only the word would be deferred, and the step would begin at once
-	}
-	return []analysis.TextEdit{insert(step.End(), ".Stays()")}
+	p.report(call, "the call %s does not say what becomes of it if its command fails; "+
+		"add .Undo(func() { … }), .Undo(nil) if it only reads, or .Stays()", source.Short(p.Payload(call)))
 }
 
 // isReturned reports whether a function hands the step of a call to its caller, who may give it the word.
@@ -158,9 +145,7 @@ func (p *pass) reportWrite(call *ast.CallExpr, seen map[*source.Function]bool) {
 	const text = "%s writes to its entity, and does not say what becomes of that if this command fails; " +
 		"add .Undo(func() { … }) or .Stays() to its step, or give the command the method Atomic()"
 	switch helper := p.FunctionOf(call.Fun); {
-	case p.returnsStep(call):
-		p.reportWithFix(call, p.addStays(call), text, p.effects.Wordless(call))
-	case helper == nil:
+	case p.returnsStep(call), helper == nil:
 		p.report(call, text, p.effects.Wordless(call))
 	case !seen[helper]:
 		seen[helper] = true

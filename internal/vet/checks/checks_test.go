@@ -16,15 +16,7 @@ import (
 // report, and a golden file is the result of the fixes. That package itself would load the bodies of all
 // dependencies for each check, and want a comment for each fact.
 func TestChecks(t *testing.T) {
-	names := slices.DeleteFunc(append(checks.Names(), "comment"), func(name string) bool { return name == "upgrade" })
-	checkPrograms(t, names...)
-}
-
-// TestProgramThatLacksItsUpgradeStepsIsReportedAndFixed loads a program of its own, since that does not compile.
-func TestProgramThatLacksItsUpgradeStepsIsReportedAndFixed(t *testing.T) { checkPrograms(t, "upgrade") }
-
-func checkPrograms(t *testing.T, names ...string) {
-	t.Helper()
+	names := append(checks.Names(), "comment")
 	patterns := []string{"./shop"}
 	for _, name := range names {
 		patterns = append(patterns, "./"+name)

@@ -8,5 +8,5 @@
 //
 // To add a check, write its file, list it in all, put a program with "// want" comments into the
 // folder of its name in testdata, and give it a row in docs/reference/checks.md. Programs name checks
-// in their comments, so a name stays known for ever: see older.go.
+// in their comments, so to rename or delete one is an upgrade step.
 package checks

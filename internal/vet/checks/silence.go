@@ -43,7 +43,7 @@ func (p *pass) readSilence(file *ast.File, group *ast.CommentGroup, comment *ast
 	words := strings.Fields(comment.Text)
 	switch {
 	case words[0] != directive:
-	case len(words) > 1 && !slices.Contains(Names(), words[1]) && !isFormerCheck(words[1]):
+	case len(words) > 1 && !slices.Contains(Names(), words[1]):
 		const text = "there is no check %q, so this silences nothing; name one of %s"
 		p.emit(comment, nil, fmt.Sprintf(text, words[1], strings.Join(Names(), ", ")))
 	case len(words) < 3:

@@ -45,12 +45,6 @@ func (p *Program) Check() ([]Report, error) {
 		}
 	}
 
-	// No program passes that does not compile, even if it silences the reports that say why.
-	isUpgrade := func(r Report) bool { return r.Check == "word" || r.Check == "upgrade" }
-	if p.outdated != nil && !slices.ContainsFunc(reports, isUpgrade) {
-		return nil, p.outdated
-	}
-
 	// A package with tests is checked twice, with and without them. Of two equal reports, keep one with
 	// a fix.
 	slices.SortStableFunc(reports, func(a, b Report) int {

@@ -18,7 +18,7 @@ type edit struct {
 func (r Report) HasFix() bool { return len(r.edits) > 0 }
 
 // Fix applies the fixes of the program's latest reports in memory, and returns the new texts by the
-// names of their files. It fails if the result does not compile, unless only upgrade steps are left.
+// names of their files. It fails if the result does not compile.
 func (p *Program) Fix(reports []Report) (map[string][]byte, error) {
 	byFile := map[string][]edit{}
 	for _, r := range reports {

@@ -29,17 +29,10 @@ type Program struct {
 	roots   []*packages.Package        // those that are checked
 	isWhole map[*packages.Package]bool // those whose functions are read
 	overlay map[string][]byte          // texts that count in place of the files on the disk
-
-	// outdated says why the program does not compile, although it does against the declarations of older.go. It is
-	// nil for a program that compiles.
-	outdated error
-	// hasOlderIndex says that these declarations include NewIndex. A program may have made that step before the others.
-	hasOlderIndex bool
 }
 
 // Load reads the packages that some patterns of the go command name. It fails if one of them does
-// not compile for another reason than an upgrade step, or if there is none: a check that passes must
-// have seen its subject.
+// not compile, or if there is none: a check that passes must have seen its subject.
 func Load(c Config, patterns ...string) (*Program, error) {
 	const mode = packages.NeedName | packages.NeedCompiledGoFiles | packages.NeedImports |
 		packages.NeedDeps | packages.NeedModule | packages.NeedTypesSizes
@@ -106,37 +99,8 @@ func (p *Program) Replace(texts map[string][]byte) error {
 	return p.readFrom(func(pkg *packages.Package) bool { return slices.ContainsFunc(pkg.CompiledGoFiles, isReplaced) })
 }
 
-// readFrom reads some packages, and all that import them. If these do not compile, it tries older.go.
+// readFrom reads some packages, and all that import them.
 func (p *Program) readFrom(isChanged func(*packages.Package) bool) error {
-	wasOutdated := p.outdated != nil
-	p.outdated = nil
-	err := p.readStale(func(pkg *packages.Package) bool {
-		return isChanged(pkg) || wasOutdated && pkg.PkgPath == source.EntityPath
-	})
-	if err == nil {
-		return nil
-	}
-
-	// The first reading has stopped at its error, so changed packages may be left.
-	p.outdated = err
-	isAffected := func(pkg *packages.Package) bool {
-		return pkg.PkgPath == source.EntityPath || pkg.Types == nil || p.isWhole[pkg]
-	}
-	p.hasOlderIndex = false
-	err = p.readStale(isAffected)
-	if err == nil {
-		return nil
-	}
-
-	// The error of this last reading is not shown, since it could blame a NewIndex that is right.
-	p.hasOlderIndex = true
-	if p.readStale(isAffected) == nil {
-		return nil
-	}
-	return err
-}
-
-func (p *Program) readStale(isChanged func(*packages.Package) bool) error {
 	isStale := map[*packages.Package]bool{}
 	for pkg := range packages.Postorder(p.roots) {
 		isStale[pkg] = isChanged(pkg) || importsOneOf(pkg, isStale)
@@ -167,9 +131,6 @@ func (p *Program) read(pkg *packages.Package) error {
 	syntax, err := p.parse(pkg)
 	if err != nil {
 		return fmt.Errorf("package %s does not compile: %w", pkg.PkgPath, err)
-	}
-	if p.outdated != nil {
-		syntax = p.withOlderNames(pkg.PkgPath, syntax)
 	}
 	// The trees of other packages are not kept, which spares most of the memory.
 	if p.isWhole[pkg] {

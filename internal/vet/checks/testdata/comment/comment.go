@@ -14,8 +14,6 @@ func (nap) Apply(t *entity.Turn, o *shop.Order) error {
 	time.Sleep(1)
 	time.Sleep(1) //sheaf:ok blocks on its own line, and not on the next
 	time.Sleep(1) // want `time.Sleep in a turn`
-	//sheaf:ok callid a former check
-	//sheaf:ok doubt another
 	//sheaf:ok undo another check
 	time.Sleep(1) // want `time.Sleep in a turn`
 
