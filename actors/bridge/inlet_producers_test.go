@@ -21,7 +21,7 @@ type logReader struct {
 	reach        func(bridge.Demand) uint64 // how far it reads for a demand; nil for the whole log
 	returnsEarly bool                       // it does not call UpTo if it has no demanded line
 	forwards     bool                       // another actor answers its demands
-	lacks        []string                   // fields of a poll that its release does not know
+	lacks        []string                   // fields that its polls lose on their way
 
 	lines atomic.Uint64 // of the log
 }
@@ -118,8 +118,6 @@ func TestTimerWaitsForTheBacklogOfALazyProducer(t *testing.T) {
 			"one line ahead":  {reach: func(m bridge.Demand) uint64 { return m.To + 1 }},
 			"in blocks":       {reach: func(m bridge.Demand) uint64 { return (m.To/50 + 1) * 50 }},
 			"forwards":        {reach: toDemand, forwards: true},
-			"v0.6.0":          {reach: toDemand, lacks: []string{"Answers"}},
-			"v0.6.0 forwards": {reach: toDemand, lacks: []string{"Answers"}, forwards: true},
 		} {
 			t.Run(fmt.Sprint(name, " ", lines), func(t *testing.T) {
 				bubble(t, func(t *testing.T) {
@@ -133,12 +131,23 @@ func TestTimerWaitsForTheBacklogOfALazyProducer(t *testing.T) {
 	}
 }
 
+func TestPollThatNamesNoDemandFiresNoTimer(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, newSystem(), timedLists(0), bridge.Config{})
+		l := &logReader{reach: toDemand, lacks: []string{"Answers"}}
+		l.start(r, 2*window)
+		<-time.After(time.Minute)
+		if got := r.list("a"); len(got) != 2*window || slices.Contains(got, -1) {
+			t.Errorf("got %v, want %d lines and no timer", got, 2*window)
+		}
+	})
+}
+
 func TestQuietProducerThatReturnsEarlyIsIdle(t *testing.T) {
 	for name, l := range map[string]*logReader{
 		"eager":    {},
 		"lazy":     {reach: toDemand},
 		"forwards": {forwards: true},
-		"v0.6.0":   {lacks: []string{"Answers"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
