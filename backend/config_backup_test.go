@@ -36,8 +36,6 @@ func TestWrongKeysOfTheBackupAreNamed(t *testing.T) {
 		{inBucket + `backup = "s3://other"`, "state.backup", "run sheaf backup regularly"},
 		{"[state]\nbackend = \"in_process\"\nbackup = \"copy\"", "state.backup", `set state.backend = "local"`},
 		{localState + "restore_if_empty = true", "state.backup", "is missing with state.restore_if_empty"},
-		{localState + "hand_over = true", "state.hand_over", "stop the old host first"},
-		{localState + "ephemeral_disk = true", "state.ephemeral_disk", "state.restore_if_empty implies it"},
 		{localState + `backup = "~/copy"`, "state.backup", "only a shell"},
 		{localState + `backup = "ftp://host"`, "state.backup", "unknown scheme"},
 		{localState + `backup = "s3://b?secret=hunter2"`, "state.backup", "takes no parameters"},

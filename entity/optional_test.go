@@ -26,7 +26,6 @@ type (
 	aRequest  struct{}
 	aReader   struct{}
 	aSink     struct{}
-	ownText   string
 )
 
 func (aCommand) Apply(*entity.Turn, *Account) error                         { return nil }
@@ -47,12 +46,6 @@ type (
 	passesResult   struct{ aCommand }
 	passesPointer  struct{ aCommand }
 	passesKind     struct{ aRequest }
-	anew           struct{ aCommand }
-	abortable      struct{ aCommand }
-	idResult       struct{ aRequest }
-	idText         struct{ aRequest }
-	idPointer      struct{ aRequest }
-	idKind         struct{ aCommand }
 	groupResult    struct{ aRequest }
 	groupPointer   struct{ aRequest }
 	groupKind      struct{ aCommand }
@@ -82,14 +75,6 @@ func (refusedRequest) Refused(*entity.Turn, *Account, error)        {}
 func (passesResult) Passes() bool { return true }
 func (*passesPointer) Passes()    {}
 func (passesKind) Passes()        {}
-
-func (anew) RetriesAnew()    {}
-func (abortable) Abortable() {}
-
-func (idResult) CallID() int      { return 1 }
-func (idText) CallID() ownText    { return "own" }
-func (*idPointer) CallID() string { return "own" }
-func (idKind) CallID() string     { return "own" }
 
 func (groupResult) CallGroup() (string, error) { return "own", nil }
 func (*groupPointer) CallGroup() string        { return "own" }
@@ -204,7 +189,6 @@ func reading(reader sheaf.Reader[entity.Event]) misuse {
 
 func TestEachOptionalMethodIsUsedOrNamed(t *testing.T) {
 	const signature, receiver, place = "is never called: declare it as", "has a pointer receiver", "is never called: only"
-	const former = "which Sheaf no longer calls: delete it"
 	for _, c := range []struct {
 		method optional.Method
 		misuse misuse
@@ -220,12 +204,6 @@ func TestEachOptionalMethodIsUsedOrNamed(t *testing.T) {
 		{optional.Passes, sending[passesResult](), signature},
 		{optional.Passes, passing[passesPointer], "[passed]"},
 		{optional.Passes, calling[passesKind](), place},
-		{optional.RetriesAnew, sending[anew](), former},
-		{optional.Abortable, sending[abortable](), former},
-		{optional.CallID, calling[idResult](), former},
-		{optional.CallID, calling[idText](), former},
-		{optional.CallID, calling[idPointer](), former},
-		{optional.CallID, sending[idKind](), former},
 		{optional.CallGroup, calling[groupResult](), signature},
 		{optional.CallGroup, calling[groupPointer](), `[] group "own"`},
 		{optional.CallGroup, sending[groupKind](), place},

@@ -55,7 +55,7 @@ func groupFuncOf(kind reflect.Type) optional.TextFunc {
 // wrongMethods returns an error that names the methods of a kind that are never called.
 func wrongMethods(kind reflect.Type) error {
 	_, misdeclared := optional.CallGroup.Text(kind)
-	return errors.Join(misdeclared, optional.CallID.Former(kind, "delete it, and set Start.Key"))
+	return misdeclared
 }
 
 // changes is the result of such a call.

@@ -11,16 +11,14 @@ type (
 	groupText    struct{}
 	groupPointer struct{}
 	groupResult  struct{}
-	idOfSaga     struct{}
 )
 
 func (groupText) CallGroup() tenant     { return "own" }
 func (*groupPointer) CallGroup() string { return "own" }
 func (groupResult) CallGroup() int      { return 1 }
-func (idOfSaga) CallID() string         { return "own" }
 
 func TestOptionalMethodOfASagaIsUsedOrNamed(t *testing.T) {
-	for _, data := range []any{new(groupText), new(groupPointer), new(groupResult), new(idOfSaga)} {
+	for _, data := range []any{new(groupText), new(groupPointer), new(groupResult)} {
 		err := wrongMethods(reflect.TypeOf(data).Elem())
 		named := err != nil && strings.Contains(err.Error(), "the method Call")
 		if used := groupOf(data) == "own"; used == named {

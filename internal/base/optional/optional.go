@@ -23,13 +23,6 @@ const (
 	EmitBatch Method = "EmitBatch(context.Context, []sheaf.Messages[M]) error"          // of a sink
 )
 
-// The methods that Sheaf refuses. Their programs would otherwise go on in silence, without what they rely on.
-const (
-	Abortable   Method = "Abortable()"
-	RetriesAnew Method = "RetriesAnew()"
-	CallID      Method = "CallID() string"
-)
-
 // Name returns the name of the method.
 func (m Method) Name() string {
 	name, _, _ := strings.Cut(string(m), "(")
@@ -48,12 +41,6 @@ func (m Method) in(t reflect.Type) (_ reflect.Method, found bool) {
 		return t.MethodByName("Passes")
 	case Atomic:
 		return t.MethodByName("Atomic")
-	case Abortable:
-		return t.MethodByName("Abortable")
-	case RetriesAnew:
-		return t.MethodByName("RetriesAnew")
-	case CallID:
-		return t.MethodByName("CallID")
 	case CallGroup:
 		return t.MethodByName("CallGroup")
 	case End:
@@ -96,14 +83,6 @@ func (m Method) Misplaced(t reflect.Type, owners string) error {
 		return nil
 	}
 	return fmt.Errorf("the method %s of %v is never called: only %s can have it", m.Name(), t, owners)
-}
-
-// Former returns an error with a remedy if a type declares a method that Sheaf refuses.
-func (m Method) Former(t reflect.Type, remedy string) error {
-	if !m.declaredBy(t) {
-		return nil
-	}
-	return fmt.Errorf("%v has the method %s, which Sheaf no longer calls: %s", t, m.Name(), remedy)
 }
 
 // TextFunc returns the text of a method, for a pointer to a value.
