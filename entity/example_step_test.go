@@ -38,7 +38,7 @@ func fetchPrice(ctx context.Context, _ string, r askPrice) (cents int, _ error) 
 func (c firstPrice) Answer(t *entity.Turn, _ *Purchase) (string, error) {
 	var offers []entity.Step[int]
 	for _, shop := range c.Shops {
-		offers = append(offers, entity.CallStep(t, askPrice{Shop: shop}).Stays().Within(c.Patience))
+		offers = append(offers, entity.CallStep(t, askPrice{Shop: shop}).Undo(nil).Within(c.Patience))
 	}
 	winner, cents, err := entity.First(offers...)
 	switch {

@@ -103,12 +103,42 @@ func (t *Table) Stays(call *ast.CallExpr) string {
 	return name
 }
 
-// AnyStays is [Table.Stays] for calls too.
-func (t *Table) AnyStays(call *ast.CallExpr) string {
-	if t.Is(call, "entity.CallStep") && t.Is(t.Word(call), "entity.Step.Stays") && !t.mayGetWord(call) {
-		return source.Short(t.Payload(call))
+// StayingCall names a call to a service that has the word Stays, and that a call starts, itself or in a helper; or it
+// returns "".
+func (t *Table) StayingCall(call *ast.CallExpr) string {
+	inHelper, open := t.ofCallee(call).StayingCall, t.openCall(call)
+	if inHelper == "" && open == "" || t.IsInUndo(call) {
+		return ""
 	}
-	return t.Stays(call)
+	switch word := t.Word(call); {
+	case t.Is(word, "entity.Step.Undo") || t.mayGetWord(call):
+		return "" // a later Undo replaces a helper's Stays
+	case word != nil:
+		return cmp.Or(open, inHelper)
+	}
+	return inHelper
+}
+
+// openCall names the call to a service that a call returns without a word: by its request, or by the helper that has
+// made it. It returns "" for any other call.
+func (t *Table) openCall(call *ast.CallExpr) string {
+	switch {
+	case t.Is(call, "entity.CallStep"):
+		return source.Short(t.Payload(call))
+	case source.TypeName(t.TypesInfo.TypeOf(call)) == "entity.OpenCall":
+		return types.ExprString(call.Fun)
+	}
+	return ""
+}
+
+// AnyStays is [Table.Stays] or [Table.StayingCall].
+func (t *Table) AnyStays(call *ast.CallExpr) string {
+	return cmp.Or(t.Stays(call), t.StayingCall(call))
+}
+
+// Keeps reports whether a call is entity.Keep, or a helper that calls it.
+func (t *Table) Keeps(call *ast.CallExpr) bool {
+	return t.Is(call, "entity.Keep") || t.ofCallee(call).Keeps
 }
 
 // mayGetWord reports whether a step is stored in a list or passed on, beside a word whose step is not known.

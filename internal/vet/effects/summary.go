@@ -24,6 +24,9 @@ type Summary struct {
 	Refuses  bool   // it is the method of a command, and may return an error
 	IsEmpty  bool   // it is a method Failed without a statement
 
+	StayingCall string // a call to a service that has the word Stays
+	Keeps       bool   // it calls entity.Keep
+
 	Posts       bool    // it makes a POST of HTTP
 	NamesKey    bool    // it has a text that speaks of idempotency
 	Sorts       bool    // it sorts something
@@ -104,6 +107,8 @@ func (t *Table) grow(f *source.Function) Summary {
 		s.Blocks = cmp.Or(s.Blocks, t.Blocks(call))
 		s.Hangs = cmp.Or(s.Hangs, t.Hangs(call))
 		s.Stays = cmp.Or(s.Stays, t.Stays(call))
+		s.StayingCall = cmp.Or(s.StayingCall, t.StayingCall(call))
+		s.Keeps = s.Keeps || t.Keeps(call)
 		s.Wordless = cmp.Or(s.Wordless, t.Wordless(call))
 		s.Acts = s.Acts || t.Acts(call)
 		s.Starts = s.Starts || t.Starts(call)

@@ -50,6 +50,11 @@ func charge(_ context.Context, id string, _ Charge) (string, error) { return id,
 
 var Charges = entity.Calls(charge, entity.CallLimits{})
 
+func Pay(t *entity.Turn) error {
+	_, err := entity.CallStep(t, Charge{}).Stays().Wait()
+	return err
+}
+
 func TakeOne(t *entity.Turn) entity.Step[struct{}] { return entity.TellStep(t, "tea", Take{1}) }
 
 func GiveBack(t *entity.Turn) func() { return func() { entity.TellStep(t, "tea", Take{-1}) } }

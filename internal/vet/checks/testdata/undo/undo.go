@@ -1,7 +1,9 @@
 package undo
 
 import (
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/sheaf-go/sheaf/entity"
 	"github.com/sheaf-go/sheaf/internal/vet/checks/testdata/shop"
@@ -24,7 +26,6 @@ type right struct{}
 
 func (right) Apply(t *entity.Turn, o *shop.Order) error {
 	entity.AskStep(t, "tea", shop.Count{}).Wait()
-	entity.CallStep(t, shop.Charge{}).Stays().Wait()
 	step := shop.TakeOne(t)
 	step.Undo(func() { entity.TellStep(t, "tea", shop.Take{N: -1}) })
 	if _, err := step.Wait(); err != nil || o.Cents < 0 {
@@ -78,3 +79,113 @@ func sagaWith[C entity.Command[shop.Order]](undo C) entity.Part {
 }
 
 var _ = sagaWith(retried{})
+
+type chargesFirst struct{}
+
+func (chargesFirst) Apply(t *entity.Turn, o *shop.Order) error {
+	_, err := entity.CallStep(t, shop.Charge{}).Stays().Wait() // want `call Charge stays; put the call after all checks`
+	if err != nil {
+		return err
+	}
+	if o.Cents < 0 {
+		return shop.ErrNo
+	}
+	return nil
+}
+
+type chargesBeforeAStep struct{}
+
+func (chargesBeforeAStep) Answer(t *entity.Turn, _ *shop.Order) (string, error) {
+	receipt, err := entity.CallStep(t, shop.Charge{}).Stays().Within(time.Hour).Wait() // want `call Charge stays`
+	if err != nil {
+		return "", err
+	}
+	_, err = shop.TakeOne(t).Wait()
+	return receipt, err
+}
+
+type chargesInHelpers struct{}
+
+func (chargesInHelpers) Apply(t *entity.Turn, _ *shop.Order) error {
+	if err := shop.Pay(t); err != nil { // want `call Charge stays`
+		return err
+	}
+	if _, err := openCharge(t).Stays().Wait(); err != nil { // want `call openCharge stays`
+		return err
+	}
+	return shop.ErrNo
+}
+
+func openCharge(t *entity.Turn) entity.OpenCall[string] { return entity.CallStep(t, shop.Charge{}) }
+
+func stayingCharge(t *entity.Turn) entity.Step[string] { return openCharge(t).Stays() }
+
+type chargesLast struct{}
+
+func (chargesLast) Apply(t *entity.Turn, o *shop.Order) error {
+	// The first call only reads, and the next two are taken back.
+	entity.CallStep(t, shop.Charge{}).Undo(nil).Wait()
+	entity.CallStep(t, shop.Charge{}).Undo(func() { openCharge(t).Stays() }).Wait()
+	stayingCharge(t).Undo(shop.GiveBack(t)).Wait()
+	if o.Cents < 0 {
+		return shop.ErrNo
+	}
+	receipt, err := entity.CallStep(t, shop.Charge{}).Stays().Wait()
+	switch {
+	case errors.Is(err, entity.ErrTimeout):
+		return shop.ErrNo
+	case err != nil:
+		return fmt.Errorf("charge: %w", err)
+	case receipt == "declined":
+		return shop.ErrNo
+	}
+	return nil
+}
+
+type retriesCharge struct{}
+
+func (retriesCharge) Apply(t *entity.Turn, _ *shop.Order) (err error) {
+	for range 3 {
+		_, err = entity.CallStep(t, shop.Charge{}).Stays().Within(time.Minute).Wait()
+		if !errors.Is(err, entity.ErrTimeout) {
+			break
+		}
+	}
+	return err
+}
+
+type recordsCharge struct{}
+
+func (recordsCharge) Apply(t *entity.Turn, o *shop.Order) error {
+	if err := shop.Pay(t); err != nil {
+		return err
+	}
+	o.Status = "paid"
+	switch o.Cents {
+	case 1:
+		return entity.Keep(shop.ErrNo)
+	case 2:
+		return fmt.Errorf("after the payment: %w", entity.Keep(shop.ErrNo))
+	case 3:
+		return fail(o, shop.ErrNo)
+	}
+	return nil
+}
+
+func fail(o *shop.Order, err error) error {
+	o.Status = "paid in vain"
+	return entity.Keep(err)
+}
+
+type refundsByHand struct{}
+
+func (refundsByHand) Apply(t *entity.Turn, o *shop.Order) error {
+	if err := shop.Pay(t); err != nil {
+		return err
+	}
+	if o.Cents < 0 {
+		entity.CallStep(t, shop.Charge{Text: "refund"}).Stays()
+		return shop.ErrNo
+	}
+	return nil
+}

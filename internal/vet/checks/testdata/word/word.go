@@ -33,7 +33,7 @@ func take(t *entity.Turn) error {
 type together struct{}
 
 func (together) Apply(t *entity.Turn, o *shop.Order) error {
-	entity.CallStep(t, shop.Charge{}).Stays()
+	entity.CallStep(t, shop.Charge{}).Undo(nil)
 	_, err := shop.TakeOne(t).Wait() // want `Take writes`
 	return err
 }
