@@ -28,7 +28,10 @@ func TestTutorialsServiceShutsDownUnderLoad(t *testing.T) {
 		r.follow(b)
 	}
 	play := func(lines ...string) { r.follow(block{"console", lines}) }
-	play("# server", "$ go mod init shop", "…", "$ go build", "$ ./shop", "…", "open http://127.0.0.1:8080/")
+	// With this grace, a stop waits only one second for the slow payment.
+	start := []string{"$ SHEAF_GRACE=6s SHEAF_HTTP=127.0.0.1:8080 ./shop", "…", "open http://127.0.0.1:8080/"}
+	play("# server", "$ go mod init shop", "…", "$ go work init . ../sheaf", "$ go build")
+	play(start...)
 	shop := &shopClient{t: t, url: "http://" + r.own.Replace("127.0.0.1:8080")}
 	shop.insist("/stock/tea", "", `{"By": 100}`)
 	const slowOrder = `{"Items": ["tea"], "Card": "slow"}`
@@ -74,7 +77,7 @@ func TestTutorialsServiceShutsDownUnderLoad(t *testing.T) {
 			t.Errorf("the watch has ended with %q, %v", events, err)
 		}
 		_ = watch.Body.Close()
-		play("$ ./shop", "…", "open http://127.0.0.1:8080/")
+		play(start...)
 	}
 
 	endLoad()

@@ -2,6 +2,7 @@ package systemtest_test
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,7 +30,8 @@ func tutorials() []string {
 	}
 }
 
-// TestTutorialsWork does what each page says, in a folder outside the checkout, and compares the output.
+// TestTutorialsWork does what each page says, in an empty folder next to the clone, and compares the output. It
+// adds no command, file or variable. It only replaces the page's ports and its folder in /tmp by free ones.
 func TestTutorialsWork(t *testing.T) {
 	slowtest.Mark(t, "builds and kills programs")
 	t.Parallel()
@@ -58,6 +61,7 @@ func (b block) file() string {
 type tutorialReader struct {
 	t         *testing.T
 	dir       string
+	env       []string
 	own       *strings.Replacer
 	terminals map[string]*terminal
 	current   string
@@ -69,12 +73,37 @@ func newReader(t *testing.T) *tutorialReader {
 	if runtime.GOOS == "windows" {
 		t.Skip("NOT TESTED: the tutorials need a Unix shell")
 	}
-	dir := t.TempDir()
+	parent := t.TempDir()
+	dir := filepath.Join(parent, "program")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	// The pages expect the clone at ../sheaf.
+	if err := os.Symlink(valueOf(filepath.Abs(root))(t), filepath.Join(parent, "sheaf")); err != nil {
+		t.Fatal(err)
+	}
 	return &tutorialReader{
-		t: t, dir: dir, terminals: map[string]*terminal{}, shown: map[string]bool{},
+		t: t, dir: dir, env: environmentOfReader(t), terminals: map[string]*terminal{}, shown: map[string]bool{},
 		own: strings.NewReplacer("/tmp/sales", filepath.Join(dir, "state"),
 			"127.0.0.1:7946", proctest.FreeAddress(t), "127.0.0.1:8080", proctest.FreeAddress(t)),
 	}
+}
+
+// environmentOfReader returns the environment of this test without the settings that a new user lacks.
+func environmentOfReader(t *testing.T) []string {
+	t.Helper()
+	env := slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return strings.HasPrefix(name, "SHEAF_") || name == "PORT" || name == "GOWORK"
+	})
+
+	// Only these flags stay. Without them, a build would find no package of this test in the cache.
+	all := valueOf(exec.CommandContext(t.Context(), "go", "env", "GOFLAGS").Output())(t)
+	ofCache := slices.DeleteFunc(strings.Fields(string(all)), func(flag string) bool {
+		return flag != "-trimpath" && !strings.HasPrefix(flag, "-gcflags=")
+	})
+	// For an empty variable, Go would take the flags that "go env -w" has stored.
+	return append(env, "GOFLAGS="+cmp.Or(strings.Join(ofCache, " "), " "))
 }
 
 func (r *tutorialReader) follow(b block) {
@@ -118,27 +147,25 @@ func (r *tutorialReader) play(line string) error {
 }
 
 func (r *tutorialReader) run(command string) error {
-	switch {
-	case strings.HasPrefix(command, "pkill -9 "): // only among the processes of this test
-		pattern := strings.Trim(strings.SplitN(command, " ", 4)[3], "'")
-		for name, term := range r.terminals {
-			if term.command == "./"+pattern {
-				r.kills++
-				return r.signal(name, os.Kill)
-			}
-		}
-		return errors.New("no such program runs")
-	case command == "go mod tidy":
-		return nil // it would fetch a release
-	case strings.HasPrefix(command, "go mod init "): // a workspace stands in for that
-		command += fmt.Sprintf(" && go work init . %q", valueOf(filepath.Abs(root))(r.t))
+	if strings.HasPrefix(command, "pkill -9 ") {
+		return r.kill(strings.Trim(strings.SplitN(command, " ", 4)[3], "'"))
 	}
 	if r.terminals[r.current] != nil {
 		return errors.New("a program still runs in this terminal")
 	}
-	address := "SHEAF_HTTP=" + r.own.Replace("127.0.0.1:8080")
-	r.terminals[r.current] = openTerminal(r.t, r.dir, command, address, "SHEAF_GRACE=6s")
+	r.terminals[r.current] = openTerminal(r.t, r.dir, command, r.env)
 	return nil
+}
+
+// kill does what pkill would, but only among the processes of this reader.
+func (r *tutorialReader) kill(pattern string) error {
+	for name, term := range r.terminals {
+		if term.program() == pattern {
+			r.kills++
+			return r.signal(name, os.Kill)
+		}
+	}
+	return errors.New("no such program runs")
 }
 
 // signal ends the program in a terminal. If it handles the signal, it must end without an error.
@@ -194,18 +221,27 @@ type terminal struct {
 	skips   bool // any lines may come next
 }
 
-func (term *terminal) lasts() bool { return strings.HasPrefix(term.command, "./") }
+// program returns the page's own program with its arguments, as in "sales a.toml", or "" for any other command.
+// Variables may precede it.
+func (term *terminal) program() string {
+	if m := regexp.MustCompile(`^(?:\w+=\S* )*\./(.*)`).FindStringSubmatch(term.command); m != nil {
+		return m[1]
+	}
+	return ""
+}
 
-func openTerminal(t *testing.T, dir, command string, env ...string) *terminal {
+func (term *terminal) lasts() bool { return term.program() != "" }
+
+func openTerminal(t *testing.T, dir, command string, env []string) *terminal {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	t.Cleanup(cancel)
 	term := &terminal{command: command}
 	if term.lasts() {
-		command = "exec " + command // so that signals reach it
+		command = "exec env " + command // so that signals reach it
 	}
 	term.cmd = exec.CommandContext(ctx, "sh", "-c", command)
-	term.cmd.Env = append(os.Environ(), env...)
+	term.cmd.Env = env
 	keys, errIn := term.cmd.StdinPipe()
 	screen, errOut := term.cmd.StdoutPipe()
 	term.cmd.Dir, term.cmd.Stderr = dir, term.cmd.Stdout
