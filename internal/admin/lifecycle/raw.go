@@ -3,7 +3,6 @@ package lifecycle
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -195,16 +194,11 @@ func next[T rawHead | rawLine](r *rawReader, into *T) error {
 		}
 		r.line++
 		if text = bytes.TrimSpace(text); len(text) > 0 {
-			if err := cmp.Or(r.text.Check(text), protovalue.CheckUnicode(text)); err != nil {
+			if err := r.text.Check(text); err != nil {
 				return r.fault(err.Error())
 			}
-			line := json.NewDecoder(bytes.NewReader(text))
-			line.DisallowUnknownFields()
-			if err := line.Decode(into); err != nil {
+			if err := protovalue.ReadStrictJSON(text, into); err != nil {
 				return r.fault(err.Error())
-			}
-			if line.InputOffset() < int64(len(text)) {
-				return r.fault("it has more than one value")
 			}
 			return nil
 		}
